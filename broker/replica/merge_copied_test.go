@@ -89,6 +89,30 @@ func TestCopyOlderPart(t *testing.T) {
 	}
 }
 
+// A consumer's read of the older part was planned before the copy was complete. Its records are then
+// in the log, and the consumer must not hear that its offset is out of range.
+func TestReadWhileOlderPartIsCopied(t *testing.T) {
+	part := &copiedPart{Part: olderAccounts().Part}
+	b, id := newMergeBed(t, t.TempDir(), nil, part)
+	defer b.close()
+	b.set("t", "retention.ms", "-1")
+	q := request(part.Start())
+	var res partition.ReadResult
+	b.m.Read(id, &q, &res)
+	if res.OlderTo <= 0 {
+		t.Fatal("the records are not in the older part")
+	}
+	mergeOlderParts(b.m)
+	b.m.ReadOlder(t.Context(), []partition.OlderRead{{ID: id, Request: &q, Result: &res}}, noLimit)
+	wantCode(t, "read the older part after the copy", res.Code, protocol.None)
+	b.m.Read(id, &q, &res)
+	wantCode(t, "read again", res.Code, protocol.None)
+	if res.Records.Size == 0 {
+		t.Error("the log does not have the records")
+	}
+	res.Records.Release()
+}
+
 // A partition without new records is copied, too.
 func TestCopyWithoutNewRecords(t *testing.T) {
 	part := &copiedPart{Part: olderAccounts().Part}

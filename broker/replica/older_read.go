@@ -186,7 +186,8 @@ func (run *olderRun) readBatches(ctx context.Context) error {
 }
 
 // complete puts the result of a run into the response. It returns false if there is none, because
-// ctx has ended before the records arrived, or because the first batch is too large.
+// ctx has ended before the records arrived, because the first batch is too large, or because the
+// log has got the records meanwhile.
 func (x *olderReads) complete(ctx context.Context, run *olderRun) bool {
 	res := run.Result
 	d := run.batches.Records
@@ -194,6 +195,9 @@ func (x *olderReads) complete(ctx context.Context, run *olderRun) bool {
 		d.Release()
 		if ctx.Err() != nil &&
 			(errors.Is(run.err, context.Canceled) || errors.Is(run.err, context.DeadlineExceeded)) {
+			return false
+		}
+		if errors.Is(run.err, older.ErrOffsetOutOfRange) && run.isInLog() {
 			return false
 		}
 		refuseRead(x.errorCode(run.replica, run.err), res)
@@ -212,6 +216,15 @@ func (x *olderReads) complete(ctx context.Context, run *olderRun) bool {
 		res.Aborted = run.batches.Aborted
 	}
 	return true
+}
+
+// isInLog reports whether the log has the next records. A merge may have copied them after the read
+// was planned, and the older part has forgotten them since.
+func (run *olderRun) isInLog() bool {
+	r := run.replica
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.p != nil && r.log.Start() <= max(run.Request.Offset, run.Request.SkipTo)
 }
 
 // errorCode returns the error code for the client. It logs errors that have none.
