@@ -17,6 +17,8 @@ func (d *Data) Describe() string {
 	for _, dir := range d.note.Dirs {
 		from = append(from, dir.Path)
 	}
+	d.mu.Lock() // a follower may be cutting its older part already
+	defer d.mu.Unlock()
 	partitions, offsets := 0, int64(0)
 	for i := range d.note.Topics {
 		for _, p := range d.note.Topics[i].Partitions {

@@ -66,7 +66,11 @@ func TestSamples(t *testing.T) {
 // start runs a broker on Kafka's data. It does not compact topics, so that all records stay.
 func start(t testing.TB, dir string, opts ...brokertest.Option) *broker.Broker {
 	t.Helper()
-	return brokertest.Start(t, append(opts, brokertest.Set("log.dirs", dir),
+	// The records of the samples are older than the default of a week. Retention would delete them
+	// as soon as they are copied.
+	return brokertest.Start(t, append(opts,
+		brokertest.Set("log.dirs", dir),
+		brokertest.Set("log.retention.ms", "-1"),
 		brokertest.Set("log.cleaner.enable", "false"))...)
 }
 
