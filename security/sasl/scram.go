@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"slices"
 	"strings"
 
 	"github.com/xdg-go/scram"
@@ -167,7 +168,8 @@ func withoutName(err error) string {
 // then the id of a delegation token.
 func hasTokenAuth(first string) bool {
 	fields := strings.Split(first, ",")
-	for _, f := range fields[min(4, len(fields)):] {
+	// If the extension is repeated, Kafka takes the last value.
+	for _, f := range slices.Backward(fields[min(4, len(fields)):]) {
 		if name, value, _ := strings.Cut(f, "="); name == "tokenauth" {
 			return strings.EqualFold(value, "true")
 		}

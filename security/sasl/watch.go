@@ -40,9 +40,12 @@ func Watch(mechanism string, readers Readers) *Watched {
 // Client reads a message of the client.
 func (w *Watched) Client(message []byte) {
 	w.messages++
-	if w.messages > 1 {
+	// After a refused bearer token, a client may send another one. The server accepts only the
+	// last.
+	if w.messages > 1 && w.mechanism != OAuthBearer {
 		return
 	}
+	w.user = nil
 	switch w.mechanism {
 	case Plain:
 		// The first part is the authorization id, which the client chooses.
@@ -89,12 +92,10 @@ func named(user string) *Identity {
 // the server has accepted the login.
 func (w *Watched) Server(answer []byte) (accepted bool) {
 	switch w.mechanism {
-	case Plain:
-		return true
+	case Plain, OAuthBearer:
+		return len(answer) == 0 // otherwise the answer is a challenge, or says why a token is refused
 	case SCRAM256, SCRAM512:
 		return w.messages > 1 && bytes.HasPrefix(answer, []byte("v="))
-	case OAuthBearer:
-		return len(answer) == 0 // otherwise it says why the token is refused
 	}
 	return w.messages > 1 && len(answer) == 0
 }

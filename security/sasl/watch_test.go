@@ -28,6 +28,10 @@ func TestWatch(t *testing.T) {
 		{OAuthBearer, []string{"n,a=admin,\x01auth=Bearer abc\x01\x01", ""}, "owner of abc"},
 		{OAuthBearer, []string{"n,,\x01auth=Bearer abc\x01\x01", `{"status":"invalid_token"}`}, "not accepted"},
 		{OAuthBearer, []string{"nothing", ""}, ""},
+		{OAuthBearer, []string{"n,,\x01auth=Bearer forged\x01\x01", "{}", "n,,\x01auth=Bearer abc\x01\x01", ""}, "owner of abc"},
+		{OAuthBearer, []string{"n,,\x01auth=Bearer forged\x01\x01", "{}", "nothing", ""}, ""},
+		{Plain, []string{"n,,n=ann,r=1\x00admin\x00x", scram}, "not accepted"},
+		{SCRAM256, []string{"n,,n=token1,r=1,tokenauth=false,tokenauth=true", scram, "c=x,r=1,p=x", "v=x"}, ""},
 		{"GSSAPI", []string{"ticket", "x", "", "x", "choice", ""}, "owner of ticket"},
 		{"GSSAPI", []string{"ticket", ""}, "not accepted"},
 	} {
