@@ -157,12 +157,12 @@ func (c *conn) readPreamble() error {
 	}
 	state := tc.ConnectionState()
 	if len(state.PeerCertificates) > 0 {
-		name, err := nameCertificate(state.PeerCertificates[0], c.cluster.config().CertificateNames)
+		who, err := nameCertificate(state.PeerCertificates[0], c.cluster.config().CertificateNames)
 		if err != nil {
 			return err
 		}
-		c.passing.certificate.User = name
-		c.client.Identify(c.passing.certificate)
+		c.passing.certificate = who
+		c.client.Identify(who)
 	}
 	var err error
 	if c.cluster.config().SNI {

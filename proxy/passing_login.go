@@ -27,15 +27,21 @@ type passingLogin struct {
 }
 
 // nameCertificate returns the user of a client's certificate, as a broker names it.
-func nameCertificate(shown *x509.Certificate, rules *security.PrincipalMapper) (string, error) {
+func nameCertificate(shown *x509.Certificate, rules *security.PrincipalMapper) (filter.Identity, error) {
+	var who filter.Identity
 	name, err := security.DistinguishedName(shown.RawSubject)
 	if err == nil && rules != nil {
 		name, err = rules.Name(name)
 	}
 	if err != nil {
-		return "", fmt.Errorf("%w: %w", errLogin, err)
+		return who, fmt.Errorf("%w: %w", errLogin, err)
 	}
-	return name, nil
+	who.User = name
+	// Existing rules can have the subject as Go prints it, with its parts in a fixed order.
+	if sorted := shown.Subject.String(); rules == nil && sorted != name {
+		who.OtherNames = []string{sorted}
+	}
+	return who, nil
 }
 
 // readLogin reads a message of a login that is about to be forwarded. It does nothing with other
@@ -47,10 +53,8 @@ func (c *conn) readLogin(request *pendingRequest, decoded kmsg.Request) {
 		if readers.Owner == nil {
 			readers.Owner = c.findTokenOwner
 		}
+		c.forgetLogin()
 		c.passing.watched = sasl.Watch(r.Mechanism, readers)
-		if c.passing.watched == nil {
-			c.forgetLogin()
-		}
 		c.passing.isUnanswered = true // the answer says whether tokens without headers follow
 	case *kmsg.SASLAuthenticateRequest:
 		c.readLoginToken(request, r.SASLAuthBytes)
@@ -121,22 +125,28 @@ func (c *conn) awaitLoginAnswer() error {
 	login := &c.passing
 	login.isUnanswered = false
 	switch {
-	case login.hasRefused:
+	case login.hasRefused: // the broker may keep the connection, and the earlier user
 		c.forgetLogin()
 	case login.hasAccepted:
 		who := login.watched.User()
 		c.forgetLogin()
 		if who != nil {
 			c.client.Identify(filter.Identity{
-				User: who.Name, LoginName: who.LoginName, Groups: who.Groups, Certificate: login.certificate.User,
+				User:       who.Name,
+				LoginName:  who.LoginName,
+				Groups:     who.Groups,
+				OtherNames: append([]string{login.certificate.User}, login.certificate.OtherNames...),
 			})
 		}
 	}
 	return nil
 }
 
-// forgetLogin ends a login. What the proxy knows of the client then is its certificate.
+// forgetLogin ends a login. The proxy then knows the client's certificate, but not which user the
+// broker sees.
 func (c *conn) forgetLogin() {
-	c.passing = passingLogin{certificate: c.passing.certificate}
-	c.client.Identify(c.passing.certificate)
+	who := c.passing.certificate
+	c.passing = passingLogin{certificate: who}
+	who.HasUnknownLogin = true
+	c.client.Identify(who)
 }

@@ -1,11 +1,15 @@
 package proxy
 
 import (
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -111,6 +115,15 @@ func TestPassingLogins(t *testing.T) {
 		t.Errorf("with a token: %q", got)
 	}
 
+	// The broker refuses an expired token, and lets the client try another one.
+	c = dial(t, p.Addr())
+	c.ask(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "OAUTHBEARER"})
+	c.ask(&kmsg.SASLAuthenticateRequest{Version: 2, SASLAuthBytes: unsigned(`{"sub":"admin","exp":1}`)})
+	c.ask(&kmsg.SASLAuthenticateRequest{Version: 2, SASLAuthBytes: token})
+	if got := user(c); got != "User:carl" {
+		t.Errorf("with a second token: %q", got)
+	}
+
 	// A client can send all its requests before it reads the first answer.
 	for v := range int16(2) {
 		c := dial(t, p.Addr())
@@ -172,6 +185,36 @@ func TestCertificateUsers(t *testing.T) {
 	got := <-seen
 	if got.Principal != "User:ann" || !filter.AllowsUser([]string{"ann"}, &got) || !filter.AllowsUser([]string{"carl"}, &got) {
 		t.Errorf("%+v", got)
+	}
+
+	// This proxy cannot read bearer tokens, so the user of the login can be anybody.
+	c = secure(t, p.Addr(), "kafka.test", ca.File, loadTLS(t, own))
+	c.ask(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "OAUTHBEARER"})
+	token := unsigned(fmt.Sprintf(`{"sub":"bob","exp":%d}`, time.Now().Add(time.Hour).Unix()))
+	c.ask(&kmsg.SASLAuthenticateRequest{Version: 2, SASLAuthBytes: token})
+	c.ask(version(kmsg.NewPtrApiVersionsRequest(), 2))
+	got = <-seen
+	if !filter.RestrictsUser([]string{"bob"}, &got) || !filter.AllowsUser([]string{"carl"}, &got) {
+		t.Errorf("after a login that cannot be read: %+v", got)
+	}
+}
+
+// Rules can have the parts of a subject in the order of the certificate, as a broker has them, or
+// in Go's order.
+func TestSpellingsOfSubject(t *testing.T) {
+	parts := pkix.RDNSequence{
+		{{Type: asn1.ObjectIdentifier{2, 5, 4, 3}, Value: "ann"}},
+		{{Type: asn1.ObjectIdentifier{2, 5, 4, 10}, Value: "Shop"}},
+	}
+	raw, err := asn1.Marshal(parts)
+	if err != nil {
+		t.Fatal(err)
+	}
+	shown := &x509.Certificate{RawSubject: raw}
+	shown.Subject.FillFromRDNSequence(&parts)
+	who, err := nameCertificate(shown, nil)
+	if err != nil || who.User != "O=Shop,CN=ann" || !slices.Equal(who.OtherNames, []string{"CN=ann,O=Shop"}) {
+		t.Errorf("%+v, error %v", who, err)
 	}
 }
 

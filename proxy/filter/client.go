@@ -20,10 +20,13 @@ type Client struct {
 type Identity struct {
 	User      string // the name without "User:"; empty if it is unknown
 	LoginName string // see Client.LoginName
-	// Certificate is the user of the client's certificate, if the client has logged in at a broker
-	// afterwards. Rules can use both names.
-	Certificate string
-	Groups      []string // those that the login has named, as it spells them
+	// OtherNames are further names by which rules know the client, such as the user of its
+	// certificate after a login at a broker.
+	OtherNames []string
+	Groups     []string // those that the login has named, as it spells them
+	// HasUnknownLogin is true if the client may also be a user whose name the proxy cannot read.
+	// Rules that take something away from some users then hold for the client.
+	HasUnknownLogin bool
 }
 
 // provenNames has all names of a client, so that no request needs memory for them.
@@ -31,6 +34,7 @@ type provenNames struct {
 	principal, loginName string // of the Client for which the names were made
 	names, foldedNames   []string
 	groups, foldedGroups []string
+	hasUnknownLogin      bool
 }
 
 // Identify sets who the client is.
@@ -43,14 +47,15 @@ func (c *Client) Identify(who Identity) {
 	}
 	c.Principal = "User:" + who.User
 	c.LoginName = who.LoginName
-	c.proven = c.collectNames(who.Certificate, who.Groups)
+	c.proven = c.collectNames(who.OtherNames, who.Groups)
+	c.proven.hasUnknownLogin = who.HasUnknownLogin
 }
 
 // collectNames returns all names of the client. A client that is not known has an empty name.
-func (c *Client) collectNames(certificate string, groups []string) *provenNames {
+func (c *Client) collectNames(others, groups []string) *provenNames {
 	n := &provenNames{principal: c.Principal, loginName: c.LoginName}
 	n.names = []string{strings.TrimPrefix(c.Principal, "User:")}
-	for _, other := range []string{c.LoginName, certificate} {
+	for _, other := range append([]string{c.LoginName}, others...) {
 		if other != "" {
 			n.names = append(n.names, other)
 		}
@@ -74,10 +79,16 @@ func (c *Client) allNames() *provenNames {
 	if c.Principal == "" && c.LoginName == "" {
 		return &unknownClient
 	}
-	return c.collectNames("", nil)
+	return c.collectNames(nil, nil)
 }
 
 var unknownClient = provenNames{names: []string{""}, foldedNames: []string{""}}
+
+// mayBeIn reports whether the client may be a user of a list that is in folded case. That is true
+// for every spelling of a name, and for a login that the proxy cannot read.
+func (n *provenNames) mayBeIn(folded []string) bool {
+	return n.hasUnknownLogin || namesClient(folded, n.foldedNames, n.foldedGroups)
+}
 
 // foldAll returns a list in which texts that differ only in case are the same.
 func foldAll(list []string) []string {

@@ -58,7 +58,7 @@ func (c *Clients) Restricts(x *Exchange) bool {
 	if x.Client.Principal != "" && c.NamesUsers() {
 		n := x.Client.allNames()
 		isExcepted := len(c.except) > 0 && namesClient(c.except, n.names, n.groups)
-		if isExcepted || !namesClient(c.foldedUsers, n.foldedNames, n.foldedGroups) {
+		if isExcepted || !n.mayBeIn(c.foldedUsers) {
 			return false
 		}
 	}
@@ -70,8 +70,7 @@ func (c *Clients) Restricts(x *Exchange) bool {
 func (c *Clients) Permits(x *Exchange) bool {
 	if c.NamesUsers() {
 		n := x.Client.allNames()
-		isExcepted := len(c.except) > 0 &&
-			(x.Client.Principal == "" || namesClient(c.foldedExcept, n.foldedNames, n.foldedGroups))
+		isExcepted := len(c.except) > 0 && (x.Client.Principal == "" || n.mayBeIn(c.foldedExcept))
 		if isExcepted || !namesClient(c.users, n.names, n.groups) {
 			return false
 		}
@@ -123,8 +122,7 @@ func AllowsUser(patterns []string, c *Client) bool {
 // by any of both names. It ignores case, as directories do, so that no other spelling avoids the
 // list.
 func RestrictsUser(patterns []string, c *Client) bool {
-	n := c.allNames()
-	return namesClient(foldAll(patterns), n.foldedNames, n.foldedGroups)
+	return c.allNames().mayBeIn(foldAll(patterns))
 }
 
 // namesClient reports whether a list of users has one of a client's names or groups, or is empty.

@@ -10,7 +10,8 @@ import (
 // something needs a proven name.
 func TestClients(t *testing.T) {
 	ann := Identity{User: "ann", LoginName: "ann@example.com", Groups: []string{"staff", ""}}
-	carl := Identity{User: "carl", Certificate: "CN=carl,O=Example"}
+	carl := Identity{User: "carl", OtherNames: []string{"CN=carl,O=Example"}}
+	app := Identity{User: "CN=app", HasUnknownLogin: true}
 	for _, c := range []struct {
 		users, except Users
 		who           Identity
@@ -39,6 +40,10 @@ func TestClients(t *testing.T) {
 		{Users{GroupPrefix}, nil, ann, false, false}, // a group without members
 		{Users{GroupPrefix}, nil, Identity{}, true, false},
 		{Users{"CN=carl,*"}, nil, carl, true, true},
+		{Users{"bob"}, nil, app, true, false},
+		{Users{"CN=app"}, nil, app, true, true},
+		{nil, Users{"bob"}, app, true, false},
+		{nil, Users{"CN=app"}, app, false, false},
 	} {
 		clients, err := NewClients(c.users, c.except, []string{"app-*"})
 		if err != nil {
