@@ -81,6 +81,12 @@ func copyTree(t *testing.T, from string) string {
 	return to
 }
 
+// isOutsideOfCRC reports whether a byte of a batch belongs to the base offset or the leader epoch.
+// Kafka's format has no checksum for these, see docs/formats/segment.md.
+func isOutsideOfCRC(at int) bool {
+	return at >= 0 && at < 8 || at >= 12 && at < 16
+}
+
 // TestTornTail checks logs with an incomplete last entry, which tidwall/wal cannot open, or with
 // zeros at the end, which it takes for entries.
 func TestTornTail(t *testing.T) {
@@ -93,9 +99,16 @@ func TestTornTail(t *testing.T) {
 	}
 	size := sizeAfter(t, copyTree(t, path))
 	whole, total := 0, len(batches)
-	for sum := 0; sum < len(data); whole++ {
+	var protected []int // positions in the file at which recovery can notice a single wrong bit
+	for end := len(data); end > 0; whole++ {
 		n := len(batches[total-1-whole])
-		sum += n + prefixLen(n)
+		start := end - n
+		for at := start - prefixLen(n); at < end; at++ {
+			if !isOutsideOfCRC(at - start) {
+				protected = append(protected, at)
+			}
+		}
+		end = start - prefixLen(n)
 	}
 	damage := map[string]func(b []byte) []byte{
 		"cut":            func(b []byte) []byte { return b[:rnd.IntN(len(b))] },
@@ -107,7 +120,10 @@ func TestTornTail(t *testing.T) {
 			}
 			return b
 		},
-		"bit flip":       func(b []byte) []byte { b[rnd.IntN(len(b))] ^= 1 << rnd.IntN(8); return b },
+		"bit flip": func(b []byte) []byte {
+			b[protected[rnd.IntN(len(protected))]] ^= 1 << rnd.IntN(8)
+			return b
+		},
 		"page of zeros":  func(b []byte) []byte { at := rnd.IntN(len(b)); clear(b[at:min(len(b), at+4096)]); return b },
 		"empty":          func(b []byte) []byte { return nil },
 		"one byte":       func(b []byte) []byte { return b[:1] },
