@@ -93,7 +93,7 @@ func named(user string) *Identity {
 func (w *Watched) Server(answer []byte) (accepted bool) {
 	switch w.mechanism {
 	case Plain, OAuthBearer:
-		return len(answer) == 0 // otherwise the answer is a challenge, or says why a token is refused
+		return len(answer) == 0 // any other answer is a challenge or a refusal
 	case SCRAM256, SCRAM512:
 		return w.messages > 1 && bytes.HasPrefix(answer, []byte("v="))
 	}
