@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/cmd/weir/doctor"
+	"weir/doctor"
 )
 
 func doctorCommand(p process) *cobra.Command {

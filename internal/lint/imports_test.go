@@ -45,7 +45,7 @@ var mayImport = map[string]rule{
 		"it reads command lines, and does not depend on what they do",
 	},
 	"cmd/weir": {
-		[]string{"moving", "internal/httpmemory", "cmd/weir/certificate", "tools", "container", "cmd/weir/short", "broker", "broker/otel", "proxy", "proxy/file", "proxy/recording", "proxy/replay", "config", "protocol", "security/jaas", "cmd/weir/doctor", "cmd/weir/web", "console", "client", "registry", "security", "rest/consumer", "rest/v2", "rest/v3", "rest/schemas", "registry/confluent", "cmd/weir/realm", "cmd/weir/schemas", "security/acl", "cmd/weir/clusteracl", "cmd/weir/ephemeral"},
+		[]string{"moving", "internal/httpmemory", "cmd/weir/certificate", "tools", "container", "cmd/weir/short", "broker", "broker/otel", "proxy", "proxy/file", "proxy/recording", "proxy/replay", "config", "protocol", "security/jaas", "doctor", "cmd/weir/web", "console", "client", "registry", "security", "rest/consumer", "rest/v2", "rest/v3", "rest/schemas", "registry/confluent", "cmd/weir/realm", "cmd/weir/schemas", "security/acl", "cmd/weir/clusteracl", "cmd/weir/ephemeral"},
 		"the command only uses what any program that imports the library can use",
 	},
 	"cmd/weir/certificate": {
@@ -53,7 +53,7 @@ var mayImport = map[string]rule{
 		"it writes files that any broker or client reads",
 	},
 	"cmd/weir/short": {
-		[]string{"client/jsonline", "client", "cmd/weir/doctor", "config", "internal/textfile", "registry/remote", "registry/serde", "rest/schemas"},
+		[]string{"client/jsonline", "client", "doctor", "config", "internal/textfile", "registry/remote", "registry/serde", "rest/schemas"},
 		"these commands are clients of any cluster, and know nothing of Kafka's command lines",
 	},
 	"cmd/weir/clusteracl": {
@@ -92,7 +92,7 @@ var mayImport = map[string]rule{
 		[]string{"registry/avro", "registry/cache", "registry/protobuf", "registry/remote", "registry/schema", "registry/serde"},
 		"it reads data by schemas, and does not depend on where the data comes from",
 	},
-	"cmd/weir/doctor": {
+	"doctor": {
 		[]string{"broker/peer", "protocol", "protocol/response", "security", "security/connect"},
 		"the doctor is a client of any cluster, and needs no broker in the same process",
 	},
@@ -440,6 +440,17 @@ func TestImports(t *testing.T) {
 		for k, r := range rules {
 			if r.ban == "" {
 				t.Errorf("%s[%q] has no reason for its limit", name, k)
+			}
+		}
+	}
+}
+
+// Every package may use those in internal, so they must not depend on the rest.
+func TestInternalIsAtTheBottom(t *testing.T) {
+	for from, r := range mayImport {
+		for _, to := range r.may {
+			if strings.HasPrefix(from, "internal/") && !strings.HasPrefix(to, "internal/") {
+				t.Errorf("%s must not be allowed to import %s: move it to the top level", from, to)
 			}
 		}
 	}

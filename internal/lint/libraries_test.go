@@ -4,7 +4,7 @@ package lint
 // it here and to docs/decisions/0001-libraries.md.
 var mayUse = map[string]rule{
 	"github.com/twmb/franz-go/pkg/kmsg": {
-		[]string{"cmd/weir/clusteracl", "broker/fixtures", "protocol", "protocol/response", "broker/api", "broker", "broker/server", "broker/follow", "broker/peer", "broker/forward", "broker/liveness", "broker/quorum", "broker/registration", "broker/coordinators", "broker/interbroker", "broker/otel", "broker/source", "broker/status", "tools", "client", "console", "cmd/weir/doctor", "cmd/weir/short", "controller", "controller/raft", "coordinator/group", "coordinator/txn", "proxy", "proxy/apis", "proxy/replay", "security/connect", "sim", "proxy/filter", "proxy/filter/access", "proxy/filter/chaos", "proxy/filter/emulate", "proxy/filter/encrypt", "proxy/filter/mask", "proxy/filter/policy", "proxy/filter/readonly", "proxy/filter/schemas", "proxy/filter/shadow", "proxy/filter/tenant", "registry/store", "rest/v3", "rest/consumer"},
+		[]string{"cmd/weir/clusteracl", "broker/fixtures", "protocol", "protocol/response", "broker/api", "broker", "broker/server", "broker/follow", "broker/peer", "broker/forward", "broker/liveness", "broker/quorum", "broker/registration", "broker/coordinators", "broker/interbroker", "broker/otel", "broker/source", "broker/status", "tools", "client", "console", "doctor", "cmd/weir/short", "controller", "controller/raft", "coordinator/group", "coordinator/txn", "proxy", "proxy/apis", "proxy/replay", "security/connect", "sim", "proxy/filter", "proxy/filter/access", "proxy/filter/chaos", "proxy/filter/emulate", "proxy/filter/encrypt", "proxy/filter/mask", "proxy/filter/policy", "proxy/filter/readonly", "proxy/filter/schemas", "proxy/filter/shadow", "proxy/filter/tenant", "registry/store", "rest/v3", "rest/consumer"},
 		"handlers decode Kafka's messages; logs and partitions only see record batches",
 	},
 	"github.com/twmb/franz-go/pkg/kadm": {
@@ -24,7 +24,7 @@ var mayUse = map[string]rule{
 		"only Kafka's command-line tools are Kafka clients",
 	},
 	"github.com/twmb/franz-go/pkg/kversion": {
-		[]string{"client", "cmd/weir/doctor"},
+		[]string{"client", "doctor"},
 		"only the doctor compares the APIs of releases, and only the client limits a version",
 	},
 	"github.com/dlclark/regexp2/v2": {

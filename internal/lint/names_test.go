@@ -41,7 +41,7 @@ var manyLetters = map[string]int{
 	"broker/telemetry":           3,
 	"broker/tier":                2,
 	"client":                     7,
-	"cmd/weir/doctor":            2,
+	"doctor":                     2,
 	"cmd/weir/short":             4,
 	"config":                     1,
 	"console":                    16,
@@ -189,6 +189,33 @@ func TestNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	report(t, newProblems(namesProblems(tr, info), manyLetters))
+}
+
+// The exemptions together stay as few as in the code of comparable projects.
+func TestShareOfManyLetters(t *testing.T) {
+	const maxPercent = 1.5
+	info, err := checkTypes()
+	if err != nil {
+		t.Fatal(err)
+	}
+	all, over := 0, 0
+	for _, f := range repository(t).files {
+		for _, declared := range f.ast.Decls {
+			fn, ok := declared.(*ast.FuncDecl)
+			if !ok || f.test() || f.generated() {
+				continue
+			}
+			all++
+			if strings.Contains(describeLetters(fn, info), "names of one letter") {
+				over++
+			}
+		}
+	}
+	percent := 100 * float64(over) / float64(all)
+	t.Logf("%d of %d functions have more than %d names of one letter", over, all, maxLetters)
+	if percent > maxPercent {
+		t.Errorf("these are %.1f %%, the limit is %.1f %%", percent, maxPercent)
+	}
 }
 
 func TestNamesCanFail(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"go/ast"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -15,6 +16,8 @@ const (
 	// maxMethods counts the methods of a type, and the functions of its package that have the type
 	// as their first parameter.
 	maxMethods = 45
+	// maxCommand counts the lines below cmd, without tests. The work is done in other folders.
+	maxCommand = 12_000
 )
 
 // exempt maps what is over its limit to its exact size. Nothing is, and that should stay so: an
@@ -25,7 +28,7 @@ var handlerFile = regexp.MustCompile(`^broker/api/([0-9]{2})_([a-z0-9_]+)\.go$`)
 
 // size is the size of a file, function or type, with its limit.
 type size struct {
-	key       string // "file path", "func path name" or "type dir name"
+	key       string // "file path", "func path name", "type dir name" or "folder cmd"
 	n, limit  int
 	unit, how string
 }
@@ -34,6 +37,7 @@ type size struct {
 func sizes(t *tree) []size {
 	var out []size
 	methods := map[string]int{}
+	command := size{key: "folder cmd", limit: maxCommand, unit: "lines", how: "move what is no command to the top level"}
 	promised := string(t.texts["docs/api/library.txt"])
 	for _, f := range t.files {
 		if f.generated() {
@@ -46,6 +50,9 @@ func sizes(t *tree) []size {
 		out = append(out, size{"file " + f.path, f.lines(), limit, "lines", how})
 		if f.test() {
 			continue
+		}
+		if strings.HasPrefix(f.path, "cmd/") {
+			command.n += f.lines()
 		}
 		for _, d := range f.ast.Decls {
 			fn, ok := d.(*ast.FuncDecl)
@@ -68,7 +75,7 @@ func sizes(t *tree) []size {
 	for key, n := range methods {
 		out = append(out, size{key, n, maxMethods, "methods", "split it by subject into several types"})
 	}
-	return out
+	return append(out, command)
 }
 
 // receiver returns the name of the type that fn is a method of, or "" if fn is a function.
@@ -179,4 +186,12 @@ func TestSizesCanFail(t *testing.T) {
 	m["func wal/func.go fits"] = 90
 	m["func wal/gone.go f"] = 90
 	wantProblem(t, sizeProblems(tr, m), "within the limit of 70", "it is exempt but does not exist")
+}
+
+func TestSizeOfCommandCanFail(t *testing.T) {
+	var files []string
+	for i := range 21 {
+		files = append(files, fmt.Sprintf("cmd/weir/f%d.go", i), "package main\n"+strings.Repeat("\n", 599))
+	}
+	wantProblem(t, sizeProblems(tiny(t, files...), nil), "folder cmd: 12600 lines, the limit is 12000")
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"weir/client"
-	"weir/cmd/weir/doctor"
+	"weir/doctor"
 )
 
 const (
