@@ -75,7 +75,7 @@ func parseRevocationLists(data []byte) (revocationLists, error) {
 	}
 	var all revocationLists
 	for _, der := range encoded {
-		list, err := x509.ParseRevocationList(der)
+		list, err := parseRevocationList(der)
 		if err != nil {
 			return nil, err
 		}
@@ -89,6 +89,29 @@ func parseRevocationLists(data []byte) (revocationLists, error) {
 		all = append(all, l)
 	}
 	return all, nil
+}
+
+// parseRevocationList also reads version 1, which x509 refuses. The command openssl ca writes that
+// version unless its configuration has crlnumber. Such a list lacks only the field for the version.
+func parseRevocationList(der []byte) (*x509.RevocationList, error) {
+	var parts struct{ Signed, Algorithm, Signature asn1.RawValue }
+	_, err := asn1.Unmarshal(der, &parts)
+	if err != nil || bytes.HasPrefix(parts.Signed.Bytes, []byte{asn1.TagInteger}) {
+		return x509.ParseRevocationList(der)
+	}
+	signed := parts.Signed.FullBytes
+	version2 := []byte{asn1.TagInteger, 1, 1}
+	parts.Signed.Bytes = append(version2, parts.Signed.Bytes...)
+	parts.Signed.FullBytes = nil
+	if der, err = asn1.Marshal(parts); err != nil {
+		return nil, err
+	}
+	list, err := x509.ParseRevocationList(der)
+	if err != nil {
+		return nil, err
+	}
+	list.RawTBSRevocationList = signed
+	return list, nil
 }
 
 // checkWhole returns an error if a list has only the changes since another one, or not all kinds of

@@ -1,7 +1,9 @@
 package security
 
 import (
+	"crypto/x509"
 	"encoding/pem"
+	"math/big"
 	"os"
 	"path/filepath"
 	"slices"
@@ -89,6 +91,29 @@ func TestRevocationLists(t *testing.T) {
 	} {
 		if _, err := LoadTLS(f); err == nil {
 			t.Errorf("accepted: %+v", f)
+		}
+	}
+}
+
+// The file has an authority, and its list of version 1 from OpenSSL 3.0, which revokes number 3.
+func TestRevocationListOfVersion1(t *testing.T) {
+	text, err := os.ReadFile("testdata/revoked-v1.pem")
+	if err != nil {
+		t.Fatal(err)
+	}
+	block, _ := pem.Decode(text)
+	authority, err := x509.ParseCertificate(block.Bytes)
+	if err != nil {
+		t.Fatal(err)
+	}
+	lists, err := parseRevocationLists(text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for number, isRevoked := range map[int64]bool{2: false, 3: true} {
+		shown := &x509.Certificate{SerialNumber: big.NewInt(number)}
+		if err := lists.checkCertificate(shown, authority, authority.NotBefore); (err != nil) != isRevoked {
+			t.Errorf("number %d: error %v", number, err)
 		}
 	}
 }
