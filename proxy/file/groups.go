@@ -74,7 +74,9 @@ func (d *decoder) decodeUsers(n *yaml.Node, to *filter.Users) {
 	var listed []string
 	d.decode(n, reflect.ValueOf(&listed).Elem())
 	for _, user := range listed {
-		d.ruleUsers = append(d.ruleUsers, namedUser{user, n.Line})
+		if user != "*" { // it holds for unknown users too
+			d.ruleUsers = append(d.ruleUsers, namedUser{user, n.Line})
+		}
 		name, isGroup := strings.CutPrefix(user, filter.GroupPrefix)
 		if !isGroup {
 			*to = append(*to, user)

@@ -57,6 +57,7 @@ func TestUserHints(t *testing.T) {
 	for text, want := range map[string]string{
 		"name: a":                                "",
 		"filters: [{read-only: {clients: [x]}}]": "",
+		"filters: [{read-only: {users: ['*']}}]": "",
 		"name: a" + rule:                         "log in at the brokers with GSSAPI",
 		"mode: single" + rule:                    "all clients are unknown",
 		"sasl: {users: [{name: ann, password: secret}]}" + rule:                                                                  "",
