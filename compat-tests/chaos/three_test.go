@@ -40,7 +40,13 @@ func runThree(t *testing.T, every time.Duration, edits map[string][]compat.Edit)
 	if tests == "" {
 		tests = strings.Join(compat.SuiteTests(t, false), "|")
 	}
-	c := compat.StartCluster(t, compat.ClusterConfig{Brokers: 3, Settings: quick()})
+	settings := quick()
+	if every == 0 {
+		// The unchanged tests fail if a record is read twice. With short sessions, that happens when
+		// a busy machine delays the heartbeats of a member.
+		settings = append(settings, "group.consumer.session.timeout.ms=45000")
+	}
+	c := compat.StartCluster(t, compat.ClusterConfig{Brokers: 3, Settings: settings})
 	r := runKilled(t, c, every, c.Seeds(), suite, tests, number(t, envRecords, 100_000))
 	for _, b := range c {
 		keepLog(t, b)
