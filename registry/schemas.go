@@ -17,6 +17,15 @@ const maxSchemas = 1000
 // the prefix, they are those of the default context.
 func (s *server) listSchemas(q *request) (any, error) {
 	prefix := q.qualify(q.URL.Query().Get("subjectPrefix"))
+	filter := versionFilter{
+		selection:  q.selection(),
+		latestOnly: q.flag("latestOnly"),
+		ruleType:   q.URL.Query().Get("ruleType"),
+	}
+	offset, err := q.number("offset", 0)
+	if err != nil {
+		return nil, err
+	}
 	var found []*state.Version
 	var aliases map[string][]string
 	s.Store.Read(func(all *state.State) {
@@ -24,25 +33,15 @@ func (s *server) listSchemas(q *request) (any, error) {
 			aliases = all.Aliases(prefix)
 		}
 		for _, name := range all.Subjects(state.WithDeleted) {
-			if !state.MatchSubject(name, prefix) && aliases[name] == nil || !q.may(acl.Read, name) {
-				continue
+			if len(found)-maxSchemas >= max(offset, 0) {
+				break
 			}
-			versions, err := all.Versions(name, q.selection())
-			if err != nil || len(versions) == 0 {
-				continue
+			if (state.MatchSubject(name, prefix) || aliases[name] != nil) && q.may(acl.Read, name) {
+				found = append(found, filter.listVersions(all, name)...)
 			}
-			if q.flag("latestOnly") {
-				versions = versions[len(versions)-1:]
-			}
-			if kind := q.URL.Query().Get("ruleType"); kind != "" {
-				versions = slices.DeleteFunc(versions, func(v *state.Version) bool {
-					return !v.RuleSet.HasType(kind)
-				})
-			}
-			found = append(found, versions...)
 		}
 	})
-	found, err := page(q, found)
+	found, err = page(q, found)
 	if err != nil {
 		return nil, err
 	}
@@ -53,6 +52,29 @@ func (s *server) listSchemas(q *request) (any, error) {
 		shown = append(shown, version)
 	}
 	return shown, nil
+}
+
+// versionFilter says which versions of each subject a list of schemas has.
+type versionFilter struct {
+	selection  state.Selection
+	latestOnly bool
+	ruleType   string // empty for versions with any rules, or without rules
+}
+
+func (f versionFilter) listVersions(all *state.State, subject string) []*state.Version {
+	versions, err := all.Versions(subject, f.selection)
+	if err != nil || len(versions) == 0 {
+		return nil
+	}
+	if f.latestOnly {
+		versions = versions[len(versions)-1:]
+	}
+	if f.ruleType == "" {
+		return versions
+	}
+	return slices.DeleteFunc(versions, func(v *state.Version) bool {
+		return !v.RuleSet.HasType(f.ruleType)
+	})
 }
 
 // findSchema returns the versions with the id in the path that the user may read.
@@ -118,7 +140,7 @@ func (s *server) showSchema(q *request, v *state.Version) (any, error) {
 		return nil, err
 	}
 	return shownSchema{
-		Type: v.Type, Text: shown, References: v.References, Metadata: v.Metadata,
+		Type: v.Type, Text: shown, References: q.showReferences(v), Metadata: v.Metadata,
 		RuleSet: v.RuleSet, Tags: tags, HighestID: highest, GUID: q.showGUID(v),
 	}, nil
 }

@@ -108,12 +108,26 @@ func (q *request) showVersion(v *state.Version, text string) shownVersion {
 	}
 }
 
+// showReferences returns the references of a version. With referenceFormat=qualified, each subject
+// has the name of its context, as in Confluent's version 8.
+func (q *request) showReferences(v *state.Version) []state.Reference {
+	if q.URL.Query().Get("referenceFormat") != "qualified" {
+		return v.References
+	}
+	qualified := slices.Clone(v.References)
+	for i, r := range qualified {
+		qualified[i].Subject = state.QualifyLike(r.Subject, v.Subject)
+	}
+	return qualified
+}
+
 func (s *server) getVersion(q *request) (any, error) {
 	v, text, err := s.findVersion(q)
 	if err != nil {
 		return nil, err
 	}
 	shown := q.showVersion(v, text)
+	shown.References = q.showReferences(v)
 	if names := q.URL.Query()["findTags"]; len(names) > 0 {
 		s.Store.Read(func(all *state.State) { shown.Tags, err = state.Tagging{State: all}.List(v, names) })
 	}

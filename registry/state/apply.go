@@ -143,18 +143,6 @@ func (s *State) applyDeletion(kind string, value []byte) error {
 	return nil
 }
 
-// removeDeleted removes the deleted versions of a subject, a context or the whole registry.
-func (s *State) removeDeleted(owner string) {
-	for _, name := range s.Subjects(WithDeleted) {
-		if !belongsTo(name, owner) {
-			continue
-		}
-		for _, v := range OnlyDeleted.filter(s.subjects[name]) {
-			s.removeVersion(name, v.Number)
-		}
-	}
-}
-
 // newRecord encodes a record. A nil value removes what the key names.
 func newRecord(k key, value any) Record {
 	r := Record{Key: encode(k)}

@@ -11,7 +11,7 @@ import (
 // Explain returns why a schema does not fit the earlier versions of its subject, at the level that
 // the settings ask for. It returns nothing if the schema fits.
 func (s *State) Explain(v Version, normalize bool, earlier []*Version) ([]string, error) {
-	v.Subject = CleanSubject(v.Subject)
+	v.Subject = s.ResolveAlias(v.Subject)
 	if err := s.checkReferences(&v); err != nil {
 		return nil, err
 	}

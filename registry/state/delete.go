@@ -5,6 +5,7 @@ package state
 func (s *State) DeleteVersion(
 	subject string, number int32, permanent bool,
 ) (int32, []Record, error) {
+	subject = s.ResolveAlias(subject)
 	v, err := s.FindVersion(subject, number, WithDeleted)
 	switch {
 	case err != nil:
@@ -37,7 +38,7 @@ func (s *State) DeleteVersion(
 
 // DeleteSubject returns the records that delete all versions of a subject, and their numbers.
 func (s *State) DeleteSubject(subject string, permanent bool) ([]int32, []Record, error) {
-	subject = CleanSubject(subject)
+	subject = s.ResolveAlias(subject)
 	all, err := s.Versions(subject, WithDeleted)
 	if err != nil {
 		return nil, nil, err

@@ -87,10 +87,11 @@ func (x *index) removeVersion(subject string, number int32) {
 	} else {
 		x.subjects[subject] = slices.Delete(versions, position, position+1)
 	}
-	removeFrom(x.guids, v.GUID(), v)
+	isRemoved := func(other *Version) bool { return other == v }
+	removeFrom(x.guids, v.GUID(), isRemoved)
 	name, _ := splitSubject(subject)
 	c := x.contexts[name]
-	removeFrom(c.versions, v.ID, v)
+	removeFrom(c.versions, v.ID, isRemoved)
 	if len(c.versions[v.ID]) > 0 {
 		return
 	}
@@ -99,9 +100,37 @@ func (x *index) removeVersion(subject string, number int32) {
 	}
 }
 
-// removeFrom removes a version from the list with a key.
-func removeFrom[Key comparable](lists map[Key][]*Version, key Key, v *Version) {
-	rest := slices.DeleteFunc(lists[key], func(other *Version) bool { return other == v })
+// removeDeleted removes the deleted versions of a subject, a context or the whole registry.
+func (x *index) removeDeleted(owner string) {
+	owner = CleanSubject(owner)
+	if NameInContext(owner) != "" {
+		for _, v := range OnlyDeleted.filter(x.subjects[owner]) {
+			x.removeVersion(owner, v.Number)
+		}
+		return
+	}
+	// Thousands of subjects can share a schema, so each list is searched only once.
+	isRemoved := func(v *Version) bool { return v.Deleted && belongsTo(v.Subject, owner) }
+	for name := range x.subjects {
+		removeFrom(x.subjects, name, isRemoved)
+	}
+	for guid := range x.guids {
+		removeFrom(x.guids, guid, isRemoved)
+	}
+	for _, c := range x.contexts {
+		for id := range c.versions {
+			removeFrom(c.versions, id, isRemoved)
+		}
+		maps.DeleteFunc(c.ids, func(_ content, id int32) bool { return len(c.versions[id]) == 0 })
+	}
+	if x.Identities != nil {
+		x.Identities.Clear()
+	}
+}
+
+// removeFrom removes versions from the list with a key.
+func removeFrom[Key comparable](lists map[Key][]*Version, key Key, isRemoved func(*Version) bool) {
+	rest := slices.DeleteFunc(lists[key], isRemoved)
 	lists[key] = rest
 	if len(rest) == 0 {
 		delete(lists, key)

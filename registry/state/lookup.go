@@ -87,6 +87,9 @@ func (s *State) FindAnywhere(
 // subject with the same name in another context then counts first, and any schema of the default
 // context second. In the other contexts, the subject itself must have the schema.
 func (s *State) FindID(id int32, subject string) ([]*Version, error) {
+	if NameInContext(subject) != "" {
+		subject = s.ResolveAlias(subject)
+	}
 	name, bare := splitSubject(subject)
 	if bare != "" {
 		names := []string{name}
