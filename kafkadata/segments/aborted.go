@@ -51,6 +51,17 @@ func (p *Part) findAborted(from, limit int64) ([]record.AbortedTxn, error) {
 	return p.aborted.find(from, limit), nil
 }
 
+// IndexedTo returns the offset below which Kafka's index files have all markers of aborted
+// transactions. Kafka writes a marker before its entry, so a kill can leave the entry out.
+func (p *Part) IndexedTo() int64 {
+	for _, s := range p.segments {
+		if len(s.aborted) > 0 {
+			return s.base
+		}
+	}
+	return p.end
+}
+
 // loadAborted returns all aborted transactions. They are in Kafka's index files, and otherwise in
 // the markers of the log.
 func (p *Part) loadAborted() ([]record.AbortedTxn, error) {
@@ -59,6 +70,9 @@ func (p *Part) loadAborted() ([]record.AbortedTxn, error) {
 		switch {
 		case s.isChecked:
 			all = append(all, s.aborted...)
+		case p.replays && p.indexed < p.end && s.base >= p.indexed:
+			rest, err := p.scanAbortedFrom(s.base)
+			return append(all, rest...), err
 		case !s.hasIndex: // index files were lost, perhaps also that of aborted transactions
 			return p.scanAborted()
 		case s.hasAborted:
@@ -93,9 +107,26 @@ func parseAborted(data []byte) (all []record.AbortedTxn, ok bool) {
 }
 
 // scanAborted finds the aborted transactions in the markers of the log.
-func (p *Part) scanAborted() (all []record.AbortedTxn, err error) {
-	state := partition.PastStateOf(nil)
-	err = p.eachBatch(0, func(b record.Batch) bool {
+func (p *Part) scanAborted() ([]record.AbortedTxn, error) {
+	return p.findMarkers(partition.PastStateOf(nil), 0)
+}
+
+// scanAbortedFrom is like scanAborted, for the markers from the beginning of a segment on.
+func (p *Part) scanAbortedFrom(base int64) ([]record.AbortedTxn, error) {
+	state, err := p.stateBefore(base)
+	if err != nil {
+		return nil, err
+	}
+	return p.findMarkers(state, base)
+}
+
+// findMarkers returns the transactions that were aborted from an offset on. state is that before
+// the offset.
+func (p *Part) findMarkers(state *partition.PastState, from int64) (all []record.AbortedTxn, err error) {
+	err = p.eachBatch(from, func(b record.Batch) bool {
+		if b.BaseOffset() >= p.end {
+			return false
+		}
 		if txn, isAborted := state.AddBatch(b); isAborted {
 			all = append(all, txn)
 		}

@@ -25,6 +25,8 @@ type Options struct {
 	// Replay says that there can be producers which no snapshot of Kafka has, because Kafka was
 	// killed, or because the partition ends earlier than for Kafka.
 	Replay bool
+	// Indexed is what IndexedTo has returned when the end was found. It counts only with Replay.
+	Indexed int64
 	// Delete remembers that the records below an offset were deleted, for the next start. Part
 	// calls it before it moves its start. If Delete is nil, the records come back.
 	Delete func(offset int64) error
@@ -37,8 +39,9 @@ type Part struct {
 	fs     vfs.FS
 	dir    string
 	delete func(offset int64) error
-	// replays is Options.Replay.
+	// replays and indexed are Options.Replay and Options.Indexed.
 	replays bool
+	indexed int64
 
 	segments []*segment // in order
 	start    atomic.Int64
@@ -64,7 +67,7 @@ type resume struct {
 // Open opens the folder of a partition. After a clean stop, it opens no segment. It may be called
 // for many partitions at the same time. The error names the file that Kafka would not read either.
 func Open(fs vfs.FS, dir string, o Options) (*Part, error) {
-	p := &Part{fs: fs, dir: dir, delete: o.Delete, replays: o.Replay}
+	p := &Part{fs: fs, dir: dir, delete: o.Delete, replays: o.Replay, indexed: o.Indexed}
 	hasEpochs, err := p.listFolder()
 	if err != nil {
 		return nil, err

@@ -243,3 +243,29 @@ func TestStateAtEnd(t *testing.T) {
 		}
 	}
 }
+
+// After a kill, Kafka's index may lack aborted transactions. Consumers get none of their records,
+// also if the end is known from an earlier start.
+func TestAbortedAfterKill(t *testing.T) {
+	data := filepath.Join(kafkadatatest.Unpack(t, kafkadatatest.Kafka44Stopped), "data")
+	want := consume(t, openSample(t, data, "transfers", 0), 5000)
+	dir := filepath.Join(data, "transfers-0")
+	indexes, err := filepath.Glob(filepath.Join(dir, "*"+abortedSuffix))
+	if err != nil || len(indexes) == 0 {
+		t.Fatal(indexes, err)
+	}
+	for _, path := range indexes {
+		if err := os.Truncate(path, 0); err != nil {
+			t.Fatal(err)
+		}
+	}
+	first, err := Open(vfs.OS, dir, Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	later, err := Open(vfs.OS, dir, Options{Flushed: first.End(), Clean: true, Replay: true, Indexed: first.IndexedTo()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	compare(t, consume(t, later, 5000), want)
+}
