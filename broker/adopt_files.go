@@ -1,8 +1,11 @@
 package broker
 
 import (
+	"context"
 	"errors"
 	"fmt"
+
+	"weir/broker/replica"
 )
 
 // AdoptKafka ends the time in which a broker has the data of Apache Kafka beside its own: it
@@ -12,22 +15,21 @@ func (c Config) AdoptKafka(confirm func(dirs []string, bytes int64) bool) (err e
 	c.setDefaults()
 	b := newBroker(c)
 	defer func() { err = errors.Join(err, b.stop()) }()
-	if err := b.readDirs(); err != nil {
+	img, err := openStored(context.Background(), b)
+	if err != nil {
 		return err
 	}
-	if b.kafka == nil || !b.dirs.HasMetadata() {
+	if b.kafka == nil {
 		return fmt.Errorf("%s has no data of Apache Kafka that a broker has continued: name its directory "+
 			"with --set log.dirs=", b.settings.LogDirs()[0])
 	}
-	if err := b.openReplicas(); err != nil { // this locks the directories
-		return fmt.Errorf("stop the broker first: %w", err)
-	}
-	if err := b.kafka.Open(); err != nil {
+	logs, err := replica.StoredIn(b.replicas, img)
+	if err != nil {
 		return err
 	}
 	left, err := b.kafka.FindLeftover()
 	if err != nil || !confirm(left.Dirs, left.Bytes) {
 		return err
 	}
-	return left.Remove()
+	return left.Remove(logs)
 }

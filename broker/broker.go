@@ -82,6 +82,7 @@ type Broker struct {
 	initial        initialState
 	branched       *branched   // nil unless this broker is a branch
 	kafka          *adopt.Data // nil unless this broker continues data of Kafka
+	kafkaReports   brokerReports
 
 	othersOnce sync.Once   // see startClusterParts
 	outdated   atomic.Bool // see setOutdated
@@ -148,7 +149,9 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 func startInCluster(unlimited context.Context, b *Broker) error {
 	ctx, cancel := limitRegistration(unlimited, b)
 	defer func() { cancel() }()
+	stopReports := reportKafkaData(ctx, b)
 	founding, err := b.findCluster(ctx)
+	stopReports()
 	if err != nil {
 		return err
 	}

@@ -89,6 +89,10 @@ func openStored(ctx context.Context, b *Broker) (*controller.Image, error) {
 		return nil, err
 	}
 	dir := b.dirs.MetadataDir()
+	if !b.dirs.HasMetadata() && b.kafka != nil {
+		return nil, fmt.Errorf("%s has only data of Apache Kafka: start the broker on it first",
+			b.settings.LogDirs()[0])
+	}
 	if !b.dirs.HasMetadata() {
 		return nil, fmt.Errorf("%s has no data of a broker: name its directory with --set log.dirs=", dir)
 	}
@@ -100,7 +104,9 @@ func openStored(ctx context.Context, b *Broker) (*controller.Image, error) {
 		return nil, fmt.Errorf("%w: stop the broker first", err)
 	}
 	if err == nil && b.kafka != nil {
-		err = b.kafka.Open()
+		if err = b.kafka.CheckComplete(); err == nil {
+			err = b.kafka.Open()
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -174,7 +180,7 @@ func (x *exporter) findJobs() (jobs []exportJob) {
 				continue
 			}
 			id := partition.ID{Topic: topic.ID, Partition: int32(n)}
-			x.total.Add(x.stored.Size(topic.Name, id))
+			x.total.Add(x.stored.Size(topic.Name, id) + x.broker.kafka.Size(id))
 			jobs = append(jobs, exportJob{topic, id})
 		}
 	}

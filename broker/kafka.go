@@ -43,6 +43,7 @@ func (x dataDirs) kafkaConfig() adopt.Config {
 		MetadataDir: b.dirs.MetadataDir(),
 		HasMetadata: b.dirs.HasMetadata(),
 		HasOthers:   len(b.seeds()) > 0,
+		KeepsOwn:    b.listeners == nil, // weir export and weir adopt do not listen
 		NodeID:      b.dirs.Settings().NodeID(),
 		FS:          b.cfg.FS,
 		NewID:       b.cfg.newUUID,
@@ -54,7 +55,8 @@ func (x dataDirs) kafkaConfig() adopt.Config {
 // openKafka prepares to continue the data of Kafka, if there is some. The data directories are
 // open.
 func openKafka(ctx context.Context, founding *bootstrap.Founding, b *Broker) error {
-	if founding.How != raft.Never && !b.dirs.HasMetadata() && len(b.seeds()) > 0 {
+	hasOthers := len(b.seeds()) > 0 || b.kafka.HasOthers()
+	if founding.How != raft.Never && !b.dirs.HasMetadata() && hasOthers {
 		if err := agreeOnKafka(ctx, b); err != nil {
 			return err
 		}
@@ -70,7 +72,7 @@ func openKafka(ctx context.Context, founding *bootstrap.Founding, b *Broker) err
 	}
 	switch {
 	case b.dirs.HasMetadata():
-	case len(b.seeds()) == 0:
+	case !hasOthers:
 		if err := b.kafka.FoundAlone(); err != nil {
 			return err
 		}

@@ -19,6 +19,8 @@ import (
 // kafkaQuestion is the question of a calls.KafkaData. The answer is an adopt.Report.
 type kafkaQuestion struct {
 	Metadata bool `json:"metadata"` // whether the answer has Kafka's metadata, too
+	// Own is what the caller has, if it is no controller. The controllers do not know its address.
+	Own *adopt.Report `json:"own,omitempty"`
 }
 
 // kafkaHandlers answers other nodes that found a cluster, and need to know whether this node has
@@ -35,7 +37,11 @@ func (x dataDirs) kafkaHandlers() map[calls.Kind]calls.Handler {
 				return nil, err
 			}
 			answer := *report
-			if q.Metadata {
+			switch {
+			case q.Own != nil:
+				b.kafkaReports.addReport(q.Own)
+				answer = adopt.Report{Node: report.Node}
+			case q.Metadata:
 				answer = adopt.Report{Node: report.Node, Metadata: metadata}
 			}
 			text, err := json.Marshal(&answer)
@@ -51,6 +57,9 @@ type agreement struct {
 	own     *adopt.Report
 	answers map[string]*adopt.Report // by address
 	errs    map[string]error
+	// absent are the brokers that had not reported when there were so many reports.
+	absent  adopt.MissingBrokers
+	reports int
 }
 
 const (
@@ -78,19 +87,24 @@ func agreeOnKafka(ctx context.Context, b *Broker) error {
 		}
 		if now := b.cfg.Now(); now.Sub(noted) > agreementNote {
 			noted = now
-			b.log.Info("waiting for the other nodes before the cluster is founded", "missing", x.missing())
+			b.log.Info("waiting for the other nodes before the cluster is founded", "missing", x.missing(),
+				"hint", x.hint())
 		}
 		select {
 		case <-time.After(agreementPause):
 		case <-ctx.Done():
-			hint := ""
-			if x.own.HasData() {
-				hint = "; this node has data of Apache Kafka, and waits for the data of the others. If that of a " +
-					"node is lost, start with kafka.data.lost=ID"
-			}
-			return fmt.Errorf("no answer from %s%s: %w", x.missing(), hint, context.Cause(ctx))
+			return fmt.Errorf("no answer from %s; %s: %w", x.missing(), x.hint(), context.Cause(ctx))
 		}
 	}
+}
+
+// hint says what ends the wait.
+func (x *agreement) hint() string {
+	if !x.own.HasData() && x.absent == nil {
+		return "start the other nodes"
+	}
+	return "the cluster has data of Apache Kafka, and waits for that of all nodes. If the data of a node " +
+		"is lost, start with kafka.data.lost=ID"
 }
 
 // askNodes asks the nodes that have not answered yet.
@@ -120,6 +134,9 @@ func (x *agreement) missing() string {
 		all = append(all, fmt.Sprintf("%s (%v)", address, err))
 	}
 	slices.Sort(all)
+	if x.absent != nil {
+		all = append(all, x.absent.Error())
+	}
 	return strings.Join(all, ", ")
 }
 
@@ -140,24 +157,43 @@ func (x *agreement) decide(ctx context.Context, seeds []string) (done bool, err 
 		}
 	}
 	hasData := slices.ContainsFunc(all, func(r *adopt.Report) bool { return r.HasData() })
+	hasFounding := slices.ContainsFunc(all, func(r *adopt.Report) bool { return len(r.Founding) > 0 })
 	switch {
-	case len(members) > 0:
+	// A node with metadata and the first records was interrupted after it had founded the cluster.
+	case len(members) > 0 && (2*len(members) > len(seeds)+1 || !hasFounding):
 		return x.joinMembers(members, seeds)
 	case !hasData:
 		return 2*(len(all)+x.countDenials()) > len(seeds)+1, nil
 	case x.isWaiting(seeds, lost):
 		return false, nil
 	}
+	return x.found(ctx, all)
+}
+
+// found prepares the founding, and returns true unless a broker with replicas has not reported yet.
+func (x *agreement) found(ctx context.Context, controllers []*adopt.Report) (done bool, err error) {
+	all := slices.Concat(controllers, x.b.kafkaReports.listReports())
+	if x.absent != nil && len(all) == x.reports {
+		return false, nil
+	}
+	x.reports = len(all)
 	cluster, err := checkReports(all)
 	if err != nil {
 		return false, err
 	}
-	metadata, err := x.readMetadata(ctx, adopt.Latest(all))
+	metadata, err := x.readMetadata(ctx, adopt.Latest(controllers))
 	if err != nil {
 		return false, err
 	}
-	x.b.kafka, err = adopt.FoundTogether(x.b.kafka, x.config, all, metadata)
-	if err == nil && x.b.clusterID != cluster {
+	data, err := adopt.FoundTogether(x.b.kafka, x.config, all, metadata)
+	if errors.As(err, &x.absent) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	x.b.kafka = data
+	if x.b.clusterID != cluster {
 		err = useCluster(cluster, x.b)
 	}
 	return true, err

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -32,11 +33,13 @@ type Config struct {
 	HasMetadata bool
 	// HasOthers reports whether the settings name other nodes.
 	HasOthers bool
-	NodeID    int32
-	FS        vfs.FS
-	NewID     func() protocol.UUID
-	Now       func() time.Time
-	Log       *slog.Logger
+	// KeepsOwn is set for commands that must not remove Weir's data, whatever kafka.data says.
+	KeepsOwn bool
+	NodeID   int32
+	FS       vfs.FS
+	NewID    func() protocol.UUID
+	Now      func() time.Time
+	Log      *slog.Logger
 }
 
 // Data is the data of Kafka that a broker continues.
@@ -76,10 +79,30 @@ func Find(c Config) (d *Data, startOver bool, err error) {
 	case n != nil && c.HasMetadata:
 		startOver, err = d.checkAgain()
 		return d, startOver, err
-	case len(c.Dirs) == 0 || c.HasMetadata:
+	case len(c.Dirs) == 0:
 		return nil, false, nil
+	case c.HasMetadata:
+		return nil, false, refuseUnrelated(&c)
 	}
 	return d, false, d.read()
+}
+
+// refuseUnrelated returns an error if Kafka has partitions beside data of Weir that does not
+// continue them. Clients would miss their records.
+func refuseUnrelated(c *Config) error {
+	for _, k := range c.Dirs {
+		if len(k.Partitions) == 0 {
+			continue
+		}
+		if c.Settings.String("kafka.data") == choiceKeep {
+			c.Log.Warn("Weir goes on with its own data, and ignores Apache Kafka's", "ignored", k.Directory.Path)
+			continue
+		}
+		return fmt.Errorf("%s has partitions of Apache Kafka, and %s has data of Weir that does not continue "+
+			"them: start with --kafka-data=keep to go on with Weir's data, or move Weir's data away to "+
+			"continue Kafka's", k.Directory.Path, c.MetadataDir)
+	}
+	return nil
 }
 
 // read reads everything that the first start needs.
@@ -87,20 +110,38 @@ func (d *Data) read() error {
 	if err := d.readImage(); err != nil {
 		return err
 	}
+	// The settings of a single controller do not name its brokers.
+	s := d.cfg.Settings
+	hasQuorum := s.IsSet("controller.quorum.voters") || s.IsSet("controller.quorum.bootstrap.servers")
+	if !s.HasRole("broker") || hasQuorum && len(d.otherNodes()) > 0 {
+		d.cfg.HasOthers = true
+	}
 	d.note = &note{SinceMs: d.cfg.Now().UnixMilli()}
-	for _, k := range d.cfg.Dirs {
-		d.note.Dirs = append(d.note.Dirs, notedDir{
-			ID:   k.ID.String(),
-			Path: k.Directory.Path,
-			Mark: markOf(d.cfg.FS, &k),
-
-			Killed: !k.CleanlyStopped,
-		})
+	for i := range d.cfg.Dirs {
+		d.note.addDir(d.cfg.FS, &d.cfg.Dirs[i])
 	}
 	if err := d.noteTopics(); err != nil || !d.cfg.HasOthers {
 		return err
 	}
 	return d.measureLogs()
+}
+
+// HasOthers reports whether the cluster has other nodes. It is false if d is nil.
+func (d *Data) HasOthers() bool { return d != nil && d.cfg.HasOthers }
+
+// addDir returns the index of a directory in the note, which gets the directory if it is new.
+func (n *note) addDir(fsys vfs.FS, k *datadir.KafkaDir) int {
+	id := k.ID.String()
+	if i := slices.IndexFunc(n.Dirs, func(x notedDir) bool { return x.ID == id }); i >= 0 {
+		return i
+	}
+	n.Dirs = append(n.Dirs, notedDir{
+		ID:     id,
+		Path:   k.Directory.Path,
+		Mark:   markOf(fsys, k),
+		Killed: !k.CleanlyStopped,
+	})
+	return len(n.Dirs) - 1
 }
 
 // save saves the note.
@@ -142,12 +183,6 @@ func (d *Data) readImage() (err error) {
 			return err
 		}
 	}
-	if !d.cfg.Settings.HasRole("controller") {
-		return fmt.Errorf("%s has partitions of Apache Kafka, and this node is no controller "+
-			"(process.roles): this version continues a cluster only if each of its nodes is a broker and a "+
-			"controller. Name an empty directory, and copy the records from the running Kafka "+
-			"(branch.follow)", d.cfg.Dirs[0].Directory.Path)
-	}
 	return fmt.Errorf("%s has partitions of Apache Kafka, and %s is not there: name its directory in "+
 		"metadata.log.dir", d.cfg.Dirs[0].Directory.Path, metadata.DirName)
 }
@@ -188,9 +223,10 @@ func (d *Data) placeOf(topic string, p *notedPartition) place {
 		folder: filepath.Join(d.note.Dirs[p.Dir].Path, folder),
 		options: segments.Options{
 			Start:   p.Start,
-			Flushed: p.End,
+			Flushed: p.filesEnd(),
 			Clean:   true,
 			Replay:  d.note.Dirs[p.Dir].Killed,
+			Indexed: p.Indexed,
 		},
 	}
 }

@@ -2,9 +2,11 @@ package adopt_test
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -132,4 +134,61 @@ func TestKafkaRuns(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(dir, "__cluster_metadata-9")); err == nil || len(before) != len(checksums(t, dir)) {
 		t.Error("the directory has changed")
 	}
+}
+
+// After keep, consumers get no records that Kafka has written at the offsets of earlier ones.
+func TestKafkaReplacesRecords(t *testing.T) {
+	for name, test := range map[string]struct {
+		change func(t *testing.T, folder string)
+		text   string
+		from   int64 // the first record that Kafka has replaced
+	}{
+		"new topic with the same name": {giveOtherID, "the new topics orders-2", 0},
+		"another leader": {func(t *testing.T, folder string) {
+			must(t, os.WriteFile(filepath.Join(folder, "leader-epoch-checkpoint"), []byte("0\n2\n0 0\n5 420\n"), 0o644))
+		}, "no longer the last records of orders-2-0", 420},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir, want := unpack(t, kafkadatatest.Kafka44Stopped)
+			runKafka(t, dir)
+			inPlace := brokertest.Set("kafka.data.copy", "false")
+			must(t, start(t, dir, inPlace).Close())
+			test.change(t, filepath.Join(dir, "orders-2-0"))
+			edit(t, filepath.Join(dir, "replication-offset-checkpoint"), "orders-2 0 420", "orders-2 0 0")
+			hasParts(t, tryStart(t, "log.dirs="+dir), test.text)
+			want.Records = slices.DeleteFunc(want.Records, func(r kafkadatatest.Record) bool {
+				return r.Topic == "orders-2" && r.Partition == 0 && r.Offset >= test.from
+			})
+			if test.from == 0 {
+				want.Partitions[0].Start = 423
+			}
+			checkRecords(t, start(t, dir, inPlace, brokertest.Set("kafka.data", "keep")), want, "first")
+		})
+	}
+}
+
+// Records in a partition that Kafka has added need a choice, too.
+func TestKafkaAddsPartition(t *testing.T) {
+	t.Parallel()
+	dir, _ := unpack(t, kafkadatatest.Kafka44Stopped)
+	must(t, start(t, dir).Close())
+	must(t, os.CopyFS(filepath.Join(dir, "orders-2-3"), os.DirFS(filepath.Join(dir, "orders-2-0"))))
+	edit(t, filepath.Join(dir, "replication-offset-checkpoint"), "orders-2 0 420", "orders-2 0 0")
+	hasParts(t, tryStart(t, "log.dirs="+dir), "420 new records in 1 partition")
+}
+
+// weir export and weir adopt get the settings of the broker. They never remove its data.
+func TestCommandsKeepOwnData(t *testing.T) {
+	t.Parallel()
+	dir, want := unpack(t, kafkadatatest.Kafka44Stopped)
+	b := start(t, dir)
+	checkRecords(t, b, want, "first")
+	must(t, b.Close())
+	runKafka(t, dir)
+	cfg, _ := configOf(t, dir, "kafka.data=again")
+	_, err := cfg.Export(t.Context(), broker.Export{Directory: t.TempDir()})
+	hasParts(t, fmt.Sprint(err), "--kafka-data=keep")
+	hasParts(t, fmt.Sprint(cfg.AdoptKafka(agree)), "--kafka-data=keep")
+	checkRecords(t, start(t, dir, brokertest.Set("kafka.data", "keep")), want, "first", "second")
 }

@@ -1,6 +1,7 @@
 package adopt_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -28,30 +29,33 @@ import (
 type nodes struct {
 	t      *testing.T
 	quorum string       // the setting that names the controllers
-	at     [4][2]string // the addresses for clients and controllers
-	all    [4]*broker.Broker
+	at     [5][2]string // the addresses for clients and controllers
+	all    [5]*broker.Broker
+	roles  map[int]string // of the nodes that do not have both
 }
 
 func newNodes(t *testing.T) *nodes {
 	x := &nodes{t: t}
 	var voters []string
-	ports := testport.Free(t, 6)
-	for id := 1; id <= 3; id++ {
+	ports := testport.Free(t, 8)
+	for id := 1; id <= 4; id++ {
 		for i := range 2 {
 			x.at[id][i] = "127.0.0.1:" + strconv.Itoa(ports[2*id-2+i])
 		}
 		voters = append(voters, fmt.Sprintf("%d@%s", id, x.at[id][1]))
 	}
-	x.quorum = "controller.quorum.voters=" + strings.Join(voters, ",")
+	x.quorum = "controller.quorum.voters=" + strings.Join(voters[:3], ",")
 	return x
 }
 
 // startNode starts a node on a directory.
 func (x *nodes) startNode(id int, dir string, set ...string) error {
+	roles := cmp.Or(x.roles[id], "broker,controller")
+	listeners := strings.NewReplacer("broker", "PLAINTEXT://"+x.at[id][0], "controller", "CONTROLLER://"+x.at[id][1])
 	source, err := config.FromSets(append([]string{
-		"node.id=" + strconv.Itoa(id), "process.roles=broker,controller", x.quorum,
-		"listeners=PLAINTEXT://" + x.at[id][0] + ",CONTROLLER://" + x.at[id][1], "controller.listener.names=CONTROLLER",
-		"log.dirs=" + dir, "log.cleaner.enable=false",
+		"node.id=" + strconv.Itoa(id), "process.roles=" + roles, x.quorum,
+		"listeners=" + listeners.Replace(roles), "controller.listener.names=CONTROLLER",
+		"log.dirs=" + dir, "log.cleaner.enable=false", "log.retention.ms=-1",
 	}, set...))
 	if err != nil {
 		return err
@@ -78,7 +82,7 @@ func (x *nodes) startNode(id int, dir string, set ...string) error {
 func (x *nodes) start(dirs map[int]string, set ...string) {
 	x.t.Helper()
 	var running sync.WaitGroup
-	errs := make([]error, 4)
+	errs := make([]error, len(x.all))
 	for id, dir := range dirs {
 		running.Go(func() { errs[id] = x.startNode(id, dir, set...) })
 	}
@@ -291,4 +295,77 @@ func TestClusterWithLostNode(t *testing.T) {
 	if after := checksums(t, dir); !maps.Equal(before, after) {
 		t.Error("the files of Kafka have changed")
 	}
+}
+
+// Controllers wait for the brokers that are no controllers, and choose the longest of their logs.
+func TestClusterWithSeparateController(t *testing.T) {
+	if testing.Short() {
+		t.Skip("four nodes")
+	}
+	t.Parallel()
+	dir := kafkadatatest.Unpack(t, kafkadatatest.Kafka44ThreeKilled)
+	want := kafkadatatest.ReadAnswers(t, kafkadatatest.Kafka44ThreeKilled)
+	dirs := map[int]string{}
+	for id := 1; id <= 4; id++ {
+		dirs[id] = filepath.Join(dir, "data"+strconv.Itoa(id))
+	}
+	const folder = "__cluster_metadata-0"
+	must(t, os.CopyFS(filepath.Join(dirs[4], folder), os.DirFS(filepath.Join(dirs[1], folder))))
+	copyOwner(t, dirs[1], dirs[4])
+	edit(t, filepath.Join(dirs[4], "meta.properties"), "node.id=1", "node.id=4")
+	x := newNodes(t)
+	x.quorum = "controller.quorum.voters=4@" + x.at[4][1]
+	x.roles = map[int]string{1: "broker", 2: "broker", 3: "broker", 4: "controller"}
+	x.start(dirs)
+	x.waitInSync(x.all[1], 3)
+	checkTopics(t, x.all[2], want)
+	checkGroups(t, x.all[3], want)
+	checkClusterRecords(t, x.all[1], want, onlyOnThird, "first")
+}
+
+// The only controller names the brokers for which it has waited in vain.
+func TestClusterWithoutBrokers(t *testing.T) {
+	t.Parallel()
+	dir := kafkadatatest.Unpack(t, kafkadatatest.Kafka44ThreeKilled)
+	x := newNodes(t)
+	x.quorum = "controller.quorum.voters=1@" + x.at[1][1]
+	err := x.startNode(1, filepath.Join(dir, "data1"), "initial.broker.registration.timeout.ms=300")
+	hasParts(t, fmt.Sprint(err), "no answer from the nodes 2,3", "kafka.data.lost=")
+}
+
+// A broker does not drop its records because controllers without data have founded a new cluster.
+func TestClusterWithEmptyController(t *testing.T) {
+	t.Parallel()
+	dir := kafkadatatest.Unpack(t, kafkadatatest.Kafka44Stopped)
+	x := newNodes(t)
+	x.quorum = "controller.quorum.voters=4@" + x.at[4][1]
+	x.roles = map[int]string{1: "broker", 4: "controller"}
+	x.start(map[int]string{4: t.TempDir()}, "cluster.id=MkU3OEVBNTcwNTJENDM2Qg")
+	hasParts(t, fmt.Sprint(x.startNode(1, filepath.Join(dir, "data"))), "has none of the topics", "orders-2")
+}
+
+// weir adopt removes Kafka's files on one node after the other, while the cluster runs.
+func TestClusterAdopts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("three brokers")
+	}
+	t.Parallel()
+	dir := kafkadatatest.Unpack(t, kafkadatatest.Kafka44ThreeKilled)
+	want := kafkadatatest.ReadAnswers(t, kafkadatatest.Kafka44ThreeKilled)
+	x := newNodes(t)
+	dirs := map[int]string{1: filepath.Join(dir, "data1"), 2: filepath.Join(dir, "data2"), 3: filepath.Join(dir, "data3")}
+	x.start(dirs)
+	for id := 1; id <= 3; id++ {
+		x.waitInSync(x.all[id], 3)
+		cfg := broker.Config{Settings: settings(t, dirs[id])}
+		for _, topic := range []string{"orders-2", "prices.v1", "transfers"} {
+			awaitCopy(t, x.all[id], topic)
+		}
+		x.stop(id)
+		must(t, cfg.AdoptKafka(func([]string, int64) bool { return true }))
+		x.start(map[int]string{id: dirs[id]})
+	}
+	x.waitInSync(x.all[1], 3)
+	checkGroups(t, x.all[1], want)
+	checkClusterRecords(t, x.all[2], want, onlyOnThird, "first")
 }

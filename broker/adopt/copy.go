@@ -8,6 +8,7 @@ import (
 
 	"weir/broker/older"
 	"weir/broker/older/deletions"
+	"weir/broker/partition"
 	"weir/broker/replica"
 	"weir/controller"
 	"weir/protocol"
@@ -19,6 +20,18 @@ func (p *part) BytesToCopy() int64 {
 	if !p.data.cfg.Settings.Bool("kafka.data.copy") {
 		return 0
 	}
+	return p.size()
+}
+
+// Size returns the size of a partition's files in bytes, or 0 if Weir's log has their records.
+func (d *Data) Size(id partition.ID) int64 {
+	if d == nil || d.parts[id] == nil || d.parts[id].isCopied() {
+		return 0
+	}
+	return d.parts[id].size()
+}
+
+func (p *part) size() int64 {
 	files, err := p.open()
 	if err != nil {
 		return 0

@@ -1,6 +1,7 @@
 package adopt_test
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"slices"
@@ -8,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
 	"weir/broker/brokertest"
@@ -72,15 +73,17 @@ func settings(t *testing.T, dir string) *config.Static {
 // awaitCopy waits until the broker has copied all records of a topic.
 func awaitCopy(t *testing.T, b *broker.Broker, topic string) {
 	t.Helper()
-	admin := kadm.NewClient(connect(t, b))
-	for deadline := time.Now().Add(2 * time.Minute); ; {
-		configs, err := admin.DescribeTopicConfigs(t.Context(), topic)
+	node := connect(t, b).SeedBrokers()[0]
+	q := kmsg.NewPtrDescribeConfigsRequest()
+	q.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}}
+	for deadline := time.Now().Add(2 * time.Minute); ; <-time.After(10 * time.Millisecond) {
+		configs, err := q.RequestWith(t.Context(), node)
 		if err != nil {
 			t.Fatal(err)
 		}
 		values := map[string]string{}
-		for _, c := range configs[0].Configs {
-			values[c.Key] = c.MaybeValue()
+		for _, c := range configs.Resources[0].Configs {
+			values[c.Name] = *cmp.Or(c.Value, new(""))
 		}
 		if values[config.BranchSource] != "" && values[config.BranchRecords] == values[config.BranchRecordsHere] {
 			return

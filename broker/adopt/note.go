@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"weir/broker/partition"
 	"weir/protocol"
@@ -63,6 +64,11 @@ type notedPartition struct {
 	Start  int64                  `json:"start"`
 	End    int64                  `json:"end"`
 	Epochs []partition.EpochStart `json:"epochs,omitempty"`
+	// Indexed is the offset below which Kafka's indexes have all aborted transactions.
+	Indexed int64 `json:"indexed,omitempty"`
+	// Removed is the number of offsets before End whose records Kafka has removed or replaced when
+	// it ran again.
+	Removed int64 `json:"removed,omitempty"`
 	// Open reports whether there were open transactions at End.
 	Open bool `json:"open,omitempty"`
 	// Aborted are the transactions that were open at End and that Weir has aborted. Their markers
@@ -70,10 +76,18 @@ type notedPartition struct {
 	Aborted []record.AbortedTxn `json:"aborted,omitempty"`
 }
 
-// takeRange takes over what was measured.
-func (p *notedPartition) takeRange(from *notedPartition) {
-	p.Start, p.End = from.Start, from.End
-	p.Epochs, p.Open = from.Epochs, from.Open
+// filesEnd returns the offset up to which Kafka's files still have the records of the partition.
+func (p *notedPartition) filesEnd() int64 { return p.End - p.Removed }
+
+// addAborted adds a transaction, and reports whether it was missing.
+func (p *notedPartition) addAborted(t record.AbortedTxn) bool {
+	if slices.ContainsFunc(p.Aborted, func(x record.AbortedTxn) bool {
+		return x.ProducerID == t.ProducerID && x.FirstOffset == t.FirstOffset
+	}) {
+		return false
+	}
+	p.Aborted = append(slices.Clip(p.Aborted), t)
+	return true
 }
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -117,7 +131,8 @@ func (n *note) check(path string) error {
 		t := &n.Topics[i]
 		_, err := protocol.ParseUUID(t.ID)
 		for _, p := range t.Partitions {
-			if p.Dir < 0 || p.Dir >= len(n.Dirs) || p.Index < 0 || p.Start < 0 || p.End < p.Start {
+			if p.Dir < 0 || p.Dir >= len(n.Dirs) || p.Index < 0 || p.Start < 0 || p.End < p.Start ||
+				p.Removed < 0 {
 				err = protocol.ErrMalformed
 			}
 		}

@@ -58,7 +58,7 @@ func (p *part) Read(ctx context.Context, q *older.Range, r *older.Batches) error
 		return older.ErrOffsetOutOfRange
 	}
 	files, err := p.open()
-	if err != nil {
+	if err != nil || q.From >= files.End() { // Kafka may have removed the last records
 		return err
 	}
 	limited := *q
@@ -91,6 +91,9 @@ func (p *part) FindMaxTime(ctx context.Context) (partition.OffsetResult, error) 
 func (p *part) find(
 	search func(older.Part) (partition.OffsetResult, error),
 ) (partition.OffsetResult, error) {
+	if p.isCopied() {
+		return partition.NoRecord, nil // the files may be gone
+	}
 	files, err := p.open()
 	if err != nil {
 		return partition.NoRecord, err
@@ -117,6 +120,9 @@ func (p *part) DeleteTo(offset int64) error {
 
 // EndState implements older.Continued.
 func (p *part) EndState() ([]byte, error) {
+	if p.isCopied() {
+		return nil, nil // the files may be gone
+	}
 	files, err := p.open()
 	if err != nil {
 		return nil, err
@@ -131,6 +137,7 @@ func (p *part) CutTo(offset int64) error {
 	defer d.mu.Unlock()
 	n := p.noted
 	was := *n
+	n.Removed = max(offset-n.filesEnd(), 0)
 	n.End = offset
 	n.Start = min(n.Start, offset)
 	for len(n.Epochs) > 0 && n.Epochs[len(n.Epochs)-1].Start >= offset {
@@ -160,12 +167,8 @@ func (p *part) AddAborted(t record.AbortedTxn) {
 	d := p.data
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if t.FirstOffset >= p.End() || slices.Contains(p.noted.Aborted, t) {
+	if t.FirstOffset >= p.End() || !p.noted.addAborted(t) {
 		return
-	}
-	p.noted.Aborted = append(slices.Clip(p.noted.Aborted), t)
-	if !d.note.Complete {
-		return // it is saved at the end
 	}
 	if err := d.note.save(d.cfg.FS, d.cfg.MetadataDir); err != nil {
 		d.cfg.Log.Warn("could not note an aborted transaction, whose records are in the files of Apache Kafka",

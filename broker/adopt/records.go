@@ -31,27 +31,51 @@ func (d *Data) FoundAlone() error {
 	if err := d.checkAlone(); err != nil {
 		return err
 	}
+	epochs := d.note.lastEpochs()
 	records := d.translate(d.image, func(topic string, rec *controller.PartitionRecord) controller.Record {
-		at := places[directory.Partition{Topic: topic, Index: rec.PartitionID}]
-		return d.ownPartition(rec, d.cfg.Dirs[at.dir].ID)
+		name := directory.Partition{Topic: topic, Index: rec.PartitionID}
+		own := d.ownPartition(rec, d.cfg.Dirs[places[name].dir].ID)
+		// ZooKeeper had the epoch. Clients ignore a leader whose epoch has gone back.
+		own.LeaderEpoch = max(own.LeaderEpoch, epochs[name])
+		return own
 	})
 	d.note.Founding = controller.AppendBatch(nil, 0, records)
 	return nil
 }
 
-// checkAlone returns an error if other nodes have replicas. They can have acknowledged records that
-// this node lacks.
-func (d *Data) checkAlone() error {
+// lastEpochs returns the highest leader epoch in the files of each partition.
+func (n *note) lastEpochs() map[directory.Partition]int32 {
+	epochs := map[directory.Partition]int32{}
+	for i := range n.Topics {
+		for _, p := range n.Topics[i].Partitions {
+			if last := len(p.Epochs) - 1; last >= 0 {
+				epochs[directory.Partition{Topic: n.Topics[i].Name, Index: p.Index}] = p.Epochs[last].Epoch
+			}
+		}
+	}
+	return epochs
+}
+
+// otherNodes returns the other nodes that have replicas in Kafka, and are not lost.
+func (d *Data) otherNodes() map[int32]bool {
 	others := map[int32]bool{}
+	lost := d.cfg.lost()
 	for t := range d.image.Topics() {
 		for _, p := range t.Partitions {
 			for _, id := range p.Replicas {
-				if id != d.cfg.NodeID && !slices.Contains(d.cfg.lost(), id) {
+				if id != d.cfg.NodeID && !slices.Contains(lost, id) {
 					others[id] = true
 				}
 			}
 		}
 	}
+	return others
+}
+
+// checkAlone returns an error if other nodes have replicas. They can have acknowledged records that
+// this node lacks.
+func (d *Data) checkAlone() error {
+	others := d.otherNodes()
 	if len(others) == 0 {
 		return nil
 	}
@@ -104,7 +128,7 @@ func isForeign(topic string) bool {
 
 // ownPartition returns a partition as this broker has it alone. The partition has no leader until
 // the broker has registered, and a new leader has a new epoch.
-func (d *Data) ownPartition(p *controller.PartitionRecord, dir protocol.UUID) controller.Record {
+func (d *Data) ownPartition(p *controller.PartitionRecord, dir protocol.UUID) *controller.PartitionRecord {
 	own := []int32{d.cfg.NodeID}
 	return &controller.PartitionRecord{
 		PartitionID:    p.PartitionID,

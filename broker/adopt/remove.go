@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
+	"weir/broker/replica"
 	"weir/internal/lazyregexp"
 	"weir/kafkadata/directory"
 	"weir/wal/vfs"
@@ -33,12 +35,18 @@ type Leftover struct {
 	data  *Data
 }
 
+// CheckComplete returns an error if Weir does not have the groups and transactions of Kafka yet.
+func (d *Data) CheckComplete() error {
+	if d.note.Complete {
+		return nil
+	}
+	return errors.New("the first start on the data of Apache Kafka was interrupted: start the broker, and " +
+		"stop it again")
+}
+
 // FindLeftover returns the files of Kafka, if Weir has copied everything that clients can read. The
 // broker does not run.
 func (d *Data) FindLeftover() (*Leftover, error) {
-	if !d.note.Complete {
-		return nil, errors.New("the broker has not started on the data of Apache Kafka yet: start it first")
-	}
 	if left := d.notCopied(); len(left) > 0 {
 		return nil, fmt.Errorf("%s have records that Weir has not copied yet (%s): start the broker, and "+
 			"wait until weir topics shows 100%% for all topics", countOf(int64(len(left)), "partition"),
@@ -46,11 +54,21 @@ func (d *Data) FindLeftover() (*Leftover, error) {
 	}
 	x := &Leftover{data: d}
 	for _, dir := range d.note.Dirs {
+		if !d.cfg.namesDir(dir.Path) { // it is not locked, and may be the original of a copy
+			return nil, fmt.Errorf("the files of Apache Kafka were also in %s: name all directories of the broker "+
+				"in log.dirs and metadata.log.dir", dir.Path)
+		}
 		if err := x.addDir(d.cfg.FS, dir.Path); err != nil {
 			return nil, err
 		}
 	}
 	return x, nil
+}
+
+// namesDir reports whether a directory is in the settings.
+func (c *Config) namesDir(path string) bool {
+	return filepath.Clean(c.Settings.MetadataLogDir()) == path ||
+		slices.ContainsFunc(c.Settings.LogDirs(), func(dir string) bool { return filepath.Clean(dir) == path })
 }
 
 // addDir adds the files of Kafka in one of its directories.
@@ -104,8 +122,14 @@ func sizeOf(fsys vfs.FS, path string) (int64, error) {
 }
 
 // Remove removes the files. The data of Weir then stands alone.
-func (x *Leftover) Remove() error {
+func (x *Leftover) Remove(logs *replica.Stored) error {
 	d := x.data
+	// A partition whose records have all expired has its next offset only in the note.
+	for id, p := range d.parts {
+		if err := logs.KeepOffset(id, p.End()); err != nil {
+			return err
+		}
+	}
 	for _, dir := range x.Dirs {
 		err := d.cfg.FS.Remove(filepath.Join(dir, ownerFile))
 		if err == nil {

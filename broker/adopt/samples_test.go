@@ -90,7 +90,7 @@ func checksums(t *testing.T, dir string) map[string][32]byte {
 			return err
 		}
 		if e.IsDir() {
-			if strings.HasPrefix(e.Name(), "__cluster_metadata-9") {
+			if e.Name() == "__cluster_metadata-9" || e.Name() == "__cluster_metadata-10" {
 				return fs.SkipDir
 			}
 			return nil

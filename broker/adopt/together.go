@@ -1,7 +1,6 @@
 package adopt
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 
@@ -20,6 +19,13 @@ func Latest(all []*Report) *Report {
 		}
 	}
 	return latest
+}
+
+// MissingBrokers is the error of FoundTogether if there are no reports of some nodes with replicas.
+type MissingBrokers map[int32]bool
+
+func (m MissingBrokers) Error() string {
+	return nodesOf(m) + " with replicas of Apache Kafka"
 }
 
 // FoundTogether prepares a cluster of several nodes. all has the reports of all nodes that are not
@@ -47,10 +53,7 @@ func FoundTogether(d *Data, c Config, all []*Report, metadata []byte) (*Data, er
 	f := newFounders(all)
 	founding := d.translate(image, f.place)
 	if len(f.unknown) > 0 {
-		return nil, errors.New("the data of Apache Kafka has replicas on " + nodesOf(f.unknown) + ", which " +
-			"the settings do not name as a controller: this version continues a cluster only if each of its " +
-			"nodes is a broker and a controller. If the data of these nodes is lost, start with " +
-			"kafka.data.lost=" + listOf(f.unknown))
+		return nil, MissingBrokers(f.unknown)
 	}
 	if len(f.missing) > 0 {
 		d.cfg.Log.Warn("no node has the files of some partitions, so they begin without records",
@@ -88,12 +91,21 @@ func (d *Data) Leads(img *controller.Image) bool {
 		}
 		for n := range t.Partitions {
 			p := t.Partitions[n]
-			if len(p.ISR) == 1 && p.ISR[0] == d.cfg.NodeID && p.Leader != d.cfg.NodeID {
+			if slices.Equal(inSync(p.ISR, p.ELR, p.LastELR), []int32{d.cfg.NodeID}) && p.Leader != d.cfg.NodeID {
 				return false
 			}
 		}
 	}
 	return true
+}
+
+// inSync returns the replicas that have all acknowledged records. With eligible leader replicas,
+// the ISR becomes empty when the last of them stops.
+func inSync(isr, elr, lastELR []int32) []int32 {
+	if len(isr)+len(elr) == 0 {
+		return lastELR
+	}
+	return slices.Concat(isr, elr)
 }
 
 // founders are the nodes that found a cluster together on data of Kafka.
@@ -145,7 +157,7 @@ func (f *founders) place(topic string, p *controller.PartitionRecord) controller
 	}
 	logs := f.logs[logKey{p.TopicID.String(), p.PartitionID}]
 	name := fmt.Sprint(topic, "-", p.PartitionID)
-	first := longest(logs, p.Replicas, p.ISR)
+	first := longest(logs, p.Replicas, inSync(p.ISR, p.ELR, p.LastELR))
 	if first < 0 {
 		if first = longest(logs, p.Replicas, p.Replicas); first >= 0 {
 			f.older = append(f.older, name)
@@ -154,7 +166,7 @@ func (f *founders) place(topic string, p *controller.PartitionRecord) controller
 	isr := []int32{first}
 	if first < 0 {
 		f.missing = append(f.missing, name)
-		isr = slices.Clone(p.ISR)
+		isr = slices.Clone(p.Replicas[:1])
 		if i := slices.IndexFunc(p.Replicas, func(id int32) bool { return f.nodes[id] }); i >= 0 {
 			isr = []int32{p.Replicas[i]}
 		}

@@ -1,7 +1,8 @@
 package adopt
 
 import (
-	"errors"
+	"cmp"
+	"context"
 	"fmt"
 	"runtime"
 	"sync"
@@ -30,38 +31,31 @@ func (d *Data) noteTopics() error {
 	if err != nil {
 		return err
 	}
-	var missing []string
 	var all []*part
+	index := map[string]int{} // in the topics of the note
 	for t := range d.image.Topics() {
 		if isHidden(t.Name) {
 			continue
 		}
-		noted := notedTopic{Name: t.Name, ID: t.ID.String()}
 		for n := range t.Partitions {
-			p := directory.Partition{Topic: t.Name, Index: int32(n)}
-			at, ok := places[p]
-			if !ok {
-				missing = append(missing, p.Folder())
-				continue
+			if at, ok := places[directory.Partition{Topic: t.Name, Index: int32(n)}]; ok {
+				all = append(all, &part{data: d, topic: t.Name, place: at, noted: &notedPartition{Index: int32(n)}})
 			}
-			noted.Partitions = append(noted.Partitions, notedPartition{Index: p.Index, Dir: at.dir})
-			all = append(all, &part{data: d, topic: t.Name, place: at})
 		}
-		d.note.Topics = append(d.note.Topics, noted)
-	}
-	if len(missing) > 0 {
-		d.cfg.Log.Warn("Kafka has no files of some partitions, so they begin without records",
-			"partitions", firstOf(missing))
+		index[t.Name] = len(d.note.Topics)
+		d.note.Topics = append(d.note.Topics, notedTopic{Name: t.Name, ID: t.ID.String()})
 	}
 	if err := measureParts(all); err != nil {
-		return err
+		return d.cfg.Dirs[0].ExplainDenied(d.cfg.FS, err)
 	}
-	for i := range d.note.Topics {
-		for n := range d.note.Topics[i].Partitions {
-			d.note.Topics[i].Partitions[n].takeRange(all[0].noted)
-			all = all[1:]
+	for _, p := range all {
+		if p.noted != nil {
+			topic := &d.note.Topics[index[p.topic]]
+			topic.Partitions = append(topic.Partitions, *p.noted)
 		}
 	}
+	d.note.warnOfMissing(d.image, &d.cfg)
+	warnOfRemote(all, d.image, d.cfg.Log)
 	return nil
 }
 
@@ -83,17 +77,27 @@ func measureParts(all []*part) error {
 		})
 	}
 	running.Wait()
-	return errors.Join(errs...)
+	return cmp.Or(errs...)
 }
 
-// measure notes the range of offsets and the leader epochs.
+// measure notes the range of offsets and the leader epochs. It sets noted to nil if the folder is
+// that of a deleted topic with the same name, which Kafka had not removed yet.
 func (p *part) measure() error {
+	id, err := directory.TopicID(p.data.cfg.FS, p.place.folder)
+	// Kafka writes the id without a sync, so that a power failure can have damaged it.
+	if err == nil && id != (protocol.UUID{}) && id != p.data.image.Topic(p.topic).ID {
+		p.noted = nil
+		return nil
+	}
 	files, err := p.open()
 	if err != nil {
 		return err
 	}
-	p.noted = &notedPartition{Start: files.Start(), End: files.End(), Epochs: files.Epochs()}
-	state, err := p.EndState()
+	p.noted.Dir = p.place.dir
+	p.noted.Start, p.noted.End = files.Start(), files.End()
+	p.noted.Epochs = files.Epochs()
+	p.noted.Indexed = files.IndexedTo()
+	state, err := files.StateAt(context.Background(), files.End())
 	if err != nil || state == nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"weir/broker/replica"
 	"weir/kafkadata/directory"
 	"weir/protocol"
 	"weir/wal"
@@ -40,6 +41,9 @@ func (d *Dirs) findKafka() error {
 	for i, x := range d.all {
 		tops[i] = x.top
 		if d.holdsOwn(x.top) {
+			if err := refuseMix(fsys, x.top); err != nil {
+				return err
+			}
 			continue
 		}
 		_, err := fsys.ReadDir(x.top)
@@ -75,6 +79,22 @@ func (d *Dirs) holdsOwn(path string) bool {
 		}
 	}
 	return false
+}
+
+// refuseMix returns an error if a directory of Weir has a partition of Kafka. Without the rest of
+// Kafka's directory, Weir cannot serve its records, and clients would miss them.
+func refuseMix(fsys vfs.FS, path string) error {
+	entries, _ := fsys.ReadDir(path) // if it cannot be read, it goes offline when it is opened
+	for _, e := range entries {
+		if _, ok := directory.ParsePartition(e.Name()); !ok || replica.IsLog(e.Name()) {
+			continue
+		}
+		if directory.HasSegments(fsys, filepath.Join(path, e.Name())) {
+			return fmt.Errorf("log directory %s has data of Weir, and the partition %s of Apache Kafka: move "+
+				"Kafka's folders away, or name Kafka's whole directory in log.dirs", path, e.Name())
+		}
+	}
+	return nil
 }
 
 // refuseKafkaBelow returns an error if a subdirectory has records of Kafka. Some images of Kafka

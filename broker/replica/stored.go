@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"weir/broker/older"
 	"weir/broker/partition"
@@ -51,6 +52,34 @@ func (s *Stored) Size(topic string, id partition.ID) int64 {
 	}
 	size, _ := store.Size(name)
 	return size
+}
+
+// KeepOffset lets a partition of this broker continue at an offset, if it has no records yet.
+func (s *Stored) KeepOffset(id partition.ID, offset int64) error {
+	m := s.manager
+	topic := m.image.Load().TopicByID(id.Topic)
+	p := topic.Partition(id.Partition)
+	if offset == 0 || p == nil || !slices.Contains(p.Replicas, m.cfg.NodeID) ||
+		slices.Contains(p.Adding, m.cfg.NodeID) { // a new replica gets all records from the leader
+		return nil
+	}
+	name := logName(topic.Name, id)
+	store := s.stores[name]
+	if store == nil {
+		d := m.directories.dirOf(name, p, slices.Index(p.Replicas, m.cfg.NodeID))
+		if d == nil {
+			return fmt.Errorf("the directory of %s is not in log.dirs", name)
+		}
+		store = d.store
+	}
+	log, err := store.Log(name)
+	if err == nil {
+		err = log.Load()
+	}
+	if err != nil || log.End() > 0 {
+		return err
+	}
+	return log.Reset(offset)
 }
 
 // Batches gets batches in the order of their offsets. They are valid during the call. It returns

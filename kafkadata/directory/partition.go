@@ -61,3 +61,13 @@ func TopicID(fsys vfs.FS, folder string) (id protocol.UUID, err error) {
 	}
 	return id, nil
 }
+
+// HasSegments reports whether a folder has a file with records of Kafka.
+func HasSegments(fsys vfs.FS, folder string) bool {
+	entries, _ := fsys.ReadDir(folder) // a plain file has none
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		digits, ok := strings.CutSuffix(e.Name(), ".log")
+		_, err := strconv.ParseUint(digits, 10, 63)
+		return ok && err == nil
+	})
+}

@@ -1,0 +1,82 @@
+package adopt_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+
+	"weir/broker"
+	"weir/broker/brokertest"
+	"weir/kafkadata/kafkadatatest"
+	"weir/wal/vfs"
+)
+
+// failingNotes is a disk on which the note about Kafka's data can be saved only so often.
+type failingNotes struct {
+	vfs.FS
+	left atomic.Int32
+}
+
+var errInterrupted = errors.New("interrupted")
+
+func (f *failingNotes) Rename(from, to string) error {
+	if filepath.Base(to) == "kafka-data" && f.left.Add(-1) < 0 {
+		return errInterrupted
+	}
+	return f.FS.Rename(from, to)
+}
+
+// A first start can end before each of the steps that it notes. The next start loses no offset of a
+// group, and shows no record of an aborted transaction.
+func TestInterruptedFirstStart(t *testing.T) {
+	t.Parallel()
+	for saves := range int32(10) {
+		dir, want := unpack(t, kafkadatatest.Kafka44Killed)
+		cfg, _ := configOf(t, dir, "kafka.data.copy=false")
+		disk := &failingNotes{FS: vfs.OS}
+		disk.left.Store(saves)
+		cfg.FS = disk
+		b, err := broker.Start(t.Context(), cfg)
+		if err == nil {
+			must(t, b.Close())
+			if saves < 2 {
+				t.Errorf("the start saves its note only %d times", saves)
+			}
+			return
+		}
+		if !errors.Is(err, errInterrupted) {
+			t.Fatal(err)
+		}
+		cfg.FS = nil
+		to := broker.Export{Directory: t.TempDir()}
+		_, err = cfg.Export(t.Context(), to)
+		hasParts(t, fmt.Sprint(err), "start the broker")
+		b = start(t, dir, brokertest.Set("kafka.data.copy", "false"))
+		checkGroups(t, b, want)
+		checkRecords(t, b, want, "first")
+		must(t, b.Close())
+	}
+	t.Error("the broker never starts")
+}
+
+// If somebody removes Kafka's files by hand, the partitions go on at their offsets.
+func TestFilesAreGone(t *testing.T) {
+	t.Parallel()
+	dir, _ := unpack(t, kafkadatatest.Kafka44Stopped)
+	must(t, start(t, dir, brokertest.Set("kafka.data.copy", "false")).Close())
+	entries, err := os.ReadDir(dir)
+	must(t, err)
+	for _, e := range entries {
+		if e.Name() != "__cluster_metadata-9" {
+			must(t, os.RemoveAll(filepath.Join(dir, e.Name())))
+		}
+	}
+	cfg, log := configOf(t, dir)
+	if first, end := rangeOf(t, startWith(t, cfg), "orders-2", 0); first != 420 || end != 420 {
+		t.Errorf("the offsets are %d to %d, want 420 to 420", first, end)
+	}
+	hasParts(t, log.String(), "the files of Apache Kafka are gone")
+}

@@ -1,0 +1,67 @@
+package broker
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/broker/adopt"
+	"weir/broker/calls"
+)
+
+// brokerReports has what the brokers without the role of a controller have of Kafka's data.
+type brokerReports struct {
+	mu     sync.Mutex
+	byNode map[int32]*adopt.Report
+}
+
+func (x *brokerReports) addReport(r *adopt.Report) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.byNode == nil {
+		x.byNode = map[int32]*adopt.Report{}
+	}
+	x.byNode[r.Node] = r
+}
+
+func (x *brokerReports) listReports() []*adopt.Report {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return slices.Collect(maps.Values(x.byNode))
+}
+
+// reportPause is the time after which a broker repeats its report, because a controller may have
+// been started again.
+const reportPause = 2 * time.Second
+
+// reportKafkaData tells the controllers what this broker has of Kafka's data, until stop is called.
+// They found the cluster only with the reports of all brokers that have replicas.
+func reportKafkaData(ctx context.Context, b *Broker) (stop func()) {
+	if b.kafka == nil || b.dirs.HasMetadata() || b.settings.HasRole("controller") {
+		return func() {}
+	}
+	config := dataDirs{b}.kafkaConfig()
+	q := kafkaQuestion{Own: adopt.ReportOf(b.kafka, &config)}
+	ctx, cancel := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	for _, address := range b.seeds() {
+		running.Go(func() {
+			for ctx.Err() == nil {
+				pause := reportPause
+				if b.calls.Call(ctx, address, calls.KafkaData, q, &adopt.Report{}) != nil {
+					pause = agreementPause // findCluster says why the controller does not answer
+				}
+				select {
+				case <-time.After(pause):
+				case <-ctx.Done():
+				}
+			}
+		})
+	}
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
