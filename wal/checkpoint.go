@@ -117,7 +117,7 @@ func (j *journal) appendRecord(rec []byte) error {
 	}
 	if n > 0 {
 		// Cut off the incomplete record, which would hide the records after it.
-		if cut := j.file.Truncate(j.size); cut != nil {
+		if cut := j.fs.Truncate(j.path(), j.size); cut != nil {
 			j.closeFile()
 		}
 	}

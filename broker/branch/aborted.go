@@ -50,7 +50,7 @@ const (
 // openAborted reads the file of a run, if there is one. end is where the run ends.
 func openAborted(path string, end int64) (*abortedTxns, error) {
 	x := &abortedTxns{path: path}
-	data, err := os.ReadFile(path)
+	data, err := vfs.ReadFile(vfs.OS, path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return x, nil
 	}
@@ -60,7 +60,7 @@ func openAborted(path string, end int64) (*abortedTxns, error) {
 	groups, size := parseAborted(data, end)
 	// The process was killed before it had appended the records of the last group.
 	if size < len(data) {
-		if err := os.Truncate(path, int64(size)); err != nil {
+		if err := vfs.OS.Truncate(path, int64(size)); err != nil {
 			return nil, err
 		}
 	}
@@ -131,7 +131,7 @@ func (x *abortedTxns) insert(g abortedGroup) {
 // add stores a group. It must be durable before its records are in the log, because without it a
 // consumer would get records that were never committed.
 func (x *abortedTxns) add(g abortedGroup) error {
-	f, err := os.OpenFile(x.path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	f, err := vfs.OS.OpenFile(x.path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
 		return err
 	}

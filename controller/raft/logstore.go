@@ -372,7 +372,7 @@ func (s *logStore) restartAt(index uint64) error {
 
 // createSegment creates the empty file of a log that continues at index.
 func (s *logStore) createSegment(index uint64) error {
-	f, err := os.OpenFile(filepath.Join(s.dir, fmt.Sprintf("%020d", index)),
+	f, err := vfs.OS.OpenFile(filepath.Join(s.dir, fmt.Sprintf("%020d", index)),
 		os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err

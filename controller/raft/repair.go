@@ -42,7 +42,7 @@ func repairLog(dir string) (cut int64, err error) {
 
 // cutFile truncates a file durably.
 func cutFile(path string, size int64) error {
-	f, err := os.OpenFile(path, os.O_WRONLY, 0)
+	f, err := vfs.OS.OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}

@@ -246,7 +246,7 @@ var mayImport = map[string]rule{
 		"it reads files, and does not depend on the broker that gets their contents",
 	},
 	"broker/adopt":           {[]string{"broker/datadir", "broker/older", "broker/older/deletions", "broker/partition", "broker/replica", "config", "controller", "coordinator/group", "coordinator/txn", "internal/lazyregexp", "kafkadata/directory", "kafkadata/metadata", "kafkadata/segments", "protocol", "protocol/record", "wal/vfs"}, "it translates the data of Kafka, and starts nothing"},
-	"broker/older/deletions": {nil, "branches and the data of Kafka remember deletions in the same way"},
+	"broker/older/deletions": {[]string{"wal/vfs"}, "branches and the data of Kafka remember deletions in the same way"},
 	"broker/datadir": {
 		[]string{"broker/partition", "broker/replica", "config", "kafkadata/directory", "protocol", "wal", "wal/vfs"},
 		"it checks which node owns a directory before the node joins a cluster",

@@ -17,6 +17,7 @@ import (
 //   - An open file can be renamed or removed only if it was opened through this file system, as OS
 //     does on Windows. Libraries open files without that permission.
 //   - A file can be synced only if it was opened for writing.
+//   - A file that was opened for appending can be truncated only by its name.
 //
 // It sees the files of libraries in /proc/self/fd.
 func WindowsRules(inner FS) FS {
@@ -44,7 +45,7 @@ func (w *windowsRules) OpenFile(name string, flag int, perm fs.FileMode) (File, 
 		return nil, err
 	}
 	w.shared[f.Fd()] = info
-	return &ruledFile{File: f, rules: w, name: name, writable: flag&(os.O_WRONLY|os.O_RDWR) != 0}, nil
+	return &ruledFile{File: f, rules: w, name: name, flag: flag}, nil
 }
 
 func (w *windowsRules) Create(name string) (File, error) {
@@ -125,16 +126,23 @@ func (w *windowsRules) checkClosed(path string, all bool) error {
 
 type ruledFile struct {
 	File
-	rules    *windowsRules
-	name     string
-	writable bool
+	rules *windowsRules
+	name  string
+	flag  int
 }
 
 func (f *ruledFile) Sync() error {
-	if !f.writable {
+	if f.flag&(os.O_WRONLY|os.O_RDWR) == 0 {
 		return &fs.PathError{Op: "sync", Path: f.name, Err: fs.ErrPermission}
 	}
 	return f.File.Sync()
+}
+
+func (f *ruledFile) Truncate(size int64) error {
+	if f.flag&os.O_APPEND != 0 {
+		return &fs.PathError{Op: "truncate", Path: f.name, Err: fs.ErrPermission}
+	}
+	return f.File.Truncate(size)
 }
 
 func (f *ruledFile) Close() error {

@@ -55,6 +55,22 @@ func TestWindowsRules(t *testing.T) {
 	allowed("removal of a directory", fsys.RemoveAll(path+"/dir2"))
 }
 
+func TestTruncationOfFileForAppending(t *testing.T) {
+	fsys := WindowsRules(osFS{})
+	name := t.TempDir() + "/a"
+	f, err := fsys.OpenFile(name, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if f.Truncate(0) == nil {
+		t.Error("a file that was opened for appending was truncated")
+	}
+	if err := fsys.Truncate(name, 0); err != nil {
+		t.Errorf("truncation by name: %v", err)
+	}
+}
+
 // ReplaceFile leaves the old contents and no other file if it fails.
 func TestReplaceFile(t *testing.T) {
 	path := t.TempDir()

@@ -57,7 +57,8 @@ type File interface {
 	// Sync makes all bytes of the file and its size durable (fdatasync), no matter who has written
 	// them.
 	Sync() error
-	// Truncate sets the size of the file in bytes.
+	// Truncate sets the size of the file in bytes. Windows refuses this for a file that was opened
+	// with O_APPEND: use FS.Truncate for such a file.
 	Truncate(size int64) error
 	// Stat returns the file's attributes.
 	Stat() (fs.FileInfo, error)

@@ -7,6 +7,8 @@ import (
 	"hash/crc32"
 	"os"
 	"sync"
+
+	"weir/wal/vfs"
 )
 
 // Deletion says what was deleted in a topic, while the place of its older records still has it.
@@ -26,26 +28,27 @@ type File struct {
 	Before []Deletion
 
 	mu   sync.Mutex
-	file *os.File
+	path string
+	file vfs.File
 }
 
 // Open reads the file, and creates it if necessary. A crash may have cut the last line.
 func Open(path string) (*File, error) {
-	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o644)
+	f, err := vfs.OS.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
 		return nil, err
 	}
-	data, err := os.ReadFile(path)
+	data, err := vfs.ReadFile(vfs.OS, path)
 	if err != nil {
 		f.Close()
 		return nil, err
 	}
 	all, size := parse(data)
-	if err := f.Truncate(int64(size)); err != nil {
+	if err := vfs.OS.Truncate(path, int64(size)); err != nil {
 		f.Close()
 		return nil, err
 	}
-	return &File{Before: all, file: f}, nil
+	return &File{Before: all, path: path, file: f}, nil
 }
 
 // parse returns the deletions in the file, and the size of its valid lines.
@@ -85,11 +88,11 @@ func (x *File) Add(d Deletion) error {
 func (x *File) Clear() error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	info, err := x.file.Stat()
+	info, err := vfs.OS.Stat(x.path)
 	if err != nil || info.Size() == 0 {
 		return err
 	}
-	if err := x.file.Truncate(0); err != nil {
+	if err := vfs.OS.Truncate(x.path, 0); err != nil {
 		return err
 	}
 	return x.file.Sync()
