@@ -13,7 +13,7 @@ var OS FS = osFS{}
 type osFS struct{}
 
 func (osFS) OpenFile(name string, flag int, perm fs.FileMode) (File, error) {
-	f, err := open(name, flag, perm)
+	f, err := open(systemPath(name), flag, perm)
 	if err != nil {
 		return nil, err
 	}
@@ -25,21 +25,25 @@ func (o osFS) Create(name string) (File, error) {
 }
 
 func (osFS) Rename(from, to string) error {
-	return retryInUse(func() error { return os.Rename(from, to) })
+	return retryInUse(func() error { return os.Rename(systemPath(from), systemPath(to)) })
 }
 
 func (osFS) Remove(name string) error {
-	return retryInUse(func() error { return os.Remove(name) })
+	return retryInUse(func() error { return os.Remove(systemPath(name)) })
 }
 
 func (osFS) RemoveAll(name string) error {
-	return retryInUse(func() error { return os.RemoveAll(name) })
+	return retryInUse(func() error { return os.RemoveAll(systemPath(name)) })
 }
 
-func (osFS) Stat(name string) (fs.FileInfo, error)  { return os.Stat(name) }
-func (osFS) Truncate(name string, size int64) error { return os.Truncate(name, size) }
+func (osFS) Stat(name string) (fs.FileInfo, error) { return os.Stat(systemPath(name)) }
+
+func (osFS) Truncate(name string, size int64) error {
+	return retryInUse(func() error { return os.Truncate(systemPath(name), size) })
+}
 
 func (osFS) MkdirAll(name string, perm fs.FileMode) error {
+	name = systemPath(name)
 	// Most new directories have a parent. os.MkdirAll would look for both first.
 	if err := os.Mkdir(name, perm); err == nil {
 		return nil
@@ -48,7 +52,7 @@ func (osFS) MkdirAll(name string, perm fs.FileMode) error {
 }
 
 func (osFS) ReadDir(name string) ([]fs.DirEntry, error) {
-	f, err := open(name, os.O_RDONLY, 0)
+	f, err := open(systemPath(name), os.O_RDONLY, 0)
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,9 @@ import (
 	"syscall"
 )
 
+// systemPath returns name, because only Windows reserves names.
+func systemPath(name string) string { return name }
+
 func (osFS) SyncDir(name string) error {
 	f, err := os.Open(name)
 	if err != nil {
