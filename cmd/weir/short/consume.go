@@ -46,7 +46,8 @@ func Consume(ctx context.Context, o Options, s Streams, what Reading) error {
 	}
 	r := &reader{Session: c, what: what, seen: seen, progress: newProgress(s.Err, "read")}
 	r.take = r.format
-	if Terminal(s.Out) {
+	r.toTerminal = Terminal(s.Out)
+	if r.toTerminal {
 		r.out = nil // the records themselves show the progress
 	}
 	r.decoder, err = newDecoder(ctx, what.Schemas, c.settings, func(problem string) {
@@ -126,6 +127,8 @@ type reader struct {
 	left    map[int32]int64 // the partitions that are being read, with their ends
 	text    []byte
 	take    func(*kgo.Record) (full bool, err error) // handles a record
+
+	toTerminal bool // asking the system for each record would take longer than printing it
 }
 
 // read reads spans of partitions. With follow, it goes on at their ends.
@@ -319,7 +322,7 @@ func (r *reader) format(record *kgo.Record) (full bool, err error) {
 			return false, err
 		}
 	} else {
-		r.text = appendText(r.text, key.Text(record.Key), value.Text(record.Value), r.what.Keys, Terminal(r.Out))
+		r.text = appendText(r.text, key.Text(record.Key), value.Text(record.Value), r.what.Keys, r.toTerminal)
 	}
 	r.add(len(record.Key) + len(record.Value))
 	return r.what.Count != nil && r.records == int64(*r.what.Count), nil
@@ -329,7 +332,7 @@ func (r *reader) format(record *kgo.Record) (full bool, err error) {
 // decoder, the note names the flag that decodes them.
 func (r *reader) notDecoded() string {
 	switch {
-	case r.decoder == nil && r.coded && Terminal(r.Out):
+	case r.decoder == nil && r.coded && r.toTerminal:
 		return ". Records have schemas: --decode shows them as JSON"
 	case r.decoder == nil || r.decoder.raw == 0:
 		return ""
