@@ -31,7 +31,7 @@ func TestBranch(t *testing.T) {
 	}
 }
 
-// startEphemeral starts a broker with --ephemeral, which ends with the test, and returns its address.
+// startEphemeral starts a broker that ends with the test, and returns its address.
 func startEphemeral(t *testing.T, cmd *exec.Cmd) string {
 	t.Helper()
 	cmd.Stderr = t.Output()
