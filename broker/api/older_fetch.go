@@ -10,14 +10,16 @@ import (
 	"weir/protocol"
 )
 
-// maxOlderParts limits the partitions of a Fetch that are read elsewhere. The next requests read
-// the other partitions.
-const maxOlderParts = 1024
+// countOlderParts returns how many partitions of a Fetch may be read elsewhere. The next requests
+// read the other partitions. Each request passes all partitions, so the limit grows with their
+// number.
+func (o *fetchOp) countOlderParts() int { return max(1024, len(o.parts)/4) }
 
 // respondWithOlder returns the response to a Fetch if some of its records lie elsewhere. If this
-// broker has fetched some of them already, the client does not have to wait for the rest.
+// broker has fetched some of them already, the client does not have to wait for the rest. With many
+// partitions, ReadOlder decides whether the records are enough for a response.
 func (o *fetchOp) respondWithOlder(deadline time.Time) Response {
-	if o.readOlder(older.Ended) {
+	if o.elsewhere <= older.FewParts && o.readOlder(older.Ended) {
 		o.read(true)
 		o.finish()
 		return o
@@ -109,9 +111,9 @@ func (o *fetchOp) olderParts() []int {
 		return nil
 	}
 	first := int(o.s.olderTurn.Load() % uint32(len(all)))
-	out := make([]int, 0, maxOlderParts)
-	for k := range min(len(all), maxOlderParts) {
-		out = append(out, all[(first+k)%len(all)])
+	out := make([]int, min(len(all), o.countOlderParts()))
+	for k := range out {
+		out[k] = all[(first+k)%len(all)]
 	}
 	return out
 }

@@ -19,15 +19,6 @@ const (
 	maxOlderBytes = 64 << 20
 	// maxOlderRead limits the records of one Fetch.
 	maxOlderRead = 8 << 20
-	// minOlderShares is the number of partitions that can share one Fetch at least. Partitions with
-	// few records leave room for more.
-	minOlderShares = 8
-	// maxOlderWaits limits the partitions for whose records one Fetch waits. Each Fetch of a
-	// consumer passes all of its partitions, so a low limit costs much with thousands of them.
-	maxOlderWaits = 64
-	// tieredWaits is what a partition with tiered storage counts among them: its records are in
-	// memory until the next Fetch.
-	tieredWaits = 8
 )
 
 // olderReads reads the older parts of partitions.
@@ -51,11 +42,12 @@ type olderRun struct {
 	*partition.OlderRead
 	replica *replica
 	part    older.Part
+	wanted  int32 // MaxBytes of the request, before it gets its share of the response
 	batches older.Batches
 	err     error
 }
 
-// ReadOlder reads records that lie elsewhere, in several partitions at the same time. If some are
+// ReadOlder reads records that lie elsewhere, in several partitions at the same time. If enough are
 // on this broker already, it returns them. Otherwise it waits until ctx ends. The older parts go on
 // to fetch what has not arrived by then, so that a later call returns it. limit returns how many
 // bytes the response may have. It is called when the reads begin.
@@ -75,68 +67,14 @@ func (x *olderReads) ReadOlder(
 		return
 	}
 	defer x.memory.release(bytes)
-	left := int32(min(bytes, int(limit())))
-	share := left / int32(min(len(runs), minOlderShares))
-	found := false
-	waits := 0
-	waiting := runs[:0]
-	for _, run := range runs {
-		if left <= 0 || waits >= maxOlderWaits {
-			break // the next requests read the other partitions
-		}
-		run.Request.MaxBytes = min(run.Request.MaxBytes, share, left)
-		run.err = run.readBatches(older.Ended)
-		if !x.complete(older.Ended, &run) {
-			waiting = append(waiting, run)
-			waits += run.countWaits()
-		}
-		left -= int32(run.Result.Records.Size)
-		found = found || run.Result.Records.Size > 0 || run.Result.Code != protocol.None
-	}
-	if !found && len(waiting) > 0 && ctx.Err() == nil {
-		x.await(ctx, waiting)
-	}
-}
-
-// countWaits returns what the run counts among maxOlderWaits.
-func (run *olderRun) countWaits() int {
-	if _, isTiered := run.part.(older.Tiered); isTiered {
-		return tieredWaits
-	}
-	return 1
-}
-
-// await waits for records of other machines. After the first partition has records, the others get
-// the same time again. So a slow partition does not hold back the rest for long.
-func (x *olderReads) await(ctx context.Context, runs []olderRun) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	defer context.AfterFunc(x.ctx, cancel)()
-	ends := make(chan struct{}, len(runs))
-	for i := range runs {
-		go func() {
-			runs[i].err = runs[i].readBatches(ctx)
-			ends <- struct{}{}
-		}()
-	}
-	start := time.Now()
-	for n := range runs {
-		<-ends
-		if n == 0 {
-			patience := time.AfterFunc(time.Since(start), cancel)
-			defer patience.Stop()
-		}
-	}
-	for i := range runs {
-		x.complete(ctx, &runs[i])
-	}
+	newOlderResponse(x, len(runs), int32(min(bytes, int(limit())))).fill(ctx, runs)
 }
 
 // prepareRuns finds the older parts. A partition that is no longer here gets an error.
 func (x *olderReads) prepareRuns(reads []partition.OlderRead) []olderRun {
 	runs := make([]olderRun, 0, len(reads))
 	for i := range reads {
-		run := olderRun{OlderRead: &reads[i]}
+		run := olderRun{OlderRead: &reads[i], wanted: reads[i].Request.MaxBytes}
 		code, _ := x.m.withReplica(run.ID, func(r *replica) {
 			run.replica = r
 			run.part = r.older
