@@ -89,10 +89,11 @@ func TestCopyOlderPart(t *testing.T) {
 	}
 }
 
-// A consumer's read of the older part was planned before the copy was complete. Its records are then
-// in the log, and the consumer must not hear that its offset is out of range.
+// A consumer's read of the older part was planned before the copy was complete. Its records are
+// then in the log, and the consumer must not hear that its offset is out of range.
 func TestReadWhileOlderPartIsCopied(t *testing.T) {
 	part := &copiedPart{Part: olderAccounts().Part}
+	part.Add(keyed(record.Builder{BaseOffset: 44, LeaderEpoch: 3}, 10, "z", "1"))
 	b, id := newMergeBed(t, t.TempDir(), nil, part)
 	defer b.close()
 	b.set("t", "retention.ms", "-1")
@@ -103,6 +104,9 @@ func TestReadWhileOlderPartIsCopied(t *testing.T) {
 		t.Fatal("the records are not in the older part")
 	}
 	mergeOlderParts(b.m)
+	if !b.isMerged(id) {
+		t.Fatal("the records were not copied")
+	}
 	b.m.ReadOlder(t.Context(), []partition.OlderRead{{ID: id, Request: &q, Result: &res}}, noLimit)
 	wantCode(t, "read the older part after the copy", res.Code, protocol.None)
 	b.m.Read(id, &q, &res)
