@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 
 	"weir/broker/metrics"
+	"weir/broker/older"
 	"weir/controller"
 	"weir/protocol"
 )
@@ -59,6 +60,21 @@ func TestMeasureTasks(t *testing.T) {
 		if !strings.Contains(page.String(), "\n"+line) {
 			t.Errorf("the page lacks %s", line)
 		}
+	}
+}
+
+// A Fetch first asks for records without waiting for them. Only a failure of the store is an error.
+func TestLateRecordsAreNoFetchErrors(t *testing.T) {
+	b := newBed(t, nil)
+	b.write(100)
+	b.runOnce()
+	p := b.part(b.id)
+	var batches older.Batches
+	if err := p.Read(older.Ended, &older.Range{Limit: p.End(), MaxBytes: 1 << 20}, &batches); err == nil {
+		t.Fatal("the records were in memory")
+	}
+	if n := p.meter[metrics.RemoteFetchErrors].Load(); n != 0 {
+		t.Errorf("%d reads have failed", n)
 	}
 }
 

@@ -40,7 +40,9 @@ func (p *part) Read(ctx context.Context, q *older.Range, r *older.Batches) error
 		}
 	}
 	p.s.readTimes.Add(time.Since(began))
-	if err != nil && !errors.Is(err, older.ErrOffsetOutOfRange) {
+	// Records that are still on their way are no failure: a Fetch first asks without waiting.
+	isLate := ctx.Err() != nil && errors.Is(err, ctx.Err())
+	if err != nil && !isLate && !errors.Is(err, older.ErrOffsetOutOfRange) {
 		p.meter[metrics.RemoteFetchErrors].Add(1)
 	}
 	p.meter[metrics.RemoteFetchBytes].Add(int64(r.Records.Size))
