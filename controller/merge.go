@@ -179,9 +179,9 @@ func (g *merger) finish() (*Image, *Delta) {
 
 func (g *merger) editTopics() {
 	if g.topics == nil {
-		g.topics = g.image.topics.edit()
-		g.topicIDs = g.image.topicIDs.edit()
-		g.folded = g.image.folded.edit()
+		g.topics = newMapEdit(g.image.topics)
+		g.topicIDs = newMapEdit(g.image.topicIDs)
+		g.folded = newMapEdit(g.image.folded)
 		g.edits = map[protocol.UUID]*topicEdit{}
 	}
 }
@@ -334,7 +334,7 @@ func (p *Partition) withChange(rec *PartitionChangeRecord) *Partition {
 
 func (g *merger) editConfigs() {
 	if g.configs == nil {
-		g.configs = g.image.configs.edit()
+		g.configs = newMapEdit(g.image.configs)
 		g.resources = map[Resource]bool{}
 	}
 }

@@ -169,7 +169,7 @@ func (g *merger) setQuota(rec *ClientQuotaRecord) error {
 		return errors.New("the quota has no entity")
 	}
 	if g.quotas == nil {
-		g.quotas = g.image.quotas.edit()
+		g.quotas = newMapEdit(g.image.quotas)
 	}
 	old, _ := g.quotas.get(e)
 	values := maps.Clone(old)

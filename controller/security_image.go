@@ -132,10 +132,10 @@ func (g *merger) mergeSecurity(rec Record) error {
 	if s == nil {
 		old := &g.image.security
 		s = &securityEdit{
-			acls:   old.acls.edit(),
-			aclIDs: old.aclIDs.edit(),
-			scram:  old.scram.edit(),
-			tokens: old.tokens.edit(),
+			acls:   newMapEdit(old.acls),
+			aclIDs: newMapEdit(old.aclIDs),
+			scram:  newMapEdit(old.scram),
+			tokens: newMapEdit(old.tokens),
 		}
 		g.security = s
 	}

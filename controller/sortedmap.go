@@ -21,7 +21,7 @@ type sortedMap[K, V any] struct {
 type chunk[K, V any] struct {
 	keys  []K
 	vals  []V
-	owner *mapEdit[K, V] // the edit that created the chunk and may still modify it
+	owner any // the *mapEdit that created the chunk and may still modify it
 }
 
 // find returns the chunk for a key, the key's position in it, and whether it is there.
@@ -77,12 +77,15 @@ func (m *sortedMap[K, V]) entries() iter.Seq2[K, V] {
 }
 
 // mapEdit collects the changes of one batch. It copies each chunk once and then modifies the copy.
+//
+// No field or method of sortedMap has this type. Otherwise Go would compile its methods again for
+// each map of an Image, in every package that uses an Image.
 type mapEdit[K, V any] struct {
 	m      sortedMap[K, V]
 	copied bool // the list of chunks is a copy
 }
 
-func (m sortedMap[K, V]) edit() *mapEdit[K, V] { return &mapEdit[K, V]{m: m} }
+func newMapEdit[K, V any](m sortedMap[K, V]) *mapEdit[K, V] { return &mapEdit[K, V]{m: m} }
 
 // result returns the new map. The edit must not be used afterwards. It forgets the map, because
 // each new chunk refers to the edit for as long as any later map has the chunk.

@@ -20,7 +20,7 @@ func TestSortedMapAgainstMap(t *testing.T) {
 	model := map[string]int{}
 	for round := range 300 {
 		old, oldModel := m, maps.Clone(model)
-		e := m.edit()
+		e := newMapEdit(m)
 		for range r.IntN(200) {
 			k := strconv.Itoa(r.IntN(3000))
 			if round%3 == 0 { // remove entries in every third round
@@ -52,7 +52,7 @@ func TestSortedMapAgainstMap(t *testing.T) {
 // A map does not keep the values of earlier maps in memory.
 func TestSortedMapForgets(t *testing.T) {
 	m := sortedMap[int, *[]byte]{compare: cmp.Compare[int]}
-	e := m.edit()
+	e := newMapEdit(m)
 	for k := range 3 * chunkMax {
 		e.set(k, new([]byte))
 	}
@@ -61,7 +61,7 @@ func TestSortedMapForgets(t *testing.T) {
 	watched := weak.Make(old)
 	old = nil
 	for _, k := range []int{0, 2 * chunkMax} {
-		e := m.edit()
+		e := newMapEdit(m)
 		e.set(k, new([]byte))
 		m = e.result()
 	}
