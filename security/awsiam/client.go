@@ -1,3 +1,5 @@
+//go:build !weir_lean
+
 package awsiam
 
 import (
@@ -19,9 +21,6 @@ import (
 	"weir/security"
 	"weir/security/jaas"
 )
-
-// Mechanism is the name of the mechanism.
-const Mechanism = "AWS_MSK_IAM"
 
 const (
 	service    = "kafka-cluster"

@@ -1,3 +1,5 @@
+//go:build !weir_lean
+
 package kerberos
 
 import (
@@ -8,20 +10,8 @@ import (
 
 	"github.com/oiweiwei/gokrb5.fork/v9/config"
 
-	"weir/security"
 	"weir/security/jaas"
 )
-
-// Mechanism is the name of the mechanism.
-const Mechanism = "GSSAPI"
-
-// Config has what both sides of a login need.
-type Config struct {
-	Get    security.Setting
-	Module jaas.Module // a Krb5LoginModule
-	// Property looks up a system property of Java, for java.security.krb5.conf.
-	Property security.Setting
-}
 
 // option returns an option of the login module, or "".
 func (c *Config) option(name string) string { return strings.TrimSpace(c.Module.Options[name]) }

@@ -1,3 +1,5 @@
+//go:build !weir_lean
+
 package kerberos
 
 import (
