@@ -1,17 +1,18 @@
 package console
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 
+	"github.com/tidwall/gjson"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/console/registry"
@@ -40,24 +41,48 @@ func (all *conditions) Hint() string {
 	return strings.Join(out, " ")
 }
 
-// find returns a field of an object. If there is none with this name, upper and lower case do not
-// count.
-func (all *conditions) find(object map[string]any, name string) (field any, found bool) {
-	if field, found = object[name]; found {
-		return field, true
-	}
-	for other, field := range object {
-		if strings.EqualFold(other, name) {
-			all.lock.Lock()
-			defer all.lock.Unlock()
-			if all.spelt == nil {
-				all.spelt = map[string]string{}
-			}
-			all.spelt[name] = other
-			return field, true
+// find returns the field of an object whose name is a path with its dots. If there is none with
+// this name, upper and lower case do not count.
+func (all *conditions) find(object gjson.Result, path []string) (field gjson.Result) {
+	isExact := false
+	other := ""
+	object.ForEach(func(name, value gjson.Result) bool {
+		switch {
+		case spellsPath(name.Str, path, func(a, b string) bool { return a == b }):
+			field, isExact = value, true // if a name is there twice, the last field counts
+		case !isExact && spellsPath(name.Str, path, strings.EqualFold):
+			field, other = value, name.Str
 		}
+		return true
+	})
+	if !isExact && field.Exists() {
+		all.noteSpelling(strings.Join(path, "."), other)
 	}
-	return nil, false
+	return field
+}
+
+// spellsPath reports whether a name consists of the parts of a path, with dots between them.
+func spellsPath(name string, path []string, isEqual func(a, b string) bool) bool {
+	for _, wanted := range path[:len(path)-1] {
+		part, rest, hasDot := strings.Cut(name, ".")
+		if !hasDot || !isEqual(part, wanted) {
+			return false
+		}
+		name = rest
+	}
+	return isEqual(name, path[len(path)-1])
+}
+
+// noteSpelling remembers the name that a record has for a field, for Hint.
+func (all *conditions) noteSpelling(typed, name string) {
+	all.lock.Lock()
+	defer all.lock.Unlock()
+	if all.spelt == nil {
+		all.spelt = map[string]string{}
+	}
+	if all.spelt[typed] != name {
+		all.spelt[typed] = strings.Clone(name) // name is a part of the record
+	}
 }
 
 // valueAsJSON returns the value of a record as JSON, decoded by its schema if it names one. It
@@ -72,62 +97,78 @@ func (c *decoder) valueAsJSON(ctx context.Context, r *kgo.Record) []byte {
 	return r.Value
 }
 
-// areMet reports whether a value in JSON meets the conditions.
+// areMet reports whether a value in JSON meets the conditions. Most records of a search do not, so
+// it reads the fields in place, and checks the syntax last.
 func (all *conditions) areMet(data []byte) bool {
 	if len(data) == 0 || len(data) > maxOne {
 		return false
 	}
-	decoder := json.NewDecoder(bytes.NewReader(data))
-	decoder.UseNumber()
-	var value any
-	if decoder.Decode(&value) != nil {
+	text := asString(data)
+	if gjson.Parse(text).Type != gjson.JSON {
 		return false
 	}
-	return slices.ContainsFunc(all.anyOf, func(list []condition) bool {
-		return !slices.ContainsFunc(list, func(c condition) bool { return !all.isMet(c, value, c.path) })
-	})
+	value := gjson.Get(text, "..0") // the first value, if there are several
+	meetsAll := func(list []condition) bool {
+		return !slices.ContainsFunc(list, func(c condition) bool { return !all.isMet(&c, value, c.path, 0) })
+	}
+	return slices.ContainsFunc(all.anyOf, meetsAll) && json.Valid([]byte(value.Raw))
 }
 
-// isMet looks for the field of the condition in a value. In a list, it is enough if one element
-// meets the condition; a path can also have the number of the element.
-func (all *conditions) isMet(c condition, value any, path []string) bool {
-	switch value := value.(type) {
-	case []any:
-		if len(path) > 0 {
-			if i, err := strconv.Atoi(path[0]); err == nil {
-				return i >= 0 && i < len(value) && all.isMet(c, value[i], path[1:])
-			}
-		}
-		return slices.ContainsFunc(value, func(element any) bool { return all.isMet(c, element, path) })
-	case map[string]any:
-		if len(path) == 0 {
-			return false
-		}
-		for n := len(path); n > 0; n-- { // names can have dots
-			if field, ok := all.find(value, strings.Join(path[:n], ".")); ok {
-				return all.isMet(c, field, path[n:])
-			}
-		}
-		if len(path) == len(c.path) && len(path) > 1 && path[0] == "value" { // of the record
-			return all.isMet(c, value, path[1:])
-		}
-		return c.operator == "!="
+// maxLists limits the lists within each other that a search looks into. It reads the content of the
+// innermost list once for each of them.
+const maxLists = 100
+
+// isMet looks for the field of the condition in a value, which lies within depth lists.
+func (all *conditions) isMet(c *condition, value gjson.Result, path []string, depth int) bool {
+	if value.IsArray() {
+		return depth < maxLists && all.isMetInList(c, value, path, depth+1)
 	}
-	return len(path) == 0 && c.compare(value)
+	if !value.IsObject() {
+		return len(path) == 0 && c.compare(value)
+	}
+	if len(path) == 0 {
+		return false
+	}
+	for n := len(path); n > 0; n-- { // names can have dots
+		if field := all.find(value, path[:n]); field.Exists() {
+			return all.isMet(c, field, path[n:], depth)
+		}
+	}
+	if len(path) == len(c.path) && len(path) > 1 && path[0] == "value" { // of the record
+		return all.isMet(c, value, path[1:], depth)
+	}
+	return c.operator == "!="
+}
+
+// isMetInList reports whether an element meets the condition. A path can begin with the number of
+// the element.
+func (all *conditions) isMetInList(c *condition, list gjson.Result, path []string, depth int) (isMet bool) {
+	wanted, hasNumber := 0, false
+	if len(path) > 0 && strings.Trim(path[0], "+-0123456789") == "" { // an error of Atoi allocates
+		if n, err := strconv.Atoi(path[0]); err == nil {
+			wanted, hasNumber = n, true
+			path = path[1:]
+		}
+	}
+	i := 0
+	list.ForEach(func(_, element gjson.Result) bool {
+		isMet = (!hasNumber || i == wanted) && all.isMet(c, element, path, depth)
+		i++
+		return !isMet
+	})
+	return isMet
 }
 
 // compare compares numbers by their size, and other values as text.
-func (c condition) compare(value any) bool {
-	text := fmt.Sprint(value)
-	if value == nil {
-		text = "null"
+func (c *condition) compare(value gjson.Result) bool {
+	text := value.Raw
+	if value.Type == gjson.String {
+		text = value.Str
 	}
 	order := strings.Compare(text, c.value)
-	if number, ok := value.(json.Number); ok {
-		wanted, err := strconv.ParseFloat(c.value, 64)
-		found, wrong := number.Float64()
-		if err == nil && wrong == nil && text != c.value {
-			order = cmp.Compare(found, wanted)
+	if value.Type == gjson.Number && order != 0 && !math.IsInf(value.Num, 0) {
+		if wanted, err := strconv.ParseFloat(c.value, 64); err == nil {
+			order = cmp.Compare(value.Num, wanted)
 		}
 	}
 	switch c.operator {
@@ -144,5 +185,5 @@ func (c condition) compare(value any) bool {
 	case "<=":
 		return order <= 0
 	}
-	return strings.Contains(strings.ToLower(text), strings.ToLower(c.value))
+	return containsInLowerCase(text, c.value)
 }

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -115,7 +114,7 @@ func (q *query) filter(ctx context.Context, d *decoder) func(*kgo.Record) bool {
 	if q.Key == "" && q.Text == "" && q.conditions == nil {
 		return nil
 	}
-	text := bytes.ToLower([]byte(q.Text))
+	text := strings.ToLower(q.Text)
 	return func(r *kgo.Record) bool {
 		if q.Key != "" && string(r.Key) != q.Key {
 			if asWritten(r.Key) {
@@ -131,10 +130,10 @@ func (q *query) filter(ctx context.Context, d *decoder) func(*kgo.Record) bool {
 }
 
 // mentions reports whether a record contains text, in lower case.
-func (c *decoder) mentions(ctx context.Context, r *kgo.Record, text []byte) bool {
-	hasText := func(data []byte) bool { return bytes.Contains(bytes.ToLower(data), text) }
+func (c *decoder) mentions(ctx context.Context, r *kgo.Record, text string) bool {
+	hasText := func(data []byte) bool { return containsInLowerCase(asString(data), text) }
 	if hasText(r.Value) || hasText(r.Key) || slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool {
-		return hasText([]byte(h.Key)) || hasText(h.Value)
+		return containsInLowerCase(h.Key, text) || hasText(h.Value)
 	}) {
 		return true
 	}

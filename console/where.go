@@ -11,7 +11,7 @@ import (
 type condition struct {
 	path     []string
 	operator string
-	value    string
+	value    string // in lower case for ~
 }
 
 // operators are those of a condition, the longer ones first, with their short forms.
@@ -32,6 +32,9 @@ func parseConditions(text string) (*conditions, error) {
 		c, after, err := parseCondition(rest)
 		if err != nil {
 			return nil, err
+		}
+		if c.operator == "~" {
+			c.value = strings.ToLower(c.value)
 		}
 		last := len(all) - 1
 		all[last] = append(all[last], c)
