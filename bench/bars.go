@@ -156,6 +156,9 @@ var topics = []topic{
 		{work: "proxy, 1,000 idle connections", name: "RSS MiB", limit: 40, forEachProxy: true},
 	}},
 	{"The schema registry", registryFigures},
+	{"Older records", slices.Concat(tieredFigures, branchFigures)},
+	{"The console", searchFigures()},
+	{"The first build", buildFigures},
 	{"Ten times the usual work", largeFigures},
 }
 

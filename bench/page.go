@@ -64,6 +64,12 @@ var notes = map[string]string{
 		"@EmbeddedKafka. The time ends with the first response to a request for metadata.",
 	"The proxy": "These figures are quotients, with a proxy in front of Kafka and in front of Weir. " +
 		"The bar must hold for both.",
+	"Older records": "Both brokers keep 2 GiB of tiered records in a folder, Kafka with its " +
+		"LocalTieredStorage. In a new branch of Weir, one consumer reads a record from each of 1,000 " +
+		"partitions (usual), and of 10,000 (tenfold).",
+	"The console": "A search passes 3 million records in JSON, and finds one of them.",
+	"The first build": "Go compiles the package with an empty cache. The build tag weir_lean leaves " +
+		"out S3, Kerberos and AWS_MSK_IAM.",
 	"Ten times the usual work": "What each piece of the work costs Weir, over what it costs at the " +
 		"usual size.",
 }
