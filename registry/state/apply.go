@@ -1,9 +1,12 @@
 package state
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"slices"
+
+	"weir/registry/schema"
 )
 
 // Record is a record of the topic. A nil value removes what the key names.
@@ -65,6 +68,9 @@ func (s *State) Apply(r Record) error {
 	if k.Subject != nil {
 		subject = CleanSubject(*k.Subject)
 	}
+	if len(r.Value) == 0 {
+		r.Value = nil // Karapace removes a schema or a setting with an empty value
+	}
 	s.topic.noteKey(k, r)
 	switch k.Kind {
 	case kindSchema:
@@ -94,6 +100,7 @@ func (s *State) applySchema(subject string, number int32, value []byte) error {
 	}
 	v.Subject = subject
 	v.Number = number
+	v.hasLostOrder = v.Type == schema.JSONSchema && isFromKarapace(value)
 	if v.Number < 1 || v.ID < 0 {
 		return fmt.Errorf("version %d with the id %d cannot exist", v.Number, v.ID)
 	}
@@ -103,6 +110,12 @@ func (s *State) applySchema(subject string, number int32, value []byte) error {
 	}
 	s.addVersion(v)
 	return nil
+}
+
+// isFromKarapace reports whether Karapace has written the value of a schema with a type. Only
+// Karapace writes the type after the text.
+func isFromKarapace(value []byte) bool {
+	return bytes.Index(value, []byte(`"schemaType":`)) > bytes.Index(value, []byte(`"schema":`))
 }
 
 // applySetting sets or removes the setting of a subject.

@@ -3,6 +3,8 @@ package state
 import (
 	"slices"
 	"testing"
+
+	"weir/registry/schema"
 )
 
 // otherTopics are the records of two subjects, as other registries write them. The subject gone is
@@ -121,6 +123,55 @@ func TestGoOnWithTopicsOfOthers(t *testing.T) {
 				t.Errorf("the level of kept after compaction is %s", level)
 			}
 		})
+	}
+}
+
+// TestRemovalsOfKarapace reads the empty values with which Karapace removes schemas and settings.
+func TestRemovalsOfKarapace(t *testing.T) {
+	s := newWords()
+	for _, r := range slices.Concat(otherTopics["Karapace"], [][2]string{
+		{`{"keytype":"SCHEMA","subject":"gone","version":1,"magic":1}`, ``},
+		{`{"keytype":"SCHEMA","subject":"gone","version":2,"magic":1}`, ``},
+		{`{"keytype":"CONFIG","subject":"kept","magic":0}`, ``},
+	}) {
+		if err := s.Apply(Record{Key: []byte(r[0]), Value: append([]byte{}, r[1]...)}); err != nil {
+			t.Error(err)
+		}
+	}
+	if got := s.Subjects(WithDeleted); !slices.Equal(got, []string{"kept"}) {
+		t.Errorf("subjects: %q", got)
+	}
+	if level := s.configFor("kept").Level; level != "BACKWARD" {
+		t.Errorf("the level of kept is %s", level)
+	}
+}
+
+// TestSortedSchemasOfKarapace sends a JSON Schema in the order of its producer. Karapace has stored
+// it with sorted members. For Confluent's registry, another order is another schema.
+func TestSortedSchemasOfKarapace(t *testing.T) {
+	const karapace = `{"subject":"s","version":1,"id":7,"schema":"a b","deleted":false,"schemaType":"JSON"}`
+	const confluent = `{"subject":"s","version":1,"id":7,"schemaType":"JSON","schema":"a b","deleted":false}`
+	for _, c := range []struct {
+		stored, sent string
+		isKnown      bool
+	}{
+		{karapace, "b a", true},
+		{karapace, "b a c", false},
+		{confluent, "b a", false},
+	} {
+		s := New(map[schema.Type]schema.Format{schema.JSONSchema: words{}})
+		const key = `{"keytype":"SCHEMA","subject":"s","version":1,"magic":1}`
+		if err := s.Apply(Record{Key: []byte(key), Value: []byte(c.stored)}); err != nil {
+			t.Fatal(err)
+		}
+		sent := Version{Subject: "s", Type: schema.JSONSchema, Text: c.sent}
+		if _, err := s.Lookup(sent, false, OnlyActive); (err == nil) != c.isKnown {
+			t.Errorf("the lookup of %q in %s: %v", c.sent, c.stored, err)
+		}
+		got, _, err := s.Register(sent, false)
+		if err != nil || (got.ID == 7) != c.isKnown {
+			t.Errorf("the registration of %q in %s: %+v, %v", c.sent, c.stored, got, err)
+		}
 	}
 }
 

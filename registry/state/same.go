@@ -74,15 +74,15 @@ func (s *State) findSame(versions []*Version, v *Version, selection Selection) *
 			return old
 		}
 	}
-	var wanted identity
+	wanted := map[bool]identity{} // by whether the order of members is ignored
 	for _, old := range slices.Backward(versions) {
 		if !selection.includes(old) || !old.hasSameParts(v) {
 			continue
 		}
-		if wanted == (identity{}) {
-			wanted = s.computeIdentity(v)
+		if _, known := wanted[old.hasLostOrder]; !known {
+			wanted[old.hasLostOrder] = s.computeIdentity(v, old.hasLostOrder)
 		}
-		if s.identify(old) == wanted {
+		if s.identify(old) == wanted[old.hasLostOrder] {
 			return old
 		}
 	}
@@ -119,20 +119,25 @@ type identity [sha256.Size]byte
 // client looks for a schema in its subject for the first time.
 func (s *State) identify(v *Version) identity {
 	if s.Identities == nil {
-		return s.computeIdentity(v)
+		return s.computeIdentity(v, v.hasLostOrder)
 	}
 	if known, found := s.Identities.Load(v); found {
 		return known.(identity)
 	}
-	computed := s.computeIdentity(v)
+	computed := s.computeIdentity(v, v.hasLostOrder)
 	s.Identities.Store(v, computed)
 	return computed
 }
 
-func (s *State) computeIdentity(v *Version) identity {
+func (s *State) computeIdentity(v *Version, ignoreOrder bool) identity {
 	parsed, err := s.parse(v)
 	if err != nil {
 		return sha256.Sum256([]byte(v.Text)) // a reference is missing: only the same text is equal
+	}
+	if ignoreOrder {
+		if sorted, err := parsed.Normalized(); err == nil {
+			return sha256.Sum256([]byte(sorted))
+		}
 	}
 	return sha256.Sum256([]byte(parsed.Identity()))
 }

@@ -18,6 +18,10 @@ type Version struct {
 	RuleSet    *RuleSet    `json:"ruleSet,omitempty"`
 	Text       string      `json:"schema"`
 	Deleted    bool        `json:"deleted"` // only clients that ask for deleted versions see it
+
+	// hasLostOrder is set for a JSON Schema whose members Karapace has sorted. Producers still send
+	// their own order, which otherwise makes another schema.
+	hasLostOrder bool
 }
 
 // Reference names a schema in a subject that another schema needs.
