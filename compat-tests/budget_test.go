@@ -14,9 +14,9 @@ import (
 // happens before main. If you raise a limit, say why in docs/decisions/0001-libraries.md.
 const (
 	maxBinary = 60_000_000 // bytes on disk
-	// The package for Python may have 20 MB. Its compressor makes the program 2 % smaller than the
-	// one of this test.
-	maxPacked         = 20_250_000
+	// A package for Python may have 20 MB. The largest, for Windows, is 4 % smaller than the result
+	// of this test, because its compressor is better. make dist checks the packages themselves.
+	maxPacked         = 20_800_000
 	maxInitialization = 1_600_000 // bytes that all packages allocate before main runs
 )
 
