@@ -6,13 +6,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 
-	"github.com/tidwall/gjson"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/console/registry"
@@ -42,20 +40,22 @@ func (all *conditions) Hint() string {
 }
 
 // find returns the field of an object whose name is a path with its dots. If there is none with
-// this name, upper and lower case do not count.
-func (all *conditions) find(object gjson.Result, path []string) (field gjson.Result) {
+// this name, upper and lower case do not count. If there is none at all, it returns "".
+func (all *conditions) find(object jsonText, path []string) (field jsonText) {
 	isExact := false
 	other := ""
-	object.ForEach(func(name, value gjson.Result) bool {
-		switch {
-		case spellsPath(name.Str, path, func(a, b string) bool { return a == b }):
+	for quoted, rest := object[1:].cutValue(); quoted != ""; quoted, rest = rest.cutValue() {
+		var value jsonText
+		value, rest = rest.cutValue()
+		switch name := quoted.plain(); {
+		case !spellsPath(name, path, strings.EqualFold):
+		case spellsPath(name, path, func(a, b string) bool { return a == b }):
 			field, isExact = value, true // if a name is there twice, the last field counts
-		case !isExact && spellsPath(name.Str, path, strings.EqualFold):
-			field, other = value, name.Str
+		case !isExact:
+			field, other = value, name
 		}
-		return true
-	})
-	if !isExact && field.Exists() {
+	}
+	if !isExact && field != "" {
 		all.noteSpelling(strings.Join(path, "."), other)
 	}
 	return field
@@ -103,15 +103,15 @@ func (all *conditions) areMet(data []byte) bool {
 	if len(data) == 0 || len(data) > maxOne {
 		return false
 	}
-	text := asString(data)
-	if gjson.Parse(text).Type != gjson.JSON {
-		return false
-	}
-	value := gjson.Get(text, "..0") // the first value, if there are several
+	value := jsonText(strings.TrimLeft(asString(data), " \t\r\n"))
 	meetsAll := func(list []condition) bool {
 		return !slices.ContainsFunc(list, func(c condition) bool { return !all.isMet(&c, value, c.path, 0) })
 	}
-	return slices.ContainsFunc(all.anyOf, meetsAll) && json.Valid([]byte(value.Raw))
+	if !slices.ContainsFunc(all.anyOf, meetsAll) {
+		return false
+	}
+	first, _ := value.cutValue() // a record can have several values
+	return json.Valid([]byte(first))
 }
 
 // maxLists limits the lists within each other that a search looks into. It reads the content of the
@@ -119,18 +119,18 @@ func (all *conditions) areMet(data []byte) bool {
 const maxLists = 100
 
 // isMet looks for the field of the condition in a value, which lies within depth lists.
-func (all *conditions) isMet(c *condition, value gjson.Result, path []string, depth int) bool {
-	if value.IsArray() {
+func (all *conditions) isMet(c *condition, value jsonText, path []string, depth int) bool {
+	if value.isList() {
 		return depth < maxLists && all.isMetInList(c, value, path, depth+1)
 	}
-	if !value.IsObject() {
+	if !value.isObject() {
 		return len(path) == 0 && c.compare(value)
 	}
 	if len(path) == 0 {
 		return false
 	}
 	for n := len(path); n > 0; n-- { // names can have dots
-		if field := all.find(value, path[:n]); field.Exists() {
+		if field := all.find(value, path[:n]); field != "" {
 			return all.isMet(c, field, path[n:], depth)
 		}
 	}
@@ -142,7 +142,7 @@ func (all *conditions) isMet(c *condition, value gjson.Result, path []string, de
 
 // isMetInList reports whether an element meets the condition. A path can begin with the number of
 // the element.
-func (all *conditions) isMetInList(c *condition, list gjson.Result, path []string, depth int) (isMet bool) {
+func (all *conditions) isMetInList(c *condition, list jsonText, path []string, depth int) bool {
 	wanted, hasNumber := 0, false
 	if len(path) > 0 && strings.Trim(path[0], "+-0123456789") == "" { // an error of Atoi allocates
 		if n, err := strconv.Atoi(path[0]); err == nil {
@@ -150,25 +150,25 @@ func (all *conditions) isMetInList(c *condition, list gjson.Result, path []strin
 			path = path[1:]
 		}
 	}
-	i := 0
-	list.ForEach(func(_, element gjson.Result) bool {
-		isMet = (!hasNumber || i == wanted) && all.isMet(c, element, path, depth)
-		i++
-		return !isMet
-	})
-	return isMet
+	element, rest := list[1:].cutValue()
+	for i := 0; element != ""; i++ {
+		if (!hasNumber || i == wanted) && all.isMet(c, element, path, depth) {
+			return true
+		}
+		element, rest = rest.cutValue()
+	}
+	return false
 }
 
 // compare compares numbers by their size, and other values as text.
-func (c *condition) compare(value gjson.Result) bool {
-	text := value.Raw
-	if value.Type == gjson.String {
-		text = value.Str
-	}
+func (c *condition) compare(value jsonText) bool {
+	text := value.plain()
 	order := strings.Compare(text, c.value)
-	if value.Type == gjson.Number && order != 0 && !math.IsInf(value.Num, 0) {
-		if wanted, err := strconv.ParseFloat(c.value, 64); err == nil {
-			order = cmp.Compare(value.Num, wanted)
+	if value.isNumber() && order != 0 {
+		wanted, err := strconv.ParseFloat(c.value, 64)
+		found, wrong := strconv.ParseFloat(text, 64)
+		if err == nil && wrong == nil {
+			order = cmp.Compare(found, wanted)
 		}
 	}
 	switch c.operator {

@@ -1,6 +1,8 @@
 package console
 
 import (
+	"encoding/json"
+	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -50,6 +52,35 @@ func TestConditionsOnUnusualJSON(t *testing.T) {
 		if got := all.areMet([]byte(x.data)); got != x.want {
 			t.Errorf("%s in %.50s: %v", x.where, x.data, got)
 		}
+	}
+}
+
+// A value that was damaged anywhere matches only if it still is JSON with the field.
+func TestConditionsOnDamagedJSON(t *testing.T) {
+	all, err := parseConditions(`b.c = "x]"`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const signs = `{}[]",:\ x1`
+	random := rand.New(rand.NewPCG(1, 2))
+	matches := 0
+	for range 20_000 {
+		data := []byte(`{"a": ["}\"", {"c": 1}], "b": {"d": [[], {}], "c": "x]"}, "e": -1.5}`)
+		for range 2 {
+			data[random.IntN(len(data))] = signs[random.IntN(len(signs))]
+		}
+		data = data[:len(data)-random.IntN(2)*random.IntN(len(data))]
+		var decoded struct{ B struct{ C any } }
+		want := json.NewDecoder(strings.NewReader(string(data))).Decode(&decoded) == nil && decoded.B.C == "x]"
+		if got := all.areMet(data); got != want {
+			t.Fatalf("%s: %v", data, got)
+		}
+		if want {
+			matches++
+		}
+	}
+	if matches == 0 {
+		t.Error("no value has matched")
 	}
 }
 

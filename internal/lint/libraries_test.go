@@ -31,10 +31,6 @@ var mayUse = map[string]rule{
 		[]string{"tools"},
 		"elsewhere a pattern that needs backtracking is refused, because it can take exponential time",
 	},
-	"github.com/tidwall/gjson": {
-		[]string{"console"},
-		"it does not check the syntax, which only a search can do afterwards",
-	},
 	"github.com/tidwall/wal": {
 		[]string{"wal", "controller/raft"},
 		"only the two packages that store logs should have to work around its weaknesses",
