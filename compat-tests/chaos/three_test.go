@@ -42,8 +42,8 @@ func runThree(t *testing.T, every time.Duration, edits map[string][]compat.Edit)
 	}
 	settings := quick()
 	if every == 0 {
-		// The unchanged tests fail if a record is read twice. With short sessions, that happens when
-		// a busy machine delays the heartbeats of a member.
+		// The unchanged tests fail if a record is read twice. With short sessions, that happens
+		// when a busy machine delays the heartbeats of a member.
 		settings = append(settings, "group.consumer.session.timeout.ms=45000")
 	}
 	c := compat.StartCluster(t, compat.ClusterConfig{Brokers: 3, Settings: settings})
