@@ -40,7 +40,7 @@ type identity struct {
 	Port     int    `json:"port"`
 	Eligible bool   `json:"master_eligibility"`
 	Scheme   string `json:"scheme"`
-	Leads    bool   `json:"leader"`
+	Leads    bool   `json:"leader,omitempty"` // Confluent 5.5 fails if it gets this member
 }
 
 func (i *identity) address() string {
