@@ -43,19 +43,25 @@ export class Process {
       throw new Error(explain(program, error as NodeJS.ErrnoException), { cause: error });
     }
     const broker = new Process(child);
-    const timer = setTimeout(() => child.kill("SIGKILL"), timeout);
-    const closed = once(child, "close");
-    const lines = createInterface(child.stdout);
-    const line = await Promise.race([once(lines, "line"), closed.then(() => undefined)]);
+    const closed = once(child, "close").then(() => [undefined]);
+    const first = once(createInterface(child.stdout), "line");
+    // After a pause in a debugger, timers run before Node reads the line that is waiting.
+    let killing: NodeJS.Immediate | undefined;
+    const timer = setTimeout(() => {
+      killing = setImmediate(() => child.kill("SIGKILL"));
+    }, timeout);
+    const [line] = (await Promise.race([first, closed])) as [string | undefined];
     clearTimeout(timer);
-    if (!line) {
-      const log = broker.log.join("\n") || "its log is empty";
-      const reason = child.signalCode ? `was not ready after ${timeout} ms` : "did not start";
-      throw new Error(`weir ${reason}: ${log}`);
+    clearImmediate(killing);
+    const isLate = child.killed;
+    if (isLate || !line?.startsWith("{")) {
+      await broker.stop();
+      const reason = isLate ? `was not ready after ${timeout} ms` : explainStart(line, child.signalCode);
+      throw new Error(`weir ${reason}: ${broker.log.join("\n") || "its log is empty"}`);
     }
     started.add(broker);
     broker.#hold(false);
-    return [broker, line[0] as string];
+    return [broker, line];
   }
 
   /** Ends the process. It removes its files. */
@@ -83,4 +89,12 @@ export class Process {
       }
     }
   }
+}
+
+/** Says why a program that has ended wrote no addresses. */
+function explainStart(line: string | undefined, signal: string | null): string {
+  if (line !== undefined) {
+    return `may be another program, because it printed "${line}" instead of addresses`;
+  }
+  return signal ? `was ended by ${signal}` : "did not start";
 }

@@ -1,4 +1,4 @@
-import { accessSync, constants, existsSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { delimiter, join } from "node:path";
 
@@ -37,20 +37,11 @@ export function findProgram(named?: string): string {
 export function explain(program: string, error: NodeJS.ErrnoException): string {
   let reason = error.message;
   if (!existsSync(program)) {
-    reason = "the file does not exist. Correct the variable WEIR_BINARY";
-  } else if (!isExecutable(program)) {
-    reason = "it is not executable";
+    reason =
+      "the file does not exist. Correct the variable WEIR_BINARY. An antivirus program may have " +
+      "removed the file";
   } else if (error.code === "EACCES") {
-    reason = "its disk may be mounted with the option noexec";
+    reason = "it is not executable, or its disk is mounted with the option noexec";
   }
   return `the program ${program} cannot run: ${reason}`;
-}
-
-function isExecutable(program: string): boolean {
-  try {
-    accessSync(program, constants.X_OK);
-    return true;
-  } catch {
-    return false;
-  }
 }

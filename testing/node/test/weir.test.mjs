@@ -72,6 +72,21 @@ test("a broker that cannot start says why", async () => {
   await assert.rejects(Weir.start({ program }), /not executable/);
   chmodSync(program, 0o755);
   await assert.rejects(Weir.start({ program }), /did not start/);
+  writeFileSync(program, "#!/bin/sh\necho hello; cat");
+  await assert.rejects(Weir.start({ program }), /may be another program/);
+  writeFileSync(program, "#!/bin/sh\nkill -9 $$");
+  await assert.rejects(Weir.start({ program }), /ended by SIGKILL/);
+});
+
+test("a pause during the start, as in a debugger, does not end the broker", async () => {
+  const [program, ready] = [join(folder, "prompt"), join(folder, "ready")];
+  writeFileSync(program, `#!/bin/sh\necho '{"bootstrap_servers": "a:1"}'; : > '${ready}'; cat`, { mode: 0o755 });
+  const starting = Weir.start({ program, timeout: 1 });
+  for (let tick = 0; tick < 3; tick++) {
+    await new Promise((resolve) => process.nextTick(resolve)); // until the start has set its timer
+  }
+  spawnSync("sh", ["-c", `until [ -e '${ready}' ]; do sleep 0.01; done; sleep 0.01`], { timeout: 60_000 });
+  await (await starting).stop();
 });
 
 test("a running broker", async () => {

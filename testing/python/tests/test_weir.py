@@ -104,6 +104,19 @@ def test_program_that_cannot_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
         Weir.start()
 
 
+@pytest.mark.skipif(os.name == "nt", reason="Windows has no sh")
+@pytest.mark.parametrize(
+    ("script", "reason"),
+    [("echo hello; cat", "may be another program"), ("kill -9 $$", "ended by signal 9")],
+)
+def test_program_that_prints_no_addresses(tmp_path: Path, script: str, reason: str) -> None:
+    program = tmp_path / "weir"
+    program.write_text(f"#!/bin/sh\n{script}\n")
+    program.chmod(0o755)
+    with pytest.raises(WeirError, match=reason):
+        Weir.start(program=program)
+
+
 def test_slow_start_ends() -> None:
     with pytest.raises(WeirError, match="not ready after 0 seconds"):
         Weir.start(timeout=0)

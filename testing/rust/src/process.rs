@@ -52,12 +52,19 @@ impl Process {
             });
         }
         let mut process = Self { child, log, reader };
-        let reason = match first.recv_timeout(timeout) {
-            Ok(line) if !line.is_empty() => return Ok((process, line)),
-            Err(RecvTimeoutError::Timeout) => format!("was not ready after {timeout:?}"),
-            _ => "did not start".to_owned(),
+        let line = match first.recv_timeout(timeout) {
+            Ok(line) if line.starts_with('{') => return Ok((process, line)),
+            other => other,
         };
         process.stop();
+        let reason = match (line, process.child.try_wait()) {
+            (Err(RecvTimeoutError::Timeout), _) => format!("was not ready after {timeout:?}"),
+            (Ok(line), _) if !line.is_empty() => {
+                format!("may be another program, because it printed {line:?} instead of addresses")
+            }
+            (_, Ok(Some(status))) => format!("did not start ({status})"),
+            _ => "did not start".to_owned(),
+        };
         let log = process.log();
         let log = if log.is_empty() { "its log is empty" } else { &log };
         Err(Error(format!("weir {reason}: {log}")))
@@ -104,8 +111,8 @@ fn read_log(pipe: ChildStderr, log: &Log) {
 fn explain(program: &OsStr, error: &std::io::Error) -> String {
     let reason = match error.kind() {
         ErrorKind::NotFound => {
-            "there is no such program. Build it with make build, and name it in \
-                                the variable WEIR_BINARY"
+            "there is no such program. Build it with make build, and name it in the variable \
+             WEIR_BINARY. An antivirus program may have removed the file"
                 .to_owned()
         }
         ErrorKind::PermissionDenied => {

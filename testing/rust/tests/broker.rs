@@ -63,6 +63,13 @@ fn a_broker_that_cannot_start_says_why() {
     assert_refused(Weir::builder().program(&program).start(), "not executable");
 }
 
+#[test]
+#[cfg(unix)]
+fn another_program_is_named() {
+    assert_refused(Weir::builder().program("echo").start(), "may be another program");
+    assert_refused(Weir::builder().program("false").start(), "did not start (exit status: 1)");
+}
+
 /// The next test runs this one in a process of its own, and kills it.
 #[test]
 #[ignore = "it waits to be killed"]

@@ -45,17 +45,31 @@ class Process:
         self.addresses = self._read_addresses(timeout)
 
     def _read_addresses(self, timeout: float) -> dict[str, str | None]:
-        late = threading.Timer(timeout, self._popen.kill)
-        late.start()
-        line = cast(IO[bytes], self._popen.stdout).readline()
-        late.cancel()
-        if line:
+        is_late = threading.Event()
+
+        def kill() -> None:
+            is_late.set()
+            self._popen.kill()
+
+        timer = threading.Timer(timeout, kill)
+        timer.daemon = True  # or else Python waits for the timer after Ctrl-C
+        timer.start()
+        try:
+            line = cast(IO[bytes], self._popen.stdout).readline()
+        finally:
+            timer.cancel()
+        if line.startswith(b"{") and not is_late.is_set():
             return cast("dict[str, str | None]", json.loads(line))
         self.stop()
-        log = str(self.log) or "its log is empty"
-        if self._popen.returncode < 0:
-            raise WeirError(f"weir was not ready after {timeout} seconds: {log}")
-        raise WeirError(f"weir did not start: {log}")
+        if is_late.is_set():
+            reason = f"was not ready after {timeout} seconds"
+        elif line:
+            reason = f"may be another program, because it printed {line!r} instead of addresses"
+        elif self._popen.returncode < 0:
+            reason = f"was ended by signal {-self._popen.returncode}"
+        else:
+            reason = "did not start"
+        raise WeirError(f"weir {reason}: {str(self.log) or 'its log is empty'}")
 
     def stop(self) -> None:
         """End the process. It removes its files."""

@@ -35,7 +35,10 @@ def find_program(named: str | os.PathLike[str] | None) -> str:
 def explain(program: str, error: OSError) -> str:
     """Say why the system cannot run the program."""
     if error.errno == errno.ENOENT:
-        reason = f"the file does not exist. Correct the variable {VARIABLE}"
+        reason = (
+            f"the file does not exist. Correct the variable {VARIABLE}. An antivirus program may "
+            "have removed the file"
+        )
     elif error.errno == errno.EACCES:
         reason = "it is not executable, or its disk is mounted with the option noexec"
     elif error.errno == errno.ENOEXEC:

@@ -62,12 +62,20 @@ final class BrokerProcess {
       // The stream is closed when the process is killed because it was late.
     }
     boolean isLate = !late.cancel(false);
-    if (line != null) {
+    if (!isLate && line != null && line.startsWith("{")) {
       return line;
     }
     stop();
-    String reason = isLate ? "was not ready after " + timeout : "did not start";
+    String reason = isLate ? "was not ready after " + timeout : explainStart(line);
     throw new WeirException("weir " + reason + ": " + (log().isEmpty() ? "its log is empty" : log()));
+  }
+
+  /** Says why the program wrote no addresses. */
+  private String explainStart(String line) {
+    if (line != null) {
+      return "may be another program, because it printed \"" + line + "\" instead of addresses";
+    }
+    return process.isAlive() ? "did not start" : "did not start (status " + process.exitValue() + ")";
   }
 
   String log() {

@@ -30,7 +30,8 @@ final class Program {
         return unpack(resource + FILE, new String(checksum.readAllBytes(), UTF_8).strip());
       }
     } catch (IOException e) {
-      throw new WeirException("the program for " + SYSTEM + " cannot be unpacked: " + e, e);
+      throw new WeirException(
+          "the program for " + SYSTEM + " cannot be unpacked to " + caches() + ": " + e, e);
     }
     String path = System.getenv("PATH");
     for (String folder : path == null ? new String[0] : path.split(File.pathSeparator)) {
@@ -97,12 +98,10 @@ final class Program {
     String reason = error.getMessage();
     if (!Files.exists(file)) {
       reason = "the file does not exist. Correct the variable " + VARIABLE
-          + ". An antivirus program may have removed it";
+          + ". An antivirus program may have removed the file";
     } else if (!Files.isExecutable(file)) {
-      reason = "it is not executable";
-    } else if (reason.contains("error=13")) {
-      reason = "its disk may be mounted with the option noexec. Name another folder in the variable "
-          + "XDG_CACHE_HOME";
+      reason = "it is not executable, or its disk is mounted with the option noexec. For a program "
+          + "from a jar, name a folder on another disk in the variable XDG_CACHE_HOME";
     }
     return "the program " + program + " cannot run: " + reason;
   }

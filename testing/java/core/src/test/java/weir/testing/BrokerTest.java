@@ -72,6 +72,10 @@ class BrokerTest {
     assertContains("Correct the variable WEIR_BINARY", message(missing::start));
     Files.writeString(program, "not a program");
     assertContains("not executable", message(missing::start));
+    assertContains("noexec", message(missing::start));
+    Files.writeString(program, "#!/bin/sh\necho hello; cat");
+    assertTrue(program.toFile().setExecutable(true));
+    assertContains("may be another program", message(missing::start));
   }
 
   @Test
