@@ -134,6 +134,7 @@ func TestListsOfContexts(t *testing.T) {
 		"/subjects?subjectPrefix=":     `["a"]`,
 		"/subjects?subjectPrefix=:*:":  `[":.c:b","a"]`,
 		"/contexts/.c/subjects":        `[":.c:b"]`,
+		"/contexts/:.c:/subjects":      `[":.c:b"]`,
 		"/contexts":                    `[".",".c"]`,
 		"/contexts?contextPrefix=.c":   `[".c"]`,
 		"/schemas?subjectPrefix=:.c:b": `[{"subject":":.c:b","version":1,"id":1,"schema":"\"int\""}]`,
