@@ -73,6 +73,7 @@ var topics = []topic{
 		{work: "10,000 partitions", name: "start after kill -9 ms", ratio: 0.05},
 		{work: "10,000 partitions", name: "open files", limit: 1000},
 	}},
+	{"Start on Kafka's data, and go back", kafkaDataFigures},
 	{"Consumer groups", []figure{
 		{work: "1,000 members, classic", name: "all join ms", ratio: 0.7},
 		{work: "1,000 members, classic", name: "one leaves ms", ratio: 0.7},

@@ -51,6 +51,7 @@ var phases = []phase{
 	{"memory", (*suite).memory},
 	{"partitions", (*suite).manyPartitions},
 	{"data", (*suite).startWithData},
+	{"kafkadata", func(s *suite) error { return kafkaData{s}.run() }},
 	{"groups", (*suite).groups},
 	{"death", (*suite).deaths},
 	{"connections", func(s *suite) error { return large{s}.manyConnections() }},
