@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"testing"
@@ -138,7 +139,7 @@ func (x bed) createTopics() {
 		for k, v := range settings {
 			all[k] = &v
 		}
-		_, err := a.CreateTopic(x.limit(), 3, 1, all, name)
+		_, err := a.CreateTopic(x.limit(), 3, -1, all, name)
 		x.check(err)
 	}
 }
@@ -361,8 +362,7 @@ func (x bed) records(level kgo.IsolationLevel, topics ...string) []string {
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
 			name := fmt.Sprint(r.Topic, "-", r.Partition)
-			lines = append(lines, fmt.Sprintf("%s@%06d at %d: %s=%s %v, epoch %d, control %t", name, r.Offset,
-				r.Timestamp.UnixMilli(), r.Key, r.Value, r.Headers, r.LeaderEpoch, r.Attrs.IsControl()))
+			lines = append(lines, describeRecord(r))
 			if r.Offset+1 >= left[name] {
 				delete(left, name)
 			}
@@ -370,4 +370,15 @@ func (x bed) records(level kgo.IsolationLevel, topics ...string) []string {
 	}
 	slices.Sort(lines)
 	return lines
+}
+
+// describeRecord returns a record as a line. A long value ends with its checksum.
+func describeRecord(r *kgo.Record) string {
+	const shown = 40
+	value := string(r.Value[:min(len(r.Value), shown)])
+	if len(r.Value) > shown {
+		value += fmt.Sprintf("...%08x", crc32.ChecksumIEEE(r.Value))
+	}
+	return fmt.Sprintf("%s-%d@%06d at %d: %s=%s %v, control %t, epoch %d", r.Topic, r.Partition, r.Offset,
+		r.Timestamp.UnixMilli(), r.Key, value, r.Headers, r.Attrs.IsControl(), r.LeaderEpoch)
 }
