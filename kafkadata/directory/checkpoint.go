@@ -22,11 +22,12 @@ const (
 	Flushed = "recovery-point-offset-checkpoint"
 )
 
-// ReadOffsets reads one of these files. A missing file has no partitions.
+// ReadOffsets reads one of these files. A missing file has no partitions. Nor has an empty file,
+// which Kafka creates at its first start, and fills up to a minute later.
 func (d *Directory) ReadOffsets(fsys vfs.FS, name string) (map[Partition]int64, error) {
 	name = filepath.Join(d.Path, name)
 	text, err := vfs.ReadFile(fsys, name)
-	if errors.Is(err, fs.ErrNotExist) {
+	if errors.Is(err, fs.ErrNotExist) || err == nil && len(text) == 0 {
 		return nil, nil
 	}
 	if err != nil {

@@ -114,8 +114,16 @@ func TestReadOther(t *testing.T) {
 	}
 }
 
+// A Kafka that is killed in its first minute leaves empty files.
+func TestEmptyOffsets(t *testing.T) {
+	d := Directory{Path: write(t, map[string]string{Flushed: ""})}
+	if got, err := d.ReadOffsets(vfs.OS, Flushed); err != nil || len(got) > 0 {
+		t.Errorf("%v, error %v", got, err)
+	}
+}
+
 func TestBadOffsets(t *testing.T) {
-	for _, text := range []string{"", "0", "1\n0\n", "0\n2\na 0 1\n", "0\n1\na 0\n", "0\n1\na x 1\n", "0\n1\na 0 x\n"} {
+	for _, text := range []string{"0", "1\n0\n", "0\n2\na 0 1\n", "0\n1\na 0\n", "0\n1\na x 1\n", "0\n1\na 0 x\n"} {
 		d := Directory{Path: write(t, map[string]string{LogStarts: text})}
 		if got, err := d.ReadOffsets(vfs.OS, LogStarts); err == nil {
 			t.Errorf("%q: %v, want an error", text, got)
