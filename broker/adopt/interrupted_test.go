@@ -3,9 +3,11 @@ package adopt_test
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"weir/broker"
@@ -79,4 +81,26 @@ func TestFilesAreGone(t *testing.T) {
 		t.Errorf("the offsets are %d to %d, want 420 to 420", first, end)
 	}
 	hasParts(t, log.String(), "the files of Apache Kafka are gone")
+}
+
+// refusingDisk is a disk on which no folder can be made.
+type refusingDisk struct {
+	vfs.FS
+	err error
+}
+
+func (d refusingDisk) MkdirAll(string, fs.FileMode) error { return d.err }
+
+// If Weir cannot write beside Kafka's data, the error names the way out.
+func TestUnwritableDirectory(t *testing.T) {
+	t.Parallel()
+	dir, _ := unpack(t, kafkadatatest.Kafka44Stopped)
+	for refusal, advice := range map[error]string{
+		syscall.ENOSPC: "free some space", syscall.EROFS: "let it write to", fs.ErrPermission: "let it write to",
+	} {
+		cfg, _ := configOf(t, dir)
+		cfg.FS = refusingDisk{vfs.OS, refusal}
+		_, err := broker.Start(t.Context(), cfg)
+		hasParts(t, fmt.Sprint(err), advice)
+	}
 }

@@ -66,8 +66,8 @@ func TestSamples(t *testing.T) {
 // start runs a broker on Kafka's data. It does not compact topics, so that all records stay.
 func start(t testing.TB, dir string, opts ...brokertest.Option) *broker.Broker {
 	t.Helper()
-	// The records of the samples are older than the default of a week. Retention would delete them
-	// as soon as they are copied.
+	// The records of the samples are older than the default of a week. Their topics keep all
+	// records (see TestYearsLater), but those that a test makes from them do not.
 	return brokertest.Start(t, append(opts,
 		brokertest.Set("log.dirs", dir),
 		brokertest.Set("log.retention.ms", "-1"),

@@ -241,7 +241,7 @@ func (d *Dirs) OpenStore(c replica.DirConfig, o wal.Options) (replica.Store, err
 	o.Logger = d.cfg.WALLog
 	s, err := d.openLogs(x, c, o)
 	if err != nil {
-		x.err = errors.Join(err, x.unlockTop())
+		x.err = errors.Join(x.explainUnwritable(err), x.unlockTop())
 		return nil, x.err
 	}
 	return s, nil

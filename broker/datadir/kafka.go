@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"weir/broker/replica"
 	"weir/kafkadata/directory"
@@ -162,6 +163,19 @@ func (x *dir) unlockTop() error {
 	}
 	err := x.topLock.Close()
 	x.topLock = nil
+	return err
+}
+
+// explainUnwritable adds the way out to an error about Weir's data beside that of Kafka.
+func (x *dir) explainUnwritable(err error) error {
+	switch {
+	case x.kafka == nil:
+	case errors.Is(err, syscall.ENOSPC):
+		return fmt.Errorf("%w: Weir keeps its data beside that of Apache Kafka: free some space, or enlarge "+
+			"the volume", err)
+	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):
+		return fmt.Errorf("%w: Weir keeps its data beside that of Apache Kafka: let it write to %s", err, x.top)
+	}
 	return err
 }
 
