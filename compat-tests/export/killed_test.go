@@ -75,7 +75,7 @@ func TestKilledClusterRoundTrip(t *testing.T) {
 	// Kafka may choose shorter logs than Weir.
 	again := c.CopyData(t).StartAsKafka(t, "4.4.0")
 	x.fencePayers()
-	inKafka := slices.DeleteFunc(x.describeSettled(), func(line string) bool {
+	inKafka := slices.DeleteFunc(withoutSuperseded(x.describeSettled()), func(line string) bool {
 		return strings.HasPrefix(line, "group busy:")
 	})
 	t.Logf("%d lines describe the cluster of Weir, and %d that of Kafka", len(inWeir), len(inKafka))
@@ -84,16 +84,16 @@ func TestKilledClusterRoundTrip(t *testing.T) {
 
 	c = c.StartAsWeir(t)
 	x.awaitInSync()
-	want := x.describe()
+	want := withoutSuperseded(x.describe())
 	c[2].Kill(t)
 	x.check(os.RemoveAll(c[2].DataDir()))
 	x.awaitLeadersOtherThan(3)
-	compare(t, x.describe(), want)
+	compare(t, withoutSuperseded(x.describe()), want)
 	c[2].Restart(t)
 	x.awaitInSync()
 	c[1].Kill(t)
 	x.awaitLeadersOtherThan(2)
-	compare(t, x.describe(), want)
+	compare(t, withoutSuperseded(x.describe()), want)
 	c[1].Restart(t)
 
 	for _, move := range []func() compat.Cluster{
@@ -102,12 +102,30 @@ func TestKilledClusterRoundTrip(t *testing.T) {
 	} {
 		x.awaitInSync()
 		x.check(x.connect().ProduceSync(x.limit(), &kgo.Record{Topic: "plain", Value: []byte("one more")}).FirstErr())
-		want = x.describe()
+		want = withoutSuperseded(x.describe())
 		x.stopAll(c)
 		c = move()
 		x.awaitInSync()
-		compare(t, x.describe(), want)
+		compare(t, withoutSuperseded(x.describe()), want)
 	}
+}
+
+var compactedRecord = regexp.MustCompile(`^(compacted-\d)@(\d+) at \d+: (\w*)=`)
+
+// withoutSuperseded removes the lines of records in the compacted topic that have a later one with
+// the same key. Each replica of Kafka has compacted at its own time.
+func withoutSuperseded(lines []string) []string {
+	last := map[[2]string]string{} // offsets by partition and key, with leading zeros
+	for _, line := range lines {
+		if m := compactedRecord.FindStringSubmatch(line); m != nil {
+			key := [2]string{m[1], m[3]}
+			last[key] = max(last[key], m[2])
+		}
+	}
+	return slices.DeleteFunc(lines, func(line string) bool {
+		m := compactedRecord.FindStringSubmatch(line)
+		return m != nil && m[2] < last[[2]string{m[1], m[3]}]
+	})
 }
 
 // fillAndKill gives a cluster all kinds of data, and kills it under load.
