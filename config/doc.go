@@ -6,7 +6,9 @@
 // start, check.go checks changes of a running broker, and topic.go has the settings that partitions
 // read.
 //
-// To add a setting, add a row to the table of its scope, and correct the count in TestRows. If
-// Kafka has no such setting, set Weir. For a topic setting, also set Internal: brokers then
-// describe it only if it has a value. Then add the promise, as CONTRIBUTING.md says.
+// To add a setting, add a row to the table of its scope, in the order of names, and correct the
+// count in TestRows. If Kafka has no such setting, set Weir. For a topic setting, also set
+// Internal: brokers then describe it only if it has a value. If partitions act on the setting, set
+// Honoured, and add a field to Topic and a case to setValue in compile.go. Then describe the
+// setting in docs/configuration.md, and add the promise, as CONTRIBUTING.md says.
 package config
