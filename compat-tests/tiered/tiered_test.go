@@ -51,6 +51,18 @@ func newUser(t testing.TB, addr string, replicas int16, settings map[string]stri
 	return u
 }
 
+// newRestoredUser continues a restored topic, which must have the records before the offset
+// uploaded. It can have more, because the lost broker went on uploading until it was killed.
+func newRestoredUser(t testing.TB, client *kgo.Client, uploaded int64) *user {
+	t.Helper()
+	u := &user{t: t, client: client, admin: kadm.NewClient(client)}
+	await(t, "the restored topic has the uploaded records", func() bool {
+		u.sent = int(u.offset(latest))
+		return u.sent >= int(uploaded)
+	})
+	return u
+}
+
 // write writes n records of 1 KiB.
 func (u *user) write(n int) {
 	u.t.Helper()
@@ -89,6 +101,7 @@ func (u *user) offset(special int64) int64 {
 }
 
 const (
+	latest        = -1
 	earliest      = -2
 	earliestLocal = -4
 	latestTiered  = -5
@@ -258,7 +271,7 @@ func TestLostCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(client.Close)
-	u = &user{t: t, client: client, admin: kadm.NewClient(client), sent: int(end)}
+	u = newRestoredUser(t, client, end)
 	u.read(b.Addr, 0)
 	u.write(5_000)
 	u.awaitUpload()
@@ -288,7 +301,7 @@ func TestLostCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(client.Close)
-	u = &user{t: t, client: client, admin: kadm.NewClient(client), sent: int(end)}
+	u = newRestoredUser(t, client, end)
 	u.read(b.Addr, 0)
 	if _, err := u.admin.DeleteTopics(context.Background(), topic); err != nil {
 		t.Fatal(err)
