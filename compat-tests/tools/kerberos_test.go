@@ -28,7 +28,8 @@ func startKDC(t *testing.T, host, more string) *kerberos {
 	t.Helper()
 	for _, tool := range []string{"krb5kdc", "kdb5_util", "kadmin.local"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			t.Skip("no Kerberos server: install the Debian packages krb5-kdc and krb5-admin-server")
+			t.Skip("no Kerberos server: install the Debian packages krb5-kdc and krb5-admin-server, " +
+				"and libsasl2-modules-gssapi-mit for kcat")
 		}
 	}
 	dir := t.TempDir()

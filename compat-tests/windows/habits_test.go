@@ -115,6 +115,7 @@ func (w *wine) keepServices(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
+		fmt.Fprint(input, "exit\r\n") // Wine's shell does not end with its input
 		input.Close()
 		_ = shell.Wait()
 	})
