@@ -220,6 +220,7 @@ func crash(t testing.TB, d *Dir) *Dir {
 		l.closeForGood()
 		l.mu.Unlock()
 	}
+	d.background.wait() // without lent buffers, files are closed there
 	d.journal.close()
 	d.lock.Close()
 	return d
