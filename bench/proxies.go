@@ -116,6 +116,10 @@ func (u *upstream) remove() error {
 
 // command returns the command line of a program in front of the broker.
 func (u *upstream) command(g *broker) ([]string, error) {
+	program := "bin/weir"
+	if u.name == earlierWeir {
+		program = earlierBinary
+	}
 	switch g.name {
 	case "forwarder":
 		self, err := os.Executable()
@@ -124,13 +128,13 @@ func (u *upstream) command(g *broker) ([]string, error) {
 		config := filepath.Join(g.dir, "proxy.yaml")
 		text := fmt.Sprintf("clusters:\n- upstream: [%q]\n  listen: %s\n  base-port: -1\n  "+
 			"filters:\n  - tenant: {prefix: %s}\n", u.addr(), g.addr(), tenantPrefix)
-		return []string{"bin/weir", "proxy", "--config", config}, os.WriteFile(config, []byte(text),
+		return []string{program, "proxy", "--config", config}, os.WriteFile(config, []byte(text),
 			0o644)
 	case otherProxy:
 		return []string{otherProxy, "server", "--bootstrap-server-mapping", u.addr() + "," + g.addr(),
 			"--default-listener-ip", "127.0.0.1", "--http-disable"}, nil
 	}
-	args := []string{"bin/weir", "proxy", "--upstream", u.addr(), "--listen", g.addr(),
+	args := []string{program, "proxy", "--upstream", u.addr(), "--listen", g.addr(),
 		"--base-port", "-1"}
 	if g.name == "--single" {
 		args = append(args, g.name)
