@@ -82,7 +82,8 @@ func TestLongSearch(t *testing.T) {
 	if err := c.ProduceSync(t.Context(), kgo.StringRecord(`{"total":1}`)).FirstErr(); err != nil {
 		t.Fatal(err)
 	}
-	hay := `{"total":0,"items":[` + strings.Repeat("0,", 500) + "0]}"
+	// The search must last for several of its steps, so it has to read far to find the field.
+	hay := `{"items":[` + strings.Repeat("0,", 3000) + `0],"total":0}`
 	for range 300_000 {
 		c.Produce(t.Context(), kgo.StringRecord(hay), nil)
 	}
