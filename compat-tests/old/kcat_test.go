@@ -29,9 +29,10 @@ func (k kcat) write(addr, topic string, sets []set) error {
 }
 
 func (k kcat) read(addr, topic, group string, count int) ([]record, error) {
-	// The lengths tell null from empty.
-	out, err := runProgram("", k.command(addr, "-X", "auto.offset.reset=earliest", "-q", "-c",
-		strconv.Itoa(count), "-f", `%o\t%T\t%K:%k\t%S:%s\n`, "-G", group, topic))
+	// The lengths tell null from empty. If kcat fails, the end of its debug log is in the error.
+	out, err := runProgram("", k.command(addr, "-X", "auto.offset.reset=earliest", "-q",
+		"-d", "cgrp,fetch,topic", "-c", strconv.Itoa(count), "-f", `%o\t%T\t%K:%k\t%S:%s\n`,
+		"-G", group, topic))
 	if err != nil {
 		return nil, err
 	}

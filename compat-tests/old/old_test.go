@@ -16,7 +16,8 @@ func TestMain(m *testing.M) { compat.Main(m) }
 // TestOldClients lets every client write, and then every client read the records of all, in two
 // processes of the same group. The records of today's clients are among them.
 func TestOldClients(t *testing.T) {
-	install(t)
+	installForPython(t)
+	installForNode(t)
 	t.Run("common", func(t *testing.T) { testCodecs(t, withoutLZ4) })
 	t.Run("lz4", func(t *testing.T) { testCodecs(t, []string{"lz4"}) })
 }

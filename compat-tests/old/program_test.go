@@ -63,18 +63,27 @@ func java(release string) program {
 	return program{[]string{script, release, "Produce"}, []string{script, release, consumer}}
 }
 
-// install installs the libraries for Node.js and Python.
-func install(t *testing.T) {
+// installForPython installs the libraries for Python.
+func installForPython(t *testing.T) {
 	dir := t.TempDir()
 	pip := []string{"python3", "-m", "pip", "install", "--quiet", "--disable-pip-version-check",
 		"--target", dir}
-	npm := []string{"npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", dir}
-	for _, command := range [][]string{append(pip, pythonPackages...), append(npm, nodePackages...)} {
-		if _, err := runProgram("", command); err != nil {
-			t.Fatal(err)
-		}
+	if _, err := runProgram("", pip, pythonPackages...); err != nil {
+		t.Fatal(err)
 	}
 	t.Setenv("PYTHONPATH", dir)
+}
+
+// installForNode installs the libraries for Node.js. Only the time limit of the test applies,
+// because npm compiles snappy, which takes minutes on a busy machine.
+func installForNode(t *testing.T) {
+	dir := t.TempDir()
+	args := []string{"install", "--no-audit", "--no-fund", "--prefix", dir}
+	npm := exec.CommandContext(t.Context(), "npm", append(args, nodePackages...)...)
+	npm.SysProcAttr = compat.DieWithParent()
+	if out, err := npm.CombinedOutput(); err != nil {
+		t.Fatalf("npm install: %v\n%s", err, out)
+	}
 	t.Setenv("NODE_PATH", filepath.Join(dir, "node_modules"))
 }
 

@@ -10,7 +10,7 @@ import (
 // TestThroughProxy lets clients of several ages write and read through a proxy, in both of its
 // modes. In the second one, the proxy has to decode what they send.
 func TestThroughProxy(t *testing.T) {
-	install(t)
+	installForPython(t)
 	b := compat.Shared(t)
 	for mode, args := range map[string][]string{
 		"ports":  {"--base-port", "-1"},
