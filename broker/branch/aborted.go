@@ -5,12 +5,14 @@ import (
 	"errors"
 	"hash/crc32"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
 	"sort"
 	"sync"
 
 	"weir/protocol/record"
+	"weir/wal"
 	"weir/wal/vfs"
 )
 
@@ -47,8 +49,9 @@ const (
 	manyTxns   = 100
 )
 
-// openAborted reads the file of a run, if there is one. end is where the run ends.
-func openAborted(path string, end int64) (*abortedTxns, error) {
+// openAborted reads the file of a run, if there is one. It removes the records from the run's log
+// whose aborted transactions may have been in a damaged part of the file.
+func openAborted(path string, log *wal.Log) (*abortedTxns, error) {
 	x := &abortedTxns{path: path}
 	data, err := vfs.ReadFile(vfs.OS, path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -57,8 +60,17 @@ func openAborted(path string, end int64) (*abortedTxns, error) {
 	if err != nil {
 		return nil, err
 	}
-	groups, size := parseAborted(data, end)
-	// The process was killed before it had appended the records of the last group.
+	if intact, size := parseAborted(data, math.MaxInt64); size < len(data) {
+		known := log.Start()
+		if len(intact) > 0 {
+			known = intact[len(intact)-1].to
+		}
+		if err := log.TruncateTo(known); err != nil {
+			return nil, err
+		}
+	}
+	groups, size := parseAborted(data, log.End())
+	// The log lacks the records of the other groups, usually because the process was killed.
 	if size < len(data) {
 		if err := vfs.OS.Truncate(path, int64(size)); err != nil {
 			return nil, err

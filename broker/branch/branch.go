@@ -42,8 +42,10 @@ type Branch struct {
 	cfg      Config
 	log      *slog.Logger
 	cache    *cache
+	packs    packs
 	deleted  *deletions.File
 	fetchers fetchers
+	shared   sharedRequests
 	outages  outages
 	topics   map[string]*topic
 
@@ -98,6 +100,7 @@ func Open(c Config) (*Branch, error) {
 		deleted.Close()
 		return nil, err
 	}
+	b.packs.cache = b.cache
 	if err := b.findRuns(); err != nil {
 		deleted.Close()
 		return nil, errors.Join(err, b.cache.close())
@@ -222,21 +225,34 @@ func (b *Branch) findRuns() error {
 	if err != nil {
 		return err
 	}
-	byIndex := make([]*topic, len(b.cfg.Point.Topics))
-	for i := range b.cfg.Point.Topics {
-		byIndex[i] = b.topics[b.cfg.Point.Topics[i].Name]
-	}
 	for _, name := range names {
-		index, n, start, ok := parseRunName(name)
-		if !ok || index >= len(byIndex) || n >= len(byIndex[index].parts) {
+		if number, ok := parsePackName(name); ok {
+			if err := b.packs.loadPack(number, b.findPart); err != nil {
+				b.outages.begin(theCache, err)
+			}
+			continue
+		}
+		p, start := b.findPart(name)
+		if p == nil {
 			b.log.Warn("the cache has unknown files, which are removed", "name", name)
 			if err := b.cache.dir.Remove(name); err != nil {
 				return err
 			}
 			continue
 		}
-		p := byIndex[index].parts[n]
 		p.found = append(p.found, start)
 	}
+	b.cache.shrink()
 	return nil
+}
+
+// findPart returns the part and the first offset of the run with a name. The part is nil if the
+// branch cannot have such a run.
+func (b *Branch) findPart(run string) (p *part, start int64) {
+	topics := b.cfg.Point.Topics
+	index, n, start, ok := parseRunName(run)
+	if !ok || index >= len(topics) || n >= len(topics[index].Partitions) {
+		return nil, 0
+	}
+	return b.topics[topics[index].Name].parts[n], start
 }

@@ -7,22 +7,34 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"weir/wal"
 )
 
-// cache has the records that were fetched from the source. They are in ordinary logs, which are
-// called runs here: each has records without a gap between them. The cache removes whole runs, the
-// least recently read one first.
+// cache has the records that were fetched from the source, in runs: a run has records of a
+// partition without a gap between them. A run is an ordinary log, or shares a log with other small
+// runs (pack.go). The cache removes whole logs, the least recently read log first.
 type cache struct {
 	dir      *wal.Dir
 	limit    int64 // in bytes
-	runBytes int64 // the size from which a run is full
+	runBytes int64 // the size from which a log is full
 	log      *slog.Logger
 
 	mu    sync.Mutex
-	runs  []*run // those that may leave the cache
-	bytes int64  // their size
+	logs  []*cachedLog // those that may leave the cache
+	bytes int64        // their size
+}
+
+// cachedLog is a log in the cache.
+type cachedLog struct {
+	name string
+	log  *wal.Log
+	drop func() // removes the log and its runs when the cache has no room for them
+
+	busy     atomic.Bool  // streams append to the log
+	lastRead atomic.Int64 // steady time
+	counted  int64        // the bytes that the cache has counted; guarded by its lock
 }
 
 const (
@@ -52,19 +64,31 @@ func openCache(c Config) (*cache, error) {
 
 func (c *cache) close() error { return c.dir.Close() }
 
-// add counts the bytes that a run has got. isNew tells whether the cache sees the run for the first
-// time. Then add removes other runs until the cache is below its limit.
-func (c *cache) add(r *run, bytes int64, isNew bool) {
-	if r.part.topic.keep {
-		return
+// openLog opens a log, which can be new.
+func (c *cache) openLog(name string) (*cachedLog, error) {
+	log, err := c.dir.Log(name)
+	if err != nil {
+		return nil, err
 	}
+	return &cachedLog{name: name, log: log}, log.Load()
+}
+
+// countBytes counts the bytes that a log has got. isNew tells whether the cache sees the log for
+// the first time.
+func (c *cache) countBytes(l *cachedLog, bytes int64, isNew bool) {
 	c.mu.Lock()
+	defer c.mu.Unlock()
 	if isNew {
-		c.runs = append(c.runs, r)
+		c.logs = append(c.logs, l)
 	}
-	r.counted += bytes
+	l.counted += bytes
 	c.bytes += bytes
-	var old []*run
+}
+
+// shrink removes logs until the cache is below its limit.
+func (c *cache) shrink() {
+	c.mu.Lock()
+	var old []*cachedLog
 	for c.bytes > c.limit {
 		victim := c.leastRead()
 		if victim == nil {
@@ -74,44 +98,44 @@ func (c *cache) add(r *run, bytes int64, isNew bool) {
 	}
 	c.mu.Unlock()
 	for _, victim := range old {
-		victim.part.drop(victim)
+		victim.drop()
 	}
 }
 
-// evictOne removes the least recently read run. It returns false if all are in use.
+// evictOne removes the least recently read log. It returns false if all are in use.
 func (c *cache) evictOne() bool {
 	c.mu.Lock()
 	victim := c.leastRead()
 	c.mu.Unlock()
 	if victim != nil {
-		victim.part.drop(victim)
+		victim.drop()
 	}
 	return victim != nil
 }
 
-// leastRead removes the least recently read run from the list and returns it, or nil if all are in
+// leastRead removes the least recently read log from the list and returns it, or nil if all are in
 // use. The caller holds the lock.
-func (c *cache) leastRead() *run {
+func (c *cache) leastRead() *cachedLog {
 	found := -1
-	for i, r := range c.runs {
-		if !r.busy.Load() && (found < 0 || r.lastRead.Load() < c.runs[found].lastRead.Load()) {
+	for i, l := range c.logs {
+		if !l.busy.Load() && (found < 0 || l.lastRead.Load() < c.logs[found].lastRead.Load()) {
 			found = i
 		}
 	}
 	if found < 0 {
 		return nil
 	}
-	r := c.runs[found]
-	c.runs = slices.Delete(c.runs, found, found+1)
-	c.bytes -= r.counted
-	return r
+	l := c.logs[found]
+	c.logs = slices.Delete(c.logs, found, found+1)
+	c.bytes -= l.counted
+	return l
 }
 
-// remove deletes the files of a run.
-func (c *cache) remove(r *run) {
-	err := errors.Join(c.dir.Remove(r.name), removeAborted(c.abortedPath(r.name)))
+// remove deletes the files of a log.
+func (c *cache) remove(l *cachedLog) {
+	err := errors.Join(c.dir.Remove(l.name), removeAborted(c.abortedPath(l.name)))
 	if err != nil && !errors.Is(err, wal.ErrClosed) {
-		c.log.Warn("could not remove records from the cache", "name", r.name, "error", err)
+		c.log.Warn("could not remove records from the cache", "name", l.name, "error", err)
 	}
 }
 
@@ -120,10 +144,10 @@ func (c *cache) abortedPath(run string) string {
 	return filepath.Join(c.dir.Path(), run+abortedSuffix)
 }
 
-// keepRun takes back a run that leastRead has returned.
-func (c *cache) keepRun(r *run) {
+// keepLog takes back a log that leastRead has returned.
+func (c *cache) keepLog(l *cachedLog) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.runs = append(c.runs, r)
-	c.bytes += r.counted
+	c.logs = append(c.logs, l)
+	c.bytes += l.counted
 }

@@ -4,5 +4,6 @@
 //
 // Start reading at Point, which is what a branch knows of its source from the beginning. ReadPoint
 // reads it from the source. A Branch then has a part for each partition: part.go answers clients
-// from the cache, and stream.go fetches what is missing there.
+// from the cache, and stream.go fetches what is missing there. Partitions with few records share
+// their requests (shared_request.go) and their files (pack.go).
 package branch

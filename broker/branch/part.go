@@ -149,12 +149,12 @@ func (p *part) wakeReaders() {
 func (p *part) load() error {
 	added, err := p.loadRuns()
 	for _, r := range added {
-		p.branch.cache.add(r, r.log.Size(), true) // this can remove runs of the part, too
+		r.addToCache(r.size(), true)
 	}
 	return err
 }
 
-// loadRuns does the work of load, and returns the runs.
+// loadRuns does the work of load, and returns the runs that have their own log.
 func (p *part) loadRuns() ([]*run, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -169,15 +169,26 @@ func (p *part) loadRuns() ([]*run, error) {
 			return nil, err
 		}
 		if r.next <= start { // the process was killed before the first append
-			p.branch.cache.remove(r)
+			p.branch.cache.remove(r.cachedLog)
 			continue
 		}
 		runs = append(runs, r)
 	}
-	p.runs = runs
+	for _, r := range runs {
+		p.insertRun(r)
+	}
 	p.loaded = true
 	p.updateStart()
-	return slices.Clone(runs), nil
+	return runs, nil
+}
+
+// insertRun adds a run to the part. The caller holds the lock.
+func (p *part) insertRun(r *run) { p.runs = slices.Insert(p.runs, p.searchRun(r.start), r) }
+
+// removeRun removes a run from the part. The caller holds the lock.
+func (p *part) removeRun(r *run) {
+	p.runs = slices.DeleteFunc(p.runs, func(x *run) bool { return x == r })
+	p.updateStart()
 }
 
 // searchRun returns the index of the first run that begins after an offset. The caller holds the
@@ -207,22 +218,22 @@ func (p *part) edge(from int64) int64 {
 // the lock.
 func (p *part) countBytes(from, to int64) (n int64) {
 	for i := max(0, p.searchRun(from)-1); i < len(p.runs) && p.runs[i].start < to; i++ {
-		n += p.runs[i].log.Bytes(max(from, p.runs[i].start), min(to, p.runs[i].next))
+		n += p.runs[i].countBytes(max(from, p.runs[i].start), min(to, p.runs[i].next))
 	}
 	return n
 }
 
-// drop removes a run that the cache has no room for.
+// drop removes a run with its own log, because the cache has no room for it.
 func (p *part) drop(r *run) {
 	p.mu.Lock()
 	if r.busy.Load() { // a stream has begun to append to it
 		p.mu.Unlock()
-		p.branch.cache.keepRun(r)
+		p.branch.cache.keepLog(r.cachedLog)
 		return
 	}
-	p.runs = slices.DeleteFunc(p.runs, func(x *run) bool { return x == r })
-	p.updateStart()
-	p.branch.cache.remove(r) // with the lock, because the next run can have the same name
+	p.removeRun(r)
+	// The lock is still held, because the next run can have the same name.
+	p.branch.cache.remove(r.cachedLog)
 	p.mu.Unlock()
 }
 

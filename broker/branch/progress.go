@@ -47,7 +47,7 @@ func (p *part) addProgress(x *Progress) {
 	x.Records += p.end - start
 	for at, i := start, 0; i < len(p.runs); i++ {
 		r := p.runs[i]
-		x.Bytes += r.log.Size()
+		x.Bytes += r.size()
 		if from := max(at, r.start); r.next > from {
 			x.Here += r.next - from
 			at = r.next

@@ -3,7 +3,7 @@ package branch
 import (
 	"context"
 	"errors"
-	"fmt"
+	"strconv"
 	"time"
 
 	"weir/broker/source"
@@ -14,8 +14,7 @@ import (
 // response is what the source has returned for a part. It uses a Fetcher and its memory until it is
 // released.
 type response struct {
-	from    int64 // the offset in the request
-	size    int32 // in the request
+	want    source.Want
 	took    time.Duration
 	of      string // where err comes from
 	err     error
@@ -29,24 +28,11 @@ func (p *part) request(
 	ctx context.Context, from int64, size int32, isNear, wait bool,
 ) *response {
 	b := p.branch
-	r := &response{from: from, size: size, of: p.topic.name, release: func() {}}
-	if b.cfg.Source.Topic(p.topic.name) == nil {
-		if r.err = p.refreshTopic(ctx); r.err != nil {
-			r.of = wholeSource
-			return r
-		}
-	}
-	leader, err := b.cfg.Source.Leader(p.name())
-	if err != nil {
-		r.err = err
+	r, leader := p.prepareRequest(ctx, from, size)
+	if r.err != nil {
 		return r
 	}
-	if leader.Broker < 0 {
-		r.err = protocol.LeaderNotAvailable
-		return r
-	}
-	r.of = fmt.Sprintf("broker %d", leader.Broker)
-	l, err := b.fetchers.acquire(ctx, leader.Broker, isNear, wait)
+	l, err := b.fetchers.acquire(ctx, leader, isNear, wait)
 	switch {
 	case errors.Is(err, errNoFetcher):
 		return nil
@@ -56,34 +42,63 @@ func (p *part) request(
 	}
 	r.release = func() { b.fetchers.release(l) }
 	begin := time.Now()
-	r.fetch(ctx, l.fetcher, p)
+	r.err = errNothing
+	// The records are checked here, while the stream stores other records.
+	if err := l.fetcher.Fetch(ctx, newFetchRequest(size, r.want), r.accept); err != nil {
+		r.err = err
+	}
 	r.took = time.Since(begin)
 	return r
 }
 
-// fetch fetches the records with a Fetcher.
-func (r *response) fetch(ctx context.Context, f *source.Fetcher, p *part) {
-	r.err = errNothing
-	err := f.Fetch(ctx, &source.FetchRequest{
-		Wants: []source.Want{{
-			TopicPartition: p.name(),
-			ID:             p.topic.id,
-			Offset:         r.from,
-			MaxBytes:       r.size,
-			LeaderEpoch:    -1,
-			LastEpoch:      -1,
-		}},
+// prepareRequest returns a response without records, and the broker that has them. If that broker
+// is unknown, the response has an error.
+func (p *part) prepareRequest(
+	ctx context.Context, from int64, size int32,
+) (r *response, broker int32) {
+	r = &response{of: p.topic.name, release: func() {}}
+	r.want = source.Want{
+		TopicPartition: p.name(),
+		ID:             p.topic.id,
+		Offset:         from,
+		MaxBytes:       size,
+		LeaderEpoch:    -1,
+		LastEpoch:      -1,
+	}
+	client := p.branch.cfg.Source
+	if client.Topic(p.topic.name) == nil {
+		if r.err = p.refreshTopic(ctx); r.err != nil {
+			r.of = wholeSource
+			return r, -1
+		}
+	}
+	leader, err := client.Leader(p.name())
+	switch {
+	case err != nil:
+		r.err = err
+	case leader.Broker < 0:
+		r.err = protocol.LeaderNotAvailable
+	default:
+		r.of = "broker " + strconv.Itoa(int(leader.Broker))
+	}
+	return r, leader.Broker
+}
+
+// newFetchRequest returns a request for up to size bytes of records.
+func newFetchRequest(size int32, wants ...source.Want) *source.FetchRequest {
+	return &source.FetchRequest{
+		Wants:     wants,
 		MaxWait:   500 * time.Millisecond,
 		MinBytes:  1,
-		MaxBytes:  r.size,
+		MaxBytes:  size,
 		Committed: true,
-	}, func(fetched *source.Fetched) {
-		r.fetched = *fetched
-		_, r.err = record.Check(fetched.Records) // here, while the stream stores other records
-	})
-	if err != nil {
-		r.err = err
 	}
+}
+
+// accept checks what the source has returned, and puts it into the response.
+func (r *response) accept(fetched *source.Fetched) {
+	r.fetched = *fetched
+	_, r.err = record.Check(fetched.Records)
 }
 
 // requestAhead sends the next request while the stream stores n bytes of records up to next. So

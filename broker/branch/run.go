@@ -5,28 +5,22 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"sync/atomic"
 
 	"weir/broker/older"
 	"weir/protocol/record"
-	"weir/wal"
 )
 
-// run is a log in the cache. It has all records from start to next that the source has.
+// run has all records of a part from start to next that the source has.
 type run struct {
-	part    *part
-	name    string
-	start   int64
-	next    int64 // guarded by the lock of the part
-	log     *wal.Log
-	aborted *abortedTxns
-
-	busy     atomic.Bool  // a stream appends to it
-	lastRead atomic.Int64 // steady time
-	counted  int64        // the bytes that the cache has counted; guarded by its lock
+	*cachedLog // its own log, or the log of a pack
+	part       *part
+	start      int64
+	next       int64        // guarded by the lock of the part
+	aborted    *abortedTxns // nil in a pack
+	packed     *packEntry   // nil if the run has its own log
 }
 
-// runName returns the name of a log. It has the topic's number in the branch point, because names
+// runName returns the name of a run. It has the topic's number in the branch point, because names
 // of topics can be as long as those of files.
 func runName(topic, partition int, start int64) string {
 	return fmt.Sprintf("%d-%d-%d", topic, partition, start)
@@ -44,28 +38,69 @@ func parseRunName(name string) (topic, partition int, start int64, ok bool) {
 	return topic, partition, start, ok
 }
 
-// openRun opens a run, which can be new.
+// openRun opens a run with its own log, which can be new.
 func (p *part) openRun(start int64) (*run, error) {
 	c := p.branch.cache
-	r := &run{part: p, name: runName(p.topicIndex, int(p.number), start), start: start}
-	var err error
-	if r.log, err = c.dir.Log(r.name); err != nil {
+	l, err := c.openLog(runName(p.topicIndex, int(p.number), start))
+	if err != nil {
 		return nil, err
 	}
-	if err := r.log.Load(); err != nil {
-		return nil, err
-	}
-	if r.aborted, err = openAborted(c.abortedPath(r.name), r.log.End()); err != nil {
+	r := &run{cachedLog: l, part: p, start: start}
+	l.drop = func() { p.drop(r) }
+	if r.aborted, err = openAborted(c.abortedPath(r.name), r.log); err != nil {
 		return nil, err
 	}
 	r.next = max(start, min(r.log.End(), p.end))
 	return r, nil
 }
 
+// addToCache counts the bytes that the run's own log has got, and makes room for them. That can
+// remove other runs of the part.
+func (r *run) addToCache(bytes int64, isNew bool) {
+	if r.part.topic.keep {
+		return
+	}
+	c := r.part.branch.cache
+	c.countBytes(r.cachedLog, bytes, isNew)
+	c.shrink()
+}
+
+// size returns the size of the records.
+func (r *run) size() int64 {
+	if r.packed != nil {
+		return r.packed.size
+	}
+	return r.log.Size()
+}
+
+// countBytes estimates the size of the records between two offsets.
+func (r *run) countBytes(from, to int64) int64 {
+	switch {
+	case r.packed == nil:
+		return r.log.Bytes(from, to)
+	case from < to:
+		return r.packed.size
+	}
+	return 0
+}
+
+// seekTimestamp returns an offset below which no record has a timestamp of at least ms. ok is false
+// if the run has no such record. The caller holds the lock of the part.
+func (r *run) seekTimestamp(ms int64) (offset int64, ok bool, err error) {
+	if r.packed != nil {
+		return r.start, r.packed.maxTimestamp >= ms, nil
+	}
+	return r.log.SeekTimestamp(ms, r.next)
+}
+
 // read reads whole batches between two offsets of the run. If it returns neither records nor an
 // error, there are no records, or the first batch is larger than the request allows.
 func (r *run) read(q *older.Range, from, limit int64, to *older.Batches) error {
 	r.lastRead.Store(nowMs())
+	if r.packed != nil {
+		to.Aborted = to.Aborted[:0]
+		return r.readPacked(q, from, limit, &to.Records)
+	}
 	_, err := r.log.ReadRecords(&to.Records, from, limit, q.MaxBytes, q.AtLeastOne)
 	if err != nil || !q.Committed || to.Records.Size == 0 {
 		return err

@@ -29,20 +29,24 @@ func (s *stream) store(r *source.Fetched) error {
 	}
 	s.requestAhead(next, int64(len(records)))
 	set := describeBatches(records)
+	aborted := findAborted(r.Aborted, records, s.next, next)
+	if len(aborted.txns) == 0 && s.fitsPack(records, next) && s.p.branch.packs.addRun(s, records) {
+		return nil
+	}
 	isNew, err := s.chooseRun(set.Base, int64(len(records)))
 	if err != nil {
 		return fmt.Errorf("%w: %w", errCache, err)
 	}
-	if g := findAborted(r.Aborted, records, s.next, next); len(g.txns) > 0 {
-		if err := s.run.aborted.add(g); err != nil {
+	if len(aborted.txns) > 0 {
+		if err := s.run.aborted.add(aborted); err != nil {
 			return fmt.Errorf("%w: %w", errCache, err)
 		}
 	}
 	if err := s.run.append(records, set); err != nil {
 		return fmt.Errorf("%w: %w", errCache, err)
 	}
-	s.publish(next, isNew)
-	s.p.branch.cache.add(s.run, int64(len(records)), isNew)
+	s.publish(s.run, next, isNew)
+	s.run.addToCache(int64(len(records)), isNew)
 	return nil
 }
 
@@ -69,15 +73,15 @@ func (r *run) append(records []byte, set record.Set) error {
 	}
 }
 
-// publish makes the records up to next visible to clients.
-func (s *stream) publish(next int64, isNew bool) {
+// publish makes the records of a run up to next visible to clients.
+func (s *stream) publish(r *run, next int64, isNew bool) {
 	p := s.p
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s.run.next = next
+	r.next = next
 	s.next = next
 	if isNew {
-		p.runs = slices.Insert(p.runs, p.searchRun(s.run.start), s.run)
+		p.insertRun(r)
 	}
 	p.updateStart()
 	p.wakeReaders()
@@ -88,6 +92,9 @@ func (s *stream) publish(next int64, isNew bool) {
 func (s *stream) chooseRun(base, n int64) (isNew bool, err error) {
 	p := s.p
 	hasRoom := func(r *run) bool {
+		if r.packed != nil {
+			return false
+		}
 		size := r.log.Size()
 		return r.log.End() <= base && (size == 0 || size+n <= p.branch.cache.runBytes)
 	}

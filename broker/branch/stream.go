@@ -28,7 +28,8 @@ type stream struct {
 	limit int32          // of the size of a request
 	// The source responds faster than it takes to use the response, because it runs on this
 	// machine or next to it.
-	isNear bool
+	isNear   bool
+	hasAsked bool // the stream has sent a request
 }
 
 const (
@@ -282,8 +283,17 @@ func (p *part) refreshTopic(ctx context.Context) error {
 // fetchOnce stores the next response of the source. The result of names the broker that has caused
 // an error, or the whole source.
 func (s *stream) fetchOnce(ctx context.Context) (of string, err error) {
+	if r := s.shareFirstRequest(ctx); r != nil {
+		if r.err == nil {
+			r.err = s.store(&r.fetched)
+		}
+		// A shared response has no room for large batches.
+		if !errors.Is(r.err, errNothing) {
+			return r.of, r.err
+		}
+	}
 	r := s.receiveAhead()
-	if r != nil && r.from != s.next { // the records before could not be stored
+	if r != nil && r.want.Offset != s.next { // the records before could not be stored
 		r.release()
 		r = nil
 	}
@@ -294,7 +304,7 @@ func (s *stream) fetchOnce(ctx context.Context) (of string, err error) {
 		r = s.p.request(ctx, s.next, s.sizeOfRequest(wanted), s.isNear, true)
 	}
 	defer r.release()
-	s.adaptLimit(r.size, r.took)
+	s.adaptLimit(r.want.MaxBytes, r.took)
 	if r.err == nil {
 		r.err = s.store(&r.fetched)
 	}

@@ -126,7 +126,7 @@ func (p *part) skipRun(ms, from int64) int64 {
 	case r == nil:
 		return from
 	}
-	at, ok, err := r.log.SeekTimestamp(ms, r.next)
+	at, ok, err := r.seekTimestamp(ms)
 	switch {
 	case err != nil:
 		return from
