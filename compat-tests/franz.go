@@ -42,6 +42,7 @@ func (FranzGo) NewProducer(addr, topic string, o Options) (Producer, error) {
 		kgo.ProducerBatchCompression(codecs[o.Codec]),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }),
 		kgo.MetadataMinAge(50 * time.Millisecond),
+		kgo.AlwaysRetryEOF(), // a broker that stops can close a connection before responding
 	}
 	if !o.Idempotent {
 		options = append(options, kgo.DisableIdempotentWrite())

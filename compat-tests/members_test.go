@@ -105,6 +105,7 @@ func again(ctx context.Context, try func() error) error {
 
 func franzMember(c *crew, m *member, own ...kgo.Opt) error {
 	client, err := kgo.NewClient(append(own, kgo.SeedBrokers(c.b.Addr), kgo.ConsumerGroup(c.group), kgo.ConsumeTopics(c.topic), kgo.DisableAutoCommit(),
+		kgo.AlwaysRetryEOF(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.Dialer(m.line.DialContext), kgo.MetadataMinAge(50*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 50 * time.Millisecond }), kgo.FetchMaxWait(200*time.Millisecond))...)
 	if err != nil {

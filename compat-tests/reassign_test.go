@@ -21,6 +21,7 @@ func TestReassignWithThrottle(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(c.Seeds(), ",")...), kgo.DefaultProduceTopic("t"), kgo.MetadataMinAge(50*time.Millisecond),
+		kgo.AlwaysRetryEOF(),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().AtStart()}}))
 	if err != nil {
 		t.Fatal(err)

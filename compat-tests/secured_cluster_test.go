@@ -103,6 +103,7 @@ func TestSecuredClusterRotates(t *testing.T) {
 	lost := &disconnects{}
 	client := func() *kgo.Client {
 		cl, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(c.Seeds(), ",")...), kgo.DialTLSConfig(files.Config(t, "")), kgo.ConnIdleTimeout(15*time.Minute),
+			kgo.AlwaysRetryEOF(),
 			kgo.SASL(mechanism("PLAIN", SecuredPassword)), kgo.WithHooks(lost))
 		if err != nil {
 			t.Fatal(err)

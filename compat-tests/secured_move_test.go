@@ -85,7 +85,9 @@ func (c *movingCluster) take(t *testing.T, step int, topic string) {
 
 func (c *movingCluster) client(t *testing.T, secured bool, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	options = append(options, kgo.SeedBrokers(c.plain...))
+	// A broker that stops can close a new connection before its first response, as Kafka can. By
+	// default, franz-go takes that for a wrong setting and gives up.
+	options = append(options, kgo.SeedBrokers(c.plain...), kgo.AlwaysRetryEOF())
 	if secured {
 		options = append(options, kgo.SeedBrokers(c.secured...), kgo.DialTLSConfig(c.files.Config(t, "")), kgo.SASL(mechanism("SCRAM-SHA-512", SecuredPassword)))
 	}

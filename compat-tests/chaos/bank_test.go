@@ -94,7 +94,8 @@ func TestBank(t *testing.T) {
 // openAccounts makes the first deposits, in one transaction over all partitions.
 func openAccounts(t *testing.T, b *compat.Broker, topics []string) {
 	t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr), kgo.TransactionalID("manager"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr), kgo.TransactionalID("manager"), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.AlwaysRetryEOF())
 	if err != nil {
 		t.Fatal(err)
 	}

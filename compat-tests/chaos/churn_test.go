@@ -79,7 +79,8 @@ func TestChurn(t *testing.T) {
 // produceSteadily sends numbered records to all partitions until stop is closed, and returns their
 // number.
 func produceSteadily(t *testing.T, addr, topic string, stop <-chan struct{}) int {
-	client, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	client, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.AlwaysRetryEOF())
 	if err != nil {
 		t.Error(err)
 		return 0
@@ -139,7 +140,8 @@ type member struct {
 func (c *crew) join(t *testing.T) {
 	m := &member{done: make(chan struct{})}
 	options := []kgo.Opt{kgo.SeedBrokers(c.addr), kgo.ConsumerGroup(c.group), kgo.ConsumeTopics(c.topic), kgo.DisableAutoCommit(),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.Dialer(m.line.DialContext), kgo.FetchMaxWait(time.Second), kgo.DisableClientMetrics()}
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.Dialer(m.line.DialContext), kgo.FetchMaxWait(time.Second), kgo.DisableClientMetrics(),
+		kgo.AlwaysRetryEOF()}
 	if c.next {
 		options = append(options, kgo.ServerSideBalancer())
 	} else {

@@ -113,7 +113,8 @@ func TestMoveFromKafka(t *testing.T) {
 		t.Skip("Apache Kafka cannot follow another cluster")
 	}
 	kafka := compat.SharedKafka(t, kafkaVersion)
-	producer, err := kgo.NewClient(kgo.SeedBrokers(kafka.Addr), kgo.MetadataMinAge(50*time.Millisecond))
+	producer, err := kgo.NewClient(kgo.SeedBrokers(kafka.Addr), kgo.MetadataMinAge(50*time.Millisecond),
+		kgo.AlwaysRetryEOF())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -159,7 +160,8 @@ func TestMoveFromKafka(t *testing.T) {
 	if !slices.Equal(rest, want[firstPart:]) {
 		t.Errorf("the consumer went on with %d records from %q, want %d from %q", len(rest), rest[0], len(want)-firstPart, want[firstPart])
 	}
-	here, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(weir.Seeds(), ",")...))
+	here, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(weir.Seeds(), ",")...),
+		kgo.AlwaysRetryEOF())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -59,6 +59,7 @@ func (c *cluster) newClient(t testing.TB, opts ...kgo.Opt) *kgo.Client {
 	opts = append([]kgo.Opt{
 		kgo.SeedBrokers("kafka:9092"),
 		kgo.Dialer(c.dial),
+		kgo.AlwaysRetryEOF(),
 		kgo.MetadataMinAge(100 * time.Millisecond),
 		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()),
 	}, opts...)

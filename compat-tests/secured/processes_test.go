@@ -19,6 +19,7 @@ func TestProcesses(t *testing.T) {
 	c := compat.StartSecuredCluster(t, 3, 3)
 	login := plain.Auth{User: compat.SecuredUser, Pass: compat.SecuredPassword}
 	client, err := kgo.NewClient(kgo.SeedBrokers(c.Brokers[0].Outside, c.Brokers[1].Outside), kgo.SASL(login.AsMechanism()),
+		kgo.AlwaysRetryEOF(),
 		kgo.DialTLSConfig(c.Files.Config(t, "")), kgo.DefaultProduceTopic("t"))
 	if err != nil {
 		t.Fatal(err)

@@ -32,6 +32,7 @@ const topic = "orders"
 func newUser(t testing.TB, addr string, replicas int16, settings map[string]string) *user {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(addr, ",")...), kgo.DefaultProduceTopic(topic),
+		kgo.AlwaysRetryEOF(),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		t.Fatal(err)
@@ -317,6 +318,7 @@ func TestNewReplica(t *testing.T) {
 	u := newUser(t, c.Seeds(), 1, nil)
 	u.write(3000)
 	txn, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(c.Seeds(), ",")...), kgo.DefaultProduceTopic(topic),
+		kgo.AlwaysRetryEOF(),
 		kgo.TransactionalID("aborted"), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	if err != nil {
 		t.Fatal(err)

@@ -211,7 +211,8 @@ var words = regexp.MustCompile(`[A-Za-z]+`)
 // and returns how often each word occurs.
 func produceText(t *testing.T, b *compat.Broker, topic string, bytes int) map[string]int {
 	t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr), kgo.DefaultProduceTopic(topic))
+	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr), kgo.DefaultProduceTopic(topic),
+		kgo.AlwaysRetryEOF())
 	if err != nil {
 		t.Fatal(err)
 	}

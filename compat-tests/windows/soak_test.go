@@ -95,6 +95,7 @@ func (a *acks) add(first, count int) {
 
 func writeWithFranz(t *testing.T, address string, acked *acks, stop <-chan struct{}) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.DefaultProduceTopic("franz"), kgo.AllowAutoTopicCreation(),
+		kgo.AlwaysRetryEOF(),
 		kgo.UnknownTopicRetries(-1))
 	if err != nil {
 		t.Error(err)
