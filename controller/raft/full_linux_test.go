@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/controller"
@@ -322,4 +323,33 @@ func createTopic(t *testing.T, n *Node, name string, partitions int32) error {
 		t.Fatalf("create %s: %v", name, protocol.Code(r.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode))
 	}
 	return err
+}
+
+// A follower on a full disk keeps running when it has to remove entries that a new leader lacks.
+func TestTruncationOnFullDisk(t *testing.T) {
+	dir, fill := smallDisk(t)
+	failed := func(err error) { t.Errorf("the node stops: %v", err) }
+	s, _, err := openLog(dir+"/log", disk{}, failed, func(error) {})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.close()
+	want := map[uint64]*raft.Log{}
+	for i := uint64(1); i <= 20; i++ {
+		want[i] = entry(i, 1000)
+		if err := s.StoreLog(want[i]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	fill(0)
+	if err := s.DeleteRange(20, 20); !noSpace(err) {
+		t.Fatalf("got %v, want the error of a full disk", err)
+	}
+	sameLog(t, s, want)
+	fill(-1)
+	if err := s.DeleteRange(20, 20); err != nil {
+		t.Fatal(err)
+	}
+	delete(want, 20)
+	sameLog(t, s, want)
 }

@@ -422,8 +422,9 @@ func (s *logStore) DeleteRange(min, max uint64) error {
 	if err == nil {
 		err = s.readBounds()
 	}
-	if noSpace(err) && min <= s.first && max < s.last {
-		// Nothing has changed: the library first writes a copy of the remaining entries.
+	if noSpace(err) && (min > s.first || max < s.last) {
+		// Nothing has changed: the library first writes a copy of the remaining entries. Raft tries
+		// again, also as a follower whose last entries conflict with those of a new leader.
 		return err
 	}
 	if err != nil {
