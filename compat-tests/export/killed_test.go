@@ -208,6 +208,12 @@ func (x bed) fencePayers() {
 // which each broker writes at its own time.
 func (x bed) describeSettled() []string {
 	x.Helper()
+	isSettled := false
+	defer func() {
+		if !isSettled {
+			x.logTransactions()
+		}
+	}()
 	x.await("the end of all transactions", func(a *kadm.Client) bool {
 		ends, err := a.ListEndOffsets(x.limit(), "transactions")
 		stable, failed := a.ListCommittedOffsets(x.limit(), "transactions")
@@ -218,10 +224,25 @@ func (x bed) describeSettled() []string {
 		})
 		return all
 	})
+	isSettled = true
 	return slices.DeleteFunc(x.describe(), func(line string) bool {
 		return strings.Contains(line, ", control true") || strings.Contains(line, " ends at ")
 	})
 }
+
+// logTransactions shows what the coordinator and the partitions know of transactions, and what the
+// broker has logged about them.
+func (x bed) logTransactions() {
+	a := kadm.NewClient(x.connect())
+	described, err := a.DescribeTransactions(x.limit())
+	x.Logf("transactions: %+v, %v", described, err)
+	producers, err := a.DescribeProducers(x.limit(), kadm.TopicsSet{"transactions": nil})
+	x.Logf("producers: %+v, %v", producers, err)
+	log := x.broker.Log()
+	x.Logf("%.20000s", strings.Join(transactionLine.FindAllString(log, -1), "\n"))
+}
+
+var transactionLine = regexp.MustCompile(`(?m)^.*(?:ERROR|Exception|[Mm]arker).*$`)
 
 var transactionValue = regexp.MustCompile(`=((commit|abort) payer-\d \d+) `)
 

@@ -239,7 +239,7 @@ func (r *run) healed(after string, j *journal) {
 	for {
 		for _, b := range r.nodes {
 			if b.gone() {
-				r.t.Fatalf("broker %d ended unexpectedly: %v", b.id, b.cmd.ProcessState)
+				r.t.Fatalf("broker %d ended unexpectedly: %v\n%s", b.id, b.cmd.ProcessState, b.readErrors())
 			}
 		}
 		why := sick(r.admin)

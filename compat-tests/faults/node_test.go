@@ -150,6 +150,21 @@ func (b *node) awaitReady() {
 	}
 }
 
+// readErrors returns the last errors in the broker's log.
+func (b *node) readErrors() string {
+	log, err := os.ReadFile(b.logFile())
+	if err != nil {
+		return err.Error()
+	}
+	var lines []string
+	for line := range strings.Lines(string(log)) {
+		if strings.Contains(line, "level=ERROR") {
+			lines = append(lines, line)
+		}
+	}
+	return strings.Join(lines[max(0, len(lines)-10):], "")
+}
+
 // gone reports whether the process has ended unexpectedly.
 func (b *node) gone() bool {
 	select {
