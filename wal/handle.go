@@ -23,6 +23,7 @@ type handle struct {
 	// only its public API is used.
 	lend      bool
 	tailBytes int64 // without lend: bytes of the tail that the library keeps in memory
+	ahead     blocksAhead
 }
 
 // libraryOptions returns the options of every handle. Syncing and starting new files are done by
@@ -38,7 +39,7 @@ func libraryOptions() *tidwall.Options {
 // lendingHandle returns a handle that writes to f, which is positioned at the end of the last file.
 // next is the index that the next entry gets.
 func lendingHandle(next uint64, f *os.File) *handle {
-	return &handle{wal: libraryLog(next, f), lend: true}
+	return &handle{wal: libraryLog(next, f), lend: true, ahead: blocksAhead{file: f}}
 }
 
 // openHandle opens a data directory with the library's public API. Its last file must be valid,
@@ -96,6 +97,7 @@ func (h *handle) closeFile() bool {
 		return false
 	}
 	if h.wal != nil {
+		h.ahead.freeUnused()
 		closeLibraryLog(h.wal)
 		h.wal = nil
 	}
@@ -103,7 +105,10 @@ func (h *handle) closeFile() bool {
 }
 
 // reopen makes a parked handle write to f again, as lendingHandle does.
-func (h *handle) reopen(next uint64, f *os.File) { h.wal = libraryLog(next, f) }
+func (h *handle) reopen(next uint64, f *os.File) {
+	h.wal = libraryLog(next, f)
+	h.ahead.file = f
+}
 
 // openEnd opens a data file that must have the given size, positioned at its end. create is as in
 // openFile.

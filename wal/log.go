@@ -144,12 +144,13 @@ func (l *Log) appendLocked(recs []byte, maxTimestamp int64) error {
 	}
 	l.hot.Store(true)
 	tail := l.tail()
+	pos := tail.size.Load()
+	size := int64(prefixLen(len(recs)) + len(recs))
+	l.handle.ahead.prepareWrite(l.dir, pos, size)
 	if err := l.handle.append(l.next, recs); err != nil {
 		l.dropHandle()
 		return l.fail("append to", err)
 	}
-	pos := tail.size.Load()
-	size := int64(prefixLen(len(recs)) + len(recs))
 	if pos == 0 {
 		tail.firstTs = maxTimestamp
 	}

@@ -1,0 +1,33 @@
+package wal
+
+import (
+	"os"
+	"syscall"
+	"time"
+)
+
+const (
+	ext4Magic = 0xef53
+	keepSize  = 1 // FALLOC_FL_KEEP_SIZE
+)
+
+// isOnExt4 reports whether blocks ahead are known to help. XFS allocates ahead by itself, Btrfs
+// would no longer compress the file, and tmpfs would fill memory.
+func isOnExt4(f *os.File) bool {
+	var fs syscall.Statfs_t
+	return syscall.Fstatfs(int(f.Fd()), &fs) == nil && fs.Type == ext4Magic
+}
+
+func allocateBlocks(f *os.File, pos, n int64) {
+	if isOnExt4(f) {
+		_ = syscall.Fallocate(int(f.Fd()), keepSize, pos, n)
+	}
+}
+
+// freeBlocks keeps the time of the last write, which is the age of records without timestamps.
+func freeBlocks(f *os.File) {
+	info, err := f.Stat()
+	if err == nil && isOnExt4(f) && f.Truncate(info.Size()) == nil {
+		_ = os.Chtimes(f.Name(), time.Time{}, info.ModTime())
+	}
+}
