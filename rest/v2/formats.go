@@ -36,11 +36,32 @@ func encodeBinary(value json.RawMessage) ([]byte, error) {
 // decodeBinary leaves it to recordList to write bytes as base64.
 func decodeBinary(data []byte) (any, error) { return data, nil }
 
-// encodeJSON only removes spaces, so that numbers keep all their digits.
+// encodeJSON only removes spaces, so that numbers keep all their digits. The decoder of the request
+// has checked the value.
 func encodeJSON(value json.RawMessage) ([]byte, error) {
+	if isCompact(value) {
+		return value, nil
+	}
 	var out bytes.Buffer
 	err := json.Compact(&out, value)
 	return out.Bytes(), err
+}
+
+// isCompact reports whether valid JSON has no spaces outside of its strings. It is several times as
+// fast as json.Compact, and most programs write such JSON.
+func isCompact(valid []byte) bool {
+	inString := false
+	for i := 0; i < len(valid); i++ {
+		switch c := valid[i]; {
+		case c == '\\':
+			i++ // the next character is part of the string
+		case c == '"':
+			inString = !inString
+		case c <= ' ' && !inString:
+			return false
+		}
+	}
+	return true
 }
 
 func decodeJSON(data []byte) (any, error) {
@@ -52,6 +73,9 @@ func decodeJSON(data []byte) (any, error) {
 
 // compactJSON returns JSON without spaces, or an error if the text is no JSON.
 func compactJSON(text []byte) (any, error) {
+	if isCompact(text) && json.Valid(text) {
+		return json.RawMessage(text), nil
+	}
 	out := bytes.NewBuffer(make([]byte, 0, len(text))) // a value can be large
 	if err := json.Compact(out, text); err != nil {
 		return nil, err

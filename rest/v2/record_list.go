@@ -5,8 +5,8 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
-	"fmt"
 	"io"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -25,18 +25,25 @@ type recordAnswer struct {
 // recordList is the answer to a request for records.
 type recordList []recordAnswer
 
+// answerPiece is how much of a long answer is written at once. Each piece is a system call.
+const answerPiece = 64 << 10
+
 // write writes the list as JSON. Package json would need several times the memory of a large value.
 func (l recordList) write(w io.Writer) error {
-	out := bufio.NewWriter(w)
+	out := bufio.NewWriterSize(w, min(answerPiece, 4096*(len(l)+1)))
 	separator := "["
 	for i := range l {
 		r := &l[i]
 		// Names of topics have no characters that JSON escapes.
-		_, _ = out.WriteString(separator + `{"topic":"` + r.Topic + `","key":`)
+		head := append(out.AvailableBuffer(), separator...)
+		head = append(append(head, `{"topic":"`...), r.Topic...)
+		_, _ = out.Write(append(head, `","key":`...))
 		writeData(out, r.Key)
 		_, _ = out.WriteString(`,"value":`)
 		writeData(out, r.Value)
-		_, _ = fmt.Fprintf(out, `,"partition":%d,"offset":%d}`, r.Partition, r.Offset)
+		tail := append(out.AvailableBuffer(), `,"partition":`...)
+		tail = append(strconv.AppendInt(tail, int64(r.Partition), 10), `,"offset":`...)
+		_, _ = out.Write(append(strconv.AppendInt(tail, r.Offset, 10), '}'))
 		separator = ","
 	}
 	if len(l) == 0 {

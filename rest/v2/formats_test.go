@@ -1,0 +1,32 @@
+package v2
+
+import (
+	"bytes"
+	"encoding/json"
+	"testing"
+)
+
+// FuzzCompactJSON compares the shortcuts for JSON without spaces with json.Compact.
+func FuzzCompactJSON(f *testing.F) {
+	for _, text := range []string{
+		`{"a":[1,"b c"]}`, `{"a": 1}`, "[1,\n2]", `"\" "`, `["\\", 1]`, `"\\" `, ` 1`, `{"a"`, `"\`, ``,
+	} {
+		f.Add([]byte(text))
+	}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		var want bytes.Buffer
+		wantErr := json.Compact(&want, text)
+		read, err := compactJSON(text)
+		if (err == nil) != (wantErr == nil) {
+			t.Fatalf("%q: got the error %v, want %v", text, err, wantErr)
+		}
+		if err != nil {
+			return
+		}
+		written, err := encodeJSON(text)
+		if got := read.(json.RawMessage); err != nil || !bytes.Equal(got, want.Bytes()) ||
+			!bytes.Equal(written, want.Bytes()) {
+			t.Errorf("%q is read as %q and written as %q (%v), want %q", text, got, written, err, &want)
+		}
+	})
+}
