@@ -13,7 +13,7 @@ import (
 // countOlderParts returns how many partitions of a Fetch may be read elsewhere. The next requests
 // read the other partitions. Each request passes all partitions, so the limit grows with their
 // number.
-func (o *fetchOp) countOlderParts() int { return max(1024, len(o.parts)/4) }
+func (o *fetchOp) countOlderParts() int { return max(1024, len(o.parts)/2) }
 
 // respondWithOlder returns the response to a Fetch if some of its records lie elsewhere. If this
 // broker has fetched some of them already, the client does not have to wait for the rest. With many

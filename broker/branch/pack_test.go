@@ -10,9 +10,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -43,12 +43,17 @@ func (b *bed) produceToEach(topic string, partitions, size int) (values [][]byte
 	return values
 }
 
-// checkEach asks for the records of all partitions at once, as a Fetch does, and compares them.
+// beginEach lets the branch begin to fetch the records of all partitions, as a Fetch does.
+func beginEach(branch *Branch, topic string, partitions int) {
+	for n := range int32(partitions) {
+		readOnce(older.Ended, branch.Part(topic, n), 0, false)
+	}
+}
+
+// checkEach compares the record of each partition with its value.
 func checkEach(t *testing.T, branch *Branch, topic string, values [][]byte) {
 	t.Helper()
-	for n := range values {
-		readOnce(older.Ended, branch.Part(topic, int32(n)), 0, false) // only begins to fetch
-	}
+	beginEach(branch, topic, len(values))
 	for n, value := range values {
 		run, _, next, err := readOnce(t.Context(), branch.Part(topic, int32(n)), 0, true)
 		if err != nil || next != 1 || !bytes.Contains(run, value) {
@@ -87,15 +92,17 @@ func TestSmallPartitionsShareALog(t *testing.T) {
 	}
 }
 
-// farConn counts the requests to a source, and delays them as a long distance does.
-type farConn struct {
+// heldConn counts the requests to a source. They wait while the test holds the lock.
+type heldConn struct {
 	net.Conn
+	hold     *sync.RWMutex
 	requests *atomic.Int32
 }
 
-func (c farConn) Write(request []byte) (int, error) {
+func (c heldConn) Write(request []byte) (int, error) {
+	c.hold.RLock()
+	defer c.hold.RUnlock()
 	c.requests.Add(1)
-	time.Sleep(20 * time.Millisecond) // the way to the source
 	return c.Conn.Write(request)
 }
 
@@ -107,10 +114,11 @@ func TestSmallPartitionsShareRequests(t *testing.T) {
 	large := b.produceToEach("large", 10, 200_000)
 	b.open()
 	b.finishLog()
+	var hold sync.RWMutex
 	var requests atomic.Int32
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		c, err := new(net.Dialer).DialContext(ctx, network, address)
-		return farConn{c, &requests}, err
+		return heldConn{c, &hold, &requests}, err
 	}
 	b.cfg.Source = source.New(source.Config{Seeds: []string{b.source.Addr()}, Dial: dial})
 	defer b.cfg.Source.Close()
@@ -122,6 +130,9 @@ func TestSmallPartitionsShareRequests(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer branch.Close()
+	hold.Lock()
+	beginEach(branch, "small", len(small))
+	hold.Unlock()
 	checkEach(t, branch, "small", small)
 	if n := requests.Load(); n > 100 {
 		t.Errorf("the source got %d requests for 400 partitions", n)
