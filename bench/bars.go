@@ -12,6 +12,7 @@ type topic struct {
 var topics = []topic{
 	{"Records", []figure{
 		{work: "produce 1 KiB", name: "CPU s/GiB", ratio: 0.42},
+		{work: "produce 1 KiB", name: "CPU s/GiB", quantile: 0.5, limit: 0.65},
 		{work: "produce 1 KiB", name: "CPU s/GiB", divisor: plainCopy, ratio: 2.5},
 		{work: "produce 1 KiB", name: "user CPU s/GiB", ratio: 0.5},
 		{work: "produce 1 KiB", name: "MB/s", ratio: 1.5, higherIsBetter: true},
@@ -20,6 +21,7 @@ var topics = []topic{
 		{work: "consume 1 KiB", name: "CPU s/GiB", ratio: 0.4},
 		{work: "consume 1 KiB", name: "CPU s/GiB", divisor: plainCopy, ratio: 1.5},
 		{work: "consume 1 KiB", name: "MB/s", ratio: 1.15, higherIsBetter: true},
+		readingFigure,
 		{work: "consume 100 B", name: "CPU s/GiB", ratio: 0.45},
 		{work: "consume 100 B", name: "records/s", ratio: 1.1, higherIsBetter: true},
 		{work: "lz4, produce 1 KiB", name: "CPU s/GiB", ratio: 1},
@@ -157,6 +159,7 @@ var topics = []topic{
 		{work: "proxy, 1,000 idle connections", name: "RSS MiB", limit: 40, forEachProxy: true},
 	}},
 	{"The schema registry", registryFigures},
+	{confluentTopic, confluentFigures},
 	{"Older records", slices.Concat(tieredFigures, branchFigures)},
 	{"The console", searchFigures()},
 	{"The first build", buildFigures},

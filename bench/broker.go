@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -27,6 +28,7 @@ type broker struct {
 	dir  string
 	port int
 
+	program  string           // another binary of Weir
 	control  int              // port of Kafka's controller listener
 	secured  *securedListener // the listener for clients, if it is not the one at port
 	settings []string         // settings: key=value
@@ -129,7 +131,7 @@ func (b *broker) start() error {
 			b.port), "log.dirs=" + filepath.Join(b.dir, "data")}, b.settings...) {
 			args = append(args, "--set", set)
 		}
-		program := "bin/weir"
+		program := cmp.Or(b.program, "bin/weir")
 		if b.name == earlierWeir {
 			program = earlierBinary
 		}

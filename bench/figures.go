@@ -14,7 +14,8 @@ type figure struct {
 	// the bar: the maximum of Weir's value divided by Kafka's, or the minimum if higherIsBetter is
 	// set
 	ratio float64
-	limit float64 // replaces ratio: Weir's value must be below limit
+	// replaces ratio: Weir's value must be below limit; a figure with neither of them has no bar
+	limit float64
 	// the quantile of the runs to compare, where 1 is the worst run; 0 compares the best runs
 	quantile float64
 	// if set, the value is name divided by divisor, both of the same broker, and ratio limits it
@@ -40,17 +41,26 @@ func (f figure) findValues(all []outcome) (kafka, ours float64) {
 
 // valueOf returns the value of the figure for some runs, or NaN if there are no runs.
 func (f figure) valueOf(runs []result) float64 {
+	if f.quantile > 0 && len(runs) > 0 {
+		return f.quantileOfRuns(runs)
+	}
 	if f.divisor != "" {
 		return f.bestValue(runs, f.name) / f.bestValue(runs, f.divisor)
 	}
-	if f.quantile > 0 && len(runs) > 0 {
-		var values []float64
-		for _, r := range runs {
-			values = append(values, r.value(f.name))
-		}
-		return quantile(values, f.quantile)
-	}
 	return f.bestValue(runs, f.name)
+}
+
+// quantileOfRuns divides the values of each run by each other, if the figure is a quotient.
+func (f figure) quantileOfRuns(runs []result) float64 {
+	var values []float64
+	for _, r := range runs {
+		v := r.value(f.name)
+		if f.divisor != "" {
+			v /= r.value(f.divisor)
+		}
+		values = append(values, v)
+	}
+	return quantile(values, f.quantile)
 }
 
 func (f figure) bestValue(runs []result, name string) float64 {
@@ -65,6 +75,8 @@ func (f figure) bestValue(runs []result, name string) float64 {
 	}
 	return best
 }
+
+func (f figure) hasBar() bool { return f.ratio > 0 || f.limit > 0 }
 
 // meetsBar reports whether the figure meets its bar.
 func (f figure) meetsBar(kafka, ours float64) bool {
@@ -88,6 +100,8 @@ func (f figure) meetsBar(kafka, ours float64) bool {
 // bar returns the bar as text.
 func (f figure) bar() string {
 	switch {
+	case !f.hasBar():
+		return "-"
 	case f.divisor != "" && f.higherIsBetter:
 		return ">= " + number(f.ratio)
 	case f.divisor != "":
@@ -113,15 +127,17 @@ func number(v float64) string {
 
 // title returns the name of the figure in the table.
 func (f figure) title() string {
-	switch {
-	case f.divisor != "":
-		return f.name + " over " + f.divisor
-	case f.quantile == 1:
-		return f.name + ", worst"
-	case f.quantile > 0:
-		return f.name + ", p" + number(100*f.quantile)
+	title := f.name
+	if f.divisor != "" {
+		title += " over " + f.divisor
 	}
-	return f.name
+	switch {
+	case f.quantile == 1:
+		return title + ", worst"
+	case f.quantile > 0:
+		return title + ", p" + number(100*f.quantile)
+	}
+	return title
 }
 
 func sortedNames(r result) []string { return slices.Sorted(maps.Keys(r)) }

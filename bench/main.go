@@ -50,6 +50,8 @@ func measure() error {
 		"measure nothing, only write "+pageFile+" from "+resultsFolder+" and "+reasonsFile)
 	flag.StringVar(&earlierBinary, "before", "", "an older binary of Weir to measure instead of "+
 		"Kafka; prints what is worse now, and stores nothing")
+	flag.StringVar(&confluentHome, "confluent", "", "a folder of Confluent Platform, with "+
+		"bin/schema-registry-start and bin/kafka-rest-start, for the phase confluent")
 	flag.Parse()
 	if *page {
 		return writePage()

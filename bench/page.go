@@ -57,16 +57,23 @@ Measure again with %s (%.1f hours on a quiet machine), or one phase with
 // notes explain the tables of some topics.
 var notes = map[string]string{
 	"Records": "A plain copy is a server that only moves the client's bytes to a file, or the file to " +
-		"the client: the kernel's share of the work.",
+		"the client: the kernel's share of the work. 42c609d is an earlier commit of Weir.",
 	"Start and memory": "The time of a container runs from docker run to the first response. Both images " +
 		"are built here. Like that of the Kafka project, Kafka's image has archives of its classes. " +
 		"A test starts its broker with the package for its language, and Kafka in Java with " +
 		"@EmbeddedKafka. The time ends with the first response to a request for metadata.",
 	"The proxy": "These figures are quotients, with a proxy in front of Kafka and in front of Weir. " +
 		"The bar must hold for both.",
-	"Older records": "Both brokers keep 2 GiB of tiered records in a folder, Kafka with its " +
-		"LocalTieredStorage. In a new branch of Weir, one consumer reads a record from each of 1,000 " +
-		"partitions (usual), and of 10,000 (tenfold).",
+	confluentTopic: "The programs take turns in front of the same Weir broker. Confluent's have " +
+		"version 7.9.9, built from the public sources, and the options of their start scripts. A " +
+		"run registers 2,000 Avro schemas over one connection, and reads schemas by id over four. " +
+		"It writes records of 100 bytes over four connections, 100 in a request, and reads them " +
+		"with one consumer. No registry of packages has these programs, so they are measured only " +
+		"with bench/run -confluent FOLDER.",
+	"Older records": "Both brokers keep 10 GiB of tiered records in a folder, Kafka with its " +
+		"LocalTieredStorage. The S3 server is versitygw, with 2 GiB, on the same machine. The " +
+		"processor time with uploads includes them up to their end. In a new branch of Weir, one " +
+		"consumer reads a record from each of 1,000 partitions (usual), and of 10,000 (tenfold).",
 	"The console": "A search passes 3 million records in JSON, and finds one of them.",
 	"The first build": "Go compiles the package with an empty cache. The build tag weir_lean leaves " +
 		"out S3, Kerberos and AWS_MSK_IAM.",
@@ -81,14 +88,20 @@ func writeTopic(out io.Writer, t topic, all []outcome) (missed []figure) {
 		writeLines(out, "", note)
 		fmt.Fprintln(out)
 	}
-	fmt.Fprintf(out, "| work | figure | Kafka | Weir | ratio | bar | |\n"+
-		"|---|---|---|---|---|---|---|\n")
+	other := "Kafka"
+	if t.title == confluentTopic {
+		other = "Confluent"
+	}
+	fmt.Fprintf(out, "| work | figure | %s | Weir | ratio | bar | |\n"+
+		"|---|---|---|---|---|---|---|\n", other)
 	for _, f := range t.figures {
 		kafka, ours := f.findValues(all)
 		verdict := "holds"
 		switch {
 		case math.IsNaN(ours) || math.IsNaN(kafka) && !f.weirOnly:
 			verdict = "not measured"
+		case !f.hasBar():
+			verdict = ""
 		case !f.meetsBar(kafka, ours):
 			verdict = "**misses**"
 			missed = append(missed, f)

@@ -94,6 +94,15 @@ func TestQuantileOfRuns(t *testing.T) {
 	}
 }
 
+// A quotient with a quantile divides the values of the same run.
+func TestQuantileOfQuotients(t *testing.T) {
+	f := figure{name: "a", divisor: "b", quantile: 0.5}
+	got := f.valueOf([]result{{"a": 8, "b": 2}, {"a": 3, "b": 1}, {"a": 9, "b": 9}})
+	if got != 3 || f.title() != "a over b, p50" || f.hasBar() {
+		t.Errorf("%q is %v with the bar %q, want 3 without a bar", f.title(), got, f.bar())
+	}
+}
+
 // Results that are not from a full run, or are damaged, cause an error.
 func TestResultsThatAreRefused(t *testing.T) {
 	for name, spoil := range map[string]func(*outcome){

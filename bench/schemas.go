@@ -1,11 +1,10 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
+	"strings"
 	"time"
 )
 
@@ -97,15 +96,10 @@ func measureRegistry(b *broker, url string, schemas int) (result, error) {
 func registerSchemas(url string, n int) ([]float64, error) {
 	var latencies []float64
 	for i := range n {
-		text := fmt.Sprintf(`{"type":"record","name":"R%d","fields":[{"name":"id","type":"long"},`+
-			`{"name":"customer","type":["null","string"],"default":null}]}`, i)
-		body, err := json.Marshal(map[string]string{"schema": text})
-		if err != nil {
-			return nil, err
-		}
+		body := formatRegistration(i)
 		begin := time.Now()
 		resp, err := http.Post(fmt.Sprintf("%s/subjects/topic%d-value/versions", url, i),
-			"application/vnd.schemaregistry.v1+json", bytes.NewReader(body))
+			"application/vnd.schemaregistry.v1+json", strings.NewReader(body))
 		if err := readOK(resp, err); err != nil {
 			return nil, err
 		}
@@ -114,6 +108,13 @@ func registerSchemas(url string, n int) ([]float64, error) {
 		}
 	}
 	return latencies, nil
+}
+
+// formatRegistration returns the body of a request that registers a schema with a number.
+func formatRegistration(number int) string {
+	text := fmt.Sprintf(`{"type":"record","name":"R%d","fields":[{"name":"id","type":"long"},`+
+		`{"name":"customer","type":["null","string"],"default":null}]}`, number)
+	return fmt.Sprintf(`{"schema":%q}`, text)
 }
 
 // measureLookups requests each schema by its id, and returns the broker's processor time for each

@@ -37,9 +37,14 @@ type phase struct {
 	run  func(*suite) error
 }
 
+// errSkipped is wrapped by the error of a phase that cannot run with the flags of the command. The
+// stored figures of the phase stay.
+var errSkipped = errors.New("skipped")
+
 // phases lists all phases in the order in which they run.
 var phases = []phase{
 	{"throughput", (*suite).throughput},
+	{"reading", func(s *suite) error { return readingPhase{s}.run() }},
 	{"compressed", compressed},
 	{"latency", (*suite).latencies},
 	{"tls", func(s *suite) error { return securedSuite{s}.encrypted() }},
@@ -70,7 +75,10 @@ var phases = []phase{
 	{"clusterstart", (*suite).clusterStart},
 	{"replicas", (*suite).manyReplicas},
 	{"schemas", func(s *suite) error { return schemaPhase{s}.run() }},
-	{"tiered", func(s *suite) error { return tieredPhase{s}.run() }},
+	{"confluent", func(s *suite) error { return confluentPhase{s}.run() }},
+	{"tiered", func(s *suite) error { return tieredPhase{s}.readFolder() }},
+	{"uploads", func(s *suite) error { return tieredPhase{s}.upload() }},
+	{"s3", func(s *suite) error { return tieredPhase{s}.readS3() }},
 	{"branch", func(s *suite) error { return large{s}.wholeBranch() }},
 	{"search", func(s *suite) error { return searchPhase{s}.run() }},
 	{"firstbuild", func(s *suite) error { return buildPhase{s}.run() }},
@@ -91,6 +99,10 @@ func (s *suite) run() error {
 			continue
 		}
 		o, err := s.phase(p)
+		if errors.Is(err, errSkipped) {
+			fmt.Fprintf(os.Stderr, "bench: %s: %v\n", p.name, err)
+			continue
+		}
 		if err != nil { // the others may take hours, and are worth having
 			fmt.Fprintf(os.Stderr, "bench: %s: %v\n", p.name, err)
 			failed = errors.Join(failed, fmt.Errorf("%s: %w", p.name, err))

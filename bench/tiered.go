@@ -14,20 +14,102 @@ import (
 
 const (
 	tieredWork  = "consume 1 KiB from tiered storage"
+	uploadWork  = "produce 1 KiB with tiered storage"
+	s3Work      = "consume 1 KiB from S3"
 	tieredTopic = "tiered"
 )
 
 var tieredFigures = []figure{
-	{work: tieredWork, name: "MB/s", ratio: 1.5, higherIsBetter: true},
-	{work: tieredWork, name: "CPU s/GiB", ratio: 1},
+	{work: tieredWork, name: "MB/s", quantile: 0.5, ratio: 1.5, higherIsBetter: true},
+	{work: tieredWork, name: "CPU s/GiB", quantile: 0.5, ratio: 1},
+	{work: s3Work, name: "MB/s", quantile: 0.5, higherIsBetter: true, weirOnly: true},
+	{work: s3Work, name: "CPU s/GiB", quantile: 0.5, weirOnly: true},
+	{work: uploadWork, name: "MB/s", quantile: 0.5, ratio: 1, higherIsBetter: true},
+	{work: uploadWork, name: "MB/s", divisor: "MB/s without", quantile: 0.5, higherIsBetter: true},
+	{work: uploadWork, name: "CPU s/GiB", quantile: 0.5, ratio: 1},
+	{work: uploadWork, name: "CPU s/GiB", divisor: "CPU s/GiB without", quantile: 0.5},
 }
 
-// tieredPhase measures a consumer of records that lie only in tiered storage. Each broker keeps
-// them in a folder: Kafka with LocalTieredStorage, the store of its own tests.
+// tieredPhase measures clients of topics with tiered storage.
 type tieredPhase struct{ *suite }
 
-func (s tieredPhase) run() error {
+// readFolder measures a consumer of records that lie only in tiered storage.
+func (s tieredPhase) readFolder() error {
+	return s.withFolderStores(func(brokers []*broker) error {
+		return s.readStores(brokers, tieredWork, s.bytes(10*gib))
+	})
+}
+
+// readS3 is readFolder with an S3 server. Kafka has no plug-in for S3 of its own.
+func (s tieredPhase) readS3() error {
+	server, err := startS3Server(s.dir)
+	if err != nil {
+		return err
+	}
+	defer s.discard(server)
+	var brokers []*broker
+	for _, name := range s.names {
+		if name == "kafka" {
+			continue
+		}
+		b, err := s.startBroker(name, append(s3Settings(server.addr()), promptUploads...)...)
+		if err != nil {
+			return err
+		}
+		defer s.discard(b)
+		brokers = append(brokers, b)
+	}
+	return s.readStores(brokers, s3Work, s.bytes(2*gib))
+}
+
+// readStores fills the store of each broker, and measures a consumer of the records.
+func (s tieredPhase) readStores(brokers []*broker, work string, bytes int64) error {
+	for _, b := range brokers {
+		if _, err := s.fillStore(b, tieredTopic, bytes); err != nil {
+			return fmt.Errorf("%s: %w", b.name, err)
+		}
+	}
+	few := *s.suite
+	few.runs = min(s.runs, 3) // Kafka needs more than a minute for each
+	return few.takeTurns(brokers, work, func(b *broker, run int) (result, error) {
+		if run == 0 {
+			return s.consume(b, tieredTopic, bytes/10, 1024)
+		}
+		return s.consume(b, tieredTopic, bytes, 1024)
+	})
+}
+
+// upload compares a producer whose records are uploaded with a producer to an ordinary topic.
+func (s tieredPhase) upload() error {
 	bytes := s.bytes(2 * gib)
+	return s.withFolderStores(func(brokers []*broker) error {
+		return s.takeTurns(brokers, uploadWork, func(b *broker, run int) (result, error) {
+			plain := fmt.Sprint("plain-", run)
+			tiered := fmt.Sprint("tiered-", run)
+			without, err := s.fillTopic(b, plain, bytes)
+			if err != nil {
+				return nil, err
+			}
+			if err := deleteTopic(b, plain); err != nil {
+				return nil, err
+			}
+			r, err := s.fillStore(b, tiered, bytes)
+			if err != nil {
+				return nil, err
+			}
+			r["MB/s without"] = without["MB/s"]
+			r["CPU s/GiB without"] = without["CPU s/GiB"]
+			return r, deleteTopic(b, tiered)
+		})
+	})
+}
+
+// withFolderStores calls work with brokers that keep their tiered records in a folder each: Kafka
+// with LocalTieredStorage, the store of its own tests.
+func (s tieredPhase) withFolderStores(work func([]*broker) error) error {
+	if earlierBinary != "" {
+		return fmt.Errorf("%w: the earlier binary may need S3", errSkipped)
+	}
 	var brokers []*broker
 	for _, name := range s.names {
 		store, err := os.MkdirTemp(s.dir, "store-")
@@ -39,29 +121,31 @@ func (s tieredPhase) run() error {
 		if err != nil {
 			return err
 		}
-		b, err := s.startBroker(name, settings...)
+		b, err := s.startBroker(name, append(settings, promptUploads...)...)
 		if err != nil {
 			return err
 		}
 		defer s.discard(b)
-		if err := s.fillStore(b, bytes); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
 		brokers = append(brokers, b)
 	}
-	return s.takeTurns(brokers, tieredWork, func(b *broker, _ int) (result, error) {
-		return s.consume(b, tieredTopic, bytes, 1024)
-	})
+	return work(brokers)
 }
 
-// tieredSettings returns the settings of a broker that moves records to a folder without delay.
+// smallSegments is the setting of a topic whose uploads begin soon.
+const smallSegments = "segment.bytes=67108864"
+
+// promptUploads are the settings of a broker that moves records to tiered storage without delay.
+var promptUploads = []string{
+	"remote.log.storage.system.enable=true",
+	"remote.log.manager.task.interval.ms=500",
+	"log.retention.check.interval.ms=500",
+}
+
+// tieredSettings returns the settings of a broker that keeps tiered records in a folder.
 func tieredSettings(name, folder string) ([]string, error) {
 	settings := []string{
-		"remote.log.storage.system.enable=true",
 		"remote.log.storage.manager.class.name=org.apache.kafka.server.log.remote.storage.LocalTieredStorage",
 		"rsm.config.dir=" + folder,
-		"remote.log.manager.task.interval.ms=500",
-		"log.retention.check.interval.ms=500",
 	}
 	if name != "kafka" {
 		return settings, nil
@@ -79,24 +163,38 @@ func tieredSettings(name, folder string) ([]string, error) {
 		"rlmm.config.remote.log.metadata.topic.min.isr=1"), nil
 }
 
-// fillStore writes records to six partitions, and waits until the logs no longer have them.
-func (s tieredPhase) fillStore(b *broker, bytes int64) error {
-	err := createTopic(b, tieredTopic, 6, "remote.storage.enable=true", "local.retention.ms=1000",
-		fmt.Sprint("segment.bytes=", 64*mib))
+// fillTopic writes records of 1 KiB to the six partitions of a new topic.
+func (s tieredPhase) fillTopic(b *broker, topic string, bytes int64, set ...string) (result, error) {
+	if err := createTopic(b, topic, 6, append(set, smallSegments)...); err != nil {
+		return nil, err
+	}
+	if err := awaitReady(b, topic, 6); err != nil {
+		return nil, err
+	}
+	return s.produce(b, topic, bytes, 1024)
+}
+
+// fillStore writes records to a new topic, and waits until the logs no longer have them. The
+// processor time in the result includes that wait.
+func (s tieredPhase) fillStore(b *broker, topic string, bytes int64) (result, error) {
+	r, err := s.fillTopic(b, topic, bytes, "remote.storage.enable=true", "local.retention.ms=1000")
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := awaitReady(b, tieredTopic, 6); err != nil {
-		return err
+	m, err := beginMeasurement(b)
+	if err != nil {
+		return nil, err
 	}
-	if _, err := s.produce(b, tieredTopic, bytes, 1024); err != nil {
-		return err
+	if err := awaitEmptyLogs(b, topic, bytes/1024); err != nil {
+		return nil, err
 	}
-	return awaitEmptyLogs(b, bytes/1024)
+	rest, err := m.throughput(bytes/1024, 1024)
+	r["CPU s/GiB"] += rest["CPU s/GiB"]
+	return r, err
 }
 
 // awaitEmptyLogs waits until local retention has deleted all records of the topic.
-func awaitEmptyLogs(b system, records int64) error {
+func awaitEmptyLogs(b system, topic string, records int64) error {
 	client, err := kgo.NewClient(b.options()...)
 	if err != nil {
 		return err
@@ -105,7 +203,7 @@ func awaitEmptyLogs(b system, records int64) error {
 	ctx, cancel := context.WithTimeout(context.Background(), maxWait)
 	defer cancel()
 	for {
-		starts, err := kadm.NewClient(client).ListLocalLogStartOffsets(ctx, tieredTopic)
+		starts, err := kadm.NewClient(client).ListLocalLogStartOffsets(ctx, topic)
 		if err != nil {
 			return fmt.Errorf("wait for the upload: %w", err)
 		}
