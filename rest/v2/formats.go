@@ -36,19 +36,15 @@ func encodeBinary(value json.RawMessage) ([]byte, error) {
 // decodeBinary leaves it to recordList to write bytes as base64.
 func decodeBinary(data []byte) (any, error) { return data, nil }
 
-// encodeJSON only removes spaces, so that numbers keep all their digits. The decoder of the request
-// has checked the value.
+// encodeJSON only removes spaces, so that numbers keep all their digits.
 func encodeJSON(value json.RawMessage) ([]byte, error) {
-	if isCompact(value) {
-		return value, nil
-	}
 	var out bytes.Buffer
 	err := json.Compact(&out, value)
 	return out.Bytes(), err
 }
 
-// isCompact reports whether valid JSON has no spaces outside of its strings. It is several times as
-// fast as json.Compact, and most programs write such JSON.
+// isCompact reports whether valid JSON has no spaces outside of its strings. Most programs write
+// such JSON, and it needs no copy.
 func isCompact(valid []byte) bool {
 	inString := false
 	for i := 0; i < len(valid); i++ {

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// FuzzCompactJSON compares the shortcuts for JSON without spaces with json.Compact.
+// FuzzCompactJSON compares the shortcut for JSON without spaces with json.Compact.
 func FuzzCompactJSON(f *testing.F) {
 	for _, text := range []string{
 		`{"a":[1,"b c"]}`, `{"a": 1}`, "[1,\n2]", `"\" "`, `["\\", 1]`, `"\\" `, ` 1`, `{"a"`, `"\`, ``,
@@ -23,10 +23,8 @@ func FuzzCompactJSON(f *testing.F) {
 		if err != nil {
 			return
 		}
-		written, err := encodeJSON(text)
-		if got := read.(json.RawMessage); err != nil || !bytes.Equal(got, want.Bytes()) ||
-			!bytes.Equal(written, want.Bytes()) {
-			t.Errorf("%q is read as %q and written as %q (%v), want %q", text, got, written, err, &want)
+		if got := read.(json.RawMessage); !bytes.Equal(got, want.Bytes()) {
+			t.Errorf("%q is read as %q, want %q", text, got, &want)
 		}
 	})
 }
