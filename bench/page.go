@@ -68,7 +68,8 @@ var notes = map[string]string{
 		"version 7.9.9, built from the public sources, and the options of their start scripts. A " +
 		"run registers 2,000 Avro schemas over one connection, and reads schemas by id over four. " +
 		"It writes records of 100 bytes over four connections, 100 in a request, and reads them " +
-		"with one consumer, for which Confluent's proxy mostly waits. No registry of packages has these programs, so they are measured only " +
+		"with one consumer, for which Confluent's proxy mostly waits. " +
+		"No registry of packages has these programs, so they are measured only " +
 		"with bench/run -confluent FOLDER.",
 	"Older records": "Both brokers keep 10 GiB of tiered records in a folder, Kafka with its " +
 		"LocalTieredStorage. The S3 server is versitygw, with 2 GiB, on the same machine. The " +

@@ -8,10 +8,10 @@ const (
 	maxAhead   = 8 << 20
 )
 
-// blocksAhead allocates the blocks of a busy file in large steps. Otherwise ext4 reserves each block
-// by itself during the write, which is a tenth of the processor time of a broker under full load.
-// The size of the file does not change. The unused blocks are at most a quarter of what was written,
-// and are freed when the file is closed. After a crash, they stay with the file.
+// blocksAhead allocates the blocks of a busy file in large steps. Otherwise ext4 reserves each
+// block by itself during the write, which is a tenth of the processor time of a broker under full
+// load. The size of the file does not change. The unused blocks are at most a quarter of what was
+// written, and are freed when the file is closed. After a crash, they stay with the file.
 type blocksAhead struct {
 	file    *os.File // nil if the file gets no blocks ahead
 	written int64
