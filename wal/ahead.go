@@ -25,6 +25,10 @@ func (a *blocksAhead) prepareWrite(d *Dir, pos, n int64) {
 	if a.file == nil || a.written < aheadAfter || pos+n <= a.end {
 		return
 	}
+	if a.end == 0 && !isOnExt4(a.file) {
+		a.file = nil
+		return
+	}
 	ahead := min(a.written/4, maxAhead)
 	a.end = pos + n + ahead
 	if d.space.allocate(d, ahead) == nil {

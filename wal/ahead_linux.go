@@ -19,15 +19,13 @@ func isOnExt4(f *os.File) bool {
 }
 
 func allocateBlocks(f *os.File, pos, n int64) {
-	if isOnExt4(f) {
-		_ = syscall.Fallocate(int(f.Fd()), keepSize, pos, n)
-	}
+	_ = syscall.Fallocate(int(f.Fd()), keepSize, pos, n)
 }
 
 // freeBlocks keeps the time of the last write, which is the age of records without timestamps.
 func freeBlocks(f *os.File) {
 	info, err := f.Stat()
-	if err == nil && isOnExt4(f) && f.Truncate(info.Size()) == nil {
+	if err == nil && f.Truncate(info.Size()) == nil {
 		_ = os.Chtimes(f.Name(), time.Time{}, info.ModTime())
 	}
 }

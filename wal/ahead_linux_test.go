@@ -58,7 +58,7 @@ func measureBlocks(t *testing.T, name string) (size, unused int64) {
 	}
 	defer f.Close()
 	if !isOnExt4(f) {
-		t.Skip("the temporary folder is not on ext4")
+		t.Skip("only files on ext4 get blocks ahead, and the temporary folder is not on ext4")
 	}
 	var stat syscall.Stat_t
 	if err := syscall.Fstat(int(f.Fd()), &stat); err != nil {

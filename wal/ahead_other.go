@@ -4,6 +4,8 @@ package wal
 
 import "os"
 
+func isOnExt4(*os.File) bool { return false }
+
 func allocateBlocks(*os.File, int64, int64) {}
 
 func freeBlocks(*os.File) {}
