@@ -62,7 +62,7 @@ func (r *olderResponse) hasEnough() bool {
 	if r.served == 0 {
 		return false
 	}
-	return r.parts <= older.FewParts || r.served == r.parts || r.left <= r.size/2
+	return r.parts <= older.FewParts || r.left <= r.size/2
 }
 
 // readPresent reads the records that are on this broker. It returns the runs whose records are
