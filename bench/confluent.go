@@ -130,10 +130,7 @@ func measureHTTP(
 	return err
 }
 
-const (
-	registryType = "application/vnd.schemaregistry.v1+json"
-	httpClients  = 4
-)
+const httpClients = 4
 
 func (s confluentPhase) compareRegistries(cluster *broker) error {
 	return s.compareServers(httpService{

@@ -11,6 +11,8 @@ import (
 // registryWork names the work of the schema registry. Kafka has none, so the bars are limits.
 const registryWork = "10,000 schemas"
 
+const registryType = "application/vnd.schemaregistry.v1+json"
+
 var registryFigures = []figure{
 	{work: registryWork, name: "empty registry adds MiB", quantile: 0.5, limit: 1, weirOnly: true},
 	{work: registryWork, name: "registry adds MiB", quantile: 0.5, limit: 60, weirOnly: true},
@@ -99,7 +101,7 @@ func registerSchemas(url string, n int) ([]float64, error) {
 		body := formatRegistration(i)
 		begin := time.Now()
 		resp, err := http.Post(fmt.Sprintf("%s/subjects/topic%d-value/versions", url, i),
-			"application/vnd.schemaregistry.v1+json", strings.NewReader(body))
+			registryType, strings.NewReader(body))
 		if err := readOK(resp, err); err != nil {
 			return nil, err
 		}

@@ -208,9 +208,8 @@ func (x bed) fencePayers() {
 // which each broker writes at its own time.
 func (x bed) describeSettled() []string {
 	x.Helper()
-	isSettled := false
 	defer func() {
-		if !isSettled {
+		if x.Failed() {
 			x.logTransactions()
 		}
 	}()
@@ -224,7 +223,6 @@ func (x bed) describeSettled() []string {
 		})
 		return all
 	})
-	isSettled = true
 	return slices.DeleteFunc(x.describe(), func(line string) bool {
 		return strings.Contains(line, ", control true") || strings.Contains(line, " ends at ")
 	})
