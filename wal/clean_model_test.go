@@ -446,6 +446,7 @@ func TestCompactionIOFails(t *testing.T) {
 			if d != nil {
 				crash(t, d)
 			}
+			checkNoneOpen(t, path)
 			if !f.Fired() {
 				if err != nil {
 					t.Fatal(err)

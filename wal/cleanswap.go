@@ -314,11 +314,11 @@ func (r *cleanRound) replaceGroup(group []*segment, s *segment, w *cleanWriter) 
 	if err := r.swapSegments(group, s, w); err != nil {
 		return err
 	}
+	closeSegments(group)
 	if err := l.syncNames(); err != nil {
 		return l.fail("compaction of", err)
 	}
 	for _, old := range group {
-		old.closeForGood()
 		if old.index == s.index {
 			continue
 		}

@@ -53,7 +53,8 @@ func (x *extent) setSegments(segs []*segment) {
 	x.end.Store(tail.next.Load())
 }
 
-// cutFront removes the first n segments from the view and returns them. The caller holds the mutex.
+// cutFront removes the first n segments from the view, closes them and returns them. The caller
+// holds the mutex.
 func (x *extent) cutFront(n int) []*segment {
 	if n == 0 {
 		return nil
@@ -62,6 +63,7 @@ func (x *extent) cutFront(n int) []*segment {
 	raiseTo(&x.start, segs[n].base)
 	x.size.Add(segs[0].cum.Load() - segs[n].cum.Load())
 	x.view.Store(&view{segs: segs[n:]})
+	closeSegments(segs[:n])
 	return segs[:n]
 }
 

@@ -174,6 +174,7 @@ func TestEveryIOFails(t *testing.T) {
 				if d != nil {
 					d.Close()
 				}
+				checkNoneOpen(t, path) // before the garbage collector closes forgotten files
 				if !f.Fired() {
 					if err != nil {
 						t.Fatal(err)

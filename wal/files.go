@@ -146,8 +146,8 @@ func (f *files) removeDataFile(index uint64) error {
 	return err
 }
 
-// unlinkSegments removes the files of segments that are no longer in a view, oldest first. Before
-// that, it makes the names of the remaining files durable.
+// unlinkSegments removes the files of closed segments, oldest first. Before that, it makes the
+// names of the remaining files durable.
 func (f *files) unlinkSegments(segs []*segment) error {
 	if len(segs) == 0 {
 		return nil
@@ -157,7 +157,6 @@ func (f *files) unlinkSegments(segs []*segment) error {
 	}
 	f.dirDirty.Store(true)
 	for _, s := range segs {
-		s.closeForGood()
 		if err := f.removeDataFile(s.index); err != nil {
 			return err
 		}

@@ -385,9 +385,7 @@ func (l *Log) closeForGood() {
 		l.dir.writers.remove(l)
 	}
 	if v := l.view.Load(); v != nil {
-		for _, s := range v.segs {
-			s.closeForGood()
-		}
+		closeSegments(v.segs)
 	}
 }
 

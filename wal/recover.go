@@ -55,9 +55,7 @@ func (l *Log) Load() error {
 	}
 	r := recovery{log: l}
 	if err := r.loadLog(); err != nil {
-		for _, s := range r.segs {
-			s.closeForGood()
-		}
+		closeSegments(r.segs)
 		l.dropHandle() // the next attempt changes the files behind the handle
 		return l.fail("load", err)
 	}

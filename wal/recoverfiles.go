@@ -110,9 +110,7 @@ func (r *recovery) removeFirst(files []uint64) error {
 	if err := r.removeFiles(files); err != nil {
 		return err
 	}
-	for _, s := range r.segs {
-		s.closeForGood()
-	}
+	closeSegments(r.segs)
 	r.segs = nil
 	r.next = 0
 	r.index = 0

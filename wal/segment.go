@@ -217,6 +217,20 @@ func (s *segment) isGone() bool {
 	return s.dead
 }
 
+// closeForGood releases all resources of the segment, which is not used again.
+func (s *segment) closeForGood() {
+	s.closeFD(true)
+	s.dir.indexes.remove(s)
+}
+
+// closeSegments closes segments for good. Segments that leave the view are closed before any step
+// that can fail, because closing the log does not find them.
+func closeSegments(segs []*segment) {
+	for _, s := range segs {
+		s.closeForGood()
+	}
+}
+
 // closeFD releases the segment's own reference to the file.
 func (s *segment) closeFD(forGood bool) {
 	s.fdMu.Lock()

@@ -278,9 +278,3 @@ func (s *segment) evictPoints() bool {
 	s.pts.Store(nil)
 	return true
 }
-
-// closeForGood releases all resources of the segment, which is not used again.
-func (s *segment) closeForGood() {
-	s.closeFD(true)
-	s.dir.indexes.remove(s)
-}

@@ -489,6 +489,7 @@ func (l *Log) resetTo(start int64) error {
 	l.start.Store(start)
 	l.size.Store(0)
 	l.view.Store(&view{segs: []*segment{s}})
+	closeSegments(old)
 	f := &l.flush
 	f.mu.Lock()
 	f.generation.Add(1)
