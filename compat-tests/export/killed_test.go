@@ -2,7 +2,6 @@ package export
 
 import (
 	"context"
-	"errors"
 	"hash/crc32"
 	"io"
 	"io/fs"
@@ -189,58 +188,6 @@ func (x bed) awaitLeadersOtherThan(node int32) {
 	x.Helper()
 	x.awaitPartitions("new leaders", func(p kadm.PartitionDetail) bool { return !slices.Contains(p.ISR, node) })
 }
-
-// fencePayers lets Kafka abort the open transactions, which Weir does at its start.
-func (x bed) fencePayers() {
-	x.Helper()
-	x.awaitInSync()
-	for _, id := range append([]string{"open"}, payers...) {
-		x.await("a new epoch of "+id, func(*kadm.Client) bool {
-			c := x.connect(kgo.TransactionalID(id))
-			defer c.Close()
-			_, _, err := c.ProducerID(x.limit())
-			return err == nil
-		})
-	}
-}
-
-// describeSettled is like describe, after all transactions have ended. It leaves out their markers,
-// which each broker writes at its own time.
-func (x bed) describeSettled() []string {
-	x.Helper()
-	defer func() {
-		if x.Failed() {
-			x.logTransactions()
-		}
-	}()
-	x.await("the end of all transactions", func(a *kadm.Client) bool {
-		ends, err := a.ListEndOffsets(x.limit(), "transactions")
-		stable, failed := a.ListCommittedOffsets(x.limit(), "transactions")
-		all := errors.Join(err, failed, ends.Error(), stable.Error()) == nil
-		ends.Each(func(end kadm.ListedOffset) {
-			at, _ := stable.Lookup(end.Topic, end.Partition)
-			all = all && at.Offset == end.Offset
-		})
-		return all
-	})
-	return slices.DeleteFunc(x.describe(), func(line string) bool {
-		return strings.Contains(line, ", control true") || strings.Contains(line, " ends at ")
-	})
-}
-
-// logTransactions shows what the coordinator and the partitions know of transactions, and what the
-// broker has logged about them.
-func (x bed) logTransactions() {
-	a := kadm.NewClient(x.connect())
-	described, err := a.DescribeTransactions(x.limit())
-	x.Logf("transactions: %+v, %v", described, err)
-	producers, err := a.DescribeProducers(x.limit(), kadm.TopicsSet{"transactions": nil})
-	x.Logf("producers: %+v, %v", producers, err)
-	log := x.broker.Log()
-	x.Logf("%.20000s", strings.Join(transactionLine.FindAllString(log, -1), "\n"))
-}
-
-var transactionLine = regexp.MustCompile(`(?m)^.*(?:ERROR|Exception|[Mm]arker).*$`)
 
 var transactionValue = regexp.MustCompile(`=((commit|abort) payer-\d \d+) `)
 

@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -93,7 +94,8 @@ func (b *node) losePower() {
 	b.network.must("mount -o loop " + b.image + " " + b.dir)
 }
 
-// fill fills the broker's disk. The returned function frees the space.
+// fill fills the broker's disk. The returned function frees the space durably, because a power
+// failure would otherwise fill the disk again.
 func (b *node) fill() (free func()) {
 	b.t.Helper()
 	name := filepath.Join(b.dir, "filler")
@@ -112,8 +114,17 @@ func (b *node) fill() (free func()) {
 		}
 	}
 	return func() {
-		if err := os.Remove(name); err != nil {
+		if err := errors.Join(os.Remove(name), syncDir(b.dir)); err != nil {
 			b.t.Error(err)
 		}
 	}
+}
+
+func syncDir(path string) error {
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return dir.Sync()
 }
