@@ -205,6 +205,9 @@ func (f *frameReader) fill(n int) error {
 			// the next frame must not begin in a large buffer: it would have to be moved
 			end = min(end, f.r+n)
 		}
+		if f.memory.queuesAreFull() {
+			end = min(end, f.r+n) // the next frame would keep the buffer while it waits
+		}
 		var m int
 		for m == 0 && err == nil {
 			m, err = f.readFrame(f.buf.B[f.w:end])
@@ -323,7 +326,11 @@ func (f *frameReader) readFirst() error {
 // tryFirst reads into a new buffer, and keeps the buffer if bytes have arrived.
 func (f *frameReader) tryFirst(fd uintptr) bool {
 	f.buf = buffer.Get(f.firstSize())
-	f.w, f.err = socket.Read(fd, f.buf.B)
+	into := f.buf.B
+	if f.memory.queuesAreFull() {
+		into = into[:4] // only the length, so that fill reads no further than this frame
+	}
+	f.w, f.err = socket.Read(fd, into)
 	if f.err == syscall.EAGAIN {
 		f.dropBuffer()
 		return false

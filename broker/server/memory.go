@@ -182,9 +182,12 @@ func (m *memory) beginRead() int32 {
 	return math.MaxInt32
 }
 
+// queuesAreFull reports whether the limit for queued responses is reached.
+func (m *memory) queuesAreFull() bool { return m.queued.Load() <= 0 }
+
 // isTight reports whether each connection may have only one request in progress.
 func (m *memory) isTight() bool {
-	if m.queued.Load() <= 0 {
+	if m.queuesAreFull() {
 		return true
 	}
 	m.mu.Lock()
