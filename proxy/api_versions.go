@@ -20,6 +20,13 @@ func (c *conn) answerUnknownApiVersions(size int, h protocol.Header) error {
 	return c.forwarder.respond(pendingRequest{key: h.Key, correlation: h.CorrelationID}, resp)
 }
 
+// removeExpectedBroker removes the cluster and the broker that a client expects (KIP-1242), so that
+// any broker accepts the request.
+func removeExpectedBroker(q *kmsg.ApiVersionsRequest) {
+	q.ClusterID = nil
+	q.NodeID = -1
+}
+
 // limitVersions removes API keys and versions from an ApiVersions response that the proxy or its
 // filters do not support.
 func (c *cluster) limitVersions(r *kmsg.ApiVersionsResponse) {

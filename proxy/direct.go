@@ -139,6 +139,12 @@ func (d *directForwarder) forwardDecoded(
 	request pendingRequest, decoded kmsg.Request, frame *heldFrame,
 ) error {
 	d.conn.readLogin(&request, decoded)
+	if q, ok := decoded.(*kmsg.ApiVersionsRequest); ok && d.conn.cluster.config().Standby != nil {
+		// After a switch, the broker would answer with REBOOTSTRAP_REQUIRED. Java clients 4.4 throw
+		// an exception from poll if another response arrives together with that error.
+		removeExpectedBroker(q)
+		frame.outdated = true
+	}
 	if s, ok := decoded.(*kmsg.SASLHandshakeRequest); ok && request.version == 0 {
 		request.saslTokens = saslTokenCount[s.Mechanism]
 		if request.saslTokens == 0 {

@@ -149,8 +149,7 @@ func (r *router) planApiVersions(q *kmsg.ApiVersionsRequest) routePlan {
 	if isLibrdkafka(q) {
 		r.conn.seesOneBroker.Store(true)
 	}
-	q.ClusterID = nil
-	q.NodeID = -1
+	removeExpectedBroker(q)
 	p := planFor(r.offeredClientBroker(), q)
 	p.mustDecode = true
 	p.requestChanged = true

@@ -103,6 +103,41 @@ func TestSwitch(t *testing.T) {
 	})
 }
 
+// A client may expect either of two clusters that can be switched, so their brokers do not learn
+// which one it expects. Without a standby, the broker checks the expectation.
+func TestExpectedClusterWithStandby(t *testing.T) {
+	f := newFake(t)
+	f.answer = func(_ protocol.Header, req kmsg.Request) kmsg.Response {
+		q, ok := req.(*kmsg.ApiVersionsRequest)
+		if !ok {
+			return req.ResponseKind()
+		}
+		r := q.ResponseKind().(*kmsg.ApiVersionsResponse)
+		if q.Version >= 5 && (q.ClusterID != nil || q.NodeID != -1) {
+			r.ErrorCode = int16(protocol.RebootstrapRequired)
+		}
+		return r
+	}
+	f.run(t)
+	other := &Standby{Upstream: []string{newFake(t).addr()}}
+	for standby, want := range map[*Standby]protocol.Code{
+		nil:   protocol.RebootstrapRequired,
+		other: protocol.None,
+	} {
+		p, _ := start(t, Cluster{Name: "shop", Standby: standby}, f.addr())
+		q := kmsg.NewPtrApiVersionsRequest()
+		q.Version = 5
+		q.ClientSoftwareName = "java"
+		q.ClientSoftwareVersion = "4.4.0"
+		q.ClusterID = kmsg.StringPtr("the other")
+		q.NodeID = 1
+		got := protocol.Code(dial(t, p.Addr()).ask(q).(*kmsg.ApiVersionsResponse).ErrorCode)
+		if got != want {
+			t.Errorf("with the standby %v, ApiVersions gets %v, want %v", standby, got, want)
+		}
+	}
+}
+
 // A switch does not begin if the standby does not answer as a broker.
 func TestSwitchWithoutStandby(t *testing.T) {
 	f, empty := newFake(t), newFake(t)
