@@ -247,6 +247,9 @@ func (r *run) healed(after string, j *journal) {
 			break
 		}
 		if time.Since(start) > healWithin {
+			for _, b := range r.nodes {
+				r.t.Logf("last errors of broker %d:\n%s", b.id, b.readErrors())
+			}
 			r.t.Fatalf("the cluster has not recovered %v after %s: %s", healWithin, after, why)
 		}
 		time.Sleep(50 * time.Millisecond) // clients can only poll

@@ -164,7 +164,8 @@ func (s *side) prepare() {
 	s.ids = map[string][16]byte{}
 	tiered := []string{"remote.storage.enable=true", "segment.bytes=1048576", "local.retention.bytes=1",
 		"retention.ms=-1"}
-	for name, settings := range map[string][]string{"old": tiered, "new": tiered, "empty": tiered, "local": nil} {
+	local := []string{"retention.ms=-1"} // the records are years old
+	for name, settings := range map[string][]string{"old": tiered, "new": tiered, "empty": tiered, "local": local} {
 		r := s.create(name, false, settings...)
 		if r.ErrorCode != 0 {
 			s.t.Fatalf("create %s: error %d", name, r.ErrorCode)
