@@ -13,7 +13,9 @@ import (
 
 // images are the container images that containerPhase measures. It builds them itself, so that no
 // registry is needed.
-var images = map[string]string{"kafka": "weir-bench-kafka", "weir": "weir-bench-weir"}
+var images = map[string]string{
+	"kafka": "weir-bench-kafka", "weir": "weir-bench-weir", earlierWeir: "weir-bench-before",
+}
 
 // containerPhase measures what a test with a container waits for: the time from docker run until
 // the broker answers a client.
@@ -47,9 +49,10 @@ func buildImage(name, parent string) error {
 	}
 	defer os.RemoveAll(dir)
 	commands := [][]string{{"bench/kafka-image", images[name], kafkaVersion, dir}}
-	if name == "weir" {
+	programs := map[string]string{"weir": filepath.Join("bin", "weir"), earlierWeir: earlierBinary}
+	if program, isWeir := programs[name]; isWeir {
 		commands = [][]string{
-			{filepath.Join("deploy", "layout"), dir, filepath.Join("bin", "weir")},
+			{filepath.Join("deploy", "layout"), dir, program},
 			{"docker", "build", "-q", "-t", images[name], dir},
 		}
 	}

@@ -42,6 +42,9 @@ func (s tieredPhase) readFolder() error {
 
 // readS3 is readFolder with an S3 server. Kafka has no plug-in for S3 of its own.
 func (s tieredPhase) readS3() error {
+	if earlierBinary != "" {
+		return fmt.Errorf("%w: the logs of an earlier binary may never become empty", errSkipped)
+	}
 	server, err := startS3Server(s.dir)
 	if err != nil {
 		return err
