@@ -48,6 +48,33 @@ func servePipe(t *testing.T, rows map[int16]api.Handler, set ...func(*Server)) (
 	return serveOn(t, l, rows, set...), here
 }
 
+// connectPair returns both ends of a new connection on a loopback port.
+func connectPair(t *testing.T) (client, server net.Conn) {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	return connectTo(t, l)
+}
+
+// connectTo returns both ends of a new connection to a listener. They are closed with the test.
+func connectTo(t *testing.T, l net.Listener) (client, server net.Conn) {
+	t.Helper()
+	client, err := net.Dial("tcp", l.Addr().String())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { client.Close() })
+	server, err = l.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { server.Close() })
+	return client, server
+}
+
 // oneConn is a listener for connections that the test creates.
 type oneConn struct {
 	conns  chan net.Conn

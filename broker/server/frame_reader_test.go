@@ -2,28 +2,13 @@ package server
 
 import (
 	"bytes"
-	"net"
 	"testing"
 )
 
 // While the queues of all connections are full, a connection has no buffer between its requests.
 // The next request stays in the socket.
 func TestNextFrameStaysUnreadWhileQueuesAreFull(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	client, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	nc, err := l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer nc.Close()
+	client, nc := connectPair(t)
 	m := newMemory(64 << 20)
 	m.queued.Store(0)
 	request := frame(handshake("x"), 1)

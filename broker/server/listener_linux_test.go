@@ -27,16 +27,7 @@ func TestSocketSettings(t *testing.T) {
 		}
 		l := all[0]
 		defer l.Close()
-		client, err := net.Dial("tcp", l.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer client.Close()
-		nc, err := l.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer nc.Close()
+		_, nc := connectTo(t, l)
 		control(t, nc.(syscall.Conn), func(fd int) {
 			receive, _ = unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUF)
 			send, _ = unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_SNDBUF)

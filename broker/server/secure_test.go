@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/tls"
 	"log/slog"
-	"net"
 	"testing"
 	"time"
 
@@ -22,21 +21,7 @@ func TestLostHandshake(t *testing.T) {
 		{"no TLS", "GET / HTTP/1.1\r\n\r\n", true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			l, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer l.Close()
-			client, err := net.Dial("tcp", l.Addr().String())
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer client.Close()
-			nc, err := l.Accept()
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer nc.Close()
+			client, nc := connectPair(t)
 			if _, err := client.Write([]byte(c.sent)); err != nil {
 				t.Fatal(err)
 			}
