@@ -11,6 +11,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -21,8 +22,9 @@ import (
 // Flush: with a time to linger, a busy machine could make two batches of them.
 func (s *setup) writeBatch(codec kgo.CompressionCodec, records ...*kgo.Record) {
 	s.Helper()
+	partitioned := make(partitionedRecords, len(records))
 	c, err := kgo.NewClient(kgo.SeedBrokers(s.client.OptValue(kgo.SeedBrokers).([]string)...),
-		kgo.ProducerBatchCompression(codec), kgo.ManualFlushing(),
+		kgo.ProducerBatchCompression(codec), kgo.ManualFlushing(), kgo.WithHooks(partitioned),
 		kgo.ProducerBatchMaxBytes(200_000_000), kgo.BrokerMaxWriteBytes(300_000_000), kgo.MaxBufferedBytes(0))
 	if err != nil {
 		s.Fatal(err)
@@ -32,10 +34,23 @@ func (s *setup) writeBatch(codec kgo.CompressionCodec, records ...*kgo.Record) {
 	for _, r := range records {
 		c.Produce(s.Context(), r, first.Promise())
 	}
+	// The client fills the batch only when it knows the topic. An earlier flush would send a part.
+	for range records {
+		select {
+		case <-partitioned:
+		case <-time.After(patience):
+			s.Fatal("the client did not put all records into a batch")
+		}
+	}
 	if err := errors.Join(c.Flush(s.Context()), first.Err()); err != nil {
 		s.Fatal(err)
 	}
 }
+
+// partitionedRecords gets a signal for each record that a client has put into a batch.
+type partitionedRecords chan struct{}
+
+func (p partitionedRecords) OnProduceRecordPartitioned(*kgo.Record, int32) { p <- struct{}{} }
 
 // writeLarge writes records of any size in a batch, each with a key and a header.
 func (s *setup) writeLarge(codec kgo.CompressionCodec, values ...[]byte) {
