@@ -138,8 +138,14 @@ func read(t testing.TB, l *Log, from, limit int64, maxBytes int, force bool) []b
 // readAllOf reads the whole log, up to step bytes at a time.
 func readAllOf(t testing.TB, l *Log, step int) []byte {
 	t.Helper()
+	return readBelow(t, l, l.End(), step)
+}
+
+// readBelow reads the log from its start to an offset at which a batch ends.
+func readBelow(t testing.TB, l *Log, end int64, step int) []byte {
+	t.Helper()
 	var out []byte
-	for from := l.Start(); from < l.End(); {
+	for from := l.Start(); from < end; {
 		b := read(t, l, from, l.End(), step, true)
 		if len(b) == 0 {
 			t.Fatalf("no data at offset %d of [%d, %d)", from, l.Start(), l.End())

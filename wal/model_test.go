@@ -54,6 +54,14 @@ func (m *model) live(from int64) [][]byte {
 	return m.batches[i:]
 }
 
+// dataEnd returns the offset after the last batch. The log may end in a gap after that offset.
+func (m *model) dataEnd() int64 {
+	if len(m.batches) == 0 {
+		return 0
+	}
+	return record.Batch(m.batches[len(m.batches)-1]).NextOffset()
+}
+
 // expect returns the expected result of a read.
 func (m *model) expect(from, limit int64, maxBytes int, force bool) (out []byte) {
 	for _, b := range m.live(from) {
@@ -295,6 +303,9 @@ func (x *machine) truncate() {
 		// Below the log start there may be no batch that contains the offset.
 		x.m.end = end
 	}
+	if len(x.m.live(x.m.start)) == 0 && x.l.End() == x.m.start {
+		x.m.end = x.m.start // a log without files keeps no gap
+	}
 	x.m.start, x.m.syncedStart = min(x.m.start, x.m.end), min(x.m.syncedStart, x.m.end)
 	x.m.syncedEnd = min(x.m.syncedEnd, x.m.end)
 	x.dropSnapshots()
@@ -474,26 +485,20 @@ func (x *machine) crash() {
 func (x *machine) adopt(crashed bool) {
 	x.t.Helper()
 	start, end := x.l.Start(), x.l.End()
-	// If a truncation has ended the log in a gap, a start cannot know that end.
-	data := int64(0)
-	if n := len(x.m.batches); n > 0 {
-		data = record.Batch(x.m.batches[n-1]).NextOffset()
-	}
+	// If a truncation has ended the log in a gap, a start may not know that end.
+	data := x.m.dataEnd()
 	switch {
 	case start < x.m.syncedStart || end < min(x.m.syncedEnd, data) || end > x.m.end || len(x.m.live(start)) < len(x.m.live(x.m.start)):
 		x.t.Fatalf("log is [%d, %d) after a crash, was [%d, %d), and [%d, %d) was durable", start, end, x.m.start, x.m.end, x.m.syncedStart, x.m.syncedEnd)
 	case !crashed && (start != min(x.m.start, end) || end < data):
 		x.t.Fatalf("log is [%d, %d) after a restart, want [%d, %d)", start, end, x.m.start, x.m.end)
 	}
-	var got []byte
-	if start < end {
-		got = readAllOf(x.t, x.l, 1<<20)
-	}
 	x.m.start, x.m.end = start, end
 	x.m.syncedStart, x.m.syncedEnd = min(x.m.syncedStart, start), min(x.m.syncedEnd, end)
 	for n := len(x.m.batches); n > 0 && record.Batch(x.m.batches[n-1]).NextOffset() > end; n-- {
 		x.m.batches = x.m.batches[:n-1]
 	}
+	got := readBelow(x.t, x.l, x.m.dataEnd(), 1<<20)
 	if want := x.m.expect(start, end, 1<<40, true); !bytes.Equal(got, want) {
 		x.t.Fatalf("read %d bytes in [%d, %d), want %d", len(got), start, end, len(want))
 	}

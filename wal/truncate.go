@@ -25,8 +25,9 @@ import (
 const cutName = "truncate"
 
 // TruncateTo removes all records at and above offset. End() is then offset, or the base offset of
-// the batch that contains it. The truncation is durable when TruncateTo returns, so removed records
-// cannot reappear between later ones.
+// the batch that contains it. Start() never rises: if only a gap would remain, the log ends at its
+// start. The truncation is durable when TruncateTo returns, so removed records cannot reappear
+// between later ones.
 func (l *Log) TruncateTo(offset int64) error {
 	if err := l.ensureLoaded(); err != nil {
 		return err
@@ -72,7 +73,7 @@ func (l *Log) truncateAt(offset int64) error {
 		return err
 	}
 	if c.segIndex == 0 && c.pos == 0 && len(c.kept) == 0 {
-		return l.resetTo(c.end) // no file would determine the start of the log
+		return l.resetTo(min(c.end, l.start.Load())) // no file would determine the start of the log
 	}
 	s := segs[c.segIndex]
 	if err := l.flush.lowerCheckpoint(position{

@@ -415,3 +415,21 @@ func TestTruncationKeepsIndex(t *testing.T) {
 		t.Errorf("read %d bytes after the truncation, want 50000", len(got))
 	}
 }
+
+// The first batch of a compacted leader may come after a gap. If a truncation moved the log start
+// over that gap, a consumer in the gap would be out of range.
+func TestTruncationKeepsStartBeforeGap(t *testing.T) {
+	l := logOf(t, open(t, t.TempDir(), Options{}), "t-0")
+	batch := testBatch(3, 2, 100, 1)
+	set := setOf(batch)
+	set.Base = 0
+	if err := l.Append(batch, set); err != nil {
+		t.Fatal(err)
+	}
+	if err := l.TruncateTo(3); err != nil {
+		t.Fatal(err)
+	}
+	if l.Start() != 0 || l.End() != 0 {
+		t.Errorf("the log is [%d, %d), want [0, 0)", l.Start(), l.End())
+	}
+}
