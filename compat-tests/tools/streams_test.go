@@ -20,20 +20,22 @@ import (
 // stops another.
 func TestStreamsProtocol(t *testing.T) {
 	b := compat.Start(t, "group.streams.min.session.timeout.ms=1000", "group.streams.session.timeout.ms=3000", "group.streams.min.heartbeat.interval.ms=500",
-		"group.streams.heartbeat.interval.ms=500", "group.streams.initial.rebalance.delay.ms=0",
-		"log.retention.check.interval.ms=86400000") // the records are older than the retention time
+		"group.streams.heartbeat.interval.ms=500", "group.streams.initial.rebalance.delay.ms=0")
 	left, right := compat.CreateTopic(t, b, 3), compat.CreateTopic(t, b, 3)
 	to := map[string]string{"classic": compat.CreateTopic(t, b, 1), "streams": compat.CreateTopic(t, b, 1)}
 	start := func(protocol string) (end func(os.Signal)) {
 		return background(t, "started", "Joins", b.Addr, to[protocol], left, right, to[protocol], t.TempDir(), protocol)
 	}
+	// The records must be younger than the windows' retention of a day. The cleaner, like Kafka's,
+	// deletes older segments of the changelog, and an instance would then restore too low a count.
+	first := time.Now().Add(-4 * partTime).Truncate(time.Hour)
 	start("classic")
 	start("streams")
-	produceJoined(t, b, left, right, 0)
+	produceJoined(t, b, left, right, first)
 	lost, spare := start("streams"), start("streams")
 	for part, end := range []func(){func() { lost(os.Kill) }, func() { spare(syscall.SIGTERM) }, func() {}} {
 		awaitMembers(t, b, to["streams"], 3-part)
-		produceJoined(t, b, left, right, part+1)
+		produceJoined(t, b, left, right, first.Add(time.Duration(part+1)*partTime))
 		end() // while the instance works on these records
 	}
 	result := func(protocol string) map[string]string {
@@ -79,8 +81,11 @@ func awaitMembers(t *testing.T, b *compat.Broker, group string, n int) {
 // joined is the number of pairs that produceJoined makes in four calls.
 const joined = 4 * 10_000
 
-// produceJoined sends records that make 10,000 pairs.
-func produceJoined(t *testing.T, b *compat.Broker, left, right string, part int) {
+// partTime is more than the time between the first and the last record of produceJoined.
+const partTime = time.Hour
+
+// produceJoined sends records that make 10,000 pairs, with timestamps from first on.
+func produceJoined(t *testing.T, b *compat.Broker, left, right string, first time.Time) {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr))
 	if err != nil {
@@ -89,7 +94,7 @@ func produceJoined(t *testing.T, b *compat.Broker, left, right string, part int)
 	defer client.Close()
 	for i := range 10_000 {
 		// each pair is alone in its second
-		at := time.UnixMilli(1_700_000_000_000 + int64(part)*7_200_000 + int64(i/10)*2500)
+		at := first.Add(time.Duration(i/10) * 2500 * time.Millisecond)
 		for _, topic := range []string{left, right} {
 			r := &kgo.Record{Topic: topic, Key: strconv.AppendInt(nil, int64(i), 10), Value: fmt.Append(nil, "word", i%10), Timestamp: at}
 			client.Produce(t.Context(), r, func(_ *kgo.Record, err error) {
