@@ -60,7 +60,6 @@ var clients = []client{
 	{"kafka-python as 0.10", allCodecs, 0, python("with_kafka_python.py", "0.10")},
 	{"pykafka 2.8", withoutLZ4, 0, python("with_pykafka.py")},
 	{"kcat as 0.9", allCodecs, hasNoTime | writesNoNull, kcat{"0.9.0.1"}},
-	{"kcat as 0.10", allCodecs, writesOwnTime | writesNoNull, kcat{"0.10.0"}},
 	{"sarama 1.9", withoutLZ4, hasNoTime, oldSarama{}},
 	{"sarama as 0.8.2", withoutLZ4, hasNoTime, newSarama{sarama.V0_8_2_0}},
 	{"sarama as 0.9", withoutLZ4, hasNoTime, newSarama{sarama.V0_9_0_0}},

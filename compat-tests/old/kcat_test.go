@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// kcat is the C library librdkafka, when it speaks the protocol of an old version of Kafka.
+// kcat is the C library librdkafka, when it speaks the protocol of an old version of Kafka. The
+// version must be below 0.10: from there on, librdkafka asks the broker and uses today's requests.
 type kcat struct{ version string }
 
 func (k kcat) command(addr string, args ...string) []string {
