@@ -16,6 +16,7 @@ import org.apache.kafka.clients.admin.NewTopic;
 final class Segments {
     private static final int ENTRY = 12; // bytes in the index for a batch
     private static final int BATCH = 73; // bytes in a file for a batch with a record such as k0=v0
+    private static final int MARKER = 79; // bytes in a file for the marker that ends a transaction
 
     private Segments() { }
 
@@ -35,11 +36,19 @@ final class Segments {
         if (settings == null || !settings.containsKey("segment.index.bytes")) return;
         int batches = Integer.parseInt(settings.get("segment.index.bytes")) / ENTRY;
         settings = new HashMap<>(settings);
-        if (settings.containsKey("min.insync.replicas")) {
+        if (endsWithTwoMarkers()) {
+            settings.put("internal.segment.bytes", String.valueOf(MARKER + MARKER / 2));
+        } else if (settings.containsKey("min.insync.replicas")) {
             settings.put("segment.ms", "1"); // the tests of transactions: one batch, of any size
         } else {
             settings.put("internal.segment.bytes", String.valueOf(batches * BATCH + BATCH / 2));
         }
         topic.configs(settings);
+    }
+
+    /** Reports whether the test writes two markers at once, which no time limit could separate. */
+    private static boolean endsWithTwoMarkers() {
+        String test = "testDelayedFetchIncludesAbortedTransaction";
+        return StackWalker.getInstance().walk(frames -> frames.anyMatch(f -> f.getMethodName().equals(test)));
     }
 }

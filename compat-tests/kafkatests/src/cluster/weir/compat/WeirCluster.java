@@ -128,6 +128,7 @@ public final class WeirCluster implements ClusterInstance {
         if (tier != null) {
             settings.put("http.listeners", "localhost:" + node.httpPort); // Tier reads the metrics
             settings.put("remote.log.storage.manager.class.name", LocalTieredStorage.class.getName()); // also where a test needs no store
+            settings.putIfAbsent("replica.fetch.max.bytes", "1"); // one batch at a time, so followers end segments where leaders do
             settings.putIfAbsent(folderKey(settings), dir + "/store");
         }
         settings.put("node.id", String.valueOf(node.id));
