@@ -293,6 +293,7 @@ func (x bed) describe() []string {
 
 func (x bed) describeGroups(a *kadm.Client) (lines []string) {
 	x.Helper()
+	x.awaitCoordinators()
 	groups, err := a.ListGroups(x.limit())
 	x.check(err)
 	for _, g := range groups.Sorted() {

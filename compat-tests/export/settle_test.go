@@ -113,3 +113,18 @@ func (x bed) logTransactions() {
 }
 
 var transactionLine = regexp.MustCompile(`(?m)^.*(?:ERROR|Exception|[Mm]arker).*$`)
+
+// awaitCoordinators waits until each partition of __consumer_offsets has a coordinator that has
+// loaded its groups. Until then, Kafka's list of groups lacks those groups, without an error.
+func (x bed) awaitCoordinators() {
+	x.Helper()
+	const partitions = 50
+	var groups []string
+	for i := range rune(partitions) {
+		groups = append(groups, string('A'+i)) // the hash of a single character is its code
+	}
+	x.await("the coordinators of all groups", func(a *kadm.Client) bool {
+		offsets := a.FetchManyOffsets(x.limit(), groups...)
+		return len(offsets) == partitions && offsets.Error() == nil
+	})
+}
