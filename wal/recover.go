@@ -28,7 +28,8 @@ import (
 //   - The file of the checkpoint is scanned from the checkpoint, or from its beginning if the
 //     checkpoint does not match the file. Later files are scanned.
 //   - The first invalid byte at or after the checkpoint ends the log: the file is truncated there,
-//     and all later files are removed.
+//     and all later files are removed. But if the next file begins at or below the log start,
+//     retention had removed the damaged file, and the log begins with the next one.
 //   - A missing file at or after the checkpoint also ends the log. But if the next file begins at
 //     or below the log start, retention was interrupted, and the files before the gap are removed
 //     instead.

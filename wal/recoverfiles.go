@@ -53,17 +53,18 @@ func (r *recovery) loadFiles(files []uint64) error {
 		if whole {
 			continue
 		}
-		if !durable {
-			return r.removeFiles(files[i+1:])
-		}
-		// A crash may restore a file that retention has removed, but not the files after it.
-		if deleted, err := r.belowStart(files[i+1:]); err != nil {
+		// A crash may restore a part of a file that retention has removed before it was synced.
+		deleted, err := r.belowStart(files[i+1:])
+		switch {
+		case err != nil:
 			return err
-		} else if deleted {
+		case deleted:
 			if err := r.removeFirst(files[first : i+1]); err != nil {
 				return err
 			}
 			first = i + 1
+		case !durable:
+			return r.removeFiles(files[i+1:])
 		}
 	}
 	if len(files) > 0 {
