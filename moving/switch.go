@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/protocol"
 	"weir/proxy"
 	"weir/proxy/file"
 )
@@ -215,7 +216,8 @@ func checkGroups(ctx context.Context, present, standby *client.Client) error {
 }
 
 // checkEnds returns an error if a partition has more records in the present cluster than in the
-// standby. That happens if the standby was detached some time ago.
+// standby. That happens if the standby was detached some time ago. A partition that cannot be
+// compared is an error too: it may be offline, or have been added after the standby was detached.
 func checkEnds(ctx context.Context, present, standby *client.Client, shared []client.TopicPartition) error {
 	if len(shared) == 0 {
 		return nil
@@ -229,12 +231,24 @@ func checkEnds(ctx context.Context, present, standby *client.Client, shared []cl
 		return err
 	}
 	for _, p := range shared {
-		if missing := here[p].Offset - there[p].Offset; here[p].Err == nil && there[p].Err == nil && missing > 0 {
+		switch missing := here[p].Offset - there[p].Offset; {
+		case client.Is(here[p].Err, protocol.UnknownTopicOrPartition): // deleted meanwhile
+		case here[p].Err != nil:
+			return unknownEnd(p, "the present cluster", here[p].Err)
+		case here[p].Offset == 0: // nothing can be missing, even if the standby lacks the partition
+		case there[p].Err != nil:
+			return unknownEnd(p, "the standby", there[p].Err)
+		case missing > 0:
 			return fmt.Errorf("the standby lacks %d records of %s, and does not follow any more. "+
 				"To switch without them, use --now", missing, p)
 		}
 	}
 	return nil
+}
+
+func unknownEnd(p client.TopicPartition, cluster string, err error) error {
+	return fmt.Errorf("cannot read the end offset of %s in %s, so records may be missing: %w. "+
+		"To switch without them, use --now", p, cluster, err)
 }
 
 // complete moves the clients, which wait now. It cannot be interrupted.
