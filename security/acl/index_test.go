@@ -119,6 +119,57 @@ func TestRules(t *testing.T) {
 	}
 }
 
+// allow.everyone.if.no.acl.found applies only to resources without any binding, whatever their
+// type.
+func TestAllowEveryoneYieldsToBindings(t *testing.T) {
+	rules, err := NewRules("", "true")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const name = "kafka-cluster"
+	bob := Client{Principal: "User:bob", Host: netip.MustParseAddr("10.0.0.1")}
+	for _, kind := range []Resource{Topic, Group, Cluster} {
+		if !rules.Allows(NewIndex(nil), bob, Describe, kind, name) {
+			t.Errorf("%s without bindings is denied", kind)
+		}
+		x := NewIndex([]Binding{{
+			Resource: kind, Name: name, Pattern: Literal, Principal: "User:alice", Host: Wildcard,
+			Operation: All, Permission: Allow,
+		}})
+		if rules.Allows(x, bob, Describe, kind, name) {
+			t.Errorf("%s with a binding for another user is allowed", kind)
+		}
+	}
+}
+
+// A dual-stack listener reports IPv4 clients with mapped addresses, and link-local clients with a
+// zone. Bindings for hosts apply to these forms too.
+func TestHostsInOtherForms(t *testing.T) {
+	for _, c := range []struct{ denied, client string }{
+		{"10.0.0.1", "::ffff:10.0.0.1"},
+		{"10.0.0.0/24", "::ffff:10.0.0.1"},
+		{"fe80::1", "fe80::1%eth0"},
+		{"fe80::/64", "fe80::1%eth0"},
+	} {
+		allow := Binding{
+			Resource: Topic, Name: "t", Pattern: Literal, Principal: Everybody, Host: Wildcard,
+			Operation: Read, Permission: Allow,
+		}
+		deny := allow
+		deny.Host, deny.Permission = c.denied, Deny
+		x := NewIndex([]Binding{allow, deny})
+		for host, want := range map[string]bool{c.client: false, "::ffff:10.0.1.1": true} {
+			client := Client{Principal: "User:a", Host: netip.MustParseAddr(host)}
+			if got, _ := x.Decide(client, Read, Topic, "t"); got != want {
+				t.Errorf("%s is denied: Decide for %s is %v", c.denied, host, got)
+			}
+			if got := x.AllowsSome(client, Read, Topic); got != want {
+				t.Errorf("%s is denied: AllowsSome for %s is %v", c.denied, host, got)
+			}
+		}
+	}
+}
+
 // list returns all bindings.
 func (x *Index) list() (out []Binding) {
 	for _, k := range x.kinds {

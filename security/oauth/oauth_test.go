@@ -127,6 +127,7 @@ func TestValidator(t *testing.T) {
 		"expiry is a text":         with("1000000100", `"1000000100"`),
 		"no time of issue":         with(`"iat":999999990,`, ""),
 		"not valid yet":            with(`"sub"`, `"nbf":1000000031,"sub"`),
+		"nbf is a text":            with(`"sub"`, `"nbf":"1000000031","sub"`),
 		"no name":                  with(`"sub":"alice",`, ""),
 		"blank name":               with("alice", " "),
 		"the name is a number":     with(`"alice"`, "5"),

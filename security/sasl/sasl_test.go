@@ -145,6 +145,9 @@ func TestSCRAM(t *testing.T) {
 		if got != c.want || who != nil && who.ByToken != (c.want == "bob") {
 			t.Errorf("%+v: %s, %+v", c, got, who)
 		}
+		if who != nil && who.ByToken && who.ExpiresMs != 1000 {
+			t.Errorf("%+v: the session expires at %d, want 1000 like its token", c, who.ExpiresMs)
+		}
 	}
 	for _, bad := range []string{"", "x", "n,,n=alice", "p=tls-unique,,n=alice,r=1", "n,,n=,r=1", "n,,n=a=b,r=1", "n,,m=x,n=alice,r=1"} {
 		m, _ := NewSCRAM(SCRAM256, s, func() int64 { return testNow })
