@@ -1,6 +1,7 @@
 package access
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -172,5 +173,53 @@ func TestUsers(t *testing.T) {
 	}
 	if a, _ := protocol.Lookup(int16(kmsg.Fetch)); chain.Limit(a) < 0 {
 		t.Error("ApiVersions hides Fetch from all users")
+	}
+}
+
+// beginWithSecrets starts an exchange with a filter that denies the topics secret.*.
+func beginWithSecrets(t *testing.T, key kmsg.Key) *filter.Exchange {
+	t.Helper()
+	f, err := New(Config{Rules: []Rule{{Topics: []string{"secret.*"}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	x := &filter.Exchange{Key: int16(key), Version: kmsg.RequestForKey(int16(key)).MaxVersion()}
+	filter.NewChain(f).Begin(x)
+	return x
+}
+
+// Only a Produce request for a topic that is known to be allowed passes without being decoded. An
+// id that the filter has not resolved yet may belong to a denied topic.
+func TestProduceStart(t *testing.T) {
+	for name, c := range map[string]struct {
+		start  protocol.ProduceStart
+		passes bool
+	}{
+		"an allowed name": {protocol.ProduceStart{Topics: 1, Topic: []byte("open")}, true},
+		"a denied name":   {protocol.ProduceStart{Topics: 1, Topic: []byte("secret.a")}, false},
+		"an unknown id":   {protocol.ProduceStart{Topics: 1, TopicID: [16]byte{2}}, false},
+	} {
+		if passes, err := beginWithSecrets(t, kmsg.Produce).Start(&c.start); err != nil || passes != c.passes {
+			t.Errorf("%s: passes is %v, error %v", name, passes, err)
+		}
+	}
+}
+
+// Responses to heartbeats have no error code for a topic, so the whole request is rejected.
+func TestSubscriptionToDeniedTopic(t *testing.T) {
+	for topic, isDenied := range map[string]bool{"open": false, "secret.a": true} {
+		for _, q := range []kmsg.Request{
+			&kmsg.ConsumerGroupHeartbeatRequest{SubscribedTopicNames: []string{"open", topic}},
+			&kmsg.ShareGroupHeartbeatRequest{SubscribedTopicNames: []string{"open", topic}},
+			&kmsg.StreamsGroupHeartbeatRequest{Topology: &kmsg.StreamsGroupHeartbeatRequestTopology{
+				Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SourceTopics: []string{topic}}},
+			}},
+		} {
+			_, err := beginWithSecrets(t, kmsg.Key(q.Key())).Request(q)
+			r, rejected := errors.AsType[*filter.Refused](err)
+			if rejected != isDenied || rejected && r.Code != protocol.TopicAuthorizationFailed {
+				t.Errorf("%T with topic %s: %v", q, topic, err)
+			}
+		}
 	}
 }

@@ -57,3 +57,31 @@ func TestUsers(t *testing.T) {
 		t.Error("CreateTopics is hidden from all users")
 	}
 }
+
+// A Metadata request must not create the topics that it names. Before version 4 it has no flag for
+// that, so the name of a missing topic must not reach the cluster.
+func TestMetadataCreatesNoTopic(t *testing.T) {
+	f, err := New(Config{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, version := range []int16{3, 4, 12} {
+		x := &filter.Exchange{Key: int16(kmsg.Metadata), Version: version}
+		x.Asker = func(kmsg.Request) (kmsg.Response, error) {
+			return &kmsg.MetadataResponse{Topics: []kmsg.MetadataResponseTopic{
+				{Topic: kmsg.StringPtr("new"), ErrorCode: int16(protocol.UnknownTopicOrPartition)},
+			}}, nil
+		}
+		filter.NewChain(f).Begin(x)
+		q := &kmsg.MetadataRequest{
+			Version: version, AllowAutoTopicCreation: true,
+			Topics: []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr("new")}},
+		}
+		if _, err := x.Request(q); err != nil {
+			t.Fatal(err)
+		}
+		if (version < 4 || q.AllowAutoTopicCreation) && *q.Topics[0].Topic == "new" {
+			t.Errorf("version %d may create the topic", version)
+		}
+	}
+}

@@ -243,3 +243,32 @@ func TestAllMeansOwn(t *testing.T) {
 		t.Errorf("%+v", q.Cursor)
 	}
 }
+
+// The broker writes to a group's dead-letter topic, so a tenant must not be able to specify a topic
+// of another tenant.
+func TestDeadLetterTopic(t *testing.T) {
+	const group = kmsg.ConfigResourceTypeGroupConfig
+	whole := &kmsg.AlterConfigsRequest{Resources: []kmsg.AlterConfigsRequestResource{{
+		ResourceType: group, ResourceName: "g",
+		Configs: []kmsg.AlterConfigsRequestResourceConfig{{Name: deadLetterTopicSetting, Value: new("dlq")}},
+	}}}
+	incremental := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: group, ResourceName: "g",
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: deadLetterTopicSetting, Value: new("dlq")}},
+	}}}
+	for _, q := range []kmsg.Request{whole, incremental} {
+		exchange(t, newFilter(t), q, kmsg.Request.ResponseKind)
+		if sent := q.AppendTo(nil); !bytes.Contains(sent, []byte("team.dlq")) {
+			t.Errorf("%T reaches the cluster as %q", q, sent)
+		}
+	}
+	r := exchange(t, newFilter(t), &kmsg.DescribeConfigsRequest{}, func(kmsg.Request) kmsg.Response {
+		return &kmsg.DescribeConfigsResponse{Resources: []kmsg.DescribeConfigsResponseResource{{
+			ResourceType: group, ResourceName: "team.g",
+			Configs: []kmsg.DescribeConfigsResponseResourceConfig{{Name: deadLetterTopicSetting, Value: new("team.dlq")}},
+		}}}
+	}).(*kmsg.DescribeConfigsResponse)
+	if got := *r.Resources[0].Configs[0].Value; got != "dlq" {
+		t.Errorf("the client sees the topic %q, want dlq", got)
+	}
+}
