@@ -378,6 +378,13 @@ func TestAlterPartition(t *testing.T) {
 			w.beat(2, func(q *kmsg.BrokerHeartbeatRequest) { q.WantFence = true })
 			p.PartitionEpoch, p.NewEpochISR = w.m.Topic("t").Partitions[0].PartitionEpoch, isr(0, 2)
 		}, protocol.IneligibleReplica},
+		"replica in controlled shutdown": {func(w *world, q *request, p *partition) {
+			w.beat(1, func(q *kmsg.BrokerHeartbeatRequest) { q.WantShutdown = true })
+			if b := w.m.Broker(1); b.Fenced || !b.ShuttingDown {
+				t.Fatalf("broker 1 is not in controlled shutdown: %+v", b)
+			}
+			p.PartitionEpoch = w.m.Topic("t").Partitions[0].PartitionEpoch
+		}, protocol.IneligibleReplica},
 	} {
 		w := three(t)
 		// Start with epochs that can decrease.
@@ -401,6 +408,33 @@ func TestAlterPartition(t *testing.T) {
 	w := three(t)
 	if r := w.handle(&request{BrokerID: 0, BrokerEpoch: 77}).(*kmsg.AlterPartitionResponse); protocol.Code(r.ErrorCode) != protocol.StaleBrokerEpoch {
 		t.Errorf("AlterPartition with an old broker epoch: %v, want STALE_BROKER_EPOCH", protocol.Code(r.ErrorCode))
+	}
+}
+
+// The second change of a partition in one request is based on an epoch that the first has ended.
+func TestAlterPartitionTwice(t *testing.T) {
+	w := three(t)
+	before := w.part(0)
+	q := &kmsg.AlterPartitionRequest{BrokerID: 0, BrokerEpoch: w.m.Broker(0).Epoch}
+	for _, follower := range []int32{1, 2} {
+		q.Topics = append(q.Topics, kmsg.AlterPartitionRequestTopic{
+			TopicID: w.m.Topic("t").ID,
+			Partitions: []kmsg.AlterPartitionRequestTopicPartition{{
+				LeaderEpoch: before.LeaderEpoch, PartitionEpoch: before.PartitionEpoch,
+				NewEpochISR: []kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{
+					{BrokerID: 0, BrokerEpoch: -1}, {BrokerID: follower, BrokerEpoch: -1},
+				},
+			}},
+		})
+	}
+	r := w.handle(q).(*kmsg.AlterPartitionResponse)
+	for i, want := range []protocol.Code{protocol.None, protocol.InvalidUpdateVersion} {
+		if got := protocol.Code(r.Topics[i].Partitions[0].ErrorCode); got != want {
+			t.Errorf("change %d: got %v, want %v", i, got, want)
+		}
+	}
+	if p := w.part(0); !slices.Equal(p.ISR, []int32{0, 1}) || p.PartitionEpoch != before.PartitionEpoch+1 {
+		t.Errorf("the partition is %+v, want only the first change", p)
 	}
 }
 

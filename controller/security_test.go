@@ -288,6 +288,10 @@ func TestDelegationTokens(t *testing.T) {
 		t.Error("an expired token is kept")
 	}
 	again := by("alice", &kmsg.CreateDelegationTokenRequest{}).(*kmsg.CreateDelegationTokenResponse)
+	later := by("alice", &kmsg.ExpireDelegationTokenRequest{HMAC: again.HMAC, ExpiryPeriodMillis: 1000}).(*kmsg.ExpireDelegationTokenResponse)
+	if got := w.m.DelegationToken(again.TokenID).ExpiresMs; later.ExpiryTimestamp != again.MaxTimestamp || got != again.MaxTimestamp {
+		t.Errorf("the token expires at %d, want its maximum of %d: %+v", got, again.MaxTimestamp, later)
+	}
 	if r := by("mallory", &kmsg.ExpireDelegationTokenRequest{HMAC: again.HMAC, ExpiryPeriodMillis: -1}).(*kmsg.ExpireDelegationTokenResponse); r.ErrorCode != int16(protocol.DelegationTokenOwnerMismatch) {
 		t.Errorf("%+v", r)
 	}
