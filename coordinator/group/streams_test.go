@@ -186,3 +186,51 @@ func TestStreamsStaticOffsets(t *testing.T) {
 		}
 	}
 }
+
+// A commit with an older epoch is valid for tasks that the member had then, and a commit with a
+// later epoch never is. A rejected commit writes no offset, not even of its valid partitions.
+func TestStreamsCommitEpochs(t *testing.T) {
+	h := newHarness(t, testConfig())
+	grow := func(partitions int32) {
+		h.md = h.md.with("left", 1, partitions)
+		h.do(func(m *Machine) coordinator.Effects { return m.MetadataChanged(h.now, h.md) })
+	}
+	grow(1)
+	joined := beat(h, epochJoin, nil).MemberEpoch
+	h.advance(3000, nil)
+	old := beat(h, joined, nil).MemberEpoch
+	grow(2)
+	h.advance(1000, nil)
+	current := beat(h, old, nil).MemberEpoch
+	for _, c := range []struct {
+		epoch, partitions int32
+		want              protocol.Code
+	}{
+		{current, 2, protocol.None},
+		{old, 1, protocol.None},
+		{old, 2, protocol.StaleMemberEpoch},
+		{current + 1, 1, protocol.StaleMemberEpoch},
+	} {
+		plain := &kmsg.OffsetCommitRequest{Version: 9, Group: "g", MemberID: "m", Generation: c.epoch,
+			Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "left"}}}
+		txn := &kmsg.TxnOffsetCommitRequest{Version: 6, Group: "g", MemberID: "m", Generation: c.epoch,
+			Topics: []kmsg.TxnOffsetCommitRequestTopic{{Topic: "left"}}}
+		for p := range c.partitions {
+			plain.Topics[0].Partitions = append(plain.Topics[0].Partitions,
+				kmsg.OffsetCommitRequestTopicPartition{Partition: p})
+			txn.Topics[0].Partitions = append(txn.Topics[0].Partitions,
+				kmsg.TxnOffsetCommitRequestTopicPartition{Partition: p})
+		}
+		check := func(kind string, code int16, records int) {
+			if protocol.Code(code) != c.want || (records > 0) != (c.want == protocol.None) {
+				t.Errorf("%s %+v at epoch %d: got %v and %d records", kind, c, current, protocol.Code(code), records)
+			}
+		}
+		e := h.m.OffsetCommit(h.now, 1, plain)
+		check("OffsetCommit", e.Replies[0].Response.(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode,
+			len(e.Records))
+		e = h.m.TxnOffsetCommit(h.now, 1, txn)
+		check("TxnOffsetCommit",
+			e.Replies[0].Response.(*kmsg.TxnOffsetCommitResponse).Topics[0].Partitions[0].ErrorCode, len(e.Records))
+	}
+}
