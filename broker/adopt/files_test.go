@@ -44,7 +44,8 @@ func TestYearsLater(t *testing.T) {
 	}
 }
 
-// Each directory gets a folder of Weir with another number. weir adopt needs all of them.
+// Each directory gets a folder of Weir with another number. weir adopt needs all of them, and
+// removes only Kafka's files from them.
 func TestSeveralDirectories(t *testing.T) {
 	t.Parallel()
 	first, want := unpack(t, kafkadatatest.Kafka44Killed)
@@ -67,7 +68,17 @@ func TestSeveralDirectories(t *testing.T) {
 	if !maps.Equal(before, checksums(t, second)) {
 		t.Error("the files of Kafka have changed")
 	}
+	foreign := []string{filepath.Join(first, "notes.txt"), filepath.Join(second, "lost+found", "file")}
+	for _, path := range foreign {
+		must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+		must(t, os.WriteFile(path, nil, 0o644))
+	}
 	must(t, broker.Config{Settings: settings(t, first+","+second)}.AdoptKafka(agree))
+	for _, path := range foreign {
+		if _, err := os.Stat(path); err != nil {
+			t.Errorf("a file that is not Kafka's was removed: %v", err)
+		}
+	}
 	b = start(t, second+","+first, brokertest.Set("metadata.log.dir", first))
 	checkGroups(t, b, want)
 	checkRecords(t, b, want, "first", "second")

@@ -4,8 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -62,6 +65,85 @@ func TestInterruptedFirstStart(t *testing.T) {
 		must(t, b.Close())
 	}
 	t.Error("the broker never starts")
+}
+
+// syncWatch is a disk that reports the segments with unsynced writes at the moment when the note
+// about Kafka's data becomes complete.
+type syncWatch struct {
+	vfs.FS
+	mu         sync.Mutex
+	unsynced   map[string]bool // by the name of each segment that was written
+	atComplete map[string]bool
+}
+
+func (w *syncWatch) OpenFile(name string, flag int, perm fs.FileMode) (vfs.File, error) {
+	f, err := w.FS.OpenFile(name, flag, perm)
+	return w.watch(name, f), err
+}
+
+func (w *syncWatch) Create(name string) (vfs.File, error) {
+	f, err := w.FS.Create(name)
+	return w.watch(name, f), err
+}
+
+func (w *syncWatch) watch(name string, f vfs.File) vfs.File {
+	if f == nil || strings.Trim(filepath.Base(name), "0123456789") != "" { // not a segment
+		return f
+	}
+	return watchedFile{f, func(unsynced bool) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.unsynced[name] = unsynced
+	}}
+}
+
+func (w *syncWatch) Rename(from, to string) error {
+	if filepath.Base(to) == "kafka-data" {
+		note, err := os.ReadFile(from)
+		if err != nil {
+			return err
+		}
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		if w.atComplete == nil && strings.Contains(string(note), `"complete":true`) {
+			w.atComplete = maps.Clone(w.unsynced)
+		}
+	}
+	return w.FS.Rename(from, to)
+}
+
+type watchedFile struct {
+	vfs.File
+	setUnsynced func(bool)
+}
+
+func (f watchedFile) Write(b []byte) (int, error) {
+	f.setUnsynced(true)
+	return f.File.Write(b)
+}
+
+func (f watchedFile) Sync() error {
+	f.setUnsynced(false)
+	return f.File.Sync()
+}
+
+// No later start repeats a complete first start. So the offsets of groups and the markers of
+// transactions must be on the disk before the note says so.
+func TestSyncBeforeComplete(t *testing.T) {
+	t.Parallel()
+	dir, _ := unpack(t, kafkadatatest.Kafka44Killed)
+	cfg, _ := configOf(t, dir, "kafka.data.copy=false")
+	disk := &syncWatch{FS: vfs.Unsynced, unsynced: map[string]bool{}}
+	cfg.FS = disk
+	must(t, startWith(t, cfg).Close())
+	if len(disk.atComplete) == 0 {
+		t.Fatal("no segment was written before the note became complete")
+	}
+	for name, unsynced := range disk.atComplete {
+		if unsynced {
+			t.Errorf("%s is not synced", name)
+		}
+	}
 }
 
 // If somebody removes Kafka's files by hand, the partitions go on at their offsets.
