@@ -53,6 +53,28 @@ func openSample(t testing.TB, data, topic string, partition int32) *Part {
 	return p
 }
 
+// Aborted transactions are ordered by their markers. A long one is found even if shorter ones,
+// which begin after the range, precede it in that order.
+func TestLongAbortedTransaction(t *testing.T) {
+	txns := []record.AbortedTxn{
+		{ProducerID: 1, FirstOffset: 20, LastOffset: 21},
+		{ProducerID: 2, FirstOffset: 30, LastOffset: 31},
+		{ProducerID: 3, FirstOffset: 5, LastOffset: 40},
+		{ProducerID: 4, FirstOffset: 41, LastOffset: 42},
+	}
+	p := &Part{segments: []*segment{{isChecked: true, aborted: txns}}}
+	for from := range int64(44) {
+		for limit := from + 1; limit <= 44; limit++ {
+			want := slices.DeleteFunc(slices.Clone(txns), func(x record.AbortedTxn) bool {
+				return x.LastOffset < from || x.FirstOffset >= limit
+			})
+			if got, err := p.findAborted(from, limit); err != nil || !slices.Equal(got, want) {
+				t.Fatalf("offsets %d to %d: got %v, %v, want %v", from, limit, got, err, want)
+			}
+		}
+	}
+}
+
 // kept is a record as a consumer sees it.
 type kept struct {
 	offset, timestamp int64
