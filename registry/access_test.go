@@ -156,6 +156,30 @@ func TestAliasNeedsBothPermissions(t *testing.T) {
 	}
 }
 
+// A reference without a context is resolved in the context of its schema, and so is its alias.
+func TestReferenceToAliasInContext(t *testing.T) {
+	store := &memory{state: state.New(map[schema.Type]schema.Format{schema.Avro: avro.Format{}})}
+	open := httptest.NewServer(New(Config{Store: store}))
+	defer open.Close()
+	for _, request := range [][3]string{
+		{"POST", "/subjects/:.c:secret/versions", `{"schema":"\"long\""}`},
+		{"PUT", "/config/:.c:link", `{"alias":"secret"}`},
+	} {
+		if status, body := sendAs(t, open, "", request); status != http.StatusOK {
+			t.Fatalf("%v: %d %s", request, status, body)
+		}
+	}
+	protected := httptest.NewServer(New(Config{Store: store, LogIn: func(*http.Request) (User, error) {
+		return grants{"WRITE TOPIC new", "READ TOPIC link"}, nil
+	}}))
+	defer protected.Close()
+	status, body := sendAs(t, protected, "", [3]string{"POST", "/subjects/:.c:new/versions",
+		`{"schema":"\"string\"","references":[{"name":"x","subject":"link","version":1}]}`})
+	if status != http.StatusForbidden || !strings.Contains(body, "READ on subject :.c:secret") {
+		t.Errorf("got %d %s", status, body)
+	}
+}
+
 // TestFixedModes refuses changes of modes with mode.mutability=false.
 func TestFixedModes(t *testing.T) {
 	s := httptest.NewServer(New(Config{Store: &memory{state: state.New(nil)}, FixedModes: true}))
