@@ -1,8 +1,11 @@
 package client
 
 import (
+	"context"
 	"io"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -36,6 +39,36 @@ func (l loading) Hooks() []filter.Hook {
 			l.code(&r.ErrorCode)
 			return nil
 		}),
+	}
+}
+
+// A committed offset can be beyond the end, for example after an unclean election. Such a partition
+// has no lag, and does not hide the lag of others.
+func TestLagIsNeverNegative(t *testing.T) {
+	c, err := New(Properties{"bootstrap.servers": brokertest.Start(t).Addr()}, Admin, io.Discard,
+		kgo.AllowAutoTopicCreation())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	if err := c.ProduceSync(ctx, &kgo.Record{Topic: "ahead"}, &kgo.Record{Topic: "behind"}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	var offsets kadm.Offsets
+	offsets.AddOffset("ahead", 0, 5, -1)
+	offsets.AddOffset("behind", 0, 0, -1)
+	if err := kadm.NewClient(c.Client).CommitAllOffsets(ctx, "g", offsets); err != nil {
+		t.Fatal(err)
+	}
+	lags, err := GroupLags(ctx, c, []Group{{ID: "g"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := []GroupPartition{{Topic: "ahead", Committed: 5, End: 1}, {Topic: "behind", End: 1, Lag: 1}}
+	if !slices.Equal(lags[0].Partitions, want) || lags[0].Sum() != 1 {
+		t.Errorf("got %+v, want %+v", lags[0], want)
 	}
 }
 
