@@ -11,12 +11,13 @@ import (
 )
 
 // notSettings are variables that have the prefix KAFKA_ but configure images or the JVM. Kafka's
-// Docker image excludes the same names.
+// Docker image excludes the same names, except for KAFKA_HOME, which is set on many machines that
+// have Kafka installed.
 var notSettings = [...]string{
 	"KAFKA_VERSION", "KAFKA_HEAP_OPTS", "KAFKA_LOG4J_OPTS", "KAFKA_OPTS", "KAFKA_JMX_OPTS",
 	"KAFKA_JVM_PERFORMANCE_OPTS",
 	"KAFKA_GC_LOG_OPTS", "KAFKA_LOG4J_ROOT_LOGLEVEL", "KAFKA_LOG4J_LOGGERS",
-	"KAFKA_TOOLS_LOG4J_LOGLEVEL", "KAFKA_JMX_HOSTNAME",
+	"KAFKA_TOOLS_LOG4J_LOGLEVEL", "KAFKA_JMX_HOSTNAME", "KAFKA_HOME",
 }
 
 // FromEnv reads settings from environment variables in the form NAME=value. The rules are those of

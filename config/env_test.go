@@ -52,6 +52,7 @@ func TestEnvNames(t *testing.T) {
 		{"KAFKA_LOG4J_ROOT_LOGLEVEL=INFO", ""},
 		{"KAFKA_HEAP_OPTS=-Xmx1G", ""},
 		{"KAFKA_OPTS=-Dx=y", ""},
+		{"KAFKA_HOME=/opt/kafka", ""},
 		{"KAFKA_JMX_HOSTNAME=h", ""},
 		{"KAFKA_JMX_PORT=9999", "jmx.port=9999"},
 		{"kafka_log_retention_ms=5", ""},
