@@ -59,12 +59,11 @@ func (f *realmsFile) read(path string, depth int) error {
 		if line == "" || line[0] == '#' || line[0] == ';' {
 			continue
 		}
-		words := strings.Fields(line)
-		switch {
-		case len(words) == 2 && words[0] == "include":
-			err = f.read(words[1], depth+1)
-		case len(words) == 2 && words[0] == "includedir":
-			err = f.readFolder(words[1], depth+1)
+		switch directive, target := cutDirective(line); {
+		case directive == "include":
+			err = f.read(target, depth+1)
+		case directive == "includedir":
+			err = f.readFolder(target, depth+1)
 		case line[0] == '[':
 			f.section, _, _ = strings.Cut(line[1:], "]")
 		default:
@@ -75,6 +74,19 @@ func (f *realmsFile) read(path string, depth int) error {
 		}
 	}
 	return nil
+}
+
+// cutDirective splits a line such as "include PATH". As in MIT Kerberos, the path is the rest of
+// the line, and can contain spaces. Both results are empty for a single word or a "name = value".
+func cutDirective(line string) (directive, path string) {
+	i := strings.IndexAny(line, " \t")
+	if i < 0 {
+		return "", ""
+	}
+	if path = strings.TrimSpace(line[i:]); strings.HasPrefix(path, "=") {
+		return "", ""
+	}
+	return line[:i], path
 }
 
 // readFolder reads the files of a folder whose names end in .conf, or have only letters, digits,

@@ -21,7 +21,10 @@ import (
 func TestRealmsFiles(t *testing.T) {
 	const realms = "[realms]\nEXAMPLE.COM = {\n kdc = kdc.example.com:88\n}\n"
 	all := []int32{etypeID.AES256_CTS_HMAC_SHA1_96, etypeID.AES128_CTS_HMAC_SHA1_96, etypeID.AES256_CTS_HMAC_SHA384_192, etypeID.AES128_CTS_HMAC_SHA256_128}
-	dir := t.TempDir()
+	dir := filepath.Join(t.TempDir(), "with a  space")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
 	for name, text := range map[string]string{
 		"freeipa": "[libdefaults]\ndefault_realm = EXAMPLE.COM\n" + realms, "crypto-policies.conf": "[libdefaults]\npermitted_enctypes = aes256-cts-hmac-sha384-192 camellia256-cts-cmac\n",
 		"old.rpmsave": "[libdefaults]\ndefault_realm = OLD\n", ".hidden.conf": "no section",
@@ -38,6 +41,7 @@ func TestRealmsFiles(t *testing.T) {
 		"RHEL 9":   {"[libdefaults]\ndefault_realm = EXAMPLE.COM\ndns_canonicalize_hostname = fallback\nqualify_shortname = \"\"\n" + realms, all, 1},
 		"includes": {"includedir " + dir + "/\nincludedir " + dir + "/none\n[libdefaults]\n forwardable = true\n", all[2:3], 1},
 		"include":  {"include " + dir + "/freeipa\n[logging]\ndefault_realm = X\n", all, 1},
+		"tab":      {"include\t" + dir + "/freeipa \n[appdefaults]\ninclude = no file\n", all, 1},
 		"commas":   {"[libdefaults]\ndefault_realm = EXAMPLE.COM\npermitted_enctypes = aes256-cts,aes128-cts-hmac-sha1-96\n" + realms, all[:2], 1},
 		"a list for the login": {"[libdefaults]\ndefault_realm = EXAMPLE.COM\ndefault_tkt_enctypes = aes128-cts\npermitted_enctypes = aes\n" + realms,
 			all[1:2], 1},
