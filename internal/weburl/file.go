@@ -1,6 +1,7 @@
 package weburl
 
 import (
+	"cmp"
 	"errors"
 	"net/url"
 	"os"
@@ -21,7 +22,8 @@ func FilePath(u *url.URL) (string, error) {
 	if u.Scheme != "file" || path == "" {
 		return "", errors.New("a file needs its full path, as in " + example)
 	}
-	if verbatim := find(u.Host, u.EscapedPath()); verbatim != path {
+	// EscapedPath ignores RawPath if the address has a character that needs an escape, like a space.
+	if verbatim := find(u.Host, cmp.Or(u.RawPath, u.EscapedPath())); verbatim != path {
 		if _, err := os.Stat(verbatim); err == nil {
 			return verbatim, nil
 		}

@@ -8,7 +8,10 @@ import (
 )
 
 func TestFilePath(t *testing.T) {
-	dir := filepath.ToSlash(t.TempDir())
+	dir := filepath.ToSlash(t.TempDir()) + "/with space"
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		t.Fatal(err)
+	}
 	if err := os.WriteFile(dir+"/a%20b", nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
