@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/testenv"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -65,7 +66,7 @@ func TestSeveralDirectories(t *testing.T) {
 // and that the error is one line that contains all of want.
 func startsNot(t *testing.T, what, settings string, want ...string) {
 	t.Helper()
-	f, err := tryFaulty(t, vfs.OS, strings.Fields(settings)...)
+	f, err := tryFaulty(t, vfs.OS, testenv.Fields(settings)...)
 	if err == nil {
 		f.stop()
 		t.Errorf("%s: the broker starts", what)

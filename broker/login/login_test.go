@@ -9,13 +9,14 @@ import (
 	"time"
 
 	"weir/config"
+	"weir/internal/testenv"
 	"weir/security/securitytest"
 )
 
 // open reads settings, which have spaces between them, and then those in more.
 func open(t *testing.T, file, sets string, more ...string) (*Logins, string, error) {
 	t.Helper()
-	source, err := config.FromSets(append(strings.Fields(sets), more...))
+	source, err := config.FromSets(append(testenv.Fields(sets), more...))
 	if err != nil {
 		t.Fatal(err)
 	}

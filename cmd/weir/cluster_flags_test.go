@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"weir/broker/brokertest"
+	"weir/internal/testenv"
 )
 
 // The address of a cluster comes from the flags, the file of --command-config or the variables.
@@ -35,7 +36,7 @@ func TestWhereTheServerIsNamed(t *testing.T) {
 		environ := []string{"WEIR_BOOTSTRAP_SERVERS=" + c.servers, "WEIR_COMMAND_CONFIG=" + c.file}
 		for _, command := range []string{"topics", "groups", "consume t", "cluster status", "doctor"} {
 			var out, errs bytes.Buffer
-			args := append(strings.Fields(command), strings.Fields(c.line)...)
+			args := append(strings.Fields(command), testenv.Fields(c.line)...)
 			run(args, process{out: &out, err: &errs, environ: environ})
 			if text := out.String() + errs.String(); strings.Contains(text, "wrong") || !strings.Contains(text, server) {
 				t.Errorf("%q weir %q does not use the right server:\n%s", environ, args, text)
@@ -74,7 +75,7 @@ func TestWhereTheRegistryIsNamed(t *testing.T) {
 		{"-b " + server, "variable", "", "0 records of topic t"},
 	} {
 		var out, errs bytes.Buffer
-		run(append([]string{"consume", "t"}, strings.Fields(c.line)...), process{out: &out, err: &errs,
+		run(append([]string{"consume", "t"}, testenv.Fields(c.line)...), process{out: &out, err: &errs,
 			environ: []string{"WEIR_SCHEMA_REGISTRY_URL=" + c.variable, "WEIR_COMMAND_CONFIG=" + c.file}})
 		if !strings.Contains(errs.String(), c.want) {
 			t.Errorf("weir consume t %s, variable %q, file %q: got %s, want %s", c.line, c.variable, c.file, errs.String(), c.want)

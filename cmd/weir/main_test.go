@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
+	"weir/internal/testenv"
 	"weir/tools"
 )
 
@@ -33,6 +34,7 @@ func TestMain(m *testing.M) {
 	if args, ok := os.LookupEnv("WEIR_TEST_ARGS"); ok {
 		os.Exit(run(strings.Split(args, "\n"), process{out: os.Stdout, err: os.Stderr, environ: os.Environ()}))
 	}
+	testenv.Clear()
 	completionLimit = patience
 	os.Exit(m.Run())
 }
@@ -276,7 +278,7 @@ func TestReadyAndSignals(t *testing.T) {
 	for _, signal := range []os.Signal{syscall.SIGTERM, os.Interrupt} {
 		c, ready, rest := start(t, dir)
 		m := regexp.MustCompile(`^ready: broker 1 on PLAINTEXT://127\.0\.0\.1:[1-9]\d*, cluster (\S{22}), data ` +
-			`(\S+), (http://127\.0\.0\.1:[1-9]\d*), \d+ ms\n$`).FindStringSubmatch(ready)
+			`(.+), (http://127\.0\.0\.1:[1-9]\d*), \d+ ms\n$`).FindStringSubmatch(ready)
 		if m == nil || m[2] != dir || cluster != "" && m[1] != cluster {
 			t.Fatalf("ready line: %q", ready)
 		}

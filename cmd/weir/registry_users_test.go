@@ -42,8 +42,8 @@ func TestRegistryPermissions(t *testing.T) {
 		}
 	}
 	users := writeLines(t, "admin: a", "bob: b")
-	t.Setenv("SCHEMA_REGISTRY_OPTS", "-Djava.security.auth.login.config="+writeLines(t,
-		`Registry { org.eclipse.jetty.jaas.spi.PropertyFileLoginModule required file="`+users+`"; };`))
+	t.Setenv("SCHEMA_REGISTRY_OPTS", `-Djava.security.auth.login.config="`+writeLines(t,
+		`Registry { org.eclipse.jetty.jaas.spi.PropertyFileLoginModule required file="`+users+`"; };`)+`"`)
 	sets := []string{
 		"authentication.method=BASIC", "authentication.realm=Registry", "super.users=User:admin",
 		"confluent.schema.registry.authorizer.class=" + kafkaAuthorizer,

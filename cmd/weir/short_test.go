@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"weir/broker/brokertest"
+	"weir/internal/testenv"
 )
 
 // The command lines for people lead to package short, which has the tests of what they do.
@@ -77,7 +78,7 @@ func TestShortCommands(t *testing.T) {
 		{"__complete topics o", "orders\n:4\n", "Completion ended with directive: ShellCompDirectiveNoFileComp\n", 0},
 		{"topics delete orders", "SERVER: topic orders deleted with 0 records\n", "", 0},
 	} {
-		args := strings.Fields(c.line)
+		args := testenv.Fields(c.line)
 		if args[0] == "__complete" {
 			args = append(args[:2], "-b", server, args[2])
 		} else {

@@ -75,7 +75,7 @@ func TestNew(t *testing.T) {
 	if err := os.WriteFile(file, []byte("KafkaClient { "+plain+user+" };"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	t.Setenv("KAFKA_OPTS", "-Xmx1G -Djava.security.auth.login.config="+file)
+	t.Setenv("KAFKA_OPTS", `-Xmx1G -Djava.security.auth.login.config="`+file+`"`)
 	inFile := client.with()
 	delete(inFile, "sasl.jaas.config")
 	for name, c := range map[string]struct {

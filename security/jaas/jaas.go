@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/lazyregexp"
 	"weir/internal/textfile"
 )
 
@@ -157,9 +158,12 @@ func FileOption(kafkaOpts string) string {
 	return strings.Trim(strings.TrimPrefix(path, "="), `"'`)
 }
 
+// optionPattern matches one option of KAFKA_OPTS. Only a value in double quotes can contain spaces.
+var optionPattern = lazyregexp.New(`-D[^\s=]+=+"[^"]*"|\S+`)
+
 // SystemProperty returns the value of an option -DNAME=VALUE of KAFKA_OPTS.
 func SystemProperty(kafkaOpts, name string) (value string, isSet bool) {
-	for _, word := range strings.Fields(kafkaOpts) {
+	for _, word := range optionPattern().FindAllString(kafkaOpts, -1) {
 		if v, ok := strings.CutPrefix(strings.Trim(word, `"'`), "-D"+name+"="); ok {
 			value, isSet = strings.Trim(v, `"'`), true
 		}

@@ -138,6 +138,8 @@ func TestFileOption(t *testing.T) {
 		"": "", "-Xmx1G": "", "-Djava.security.auth.login.config=/etc/jaas.conf": "/etc/jaas.conf",
 		`-Da=b "-Djava.security.auth.login.config=/etc/a b" `:                            "/etc/a",
 		"-Djava.security.auth.login.config==/x -Djava.security.auth.login.config=/y -Dz": "/y",
+		`-Djava.security.auth.login.config="/a b/x" -Dc="d"`:                             "/a b/x",
+		`"-Da=b -Djava.security.auth.login.config=/x"`:                                   "/x",
 		`-Djava.security.auth.login.config=="/x"`:                                        "/x",
 	} {
 		if got := FileOption(opts); got != want {

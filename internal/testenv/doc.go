@@ -1,0 +1,3 @@
+// Package testenv makes tests independent of the environment variables of the machine: of those
+// that configure Kafka or Weir, and of spaces in TMPDIR.
+package testenv
