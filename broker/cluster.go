@@ -155,11 +155,21 @@ func (c *Cluster) seeds() string {
 
 // Wait returns when every running broker knows that all of them are in service, and when as many as
 // possible are voters. The cluster can then continue without any one of them.
+//
+// Every running broker then also has the metadata that any of them had when Wait was called. So
+// after a client has created a topic, Wait returns when all brokers know it.
 func (c *Cluster) Wait(ctx context.Context) error {
 	t := time.NewTicker(2 * time.Millisecond)
 	defer t.Stop()
 	running := c.running()
+	var newest int64
 	for _, b := range running {
+		newest = max(newest, b.node.Image().Offset)
+	}
+	for _, b := range running {
+		if err := b.node.WaitImage(ctx, newest); err != nil {
+			return fmt.Errorf("broker %d does not have the newest metadata yet: %w", b.NodeID(), err)
+		}
 		for !b.knowsAll(running) {
 			select {
 			case <-t.C:
