@@ -200,6 +200,7 @@ func makeSharedDir(t testing.TB) string {
 
 // Main runs the tests of a package, and then stops the shared brokers.
 func Main(m *testing.M) {
+	clearInheritedSettings()
 	code := m.Run()
 	for _, b := range shared.all {
 		b.kill()

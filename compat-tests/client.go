@@ -110,12 +110,13 @@ func CreateTopic(t testing.TB, b *Broker, partitions int32, configs ...string) s
 		t.Fatal(err)
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), WaitLimit)
 	defer cancel()
 	if _, err := kadm.NewClient(client).CreateTopic(ctx, partitions, 1, settings, topic); err != nil {
 		t.Fatalf("create %s: %v", topic, err)
 	}
 	// Kafka responds before its own metadata has the topic, and some clients do not retry.
+	AwaitTopics(t, client, topic)
 	for ctx.Err() == nil {
 		if offsets, err := kadm.NewClient(client).ListEndOffsets(ctx, topic); err == nil &&
 			offsets.Error() == nil {
@@ -123,7 +124,7 @@ func CreateTopic(t testing.TB, b *Broker, partitions int32, configs ...string) s
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
-	t.Fatalf("the partitions of %s still have no leaders after 30 seconds", topic)
+	t.Fatalf("the partitions of %s still have no leaders after %v", topic, WaitLimit)
 	return topic
 }
 

@@ -51,7 +51,7 @@ func checkDecrypted(t *testing.T, addr string) {
 	defer client.Close()
 	var values []string
 	for len(values) < 3 {
-		fetches := client.PollFetches(t.Context())
+		fetches := client.PollFetches(WaitContext(t))
 		if err := fetches.Err(); err != nil {
 			t.Fatal(err)
 		}

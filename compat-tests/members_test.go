@@ -70,7 +70,7 @@ func (m *member) leave(t *testing.T) {
 	t.Helper()
 	m.stop()
 	<-m.done
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), WaitLimit)
 	defer cancel()
 	if err := m.bye(ctx); err != nil {
 		t.Errorf("a member cannot leave the group: %v", err)

@@ -88,7 +88,7 @@ func TestProxySASL(t *testing.T) {
 			}
 			got := 0
 			for got < i+1 {
-				f := c.PollFetches(t.Context())
+				f := c.PollFetches(WaitContext(t))
 				if err := f.Err(); err != nil {
 					t.Fatal(err)
 				}

@@ -50,6 +50,7 @@ func TestConsumerReadsInItsRack(t *testing.T) {
 	if _, err := kadm.NewClient(producer).CreateTopic(ctx, 1, 3, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
+	AwaitTopics(t, producer, "t")
 	const n = 500
 	for i := range n {
 		if err := producer.ProduceSync(ctx, kgo.StringRecord(fmt.Sprint(i))).FirstErr(); err != nil {

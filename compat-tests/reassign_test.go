@@ -31,6 +31,7 @@ func TestReassignWithThrottle(t *testing.T) {
 	if _, err := admin.CreateTopic(ctx, 1, 1, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
+	AwaitTopics(t, client, "t")
 	const n = 60
 	for range n {
 		value := make([]byte, 100_000)

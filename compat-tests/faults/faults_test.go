@@ -17,6 +17,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
 	compat "weir-compat"
 )
 
@@ -213,6 +214,7 @@ func (r *run) createTopics(names ...string) {
 	if err != nil {
 		r.t.Fatal(err)
 	}
+	compat.AwaitTopics(r.t, r.admin, names...)
 }
 
 func (r *run) ends() map[int32]int64 {

@@ -156,7 +156,10 @@ func TestDebianPackage(t *testing.T) {
 		t.Error("systemd gives up after some failures of the service")
 	}
 	start := regexp.MustCompile(`(?m)^ExecStart=(.*)$`).FindStringSubmatch(string(unit))
-	command := strings.Fields(strings.NewReplacer("/usr/bin/", dir+"/usr/bin/", "/etc/weir/", dir+"/etc/weir/").Replace(start[1]))
+	command := strings.Fields(start[1]) // before the replacement, because dir can contain spaces
+	for i := range command {
+		command[i] = strings.NewReplacer("/usr/bin/", dir+"/usr/bin/", "/etc/weir/", dir+"/etc/weir/").Replace(command[i])
+	}
 	if got := run(t, dir, nil, command[0], "version"); !strings.HasPrefix(got, "weir 1.2.4, ") {
 		t.Errorf("weir version printed %q", got)
 	}

@@ -78,6 +78,7 @@ func load(t *testing.T, c compat.Cluster) {
 	if _, err := kadm.NewClient(client).CreateTopic(t.Context(), 6, 3, nil, "orders"); err != nil {
 		t.Fatal(err)
 	}
+	compat.AwaitTopics(t, client, "orders")
 	go func() {
 		for t.Context().Err() == nil {
 			client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte("one")})

@@ -193,7 +193,7 @@ func TestFranz(t *testing.T) {
 		}
 		read := map[string]int{}
 		for count := 0; count < 2*len(formats); {
-			fetches := client.PollFetches(t.Context())
+			fetches := client.PollFetches(compat.WaitContext(t))
 			if err := fetches.Err(); err != nil {
 				t.Fatal(err)
 			}

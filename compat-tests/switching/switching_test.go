@@ -157,7 +157,12 @@ func records(t *testing.T, addr, topic string) map[string]string {
 	end, _ := ends.Lookup(topic, 0)
 	all := map[string]string{}
 	for next := int64(0); next < end.Offset; {
-		c.PollFetches(t.Context()).EachRecord(func(r *kgo.Record) {
+		ctx := compat.WaitContext(t)
+		fetches := c.PollFetches(ctx)
+		if ctx.Err() != nil {
+			t.Fatalf("%s was read up to offset %d, want %d", topic, next, end.Offset)
+		}
+		fetches.EachRecord(func(r *kgo.Record) {
 			next = r.Offset + 1
 			if !r.Attrs.IsControl() {
 				all[fmt.Sprint(topic, " ", r.Offset)] = string(r.Value)

@@ -49,6 +49,7 @@ func newUser(t testing.TB, addr string, replicas int16, settings map[string]stri
 	if _, err := u.admin.CreateTopic(context.Background(), 1, replicas, all, topic); err != nil {
 		t.Fatal(err)
 	}
+	compat.AwaitTopics(t, u.client, topic)
 	return u
 }
 

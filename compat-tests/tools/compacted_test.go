@@ -141,7 +141,7 @@ func awaitCompacted(t *testing.T, b *compat.Broker, topic string, last int64, re
 		}
 		out.Reset()
 		for at := int64(-1); at < last; {
-			fetches := cl.PollFetches(t.Context())
+			fetches := cl.PollFetches(compat.WaitContext(t))
 			if err := fetches.Err(); err != nil {
 				t.Fatal(err)
 			}

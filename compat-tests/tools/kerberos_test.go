@@ -63,7 +63,7 @@ func startKDC(t *testing.T, host, more string) *kerberos {
 		}
 	}
 	compat.Begin(t, exec.Command("krb5kdc", "-n"))
-	for end := time.Now().Add(10 * time.Second); ; {
+	for end := time.Now().Add(compat.WaitLimit); ; {
 		nc, err := net.Dial("tcp", address)
 		if err == nil {
 			nc.Close()

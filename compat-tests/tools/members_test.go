@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
 	compat "weir-compat"
 )
 
@@ -146,7 +147,7 @@ func (m *team) kind() string {
 		m.t.Fatal(err)
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), compat.WaitLimit)
 	defer cancel()
 	groups, err := kmsg.NewPtrListGroupsRequest().RequestWith(ctx, client)
 	if err != nil {
