@@ -6,12 +6,12 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
-	"runtime"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/testheap"
 	"weir/protocol/record"
 	"weir/wal/vfs"
 )
@@ -128,11 +128,8 @@ func allocsPerRun(runs int, f func()) float64 {
 	began := time.Now()
 	all := testing.AllocsPerRun(runs, f)
 	took := time.Since(began)
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	<-time.After(took)
-	runtime.ReadMemStats(&after)
-	return all - float64((after.Mallocs-before.Mallocs)/uint64(runs))
+	idle := testheap.Allocated(func() { <-time.After(took) })
+	return all - float64(idle.Objects/uint64(runs))
 }
 
 // TestAllocations checks that the allocations for a request do not depend on its number of records.

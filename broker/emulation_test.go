@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
+	"weir/internal/testwait"
 	"weir/protocol/release"
 )
 
@@ -33,7 +34,7 @@ func TestEmulation(t *testing.T) {
 				&kgo.Record{Topic: "t", Value: []byte("v")}).FirstErr(); err != nil {
 				t.Fatal(err)
 			}
-			if fetches := client.PollFetches(t.Context()); fetches.NumRecords() != 1 {
+			if fetches := client.PollFetches(testwait.Context(t)); fetches.NumRecords() != 1 {
 				t.Errorf("%d records, %v", fetches.NumRecords(), fetches.Err())
 			}
 			checkSettings(t, client, kmsg.ConfigResourceTypeBroker, "1", r.BrokerSettings)

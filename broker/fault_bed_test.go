@@ -135,7 +135,7 @@ func ask[R kmsg.Response](f *faulty, q kmsg.Request, version int16) R {
 func (f *faulty) create(name string, partitions int32, settings map[string]string) protocol.Code {
 	f.t.Helper()
 	q := kmsg.NewPtrCreateTopicsRequest()
-	q.TimeoutMillis = 10_000
+	q.TimeoutMillis = int32(patience.Milliseconds())
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, partitions, 1
 	for key, value := range settings {

@@ -307,7 +307,7 @@ func TestLostMetadataDirectory(t *testing.T) {
 func (f *faulty) deleteRecords(topic string, partition int32, offset int64) (low int64, code protocol.Code) {
 	f.t.Helper()
 	q := kmsg.NewPtrDeleteRecordsRequest()
-	q.TimeoutMillis = 10_000
+	q.TimeoutMillis = int32(patience.Milliseconds())
 	qt := kmsg.NewDeleteRecordsRequestTopic()
 	qt.Topic = topic
 	qt.Partitions = append(qt.Partitions, kmsg.DeleteRecordsRequestTopicPartition{Partition: partition, Offset: offset})

@@ -294,7 +294,7 @@ func TestHostileAnswers(t *testing.T) {
 func (b *bed) createWide(t *testing.T) {
 	nc := b.dial(t)
 	defer nc.Close()
-	r := &kmsg.CreateTopicsRequest{Version: 4, TimeoutMillis: 15000, Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "wide", NumPartitions: 2000, ReplicationFactor: 1}}}
+	r := &kmsg.CreateTopicsRequest{Version: 4, TimeoutMillis: int32(patience.Milliseconds()), Topics: []kmsg.CreateTopicsRequestTopic{{Topic: "wide", NumPartitions: 2000, ReplicationFactor: 1}}}
 	resp, err := exchange(nc, r, 1)
 	if err != nil || resp.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode != 0 {
 		t.Fatalf("create: %+v, %v", resp, err)

@@ -28,7 +28,7 @@ import (
 
 // patience bounds every wait of these tests. A healthy broker needs far less. On a busy machine, a
 // goroutine can stand still for seconds at any place.
-const patience = time.Minute
+const patience = 3 * time.Minute
 
 // foreignBroker names a broker, host:port, that the tests of frames and batches use instead of
 // their own. With Kafka it proves that they expect the right answers.
@@ -272,7 +272,7 @@ func (b *bed) create(t testing.TB, name string) {
 	nc := b.dial(t)
 	defer nc.Close()
 	req := kmsg.NewPtrCreateTopicsRequest()
-	req.Version, req.TimeoutMillis = 5, 10000
+	req.Version, req.TimeoutMillis = 5, int32(patience.Milliseconds())
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = name, 1, 1
 	req.Topics = append(req.Topics, topic)

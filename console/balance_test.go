@@ -2,7 +2,6 @@ package console
 
 import (
 	"regexp"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -10,6 +9,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/client"
+	"weir/internal/testwait"
 )
 
 // createOn creates a topic whose partitions are all on one broker.
@@ -35,8 +35,10 @@ func TestMoveOnePartition(t *testing.T) {
 	if testing.Short() {
 		t.Skip("two brokers")
 	}
-	s := show(t, Config{}, brokertest.StartCluster(t, 2).Addrs()...)
+	all := brokertest.StartCluster(t, 2)
+	s := show(t, Config{}, all.Addrs()...)
 	s.createOn("orders", 1, 5)
+	testwait.For(t, all.Wait)
 	s.contains(s.get("/brokers", 200), "Broker 1 leads 5 partitions, and broker 2 only 0. See its partitions")
 	s.contains(s.get("/brokers/1/partitions?sort=-leads", 200), "The broker leads 5 partitions", "orders 0 leader", "Move…")
 	s.contains(s.get("/brokers/2/partitions", 200), "The broker leads 0 partitions")
@@ -59,8 +61,7 @@ func TestMoveOnePartition(t *testing.T) {
 		t.Fatalf("the form moves %q", fields)
 	}
 	s.post(address, 200, "move", fields[0][1])
-	for s.Context().Err() == nil && !strings.Contains(s.get("/topics/orders/partitions?sort=partition", 200), "3 2 2 2") {
-	}
+	s.awaitText("/topics/orders/partitions?sort=partition", "3 2 2 2")
 }
 
 func TestSpreadOnePartition(t *testing.T) {

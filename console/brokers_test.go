@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
+	"weir/internal/testwait"
 )
 
 func TestBrokerPages(t *testing.T) {
@@ -50,6 +51,7 @@ func TestMovePartitions(t *testing.T) {
 	if _, err := s.admin.CreateTopic(t.Context(), 1, 2, nil, "orders"); err != nil {
 		t.Fatal(err)
 	}
+	testwait.For(t, all.Wait)
 	s.produce(&kgo.Record{Topic: "orders", Value: []byte("tea")})
 	before := s.get("/topics/orders/partitions?sort=partition", 200)
 	away := regexp.MustCompile(`Size 0 (\d)`).FindStringSubmatch(before)[1] // the leader
@@ -65,32 +67,32 @@ func TestMovePartitions(t *testing.T) {
 	s.contains(s.source("/move?"+strings.SplitN(address, "?", 2)[1], 200), `name="limit"`)
 	s.contains(s.post(address, 422, "move", fields[1], "limit", "fast"), "Type how much each broker may copy in a second", "1 partition will move")
 	s.contains(s.post("/move", 200, "move", fields[1], "limit", "20MB"), "The partitions are being moved.", "at most 20 MB a second")
-	for s.Context().Err() == nil && strings.Contains(s.get("/brokers", 200), "Moving now") {
-	}
+	testwait.Until(t, "the partition has moved", func() bool {
+		return !strings.Contains(s.get("/brokers", 200), "Moving now")
+	})
+	testwait.For(t, all.Wait)
 	s.contains(s.get("/brokers", 200), "The partitions have moved, and their replicas still get at most 20 MB a second")
 	s.contains(s.get("/topics/orders/settings", 200), "2 settings of this topic", "follower.replication.throttled.replicas 0:")
 	s.lacks(s.post("/brokers", 200, "action", "unlimit"), "20 MB")
-	for s.Context().Err() == nil && !strings.Contains(s.get("/topics/orders/settings", 200), "no settings of its own") {
-	}
+	s.awaitText("/topics/orders/settings", "no settings of its own")
 	s.contains(s.get(address, 200), "Nothing has to move")
 	s.contains(s.get("/topics/orders", 200), "tea")
 
 	if _, err := s.admin.CreateTopic(t.Context(), 2, 3, nil, "wide"); err != nil {
 		t.Fatal(err)
 	}
+	testwait.For(t, all.Wait)
 	if err := all.Stop(3); err != nil {
 		t.Fatal(err)
 	}
-	for s.Context().Err() == nil && !strings.Contains(s.get("/brokers", 200), "does not run") {
-	}
+	s.awaitText("/brokers", "does not run")
 	s.contains(s.get("/brokers", 200), "Running 2 of 3", "does not run")
 	s.contains(s.get("/brokers/3", 502), "Broker 3 does not run.")
 	s.contains(s.get("/brokers/3/partitions", 200), "wide 0 follower –")
 
 	// One line says what the stopped broker causes, and the other partitions can still move.
 	for _, path := range []string{"/", "/brokers"} {
-		for s.Context().Err() == nil && !strings.Contains(s.get(path, 200), "partitions lack broker 3") {
-		}
+		s.awaitText(path, "partitions lack broker 3")
 		s.lacks(s.get(path, 200), "too few replicas", "without a leader")
 	}
 	s.contains(s.get("/", 200), "Brokers 2 of 3")

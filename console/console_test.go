@@ -19,6 +19,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/client"
+	"weir/internal/testwait"
 )
 
 func init() {
@@ -97,6 +98,14 @@ func (s *setup) awaitCommitted(topic string, offsets int64) {
 		}
 	}
 	s.Fatalf("the transactions in %s do not end after %d offsets", topic, offsets)
+}
+
+// awaitText waits until a page contains a text.
+func (s *setup) awaitText(path, text string) {
+	s.Helper()
+	testwait.Until(s, fmt.Sprintf("%s contains %q", path, text), func() bool {
+		return strings.Contains(s.get(path, 200), text)
+	})
 }
 
 // get returns the text of a page, as a reader sees it.

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
+	"weir/internal/testheap"
 )
 
 // writeBatch writes all records of a partition in a single batch. The client sends nothing before
@@ -68,6 +68,7 @@ func (s *setup) writeLarge(codec kgo.CompressionCodec, values ...[]byte) {
 // The pages must not need memory for all of it.
 func TestLargeRecords(t *testing.T) {
 	const most = 150 << 20 // bytes that a page may allocate: a batch can unpack to 34 MB
+	testheap.Pin(t)
 	s := start(t, brokertest.Set("message.max.bytes", "200000000"))
 	s.pages.searchTime = patience // the machine may be busy
 	s.create("large", 1)
@@ -78,13 +79,9 @@ func TestLargeRecords(t *testing.T) {
 	s.writeLarge(kgo.NoCompression(), []byte("first of three"), []byte("small"), value[:maxResponse])
 	s.produce(&kgo.Record{Topic: "large", Value: []byte("after")})
 
-	var before, after runtime.MemStats
-	measured := func(path string) string {
+	measured := func(path string) (page string) {
 		t.Helper()
-		runtime.ReadMemStats(&before)
-		page := s.get(path, 200)
-		runtime.ReadMemStats(&after)
-		if n := after.TotalAlloc - before.TotalAlloc; n > most && !raceEnabled {
+		if n := testheap.Allocated(func() { page = s.get(path, 200) }).Bytes; n > most && !raceEnabled {
 			t.Errorf("%s allocated %d MB", path, n>>20)
 		}
 		return page
@@ -113,8 +110,11 @@ func TestLargeRecords(t *testing.T) {
 // same checks the bytes of a download, and returns how much memory was allocated meanwhile.
 func (s *setup) same(path string, want []byte) (allocated uint64) {
 	s.Helper()
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
+	return testheap.Allocated(func() { s.checkDownload(path, want) }).Bytes
+}
+
+func (s *setup) checkDownload(path string, want []byte) {
+	s.Helper()
 	r, err := http.Get(s.url + path)
 	if err != nil {
 		s.Fatal(err)
@@ -130,11 +130,9 @@ func (s *setup) same(path string, want []byte) (allocated uint64) {
 		}
 		got += n
 	}
-	runtime.ReadMemStats(&after)
 	if err != io.EOF || got != len(want) || r.ContentLength != int64(got) {
 		s.Errorf("%s: %d of %d bytes, %v", path, got, len(want), err)
 	}
-	return after.TotalAlloc - before.TotalAlloc
 }
 
 // A search that finds nothing in time says how far it is, and goes on from there until the user

@@ -1,12 +1,12 @@
 package console
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"weir/broker/brokertest"
+	"weir/internal/testwait"
 )
 
 // If the only broker with some groups has stopped, the page says that they are missing.
@@ -17,6 +17,7 @@ func TestLostGroups(t *testing.T) {
 	if _, err := s.admin.CreateTopic(t.Context(), 1, 3, nil, "orders"); err != nil {
 		t.Fatal(err)
 	}
+	testwait.For(t, all.Wait)
 	offsets := kadm.Offsets{}
 	offsets.AddOffset("orders", 0, 0, -1)
 	if err := s.admin.CommitAllOffsets(t.Context(), "readers", offsets); err != nil {
@@ -26,7 +27,5 @@ func TestLostGroups(t *testing.T) {
 	if err := all.Stop(3); err != nil {
 		t.Fatal(err)
 	}
-	for s.Context().Err() == nil && !strings.Contains(s.get("/groups", 200),
-		"Groups are missing here: 1 partition of __consumer_offsets has no leader") {
-	}
+	s.awaitText("/groups", "Groups are missing here: 1 partition of __consumer_offsets has no leader")
 }

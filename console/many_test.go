@@ -2,12 +2,13 @@ package console
 
 import (
 	"fmt"
-	"runtime"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/internal/testheap"
 )
 
 // createMany creates 10,000 topics.
@@ -36,20 +37,13 @@ func TestManyTopics(t *testing.T) {
 	s.contains(s.get("/brokers", 200), "10 000")
 	s.contains(s.get("/brokers/1/partitions", 200), "10 000 replicas", "9 500 more partitions")
 	s.contains(s.get("/move?topic=topic-5-000&partition=0", 200), "already in its place", "1 10 000 10 000")
-	heap := func() int64 {
-		runtime.GC()
-		runtime.GC()
-		var m runtime.MemStats
-		runtime.ReadMemStats(&m)
-		return int64(m.HeapAlloc)
-	}
 	s.pages.freeMemory()
-	before := heap()
+	before := testheap.Live()
 	s.contains(s.get("/?sort=-name", 200), "topic-9-999", "topic-9-998", "9 500 more topics match.")
 	s.contains(s.get("/brokers", 200), "10 000")
-	used := heap() - before
+	used := testheap.Live() - before
 	s.pages.freeMemory()
-	if more := heap() - before; more > 1<<20 || used < 1<<20 {
+	if more := testheap.Live() - before; more > 1<<20 || used < 1<<20 {
 		t.Errorf("the console uses %d bytes, and %d when nobody looks", used, more)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/internal/testwait"
 )
 
 func TestTrace(t *testing.T) {
@@ -37,7 +39,7 @@ func TestTrace(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got := c.PollFetches(t.Context()).NumRecords(); got != 1 {
+	if got := c.PollFetches(testwait.Context(t)).NumRecords(); got != 1 {
 		t.Fatalf("%d records", got)
 	}
 	want := map[string]string{"Metadata": `Topic: "orders"`, "Produce": "BaseOffset",

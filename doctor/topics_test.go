@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
+	"weir/internal/testwait"
 	"weir/protocol"
 )
 
@@ -47,6 +48,7 @@ func TestTopics(t *testing.T) {
 	c := brokertest.StartCluster(t, 2, brokertest.Set("auto.create.topics.enable", "false"))
 	first := c.Broker(1).Addr()
 	create(t, first, "orders", 2)
+	testwait.For(t, c.Wait)
 	v := view{names: map[string]string{"localhost": "127.0.0.1"}, ports: map[string]string{}}
 	for _, a := range c.Addrs() {
 		v.ports[a] = a

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/testheap"
 )
 
 // everyVersion calls fn for each key and version, including those below the lowest supported
@@ -204,6 +206,7 @@ func TestDecodeAllocates(t *testing.T) {
 	if raceEnabled {
 		t.Skip("the race detector allocates")
 	}
+	testheap.Pin(t)
 	const room = 32 << 10
 	worst, refused := 0.0, 0
 	everyVersion(func(a API, version int16) {
@@ -256,13 +259,10 @@ func (r *reserved) Reserve(bytes int) error {
 
 // allocated measures what decoding allocates, and what was reserved for it.
 func allocated(req kmsg.Request, body []byte) (took, asked float64, err error) {
-	var before, after runtime.MemStats
 	var m reserved
-	runtime.ReadMemStats(&before)
-	err = Decode(req, body, &m)
-	runtime.ReadMemStats(&after)
+	used := testheap.Allocated(func() { err = Decode(req, body, &m) })
 	runtime.KeepAlive(req)
-	return float64(after.TotalAlloc - before.TotalAlloc), float64(m.bytes), err
+	return float64(used.Bytes), float64(m.bytes), err
 }
 
 // TestDecodeReserves checks that a request is not decoded without a reservation, and that no

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/testwait"
 	"weir/protocol"
 	"weir/proxy/filter"
 )
@@ -102,11 +103,13 @@ func TestFetchesWaitForEachOther(t *testing.T) {
 	c := dial(t, p.Addr())
 	c.ask(version(kmsg.NewPtrMetadataRequest(), 12))
 	// Broker 3 answers after both responses of broker 2 have arrived.
+	arrived := make(chan struct{})
 	serve := func(nc net.Conn) {
-		for p.responseMemory.frames.usedBytes() < 140_000 && t.Context().Err() == nil {
-			wait(t)
+		select {
+		case <-arrived:
+			all[2].talk(nc)
+		case <-t.Context().Done():
 		}
-		all[2].talk(nc)
 	}
 	all[2].serve.Store(&serve)
 	fetch := version(kmsg.NewPtrFetchRequest(), 12)
@@ -123,6 +126,10 @@ func TestFetchesWaitForEachOther(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	testwait.Until(t, "the proxy holds both responses of broker 2", func() bool {
+		return p.responseMemory.frames.usedBytes() >= 140_000
+	})
+	close(arrived)
 	for i := range int32(2) {
 		r, err := c.answer(fetch, 10+i)
 		if err != nil {

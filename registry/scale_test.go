@@ -6,10 +6,10 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"regexp"
-	"runtime"
 	"strings"
 	"testing"
 
+	"weir/internal/testheap"
 	"weir/registry/avro"
 	"weir/registry/schema"
 	"weir/registry/state"
@@ -53,6 +53,7 @@ func answerRequest(tb testing.TB, registry http.Handler, request string) string 
 func TestManySubjects(t *testing.T) {
 	const subjects = 10_000
 	const limit = 12 << 20
+	testheap.Pin(t)
 	registry := fillRegistry(t, subjects, false)
 	for _, c := range []struct {
 		request string
@@ -71,11 +72,9 @@ func TestManySubjects(t *testing.T) {
 		{"DELETE /subjects/s1?permanent=true", 0},
 		{`PUT /mode/s1 {"mode":"IMPORT"}`, 0},
 	} {
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		answer := answerRequest(t, registry, c.request)
-		runtime.ReadMemStats(&after)
-		if used := after.TotalAlloc - before.TotalAlloc; used > limit {
+		var answer string
+		used := testheap.Allocated(func() { answer = answerRequest(t, registry, c.request) }).Bytes
+		if used > limit {
 			t.Errorf("%s allocates %d bytes, want at most %d", c.request, used, limit)
 		}
 		if names := len(subjectNames.FindAllString(answer, -1)); names != c.names {

@@ -18,6 +18,7 @@ import (
 
 	"weir/broker"
 	"weir/broker/brokertest"
+	"weir/internal/testwait"
 	"weir/kafkadata/kafkadatatest"
 	"weir/protocol"
 )
@@ -254,7 +255,7 @@ func readAll(t *testing.T, c *kgo.Client, partitions int, last string) []string 
 		if time.Now().After(deadline) {
 			t.Fatalf("%d partitions were not read to the end", open)
 		}
-		fetches := c.PollFetches(t.Context())
+		fetches := c.PollFetches(testwait.Context(t))
 		if err := fetches.Err(); err != nil {
 			t.Fatal(err)
 		}

@@ -3,7 +3,6 @@ package api
 import (
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"weir/broker/partition"
 	"weir/controller"
+	"weir/internal/testheap"
 	"weir/security/acl"
 )
 
@@ -59,6 +59,7 @@ func TestReassignmentsReserve(t *testing.T) {
 // The estimate for Metadata is close to twice the encoded size. The other half is enough for all
 // that is needed to encode it.
 func TestMetadataCost(t *testing.T) {
+	testheap.Pin(t)
 	for _, x := range []struct {
 		name, partitions int
 		replicas         []int32
@@ -73,18 +74,18 @@ func TestMetadataCost(t *testing.T) {
 			c := &Call{Session: w.who}
 			cost := newMetadataWork(w.s, c, q).estimateSize()
 			buffer := make([]byte, 0, cost/2)
-			var before, after runtime.MemStats
-			runtime.ReadMemStats(&before)
-			r, err := metadata(w.s, c, q)
-			if err != nil {
-				t.Fatal(err)
-			}
-			size := len(r.(kmsg.Response).AppendTo(buffer))
-			runtime.ReadMemStats(&after)
+			var size int
+			took := testheap.Allocated(func() {
+				r, err := metadata(w.s, c, q)
+				if err != nil {
+					t.Fatal(err)
+				}
+				size = len(r.(kmsg.Response).AppendTo(buffer))
+			}).Bytes
 			if size > cost/2 || size < cost/4 {
 				t.Errorf("%+v, version %d: the response has %d bytes, and the estimate is %d", x, v, size, cost)
 			}
-			if took := after.TotalAlloc - before.TotalAlloc; took > uint64(cost/2) {
+			if took > uint64(cost/2) {
 				t.Errorf("%+v, version %d: encoding %d bytes took %d bytes of memory", x, v, size, took)
 			}
 		}

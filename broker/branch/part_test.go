@@ -19,6 +19,7 @@ import (
 	. "weir/broker/branch"
 	"weir/broker/brokertest"
 	"weir/broker/older"
+	"weir/internal/testwait"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal"
@@ -56,7 +57,7 @@ func (l *lockedText) String() string {
 func newBed(t *testing.T, options ...brokertest.Option) *bed {
 	t.Helper()
 	b := &bed{t: t, source: brokertest.Start(t, options...), log: &lockedText{}}
-	b.client = newKafkaClient(t, b.source.Addr(), kgo.DisableIdempotentWrite())
+	b.client = newKafkaClient(t, b.source.Addr())
 	b.adm = kadm.NewClient(b.client)
 	b.cfg = Config{Dir: t.TempDir(), CacheBytes: 1 << 30, Logger: slog.New(slog.NewTextHandler(b.log, nil))}
 	return b
@@ -214,7 +215,7 @@ func (b *bed) listSource(topic string, from, end int64, committed bool) []string
 	}
 	var all []string
 	for {
-		fetches := client.PollFetches(b.t.Context())
+		fetches := client.PollFetches(testwait.Context(b.t))
 		if err := fetches.Err(); err != nil {
 			b.t.Fatal(err)
 		}
@@ -427,8 +428,7 @@ func TestCopyAll(t *testing.T) {
 // awaitProgress waits until the progress fulfils a condition.
 func awaitProgress(t *testing.T, b *Branch, isDone func([]Progress) bool) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
-	defer cancel()
+	ctx := testwait.Context(t)
 	for !isDone(b.Progress()) {
 		select {
 		case <-ctx.Done():

@@ -16,6 +16,7 @@ import (
 	. "weir/broker/branch"
 	"weir/broker/brokertest"
 	"weir/broker/source"
+	"weir/internal/testwait"
 )
 
 func newSource(t *testing.T, address string) *source.Client {
@@ -23,7 +24,7 @@ func newSource(t *testing.T, address string) *source.Client {
 	s := source.New(source.Config{
 		Seeds:    []string{address},
 		Dial:     (&net.Dialer{}).DialContext,
-		Timeout:  5 * time.Second,
+		Timeout:  testwait.Limit,
 		Patience: 2 * time.Second,
 	})
 	t.Cleanup(s.Close)

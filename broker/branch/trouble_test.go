@@ -17,6 +17,7 @@ import (
 	"weir/broker/brokertest"
 	"weir/broker/source"
 	"weir/internal/testport"
+	"weir/internal/testwait"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -261,6 +262,7 @@ func TestNewLeaders(t *testing.T) {
 	if _, err := b.adm.CreateTopic(t.Context(), 1, 3, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
+	testwait.For(t, cluster.Wait)
 	b.produceMany("t", 3000, 1000)
 	s := source.New(source.Config{Seeds: cluster.Addrs(), Dial: (&net.Dialer{}).DialContext})
 	defer s.Close()

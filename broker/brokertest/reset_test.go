@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
+	"weir/internal/testwait"
 )
 
 // folder writes the files of a folder of fixtures. They alternate with their names.
@@ -98,7 +99,7 @@ func TestFixtures(t *testing.T) {
 `,
 		"records/plain.jsonl", `{"value_base64":"AP8="}`)))
 	c := client(t, b, kgo.ConsumeTopics("orders"))
-	got := c.PollFetches(t.Context()).Records()
+	got := c.PollFetches(testwait.Context(t)).Records()
 	if len(got) != 2 {
 		t.Fatalf("got %d records, want 2", len(got))
 	}

@@ -1,6 +1,7 @@
 package follow_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -17,6 +18,7 @@ import (
 	"weir/broker"
 	"weir/broker/brokertest"
 	"weir/config"
+	"weir/internal/testwait"
 )
 
 const patience = 2 * time.Minute
@@ -140,11 +142,22 @@ type acked struct {
 }
 
 // produce writes to all partitions until stop is closed, and then waits for the acknowledgements.
+// It also returns when the test ends, and reports no error after it has returned.
 func (a *acked) produce(t *testing.T, c *kgo.Client, topic string, partitions int32, stop <-chan struct{}) {
+	var failure error // the first one; guarded by a.mu
+	defer func() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		if failure != nil && t.Context().Err() == nil {
+			t.Error(failure)
+		}
+	}()
 	for n := 0; ; n++ {
 		select {
+		case <-t.Context().Done():
+			return
 		case <-stop:
-			if err := c.Flush(t.Context()); err != nil {
+			if err := c.Flush(testwait.Context(t)); err != nil {
 				t.Error(err)
 			}
 			return
@@ -152,12 +165,12 @@ func (a *acked) produce(t *testing.T, c *kgo.Client, topic string, partitions in
 		}
 		r := &kgo.Record{Topic: topic, Partition: int32(n) % partitions, Value: fmt.Append(nil, "value ", n)}
 		c.Produce(t.Context(), r, func(r *kgo.Record, err error) {
-			if err != nil {
-				t.Error(err)
-				return
-			}
 			a.mu.Lock()
 			defer a.mu.Unlock()
+			if err != nil {
+				failure = cmp.Or(failure, err)
+				return
+			}
 			if a.records[r.Partition] == nil {
 				a.records[r.Partition] = map[int64]string{}
 			}
@@ -194,6 +207,7 @@ func TestMoveUnderLoad(t *testing.T) {
 	if _, err := kadm.NewClient(producer).CreateTopic(t.Context(), partitions, 3, nil, topic); err != nil {
 		t.Fatal(err)
 	}
+	testwait.For(t, old.Wait)
 	moved := brokertest.StartCluster(t, 3, brokertest.Set("default.replication.factor", "3"),
 		brokertest.Set("min.insync.replicas", "2"))
 	here := client(t, moved.Addrs())
@@ -204,6 +218,7 @@ func TestMoveUnderLoad(t *testing.T) {
 	a := &acked{records: map[int32]map[int64]string{}}
 	stop := make(chan struct{})
 	var load sync.WaitGroup
+	t.Cleanup(load.Wait)
 	load.Go(func() { a.produce(t, producer, topic, partitions, stop) })
 	group := client(t, old.Addrs(), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics(topic), kgo.DisableAutoCommit())
 	eventually(t, "the topic follows", func() error {
@@ -281,7 +296,7 @@ func TestMoveUnderLoad(t *testing.T) {
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()))
 	first := map[int32]int64{}
 	for len(first) < partitions {
-		f := resumed.PollFetches(t.Context())
+		f := resumed.PollFetches(testwait.Context(t))
 		if err := f.Err(); err != nil {
 			t.Fatal(err)
 		}

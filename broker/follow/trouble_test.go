@@ -13,6 +13,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/config"
+	"weir/internal/testwait"
 	"weir/protocol"
 )
 
@@ -140,10 +141,10 @@ func TestSourceLosesRecords(t *testing.T) {
 	t.Parallel()
 	old := brokertest.StartCluster(t, 3)
 	moved := brokertest.Start(t, brokertest.Set(config.Follow, old.Addrs()[2]))
-	there := client(t, old.Addrs(), kgo.DisableIdempotentWrite())
+	there := client(t, old.Addrs()) // idempotent, because the test expects exact offsets
 	here := client(t, []string{moved.Addr()})
 	q := kmsg.NewPtrCreateTopicsRequest()
-	q.TimeoutMillis = 10_000
+	q.TimeoutMillis = int32(patience.Milliseconds())
 	unclean := "true"
 	q.Topics = []kmsg.CreateTopicsRequestTopic{{
 		Topic: "orders", NumPartitions: -1, ReplicationFactor: -1,
@@ -153,6 +154,7 @@ func TestSourceLosesRecords(t *testing.T) {
 	if r, err := q.RequestWith(t.Context(), there); err != nil || r.Topics[0].ErrorCode != 0 {
 		t.Fatal(r, err)
 	}
+	testwait.For(t, old.Wait)
 	write := func(value string) {
 		t.Helper()
 		eventually(t, "write "+value, func() error {
@@ -175,6 +177,8 @@ func TestSourceLosesRecords(t *testing.T) {
 	if err := old.Restart(ctx, 2); err != nil {
 		t.Fatal(err)
 	}
+	// The new leader has lost the state of the producer. Duplicates do not matter from here on.
+	there = client(t, old.Addrs(), kgo.DisableIdempotentWrite())
 	write("other")
 	awaitState(t, here, "orders", protocol.OffsetOutOfRange)
 	write("other 2")

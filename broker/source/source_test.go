@@ -18,6 +18,7 @@ import (
 	"weir/broker/brokertest"
 	"weir/broker/partition"
 	. "weir/broker/source"
+	"weir/internal/testwait"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -152,6 +153,7 @@ func TestEpochsAfterElections(t *testing.T) {
 	if _, err := kadm.NewClient(client).CreateTopic(t.Context(), 1, 3, nil, "t"); err != nil {
 		t.Fatal(err)
 	}
+	testwait.For(t, cluster.Wait)
 	c, _ := newClient(t, cluster.Addrs()...)
 	p := TopicPartition{"t", 0}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)

@@ -70,7 +70,10 @@ func TestLateRecordsAreNoFetchErrors(t *testing.T) {
 	b.runOnce()
 	p := b.part(b.id)
 	var batches older.Batches
-	if err := p.Read(older.Ended, &older.Range{Limit: p.End(), MaxBytes: 1 << 20}, &batches); err == nil {
+	b.bucket.mu.Lock() // or the download could finish before the read looks for its result
+	err := p.Read(older.Ended, &older.Range{Limit: p.End(), MaxBytes: 1 << 20}, &batches)
+	b.bucket.mu.Unlock()
+	if err == nil {
 		t.Fatal("the records were in memory")
 	}
 	if n := p.meter[metrics.RemoteFetchErrors].Load(); n != 0 {

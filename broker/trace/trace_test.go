@@ -4,9 +4,10 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/testwait"
 )
 
 func TestText(t *testing.T) {
@@ -73,9 +74,5 @@ func TestTap(t *testing.T) {
 		t.Error("too many may watch")
 	}
 	cancel()
-	for end := time.Now().Add(10 * time.Second); tap.Watched([]byte("ada")); {
-		if time.Now().After(end) {
-			t.Fatal("a watcher that has gone still costs something")
-		}
-	}
+	testwait.Until(t, "the watcher is removed", func() bool { return !tap.Watched([]byte("ada")) })
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"weir/broker/brokertest"
+	"weir/internal/testwait"
 	"weir/security/securitytest"
 )
 
@@ -119,7 +120,7 @@ func TestBranchOfSecuredSource(t *testing.T) {
 	if got := groups.Groups(); err != nil || len(got) != 1 || got[0] != "billing" {
 		t.Errorf("the branch has the groups %q, %v", got, err)
 	}
-	fetches := c.PollFetches(t.Context())
+	fetches := c.PollFetches(testwait.Context(t))
 	if all := fetches.Records(); fetches.Err() != nil || len(all) != 3 || all[0].Offset != 2 {
 		t.Errorf("the group goes on with %d records, %v", len(all), fetches.Err())
 	}

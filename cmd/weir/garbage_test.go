@@ -1,10 +1,13 @@
 package main
 
 import (
+	"fmt"
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 	"testing"
+
+	"weir/internal/testwait"
 )
 
 // TestLimitGarbage lets the heap grow and shrink, and checks that the collector follows.
@@ -21,16 +24,11 @@ func TestLimitGarbage(t *testing.T) {
 
 func awaitPercent(t *testing.T, want int) {
 	t.Helper()
-	got := 0
-	for range 1000 {
+	// Cleanups run in a goroutine of their own, some time after a collection.
+	testwait.Until(t, fmt.Sprint("GOGC is ", want), func() bool {
 		runtime.GC()
-		runtime.Gosched() // cleanups run in a goroutine of their own
-		got = readPercent()
-		if got == want {
-			return
-		}
-	}
-	t.Fatalf("the garbage may become %d %% of the heap, want %d %%", got, want)
+		return readPercent() == want
+	})
 }
 
 // readPercent reads GOGC without changing it.

@@ -16,6 +16,7 @@ import (
 	"weir/broker"
 	"weir/broker/brokertest"
 	"weir/client"
+	"weir/internal/testwait"
 )
 
 // weir runs a command, which must succeed, and returns its output.
@@ -197,10 +198,12 @@ func TestSwitchAfterDeletedTopics(t *testing.T) {
 	g := startGateway(t, cluster("shop", old.Addr(), standby.Addr(), ""))
 	advice := "weir topics delete again.1 -b " + standby.Addr()
 	keep := `weir branch detach --now --topics 'again\.1' -b ` + standby.Addr()
-	out, code := g.switchTo("shop")
-	for ; code != 0 && !strings.Contains(out, advice) && t.Context().Err() == nil; out, code = g.switchTo("shop") {
-		_ = sleep(t.Context(), 100*time.Millisecond) // until the standby has noticed
-	}
+	var out string
+	var code int
+	testwait.Until(t, "the standby has noticed the new topic", func() bool {
+		out, code = g.switchTo("shop")
+		return code == 0 || strings.Contains(out, advice)
+	})
 	if code != 1 || !strings.Contains(out, keep) || strings.Contains(out, "gone") {
 		t.Fatalf("exit code %d:\n%s", code, out)
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/coordinator"
-	"weir/coordinator/machinetest"
+	"weir/internal/testheap"
 )
 
 // stableGroup is a machine with one group. It has one member, which consumes topic t, and is in
@@ -135,7 +135,7 @@ func BenchmarkRebalance(b *testing.B) {
 func TestManyGroups(t *testing.T) {
 	cfg := testConfig()
 	m := New(cfg, newTestMetadata())
-	before := machinetest.Heap()
+	before := testheap.Live()
 	const groups = 10_000
 	for i := range groups {
 		id := fmt.Sprintf("group-%d", i)
@@ -148,7 +148,7 @@ func TestManyGroups(t *testing.T) {
 		replayAll(t, m, m.OffsetCommit(1000, 1, commitRequest(id, "", -1, 10)))
 	}
 	m.Elected(1000)
-	each := (machinetest.Heap() - before) / groups
+	each := (testheap.Live() - before) / groups
 	t.Logf("%d bytes a group", each)
 	if each > 4096 {
 		t.Errorf("%d bytes a group", each)

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/coordinator"
-	"weir/coordinator/machinetest"
+	"weir/internal/testheap"
 	"weir/protocol"
 )
 
@@ -33,7 +33,7 @@ func TestCrowds(t *testing.T) {
 			cfg.ShareMaxSize, cfg.StreamsMaxSize = int32(x.limit), int32(x.limit)
 			m := New(cfg, newTestMetadata().with("t", 1, 10))
 			m.Elected(1000)
-			before, full := machinetest.Heap(), int64(0)
+			before, full := testheap.Live(), int64(0)
 			for i := range crowd {
 				e, answer := x.join(m, fmt.Sprintf("member-%05d", i))
 				code, message := answer(e.Replies[0].Response)
@@ -53,10 +53,10 @@ func TestCrowds(t *testing.T) {
 					}
 				}
 				if i == x.limit-1 {
-					full = machinetest.Heap()
+					full = testheap.Live()
 				}
 			}
-			after := machinetest.Heap()
+			after := testheap.Live()
 			each, rest := (full-before)/int64(x.limit), after-full
 			t.Logf("%d bytes a member, and %d bytes for all others", each, rest)
 			if each > x.each || rest > 64<<10 {

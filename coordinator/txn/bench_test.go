@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/coordinator"
-	"weir/coordinator/machinetest"
+	"weir/internal/testheap"
 )
 
 // bed is a machine without the checks of the harness. It applies effects as the runtime does.
@@ -95,6 +95,7 @@ func hotPaths(tb testing.TB) (names []string, paths []func()) {
 // TestHotPathsAllocateLittle checks that a transaction with one partition allocates only its three
 // responses and the request for its markers.
 func TestHotPathsAllocateLittle(t *testing.T) {
+	testheap.Pin(t)
 	names, paths := hotPaths(t)
 	most := map[string]float64{"AddPartitionsToTxn": 3, "verify": 4, "EndTxn": 7, "answer": 0}
 	for range 3 {
@@ -103,14 +104,10 @@ func TestHotPathsAllocateLittle(t *testing.T) {
 		}
 	}
 	allocs := make([]float64, len(paths))
-	var before, after runtime.MemStats
 	const runs = 200
 	for range runs {
 		for i, f := range paths {
-			runtime.ReadMemStats(&before)
-			f()
-			runtime.ReadMemStats(&after)
-			allocs[i] += float64(after.Mallocs-before.Mallocs) / runs
+			allocs[i] += float64(testheap.Allocated(f).Objects) / runs
 		}
 	}
 	for i, n := range allocs {
@@ -169,10 +166,10 @@ func openTxns(tb testing.TB, n int) *Machine {
 // transaction need less than 1 KiB each. This limits the memory that the machine keeps, not what an
 // operation needs for a moment. After the transactions it must keep even less.
 func TestManyTransactions(t *testing.T) {
-	before := machinetest.Heap()
+	before := testheap.Live()
 	const ids = 10_000
 	m := openTxns(t, ids)
-	each := (machinetest.Heap() - before) / ids
+	each := (testheap.Live() - before) / ids
 	t.Logf("an open transaction needs %d bytes", each)
 	if each > 1024 {
 		t.Errorf("an open transaction needs %d bytes, which is too much", each)
@@ -195,7 +192,7 @@ func TestManyTransactions(t *testing.T) {
 			t.Fatalf("%s has state %s", id, x.state)
 		}
 	}
-	after := (machinetest.Heap() - before) / ids
+	after := (testheap.Live() - before) / ids
 	t.Logf("a completed transaction needs %d bytes", after)
 	if after > 1024 {
 		t.Errorf("a completed transaction needs %d bytes, which is too much", after)

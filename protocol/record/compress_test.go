@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"sync"
 	"testing"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/pierrec/lz4/v4"
 
+	"weir/internal/testheap"
 	"weir/protocol"
 )
 
@@ -157,6 +157,7 @@ func TestGzipMembers(t *testing.T) {
 // TestLyingSizes uses headers that claim gigabytes. Memory must not be allocated before data
 // justifies it.
 func TestLyingSizes(t *testing.T) {
+	testheap.Pin(t)
 	big := binary.AppendUvarint(nil, 1<<31)
 	xerial := append([]byte("\x82SNAPPY\x00\x00\x00\x00\x01\x00\x00\x00\x01"), 0, 0, 0, byte(len(big)+1))
 	// A single segment with a content size of 1 GiB, and a frame with a window of 128 MiB.
@@ -173,12 +174,11 @@ func TestLyingSizes(t *testing.T) {
 		"zstd window":    {Zstd, window},
 		"lz4 block 4MiB": {LZ4, append(lz4Head(7), 2, 0, 0, 0, 0xff, 0xff)},
 	} {
-		var before, after runtime.MemStats
 		c.codec.Decompress(nil, c.codec.Compress(nil, []byte("warm"), DefaultLevel), 100)
-		runtime.ReadMemStats(&before)
-		got, err := c.codec.Decompress(nil, c.src, 1<<30)
-		runtime.ReadMemStats(&after)
-		if n := after.TotalAlloc - before.TotalAlloc; n > 5<<20 || len(got) > 0 {
+		var got []byte
+		var err error
+		n := testheap.Allocated(func() { got, err = c.codec.Decompress(nil, c.src, 1<<30) }).Bytes
+		if n > 5<<20 || len(got) > 0 {
 			t.Errorf("%s: %d bytes allocated, %v", name, n, err)
 		}
 		if err != nil && !errors.Is(err, protocol.ErrMalformed) {
@@ -238,8 +238,6 @@ func TestBomb(t *testing.T) {
 		bomb := b.Bytes()
 		o := topic()
 		o.MaxMessageBytes = 4 << 20
-		before := runtime.MemStats{}
-		runtime.ReadMemStats(&before)
 		_, _, err := Validate(bomb, o)
 		if err == nil || err.Code != protocol.MessageTooLarge {
 			t.Errorf("%s, %d bytes: %v", c, len(bomb), err)

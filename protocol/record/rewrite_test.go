@@ -3,9 +3,10 @@ package record
 import (
 	"bytes"
 	"errors"
-	"runtime"
 	"runtime/debug"
 	"testing"
+
+	"weir/internal/testheap"
 )
 
 // Only what the caller changes is different in a rewritten batch, with every codec.
@@ -64,6 +65,7 @@ func TestLargeBatchesShareMemory(t *testing.T) {
 	if raceEnabled {
 		t.Skip("with the race detector, pools drop some of what they get")
 	}
+	testheap.Pin(t)
 	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // it could free the memory in between
 	b := Builder{Codec: Zstd}
 	for range 16 {
@@ -79,13 +81,12 @@ func TestLargeBatchesShareMemory(t *testing.T) {
 		}
 	}
 	rewrite()
-	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	for range 8 {
-		rewrite()
-	}
-	runtime.ReadMemStats(&after)
-	if grown := after.TotalAlloc - before.TotalAlloc; grown > 48<<20 {
+	grown := testheap.Allocated(func() {
+		for range 8 {
+			rewrite()
+		}
+	}).Bytes
+	if grown > 48<<20 {
 		t.Errorf("8 batches of 16 MB allocate %d MB", grown>>20)
 	}
 }

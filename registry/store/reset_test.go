@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
+	"weir/internal/testwait"
 	"weir/proxy"
 	"weir/proxy/filter"
 	"weir/registry"
@@ -154,19 +155,9 @@ func TestTopicBeginsAgain(t *testing.T) {
 	s := startNode(t, b.Addr()).store
 	s.register(t, "b", `"string"`)
 	brokertest.Reset(t, b)
-	for slices.Contains(s.subjects(), "b") {
-		s.mu.RLock()
-		change := s.change
-		s.mu.RUnlock()
-		if !slices.Contains(s.subjects(), "b") {
-			break
-		}
-		select {
-		case <-change:
-		case <-t.Context().Done():
-			t.Fatal("the registry still has a schema of before the reset")
-		}
-	}
+	testwait.Until(t, "the registry has dropped the schema from before the reset", func() bool {
+		return !slices.Contains(s.subjects(), "b")
+	})
 	if got := s.subjects(); !slices.Equal(got, []string{"a"}) {
 		t.Errorf("the registry has %q", got)
 	}

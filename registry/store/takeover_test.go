@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
+	"weir/internal/testwait"
 	"weir/registry/state"
 )
 
@@ -102,7 +103,7 @@ func readRecords(t *testing.T, broker string) []state.Record {
 	end, _ := ends.Lookup("_schemas", 0)
 	var records []state.Record
 	for len(records) < int(end.Offset) {
-		fetches := client.PollFetches(t.Context())
+		fetches := client.PollFetches(testwait.Context(t))
 		if err := fetches.Err(); err != nil {
 			t.Fatal(err)
 		}

@@ -1,9 +1,10 @@
 package consumer
 
 import (
-	"runtime"
 	"testing"
 	"time"
+
+	"weir/internal/testwait"
 )
 
 // TestUnusedInstances takes the fetched records from instances that nobody uses. The next read gets
@@ -42,13 +43,10 @@ func TestMemoryOfUnusedInstances(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for n := 1; n > 0; runtime.Gosched() {
-			if t.Context().Err() != nil {
-				t.Fatal("the instance keeps its records")
-			}
+		testwait.Until(t, "the instance has dropped its records", func() bool {
 			i.session.mu.Lock()
-			n = len(i.session.unread)
-			i.session.mu.Unlock()
-		}
+			defer i.session.mu.Unlock()
+			return len(i.session.unread) == 0
+		})
 	}
 }

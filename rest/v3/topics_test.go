@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
+	"weir/internal/testwait"
 )
 
 // TestNewPartitions adds partitions in a cluster whose brokers do not learn of them at the same
@@ -19,6 +20,7 @@ func TestNewPartitions(t *testing.T) {
 	readJSON(t, "GET", url+"/v3/clusters", "", http.StatusOK, &clusters)
 	topics := clusters.Data[0].Topics.Related
 	readJSON(t, "POST", topics, `{"topic_name":"t"}`, http.StatusCreated, &topicResource{})
+	testwait.For(t, c.Wait)
 	for count := 2; count < 22; count++ {
 		var changed topicResource
 		readJSON(t, "PATCH", topics+"/t", fmt.Sprintf(`{"partitions_count":%d}`, count), http.StatusOK,

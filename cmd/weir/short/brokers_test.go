@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"weir/broker/brokertest"
+	"weir/internal/testwait"
 )
 
 // The list has the broker that is down, and what the others lead.
@@ -16,6 +17,7 @@ func TestBrokers(t *testing.T) {
 	sh.session(func(ctx context.Context, s *Session) error {
 		return s.CreateTopic(ctx, NewTopic{Name: "orders", Partitions: 3, Replicas: 3})
 	})
+	testwait.For(t, c.Wait)
 	show := func(args ...string) string {
 		text := sh.try("", func(ctx context.Context, s *Session) error { return Brokers{s}.ShowBrokers(ctx, args) })
 		text = regexp.MustCompile(`127\.0\.0\.1:\d+`).ReplaceAllString(text, "ADDRESS")

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
+	"weir/internal/testwait"
 )
 
 // TestWithoutLeader lists topics and groups while the only replica of a topic is down.
@@ -32,6 +33,7 @@ func TestWithoutLeader(t *testing.T) {
 		if _, err := q.RequestWith(ctx, s.kafka); err != nil {
 			return err
 		}
+		testwait.For(t, cluster.Wait)
 		var offsets kadm.Offsets
 		offsets.AddOffset("gone", 0, 0, -1)
 		return s.admin.CommitAllOffsets(ctx, "billing", offsets)

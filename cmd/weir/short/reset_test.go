@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
+	"weir/internal/testwait"
 )
 
 // resetGroup returns the rows that a reset prints before the change.
@@ -124,7 +125,7 @@ func TestResetRunningGroup(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer member.Close()
-	if fetches := member.PollFetches(t.Context()); fetches.Err() != nil {
+	if fetches := member.PollFetches(testwait.Context(t)); fetches.Err() != nil {
 		t.Fatal(fetches.Err())
 	}
 	s, err := Connect(t.Context(), sh.Options, Streams{Out: io.Discard})

@@ -22,6 +22,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"weir/broker/brokertest"
+	"weir/internal/testwait"
 	"weir/proxy"
 	"weir/proxy/filter"
 	"weir/security"
@@ -212,7 +213,7 @@ func TestInternalTopics(t *testing.T) {
 	addr := startProxy(t, b.Addr(), f)
 	c := connect(t, addr, "ann", kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
 	send(t, c, &kgo.Record{Topic: "t", Value: []byte("value")})
-	if fetches := c.PollFetches(t.Context()); fetches.Err() != nil {
+	if fetches := c.PollFetches(testwait.Context(t)); fetches.Err() != nil {
 		t.Fatal(fetches.Err())
 	}
 	if err := c.CommitUncommittedOffsets(t.Context()); err != nil {

@@ -5,12 +5,14 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/testheap"
 	"weir/protocol/record"
 )
 
 // Each connection may have a masker. If they kept the buffers of large records, a few consumers
 // would end a proxy.
 func TestMaskersKeepNoLargeBuffers(t *testing.T) {
+	testheap.Pin(t)
 	f, err := New(Config{Rules: []Rule{{Topics: []string{"*"}, Remove: []string{"phone"}}}})
 	if err != nil {
 		t.Fatal(err)
@@ -19,24 +21,21 @@ func TestMaskersKeepNoLargeBuffers(t *testing.T) {
 	b.Add(1, nil, []byte(`{"phone":"555","text":"`+strings.Repeat("x", 32<<20)+`"}`))
 	batch := b.Bytes()
 	b = record.Builder{}
-	before := measureUsed()
+	// The codec and package record keep buffers for the whole process. They get them now, without a
+	// masker, so that they count in both measurements.
+	changeAll := func(*record.Record) (bool, error) { return true, nil }
+	if _, err := record.AppendRewritten(nil, batch, maxBatch, changeAll); err != nil {
+		t.Fatal(err)
+	}
+	before := testheap.LiveAndPooled()
 	out, code := f.maskBatches(t.Context(), nil, batch, masks{value: f.rules[0].paths}, new(maxUnpacked))
 	if code != 0 || len(out) == 0 {
 		t.Fatalf("%d bytes, error code %d", len(out), code)
 	}
-	if kept := measureUsed() - before; kept > 24<<20 {
+	if kept := testheap.LiveAndPooled() - before; kept > 24<<20 {
 		t.Errorf("%d MB are in use after a record of 32 MB", kept>>20)
 	}
 	runtime.KeepAlive(f)
-}
-
-// measureUsed returns the size of the heap after a garbage collection. What a sync.Pool has kept
-// survives the first one.
-func measureUsed() int {
-	runtime.GC()
-	var stats runtime.MemStats
-	runtime.ReadMemStats(&stats)
-	return int(stats.HeapAlloc)
 }
 
 func TestLargeTextsAreNotCopied(t *testing.T) {

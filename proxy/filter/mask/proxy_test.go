@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
+	"weir/internal/testwait"
 	"weir/proxy"
 	"weir/proxy/filter"
 	"weir/proxy/filter/mask"
@@ -139,7 +140,7 @@ func TestUnreadable(t *testing.T) {
 	}
 	client := newClient(t, addr, kgo.ConsumeTopics("broken"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()),
 		kgo.KeepRetryableFetchErrors())
-	fetches := client.PollFetches(t.Context())
+	fetches := client.PollFetches(testwait.Context(t))
 	if fetches.NumRecords() > 0 || fetches.Err() == nil || fetches.Err() != kerr.CorruptMessage {
 		t.Errorf("%d records, %v", fetches.NumRecords(), fetches.Err())
 	}

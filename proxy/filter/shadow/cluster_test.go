@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
+	"weir/internal/testwait"
 	"weir/protocol"
 	"weir/proxy"
 	"weir/proxy/filter"
@@ -543,6 +544,7 @@ func TestSecondClusterRestarts(t *testing.T) {
 	second := brokertest.StartCluster(t, 2)
 	createTopic(t, first.Addr(), "t", 4)
 	createTopic(t, second.Addrs()[0], "t", 4)
+	testwait.For(t, second.Wait)
 	f, _ := newFilter(t, Config{Topics: []string{"t"}, Upstream: second.Addrs()})
 	c := connect(t, startProxy(t, first.Addr(), f).Addr())
 	const each = 100
