@@ -42,7 +42,7 @@ func AwaitTopics(t testing.TB, client *kgo.Client, topics ...string) {
 			if ctx.Err() != nil {
 				t.Fatalf("broker %d does not know the topics %q after %v", b.NodeID, topics, WaitLimit)
 			}
-			if err != nil || !slices.ContainsFunc(r.Topics, isUnknown) { // it is down, or knows them
+			if err != nil || !slices.ContainsFunc(r.Topics, isUnknown) {
 				break
 			}
 		}

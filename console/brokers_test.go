@@ -67,7 +67,7 @@ func TestMovePartitions(t *testing.T) {
 	s.contains(s.source("/move?"+strings.SplitN(address, "?", 2)[1], 200), `name="limit"`)
 	s.contains(s.post(address, 422, "move", fields[1], "limit", "fast"), "Type how much each broker may copy in a second", "1 partition will move")
 	s.contains(s.post("/move", 200, "move", fields[1], "limit", "20MB"), "The partitions are being moved.", "at most 20 MB a second")
-	testwait.Until(t, "the partition has moved", func() bool {
+	testwait.Condition(t, "the partition has moved", func() bool {
 		return !strings.Contains(s.get("/brokers", 200), "Moving now")
 	})
 	testwait.For(t, all.Wait)

@@ -103,7 +103,7 @@ func (s *setup) awaitCommitted(topic string, offsets int64) {
 // awaitText waits until a page contains a text.
 func (s *setup) awaitText(path, text string) {
 	s.Helper()
-	testwait.Until(s, fmt.Sprintf("%s contains %q", path, text), func() bool {
+	testwait.Condition(s, fmt.Sprintf("%s contains %q", path, text), func() bool {
 		return strings.Contains(s.get(path, 200), text)
 	})
 }

@@ -126,7 +126,7 @@ func TestFetchesWaitForEachOther(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	testwait.Until(t, "the proxy holds both responses of broker 2", func() bool {
+	testwait.Condition(t, "the proxy holds both responses of broker 2", func() bool {
 		return p.responseMemory.frames.usedBytes() >= 140_000
 	})
 	close(arrived)

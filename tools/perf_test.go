@@ -95,7 +95,7 @@ func TestDumpPartition(t *testing.T) {
 	server := brokertest.Start(t, brokertest.Set("log.dirs", dir)).Addr()
 	output(t, 0, "kafka-producer-perf-test --topic orders --num-records 3 --payload-monotonic --throughput -1 "+
 		"--bootstrap-server "+server)
-	got := output(t, 0, "kafka-dump-log --print-data-log --skip-record-metadata --files "+dir+"/orders-0")
+	got := output(t, 0, "kafka-dump-log --print-data-log --skip-record-metadata --files '"+dir+"/orders-0'")
 	for _, want := range []string{"Log starting offset: 0\n", "| payload: 0\n", "| payload: 1\n", "| payload: 2\n"} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%q is not in the output:\n%s", want, got)

@@ -74,5 +74,5 @@ func TestTap(t *testing.T) {
 		t.Error("too many may watch")
 	}
 	cancel()
-	testwait.Until(t, "the watcher is removed", func() bool { return !tap.Watched([]byte("ada")) })
+	testwait.Condition(t, "the watcher is removed", func() bool { return !tap.Watched([]byte("ada")) })
 }

@@ -25,7 +25,7 @@ func TestLimitGarbage(t *testing.T) {
 func awaitPercent(t *testing.T, want int) {
 	t.Helper()
 	// Cleanups run in a goroutine of their own, some time after a collection.
-	testwait.Until(t, fmt.Sprint("GOGC is ", want), func() bool {
+	testwait.Condition(t, fmt.Sprint("GOGC is ", want), func() bool {
 		runtime.GC()
 		return readPercent() == want
 	})

@@ -200,7 +200,7 @@ func TestSwitchAfterDeletedTopics(t *testing.T) {
 	keep := `weir branch detach --now --topics 'again\.1' -b ` + standby.Addr()
 	var out string
 	var code int
-	testwait.Until(t, "the standby has noticed the new topic", func() bool {
+	testwait.Condition(t, "the standby has noticed the new topic", func() bool {
 		out, code = g.switchTo("shop")
 		return code == 0 || strings.Contains(out, advice)
 	})

@@ -17,9 +17,9 @@ func Context(t testing.TB) context.Context {
 	return ctx
 }
 
-// Until polls a condition, and fails the test if it is still false after Limit. what states the
+// Condition polls isTrue, and fails the test if it is still false after Limit. what states the
 // condition. Like t.Fatal, it must be called from the goroutine of the test.
-func Until(t testing.TB, what string, isTrue func() bool) {
+func Condition(t testing.TB, what string, isTrue func() bool) {
 	t.Helper()
 	deadline := time.Now().Add(Limit)
 	for pause := time.Millisecond; !isTrue(); pause = min(2*pause, 20*time.Millisecond) {

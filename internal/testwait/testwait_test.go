@@ -26,7 +26,7 @@ func (f *failing) Fatalf(format string, args ...any) {
 
 func TestWaitsEnd(t *testing.T) {
 	for want, wait := range map[string]func(testing.TB){
-		"until it rains": func(t testing.TB) { Until(t, "it rains", func() bool { return false }) },
+		"until it rains": func(t testing.TB) { Condition(t, "it rains", func() bool { return false }) },
 		"deadline exceeded": func(t testing.TB) {
 			For(t, func(ctx context.Context) error {
 				<-ctx.Done()

@@ -22,7 +22,7 @@ func FilePath(u *url.URL) (string, error) {
 	if u.Scheme != "file" || path == "" {
 		return "", errors.New("a file needs its full path, as in " + example)
 	}
-	// EscapedPath ignores RawPath if the address has a character that needs an escape, like a space.
+	// EscapedPath ignores RawPath if that contains an unescaped space.
 	if verbatim := find(u.Host, cmp.Or(u.RawPath, u.EscapedPath())); verbatim != path {
 		if _, err := os.Stat(verbatim); err == nil {
 			return verbatim, nil

@@ -155,7 +155,7 @@ func TestTopicBeginsAgain(t *testing.T) {
 	s := startNode(t, b.Addr()).store
 	s.register(t, "b", `"string"`)
 	brokertest.Reset(t, b)
-	testwait.Until(t, "the registry has dropped the schema from before the reset", func() bool {
+	testwait.Condition(t, "the registry has dropped the schema from before the reset", func() bool {
 		return !slices.Contains(s.subjects(), "b")
 	})
 	if got := s.subjects(); !slices.Equal(got, []string{"a"}) {

@@ -43,7 +43,7 @@ func TestMemoryOfUnusedInstances(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		testwait.Until(t, "the instance has dropped its records", func() bool {
+		testwait.Condition(t, "the instance has dropped its records", func() bool {
 			i.session.mu.Lock()
 			defer i.session.mu.Unlock()
 			return len(i.session.unread) == 0
