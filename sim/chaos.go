@@ -132,7 +132,7 @@ func (w *World) bounceCoordinator() {
 	ms := w.randomBetween(50, 300)
 	x := w.broker(p.Leader).coordinators
 	if w.chance(500) {
-		x.stuckUntil = w.now + from + ms + w.randomBetween(0, 100)
+		x.stall(from + ms + w.randomBetween(0, 100))
 	} else {
 		x.slowUntil = w.now + from
 	}

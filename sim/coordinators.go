@@ -125,6 +125,13 @@ func (a *alarm) Reset(d time.Duration) bool {
 	return true
 }
 
+// stall makes the coordinators stuck for at least ms milliseconds. It never shortens an earlier
+// stall: new operations would overtake the waiting ones, but a real shard runs them in the order of
+// their arrival, as Kafka's event queue does.
+func (x *coordinators) stall(ms int64) {
+	x.stuckUntil = max(x.stuckUntil, x.b.w.now+ms)
+}
+
 // runUnlessStuck calls do once the coordinators are no longer stuck. Partitions do not wait, so
 // they may have had other leaders in the meantime.
 func (x *coordinators) runUnlessStuck(do func()) {

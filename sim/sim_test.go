@@ -81,3 +81,19 @@ func optionsOf(seed uint64) Options {
 	}
 	return o
 }
+
+// An offset commit that waits in a stuck coordinator must not overwrite a later one.
+func TestOverlappingStallsKeepOrder(t *testing.T) {
+	w := &World{now: startMs}
+	x := &coordinators{b: &broker{w: w, up: true}}
+	var order []int
+	x.stall(400)
+	x.runUnlessStuck(func() { order = append(order, 1) })
+	x.stall(100)
+	w.runFor(200)
+	x.runUnlessStuck(func() { order = append(order, 2) })
+	w.runFor(300)
+	if !slices.Equal(order, []int{1, 2}) {
+		t.Errorf("the operations ran in the order %v, want [1 2]", order)
+	}
+}
