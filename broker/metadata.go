@@ -57,7 +57,7 @@ func (b *Broker) startMetadata(ctx context.Context, founding *bootstrap.Founding
 	if b.tiered != nil {
 		b.node.Subscribe(b.tiered.Apply)
 	}
-	if founding.How != raft.Alone || len(node.Servers()) > 1 {
+	if founding.How != raft.Alone || raft.Rejoining(node) || len(node.Servers()) > 1 {
 		b.startClusterParts()
 	}
 	if err := b.waitForMetadata(ctx); err != nil {

@@ -109,6 +109,7 @@ func TestCrashCutsLastWrite(t *testing.T) {
 	create(t, n, "kept", 2)
 	path := lastFile(t, filepath.Join(dir, "log"))
 	before, _ := os.ReadFile(path)
+	synced := readFile(t, filepath.Join(dir, durableName))
 	create(t, n, "last", 1)
 	after, _ := os.ReadFile(path)
 	n.Close()
@@ -118,6 +119,7 @@ func TestCrashCutsLastWrite(t *testing.T) {
 	}
 	for size := len(before); size <= len(after); size += 7 {
 		where := copyDir(t, dir, path, after[:size])
+		writeFile(t, filepath.Join(where, durableName), synced)
 		n := start(t, testConfig(where))
 		m := n.Image()
 		if m.Topic("kept") == nil || (m.Topic("last") != nil) != (size == len(after)) {
@@ -275,26 +277,16 @@ func TestForeignMetadataIsRefused(t *testing.T) {
 	}
 }
 
-// Any damaged byte before the last write is refused. The only exceptions are the lengths of
-// entries, where damage cannot be detected.
+// A damaged byte is rejected, also in the length of an entry.
 func TestDamagedMetadataIsRefused(t *testing.T) {
 	dir := founded(t)
 	path := lastFile(t, filepath.Join(dir, "log"))
 	b, _ := os.ReadFile(path)
-	_, n := binary.Uvarint(b)
-	for i := n; i < n+40; i += 3 {
+	for i := 0; i < 40; i += 3 {
 		bad := bytes.Clone(b)
 		bad[i] ^= 0x10
 		where := copyDir(t, dir, path, bad)
-		refused(t, where, testConfig(where), errCorrupt)
-	}
-	stable := filepath.Join(dir, "stable")
-	b, _ = os.ReadFile(stable)
-	b[20] ^= 1
-	where := copyDir(t, dir, stable, b)
-	if n, err := Start(testConfig(where)); err == nil {
-		n.Close()
-		t.Fatal("a damaged stable file is accepted")
+		refused(t, where, testConfig(where), ErrCorrupt)
 	}
 }
 

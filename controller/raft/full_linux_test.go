@@ -329,7 +329,7 @@ func createTopic(t *testing.T, n *Node, name string, partitions int32) error {
 func TestTruncationOnFullDisk(t *testing.T) {
 	dir, fill := smallDisk(t)
 	failed := func(err error) { t.Errorf("the node stops: %v", err) }
-	s, _, err := openLog(dir+"/log", disk{}, failed, func(error) {})
+	s, err := openLog(dir+"/log", disk{}, failed, func(error) {})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,10 +14,9 @@ func LastKnown(n *Node) *controller.Image {
 	return n.Image()
 }
 
-// newKnownImage returns an image of the records that readState found, or nil.
-func newKnownImage(records []controller.Record, log *logStore) *controller.Image {
-	last, err := log.LastIndex()
-	if err != nil || len(records) == 0 {
+// newKnownImage returns an image of the records that readState found up to the entry last, or nil.
+func newKnownImage(records []controller.Record, last uint64) *controller.Image {
+	if len(records) == 0 {
 		return nil
 	}
 	img, _, err := controller.Merge(controller.NewImage(), records, int64(last), 0)

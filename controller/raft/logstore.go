@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,7 +24,7 @@ import (
 //	crc u32     CRC-32C of the index (u64) and everything after the crc
 //	version u8  1
 //	type u8
-//	first u64   index of the first entry written in the same call, see repair
+//	first u64   index of the first entry written in the same call, see findLaterWrite
 //	term u64
 //	time i64    AppendedAt in Unix nanoseconds, math.MinInt64 if unset
 //	size u32    size of the data that follows; the rest is Extensions
@@ -32,6 +33,9 @@ const (
 	entryHeader  = 4 + 1 + 1 + 8 + 8 + 8 + 4
 	noTime       = -1 << 63
 )
+
+// logName is the directory of the log.
+const logName = "log"
 
 // segmentBytes is the file size at which the log rolls. It is small because the library keeps the
 // last file in memory.
@@ -49,7 +53,8 @@ type logStore struct {
 	failed func(error) // called for the first write that failed and could not be undone
 	full   func(error) // called for a write that was undone because the disk was full
 	// Called with stored entries before StoreLogs returns; may be nil.
-	stored func([]*raft.Log)
+	stored  func([]*raft.Log)
+	durable *durableFile // lowered before entries are deleted; stored raises it
 	// running is set once Raft's goroutines call the store. They would panic if an entry cannot
 	// be read. Instead, the store ends the goroutine.
 	running atomic.Bool
@@ -66,21 +71,20 @@ type logStore struct {
 
 var errCorrupt = errors.New("the entry is corrupt")
 
-// openLog repairs and opens the log. cut is the number of bytes that were removed because a crash
-// interrupted their write.
-func openLog(dir string, disk disk, failed, full func(error)) (s *logStore, cut int64, err error) {
-	s = &logStore{disk: disk, dir: dir, failed: failed, full: full}
+// openLog opens a log that recovery has verified and repaired.
+func openLog(dir string, disk disk, failed, full func(error)) (*logStore, error) {
+	s := &logStore{disk: disk, dir: dir, failed: failed, full: full}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	cut, err = repairLog(dir)
+	err := finishTruncation(dir)
 	if err == nil {
 		err = s.openLibrary()
 	}
 	if err != nil {
-		return nil, 0, fmt.Errorf("%s: %w", dir, err)
+		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
-	return s, cut, nil
+	return s, nil
 }
 
 // openLibrary opens the library's log. It creates the first file in an empty directory.
@@ -88,6 +92,9 @@ func (s *logStore) openLibrary() error {
 	_, path, err := lastSegment(s.dir)
 	if err == nil && path == "" {
 		err = s.createSegment(1)
+		if err == nil {
+			err = s.disk.syncDir(filepath.Dir(s.dir))
+		}
 	}
 	if err != nil {
 		return err
@@ -120,12 +127,16 @@ func (s *logStore) readBounds() error {
 	if first > last {
 		s.first, s.last = 0, 0
 	}
-	s.tail = 0
-	if _, path, err := lastSegment(s.dir); err == nil && path != "" {
-		if info, err := os.Stat(path); err == nil {
-			s.tail = int(info.Size())
-		}
+	// undoWrite truncates the segment to this size, so it must not be a guess.
+	_, path, err := lastSegment(s.dir)
+	if err != nil {
+		return err
 	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	s.tail = int(info.Size())
 	return nil
 }
 
@@ -355,16 +366,20 @@ func (s *logStore) restartAt(index uint64) error {
 	if err := s.log.Close(); err != nil {
 		return err
 	}
-	if err := vfs.OS.RemoveAll(s.dir); err != nil {
+	segments, err := listSegments(s.dir)
+	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(s.dir, 0o755); err != nil {
-		return err
+	// The newest goes first, so that a crash leaves no gap, which would count as damage.
+	for _, segment := range slices.Backward(segments) {
+		if err := vfs.OS.Remove(segment.path); err != nil {
+			return err
+		}
+		if err := s.disk.syncDir(s.dir); err != nil {
+			return err
+		}
 	}
 	if err := s.createSegment(index); err != nil {
-		return err
-	}
-	if err := s.disk.syncDir(filepath.Dir(s.dir)); err != nil {
 		return err
 	}
 	return s.openLibrary()
@@ -403,6 +418,15 @@ func (s *logStore) DeleteRange(min, max uint64) error {
 	}
 	if s.first == 0 || min > max || max < s.first || min > s.last {
 		return nil
+	}
+	if max >= s.last {
+		kept := s.first - 1
+		if min > s.first {
+			kept = min - 1
+		}
+		if err := s.durable.lower(kept); err != nil {
+			return s.fail(err)
+		}
 	}
 	var err error
 	switch {
@@ -444,11 +468,4 @@ func (s *logStore) close() error {
 		return nil // the library would sync the file; the garbage collector closes it
 	}
 	return s.log.Close()
-}
-
-// clearCache releases the memory of files that were read.
-func (s *logStore) clearCache() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.log.ClearCache()
 }

@@ -16,12 +16,25 @@ import (
 
 func testLog(t testing.TB, dir string) *logStore {
 	t.Helper()
-	s, _, err := openLog(dir, disk{}, func(err error) { t.Logf("failed: %v", err) }, func(error) {})
+	s, err := openLog(dir, disk{}, func(err error) { t.Logf("failed: %v", err) }, func(error) {})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { s.close() })
 	return s
+}
+
+// recoverLog scans a log whose durable position is unknown, and cuts a torn write.
+func recoverLog(t testing.TB, dir string) (cut int, err error) {
+	t.Helper()
+	scan, err := scanLog(dir, func(*raft.Log) error { return nil })
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(scan.gaps) > 0 {
+		return 0, errCorrupt
+	}
+	return len(scan.tail), cutFile(scan.end.path, int64(scan.end.offset))
 }
 
 func entry(i uint64, size int) *raft.Log {
@@ -216,10 +229,11 @@ func TestTornTail(t *testing.T) {
 	}
 	for name, b := range torn {
 		where := copyDir(t, dir, path, b)
-		s, cut, err := openLog(where, disk{}, func(error) {}, func(error) {})
+		cut, err := recoverLog(t, where)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
+		s := testLog(t, where)
 		last, _ := s.LastIndex()
 		if last < 3 || last > 5 || cut == 0 && !bytes.Equal(b, before) && len(b) != len(after)-(len(after)-len(before))/3 && len(b) != len(after)-2*(len(after)-len(before))/3 {
 			t.Fatalf("%s: last %d, cut %d", name, last, cut)
@@ -253,12 +267,9 @@ func TestDamageIsRefused(t *testing.T) {
 	path := lastFile(t, dir)
 	whole, _ := os.ReadFile(path)
 	for n := range len(whole) / 3 * 2 {
-		if n%(len(whole)/3) == 0 {
-			continue // a damaged length, after which nothing can be read
-		}
 		b := bytes.Clone(whole)
 		b[n] ^= 1
-		if _, _, err := openLog(copyDir(t, dir, path, b), disk{}, func(error) {}, func(error) {}); !errors.Is(err, errCorrupt) {
+		if _, err := recoverLog(t, copyDir(t, dir, path, b)); !errors.Is(err, errCorrupt) {
 			t.Fatalf("byte %d: %v", n, err)
 		}
 	}

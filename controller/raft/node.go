@@ -80,6 +80,8 @@ type Node struct {
 	transport  raft.Transport
 	log        *logStore
 	stable     *stableStore
+	durable    *durableFile
+	rejoin     rejoin
 	machine    *machine
 	publisher  *publisher
 	sole       bool              // this node was the only voter at start
@@ -118,6 +120,9 @@ var (
 	ErrNoCluster = errors.New("no cluster")
 	// ErrForeign reports that the directory belongs to another cluster or node.
 	ErrForeign = errors.New("foreign metadata")
+	// ErrCorrupt reports that the directory has lost metadata, and that the node cannot get it from
+	// other nodes. Nothing was changed.
+	ErrCorrupt = errors.New("corrupt metadata")
 	// ErrTooNew reports that a newer version of the program wrote the metadata. Nothing was
 	// changed.
 	ErrTooNew = errors.New("newer metadata")
@@ -150,8 +155,9 @@ const (
 // image is published. An empty directory founds the cluster. If there are other voters, Start does
 // not wait for them, and the image follows once there is a leader.
 //
-// Start repairs files that a crash left incomplete. It returns an error for damaged files, and then
-// writes nothing.
+// Start repairs files that a crash left incomplete. If damage has cost metadata, a node that the
+// other voters can do without sets its copy aside and rejoins them. Any other node returns
+// ErrCorrupt.
 func Start(c Config) (*Node, error) {
 	if c.Logger == nil {
 		c.Logger = slog.Default()
@@ -194,7 +200,9 @@ func Start(c Config) (*Node, error) {
 	go func() { defer n.running.Done(); n.publisher.run() }()
 	go func() { defer n.running.Done(); defer close(n.led); n.runController() }()
 	if !n.sole {
-		if n.Voter() {
+		if n.rejoin.active.Load() {
+			n.running.Go(func() { n.rejoin.filter(n) })
+		} else if n.Voter() {
 			// An error means that Raft has ended.
 			time.AfterFunc(firstVoteDelay(n.Servers(), c.NodeID), func() { _ = n.requestVotes() })
 		}
@@ -449,6 +457,7 @@ func (n *Node) Close() error {
 			err = errors.Join(err, t.Close())
 		}
 		err = errors.Join(err, n.log.close())
+		n.durable.sync()
 	})
 	return err
 }

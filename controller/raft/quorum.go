@@ -237,6 +237,13 @@ type tenure struct {
 	entry atomic.Int64 // the entry that gave the node its vote; 0 if it had none
 }
 
+// saveSince records the entry at which the node was admitted. If the node has not joined again,
+// since keeps its stored value.
+func (t *tenure) saveSince(stable *stableStore, admitted int64) error {
+	t.since = max(t.since, admitted)
+	return stable.SetUint64([]byte(keySince), uint64(t.since))
+}
+
 func (t *tenure) setEntry(entry int64) {
 	if entry > t.since {
 		t.entry.CompareAndSwap(0, entry)

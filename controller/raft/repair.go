@@ -5,39 +5,173 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
+	"maps"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"weir/wal/vfs"
 
 	"github.com/tidwall/wal"
 )
 
-// repairLog prepares a log directory for the library. It removes a write that a crash interrupted,
-// which was never acknowledged. Damage to earlier entries is an error, as these were acknowledged.
-func repairLog(dir string) (cut int64, err error) {
+// strayName is the directory for what recovery takes out of the metadata. Each start that needs it
+// creates a subdirectory. Only the operator removes them.
+const strayName = "stray"
+
+// repair makes all changes of one recovery. After a crash at any step, the next start continues.
+type repair struct {
+	*state
+	disk   disk
+	logger *slog.Logger
+	now    time.Time
+	stray  string // the subdirectory of strayName, once it exists
+}
+
+// keepMetadata repairs a directory that has lost no metadata.
+func (r *repair) keepMetadata() error {
+	for _, d := range r.damage {
+		r.logger.Warn("metadata: repairing a damaged file; no metadata is lost", "damage", d.String())
+	}
+	if r.stableDamage != nil {
+		r.logger.Warn("metadata: recreating the term of this sole voter from the log",
+			"damage", r.stableDamage.String(), "term", r.highestTerm())
+	}
+	if err := r.restoreTerm(); err != nil {
+		return err
+	}
+	if !r.durableKnown { // a corrupt file may be too long to be overwritten
+		if err := removePosition(r.dir); err != nil {
+			return err
+		}
+	}
+	for _, bad := range r.badSnapshots {
+		if err := r.moveAside(bad.path); err != nil {
+			return err
+		}
+	}
+	if err := r.cutTail(); err != nil {
+		return err
+	}
+	if n := len(r.log.gaps); n > 0 {
+		return r.startLogAt(r.log.gaps[n-1].resume)
+	}
+	return nil
+}
+
+// setMetadataAside empties a directory that has lost metadata, so that a leader sends all of it
+// again. The term and the vote stay. It returns the new state.
+func (r *repair) setMetadataAside(loss *Damage) (*state, error) {
+	// From here on, the node does not vote, whatever a crash leaves of the other steps.
+	if err := markRejoining(r.dir, r.disk); err != nil {
+		return nil, err
+	}
+	if err := r.restoreTerm(); err != nil {
+		return nil, err
+	}
+	snapshots, err := listSnapshots(r.dir)
+	if err != nil {
+		return nil, err
+	}
+	paths := []string{filepath.Join(r.dir, logName)}
+	for _, s := range snapshots {
+		paths = append(paths, s.path)
+	}
+	for _, path := range append(paths, filepath.Join(r.dir, durableName)) {
+		if err := r.moveAside(path); err != nil {
+			return nil, err
+		}
+	}
+	r.logger.Error("metadata: this node's copy is corrupt and was set aside; the node does not "+
+		"vote until the active controller has sent the metadata again",
+		"damage", loss.String(), "moved_to", r.stray)
+	return readState(r.dir, nil)
+}
+
+// restoreTerm replaces a stable file that is damaged, or that a crash has prevented.
+func (r *repair) restoreTerm() error {
+	if term, _ := termsOf(r.stable); r.stableDamage == nil && term >= r.highestTerm() {
+		return nil
+	}
+	values := map[string][]byte{}
+	maps.Copy(values, r.stable)
+	values[keyCurrentTerm] = binary.BigEndian.AppendUint64(nil, r.highestTerm())
+	if r.stableDamage != nil {
+		values[keyLastVoteTerm] = values[keyCurrentTerm]
+		values[keyLastVoteCand] = []byte(unknownCandidate)
+	}
+	return r.disk.replaceFile(r.dir, stableName, encodeStable(values))
+}
+
+// cutTail removes a write that a crash has interrupted, which was never acknowledged. It keeps a
+// copy if there is space: without an exact durable position, damage to the last write looks the
+// same.
+func (r *repair) cutTail() error {
+	end, tail := r.log.end, r.log.tail
+	if len(tail) == 0 {
+		return nil
+	}
+	attrs := []any{"file", end.path, "offset", end.offset, "bytes", len(tail)}
+	if !allZero(tail) {
+		name := fmt.Sprintf("%s.from-%d", filepath.Base(end.path), end.offset)
+		err := r.makeStray()
+		if err == nil {
+			err = r.disk.replaceFile(r.stray, name, tail)
+		}
+		if err == nil {
+			attrs = append(attrs, "copy", filepath.Join(r.stray, name))
+		} else {
+			attrs = append(attrs, "copy_error", err.Error())
+		}
+	}
+	r.logger.Warn("metadata log: removed an incomplete write", attrs...)
+	return cutFile(end.path, int64(end.offset))
+}
+
+// startLogAt drops the entries before a place, all of which the snapshot has. It begins a
+// truncation, which the library completes when it opens the log.
+func (r *repair) startLogAt(at place) error {
+	b, err := os.ReadFile(at.path)
+	if err != nil {
+		return err
+	}
+	dir := filepath.Dir(at.path)
 	if err := finishTruncation(dir); err != nil {
-		return 0, err
+		return err
 	}
-	index, path, err := lastSegment(dir)
-	if err != nil || path == "" {
-		return 0, err
+	return r.disk.replaceFile(dir, fmt.Sprintf("%020d%s", at.index, startSuffix), b[at.offset:])
+}
+
+// moveAside durably moves a file or directory into the stray directory, if it exists.
+func (r *repair) moveAside(path string) error {
+	if err := r.makeStray(); err != nil {
+		return err
 	}
-	b, err := os.ReadFile(path)
+	err := vfs.OS.Rename(path, filepath.Join(r.stray, filepath.Base(path)))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
 	if err != nil {
-		return 0, err
+		return err
 	}
-	good, err := scanSegment(index, b)
-	if err != nil {
-		return 0, fmt.Errorf("%s: %w", filepath.Base(path), err)
+	return errors.Join(r.disk.syncDir(r.stray), r.disk.syncDir(filepath.Dir(path)))
+}
+
+func (r *repair) makeStray() (err error) {
+	if r.stray != "" {
+		return nil
 	}
-	if good == len(b) {
-		return 0, nil
+	parent := filepath.Join(r.dir, strayName)
+	if err := os.MkdirAll(parent, 0o755); err != nil {
+		return err
 	}
-	return int64(len(b) - good), cutFile(path, int64(good))
+	if r.stray, err = os.MkdirTemp(parent, r.now.UTC().Format("20060102T150405Z-")); err != nil {
+		return err
+	}
+	return errors.Join(r.disk.syncDir(parent), r.disk.syncDir(r.dir))
 }
 
 // cutFile truncates a file durably.
@@ -66,36 +200,8 @@ func noSpace(err error) bool {
 			errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EFBIG))
 }
 
-// scanSegment returns the number of bytes in valid entries. A torn write can damage only its own
-// entries. A valid entry of a later write after a damaged one therefore means that the damaged
-// entry was on disk before.
-func scanSegment(index uint64, b []byte) (good int, err error) {
-	bad := uint64(0)
-	for pos := 0; pos < len(b); index++ {
-		n, size := binary.Uvarint(b[pos:])
-		if size <= 0 || n > uint64(len(b)-pos-size) {
-			break
-		}
-		entry := b[pos+size : pos+size+int(n)]
-		first, err := decodeEntry(index, entry, nil)
-		switch {
-		case err == nil && bad == 0:
-			good = pos + size + int(n)
-		case err == nil && first > bad:
-			return 0, fmt.Errorf("entry %d: %w", bad, errCorrupt)
-		case err != nil && err != errCorrupt:
-			return 0, fmt.Errorf("entry %d: %w", index, err)
-		case err != nil && bad == 0:
-			bad = index
-		}
-		pos += size + int(n)
-	}
-	return good, nil
-}
-
-// finishTruncation lets the library complete a truncation that a crash interrupted. Before that it
-// is unclear which file is the last one. All remaining entries were on disk before the truncation
-// began.
+// finishTruncation lets the library complete a truncation that a crash interrupted. All remaining
+// entries were on disk before the truncation began.
 func finishTruncation(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -104,7 +210,7 @@ func finishTruncation(dir string) error {
 	interrupted := false
 	for _, e := range entries {
 		switch name := e.Name(); {
-		case strings.HasSuffix(name, ".START") || strings.HasSuffix(name, ".END"):
+		case strings.HasSuffix(name, startSuffix) || strings.HasSuffix(name, endSuffix):
 			interrupted = true
 		case strings.HasPrefix(name, "TEMP") || strings.HasSuffix(name, ".TEMP"):
 			if err := vfs.OS.Remove(filepath.Join(dir, name)); err != nil {
@@ -127,22 +233,4 @@ func finishTruncation(dir string) error {
 		return err
 	}
 	return disk{}.syncDir(dir)
-}
-
-// lastSegment returns the last file of a log and its first index. path is "" if there is no file.
-func lastSegment(dir string) (index uint64, path string, err error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return 0, "", err
-	}
-	for _, e := range entries { // sorted by name
-		if len(e.Name()) != 20 || e.IsDir() {
-			continue
-		}
-		if i, err := strconv.ParseUint(e.Name(), 10, 64); err == nil && i > 0 {
-			index = i
-			path = filepath.Join(dir, e.Name())
-		}
-	}
-	return index, path, nil
 }

@@ -139,7 +139,11 @@ func TestSnapshots(t *testing.T) {
 		t.Fatalf("restart changed %+v", d)
 	}
 	n.Close()
-	// A damaged latest snapshot must not be ignored, as the entries before it may be gone.
+	// Damaged snapshots must not be ignored once the entries before them are gone.
+	log := testLog(t, filepath.Join(dir, logName))
+	if err := errors.Join(log.DeleteRange(1, 5), log.close()); err != nil {
+		t.Fatal(err)
+	}
 	list, _ := filepath.Glob(filepath.Join(dir, "snapshots", "*", "state.bin"))
 	for _, path := range list {
 		b, _ := os.ReadFile(path)

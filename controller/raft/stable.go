@@ -33,9 +33,10 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // stableStore implements raft.StableStore. It stores the values that a node must not forget: Raft's
 // term and vote, and tenure.since.
 type stableStore struct {
-	disk   disk
-	dir    string
-	failed func(error) // called for the first failed write; nothing is written after it
+	disk    disk
+	dir     string
+	durable *durableFile
+	failed  func(error) // called for the first failed write; nothing is written after it
 	// Called for a write that failed because the disk was full; it may be retried.
 	full func(error)
 	// running is set once Raft's goroutines call the store. They would panic if the term cannot
@@ -144,7 +145,23 @@ func encodeStable(values map[string][]byte) []byte {
 const (
 	keyCurrentTerm  = "CurrentTerm"
 	keyLastVoteTerm = "LastVoteTerm"
+	keyLastVoteCand = "LastVoteCand"
 )
+
+// unknownCandidate stands for a vote that may have been cast and lost. No candidate has this
+// address, so the node grants no other vote in that term.
+const unknownCandidate = "unknown"
+
+// termsOf returns the current term and the term of the latest vote, or 0 for a missing one.
+func termsOf(values map[string][]byte) (term, vote uint64) {
+	number := func(key string) uint64 {
+		if len(values[key]) != 8 {
+			return 0
+		}
+		return binary.BigEndian.Uint64(values[key])
+	}
+	return number(keyCurrentTerm), number(keyLastVoteTerm)
+}
 
 // keySince is our own key for tenure.since.
 const keySince = "Since"
@@ -177,6 +194,7 @@ func (s *stableStore) Set(key, value []byte) error {
 			s.values = values
 			s.dirty = false
 			s.unvoted = nil
+			s.durable.raise(func(p *position) { p.Term, p.VoteTerm = termsOf(values) })
 			return nil
 		case !noSpace(err):
 			s.broken = err

@@ -39,7 +39,7 @@ func configured(t testing.TB, places map[int32]string, configurations ...[]int32
 	if err != nil {
 		t.Fatal(err)
 	}
-	log, _, err := openLog(filepath.Join(dir, "log"), disk{}, func(err error) { t.Error(err) }, func(error) {})
+	log, err := openLog(filepath.Join(dir, "log"), disk{}, func(err error) { t.Error(err) }, func(error) {})
 	if err != nil {
 		t.Fatal(err)
 	}
