@@ -18,6 +18,7 @@ import (
 	"weir/broker/telemetry"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/protocol"
 )
 
 // openReplicas opens the data directories and the logs in them.
@@ -30,17 +31,18 @@ func (b *Broker) openReplicas() error {
 		return err
 	}
 	b.replicas, err = replica.Open(replica.Config{
-		NodeID:    b.nodeID,
-		Static:    b.settings,
-		Dirs:      b.dirs.Logs(),
-		FS:        b.cfg.FS,
-		Log:       b.loggers.Logger(logging.Replicas),
-		Now:       b.cfg.Now,
-		OpenStore: b.dirs.OpenStore,
-		OnDirs:    b.dirsChanged,
-		OnPlaced:  b.placements.Add,
-		AlterISR:  b.isr.Propose,
-		Dial:      b.otherBrokers().Leader,
+		NodeID:     b.nodeID,
+		Static:     b.settings,
+		Dirs:       b.dirs.Logs(),
+		FS:         b.cfg.FS,
+		Log:        b.loggers.Logger(logging.Replicas),
+		Now:        b.cfg.Now,
+		OpenStore:  b.dirs.OpenStore,
+		OnDirs:     b.dirsChanged,
+		OnPlaced:   b.placements.Add,
+		AlterISR:   b.isr.Propose,
+		Dial:       b.otherBrokers().Leader,
+		WasDeleted: func(topic protocol.UUID) bool { return raft.WasDeleted(b.node, topic) },
 		Older: func(topic string, id partition.ID) older.Part {
 			if part := b.kafka.Part(id); part != nil {
 				return part

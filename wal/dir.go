@@ -242,7 +242,7 @@ func checkName(name string) error {
 		strings.ContainsAny(name, "/\x00"):
 		return fmt.Errorf("log name %q: not a file name", name)
 	case strings.HasSuffix(name, deleteSuffix) || strings.HasSuffix(name, tmpSuffix) ||
-		name == journalName || name == lockName:
+		name == journalName || name == lockName || isStray(name):
 		return fmt.Errorf("log name %q: reserved", name)
 	}
 	return nil

@@ -91,6 +91,7 @@ type Dir struct {
 	Path        string
 	Online      bool
 	Total, Free int64 // bytes of the file system, or -1
+	Stray       int64 // bytes of stray logs, or -1
 }
 
 // Listener counts the connections of a listener.

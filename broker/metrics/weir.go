@@ -69,6 +69,16 @@ var weirFamilies = slices.Concat([]Family{
 				}
 			}
 		}},
+	{"weir_log_dir_stray_bytes", "gauge", "dir",
+		"Size of the logs that were set aside because the metadata does not know them. They stay " +
+			"until you remove them.",
+		func(p *page, s *Snapshot) {
+			for _, d := range s.Dirs {
+				if d.Stray >= 0 {
+					p.writeValue(labels("dir", d.Path), float64(d.Stray))
+				}
+			}
+		}},
 	{"weir_log_dir_free_bytes", "gauge", "dir",
 		"Bytes that can still be written to the log directory.",
 		func(p *page, s *Snapshot) {

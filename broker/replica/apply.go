@@ -10,7 +10,8 @@ import (
 
 // Apply applies a new metadata image. Calls must be sequential and in order. delta is the
 // difference between old and img. The first call ignores delta; its image must contain everything
-// that was committed before the start, because logs of topics that are missing from it are deleted.
+// that was committed before the start, because logs of topics that are missing from it are set
+// aside.
 func (m *Manager) Apply(old, img *controller.Image, delta *controller.Delta) {
 	m.image.Store(img)
 	if !m.started {
@@ -54,7 +55,7 @@ func (m *Manager) checkLogDirs(img *controller.Image) {
 	m.logDirsChecked = true
 	var found foundLogs
 	for _, d := range m.dirs {
-		m.removeStrays(d, img, &found)
+		d.sortLogs(img, &found)
 	}
 	m.moves.resumeMoves(img, found.interrupted)
 	m.placeAllPartitions(img)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -29,6 +28,9 @@ type dir struct {
 	mu sync.Mutex
 	// The logs that belong in this directory. It is only used with several directories.
 	names map[string]struct{}
+
+	strayMu  sync.Mutex
+	noStrays bool // the directory is known to have no stray logs
 }
 
 // addLog records that a log belongs in this directory.
@@ -167,42 +169,6 @@ func (x *directories) closeDirs() error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// removeStrays deletes the logs of deleted topics and of partitions that were reassigned to other
-// brokers. It adds all other logs to found.
-func (x *directories) removeStrays(d *dir, img *controller.Image, found *foundLogs) {
-	if d.store == nil {
-		return
-	}
-	names, err := d.store.Names()
-	if err != nil {
-		x.manager.log.Error("could not list the logs of a directory", "dir", d.Path, "error", err)
-		return
-	}
-	for _, name := range names {
-		current, moving := strings.CutSuffix(name, futureSuffix)
-		id, ok := parseLogName(current)
-		if !ok {
-			// Not a log of this broker: keep the file.
-			continue
-		}
-		p := img.Partition(id.Topic, id.Partition)
-		if p != nil && slices.Contains(p.Replicas, x.manager.cfg.NodeID) {
-			if moving {
-				found.interrupted = append(found.interrupted, interruptedMove{id, current, d})
-			} else {
-				d.addLog(name)
-				found.idle = append(found.idle, id)
-			}
-			continue
-		}
-		if err := d.store.Remove(name); err != nil {
-			x.manager.log.Error("could not remove a log without a partition", "log", name, "error", err)
-		} else {
-			x.manager.log.Info("removed a log without a partition", "log", name, "dir", d.Path)
-		}
-	}
 }
 
 func (x *directories) removeLogFiles(name string) {

@@ -44,6 +44,9 @@ type Config struct {
 	// Older returns the older part of a partition, whose records lie elsewhere, or nil. It must not
 	// block. It may be nil if all records are on this broker.
 	Older func(topic string, id partition.ID) older.Part
+	// WasDeleted reports whether the metadata proves that a topic was deleted. The first Apply
+	// removes the logs of such topics, and sets other unknown logs aside. nil proves nothing.
+	WasDeleted func(topic protocol.UUID) bool
 	// OnDirs is called when a log directory goes offline or comes back. The call may come from any
 	// goroutine and is made without locks.
 	OnDirs func()

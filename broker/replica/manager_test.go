@@ -252,10 +252,10 @@ func TestDeletedAndCreatedAgain(t *testing.T) {
 	if base := b.ok(again, 1); base != 0 {
 		t.Fatalf("the new topic begins at offset %d, want 0", base)
 	}
-	// At the start, a log that is not in the metadata is removed. A directory that is not a log is
-	// kept.
+	// At the start, the log of a deleted topic is removed. A directory that is not a log is kept.
 	b.close()
 	b.stores[0].removed = nil
+	b.cfg.WasDeleted = func(protocol.UUID) bool { return true }
 	l, _ := b.stores[0].Log(logName("gone", partition.ID{Topic: protocol.UUID{7}}))
 	f, _ := b.stores[0].Log("foreign")
 	for _, x := range []Log{l, f} {

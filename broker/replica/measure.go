@@ -47,12 +47,13 @@ func Measure(m *Manager, s *metrics.Snapshot) {
 			}
 		}
 	}
-	for _, info := range m.Dirs(false) {
+	for index, info := range m.Dirs(false) {
 		s.Dirs = append(s.Dirs, metrics.Dir{
 			Path:   info.Path,
 			Online: info.Code == 0,
 			Total:  info.TotalBytes,
 			Free:   info.UsableBytes,
+			Stray:  m.dirs[index].straySize(),
 		})
 	}
 }

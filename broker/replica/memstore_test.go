@@ -20,6 +20,7 @@ type memStore struct {
 	logs    map[string]*memLog
 	opened  atomic.Int32 // number of calls of Log for a new name
 	removed []string
+	strays  []wal.Stray
 	options wal.Options
 	openErr error
 	// If syncGate is not nil, every Sync receives its result from it.
@@ -88,6 +89,20 @@ func (s *memStore) Remove(name string) error {
 		delete(s.logs, name)
 	}
 	return nil
+}
+
+func (s *memStore) SetAside(name string) (string, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.strays = append(s.strays, wal.Stray{Path: name, Size: s.logs[name].Size()})
+	delete(s.logs, name)
+	return name, nil
+}
+
+func (s *memStore) Strays() ([]wal.Stray, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.strays, nil
 }
 
 func (s *memStore) Room() (total, usable int64, err error) { return 100, 50, nil }

@@ -20,6 +20,10 @@ type Store interface {
 	Rename(from, to string) error
 	// Remove deletes a log. It does nothing if the log does not exist.
 	Remove(name string) error
+	// SetAside takes an unused log out of the store, keeps its files, and returns their path.
+	SetAside(name string) (path string, err error)
+	// Strays returns the logs that were set aside and that the operator has not removed.
+	Strays() ([]wal.Stray, error)
 	// Room returns the size of the file system and the bytes that can still be written to it.
 	Room() (total, usable int64, err error)
 	// Checkpoint saves the hints of all logs that have changed.

@@ -19,6 +19,7 @@ type machine struct {
 	failed  func(error) // called if a committed batch cannot be merged
 	broken  error
 	bytes   atomic.Int64 // bytes applied since the latest snapshot
+	deleted deletedTopics
 }
 
 func newMachine(publish func(publication), failed func(error)) *machine {
@@ -47,6 +48,7 @@ func (m *machine) Apply(l *raft.Log) any {
 		return m.fail(l.Index, err)
 	}
 	m.bytes.Add(int64(len(l.Data)))
+	m.deleted.add(delta.Deleted)
 	m.image.Store(img)
 	m.publish(publication{old, img, delta})
 	return nil
@@ -72,7 +74,9 @@ func (m *machine) Restore(r io.ReadCloser) error {
 		return err
 	}
 	old := m.image.Load()
+	delta := controller.Diff(old, img)
+	m.deleted.add(delta.Deleted)
 	m.image.Store(img)
-	m.publish(publication{old, img, controller.Diff(old, img)})
+	m.publish(publication{old, img, delta})
 	return nil
 }

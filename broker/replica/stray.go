@@ -1,0 +1,92 @@
+package replica
+
+import (
+	"slices"
+	"strings"
+
+	"weir/broker/partition"
+	"weir/controller"
+)
+
+// sortLogs compares the logs in a directory with the first complete metadata image, and adds those
+// of this broker's partitions to found. It deletes a log only if the metadata proves that it is
+// obsolete. A log that the metadata merely does not know may be the last copy of a topic whose
+// metadata was lost, so it is set aside.
+func (d *dir) sortLogs(img *controller.Image, found *foundLogs) {
+	if d.store == nil {
+		return
+	}
+	names, err := d.store.Names()
+	if err != nil {
+		d.m.log.Error("could not list the logs of a directory", "dir", d.Path, "error", err)
+		return
+	}
+	for _, name := range names {
+		current, moving := strings.CutSuffix(name, futureSuffix)
+		id, ok := parseLogName(current)
+		if !ok {
+			continue // not a log of this broker
+		}
+		p := img.Partition(id.Topic, id.Partition)
+		mine := p != nil && slices.Contains(p.Replicas, d.m.cfg.NodeID)
+		switch {
+		case mine && moving:
+			found.interrupted = append(found.interrupted, interruptedMove{id, current, d})
+		case mine:
+			d.addLog(name)
+			found.idle = append(found.idle, id)
+		case p != nil || d.wasDeleted(id):
+			d.removeObsolete(name)
+		default:
+			d.setAside(name)
+		}
+	}
+}
+
+func (d *dir) wasDeleted(id partition.ID) bool {
+	return d.m.cfg.WasDeleted != nil && d.m.cfg.WasDeleted(id.Topic)
+}
+
+func (d *dir) removeObsolete(name string) {
+	if err := d.store.Remove(name); err != nil {
+		d.m.log.Error("could not remove a log without a partition", "log", name, "error", err)
+		return
+	}
+	d.m.log.Info("removed a log without a partition", "log", name, "dir", d.Path)
+}
+
+func (d *dir) setAside(name string) {
+	d.strayMu.Lock()
+	defer d.strayMu.Unlock()
+	d.noStrays = false
+	path, err := d.store.SetAside(name)
+	if err != nil {
+		d.m.log.Error("could not set aside a log that the metadata does not know", "log", name,
+			"dir", d.Path, "error", err)
+		return
+	}
+	d.m.log.Warn("set aside a log that the metadata does not know; remove the directory if its "+
+		"topic was deleted", "path", path)
+}
+
+// straySize returns the size of the stray logs, or -1 if it is unknown. It lists a directory with
+// strays each time, because the operator may have removed some.
+func (d *dir) straySize() (size int64) {
+	if d.offline.Load() {
+		return -1
+	}
+	d.strayMu.Lock()
+	defer d.strayMu.Unlock()
+	if d.noStrays {
+		return 0
+	}
+	strays, err := d.store.Strays()
+	if err != nil {
+		return -1
+	}
+	d.noStrays = len(strays) == 0
+	for _, stray := range strays {
+		size += stray.Size
+	}
+	return size
+}

@@ -1,0 +1,108 @@
+package wal
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+
+	"weir/wal/vfs"
+)
+
+// The directory of a stray log is called NAME.XXXXXXXXXX-stray, with a random hexadecimal number.
+const (
+	straySuffix = "-stray"
+	strayDigits = 10
+)
+
+func isStray(name string) bool {
+	rest, ok := strings.CutSuffix(name, straySuffix)
+	dot := len(rest) - strayDigits - 1
+	return ok && dot > 0 && rest[dot] == '.' && strings.Trim(rest[dot+1:], "0123456789abcdef") == ""
+}
+
+// Stray is a log that SetAside has renamed.
+type Stray struct {
+	Path string
+	Size int64 // of all its files, in bytes
+}
+
+// SetAside takes a log out of the directory as Remove does, but keeps its files, and returns their
+// new path. It does not read them, so the log may be damaged. Renaming the path back while the
+// directory is closed restores the log, without its hints and with the log start offset of its
+// first segment. The log must not be in use.
+func (d *Dir) SetAside(name string) (path string, err error) {
+	l, err := d.Log(name)
+	if err == nil {
+		err = d.offlineForGood()
+	}
+	if err != nil {
+		return "", err
+	}
+	defer l.flush.blockSyncs()()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	suffix := fmt.Sprintf(".%0*x%s", strayDigits, rand.Uint64()>>(64-4*strayDigits), straySuffix)
+	path = d.path + "/" + name[:min(len(name), maxNameLen-len(suffix))] + suffix
+	// The state goes first, for the same reason as in Remove. The rename needs no sync: if a crash
+	// undoes it, the log is found again.
+	l.flush.forgetLog()
+	if err = d.journal.removeLog(name); err == nil {
+		err = d.moveLog(l, path)
+	}
+	if err != nil {
+		l.leaving.Store(false)
+		l.flush.ended.Store(false)
+		return "", fmt.Errorf("set aside %s: %w", l.path, err)
+	}
+	l.closeForGood()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.logs, name)
+	return path, nil
+}
+
+// Strays returns the stray logs of the directory, sorted by path.
+func (d *Dir) Strays() ([]Stray, error) { return ListStrays(d.fs, d.path) }
+
+// ListStrays returns the stray logs of a log directory, which need not be open.
+func ListStrays(fsys vfs.FS, dir string) ([]Stray, error) {
+	entries, err := fsys.ReadDir(dir)
+	if err != nil {
+		return nil, fmt.Errorf("list stray logs: %w", err)
+	}
+	var strays []Stray
+	for _, e := range entries {
+		if !e.IsDir() || !isStray(e.Name()) {
+			continue
+		}
+		stray := Stray{Path: dir + "/" + e.Name()}
+		if stray.Size, err = treeSize(fsys, stray.Path); err != nil {
+			return nil, fmt.Errorf("list stray logs: %w", err)
+		}
+		strays = append(strays, stray)
+	}
+	return strays, nil
+}
+
+// treeSize returns the size of the files below a directory, which the operator may be removing.
+func treeSize(fsys vfs.FS, dir string) (int64, error) {
+	entries, err := fsys.ReadDir(dir)
+	if err != nil && !notExist(err) {
+		return 0, err
+	}
+	var total int64
+	for _, e := range entries {
+		if e.IsDir() {
+			size, err := treeSize(fsys, dir+"/"+e.Name())
+			if err != nil {
+				return 0, err
+			}
+			total += size
+		} else if info, err := e.Info(); err == nil {
+			total += info.Size()
+		} else if !notExist(err) {
+			return 0, err
+		}
+	}
+	return total, nil
+}
