@@ -1,13 +1,16 @@
 package branch
 
 import (
+	"context"
 	"time"
 
+	"weir/broker/source"
 	"weir/protocol"
 )
 
 // goneCheck finds out whether the source has deleted a topic. A broker that has just started does
-// not know all topics, so the topic must be unknown for some time.
+// not know all topics, so the topic must be unknown for some time. A broker without a controller
+// can lag for much longer, so all brokers must then confirm it.
 type goneCheck struct{ since time.Time }
 
 const goneAfter = 2 * time.Second
@@ -19,7 +22,7 @@ func meansGone(code protocol.Code) bool {
 }
 
 // check looks at the newest metadata of the topic.
-func (g *goneCheck) check(p *part) bool {
+func (g *goneCheck) check(ctx context.Context, p *part) bool {
 	if !p.isGone() {
 		g.since = time.Time{}
 		return false
@@ -27,13 +30,16 @@ func (g *goneCheck) check(p *part) bool {
 	if g.since.IsZero() {
 		g.since = time.Now()
 	}
-	return time.Since(g.since) >= goneAfter
+	return time.Since(g.since) >= goneAfter &&
+		p.branch.cfg.Source.ConfirmGone(ctx, p.topic.name, p.isMissingFrom)
 }
 
-// isGone reports whether the source has no such partition, or another one. Without ids, a topic
-// that was created again has a lower leader epoch.
-func (p *part) isGone() bool {
-	t := p.branch.cfg.Source.Topic(p.topic.name)
+// isGone reports whether the partition is missing from the newest metadata of the source.
+func (p *part) isGone() bool { return p.isMissingFrom(p.branch.cfg.Source.Topic(p.topic.name)) }
+
+// isMissingFrom reports whether a topic, which may be nil, has no such partition, or another one.
+// Without ids, a topic that was created again has a lower leader epoch.
+func (p *part) isMissingFrom(t *source.Topic) bool {
 	if t == nil || int(p.number) >= len(t.Partitions) {
 		return true
 	}

@@ -95,7 +95,13 @@ func (b *bed) produceMany(topic string, n, size int) {
 // open begins the branch, or continues it.
 func (b *bed) open() {
 	b.t.Helper()
-	b.cfg.Source = newSource(b.t, b.source.Addr())
+	b.openAt(b.source.Addr())
+}
+
+// openAt is open with another address of the source.
+func (b *bed) openAt(address string) {
+	b.t.Helper()
+	b.cfg.Source = newSource(b.t, address)
 	var err error
 	if b.cfg.Point == nil {
 		if b.cfg.Point, err = ReadPoint(b.t.Context(), b.cfg.Source, Options{}); err != nil {

@@ -15,6 +15,9 @@ import (
 // errCache is wrapped by the errors of the cache.
 var errCache = errors.New("the cache of the branch failed")
 
+// errDiverged means that the source has lost the next records, and has others at their offsets.
+var errDiverged = errors.New("the log of the source has diverged from the branch")
+
 // store puts the records of a response into the cache, and wakes the clients that wait for them.
 func (s *stream) store(r *source.Fetched) error {
 	if r.Code != protocol.None {
@@ -153,9 +156,8 @@ func (s *stream) chooseRecords(fetched []byte) (records []byte, next int64, err 
 			}
 			return records, stop, nil
 		case !p.acceptEpoch(b):
-			// The source has lost this part of its history, and others have written another.
 			if next == s.next {
-				return nil, next, protocol.OffsetOutOfRange
+				return nil, next, errDiverged
 			}
 			return fetched[from:to], next, nil
 		case b.NextOffset() > p.end:

@@ -232,8 +232,12 @@ func (s *stream) fetchNext(ctx context.Context) error {
 		case errors.Is(err, errCache):
 			b.outages.begin(theCache, err)
 			return protocol.KafkaStorageError
-		case errors.As(err, &code) && code == protocol.OffsetOutOfRange:
+		case errors.Is(err, errDiverged):
 			if err = s.findStart(ctx); err == nil {
+				return errDeleted
+			}
+		case errors.As(err, &code) && code == protocol.OffsetOutOfRange:
+			if err = s.confirmOutOfRange(ctx); err == nil {
 				return errDeleted
 			}
 		case code != protocol.None && !code.Retriable() && !meansGone(code):
@@ -249,7 +253,7 @@ func (s *stream) fetchNext(ctx context.Context) error {
 		case <-ctx.Done():
 			return errClosed
 		}
-		if s.p.refreshTopic(ctx) == nil && gone.check(s.p) {
+		if s.p.refreshTopic(ctx) == nil && gone.check(ctx, s.p) {
 			b.loseTopic(s.p.topic)
 			return errDeleted
 		}
@@ -333,6 +337,35 @@ func (s *stream) adaptLimit(size int32, took time.Duration) {
 	case took < slowFetch/4:
 		s.limit = min(2*s.limit, maxFetch)
 	}
+}
+
+// confirmOutOfRange returns nil if the leader confirms that it does not have the next offset.
+// OFFSET_OUT_OF_RANGE alone proves nothing: a former leader still serves Fetch requests, from a log
+// that can be shorter. Only leaders serve ListOffsets.
+func (s *stream) confirmOutOfRange(ctx context.Context) error {
+	p := s.p
+	if err := s.findStart(ctx); err != nil {
+		return err
+	}
+	p.mu.Lock()
+	isDeleted := s.next < p.sourceStart
+	p.mu.Unlock()
+	if isDeleted {
+		return nil
+	}
+	ends, err := p.branch.cfg.Source.Ends(ctx, []source.TopicPartition{p.name()})
+	if err != nil {
+		return err
+	}
+	switch end := ends[0]; {
+	case end.Code != protocol.None:
+		return end.Code
+	case end.Offset > s.next:
+		return protocol.NotLeaderOrFollower
+	case end.LeaderEpoch >= 0 && end.LeaderEpoch < p.epoch: // deposed before the branch point
+		return protocol.NotLeaderOrFollower
+	}
+	return nil
 }
 
 // findStart finds out up to which offset the source has deleted records.

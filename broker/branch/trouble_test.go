@@ -3,6 +3,7 @@ package branch_test
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
@@ -270,7 +271,12 @@ func TestNewLeaders(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	branch, err := Open(Config{Dir: t.TempDir(), Source: s, Point: point, CacheBytes: 1 << 20})
+	cfg := Config{
+		Dir: t.TempDir(), Source: s, Point: point, CacheBytes: 1 << 20,
+		Logger: slog.New(slog.NewTextHandler(t.Output(), nil)),
+	}
+	SetPatience(&cfg, testwait.Limit) // an election takes long on a busy machine
+	branch, err := Open(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -287,9 +293,10 @@ func TestNewLeaders(t *testing.T) {
 		if got := listAll(t, p, 0, false); len(got) != 3000 {
 			t.Errorf("got %d records", len(got))
 		}
-		if err := cluster.Restart(t.Context(), l.Broker); err != nil {
+		if err := cluster.Restart(testwait.Context(t), l.Broker); err != nil {
 			t.Fatal(err)
 		}
+		testwait.For(t, cluster.Wait) // until then, the cluster cannot lose another broker
 	}
 }
 

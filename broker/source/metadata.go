@@ -167,18 +167,58 @@ func (c *Client) Leader(p TopicPartition) (Leader, error) {
 // RefreshTopics reads the metadata of some topics again, after an error that says that it is
 // outdated. A topic that the source no longer has is then unknown to Leader.
 func (c *Client) RefreshTopics(ctx context.Context, names []string) error {
-	resp, err := c.requestFromAny(ctx, func() kmsg.Request {
-		q := newMetadataRequest()
-		q.Topics = make([]kmsg.MetadataRequestTopic, len(names))
-		for i := range names {
-			q.Topics[i].Topic = &names[i]
-		}
-		return q
-	})
+	resp, err := c.requestFromAny(ctx, func() kmsg.Request { return newTopicsRequest(names) })
 	if err != nil {
 		return err
 	}
-	r := resp.(*kmsg.MetadataResponse)
+	return c.updateTopics(resp.(*kmsg.MetadataResponse))
+}
+
+// ConfirmGone reports whether all brokers agree that a topic is gone. The response of one broker
+// proves nothing, because a broker that has lost contact with the controller does not know new
+// topics. isGone decides for each response, and gets nil if the broker does not know the name.
+//
+// The result is false if a broker in the metadata does not respond: it may be the only one that
+// knows the topic. If a broker has the topic, its metadata replaces that of the Client.
+func (c *Client) ConfirmGone(ctx context.Context, name string, isGone func(*Topic) bool) bool {
+	allAgree := true
+	responses := 0
+	for _, broker := range c.anyBrokers() {
+		resp, err := c.request(ctx, broker, newTopicsRequest([]string{name}))
+		if err != nil {
+			allAgree = allAgree && broker < 0 // a seed may have left the cluster for good
+			continue
+		}
+		responses++
+		r := resp.(*kmsg.MetadataResponse)
+		if len(r.Topics) != 1 {
+			return false
+		}
+		topic, err := readTopic(r, &r.Topics[0])
+		code := protocol.Code(r.Topics[0].ErrorCode)
+		switch {
+		case err != nil, topic == nil && code != protocol.UnknownTopicOrPartition:
+			allAgree = false
+		case !isGone(topic):
+			_ = c.updateTopics(r) // readTopic has accepted the only topic
+			return false
+		}
+	}
+	return allAgree && responses > 0
+}
+
+// newTopicsRequest returns a Metadata request for some topics.
+func newTopicsRequest(names []string) *kmsg.MetadataRequest {
+	q := newMetadataRequest()
+	q.Topics = make([]kmsg.MetadataRequestTopic, len(names))
+	for i := range names {
+		q.Topics[i].Topic = &names[i]
+	}
+	return q
+}
+
+// updateTopics stores the brokers and the topics of a response.
+func (c *Client) updateTopics(r *kmsg.MetadataResponse) error {
 	c.setBrokers(r.Brokers)
 	for i := range r.Topics {
 		t := &r.Topics[i]
