@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/internal/fetchwake"
 )
 
 // topicsEvery is how often a consumer looks for new topics, as in Kafka (metadata.max.age.ms).
@@ -36,6 +37,7 @@ func (i *inclusion) follow(ctx context.Context, c *client.Client) {
 	if i.matches == nil {
 		return
 	}
+	fetchwake.Start(c.Client) // for PurgeTopicsFromConsuming
 	for wait := time.Duration(0); ; {
 		select {
 		case <-time.After(wait):

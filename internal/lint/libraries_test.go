@@ -16,7 +16,7 @@ var mayUse = map[string]rule{
 		"only the commands, the console, the schema registry and the REST proxy are Kafka clients",
 	},
 	"github.com/twmb/franz-go/pkg/kgo": {
-		[]string{"client/jsonline", "moving", "tools/stored", "cmd/weir", "tools", "client", "console", "cmd/weir/short", "registry/store", "rest/v3", "rest/cluster", "rest/consumer", "rest/v2", "cmd/weir/schemas"},
+		[]string{"internal/fetchwake", "internal/fetchwake/fetchwaketest", "client/jsonline", "moving", "tools/stored", "cmd/weir", "tools", "client", "console", "cmd/weir/short", "registry/store", "rest/v3", "rest/cluster", "rest/consumer", "rest/v2", "cmd/weir/schemas"},
 		"only the commands, the console, the schema registry and the REST proxy are Kafka clients",
 	},
 	"github.com/twmb/franz-go/pkg/sasl": {

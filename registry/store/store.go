@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/fetchwake"
 	"weir/registry"
 	"weir/registry/schema"
 	"weir/registry/state"
@@ -72,6 +73,7 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
+	fetchwake.Start(client) // for readAgain and Reset
 	running, cancel := context.WithCancel(context.Background())
 	s := &Store{
 		clusterID: cluster,

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/fetchwake"
 	"weir/internal/httpmemory"
 )
 
@@ -78,6 +79,7 @@ func (i *Instance) open(ctx context.Context) (err error) {
 	if s.client, err = kgo.NewClient(options...); err != nil {
 		return err
 	}
+	fetchwake.Start(s.client) // for moveClient
 	close(s.connected)
 	i.session = s
 	return nil

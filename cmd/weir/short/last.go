@@ -8,11 +8,14 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/internal/fetchwake"
 )
 
 // readLast prints the newest records of all spans together, by their time. With Follow, it goes on
 // at the ends.
 func (r *reader) readLast(ctx context.Context, spans map[int32]span, size int) error {
+	fetchwake.Start(r.kafka) // for forget
 	t := newTail(size)
 	r.take = t.add
 	before := maps.Clone(spans) // what has not been read yet
