@@ -250,8 +250,8 @@ func TestTornWriteIsSetAside(t *testing.T) {
 	}
 }
 
-// The position never claims entries that Raft has deleted, and notices a segment that has them
-// again.
+// The position never claims entries that Raft has deleted, and exposes older copies of a
+// segment and of the stable file that are valid by themselves.
 func TestPositionFollowsTruncation(t *testing.T) {
 	dir := founded(t)
 	n := &Node{cfg: testConfig(dir)}
@@ -274,6 +274,12 @@ func TestPositionFollowsTruncation(t *testing.T) {
 	step(n.log.DeleteRange(last-1, last), false)
 	step(n.stable.SetUint64([]byte(keyCurrentTerm), 7), false)
 	step(n.log.StoreLog(&raft.Log{Index: last - 1, Term: 7, Type: raft.LogNoop}), false)
+	stable := filepath.Join(dir, stableName)
+	unvoted := readFile(t, stable)
+	step(errors.Join(n.stable.SetUint64([]byte(keyLastVoteTerm), 7), n.stable.Set([]byte(keyLastVoteCand), []byte("2"))), false)
+	voted := readFile(t, stable)
+	step(os.WriteFile(stable, unvoted, 0o644), true)
+	step(os.WriteFile(stable, voted, 0o644), false)
 	step(os.WriteFile(path, older, 0o644), true)
 	step(n.log.DeleteRange(1, last-1), false)
 }

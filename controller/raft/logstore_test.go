@@ -130,6 +130,9 @@ func TestLogStoreAgainstMap(t *testing.T) {
 			if err := s.close(); err != nil {
 				t.Fatal(err)
 			}
+			if cut, err := recoverLog(t, dir); cut > 0 || err != nil {
+				t.Fatalf("recovery of an intact log: cut %d bytes, %v", cut, err)
+			}
 			s = testLog(t, dir)
 		}
 		sameLog(t, s, want)
