@@ -13,6 +13,8 @@ import (
 	"weir/protocol"
 )
 
+var handlerFile = regexp.MustCompile(`^broker/api/([0-9]{2})_([a-z0-9_]+)\.go$`)
+
 // row is a row of broker/api.Table, read from the source.
 type row struct {
 	key     int16

@@ -254,3 +254,24 @@ type log struct {
 		"func twice: a stands for []string and string",
 	)
 }
+
+// newProblems compares the problems of each package with what the list allows.
+func newProblems(found map[string][]string, allowed map[string]int) []string {
+	var out []string
+	for dir, problems := range found {
+		n, listed := allowed[dir]
+		switch {
+		case !listed:
+			out = append(out, problems...)
+		case len(problems) > n:
+			out = append(out, fmt.Sprintf("%s: %d problems, but its exemption is %d:\n\t%s", dir,
+				len(problems), n, strings.Join(problems, "\n\t")))
+		}
+	}
+	for dir := range allowed {
+		if len(found[dir]) == 0 {
+			out = append(out, dir+": it has no problems: remove it from the list of exemptions")
+		}
+	}
+	return out
+}
