@@ -5,9 +5,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 )
 
 // WindowsRules returns a file system for tests on Linux that refuses what Windows refuses:
@@ -19,9 +19,9 @@ import (
 //   - A file can be synced only if it was opened for writing.
 //   - A file that was opened for appending can be truncated only by its name.
 //
-// It sees the files of libraries in /proc/self/fd.
+// It finds the files of libraries among the descriptors of the process.
 func WindowsRules(inner FS) FS {
-	return &windowsRules{FS: inner, shared: map[uintptr]fs.FileInfo{}}
+	return &windowsRules{FS: inner, shared: map[uintptr]fileID{}}
 }
 
 type windowsRules struct {
@@ -29,7 +29,7 @@ type windowsRules struct {
 	mu sync.Mutex
 	// shared has the files that may be renamed and removed while they are open, by descriptor. An
 	// entry may be outdated, because Unwrap lets others close a file.
-	shared map[uintptr]fs.FileInfo
+	shared map[uintptr]fileID
 }
 
 func (w *windowsRules) OpenFile(name string, flag int, perm fs.FileMode) (File, error) {
@@ -44,7 +44,7 @@ func (w *windowsRules) OpenFile(name string, flag int, perm fs.FileMode) (File, 
 		f.Close()
 		return nil, err
 	}
-	w.shared[f.Fd()] = info
+	w.shared[f.Fd()] = idOf(info.Sys().(*syscall.Stat_t))
 	return &ruledFile{File: f, rules: w, name: name, flag: flag}, nil
 }
 
@@ -92,36 +92,48 @@ func (w *windowsRules) change(change func() error) error {
 	})
 }
 
-// checkClosed returns an error if this process has opened path, or something below it. Without all,
-// files that others may remove do not count.
+// checkClosed returns an error if this process has opened a file at or below path. Without all,
+// files that others may remove do not count. Directories are open only while they are read or
+// synced, and do not count either.
 func (w *windowsRules) checkClosed(path string, all bool) error {
-	path, err := filepath.Abs(path)
-	if err != nil {
-		return err
-	}
-	const descriptors = "/proc/self/fd/"
-	entries, err := os.ReadDir(descriptors)
-	if err != nil {
-		return err
-	}
-	for _, e := range entries {
-		target, err := os.Readlink(descriptors + e.Name())
-		if err != nil || target != path && !strings.HasPrefix(target, path+"/") {
-			continue // the file was closed meanwhile, or is another one
+	names := map[fileID]string{}
+	err := filepath.WalkDir(path, func(name string, e fs.DirEntry, err error) error {
+		var st syscall.Stat_t
+		if err == nil && !e.IsDir() && syscall.Lstat(name, &st) == nil {
+			names[idOf(&st)] = name
 		}
-		info, err := os.Stat(descriptors + e.Name())
-		if err != nil || info.IsDir() { // directories are open only while they are read or synced
+		return nil // what cannot be listed cannot be changed either, with a better error
+	})
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	slots, err := descriptorSlots()
+	for fd := range slots {
+		var st syscall.Stat_t
+		if syscall.Fstat(fd, &st) != nil {
 			continue
 		}
-		fd, err := strconv.ParseUint(e.Name(), 10, 0)
-		if err != nil {
-			return err
-		}
-		if opened := w.shared[uintptr(fd)]; all || opened == nil || !os.SameFile(opened, info) {
-			return fmt.Errorf("%s: %w", target, errInUse)
+		id := idOf(&st)
+		if name, ok := names[id]; ok && (all || w.shared[uintptr(fd)] != id) {
+			return fmt.Errorf("%s: %w", name, errInUse)
 		}
 	}
-	return nil
+	return err
+}
+
+type fileID struct{ device, inode uint64 }
+
+func idOf(st *syscall.Stat_t) fileID { return fileID{uint64(st.Dev), st.Ino} }
+
+// descriptorSlots returns the size of the process's table of file descriptors. Trying each slot is
+// several times cheaper than listing /proc/self/fd.
+func descriptorSlots() (slots int, err error) {
+	status, err := os.ReadFile("/proc/self/status")
+	if err == nil {
+		_, rest, _ := strings.Cut(string(status), "FDSize:")
+		_, err = fmt.Sscan(rest, &slots)
+	}
+	return slots, err
 }
 
 type ruledFile struct {
