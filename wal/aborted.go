@@ -134,9 +134,10 @@ func (x *abortedIndex) Aborted(
 			return dst, fmt.Errorf("%s: %w", l.path, ErrClosed)
 		}
 		if notExist(err) {
-			// Retention or truncation has removed the file, and with it the records that it is
-			// about.
-			continue
+			if now, _, _ := x.lists(); !slices.Contains(now, full[i]) {
+				continue // retention or truncation has removed the file, with its records
+			}
+			err = fmt.Errorf("%w: %w", err, ErrCorrupt)
 		}
 		if err != nil {
 			return dst, l.fail("read aborted transactions of", err)

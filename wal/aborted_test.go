@@ -214,7 +214,7 @@ func TestAbortedDamage(t *testing.T) {
 	if len(files) != 3 {
 		t.Fatalf("got index files %v, want 3", files)
 	}
-	for i := range 60 {
+	for i := range rounds(3, 60) {
 		image := copyTree(t, path)
 		rel, _ := filepath.Rel(path, files[i%3])
 		name := image + "/" + rel

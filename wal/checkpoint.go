@@ -33,8 +33,9 @@ func (j *journal) logSizes() map[string]int64 {
 	return out
 }
 
-// writeStates writes states, except those that are older than a truncation or removal of their log.
-// They survive a crash of the process at once, and a crash of the machine after sync.
+// writeStates writes states, except those that are older than a truncation, a removal or another
+// state of their log. They survive a crash of the process immediately, and a crash of the machine
+// after sync.
 func (j *journal) writeStates(sts map[string]state) error {
 	if len(sts) == 0 {
 		return nil
@@ -45,6 +46,9 @@ func (j *journal) writeStates(sts map[string]state) error {
 	for name, st := range sts {
 		if st.source != nil &&
 			(st.source.ended.Load() || st.source.generation.Load() != st.generation) {
+			continue
+		}
+		if old := j.states[name]; old != nil && st.source != nil && st.serial < old.serial {
 			continue
 		}
 		st.hints = maps.Clone(st.hints)
@@ -98,6 +102,17 @@ func (j *journal) syncRemoval(name string) error {
 	_, removed := j.removed[name]
 	j.mu.Unlock()
 	if !removed {
+		return nil
+	}
+	return j.sync()
+}
+
+// syncRemovals makes the removals of all logs durable.
+func (j *journal) syncRemovals() error {
+	j.mu.Lock()
+	n := len(j.removed)
+	j.mu.Unlock()
+	if n == 0 {
 		return nil
 	}
 	return j.sync()

@@ -114,7 +114,9 @@ func cleanableSegments(l *Log, segs []*segment, b CleanBounds) (n int, first int
 	if !ok || first < start || first > l.end.Load() {
 		first = start
 	}
-	for n < len(segs)-1 && segs[n+1].base <= b.Upto {
+	// Compacting across damage would hide it, and could remove the only intact record of a key.
+	upto := min(b.Upto, l.intactEnd())
+	for n < len(segs)-1 && segs[n+1].base <= upto {
 		if b.MinLagMs > 0 && segs[n+1].base > first &&
 			segs[n].newestMs() > l.dir.nowMs()-b.MinLagMs {
 			break
@@ -158,7 +160,7 @@ func (v *view) hasOverdue(first, beforeMs int64) (bool, error) {
 			continue
 		}
 		ms, err := s.firstBatchMs()
-		if err != nil {
+		if err != nil && !errors.Is(err, ErrCorrupt) { // compaction reports that
 			return false, s.orGone(err)
 		}
 		if ms > 0 && ms < beforeMs {
@@ -202,15 +204,17 @@ func (l *Log) Clean(c *Cleaner, o Cleaning) (CleanStats, error) {
 	// cannot move back in a crash. Recovery would otherwise scan a compacted file, which does not
 	// look like one that was only appended to.
 	err := l.flush.sealSegments()
+	checkpoint := l.flush.checkpointState().pos.segment
 	if err == nil {
-		if err = l.dir.journal.sync(); err != nil {
+		l.hints.set(denseHint, 0)
+		if err = l.flush.saveState(); err != nil {
 			err = l.failUnlessRebuildable("checkpoint", err)
 		}
 	}
 	if err != nil {
 		return CleanStats{}, cleanError(l, err)
 	}
-	r := cleanRound{log: l, cleaner: c, cleaning: &o, nowMs: l.dir.nowMs()}
+	r := cleanRound{log: l, cleaner: c, cleaning: &o, nowMs: l.dir.nowMs(), checkpoint: checkpoint}
 	err = r.compact()
 	c.keys.clear()
 	return r.stats, cleanError(l, err)
@@ -230,10 +234,11 @@ func cleanError(l *Log, err error) error {
 
 // cleanRound is the state of one Clean.
 type cleanRound struct {
-	log      *Log
-	cleaner  *Cleaner
-	cleaning *Cleaning
-	nowMs    int64
+	log        *Log
+	cleaner    *Cleaner
+	cleaning   *Cleaning
+	nowMs      int64
+	checkpoint uint64 // the segment of the durable checkpoint
 	// generation is the generation of the log at the beginning of the round. A truncation changes
 	// it and ends the round, because newer records in the map may be gone.
 	generation  int64
@@ -250,7 +255,7 @@ func (r *cleanRound) compact() error {
 	release := l.flush.blockSyncs() // wait until no truncation is in progress
 	r.segs = l.view.Load().segs
 	l.flush.mu.Lock()
-	checkpoint := l.flush.saved.pos.segment
+	checkpoint := min(r.checkpoint, l.flush.saved.pos.segment)
 	r.generation = l.flush.generation.Load()
 	l.flush.mu.Unlock()
 	release()

@@ -274,6 +274,7 @@ func (w *cleanWriter) finishFile(group []*segment) (*segment, error) {
 	s.next.Store(w.next)
 	s.size.Store(w.size)
 	s.syncedTo.Store(w.size)
+	s.found.Store(withGaps)
 	return s, nil
 }
 
@@ -308,7 +309,7 @@ func (r *cleanRound) replaceGroup(group []*segment, s *segment, w *cleanWriter) 
 	}
 	l.side.Lock()
 	defer l.side.Unlock()
-	if err := r.removeSidecars(group); err != nil {
+	if err := l.dropSidecars(group); err != nil {
 		return err
 	}
 	if err := r.swapSegments(group, s, w); err != nil {
@@ -328,24 +329,6 @@ func (r *cleanRound) replaceGroup(group []*segment, s *segment, w *cleanWriter) 
 		}
 	}
 	return l.flush.putSidecars([]*segment{s})
-}
-
-// removeSidecars durably removes the sidecars of segments that are about to be replaced.
-func (r *cleanRound) removeSidecars(group []*segment) error {
-	l := r.log
-	removed := false
-	for _, s := range group {
-		s.hasSidecar.Store(false)
-		err := l.dir.fs.Remove(l.sidecarPath(s.index))
-		if err != nil && !notExist(err) {
-			return err
-		}
-		removed = removed || err == nil
-	}
-	if !removed {
-		return nil
-	}
-	return syncOrNil(l.dir.fs.SyncDir(l.path))
 }
 
 // swapSegments renames the new file to the name of the group's first file, and makes s visible to

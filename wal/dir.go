@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -20,6 +22,9 @@ const (
 	tmpSuffix    = ".tmp"
 	deleteSuffix = "-delete" // suffix of the directory of a deleted log
 	maxNameLen   = 255       // maximum length of a file name
+	// deletedNameLen is the length of what Remove appends to a name: a random part and
+	// deleteSuffix.
+	deletedNameLen = 11 + len(deleteSuffix)
 
 	defaultMaxOpen  = 800
 	indexCacheBytes = 16 << 20 // size of the indexes of sealed segments in memory
@@ -37,9 +42,10 @@ type Dir struct {
 	log  *slog.Logger
 	lock io.Closer
 
-	journal *journal
-	health  health
-	space   space
+	journal  *journal
+	health   health
+	space    space
+	cutTails cutTails
 
 	mu     sync.Mutex
 	logs   map[string]*Log
@@ -73,6 +79,9 @@ func OpenDir(path string, opts Options) (*Dir, error) {
 	}
 	if opts.MaxOpen <= 0 {
 		opts.MaxOpen = defaultMaxOpen
+	}
+	if opts.CutTailRetention == 0 {
+		opts.CutTailRetention = defaultCutTailRetention
 	}
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -123,7 +132,8 @@ func (d *Dir) lockAndOpen() error {
 	}
 	d.journal = journal
 	if damaged {
-		d.log.Warn("checkpoint is damaged, all logs will be scanned")
+		d.log.Warn("checkpoint is damaged, the logs whose state it has lost will be scanned",
+			"file", journal.path())
 	}
 	if err := d.space.init(d); err != nil {
 		return err
@@ -168,6 +178,9 @@ func (d *Dir) finishDeletes() error {
 		name := d.path + "/" + e.Name()
 		switch {
 		case e.IsDir() && strings.HasSuffix(e.Name(), deleteSuffix):
+			if err := d.forgetDeleted(e.Name(), entries); err != nil {
+				return err
+			}
 			d.unlinkLater(name)
 		case !e.IsDir() && strings.HasSuffix(e.Name(), tmpSuffix):
 			if err := d.fs.Remove(name); err != nil {
@@ -178,9 +191,38 @@ func (d *Dir) finishDeletes() error {
 	return nil
 }
 
+// forgetDeleted removes the state of the log that now has the name deleted, if a crash has lost the
+// record of its removal. entries are those of the directory.
+func (d *Dir) forgetDeleted(deleted string, entries []fs.DirEntry) error {
+	stem := deleted[:max(0, len(deleted)-deletedNameLen)]
+	for name := range d.journal.logSizes() {
+		if name[:min(len(name), maxNameLen-deletedNameLen)] == stem &&
+			!slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == name }) {
+			if err := d.journal.removeLog(name); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// unlinkLater removes the directory of a deleted log in the background. Its name goes last, when
+// the removal of its state is durable: a state without any directory means that the log was lost.
 func (d *Dir) unlinkLater(path string) {
 	d.background.add(func() {
-		if err := d.fs.RemoveAll(path); err != nil {
+		err := d.journal.syncRemovals()
+		if isSpace(err) { // the checkpoint needs the space of the segments
+			if err = d.fs.SyncDir(d.path); err == nil {
+				err = errors.Join(d.fs.RemoveAll(path+"/"+dataDir), d.journal.syncRemovals())
+			}
+		}
+		if _, failed := errors.AsType[*fsyncError](err); failed {
+			err = d.fail("remove "+path, err)
+		}
+		if err == nil {
+			err = d.fs.RemoveAll(path)
+		}
+		if err != nil {
 			d.log.Warn("could not remove a deleted log, the next start tries again", "path", path,
 				"error", err)
 		}
@@ -303,7 +345,10 @@ func (d *Dir) Remove(name string) error {
 	err = d.moveLog(l, to)
 	if vfs.IsInUse(err) {
 		l.closeForGood()
-		err = l.removeInPlace()
+		synced := d.journal.syncRemovals()
+		if err = l.removeInPlace(); err == nil && !isSpace(synced) {
+			err = synced
+		}
 	} else if err == nil {
 		d.unlinkLater(to)
 	}
@@ -351,9 +396,11 @@ func (d *Dir) Usage() (Space, error) {
 	return sp, nil
 }
 
-// Checkpoint saves the hints and log start offsets that have changed since the last call, in a
+// Checkpoint saves the hints, log start offsets and synced positions that have changed, in a
 // single write. They survive a crash of the process, but not necessarily one of the machine.
+// Checkpoint also removes the cut tails that have expired.
 func (d *Dir) Checkpoint() error {
+	d.cutTails.expire(d)
 	if err := d.Offline(); err != nil {
 		return err
 	}

@@ -126,6 +126,9 @@ func (h *history) check(t *testing.T, path string, crashed bool) {
 	if end < least || start < h.start || start > h.maxStart {
 		t.Fatalf("log is [%d, %d), but accepted up to %d, durable up to %d, and the start is between %d and %d", start, end, h.acked, h.durable, h.start, h.maxStart)
 	}
+	if damage := l.Damage(); len(damage) > 0 {
+		t.Fatalf("the start has found damage: %v", &damage[0])
+	}
 	next := start
 	if start < end {
 		for rest := readAllOf(t, l, 1<<20); len(rest) > 0; {
@@ -151,10 +154,10 @@ func (h *history) check(t *testing.T, path string, crashed bool) {
 func newHistory() *history { return &history{batches: make(map[int64][]byte)} }
 
 // turns returns the first operation to which a fault happens, and the distance to the next one.
-// Short tests cover a random quarter of the operations.
+// Short tests cover a random sixteenth of the operations.
 func turns(rnd *rand.Rand) (first, step int) {
 	if testing.Short() {
-		return 1 + rnd.IntN(4), 4
+		return 1 + rnd.IntN(16), 16
 	}
 	return 1, 1
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -18,6 +19,8 @@ import (
 //	NAME/OFFSET.snapshot     snapshots (snapshot.go)
 //	NAME/OFFSET.aborted      aborted transactions (aborted.go)
 //	NAME/NNN-OFFSET.base     base markers (truncate.go)
+//	NAME/OFFSET.start        a copy of the log start (startfile.go)
+//	NAME/cut-MS/             batches that recovery has cut off (cuttail.go)
 //	NAME/truncate            an unfinished truncation (truncate.go)
 type files struct {
 	dir  *Dir
@@ -37,12 +40,16 @@ type files struct {
 	// marker is nil if the first segment determines where the log begins.
 	marker atomic.Pointer[baseMarker]
 
+	startFileAt int64 // the offset of the start file, or 0; guarded by the log's mutex
+
 	// names is held while the data directory is listed or files are removed from it, because
 	// listing fails if a file vanishes.
 	names sync.Mutex
 }
 
 func (f *files) walPath() string { return f.path + "/" + dataDir }
+
+func (f *files) segmentPath(index uint64) string { return f.walPath() + "/" + segmentName(index) }
 
 // makeDirs creates the directories and the first file of a new log, so that tidwall/wal never has
 // to create them.
@@ -88,7 +95,7 @@ func (fl *files) createFile(index uint64) error {
 // openFile opens a data file for writing. It creates a missing file if create is os.O_CREATE, and
 // not if create is 0.
 func (fl *files) openFile(index uint64, create int) (vfs.File, error) {
-	f, err := fl.dir.fs.OpenFile(fl.walPath()+"/"+segmentName(index), os.O_WRONLY|create, 0o644)
+	f, err := fl.dir.fs.OpenFile(fl.segmentPath(index), os.O_WRONLY|create, 0o644)
 	if err == nil && create != 0 {
 		fl.dirDirty.Store(true)
 	}
@@ -113,16 +120,13 @@ func (f *files) filesAfter(index uint64) ([]uint64, error) {
 // cutFiles truncates the file of the first segment to pos, and removes the files of the others.
 func (fl *files) cutFiles(segs []*segment, first vfs.File, pos int64) error {
 	fl.dirDirty.Store(true)
-	for i := len(segs) - 1; i >= 0; i-- {
-		s := segs[i]
-		s.closeForGood()
-		if err := fl.dir.fs.Remove(fl.sidecarPath(s.index)); err != nil && !notExist(err) {
+	closeSegments(segs)
+	if err := fl.dropSidecars(segs); err != nil {
+		return err
+	}
+	for _, s := range slices.Backward(segs[1:]) {
+		if err := fl.removeDataFile(s.index); err != nil {
 			return err
-		}
-		if i > 0 {
-			if err := fl.removeDataFile(s.index); err != nil {
-				return err
-			}
 		}
 	}
 	if len(segs) > 1 {
@@ -139,7 +143,7 @@ func (fl *files) cutFiles(segs []*segment, first vfs.File, pos int64) error {
 func (f *files) removeDataFile(index uint64) error {
 	f.names.Lock()
 	defer f.names.Unlock()
-	err := f.dir.fs.Remove(f.walPath() + "/" + segmentName(index))
+	err := f.dir.fs.Remove(f.segmentPath(index))
 	if notExist(err) {
 		return nil
 	}

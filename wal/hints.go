@@ -5,6 +5,26 @@ import (
 	"sync"
 )
 
+// Hints that recovery uses. Checkpoints of earlier versions do not have them.
+const (
+	// firstHint is the index of the segment that contains the log start.
+	firstHint = "first"
+	// denseHint is 1 as long as the log has never had a gap. A gap before its last batch is then a
+	// wrong base offset, which nothing else would show.
+	denseHint = "dense"
+	// renamingHint is 1 in the states of both names during a rename, because one has no directory.
+	renamingHint = "renaming"
+)
+
+// withHint sets a value in hints, which may be nil.
+func withHint(hints map[string]int64, key string, value int64) map[string]int64 {
+	if hints == nil {
+		hints = make(map[string]int64, 1)
+	}
+	hints[key] = value
+	return hints
+}
+
 // hints are small values that the checkpoint stores for a log.
 type hints struct {
 	mu     sync.Mutex

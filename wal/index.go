@@ -18,7 +18,7 @@ const (
 	maxPrefix  = 10 // maximum length of an entry's length prefix
 )
 
-// point is the position of an offset in a segment. There are four kinds of points:
+// point is the position of an offset in a segment. These are the kinds of points:
 //
 //	small  pos is the length prefix of an entry. Small entries follow, up to the next point that
 //	       begins an entry.
@@ -28,6 +28,8 @@ const (
 //	empty  like inner, and the batch has no records: it is a header of record.HeaderSize bytes.
 //	       Every such batch of a large entry has a point, so that a Fetch can leave it out without
 //	       reading the entry.
+//	damaged  invalid bytes begin at pos, and reach up to the next point. Intact batches after them
+//	       have inner points until the next entry begins. No sidecar has such a point.
 //
 // maxBefore is the largest timestamp of all records of the segment before pos. It never falls from
 // point to point, so a binary search finds the first batch with a given timestamp.
@@ -46,10 +48,13 @@ const (
 	largePoint
 	innerPoint
 	emptyPoint
+	damagedPoint
 )
 
 // isInner reports whether the point lies inside a large entry.
-func (k pointKind) isInner() bool { return k >= innerPoint }
+func (k pointKind) isInner() bool { return k == innerPoint || k == emptyPoint }
+
+func (p point) isDamaged() bool { return p.kind == damagedPoint }
 
 // noRecords is the largest timestamp of a segment, or a part of it, without records. It is less
 // than -1, the timestamp of records that have none.
@@ -97,17 +102,15 @@ func findTime(pts []point, ts int64) int {
 	return max(0, sort.Search(len(pts), func(i int) bool { return pts[i].maxBefore >= ts })-1)
 }
 
-// entryEnd returns the index of the first point after k that begins an entry, or len(pts).
-func entryEnd(pts []point, k int) int {
-	for k++; k < len(pts) && pts[k].kind.isInner(); k++ {
-	}
-	return k
-}
-
-// runEnd returns the index of the first point after k that does not begin small entries, or
-// len(pts).
-func runEnd(pts []point, k int) int {
-	for k++; k < len(pts) && pts[k].kind == smallPoint; k++ {
+// spanEnd returns the index of the point at which the span with the point k ends, or len(pts). A
+// span is a run of small entries, a large entry, or damage.
+func spanEnd(pts []point, k int) int {
+	kind := pts[k].kind
+	for k++; k < len(pts) && kind != damagedPoint; k++ {
+		if kind == smallPoint && pts[k].kind != smallPoint ||
+			kind != smallPoint && !pts[k].kind.isInner() {
+			break
+		}
 	}
 	return k
 }
@@ -143,14 +146,15 @@ func (x *indexer) addEntry(pos, size, offset int64) (pt point, ok bool) {
 
 // batchInfo contains the fields of a batch that the indexer needs.
 type batchInfo struct {
-	size, offset, maxTimestamp int64
-	empty                      bool // compaction has removed all records
+	size, offset, next, maxTimestamp int64
+	empty                            bool // compaction has removed all records
 }
 
 func newBatchInfo(h record.Batch) batchInfo {
 	return batchInfo{
 		size:         int64(h.Size()),
 		offset:       h.BaseOffset(),
+		next:         h.NextOffset(),
 		maxTimestamp: h.MaxTimestamp(),
 		empty:        h.Count() == 0,
 	}

@@ -44,7 +44,7 @@ func (f *files) removeInPlace() error {
 // gets another name first. After a crash in between, the log has the old file (restoreReplaced).
 func (f *files) replaceDataFile(compacted string, index uint64) error {
 	fsys := f.dir.fs
-	name := f.walPath() + "/" + segmentName(index)
+	name := f.segmentPath(index)
 	err := fsys.Rename(compacted, name)
 	if !vfs.IsInUse(err) {
 		return err

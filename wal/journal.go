@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"maps"
 	"math"
 	"os"
-	"sort"
+	"slices"
 	"sync"
+	"sync/atomic"
 
 	"weir/wal/vfs"
 )
@@ -27,7 +29,7 @@ import (
 //	Strings are a varint length and bytes; numbers are varints.
 //
 // An incomplete record at the end is ignored. An invalid record before a valid one means that the
-// file is damaged. Then all positions are discarded, and every log must be scanned.
+// file is damaged. It may have lowered a position, so the positions before it are discarded.
 const (
 	journalName   = "wal-checkpoint"
 	journalMagic  = 0x316b6357
@@ -50,6 +52,10 @@ type position struct {
 	next    int64
 }
 
+func (p position) isBefore(q position) bool {
+	return p.segment < q.segment || p.segment == q.segment && p.bytes < q.bytes
+}
+
 // state is what the checkpoint contains for a log.
 type state struct {
 	start int64
@@ -62,6 +68,8 @@ type state struct {
 	// ignores states of an earlier generation. If source is nil, the state is always valid.
 	source     *flusher
 	generation int64
+	// serial orders the states of a source, because they may be written in another order.
+	serial int64
 }
 
 // journal is the open checkpoint file. Each record is written with a single write(2), and sync
@@ -79,6 +87,8 @@ type journal struct {
 	missing   bool // a write failed: the file lacks a state, or its name may not be durable
 
 	removed map[string]struct{} // removed logs whose removal is not durable yet
+
+	serials atomic.Int64
 
 	syncMu sync.Mutex
 	synced uint64
@@ -101,23 +111,22 @@ func openJournal(fsys vfs.FS, dir string) (j *journal, damaged bool, err error) 
 	if err != nil {
 		return nil, false, fmt.Errorf("read checkpoint: %w", err)
 	}
-	good := 0
-	for {
-		body, n := nextRecord(data[good:])
-		if n == 0 {
-			break
+	whole := true
+	for rest := data; len(rest) > 0; {
+		if body, n := nextRecord(rest); n > 0 && j.replayRecord(body) {
+			rest = rest[n:]
+			continue
 		}
-		if !j.replayRecord(body) {
-			break
-		}
-		good += n
-	}
-	if rest := data[good:]; len(rest) > 0 {
-		if damaged = findRecord(rest); damaged {
+		whole = false
+		if rest = findRecord(rest[1:]); rest != nil {
+			damaged = true
 			for _, st := range j.states {
 				st.pos = position{}
+				delete(st.hints, denseHint)
 			}
 		}
+	}
+	if !whole {
 		return j, damaged, nil // the next record rewrites the file, because j.file is nil
 	}
 	j.file, err = fsys.OpenFile(j.path(), os.O_WRONLY|os.O_APPEND, 0)
@@ -143,16 +152,16 @@ func nextRecord(data []byte) (body []byte, n int) {
 	return body, journalHead + size
 }
 
-// findRecord reports whether data contains a valid record anywhere.
-func findRecord(data []byte) bool {
+// findRecord returns data from its first valid record on, or nil if it has none.
+func findRecord(data []byte) []byte {
 	magic := binary.LittleEndian.AppendUint32(nil, journalMagic)
 	for {
 		at := bytes.Index(data, magic)
 		if at < 0 {
-			return false
+			return nil
 		}
 		if _, n := nextRecord(data[at:]); n > 0 {
-			return true
+			return data[at:]
 		}
 		data = data[at+1:]
 	}
@@ -214,7 +223,7 @@ func appendState(dst []byte, name string, st *state) []byte {
 		dst = binary.AppendVarint(dst, v)
 	}
 	dst = binary.AppendVarint(dst, int64(len(st.hints)))
-	for _, key := range sortedKeys(st.hints) {
+	for _, key := range slices.Sorted(maps.Keys(st.hints)) {
 		dst = binary.AppendVarint(appendString(dst, key), st.hints[key])
 	}
 	return sealRecord(dst, head)
@@ -236,18 +245,6 @@ func sealRecord(dst []byte, head int) []byte {
 
 func appendString(dst []byte, s string) []byte {
 	return append(binary.AppendVarint(dst, int64(len(s))), s...)
-}
-
-func sortedKeys(m map[string]int64) []string {
-	if len(m) == 0 {
-		return nil
-	}
-	keys := make([]string, 0, len(m))
-	for key := range m {
-		keys = append(keys, key)
-	}
-	sort.Strings(keys)
-	return keys
 }
 
 // decoder decodes the output of appendState. bad is set if the data is too short.

@@ -117,6 +117,7 @@ func TestTrapBatchCopy(t *testing.T) {
 
 // TestTrapCycle: tidwall/wal syncs its file during a write when one of its own segments is full.
 func TestTrapCycle(t *testing.T) {
+	long(t)
 	t.Parallel()
 	o := libraryOptions()
 	if !o.NoSync || !o.AllowEmpty || o.SegmentSize < 1<<40 || libraryOptions() == o {
@@ -157,6 +158,7 @@ func TestTrapOpenReadsTail(t *testing.T) {
 // TestTrapOpenListsFiles: Open asks the system about each file of the log. So a new file must not
 // cost more in a log with many.
 func TestTrapOpenListsFiles(t *testing.T) {
+	long(t)
 	d := open(t, t.TempDir(), Options{FS: systemFS})
 	l := logOf(t, d, "t-0")
 	l.SetPolicy(Policy{SegmentBytes: 1})

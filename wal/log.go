@@ -56,6 +56,7 @@ type Log struct {
 	staleAbove bool
 	// noSnapshot means that loading has found no snapshot, and that none was saved since.
 	noSnapshot bool
+	dense      bool // the checkpoint may have denseHint
 
 	flush flusher
 }
@@ -113,7 +114,8 @@ func (l *Log) Hint(key string) (value int64, ok bool) { return l.hints.get(key) 
 // moved. An error that wraps ENOSPC but not ErrOffline means that only the directory's reserve of
 // free space is left.
 func (l *Log) Append(recs []byte, set record.Set) error {
-	if err := checkSet(recs, set); err != nil {
+	gaps, err := checkSet(recs, set)
+	if err != nil {
 		return fmt.Errorf("%s: %w", l.path, err)
 	}
 	if err := l.ensureLoaded(); err != nil {
@@ -129,6 +131,11 @@ func (l *Log) Append(recs []byte, set record.Set) error {
 	}
 	if end := l.end.Load(); set.Base != end {
 		return fmt.Errorf("%s: append at offset %d, but the log ends at %d", l.path, set.Base, end)
+	}
+	if gaps {
+		if err := l.flush.endDense(); err != nil {
+			return l.fail("checkpoint of", err)
+		}
 	}
 	return l.appendLocked(recs, set.MaxTimestamp)
 }
@@ -322,7 +329,7 @@ func (l *Log) repairFiles() error {
 			return err
 		}
 		for i := len(after) - 1; i >= 0; i-- {
-			if err := l.dir.fs.Remove(l.walPath() + "/" + segmentName(after[i])); err != nil {
+			if err := l.dir.fs.Remove(l.segmentPath(after[i])); err != nil {
 				return err
 			}
 			l.dirDirty.Store(true)

@@ -156,6 +156,23 @@ func readBelow(t testing.TB, l *Log, end int64, step int) []byte {
 	return out
 }
 
+// rounds returns how often a test repeats a step: short times with -short, and otherwise full
+// times.
+func rounds(short, full int) int {
+	if testing.Short() {
+		return short
+	}
+	return full
+}
+
+// long leaves a test that tries everything, or writes a lot, to make test-long.
+func long(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("make test-long runs this test")
+	}
+}
+
 // ways runs a test twice: with buffers that are lent to tidwall/wal, and with its public API only.
 func ways(t *testing.T, f func(t *testing.T, o Options)) {
 	t.Run("lent", func(t *testing.T) { f(t, Options{}) })
@@ -172,7 +189,7 @@ func TestAppendReadRestart(t *testing.T) {
 				l := logOf(t, d, "t-0")
 				l.SetPolicy(Policy{SegmentBytes: 1 << 20})
 				var want []byte
-				for i := range 400 {
+				for i := range rounds(63, 400) {
 					size := []int{70, 200, 5000, 20 << 10, 40 << 10, 70 << 10, 130 << 10}[i%7]
 					var recs []byte
 					for j := range i%3 + 1 {

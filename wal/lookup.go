@@ -17,7 +17,7 @@ const (
 // Scan calls fn with the header of each batch, from the batch that contains the offset from, or the
 // next one, to the end of the log, until fn returns false. A header has record.HeaderSize bytes and
 // is only valid during the call. A control batch of up to record.MaxMarker bytes is passed as a
-// whole.
+// whole. Scan ends before damage, with a *Damage.
 func (l *Log) Scan(from int64, fn func(h record.Batch) bool) error {
 	if err := l.ensureLoaded(); err != nil {
 		return err
@@ -30,7 +30,7 @@ func (l *Log) Scan(from int64, fn func(h record.Batch) bool) error {
 	if err == nil {
 		return nil
 	}
-	if err := awaitNewView(l, "scan", v, err); err != nil {
+	if err := prepareRetry(l, "scan", v, err); err != nil {
 		return err
 	}
 	if from > l.end.Load() {
@@ -39,9 +39,17 @@ func (l *Log) Scan(from int64, fn func(h record.Batch) bool) error {
 	return l.Scan(max(from, l.start.Load()), fn)
 }
 
-// awaitNewView returns nil if err means that a segment of the view v was removed, and the log has a
-// newer view. The reader can then try again.
-func awaitNewView(l *Log, op string, v *view, err error) error {
+// prepareRetry returns nil if a reader of the view v that failed with err can try again: a scan has
+// explained what it met, or a segment was removed and the log has a newer view.
+func prepareRetry(l *Log, op string, v *view, err error) error {
+	if suspect, ok := errors.AsType[*suspectError](err); ok {
+		if err = suspect.investigate(); err == nil {
+			return nil
+		}
+	}
+	if damage, ok := errors.AsType[*Damage](err); ok {
+		return damage
+	}
 	if !errors.Is(err, errGone) {
 		return l.fail(op, err)
 	}
@@ -59,55 +67,59 @@ func awaitNewView(l *Log, op string, v *view, err error) error {
 // scanBatches is like Scan, but ends at limit.
 func (v *view) scanBatches(from, limit int64, fn func(h record.Batch) bool) error {
 	for _, s := range v.segs[findSegment(v.segs, from):] {
-		if s.base >= limit {
-			break
-		}
-		more, err := s.scanBatches(from, limit, fn)
-		if err != nil {
-			return fmt.Errorf("scan %s: %w", s.path(), err)
-		}
-		if !more {
-			break
+		if more, err := s.scanBatches(from, limit, fn); err != nil || !more {
+			return err
 		}
 	}
 	return nil
 }
 
 // scanBatches calls fn with the headers of all batches that end above from and begin below limit.
-// more is false if fn has returned false.
+// more is true if the scan continues in the next segment.
 func (s *segment) scanBatches(
 	from, limit int64, fn func(h record.Batch) bool,
 ) (more bool, err error) {
-	size := s.size.Load()
-	pts, err := s.loadPoints()
-	if err != nil || len(pts) == 0 {
-		return true, err
+	size, found := s.size.Load(), s.findings()
+	damage := found.firstDamage(from, limit)
+	if damage != nil {
+		limit = damage.From
 	}
-	k := findOffset(pts, from)
-	c := cursor{size: size}
-	if c.file, err = s.acquire(); err != nil {
-		return false, err
-	}
-	defer c.close()
-	c.moveTo(pts, k)
-	for {
-		h, err := c.nextHeader()
+	if s.base < limit && from < limit {
+		c, err := newCursor(s, size, found, from, limit)
 		if err != nil {
 			return false, s.orGone(err)
 		}
-		if h == nil || h.BaseOffset() >= limit {
-			return h == nil, nil
-		}
-		if h.NextOffset() > from && !fn(h) {
-			return false, nil
+		defer c.close()
+		for {
+			h, err := c.nextHeader()
+			if err != nil {
+				return false, s.readFailed(found, err)
+			}
+			if h == nil || h.BaseOffset() >= limit {
+				break
+			}
+			if h.NextOffset() > from && !fn(h) {
+				return false, nil
+			}
 		}
 	}
+	if damage != nil {
+		return false, damage
+	}
+	return s.next.Load() < limit, nil
 }
 
 // cursor iterates over the batch headers of a segment.
 type cursor struct {
-	file *readFile
-	size int64
+	segment     *segment
+	file        *readFile // nil if the segment has no batches
+	size        int64
+	pts         []point
+	from, limit int64 // the offsets that the caller needs
+
+	span    int   // index of the point after the current span
+	spanEnd int64 // its position
+	seq     sequence
 
 	// pos is the position of the next batch, and end is the end of its entry. They are equal
 	// between entries.
@@ -120,19 +132,53 @@ type cursor struct {
 	windowLen int
 }
 
-// moveTo moves the cursor to the point k.
-func (c *cursor) moveTo(pts []point, k int) {
-	c.pos = pts[k].pos
-	c.end = c.pos
-	if pts[k].kind.isInner() {
-		c.end = posAt(pts, entryEnd(pts, k), c.size)
+// newCursor returns a cursor for the first size bytes of s, at the last point at or below from. The
+// caller must close it.
+func newCursor(s *segment, size int64, found *findings, from, limit int64) (cursor, error) {
+	c := cursor{segment: s, size: size, from: from, limit: limit, seq: sequence{gaps: found.gaps}}
+	var err error
+	if c.pts, err = s.loadPoints(); err != nil || len(c.pts) == 0 {
+		return c, err
 	}
+	c.span = findOffset(c.pts, from)
+	c.file, err = s.acquire()
+	return c, err
+}
+
+// nextSpan moves the cursor to the next span with batches. ok is false at the end.
+func (c *cursor) nextSpan() (ok bool, err error) {
+	for c.pos >= c.spanEnd {
+		if err := c.seq.checkEnd(c.limit); err != nil {
+			return false, err
+		}
+		if c.span >= len(c.pts) || c.pts[c.span].pos >= c.size || c.pts[c.span].offset >= c.limit {
+			return false, nil
+		}
+		pt := c.pts[c.span]
+		c.span = spanEnd(c.pts, c.span)
+		c.spanEnd = posAt(c.pts, c.span, c.size)
+		c.seq.next, c.seq.bound = pt.offset, offsetAt(c.segment, c.pts, c.span)
+		c.pos, c.end, c.start, c.entries = pt.pos, pt.pos, 0, pt.entry
+		switch {
+		case pt.kind.isInner():
+			c.end = c.spanEnd
+		case pt.kind == damagedPoint:
+			if err := checkSkipped(pt.offset, c.seq.bound, c.from); err != nil {
+				return false, err
+			}
+			c.pos, c.seq.next = c.spanEnd, c.seq.bound
+		}
+	}
+	return true, nil
 }
 
 // nextHeader returns the next header, or nil at the end. It is valid until the next call.
 func (c *cursor) nextHeader() (record.Batch, error) {
-	if c.pos >= c.size {
-		return nil, nil
+	if c.spanEnd > 0 && c.seq.next >= c.limit {
+		return nil, nil // damage may follow
+	}
+	if ok, err := c.nextSpan(); !ok {
+		return nil, err
 	}
 	if c.pos == c.end {
 		b, err := c.readBytes(c.pos, min(maxPrefix, c.size-c.pos))
@@ -140,7 +186,7 @@ func (c *cursor) nextHeader() (record.Batch, error) {
 			return nil, err
 		}
 		length, n := binary.Uvarint(b)
-		if n <= 0 || length == 0 || length > uint64(c.size-c.pos-int64(n)) {
+		if n <= 0 || length == 0 || length > uint64(max(0, c.spanEnd-c.pos-int64(n))) {
 			return nil, fmt.Errorf("entry at %d has length %d: %w", c.pos, length, ErrCorrupt)
 		}
 		c.entry = c.pos
@@ -156,7 +202,7 @@ func (c *cursor) nextHeader() (record.Batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkHeader(b, c.end-c.pos, 0); err != nil {
+	if err := c.seq.check(b, c.end-c.pos); err != nil {
 		return nil, fmt.Errorf("at %d: %w", c.pos, err)
 	}
 	size := record.Batch(b).Size()
@@ -192,12 +238,16 @@ func (c *cursor) readBytes(pos, n int64) ([]byte, error) {
 }
 
 func (c *cursor) close() {
-	c.file.release()
+	if c.file != nil {
+		c.file.release()
+	}
 	c.window.Release()
 }
 
 // SeekTimestamp returns the base offset of the first batch below limit whose maximum timestamp is
-// at least ms. ok is false if there is no such batch.
+// at least ms. ok is false if there is no such batch. It returns a *Damage if no intact batch
+// between that damage and the result is older than ms, because the damage then probably has the
+// result.
 func (l *Log) SeekTimestamp(ms, limit int64) (offset int64, ok bool, err error) {
 	if err := l.ensureLoaded(); err != nil {
 		return 0, false, err
@@ -206,9 +256,14 @@ func (l *Log) SeekTimestamp(ms, limit int64) (offset int64, ok bool, err error) 
 		limit := min(limit, l.end.Load())
 		v := l.view.Load()
 		if offset, ok, err = v.seekTimestamp(ms, l.start.Load(), limit); err == nil {
+			for _, d := range l.Damage() {
+				if d.From < min(d.To, limit) && (ok && d.To == offset || !ok && d.To >= limit) {
+					return 0, false, &d
+				}
+			}
 			return offset, ok, nil
 		}
-		if err := awaitNewView(l, "look up a time in", v, err); err != nil {
+		if err := prepareRetry(l, "look up a time in", v, err); err != nil {
 			return 0, false, err
 		}
 	}
@@ -231,13 +286,20 @@ func (v *view) seekTimestamp(ms, start, limit int64) (offset int64, ok bool, err
 		if len(pts) > 0 {
 			from = max(start, pts[findTime(pts, ms)].offset)
 		}
-		_, err = s.scanBatches(from, limit, func(h record.Batch) bool {
-			if h.Count() > 0 && h.MaxTimestamp() >= ms {
-				offset = h.BaseOffset()
-				ok = true
+		for {
+			_, err = s.scanBatches(from, limit, func(h record.Batch) bool {
+				if h.Count() > 0 && h.MaxTimestamp() >= ms {
+					offset = h.BaseOffset()
+					ok = true
+				}
+				return !ok
+			})
+			damage, isDamage := errors.AsType[*Damage](err)
+			if !isDamage {
+				break
 			}
-			return !ok
-		})
+			from = damage.To
+		}
 		if err != nil {
 			return 0, false, fmt.Errorf("look up time in %s: %w", s.path(), err)
 		}
@@ -257,7 +319,7 @@ func (l *Log) MaxTimestamp() (ms, offset int64) {
 		if err == nil {
 			return ms, offset
 		}
-		if awaitNewView(l, "look up the newest time in", v, err) != nil {
+		if prepareRetry(l, "look up the newest time in", v, err) != nil {
 			break
 		}
 	}

@@ -493,6 +493,9 @@ func (x *machine) adopt(crashed bool) {
 	case !crashed && (start != min(x.m.start, end) || end < data):
 		x.t.Fatalf("log is [%d, %d) after a restart, want [%d, %d)", start, end, x.m.start, x.m.end)
 	}
+	if damage := x.l.Damage(); len(damage) > 0 {
+		x.t.Fatalf("a start has found damage: %v", &damage[0])
+	}
 	x.m.start, x.m.end = start, end
 	x.m.syncedStart, x.m.syncedEnd = min(x.m.syncedStart, start), min(x.m.syncedEnd, end)
 	for n := len(x.m.batches); n > 0 && record.Batch(x.m.batches[n-1]).NextOffset() > end; n-- {

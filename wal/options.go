@@ -45,6 +45,10 @@ type Options struct {
 	// disables the limit.
 	ReserveBytes int64
 
+	// CutTailRetention is how long the batches that recovery cuts off a log are kept. 0 uses a
+	// week, and a negative value keeps them for ever.
+	CutTailRetention time.Duration
+
 	publicOnly    bool          // for tests: avoid the internals of tidwall/wal (library.go)
 	probeInterval time.Duration // for tests: how often a full directory checks for free space
 	// For tests: with publicOnly, the maximum size of all tails in memory, in bytes.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -356,6 +357,7 @@ func TestConcurrent(t *testing.T) {
 						case <-stop:
 							return
 						default:
+							runtime.Gosched() // the writers would otherwise wait for preemption
 						}
 						if err := f(); err != nil && !errors.Is(err, ErrOffsetOutOfRange) {
 							t.Error(err)

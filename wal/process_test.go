@@ -75,7 +75,7 @@ func TestSIGKILL(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(newSeed(t), 4))
 	kills := 25
 	if testing.Short() {
-		kills = 5
+		kills = 2
 	}
 	for range kills {
 		cmd := child("writer", path)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"sort"
 	"sync"
 
@@ -22,7 +21,8 @@ const mergeBelow = 8 << 10
 // next one if from is in a gap, and ends at limit. It reads at most maxBytes, except that the first
 // batch may be larger if atLeastOne is set. If from is outside [Start, End], Read returns
 // ErrOffsetOutOfRange. Small entries are read into a pooled buffer. For large entries, dst refers
-// to the file, without reading it. The caller must release dst.
+// to the file, without reading it. The caller must release dst. A read ends before damage, and
+// returns a *Damage if there is no batch before it.
 func (l *Log) Read(dst *record.Data, from, limit int64, maxBytes int, atLeastOne bool) error {
 	_, err := readInto(l, dst, from, limit, maxBytes, atLeastOne, false)
 	return err
@@ -64,6 +64,8 @@ func readInto(
 		err := r.readSegments(v.segs)
 		skipped = r.skipped
 		r.dst = nil
+		r.window.Release()
+		r.window = nil
 		if r.holdsData() {
 			dst.Owner, r.log = r, l
 		} else {
@@ -82,7 +84,7 @@ func readInto(
 			return skipped, nil
 		}
 		dst.Release()
-		if err := awaitNewView(l, "read", v, err); err != nil {
+		if err := prepareRetry(l, "read", v, err); err != nil {
 			return 0, err
 		}
 	}
@@ -104,8 +106,11 @@ type reader struct {
 	// pieceBuffer is the buffer of the last piece, and pieceEnd the end of the piece in it.
 	pieceBuffer *buffer.Buffer
 	pieceEnd    int
-	head        [record.HeaderSize]byte
-	log         *Log
+	seq         sequence
+	// window has headers of large entries: the bytes of the file from windowPos on.
+	window               *buffer.Buffer
+	windowPos, windowEnd int64
+	log                  *Log
 }
 
 func (r *reader) holdsData() bool { return len(r.buffers)+len(r.files) > 0 }
@@ -134,15 +139,30 @@ func (r *reader) Release() {
 // readSegments reads from the segment that contains r.from.
 func (r *reader) readSegments(segs []*segment) error {
 	for _, s := range segs[findSegment(segs, r.from):] {
-		if r.from >= r.limit || r.left <= 0 && !r.force || s.base >= r.limit {
+		if r.from >= r.limit || r.left <= 0 && !r.force {
 			return nil
 		}
-		if s.next.Load() <= r.from {
-			continue
+		// Load the size first, so that the findings cover it, and the points last.
+		size, found := s.size.Load(), s.findings()
+		damage := found.firstDamage(r.from, r.limit)
+		if damage != nil {
+			r.limit = damage.From
 		}
-		more, err := r.readSegment(s)
-		if err != nil || !more {
-			return err
+		if s.base < r.limit && r.from < min(r.limit, s.next.Load()) {
+			r.seq.gaps = found.gaps
+			more, err := r.readSegment(s, size)
+			if err != nil {
+				return s.readFailed(found, err)
+			}
+			if !more && r.seq.next < r.limit {
+				return nil
+			}
+		}
+		if damage != nil && r.dst.Size == 0 {
+			return damage
+		}
+		if s.next.Load() >= r.limit {
+			return nil
 		}
 	}
 	return nil
@@ -154,11 +174,9 @@ func findSegment(segs []*segment, offset int64) int {
 	return max(0, sort.Search(len(segs), func(i int) bool { return segs[i].base > offset })-1)
 }
 
-// readSegment reads from one segment. more is false if the read is complete.
-func (r *reader) readSegment(s *segment) (more bool, err error) {
-	// Load the size before the points. Every entry below the size then has its point, which marks
-	// the end of a large entry before it.
-	size := s.size.Load()
+// readSegment reads from the first size bytes of a segment. more is false if the read is complete.
+func (r *reader) readSegment(s *segment, size int64) (more bool, err error) {
+	// Every entry below the size has its point, which marks the end of a large entry before it.
 	pts, err := s.loadPoints()
 	if err != nil || len(pts) == 0 {
 		return err == nil, err
@@ -168,28 +186,49 @@ func (r *reader) readSegment(s *segment) (more bool, err error) {
 		return false, err
 	}
 	defer f.release()
+	r.windowEnd = 0
 	for k := findOffset(pts, r.from); k < len(pts) && pts[k].pos < size; {
-		if r.left <= 0 && !r.force {
+		r.seq.next = pts[k].offset
+		if r.left <= 0 && !r.force || pts[k].offset >= r.limit {
 			return false, nil
 		}
-		if pts[k].kind == smallPoint {
-			end := runEnd(pts, k)
+		end := spanEnd(pts, k)
+		r.seq.bound = offsetAt(s, pts, end)
+		switch pts[k].kind {
+		case smallPoint:
 			more, err = r.readSmall(s, f, pts[k:end], posAt(pts, end, size))
-			k = end
-		} else {
-			end := entryEnd(pts, k)
-			next := s.next.Load()
-			if end < len(pts) {
-				next = pts[end].offset
-			}
-			more, err = r.addLarge(f, pts[k:end], posAt(pts, end, size), next)
-			k = end
+		case damagedPoint:
+			more, err = true, checkSkipped(pts[k].offset, r.seq.bound, r.from)
+			r.seq.next = r.seq.bound
+		default:
+			more, err = r.addLarge(f, pts[k], posAt(pts, end, size))
+		}
+		if err == nil && more {
+			err = r.seq.checkEnd(r.limit)
 		}
 		if err != nil || !more {
-			return false, s.orGone(err)
+			return false, err
 		}
+		k = end
 	}
 	return true, nil
+}
+
+// checkSkipped returns an error if a reader that begins at the offset from needs damaged bytes
+// that had the offsets [first, next). The damage was then found after the reader began.
+func checkSkipped(first, next, from int64) error {
+	if max(first, from) < next {
+		return fmt.Errorf("offsets %d to %d: %w", first, next-1, ErrCorrupt)
+	}
+	return nil
+}
+
+// offsetAt returns the offset of the point k, or the end of the segment after the last point.
+func offsetAt(s *segment, pts []point, k int) int64 {
+	if k < len(pts) {
+		return pts[k].offset
+	}
+	return s.next.Load()
 }
 
 func posAt(pts []point, k int, size int64) int64 {
@@ -201,9 +240,9 @@ func posAt(pts []point, k int, size int64) int64 {
 
 // readSmall reads the small entries between pts[0] and the position end.
 func (r *reader) readSmall(s *segment, f *readFile, pts []point, end int64) (more bool, err error) {
-	pos := pts[0].pos
+	pos, first := pts[0].pos, pts[0].offset
 	if at := s.recent.Load().findPosition(r.from); at > pos && at < end {
-		pos = at
+		pos, first = at, r.from
 	}
 	// Everything below the limit is before the first point at or above it.
 	if i := sort.Search(len(pts), func(i int) bool {
@@ -221,6 +260,7 @@ func (r *reader) readSmall(s *segment, f *readFile, pts []point, end int64) (mor
 	want := min(end-pos, r.left+skip+r.left/64+maxPrefix)
 	for {
 		before := r.dst.Size
+		r.seq.next = first
 		more, err = r.readSmallAt(f, pos, want, end)
 		if err != nil || !more || want == end-pos {
 			return more, err
@@ -266,9 +306,12 @@ func readError(err error) error {
 // set.
 func (r *reader) addEntries(buf *buffer.Buffer, b []byte, whole bool) (more bool, err error) {
 	for at := 0; at < len(b); {
+		if r.seq.next >= r.limit {
+			return false, nil // damage may follow
+		}
 		length, n := binary.Uvarint(b[at:min(len(b), at+maxPrefix)])
-		if n <= 0 || length > uint64(len(b)-at-n) {
-			if whole {
+		if n <= 0 || length == 0 || length > uint64(len(b)-at-n) {
+			if whole || n > 0 && length == 0 {
 				return false, fmt.Errorf("entry of %d bytes in %d: %w", length, len(b)-at,
 					ErrCorrupt)
 			}
@@ -299,10 +342,10 @@ func (r *reader) addBatches(buf *buffer.Buffer, at, end int, whole bool) (more b
 		}
 		h := record.Batch(buf.B[at:])
 		size := h.Size()
-		if size < record.HeaderSize || size > end-at {
-			if whole {
-				err = fmt.Errorf("batch of %d bytes in %d: %w", size, end-at, ErrCorrupt)
-			}
+		if size > end-at && !whole {
+			break
+		}
+		if err = r.seq.check(h, int64(end-at)); err != nil {
 			break
 		}
 		if h.NextOffset() <= r.from {
@@ -310,6 +353,9 @@ func (r *reader) addBatches(buf *buffer.Buffer, at, end int, whole bool) (more b
 			continue
 		}
 		if r.records && h.Count() == 0 && h.NextOffset() <= r.limit {
+			if err = checkEmpty(h); err != nil {
+				break
+			}
 			r.addPiece(buf, first, at)
 			first = -1
 			r.skipped += size
@@ -317,6 +363,7 @@ func (r *reader) addBatches(buf *buffer.Buffer, at, end int, whole bool) (more b
 			continue
 		}
 		if h.NextOffset() > r.limit || int64(size) > r.left && !r.force {
+			r.seq.next = h.BaseOffset()
 			r.addPiece(buf, first, at)
 			return false, nil
 		}
@@ -349,53 +396,80 @@ func (r *reader) addPiece(buf *buffer.Buffer, from, to int) {
 	r.pieceBuffer, r.pieceEnd = buf, to
 }
 
-// addLarge adds a part of a large entry as a reference to the file. The part begins at the point
-// pts[0] and ends at the position end, with offsets below next.
-func (r *reader) addLarge(f *readFile, pts []point, end, next int64) (more bool, err error) {
-	pos := pts[0].pos
-	// An entry with several batches has points inside if it is longer than the index interval.
-	single := len(pts) == 1 && pts[0].kind == largePoint && end-pos > indexInterval
-	if pts[0].kind == largePoint {
+// checkEmpty verifies a batch that is omitted because its header counts no records. No client sees
+// it, so no client checks its CRC.
+func checkEmpty(h record.Batch) error {
+	if h.Size() != record.HeaderSize || !h[:record.HeaderSize].CheckCRC() {
+		return fmt.Errorf("batch of %d bytes at offset %d counts no records: %w", h.Size(),
+			h.BaseOffset(), ErrCorrupt)
+	}
+	return nil
+}
+
+// addLarge adds batches of a large entry as references to the file, from the point pt up to the
+// position end. It reads only their headers.
+func (r *reader) addLarge(f *readFile, pt point, end int64) (more bool, err error) {
+	pos := pt.pos
+	if pt.kind == largePoint {
 		pos += int64(prefixOf(end - pos))
 	}
-	if pts[0].offset < r.from {
-		if pos, err = r.walkBatches(f, pos, end, func(h record.Batch, _ int64) bool {
-			return h.NextOffset() <= r.from
-		}); err != nil {
-			return false, err
+	first := pos // of the batches that are not in dst yet
+	defer func() { r.addFileRange(f, first, pos) }()
+	for size := int64(largeEntry); pos < end; pos += size {
+		if r.seq.next >= r.limit {
+			return false, nil
+		}
+		h, err := r.readHeader(f, pos, end, size < smallBatch)
+		if err == nil {
+			err = r.seq.check(h, end-pos)
+		}
+		if err != nil {
+			return false, fmt.Errorf("at %d: %w", pos, err)
+		}
+		switch size = int64(h.Size()); {
+		case h.NextOffset() <= r.from:
+			first = pos + size
+		case r.records && h.Count() == 0 && h.NextOffset() <= r.limit:
+			if err := checkEmpty(h); err != nil {
+				return false, err
+			}
+			r.addFileRange(f, first, pos)
+			r.skipped += int(size)
+			first = pos + size
+		case h.NextOffset() > r.limit || size > r.left && !r.force:
+			r.seq.next = h.BaseOffset()
+			return false, nil
+		default:
+			r.left -= size
+			r.force = false
 		}
 	}
-	if r.records {
-		pos = r.skipEmpty(pts, pos)
+	return true, nil
+}
+
+// smallBatch is the size below which it is cheaper to read batches than each of their headers.
+const smallBatch = 4 << 10
+
+// readHeader returns the header at the position pos of an entry that ends at end. With ahead, it
+// also reads the bytes after it, for the next calls.
+func (r *reader) readHeader(f *readFile, pos, end int64, ahead bool) (record.Batch, error) {
+	if end-pos < record.HeaderSize {
+		return nil, fmt.Errorf("%d stray bytes: %w", end-pos, ErrCorrupt)
 	}
-	stop := end
-	switch fits := end-pos <= r.left; {
-	case pos == end:
-		return true, nil
-	case next <= r.limit && (fits || single && r.force):
-	case single && !fits && !r.force:
-		return false, nil
-	default:
-		if stop, err = r.lastWanted(f, pts[1:], pos, end); err != nil || stop == pos {
-			return false, err
+	if pos+record.HeaderSize > r.windowEnd {
+		if r.window == nil {
+			r.window = buffer.Get(indexInterval)
 		}
-	}
-	f.refs.Add(1)
-	r.files = append(r.files, f)
-	for r.records && pos < stop {
-		// Pieces end before batches without records.
-		i := slices.IndexFunc(pts, func(pt point) bool {
-			return pt.kind == emptyPoint && pt.pos >= pos
-		})
-		if i < 0 || pts[i].pos >= stop {
-			break
+		n := int64(record.HeaderSize)
+		if ahead {
+			n = min(indexInterval, end-pos)
 		}
-		r.addFileRange(f, pos, pts[i].pos)
-		pts = pts[i:]
-		pos = r.skipEmpty(pts, pts[0].pos)
+		if _, err := f.ReadAt(r.window.B[:n], pos); err != nil {
+			return nil, readError(err)
+		}
+		r.windowPos, r.windowEnd = pos, pos+n
 	}
-	r.addFileRange(f, pos, stop)
-	return stop == end, nil
+	return r.window.B[pos-r.windowPos:][:record.HeaderSize], nil
 }
 
 // addFileRange adds the batches between two positions of a file, as a reference to the file.
@@ -403,69 +477,13 @@ func (r *reader) addFileRange(f *readFile, from, to int64) {
 	if from >= to {
 		return
 	}
+	if n := len(r.files); n == 0 || r.files[n-1] != f {
+		f.refs.Add(1)
+		r.files = append(r.files, f)
+	}
 	r.dst.Pieces = append(r.dst.Pieces, record.Piece{FD: int(f.Fd()), Pos: from, N: int(to - from)})
 	r.dst.Size += int(to - from)
-	r.left -= to - from
-	r.force, r.pieceBuffer = false, nil
-}
-
-// skipEmpty returns the position after the batches without records that begin at pos.
-func (r *reader) skipEmpty(pts []point, pos int64) int64 {
-	for _, pt := range pts {
-		if pt.pos > pos {
-			break
-		}
-		if pt.kind == emptyPoint && pt.pos == pos {
-			pos += record.HeaderSize
-			r.skipped += record.HeaderSize
-		}
-	}
-	return pos
-}
-
-// lastWanted returns the end of the batches from pos on that are below the limit and fit into
-// r.left. It uses the points as far as possible, and then reads header by header.
-func (r *reader) lastWanted(f *readFile, inner []point, pos, end int64) (int64, error) {
-	stop := pos
-	force := r.force
-	for _, pt := range inner {
-		if pt.offset > r.limit || pt.pos-pos > r.left {
-			break
-		}
-		if pt.pos > stop {
-			stop = pt.pos
-			force = false
-		}
-	}
-	return r.walkBatches(f, stop, end, func(h record.Batch, at int64) bool {
-		fits := h.NextOffset() <= r.limit && (at+int64(h.Size())-pos <= r.left || force)
-		force = false
-		return fits
-	})
-}
-
-// walkBatches returns the position of the first batch from pos on for which fn returns false, or
-// end.
-func (r *reader) walkBatches(
-	f *readFile, pos, end int64, fn func(h record.Batch, at int64) bool,
-) (int64, error) {
-	for pos < end {
-		if end-pos < record.HeaderSize {
-			return pos, fmt.Errorf("%d stray bytes at %d: %w", end-pos, pos, ErrCorrupt)
-		}
-		if _, err := f.ReadAt(r.head[:], pos); err != nil {
-			return pos, fmt.Errorf("at %d: %w", pos, readError(err))
-		}
-		h := record.Batch(r.head[:])
-		if err := checkHeader(h, end-pos, 0); err != nil {
-			return pos, fmt.Errorf("at %d: %w", pos, err)
-		}
-		if !fn(h, pos) {
-			break
-		}
-		pos += int64(h.Size())
-	}
-	return pos, nil
+	r.pieceBuffer = nil
 }
 
 // prefixOf returns the length of the prefix of an entry that has total bytes, including the prefix.

@@ -1,44 +1,37 @@
 package wal
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
-	"os"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
 
-	"weir/internal/buffer"
 	"weir/protocol/record"
-	"weir/wal/vfs"
 )
 
-// Loading a log handles whatever a crash may have left:
+// Loading a log has two steps: inspect reads the files and decides, and repair changes them. The
+// position in the checkpoint divides the log (docs/decisions/0019-corruption.md):
 //
-//   - No files: the log is empty and starts at offset 0.
-//   - *.tmp and NNN.clean.tmp (an unfinished compaction) are removed.
-//   - NNN-OFFSET.base: all files before NNN are removed. The log starts at OFFSET.
-//   - truncate: a truncation within an entry is finished (truncate.go).
-//   - A file below the checkpoint with a valid sidecar is not read. Without one, it is scanned.
-//     Invalid data in it is skipped, and later files are kept.
-//   - A file was compacted (cleanswap.go) if its entries reach beyond the name of the next file, or
-//     if zero bytes at its end account for missing entries up to the name of a later file. The
-//     files in between are removed, because it has replaced them.
-//   - The file of the checkpoint is scanned from the checkpoint, or from its beginning if the
-//     checkpoint does not match the file. Later files are scanned.
-//   - The first invalid byte at or after the checkpoint ends the log: the file is truncated there,
-//     and all later files are removed. But if the next file begins at or below the log start,
-//     retention had removed the damaged file, and the log begins with the next one.
-//   - A missing file at or after the checkpoint also ends the log. But if the next file begins at
-//     or below the log start, retention was interrupted, and the files before the gap are removed
-//     instead.
-//   - Without a valid checkpoint, all files are scanned.
-//   - If the log ends below its start, it is emptied and continues at its start.
-//   - Snapshots above the end are removed, because the records before them are lost.
-//   - OFFSET.aborted files are valid up to the first one that does not follow the previous one.
+//   - Below it, everything was durable. Invalid, truncated and missing segments are damage: nothing
+//     is cut, and the log does not end below the position. A segment with a matching sidecar is not
+//     read.
+//   - From it on, everything is scanned. The first invalid byte or missing segment ends the log,
+//     and the intact batches after it are set aside (cuttail.go).
+//   - Without a position, the newest sidecar takes its place, and all segments are scanned.
 //
-// Loading does not need to sync anything. Until the next sync, the log is as durable as before.
+// Only these files are removed:
+//
+//   - *.tmp, which are incomplete.
+//   - Segments before NNN, if there is a file NNN-OFFSET.base. The log starts at OFFSET.
+//   - Segments after the one in the file "truncate", which is then finished (truncate.go).
+//   - Segments that a compacted one has replaced (cleanswap.go): its entries, or the zeros that
+//     stand for them, reach beyond their names.
+//   - Segments below the log start that a crash has restored in part. If the whole log is below its
+//     start, it continues there, empty.
+//   - Snapshots and aborted transactions above the end, and sidecars without a segment.
+//
+// Until the next sync, the log is as durable as before.
 
 // Load loads the log from disk, unless it is loaded already. All other methods call it at the first
 // use of the log.
@@ -64,72 +57,192 @@ func (l *Log) Load() error {
 	return nil
 }
 
+// recovery is the state of one Load.
+type recovery struct {
+	log        *Log
+	found      foundFiles
+	checkpoint state
+	pos        position // up to which the log was durable
+	scanAll    bool     // pos is not from the checkpoint
+	cut        pendingCut
+
+	segs  []*segment
+	index uint64 // index of the next entry
+	next  int64  // next offset
+	// Files with an index below covered were replaced by the last segment.
+	covered uint64
+	// The last segment begins where the one before it ends. Otherwise its first batch determines
+	// where it begins.
+	follows  bool
+	resumed  bool    // its scan began at the checkpoint
+	complete bool    // its sidecar shows that it has its full size
+	open     *Damage // it ends in damage, which the next segment ends
+
+	// What repair has to do.
+	obsolete []uint64 // segments to remove
+	torn     *tornTail
+	aside    []uint64 // segments after the torn tail, or after a missing one that was not synced
+	newTail  bool     // the last of segs has no file yet
+}
+
 // foundFiles lists the files in the log's directories.
 type foundFiles struct {
 	files    []uint64 // indexes of the data files, in order
 	sidecars []uint64
 	snaps    []int64 // offsets of the snapshots, in order
 	aborted  []int64 // offsets in the names of the aborted transaction files, in order
+	starts   []int64 // offsets in the names of start files, in order
+	cutTails []int64 // times in the names of cut tails
 	markers  []baseMarker
-	cut      bool // a truncation was not finished
+	cut      bool     // a truncation was not finished
+	leftover []string // paths of files that are no longer needed
 }
 
 // loadLog loads the log. The caller holds its mutex.
 func (r *recovery) loadLog() error {
 	l := r.log
-	fnd, err := l.listFiles()
-	if err != nil {
+	if err := r.inspect(); err != nil {
 		return err
 	}
-	r.checkpoint, _ = l.dir.journal.stateOf(l.name)
-	if !l.exists.Load() {
-		if r.checkpoint.pos.segment != 0 { // the log was removed while the disk was full
-			r.checkpoint = state{}
-			if err := l.dir.journal.removeLog(l.name); err != nil {
-				return err
-			}
-		}
-		l.setSegments([]*segment{newSegment(l, 1, 0)})
-		l.next = 1
-		return r.startBeyond()
+	if r.segs == nil {
+		return r.loadEmpty()
 	}
-	r.pos = r.checkpoint.pos
-	if err := r.applyMarker(&fnd); err != nil {
-		return err
-	}
-	var cut pendingCut
-	if fnd.cut {
-		if cut, err = l.readCut(); err != nil {
-			return err
-		}
-		if err := r.applyCut(cut, &fnd); err != nil {
-			return err
-		}
-	}
-	if err := r.loadFiles(fnd.files); err != nil {
+	if err := r.repair(); err != nil {
 		return err
 	}
 	l.setSegments(r.segs)
 	l.next = r.index
 	r.applyCheckpoint()
-	if err := l.removeSidecars(fnd.sidecars, r.segs); err != nil {
+	if err := l.removeSidecars(r.found.sidecars, r.segs); err != nil {
 		return err
 	}
-	if fnd.cut {
-		if err := r.finishCut(cut); err != nil {
+	if r.found.cut {
+		if err := r.finishCut(r.cut); err != nil {
 			return err
 		}
 		// The start may be in the entry that was cut.
 		l.start.Store(max(l.start.Load(), min(r.checkpoint.start, l.end.Load())))
 	}
-	l.noSnapshot = len(fnd.snaps) == 0
-	if err := l.dropSnapshotsAbove(l.end.Load(), fnd.snaps); err != nil {
+	l.noSnapshot = len(r.found.snaps) == 0
+	if err := l.dropSnapshotsAbove(l.end.Load(), r.found.snaps); err != nil {
 		return err
 	}
-	if err := l.loadAborted(fnd.aborted); err != nil {
+	if err := l.loadAborted(r.found.aborted); err != nil {
 		return err
 	}
+	if err := r.startBeyond(); err != nil {
+		return err
+	}
+	return r.reportDamage()
+}
+
+// inspect reads the files of the log. It leaves r.segs nil if the log has never had a durable file.
+func (r *recovery) inspect() (err error) {
+	l := r.log
+	if r.found, err = l.listFiles(); err != nil {
+		return err
+	}
+	r.checkpoint, _ = l.dir.journal.stateOf(l.name)
+	if !l.exists.Load() && (r.checkpoint.pos.segment == 0 || r.checkpoint.hints[renamingHint] == 1) {
+		return nil
+	}
+	delete(r.checkpoint.hints, renamingHint)
+	r.pos = r.checkpoint.pos
+	files := r.applyMarker(r.found.files)
+	if n := len(r.found.starts); n > 0 {
+		l.startFileAt = r.found.starts[n-1]
+		r.checkpoint.start = max(r.checkpoint.start, l.startFileAt)
+		for _, old := range r.found.starts[:n-1] {
+			r.found.leftover = append(r.found.leftover, l.startPath(old))
+		}
+	}
+	if r.found.cut {
+		if files, err = r.applyCut(files); err != nil {
+			return err
+		}
+	}
+	return r.loadFiles(files)
+}
+
+// loadEmpty loads a log without files.
+func (r *recovery) loadEmpty() error {
+	l := r.log
+	if r.checkpoint.hints[renamingHint] == 1 { // the files have the other name
+		r.checkpoint = state{}
+		if err := l.dir.journal.removeLog(l.name); err != nil {
+			return err
+		}
+	}
+	l.setSegments([]*segment{newSegment(l, 1, 0)})
+	l.next = 1
+	l.dense = true
+	l.hints.set(denseHint, 1)
 	return r.startBeyond()
+}
+
+// repair changes the files as inspect has decided.
+func (r *recovery) repair() error {
+	l := r.log
+	if err := r.removeFiles(r.obsolete); err != nil {
+		return err
+	}
+	for _, path := range r.found.leftover {
+		if err := l.dir.fs.Remove(path); err != nil {
+			return err
+		}
+	}
+	if r.torn != nil || len(r.aside) > 0 {
+		if err := r.cutTail(); err != nil {
+			return err
+		}
+	} else if err := r.cut.truncateFile(l); err != nil {
+		return err
+	}
+	for _, ms := range r.found.cutTails {
+		l.dir.cutTails.add(l.cutTailPath(ms), ms)
+	}
+	if !r.newTail {
+		return nil
+	}
+	if !l.exists.Load() {
+		return l.makeDirs(r.index)
+	}
+	return l.createFile(r.index)
+}
+
+// removeFiles removes segments, last first, so that the remaining ones are always consecutive.
+func (r *recovery) removeFiles(files []uint64) error {
+	l := r.log
+	for _, index := range slices.Backward(files) {
+		l.dir.log.Warn("removing a data file that does not belong to the log", "log", l.name,
+			"file", index)
+		if err := l.dir.fs.Remove(l.segmentPath(index)); err != nil && !notExist(err) {
+			return err
+		}
+	}
+	return nil
+}
+
+// reportDamage logs the damage that loading has found, and looks again at damage that a reader
+// found before the restart.
+func (r *recovery) reportDamage() error {
+	l := r.log
+	for _, d := range l.Damage() {
+		l.logDamage(d)
+	}
+	if at, ok := l.hints.get(damagedHint); ok && at >= 0 {
+		segs := l.view.Load().segs
+		s := segs[findSegment(segs, max(at, l.start.Load()))]
+		if !s.isDamaged() && s.size.Load() > 0 {
+			s.load.Lock()
+			defer s.load.Unlock()
+			if _, err := s.rescan(); err != nil {
+				return err
+			}
+		}
+	}
+	l.noteDamage()
+	return nil
 }
 
 // finishCut finishes a truncation that a crash has interrupted.
@@ -161,21 +274,24 @@ func (r *recovery) startBeyond() error {
 func (r *recovery) applyCheckpoint() {
 	l := r.log
 	first := r.segs[0].base
+	if damage := r.segs[0].findings().damage; len(damage) > 0 {
+		first = min(first, damage[0].From)
+	}
 	end := l.end.Load()
 	start := min(max(first, r.checkpoint.start), end)
 	l.start.Store(start)
 	l.synced.Store(min(max(start, r.pos.next), end))
 	l.hints.setMissing(r.checkpoint.hints)
+	l.dense = r.checkpoint.hints[denseHint] == 1
 	l.flush.mu.Lock()
 	l.flush.saved = r.checkpoint
-	l.flush.saved.pos = r.pos
-	if m := l.marker.Load(); m != nil && r.pos.segment < m.index {
+	if m := l.marker.Load(); m != nil && r.checkpoint.pos.segment < m.index {
 		l.flush.saved.pos = m.position()
 	}
 	l.flush.mu.Unlock()
 	l.dirDirty.Store(true)
 	l.dirNew.Store(true)
-	l.firstNameSynced.Store(r.pos.segment != 0)
+	l.firstNameSynced.Store(r.pos.segment != 0 && !r.newTail)
 	if slices.ContainsFunc(r.segs[:len(r.segs)-1], func(s *segment) bool {
 		return !s.hasSidecar.Load()
 	}) {
@@ -183,8 +299,7 @@ func (r *recovery) applyCheckpoint() {
 	}
 }
 
-// listFiles lists the files in both directories. It removes temporary files, and lets tidwall/wal
-// finish a truncation.
+// listFiles lists the files in both directories.
 func (f *files) listFiles() (fnd foundFiles, err error) {
 	fsys := f.dir.fs
 	data, err := fsys.ReadDir(f.walPath())
@@ -211,23 +326,27 @@ func (f *files) listFiles() (fnd foundFiles, err error) {
 	}
 	for _, e := range own {
 		name := e.Name()
-		if strings.HasSuffix(name, tmpSuffix) {
-			if err := fsys.Remove(f.path + "/" + name); err != nil {
-				return fnd, err
-			}
-		} else if m, ok := parseMarker(name); ok {
-			fnd.markers = append(fnd.markers, m)
-		} else if index, ok := parseSegment(strings.TrimSuffix(name, sidecarSuffix)); ok &&
-			strings.HasSuffix(name, sidecarSuffix) {
-			fnd.sidecars = append(fnd.sidecars, index)
-		} else if at, ok := parseOffset(strings.TrimSuffix(name, snapshotSuffix)); ok &&
-			strings.HasSuffix(name, snapshotSuffix) {
-			fnd.snaps = append(fnd.snaps, at)
-		} else if first, ok := parseOffset(strings.TrimSuffix(name, abortedSuffix)); ok &&
-			strings.HasSuffix(name, abortedSuffix) {
-			fnd.aborted = append(fnd.aborted, first)
+		stem, suffix := strings.TrimSuffix(name, path.Ext(name)), path.Ext(name)
+		offset, isOffset := parseOffset(stem)
+		switch {
+		case suffix == tmpSuffix:
+			fnd.leftover = append(fnd.leftover, f.path+"/"+name)
+		case name == cutName:
+			fnd.cut = true
+		case suffix == sidecarSuffix && isOffset:
+			fnd.sidecars = append(fnd.sidecars, uint64(offset))
+		case suffix == snapshotSuffix && isOffset:
+			fnd.snaps = append(fnd.snaps, offset)
+		case suffix == abortedSuffix && isOffset:
+			fnd.aborted = append(fnd.aborted, offset)
+		case suffix == startSuffix && isOffset:
+			fnd.starts = append(fnd.starts, offset)
 		}
-		fnd.cut = fnd.cut || name == cutName
+		if m, ok := parseMarker(name); ok {
+			fnd.markers = append(fnd.markers, m)
+		} else if ms, ok := parseCutTail(e); ok {
+			fnd.cutTails = append(fnd.cutTails, ms)
+		}
 	}
 	return fnd, nil
 }
@@ -238,259 +357,4 @@ func parseSegment(name string) (index uint64, ok bool) {
 	}
 	index, err := strconv.ParseUint(name, 10, 64)
 	return index, err == nil && index > 0
-}
-
-// recovery is the state of one Load.
-type recovery struct {
-	log        *Log
-	checkpoint state
-	pos        position
-	segs       []*segment
-	index      uint64 // index of the next entry
-	next       int64  // next offset
-
-	// The current file begins at next. If follows is not set, the offset of the first batch
-	// determines where the file begins.
-	follows bool
-	// Files with an index below covered were replaced by the newest segment.
-	covered uint64
-}
-
-// loadFile loads a data file. later are the files after it. whole is false if the file was not
-// valid up to its end.
-func (r *recovery) loadFile(index uint64, later []uint64, durable bool) (whole bool, err error) {
-	l := r.log
-	var after uint64
-	if len(later) > 0 {
-		after = later[0]
-	}
-	s := newSegment(l, index, r.next)
-	size, err := s.readAttributes(durable)
-	if err != nil {
-		return false, err
-	}
-	r.segs = append(r.segs, s)
-	if durable {
-		if sc, ok := l.readSidecarHead(index); ok && sc.size+sc.padding() == size &&
-			sc.base >= r.next &&
-			(sc.after == after || slices.Contains(later, sc.after)) {
-			s.setFromSidecar(sc)
-			r.index = sc.after
-			r.next = sc.next
-			r.covered = sc.after
-			return true, nil
-		}
-	}
-	from := int64(0)
-	if index == r.pos.segment && r.pos.bytes > 0 && r.pos.bytes <= size {
-		if sc, pts, ok := l.readSidecar(index); ok && !(sc.old && r.wasCompacted()) &&
-			sc.size == r.pos.bytes && sc.padding() == 0 && sc.after == r.pos.index &&
-			sc.next == r.pos.next && sc.base >= r.next {
-			s.resumeFromSidecar(sc, pts)
-			from = r.pos.bytes
-		}
-	}
-	whole, err = r.scanFile(s, from, size, durable, later)
-	if err == nil && !whole && from > 0 && s.size.Load() == from {
-		// There is no valid data after the checkpoint. The checkpoint may belong to another file
-		// with the same name, so scan the whole file.
-		s2 := newSegment(l, index, r.next)
-		s2.createdMs = s.createdMs
-		s.closeFD(true)
-		r.segs[len(r.segs)-1] = s2
-		s = s2
-		whole, err = r.scanFile(s, 0, size, durable, later)
-	}
-	if err != nil {
-		return false, err
-	}
-	r.addScanned(s, after, durable)
-	return whole, nil
-}
-
-// readAttributes returns the size of the file, and sets the time of its creation. If the file is
-// not durable, it is scanned next, so it is opened.
-func (s *segment) readAttributes(durable bool) (size int64, err error) {
-	var info os.FileInfo
-	if durable {
-		info, err = s.dir.fs.Stat(s.path())
-	} else {
-		var f *readFile
-		if f, err = s.acquire(); err != nil {
-			return 0, err
-		}
-		defer f.release()
-		info, err = f.Stat()
-	}
-	if err != nil {
-		return 0, err
-	}
-	s.createdMs = info.ModTime().UnixMilli()
-	return info.Size(), nil
-}
-
-// wasCompacted reports whether a compaction of the log has ever completed.
-func (r *recovery) wasCompacted() bool {
-	_, ok := r.checkpoint.hints[cleanHint]
-	return ok
-}
-
-// addScanned makes a scanned segment the last one of the log so far.
-func (r *recovery) addScanned(s *segment, after uint64, durable bool) {
-	r.index = s.after
-	r.next = s.next.Load()
-	switch {
-	case durable:
-		s.syncedTo.Store(s.size.Load())
-		if after != 0 && s.pad == 0 && r.covered <= s.index {
-			r.index, s.after = after, after
-		}
-	case s.index == r.pos.segment && s.size.Load() >= r.pos.bytes && r.pos.next <= r.next:
-		s.syncedTo.Store(r.pos.bytes)
-	case s.index == r.pos.segment:
-		r.pos = position{segment: s.index, index: s.index, next: s.base}
-	}
-}
-
-// scanFile scans s from the position from. It truncates the file at the first invalid byte, unless
-// the file is durable.
-func (r *recovery) scanFile(
-	s *segment, from, size int64, durable bool, later []uint64,
-) (whole bool, err error) {
-	if from == size {
-		return true, nil
-	}
-	f, err := s.acquire()
-	if err != nil {
-		return false, err
-	}
-	defer f.release()
-	if len(later) > 0 {
-		defer s.closeFD(false) // only the last file is read next
-	}
-	base := r.next
-	if from > 0 {
-		base = s.next.Load()
-	}
-	sc := scanner{file: f, base: base, idx: s.idx, points: s.pts.Load().published()}
-	bad := sc.scanRange(from, size)
-	s.setFromScan(&sc, from)
-	if from == 0 && len(sc.points) > 0 && !r.follows {
-		s.base = sc.points[0].offset
-		if r.segs[0] == s && r.checkpoint.start > 0 {
-			s.base = min(s.base, r.checkpoint.start) // the file may begin with a gap
-		}
-	}
-	if bad == nil {
-		return true, r.findReplaced(s, later)
-	}
-	if !errors.Is(bad, ErrCorrupt) {
-		return false, bad
-	}
-	if cleaned, err := r.isPadded(s, f, size, later); err != nil || cleaned {
-		return cleaned, err
-	}
-	if durable {
-		r.log.dir.log.Error("data file is damaged, the rest of the file is lost", "file", s.path(),
-			"at", sc.good, "error", bad)
-		return false, nil
-	}
-	if from > 0 && sc.good == from {
-		return false, nil // the caller scans again from the beginning
-	}
-	r.log.dir.log.Warn("truncating an incomplete data file", "file", s.path(), "at", sc.good,
-		"size", size, "error", bad)
-	return false, r.log.dir.fs.Truncate(s.path(), sc.good)
-}
-
-// isPadded reports whether the data of s is followed by the zeros of a compacted file: one for each
-// entry that is missing up to the name of a later file. If so, it updates s. A file that lost its
-// end cannot look like this, because an entry has more than one byte.
-func (r *recovery) isPadded(s *segment, file vfs.File, size int64, later []uint64) (bool, error) {
-	pad := size - s.size.Load()
-	i := slices.Index(later, s.after+uint64(pad))
-	if i < 0 || s.size.Load() == 0 {
-		return false, nil
-	}
-	// The files in between were replaced too. Their last batch is then in s.
-	if i > 0 {
-		if first, err := r.firstOffset(later[0]); err != nil || first >= s.next.Load() {
-			return false, err
-		}
-	}
-	buf := buffer.Get(scanWindow)
-	defer buf.Release()
-	for at := s.size.Load(); at < size; {
-		n := min(int64(scanWindow), size-at)
-		if _, err := file.ReadAt(buf.B[:n], at); err != nil {
-			return false, err
-		}
-		if len(bytes.TrimLeft(buf.B[:n], "\x00")) > 0 {
-			return false, nil
-		}
-		at += n
-	}
-	s.pad = pad
-	s.after = later[i]
-	s.syncedTo.Store(s.size.Load())
-	r.covered = s.after
-	return true, nil
-}
-
-// findReplaced finds out whether s is a compacted file that replaced some of the later files. If
-// all entries of those files remain, there are no zeros at its end.
-func (r *recovery) findReplaced(s *segment, later []uint64) error {
-	if i := slices.Index(later, s.after); i <= 0 {
-		return nil
-	}
-	first, err := r.firstOffset(later[0])
-	if err == nil && first < s.next.Load() {
-		r.covered = s.after
-	}
-	return err
-}
-
-// setFromSidecar sets the fields of s from its sidecar.
-func (s *segment) setFromSidecar(sc sidecarInfo) {
-	s.base = sc.base
-	s.after = sc.after
-	s.pad = sc.padding()
-	s.next.Store(sc.next)
-	s.maxTs.Store(sc.maxTs)
-	s.size.Store(sc.size)
-	s.syncedTo.Store(sc.size)
-	s.hasSidecar.Store(true)
-	s.oldSidecar.Store(sc.old)
-	s.pts.Store(nil)
-}
-
-// resumeFromSidecar sets the fields of s from the sidecar of a tail, so that the segment can grow.
-func (s *segment) resumeFromSidecar(sc sidecarInfo, pts []point) {
-	s.setFromSidecar(sc)
-	s.hasSidecar.Store(false)
-	s.oldSidecar.Store(false)
-	s.pts.Store(newPoints(pts))
-	s.idx.maxBefore = sc.maxTs
-	s.idx.entries = uint32(sc.entries)
-	// The timestamp of the first entry is not in the sidecar. segment.ms then counts from the
-	// newest one.
-	s.firstTs = sc.maxTs
-	if n := len(pts); n > 0 {
-		s.idx.last = pts[n-1].pos
-		s.idx.wasLarge = pts[n-1].kind != smallPoint
-	}
-}
-
-// setFromScan sets the fields of s from a scan.
-func (s *segment) setFromScan(sc *scanner, from int64) {
-	if from == 0 {
-		s.firstTs = sc.firstTs
-		s.after = s.index
-	}
-	s.idx = sc.idx
-	s.pts.Store(newPoints(sc.points))
-	s.after += sc.entries
-	s.next.Store(sc.next)
-	s.maxTs.Store(sc.maxTs)
-	s.size.Store(sc.good)
 }

@@ -131,7 +131,7 @@ func TestTornTail(t *testing.T) {
 	}
 	for name, f := range damage {
 		t.Run(name, func(t *testing.T) {
-			for range 10 {
+			for range rounds(2, 10) {
 				image := copyTree(t, path)
 				if err := os.WriteFile(image+"/t-0/wal/"+filepath.Base(last), f(slices.Clone(data)), 0o644); err != nil {
 					t.Fatal(err)
@@ -171,6 +171,7 @@ func TestTornMiddle(t *testing.T) {
 				}
 				if !checkpoint {
 					os.Remove(image + "/" + journalName)
+					removeAll(t, image+"/t-0/*"+sidecarSuffix) // they show what was durable too
 					if what == "missing" && i == 0 {
 						continue // nothing shows that the file existed
 					}
@@ -223,7 +224,7 @@ func TestDamagedSideFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for i := range 40 {
+		for i := range rounds(4, 40) {
 			image := copyTree(t, path)
 			rel, _ := filepath.Rel(path, name)
 			bad := slices.Clone(data)
@@ -391,8 +392,8 @@ func TestJournalCompaction(t *testing.T) {
 }
 
 // TestJournalDamage checks that an incomplete record is cut off after a failed write, so that later
-// records can be read. It also checks that an invalid record before valid ones discards all
-// positions.
+// records can be read. It also checks that an invalid record before valid ones discards the
+// positions before it, and no state after it.
 func TestJournalDamage(t *testing.T) {
 	dir := t.TempDir()
 	f := vfs.NewFault(vfs.OS, "")
@@ -422,7 +423,7 @@ func TestJournalDamage(t *testing.T) {
 			t.Fatalf("%v, damaged %v, %d states", err, damaged, len(j.states))
 		}
 		for name, st := range j.states {
-			if st.start != states[name].start || (st.pos == states[name].pos) != positions {
+			if st.start != states[name].start || (st.pos == states[name].pos) != (positions || st.start > 5) {
 				t.Fatalf("wrong state of log %s: %+v", name, st)
 			}
 		}
@@ -437,7 +438,7 @@ func TestJournalDamage(t *testing.T) {
 	if err := os.WriteFile(j.path(), data, 0o644); err != nil {
 		t.Fatal(err)
 	}
-	check(5, false)
+	check(9, false)
 }
 
 func FuzzJournal(f *testing.F) {

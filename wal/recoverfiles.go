@@ -1,7 +1,6 @@
 package wal
 
 import (
-	"encoding/binary"
 	"io"
 	"math"
 	"os"
@@ -10,76 +9,136 @@ import (
 	"weir/protocol/record"
 )
 
-// This file decides which data files belong to a log.
+// This file decides which segments belong to a log, and which offsets are lost between them. It
+// changes no file.
 
-// loadFiles loads the data files in order. It stops at the first file that does not fit.
+// loadFiles loads the segments in order. It stops where the unsynced part of the log is incomplete.
 func (r *recovery) loadFiles(files []uint64) error {
-	l := r.log
-	if !slices.Contains(files, r.pos.segment) {
-		r.pos = position{}
+	if r.pos.segment == 0 {
+		r.findSynced(files)
 	}
-	first := 0 // first of the files that still exist
 	for i, index := range files {
-		durable := index < r.pos.segment
-		if i > first && index < r.covered {
-			if err := r.removeFiles(files[i : i+1]); err != nil {
-				return err
-			}
+		if len(r.segs) > 0 && index < r.covered {
+			r.obsolete = append(r.obsolete, index)
 			continue
 		}
-		if i > first && index != r.index {
-			l.dir.log.Warn("data files are not contiguous", "log", l.name, "file", index,
-				"expected", r.index)
-			offset, err := r.firstOffset(index)
+		if len(r.segs) > 0 && (index != r.index || r.torn != nil || r.open != nil) {
+			deleted, err := r.belowStart(files[i:])
 			switch {
 			case err != nil:
 				return err
-			// Everything before this file is below the log start: a crash has interrupted
-			// retention.
-			case offset <= r.checkpoint.start:
-				if err := r.removeFirst(files[first:i]); err != nil {
-					return err
-				}
-				first = i
-			case !durable && index != r.pos.segment:
-				return r.removeFiles(files[i:])
+			case deleted:
+				r.dropLoaded()
+			case r.torn != nil || index > r.pos.segment && !r.lacksSynced():
+				r.aside = files[i:]
+				r.endLog()
+				return nil
+			default:
+				r.openHole()
 			}
 		}
-		r.follows = index == max(r.index, 1)
-		whole, err := r.loadFile(index, files[i+1:], durable)
-		if err != nil {
+		if err := r.loadFile(index, files[i+1:]); err != nil {
 			return err
 		}
-		if whole {
-			continue
-		}
-		// A crash may restore a part of a file that retention has removed before it was synced.
-		deleted, err := r.belowStart(files[i+1:])
-		switch {
-		case err != nil:
-			return err
-		case deleted:
-			if err := r.removeFirst(files[first : i+1]); err != nil {
-				return err
-			}
-			first = i + 1
-		case !durable:
-			return r.removeFiles(files[i+1:])
-		}
 	}
-	if len(files) > 0 {
-		return nil
-	}
-	// The directory was created, but the first file was not, or was lost.
-	r.index = max(r.index, 1)
-	l.dirDirty.Store(true)
-	r.segs = []*segment{newSegment(l, r.index, r.next)}
-	return l.createFile(r.index)
+	r.endLog()
+	return nil
 }
 
-// firstOffset returns the first offset in a data file, or math.MaxInt64 if the file is too short.
+// findSynced replaces a position that the checkpoint has lost. A sidecar is written only when its
+// segment and all earlier ones are durable. Nothing else confirms it, so all segments are scanned.
+func (r *recovery) findSynced(files []uint64) {
+	l := r.log
+	r.scanAll = true
+	for _, index := range slices.Backward(files) {
+		if !slices.Contains(r.found.sidecars, index) {
+			continue
+		}
+		sc, ok := l.readSidecarHead(index)
+		if !ok {
+			continue
+		}
+		if info, err := l.dir.fs.Stat(l.segmentPath(index)); err != nil ||
+			info.Size() != sc.size+sc.padding() {
+			continue
+		}
+		r.pos = position{segment: index, bytes: sc.size, index: sc.after, next: sc.next}
+		if slices.Contains(files, sc.after) {
+			r.pos.segment, r.pos.bytes = sc.after, 0
+		}
+		return
+	}
+}
+
+// lacksSynced reports whether entries that were durable are missing after the loaded segments.
+func (r *recovery) lacksSynced() bool { return r.open != nil || r.index < r.pos.index }
+
+// openHole records that entries are missing after the last loaded segment.
+func (r *recovery) openHole() {
+	if r.open != nil {
+		return
+	}
+	last := r.segs[len(r.segs)-1]
+	r.open = &Damage{From: r.next, File: r.log.segmentPath(r.index), Reason: "the file is missing"}
+	if !r.complete {
+		r.open.File, r.open.Position = last.path(), last.size.Load()
+		r.open.Reason = "the file is truncated, or the next one is missing"
+	}
+}
+
+// closeHole ends the damage d at the end of s. The log continues with the entry index, at the
+// offset next.
+func (s *segment) closeHole(d Damage, index uint64, next int64) {
+	d.To = max(d.From, next)
+	if d.From < d.To || d.Position < s.size.Load() && d.File == s.path() {
+		s.addDamage(d)
+	}
+	s.after = index
+	s.next.Store(d.To)
+}
+
+// endLog completes the list of segments. The log never ends below its durable position, and its
+// tail is an undamaged file.
+func (r *recovery) endLog() {
+	n := len(r.segs)
+	if n == 0 {
+		r.index, r.next = max(r.index, r.pos.index, 1), max(r.next, r.pos.next)
+	} else if r.lacksSynced() {
+		r.openHole()
+		r.index = max(r.pos.index, r.segs[n-1].index+1)
+		r.segs[n-1].closeHole(*r.open, r.index, r.pos.next)
+		r.next = r.segs[n-1].next.Load()
+	}
+	if n == 0 || r.segs[n-1].isDamaged() || r.segs[n-1].index < r.pos.segment &&
+		r.segs[n-1].index < r.index {
+		r.segs = append(r.segs, newSegment(r.log, r.index, r.next))
+		r.newTail = true
+	}
+	if first := r.segs[0]; r.lacksFirst(first.index) && r.checkpoint.start < first.base {
+		first.addDamage(Damage{
+			From: r.checkpoint.start, To: first.base, File: r.log.segmentPath(r.firstIndex()),
+			Reason: "the file is missing",
+		})
+	}
+}
+
+// firstIndex returns the segment with the log start, according to the checkpoint.
+func (r *recovery) firstIndex() uint64 {
+	if first, ok := r.checkpoint.hints[firstHint]; ok {
+		return uint64(first)
+	}
+	return r.checkpoint.pos.segment
+}
+
+// lacksFirst reports whether the log had durable segments before the one that is now its first.
+func (r *recovery) lacksFirst(index uint64) bool {
+	return r.checkpoint.pos.segment != 0 && r.firstIndex() < index
+}
+
+// firstOffset returns the first offset in a segment, or math.MaxInt64 if the file does not begin
+// with a plausible header.
 func (r *recovery) firstOffset(index uint64) (int64, error) {
-	f, err := r.log.dir.fs.OpenFile(r.log.walPath()+"/"+segmentName(index), os.O_RDONLY, 0)
+	f, err := r.log.dir.fs.OpenFile(r.log.segmentPath(index), os.O_RDONLY, 0)
 	if err != nil {
 		return 0, err
 	}
@@ -89,45 +148,35 @@ func (r *recovery) firstOffset(index uint64) (int64, error) {
 	if err != nil && err != io.EOF {
 		return 0, err
 	}
-	_, n := binary.Uvarint(b[:min(got, maxPrefix)])
-	if n <= 0 || got-n < 8 {
-		return math.MaxInt64, nil
+	if h := entryHeader(b[:got]); h != nil {
+		return h.BaseOffset(), nil
 	}
-	return record.Batch(b[n:]).BaseOffset(), nil
+	return math.MaxInt64, nil
 }
 
-// belowStart reports whether the log start is not in the files that were read so far, but in those
-// after them.
+// belowStart reports whether the log start is not in the segments that were loaded so far, but in
+// the later ones. A crash can restore files that retention has removed, or parts of them.
 func (r *recovery) belowStart(later []uint64) (bool, error) {
-	if len(later) == 0 || r.segs[len(r.segs)-1].next.Load() > r.checkpoint.start {
+	if r.next > r.checkpoint.start {
 		return false, nil
 	}
-	offset, err := r.firstOffset(later[0])
-	return err == nil && offset <= r.checkpoint.start, err
-}
-
-// removeFirst removes the first files of the log, so that the log begins with the file after them.
-func (r *recovery) removeFirst(files []uint64) error {
-	if err := r.removeFiles(files); err != nil {
-		return err
+	if first, ok := r.checkpoint.hints[firstHint]; ok && later[0] <= uint64(first) {
+		return true, nil
 	}
-	closeSegments(r.segs)
-	r.segs = nil
-	r.next = 0
-	r.index = 0
-	r.covered = 0
-	return nil
-}
-
-// removeFiles removes files, last first, so that the remaining files are always consecutive.
-func (r *recovery) removeFiles(files []uint64) error {
-	for i := len(files) - 1; i >= 0; i-- {
-		r.log.dir.log.Warn("removing a data file that does not belong to the log", "log",
-			r.log.name, "file", files[i])
-		if err := r.log.dir.fs.Remove(r.log.walPath() + "/" + segmentName(files[i])); err != nil &&
-			!notExist(err) {
-			return err
+	for _, index := range later {
+		if offset, err := r.firstOffset(index); err != nil || offset != math.MaxInt64 {
+			return err == nil && offset <= r.checkpoint.start, err
 		}
 	}
-	return nil
+	return false, nil
+}
+
+// dropLoaded lets the log begin with the file after the loaded segments.
+func (r *recovery) dropLoaded() {
+	for _, s := range r.segs {
+		r.obsolete = append(r.obsolete, s.index)
+	}
+	closeSegments(r.segs)
+	r.segs, r.torn, r.open = nil, nil, nil
+	r.next, r.index, r.covered = 0, 0, 0
 }

@@ -36,6 +36,7 @@ func (d *Dir) Rename(from, to string) error {
 		return err
 	}
 	if err := d.renameLog(l, to); err != nil {
+		l.SetHint(renamingHint, 0)
 		return d.fail("rename "+l.path+" to "+to, err)
 	}
 	return nil
@@ -45,7 +46,9 @@ func (d *Dir) Rename(from, to string) error {
 func (d *Dir) renameLog(l *Log, to string) error {
 	// Save the state under the new name first. Otherwise records below the log start could
 	// reappear.
-	if err := d.journal.writeStates(map[string]state{to: l.flush.checkpointState()}); err != nil {
+	l.hints.set(renamingHint, 1)
+	st := l.flush.checkpointState()
+	if err := d.journal.writeStates(map[string]state{l.name: st, to: st}); err != nil {
 		return err
 	}
 	if err := d.journal.sync(); err != nil {
@@ -60,6 +63,11 @@ func (d *Dir) renameLog(l *Log, to string) error {
 	}
 	l.flush.forgetLog()
 	if err := d.journal.removeLog(l.name); err != nil {
+		return markLasting(err)
+	}
+	st.source = nil
+	delete(st.hints, renamingHint)
+	if err := d.journal.writeStates(map[string]state{to: st}); err != nil {
 		return markLasting(err)
 	}
 	l.closeForGood()

@@ -74,6 +74,7 @@ func TestRename(t *testing.T) {
 // TestRenameCrashes lets the machine crash at every operation of a rename. The log must then be
 // complete under one of the two names.
 func TestRenameCrashes(t *testing.T) {
+	long(t)
 	t.Parallel()
 	seed := newSeed(t)
 	rnd := rand.New(rand.NewPCG(seed, 3))

@@ -23,10 +23,7 @@ func (l *Log) SetStart(offset int64) error {
 			ErrOffsetOutOfRange)
 	}
 	raiseTo(&l.start, offset)
-	err := l.dir.journal.writeStates(map[string]state{l.name: l.flush.checkpointState()})
-	if err == nil {
-		err = l.dir.journal.sync()
-	}
+	err := l.flush.saveState()
 	if err != nil {
 		l.start.CompareAndSwap(offset, old)
 		return l.fail("move the start of", err)
@@ -39,6 +36,7 @@ func (l *Log) SetStart(offset int64) error {
 	}
 	gone := l.cutFront(n)
 	l.trimAborted()
+	l.copyStart(offset, false)
 	l.mu.Unlock()
 	return l.fail("drop files of", l.unlinkSegments(gone))
 }
@@ -91,22 +89,20 @@ func (l *Log) Retain(r Retention) (removed bool, err error) {
 		l.flush.saved.pos = marker.position()
 		l.flush.mu.Unlock()
 	}
+	start := l.start.Load()
 	l.mu.Unlock()
 	// Make the start durable before removing files, because a crash may restore removed files.
-	err = l.dir.journal.writeStates(map[string]state{l.name: l.flush.checkpointState()})
-	if err == nil {
-		err = l.dir.journal.sync()
-	}
+	err = l.flush.saveState()
 	if err != nil {
 		if !isSpace(err) {
 			return true, l.fail("retention of", err)
 		}
-		// The names of the files also determine the start of the log.
 		l.dir.log.Warn("log start could not be written to the checkpoint", "log", l.name, "error",
 			err)
 	}
 	l.mu.Lock()
 	l.trimAborted()
+	l.copyStart(start, err != nil) // without either, the removed files would count as missing
 	l.mu.Unlock()
 	return l.start.Load() > before, l.fail("retention of", l.unlinkSegments(gone))
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
 
 	"weir/internal/buffer"
 	"weir/protocol/record"
@@ -12,19 +13,31 @@ import (
 
 const scanWindow = 256 << 10
 
-// scanner reads a data file, from a given entry, and verifies everything: lengths, batch headers,
-// the order of offsets and CRCs. It also builds the index.
+// scanner reads a segment and verifies everything: lengths, batch headers, the order of offsets and
+// CRCs. It also builds the index.
 type scanner struct {
 	file io.ReaderAt
-	base int64 // the lowest valid offset
+	// following is an offset at which no batch of the scanned range can be, or math.MaxInt64.
+	following int64
+	// nextFile has the first offset of the next file. That file follows this one only if this one
+	// has that many entries: a compacted file may have replaced it.
+	nextFile struct {
+		entries uint64
+		offset  int64
+	}
+	denseFrom int64                // from this position on, a gap is invalid
+	baseKnown bool                 // the first batch of the file must begin at next too
+	onBatch   func(at, size int64) // called for each intact batch; may be nil
 
 	idx     indexer
 	points  []point
-	good    int64 // position up to which the file is valid
+	good    int64 // position up to which the file was scanned
 	entries uint64
-	next    int64 // offset after the last valid batch; base before the first batch
+	next    int64 // offset after the last valid batch; the lowest valid offset before the first
 	firstTs int64 // largest timestamp of the first entry
 	maxTs   int64
+	gaps    bool     // there is a gap between two batches
+	damage  []Damage // found by scanDurable
 
 	window    *buffer.Buffer
 	windowPos int64 // position of the window in the file
@@ -32,24 +45,34 @@ type scanner struct {
 	end       int64
 }
 
-// scanRange scans [pos, end) and sets the fields of sc. It returns nil if everything is valid.
-// Otherwise it returns an error that wraps ErrCorrupt, or an error of the file.
-func (sc *scanner) scanRange(pos, end int64) error {
+// newScanner returns a scanner at the beginning of a file that has no offsets below base.
+func newScanner(file io.ReaderAt, base int64) *scanner {
+	return &scanner{
+		file: file, following: math.MaxInt64, denseFrom: math.MaxInt64,
+		idx: newIndexer(), next: base, firstTs: -1,
+		maxTs: noRecords,
+	}
+}
+
+// scanUpTo continues the scan up to the position end. It stops before the first invalid entry, with
+// an error that wraps ErrCorrupt. Other errors are errors of the file.
+func (sc *scanner) scanUpTo(end int64) error {
+	return sc.withWindow(end, func() error {
+		for sc.good < end {
+			if err := sc.scanEntry(); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// withWindow calls scan, which may read up to the position end.
+func (sc *scanner) withWindow(end int64, scan func() error) error {
 	sc.window = buffer.Get(scanWindow)
 	defer func() { sc.window.Release(); sc.window = nil }()
-	sc.good = pos
-	sc.end = end
-	sc.windowPos = pos
-	sc.windowLen = 0
-	sc.next = sc.base
-	sc.firstTs = -1
-	sc.maxTs = sc.idx.maxBefore
-	for sc.good < end {
-		if err := sc.scanEntry(); err != nil {
-			return err
-		}
-	}
-	return nil
+	sc.end, sc.windowPos, sc.windowLen = end, sc.good, 0
+	return scan()
 }
 
 // scanEntry processes the next entry. If the entry is invalid, sc does not change.
@@ -67,20 +90,22 @@ func (sc *scanner) scanEntry() error {
 			ErrCorrupt)
 	}
 	start, end := pos+int64(n), pos+int64(n)+int64(length)
-	idx := sc.idx
-	points := len(sc.points)
-	next := sc.next
+	idx, points, next, gaps := sc.idx, len(sc.points), sc.next, sc.gaps
 	for at := start; at < end; {
-		size, err := sc.scanBatch(at, end, pos, at == start)
+		b, err := sc.verifyBatch(at, end)
 		if err != nil {
-			sc.idx = idx
-			sc.points = sc.points[:points]
-			sc.next = next
+			sc.idx, sc.points, sc.next, sc.gaps = idx, sc.points[:points], next, gaps
 			return err
 		}
-		at += size
+		if at == start {
+			if pt, ok := sc.idx.addEntry(pos, end-pos, b.offset); ok {
+				sc.points = append(sc.points, pt)
+			}
+		}
+		sc.addBatch(at, b)
+		at += b.size
 	}
-	if sc.entries == 0 {
+	if pos == 0 {
 		sc.firstTs = sc.idx.maxBefore
 	}
 	sc.entries++
@@ -89,45 +114,76 @@ func (sc *scanner) scanEntry() error {
 	return nil
 }
 
-// scanBatch verifies the batch at the position at. entry is the position of its entry.
-func (sc *scanner) scanBatch(at, end, entry int64, first bool) (size int64, err error) {
+// addBatch adds a verified batch to the index.
+func (sc *scanner) addBatch(at int64, b batchInfo) {
+	if pt, ok := sc.idx.addBatch(at, b); ok {
+		sc.points = append(sc.points, pt)
+	}
+	if sc.onBatch != nil {
+		sc.onBatch(at, b.size)
+	}
+	sc.gaps = sc.gaps || b.offset > sc.next && at > maxPrefix
+	sc.next = b.next
+}
+
+// verifyBatch verifies the batch at the position at, which must end by the position end.
+func (sc *scanner) verifyBatch(at, end int64) (info batchInfo, err error) {
 	if end-at < record.HeaderSize {
-		return 0, fmt.Errorf("%d stray bytes at %d: %w", end-at, at, ErrCorrupt)
+		return info, fmt.Errorf("%d stray bytes at %d: %w", end-at, at, ErrCorrupt)
 	}
 	b, err := sc.readBytes(at, record.HeaderSize)
 	if err != nil {
-		return 0, err
+		return info, err
 	}
 	h := record.Batch(b)
 	if err := checkHeader(h, end-at, sc.next); err != nil {
-		return 0, fmt.Errorf("at %d: %w", at, err)
+		return info, fmt.Errorf("at %d: %w", at, err)
 	}
-	size = int64(h.Size())
-	info := newBatchInfo(h)
-	next := h.NextOffset()
+	info = newBatchInfo(h)
 	crc := h.CRC()
 	sum := crc32.Checksum(b[crcStart:], castagnoli)
-	for done := int64(record.HeaderSize); done < size; {
-		part, err := sc.readBytes(at+done, min(size-done, scanWindow))
+	for done := int64(record.HeaderSize); done < info.size; {
+		part, err := sc.readBytes(at+done, min(info.size-done, scanWindow))
 		if err != nil {
-			return 0, err
+			return info, err
 		}
 		sum = crc32.Update(sum, castagnoli, part)
 		done += int64(len(part))
 	}
 	if sum != crc {
-		return 0, fmt.Errorf("batch at %d has CRC %08x, not %08x: %w", at, sum, crc, ErrCorrupt)
+		return info, fmt.Errorf("batch at %d has CRC %08x, not %08x: %w", at, sum, crc, ErrCorrupt)
 	}
-	if first {
-		if pt, ok := sc.idx.addEntry(entry, end-entry, info.offset); ok {
-			sc.points = append(sc.points, pt)
+	if info.offset > sc.next {
+		return info, sc.verifyGap(at, info)
+	}
+	return info, nil
+}
+
+// verifyGap verifies the base offset of a batch after a gap, which the CRC does not cover. The base
+// offset is wrong if the batch overlaps the following one, but would fit before it.
+func (sc *scanner) verifyGap(at int64, b batchInfo) error {
+	following := sc.following
+	end := at + b.size
+	if sc.nextFile.entries == sc.entries+1 && end == sc.end {
+		following = min(following, sc.nextFile.offset)
+	}
+	if end < sc.end {
+		rest, err := sc.readBytes(end, min(maxPrefix+record.HeaderSize, sc.end-end))
+		if err != nil {
+			return err
+		}
+		if h := entryHeader(rest); h != nil {
+			following = h.BaseOffset()
+		} else if len(rest) >= record.HeaderSize && isPlausible(rest, sc.end-end) {
+			following = record.Batch(rest).BaseOffset()
 		}
 	}
-	if pt, ok := sc.idx.addBatch(at, info); ok {
-		sc.points = append(sc.points, pt)
+	dense := at >= sc.denseFrom && (at > maxPrefix || sc.baseKnown)
+	if dense || following < b.next && following-sc.next >= b.next-b.offset {
+		return fmt.Errorf("batch at %d has base offset %d, not %d: %w", at, b.offset, sc.next,
+			ErrCorrupt)
 	}
-	sc.next = next
-	return size, nil
+	return nil
 }
 
 // readBytes returns n bytes at pos, which are valid until the next call. n is at most the size of

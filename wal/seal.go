@@ -68,8 +68,7 @@ func (f *flusher) moveCheckpoint(generation int64, pos position) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	old := f.saved.pos
-	if generation != f.generation.Load() || pos.segment < old.segment ||
-		pos.segment == old.segment && pos.bytes <= old.bytes {
+	if generation != f.generation.Load() || !old.isBefore(pos) {
 		return nil
 	}
 	f.saved.pos = pos
@@ -80,7 +79,7 @@ func (f *flusher) moveCheckpoint(generation int64, pos position) error {
 	return nil
 }
 
-// checkpointState returns the state for the checkpoint: the last saved position, and the current
+// checkpointState returns the state for the checkpoint: the last durable position, and the current
 // hints and log start.
 func (f *flusher) checkpointState() state {
 	f.mu.Lock()
@@ -90,9 +89,18 @@ func (f *flusher) checkpointState() state {
 
 func (f *flusher) stateLocked() state {
 	l := f.log
+	if f.saved.pos.isBefore(f.synced) {
+		f.saved.pos = f.synced
+	}
 	st := f.saved
+	segs := l.view.Load().segs // before the start, which retention raises first
 	st.start = l.start.Load()
-	st.hints = l.hints.clone()
+	first := segs[findSegment(segs, st.start)].index
+	if segs[0].findings().firstDamage(st.start, segs[0].base) != nil {
+		first-- // files are missing before it
+	}
+	st.hints = withHint(l.hints.clone(), firstHint, int64(first))
+	st.serial = l.dir.journal.serials.Add(1)
 	st.size = l.size.Load()
 	st.source = f
 	st.generation = f.generation.Load()
@@ -147,7 +155,8 @@ func (f *flusher) lowerCheckpoint(pos position) error {
 	f.generation.Add(1)
 	f.dirtyFrom(pos.next)
 	old := f.saved.pos
-	above := old.segment > pos.segment || old.segment == pos.segment && old.bytes > pos.bytes
+	above := pos.isBefore(old)
+	f.synced = position{}
 	var st state
 	if above {
 		f.saved.pos = pos
@@ -167,6 +176,30 @@ func (f *flusher) lowerCheckpoint(pos position) error {
 		f.mu.Unlock()
 	}
 	return err
+}
+
+// saveState durably writes the current state to the checkpoint.
+func (f *flusher) saveState() error {
+	j := f.log.dir.journal
+	if err := j.writeStates(map[string]state{f.log.name: f.checkpointState()}); err != nil {
+		return err
+	}
+	return j.sync()
+}
+
+// endDense durably records that the log may have gaps, before it gets the first. The caller holds
+// the log's mutex.
+func (f *flusher) endDense() error {
+	l := f.log
+	if !l.dense {
+		return nil
+	}
+	l.hints.set(denseHint, 0)
+	if err := f.saveState(); err != nil {
+		return err
+	}
+	l.dense = false
+	return nil
 }
 
 // storeCleanEnd stores the end of a compaction, unless the log was truncated since generation.

@@ -50,10 +50,11 @@ type segment struct {
 	// nil until the first append, so that a partition without records needs less memory
 	recent atomic.Pointer[recentPositions]
 
-	pts atomic.Pointer[points] // nil if they must be loaded from the sidecar
+	pts   atomic.Pointer[points]   // nil if they must be loaded from the sidecar
+	found atomic.Pointer[findings] // nil if neither gaps nor damage are known
 	// hot is set when the points or the file descriptor are used, and cleared by clockCache.
 	hot  atomic.Bool
-	load sync.Mutex // held while the points are loaded
+	load sync.Mutex // held while the points are loaded or rebuilt
 
 	fdMu sync.Mutex
 	fd   *readFile // nil if closed
@@ -82,7 +83,7 @@ func (s *segment) entryCount() uint64 { return s.after - s.index - uint64(s.pad)
 
 func segmentName(index uint64) string { return fmt.Sprintf("%020d", index) }
 
-func (s *segment) path() string { return s.log.walPath() + "/" + segmentName(s.index) }
+func (s *segment) path() string { return s.log.segmentPath(s.index) }
 
 // jitter returns a value from 0 up to most. It depends only on the log's name and the segment, so
 // it is the same after a restart.
@@ -106,12 +107,15 @@ func (s *segment) publishEntry(pos, size int64, recs []byte) {
 		s.pts.Store(s.pts.Load().withPoint(pt))
 	}
 	at := pos + size - int64(len(recs))
-	next := int64(0)
+	next := s.next.Load()
 	for rest := recs; len(rest) > 0; {
 		h := record.Batch(rest)
 		n := int64(h.Size())
 		if pt, ok := s.idx.addBatch(at, newBatchInfo(h)); ok {
 			s.pts.Store(s.pts.Load().withPoint(pt))
+		}
+		if h.BaseOffset() > next && at > maxPrefix {
+			s.allowGaps()
 		}
 		at += n
 		next = h.NextOffset()

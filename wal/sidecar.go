@@ -4,8 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"os"
+	"slices"
 )
 
 // A sidecar describes a sealed segment, so that a start reads 72 bytes instead of up to 64 MiB of
@@ -171,7 +171,8 @@ func (f *flusher) putSidecars(segs []*segment) error {
 	wrote := false
 	for _, s := range segs {
 		pts := s.pts.Load()
-		if s.hasSidecar.Load() || s.size.Load() == 0 || pts == nil || s.isGone() {
+		if s.hasSidecar.Load() || s.size.Load() == 0 || pts == nil || s.isGone() || s.isDamaged() ||
+			slices.ContainsFunc(pts.published(), point.isDamaged) {
 			continue
 		}
 		info := sidecarInfo{index: s.index,
@@ -206,6 +207,24 @@ func (f *flusher) putSidecars(segs []*segment) error {
 	return f.dropMarker(tail.index)
 }
 
+// dropSidecars durably removes the sidecars of segments that are about to be replaced or truncated.
+// A sidecar that came back after a crash would claim that other data is durable.
+func (f *files) dropSidecars(segs []*segment) error {
+	removed := false
+	for _, s := range segs {
+		s.hasSidecar.Store(false)
+		err := f.dir.fs.Remove(f.sidecarPath(s.index))
+		if err != nil && !notExist(err) {
+			return err
+		}
+		removed = removed || err == nil
+	}
+	if !removed {
+		return nil
+	}
+	return syncOrNil(f.dir.fs.SyncDir(f.path))
+}
+
 // loadPoints returns the index of the segment. It is read from the sidecar if necessary, and
 // rebuilt from the data if the sidecar is damaged.
 func (s *segment) loadPoints() ([]point, error) {
@@ -221,33 +240,25 @@ func (s *segment) loadPoints() ([]point, error) {
 	info, pts, ok := s.log.readSidecar(s.index)
 	s.oldSidecar.Store(ok && info.old)
 	outdated := s.isOutdated()
-	rebuilt := !ok || info.size != s.size.Load() || outdated
-	if rebuilt {
-		f, err := s.acquire()
-		if err != nil {
-			return nil, err
+	if ok && info.size == s.size.Load() && !outdated {
+		s.pts.Store(newPoints(pts))
+	} else {
+		var err error
+		if pts, err = s.rescan(); err != nil {
+			return nil, fmt.Errorf("rebuild index: %w", err)
 		}
-		defer f.release()
-		sc := scanner{file: f, base: s.base, idx: newIndexer()}
-		if err := sc.scanRange(0, s.size.Load()); err != nil && err != io.EOF {
-			return nil, fmt.Errorf("rebuild index of %s: %w", s.path(), err)
-		}
-		s.maxTs.Store(sc.maxTs)
 		s.oldSidecar.Store(false)
 		s.hasSidecar.Store(false)
 		if !outdated {
 			s.log.dir.log.Warn("index rebuilt", "file", s.path())
 		}
-		pts = sc.points
-	}
-	p := newPoints(pts)
-	s.pts.Store(p)
-	if rebuilt {
 		s.log.flush.sealLater() // it writes the new sidecar
 	}
 	s.hot.Store(true)
-	s.dir.indexes.add(s, int64(len(pts))*sidecarPoint)
-	return p.published(), nil
+	if !s.isDamaged() {
+		s.dir.indexes.add(s, int64(len(pts))*sidecarPoint)
+	}
+	return pts, nil
 }
 
 // isOutdated reports whether the segment's index is from an earlier version and still counts

@@ -356,6 +356,7 @@ func TestReaderIsOvertaken(t *testing.T) {
 // TestFirstFileIsLost checks that a new log never loses only its first file in a power failure. The
 // log would seem to begin at the second file.
 func TestFirstFileIsLost(t *testing.T) {
+	long(t)
 	t.Parallel()
 	rnd := rand.New(rand.NewPCG(newSeed(t), 11))
 	for n := 1; ; n++ {

@@ -19,9 +19,11 @@ type flusher struct {
 	busy bool
 
 	// The fields below are also guarded by mu.
-	saved     state // last state in the checkpoint
-	sealing   bool  // a goroutine is sealing, or will be
-	sealAgain bool  // there are new segments to seal
+	saved state // last state in the checkpoint
+	// synced is the position of the last Sync. The next Dir.Checkpoint saves it.
+	synced    position
+	sealing   bool // a goroutine is sealing, or will be
+	sealAgain bool // there are new segments to seal
 
 	// generation increases, under mu, with every truncation. Positions from an earlier generation
 	// are no longer valid.
@@ -59,7 +61,17 @@ func (f *flusher) syncUpTo(upTo int64) error {
 	f.busy = true
 	f.mu.Unlock()
 	defer f.allowSyncs()
-	return f.syncBelow(l.end.Load())
+	l.mu.Lock()
+	pos := f.endPosition()
+	l.mu.Unlock()
+	if err := f.syncBelow(pos.next); err != nil {
+		return err
+	}
+	f.mu.Lock()
+	f.synced = pos
+	f.mu.Unlock()
+	l.hintsDirty.Store(true)
+	return nil
 }
 
 func (l *Log) checkUsable() error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"math"
 	"os"
 	"slices"
 	"strconv"
@@ -27,7 +28,7 @@ const cutName = "truncate"
 // TruncateTo removes all records at and above offset. End() is then offset, or the base offset of
 // the batch that contains it. Start() never rises: if only a gap would remain, the log ends at its
 // start. The truncation is durable when TruncateTo returns, so removed records cannot reappear
-// between later ones.
+// between later ones. A log never ends in damage afterwards: that is removed too.
 func (l *Log) TruncateTo(offset int64) error {
 	if err := l.ensureLoaded(); err != nil {
 		return err
@@ -41,9 +42,14 @@ func (l *Log) TruncateTo(offset int64) error {
 	if offset >= l.end.Load() {
 		return nil
 	}
-	if err := l.truncateAt(offset); err != nil {
+	err := l.truncateAt(offset)
+	if suspect, ok := errors.AsType[*suspectError](err); ok && suspect.investigateLocked() == nil {
+		err = l.truncateAt(offset)
+	}
+	if err != nil {
 		return l.fail("truncate", err)
 	}
+	l.noteDamage()
 	return removeAboveEnd(l)
 }
 
@@ -64,6 +70,11 @@ func (l *Log) truncateAt(offset int64) error {
 	if err := l.repairFiles(); err != nil {
 		return err
 	}
+	for _, d := range slices.Backward(l.Damage()) {
+		if d.From < offset && offset <= d.To {
+			offset = d.From
+		}
+	}
 	segs := l.view.Load().segs
 	if offset <= segs[0].base {
 		return l.resetTo(offset)
@@ -82,6 +93,9 @@ func (l *Log) truncateAt(offset int64) error {
 		index:   s.index,
 		next:    s.base,
 	}); err != nil {
+		return err
+	}
+	if err := l.removeStartFile(c.end); err != nil {
 		return err
 	}
 	file, err := l.dir.fs.OpenFile(s.path(), os.O_WRONLY, 0) // before anything is changed
@@ -105,10 +119,7 @@ func (l *Log) truncateAt(offset int64) error {
 	lowered := l.start.Load() > c.end
 	c.publishSegments(l, segs)
 	if lowered {
-		err := l.dir.journal.writeStates(map[string]state{l.name: l.flush.checkpointState()})
-		if err == nil {
-			err = l.dir.journal.sync()
-		}
+		err := l.flush.saveState()
 		if err != nil {
 			return markLasting(err)
 		}
@@ -129,33 +140,32 @@ func findCut(segs []*segment, offset int64) (c cutPoint, err error) {
 	c.segIndex = findSegment(segs, offset)
 	s := segs[c.segIndex]
 	c.end = offset
-	pts, err := s.loadPoints()
+	found := s.findings()
+	cur, err := newCursor(s, s.size.Load(), found, offset, math.MaxInt64)
 	if err != nil {
 		return c, err
 	}
-	k := findOffset(pts, offset)
-	for k > 0 && pts[k].kind.isInner() {
-		k--
-	}
-	cur := cursor{size: s.size.Load()}
-	c.pos = cur.size
-	c.maxTs = s.maxTs.Load()
-	c.entries = uint32(s.entryCount())
-	c.points = pts
+	defer cur.close()
+	pts, k := cur.pts, cur.span
+	c.points, c.maxTs = pts, noRecords
 	if len(pts) == 0 {
 		return c, nil
 	}
-	if cur.file, err = s.acquire(); err != nil {
-		return c, err
+	for k > 0 && pts[k].kind.isInner() && !pts[k-1].isDamaged() {
+		k--
 	}
-	defer cur.close()
-	cur.moveTo(pts, k)
-	cur.entries = pts[k].entry
+	if pts[k].isDamaged() {
+		c.pos, c.entries, c.maxTs = pts[k].pos, pts[k].entry, pts[k].maxBefore
+		return c, nil
+	}
+	cur.span = k
+	cur.seq.gaps = found.gaps || len(found.damage) > 0 // missing files may follow
 	maxTs, before := pts[k].maxBefore, pts[k].maxBefore
 	for {
 		h, err := cur.nextHeader()
 		if err != nil || h == nil {
-			return c, err
+			c.pos, c.entries, c.maxTs = cur.size, cur.entries, maxTs
+			return c, s.readFailed(found, err)
 		}
 		at := cur.pos - int64(h.Size())
 		if at == cur.start {
@@ -167,10 +177,14 @@ func findCut(segs []*segment, offset int64) (c cutPoint, err error) {
 			}
 			continue
 		}
+		c.end = min(offset, h.BaseOffset())
+		if cur.start == 0 { // the batch follows damage, and its entry is unknown
+			c.pos, c.entries, c.maxTs = at, cur.entries, maxTs
+			return c, nil
+		}
 		c.pos = cur.entry
 		c.entries = cur.entries - 1
 		c.maxTs = before
-		c.end = min(offset, h.BaseOffset())
 		if at > cur.start {
 			c.kept = make([]byte, at-cur.start)
 			_, err = cur.file.ReadAt(c.kept, cur.start)
@@ -206,6 +220,7 @@ func (c cutPoint) publishSegments(l *Log, segs []*segment) {
 		s.idx.wasLarge = c.points[n-1].kind != smallPoint
 	}
 	s.pts.Store(newPoints(slices.Clone(c.points[:n])))
+	s.found.Store(c.findings(old, c.points[:n]))
 	s.maxTs.Store(c.maxTs)
 	s.next.Store(next)
 	s.size.Store(c.pos)
@@ -215,6 +230,21 @@ func (c cutPoint) publishSegments(l *Log, segs []*segment) {
 	l.end.Store(c.end)
 	l.size.Store(s.cum.Load() - segs[0].cum.Load() + c.pos)
 	l.view.Store(&view{segs: append(segs[:c.segIndex:c.segIndex], s)})
+}
+
+// findings returns what remains of the findings of s after the cut. pts is the remaining index.
+func (c cutPoint) findings(s *segment, pts []point) *findings {
+	old := s.findings()
+	damage := slices.DeleteFunc(slices.Clone(old.damage), func(d Damage) bool {
+		return d.From >= c.end
+	})
+	if i := slices.IndexFunc(pts, point.isDamaged); i >= 0 && len(damage) == 0 {
+		damage = []Damage{{
+			From: pts[i].offset, To: pts[i].offset, File: s.path(), Position: pts[i].pos,
+			Reason: "a truncation has removed a damaged part of the entry",
+		}}
+	}
+	return &findings{gaps: old.gaps, damage: damage}
 }
 
 // pendingCut is the content of the file "truncate": CRC-32C of the rest (4 bytes), segment (8),
@@ -260,26 +290,33 @@ func (f *files) readCut() (p pendingCut, err error) {
 	}, nil
 }
 
-// applyCut repeats step 3 of a truncation.
-func (r *recovery) applyCut(p pendingCut, fnd *foundFiles) error {
-	l := r.log
-	i, ok := slices.BinarySearch(fnd.files, p.segment)
+// applyCut reads the truncation that a crash has interrupted, and returns the files that remain.
+func (r *recovery) applyCut(files []uint64) (_ []uint64, err error) {
+	if r.cut, err = r.log.readCut(); err != nil {
+		return nil, err
+	}
+	i, ok := slices.BinarySearch(files, r.cut.segment)
 	if !ok {
+		r.cut.segment = 0
+		return files, nil
+	}
+	r.obsolete = append(r.obsolete, files[i+1:]...)
+	if r.pos.segment > r.cut.segment || r.pos.segment == r.cut.segment && r.pos.bytes > 0 {
+		r.pos, r.checkpoint.pos = position{}, position{}
+	}
+	return files[:i+1], nil
+}
+
+// truncateFile repeats the end of step 3 of a truncation, if p has a segment.
+func (p pendingCut) truncateFile(l *Log) error {
+	if p.segment == 0 {
 		return nil
 	}
-	if err := r.removeFiles(fnd.files[i+1:]); err != nil {
-		return err
-	}
-	fnd.files = fnd.files[:i+1]
-	if r.pos.segment >= p.segment {
-		r.pos = position{}
-	}
-	path := l.walPath() + "/" + segmentName(p.segment)
-	info, err := l.dir.fs.Stat(path)
+	info, err := l.dir.fs.Stat(l.segmentPath(p.segment))
 	if err != nil || info.Size() <= p.pos {
 		return err
 	}
-	return l.dir.fs.Truncate(path, p.pos)
+	return l.dir.fs.Truncate(l.segmentPath(p.segment), p.pos)
 }
 
 // finishCut performs step 4 of a truncation.
@@ -394,10 +431,7 @@ func (f *flusher) dropMarker(tail uint64) error {
 	if m == nil || m.index >= tail {
 		return nil
 	}
-	err := l.dir.journal.writeStates(map[string]state{l.name: f.checkpointState()})
-	if err == nil {
-		err = l.dir.journal.sync()
-	}
+	err := f.saveState()
 	if err != nil || !l.marker.CompareAndSwap(m, nil) {
 		return err
 	}
@@ -407,34 +441,27 @@ func (f *flusher) dropMarker(tail uint64) error {
 	return nil
 }
 
-// applyMarker applies the newest marker and removes the others.
-func (r *recovery) applyMarker(fnd *foundFiles) error {
-	l := r.log
-	if len(fnd.markers) == 0 {
-		return nil
+// applyMarker applies the newest marker, and returns the files that remain.
+func (r *recovery) applyMarker(files []uint64) []uint64 {
+	stale := r.found.markers
+	if len(stale) == 0 {
+		return files
 	}
-	m := fnd.markers[len(fnd.markers)-1]
-	stale := fnd.markers[:len(fnd.markers)-1]
-	i, ok := slices.BinarySearch(fnd.files, m.index)
-	if !ok && i < len(fnd.files) {
-		stale = fnd.markers // the marker's file was deleted long ago
-	} else {
-		if err := r.removeFiles(fnd.files[:i]); err != nil {
-			return err
-		}
-		fnd.files = fnd.files[i:]
+	m := stale[len(stale)-1]
+	// If later files exist without the marker's own, that was deleted long ago.
+	if i, ok := slices.BinarySearch(files, m.index); ok || i == len(files) {
+		stale = stale[:len(stale)-1]
+		r.obsolete, files = slices.Clone(files[:i]), files[i:]
 		r.index, r.next = m.index, m.base
-		if r.pos.segment < m.index {
-			r.pos, r.checkpoint.start = position{}, 0 // the checkpoint is from before the reset
+		if r.pos.segment < m.index { // the checkpoint is from before the reset
+			r.pos, r.checkpoint.pos, r.checkpoint.start = position{}, position{}, 0
 		}
-		l.marker.Store(&m)
+		r.log.marker.Store(&m)
 	}
 	for _, m := range stale {
-		if err := l.dir.fs.Remove(l.markerPath(m)); err != nil {
-			return err
-		}
+		r.found.leftover = append(r.found.leftover, r.log.markerPath(m))
 	}
-	return nil
+	return files
 }
 
 // Reset removes all records and continues with an empty log at start. The change is durable when
@@ -469,6 +496,9 @@ func (l *Log) resetTo(start int64) error {
 		l.closeHandle()
 		l.dir.writers.remove(l)
 	}
+	if err := l.removeStartFile(start); err != nil {
+		return err
+	}
 	// Use an index that no file has had, so that the checkpoint's state is recognized as older.
 	m := baseMarker{l.next + 1, start}
 	err := l.createFile(m.index)
@@ -495,7 +525,7 @@ func (l *Log) resetTo(start int64) error {
 	f.mu.Lock()
 	f.generation.Add(1)
 	f.dirtyFrom(start)
-	f.saved.pos = m.position()
+	f.saved.pos, f.synced = m.position(), position{}
 	st := l.flush.stateLocked()
 	f.mu.Unlock()
 	if err := l.dir.journal.writeStates(map[string]state{l.name: st}); err != nil {

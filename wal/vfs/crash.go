@@ -283,7 +283,10 @@ func (g *image) copyFile(from, to string) error {
 		return err
 	}
 	if safe := int(min(g.t.sizes[inode(info)], int64(len(data)))); safe < len(data) {
-		at := safe + g.rnd.IntN(len(data)-safe+1)
+		at := safe // the boundary is where recovery is most often wrong
+		if g.rnd.IntN(2) == 0 {
+			at += g.rnd.IntN(len(data) - safe + 1)
+		}
 		switch g.rnd.IntN(4) {
 		case 0: // everything was written
 		case 1:
