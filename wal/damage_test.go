@@ -162,10 +162,10 @@ func (x *sample) checkDurable(t *testing.T, path string, maxBytes int) {
 	}
 }
 
-// segmentStates are the ways in which a file can fail as a whole. x has the positions of batches.
+// segmentStates are the ways in which a file can fail as a whole. A short one ends between entries.
 var segmentStates = map[string]func(x *sample, b []byte) []byte{
 	"whole":    func(_ *sample, b []byte) []byte { return b },
-	"short":    func(x *sample, b []byte) []byte { return b[:x.batches[4].pos-2] }, // between entries
+	"short":    func(x *sample, b []byte) []byte { return b[:x.batches[4].pos-2] },
 	"torn":     func(x *sample, b []byte) []byte { return b[:x.batches[6].pos+100] },
 	"empty":    func(*sample, []byte) []byte { return nil },
 	"zeroed":   func(_ *sample, b []byte) []byte { clear(b); return b },
