@@ -370,6 +370,7 @@ var mayImport = map[string]rule{
 	"internal/fetchwake/fetchwaketest": {[]string{"internal/testwait"}, "it reproduces that bug for tests"},
 	"internal/testenv":                 {nil, "it hides the environment of the machine from tests"},
 	"internal/testheap":                {nil, "it measures memory for tests"},
+	"internal/testdamage":              {nil, "it corrupts the files of tests"},
 	"internal/testwait":                {nil, "it gives the waits of tests a deadline"},
 	"internal/testport":                {nil, "it finds ports for tests"},
 	"internal/weburl":                  {nil, "it parses addresses, and does not depend on what they serve"},

@@ -1,0 +1,2 @@
+// Package testdamage corrupts record batches in the files of a test, as a faulty disk would.
+package testdamage
