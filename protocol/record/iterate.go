@@ -239,6 +239,33 @@ func Check(recs []byte) (Set, error) {
 	return s, nil
 }
 
+// CheckPrefix is like Check, but accepts the intact batches before an invalid one, and returns
+// them. It fails only if there are none, so the caller gets the error when it reads on.
+func CheckPrefix(recs []byte) (intact []byte, s Set, err error) {
+	if s, err = Check(recs); err == nil {
+		return recs, s, nil
+	}
+	var last, end int // where the last intact batch begins and ends
+	var next int64
+	for {
+		b, _, invalid := Next(recs[end:])
+		if invalid != nil || !b.CheckCRC() {
+			break
+		}
+		if b.BaseOffset() < next { // no CRC covers base offsets, so either batch may be damaged
+			end = last
+			break
+		}
+		last, end = end, end+len(b)
+		next = b.NextOffset()
+	}
+	if end == 0 {
+		return nil, s, err
+	}
+	s, err = Check(recs[:end])
+	return recs[:end], s, err
+}
+
 // addBatch adds a batch to the set.
 func (s *Set) addBatch(b Batch) {
 	if s.Base < 0 {
