@@ -49,6 +49,8 @@ func ExplainSource(code Code) string {
 		return "the topic does not follow another cluster"
 	case FencedLeaderEpoch:
 		return "the source has higher leader epochs than this cluster"
+	case CorruptMessage:
+		return "the next records are corrupt at the source"
 	case LeaderNotAvailable:
 		return "the partition has no leader at the source"
 	}

@@ -229,14 +229,15 @@ func (r *reader) handle(p *source.Fetched) {
 	}
 }
 
-// skipBefore returns the batches that end after offset.
+// skipBefore returns the batches that end after offset. It never skips a corrupt batch, whose
+// offsets cannot be trusted.
 func skipBefore(records []byte, offset int64) []byte {
-	for len(records) >= record.HeaderSize {
-		b := record.Batch(records)
-		if b.NextOffset() > offset || b.Size() > len(records) {
+	for len(records) > 0 {
+		b, rest, err := record.Next(records)
+		if err != nil || b.NextOffset() > offset || !b.CheckCRC() {
 			break
 		}
-		records = records[b.Size():]
+		records = rest
 	}
 	return records
 }

@@ -13,6 +13,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/config"
+	"weir/internal/testdamage"
 	"weir/internal/testwait"
 	"weir/protocol"
 )
@@ -188,4 +189,23 @@ func TestSourceLosesRecords(t *testing.T) {
 		t.Errorf("the topic has %v, want the records from before", got)
 	}
 	awaitState(t, here, "orders", protocol.OffsetOutOfRange)
+}
+
+// A topic follows up to a corrupt batch of the source, and then reports it.
+func TestSourceIsDamaged(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	old := brokertest.Start(t, brokertest.Set("log.dirs", dir))
+	there := client(t, []string{old.Addr()}, kgo.AllowAutoTopicCreation())
+	for _, value := range []string{"before", "damaged", "after"} {
+		if err := there.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte(value)}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	testdamage.Value(t, dir, "damaged")
+	moved := brokertest.Start(t, brokertest.Set(config.Follow, old.Addr()))
+	awaitState(t, client(t, []string{moved.Addr()}), "orders", protocol.CorruptMessage)
+	if got := readAll(t, []string{moved.Addr()}, "orders", 0, 1); got[0] != "before" {
+		t.Errorf("the topic has %v, want the record before the damage", got)
+	}
 }

@@ -190,16 +190,24 @@ func (f *fetcher) handleFenced(p *followedPartition) {
 	f.stopPartition(p, fetchNone)
 }
 
+const corruptFetchMessage = "fetched records are corrupt, so the replica cannot continue. " +
+	"Make a healthy replica the leader, or stop the leader and run weir check"
+
 // handleRecords appends the fetched records, or truncates the log where it diverges from the
 // leader's.
 func (f *fetcher) handleRecords(p *followedPartition, a *protocol.FetchedPartition) {
-	set, err := record.Check(a.Records)
+	intact, set, err := record.CheckPrefix(a.Records)
 	if err != nil {
-		f.m.log.Error("fetched records are invalid", "partition", p.id.String(),
-			"leader", f.key.leader, "error", err)
+		if !p.isAtDamage {
+			f.m.log.Error(corruptFetchMessage, "partition", p.id.String(),
+				"leader", f.key.leader, "offset", p.offset, "error", err)
+		}
+		p.isAtDamage = true
 		f.pauseAfterError(p, protocol.CorruptMessage)
 		return
 	}
+	a.Records = intact
+	p.isAtDamage = p.isAtDamage && len(intact) == 0
 	var r *replica
 	var refusal protocol.Code
 	limited := false

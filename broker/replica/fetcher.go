@@ -62,6 +62,7 @@ type followedPartition struct {
 	state       fetchState
 	inSession   bool
 	isToInclude bool // the partition is in fetcher.toInclude
+	isAtDamage  bool // the next batch is corrupt, which was logged
 	failures    int
 	retryMs     int64
 }

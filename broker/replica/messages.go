@@ -44,6 +44,9 @@ func conversionCode(err error) protocol.Code {
 	if errors.Is(err, messageset.ErrZstd) {
 		return protocol.UnsupportedCompressionType
 	}
+	if errors.Is(err, protocol.ErrMalformed) {
+		return protocol.CorruptMessage
+	}
 	return protocol.UnknownServerError
 }
 
@@ -64,6 +67,9 @@ func convertBatches(d *record.Data, q *partition.ReadRequest) (set []byte, end i
 		readBuffers.Put(buffer)
 	}()
 	data, err := ReadAll(d, buffer)
+	if err == nil { // the messages get new CRCs, so the client could not detect damage
+		data, _, err = record.CheckPrefix(data)
+	}
 	if err != nil {
 		return nil, 0, err
 	}

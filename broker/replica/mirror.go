@@ -23,15 +23,15 @@ func (x *mirroring) MirrorPosition(id partition.ID) (partition.MirrorPosition, p
 	return at, firstCode(code, refusal)
 }
 
-// AppendMirrored appends records of the other cluster to a partition that this broker leads.
+// AppendMirrored appends records of the other cluster to a partition that this broker leads. It
+// stops before a corrupt batch, and returns CORRUPT_MESSAGE if that is the first one.
 func (x *mirroring) AppendMirrored(id partition.ID, f *partition.Mirrored) protocol.Code {
-	set, err := record.Check(f.Records)
-	if err != nil {
-		x.m.log.Error("records of the followed cluster are invalid", "partition", id.String(),
-			"error", err)
-		return protocol.CorruptMessage
-	}
+	intact, set, invalid := record.CheckPrefix(f.Records)
+	f.Records = intact
 	return x.change(id, func(r *replica, effects *partition.Effects) (protocol.Code, error) {
+		if invalid != nil {
+			return protocol.None, invalid
+		}
 		code, err := partition.Mirror{Partition: r.p}.AppendBatches(x.m.nowMs(), f, set, effects)
 		if code == protocol.None && err == nil {
 			r.topic.meter[metrics.ReplicationBytesIn].Add(int64(len(f.Records)))

@@ -2,6 +2,8 @@ package replica
 
 import (
 	"errors"
+	"fmt"
+	"time"
 
 	"weir/broker/metrics"
 	"weir/broker/partition"
@@ -82,7 +84,7 @@ func (m *Manager) read(id partition.ID, q *partition.ReadRequest, res *partition
 	switch {
 	case err != nil:
 	case res.Records.Size == 0 && q.AtLeastOne && q.ReplicaID < 0 && plan.Limit <= log.End():
-		err = readEmpty(log, plan.Limit, res) // the log was not truncated in the meantime
+		err = readEmpty(log, &plan, res) // the log was not truncated in the meantime
 	case committed && res.Records.Size > 0:
 		err = readAborted(log, &plan, skipped, res)
 	}
@@ -91,7 +93,7 @@ func (m *Manager) read(id partition.ID, q *partition.ReadRequest, res *partition
 		return m.read(id, q, res)
 	}
 	if err != nil {
-		r.readFailed(err, res)
+		refuseRead(r.logAndConvert("read failed", err, "offset", plan.From), res)
 	}
 	return t
 }
@@ -141,17 +143,33 @@ func readAborted(log Log, plan *partition.ReadPlan, skipped int, res *partition.
 // readEmpty answers a client that has read the last record below limit, although the log continues
 // with batches that compaction has emptied. The Java client, and programs that read up to an end
 // offset, take their position from the last batch. So they get a batch without records that ends at
-// limit.
-func readEmpty(log Log, limit int64, res *partition.ReadResult) error {
+// limit. Clients never return to the offsets that it skips, so readEmpty first verifies that they
+// have no records.
+func readEmpty(log Log, plan *partition.ReadPlan, res *partition.ReadResult) error {
+	limit := plan.Limit
 	b := record.Builder{BaseOffset: limit - 1, LeaderEpoch: -1}
-	err := log.Scan(max(limit-1, log.Start()), func(h record.Batch) bool {
-		if h.BaseOffset() < limit {
+	recordsEnd := int64(-1) // of the first batch with records
+	err := log.Scan(plan.From, func(h record.Batch) bool {
+		if h.BaseOffset() >= limit {
+			return false
+		}
+		if h.NextOffset() >= limit {
 			b.LeaderEpoch = h.LeaderEpoch()
 		}
-		return false
+		if h.Count() != 0 {
+			recordsEnd = h.NextOffset()
+		}
+		return recordsEnd < 0 && h.NextOffset() < limit
 	})
-	if err != nil {
+	damage, isDamage := errors.AsType[*wal.Damage](err)
+	switch {
+	case err != nil && (!isDamage || damage.From < limit):
 		return err
+	case recordsEnd > limit:
+		return nil // the limit is within the batch, so the client has to wait
+	case recordsEnd >= 0:
+		return fmt.Errorf("nothing could be read at offset %d, although the log has records below %d",
+			plan.From, recordsEnd)
 	}
 	batch := b.Bytes()
 	res.Records.Pieces = append(res.Records.Pieces[:0], record.Piece{Bytes: batch, N: len(batch)})
@@ -175,11 +193,6 @@ func (r *replica) wasRelocated(from Log) bool {
 	return r.p != nil && r.log != from
 }
 
-// readFailed sets the error code for a failed read.
-func (r *replica) readFailed(err error, res *partition.ReadResult) {
-	refuseRead(r.logAndConvert("read failed", err), res)
-}
-
 func refuseRead(code protocol.Code, res *partition.ReadResult) {
 	res.Records.Release()
 	*res = emptyResult(code, res.Records)
@@ -201,21 +214,30 @@ func emptyResult(code protocol.Code, recs record.Data) partition.ReadResult {
 	}
 }
 
-// logAndConvert logs an error of the log, unless it is an expected one, and returns the error code
-// for the client.
-func (r *replica) logAndConvert(what string, err error) protocol.Code {
+// logAndConvert returns the client's error code for an error of the log. It logs unexpected errors,
+// except for damage, which the log has reported. Clients retry, so it logs only the first of a
+// series.
+func (r *replica) logAndConvert(what string, err error, attrs ...any) protocol.Code {
 	switch {
 	case errors.Is(err, wal.ErrOffsetOutOfRange): // removed by retention or truncation
 		return protocol.OffsetOutOfRange
 	case errors.Is(err, wal.ErrClosed): // the log was removed in the meantime
 		return protocol.NotLeaderOrFollower
-	case errors.Is(err, wal.ErrCorrupt), errors.Is(err, protocol.ErrMalformed):
-		r.logError(what, err)
+	}
+	if _, isLogged := errors.AsType[*wal.Damage](err); !isLogged {
+		now := r.m.steadyMs()
+		if r.quietUntilMs.Swap(now+errorSeriesGap.Milliseconds()) <= now {
+			r.logError(what, err, attrs...)
+		}
+	}
+	if errors.Is(err, wal.ErrCorrupt) || errors.Is(err, protocol.ErrMalformed) {
 		return protocol.CorruptMessage
 	}
-	r.logError(what, err)
 	return protocol.KafkaStorageError
 }
+
+// errorSeriesGap is the time without errors after which a partition's next error is logged again.
+const errorSeriesGap = time.Minute
 
 // Available estimates the number of bytes from offset to the end of what the isolation level may
 // read. It returns -1 if Read would return an error: for example if this broker no longer leads the
@@ -412,6 +434,9 @@ func findInBatch(log Log, offset, ms, from int64) (partition.OffsetResult, error
 		return partition.NoRecord, err
 	}
 	b, _, err := record.Next(recs)
+	if err == nil {
+		_, err = record.Check(b)
+	}
 	if err != nil {
 		return partition.NoRecord, err
 	}

@@ -26,6 +26,8 @@ type replica struct {
 	id   partition.ID
 	name string // name of the log in the log directory
 
+	quietUntilMs atomic.Int64 // logAndConvert logs no error before this time
+
 	mu        sync.Mutex
 	p         *partition.Partition // nil if not loaded
 	log       Log
