@@ -21,6 +21,7 @@ type bed struct {
 	t       testing.TB
 	bucket  *memBucket
 	cluster string
+	path    string // of dir
 	dir     *wal.Dir
 	log     *wal.Log
 	cfg     config.Topic
@@ -35,7 +36,8 @@ type bed struct {
 }
 
 func newBed(t testing.TB, settings map[string]string) *bed {
-	dir, err := wal.OpenDir(t.TempDir(), wal.Options{})
+	path := t.TempDir()
+	dir, err := wal.OpenDir(path, wal.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -48,6 +50,7 @@ func newBed(t testing.TB, settings map[string]string) *bed {
 		t:       t,
 		bucket:  newMemBucket(),
 		cluster: "cluster",
+		path:    path,
 		dir:     dir,
 		log:     log,
 		leads:   true,

@@ -10,6 +10,7 @@ import (
 	"weir/broker/partition"
 	"weir/broker/replica"
 	"weir/broker/tier/object"
+	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal"
 )
@@ -115,6 +116,9 @@ func (s *Store) dueSegments(c *replica.Copyable, segments []wal.Segment) []wal.S
 
 // copySegment uploads the records from an offset to the end of a segment. done is false if there
 // are none: the next object then begins at from.
+//
+// Local retention deletes the records of an object on all replicas, so a damaged range must fail
+// the upload. The log verifies that no offsets are missing, and the builder verifies the CRCs.
 func (s *Store) copySegment(
 	p *part, c *replica.Copyable, history *partition.PastState, from, end int64,
 ) (done bool, err error) {
@@ -122,14 +126,18 @@ func (s *Store) copySegment(
 	reader := logReader{log: c.Log, from: from, end: end}
 	for {
 		recs, err := reader.next()
+		if err == nil {
+			err = builder.AddBatches(recs)
+		}
+		if errors.Is(err, wal.ErrCorrupt) || errors.Is(err, protocol.ErrMalformed) {
+			return false, fmt.Errorf("the log is damaged, so all replicas keep the offsets from %d on "+
+				"locally; make a healthy replica the leader: %w", from, err)
+		}
 		if err != nil {
 			return false, err
 		}
 		if len(recs) == 0 {
 			break
-		}
-		if err := builder.AddBatches(recs); err != nil {
-			return false, fmt.Errorf("the log is damaged, and is not copied: %w", err)
 		}
 		for rest := recs; len(rest) > 0; rest = rest[record.Batch(rest).Size():] {
 			history.AddBatch(record.Batch(rest))
@@ -206,7 +214,7 @@ func (r *logReader) next() ([]byte, error) {
 	if err := r.log.Read(&data, r.from, r.end, readStep, true); err != nil {
 		return nil, err
 	}
-	if data.Size == 0 {
+	if data.Size == 0 { // a gap that compaction has left; damage is an error
 		r.from = r.end
 		return nil, nil
 	}

@@ -57,28 +57,44 @@ func (p *part) readBatches(ctx context.Context, q *older.Range, r *older.Batches
 	if q.From < view.start || q.From > view.end {
 		return older.ErrOffsetOutOfRange
 	}
-	at := object.Find(view.objects, q.From)
-	if from, to, isMissing := view.gapAt(at); isMissing && q.From < to && q.From >= from {
-		return p.missing(from, to)
+	// An object can end with offsets that have no records. An empty result would make the consumer
+	// skip all objects up to the limit, so the read continues in the next one.
+	for from := q.From; from < q.Limit; {
+		at := object.Find(view.objects, from)
+		if first, end, isMissing := view.gapAt(at); isMissing && from < end && from >= first {
+			return p.missing(first, end)
+		}
+		if at == len(view.objects) {
+			break
+		}
+		rest := *q
+		rest.From = from
+		if isDone, err := p.readObject(ctx, view, at, &rest, r); isDone || err != nil {
+			return err
+		}
+		from = view.objects[at].End
 	}
-	if at == len(view.objects) {
-		return nil
-	}
+	return nil
+}
+
+// readObject reads batches of one object. isDone is false if it has none at or above q.From.
+func (p *part) readObject(
+	ctx context.Context, view *view, at int, q *older.Range, r *older.Batches,
+) (isDone bool, err error) {
 	o := view.objects[at]
 	index, err := p.s.readIndex(ctx, p, o)
 	if err != nil {
-		return err
+		return false, err
 	}
 	var out collector
-	for block := index.BlockOf(q.From); block < len(index.Points); {
+	for block := index.BlockOf(q.From); block < len(index.Points) && !isDone; {
 		chunk, err := p.s.readChunk(ctx, p, o, index, block, out.size == 0)
 		if err != nil {
-			return err
+			return false, err
 		}
-		if chunk == nil || !out.addBatches(chunk.data, q) {
-			break
+		if isDone = chunk == nil || !out.addBatches(chunk.data, q); !isDone {
+			block = chunk.next
 		}
-		block = chunk.next
 	}
 	p.s.readAhead(p, view, at, index, out.last)
 	out.moveTo(&r.Records)
@@ -90,7 +106,7 @@ func (p *part) readBatches(ctx context.Context, q *older.Range, r *older.Batches
 			}
 		}
 	}
-	return nil
+	return isDone || out.size > 0, nil
 }
 
 // collector collects the batches of a response.
@@ -126,7 +142,7 @@ func (c *collector) addBatches(data []byte, q *older.Range) bool {
 		c.parts = append(c.parts, data[begin:end])
 		c.size += end - begin
 	}
-	return more && c.size < q.MaxBytes
+	return more && (c.size == 0 || c.size < q.MaxBytes)
 }
 
 // moveTo copies the batches into a buffer of their own, so that a slow client does not keep chunks
