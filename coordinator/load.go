@@ -2,7 +2,9 @@ package coordinator
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"runtime/debug"
 	"time"
 )
@@ -11,6 +13,7 @@ import (
 const (
 	firstPause   = 50 * time.Millisecond
 	longestPause = 5 * time.Second
+	damagedPause = time.Minute // damage rarely goes away, and each attempt reads the log up to it
 )
 
 // load is one attempt to build a machine from the log.
@@ -31,6 +34,9 @@ func (s *shard[M]) startLoad() {
 // retryLoad loads the shard after a pause, which grows with each failure.
 func (s *shard[M]) retryLoad() {
 	pause := min(firstPause<<min(s.tries, 10), longestPause)
+	if s.isDamaged() {
+		pause = damagedPause
+	}
 	s.tries++
 	gen := s.generation
 	s.runtime.cfg.AfterFunc(pause, func() {
@@ -107,11 +113,10 @@ func (l load[M]) run() {
 func (s *shard[M]) finishLoad(m M, end int64, err error) {
 	s.cancel = nil
 	if err != nil {
-		s.runtime.log.Warn("cannot load the coordinator, will retry", "partition", s.partition,
-			"epoch", s.epoch, "error", err.Error())
-		s.retryLoad()
+		s.failLoad(err)
 		return
 	}
+	s.loadErr = nil
 	s.runtime.log.Debug("loaded the coordinator", "partition", s.partition, "epoch", s.epoch, "end",
 		end)
 	s.machine, s.state = m, active
@@ -130,9 +135,29 @@ func (s *shard[M]) finishLoad(m M, end int64, err error) {
 	}
 }
 
-// closeWhenLoaded closes ready when the shard is not loading.
+// failLoad logs the error of a load, unless the last load had the same, and tries again later.
+func (s *shard[M]) failLoad(err error) {
+	isNew := s.loadErr == nil || s.loadErr.Error() != err.Error()
+	s.loadErr = err
+	level, message := slog.LevelWarn, "cannot load the coordinator, will retry"
+	if s.isDamaged() {
+		level, message = slog.LevelError, "cannot load the coordinator, because its state would be "+
+			"stale. Make a healthy replica the leader, or stop the broker and run weir check"
+		s.notifyWaiters()
+	}
+	if isNew {
+		s.runtime.log.Log(context.Background(), level, message, "partition", s.partition,
+			"epoch", s.epoch, "error", err.Error())
+	}
+	s.retryLoad()
+}
+
+// isDamaged reports whether the last load has found damage. Requests then fail without waiting.
+func (s *shard[M]) isDamaged() bool { return errors.Is(s.loadErr, ErrDamaged) }
+
+// closeWhenLoaded closes ready when the shard is not loading, or its log is damaged.
 func (s *shard[M]) closeWhenLoaded(ready chan struct{}) {
-	if s.state != loading {
+	if s.state != loading || s.isDamaged() {
 		close(ready)
 		return
 	}

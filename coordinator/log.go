@@ -40,7 +40,7 @@ type Log interface {
 	MaxBatchBytes(partition int32) int
 	// Load passes all records of the partition to a machine in order, also those that are not
 	// committed, and returns the offset after the last one. It fails if this broker does not lead
-	// the partition in that epoch.
+	// the partition in that epoch. If records are corrupt or missing, the error wraps ErrDamaged.
 	Load(ctx context.Context, partition, epoch int32, into Replayer) (end int64, err error)
 }
 
@@ -48,6 +48,6 @@ type Log interface {
 type Replayer interface {
 	Record(at Position, r Record)
 	Marker(at Position, commit bool)
-	// Skipped reports data that cannot be read as records.
+	// Skipped reports an intact batch that cannot be decoded.
 	Skipped(offset int64, err error)
 }

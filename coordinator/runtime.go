@@ -15,6 +15,7 @@ var (
 	ErrNotCoordinator = errors.New("this is not the coordinator")
 	ErrTimeout        = errors.New("the write was not committed in time")
 	ErrTooLarge       = errors.New("the records of one operation do not fit into a batch")
+	ErrDamaged        = errors.New("the coordinator's log is damaged")
 	ErrFailed         = errors.New("the state machine failed")
 )
 

@@ -59,8 +59,9 @@ type shard[M Machine] struct {
 
 	writes pendingWrites
 
-	generation int // number of the machine; callbacks for an earlier one are ignored
-	tries      int // failed loads in a row
+	generation int   // number of the machine; callbacks for an earlier one are ignored
+	tries      int   // failed loads in a row
+	loadErr    error // of the last load, if it has failed
 	cancel     context.CancelFunc
 	waiters    []chan struct{} // closed at the end of the load
 }
@@ -190,6 +191,8 @@ func (s *shard[M]) runOperation(op Operation[M], done Done) {
 	if s.state != active {
 		switch {
 		case done == nil:
+		case s.isDamaged():
+			done(nil, ErrDamaged)
 		case s.state == loading:
 			done(nil, ErrLoading)
 		default:
@@ -389,7 +392,7 @@ func (s *shard[M]) unload() {
 		}
 	}
 	s.dropMachine(ErrNotCoordinator)
-	s.state = resigned
+	s.state, s.loadErr = resigned, nil
 	s.notifyWaiters()
 }
 

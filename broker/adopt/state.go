@@ -61,7 +61,9 @@ func readFrom(files older.Part, from int64, fn func(record.Batch) error) error {
 			batch := record.Batch(all[:record.Batch(all).Size()])
 			all = all[batch.Size():]
 			from = batch.NextOffset()
-			err = fn(batch)
+			if _, err = record.Check(batch); err == nil {
+				err = fn(batch)
+			}
 		}
 		empty := b.Records.Size == 0
 		b.Records.Release()

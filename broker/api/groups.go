@@ -75,7 +75,7 @@ func (s *Server) CoordinatorCode(err error) protocol.Code {
 		return protocol.CoordinatorLoadInProgress
 	case errors.Is(err, coordinator.ErrNotCoordinator):
 		return protocol.NotCoordinator
-	case errors.Is(err, coordinator.ErrTimeout):
+	case errors.Is(err, coordinator.ErrTimeout), errors.Is(err, coordinator.ErrDamaged):
 		return protocol.CoordinatorNotAvailable
 	case errors.As(err, &code):
 		switch code {

@@ -83,6 +83,7 @@ func TestGroupCodes(t *testing.T) {
 	}{
 		{nil, protocol.None},
 		{coordinator.ErrLoading, protocol.CoordinatorLoadInProgress},
+		{coordinator.ErrDamaged, protocol.CoordinatorNotAvailable},
 		{coordinator.ErrNotCoordinator, protocol.NotCoordinator},
 		{coordinator.ErrTimeout, protocol.CoordinatorNotAvailable},
 		{fmt.Errorf("x: %w", coordinator.ErrTooLarge), protocol.UnknownServerError},

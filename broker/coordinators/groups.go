@@ -80,7 +80,7 @@ func NewGroups(c Config) *Groups {
 		Log:     g.leadership.log,
 		Changed: g.updateMachine,
 		Send:    g.sendToShares,
-		Logger:  c.Log,
+		Logger:  c.Log.With("topic", offsetsTopic),
 		Now:     c.Now,
 		Timeout: c.Settings.Duration("offsets.commit.timeout.ms"),
 		Linger:  c.Settings.Duration("group.coordinator.append.linger.ms"),

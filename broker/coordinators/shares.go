@@ -58,7 +58,7 @@ func NewShares(c Config, others *peer.Pool) *Shares {
 		},
 		Log:     x.leadership.log,
 		Send:    x.deleteOldRecords,
-		Logger:  c.Log,
+		Logger:  c.Log.With("topic", api.ShareTopic),
 		Now:     c.Now,
 		Timeout: s.Duration("share.coordinator.write.timeout.ms"),
 		Linger:  s.Duration("share.coordinator.append.linger.ms"),

@@ -2,6 +2,7 @@ package coordinators
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -167,6 +168,9 @@ func (l *topicLog) Load(
 		}
 		run.data.Records.Release()
 		l.replicas.Read(id, &q, &run.data)
+		if run.data.Code == protocol.CorruptMessage {
+			return -1, damagedAt(offset, run.data.Code)
+		}
 		if run.data.Code != protocol.None {
 			return -1, run.data.Code
 		}
@@ -175,16 +179,24 @@ func (l *topicLog) Load(
 			return -1, err
 		}
 		if next <= offset {
-			// only this broker appends while it leads, so this is the end. Compaction may have
-			// removed the records before it
+			// Only this coordinator appends, so this must be the end. Where compaction has removed
+			// the last records, the read has returned an empty batch.
 			end := l.replicas.ListOffset(id, latestOffset, partition.ReadToEnd, epoch, true)
 			if end.Code != protocol.None {
 				return -1, end.Code
+			}
+			if offset < end.Offset {
+				return -1, fmt.Errorf("nothing could be read at offset %d, but the log ends at %d",
+					offset, end.Offset)
 			}
 			return end.Offset, nil
 		}
 		offset = next
 	}
+}
+
+func damagedAt(offset int64, cause error) error {
+	return fmt.Errorf("%w at offset %d: %v", coordinator.ErrDamaged, offset, cause)
 }
 
 // The special timestamps of the log's end and start.
@@ -211,7 +223,10 @@ func (x *replayRun) replay(from int64) (next int64, err error) {
 	for len(run) > 0 {
 		var b record.Batch
 		if b, run, err = record.Next(run); err != nil {
-			return -1, fmt.Errorf("invalid batch at offset %d: %w", next, err)
+			return -1, damagedAt(next, err)
+		}
+		if !b.CheckCRC() {
+			return -1, damagedAt(next, errors.New("the batch has a wrong CRC"))
 		}
 		if b.NextOffset() > from {
 			x.replayBatch(b, from)
@@ -228,11 +243,6 @@ func (x *replayRun) replayBatch(b record.Batch, from int64) {
 	if b.Transactional() || b.Control() {
 		position.ProducerID = b.ProducerID()
 		position.ProducerEpoch = b.ProducerEpoch()
-	}
-	if !b.CheckCRC() {
-		x.machine.Skipped(position.Offset, fmt.Errorf("%w: a batch of %d records has a wrong CRC",
-			protocol.ErrMalformed, b.Count()))
-		return
 	}
 	err := record.Records(b, func(r *record.Record) bool {
 		if position.Offset = r.Offset; position.Offset < from {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/coordinator"
+	"weir/internal/testdamage"
 	"weir/protocol"
 )
 
@@ -139,5 +140,26 @@ func TestTopicLogLoadsSegments(t *testing.T) {
 	end, err := l.Load(t.Context(), 0, 0, &r)
 	if err != nil || end != int64(len(want)) || !slices.Equal(r.got, want) {
 		t.Errorf("%d of %d records, to %d, %v", len(r.got), len(want), end, err)
+	}
+}
+
+// A load fails at a damaged batch, because the state before it is stale.
+func TestTopicLogDamaged(t *testing.T) {
+	b := newBed(t)
+	b.set(2, offsetsTopic, "cleanup.policy", "delete") // accepts records without a key
+	l := b.groups.leadership.log
+	for p, damage := range []func(testing.TB, string, string){testdamage.Value, testdamage.Header} {
+		for i := range 3 {
+			batch := coordinator.Batch{TimestampMs: time.Now().UnixMilli(),
+				Records: []coordinator.Record{{Value: fmt.Appendf(nil, "commit %d.%d", p, i)}}}
+			if _, err := l.Append(int32(p), &batch); err != nil {
+				t.Fatal(err)
+			}
+		}
+		damage(t, b.dir, fmt.Sprintf("commit %d.1", p))
+		_, err := l.Load(t.Context(), int32(p), 0, &replayed{})
+		if !errors.Is(err, coordinator.ErrDamaged) || !strings.Contains(err.Error(), "at offset 1:") {
+			t.Errorf("partition %d: got %v, want damage at offset 1", p, err)
+		}
 	}
 }

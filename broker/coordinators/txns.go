@@ -71,7 +71,7 @@ func NewTxns(c Config, markers, verifications *peer.Pool) *Txns {
 		Changed: x.updateMachine,
 		Send:    x.sendRequest,
 		Refuse:  x.checkReplicas,
-		Logger:  c.Log,
+		Logger:  c.Log.With("topic", txnTopic),
 		Now:     c.Now,
 		Timeout: c.Settings.Duration("request.timeout.ms"),
 	})
