@@ -95,10 +95,11 @@ func newFetchRequest(size int32, wants ...source.Want) *source.FetchRequest {
 	}
 }
 
-// accept checks what the source has returned, and puts it into the response.
+// accept checks what the source has returned, and puts it into the response. The records end
+// before a corrupt batch, which fails the next request.
 func (r *response) accept(fetched *source.Fetched) {
 	r.fetched = *fetched
-	_, r.err = record.Check(fetched.Records)
+	r.fetched.Records, _, r.err = record.CheckPrefix(fetched.Records)
 }
 
 // requestAhead sends the next request while the stream stores n bytes of records up to next. So

@@ -71,6 +71,9 @@ func forEachRecord(
 		if err := readAt(d, b, at); err != nil {
 			return next, err
 		}
+		if !b.CheckCRC() {
+			return next, protocol.CorruptMessage
+		}
 		err := record.Records(b, func(r *record.Record) bool {
 			if r.Offset >= first && r.Offset <= last {
 				fn(r)
