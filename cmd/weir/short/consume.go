@@ -34,7 +34,7 @@ type Reading struct {
 func Consume(ctx context.Context, o Options, s Streams, what Reading) error {
 	seen := &answers{}
 	c, err := Connect(ctx, o, s, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
-		kgo.FetchMaxWait(quiet/6), kgo.WithHooks(seen))
+		kgo.FetchMaxWait(quiet/6), kgo.WithHooks(seen), kgo.KeepRetryableFetchErrors())
 	if err != nil {
 		return err
 	}
@@ -125,8 +125,9 @@ type reader struct {
 	seen    *answers
 	follow  bool            // go on after the end of the partitions
 	left    map[int32]int64 // the partitions that are being read, with their ends
-	text    []byte
-	take    func(*kgo.Record) (full bool, err error) // handles a record
+	failures
+	text []byte
+	take func(*kgo.Record) (full bool, err error) // handles a record
 
 	toTerminal bool // asking the system for each record would take longer than printing it
 }
@@ -135,15 +136,17 @@ type reader struct {
 func (r *reader) read(ctx context.Context, spans map[int32]span, follow bool) error {
 	offsets := map[int32]kgo.Offset{}
 	r.left = map[int32]int64{}
+	r.failures = failures{next: map[int32]int64{}, retried: map[int32]error{}}
 	r.follow = follow
 	for p, s := range spans {
 		if follow || s.first < s.next {
 			offsets[p] = kgo.NewOffset().At(s.first)
-			r.left[p] = s.next
+			r.left[p], r.next[p] = s.next, s.first
 		}
 	}
 	r.kafka.AddConsumePartitions(map[string]map[int32]kgo.Offset{r.what.Topic: offsets})
-	return r.run(ctx)
+	err := r.run(ctx)
+	return errors.Join(r.fatal, err)
 }
 
 // quiet is how long Consume waits for records before it looks whether there are any left.
@@ -159,35 +162,35 @@ var lookAgain = 10 * time.Second
 func (r *reader) run(ctx context.Context) error {
 	last := time.Now()
 	looked := time.Now()
-	for len(r.left) > 0 && ctx.Err() == nil {
+	for len(r.left) > 0 && ctx.Err() == nil && (r.fatal == nil || !r.follow) {
 		if r.follow && len(r.what.Partitions) == 0 && time.Since(looked) >= lookAgain {
 			r.addPartitions(ctx)
 			looked = time.Now()
 		}
 		limited, cancel := context.WithTimeout(ctx, min(quiet, lookAgain))
-		fetches := r.kafka.PollRecords(limited, 10000)
+		fetches := r.kafka.PollRecords(limited, pollRecords)
 		ended := limited.Err() != nil
 		cancel()
-		for _, e := range fetches.Errors() {
-			if !errors.Is(e.Err, context.DeadlineExceeded) && !errors.Is(e.Err, context.Canceled) {
-				return fmt.Errorf("partition %d of topic %s: %w", e.Partition, e.Topic, e.Err)
-			}
-		}
-		if r.hasWanted(fetches) {
-			last = time.Now()
+		hasRecords := r.hasWanted(fetches)
+		if hasRecords {
 			r.seen.forget()
-		} else if ended && !r.follow && ctx.Err() == nil {
+		} else if !r.follow && ctx.Err() == nil {
 			silent, ok := r.silent()
-			if !ok && r.hasAll(ctx) {
+			if ended && !ok && r.hasAll(ctx) {
 				break
 			}
 			if time.Since(last) > silence {
-				return fmt.Errorf("partition %d of topic %s: no broker has sent the remaining records for %v",
-					silent, r.what.Topic, silence)
+				return r.giveUp(silent)
 			}
 		}
 		full, err := r.takeAll(fetches)
 		if closed := r.write(); full || closed || err != nil {
+			return err
+		}
+		if hasRecords {
+			last = time.Now() // after the output, which may have blocked
+		}
+		if err := r.noteErrors(ctx, fetches); err != nil {
 			return err
 		}
 	}
