@@ -69,7 +69,7 @@ func (c *recordReader) fetch(
 	if unpacked := (*kgo.ErrDecompressTooLarge)(nil); errors.As(p.Err, &unpacked) {
 		return nil, from, &tooLarge{error: p.Err, most: most}
 	}
-	if p.Err != nil {
+	if p.Err != nil && next <= from { // otherwise the next call fails, after the intact records
 		return nil, from, p.Err
 	}
 	if next <= from {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"time"
 
@@ -57,23 +58,30 @@ func (s *Console) saveRecords(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s.jsonl"`, work.topic.Topic))
-	for saved := 0; saved < savedRecords; {
-		work.bytes = 0
-		rows, more, err := work.run(ctx)
-		if err != nil {
-			s.config.Log.Warn("a file with records is not complete", "topic", work.topic.Topic, "error", err)
-			panic(http.ErrAbortHandler)
+	if err := work.writeFile(ctx, w); err != nil {
+		s.config.Log.Warn("a file with records is not complete", "topic", work.topic.Topic, "error", err)
+		_ = http.NewResponseController(w).Flush() // the connection is closed either way
+		panic(http.ErrAbortHandler)
+	}
+}
+
+// writeFile writes the records that the search finds. It fails if a partition could not be read.
+func (s *scan) writeFile(ctx context.Context, w io.Writer) error {
+	for saved, more := 0, true; more && saved < savedRecords; {
+		s.bytes = 0
+		var rows []row
+		var err error
+		if rows, more, err = s.run(ctx); err != nil {
+			return err
 		}
 		for _, row := range rows[:min(len(rows), savedRecords-saved)] {
 			if _, err := w.Write(row.encoded); err != nil {
-				return
+				return nil // the browser has gone
 			}
 		}
 		saved += len(rows)
-		if !more {
-			return
-		}
 	}
+	return s.unreadable()
 }
 
 // turnRound finds the records that a search for the newest ones would save, and lets the search
@@ -108,7 +116,7 @@ func (s *scan) turnRound(ctx context.Context) error {
 	}
 	s.newest = false
 	s.encode = encode
-	return nil
+	return s.unreadable()
 }
 
 // searchFor returns a search for the records that the address of a page or a file asks for.

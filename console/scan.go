@@ -107,13 +107,20 @@ func (s *scan) run(ctx context.Context) (rows []row, more bool, err error) {
 		}
 	}
 	for _, c := range s.cursors {
-		err = errors.Join(err, c.err)
 		more = more || len(c.rows) > 0 || !c.done(s.newest)
 	}
-	if len(rows) > 0 {
-		err = nil // the page shows the partitions that can be read
+	if len(rows) == 0 { // otherwise the page shows the partitions that can be read
+		err = s.unreadable()
 	}
 	return rows, more, err
+}
+
+// unreadable returns the errors of the partitions that could not be read to their end.
+func (s *scan) unreadable() (err error) {
+	for _, c := range s.cursors {
+		err = errors.Join(err, c.err)
+	}
+	return err
 }
 
 // step reads one batch if the search has not moved. Large records can take longer than a search
@@ -209,8 +216,10 @@ func (s *scan) advance(ctx context.Context, c *cursor) {
 			large.measure(ctx, s, c.partition, offset)
 			w := large.row(c.partition, begin)
 			found, from, next = append(found, w), min(from, w.Offset), max(offset+1, min(large.batch.NextOffset(), to))
+		} else if err != nil && !s.newest && offset > from {
+			break // the next chunk begins here and fails, after the records before it
 		} else if err != nil {
-			c.err = fmt.Errorf("partition %d: %w", c.partition, err)
+			c.err = fmt.Errorf("partition %d, offset %d: %w", c.partition, offset, err)
 			return
 		}
 		if len(records) > 0 {
@@ -238,14 +247,19 @@ func (s *scan) advance(ctx context.Context, c *cursor) {
 		s.looked -= int64(looked)
 		s.lock.Unlock()
 	default:
-		c.next = from
-		if cut := len(found) - s.limit; cut > 0 {
-			found = found[cut:]
-			c.next = found[0].Offset
-		}
-		slices.Reverse(found)
-		c.rows = found
+		c.keepNewest(found, from, s.limit)
 	}
+}
+
+// keepNewest keeps the last rows of a chunk that begins at the offset from, in reverse order.
+func (c *cursor) keepNewest(found []row, from int64, limit int) {
+	c.next = from
+	if cut := len(found) - limit; cut > 0 {
+		found = found[cut:]
+		c.next = found[0].Offset
+	}
+	slices.Reverse(found)
+	c.rows = found
 }
 
 // pick appends the records that the filter lets through. If they are more than a page shows, it
