@@ -14,9 +14,10 @@ import (
 // broker runs: see place.
 //
 // If the process is killed, the kernel still has all records that the broker has written, and
-// writes them to the disk. Only a power failure or a crash of the system loses records. So the next
-// start counts as one after a clean stop if the system has not been started since then. In Kafka,
-// it counts as a start after a power failure.
+// writes them to the disk. Only a power failure, a crash of the system or a failed file system
+// loses records. So the next start counts as one after a clean stop if the file system has stayed
+// mounted since then. In Kafka, it counts as a start after a power failure. Neither file vouches
+// for the contents of a log: see replica.Manager.Incomplete.
 const runningName = ".weir_running"
 
 type running struct {

@@ -1,10 +1,13 @@
 package datadir
 
 import (
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"golang.org/x/sys/unix"
 
 	"weir/broker/partition"
 	"weir/protocol"
@@ -69,4 +72,34 @@ func TestKilledProcess(t *testing.T) {
 		t.Fatal(err)
 	}
 	check("an I/O error", path, 3)
+}
+
+// The identity of a mount changes with a remount, and is unknown if nothing would show one.
+func TestMountOf(t *testing.T) {
+	sysfs := t.TempDir()
+	d := unix.Statx_t{Dev_major: 8, Dev_minor: 1, Mask: unix.STATX_MNT_ID, Mnt_id: 30}
+	if id, err := mountOf(sysfs, &d); err == nil {
+		t.Errorf("the reusable mount id gives %q", id)
+	}
+	last := ""
+	check := func(what string, changes bool, errs ...error) {
+		t.Helper()
+		id, err := mountOf(sysfs, &d)
+		if err = errors.Join(append(errs, err)...); err != nil || (id != last) != changes {
+			t.Errorf("%s: %q after %q, error %v", what, id, last, err)
+		}
+		last = id
+	}
+	d.Mask = unix.STATX_MNT_ID_UNIQUE
+	check("a unique mount id", true)
+	d.Mnt_id++
+	check("another mount", true)
+	mounted := sysfs + "/fs/ext4/sda1"
+	check("ext4", true, os.MkdirAll(mounted, 0o700), os.MkdirAll(sysfs+"/dev/block", 0o700),
+		os.Symlink("../../devices/sda/sda1", sysfs+"/dev/block/8:1"))
+	d.Mnt_id++
+	check("another container", false)
+	d.Mask = 0
+	check("an older kernel", false)
+	check("a remount", true, os.Rename(mounted, mounted+".old"), os.Mkdir(mounted, 0o700))
 }
