@@ -20,9 +20,21 @@ func (c *Controller) handleHeartbeat(
 		r.ErrorCode = int16(code)
 		return r, nil
 	}
+	report, ok := logReportOf(q)
+	if !ok {
+		r.ErrorCode = int16(protocol.InvalidRequest)
+		return r, nil
+	}
 	s := c.sessions[b.ID]
+	s.setLengths(report.Lengths)
 	next := c.nextState(in.Image, b, s, q)
 	var records []Record
+	if next == stateUnfenced && b.Fenced && len(report.Incomplete) > 0 {
+		// Unfencing could elect these replicas, so it waits for the next heartbeat.
+		if records = c.elections(in.Image).dropIncomplete(b, report.Incomplete); len(records) > 0 {
+			next = stateFenced
+		}
+	}
 	if next != b.state() {
 		switch next {
 		case stateFenced, stateShutDown:
@@ -44,6 +56,9 @@ func (c *Controller) handleHeartbeat(
 	}
 	if len(q.OfflineLogDirs) > 0 {
 		records = c.elections(in.Image).offlineDirs(b, records, q.OfflineLogDirs)
+	}
+	if len(records) == 0 { // otherwise the image is out of date
+		records = c.electLongest(in.Image, report.Lengths)
 	}
 	if cordoned, changed := cordonedDirs(in.Image, b, q.CordonedLogDirs); changed {
 		records = append(records, &BrokerRegistrationChangeRecord{

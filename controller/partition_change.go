@@ -30,6 +30,9 @@ type partitionChange struct {
 	minISR     int
 	elr        bool    // eligible leader replicas (KIP-966) are enabled
 	unclean    []int32 // brokers that restarted after an unclean shutdown
+	longest    int32   // the replica that leads if none is complete, or noLeader
+	// mayEmptyISR lets the last member leave the ISR even without eligible leader replicas.
+	mayEmptyISR bool
 
 	isr, replicas, removing, adding []int32
 	targetELR                       []int32
@@ -52,6 +55,7 @@ func newPartitionChange(m *Image, topic *Topic, id int32) *partitionChange {
 		adding:     p.Adding,
 		targetELR:  p.ELR,
 		recovering: p.Recovering,
+		longest:    noLeader,
 		elr:        m.Feature(ELRVersion) > 0,
 	}
 	c.acceptable = c.acceptableIf(m.Active)
@@ -95,7 +99,8 @@ func (c *partitionChange) buildRecord() *PartitionChangeRecord {
 	c.recordELR(rec)
 	// Without ELR, the last member stays in the ISR although it does not lead: no other replica has
 	// all records.
-	if rec.ISR == nil && (len(c.isr) > 0 || c.elr) && !slices.Equal(c.isr, c.old.ISR) {
+	if rec.ISR == nil && (len(c.isr) > 0 || c.elr || c.mayEmptyISR) &&
+		!slices.Equal(c.isr, c.old.ISR) {
 		rec.ISR = notNull(c.isr)
 	}
 	c.recordLastLeader(rec)
@@ -174,9 +179,14 @@ func (c *partitionChange) chooseLeader() (chooseLeader int32, unclean bool) {
 			return r, false
 		}
 	}
+	if c.longest != noLeader {
+		return c.longest, true
+	}
 	// This is the balanced recovery of KIP-966. Kafka 3.9 elects the last leader even if it is
-	// down, which leaves the partition unavailable.
-	if len(c.isr) == 0 && len(c.targetELR) == 0 && len(c.old.LastELR) == 1 {
+	// down, which leaves the partition unavailable. The last leader may have lost records that
+	// another replica has, so the partition waits for the longest one where it can.
+	if len(c.isr) == 0 && len(c.targetELR) == 0 && len(c.old.LastELR) == 1 &&
+		(c.election == electUnclean || !c.image.comparesLogs(c.old)) {
 		last := c.old.LastELR[0]
 		// A reassignment may have removed the replica of the last leader.
 		if slices.Contains(c.replicas, last) && c.acceptable(last) {

@@ -9,7 +9,18 @@ type session struct {
 	metadataOffset int64 // the offset of the metadata that it has published, -1 if not known
 	// The batch that moved its leaderships away, -1 while it is not shutting down.
 	shutdownOffset int64
-	ended          bool // its process has ended
+	ended          bool                      // its process has ended
+	lengths        map[PartitionID]LogLength // in the last heartbeat
+}
+
+func (s *session) setLengths(reported []LogLength) {
+	s.lengths = nil
+	if len(reported) > 0 {
+		s.lengths = make(map[PartitionID]LogLength, len(reported))
+	}
+	for _, l := range reported {
+		s.lengths[l.PartitionID] = l
+	}
 }
 
 // brokerState is Kafka's BrokerControlState.

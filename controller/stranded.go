@@ -6,7 +6,8 @@ package controller
 func (m *Image) Stranded() (partitions int, topic string) {
 	for t := range m.Topics() {
 		for _, p := range t.Partitions {
-			if p.Leader == noLeader && len(p.Replicas) > 0 && m.allActive(p.Replicas) {
+			if p.Leader == noLeader && len(p.Replicas) > 0 && m.allActive(p.Replicas) &&
+				!m.awaitsLongest(p) {
 				partitions++
 				topic = t.Name
 			}

@@ -1,0 +1,143 @@
+package controller
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/protocol"
+)
+
+// restart registers a new incarnation of a broker that sends log reports. It stays fenced.
+func (w *world) restart(id int32, clean bool) {
+	w.t.Helper()
+	old := w.m.Broker(id)
+	w.fenceBroker(id)
+	q := registration(id, 0)
+	q.IncarnationID = newUUID(w.input(nil).Rand)
+	q.Features = append(q.Features, kmsg.BrokerRegistrationRequestFeature{Name: LogReports.Name, MaxSupportedVersion: 1})
+	q.PreviousBrokerEpoch = -1
+	if clean {
+		q.PreviousBrokerEpoch = old.Epoch
+	}
+	if r := w.handle(q).(*kmsg.BrokerRegistrationResponse); r.ErrorCode != 0 {
+		w.t.Fatal(protocol.Code(r.ErrorCode))
+	}
+}
+
+func (w *world) firstOfT() PartitionID { return PartitionID{w.m.Topic("t").ID, 0} }
+
+// returnIncomplete restarts a broker after a clean stop, with a damaged log of t-0.
+func (w *world) returnIncomplete(id int32) {
+	w.t.Helper()
+	w.restart(id, true)
+	report := LogReport{Incomplete: []PartitionID{w.firstOfT(), w.firstOfT(), {Partition: 7}}}
+	if w.beat(id, report.AddTo).IsFenced && w.beat(id, report.AddTo).IsFenced {
+		w.t.Fatalf("broker %d stays fenced", id)
+	}
+}
+
+func (w *world) reportLength(id int32, l LogLength) {
+	l.PartitionID = w.firstOfT()
+	l.LeaderEpoch += w.part(0).LeaderEpoch
+	w.beat(id, LogReport{Lengths: []LogLength{l, l}}.AddTo)
+}
+
+// stopAll fences the brokers of a cluster of three, the leader of t-0 last.
+func (w *world) stopAll() {
+	for _, id := range []int32{2, 1, 0} {
+		w.fenceBroker(id)
+	}
+}
+
+func TestIncompleteReplicaDoesNotLead(t *testing.T) {
+	w := elrCluster(t)
+	w.stopAll()
+	w.returnIncomplete(0)
+	w.want("t", -1, nil, []int32{1})
+	w.want("own", 0, []int32{0}, []int32{1}) // its other logs are complete
+	w.restart(1, true)
+	w.beat(1, nil)
+	w.want("t", 1, []int32{1}, nil)
+}
+
+func TestLongestReplicaLeads(t *testing.T) {
+	for _, test := range []struct {
+		name    string
+		lengths [3]LogLength
+		want    int32
+	}{
+		{"offset", [3]LogLength{{End: 5}, {End: 9}, {End: 7}}, 1},
+		{"epoch before offset", [3]LogLength{{End: 5}, {End: 9}, {LastEpoch: 1, End: 7}}, 2},
+		{"less damage", [3]LogLength{{End: 9, Damaged: 1}, {End: 9}, {End: 9}}, 1},
+		{"emptied by retention", [3]LogLength{{End: 5}, {End: 7}, {LastEpoch: -1, End: 9}}, 2},
+		{"empty", [3]LogLength{{LastEpoch: -1}, {End: 1}, {LastEpoch: -1}}, 1},
+	} {
+		for _, elr := range []bool{true, false} {
+			t.Run(test.name, func(t *testing.T) {
+				w := three(t)
+				if elr {
+					w = elrCluster(t)
+				}
+				w.stopAll()
+				w.restart(1, false)
+				w.restart(2, false)
+				w.returnIncomplete(0)
+				w.reportLength(0, test.lengths[0])
+				w.reportLength(1, test.lengths[1])
+				w.want("t", -1, nil, nil) // broker 2 is not back
+				stale := test.lengths[2]
+				stale.LeaderEpoch = -1
+				w.reportLength(2, stale)
+				w.reportLength(2, stale)
+				w.want("t", -1, nil, nil)
+				if n, _ := w.m.Stranded(); n > 0 {
+					t.Errorf("%d partitions ask for a command", n)
+				}
+				w.reportLength(2, test.lengths[2])
+				w.want("t", test.want, []int32{test.want}, nil)
+			})
+		}
+	}
+}
+
+// A partition does not wait for a report that cannot come.
+func TestReplicaThatCannotReport(t *testing.T) {
+	lostPower := func(ids ...int32) *world {
+		w := elrCluster(t)
+		w.stopAll()
+		for _, id := range ids {
+			w.restart(id, false)
+		}
+		w.beat(1, nil)
+		w.beat(0, nil)
+		return w
+	}
+	lostPower(0, 1).want("t", 0, []int32{0}, nil) // broker 2 has an older version
+
+	w := lostPower(0, 1, 2)
+	w.handle(&kmsg.UnregisterBrokerRequest{BrokerID: 2})
+	w.reportLength(0, LogLength{End: 1})
+	w.reportLength(1, LogLength{End: 2})
+	w.want("t", 1, []int32{1}, nil)
+
+	// Giving up the records of the last leader takes an unclean election.
+	w = lostPower(0, 1, 2)
+	w.beat(2, nil)
+	w.handle(&kmsg.UnregisterBrokerRequest{BrokerID: 0})
+	w.reportLength(1, LogLength{End: 1})
+	w.reportLength(2, LogLength{End: 2})
+	w.want("t", -1, nil, nil)
+	w.elect(uncleanElection, 0)
+	w.want("t", 1, []int32{1}, nil)
+}
+
+func TestMalformedLogReport(t *testing.T) {
+	w := three(t)
+	for _, b := range [][]byte{{1}, {255, 255, 255, 255, 0, 0, 0, 0}, make([]byte, 9)} {
+		r := w.beat(0, func(q *kmsg.BrokerHeartbeatRequest) { q.UnknownTags.Set(logReportTag, b) })
+		if code := protocol.Code(r.ErrorCode); code != protocol.InvalidRequest {
+			t.Errorf("% x: %v", b, code)
+		}
+	}
+}
