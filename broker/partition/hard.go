@@ -1,6 +1,10 @@
 package partition
 
-import "weir/protocol/record"
+import (
+	"errors"
+
+	"weir/protocol/record"
+)
 
 // hardState is the log, and the state which can always be rebuilt from the log.
 type hardState struct {
@@ -43,15 +47,7 @@ func (h *hardState) rebuild() error {
 		h.clear()
 		max = at - 1
 	}
-	replayed := int64(0)
-	err := h.log.Scan(from, func(b record.Batch) bool {
-		// After DeleteRecords, the log can start within its first batch, which counts as a whole.
-		if b.BaseOffset() >= from || from == start {
-			h.replayBatch(b)
-			replayed += int64(b.Size())
-		}
-		return true
-	})
+	replayed, err := h.replayFrom(from)
 	if err != nil {
 		return err
 	}
@@ -60,6 +56,28 @@ func (h *hardState) rebuild() error {
 	h.unsaved = replayed
 	h.hasChanged = replayed > 0
 	return nil
+}
+
+// replayFrom applies the intact batches from an offset on to the state, and returns their size.
+func (h *hardState) replayFrom(from int64) (replayed int64, err error) {
+	// After DeleteRecords, the log can start within its first batch, which counts as a whole.
+	atStart := from == h.log.Start()
+	for next := from; ; {
+		err := h.log.Scan(next, func(b record.Batch) bool {
+			if b.BaseOffset() >= from || atStart {
+				h.replayBatch(b)
+				replayed += int64(b.Size())
+			}
+			next = b.NextOffset()
+			return true
+		})
+		damage, ok := errors.AsType[damageError](err)
+		if !ok || damage.Resume() <= next {
+			return replayed, err
+		}
+		h.producers.skipDamage(Range{next, damage.Resume()})
+		next = damage.Resume()
+	}
 }
 
 func (h *hardState) clear() {

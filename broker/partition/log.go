@@ -18,7 +18,8 @@ type Log interface {
 	Append(recs []byte, set record.Set) error
 	// Scan calls fn for each batch, from the one that contains the offset from to the end, until fn
 	// returns false. fn receives only the header (record.HeaderSize bytes), or the whole of a
-	// control batch of up to record.MaxMarker bytes. The bytes are only valid during the call.
+	// control batch of up to record.MaxMarker bytes. The bytes are only valid during the call. At
+	// unreadable offsets, Scan returns an error whose method Resume() int64 returns their end.
 	Scan(from int64, fn func(h record.Batch) bool) error
 	// TruncateTo removes all records at and above offset, so that End() == offset. If a batch
 	// contains offset, the whole batch is removed, and End() is its base offset.

@@ -97,6 +97,7 @@ type producers struct {
 	// transactions must reach this offset.
 	lastAborted int64
 	verifying   map[int64]*verification
+	holes       []hole // in order
 }
 
 func (t *producers) clear() {
@@ -104,6 +105,7 @@ func (t *producers) clear() {
 	t.oldest = nil
 	t.newest = nil
 	t.lastAborted = -1
+	t.holes = nil
 	t.ended = t.ended[:0]
 }
 

@@ -84,6 +84,10 @@ func (p *Partition) planRead(nowMs int64, q *ReadRequest, r *ReadPlan, effects *
 		if d.Epoch < 0 || d.End < 0 || q.Offset < start {
 			return protocol.OffsetOutOfRange
 		}
+		if d.Epoch < q.LastFetchedEpoch && p.producers.hasHoleBefore(d.End) {
+			// The reader's epoch may be in the hole. It would truncate the only copy of it.
+			return protocol.CorruptMessage
+		}
 		if d.Epoch < q.LastFetchedEpoch || d.End < q.Offset {
 			r.Diverging = d
 			return protocol.None
@@ -105,6 +109,9 @@ func (p *Partition) planRead(nowMs int64, q *ReadRequest, r *ReadPlan, effects *
 		if f != nil {
 			r.Limit = older
 		}
+	}
+	if f == nil && q.Isolation == ReadCommitted {
+		return p.producers.limitCommitted(r)
 	}
 	if f != nil {
 		if start < local && p.older.Start() < 0 {

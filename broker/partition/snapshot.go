@@ -18,6 +18,7 @@ import (
 //	                last sequence number int32, delta int32, last offset int64, timestamp int64
 //	offset of the newest abort marker int64
 //	n int32, then n transactions whose marker is not replicated: first offset int64, marker int64
+//	only if there are holes: n int32, then n holes: from int64, to int64, undecided int64
 //
 // The log adds a checksum. If the version is unknown, the state is rebuilt from the log.
 const snapshotVersion = 2
@@ -27,6 +28,7 @@ const (
 	producerBytes = 31
 	seqBatchBytes = 24
 	endedBytes    = 16
+	holeBytes     = 24
 )
 
 func encodeState(dst []byte, c *epochCache, t *producers) []byte {
@@ -59,6 +61,14 @@ func encodeState(dst []byte, c *epochCache, t *producers) []byte {
 	for _, txn := range t.ended {
 		dst = be.AppendUint64(dst, uint64(txn.first))
 		dst = be.AppendUint64(dst, uint64(txn.marker))
+	}
+	if len(t.holes) > 0 {
+		dst = be.AppendUint32(dst, uint32(len(t.holes)))
+	}
+	for _, skipped := range t.holes {
+		dst = be.AppendUint64(dst, uint64(skipped.From))
+		dst = be.AppendUint64(dst, uint64(skipped.To))
+		dst = be.AppendUint64(dst, uint64(skipped.undecided))
 	}
 	return dst
 }
@@ -142,6 +152,12 @@ func decodeState(state []byte, cache *epochCache, t *producers) error {
 	t.lastAborted = r.i64()
 	for range r.count(endedBytes) {
 		t.ended.addTxn(endedTxn{first: r.i64(), marker: r.i64()})
+	}
+	if len(r.rest) > 0 {
+		for range r.count(holeBytes) {
+			t.holes = append(t.holes, hole{Range{r.i64(), r.i64()}, r.i64()})
+		}
+		ok = ok && len(t.holes) > 0
 	}
 	if !ok || r.isTooShort || len(r.rest) != 0 {
 		cache.entries = cache.entries[:0]

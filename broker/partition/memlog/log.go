@@ -32,6 +32,7 @@ type Log struct {
 	entries            []appendedSet
 	snapshots          []snapshot          // by at
 	aborted            []record.AbortedTxn // by LastOffset
+	damage             *Damage
 	// FailAppends makes the nth Append from now fail; 1 is the next. 0 disables this.
 	FailAppends int
 	// FailSync makes every Sync fail.
@@ -101,6 +102,9 @@ func (l *Log) forEachBatch(offset int64, fn func(b record.Batch) bool) error {
 			if err != nil {
 				return err
 			}
+			if d := l.damage; d != nil && b.NextOffset() > max(offset, d.From) && b.BaseOffset() < d.To {
+				return d
+			}
 			if b.NextOffset() > offset && !fn(b) {
 				return nil
 			}
@@ -130,6 +134,9 @@ func (l *Log) TruncateTo(offset int64) error {
 func (l *Log) truncate(offset int64) {
 	if offset >= l.end {
 		return
+	}
+	if l.damage != nil && offset <= l.damage.To {
+		offset, l.damage = min(offset, l.damage.From), nil
 	}
 	i := l.indexOf(offset)
 	var keep []byte
@@ -179,6 +186,7 @@ func (l *Log) Reset(start int64) error {
 	l.entries = nil
 	l.snapshots = nil
 	l.aborted = nil
+	l.damage = nil
 	return nil
 }
 

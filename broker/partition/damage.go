@@ -1,0 +1,80 @@
+package partition
+
+import (
+	"slices"
+
+	"weir/protocol"
+)
+
+// damageError is the error of a Scan that has reached unreadable offsets, such as a *wal.Damage.
+type damageError interface {
+	error
+	Resume() int64 // returns the first offset after the damage
+}
+
+// Range is the offsets from From up to To, without To.
+type Range struct{ From, To int64 }
+
+// hole is damage that rebuild had to skip. It may have contained transaction markers and the
+// beginnings of leader epochs.
+type hole struct {
+	Range
+	// undecided is the first offset of the transactions that were ongoing at From, or From. Nothing
+	// shows whether they were committed: a later marker may belong to a later transaction.
+	undecided int64
+}
+
+// skipDamage continues the state after unreadable offsets. It forgets the producers as if they had
+// expired, so that they can continue with any sequence number.
+func (t *producers) skipDamage(r Range) {
+	h := hole{r, r.From}
+	if t.oldest != nil {
+		h.undecided = t.oldest.txnFirst
+	}
+	t.holes = append(t.holes, h)
+	t.byID, t.oldest, t.newest = nil, nil, nil
+}
+
+// limitCommitted ends a read with read_committed before undecided transactions, and rejects one
+// that begins among them.
+func (t *producers) limitCommitted(r *ReadPlan) protocol.Code {
+	for _, h := range t.holes {
+		switch {
+		case h.undecided == h.From || r.From >= h.From:
+		case r.From >= h.undecided:
+			return protocol.CorruptMessage
+		default:
+			r.Limit = min(r.Limit, h.undecided)
+		}
+	}
+	return protocol.None
+}
+
+// hasHoleBefore reports whether a hole ends at offset.
+func (t *producers) hasHoleBefore(offset int64) bool {
+	return slices.ContainsFunc(t.holes, func(h hole) bool { return h.To == offset })
+}
+
+// Decided returns the offset up to which the outcome of every transaction in the log is known. It
+// is the last stable offset, unless damage may have destroyed a marker.
+func (p *Partition) Decided() int64 {
+	limit, start := p.LastStable(), p.log.Start()
+	for _, h := range p.producers.holes {
+		if h.undecided < h.From && start < h.From {
+			limit = min(limit, max(h.undecided, start))
+		}
+	}
+	return limit
+}
+
+// IntactEnd returns the offset after the last intact batch and its leader epoch, or -1 without such
+// a batch. damage is the known damage of the log, in order.
+func (p *Partition) IntactEnd(damage []Range) EpochEnd {
+	end := p.log.End()
+	for _, d := range slices.Backward(damage) {
+		if d.To >= end {
+			end = min(end, d.From)
+		}
+	}
+	return EpochEnd{Epoch: p.epochs.epochOf(end - 1), End: end}
+}
