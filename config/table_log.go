@@ -61,6 +61,10 @@ var logTable = []Setting{
 		Rule: &Rule{Words: []string{"compact", "delete"}},
 		Doc: "What happens to old segments. delete removes them; compact keeps the latest " +
 			"record of each key. Both can be combined; empty keeps everything."},
+	{Name: "log.cut.tail.retention.ms", Type: Long, Default: "604800000", Honoured: true, Weir: true,
+		Rule: &atLeastMinus1,
+		Doc: "How long the broker keeps the intact batches that recovery has cut off the end of a " +
+			"log, in a directory cut-* of the partition. -1 keeps them for ever."},
 	{Name: "log.dir", Type: List, Default: "./data", Honoured: true, Rule: &nonEmpty,
 		Doc: "The data directory if log.dirs is not set."},
 	{Name: "log.dir.failure.timeout.ms", Type: Long, Default: "30000", Rule: &atLeast1,

@@ -25,6 +25,8 @@ type Replicas interface {
 	Apply(old, img *controller.Image, d *controller.Delta)
 	Registered(epoch int64)
 	Dirs(sizes bool) []partition.DirInfo
+	Incomplete(ctx context.Context) []controller.PartitionID
+	Lengths(ctx context.Context, ids []controller.PartitionID) []controller.LogLength
 }
 
 // Dirs are the log directories of this broker. *datadir.Dirs implements it.
@@ -62,6 +64,8 @@ type Registration struct {
 	// the offset of the metadata that the controller waits for this broker to reach
 	wantedOffset atomic.Int64
 	abandoned    atomic.Bool // the broker stops without a controlled shutdown
+	// the partitions whose election waits for the length of their log here, or nil
+	awaiting atomic.Pointer[[]controller.PartitionID]
 }
 
 // New returns a Registration that does nothing until Start.
@@ -102,8 +106,10 @@ func (r *Registration) Start(ctx context.Context) error {
 			r.cfg.NodeID, cause(ctx, err))
 	}
 	r.cfg.Node.Subscribe(r.cfg.Replicas.Apply)
+	// A fenced broker joins no ISR, so the image has every replica that could be elected.
+	report := controller.LogReport{Incomplete: r.findIncomplete(ctx)}
 	for {
-		resp, err := r.sendHeartbeat(ctx, false)
+		resp, err := r.sendHeartbeat(ctx, false, report)
 		if err != nil {
 			return fmt.Errorf("broker heartbeat: %w", err)
 		}
@@ -158,11 +164,15 @@ func cause(ctx context.Context, err error) error {
 	return err
 }
 
-// heartbeatOnNews sends the next heartbeat at once if it has news for the controller. There are two
-// cases. While another broker shuts down, the controller waits until this broker has the metadata
-// in which the other broker leads no partition. After a change of this broker's settings, the
-// heartbeat reports the cordoned log directories.
+// heartbeatOnNews sends the next heartbeat at once if it has news for the controller. There are
+// three cases. While another broker shuts down, the controller waits until this broker has the
+// metadata in which the other broker leads no partition. After a change of this broker's settings,
+// the heartbeat reports the cordoned log directories. And an election may wait for the length of a
+// log.
 func (r *Registration) heartbeatOnNews(_, img *controller.Image, delta *controller.Delta) {
+	if r.findAwaiting(img, delta) {
+		r.cfg.Placements.Wake()
+	}
 	for _, c := range delta.Configs {
 		if c.Type == controller.BrokerConfig &&
 			(c.Name == "" || c.Name == strconv.Itoa(int(r.cfg.NodeID))) {
@@ -199,7 +209,7 @@ func (r *Registration) register(ctx context.Context) error {
 		l.SecurityProtocol = e.SecurityProtocol()
 		q.Listeners = append(q.Listeners, l)
 	}
-	for _, featureRange := range controller.SupportedFeatures {
+	for _, featureRange := range append(slices.Clip(controller.SupportedFeatures), controller.LogReports) {
 		kf := kmsg.NewBrokerRegistrationRequestFeature()
 		kf.Name = featureRange.Name
 		kf.MinSupportedVersion = featureRange.Min
@@ -239,7 +249,7 @@ func (r *Registration) register(ctx context.Context) error {
 // sendHeartbeat sends a heartbeat with the state of the log directories. If leaving is set, it asks
 // for a controlled shutdown.
 func (r *Registration) sendHeartbeat(
-	ctx context.Context, leaving bool,
+	ctx context.Context, leaving bool, report controller.LogReport,
 ) (*kmsg.BrokerHeartbeatResponse, error) {
 	q := kmsg.NewPtrBrokerHeartbeatRequest()
 	q.Version = 1
@@ -247,6 +257,7 @@ func (r *Registration) sendHeartbeat(
 	q.BrokerEpoch = r.epoch
 	q.CurrentMetadataOffset = r.cfg.Node.Image().Offset
 	q.WantShutdown = leaving
+	report.AddTo(q)
 	dirs := r.cfg.Replicas.Dirs(false)
 	q.WantFence = r.cancel != nil && (isFull(dirs) || r.cfg.Outdated()) && r.othersServe()
 	_, q.OfflineLogDirs = r.cfg.Dirs.IDs(dirs)
@@ -333,7 +344,7 @@ func (r *Registration) Beat(ctx context.Context) (registered bool) {
 	limit, cancel := context.WithTimeout(ctx, r.cfg.Settings.Duration("broker.session.timeout.ms")/2)
 	defer cancel()
 	r.sendPlacements(limit)
-	_, err := r.sendHeartbeat(limit, false)
+	_, err := r.sendHeartbeat(limit, false, controller.LogReport{Lengths: r.measureLogs(limit)})
 	if errors.Is(err, protocol.StaleBrokerEpoch) {
 		r.cfg.Log.Error("the broker is no longer registered: it was unregistered, or another "+
 			"process uses its node.id; restart it to register it again",
@@ -386,7 +397,7 @@ func (r *Registration) moveLeaders() {
 	defer cancel()
 	for {
 		ctx, cancel := context.WithTimeout(limit, leaveHeartbeatTimeout)
-		resp, err := r.sendHeartbeat(ctx, true)
+		resp, err := r.sendHeartbeat(ctx, true, controller.LogReport{})
 		cancel()
 		switch {
 		case err != nil:

@@ -178,7 +178,10 @@ func (r *replica) applyTopic(t *controller.Topic) {
 	e := takeEffects()
 	r.mu.Lock()
 	if r.p != nil {
-		r.applyLeader(meta.Leader, meta.LeaderEpoch, meta.PartitionEpoch, meta.Replicas, meta.ISR, e)
+		if err := r.applyLeader(meta, e); err != nil {
+			r.logError("damaged log could not be truncated", err)
+			r.unloadTruncated(e)
+		}
 		r.unlockAndFinish(e)
 	} else {
 		r.mu.Unlock()

@@ -170,7 +170,7 @@ func (r *replica) findCleanJob() (job cleanJob, ratio float64, ok bool) {
 		r.mu.Unlock()
 		return job, 0, false
 	}
-	job = cleanJob{p: r.p, log: r.log, topic: r.topic, upto: r.p.LastStable()}
+	job = cleanJob{p: r.p, log: r.log, topic: r.topic, upto: r.p.Decided()}
 	r.mu.Unlock()
 	cfg := job.topic.cfg
 	d, err := job.log.Dirty(wal.CleanBounds{

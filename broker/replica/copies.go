@@ -45,7 +45,7 @@ func (x Copies) Copyable(id partition.ID) (c Copyable, code protocol.Code) {
 			LeaderEpoch: epoch,
 			Start:       log.Start(),
 			End:         log.End(),
-			Stable:      r.p.LastStable(),
+			Stable:      r.p.Decided(),
 			Epochs:      slices.Clone(r.p.Epochs()),
 			Log:         log,
 		}

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -112,6 +113,8 @@ func (x *directories) openDirs() error {
 			Logger:    x.manager.log,
 			OnOffline: d.wentOffline,
 			OnOnline:  d.cameBack,
+			// For wal, 0 is the default.
+			CutTailRetention: cmp.Or(x.manager.cfg.Static.Duration("log.cut.tail.retention.ms"), 1),
 		}
 		var err error
 		if d.store, err = openStore(x.manager.cfg.OpenStore, c, o); err == nil {

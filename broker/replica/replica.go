@@ -10,6 +10,7 @@ import (
 
 	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/controller"
 	"weir/protocol"
 	"weir/wal"
 )
@@ -50,6 +51,9 @@ type replica struct {
 	mergeAtMs   int64 // earliest time of the next merge, after a merge has failed
 	cuts        int   // how often the log was truncated
 	halfMerged  bool  // the merged log is complete, but does not have the name of the log yet
+
+	incomplete     bool // the log may lack committed records, but the metadata may count on it
+	mayEndInDamage bool // the log was loaded with damage, and has had no leader since
 }
 
 // load creates the partition's state from the newest metadata image and the log. The caller holds
@@ -57,8 +61,8 @@ type replica struct {
 func (r *replica) load() protocol.Code {
 	m := r.m
 	img := m.image.Load()
-	t := img.TopicByID(r.id.Topic)
-	meta := t.Partition(r.id.Partition)
+	topicMeta := img.TopicByID(r.id.Topic)
+	meta := topicMeta.Partition(r.id.Partition)
 	if meta == nil || m.closed.Load() {
 		m.replicas.remove(r)
 		return protocol.UnknownTopicOrPartition
@@ -82,7 +86,7 @@ func (r *replica) load() protocol.Code {
 	if err != nil {
 		return r.failLoading(err)
 	}
-	topic := m.topic(t)
+	topic := m.topic(topicMeta)
 	log.SetPolicy(topic.policy)
 	p := partition.New(r.id, m.cfg.NodeID, log, topic.cfg, m.settings.Load(), m)
 	part := olderPart(m, topic.name, r.id)
@@ -91,11 +95,11 @@ func (r *replica) load() protocol.Code {
 		expectOlder(log, part, topic)
 		err = continueOlder(log, part, meta.Leader == m.cfg.NodeID)
 	}
+	hw, ok := log.Hint(highWatermarkHint)
+	if !ok {
+		hw = -1
+	}
 	if err == nil {
-		hw, ok := log.Hint(highWatermarkHint)
-		if !ok {
-			hw = -1
-		}
 		err = p.Load(hw)
 	}
 	if err != nil {
@@ -111,14 +115,24 @@ func (r *replica) load() protocol.Code {
 	r.flushTimer = nil
 	r.saving = false
 	r.uncleanable = false
+	r.savedHW = max(hw, 0)
 	effects := takeEffects()
-	r.applyLeader(meta.Leader, meta.LeaderEpoch, meta.PartitionEpoch, meta.Replicas, meta.ISR, effects)
+	defer putEffects(effects)
+	if err = r.checkComplete(d, meta); err == nil {
+		err = r.applyLeader(meta, effects)
+	}
+	if effects.Cut {
+		r.noteCut()
+	}
+	if err != nil {
+		r.p = nil
+		return r.failLoading(err)
+	}
 	// A partition that was not loaded has no waiters, so only effects on its own log are possible.
 	if effects.EndMirrored {
 		r.endMirroredTxns(effects)
 	}
 	r.startSync(effects.SyncUpTo)
-	putEffects(effects)
 	return protocol.None
 }
 
@@ -136,22 +150,21 @@ func (r *replica) failLoading(err error) protocol.Code {
 }
 
 // applyLeader applies the leader and replicas that the controller has decided on. The caller holds
-// r.mu.
-func (r *replica) applyLeader(
-	leader, leaderEpoch, partitionEpoch int32, replicas, isr []int32, e *partition.Effects,
-) {
+// r.mu. After an error, the partition must be unloaded.
+func (r *replica) applyLeader(meta *controller.Partition, e *partition.Effects) error {
 	md := partition.Metadata{
-		Leader:         leader,
-		LeaderEpoch:    leaderEpoch,
-		PartitionEpoch: partitionEpoch,
-		Replicas:       replicas,
-		ISR:            isr,
+		Leader:         meta.Leader,
+		LeaderEpoch:    meta.LeaderEpoch,
+		PartitionEpoch: meta.PartitionEpoch,
+		Replicas:       meta.Replicas,
+		ISR:            meta.ISR,
 	}
-	if leader == r.m.cfg.NodeID {
+	if meta.Leader == r.m.cfg.NodeID {
 		r.p.BecomeLeader(r.m.nowMs(), &md, e)
 	} else {
 		r.p.BecomeFollower(&md, e)
 	}
+	return r.settleIncomplete(meta, e)
 }
 
 // unload discards the partition's state because of an error of its log. The next use loads it
@@ -211,9 +224,14 @@ func (r *replica) finishLocked(e *partition.Effects) {
 		go r.saveSnapshot(r.p)
 	}
 	if e.Cut {
-		r.cuts++
-		m.moves.noteTruncation(r.name, r.log.End())
+		r.noteCut()
 	}
+}
+
+// noteCut tells those that copy the log that it was truncated. The caller holds r.mu.
+func (r *replica) noteCut() {
+	r.cuts++
+	r.m.moves.noteTruncation(r.name, r.log.End())
 }
 
 // finishUnlocked carries out the effects that must not delay others that need the lock.

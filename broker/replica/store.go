@@ -38,6 +38,8 @@ type Log interface {
 	partition.Log
 	// Load opens the log. It must be called before any other method.
 	Load() error
+	// Damage returns the offsets that are known to be unreadable, in order.
+	Damage() []wal.Damage
 	// BeginAt lets an empty log begin at an offset. A restart may forget this until the first
 	// Append.
 	BeginAt(offset int64) error

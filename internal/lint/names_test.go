@@ -33,7 +33,6 @@ var manyLetters = map[string]int{
 	"broker/login":               1,
 	"broker/otel":                2,
 	"broker/partition":           1,
-	"broker/replica":             1,
 	"broker/server":              3,
 	"broker/share":               2,
 	"broker/source":              1,

@@ -1,0 +1,69 @@
+package broker_test
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"weir/broker"
+)
+
+// The last leader has lost records and returns first. The other replica keeps them and leads,
+// whether or not it counts as complete.
+func TestDamagedLeaderWaitsForHealthyReplica(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	c, _ := startClusterOf(t, 3, broker.ClusterConfig{Dir: dir, SetOf: brokersOfFirst})
+	x := newClusterClient(t, c)
+	do := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	restart := func(id int32) {
+		t.Helper()
+		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		defer cancel()
+		do(c.Restart(ctx, id))
+		delete(x.conns, id)
+	}
+	reach := func(leader int32, isr ...int32) {
+		t.Helper()
+		eventually(t, "the leader and the ISR", func() bool {
+			p, _ := x.partition("t", 0)
+			return p.Leader == leader && sameSet(p.ISR, isr)
+		})
+	}
+	x.create(t, "t", 2, 3)
+	want := []string{"a", "b", "c"}
+	for _, value := range want {
+		eventually(t, "a record is taken", func() bool { return x.produce(2, "t", value) == nil })
+	}
+	for _, round := range []struct {
+		damaged, healthy int32
+		stop             func(int32) error
+	}{{2, 3, c.Stop}, {3, 2, c.LosePower}} {
+		do(round.stop(round.healthy))
+		reach(round.damaged, round.damaged)
+		do(c.Kill(round.damaged))
+		segments, _ := filepath.Glob(filepath.Join(dir, string('0'+round.damaged), "t-0.*", "wal", "*"))
+		if len(segments) == 0 {
+			t.Fatal("no segment was found")
+		}
+		do(os.Truncate(segments[0], 100))
+		restart(round.damaged)
+		reach(-1)
+		restart(round.healthy)
+		reach(round.healthy, 2, 3)
+		_, id := x.partition("t", 0)
+		for _, replica := range []int32{2, 3} {
+			eventually(t, "all records are there", func() bool {
+				values, _ := x.read(t, replica, "t", id)
+				return slices.Equal(values, want)
+			})
+		}
+	}
+}

@@ -1,0 +1,69 @@
+package registration
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"weir/controller"
+)
+
+// findIncomplete returns the replicas that must not count as complete after this start. It leaves
+// half of the remaining time for the rest of the start.
+func (r *Registration) findIncomplete(ctx context.Context) []controller.PartitionID {
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/2)
+		defer cancel()
+	}
+	ids := r.cfg.Replicas.Incomplete(ctx)
+	if len(ids) == 0 {
+		return nil
+	}
+	attrs := []any{"partitions", len(ids)}
+	if t := r.cfg.Node.Image().TopicByID(ids[0].Topic); t != nil {
+		attrs = append(attrs, "topic", t.Name, "partition", ids[0].Partition)
+	}
+	r.cfg.Log.Warn("replicas on this broker may have lost records. Their partitions elect a "+
+		"complete replica, or the longest one when all replicas are back", attrs...)
+	return ids
+}
+
+// measureLogs returns the lengths that elections wait for. Every heartbeat has them, because a new
+// controller needs them again. Loading logs must not cost the broker its session, so it may take
+// several heartbeats.
+func (r *Registration) measureLogs(ctx context.Context) []controller.LogLength {
+	ids := r.awaiting.Load()
+	if ids == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, r.cfg.Settings.Duration("broker.session.timeout.ms")/8)
+	defer cancel()
+	return r.cfg.Replicas.Lengths(ctx, *ids)
+}
+
+// findAwaiting updates r.awaiting, and reports whether an election waits for this broker.
+func (r *Registration) findAwaiting(img *controller.Image, delta *controller.Delta) bool {
+	if r.awaiting.Load() == nil && !mayStartElections(delta) {
+		return false
+	}
+	ids := slices.Collect(img.AwaitingLongest(r.cfg.NodeID))
+	if len(ids) == 0 {
+		r.awaiting.Store(nil)
+		return false
+	}
+	r.awaiting.Store(&ids)
+	return true
+}
+
+// mayStartElections reports whether a change can make a partition wait for its longest replica.
+func mayStartElections(delta *controller.Delta) bool {
+	for _, t := range delta.Topics {
+		for _, n := range t.Partitions {
+			if t.Topic.Partition(n).Leader < 0 {
+				return true
+			}
+		}
+	}
+	return len(delta.Brokers) > 0
+}

@@ -1,0 +1,133 @@
+package replica
+
+import (
+	"context"
+	"runtime"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"weir/broker/partition"
+	"weir/controller"
+	"weir/wal"
+)
+
+// A log is incomplete if recovery has cut off its end, if it is damaged, or if it ends below its
+// saved high watermark. Its replica must not count as complete because of what the metadata said
+// before the restart. wal.HintShortened keeps that knowledge until the metadata no longer says so.
+
+// checkComplete finds out whether a log that was just loaded from d is incomplete. The caller holds
+// r.mu.
+func (r *replica) checkComplete(d *dir, meta *controller.Partition) error {
+	shortened, _ := r.log.Hint(wal.HintShortened)
+	damaged := len(r.damage()) > 0
+	r.incomplete = shortened == 1 || damaged || r.log.End() < r.savedHW
+	r.mayEndInDamage = damaged
+	if !r.incomplete || shortened == 1 || len(meta.Replicas) == 1 {
+		return nil
+	}
+	// A truncation or the next checkpoint removes the other evidence.
+	r.log.SetHint(wal.HintShortened, 1)
+	return d.store.Checkpoint()
+}
+
+// settleIncomplete acts on the metadata of a partition whose log was incomplete when it was loaded.
+// The caller holds r.mu. After an error, the partition must be unloaded.
+func (r *replica) settleIncomplete(meta *controller.Partition, e *partition.Effects) error {
+	self := r.m.cfg.NodeID
+	if r.mayEndInDamage && meta.Leader >= 0 {
+		r.mayEndInDamage = false
+		// The leader relies on the log end of a replica in the ISR, so that must not go back.
+		end, intact := r.log.End(), r.p.IntactEnd(r.damage()).End
+		if intact < end && !slices.Contains(meta.ISR, self) {
+			if err := r.p.TruncateTo(intact, e); err != nil {
+				return err
+			}
+			r.m.log.Warn("fetching the damaged end of a log from the leader again",
+				"partition", r.name, "leader", meta.Leader, "from", intact, "to", end)
+		}
+	}
+	if r.incomplete && (meta.Leader == self || !meta.CountsAsComplete(self)) {
+		r.incomplete = false
+		r.savedHW = r.p.HighWatermark()
+		r.log.SetHint(highWatermarkHint, r.savedHW)
+		r.log.SetHint(wal.HintShortened, 0)
+	}
+	return nil
+}
+
+// damage returns the offsets that are known to be unreadable. The caller holds r.mu.
+func (r *replica) damage() (ranges []partition.Range) {
+	for _, d := range r.log.Damage() {
+		if d.From < d.To {
+			ranges = append(ranges, partition.Range{From: d.From, To: d.To})
+		}
+	}
+	return ranges
+}
+
+// Incomplete returns the replicas that the metadata counts as complete although they are not. Call
+// it after the first Apply, while the broker is fenced. It loads only the logs of replicated
+// partitions that could elect this broker, and none after a restart among enough in-sync replicas.
+// A log that fails to load, or that is not loaded when ctx is done, is incomplete.
+func (m *Manager) Incomplete(ctx context.Context) []controller.PartitionID {
+	var claimed []controller.PartitionID
+	for topic := range m.image.Load().Topics() {
+		for n, p := range topic.Partitions {
+			if len(p.Replicas) > 1 && p.CountsAsComplete(m.cfg.NodeID) {
+				claimed = append(claimed, controller.PartitionID{Topic: topic.ID, Partition: int32(n)})
+			}
+		}
+	}
+	complete := make([]bool, len(claimed))
+	m.visitReplicas(ctx, claimed, func(i int, r *replica) { complete[i] = !r.incomplete })
+	var incomplete []controller.PartitionID
+	for i, id := range claimed {
+		if !complete[i] {
+			incomplete = append(incomplete, id)
+		}
+	}
+	return incomplete
+}
+
+// Lengths returns the lengths of the logs of partitions without a leader. It omits logs that fail
+// to load, or that are not loaded when ctx is done.
+func (m *Manager) Lengths(ctx context.Context, ids []controller.PartitionID) []controller.LogLength {
+	var mu sync.Mutex
+	var lengths []controller.LogLength
+	m.visitReplicas(ctx, ids, func(i int, r *replica) {
+		leader, epoch := r.p.Leader()
+		if leader >= 0 {
+			return
+		}
+		damage := r.damage()
+		end := r.p.IntactEnd(damage)
+		length := controller.LogLength{
+			PartitionID: ids[i], LeaderEpoch: epoch, LastEpoch: end.Epoch, End: end.End,
+		}
+		for _, d := range damage {
+			length.Damaged += d.To - d.From
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		lengths = append(lengths, length)
+	})
+	return lengths
+}
+
+// visitReplicas loads partitions concurrently until ctx is done, and calls visit with the index and
+// the locked replica of each.
+func (m *Manager) visitReplicas(
+	ctx context.Context, ids []controller.PartitionID, visit func(int, *replica),
+) {
+	var next atomic.Int64
+	var workers sync.WaitGroup
+	for range min(len(ids), runtime.GOMAXPROCS(0)) {
+		workers.Go(func() {
+			for i := int(next.Add(1)) - 1; i < len(ids) && ctx.Err() == nil; i = int(next.Add(1)) - 1 {
+				m.withReplica(partition.ID(ids[i]), func(r *replica) { visit(i, r) })
+			}
+		})
+	}
+	workers.Wait()
+}

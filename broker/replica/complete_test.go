@@ -1,0 +1,188 @@
+package replica
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"weir/broker/partition"
+	"weir/controller"
+	"weir/protocol"
+)
+
+// stoppedReplica is broker 1 after it has stopped with ten batches of a partition, which then has
+// no leader and counts on it.
+type stoppedReplica struct {
+	*bed
+	id           partition.ID
+	dir, segment string
+	batchSize    int64
+}
+
+func newStoppedReplica(t *testing.T) *stoppedReplica {
+	b := &stoppedReplica{bed: newWALBed(t, t.TempDir())}
+	b.id = partition.ID{Topic: b.topic("t", []int32{1, 2}, 0)}
+	b.lead(1, []int32{1}, nil)
+	for seq := range int32(10) {
+		wantCode(t, "append", b.append(b.id, 1, sequenced(7, seq, 1, 100)).Code, protocol.None)
+	}
+	b.lead(-1, nil, []int32{1})
+	b.close()
+	b.dir = filepath.Join(b.cfg.Dirs[0].Path, logName("t", b.id))
+	b.segment = filepath.Join(b.dir, "wal", "00000000000000000001")
+	info, err := os.Stat(b.segment)
+	b.must(err)
+	b.batchSize = info.Size() / 10
+	return b
+}
+
+func (b *stoppedReplica) must(err error) {
+	b.t.Helper()
+	if err != nil {
+		b.t.Fatal(err)
+	}
+}
+
+func (b *stoppedReplica) lead(leader int32, isr, elr []int32) {
+	b.change(&controller.PartitionChangeRecord{TopicID: b.id.Topic, Leader: leader, LeaderRecoveryState: -1,
+		ISR: append([]int32{}, isr...), ELR: append([]int32{}, elr...)})
+}
+
+func (b *stoppedReplica) zeroBatch(n int64) {
+	data, err := os.ReadFile(b.segment)
+	b.must(err)
+	clear(data[n*b.batchSize:][:b.batchSize])
+	b.must(os.WriteFile(b.segment, data, 0o644))
+}
+
+func (b *stoppedReplica) wantIncomplete(when string, want bool) {
+	b.t.Helper()
+	if got := b.m.Incomplete(b.t.Context()); (len(got) == 1) != want {
+		b.t.Errorf("%s: incomplete replicas %v, want one: %v", when, got, want)
+	}
+}
+
+// kill continues with a copy of the files as they are now.
+func (b *stoppedReplica) kill() {
+	next := b.t.TempDir()
+	copyTree(b.t.(*testing.T), b.cfg.Dirs[0].Path, next)
+	b.close()
+	b.cfg.Dirs[0].Path = next
+	b.open()
+}
+
+func (b *stoppedReplica) end() (end int64) {
+	b.m.withReplica(b.id, func(r *replica) { end = r.log.End() })
+	return end
+}
+
+func TestIncompleteLogs(t *testing.T) {
+	for _, test := range []struct {
+		name            string
+		harm            func(*stoppedReplica)
+		intact, damaged int64
+	}{
+		{"missing directory", func(b *stoppedReplica) { b.must(os.RemoveAll(b.dir)) }, 0, 10},
+		{"missing segment", func(b *stoppedReplica) { b.must(os.Remove(b.segment)) }, 0, 10},
+		{"truncated segment", func(b *stoppedReplica) { b.must(os.Truncate(b.segment, 6*b.batchSize+5)) }, 6, 4},
+		{"zeroed batch", func(b *stoppedReplica) { b.zeroBatch(3) }, 10, 1},
+		{"cut tail", func(b *stoppedReplica) {
+			b.must(os.Remove(filepath.Join(b.cfg.Dirs[0].Path, "wal-checkpoint")))
+			b.zeroBatch(8)
+		}, 8, 0},
+		{"below the high watermark", func(b *stoppedReplica) {
+			b.open()
+			b.m.withReplica(b.id, func(r *replica) { b.must(r.log.TruncateTo(4)) })
+			b.close()
+		}, 4, 0},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			b := newStoppedReplica(t)
+			test.harm(b)
+			b.open()
+			defer b.close()
+			b.wantIncomplete("after the start", true)
+			got := b.m.Lengths(t.Context(), []controller.PartitionID{controller.PartitionID(b.id)})
+			if len(got) != 1 || got[0].End != test.intact || got[0].Damaged != test.damaged {
+				t.Errorf("lengths %+v, want the end %d and %d damaged offsets", got, test.intact, test.damaged)
+			}
+			b.m.checkpoint()
+			b.kill()
+			b.wantIncomplete("after a kill", true)
+
+			b.lead(2, []int32{2}, []int32{1})
+			if end := b.end(); end != test.intact {
+				t.Errorf("the follower fetches from %d, want %d", end, test.intact)
+			}
+			b.kill()
+			b.wantIncomplete("after a kill as a follower", true)
+
+			b.lead(2, []int32{2}, nil)
+			b.lead(-1, nil, []int32{1, 2})
+			b.close()
+			b.open()
+			b.wantIncomplete("after it has been in sync again", test.name == "zeroed batch")
+		})
+	}
+}
+
+func TestIntactLogIsComplete(t *testing.T) {
+	b := newStoppedReplica(t)
+	b.open()
+	defer b.close()
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if got := b.m.Incomplete(ended); len(got) != 1 {
+		t.Errorf("without time to load the log: incomplete replicas %v", got)
+	}
+	b.wantIncomplete("after a clean stop", false)
+	b.kill()
+	b.wantIncomplete("after a kill", false)
+}
+
+// The start does not wait for logs whose state decides no election.
+func TestIncompleteLoadsOnlyElectableLogs(t *testing.T) {
+	b := newStoppedReplica(t)
+	b.open()
+	defer b.close()
+	b.lead(2, []int32{2}, nil)
+	single := partition.ID{Topic: b.topic("single", one, 0)}
+	b.wantIncomplete("out of sync", false)
+	if b.m.replicas.get(b.id) != nil || b.m.replicas.get(single) != nil {
+		t.Error("a log was loaded")
+	}
+}
+
+func TestLeaderContinuesAfterDamage(t *testing.T) {
+	for _, lost := range []int64{3, 9} {
+		b := newStoppedReplica(t)
+		b.zeroBatch(lost)
+		b.open()
+		b.lead(1, []int32{1}, nil)
+		if res := b.append(b.id, 1, sequenced(7, 10, 1, 100)); res.Code != protocol.None || res.BaseOffset != 10 {
+			t.Errorf("batch %d is lost: append: %+v", lost, res)
+		}
+		res := b.read(b.id, lost+1)
+		if res.Code != protocol.None || res.Records.Size == 0 {
+			t.Errorf("batch %d is lost: read after it: %+v", lost, res)
+		}
+		res.Records.Release()
+		b.close()
+	}
+}
+
+func TestCutTailRetention(t *testing.T) {
+	for value, want := range map[string]time.Duration{"": 7 * 24 * time.Hour, "-1": -time.Millisecond, "0": 1} {
+		var set []string
+		if value != "" {
+			set = []string{"log.cut.tail.retention.ms=" + value}
+		}
+		b := newBed(t, 1, set...)
+		if got := b.stores[0].options.CutTailRetention; got != want {
+			t.Errorf("%q: %v, want %v", value, got, want)
+		}
+		b.close()
+	}
+}
