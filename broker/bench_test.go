@@ -13,7 +13,6 @@ import (
 
 	"weir/internal/testheap"
 	"weir/protocol/record"
-	"weir/wal/vfs"
 )
 
 // wire is one connection over loopback that sends the same request repeatedly and allocates nothing
@@ -134,10 +133,7 @@ func allocsPerRun(runs int, f func()) float64 {
 
 // TestAllocations checks that the allocations for a request do not depend on its number of records.
 func TestAllocations(t *testing.T) {
-	if testing.Short() {
-		vfs.UseSystemRules()
-		defer vfs.UseWindowsRules()
-	}
+	long(t) // it writes 400 MB
 	if raceEnabled {
 		t.Skip("the race detector allocates")
 	}

@@ -100,6 +100,7 @@ func TestHostileAbandon(t *testing.T) {
 // unanswered requests: then the broker does not read its connection, and there are bytes before the
 // end.
 func TestHostileAbandonFull(t *testing.T) {
+	long(t)
 	broker, log := startBroker(t, nil)
 	b := &bed{"tcp", broker.Addr(), log}
 	var polls []byte

@@ -247,6 +247,7 @@ var multiplying = map[int16]func() []kmsg.Request{
 // TestHostileAnswers checks that no request of a megabyte costs 150 MB, however large its response
 // is.
 func TestHostileAnswers(t *testing.T) {
+	long(t)
 	if raceEnabled {
 		t.Skip("the race detector multiplies memory")
 	}
@@ -262,9 +263,6 @@ func TestHostileAnswers(t *testing.T) {
 		if requests == nil {
 			t.Errorf("%s: no request that multiplies: add one", kmsg.NameForKey(row.Key))
 			continue
-		}
-		if leavesOut(8) {
-			continue // each request needs a new process with many partitions
 		}
 		for i, r := range requests() {
 			t.Run(fmt.Sprintf("%s %d", kmsg.NameForKey(row.Key), i), func(t *testing.T) {

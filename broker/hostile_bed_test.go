@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
@@ -34,8 +33,13 @@ const patience = 3 * time.Minute
 // their own. With Kafka it proves that they expect the right answers.
 const foreignBroker = "WEIR_HOSTILE_BROKER"
 
-// leavesOut reports whether a short test leaves out one of its cases. It runs a random one of n.
-func leavesOut(n int) bool { return testing.Short() && rand.IntN(n) > 0 }
+// long leaves a test that tries every case, or writes a lot, to make test-long.
+func long(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("make test-long runs this test")
+	}
+}
 
 // bed is a broker for hostile clients.
 type bed struct {

@@ -93,6 +93,7 @@ func tinyBatch() []byte {
 // with the whole length. The first closes the connection with one log line, the second without.
 // Neither is answered.
 func TestHostileCuts(t *testing.T) {
+	long(t)
 	b := newUnixBed(t)
 	w := b.witness(t)
 	cuts := 0
@@ -100,9 +101,6 @@ func TestHostileCuts(t *testing.T) {
 		whole := encode(r, 7)
 		for n := range whole {
 			cuts++
-			if leavesOut(4) {
-				continue
-			}
 			before := b.log.troubled()
 			if got := b.last(t, b.known(t), sized(whole[:n])); len(got) > 0 {
 				t.Errorf("%s cut at %d of %d bytes is answered: % x", name, n, len(whole), got)
@@ -133,6 +131,7 @@ func TestHostileCuts(t *testing.T) {
 // an endless number. The broker answers or closes the connection. It does not panic or wait, and
 // other clients notice nothing.
 func TestHostileLies(t *testing.T) {
+	long(t)
 	b := newUnixBed(t)
 	w := b.witness(t)
 	lies := [][]byte{{0x7f, 0xff, 0xff, 0xff}, {0x80, 0, 0, 0}, {0xff, 0xff, 0xff, 0xff, 0x0f}, {0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01}, {0xff, 0xff}}
@@ -140,9 +139,6 @@ func TestHostileLies(t *testing.T) {
 		whole := encode(r, 7)
 		for at := 8; at < len(whole); at++ { // TestHostileFrames changes key and version
 			for _, lie := range lies {
-				if leavesOut(len(lies)) {
-					continue
-				}
 				b.lie(t, name, r, whole, at, lie)
 			}
 		}

@@ -150,6 +150,7 @@ func (c *child) crowd(t *testing.T, n int, bytes []byte) []*net.TCPConn {
 // TestHostileMemory checks that ten thousand clients, which send what costs them nothing but could
 // cost the broker much, cost 150 MB at most together.
 func TestHostileMemory(t *testing.T) {
+	long(t)
 	if raceEnabled {
 		t.Skip("the race detector multiplies memory")
 	}
@@ -179,9 +180,6 @@ func TestHostileMemory(t *testing.T) {
 		{"three long polls", bytes.Repeat(poll, 3)},
 		{"130 long polls", bytes.Repeat(poll, 130)},
 	} {
-		if leavesOut(5) {
-			continue
-		}
 		t.Run(c.name, func(t *testing.T) {
 			b := newChild(t)
 			w := b.witness(t)
@@ -205,6 +203,7 @@ func TestHostileMemory(t *testing.T) {
 
 // TestHostileAmplification sends requests that grow when they are decoded.
 func TestHostileAmplification(t *testing.T) {
+	long(t)
 	if raceEnabled {
 		t.Skip("the race detector multiplies memory")
 	}
@@ -260,9 +259,6 @@ func TestHostileAmplification(t *testing.T) {
 		{"a zstd batch of 900 MiB", func() []byte { return sized(encode(produceRequest(9, "witness", bomb(4)), 1)) }, 300e6},
 		{"a gzip batch of 900 MiB", func() []byte { return sized(encode(produceRequest(9, "witness", bomb(1)), 1)) }, 300e6},
 	} {
-		if leavesOut(4) {
-			continue
-		}
 		t.Run(c.name, func(t *testing.T) {
 			b := newChild(t)
 			w := b.witness(t)
@@ -282,6 +278,7 @@ func TestHostileAmplification(t *testing.T) {
 // TestHostileSlowReaders makes clients fetch a megabyte each, several times, and read nothing.
 // Large batches that wait for them stay in the log. Small ones are copied, but not for all clients.
 func TestHostileSlowReaders(t *testing.T) {
+	long(t)
 	if raceEnabled {
 		t.Skip("the race detector multiplies memory")
 	}

@@ -142,6 +142,9 @@ func TestSmallPartitionsShareRequests(t *testing.T) {
 
 // TestPacksLeaveTheCache reads more small partitions than fit, and restarts with branch.copy.
 func TestPacksLeaveTheCache(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make test-long runs this test, which writes 100 MB")
+	}
 	t.Parallel()
 	b := newBed(t)
 	values := b.produceToEach("t", 200, 30_000)

@@ -278,6 +278,9 @@ func TestRead(t *testing.T) {
 // TestReadAnywhere lets several clients read from random offsets at the same time, with a cache
 // that is too small for everything.
 func TestReadAnywhere(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make test-long runs this test, which writes 100 MB")
+	}
 	t.Parallel()
 	b := newBed(t)
 	b.createTopic("t", nil)

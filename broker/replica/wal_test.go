@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -285,6 +286,7 @@ func TestConcurrent(t *testing.T) {
 				case <-stop:
 					return
 				default:
+					runtime.Gosched() // the producers would otherwise wait for preemption
 				}
 				id := partition.ID{Topic: topic, Partition: int32(rand.IntN(partitions))}
 				end := b.m.ListOffset(id, latest, 0, -1, true).Offset

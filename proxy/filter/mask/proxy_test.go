@@ -1,3 +1,5 @@
+//go:build !short
+
 package mask_test
 
 import (
