@@ -11,6 +11,8 @@ PREFIX    ?= /usr/local
 RACE      ?= auto
 # Kills in a row under load: a few in make test-long, WEIR_COMPAT_KILLS=20 in make compat.
 KILLS     ?= 20
+# GOMAXPROCS in each round of make stress.
+ROUNDS    ?= 1 16 1 16
 MODULES   := . compat-tests bench
 
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
@@ -23,7 +25,7 @@ export GOFLAGS += -trimpath
 # Packages that start no goroutine, nor do their tests (internal/lint checks that), so that the race
 # detector would find nothing. It makes them several times slower.
 SERIAL := broker/partition broker/share/inflight config controller coordinator/group coordinator/group/assignor \
-  coordinator/share coordinator/txn internal/lint sim registry/avro security/acl
+  coordinator/share coordinator/txn sim registry/avro security/acl
 
 # Tests that measure memory, and long tests with a single goroutine, skip under the race detector,
 # which multiplies memory and time. These commands list them, each between ^ and $$, and their
@@ -32,13 +34,14 @@ UNRACED_FILES := grep -rlE --include='*_test.go' 'if .*raceEnabled' .
 UNRACED    := $(UNRACED_FILES) | xargs awk '/^func /{split($$2, name, "(")} /if .*raceEnabled/{print "^" name[1] "$$"}' | sort -u
 UNRACED_IN := $(UNRACED_FILES) | xargs dirname | sort -u
 
-.PHONY: help build install run test test-long compat bench image arm64 platforms dist fuzz vet lint clean
+.PHONY: help build install run test stress test-long compat bench image arm64 platforms dist fuzz vet lint clean
 
 help:
 	@echo 'make build    bin/weir, a static binary'
 	@echo 'make install  install it to $(PREFIX)/bin'
 	@echo 'make run      build and run a broker on localhost:9092, data in ./data'
-	@echo 'make test     all tests that need only Go, the long ones shortened: five minutes'
+	@echo 'make test     all tests that need only Go, the long ones shortened'
+	@echo 'make stress   the same tests four times: shuffled, on busy CPUs, in an awkward environment'
 	@echo 'make test-long  the same tests in full, with the race detector (a C compiler)'
 	@echo 'make compat   the clients that need more: kcat, a JDK with Maven, Node, Python, iproute2, Prometheus, and Docker for the image'
 	@echo 'make bench    the figures of docs/benchmarks.md, beside Kafka (Java, Maven, Docker; two hours)'
@@ -71,22 +74,25 @@ BEGAN := $(shell date +%s)
 say    = printf '\n== %s (%d s)\n' '$(1)' $$(($$(date +%s) - $(BEGAN)))
 
 # Packages come after the packages that they import. So go test, which prints results in the order
-# of its arguments, has the first ones soon.
-PACKAGES = $(GO) list -deps -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | grep '^weir/'
+# of its arguments, has the first ones soon. make lint runs internal/lint.
+PACKAGES = $(GO) list -deps -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | \
+  grep '^weir/' | grep -vx weir/internal/lint
 
-# Tests that take long do less if testing.Short() is true. Others wait for timers most of the time,
-# so twice as many packages run at once as there are processors, and in each of them four tests. In
-# the meantime, the Go clients are compiled.
+# Tests that take long do less if testing.Short() is true. The tag short leaves out test files that
+# would link the whole broker into the tests of a small package. Many tests wait for timers, so twice
+# as many packages run concurrently as there are CPUs, and in each of them four tests.
 test:
 	@$(call say,compile bin/weir)
 	@$(MAKE) --no-print-directory build
 	@$(call say,compile and test each package)
-	@(cd compat-tests && nice $(GO) test -vet=off -c -o /dev/null .) & \
-	$(GO) test -vet=off -short -p $$(($$(getconf _NPROCESSORS_ONLN) * 2)) -parallel 4 \
-	  -timeout 15m $$($(PACKAGES)); result=$$?; wait; exit $$result
-	@$(call say,run Go clients against bin/weir)
-	@cd compat-tests && WEIR_BIN="$(CURDIR)/bin/weir" $(GO) test -short -count=1 -parallel 4 -timeout 15m .
+	@set -- $$($(PACKAGES)); { \
+	  $(GO) test -vet=off -short -tags short -p $$(($$(getconf _NPROCESSORS_ONLN) * 2)) -parallel 4 -timeout 15m "$$@"; \
+	  cd compat-tests && WEIR_BIN="$(CURDIR)/bin/weir" $(GO) test -vet=off -count=1 ./smoke; \
+	} 2>&1 | .ci/summarize $$(($$# + 1))
 	@$(call say,all passed)
+
+stress:
+	@GO='$(GO)' ROUNDS='$(ROUNDS)' .ci/stress $$($(PACKAGES))
 
 # The race detector needs a C compiler that can link, so that is what is tried. The tests that run
 # without the detector measure memory: one package at a time, for a busy machine collects garbage
@@ -167,11 +173,11 @@ fuzz:
 	  done; \
 	done
 
-# .ci/run calls vet alone, because make test has the rules of internal/lint too.
+# For macOS, vet shares what make platforms compiles without optimization.
 vet:
 	@unformatted=$$(git ls-files -co --exclude-standard '*.go' | xargs gofmt -l); \
 	[ -z "$$unformatted" ] || { echo "not gofmt-ed: $$unformatted" >&2; exit 1; }
-	@set -ex; for module in $(MODULES); do (cd $$module; $(GO) vet ./...; GOOS=darwin $(GO) vet ./...; $(GO) run $(STATICCHECK) ./...); done
+	@set -ex; for module in $(MODULES); do (cd $$module; $(GO) vet ./...; GOOS=darwin $(GO) vet '-gcflags=all=-N -l -dwarf=false' ./...; $(GO) run $(STATICCHECK) ./...); done
 
 lint: vet
 	$(GO) test -count=1 ./internal/lint

@@ -118,7 +118,13 @@ func (r *release) compile(platforms []string) error {
 	}
 	defer os.RemoveAll(work)
 	return eachPlatform(platforms, func(system, arch string) error {
-		_, err := r.build(work, system, arch)
+		var flags []string
+		// Nobody runs these programs, and they compile in half the time without optimization. The
+		// one for this machine is in the cache of make build.
+		if system != runtime.GOOS || arch != runtime.GOARCH {
+			flags = []string{"-gcflags=all=-N -l -dwarf=false"}
+		}
+		_, err := r.build(work, system, arch, flags...)
 		return err
 	})
 }
@@ -184,7 +190,7 @@ func (r *release) archive(platform string, built []string) error {
 func folderOf(version, platform string) string { return "weir-" + version + "-" + platform }
 
 // build builds the binary as make build does, and returns its path.
-func (r *release) build(work, system, arch string) (string, error) {
+func (r *release) build(work, system, arch string, flags ...string) (string, error) {
 	name := filepath.Join(work, system+"-"+arch, "weir")
 	if system == "windows" {
 		name += ".exe"
@@ -197,8 +203,9 @@ func (r *release) build(work, system, arch string) (string, error) {
 	if r.version != "" {
 		link += " -X main.version=" + r.version
 	}
-	return name, run([]string{"CGO_ENABLED=0", "GOOS=" + system, "GOARCH=" + arch}, "go", "build",
-		"-trimpath", "-ldflags", link, "-o", name, "./cmd/weir")
+	args := append([]string{"build", "-trimpath", "-ldflags", link, "-o", name}, flags...)
+	env := []string{"CGO_ENABLED=0", "GOOS=" + system, "GOARCH=" + arch}
+	return name, run(env, "go", append(args, "./cmd/weir")...)
 }
 
 // sums writes the file SHA256SUMS, which sha256sum -c reads.
