@@ -85,7 +85,7 @@ func (j *journal) removeLog(name string) error {
 		return nil
 	}
 	j.dropState(name)
-	j.removed[name] = struct{}{}
+	j.removed[name] = j.written + 1
 	err := j.appendRecord(appendRemoved(nil, name))
 	if isSpace(err) {
 		// The disk is full, and removing the log frees space.
@@ -192,18 +192,23 @@ func (j *journal) sync() error {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	// Hold the mutex during the sync, because a rewrite would close the file. Appends to logs do
-	// not need this mutex.
 	if j.file == nil || j.missing {
 		if err := j.rewriteFile(); err != nil {
 			return err
 		}
 	}
-	if err := j.file.Sync(); err != nil {
+	// Records can be written during the sync, so removing many logs does not wait for one sync each.
+	file, written := j.file, j.written
+	j.inUse.Lock()
+	j.mu.Unlock()
+	err := file.Sync()
+	j.inUse.Unlock()
+	j.mu.Lock()
+	if err != nil {
 		return fmt.Errorf("sync checkpoint: %w", syncError(err))
 	}
-	j.synced = j.written
-	clear(j.removed)
+	j.synced = written
+	maps.DeleteFunc(j.removed, func(_ string, record uint64) bool { return record <= written })
 	return nil
 }
 
@@ -215,6 +220,8 @@ func (j *journal) close() {
 
 // closeFile closes the file. The next record then rewrites it.
 func (j *journal) closeFile() {
+	j.inUse.Lock()
+	defer j.inUse.Unlock()
 	if j.file != nil {
 		j.file.Close()
 		j.file = nil

@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -174,30 +173,43 @@ func (d *Dir) finishDeletes() error {
 	if err != nil {
 		return fmt.Errorf("log directory: %w", err)
 	}
+	var deleted []string
 	for _, e := range entries {
 		name := d.path + "/" + e.Name()
 		switch {
 		case e.IsDir() && strings.HasSuffix(e.Name(), deleteSuffix):
-			if err := d.forgetDeleted(e.Name(), entries); err != nil {
-				return err
-			}
-			d.unlinkLater(name)
+			deleted = append(deleted, e.Name())
 		case !e.IsDir() && strings.HasSuffix(e.Name(), tmpSuffix):
 			if err := d.fs.Remove(name); err != nil {
 				return fmt.Errorf("remove leftover: %w", err)
 			}
 		}
 	}
+	if err := d.forgetDeleted(deleted, entries); err != nil {
+		return err
+	}
+	for _, name := range deleted {
+		d.unlinkLater(d.path + "/" + name)
+	}
 	return nil
 }
 
-// forgetDeleted removes the state of the log that now has the name deleted, if a crash has lost the
-// record of its removal. entries are those of the directory.
-func (d *Dir) forgetDeleted(deleted string, entries []fs.DirEntry) error {
-	stem := deleted[:max(0, len(deleted)-deletedNameLen)]
-	for name := range d.journal.logSizes() {
-		if name[:min(len(name), maxNameLen-deletedNameLen)] == stem &&
-			!slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == name }) {
+// forgetDeleted removes the states of the logs that now have the names in deleted, if a crash has
+// lost the records of their removal. entries are those of the directory.
+func (d *Dir) forgetDeleted(deleted []string, entries []fs.DirEntry) error {
+	if len(deleted) == 0 {
+		return nil
+	}
+	stems := make(map[string]bool, len(deleted))
+	for _, name := range deleted {
+		stems[name[:max(0, len(name)-deletedNameLen)]] = true
+	}
+	absent := d.journal.logSizes()
+	for _, e := range entries {
+		delete(absent, e.Name())
+	}
+	for name := range absent {
+		if stems[name[:min(len(name), maxNameLen-deletedNameLen)]] {
 			if err := d.journal.removeLog(name); err != nil {
 				return err
 			}

@@ -86,11 +86,14 @@ type journal struct {
 	written   uint64
 	missing   bool // a write failed: the file lacks a state, or its name may not be durable
 
-	removed map[string]struct{} // removed logs whose removal is not durable yet
+	// removed has the logs whose removal is not durable yet, with the value of written after it.
+	removed map[string]uint64
 
 	serials atomic.Int64
 
+	// Lock order: syncMu, mu, inUse.
 	syncMu sync.Mutex
+	inUse  sync.Mutex // held while file is synced or closed
 	synced uint64
 }
 
@@ -102,7 +105,7 @@ func openJournal(fsys vfs.FS, dir string) (j *journal, damaged bool, err error) 
 		fs:      fsys,
 		dir:     dir,
 		states:  make(map[string]*state),
-		removed: make(map[string]struct{}),
+		removed: make(map[string]uint64),
 	}
 	data, err := readAll(fsys, j.path())
 	if errors.Is(err, fs.ErrNotExist) {

@@ -285,6 +285,10 @@ func (r *recovery) applyCheckpoint() {
 	l.dense = r.checkpoint.hints[denseHint] == 1
 	l.flush.mu.Lock()
 	l.flush.saved = r.checkpoint
+	if tail := l.tail(); r.pos.segment == tail.index && r.pos.bytes > tail.size.Load() {
+		// The position belongs to another file with this name, and would cover unsynced appends.
+		l.flush.saved.pos = position{segment: tail.index, index: tail.index, next: tail.base}
+	}
 	if m := l.marker.Load(); m != nil && r.checkpoint.pos.segment < m.index {
 		l.flush.saved.pos = m.position()
 	}
