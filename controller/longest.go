@@ -35,10 +35,33 @@ type PartitionID struct {
 // LogLength is the length of a replica's log while its partition has no leader.
 type LogLength struct {
 	PartitionID
-	LeaderEpoch int32 // of the partition; the log does not change in an epoch without a leader
-	LastEpoch   int32 // of the last intact batch; -1 without one
-	End         int64 // the offset after that batch
-	Damaged     int64 // the number of offsets that are known to be unreadable
+	LeaderEpoch int32         // of the partition; without a leader, the log does not change
+	LastEpoch   int32         // of the last intact batch; -1 without one
+	End         int64         // the offset after that batch
+	Damaged     int64         // the number of offsets that are known to be unreadable
+	Epochs      [4]epochStart // of the intact batches, newest first
+}
+
+type epochStart struct {
+	Epoch int32
+	Start int64
+}
+
+// AddEpoch adds the next leader epoch of the log, unless it starts at or after End.
+func (l *LogLength) AddEpoch(epoch int32, start int64) {
+	if start < l.End {
+		copy(l.Epochs[1:], l.Epochs[:])
+		l.Epochs[0] = epochStart{epoch, start}
+	}
+}
+
+// divergesFrom reports whether the log has records of a newer epoch where the last leader has older
+// ones. Those were never committed, and the last leader's may have been, in an epoch in which it
+// wrote nothing.
+func (l LogLength) divergesFrom(last LogLength) bool {
+	return last.LastEpoch >= 0 && slices.ContainsFunc(l.Epochs[:], func(e epochStart) bool {
+		return e.Epoch > last.LastEpoch && e.Start < last.End
+	})
 }
 
 // isLonger compares where two logs end, because that decides which of them would be truncated.
@@ -192,7 +215,10 @@ func (c *Controller) electLongest(m *Image, reported []LogLength) (records []Rec
 // longestReplica returns noLeader if a registered broker has not reported its length.
 func (c *Controller) longestReplica(id PartitionID, p *Partition) int32 {
 	longest := noLeader
-	var most LogLength
+	var most, last LogLength
+	if len(p.LastELR) == 1 && c.sessions[p.LastELR[0]] != nil {
+		last = c.sessions[p.LastELR[0]].lengths[id]
+	}
 	for _, r := range p.Replicas {
 		s := c.sessions[r]
 		if s == nil {
@@ -202,7 +228,7 @@ func (c *Controller) longestReplica(id PartitionID, p *Partition) int32 {
 		if !ok || l.LeaderEpoch != p.LeaderEpoch {
 			return noLeader
 		}
-		if longest == noLeader || l.isLonger(most) {
+		if !l.divergesFrom(last) && (longest == noLeader || l.isLonger(most)) {
 			longest, most = r, l
 		}
 	}

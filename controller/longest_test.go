@@ -101,6 +101,29 @@ func TestLongestReplicaLeads(t *testing.T) {
 	}
 }
 
+// The last leader may have committed records of epoch 0 without writing any in its own epoch. The
+// former leader of epoch 1 never had them, unless the last leader's log is merely shorter.
+func TestDivergedReplicaIsNotLongest(t *testing.T) {
+	for start, want := range map[int64]int32{5: 0, 9: 1} {
+		w := elrCluster(t)
+		w.stopAll()
+		for id := range int32(3) {
+			w.restart(id, false)
+		}
+		for id := range int32(3) {
+			w.beat(id, nil)
+		}
+		former := LogLength{LastEpoch: 2, End: 12}
+		former.AddEpoch(0, 0)
+		former.AddEpoch(1, start)
+		former.AddEpoch(2, 11)
+		w.reportLength(0, LogLength{End: 9})
+		w.reportLength(1, former)
+		w.reportLength(2, LogLength{End: 3})
+		w.want("t", want, []int32{want}, nil)
+	}
+}
+
 // A partition does not wait for a report that cannot come.
 func TestReplicaThatCannotReport(t *testing.T) {
 	lostPower := func(ids ...int32) *world {

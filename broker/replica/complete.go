@@ -108,6 +108,9 @@ func (m *Manager) Lengths(ctx context.Context, ids []controller.PartitionID) []c
 		for _, d := range damage {
 			length.Damaged += d.To - d.From
 		}
+		for _, start := range r.p.Epochs() {
+			length.AddEpoch(start.Epoch, start.Start)
+		}
 		mu.Lock()
 		defer mu.Unlock()
 		lengths = append(lengths, length)
