@@ -25,9 +25,10 @@ type broker struct {
 	epoch       int64 // broker epoch of the registration; -1: not registered
 	leaving     bool  // it has asked the controller for a shutdown
 	unclean     bool  // it has crashed and not registered again
-	cleanEpoch  int64 // broker epoch at the last clean shutdown; -1: the last shutdown was unclean
+	cleanEpoch  int64 // broker epoch at the last clean shutdown or kill; otherwise -1
 	replicas    map[partition.ID]*replica
 	checkpoints map[partition.ID]int64 // checkpointed high watermarks
+	incomplete  map[partition.ID]bool  // damaged logs that the metadata may count on
 	// Nil until the broker is first unfenced. Until then it answers no requests.
 	coordinators *coordinators
 }
@@ -40,6 +41,7 @@ func newBroker(w *World, id int32) *broker {
 		logs:        map[partition.ID]*memlog.Log{},
 		img:         controller.NewImage(),
 		checkpoints: map[partition.ID]int64{},
+		incomplete:  map[partition.ID]bool{},
 	}
 }
 
@@ -109,14 +111,18 @@ func (b *broker) crash() {
 	b.up = false
 	b.unclean = true
 	b.cleanEpoch = -1
-	if forget {
+	if b.w.Corruption && !forget && b.w.chance(500) {
+		b.cleanEpoch = b.epoch // only the process was killed
+	} else if forget {
 		clear(b.logs)
 		clear(b.checkpoints)
-	}
-	if b.w.PowerLoss {
+	} else if b.w.PowerLoss {
 		for _, l := range b.logs {
 			l.Crash()
 		}
+	}
+	if !forget {
+		b.damageLogs()
 	}
 	if epoch := b.epoch; epoch >= 0 && b.w.chance(500) {
 		b.w.schedule(b.w.randomBetween(1, 10), func() { b.w.quorum.brokerGone(b.id, epoch) })
@@ -142,6 +148,7 @@ func (b *broker) endShutdown() {
 			b.w.fail("sync: %w", err)
 		}
 	}
+	b.damageLogs()
 	b.w.schedule(b.w.randomBetween(5, 500), b.start)
 }
 
@@ -206,6 +213,7 @@ func (b *broker) applyTopic(topic *controller.Topic) {
 		} else if r.partition.BecomeFollower(&md, &effects) && m.Leader >= 0 {
 			r.fetchNext(0)
 		}
+		r.settleIncomplete(m, &effects)
 		r.carryOut(&effects)
 	}
 }
@@ -221,6 +229,7 @@ func (b *broker) removeReplica(id partition.ID) {
 	delete(b.replicas, id)
 	delete(b.logs, id)
 	delete(b.checkpoints, id)
+	delete(b.incomplete, id)
 }
 
 // Broker implements partition.Brokers.
@@ -248,6 +257,7 @@ func (b *broker) runHeartbeats() {
 	q.BrokerEpoch = b.epoch
 	q.CurrentMetadataOffset = b.img.Offset
 	q.WantShutdown = b.leaving
+	b.logReport().AddTo(q)
 	b.submit(q, func(r kmsg.Response) {
 		switch a := r.(*kmsg.BrokerHeartbeatResponse); {
 		case protocol.Code(a.ErrorCode) == protocol.StaleBrokerEpoch:
@@ -267,7 +277,7 @@ func (b *broker) register() {
 	q.ClusterID = clusterID
 	q.IncarnationID = [16]byte{byte(b.id), byte(b.incarnation >> 8), byte(b.incarnation)}
 	q.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "P", Host: "h", Port: uint16(b.id)}}
-	for _, f := range controller.SupportedFeatures {
+	for _, f := range append(slices.Clip(controller.SupportedFeatures), controller.LogReports) {
 		q.Features = append(q.Features, kmsg.BrokerRegistrationRequestFeature{
 			Name:                f.Name,
 			MinSupportedVersion: f.Min,
@@ -294,6 +304,7 @@ func (b *broker) runTimers() {
 		}
 		var e partition.Effects
 		r.partition.Tick(b.w.now, &e)
+		r.settleIncomplete(b.img.Partition(id.Topic, id.Partition), &e)
 		r.carryOut(&e)
 		if b.w.chance(300) {
 			b.checkpoints[id] = r.partition.HighWatermark()

@@ -160,6 +160,9 @@ func newAssignment(topic string, n int32, replicas []int32) *kmsg.AlterPartition
 // reassignPartition moves a partition to random replicas, or cancels its reassignment.
 func (w *World) reassignPartition() {
 	id := w.partitions[w.rng.IntN(len(w.partitions))]
+	if w.isDamaged(id) {
+		return // that could remove the only healthy replica
+	}
 	var replicas []int32
 	if !w.chance(150) {
 		for _, i := range w.rng.Perm(len(w.brokers))[:3] {

@@ -83,7 +83,7 @@ func (c *checker) equalBelow(id partition.ID, last int64) {
 	var first *replica
 	for _, b := range c.w.brokers {
 		r := b.replicas[id]
-		if !b.up || r == nil {
+		if !b.up || r == nil || r.log.Damage() != nil {
 			continue
 		}
 		if first == nil {

@@ -3,13 +3,14 @@
 // with and without transactions, commit offsets and consume.
 //
 // The network loses, delays and reorders messages, and the clock is a number. Brokers crash, lose
-// unsynced data or all data, shut down, and are cut off in one direction or both, while partitions
-// are reassigned. Everything happens in one goroutine, so a seed always gives the same run.
+// unsynced data, all data or the end of a log, shut down, and are cut off in one direction or both,
+// while partitions are reassigned. Everything happens in one goroutine, so a seed always gives the
+// same run.
 //
 // Only pure code can run here. The rest is modelled in a few lines that follow the same rules:
 //
 //   - quorum.go: Raft, as a replicated log
-//   - replica.go and fetch.go: broker/replica
+//   - replica.go, fetch.go and damage.go: broker/replica
 //   - coordinators.go and topiclog.go: broker/coordinators
 //   - serve.go: the handlers of broker/api
 //

@@ -33,7 +33,7 @@ func (r *replica) sendFetch() {
 		r.fetchID = 0
 		return
 	}
-	if b.epoch < 0 {
+	if b.epoch < 0 || r.log.Damage() != nil {
 		r.fetchNext(retryMs)
 		return
 	}

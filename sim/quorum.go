@@ -194,7 +194,7 @@ func (q *quorum) brokerGone(id int32, epoch int64) {
 // canSpare reports whether a broker may lose all of its data. With min.insync.replicas=2,
 // acknowledged records survive the loss of only one broker at a time.
 func (q *quorum) canSpare(id int32) bool {
-	if slices.ContainsFunc(q.w.brokers, func(b *broker) bool { return b.unclean }) {
+	if slices.ContainsFunc(q.w.brokers, func(b *broker) bool { return b.unclean || len(b.incomplete) > 0 }) {
 		return false
 	}
 	another := func(r int32) bool { return r != id }

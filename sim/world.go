@@ -18,6 +18,9 @@ type Options struct {
 	// ELR turns on eligible leader replicas (KIP-966). A crash without PowerLoss then erases all
 	// logs of the broker, but no other broker crashes until this one has registered again.
 	ELR bool
+	// Corruption shortens or damages logs of brokers that stop. Half of the crashes that would keep
+	// synced records are then kills, which keep all records and count as a clean shutdown.
+	Corruption bool
 	// Version is the transaction version. With 2, a request may arrive after its sender has given
 	// up on it. With 1, only the closed connection keeps such a request out, so it is lost.
 	Version int16
