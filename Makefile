@@ -79,8 +79,8 @@ PACKAGES = $(GO) list -deps -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPat
   grep '^weir/' | grep -vx weir/internal/lint
 
 # Tests that take long do less if testing.Short() is true. The tag short leaves out test files that
-# would link the whole broker into the tests of a small package. Many tests wait for timers, so twice
-# as many packages run concurrently as there are CPUs, and in each of them four tests.
+# would link the whole broker into the tests of a small package. Many tests wait for timers, so
+# twice as many packages run concurrently as there are CPUs, and in each of them four tests.
 test:
 	@$(call say,compile bin/weir)
 	@$(MAKE) --no-print-directory build

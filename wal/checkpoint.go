@@ -197,7 +197,7 @@ func (j *journal) sync() error {
 			return err
 		}
 	}
-	// Records can be written during the sync, so removing many logs does not wait for one sync each.
+	// Records can be written during the sync, so that removals of logs do not wait for it.
 	file, written := j.file, j.written
 	j.inUse.Lock()
 	j.mu.Unlock()
