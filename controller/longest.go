@@ -188,7 +188,7 @@ func (e elections) dropIncomplete(b *Broker, ids []PartitionID) (records []Recor
 }
 
 // electLongest elects leaders for the partitions in a report whose other replicas have
-// reported too. Among equal replicas it prefers the first.
+// reported too. Among equal replicas it prefers the last leader, as Kafka does, and then the first.
 func (c *Controller) electLongest(m *Image, reported []LogLength) (records []Record) {
 	if len(reported) == 0 {
 		return nil
@@ -228,7 +228,8 @@ func (c *Controller) longestReplica(id PartitionID, p *Partition) int32 {
 		if !ok || l.LeaderEpoch != p.LeaderEpoch {
 			return noLeader
 		}
-		if !l.divergesFrom(last) && (longest == noLeader || l.isLonger(most)) {
+		if !l.divergesFrom(last) && (longest == noLeader || l.isLonger(most) ||
+			slices.Contains(p.LastELR, r) && !most.isLonger(l)) {
 			longest, most = r, l
 		}
 	}

@@ -101,6 +101,23 @@ func TestLongestReplicaLeads(t *testing.T) {
 	}
 }
 
+func TestLastLeaderLeadsAmongEqualReplicas(t *testing.T) {
+	w := elrCluster(t)
+	for id := range int32(3) {
+		w.fenceBroker(id)
+	}
+	for id := range int32(3) {
+		w.restart(id, false)
+	}
+	for id := range int32(3) {
+		w.beat(id, nil)
+	}
+	for id := range int32(3) {
+		w.reportLength(id, LogLength{End: 9})
+	}
+	w.want("t", 2, []int32{2}, nil)
+}
+
 // The last leader may have committed records of epoch 0 without writing any in its own epoch. The
 // former leader of epoch 1 never had them, unless the last leader's log is merely shorter.
 func TestDivergedReplicaIsNotLongest(t *testing.T) {
