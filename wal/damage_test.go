@@ -489,3 +489,16 @@ func TestOlderStateIsIgnored(t *testing.T) {
 		t.Errorf("the checkpoint has the log start %d, want 3", st.start)
 	}
 }
+
+// TestKillAfterBaseMarker kills retention of a whole log after its marker was written. The
+// checkpoint already has the new segment, but not the new start.
+func TestKillAfterBaseMarker(t *testing.T) {
+	x := newSample(t, func(d *Dir, l *Log) error {
+		err := FinishLastSegment(l, l.End())
+		d.background.wait()
+		return errors.Join(err, l.putMarker(baseMarker{l.tail().index, l.End()}))
+	})
+	if l := logOf(t, open(t, x.path, Options{}), "t-0"); len(l.Damage()) > 0 || l.Start() != x.end {
+		t.Errorf("the log starts at %d, and has the damage %+v", l.Start(), l.Damage())
+	}
+}

@@ -132,6 +132,9 @@ func (r *recovery) firstIndex() uint64 {
 
 // lacksFirst reports whether the log had durable segments before the one that is now its first.
 func (r *recovery) lacksFirst(index uint64) bool {
+	if m := r.log.marker.Load(); m != nil && m.index == index {
+		return false // they were deleted, although the checkpoint may not know yet
+	}
 	return r.checkpoint.pos.segment != 0 && r.firstIndex() < index
 }
 
