@@ -21,6 +21,8 @@ import (
 //
 //	OFFSET.log  the intact batches in the rest of the segment, in the format of Kafka's segments
 //	NNN         the later segments, unchanged
+//
+// GiveUp keeps the originals of damaged segments in such a directory too.
 const (
 	cutTailPrefix           = "cut-"
 	defaultCutTailRetention = 7 * 24 * time.Hour
@@ -29,10 +31,7 @@ const (
 // cutTail carries out the cut that recovery has decided on.
 func (r *recovery) cutTail() error {
 	l := r.log
-	tail := r.segs[len(r.segs)-1]
-	if r.newTail && len(r.segs) > 1 {
-		tail = r.segs[len(r.segs)-2]
-	}
+	tail := r.cutSegment()
 	// After a kill between the two steps, nothing else would show that the log was longer.
 	r.checkpoint.hints = withHint(r.checkpoint.hints, HintShortened, 1)
 	err := l.dir.journal.writeStates(map[string]state{l.name: r.checkpoint})
@@ -63,6 +62,14 @@ func (r *recovery) cutTail() error {
 		l.dir.log.Warn("cut off the incomplete end of a log, which was not synced", attrs...)
 	}
 	return err
+}
+
+// cutSegment returns the last segment that has a file.
+func (r *recovery) cutSegment() *segment {
+	if r.newTail && len(r.segs) > 1 {
+		return r.segs[len(r.segs)-2]
+	}
+	return r.segs[len(r.segs)-1]
 }
 
 // keepCutTail stores the intact batches that are cut off in the directory dir, if there are any.

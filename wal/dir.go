@@ -197,6 +197,16 @@ func (d *Dir) finishDeletes() error {
 // forgetDeleted removes the states of the logs that now have the names in deleted, if a crash has
 // lost the records of their removal. entries are those of the directory.
 func (d *Dir) forgetDeleted(deleted []string, entries []fs.DirEntry) error {
+	for _, name := range d.statesOfDeleted(deleted, entries) {
+		if err := d.journal.removeLog(name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// statesOfDeleted returns the names of the states that forgetDeleted removes.
+func (d *Dir) statesOfDeleted(deleted []string, entries []fs.DirEntry) (names []string) {
 	if len(deleted) == 0 {
 		return nil
 	}
@@ -210,12 +220,10 @@ func (d *Dir) forgetDeleted(deleted []string, entries []fs.DirEntry) error {
 	}
 	for name := range absent {
 		if stems[name[:min(len(name), maxNameLen-deletedNameLen)]] {
-			if err := d.journal.removeLog(name); err != nil {
-				return err
-			}
+			names = append(names, name)
 		}
 	}
-	return nil
+	return names
 }
 
 // unlinkLater removes the directory of a deleted log in the background. Its name goes last, when

@@ -99,8 +99,20 @@ type journal struct {
 
 func (j *journal) path() string { return j.dir + "/" + journalName }
 
-// openJournal reads the checkpoint. damaged is set if it had to discard positions.
+// openJournal reads the checkpoint and opens it for writing. damaged is set if it had to discard
+// positions.
 func openJournal(fsys vfs.FS, dir string) (j *journal, damaged bool, err error) {
+	if j, damaged, err = readJournal(fsys, dir); err != nil || j.size == 0 {
+		return j, damaged, err // the next record rewrites the file, because j.file is nil
+	}
+	if j.file, err = fsys.OpenFile(j.path(), os.O_WRONLY|os.O_APPEND, 0); err != nil {
+		return nil, false, fmt.Errorf("open checkpoint: %w", err)
+	}
+	return j, false, nil
+}
+
+// readJournal reads the checkpoint. It sets the size only if all records are valid.
+func readJournal(fsys vfs.FS, dir string) (j *journal, damaged bool, err error) {
 	j = &journal{
 		fs:      fsys,
 		dir:     dir,
@@ -129,15 +141,10 @@ func openJournal(fsys vfs.FS, dir string) (j *journal, damaged bool, err error) 
 			}
 		}
 	}
-	if !whole {
-		return j, damaged, nil // the next record rewrites the file, because j.file is nil
+	if whole {
+		j.size = int64(len(data))
 	}
-	j.file, err = fsys.OpenFile(j.path(), os.O_WRONLY|os.O_APPEND, 0)
-	if err != nil {
-		return nil, false, fmt.Errorf("open checkpoint: %w", err)
-	}
-	j.size = int64(len(data))
-	return j, false, nil
+	return j, damaged, nil
 }
 
 func nextRecord(data []byte) (body []byte, n int) {

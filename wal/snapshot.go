@@ -77,13 +77,16 @@ func (l *Log) Snapshot(max int64) (at int64, state []byte, ok bool, err error) {
 		if err != nil {
 			return 0, nil, false, l.fail("read a snapshot of", err)
 		}
-		if len(data) >= 4 &&
-			crc32.Checksum(data[4:], castagnoli) == binary.LittleEndian.Uint32(data) {
+		if isValidSnapshot(data) {
 			return at, data[4:], true, nil
 		}
 		l.dir.log.Warn("snapshot is damaged", "log", l.name, "offset", at)
 	}
 	return 0, nil, false, nil
+}
+
+func isValidSnapshot(data []byte) bool {
+	return len(data) >= 4 && crc32.Checksum(data[4:], castagnoli) == binary.LittleEndian.Uint32(data)
 }
 
 // snapshotOffsets returns the offsets of all snapshots, in order.

@@ -76,7 +76,7 @@ func ListStrays(fsys vfs.FS, dir string) ([]Stray, error) {
 			continue
 		}
 		stray := Stray{Path: dir + "/" + e.Name()}
-		if stray.Size, err = treeSize(fsys, stray.Path); err != nil {
+		if stray.Size, err = TreeSize(fsys, stray.Path); err != nil {
 			return nil, fmt.Errorf("list stray logs: %w", err)
 		}
 		strays = append(strays, stray)
@@ -84,8 +84,8 @@ func ListStrays(fsys vfs.FS, dir string) ([]Stray, error) {
 	return strays, nil
 }
 
-// treeSize returns the size of the files below a directory, which the operator may be removing.
-func treeSize(fsys vfs.FS, dir string) (int64, error) {
+// TreeSize returns the size of the files below a directory, which the operator may be removing.
+func TreeSize(fsys vfs.FS, dir string) (int64, error) {
 	entries, err := fsys.ReadDir(dir)
 	if err != nil && !notExist(err) {
 		return 0, err
@@ -93,7 +93,7 @@ func treeSize(fsys vfs.FS, dir string) (int64, error) {
 	var total int64
 	for _, e := range entries {
 		if e.IsDir() {
-			size, err := treeSize(fsys, dir+"/"+e.Name())
+			size, err := TreeSize(fsys, dir+"/"+e.Name())
 			if err != nil {
 				return 0, err
 			}

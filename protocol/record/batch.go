@@ -149,6 +149,11 @@ func (b Batch) SetBaseOffset(offset int64) {
 	binary.BigEndian.PutUint64(b[posBaseOffset:], uint64(offset))
 }
 
+// SetLastOffsetDelta sets the distance from the base offset to the last one. Call SetCRC after it.
+func (b Batch) SetLastOffsetDelta(delta int32) {
+	binary.BigEndian.PutUint32(b[posLastOffsetDelta:], uint32(delta))
+}
+
 // SetLeaderEpoch sets the leader epoch. The CRC does not cover it.
 func (b Batch) SetLeaderEpoch(epoch int32) {
 	binary.BigEndian.PutUint32(b[posLeaderEpoch:], uint32(epoch))
