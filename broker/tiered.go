@@ -13,6 +13,8 @@ import (
 	"weir/broker/tier/folder"
 	"weir/broker/tier/s3"
 	"weir/controller"
+	"weir/controller/raft"
+	"weir/protocol"
 )
 
 // openTieredStorage opens the store of older records if the settings ask for it. It sends no
@@ -45,14 +47,15 @@ func openTieredStorage(b *Broker) error {
 		return fmt.Errorf("tiered storage: %w", err)
 	}
 	b.tiered = tier.New(tier.Config{
-		Settings:  b.settings,
-		Options:   o,
-		Bucket:    bucket,
-		ClusterID: func() string { return b.clusterID },
-		NodeID:    b.nodeID,
-		Newest:    func(ctx context.Context) (*controller.Image, error) { return newestMetadata(ctx, b) },
-		Log:       b.loggers.Logger(logging.Replicas),
-		Now:       b.cfg.Now,
+		Settings:   b.settings,
+		Options:    o,
+		Bucket:     bucket,
+		ClusterID:  func() string { return b.clusterID },
+		NodeID:     b.nodeID,
+		Newest:     func(ctx context.Context) (*controller.Image, error) { return newestMetadata(ctx, b) },
+		WasDeleted: func(topic protocol.UUID) bool { return raft.WasDeleted(b.node, topic) },
+		Log:        b.loggers.Logger(logging.Replicas),
+		Now:        b.cfg.Now,
 	})
 	return nil
 }

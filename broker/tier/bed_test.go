@@ -3,6 +3,7 @@ package tier
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"testing"
 	"time"
 
@@ -32,6 +33,8 @@ type bed struct {
 	topic   *controller.Topic
 	id      partition.ID
 	now     time.Time
+	// deletedIDs are the topics whose deletion the metadata log has.
+	deletedIDs []protocol.UUID
 	*Store
 }
 
@@ -92,6 +95,11 @@ func (b *bed) merge(records ...controller.Record) {
 	if err != nil {
 		b.t.Fatal(err)
 	}
+	for _, r := range records {
+		if removed, ok := r.(*controller.RemoveTopicRecord); ok {
+			b.deletedIDs = append(b.deletedIDs, removed.TopicID)
+		}
+	}
 	b.image = img
 	b.topic = img.Topic("orders")
 	if b.Store != nil {
@@ -111,14 +119,15 @@ func (b *bed) open(settings map[string]string) {
 		b.t.Fatal(err)
 	}
 	b.Store = New(Config{
-		Settings:  static,
-		Options:   options,
-		Bucket:    b.bucket,
-		ClusterID: func() string { return b.cluster },
-		NodeID:    1,
-		Newest:    func(context.Context) (*controller.Image, error) { return b.image, nil },
-		Log:       slog.New(slog.DiscardHandler),
-		Now:       func() time.Time { return b.now },
+		Settings:   static,
+		Options:    options,
+		Bucket:     b.bucket,
+		ClusterID:  func() string { return b.cluster },
+		NodeID:     1,
+		Newest:     func(context.Context) (*controller.Image, error) { return b.image, nil },
+		WasDeleted: func(id protocol.UUID) bool { return slices.Contains(b.deletedIDs, id) },
+		Log:        slog.New(slog.DiscardHandler),
+		Now:        func() time.Time { return b.now },
 	})
 	b.Store.Connect(b)
 	b.Store.Apply(nil, b.image, nil)

@@ -199,6 +199,9 @@ func (s *Store) sweepCluster(img *controller.Image, found []object.LostTopic) er
 		}
 		deleted = nil
 	}
+	if deleted, err = s.provenDeleted(deleted); err != nil {
+		return err
+	}
 	if err := c.noteSources(deleted); err != nil {
 		return err
 	}
@@ -221,6 +224,32 @@ func (s *Store) sweepCluster(img *controller.Image, found []object.LostTopic) er
 		return err
 	}
 	return c.save(img, found)
+}
+
+// provenDeleted returns those of the topics that were deleted for certain: this node has applied
+// the deletion, or an earlier sweep has removed the topic's description. The metadata may lack the
+// others because it is an older copy, so their objects may be the only copy of their records.
+func (s *Store) provenDeleted(topics []object.LostTopic) (deleted []object.LostTopic, err error) {
+	unknown := lostTopics{}
+	for _, t := range topics {
+		prefix := lostPrefix(s.cfg.Options.Prefix, t)
+		var descriptions []Entry
+		if id, _ := protocol.ParseUUID(t.ID); !s.cfg.WasDeleted(id) {
+			if descriptions, err = s.listEntries(prefix + object.TopicPrefix); err != nil {
+				return nil, err
+			}
+		}
+		if len(descriptions) == 0 {
+			deleted = append(deleted, t)
+			continue
+		}
+		if unknown[t] = true; !s.unknown[t] {
+			s.log.Warn("tiered storage keeps the objects of a topic that the metadata does not know; "+
+				"remove them if the topic was deleted", "prefix", prefix)
+		}
+	}
+	s.unknown = unknown
+	return deleted, nil
 }
 
 // noteSources adds what deleted topics have continued to the topics of lost clusters. Versions

@@ -28,8 +28,10 @@ type Config struct {
 	NodeID    int32
 	// Newest waits until this node has all metadata of the active controller, and returns it.
 	Newest func(context.Context) (*controller.Image, error)
-	Log    *slog.Logger
-	Now    func() time.Time
+	// WasDeleted reports whether the metadata proves that a topic was deleted.
+	WasDeleted func(topic protocol.UUID) bool
+	Log        *slog.Logger
+	Now        func() time.Time
 }
 
 // Replicas are the partitions of this broker.
@@ -61,6 +63,8 @@ type Store struct {
 	// lost are topics of lost clusters that the bucket may not list yet. Only the periodic work
 	// uses them, after the start of the broker.
 	lost lostTopics
+	// unknown are the topics in the bucket that the sweep has kept and logged.
+	unknown lostTopics
 
 	copiers  slots // for partitions that are maintained at the same time
 	copyRate rate

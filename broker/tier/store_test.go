@@ -253,6 +253,31 @@ func TestDeletedTopic(t *testing.T) {
 	}
 }
 
+// Older metadata does not know a topic, but has not deleted it either.
+func TestUnknownTopicIsKept(t *testing.T) {
+	b := newBed(t, nil)
+	b.write(100)
+	b.runOnce()
+	prefix := b.topicPrefix(b.id.Topic)
+	uploaded := len(b.bucket.keys(prefix))
+	b.merge(&controller.RemoveTopicRecord{TopicID: b.id.Topic})
+	b.deletedIDs = nil
+	b.restart()
+	b.runOnce()
+	if left := b.bucket.keys(prefix); len(left) != uploaded || uploaded < 2 {
+		t.Fatalf("of %d objects, %v are left", uploaded, left)
+	}
+	// A deletion that a crash has interrupted needs no other proof.
+	if err := b.deleteAll(prefix + object.TopicPrefix); err != nil {
+		t.Fatal(err)
+	}
+	b.restart()
+	b.runOnce()
+	if left := b.bucket.keys(""); len(left) > 0 {
+		t.Errorf("left are %v", left)
+	}
+}
+
 func TestDisabledTopic(t *testing.T) {
 	b := newBed(t, nil)
 	b.write(100)

@@ -176,7 +176,7 @@ func sweepsCluster(nodeID int32, img *controller.Image) bool {
 
 // sweepTopics lists the topics in the bucket, and deletes those that are no longer needed. The list
 // comes before the metadata: a topic in the list existed before, so that newer metadata without it
-// means that the topic is deleted.
+// does not just lag behind.
 func (s *Store) sweepTopics() error {
 	ids, err := s.listFolders(s.clusterPrefix())
 	if err != nil {
