@@ -141,6 +141,12 @@ func IsLog(name string) bool {
 	return ok
 }
 
+// IsUnfinishedCopy reports whether the log with this name is still being copied from another.
+func IsUnfinishedCopy(name string) bool {
+	_, isCurrent := parseLogName(name)
+	return IsLog(name) && !isCurrent && !strings.HasSuffix(name, mergedSuffix)
+}
+
 // parseLogName parses a name that logName has returned.
 func parseLogName(name string) (id partition.ID, ok bool) {
 	dot := strings.LastIndexByte(name, '.')

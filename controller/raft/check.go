@@ -52,6 +52,9 @@ func Check(dir string) ([]Damage, error) {
 	return s.damage, nil
 }
 
+// StrayPath returns where recovery keeps what it takes out of the metadata in dir.
+func StrayPath(dir string) string { return filepath.Join(dir, strayName) }
+
 // firstLoss returns the first damage to the log or the snapshots that has cost metadata, or nil.
 func (s *state) firstLoss() *Damage {
 	if i := slices.IndexFunc(s.damage, func(d Damage) bool { return !d.Redundant }); i >= 0 {
@@ -150,6 +153,6 @@ func (s *state) checkStable() error {
 func corruptError(dir string, d *Damage) error {
 	return fmt.Errorf("%w: %s. Nothing was changed. Restore the node's data from a backup. If other "+
 		"nodes of the cluster have an active controller, move %s away instead, and start the node "+
-		`with cluster.join. To give up the damaged part, see "Damaged metadata" in docs/cluster.md`,
+		`with cluster.join. To give up the damaged part, see "Damaged metadata" in docs/damage.md`,
 		ErrCorrupt, d, dir)
 }

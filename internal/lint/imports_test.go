@@ -45,7 +45,7 @@ var mayImport = map[string]rule{
 		"it reads command lines, and does not depend on what they do",
 	},
 	"cmd/weir": {
-		[]string{"moving", "internal/httpmemory", "cmd/weir/certificate", "tools", "container", "cmd/weir/short", "broker", "broker/otel", "proxy", "proxy/file", "proxy/recording", "proxy/replay", "config", "protocol", "security/jaas", "doctor", "cmd/weir/web", "console", "client", "registry", "security", "rest/consumer", "rest/v2", "rest/v3", "rest/schemas", "registry/confluent", "cmd/weir/realm", "cmd/weir/schemas", "security/acl", "cmd/weir/clusteracl", "cmd/weir/ephemeral"},
+		[]string{"cmd/weir/internal/dircheck", "moving", "internal/httpmemory", "cmd/weir/certificate", "tools", "container", "cmd/weir/short", "broker", "broker/otel", "proxy", "proxy/file", "proxy/recording", "proxy/replay", "config", "protocol", "security/jaas", "doctor", "cmd/weir/web", "console", "client", "registry", "security", "rest/consumer", "rest/v2", "rest/v3", "rest/schemas", "registry/confluent", "cmd/weir/realm", "cmd/weir/schemas", "security/acl", "cmd/weir/clusteracl", "cmd/weir/ephemeral"},
 		"the command only uses what any program that imports the library can use",
 	},
 	"cmd/weir/certificate": {
@@ -250,6 +250,10 @@ var mayImport = map[string]rule{
 	"broker/datadir": {
 		[]string{"broker/partition", "broker/replica", "config", "kafkadata/directory", "protocol", "wal", "wal/vfs"},
 		"it checks which node owns a directory before the node joins a cluster",
+	},
+	"cmd/weir/internal/dircheck": {
+		[]string{"broker/datadir", "broker/partition", "broker/replica", "controller/raft", "kafkadata/directory", "protocol/record", "wal", "wal/vfs"},
+		"it reads the files of a stopped broker, and starts nothing",
 	},
 	"broker/registration": {
 		[]string{"broker/api", "broker/partition", "config", "controller", "controller/raft", "protocol"},

@@ -1,0 +1,33 @@
+package datadir
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"weir/wal/vfs"
+)
+
+// CheckOwner returns the path of a directory's meta.properties, and an error if a broker would
+// reject the file. found is false if it does not exist.
+func CheckOwner(files vfs.FS, dir string) (path string, found bool, err error) {
+	_, found, err = readOwner(files, dir)
+	return filepath.Join(dir, ownerName), found, err
+}
+
+// MetadataPath returns where a directory has the metadata, if it is metadata.log.dir.
+func MetadataPath(dir string) string { return filepath.Join(dir, metadataName) }
+
+// RequireSameUser returns an error if this process runs as root and the data belongs to another
+// user. The broker could not change the files that this process creates.
+func RequireSameUser(files vfs.FS, dir string) error {
+	info, err := files.Stat(filepath.Join(dir, ownerName))
+	if err != nil || os.Getuid() != 0 {
+		return nil
+	}
+	if user, ok := ownerOf(info); ok && user != 0 {
+		return fmt.Errorf("the data in %s belongs to user %d, who could not change root's files: run "+
+			"the command as that user", dir, user)
+	}
+	return nil
+}

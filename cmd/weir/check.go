@@ -1,0 +1,113 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"weir/cmd/weir/internal/dircheck"
+	"weir/cmd/weir/short"
+)
+
+func checkCommand(p process) *cobra.Command {
+	var asJSON, giveUp bool
+	c := &cobra.Command{
+		Use:   "check DIRECTORY...",
+		Short: "Verify the data directories of a stopped broker",
+		Long: `Check reads the partitions and the metadata in directories of log.dirs or metadata.log.dir, and
+verifies their checksums. It lists damaged offsets, what the next start repairs by itself, and stray
+data. It does not read tiered storage. The broker must be stopped.
+
+The exit code is 1 if something is damaged or could not be read.
+
+Nothing is changed without --give-up-damaged. That flag replaces the damaged offsets with empty
+batches, so that consumers pass them without an error. Use it only if no other replica and no backup
+has the records.`,
+		Example: `  weir check data
+  weir check --json /disk1/weir /disk2/weir
+  weir check --give-up-damaged data`,
+		Args: cobra.MinimumNArgs(1),
+		RunE: func(_ *cobra.Command, dirs []string) error { return runCheck(p, dirs, asJSON, giveUp) },
+	}
+	c.Flags().BoolVar(&asJSON, "json", false, "print a line of JSON for each directory")
+	c.Flags().BoolVar(&giveUp, "give-up-damaged", false,
+		"permanently give up the records in the damaged ranges")
+	return c
+}
+
+func runCheck(p process, dirs []string, asJSON, giveUp bool) (result error) {
+	for _, dir := range dirs {
+		intact, err := checkDirectory(p, dir, asJSON, giveUp)
+		if err != nil {
+			fmt.Fprintln(p.err, "weir:", err)
+		}
+		if err != nil || !intact {
+			result = exitCode(1)
+		}
+	}
+	return result
+}
+
+func checkDirectory(p process, dir string, asJSON, giveUp bool) (intact bool, err error) {
+	progress := newCheckProgress(p.err, dir)
+	r, err := dircheck.Check(dir, progress.show)
+	progress.clear()
+	if err != nil {
+		return false, err
+	}
+	text := p.err
+	if !asJSON {
+		text = p.out
+		printFindings(text, r)
+	}
+	if giveUp {
+		err = r.GiveUp(func(loss dircheck.Loss) { printLoss(text, loss) })
+	}
+	if !asJSON {
+		printVerdict(text, r, giveUp)
+	} else if failed := json.NewEncoder(p.out).Encode(r); err == nil {
+		err = failed
+	}
+	return r.Intact(), err
+}
+
+// checkProgress shows how much is verified: in one line on a terminal, otherwise now and then.
+type checkProgress struct {
+	out      io.Writer
+	dir      string
+	terminal bool
+	shownAt  time.Time
+	width    int // of the line on the terminal
+}
+
+func newCheckProgress(out io.Writer, dir string) *checkProgress {
+	return &checkProgress{out: out, dir: dir, terminal: short.Terminal(out), shownAt: time.Now()}
+}
+
+func (c *checkProgress) show(done, total int64) {
+	every := 2 * time.Second
+	if c.terminal {
+		every = 200 * time.Millisecond
+	}
+	if time.Since(c.shownAt) < every {
+		return
+	}
+	c.shownAt = time.Now()
+	line := fmt.Sprintf("%s: verified %s of %s (%d%%)", c.dir, short.BytesText(&done),
+		short.BytesText(&total), 100*done/max(total, 1))
+	if !c.terminal {
+		fmt.Fprintln(c.out, line)
+		return
+	}
+	c.width = max(c.width, len(line))
+	fmt.Fprintf(c.out, "\r%-*s", c.width, line)
+}
+
+func (c *checkProgress) clear() {
+	if c.width > 0 {
+		fmt.Fprintf(c.out, "\r%*s\r", c.width, "")
+	}
+}

@@ -1,0 +1,73 @@
+package main
+
+import (
+	"fmt"
+	"io"
+
+	"weir/cmd/weir/internal/dircheck"
+	"weir/cmd/weir/short"
+)
+
+// printFindings prints a report, except for its errors, to which giving up may add.
+func printFindings(w io.Writer, r *dircheck.Report) {
+	printSection(w, "Damaged", r.Damaged, func(d dircheck.Range) string {
+		return fmt.Sprintf("%s\n    %s at byte %d: %s", rangeText(d), d.File, d.Position, d.Reason)
+	})
+	printSection(w, "The next start repairs", r.Repairs, noteText)
+	printSection(w, "Stray data", r.Strays, func(s dircheck.Stray) string {
+		return fmt.Sprintf("%s: %s, %s", s.Path, s.Kind, short.BytesText(&s.Bytes))
+	})
+	printSection(w, "Not verified", r.NotVerified, noteText)
+}
+
+func printSection[T any](w io.Writer, title string, items []T, text func(T) string) {
+	if len(items) > 0 {
+		fmt.Fprintf(w, "%s:\n", title)
+	}
+	for _, item := range items {
+		fmt.Fprintf(w, "  %s\n", text(item))
+	}
+}
+
+func noteText(n dircheck.Note) string { return n.Path + ": " + n.Text }
+
+func rangeText(d dircheck.Range) string {
+	name := "log " + d.Name
+	if d.Topic != "" {
+		name = fmt.Sprintf("topic %s, partition %d", d.Topic, d.Partition)
+	}
+	if d.From == d.To {
+		return fmt.Sprintf("%s: invalid bytes before offset %d, no records", name, d.From)
+	}
+	return fmt.Sprintf("%s: offsets %d to %d", name, d.From, d.To-1)
+}
+
+func printLoss(w io.Writer, loss dircheck.Loss) {
+	txnText := func(t dircheck.Txn) string {
+		return fmt.Sprintf("producer %d: offsets %d to %d", t.ProducerID, t.FirstOffset, t.LastOffset)
+	}
+	printSection(w, "Giving up", loss.Ranges, rangeText)
+	printSection(w, "Aborting transactions whose outcome is lost; they may have been committed",
+		loss.Aborted, txnText)
+	printSection(w, "Transactions that may stay open; find them with weir kafka-transactions find-hanging",
+		loss.Open, txnText)
+}
+
+func printVerdict(w io.Writer, r *dircheck.Report, giveUp bool) {
+	printSection(w, "Errors", r.Errors, noteText)
+	verdict := "no damage"
+	switch {
+	case !r.Intact():
+		verdict = fmt.Sprintf("damaged ranges: %d, errors: %d", len(r.Damaged), len(r.Errors))
+	case len(r.GivenUp) > 0:
+		verdict = "the damage was given up"
+	case len(r.Repairs) > 0:
+		verdict = "nothing that the next start does not repair"
+	}
+	fmt.Fprintf(w, "%s: %s (logs: %d, %s verified)\n", r.Directory, verdict, r.Logs,
+		short.BytesText(&r.Bytes))
+	if len(r.Damaged) > 0 && !giveUp {
+		fmt.Fprintln(w, "If no other replica and no backup has these records, give them up with "+
+			"--give-up-damaged. See docs/damage.md.")
+	}
+}

@@ -1,0 +1,177 @@
+package dircheck
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"weir/broker/datadir"
+	"weir/controller/raft"
+	"weir/kafkadata/directory"
+	"weir/wal"
+	"weir/wal/vfs"
+)
+
+// unverified are the files of a data directory that Check does not read.
+var unverified = []Note{
+	{"branch-point", "a branch verifies it when it starts"},
+	{"branch-deletions", "a branch verifies it when it starts"},
+	{"branch-cache", "copies of records that the source of the branch has"},
+	{"kafka-data", "the broker verifies it when it starts"},
+	{"kafka-deletions", "the broker verifies it when it starts"},
+}
+
+// Check verifies a directory of log.dirs or metadata.log.dir, and changes nothing. It returns an
+// error if the directory is in use or has no data of Weir. progress gets the bytes of segments that
+// are done, and their total.
+func Check(dir string, progress func(done, total int64)) (*Report, error) {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return nil, err
+	}
+	r := &Report{
+		Directory: dir, Damaged: []Range{}, Errors: []Note{}, Repairs: []Note{}, Strays: []Stray{},
+		NotVerified: []Note{}, GivenUp: []Loss{},
+	}
+	if r.path, err = findData(dir); err != nil {
+		return nil, err
+	}
+	for _, path := range slices.Compact([]string{dir, r.path}) {
+		lock, err := vfs.ReadOnly.Lock(filepath.Join(path, ".lock"))
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // a running broker would have created it
+		}
+		if err != nil {
+			return nil, explainLock(dir, err)
+		}
+		defer lock.Close()
+	}
+	r.checkOwner()
+	r.checkMetadata()
+	r.checkLogs(progress)
+	r.listStrays()
+	r.listUnverified()
+	return r, nil
+}
+
+// findData returns the directory with Weir's data: dir, or the one beside Kafka's data in it.
+func findData(dir string) (string, error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return "", err
+	}
+	if path := directory.FindOurs(vfs.ReadOnly, dir); path != "" {
+		return path, nil
+	}
+	if slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
+		return e.Name() == "wal-checkpoint" || logOf(e.Name()).Topic != "" ||
+			filepath.Join(dir, e.Name()) == datadir.MetadataPath(dir)
+	}) {
+		return dir, nil
+	}
+	if kafka, _ := directory.Read(vfs.ReadOnly, dir); kafka != nil {
+		return "", fmt.Errorf("%s has only data of Apache Kafka: verify it with kafka-dump-log", dir)
+	}
+	if _, found, err := datadir.CheckOwner(vfs.ReadOnly, dir); found || err != nil {
+		return dir, nil
+	}
+	return "", fmt.Errorf("%s is not a log directory: it has no meta.properties, metadata or "+
+		"partitions; specify a directory of log.dirs or metadata.log.dir", dir)
+}
+
+func explainLock(dir string, err error) error {
+	if errors.Is(err, vfs.ErrLocked) || errors.Is(err, wal.ErrLocked) {
+		return fmt.Errorf("%s is in use: stop the broker first", dir)
+	}
+	return err
+}
+
+func (r *Report) addError(path string, err error) {
+	r.Errors = append(r.Errors, Note{path, err.Error()})
+}
+
+func (r *Report) checkOwner() {
+	path, found, err := datadir.CheckOwner(vfs.ReadOnly, r.path)
+	if err != nil {
+		r.addError(path, err)
+	} else if !found {
+		r.Repairs = append(r.Repairs, Note{path, "missing: the directory gets a new id"})
+	}
+}
+
+func (r *Report) checkMetadata() {
+	path := datadir.MetadataPath(r.path)
+	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
+		r.NotVerified = append(r.NotVerified, Note{path, "does not exist: check metadata.log.dir too"})
+		return
+	}
+	damage, err := raft.Check(path)
+	if err != nil {
+		r.addError(path, fmt.Errorf("not verified: %w", err))
+	}
+	for _, d := range damage {
+		if d.Offset >= 0 {
+			d.Reason = fmt.Sprintf("at byte %d: %s", d.Offset, d.Reason)
+		}
+		if d.Redundant {
+			r.Repairs = append(r.Repairs, Note{d.Path, d.Reason + ": other files have the same metadata"})
+		} else {
+			r.Errors = append(r.Errors, Note{d.Path, d.Reason + `; see "Damaged metadata" in docs/damage.md`})
+		}
+	}
+}
+
+func (r *Report) checkLogs(progress func(done, total int64)) {
+	checked, err := wal.Check(r.path, progress)
+	if err != nil {
+		r.addError(r.path, fmt.Errorf("no log was verified: %w", err))
+		return
+	}
+	repairs := checked.Repairs
+	r.Logs = len(checked.Logs)
+	for _, l := range checked.Logs {
+		r.Bytes += l.Size
+		r.Damaged = append(r.Damaged, rangesOf(l.Name, l.Damage)...)
+		repairs = append(repairs, l.Repairs...)
+		for _, cut := range l.CutTails {
+			r.Strays = append(r.Strays, Stray{cut.Path, "cut tail", cut.Size})
+		}
+		if l.Err != nil {
+			r.addError(filepath.Join(r.path, l.Name), fmt.Errorf("not verified: %w", l.Err))
+		}
+	}
+	for _, repair := range repairs {
+		r.Repairs = append(r.Repairs, Note{repair.Path, repair.Action})
+	}
+}
+
+func (r *Report) listStrays() {
+	logs, err := wal.ListStrays(vfs.ReadOnly, r.path)
+	for _, l := range logs {
+		r.Strays = append(r.Strays, Stray{l.Path, "log", l.Size})
+	}
+	metadata := raft.StrayPath(datadir.MetadataPath(r.path))
+	size, sizeErr := wal.TreeSize(vfs.ReadOnly, metadata)
+	if size > 0 {
+		r.Strays = append(r.Strays, Stray{metadata, "metadata", size})
+	}
+	if err = cmp.Or(err, sizeErr); err != nil {
+		r.addError(r.path, err)
+	}
+}
+
+func (r *Report) listUnverified() {
+	if r.path != r.Directory {
+		r.NotVerified = append(r.NotVerified, Note{r.Directory, "any files of Apache Kafka"})
+	}
+	for _, n := range unverified {
+		n.Path = filepath.Join(r.path, n.Path)
+		if _, err := os.Stat(n.Path); err == nil {
+			r.NotVerified = append(r.NotVerified, n)
+		}
+	}
+}
