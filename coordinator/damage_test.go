@@ -17,7 +17,7 @@ func TestDamagedLog(t *testing.T) {
 		b := newBed(t, func(c *Config[*toy]) { c.Logger = slog.New(slog.NewTextHandler(&logged, nil)) })
 		b.log.failLoad = fmt.Errorf("%w at offset 7", ErrDamaged)
 		b.lead()
-		<-time.After(10 * damagedPause)
+		<-time.After(10*damagedPause + damagedPause/2) // between two attempts
 		b.ask(read).want(t, "with damage", "error: "+ErrDamaged.Error())
 		if text := logged.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "partition=0") ||
 			!strings.Contains(text, "offset 7") {
