@@ -18,7 +18,7 @@ import (
 // binary of that commit:
 //
 //	WEIR_BIN=path/to/that/weir go test . -run TestKeptOlderRecords -keep COMMIT
-var keptOlder = []string{"42c609d"}
+var keptOlder = []string{"42c609d", "a1cfec2"}
 
 // The broker reads all records that earlier commits wrote to S3. A branch of an earlier commit has
 // all its records, also when its source has ended.
@@ -115,11 +115,12 @@ func (m *maker) tiered() {
 	offsets := kadm.Offsets{}
 	offsets.Add(kadm.Offset{Topic: "tiered", At: 4, LeaderEpoch: 0, Metadata: "by hand"})
 	m.must(admin.CommitAllOffsets(m.ctx, "readers", offsets))
-	m.await("all segments but the last are only in S3", func() bool {
+	m.await("all sealed segments are only in S3", func() bool {
 		local, err := admin.ListLocalLogStartOffsets(m.ctx, "tiered")
 		m.must(err)
 		first, _ := local.Lookup("tiered", 0)
-		return first.Offset == 9 // the marker of the aborted transaction
+		// Offset 9 is the marker of the aborted transaction. Newer commits upload more.
+		return first.Offset >= 9
 	})
 }
 

@@ -25,7 +25,7 @@ var writeKept = flag.String("keep", "", "write the kept data of this commit with
 // file. The test wrote the first two with the binary of that commit:
 //
 //	WEIR_BIN=path/to/that/weir go test . -run TestKeptData -keep COMMIT
-var keptCommits = []string{"0961f29", "332d49b", "42c609d"}
+var keptCommits = []string{"0961f29", "332d49b", "42c609d", "a1cfec2"}
 
 // keptFile returns the name of a file about a commit.
 func keptFile(commit, end string) string { return filepath.Join("testdata", commit+end) }
