@@ -309,6 +309,38 @@ func (x *directories) placeAllPartitions(img *controller.Image) {
 			x.placePartition(t, int32(n))
 		}
 	}
+	for _, d := range x.dirs {
+		d.reportChangedID(img)
+	}
+}
+
+// reportChangedID logs an error if d has the log of a partition without a leader, but the metadata
+// expects that log in a directory that this broker does not have. That happens after
+// meta.properties was lost or damaged. The log is not used, because it could also be an outdated
+// copy, with the current one on a disk that is not mounted.
+func (d *dir) reportChangedID(img *controller.Image) {
+	if d.store == nil {
+		return
+	}
+	for topic := range img.Topics() {
+		for n, part := range topic.Partitions {
+			i := slices.Index(part.Replicas, d.m.cfg.NodeID)
+			if part.Leader >= 0 || i < 0 || i >= len(part.Directories) {
+				continue
+			}
+			id := part.Directories[i]
+			if isUnassigned(id) || id == controller.DirLost || d.m.moves.dirByID(id) != nil {
+				continue
+			}
+			name := logName(topic.Name, partition.ID{Topic: topic.ID, Partition: int32(n)})
+			if size, _ := d.store.Size(name); size > 0 {
+				d.m.log.Error(fmt.Sprintf("logs are offline, because the metadata expects them in a "+
+					"log directory with another id. If meta.properties was lost or damaged, stop the "+
+					"broker and set directory.id=%s in it", id), "dir", d.Path, "id", d.ID, "log", name)
+				return
+			}
+		}
+	}
 }
 
 // claimMissingLog records that a partition may be in d if the metadata names no directory and no
