@@ -462,6 +462,14 @@ func (l *leader) codeOf(err error) protocol.Code {
 	return protocol.UnknownServerError
 }
 
+// TakeSnapshot saves the node's image, unless the latest snapshot already has it.
+func TakeSnapshot(n *Node) error {
+	if err := n.raft.Snapshot().Error(); !errors.Is(err, raft.ErrNothingNewToSnapshot) {
+		return err
+	}
+	return nil
+}
+
 // maybeSnapshot takes a snapshot if enough was applied to slow down a restart.
 func (n *Node) maybeSnapshot() {
 	if n.machine.bytes.Load() < snapshotBytes {
@@ -471,8 +479,7 @@ func (n *Node) maybeSnapshot() {
 	n.running.Add(1)
 	go func() {
 		defer n.running.Done()
-		if err := n.raft.Snapshot().Error(); err != nil &&
-			!errors.Is(err, raft.ErrNothingNewToSnapshot) && !errors.Is(err, raft.ErrRaftShutdown) {
+		if err := TakeSnapshot(n); err != nil && !errors.Is(err, raft.ErrRaftShutdown) {
 			n.cfg.Logger.Warn("metadata: taking a snapshot failed", "error", err)
 		}
 	}()
