@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -63,6 +64,23 @@ func (j *journal) writeStates(sts map[string]state) error {
 		return nil
 	}
 	return j.appendRecord(rec)
+}
+
+// syncInherited makes the records durable that openJournal has read. A killed process may have left
+// a lowered position or a removal in the page cache. If files were changed on that basis, a power
+// failure would restore the older state, and the log would look damaged.
+func (j *journal) syncInherited() error {
+	f, err := j.fs.OpenFile(j.path(), os.O_WRONLY, 0)
+	if notExist(err) {
+		return nil
+	}
+	if err == nil {
+		err = errors.Join(f.Sync(), f.Close())
+	}
+	if err != nil {
+		return fmt.Errorf("sync checkpoint: %w", err)
+	}
+	return nil
 }
 
 // checkPresent returns an error if the file was removed from the directory.

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -217,6 +218,10 @@ func (l *Log) Clean(c *Cleaner, o Cleaning) (CleanStats, error) {
 	r := cleanRound{log: l, cleaner: c, cleaning: &o, nowMs: l.dir.nowMs(), checkpoint: checkpoint}
 	err = r.compact()
 	c.keys.clear()
+	if suspect, ok := errors.AsType[*suspectError](err); ok {
+		// Once the damage is known, later rounds stop before it.
+		err = cmp.Or(suspect.investigate(), err)
+	}
 	return r.stats, cleanError(l, err)
 }
 
@@ -380,8 +385,9 @@ func (r *cleanRound) buildMap(first, upto int64) error {
 
 var errMapFull = errors.New("the offset map is full")
 
-// eachBatch calls fn with each batch of a segment, after checking its CRC. entry is set for the
-// last batch of an entry, and last for the last batch of the segment.
+// eachBatch calls fn with each batch of a segment, after checking its CRC and its offsets. entry is
+// set for the last batch of an entry, and last for the last batch of the segment. A base offset
+// that is too high may fail only at the next batch.
 func (r *cleanRound) eachBatch(s *segment, fn func(b record.Batch, entry, last bool) error) error {
 	file, err := s.acquire()
 	if err != nil {
@@ -396,17 +402,17 @@ func (r *cleanRound) eachBatch(s *segment, fn func(b record.Batch, entry, last b
 		beforeRead: r.beforeIO,
 	}
 	defer func() { rd.window.Release() }()
+	found, seq := s.findings(), sequence{next: s.base, bound: s.next.Load(), gaps: true}
 	for rd.pos < rd.size {
 		b, err := rd.nextBatch()
-		if err != nil {
-			return s.orGone(err) // the file may have been truncated
+		if err == nil {
+			err = seq.check(b, int64(len(b)))
 		}
-		if !b.CheckCRC() {
-			if s.isGone() {
-				return errGone
-			}
-			// Do not copy the batch: the copy would get a valid CRC.
-			return fmt.Errorf("CRC of the batch at offset %d: %w", b.BaseOffset(), ErrCorrupt)
+		if err == nil && !b.CheckCRC() { // a copy of the batch would get a valid CRC
+			err = fmt.Errorf("CRC of the batch at offset %d: %w", b.BaseOffset(), ErrCorrupt)
+		}
+		if err != nil {
+			return s.readFailed(found, err)
 		}
 		if err := fn(b, rd.pos == rd.end, rd.pos == rd.size); err != nil {
 			return err

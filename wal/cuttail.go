@@ -109,7 +109,7 @@ func (s *segment) copyIntact(end int64, dir string, makeDir func() error) error 
 	var batches []io.Reader
 	last := int64(-1)
 	sc := newScanner(f, 0)
-	sc.good = s.size.Load()
+	sc.good, sc.torn = s.size.Load(), true
 	sc.onBatch = func(at, size int64) {
 		if at > last { // the first batches of an invalid entry are scanned twice
 			batches, last = append(batches, io.NewSectionReader(f, at, size)), at

@@ -129,6 +129,10 @@ func (d *Dir) lockAndOpen() error {
 	if err != nil {
 		return err
 	}
+	if err := journal.syncInherited(); err != nil {
+		journal.close()
+		return err
+	}
 	d.journal = journal
 	if damaged {
 		d.log.Warn("checkpoint is damaged, the logs whose state it has lost will be scanned",
@@ -427,15 +431,15 @@ func (d *Dir) Checkpoint() error {
 	if err := d.checkPresent(); err != nil {
 		return d.fail("checkpoint", err)
 	}
-	changed := make(map[string]state)
-	for _, l := range d.allLogs() {
+	logs, changed := d.allLogs(), make(map[string]state)
+	for _, l := range logs {
 		if l.hintsDirty.Swap(false) {
 			changed[l.name] = l.flush.checkpointState()
 		}
 	}
 	if err := d.journal.writeStates(changed); err != nil {
-		for name := range changed {
-			if l, err := d.Log(name); err == nil {
+		for _, l := range logs {
+			if _, ok := changed[l.name]; ok {
 				l.hintsDirty.Store(true)
 			}
 		}

@@ -130,6 +130,12 @@ func (r *recovery) scanSegment(s *segment, size int64, later []uint64) error {
 	}
 	if r.checkpoint.hints[denseHint] == 1 {
 		sc.denseFrom, sc.baseKnown = durable, r.follows
+		if s == r.segs[0] && !r.follows && !r.resumed {
+			if err := sc.withWindow(size, func() error { return sc.findBase(r.checkpoint.start) }); err != nil {
+				return err
+			}
+			s.base = sc.next
+		}
 	}
 	// The checkpoint may belong to another file with this name, so its position counts only if the
 	// data is invalid.

@@ -152,11 +152,14 @@ func (sc *scanner) plausibleHeader(at int64) (record.Batch, error) {
 }
 
 // endsEntry reports whether an entry can end at the position at: the end of the scan, another entry
-// or zeros follow.
+// or zeros follow. In a torn file, an incomplete batch may follow too.
 func (sc *scanner) endsEntry(at int64) (bool, error) {
 	b, err := sc.readBytes(at, min(maxPrefix+record.HeaderSize, sc.end-at))
 	if err != nil {
 		return false, err
+	}
+	if sc.torn && (len(b) < maxPrefix+record.HeaderSize || isPlausible(b, math.MaxInt32)) {
+		return true, nil
 	}
 	return isZero(b) || entryHeader(b) != nil, nil
 }

@@ -27,6 +27,7 @@ type scanner struct {
 	}
 	denseFrom int64                // from this position on, a gap is invalid
 	baseKnown bool                 // the first batch of the file must begin at next too
+	torn      bool                 // the file may end within a batch
 	onBatch   func(at, size int64) // called for each intact batch; may be nil
 
 	idx     indexer
@@ -162,21 +163,9 @@ func (sc *scanner) verifyBatch(at, end int64) (info batchInfo, err error) {
 // verifyGap verifies the base offset of a batch after a gap, which the CRC does not cover. The base
 // offset is wrong if the batch overlaps the following one, but would fit before it.
 func (sc *scanner) verifyGap(at int64, b batchInfo) error {
-	following := sc.following
-	end := at + b.size
-	if sc.nextFile.entries == sc.entries+1 && end == sc.end {
-		following = min(following, sc.nextFile.offset)
-	}
-	if end < sc.end {
-		rest, err := sc.readBytes(end, min(maxPrefix+record.HeaderSize, sc.end-end))
-		if err != nil {
-			return err
-		}
-		if h := entryHeader(rest); h != nil {
-			following = h.BaseOffset()
-		} else if len(rest) >= record.HeaderSize && isPlausible(rest, sc.end-end) {
-			following = record.Batch(rest).BaseOffset()
-		}
+	following, err := sc.offsetAfter(at + b.size)
+	if err != nil {
+		return err
 	}
 	dense := at >= sc.denseFrom && (at > maxPrefix || sc.baseKnown)
 	if dense || following < b.next && following-sc.next >= b.next-b.offset {
@@ -184,6 +173,44 @@ func (sc *scanner) verifyGap(at int64, b batchInfo) error {
 			ErrCorrupt)
 	}
 	return nil
+}
+
+// offsetAfter returns the base offset of the batch after the one that ends at the position end, or
+// an upper bound.
+func (sc *scanner) offsetAfter(end int64) (int64, error) {
+	if end >= sc.end {
+		if sc.nextFile.entries == sc.entries+1 {
+			return min(sc.following, sc.nextFile.offset), nil
+		}
+		return sc.following, nil
+	}
+	rest, err := sc.readBytes(end, min(maxPrefix+record.HeaderSize, sc.end-end))
+	if err != nil {
+		return 0, err
+	}
+	if h := entryHeader(rest); h != nil {
+		return h.BaseOffset(), nil
+	}
+	if len(rest) >= record.HeaderSize && isPlausible(rest, sc.end-end) {
+		return record.Batch(rest).BaseOffset(), nil
+	}
+	return sc.following, nil
+}
+
+// findBase raises sc.next to the base offset of the first file of a log without gaps, if its first
+// batch claims a lower one. No earlier batch shows that, but a gap follows it. The file begins at
+// or below start.
+func (sc *scanner) findBase(start int64) error {
+	b, err := sc.readBytes(0, min(maxPrefix+record.HeaderSize, sc.end))
+	h := entryHeader(b)
+	if h == nil || h.BaseOffset() >= start {
+		return err
+	}
+	following, err := sc.offsetAfter(int64(len(b) - len(h) + h.Size()))
+	if base := following - (h.NextOffset() - h.BaseOffset()); base > h.BaseOffset() && base <= start {
+		sc.next = max(sc.next, base)
+	}
+	return err
 }
 
 // readBytes returns n bytes at pos, which are valid until the next call. n is at most the size of

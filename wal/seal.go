@@ -148,15 +148,17 @@ func (f *flusher) saveAll() error {
 }
 
 // lowerCheckpoint durably moves the checkpoint back to pos if it is above. It also prevents
-// concurrent calls of move from raising it again.
-func (f *flusher) lowerCheckpoint(pos position) error {
+// concurrent calls of move from raising it again. The next compaction begins at dirty or below.
+func (f *flusher) lowerCheckpoint(pos position, dirty int64) error {
 	l := f.log
 	f.mu.Lock()
 	f.generation.Add(1)
-	f.dirtyFrom(pos.next)
+	f.dirtyFrom(dirty)
 	old := f.saved.pos
 	above := pos.isBefore(old)
-	f.synced = position{}
+	if pos.isBefore(f.synced) {
+		f.synced = pos
+	}
 	var st state
 	if above {
 		f.saved.pos = pos

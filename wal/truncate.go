@@ -18,7 +18,7 @@ import (
 // directory. So this package truncates the files itself while the library is closed. After a crash
 // at any point, the log can be loaded, and is at worst longer than requested:
 //
-//	1  durably lower the checkpoint, so that later records are scanned after a crash
+//	1  durably lower the checkpoint to the cut, so that later records are scanned after a crash
 //	2  if offset is within an entry, durably save the remaining batches of the entry in the file
 //	   "truncate"
 //	3  remove later files, last first, and truncate the file
@@ -66,6 +66,15 @@ type cutPoint struct {
 	end    int64  // the new log end offset
 }
 
+// position returns the position of the cut in the segment s.
+func (c cutPoint) position(s *segment) position {
+	next := c.end
+	if len(c.kept) > 0 {
+		next = record.Batch(c.kept).BaseOffset() // these batches are appended again
+	}
+	return position{segment: s.index, bytes: c.pos, index: s.index + uint64(c.entries), next: next}
+}
+
 func (l *Log) truncateAt(offset int64) error {
 	if err := l.repairFiles(); err != nil {
 		return err
@@ -87,12 +96,7 @@ func (l *Log) truncateAt(offset int64) error {
 		return l.resetTo(min(c.end, l.start.Load())) // no file would determine the start of the log
 	}
 	s := segs[c.segIndex]
-	if err := l.flush.lowerCheckpoint(position{
-		segment: s.index,
-		bytes:   0,
-		index:   s.index,
-		next:    s.base,
-	}); err != nil {
+	if err := l.flush.lowerCheckpoint(c.position(s), s.base); err != nil {
 		return err
 	}
 	if err := l.removeStartFile(c.end); err != nil {
@@ -198,10 +202,7 @@ func findCut(segs []*segment, offset int64) (c cutPoint, err error) {
 func (c cutPoint) publishSegments(l *Log, segs []*segment) {
 	old := segs[c.segIndex]
 	s := newSegment(l, old.index, old.base)
-	next := c.end
-	if len(c.kept) > 0 {
-		next = record.Batch(c.kept).BaseOffset() // these batches are appended again
-	}
+	next := c.position(old).next
 	if c.pos == 0 {
 		s.base = next
 	} else {
@@ -301,7 +302,7 @@ func (r *recovery) applyCut(files []uint64) (_ []uint64, err error) {
 		return files, nil
 	}
 	r.obsolete = append(r.obsolete, files[i+1:]...)
-	if r.pos.segment > r.cut.segment || r.pos.segment == r.cut.segment && r.pos.bytes > 0 {
+	if r.pos.segment > r.cut.segment || r.pos.segment == r.cut.segment && r.pos.bytes > r.cut.pos {
 		r.pos, r.checkpoint.pos = position{}, position{}
 	}
 	return files[:i+1], nil
