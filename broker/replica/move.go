@@ -208,6 +208,9 @@ func (v *move) loadCopy(t *topic) error {
 	if err == nil {
 		err = log.Load()
 	}
+	if err == nil && len(log.Damage()) > 0 { // it must not replace the log, so the copying restarts
+		err = log.Reset(log.Start())
+	}
 	if err != nil {
 		return err
 	}
