@@ -55,7 +55,7 @@ func TestTruncationKeepsDurablePosition(t *testing.T) {
 		d := open(t, path, Options{FS: vfs.Unsynced})
 		noError(t, logOf(t, d, "t-0").TruncateTo(to))
 		crash(t, d)
-		b := x.batches[11]
+		b := x.batches[to/3-1]
 		editFile(t, path+b.file, func(data []byte) []byte { data[b.pos+70] ^= 1; return data })
 		l := logOf(t, open(t, path, Options{FS: vfs.Unsynced}), "t-0")
 		if got := x.consume(t, l, 1<<20); l.End() != to || len(got) != int(to/3)-1 {
@@ -90,6 +90,47 @@ func TestLowerBaseOfFirstBatch(t *testing.T) {
 					l.Start(), l.End(), err)
 			}
 		}
+	}
+}
+
+// TestLowerBaseOfSecondBatch moves the second batch of a log below its start. The first one
+// overlaps it then, but is intact.
+func TestLowerBaseOfSecondBatch(t *testing.T) {
+	t.Parallel()
+	for batches := 2; batches <= 3; batches++ {
+		path := t.TempDir()
+		d := open(t, path, Options{FS: vfs.Unsynced})
+		l := logOf(t, d, "t-0")
+		noError(t, l.BeginAt(1001))
+		for range batches {
+			appendBatch(t, l, 1, 100, 1)
+		}
+		noError(t, d.Close())
+		editFile(t, tailFile(t, l), func(b []byte) []byte { b[102+7] ^= 2; return b })
+		all := logOf(t, open(t, path, Options{FS: vfs.Unsynced}), "t-0").Damage()
+		if len(all) != 1 || all[0].From != 1002 || all[0].To != 1003 {
+			t.Errorf("%d batches: got damage %+v, want the offset 1002", batches, all)
+		}
+	}
+}
+
+// TestTruncateDamageAtStart truncates a log whose start is within damage. The batches that replace
+// the damage must be readable, and survive a kill.
+func TestTruncateDamageAtStart(t *testing.T) {
+	t.Parallel()
+	x := newSample(t, stopCleanly)
+	noError(t, os.Remove(x.path+x.files[1]))
+	d := open(t, x.path, Options{FS: vfs.Unsynced})
+	l := logOf(t, d, "t-0")
+	noError(t, errors.Join(l.SetStart(36), l.TruncateTo(45)))
+	noError(t, l.Append(x.batches[12].Batch, setOf(x.batches[12].Batch)))
+	for range 2 {
+		if got := x.consume(t, l, 1<<20); !slices.Equal(got, []int64{36}) || len(l.Damage()) > 0 {
+			t.Fatalf("got the batches %v and damage %+v, want the batch at 36", got, l.Damage())
+		}
+		crash(t, d)
+		d = open(t, x.path, Options{FS: vfs.Unsynced})
+		l = logOf(t, d, "t-0")
 	}
 }
 

@@ -128,13 +128,14 @@ func (r *recovery) scanSegment(s *segment, size int64, later []uint64) error {
 		n > 0 && later[0] == r.pos.index {
 		sc.nextFile.entries, sc.nextFile.offset = r.pos.index-s.index, r.pos.next
 	}
-	if r.checkpoint.hints[denseHint] == 1 {
+	dense := r.checkpoint.hints[denseHint] == 1
+	if dense {
 		sc.denseFrom, sc.baseKnown = durable, r.follows
-		if s == r.segs[0] && !r.follows && !r.resumed {
-			if err := sc.withWindow(size, func() error { return sc.findBase(r.checkpoint.start) }); err != nil {
-				return err
-			}
-			s.base = sc.next
+	}
+	if s == r.segs[0] && !r.follows && !r.resumed {
+		err := sc.withWindow(size, func() error { return sc.findBase(r.checkpoint.start, dense) })
+		if s.base = sc.next; err != nil {
+			return err
 		}
 	}
 	// The checkpoint may belong to another file with this name, so its position counts only if the

@@ -163,10 +163,11 @@ func (sc *scanner) verifyBatch(at, end int64) (info batchInfo, err error) {
 // verifyGap verifies the base offset of a batch after a gap, which the CRC does not cover. The base
 // offset is wrong if the batch overlaps the following one, but would fit before it.
 func (sc *scanner) verifyGap(at int64, b batchInfo) error {
-	following, err := sc.offsetAfter(at + b.size)
+	after, err := sc.batchAfter(neighbour{end: at + b.size, entries: sc.entries + 1})
 	if err != nil {
 		return err
 	}
+	following := after.offset
 	dense := at >= sc.denseFrom && (at > maxPrefix || sc.baseKnown)
 	if dense || following < b.next && following-sc.next >= b.next-b.offset {
 		return fmt.Errorf("batch at %d has base offset %d, not %d: %w", at, b.offset, sc.next,
@@ -175,42 +176,59 @@ func (sc *scanner) verifyGap(at int64, b batchInfo) error {
 	return nil
 }
 
-// offsetAfter returns the base offset of the batch after the one that ends at the position end, or
-// an upper bound.
-func (sc *scanner) offsetAfter(end int64) (int64, error) {
-	if end >= sc.end {
-		if sc.nextFile.entries == sc.entries+1 {
-			return min(sc.following, sc.nextFile.offset), nil
-		}
-		return sc.following, nil
-	}
-	rest, err := sc.readBytes(end, min(maxPrefix+record.HeaderSize, sc.end-end))
-	if err != nil {
-		return 0, err
-	}
-	if h := entryHeader(rest); h != nil {
-		return h.BaseOffset(), nil
-	}
-	if len(rest) >= record.HeaderSize && isPlausible(rest, sc.end-end) {
-		return record.Batch(rest).BaseOffset(), nil
-	}
-	return sc.following, nil
+// neighbour is the place of the batch after another one.
+type neighbour struct {
+	offset, count int64  // count is 0 at the end of the file, where offset is an upper bound
+	end           int64  // position
+	entries       uint64 // number of entries up to end
 }
 
-// findBase raises sc.next to the base offset of the first file of a log without gaps, if its first
-// batch claims a lower one. No earlier batch shows that, but a gap follows it. The file begins at
-// or below start.
-func (sc *scanner) findBase(start int64) error {
-	b, err := sc.readBytes(0, min(maxPrefix+record.HeaderSize, sc.end))
-	h := entryHeader(b)
-	if h == nil || h.BaseOffset() >= start {
-		return err
+// batchAfter reads the header of the batch after prev. Nothing is verified.
+func (sc *scanner) batchAfter(prev neighbour) (neighbour, error) {
+	n := neighbour{offset: sc.following, end: sc.end, entries: prev.entries}
+	if prev.end >= sc.end {
+		if sc.nextFile.entries == prev.entries {
+			n.offset = min(n.offset, sc.nextFile.offset)
+		}
+		return n, nil
 	}
-	following, err := sc.offsetAfter(int64(len(b) - len(h) + h.Size()))
-	if base := following - (h.NextOffset() - h.BaseOffset()); base > h.BaseOffset() && base <= start {
-		sc.next = max(sc.next, base)
+	rest, err := sc.readBytes(prev.end, min(maxPrefix+record.HeaderSize, sc.end-prev.end))
+	h := entryHeader(rest)
+	if h != nil {
+		n.entries++
+	} else if h = rest; len(h) < record.HeaderSize || !isPlausible(h, sc.end-prev.end) {
+		return n, err
 	}
-	return err
+	n.offset, n.count = h.BaseOffset(), h.NextOffset()-h.BaseOffset()
+	n.end = prev.end + int64(len(rest)-len(h)+h.Size())
+	return n, nil
+}
+
+// findBase raises sc.next to the base offset of a log's first file, which is at most start. No
+// earlier batch confirms that offset. So if the first two batches are not adjacent, the third
+// decides which of them is wrong. dense means that the log has no gaps.
+func (sc *scanner) findBase(start int64, dense bool) error {
+	var bases [3]int64 // according to each batch
+	var n neighbour
+	before := int64(0)
+	for i := range bases {
+		isLast := i > 0 && n.count == 0
+		var err error
+		if n, err = sc.batchAfter(n); err != nil {
+			return err
+		}
+		if bases[i] = n.offset - before; isLast {
+			bases[i] = bases[i-1]
+		}
+		before += n.count
+	}
+	switch first, second := bases[0], bases[1]; {
+	case first <= start && (first == bases[2] || first == start && second != bases[2]):
+		sc.next = max(sc.next, first)
+	case dense && first < second && second <= start:
+		sc.next = max(sc.next, second)
+	}
+	return nil
 }
 
 // readBytes returns n bytes at pos, which are valid until the next call. n is at most the size of

@@ -67,11 +67,16 @@ func (f *flusher) syncUpTo(upTo int64) error {
 	if err := f.syncBelow(pos.next); err != nil {
 		return err
 	}
+	f.noteSynced(pos)
+	return nil
+}
+
+// noteSynced lets the next Dir.Checkpoint save a position that has just become durable.
+func (f *flusher) noteSynced(pos position) {
 	f.mu.Lock()
 	f.synced = pos
 	f.mu.Unlock()
-	l.hintsDirty.Store(true)
-	return nil
+	f.log.hintsDirty.Store(true)
 }
 
 func (l *Log) checkUsable() error {

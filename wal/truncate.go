@@ -85,7 +85,8 @@ func (l *Log) truncateAt(offset int64) error {
 		}
 	}
 	segs := l.view.Load().segs
-	if offset <= segs[0].base {
+	// Damage may begin below the log start, where no cut at offset would remove it.
+	if offset <= segs[0].base || offset <= l.start.Load() && segs[findSegment(segs, offset-1)].isDamaged() {
 		return l.resetTo(offset)
 	}
 	c, err := findCut(segs, offset)
@@ -336,6 +337,9 @@ func (p pendingCut) finishCut(l *Log) error {
 	if err := l.dir.fs.SyncDir(l.path); err != nil {
 		return syncError(err)
 	}
+	// The remaining batches are durable again. If the write fails, Dir.Checkpoint repeats it.
+	l.flush.noteSynced(l.flush.endPosition())
+	_ = l.dir.journal.writeStates(map[string]state{l.name: l.flush.checkpointState()})
 	return nil
 }
 
