@@ -311,6 +311,25 @@ func TestDamageIsLoggedOnce(t *testing.T) {
 	}
 }
 
+// TestFreshEntriesAreNotRead checks that a Fetch of large batches reads nothing at first, and
+// checks their headers when they may no longer be in the page cache.
+func TestFreshEntriesAreNotRead(t *testing.T) {
+	now := time.Now()
+	fs := vfs.NewFault(vfs.OS, "")
+	l := logOf(t, open(t, t.TempDir(), Options{FS: fs, Now: func() time.Time { return now }}), "t-0")
+	for range 4 {
+		appendBatch(t, l, 1, 16<<10, 1)
+	}
+	if n := calls(fs, func() { read(t, l, 0, 4, 1<<20, true) })[vfs.Read]; n > 0 {
+		t.Errorf("reading fresh batches made %d calls", n)
+	}
+	editFile(t, tailFile(t, l), func(b []byte) []byte { b[prefixLen(16<<10)+4] ^= 1; return b })
+	now = now.Add(freshMs*time.Millisecond + time.Second)
+	if err := l.Read(new(record.Data), 0, 4, 1<<20, true); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("a wrong base offset was read: %v", err)
+	}
+}
+
 // TestBatchesInValues checks that batches in the value of a damaged record are not read as records.
 func TestBatchesInValues(t *testing.T) {
 	path := t.TempDir()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sort"
 	"sync"
 
@@ -201,7 +202,9 @@ func (r *reader) readSegment(s *segment, size int64) (more bool, err error) {
 			more, err = true, checkSkipped(pts[k].offset, r.seq.bound, r.from)
 			r.seq.next = r.seq.bound
 		default:
-			more, err = r.addLarge(f, pts[k], posAt(pts, end, size))
+			if more = r.addFresh(s, f, pts[k:end], posAt(pts, end, size)); !more {
+				more, err = r.addLarge(f, pts[k], posAt(pts, end, size))
+			}
 		}
 		if err == nil && more {
 			err = r.seq.checkEnd(r.limit)
@@ -404,6 +407,30 @@ func checkEmpty(h record.Batch) error {
 			h.BaseOffset(), ErrCorrupt)
 	}
 	return nil
+}
+
+// freshMs is how long the headers of large entries are trusted after this process has created their
+// segment. They are usually still in the page cache then, and reading them would cost a third more
+// CPU time with batches of 16 KiB.
+const freshMs = 10 * 60 * 1000
+
+// addFresh adds a whole large entry with the points pts without reading it, if it is fresh and the
+// reader wants all of it. Readers that copy sealed segments always check the headers.
+func (r *reader) addFresh(s *segment, f *readFile, pts []point, end int64) bool {
+	pos := pts[0].pos + int64(prefixOf(end-pts[0].pos))
+	if pts[0].kind != largePoint || pts[0].offset < r.from || r.seq.bound > r.limit ||
+		end-pos > r.left || r.seq.gaps ||
+		slices.ContainsFunc(pts, func(pt point) bool { return pt.kind == emptyPoint }) {
+		return false
+	}
+	if s.recent.Load() == nil || s.dir.nowMs()-s.createdMs > freshMs ||
+		!r.records && s != s.log.tail() {
+		return false
+	}
+	r.addFileRange(f, pos, end)
+	r.left -= end - pos
+	r.force, r.seq.next = false, r.seq.bound
+	return true
 }
 
 // addLarge adds batches of a large entry as references to the file, from the point pt up to the
