@@ -232,6 +232,9 @@ func TestGiveUpTransactions(t *testing.T) {
 		{"still ongoing", "a !a a |", "a . a", 0},
 		{"unknown", "a | !A- a A+", "a A- a A+", 1},
 		{"unknown without a snapshot", "a b !A+ !B- a A-", "a b A- B- a A-", 2},
+		{"committed before a snapshot in the range", "a !A+ | !b", "a A+ .", 0},
+		{"ongoing at a snapshot in the range", "a !A- !a | !A+ a A+", "a A- . A- a A+", 1},
+		{"known commit before an unknown outcome", "a !A+ a | !A+ a A+", "a A+ a A- a A+", 1},
 		{"no offset for a marker", "a b !A- a A+ B+", "", -1},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -240,10 +243,11 @@ func TestGiveUpTransactions(t *testing.T) {
 			l := logOf(t, d, "t-0")
 			ongoing := map[int64]int64{}
 			var saved TxnState
+			var savedAt int64
 			var lost []int64
 			for word := range strings.FieldsSeq(c.log) {
 				if word == "|" {
-					saved = TxnState{maps.Clone(ongoing), l.AbortedThrough()}
+					saved, savedAt = TxnState{maps.Clone(ongoing), l.AbortedThrough()}, l.End()
 					noError(t, l.SaveSnapshot(l.End(), nil))
 					continue
 				}
@@ -276,7 +280,8 @@ func TestGiveUpTransactions(t *testing.T) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 			at, _, _, err := l.Snapshot(l.End())
-			if from := loss.Damage[0].From; c.aborted > 0 && (at > from || l.AbortedThrough() >= from || err != nil) {
+			if from := max(loss.Damage[0].From, savedAt); c.aborted > 0 &&
+				(at > from || l.AbortedThrough() >= from || err != nil) {
 				t.Errorf("the new markers are not replayed: snapshot at %d, index up to %d, %v", at, l.AbortedThrough(), err)
 			}
 		})

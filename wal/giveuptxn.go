@@ -77,12 +77,15 @@ func (g *givingUp) planTxns(read SnapshotReader) error {
 		return a.LastOffset >= g.trustedEnd
 	})
 	g.markers = map[int64]lostMarker{}
-	restored := map[int64]bool{} // producers
+	getsAbort := map[int64]bool{} // producers whose next marker may be a new abort marker
+	for _, t := range txns {
+		getsAbort[t.ProducerID] = getsAbort[t.ProducerID] || t.lost.To > g.snapshotAt
+	}
 	lost := findings{damage: g.loss.Damage}
 	for _, a := range aborted {
 		if lost.firstDamage(a.LastOffset, a.LastOffset+1) != nil {
 			g.markers[a.LastOffset] = lostMarker{control: record.ControlAbort, producer: a.ProducerID}
-			restored[a.ProducerID] = true
+			getsAbort[a.ProducerID] = true
 		}
 	}
 	for _, t := range txns {
@@ -98,7 +101,7 @@ func (g *givingUp) planTxns(read SnapshotReader) error {
 				g.markers[aborted[i].LastOffset] = m
 			}
 		case t.lost.To > g.snapshotAt:
-			if !g.addMarker(t, record.ControlAbort, max(t.lost.From, g.snapshotAt)) &&
+			if !g.addMarker(t, record.ControlAbort) &&
 				t.nextMarker != record.ControlAbort {
 				return fmt.Errorf("the lost offsets %d to %d are too few to abort the transactions whose "+
 					"outcome is unknown: start the broker, and delete the records before offset %d with "+
@@ -106,8 +109,8 @@ func (g *givingUp) planTxns(read SnapshotReader) error {
 			}
 			g.loss.Aborted = append(g.loss.Aborted, t.AbortedTxn)
 		case ongoing && first <= t.LastOffset:
-		case t.nextMarker != record.ControlCommit || restored[t.ProducerID]:
-			if !g.addMarker(t, record.ControlCommit, t.lost.From) && t.nextMarker < 0 {
+		case t.nextMarker != record.ControlCommit || getsAbort[t.ProducerID]:
+			if !g.addMarker(t, record.ControlCommit) && t.nextMarker < 0 {
 				g.loss.Open = append(g.loss.Open, t.AbortedTxn)
 			}
 		}
@@ -147,7 +150,8 @@ func (g *givingUp) findTrusted(read SnapshotReader) error {
 func (g *givingUp) findInterrupted() ([]*interruptedTxn, error) {
 	w := txnWalk{
 		ongoing: map[int64]*interruptedTxn{}, waiting: map[int64][]*interruptedTxn{},
-		plan: &g.txnPlan, last: lostRange{leaderEpoch: -1, timestamp: -1},
+		newest: map[int64]interruptedTxn{},
+		plan:   &g.txnPlan, last: lostRange{leaderEpoch: -1, timestamp: -1},
 	}
 	g.ranges = map[int64]*lostRange{}
 	from := g.log.Start()
@@ -182,6 +186,7 @@ type txnWalk struct {
 	plan        *txnPlan
 	ongoing     map[int64]*interruptedTxn
 	waiting     map[int64][]*interruptedTxn // for the next marker of their producer
+	newest      map[int64]interruptedTxn    // the last part of each producer before a range
 	interrupted []*interruptedTxn
 	last        lostRange    // has the leader epoch and the timestamp of the last batch
 	leading     []*lostRange // the ranges before the first batch
@@ -197,8 +202,9 @@ func (w *txnWalk) reach(end int64) {
 	w.pastState = true
 	for id, first := range w.plan.snapshot.Ongoing {
 		if w.ongoing[id] == nil {
-			w.ongoing[id] = &interruptedTxn{AbortedTxn: record.AbortedTxn{
-				ProducerID: id, FirstOffset: first, LastOffset: first,
+			before := w.newest[id]
+			w.ongoing[id] = &interruptedTxn{epoch: before.epoch, AbortedTxn: record.AbortedTxn{
+				ProducerID: id, FirstOffset: first, LastOffset: max(first, before.LastOffset),
 			}}
 		}
 	}
@@ -235,6 +241,11 @@ func (w *txnWalk) addBatch(h record.Batch) {
 }
 
 func (w *txnWalk) addRange(d Damage) {
+	if at := w.plan.snapshotAt; d.From < at && at < d.To { // only the outcomes below it are known
+		below := d
+		below.To, d.From = at, at
+		w.addRange(below)
+	}
 	w.reach(d.To)
 	r := &lostRange{d, w.last.leaderEpoch, w.last.timestamp}
 	if w.plan.ranges[d.From] = r; r.leaderEpoch < 0 {
@@ -243,15 +254,16 @@ func (w *txnWalk) addRange(d Damage) {
 	for _, id := range slices.Sorted(maps.Keys(w.ongoing)) {
 		t := w.ongoing[id]
 		t.lost, t.nextMarker = r, -1
+		w.newest[id] = *t
 		w.waiting[id] = append(w.waiting[id], t)
 		w.interrupted = append(w.interrupted, t)
 	}
 	clear(w.ongoing)
 }
 
-// addMarker ends t at the first free offset of its range from the offset at on, if there is one.
-func (p *txnPlan) addMarker(t *interruptedTxn, control int16, at int64) bool {
-	for ; at < t.lost.To; at++ {
+// addMarker ends t at the first free offset of its range, if there is one.
+func (p *txnPlan) addMarker(t *interruptedTxn, control int16) bool {
+	for at := t.lost.From; at < t.lost.To; at++ {
 		if _, taken := p.markers[at]; !taken {
 			p.markers[at] = lostMarker{control, t.ProducerID, t.epoch}
 			return true
