@@ -47,11 +47,18 @@ func isOther(a, b protocol.UUID) bool {
 }
 
 // goneTopics returns the topics that the source no longer has, by the result of checkIdentity.
-func goneTopics(names []source.TopicPartition, ends []partition.OffsetResult) map[string]bool {
+// Detaching is final, and that result may be from one stale broker, so all brokers must confirm it.
+func goneTopics(
+	ctx context.Context, client *source.Client, names []source.TopicPartition,
+	ends []partition.OffsetResult,
+) map[string]bool {
 	gone := map[string]bool{}
 	for i, p := range names {
 		before, seen := gone[p.Topic]
 		gone[p.Topic] = ends[i].Code == protocol.UnknownTopicOrPartition && (before || !seen)
+	}
+	for name, isGone := range gone {
+		gone[name] = isGone && client.ConfirmGone(ctx, name, func(t *source.Topic) bool { return t == nil })
 	}
 	return gone
 }

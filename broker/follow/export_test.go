@@ -1,0 +1,3 @@
+package follow
+
+var GoneTopics = goneTopics
