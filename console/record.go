@@ -154,6 +154,9 @@ func (p *recordPage) stream(ctx context.Context, k *cluster, s *stream, most tim
 		p.Headers = nil
 		p.Unread = true
 	}
+	if damage, ok := errors.AsType[*failure](s.verify(&s.stored)); ok {
+		return damage
+	}
 	return nil
 }
 
@@ -259,8 +262,15 @@ func (s *Console) download(k *cluster, w http.ResponseWriter, r *http.Request) {
 			if err == nil && part == "value" {
 				size, data, err = s.read()
 			}
-			if err == nil {
-				send(max(0, size), &patient{data, s.conn, http.NewResponseController(w)})
+			if err != nil {
+				return err
+			}
+			browser := http.NewResponseController(w)
+			verify := func() error { return s.verify(&patient{&s.stored, s.conn, browser}) }
+			if size > 0 {
+				send(size, &verified{&patient{data, s.conn, browser}, size, verify})
+			} else if err = verify(); err == nil {
+				send(0, data)
 			}
 			return err
 		})
@@ -276,6 +286,25 @@ func (s *Console) download(k *cluster, w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		s.render(w, k, failed(namePermission(r, err)))
 	}
+}
+
+// verified withholds the last bytes of a download unless verify succeeds. The browser then gets
+// less than Content-Length, and reports a failure.
+type verified struct {
+	io.Reader
+	left   int64
+	verify func() error
+}
+
+// Read implements io.Reader.
+func (v *verified) Read(b []byte) (int, error) {
+	n, err := v.Reader.Read(b)
+	if v.left -= int64(n); n > 0 && v.left == 0 {
+		if err := v.verify(); err != nil {
+			return 0, err
+		}
+	}
+	return n, err
 }
 
 // patient reads a stream for a browser for as long as both go on.

@@ -5,8 +5,12 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
+	"hash"
+	"hash/crc32"
 	"io"
 	"net"
+	"net/http"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -21,11 +25,13 @@ import (
 )
 
 // stream reads a batch from the connection to a broker, bit by bit. It is for batches that are too
-// large for memory: kgo always reads a whole response. It does not check the CRC.
+// large for memory: kgo always reads a whole response. Only verify checks the CRC.
 type stream struct {
 	conn     net.Conn
 	response *bufio.Reader    // the response
 	batch    record.Batch     // the header
+	stored   io.LimitedReader // what is left of the batch after its header
+	crc      hash.Hash32      // of what was read of the batch
 	body     io.Closer        // the decompressor of the batch
 	records  *bufio.Reader    // what it returns
 	field    io.LimitedReader // what is left of the field that was read last
@@ -211,7 +217,10 @@ func (s *stream) begin(version int32) error {
 
 // seek moves to the key of the record at an offset, and returns the time of the record.
 func (s *stream) seek(offset int64) (time.Time, error) {
-	body, err := s.batch.Codec().Reader(io.LimitReader(s.response, int64(s.batch.Size()-record.HeaderSize)))
+	s.crc = crc32.New(crc32.MakeTable(crc32.Castagnoli))
+	s.crc.Write(s.batch[crcCoversFrom:])
+	s.stored = io.LimitedReader{R: io.TeeReader(s.response, s.crc), N: int64(s.batch.Size() - record.HeaderSize)}
+	body, err := s.batch.Codec().Reader(&s.stored)
 	if err != nil {
 		return time.Time{}, err
 	}
@@ -239,7 +248,28 @@ func (s *stream) seek(offset int64) (time.Time, error) {
 			return time.Time{}, err
 		}
 	}
+	if err := s.verify(&s.stored); err != nil {
+		return time.Time{}, err
+	}
 	return time.Time{}, notFound("There is no record at offset %d: it was removed by compaction.", offset)
+}
+
+// crcCoversFrom is the position of the first byte of a batch that its CRC covers.
+const crcCoversFrom = 21
+
+// verify reads the rest of the batch after seek, and checks its CRC. rest reads from s.stored.
+func (s *stream) verify(rest io.Reader) error {
+	if _, err := io.Copy(io.Discard, rest); err != nil {
+		return err
+	}
+	if s.stored.N > 0 {
+		return io.ErrUnexpectedEOF
+	}
+	if s.crc.Sum32() != s.batch.CRC() {
+		return &failure{http.StatusBadGateway,
+			fmt.Sprintf("The batch at offset %d is damaged: it fails its CRC check.", s.batch.BaseOffset())}
+	}
+	return nil
 }
 
 // counted counts the bytes that are read one by one.
