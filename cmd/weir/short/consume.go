@@ -154,7 +154,7 @@ func (r *reader) read(ctx context.Context, spans map[int32]span, follow bool) er
 const quiet = 3 * time.Second
 
 // silence is how long Consume waits for a broker that does not answer.
-const silence = time.Minute
+var silence = time.Minute
 
 // lookAgain is how often Consume looks for new partitions of a topic that it follows.
 var lookAgain = 10 * time.Second
@@ -184,8 +184,8 @@ func (r *reader) run(ctx context.Context) error {
 			}
 		}
 		full, err := r.takeAll(fetches)
-		if closed := r.write(); full || closed || err != nil {
-			return err
+		if closed, failed := r.write(); full || closed || err != nil {
+			return errors.Join(err, failed)
 		}
 		if hasRecords {
 			last = time.Now() // after the output, which may have blocked
@@ -343,9 +343,16 @@ func (r *reader) notDecoded() string {
 	return ", " + strconv.Itoa(r.decoder.raw) + " keys or values not decoded"
 }
 
-// write prints the formatted records. It reports whether the output is closed, as with | head.
-func (r *reader) write() (closed bool) {
-	_, err := r.Out.Write(r.text)
+// write prints the formatted records. It reports whether the output takes no more of them. That is
+// an error, unless its reader has left, as with | head.
+func (r *reader) write() (closed bool, err error) {
+	if len(r.text) == 0 {
+		return false, nil
+	}
+	_, err = r.Out.Write(r.text)
 	r.text = r.text[:0]
-	return err != nil
+	if err == nil || isClosedPipe(err) {
+		return err != nil, nil
+	}
+	return true, fmt.Errorf("cannot write the records, so the output is incomplete: %w", err)
 }

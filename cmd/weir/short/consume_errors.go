@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"runtime"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -83,4 +86,11 @@ func (r *reader) giveUp(silent int32) error {
 func (r *reader) unreadable(partition int32, cause error) error {
 	return fmt.Errorf("cannot read partition %d of topic %s from offset %d, so the output is incomplete: %w",
 		partition, r.what.Topic, r.next[partition], cause)
+}
+
+// isClosedPipe reports whether a write has failed because the reader of a pipe has left.
+func isClosedPipe(err error) bool {
+	const brokenPipe, noData = syscall.Errno(109), syscall.Errno(232) // of Windows
+	return errors.Is(err, syscall.EPIPE) || errors.Is(err, io.ErrClosedPipe) ||
+		runtime.GOOS == "windows" && (errors.Is(err, brokenPipe) || errors.Is(err, noData))
 }

@@ -3,6 +3,7 @@ package short
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -43,12 +44,12 @@ func (r *reader) readLast(ctx context.Context, spans map[int32]span, size int) e
 	for _, record := range t.records {
 		full, err := r.format(record.Record)
 		if full || err != nil {
-			r.write()
-			return err
+			_, failed := r.write()
+			return errors.Join(err, failed)
 		}
 	}
-	if closed := r.write(); closed || !r.what.Follow {
-		return nil
+	if closed, err := r.write(); closed || !r.what.Follow {
+		return err
 	}
 	for p, s := range spans {
 		spans[p] = span{s.next, s.next}
