@@ -31,3 +31,10 @@ func RequireSameUser(files vfs.FS, dir string) error {
 	}
 	return nil
 }
+
+// SameOwner reports whether two directories are known to belong to the same node.
+func SameOwner(files vfs.FS, a, b string) bool {
+	x, foundX, errX := readOwner(files, a)
+	y, foundY, errY := readOwner(files, b)
+	return foundX && foundY && errX == nil && errY == nil && x.NodeID == y.NodeID && x.ClusterID == y.ClusterID
+}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"time"
@@ -13,65 +14,83 @@ import (
 )
 
 func checkCommand(p process) *cobra.Command {
-	var asJSON, giveUp bool
+	var f checkFlags
 	c := &cobra.Command{
 		Use:   "check DIRECTORY...",
 		Short: "Verify the data directories of a stopped broker",
 		Long: `Check reads the partitions and the metadata in directories of log.dirs or metadata.log.dir, and
 verifies their checksums. It lists damaged offsets, what the next start repairs by itself, and stray
-data. It does not read tiered storage. The broker must be stopped.
+data. It does not read tiered storage. The broker must be stopped. Specify all its directories.
 
 The exit code is 1 if something is damaged or could not be read.
 
 Nothing is changed without --give-up-damaged. That flag replaces the damaged offsets with empty
 batches, so that consumers pass them without an error. Use it only if no other replica and no backup
-has the records.`,
+has the records. It gives up a replicated or tiered partition only if --partition specifies it.`,
 		Example: `  weir check data
   weir check --json /disk1/weir /disk2/weir
   weir check --give-up-damaged data`,
 		Args: cobra.MinimumNArgs(1),
-		RunE: func(_ *cobra.Command, dirs []string) error { return runCheck(p, dirs, asJSON, giveUp) },
+		RunE: func(_ *cobra.Command, dirs []string) error { return runCheck(p, dirs, f) },
 	}
-	c.Flags().BoolVar(&asJSON, "json", false, "print a line of JSON for each directory")
-	c.Flags().BoolVar(&giveUp, "give-up-damaged", false,
+	c.Flags().BoolVar(&f.json, "json", false, "print a line of JSON for each directory")
+	c.Flags().BoolVar(&f.giveUp, "give-up-damaged", false,
 		"permanently give up the records in the damaged ranges")
+	c.Flags().StringSliceVar(&f.partitions, "partition", nil,
+		"give up only these `partitions`, such as orders-0, even if they are replicated or tiered")
 	return c
 }
 
-func runCheck(p process, dirs []string, asJSON, giveUp bool) (result error) {
+// checkFlags are the flags of weir check.
+type checkFlags struct {
+	json, giveUp bool
+	partitions   []string
+}
+
+func runCheck(p process, dirs []string, f checkFlags) (result error) {
+	if len(f.partitions) > 0 && !f.giveUp {
+		return errors.New("--partition selects what is given up: add --give-up-damaged")
+	}
+	var reports []*dircheck.Report
 	for _, dir := range dirs {
-		intact, err := checkDirectory(p, dir, asJSON, giveUp)
+		progress := newCheckProgress(p.err, dir)
+		r, err := dircheck.Check(dir, progress.show)
+		progress.clear()
 		if err != nil {
 			fmt.Fprintln(p.err, "weir:", err)
+			result = exitCode(1)
 		}
-		if err != nil || !intact {
+		if err == nil || f.json {
+			reports = append(reports, r)
+		}
+	}
+	dircheck.Relate(reports)
+	for _, r := range reports {
+		if err := finishCheck(p, r, f); err != nil {
+			return err
+		}
+		if !r.Intact() {
 			result = exitCode(1)
 		}
 	}
 	return result
 }
 
-func checkDirectory(p process, dir string, asJSON, giveUp bool) (intact bool, err error) {
-	progress := newCheckProgress(p.err, dir)
-	r, err := dircheck.Check(dir, progress.show)
-	progress.clear()
-	if err != nil {
-		return false, err
-	}
+// finishCheck prints a report, and gives up its damage if the flags say so.
+func finishCheck(p process, r *dircheck.Report, f checkFlags) error {
 	text := p.err
-	if !asJSON {
+	if !f.json {
 		text = p.out
 		printFindings(text, r)
 	}
-	if giveUp {
-		err = r.GiveUp(func(loss dircheck.Loss) { printLoss(text, loss) })
+	if f.giveUp {
+		r.GiveUp(f.partitions, func(loss dircheck.Loss) { printLoss(text, loss) })
 	}
-	if !asJSON {
-		printVerdict(text, r, giveUp)
-	} else if failed := json.NewEncoder(p.out).Encode(r); err == nil {
-		err = failed
+	if f.json {
+		return json.NewEncoder(p.out).Encode(r)
 	}
-	return r.Intact(), err
+	printVerdict(text, r, f.giveUp)
+	return nil
 }
 
 // checkProgress shows how much is verified: in one line on a terminal, otherwise now and then.

@@ -11,7 +11,14 @@ import (
 // printFindings prints a report, except for its errors, to which giving up may add.
 func printFindings(w io.Writer, r *dircheck.Report) {
 	printSection(w, "Damaged", r.Damaged, func(d dircheck.Range) string {
-		return fmt.Sprintf("%s\n    %s at byte %d: %s", rangeText(d), d.File, d.Position, d.Reason)
+		text := rangeText(d)
+		if d.Replicas > 1 {
+			text += fmt.Sprintf(" (one of %d replicas)", d.Replicas)
+		}
+		if d.Tiered {
+			text += " (tiered)"
+		}
+		return fmt.Sprintf("%s\n    %s at byte %d: %s", text, d.File, d.Position, d.Reason)
 	})
 	printSection(w, "The next start repairs", r.Repairs, noteText)
 	printSection(w, "Stray data", r.Strays, func(s dircheck.Stray) string {

@@ -2,11 +2,18 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/broker"
 	"weir/cmd/weir/internal/dircheck"
 	"weir/wal"
 )
@@ -94,4 +101,81 @@ func TestCheckProgress(t *testing.T) {
 	if want := "data: verified 500 B of 2.0 kB (25%)\n"; out.String() != want {
 		t.Errorf("got %q, want %q", &out, want)
 	}
+}
+
+func TestCheckPrintsJSONForEachDirectory(t *testing.T) {
+	dirs := []string{filepath.Join(t.TempDir(), "missing"), t.TempDir(), stoppedBroker(t)}
+	lines := json.NewDecoder(strings.NewReader(wantCheck(t, append([]string{"--json"}, dirs...), 1)))
+	for i, dir := range dirs {
+		var r dircheck.Report
+		if err := lines.Decode(&r); err != nil || r.Directory != dir || r.Intact() != (i == 2) {
+			t.Errorf("%s: got %+v, %v", dir, r, err)
+		}
+	}
+}
+
+// The checkpoint still has a log that was moved by hand to another directory.
+func TestCheckMovedLog(t *testing.T) {
+	from, to := stoppedBroker(t), t.TempDir()
+	logs, _ := filepath.Glob(filepath.Join(from, "t-0.*"))
+	owner, err := os.ReadFile(filepath.Join(from, "meta.properties"))
+	if err = errors.Join(err, os.WriteFile(filepath.Join(to, "meta.properties"), owner, 0o644),
+		os.Rename(logs[0], filepath.Join(to, filepath.Base(logs[0])))); err != nil {
+		t.Fatal(err)
+	}
+	wantCheck(t, []string{from}, 1, "the file is missing")
+	wantCheck(t, []string{"--give-up-damaged", from, to}, 0, "was moved to "+to)
+	if _, err := os.Stat(logs[0]); err == nil {
+		t.Error("the log has an empty duplicate")
+	}
+
+	wantCheck(t, []string{"--partition", "t-0", to}, 1, "add --give-up-damaged")
+}
+
+// Giving up must not hide records that another replica or tiered storage has.
+func TestGiveUpKeepsOtherCopies(t *testing.T) {
+	root := t.TempDir()
+	cluster, err := broker.StartCluster(t.Context(), 2, broker.ClusterConfig{Dir: root, Set: []string{
+		"remote.log.storage.system.enable=true", "rsm.config.dir=" + t.TempDir(),
+		"remote.log.storage.manager.class.name=org.apache.kafka.server.log.remote.storage.LocalTieredStorage",
+	}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cluster.Close()
+	c, err := kgo.NewClient(kgo.SeedBrokers(cluster.Addrs()...), kgo.UnknownTopicRetries(1000),
+		kgo.MetadataMinAge(10*time.Millisecond))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	for topic, replicas := range map[string]int16{"single": 1, "tiered": 1, "replicated": 2} {
+		configs := map[string]*string{"remote.storage.enable": new(strconv.FormatBool(topic == "tiered"))}
+		if _, err := kadm.NewClient(c).CreateTopic(t.Context(), 1, replicas, configs, topic); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.ProduceSync(t.Context(), &kgo.Record{Topic: topic}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := cluster.Close(); err != nil {
+		t.Fatal(err)
+	}
+	for _, pattern := range []string{"*/single-0.*", "*/tiered-0.*", "2/replicated-0.*"} {
+		logs, _ := filepath.Glob(filepath.Join(root, pattern))
+		if err := os.RemoveAll(logs[0]); err != nil {
+			t.Fatal(err)
+		}
+	}
+	giveUp := []string{filepath.Join(root, "1"), filepath.Join(root, "2"), "--give-up-damaged"}
+	out := wantCheck(t, giveUp, 1, "Giving up:\n  topic single", "has 2 replicas", "tiered storage may have")
+	if strings.Count(out, "Giving up") != 1 {
+		t.Fatalf("more than one partition was given up:\n%s", out)
+	}
+	wantCheck(t, append(giveUp, "--partition", "tiered-0"), 1, "Giving up:\n  topic tiered")
+	if err := os.RemoveAll(filepath.Join(root, "2", "__cluster_metadata")); err != nil {
+		t.Fatal(err)
+	}
+	wantCheck(t, giveUp[1:], 1, "specify metadata.log.dir too")
+	wantCheck(t, append(giveUp, "--partition", "replicated-0"), 0, "Giving up:\n  topic replicated")
 }

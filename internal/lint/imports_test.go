@@ -252,7 +252,7 @@ var mayImport = map[string]rule{
 		"it checks which node owns a directory before the node joins a cluster",
 	},
 	"cmd/weir/internal/dircheck": {
-		[]string{"broker/datadir", "broker/partition", "broker/replica", "controller/raft", "kafkadata/directory", "protocol/record", "wal", "wal/vfs"},
+		[]string{"broker/datadir", "broker/partition", "broker/replica", "controller", "controller/raft", "kafkadata/directory", "protocol", "protocol/record", "wal", "wal/vfs"},
 		"it reads the files of a stopped broker, and starts nothing",
 	},
 	"broker/registration": {

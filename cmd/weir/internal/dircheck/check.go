@@ -25,20 +25,29 @@ var unverified = []Note{
 	{"kafka-deletions", "the broker verifies it when it starts"},
 }
 
-// Check verifies a directory of log.dirs or metadata.log.dir, and changes nothing. It returns an
-// error if the directory is in use or has no data of Weir. progress gets the bytes of segments that
-// are done, and their total.
+// Check verifies a directory of log.dirs or metadata.log.dir, and changes nothing. It always
+// returns a report. If the directory is in use or has no data of Weir, it also returns the report's
+// only error. progress gets the bytes of segments that are done, and their total.
 func Check(dir string, progress func(done, total int64)) (*Report, error) {
-	dir, err := filepath.Abs(dir)
-	if err != nil {
-		return nil, err
-	}
 	r := &Report{
 		Directory: dir, Damaged: []Range{}, Errors: []Note{}, Repairs: []Note{}, Strays: []Stray{},
 		NotVerified: []Note{}, GivenUp: []Loss{},
 	}
+	err := r.check(progress)
+	if err != nil {
+		r.addError(r.Directory, err)
+	}
+	return r, err
+}
+
+func (r *Report) check(progress func(done, total int64)) error {
+	dir, err := filepath.Abs(r.Directory)
+	if err != nil {
+		return err
+	}
+	r.Directory = dir
 	if r.path, err = findData(dir); err != nil {
-		return nil, err
+		return err
 	}
 	for _, path := range slices.Compact([]string{dir, r.path}) {
 		lock, err := vfs.ReadOnly.Lock(filepath.Join(path, ".lock"))
@@ -46,7 +55,7 @@ func Check(dir string, progress func(done, total int64)) (*Report, error) {
 			continue // a running broker would have created it
 		}
 		if err != nil {
-			return nil, explainLock(dir, err)
+			return explainLock(dir, err)
 		}
 		defer lock.Close()
 	}
@@ -55,7 +64,7 @@ func Check(dir string, progress func(done, total int64)) (*Report, error) {
 	r.checkLogs(progress)
 	r.listStrays()
 	r.listUnverified()
-	return r, nil
+	return nil
 }
 
 // findData returns the directory with Weir's data: dir, or the one beside Kafka's data in it.
@@ -109,6 +118,8 @@ func (r *Report) checkMetadata() {
 		r.NotVerified = append(r.NotVerified, Note{path, "does not exist: check metadata.log.dir too"})
 		return
 	}
+	// Relate works without the metadata, and raft.Check reports why it cannot be read.
+	r.image, _ = raft.ReadImage(path)
 	damage, err := raft.Check(path)
 	if err != nil {
 		r.addError(path, fmt.Errorf("not verified: %w", err))

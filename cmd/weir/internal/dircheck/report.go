@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"weir/broker/replica"
+	"weir/controller"
 	"weir/kafkadata/directory"
 	"weir/wal"
 )
@@ -26,7 +27,8 @@ type Report struct {
 	// GivenUp is what GiveUp has given up.
 	GivenUp []Loss `json:"givenUp"`
 
-	path string // has Weir's data: Directory, or a directory below Kafka's
+	path  string            // has Weir's data: Directory, or a directory below Kafka's
+	image *controller.Image // nil unless the directory has intact metadata
 }
 
 // Intact reports whether everything that Check verifies could be read, and needs no operator.
@@ -47,6 +49,9 @@ type Range struct {
 	File     string `json:"file"`
 	Position int64  `json:"position"`
 	Reason   string `json:"reason"`
+	// Relate sets these from the metadata. Replicas is 0 if no metadata has the partition.
+	Replicas int  `json:"replicas"`
+	Tiered   bool `json:"tiered"`
 }
 
 // Note says something about a file or directory.
