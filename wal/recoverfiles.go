@@ -135,7 +135,8 @@ func (r *recovery) lacksFirst(index uint64) bool {
 	if m := r.log.marker.Load(); m != nil && m.index == index {
 		return false // they were deleted, although the checkpoint may not know yet
 	}
-	return r.checkpoint.pos.segment != 0 && r.firstIndex() < index
+	// An old checkpoint does not have the first segment, but no deletion removes the directory.
+	return r.checkpoint.pos.segment != 0 && (r.firstIndex() < index || !r.log.exists.Load())
 }
 
 // firstOffset returns the first offset in a segment, or math.MaxInt64 if the file does not begin
