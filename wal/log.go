@@ -99,7 +99,7 @@ func (l *Log) Size() int64 {
 func (l *Log) SetPolicy(p Policy) { l.policy.Store(&p) }
 
 // SetHint stores a small value under a key, for example the high watermark. The next Dir.Checkpoint
-// or Dir.Close saves it, unless the log has no directory yet.
+// saves it, and so does Dir.Close if the log has a directory.
 func (l *Log) SetHint(key string, value int64) {
 	if l.hints.set(key, value) && l.loaded.Load() {
 		l.hintsDirty.Store(true)

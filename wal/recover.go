@@ -177,6 +177,9 @@ func (r *recovery) loadEmpty() error {
 	l.next = 1
 	l.dense = true
 	l.hints.set(denseHint, 1)
+	// The files may have been lost before their first sync. Then only the caller's hints show that.
+	delete(r.checkpoint.hints, cleanHint)
+	l.hints.setMissing(r.checkpoint.hints)
 	return r.startBeyond()
 }
 

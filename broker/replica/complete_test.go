@@ -128,6 +128,30 @@ func TestIncompleteLogs(t *testing.T) {
 	}
 }
 
+// TestMissingUnsyncedLog removes the directory of a log that was never synced, so that only its
+// high watermark shows the loss.
+func TestMissingUnsyncedLog(t *testing.T) {
+	b := &stoppedReplica{bed: newWALBed(t, t.TempDir())}
+	defer b.close()
+	b.id = partition.ID{Topic: b.topic("t", []int32{1, 2}, 0)}
+	b.lead(1, []int32{1}, nil)
+	b.ok(b.id, 3)
+	b.m.noteHints()
+	b.m.checkpoint()
+	b.lead(-1, nil, []int32{1})
+	b.must(os.RemoveAll(filepath.Join(b.cfg.Dirs[0].Path, logName("t", b.id))))
+	next := t.TempDir()
+	copyTree(t, b.cfg.Dirs[0].Path, next)
+	_ = b.m.Close() // it cannot sync the log
+	b.cfg.Dirs[0].Path = next
+	b.open()
+	b.wantIncomplete("after the start", true)
+	b.m.noteHints()
+	b.m.checkpoint()
+	b.kill()
+	b.wantIncomplete("after a kill", true)
+}
+
 func TestIntactLogIsComplete(t *testing.T) {
 	b := newStoppedReplica(t)
 	b.open()
