@@ -110,6 +110,9 @@ func (r *Registration) Start(ctx context.Context) error {
 	report := controller.LogReport{Incomplete: r.findIncomplete(ctx)}
 	for {
 		resp, err := r.sendHeartbeat(ctx, false, report)
+		if errors.Is(err, protocol.RequestTimedOut) && sleep(ctx, registerPause) == nil {
+			continue // the active controller is slow, or has changed
+		}
 		if err != nil {
 			return fmt.Errorf("broker heartbeat: %w", err)
 		}
