@@ -18,9 +18,9 @@ MODULES   := . compat-tests bench
 STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
 
 # Only the race detector needs cgo. Everything else compiles like make build, and shares its
-# results.
+# results. The linker drops what only debuggers read, so the compiler need not write it.
 export CGO_ENABLED := 0
-export GOFLAGS += -trimpath
+export GOFLAGS += -trimpath -gcflags=all=-dwarf=false
 
 # Packages that start no goroutine, nor do their tests (internal/lint checks that), so that the race
 # detector would find nothing. It makes them several times slower.
