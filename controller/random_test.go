@@ -378,7 +378,11 @@ func TestRandomOperations(t *testing.T) {
 			seed := rand.Uint64()
 			t.Logf("seed %d", seed)
 			w := newWorld(t, seed, elr)
-			for range 8000 {
+			// The last steps may have deleted all topics or quotas, which the replay needs.
+			didEnough := func() bool {
+				return w.m.NumTopics() > 0 && len(w.altered) >= 50 && len(w.pids) > 0 && w.m.NumQuotas() > 0
+			}
+			for step := 0; step < 8000 || step < 16000 && !didEnough(); step++ {
 				w.now += w.r.Int64N(400)
 				switch w.r.IntN(10) {
 				case 0:
@@ -401,7 +405,7 @@ func TestRandomOperations(t *testing.T) {
 					}
 				}
 			}
-			if w.m.NumTopics() == 0 || len(w.altered) < 50 || len(w.pids) == 0 || w.m.NumQuotas() == 0 {
+			if !didEnough() {
 				t.Fatalf("the random cluster did too little: %d topics, %d ISR changes", w.m.NumTopics(), len(w.altered))
 			}
 			w.replayAll()

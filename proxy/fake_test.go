@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/testwait"
 	"weir/protocol"
 	"weir/proxy/filter"
 )
@@ -207,6 +209,12 @@ func (l *logs) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.b.Write(b)
+}
+
+// await waits for a text, because a client can see an error before the proxy logs it.
+func (l *logs) await(t *testing.T, text string) {
+	t.Helper()
+	testwait.Condition(t, "the log has "+text, func() bool { return strings.Contains(l.String(), text) })
 }
 
 func (l *logs) String() string {

@@ -3,7 +3,6 @@ package proxy
 import (
 	"bytes"
 	"crypto/tls"
-	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -62,9 +61,7 @@ func TestProxyProtocol(t *testing.T) {
 				t.Errorf("%q: %+v", bad, r)
 			}
 		}
-		if !strings.Contains(l.String(), "want a PROXY protocol version 2 header") {
-			t.Error(l)
-		}
+		l.await(t, "want a PROXY protocol version 2 header")
 	}
 }
 

@@ -122,9 +122,7 @@ func TestSASLRefuses(t *testing.T) {
 			if resp, err := c.try(test.sent); err == nil {
 				t.Errorf("%s: %+v", name, resp)
 			}
-			if !strings.Contains(l.String(), test.says) {
-				t.Errorf("%s: not logged:\n%s", name, l)
-			}
+			l.await(t, test.says)
 		}
 		c = dial(t, p.Addr())
 		if r := c.ask(&kmsg.SASLHandshakeRequest{Version: 0, Mechanism: "PLAIN"}).(*kmsg.SASLHandshakeResponse); r.ErrorCode != int16(protocol.UnsupportedVersion) {

@@ -77,9 +77,7 @@ func TestTLSBothSides(t *testing.T) {
 	if !errors.Is(err, syscall.ECONNRESET) { // the client sees a broker that is down
 		t.Errorf("the proxy accepted an upstream certificate for another name: %v", err)
 	}
-	if !strings.Contains(l.String(), "TLS with 127.0.0.1:") {
-		t.Error(l)
-	}
+	l.await(t, "TLS with 127.0.0.1:")
 	p.cfg.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, network, "127.0.0.1:"+port)
 	}
@@ -130,9 +128,7 @@ func TestSNI(t *testing.T) {
 		if r, err := secure(t, p.Addr(), name, ca.File, none).try(version(kmsg.NewPtrListGroupsRequest(), 4)); err == nil {
 			t.Errorf("%s: %+v", name, r)
 		}
-		if !strings.Contains(l.String(), name) {
-			t.Errorf("%s is not logged", name)
-		}
+		l.await(t, name)
 	}
 }
 
@@ -200,12 +196,14 @@ func TestRequestedCertificates(t *testing.T) {
 				t.Error("the name of the client is lost")
 			}
 		}
-		p.Close()
+		l.await(t, "CN=mallory is revoked")
 		want := 0
 		if until < 0 {
 			want = 1
+			l.await(t, "is valid until")
 		}
-		if n := strings.Count(l.String(), "is valid until"); n != want || !strings.Contains(l.String(), "CN=mallory is revoked") {
+		p.Close()
+		if n := strings.Count(l.String(), "is valid until"); n != want {
 			t.Errorf("the outdated list is logged %d times, want %d:\n%s", n, want, l)
 		}
 	}
