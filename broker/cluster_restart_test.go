@@ -11,6 +11,7 @@ import (
 // A restarted broker receives the metadata step by step. It must not remove a log because the
 // metadata does not have its topic yet.
 func TestRestartKeepsLogsOfNewTopics(t *testing.T) {
+	long(t)
 	t.Parallel()
 	c, log := startCluster(t, 3)
 	x := newClusterClient(t, c)

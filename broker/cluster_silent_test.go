@@ -128,6 +128,7 @@ func TestSilentController(t *testing.T) {
 // A broker stops soon even when another one is suspended and has not heard of the new leaders, or
 // when all others are, so that there is no controller. No broker is fenced in the meantime.
 func TestStopAmongSilent(t *testing.T) {
+	long(t)
 	t.Parallel()
 	for silent := 1; silent <= 2; silent++ {
 		t.Run(strconv.Itoa(silent), func(t *testing.T) {

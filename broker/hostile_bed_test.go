@@ -33,7 +33,7 @@ const patience = 3 * time.Minute
 // their own. With Kafka it proves that they expect the right answers.
 const foreignBroker = "WEIR_HOSTILE_BROKER"
 
-// long leaves a test that tries every case, or writes a lot, to make test-long.
+// long leaves a test that tries every case, writes a lot or waits for long to make test-long.
 func long(t *testing.T) {
 	t.Helper()
 	if testing.Short() {

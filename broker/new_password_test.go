@@ -27,6 +27,7 @@ import (
 // again needs the new one, and says where it has the old one. Nodes with the new password work
 // beside running nodes with the old one.
 func TestNewPasswordOfNodes(t *testing.T) {
+	long(t)
 	t.Parallel()
 	log := &logText{}
 	set := func(password string, more ...string) []string {

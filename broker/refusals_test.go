@@ -203,6 +203,7 @@ func TestJoinOfAnotherVersion(t *testing.T) {
 
 // UnregisterBroker also takes the vote of a node whose process has ended. Another node gets it.
 func TestUnregisteredVoter(t *testing.T) {
+	long(t)
 	t.Parallel()
 	c, _ := startCluster(t, 4)
 	var gone, next int32
@@ -242,6 +243,7 @@ func voterExcept(p *kmsg.DescribeQuorumResponseTopicPartition, ids ...int32) int
 
 // A node that lost its vote while its process did not run gets a vote again.
 func TestUnregisteredVoterReturns(t *testing.T) {
+	long(t)
 	t.Parallel()
 	c, _ := startCluster(t, 3)
 	var gone int32

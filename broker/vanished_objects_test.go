@@ -147,6 +147,7 @@ func (x *clusterClient) readOrFail(t *testing.T, topic string) (refused []int64)
 // Whatever happens to the objects in a bucket, and whichever broker restarts, a client reads each
 // record or gets an error, and the log says why. WEIR_CRASH_SEED repeats a run.
 func TestVanishedObjects(t *testing.T) {
+	long(t)
 	t.Parallel()
 	rnd := rand.New(rand.NewPCG(crashSeed(t), 0))
 	v := &vandal{bucketServer: startBucket(t, map[string]string{}), rnd: rnd, hidden: map[string]string{}}

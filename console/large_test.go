@@ -67,6 +67,9 @@ func (s *setup) writeLarge(codec kgo.CompressionCodec, values ...[]byte) {
 // A record of any size is shown as far as memory allows, hides no others, and can be downloaded.
 // The pages must not need memory for all of it.
 func TestLargeRecords(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make test-long runs this test, which writes 100 MB")
+	}
 	const most = 150 << 20 // bytes that a page may allocate: a batch can unpack to 34 MB
 	testheap.Pin(t)
 	s := start(t, brokertest.Set("message.max.bytes", "200000000"))

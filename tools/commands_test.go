@@ -28,8 +28,12 @@ var secured = []brokertest.Option{
 // TestScenarios compares the output of the commands with what Kafka's tools print. The scenarios in
 // testdata run on a cluster, those in testdata/single on a broker that is also the controller.
 func TestScenarios(t *testing.T) {
+	everyday := []string{"acls", "configs", "consumer", "consumer-groups", "producer", "topics"}
 	for name, steps := range readScenarios(t, "testdata/*.txt") {
 		t.Run(name, func(t *testing.T) {
+			if testing.Short() && !slices.Contains(everyday, name) {
+				t.Skip("make test-long plays all scenarios, each on a cluster of its own")
+			}
 			t.Parallel() // most of the time, commands wait
 			cluster := servers{broker: brokertest.StartCluster(t, 3, secured...).Addrs()[0]}
 			playIn(t, steps, cluster, t.TempDir())

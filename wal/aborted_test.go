@@ -129,6 +129,7 @@ func TestAborted(t *testing.T) {
 // TestAbortedIsCut checks that truncation and retention remove transactions from the index, also on
 // disk.
 func TestAbortedIsCut(t *testing.T) {
+	long(t)
 	t.Parallel()
 	rnd := rand.New(rand.NewPCG(newSeed(t), 22))
 	for _, end := range []func(all []record.AbortedTxn) int64{
@@ -193,6 +194,7 @@ func TestAbortedIsCut(t *testing.T) {
 // TestAbortedDamage damages files of the index in different ways. The remaining index must be
 // correct up to the offset that it claims to reach.
 func TestAbortedDamage(t *testing.T) {
+	long(t)
 	if raceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
@@ -214,7 +216,7 @@ func TestAbortedDamage(t *testing.T) {
 	if len(files) != 3 {
 		t.Fatalf("got index files %v, want 3", files)
 	}
-	for i := range rounds(3, 60) {
+	for i := range 60 {
 		image := copyTree(t, path)
 		rel, _ := filepath.Rel(path, files[i%3])
 		name := image + "/" + rel

@@ -230,6 +230,7 @@ func TestCleanBounds(t *testing.T) {
 // TestSmallMap compacts with a map that is too small for all keys. That takes several rounds, and
 // the log must be valid after each.
 func TestSmallMap(t *testing.T) {
+	long(t)
 	if raceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}

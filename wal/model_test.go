@@ -542,7 +542,7 @@ func TestModel(t *testing.T) {
 		x.open()
 		steps := 250
 		if testing.Short() {
-			steps = 100
+			steps = 60
 		}
 		for range steps {
 			x.step()

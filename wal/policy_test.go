@@ -337,11 +337,9 @@ func TestAllocations(t *testing.T) {
 // TestConcurrent appends, reads, syncs, applies retention, looks up timestamps and evicts files at
 // the same time. It is meant for the race detector.
 func TestConcurrent(t *testing.T) {
+	long(t)
 	t.Parallel()
-	appends := 300
-	if testing.Short() {
-		appends = 50
-	}
+	const appends = 300
 	ways(t, func(t *testing.T, o Options) {
 		o.MaxOpen = 6
 		d := open(t, t.TempDir(), o)

@@ -266,6 +266,7 @@ func TestDamagedSideFiles(t *testing.T) {
 // TestStartReadsLittle checks how much data a start reads: none after a clean stop, and only the
 // part after the checkpoint after a kill.
 func TestStartReadsLittle(t *testing.T) {
+	long(t)
 	path := t.TempDir()
 	d := open(t, path, Options{})
 	l := logOf(t, d, "t-0")

@@ -33,6 +33,9 @@ func TestSamples(t *testing.T) {
 		kafkadatatest.Kafka010Stopped, kafkadatatest.Kafka010Killed,
 	} {
 		t.Run(name, func(t *testing.T) {
+			if testing.Short() && !strings.HasPrefix(name, "kafka-4") {
+				t.Skip("make test-long also reads the data of older releases")
+			}
 			dir := filepath.Join(kafkadatatest.Unpack(t, name), "data")
 			want := kafkadatatest.ReadAnswers(t, name)
 			if strings.Contains(name, "zookeeper") {

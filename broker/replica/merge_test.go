@@ -320,6 +320,9 @@ func TestMergedLogIsCompacted(t *testing.T) {
 
 // The machine crashes at each step of a merge. The next start finds all records.
 func TestMergeSurvivesCrash(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make test-long runs this test, which crashes at every step")
+	}
 	t.Parallel()
 	rnd := rand.New(rand.NewPCG(1, 2))
 	changes := vfs.Only(vfs.Create, vfs.Write, vfs.Sync, vfs.Truncate, vfs.Rename, vfs.Remove, vfs.SyncDir)

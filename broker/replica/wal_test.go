@@ -157,6 +157,9 @@ func logDirs(t *testing.T, dir string) []string {
 // once, and the broker must recognize retries.
 func TestKilled(t *testing.T) {
 	for round := range 4 {
+		if round > 0 && testing.Short() {
+			break
+		}
 		dir := t.TempDir()
 		b := newWALBed(t, dir, "log.segment.bytes=1048576")
 		id := partition.ID{Topic: b.topic("t", one, 0)}
@@ -251,6 +254,9 @@ func copyTree(t *testing.T, from, to string) {
 // TestConcurrent runs producers, readers, watchers and metadata changes at the same time. No record
 // may be lost or duplicated, and no request may wait forever.
 func TestConcurrent(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make test-long runs this test, which is meant for the race detector")
+	}
 	b := newWALBed(t, t.TempDir(), "log.segment.bytes=1048576", "log.retention.ms=-1")
 	const partitions, producers, each = 3, 4, 60
 	topic := b.topic("t", one, make([]int, partitions)...)

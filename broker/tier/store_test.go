@@ -191,6 +191,9 @@ func TestDeleteRecords(t *testing.T) {
 // Whatever fails, and whenever the broker crashes, no record is lost, and no object stays for ever.
 func TestFaults(t *testing.T) {
 	for seed := range uint64(12) {
+		if seed >= 3 && testing.Short() {
+			break
+		}
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			random := rand.New(rand.NewPCG(seed, 1))

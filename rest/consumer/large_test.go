@@ -20,6 +20,9 @@ import (
 // TestLargeRecords reads uncompressed records of 30 MB with more instances than there is memory
 // for. An instance gets the memory of those that nobody uses.
 func TestLargeRecords(t *testing.T) {
+	if testing.Short() {
+		t.Skip("make test-long runs this test, which writes 60 MB")
+	}
 	const size = 30 << 20
 	b := brokertest.Start(t, brokertest.Set("message.max.bytes", "40000000"))
 	options := []kgo.Opt{kgo.SeedBrokers(b.Addr()), kgo.MetadataMinAge(10 * time.Millisecond)}
