@@ -78,6 +78,11 @@ say    = printf '\n== %s (%d s)\n' '$(1)' $$(($$(date +%s) - $(BEGAN)))
 PACKAGES = $(GO) list -deps -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | \
   grep '^weir/' | grep -vx weir/internal/lint
 
+# The tests of these packages each link the whole broker, and some compile it again. make test runs
+# their code through the tests of cmd/weir and broker/brokertest instead.
+LONG_ONLY := broker/branch broker/follow broker/source client cmd/weir/clusteracl cmd/weir/schemas \
+  registry/store security/connect
+
 # Tests that take long do less if testing.Short() is true. The tag short leaves out test files that
 # would link the whole broker into the tests of a small package. Many tests wait for timers, so
 # twice as many packages run concurrently as there are CPUs, and in each of them four tests.
@@ -85,7 +90,7 @@ test:
 	@$(call say,compile bin/weir)
 	@$(MAKE) --no-print-directory build
 	@$(call say,compile and test each package)
-	@set -- $$($(PACKAGES)); { \
+	@set -- $$($(PACKAGES) | grep -vxF $(LONG_ONLY:%=-e weir/%)); { \
 	  $(GO) test -vet=off -short -tags short -p $$(($$(getconf _NPROCESSORS_ONLN) * 2)) -parallel 4 -timeout 15m "$$@"; \
 	  cd compat-tests && WEIR_BIN="$(CURDIR)/bin/weir" $(GO) test -vet=off -count=1 ./smoke; \
 	} 2>&1 | .ci/summarize $$(($$# + 1))
