@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -37,10 +38,11 @@ func crashSeed(t *testing.T) uint64 {
 
 // story is what a broker was sent and what it has promised.
 type story struct {
-	sent    map[string]map[int64]string // by "topic-partition" and offset
-	durable map[string]int64            // the records below must survive a crash
-	start   map[string]int64            // log starts that were promised
-	objects map[string]string           // the bucket of tiered storage
+	sent     map[string]map[int64]string // by "topic-partition" and offset
+	durable  map[string]int64            // the records below must survive a crash
+	start    map[string]int64            // log starts that were promised
+	objects  map[string]string           // the bucket of tiered storage
+	metadata string                      // a copy of the metadata directory at the crash
 }
 
 // Topics of the story. The older records of those in tiered storage are only there, because every
@@ -117,8 +119,9 @@ func live(t *testing.T, root string, disk *vfs.Fault, rnd *rand.Rand) *story {
 	eventually(t, "records are uploaded", bucket.hasObjects)
 	s.objects = bucket.freeze()
 	// The files of the metadata are not part of the simulated disk: every answered change is
-	// durable.
-	if err := disk.Settle(filepath.Join(root, "a", "__cluster_metadata")); err != nil {
+	// durable. The broker continues to write them after the crash, so the images get this copy.
+	s.metadata = t.TempDir()
+	if err := os.CopyFS(s.metadata, os.DirFS(filepath.Join(root, "a", "__cluster_metadata"))); err != nil {
 		t.Fatal(err)
 	}
 	disk.Crash(1, vfs.Any)
@@ -217,6 +220,10 @@ func TestCrashImages(t *testing.T) {
 		for range images {
 			image := t.TempDir()
 			if err := disk.CrashImage(root, image, rnd); err != nil {
+				t.Fatal(err)
+			}
+			metadata := filepath.Join(image, "a", "__cluster_metadata")
+			if err := errors.Join(os.RemoveAll(metadata), os.CopyFS(metadata, os.DirFS(s.metadata))); err != nil {
 				t.Fatal(err)
 			}
 			tear(t, image, rnd)
