@@ -130,6 +130,9 @@ func (x *sample) checkGiveUp(t *testing.T, path string, start int64, intact []st
 }
 
 func TestGiveUpSegments(t *testing.T) {
+	if raceEnabled {
+		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
+	}
 	t.Parallel()
 	for name, stop := range map[string]func(*Dir, *Log) error{
 		"clean": stopCleanly, "synced": killAfterSync,
@@ -149,6 +152,9 @@ func TestGiveUpSegments(t *testing.T) {
 }
 
 func TestGiveUpFlippedBits(t *testing.T) {
+	if raceEnabled {
+		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
+	}
 	t.Parallel()
 	rnd := rand.New(rand.NewPCG(newSeed(t), 16))
 	x := newSample(t, stopCleanly)

@@ -205,6 +205,9 @@ func (x *sample) eachState(t *testing.T, check func(t *testing.T, path string, s
 }
 
 func TestDurableSegmentsAreNeverCut(t *testing.T) {
+	if raceEnabled {
+		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
+	}
 	t.Parallel()
 	for name, stop := range map[string]func(*Dir, *Log) error{"clean": stopCleanly, "synced": killAfterSync} {
 		t.Run(name, func(t *testing.T) {
@@ -217,6 +220,9 @@ func TestDurableSegmentsAreNeverCut(t *testing.T) {
 // TestUnsyncedSegmentsAreSetAside has the states that a power failure can leave if only the first
 // entries of a log were synced. Those stay, and no intact batch is deleted.
 func TestUnsyncedSegmentsAreSetAside(t *testing.T) {
+	if raceEnabled {
+		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
+	}
 	t.Parallel()
 	x := newSample(t, func(d *Dir, l *Log) error {
 		pos := position{segment: 1, index: 1}
@@ -251,6 +257,9 @@ func TestUnsyncedSegmentsAreSetAside(t *testing.T) {
 // TestFlippedBits flips bits in the lengths of entries and in the headers of batches, except in the
 // leader epoch, which nothing covers.
 func TestFlippedBits(t *testing.T) {
+	if raceEnabled {
+		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
+	}
 	t.Parallel()
 	rnd := rand.New(rand.NewPCG(newSeed(t), 14))
 	x := newSample(t, stopCleanly)
