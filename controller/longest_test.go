@@ -32,7 +32,8 @@ func (w *world) returnIncomplete(id int32) {
 	w.t.Helper()
 	w.restart(id, true)
 	report := LogReport{Incomplete: []PartitionID{w.firstOfT(), w.firstOfT(), {Partition: 7}}}
-	if w.beat(id, report.AddTo).IsFenced && w.beat(id, report.AddTo).IsFenced {
+	isFenced := w.beat(id, report.AddTo).IsFenced // while its replicas are withdrawn
+	if isFenced && w.beat(id, report.AddTo).IsFenced {
 		w.t.Fatalf("broker %d stays fenced", id)
 	}
 }
