@@ -39,6 +39,7 @@ type file struct {
 func (f *file) dir() string  { return path.Dir(f.path) }
 func (f *file) base() string { return path.Base(f.path) }
 func (f *file) test() bool   { return strings.HasSuffix(f.path, "_test.go") }
+
 // generated reports whether a tool wrote the file, by Go's own convention.
 func (f *file) generated() bool { return ast.IsGenerated(f.ast) }
 
