@@ -124,7 +124,7 @@ func TestIssuerThatStartsLater(t *testing.T) {
 		if (err == nil) != want || asked.Load() != min(refusals+1, 4) {
 			t.Errorf("after %d refusals: %v, asked %d times", refusals, err, asked.Load())
 		}
-		if err != nil && !strings.Contains(err.Error(), "503") || strings.Count(log.String(), "503") != int(min(refusals, 1)) {
+		if err != nil && !strings.Contains(err.Error(), "status 503") || strings.Count(log.String(), "status 503") != int(min(refusals, 1)) {
 			t.Errorf("after %d refusals: %v, log %s", refusals, err, log)
 		}
 		if err == nil {
