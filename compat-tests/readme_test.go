@@ -91,7 +91,7 @@ func readerEnv(t *testing.T, repository string) []string {
 		"GOPROXY=file://"+filepath.ToSlash(get("GOMODCACHE"))+"/cache/download,"+get("GOPROXY"),
 		"GOMODCACHE="+moduleCache(t, get("GOMODCACHE")), "GOSUMDB=off", "GOPRIVATE=git.example.com", "GOWORK=off",
 		// Build like make build, to use the same build cache.
-		"GOFLAGS=-modcacherw -trimpath -vet=off", "CGO_ENABLED=0",
+		"GOFLAGS="+os.Getenv("GOFLAGS")+" -modcacherw -trimpath -vet=off", "CGO_ENABLED=0",
 	)
 }
 
