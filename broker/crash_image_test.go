@@ -182,7 +182,13 @@ func (s *story) check(t *testing.T, root string) {
 				end, code := f.offset(topic, p, -1)
 				return code == protocol.None && end >= s.durable[name]
 			})
-			got := f.all(topic, p, start)
+			// A Fetch is empty if the remote read takes longer than remote.fetch.max.wait.ms. A gap
+			// below the last durable record still fails.
+			var got map[int64]string
+			eventually(t, name+" is read up to what was durable", func() bool {
+				got = f.all(topic, p, start)
+				return s.durable[name] <= start || got[s.durable[name]-1] != ""
+			})
 			end := start
 			for ; got[end] != ""; end++ {
 				if got[end] != s.sent[name][end] {
