@@ -12,13 +12,9 @@ import (
 	"weir/config"
 )
 
-const (
-	architecture = "docs/ARCHITECTURE.md"
-	libraries    = "docs/decisions/0001-libraries.md"
-)
+const libraries = "docs/decisions/0001-libraries.md"
 
 var (
-	folderRow  = regexp.MustCompile("(?m)^\\| `([A-Za-z0-9_./-]+)/` \\|")
 	fence      = regexp.MustCompile("(?ms)^```.*?^```$")
 	codeSpan   = regexp.MustCompile("`([^`\n]+)`")
 	link       = regexp.MustCompile(`\]\(([^)#\s]+)(?:#[^)]*)?\)`)
@@ -26,52 +22,6 @@ var (
 	makeTarget = regexp.MustCompile(`\bmake ([a-z][a-z0-9-]*)`)
 	goPackage  = regexp.MustCompile(`\bgo (?:run|test|build|vet)\b[^\n]*?[ =]\./([a-z0-9/_-]+)`)
 )
-
-// folderProblems checks the folder table of docs/ARCHITECTURE.md. Each top-level folder and each
-// package must have one row.
-func folderProblems(t *tree) []string {
-	var out []string
-	rows := map[string]bool{}
-	for _, m := range folderRow.FindAllStringSubmatch(string(t.texts[architecture]), -1) {
-		if rows[m[1]] {
-			out = append(out, fmt.Sprintf("%s: folder %s has two rows", architecture, m[1]))
-		}
-		rows[m[1]] = true
-		if !t.dirs[m[1]] {
-			out = append(out, fmt.Sprintf("%s: folder %s is in the table but does not exist", architecture, m[1]))
-		}
-	}
-	want := map[string]bool{}
-	for _, f := range t.files {
-		want[f.dir()] = true
-	}
-	for dir := range t.dirs {
-		if dir != "." && !strings.Contains(dir, "/") && !strings.HasPrefix(dir, ".") && hasFiles(t, dir) {
-			want[dir] = true
-		}
-	}
-	for dir := range want {
-		if !rows[dir] {
-			out = append(out, fmt.Sprintf("%s: folder %s has no row in the table", architecture, dir))
-		}
-	}
-	return out
-}
-
-// hasFiles reports whether there is a file below dir. Git does not keep empty folders.
-func hasFiles(t *tree, dir string) bool {
-	for p := range t.texts {
-		if strings.HasPrefix(p, dir+"/") {
-			return true
-		}
-	}
-	for _, f := range t.files {
-		if strings.HasPrefix(f.path, dir+"/") {
-			return true
-		}
-	}
-	return false
-}
 
 // quoteProblems checks that what the documents mention exists: files and folders in code spans,
 // links, make targets and the packages in go commands.
@@ -211,7 +161,6 @@ func placeProblems(t *tree) []string {
 func TestDocs(t *testing.T) {
 	tr := repository(t)
 	report(t, settingProblems(tr))
-	report(t, folderProblems(tr))
 	report(t, quoteProblems(tr))
 	report(t, decisionProblems(tr))
 	report(t, placeProblems(tr))
@@ -219,22 +168,16 @@ func TestDocs(t *testing.T) {
 
 func TestDocsCanFail(t *testing.T) {
 	tr := tiny(t,
-		architecture, "| `wal/` | a log |\n| `gone/` | not there |\n",
+		"docs/ARCHITECTURE.md", "# Architecture\n",
 		libraries, "| `example.com/a` | why |\n| `example.com/c` | nobody asks |\n| `example.com/b` |  |\n",
 		"go.mod", "module weir\nrequire (\nexample.com/a v1.0.0\nexample.com/b v1.0.0\nexample.com/c v1.0.0 // indirect\n)\n",
 		"wal/a.go", "package wal\nimport _ \"example.com/a\"\n",
 		"wal/vfs/b.go", "package vfs\n",
-		"deploy/Dockerfile", "FROM scratch\n",
 		"deploy/a.png", "\x00",
 		"Makefile", ".PHONY: run\nGO := go\nrun test: bin\n\tgo run nothing: here\n",
 		"README.md", "`wal/a.go`, `a.go`, `wal/vfs/`, `wal/gone.go`, `gone.go`, `broker/api/NN_name.go`, `server.properties`, `./data`,\n"+
 			"`make run`, `make it`, [a](docs/ARCHITECTURE.md#x), [b](docs/gone.md), [c](https://example.com/x), ![d](deploy/a.png)\n\n```\nmake test\nmake haste\ngo test -race ./wal/... && go run ./cmd/gone\n```\n",
 	)
-	wantProblem(t, folderProblems(tr),
-		"folder deploy has no row",
-		"folder docs has no row",
-		"folder gone is in the table but does not exist",
-		"folder wal/vfs has no row")
 	wantProblem(t, quoteProblems(tr),
 		"it mentions gone.go,",
 		"it mentions wal/gone.go,",

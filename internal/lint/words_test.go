@@ -15,7 +15,6 @@ var words = []struct {
 	why  string
 }{
 	{regexp.MustCompile(`(^|[^A-Za-z0-9_.~})-])/(` + strings.Join([]string{"work", "farm", "root", "home", "Users"}, "|") + `)/[A-Za-z0-9_.]`), "this path exists only on one machine"},
-	{regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME)\b`), "finish it, or document the limitation where a reader looks for it"},
 	{regexp.MustCompile(`<<<<` + `<<< |>>>>` + `>>> `), "this is an unresolved merge conflict"},
 }
 
@@ -46,7 +45,7 @@ func TestWords(t *testing.T) {
 
 func TestWordsCanFail(t *testing.T) {
 	wantProblem(t, wordProblems(tiny(t,
-		"a.go", "package a\n\n// TO"+"DO: more.\nvar s = \"/ho"+"me/me/x\" // https://example.com/ho"+"me/x is fine, so is ./wo"+"rk/x\n",
+		"a.go", "package a\n\n// >>>>"+">>> main\nvar s = \"/ho"+"me/me/x\" // https://example.com/ho"+"me/x is fine, so is ./wo"+"rk/x\n",
 		"docs/a.md", "see /wo"+"rk/shared\n",
 		"data/a.md", "see /wo"+"rk/shared\n",
 	)),

@@ -10,9 +10,6 @@
 //
 //   - a page in docs/filters, with a link in docs/proxy.md. A test runs its example: a block of
 //     yaml, and a block of console after it;
-//   - a row in docs/ARCHITECTURE.md;
-//   - in internal/lint, a row in mayImport, and its package in the row of proxy/file there, and in
-//     that of kmsg in mayUse;
 //   - a line in refusingFilters of proxy/file/refusals_test.go, and its name in the list of
 //     filters that TestProblems expects.
 package filter
