@@ -80,7 +80,7 @@ PACKAGES = $(GO) list -deps -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPat
 
 # The tests of these packages each link the whole broker, and some compile it again. make test runs
 # their code through the tests of cmd/weir and broker/brokertest instead.
-LONG_ONLY := broker/branch broker/follow broker/source client cmd/weir/clusteracl cmd/weir/schemas \
+LONG_ONLY := broker/branch broker/mirror broker/source client cmd/weir/clusteracl cmd/weir/schemas \
   registry/store security/connect
 
 # Tests that take long do less if testing.Short() is true. The tag short leaves out test files that

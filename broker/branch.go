@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"weir/broker/branch"
-	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/config"
 	"weir/controller"
 	"weir/coordinator/group"
@@ -97,7 +97,7 @@ func (x *branched) end() error {
 
 // olderPart returns the older part of a partition, or nil if all its records are in its log. A
 // topic that was deleted and created again has no older part.
-func (x *branched) olderPart(topic string, id partition.ID) older.Part {
+func (x *branched) olderPart(topic string, id partition.ID) remotelog.Part {
 	if x == nil {
 		return nil
 	}

@@ -12,22 +12,22 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/broker/adopt"
 	"weir/broker/api"
 	"weir/broker/bootstrap"
-	"weir/broker/calls"
 	"weir/broker/coordinators"
 	"weir/broker/datadir"
-	"weir/broker/follow"
 	"weir/broker/forward"
+	"weir/broker/kafkadata"
 	"weir/broker/liveness"
 	"weir/broker/logging"
 	"weir/broker/login"
 	"weir/broker/metrics"
+	"weir/broker/mirror"
 	"weir/broker/peer"
 	"weir/broker/quorum"
 	"weir/broker/registration"
 	"weir/broker/replica"
+	"weir/broker/rpc"
 	"weir/broker/server"
 	"weir/broker/tier"
 	"weir/broker/tier/folder"
@@ -56,7 +56,7 @@ type Broker struct {
 	// The parts, in the order in which they start. A part is nil until then.
 	dirs         *datadir.Dirs
 	logins       *login.Logins
-	calls        *calls.Calls
+	calls        *rpc.Calls
 	server       *server.Server
 	isr          *registration.ISRChanges
 	placements   *registration.Placements
@@ -72,7 +72,7 @@ type Broker struct {
 	shares       *coordinators.Shares
 	shareGroups  *coordinators.ShareGroups
 	changes      *metrics.Changes
-	follower     *follow.Follower
+	follower     *mirror.Follower
 	endOffsets   *peer.Pool // asks other brokers where their partitions end
 	tiered       *tier.Store
 	tierFolder   *folder.Bucket            // has the objects of tiered, or nil
@@ -80,8 +80,8 @@ type Broker struct {
 
 	earlierScrapes metrics.Recent
 	initial        initialState
-	branched       *branched   // nil unless this broker is a branch
-	kafka          *adopt.Data // nil unless this broker continues data of Kafka
+	branched       *branched       // nil unless this broker is a branch
+	kafka          *kafkadata.Data // nil unless this broker continues data of Kafka
 	kafkaReports   brokerReports
 
 	othersOnce sync.Once   // see startClusterParts
@@ -284,7 +284,7 @@ func (b *Broker) seeds() []string {
 // acceptConnections starts to accept connections. It answers other nodes at once. Clients wait
 // until serveClients is called.
 func (b *Broker) acceptConnections() {
-	b.calls = calls.New(calls.Config{
+	b.calls = rpc.New(rpc.Config{
 		Settings:    b.settings,
 		Endpoints:   b.endpoints,
 		NodeID:      b.nodeID,

@@ -10,12 +10,12 @@ import (
 	"sync/atomic"
 
 	"weir/broker/branch"
+	"weir/broker/kafkadata/export"
+	"weir/broker/kafkadata/metadata"
 	"weir/broker/partition"
 	"weir/broker/replica"
 	"weir/controller"
 	"weir/controller/raft"
-	"weir/kafkadata/export"
-	"weir/kafkadata/metadata"
 )
 
 // Export says where Config.Export writes the data of a broker.

@@ -4,17 +4,17 @@ import (
 	"strconv"
 	"time"
 
-	"weir/broker/follow"
+	"weir/broker/mirror"
 	"weir/broker/source"
 )
 
 // newFollower returns the part that follows another cluster, if branch.follow names one.
-func newFollower(b *Broker) *follow.Follower {
+func newFollower(b *Broker) *mirror.Follower {
 	brokers := b.settings.Int("default.replication.factor")
 	if b.settings.HasRole("controller") { // otherwise the settings name controllers, not brokers
 		brokers = max(brokers, 1+len(b.seeds()))
 	}
-	return follow.New(follow.Config{
+	return mirror.New(mirror.Config{
 		NodeID:     b.nodeID,
 		Settings:   b.settings,
 		Nodes:      brokers,

@@ -12,8 +12,8 @@ import (
 	"weir/broker/interbroker"
 	"weir/broker/logging"
 	"weir/broker/metrics"
-	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/broker/replica"
 	"weir/broker/telemetry"
 	"weir/controller"
@@ -43,7 +43,7 @@ func (b *Broker) openReplicas() error {
 		AlterISR:   b.isr.Propose,
 		Dial:       b.otherBrokers().Leader,
 		WasDeleted: func(topic protocol.UUID) bool { return raft.WasDeleted(b.node, topic) },
-		Older: func(topic string, id partition.ID) older.Part {
+		Older: func(topic string, id partition.ID) remotelog.Part {
 			if part := b.kafka.Part(id); part != nil {
 				return part
 			}

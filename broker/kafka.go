@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
-	"weir/broker/adopt"
 	"weir/broker/bootstrap"
 	"weir/broker/datadir"
+	"weir/broker/kafkadata"
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
@@ -22,22 +22,22 @@ func (x dataDirs) findKafka() error {
 	if err := b.dirs.LockKafka(); err != nil {
 		return err
 	}
-	data, startOver, err := adopt.Find(x.kafkaConfig())
+	data, startOver, err := kafkadata.Find(x.kafkaConfig())
 	if err == nil && startOver {
 		if err = b.dirs.RemoveOwn(); err == nil {
 			err = x.inspect()
 		}
 		if err == nil {
-			data, _, err = adopt.Find(x.kafkaConfig())
+			data, _, err = kafkadata.Find(x.kafkaConfig())
 		}
 	}
 	b.kafka = data
 	return err
 }
 
-func (x dataDirs) kafkaConfig() adopt.Config {
+func (x dataDirs) kafkaConfig() kafkadata.Config {
 	b := x.Broker
-	return adopt.Config{
+	return kafkadata.Config{
 		Settings:    b.dirs.Settings(),
 		Dirs:        b.dirs.Kafka(),
 		MetadataDir: b.dirs.MetadataDir(),
@@ -87,7 +87,7 @@ func openKafka(ctx context.Context, founding *bootstrap.Founding, b *Broker) err
 // foundingRecords returns the first records of a new cluster: those of Kafka, or those that
 // kafka-storage has written. They are nil if there are neither.
 func foundingRecords(
-	founding *bootstrap.Founding, dirs *datadir.Dirs, kafka *adopt.Data,
+	founding *bootstrap.Founding, dirs *datadir.Dirs, kafka *kafkadata.Data,
 ) ([]controller.Record, error) {
 	// An interrupted start can have left metadata without these records.
 	records, err := kafka.Records()

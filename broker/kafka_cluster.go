@@ -11,27 +11,27 @@ import (
 	"strings"
 	"time"
 
-	"weir/broker/adopt"
-	"weir/broker/calls"
+	"weir/broker/kafkadata"
+	"weir/broker/rpc"
 	"weir/membership/stream"
 )
 
-// kafkaQuestion is the question of a calls.KafkaData. The answer is an adopt.Report.
+// kafkaQuestion is the question of a rpc.KafkaData. The answer is an kafkadata.Report.
 type kafkaQuestion struct {
 	Metadata bool `json:"metadata"` // whether the answer has Kafka's metadata, too
 	// Own is what the caller has, if it is no controller. The controllers do not know its address.
-	Own *adopt.Report `json:"own,omitempty"`
+	Own *kafkadata.Report `json:"own,omitempty"`
 }
 
 // kafkaHandlers answers other nodes that found a cluster, and need to know whether this node has
 // data of Kafka. The answer is that of the start: the nodes must decide about the same data.
-func (x dataDirs) kafkaHandlers() map[calls.Kind]calls.Handler {
+func (x dataDirs) kafkaHandlers() map[rpc.Kind]rpc.Handler {
 	b := x.Broker
 	config := x.kafkaConfig()
-	report := adopt.ReportOf(b.kafka, &config)
+	report := kafkadata.ReportOf(b.kafka, &config)
 	metadata := b.kafka.EncodedMetadata()
-	return map[calls.Kind]calls.Handler{
-		calls.KafkaData: func(dst, question []byte, _ stream.Identity) ([]byte, error) {
+	return map[rpc.Kind]rpc.Handler{
+		rpc.KafkaData: func(dst, question []byte, _ stream.Identity) ([]byte, error) {
 			var q kafkaQuestion
 			if err := json.Unmarshal(question, &q); err != nil {
 				return nil, err
@@ -40,9 +40,9 @@ func (x dataDirs) kafkaHandlers() map[calls.Kind]calls.Handler {
 			switch {
 			case q.Own != nil:
 				b.kafkaReports.addReport(q.Own)
-				answer = adopt.Report{Node: report.Node}
+				answer = kafkadata.Report{Node: report.Node}
 			case q.Metadata:
-				answer = adopt.Report{Node: report.Node, Metadata: metadata}
+				answer = kafkadata.Report{Node: report.Node, Metadata: metadata}
 			}
 			text, err := json.Marshal(&answer)
 			return append(dst, text...), err
@@ -53,12 +53,12 @@ func (x dataDirs) kafkaHandlers() map[calls.Kind]calls.Handler {
 // agreement finds out, with the other founders of a cluster, whether it continues data of Kafka.
 type agreement struct {
 	b       *Broker
-	config  adopt.Config
-	own     *adopt.Report
-	answers map[string]*adopt.Report // by address
+	config  kafkadata.Config
+	own     *kafkadata.Report
+	answers map[string]*kafkadata.Report // by address
 	errs    map[string]error
 	// absent are the brokers that had not reported when there were so many reports.
-	absent  adopt.MissingBrokers
+	absent  kafkadata.MissingBrokers
 	reports int
 }
 
@@ -74,9 +74,9 @@ func agreeOnKafka(ctx context.Context, b *Broker) error {
 	x := agreement{
 		b:       b,
 		config:  dataDirs{b}.kafkaConfig(),
-		answers: map[string]*adopt.Report{},
+		answers: map[string]*kafkadata.Report{},
 	}
-	x.own = adopt.ReportOf(b.kafka, &x.config)
+	x.own = kafkadata.ReportOf(b.kafka, &x.config)
 	noted := b.cfg.Now()
 	for {
 		seeds := b.seeds()
@@ -114,8 +114,8 @@ func (x *agreement) askNodes(ctx context.Context, seeds []string) {
 		if x.answers[address] != nil {
 			continue
 		}
-		var r adopt.Report
-		if err := x.b.calls.Call(ctx, address, calls.KafkaData, kafkaQuestion{}, &r); err != nil {
+		var r kafkadata.Report
+		if err := x.b.calls.Call(ctx, address, rpc.KafkaData, kafkaQuestion{}, &r); err != nil {
 			x.errs[address] = err
 			continue
 		}
@@ -142,7 +142,7 @@ func (x *agreement) missing() string {
 
 // decide returns true if the cluster can be founded.
 func (x *agreement) decide(ctx context.Context, seeds []string) (done bool, err error) {
-	all := []*adopt.Report{x.own}
+	all := []*kafkadata.Report{x.own}
 	lost := map[int32]bool{}
 	var members []int32
 	for _, r := range x.answers {
@@ -156,8 +156,8 @@ func (x *agreement) decide(ctx context.Context, seeds []string) (done bool, err 
 			lost[id] = true
 		}
 	}
-	hasData := slices.ContainsFunc(all, func(r *adopt.Report) bool { return r.HasData() })
-	hasFounding := slices.ContainsFunc(all, func(r *adopt.Report) bool { return len(r.Founding) > 0 })
+	hasData := slices.ContainsFunc(all, func(r *kafkadata.Report) bool { return r.HasData() })
+	hasFounding := slices.ContainsFunc(all, func(r *kafkadata.Report) bool { return len(r.Founding) > 0 })
 	switch {
 	// A node with metadata and the first records was interrupted after it had founded the cluster.
 	case len(members) > 0 && (2*len(members) > len(seeds)+1 || !hasFounding):
@@ -171,7 +171,7 @@ func (x *agreement) decide(ctx context.Context, seeds []string) (done bool, err 
 }
 
 // found prepares the founding, and returns true unless a broker with replicas has not reported yet.
-func (x *agreement) found(ctx context.Context, controllers []*adopt.Report) (done bool, err error) {
+func (x *agreement) found(ctx context.Context, controllers []*kafkadata.Report) (done bool, err error) {
 	all := slices.Concat(controllers, x.b.kafkaReports.listReports())
 	if x.absent != nil && len(all) == x.reports {
 		return false, nil
@@ -181,11 +181,11 @@ func (x *agreement) found(ctx context.Context, controllers []*adopt.Report) (don
 	if err != nil {
 		return false, err
 	}
-	metadata, err := x.readMetadata(ctx, adopt.Latest(controllers))
+	metadata, err := x.readMetadata(ctx, kafkadata.Latest(controllers))
 	if err != nil {
 		return false, err
 	}
-	data, err := adopt.FoundTogether(x.b.kafka, x.config, all, metadata)
+	data, err := kafkadata.FoundTogether(x.b.kafka, x.config, all, metadata)
 	if errors.As(err, &x.absent) {
 		return false, nil
 	}
@@ -262,7 +262,7 @@ func (x *agreement) countDenials() int {
 
 // checkReports returns the cluster of Kafka that the nodes continue, or an error if they do not
 // belong together.
-func checkReports(all []*adopt.Report) (cluster string, err error) {
+func checkReports(all []*kafkadata.Report) (cluster string, err error) {
 	nodes := map[int32]bool{}
 	for _, r := range all {
 		if nodes[r.Node] {
@@ -281,7 +281,7 @@ func checkReports(all []*adopt.Report) (cluster string, err error) {
 }
 
 // readMetadata returns Kafka's metadata of the node that has the newest.
-func (x *agreement) readMetadata(ctx context.Context, latest *adopt.Report) ([]byte, error) {
+func (x *agreement) readMetadata(ctx context.Context, latest *kafkadata.Report) ([]byte, error) {
 	if latest == x.own {
 		return x.b.kafka.EncodedMetadata(), nil
 	}
@@ -289,8 +289,8 @@ func (x *agreement) readMetadata(ctx context.Context, latest *adopt.Report) ([]b
 		if r != latest {
 			continue
 		}
-		var answer adopt.Report
-		err := x.b.calls.Call(ctx, address, calls.KafkaData, kafkaQuestion{Metadata: true}, &answer)
+		var answer kafkadata.Report
+		err := x.b.calls.Call(ctx, address, rpc.KafkaData, kafkaQuestion{Metadata: true}, &answer)
 		return answer.Metadata, err
 	}
 	return nil, errors.New("no node has the metadata of Apache Kafka")

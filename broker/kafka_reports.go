@@ -7,26 +7,26 @@ import (
 	"sync"
 	"time"
 
-	"weir/broker/adopt"
-	"weir/broker/calls"
+	"weir/broker/kafkadata"
+	"weir/broker/rpc"
 )
 
 // brokerReports has what the brokers without the role of a controller have of Kafka's data.
 type brokerReports struct {
 	mu     sync.Mutex
-	byNode map[int32]*adopt.Report
+	byNode map[int32]*kafkadata.Report
 }
 
-func (x *brokerReports) addReport(r *adopt.Report) {
+func (x *brokerReports) addReport(r *kafkadata.Report) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.byNode == nil {
-		x.byNode = map[int32]*adopt.Report{}
+		x.byNode = map[int32]*kafkadata.Report{}
 	}
 	x.byNode[r.Node] = r
 }
 
-func (x *brokerReports) listReports() []*adopt.Report {
+func (x *brokerReports) listReports() []*kafkadata.Report {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return slices.Collect(maps.Values(x.byNode))
@@ -43,14 +43,14 @@ func reportKafkaData(ctx context.Context, b *Broker) (stop func()) {
 		return func() {}
 	}
 	config := dataDirs{b}.kafkaConfig()
-	q := kafkaQuestion{Own: adopt.ReportOf(b.kafka, &config)}
+	q := kafkaQuestion{Own: kafkadata.ReportOf(b.kafka, &config)}
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	for _, address := range b.seeds() {
 		running.Go(func() {
 			for ctx.Err() == nil {
 				pause := reportPause
-				if b.calls.Call(ctx, address, calls.KafkaData, q, &adopt.Report{}) != nil {
+				if b.calls.Call(ctx, address, rpc.KafkaData, q, &kafkadata.Report{}) != nil {
 					pause = agreementPause // findCluster says why the controller does not answer
 				}
 				select {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/java"
 	"weir/protocol"
 )
 
@@ -76,7 +77,7 @@ func (c *Client) ListGroups(ctx context.Context, states, types []string) ([]Grou
 			}
 		}
 	}
-	HashOrderFunc(groups, 0, func(g Group) int32 { return HashCode(g.ID) })
+	HashOrderFunc(groups, 0, func(g Group) int32 { return java.HashCode(g.ID) })
 	return groups, nil
 }
 

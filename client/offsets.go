@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/java"
 	"weir/protocol"
 )
 
@@ -25,7 +26,7 @@ type TopicPartition struct {
 func (p TopicPartition) String() string { return p.Topic + "-" + strconv.Itoa(int(p.Partition)) }
 
 // HashCode returns the hash code of the Java object, for HashOrderFunc.
-func (p TopicPartition) HashCode() int32 { return 31*(31+p.Partition) + HashCode(p.Topic) }
+func (p TopicPartition) HashCode() int32 { return 31*(31+p.Partition) + java.HashCode(p.Topic) }
 
 // Offset is the result of ListOffsets for one partition: an offset or an error. The offset is -1 if
 // no record matches the timestamp.

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/java"
 	"weir/protocol"
 )
 
@@ -68,7 +69,7 @@ func (c *Client) DescribeQuotas(ctx context.Context, filters []QuotaFilter) ([]Q
 		for _, value := range e.Values {
 			q.Values = append(q.Values, Quota{value.Key, value.Value})
 		}
-		HashOrderFunc(q.Values, max(1, len(q.Values)), func(quota Quota) int32 { return HashCode(quota.Name) })
+		HashOrderFunc(q.Values, max(1, len(q.Values)), func(quota Quota) int32 { return java.HashCode(quota.Name) })
 		all = append(all, q)
 	}
 	HashOrderFunc(all, max(1, len(all)), func(q Quotas) int32 { return q.Entity.hashCode() })
@@ -79,9 +80,9 @@ func (c *Client) DescribeQuotas(ctx context.Context, filters []QuotaFilter) ([]Q
 func (e QuotaEntity) hashCode() int32 {
 	sum := int32(0)
 	for kind, name := range e {
-		h := HashCode(kind)
+		h := java.HashCode(kind)
 		if name != nil {
-			h ^= HashCode(*name)
+			h ^= java.HashCode(*name)
 		}
 		sum += h
 	}

@@ -4,6 +4,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"weir/internal/java"
 )
 
 // Rule restricts the values of a setting. The zero Rule allows every value of the setting's type.
@@ -134,7 +136,7 @@ func (s *Setting) Check(value string) string {
 			return wrong("Not a number of type DOUBLE")
 		}
 		if r.MinF != 0 || r.MaxF != 0 {
-			value = javaDouble(f) // Kafka's message has the number, not the text
+			value = java.FormatFloat(f, 64) // Kafka's message has the number, not the text
 			return r.checkDouble(f, wrong)
 		}
 	}

@@ -1,10 +1,11 @@
 package config
 
 import (
-	"math"
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/internal/java"
 )
 
 // brokerText returns the effective value of a broker setting, as it was written.
@@ -125,7 +126,7 @@ func (s *Setting) Canonical(value string) string {
 		}
 	case Double:
 		if f, ok := parseDouble(trimmed); ok {
-			return javaDouble(f)
+			return java.FormatFloat(f, 64)
 		}
 	case List:
 		items := SplitList(trimmed)
@@ -135,27 +136,4 @@ func (s *Setting) Canonical(value string) string {
 		return strings.Join(items, ",")
 	}
 	return trimmed
-}
-
-// javaDouble formats f as Java's Double.toString does.
-func javaDouble(f float64) string {
-	if math.IsNaN(f) {
-		return "NaN"
-	}
-	if math.IsInf(f, 0) {
-		return strings.TrimPrefix(strconv.FormatFloat(f, 'f', -1, 64), "+") + "inity"
-	}
-	if a := math.Abs(f); a == 0 || a >= 1e-3 && a < 1e7 {
-		text := strconv.FormatFloat(f, 'f', -1, 64)
-		if !strings.Contains(text, ".") {
-			text += ".0"
-		}
-		return text
-	}
-	mantissa, exponent, _ := strings.Cut(strconv.FormatFloat(f, 'e', -1, 64), "e")
-	if !strings.Contains(mantissa, ".") {
-		mantissa += ".0"
-	}
-	n, _ := strconv.Atoi(exponent)
-	return mantissa + "E" + strconv.Itoa(n)
 }

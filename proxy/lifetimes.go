@@ -5,6 +5,8 @@ import (
 	"io"
 	"math/rand/v2"
 	"time"
+
+	"weir/internal/steady"
 )
 
 // errFinished ends a client connection between two requests, because the proxy wants that.
@@ -52,7 +54,7 @@ func (p *Proxy) watchLifetimes(clusters []Cluster) {
 
 func (p *Proxy) endOldConnectionsRegularly() {
 	for p.ctx.Err() == nil {
-		sleep(p.ctx, p.lifetimePause())
+		_ = steady.Sleep(p.ctx, p.lifetimePause())
 		p.endOldConnections(p.cfg.Now())
 	}
 }
@@ -93,12 +95,12 @@ func (p *Proxy) endOldConnections(now time.Time) {
 // client can connect. The caller closes the proxy.
 func (p *Proxy) Drain(notice, limit time.Duration) {
 	p.draining.Store(true)
-	sleep(p.ctx, notice)
+	_ = steady.Sleep(p.ctx, notice)
 	for step := range drainSteps {
 		if p.finishSome(drainSteps-step) == 0 {
 			break
 		}
-		sleep(p.ctx, limit*3/4/drainSteps)
+		_ = steady.Sleep(p.ctx, limit*3/4/drainSteps)
 	}
 	// Clients that connect now could not be served to the end.
 	p.closeListeners()
@@ -106,7 +108,7 @@ func (p *Proxy) Drain(notice, limit time.Duration) {
 		if p.finishSome(1) == 0 {
 			break
 		}
-		sleep(p.ctx, limit/4/drainSteps)
+		_ = steady.Sleep(p.ctx, limit/4/drainSteps)
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/steady"
 	"weir/protocol"
 	"weir/proxy/apis"
 )
@@ -151,7 +152,7 @@ func (s *site) visitRegularly(ctx context.Context, home *cluster) {
 		}
 		pause := retryPause
 		if err == nil {
-			sleep(ctx, retryPause) // many requests may fail at the same time
+			_ = steady.Sleep(ctx, retryPause) // many requests may fail at the same time
 			pause = visitPause - retryPause
 		}
 		select {
@@ -159,13 +160,6 @@ func (s *site) visitRegularly(ctx context.Context, home *cluster) {
 		case <-s.wake:
 		case <-time.After(pause):
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
 	}
 }
 

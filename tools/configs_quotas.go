@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"weir/client"
+	"weir/internal/java"
 	"weir/internal/lazyregexp"
 )
 
@@ -197,7 +198,7 @@ func (t *configTool) describeQuotas(ctx context.Context) error {
 			}
 		}
 		for _, v := range q.Values {
-			values = append(values, v.Name+"="+javaDouble(v.Value))
+			values = append(values, v.Name+"="+java.FormatFloat(v.Value, 64))
 		}
 		fmt.Fprintf(t.Out, "Quota configs for %s are %s\n", strings.Join(entity, ", "), strings.Join(values, ", "))
 	}
@@ -218,21 +219,4 @@ func (t *configTool) describeQuotas(ctx context.Context) error {
 			u.Name, strings.Join(u.Credentials, ", "))
 	}
 	return nil
-}
-
-// javaDouble prints a number as Java does.
-func javaDouble(f float64) string {
-	if f != 0 && (f < 1e-3 || f >= 1e7) {
-		mantissa, exponent, _ := strings.Cut(strconv.FormatFloat(f, 'e', -1, 64), "e")
-		if !strings.Contains(mantissa, ".") {
-			mantissa += ".0"
-		}
-		n, _ := strconv.Atoi(exponent)
-		return mantissa + "E" + strconv.Itoa(n)
-	}
-	text := strconv.FormatFloat(f, 'f', -1, 64)
-	if !strings.Contains(text, ".") {
-		text += ".0"
-	}
-	return text
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"weir/internal/java"
 )
 
 // deserializer appends the text of the value that a Java deserializer returns for data.
@@ -25,10 +27,10 @@ var deserializers = map[string]deserializer{
 	serialization + "IntegerDeserializer": whole("IntegerDeserializer", 4),
 	serialization + "LongDeserializer":    whole("LongDeserializer", 8),
 	serialization + "FloatDeserializer": sized("Deserializer", 4, func(out, data []byte) []byte {
-		return append(out, javaFloat(float64(math.Float32frombits(binary.BigEndian.Uint32(data))), 32)...)
+		return append(out, java.FormatFloat(float64(math.Float32frombits(binary.BigEndian.Uint32(data))), 32)...)
 	}),
 	serialization + "DoubleDeserializer": sized("Deserializer", 8, func(out, data []byte) []byte {
-		return append(out, javaFloat(math.Float64frombits(binary.BigEndian.Uint64(data)), 64)...)
+		return append(out, java.FormatFloat(math.Float64frombits(binary.BigEndian.Uint64(data)), 64)...)
 	}),
 	serialization + "BooleanDeserializer": func(out, data []byte) ([]byte, error) {
 		if len(data) != 1 {
@@ -72,27 +74,4 @@ func whole(name string, size int) deserializer {
 		}
 		return strconv.AppendInt(out, n, 10)
 	})
-}
-
-// javaFloat prints a number as Java does: 1.0, 1.0E10.
-func javaFloat(f float64, bits int) string {
-	switch {
-	case math.IsNaN(f):
-		return "NaN"
-	case math.IsInf(f, 0):
-		return strings.TrimPrefix(strings.Replace(strconv.FormatFloat(f, 'g', -1, bits), "Inf", "Infinity", 1), "+")
-	}
-	if a := math.Abs(f); a == 0 || a >= 1e-3 && a < 1e7 {
-		s := strconv.FormatFloat(f, 'f', -1, bits)
-		if !strings.Contains(s, ".") {
-			s += ".0"
-		}
-		return s
-	}
-	mantissa, exponent, _ := strings.Cut(strconv.FormatFloat(f, 'e', -1, bits), "e")
-	if !strings.Contains(mantissa, ".") {
-		mantissa += ".0"
-	}
-	n, _ := strconv.Atoi(exponent)
-	return mantissa + "E" + strconv.Itoa(n)
 }

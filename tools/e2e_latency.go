@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/internal/java"
 	"weir/tools/flags"
 )
 
@@ -142,7 +143,7 @@ func (t *latencyTool) run(ctx context.Context) error {
 			return err
 		}
 		if i%1000 == 0 {
-			fmt.Fprintf(t.Out, "%d\t%s\n", i, javaFloat(float64(elapsed.Nanoseconds())/1e6, 64))
+			fmt.Fprintf(t.Out, "%d\t%s\n", i, java.FormatFloat(float64(elapsed.Nanoseconds())/1e6, 64))
 		}
 		total += elapsed
 		latencies[i] = elapsed.Milliseconds()

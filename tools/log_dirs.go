@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/internal/java"
 	"weir/tools/flags"
 )
 
@@ -122,7 +123,7 @@ type logDirPartition struct {
 
 func dirsOf(broker int32, resp *kmsg.DescribeLogDirsResponse, topics []string) brokerDirs {
 	out := brokerDirs{broker, []logDir{}}
-	client.HashOrderFunc(resp.Dirs, 0, func(d kmsg.DescribeLogDirsResponseDir) int32 { return client.HashCode(d.Dir) })
+	client.HashOrderFunc(resp.Dirs, 0, func(d kmsg.DescribeLogDirsResponseDir) int32 { return java.HashCode(d.Dir) })
 	for _, d := range resp.Dirs {
 		dir := logDir{[]logDirPartition{}, nil, d.Dir}
 		if e, ok := client.Failure(d.ErrorCode, nil).(*client.Exception); ok {

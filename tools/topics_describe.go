@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/internal/java"
 	"weir/protocol"
 )
 
@@ -71,7 +72,7 @@ func (t *topicTool) chosen(ctx context.Context) ([]client.Topic, error) {
 		}
 	}
 	topics, err := t.kafka.DescribeTopics(ctx, names, int32(limit))
-	client.HashOrderFunc(topics, len(topics), func(t client.Topic) int32 { return client.HashCode(t.Name) })
+	client.HashOrderFunc(topics, len(topics), func(t client.Topic) int32 { return java.HashCode(t.Name) })
 	return topics, err
 }
 
@@ -137,7 +138,7 @@ func (t *topicTool) reports() bool {
 func (t *topicTool) printTopic(topic client.Topic, configs []client.ConfigEntry, moves partitionMoves) {
 	var changed []string
 	configs = slices.Clone(configs)
-	client.HashOrderFunc(configs, len(configs), func(c client.ConfigEntry) int32 { return client.HashCode(c.Name) })
+	client.HashOrderFunc(configs, len(configs), func(c client.ConfigEntry) int32 { return java.HashCode(c.Name) })
 	for _, c := range configs {
 		if c.Source != kmsg.ConfigSourceDefaultConfig {
 			changed = append(changed, c.Name+"="+c.Text())

@@ -6,10 +6,10 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
-	"unicode/utf8"
 
 	"weir/coordinator"
 	"weir/coordinator/group"
+	"weir/internal/java"
 	"weir/protocol"
 	"weir/security/acl"
 )
@@ -44,19 +44,9 @@ func (n *Node) coordinatorPartitions(topic, setting string) int32 {
 	return int32(n.Config.Int(setting))
 }
 
-// keyPartition computes Kafka's Utils.abs(key.hashCode()) % n. Java hashes strings as UTF-16.
+// keyPartition computes Kafka's Utils.abs(key.hashCode()) % n.
 func keyPartition(key string, n int32) int32 {
-	var h int32
-	for i := 0; i < len(key); {
-		r, size := utf8.DecodeRuneInString(key[i:])
-		i += size
-		if r >= 0x10000 {
-			r -= 0x10000
-			h = 31*h + (0xd800 + r>>10)
-			r = 0xdc00 + r&0x3ff
-		}
-		h = 31*h + r
-	}
+	h := java.HashCode(key)
 	if h == -1<<31 {
 		return 0
 	}

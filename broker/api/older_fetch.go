@@ -5,8 +5,8 @@ import (
 	"math"
 	"time"
 
-	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/protocol"
 )
 
@@ -19,7 +19,7 @@ func (o *fetchOp) countOlderParts() int { return max(1024, len(o.parts)/2) }
 // broker has fetched some of them already, the client does not have to wait for the rest. With many
 // partitions, ReadOlder decides whether the records are enough for a response.
 func (o *fetchOp) respondWithOlder(deadline time.Time) Response {
-	if o.elsewhere <= older.FewParts && o.readOlder(older.Ended) {
+	if o.elsewhere <= remotelog.FewParts && o.readOlder(remotelog.Ended) {
 		o.read(true)
 		o.finish()
 		return o

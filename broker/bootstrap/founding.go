@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"time"
 
-	"weir/broker/calls"
 	"weir/broker/quorum"
+	"weir/broker/rpc"
 	"weir/config"
 	"weir/controller/raft"
 	"weir/membership/stream"
@@ -27,7 +27,7 @@ type Config struct {
 	HasMetadata bool // whether the node has been part of a cluster
 	// the node has logs of a cluster but lost its metadata: it must not found a cluster
 	LostDisk bool
-	Calls    *calls.Calls
+	Calls    *rpc.Calls
 	NewID    func() protocol.UUID
 	Log      *slog.Logger
 	Now      func() time.Time

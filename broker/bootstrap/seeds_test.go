@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/broker/calls"
+	"weir/broker/rpc"
 	"weir/config"
 	"weir/controller/raft"
 	"weir/protocol"
@@ -101,7 +101,7 @@ func TestLateName(t *testing.T) {
 			t.Fatal(err)
 		}
 		endpoints := []config.Listener{{Name: "CONTROLLER", Host: "127.0.0.1", Port: port, AdvertisedHost: "127.0.0.1", AdvertisedPort: port, Controller: true}}
-		c := calls.New(calls.Config{Settings: s, Endpoints: endpoints, NodeID: s.NodeID(), Dial: dial, Log: log})
+		c := rpc.New(rpc.Config{Settings: s, Endpoints: endpoints, NodeID: s.NodeID(), Dial: dial, Log: log})
 		return Config{Settings: s, Endpoints: endpoints, Calls: c, NewID: func() protocol.UUID { return protocol.UUID{1} }, Log: log, Now: time.Now}
 	}
 	b := node("2")

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/broker/older"
-	"weir/broker/older/deletions"
+	"weir/broker/remotelog"
+	"weir/broker/remotelog/deletions"
 	"weir/broker/source"
 	"weir/internal/steady"
 	"weir/protocol"
@@ -130,7 +130,7 @@ func (b *Branch) newTopic(index int, from *Topic) (*topic, error) {
 }
 
 // Part returns the older part of a partition, or nil if the branch does not have it.
-func (b *Branch) Part(name string, partition int32) older.Part {
+func (b *Branch) Part(name string, partition int32) remotelog.Part {
 	t := b.topics[name]
 	if t == nil || t.forgotten.Load() || partition < 0 || int(partition) >= len(t.parts) {
 		return nil

@@ -140,7 +140,7 @@ func (p *part) isIncomplete() bool {
 	return p.edge(p.start.Load()) < p.end
 }
 
-// IsComplete implements older.Kept.
+// IsComplete implements remotelog.Kept.
 func (p *part) IsComplete() bool { return p.topic.keep && !p.isIncomplete() }
 
 // isCompacted reports whether the settings of a topic let the source's cleaner remove values.

@@ -10,7 +10,7 @@ import (
 
 	. "weir/broker/branch"
 	"weir/broker/brokertest"
-	"weir/broker/older"
+	"weir/broker/remotelog"
 	"weir/internal/testdamage"
 	"weir/protocol"
 )
@@ -31,8 +31,8 @@ func TestSourceIsDamaged(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for from, want := range []error{nil, protocol.CorruptMessage} {
-		var got older.Batches
-		q := older.Range{From: int64(from), Limit: 3, MaxBytes: 1 << 20, AtLeastOne: true}
+		var got remotelog.Batches
+		q := remotelog.Range{From: int64(from), Limit: 3, MaxBytes: 1 << 20, AtLeastOne: true}
 		err := b.branch.Part("orders", 0).Read(ctx, &q, &got)
 		if !errors.Is(err, want) || (got.Records.Size > 0) != (want == nil) {
 			t.Errorf("offset %d: %d bytes, %v; want %v", from, got.Records.Size, err, want)

@@ -1,5 +1,5 @@
 // Package branch shows the topics of another cluster, the source, as they were at one moment, the
-// branch point. It implements older.Part: the records stay at the source until a client reads them,
+// branch point. It implements remotelog.Part: the records stay at the source until a client reads them,
 // and are then kept in a local cache.
 //
 // Start reading at Point, which is what a branch knows of its source from the beginning. ReadPoint

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"weir/broker/older"
+	"weir/broker/remotelog"
 )
 
 // SchemasTopic has the schemas of a schema registry.
@@ -14,13 +14,13 @@ const SchemasTopic = schemasTopic
 func SetPatience(c *Config, d time.Duration) { c.patience = d }
 
 // Load opens what the cache has of a part.
-func Load(of older.Part) error { return of.(*part).load() }
+func Load(of remotelog.Part) error { return of.(*part).load() }
 
 // ReadStarts reads the first offsets of the source, as a branch does from time to time.
 func ReadStarts(ctx context.Context, b *Branch) { b.readStarts(ctx) }
 
 // AwaitStreams waits until the branch fetches nothing for a part.
-func AwaitStreams(ctx context.Context, of older.Part) error {
+func AwaitStreams(ctx context.Context, of remotelog.Part) error {
 	p := of.(*part)
 	for {
 		p.mu.Lock()

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"weir/broker/older"
+	"weir/broker/remotelog"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal"
@@ -219,7 +219,7 @@ func (k *pack) removeRuns() {
 }
 
 // readPacked is read for a run in a pack.
-func (r *run) readPacked(q *older.Range, from, limit int64, to *record.Data) error {
+func (r *run) readPacked(q *remotelog.Range, from, limit int64, to *record.Data) error {
 	var entry record.Data
 	defer entry.Release()
 	at := r.packed.offset
@@ -244,7 +244,7 @@ func (r *run) readPacked(q *older.Range, from, limit int64, to *record.Data) err
 }
 
 // chooseBatches returns those of checked batches between two offsets that fit the sizes of q.
-func chooseBatches(batches []byte, q *older.Range, from, limit int64) []byte {
+func chooseBatches(batches []byte, q *remotelog.Range, from, limit int64) []byte {
 	begin, end := 0, 0
 	for end < len(batches) {
 		b := record.Batch(batches[end:])

@@ -17,7 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	. "weir/broker/branch"
-	"weir/broker/older"
+	"weir/broker/remotelog"
 	"weir/broker/source"
 	"weir/protocol"
 	"weir/wal"
@@ -46,7 +46,7 @@ func (b *bed) produceToEach(topic string, partitions, size int) (values [][]byte
 // beginEach lets the branch begin to fetch the records of all partitions, as a Fetch does.
 func beginEach(branch *Branch, topic string, partitions int) {
 	for n := range int32(partitions) {
-		readOnce(older.Ended, branch.Part(topic, n), 0, false)
+		readOnce(remotelog.Ended, branch.Part(topic, n), 0, false)
 	}
 }
 
@@ -241,7 +241,7 @@ func TestPackAnswersLikeALog(t *testing.T) {
 	for from := range own.End() {
 		for _, size := range []int{0, 130, 400, 1 << 20} {
 			for _, atLeastOne := range []bool{false, true} {
-				q := older.Range{From: from, Limit: own.End(), MaxBytes: size, AtLeastOne: atLeastOne}
+				q := remotelog.Range{From: from, Limit: own.End(), MaxBytes: size, AtLeastOne: atLeastOne}
 				if got, want := readRange(t, packed, q), readRange(t, own, q); got != want {
 					t.Fatalf("%+v:\n%s, want\n%s", q, got, want)
 				}
@@ -258,9 +258,9 @@ func TestPackAnswersLikeALog(t *testing.T) {
 }
 
 // readRange returns the batches in hexadecimal digits.
-func readRange(t *testing.T, p older.Part, q older.Range) string {
+func readRange(t *testing.T, p remotelog.Part, q remotelog.Range) string {
 	t.Helper()
-	var batches older.Batches
+	var batches remotelog.Batches
 	defer batches.Records.Release()
 	if err := p.Read(t.Context(), &q, &batches); err != nil {
 		t.Fatal(err)

@@ -8,14 +8,14 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/broker/older"
-	"weir/broker/older/deletions"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
+	"weir/broker/remotelog/deletions"
 	"weir/broker/source"
 	"weir/wal"
 )
 
-// part implements older.Part for a partition of the source.
+// part implements remotelog.Part for a partition of the source.
 type part struct {
 	branch     *Branch
 	topic      *topic
@@ -58,13 +58,13 @@ func newPart(b *Branch, t *topic, index, number int, from *Partition) *part {
 	return p
 }
 
-// Start implements older.Part.
+// Start implements remotelog.Part.
 func (p *part) Start() int64 { return p.start.Load() }
 
-// End implements older.Part.
+// End implements remotelog.Part.
 func (p *part) End() int64 { return p.end }
 
-// Epochs implements older.Part.
+// Epochs implements remotelog.Part.
 func (p *part) Epochs() []partition.EpochStart { return p.epochs }
 
 // name returns the partition's name at the source.
@@ -72,7 +72,7 @@ func (p *part) name() source.TopicPartition {
 	return source.TopicPartition{Topic: p.topic.name, Partition: p.number}
 }
 
-// DeleteTo implements older.Part.
+// DeleteTo implements remotelog.Part.
 func (p *part) DeleteTo(offset int64) error {
 	offset = min(offset, p.end)
 	if offset <= p.start.Load() {
@@ -237,8 +237,8 @@ func (p *part) drop(r *run) {
 	p.mu.Unlock()
 }
 
-// Read implements older.Part.
-func (p *part) Read(ctx context.Context, q *older.Range, to *older.Batches) error {
+// Read implements remotelog.Part.
+func (p *part) Read(ctx context.Context, q *remotelog.Range, to *remotelog.Batches) error {
 	p.branch.lastRead.Store(nowMs())
 	if err := p.load(); err != nil {
 		return err
@@ -246,7 +246,7 @@ func (p *part) Read(ctx context.Context, q *older.Range, to *older.Batches) erro
 	from := q.From
 	for limit := min(q.Limit, p.end); from < limit; {
 		if from < p.start.Load() {
-			return older.ErrOffsetOutOfRange
+			return remotelog.ErrOffsetOutOfRange
 		}
 		run, next, err := p.awaitRun(ctx, from)
 		if err != nil {

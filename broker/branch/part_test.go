@@ -18,7 +18,7 @@ import (
 	"weir/broker"
 	. "weir/broker/branch"
 	"weir/broker/brokertest"
-	"weir/broker/older"
+	"weir/broker/remotelog"
 	"weir/internal/testwait"
 	"weir/protocol"
 	"weir/protocol/record"
@@ -136,12 +136,12 @@ func (b *bed) finishLog() {
 }
 
 // readOnce reads batches from an offset on, and returns them with the next offset.
-func readOnce(ctx context.Context, p older.Part, from int64, committed bool) (
+func readOnce(ctx context.Context, p remotelog.Part, from int64, committed bool) (
 	run []byte, aborted []record.AbortedTxn, next int64, err error,
 ) {
-	var batches older.Batches
+	var batches remotelog.Batches
 	defer batches.Records.Release()
-	q := older.Range{From: from, Limit: p.End(), MaxBytes: 1 << 20, AtLeastOne: true, Committed: committed}
+	q := remotelog.Range{From: from, Limit: p.End(), MaxBytes: 1 << 20, AtLeastOne: true, Committed: committed}
 	if err := p.Read(ctx, &q, &batches); err != nil {
 		return nil, nil, from, err
 	}
@@ -162,7 +162,7 @@ func readOnce(ctx context.Context, p older.Part, from int64, committed bool) (
 
 // listAll lists the records of a part from an offset on, without those of aborted transactions if
 // committed is set. It skips them as Kafka's consumer does.
-func listAll(t *testing.T, p older.Part, from int64, committed bool) []string {
+func listAll(t *testing.T, p remotelog.Part, from int64, committed bool) []string {
 	t.Helper()
 	var all []string
 	for from < p.End() {

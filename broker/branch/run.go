@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/broker/older"
+	"weir/broker/remotelog"
 	"weir/protocol/record"
 )
 
@@ -95,7 +95,7 @@ func (r *run) seekTimestamp(ms int64) (offset int64, ok bool, err error) {
 
 // read reads whole batches between two offsets of the run. If it returns neither records nor an
 // error, there are no records, or the first batch is larger than the request allows.
-func (r *run) read(q *older.Range, from, limit int64, to *older.Batches) error {
+func (r *run) read(q *remotelog.Range, from, limit int64, to *remotelog.Batches) error {
 	r.lastRead.Store(nowMs())
 	if r.packed != nil {
 		to.Aborted = to.Aborted[:0]

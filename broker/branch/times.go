@@ -4,15 +4,15 @@ import (
 	"context"
 	"math"
 
-	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/broker/source"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal"
 )
 
-// FindTime implements older.Part. It asks the source only for what is not in the cache, and does
+// FindTime implements remotelog.Part. It asks the source only for what is not in the cache, and does
 // not need the records that the source has deleted.
 func (p *part) FindTime(ctx context.Context, ms, from int64) (partition.OffsetResult, error) {
 	if err := p.load(); err != nil {
@@ -88,8 +88,8 @@ func (p *part) searchRecords(
 			from = skip
 			continue
 		}
-		var batches older.Batches
-		q := older.Range{From: from, Limit: limit, MaxBytes: maxFetch, AtLeastOne: true}
+		var batches remotelog.Batches
+		q := remotelog.Range{From: from, Limit: limit, MaxBytes: maxFetch, AtLeastOne: true}
 		if err := p.Read(ctx, &q, &batches); err != nil {
 			batches.Records.Release()
 			return partition.NoRecord, err
@@ -151,7 +151,7 @@ func findInBatch(b record.Batch, ms, from int64) (partition.OffsetResult, error)
 	}, nil
 }
 
-// FindMaxTime implements older.Part. Not all sources can be asked for the largest timestamp, and
+// FindMaxTime implements remotelog.Part. Not all sources can be asked for the largest timestamp, and
 // none for that below the end of the branch. So FindMaxTime finds it by bisection.
 func (p *part) FindMaxTime(ctx context.Context) (partition.OffsetResult, error) {
 	best := partition.NoRecord

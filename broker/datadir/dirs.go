@@ -9,10 +9,10 @@ import (
 	"log/slog"
 	"path/filepath"
 
+	"weir/broker/kafkadata/directory"
 	"weir/broker/partition"
 	"weir/broker/replica"
 	"weir/config"
-	"weir/kafkadata/directory"
 	"weir/protocol"
 	"weir/wal"
 	"weir/wal/vfs"

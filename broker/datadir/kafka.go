@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"weir/broker/kafkadata/directory"
 	"weir/broker/replica"
-	"weir/kafkadata/directory"
 	"weir/protocol"
 	"weir/wal"
 	"weir/wal/vfs"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/calls"
+	"weir/broker/rpc"
 	"weir/controller"
 	"weir/controller/raft"
 	"weir/protocol"
@@ -20,7 +20,7 @@ import (
 type Config struct {
 	NodeID int32
 	Node   *raft.Node
-	Calls  *calls.Calls
+	Calls  *rpc.Calls
 	// Decide passes a request to this node's controller. It returns the response, and the metadata
 	// offset at which the effects are visible.
 	Decide func(ctx context.Context, req kmsg.Request) (kmsg.Response, int64, error)
@@ -211,9 +211,9 @@ func question(ctx context.Context, req kmsg.Request) []byte {
 	if d, ok := ctx.Deadline(); ok {
 		limit = int32(max(1, min(time.Until(d).Milliseconds(), int64(limit))))
 	}
-	q := calls.NewCall(calls.Request)
+	q := rpc.NewCall(rpc.Request)
 	if r, ok := req.(*controller.ClientRequest); ok {
-		q = appendClient(calls.NewCall(calls.ClientRequest), &r.Client)
+		q = appendClient(rpc.NewCall(rpc.ClientRequest), &r.Client)
 	}
 	q = binary.BigEndian.AppendUint16(q, uint16(req.Key()))
 	q = binary.BigEndian.AppendUint16(q, uint16(req.GetVersion()))

@@ -9,19 +9,19 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/calls"
+	"weir/broker/rpc"
 	"weir/controller"
 	"weir/membership/stream"
 	"weir/protocol"
 )
 
 // Handlers returns the handlers for the requests that other nodes forward to this one.
-func (f *Forwarder) Handlers() map[calls.Kind]calls.Handler {
-	return map[calls.Kind]calls.Handler{
-		calls.Request: func(dst, question []byte, from stream.Identity) ([]byte, error) {
+func (f *Forwarder) Handlers() map[rpc.Kind]rpc.Handler {
+	return map[rpc.Kind]rpc.Handler{
+		rpc.Request: func(dst, question []byte, from stream.Identity) ([]byte, error) {
 			return f.answer(dst, question, nil, from)
 		},
-		calls.ClientRequest: func(dst, question []byte, from stream.Identity) ([]byte, error) {
+		rpc.ClientRequest: func(dst, question []byte, from stream.Identity) ([]byte, error) {
 			client, rest, err := parseClient(question)
 			if err != nil {
 				return nil, err

@@ -14,7 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/calls"
+	"weir/broker/rpc"
 	"weir/config"
 	"weir/controller/raft"
 	"weir/membership/stream"
@@ -27,7 +27,7 @@ type Config struct {
 	Settings    *config.Static
 	NodeID      int32
 	Incarnation protocol.UUID // of this process
-	Calls       *calls.Calls
+	Calls       *rpc.Calls
 	Seeds       func() []string // the addresses of other nodes in the settings
 	// Addresses are the addresses on which this node listens for other nodes. Gossip packets use
 	// the same ports.
@@ -248,7 +248,7 @@ func (w *Watcher) waitForStreamEnd(nc net.Conn) {
 	stop := context.AfterFunc(w.ctx, func() { nc.Close() })
 	defer stop()
 	defer nc.Close()
-	calls.WaitForEnd(nc, stream.Identity{})
+	rpc.WaitForEnd(nc, stream.Identity{})
 }
 
 // Suspect checks a process that does not answer Serf. If it does not accept connections at its

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"weir/broker/calls"
+	"weir/broker/rpc"
 	"weir/controller"
 	"weir/controller/raft"
 )
@@ -158,7 +158,7 @@ func (q *Quorum) askStatuses(
 	for i, s := range servers {
 		all.Go(func() {
 			out[i].Server = s
-			out[i].err = q.cfg.Calls.Call(ctx, q.cfg.Nodes.Address(s.ID), calls.Status, struct{}{},
+			out[i].err = q.cfg.Calls.Call(ctx, q.cfg.Nodes.Address(s.ID), rpc.Status, struct{}{},
 				&out[i].nodeStatus)
 		})
 	}

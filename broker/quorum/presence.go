@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"weir/broker/calls"
+	"weir/broker/rpc"
 	"weir/config"
 	"weir/controller"
 	"weir/protocol"
@@ -45,7 +45,7 @@ type Admission struct {
 // NewPresence returns the Presence of an empty node. cluster is the id that its settings or its
 // data directories name, "" for none.
 func NewPresence(
-	s *config.Static, c *calls.Calls, cluster string, incarnation protocol.UUID,
+	s *config.Static, c *rpc.Calls, cluster string, incarnation protocol.UUID,
 ) Presence {
 	p := Presence{
 		Cluster:     cluster,
@@ -78,10 +78,10 @@ const maxRedirects = 3
 
 // SendPresence sends a Presence to the node at an address. If that node names another leader,
 // SendPresence sends the Presence to the leader.
-func SendPresence(ctx context.Context, c *calls.Calls, address string, p Presence) (Admission, error) {
+func SendPresence(ctx context.Context, c *rpc.Calls, address string, p Presence) (Admission, error) {
 	for range maxRedirects {
 		var a Admission
-		if err := c.Call(ctx, address, calls.Presence, p, &a); err != nil {
+		if err := c.Call(ctx, address, rpc.Presence, p, &a); err != nil {
 			return a, err
 		}
 		switch {

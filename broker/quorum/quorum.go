@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"weir/broker/calls"
 	"weir/broker/logging"
+	"weir/broker/rpc"
 	"weir/config"
 	"weir/controller/raft"
 	"weir/membership/stream"
@@ -35,7 +35,7 @@ type Config struct {
 	Incarnation protocol.UUID // of this process
 	Directory   protocol.UUID // the id of the directory that holds the metadata
 	Node        *raft.Node
-	Calls       *calls.Calls
+	Calls       *rpc.Calls
 	Nodes       Nodes
 	Closed      func() bool     // reports whether no node can join now; nil for never
 	Single      func() string   // why no other node can ever join, or ""; nil for a normal cluster
@@ -73,16 +73,16 @@ func New(ctx context.Context, c Config) *Quorum {
 }
 
 // Handlers returns the handlers for the calls of other nodes.
-func (q *Quorum) Handlers() map[calls.Kind]calls.Handler {
-	return map[calls.Kind]calls.Handler{
-		calls.Presence: func(dst, question []byte, _ stream.Identity) ([]byte, error) {
+func (q *Quorum) Handlers() map[rpc.Kind]rpc.Handler {
+	return map[rpc.Kind]rpc.Handler{
+		rpc.Presence: func(dst, question []byte, _ stream.Identity) ([]byte, error) {
 			var p Presence
 			if err := json.Unmarshal(question, &p); err != nil {
 				return nil, err
 			}
 			return appendJSON(dst, q.Admit(p))
 		},
-		calls.Status: func(dst, _ []byte, _ stream.Identity) ([]byte, error) {
+		rpc.Status: func(dst, _ []byte, _ stream.Identity) ([]byte, error) {
 			return appendJSON(dst, q.localStatus())
 		},
 	}

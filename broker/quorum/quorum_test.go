@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/broker/calls"
+	"weir/broker/rpc"
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
@@ -43,7 +43,7 @@ func alone(t *testing.T) *Quorum {
 		return d.DialContext(ctx, network, address)
 	}
 	endpoints := []config.Listener{{Name: "PLAINTEXT", AdvertisedHost: "127.0.0.1", AdvertisedPort: 9092, InterBroker: true}}
-	c := calls.New(calls.Config{Settings: static, Endpoints: endpoints, NodeID: 1, Dial: dial, Log: log})
+	c := rpc.New(rpc.Config{Settings: static, Endpoints: endpoints, NodeID: 1, Dial: dial, Log: log})
 	t.Cleanup(c.Close)
 	c.SetCluster(node.Image().ClusterID, 1)
 	return New(t.Context(), Config{Settings: static, NodeID: 1, Node: node, Calls: c, Nodes: nowhere{}, Log: log, Now: time.Now,

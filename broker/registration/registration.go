@@ -17,6 +17,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/steady"
 	"weir/protocol"
 )
 
@@ -93,7 +94,7 @@ func (r *Registration) Start(ctx context.Context) error {
 			!errors.Is(err, protocol.RequestTimedOut) {
 			return err
 		}
-		if sleep(ctx, registerPause) != nil {
+		if steady.Sleep(ctx, registerPause) != nil {
 			return fmt.Errorf("%w: %w", err, context.Cause(ctx))
 		}
 	}
@@ -110,7 +111,7 @@ func (r *Registration) Start(ctx context.Context) error {
 	report := controller.LogReport{Incomplete: r.findIncomplete(ctx)}
 	for {
 		resp, err := r.sendHeartbeat(ctx, false, report)
-		if errors.Is(err, protocol.RequestTimedOut) && sleep(ctx, registerPause) == nil {
+		if errors.Is(err, protocol.RequestTimedOut) && steady.Sleep(ctx, registerPause) == nil {
 			continue // the active controller is slow, or has changed
 		}
 		if err != nil {
@@ -119,7 +120,7 @@ func (r *Registration) Start(ctx context.Context) error {
 		if !resp.IsFenced {
 			break
 		}
-		if sleep(ctx, unfencePause) != nil {
+		if steady.Sleep(ctx, unfencePause) != nil {
 			return fmt.Errorf("broker %d was not unfenced: %w", r.cfg.NodeID, context.Cause(ctx))
 		}
 	}
@@ -146,16 +147,6 @@ func (r *Registration) Abandon() { r.abandoned.Store(true) }
 func (r *Registration) MarkStopped() {
 	if r.epoch != 0 {
 		r.cfg.Dirs.MarkStopped(r.cfg.Replicas.Dirs(false), r.epoch)
-	}
-}
-
-// sleep returns after d, or with an error when ctx is done.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
 	}
 }
 
@@ -409,7 +400,7 @@ func (r *Registration) moveLeaders() {
 		case resp.ShouldShutdown:
 			return
 		}
-		if sleep(limit, leavePause) != nil {
+		if steady.Sleep(limit, leavePause) != nil {
 			r.cfg.Log.Warn("the controlled shutdown did not end in time",
 				"limit", leaveTimeout.String())
 			return

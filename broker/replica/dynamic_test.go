@@ -15,7 +15,7 @@ import (
 // elsewhere lists the dynamic broker settings that are not defaults of topic settings, and the test
 // that changes each of them.
 var elsewhere = map[string]string{
-	"branch.follow":     "broker/follow TestMoveUnderLoad",
+	"branch.follow":     "broker/mirror TestMoveUnderLoad",
 	"cordoned.log.dirs": "TestCordonedDirs",
 	"errors.deadletterqueue.auto.create.topics.enable": "broker TestDeadLetters",
 	"errors.deadletterqueue.topic.name.prefix":         "broker TestDeadLetters",

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"weir/broker/metrics"
-	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -356,9 +356,9 @@ const stateWait = 5 * time.Second
 // stateAt returns the producers of a partition at the offset where the log of a follower begins, or
 // nil if no older records are in tiered storage.
 func (f *fetcher) stateAt(id partition.ID, offset int64) (state []byte, err error) {
-	var tier older.Stateful
+	var tier remotelog.Stateful
 	f.m.withReplica(id, func(r *replica) {
-		if part, ok := r.older.(older.Stateful); ok && r.topic.cfg.Tiered && offset > r.log.End() {
+		if part, ok := r.older.(remotelog.Stateful); ok && r.topic.cfg.Tiered && offset > r.log.End() {
 			tier = part
 		}
 	})

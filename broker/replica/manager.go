@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"weir/broker/metrics"
-	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/config"
 	"weir/controller"
 	"weir/internal/steady"
@@ -43,7 +43,7 @@ type Config struct {
 	Dial func(broker int32) (Leader, error)
 	// Older returns the older part of a partition, whose records lie elsewhere, or nil. It must not
 	// block. It may be nil if all records are on this broker.
-	Older func(topic string, id partition.ID) older.Part
+	Older func(topic string, id partition.ID) remotelog.Part
 	// WasDeleted reports whether the metadata proves that a topic was deleted. The first Apply
 	// removes the logs of such topics, and sets other unknown logs aside. nil proves nothing.
 	WasDeleted func(topic protocol.UUID) bool

@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -21,7 +21,7 @@ import (
 //   - A compacted partition of a branch, which could not be compacted otherwise. The older part
 //     still keeps its records: a reset deletes the log, and the partition then needs the older part
 //     again.
-//   - Any partition with an older.Copied, which is no longer needed afterwards.
+//   - Any partition with an remotelog.Copied, which is no longer needed afterwards.
 //
 // The new log has another name until it is complete. So a restart finds either the old log or the
 // new one:
@@ -34,10 +34,10 @@ type merge struct {
 	from  Log                  // the partition's log
 	store Store
 	topic *topic
-	older older.Part
+	older remotelog.Part
 	start int64 // of the older part
 	cuts  int   // of the replica when the merge began
-	// isCopy is set for an older.Copied. Its transactions end in the log.
+	// isCopy is set for an remotelog.Copied. Its transactions end in the log.
 	isCopy bool
 
 	// cut has the producers whose last transaction has no end in the older part, and the first
@@ -78,10 +78,10 @@ func mergeOlderParts(m *Manager) {
 // stay separate. The caller holds r.mu.
 func (g *merge) isNeeded() (isNeeded, isCopy bool) {
 	r := g.r
-	if part, ok := r.older.(older.Copied); ok {
+	if part, ok := r.older.(remotelog.Copied); ok {
 		return part.BytesToCopy() > 0, true
 	}
-	part, ok := r.older.(older.Kept)
+	part, ok := r.older.(remotelog.Kept)
 	return ok && isOnlyCompacted(r.topic) && r.m.cfg.Static.Bool("log.cleaner.enable") &&
 		r.log.Start() < r.log.End() && part.IsComplete(), false
 }
@@ -111,10 +111,10 @@ func (g *merge) begin() bool {
 	return true
 }
 
-// hasRoom reports whether the disk has room for the copy of an older.Copied. Otherwise it ends the
+// hasRoom reports whether the disk has room for the copy of an remotelog.Copied. Otherwise it ends the
 // merge: clients go on to read the records where they are.
 func (g *merge) hasRoom() bool {
-	part, ok := g.older.(older.Copied)
+	part, ok := g.older.(remotelog.Copied)
 	if !ok {
 		return true
 	}
@@ -132,12 +132,12 @@ func (g *merge) hasRoom() bool {
 	return false
 }
 
-// forgetCopied tells an older.Copied that the log has its records.
+// forgetCopied tells an remotelog.Copied that the log has its records.
 func (g *merge) forgetCopied() {
 	r := g.r
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	part, ok := r.older.(older.Copied)
+	part, ok := r.older.(remotelog.Copied)
 	if !ok || r.p == nil || part.Start() == part.End() || r.log.Start() > part.Start() ||
 		r.log.End() < part.End() {
 		return
@@ -249,22 +249,22 @@ func (g *merge) isCurrent() bool {
 func (g *merge) copyOlder() error {
 	end := g.older.End()
 	for from := max(g.log.End(), g.start); from < end; {
-		q := older.Range{
+		q := remotelog.Range{
 			From:       from,
 			Limit:      end,
 			MaxBytes:   mergeStep,
 			AtLeastOne: true,
 			Committed:  len(g.cut) > 0,
 		}
-		var b older.Batches
-		err := g.older.Read(older.Ended, &q, &b)
+		var b remotelog.Batches
+		err := g.older.Read(remotelog.Ended, &q, &b)
 		n := b.Records.Size
 		if err == nil && n > 0 {
 			from, err = g.appendOlder(&b)
 		}
 		b.Records.Release()
 		switch {
-		case errors.Is(err, context.Canceled), errors.Is(err, older.ErrOffsetOutOfRange):
+		case errors.Is(err, context.Canceled), errors.Is(err, remotelog.ErrOffsetOutOfRange):
 			return errCleanerStops // the records are no longer here
 		case err != nil, n == 0:
 			return err
@@ -277,7 +277,7 @@ func (g *merge) copyOlder() error {
 }
 
 // appendOlder appends records of the older part to the new log, and returns the offset after them.
-func (g *merge) appendOlder(b *older.Batches) (next int64, err error) {
+func (g *merge) appendOlder(b *remotelog.Batches) (next int64, err error) {
 	recs, err := ReadAll(&b.Records, &g.buf)
 	if err != nil {
 		return 0, err

@@ -4,9 +4,9 @@ import (
 	"slices"
 	"testing"
 
-	"weir/broker/older"
-	"weir/broker/older/oldertest"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
+	"weir/broker/remotelog/remotelogtest"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal/vfs"
@@ -14,7 +14,7 @@ import (
 
 // copiedPart is an older part that the broker copies.
 type copiedPart struct {
-	*oldertest.Part
+	*remotelogtest.Part
 	stays bool
 }
 
@@ -29,9 +29,9 @@ func (p *copiedPart) BytesToCopy() int64 {
 func (p *copiedPart) EndState() ([]byte, error) {
 	state := partition.PastStateOf(nil)
 	for from := p.Start(); from < p.End(); {
-		var b older.Batches
-		q := older.Range{From: from, Limit: p.End(), MaxBytes: 1 << 20}
-		if err := p.Read(older.Ended, &q, &b); err != nil || b.Records.Size == 0 {
+		var b remotelog.Batches
+		q := remotelog.Range{From: from, Limit: p.End(), MaxBytes: 1 << 20}
+		if err := p.Read(remotelog.Ended, &q, &b); err != nil || b.Records.Size == 0 {
 			return state.Encode(), err
 		}
 		for _, piece := range b.Records.Pieces {

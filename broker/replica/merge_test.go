@@ -13,9 +13,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/broker/older"
-	"weir/broker/older/oldertest"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
+	"weir/broker/remotelog/remotelogtest"
 	"weir/controller"
 	"weir/protocol"
 	"weir/protocol/record"
@@ -24,7 +24,7 @@ import (
 
 // keptPart is an older part that keeps its records on this broker.
 type keptPart struct {
-	*oldertest.Part
+	*remotelogtest.Part
 	incomplete atomic.Bool
 }
 
@@ -46,7 +46,7 @@ func keyed(b record.Builder, ms int64, pairs ...string) record.Batch {
 // olderAccounts is an older part with gaps, tombstones, two epochs and an aborted transaction. It
 // ends at offset 40.
 func olderAccounts() *keptPart {
-	p := &keptPart{Part: &oldertest.Part{}}
+	p := &keptPart{Part: &remotelogtest.Part{}}
 	txn := record.Builder{BaseOffset: 20, LeaderEpoch: 3, HasProducer: true, ProducerID: 900, Transactional: true}
 	abort := record.Marker(record.ControlAbort, 900, 0, 0, 30)
 	record.Assign(abort, 22, 3)
@@ -63,13 +63,13 @@ func olderAccounts() *keptPart {
 }
 
 // newMergeBed returns a bed on disk with a compacted topic that continues part.
-func newMergeBed(t testing.TB, path string, disk vfs.FS, part older.Part) (*bed, partition.ID) {
+func newMergeBed(t testing.TB, path string, disk vfs.FS, part remotelog.Part) (*bed, partition.ID) {
 	b := newBed(t, 1)
 	b.close()
 	b.stores, b.cfg.OpenStore = nil, nil
 	b.cfg.Dirs[0].Path = filepath.Join(path, "d0")
 	b.cfg.FS = disk
-	b.cfg.Older = func(string, partition.ID) older.Part { return part }
+	b.cfg.Older = func(string, partition.ID) remotelog.Part { return part }
 	b.open()
 	id := partition.ID{Topic: protocol.UUID{1}}
 	b.change(&controller.TopicRecord{Name: "t", TopicID: id.Topic},

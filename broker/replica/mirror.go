@@ -10,7 +10,7 @@ import (
 )
 
 // mirroring contains the methods of Manager for topics that follow another cluster. Package
-// broker/follow reads the records there.
+// broker/mirror reads the records there.
 type mirroring struct{ m *Manager }
 
 // MirrorPosition returns where the leader of a partition has to read on in the other cluster. It

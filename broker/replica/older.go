@@ -3,12 +3,12 @@ package replica
 import (
 	"math"
 
-	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 )
 
 // olderPart returns the older part of a partition, or nil.
-func olderPart(m *Manager, topic string, id partition.ID) older.Part {
+func olderPart(m *Manager, topic string, id partition.ID) remotelog.Part {
 	if m.cfg.Older == nil {
 		return nil
 	}
@@ -17,7 +17,7 @@ func olderPart(m *Manager, topic string, id partition.ID) older.Part {
 
 // continueOlder lets an empty log continue the older part. A follower begins where the log of its
 // leader begins, unless it has older records of its own.
-func continueOlder(log Log, part older.Part, leads bool) error {
+func continueOlder(log Log, part remotelog.Part, leads bool) error {
 	end := part.End()
 	_, isOwn := part.(partition.OwnOlder)
 	begins := leads || isOwn && part.Start() < end
@@ -33,8 +33,8 @@ func continueOlder(log Log, part older.Part, leads bool) error {
 }
 
 // continueProducers gives an empty log the producers at the end of the older part.
-func continueProducers(log Log, part older.Part, end int64) error {
-	p, ok := part.(older.Continued)
+func continueProducers(log Log, part remotelog.Part, end int64) error {
+	p, ok := part.(remotelog.Continued)
 	if !ok {
 		return nil
 	}
@@ -58,8 +58,8 @@ const (
 )
 
 // expectOlder tells the older part of a log that is being loaded what the hints say.
-func expectOlder(log Log, part older.Part, topic *topic) {
-	tier, ok := part.(older.Tiered)
+func expectOlder(log Log, part remotelog.Part, topic *topic) {
+	tier, ok := part.(remotelog.Tiered)
 	if !ok || !topic.cfg.Tiered {
 		return
 	}
@@ -75,8 +75,8 @@ func expectOlder(log Log, part older.Part, topic *topic) {
 
 // noteOlder sets the hints. Before the records of a log lie only in tiered storage, noteOlder must
 // have been called: the log saves its hints together with its new start.
-func noteOlder(log Log, part older.Part, topic *topic) {
-	tier, ok := part.(older.Tiered)
+func noteOlder(log Log, part remotelog.Part, topic *topic) {
+	tier, ok := part.(remotelog.Tiered)
 	if !ok {
 		return
 	}
@@ -95,7 +95,7 @@ func noteOlder(log Log, part older.Part, topic *topic) {
 
 // forgetExpired is called when retention has deleted records below start that were not uploaded.
 // Then all older records have expired, too.
-func forgetExpired(tier older.Tiered, start int64) error {
+func forgetExpired(tier remotelog.Tiered, start int64) error {
 	first := tier.Start()
 	if first < 0 {
 		return nil // the next list tells
@@ -114,7 +114,7 @@ func (r *replica) expectOlderOfLeader(leaderStart int64) error {
 	if own, ok := r.older.(partition.OwnOlder); ok && own.Start() < min(leaderStart, own.End()) {
 		return own.DeleteTo(leaderStart)
 	}
-	tier, ok := r.older.(older.Tiered)
+	tier, ok := r.older.(remotelog.Tiered)
 	if !ok || !r.topic.cfg.Tiered || leaderStart < 0 {
 		return nil
 	}
@@ -134,7 +134,7 @@ func (r *replica) hasOlder() bool {
 		return false
 	}
 	end := r.older.End()
-	if _, isTiered := r.older.(older.Tiered); !isTiered {
+	if _, isTiered := r.older.(remotelog.Tiered); !isTiered {
 		end = min(end, r.log.Start())
 	}
 	return r.older.Start() < end
@@ -146,7 +146,7 @@ func (r *replica) hasOlder() bool {
 func (r *replica) forgetMerged(p *partition.Partition, log Log) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if _, isTiered := r.older.(older.Tiered); r.older == nil || isTiered {
+	if _, isTiered := r.older.(remotelog.Tiered); r.older == nil || isTiered {
 		return true
 	}
 	end := r.older.End()

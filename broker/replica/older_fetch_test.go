@@ -12,9 +12,9 @@ import (
 
 	"weir/broker/api"
 	"weir/broker/fetch"
-	"weir/broker/older"
-	"weir/broker/older/oldertest"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
+	"weir/broker/remotelog/remotelogtest"
 	"weir/controller"
 	"weir/protocol"
 	"weir/protocol/record"
@@ -124,11 +124,11 @@ func (c *consumer) fetch(minBytes, partitionBytes, waitMs int32) *kmsg.FetchResp
 func TestFetchThroughOlderParts(t *testing.T) {
 	b := newBed(t, 1)
 	b.close()
-	b.cfg.Older = func(_ string, id partition.ID) older.Part {
+	b.cfg.Older = func(_ string, id partition.ID) remotelog.Part {
 		if id.Partition%4 == 3 {
 			return nil
 		}
-		part := &oldertest.Part{}
+		part := &remotelogtest.Part{}
 		for i := range int64(10 * id.Partition) {
 			part.Add(olderBatch(10*i, 0, 10))
 		}
@@ -174,11 +174,11 @@ func TestFetchThroughOlderParts(t *testing.T) {
 
 // filed is an older part whose records are in a log on this disk, as in the cache of a branch.
 type filed struct {
-	oldertest.Part
+	remotelogtest.Part
 	log Log
 }
 
-func (f *filed) Read(_ context.Context, q *older.Range, r *older.Batches) error {
+func (f *filed) Read(_ context.Context, q *remotelog.Range, r *remotelog.Batches) error {
 	return f.log.Read(&r.Records, q.From, q.Limit, q.MaxBytes, q.AtLeastOne)
 }
 
@@ -193,7 +193,7 @@ func BenchmarkFetch(b *testing.B) {
 	part := &filed{log: bed.m.replicas.get(source).log}
 	end := part.log.End()
 	part.SetEnd(end)
-	bed.m.cfg.Older = func(topic string, _ partition.ID) older.Part {
+	bed.m.cfg.Older = func(topic string, _ partition.ID) remotelog.Part {
 		if topic == "older" {
 			return part
 		}

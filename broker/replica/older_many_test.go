@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/broker/older"
-	"weir/broker/older/oldertest"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
+	"weir/broker/remotelog/remotelogtest"
 	"weir/protocol"
 )
 
@@ -18,8 +18,8 @@ import (
 func newManyBed(t *testing.T, partitions int, before func(n int32) func(context.Context) error) (*bed, protocol.UUID) {
 	b := newBed(t, 1)
 	b.close()
-	b.cfg.Older = func(_ string, id partition.ID) older.Part {
-		part := &oldertest.Part{Before: before(id.Partition)}
+	b.cfg.Older = func(_ string, id partition.ID) remotelog.Part {
+		part := &remotelogtest.Part{Before: before(id.Partition)}
 		part.Add(olderBatch(0, 0, 10))
 		return part
 	}
@@ -29,7 +29,9 @@ func newManyBed(t *testing.T, partitions int, before func(n int32) func(context.
 
 func isPresent(int32) func(context.Context) error { return nil }
 
-func arrivesSoon(int32) func(context.Context) error { return oldertest.FetchedAfter(time.Millisecond) }
+func arrivesSoon(int32) func(context.Context) error {
+	return remotelogtest.FetchedAfter(time.Millisecond)
+}
 
 // readMany reads the partitions of a new topic in one call of ReadOlder. It returns the number of
 // partitions that got records, and the size of all records.
@@ -78,7 +80,7 @@ func TestOlderRecordsOfManyPartitions(t *testing.T) {
 func TestSizeOfAwaitedOlderRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		limit := 20 * len(olderBatch(0, 0, 10))
-		for _, partitions := range []int{older.FewParts, 200} {
+		for _, partitions := range []int{remotelog.FewParts, 200} {
 			if read, size := readMany(t, partitions, int32(limit), arrivesSoon); read == 0 || size > limit {
 				t.Errorf("%d of %d partitions have records of %d bytes, the limit is %d", read, partitions, size, limit)
 			}
@@ -120,7 +122,7 @@ func TestSilentOlderPartAmongMany(t *testing.T) {
 		start := time.Now()
 		read, _ := readMany(t, 300, 1<<20, func(n int32) func(context.Context) error {
 			if n == 0 {
-				return oldertest.FetchedAfter(time.Hour)
+				return remotelogtest.FetchedAfter(time.Hour)
 			}
 			return arrivesSoon(n)
 		})

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"testing"
 
-	"weir/broker/older"
-	"weir/broker/older/oldertest"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
+	"weir/broker/remotelog/remotelogtest"
 	"weir/controller"
 	"weir/protocol"
 )
@@ -34,11 +34,11 @@ func (n *noted) expects(start, end int64) bool {
 // A broker notes beside the log which records lie in tiered storage, before retention deletes them
 // from the log. After a restart, the store may have less.
 func TestOlderRecordsAreNoted(t *testing.T) {
-	part := &noted{tiered: tiered{&oldertest.Part{}}}
+	part := &noted{tiered: tiered{&remotelogtest.Part{}}}
 	part.Add(olderBatch(0, 0, 10))
 	b := newWALBed(t, t.TempDir())
 	b.close()
-	b.cfg.Older = func(string, partition.ID) older.Part { return part }
+	b.cfg.Older = func(string, partition.ID) remotelog.Part { return part }
 	b.open()
 	defer b.close()
 	id := partition.ID{Topic: b.topic("t", one, 0)}
@@ -73,10 +73,10 @@ func TestFollowerNotesOlderRecords(t *testing.T) {
 	inRing(t, func(x *ring) {
 		parts := map[int32]*noted{}
 		for i, n := range x.nodes {
-			part := &noted{tiered: tiered{&oldertest.Part{}}}
+			part := &noted{tiered: tiered{&remotelogtest.Part{}}}
 			part.Add(olderBatch(0, 0, 20))
 			parts[int32(i)] = part
-			n.m.cfg.Older = func(string, partition.ID) older.Part { return part }
+			n.m.cfg.Older = func(string, partition.ID) remotelog.Part { return part }
 		}
 		id := x.topic("t", 1, 2, 3)
 		on := "true"

@@ -3,8 +3,8 @@ package replica
 import (
 	"context"
 
-	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/protocol"
 )
 
@@ -16,7 +16,7 @@ func (x *olderReads) ListOlder(
 ) partition.OffsetResult {
 	m := x.m
 	var r *replica
-	var part older.Part
+	var part remotelog.Part
 	code, _ := m.withReplica(id, func(found *replica) {
 		r = found
 		part = found.older
@@ -26,7 +26,7 @@ func (x *olderReads) ListOlder(
 	}
 	first := partition.NoRecord
 	var err error
-	if tier, ok := part.(older.Tiered); ok {
+	if tier, ok := part.(remotelog.Tiered); ok {
 		err = tier.Load(ctx)
 	}
 	if err == nil && part != nil && ms != earliest {
@@ -54,7 +54,7 @@ func (x *olderReads) ListOlder(
 }
 
 // findOlder finds an offset in the older part.
-func findOlder(ctx context.Context, part older.Part, ms int64) (partition.OffsetResult, error) {
+func findOlder(ctx context.Context, part remotelog.Part, ms int64) (partition.OffsetResult, error) {
 	if ms == maxTimestamp {
 		return part.FindMaxTime(ctx)
 	}
@@ -65,7 +65,7 @@ func findOlder(ctx context.Context, part older.Part, ms int64) (partition.Offset
 // yet, as Kafka's UnifiedLog.fetchOffsetByTimestamp does. The caller holds r.mu.
 func (r *replica) listTiered(ms int64, b *partition.OffsetBound) partition.OffsetResult {
 	found := partition.NoRecord
-	tier, ok := r.older.(older.Tiered)
+	tier, ok := r.older.(remotelog.Tiered)
 	if !ok || !r.topic.cfg.Tiered || b.Code != protocol.None {
 		return found
 	}

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -27,7 +27,7 @@ type olderReads struct {
 	ctx     context.Context // ends when the broker stops
 	stop    context.CancelFunc
 	memory  byteRoom
-	outages older.Outages
+	outages remotelog.Outages
 }
 
 func (x *olderReads) init(m *Manager) {
@@ -41,9 +41,9 @@ func (x *olderReads) init(m *Manager) {
 type olderRun struct {
 	*partition.OlderRead
 	replica *replica
-	part    older.Part
+	part    remotelog.Part
 	wanted  int32 // MaxBytes of the request, before it gets its share of the response
-	batches older.Batches
+	batches remotelog.Batches
 	err     error
 }
 
@@ -96,7 +96,7 @@ func (x *olderReads) prepareRuns(reads []partition.OlderRead) []olderRun {
 // them.
 func (run *olderRun) readBatches(ctx context.Context) error {
 	q := run.Request
-	r := older.Range{
+	r := remotelog.Range{
 		From:       max(q.Offset, q.SkipTo),
 		Limit:      run.Result.OlderTo,
 		MaxBytes:   int(q.MaxBytes),
@@ -104,7 +104,7 @@ func (run *olderRun) readBatches(ctx context.Context) error {
 		Committed:  q.Isolation == partition.ReadCommitted,
 	}
 	for {
-		run.batches = older.Batches{}
+		run.batches = remotelog.Batches{}
 		d := &run.batches.Records
 		err := run.part.Read(ctx, &r, &run.batches)
 		if err != nil || q.Format == partition.Batches || d.Size == 0 {
@@ -135,7 +135,7 @@ func (x *olderReads) complete(ctx context.Context, run *olderRun) bool {
 			(errors.Is(run.err, context.Canceled) || errors.Is(run.err, context.DeadlineExceeded)) {
 			return false
 		}
-		if errors.Is(run.err, older.ErrOffsetOutOfRange) && run.isInLog() {
+		if errors.Is(run.err, remotelog.ErrOffsetOutOfRange) && run.isInLog() {
 			return false
 		}
 		refuseRead(x.errorCode(run.replica, run.err), res)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"weir/broker/older"
+	"weir/broker/remotelog"
 	"weir/protocol"
 )
 
@@ -62,7 +62,7 @@ func (r *olderResponse) hasEnough() bool {
 	if r.served == 0 {
 		return false
 	}
-	return r.parts <= older.FewParts || r.left <= r.size/2
+	return r.parts <= remotelog.FewParts || r.left <= r.size/2
 }
 
 // readPresent reads the records that are on this broker. It returns the runs whose records are
@@ -75,8 +75,8 @@ func (r *olderResponse) readPresent(runs []olderRun) (missing, rest []olderRun) 
 			return missing, runs[i:]
 		}
 		run.Request.MaxBytes = min(run.wanted, r.share, r.left)
-		run.err = run.readBatches(older.Ended)
-		if r.add(older.Ended, &run) {
+		run.err = run.readBatches(remotelog.Ended)
+		if r.add(remotelog.Ended, &run) {
 			continue
 		}
 		waits += run.countWaits()
@@ -101,7 +101,7 @@ func (r *olderResponse) add(ctx context.Context, run *olderRun) bool {
 
 // countWaits returns what the run counts among maxOlderWaits.
 func (run *olderRun) countWaits() int {
-	if _, isTiered := run.part.(older.Tiered); isTiered {
+	if _, isTiered := run.part.(remotelog.Tiered); isTiered {
 		return tieredWaits
 	}
 	return 1

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"weir/broker/metrics"
-	"weir/broker/older"
-	"weir/broker/older/oldertest"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
+	"weir/broker/remotelog/remotelogtest"
 	"weir/controller"
 	"weir/protocol"
 	"weir/protocol/record"
@@ -32,10 +32,10 @@ func olderBatch(base int64, epoch int32, n int) record.Batch {
 }
 
 // newOlderBed returns a Manager whose partitions all have the same older part.
-func newOlderBed(t testing.TB, part older.Part, settings ...string) *bed {
+func newOlderBed(t testing.TB, part remotelog.Part, settings ...string) *bed {
 	b := newBed(t, 1, settings...)
 	b.close()
-	b.cfg.Older = func(string, partition.ID) older.Part { return part }
+	b.cfg.Older = func(string, partition.ID) remotelog.Part { return part }
 	b.open()
 	return b
 }
@@ -109,7 +109,7 @@ func offsetRange(from, to int64) (all []int64) {
 
 // The log continues the older part. Clients see both as one.
 func TestOlderPart(t *testing.T) {
-	part := &oldertest.Part{}
+	part := &remotelogtest.Part{}
 	part.Add(olderBatch(0, 3, 10), olderBatch(15, 5, 5)) // with a gap
 	part.SetEnd(30)
 	b := newOlderBed(t, part)
@@ -166,7 +166,7 @@ func TestOlderPart(t *testing.T) {
 
 // Metrics and log directories have the offsets of both parts, and the size of the log only.
 func TestMeasureOlderPart(t *testing.T) {
-	part := &oldertest.Part{}
+	part := &remotelogtest.Part{}
 	part.Add(olderBatch(5, 0, 10))
 	part.DeleteTo(5)
 	b := newOlderBed(t, part)
@@ -206,7 +206,7 @@ func TestMeasureRetention(t *testing.T) {
 
 // Retention deletes local records only. Consumers then skip the gap.
 func TestRetentionWithOlderPart(t *testing.T) {
-	part := &oldertest.Part{}
+	part := &remotelogtest.Part{}
 	part.Add(olderBatch(0, 0, 10))
 	b := newOlderBed(t, part)
 	defer b.close()
@@ -238,9 +238,9 @@ func (u *uploaded) NewestMs() int64 { return math.MaxInt64 }
 func TestRetentionWaitsForUploadedRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, isLater := range []bool{false, true} {
-			part := &tiered{&oldertest.Part{}}
+			part := &tiered{&remotelogtest.Part{}}
 			part.Add(olderBatch(0, 0, 10))
-			var older older.Part = part
+			var older remotelog.Part = part
 			if isLater {
 				older = &uploaded{*part}
 			}
@@ -264,7 +264,7 @@ func TestRetentionWaitsForUploadedRecords(t *testing.T) {
 
 // A log with older records is not compacted, because a deleted key could come back.
 func TestCompactionWithOlderPart(t *testing.T) {
-	part := &oldertest.Part{}
+	part := &remotelogtest.Part{}
 	part.Add(olderBatch(0, 0, 10))
 	b := newOlderBed(t, part)
 	defer b.close()
@@ -285,7 +285,7 @@ func TestCompactionWithOlderPart(t *testing.T) {
 // Consumers with read_committed get the aborted transactions of the older part. Old clients get
 // message sets.
 func TestFormatsOfOlderRecords(t *testing.T) {
-	part := &oldertest.Part{}
+	part := &remotelogtest.Part{}
 	marker := record.Batch(record.Marker(record.ControlAbort, 7, 1, 1, 1))
 	record.Assign(marker, 0, 0)
 	part.Add(marker, olderBatch(1, 0, 10))
@@ -311,12 +311,12 @@ func TestFormatsOfOlderRecords(t *testing.T) {
 // A client gets the error code of the older part. Other errors are logged once.
 func TestErrorsOfOlderPart(t *testing.T) {
 	var failure error
-	part := &oldertest.Part{Before: func(context.Context) error { return failure }}
+	part := &remotelogtest.Part{Before: func(context.Context) error { return failure }}
 	part.Add(olderBatch(0, 0, 10))
 	var lines strings.Builder
 	b := newBed(t, 1)
 	b.close()
-	b.cfg.Older = func(string, partition.ID) older.Part { return part }
+	b.cfg.Older = func(string, partition.ID) remotelog.Part { return part }
 	b.cfg.Log = slog.New(slog.NewTextHandler(&lines, nil))
 	b.open()
 	defer b.close()
@@ -326,7 +326,7 @@ func TestErrorsOfOlderPart(t *testing.T) {
 		want protocol.Code
 	}{
 		{protocol.TopicAuthorizationFailed, protocol.TopicAuthorizationFailed},
-		{older.ErrOffsetOutOfRange, protocol.OffsetOutOfRange},
+		{remotelog.ErrOffsetOutOfRange, protocol.OffsetOutOfRange},
 		{errors.New("no route to 10.0.0.1:5001"), protocol.KafkaStorageError},
 		{errors.New("no route to 10.0.0.1:5002"), protocol.KafkaStorageError},
 		{nil, protocol.None},
@@ -346,7 +346,7 @@ func TestErrorsOfOlderPart(t *testing.T) {
 // once.
 func TestSlowOlderPart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		part := &oldertest.Part{Before: oldertest.FetchedAfter(10 * time.Second)}
+		part := &remotelogtest.Part{Before: remotelogtest.FetchedAfter(10 * time.Second)}
 		part.Add(olderBatch(0, 0, 10))
 		b := newOlderBed(t, part)
 		defer b.close()
@@ -363,7 +363,7 @@ func TestSlowOlderPart(t *testing.T) {
 		if res := b.readAny(t.Context(), id, request(0)); res.Records.Size == 0 || time.Since(start) != 10*time.Second {
 			t.Errorf("got %+v after %v", res, time.Since(start))
 		}
-		if res := b.readAny(older.Ended, id, request(0)); res.Records.Size == 0 {
+		if res := b.readAny(remotelog.Ended, id, request(0)); res.Records.Size == 0 {
 			t.Errorf("got %+v although the records are here", res)
 		}
 		if left := b.m.olderReads.memory.left; left != maxOlderBytes {
@@ -377,11 +377,11 @@ func TestSlowPartitionAmongOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBed(t, 1)
 		b.close()
-		parts := map[partition.ID]*oldertest.Part{}
-		b.cfg.Older = func(_ string, id partition.ID) older.Part {
+		parts := map[partition.ID]*remotelogtest.Part{}
+		b.cfg.Older = func(_ string, id partition.ID) remotelog.Part {
 			if parts[id] == nil {
 				wait := []time.Duration{time.Minute, 3 * time.Second, 2 * time.Second}[id.Partition]
-				parts[id] = &oldertest.Part{Before: oldertest.FetchedAfter(wait)}
+				parts[id] = &remotelogtest.Part{Before: remotelogtest.FetchedAfter(wait)}
 				parts[id].Add(olderBatch(0, 0, 10))
 			}
 			return parts[id]
@@ -415,7 +415,7 @@ func TestSlowPartitionAmongOthers(t *testing.T) {
 func TestMemoryOfOlderReads(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var running, most atomic.Int32
-		part := &oldertest.Part{Before: func(ctx context.Context) error {
+		part := &remotelogtest.Part{Before: func(ctx context.Context) error {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}

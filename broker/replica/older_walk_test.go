@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/broker/older/oldertest"
 	"weir/broker/partition"
+	"weir/broker/remotelog/remotelogtest"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -34,14 +34,14 @@ type olderWalk struct {
 	r    *rand.Rand
 	b    *bed
 	id   partition.ID
-	part *oldertest.Part
+	part *remotelogtest.Part
 	// all are the offsets of all records that were ever written. Each is also the timestamp of its
 	// record.
 	all []int64
 }
 
 func newOlderWalk(t *testing.T, r *rand.Rand) *olderWalk {
-	w := &olderWalk{t: t, r: r, part: &oldertest.Part{}}
+	w := &olderWalk{t: t, r: r, part: &remotelogtest.Part{}}
 	next := int64(r.Intn(3) * 100)
 	w.part.SetEnd(next)
 	w.part.DeleteTo(next)

@@ -8,8 +8,8 @@ import (
 	"syscall"
 	"time"
 
-	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/controller"
 	"weir/protocol"
 	"weir/wal"
@@ -32,7 +32,7 @@ type replica struct {
 	mu        sync.Mutex
 	p         *partition.Partition // nil if not loaded
 	log       Log
-	older     older.Part          // nil if all records are in the log
+	older     remotelog.Part      // nil if all records are in the log
 	dir       atomic.Pointer[dir] // changed under mu
 	topic     *topic
 	isRemoved bool // the replica was deleted or moved to another broker; look it up again

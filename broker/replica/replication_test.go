@@ -10,9 +10,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"weir/broker/older"
-	"weir/broker/older/oldertest"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
+	"weir/broker/remotelog/remotelogtest"
 	"weir/controller"
 	"weir/protocol"
 )
@@ -426,7 +426,7 @@ func TestFollowerWithoutSync(t *testing.T) {
 }
 
 // tiered is an older part to which records of the log are uploaded.
-type tiered struct{ *oldertest.Part }
+type tiered struct{ *remotelogtest.Part }
 
 func (t *tiered) Load(context.Context) error { return nil }
 func (t *tiered) Highest() int64             { return t.End() - 1 }
@@ -438,10 +438,10 @@ func (t *tiered) Expect(_, _, _ int64)       {}
 func TestFollowerBeginsBehindUploadedRecords(t *testing.T) {
 	for setting, want := range map[string]int64{"false": 10, "true": 20} {
 		inRing(t, func(x *ring) {
-			part := &tiered{&oldertest.Part{}}
+			part := &tiered{&remotelogtest.Part{}}
 			part.Add(olderBatch(0, 0, 10))
 			for _, n := range x.nodes {
-				n.m.cfg.Older = func(string, partition.ID) older.Part { return part }
+				n.m.cfg.Older = func(string, partition.ID) remotelog.Part { return part }
 			}
 			x.isolate(3)
 			x.fence(3)
@@ -472,10 +472,10 @@ func TestFollowerBeginsBehindUploadedRecords(t *testing.T) {
 // and that it then leads with its own older part, and with the epochs of both.
 func TestFollowerBeginsBehindOlderRecords(t *testing.T) {
 	inRing(t, func(x *ring) {
-		part := &oldertest.Part{}
+		part := &remotelogtest.Part{}
 		part.Add(olderBatch(0, 0, 20))
 		for _, n := range x.nodes {
-			n.m.cfg.Older = func(string, partition.ID) older.Part { return part }
+			n.m.cfg.Older = func(string, partition.ID) remotelog.Part { return part }
 		}
 		id := x.topic("t", 1, 2, 3)
 		if base, code := x.produce(1, id, 5); code != protocol.None || base != 20 {

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/controller"
 	"weir/protocol/record"
 	"weir/wal"
@@ -132,8 +132,8 @@ type copying struct {
 
 // copyOlder copies the records that an older part has below the log, which reaches from start to
 // end. It returns the range of the whole partition.
-func (c copying) copyOlder(part older.Part, start, end int64) (first, next int64, err error) {
-	if p, ok := part.(older.Tiered); ok {
+func (c copying) copyOlder(part remotelog.Part, start, end int64) (first, next int64, err error) {
+	if p, ok := part.(remotelog.Tiered); ok {
 		if err := p.Load(c.ctx); err != nil {
 			return 0, 0, err
 		}
@@ -146,8 +146,8 @@ func (c copying) copyOlder(part older.Part, start, end int64) (first, next int64
 		return max(start, min(from, limit)), max(end, limit), nil
 	}
 	err = c.copyRange(from, limit, func(data *record.Data, from int64) error {
-		var r older.Batches
-		q := older.Range{From: from, Limit: limit, MaxBytes: copyBytes, AtLeastOne: true}
+		var r remotelog.Batches
+		q := remotelog.Range{From: from, Limit: limit, MaxBytes: copyBytes, AtLeastOne: true}
 		err := part.Read(c.ctx, &q, &r)
 		*data = r.Records
 		return err

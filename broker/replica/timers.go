@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/config"
 	"weir/wal"
 )
@@ -216,7 +216,7 @@ func (r *replica) deleteOldSegments() {
 	if cfg.CleanupDelete {
 		bounds.Bytes, bounds.Ms = cfg.RetentionBytes, r.retentionMs(cfg, start)
 	}
-	if tier, isTiered := part.(older.Tiered); isTiered && cfg.Tiered {
+	if tier, isTiered := part.(remotelog.Tiered); isTiered && cfg.Tiered {
 		if err := r.deleteExpired(log, tier, bounds); err != nil {
 			r.logError("retention failed", err)
 			return
@@ -260,7 +260,7 @@ func (r *replica) deleteOldSegments() {
 
 // deleteExpired deletes the segments of a log in tiered storage that need no upload, because
 // consumers may no longer read them.
-func (r *replica) deleteExpired(log Log, tier older.Tiered, bounds wal.Retention) error {
+func (r *replica) deleteExpired(log Log, tier remotelog.Tiered, bounds wal.Retention) error {
 	removed, err := log.Retain(r.boundsWithoutUpload(bounds, tier))
 	if err != nil || !removed {
 		return err
@@ -281,7 +281,7 @@ func (r *replica) retentionMs(cfg *config.Topic, start int64) int64 {
 // no longer read those that have expired, so they need no upload. But retention deletes the first
 // records first, and timestamps are in any order. So these segments stay until the uploaded ones
 // have expired.
-func (r *replica) boundsWithoutUpload(bounds wal.Retention, tier older.Tiered) wal.Retention {
+func (r *replica) boundsWithoutUpload(bounds wal.Retention, tier remotelog.Tiered) wal.Retention {
 	if r.m.nowMs()-tier.NewestMs() <= bounds.Ms {
 		bounds.Ms = -1
 	}

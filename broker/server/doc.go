@@ -15,7 +15,7 @@
 //   - conn.handleRequest decodes one request and calls its handler. Handlers see the session, so a
 //     principal that changes during a login counts from the next request on.
 //   - response_queue.go holds the responses that wait for an earlier one.
-//   - crowd.go saves memory and time while there are thousands of connections.
+//   - idle_stacks.go saves memory and time while there are thousands of connections.
 //
 // frame_reader.go reads requests into pooled buffers, sender.go writes responses, and memory.go
 // counts the bytes that requests and responses hold. quota_charge.go counts requests towards the

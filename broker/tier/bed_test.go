@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/broker/replica"
 	"weir/config"
 	"weir/controller"
@@ -193,8 +193,8 @@ func (b *bed) deleteLocal() {
 // read reads all records from an offset to limit, and returns the offsets.
 func (b *bed) read(from, limit int64) (offsets []int64, err error) {
 	for from < limit {
-		var r older.Batches
-		q := older.Range{From: from, Limit: limit, MaxBytes: 100 << 10, AtLeastOne: true, Committed: true}
+		var r remotelog.Batches
+		q := remotelog.Range{From: from, Limit: limit, MaxBytes: 100 << 10, AtLeastOne: true, Committed: true}
 		if err := b.part(b.id).Read(context.Background(), &q, &r); err != nil {
 			return offsets, err
 		}

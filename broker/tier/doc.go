@@ -1,6 +1,6 @@
 // Package tier keeps the older records of topics in an object store (tiered storage, KIP-405). The
 // leader of a partition uploads finished segments, and every replica reads them through the
-// interface older.Part.
+// interface remotelog.Part.
 //
 // The bucket is the only list of the objects, so a broker has nothing to lose. It only remembers
 // which offsets the objects had, to notice when some are missing (known.go). Start reading at

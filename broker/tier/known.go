@@ -22,7 +22,7 @@ type known struct {
 // timestamp.
 var nothing = known{start: -1, end: -1, newestMs: math.MaxInt64}
 
-// Expect implements older.Tiered.
+// Expect implements remotelog.Tiered.
 func (p *part) Expect(start, end, newestMs int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"weir/broker/older"
+	"weir/broker/remotelog"
 )
 
 // restartWithNotes opens a new Store, and tells it what the broker has noted beside the log.
@@ -90,7 +90,7 @@ func TestUploadAfterTheList(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	// A request that does not wait for the new list must not get an error for the object either.
-	err := b.part(b.id).Read(ended, &older.Range{From: 0, Limit: 1, MaxBytes: 1, AtLeastOne: true}, &older.Batches{})
+	err := b.part(b.id).Read(ended, &remotelog.Range{From: 0, Limit: 1, MaxBytes: 1, AtLeastOne: true}, &remotelog.Batches{})
 	if _, isMissing := errors.AsType[*missingError](err); isMissing {
 		t.Errorf("before the new list: %v", err)
 	}
@@ -135,7 +135,7 @@ func TestHiddenObjects(t *testing.T) {
 		b.write(100)
 		b.runOnce()
 		b.deleteLocal()
-		if _, err := b.read(o.Start, o.End); !errors.Is(err, older.ErrOffsetOutOfRange) {
+		if _, err := b.read(o.Start, o.End); !errors.Is(err, remotelog.ErrOffsetOutOfRange) {
 			t.Errorf("%s: records that were given up: %v", which, err)
 		}
 		b.wantRecords(o.End, b.log.Start())
@@ -192,7 +192,7 @@ func TestDeletedRecordsAreNotMissing(t *testing.T) {
 		b.hide("")
 		b.restartWithNotes()
 		b.wantMissing(start)
-		if _, err := b.read(start-1, start); !errors.Is(err, older.ErrOffsetOutOfRange) {
+		if _, err := b.read(start-1, start); !errors.Is(err, remotelog.ErrOffsetOutOfRange) {
 			t.Errorf("%s: %v", name, err)
 		}
 		if name == "retention" {

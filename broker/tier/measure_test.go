@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 
 	"weir/broker/metrics"
-	"weir/broker/older"
+	"weir/broker/remotelog"
 	"weir/controller"
 	"weir/protocol"
 )
@@ -69,9 +69,9 @@ func TestLateRecordsAreNoFetchErrors(t *testing.T) {
 	b.write(100)
 	b.runOnce()
 	p := b.part(b.id)
-	var batches older.Batches
+	var batches remotelog.Batches
 	b.bucket.mu.Lock() // or the download could finish before the read looks for its result
-	err := p.Read(older.Ended, &older.Range{Limit: p.End(), MaxBytes: 1 << 20}, &batches)
+	err := p.Read(remotelog.Ended, &remotelog.Range{Limit: p.End(), MaxBytes: 1 << 20}, &batches)
 	b.bucket.mu.Unlock()
 	if err == nil {
 		t.Fatal("the records were in memory")

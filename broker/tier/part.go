@@ -12,7 +12,7 @@ import (
 	"weir/broker/tier/object"
 )
 
-// part is the older part of one partition. It implements older.Part.
+// part is the older part of one partition. It implements remotelog.Part.
 type part struct {
 	s  *Store
 	id partition.ID

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"weir/broker/metrics"
-	"weir/broker/older"
+	"weir/broker/remotelog"
 	"weir/broker/tier/object"
 	"weir/internal/buffer"
 	"weir/protocol"
@@ -24,8 +24,8 @@ type chunk struct {
 	next int // the block after it
 }
 
-// Read reads whole batches. It implements older.Part.
-func (p *part) Read(ctx context.Context, q *older.Range, r *older.Batches) error {
+// Read reads whole batches. It implements remotelog.Part.
+func (p *part) Read(ctx context.Context, q *remotelog.Range, r *remotelog.Batches) error {
 	p.meter[metrics.RemoteFetchRequests].Add(1)
 	began := time.Now()
 	err := p.readBatches(ctx, q, r)
@@ -42,20 +42,20 @@ func (p *part) Read(ctx context.Context, q *older.Range, r *older.Batches) error
 	p.s.readTimes.Add(time.Since(began))
 	// Records that are still on their way are no failure: a Fetch first asks without waiting.
 	isLate := ctx.Err() != nil && errors.Is(err, ctx.Err())
-	if err != nil && !isLate && !errors.Is(err, older.ErrOffsetOutOfRange) {
+	if err != nil && !isLate && !errors.Is(err, remotelog.ErrOffsetOutOfRange) {
 		p.meter[metrics.RemoteFetchErrors].Add(1)
 	}
 	p.meter[metrics.RemoteFetchBytes].Add(int64(r.Records.Size))
 	return err
 }
 
-func (p *part) readBatches(ctx context.Context, q *older.Range, r *older.Batches) error {
+func (p *part) readBatches(ctx context.Context, q *remotelog.Range, r *remotelog.Batches) error {
 	view, err := p.await(ctx)
 	if err != nil {
 		return err
 	}
 	if q.From < view.start || q.From > view.end {
-		return older.ErrOffsetOutOfRange
+		return remotelog.ErrOffsetOutOfRange
 	}
 	// An object can end with offsets that have no records. An empty result would make the consumer
 	// skip all objects up to the limit, so the read continues in the next one.
@@ -79,7 +79,7 @@ func (p *part) readBatches(ctx context.Context, q *older.Range, r *older.Batches
 
 // readObject reads batches of one object. isDone is false if it has none at or above q.From.
 func (p *part) readObject(
-	ctx context.Context, view *view, at int, q *older.Range, r *older.Batches,
+	ctx context.Context, view *view, at int, q *remotelog.Range, r *remotelog.Batches,
 ) (isDone bool, err error) {
 	o := view.objects[at]
 	index, err := p.s.readIndex(ctx, p, o)
@@ -118,7 +118,7 @@ type collector struct {
 
 // addBatches adds the batches of a chunk that belong to the response. It returns false if no more
 // batches may follow.
-func (c *collector) addBatches(data []byte, q *older.Range) bool {
+func (c *collector) addBatches(data []byte, q *remotelog.Range) bool {
 	begin, end := 0, 0
 	more := true
 	for at := 0; at < len(data); {

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/broker/replica"
 	"weir/config"
 	"weir/controller"
@@ -68,7 +68,7 @@ type Store struct {
 
 	copiers  slots // for partitions that are maintained at the same time
 	copyRate rate
-	outages  older.Outages
+	outages  remotelog.Outages
 	sweepAt  time.Time // when objects of deleted topics are looked for again
 	openedAt time.Time
 	// Until this time, each task looks for objects of deleted topics. An upload that was running
@@ -172,7 +172,7 @@ func (s *Store) Close() {
 }
 
 // Part returns the older part of a partition. It is the Older of replica.Config.
-func (s *Store) Part(_ string, id partition.ID) older.Part { return s.part(id) }
+func (s *Store) Part(_ string, id partition.ID) remotelog.Part { return s.part(id) }
 
 func (s *Store) part(id partition.ID) *part {
 	s.mu.Lock()

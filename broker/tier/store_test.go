@@ -10,9 +10,9 @@ import (
 	"testing"
 	"time"
 
-	"weir/broker/older"
 	"weir/broker/partition"
 	"weir/broker/partition/memlog"
+	"weir/broker/remotelog"
 	"weir/broker/tier/object"
 	"weir/config"
 	"weir/controller"
@@ -61,9 +61,9 @@ func TestReadFromMemory(t *testing.T) {
 	b.runOnce()
 	b.wantRecords(0, 100)
 	for range 100 {
-		var r older.Batches
-		q := older.Range{From: 0, Limit: 100, MaxBytes: 1000, AtLeastOne: true}
-		if err := b.part(b.id).Read(older.Ended, &q, &r); err != nil || r.Records.Size == 0 {
+		var r remotelog.Batches
+		q := remotelog.Range{From: 0, Limit: 100, MaxBytes: 1000, AtLeastOne: true}
+		if err := b.part(b.id).Read(remotelog.Ended, &q, &r); err != nil || r.Records.Size == 0 {
 			t.Fatalf("%d bytes, %v", r.Records.Size, err)
 		}
 		r.Records.Release()
@@ -107,7 +107,7 @@ func TestRetention(t *testing.T) {
 	if start < 700 || start > 1000 {
 		t.Errorf("starts at %d", start)
 	}
-	if _, err := b.read(start-1, start); !errors.Is(err, older.ErrOffsetOutOfRange) {
+	if _, err := b.read(start-1, start); !errors.Is(err, remotelog.ErrOffsetOutOfRange) {
 		t.Errorf("a deleted record: %v", err)
 	}
 	b.cfg.RetentionMs = -1

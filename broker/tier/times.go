@@ -3,14 +3,14 @@ package tier
 import (
 	"context"
 
-	"weir/broker/older"
 	"weir/broker/partition"
+	"weir/broker/remotelog"
 	"weir/broker/tier/object"
 	"weir/protocol/record"
 )
 
 // FindTime returns the first record at or above offset from whose timestamp is at least ms. It
-// implements older.Part.
+// implements remotelog.Part.
 func (p *part) FindTime(ctx context.Context, ms, from int64) (partition.OffsetResult, error) {
 	v, err := p.await(ctx)
 	if err != nil {
@@ -66,7 +66,7 @@ func (p *part) findTimeIn(
 	return partition.NoRecord, nil
 }
 
-// FindMaxTime returns the first record that has the largest timestamp. It implements older.Part.
+// FindMaxTime returns the first record that has the largest timestamp. It implements remotelog.Part.
 func (p *part) FindMaxTime(ctx context.Context) (partition.OffsetResult, error) {
 	v, err := p.await(ctx)
 	if err != nil || len(v.objects) == 0 {
@@ -79,4 +79,4 @@ func (p *part) FindMaxTime(ctx context.Context) (partition.OffsetResult, error) 
 	return p.FindTime(ctx, newest, v.start)
 }
 
-var _ older.Part = (*part)(nil)
+var _ remotelog.Part = (*part)(nil)

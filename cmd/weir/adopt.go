@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/broker"
-	"weir/cmd/weir/short"
+	"weir/cmd/weir/commands"
 )
 
 func adoptCommand(p process) *cobra.Command {
@@ -49,7 +49,7 @@ func runAdopt(flags settingFlags, yes bool, p process) error {
 	err = cfg.AdoptKafka(func(dirs []string, bytes int64) bool {
 		if !yes {
 			agreed = askUser(p, fmt.Sprintf("Remove the files of Apache Kafka in %s (%s)?",
-				strings.Join(dirs, ", "), short.BytesText(&bytes)))
+				strings.Join(dirs, ", "), commands.BytesText(&bytes)))
 		}
 		removed = bytes
 		return agreed
@@ -60,13 +60,13 @@ func runAdopt(flags settingFlags, yes bool, p process) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(p.out, "removed %s of Apache Kafka's files\n", short.BytesText(&removed))
+	fmt.Fprintf(p.out, "removed %s of Apache Kafka's files\n", commands.BytesText(&removed))
 	return nil
 }
 
 // askUser asks a question on the terminal. The answer is no if there is no terminal.
 func askUser(p process, question string) bool {
-	if !short.Terminal(os.Stdin) {
+	if !commands.Terminal(os.Stdin) {
 		return false
 	}
 	fmt.Fprintf(p.err, "%s [y/N] ", question)

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/cmd/weir/short"
+	"weir/cmd/weir/commands"
 	"weir/config"
-	"weir/moving"
+	"weir/cutover"
 )
 
 func detachCommand(p process) *cobra.Command {
@@ -26,8 +26,8 @@ Ctrl-C ends the command; topics that were not detached until then go on followin
   weir branch detach --topics 'orders.*'
   weir branch detach --now`,
 		Args: cobra.NoArgs,
-		RunE: f.session(func(ctx context.Context, s *short.Session, _ []string) error {
-			d := &moving.Detacher{Client: s.Client, Server: s.Server, Out: s.Out, JSON: s.JSON}
+		RunE: f.session(func(ctx context.Context, s *commands.Session, _ []string) error {
+			d := &cutover.Detacher{Client: s.Client, Server: s.Server, Out: s.Out, JSON: s.JSON}
 			if topics != "" {
 				var err error
 				if d.Pattern, err = config.TopicPattern(topics); err != nil {

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
@@ -15,6 +14,7 @@ import (
 
 	"weir/broker"
 	"weir/config"
+	"weir/internal/steady"
 	"weir/registry"
 	"weir/registry/confluent"
 	"weir/security/acl"
@@ -113,7 +113,7 @@ func (a *registryAccess) logIn(now *running) func(*http.Request) (registry.User,
 				return b.LogIn(a.listener, name, password, host)
 			})
 			if err != nil {
-				pause(r.Context(), a.settings.Duration("connection.failed.authentication.delay.ms"))
+				_ = steady.Sleep(r.Context(), a.settings.Duration("connection.failed.authentication.delay.ms"))
 				return nil, registry.ErrLogin
 			}
 			return user, nil
@@ -122,14 +122,6 @@ func (a *registryAccess) logIn(now *running) func(*http.Request) (registry.User,
 			return b.CertifiedUser(a.listener, nil, host)
 		}
 		return b.CertifiedUser(a.listener, r.TLS.PeerCertificates, host)
-	}
-}
-
-// pause waits, so that nobody can try many passwords in a short time.
-func pause(ctx context.Context, delay time.Duration) {
-	select {
-	case <-time.After(delay):
-	case <-ctx.Done():
 	}
 }
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/cmd/weir/commands"
 	"weir/cmd/weir/internal/dircheck"
-	"weir/cmd/weir/short"
 )
 
 func checkCommand(p process) *cobra.Command {
@@ -103,7 +103,7 @@ type checkProgress struct {
 }
 
 func newCheckProgress(out io.Writer, dir string) *checkProgress {
-	return &checkProgress{out: out, dir: dir, terminal: short.Terminal(out), shownAt: time.Now()}
+	return &checkProgress{out: out, dir: dir, terminal: commands.Terminal(out), shownAt: time.Now()}
 }
 
 func (c *checkProgress) show(done, total int64) {
@@ -115,8 +115,8 @@ func (c *checkProgress) show(done, total int64) {
 		return
 	}
 	c.shownAt = time.Now()
-	line := fmt.Sprintf("%s: verified %s of %s (%d%%)", c.dir, short.BytesText(&done),
-		short.BytesText(&total), 100*done/max(total, 1))
+	line := fmt.Sprintf("%s: verified %s of %s (%d%%)", c.dir, commands.BytesText(&done),
+		commands.BytesText(&total), 100*done/max(total, 1))
 	if !c.terminal {
 		fmt.Fprintln(c.out, line)
 		return

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"io"
 
+	"weir/cmd/weir/commands"
 	"weir/cmd/weir/internal/dircheck"
-	"weir/cmd/weir/short"
 )
 
 // printFindings prints a report, except for its errors, to which giving up may add.
@@ -22,7 +22,7 @@ func printFindings(w io.Writer, r *dircheck.Report) {
 	})
 	printSection(w, "The next start repairs", r.Repairs, noteText)
 	printSection(w, "Stray data", r.Strays, func(s dircheck.Stray) string {
-		return fmt.Sprintf("%s: %s, %s", s.Path, s.Kind, short.BytesText(&s.Bytes))
+		return fmt.Sprintf("%s: %s, %s", s.Path, s.Kind, commands.BytesText(&s.Bytes))
 	})
 	printSection(w, "Not verified", r.NotVerified, noteText)
 }
@@ -72,7 +72,7 @@ func printVerdict(w io.Writer, r *dircheck.Report, giveUp bool) {
 		verdict = "nothing that the next start does not repair"
 	}
 	fmt.Fprintf(w, "%s: %s (logs: %d, %s verified)\n", r.Directory, verdict, r.Logs,
-		short.BytesText(&r.Bytes))
+		commands.BytesText(&r.Bytes))
 	if len(r.Damaged) > 0 && !giveUp {
 		fmt.Fprintln(w, "If no other replica and no backup has these records, give them up with "+
 			"--give-up-damaged. See docs/damage.md.")

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/broker"
-	"weir/cmd/weir/short"
+	"weir/cmd/weir/commands"
 	"weir/tools"
 )
 
@@ -68,7 +68,7 @@ func runExport(flags settingFlags, to broker.Export, p process) error {
 		fmt.Fprintln(p.out, "left out:", line)
 	}
 	fmt.Fprintf(p.out, "topics: %d, partitions: %d, copied: %s in %.1f s\n", done.Topics, done.Partitions,
-		short.BytesText(&done.Bytes), time.Since(progress.since).Seconds())
+		commands.BytesText(&done.Bytes), time.Since(progress.since).Seconds())
 	fmt.Fprintf(p.out, "Apache Kafka %s starts there with node.id=%d and log.dirs=%s\n", tools.LatestRelease,
 		done.NodeID, to.Directory)
 	if done.Nodes > 1 && to.Metadata == "" {
@@ -99,6 +99,6 @@ func (x *exportProgress) report(done, total int64) {
 	}
 	x.next = now.Add(progressPause)
 	rate := int64(float64(done) / now.Sub(x.since).Seconds())
-	fmt.Fprintf(x.out, "copied %s of %s, %s/s\n", short.BytesText(&done), short.BytesText(&total),
-		short.BytesText(&rate))
+	fmt.Fprintf(x.out, "copied %s of %s, %s/s\n", commands.BytesText(&done), commands.BytesText(&total),
+		commands.BytesText(&rate))
 }

@@ -206,7 +206,7 @@ func TestErrorsAreOneLine(t *testing.T) {
 }
 
 // Every command has help that fits a terminal of 100 columns. Kafka's commands print that of
-// Kafka's tools, which the tests of package commands compare.
+// Kafka's tools, which the tests of package tools compare.
 func TestHelp(t *testing.T) {
 	var check func(c *cobra.Command)
 	check = func(c *cobra.Command) {

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"weir/moving"
+	"weir/cutover"
 	"weir/proxy"
 )
 
@@ -103,7 +103,7 @@ func (p *proxyControl) finishSwitches(clusters []string) {
 	go func() {
 		defer p.changing.Unlock()
 		var report strings.Builder
-		s := &moving.Switch{Proxy: p.proxy, Directory: p.directory, Out: &report}
+		s := &cutover.Switch{Proxy: p.proxy, Directory: p.directory, Out: &report}
 		if err := s.FinishDetaching(p.running, clusters); err != nil {
 			p.log.Error("a switch was not completed: producers get POLICY_VIOLATION until you run weir branch detach",
 				"clusters", clusters, "reason", err.Error())
@@ -173,7 +173,7 @@ func (p *proxyControl) switchClusters(w http.ResponseWriter, r *http.Request) {
 	var report strings.Builder
 	err := errors.New("a switch or a reload of the configuration is in progress: try again")
 	if p.changing.TryLock() {
-		s := &moving.Switch{
+		s := &cutover.Switch{
 			Proxy:     p.proxy,
 			Directory: p.directory,
 			Now:       query.Get("now") == "true",

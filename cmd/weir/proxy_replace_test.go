@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
+	"weir/internal/steady"
 	"weir/internal/testport"
 )
 
@@ -99,7 +100,7 @@ func TestProxyReplaced(t *testing.T) {
 				return
 			}
 			resp.Body.Close()
-			_ = sleep(x.ctx, 5*time.Millisecond)
+			_ = steady.Sleep(x.ctx, 5*time.Millisecond)
 		}
 	})
 	for range times {

@@ -21,6 +21,7 @@ import (
 
 	"weir/broker"
 	"weir/broker/brokertest"
+	"weir/internal/steady"
 	"weir/internal/testport"
 	"weir/proxy"
 	"weir/proxy/file"
@@ -122,7 +123,7 @@ func awaitTopic(t *testing.T, b *broker.Broker, topic string, login ...kgo.Opt) 
 		if err == nil && found[topic].Err == nil && len(found[topic].Partitions) > 0 {
 			return
 		}
-		_ = sleep(t.Context(), 100*time.Millisecond)
+		_ = steady.Sleep(t.Context(), 100*time.Millisecond)
 	}
 	t.Fatalf("the topic %s does not follow", topic)
 }
@@ -160,7 +161,7 @@ func TestSwitchUnderLoad(t *testing.T) {
 				// The old cluster notices only after a while that the consumer has gone.
 				out, code := g.switchTo("shop")
 				for ; code != 0 && strings.Contains(out, "the group readers has members"); out, code = g.switchTo("shop") {
-					_ = sleep(t.Context(), 500*time.Millisecond)
+					_ = steady.Sleep(t.Context(), 500*time.Millisecond)
 				}
 				if code != 0 {
 					t.Errorf("on the way back, the exit code is %d:\n%s", code, out)
@@ -230,7 +231,7 @@ func awaitRecords(t *testing.T, source, follower *broker.Broker, topic string) {
 		if end(follower) == end(source) {
 			return
 		}
-		_ = sleep(t.Context(), 100*time.Millisecond)
+		_ = steady.Sleep(t.Context(), 100*time.Millisecond)
 	}
 	t.Fatal("the follower lacks records")
 }
@@ -319,7 +320,7 @@ func TestSwitchFails(t *testing.T) {
 	writing.Go(func() {
 		for ctx.Err() == nil {
 			write(other)
-			_ = sleep(ctx, 10*time.Millisecond)
+			_ = steady.Sleep(ctx, 10*time.Millisecond)
 		}
 	})
 	interrupted, cancel := context.WithTimeout(t.Context(), time.Second)

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker"
+	"weir/internal/steady"
 )
 
 // traffic are producers and consumers at the proxy.
@@ -78,7 +79,7 @@ func (x *traffic) produce(ctx context.Context, c *kgo.Client, name string, rando
 			defer x.mu.Unlock()
 			x.acked[value] = r.Offset
 		})
-		_ = sleep(ctx, time.Duration(random.IntN(3))*time.Millisecond)
+		_ = steady.Sleep(ctx, time.Duration(random.IntN(3))*time.Millisecond)
 	}
 	if err := c.Flush(x.t.Context()); err != nil && x.t.Context().Err() == nil {
 		x.t.Error(err)
@@ -123,7 +124,7 @@ func (x *traffic) await(more int) {
 		if acked >= from+more && read >= from+more {
 			return
 		}
-		if sleep(ctx, 10*time.Millisecond) != nil {
+		if steady.Sleep(ctx, 10*time.Millisecond) != nil {
 			x.t.Fatalf("%d records were acknowledged and %d read, want %d", acked, read, from+more)
 		}
 	}
@@ -184,14 +185,4 @@ func (x *traffic) check(in *broker.Broker) {
 		}
 	}
 	x.t.Logf("%d records, of which %d were read", len(found), len(x.read))
-}
-
-// sleep waits between two looks at a cluster, unless ctx is done.
-func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

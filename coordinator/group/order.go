@@ -3,7 +3,8 @@ package group
 import (
 	"cmp"
 	"slices"
-	"unicode/utf16"
+
+	"weir/internal/java"
 )
 
 // sortAsKafka sorts groups, or the members of a group, as Kafka lists them: in the order of its
@@ -30,16 +31,5 @@ func sortAsKafka[T any](list []T, id func(*T) string) {
 // tableHash returns the hash by which Kafka's tables place an id: String.hashCode, times 2^64
 // divided by the golden ratio.
 func tableHash(id string) uint64 {
-	code := int32(0)
-	for _, r := range id {
-		if r >= 0x10000 {
-			high, low := utf16.EncodeRune(r)
-			code = (code*31 + high) * 31
-			r = low
-		} else {
-			code *= 31
-		}
-		code += r
-	}
-	return uint64(code) * 0x9e3779b97f4a7c15
+	return uint64(java.HashCode(id)) * 0x9e3779b97f4a7c15
 }

@@ -5,10 +5,10 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"unicode/utf16"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/java"
 	"weir/protocol"
 )
 
@@ -380,20 +380,16 @@ func javaMap(m map[string]int32) string {
 // held n keys. In some topologies, the number of partitions that Kafka chooses depends on this
 // order.
 func hashOrder(keys []string, n int) []int {
-	size := uint32(16)
-	for 4*n > 3*int(size) {
+	size := 16
+	for 4*n > 3*size {
 		size *= 2
 	}
-	slots := make([]uint32, len(keys))
+	slots := make([]int, len(keys))
 	order := make([]int, len(keys))
 	for i, key := range keys {
-		var h uint32
-		for _, c := range utf16.Encode([]rune(key)) {
-			h = 31*h + uint32(c)
-		}
-		slots[i] = (h ^ h>>16) & (size - 1)
+		slots[i] = java.Bucket(java.HashCode(key), size)
 		order[i] = i
 	}
-	slices.SortStableFunc(order, func(a, b int) int { return int(slots[a]) - int(slots[b]) })
+	slices.SortStableFunc(order, func(a, b int) int { return slots[a] - slots[b] })
 	return order
 }

@@ -1,11 +1,10 @@
 package avro
 
 import (
-	"math"
 	"slices"
 	"strconv"
-	"strings"
 
+	"weir/internal/java"
 	"weir/registry/schema"
 )
 
@@ -91,32 +90,7 @@ func (v *Value) Int() (n int32, ok bool) {
 
 // newFloat returns a number with a fraction or an exponent. bits is 32 or 64.
 func newFloat(f float64, bits int) Value {
-	return Value{kind: float, text: formatFloat(f, bits)}
-}
-
-// formatFloat returns a number as Java writes it, such as 100.0 and 1.0E-5.
-func formatFloat(f float64, bits int) string {
-	size := math.Abs(f)
-	switch {
-	case math.IsNaN(f):
-		return "NaN"
-	case math.IsInf(f, 1):
-		return "Infinity"
-	case math.IsInf(f, -1):
-		return "-Infinity"
-	case size == 0 || size >= 1e-3 && size < 1e7:
-		s := strconv.FormatFloat(f, 'f', -1, bits)
-		if !strings.Contains(s, ".") {
-			s += ".0"
-		}
-		return s
-	}
-	digits, exponent, _ := strings.Cut(strconv.FormatFloat(f, 'e', -1, bits), "e")
-	if !strings.Contains(digits, ".") {
-		digits += ".0"
-	}
-	power, _ := strconv.Atoi(exponent)
-	return digits + "E" + strconv.Itoa(power)
+	return Value{kind: float, text: java.FormatFloat(f, bits)}
 }
 
 // appendTo writes v without white space.

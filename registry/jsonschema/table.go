@@ -3,6 +3,8 @@ package jsonschema
 import (
 	"cmp"
 	"slices"
+
+	"weir/internal/java"
 )
 
 // table is a map that knows in which order Confluent's registry looks at its names. The registry
@@ -67,12 +69,12 @@ func sortLikeJava(names []string, buckets int) []string {
 		buckets *= 2
 	}
 	type entry struct {
-		bucket uint32
+		bucket int
 		name   string
 	}
 	entries := make([]entry, len(names))
 	for i, name := range names {
-		entries[i] = entry{hashLikeJava(name) & uint32(buckets-1), name}
+		entries[i] = entry{java.Bucket(java.HashCode(name), buckets), name}
 	}
 	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.bucket, b.bucket) })
 	out := make([]string, len(names))
@@ -80,17 +82,4 @@ func sortLikeJava(names []string, buckets int) []string {
 		out[i] = entries[i].name
 	}
 	return out
-}
-
-// hashLikeJava returns the number that decides on the place of a string in a hash table.
-func hashLikeJava(s string) uint32 {
-	var hash uint32
-	for _, c := range s {
-		if c > 0xFFFF {
-			hash = hash*31 + uint32(0xD800+(c-0x10000)>>10)
-			c = 0xDC00 + (c-0x10000)&0x3FF
-		}
-		hash = hash*31 + uint32(c)
-	}
-	return hash ^ hash>>16
 }

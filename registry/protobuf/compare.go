@@ -3,6 +3,7 @@ package protobuf
 import (
 	"slices"
 
+	"weir/internal/java"
 	"weir/registry/schema"
 )
 
@@ -52,7 +53,7 @@ func (c *comparison) compareFiles(writer, reader *file) {
 func (c *comparison) compareTypes(writers, readers []*message) {
 	written := indexMessages(writers)
 	read := indexMessages(readers)
-	for _, name := range joinKeys(listNames(writers), listNames(readers), hashName) {
+	for _, name := range joinKeys(listNames(writers), listNames(readers), java.HashCode) {
 		w, r := written[name], read[name]
 		switch {
 		case w == nil:
@@ -131,7 +132,7 @@ func (c *comparison) compareOneofs(writer, reader *message) {
 			c.report(fieldMovedToExistingOneof, o.name)
 		}
 	}
-	for _, name := range joinKeys(listOneofs(writer), listOneofs(reader), hashName) {
+	for _, name := range joinKeys(listOneofs(writer), listOneofs(reader), java.HashCode) {
 		w, r := written[name], read[name]
 		if w == nil || r == nil {
 			continue

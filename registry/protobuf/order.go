@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"unicode/utf16"
+
+	"weir/internal/java"
 )
 
 // Confluent's registry lists its reasons in the order in which Java's hash tables return the
@@ -14,7 +15,7 @@ import (
 
 // joinKeys returns the keys of two lists in the order of a hash table that begins with the first
 // list, and with a size for it.
-func joinKeys[K comparable](first, second []K, hash func(K) uint32) []K {
+func joinKeys[K comparable](first, second []K, hash func(K) int32) []K {
 	const minSize, load = 16, 0.75
 	isThere := make(map[K]bool, len(first)+len(second))
 	keys := make([]K, 0, len(first)+len(second))
@@ -26,24 +27,14 @@ func joinKeys[K comparable](first, second []K, hash func(K) uint32) []K {
 			}
 		}
 	}
-	size := uint32(minSize)
+	size := minSize
 	for float64(size) < math.Floor(float64(len(first))/load)+1 || float64(size)*load < float64(len(keys)) {
 		size *= 2
 	}
 	slices.SortStableFunc(keys, func(a, b K) int {
-		return cmp.Compare(spreadHash(hash(a))%size, spreadHash(hash(b))%size)
+		return cmp.Compare(java.Bucket(hash(a), size), java.Bucket(hash(b), size))
 	})
 	return keys
 }
 
-func spreadHash(h uint32) uint32 { return h ^ h>>16 }
-
-func hashNumber(n int32) uint32 { return uint32(n) }
-
-func hashName(name string) uint32 {
-	var h uint32
-	for _, c := range utf16.Encode([]rune(name)) {
-		h = h*31 + uint32(c)
-	}
-	return h
-}
+func hashNumber(n int32) int32 { return n }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/java"
 	"weir/registry/schema"
 )
 
@@ -161,7 +162,7 @@ func changeTags(options []option, c *schema.TagChange) []option {
 	}
 	byName[meta] = o
 	var changed []option
-	for _, name := range joinKeys(names, []string{meta}, hashName) {
+	for _, name := range joinKeys(names, []string{meta}, java.HashCode) {
 		if o := byName[name]; name != meta || len(o.value.entries) > 0 {
 			changed = append(changed, o)
 		}

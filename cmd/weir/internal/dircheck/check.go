@@ -10,8 +10,8 @@ import (
 	"slices"
 
 	"weir/broker/datadir"
+	"weir/broker/kafkadata/directory"
 	"weir/controller/raft"
-	"weir/kafkadata/directory"
 	"weir/wal"
 	"weir/wal/vfs"
 )

@@ -3,9 +3,9 @@ package dircheck
 import (
 	"strings"
 
+	"weir/broker/kafkadata/directory"
 	"weir/broker/replica"
 	"weir/controller"
-	"weir/kafkadata/directory"
 	"weir/wal"
 )
 

@@ -1,3 +1,0 @@
-package follow
-
-var GoneTopics = goneTopics

@@ -1,0 +1,140 @@
+package export
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"weir/broker/kafkadata/metadata"
+	"weir/controller"
+	"weir/wal/vfs"
+)
+
+// Directory is a data directory of Kafka that is being written. Kafka refuses to start on it before
+// Finish has returned. Partitions can be added by several goroutines.
+type Directory struct {
+	fs    vfs.FS
+	path  string
+	isNew bool // Create has made it
+
+	mu sync.Mutex
+	// starts has the partitions that begin inside a segment, and ends has all of them, both as
+	// lines of Kafka's checkpoints.
+	starts, ends []string
+}
+
+// Create creates the directory. It may exist if it is empty.
+func Create(fsys vfs.FS, path string) (*Directory, error) {
+	entries, err := fsys.ReadDir(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return &Directory{fs: fsys, path: path, isNew: true}, fsys.MkdirAll(path, 0o755)
+	case err != nil:
+		return nil, err
+	case len(entries) > 0:
+		return nil, fmt.Errorf("%s is not empty, it has %s: name another directory, or remove the files of an "+
+			"export that did not finish", path, entries[0].Name())
+	}
+	return &Directory{fs: fsys, path: path}, nil
+}
+
+// Discard removes everything that was written.
+func (d *Directory) Discard() error {
+	if d.isNew {
+		return d.fs.RemoveAll(d.path)
+	}
+	entries, err := d.fs.ReadDir(d.path)
+	for _, e := range entries {
+		err = errors.Join(err, d.fs.RemoveAll(filepath.Join(d.path, e.Name())))
+	}
+	return err
+}
+
+// Partition adds a partition. Its segments end when they have segmentBytes.
+func (d *Directory) Partition(t *controller.Topic, number int32, segmentBytes int64) (*Partition, error) {
+	name := fmt.Sprintf("%s-%d", t.Name, number)
+	p := &Partition{
+		directory:    d,
+		name:         name,
+		path:         filepath.Join(d.path, name),
+		segmentBytes: min(segmentBytes, maxSegment),
+	}
+	if err := d.fs.MkdirAll(p.path, 0o755); err != nil {
+		return nil, err
+	}
+	// Without this file, Kafka treats the partition as deleted.
+	text := fmt.Sprintf("version: 0\ntopic_id: %s", t.ID)
+	return p, d.writeFile(filepath.Join(p.path, "partition.metadata"), text)
+}
+
+// addOffset adds a partition with an offset to starts or ends.
+func (d *Directory) addOffset(to *[]string, partition string, offset int64) {
+	dash := strings.LastIndexByte(partition, '-')
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	*to = append(*to, fmt.Sprintf("%s %s %d", partition[:dash], partition[dash+1:], offset))
+}
+
+// writeOffsets writes one of Kafka's checkpoints.
+func (d *Directory) writeOffsets(name string, lines []string) error {
+	slices.Sort(lines)
+	text := fmt.Sprintf("0\n%d\n%s", len(lines), strings.Join(append(lines, ""), "\n"))
+	return d.writeFile(filepath.Join(d.path, name), text)
+}
+
+// Owner says to which node the directory belongs.
+type Owner struct {
+	ClusterID string
+	NodeID    int32
+}
+
+// Finish writes the metadata, and then the file without which Kafka does not start.
+func (d *Directory) Finish(o Owner, m *Metadata, nowMs int64) error {
+	err := d.writeOffsets("log-start-offset-checkpoint", d.starts)
+	if err == nil {
+		err = d.writeOffsets("replication-offset-checkpoint", d.ends) // clients may read up to here
+	}
+	if err != nil {
+		return err
+	}
+	dir := filepath.Join(d.path, metadata.DirName)
+	if err := d.fs.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	f, err := d.fs.Create(filepath.Join(dir, metadata.CheckpointName(m.Offset, m.Epoch)))
+	if err != nil {
+		return err
+	}
+	err = metadata.WriteCheckpoint(f, slices.Values(m.Records), nowMs)
+	if err := closeSynced(f, err); err != nil {
+		return err
+	}
+	for _, path := range []string{dir, d.path} {
+		if err := d.fs.SyncDir(path); err != nil {
+			return err
+		}
+	}
+	text := fmt.Sprintf("version=1\ncluster.id=%s\nnode.id=%d\n", o.ClusterID, o.NodeID)
+	return vfs.ReplaceFile(d.fs, filepath.Join(d.path, "meta.properties"), []byte(text), 0o644)
+}
+
+func (d *Directory) writeFile(path, text string) error {
+	f, err := d.fs.Create(path)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write([]byte(text))
+	return closeSynced(f, err)
+}
+
+// closeSynced syncs and closes a file, unless it could not be written.
+func closeSynced(f vfs.File, err error) error {
+	if err == nil {
+		err = f.Sync()
+	}
+	return errors.Join(err, f.Close())
+}

@@ -1,0 +1,3 @@
+package mirror
+
+var GoneTopics = goneTopics

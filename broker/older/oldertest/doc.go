@@ -1,3 +1,0 @@
-// Package oldertest has the older part of a partition in memory, for tests. It can be slow and
-// fail.
-package oldertest

@@ -1,0 +1,327 @@
+package rpc
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"sync/atomic"
+	"time"
+
+	"weir/config"
+	"weir/membership/stream"
+	"weir/protocol"
+)
+
+// Kind is the type of a call. Nodes of different versions send these values to each other, so they
+// must not change.
+type Kind byte
+
+// The kinds of calls. Package forward answers requests, package broker answers KafkaData, and
+// package quorum answers the others.
+const (
+	Request       Kind = 1 // a Kafka request that the active controller has to decide
+	Presence      Kind = 2 // a node reports that it is running, or asks to join the cluster
+	Status        Kind = 3 // how much of the metadata a node has
+	ClientRequest Kind = 4 // a Request together with the client that has sent it
+	KafkaData     Kind = 5 // what a node has of a cluster of Apache Kafka, before its first start
+)
+
+// A call is sent as its uint32 length, the kind, and the request. The response is its uint32
+// length, a status byte, and the content. If the status is not answered, the content is the text of
+// an error. A stream has only one call in progress at a time.
+const (
+	answered byte = 0
+	failed   byte = 1
+)
+
+// Handler answers calls of one kind. It appends the response to dst.
+type Handler func(dst, question []byte, from stream.Identity) ([]byte, error)
+
+// Config has the settings and dependencies of Calls.
+type Config struct {
+	Settings    *config.Static
+	Endpoints   []config.Listener // of this node, with the ports that were bound
+	NodeID      int32
+	Incarnation protocol.UUID // of this process
+	// Authorizes is set if this node has an authorizer, which decides by ACLs who may open streams.
+	// Until Serve is called, the ACLs may be missing or old.
+	Authorizes bool
+	Dial       func(ctx context.Context, network, address string) (net.Conn, error)
+	// Met is called when this node has opened a stream to another node.
+	Met func(node int32, incarnation protocol.UUID)
+	Log *slog.Logger
+}
+
+// Calls opens and accepts streams between nodes. It is safe for concurrent use.
+type Calls struct {
+	Raft   *stream.Listener // the streams of the metadata quorum
+	Gossip *stream.Listener // the streams of membership
+
+	hub      *stream.Hub
+	log      *slog.Logger
+	maxBytes int    // limit for a request or response: socket.request.max.bytes
+	listener string // the name of the listener that other nodes connect to
+
+	isOnlyController bool // this node is only a controller
+	secured          bool // other nodes have to log in to this node, as to a broker
+	checksLogins     bool // other nodes log in to this node with SASL
+	authorizes       bool // see Config
+	reverse          *reverseStreams
+	met              func(int32, protocol.UUID)
+
+	voters       string // see votersHash
+	incarnation  protocol.UUID
+	place        atomic.Pointer[place] // nil until this node belongs to a cluster
+	clusterKnown chan struct{}         // closed when the cluster's id is known
+
+	handlers atomic.Pointer[map[Kind]Handler] // nil while the node is starting
+	early    atomic.Pointer[map[Kind]Handler] // used until then
+}
+
+// New returns Calls. Until SetHandlers is called, it only tells other nodes the identity of this
+// node.
+func New(c Config) *Calls {
+	e, address := nodeEndpoint(&c)
+	x := &Calls{
+		isOnlyController: c.Settings.HasRole("controller") && !c.Settings.HasRole("broker"),
+		secured:          !e.Controller && e.Protocol != config.Plaintext,
+		checksLogins:     e.Protocol == config.SASLPlaintext || e.Protocol == config.SASLSSL,
+		met:              c.Met,
+		Raft:             stream.Listen(stream.Raft),
+		Gossip:           stream.Listen(stream.Gossip),
+		authorizes:       c.Authorizes,
+		log:              c.Log,
+		maxBytes:         c.Settings.Int("socket.request.max.bytes"),
+		listener:         e.Name,
+		voters:           votersHash(c.Settings),
+		incarnation:      c.Incarnation,
+		clusterKnown:     make(chan struct{}),
+		reverse:          newReverseStreams(),
+	}
+	x.hub = stream.New(stream.Config{
+		Key:      []byte(c.Settings.String("cluster.key")),
+		Identity: x.identity,
+		Dial:     c.Dial,
+		Address:  address,
+		Joining:  x.clusterKnown,
+		Handle: map[stream.Kind]func(net.Conn, stream.Identity){
+			stream.Raft:   x.Raft.Deliver,
+			stream.Gossip: x.Gossip.Deliver,
+			stream.Call:   x.answerCalls,
+			stream.Watch:  WaitForEnd,
+		},
+	})
+	x.Raft.Serve(x.hub)
+	x.Gossip.Serve(x.hub)
+	return x
+}
+
+// Listener returns the name of the listener that other nodes connect to.
+func (x *Calls) Listener() string { return x.listener }
+
+// Address returns the host:port that other nodes connect to.
+func (x *Calls) Address() string { return x.hub.Address() }
+
+// Accept handles a connection that another node has opened. read has the bytes that were already
+// read from it. Accept returns when the stream has ended.
+func (x *Calls) Accept(nc net.Conn, read []byte) error { return x.hub.Accept(nc, read) }
+
+// Deny answers a connection of a user who may not act as a node. The other end gets the reason.
+// Deny returns true if the other end needs no permission, because this node keeps Reverse streams
+// open to it or to the leader.
+func (x *Calls) Deny(nc net.Conn, read []byte, reason string) bool {
+	x.hub.Deny(nc, read, reason)
+	select {
+	case <-x.clusterKnown:
+		return x.authorizes && x.reverse.starting.Err() == nil
+	default:
+		return false
+	}
+}
+
+// Serve ends the time in which other nodes may reach this node only on streams that it has opened
+// to them. From now on, its authorizer knows the ACLs of the cluster.
+func (x *Calls) Serve() { x.reverse.endStart() }
+
+// SetHandlers registers the handlers of calls. Until then, other nodes get the answer that this
+// node is starting.
+func (x *Calls) SetHandlers(handlers map[Kind]Handler) { x.handlers.Store(&handlers) }
+
+// SetEarlyHandlers registers the handlers of calls that the node answers while it is starting.
+func (x *Calls) SetEarlyHandlers(handlers map[Kind]Handler) { x.early.Store(&handlers) }
+
+// CloseListeners stops accepting streams of the quorum and of gossip. This node can still open
+// streams.
+func (x *Calls) CloseListeners() {
+	x.Raft.Close()
+	x.Gossip.Close()
+}
+
+// Close ends all streams.
+func (x *Calls) Close() {
+	x.reverse.close()
+	x.hub.Close()
+}
+
+// callTimeout limits one call to a node.
+const callTimeout = 5 * time.Second
+
+// whoIsTimeout limits the time to find out which node has an address.
+const whoIsTimeout = time.Second
+
+// Call sends a call to the node at an address. Both the request and the response are JSON.
+func (x *Calls) Call(ctx context.Context, address string, kind Kind, question, answer any) error {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	nc, err := x.Open(ctx, address)
+	if err != nil {
+		return err
+	}
+	defer nc.Close()
+	text, err := json.Marshal(question)
+	if err != nil {
+		return err
+	}
+	body, err := x.Exchange(ctx, nc, append(NewCall(kind), text...))
+	if err != nil {
+		return fmt.Errorf("%s: %w", address, err)
+	}
+	return json.Unmarshal(body, answer)
+}
+
+// WhoIs returns the identity of the node at an address.
+func (x *Calls) WhoIs(ctx context.Context, address string) (stream.Identity, error) {
+	ctx, cancel := context.WithTimeout(ctx, whoIsTimeout)
+	defer cancel()
+	nc, who, err := x.openStream(ctx, stream.Call, address)
+	if err == nil {
+		nc.Close()
+	}
+	return who, err
+}
+
+// openStream opens a stream to a node. If the node cannot open streams to this one, openStream also
+// keeps some open in the other direction.
+func (x *Calls) openStream(
+	ctx context.Context, kind stream.Kind, address string,
+) (net.Conn, stream.Identity, error) {
+	nc, who, err := x.hub.Open(ctx, kind, address)
+	if err == nil && x.met != nil {
+		x.met(who.Node, protocol.UUID(who.Incarnation))
+	}
+	switch {
+	case err != nil:
+	case who.CannotDial && x.secured:
+		x.reverse.keepOpen(x.reverse.ctx, x, address)
+	case x.authorizes || x.checksLogins:
+		x.reverse.keepOpen(x.reverse.starting, x, address)
+	}
+	return nc, who, err
+}
+
+// Watch opens a stream on which nothing is sent. The stream ends when the process at the other end
+// ends.
+func (x *Calls) Watch(ctx context.Context, address string) (net.Conn, stream.Identity, error) {
+	return x.openStream(ctx, stream.Watch, address)
+}
+
+// WaitForEnd returns when a stream that Watch has opened ends, at either end.
+func WaitForEnd(nc net.Conn, _ stream.Identity) {
+	var one [1]byte
+	nc.Read(one[:])
+}
+
+// Open opens a stream for several calls of Exchange.
+func (x *Calls) Open(ctx context.Context, address string) (net.Conn, error) {
+	nc, _, err := x.openStream(ctx, stream.Call, address)
+	return nc, err
+}
+
+// NewCall returns the beginning of a call for Exchange. The caller appends the request.
+func NewCall(kind Kind) []byte { return []byte{0, 0, 0, 0, byte(kind)} }
+
+// Exchange sends a call that Start has begun, and returns the response. After an error, the caller
+// must close the stream.
+func (x *Calls) Exchange(ctx context.Context, nc net.Conn, call []byte) ([]byte, error) {
+	stop := context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })
+	defer stop()
+	if _, err := nc.Write(setLength(call)); err != nil {
+		return nil, err
+	}
+	status, body, err := x.readMessage(nc)
+	switch {
+	case err != nil:
+		return nil, err
+	case status != answered:
+		return nil, errors.New(string(body))
+	case !stop():
+		return nil, ctx.Err()
+	}
+	return body, nil
+}
+
+// setLength writes the length of a call or response into its first bytes.
+func setLength(b []byte) []byte {
+	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
+	return b
+}
+
+// readMessage reads a call or response. It allocates memory only as the bytes arrive.
+func (x *Calls) readMessage(r io.Reader) (first byte, body []byte, err error) {
+	var head [5]byte
+	if _, err := io.ReadFull(r, head[:]); err != nil {
+		return 0, nil, err
+	}
+	n := int64(binary.BigEndian.Uint32(head[:])) - 1
+	if n < 0 || n > int64(x.maxBytes) {
+		return 0, nil, fmt.Errorf("%w: a call of %d bytes; allowed are 0 to %d "+
+			"(socket.request.max.bytes)", protocol.ErrMalformed, n, x.maxBytes)
+	}
+	body, err = io.ReadAll(io.LimitReader(r, n))
+	if err == nil && int64(len(body)) < n {
+		err = io.ErrUnexpectedEOF
+	}
+	return head[4], body, err
+}
+
+// answerCalls answers the calls of another node until that node closes the stream.
+func (x *Calls) answerCalls(nc net.Conn, from stream.Identity) {
+	for {
+		kind, question, err := x.readMessage(nc)
+		if err != nil {
+			if errors.Is(err, protocol.ErrMalformed) {
+				x.log.Warn("cannot read a call of another node", "remote", nc.RemoteAddr().String(),
+					"node", from.Node, "error", err.Error())
+			}
+			return
+		}
+		answer, err := x.handleCall(Kind(kind), question, from)
+		if err != nil {
+			answer = append([]byte{0, 0, 0, 0, failed}, err.Error()...)
+		}
+		if _, err := nc.Write(setLength(answer)); err != nil {
+			return
+		}
+	}
+}
+
+func (x *Calls) handleCall(kind Kind, question []byte, from stream.Identity) ([]byte, error) {
+	handlers := x.handlers.Load()
+	isStarting := handlers == nil
+	if isStarting {
+		handlers = x.early.Load()
+	}
+	if isStarting && (handlers == nil || (*handlers)[kind] == nil) {
+		return nil, errors.New("the node is starting")
+	}
+	handle := (*handlers)[kind]
+	if handle == nil {
+		return nil, fmt.Errorf("unknown call %d", kind)
+	}
+	return handle([]byte{0, 0, 0, 0, answered}, question, from)
+}

@@ -1,0 +1,347 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"weir/cmd/weir/commands"
+)
+
+var shortGroup = &cobra.Group{ID: "short", Title: "Commands for people, for any Kafka cluster:"}
+
+// shortCommands are the commands for people. Kafka's commands do the same for scripts.
+func shortCommands(p process) []*cobra.Command {
+	all := []*cobra.Command{topicsCommand(p), groupsCommand(p), configsCommand(p), produceCommand(p), consumeCommand(p),
+		usersCommand(p), aclsCommand(p), brokersCommand(p)}
+	for _, c := range all {
+		c.GroupID = shortGroup.ID
+		completeNoFiles(c)
+	}
+	return all
+}
+
+// completeNoFiles keeps shells from offering the names of files as the values of flags that have no
+// other completion.
+func completeNoFiles(c *cobra.Command) {
+	flags := []string{"bootstrap-server", "by", "count", "last", "partitions", "replicas", "schema-registry", "set",
+		"since", "total"}
+	for _, flag := range flags {
+		if c.Flag(flag) != nil {
+			_ = c.RegisterFlagCompletionFunc(flag, cobra.NoFileCompletions)
+		}
+	}
+	for _, sub := range c.Commands() {
+		completeNoFiles(sub)
+	}
+}
+
+// shortFlags are the flags that these commands have in common.
+type shortFlags struct {
+	commands.Options // without the address and the file, which are in clusterFlags
+	clusterFlags
+	process
+}
+
+func (f *shortFlags) add(c *cobra.Command) {
+	flags := c.PersistentFlags()
+	f.clusterFlags.add(flags, defaultServer, usualServer)
+	flags.BoolVar(&f.JSON, "json", false, "print JSON")
+}
+
+// options returns the flags after the command line was read.
+func (f *shortFlags) options() commands.Options {
+	o := f.Options
+	from := f.source(f.environ)
+	o.Server = from.Server
+	o.Config = from.File
+	o.Otherwise = from.Otherwise
+	return o
+}
+
+func (f *shortFlags) streams() commands.Streams {
+	return commands.Streams{In: os.Stdin, Out: f.out, Err: f.err}
+}
+
+// session returns a function that connects to the cluster and runs a command until it ends or a
+// signal stops it.
+func (f *shortFlags) session(
+	run func(context.Context, *commands.Session, []string) error,
+) func(*cobra.Command, []string) error {
+	return func(_ *cobra.Command, args []string) error {
+		return interruptible(func(ctx context.Context) error {
+			s, err := commands.Connect(ctx, f.options(), f.streams())
+			if err != nil {
+				return err
+			}
+			defer s.Close()
+			return run(ctx, s, args)
+		})
+	}
+}
+
+// interruptible runs a command until it ends, or until Ctrl-C. As usual in shells, the exit code is
+// then 130. A second Ctrl-C ends the process at once.
+func interruptible(run func(context.Context) error) error {
+	ctx, cancel := stopContext()
+	defer cancel()
+	context.AfterFunc(ctx, cancel)
+	err := run(ctx)
+	if ctx.Err() != nil && (err == nil || errors.Is(err, context.Canceled)) {
+		return exitCode(128 + int(syscall.SIGINT))
+	}
+	return err
+}
+
+// offsets completes an offset.
+var offsets = cobra.FixedCompletions([]string{"start", "end"}, cobra.ShellCompDirectiveNoFileComp)
+
+// names returns the names in a cluster that begin with a prefix.
+type names = func(s *commands.Session, ctx context.Context, prefix string) []string
+
+// complete lets the shell complete names from the cluster. only is the number of arguments that are
+// names, or 0 if all are.
+func (f *shortFlags) complete(only int, list names) cobra.CompletionFunc {
+	return func(_ *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+		if only > 0 && len(args) >= only {
+			return nil, cobra.ShellCompDirectiveNoFileComp
+		}
+		return f.askCluster(func(ctx context.Context, s *commands.Session) []string { return list(s, ctx, prefix) })
+	}
+}
+
+// completionLimit is how long a shell waits for names from the cluster.
+var completionLimit = 2 * time.Second
+
+// askCluster returns a completion from the cluster, or none if no broker answers soon.
+func (f *shortFlags) askCluster(
+	list func(context.Context, *commands.Session) []string,
+) ([]string, cobra.ShellCompDirective) {
+	ctx, cancel := context.WithTimeout(context.Background(), completionLimit)
+	defer cancel()
+	s, err := commands.Connect(ctx, f.options(), commands.Streams{Out: io.Discard, Err: io.Discard})
+	if err != nil {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	defer s.Close()
+	// Shells print the names, and a client chooses the name of its group.
+	return slices.DeleteFunc(list(ctx, s), commands.ControlsTerminal), cobra.ShellCompDirectiveNoFileComp
+}
+
+// choosePartitions adds the flag with which a command does something only to some partitions. topic
+// is the index of the command's argument that names the topic.
+func (f *shortFlags) choosePartitions(c *cobra.Command, partitions *[]int32, topic int, verb string) {
+	c.Flags().Int32SliceVarP(partitions, "partition", "p", nil, verb+" only these `partitions`, such as 0,2")
+	c.Flags().Lookup("partition").DefValue = "" // otherwise the help has the default []
+	_ = c.RegisterFlagCompletionFunc("partition",
+		func(_ *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+			if len(args) <= topic {
+				return nil, cobra.ShellCompDirectiveNoFileComp
+			}
+			return f.askCluster(func(ctx context.Context, s *commands.Session) []string {
+				return s.PartitionNames(ctx, args[topic], prefix)
+			})
+		})
+}
+
+func groupsCommand(p process) *cobra.Command {
+	f := &shortFlags{process: p}
+	c := &cobra.Command{
+		Use:   "groups [group]",
+		Short: "List groups with their lag, and change them",
+		Example: `  weir groups
+  weir groups billing
+  weir groups reset billing --to start
+  weir groups delete billing`,
+		Args:              nameOrCommand,
+		ValidArgsFunction: f.complete(1, (*commands.Session).GroupNames),
+		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
+			return s.ShowGroups(ctx, args)
+		}),
+	}
+	f.add(c)
+	c.AddCommand(resetGroupCommand(f), &cobra.Command{
+		Use: "delete group...", Short: "Delete groups without members, with their offsets", Args: cobra.MinimumNArgs(1),
+		ValidArgsFunction: f.complete(0, (*commands.Session).GroupNames),
+		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
+			return s.DeleteGroups(ctx, args)
+		}),
+	})
+	return c
+}
+
+func resetGroupCommand(f *shortFlags) *cobra.Command {
+	var r commands.Reset
+	var from since
+	var by int64
+	c := &cobra.Command{
+		Use:   "reset group [topic...]",
+		Short: "Change where a group goes on reading",
+		Long: `Change the offsets at which a group goes on reading, in all partitions of the topics. Without
+topics, the command changes those that the group has read. The group must have no running members.
+
+The command first shows the old and the new offsets, and asks before it changes them.`,
+		Example: `  weir groups reset billing --to start
+  weir groups reset billing orders --partition 2 --to 1200
+  weir groups reset billing --since 2h --yes
+  weir groups reset billing --by -10`,
+		Args: cobra.MinimumNArgs(1),
+		ValidArgsFunction: func(c *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+			if len(args) == 0 {
+				return f.complete(0, (*commands.Session).GroupNames)(c, args, prefix)
+			}
+			return f.complete(0, (*commands.Session).TopicNames)(c, args, prefix)
+		},
+	}
+	c.RunE = f.session(func(ctx context.Context, s *commands.Session, args []string) error {
+		r.Group = args[0]
+		r.Topics = args[1:]
+		r.Since = from.Time
+		if c.Flags().Changed("by") {
+			r.By = &by
+		}
+		return s.ResetGroup(ctx, r)
+	})
+	c.Flags().StringVar(&r.To, "to", "", "go on at this `offset`, or at start or end")
+	c.Flags().Var(&from, "since", "go on with the records of the last `duration`, such as 10m or 2d, or since a time "+
+		"such as 2026-01-31T12:00")
+	c.Flags().Int64Var(&by, "by", 0, "go on this `number` of records later, or earlier if the number is negative")
+	c.Flags().BoolVarP(&r.Yes, "yes", "y", false, "change the group without a question")
+	c.MarkFlagsOneRequired("to", "since", "by")
+	c.MarkFlagsMutuallyExclusive("to", "since", "by")
+	_ = c.RegisterFlagCompletionFunc("to", offsets)
+	f.choosePartitions(c, &r.Partitions, 1, "change")
+	return c
+}
+
+func configsCommand(p process) *cobra.Command {
+	f := &shortFlags{process: p}
+	var all bool
+	c := &cobra.Command{
+		Use:   "configs [topic [name=value...]]",
+		Short: "Show and change settings of topics",
+		Long: `Show the settings of topics that differ from the defaults, or change settings of a topic. The change
+name= brings the default back.`,
+		Example: `  weir configs
+  weir configs orders --all
+  weir configs orders retention.ms=7d cleanup.policy=`,
+		ValidArgsFunction: f.complete(1, (*commands.Session).TopicNames),
+		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
+			if len(args) > 1 {
+				return s.ChangeConfigs(ctx, args[0], args[1:])
+			}
+			return s.Configs(ctx, args, all)
+		}),
+	}
+	f.add(c)
+	c.Flags().BoolVar(&all, "all", false, "show the defaults too")
+	return c
+}
+
+func produceCommand(p process) *cobra.Command {
+	f := &shortFlags{process: p}
+	var keys bool
+	var with commands.Schemas
+	c := &cobra.Command{
+		Use:   "produce topic",
+		Short: "Write lines to a topic",
+		Long: `Write each line of the standard input to a topic. With --json, the lines are records as weir consume
+--json or kcat -J prints them.
+
+If the topic does not exist, the broker creates it, unless auto.create.topics.enable is false.`,
+		Example: `  weir produce orders < orders.txt
+  weir consume orders --json | weir produce copy --json`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.complete(1, (*commands.Session).TopicNames),
+		RunE: func(_ *cobra.Command, args []string) error {
+			f.findRegistry(&with)
+			return interruptible(func(ctx context.Context) error {
+				return commands.ProduceEncoded(ctx, f.options(), f.streams(), args[0], keys, with)
+			})
+		},
+	}
+	f.add(c)
+	c.Flags().BoolVar(&keys, "keys", false, "each line is a key, a tab and a value")
+	c.PersistentFlags().Lookup("json").Usage = "each line is a record as JSON"
+	f.addRegistry(c, &with, "encode", "encode values that are JSON")
+	return c
+}
+
+func consumeCommand(p process) *cobra.Command {
+	f := &shortFlags{process: p}
+	var what commands.Reading
+	var from since
+	var count, last int
+	c := &cobra.Command{
+		Use:   "consume topic",
+		Short: "Print the records of a topic",
+		Long: `Print the records of a topic, up to its present end. Records of aborted transactions are left out.
+No group is used, so nothing changes for other consumers.
+
+The flags can be combined: --last 10 --since 1h prints at most 10 records, none older than an hour.`,
+		Example: `  weir consume orders
+  weir consume orders --last 10 --follow
+  weir consume orders --since 10m --keys
+  weir consume orders --partition 2 --offset 1200 --count 1 --json
+  weir consume orders --schema-registry http://registry:8081`,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: f.complete(1, (*commands.Session).TopicNames),
+		RunE: func(c *cobra.Command, args []string) error {
+			for name, limit := range map[string]struct {
+				given int
+				wants **int
+			}{"count": {count, &what.Count}, "last": {last, &what.Last}} {
+				if limit.given < 0 {
+					return fmt.Errorf("--%s %d: allowed is 0 or more", name, limit.given)
+				}
+				if c.Flags().Changed(name) {
+					*limit.wants = &limit.given
+				}
+			}
+			what.Topic = args[0]
+			what.Since = from.Time
+			f.findRegistry(&what.Schemas)
+			return interruptible(func(ctx context.Context) error {
+				return commands.Consume(ctx, f.options(), f.streams(), what)
+			})
+		},
+	}
+	f.add(c)
+	c.Flags().BoolVar(&what.Keys, "keys", false, "print a key and a tab before each value")
+	c.Flags().BoolVarP(&what.Follow, "follow", "f", false, "also print new records, until Ctrl-C")
+	c.Flags().Var(&from, "since",
+		"print only the records of the last `duration`, such as 10m or 2d, or since a time such as 2026-01-31T12:00")
+	c.Flags().IntVarP(&count, "count", "n", 0, "stop after this `number` of records")
+	c.Flags().IntVar(&last, "last", 0, "print only this `number` of records, the newest of all partitions")
+	c.Flags().StringVar(&what.Offset, "offset", "", "begin at this `offset` of each partition, or at start or end")
+	f.choosePartitions(c, &what.Partitions, 0, "read")
+	_ = c.RegisterFlagCompletionFunc("offset", offsets)
+	f.addRegistry(c, &what.Schemas, "decode", "print keys and values as JSON")
+	return c
+}
+
+// addRegistry adds the flags with which a command converts records by their schemas.
+func (f *shortFlags) addRegistry(c *cobra.Command, s *commands.Schemas, name, usage string) {
+	c.Flags().BoolVar(&s.UseSchemas, name, false, usage+", by the schemas in the registry that schema.registry.url "+
+		"names in the file of --command-config")
+	c.Flags().StringVar(&s.URLs, "schema-registry", "", "like --"+name+", with the registry at this `URL`")
+}
+
+// findRegistry adds the schema registry that variables name. Like the address of the cluster, it
+// takes precedence over a file that a variable names, and not over the file of a flag.
+func (f *shortFlags) findRegistry(s *commands.Schemas) {
+	s.UseSchemas = s.UseSchemas || s.URLs != ""
+	url := variable(f.environ, registryVariable)
+	if s.URLs == "" && !f.isGiven("command-config") {
+		s.URLs = url
+	}
+	s.Otherwise = url
+	s.User = variable(f.environ, registryUserVariable)
+}

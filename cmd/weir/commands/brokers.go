@@ -1,0 +1,224 @@
+package commands
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// Brokers is a Session with the commands that show brokers.
+type Brokers struct{ *Session }
+
+// brokerRow is a broker in the list. Numbers are nil if they are not known.
+type brokerRow struct {
+	ID       int32  `json:"id"`
+	Address  string `json:"address"`
+	Rack     string `json:"rack,omitempty"`
+	Up       bool   `json:"up"`
+	Kafka    string `json:"kafka,omitempty"` // the release whose protocol the broker has
+	Leads    int    `json:"leads"`
+	Replicas int    `json:"replicas"`
+	Size     *int64 `json:"size"` // of the logs in bytes
+	Free     *int64 `json:"free"` // on the volumes of the log directories
+	Problem  string `json:"problem,omitempty"`
+
+	Dirs []dirRow `json:"-"`
+}
+
+// dirRow is a log directory of a broker.
+type dirRow struct {
+	Path    string `json:"path"`
+	Size    *int64 `json:"size"`
+	Free    *int64 `json:"free"`
+	Problem string `json:"problem,omitempty"`
+}
+
+// ShowBrokers prints all brokers. If the arguments name a broker, it prints the log directories of
+// this broker.
+func (s Brokers) ShowBrokers(ctx context.Context, args []string) error {
+	name, err := pickName(args, func(string) bool { return false })
+	if err != nil {
+		return err
+	}
+	all, err := s.list(ctx)
+	if err != nil {
+		return err
+	}
+	if name != "" {
+		return s.show(all, name)
+	}
+	down := 0
+	t := table{values: all, bad: func(row []string) bool { return row[len(row)-1] != "" },
+		columns: []string{"BROKER", "ADDRESS", "RACK", "KAFKA", "LEADS", "REPLICAS", "SIZE", "FREE", "PROBLEM"}}
+	for _, b := range all {
+		if !b.Up {
+			down++
+		}
+		t.rows = append(t.rows, []string{strconv.Itoa(int(b.ID)), b.Address, b.Rack, b.Kafka, strconv.Itoa(b.Leads),
+			strconv.Itoa(b.Replicas), BytesText(b.Size), BytesText(b.Free), b.Problem})
+	}
+	t.title = s.Server + ": " + count(len(all), "broker")
+	if down > 0 {
+		t.title += fmt.Sprintf(", %d down", down)
+	}
+	return s.print(t)
+}
+
+// show prints the log directories of a broker.
+func (s Brokers) show(all []brokerRow, name string) error {
+	i := slices.IndexFunc(all, func(b brokerRow) bool { return strconv.Itoa(int(b.ID)) == name })
+	if i < 0 {
+		return fmt.Errorf("there is no broker %s at %s: weir brokers lists them", name, s.Server)
+	}
+	b := &all[i]
+	t := table{columns: []string{"LOG DIRECTORY", "SIZE", "FREE", "PROBLEM"},
+		bad: func(row []string) bool { return row[3] != "" },
+		title: fmt.Sprintf("%s: broker %d at %s leads %s and has %s", s.Server, b.ID, b.Address,
+			count(b.Leads, "partition"), count(b.Replicas, "replica"))}
+	if b.Problem != "" {
+		t.title += ": " + b.Problem
+	}
+	for _, d := range b.Dirs {
+		t.rows = append(t.rows, []string{d.Path, BytesText(d.Size), BytesText(d.Free), d.Problem})
+	}
+	t.values = struct {
+		*brokerRow
+		Dirs []dirRow `json:"logDirs"`
+	}{b, append([]dirRow{}, b.Dirs...)}
+	return s.print(t)
+}
+
+// list returns the brokers by id, also those that do not run.
+func (s Brokers) list(ctx context.Context) ([]brokerRow, error) {
+	metadata, err := s.admin.Metadata(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var all []brokerRow
+	for _, known := range s.KnownBrokers(ctx, metadata) {
+		all = append(all, brokerRow{ID: known.ID, Address: known.Address, Rack: known.Rack, Up: known.Up})
+	}
+	for _, topic := range metadata.Topics {
+		for _, partition := range topic.Partitions {
+			for _, id := range partition.Replicas {
+				row := findBroker(&all, id)
+				row.Replicas++
+				if partition.Leader == id {
+					row.Leads++
+				}
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b brokerRow) int { return cmp.Compare(a.ID, b.ID) })
+	s.addDetails(ctx, all)
+	return all, nil
+}
+
+// findBroker returns a broker. It adds brokers that do not run: old clusters only name them as
+// replicas.
+func findBroker(all *[]brokerRow, id int32) *brokerRow {
+	i := slices.IndexFunc(*all, func(b brokerRow) bool { return b.ID == id })
+	if i < 0 {
+		i = len(*all)
+		*all = append(*all, brokerRow{ID: id})
+	}
+	return &(*all)[i]
+}
+
+// addDetails asks each broker that runs for its version and its log directories.
+func (s Brokers) addDetails(ctx context.Context, all []brokerRow) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	var versions kadm.BrokersApiVersions
+	var dirs kadm.DescribedAllLogDirs
+	var asked sync.WaitGroup
+	// Without the permission to see them, the sizes stay unknown.
+	asked.Go(func() { versions, _ = s.admin.ApiVersions(ctx) })
+	asked.Go(func() { dirs, _ = s.admin.DescribeAllLogDirs(ctx, nil) })
+	asked.Wait()
+	for i := range all {
+		b := &all[i]
+		if !b.Up {
+			b.Problem = "down"
+			continue
+		}
+		if v, ok := versions[b.ID]; !ok || v.Err != nil {
+			b.Problem = "does not answer"
+		} else {
+			b.Kafka = strings.TrimPrefix(v.VersionGuess(), "v")
+		}
+		b.addDirs(dirs[b.ID])
+	}
+}
+
+// addDirs adds the log directories of a broker. Directories on the same volume report the same free
+// space, which counts once.
+func (b *brokerRow) addDirs(dirs kadm.DescribedLogDirs) {
+	type volume struct{ total, free int64 }
+	volumes := map[volume]bool{}
+	for _, d := range dirs.Sorted() {
+		row := dirRow{Path: d.Dir}
+		if d.Err != nil {
+			row.Problem = d.Err.Error()
+			b.Problem = "log directory " + d.Dir + " has failed"
+			b.Dirs = append(b.Dirs, row)
+			continue
+		}
+		row.Size = new(d.Size())
+		b.Size = addTo(b.Size, *row.Size)
+		if d.UsableBytes >= 0 {
+			row.Free = new(d.UsableBytes)
+			if v := (volume{d.TotalBytes, d.UsableBytes}); !volumes[v] {
+				volumes[v] = true
+				b.Free = addTo(b.Free, d.UsableBytes)
+			}
+		}
+		b.Dirs = append(b.Dirs, row)
+	}
+}
+
+func addTo(sum *int64, n int64) *int64 {
+	if sum != nil {
+		n += *sum
+	}
+	return &n
+}
+
+// BytesText returns an amount with a unit, such as 1.5 GB.
+func BytesText(n *int64) string {
+	if n == nil {
+		return "unknown"
+	}
+	amount := float64(*n)
+	for _, unit := range []string{"B", "kB", "MB", "GB", "TB"} {
+		if amount < 999.5 {
+			if unit == "B" || amount >= 99.95 {
+				return fmt.Sprintf("%.0f %s", amount, unit)
+			}
+			return fmt.Sprintf("%.1f %s", amount, unit)
+		}
+		amount /= 1000
+	}
+	return fmt.Sprintf("%.0f PB", amount)
+}
+
+// BrokerIDs returns the ids of all brokers that begin with a prefix, for completion.
+func (s Brokers) BrokerIDs(ctx context.Context, prefix string) (found []string) {
+	m, err := s.admin.BrokerMetadata(ctx)
+	if err != nil {
+		return nil
+	}
+	for _, b := range s.KnownBrokers(ctx, m) {
+		if id := strconv.Itoa(int(b.ID)); strings.HasPrefix(id, prefix) {
+			found = append(found, id)
+		}
+	}
+	slices.Sort(found)
+	return found
+}

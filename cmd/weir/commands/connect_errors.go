@@ -1,0 +1,111 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"time"
+
+	"weir/client"
+	"weir/doctor"
+)
+
+const (
+	// usualWait is how long brokers usually need for the first answer, at most. Then the doctor
+	// looks for a reason.
+	usualWait = 300 * time.Millisecond
+	// stepLimit is how long the doctor waits in each of its steps.
+	stepLimit = time.Second
+)
+
+// waitForBroker waits until a broker answers. A client cannot tell a closed port from a broker that
+// starts, so it tries again until its time is over. The doctor can, so its finding ends the wait.
+func waitForBroker(ctx context.Context, c *client.Client, o Options, p client.Properties) error {
+	wait, err := p.Int("default.api.timeout.ms", int(patience.Milliseconds()), 0)
+	if err != nil {
+		return err
+	}
+	limit := time.Duration(wait) * time.Millisecond
+	limited, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	answered := make(chan error, 1)
+	go func() {
+		_, err := c.Brokers(limited)
+		answered <- err
+	}()
+	found := make(chan string, 1)
+	usual := time.AfterFunc(usualWait, func() { found <- findReason(limited, p) })
+	defer usual.Stop()
+	for {
+		select {
+		case err = <-answered:
+			if err == nil {
+				return nil
+			}
+		case reason := <-found:
+			if reason == "" {
+				continue
+			}
+			return fmt.Errorf("no broker answers at %s: %s", o.Server, reason)
+		case <-limited.Done(): // the client may wait longer for a connection that it has opened
+			err = fmt.Errorf("no answer within %v", limit)
+		}
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		return withReason(ctx, o, p, plain(err))
+	}
+}
+
+// withReason returns an error that says why no broker answers. If the doctor does not know it
+// either, the error has the command with which the user can look further.
+func withReason(ctx context.Context, o Options, p client.Properties, err error) error {
+	if reason := findReason(ctx, p); reason != "" {
+		return fmt.Errorf("no broker answers at %s: %s", o.Server, reason)
+	}
+	command := "weir doctor " + o.Server
+	if o.Config != "" {
+		command += " --command-config " + o.Config
+	}
+	return fmt.Errorf("no broker answers at %s: %w\nTo find out why, type: %s", o.Server, err, command)
+}
+
+// findReason returns why a client with these settings cannot connect to the first of its bootstrap
+// servers, and what to change. It returns "" if the client can connect to one of the servers, or if
+// the reason may be that a broker is slow.
+func findReason(ctx context.Context, p client.Properties) string {
+	settings, err := doctor.NewClient(func(name string) (string, bool) {
+		value, ok := p[name]
+		return value, ok
+	})
+	if err != nil {
+		return ""
+	}
+	reason := ""
+	for server := range strings.SplitSeq(p["bootstrap.servers"], ",") {
+		address, err := doctor.ParseAddress(strings.TrimSpace(server))
+		if err != nil {
+			return ""
+		}
+		facts := doctor.Examine(ctx, doctor.Network{}, settings, address, stepLimit, func(*doctor.Contact) {})
+		problems := doctor.Diagnose(&facts)
+		if facts.Bootstrap.Failed == doctor.Done || len(problems) == 0 || isSlow(&facts.Bootstrap, problems[0].Cause) {
+			return ""
+		}
+		if reason == "" {
+			reason = fmt.Sprintf("%s\n%s\nWhat to change: %s", problems[0].Cause, problems[0].What, problems[0].Change)
+		}
+	}
+	return reason
+}
+
+// isSlow reports whether a contact may have failed only because of the short time limit.
+func isSlow(c *doctor.Contact, cause doctor.Cause) bool {
+	if cause == doctor.NoAnswer || cause == doctor.Unclear {
+		return true
+	}
+	timeout, ok := errors.AsType[net.Error](c.Err)
+	return ok && timeout.Timeout() && c.Seen.Kind == doctor.Unknown
+}

@@ -1,0 +1,70 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Offsets with a meaning, as in Kafka's protocol.
+const (
+	endOffset   = -1
+	startOffset = -2
+)
+
+// parseOffset reads an offset from the command line: a number, or start or end. Kafka's words for
+// these two work too.
+func parseOffset(text string) (int64, error) {
+	switch text {
+	case "start", "earliest", "beginning":
+		return startOffset, nil
+	case "end", "latest":
+		return endOffset, nil
+	}
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil || n < 0 {
+		return 0, fmt.Errorf("%q is not an offset: write a number, start or end", text)
+	}
+	return n, nil
+}
+
+// partitionsOf returns the ids of the partitions of a topic in order. If chosen has any, it returns
+// only these, after checking that they exist.
+func (s *Session) partitionsOf(ctx context.Context, topic string, chosen []int32) ([]int32, error) {
+	t, err := s.find(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	var missing []error
+	for _, p := range chosen {
+		if _, ok := t.Partitions[p]; !ok {
+			missing = append(missing, fmt.Errorf("topic %s has no partition %d: it has %s, counted from 0", topic, p,
+				count(len(t.Partitions), "partition")))
+		}
+	}
+	if len(chosen) > 0 {
+		return slices.Compact(slices.Sorted(slices.Values(chosen))), errors.Join(missing...)
+	}
+	return slices.Sorted(maps.Keys(t.Partitions)), nil
+}
+
+// PartitionNames returns the ids of the partitions of a topic that begin with a prefix, for
+// completion. The prefix can be a list, whose last id is completed.
+func (s *Session) PartitionNames(ctx context.Context, topic, prefix string) []string {
+	ids, err := s.partitionsOf(ctx, topic, nil)
+	if err != nil {
+		return nil
+	}
+	list := prefix[:strings.LastIndex(prefix, ",")+1]
+	var names []string
+	for _, id := range ids {
+		if name := list + strconv.Itoa(int(id)); strings.HasPrefix(name, prefix) {
+			names = append(names, name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,215 @@
+package commands
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/client"
+)
+
+// Reset says where a group goes on reading. One of To, Since and By is set.
+type Reset struct {
+	Group      string
+	Topics     []string // those that the group has read if there are none
+	Partitions []int32  // all if there are none
+	To         string   // an offset for parseOffset
+	Since      time.Time
+	By         *int64 // the difference to the present offset
+	Yes        bool   // do not ask
+}
+
+// offsetChange is the change of a committed offset. Old is nil if there is none yet. New is nil if
+// the partition stays without an offset.
+type offsetChange struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Old       *int64 `json:"old"`
+	New       *int64 `json:"new"`
+	Lag       int64  `json:"lag"` // after the change
+}
+
+// ResetGroup changes the offsets of a group. It first shows the changes, and asks the user.
+func (s *Session) ResetGroup(ctx context.Context, r Reset) error {
+	group, exists, err := client.FindGroup(ctx, s.Client, r.Group)
+	if err != nil {
+		return plain(err)
+	}
+	if exists && group.State != "" && group.State != "Empty" && group.State != "Dead" {
+		return fmt.Errorf("group %s at %s has members: stop them first, because they would go on where they are",
+			r.Group, s.Server)
+	}
+	committed, err := s.committedOffsets(ctx, group, r.Group)
+	if err != nil {
+		return plain(err)
+	}
+	if len(r.Topics) == 0 {
+		for _, p := range client.SortedPartitions(committed) {
+			r.Topics = append(r.Topics, p.Topic)
+		}
+		r.Topics = slices.Compact(r.Topics)
+	}
+	if len(r.Topics) == 0 {
+		return fmt.Errorf("group %s at %s has no offsets: name the topics that it will read", r.Group, s.Server)
+	}
+	var changes []offsetChange
+	for _, topic := range r.Topics {
+		some, err := s.offsetChanges(ctx, topic, r, committed)
+		if err != nil {
+			return err
+		}
+		changes = append(changes, some...)
+	}
+	return s.changeOffsets(ctx, group, r, changes)
+}
+
+// committedOffsets returns the offsets at which a group goes on reading.
+func (s *Session) committedOffsets(
+	ctx context.Context, group client.Group, name string,
+) (map[client.TopicPartition]int64, error) {
+	offsets := map[client.TopicPartition]int64{}
+	if group.IsShare() {
+		all, err := client.ShareGroups{Client: s.Client}.ShareOffsets(ctx, name)
+		for p, o := range all {
+			if o != nil {
+				offsets[p] = o.Start
+			}
+		}
+		return offsets, err
+	}
+	all, err := s.Committed(ctx, name)
+	for p, o := range all {
+		offsets[p] = o.Offset
+	}
+	return offsets, err
+}
+
+// offsetChanges returns the changes in one topic.
+func (s *Session) offsetChanges(
+	ctx context.Context, topic string, r Reset, committed map[client.TopicPartition]int64,
+) ([]offsetChange, error) {
+	partitions, err := s.partitionsOf(ctx, topic, r.Partitions)
+	if err != nil {
+		return nil, err
+	}
+	wanted := int64(startOffset)
+	if r.To != "" {
+		if wanted, err = parseOffset(r.To); err != nil {
+			return nil, fmt.Errorf("--to: %w; to move by a number of records, use --by", err)
+		}
+	}
+	starts, err := client.AllOffsets(ctx, patience, topic, partitions, s.startsSince(r.Since))
+	if err != nil {
+		return nil, err
+	}
+	ends, err := client.AllOffsets(ctx, patience, topic, partitions, s.admin.ListEndOffsets)
+	if err != nil {
+		return nil, err
+	}
+	var changes []offsetChange
+	for _, p := range partitions {
+		c := offsetChange{Topic: topic, Partition: p}
+		old, ok := committed[client.TopicPartition{Topic: topic, Partition: p}]
+		if ok {
+			c.Old = &old
+		}
+		next := wanted
+		switch {
+		case r.By != nil:
+			next = old + *r.By
+		case wanted == endOffset || starts[p] < 0: // all records are older
+			next = ends[p]
+		}
+		if r.By == nil || ok {
+			next = min(max(next, starts[p]), ends[p])
+			c.New = &next
+			c.Lag = ends[p] - next
+		}
+		changes = append(changes, c)
+	}
+	return changes, nil
+}
+
+// changeOffsets prints the changes, and makes them if the user agrees.
+func (s *Session) changeOffsets(ctx context.Context, group client.Group, r Reset, changes []offsetChange) error {
+	offsets := map[client.TopicPartition]int64{}
+	t := table{columns: []string{"TOPIC", "PARTITION", "OLD OFFSET", "NEW OFFSET", "NEW LAG"}}
+	for _, c := range changes {
+		old := offsetOrNone(c.Old)
+		next := offsetOrNone(c.New)
+		lag := ""
+		if c.New != nil {
+			lag = strconv.FormatInt(c.Lag, 10)
+		}
+		if old != next {
+			offsets[client.TopicPartition{Topic: c.Topic, Partition: c.Partition}] = *c.New
+		}
+		t.rows = append(t.rows, []string{c.Topic, strconv.Itoa(int(c.Partition)), old, next, lag})
+	}
+	name := "group " + r.Group
+	if group.ID == "" {
+		name = "new " + name
+	}
+	t.title = fmt.Sprintf("%s: %s, %s to change", s.Server, name, count(len(offsets), "offset"))
+	if !s.JSON {
+		if err := s.print(t); err != nil {
+			return err
+		}
+	}
+	agreed := len(offsets) > 0 && (r.Yes || s.askUser(ctx, "Change the group?"))
+	if agreed {
+		if err := s.commitOffsets(ctx, group, r.Group, offsets); err != nil {
+			return fmt.Errorf("group %s at %s was not changed: %w", r.Group, s.Server, plain(err))
+		}
+	}
+	if agreed || s.JSON {
+		result := map[string]any{"name": r.Group, "changed": agreed, "partitions": changes}
+		if err := s.done(result, "%s: group %s changed", s.Server, r.Group); err != nil {
+			return err
+		}
+	}
+	if len(offsets) > 0 && !agreed {
+		return errors.New("nothing was changed: to change the group without a question, add --yes")
+	}
+	return nil
+}
+
+func offsetOrNone(offset *int64) string {
+	if offset == nil {
+		return "none"
+	}
+	return strconv.FormatInt(*offset, 10)
+}
+
+func (s *Session) commitOffsets(
+	ctx context.Context, group client.Group, name string, offsets map[client.TopicPartition]int64,
+) error {
+	if group.IsShare() {
+		return client.ShareGroups{Client: s.Client}.SetShareOffsets(ctx, name, offsets)
+	}
+	return s.Commit(ctx, name, offsets)
+}
+
+// askUser asks a question on the terminal. The answer is no if there is no terminal.
+func (s *Session) askUser(ctx context.Context, question string) bool {
+	if s.JSON || !Terminal(s.In) {
+		return false
+	}
+	fmt.Fprintf(s.Err, "\n%s [y/N] ", question)
+	answer := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(s.In).ReadString('\n')
+		answer <- line
+	}()
+	select {
+	case line := <-answer:
+		return slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(line)))
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,81 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/client"
+)
+
+// Options are the flags that all commands have.
+type Options struct {
+	Server    string // host:port of brokers
+	Config    string // a properties file, "" for none
+	Otherwise string // host:port of brokers if neither Server nor Config names any
+	JSON      bool
+	DryRun    bool // deletions of topics and records only say what they would delete
+}
+
+// Streams are the standard streams of the process.
+type Streams struct {
+	In       io.Reader
+	Out, Err io.Writer
+}
+
+// Session is a connection to a cluster.
+type Session struct {
+	Options
+	Streams
+	*client.Client
+	settings client.Properties // of Client
+	kafka    *kgo.Client       // of Client
+	admin    *kadm.Client      // with the connections of kafka
+}
+
+// patience is how long a command waits for a broker.
+const patience = 10 * time.Second
+
+// Connect returns a connection to the cluster after one of its brokers has answered.
+func Connect(ctx context.Context, o Options, s Streams, more ...kgo.Opt) (*Session, error) {
+	p, err := client.Source{File: o.Config, Server: o.Server, Otherwise: o.Otherwise}.Load()
+	if err != nil {
+		return nil, err
+	}
+	o.Server = p["bootstrap.servers"]
+	p.Default("client.id", "weir")
+	p.Default("default.api.timeout.ms", "10000")
+	c, err := client.New(p, "weir", io.Discard, more...)
+	if err != nil {
+		return nil, withReason(ctx, o, p, plain(err))
+	}
+	if err := waitForBroker(ctx, c, o, p); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return &Session{Options: o, Streams: s, Client: c, settings: p, kafka: c.Client,
+		admin: kadm.NewClient(c.Client)}, nil
+}
+
+// plain returns the first cause of an error of the client, which says more than the errors around
+// it.
+func plain(err error) error {
+	for {
+		e, ok := errors.AsType[*client.Exception](err)
+		if !ok || e.Cause == nil {
+			return err
+		}
+		err = e.Cause
+	}
+}
+
+// Terminal reports whether a stream is a terminal.
+func Terminal(stream any) bool {
+	f, ok := stream.(*os.File)
+	return ok && isTerminal(f)
+}

@@ -1,0 +1,94 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/config"
+)
+
+// NewTopic describes a topic to create. It gets what another topic has, except for the fields that
+// are set. Without another topic, it gets the defaults of the cluster.
+type NewTopic struct {
+	Name       string
+	Like       string // the other topic, or ""
+	Partitions int32  // -1 if it is not set
+	Replicas   int16  // -1 if it is not set
+	Settings   map[string]string
+}
+
+// CreateTopic creates a topic.
+func (s *Session) CreateTopic(ctx context.Context, t NewTopic) error {
+	configs := map[string]*string{}
+	if t.Like != "" {
+		if err := s.copyTopic(ctx, &t, configs); err != nil {
+			return err
+		}
+	}
+	for k, v := range t.Settings {
+		v = config.WithoutUnit(k, v)
+		configs[k] = &v
+	}
+	r, err := s.admin.CreateTopic(ctx, t.Partitions, t.Replicas, configs, t.Name)
+	if err != nil {
+		return reason(err, r.ErrMessage)
+	}
+	return s.done(map[string]any{"created": t.Name, "partitions": r.NumPartitions}, "%s: topic %s created with %s",
+		s.Server, t.Name, count(int(r.NumPartitions), "partition"))
+}
+
+// copyTopic adds to a new topic what the topic in Like has: the partitions, the replicas and the
+// settings.
+func (s *Session) copyTopic(ctx context.Context, t *NewTopic, configs map[string]*string) error {
+	model, err := s.find(ctx, t.Like)
+	if err != nil {
+		return err
+	}
+	if t.Partitions < 0 {
+		t.Partitions = int32(len(model.Partitions))
+	}
+	if t.Replicas < 0 {
+		t.Replicas = int16(model.Partitions.NumReplicas())
+	}
+	resources, err := s.admin.DescribeTopicConfigs(ctx, t.Like)
+	if err != nil {
+		return err
+	}
+	for _, r := range resources {
+		if r.Err != nil {
+			return fmt.Errorf("the settings of topic %s at %s: %w", r.Name, s.Server, reason(r.Err, r.ErrMessage))
+		}
+		for _, c := range r.Configs {
+			if c.Source == kmsg.ConfigSourceDynamicTopicConfig {
+				configs[c.Key] = c.Value
+			}
+		}
+	}
+	return nil
+}
+
+// AddPartitions adds partitions to a topic until it has the given number.
+func (s *Session) AddPartitions(ctx context.Context, name string, total int) error {
+	t, err := s.find(ctx, name)
+	if err != nil {
+		return err
+	}
+	before := len(t.Partitions)
+	if total < before {
+		return fmt.Errorf("topic %s at %s has %s: partitions can only be added", name, s.Server,
+			count(before, "partition"))
+	}
+	if total > before {
+		results, err := s.admin.UpdatePartitions(ctx, total, name)
+		if err != nil {
+			return err
+		}
+		if r := results[name]; r.Err != nil {
+			return fmt.Errorf("topic %s at %s got no partitions: %w", name, s.Server, reason(r.Err, r.ErrMessage))
+		}
+	}
+	return s.done(map[string]any{"changed": name, "partitions": total, "added": total - before},
+		"%s: topic %s has %s, %d of them new", s.Server, name, count(total, "partition"), total-before)
+}

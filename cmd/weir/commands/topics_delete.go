@@ -1,0 +1,225 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"weir/client"
+)
+
+// DeleteTopics deletes topics, and prints the number of records in each topic. With DryRun, it only
+// prints the numbers.
+func (s *Session) DeleteTopics(ctx context.Context, names []string) error {
+	records := s.countRecords(ctx, names)
+	var failed []error
+	if s.DryRun {
+		for _, name := range names {
+			if _, err := s.find(ctx, name); err != nil {
+				failed = append(failed, err)
+			} else if err := s.showDeletion(name, records); err != nil {
+				return err
+			}
+		}
+		return errors.Join(failed...)
+	}
+	results, err := s.admin.DeleteTopics(ctx, names...)
+	if err != nil {
+		return err
+	}
+	for _, r := range results.Sorted() {
+		switch {
+		case errors.Is(r.Err, kerr.UnknownTopicOrPartition):
+			failed = append(failed, s.noTopic(ctx, r.Topic))
+		case r.Err != nil:
+			failed = append(failed, fmt.Errorf("topic %s was not deleted: %w", r.Topic, reason(r.Err, r.ErrMessage)))
+		default:
+			if err := s.showDeletion(r.Topic, records); err != nil {
+				return err
+			}
+		}
+	}
+	return errors.Join(failed...)
+}
+
+// countRecords returns the number of records of each topic. It leaves out topics with a partition
+// whose offsets are not known.
+func (s *Session) countRecords(ctx context.Context, names []string) map[string]int64 {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	topics, err := s.admin.ListTopics(ctx, names...)
+	if err != nil {
+		return nil
+	}
+	starts, ends, err := client.FirstAndNext(ctx, s.Client, topics)
+	if err != nil {
+		return nil
+	}
+	records := map[string]int64{}
+	for name, t := range topics {
+		sum, complete := int64(0), t.Err == nil
+		for p := range t.Partitions {
+			first, next := known(starts, name, p), known(ends, name, p)
+			complete = complete && first >= 0 && next >= 0
+			sum += max(0, next-first)
+		}
+		if complete {
+			records[name] = sum
+		}
+	}
+	return records
+}
+
+// showDeletion prints the number of records of a deleted topic. With DryRun, the topic still
+// exists.
+func (s *Session) showDeletion(topic string, records map[string]int64) error {
+	values := map[string]any{"deleted": topic, "records": nil}
+	text := "an unknown number of records"
+	if n, ok := records[topic]; ok {
+		values["records"] = n
+		text = count(n, "record")
+	}
+	return s.done(s.markDryRun(values), "%s: topic %s %s with %s", s.Server, topic, s.deleted(), text)
+}
+
+// deleted returns the words for what a deletion did, or would do.
+func (s *Session) deleted() string {
+	if s.DryRun {
+		return "would be deleted"
+	}
+	return "deleted"
+}
+
+// markDryRun marks the JSON of a deletion that did not happen.
+func (s *Session) markDryRun(values map[string]any) map[string]any {
+	if s.DryRun {
+		values["dryRun"] = true
+	}
+	return values
+}
+
+// trimRow is a partition after its first records were deleted.
+type trimRow struct {
+	Partition int32 `json:"partition"`
+	Deleted   int64 `json:"deleted"`
+	First     int64 `json:"first"`
+}
+
+// EmptyTopics deletes all records of topics.
+func (s *Session) EmptyTopics(ctx context.Context, names []string) error {
+	var failed []error
+	for _, name := range names {
+		failed = append(failed, s.Trim(ctx, name, nil, "end"))
+	}
+	return errors.Join(failed...)
+}
+
+// Trim deletes the records of a topic before an offset, which parseOffset reads. It does so in the
+// chosen partitions, or in all if none is chosen. With DryRun, it only says how many records would
+// go.
+func (s *Session) Trim(ctx context.Context, topic string, chosen []int32, before string) error {
+	limit, err := parseOffset(before)
+	if err != nil {
+		return err
+	}
+	ids, err := s.partitionsOf(ctx, topic, chosen)
+	if err != nil {
+		return err
+	}
+	starts, err := client.AllOffsets(ctx, patience, topic, ids, s.admin.ListStartOffsets)
+	if err != nil {
+		return err
+	}
+	ends, err := client.AllOffsets(ctx, patience, topic, ids, s.admin.ListEndOffsets)
+	if err != nil {
+		return err
+	}
+	limits := kadm.Offsets{}
+	for _, p := range ids {
+		next := min(max(starts[p], limit), ends[p])
+		if limit == endOffset {
+			next = ends[p]
+		}
+		limits.AddOffset(topic, p, next, -1)
+	}
+	results, err := s.deleteRecords(ctx, limits)
+	if err != nil {
+		return err
+	}
+	rows := []trimRow{}
+	t := table{columns: []string{"PARTITION", "DELETED", "FIRST OFFSET"}}
+	deleted := int64(0)
+	var failed []error
+	for _, r := range results.Sorted() {
+		if errors.Is(r.Err, kerr.PolicyViolation) {
+			return fmt.Errorf("topic %s at %s keeps its records, because its cleanup.policy is compact.\n"+
+				"To allow the deletion, type: weir configs %s cleanup.policy=compact,delete", topic, s.Server, topic)
+		}
+		if r.Err != nil {
+			failed = append(failed, fmt.Errorf("partition %d of topic %s at %s keeps its records: %w",
+				r.Partition, topic, s.Server, r.Err))
+			continue
+		}
+		row := trimRow{r.Partition, r.LowWatermark - starts[r.Partition], r.LowWatermark}
+		deleted += row.Deleted
+		rows = append(rows, row)
+		if row.Deleted > 0 {
+			t.rows = append(t.rows, []string{strconv.Itoa(int(row.Partition)), strconv.FormatInt(row.Deleted, 10),
+				strconv.FormatInt(row.First, 10)})
+		}
+	}
+	t.title = fmt.Sprintf("%s: %s of topic %s %s", s.Server, count(deleted, "record"), topic, s.deleted())
+	t.values = s.markDryRun(map[string]any{"name": topic, "deleted": deleted, "partitions": rows})
+	if len(rows) > 0 {
+		if err := s.print(t); err != nil {
+			return err
+		}
+	}
+	return errors.Join(failed...)
+}
+
+// deleteRecords deletes the records before some offsets. With DryRun, it returns what the brokers
+// would answer.
+func (s *Session) deleteRecords(ctx context.Context, limits kadm.Offsets) (kadm.DeleteRecordsResponses, error) {
+	if !s.DryRun {
+		return s.admin.DeleteRecords(ctx, limits)
+	}
+	results := kadm.DeleteRecordsResponses{}
+	for topic, partitions := range limits {
+		refused, err := s.keepsRecords(ctx, topic)
+		if err != nil {
+			return nil, err
+		}
+		results[topic] = map[int32]kadm.DeleteRecordsResponse{}
+		for id, limit := range partitions {
+			results[topic][id] = kadm.DeleteRecordsResponse{
+				Topic:        topic,
+				Partition:    id,
+				LowWatermark: limit.At,
+				Err:          refused,
+			}
+		}
+	}
+	return results, nil
+}
+
+// keepsRecords returns the error with which brokers refuse to delete records of a topic that is
+// only compacted, or nil.
+func (s *Session) keepsRecords(ctx context.Context, topic string) (refused, err error) {
+	resources, err := s.admin.DescribeTopicConfigs(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	for _, r := range resources {
+		for _, c := range r.Configs {
+			if c.Key == "cleanup.policy" && c.MaybeValue() == "compact" {
+				return kerr.PolicyViolation, nil
+			}
+		}
+	}
+	return nil, nil
+}

@@ -1,0 +1,120 @@
+package commands
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// unknownTopic is the error for a topic that does not exist.
+type unknownTopic struct {
+	name, server string
+	similar      string // an existing topic that the user may have meant, or ""
+}
+
+// Error implements error.
+func (u *unknownTopic) Error() string {
+	text := fmt.Sprintf("there is no topic %s at %s: ", u.name, u.server)
+	if u.similar != "" {
+		text += fmt.Sprintf("did you mean %s? ", u.similar)
+	}
+	return text + fmt.Sprintf("weir topics lists them, and weir topics create %s creates it", u.name)
+}
+
+// noTopic returns the error for a topic that does not exist, with the name that the user may have
+// meant.
+func (s *Session) noTopic(ctx context.Context, name string) error {
+	return &unknownTopic{name: name, server: s.Server, similar: s.similarTopic(ctx, name)}
+}
+
+// similarTopic returns the topic whose name differs least from a wrong name, or "" if all names are
+// quite different.
+func (s *Session) similarTopic(ctx context.Context, name string) string {
+	topics, err := s.listTopics(ctx)
+	if err != nil {
+		return ""
+	}
+	similar := ""
+	least := min(3, len(name)/2+1)
+	for _, other := range topics.Names() {
+		if d := countEdits(name, other, least); d < least {
+			similar = other
+			least = d
+		}
+	}
+	return similar
+}
+
+// countEdits returns how many bytes must be added, removed or replaced to turn a into b. If it is
+// limit or more, countEdits may return any number from limit on.
+func countEdits(a, b string, limit int) int {
+	if len(a)-len(b) >= limit || len(b)-len(a) >= limit {
+		return limit
+	}
+	row := make([]int, len(b)+1) // the edits from the part of a that was read to each start of b
+	for j := range row {
+		row[j] = j
+	}
+	for i := range len(a) {
+		diagonal := row[0]
+		row[0] = i + 1
+		for j := range len(b) {
+			replaced := diagonal
+			if a[i] != b[j] {
+				replaced++
+			}
+			diagonal = row[j+1]
+			row[j+1] = min(replaced, row[j]+1, row[j+1]+1)
+		}
+	}
+	return row[len(b)]
+}
+
+// creation is how long a broker may need to create a topic.
+var creation = 5 * time.Second
+
+// letBrokerCreate asks the broker for a topic as producers do. If auto.create.topics.enable is set,
+// the broker then creates it.
+func (s *Session) letBrokerCreate(ctx context.Context, topic string) error {
+	q := kmsg.NewPtrMetadataRequest()
+	q.AllowAutoTopicCreation = true
+	t := kmsg.NewMetadataRequestTopic()
+	t.Topic = &topic
+	q.Topics = append(q.Topics, t)
+	for until := time.Now().Add(creation); ; {
+		resp, err := q.RequestWith(ctx, s.kafka)
+		if err != nil {
+			return err
+		}
+		if len(resp.Topics) == 1 {
+			err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
+		}
+		if err == nil {
+			return nil
+		}
+		if !kerr.IsRetriable(err) {
+			return fmt.Errorf("topic %s at %s cannot be created: %w", topic, s.Server, err)
+		}
+		if time.Now().After(until) {
+			return fmt.Errorf("there is no topic %s at %s, and the broker does not create topics for producers: "+
+				"weir topics create %s creates it", topic, s.Server, topic)
+		}
+		select {
+		case <-time.After(creation / 50):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// announceNewTopic tells the user that a topic does not exist yet. The name may be a mistake.
+func (s *Session) announceNewTopic(u *unknownTopic) {
+	text := fmt.Sprintf("%s: there is no topic %s yet, so the first record creates it", s.Server, u.name)
+	if u.similar != "" {
+		text += fmt.Sprintf(". Did you mean %s?", u.similar)
+	}
+	fmt.Fprintln(s.Err, text)
+}

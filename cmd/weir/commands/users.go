@@ -1,0 +1,201 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"weir/client"
+)
+
+// Users is a Session with the commands for users that log in with SCRAM. The brokers keep their
+// passwords.
+type Users struct{ *Session }
+
+// userRow is a user in the list.
+type userRow struct {
+	Name       string   `json:"name"`
+	Mechanisms []string `json:"mechanisms"`
+	Brokers    bool     `json:"brokers,omitempty"` // the brokers log in to each other as this user
+}
+
+// ShowUsers prints all users, or the user that the arguments name, as ShowTopics does for topics.
+func (s Users) ShowUsers(ctx context.Context, args []string) error {
+	all, err := s.list(ctx)
+	if err != nil {
+		return err
+	}
+	name, err := pickName(args, func(name string) bool { return findUser(all, name) != nil })
+	if err != nil {
+		return err
+	}
+	if name != "" {
+		return s.show(ctx, all, name)
+	}
+	t := table{title: s.Server + ": " + count(len(all), "user") + " with a password", values: all,
+		columns: []string{"USER", "LOGS IN WITH"}, empty: "To add a user, type: weir users add alice"}
+	if slices.ContainsFunc(all, func(u userRow) bool { return u.Brokers }) {
+		t.columns = append(t.columns, "NOTE")
+	}
+	for _, u := range all {
+		row := []string{u.Name, strings.Join(u.Mechanisms, ", ")}
+		if u.Brokers {
+			row = append(row, "the brokers log in to each other as this user")
+		}
+		t.rows = append(t.rows, row)
+	}
+	return s.print(t)
+}
+
+func findUser(all []userRow, name string) *userRow {
+	if i := slices.IndexFunc(all, func(u userRow) bool { return u.Name == name }); i >= 0 {
+		return &all[i]
+	}
+	return nil
+}
+
+// list returns all users by name.
+func (s Users) list(ctx context.Context) ([]userRow, error) {
+	all, err := s.DescribeCredentials(ctx, nil)
+	if err != nil {
+		return nil, s.explainRefusal(err, "Describe")
+	}
+	nodes := client.NodeUsers(ctx, s.Client)
+	users := []userRow{}
+	for _, c := range all {
+		u := userRow{Name: c.Name, Mechanisms: []string{}, Brokers: slices.Contains(nodes, c.Name)}
+		for _, text := range c.Credentials {
+			mechanism, _, _ := strings.Cut(text, "=") // the number of iterations follows
+			u.Mechanisms = append(u.Mechanisms, mechanism)
+		}
+		slices.Sort(u.Mechanisms)
+		users = append(users, u)
+	}
+	slices.SortFunc(users, func(a, b userRow) int { return strings.Compare(a.Name, b.Name) })
+	return users, nil
+}
+
+// show prints what a user may do. Users without a password can have ACLs too: they log in with a
+// certificate, for example.
+func (s Users) show(ctx context.Context, all []userRow, name string) error {
+	acls, err := ACLs(s).list(ctx, client.ACLResource{Type: anyType, Pattern: anyPattern})
+	unchecked := errors.Is(err, errUnchecked)
+	if err != nil && !unchecked {
+		return err
+	}
+	acls = slices.DeleteFunc(acls, func(a aclRow) bool { return a.Principal != principal(name) })
+	found := findUser(all, name)
+	if found == nil && len(acls) == 0 {
+		return s.noUser(name)
+	}
+	login := "no password"
+	values := map[string]any{"name": name, "mechanisms": []string{}, "acls": acls}
+	if found != nil {
+		login = "logs in with " + strings.Join(found.Mechanisms, ", ")
+		values["mechanisms"] = found.Mechanisms
+	}
+	t := aclTable(fmt.Sprintf("%s: user %s, %s, %s", s.Server, name, login, count(len(acls), "ACL")), acls)
+	t.values = values
+	t.empty = fmt.Sprintf("To allow the user something, type: weir acls allow %s read --topic orders", name)
+	if unchecked {
+		t.empty = "Note: " + errUnchecked.Error()
+	}
+	return s.print(t)
+}
+
+func (s Users) noUser(name string) error {
+	return fmt.Errorf("there is no user %s at %s: weir users lists them, and weir users add %s adds it", name, s.Server,
+		name)
+}
+
+// scramIterations is Kafka's default.
+const scramIterations = 4096
+
+// SetPassword adds a user. If replace is set, it changes the password of an existing user instead.
+func (s Users) SetPassword(ctx context.Context, name string, replace bool, from Secret) error {
+	all, err := s.list(ctx)
+	if err != nil {
+		return err
+	}
+	found := findUser(all, name)
+	switch {
+	case name == "":
+		return errors.New("the name of a user must not be empty")
+	case found == nil && replace:
+		return s.noUser(name)
+	case found != nil && !replace:
+		return fmt.Errorf("there is a user %s at %s already: weir users set-password %s replaces the password", name,
+			s.Server, name)
+	}
+	text, err := from.read(ctx, s.Streams, name)
+	if err != nil {
+		return err
+	}
+	mechanisms := []string{"SCRAM-SHA-256", "SCRAM-SHA-512"}
+	for _, m := range mechanisms { // Kafka takes one change of a user in a request
+		set := map[string]client.Password{m: {Text: text, Iterations: scramIterations}}
+		if err := s.AlterCredentials(ctx, name, set, nil); err != nil {
+			return s.explainRefusal(err, "Alter")
+		}
+	}
+	if slices.Contains(client.NodeUsers(ctx, s.Client), name) {
+		fmt.Fprintf(s.Err, "Note: the brokers log in to each other as the user %s. Running brokers are not disturbed. "+
+			"Before you start a broker again, change the password in its sasl.jaas.config too.\n", name)
+	}
+	if !replace {
+		return s.done(map[string]any{"added": name, "mechanisms": mechanisms}, "%s: user %s added", s.Server, name)
+	}
+	return s.done(map[string]any{"changed": name, "mechanisms": mechanisms}, "%s: password of user %s changed",
+		s.Server, name)
+}
+
+// DeleteUsers deletes the passwords of users. With DryRun, it only says which ones exist.
+func (s Users) DeleteUsers(ctx context.Context, names []string) error {
+	all, err := s.list(ctx)
+	if err != nil {
+		return err
+	}
+	var failed []error
+	for _, name := range names {
+		found := findUser(all, name)
+		switch {
+		case found == nil:
+			failed = append(failed, s.noUser(name))
+			continue
+		case found.Brokers:
+			failed = append(failed, fmt.Errorf("user %s was not deleted, because the brokers at %s log in to each "+
+				"other as this user", name, s.Server))
+			continue
+		}
+		if !s.DryRun {
+			if err := s.AlterCredentials(ctx, name, nil, found.Mechanisms[:1]); err != nil {
+				failed = append(failed, fmt.Errorf("user %s was not deleted: %w", name,
+					s.explainRefusal(err, "Alter")))
+				continue
+			}
+			for _, m := range found.Mechanisms[1:] {
+				if err := s.AlterCredentials(ctx, name, nil, []string{m}); err != nil {
+					failed = append(failed, fmt.Errorf("user %s can still log in with %s: %w", name, m, err))
+				}
+			}
+		}
+		if err := s.done(s.markDryRun(map[string]any{"deleted": name}), "%s: user %s %s", s.Server, name,
+			s.deleted()); err != nil {
+			return err
+		}
+	}
+	return errors.Join(failed...)
+}
+
+// UserNames returns the names of all users that begin with a prefix, for completion.
+func (s Users) UserNames(ctx context.Context, prefix string) (names []string) {
+	all, _ := s.list(ctx)
+	for _, u := range all {
+		if strings.HasPrefix(u.Name, prefix) {
+			names = append(names, u.Name)
+		}
+	}
+	return names
+}

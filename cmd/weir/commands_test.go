@@ -1,0 +1,95 @@
+package main
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"weir/broker/brokertest"
+	"weir/internal/testenv"
+)
+
+// The command lines for people lead to package commands, which has the tests of what they do.
+func TestShortCommands(t *testing.T) {
+	server := brokertest.Start(t).Addr()
+	for _, c := range []struct {
+		line, out, errs string
+		code            int
+	}{
+		{"topics create orders --partitions 2 --set cleanup.policy=compact",
+			"SERVER: topic orders created with 2 partitions\n", "", 0},
+		{"topics", "SERVER: 1 topic\n\nTOPIC   PARTITIONS  REPLICAS  RECORDS  PROBLEM\n" +
+			"orders  2           1         0\n", "", 0},
+		{"configs orders --json", `[
+  {
+    "topic": "orders",
+    "name": "cleanup.policy",
+    "value": "compact",
+    "default": false
+  }
+]
+`, "", 0},
+		{"topics list", "SERVER: 1 topic\n\nTOPIC   PARTITIONS  REPLICAS  RECORDS  PROBLEM\n" +
+			"orders  2           1         0\n", "", 0},
+		{"topics create list --partitions 1", "SERVER: topic list created with 1 partition\n", "", 0},
+		{"topics ls", "SERVER: 2 topics\n\nTOPIC   PARTITIONS  REPLICAS  RECORDS  PROBLEM\n" +
+			"list    1           1         0\norders  2           1         0\n", "", 0},
+		{"topics list", "SERVER: topic list, 1 partition\n\nPARTITION  LEADER  REPLICAS  IN SYNC  FIRST OFFSET  " +
+			"NEXT OFFSET\n0          1       1         1        0             0\n", "", 0},
+		{"topics describe list --json", `{
+  "name": "list",
+  "partitions": [
+    {
+      "partition": 0,
+      "leader": 1,
+      "replicas": [
+        1
+      ],
+      "inSync": [
+        1
+      ],
+      "first": 0,
+      "next": 0
+    }
+  ]
+}
+`, "", 0},
+		{"topics delete list --dry-run", "SERVER: topic list would be deleted with 0 records\n", "", 0},
+		{"topics delete list", "SERVER: topic list deleted with 0 records\n", "", 0},
+		{"topics delete list", "", "weir: there is no topic list at SERVER: weir topics lists them, and weir topics create " +
+			"list creates it\n", 1},
+		{"consume orders -n 0", "", "SERVER: 0 records of topic orders\n", 0},
+		{"groups list", "SERVER: 0 groups\n", "", 0},
+		{"groups", "SERVER: 0 groups\n", "", 0},
+		{"consume orders", "", "SERVER: 0 records of topic orders\n", 0},
+		{"users", "SERVER: 0 users with a password\n\nTo add a user, type: weir users add alice\n", "", 0},
+		{"users delete alice", "", "weir: there is no user alice at SERVER: weir users lists them, and weir users add alice " +
+			"adds it\n", 1},
+		{"acls", "", "weir: the brokers check no permissions, because authorizer.class.name is not set, so everybody may " +
+			"do everything\n", 1},
+		{"brokers 2", "", "weir: there is no broker 2 at SERVER: weir brokers lists them\n", 1},
+		{"topics nope", "", "weir: there is no topic nope at SERVER: weir topics lists them, and weir topics create " +
+			"nope creates it\n", 1},
+		{"configs order", "", "weir: there is no topic order at SERVER: did you mean orders? weir topics lists " +
+			"them, and weir topics create order creates it\n", 1},
+		{"configs order retention.ms=1", "", "weir: there is no topic order at SERVER: did you mean orders? weir topics " +
+			"lists them, and weir topics create order creates it\n", 1},
+		{"topics create bad --set x", "", "weir: --set x: write name=value\n", 1},
+		{"__complete topics o", "orders\n:4\n", "Completion ended with directive: ShellCompDirectiveNoFileComp\n", 0},
+		{"topics delete orders", "SERVER: topic orders deleted with 0 records\n", "", 0},
+	} {
+		args := testenv.Fields(c.line)
+		if args[0] == "__complete" {
+			args = append(args[:2], "-b", server, args[2])
+		} else {
+			args = append(args, "-b", server)
+		}
+		var out, errs bytes.Buffer
+		code := run(args, process{out: &out, err: &errs})
+		text := func(b *bytes.Buffer) string { return strings.ReplaceAll(b.String(), server, "SERVER") }
+		if code != c.code || text(&out) != c.out || text(&errs) != c.errs {
+			t.Errorf("weir %s: exit code %d\n%s%s\nwant %d\n%s%s", c.line, code, text(&out), text(&errs), c.code, c.out,
+				c.errs)
+		}
+	}
+}

@@ -1,0 +1,127 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"weir/cmd/weir/commands"
+)
+
+func topicsCommand(p process) *cobra.Command {
+	f := &shortFlags{process: p}
+	c := &cobra.Command{
+		Use:   "topics [topic]",
+		Short: "List, create, change and delete topics",
+		Example: `  weir topics
+  weir topics orders
+  weir topics create orders --partitions 6 --set retention.ms=7d
+  weir topics delete orders`,
+		Args:              nameOrCommand,
+		ValidArgsFunction: f.complete(1, (*commands.Session).TopicNames),
+		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
+			return s.ShowTopics(ctx, args)
+		}),
+	}
+	f.add(c)
+	c.AddCommand(createTopicCommand(f), addPartitionsCommand(f), withDryRun(f, trimTopicCommand(f)),
+		withDryRun(f, emptyTopicsCommand(f)), withDryRun(f, deleteTopicsCommand(f)))
+	return c
+}
+
+// withDryRun adds the flag with which a command only says what it would delete.
+func withDryRun(f *shortFlags, c *cobra.Command) *cobra.Command {
+	c.Flags().BoolVar(&f.DryRun, "dry-run", false, "say how many records would go, and delete nothing")
+	return c
+}
+
+func emptyTopicsCommand(f *shortFlags) *cobra.Command {
+	return &cobra.Command{
+		Use: "empty topic...", Short: "Delete all records of topics, and keep the topics",
+		Args: cobra.MinimumNArgs(1), ValidArgsFunction: f.complete(0, (*commands.Session).TopicNames),
+		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
+			return s.EmptyTopics(ctx, args)
+		}),
+	}
+}
+
+func deleteTopicsCommand(f *shortFlags) *cobra.Command {
+	return &cobra.Command{
+		Use: "delete topic...", Short: "Delete topics with all their records", Args: cobra.MinimumNArgs(1),
+		ValidArgsFunction: f.complete(0, (*commands.Session).TopicNames),
+		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
+			return s.DeleteTopics(ctx, args)
+		}),
+	}
+}
+
+func createTopicCommand(f *shortFlags) *cobra.Command {
+	t := commands.NewTopic{Settings: map[string]string{}}
+	var settings []string
+	c := &cobra.Command{
+		Use: "create topic", Short: "Create a topic", Args: cobra.ExactArgs(1),
+		Example: `  weir topics create orders --partitions 6 --set retention.ms=7d
+  weir topics create orders-copy --like orders`,
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
+			for _, text := range settings {
+				name, value, ok := strings.Cut(text, "=")
+				if !ok {
+					return fmt.Errorf("--set %s: write name=value", text)
+				}
+				t.Settings[name] = value
+			}
+			t.Name = args[0]
+			return s.CreateTopic(ctx, t)
+		}),
+	}
+	c.Flags().Int32Var(&t.Partitions, "partitions", -1, "the number of partitions; -1 for the cluster's default")
+	c.Flags().Int16Var(&t.Replicas, "replicas", -1, "the number of replicas; -1 for the cluster's default")
+	c.Flags().StringArrayVar(&settings, "set", nil, "a `name=value` setting of the topic; can be repeated")
+	c.Flags().StringVar(&t.Like, "like", "", "take the settings, partitions and replicas that no flag sets from this "+
+		"`topic`")
+	_ = c.RegisterFlagCompletionFunc("like", f.complete(0, (*commands.Session).TopicNames))
+	return c
+}
+
+func addPartitionsCommand(f *shortFlags) *cobra.Command {
+	var total int
+	c := &cobra.Command{
+		Use: "add-partitions topic --total number", Short: "Add partitions to a topic", Args: cobra.ExactArgs(1),
+		Long: `Add partitions to a topic until it has the given number of them.
+
+Producers choose the partition by the key and the number of partitions. So new records can be in
+another partition than older records with the same key.`,
+		Example:               `  weir topics add-partitions orders --total 12`,
+		DisableFlagsInUseLine: true,
+		ValidArgsFunction:     f.complete(1, (*commands.Session).TopicNames),
+		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
+			return s.AddPartitions(ctx, args[0], total)
+		}),
+	}
+	c.Flags().IntVar(&total, "total", 0, "the `number` of partitions that the topic has afterwards")
+	_ = c.MarkFlagRequired("total")
+	return c
+}
+
+func trimTopicCommand(f *shortFlags) *cobra.Command {
+	var before string
+	var partitions []int32
+	c := &cobra.Command{
+		Use: "trim topic --before offset", Short: "Delete the first records of a topic", Args: cobra.ExactArgs(1),
+		Long:                  `Delete the records of a topic before an offset, in each partition.`,
+		Example:               `  weir topics trim orders --before 1200 --partition 0`,
+		DisableFlagsInUseLine: true,
+		ValidArgsFunction:     f.complete(1, (*commands.Session).TopicNames),
+		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
+			return s.Trim(ctx, args[0], partitions, before)
+		}),
+	}
+	c.Flags().StringVar(&before, "before", "", "the `offset` of the first record to keep in each partition")
+	_ = c.MarkFlagRequired("before")
+	_ = c.RegisterFlagCompletionFunc("before", offsets)
+	f.choosePartitions(c, &partitions, 0, "delete records of")
+	return c
+}

@@ -1,6 +1,0 @@
-// Package short contains the commands of weir for people: topics, groups, users, consume and
-// others. They have few flags, print readable tables, and work with any Kafka cluster. Kafka's own
-// command-line tools, which scripts use, are in package commands.
-//
-// Start reading at Connect in session.go. The command lines are in cmd/weir/short.go.
-package short
