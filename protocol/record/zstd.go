@@ -126,7 +126,8 @@ var zstdWriters [zstd.SpeedBestCompression + 1]sync.Pool
 func zstdTo(dst, src []byte, level int) []byte {
 	speed := zstd.SpeedDefault
 	if level != DefaultLevel {
-		speed = zstd.EncoderLevelFromZstd(level)
+		// An importer may select a version of the library that has higher levels.
+		speed = min(zstd.EncoderLevelFromZstd(level), zstd.SpeedBestCompression)
 	}
 	pool := &zstdWriters[speed]
 	e, _ := pool.Get().(*zstd.Encoder)
