@@ -5,25 +5,25 @@ import (
 	"encoding/binary"
 	"errors"
 	"hash/crc32"
+	"io"
 	"sync"
 
+	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/gzip"
 )
-
-var inflaters = sync.Pool{New: func() any { return new(inflater) }}
 
 var (
 	errGzipHeader   = errors.New("invalid header")
 	errGzipChecksum = errors.New("wrong checksum")
+	errDeflate      = errors.New("corrupt block")
+	errTruncated    = errors.New("the data ends too early")
 )
 
 // gunzip decompresses all members of a gzip file (RFC 1952). Like Java, it ignores data behind a
-// member that does not begin another.
+// member that does not begin another. It does not use gzip.Reader, which rejects headers that Java
+// accepts: those with reserved flags, or with a name or comment of 512 bytes or more.
 func gunzip(dst, src []byte, limit int) ([]byte, error) {
 	start := len(dst)
-	d := inflaters.Get().(*inflater)
-	defer inflaters.Put(d)
-	defer d.reset(nil)
 	for isFirst := true; ; isFirst = false {
 		header, err := gzipHeaderSize(src)
 		if err != nil && !isFirst {
@@ -31,11 +31,9 @@ func gunzip(dst, src []byte, limit int) ([]byte, error) {
 		}
 		size := len(dst)
 		if err == nil {
-			d.reset(src[header:])
-			dst, err = d.decompress(dst, limit-(size-start))
+			dst, src, err = inflate(dst, src[header:], limit-(size-start))
 		}
 		if err == nil {
-			src = src[header+d.offset():]
 			err = checkGzipTrailer(src, dst[size:])
 		}
 		if errors.Is(err, ErrTooLarge) {
@@ -46,6 +44,47 @@ func gunzip(dst, src []byte, limit int) ([]byte, error) {
 		}
 		src = src[gzipTrailer:]
 	}
+}
+
+// inflater is a DEFLATE decoder with its source. Because src is an io.ByteReader, zr reads nothing
+// beyond the last block.
+type inflater struct {
+	src bytes.Reader
+	zr  io.Reader
+}
+
+var inflaters = sync.Pool{New: func() any {
+	d := new(inflater)
+	d.zr = flate.NewReader(&d.src)
+	return d
+}}
+
+// inflate appends the data of the DEFLATE stream (RFC 1951) at the start of src to dst, and returns
+// the bytes that follow the stream. It returns ErrTooLarge if the data exceeds limit bytes.
+func inflate(dst, src []byte, limit int) (out, rest []byte, err error) {
+	d := inflaters.Get().(*inflater)
+	defer inflaters.Put(d)
+	defer d.src.Reset(nil)
+	d.src.Reset(src)
+	err = d.zr.(flate.Resetter).Reset(&d.src, nil)
+	for start := len(dst); err == nil; {
+		if len(dst) == cap(dst) {
+			dst = growCapacity(dst, max(4*d.src.Len(), 4<<10))
+		}
+		var n int
+		n, err = d.zr.Read(dst[len(dst):cap(dst)]) // at most one window of 32 KiB
+		dst = dst[:len(dst)+n]
+		if len(dst)-start > limit {
+			return dst, nil, ErrTooLarge
+		}
+	}
+	switch {
+	case errors.Is(err, io.EOF):
+		return dst, src[len(src)-d.src.Len():], nil
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return dst, nil, errTruncated
+	}
+	return dst, nil, errDeflate
 }
 
 const (

@@ -3,9 +3,11 @@ package record
 import (
 	"bytes"
 	"compress/flate"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"testing"
 )
 
@@ -52,12 +54,10 @@ func deflate(t testing.TB, text []byte, level int) []byte {
 	return b.Bytes()
 }
 
-// inflate decompresses data, and returns the number of bytes that it has read.
-func inflate(src []byte, limit int) (text []byte, size int, err error) {
-	d := new(inflater)
-	d.reset(src)
-	text, err = d.decompress(nil, limit)
-	return text, d.offset(), err
+// inflateSize decompresses data, and returns the number of bytes that it has read.
+func inflateSize(src []byte, limit int) (text []byte, size int, err error) {
+	text, rest, err := inflate(nil, src, limit)
+	return text, len(src) - len(rest), err
 }
 
 func TestInflate(t *testing.T) {
@@ -67,20 +67,32 @@ func TestInflate(t *testing.T) {
 			t.Run(fmt.Sprint(i, " level ", level), func(t *testing.T) {
 				packed := deflate(t, text, level)
 				for _, behind := range []string{"", "\xff", "more than eight bytes that follow the last block"} {
-					got, size, err := inflate(append(packed[:len(packed):len(packed)], behind...), len(text))
+					got, size, err := inflateSize(append(packed[:len(packed):len(packed)], behind...), len(text))
 					if err != nil || !bytes.Equal(got, text) || size != len(packed) {
 						t.Fatalf("%d bytes behind: got %d bytes of %d, read %d of %d, %v", len(behind),
 							len(got), len(text), size, len(packed), err)
 					}
 				}
-				if _, _, err := inflate(packed[:len(packed)-1], len(text)); err == nil {
+				if _, _, err := inflateSize(packed[:len(packed)-1], len(text)); err == nil {
 					t.Error("a truncated block is accepted")
 				}
-				if _, _, err := inflate(packed, len(text)-1); len(text) > 0 && err != ErrTooLarge {
+				_, _, err := inflateSize(packed, len(text)-1)
+				if len(text) > 0 && !errors.Is(err, ErrTooLarge) {
 					t.Errorf("one byte above the limit: %v", err)
 				}
 			})
 		}
+	}
+}
+
+// Java accepts reserved flags and names of any length, which gzip.Reader rejects.
+func TestGzipHeadersOfJava(t *testing.T) {
+	packed := Gzip.Compress(nil, []byte("text"), DefaultLevel)
+	packed[3] = 0xe0 | gzipHasName
+	name := append(bytes.Repeat([]byte("n"), 600), 0)
+	got, err := Gzip.Decompress(nil, slices.Insert(packed, gzipFixedHeader, name...), 4)
+	if err != nil || string(got) != "text" {
+		t.Errorf("got %q, %v", got, err)
 	}
 }
 
@@ -118,7 +130,7 @@ func checkInflate(t *testing.T, src []byte) {
 	// From an io.ByteReader, the library reads no more than it needs.
 	in := bytes.NewReader(src)
 	want, wantErr := io.ReadAll(io.LimitReader(flate.NewReader(in), limit+1))
-	got, size, err := inflate(src, limit)
+	got, size, err := inflateSize(src, limit)
 	if len(want) > limit {
 		if err != ErrTooLarge {
 			t.Errorf("more than the limit: %v", err)
