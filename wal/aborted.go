@@ -38,8 +38,6 @@ const (
 // abortedIndex is the part of the index that is in memory. Files are written and removed only with
 // the log's mutex held.
 type abortedIndex struct {
-	log *Log
-
 	mu   sync.Mutex
 	full []abortedFile // the full files, in order; a slice in use is never changed
 	// The transactions after the full files; a slice in use is never changed.
@@ -53,8 +51,8 @@ type abortedFile struct {
 	lowest      int64 // the lowest first offset of its transactions
 }
 
-func (f *files) abortedPath(first int64) string {
-	return fmt.Sprintf("%s/%020d%s", f.path, first, abortedSuffix)
+func (l *Log) abortedPath(first int64) string {
+	return fmt.Sprintf("%s/%020d%s", l.path, first, abortedSuffix)
 }
 
 // lastMarker returns the offset of the newest marker, or -1. The caller holds x.mu.
@@ -81,8 +79,8 @@ func (x *abortedIndex) lists() (full []abortedFile, open []record.AbortedTxn, th
 
 // AddAborted adds a transaction to the index. Transactions must be added in the order of their
 // markers; known ones are ignored. The next SaveSnapshot writes the transaction to a file.
-func (x *abortedIndex) AddAborted(t record.AbortedTxn) {
-	l := x.log
+func (l *Log) AddAborted(t record.AbortedTxn) {
+	x := &l.aborted
 	x.mu.Lock()
 	if t.LastOffset <= x.lastMarker() {
 		x.mu.Unlock()
@@ -106,19 +104,18 @@ func (x *abortedIndex) AddAborted(t record.AbortedTxn) {
 }
 
 // AbortedThrough returns the offset of the newest marker in the index, or -1.
-func (x *abortedIndex) AbortedThrough() int64 {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return x.lastMarker()
+func (l *Log) AbortedThrough() int64 {
+	l.aborted.mu.Lock()
+	defer l.aborted.mu.Unlock()
+	return l.aborted.lastMarker()
 }
 
 // Aborted appends to dst the aborted transactions that may have records in a range of the log. The
 // range begins at from, ends below limit and contains the given number of bytes.
-func (x *abortedIndex) Aborted(
+func (l *Log) Aborted(
 	dst []record.AbortedTxn, from, limit int64, bytes int,
 ) ([]record.AbortedTxn, error) {
-	l := x.log
-	full, open, through := x.lists()
+	full, open, through := l.aborted.lists()
 	if through < from {
 		return dst, nil
 	}
@@ -134,7 +131,7 @@ func (x *abortedIndex) Aborted(
 			return dst, fmt.Errorf("%s: %w", l.path, ErrClosed)
 		}
 		if notExist(err) {
-			if now, _, _ := x.lists(); !slices.Contains(now, full[i]) {
+			if now, _, _ := l.aborted.lists(); !slices.Contains(now, full[i]) {
 				continue // retention or truncation has removed the file, with its records
 			}
 			err = fmt.Errorf("%w: %w", err, ErrCorrupt)
@@ -161,11 +158,11 @@ func appendOverlapping(dst, txns []record.AbortedTxn, from, limit int64) []recor
 
 // readEnd returns an offset beyond everything that a Read from from returns with these limits. It
 // is the next point of the index, so it is close to the end of the Read.
-func (x *abortedIndex) readEnd(from, limit int64, bytes int) int64 {
+func (l *Log) readEnd(from, limit int64, bytes int) int64 {
 	left := min(int64(bytes), 1<<40)
 	// Each entry has a prefix, and even the smallest batch is at least twelve times as large.
 	left += left/12 + maxPrefix
-	segs := x.log.view.Load().segs
+	segs := l.view.Load().segs
 	for i := findSegment(segs, from); i < len(segs) && segs[i].base < limit; i++ {
 		s := segs[i]
 		size := s.size.Load()
@@ -203,16 +200,16 @@ func encodeAborted(before int64, txns []record.AbortedTxn) []byte {
 
 // readAborted reads a file of the chain. before is the offset of the marker before the file. An
 // error that is not the file system's wraps ErrCorrupt.
-func (f *files) readAborted(first int64) (before int64, txns []record.AbortedTxn, err error) {
-	b, err := readAll(f.dir.fs, f.abortedPath(first))
+func (l *Log) readAborted(first int64) (before int64, txns []record.AbortedTxn, err error) {
+	b, err := readAll(l.dir.fs, l.abortedPath(first))
 	if err != nil {
 		return -1, nil, err
 	}
 	if before, txns, err = DecodeAborted(b); err != nil {
-		return -1, nil, fmt.Errorf("%s: %w", f.abortedPath(first), err)
+		return -1, nil, fmt.Errorf("%s: %w", l.abortedPath(first), err)
 	}
 	if txns[0].LastOffset != first {
-		return -1, nil, fmt.Errorf("%s begins at %d: %w", f.abortedPath(first), txns[0].LastOffset,
+		return -1, nil, fmt.Errorf("%s begins at %d: %w", l.abortedPath(first), txns[0].LastOffset,
 			ErrCorrupt)
 	}
 	return before, txns, nil
@@ -245,8 +242,8 @@ func DecodeAborted(b []byte) (before int64, txns []record.AbortedTxn, err error)
 }
 
 // saveAborted writes the transactions that are not in a file yet. The caller holds the log's mutex.
-func (x *abortedIndex) saveAborted(sync bool) error {
-	l := x.log
+func (l *Log) saveAborted(sync bool) error {
+	x := &l.aborted
 	x.mu.Lock()
 	open := x.open
 	saved := x.saved
@@ -273,8 +270,8 @@ func (x *abortedIndex) saveAborted(sync bool) error {
 
 // voidAborted hides the transactions with the given markers, which are in order, from readers. The
 // change is durable when it returns. The caller holds the log's mutex.
-func (x *abortedIndex) voidAborted(markers []int64) error {
-	l := x.log
+func (l *Log) voidAborted(markers []int64) error {
+	x := &l.aborted
 	full, _, _ := x.lists()
 	for _, f := range full {
 		if i, _ := slices.BinarySearch(markers, f.first); i == len(markers) || markers[i] > f.last {
@@ -335,8 +332,8 @@ func newAbortedFile(txns []record.AbortedTxn) abortedFile {
 // loadAborted reads the chain of files. firsts are the offsets in their names, in order. The start
 // and the end of the log must be known. After a break in the chain, loadAborted removes the
 // remaining files.
-func (x *abortedIndex) loadAborted(firsts []int64) error {
-	l := x.log
+func (l *Log) loadAborted(firsts []int64) error {
+	x := &l.aborted
 	start := l.start.Load()
 	end := l.end.Load()
 	var stale []int64
@@ -394,8 +391,8 @@ func (x *abortedIndex) closeOpen() {
 // cutAborted removes the transactions whose marker is at or above end, and the stale files. The
 // removal is durable: after a crash, an old file could otherwise be taken for an index of later
 // records. The caller holds the log's mutex.
-func (x *abortedIndex) cutAborted(end int64, stale []int64) error {
-	l := x.log
+func (l *Log) cutAborted(end int64, stale []int64) error {
+	x := &l.aborted
 	x.mu.Lock()
 	full := x.full
 	open := x.open
@@ -448,21 +445,21 @@ func (x *abortedIndex) cutAborted(end int64, stale []int64) error {
 }
 
 // removeAborted deletes files, except the one that contains kept, and syncs the directory.
-func (f *files) removeAborted(firsts []int64, kept []record.AbortedTxn) error {
+func (l *Log) removeAborted(firsts []int64, kept []record.AbortedTxn) error {
 	for _, first := range firsts {
 		if len(kept) > 0 && kept[0].LastOffset == first {
 			continue
 		}
-		if err := f.dir.fs.Remove(f.abortedPath(first)); err != nil && !notExist(err) {
+		if err := l.dir.fs.Remove(l.abortedPath(first)); err != nil && !notExist(err) {
 			return err
 		}
 	}
-	return syncOrNil(f.dir.fs.SyncDir(f.path))
+	return syncOrNil(l.dir.fs.SyncDir(l.path))
 }
 
 // trimAborted deletes the files below the log start. The caller holds the log's mutex.
-func (x *abortedIndex) trimAborted() {
-	l := x.log
+func (l *Log) trimAborted() {
+	x := &l.aborted
 	start := l.start.Load()
 	x.mu.Lock()
 	n := sort.Search(len(x.full), func(i int) bool { return x.full[i].last >= start })

@@ -6,14 +6,14 @@ func (l *Log) BeginAt(start int64) error {
 	if err := l.ensureLoaded(); err != nil {
 		return err
 	}
-	if !beginWithoutFiles(l, start) {
+	if !l.beginWithoutFiles(start) {
 		return l.Reset(start)
 	}
 	return nil
 }
 
 // beginWithoutFiles reports whether the log has no files, and then begins at an offset.
-func beginWithoutFiles(l *Log, start int64) bool {
+func (l *Log) beginWithoutFiles(start int64) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.exists.Load() || start < 0 {

@@ -109,7 +109,7 @@ func NewCleaner(mapBytes int64, load float64, ioBytes int) *Cleaner {
 
 // cleanableSegments returns the number of segments that may be compacted, and the first dirty
 // offset.
-func cleanableSegments(l *Log, segs []*segment, b CleanBounds) (n int, first int64) {
+func (l *Log) cleanableSegments(segs []*segment, b CleanBounds) (n int, first int64) {
 	start := l.start.Load()
 	first, ok := l.hints.get(cleanHint)
 	if !ok || first < start || first > l.end.Load() {
@@ -135,7 +135,7 @@ func (l *Log) Dirty(b CleanBounds) (Dirty, error) {
 	}
 	current := l.view.Load()
 	segs := current.segs
-	n, first := cleanableSegments(l, segs, b)
+	n, first := l.cleanableSegments(segs, b)
 	d := Dirty{First: first, Upto: max(first, segs[n].base)}
 	for i, segment := range segs[:n] {
 		if segs[i+1].base <= first {
@@ -147,7 +147,7 @@ func (l *Log) Dirty(b CleanBounds) (Dirty, error) {
 	if b.MaxLagMs > 0 && b.MaxLagMs < math.MaxInt64 && d.DirtyBytes > 0 {
 		var err error
 		if d.Overdue, err = current.hasOverdue(first, l.dir.nowMs()-b.MaxLagMs); err != nil {
-			return Dirty{}, cleanError(l, err)
+			return Dirty{}, l.cleanError(err)
 		}
 	}
 	return d, nil
@@ -204,16 +204,16 @@ func (l *Log) Clean(c *Cleaner, o Cleaning) (CleanStats, error) {
 	// Compact only files below the checkpoint, and make the checkpoint durable first, so that it
 	// cannot move back in a crash. Recovery would otherwise scan a compacted file, which does not
 	// look like one that was only appended to.
-	err := l.flush.sealSegments()
+	err := l.sealSegments()
 	checkpoint := l.flush.checkpointState().pos.segment
 	if err == nil {
 		l.hints.set(denseHint, 0)
-		if err = l.flush.saveState(); err != nil {
+		if err = l.saveState(); err != nil {
 			err = l.failUnlessRebuildable("checkpoint", err)
 		}
 	}
 	if err != nil {
-		return CleanStats{}, cleanError(l, err)
+		return CleanStats{}, l.cleanError(err)
 	}
 	r := cleanRound{log: l, cleaner: c, cleaning: &o, nowMs: l.dir.nowMs(), checkpoint: checkpoint}
 	err = r.compact()
@@ -222,10 +222,10 @@ func (l *Log) Clean(c *Cleaner, o Cleaning) (CleanStats, error) {
 		// Once the damage is known, later rounds stop before it.
 		err = cmp.Or(suspect.investigate(), err)
 	}
-	return r.stats, cleanError(l, err)
+	return r.stats, l.cleanError(err)
 }
 
-func cleanError(l *Log, err error) error {
+func (l *Log) cleanError(err error) error {
 	switch {
 	case err == nil:
 		return nil
@@ -265,7 +265,7 @@ func (r *cleanRound) compact() error {
 	l.flush.mu.Unlock()
 	release()
 	var first int64
-	r.segCount, first = cleanableSegments(l, r.segs, r.cleaning.CleanBounds)
+	r.segCount, first = l.cleanableSegments(r.segs, r.cleaning.CleanBounds)
 	for r.segCount > 0 && r.segs[r.segCount-1].index >= checkpoint {
 		r.segCount--
 	}

@@ -328,7 +328,7 @@ func (r *cleanRound) replaceGroup(group []*segment, s *segment, w *cleanWriter) 
 			return err
 		}
 	}
-	return l.flush.putSidecars([]*segment{s})
+	return l.putSidecars([]*segment{s})
 }
 
 // swapSegments renames the new file to the name of the group's first file, and makes s visible to

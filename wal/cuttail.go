@@ -133,8 +133,8 @@ func (s *segment) copyIntact(end int64, dir string, makeDir func() error) error 
 	return errors.Join(err, out.Close())
 }
 
-func (f *files) cutTailPath(ms int64) string {
-	return fmt.Sprintf("%s/%s%d", f.path, cutTailPrefix, ms)
+func (l *Log) cutTailPath(ms int64) string {
+	return fmt.Sprintf("%s/%s%d", l.path, cutTailPrefix, ms)
 }
 
 func parseCutTail(e os.DirEntry) (ms int64, ok bool) {

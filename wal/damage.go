@@ -54,12 +54,12 @@ func (d *Damage) Resume() int64 { return d.To }
 
 // Damage returns the known damage at or above the log start, in order. Loading finds missing and
 // truncated segments, and damage in the files that it scans. Reads find the rest.
-func (x *extent) Damage() []Damage {
-	v := x.view.Load()
+func (l *Log) Damage() []Damage {
+	v := l.view.Load()
 	if v == nil {
 		return nil
 	}
-	start := x.start.Load()
+	start := l.start.Load()
 	var all []Damage
 	for _, s := range v.segs {
 		for _, d := range s.findings().damage {
@@ -220,10 +220,10 @@ func (s *segment) rescan() ([]point, error) {
 	return sc.points, nil
 }
 
-func (f *files) logDamage(d Damage) {
-	f.dir.log.Error("segment is damaged: reads of these offsets fail, and the others continue. "+
+func (l *Log) logDamage(d Damage) {
+	l.dir.log.Error("segment is damaged: reads of these offsets fail, and the others continue. "+
 		"Stop the broker and run weir check on the log directory",
-		"log", f.name, "file", d.File, "position", d.Position, "from", d.From, "to", d.To,
+		"log", l.name, "file", d.File, "position", d.Position, "from", d.From, "to", d.To,
 		"reason", d.Reason)
 }
 
@@ -239,8 +239,8 @@ func (l *Log) noteDamage() {
 }
 
 // intactEnd returns the offset up to which the log has no known damage.
-func (x *extent) intactEnd() int64 {
-	if all := x.Damage(); len(all) > 0 {
+func (l *Log) intactEnd() int64 {
+	if all := l.Damage(); len(all) > 0 {
 		return all[0].From
 	}
 	return math.MaxInt64

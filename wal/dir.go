@@ -61,7 +61,7 @@ type Dir struct {
 	// existed.
 	createdDirs atomic.Int64
 	rootSync    sync.Mutex // held while the directory is synced
-	syncedDirs  int64      // made at the last sync
+	syncedDirs  int64      // createdDirs at the last sync
 }
 
 // OpenDir locks and opens a log directory, and creates it if necessary. It reads the checkpoint,
@@ -517,11 +517,11 @@ func (d *Dir) closeLogs() error {
 	var errs []error
 	states := make(map[string]state)
 	for _, l := range d.allLogs() {
-		if !l.flush.needsSave() {
+		if !l.needsSave() {
 			continue
 		}
 		d.background.add(func() {
-			err := l.flush.saveAll()
+			err := l.saveAll()
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {

@@ -6,4 +6,23 @@
 // weaknesses of tidwall/wal (see docs/decisions) are hidden here, each with a test. Start reading
 // at dir.go, which manages a log directory, then log.go, which manages the log of a partition.
 // Compaction is in clean.go.
+//
+// # Lock order
+//
+// A goroutine takes locks in this order, and those of only one log:
+//
+//  1. Log.cleaning, which is only tried.
+//  2. The right to sync: flusher.busy, which flusher.blockSyncs takes.
+//  3. Log.side and Log.mu. Only a goroutine that has 2 may hold both, and so in either order:
+//     compaction takes side first, saveAll takes mu first.
+//  4. segment.load.
+//  5. segment.fdMu.
+//  6. Log.syncing, then Dir.rootSync.
+//  7. flusher.mu.
+//  8. journal.syncMu, then journal.mu, then journal.inUse.
+//  9. The rest, under which no goroutine waits for another lock: Log.names, Dir.mu, and the mutexes
+//     of abortedIndex, hints, health, cutTails, workQueue and clockCache.
+//
+// A clockCache evicts against this order, so it only tries Log.mu and segment.fdMu. The callbacks
+// OnOffline and OnOnline run on a goroutine of their own, without locks.
 package wal

@@ -5,14 +5,6 @@ import (
 	"sync/atomic"
 )
 
-// extent is what readers see of a log without a lock: its segments and offsets.
-type extent struct {
-	start, end, synced, size atomic.Int64
-
-	view   atomic.Pointer[view]
-	loaded atomic.Bool
-}
-
 // view is the list of segments, in order. It is replaced, never changed. The last segment is the
 // tail.
 type view struct {
@@ -20,49 +12,49 @@ type view struct {
 }
 
 // Start returns the log start offset.
-func (x *extent) Start() int64 { return x.start.Load() }
+func (l *Log) Start() int64 { return l.start.Load() }
 
 // End returns the log end offset, which is the offset of the next record.
-func (x *extent) End() int64 { return x.end.Load() }
+func (l *Log) End() int64 { return l.end.Load() }
 
 // Synced returns the offset up to which the log survives a crash of the machine. Start() <=
 // Synced() <= End().
-func (x *extent) Synced() int64 {
+func (l *Log) Synced() int64 {
 	// Read the start last. It only increases unless the log is truncated, and synced may be below a
 	// start that has just been set.
-	return max(x.synced.Load(), x.start.Load())
+	return max(l.synced.Load(), l.start.Load())
 }
 
-func (x *extent) tail() *segment {
-	segs := x.view.Load().segs
+func (l *Log) tail() *segment {
+	segs := l.view.Load().segs
 	return segs[len(segs)-1]
 }
 
 // setSegments replaces all segments.
-func (x *extent) setSegments(segs []*segment) {
+func (l *Log) setSegments(segs []*segment) {
 	var cum int64
 	for _, s := range segs {
 		s.cum.Store(cum)
 		cum += s.size.Load()
 	}
 	tail := segs[len(segs)-1]
-	x.size.Store(cum)
-	x.view.Store(&view{segs: segs})
-	x.start.Store(segs[0].base)
-	x.synced.Store(segs[0].base)
-	x.end.Store(tail.next.Load())
+	l.size.Store(cum)
+	l.view.Store(&view{segs: segs})
+	l.start.Store(segs[0].base)
+	l.synced.Store(segs[0].base)
+	l.end.Store(tail.next.Load())
 }
 
 // cutFront removes the first n segments from the view, closes them and returns them. The caller
 // holds the mutex.
-func (x *extent) cutFront(n int) []*segment {
+func (l *Log) cutFront(n int) []*segment {
 	if n == 0 {
 		return nil
 	}
-	segs := x.view.Load().segs
-	raiseTo(&x.start, segs[n].base)
-	x.size.Add(segs[0].cum.Load() - segs[n].cum.Load())
-	x.view.Store(&view{segs: segs[n:]})
+	segs := l.view.Load().segs
+	raiseTo(&l.start, segs[n].base)
+	l.size.Add(segs[0].cum.Load() - segs[n].cum.Load())
+	l.view.Store(&view{segs: segs[n:]})
 	closeSegments(segs[:n])
 	return segs[:n]
 }
@@ -79,15 +71,15 @@ func raiseTo(v *atomic.Int64, to int64) {
 // Bytes estimates the size of the batches from the offset from to limit. It does no I/O. Between
 // two points of the index, and in a segment whose index is not in memory, it assumes that offsets
 // are evenly distributed.
-func (x *extent) Bytes(from, limit int64) int64 {
-	if !x.loaded.Load() {
+func (l *Log) Bytes(from, limit int64) int64 {
+	if !l.loaded.Load() {
 		return 0
 	}
-	limit = min(limit, x.end.Load())
-	if from = max(from, x.start.Load()); from >= limit {
+	limit = min(limit, l.end.Load())
+	if from = max(from, l.start.Load()); from >= limit {
 		return 0
 	}
-	segs := x.view.Load().segs
+	segs := l.view.Load().segs
 	return max(1, estimatePosition(segs, limit)-estimatePosition(segs, from))
 }
 

@@ -36,7 +36,7 @@ type Loss struct {
 // before it gives up anything, and not at all if the log is intact. The log must not be in use.
 // After an error or a crash, it can be called again.
 func GiveUp(d *Dir, name string, read SnapshotReader, announce func(*Loss)) error {
-	err := withVerifiedLog(d, name, func(l *Log, damage []Damage) error {
+	err := d.withVerifiedLog(name, func(l *Log, damage []Damage) error {
 		if len(damage) == 0 {
 			return nil
 		}
@@ -50,7 +50,7 @@ func GiveUp(d *Dir, name string, read SnapshotReader, announce func(*Loss)) erro
 	if err != nil {
 		return err
 	}
-	return withVerifiedLog(d, name, func(_ *Log, damage []Damage) error {
+	return d.withVerifiedLog(name, func(_ *Log, damage []Damage) error {
 		if len(damage) > 0 {
 			return fmt.Errorf("the log has new damage, so the disk may be failing: %w", &damage[0])
 		}
@@ -60,7 +60,7 @@ func GiveUp(d *Dir, name string, read SnapshotReader, announce func(*Loss)) erro
 
 // withVerifiedLog loads and verifies a log, and calls use. If the log was damaged, the directory
 // then forgets it, because use changes its files.
-func withVerifiedLog(d *Dir, name string, use func(*Log, []Damage) error) error {
+func (d *Dir) withVerifiedLog(name string, use func(*Log, []Damage) error) error {
 	l, err := d.Log(name)
 	if err == nil {
 		err = l.Load()
@@ -143,10 +143,10 @@ func (g *givingUp) sealDamage() error {
 	if slices.ContainsFunc(g.loss.Damage, func(d Damage) bool { return d.From < d.To }) {
 		l.SetHint(HintShortened, 1) // another replica may still have the records
 	}
-	if err := l.flush.saveAll(); err != nil {
+	if err := l.saveAll(); err != nil {
 		return err
 	}
-	return errors.Join(l.syncNames(), l.flush.saveState())
+	return errors.Join(l.syncNames(), l.saveState())
 }
 
 // planFiles returns a newFile for each segment before the tail, and one for missing first segments.

@@ -14,9 +14,8 @@ import (
 )
 
 // handle is an open tidwall/wal, positioned after the last entry of a log. It is not safe for
-// concurrent use; the log's mutex guards it. After any error, except from unpark, the handle must
-// be closed. The library would keep the failed entry in memory, and a part of it may be in the
-// file.
+// concurrent use; the log's mutex guards it. After any error the handle must be closed. The library
+// would keep the failed entry in memory, and a part of it may be in the file.
 type handle struct {
 	wal *tidwall.Log // with lend: nil if the file is closed
 	// lend is set if the library writes from buffers that are lent to it (library.go). Otherwise
@@ -104,7 +103,7 @@ func (h *handle) closeFile() bool {
 	return true
 }
 
-// reopen makes a parked handle write to f again, as lendingHandle does.
+// reopen makes the handle write to f after closeFile, as lendingHandle does.
 func (h *handle) reopen(next uint64, f *os.File) {
 	h.wal = libraryLog(next, f)
 	h.ahead.file = f
@@ -112,15 +111,15 @@ func (h *handle) reopen(next uint64, f *os.File) {
 
 // openEnd opens a data file that must have the given size, positioned at its end. create is as in
 // openFile.
-func (fl *files) openEnd(index uint64, size int64, create int) (*os.File, error) {
-	file, err := fl.openFile(index, create)
+func (l *Log) openEnd(index uint64, size int64, create int) (*os.File, error) {
+	file, err := l.openFile(index, create)
 	if err != nil {
 		return nil, err
 	}
 	f := vfs.Unwrap(file)
 	if f == nil { // tidwall/wal needs a file of the operating system
 		file.Close()
-		if f, err = os.OpenFile(fl.walPath()+"/"+segmentName(index), os.O_WRONLY, 0); err != nil {
+		if f, err = os.OpenFile(l.walPath()+"/"+segmentName(index), os.O_WRONLY, 0); err != nil {
 			return nil, err
 		}
 	}

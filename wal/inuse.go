@@ -32,24 +32,24 @@ func (d *Dir) moveLog(l *Log, to string) error {
 
 // removeInPlace removes the files of a log under their own names. The newest records go first, so a
 // crash leaves the beginning of the log.
-func (f *files) removeInPlace() error {
-	after, err := f.filesAfter(0)
+func (l *Log) removeInPlace() error {
+	after, err := l.filesAfter(0)
 	for i := len(after) - 1; i >= 0 && err == nil; i-- {
-		err = f.removeDataFile(after[i])
+		err = l.removeDataFile(after[i])
 	}
-	return errors.Join(err, f.dir.fs.RemoveAll(f.path))
+	return errors.Join(err, l.dir.fs.RemoveAll(l.path))
 }
 
 // replaceDataFile gives a compacted file the name of a data file. If a reader uses the old file, it
 // gets another name first. After a crash in between, the log has the old file (restoreReplaced).
-func (f *files) replaceDataFile(compacted string, index uint64) error {
-	fsys := f.dir.fs
-	name := f.segmentPath(index)
+func (l *Log) replaceDataFile(compacted string, index uint64) error {
+	fsys := l.dir.fs
+	name := l.segmentPath(index)
 	err := fsys.Rename(compacted, name)
 	if !vfs.IsInUse(err) {
 		return err
 	}
-	old := f.path + "/" + segmentName(index) + replacedSuffix
+	old := l.path + "/" + segmentName(index) + replacedSuffix
 	if err := fsys.Rename(name, old); err != nil {
 		return err
 	}
@@ -61,20 +61,20 @@ func (f *files) replaceDataFile(compacted string, index uint64) error {
 
 // restoreReplaced gives data files their names back after a crash in replaceDataFile. own are the
 // entries of the log's directory. It reports whether it has restored a file.
-func (f *files) restoreReplaced(own []fs.DirEntry) (bool, error) {
+func (l *Log) restoreReplaced(own []fs.DirEntry) (bool, error) {
 	restored := false
 	for _, e := range own {
 		segment, found := strings.CutSuffix(e.Name(), replacedSuffix)
 		if !found {
 			continue
 		}
-		old, name := f.path+"/"+e.Name(), f.walPath()+"/"+segment
-		_, err := f.dir.fs.Stat(name)
+		old, name := l.path+"/"+e.Name(), l.walPath()+"/"+segment
+		_, err := l.dir.fs.Stat(name)
 		switch {
 		case err == nil:
-			err = f.dir.fs.Remove(old)
+			err = l.dir.fs.Remove(old)
 		case notExist(err):
-			err = f.dir.fs.Rename(old, name)
+			err = l.dir.fs.Rename(old, name)
 			restored = true
 		}
 		if err != nil {

@@ -29,12 +29,38 @@ var errGone = errors.New("segment is gone")
 
 // Log is the log of one partition. It is safe for concurrent use. Readers, such as Start, End,
 // Synced, Size and Read, share no lock with appends. Methods that change the log exclude each
-// other. The first use loads the log.
+// other. The first use loads the log. The lock order is in doc.go.
 type Log struct {
-	files
-	abortedIndex
-	hints hints
-	extent
+	dir  *Dir
+	name string
+	path string
+
+	exists   atomic.Bool // the log has its directories
+	leaving  atomic.Bool // the directories are being renamed or removed, or were
+	dirDirty atomic.Bool // names in the data directory have changed since the last sync
+	dirNew   atomic.Bool // the directories themselves have not been synced
+	// The name of the first data file is durable, so another file may be created.
+	firstNameSynced atomic.Bool
+	// syncing is held while names are synced. A caller that then finds no changed names knows that
+	// all names are durable.
+	syncing sync.Mutex
+
+	// marker is nil if the first segment determines where the log begins.
+	marker atomic.Pointer[baseMarker]
+
+	startFileAt int64 // the offset of the start file, or 0; guarded by mu
+
+	// names is held while the data directory is listed or files are removed from it, because
+	// listing fails if a file vanishes.
+	names sync.Mutex
+
+	// What readers see without a lock: the offsets and the segments.
+	start, end, synced, size atomic.Int64
+	view                     atomic.Pointer[view]
+	loaded                   atomic.Bool
+
+	aborted abortedIndex
+	hints   hints
 
 	policy     atomic.Pointer[Policy]
 	gone       atomic.Bool
@@ -42,11 +68,10 @@ type Log struct {
 	hintsDirty atomic.Bool
 
 	cleaning sync.Mutex // held during a compaction
-	// side is held while sidecars are written, or removed because their files are replaced. Lock it
-	// after flush.hold and before mu.
+	// side is held while sidecars are written, or removed because their files are replaced.
 	side sync.Mutex
 
-	mu     sync.Mutex // held while the log is changed, but never during an fsync
+	mu     sync.Mutex // held while the log is changed, but not during the fsync of Sync
 	handle *handle    // nil if closed
 	next   uint64     // tidwall/wal's index of the next entry
 	repair bool       // the files may contain more than was published
@@ -62,8 +87,8 @@ type Log struct {
 }
 
 func newLog(d *Dir, name string) *Log {
-	l := &Log{files: files{dir: d, name: name, path: d.path + "/" + name}}
-	l.flush.log, l.abortedIndex.log = l, l
+	l := &Log{dir: d, name: name, path: d.path + "/" + name}
+	l.flush.log = l
 	l.flush.idle.L = &l.flush.mu
 	return l
 }
@@ -133,7 +158,7 @@ func (l *Log) Append(recs []byte, set record.Set) error {
 		return fmt.Errorf("%s: append at offset %d, but the log ends at %d", l.path, set.Base, end)
 	}
 	if gaps {
-		if err := l.flush.endDense(); err != nil {
+		if err := l.endDense(); err != nil {
 			return l.fail("checkpoint of", err)
 		}
 	}
@@ -170,7 +195,7 @@ func (l *Log) appendLocked(recs []byte, maxTimestamp int64) error {
 		l.flush.sealLater()
 	}
 	if l.dir.opts.publicOnly {
-		limitTails(l, size)
+		l.limitTails(size)
 	}
 	return nil
 }
@@ -339,7 +364,7 @@ func (l *Log) repairFiles() error {
 		}
 	}
 	if l.staleAbove {
-		if err := removeStaleAbove(l, l.end.Load()); err != nil {
+		if err := l.removeStaleAbove(l.end.Load()); err != nil {
 			return err
 		}
 		l.staleAbove = false
@@ -350,8 +375,8 @@ func (l *Log) repairFiles() error {
 
 // removeAboveEnd removes the snapshots and aborted transactions above the new end of the log, now
 // or before the next append.
-func removeAboveEnd(l *Log) error {
-	err := removeStaleAbove(l, l.end.Load())
+func (l *Log) removeAboveEnd() error {
+	err := l.removeStaleAbove(l.end.Load())
 	if err != nil {
 		l.staleAbove, l.repair = true, true
 	}
@@ -371,7 +396,7 @@ func (l *Log) evictHandle() bool {
 }
 
 // limitTails limits the memory that tidwall/wal uses for the tails of all logs, in publicOnly mode.
-func limitTails(l *Log, n int64) {
+func (l *Log) limitTails(n int64) {
 	l.handle.tailBytes += n
 	d := l.dir
 	for d.tailBytes.Add(n) > d.opts.tailBudget {

@@ -30,7 +30,7 @@ func (l *Log) Scan(from int64, fn func(h record.Batch) bool) error {
 	if err == nil {
 		return nil
 	}
-	if err := prepareRetry(l, "scan", v, err); err != nil {
+	if err := l.prepareRetry("scan", v, err); err != nil {
 		return err
 	}
 	if from > l.end.Load() {
@@ -41,7 +41,7 @@ func (l *Log) Scan(from int64, fn func(h record.Batch) bool) error {
 
 // prepareRetry returns nil if a reader of the view v that failed with err can try again: a scan has
 // explained what it met, or a segment was removed and the log has a newer view.
-func prepareRetry(l *Log, op string, v *view, err error) error {
+func (l *Log) prepareRetry(op string, v *view, err error) error {
 	if suspect, ok := errors.AsType[*suspectError](err); ok {
 		if err = suspect.investigate(); err == nil {
 			return nil
@@ -263,7 +263,7 @@ func (l *Log) SeekTimestamp(ms, limit int64) (offset int64, ok bool, err error) 
 			}
 			return offset, ok, nil
 		}
-		if err := prepareRetry(l, "look up a time in", v, err); err != nil {
+		if err := l.prepareRetry("look up a time in", v, err); err != nil {
 			return 0, false, err
 		}
 	}
@@ -319,7 +319,7 @@ func (l *Log) MaxTimestamp() (ms, offset int64) {
 		if err == nil {
 			return ms, offset
 		}
-		if prepareRetry(l, "look up the newest time in", v, err) != nil {
+		if l.prepareRetry("look up the newest time in", v, err) != nil {
 			break
 		}
 	}

@@ -25,7 +25,7 @@ const mergeBelow = 8 << 10
 // to the file, without reading it. The caller must release dst. A read ends before damage, and
 // returns a *Damage if there is no batch before it.
 func (l *Log) Read(dst *record.Data, from, limit int64, maxBytes int, atLeastOne bool) error {
-	_, err := readInto(l, dst, from, limit, maxBytes, atLeastOne, false)
+	_, err := l.readInto(dst, from, limit, maxBytes, atLeastOne, false)
 	return err
 }
 
@@ -35,11 +35,11 @@ func (l *Log) Read(dst *record.Data, from, limit int64, maxBytes int, atLeastOne
 func (l *Log) ReadRecords(
 	dst *record.Data, from, limit int64, maxBytes int, atLeastOne bool,
 ) (skipped int, err error) {
-	return readInto(l, dst, from, limit, maxBytes, atLeastOne, true)
+	return l.readInto(dst, from, limit, maxBytes, atLeastOne, true)
 }
 
-func readInto(
-	l *Log, dst *record.Data, from, limit int64, maxBytes int, atLeastOne, records bool,
+func (l *Log) readInto(
+	dst *record.Data, from, limit int64, maxBytes int, atLeastOne, records bool,
 ) (skipped int, err error) {
 	dst.Pieces = dst.Pieces[:0]
 	dst.Size = 0
@@ -85,7 +85,7 @@ func readInto(
 			return skipped, nil
 		}
 		dst.Release()
-		if err := prepareRetry(l, "read", v, err); err != nil {
+		if err := l.prepareRetry("read", v, err); err != nil {
 			return 0, err
 		}
 	}

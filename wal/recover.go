@@ -270,7 +270,7 @@ func (r *recovery) startBeyond() error {
 	if err := l.resetTo(r.checkpoint.start); err != nil {
 		return l.fail("reset", err)
 	}
-	return removeStaleAbove(l, r.checkpoint.start)
+	return l.removeStaleAbove(r.checkpoint.start)
 }
 
 // applyCheckpoint applies the log start, the hints and the durable end of the checkpoint.
@@ -307,24 +307,24 @@ func (r *recovery) applyCheckpoint() {
 }
 
 // listFiles lists the files in both directories.
-func (f *files) listFiles() (fnd foundFiles, err error) {
-	fsys := f.dir.fs
-	data, err := fsys.ReadDir(f.walPath())
+func (l *Log) listFiles() (fnd foundFiles, err error) {
+	fsys := l.dir.fs
+	data, err := fsys.ReadDir(l.walPath())
 	if notExist(err) {
 		return fnd, nil
 	}
 	if err != nil {
 		return fnd, err
 	}
-	f.exists.Store(true)
-	own, err := fsys.ReadDir(f.path)
+	l.exists.Store(true)
+	own, err := fsys.ReadDir(l.path)
 	if err != nil {
 		return fnd, err
 	}
-	if restored, err := f.restoreReplaced(own); err != nil {
+	if restored, err := l.restoreReplaced(own); err != nil {
 		return fnd, err
 	} else if restored {
-		return f.listFiles()
+		return l.listFiles()
 	}
 	for _, e := range data {
 		if index, ok := parseSegment(e.Name()); ok {
@@ -337,7 +337,7 @@ func (f *files) listFiles() (fnd foundFiles, err error) {
 		offset, isOffset := parseOffset(stem)
 		switch {
 		case suffix == tmpSuffix:
-			fnd.leftover = append(fnd.leftover, f.path+"/"+name)
+			fnd.leftover = append(fnd.leftover, l.path+"/"+name)
 		case name == cutName:
 			fnd.cut = true
 		case suffix == sidecarSuffix && isOffset:

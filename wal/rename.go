@@ -26,7 +26,7 @@ func (d *Dir) Rename(from, to string) error {
 	if _, err := d.fs.Stat(d.path + "/" + to); !notExist(err) {
 		return fmt.Errorf("rename %s to %s: %w", l.path, to, errors.Join(os.ErrExist, err))
 	}
-	if err := l.flush.saveAll(); err != nil {
+	if err := l.saveAll(); err != nil {
 		return err
 	}
 	defer l.flush.blockSyncs()()

@@ -23,7 +23,7 @@ func (l *Log) SetStart(offset int64) error {
 			ErrOffsetOutOfRange)
 	}
 	raiseTo(&l.start, offset)
-	err := l.flush.saveState()
+	err := l.saveState()
 	if err != nil {
 		l.start.CompareAndSwap(offset, old)
 		return l.fail("move the start of", err)
@@ -47,7 +47,7 @@ func (l *Log) SetStart(offset int64) error {
 // an empty one replaces it. Retain works on a full disk. It reports whether the log start has
 // moved.
 func (l *Log) Retain(r Retention) (removed bool, err error) {
-	if err := l.checkRetainable(); err != nil {
+	if err := l.ensureRetainable(); err != nil {
 		return false, err
 	}
 	before := l.start.Load()
@@ -92,7 +92,7 @@ func (l *Log) Retain(r Retention) (removed bool, err error) {
 	start := l.start.Load()
 	l.mu.Unlock()
 	// Make the start durable before removing files, because a crash may restore removed files.
-	err = l.flush.saveState()
+	err = l.saveState()
 	if err != nil {
 		if !isSpace(err) {
 			return true, l.fail("retention of", err)
@@ -107,9 +107,9 @@ func (l *Log) Retain(r Retention) (removed bool, err error) {
 	return l.start.Load() > before, l.fail("retention of", l.unlinkSegments(gone))
 }
 
-// checkRetainable is like ensureLoaded, but accepts a directory that is offline because it is full,
+// ensureRetainable is like ensureLoaded, but accepts a directory that is offline because it is full,
 // since retention frees its space.
-func (l *Log) checkRetainable() error {
+func (l *Log) ensureRetainable() error {
 	if !l.loaded.Load() || l.gone.Load() {
 		return l.ensureLoaded()
 	}

@@ -23,7 +23,7 @@ func (f *flusher) sealAll() {
 		}
 		f.sealAgain = false
 		f.mu.Unlock()
-		err := f.sealSegments()
+		err := f.log.sealSegments()
 		if err != nil && !errors.Is(err, errGone) && !errors.Is(err, ErrClosed) &&
 			!errors.Is(err, ErrOffline) {
 			f.log.dir.log.Warn("could not seal a segment", "log", f.log.name, "error", err)
@@ -33,27 +33,26 @@ func (f *flusher) sealAll() {
 
 // sealSegments syncs all segments before the tail, writes missing sidecars, and moves the
 // checkpoint to the tail. If the checkpoint cannot be moved, a crash only causes a longer scan.
-func (f *flusher) sealSegments() error {
-	l := f.log
-	generation := f.generation.Load()
+func (l *Log) sealSegments() error {
+	generation := l.flush.generation.Load()
 	segs := l.view.Load().segs
 	tail := segs[len(segs)-1]
-	release := f.blockSyncs()
+	release := l.flush.blockSyncs()
 	err := l.checkUsable()
 	if err == nil && tail.isGone() {
 		err = errGone // the log was truncated in the meantime
 	}
 	if err == nil {
-		err = f.syncBelow(tail.base)
+		err = l.syncBelow(tail.base)
 	}
 	release()
 	if err != nil {
 		return err
 	}
-	if err := f.writeSidecars(segs[:len(segs)-1]); err != nil {
+	if err := l.writeSidecars(segs[:len(segs)-1]); err != nil {
 		return l.failUnlessRebuildable("write sidecar", err)
 	}
-	return f.moveCheckpoint(generation, position{
+	return l.flush.moveCheckpoint(generation, position{
 		segment: tail.index,
 		bytes:   0,
 		index:   tail.index,
@@ -108,47 +107,46 @@ func (f *flusher) stateLocked() state {
 }
 
 // needsSave reports whether a clean stop must save anything for the log.
-func (f *flusher) needsSave() bool {
-	l := f.log
+func (l *Log) needsSave() bool {
 	if !l.loaded.Load() || l.gone.Load() || !l.exists.Load() {
 		return false
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return l.hintsDirty.Load() || l.repair || f.saved.pos != f.endPosition()
+	l.flush.mu.Lock()
+	defer l.flush.mu.Unlock()
+	return l.hintsDirty.Load() || l.repair || l.flush.saved.pos != l.endPosition()
 }
 
 // saveAll makes the whole log durable, so that the next start does not have to scan it. Nobody may
 // append at the same time.
-func (f *flusher) saveAll() error {
-	l := f.log
-	defer f.blockSyncs()()
+func (l *Log) saveAll() error {
+	defer l.flush.blockSyncs()()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.repairFiles(); err != nil {
 		return l.fail("stop", err)
 	}
-	if err := f.syncBelow(l.end.Load()); err != nil {
+	if err := l.syncBelow(l.end.Load()); err != nil {
 		return err
 	}
 	segs := l.view.Load().segs
 	if segs[len(segs)-1].size.Load() <= maxReopenBytes {
 		segs = segs[:len(segs)-1] // scanning a small tail is faster than reading a sidecar
 	}
-	if err := f.writeSidecars(segs); err != nil {
+	if err := l.writeSidecars(segs); err != nil {
 		return l.failUnlessRebuildable("write sidecar", err)
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.saved.pos = f.endPosition()
+	l.flush.mu.Lock()
+	defer l.flush.mu.Unlock()
+	l.flush.saved.pos = l.endPosition()
 	l.hintsDirty.Store(false)
 	return nil
 }
 
 // lowerCheckpoint durably moves the checkpoint back to pos if it is above. It also prevents
-// concurrent calls of move from raising it again. The next compaction begins at dirty or below.
+// concurrent calls of moveCheckpoint from raising it again. The next compaction begins at dirty or
+// below.
 func (f *flusher) lowerCheckpoint(pos position, dirty int64) error {
 	l := f.log
 	f.mu.Lock()
@@ -181,9 +179,9 @@ func (f *flusher) lowerCheckpoint(pos position, dirty int64) error {
 }
 
 // saveState durably writes the current state to the checkpoint.
-func (f *flusher) saveState() error {
-	j := f.log.dir.journal
-	if err := j.writeStates(map[string]state{f.log.name: f.checkpointState()}); err != nil {
+func (l *Log) saveState() error {
+	j := l.dir.journal
+	if err := j.writeStates(map[string]state{l.name: l.flush.checkpointState()}); err != nil {
 		return err
 	}
 	return j.sync()
@@ -191,13 +189,12 @@ func (f *flusher) saveState() error {
 
 // endDense durably records that the log may have gaps, before it gets the first. The caller holds
 // the log's mutex.
-func (f *flusher) endDense() error {
-	l := f.log
+func (l *Log) endDense() error {
 	if !l.dense {
 		return nil
 	}
 	l.hints.set(denseHint, 0)
-	if err := f.saveState(); err != nil {
+	if err := l.saveState(); err != nil {
 		return err
 	}
 	l.dense = false
@@ -223,8 +220,7 @@ func (f *flusher) dirtyFrom(offset int64) {
 }
 
 // endPosition returns the position of the end of the log. The caller holds the log's mutex.
-func (f *flusher) endPosition() position {
-	l := f.log
+func (l *Log) endPosition() position {
 	tail := l.tail()
 	return position{segment: tail.index, bytes: tail.size.Load(), index: l.next, next: l.end.Load()}
 }

@@ -52,8 +52,8 @@ type sidecarInfo struct {
 	old          bool // the sidecar has sidecarMagic1
 }
 
-func (f *files) sidecarPath(index uint64) string {
-	return f.path + "/" + segmentName(index) + sidecarSuffix
+func (l *Log) sidecarPath(index uint64) string {
+	return l.path + "/" + segmentName(index) + sidecarSuffix
 }
 
 func encodeSidecar(info sidecarInfo, pts []point) []byte {
@@ -126,8 +126,8 @@ func decodePoints(b []byte, info sidecarInfo) ([]point, bool) {
 }
 
 // readSidecarHead reads the fixed fields of a sidecar. ok is false if there is no valid sidecar.
-func (fl *files) readSidecarHead(index uint64) (info sidecarInfo, ok bool) {
-	f, err := fl.dir.fs.OpenFile(fl.sidecarPath(index), os.O_RDONLY, 0)
+func (l *Log) readSidecarHead(index uint64) (info sidecarInfo, ok bool) {
+	f, err := l.dir.fs.OpenFile(l.sidecarPath(index), os.O_RDONLY, 0)
 	if err != nil {
 		return info, false
 	}
@@ -141,8 +141,8 @@ func (fl *files) readSidecarHead(index uint64) (info sidecarInfo, ok bool) {
 }
 
 // readSidecar reads a sidecar, including its points.
-func (f *files) readSidecar(index uint64) (info sidecarInfo, pts []point, ok bool) {
-	data, err := readAll(f.dir.fs, f.sidecarPath(index))
+func (l *Log) readSidecar(index uint64) (info sidecarInfo, pts []point, ok bool) {
+	data, err := readAll(l.dir.fs, l.sidecarPath(index))
 	if err != nil {
 		return info, nil, false
 	}
@@ -157,16 +157,14 @@ func (f *files) readSidecar(index uint64) (info sidecarInfo, pts []point, ok boo
 func (i *sidecarInfo) padding() int64 { return int64(i.after - i.index - i.entries) }
 
 // writeSidecars writes missing sidecars. The data of the segments must be durable.
-func (f *flusher) writeSidecars(segs []*segment) error {
-	l := f.log
+func (l *Log) writeSidecars(segs []*segment) error {
 	l.side.Lock()
 	defer l.side.Unlock()
-	return f.putSidecars(segs)
+	return l.putSidecars(segs)
 }
 
 // putSidecars is like writeSidecars, but the caller holds l.side.
-func (f *flusher) putSidecars(segs []*segment) error {
-	l := f.log
+func (l *Log) putSidecars(segs []*segment) error {
 	tail := l.tail()
 	wrote := false
 	for _, s := range segs {
@@ -204,16 +202,16 @@ func (f *flusher) putSidecars(segs []*segment) error {
 	if err := l.dir.fs.SyncDir(l.path); err != nil {
 		return syncError(err)
 	}
-	return f.dropMarker(tail.index)
+	return l.dropMarker(tail.index)
 }
 
 // dropSidecars durably removes the sidecars of segments that are about to be replaced or truncated.
 // A sidecar that came back after a crash would claim that other data is durable.
-func (f *files) dropSidecars(segs []*segment) error {
+func (l *Log) dropSidecars(segs []*segment) error {
 	removed := false
 	for _, s := range segs {
 		s.hasSidecar.Store(false)
-		err := f.dir.fs.Remove(f.sidecarPath(s.index))
+		err := l.dir.fs.Remove(l.sidecarPath(s.index))
 		if err != nil && !notExist(err) {
 			return err
 		}
@@ -222,7 +220,7 @@ func (f *files) dropSidecars(segs []*segment) error {
 	if !removed {
 		return nil
 	}
-	return syncOrNil(f.dir.fs.SyncDir(f.path))
+	return syncOrNil(l.dir.fs.SyncDir(l.path))
 }
 
 // loadPoints returns the index of the segment. It is read from the sidecar if necessary, and

@@ -16,8 +16,8 @@ const (
 	keptSnapshots  = 2
 )
 
-func (f *files) snapshotPath(at int64) string {
-	return fmt.Sprintf("%s/%020d%s", f.path, at, snapshotSuffix)
+func (l *Log) snapshotPath(at int64) string {
+	return fmt.Sprintf("%s/%020d%s", l.path, at, snapshotSuffix)
 }
 
 // SaveSnapshot saves the state at the offset at. It deletes all but the two newest snapshots.
@@ -90,11 +90,11 @@ func isValidSnapshot(data []byte) bool {
 }
 
 // snapshotOffsets returns the offsets of all snapshots, in order.
-func (f *files) snapshotOffsets() ([]int64, error) {
-	if !f.exists.Load() {
+func (l *Log) snapshotOffsets() ([]int64, error) {
+	if !l.exists.Load() {
 		return nil, nil
 	}
-	entries, err := f.dir.fs.ReadDir(f.path)
+	entries, err := l.dir.fs.ReadDir(l.path)
 	if err != nil {
 		return nil, err
 	}
@@ -109,17 +109,17 @@ func (f *files) snapshotOffsets() ([]int64, error) {
 	return all, nil
 }
 
-func (f *files) removeSnapshots(offsets []int64) error {
+func (l *Log) removeSnapshots(offsets []int64) error {
 	for _, at := range offsets {
-		if err := f.dir.fs.Remove(f.snapshotPath(at)); err != nil {
-			return f.fail("drop snapshot of", err)
+		if err := l.dir.fs.Remove(l.snapshotPath(at)); err != nil {
+			return l.fail("drop snapshot of", err)
 		}
 	}
 	return nil
 }
 
 // removeStaleAbove removes the snapshots and aborted transactions of offsets that no longer exist.
-func removeStaleAbove(l *Log, end int64) error {
+func (l *Log) removeStaleAbove(end int64) error {
 	if err := l.cutAborted(end, nil); err != nil {
 		return l.fail("drop aborted transactions of", err)
 	}
@@ -133,7 +133,7 @@ func removeStaleAbove(l *Log, end int64) error {
 
 // dropSnapshotsAbove durably removes the snapshots above end. If one reappeared after a crash, it
 // could be taken for the state of later records.
-func (f *files) dropSnapshotsAbove(end int64, all []int64) error {
+func (l *Log) dropSnapshotsAbove(end int64, all []int64) error {
 	i, found := slices.BinarySearch(all, end)
 	if found {
 		i++
@@ -141,8 +141,8 @@ func (f *files) dropSnapshotsAbove(end int64, all []int64) error {
 	if i == len(all) {
 		return nil
 	}
-	if err := f.removeSnapshots(all[i:]); err != nil {
+	if err := l.removeSnapshots(all[i:]); err != nil {
 		return err
 	}
-	return f.fail("drop snapshots of", syncOrNil(f.dir.fs.SyncDir(f.path)))
+	return l.fail("drop snapshots of", syncOrNil(l.dir.fs.SyncDir(l.path)))
 }

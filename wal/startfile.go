@@ -9,8 +9,8 @@ import (
 // disk. It may lag behind the log start, but it is never above it.
 const startSuffix = ".start"
 
-func (f *files) startPath(offset int64) string {
-	return fmt.Sprintf("%s/%020d%s", f.path, offset, startSuffix)
+func (l *Log) startPath(offset int64) string {
+	return fmt.Sprintf("%s/%020d%s", l.path, offset, startSuffix)
 }
 
 // copyStart raises the start file to a log start that no crash can take back. The caller holds the
@@ -26,39 +26,39 @@ func (l *Log) copyStart(offset int64, sync bool) {
 }
 
 // raiseStartFile raises the start file to offset, without a sync. The caller holds the log's mutex.
-func (f *files) raiseStartFile(offset int64) error {
-	if offset <= f.startFileAt || !f.exists.Load() || f.leaving.Load() {
+func (l *Log) raiseStartFile(offset int64) error {
+	if offset <= l.startFileAt || !l.exists.Load() || l.leaving.Load() {
 		return nil
 	}
-	if f.startFileAt > 0 {
-		err := f.dir.fs.Rename(f.startPath(f.startFileAt), f.startPath(offset))
+	if l.startFileAt > 0 {
+		err := l.dir.fs.Rename(l.startPath(l.startFileAt), l.startPath(offset))
 		if !notExist(err) {
 			if err == nil {
-				f.startFileAt = offset
+				l.startFileAt = offset
 			}
 			return err
 		}
 	}
-	file, err := f.dir.fs.Create(f.startPath(offset))
+	file, err := l.dir.fs.Create(l.startPath(offset))
 	if err != nil {
 		return err
 	}
-	f.startFileAt = offset
+	l.startFileAt = offset
 	return file.Close()
 }
 
 // removeStartFile durably removes the start file before the log start falls to offset. The caller
 // holds the log's mutex.
-func (f *files) removeStartFile(offset int64) error {
-	if f.startFileAt <= offset {
+func (l *Log) removeStartFile(offset int64) error {
+	if l.startFileAt <= offset {
 		return nil
 	}
-	if err := f.dir.fs.Remove(f.startPath(f.startFileAt)); err != nil && !notExist(err) {
+	if err := l.dir.fs.Remove(l.startPath(l.startFileAt)); err != nil && !notExist(err) {
 		return err
 	}
-	if err := f.dir.fs.SyncDir(f.path); err != nil {
+	if err := l.dir.fs.SyncDir(l.path); err != nil {
 		return syncError(err)
 	}
-	f.startFileAt = 0
+	l.startFileAt = 0
 	return nil
 }

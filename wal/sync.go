@@ -35,11 +35,7 @@ type flusher struct {
 // Concurrent callers share an fsync. Appends continue during the fsync, because it uses another
 // file descriptor. An error of fsync takes the directory offline until a restart.
 func (l *Log) Sync(upTo int64) error {
-	return l.flush.syncUpTo(upTo)
-}
-
-func (f *flusher) syncUpTo(upTo int64) error {
-	l := f.log
+	f := &l.flush
 	if err := l.ensureLoaded(); err != nil {
 		return err
 	}
@@ -62,9 +58,9 @@ func (f *flusher) syncUpTo(upTo int64) error {
 	f.mu.Unlock()
 	defer f.allowSyncs()
 	l.mu.Lock()
-	pos := f.endPosition()
+	pos := l.endPosition()
 	l.mu.Unlock()
-	if err := f.syncBelow(pos.next); err != nil {
+	if err := l.syncBelow(pos.next); err != nil {
 		return err
 	}
 	f.noteSynced(pos)
@@ -86,8 +82,8 @@ func (l *Log) checkUsable() error {
 	return l.dir.Offline()
 }
 
-// blockSyncs waits until nobody syncs, and prevents syncs until release is called. Call hold before
-// locking l.mu.
+// blockSyncs waits until nobody syncs, and prevents syncs until release is called. It counts as a
+// lock in the lock order (doc.go).
 func (f *flusher) blockSyncs() (release func()) {
 	f.mu.Lock()
 	for f.busy {
@@ -108,8 +104,7 @@ func (f *flusher) allowSyncs() {
 // syncBelow makes everything below end durable: first the segments, oldest first, then the names of
 // files. The caller must be busy, and must have read end from the log before the call, so that the
 // view contains its segment.
-func (f *flusher) syncBelow(end int64) error {
-	l := f.log
+func (l *Log) syncBelow(end int64) error {
 	segs := l.view.Load().segs
 	first := len(segs)
 	for first > 0 && !segs[first-1].isDurable() {

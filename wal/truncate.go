@@ -50,7 +50,7 @@ func (l *Log) TruncateTo(offset int64) error {
 		return l.fail("truncate", err)
 	}
 	l.noteDamage()
-	return removeAboveEnd(l)
+	return l.removeAboveEnd()
 }
 
 // cutPoint describes where to truncate a log.
@@ -124,7 +124,7 @@ func (l *Log) truncateAt(offset int64) error {
 	lowered := l.start.Load() > c.end
 	c.publishSegments(l, segs)
 	if lowered {
-		err := l.flush.saveState()
+		err := l.saveState()
 		if err != nil {
 			return markLasting(err)
 		}
@@ -257,18 +257,18 @@ type pendingCut struct {
 	kept    []byte
 }
 
-func (f *files) writeCut(p pendingCut) error {
+func (l *Log) writeCut(p pendingCut) error {
 	b := make([]byte, 20, 20+len(p.kept))
 	binary.LittleEndian.PutUint64(b[4:], p.segment)
 	binary.LittleEndian.PutUint64(b[12:], uint64(p.pos))
 	b = append(b, p.kept...)
 	binary.LittleEndian.PutUint32(b, crc32.Checksum(b[4:], castagnoli))
-	if err := writeWhole(f.dir.fs, f.path+"/"+cutName, b, true); err != nil {
+	if err := writeWhole(l.dir.fs, l.path+"/"+cutName, b, true); err != nil {
 		return err
 	}
-	if err := f.dir.fs.SyncDir(f.path); err != nil {
+	if err := l.dir.fs.SyncDir(l.path); err != nil {
 		// The next start would repeat the truncation, and remove what was appended since.
-		if left := f.dir.fs.Remove(f.path + "/" + cutName); left != nil {
+		if left := l.dir.fs.Remove(l.path + "/" + cutName); left != nil {
 			return markLasting(left)
 		}
 		return syncError(err)
@@ -278,13 +278,13 @@ func (f *files) writeCut(p pendingCut) error {
 
 // readCut reads the truncation that a crash has interrupted. If the file is invalid, the result has
 // no segment.
-func (f *files) readCut() (p pendingCut, err error) {
-	b, err := readAll(f.dir.fs, f.path+"/"+cutName)
+func (l *Log) readCut() (p pendingCut, err error) {
+	b, err := readAll(l.dir.fs, l.path+"/"+cutName)
 	if err != nil {
 		return p, err
 	}
 	if len(b) < 20 || crc32.Checksum(b[4:], castagnoli) != binary.LittleEndian.Uint32(b) {
-		f.dir.log.Warn("ignoring an incomplete truncation", "log", f.name)
+		l.dir.log.Warn("ignoring an incomplete truncation", "log", l.name)
 		return p, nil
 	}
 	return pendingCut{
@@ -328,7 +328,7 @@ func (p pendingCut) finishCut(l *Log) error {
 			return err
 		}
 	}
-	if err := l.flush.syncBelow(l.end.Load()); err != nil {
+	if err := l.syncBelow(l.end.Load()); err != nil {
 		return err
 	}
 	if err := l.dir.fs.Remove(l.path + "/" + cutName); err != nil {
@@ -338,7 +338,7 @@ func (p pendingCut) finishCut(l *Log) error {
 		return syncError(err)
 	}
 	// The remaining batches are durable again. If the write fails, Dir.Checkpoint repeats it.
-	l.flush.noteSynced(l.flush.endPosition())
+	l.flush.noteSynced(l.endPosition())
 	_ = l.dir.journal.writeStates(map[string]state{l.name: l.flush.checkpointState()})
 	return nil
 }
@@ -379,8 +379,8 @@ func (m baseMarker) position() position {
 	}
 }
 
-func (f *files) markerPath(m baseMarker) string {
-	return fmt.Sprintf("%s/%020d-%020d%s", f.path, m.index, m.base, markerSuffix)
+func (l *Log) markerPath(m baseMarker) string {
+	return fmt.Sprintf("%s/%020d-%020d%s", l.path, m.index, m.base, markerSuffix)
 }
 
 func parseMarker(name string) (m baseMarker, ok bool) {
@@ -399,7 +399,7 @@ func parseOffset(s string) (int64, bool) {
 }
 
 // putMarker durably creates a marker, after making its data file durable.
-func (l *files) putMarker(m baseMarker) error {
+func (l *Log) putMarker(m baseMarker) error {
 	if err := l.syncNames(); err != nil {
 		return err
 	}
@@ -430,13 +430,12 @@ func syncOrNil(err error) error {
 // dropMarker removes the marker when its data file is before the tail and so contains durable
 // batches. From then on the checkpoint determines the start of the log, so it must be durable
 // first.
-func (f *flusher) dropMarker(tail uint64) error {
-	l := f.log
+func (l *Log) dropMarker(tail uint64) error {
 	m := l.marker.Load()
 	if m == nil || m.index >= tail {
 		return nil
 	}
-	err := f.saveState()
+	err := l.saveState()
 	if err != nil || !l.marker.CompareAndSwap(m, nil) {
 		return err
 	}
@@ -487,7 +486,7 @@ func (l *Log) Reset(start int64) error {
 	if err := l.resetTo(start); err != nil {
 		return l.fail("reset", err)
 	}
-	return removeAboveEnd(l)
+	return l.removeAboveEnd()
 }
 
 func (l *Log) resetTo(start int64) error {
@@ -541,7 +540,7 @@ func (l *Log) resetTo(start int64) error {
 }
 
 // removeSidecars removes the sidecars of files that no longer exist.
-func (l *files) removeSidecars(indexes []uint64, segs []*segment) error {
+func (l *Log) removeSidecars(indexes []uint64, segs []*segment) error {
 	for _, index := range indexes {
 		if slices.ContainsFunc(segs, func(s *segment) bool { return s.index == index }) {
 			continue

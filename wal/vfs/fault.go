@@ -115,7 +115,7 @@ func (f *Fault) SetSpace(sp *Space) {
 	f.free = sp
 }
 
-func (f *Fault) checkFault(kind Kind, path string) error {
+func (f *Fault) injectFault(kind Kind, path string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.crashed {
@@ -139,7 +139,7 @@ func (f *Fault) OpenFile(name string, flag int, perm fs.FileMode) (File, error) 
 	if flag&os.O_CREATE != 0 {
 		kind = Create
 	}
-	if err := f.checkFault(kind, name); err != nil {
+	if err := f.injectFault(kind, name); err != nil {
 		return nil, err
 	}
 	if flag&os.O_TRUNC != 0 {
@@ -169,7 +169,7 @@ func (f *Fault) Create(name string) (File, error) {
 
 // Rename implements FS.
 func (f *Fault) Rename(from, to string) error {
-	if err := f.checkFault(Rename, from); err != nil {
+	if err := f.injectFault(Rename, from); err != nil {
 		return err
 	}
 	return f.track.renamed(from, to, func() error { return f.fs.Rename(from, to) })
@@ -177,7 +177,7 @@ func (f *Fault) Rename(from, to string) error {
 
 // Remove implements FS.
 func (f *Fault) Remove(name string) error {
-	if err := f.checkFault(Remove, name); err != nil {
+	if err := f.injectFault(Remove, name); err != nil {
 		return err
 	}
 	return f.track.removed(name, func() error { return f.fs.Remove(name) })
@@ -185,7 +185,7 @@ func (f *Fault) Remove(name string) error {
 
 // RemoveAll implements FS. The removal is durable at once.
 func (f *Fault) RemoveAll(name string) error {
-	if err := f.checkFault(Remove, name); err != nil {
+	if err := f.injectFault(Remove, name); err != nil {
 		return err
 	}
 	return f.fs.RemoveAll(name)
@@ -193,7 +193,7 @@ func (f *Fault) RemoveAll(name string) error {
 
 // MkdirAll implements FS.
 func (f *Fault) MkdirAll(name string, perm fs.FileMode) error {
-	if err := f.checkFault(Mkdir, name); err != nil {
+	if err := f.injectFault(Mkdir, name); err != nil {
 		return err
 	}
 	if parent := filepath.Dir(name); parent != name {
@@ -208,7 +208,7 @@ func (f *Fault) MkdirAll(name string, perm fs.FileMode) error {
 
 // ReadDir implements FS.
 func (f *Fault) ReadDir(name string) ([]fs.DirEntry, error) {
-	if err := f.checkFault(ReadDir, name); err != nil {
+	if err := f.injectFault(ReadDir, name); err != nil {
 		return nil, err
 	}
 	return f.fs.ReadDir(name)
@@ -216,7 +216,7 @@ func (f *Fault) ReadDir(name string) ([]fs.DirEntry, error) {
 
 // Stat implements FS.
 func (f *Fault) Stat(name string) (fs.FileInfo, error) {
-	if err := f.checkFault(Stat, name); err != nil {
+	if err := f.injectFault(Stat, name); err != nil {
 		return nil, err
 	}
 	return f.fs.Stat(name)
@@ -224,7 +224,7 @@ func (f *Fault) Stat(name string) (fs.FileInfo, error) {
 
 // Truncate implements FS.
 func (f *Fault) Truncate(name string, size int64) error {
-	if err := f.checkFault(Truncate, name); err != nil {
+	if err := f.injectFault(Truncate, name); err != nil {
 		return err
 	}
 	f.track.truncated(name, size)
@@ -233,7 +233,7 @@ func (f *Fault) Truncate(name string, size int64) error {
 
 // SyncDir implements FS.
 func (f *Fault) SyncDir(name string) error {
-	if err := f.checkFault(SyncDir, name); err != nil {
+	if err := f.injectFault(SyncDir, name); err != nil {
 		return err
 	}
 	if err := f.fs.SyncDir(name); err != nil {
@@ -245,7 +245,7 @@ func (f *Fault) SyncDir(name string) error {
 
 // Statfs implements FS.
 func (f *Fault) Statfs(name string) (Space, error) {
-	if err := f.checkFault(Statfs, name); err != nil {
+	if err := f.injectFault(Statfs, name); err != nil {
 		return Space{}, err
 	}
 	f.mu.Lock()
@@ -258,7 +258,7 @@ func (f *Fault) Statfs(name string) (Space, error) {
 
 // Lock implements FS.
 func (f *Fault) Lock(name string) (io.Closer, error) {
-	if err := f.checkFault(Lock, name); err != nil {
+	if err := f.injectFault(Lock, name); err != nil {
 		return nil, err
 	}
 	return f.fs.Lock(name)
@@ -271,7 +271,7 @@ type faultFile struct {
 }
 
 func (f *faultFile) ReadAt(p []byte, off int64) (int, error) {
-	if err := f.fault.checkFault(Read, f.name); err != nil {
+	if err := f.fault.injectFault(Read, f.name); err != nil {
 		return 0, err
 	}
 	return f.File.ReadAt(p, off)
@@ -279,7 +279,7 @@ func (f *faultFile) ReadAt(p []byte, off int64) (int, error) {
 
 // Write writes half of p if it fails, like a write to a full disk.
 func (f *faultFile) Write(p []byte) (int, error) {
-	if err := f.fault.checkFault(Write, f.name); err != nil {
+	if err := f.fault.injectFault(Write, f.name); err != nil {
 		n := 0
 		if !errors.Is(err, ErrCrashed) {
 			n, _ = f.File.Write(p[:len(p)/2])
@@ -291,7 +291,7 @@ func (f *faultFile) Write(p []byte) (int, error) {
 
 // Sync marks the whole file as durable, no matter who has written it.
 func (f *faultFile) Sync() error {
-	if err := f.fault.checkFault(Sync, f.name); err != nil {
+	if err := f.fault.injectFault(Sync, f.name); err != nil {
 		return err
 	}
 	info, err := f.File.Stat()
@@ -306,7 +306,7 @@ func (f *faultFile) Sync() error {
 }
 
 func (f *faultFile) Truncate(size int64) error {
-	if err := f.fault.checkFault(Truncate, f.name); err != nil {
+	if err := f.fault.injectFault(Truncate, f.name); err != nil {
 		return err
 	}
 	f.fault.track.truncated(f.name, size)
