@@ -24,7 +24,7 @@ func (t transport) RequestVote(
 	id raft.ServerID, at raft.ServerAddress, q *raft.RequestVoteRequest,
 	r *raft.RequestVoteResponse,
 ) error {
-	if err := checkSpace(t.node); err != nil {
+	if err := t.node.checkSpace(); err != nil {
 		return err
 	}
 	anonymous := *q
@@ -47,7 +47,7 @@ func (t transport) RequestPreVote(
 	id raft.ServerID, at raft.ServerAddress, q *raft.RequestPreVoteRequest,
 	r *raft.RequestPreVoteResponse,
 ) error {
-	if err := checkSpace(t.node); err != nil {
+	if err := t.node.checkSpace(); err != nil {
 		return err
 	}
 	err := retryStale(func() error {

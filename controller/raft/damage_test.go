@@ -268,7 +268,7 @@ func TestPositionFollowsTruncation(t *testing.T) {
 			t.Fatal(err, checking, damage)
 		}
 	}
-	step(startRecording(n, s, disk{}), false)
+	step(n.startRecording(s, disk{}), false)
 	path := lastFile(t, n.log.dir)
 	older := readFile(t, path)
 	step(n.log.DeleteRange(last-1, last), false)

@@ -33,7 +33,7 @@ func (n *Node) noSpace(err error) {
 		if n.countVoters() == 1 {
 			n.stable.electing.Store(true)
 		} else if n.raft.State() == raft.Leader && !n.full.electing.Swap(true) {
-			go electAnother(n)
+			go n.electAnother()
 		}
 	}
 	now := time.Now().UnixNano()
@@ -51,7 +51,7 @@ const electTurn = 300 * time.Millisecond
 // electAnother asks the other voters, one after the other, to become the leader, until there is
 // one. Without the request, they would wait for an election timeout. A voter that lacks committed
 // entries loses its election.
-func electAnother(n *Node) {
+func (n *Node) electAnother() {
 	defer n.full.electing.Store(false)
 	for _, s := range n.Servers() {
 		if !s.Voter || s.ID == n.cfg.NodeID {
@@ -60,7 +60,7 @@ func electAnother(n *Node) {
 		turn, cancel := context.WithTimeout(n.streams, electTurn)
 		// An error means that the voter is away, which the next turn covers.
 		_ = n.Elect(turn, s.ID)
-		elected := awaitOtherLeader(turn, n)
+		elected := n.awaitOtherLeader(turn)
 		cancel()
 		if elected || n.streams.Err() != nil {
 			return
@@ -69,7 +69,7 @@ func electAnother(n *Node) {
 }
 
 // awaitOtherLeader reports whether another node has become the leader before ctx is done.
-func awaitOtherLeader(ctx context.Context, n *Node) bool {
+func (n *Node) awaitOtherLeader(ctx context.Context) bool {
 	t := time.NewTicker(commitTimeout)
 	defer t.Stop()
 	for {
@@ -90,7 +90,7 @@ const (
 )
 
 // checkSpace returns an error if the disk of the metadata was full and still is.
-func checkSpace(n *Node) error {
+func (n *Node) checkSpace() error {
 	if !n.full.failed.Load() {
 		return nil
 	}

@@ -59,8 +59,8 @@ type landing struct {
 	err     error
 }
 
-// leader runs the controller while this node leads. One goroutine decides requests (serve), and
-// another waits until batches are committed and published (land).
+// leader runs the controller while this node leads. One goroutine decides requests
+// (serveRequests), and another waits until batches are committed and published (awaitFlights).
 type leader struct {
 	node       *Node
 	controller *controller.Controller

@@ -75,8 +75,8 @@ const (
 // Node is this process's part of the metadata quorum: the log, the image and, on the leader, the
 // controller. Its methods are safe for concurrent use.
 type Node struct {
-	quorum
 	cfg        Config
+	raft       *raft.Raft
 	transport  raft.Transport
 	log        *logStore
 	stable     *stableStore
@@ -130,7 +130,7 @@ var (
 
 // Timeouts of Raft. They are long enough for processes that get little CPU time. Two cases do not
 // have to wait for them: replacing a leader whose process has ended (Elect), and electing the first
-// leader (ask).
+// leader (requestVotes).
 const (
 	heartbeatTimeout = time.Second
 	electionTimeout  = time.Second
@@ -172,7 +172,6 @@ func Start(c Config) (*Node, error) {
 	}
 	c.Settings.NodeID = c.NodeID
 	n := &Node{
-		quorum:    quorum{id: c.NodeID},
 		cfg:       c,
 		publisher: newPublisher(),
 		notify:    make(chan bool, 16),
@@ -276,7 +275,7 @@ func (n *Node) electSelf() error {
 	case <-n.stopped:
 		return n.Err()
 	case <-timeout.C:
-		if err := checkSpace(n); err != nil {
+		if err := n.checkSpace(); err != nil {
 			return fmt.Errorf("the disk is full: %w", err)
 		}
 		return fmt.Errorf("the node did not become the leader within %v", startTimeout)
@@ -395,7 +394,7 @@ const (
 
 // handOver transfers the leadership to another voter if n is the leader. If the transfer fails, the
 // other voters elect a leader later.
-func handOver(n *Node) {
+func (n *Node) handOver() {
 	if n.raft.State() != raft.Leader || n.countVoters() < 2 {
 		return
 	}
@@ -439,7 +438,7 @@ func (n *Node) shutDown() error {
 func (n *Node) Close() error {
 	var err error
 	n.closed.Do(func() {
-		handOver(n)
+		n.handOver()
 		close(n.closing)
 		// At shutdown Raft drops the batches in its queue, so wait for batches in flight. If they
 		// can no longer land, the goroutine of awaitFlights is left behind.

@@ -16,7 +16,7 @@ import (
 func (n *Node) openStores() (err error) {
 	c := &n.cfg
 	disk := disk{unsynced: c.Unsynced}
-	if n.transport, err = newTransport(n); err != nil {
+	if n.transport, err = n.newTransport(); err != nil {
 		return err
 	}
 	defer func() {
@@ -25,7 +25,7 @@ func (n *Node) openStores() (err error) {
 			t.Close()
 		}
 	}()
-	state, err := recoverDir(n, disk)
+	state, err := n.recoverDir(disk)
 	if err != nil {
 		return err
 	}
@@ -44,7 +44,7 @@ func (n *Node) openStores() (err error) {
 			n.log.close()
 		}
 	}()
-	if err := startRecording(n, state, disk); err != nil {
+	if err := n.startRecording(state, disk); err != nil {
 		return err
 	}
 	if err := n.log.removeBefore(state.snapshot.Index); err != nil {
@@ -54,7 +54,7 @@ func (n *Node) openStores() (err error) {
 	if err != nil {
 		return err
 	}
-	snaps := recordedSnapshots{files, recorder{n.durable, &n.rejoin, n.id}}
+	snaps := recordedSnapshots{files, recorder{n.durable, &n.rejoin, n.cfg.NodeID}}
 	config, transport := n.raftConfig(), n.transport
 	if state.rejoining {
 		transport = n.rejoin.begin(n, config)
@@ -77,7 +77,7 @@ func (n *Node) openStores() (err error) {
 
 // recoverDir verifies the directory, and returns its state after any repair. It changes nothing if
 // the node cannot start.
-func recoverDir(n *Node, disk disk) (*state, error) {
+func (n *Node) recoverDir(disk disk) (*state, error) {
 	dir := n.cfg.Dir
 	s, err := readState(dir, nil)
 	if err != nil {
@@ -90,7 +90,7 @@ func recoverDir(n *Node, disk disk) (*state, error) {
 	if loss == nil && !n.sole {
 		loss = s.stableDamage // the votes of a sole voter concern only itself
 	}
-	if loss != nil && !canRejoin(s, n.id) {
+	if loss != nil && !canRejoin(s, n.cfg.NodeID) {
 		return nil, corruptError(dir, loss)
 	}
 	if !n.sole {
@@ -111,7 +111,7 @@ func recoverDir(n *Node, disk disk) (*state, error) {
 
 // startRecording sets the durable position to what the directory has now, and makes the stores
 // maintain it.
-func startRecording(n *Node, s *state, disk disk) (err error) {
+func (n *Node) startRecording(s *state, disk disk) (err error) {
 	// A killed process may have left entries that are only in the page cache.
 	if s.log.last > s.durable.Index && !disk.unsynced {
 		if err := n.log.log.Sync(); err != nil {
@@ -123,13 +123,13 @@ func startRecording(n *Node, s *state, disk disk) (err error) {
 		IndexTerm:   s.log.lastTerm,
 		Snapshot:    s.snapshot.Index,
 		SnapshotSum: configurationSum(s.snapshot.Configuration, s.snapshot.ConfigurationIndex),
-		Replaceable: s.rejoining || replaceable(s.servers, n.id),
+		Replaceable: s.rejoining || replaceable(s.servers, n.cfg.NodeID),
 	}
 	p.Term, p.VoteTerm = termsOf(n.stable.values)
 	n.durable, err = openDurable(s.dir, disk, p)
 	n.log.durable, n.stable.durable = n.durable, n.durable
 	n.log.stored = func(logs []*raft.Log) {
-		recorder{n.durable, &n.rejoin, n.id}.recordEntries(logs)
+		recorder{n.durable, &n.rejoin, n.cfg.NodeID}.recordEntries(logs)
 		n.tenure.findVote(logs)
 	}
 	return err

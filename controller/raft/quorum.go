@@ -21,16 +21,10 @@ type Server struct {
 	Voter   bool
 }
 
-// quorum is the configuration of Raft, which says which nodes have the log and which of them vote.
-type quorum struct {
-	id   int32 // this node's
-	raft *raft.Raft
-}
-
 // Servers returns the nodes of the latest configuration that this node knows, whether committed or
 // not, ordered by id.
-func (q *quorum) Servers() []Server {
-	f := q.raft.GetConfiguration()
+func (n *Node) Servers() []Server {
+	f := n.raft.GetConfiguration()
 	if f.Error() != nil {
 		return nil
 	}
@@ -49,9 +43,9 @@ func serversOf(list []raft.Server) []Server {
 }
 
 // countVoters returns the number of voters.
-func (q *quorum) countVoters() int {
+func (n *Node) countVoters() int {
 	count := 0
-	for _, s := range q.Servers() {
+	for _, s := range n.Servers() {
 		if s.Voter {
 			count++
 		}
@@ -60,10 +54,9 @@ func (q *quorum) countVoters() int {
 }
 
 // Voter reports whether this node has a vote.
-func (q *quorum) Voter() bool {
-	return slices.ContainsFunc(q.Servers(), func(s Server) bool {
-		return s.ID == q.id &&
-			s.Voter
+func (n *Node) Voter() bool {
+	return slices.ContainsFunc(n.Servers(), func(s Server) bool {
+		return s.ID == n.cfg.NodeID && s.Voter
 	})
 }
 
@@ -88,13 +81,13 @@ func (n *Node) LeaderAddress() (id int32, address string) {
 func (n *Node) Serving() bool { return n.serving.Load() }
 
 // LastIndex returns the last entry in this node's log.
-func (q *quorum) LastIndex() int64 { return int64(q.raft.LastIndex()) }
+func (n *Node) LastIndex() int64 { return int64(n.raft.LastIndex()) }
 
 // CommitIndex returns the last entry that this node knows to be committed.
-func (q *quorum) CommitIndex() int64 { return int64(q.raft.CommitIndex()) }
+func (n *Node) CommitIndex() int64 { return int64(n.raft.CommitIndex()) }
 
 // AppliedIndex returns the last entry that this node has applied to its image.
-func (q *quorum) AppliedIndex() int64 { return int64(q.raft.AppliedIndex()) }
+func (n *Node) AppliedIndex() int64 { return int64(n.raft.AppliedIndex()) }
 
 // WaitImage waits until an image with a cluster id and at least this offset is published.
 func (n *Node) WaitImage(ctx context.Context, offset int64) error {
@@ -158,25 +151,25 @@ func (n *Node) Admit(
 // vacateAddress removes an address from the node that had it, as that node has moved. A voter keeps
 // its vote, but cannot be reached until it reports its new address. Other nodes are removed and
 // must be admitted again.
-func (q *quorum) vacateAddress(address string) error {
-	for _, s := range q.Servers() {
+func (n *Node) vacateAddress(address string) error {
+	for _, s := range n.Servers() {
 		switch {
 		case s.Address != address:
 		case s.Voter:
-			return q.raft.AddVoter(serverID(s.ID), placeholderAddress(s.ID), 0,
+			return n.raft.AddVoter(serverID(s.ID), placeholderAddress(s.ID), 0,
 				applyTimeout).Error()
 		default:
-			return q.raft.RemoveServer(serverID(s.ID), 0, applyTimeout).Error()
+			return n.raft.RemoveServer(serverID(s.ID), 0, applyTimeout).Error()
 		}
 	}
 	return nil
 }
 
 // Promote gives a node a vote. Only the leader can do so.
-func (q *quorum) Promote(id int32) error {
-	for _, s := range q.Servers() {
+func (n *Node) Promote(id int32) error {
+	for _, s := range n.Servers() {
 		if s.ID == id {
-			return q.raft.AddVoter(serverID(id), raft.ServerAddress(s.Address), 0,
+			return n.raft.AddVoter(serverID(id), raft.ServerAddress(s.Address), 0,
 				applyTimeout).Error()
 		}
 	}
@@ -184,13 +177,13 @@ func (q *quorum) Promote(id int32) error {
 }
 
 // Demote removes the vote of a node. Only the leader can do so.
-func (q *quorum) Demote(id int32) error {
-	return q.raft.DemoteVoter(serverID(id), 0, applyTimeout).Error()
+func (n *Node) Demote(id int32) error {
+	return n.raft.DemoteVoter(serverID(id), 0, applyTimeout).Error()
 }
 
 // Remove removes a node without a vote. Only the leader can do so.
-func (q *quorum) Remove(id int32) error {
-	return q.raft.RemoveServer(serverID(id), 0, applyTimeout).Error()
+func (n *Node) Remove(id int32) error {
+	return n.raft.RemoveServer(serverID(id), 0, applyTimeout).Error()
 }
 
 // updateAddress updates this node's address in the configuration. The address changes if the node

@@ -20,7 +20,7 @@ import (
 // Only one request at a time is sent to each node. With more, the library's sender sometimes blocks
 // forever if a response is late. The follower then gets no more entries while this node leads, and
 // Raft cannot be shut down.
-func newTransport(n *Node) (raft.Transport, error) {
+func (n *Node) newTransport() (raft.Transport, error) {
 	if n.cfg.Streams == nil {
 		_, t := raft.NewInmemTransport(placeholderAddress(n.cfg.NodeID))
 		return t, nil
