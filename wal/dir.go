@@ -94,7 +94,7 @@ func OpenDir(path string, opts Options) (*Dir, error) {
 		logs: make(map[string]*Log),
 	}
 	if !canLendBuffers() {
-		d.log.Warn("unexpected layout of tidwall/wal, appends will be slower", "error", layoutErr)
+		d.log.Warn("unexpected version of tidwall/wal, appends will be slower", "error", errLibrary)
 		d.opts.publicOnly = true
 	}
 	d.initClocks()

@@ -7,14 +7,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"reflect"
 	"runtime"
 	"strings"
 	"sync"
 	"syscall"
 	"testing"
 	"time"
-	"unsafe"
 
 	tidwall "github.com/tidwall/wal"
 
@@ -23,38 +21,6 @@ import (
 )
 
 // Each test covers a weakness of tidwall/wal, and the code that hides it.
-
-func TestLayoutIsKnown(t *testing.T) {
-	if !canLendBuffers() {
-		t.Fatalf("unexpected layout of tidwall/wal, its buffers cannot be used: %v", layoutErr)
-	}
-}
-
-//lint:ignore U1000 only the layout counts
-type strangeLog struct {
-	opts      tidwall.Options
-	lastIndex uint64
-	segments  []*strangeSegment
-	sfile     *os.File
-}
-
-//lint:ignore U1000 only the layout counts
-type strangeSegment struct {
-	ebuf []byte
-	epos []struct{ end, pos int } // swapped fields
-}
-
-func TestOtherLayoutIsRefused(t *testing.T) {
-	if _, err := findLayout(reflect.TypeFor[strangeLog](), reflect.TypeFor[tidwall.Batch]()); err == nil {
-		t.Error("another layout of positions was accepted")
-	}
-	if _, err := findLayout(reflect.TypeFor[tidwall.Log](), reflect.TypeFor[struct{ entries []int }]()); err == nil {
-		t.Error("another layout of batches was accepted")
-	}
-	if _, err := findLayout(reflect.TypeFor[struct{ segments int }](), reflect.TypeFor[tidwall.Batch]()); err == nil {
-		t.Error("another layout of logs was accepted")
-	}
-}
 
 // TestTrapTailMemory: tidwall/wal keeps the whole last file in memory, including what it has read
 // in Open.
@@ -65,7 +31,7 @@ func TestTrapTailMemory(t *testing.T) {
 	check := func() {
 		t.Helper()
 		tail := tailOf(l.handle.wal)
-		if b, p := *(*[]byte)(unsafe.Add(tail, libraryLayout.ebuf)), *(*[]entryBounds)(unsafe.Add(tail, libraryLayout.epos)); b != nil || p != nil {
+		if b, p := tail.ebuf, tail.epos; b != nil || p != nil {
 			t.Fatalf("tidwall/wal keeps %d bytes and %d positions", cap(b), cap(p))
 		}
 	}
@@ -86,7 +52,7 @@ func TestTrapTailMemory(t *testing.T) {
 		t.Fatal("an entry with a wrong index was written")
 	}
 	tail := tailOf(h.wal)
-	if b := *(*[]byte)(unsafe.Add(tail, libraryLayout.ebuf)); b != nil {
+	if b := tail.ebuf; b != nil {
 		t.Fatal("tidwall/wal keeps the failed entry")
 	}
 }
@@ -105,12 +71,12 @@ func TestTrapBatchCopy(t *testing.T) {
 	var b tidwall.Batch
 	data := make([]byte, 1000)
 	lendBatch(&b, 1, data)
-	got := *(*[]byte)(unsafe.Add(unsafe.Pointer(&b), libraryLayout.payload))
+	got := fieldsOfBatch(&b).datas
 	if &got[0] != &data[0] || len(got) != len(data) {
 		t.Error("the batch contains a copy of the data")
 	}
 	takeBatch(&b)
-	if got := *(*[]byte)(unsafe.Add(unsafe.Pointer(&b), libraryLayout.payload)); cap(got) != 0 {
+	if got := fieldsOfBatch(&b).datas; cap(got) != 0 {
 		t.Error("the batch still refers to the caller's data")
 	}
 }
