@@ -9,6 +9,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// Decision 0020 explains why this file is safe, and ballots_test.go pins the library's behaviour.
+
 // RequestVote requests a vote without the candidate's id. The library's voters refuse a candidate
 // that their latest configuration does not list as a voter, but skip this check if there is no id.
 // Raft does not need the check: comparing the ends of the two logs shows whether the candidate has
@@ -40,9 +42,8 @@ func (t transport) DecodePeer(b []byte) raft.ServerAddress {
 	return raft.ServerAddress(b[strings.IndexByte(string(b), '@')+1:])
 }
 
-// RequestPreVote repeats a refused request with an id that the other node knows to have a vote:
-// that node's own. The answer then depends only on the logs, and on whether the other node has
-// heard from a leader.
+// RequestPreVote repeats a rejected request with the other node's own id. If that node knows itself
+// as a voter, the response then depends only on the terms, the logs, and whether it has a leader.
 func (t transport) RequestPreVote(
 	id raft.ServerID, at raft.ServerAddress, q *raft.RequestPreVoteRequest,
 	r *raft.RequestPreVoteResponse,
