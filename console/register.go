@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"weir/console/registry"
 	"weir/internal/lazyregexp"
+	"weir/registry/remote"
 )
 
 // registerPage is the form for a new version of a subject.
@@ -39,7 +39,7 @@ func showRegistration(k *cluster, r *http.Request, f form) (*page, error) {
 		title = "New version of " + p.Name
 	}
 	shown := &page{Template: "register", Title: title, Section: "schemas", Data: p}
-	var before *registry.Version
+	var before *remote.Version
 	if name := typedSubject(r); name != "" {
 		versions, err := k.schemas.ListVersions(r.Context(), name)
 		if err != nil {
@@ -71,7 +71,7 @@ func showRegistration(k *cluster, r *http.Request, f form) (*page, error) {
 	p.Checked = true
 	if before != nil {
 		p.Before = before.Number
-		p.Lines = compareLines(readableSchema(*before), readableSchema(registry.Version{Schema: typed}))
+		p.Lines = compareLines(readableSchema(*before), readableSchema(remote.Version{Schema: typed}))
 	}
 	return shown, nil
 }
@@ -95,7 +95,7 @@ func readableReasons(all []string) (readable []string) {
 }
 
 // latestVersion returns the latest version that is not deleted, or nil.
-func latestVersion(versions []registry.Version) (latest *registry.Version) {
+func latestVersion(versions []remote.Version) (latest *remote.Version) {
 	for i := range versions {
 		v := &versions[i]
 		if !v.Deleted && (latest == nil || v.Number > latest.Number) {
@@ -114,7 +114,7 @@ func typedSubject(r *http.Request) string {
 }
 
 // typedSchema returns what a user would have to type for a schema.
-func typedSchema(v registry.Version) url.Values {
+func typedSchema(v remote.Version) url.Values {
 	var references []string
 	for _, needed := range v.References {
 		references = append(references, fmt.Sprintf("%s = %s %d", needed.Name, needed.Subject, needed.Version))
@@ -127,8 +127,8 @@ func typedSchema(v registry.Version) url.Values {
 }
 
 // readSchema returns the schema that was typed.
-func readSchema(r *http.Request) (registry.Schema, error) {
-	s := registry.Schema{
+func readSchema(r *http.Request) (remote.Schema, error) {
+	s := remote.Schema{
 		Type: r.PostFormValue("type"),
 		Text: strings.ReplaceAll(r.PostFormValue("schema"), "\r\n", "\n"),
 	}
@@ -145,7 +145,7 @@ func readSchema(r *http.Request) (registry.Schema, error) {
 		if i < 0 || err != nil {
 			return s, invalid("Write the subject and its version after “%s =”, such as: address-value 3", pair[0])
 		}
-		s.References = append(s.References, registry.Reference{
+		s.References = append(s.References, remote.Reference{
 			Name:    pair[0],
 			Subject: strings.TrimSpace(pair[1][:i]),
 			Version: int32(version),

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"weir/console/registry"
 	"weir/registry/remote"
 )
 
@@ -17,18 +16,18 @@ type schemasPage struct {
 	Search   string
 	Sort     string
 	Deleted  bool // subjects without an active version are there too
-	Rows     []registry.Version
+	Rows     []remote.Version
 	Headings []heading
 	Hidden   int
 	All      int
 	Partial  bool // the user may not see all subjects
 }
 
-var subjectColumns = []column[registry.Version]{
-	textColumn("name", "Subject", func(v *registry.Version) string { return v.Subject }),
-	textColumn("type", "Type", func(v *registry.Version) string { return v.Format() }),
-	numberColumn("version", "Latest version", func(v *registry.Version) int32 { return v.Number }),
-	numberColumn("id", "Schema id", func(v *registry.Version) int32 { return v.ID }),
+var subjectColumns = []column[remote.Version]{
+	textColumn("name", "Subject", func(v *remote.Version) string { return v.Subject }),
+	textColumn("type", "Type", func(v *remote.Version) string { return v.Format() }),
+	numberColumn("version", "Latest version", func(v *remote.Version) int32 { return v.Number }),
+	numberColumn("id", "Schema id", func(v *remote.Version) int32 { return v.ID }),
 }
 
 // showSubjects lists the subjects of the schema registry.
@@ -52,7 +51,7 @@ func showSubjects(k *cluster, r *http.Request) (*page, error) {
 			p.Rows = append(p.Rows, version)
 		}
 	}
-	slices.SortFunc(p.Rows, func(a, b registry.Version) int { return cmp.Compare(a.Subject, b.Subject) })
+	slices.SortFunc(p.Rows, func(a, b remote.Version) int { return cmp.Compare(a.Subject, b.Subject) })
 	p.Headings = sortRows(r, "sort", p.Rows, subjectColumns)
 	p.Rows, p.Hidden = firstRows(p.Rows)
 	return shown, nil

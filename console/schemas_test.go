@@ -19,6 +19,7 @@ import (
 	"weir/registry/avro"
 	"weir/registry/jsonschema"
 	"weir/registry/protobuf"
+	"weir/registry/remote"
 	"weir/registry/schema"
 	"weir/registry/store"
 )
@@ -47,7 +48,7 @@ func startWithSchemas(t *testing.T, opts ...brokertest.Option) *setup {
 }
 
 // register registers a schema, and returns its id.
-func (s *setup) register(subject string, schema registry.Schema) int32 {
+func (s *setup) register(subject string, schema remote.Schema) int32 {
 	s.Helper()
 	id, err := s.pages.config.schemas.Register(s.Context(), subject, schema)
 	if err != nil {
@@ -97,8 +98,8 @@ func TestUnregister(t *testing.T) {
 	s := startWithSchemas(t)
 	const name = "a/b ?&<i>"
 	query := "?name=" + url.QueryEscape(name)
-	s.register(name, registry.Schema{Text: orderV1})
-	s.register(name, registry.Schema{Text: orderV3})
+	s.register(name, remote.Schema{Text: orderV1})
+	s.register(name, remote.Schema{Text: orderV3})
 	s.contains(s.get("/schemas", 200), name, "Avro 2 2")
 	s.contains(s.get("/subject/delete"+query+"&version=1", 200), "Delete version 1 of "+name+" ?", "Consumers can still read")
 	s.contains(s.post("/subject/delete"+query+"&version=1", 200), "The versions were deleted.", "Version 2", "1 deleted 1 Avro")
@@ -115,7 +116,7 @@ func TestUnregister(t *testing.T) {
 
 func TestReferencedSchema(t *testing.T) {
 	s := startWithSchemas(t)
-	s.register("address", registry.Schema{Type: "PROTOBUF", Text: `syntax = "proto3"; message Address { string city = 1; }`})
+	s.register("address", remote.Schema{Type: "PROTOBUF", Text: `syntax = "proto3"; message Address { string city = 1; }`})
 	const order = `syntax = "proto3"; import "address.proto"; message Order { Address to = 1; }`
 	s.contains(s.post("/subject/new", 422, "subject", "o", "type", "PROTOBUF", "schema", order, "references", "address.proto = address"),
 		"Write the subject and its version after")
@@ -127,7 +128,7 @@ func TestReferencedSchema(t *testing.T) {
 
 func TestReadOnlySchemas(t *testing.T) {
 	s := startWithSchemas(t)
-	s.register("a", registry.Schema{Text: orderV1})
+	s.register("a", remote.Schema{Text: orderV1})
 	s.pages.config.ReadOnly = true
 	s.contains(s.get("/schemas", 200), "a")
 	s.contains(s.get("/subject?name=a", 200), "Version 1")
@@ -176,8 +177,8 @@ func TestManySubjects(t *testing.T) {
 func TestChangeWithSchema(t *testing.T) {
 	s := startWithSchemas(t)
 	s.create("orders", 1)
-	s.register("orders-value", registry.Schema{Text: orderV1})
-	s.register("other", registry.Schema{Type: "PROTOBUF", Text: `syntax = "proto3"; message A {} message B { string name = 1; }`})
+	s.register("orders-value", remote.Schema{Text: orderV1})
+	s.register("other", remote.Schema{Type: "PROTOBUF", Text: `syntax = "proto3"; message A {} message B { string name = 1; }`})
 	s.produce(
 		&kgo.Record{Topic: "orders", Key: []byte("\x00\x00\x00\x00\x02\x02\x02\x0a\x01x"), Value: []byte("\x00\x00\x00\x00\x01\x0a")},
 		&kgo.Record{Topic: "orders", Value: []byte("\x00\x00\x00\x00\x09\x0a\xff")},

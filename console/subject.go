@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"weir/console/registry"
+	"weir/registry/remote"
 )
 
 // levels are the levels of compatibility, with what they mean.
@@ -24,24 +24,24 @@ var levels = [][2]string{
 type subjectPage struct {
 	form
 	Name     string
-	Versions []registry.Version // the newest first
+	Versions []remote.Version // the newest first
 	Headings []heading
-	Shown    registry.Version
+	Shown    remote.Version
 	Text     string
 	Against  int32  // the version with which Shown is compared, or 0
 	Lines    []line // the differences, if Against is set
-	Others   []registry.Version
+	Others   []remote.Version
 	Level    string
 	OwnLevel bool
 	Levels   [][2]string
 	Gone     bool // all versions are deleted
 }
 
-var versionColumns = []column[registry.Version]{
-	numberColumn("version", "Version", func(v *registry.Version) int32 { return v.Number }),
-	numberColumn("id", "Schema id", func(v *registry.Version) int32 { return v.ID }),
-	textColumn("type", "Type", func(v *registry.Version) string { return v.Format() }),
-	numberColumn("references", "References", func(v *registry.Version) int { return len(v.References) }),
+var versionColumns = []column[remote.Version]{
+	numberColumn("version", "Version", func(v *remote.Version) int32 { return v.Number }),
+	numberColumn("id", "Schema id", func(v *remote.Version) int32 { return v.ID }),
+	textColumn("type", "Type", func(v *remote.Version) string { return v.Format() }),
+	numberColumn("references", "References", func(v *remote.Version) int { return len(v.References) }),
 }
 
 // showSubject shows the latest version of a subject or the one in the address. The address can name
@@ -53,8 +53,8 @@ func showSubject(k *cluster, r *http.Request, f form) (*page, error) {
 		return nil, err
 	}
 	p := &subjectPage{form: f, Name: name, Versions: versions, Levels: levels}
-	p.Gone = !slices.ContainsFunc(versions, func(v registry.Version) bool { return !v.Deleted })
-	latest := max(0, slices.IndexFunc(versions, func(v registry.Version) bool { return !v.Deleted }))
+	p.Gone = !slices.ContainsFunc(versions, func(v remote.Version) bool { return !v.Deleted })
+	latest := max(0, slices.IndexFunc(versions, func(v remote.Version) bool { return !v.Deleted }))
 	p.Shown = versions[latest]
 	if number := r.URL.Query().Get("version"); number != "" {
 		if p.Shown, err = findVersion(versions, name, number); err != nil {
@@ -83,7 +83,7 @@ func showSubject(k *cluster, r *http.Request, f form) (*page, error) {
 }
 
 // versions returns the versions of a subject, the newest first.
-func (c *cluster) versions(r *http.Request, name string) ([]registry.Version, error) {
+func (c *cluster) versions(r *http.Request, name string) ([]remote.Version, error) {
 	if c.schemas == nil {
 		return nil, notFound("This console knows no schema registry.")
 	}
@@ -94,21 +94,21 @@ func (c *cluster) versions(r *http.Request, name string) ([]registry.Version, er
 	if len(versions) == 0 {
 		return nil, notFound("There is no subject %s.", safe(name))
 	}
-	slices.SortFunc(versions, func(a, b registry.Version) int { return cmp.Compare(b.Number, a.Number) })
+	slices.SortFunc(versions, func(a, b remote.Version) int { return cmp.Compare(b.Number, a.Number) })
 	return versions, nil
 }
 
-func findVersion(versions []registry.Version, name, number string) (registry.Version, error) {
+func findVersion(versions []remote.Version, name, number string) (remote.Version, error) {
 	for _, v := range versions {
 		if fmt.Sprint(v.Number) == number {
 			return v, nil
 		}
 	}
-	return registry.Version{}, notFound("Subject %s has no version %s.", safe(name), safe(number))
+	return remote.Version{}, notFound("Subject %s has no version %s.", safe(name), safe(number))
 }
 
 // readableSchema returns the text of a schema. Those in JSON get line breaks.
-func readableSchema(v registry.Version) string {
+func readableSchema(v remote.Version) string {
 	text, _ := visible(indented([]byte(v.Text)), maxSchema)
 	return text
 }

@@ -3,7 +3,7 @@ package console
 import (
 	"net/http"
 
-	"weir/console/registry"
+	"weir/registry/remote"
 )
 
 // unregisterPage asks before a version or a whole subject is deleted.
@@ -11,7 +11,7 @@ type unregisterPage struct {
 	form
 	Name     string
 	Version  string // the number, or "" for all versions
-	Versions []registry.Version
+	Versions []remote.Version
 	ForGood  bool // the versions are deleted already, and their schemas go too
 	Active   int  // versions that are not deleted
 }
@@ -28,7 +28,7 @@ func selectVersions(k *cluster, r *http.Request) (p *unregisterPage, err error) 
 		if err != nil {
 			return nil, err
 		}
-		p.Versions = []registry.Version{v}
+		p.Versions = []remote.Version{v}
 	}
 	for _, v := range p.Versions {
 		if !v.Deleted {

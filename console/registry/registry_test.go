@@ -10,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"weir/registry/remote"
+
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
@@ -63,7 +65,7 @@ func startFake(t *testing.T) *fake {
 		"/schemas/ids/9":                         answer("THRIFT", `x`, ""),
 		"/schemas/ids/10":                        answer("", `"string"`, `{"name":"gone","subject":"gone","version":1}`),
 		"/schemas/ids/11":                        `<html>hello</html>`,
-		"/schemas/ids/12":                        answer("", `"`+strings.Repeat("x", maxResponse)+`"`, ""),
+		"/schemas/ids/12":                        answer("", `"`+strings.Repeat("x", remote.MaxSchema)+`"`, ""),
 		"/schemas/ids/13":                        answer("PROTOBUF", `syntax = "proto3"; import "other.proto"; message A { B b = 1; }`, ""),
 		"/schemas/ids/14":                        answer("", `"string"`, `{"name":"a","subject":"loop","version":1}`),
 		"/subjects/loop/versions/1?deleted=true": answer("", `"string"`, `{"name":"a","subject":"loop","version":1}`),

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"weir/registry/cache"
 	"weir/registry/remote"
+	"weir/registry/schema"
 	"weir/registry/validate"
 )
 
@@ -26,6 +26,8 @@ const (
 	maxKnown   = 10_000 // schemas that are kept
 	maxMissing = 1000   // ids that are kept although the registry does not have them
 	maxRunning = 200    // ids that the registry is asked for at the same time
+
+	maxConnections = 8 // to each address
 )
 
 // Config has the addresses of a schema registry, and the user for it.
@@ -40,25 +42,16 @@ type Registry struct {
 	config Config
 	remote *remote.Client
 
-	lock    sync.Mutex
-	known   *cache.Cache[int32, *answer]
-	missing *cache.Cache[int32, time.Time] // when the registry was asked for ids that it lacks
-	running map[int32]*request
-	failure error // why the registry does not answer; nil while it does
-	retryAt time.Time
+	lock    sync.Mutex // guards failure, and makes changes of both caches atomic
+	known   *remote.Cache[int32, *answer]
+	missing *remote.Cache[int32, time.Time] // when the registry was asked for ids that it lacks
+	failure error                           // why the registry does not answer; nil while it does
 }
 
 // answer is what the registry said of an id.
 type answer struct {
 	schema  *validate.Schema
 	askedAt time.Time
-}
-
-// request is a question to the registry that has no answer yet.
-type request struct {
-	askedAt time.Time
-	done    chan struct{} // closed when the answer is there
-	err     error
 }
 
 // New returns a client. It connects when the registry is asked for the first id.
@@ -74,9 +67,8 @@ func New(c Config) *Registry {
 			Timeout:        addressWithin,
 			MaxConnections: maxConnections,
 		}),
-		known:   cache.New[int32, *answer](maxKnown),
-		missing: cache.New[int32, time.Time](maxMissing),
-		running: map[int32]*request{},
+		known:   remote.NewCache[int32, *answer](maxKnown),
+		missing: remote.NewCache[int32, time.Time](maxMissing),
 	}
 }
 
@@ -86,15 +78,12 @@ var unknown = &validate.Schema{}
 // FindSchema returns what the registry last said of an id, without waiting. It implements
 // validate.Find. Its answers are never recent, because the schema may have got another subject.
 func (r *Registry) FindSchema(id int32) (s *validate.Schema, isRecent bool) {
-	now := time.Now()
-	r.lock.Lock()
-	defer r.lock.Unlock()
 	a, ok := r.known.Get(id)
 	if !ok {
 		return nil, false
 	}
-	if now.Sub(a.askedAt) > refreshAfter {
-		_, _ = r.startRequest(id, now) // the old answer is good enough until then
+	if time.Since(a.askedAt) > refreshAfter {
+		_, _ = r.startRequest(id) // the old answer is good enough until then
 	}
 	return a.schema, false
 }
@@ -148,72 +137,84 @@ func (r *Registry) requestSchemas(ctx context.Context, ids []int32) error {
 	if ctx.Err() != nil {
 		return errSlow
 	}
-	var requests []*request
+	var requests []*remote.Fetch[*answer]
 	for _, id := range ids {
-		r.lock.Lock()
-		q, err := r.startRequest(id, time.Now())
-		r.lock.Unlock()
+		q, err := r.startRequest(id)
 		if err != nil {
 			return err
 		}
 		requests = append(requests, q)
 	}
 	for _, q := range requests {
-		select {
-		case <-q.done:
-			if q.err != nil {
-				return q.err
+		if _, err := q.Wait(ctx); err != nil {
+			if errors.Is(err, ctx.Err()) {
+				return errSlow
 			}
-		case <-ctx.Done():
-			return errSlow
+			return err
 		}
 	}
 	return nil
 }
 
-// startRequest asks the registry for an id in the background, unless this happens already. The
-// caller holds the lock.
-func (r *Registry) startRequest(id int32, now time.Time) (*request, error) {
-	if r.failure != nil && (len(r.running) > 0 || now.Before(r.retryAt)) {
+// startRequest asks the registry for an id in the background, unless this happens already.
+func (r *Registry) startRequest(id int32) (*remote.Fetch[*answer], error) {
+	r.lock.Lock()
+	defer r.lock.Unlock()
+	q, running := r.known.Running(id)
+	if r.failure != nil && (running > 0 || r.known.Outage() != nil) {
 		return nil, r.failure
 	}
-	q := r.running[id]
 	if q == nil {
-		if len(r.running) >= maxRunning {
+		if running >= maxRunning {
 			return nil, errBusy
 		}
-		q = &request{askedAt: now, done: make(chan struct{})}
-		r.running[id] = q
-		go r.run(id, q)
+		now := time.Now()
+		q = r.known.Start(id, func() (*answer, error) { return r.fetch(id, now) })
 	}
 	return q, r.failure
 }
 
-// run asks the registry for an id, and keeps the answer.
-func (r *Registry) run(id int32, q *request) {
+// fetch asks the registry for an id, and keeps the answer. An unknown id is not an error.
+func (r *Registry) fetch(id int32, askedAt time.Time) (*answer, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), answerWithin)
 	defer cancel()
 	s, err := r.getSchema(ctx, id)
-	now := time.Now()
+	a := &answer{schema: s, askedAt: askedAt}
 	r.lock.Lock()
 	defer r.lock.Unlock()
-	defer close(q.done)
-	delete(r.running, id)
 	switch {
-	case errors.Is(err, errNotFound):
+	case remote.IsUnknownID(err):
 		r.known.Remove(id)
-		r.missing.Store(id, q.askedAt, 1)
+		r.missing.Store(id, askedAt, 1)
 		err = nil
 	case err == nil:
 		r.missing.Remove(id)
-		r.known.Store(id, &answer{schema: s, askedAt: q.askedAt}, 1)
+		r.known.Store(id, a, 1)
 	}
-	q.err = err
-	r.noteFailure(err, now)
+	r.noteFailure(err)
+	return a, err
+}
+
+// getSchema asks the registry what it knows of an id.
+func (r *Registry) getSchema(ctx context.Context, id int32) (*validate.Schema, error) {
+	subjects, err := r.remote.GetSubjects(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	s, err := r.remote.GetSchema(ctx, id, "")
+	if err != nil {
+		return nil, err
+	}
+	kind := schema.Type(s.Type)
+	types, err := validate.ParseTypes(kind, s.Text)
+	if err != nil {
+		r.config.Log.Warn("the types of a schema are unknown", "id", id, "error", err.Error())
+	}
+	return &validate.Schema{Subjects: subjects, Types: types, IsProtobuf: kind == schema.Protobuf}, nil
 }
 
 // noteFailure notes whether the registry answers, and logs a change. The caller holds the lock.
-func (r *Registry) noteFailure(err error, now time.Time) {
+func (r *Registry) noteFailure(err error) {
 	switch {
 	case err != nil && r.failure == nil:
 		r.config.Log.Warn("records with new schema ids are refused", "error", err.Error())
@@ -221,5 +222,5 @@ func (r *Registry) noteFailure(err error, now time.Time) {
 		r.config.Log.Info("the schema registry answers again")
 	}
 	r.failure = err
-	r.retryAt = now.Add(retryAfter)
+	r.known.SetOutage(err, retryAfter)
 }

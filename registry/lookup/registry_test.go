@@ -198,12 +198,12 @@ func TestSecondAddress(t *testing.T) {
 // Errors name the address of the registry, and no password.
 func TestBadAnswers(t *testing.T) {
 	for answer, want := range map[string]string{
-		"200 <html>":                   "http://b:2 does not answer like a schema registry",
-		"404 <html>":                   "http://b:2 answers with status 404",
-		`404 {"error_code":404}`:       "http://b:2 answers with status 404",
-		"401 {}":                       "http://b:2 answers with status 401",
-		"302 {}":                       "http://b:2 answers with status 302",
-		"200 " + longAnswer(maxAnswer): "larger than 4 MiB",
+		"200 <html>":                          "http://b:2 does not answer like a schema registry",
+		"404 <html>":                          "http://b:2 answers with status 404",
+		`404 {"error_code":404}`:              "http://b:2 answers with status 404",
+		"401 {}":                              "http://b:2 answers with status 401",
+		"302 {}":                              "http://b:2 answers with status 302",
+		"200 " + longAnswer(remote.MaxSchema): "larger than 4 MiB",
 	} {
 		f, r := newFake("http://user:hush@b:2")
 		f.answers["/schemas/ids/1/subjects"] = answer
@@ -229,16 +229,13 @@ func TestLimits(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if r.missing.Len() != maxMissing || len(r.running) != 0 {
-		t.Errorf("%d missing, %d running", r.missing.Len(), len(r.running))
+	if _, running := r.known.Running(0); r.missing.Len() != maxMissing || running != 0 {
+		t.Errorf("%d missing, %d running", r.missing.Len(), running)
 	}
 	f, r := newFake("http://a")
 	f.delay = time.Minute
 	for id := range int32(maxRunning) {
-		r.lock.Lock()
-		_, err := r.startRequest(id, time.Now())
-		r.lock.Unlock()
-		if err != nil {
+		if _, err := r.startRequest(id); err != nil {
 			t.Fatal(err)
 		}
 	}

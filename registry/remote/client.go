@@ -2,6 +2,7 @@ package remote
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -21,6 +22,7 @@ type Config struct {
 	Timeout time.Duration // of a request to one address; 0 means none
 	// MaxConnections limits the connections to each address; 0 means no limit.
 	MaxConnections int
+	MaxResponse    int64             // in bytes; 0 means MaxSchema
 	Transport      http.RoundTripper // for tests; nil connects to the addresses
 }
 
@@ -32,6 +34,7 @@ type Client struct {
 
 // New returns a client. It connects for the first request.
 func New(c Config) *Client {
+	c.MaxResponse = cmp.Or(c.MaxResponse, MaxSchema)
 	if c.Transport == nil {
 		transport := http.DefaultTransport.(*http.Transport).Clone()
 		transport.MaxConnsPerHost = c.MaxConnections
@@ -46,12 +49,12 @@ func New(c Config) *Client {
 	}}
 }
 
-// Request is a request to the registry.
-type Request struct {
-	Method, Path string
-	Body         any   // becomes JSON, unless it is nil
-	Limit        int64 // of the response, in bytes
-	Result       any   // gets the response
+// request is a request to the registry.
+type request struct {
+	method, path string
+	body         any   // becomes JSON, unless it is nil
+	limit        int64 // of the response, in bytes
+	result       any   // gets the response
 }
 
 // Refusal is the answer of a registry that does not do what a request asks for.
@@ -70,14 +73,30 @@ func IsNotFound(err error) bool {
 	return ok && refusal.Status == http.StatusNotFound
 }
 
+// IsUnknownID reports whether a registry has responded that it has no schema with an id. Unlike
+// IsNotFound, it is false for the status 404 of a server that is not a registry.
+func IsUnknownID(err error) bool {
+	const schemaNotFound = 40403
+	refusal, ok := errors.AsType[*Refusal](err)
+	return ok && refusal.Code == schemaNotFound
+}
+
 // Unreachable is an error of the registry itself, not of one schema.
 type Unreachable struct{ Text string }
 
 // Error implements error.
 func (u *Unreachable) Error() string { return u.Text }
 
-// Send sends a request to the first address of the registry that answers.
-func (c *Client) Send(ctx context.Context, q Request) (err error) {
+func (c *Client) get(ctx context.Context, path string, result any) error {
+	return c.call(ctx, http.MethodGet, path, nil, result)
+}
+
+func (c *Client) call(ctx context.Context, method, path string, body, result any) error {
+	return c.send(ctx, request{method, path, body, c.config.MaxResponse, result})
+}
+
+// send sends a request to the first address of the registry that responds.
+func (c *Client) send(ctx context.Context, q request) (err error) {
 	err = &Unreachable{"the schema registry has no address"}
 	for _, base := range c.config.URLs {
 		err = c.sendTo(ctx, base, q)
@@ -89,22 +108,22 @@ func (c *Client) Send(ctx context.Context, q Request) (err error) {
 }
 
 // sendTo sends a request to one address of the registry.
-func (c *Client) sendTo(ctx context.Context, base string, q Request) error {
+func (c *Client) sendTo(ctx context.Context, base string, q request) error {
 	var body io.Reader
-	if q.Body != nil {
-		text, err := json.Marshal(q.Body)
+	if q.body != nil {
+		text, err := json.Marshal(q.body)
 		if err != nil {
 			return err
 		}
 		body = bytes.NewReader(text)
 	}
-	req, err := http.NewRequestWithContext(ctx, q.Method, strings.TrimRight(base, "/")+q.Path, body)
+	req, err := http.NewRequestWithContext(ctx, q.method, strings.TrimRight(base, "/")+q.path, body)
 	if err != nil {
 		return &Unreachable{fmt.Sprintf("the address of the schema registry is invalid: %v", err)}
 	}
 	base = req.URL.Scheme + "://" + req.URL.Host // messages must not contain a password
 	req.Header.Set("Accept", "application/vnd.schemaregistry.v1+json, application/json")
-	if q.Body != nil {
+	if q.body != nil {
 		req.Header.Set("Content-Type", "application/vnd.schemaregistry.v1+json")
 	}
 	if name, password, ok := strings.Cut(c.config.User, ":"); ok {
@@ -115,17 +134,17 @@ func (c *Client) sendTo(ctx context.Context, base string, q Request) error {
 		return describeSilence(base, err)
 	}
 	defer resp.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(resp.Body, q.Limit+1))
+	text, err := io.ReadAll(io.LimitReader(resp.Body, q.limit+1))
 	if err != nil {
 		return describeSilence(base, err)
 	}
-	if int64(len(text)) > q.Limit {
-		return fmt.Errorf("the answer of the schema registry is larger than %d MiB", q.Limit>>20)
+	if int64(len(text)) > q.limit {
+		return fmt.Errorf("the answer of the schema registry is larger than %d MiB", q.limit>>20)
 	}
 	if resp.StatusCode != http.StatusOK {
 		return c.readRefusal(base, resp.StatusCode, text)
 	}
-	if json.Unmarshal(text, q.Result) != nil {
+	if json.Unmarshal(text, q.result) != nil {
 		return &Unreachable{fmt.Sprintf("%s does not answer like a schema registry", base)}
 	}
 	return nil

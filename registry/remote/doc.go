@@ -1,3 +1,5 @@
-// Package remote sends requests to a schema registry with Confluent's API over HTTP. The console,
-// the REST proxy, and the check of schema ids share it. Start with Client.
+// Package remote is the client of a schema registry with Confluent's HTTP API. The console, the
+// REST proxy, the proxy's filters and the validation of schema ids share it.
+//
+// Client sends requests and keeps nothing. Cache keeps what each caller makes of the schemas.
 package remote

@@ -2,21 +2,24 @@ package schemas
 
 import (
 	"context"
-	"errors"
-	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
 
-	"weir/registry/cache"
 	"weir/registry/remote"
 	"weir/registry/schema"
 	"weir/registry/serde"
 )
 
-// latestAge is how long the latest version of a subject is used without another request.
-const latestAge = time.Second
+const (
+	requestTime = 10 * time.Second
+	maxResponse = 16 << 20
+	maxCached   = 32 << 20    // bytes of the text of all cached schemas
+	latestAge   = time.Second // how long the latest version of a subject is cached
+)
+
+// Error is an error that the registry has returned.
+type Error = remote.Refusal
 
 // Config has the addresses of a registry, and the user for it.
 type Config struct {
@@ -26,19 +29,39 @@ type Config struct {
 
 // Client is a client of a schema registry. Several goroutines may use it.
 type Client struct {
-	config Config
 	remote *remote.Client
-	cache  answers
+	cache  *remote.Cache[string, *Schema]
 }
 
 // New returns a client. It connects when the first schema is needed.
 func New(c Config) *Client {
-	return &Client{config: c, remote: remote.New(remote.Config{
-		URLs:    c.URLs,
-		User:    c.User,
-		Setting: "schema.registry.basic.auth.user.info",
-		Timeout: requestTime,
-	}), cache: answers{all: cache.New[string, *Schema](maxCached)}}
+	return &Client{remote: remote.New(remote.Config{
+		URLs:        c.URLs,
+		User:        c.User,
+		Setting:     "schema.registry.basic.auth.user.info",
+		Timeout:     requestTime,
+		MaxResponse: maxResponse,
+	}), cache: remote.NewCache[string, *Schema](maxCached)}
+}
+
+// load returns the schema that is cached under a key, or finds and caches it. An age of 0 stands
+// for a schema that never changes under its key.
+func (c *Client) load(
+	key string, age time.Duration, find func() (*Schema, error),
+) (*Schema, error) {
+	if s, ok := c.cache.Get(key); ok {
+		return s, nil
+	}
+	s, err := find()
+	if err != nil {
+		return nil, err
+	}
+	if size := len(key) + len(s.source.Text); age > 0 {
+		c.cache.StoreFor(age, key, s, size)
+	} else {
+		c.cache.Store(key, s, size)
+	}
+	return s, nil
 }
 
 // Get returns the schema with an id.
@@ -47,17 +70,13 @@ func (c *Client) Get(ctx context.Context, id int32) (*Schema, error) { return c.
 // get returns the schema with an id. A registry can have several contexts with ids of their own:
 // the subject says which is meant.
 func (c *Client) get(ctx context.Context, id int32, subject string) (*Schema, error) {
-	path := "/schemas/ids/" + strconv.Itoa(int(id))
-	if strings.HasPrefix(subject, ":.") {
-		path += "?subject=" + url.QueryEscape(subject)
-	}
-	return c.cache.load(path, 0, func() (*Schema, error) {
-		var found registered
-		if err := c.send(ctx, http.MethodGet, path, nil, &found); err != nil {
+	return c.load(remote.SchemaPath(id, subject), 0, func() (*Schema, error) {
+		found, err := c.remote.GetSchema(ctx, id, subject)
+		if err != nil {
 			return nil, err
 		}
-		s := found.schema()
-		s.ID = id
+		found.Type = found.Format()
+		s := &Schema{ID: id, Type: schema.Type(found.Type), source: found}
 		return s, c.compile(ctx, s)
 	})
 }
@@ -77,18 +96,25 @@ func (c *Client) GetLatest(ctx context.Context, subject string) (*Schema, error)
 func (c *Client) getVersion(
 	ctx context.Context, subject, version string, age time.Duration,
 ) (*Schema, error) {
-	path := subjectPath(subject) + "/versions/" + version
-	return c.cache.load(path, age, func() (*Schema, error) {
-		return c.locate(ctx, subject, http.MethodGet, path, nil)
+	return c.load(subjectKey(subject)+"/versions/"+version, age, func() (*Schema, error) {
+		found, err := c.remote.GetVersion(ctx, subject, version)
+		if err != nil {
+			return nil, err
+		}
+		return c.locate(ctx, subject, found)
 	})
 }
 
 // Find returns a schema as a version of a subject. It is an error if the subject does not have the
 // schema.
 func (c *Client) Find(ctx context.Context, subject string, s *Schema) (*Schema, error) {
-	path := subjectPath(subject)
-	return c.cache.load(path+"\n"+string(s.Type)+s.text, 0, func() (*Schema, error) {
-		return c.locate(ctx, subject, http.MethodPost, path, s.body())
+	key := subjectKey(subject) + "\n" + string(s.Type) + s.source.Text
+	return c.load(key, 0, func() (*Schema, error) {
+		found, err := c.remote.FindVersion(ctx, subject, s.source)
+		if err != nil {
+			return nil, err
+		}
+		return c.locate(ctx, subject, found)
 	})
 }
 
@@ -96,53 +122,44 @@ func (c *Client) Find(ctx context.Context, subject string, s *Schema) (*Schema, 
 // becomes the newest version.
 func (c *Client) Register(ctx context.Context, subject string, s *Schema) (*Schema, error) {
 	found, err := c.Find(ctx, subject, s)
-	var refused *Error
-	if !errors.As(err, &refused) || refused.Status != http.StatusNotFound {
+	if !remote.IsNotFound(err) {
 		return found, err
 	}
-	var created struct{}
-	err = c.send(ctx, http.MethodPost, subjectPath(subject)+"/versions", s.body(), &created)
-	if err != nil {
+	if _, err := c.remote.Register(ctx, subject, s.source); err != nil {
 		return nil, err
 	}
 	return c.Find(ctx, subject, s)
 }
 
-// locate sends a request whose answer is a version of a subject.
-func (c *Client) locate(
-	ctx context.Context, subject, method, path string, body any,
-) (*Schema, error) {
-	var found registered
-	if err := c.send(ctx, method, path, body, &found); err != nil {
-		return nil, err
-	}
+// locate returns the schema of a version of a subject.
+func (c *Client) locate(ctx context.Context, subject string, found remote.Version) (*Schema, error) {
 	s, err := c.get(ctx, found.ID, subject)
 	if err != nil {
 		return nil, err
 	}
 	located := *s
 	located.Subject = subject
-	located.Version = found.Version
+	located.Version = found.Number
 	return &located, nil
 }
 
 // Parse returns a schema that no registry needs to have yet. The error says what is wrong with the
 // text.
 func (c *Client) Parse(kind schema.Type, text string) (*Schema, error) {
-	return c.cache.load(string(kind)+text, 0, func() (*Schema, error) {
-		s := &Schema{Type: kind, text: text}
+	return c.load(string(kind)+text, 0, func() (*Schema, error) {
+		s := &Schema{Type: kind, source: remote.Schema{Type: string(kind), Text: text}}
 		return s, c.compile(context.Background(), s)
 	})
 }
 
 // compile prepares the conversions of a schema.
 func (c *Client) compile(ctx context.Context, s *Schema) error {
-	imports, err := c.remote.GetImports(ctx, s.references)
+	imports, err := c.remote.GetImports(ctx, s.source.References)
 	if err != nil {
 		return err
 	}
-	s.codec, err = serde.NewCodec(s.Type, s.text, imports)
+	s.codec, err = serde.NewCodec(s.Type, s.source.Text, imports)
 	return err
 }
 
-func subjectPath(subject string) string { return "/subjects/" + url.PathEscape(subject) }
+func subjectKey(subject string) string { return "/subjects/" + url.PathEscape(subject) }

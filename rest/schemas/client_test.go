@@ -12,7 +12,9 @@ import (
 
 // newTestClient returns a client for a registry that has these answers, by method and path. It also
 // returns the requests that the registry has got.
-func newTestClient(t *testing.T, answers map[string]string) (c *Client, requests *[]string) {
+func newTestClient(
+	t *testing.T, answers map[string]string, firstURLs ...string,
+) (c *Client, requests *[]string) {
 	t.Helper()
 	requests = &[]string{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -26,7 +28,7 @@ func newTestClient(t *testing.T, answers map[string]string) (c *Client, requests
 		fmt.Fprint(w, answer)
 	}))
 	t.Cleanup(server.Close)
-	return New(Config{URLs: []string{server.URL + "/"}}), requests
+	return New(Config{URLs: append(firstURLs, server.URL+"/")}), requests
 }
 
 // TestReferences encodes a value whose schema needs another one, which needs a third.
@@ -62,8 +64,12 @@ func TestReferences(t *testing.T) {
 
 // TestNextAddress uses a registry of which the first address does not answer.
 func TestNextAddress(t *testing.T) {
-	c, _ := newTestClient(t, map[string]string{"GET /schemas/ids/1": `{"schema": "\"int\""}`})
-	c.config.URLs = append([]string{"http://127.0.0.1:1"}, c.config.URLs...)
+	silent := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		panic(http.ErrAbortHandler)
+	}))
+	defer silent.Close()
+	answers := map[string]string{"GET /schemas/ids/1": `{"schema": "\"int\""}`}
+	c, _ := newTestClient(t, answers, silent.URL)
 	if _, err := c.Get(t.Context(), 1); err != nil {
 		t.Error(err)
 	}

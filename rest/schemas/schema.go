@@ -13,9 +13,8 @@ type Schema struct {
 	Version int32  // in the subject
 	Type    schema.Type
 
-	text       string
-	references []remote.Reference
-	codec      *serde.Codec
+	source remote.Schema
+	codec  *serde.Codec
 }
 
 // Encode converts JSON to the data of a record. The error says what is wrong with the JSON.

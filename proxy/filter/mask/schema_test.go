@@ -9,7 +9,6 @@ import (
 
 	"weir/protocol"
 	"weir/protocol/record"
-	"weir/registry/lookup"
 	"weir/registry/schema"
 	"weir/registry/serde"
 )
@@ -99,7 +98,7 @@ func testFilter(t testing.TB, registry string, r Rule) *Filter {
 
 func newTestFormat(t testing.TB, kind schema.Type, text string) format {
 	t.Helper()
-	f := newFormat(1, testText(kind, text))
+	f := newFormat(1, kind, text, nil)
 	if bad, ok := f.(unreadable); ok {
 		t.Fatal(bad.why)
 	}
@@ -150,7 +149,7 @@ func TestRegistry(t *testing.T) {
 		t.Errorf("%q, %v", got, code)
 	}
 	isDown = false
-	f.schemas.failedAt = f.schemas.failedAt.Add(-retryAfter)
+	f.schemas.known.SetOutage(nil, 0)
 	if got, code := read(good); got != "\x00\x00\x00\x00\x01\x00" || code != 0 {
 		t.Errorf("%q, %v", got, code)
 	}
@@ -161,8 +160,4 @@ func TestRegistry(t *testing.T) {
 	if got, code := read(good); got != "\x00\x00\x00\x00\x01\x00" || code != 0 {
 		t.Errorf("%q, %v", got, code)
 	}
-}
-
-func testText(kind schema.Type, text string) *lookup.Text {
-	return &lookup.Text{Type: kind, Text: text}
 }

@@ -3,12 +3,10 @@ package mask
 import (
 	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"weir/registry/avro"
-	"weir/registry/cache"
-	"weir/registry/lookup"
+	"weir/registry/remote"
 	"weir/registry/schema"
 	"weir/registry/serde"
 )
@@ -22,6 +20,8 @@ const (
 	// other.
 	retryAfter = 500 * time.Millisecond
 	maxKnown   = 10_000 // schemas that are kept
+
+	maxConnections = 8 // to each address of the registry
 )
 
 // format masks what follows the id of a schema in the data of a record.
@@ -31,19 +31,16 @@ type format interface {
 
 // schemas has the formats of schemas, by their id.
 type schemas struct {
-	registry *lookup.Registry
-
-	lock     sync.Mutex
-	known    *cache.Cache[int32, format]
-	failedAt time.Time // when the registry did not answer
+	registry *remote.Client
+	known    *remote.Cache[int32, format]
 }
 
 func newSchemas(c Config) *schemas {
-	setup := lookup.Config{URLs: c.Registry}
+	setup := remote.Config{URLs: c.Registry, MaxConnections: maxConnections}
 	if c.User != "" {
 		setup.User = c.User + ":" + c.Password
 	}
-	return &schemas{registry: lookup.New(setup), known: cache.New[int32, format](maxKnown)}
+	return &schemas{registry: remote.New(setup), known: remote.NewCache[int32, format](maxKnown)}
 }
 
 // missingSchema is the error for a schema that the registry was not asked for yet.
@@ -55,8 +52,6 @@ func (m *missingSchema) Error() string {
 
 // find returns the format of a schema, without waiting.
 func (s *schemas) find(id int32) (format, error) {
-	s.lock.Lock()
-	defer s.lock.Unlock()
 	if f, ok := s.known.Get(id); ok {
 		return f, nil
 	}
@@ -65,34 +60,41 @@ func (s *schemas) find(id int32) (format, error) {
 
 // load asks the registry for a schema. It returns false if there is no answer.
 func (s *schemas) load(ctx context.Context, id int32) bool {
-	s.lock.Lock()
-	isFailing := time.Since(s.failedAt) < retryAfter
-	s.lock.Unlock()
-	if isFailing {
+	if s.known.Outage() != nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	text, err := s.registry.GetText(ctx, id)
-	if lookup.IsNotFound(err) {
+	f, err := s.fetch(ctx, id)
+	if isMissing(err) {
 		select {
 		case <-time.After(retryAfter):
 		case <-ctx.Done():
 		}
-		text, err = s.registry.GetText(ctx, id)
+		f, err = s.fetch(ctx, id)
 	}
-	s.lock.Lock()
-	defer s.lock.Unlock()
-	if err != nil && !lookup.IsNotFound(err) {
-		s.failedAt = time.Now()
+	if isMissing(err) {
+		f = unreadable{fmt.Errorf("of the schema %d, which the registry lacks", id)}
+	} else if err != nil {
+		s.known.SetOutage(err, retryAfter)
 		return false
 	}
-	if err != nil {
-		s.known.Store(id, unreadable{fmt.Errorf("of the schema %d, which the registry lacks", id)}, 1)
-	} else {
-		s.known.Store(id, newFormat(id, text), 1)
-	}
+	s.known.Store(id, f, 1)
 	return true
+}
+
+func isMissing(err error) bool { return remote.IsNotFound(err) || remote.IsUnknownID(err) }
+
+func (s *schemas) fetch(ctx context.Context, id int32) (format, error) {
+	found, err := s.registry.GetSchema(ctx, id, "")
+	if err != nil {
+		return nil, err
+	}
+	imports, err := s.registry.GetImports(ctx, found.References)
+	if err != nil {
+		return nil, err
+	}
+	return newFormat(id, schema.Type(found.Format()), found.Text, imports), nil
 }
 
 // unreadable is the format of a schema that cannot be used.
@@ -108,23 +110,23 @@ func (jsonFormat) mask(m *editor, paths []path, data []byte) ([]byte, bool, erro
 }
 
 // newFormat returns the format of a schema.
-func newFormat(id int32, text *lookup.Text) format {
+func newFormat(id int32, kind schema.Type, text string, imports []schema.Import) format {
 	var err error
-	switch text.Type {
+	switch kind {
 	case schema.JSONSchema:
 		return jsonFormat{}
 	case schema.Avro:
 		var parsed *avro.Schema
-		if parsed, err = avro.Parse(text.Text, text.Imports); err == nil {
+		if parsed, err = avro.Parse(text, imports); err == nil {
 			return &avroFormat{parsed.Type}
 		}
 	case schema.Protobuf:
 		var codec *serde.Codec
-		if codec, err = serde.NewCodec(text.Type, text.Text, text.Imports); err == nil {
+		if codec, err = serde.NewCodec(kind, text, imports); err == nil {
 			return &protobufFormat{codec}
 		}
 	default:
-		err = fmt.Errorf("the type %.50q is unknown", text.Type)
+		err = fmt.Errorf("the type %.50q is unknown", kind)
 	}
 	return unreadable{fmt.Errorf("of the schema %d, which cannot be used: %w", id, err)}
 }

@@ -1,13 +1,15 @@
-package cache
+package remote
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 	"time"
 )
 
 func TestLimit(t *testing.T) {
-	c := New[int, string](10)
+	c := NewCache[int, string](10)
 	for i := range 100 {
 		c.Store(i, "x", 3)
 		if _, ok := c.Get(i); !ok {
@@ -28,7 +30,7 @@ func TestLimit(t *testing.T) {
 }
 
 func TestReplacedAndRemoved(t *testing.T) {
-	c := New[string, int](10)
+	c := NewCache[string, int](10)
 	c.Store("a", 1, 4)
 	c.Store("b", 2, 4)
 	c.Store("a", 3, 6)
@@ -44,7 +46,7 @@ func TestReplacedAndRemoved(t *testing.T) {
 
 func TestExpiry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := New[string, int](10)
+		c := NewCache[string, int](10)
 		c.StoreFor(time.Second, "short", 1, 5)
 		c.Store("long", 2, 5)
 		time.Sleep(time.Second - 1) // in the virtual time of synctest
@@ -57,6 +59,45 @@ func TestExpiry(t *testing.T) {
 		}
 		if c.Len() != 1 || c.size != 5 {
 			t.Errorf("%d values of size %d are left", c.Len(), c.size)
+		}
+	})
+}
+
+// Callers share a fetch, which outlives those that give up.
+func TestSharedFetch(t *testing.T) {
+	c := NewCache[int, string](10)
+	result := make(chan string)
+	fetch := func() (string, error) { return <-result, nil }
+	first := c.Start(1, fetch)
+	if c.Start(1, fetch) != first {
+		t.Fatal("a key is fetched twice concurrently")
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	if _, err := first.Wait(ctx); !errors.Is(err, context.Canceled) {
+		t.Errorf("a caller that gives up gets %v", err)
+	}
+	result <- "a"
+	if v, err := first.Wait(t.Context()); v != "a" || err != nil {
+		t.Errorf("got %q, %v", v, err)
+	}
+	if f, total := c.Running(1); f != nil || total != 0 {
+		t.Errorf("%d fetches still run", total)
+	}
+}
+
+func TestOutage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := NewCache[int, string](10)
+		down := errors.New("down")
+		c.SetOutage(down, time.Second)
+		time.Sleep(time.Second - 1) // in the virtual time of synctest
+		if err := c.Outage(); !errors.Is(err, down) {
+			t.Errorf("during the outage: %v", err)
+		}
+		time.Sleep(time.Nanosecond)
+		if err := c.Outage(); err != nil {
+			t.Errorf("after the outage: %v", err)
 		}
 	})
 }
