@@ -206,9 +206,9 @@ func (m *editor) hashAvro(t *avro.Type, old []byte) {
 	case avro.Bytes:
 		content, _ := readAvroText(old, 0)
 		m.out = binary.AppendVarint(m.out, 16)
-		m.out = append(m.out, m.hasher.mac.sum(content)[:16]...)
+		m.out = append(m.out, m.hasher.sum(content)[:16]...)
 	case avro.Fixed:
-		sum := m.hasher.mac.sum(old)
+		sum := m.hasher.sum(old)
 		for i := range old {
 			m.out = append(m.out, sum[i%len(sum)])
 		}

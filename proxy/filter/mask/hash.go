@@ -2,28 +2,35 @@ package mask
 
 import (
 	"bytes"
+	"crypto/hmac"
+	"crypto/sha256"
 	"encoding/binary"
+	"encoding/hex"
+	"hash"
 	"strconv"
 )
 
 // hasher replaces values by hashes with a secret key (HMAC-SHA-256). Without a key, a consumer
 // could hash likely values and compare the hashes.
 type hasher struct {
-	mac    *shortMAC
+	mac    hash.Hash
+	digest []byte
 	number []byte
 }
 
-func newHasher(secret []byte) hasher { return hasher{mac: newShortMAC(secret)} }
+func newHasher(secret []byte) hasher { return hasher{mac: hmac.New(sha256.New, secret)} }
+
+// sum returns the MAC of a text, which is valid until the next call.
+func (h *hasher) sum(text []byte) []byte {
+	h.mac.Reset()
+	h.mac.Write(text)
+	h.digest = h.mac.Sum(h.digest[:0])
+	return h.digest
+}
 
 // appendText appends the hash of a text: 32 hexadecimal digits.
 func (h *hasher) appendText(out, value []byte) []byte {
-	const digits = "0123456789abcdef"
-	var text [32]byte
-	for i, c := range h.mac.sum(value)[:16] {
-		text[2*i] = digits[c>>4]
-		text[2*i+1] = digits[c&15]
-	}
-	return append(out, text[:]...)
+	return hex.AppendEncode(out, h.sum(value)[:16])
 }
 
 // numberBits is the size of hashed numbers. JavaScript and others keep no larger ones exactly.
@@ -33,7 +40,7 @@ const numberBits = 53
 // if they are written differently.
 func (h *hasher) hashNumber(text []byte) uint64 {
 	h.number = appendCanonical(h.number[:0], text)
-	return binary.BigEndian.Uint64(h.mac.sum(h.number)) >> (64 - numberBits)
+	return binary.BigEndian.Uint64(h.sum(h.number)) >> (64 - numberBits)
 }
 
 // appendCanonical appends a form of a valid number that is the same for all ways to write it: its

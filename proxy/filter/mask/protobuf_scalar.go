@@ -44,7 +44,7 @@ func (m *editor) changeScalar(f *field, old []byte, a *action) {
 			m.out = protowire.AppendVarint(m.out, 32)
 			m.out = m.hasher.appendText(m.out, content)
 		default:
-			m.out = protowire.AppendBytes(m.out, m.hasher.mac.sum(content)[:16])
+			m.out = protowire.AppendBytes(m.out, m.hasher.sum(content)[:16])
 		}
 	case protoreflect.BoolKind: // a hash of two possible values would hide nothing
 		m.out = protowire.AppendVarint(m.out, protowire.EncodeBool(!isHash && a.with == "true"))

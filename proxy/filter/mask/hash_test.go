@@ -7,14 +7,14 @@ import (
 	"testing"
 )
 
-// Hashes are those of crypto/hmac, for all lengths of texts and secrets.
-func TestShortMAC(t *testing.T) {
+// A reused hasher returns the hashes of a new HMAC, for all lengths of texts and secrets.
+func TestHasherSum(t *testing.T) {
 	data := make([]byte, 200)
 	for i := range data {
 		data[i] = byte(i * 7)
 	}
 	for _, size := range []int{0, 16, 63, 64, 65, 200} {
-		m := newShortMAC(data[:size])
+		m := newHasher(data[:size])
 		for n := range data {
 			want := hmac.New(sha256.New, data[:size])
 			want.Write(data[n:])
@@ -22,5 +22,13 @@ func TestShortMAC(t *testing.T) {
 				t.Fatalf("%d bytes with a secret of %d bytes: %x, want %x", len(data)-n, size, got, want.Sum(nil))
 			}
 		}
+	}
+}
+
+func TestHasherDoesNotAllocate(t *testing.T) {
+	h := newHasher([]byte(testSecret))
+	text := []byte("ann@example.com")
+	if n := testing.AllocsPerRun(100, func() { h.sum(text) }); n > 0 {
+		t.Errorf("%v allocations for a hash", n)
 	}
 }
