@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"strings"
 
+	"weir/internal/httproute"
 	"weir/registry/state"
 )
 
@@ -72,34 +73,11 @@ func (s *server) routes() http.Handler {
 			mux.Handle(method+" /contexts/{context}"+path, serve)
 		}
 	}
-	return cleanPath(plainErrors{mux})
+	return cleanPath(httproute.WithErrors(mux, func(w http.ResponseWriter, status int) {
+		w.Header().Del("Content-Type") // of the text page
+		writeError(w, httpError(status))
+	}))
 }
-
-// plainErrors replaces the text pages of a ServeMux for unknown paths and methods by JSON.
-type plainErrors struct{ mux *http.ServeMux }
-
-func (p plainErrors) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	handle, pattern := p.mux.Handler(r)
-	if pattern != "" {
-		p.mux.ServeHTTP(w, r)
-		return
-	}
-	// The handler for such a request only sets a status and headers, such as Allow.
-	probe := &statusOnly{header: w.Header(), status: http.StatusNotFound}
-	handle.ServeHTTP(probe, r)
-	w.Header().Del("Content-Type") // of the text page
-	writeError(w, httpError(probe.status))
-}
-
-// statusOnly is a ResponseWriter that keeps the status and drops the body.
-type statusOnly struct {
-	header http.Header
-	status int
-}
-
-func (s *statusOnly) Header() http.Header         { return s.header }
-func (s *statusOnly) Write(b []byte) (int, error) { return len(b), nil }
-func (s *statusOnly) WriteHeader(status int)      { s.status = status }
 
 func httpError(status int) *state.Error {
 	return &state.Error{Code: status, Message: "HTTP " + httpStatus(status)}

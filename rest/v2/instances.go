@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/httproute"
 	"weir/rest/cluster"
 	"weir/rest/consumer"
 )
@@ -51,19 +52,8 @@ func (a *API) createInstance(q *request) (any, error) {
 	return struct {
 		ID  string `json:"instance_id"`
 		URI string `json:"base_uri"`
-	}{key.Name, a.baseURL(q.Request) + "/consumers/" + url.PathEscape(key.Group) +
+	}{key.Name, httproute.BaseURL(a.URL, q.Request) + "/consumers/" + url.PathEscape(key.Group) +
 		"/instances/" + url.PathEscape(key.Name)}, nil
-}
-
-// baseURL returns the address that the client can use for this server.
-func (a *API) baseURL(r *http.Request) string {
-	switch {
-	case a.URL != "":
-		return strings.TrimRight(a.URL, "/")
-	case r.TLS != nil:
-		return "https://" + r.Host
-	}
-	return "http://" + r.Host
 }
 
 // newName returns a name for an instance whose client has not chosen one.

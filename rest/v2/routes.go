@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"strings"
 
+	"weir/internal/httproute"
 	"weir/rest/cluster"
 )
 
@@ -57,43 +58,26 @@ func (a *API) newRoutes() http.Handler {
 	for _, r := range routes {
 		mux.Handle(r.pattern, a.serve(r))
 	}
-	return plainErrors{mux}
+	return trimSlash(httproute.WithErrors(mux, func(w http.ResponseWriter, status int) {
+		w.Header().Set("Content-Type", "application/json")
+		writeError(w, httpError(status))
+	}))
 }
 
-// plainErrors replaces the text pages of a ServeMux for unknown paths and methods by JSON. It
-// ignores a slash at the end of a path.
-type plainErrors struct{ mux *http.ServeMux }
-
-func (p plainErrors) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if len(r.URL.Path) > 1 && strings.HasSuffix(r.URL.Path, "/") {
-		r = r.Clone(r.Context())
-		r.URL = &url.URL{
-			Path:     strings.TrimRight(r.URL.Path, "/"),
-			RawPath:  strings.TrimRight(r.URL.RawPath, "/"),
-			RawQuery: r.URL.RawQuery,
+// trimSlash ignores slashes at the end of a path other than "/".
+func trimSlash(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if len(r.URL.Path) > 1 && strings.HasSuffix(r.URL.Path, "/") {
+			r = r.Clone(r.Context())
+			r.URL = &url.URL{
+				Path:     strings.TrimRight(r.URL.Path, "/"),
+				RawPath:  strings.TrimRight(r.URL.RawPath, "/"),
+				RawQuery: r.URL.RawQuery,
+			}
 		}
-	}
-	handle, pattern := p.mux.Handler(r)
-	if pattern != "" {
-		p.mux.ServeHTTP(w, r)
-		return
-	}
-	// The handler for such a request only sets a status and headers, such as Allow.
-	probe := &statusOnly{header: w.Header(), status: http.StatusNotFound}
-	handle.ServeHTTP(probe, r)
-	w.Header().Set("Content-Type", "application/json")
-	writeError(w, httpError(probe.status))
+		next.ServeHTTP(w, r)
+	})
 }
-
-// statusOnly is a ResponseWriter that keeps the status and drops the body.
-type statusOnly struct {
-	header http.Header
-	status int
-}
-
-func (s *statusOnly) Header() http.Header         { return s.header }
-func (s *statusOnly) Write(b []byte) (int, error) { return len(b), nil }
-func (s *statusOnly) WriteHeader(status int)      { s.status = status }
 
 // httpError returns the error for a request that no handler accepts.
 func httpError(status int) *cluster.Error {

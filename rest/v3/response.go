@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/internal/httpmemory"
+	"weir/internal/httproute"
 )
 
 // adminWithin limits how long a request waits for the cluster.
@@ -45,7 +46,7 @@ func (a *API) serve(handle handler) http.Handler {
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), adminWithin)
 		defer cancel()
-		answer, err := handle(&request{Request: r.WithContext(ctx), w: w, base: a.baseURL(r)})
+		answer, err := handle(&request{Request: r.WithContext(ctx), w: w, base: httproute.BaseURL(a.URL, r)})
 		if err != nil {
 			writeError(w, explain(a.Log, r, err))
 			return
@@ -63,17 +64,6 @@ func explain(log *slog.Logger, r *http.Request, err error) *apiError {
 			"error", err.Error())
 	}
 	return e
-}
-
-// baseURL returns the address that all links begin with.
-func (a *API) baseURL(r *http.Request) string {
-	switch {
-	case a.URL != "":
-		return strings.TrimRight(a.URL, "/")
-	case r.TLS != nil:
-		return "https://" + r.Host
-	}
-	return "http://" + r.Host
 }
 
 // checkAccept returns an error if the client does not accept JSON, or nil.

@@ -3,6 +3,8 @@ package v3
 import (
 	"net/http"
 	"strings"
+
+	"weir/internal/httproute"
 )
 
 // handler answers a request with a value that becomes JSON, or with an error.
@@ -74,34 +76,18 @@ func (a *API) newRoutes() http.Handler {
 	mux.HandleFunc("POST /v3/clusters/{cluster}/topics/{topic}/records", a.produceStream)
 	mux.Handle("POST /v3/clusters/{cluster}/topics/{topic}/records:batch",
 		a.serve(a.produceBatch))
-	return plainErrors{mux}
+	return trimSlash(httproute.WithErrors(mux, func(w http.ResponseWriter, status int) {
+		writeError(w, httpError(status))
+	}))
 }
 
-// plainErrors replaces the text pages of a ServeMux for unknown paths and methods by JSON.
-type plainErrors struct{ mux *http.ServeMux }
-
-func (p plainErrors) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if path := strings.TrimRight(r.URL.Path, "/"); path != r.URL.Path {
-		r = r.Clone(r.Context())
-		r.URL.Path, r.URL.RawPath = path, strings.TrimRight(r.URL.RawPath, "/")
-	}
-	handle, pattern := p.mux.Handler(r)
-	if pattern != "" {
-		p.mux.ServeHTTP(w, r)
-		return
-	}
-	// The handler for such a request only sets a status and headers, such as Allow.
-	probe := &statusOnly{header: w.Header(), status: http.StatusNotFound}
-	handle.ServeHTTP(probe, r)
-	writeError(w, httpError(probe.status))
+// trimSlash ignores slashes at the end of a path.
+func trimSlash(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if path := strings.TrimRight(r.URL.Path, "/"); path != r.URL.Path {
+			r = r.Clone(r.Context())
+			r.URL.Path, r.URL.RawPath = path, strings.TrimRight(r.URL.RawPath, "/")
+		}
+		next.ServeHTTP(w, r)
+	})
 }
-
-// statusOnly is a ResponseWriter that keeps the status and drops the body.
-type statusOnly struct {
-	header http.Header
-	status int
-}
-
-func (s *statusOnly) Header() http.Header         { return s.header }
-func (s *statusOnly) Write(b []byte) (int, error) { return len(b), nil }
-func (s *statusOnly) WriteHeader(status int)      { s.status = status }
