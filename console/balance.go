@@ -135,7 +135,7 @@ func showHeld(k *cluster, r *http.Request) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, sizes := k.brokers.readDisks(r.Context())
+	_, sizes := k.readDisks(r.Context())
 	p := &heldPage{ID: int32(id)}
 	for _, t := range metadata.Topics.Sorted() {
 		for _, detail := range t.Partitions.Sorted() {

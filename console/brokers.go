@@ -89,9 +89,9 @@ func showBrokers(k *cluster, r *http.Request, f form) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &brokersPage{form: f, Controller: k.brokers.findController(r.Context(), metadata.Controller)}
-	stored, sizes := k.brokers.readDisks(r.Context())
-	p.Rows = k.brokers.listBrokers(r.Context(), metadata)
+	p := &brokersPage{form: f, Controller: k.findController(r.Context(), metadata.Controller)}
+	stored, sizes := k.readDisks(r.Context())
+	p.Rows = k.listBrokers(r.Context(), metadata)
 	for i := range p.Rows {
 		row := &p.Rows[i]
 		row.Controller = row.ID == p.Controller
@@ -108,8 +108,8 @@ func showBrokers(k *cluster, r *http.Request, f form) (*page, error) {
 	p.Headings = sortRows(r, "sort", p.Rows, brokerColumns)
 	p.TroubleHeadings = sortRows(r, "troubled", p.Troubled, troubledColumns)
 	p.Troubled, p.TroubledHidden = firstRows(p.Troubled)
-	p.Moves, p.MovesHidden = firstRows(k.brokers.listMoves(r.Context(), metadata, sizes))
-	p.CopyLimit = findCopyLimit(r.Context(), k, p.Rows)
+	p.Moves, p.MovesHidden = firstRows(k.listMoves(r.Context(), metadata, sizes))
+	p.CopyLimit = k.findCopyLimit(r.Context(), p.Rows)
 	return &page{Template: "brokers", Title: "Brokers", Section: "brokers", Data: p}, nil
 }
 
@@ -122,12 +122,9 @@ func (p *brokersPage) Trouble() int {
 	return n
 }
 
-// brokerReader finds out what the brokers store, and what they copy to each other.
-type brokerReader struct{ connection }
-
 // listBrokers returns the brokers, also those that are registered and do not run. Old clusters list
 // only those that run.
-func (c *brokerReader) listBrokers(ctx context.Context, m kadm.Metadata) (rows []brokerRow) {
+func (c *cluster) listBrokers(ctx context.Context, m kadm.Metadata) (rows []brokerRow) {
 	for _, b := range c.KnownBrokers(ctx, m) {
 		rows = append(rows, brokerRow{ID: b.ID, Address: b.Address, Rack: b.Rack, Up: b.Up})
 	}
@@ -136,7 +133,7 @@ func (c *brokerReader) listBrokers(ctx context.Context, m kadm.Metadata) (rows [
 
 // findController returns the active controller. Only the metadata quorum names it: in Metadata,
 // brokers name any broker. Clusters with ZooKeeper have no quorum, and their metadata is right.
-func (c *brokerReader) findController(ctx context.Context, named int32) int32 {
+func (c *cluster) findController(ctx context.Context, named int32) int32 {
 	req := kmsg.NewPtrDescribeQuorumRequest()
 	t := kmsg.NewDescribeQuorumRequestTopic()
 	t.Topic = "__cluster_metadata"
@@ -155,7 +152,7 @@ func (c *brokerReader) findController(ctx context.Context, named int32) int32 {
 
 // readDisks returns what each broker stores, and the size of each replica. Brokers that do not
 // answer, or that the user may not ask, are left out.
-func (c *brokerReader) readDisks(ctx context.Context) (map[int32]disk, map[client.Replica]int64) {
+func (c *cluster) readDisks(ctx context.Context) (map[int32]disk, map[client.Replica]int64) {
 	disks := map[int32]disk{}
 	sizes := map[client.Replica]int64{}
 	all, _ := c.admin.DescribeAllLogDirs(ctx, nil)
@@ -222,7 +219,7 @@ func (p *brokersPage) countPartitions(metadata kadm.Metadata) {
 }
 
 // listMoves returns the partitions that are being moved now, and how much of each has been copied.
-func (c *brokerReader) listMoves(ctx context.Context, m kadm.Metadata, sizes map[client.Replica]int64) (moves []move) {
+func (c *cluster) listMoves(ctx context.Context, m kadm.Metadata, sizes map[client.Replica]int64) (moves []move) {
 	// Without the right to see them, the list is empty.
 	all, _ := client.Reassignments{Client: c.Client}.ListReassignments(ctx)
 	for _, p := range client.SortedPartitions(all) {
@@ -252,7 +249,7 @@ func removeIDs(all, removed []int32) (rest []int32) {
 // changeBrokers elects the preferred leaders, cancels moves, or removes their limit.
 func changeBrokers(k *cluster, r *http.Request) (string, error) {
 	if r.PostFormValue("action") == "unlimit" {
-		return "/brokers?done=unlimited", removeLimit(r.Context(), k)
+		return "/brokers?done=unlimited", k.removeLimit(r.Context())
 	}
 	if r.PostFormValue("action") == "elect" {
 		failed, err := k.ElectLeaders(r.Context(), 0, nil)
@@ -308,7 +305,7 @@ func showBroker(k *cluster, r *http.Request, f form) (*page, error) {
 		return nil, err
 	}
 	p := &brokerPage{}
-	for _, row := range k.brokers.listBrokers(r.Context(), m) {
+	for _, row := range k.listBrokers(r.Context(), m) {
 		if row.ID == int32(id) {
 			p.brokerRow = row
 		}

@@ -61,7 +61,7 @@ func (s *Console) offsets(k *cluster, r *http.Request) (*page, error) {
 	if !ok {
 		return nil, notFound("There is no group %s.", safe(name))
 	}
-	changes, err := k.groups.planOffsets(r.Context(), group, r.URL.Query())
+	changes, err := k.planOffsets(r.Context(), group, r.URL.Query())
 	if err != nil {
 		p, broken := s.group(k, r, form{r.URL.Query(), safeText(cause(err).Error())})
 		if broken != nil {
@@ -93,7 +93,7 @@ func (s *Console) changeGroup(k *cluster, r *http.Request) (string, error) {
 		return "", err
 	}
 	if len(offsets) == 0 { // the form was sent without the page that shows the changes
-		changes, err := k.groups.planOffsets(r.Context(), group, r.PostForm)
+		changes, err := k.planOffsets(r.Context(), group, r.PostForm)
 		if err != nil {
 			return "", err
 		}
@@ -133,7 +133,7 @@ func parseOffsets(fields []string) (map[client.TopicPartition]int64, error) {
 // planOffsets returns the changes that a form asks for: in all partitions of a topic, or of all
 // topics that the group has read. In a partition without a committed offset, the next consumer
 // would begin at its own default, which can be the first record.
-func (c *groupReader) planOffsets(ctx context.Context, group client.Group, typed url.Values) ([]offsetChange, error) {
+func (c *cluster) planOffsets(ctx context.Context, group client.Group, typed url.Values) ([]offsetChange, error) {
 	committed, err := c.committedOffsets(ctx, group)
 	if err != nil {
 		return nil, err
@@ -168,7 +168,7 @@ func (c *groupReader) planOffsets(ctx context.Context, group client.Group, typed
 }
 
 // committedOffsets returns the offsets at which a group of any type goes on.
-func (c *groupReader) committedOffsets(
+func (c *cluster) committedOffsets(
 	ctx context.Context, group client.Group,
 ) (map[client.TopicPartition]int64, error) {
 	committed := map[client.TopicPartition]int64{}

@@ -16,7 +16,7 @@ import (
 	"weir/console/registry"
 )
 
-// cluster is a cluster with the rights of one user. Each of its parts has a subject.
+// cluster is a cluster with the rights of one user.
 type cluster struct {
 	connection
 	user    string             // has logged in, or ""
@@ -24,8 +24,6 @@ type cluster struct {
 	known   bool               // the schema registry knows the user
 
 	records *recordReader
-	groups  groupReader
-	brokers brokerReader
 	state   *monitor
 }
 
@@ -63,8 +61,6 @@ func newCluster(config Config, user string, more ...kgo.Opt) (*cluster, error) {
 		schemas:    config.schemas,
 		known:      config.RegistryLogin,
 		records:    newRecordReader(shared, config.schemas),
-		groups:     groupReader{shared},
-		brokers:    brokerReader{shared},
 		state:      newMonitor(shared, config.Traffic),
 	}, nil
 }

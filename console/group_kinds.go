@@ -10,11 +10,8 @@ import (
 	"weir/client"
 )
 
-// groupReader reads the progress and the members of groups of any type.
-type groupReader struct{ connection }
-
-// describe returns the members of a group of any type, and the name of its assignor.
-func (c *groupReader) describe(
+// describeGroup returns the members of a group of any type, and the name of its assignor.
+func (c *cluster) describeGroup(
 	ctx context.Context, group client.Group,
 ) (members []client.GroupMember, assignor string, err error) {
 	switch strings.ToLower(group.Type) {

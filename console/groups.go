@@ -47,8 +47,8 @@ func showGroups(k *cluster, r *http.Request) (*page, error) {
 			p.Rows = append(p.Rows, groupRow{Group: group, Name: group.ID})
 		}
 	}
-	p.Partial = p.All == 0 && !seesAll(r.Context(), k)
-	p.Lost = k.groups.countLost(r.Context())
+	p.Partial = p.All == 0 && !k.seesAll(r.Context())
+	p.Lost = k.countLost(r.Context())
 	// How far the groups have read takes the brokers long to say. The page needs it for the groups
 	// that it shows, or to find out which these are.
 	byProgress := strings.HasSuffix(p.Sort, "lag") || strings.HasSuffix(p.Sort, "topics")
@@ -56,7 +56,7 @@ func showGroups(k *cluster, r *http.Request) (*page, error) {
 	if !byProgress {
 		p.Rows, p.Hidden = firstRows(p.Rows)
 	}
-	if err := k.groups.addLags(r.Context(), p.Rows); err != nil {
+	if err := k.addLags(r.Context(), p.Rows); err != nil {
 		return nil, err
 	}
 	if byProgress {
@@ -69,7 +69,7 @@ func showGroups(k *cluster, r *http.Request) (*page, error) {
 // countLost returns the number of partitions of the offsets topic without a leader: no broker lists
 // the groups in them. If the topic cannot be read, there are no groups yet, or the user may not see
 // it.
-func (c *groupReader) countLost(ctx context.Context) (lost int) {
+func (c *cluster) countLost(ctx context.Context) (lost int) {
 	topics, err := c.DescribeTopics(ctx, []string{"__consumer_offsets"}, 2000)
 	if err != nil {
 		return 0
@@ -85,7 +85,7 @@ func (c *groupReader) countLost(ctx context.Context) (lost int) {
 }
 
 // addLags adds to each group how far it has read.
-func (c *groupReader) addLags(ctx context.Context, rows []groupRow) error {
+func (c *cluster) addLags(ctx context.Context, rows []groupRow) error {
 	groups := make([]client.Group, len(rows))
 	for i := range rows {
 		groups[i] = rows[i].Group
@@ -170,7 +170,7 @@ func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 		p.Partitions = append(p.Partitions, groupPartition{GroupPartition: part})
 		p.OutOfOrder = p.OutOfOrder || part.Lag < part.End-part.Committed
 	}
-	if p.Members, p.Assignor, err = k.groups.describe(r.Context(), group); err != nil {
+	if p.Members, p.Assignor, err = k.describeGroup(r.Context(), group); err != nil {
 		p.Unknown = safeText(cause(err).Error())
 	}
 	for i := range p.Members {

@@ -57,14 +57,14 @@ func (s *Console) importLines(w http.ResponseWriter, r *http.Request) {
 		result.Mistake = "Log in first."
 	} else if body, err := httpmemory.ReadBody(w, r, maxForm, importCost); err != nil {
 		result.Mistake = "The lines were not read: " + err.Error() + "."
-	} else if result, err = importBody(k, r, body); err != nil {
+	} else if result, err = k.importBody(r, body); err != nil {
 		result.Mistake = safeText(cause(namePermission(r, err)).Error())
 	}
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(result) // fails if the browser has gone
 }
 
-func importBody(k *cluster, r *http.Request, body []byte) (result importedLines, err error) {
+func (c *cluster) importBody(r *http.Request, body []byte) (result importedLines, err error) {
 	first, err := strconv.Atoi(r.URL.Query().Get("line"))
 	if err != nil {
 		return result, invalid("The number of the first line is missing.")
@@ -73,7 +73,7 @@ func importBody(k *cluster, r *http.Request, body []byte) (result importedLines,
 	if r.URL.Query().Get("action") != "write" {
 		result.Records = len(records)
 		if first == 1 {
-			result.Rows, err = k.records.drawImported(r.Context(), records)
+			result.Rows, err = c.records.drawImported(r.Context(), records)
 		}
 		return result, errors.Join(wrong, err)
 	}
@@ -82,7 +82,7 @@ func importBody(k *cluster, r *http.Request, body []byte) (result importedLines,
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), importTime)
 	defer cancel()
-	t, err := k.topic(ctx, r.PathValue("topic"))
+	t, err := c.topic(ctx, r.PathValue("topic"))
 	if err != nil {
 		return result, err
 	}
@@ -94,13 +94,14 @@ func importBody(k *cluster, r *http.Request, body []byte) (result importedLines,
 		lines[record] = first + i
 	}
 	lost := 0
-	for _, written := range k.records.write(ctx, t.Topic, records...) {
+	for _, written := range c.records.write(ctx, t.Topic, records...) {
 		switch line := lines[written.Record]; {
 		case written.Err == nil:
 			result.Records++
 		case lost == 0 || line < lost:
 			lost = line
-			err = fmt.Errorf("line %d: %s", line, cause(client.ProduceError(k.Client, written.Record, written.Err)))
+			why := cause(client.ProduceError(c.Client, written.Record, written.Err)).Error()
+			err = fmt.Errorf("line %d: %s", line, why)
 			if lacksPermission(written.Err) {
 				err = written.Err
 			}

@@ -11,7 +11,7 @@ import (
 
 // limitMoves sets the speed limit of the form, if there is one. The console calls it before the
 // partitions begin to move.
-func limitMoves(k *cluster, r *http.Request, replicas map[client.TopicPartition][]int32) error {
+func (c *cluster) limitMoves(r *http.Request, replicas map[client.TopicPartition][]int32) error {
 	typed := strings.TrimSpace(r.PostFormValue("limit"))
 	if typed == "" {
 		return nil
@@ -20,7 +20,7 @@ func limitMoves(k *cluster, r *http.Request, replicas map[client.TopicPartition]
 	if err != nil || rate <= 0 {
 		return invalid("Type how much each broker may copy in a second, such as 10MB.")
 	}
-	m, err := k.admin.Metadata(r.Context())
+	m, err := c.admin.Metadata(r.Context())
 	if err != nil {
 		return err
 	}
@@ -28,7 +28,7 @@ func limitMoves(k *cluster, r *http.Request, replicas map[client.TopicPartition]
 	for p := range replicas {
 		current[p] = m.Topics[p.Topic].Partitions[p.Partition].Replicas
 	}
-	moves := client.Reassignments{Client: k.Client}
+	moves := client.Reassignments{Client: c.Client}
 	running, err := moves.ListReassignments(r.Context())
 	if err != nil {
 		return err
@@ -37,19 +37,19 @@ func limitMoves(k *cluster, r *http.Request, replicas map[client.TopicPartition]
 }
 
 // findCopyLimit returns the limit of the brokers that run, or 0.
-func findCopyLimit(ctx context.Context, k *cluster, brokers []brokerRow) int64 {
+func (c *cluster) findCopyLimit(ctx context.Context, brokers []brokerRow) int64 {
 	var running []int32
 	for _, b := range brokers {
 		if b.Up {
 			running = append(running, b.ID)
 		}
 	}
-	return client.Reassignments{Client: k.Client}.FindCopyLimit(ctx, running)
+	return client.Reassignments{Client: c.Client}.FindCopyLimit(ctx, running)
 }
 
 // removeLimit lets brokers copy partitions as fast as they can.
-func removeLimit(ctx context.Context, k *cluster) error {
-	m, err := k.admin.Metadata(ctx)
+func (c *cluster) removeLimit(ctx context.Context) error {
+	m, err := c.admin.Metadata(ctx)
 	if err != nil {
 		return err
 	}
@@ -58,11 +58,11 @@ func removeLimit(ctx context.Context, k *cluster) error {
 		brokers = append(brokers, b.NodeID)
 	}
 	rates := []string{client.LeaderRate, client.FollowerRate}
-	err = client.Reassignments{Client: k.Client}.AlterBrokers(ctx, brokers, nil, rates)
+	err = client.Reassignments{Client: c.Client}.AlterBrokers(ctx, brokers, nil, rates)
 	if err != nil {
 		return err
 	}
-	for described := range k.DescribeEach(ctx, client.TopicResource, m.Topics.Names()) {
+	for described := range c.DescribeEach(ctx, client.TopicResource, m.Topics.Names()) {
 		if described.Err != nil {
 			return described.Err
 		}
@@ -76,7 +76,7 @@ func removeLimit(ctx context.Context, k *cluster) error {
 		if lists == nil {
 			continue
 		}
-		if err := k.AlterConfigs(ctx, client.TopicResource, described.Name, nil, lists); err != nil {
+		if err := c.AlterConfigs(ctx, client.TopicResource, described.Name, nil, lists); err != nil {
 			return err
 		}
 	}

@@ -56,7 +56,7 @@ func showPlan(k *cluster, r *http.Request, f form) (*page, error) {
 	typed := r.URL.Query()
 	p := &planPage{form: form{typed, f.Problem}, Limit: f.Value("limit"), Single: typed.Get("partition") != ""}
 	shown := &page{Template: "move", Title: "Move partitions", Section: "brokers", Data: p}
-	_, sizes := k.brokers.readDisks(r.Context())
+	_, sizes := k.readDisks(r.Context())
 	if err := p.plan(metadata, typed, sizes); err != nil {
 		if p.Problem == "" { // or the reason why the move has failed, which matters more
 			p.Problem = err.Error()
@@ -368,7 +368,7 @@ func movePartitions(k *cluster, r *http.Request) (string, error) {
 	if len(replicas) == 0 {
 		return "", invalid("There are no partitions to move.")
 	}
-	if err := limitMoves(k, r, replicas); err != nil {
+	if err := k.limitMoves(r, replicas); err != nil {
 		return "", err
 	}
 	failed, err := client.Reassignments{Client: k.Client}.Reassign(r.Context(), replicas, false)

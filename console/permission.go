@@ -72,7 +72,7 @@ func namePermission(r *http.Request, err error) error {
 
 // seesAll reports whether lists have everything. For a user without the permission Describe on the
 // cluster, brokers leave out what the user may not describe.
-func seesAll(ctx context.Context, c *cluster) bool {
+func (c *cluster) seesAll(ctx context.Context) bool {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeClusterAuthorizedOperations = true
 	answer, err := c.Call(ctx, "describeCluster", req)

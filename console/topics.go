@@ -64,7 +64,7 @@ func (s *Console) topics(k *cluster, r *http.Request) (*page, error) {
 	p.Sort = r.URL.Query().Get("sort")
 	p.Headings = sortRows(r, "sort", p.Rows, topicColumns)
 	p.Rows, p.Hidden = firstRows(p.Rows)
-	p.Partial = p.All == 0 && !seesAll(r.Context(), k)
+	p.Partial = p.All == 0 && !k.seesAll(r.Context())
 	p.chart(history)
 	p.Tiles = tiles(history, now)
 	return &page{Template: "topics", Title: "Topics", Section: "topics", Data: p}, nil

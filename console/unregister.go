@@ -17,10 +17,10 @@ type unregisterPage struct {
 }
 
 // selectVersions returns the versions that the address names, and whether they are already deleted.
-func selectVersions(k *cluster, r *http.Request) (p *unregisterPage, err error) {
+func (c *cluster) selectVersions(r *http.Request) (p *unregisterPage, err error) {
 	query := r.URL.Query()
 	p = &unregisterPage{Name: query.Get("name"), Version: query.Get("version")}
-	if p.Versions, err = k.versions(r, p.Name); err != nil {
+	if p.Versions, err = c.versions(r, p.Name); err != nil {
 		return nil, err
 	}
 	if p.Version != "" {
@@ -40,7 +40,7 @@ func selectVersions(k *cluster, r *http.Request) (p *unregisterPage, err error) 
 }
 
 func confirmUnregister(k *cluster, r *http.Request, f form) (*page, error) {
-	p, err := selectVersions(k, r)
+	p, err := k.selectVersions(r)
 	if err != nil {
 		return nil, err
 	}
@@ -54,7 +54,7 @@ func unregister(k *cluster, r *http.Request) (string, error) {
 	if err := k.mayChangeSchemas(r); err != nil {
 		return "", err
 	}
-	p, err := selectVersions(k, r)
+	p, err := k.selectVersions(r)
 	if err != nil {
 		return "", err
 	}

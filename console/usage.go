@@ -110,7 +110,7 @@ func showUsage(k *cluster, r *http.Request) (*page, error) {
 		}
 	}
 	p.Sample = k.records.readSample(ctx, t, starts, ends)
-	if p.Readers, err = k.groups.listReaders(ctx, t.Topic); err != nil {
+	if p.Readers, err = k.listReaders(ctx, t.Topic); err != nil {
 		return nil, err
 	}
 	if p.Producers, err = k.listProducers(ctx, t); err != nil {
@@ -122,7 +122,7 @@ func showUsage(k *cluster, r *http.Request) (*page, error) {
 }
 
 // listReaders returns the groups that have committed offsets of a topic.
-func (c *groupReader) listReaders(ctx context.Context, topic string) (readers []topicReader, err error) {
+func (c *cluster) listReaders(ctx context.Context, topic string) (readers []topicReader, err error) {
 	groups, err := c.ListGroups(ctx, nil, nil)
 	if err != nil {
 		return nil, err

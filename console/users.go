@@ -81,7 +81,7 @@ func (s *Console) showPassword(k *cluster, r *http.Request, f form) (*page, erro
 		p.Name = f.Value("name")
 	}
 	var err error
-	if p.Replace, err = hasPassword(r, k, p.Name); err != nil {
+	if p.Replace, err = k.hasPassword(r, p.Name); err != nil {
 		return nil, err
 	}
 	title := "New user"
@@ -92,11 +92,11 @@ func (s *Console) showPassword(k *cluster, r *http.Request, f form) (*page, erro
 	return &page{Template: "password", Title: title, Section: "users", Data: p}, nil
 }
 
-func hasPassword(r *http.Request, k *cluster, name string) (bool, error) {
+func (c *cluster) hasPassword(r *http.Request, name string) (bool, error) {
 	if name == "" {
 		return false, nil
 	}
-	all, err := k.DescribeCredentials(r.Context(), nil)
+	all, err := c.DescribeCredentials(r.Context(), nil)
 	for _, credentials := range all {
 		if credentials.Name == name {
 			return true, err
@@ -115,7 +115,7 @@ func (s *Console) setPassword(k *cluster, r *http.Request) (string, error) {
 	}
 	if r.PostFormValue("replace") == "" {
 		// A user who may not see others can still set passwords.
-		if exists, err := hasPassword(r, k, name); exists {
+		if exists, err := k.hasPassword(r, name); exists {
 			return "", invalid("There is a user %s already, whose password was not changed.", safe(name))
 		} else if err != nil && !lacksPermission(err) {
 			return "", err

@@ -8,17 +8,17 @@ import (
 	"weir/proxy/filter"
 )
 
-// filterMetrics collects the metrics of the filters in all clusters.
-type filterMetrics struct{ proxy *Proxy }
+// uncheckedCollector is a prometheus.Collector whose set of metrics can change.
+type uncheckedCollector func(chan<- prometheus.Metric)
 
-// Describe implements prometheus.Collector. The filters, and so the metrics, can change.
-func (filterMetrics) Describe(chan<- *prometheus.Desc) {}
+func (uncheckedCollector) Describe(chan<- *prometheus.Desc)       {}
+func (f uncheckedCollector) Collect(out chan<- prometheus.Metric) { f(out) }
 
-// Collect implements prometheus.Collector.
-func (m filterMetrics) Collect(out chan<- prometheus.Metric) {
-	m.proxy.reloadMu.Lock()
-	clusters := slices.Clone(m.proxy.clusters)
-	m.proxy.reloadMu.Unlock()
+// collectFilterMetrics collects the metrics of the filters in all clusters.
+func (p *Proxy) collectFilterMetrics(out chan<- prometheus.Metric) {
+	p.reloadMu.Lock()
+	clusters := slices.Clone(p.clusters)
+	p.reloadMu.Unlock()
 	for _, c := range clusters {
 		// Several filters of a type have the same metrics, which Prometheus accepts only once.
 		sums := map[filter.Metric]float64{}

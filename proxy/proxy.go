@@ -92,7 +92,7 @@ func newProxy(cfg Config) (*Proxy, error) {
 	p.meters = newMeters(func() float64 {
 		return float64(p.requestMemory.usedBytes() + p.responseMemory.usedBytes())
 	})
-	p.meters.registry.MustRegister(filterMetrics{p})
+	p.meters.registry.MustRegister(uncheckedCollector(p.collectFilterMetrics))
 	return p, nil
 }
 

@@ -78,7 +78,7 @@ func (t *topicRouter) sendDescribeGroups(
 // sendDeleteGroups deletes groups in the home cluster first, which refuses groups with members, and
 // then their offsets in the others.
 func (t *topicRouter) sendDeleteGroups(request pendingRequest, q *kmsg.DeleteGroupsRequest) *reply {
-	resp, err := askCluster(t.router, q)
+	resp, err := t.router.askCluster(q)
 	if err != nil {
 		return t.refuse(request, q, protocol.CoordinatorNotAvailable, "")
 	}
@@ -110,7 +110,7 @@ func (t *topicRouter) sendDeleteGroups(request pendingRequest, q *kmsg.DeleteGro
 // deleteGroupsAt deletes groups in another cluster, and returns the results.
 func (t *topicRouter) deleteGroupsAt(r *router, q *kmsg.DeleteGroupsRequest) map[string]protocol.Code {
 	codes := map[string]protocol.Code{}
-	resp, err := askCluster(r, q)
+	resp, err := r.askCluster(q)
 	if err != nil {
 		resp = filter.Refusal(q, protocol.CoordinatorNotAvailable, "")
 	}

@@ -60,7 +60,7 @@ func (t *topicRouter) confirmMember(q *kmsg.OffsetCommitRequest) protocol.Code {
 	beat.Generation = q.Generation
 	beat.MemberID = q.MemberID
 	beat.InstanceID = q.InstanceID
-	resp, err := askCluster(t.router, beat)
+	resp, err := t.router.askCluster(beat)
 	if err != nil {
 		return protocol.CoordinatorNotAvailable
 	}
@@ -75,7 +75,7 @@ func (t *topicRouter) confirmMember(q *kmsg.OffsetCommitRequest) protocol.Code {
 func (t *topicRouter) groupState(group string) (string, error) {
 	q := kmsg.NewPtrDescribeGroupsRequest()
 	q.Groups = []string{group}
-	resp, err := askCluster(t.router, q)
+	resp, err := t.router.askCluster(q)
 	if err != nil {
 		return "", err
 	}

@@ -316,7 +316,7 @@ func (t *topicRouter) matchElsewhere(text string) string {
 		q := kmsg.NewPtrMetadataRequest()
 		q.Version = leastMetadataVersion
 		q.Topics = nil // all topics
-		resp, err := askCluster(r, q)
+		resp, err := r.askCluster(q)
 		if err != nil {
 			t.sites.all[1+i].reportFailure()
 			continue

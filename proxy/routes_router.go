@@ -103,7 +103,7 @@ func (t *topicRouter) askBroker(req kmsg.Request) (kmsg.Response, error) {
 
 // askCluster sends a request of the proxy itself to the brokers of a cluster that are responsible
 // for it, and waits for the response. Byte slices in the response are not valid.
-func askCluster(r *router, req kmsg.Request) (kmsg.Response, error) {
+func (r *router) askCluster(req kmsg.Request) (kmsg.Response, error) {
 	request := pendingRequest{key: req.Key(), version: req.GetVersion()}
 	rep := r.sendRequest(request, req, ownFrame(req), true)
 	defer rep.release()

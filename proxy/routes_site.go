@@ -183,7 +183,7 @@ func (s *site) visit(ctx context.Context) (fewerVersions bool, err error) {
 	}
 	defer upstream.Close()
 	defer context.AfterFunc(ctx, func() { upstream.Close() })()
-	versions, err := askVersions(s.cluster.proxy, upstream)
+	versions, err := s.cluster.proxy.askVersions(upstream)
 	if err != nil {
 		return false, err
 	}
@@ -222,7 +222,7 @@ func (s *site) visit(ctx context.Context) (fewerVersions bool, err error) {
 }
 
 // askVersions asks a broker for the API versions that it supports.
-func askVersions(p *Proxy, upstream *upstreamConn) (map[int16]kmsg.ApiVersionsResponseApiKey, error) {
+func (p *Proxy) askVersions(upstream *upstreamConn) (map[int16]kmsg.ApiVersionsResponseApiKey, error) {
 	versions, err := p.greet(upstream)
 	if err == nil && versions.ErrorCode == int16(protocol.UnsupportedVersion) { // before Kafka 2.4
 		var resp kmsg.Response

@@ -35,20 +35,13 @@ var ErrTooLarge error = &state.Error{
 	Message: "Register operation failed because schema is too large",
 }
 
-// changer changes the state, or has the leader change it.
-type changer struct {
-	store   Store
-	client  http.Client // for requests to the leader
-	headers []string    // further headers of these requests
-}
-
 // change carries out a request that changes the state. If another registry is the leader, that
 // registry answers the client. During an election, the request waits for the new leader.
-func (c *changer) change(q *request, decide func(*state.State) ([]state.Record, error)) error {
+func (s *server) change(q *request, decide func(*state.State) ([]state.Record, error)) error {
 	ctx, cancel := context.WithTimeout(q.Context(), electWithin)
 	defer cancel()
 	for {
-		err := c.changeOnce(ctx, q, decide)
+		err := s.changeOnce(ctx, q, decide)
 		if !errors.Is(err, ErrNotLeader) {
 			return err
 		}
@@ -64,37 +57,37 @@ func (c *changer) change(q *request, decide func(*state.State) ([]state.Record, 
 }
 
 // changeOnce returns ErrNotLeader if no registry has seen the request.
-func (c *changer) changeOnce(
+func (s *server) changeOnce(
 	ctx context.Context, q *request, decide func(*state.State) ([]state.Record, error),
 ) error {
-	leader, err := c.store.Leader(ctx)
+	leader, err := s.Store.Leader(ctx)
 	if err != nil {
 		return &state.Error{Code: 50004, Message: "Leader not known: " + err.Error()}
 	}
 	if leader == "" {
-		return c.store.Change(ctx, decide)
+		return s.Store.Change(ctx, decide)
 	}
 	if q.Header.Get(forwardedHeader) != "" {
 		return ErrNotLeader // the other registry took this one for the leader
 	}
-	return c.forward(ctx, q, leader)
+	return s.forward(ctx, q, leader)
 }
 
 // forward sends a request to the leader, and its answer to the client.
-func (c *changer) forward(ctx context.Context, q *request, leader string) error {
+func (s *server) forward(ctx context.Context, q *request, leader string) error {
 	r, err := http.NewRequestWithContext(ctx, q.Method, leader+q.URL.RequestURI(),
 		bytes.NewReader(q.body))
 	if err != nil {
 		return err
 	}
 	always := []string{"Content-Type", "Accept", "Authorization", "User-Agent", acceptsUnknown}
-	for _, name := range slices.Concat(always, c.headers) {
+	for _, name := range slices.Concat(always, s.ForwardedHeaders) {
 		if value := q.Header.Get(name); value != "" {
 			r.Header.Set(name, value)
 		}
 	}
 	r.Header.Set(forwardedHeader, "true")
-	resp, err := c.client.Do(r)
+	resp, err := s.client.Do(r)
 	var failed *net.OpError
 	switch {
 	case errors.As(err, &failed) && failed.Op == "dial":

@@ -97,7 +97,7 @@ func (s *server) register(q *request) (any, error) {
 		if tags.IsEmpty() {
 			return all.Register(wanted, q.flag("normalize"))
 		}
-		return state.Tagging{State: all}.Register(wanted, tags, q.flag("normalize"))
+		return all.RegisterTagged(wanted, tags, q.flag("normalize"))
 	})
 }
 

@@ -51,7 +51,7 @@ type Config struct {
 
 // New returns the handler for the HTTP API.
 func New(c Config) http.Handler {
-	s := &server{Config: c, changer: changer{store: c.Store, headers: c.ForwardedHeaders}}
+	s := &server{Config: c}
 	if c.Forwards != nil {
 		s.client = *c.Forwards
 	}
@@ -61,7 +61,7 @@ func New(c Config) http.Handler {
 
 type server struct {
 	Config
-	changer
+	client http.Client // for requests to the leader
 }
 
 func refuseRedirects(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }

@@ -133,7 +133,7 @@ func (s *server) showSchema(q *request, v *state.Version) (any, error) {
 		}
 		shown, err = all.Render(v, q.format())
 		if names := q.URL.Query()["findTags"]; err == nil && len(names) > 0 {
-			tags, err = state.Tagging{State: all}.List(v, names)
+			tags, err = all.ListTags(v, names)
 		}
 	})
 	if err != nil {

@@ -151,7 +151,7 @@ func (s *server) changeMode(q *request) (any, error) {
 		return nil, err
 	}
 	if slices.Contains(removed, "mode") {
-		return removeMode(s, q)
+		return s.removeMode(q)
 	}
 	var m state.Mode
 	err = s.change(q, func(all *state.State) (records []state.Record, err error) {
@@ -162,7 +162,7 @@ func (s *server) changeMode(q *request) (any, error) {
 }
 
 // removeMode removes a mode that may not exist.
-func removeMode(s *server, q *request) (any, error) {
+func (s *server) removeMode(q *request) (any, error) {
 	err := s.change(q, func(all *state.State) ([]state.Record, error) {
 		_, records, _ := all.DeleteMode(q.subject())
 		return records, nil
@@ -175,7 +175,7 @@ func (s *server) deleteMode(q *request) (any, error) {
 		return nil, errFixedMode
 	}
 	if q.flag("recursive") && state.NameInContext(q.subject()) == "" {
-		return deleteModes(s, q)
+		return s.deleteModes(q)
 	}
 	var m state.Mode
 	err := s.change(q, func(all *state.State) (records []state.Record, err error) {
@@ -186,7 +186,7 @@ func (s *server) deleteMode(q *request) (any, error) {
 }
 
 // deleteModes removes the modes of a context and of all its subjects.
-func deleteModes(s *server, q *request) (any, error) {
+func (s *server) deleteModes(q *request) (any, error) {
 	var m state.Mode
 	err := s.change(q, func(all *state.State) (records []state.Record, err error) {
 		m, records = all.DeleteModes(q.subject())

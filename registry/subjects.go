@@ -129,7 +129,7 @@ func (s *server) getVersion(q *request) (any, error) {
 	shown := q.showVersion(v, text)
 	shown.References = q.showReferences(v)
 	if names := q.URL.Query()["findTags"]; len(names) > 0 {
-		s.Store.Read(func(all *state.State) { shown.Tags, err = state.Tagging{State: all}.List(v, names) })
+		s.Store.Read(func(all *state.State) { shown.Tags, err = all.ListTags(v, names) })
 	}
 	return shown, err
 }

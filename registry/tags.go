@@ -36,6 +36,6 @@ func (s *server) updateTags(q *request) (any, error) {
 		if err != nil {
 			return nil, nil, err
 		}
-		return state.Tagging{State: all}.Update(q.subject(), old, wanted)
+		return all.UpdateTags(q.subject(), old, wanted)
 	})
 }

@@ -176,7 +176,7 @@ func (s *State) copyLatest(v *Version, next int32, keepTags bool) error {
 		v.References = latest.References
 	}
 	if keepTags && latest != nil {
-		if err := (Tagging{s}).copy(v, latest); err != nil {
+		if err := s.copyTags(v, latest); err != nil {
 			return err
 		}
 	}

@@ -16,12 +16,9 @@ type TagRequest struct {
 // IsEmpty reports whether a client asks for no tags.
 func (r *TagRequest) IsEmpty() bool { return len(r.Added) == 0 && len(r.Removed) == 0 && !r.Kept }
 
-// Tagging changes the tags in the schemas of a state.
-type Tagging struct{ *State }
-
-// Register is like State.Register for a schema that gets other tags. It is always a new version if
+// RegisterTagged is like Register for a schema that gets other tags. It is always a new version if
 // tags are named.
-func (s Tagging) Register(
+func (s *State) RegisterTagged(
 	v Version, tags TagRequest, normalize bool,
 ) (*Registration, []Record, error) {
 	if err := checkNewSubject(&v); err != nil {
@@ -32,15 +29,15 @@ func (s Tagging) Register(
 		if v.Number == 0 {
 			v.Number = Latest
 		}
-		if err := s.change(&v, schema.JoinTagChanges(tags.Added, tags.Removed)); err != nil {
+		if err := s.changeTags(&v, schema.JoinTagChanges(tags.Added, tags.Removed)); err != nil {
 			return nil, nil, err
 		}
 	}
 	return s.registerNew(v, normalize, tags.Kept)
 }
 
-// change changes the tags in the text of a version.
-func (s Tagging) change(v *Version, changes []schema.TagChange) error {
+// changeTags changes the tags in the text of a version.
+func (s *State) changeTags(v *Version, changes []schema.TagChange) error {
 	parsed, err := s.parse(v)
 	if err != nil {
 		return err
@@ -53,8 +50,8 @@ func (s Tagging) change(v *Version, changes []schema.TagChange) error {
 	return nil
 }
 
-// copy gives a new version the tags of the latest one.
-func (s Tagging) copy(v, latest *Version) error {
+// copyTags gives a new version the tags of the latest one.
+func (s *State) copyTags(v, latest *Version) error {
 	parsed, err := s.parse(latest)
 	if err != nil {
 		return err
@@ -63,12 +60,12 @@ func (s Tagging) copy(v, latest *Version) error {
 	if len(tags) == 0 {
 		return nil
 	}
-	return s.change(v, schema.JoinTagChanges(tags, nil))
+	return s.changeTags(v, schema.JoinTagChanges(tags, nil))
 }
 
-// List returns the tags of the parts of a version that have one of the given tags. The name "*"
+// ListTags returns the tags of the parts of a version that have one of the given tags. The name "*"
 // stands for any tag.
-func (s Tagging) List(v *Version, names []string) ([]schema.Tags, error) {
+func (s *State) ListTags(v *Version, names []string) ([]schema.Tags, error) {
 	parsed, err := s.parse(v)
 	if err != nil {
 		return nil, err
@@ -90,8 +87,10 @@ type TagUpdate struct {
 	RemovedRules *[]string     `json:"rulesToRemove"`
 }
 
-// Update registers a copy of a version with other tags, metadata and rules.
-func (s Tagging) Update(subject string, old *Version, u TagUpdate) (*Registration, []Record, error) {
+// UpdateTags registers a copy of a version with other tags, metadata and rules.
+func (s *State) UpdateTags(
+	subject string, old *Version, u TagUpdate,
+) (*Registration, []Record, error) {
 	v := Version{
 		Subject: s.ResolveAlias(subject), Number: u.Number, Type: old.Type,
 		References: old.References, Metadata: old.Metadata, RuleSet: u.RuleSet, Text: old.Text,
@@ -104,14 +103,14 @@ func (s Tagging) Update(subject string, old *Version, u TagUpdate) (*Registratio
 	if u.AddedRules != nil || u.RemovedRules != nil {
 		v.RuleSet = s.changeRules(v.Subject, u)
 	}
-	if err := s.change(&v, schema.JoinTagChanges(u.Added, u.Removed)); err != nil {
+	if err := s.changeTags(&v, schema.JoinTagChanges(u.Added, u.Removed)); err != nil {
 		return nil, nil, err
 	}
 	return s.registerNew(v, false, false)
 }
 
 // changeRules returns the rules of the version before the new one, with the changes of a client.
-func (s Tagging) changeRules(subject string, u TagUpdate) *RuleSet {
+func (s *State) changeRules(subject string, u TagUpdate) *RuleSet {
 	number := int32(Latest)
 	if u.Number != 0 {
 		number = u.Number - 1

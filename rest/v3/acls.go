@@ -98,7 +98,7 @@ func (a *API) searchACLs(q *request) (any, error) {
 	r.ResourcePatternType = f.pattern
 	r.Principal, r.Host = optional(f.principal), optional(f.host)
 	r.Operation, r.PermissionType = f.operation, f.permission
-	resp, err := r.RequestWith(q.Context(), a.client)
+	resp, err := r.RequestWith(q.Context(), a.producer.Client)
 	if err != nil {
 		return nil, err
 	}
@@ -137,7 +137,7 @@ func (a *API) deleteACLs(q *request) (any, error) {
 	filter.Operation, filter.PermissionType = f.operation, f.permission
 	r := kmsg.NewPtrDeleteACLsRequest()
 	r.Filters = append(r.Filters, filter)
-	resp, err := r.RequestWith(q.Context(), a.client)
+	resp, err := r.RequestWith(q.Context(), a.producer.Client)
 	if err != nil {
 		return nil, err
 	}
@@ -275,7 +275,7 @@ func (a *API) createACLs(q *request, all []*aclFields) error {
 		c.Operation, c.PermissionType = f.operation, f.permission
 		r.Creations = append(r.Creations, c)
 	}
-	resp, err := r.RequestWith(q.Context(), a.client)
+	resp, err := r.RequestWith(q.Context(), a.producer.Client)
 	if err != nil {
 		return err
 	}

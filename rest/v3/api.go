@@ -26,8 +26,6 @@ type Config struct {
 // API is the handler for all paths below /v3.
 type API struct {
 	Config
-	admin
-	encoder
 	producer *cluster.Producer
 	routes   http.Handler
 }
@@ -38,18 +36,13 @@ func New(c Config) (*API, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &API{
-		Config:   c,
-		admin:    admin{producer.Client},
-		encoder:  encoder{c.Schemas},
-		producer: producer,
-	}
+	a := &API{Config: c, producer: producer}
 	a.routes = a.newRoutes()
 	return a, nil
 }
 
 // Close disconnects from the cluster. Requests that still run fail.
-func (a *API) Close() { a.client.Close() }
+func (a *API) Close() { a.producer.Client.Close() }
 
 // ServeHTTP implements http.Handler.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) { a.routes.ServeHTTP(w, r) }

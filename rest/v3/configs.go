@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"log/slog"
 	"net/http"
 	"slices"
 	"strconv"
@@ -36,12 +35,6 @@ type synonym struct {
 	Name   string  `json:"name"`
 	Value  *string `json:"value"`
 	Source string  `json:"source"`
-}
-
-// configAPI shows and changes the configs of topics and brokers.
-type configAPI struct {
-	admin
-	log *slog.Logger
 }
 
 // owner is what has configs: a topic, a broker, or all brokers together.
@@ -102,7 +95,7 @@ func (q *request) owner() (*owner, error) {
 	return brokerOwner(id), nil
 }
 
-func (a *configAPI) listConfigs(q *request) (any, error) {
+func (a *API) listConfigs(q *request) (any, error) {
 	o, err := q.owner()
 	if err != nil {
 		return nil, err
@@ -114,7 +107,7 @@ func (a *configAPI) listConfigs(q *request) (any, error) {
 	return newList(o.list, q.link(append([]string{q.cluster()}, o.path...)...), all), nil
 }
 
-func (a *configAPI) getConfig(q *request) (any, error) {
+func (a *API) getConfig(q *request) (any, error) {
 	o, err := q.owner()
 	if err != nil {
 		return nil, err
@@ -142,7 +135,7 @@ func findConfig(all []*configResource, name string) *configResource {
 const topicsAtOnce = 100
 
 // listConfigsOfTopics lists the configs of all topics that are not internal.
-func (a *configAPI) listConfigsOfTopics(q *request) (any, error) {
+func (a *API) listConfigsOfTopics(q *request) (any, error) {
 	topics, err := a.readTopics(q.Context(), q.cluster(), false)
 	if err != nil {
 		return nil, err
@@ -168,7 +161,7 @@ func (a *configAPI) listConfigsOfTopics(q *request) (any, error) {
 
 // describeMore describes the configs of topics while the client reads the answer. It is too late
 // for an error code then, so an error ends the connection.
-func (a *configAPI) describeMore(q *request, owners []*owner) iter.Seq[*configResource] {
+func (a *API) describeMore(q *request, owners []*owner) iter.Seq[*configResource] {
 	return func(yield func(*configResource) bool) {
 		for part := range slices.Chunk(owners, topicsAtOnce) {
 			// The client may read for longer than the cluster may take for an answer.
@@ -178,7 +171,7 @@ func (a *configAPI) describeMore(q *request, owners []*owner) iter.Seq[*configRe
 			all, err := a.describeConfigs(&next, part...)
 			cancel()
 			if err != nil {
-				explain(a.log, q.Request, err)
+				explain(a.Log, q.Request, err)
 				panic(http.ErrAbortHandler)
 			}
 			for _, c := range all {
@@ -190,7 +183,7 @@ func (a *configAPI) describeMore(q *request, owners []*owner) iter.Seq[*configRe
 	}
 }
 
-func (a *configAPI) listConfigsOfBrokers(q *request) (any, error) {
+func (a *API) listConfigsOfBrokers(q *request) (any, error) {
 	resp, err := a.readCluster(q.Context(), q.cluster())
 	if err != nil {
 		return nil, err
@@ -207,7 +200,7 @@ func (a *configAPI) listConfigsOfBrokers(q *request) (any, error) {
 }
 
 // readConfigs returns the configs of an owner, sorted by name, after it has checked the cluster.
-func (a *configAPI) readConfigs(q *request, o *owner) ([]*configResource, error) {
+func (a *API) readConfigs(q *request, o *owner) ([]*configResource, error) {
 	resp, err := a.readCluster(q.Context(), q.cluster())
 	if err != nil {
 		return nil, err
@@ -225,7 +218,7 @@ func hasBroker(m *kmsg.MetadataResponse, id string) bool {
 }
 
 // describeConfigs returns the configs of several owners, in this order.
-func (a *configAPI) describeConfigs(q *request, owners ...*owner) ([]*configResource, error) {
+func (a *API) describeConfigs(q *request, owners ...*owner) ([]*configResource, error) {
 	if len(owners) == 0 {
 		return nil, nil
 	}
@@ -236,7 +229,7 @@ func (a *configAPI) describeConfigs(q *request, owners ...*owner) ([]*configReso
 		resource.ResourceType, resource.ResourceName = o.kind, o.name
 		configsRequest.Resources = append(configsRequest.Resources, resource)
 	}
-	resp, err := configsRequest.RequestWith(q.Context(), a.client)
+	resp, err := configsRequest.RequestWith(q.Context(), a.producer.Client)
 	if err != nil {
 		return nil, err
 	}
@@ -306,7 +299,7 @@ type configChange struct {
 	Operation string    `json:"operation"`
 }
 
-func (a *configAPI) updateConfig(q *request) (any, error) {
+func (a *API) updateConfig(q *request) (any, error) {
 	o, err := q.owner()
 	if err != nil {
 		return nil, err
@@ -320,7 +313,7 @@ func (a *configAPI) updateConfig(q *request) (any, error) {
 	return a.changeConfig(q, o, configChange{Value: body.Value, Operation: "SET"})
 }
 
-func (a *configAPI) resetConfig(q *request) (any, error) {
+func (a *API) resetConfig(q *request) (any, error) {
 	o, err := q.owner()
 	if err != nil {
 		return nil, err
@@ -330,7 +323,7 @@ func (a *configAPI) resetConfig(q *request) (any, error) {
 
 // changeConfig changes the config in the path. It must exist, except for a new default of all
 // brokers.
-func (a *configAPI) changeConfig(q *request, o *owner, change configChange) (any, error) {
+func (a *API) changeConfig(q *request, o *owner, change configChange) (any, error) {
 	change.Name = q.PathValue("name")
 	all, err := a.readConfigs(q, o)
 	if err != nil {
@@ -344,7 +337,7 @@ func (a *configAPI) changeConfig(q *request, o *owner, change configChange) (any
 	return noContent, a.alterConfigs(q.Context(), o, []configChange{change}, false)
 }
 
-func (a *configAPI) changeConfigs(q *request) (any, error) {
+func (a *API) changeConfigs(q *request) (any, error) {
 	o, err := q.owner()
 	if err != nil {
 		return nil, err
@@ -373,7 +366,7 @@ func (a *configAPI) changeConfigs(q *request) (any, error) {
 }
 
 // alterConfigs changes several configs of an owner, or only checks the changes.
-func (a *configAPI) alterConfigs(
+func (a *API) alterConfigs(
 	ctx context.Context, o *owner, changes []configChange, validate bool,
 ) error {
 	resource := kmsg.NewIncrementalAlterConfigsRequestResource()
@@ -395,7 +388,7 @@ func (a *configAPI) alterConfigs(
 	r := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	r.ValidateOnly = validate
 	r.Resources = append(r.Resources, resource)
-	resp, err := r.RequestWith(ctx, a.client)
+	resp, err := r.RequestWith(ctx, a.producer.Client)
 	if err != nil {
 		return err
 	}

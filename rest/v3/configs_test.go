@@ -37,7 +37,7 @@ func TestConfigsOfManyTopics(t *testing.T) {
 	for i := range 2*topicsAtOnce + 10 {
 		names = append(names, fmt.Sprintf("t%03d", i))
 	}
-	if _, err := kadm.NewClient(a.client).CreateTopics(t.Context(), 1, 1, nil, names...); err != nil {
+	if _, err := kadm.NewClient(a.producer.Client).CreateTopics(t.Context(), 1, 1, nil, names...); err != nil {
 		t.Fatal(err)
 	}
 	get := func(path string, into any) *pieces {

@@ -16,7 +16,7 @@ type consumerResource struct {
 	Assignments related `json:"assignments"`
 }
 
-func (a *groupAPI) listConsumers(q *request) (any, error) {
+func (a *API) listConsumers(q *request) (any, error) {
 	members, err := a.readMembers(q)
 	if err != nil {
 		return nil, err
@@ -30,7 +30,7 @@ func (a *groupAPI) listConsumers(q *request) (any, error) {
 		q.link(q.cluster(), "consumer-groups", q.PathValue("group"), "consumers"), out), nil
 }
 
-func (a *groupAPI) getConsumer(q *request) (any, error) {
+func (a *API) getConsumer(q *request) (any, error) {
 	m, err := a.readMember(q)
 	switch {
 	case err != nil:
@@ -42,7 +42,7 @@ func (a *groupAPI) getConsumer(q *request) (any, error) {
 }
 
 // readMembers returns the members of the group in the path.
-func (a *groupAPI) readMembers(q *request) ([]*member, error) {
+func (a *API) readMembers(q *request) ([]*member, error) {
 	g, err := a.readGroup(q)
 	switch {
 	case err != nil:
@@ -54,7 +54,7 @@ func (a *groupAPI) readMembers(q *request) ([]*member, error) {
 }
 
 // readMember returns the member in the path, or nil if the group has no such member.
-func (a *groupAPI) readMember(q *request) (*member, error) {
+func (a *API) readMember(q *request) (*member, error) {
 	members, err := a.readMembers(q)
 	if err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ type assignmentResource struct {
 	Lag         related `json:"lag"`
 }
 
-func (a *groupAPI) listAssignments(q *request) (any, error) {
+func (a *API) listAssignments(q *request) (any, error) {
 	out, err := a.readAssignments(q)
 	if err != nil {
 		return nil, err
@@ -102,7 +102,7 @@ func (a *groupAPI) listAssignments(q *request) (any, error) {
 		q.PathValue("group"), "consumers", q.PathValue("consumer"), "assignments"), out), nil
 }
 
-func (a *groupAPI) getAssignment(q *request) (any, error) {
+func (a *API) getAssignment(q *request) (any, error) {
 	partition, err := q.number("partition")
 	if err != nil {
 		return nil, err
@@ -120,7 +120,7 @@ func (a *groupAPI) getAssignment(q *request) (any, error) {
 }
 
 // readAssignments returns the partitions of the consumer in the path, sorted.
-func (a *groupAPI) readAssignments(q *request) ([]*assignmentResource, error) {
+func (a *API) readAssignments(q *request) ([]*assignmentResource, error) {
 	m, err := a.readMember(q)
 	switch {
 	case err != nil:

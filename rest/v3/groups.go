@@ -22,9 +22,6 @@ type groupResource struct {
 	LagSummary  related `json:"lag_summary"`
 }
 
-// groupAPI shows consumer groups.
-type groupAPI struct{ admin }
-
 // group is a consumer group of the classic protocol or of the one of KIP-848.
 type group struct {
 	id          string
@@ -42,11 +39,11 @@ type member struct {
 	partitions kadm.TopicsList
 }
 
-func (a *groupAPI) listGroups(q *request) (any, error) {
+func (a *API) listGroups(q *request) (any, error) {
 	if err := a.checkClusterOfGroup(q); err != nil {
 		return nil, err
 	}
-	listed, err := kadm.NewClient(a.client).ListGroups(q.Context())
+	listed, err := kadm.NewClient(a.producer.Client).ListGroups(q.Context())
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +66,7 @@ func (a *groupAPI) listGroups(q *request) (any, error) {
 	return newList("KafkaConsumerGroupList", q.link(q.cluster(), "consumer-groups"), out), nil
 }
 
-func (a *groupAPI) getGroup(q *request) (any, error) {
+func (a *API) getGroup(q *request) (any, error) {
 	g, err := a.readGroup(q)
 	switch {
 	case err != nil:
@@ -80,7 +77,7 @@ func (a *groupAPI) getGroup(q *request) (any, error) {
 	return describeGroup(q, g), nil
 }
 
-func (a *groupAPI) checkClusterOfGroup(q *request) error {
+func (a *API) checkClusterOfGroup(q *request) error {
 	resp, err := a.readCluster(q.Context(), "")
 	if err == nil && clusterID(resp) != q.cluster() {
 		return notFound("Cluster %s could not be found.", q.cluster())
@@ -89,7 +86,7 @@ func (a *groupAPI) checkClusterOfGroup(q *request) error {
 }
 
 // readGroup returns the group in the path, or nil if the group does not exist.
-func (a *groupAPI) readGroup(q *request) (*group, error) {
+func (a *API) readGroup(q *request) (*group, error) {
 	if err := a.checkClusterOfGroup(q); err != nil {
 		return nil, err
 	}
@@ -99,11 +96,11 @@ func (a *groupAPI) readGroup(q *request) (*group, error) {
 }
 
 // describeGroups returns the groups that exist and that this client may see.
-func (a *groupAPI) describeGroups(ctx context.Context, names []string) (map[string]*group, error) {
+func (a *API) describeGroups(ctx context.Context, names []string) (map[string]*group, error) {
 	if len(names) == 0 {
 		return nil, nil // without names, the client would describe all groups
 	}
-	admin := kadm.NewClient(a.client)
+	admin := kadm.NewClient(a.producer.Client)
 	classic, err := awaitCoordinators(ctx, func() (kadm.DescribedGroups, error) {
 		return admin.DescribeGroups(ctx, names...)
 	})

@@ -22,7 +22,7 @@ type lagResource struct {
 	Lag       int64   `json:"lag"`
 }
 
-func (a *groupAPI) listLags(q *request) (any, error) {
+func (a *API) listLags(q *request) (any, error) {
 	out, err := a.readLags(q)
 	if err != nil {
 		return nil, err
@@ -31,7 +31,7 @@ func (a *groupAPI) listLags(q *request) (any, error) {
 		q.link(q.cluster(), "consumer-groups", q.PathValue("group"), "lags"), out), nil
 }
 
-func (a *groupAPI) getLag(q *request) (any, error) {
+func (a *API) getLag(q *request) (any, error) {
 	partition, err := q.number("partition")
 	if err != nil {
 		return nil, err
@@ -50,7 +50,7 @@ func (a *groupAPI) getLag(q *request) (any, error) {
 
 // readLags returns the lag of each partition for which the group in the path has committed an
 // offset. The greatest lag is the first.
-func (a *groupAPI) readLags(q *request) ([]*lagResource, error) {
+func (a *API) readLags(q *request) ([]*lagResource, error) {
 	group, err := a.readGroup(q)
 	switch {
 	case err != nil:
@@ -58,7 +58,7 @@ func (a *groupAPI) readLags(q *request) ([]*lagResource, error) {
 	case group == nil:
 		return nil, notFound("Consumer Group %s could not be found.", q.PathValue("group"))
 	}
-	admin := kadm.NewClient(a.client)
+	admin := kadm.NewClient(a.producer.Client)
 	committed, err := admin.FetchOffsets(q.Context(), group.id)
 	switch {
 	case err != nil:
@@ -137,7 +137,7 @@ type lagSummaryResource struct {
 	MaxPartition related `json:"max_lag_partition"`
 }
 
-func (a *groupAPI) getLagSummary(q *request) (any, error) {
+func (a *API) getLagSummary(q *request) (any, error) {
 	all, err := a.readLags(q)
 	switch {
 	case err != nil:

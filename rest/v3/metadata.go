@@ -5,27 +5,21 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// admin asks the cluster for its metadata.
-type admin struct {
-	client *kgo.Client // of the producer
-}
-
 // readCluster asks for the brokers of the cluster, and checks its id.
-func (a *admin) readCluster(ctx context.Context, id string) (*kmsg.MetadataResponse, error) {
+func (a *API) readCluster(ctx context.Context, id string) (*kmsg.MetadataResponse, error) {
 	r := kmsg.NewPtrMetadataRequest()
 	r.Topics = []kmsg.MetadataRequestTopic{} // no topics; nil would mean all
 	return a.readMetadata(ctx, id, r)
 }
 
 // readMetadata sends a request for metadata, and checks the id of the cluster if it is not empty.
-func (a *admin) readMetadata(
+func (a *API) readMetadata(
 	ctx context.Context, id string, r *kmsg.MetadataRequest,
 ) (*kmsg.MetadataResponse, error) {
-	resp, err := r.RequestWith(ctx, a.client)
+	resp, err := r.RequestWith(ctx, a.producer.Client)
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +37,7 @@ func clusterID(r *kmsg.MetadataResponse) string {
 }
 
 // readTopics asks for all topics of a cluster, also the internal ones.
-func (a *admin) readTopics(
+func (a *API) readTopics(
 	ctx context.Context, cluster string, operations bool,
 ) ([]kmsg.MetadataResponseTopic, error) {
 	r := kmsg.NewPtrMetadataRequest()
@@ -56,7 +50,7 @@ func (a *admin) readTopics(
 }
 
 // readTopic asks for a topic of a cluster.
-func (a *admin) readTopic(
+func (a *API) readTopic(
 	ctx context.Context, cluster, name string, operations bool,
 ) (*kmsg.MetadataResponseTopic, error) {
 	r := kmsg.NewPtrMetadataRequest()

@@ -40,7 +40,7 @@ func (a *API) getOffsets(q *request) (any, error) {
 		Topic:   topic,
 		ID:      p.Partition,
 	}
-	admin := kadm.NewClient(a.client)
+	admin := kadm.NewClient(a.producer.Client)
 	starts, err := admin.ListStartOffsets(q.Context(), topic)
 	if err != nil {
 		return nil, err

@@ -54,7 +54,7 @@ func (a *API) readReassignments(q *request) ([]*reassignmentResource, error) {
 	if _, err := a.readCluster(q.Context(), q.cluster()); err != nil {
 		return nil, err
 	}
-	resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(q.Context(), a.client)
+	resp, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(q.Context(), a.producer.Client)
 	if err != nil {
 		return nil, err
 	}

@@ -122,7 +122,7 @@ func newHeaders(all []headerBody) ([]kgo.RecordHeader, error) {
 }
 
 // encode returns the bytes of a key or a value, and nil if it has no data.
-func (e *encoder) encode(
+func (a *API) encode(
 	ctx context.Context, topic string, isKey bool, body *dataBody,
 ) ([]byte, *dataAnswer, error) {
 	if body == nil {
@@ -133,7 +133,7 @@ func (e *encoder) encode(
 	}
 	encode := encoders[body.Type]
 	if encode == nil {
-		return e.encodeWithSchema(ctx, topic, isKey, body)
+		return a.encodeWithSchema(ctx, topic, isKey, body)
 	}
 	answer := &dataAnswer{Type: body.Type, Size: -1}
 	if isNull(body.Data) {

@@ -12,8 +12,6 @@ type handler func(q *request) (any, error)
 
 // newRoutes returns the handler for all paths. They are below /v3/clusters.
 func (a *API) newRoutes() http.Handler {
-	groups := &groupAPI{a.admin}
-	configs := &configAPI{a.admin, a.Log}
 	mux := http.NewServeMux()
 	for pattern, handle := range map[string]handler{
 		"GET ":           a.listClusters,
@@ -39,25 +37,25 @@ func (a *API) newRoutes() http.Handler {
 		"GET /{cluster}/topics/{topic}/partitions/-/reassignment":           a.listReassignments,
 		"GET /{cluster}/topics/{topic}/partitions/{partition}/reassignment": a.getReassignment,
 
-		"GET /{cluster}/topics/-/configs":  configs.listConfigsOfTopics,
-		"GET /{cluster}/brokers/-/configs": configs.listConfigsOfBrokers,
+		"GET /{cluster}/topics/-/configs":  a.listConfigsOfTopics,
+		"GET /{cluster}/brokers/-/configs": a.listConfigsOfBrokers,
 
 		"GET /{cluster}/acls":        a.searchACLs,
 		"POST /{cluster}/acls":       a.createACL,
 		"POST /{cluster}/acls:batch": a.createACLBatch,
 		"DELETE /{cluster}/acls":     a.deleteACLs,
 
-		"GET /{cluster}/consumer-groups":                                             groups.listGroups,
-		"GET /{cluster}/consumer-groups/{group}":                                     groups.getGroup,
-		"GET /{cluster}/consumer-groups/{group}/lag-summary":                         groups.getLagSummary,
-		"GET /{cluster}/consumer-groups/{group}/lags":                                groups.listLags,
-		"GET /{cluster}/consumer-groups/{group}/lags/{topic}/partitions/{partition}": groups.getLag,
+		"GET /{cluster}/consumer-groups":                                             a.listGroups,
+		"GET /{cluster}/consumer-groups/{group}":                                     a.getGroup,
+		"GET /{cluster}/consumer-groups/{group}/lag-summary":                         a.getLagSummary,
+		"GET /{cluster}/consumer-groups/{group}/lags":                                a.listLags,
+		"GET /{cluster}/consumer-groups/{group}/lags/{topic}/partitions/{partition}": a.getLag,
 
-		"GET /{cluster}/consumer-groups/{group}/consumers":                        groups.listConsumers,
-		"GET /{cluster}/consumer-groups/{group}/consumers/{consumer}":             groups.getConsumer,
-		"GET /{cluster}/consumer-groups/{group}/consumers/{consumer}/assignments": groups.listAssignments,
+		"GET /{cluster}/consumer-groups/{group}/consumers":                        a.listConsumers,
+		"GET /{cluster}/consumer-groups/{group}/consumers/{consumer}":             a.getConsumer,
+		"GET /{cluster}/consumer-groups/{group}/consumers/{consumer}/assignments": a.listAssignments,
 		"GET /{cluster}/consumer-groups/{group}/consumers/{consumer}/assignments" +
-			"/{topic}/partitions/{partition}": groups.getAssignment,
+			"/{topic}/partitions/{partition}": a.getAssignment,
 	} {
 		method, path, _ := strings.Cut(pattern, " ")
 		mux.Handle(method+" /v3/clusters"+path, a.serve(handle))
@@ -67,11 +65,11 @@ func (a *API) newRoutes() http.Handler {
 		"/{cluster}/broker-configs",
 	} {
 		path := " /v3/clusters" + resource
-		mux.Handle("GET"+path, a.serve(configs.listConfigs))
-		mux.Handle("POST"+path+":alter", a.serve(configs.changeConfigs))
-		mux.Handle("GET"+path+"/{name}", a.serve(configs.getConfig))
-		mux.Handle("PUT"+path+"/{name}", a.serve(configs.updateConfig))
-		mux.Handle("DELETE"+path+"/{name}", a.serve(configs.resetConfig))
+		mux.Handle("GET"+path, a.serve(a.listConfigs))
+		mux.Handle("POST"+path+":alter", a.serve(a.changeConfigs))
+		mux.Handle("GET"+path+"/{name}", a.serve(a.getConfig))
+		mux.Handle("PUT"+path+"/{name}", a.serve(a.updateConfig))
+		mux.Handle("DELETE"+path+"/{name}", a.serve(a.resetConfig))
 	}
 	mux.HandleFunc("POST /v3/clusters/{cluster}/topics/{topic}/records", a.produceStream)
 	mux.Handle("POST /v3/clusters/{cluster}/topics/{topic}/records:batch",

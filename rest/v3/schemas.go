@@ -25,22 +25,17 @@ var typeNames = map[schema.Type]string{
 	schema.Protobuf:   "PROTOBUF",
 }
 
-// encoder encodes keys and values.
-type encoder struct {
-	schemas *schemas.Client // nil without a schema registry
-}
-
 // encodeWithSchema returns the bytes of a value whose schema is in a registry.
-func (e *encoder) encodeWithSchema(
+func (a *API) encodeWithSchema(
 	ctx context.Context, topic string, isKey bool, body *dataBody,
 ) ([]byte, *dataAnswer, error) {
-	if e.schemas == nil {
+	if a.Schemas == nil {
 		return nil, nil, invalidPayload("Schema Registry must be configured when using schemas.")
 	}
 	if err := body.checkSchema(); err != nil {
 		return nil, nil, err
 	}
-	s, err := e.findSchema(ctx, topic, isKey, body)
+	s, err := a.findSchema(ctx, topic, isKey, body)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -85,25 +80,25 @@ func (d *dataBody) checkSchema() error {
 }
 
 // findSchema finds the schema of a value, and registers a schema that the registry does not have.
-func (e *encoder) findSchema(
+func (a *API) findSchema(
 	ctx context.Context, topic string, isKey bool, d *dataBody,
 ) (*schemas.Schema, error) {
 	switch {
 	case d.SchemaID != nil:
-		return e.findSchemaID(ctx, topic, isKey, d)
+		return a.findSchemaID(ctx, topic, isKey, d)
 	case d.Schema != nil:
-		return e.registerSchema(ctx, topic, isKey, d)
+		return a.registerSchema(ctx, topic, isKey, d)
 	}
 	subject, err := d.subject(topic, isKey, nil)
 	if err != nil {
 		return nil, err
 	}
 	if d.SchemaVersion == nil {
-		s, err := e.schemas.GetLatest(ctx, subject)
+		s, err := a.Schemas.GetLatest(ctx, subject)
 		return s, explainSchema(err, "Error when fetching latest schema version. subject = %s",
 			subject)
 	}
-	s, err := e.schemas.GetVersion(ctx, subject, int32(*d.SchemaVersion))
+	s, err := a.Schemas.GetVersion(ctx, subject, int32(*d.SchemaVersion))
 	var missing *schemas.Error
 	if errors.As(err, &missing) {
 		return nil, badRecord("Schema does not exist for subject: %s, version: %d", subject,
@@ -112,10 +107,10 @@ func (e *encoder) findSchema(
 	return s, explainSchema(err, "Error when fetching schema by version. subject = %s", subject)
 }
 
-func (e *encoder) findSchemaID(
+func (a *API) findSchemaID(
 	ctx context.Context, topic string, isKey bool, d *dataBody,
 ) (*schemas.Schema, error) {
-	s, err := e.schemas.Get(ctx, int32(*d.SchemaID))
+	s, err := a.Schemas.Get(ctx, int32(*d.SchemaID))
 	if err != nil {
 		return nil, explainSchema(err, "Error when fetching schema by id. schemaId = %d",
 			*d.SchemaID)
@@ -124,11 +119,11 @@ func (e *encoder) findSchemaID(
 	if err != nil {
 		return nil, err
 	}
-	s, err = e.schemas.Find(ctx, subject, s)
+	s, err = a.Schemas.Find(ctx, subject, s)
 	return s, explainSchema(err, "Error when fetching schema version. subject = %s", subject)
 }
 
-func (e *encoder) registerSchema(
+func (a *API) registerSchema(
 	ctx context.Context, topic string, isKey bool, d *dataBody,
 ) (*schemas.Schema, error) {
 	lease, cost := httpmemory.FromContext(ctx), httpmemory.SchemaCost(*d.Schema)
@@ -136,7 +131,7 @@ func (e *encoder) registerSchema(
 		return nil, err
 	}
 	defer lease.Release(cost) // the next records of a stream need it
-	s, err := e.schemas.Parse(schemaTypes[d.Type], *d.Schema)
+	s, err := a.Schemas.Parse(schemaTypes[d.Type], *d.Schema)
 	if err != nil {
 		return nil, unprocessable(codeInvalidSchema, fmt.Sprintf(
 			"Invalid schema: Error when parsing raw schema. format = %s, schema = %s: %s", d.Type,
@@ -146,7 +141,7 @@ func (e *encoder) registerSchema(
 	if err != nil {
 		return nil, err
 	}
-	s, err = e.schemas.Register(ctx, subject, s)
+	s, err = a.Schemas.Register(ctx, subject, s)
 	return s, explainSchema(err, "Error when registering schema. format = %s, subject = %s", d.Type,
 		subject)
 }

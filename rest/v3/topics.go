@@ -100,7 +100,7 @@ func (a *API) createTopic(q *request) (any, error) {
 	if _, err := a.readCluster(q.Context(), q.cluster()); err != nil {
 		return nil, err
 	}
-	resp, err := body.request().RequestWith(q.Context(), a.client)
+	resp, err := body.request().RequestWith(q.Context(), a.producer.Client)
 	if err != nil {
 		return nil, err
 	}
@@ -165,14 +165,14 @@ func (a *API) addPartitions(q *request) (any, error) {
 	t.Topic, t.Count = q.PathValue("topic"), int32(*body.Count)
 	r := kmsg.NewPtrCreatePartitionsRequest()
 	r.Topics = append(r.Topics, t)
-	resp, err := r.RequestWith(q.Context(), a.client)
+	resp, err := r.RequestWith(q.Context(), a.producer.Client)
 	if err != nil {
 		return nil, err
 	}
 	if err := cluster.CheckCode(resp.Topics[0].ErrorCode, resp.Topics[0].ErrorMessage); err != nil {
 		return nil, err
 	}
-	a.client.ForceMetadataRefresh() // the next records can be for the new partitions
+	a.producer.Client.ForceMetadataRefresh() // the next records can be for the new partitions
 	return a.awaitPartitions(q, int(*body.Count))
 }
 
@@ -209,7 +209,7 @@ func (a *API) deleteTopic(q *request) (any, error) {
 	t.Topic = &name
 	r := kmsg.NewPtrDeleteTopicsRequest()
 	r.TopicNames, r.Topics = []string{name}, append(r.Topics, t)
-	resp, err := r.RequestWith(q.Context(), a.client)
+	resp, err := r.RequestWith(q.Context(), a.producer.Client)
 	if err != nil {
 		return nil, err
 	}
