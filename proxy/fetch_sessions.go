@@ -72,7 +72,7 @@ func (r *router) planFetch(q *kmsg.FetchRequest) (routePlan, error) {
 // session was created, the client has to start a new one.
 func (r *router) planFetchInSession(q *kmsg.FetchRequest) routePlan {
 	session, ok := r.fetchSessions.get(q.SessionID)
-	if ok && session.leaderMoves == r.metadata().countLeaderMoves() &&
+	if ok && session.leaderMoves == r.metadata().leaderGeneration() &&
 		r.cluster.offeredBroker(session.broker) != nil && r.leadsPartitions(session.broker, q) {
 		return planFor(session.broker, q)
 	}
@@ -96,7 +96,7 @@ func (r *router) leadsPartitions(broker int32, q *kmsg.FetchRequest) bool {
 // planFullFetch sends a Fetch that names all its partitions to their leaders. If there is only one
 // leader, the response may create a session.
 func (r *router) planFullFetch(q *kmsg.FetchRequest) (routePlan, error) {
-	leaderMoves := r.metadata().countLeaderMoves() // before the leaders are read
+	leaderMoves := r.metadata().leaderGeneration() // before the leaders are read
 	p, err := r.planByLeader(q)
 	if err != nil {
 		return p, err

@@ -165,8 +165,8 @@ func (m *metadataCache) versionForNames() int16 {
 	return leastMetadataVersion
 }
 
-// countLeaderMoves returns a number that changes whenever a leader changes.
-func (m *metadataCache) countLeaderMoves() uint64 {
+// leaderGeneration returns a number that changes whenever a leader changes.
+func (m *metadataCache) leaderGeneration() uint64 {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.leaderMoves

@@ -123,7 +123,7 @@ func (s *site) unavailableResponse(req kmsg.Request) kmsg.Response {
 	case *kmsg.FindCoordinatorRequest:
 		return filter.Refusal(req, protocol.CoordinatorNotAvailable, errSiteDown.Error())
 	case *kmsg.InitProducerIDRequest:
-		return q.ResponseKind() // the proxy chooses the id, see chooseProducerID
+		return q.ResponseKind() // the proxy chooses the id, see sendInitProducerID
 	}
 	return filter.Refusal(req, protocol.RequestTimedOut, errSiteDown.Error())
 }

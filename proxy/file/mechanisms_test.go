@@ -140,7 +140,7 @@ func TestUsersOfFileAndDirectory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	check := checkInFileAndDirectory(users, func(name, _ string) (string, error) { return strings.ToLower(name), nil })
+	check := newPasswordCheck(users, func(name, _ string) (string, error) { return strings.ToLower(name), nil })
 	for _, c := range []struct{ name, password, want string }{
 		{"admin", "in-file", "admin"}, {"admin", "in-directory", ""}, {"ADMIN", "in-directory", ""}, {"Bob", "in-directory", "bob"},
 	} {

@@ -98,7 +98,7 @@ func (f *File) addDirectory(d *decoder, to *proxy.SASL, c *directory, line int) 
 	}
 	to.Mechanisms[saslserver.Plain] = func() saslserver.Exchange {
 		e := &directoryLogin{}
-		e.Exchange = saslserver.NewPlain(checkInFileAndDirectory(to.Users, func(name, password string) (string, error) {
+		e.Exchange = saslserver.NewPlain(newPasswordCheck(to.Users, func(name, password string) (string, error) {
 			user, groups, err := people.CheckGroups(name, password)
 			e.groups = groups
 			return user, err
@@ -122,10 +122,10 @@ func (l *directoryLogin) Step(token []byte) (answer []byte, who *saslserver.Iden
 	return answer, who, err
 }
 
-// checkInFileAndDirectory returns a check for the users of the file and those of a directory. A
+// newPasswordCheck returns a check for the users of the file and those of a directory. A
 // user of the directory who has the name of a user in the file cannot log in, whatever the
 // spelling.
-func checkInFileAndDirectory(users *security.Users, directory saslserver.PasswordCheck) saslserver.PasswordCheck {
+func newPasswordCheck(users *security.Users, directory saslserver.PasswordCheck) saslserver.PasswordCheck {
 	return func(name, password string) (string, error) {
 		if users.Knows(name) {
 			_, err := users.Login(saslserver.Plain).Step([]byte("\x00" + name + "\x00" + password))

@@ -76,9 +76,9 @@ func (t *tapedConn) endRecording() {
 	})
 }
 
-// checkSecret reports whether a frame contains credentials, and whether the recording of the
+// classifyFrame reports whether a frame contains credentials, and whether the recording of the
 // connection has ended. For a request it remembers that the response contains credentials too.
-func (t *tapedConn) checkSecret(kind Kind, head []byte) (secret, ended bool) {
+func (t *tapedConn) classifyFrame(kind Kind, head []byte) (secret, ended bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if kind == Answer {
@@ -164,7 +164,7 @@ func (s *frameSplitter) parseHead() {
 // credentials.
 func (s *frameSplitter) beginFrame() {
 	head := s.head[4:s.headLen]
-	secret, ended := s.conn.checkSecret(s.kind, head)
+	secret, ended := s.conn.classifyFrame(s.kind, head)
 	if ended {
 		s.ended = true
 		return

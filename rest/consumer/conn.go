@@ -15,10 +15,10 @@ const uncountedBytes = 256 << 10
 // DialFunc connects to a broker.
 type DialFunc func(ctx context.Context, network, address string) (net.Conn, error)
 
-// countResponses returns a function that connects like dial, and reserves memory for large
+// meteredDialer returns a function that connects like dial, and reserves memory for large
 // responses before the Kafka client reads them. A response has at least one batch, whatever its
 // size.
-func countResponses(dial DialFunc, memory *httpmemory.Unpacked) DialFunc {
+func meteredDialer(dial DialFunc, memory *httpmemory.Unpacked) DialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dial(ctx, network, address)
 		if err != nil {

@@ -33,7 +33,7 @@ func TestLargeResponses(t *testing.T) {
 		dial := func(context.Context, string, string) (net.Conn, error) {
 			return response{Reader: iotest.DataErrReader(bytes.NewReader(data))}, nil
 		}
-		conn, err := countResponses(dial, memory)(t.Context(), "", "")
+		conn, err := meteredDialer(dial, memory)(t.Context(), "", "")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -62,7 +62,7 @@ func (i *Instance) open(ctx context.Context) (err error) {
 		kgo.ConsumeResetOffset(resetOffsets[i.settings.Reset]),
 	)
 	if i.pool.Dial != nil {
-		options = append(options, kgo.Dialer(countResponses(i.pool.Dial, memory)), kgo.DialTLSConfig(nil))
+		options = append(options, kgo.Dialer(meteredDialer(i.pool.Dial, memory)), kgo.DialTLSConfig(nil))
 	}
 	if i.settings.Committed {
 		options = append(options, kgo.FetchIsolationLevel(kgo.ReadCommitted()))

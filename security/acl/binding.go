@@ -151,7 +151,7 @@ var rangeV4 = lazyregexp.New(`^(\d{1,3})\.(\d{1,3})\.(\d{1,3})\.(\d{1,3})/(\d{1,
 // parseRange parses a range of addresses as Kafka 4.4 does. The numbers of an IPv4 address may have
 // leading zeros.
 func parseRange(s string) (netip.Prefix, error) {
-	//lint:ignore ST1005 clients see this text, and it is Kafka's
+	//nolint:staticcheck // clients see this text, and it is Kafka's
 	bad := fmt.Errorf("Could not parse [%s]", s)
 	if !strings.Contains(s, ":") {
 		parts := rangeV4().FindStringSubmatch(s)
@@ -162,14 +162,14 @@ func parseRange(s string) (netip.Prefix, error) {
 		for i := range ip {
 			n, _ := strconv.Atoi(parts[i+1])
 			if n > 255 {
-				//lint:ignore ST1005 as above
+				//nolint:staticcheck // as above
 				return netip.Prefix{}, fmt.Errorf("Value [%d] not in range [0,255]", n)
 			}
 			ip[i] = byte(n)
 		}
 		bits, _ := strconv.Atoi(parts[5])
 		if bits > 32 {
-			//lint:ignore ST1005 as above
+			//nolint:staticcheck // as above
 			return netip.Prefix{}, fmt.Errorf("Value [%d] not in range [0,32]", bits)
 		}
 		return netip.PrefixFrom(netip.AddrFrom4(ip), bits).Masked(), nil

@@ -124,7 +124,7 @@ func SystemProperty(name string) (string, bool) {
 
 // ErrNoModule reports that a client has no login module.
 //
-//lint:ignore ST1005 the text is Kafka's
+//nolint:staticcheck // the text is Kafka's
 var ErrNoModule = errors.New("Could not find a 'KafkaClient' entry in the JAAS configuration. System " +
 	"property 'java.security.auth.login.config' is not set")
 

@@ -130,7 +130,7 @@ func pemKey(text []byte, password string) (crypto.PrivateKey, error) {
 
 func decryptPEM(b *pem.Block, older bool, password string) ([]byte, error) {
 	if older {
-		//lint:ignore SA1019 Its encryption is weak, but people have such files.
+		//nolint:staticcheck // Its encryption is weak, but people have such files.
 		der, err := x509.DecryptPEMBlock(b, []byte(password))
 		if errors.Is(err, x509.IncorrectPasswordError) || err == nil && !isSequence(der) {
 			return nil, errPassword
