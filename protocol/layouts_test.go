@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-var update = flag.Bool("update", false, "write layouts.go and layouts_response.go anew")
+var update = flag.Bool("update", false, "rewrite the files that are generated from kmsg")
 
 // TestLayouts compares layouts.go and layouts_response.go with kmsg's decoders, so that the tables
 // cannot fall behind the codecs. With -update it writes these files.

@@ -8,7 +8,8 @@ import (
 
 // A request that concerns several brokers is split by the elements of one of its lists, and the
 // responses are merged. The code finds fields by name with reflection, because Kafka uses the same
-// names in all messages. A test checks every key that is split.
+// names in all messages. A test checks every key that is split, and TestKmsgFields in package
+// protocol fails if kmsg renames a field.
 
 // splitter builds one request for each broker.
 type splitter struct {
