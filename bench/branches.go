@@ -18,7 +18,7 @@ var branchFigures = append(growthFigures(branchWork, "CPU us each"),
 
 // wholeBranch measures one consumer that reads a record from each of 1,000 partitions, and then of
 // 10,000: first at the source, and then in a new branch.
-func (s large) wholeBranch() error {
+func (s *suite) wholeBranch() error {
 	return s.compareSizes(branchWork, 1000, func(source *broker, n int) (result, error) {
 		topics := numberedNames("branched-%03d", max(1, n/perTopic))
 		each := min(n, perTopic)
@@ -55,7 +55,7 @@ func (s large) wholeBranch() error {
 }
 
 // placeBranch returns a branch that has not been started. It runs the program of its source.
-func (s large) placeBranch(source *broker) (*broker, error) {
+func (s *suite) placeBranch(source *broker) (*broker, error) {
 	b, err := placeBroker("branch", s.dir)
 	if err != nil {
 		return nil, err

@@ -33,11 +33,9 @@ func figuresBesideConfluent(work string, loads ...string) (all []figure) {
 	return append(all, figure{work: work, name: "RSS MiB", quantile: 1, ratio: 0.1})
 }
 
-// confluentPhase measures the schema registry and the REST proxy as processes of their own. The
+// confluent measures the schema registry and the REST proxy as processes of their own. The
 // results of Confluent's programs are stored under the name kafka.
-type confluentPhase struct{ *suite }
-
-func (s confluentPhase) run() error {
+func (s *suite) confluent() error {
 	if confluentHome == "" || earlierBinary != "" {
 		return fmt.Errorf("%w: it needs -confluent, without -before", errSkipped)
 	}
@@ -65,7 +63,7 @@ type httpService struct {
 const warmUps = 3
 
 // compareServers starts a service of each maker, and lets them take turns.
-func (s confluentPhase) compareServers(service httpService) error {
+func (s *suite) compareServers(service httpService) error {
 	var servers []*broker
 	for _, name := range s.names {
 		server, err := s.startServer(name, service)
@@ -93,7 +91,7 @@ func (s confluentPhase) compareServers(service httpService) error {
 }
 
 // startServer returns when the server accepts connections. Both programs get the same file.
-func (s confluentPhase) startServer(name string, service httpService) (*broker, error) {
+func (s *suite) startServer(name string, service httpService) (*broker, error) {
 	server, err := placeBroker(name, s.dir)
 	if err != nil {
 		return nil, err
@@ -132,7 +130,7 @@ func measureHTTP(
 
 const httpClients = 4
 
-func (s confluentPhase) compareRegistries(cluster *broker) error {
+func (s *suite) compareRegistries(cluster *broker) error {
 	return s.compareServers(httpService{
 		work:    registryLoad,
 		command: "registry",
@@ -149,7 +147,7 @@ func (s confluentPhase) compareRegistries(cluster *broker) error {
 }
 
 // useRegistry registers new schemas, and reads each of them 20 times.
-func (s confluentPhase) useRegistry(server *broker, run int) (result, error) {
+func (s *suite) useRegistry(server *broker, run int) (result, error) {
 	const reads = 20
 	n := s.count(2000)
 	first := run * n
@@ -179,7 +177,7 @@ const (
 	perRequest = 100
 )
 
-func (s confluentPhase) compareRESTProxies(cluster *broker) error {
+func (s *suite) compareRESTProxies(cluster *broker) error {
 	return s.compareServers(httpService{
 		work:    restLoad,
 		command: "rest",
@@ -200,7 +198,7 @@ func (s confluentPhase) compareRESTProxies(cluster *broker) error {
 }
 
 // useRESTProxy writes records in JSON to a topic, and reads them.
-func (s confluentPhase) useRESTProxy(server *broker, topic string) (result, error) {
+func (s *suite) useRESTProxy(server *broker, topic string) (result, error) {
 	requests := s.count(750)
 	n := requests * httpClients * perRequest
 	bodies := formatRecordBodies()

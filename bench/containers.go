@@ -11,17 +11,15 @@ import (
 	"time"
 )
 
-// images are the container images that containerPhase measures. It builds them itself, so that no
-// registry is needed.
+// images are the container images that the phase containers measures. It builds them itself, so
+// that no registry is needed.
 var images = map[string]string{
 	"kafka": "weir-bench-kafka", "weir": "weir-bench-weir", earlierWeir: "weir-bench-before",
 }
 
-// containerPhase measures what a test with a container waits for: the time from docker run until
+// containers measures what a test with a container waits for: the time from docker run until
 // the broker answers a client.
-type containerPhase struct{ *suite }
-
-func (s containerPhase) run() error {
+func (s *suite) containers() error {
 	if out, err := exec.Command("docker", "version").CombinedOutput(); err != nil {
 		return fmt.Errorf("this phase needs a Docker daemon: %w\n%s", err, out)
 	}

@@ -13,11 +13,9 @@ var buildFigures = []figure{
 	{work: buildWork, name: "CPU s with weir_lean", divisor: "CPU s", ratio: 0.5, weirOnly: true},
 }
 
-// buildPhase measures what the first test with a broker has to compile, with and without the build
+// firstBuild measures what the first test with a broker has to compile, with and without the build
 // tag. It does so once, because a build takes a minute.
-type buildPhase struct{ *suite }
-
-func (s buildPhase) run() error {
+func (s *suite) firstBuild() error {
 	if !slices.Contains(s.names, "weir") {
 		return nil
 	}

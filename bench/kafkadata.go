@@ -39,16 +39,14 @@ const (
 // kafkaData is the phase in which Weir starts on the directory of a stopped Kafka, and exports its
 // own. The brokers cannot take turns, because each locks the directory and Kafka needs long to
 // start. So Kafka starts only once.
-type kafkaData struct{ *suite }
-
-func (s kafkaData) run() error {
+func (s *suite) kafkaData() error {
 	if err := s.measureOnKafkasData(); err != nil {
 		return err
 	}
 	return s.measureExports()
 }
 
-func (s kafkaData) measureOnKafkasData() error {
+func (s *suite) measureOnKafkasData() error {
 	kafka, err := s.startBroker("kafka")
 	if err != nil {
 		return err
@@ -62,7 +60,7 @@ func (s kafkaData) measureOnKafkasData() error {
 	}
 	if slices.Contains(s.names, "weir") {
 		weir := &broker{name: "weir", dir: kafka.dir, port: kafka.port}
-		if err := errors.Join(s.measureWeir(weir), weir.stop(false)); err != nil {
+		if err := errors.Join(s.measureAdoption(weir), weir.stop(false)); err != nil {
 			return err
 		}
 	}
@@ -78,7 +76,7 @@ func (s kafkaData) measureOnKafkasData() error {
 }
 
 // fillKafka creates the topics, and writes records to all partitions.
-func (s kafkaData) fillKafka(b *broker) error {
+func (s *suite) fillKafka(b *broker) error {
 	topics := numberedNames("old-%03d", s.count(999))
 	client, err := producer(b, "", kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
@@ -116,8 +114,9 @@ func (s kafkaData) fillKafka(b *broker) error {
 	return err
 }
 
-// measureWeir measures first starts, and then consumers while the records stay in Kafka's files.
-func (s kafkaData) measureWeir(b *broker) error {
+// measureAdoption measures first starts, and then consumers while the records stay in Kafka's
+// files.
+func (s *suite) measureAdoption(b *broker) error {
 	for range s.runs {
 		ms, err := timedStart(b, oldTopic, oldPartitions)
 		err = errors.Join(err, b.stop(false), os.RemoveAll(filepath.Join(b.dir, "data", "__cluster_metadata-9")))
@@ -133,7 +132,7 @@ func (s kafkaData) measureWeir(b *broker) error {
 	return s.consumeOld(b)
 }
 
-func (s kafkaData) consumeOld(b *broker) error {
+func (s *suite) consumeOld(b *broker) error {
 	return s.takeTurns([]*broker{b}, consumeInPlace, func(b *broker, _ int) (result, error) {
 		return s.consume(b, oldTopic, s.bytes(oldBytes), 1024)
 	})
@@ -141,7 +140,7 @@ func (s kafkaData) consumeOld(b *broker) error {
 
 // measureExports compares weir export with cp. An export is on the disk when the command ends, and
 // a copy only after sync.
-func (s kafkaData) measureExports() error {
+func (s *suite) measureExports() error {
 	if !slices.Contains(s.names, "weir") {
 		return nil
 	}

@@ -45,7 +45,7 @@ func languages(jars string) []language {
 
 // startFromTests measures what a test in each language waits for: the time until its broker answers
 // a request for metadata, and the time of a reset. For Kafka, the test has @EmbeddedKafka.
-func startFromTests(s *suite) error {
+func (s *suite) startFromTests() error {
 	jars, err := os.MkdirTemp(s.dir, "jars-")
 	if err != nil {
 		return err

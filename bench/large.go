@@ -19,9 +19,6 @@ const (
 	tenfoldSize = "tenfold: "
 )
 
-// large has the phases of this file.
-type large struct{ *suite }
-
 // maxGrowth is how much more each piece of work may cost at the large size. Less can be noise.
 const maxGrowth = 1.2
 
@@ -54,7 +51,7 @@ func growthFigures(work string, names ...string) (all []figure) {
 // compareSizes calls turn with a new broker for n and for 10*n pieces of work, and stores the
 // results of both together. It leaves Kafka out: the bars do not need it, and it takes minutes to
 // create the partitions.
-func (s large) compareSizes(
+func (s *suite) compareSizes(
 	work string, n int, turn func(b *broker, n int) (result, error), set ...string,
 ) error {
 	return s.repeatForEach(min(s.runs, 3), func(name string) error {
@@ -80,7 +77,7 @@ func (s large) compareSizes(
 }
 
 // runOnNewBroker calls turn with a new broker, which it removes afterwards.
-func (s large) runOnNewBroker(
+func (s *suite) runOnNewBroker(
 	name string, n int, turn func(*broker, int) (result, error), set ...string,
 ) (result, error) {
 	b, err := s.startBroker(name, set...)
@@ -123,7 +120,7 @@ func (c cost) perItem(n int) (result, error) {
 }
 
 // manyConnections measures clients that connect, ask for the versions of the broker, and stay.
-func (s large) manyConnections() error {
+func (s *suite) manyConnections() error {
 	return s.compareSizes("10,000 connections", 1000, func(b *broker, n int) (result, error) {
 		c, err := measureCost(b)
 		if err != nil {
@@ -145,7 +142,7 @@ func (s large) manyConnections() error {
 
 // largeGroups measures a group whose members join at once, and then one leaves. The members of the
 // large group wait ten times as long between heartbeats, so that both groups send as many a second.
-func (s large) largeGroups() error {
+func (s *suite) largeGroups() error {
 	for _, protocol := range []string{"classic", "consumer"} {
 		err := s.compareSizes("10,000 members, "+protocol, 1000,
 			func(b *broker, n int) (result, error) {
@@ -183,7 +180,7 @@ func (s large) largeGroups() error {
 
 // manyOffsets measures committed offsets: 100 partitions for each of 1,000 groups and then of
 // 10,000 groups, so a million in all.
-func (s large) manyOffsets() error {
+func (s *suite) manyOffsets() error {
 	const topic, partitions = "committed", 100
 	return s.compareSizes("1,000,000 offsets", 1000, func(b *broker, n int) (result, error) {
 		groups := numberedNames("group-%05d", n)
@@ -231,7 +228,7 @@ func commitOnce(b *broker, topic string, partitions int, groups []string) error 
 
 // longLog measures one partition with as many files as 10 GiB and 100 GiB have. Its segments have
 // 1 MiB, and not the 64 MiB of Weir's largest, so that the disk is large enough.
-func (s large) longLog() error {
+func (s *suite) longLog() error {
 	const topic, segment = "long", mib
 	return s.compareSizes("a partition of 100 GiB", 160, func(b *broker, n int) (result, error) {
 		if err := createTopic(b, topic, 1, fmt.Sprint("segment.bytes=", segment)); err != nil {

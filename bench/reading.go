@@ -15,10 +15,8 @@ const readingWork = "consume 1 KiB beside " + baseline
 var readingFigure = figure{work: readingWork, name: "MB/s", divisor: "MB/s of " + baseline,
 	quantile: 0.5, ratio: 1.15, higherIsBetter: true, weirOnly: true}
 
-// readingPhase measures one consumer on today's Weir and on that of the baseline.
-type readingPhase struct{ *suite }
-
-func (s readingPhase) run() error {
+// reading measures one consumer on today's Weir and on that of the baseline.
+func (s *suite) reading() error {
 	if earlierBinary != "" {
 		return fmt.Errorf("%w: the phase throughput compares the consumers", errSkipped)
 	}
@@ -57,7 +55,7 @@ func (s readingPhase) run() error {
 }
 
 // startFilledBroker starts a binary of Weir, and writes records of 1 KiB to the topic "read".
-func (s readingPhase) startFilledBroker(program string, bytes int64) (*broker, error) {
+func (s *suite) startFilledBroker(program string, bytes int64) (*broker, error) {
 	b, err := newBroker("weir", s.dir)
 	if err != nil {
 		return nil, err

@@ -21,10 +21,8 @@ var registryFigures = []figure{
 	{work: registryWork, name: "first schema after kill -9 ms", limit: 500, weirOnly: true},
 }
 
-// schemaPhase measures a broker that is also a schema registry.
-type schemaPhase struct{ *suite }
-
-func (s schemaPhase) run() error {
+// schemas measures a broker that is also a schema registry.
+func (s *suite) schemas() error {
 	return s.forEachBroker(func(name string) error {
 		if name == "kafka" {
 			return nil
@@ -56,7 +54,7 @@ func (s schemaPhase) run() error {
 }
 
 // measureEmptyBroker returns the memory of a broker without a registry.
-func (s schemaPhase) measureEmptyBroker(name string) (float64, error) {
+func (s *suite) measureEmptyBroker(name string) (float64, error) {
 	b, err := s.startBroker(name)
 	if err != nil {
 		return 0, err

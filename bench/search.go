@@ -35,10 +35,8 @@ func searchFigures() (all []figure) {
 
 const searchedTopic = "searched"
 
-// searchPhase measures the console's search for records.
-type searchPhase struct{ *suite }
-
-func (s searchPhase) run() error {
+// search measures the console's search for records.
+func (s *suite) search() error {
 	for _, name := range s.names {
 		if name == "kafka" {
 			continue
@@ -50,7 +48,7 @@ func (s searchPhase) run() error {
 	return nil
 }
 
-func (s searchPhase) measureConsole(name string) error {
+func (s *suite) measureConsole(name string) error {
 	port, err := freePort()
 	if err != nil {
 		return err

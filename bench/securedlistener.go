@@ -41,7 +41,7 @@ const (
 
 // startSecured returns a running broker whose clients connect to a listener with the given security
 // protocol.
-func (s securedSuite) startSecured(name, protocol string) (*broker, error) {
+func (s *suite) startSecured(name, protocol string) (*broker, error) {
 	b, err := placeBroker(name, s.dir)
 	if err != nil {
 		return nil, err

@@ -8,12 +8,9 @@ import (
 	"github.com/xdg-go/scram"
 )
 
-// securedSuite is the part of a run that measures secured listeners.
-type securedSuite struct{ *suite }
-
 // withSecuredBrokers is like withBrokers, for brokers whose clients connect with a security
 // protocol.
-func (s securedSuite) withSecuredBrokers(protocol string, work func([]*broker) error) error {
+func (s *suite) withSecuredBrokers(protocol string, work func([]*broker) error) error {
 	var brokers []*broker
 	for _, name := range s.names {
 		b, err := s.startSecured(name, protocol)
@@ -27,14 +24,14 @@ func (s securedSuite) withSecuredBrokers(protocol string, work func([]*broker) e
 }
 
 // encrypted measures producing and consuming at full speed over TLS.
-func (s securedSuite) encrypted() error {
+func (s *suite) encrypted() error {
 	return s.withSecuredBrokers("SSL", func(brokers []*broker) error {
-		return takeLoadTurns(s.suite, brokers, "encrypted", "TLS, ", s.bytes(gib))
+		return takeLoadTurns(s, brokers, "encrypted", "TLS, ", s.bytes(gib))
 	})
 }
 
 // logins measures how long 1,000 clients need that connect and log in at the same time.
-func (s securedSuite) logins() error {
+func (s *suite) logins() error {
 	who, err := scram.SHA256.NewClient(user, password, "")
 	if err != nil {
 		return err
@@ -68,7 +65,7 @@ func (s securedSuite) logins() error {
 }
 
 // refusals measures a client that produces while another one fails to log in 1,000 times a second.
-func (s securedSuite) refusals() error {
+func (s *suite) refusals() error {
 	return s.repeatForEach(max(1, s.runs/2), func(name string) error {
 		b, err := s.startSecured(name, "SASL_PLAINTEXT")
 		if err != nil {

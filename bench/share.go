@@ -20,22 +20,19 @@ const (
 	shareRecords, kafkaShareRecords = 1_000_000, 300_000
 )
 
-// shares is the part of the suite for share groups.
-type shares struct{ *suite }
-
-// run measures a share group with eight members that read one partition, and what such a group
-// costs ordinary clients.
-func (s shares) run() error {
+// shareGroups measures a share group with eight members that read one partition, and what such a
+// group costs ordinary clients.
+func (s *suite) shareGroups() error {
 	return s.withBrokers(func(brokers []*broker) error {
 		for _, b := range brokers {
-			if err := s.fill(b, "shared", s.records(b)); err != nil {
+			if err := s.fillShareTopic(b, "shared", s.shareRecords(b)); err != nil {
 				return fmt.Errorf("%s: %w", b.name, err)
 			}
 		}
 		err := s.takeTurns(brokers, "8 share consumers, 1 KiB",
 			func(b *broker, run int) (result, error) {
 				r := result{}
-				records := s.records(b)
+				records := s.shareRecords(b)
 				for _, suffix := range []string{"", rejecting} {
 					g, err := newShareGroup(b, "shared", fmt.Sprintf("group-%d-%t", run, suffix != ""),
 						records)
@@ -76,17 +73,17 @@ func (s shares) run() error {
 
 func isKafka(b *broker) bool { return b.name == "kafka" }
 
-// records returns the number of records that a share group reads from b in each run.
-func (s shares) records(b *broker) int64 {
+// shareRecords returns the number of records that a share group reads from b in each run.
+func (s *suite) shareRecords(b *broker) int64 {
 	if isKafka(b) {
 		return int64(s.count(kafkaShareRecords))
 	}
 	return int64(s.count(shareRecords))
 }
 
-// fill creates a topic with one partition and writes records in batches of the size that Kafka's
-// producer uses by default.
-func (s shares) fill(b *broker, topic string, records int64) error {
+// fillShareTopic creates a topic with one partition and writes records in batches of the size that
+// Kafka's producer uses by default.
+func (s *suite) fillShareTopic(b *broker, topic string, records int64) error {
 	if err := createTopic(b, topic, 1); err != nil {
 		return err
 	}
@@ -118,13 +115,13 @@ func (s shares) fill(b *broker, topic string, records int64) error {
 
 // besideShares measures ordinary clients alone, and then while a share group waits for records of
 // another topic.
-func (s shares) besideShares(b *broker, run int) (result, error) {
+func (s *suite) besideShares(b *broker, run int) (result, error) {
 	r := result{}
-	if err := s.ordinary(b, fmt.Sprintf("alone-%d", run), " alone", r); err != nil {
+	if err := s.ordinaryLoad(b, fmt.Sprintf("alone-%d", run), " alone", r); err != nil {
 		return nil, err
 	}
 	idle := fmt.Sprintf("idle-%d", run)
-	if err := s.fill(b, idle, 1); err != nil {
+	if err := s.fillShareTopic(b, idle, 1); err != nil {
 		return nil, err
 	}
 	g, err := newShareGroup(b, idle, idle, 2) // the second record never comes
@@ -137,12 +134,12 @@ func (s shares) besideShares(b *broker, run int) (result, error) {
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- g.run(members) }()
-	err = s.ordinary(b, fmt.Sprintf("beside-%d", run), "", r)
+	err = s.ordinaryLoad(b, fmt.Sprintf("beside-%d", run), "", r)
 	g.finish()
 	return r, errors.Join(err, <-ended)
 }
 
-func (s shares) ordinary(b *broker, topic, suffix string, r result) error {
+func (s *suite) ordinaryLoad(b *broker, topic, suffix string, r result) error {
 	produced, consumed, err := s.produceAndConsume(b, topic, s.bytes(gib), 1024)
 	if err != nil {
 		return err

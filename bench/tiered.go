@@ -30,18 +30,15 @@ var tieredFigures = []figure{
 	{work: uploadWork, name: "CPU s/GiB", divisor: "CPU s/GiB without", quantile: 0.5},
 }
 
-// tieredPhase measures clients of topics with tiered storage.
-type tieredPhase struct{ *suite }
-
-// readFolder measures a consumer of records that lie only in tiered storage.
-func (s tieredPhase) readFolder() error {
+// readTieredFolder measures a consumer of records that lie only in tiered storage.
+func (s *suite) readTieredFolder() error {
 	return s.withFolderStores(func(brokers []*broker) error {
 		return s.readStores(brokers, tieredWork, s.bytes(10*gib))
 	})
 }
 
-// readS3 is readFolder with an S3 server. Kafka has no plug-in for S3 of its own.
-func (s tieredPhase) readS3() error {
+// readTieredS3 is readFolder with an S3 server. Kafka has no plug-in for S3 of its own.
+func (s *suite) readTieredS3() error {
 	if earlierBinary != "" {
 		return fmt.Errorf("%w: the logs of an earlier binary may never become empty", errSkipped)
 	}
@@ -66,13 +63,13 @@ func (s tieredPhase) readS3() error {
 }
 
 // readStores fills the store of each broker, and measures a consumer of the records.
-func (s tieredPhase) readStores(brokers []*broker, work string, bytes int64) error {
+func (s *suite) readStores(brokers []*broker, work string, bytes int64) error {
 	for _, b := range brokers {
 		if _, err := s.fillStore(b, tieredTopic, bytes); err != nil {
 			return fmt.Errorf("%s: %w", b.name, err)
 		}
 	}
-	few := *s.suite
+	few := *s
 	few.runs = min(s.runs, 3) // Kafka needs more than a minute for each
 	return few.takeTurns(brokers, work, func(b *broker, run int) (result, error) {
 		if run == 0 {
@@ -82,8 +79,8 @@ func (s tieredPhase) readStores(brokers []*broker, work string, bytes int64) err
 	})
 }
 
-// upload compares a producer whose records are uploaded with a producer to an ordinary topic.
-func (s tieredPhase) upload() error {
+// uploadTiered compares a producer whose records are uploaded with a producer to an ordinary topic.
+func (s *suite) uploadTiered() error {
 	bytes := s.bytes(2 * gib)
 	return s.withFolderStores(func(brokers []*broker) error {
 		return s.takeTurns(brokers, uploadWork, func(b *broker, run int) (result, error) {
@@ -109,7 +106,7 @@ func (s tieredPhase) upload() error {
 
 // withFolderStores calls work with brokers that keep their tiered records in a folder each: Kafka
 // with LocalTieredStorage, the store of its own tests.
-func (s tieredPhase) withFolderStores(work func([]*broker) error) error {
+func (s *suite) withFolderStores(work func([]*broker) error) error {
 	if earlierBinary != "" {
 		return fmt.Errorf("%w: the earlier binary may need S3", errSkipped)
 	}
@@ -167,7 +164,7 @@ func tieredSettings(name, folder string) ([]string, error) {
 }
 
 // fillTopic writes records of 1 KiB to the six partitions of a new topic.
-func (s tieredPhase) fillTopic(b *broker, topic string, bytes int64, set ...string) (result, error) {
+func (s *suite) fillTopic(b *broker, topic string, bytes int64, set ...string) (result, error) {
 	if err := createTopic(b, topic, 6, append(set, smallSegments)...); err != nil {
 		return nil, err
 	}
@@ -179,7 +176,7 @@ func (s tieredPhase) fillTopic(b *broker, topic string, bytes int64, set ...stri
 
 // fillStore writes records to a new topic, and waits until the logs no longer have them. The
 // processor time in the result includes that wait.
-func (s tieredPhase) fillStore(b *broker, topic string, bytes int64) (result, error) {
+func (s *suite) fillStore(b *broker, topic string, bytes int64) (result, error) {
 	r, err := s.fillTopic(b, topic, bytes, "remote.storage.enable=true", "local.retention.ms=1000")
 	if err != nil {
 		return nil, err

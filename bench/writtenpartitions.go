@@ -13,7 +13,7 @@ const perTopic = 1000
 
 // writtenPartitions measures one record to each of 10,000 partitions and then of 100,000. Then it
 // kills the broker, and asks for the end offset of every partition.
-func (s large) writtenPartitions() error {
+func (s *suite) writtenPartitions() error {
 	return s.compareSizes("100,000 written partitions", 10_000,
 		func(b *broker, n int) (result, error) {
 			topics := numberedNames("written-%03d", max(1, n/perTopic))

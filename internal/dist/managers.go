@@ -22,7 +22,7 @@ func (r *release) writeManaged() error {
 			return err
 		}
 		name := filepath.Join(r.out, filepath.Base(file))
-		err = create(name, func(w io.Writer) error { return t.Execute(w, archives{r}) })
+		err = create(name, func(w io.Writer) error { return t.Execute(w, r) })
 		if errors.Is(err, fs.ErrNotExist) {
 			progress("no %s, because it needs the archives of more platforms", filepath.Base(file))
 			err = os.Remove(name)
@@ -34,25 +34,24 @@ func (r *release) writeManaged() error {
 	return nil
 }
 
-// archives tells the templates about the archives of a release. They name an archive by its end,
-// such as darwin-arm64.tar.gz.
-type archives struct{ *release }
+// The exported methods of release are for the templates, which specify an archive by the end of its
+// name, such as darwin-arm64.tar.gz.
 
-func (a archives) Version() string { return a.version }
+func (r *release) Version() string { return r.version }
 
 // Home is the address of the repository.
-func (a archives) Home() string { return a.home }
+func (r *release) Home() string { return r.home }
 
 // Folder returns the folder in the archive of a platform.
-func (a archives) Folder(platform string) string { return folderOf(a.version, platform) }
+func (r *release) Folder(platform string) string { return folderOf(r.version, platform) }
 
 // URL returns where GitHub, Gitea and Forgejo offer an archive of a release.
-func (a archives) URL(end string) string {
-	return fmt.Sprintf("%s/releases/download/v%s/%s", a.home, a.version, a.Folder(end))
+func (r *release) URL(end string) string {
+	return fmt.Sprintf("%s/releases/download/v%s/%s", r.home, r.version, r.Folder(end))
 }
 
 // Sum returns the checksum of an archive.
-func (a archives) Sum(end string) (string, error) {
-	sum, err := sum(filepath.Join(a.out, a.Folder(end)))
+func (r *release) Sum(end string) (string, error) {
+	sum, err := sum(filepath.Join(r.out, r.Folder(end)))
 	return fmt.Sprintf("%x", sum), err
 }
