@@ -384,7 +384,7 @@ func (e *configEdit) notList(change configChange) outcome {
 // checkSettings validates the complete settings that a resource would have, and its name. Of a
 // broker's settings it checks only the values. Whether they fit together depends on the settings
 // that the broker was started with, so that broker has checked it.
-func (s *nodeSettings) checkSettings(m *Image, r Resource, set map[string]string) outcome {
+func (c *Controller) checkSettings(m *Image, r Resource, set map[string]string) outcome {
 	if r.Type == TopicConfig {
 		if r.Name == "" {
 			return outcome{protocol.InvalidRequest, "Default topic resources are not allowed."}
@@ -392,13 +392,13 @@ func (s *nodeSettings) checkSettings(m *Image, r Resource, set map[string]string
 		if o := checkTopicName(r.Name); o.failed() {
 			return o
 		}
-		l := s.topicLayers(m, set)
+		l := c.topicLayers(m, set)
 		if o := settingOutcome(l.CheckTopicSet()); o.failed() {
 			return o
 		}
 		return settingOutcome(l.CheckTieredChange(m.Config(r.Type, r.Name)))
 	}
-	l := s.topicLayers(m, nil)
+	l := c.topicLayers(m, nil)
 	if r.Type == GroupConfig {
 		if r.Name == "" {
 			return outcome{protocol.InvalidRequest, "Default group resources are not allowed."}

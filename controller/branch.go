@@ -54,9 +54,9 @@ var notInBranch = []string{
 }
 
 // createBranch handles a BranchRequest.
-func createBranch(controller *Controller, in Input, request *BranchRequest) (kmsg.Response, []Record) {
+func (c *Controller) createBranch(in Input, request *BranchRequest) (kmsg.Response, []Record) {
 	r := &BranchResponse{}
-	w := topicCreation{controller: controller, input: in}
+	w := topicCreation{controller: c, input: in}
 	placer := newPlacer(in.Image, in.Rand)
 	names := map[string]bool{}
 	folded := map[string]bool{}
@@ -77,10 +77,10 @@ func createBranch(controller *Controller, in Input, request *BranchRequest) (kms
 		}
 		names[t.Name] = true
 		folded[foldName(t.Name)] = true
-		delete(controller.removedTopics, t.Name)
+		delete(c.removedTopics, t.Name)
 		w.records = append(w.records, &TopicRecord{Name: t.Name, TopicID: was.id})
 		source := cmp.Or(request.Sources[t.Name], request.Source)
-		w.records = append(w.records, controller.branchSettings(in.Image, source, t, r)...)
+		w.records = append(w.records, c.branchSettings(in.Image, source, t, r)...)
 		for i, rec := range partitions {
 			rec.LeaderEpoch = t.Epochs[i]
 			was.setEpochs(rec)
@@ -92,10 +92,10 @@ func createBranch(controller *Controller, in Input, request *BranchRequest) (kms
 
 // branchSettings returns the records with the settings of a topic in a branch. It adds settings
 // that this cluster does not accept to r.
-func (s *nodeSettings) branchSettings(
+func (c *Controller) branchSettings(
 	m *Image, source string, t *BranchedTopic, r *BranchResponse,
 ) []Record {
-	kept, refused := s.acceptedSettings(m, t.Name, t.Settings)
+	kept, refused := c.acceptedSettings(m, t.Name, t.Settings)
 	r.LeftOut = append(r.LeftOut, refused...)
 	for _, name := range notInBranch {
 		delete(kept, name)
@@ -106,7 +106,7 @@ func (s *nodeSettings) branchSettings(
 
 // acceptedSettings returns the settings of a topic in another cluster that the topic can have here,
 // and those that this cluster does not accept.
-func (s *nodeSettings) acceptedSettings(
+func (c *Controller) acceptedSettings(
 	m *Image, topic string, settings map[string]string,
 ) (kept map[string]string, refused []LeftOut) {
 	kept = map[string]string{}
@@ -115,7 +115,7 @@ func (s *nodeSettings) acceptedSettings(
 			kept[name] = value
 		}
 	}
-	if s.checkTopicSettings(m, kept) == "" {
+	if c.checkTopicSettings(m, kept) == "" {
 		return kept, nil
 	}
 	// Some settings are valid only beside others: local.retention.ms must not exceed retention.ms.
@@ -131,7 +131,7 @@ func (s *nodeSettings) acceptedSettings(
 		refused = nil
 		rest = slices.DeleteFunc(rest, func(name string) bool {
 			kept[name] = settings[name]
-			why := s.checkTopicSettings(m, kept)
+			why := c.checkTopicSettings(m, kept)
 			if why != "" {
 				delete(kept, name)
 				refused = append(refused, LeftOut{topic, name, why})
@@ -156,13 +156,13 @@ func tieredRank(name string) int {
 }
 
 // checkTopicSettings returns why a topic cannot have these settings, or "".
-func (s *nodeSettings) checkTopicSettings(m *Image, set map[string]string) string {
+func (c *Controller) checkTopicSettings(m *Image, set map[string]string) string {
 	for _, value := range set {
 		if o := checkLength(&value); o.failed() {
 			return o.message
 		}
 	}
-	return settingOutcome(s.topicLayers(m, set).CheckTopicSet()).message
+	return settingOutcome(c.topicLayers(m, set).CheckTopicSet()).message
 }
 
 // settingRecords returns the records with the settings of a new topic.

@@ -45,7 +45,7 @@ func ConfigOf(s *config.Static) Config {
 // ids of topics that a reset removed, which a new leader starts afresh. It is not safe for
 // concurrent use.
 type Controller struct {
-	nodeSettings
+	cfg           Config
 	sessions      map[int32]*session
 	upkeep        upkeep
 	mutations     mutations
@@ -56,9 +56,9 @@ type Controller struct {
 // new session for every unfenced broker.
 func New(cfg Config) *Controller {
 	return &Controller{
-		nodeSettings: nodeSettings{cfg},
-		sessions:     map[int32]*session{},
-		mutations:    newMutations(cfg.Static),
+		cfg:       cfg,
+		sessions:  map[int32]*session{},
+		mutations: newMutations(cfg.Static),
 	}
 }
 
@@ -108,12 +108,12 @@ func (c *Controller) Handle(in Input) (resp kmsg.Response, records []Record) {
 		in.allowance.setThrottle(resp)
 		return resp, records
 	case *ResetRequest:
-		return resetCluster(c, in, q)
+		return c.resetCluster(in, q)
 	case *BranchRequest:
-		return createBranch(c, in, q)
+		return c.createBranch(in, q)
 	case *kmsg.CreateTopicsRequest:
 		if followed := followedTopics(q); len(followed) > 0 && !in.ofClient {
-			r, records := followTopics(c, in, followed)
+			r, records := c.followTopics(in, followed)
 			return r, records
 		}
 		return c.createTopics(in, q)

@@ -142,8 +142,8 @@ func (c *Controller) scheduleUpkeep(m *Image, nowMs int64) {
 	}
 }
 
-func (s *nodeSettings) balanceEveryMs(m *Image) int64 {
-	return s.topicLayers(m, nil).Duration("leader.imbalance.check.interval.seconds").Milliseconds()
+func (c *Controller) balanceEveryMs(m *Image) int64 {
+	return c.topicLayers(m, nil).Duration("leader.imbalance.check.interval.seconds").Milliseconds()
 }
 
 // nextRoundMs returns when the next round is due.

@@ -19,7 +19,7 @@ type elections struct {
 	defaults *config.Topic // the configuration of a topic without settings of its own
 }
 
-func (s *nodeSettings) elections(m *Image) elections { return elections{m, s.topicDefaults(m)} }
+func (c *Controller) elections(m *Image) elections { return elections{m, c.topicDefaults(m)} }
 
 // changePartitions appends the changes that an activity causes in the partitions that which
 // selects. image does not include the activity.

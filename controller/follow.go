@@ -103,15 +103,15 @@ func FollowLeftOut(r *kmsg.CreateTopicsResponse) (left []LeftOut) {
 
 // followTopics handles a FollowRequest. The response has the settings that were left out, each with
 // the reason.
-func followTopics(
-	controller *Controller, in Input, topics []FollowedTopic,
+func (c *Controller) followTopics(
+	in Input, topics []FollowedTopic,
 ) (*kmsg.CreateTopicsResponse, []Record) {
 	r := kmsg.NewPtrCreateTopicsResponse()
 	refuse := func(t *FollowedTopic, why string) {
 		r.Topics = append(r.Topics, failedTopic(t.Name, outcome{protocol.PolicyViolation, why}))
 	}
 	gate, why := newFollowGate(in.Image)
-	w := topicCreation{controller: controller, input: in}
+	w := topicCreation{controller: c, input: in}
 	placer := newPlacer(in.Image, in.Rand)
 	names := map[string]bool{}
 	folded := map[string]bool{}
@@ -142,9 +142,9 @@ func followTopics(
 		}
 		names[t.Name] = true
 		folded[foldName(t.Name)] = true
-		delete(controller.removedTopics, t.Name)
+		delete(c.removedTopics, t.Name)
 		w.records = append(w.records, &TopicRecord{Name: t.Name, TopicID: id})
-		settings, left := controller.followedSettings(in.Image, t)
+		settings, left := c.followedSettings(in.Image, t)
 		w.records = append(w.records, settings...)
 		done := kmsg.NewCreateTopicsResponseTopic()
 		done.Topic = t.Name
@@ -218,8 +218,8 @@ func CopiesSetting(name string) bool {
 
 // followedSettings returns the records with the settings of a topic that follows another cluster,
 // and the settings that this cluster does not accept.
-func (s *nodeSettings) followedSettings(m *Image, t *FollowedTopic) ([]Record, []LeftOut) {
-	kept, refused := s.acceptedSettings(m, t.Name, t.Settings)
+func (c *Controller) followedSettings(m *Image, t *FollowedTopic) ([]Record, []LeftOut) {
+	kept, refused := c.acceptedSettings(m, t.Name, t.Settings)
 	maps.DeleteFunc(kept, func(name, _ string) bool { return !CopiesSetting(name) })
 	kept[config.FollowState] = config.Following
 	if t.ID != (protocol.UUID{}) {

@@ -77,7 +77,7 @@ func (c *Controller) registerBroker(
 
 // electReturned elects leaders for partitions that had none while a log directory of the broker was
 // offline. rec is the broker's new registration, with that directory.
-func (s *nodeSettings) electReturned(m *Image, old *Broker, rec *RegisterBrokerRecord) []Record {
+func (c *Controller) electReturned(m *Image, old *Broker, rec *RegisterBrokerRecord) []Record {
 	if old.Fenced ||
 		!slices.ContainsFunc(rec.LogDirs, func(d protocol.UUID) bool {
 			return !slices.Contains(old.LogDirs, d)
@@ -88,7 +88,7 @@ func (s *nodeSettings) electReturned(m *Image, old *Broker, rec *RegisterBrokerR
 	if err != nil {
 		return nil // applying the record fails in the same way
 	}
-	return s.elections(next).changePartitions(activity{remove: noLeader, add: noLeader, unclean: noLeader},
+	return c.elections(next).changePartitions(activity{remove: noLeader, add: noLeader, unclean: noLeader},
 		isLeaderless, nil)
 }
 
@@ -142,8 +142,8 @@ func (c *Controller) checkRegistration(
 // session expires. A killed broker can then restart at once, while in Kafka it must wait for the
 // session to expire. It is known in two cases: this node held the data directory before, or the new
 // incarnation knows the epoch of the old one. BrokerGone handles what other nodes find out.
-func (s *nodeSettings) replacesOld(q *kmsg.BrokerRegistrationRequest, old *Broker) bool {
-	return q.BrokerID == s.cfg.NodeID || q.PreviousBrokerEpoch == old.Epoch
+func (c *Controller) replacesOld(q *kmsg.BrokerRegistrationRequest, old *Broker) bool {
+	return q.BrokerID == c.cfg.NodeID || q.PreviousBrokerEpoch == old.Epoch
 }
 
 // featuresFit reports whether the broker supports the levels of all finalized features.

@@ -58,12 +58,12 @@ func (t *removedTopic) setEpochs(p *PartitionRecord) {
 // a new name each time.
 const maxRemovedTopics = 10_000
 
-func resetCluster(c *Controller, in Input, request *ResetRequest) (kmsg.Response, []Record) {
+func (c *Controller) resetCluster(in Input, request *ResetRequest) (kmsg.Response, []Record) {
 	if len(c.removedTopics) > maxRemovedTopics || c.removedTopics == nil {
 		c.removedTopics = map[string]removedTopic{}
 	}
 	r := &ResetResponse{}
-	records := resetRecords(c, in.Image, request.Formatted)
+	records := c.resetRecords(in.Image, request.Formatted)
 	for t := range in.Image.Topics() {
 		if _, internal := InternalTopics[t.Name]; internal {
 			if request.Coordinators {
@@ -114,7 +114,7 @@ func resetCluster(c *Controller, in Input, request *ResetRequest) (kmsg.Response
 
 // resetRecords returns the records that bring the metadata back to the state of a new cluster,
 // apart from its brokers, features and topics.
-func resetRecords(c *Controller, m *Image, formatted []Record) []Record {
+func (c *Controller) resetRecords(m *Image, formatted []Record) []Record {
 	var records []Record
 	for id := range m.security.acls.entries() {
 		records = append(records, &RemoveACLRecord{id})
@@ -135,12 +135,12 @@ func resetRecords(c *Controller, m *Image, formatted []Record) []Record {
 			records = append(records, user)
 		}
 	}
-	return append(records, resetConfigs(c, m, formatted)...)
+	return append(records, c.resetConfigs(m, formatted)...)
 }
 
 // resetConfigs returns the records that give all settings the values that they had in the new
 // cluster. Settings of topics go with their topics.
-func resetConfigs(c *Controller, m *Image, formatted []Record) []Record {
+func (c *Controller) resetConfigs(m *Image, formatted []Record) []Record {
 	founding := BootstrapRecords(m.ClusterID, c.cfg.Static)
 	if len(formatted) > 0 {
 		founding = FormattedRecords(m.ClusterID, c.cfg.Static, formatted)

@@ -17,22 +17,17 @@ func (m *configTable) Layers(s *config.Static, broker int32) config.Layers {
 	}
 }
 
-// nodeSettings applies the settings of the controller's node. Topics and brokers inherit them.
-type nodeSettings struct {
-	cfg Config
-}
-
 // topicLayers returns the sources of a topic's settings on this node. topic holds the topic's own
 // settings.
-func (s *nodeSettings) topicLayers(m *Image, topic map[string]string) *config.Layers {
-	l := m.Layers(s.cfg.Static, s.cfg.NodeID)
+func (c *Controller) topicLayers(m *Image, topic map[string]string) *config.Layers {
+	l := m.Layers(c.cfg.Static, c.cfg.NodeID)
 	l.Topic = topic
 	return &l
 }
 
 // topicDefaults returns the configuration of a topic without settings of its own.
-func (s *nodeSettings) topicDefaults(m *Image) *config.Topic {
-	return s.topicLayers(m, nil).TopicConfig()
+func (c *Controller) topicDefaults(m *Image) *config.Topic {
+	return c.topicLayers(m, nil).TopicConfig()
 }
 
 // electionOf returns which replicas may be elected when a partition of the topic loses its leader.
