@@ -151,9 +151,9 @@ func creation(class, reason string) error {
 		Cause: &Exception{Class: class, Message: reason}}
 }
 
-// newest returns the newest version of an API that the cluster has. A request with a field that
-// this version lacks has to be refused: the client would send it without the field.
-func newest(ctx context.Context, c *Client, key int16) (int16, error) {
+// newestVersion returns the newest version of an API that the cluster has. A request with a field
+// that this version lacks has to be refused: the client would send it without the field.
+func (c *Client) newestVersion(ctx context.Context, key int16) (int16, error) {
 	answer, err := c.Call(ctx, "apiVersions", kmsg.NewPtrApiVersionsRequest())
 	if err != nil {
 		return -1, err

@@ -59,7 +59,7 @@ func (c *Client) Topics(ctx context.Context) ([]kmsg.MetadataResponseTopic, erro
 // Brokers returns the running brokers, sorted by id.
 func (c *Client) Brokers(ctx context.Context) ([]Node, error) {
 	if c.Controllers() {
-		return controllers(ctx, c)
+		return c.controllers(ctx)
 	}
 	req := kmsg.NewPtrMetadataRequest()
 	req.Topics = []kmsg.MetadataRequestTopic{}
@@ -110,7 +110,7 @@ func (c *Client) DescribeTopics(ctx context.Context, names []string, limit int32
 		answer, err := c.Call(ctx, "describeTopics", req)
 		var e *Exception
 		if errors.As(err, &e) && e.Code == protocol.UnsupportedVersion {
-			return describeOld(ctx, c, names)
+			return c.describeOld(ctx, names)
 		}
 		if err != nil {
 			return nil, err
@@ -149,7 +149,7 @@ func (c *Client) DescribeTopics(ctx context.Context, names []string, limit int32
 }
 
 // describeOld asks a broker that lacks DescribeTopicPartitions.
-func describeOld(ctx context.Context, c *Client, names []string) ([]Topic, error) {
+func (c *Client) describeOld(ctx context.Context, names []string) ([]Topic, error) {
 	req := kmsg.NewPtrMetadataRequest()
 	req.AllowAutoTopicCreation = false
 	req.Topics = []kmsg.MetadataRequestTopic{}

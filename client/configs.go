@@ -44,13 +44,13 @@ type Described struct {
 func (c *Client) DescribeConfigs(
 	ctx context.Context, kind kmsg.ConfigResourceType, names ...string,
 ) ([]Described, error) {
-	return describeSettings(ctx, c, kind, names, nil)
+	return c.describeSettings(ctx, kind, names, nil)
 }
 
 // DescribeBroker returns some settings of a broker. Those that only Weir has are not in the result
 // of DescribeConfigs.
-func DescribeBroker(ctx context.Context, c *Client, id int32, settings ...string) (Described, error) {
-	all, err := describeSettings(ctx, c, BrokerResource, []string{strconv.Itoa(int(id))}, settings)
+func (c *Client) DescribeBroker(ctx context.Context, id int32, settings ...string) (Described, error) {
+	all, err := c.describeSettings(ctx, BrokerResource, []string{strconv.Itoa(int(id))}, settings)
 	if err != nil {
 		return Described{}, err
 	}
@@ -58,8 +58,8 @@ func DescribeBroker(ctx context.Context, c *Client, id int32, settings ...string
 }
 
 // describeSettings returns the settings of resources that keys names, or all if keys is nil.
-func describeSettings(
-	ctx context.Context, c *Client, kind kmsg.ConfigResourceType, names, keys []string,
+func (c *Client) describeSettings(
+	ctx context.Context, kind kmsg.ConfigResourceType, names, keys []string,
 ) ([]Described, error) {
 	out := make([]Described, len(names))
 	for i, name := range names {

@@ -167,7 +167,7 @@ func (c *caller) controller(
 }
 
 // controllers returns the controllers, by their ids.
-func controllers(ctx context.Context, c *Client) ([]Node, error) {
+func (c *Client) controllers(ctx context.Context) ([]Node, error) {
 	resp, err := c.DescribeCluster(ctx, false)
 	if err != nil {
 		return nil, err

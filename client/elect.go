@@ -29,7 +29,7 @@ func (c *Client) ElectLeaders(
 		req.Topics = []kmsg.ElectLeadersRequestTopic{} // null means all partitions
 	}
 	if kind != 0 {
-		if version, err := newest(ctx, c, req.Key()); err != nil {
+		if version, err := c.newestVersion(ctx, req.Key()); err != nil {
 			return nil, err
 		} else if version < 1 {
 			return nil, tooOld("API Version 0 only supports PREFERRED election type")

@@ -45,7 +45,7 @@ func (c *Client) ListGroups(ctx context.Context, states, types []string) ([]Grou
 		req := kmsg.NewPtrListGroupsRequest()
 		req.StatesFilter = states
 		req.TypesFilter = types
-		answer, err := callLoaded(ctx, c, b.ID, "listGroups", req, func(r kmsg.Response) int16 {
+		answer, err := c.callLoaded(ctx, b.ID, "listGroups", req, func(r kmsg.Response) int16 {
 			return r.(*kmsg.ListGroupsResponse).ErrorCode
 		})
 		if err != nil {
@@ -102,8 +102,8 @@ func (c *Client) CallCoordinator(
 
 // callLoaded is like CallBroker, but repeats the request while the broker loads the groups or
 // transactions that it coordinates. failed returns the error code of a response.
-func callLoaded(
-	ctx context.Context, c *Client, id int32, call string, req kmsg.Request, failed func(kmsg.Response) int16,
+func (c *Client) callLoaded(
+	ctx context.Context, id int32, call string, req kmsg.Request, failed func(kmsg.Response) int16,
 ) (kmsg.Response, error) {
 	return c.retry(ctx, call, func(ctx context.Context) (kmsg.Response, error) {
 		resp, err := c.Broker(int(id)).RetriableRequest(ctx, req)

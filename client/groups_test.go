@@ -100,7 +100,7 @@ func TestListsWaitForCoordinators(t *testing.T) {
 		t.Errorf("groups: %v, %v", groups, err)
 	}
 	not.codes <- protocol.CoordinatorLoadInProgress
-	if _, err := (Transactions{c}).ListTransactions(t.Context(), TransactionFilter{Duration: -1}); err != nil {
+	if _, err := c.ListTransactions(t.Context(), TransactionFilter{Duration: -1}); err != nil {
 		t.Error("transactions:", err)
 	}
 	if len(not.codes) > 0 {

@@ -46,7 +46,7 @@ func (c *Client) ListOffsets(
 	all := map[TopicPartition]Offset{}
 	end := time.After(c.apiTimeout)
 	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
-		some, err := listOffsets(ctx, c, partitions, timestamp)
+		some, err := c.listOffsets(ctx, partitions, timestamp)
 		if err != nil {
 			return nil, err
 		}
@@ -96,8 +96,8 @@ var offsetSpecs = map[int64]string{-3: "MAX_TIMESTAMP", -4: "EARLIEST_LOCAL", -5
 	-6: "EARLIEST_PENDING_UPLOAD"}
 
 // listOffsets is a single attempt of ListOffsets.
-func listOffsets(
-	ctx context.Context, c *Client, partitions []TopicPartition, timestamp int64,
+func (c *Client) listOffsets(
+	ctx context.Context, partitions []TopicPartition, timestamp int64,
 ) (map[TopicPartition]Offset, error) {
 	out := map[TopicPartition]Offset{}
 	if len(partitions) == 0 {

@@ -69,7 +69,7 @@ func TestOldBrokers(t *testing.T) {
 			return err
 		},
 		"the largest timestamp": func(c *Client) error {
-			found, err := listOffsets(t.Context(), c, all, -3)
+			found, err := c.listOffsets(t.Context(), all, -3)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -80,7 +80,7 @@ func TestOldBrokers(t *testing.T) {
 			return err
 		},
 		"a reassignment that keeps the replication factor": func(c *Client) error {
-			_, err := Reassignments{c}.Reassign(t.Context(), map[TopicPartition][]int32{all[0]: {1}}, true)
+			_, err := c.Reassign(t.Context(), map[TopicPartition][]int32{all[0]: {1}}, true)
 			return err
 		},
 	} {

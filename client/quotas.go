@@ -185,7 +185,7 @@ type UserCredentials struct {
 
 // DescribeCredentials returns the SCRAM credentials of users, or of all users that have any.
 func (c *Client) DescribeCredentials(ctx context.Context, users []string) ([]UserCredentials, error) {
-	resp, err := describeCredentials(ctx, c, users)
+	resp, err := c.describeCredentials(ctx, users)
 	if err != nil {
 		return nil, err
 	}
@@ -207,15 +207,15 @@ func (c *Client) DescribeCredentials(ctx context.Context, users []string) ([]Use
 // NodeUsers returns the users as which the brokers log in to each other with SCRAM. It returns none
 // if the brokers do not say so, because they are not Weir's or because the client may not know.
 func NodeUsers(ctx context.Context, c *Client) []string {
-	resp, err := describeCredentials(ctx, c, []string{""}) // no user has this name
+	resp, err := c.describeCredentials(ctx, []string{""}) // no user has this name
 	if err != nil {
 		return nil
 	}
 	return protocol.NodeUsers(resp)
 }
 
-func describeCredentials(
-	ctx context.Context, c *Client, users []string,
+func (c *Client) describeCredentials(
+	ctx context.Context, users []string,
 ) (*kmsg.DescribeUserSCRAMCredentialsResponse, error) {
 	req := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
 	for _, name := range users {

@@ -17,7 +17,7 @@ type Reassignments struct{ *Client }
 type Reassignment struct{ Replicas, Adding, Removing []int32 }
 
 // ListReassignments returns all partitions whose replicas are being changed.
-func (c Reassignments) ListReassignments(ctx context.Context) (map[TopicPartition]Reassignment, error) {
+func (c *Client) ListReassignments(ctx context.Context) (map[TopicPartition]Reassignment, error) {
 	req := kmsg.NewPtrListPartitionReassignmentsRequest()
 	req.TimeoutMillis = 30000
 	answer, err := c.Manage(ctx, "listPartitionReassignments", req)
@@ -37,7 +37,7 @@ func (c Reassignments) ListReassignments(ctx context.Context) (map[TopicPartitio
 // Reassign changes the replicas of partitions. An empty list of replicas cancels a reassignment.
 // failed has the errors of partitions that could not be changed. If fixed is set, the number of
 // replicas must stay the same.
-func (c Reassignments) Reassign(
+func (c *Client) Reassign(
 	ctx context.Context, replicas map[TopicPartition][]int32, fixed bool,
 ) (failed map[TopicPartition]error, err error) {
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
@@ -57,7 +57,7 @@ func (c Reassignments) Reassign(
 		req.Topics[n-1].Partitions = append(req.Topics[n-1].Partitions, r)
 	}
 	if fixed {
-		if version, err := newest(ctx, c.Client, req.Key()); err != nil {
+		if version, err := c.newestVersion(ctx, req.Key()); err != nil {
 			return nil, err
 		} else if version < 1 {
 			return nil, tooOld("The broker does not support the AllowReplicationFactorChange option for the " +
@@ -116,7 +116,7 @@ func CompareReplicas(a, b Replica) int {
 type LogDirs struct{ Current, Future string }
 
 // ReplicaLogDirs finds replicas in the log directories of their brokers.
-func (c Reassignments) ReplicaLogDirs(ctx context.Context, replicas []Replica) (map[Replica]LogDirs, error) {
+func (c *Client) ReplicaLogDirs(ctx context.Context, replicas []Replica) (map[Replica]LogDirs, error) {
 	found := map[Replica]LogDirs{}
 	for broker, some := range byBroker(replicas) {
 		req := kmsg.NewPtrDescribeLogDirsRequest()
@@ -162,7 +162,7 @@ func byBroker(replicas []Replica) map[int32][]Replica {
 
 // MoveReplicas moves replicas to log directories of their brokers. It returns those that the
 // brokers have accepted; a broker that does not have a replica yet cannot move it.
-func (c Reassignments) MoveReplicas(ctx context.Context, dirs map[Replica]string) ([]Replica, error) {
+func (c *Client) MoveReplicas(ctx context.Context, dirs map[Replica]string) ([]Replica, error) {
 	var replicas, accepted []Replica
 	for r := range dirs {
 		replicas = append(replicas, r)

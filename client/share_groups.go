@@ -31,7 +31,7 @@ func (o *ShareOffset) lagTo(end int64) int64 {
 }
 
 // DescribeShareGroup describes a share group.
-func (c ShareGroups) DescribeShareGroup(ctx context.Context, id string) (*ShareGroup, error) {
+func (c *Client) DescribeShareGroup(ctx context.Context, id string) (*ShareGroup, error) {
 	q := kmsg.NewPtrShareGroupDescribeRequest()
 	q.GroupIDs = []string{id}
 	resp, err := c.CallCoordinator(ctx, "describeShareGroups", q, func(r kmsg.Response) int16 {
@@ -56,7 +56,7 @@ func (c ShareGroups) DescribeShareGroup(ctx context.Context, id string) (*ShareG
 
 // ShareOffsets returns the offsets of a share group by partition. The offset is nil for a partition
 // from which no member has read yet.
-func (c ShareGroups) ShareOffsets(ctx context.Context, id string) (map[TopicPartition]*ShareOffset, error) {
+func (c *Client) ShareOffsets(ctx context.Context, id string) (map[TopicPartition]*ShareOffset, error) {
 	q := kmsg.NewPtrDescribeShareGroupOffsetsRequest()
 	group := kmsg.NewDescribeShareGroupOffsetsRequestGroup()
 	group.GroupID = id
@@ -92,7 +92,7 @@ func (c ShareGroups) ShareOffsets(ctx context.Context, id string) (map[TopicPart
 
 // SetShareOffsets sets the offsets at which a share group starts to read. The group must have no
 // members.
-func (c ShareGroups) SetShareOffsets(ctx context.Context, id string, offsets map[TopicPartition]int64) error {
+func (c *Client) SetShareOffsets(ctx context.Context, id string, offsets map[TopicPartition]int64) error {
 	q := kmsg.NewPtrAlterShareGroupOffsetsRequest()
 	q.GroupID = id
 	for _, partition := range SortedPartitions(offsets) {
@@ -127,7 +127,7 @@ func (c ShareGroups) SetShareOffsets(ctx context.Context, id string, offsets map
 
 // DeleteShareOffsets deletes the offsets of a share group for some topics. The group must have no
 // members. err is set if the whole request failed. failed has the errors of single topics.
-func (c ShareGroups) DeleteShareOffsets(
+func (c *Client) DeleteShareOffsets(
 	ctx context.Context, id string, topics []string,
 ) (failed map[string]error, err error) {
 	q := kmsg.NewPtrDeleteShareGroupOffsetsRequest()

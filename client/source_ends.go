@@ -16,8 +16,8 @@ type SourceEnd struct {
 
 // SourceEnds asks the leaders of partitions where these end in the cluster that they follow. Only
 // Weir can answer. It leaves out partitions whose leader does not answer.
-func SourceEnds(
-	ctx context.Context, c *Client, partitions []TopicPartition,
+func (c *Client) SourceEnds(
+	ctx context.Context, partitions []TopicPartition,
 ) (map[TopicPartition]SourceEnd, error) {
 	q := kmsg.NewPtrListOffsetsRequest()
 	q.ReplicaID = -1

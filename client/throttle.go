@@ -48,7 +48,7 @@ func PlanCopies(
 
 // LimitCopies limits the copying of partitions: each broker sends and receives at most rate bytes a
 // second for them.
-func (c Reassignments) LimitCopies(ctx context.Context, all map[TopicPartition]Copying, rate int64) error {
+func (c *Client) LimitCopies(ctx context.Context, all map[TopicPartition]Copying, rate int64) error {
 	leaders := map[string][]string{}
 	followers := map[string][]string{}
 	var brokers []int32
@@ -81,7 +81,7 @@ func (c Reassignments) LimitCopies(ctx context.Context, all map[TopicPartition]C
 
 // AlterBrokers alters the settings of brokers. A broker that does not answer keeps no other broker
 // from its settings.
-func (c Reassignments) AlterBrokers(ctx context.Context, ids []int32, set Properties, remove []string) error {
+func (c *Client) AlterBrokers(ctx context.Context, ids []int32, set Properties, remove []string) error {
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
 	errs := make([]error, len(ids))
 	var all sync.WaitGroup
@@ -96,7 +96,7 @@ func (c Reassignments) AlterBrokers(ctx context.Context, ids []int32, set Proper
 
 // FindCopyLimit returns the lowest limit that LimitCopies has set on a broker, or 0. Brokers that
 // do not answer are left out.
-func (c Reassignments) FindCopyLimit(ctx context.Context, ids []int32) int64 {
+func (c *Client) FindCopyLimit(ctx context.Context, ids []int32) int64 {
 	rates := make([]int64, len(ids))
 	var all sync.WaitGroup
 	for i, id := range ids {
@@ -110,7 +110,7 @@ func (c Reassignments) FindCopyLimit(ctx context.Context, ids []int32) int64 {
 	return slices.Min(rates)
 }
 
-func (c Reassignments) readCopyLimit(ctx context.Context, broker int32) int64 {
+func (c *Client) readCopyLimit(ctx context.Context, broker int32) int64 {
 	req := kmsg.NewPtrDescribeConfigsRequest()
 	r := kmsg.NewDescribeConfigsRequestResource()
 	r.ResourceType = BrokerResource

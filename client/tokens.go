@@ -7,9 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Tokens is a Client with the requests about delegation tokens.
-type Tokens struct{ *Client }
-
 // Token is a delegation token. Times are milliseconds since 1970.
 type Token struct {
 	ID                   string
@@ -25,11 +22,13 @@ func split(principal string) (kind, name string) {
 }
 
 // CreateToken creates a delegation token for an owner, or for the user if owner is "".
-func (c Tokens) CreateToken(ctx context.Context, owner string, renewers []string, lifetime int64) (*Token, error) {
+func (c *Client) CreateToken(
+	ctx context.Context, owner string, renewers []string, lifetime int64,
+) (*Token, error) {
 	req := kmsg.NewPtrCreateDelegationTokenRequest()
 	req.MaxLifetimeMillis = lifetime
 	if owner != "" {
-		if version, err := newest(ctx, c.Client, req.Key()); err != nil {
+		if version, err := c.newestVersion(ctx, req.Key()); err != nil {
 			return nil, err
 		} else if version < 3 {
 			return nil, tooOld("Attempted to write a non-default ownerPrincipalType at version %d", version)
@@ -57,7 +56,7 @@ func (c Tokens) CreateToken(ctx context.Context, owner string, renewers []string
 }
 
 // RenewToken renews a token, and returns its new expiry time.
-func (c Tokens) RenewToken(ctx context.Context, hmac []byte, period int64) (int64, error) {
+func (c *Client) RenewToken(ctx context.Context, hmac []byte, period int64) (int64, error) {
 	req := kmsg.NewPtrRenewDelegationTokenRequest()
 	req.HMAC = hmac
 	req.RenewTimeMillis = period
@@ -70,7 +69,7 @@ func (c Tokens) RenewToken(ctx context.Context, hmac []byte, period int64) (int6
 }
 
 // ExpireToken makes a token expire after a period, and returns the expiry time.
-func (c Tokens) ExpireToken(ctx context.Context, hmac []byte, period int64) (int64, error) {
+func (c *Client) ExpireToken(ctx context.Context, hmac []byte, period int64) (int64, error) {
 	req := kmsg.NewPtrExpireDelegationTokenRequest()
 	req.HMAC = hmac
 	req.ExpiryPeriodMillis = period
@@ -85,7 +84,7 @@ func (c Tokens) ExpireToken(ctx context.Context, hmac []byte, period int64) (int
 // DescribeTokens returns the tokens of owners. Without owners, the result is empty, as in Kafka's
 // tool. The tool sends an empty list, and only a null list would request all tokens that the user
 // may see.
-func (c Tokens) DescribeTokens(ctx context.Context, owners []string) ([]Token, error) {
+func (c *Client) DescribeTokens(ctx context.Context, owners []string) ([]Token, error) {
 	req := kmsg.NewPtrDescribeDelegationTokenRequest()
 	req.Owners = []kmsg.DescribeDelegationTokenRequestOwner{}
 	for _, o := range owners {

@@ -50,7 +50,7 @@ func ReadGroupOffsets(ctx context.Context, c *Client) (*GroupOffsets, error) {
 		}
 		slots <- struct{}{}
 		reading.Go(func() {
-			found, err := ShareGroups{c}.ShareOffsets(ctx, g.ID)
+			found, err := c.ShareOffsets(ctx, g.ID)
 			<-slots
 			mu.Lock()
 			defer mu.Unlock()

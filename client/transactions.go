@@ -32,7 +32,7 @@ type TransactionFilter struct {
 }
 
 // ListTransactions returns the transactions of all coordinators.
-func (c Transactions) ListTransactions(ctx context.Context, f TransactionFilter) ([]Transaction, error) {
+func (c *Client) ListTransactions(ctx context.Context, f TransactionFilter) ([]Transaction, error) {
 	brokers, err := c.Brokers(ctx)
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (c Transactions) ListTransactions(ctx context.Context, f TransactionFilter)
 		req.ProducerIDFilters = f.Producers
 		req.DurationFilterMillis = f.Duration
 		req.TransactionalIDPattern = f.Pattern
-		answer, err := callLoaded(ctx, c.Client, b.ID, "listTransactions", req, func(r kmsg.Response) int16 {
+		answer, err := c.callLoaded(ctx, b.ID, "listTransactions", req, func(r kmsg.Response) int16 {
 			code := r.(*kmsg.ListTransactionsResponse).ErrorCode
 			if code == int16(protocol.CoordinatorNotAvailable) {
 				return 0 // the broker shuts down, so Kafka's client does not wait for it
@@ -76,7 +76,7 @@ func (c Transactions) ListTransactions(ctx context.Context, f TransactionFilter)
 }
 
 // DescribeTransaction returns the state of a transactional id.
-func (c Transactions) DescribeTransaction(ctx context.Context, id string) (*Transaction, error) {
+func (c *Client) DescribeTransaction(ctx context.Context, id string) (*Transaction, error) {
 	req := kmsg.NewPtrDescribeTransactionsRequest()
 	req.TransactionalIDs = []string{id}
 	var coordinator int32
@@ -132,7 +132,7 @@ func (c Transactions) DescribeTransaction(ctx context.Context, id string) (*Tran
 }
 
 // txnCoordinator returns the broker that coordinates the transactions of an id.
-func (c Transactions) txnCoordinator(ctx context.Context, id string) (int32, error) {
+func (c *Client) txnCoordinator(ctx context.Context, id string) (int32, error) {
 	req := kmsg.NewPtrFindCoordinatorRequest()
 	req.CoordinatorKey = id
 	req.CoordinatorKeys = []string{id}
@@ -158,7 +158,7 @@ type Producer = kmsg.DescribeProducersResponseTopicPartitionActiveProducer
 
 // DescribeProducers returns the producers that are active in partitions. It asks the leaders of the
 // partitions, or the given broker.
-func (c Transactions) DescribeProducers(
+func (c *Client) DescribeProducers(
 	ctx context.Context, partitions []TopicPartition, broker *int32,
 ) (map[TopicPartition][]Producer, error) {
 	if len(partitions) == 0 {
@@ -220,7 +220,7 @@ func (a Abort) String() string {
 }
 
 // AbortTransaction writes the marker that aborts a transaction to a partition.
-func (c Transactions) AbortTransaction(ctx context.Context, a Abort) error {
+func (c *Client) AbortTransaction(ctx context.Context, a Abort) error {
 	topic := kmsg.NewWriteTxnMarkersRequestMarkerTopic()
 	topic.Topic = a.At.Topic
 	topic.Partitions = []int32{a.At.Partition}
@@ -246,7 +246,7 @@ func (c Transactions) AbortTransaction(ctx context.Context, a Abort) error {
 }
 
 // TerminateTransaction aborts the transaction of a transactional id, and fences its producer.
-func (c Transactions) TerminateTransaction(ctx context.Context, id string) error {
+func (c *Client) TerminateTransaction(ctx context.Context, id string) error {
 	req := kmsg.NewPtrInitProducerIDRequest()
 	req.TransactionalID = &id
 	req.TransactionTimeoutMillis = 30000

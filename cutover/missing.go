@@ -75,7 +75,7 @@ func (d *Detacher) compare(
 	if err != nil {
 		return nil, 0, err
 	}
-	there, err := client.SourceEnds(ctx, d.Client, partitions)
+	there, err := d.Client.SourceEnds(ctx, partitions)
 	if err != nil {
 		return nil, 0, err
 	}

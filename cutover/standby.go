@@ -36,7 +36,7 @@ func (d *Detacher) newFollower(ctx context.Context) (*newFollower, error) {
 		return nil, nil
 	}
 	// All brokers must have the same values.
-	settings, err := client.DescribeBroker(ctx, d.Client, brokers[0].ID, config.Follow, config.BranchTopics)
+	settings, err := d.Client.DescribeBroker(ctx, brokers[0].ID, config.Follow, config.BranchTopics)
 	if err != nil {
 		return nil, err
 	}

@@ -100,12 +100,11 @@ func tokenPrincipals(f *flags.Option) ([]string, error) {
 }
 
 func manageTokens(ctx context.Context, s Streams, f *tokenFlags) error {
-	admin, err := s.connect(f.cluster)
+	c, err := s.connect(f.cluster)
 	if err != nil {
 		return err
 	}
-	defer admin.Close()
-	c := client.Tokens{Client: admin}
+	defer c.Close()
 	owners, err := tokenPrincipals(f.owners)
 	if err != nil {
 		return err
@@ -144,7 +143,7 @@ func manageTokens(ctx context.Context, s Streams, f *tokenFlags) error {
 	return nil
 }
 
-func createToken(ctx context.Context, s Streams, c client.Tokens, f *tokenFlags, owners []string) error {
+func createToken(ctx context.Context, s Streams, c *client.Client, f *tokenFlags, owners []string) error {
 	renewers, err := tokenPrincipals(f.renewers)
 	if err != nil {
 		return err
@@ -168,7 +167,7 @@ func createToken(ctx context.Context, s Streams, c client.Tokens, f *tokenFlags,
 	return nil
 }
 
-func describeTokens(ctx context.Context, s Streams, c client.Tokens, owners []string) error {
+func describeTokens(ctx context.Context, s Streams, c *client.Client, owners []string) error {
 	if len(owners) == 0 {
 		fmt.Fprintln(s.Out, "Calling describe token operation for current user.")
 	} else {

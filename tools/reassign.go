@@ -16,7 +16,7 @@ import (
 type reassignTool struct {
 	*reassignFlags
 	Streams
-	kafka client.Reassignments
+	kafka *client.Client
 }
 
 func runReassign(ctx context.Context, args []string, s Streams) int {
@@ -52,7 +52,7 @@ type terseError string
 func (e terseError) Error() string { return string(e) }
 
 func (t *reassignTool) run(ctx context.Context) (err error) {
-	if t.kafka.Client, err = t.connectEither(t.server, t.controller, t.config); err != nil {
+	if t.kafka, err = t.connectEither(t.server, t.controller, t.config); err != nil {
 		return err
 	}
 	defer t.kafka.Close()

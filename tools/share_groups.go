@@ -13,9 +13,6 @@ import (
 	"weir/tools/flags"
 )
 
-// shareGroups is a run of kafka-share-groups. It finds new offsets like kafka-consumer-groups.
-type shareGroups struct{ *groupTool }
-
 const aboutShareGroups = "This tool helps to list, describe, delete and manage the offsets of share groups."
 
 func runShareGroups(ctx context.Context, args []string, s Streams) int {
@@ -26,7 +23,7 @@ func runShareGroups(ctx context.Context, args []string, s Streams) int {
 	if code, done := s.begin(t.Options, t.Named("help"), t.Named("version"), aboutShareGroups); done {
 		return code
 	}
-	if err := t.check(); err != nil {
+	if err := t.checkShareFlags(); err != nil {
 		return s.misuse(err)
 	}
 	p, err := t.cluster.properties()
@@ -41,7 +38,7 @@ func runShareGroups(ctx context.Context, args []string, s Streams) int {
 		return shareGroupError(s, err)
 	}
 	defer t.kafka.Close()
-	return shareGroupError(s, t.act(ctx))
+	return shareGroupError(s, t.actOnShareGroups(ctx))
 }
 
 // refusal is the reason why offsets cannot be reset.
@@ -64,30 +61,28 @@ func shareGroupError(s Streams, err error) int {
 	return 0
 }
 
-func (t *shareGroups) requests() client.ShareGroups { return client.ShareGroups{Client: t.kafka} }
-
-func (t *shareGroups) act(ctx context.Context) error {
+func (t *groupTool) actOnShareGroups(ctx context.Context) error {
 	switch {
 	case t.list.Given():
 		return t.listOf(ctx, "Share", []string{"Empty", "Stable", "Dead"})
 	case t.describe.Given():
-		return t.describeGroups(ctx)
+		return t.describeShareGroups(ctx)
 	case t.delete.Given():
-		return t.deleteGroups(ctx)
+		return t.deleteShareGroups(ctx)
 	case t.reset.Given():
-		return t.resetOffsets(ctx)
+		return t.resetShareOffsets(ctx)
 	}
-	return t.deleteTopics(ctx)
+	return t.deleteShareOffsets(ctx)
 }
 
-// existing returns the share groups of the cluster.
-func (t *shareGroups) existing(ctx context.Context, states []string) ([]client.Group, error) {
+// existingShareGroups returns the share groups of the cluster.
+func (t *groupTool) existingShareGroups(ctx context.Context, states []string) ([]client.Group, error) {
 	return t.kafka.ListGroups(ctx, states, []string{"Share"})
 }
 
-// deleteGroups is --delete.
-func (t *shareGroups) deleteGroups(ctx context.Context) error {
-	known, err := t.existing(ctx, nil)
+// deleteShareGroups is --delete.
+func (t *groupTool) deleteShareGroups(ctx context.Context) error {
+	known, err := t.existingShareGroups(ctx, nil)
 	if err != nil {
 		return client.Execution(client.Execution(err))
 	}
@@ -134,10 +129,10 @@ func (t *shareGroups) deleteGroups(ctx context.Context) error {
 	return nil
 }
 
-// deleteTopics is --delete-offsets.
-func (t *shareGroups) deleteTopics(ctx context.Context) error {
+// deleteShareOffsets is --delete-offsets.
+func (t *groupTool) deleteShareOffsets(ctx context.Context) error {
 	topics := unique(t.topic.Values())
-	failed, err := t.requests().DeleteShareOffsets(ctx, t.group.Text(), topics)
+	failed, err := t.kafka.DeleteShareOffsets(ctx, t.group.Text(), topics)
 	if err != nil {
 		failed = map[string]error{}
 		for _, topic := range topics {
@@ -169,10 +164,10 @@ func (t *shareGroups) deleteTopics(ctx context.Context) error {
 	return nil
 }
 
-// resetOffsets is --reset-offsets.
-func (t *shareGroups) resetOffsets(ctx context.Context) error {
+// resetShareOffsets is --reset-offsets.
+func (t *groupTool) resetShareOffsets(ctx context.Context) error {
 	id := t.group.Text()
-	g, err := t.requests().DescribeShareGroup(ctx, id)
+	g, err := t.kafka.DescribeShareGroup(ctx, id)
 	switch {
 	case client.Is(err, protocol.GroupIDNotFound):
 	case err != nil:
@@ -180,12 +175,12 @@ func (t *shareGroups) resetOffsets(ctx context.Context) error {
 	case g.GroupState != "Empty" && g.GroupState != "Dead":
 		return refusal{errors.New("Share group '" + id + "' is not empty.")}
 	}
-	offsets, err := t.planned(ctx, id)
+	offsets, err := t.plannedShareOffsets(ctx, id)
 	if err != nil {
 		return err
 	}
 	if t.execute.Given() {
-		if err := t.requests().SetShareOffsets(ctx, id, offsets); err != nil {
+		if err := t.kafka.SetShareOffsets(ctx, id, offsets); err != nil {
 			return err
 		}
 	}
@@ -202,9 +197,9 @@ func (t *shareGroups) resetOffsets(ctx context.Context) error {
 	return nil
 }
 
-// planned returns the new offsets of a group.
-func (t *shareGroups) planned(ctx context.Context, id string) (newOffsets, error) {
-	known, err := t.requests().ShareOffsets(ctx, id)
+// plannedShareOffsets returns the new offsets of a group.
+func (t *groupTool) plannedShareOffsets(ctx context.Context, id string) (newOffsets, error) {
+	known, err := t.kafka.ShareOffsets(ctx, id)
 	if err != nil && (t.toCurrent.Given() || !t.topic.Given()) {
 		return nil, err
 	}

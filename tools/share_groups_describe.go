@@ -12,10 +12,10 @@ import (
 	"weir/client"
 )
 
-func (t *shareGroups) describeGroups(ctx context.Context) error {
+func (t *groupTool) describeShareGroups(ctx context.Context) error {
 	ids := t.group.Values()
 	if t.allGroups.Given() {
-		known, err := t.existing(ctx, nil)
+		known, err := t.existingShareGroups(ctx, nil)
 		if err != nil {
 			return client.Execution(client.Execution(err))
 		}
@@ -29,13 +29,13 @@ func (t *shareGroups) describeGroups(ctx context.Context) error {
 	offsets := make([]map[client.TopicPartition]*client.ShareOffset, len(ids))
 	for i, id := range ids {
 		var err error
-		if groups[i], err = t.requests().DescribeShareGroup(ctx, id); err != nil {
+		if groups[i], err = t.kafka.DescribeShareGroup(ctx, id); err != nil {
 			return client.Execution(err)
 		}
 		if t.members.Given() || t.state.Given() {
 			continue
 		}
-		if offsets[i], err = t.requests().ShareOffsets(ctx, id); err != nil {
+		if offsets[i], err = t.kafka.ShareOffsets(ctx, id); err != nil {
 			return client.Execution(client.Execution(err))
 		}
 	}
@@ -53,7 +53,7 @@ func (t *shareGroups) describeGroups(ctx context.Context) error {
 }
 
 // noteShareState prints a note about a group without members.
-func (t *shareGroups) noteShareState(g *client.ShareGroup) {
+func (t *groupTool) noteShareState(g *client.ShareGroup) {
 	switch g.GroupState {
 	case "Dead":
 		t.actionFailed("Share group '" + g.GroupID + "' does not exist.")
@@ -62,7 +62,7 @@ func (t *shareGroups) noteShareState(g *client.ShareGroup) {
 	}
 }
 
-func (t *shareGroups) printShareState(g *client.ShareGroup) {
+func (t *groupTool) printShareState(g *client.ShareGroup) {
 	t.noteShareState(g)
 	coordinator := fmt.Sprintf("%s:%d  (%d)", g.Coordinator.Host, g.Coordinator.Port, g.Coordinator.ID)
 	group := max(15, length(g.GroupID))
@@ -80,7 +80,7 @@ func (t *shareGroups) printShareState(g *client.ShareGroup) {
 	fmt.Fprintln(t.Out)
 }
 
-func (t *shareGroups) printShareMembers(shareGroup *client.ShareGroup) {
+func (t *groupTool) printShareMembers(shareGroup *client.ShareGroup) {
 	t.noteShareState(shareGroup)
 	if len(shareGroup.Members) == 0 {
 		return
@@ -123,7 +123,7 @@ func (t *shareGroups) printShareMembers(shareGroup *client.ShareGroup) {
 	fmt.Fprintln(t.Out)
 }
 
-func (t *shareGroups) printShareOffsets(id string, offsets map[client.TopicPartition]*client.ShareOffset) {
+func (t *groupTool) printShareOffsets(id string, offsets map[client.TopicPartition]*client.ShareOffset) {
 	if len(offsets) == 0 {
 		fmt.Fprintf(t.Out, "\nShare group '%s' has no offset information.\n", id)
 		return

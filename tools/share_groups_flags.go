@@ -3,7 +3,7 @@ package tools
 import "weir/tools/flags"
 
 // newShareGroups returns the command with its options.
-func newShareGroups(s Streams) *shareGroups {
+func newShareGroups(s Streams) *groupTool {
 	o := flags.NewOptions(false)
 	// kafka-share-groups lacks these options of kafka-consumer-groups, so they are never set.
 	f := &groupFlags{Options: o, shiftBy: &flags.Option{}, byDuration: &flags.Option{}}
@@ -42,11 +42,11 @@ func newShareGroups(s Streams) *shareGroups {
 	f.verbose = o.Flag("verbose", "With --describe, show more.").AvailableIf(f.describe)
 	f.groupScope = []*flags.Option{f.group, f.allGroups}
 	f.scenarios = []*flags.Option{f.toOffset, f.toDatetime, f.toEarliest, f.toLatest, f.toCurrent, f.fromFile}
-	return &shareGroups{&groupTool{groupFlags: f, Streams: s}}
+	return &groupTool{groupFlags: f, Streams: s}
 }
 
-// check returns an error if options are missing or do not go together.
-func (t *shareGroups) check() error {
+// checkShareFlags returns an error if options are missing or do not go together.
+func (t *groupTool) checkShareFlags() error {
 	if err := t.Need(t.cluster.server); err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (t *shareGroups) check() error {
 			t.deleteOffsets, sortedNames([]*flags.Option{t.group, t.topic}))
 	}
 	if t.reset.Given() {
-		if err := t.checkReset(); err != nil {
+		if err := t.checkShareReset(); err != nil {
 			return err
 		}
 	}
@@ -84,7 +84,7 @@ func (t *shareGroups) check() error {
 	return err
 }
 
-func (t *shareGroups) checkReset() error {
+func (t *groupTool) checkShareReset() error {
 	scope := []*flags.Option{t.topic, t.allTopics, t.fromFile}
 	switch {
 	case flags.Given(t.dryRun, t.execute) == 2:

@@ -15,7 +15,7 @@ import (
 // txnTool is a run of kafka-transactions.
 type txnTool struct {
 	Streams
-	kafka client.Transactions
+	kafka *client.Client
 	args  map[string]*flags.Argument // of the sub-command
 }
 
@@ -43,7 +43,7 @@ func runTransactions(ctx context.Context, args []string, s Streams) int {
 		return s.misuse(because("Failed to load admin client properties", err))
 	}
 	settings["bootstrap.servers"] = server.Text()
-	if t.kafka.Client, err = client.New(settings, client.Admin, s.Err); err == nil {
+	if t.kafka, err = client.New(settings, client.Admin, s.Err); err == nil {
 		defer t.kafka.Close()
 		err = txnCommands[p.Chosen()](t, ctx)
 	}

@@ -13,7 +13,7 @@ import (
 func usersCommand(p process) *cobra.Command {
 	f := &shortFlags{process: p}
 	names := func(s *commands.Session, ctx context.Context, prefix string) []string {
-		return commands.Users{Session: s}.UserNames(ctx, prefix)
+		return s.UserNames(ctx, prefix)
 	}
 	c := &cobra.Command{
 		Use:   "users [user]",
@@ -27,7 +27,7 @@ With the name of a user, the command shows what the user may do.`,
 		Args:              nameOrCommand,
 		ValidArgsFunction: f.complete(1, names),
 		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
-			return commands.Users{Session: s}.ShowUsers(ctx, args)
+			return s.ShowUsers(ctx, args)
 		}),
 	}
 	f.add(c)
@@ -37,7 +37,7 @@ With the name of a user, the command shows what the user may do.`,
 delete deletes them.`,
 		Args: cobra.MinimumNArgs(1), ValidArgsFunction: f.complete(0, names),
 		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
-			return commands.Users{Session: s}.DeleteUsers(ctx, args)
+			return s.DeleteUsers(ctx, args)
 		}),
 	}
 	deleted.Flags().BoolVar(&f.DryRun, "dry-run", false, "say which users would go, and delete nothing")
@@ -58,7 +58,7 @@ The command asks for the password. In a script, write the password to the standa
 file.`
 	c.Args = cobra.ExactArgs(1)
 	c.RunE = f.session(func(ctx context.Context, s *commands.Session, args []string) error {
-		return commands.Users{Session: s}.SetPassword(ctx, args[0], replace, from)
+		return s.SetPassword(ctx, args[0], replace, from)
 	})
 	c.Flags().StringVar(&from.File, "password-file", "", "read the password from this `file`")
 	c.Flags().StringVar(&from.Text, "password", "", "the `password`. The list of processes shows it to other users of "+
@@ -83,7 +83,7 @@ func aclsCommand(p process) *cobra.Command {
 		Args:              nameOrCommand,
 		ValidArgsFunction: f.complete(1, principals),
 		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
-			return commands.ACLs{Session: s}.ShowACLs(ctx, args, about)
+			return s.ShowACLs(ctx, args, about)
 		}),
 	}
 	f.add(c)
@@ -108,7 +108,7 @@ func aclsCommand(p process) *cobra.Command {
 }
 
 func principals(s *commands.Session, ctx context.Context, prefix string) []string {
-	return commands.ACLs{Session: s}.Principals(ctx, prefix)
+	return s.Principals(ctx, prefix)
 }
 
 // completeOperations completes a user and operations.
@@ -143,7 +143,7 @@ group, and a producer needs write for its topics.`
 		p.User = args[0]
 		p.Operations = args[1:]
 		p.Resources = *about
-		return commands.ACLs{Session: s}.AddACLs(ctx, p)
+		return s.AddACLs(ctx, p)
 	})
 	c.Flags().StringVar(&p.Host, "host", "*", "only for clients with this IP `address`")
 	_ = c.RegisterFlagCompletionFunc("host", cobra.NoFileCompletions)
@@ -164,7 +164,7 @@ them go.`,
 			p.User = args[0]
 			p.Operations = args[1:]
 			p.Resources = *about
-			return commands.ACLs{Session: s}.DeleteACLs(ctx, p)
+			return s.DeleteACLs(ctx, p)
 		}),
 	}
 	c.Flags().BoolVar(&f.DryRun, "dry-run", false, "say which ACLs would go, and delete nothing")
@@ -185,10 +185,10 @@ of a broker.`,
   weir brokers 3`,
 		Args: nameOrCommand,
 		ValidArgsFunction: f.complete(1, func(s *commands.Session, ctx context.Context, prefix string) []string {
-			return commands.Brokers{Session: s}.BrokerIDs(ctx, prefix)
+			return s.BrokerIDs(ctx, prefix)
 		}),
 		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
-			return commands.Brokers{Session: s}.ShowBrokers(ctx, args)
+			return s.ShowBrokers(ctx, args)
 		}),
 	}
 	f.add(c)

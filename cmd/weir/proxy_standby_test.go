@@ -44,7 +44,7 @@ func follows(t *testing.T, b *broker.Broker) bool {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	settings, err := client.DescribeBroker(t.Context(), c, 1, "branch.follow")
+	settings, err := c.DescribeBroker(t.Context(), 1, "branch.follow")
 	if err != nil || settings.Err != nil || len(settings.Entries) != 1 {
 		t.Fatalf("%+v (%v)", settings, err)
 	}

@@ -14,9 +14,6 @@ import (
 	"weir/client"
 )
 
-// ACLs is a Session with the commands for permissions.
-type ACLs struct{ *Session }
-
 // aclRow is an ACL, with the words that kafka-acls prints.
 type aclRow struct {
 	Principal  string `json:"principal"`
@@ -56,7 +53,7 @@ func principal(user string) string {
 
 // ShowACLs prints all ACLs, or those of the user that the arguments name. Resources limit them to
 // the ACLs that decide about a topic, for example.
-func (s ACLs) ShowACLs(ctx context.Context, args []string, about Resources) error {
+func (s *Session) ShowACLs(ctx context.Context, args []string, about Resources) error {
 	resources, err := about.list(kmsg.ACLResourcePatternTypeMatch)
 	if err != nil {
 		return err
@@ -64,7 +61,7 @@ func (s ACLs) ShowACLs(ctx context.Context, args []string, about Resources) erro
 	if len(resources) == 0 {
 		resources = []client.ACLResource{{Type: anyType, Pattern: anyPattern}}
 	}
-	all, err := s.list(ctx, resources...)
+	all, err := s.listACLs(ctx, resources...)
 	if err != nil {
 		return err
 	}
@@ -93,8 +90,8 @@ func aclTable(title string, all []aclRow) table {
 	return t
 }
 
-// list returns the ACLs of resources in order.
-func (s ACLs) list(ctx context.Context, resources ...client.ACLResource) ([]aclRow, error) {
+// listACLs returns the ACLs of resources in order.
+func (s *Session) listACLs(ctx context.Context, resources ...client.ACLResource) ([]aclRow, error) {
 	rows := []aclRow{}
 	for _, r := range resources {
 		found, err := s.DescribeACLs(ctx, r)
@@ -140,9 +137,9 @@ func (s *Session) explainRefusal(err error, operation string) error {
 
 // Principals returns the users that have a password or an ACL and begin with a prefix, for
 // completion.
-func (s ACLs) Principals(ctx context.Context, prefix string) []string {
-	names := Users(s).UserNames(ctx, prefix)
-	all, _ := s.list(ctx, client.ACLResource{Type: anyType, Pattern: anyPattern})
+func (s *Session) Principals(ctx context.Context, prefix string) []string {
+	names := s.UserNames(ctx, prefix)
+	all, _ := s.listACLs(ctx, client.ACLResource{Type: anyType, Pattern: anyPattern})
 	for _, a := range all {
 		if name := strings.TrimPrefix(a.Principal, "User:"); strings.HasPrefix(name, prefix) {
 			names = append(names, name)

@@ -94,7 +94,7 @@ func (p *Permission) operations() ([]kmsg.ACLOperation, error) {
 
 // AddACLs allows or denies operations to a user. An operation that a resource does not have is left
 // out there, if another resource has it: groups have no WRITE.
-func (s ACLs) AddACLs(ctx context.Context, p Permission) error {
+func (s *Session) AddACLs(ctx context.Context, p Permission) error {
 	operations, err := p.operations()
 	if err != nil {
 		return err
@@ -153,7 +153,7 @@ func applies(o kmsg.ACLOperation, r client.ACLResource) bool {
 
 // DeleteACLs deletes the ACLs of a user. Operations, resources and a host limit them. With DryRun,
 // it only prints them.
-func (s ACLs) DeleteACLs(ctx context.Context, p Permission) error {
+func (s *Session) DeleteACLs(ctx context.Context, p Permission) error {
 	operations, err := p.operations()
 	if err != nil {
 		return err

@@ -10,13 +10,13 @@ func TestACLs(t *testing.T) {
 	sh := startSecured(t)
 	add := func(p Permission) string {
 		p.Host = "*"
-		return sh.try("", func(ctx context.Context, s *Session) error { return ACLs{s}.AddACLs(ctx, p) })
+		return sh.try("", func(ctx context.Context, s *Session) error { return s.AddACLs(ctx, p) })
 	}
 	show := func(about Resources, args ...string) string {
-		return sh.try("", func(ctx context.Context, s *Session) error { return ACLs{s}.ShowACLs(ctx, args, about) })
+		return sh.try("", func(ctx context.Context, s *Session) error { return s.ShowACLs(ctx, args, about) })
 	}
 	remove := func(p Permission) string {
-		return sh.try("", func(ctx context.Context, s *Session) error { return ACLs{s}.DeleteACLs(ctx, p) })
+		return sh.try("", func(ctx context.Context, s *Session) error { return s.DeleteACLs(ctx, p) })
 	}
 	const columns = "PRINCIPAL   PERMISSION  OPERATION  RESOURCE  NAME"
 	sh.want(show(Resources{}), "SERVER: 0 ACLs\n\nTo allow something, type: weir acls allow alice read --topic orders\n")
@@ -54,7 +54,7 @@ func TestACLs(t *testing.T) {
 	dry.DryRun = true
 	row := columns + "    PATTERN  HOST\nUser:alice  ALLOW       WRITE      TOPIC     orders  LITERAL  *\n"
 	write := Permission{User: "alice", Operations: []string{"write"}}
-	sh.want(dry.try("", func(ctx context.Context, s *Session) error { return ACLs{s}.DeleteACLs(ctx, write) }),
+	sh.want(dry.try("", func(ctx context.Context, s *Session) error { return s.DeleteACLs(ctx, write) }),
 		"SERVER: 1 ACL would be deleted\n\n"+row)
 	sh.want(remove(write), "SERVER: 1 ACL deleted\n\n"+row)
 	sh.want(remove(write), "error: User:alice has no such ACL at SERVER: weir acls alice lists them\n")

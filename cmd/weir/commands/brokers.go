@@ -12,9 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// Brokers is a Session with the commands that show brokers.
-type Brokers struct{ *Session }
-
 // brokerRow is a broker in the list. Numbers are nil if they are not known.
 type brokerRow struct {
 	ID       int32  `json:"id"`
@@ -41,17 +38,17 @@ type dirRow struct {
 
 // ShowBrokers prints all brokers. If the arguments name a broker, it prints the log directories of
 // this broker.
-func (s Brokers) ShowBrokers(ctx context.Context, args []string) error {
+func (s *Session) ShowBrokers(ctx context.Context, args []string) error {
 	name, err := pickName(args, func(string) bool { return false })
 	if err != nil {
 		return err
 	}
-	all, err := s.list(ctx)
+	all, err := s.listBrokers(ctx)
 	if err != nil {
 		return err
 	}
 	if name != "" {
-		return s.show(all, name)
+		return s.showBroker(all, name)
 	}
 	down := 0
 	t := table{values: all, bad: func(row []string) bool { return row[len(row)-1] != "" },
@@ -70,8 +67,8 @@ func (s Brokers) ShowBrokers(ctx context.Context, args []string) error {
 	return s.print(t)
 }
 
-// show prints the log directories of a broker.
-func (s Brokers) show(all []brokerRow, name string) error {
+// showBroker prints the log directories of a broker.
+func (s *Session) showBroker(all []brokerRow, name string) error {
 	i := slices.IndexFunc(all, func(b brokerRow) bool { return strconv.Itoa(int(b.ID)) == name })
 	if i < 0 {
 		return fmt.Errorf("there is no broker %s at %s: weir brokers lists them", name, s.Server)
@@ -94,8 +91,8 @@ func (s Brokers) show(all []brokerRow, name string) error {
 	return s.print(t)
 }
 
-// list returns the brokers by id, also those that do not run.
-func (s Brokers) list(ctx context.Context) ([]brokerRow, error) {
+// listBrokers returns the brokers by id, also those that do not run.
+func (s *Session) listBrokers(ctx context.Context) ([]brokerRow, error) {
 	metadata, err := s.admin.Metadata(ctx)
 	if err != nil {
 		return nil, err
@@ -116,7 +113,7 @@ func (s Brokers) list(ctx context.Context) ([]brokerRow, error) {
 		}
 	}
 	slices.SortFunc(all, func(a, b brokerRow) int { return cmp.Compare(a.ID, b.ID) })
-	s.addDetails(ctx, all)
+	s.addBrokerDetails(ctx, all)
 	return all, nil
 }
 
@@ -131,8 +128,8 @@ func findBroker(all *[]brokerRow, id int32) *brokerRow {
 	return &(*all)[i]
 }
 
-// addDetails asks each broker that runs for its version and its log directories.
-func (s Brokers) addDetails(ctx context.Context, all []brokerRow) {
+// addBrokerDetails asks each broker that runs for its version and its log directories.
+func (s *Session) addBrokerDetails(ctx context.Context, all []brokerRow) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	var versions kadm.BrokersApiVersions
@@ -209,7 +206,7 @@ func BytesText(n *int64) string {
 }
 
 // BrokerIDs returns the ids of all brokers that begin with a prefix, for completion.
-func (s Brokers) BrokerIDs(ctx context.Context, prefix string) (found []string) {
+func (s *Session) BrokerIDs(ctx context.Context, prefix string) (found []string) {
 	m, err := s.admin.BrokerMetadata(ctx)
 	if err != nil {
 		return nil

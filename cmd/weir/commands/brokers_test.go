@@ -19,7 +19,7 @@ func TestBrokers(t *testing.T) {
 	})
 	testwait.For(t, c.Wait)
 	show := func(args ...string) string {
-		text := sh.try("", func(ctx context.Context, s *Session) error { return Brokers{s}.ShowBrokers(ctx, args) })
+		text := sh.try("", func(ctx context.Context, s *Session) error { return s.ShowBrokers(ctx, args) })
 		text = regexp.MustCompile(`127\.0\.0\.1:\d+`).ReplaceAllString(text, "ADDRESS")
 		text = regexp.MustCompile(`[\d.]+ [kMGTP]?B\b`).ReplaceAllString(text, "SIZE")
 		return regexp.MustCompile(` +`).ReplaceAllString(text, " ")

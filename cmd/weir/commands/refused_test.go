@@ -35,11 +35,11 @@ func TestForbiddenTopic(t *testing.T) {
 	}
 	sh := shell{t, Options{Server: server}}
 	const refusal = "error: the user that logs in at SERVER needs the permission Describe on the cluster\n"
-	sh.want(sh.try("", func(ctx context.Context, s *Session) error { return Users{s}.ShowUsers(ctx, nil) }), refusal)
-	sh.want(sh.try("", func(ctx context.Context, s *Session) error { return ACLs{s}.ShowACLs(ctx, nil, Resources{}) }),
+	sh.want(sh.try("", func(ctx context.Context, s *Session) error { return s.ShowUsers(ctx, nil) }), refusal)
+	sh.want(sh.try("", func(ctx context.Context, s *Session) error { return s.ShowACLs(ctx, nil, Resources{}) }),
 		refusal)
 	if text := sh.try("", func(ctx context.Context, s *Session) error {
-		return Brokers{s}.ShowBrokers(ctx, nil)
+		return s.ShowBrokers(ctx, nil)
 	}); !strings.Contains(text, " unknown  unknown") {
 		t.Errorf("the sizes should be unknown:\n%s", text)
 	}

@@ -74,7 +74,7 @@ func (s *Session) committedOffsets(
 ) (map[client.TopicPartition]int64, error) {
 	offsets := map[client.TopicPartition]int64{}
 	if group.IsShare() {
-		all, err := client.ShareGroups{Client: s.Client}.ShareOffsets(ctx, name)
+		all, err := s.Client.ShareOffsets(ctx, name)
 		for p, o := range all {
 			if o != nil {
 				offsets[p] = o.Start
@@ -190,7 +190,7 @@ func (s *Session) commitOffsets(
 	ctx context.Context, group client.Group, name string, offsets map[client.TopicPartition]int64,
 ) error {
 	if group.IsShare() {
-		return client.ShareGroups{Client: s.Client}.SetShareOffsets(ctx, name, offsets)
+		return s.Client.SetShareOffsets(ctx, name, offsets)
 	}
 	return s.Commit(ctx, name, offsets)
 }

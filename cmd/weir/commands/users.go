@@ -10,10 +10,6 @@ import (
 	"weir/client"
 )
 
-// Users is a Session with the commands for users that log in with SCRAM. The brokers keep their
-// passwords.
-type Users struct{ *Session }
-
 // userRow is a user in the list.
 type userRow struct {
 	Name       string   `json:"name"`
@@ -22,8 +18,8 @@ type userRow struct {
 }
 
 // ShowUsers prints all users, or the user that the arguments name, as ShowTopics does for topics.
-func (s Users) ShowUsers(ctx context.Context, args []string) error {
-	all, err := s.list(ctx)
+func (s *Session) ShowUsers(ctx context.Context, args []string) error {
+	all, err := s.listUsers(ctx)
 	if err != nil {
 		return err
 	}
@@ -32,7 +28,7 @@ func (s Users) ShowUsers(ctx context.Context, args []string) error {
 		return err
 	}
 	if name != "" {
-		return s.show(ctx, all, name)
+		return s.showUser(ctx, all, name)
 	}
 	t := table{title: s.Server + ": " + count(len(all), "user") + " with a password", values: all,
 		columns: []string{"USER", "LOGS IN WITH"}, empty: "To add a user, type: weir users add alice"}
@@ -56,8 +52,8 @@ func findUser(all []userRow, name string) *userRow {
 	return nil
 }
 
-// list returns all users by name.
-func (s Users) list(ctx context.Context) ([]userRow, error) {
+// listUsers returns all users by name.
+func (s *Session) listUsers(ctx context.Context) ([]userRow, error) {
 	all, err := s.DescribeCredentials(ctx, nil)
 	if err != nil {
 		return nil, s.explainRefusal(err, "Describe")
@@ -77,10 +73,10 @@ func (s Users) list(ctx context.Context) ([]userRow, error) {
 	return users, nil
 }
 
-// show prints what a user may do. Users without a password can have ACLs too: they log in with a
-// certificate, for example.
-func (s Users) show(ctx context.Context, all []userRow, name string) error {
-	acls, err := ACLs(s).list(ctx, client.ACLResource{Type: anyType, Pattern: anyPattern})
+// showUser prints what a user may do. Users without a password can have ACLs too: they log in with
+// a certificate, for example.
+func (s *Session) showUser(ctx context.Context, all []userRow, name string) error {
+	acls, err := s.listACLs(ctx, client.ACLResource{Type: anyType, Pattern: anyPattern})
 	unchecked := errors.Is(err, errUnchecked)
 	if err != nil && !unchecked {
 		return err
@@ -105,7 +101,7 @@ func (s Users) show(ctx context.Context, all []userRow, name string) error {
 	return s.print(t)
 }
 
-func (s Users) noUser(name string) error {
+func (s *Session) noUser(name string) error {
 	return fmt.Errorf("there is no user %s at %s: weir users lists them, and weir users add %s adds it", name, s.Server,
 		name)
 }
@@ -114,8 +110,8 @@ func (s Users) noUser(name string) error {
 const scramIterations = 4096
 
 // SetPassword adds a user. If replace is set, it changes the password of an existing user instead.
-func (s Users) SetPassword(ctx context.Context, name string, replace bool, from Secret) error {
-	all, err := s.list(ctx)
+func (s *Session) SetPassword(ctx context.Context, name string, replace bool, from Secret) error {
+	all, err := s.listUsers(ctx)
 	if err != nil {
 		return err
 	}
@@ -152,8 +148,8 @@ func (s Users) SetPassword(ctx context.Context, name string, replace bool, from 
 }
 
 // DeleteUsers deletes the passwords of users. With DryRun, it only says which ones exist.
-func (s Users) DeleteUsers(ctx context.Context, names []string) error {
-	all, err := s.list(ctx)
+func (s *Session) DeleteUsers(ctx context.Context, names []string) error {
+	all, err := s.listUsers(ctx)
 	if err != nil {
 		return err
 	}
@@ -190,8 +186,8 @@ func (s Users) DeleteUsers(ctx context.Context, names []string) error {
 }
 
 // UserNames returns the names of all users that begin with a prefix, for completion.
-func (s Users) UserNames(ctx context.Context, prefix string) (names []string) {
-	all, _ := s.list(ctx)
+func (s *Session) UserNames(ctx context.Context, prefix string) (names []string) {
+	all, _ := s.listUsers(ctx)
 	for _, u := range all {
 		if strings.HasPrefix(u.Name, prefix) {
 			names = append(names, u.Name)

@@ -38,14 +38,14 @@ func TestUsers(t *testing.T) {
 	sh := startSecured(t)
 	set := func(input, name string, replace bool, from Secret) string {
 		return sh.try(input, func(ctx context.Context, s *Session) error {
-			return Users{s}.SetPassword(ctx, name, replace, from)
+			return s.SetPassword(ctx, name, replace, from)
 		})
 	}
 	show := func(args ...string) string {
-		return sh.try("", func(ctx context.Context, s *Session) error { return Users{s}.ShowUsers(ctx, args) })
+		return sh.try("", func(ctx context.Context, s *Session) error { return s.ShowUsers(ctx, args) })
 	}
 	remove := func(names ...string) string {
-		return sh.try("", func(ctx context.Context, s *Session) error { return Users{s}.DeleteUsers(ctx, names) })
+		return sh.try("", func(ctx context.Context, s *Session) error { return s.DeleteUsers(ctx, names) })
 	}
 	sh.want(show(), "SERVER: 0 users with a password\n\nTo add a user, type: weir users add alice\n")
 	sh.want(set("secret\n", "alice", false, Secret{}), "SERVER: user alice added\n")
@@ -73,14 +73,14 @@ func TestUsers(t *testing.T) {
 	dry := sh
 	dry.DryRun = true
 	sh.want(dry.try("", func(ctx context.Context, s *Session) error {
-		return Users{s}.DeleteUsers(ctx, []string{"carl"})
+		return s.DeleteUsers(ctx, []string{"carl"})
 	}), "SERVER: user carl would be deleted\n")
 	sh.want(remove("carl", "dora"), "SERVER: user carl deleted\nerror: there is no user dora at SERVER: weir users lists "+
 		"them, and weir users add dora adds it\n")
 	asJSON := sh
 	asJSON.JSON = true
 	sh.want(strings.Join(strings.Fields(asJSON.try("", func(ctx context.Context, s *Session) error {
-		return Users{s}.ShowUsers(ctx, nil)
+		return s.ShowUsers(ctx, nil)
 	})), ""), `[{"name":"alice","mechanisms":["SCRAM-SHA-256","SCRAM-SHA-512"]},`+
 		`{"name":"bob\u001b[2J","mechanisms":["SCRAM-SHA-256","SCRAM-SHA-512"]}]`)
 }
@@ -105,18 +105,18 @@ func TestUsersLogIn(t *testing.T) {
 	}
 	sh := as("admin")
 	sh.want(sh.try("hush\n", func(ctx context.Context, s *Session) error {
-		return Users{s}.SetPassword(ctx, "ada", false, Secret{})
+		return s.SetPassword(ctx, "ada", false, Secret{})
 	}), "SERVER: user ada added\n")
 	if text := sh.try("hush\n", func(ctx context.Context, s *Session) error {
-		return Users{s}.SetPassword(ctx, "admin", false, Secret{})
+		return s.SetPassword(ctx, "admin", false, Secret{})
 	}); !strings.Contains(text, "the brokers log in to each other as the user admin") {
 		t.Errorf("no note about the user of the brokers:\n%s", text)
 	}
-	sh.want(as("ada").try("", func(ctx context.Context, s *Session) error { return Users{s}.ShowUsers(ctx, nil) }),
+	sh.want(as("ada").try("", func(ctx context.Context, s *Session) error { return s.ShowUsers(ctx, nil) }),
 		"SERVER: 2 users with a password\n\nUSER   LOGS IN WITH                  NOTE\nada    SCRAM-SHA-256, SCRAM-SHA-512\n"+
 			"admin  SCRAM-SHA-256, SCRAM-SHA-512  the brokers log in to each other as this user\n")
-	sh.want(sh.try("", func(ctx context.Context, s *Session) error { return Users{s}.DeleteUsers(ctx, []string{"admin"}) }),
+	sh.want(sh.try("", func(ctx context.Context, s *Session) error { return s.DeleteUsers(ctx, []string{"admin"}) }),
 		"error: user admin was not deleted, because the brokers at SERVER log in to each other as this user\n")
-	sh.want(sh.try("", func(ctx context.Context, s *Session) error { return ACLs{s}.ShowACLs(ctx, nil, Resources{}) }),
+	sh.want(sh.try("", func(ctx context.Context, s *Session) error { return s.ShowACLs(ctx, nil, Resources{}) }),
 		"error: the brokers check no permissions, because authorizer.class.name is not set, so everybody may do everything\n")
 }
