@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-
-	"weir/broker/replica"
 )
 
 // AdoptKafka ends the time in which a broker has the data of Apache Kafka beside its own: it
@@ -15,7 +13,7 @@ func (c Config) AdoptKafka(confirm func(dirs []string, bytes int64) bool) (err e
 	c.setDefaults()
 	b := newBroker(c)
 	defer func() { err = errors.Join(err, b.stop()) }()
-	img, err := openStored(context.Background(), b)
+	img, err := b.openStored(context.Background())
 	if err != nil {
 		return err
 	}
@@ -23,7 +21,7 @@ func (c Config) AdoptKafka(confirm func(dirs []string, bytes int64) bool) (err e
 		return fmt.Errorf("%s has no data of Apache Kafka that a broker has continued: name its directory "+
 			"with --set log.dirs=", b.settings.LogDirs()[0])
 	}
-	logs, err := replica.StoredIn(b.replicas, img)
+	logs, err := b.replicas.Stored(img)
 	if err != nil {
 		return err
 	}

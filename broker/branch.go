@@ -33,7 +33,7 @@ type branched struct {
 
 // openBranch opens the branch whose topics this broker shows, if there is one. At the first start
 // it reads them from the source, and saves what it has read. Later starts need no source.
-func openBranch(ctx context.Context, b *Broker) error {
+func (b *Broker) openBranch(ctx context.Context) error {
 	dir := b.dirs.MetadataDir()
 	point, err := branch.LoadPoint(dir)
 	isNew := errors.Is(err, fs.ErrNotExist)
@@ -52,7 +52,7 @@ func openBranch(ctx context.Context, b *Broker) error {
 			"empty directory in log.dirs, such as --set log.dirs=branch",
 			b.settings.String("branch"), dir)
 	}
-	s, err := connectToSource(b, point)
+	s, err := b.connectToSource(point)
 	if err != nil {
 		return err
 	}

@@ -25,7 +25,7 @@ type branchSource struct {
 
 // connectToSource returns the source of a branch. It opens no connection yet. point is nil if the
 // branch is new. Without the setting, the branch keeps its source.
-func connectToSource(b *Broker, point *branch.Point) (*branchSource, error) {
+func (b *Broker) connectToSource(point *branch.Point) (*branchSource, error) {
 	s := &branchSource{settings: b.settings, name: b.settings.String("branch"), broker: b}
 	if s.name == "" {
 		s.name = strings.Join(point.Source, ",")

@@ -134,7 +134,7 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 	}
 	b.acceptConnections()
 	b.cfg.peers.addAddress(b)
-	if err := startInCluster(ctx, b); err != nil {
+	if err := b.startInCluster(ctx); err != nil {
 		return nil, err
 	}
 	if b.tiered != nil {
@@ -146,10 +146,10 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 
 // startInCluster opens the data of a broker that accepts connections, finds or founds its cluster,
 // and lets the broker serve clients.
-func startInCluster(unlimited context.Context, b *Broker) error {
-	ctx, cancel := limitRegistration(unlimited, b)
+func (b *Broker) startInCluster(unlimited context.Context) error {
+	ctx, cancel := b.limitRegistration(unlimited)
 	defer func() { cancel() }()
-	stopReports := reportKafkaData(ctx, b)
+	stopReports := b.reportKafkaData(ctx)
 	founding, err := b.findCluster(ctx)
 	stopReports()
 	if err != nil {
@@ -158,19 +158,19 @@ func startInCluster(unlimited context.Context, b *Broker) error {
 	if err := b.openReplicas(); err != nil {
 		return err
 	}
-	if err := openKafka(ctx, founding, b); err != nil {
+	if err := b.openKafka(ctx, founding); err != nil {
 		return err
 	}
-	if err := openBranch(unlimited, b); err != nil {
+	if err := b.openBranch(unlimited); err != nil {
 		return err
 	}
-	if err := planRestore(b); err != nil {
+	if err := b.planRestore(); err != nil {
 		return err
 	}
 	// Reading another cluster may have taken most of the time.
 	if b.branched != nil || b.restored != nil || b.kafka != nil {
 		cancel()
-		ctx, cancel = limitRegistration(unlimited, b)
+		ctx, cancel = b.limitRegistration(unlimited)
 	}
 	if err := b.planInitialState(founding); err != nil {
 		return err
@@ -183,20 +183,20 @@ func startInCluster(unlimited context.Context, b *Broker) error {
 		if err := b.registration.Start(ctx); err != nil {
 			return err
 		}
-		reportOtherFolders(ctx, b)
+		b.reportOtherFolders(ctx)
 	}
 	unfinished, err := b.completeMetadata(ctx)
 	if err != nil {
 		return err
 	}
-	if err := completeKafka(ctx, b); err != nil {
+	if err := b.completeKafka(ctx); err != nil {
 		return err
 	}
-	saveRestored(b)
+	b.saveRestored()
 	b.branched.begin(b.node.Image(), b.log)
-	startCoordinators(b, isBroker)
+	b.startCoordinators(isBroker)
 	if unfinished {
-		if err := completeGroups(ctx, b); err != nil {
+		if err := b.completeGroups(ctx); err != nil {
 			return err
 		}
 	}
@@ -206,7 +206,7 @@ func startInCluster(unlimited context.Context, b *Broker) error {
 
 // limitRegistration limits the time in which a broker registers with its cluster. As in Kafka, a
 // controller waits for the others without a limit.
-func limitRegistration(ctx context.Context, b *Broker) (context.Context, context.CancelFunc) {
+func (b *Broker) limitRegistration(ctx context.Context) (context.Context, context.CancelFunc) {
 	end := func() {}
 	if b.settings.HasRole("broker") {
 		ms := b.settings.Int64("initial.broker.registration.timeout.ms")
@@ -241,10 +241,9 @@ func newBroker(cfg Config) *Broker {
 
 // readDirs reads to which node and cluster the data directories belong.
 func (b *Broker) readDirs() error {
-	dirs := dataDirs{b}
-	err := dirs.inspect()
+	err := b.inspectDirs()
 	if err == nil {
-		err = dirs.findKafka()
+		err = b.findKafka()
 	}
 	if err != nil {
 		return err
@@ -260,8 +259,7 @@ func (b *Broker) readDirs() error {
 	return nil
 }
 
-func (x dataDirs) inspect() (err error) {
-	b := x.Broker
+func (b *Broker) inspectDirs() (err error) {
 	b.dirs, err = datadir.Inspect(datadir.Config{
 		Settings: b.settings,
 		FS:       b.cfg.FS,
@@ -299,7 +297,7 @@ func (b *Broker) acceptConnections() {
 		// other nodes may already ask whether there is a cluster
 		b.calls.SetCluster(b.clusterID, b.nodeID)
 	}
-	b.calls.SetEarlyHandlers(dataDirs{b}.kafkaHandlers())
+	b.calls.SetEarlyHandlers(b.kafkaHandlers())
 	b.server = server.Start(server.Config{
 		Settings:  b.settings,
 		Listeners: b.listeners,

@@ -45,11 +45,11 @@ func (c Config) Export(ctx context.Context, to Export) (_ *Exported, err error) 
 	c.setDefaults()
 	b := newBroker(c)
 	defer func() { err = errors.Join(err, b.stop()) }()
-	img, err := openStored(ctx, b)
+	img, err := b.openStored(ctx)
 	if err != nil {
 		return nil, err
 	}
-	stored, err := replica.StoredIn(b.replicas, img)
+	stored, err := b.replicas.Stored(img)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func (c Config) Export(ctx context.Context, to Export) (_ *Exported, err error) 
 	}
 	nodes := len(img.Brokers())
 	if to.Metadata != "" {
-		if img, err = readExported(b, to.Metadata, img); err != nil {
+		if img, err = b.readExported(to.Metadata, img); err != nil {
 			return nil, err
 		}
 	}
@@ -74,7 +74,7 @@ func (c Config) Export(ctx context.Context, to Export) (_ *Exported, err error) 
 
 // readExported returns the metadata that another node has exported. They must not be older than
 // those of this node.
-func readExported(b *Broker, dir string, own *controller.Image) (*controller.Image, error) {
+func (b *Broker) readExported(dir string, own *controller.Image) (*controller.Image, error) {
 	img, err := metadata.ReadDir(b.cfg.FS, dir)
 	if err == nil && (img.Epoch < own.Epoch || img.Epoch == own.Epoch && img.Offset < own.Offset) {
 		err = fmt.Errorf("%s is older than the metadata of this node: export this node first, and give its "+
@@ -84,7 +84,7 @@ func readExported(b *Broker, dir string, own *controller.Image) (*controller.Ima
 }
 
 // openStored opens the directories of a broker that does not run, and returns its metadata.
-func openStored(ctx context.Context, b *Broker) (*controller.Image, error) {
+func (b *Broker) openStored(ctx context.Context) (*controller.Image, error) {
 	if err := b.readDirs(); err != nil {
 		return nil, err
 	}
@@ -121,7 +121,7 @@ func openStored(ctx context.Context, b *Broker) (*controller.Image, error) {
 	if _, err := branch.LoadPoint(dir); errors.Is(err, fs.ErrNotExist) {
 		return img, nil
 	}
-	if err := openBranch(ctx, b); err != nil {
+	if err := b.openBranch(ctx); err != nil {
 		return nil, err
 	}
 	b.branched.image.Store(img)

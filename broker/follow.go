@@ -9,7 +9,7 @@ import (
 )
 
 // newFollower returns the part that follows another cluster, if branch.follow names one.
-func newFollower(b *Broker) *mirror.Follower {
+func (b *Broker) newFollower() *mirror.Follower {
 	brokers := b.settings.Int("default.replication.factor")
 	if b.settings.HasRole("controller") { // otherwise the settings name controllers, not brokers
 		brokers = max(brokers, 1+len(b.seeds()))

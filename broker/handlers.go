@@ -26,7 +26,7 @@ func (b *Broker) openReplicas() error {
 	if err := b.dirs.OpenMetadata(); err != nil {
 		return err
 	}
-	err := openTieredStorage(b)
+	err := b.openTieredStorage()
 	if err != nil {
 		return err
 	}
@@ -57,7 +57,7 @@ func (b *Broker) openReplicas() error {
 		return err
 	}
 	if b.tiered != nil {
-		b.tiered.Connect(replica.NewCopies(b.replicas))
+		b.tiered.Connect(b.replicas)
 	}
 	return b.dirs.CheckMetadata()
 }
@@ -94,7 +94,7 @@ func (b *Broker) otherBrokers() *interbroker.Brokers {
 //
 // They start after the registration: this broker becomes the leader of its partitions
 // again when it registers, and each election loads a coordinator's state.
-func startCoordinators(b *Broker, isBroker bool) {
+func (b *Broker) startCoordinators(isBroker bool) {
 	b.api = b.newAPI()
 	c := coordinators.Config{
 		Settings: b.settings,
@@ -107,7 +107,7 @@ func startCoordinators(b *Broker, isBroker bool) {
 	others := b.otherBrokers()
 	b.groups = coordinators.NewGroups(c)
 	b.endOffsets = others.Pool("metrics")
-	b.follower = newFollower(b)
+	b.follower = b.newFollower()
 	b.api.Source = b.follower
 	b.txns = coordinators.NewTxns(c, others.Pool("markers"), others.Pool("verifications"))
 	b.shares = coordinators.NewShares(c, others.Pool("shares"))
@@ -149,7 +149,7 @@ func prepareProducerIDs(s *api.Server) raft.Subscriber {
 	var once sync.Once
 	return func(_, img *controller.Image, _ *controller.Delta) {
 		if img.NextProducerID() > 0 {
-			once.Do(func() { api.PrepareProducerIDs(s) })
+			once.Do(func() { s.PrepareProducerIDs() })
 		}
 	}
 }
@@ -162,8 +162,10 @@ func (b *Broker) newAPI() *api.Server {
 		return int32(binary.LittleEndian.Uint32(r[:]))
 	}
 	s := &api.Server{
-		Node:       api.Node{NodeID: b.nodeID, Image: b.node.Image, Config: b.settings},
-		Access:     api.Access{Authorizer: b.authorizer},
+		NodeID:     b.nodeID,
+		Image:      b.node.Image,
+		Config:     b.settings,
+		Authorizer: b.authorizer,
 		ClusterID:  b.clusterID,
 		Controller: b.controller,
 		Replicas:   b.replicas,

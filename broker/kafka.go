@@ -12,31 +12,26 @@ import (
 	"weir/controller/raft"
 )
 
-// dataDirs finds out what is in the data directories, before the broker opens them.
-type dataDirs struct{ *Broker }
-
 // findKafka looks for data of Kafka that this broker continues. If the user wants to begin again
 // with that data, findKafka removes what this broker has written since.
-func (x dataDirs) findKafka() error {
-	b := x.Broker
+func (b *Broker) findKafka() error {
 	if err := b.dirs.LockKafka(); err != nil {
 		return err
 	}
-	data, startOver, err := kafkadata.Find(x.kafkaConfig())
+	data, startOver, err := kafkadata.Find(b.kafkaConfig())
 	if err == nil && startOver {
 		if err = b.dirs.RemoveOwn(); err == nil {
-			err = x.inspect()
+			err = b.inspectDirs()
 		}
 		if err == nil {
-			data, _, err = kafkadata.Find(x.kafkaConfig())
+			data, _, err = kafkadata.Find(b.kafkaConfig())
 		}
 	}
 	b.kafka = data
 	return err
 }
 
-func (x dataDirs) kafkaConfig() kafkadata.Config {
-	b := x.Broker
+func (b *Broker) kafkaConfig() kafkadata.Config {
 	return kafkadata.Config{
 		Settings:    b.dirs.Settings(),
 		Dirs:        b.dirs.Kafka(),
@@ -54,10 +49,10 @@ func (x dataDirs) kafkaConfig() kafkadata.Config {
 
 // openKafka prepares to continue the data of Kafka, if there is some. The data directories are
 // open.
-func openKafka(ctx context.Context, founding *bootstrap.Founding, b *Broker) error {
+func (b *Broker) openKafka(ctx context.Context, founding *bootstrap.Founding) error {
 	hasOthers := len(b.seeds()) > 0 || b.kafka.HasOthers()
 	if founding.How != raft.Never && !b.dirs.HasMetadata() && hasOthers {
-		if err := agreeOnKafka(ctx, b); err != nil {
+		if err := b.agreeOnKafka(ctx); err != nil {
 			return err
 		}
 	}
@@ -98,7 +93,7 @@ func foundingRecords(
 }
 
 // completeKafka takes over the groups and transactions of Kafka, before any client is served.
-func completeKafka(ctx context.Context, b *Broker) error {
+func (b *Broker) completeKafka(ctx context.Context) error {
 	if b.kafka == nil {
 		return nil
 	}

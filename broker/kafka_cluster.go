@@ -25,9 +25,8 @@ type kafkaQuestion struct {
 
 // kafkaHandlers answers other nodes that found a cluster, and need to know whether this node has
 // data of Kafka. The answer is that of the start: the nodes must decide about the same data.
-func (x dataDirs) kafkaHandlers() map[rpc.Kind]rpc.Handler {
-	b := x.Broker
-	config := x.kafkaConfig()
+func (b *Broker) kafkaHandlers() map[rpc.Kind]rpc.Handler {
+	config := b.kafkaConfig()
 	report := kafkadata.ReportOf(b.kafka, &config)
 	metadata := b.kafka.EncodedMetadata()
 	return map[rpc.Kind]rpc.Handler{
@@ -70,10 +69,10 @@ const (
 
 // agreeOnKafka prepares the founding of a cluster of several nodes. If one of them has data of
 // Kafka, it returns when all of them have told what they have. Otherwise, most of them are enough.
-func agreeOnKafka(ctx context.Context, b *Broker) error {
+func (b *Broker) agreeOnKafka(ctx context.Context) error {
 	x := agreement{
 		b:       b,
-		config:  dataDirs{b}.kafkaConfig(),
+		config:  b.kafkaConfig(),
 		answers: map[string]*kafkadata.Report{},
 	}
 	x.own = kafkadata.ReportOf(b.kafka, &x.config)
@@ -194,7 +193,7 @@ func (x *agreement) found(ctx context.Context, controllers []*kafkadata.Report) 
 	}
 	x.b.kafka = data
 	if x.b.clusterID != cluster {
-		err = useCluster(cluster, x.b)
+		err = x.b.useCluster(cluster)
 	}
 	return true, err
 }
@@ -214,7 +213,7 @@ func (x *agreement) joinMembers(members []int32, seeds []string) (done bool, err
 }
 
 // useCluster gives a node without data of Kafka the cluster id of the others.
-func useCluster(id string, b *Broker) error {
+func (b *Broker) useCluster(id string) error {
 	if b.clusterID != "" {
 		return fmt.Errorf("this node has no data of Apache Kafka, and is to found cluster %s. The others have "+
 			"data of cluster %s: list the controllers in controller.quorum.voters", b.clusterID, id)

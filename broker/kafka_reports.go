@@ -38,11 +38,11 @@ const reportPause = 2 * time.Second
 
 // reportKafkaData tells the controllers what this broker has of Kafka's data, until stop is called.
 // They found the cluster only with the reports of all brokers that have replicas.
-func reportKafkaData(ctx context.Context, b *Broker) (stop func()) {
+func (b *Broker) reportKafkaData(ctx context.Context) (stop func()) {
 	if b.kafka == nil || b.dirs.HasMetadata() || b.settings.HasRole("controller") {
 		return func() {}
 	}
-	config := dataDirs{b}.kafkaConfig()
+	config := b.kafkaConfig()
 	q := kafkaQuestion{Own: kafkadata.ReportOf(b.kafka, &config)}
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup

@@ -147,7 +147,7 @@ func (b *Broker) waitForMetadata(ctx context.Context) error {
 	if b.tiered == nil && b.settings.HasRole("broker") {
 		reportTieredTopics(b.log, img)
 	}
-	return noteFolder(b)
+	return b.noteFolder()
 }
 
 // readFormatRecords returns the records that kafka-storage has written, or nil.
@@ -193,7 +193,7 @@ func (b *Broker) connectMetadata() {
 			b.abortStart(err)
 			b.fail(err)
 		},
-		Outdated: func(outdated bool) { setOutdated(b, outdated) },
+		Outdated: func(outdated bool) { b.setOutdated(outdated) },
 	})
 	b.controller = forward.New(b.ctx, forward.Config{
 		NodeID:  b.nodeID,
@@ -204,7 +204,7 @@ func (b *Broker) connectMetadata() {
 	})
 	handlers := b.controller.Handlers()
 	maps.Copy(handlers, b.quorum.Handlers())
-	maps.Copy(handlers, dataDirs{b}.kafkaHandlers())
+	maps.Copy(handlers, b.kafkaHandlers())
 	b.calls.SetHandlers(handlers)
 }
 
@@ -219,7 +219,7 @@ func (b *Broker) startClusterParts() {
 
 // setOutdated ends or resumes the service for clients, because the metadata of this node is too old
 // or current again. Meanwhile the broker is fenced, so that others lead its partitions.
-func setOutdated(b *Broker, outdated bool) {
+func (b *Broker) setOutdated(outdated bool) {
 	if outdated {
 		b.log.Warn("this node does not get the metadata of the cluster; it closes the connections " +
 			"of clients, so that they use other brokers")

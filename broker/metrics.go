@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"weir/broker/metrics"
-	"weir/broker/replica"
 	"weir/broker/telemetry"
 	"weir/protocol"
 )
@@ -44,7 +43,7 @@ func (b *Broker) WriteMetrics(ctx context.Context, w io.Writer) error {
 		}
 	}
 	b.server.Measure(&s)
-	replica.Measure(b.replicas, &s)
+	b.replicas.Measure(&s)
 	if b.tiered != nil {
 		b.tiered.Measure(&s)
 	}
@@ -57,7 +56,7 @@ func (b *Broker) WriteMetrics(ctx context.Context, w io.Writer) error {
 
 // Traffic returns counts of the broker's work for clients since it started.
 func (b *Broker) Traffic() metrics.Traffic {
-	topics := replica.Totals(b.replicas)
+	topics := b.replicas.Totals()
 	return b.server.Traffic(&topics)
 }
 

@@ -11,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/api"
 	"weir/broker/bootstrap"
 	"weir/broker/fixtures"
 	"weir/broker/partition"
@@ -92,20 +91,20 @@ func (b *Broker) Reset(ctx context.Context) error {
 			return fmt.Errorf("reset: transactions: %w", err)
 		}
 	}
-	if err := resetGroups(ctx, b, all); err != nil {
+	if err := b.resetGroups(ctx, all); err != nil {
 		return fmt.Errorf("reset: %w", err)
 	}
 	if err := b.initial.appendRecords(ctx, b.node.Image(), all); err != nil {
 		return fmt.Errorf("reset: %w", err)
 	}
-	if err := completeGroups(ctx, b); err != nil {
+	if err := b.completeGroups(ctx); err != nil {
 		return fmt.Errorf("reset: %w", err)
 	}
 	return nil
 }
 
 // resetGroups restores the metadata, and removes the offsets and groups in all brokers.
-func resetGroups(ctx context.Context, b *Broker, all []*Broker) error {
+func (b *Broker) resetGroups(ctx context.Context, all []*Broker) error {
 	var resume []func()
 	resumeAll := func() {
 		for _, f := range resume {
@@ -115,7 +114,7 @@ func resetGroups(ctx context.Context, b *Broker, all []*Broker) error {
 	}
 	defer resumeAll()
 	for _, x := range all {
-		api.BeginReset(x.api, x.branched.unchangedBelow)
+		x.api.BeginReset(x.branched.unchangedBelow)
 		defer x.shareGroups.Pause()()
 		resume = append(resume, x.groups.KeepOffsets())
 	}
@@ -206,9 +205,9 @@ func (b *Broker) completeMetadata(ctx context.Context) (unfinished bool, err err
 
 // completeGroups stores the offsets of the groups in a branch, which completes the first start or a
 // reset. The coordinators must be running.
-func completeGroups(ctx context.Context, b *Broker) error {
+func (b *Broker) completeGroups(ctx context.Context) error {
 	if b.branched != nil {
-		if err := api.RestoreOffsets(ctx, b.api, b.branched.offsets(b.node.Image())); err != nil {
+		if err := b.api.RestoreOffsets(ctx, b.branched.offsets(b.node.Image())); err != nil {
 			return err
 		}
 	}

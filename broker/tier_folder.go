@@ -8,7 +8,7 @@ import (
 
 // noteFolder notes in the folder of tiered storage that this broker uses it. It is called before
 // this broker registers, so that brokers that see the registration also find the note.
-func noteFolder(b *Broker) error {
+func (b *Broker) noteFolder() error {
 	if b.tierFolder == nil || !b.settings.HasRole("broker") {
 		return nil
 	}
@@ -23,11 +23,11 @@ func noteFolder(b *Broker) error {
 // reportOtherFolders logs an error for each running broker that does not use the same folder for
 // tiered storage. It is called after this broker is unfenced. If two brokers start at the same
 // time, the newest metadata then shows at least one of them the other.
-func reportOtherFolders(ctx context.Context, b *Broker) {
+func (b *Broker) reportOtherFolders(ctx context.Context) {
 	if b.tierFolder == nil {
 		return
 	}
-	img, err := newestMetadata(ctx, b)
+	img, err := b.newestMetadata(ctx)
 	if err != nil {
 		b.log.Warn("it is unknown whether all brokers share the folder of tiered storage", "error", err)
 		return

@@ -19,7 +19,7 @@ import (
 
 // openTieredStorage opens the store of older records if the settings ask for it. It sends no
 // request: a store that is down does not keep a broker from starting.
-func openTieredStorage(b *Broker) error {
+func (b *Broker) openTieredStorage() error {
 	if !b.settings.Bool("remote.log.storage.system.enable") {
 		return nil
 	}
@@ -52,7 +52,7 @@ func openTieredStorage(b *Broker) error {
 		Bucket:     bucket,
 		ClusterID:  func() string { return b.clusterID },
 		NodeID:     b.nodeID,
-		Newest:     func(ctx context.Context) (*controller.Image, error) { return newestMetadata(ctx, b) },
+		Newest:     func(ctx context.Context) (*controller.Image, error) { return b.newestMetadata(ctx) },
 		WasDeleted: func(topic protocol.UUID) bool { return raft.WasDeleted(b.node, topic) },
 		Log:        b.loggers.Logger(logging.Replicas),
 		Now:        b.cfg.Now,
@@ -72,7 +72,7 @@ func reportTieredTopics(log *slog.Logger, img *controller.Image) {
 }
 
 // newestMetadata waits until this node has all metadata of the active controller, and returns it.
-func newestMetadata(ctx context.Context, b *Broker) (*controller.Image, error) {
+func (b *Broker) newestMetadata(ctx context.Context) (*controller.Image, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	// The response to any request comes when this node has the metadata that was used for it. This
@@ -87,7 +87,7 @@ func newestMetadata(ctx context.Context, b *Broker) (*controller.Image, error) {
 
 // planRestore reads the topics of a lost cluster from the bucket, if the settings name one and this
 // is the first start. The other cluster may still live: nothing of it is changed.
-func planRestore(b *Broker) error {
+func (b *Broker) planRestore() error {
 	const key = "remote.restore.cluster"
 	cluster := b.settings.String(key)
 	if cluster == "" {
@@ -110,7 +110,7 @@ func planRestore(b *Broker) error {
 
 // saveRestored tells the bucket which topics this cluster shows of a lost one. That must happen
 // before clients can delete a topic. A store that only allows reads is enough to show the records.
-func saveRestored(b *Broker) {
+func (b *Broker) saveRestored() {
 	if b.restored == nil {
 		return
 	}

@@ -79,7 +79,7 @@ func listOffsets(server *Server, call *Call, q *kmsg.ListOffsetsRequest) (Respon
 				rp.ErrorCode = int16(protocol.TopicAuthorizationFailed)
 			case twice[topicPartition{t.Topic, p.Partition}]:
 				rp.ErrorCode = int16(protocol.InvalidRequest)
-			case asksForSource(server, topic, p):
+			case server.asksForSource(topic, p):
 				atSource.add(topic, rp)
 			case p.Timestamp < 0 && call.Header.Version < firstListVersion[p.Timestamp] ||
 				p.Timestamp < earliestPendingUpload:

@@ -28,7 +28,8 @@ func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, er
 	kept := q.Topics[:0]
 	for i := range q.Topics {
 		requestTopic := q.Topics[i]
-		topic, code := checkCommit(s, c.Session, img, &requestTopic.Topic, &requestTopic.TopicID, q.Version >= 10)
+		topic, code := s.resolveCommitTopic(c.Session, img, &requestTopic.Topic, &requestTopic.TopicID,
+			q.Version >= 10)
 		if code != protocol.None {
 			out.refuseOffsets([]kmsg.OffsetCommitRequestTopic{requestTopic}, code)
 			continue

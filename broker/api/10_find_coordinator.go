@@ -52,7 +52,7 @@ func findCoordinator(s *Server, c *Call, q *kmsg.FindCoordinatorRequest) (Respon
 		}
 		return resp
 	}
-	coordinators := coordinatorsOf(s, q.CoordinatorType)
+	coordinators := s.coordinatorsOf(q.CoordinatorType)
 	if q.CoordinatorType == shareCoordinator &&
 		(c.Header.Version < 6 || !slices.ContainsFunc(keys, isShareKey)) {
 		return answer(), nil
@@ -95,7 +95,7 @@ func (s *Server) coordinatorOf(c *Call, kind int8, key string) kmsg.FindCoordina
 	r.NodeID = -1
 	r.Port = -1
 	r.ErrorMessage = new(string)
-	switch of := coordinatorsOf(s, kind); {
+	switch of := s.coordinatorsOf(kind); {
 	case kind == shareCoordinator && (c.Header.Version < 6 || !isShareKey(key)):
 		r.ErrorCode = int16(protocol.InvalidRequest)
 	case of == nil:

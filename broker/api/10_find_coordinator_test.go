@@ -175,7 +175,7 @@ func TestDefaultTopic(t *testing.T) {
 		{[]string{"num.partitions=5"}, 5, -1},
 		{[]string{"num.partitions=5", "default.replication.factor=3"}, 5, 3},
 	} {
-		s := &Server{Node: Node{Config: settings(t, test.set...)}}
+		s := &Server{Config: settings(t, test.set...)}
 		if made := s.defaultTopic("t"); int(made.NumPartitions) != test.partitions || int(made.ReplicationFactor) != test.factor {
 			t.Errorf("%v: got %d partitions and %d replicas, want %d and %d", test.set, made.NumPartitions, made.ReplicationFactor, test.partitions, test.factor)
 		}

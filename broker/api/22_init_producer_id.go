@@ -33,7 +33,7 @@ func initProducerID(s *Server, c *Call, q *kmsg.InitProducerIDRequest) (Response
 		return resp, nil
 	}
 	if q.TransactionalID != nil {
-		return askTxn(s, *q.TransactionalID,
+		return s.askTxn(*q.TransactionalID,
 			func(m *txn.Machine, now int64, t coordinator.Token) coordinator.Effects {
 				return m.InitProducerID(now, t, q)
 			}, func(code protocol.Code) Response {

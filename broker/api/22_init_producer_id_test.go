@@ -38,7 +38,7 @@ func TestPrepareProducerIDs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		w.allocates(10)
-		PrepareProducerIDs(w.s)
+		w.s.PrepareProducerIDs()
 		synctest.Wait()
 		w.answer = func(context.Context, kmsg.Request) (kmsg.Response, error) { return nil, protocol.RequestTimedOut }
 		if first, n, err := w.s.ProducerIDs(1); err != nil || first != 0 || n != 1 {

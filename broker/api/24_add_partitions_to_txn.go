@@ -23,7 +23,7 @@ import (
 
 func addPartitionsToTxn(s *Server, c *Call, q *kmsg.AddPartitionsToTxnRequest) (Response, error) {
 	if q.Version >= 4 {
-		return addBatched(s, c, q), nil
+		return s.addBatched(c, q), nil
 	}
 	resp := q.ResponseKind().(*kmsg.AddPartitionsToTxnResponse)
 	if !s.mayTxn(c.Session, acl.Write, q.TransactionalID) {
@@ -55,7 +55,7 @@ func addPartitionsToTxn(s *Server, c *Call, q *kmsg.AddPartitionsToTxnRequest) (
 			return protocol.OperationNotAttempted
 		}), nil
 	}
-	return askTxn(s, q.TransactionalID,
+	return s.askTxn(q.TransactionalID,
 		func(machine *txn.Machine, now int64, token coordinator.Token) coordinator.Effects {
 			return machine.AddPartitionsToTxn(now, token, q)
 		}, func(code protocol.Code) Response {
@@ -86,13 +86,13 @@ func addedTopics(
 
 // addBatched answers another broker. It runs one operation for each partition of
 // __transaction_state.
-func addBatched(server *Server, call *Call, q *kmsg.AddPartitionsToTxnRequest) Response {
+func (s *Server) addBatched(call *Call, q *kmsg.AddPartitionsToTxnRequest) Response {
 	resp := q.ResponseKind().(*kmsg.AddPartitionsToTxnResponse)
-	if !server.mayCluster(call.Session, acl.ClusterAction) {
+	if !s.mayCluster(call.Session, acl.ClusterAction) {
 		resp.ErrorCode = int16(protocol.ClusterAuthorizationFailed)
 		return resp
 	}
-	img := server.Image()
+	img := s.Image()
 	resp.Transactions = make([]kmsg.AddPartitionsToTxnResponseTransaction, len(q.Transactions))
 	var cuts []addCut
 	for i := range q.Transactions {
@@ -100,7 +100,7 @@ func addBatched(server *Server, call *Call, q *kmsg.AddPartitionsToTxnRequest) R
 		if refuseUnknown(img, x, &resp.Transactions[i]) {
 			continue
 		}
-		cuts = addToCut(cuts, server.TxnPartition(x.TransactionalID), i)
+		cuts = addToCut(cuts, s.TxnPartition(x.TransactionalID), i)
 	}
 	a := newCoordinatorCall(len(cuts))
 	for i := range cuts {
@@ -109,7 +109,7 @@ func addBatched(server *Server, call *Call, q *kmsg.AddPartitionsToTxnRequest) R
 		for _, at := range cuts[i].of {
 			sub.Transactions = append(sub.Transactions, q.Transactions[at])
 		}
-		a.runInTxnPartition(server, i, cuts[i].partition,
+		a.runInTxnPartition(s, i, cuts[i].partition,
 			func(machine *txn.Machine, now int64, token coordinator.Token) coordinator.Effects {
 				return machine.AddPartitionsToTxn(now, token, sub)
 			})

@@ -28,7 +28,7 @@ func addOffsetsToTxn(s *Server, c *Call, q *kmsg.AddOffsetsToTxnRequest) (Respon
 		return failed(protocol.GroupAuthorizationFailed), nil
 	}
 	offsets := s.groupPartition(q.Group)
-	return askTxn(s, q.TransactionalID,
+	return s.askTxn(q.TransactionalID,
 		func(m *txn.Machine, now int64, t coordinator.Token) coordinator.Effects {
 			return m.AddOffsetsToTxn(now, t, q, offsets)
 		}, failed), nil

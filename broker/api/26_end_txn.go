@@ -33,7 +33,7 @@ func endTxn(s *Server, c *Call, q *kmsg.EndTxnRequest) (Response, error) {
 	if !s.mayTxn(c.Session, acl.Write, q.TransactionalID) {
 		return failed(protocol.TransactionalIDAuthorizationFailed), nil
 	}
-	return askTxn(s, q.TransactionalID,
+	return s.askTxn(q.TransactionalID,
 		func(m *txn.Machine, now int64, t coordinator.Token) coordinator.Effects {
 			return m.EndTxn(now, t, q)
 		}, failed), nil

@@ -46,13 +46,13 @@ func writeTxnMarkers(s *Server, c *Call, q *kmsg.WriteTxnMarkersRequest) (Respon
 	if !s.mayCluster(c.Session, acl.Alter) && !s.mayCluster(c.Session, acl.ClusterAction) {
 		code = protocol.ClusterAuthorizationFailed
 	}
-	resp, waits := writeMarkers(s, q, code)
+	resp, waits := s.writeMarkers(q, code)
 	if len(waits) == 0 {
 		return resp, nil
 	}
 	deadline := s.Now().Add(s.forwardTimeout())
 	return &Pending{Wait: func(ctx context.Context) (Response, error) {
-		awaitMarkers(ctx, s, resp, waits, deadline)
+		s.awaitMarkers(ctx, resp, waits, deadline)
 		return resp, nil
 	}}, nil
 }
@@ -60,25 +60,25 @@ func writeTxnMarkers(s *Server, c *Call, q *kmsg.WriteTxnMarkersRequest) (Respon
 // WriteMarkers writes markers for this broker's own transaction coordinator. The markers have their
 // offsets when it returns. It calls done once, possibly before that.
 func (s *Server) WriteMarkers(q *kmsg.WriteTxnMarkersRequest, done func(*kmsg.WriteTxnMarkersResponse)) {
-	resp, waits := writeMarkers(s, q, protocol.None)
+	resp, waits := s.writeMarkers(q, protocol.None)
 	if len(waits) == 0 {
 		done(resp)
 		return
 	}
 	deadline := s.Now().Add(s.forwardTimeout())
 	respondLater(s.Log, func() Response {
-		awaitMarkers(context.Background(), s, resp, waits, deadline)
+		s.awaitMarkers(context.Background(), resp, waits, deadline)
 		done(resp)
 		return nil
 	})
 }
 
 // writeMarkers appends all markers of a request, or answers each with a code.
-func writeMarkers(
-	server *Server, request *kmsg.WriteTxnMarkersRequest, all protocol.Code,
+func (s *Server) writeMarkers(
+	request *kmsg.WriteTxnMarkersRequest, all protocol.Code,
 ) (resp *kmsg.WriteTxnMarkersResponse, waits []markerWait) {
 	resp = request.ResponseKind().(*kmsg.WriteTxnMarkersResponse)
-	img := server.Image()
+	img := s.Image()
 	hasNoProducer := func(m kmsg.WriteTxnMarkersRequestMarker) bool {
 		return m.ProducerID == -1 || m.ProducerEpoch == -1
 	}
@@ -103,7 +103,7 @@ func writeMarkers(
 				wait := markerWait{producer: at, topic: t, part: len(rt.Partitions)}
 				code := all
 				if code == protocol.None {
-					code = server.writeMarker(topic, n, marker, &wait)
+					code = s.writeMarker(topic, n, marker, &wait)
 				}
 				rt.Partitions = append(rt.Partitions,
 					kmsg.WriteTxnMarkersResponseMarkerTopicPartition{

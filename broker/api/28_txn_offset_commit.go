@@ -35,7 +35,8 @@ func txnOffsetCommit(s *Server, c *Call, q *kmsg.TxnOffsetCommitRequest) (Respon
 	kept := q.Topics[:0]
 	for i := range q.Topics {
 		requestTopic := q.Topics[i]
-		topic, code := checkCommit(s, c.Session, img, &requestTopic.Topic, &requestTopic.TopicID, q.Version >= 6)
+		topic, code := s.resolveCommitTopic(c.Session, img, &requestTopic.Topic, &requestTopic.TopicID,
+			q.Version >= 6)
 		if code != protocol.None {
 			out.refuseTxnOffsets([]kmsg.TxnOffsetCommitRequestTopic{requestTopic}, code)
 			continue
@@ -56,14 +57,14 @@ func txnOffsetCommit(s *Server, c *Call, q *kmsg.TxnOffsetCommitRequest) (Respon
 		return refuse(protocol.InvalidGroupID), nil
 	}
 	call := newCoordinatorCall(1)
-	verifyOffsets(s, img, q, func(id partition.ID, guard partition.Guard, code protocol.Code) {
+	s.verifyOffsets(img, q, func(id partition.ID, guard partition.Guard, code protocol.Code) {
 		if code != protocol.None {
 			call.storeResult(0, nil, s.CoordinatorCode(code))
 			return
 		}
 		call.runInPartition(s, 0, id.Partition,
 			func(machine *group.Machine, now int64, token coordinator.Token) coordinator.Effects {
-				return commitTxnOffsets(s, machine, now, token, q, id, guard)
+				return s.commitTxnOffsets(machine, now, token, q, id, guard)
 			})
 	})
 	return call.respond(func(outcomes []operationResult) Response {
@@ -91,8 +92,8 @@ func txnOffsetCommit(s *Server, c *Call, q *kmsg.TxnOffsetCommitRequest) (Respon
 
 // commitTxnOffsets runs the operation on the group. The same coordinator writes the markers of the
 // transaction, so the guard stays valid until the records are appended.
-func commitTxnOffsets(
-	s *Server, m *group.Machine, now int64, t coordinator.Token, q *kmsg.TxnOffsetCommitRequest,
+func (s *Server) commitTxnOffsets(
+	m *group.Machine, now int64, t coordinator.Token, q *kmsg.TxnOffsetCommitRequest,
 	id partition.ID, g partition.Guard,
 ) coordinator.Effects {
 	fx := m.TxnOffsetCommit(now, t, q)
@@ -110,8 +111,8 @@ func commitTxnOffsets(
 // verifyOffsets makes the transaction coordinator check that the producer's transaction includes
 // the group's partition of __consumer_offsets, or add it. It calls then once, possibly before it
 // returns.
-func verifyOffsets(
-	s *Server, img *controller.Image, q *kmsg.TxnOffsetCommitRequest,
+func (s *Server) verifyOffsets(
+	img *controller.Image, q *kmsg.TxnOffsetCommitRequest,
 	then func(id partition.ID, g partition.Guard, code protocol.Code),
 ) {
 	n := s.groupPartition(q.Group)

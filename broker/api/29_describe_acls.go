@@ -21,7 +21,7 @@ func describeACLs(s *Server, c *Call, q *kmsg.DescribeACLsRequest) (Response, er
 		return nil, unknownACL(q)
 	}
 	refuse := refuseWith(resp, &resp.ErrorCode, &resp.ErrorMessage)
-	if code, why := aclProblem(s, c.Session, acl.Describe); code != protocol.None {
+	if code, why := s.aclProblem(c.Session, acl.Describe); code != protocol.None {
 		response := refuse(code)
 		resp.ErrorMessage = &why
 		return response, nil

@@ -39,7 +39,7 @@ func createACLs(s *Server, call *Call, q *kmsg.CreateACLsRequest) (Response, err
 		}
 		return resp
 	}
-	if code, why := aclProblem(s, call.Session, acl.Alter); code != protocol.None {
+	if code, why := s.aclProblem(call.Session, acl.Alter); code != protocol.None {
 		return refuse(code, why), nil
 	}
 	if odd { // only filters have these values; Kafka throws an exception

@@ -31,7 +31,7 @@ func deleteACLs(s *Server, call *Call, q *kmsg.DeleteACLsRequest) (Response, err
 		}
 		return resp
 	}
-	if code, why := aclProblem(s, call.Session, acl.Alter); code != protocol.None {
+	if code, why := s.aclProblem(call.Session, acl.Alter); code != protocol.None {
 		return refuse(code, why), nil
 	}
 	return forward(s, s.forwardTimeout(), q, func(code protocol.Code) Response {

@@ -78,20 +78,20 @@ func knownResource(t int8) bool {
 }
 
 // mayConfigure authorizes an operation on the settings of a resource.
-func (a *Access) mayConfigure(
+func (s *Server) mayConfigure(
 	who *Session, op acl.Operation, resourceType int8, name string,
 ) (protocol.Code, string) {
 	switch resourceType {
 	case controller.TopicConfig:
-		if !a.mayTopic(who, op, name) {
+		if !s.mayTopic(who, op, name) {
 			return protocol.TopicAuthorizationFailed, protocol.TopicAuthorizationFailed.Message()
 		}
 	case controller.GroupConfig:
-		if !a.Authorizer.Authorize(who, op, acl.Group, name) {
+		if !s.Authorizer.Authorize(who, op, acl.Group, name) {
 			return protocol.GroupAuthorizationFailed, protocol.GroupAuthorizationFailed.Message()
 		}
 	default:
-		if !a.mayCluster(who, op) {
+		if !s.mayCluster(who, op) {
 			return protocol.ClusterAuthorizationFailed, protocol.ClusterAuthorizationFailed.Message()
 		}
 	}

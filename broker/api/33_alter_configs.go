@@ -61,5 +61,5 @@ func alterConfigs(server *Server, call *Call, q *kmsg.AlterConfigsRequest) (Resp
 		resp.Resources = resources
 		return resp
 	}
-	return alterResources(server, call.Session, all, newRequest, resourcesOf, respond), nil
+	return server.alterResources(call.Session, all, newRequest, resourcesOf, respond), nil
 }

@@ -33,7 +33,7 @@ func electLeaders(s *Server, c *Call, q *kmsg.ElectLeadersRequest) (Response, er
 	if err != nil {
 		return nil, err
 	}
-	return forwardDetached(s, s.timeoutOf(c, q.TimeoutMillis), q, func(code protocol.Code) Response {
+	return s.forwardDetached(s.timeoutOf(c, q.TimeoutMillis), q, func(code protocol.Code) Response {
 		return controller.RefuseElections(q, code, "")
 	}), nil
 }

@@ -48,7 +48,7 @@ func incrementalAlterConfigs(
 		}
 		return resp
 	}
-	return alterResources(s, c.Session, all, newRequest, resourcesOf, respond), nil
+	return s.alterResources(c.Session, all, newRequest, resourcesOf, respond), nil
 }
 
 // incrementalAlterations checks the resources of a request, and applies its changes of loggers.

@@ -39,7 +39,7 @@ func alterPartitionReassignments(
 	if err != nil {
 		return nil, err
 	}
-	return forwardDetached(s, s.timeoutOf(c, q.TimeoutMillis), q, func(code protocol.Code) Response {
+	return s.forwardDetached(s.timeoutOf(c, q.TimeoutMillis), q, func(code protocol.Code) Response {
 		return controller.RefuseReassignments(q, code, "")
 	}), nil
 }

@@ -34,7 +34,7 @@ func listPartitionReassignments(
 	if err != nil {
 		return nil, err
 	}
-	return forwardDetached(s, s.forwardTimeout(), q, func(code protocol.Code) Response {
+	return s.forwardDetached(s.forwardTimeout(), q, func(code protocol.Code) Response {
 		return controller.RefuseReassignmentList(q, code, "")
 	}), nil
 }

@@ -31,7 +31,7 @@ func consumerGroupHeartbeat(
 		resp.ErrorCode = int16(code)
 		return resp
 	}
-	who := groupClient(s, c)
+	who := s.groupClient(c)
 	switch {
 	case !s.servesConsumers():
 		return failed(protocol.UnsupportedVersion), nil

@@ -36,6 +36,6 @@ func TestTelemetry(t *testing.T) {
 	for _, want := range []protocol.Code{protocol.InvalidRecord, protocol.ThrottlingQuotaExceeded} {
 		code(t, call[*kmsg.PushTelemetryResponse](w, 0, q).ErrorCode, want, "a push")
 	}
-	Disconnected(w.s, w.who)
+	w.s.Disconnected(w.who)
 	code(t, call[*kmsg.PushTelemetryResponse](w, 0, q).ErrorCode, protocol.InvalidRecord, "a push after the connection ended")
 }

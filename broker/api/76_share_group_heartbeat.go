@@ -24,7 +24,7 @@ func shareGroupHeartbeat(s *Server, c *Call, q *kmsg.ShareGroupHeartbeatRequest)
 		resp.ErrorCode = int16(code)
 		return resp
 	}
-	who := groupClient(s, c)
+	who := s.groupClient(c)
 	switch {
 	case !s.servesShares():
 		return failed(protocol.UnsupportedVersion), nil
@@ -39,7 +39,7 @@ func shareGroupHeartbeat(s *Server, c *Call, q *kmsg.ShareGroupHeartbeatRequest)
 	}
 	return s.askGroup(q.GroupID, func(m *group.Machine, now int64,
 		t coordinator.Token) coordinator.Effects {
-		return m.Shares().Heartbeat(now, t, who, q)
+		return m.ShareGroupHeartbeat(now, t, who, q)
 	}, failed), nil
 }
 

@@ -23,10 +23,10 @@ func shareGroupDescribe(s *Server, call *Call, q *kmsg.ShareGroupDescribeRequest
 		served: s.servesShares(),
 		weigh:  weighShareGroup,
 		ask: func(m *group.Machine, now int64, token coordinator.Token, id string) coordinator.Effects {
-			return m.Shares().Describe(now, token, id)
+			return m.ShareGroupDescribe(now, token, id)
 		},
 		shown: func(g *kmsg.ShareGroupDescribeResponseGroup) kmsg.ShareGroupDescribeResponseGroup {
-			return describedShareGroup(s, call.Session, g, q.IncludeAuthorizedOperations)
+			return s.describedShareGroup(call.Session, g, q.IncludeAuthorizedOperations)
 		},
 		refused: func(id string, code protocol.Code) kmsg.ShareGroupDescribeResponseGroup {
 			g := kmsg.NewShareGroupDescribeResponseGroup()
@@ -44,8 +44,8 @@ func shareGroupDescribe(s *Server, call *Call, q *kmsg.ShareGroupDescribeRequest
 
 // describedShareGroup returns the description of a group, or an error if the group uses a topic
 // that the client may not describe.
-func describedShareGroup(
-	s *Server, who *Session, g *kmsg.ShareGroupDescribeResponseGroup, operations bool,
+func (s *Server) describedShareGroup(
+	who *Session, g *kmsg.ShareGroupDescribeResponseGroup, operations bool,
 ) kmsg.ShareGroupDescribeResponseGroup {
 	if g.ErrorCode != 0 {
 		return *g

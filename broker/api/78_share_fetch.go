@@ -24,7 +24,7 @@ import (
 
 func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error) {
 	o := &shareFetchOp{s: s, listener: c.Session.ListenerName}
-	if o.code = checkShareMember(s, c.Session, q.GroupID, q.MemberID); o.code != protocol.None {
+	if o.code = s.checkShareMember(c.Session, q.GroupID, q.MemberID); o.code != protocol.None {
 		return o, nil
 	}
 	renew := c.Header.Version >= 2 && q.IsRenewAck
@@ -60,7 +60,7 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 	}
 	c.Session.sharing.Store(true)
 	o.lockMs = int32(s.ShareGroups.Config(*q.GroupID).LockMs)
-	call := acknowledge(s, c.Session, *q.GroupID, *q.MemberID, acks, c.Header.Version >= 2, renew)
+	call := s.acknowledge(c.Session, *q.GroupID, *q.MemberID, acks, c.Header.Version >= 2, renew)
 	o.all = q.ShareSessionEpoch == 0
 	o.plan(c, q, parts, want)
 	finish := func(outcomes []operationResult) Response {
@@ -87,7 +87,7 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 }
 
 // checkShareMember does the checks that ShareFetch and ShareAcknowledge have in common.
-func checkShareMember(s *Server, who *Session, group, member *string) protocol.Code {
+func (s *Server) checkShareMember(who *Session, group, member *string) protocol.Code {
 	switch {
 	case !s.servesShares():
 		return protocol.UnsupportedVersion

@@ -19,7 +19,7 @@ import (
 
 func shareAcknowledge(server *Server, c *Call, request *kmsg.ShareAcknowledgeRequest) (Response, error) {
 	resp := request.ResponseKind().(*kmsg.ShareAcknowledgeResponse)
-	code := checkShareMember(server, c.Session, request.GroupID, request.MemberID)
+	code := server.checkShareMember(c.Session, request.GroupID, request.MemberID)
 	if code == protocol.None {
 		code = server.ShareGroups.ContinueSession(*request.GroupID, *request.MemberID, request.ShareSessionEpoch)
 	}
@@ -41,7 +41,7 @@ func shareAcknowledge(server *Server, c *Call, request *kmsg.ShareAcknowledgeReq
 		}
 	}
 	group, member := *request.GroupID, *request.MemberID
-	call := acknowledge(server, c.Session, group, member, acks, c.Header.Version >= 2, request.IsRenewAck)
+	call := server.acknowledge(c.Session, group, member, acks, c.Header.Version >= 2, request.IsRenewAck)
 	listener := c.Session.ListenerName
 	return call.respond(func(outcomes []operationResult) Response {
 		resp.AcquisitionLockTimeoutMillis = int32(server.ShareGroups.Config(*request.GroupID).LockMs)
@@ -109,8 +109,8 @@ func (a *shareAck) valid(maxType int8, renew bool) bool {
 
 // acknowledge applies the acknowledgements of all partitions. Each result is an *inflight.Refusal
 // or nil.
-func acknowledge(
-	s *Server, who *Session, group, member string, acks []shareAck, renewable, renew bool,
+func (s *Server) acknowledge(
+	who *Session, group, member string, acks []shareAck, renewable, renew bool,
 ) *coordinatorCall {
 	a := newCoordinatorCall(len(acks))
 	img := s.Image()

@@ -36,17 +36,17 @@ func streamsGroupHeartbeat(s *Server, c *Call, q *kmsg.StreamsGroupHeartbeatRequ
 		return refused(protocol.GroupAuthorizationFailed, ""), nil
 	}
 	if q.Topology != nil {
-		if code, message := checkStreamsTopics(s, c.Session, q.Topology); code != protocol.None {
+		if code, message := s.checkStreamsTopics(c.Session, q.Topology); code != protocol.None {
 			return refused(code, message), nil
 		}
 	}
-	who := groupClient(s, c)
+	who := s.groupClient(c)
 	session := c.Session
 	quota := c.quotaClient(true)
 	call := newCoordinatorCall(1)
 	call.runInGroup(s, 0, q.Group, func(m *group.Machine, now int64,
 		token coordinator.Token) coordinator.Effects {
-		return m.Streams().Heartbeat(now, token, who, q)
+		return m.StreamsGroupHeartbeat(now, token, who, q)
 	})
 	return call.respond(func(outcomes []operationResult) Response {
 		o := &outcomes[0]
@@ -55,7 +55,7 @@ func streamsGroupHeartbeat(s *Server, c *Call, q *kmsg.StreamsGroupHeartbeatRequ
 		}
 		reply := o.response.(*group.StreamsHeartbeat)
 		if len(reply.Missing) > 0 {
-			createStreamsTopics(s, session, quota, reply)
+			s.createStreamsTopics(session, quota, reply)
 		}
 		return reply.Response
 	}), nil
@@ -63,8 +63,8 @@ func streamsGroupHeartbeat(s *Server, c *Call, q *kmsg.StreamsGroupHeartbeatRequ
 
 // checkStreamsTopics checks the names of the topics of a topology, and whether the client may
 // describe them.
-func checkStreamsTopics(
-	s *Server, who *Session, v *kmsg.StreamsGroupHeartbeatRequestTopology,
+func (s *Server) checkStreamsTopics(
+	who *Session, v *kmsg.StreamsGroupHeartbeatRequestTopology,
 ) (protocol.Code, string) {
 	seen := map[string]struct{}{}
 	var names, internal, invalid []string

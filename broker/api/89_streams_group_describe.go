@@ -23,10 +23,10 @@ func streamsGroupDescribe(s *Server, call *Call, q *kmsg.StreamsGroupDescribeReq
 		served: s.servesStreams(),
 		weigh:  weighStreamsGroup,
 		ask: func(m *group.Machine, now int64, token coordinator.Token, id string) coordinator.Effects {
-			return m.Streams().Describe(now, token, id, topology)
+			return m.StreamsGroupDescribe(now, token, id, topology)
 		},
 		shown: func(g *kmsg.StreamsGroupDescribeResponseGroup) kmsg.StreamsGroupDescribeResponseGroup {
-			return describedStreamsGroup(s, call.Session, g, q.IncludeAuthorizedOperations)
+			return s.describedStreamsGroup(call.Session, g, q.IncludeAuthorizedOperations)
 		},
 		refused: func(id string, code protocol.Code) kmsg.StreamsGroupDescribeResponseGroup {
 			g := kmsg.NewStreamsGroupDescribeResponseGroup()
@@ -44,8 +44,8 @@ func streamsGroupDescribe(s *Server, call *Call, q *kmsg.StreamsGroupDescribeReq
 
 // describedStreamsGroup returns the description of a group, or an error if the group uses a topic
 // that the client may not describe.
-func describedStreamsGroup(
-	s *Server, who *Session, g *kmsg.StreamsGroupDescribeResponseGroup, operations bool,
+func (s *Server) describedStreamsGroup(
+	who *Session, g *kmsg.StreamsGroupDescribeResponseGroup, operations bool,
 ) kmsg.StreamsGroupDescribeResponseGroup {
 	if g.ErrorCode != 0 {
 		return *g

@@ -39,14 +39,14 @@ func describeShareGroupOffsets(
 		case !server.mayGroup(who, acl.Describe, requestGroup.GroupID):
 			a.storeResult(i, nil, protocol.GroupAuthorizationFailed)
 		case requestGroup.Topics != nil:
-			describeOffsets(server, who, requestGroup.GroupID, requestGroup.Topics,
+			server.describeOffsets(who, requestGroup.GroupID, requestGroup.Topics,
 				func(resp *kmsg.DescribeShareGroupOffsetsResponseGroup) {
 					a.storeResult(i, resp, protocol.None)
 				})
 		default:
 			server.Groups.Do(server.groupPartition(requestGroup.GroupID),
 				func(machine *group.Machine, now int64, token coordinator.Token) coordinator.Effects {
-					return machine.Shares().Partitions(now, token, requestGroup.GroupID)
+					return machine.SharePartitions(now, token, requestGroup.GroupID)
 				}, func(response any, err error) {
 					if err != nil {
 						a.storeResult(i, nil, server.CoordinatorCode(err))
@@ -58,7 +58,7 @@ func describeShareGroupOffsets(
 							visible = append(visible, topic)
 						}
 					}
-					describeOffsets(server, who, requestGroup.GroupID, visible,
+					server.describeOffsets(who, requestGroup.GroupID, visible,
 						func(resp *kmsg.DescribeShareGroupOffsetsResponseGroup) {
 							a.storeResult(i, resp, protocol.None)
 						})
@@ -93,13 +93,13 @@ const shareAskCost = 4096
 
 // describeOffsets requests the offsets of a group from the share coordinator, and the ends of the
 // logs from the partition leaders. Topics that the client may not describe come last.
-func describeOffsets(
-	server *Server, who *Session, id string, topics []kmsg.DescribeShareGroupOffsetsRequestGroupTopic,
+func (s *Server) describeOffsets(
+	who *Session, id string, topics []kmsg.DescribeShareGroupOffsetsRequestGroupTopic,
 	done func(*kmsg.DescribeShareGroupOffsetsResponseGroup),
 ) {
 	resp := &kmsg.DescribeShareGroupOffsetsResponseGroup{GroupID: id}
 	var known, unknown, denied []kmsg.DescribeShareGroupOffsetsResponseGroupTopic
-	img := server.Image()
+	img := s.Image()
 	left := 1 // for the end of this function
 	for _, t := range topics {
 		x := kmsg.DescribeShareGroupOffsetsResponseGroupTopic{Topic: t.Topic}
@@ -110,7 +110,7 @@ func describeOffsets(
 		}
 		topic := img.Topic(t.Topic)
 		switch {
-		case !server.mayTopic(who, acl.Describe, t.Topic):
+		case !s.mayTopic(who, acl.Describe, t.Topic):
 			for j := range x.Partitions {
 				p := &x.Partitions[j]
 				p.StartOffset = -1
@@ -148,7 +148,7 @@ func describeOffsets(
 	}
 	for i := range known {
 		for j := range known[i].Partitions {
-			describeOffset(server, id, &known[i], &known[i].Partitions[j], one)
+			s.describeOffset(id, &known[i], &known[i].Partitions[j], one)
 		}
 	}
 	one()

@@ -71,7 +71,7 @@ func alterShareGroupOffsets(
 	call := newCoordinatorCall(1)
 	call.runInGroup(server, 0, q.GroupID, func(machine *group.Machine, now int64,
 		token coordinator.Token) coordinator.Effects {
-		return machine.Shares().AlterOffsets(now, token, &ask)
+		return machine.AlterShareGroupOffsets(now, token, &ask)
 	})
 	return call.respond(func(outcomes []operationResult) Response {
 		if result := &outcomes[0]; result.code != protocol.None {

@@ -49,7 +49,7 @@ func deleteShareGroupOffsets(
 	call := newCoordinatorCall(1)
 	call.runInGroup(s, 0, q.GroupID, func(m *group.Machine, now int64,
 		token coordinator.Token) coordinator.Effects {
-		return m.Shares().DeleteOffsets(now, token, &ask)
+		return m.DeleteShareGroupOffsets(now, token, &ask)
 	})
 	return call.respond(func(outcomes []operationResult) Response {
 		if o := &outcomes[0]; o.code != protocol.None {

@@ -37,6 +37,6 @@ func streamsGroupTopologyDescriptionUpdate(
 	}
 	return s.askGroup(q.Group, func(m *group.Machine, now int64,
 		t coordinator.Token) coordinator.Effects {
-		return m.Streams().SetDescription(now, t, q)
+		return m.SetStreamsDescription(now, t, q)
 	}, failed), nil
 }

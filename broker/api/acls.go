@@ -76,7 +76,7 @@ func unknownACL(q kmsg.Request) error {
 }
 
 // aclProblem returns the error with which a request about ACLs fails as a whole.
-func aclProblem(s *Server, who *Session, op acl.Operation) (protocol.Code, string) {
+func (s *Server) aclProblem(who *Session, op acl.Operation) (protocol.Code, string) {
 	if !s.mayCluster(who, op) {
 		return protocol.ClusterAuthorizationFailed, protocol.ClusterAuthorizationFailed.Message()
 	}

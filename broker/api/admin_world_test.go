@@ -44,15 +44,15 @@ const testCluster = "MkU3OEVBNTcwNTJENDM2Qg"
 func newWorld(t testing.TB) *world {
 	w := &world{t: t, img: controller.NewImage(), who: &Session{ListenerName: "PLAINTEXT", Principal: "User:ANONYMOUS"}}
 	w.s = &Server{
-		ClusterID: testCluster, Controller: w, Access: Access{&w.auth}, Now: time.Now,
+		ClusterID: testCluster, Controller: w, Authorizer: &w.auth, Now: time.Now,
 		Log: slog.New(slog.NewTextHandler(io.Discard, nil)),
 		Telemetry: telemetry.New(telemetry.Config{MaxBytes: 1 << 20, Now: time.Now, NewID: func() protocol.UUID { return protocol.UUID{9} },
 			Log: slog.New(slog.NewTextHandler(io.Discard, nil))}),
-		Node: Node{NodeID: 1, Image: func() *controller.Image {
+		NodeID: 1, Image: func() *controller.Image {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			return w.img
-		}},
+		},
 	}
 	w.merge(&controller.BootstrapRecord{ClusterID: testCluster})
 	for id := int32(1); id <= 3; id++ {

@@ -183,8 +183,8 @@ type alteredResource = kmsg.AlterConfigsResponseResource
 // alterResources checks the permissions for the alterations of a request, sends the valid ones to
 // the controller, and returns the response. newRequest makes the request for the controller,
 // resourcesOf returns the resources in its response, and respond makes the response for the client.
-func alterResources(
-	s *Server, who *Session, all []*alteration, newRequest func() kmsg.Request,
+func (s *Server) alterResources(
+	who *Session, all []*alteration, newRequest func() kmsg.Request,
 	resourcesOf func(kmsg.Response) []alteredResource, respond func([]alteredResource) Response,
 ) Response {
 	answer := func() Response {
@@ -279,4 +279,4 @@ func storeOutcome(all []*alteration, code protocol.Code, resources []alteredReso
 }
 
 // layers returns the sources of this broker's settings.
-func (n *Node) layers(img *controller.Image) config.Layers { return img.Layers(n.Config, n.NodeID) }
+func (s *Server) layers(img *controller.Image) config.Layers { return img.Layers(s.Config, s.NodeID) }

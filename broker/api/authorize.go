@@ -17,7 +17,7 @@ var (
 const unknownOperations = -1 << 31
 
 // authorizedOperations returns a bit for each operation that the session may do on a resource.
-func (a *Access) authorizedOperations(who *Session, r acl.Resource, name string) int32 {
+func (s *Server) authorizedOperations(who *Session, r acl.Resource, name string) int32 {
 	known := topicOperations
 	switch r {
 	case acl.Cluster:
@@ -27,7 +27,7 @@ func (a *Access) authorizedOperations(who *Session, r acl.Resource, name string)
 	}
 	var bits int32
 	for _, op := range known {
-		if a.Authorizer.Authorize(who, op, r, name) {
+		if s.Authorizer.Authorize(who, op, r, name) {
 			bits |= 1 << op
 		}
 	}
@@ -35,11 +35,11 @@ func (a *Access) authorizedOperations(who *Session, r acl.Resource, name string)
 }
 
 // mayTopic reports whether the session may do an operation on a topic.
-func (a *Access) mayTopic(who *Session, op acl.Operation, topic string) bool {
-	return a.Authorizer.Authorize(who, op, acl.Topic, topic)
+func (s *Server) mayTopic(who *Session, op acl.Operation, topic string) bool {
+	return s.Authorizer.Authorize(who, op, acl.Topic, topic)
 }
 
 // mayCluster reports whether the session may do an operation on the cluster.
-func (a *Access) mayCluster(who *Session, op acl.Operation) bool {
-	return a.Authorizer.Authorize(who, op, acl.Cluster, ClusterName)
+func (s *Server) mayCluster(who *Session, op acl.Operation) bool {
+	return s.Authorizer.Authorize(who, op, acl.Cluster, ClusterName)
 }

@@ -113,26 +113,26 @@ func isInternal(topic string) bool {
 // topic gets at most one replica for each broker, so that groups work in a small cluster without
 // further settings. The controller adds replicas as brokers join. If the settings name further
 // brokers, it waits for them instead.
-func (n *Node) defaultTopic(name string) kmsg.CreateTopicsRequestTopic {
+func (s *Server) defaultTopic(name string) kmsg.CreateTopicsRequestTopic {
 	t := kmsg.NewCreateTopicsRequestTopic()
 	t.Topic = name
 	t.NumPartitions = -1
 	t.ReplicationFactor = -1
 	kind, ok := controller.InternalTopics[name]
 	if !ok { // the controller's default applies
-		if n.Config.IsSet("num.partitions") {
-			t.NumPartitions = int32(n.Config.Int("num.partitions"))
+		if s.Config.IsSet("num.partitions") {
+			t.NumPartitions = int32(s.Config.Int("num.partitions"))
 		}
-		if n.Config.IsSet("default.replication.factor") {
-			t.ReplicationFactor = int16(n.Config.Int("default.replication.factor"))
+		if s.Config.IsSet("default.replication.factor") {
+			t.ReplicationFactor = int16(s.Config.Int("default.replication.factor"))
 		}
 		return t
 	}
-	t.NumPartitions = int32(n.Config.Int(kind.Partitions))
-	t.ReplicationFactor = int16(n.Config.Int(kind.Replicas))
+	t.NumPartitions = int32(s.Config.Int(kind.Partitions))
+	t.ReplicationFactor = int16(s.Config.Int(kind.Replicas))
 	small := false
-	if brokers := int16(max(1, len(n.Image().Brokers()))); brokers < t.ReplicationFactor &&
-		!n.Config.IsSet(kind.Replicas) && !n.namesOthers() {
+	if brokers := int16(max(1, len(s.Image().Brokers()))); brokers < t.ReplicationFactor &&
+		!s.Config.IsSet(kind.Replicas) && !s.namesOthers() {
 		t.ReplicationFactor = brokers
 		small = true
 	}
@@ -146,8 +146,8 @@ func (n *Node) defaultTopic(name string) kmsg.CreateTopicsRequestTopic {
 		set(name, value)
 	}
 	for name, setting := range kind.From {
-		value := n.Config.String(setting)
-		if small && name == "min.insync.replicas" && !n.Config.IsSet(setting) {
+		value := s.Config.String(setting)
+		if small && name == "min.insync.replicas" && !s.Config.IsSet(setting) {
 			set(name, controller.SmallMinISR)
 		} else {
 			set(name, value)
@@ -157,10 +157,10 @@ func (n *Node) defaultTopic(name string) kmsg.CreateTopicsRequestTopic {
 }
 
 // namesOthers reports whether this broker's settings name other nodes.
-func (n *Node) namesOthers() bool {
-	return len(n.Config.List("controller.quorum.voters")) > 1 ||
-		len(n.Config.List("controller.quorum.bootstrap.servers")) > 1
+func (s *Server) namesOthers() bool {
+	return len(s.Config.List("controller.quorum.voters")) > 1 ||
+		len(s.Config.List("controller.quorum.bootstrap.servers")) > 1
 }
 
 // autoCreate reports whether topics are created when clients request their metadata.
-func (n *Node) autoCreate() bool { return n.Config.Bool("auto.create.topics.enable") }
+func (s *Server) autoCreate() bool { return s.Config.Bool("auto.create.topics.enable") }

@@ -82,10 +82,10 @@ func (c *commits) txnOffsets(q *kmsg.TxnOffsetCommitRequest) *kmsg.TxnOffsetComm
 	return resp
 }
 
-// checkCommit finds a topic by its name or id, and sets the missing one of the two. The code says
-// why offsets of the topic cannot be committed.
-func checkCommit(
-	s *Server, who *Session, img *controller.Image, name *string, id *[16]byte, byID bool,
+// resolveCommitTopic finds a topic by its name or id, and sets the missing one of the two. The code
+// says why offsets of the topic cannot be committed.
+func (s *Server) resolveCommitTopic(
+	who *Session, img *controller.Image, name *string, id *[16]byte, byID bool,
 ) (*controller.Topic, protocol.Code) {
 	var topic *controller.Topic
 	if byID {

@@ -20,7 +20,7 @@ type coordinatorKind struct {
 }
 
 // coordinatorsOf returns the description of a coordinator type, or nil for an unknown type.
-func coordinatorsOf(s *Server, kind int8) *coordinatorKind {
+func (s *Server) coordinatorsOf(kind int8) *coordinatorKind {
 	switch kind {
 	case groupCoordinator:
 		may := func(who *Session, key string) bool { return s.mayGroup(who, acl.Describe, key) }

@@ -15,8 +15,8 @@ import (
 )
 
 // forwardTimeout limits requests to the controller that have no timeout of their own.
-func (n *Node) forwardTimeout() time.Duration {
-	return n.Config.Duration("request.timeout.ms")
+func (s *Server) forwardTimeout() time.Duration {
+	return s.Config.Duration("request.timeout.ms")
 }
 
 // respondLater runs f in a new goroutine, and returns a Pending for its response. f must not use
@@ -100,12 +100,12 @@ func forward[Q kmsg.Request](
 	if err != nil {
 		return nil, err
 	}
-	return forwardDetached(s, timeout, q, refuse), nil
+	return s.forwardDetached(timeout, q, refuse), nil
 }
 
 // forwardDetached is forward for a request that copyRequest has already copied.
-func forwardDetached(
-	s *Server, timeout time.Duration, q kmsg.Request, refuse func(code protocol.Code) Response,
+func (s *Server) forwardDetached(
+	timeout time.Duration, q kmsg.Request, refuse func(code protocol.Code) Response,
 ) Response {
 	return respondLater(s.Log, func() Response {
 		resp, err := submit[kmsg.Response](s.Controller, timeout, q)

@@ -32,11 +32,11 @@ func (p *groupProtocols) enabled(settings *config.Static) *enabledProtocols {
 }
 
 // servesConsumers reports whether consumer groups (KIP-848) are enabled.
-func (n *Node) servesConsumers() bool {
-	return n.Image().Feature("group.version") >= 1 && n.protocols.enabled(n.Config).consumer
+func (s *Server) servesConsumers() bool {
+	return s.Image().Feature("group.version") >= 1 && s.protocols.enabled(s.Config).consumer
 }
 
 // servesStreams reports whether streams groups are enabled.
-func (n *Node) servesStreams() bool {
-	return n.Image().Feature(controller.StreamsVersion) >= 1 && n.protocols.enabled(n.Config).streams
+func (s *Server) servesStreams() bool {
+	return s.Image().Feature(controller.StreamsVersion) >= 1 && s.protocols.enabled(s.Config).streams
 }

@@ -31,17 +31,17 @@ type Groups interface {
 const offsetsTopic = "__consumer_offsets"
 
 // groupPartition returns the partition of __consumer_offsets for a group.
-func (n *Node) groupPartition(id string) int32 {
-	return keyPartition(id, n.coordinatorPartitions(offsetsTopic, "offsets.topic.num.partitions"))
+func (s *Server) groupPartition(id string) int32 {
+	return keyPartition(id, s.coordinatorPartitions(offsetsTopic, "offsets.topic.num.partitions"))
 }
 
 // coordinatorPartitions returns the number of partitions that a coordinator's topic has, or will
 // have.
-func (n *Node) coordinatorPartitions(topic, setting string) int32 {
-	if t := n.Image().Topic(topic); t != nil {
+func (s *Server) coordinatorPartitions(topic, setting string) int32 {
+	if t := s.Image().Topic(topic); t != nil {
 		return int32(len(t.Partitions))
 	}
-	return int32(n.Config.Int(setting))
+	return int32(s.Config.Int(setting))
 }
 
 // keyPartition computes Kafka's Utils.abs(key.hashCode()) % n.
@@ -211,7 +211,7 @@ func (s *Server) askGroup(
 }
 
 // groupClient returns the client's description for a group member.
-func groupClient(s *Server, c *Call) group.Client {
+func (s *Server) groupClient(c *Call) group.Client {
 	session := c.Session // a copy, because the coordinator may use it after c is reused
 	return group.Client{
 		ID:          string(c.Header.ClientID),
@@ -221,6 +221,6 @@ func groupClient(s *Server, c *Call) group.Client {
 }
 
 // mayGroup reports whether the session may do an operation on a group.
-func (a *Access) mayGroup(who *Session, op acl.Operation, id string) bool {
-	return a.Authorizer.Authorize(who, op, acl.Group, id)
+func (s *Server) mayGroup(who *Session, op acl.Operation, id string) bool {
+	return s.Authorizer.Authorize(who, op, acl.Group, id)
 }

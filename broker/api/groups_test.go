@@ -309,7 +309,7 @@ func TestClientMayDescribe(t *testing.T) {
 	w, _ := groupWorld(t)
 	w.auth.deny(acl.Describe, acl.Topic, "secret")
 	c := &Call{Session: w.who}
-	may := groupClient(w.s, c).MayDescribe
+	may := w.s.groupClient(c).MayDescribe
 	c.Session = nil // the call has ended
 	if may("secret") || !may("t") {
 		t.Errorf("MayDescribe returns %t for topic secret and %t for topic t, want false and true", may("secret"), may("t"))

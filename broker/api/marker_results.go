@@ -28,8 +28,8 @@ func (w *markerWait) settled(p *kmsg.WriteTxnMarkersResponseMarkerTopicPartition
 }
 
 // awaitMarkers waits for all results until the deadline, and stores them in the response.
-func awaitMarkers(
-	ctx context.Context, s *Server, resp *kmsg.WriteTxnMarkersResponse, waits []markerWait,
+func (s *Server) awaitMarkers(
+	ctx context.Context, resp *kmsg.WriteTxnMarkersResponse, waits []markerWait,
 	deadline time.Time,
 ) {
 	ctx, cancel := context.WithTimeout(ctx, deadline.Sub(s.Now()))

@@ -35,13 +35,13 @@ const rackAware = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 
 // nearbyBrokers returns the brokers in a consumer's rack that the consumer can reach. It returns
 // nil if the consumer has to read from the leader (KIP-392).
-func (n *Node) nearbyBrokers(o *fetchOp, rack string) []int32 {
+func (s *Server) nearbyBrokers(o *fetchOp, rack string) []int32 {
 	if rack == "" || o.version < 11 || o.follower ||
-		n.Config.String("replica.selector.class") != rackAware {
+		s.Config.String("replica.selector.class") != rackAware {
 		return nil
 	}
 	out := []int32{}
-	for _, near := range nodes(n.Image(), o.listener, false) {
+	for _, near := range nodes(s.Image(), o.listener, false) {
 		if near.Rack == rack {
 			out = append(out, near.ID)
 		}

@@ -112,11 +112,11 @@ func (x *offsetSearch) listBefore() ([]int64, protocol.Code) {
 }
 
 // olderOffsetsWait returns how long a ListOffsets request may wait for records that lie elsewhere.
-func (n *Node) olderOffsetsWait(q *kmsg.ListOffsetsRequest) time.Duration {
+func (s *Server) olderOffsetsWait(q *kmsg.ListOffsetsRequest) time.Duration {
 	if q.TimeoutMillis > 0 {
 		return time.Duration(q.TimeoutMillis) * time.Millisecond
 	}
-	layers := n.layers(n.Image())
+	layers := s.layers(s.Image())
 	return layers.Duration("remote.list.offsets.request.timeout.ms")
 }
 

@@ -49,8 +49,8 @@ func (o *fetchOp) waitForOlder(ctx context.Context, deadline time.Time) {
 }
 
 // olderWait returns how long a request may wait for records that lie elsewhere.
-func (n *Node) olderWait() time.Duration {
-	layers := n.layers(n.Image())
+func (s *Server) olderWait() time.Duration {
+	layers := s.layers(s.Image())
 	return layers.Duration("remote.fetch.max.wait.ms")
 }
 

@@ -107,7 +107,7 @@ func (s *Server) ProducerIDs(n int64) (first, count int64, err error) {
 // PrepareProducerIDs requests the first block before a client needs it, and returns at once. In a
 // cluster a block must reach two disks before it is valid. On busy disks, this could delay the
 // first record of a producer by half a second.
-func PrepareProducerIDs(s *Server) { s.producers.takeBlock(s, 0) }
+func (s *Server) PrepareProducerIDs() { s.producers.takeBlock(s, 0) }
 
 // fetchBlock requests a block from the controller.
 func (p *producerIDs) fetchBlock(s *Server, f *blockFetch) {

@@ -21,7 +21,7 @@ const restorePause = time.Millisecond
 // RestoreOffsets stores the offsets that groups had when their cluster was branched, by the names
 // of the groups. It creates the topic of the group coordinator if necessary. All partitions of that
 // topic must be on this broker.
-func RestoreOffsets(ctx context.Context, s *Server, groups map[string][]group.RestoredOffset) error {
+func (s *Server) RestoreOffsets(ctx context.Context, groups map[string][]group.RestoredOffset) error {
 	if len(groups) == 0 {
 		return nil
 	}
@@ -68,7 +68,7 @@ func (r *restoration) storeNext() {
 		return
 	}
 	op := func(m *group.Machine, now int64, t coordinator.Token) coordinator.Effects {
-		return group.RestoreOffsets(m, now, t, r.name, r.left)
+		return m.RestoreOffsets(now, t, r.name, r.left)
 	}
 	r.s.Groups.Do(r.s.groupPartition(r.name), op, func(reply any, err error) {
 		stored, _ := reply.(int)

@@ -24,8 +24,12 @@ import (
 // Server holds what the handlers need. Set all fields before the first call, and do not change them
 // afterwards. Handlers run concurrently.
 type Server struct {
-	Node
-	Access
+	NodeID int32
+	Image  func() *controller.Image // returns the latest published image, never nil
+	// Config has the settings that the broker was started with; nil means all defaults.
+	Config *config.Static
+
+	Authorizer Authorizer
 	ClusterID  string
 	Controller Controller
 	Replicas   Replicas
@@ -80,6 +84,7 @@ type Server struct {
 	Release *release.Release
 
 	versions  versionsCache
+	protocols groupProtocols
 	producers producerIDs
 	created   creations
 
@@ -88,16 +93,6 @@ type Server struct {
 	olderTurn     atomic.Uint32 // which partition olderParts begins with
 	// unchangedBelow is nil until the first reset, see BeginReset.
 	unchangedBelow atomic.Pointer[func(topic string, partition int32) int64]
-}
-
-// Node is this broker: its settings, and what it knows of the cluster.
-type Node struct {
-	NodeID int32
-	Image  func() *controller.Image // returns the latest published image, never nil
-	// Config has the settings that the broker was started with; nil means all defaults.
-	Config *config.Static
-
-	protocols groupProtocols
 }
 
 // Controller sends requests to the active controller, which may be on another node.
@@ -110,11 +105,6 @@ type Controller interface {
 
 // ClusterName is the name of the one resource of type acl.Cluster.
 const ClusterName = "kafka-cluster"
-
-// Access decides what clients may do.
-type Access struct {
-	Authorizer Authorizer
-}
 
 // Authorizer reports whether a session may do an operation on a resource. It must not block.
 type Authorizer interface {
@@ -163,7 +153,7 @@ func (s *Session) User() string {
 
 // Disconnected removes the data that belongs to a connection: share sessions, and the client's
 // metrics.
-func Disconnected(s *Server, who *Session) {
+func (s *Server) Disconnected(who *Session) {
 	if who.sharing.Load() {
 		s.ShareGroups.Disconnected(who)
 	}

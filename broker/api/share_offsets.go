@@ -22,8 +22,8 @@ func shareKeysCode(
 }
 
 // describeOffset fills in one partition.
-func describeOffset(
-	s *Server, id string, t *kmsg.DescribeShareGroupOffsetsResponseGroupTopic,
+func (s *Server) describeOffset(
+	id string, t *kmsg.DescribeShareGroupOffsetsResponseGroupTopic,
 	p *kmsg.DescribeShareGroupOffsetsResponseGroupTopicPartition, done func(),
 ) {
 	s.Shares.Summarize(&sharestate.Key{

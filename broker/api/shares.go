@@ -33,12 +33,12 @@ type ShareState interface {
 const ShareTopic = "__share_group_state"
 
 // SharePartition returns the partition of __share_group_state for a share partition.
-func (n *Node) SharePartition(k *sharestate.Key) int32 {
-	return n.shareKeyPartition(k.Group + ":" + k.Topic.String() + ":" + strconv.Itoa(int(k.Partition)))
+func (s *Server) SharePartition(k *sharestate.Key) int32 {
+	return s.shareKeyPartition(k.Group + ":" + k.Topic.String() + ":" + strconv.Itoa(int(k.Partition)))
 }
 
-func (n *Node) shareKeyPartition(key string) int32 {
-	return keyPartition(key, n.coordinatorPartitions(ShareTopic,
+func (s *Server) shareKeyPartition(key string) int32 {
+	return keyPartition(key, s.coordinatorPartitions(ShareTopic,
 		"share.coordinator.state.topic.num.partitions"))
 }
 
@@ -64,7 +64,7 @@ func cutLast(s string) (head, tail string, ok bool) {
 
 // CreateInternal creates an internal topic, unless it exists. It returns when the image has the
 // topic, or after a second.
-func CreateInternal(s *Server, topic string) { s.created.create(s, []string{topic}, nil) }
+func (s *Server) CreateInternal(topic string) { s.created.create(s, []string{topic}, nil) }
 
 // servesShares reports whether share groups are enabled.
-func (n *Node) servesShares() bool { return n.Image().Feature(controller.ShareVersion) >= 1 }
+func (s *Server) servesShares() bool { return s.Image().Feature(controller.ShareVersion) >= 1 }

@@ -20,8 +20,8 @@ type Source interface {
 }
 
 // asksForSource reports whether a client asks where a partition ends in the followed cluster.
-func asksForSource(
-	s *Server, topic *controller.Topic, p *kmsg.ListOffsetsRequestTopicPartition,
+func (s *Server) asksForSource(
+	topic *controller.Topic, p *kmsg.ListOffsetsRequestTopicPartition,
 ) bool {
 	return p.Timestamp == protocol.SourceEnd && s.Source != nil && topic.Partition(p.Partition) != nil
 }
@@ -52,7 +52,7 @@ func (x *sourceEnds) find(source Source, wait time.Duration) {
 
 // follows reports whether this cluster follows another one. It then creates no topics because
 // clients use them: an empty topic would keep away the one of the other cluster.
-func (n *Node) follows() bool {
-	l := n.Image().Layers(n.Config, n.NodeID)
+func (s *Server) follows() bool {
+	l := s.Image().Layers(s.Config, s.NodeID)
 	return l.String(config.Follow) != ""
 }

@@ -102,7 +102,7 @@ func (s *Session) withoutStaleOffsets(
 
 // BeginReset tells the handlers that a reset will now empty all logs. Only records below the offset
 // that unchangedBelow returns for a partition will be there again.
-func BeginReset(s *Server, unchangedBelow func(topic string, partition int32) int64) {
+func (s *Server) BeginReset(unchangedBelow func(topic string, partition int32) int64) {
 	s.unchangedBelow.Store(&unchangedBelow)
 }
 

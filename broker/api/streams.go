@@ -35,8 +35,8 @@ const maxFailedTopics = 1000
 // createStreamsTopics starts to create the missing topics of a group, if the client may create
 // them. The response does not wait for the topics, but its status contains the errors of earlier
 // attempts.
-func createStreamsTopics(
-	s *Server, who *Session, quota *controller.Client, reply *group.StreamsHeartbeat,
+func (s *Server) createStreamsTopics(
+	who *Session, quota *controller.Client, reply *group.StreamsHeartbeat,
 ) {
 	var denied []string
 	if !s.mayCluster(who, acl.Create) {

@@ -26,8 +26,8 @@ type Txns interface {
 const txnTopic = "__transaction_state"
 
 // TxnPartition returns the partition of __transaction_state for a transactional id.
-func (n *Node) TxnPartition(id string) int32 {
-	return keyPartition(id, n.coordinatorPartitions(txnTopic, "transaction.state.log.num.partitions"))
+func (s *Server) TxnPartition(id string) int32 {
+	return keyPartition(id, s.coordinatorPartitions(txnTopic, "transaction.state.log.num.partitions"))
 }
 
 // runInTxnPartition runs the i-th operation in a partition of __transaction_state.
@@ -41,8 +41,8 @@ func (a *coordinatorCall) runInTxnPartition(
 
 // askTxn runs one operation on a transactional id. It answers with the coordinator's result, or
 // calls failed with a code.
-func askTxn(
-	s *Server, id string, op coordinator.Operation[*txn.Machine],
+func (s *Server) askTxn(
+	id string, op coordinator.Operation[*txn.Machine],
 	failed func(code protocol.Code) Response,
 ) Response {
 	a := newCoordinatorCall(1)
@@ -56,8 +56,8 @@ func askTxn(
 }
 
 // mayTxn reports whether the session may do an operation on a transactional id.
-func (a *Access) mayTxn(who *Session, op acl.Operation, id string) bool {
-	return a.Authorizer.Authorize(who, op, acl.TransactionalID, id)
+func (s *Server) mayTxn(who *Session, op acl.Operation, id string) bool {
+	return s.Authorizer.Authorize(who, op, acl.TransactionalID, id)
 }
 
 // fencedCode returns the replacement for PRODUCER_FENCED in versions that do not know this code.
@@ -71,7 +71,7 @@ func fencedCode(version int16, code protocol.Code) protocol.Code {
 // verifiesTxns reports whether the transaction coordinator is asked before a transactional batch is
 // appended. It is always asked for clients that let the broker add partitions to their
 // transactions.
-func (n *Node) verifiesTxns() bool {
-	l := n.layers(n.Image())
+func (s *Server) verifiesTxns() bool {
+	l := s.layers(s.Image())
 	return l.Bool("transaction.partition.verification.enable")
 }

@@ -82,9 +82,9 @@ func startBed(t testing.TB, dir string, settings ...string) *bed {
 	}
 	x.register()
 	x.api = &api.Server{
-		Node:      api.Node{NodeID: 1, Image: x.node.Image, Config: x.static},
+		NodeID: 1, Image: x.node.Image, Config: x.static,
 		ClusterID: cluster, Controller: x.node, Replicas: x.replicas, Now: time.Now, Log: log,
-		Sessions: fetch.NewCache(10, func() int32 { return 1 }), FetchMaxBytes: 1 << 20, Access: api.Access{Authorizer: api.AllowAll{}},
+		Sessions: fetch.NewCache(10, func() int32 { return 1 }), FetchMaxBytes: 1 << 20, Authorizer: api.AllowAll{},
 	}
 	c := Config{Settings: x.static, NodeID: 1, Replicas: x.replicas, API: x.api, Log: log, Now: time.Now}
 	x.groups, x.txns = NewGroups(c), NewTxns(c, peer.NewPool(peer.Config{}), peer.NewPool(peer.Config{}))

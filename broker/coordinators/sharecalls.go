@@ -45,7 +45,7 @@ func (q *shareCall[R]) send() {
 		if x.creatingTopic.CompareAndSwap(false, true) {
 			go func() { // it ends after a second
 				defer x.creatingTopic.Store(false)
-				api.CreateInternal(x.api, api.ShareTopic)
+				x.api.CreateInternal(api.ShareTopic)
 			}()
 		}
 		q.retryOrFail(protocol.CoordinatorNotAvailable)

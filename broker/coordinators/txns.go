@@ -10,7 +10,6 @@ import (
 
 	"weir/broker/api"
 	"weir/broker/peer"
-	"weir/broker/replica"
 	"weir/controller"
 	"weir/coordinator"
 	"weir/coordinator/txn"
@@ -85,7 +84,7 @@ func NewTxns(c Config, markers, verifications *peer.Pool) *Txns {
 // and tries again.
 func (x *Txns) checkReplicas(partitionID int32) error {
 	log := x.leadership.log
-	code := replica.CheckAppend(log.replicas, log.idOf(partitionID), -1)
+	code := log.replicas.CheckAppend(log.idOf(partitionID), -1)
 	if code == protocol.NotEnoughReplicas {
 		return code
 	}

@@ -33,11 +33,11 @@ func (d *Data) Complete(ctx context.Context, img *controller.Image, to *replica.
 		if err := d.note.checkTopics(img, &d.cfg); err != nil {
 			return err
 		}
-		if err := (stateReader{d}).chooseState(img, to); err != nil {
+		if err := d.chooseState(img, to); err != nil {
 			return err
 		}
 	}
-	ends, err := stateReader{d}.writeState(img, &w)
+	ends, err := d.writeState(img, &w)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (n *note) checkTopics(img *controller.Image, c *Config) error {
 
 // chooseState decides which partitions of coordinators this broker takes over: those that it leads
 // alone and that are empty. The choice is saved, because they are not empty after an interruption.
-func (d stateReader) chooseState(img *controller.Image, to *replica.Manager) error {
+func (d *Data) chooseState(img *controller.Image, to *replica.Manager) error {
 	if d.note.State != nil {
 		return nil
 	}
@@ -126,7 +126,7 @@ func (d stateReader) chooseState(img *controller.Image, to *replica.Manager) err
 }
 
 // writeState writes the records of Kafka's coordinators to Weir's topics.
-func (d stateReader) writeState(img *controller.Image, w *writer) (endings, error) {
+func (d *Data) writeState(img *controller.Image, w *writer) (endings, error) {
 	places, err := d.findPlaces()
 	if err != nil {
 		return nil, err
@@ -144,7 +144,8 @@ func (d stateReader) writeState(img *controller.Image, w *writer) (endings, erro
 			if !ok || d.note.Cluster && !slices.Contains(d.note.State, p.Folder()) {
 				continue
 			}
-			if err := d.takeOver(at, topic, partition.ID{Topic: t.ID, Partition: p.Index}, ends, w); err != nil {
+			id := partition.ID{Topic: t.ID, Partition: p.Index}
+			if err := d.takeOverState(at, topic, id, ends, w); err != nil {
 				return nil, err
 			}
 		}
@@ -152,8 +153,8 @@ func (d stateReader) writeState(img *controller.Image, w *writer) (endings, erro
 	return ends, nil
 }
 
-// takeOver writes the records of one partition.
-func (d stateReader) takeOver(at place, topic string, id partition.ID, ends endings, w *writer) error {
+// takeOverState writes the records of one partition.
+func (d *Data) takeOverState(at place, topic string, id partition.ID, ends endings, w *writer) error {
 	var records []stateRecord
 	var open map[int64]*openOffsets
 	var err error
@@ -177,7 +178,7 @@ func (d stateReader) takeOver(at place, topic string, id partition.ID, ends endi
 			HasProducer: true, ProducerID: producer, ProducerEpoch: x.epoch, Transactional: true,
 		}
 		if err == nil {
-			err = w.appendState(id, &b, d.renew(at, x.latest))
+			err = w.appendState(id, &b, d.renewState(at, x.latest))
 		}
 	}
 	return err

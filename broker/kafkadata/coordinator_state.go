@@ -22,9 +22,6 @@ const (
 	sharesTopic  = "__share_group_state"
 )
 
-// stateReader takes over the state of Kafka's coordinators.
-type stateReader struct{ *Data }
-
 // stateRecord is a record of a coordinator.
 type stateRecord struct {
 	offset     int64
@@ -36,7 +33,7 @@ type stateRecord struct {
 type endings map[int64]*txn.Ending
 
 // readBatches calls fn for each batch of a partition.
-func (d stateReader) readBatches(at place, fn func(record.Batch) error) error {
+func (d *Data) readBatches(at place, fn func(record.Batch) error) error {
 	files, err := at.open(d.cfg.FS)
 	if err != nil {
 		return err
@@ -97,7 +94,7 @@ func (l latest) sorted() []stateRecord {
 }
 
 // readTxns reads a partition with the state of transactions, and ends those that are open.
-func (d stateReader) readTxns(at place, ends endings) ([]stateRecord, error) {
+func (d *Data) readTxns(at place, ends endings) ([]stateRecord, error) {
 	l := latest{}
 	err := d.readBatches(at, func(b record.Batch) error {
 		if b.Control() {
@@ -113,12 +110,12 @@ func (d stateReader) readTxns(at place, ends endings) ([]stateRecord, error) {
 	}
 	now := d.cfg.Now().UnixMilli()
 	if d.note.Cluster { // the coordinator ends them
-		return d.convert(at, l.sorted(), func(r *stateRecord) (err error) {
+		return d.convertState(at, l.sorted(), func(r *stateRecord) (err error) {
 			r.value, err = txn.AbortStopped(r.value, now)
 			return err
 		}), nil
 	}
-	return d.convert(at, l.sorted(), func(r *stateRecord) error {
+	return d.convertState(at, l.sorted(), func(r *stateRecord) error {
 		value, end, err := txn.EndStopped(r.value, now)
 		if end != nil {
 			ends[end.ProducerID] = end
@@ -137,7 +134,7 @@ type openOffsets struct {
 // readGroups reads a partition with groups and their offsets. Offsets that were committed in a
 // transaction count only if it ends with a commit. open has those of transactions for which ends
 // has no commit.
-func (d stateReader) readGroups(
+func (d *Data) readGroups(
 	at place, ends endings,
 ) (records []stateRecord, open map[int64]*openOffsets, err error) {
 	l := latest{}
@@ -182,13 +179,13 @@ func (d stateReader) readGroups(
 			delete(open, producer)
 		}
 	}
-	return d.renew(at, l), open, nil
+	return d.renewState(at, l), open, nil
 }
 
-// renew returns records of groups as if they had been written now.
-func (d stateReader) renew(at place, l latest) []stateRecord {
+// renewState returns records of groups as if they had been written now.
+func (d *Data) renewState(at place, l latest) []stateRecord {
 	now := d.cfg.Now().UnixMilli()
-	return d.convert(at, l.sorted(), func(r *stateRecord) error {
+	return d.convertState(at, l.sorted(), func(r *stateRecord) error {
 		value, err := group.RenewTimes(r.key, r.value, now)
 		r.value = value
 		return err
@@ -197,7 +194,7 @@ func (d stateReader) renew(at place, l latest) []stateRecord {
 
 // readShares reads a partition with the state of share groups. Its records follow on each other, so
 // all of them are needed.
-func (d stateReader) readShares(at place) ([]stateRecord, error) {
+func (d *Data) readShares(at place) ([]stateRecord, error) {
 	var all []stateRecord
 	err := d.readBatches(at, func(b record.Batch) error {
 		if b.Control() {
@@ -211,9 +208,9 @@ func (d stateReader) readShares(at place) ([]stateRecord, error) {
 	return all, err
 }
 
-// convert changes records for Weir's coordinators. It leaves out those that this version cannot
-// read, and says so.
-func (d stateReader) convert(
+// convertState changes records for Weir's coordinators. It leaves out those that this version
+// cannot read, and says so.
+func (d *Data) convertState(
 	at place, all []stateRecord, change func(*stateRecord) error,
 ) []stateRecord {
 	kept := all[:0]

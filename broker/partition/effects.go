@@ -17,7 +17,7 @@ type Effects struct {
 	Policy   bool // the log's policy has changed with the configuration
 	HWMoved  bool // the high watermark has moved
 	Cut      bool // the log was truncated, and a copy of it may contain the removed records
-	// EndMirrored asks for Mirror.EndTxns before other records are appended.
+	// EndMirrored asks for EndMirroredTxns before other records are appended.
 	EndMirrored bool
 }
 

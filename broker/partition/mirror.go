@@ -16,9 +16,6 @@ type Mirrored struct {
 	End     int64  // the log end offset when the request was sent
 }
 
-// Mirror is a partition whose topic follows a source, or has followed one.
-type Mirror struct{ *Partition }
-
 // MirrorPosition is the state of a log that follows a source.
 type MirrorPosition struct {
 	Start, End    int64
@@ -29,10 +26,10 @@ type MirrorPosition struct {
 	Compacted bool
 }
 
-// Position returns where the leader has to read on. It returns an error code if this replica
+// MirrorPosition returns where the leader has to read on. It returns an error code if this replica
 // does not lead the partition, or if the topic does not follow a source.
-func (p Mirror) Position() (MirrorPosition, protocol.Code) {
-	if code := p.refuse(p.log.End()); code != protocol.None {
+func (p *Partition) MirrorPosition() (MirrorPosition, protocol.Code) {
+	if code := p.checkMirrorAppend(p.log.End()); code != protocol.None {
 		return MirrorPosition{}, code
 	}
 	return MirrorPosition{
@@ -44,9 +41,9 @@ func (p Mirror) Position() (MirrorPosition, protocol.Code) {
 	}, protocol.None
 }
 
-// refuse returns why this replica may not append records of the source. end is the log end
-// offset when they were requested.
-func (p Mirror) refuse(end int64) protocol.Code {
+// checkMirrorAppend returns why this replica may not append records of the source. end is the log
+// end offset when they were requested.
+func (p *Partition) checkMirrorAppend(end int64) protocol.Code {
 	switch {
 	case p.failure != protocol.None:
 		return p.failure
@@ -60,14 +57,14 @@ func (p Mirror) refuse(end int64) protocol.Code {
 	return protocol.None
 }
 
-// AppendBatches appends records of the source; set is the result of record.Check for them. A code
+// AppendMirrored appends records of the source; set is the result of record.Check for them. A code
 // other than None means that nothing was appended: OFFSET_OUT_OF_RANGE if the log has changed since
 // the request, and FENCED_LEADER_EPOCH if the source has reached the leader epochs of this cluster.
 // An error is the log's.
-func (p Mirror) AppendBatches(
+func (p *Partition) AppendMirrored(
 	nowMs int64, f *Mirrored, set record.Set, e *Effects,
 ) (protocol.Code, error) {
-	if code := p.refuse(f.End); code != protocol.None {
+	if code := p.checkMirrorAppend(f.End); code != protocol.None {
 		return code, nil
 	}
 	if set.LeaderEpoch >= protocol.FirstEpochWith(p.leaderEpoch) {
@@ -98,11 +95,11 @@ func (p Mirror) AppendBatches(
 	return protocol.None, nil
 }
 
-// SkipTo continues the log at offset, because the source has no records from the log end
+// SkipMirrored continues the log at offset, because the source has no records from the log end
 // offset end to there. An empty log then starts at offset. Otherwise a batch without records fills
 // the gap, so that the next record gets the same offset as in the source.
-func (p Mirror) SkipTo(nowMs, end, offset int64, e *Effects) (protocol.Code, error) {
-	if code := p.refuse(end); code != protocol.None {
+func (p *Partition) SkipMirrored(nowMs, end, offset int64, e *Effects) (protocol.Code, error) {
+	if code := p.checkMirrorAppend(end); code != protocol.None {
 		return code, nil
 	}
 	if offset <= end {
@@ -117,11 +114,11 @@ func (p Mirror) SkipTo(nowMs, end, offset int64, e *Effects) (protocol.Code, err
 	if err != nil {
 		return protocol.None, err
 	}
-	return p.AppendBatches(nowMs, &Mirrored{Records: gap, End: end}, set, e)
+	return p.AppendMirrored(nowMs, &Mirrored{Records: gap, End: end}, set, e)
 }
 
 // restartLog makes an empty log start at offset. Followers notice it when they fetch.
-func (p Mirror) restartLog(offset int64, e *Effects) error {
+func (p *Partition) restartLog(offset int64, e *Effects) error {
 	e.Cut = true
 	if err := p.log.Reset(offset); err != nil {
 		return err
@@ -135,7 +132,7 @@ func (p Mirror) restartLog(offset int64, e *Effects) error {
 
 // startEpoch notes that the leader's records begin at the end of the log. The leader of a topic
 // that follows a source writes none.
-func startEpoch(p *Partition, e *Effects) {
+func (p *Partition) startEpoch(e *Effects) {
 	if p.topic.Follows {
 		return
 	}
@@ -145,10 +142,10 @@ func startEpoch(p *Partition, e *Effects) {
 	}
 }
 
-// EndTxns aborts the transactions of the source that had not ended when the topic stopped
+// EndMirroredTxns aborts the transactions of the source that had not ended when the topic stopped
 // following it. No coordinator in this cluster knows them, so consumers with read_committed would
 // wait for them for ever.
-func (p Mirror) EndTxns(nowMs int64, e *Effects) error {
+func (p *Partition) EndMirroredTxns(nowMs int64, e *Effects) error {
 	own := protocol.FirstEpochWith(p.leaderEpoch)
 	if own == 0 || !p.isLeader || p.topic.Follows || p.failure != protocol.None {
 		return nil
@@ -172,7 +169,7 @@ func (p Mirror) EndTxns(nowMs int64, e *Effects) error {
 }
 
 // readEpoch returns the leader epoch that a consumer at the end of the log has read up to.
-func readEpoch(p *Partition) int32 {
+func (p *Partition) readEpoch() int32 {
 	if p.topic.Follows {
 		return p.epochs.latest()
 	}

@@ -48,7 +48,7 @@ func (b *mirrorBed) lead(id int, epoch int32) (leader, follower *Partition) {
 func (b *mirrorBed) endTxns(p *Partition, e *Effects) {
 	b.t.Helper()
 	if e.EndMirrored {
-		if err := (Mirror{p}).EndTxns(0, e); err != nil {
+		if err := p.EndMirroredTxns(0, e); err != nil {
 			b.t.Fatal(err)
 		}
 	}
@@ -62,7 +62,7 @@ func (b *mirrorBed) mirror(p *Partition, batch record.Batch) protocol.Code {
 		b.t.Fatal(err)
 	}
 	var e Effects
-	code, err := Mirror{p}.AppendBatches(0, &Mirrored{Records: batch, End: p.log.End()}, set, &e)
+	code, err := p.AppendMirrored(0, &Mirrored{Records: batch, End: p.log.End()}, set, &e)
 	if err != nil {
 		b.t.Fatal(err)
 	}
@@ -229,7 +229,7 @@ func TestMirroredAppends(t *testing.T) {
 	var e Effects
 	late := plainBatch(1, 5, "b")
 	set, _ := record.Check(late)
-	if code, err := (Mirror{leader}).AppendBatches(0, &Mirrored{Records: late, End: 0}, set, &e); code != protocol.OffsetOutOfRange || err != nil {
+	if code, err := leader.AppendMirrored(0, &Mirrored{Records: late, End: 0}, set, &e); code != protocol.OffsetOutOfRange || err != nil {
 		t.Errorf("the response to an old request gets %v, %v", code, err)
 	}
 }
@@ -241,7 +241,7 @@ func TestMirroredGaps(t *testing.T) {
 	var e Effects
 	skip := func(to int64) {
 		t.Helper()
-		if code, err := (Mirror{leader}).SkipTo(0, leader.log.End(), to, &e); code != protocol.None || err != nil {
+		if code, err := leader.SkipMirrored(0, leader.log.End(), to, &e); code != protocol.None || err != nil {
 			t.Fatal(code, err)
 		}
 	}

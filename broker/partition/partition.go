@@ -97,7 +97,7 @@ func (p *Partition) Configure(nowMs int64, t *config.Topic, s *Settings, e *Effe
 	followed := p.topic.Follows
 	p.topic = t
 	if followed && !t.Follows && p.isLeader {
-		startEpoch(p, e)
+		p.startEpoch(e)
 	}
 	p.requestSync(e)
 	p.advanceHighWatermark(nowMs, e)

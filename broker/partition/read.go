@@ -217,7 +217,7 @@ func (p *Partition) ListBound(i Isolation, leaderEpoch int32, onlyLeader bool) O
 		firstHere:   firstHere,
 		Unsure:      start < local && p.older.Start() < 0,
 		Lagging:     i != ReadToEnd && p.epochStartOffset > p.highWatermark,
-		leaderEpoch: readEpoch(p),
+		leaderEpoch: p.readEpoch(),
 		oldestEpoch: epochs.epochOf(start),
 		localEpoch:  epochs.epochOf(firstHere),
 	}

@@ -57,7 +57,7 @@ func (p *Partition) BecomeLeader(nowMs int64, m *Metadata, e *Effects) {
 	p.leaderID = p.self
 	p.leaderEpoch, p.partitionEpoch = m.LeaderEpoch, m.PartitionEpoch
 	if newEpoch || newLeader {
-		startEpoch(p, e)
+		p.startEpoch(e)
 	}
 	p.requestSync(e)
 	p.advanceHighWatermark(nowMs, e)

@@ -98,7 +98,7 @@ func firstCode(codes ...protocol.Code) protocol.Code {
 
 // CheckAppend returns the error with which a partition refuses any records now, or None. acks is as
 // in a Produce request.
-func CheckAppend(m *Manager, id partition.ID, acks int16) protocol.Code {
+func (m *Manager) CheckAppend(id partition.ID, acks int16) protocol.Code {
 	var refusal protocol.Code
 	code, _ := m.withReplica(id, func(r *replica) { refusal = r.p.CheckAppend(acks) })
 	return firstCode(code, refusal)

@@ -59,7 +59,7 @@ func (m *Manager) checkLogDirs(img *controller.Image) {
 	}
 	m.moves.resumeMoves(img, found.interrupted)
 	m.placeAllPartitions(img)
-	m.idle.visit(found.idle)
+	m.visitIdleLogs(found.idle)
 }
 
 // foundLogs are the logs that were found in the log directories at the start and that still belong

@@ -68,7 +68,7 @@ func (c *cleaner) start() {
 	if m.cfg.Older != nil {
 		m.timers.runPeriodically(func() time.Duration {
 			return max(c.settings().backoff, time.Millisecond)
-		}, func() { mergeOlderParts(m) })
+		}, func() { m.mergeOlderParts() })
 	}
 }
 

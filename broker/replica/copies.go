@@ -25,15 +25,9 @@ type Copyable struct {
 // BytesFrom estimates the size of the log from an offset to its end.
 func (c *Copyable) BytesFrom(offset int64) int64 { return c.Log.Bytes(offset, c.End) }
 
-// Copies is the side of a Manager for those that copy its logs elsewhere.
-type Copies struct{ m *Manager }
-
-// NewCopies returns the Copies of a manager.
-func NewCopies(m *Manager) Copies { return Copies{m} }
-
 // Copyable returns what can be copied of a partition. The log can be used without a lock.
-func (x Copies) Copyable(id partition.ID) (c Copyable, code protocol.Code) {
-	code, _ = x.m.withReplica(id, func(r *replica) {
+func (m *Manager) Copyable(id partition.ID) (c Copyable, code protocol.Code) {
+	code, _ = m.withReplica(id, func(r *replica) {
 		log, ok := r.log.(*wal.Log)
 		if !ok {
 			return // a test has its logs in memory
@@ -41,7 +35,7 @@ func (x Copies) Copyable(id partition.ID) (c Copyable, code protocol.Code) {
 		leader, epoch := r.p.Leader()
 		c = Copyable{
 			Config:      r.topic.cfg,
-			IsLeader:    leader == x.m.cfg.NodeID,
+			IsLeader:    leader == m.cfg.NodeID,
 			LeaderEpoch: epoch,
 			Start:       log.Start(),
 			End:         log.End(),
@@ -55,8 +49,8 @@ func (x Copies) Copyable(id partition.ID) (c Copyable, code protocol.Code) {
 
 // Copied tells the manager that more of a partition is copied, so that retention may delete more of
 // the log.
-func (x Copies) Copied(id partition.ID) {
-	if r := x.m.replicas.get(id); r != nil {
+func (m *Manager) Copied(id partition.ID) {
+	if r := m.replicas.get(id); r != nil {
 		r.mu.Lock()
 		r.retainAtMs = 0
 		r.mu.Unlock()

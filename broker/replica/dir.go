@@ -93,38 +93,31 @@ func (d *dir) cameBack(string) {
 	}
 }
 
-// directories are the log directories of a broker. They decide in which one a log is.
-type directories struct {
-	manager     *Manager
-	dirs        []*dir
-	choosingDir sync.Mutex // held while a directory is chosen for a log
-}
-
-func (x *directories) openDirs() error {
+func (m *Manager) openDirs() error {
 	var failed []error
 	open := 0
-	for _, c := range x.manager.cfg.Dirs {
+	for _, c := range m.cfg.Dirs {
 		c.Path = filepath.Clean(c.Path)
-		d := &dir{m: x.manager, DirConfig: c}
-		x.dirs = append(x.dirs, d)
+		d := &dir{m: m, DirConfig: c}
+		m.dirs = append(m.dirs, d)
 		o := wal.Options{
-			FS:        x.manager.cfg.FS,
-			Now:       x.manager.cfg.Now,
-			Logger:    x.manager.log,
+			FS:        m.cfg.FS,
+			Now:       m.cfg.Now,
+			Logger:    m.log,
 			OnOffline: d.wentOffline,
 			OnOnline:  d.cameBack,
 			// For wal, 0 is the default.
-			CutTailRetention: cmp.Or(x.manager.cfg.Static.Duration("log.cut.tail.retention.ms"), 1),
+			CutTailRetention: cmp.Or(m.cfg.Static.Duration("log.cut.tail.retention.ms"), 1),
 		}
 		var err error
-		if d.store, err = openStore(x.manager.cfg.OpenStore, c, o); err == nil {
+		if d.store, err = openStore(m.cfg.OpenStore, c, o); err == nil {
 			open++
 			continue
 		}
 		d.store = nil
 		d.offline.Store(true)
 		if errors.Is(err, wal.ErrLocked) {
-			x.closeDirs()
+			m.closeDirs()
 			return fmt.Errorf("log directory %s: %w", c.Path, err)
 		}
 		failed = append(failed, fmt.Errorf("log directory %s: %w", c.Path, err))
@@ -132,7 +125,7 @@ func (x *directories) openDirs() error {
 	switch {
 	case open > 0:
 		for _, err := range failed {
-			x.manager.log.Error("log directory is offline", "error", err)
+			m.log.Error("log directory is offline", "error", err)
 		}
 	case len(failed) == 0:
 		return errors.New("no log directory is configured: set log.dirs")
@@ -161,9 +154,9 @@ func openStore(
 
 // closeDirs closes the log directories. It ignores directories that are offline, which was logged
 // when it happened.
-func (x *directories) closeDirs() error {
+func (m *Manager) closeDirs() error {
 	var errs []error
-	for _, d := range x.dirs {
+	for _, d := range m.dirs {
 		if d.store == nil {
 			continue
 		}
@@ -174,26 +167,26 @@ func (x *directories) closeDirs() error {
 	return errors.Join(errs...)
 }
 
-func (x *directories) removeLogFiles(name string) {
-	for _, d := range x.dirs {
+func (m *Manager) removeLogFiles(name string) {
+	for _, d := range m.dirs {
 		d.forgetLog(name)
 		if d.store == nil {
 			continue
 		}
 		err := d.store.Remove(name)
-		if len(x.dirs) > 1 {
+		if len(m.dirs) > 1 {
 			err = errors.Join(err, d.store.Remove(name+futureSuffix))
 		}
 		if err != nil && !d.offline.Load() {
-			x.manager.log.Error("could not remove a log", "log", name, "dir", d.Path, "error", err)
+			m.log.Error("could not remove a log", "log", name, "dir", d.Path, "error", err)
 		}
 	}
 }
 
 // unreadSize returns the size of a log that is not loaded.
-func (x *directories) unreadSize(name string) (size int64) {
-	for _, d := range x.dirs {
-		if has, _ := d.findLog(name); (has || len(x.dirs) == 1) && !d.offline.Load() {
+func (m *Manager) unreadSize(name string) (size int64) {
+	for _, d := range m.dirs {
+		if has, _ := d.findLog(name); (has || len(m.dirs) == 1) && !d.offline.Load() {
 			size, _ = d.store.Size(name)
 		}
 	}
@@ -209,25 +202,25 @@ func (x *directories) unreadSize(name string) (size int64) {
 //   - the directory with the fewest logs. A cordoned directory is used only if all are cordoned
 //
 // dirOf returns nil if the metadata names a directory that is missing but may come back.
-func (x *directories) dirOf(name string, p *controller.Partition, i int) *dir {
+func (m *Manager) dirOf(name string, p *controller.Partition, i int) *dir {
 	id := controller.DirUnassigned
 	if i < len(p.Directories) {
 		id = p.Directories[i]
 	}
-	if d := x.manager.moves.dirOfLog(name, isUnassigned(id)); d != nil {
+	if d := m.moves.dirOfLog(name, isUnassigned(id)); d != nil {
 		d.addLog(name)
 		return d
 	}
 	if !isUnassigned(id) {
-		if d := x.manager.moves.dirByID(id); d != nil || !x.mayCreateAnew(p) {
+		if d := m.moves.dirByID(id); d != nil || !m.mayCreateAnew(p) {
 			return d
 		}
 	}
-	if len(x.dirs) == 1 {
-		return x.dirs[0]
+	if len(m.dirs) == 1 {
+		return m.dirs[0]
 	}
-	x.choosingDir.Lock() // another goroutine may choose for the same log
-	defer x.choosingDir.Unlock()
+	m.choosingDir.Lock() // another goroutine may choose for the same log
+	defer m.choosingDir.Unlock()
 	var best *dir
 	fewest := 0
 	better := func(d *dir, n int) bool {
@@ -236,7 +229,7 @@ func (x *directories) dirOf(name string, p *controller.Partition, i int) *dir {
 		}
 		return n < fewest
 	}
-	for _, d := range x.dirs {
+	for _, d := range m.dirs {
 		has, n := d.findLog(name)
 		if has {
 			return d
@@ -258,58 +251,58 @@ func (x *directories) dirOf(name string, p *controller.Partition, i int) *dir {
 // records. Kafka's Partition.createLogInAssignedDirectoryId does not require a leader elsewhere,
 // because an operator formats Kafka's directories and knows which are new. Here the missing
 // directory may just not be mounted.
-func (x *directories) mayCreateAnew(p *controller.Partition) bool {
-	return p.Leader >= 0 && p.Leader != x.manager.cfg.NodeID &&
-		!slices.ContainsFunc(x.dirs, func(d *dir) bool { return d.offline.Load() })
+func (m *Manager) mayCreateAnew(p *controller.Partition) bool {
+	return p.Leader >= 0 && p.Leader != m.cfg.NodeID &&
+		!slices.ContainsFunc(m.dirs, func(d *dir) bool { return d.offline.Load() })
 }
 
 // placePartition chooses the directory of a partition as soon as the partition is in the metadata,
 // and reports the choice if the metadata does not have it.
-func (x *directories) placePartition(topic *controller.Topic, n int32) {
+func (m *Manager) placePartition(topic *controller.Topic, n int32) {
 	p := topic.Partition(n)
-	i := slices.Index(p.Replicas, x.manager.cfg.NodeID)
+	i := slices.Index(p.Replicas, m.cfg.NodeID)
 	if i < 0 {
 		return
 	}
 	named := i < len(p.Directories) && !isUnassigned(p.Directories[i])
-	known := named && x.manager.moves.dirByID(p.Directories[i]) != nil
-	if len(x.dirs) == 1 && (known || !named) {
+	known := named && m.moves.dirByID(p.Directories[i]) != nil
+	if len(m.dirs) == 1 && (known || !named) {
 		return
 	}
 	id := partition.ID{Topic: topic.ID, Partition: n}
 	name := logName(topic.Name, id)
-	d := x.dirOf(name, p, i)
+	d := m.dirOf(name, p, i)
 	if d == nil {
 		return
 	}
 	d.addLog(name)
 	if named && p.Directories[i] == d.ID {
-		x.manager.moves.confirmDir(name, d)
+		m.moves.confirmDir(name, d)
 	}
-	if !known && d.store != nil && x.manager.cfg.OnPlaced != nil {
-		x.manager.cfg.OnPlaced(id, d.ID)
+	if !known && d.store != nil && m.cfg.OnPlaced != nil {
+		m.cfg.OnPlaced(id, d.ID)
 	}
 }
 
 // placeAllPartitions places all partitions that are in the metadata at the start. If a log
 // directory could not be opened, it may contain the logs that were found nowhere. They are not
 // created again elsewhere.
-func (x *directories) placeAllPartitions(img *controller.Image) {
+func (m *Manager) placeAllPartitions(img *controller.Image) {
 	var closed *dir
-	for _, d := range x.dirs {
+	for _, d := range m.dirs {
 		if d.store == nil {
 			closed = d
 		}
 	}
 	for t := range img.Topics() {
 		for n := range t.Partitions {
-			if closed != nil && len(x.dirs) > 1 {
+			if closed != nil && len(m.dirs) > 1 {
 				closed.claimMissingLog(t, int32(n))
 			}
-			x.placePartition(t, int32(n))
+			m.placePartition(t, int32(n))
 		}
 	}
-	for _, d := range x.dirs {
+	for _, d := range m.dirs {
 		d.reportChangedID(img)
 	}
 }
@@ -365,9 +358,9 @@ func isUnassigned(id protocol.UUID) bool {
 
 // Dirs describes the log directories in their configured order. It lists their logs only if
 // withLogs is set.
-func (x *directories) Dirs(withLogs bool) []partition.DirInfo {
-	out := make([]partition.DirInfo, len(x.dirs))
-	for i, d := range x.dirs {
+func (m *Manager) Dirs(withLogs bool) []partition.DirInfo {
+	out := make([]partition.DirInfo, len(m.dirs))
+	for i, d := range m.dirs {
 		out[i] = partition.DirInfo{
 			Path:        d.Path,
 			TotalBytes:  -1,
@@ -384,7 +377,7 @@ func (x *directories) Dirs(withLogs bool) []partition.DirInfo {
 			out[i].UsableBytes = usable
 		}
 		if withLogs {
-			out[i].Logs = x.logsOf(d)
+			out[i].Logs = m.logsOf(d)
 		}
 	}
 	return out
@@ -392,8 +385,8 @@ func (x *directories) Dirs(withLogs bool) []partition.DirInfo {
 
 // logsOf lists the partitions whose log is in d. This includes partitions that the metadata assigns
 // to d but that have no data yet.
-func (x *directories) logsOf(d *dir) []partition.LogInfo {
-	img := x.manager.image.Load()
+func (m *Manager) logsOf(d *dir) []partition.LogInfo {
+	img := m.image.Load()
 	seen := map[partition.ID]bool{}
 	var out []partition.LogInfo
 	add := func(id partition.ID, name string) {
@@ -410,26 +403,26 @@ func (x *directories) logsOf(d *dir) []partition.LogInfo {
 			}
 		}
 	}
-	x.manager.moves.mu.Lock()
-	moves := x.manager.moves.movesTo(d)
-	x.manager.moves.mu.Unlock()
+	m.moves.mu.Lock()
+	moves := m.moves.movesTo(d)
+	m.moves.mu.Unlock()
 	for _, move := range moves {
 		size, _ := d.store.Size(move.name + futureSuffix)
 		out = append(out, partition.LogInfo{ID: move.id, Size: size, OffsetLag: move.lag(), Future: true})
 	}
 	for t := range img.Topics() {
 		for n, part := range t.Partitions {
-			i := slices.Index(part.Replicas, x.manager.cfg.NodeID)
+			i := slices.Index(part.Replicas, m.cfg.NodeID)
 			if i < 0 {
 				continue
 			}
 			id := partition.ID{Topic: t.ID, Partition: int32(n)}
 			name := logName(t.Name, id)
 			named := i < len(part.Directories) && part.Directories[i] == d.ID
-			if at := x.manager.moves.dirOfLog(name, false); at != nil {
+			if at := m.moves.dirOfLog(name, false); at != nil {
 				named = at == d
 			}
-			if named || len(x.dirs) == 1 {
+			if named || len(m.dirs) == 1 {
 				add(id, name)
 			}
 		}

@@ -50,7 +50,8 @@ func (x *fetchers) init(m *Manager) {
 }
 
 // Registered sets the broker epoch. The first call starts the fetchers.
-func (x *fetchers) Registered(epoch int64) {
+func (m *Manager) Registered(epoch int64) {
+	x := &m.fetchers
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if first := x.epoch.Swap(epoch) < 0; !first || x.closed {

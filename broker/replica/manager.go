@@ -65,23 +65,25 @@ type DirConfig struct {
 // broker/api, and is safe for concurrent use. A partition takes no memory until it is first used.
 // Then its metadata is read from the newest image, and its log is loaded.
 type Manager struct {
-	txns
-	mirroring
-	fetchers
-	moves
-	olderReads
-	initialRecords
-	directories
-	clock
-	cfg            Config
-	log            *slog.Logger
-	settings       atomic.Pointer[partition.Settings]
-	replicas       replicas
-	topics         topicCache
-	timers         timers
-	idle           idleLogs
-	throttles      throttles
-	cleaner        cleaner
+	cfg         Config
+	log         *slog.Logger
+	settings    atomic.Pointer[partition.Settings]
+	dirs        []*dir
+	choosingDir sync.Mutex // held while a directory is chosen for a log
+	replicas    replicas
+	topics      topicCache
+	timers      timers
+	fetchers    fetchers
+	moves       moves
+	olderReads  olderReads
+	throttles   throttles
+	cleaner     cleaner
+	// idleLogs are the logs with data that have not been loaded since the start. timers.mu guards
+	// them.
+	idleLogs []partition.ID
+	// fixtureEnds has the offset after the records of the fixtures, for each partition.
+	fixtureEnds atomic.Pointer[map[partition.ID]int64]
+
 	started        bool // set by the first Apply
 	logDirsChecked bool // logs without a partition were removed; only used by Apply
 	closed         atomic.Bool
@@ -94,11 +96,7 @@ type Manager struct {
 // served before the first Apply.
 func Open(cfg Config) (*Manager, error) {
 	setDefaults(&cfg)
-	m := &Manager{clock: clock{cfg.Now}, cfg: cfg, log: cfg.Log}
-	m.txns.m = m
-	m.mirroring.m = m
-	m.directories.manager = m
-	m.idle.manager = m
+	m := &Manager{cfg: cfg, log: cfg.Log}
 	m.timers.afterFunc, m.timers.busy = cfg.AfterFunc, &m.busy
 	m.replicas.init()
 	m.cleaner.m = m
@@ -176,13 +174,10 @@ func (m *Manager) Close() error {
 	return m.closeDirs()
 }
 
-// clock tells the time.
-type clock struct{ now func() time.Time }
-
-func (c clock) nowMs() int64 { return c.now().UnixMilli() }
+func (m *Manager) nowMs() int64 { return m.cfg.Now().UnixMilli() }
 
 // steadyMs returns the time for pauses, which must not last longer when the system clock is set.
-func (c clock) steadyMs() int64 { return steady.Ms(c.now()) }
+func (m *Manager) steadyMs() int64 { return steady.Ms(m.cfg.Now()) }
 
 // leaderHint is the current leader, for a client that sent its request to the wrong broker.
 type leaderHint struct {

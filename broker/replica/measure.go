@@ -10,12 +10,12 @@ import (
 
 // Measure adds to a snapshot what the metrics of topics, partitions and log directories need. It
 // loads no log.
-func Measure(m *Manager, s *metrics.Snapshot) {
+func (m *Manager) Measure(s *metrics.Snapshot) {
 	img := m.image.Load()
 	m.topics.measure(img, s)
 	layers := m.layers(img)
 	common := int32(layers.Int64(minISR))
-	unread := m.idle.partitions()
+	unread := m.idlePartitions()
 	for t := range img.Topics() {
 		least := common
 		if img.Config(controller.TopicConfig, t.Name)[minISR] != "" {
@@ -40,7 +40,7 @@ func Measure(m *Manager, s *metrics.Snapshot) {
 				out.End = -1
 				out.High = -1
 				out.Size = m.unreadSize(logName(t.Name, id))
-			} else if part := olderPart(m, t.Name, id); part != nil && part.Start() >= 0 {
+			} else if part := m.olderPart(t.Name, id); part != nil && part.Start() >= 0 {
 				out.Start = part.Start()
 				out.End = part.End()
 				out.High = part.End()
@@ -76,7 +76,7 @@ func (c *topicCache) measure(img *controller.Image, s *metrics.Snapshot) {
 }
 
 // Totals returns the counts of all topics.
-func Totals(m *Manager) (sum metrics.Totals) {
+func (m *Manager) Totals() (sum metrics.Totals) {
 	c := &m.topics
 	c.mu.RLock()
 	defer c.mu.RUnlock()

@@ -62,7 +62,7 @@ const (
 )
 
 // mergeOlderParts merges the older parts of partitions into their logs, one after the other.
-func mergeOlderParts(m *Manager) {
+func (m *Manager) mergeOlderParts() {
 	m.replicas.forEach(func(r *replica) {
 		g := &merge{r: r}
 		g.forgetCopied()
@@ -217,7 +217,7 @@ func (g *merge) openLog() error {
 		return err
 	}
 	g.log = log
-	g.copy, err = loadCopyState(g.r.m, g.r.id, log, g.topic)
+	g.copy, err = g.r.m.loadCopyState(g.r.id, log, g.topic)
 	return err
 }
 

@@ -59,13 +59,13 @@ func TestCopyOlderPart(t *testing.T) {
 	b.m.Append(id, marker, &res)
 	wantCode(t, "append the marker", res.Code, protocol.None)
 	want := b.view(id, partition.ReadUncommitted)
-	mergeOlderParts(b.m)
+	b.m.mergeOlderParts()
 	if b.isMerged(id) {
 		t.Fatal("copied, although the records are to stay")
 	}
 	part.stays = false
 	disk.SetSpace(&vfs.Space{Total: 1 << 40, Usable: mergeReserve + 1<<20 - 1})
-	mergeOlderParts(b.m)
+	b.m.mergeOlderParts()
 	if b.isMerged(id) {
 		t.Fatal("copied, although the disk has no room")
 	}
@@ -74,7 +74,7 @@ func TestCopyOlderPart(t *testing.T) {
 	r.mu.Lock()
 	r.mergeAtMs = 0 // mergePause is over
 	r.mu.Unlock()
-	mergeOlderParts(b.m)
+	b.m.mergeOlderParts()
 	if !b.isMerged(id) || part.Start() != part.End() {
 		t.Fatalf("not copied: the older part has the offsets %d to %d", part.Start(), part.End())
 	}
@@ -103,7 +103,7 @@ func TestReadWhileOlderPartIsCopied(t *testing.T) {
 	if res.OlderTo <= 0 {
 		t.Fatal("the records are not in the older part")
 	}
-	mergeOlderParts(b.m)
+	b.m.mergeOlderParts()
 	if !b.isMerged(id) {
 		t.Fatal("the records were not copied")
 	}
@@ -124,7 +124,7 @@ func TestCopyWithoutNewRecords(t *testing.T) {
 	b, id := newMergeBed(t, t.TempDir(), nil, part)
 	defer b.close()
 	want := b.view(id, partition.ReadUncommitted)
-	mergeOlderParts(b.m)
+	b.m.mergeOlderParts()
 	if !b.isMerged(id) || part.Start() != part.End() {
 		t.Fatalf("not copied: the older part has the offsets %d to %d", part.Start(), part.End())
 	}

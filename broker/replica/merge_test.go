@@ -169,7 +169,7 @@ func TestMerge(t *testing.T) {
 	part := olderAccounts()
 	b, id := newMergeBed(t, t.TempDir(), nil, part)
 	defer func() { b.close() }()
-	mergeOlderParts(b.m)
+	b.m.mergeOlderParts()
 	if b.isMerged(id) {
 		t.Fatal("a partition without new records was merged")
 	}
@@ -183,7 +183,7 @@ func TestMerge(t *testing.T) {
 	if len(want[0]) != len(want[1])+2 {
 		t.Fatalf("the older part has no aborted transaction: %q, %q", want[0], want[1])
 	}
-	mergeOlderParts(b.m)
+	b.m.mergeOlderParts()
 	for _, when := range []string{"merged", "after a restart"} {
 		if !b.isMerged(id) {
 			t.Fatal("the log does not have the older records")
@@ -225,7 +225,7 @@ func TestMergeWaits(t *testing.T) {
 	b.put(id, 0, "a", "2")
 	for _, policy := range []string{"delete", "compact,delete"} {
 		b.set("t", "cleanup.policy", policy)
-		mergeOlderParts(b.m)
+		b.m.mergeOlderParts()
 		if b.isMerged(id) {
 			t.Errorf("merged with cleanup.policy=%s", policy)
 		}
@@ -236,14 +236,14 @@ func TestMergeWaits(t *testing.T) {
 	}
 	b.set("t", "cleanup.policy", "compact")
 	part.incomplete.Store(true)
-	mergeOlderParts(b.m)
+	b.m.mergeOlderParts()
 	if b.isMerged(id) {
 		t.Error("merged although records are missing")
 	}
 	part.incomplete.Store(false)
 	want := b.view(id, partition.ReadUncommitted)
 	disk.SetSpace(&vfs.Space{Total: 1 << 40, Usable: mergeReserve - 1})
-	mergeOlderParts(b.m)
+	b.m.mergeOlderParts()
 	if b.isMerged(id) {
 		t.Error("merged although the disk is nearly full")
 	}
@@ -253,7 +253,7 @@ func TestMergeWaits(t *testing.T) {
 	r.mu.Lock()
 	r.mergeAtMs = 0 // mergePause is over
 	r.mu.Unlock()
-	mergeOlderParts(b.m)
+	b.m.mergeOlderParts()
 	if !b.isMerged(id) {
 		t.Error("not merged when there is room again")
 	}
@@ -273,7 +273,7 @@ func TestMergeOfCutTransaction(t *testing.T) {
 	defer func() { b.close() }()
 	b.put(id, 0, "a", "2")
 	want := b.view(id, partition.ReadCommitted)
-	mergeOlderParts(b.m)
+	b.m.mergeOlderParts()
 	if !b.isMerged(id) {
 		t.Fatal("not merged")
 	}
@@ -334,7 +334,7 @@ func TestMergeSurvivesCrash(t *testing.T) {
 		b.put(id, 0, "a", "2", "d", "")
 		want := b.view(id, partition.ReadUncommitted)
 		disk.Crash(n, changes)
-		mergeOlderParts(b.m)
+		b.m.mergeOlderParts()
 		isLast := !disk.Fired()
 		if isLast {
 			disk.Crash(1, vfs.Any)
@@ -351,7 +351,7 @@ func TestMergeSurvivesCrash(t *testing.T) {
 		if b.isMerged(id) {
 			merged++
 		}
-		mergeOlderParts(b.m)
+		b.m.mergeOlderParts()
 		if !b.isMerged(id) {
 			t.Fatalf("after a crash at step %d, the partition is not merged", n)
 		}
@@ -373,7 +373,7 @@ func TestResetAfterMerge(t *testing.T) {
 	defer b.close()
 	want := b.view(id, partition.ReadUncommitted)
 	b.put(id, 0, "a", "2")
-	mergeOlderParts(b.m)
+	b.m.mergeOlderParts()
 	if !b.isMerged(id) {
 		t.Fatal("not merged")
 	}
@@ -395,7 +395,7 @@ func TestMergeOnFullDisk(t *testing.T) {
 		disk.Fail(1, syscall.ENOSPC, func(op vfs.Op) bool {
 			return op.Kind == vfs.Rename && strings.HasSuffix(op.Path, mergedSuffix)
 		})
-		mergeOlderParts(b.m)
+		b.m.mergeOlderParts()
 		if !disk.Fired() {
 			t.Fatal("the log was not renamed")
 		}

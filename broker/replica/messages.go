@@ -13,8 +13,8 @@ import (
 // convertRecords replaces the batches that were read with a message set, for a client before Kafka
 // 0.11. If no record is left for the client, such as after the marker of a transaction, the
 // function reads on: the client cannot skip these offsets itself.
-func convertRecords(
-	m *Manager, id partition.ID, q *partition.ReadRequest, res *partition.ReadResult,
+func (m *Manager) convertRecords(
+	id partition.ID, q *partition.ReadRequest, res *partition.ReadResult,
 ) {
 	next := *q
 	for res.Code == protocol.None && res.Records.Size > 0 {

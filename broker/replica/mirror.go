@@ -9,30 +9,26 @@ import (
 	"weir/protocol/record"
 )
 
-// mirroring contains the methods of Manager for topics that follow another cluster. Package
-// broker/mirror reads the records there.
-type mirroring struct{ m *Manager }
-
 // MirrorPosition returns where the leader of a partition has to read on in the other cluster. It
 // returns an error code if this broker does not lead the partition, or if the topic does not follow
 // another cluster.
-func (x *mirroring) MirrorPosition(id partition.ID) (partition.MirrorPosition, protocol.Code) {
+func (m *Manager) MirrorPosition(id partition.ID) (partition.MirrorPosition, protocol.Code) {
 	var at partition.MirrorPosition
 	var refusal protocol.Code
-	code, _ := x.m.withReplica(id, func(r *replica) { at, refusal = partition.Mirror{Partition: r.p}.Position() })
+	code, _ := m.withReplica(id, func(r *replica) { at, refusal = r.p.MirrorPosition() })
 	return at, firstCode(code, refusal)
 }
 
 // AppendMirrored appends records of the other cluster to a partition that this broker leads. It
 // stops before a corrupt batch, and returns CORRUPT_MESSAGE if that is the first one.
-func (x *mirroring) AppendMirrored(id partition.ID, f *partition.Mirrored) protocol.Code {
+func (m *Manager) AppendMirrored(id partition.ID, f *partition.Mirrored) protocol.Code {
 	intact, set, invalid := record.CheckPrefix(f.Records)
 	f.Records = intact
-	return x.change(id, func(r *replica, effects *partition.Effects) (protocol.Code, error) {
+	return m.changeMirrored(id, func(r *replica, effects *partition.Effects) (protocol.Code, error) {
 		if invalid != nil {
 			return protocol.None, invalid
 		}
-		code, err := partition.Mirror{Partition: r.p}.AppendBatches(x.m.nowMs(), f, set, effects)
+		code, err := r.p.AppendMirrored(m.nowMs(), f, set, effects)
 		if code == protocol.None && err == nil {
 			r.topic.meter[metrics.ReplicationBytesIn].Add(int64(len(f.Records)))
 		}
@@ -42,20 +38,20 @@ func (x *mirroring) AppendMirrored(id partition.ID, f *partition.Mirrored) proto
 
 // SkipMirrored continues the log of a partition at offset, because the other cluster has no records
 // from the log end offset end to there.
-func (x *mirroring) SkipMirrored(id partition.ID, end, offset int64) protocol.Code {
-	return x.change(id, func(r *replica, e *partition.Effects) (protocol.Code, error) {
-		return partition.Mirror{Partition: r.p}.SkipTo(x.m.nowMs(), end, offset, e)
+func (m *Manager) SkipMirrored(id partition.ID, end, offset int64) protocol.Code {
+	return m.changeMirrored(id, func(r *replica, e *partition.Effects) (protocol.Code, error) {
+		return r.p.SkipMirrored(m.nowMs(), end, offset, e)
 	})
 }
 
-// change changes the log of a partition, and returns the reason if that was not possible.
-func (x *mirroring) change(
+// changeMirrored changes the log of a partition, and returns the reason if that was not possible.
+func (m *Manager) changeMirrored(
 	id partition.ID, step func(*replica, *partition.Effects) (protocol.Code, error),
 ) protocol.Code {
 	var r *replica
 	var refusal protocol.Code
 	var err error
-	code, _ := x.m.changeReplica(id, func(found *replica, e *partition.Effects) {
+	code, _ := m.changeReplica(id, func(found *replica, e *partition.Effects) {
 		r = found
 		refusal, err = step(r, e)
 		if err != nil && e.Cut {
@@ -75,7 +71,7 @@ func (x *mirroring) change(
 // holds r.mu.
 func (r *replica) endMirroredTxns(e *partition.Effects) {
 	e.EndMirrored = false
-	if err := (partition.Mirror{Partition: r.p}).EndTxns(r.m.nowMs(), e); err != nil {
+	if err := r.p.EndMirroredTxns(r.m.nowMs(), e); err != nil {
 		r.logError("open transactions of the followed cluster could not be aborted", err)
 	}
 }

@@ -214,7 +214,7 @@ func (v *move) loadCopy(t *topic) error {
 	if err != nil {
 		return err
 	}
-	p, err := loadCopyState(v.m, v.id, log, t)
+	p, err := v.m.loadCopyState(v.id, log, t)
 	if err != nil {
 		return err
 	}
@@ -224,7 +224,7 @@ func (v *move) loadCopy(t *topic) error {
 }
 
 // loadCopyState returns the state of a partition whose log is a copy. It follows this broker.
-func loadCopyState(m *Manager, id partition.ID, log Log, t *topic) (*partition.Partition, error) {
+func (m *Manager) loadCopyState(id partition.ID, log Log, t *topic) (*partition.Partition, error) {
 	log.SetPolicy(t.policy)
 	p := partition.New(id, m.cfg.NodeID, log, t.cfg, m.settings.Load(), nil)
 	if err := p.Load(-1); err != nil {

@@ -132,21 +132,20 @@ func (x *moves) forgetTopic(t *controller.Topic) {
 // earlier move of the log. If this broker does not have the partition yet, MoveLog remembers the
 // directory for later and returns REPLICA_NOT_AVAILABLE, as Kafka's
 // ReplicaManager.alterReplicaLogDirs does.
-func (x *moves) MoveLog(id partition.ID, path string) protocol.Code {
-	m := x.m
-	i := slices.IndexFunc(x.m.dirs, func(d *dir) bool { return d.hasPath(path) })
+func (m *Manager) MoveLog(id partition.ID, path string) protocol.Code {
+	i := slices.IndexFunc(m.dirs, func(d *dir) bool { return d.hasPath(path) })
 	if i < 0 {
 		return protocol.LogDirNotFound
 	}
-	to := x.m.dirs[i]
+	to := m.dirs[i]
 	if to.offline.Load() {
 		return protocol.KafkaStorageError
 	}
 	if to.cordoned.Load() {
 		return protocol.InvalidReplicaAssignment
 	}
-	x.requestMu.Lock()
-	defer x.requestMu.Unlock()
+	m.moves.requestMu.Lock()
+	defer m.moves.requestMu.Unlock()
 	var r *replica
 	var from *dir
 	var start int64
@@ -158,17 +157,17 @@ func (x *moves) MoveLog(id partition.ID, path string) protocol.Code {
 	switch code {
 	case protocol.None:
 	case protocol.NotLeaderOrFollower:
-		topic := x.m.image.Load().TopicByID(id.Topic)
-		x.mu.Lock()
-		defer x.mu.Unlock()
-		if topic != nil && len(x.m.dirs) > 1 {
-			x.requestedDirs[logName(topic.Name, id)] = to
+		topic := m.image.Load().TopicByID(id.Topic)
+		m.moves.mu.Lock()
+		defer m.moves.mu.Unlock()
+		if topic != nil && len(m.dirs) > 1 {
+			m.moves.requestedDirs[logName(topic.Name, id)] = to
 		}
 		return protocol.ReplicaNotAvailable
 	default:
 		return code
 	}
-	if move := x.find(r.name); move != nil {
+	if move := m.moves.find(r.name); move != nil {
 		if move.to == to {
 			return protocol.None
 		}
@@ -179,7 +178,7 @@ func (x *moves) MoveLog(id partition.ID, path string) protocol.Code {
 	if from == to {
 		return protocol.None
 	}
-	return x.startMove(r, from, to, start)
+	return m.moves.startMove(r, from, to, start)
 }
 
 // hasPath reports whether path is the path of d.

@@ -8,7 +8,7 @@ import (
 )
 
 // olderPart returns the older part of a partition, or nil.
-func olderPart(m *Manager, topic string, id partition.ID) remotelog.Part {
+func (m *Manager) olderPart(topic string, id partition.ID) remotelog.Part {
 	if m.cfg.Older == nil {
 		return nil
 	}

@@ -60,9 +60,9 @@ func (f *frame) Data(d *record.Data) error {
 func newConsumer(b *bed, topic protocol.UUID, partitions int) *consumer {
 	c := &consumer{t: b.t, topic: topic, session: &api.Session{}, next: make([]int64, partitions), changed: make([]bool, partitions)}
 	c.s = &api.Server{
-		Node:     api.Node{NodeID: 1, Image: func() *controller.Image { return b.img }, Config: b.cfg.Static},
+		NodeID: 1, Image: func() *controller.Image { return b.img }, Config: b.cfg.Static,
 		Replicas: b.m, Sessions: fetch.NewCache(10, func() int32 { return 7 }),
-		FetchMaxBytes: 50 << 20, Access: api.Access{Authorizer: api.AllowAll{}}, Now: time.Now, Log: slog.New(slog.DiscardHandler),
+		FetchMaxBytes: 50 << 20, Authorizer: api.AllowAll{}, Now: time.Now, Log: slog.New(slog.DiscardHandler),
 	}
 	for i := range c.changed {
 		c.changed[i] = true

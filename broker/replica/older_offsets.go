@@ -10,11 +10,10 @@ import (
 
 // ListOlder finds an offset for which ListOffset has returned InOlder. It may wait for other
 // machines until ctx ends.
-func (x *olderReads) ListOlder(
+func (m *Manager) ListOlder(
 	ctx context.Context, id partition.ID, ms int64, i partition.Isolation, leaderEpoch int32,
 	onlyLeader bool,
 ) partition.OffsetResult {
-	m := x.m
 	var r *replica
 	var part remotelog.Part
 	code, _ := m.withReplica(id, func(found *replica) {
@@ -36,7 +35,7 @@ func (x *olderReads) ListOlder(
 	case ctx.Err() != nil:
 		return partition.NoOffset(protocol.RequestTimedOut)
 	case err != nil:
-		return partition.NoOffset(x.errorCode(r, err))
+		return partition.NoOffset(m.olderReads.errorCode(r, err))
 	}
 	var bound partition.OffsetBound
 	code, _ = m.withReplica(id, func(r *replica) { bound = r.p.ListBound(i, leaderEpoch, onlyLeader) })
@@ -46,7 +45,7 @@ func (x *olderReads) ListOlder(
 	if first.Offset >= 0 && ms != maxTimestamp {
 		return limitOffset(first, &bound)
 	}
-	local := listOffset(m, id, ms, i, leaderEpoch, onlyLeader, true)
+	local := m.listOffset(id, ms, i, leaderEpoch, onlyLeader, true)
 	if first.Offset >= 0 && local.Code == protocol.None && local.TimestampMs <= first.TimestampMs {
 		return limitOffset(first, &bound)
 	}

@@ -51,9 +51,10 @@ type olderRun struct {
 // on this broker already, it returns them. Otherwise it waits until ctx ends. The older parts go on
 // to fetch what has not arrived by then, so that a later call returns it. limit returns how many
 // bytes the response may have. It is called when the reads begin.
-func (x *olderReads) ReadOlder(
+func (m *Manager) ReadOlder(
 	ctx context.Context, reads []partition.OlderRead, limit func() int32,
 ) {
+	x := &m.olderReads
 	runs := x.prepareRuns(reads)
 	if len(runs) == 0 {
 		return

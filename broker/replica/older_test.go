@@ -174,7 +174,7 @@ func TestMeasureOlderPart(t *testing.T) {
 	id := partition.ID{Topic: b.topic("t", one, 0)}
 	for n := range int64(2) {
 		var s metrics.Snapshot
-		Measure(b.m, &s)
+		b.m.Measure(&s)
 		size := b.m.Dirs(true)[0].Logs[0].Size
 		if r := s.Replicas[0]; r.Start != 5 || r.End != 15+n || r.High != 15+n || r.Size != size || size > 0 != (n > 0) {
 			t.Errorf("after %d records in the log: %+v, and %d bytes in the directory", n, r, size)
@@ -192,7 +192,7 @@ func TestMeasureRetention(t *testing.T) {
 	b.ok(id, 5)
 	percent := func() (found, size int64) {
 		var s metrics.Snapshot
-		Measure(b.m, &s)
+		b.m.Measure(&s)
 		return s.Replicas[0].RetentionPercent, s.Replicas[0].Size
 	}
 	if got, size := percent(); got == 0 || got != size/10 {

@@ -19,7 +19,7 @@ func (m *Manager) Read(id partition.ID, q *partition.ReadRequest, res *partition
 		return
 	}
 	if q.Format != partition.Batches {
-		convertRecords(m, id, q, res)
+		m.convertRecords(id, q, res)
 	}
 	res.Sent = t.meter.CountRead(q.ReplicaID >= 0, q.FromWait)
 	if res.Code != protocol.None {
@@ -317,12 +317,12 @@ const (
 func (m *Manager) ListOffset(
 	id partition.ID, ms int64, i partition.Isolation, leaderEpoch int32, onlyLeader bool,
 ) partition.OffsetResult {
-	return listOffset(m, id, ms, i, leaderEpoch, onlyLeader, false)
+	return m.listOffset(id, ms, i, leaderEpoch, onlyLeader, false)
 }
 
 // listOffset does ListOffset. With onlyLog, it does not look for older records.
-func listOffset(
-	m *Manager, id partition.ID, ms int64, i partition.Isolation, leaderEpoch int32,
+func (m *Manager) listOffset(
+	id partition.ID, ms int64, i partition.Isolation, leaderEpoch int32,
 	onlyLeader, onlyLog bool,
 ) partition.OffsetResult {
 	var r *replica
@@ -373,7 +373,7 @@ func listOffset(
 		found, err = findByTimestamp(log, ms, b.LogStart)
 	}
 	if (errors.Is(err, wal.ErrClosed) || err == nil && found.Offset < 0) && r.wasRelocated(log) {
-		return listOffset(m, id, ms, i, leaderEpoch, onlyLeader, onlyLog)
+		return m.listOffset(id, ms, i, leaderEpoch, onlyLeader, onlyLog)
 	}
 	if err != nil {
 		return partition.NoOffset(r.logAndConvert("timestamp lookup failed", err))

@@ -89,7 +89,7 @@ func (r *replica) load() protocol.Code {
 	topic := m.topic(topicMeta)
 	log.SetPolicy(topic.policy)
 	p := partition.New(r.id, m.cfg.NodeID, log, topic.cfg, m.settings.Load(), m)
-	part := olderPart(m, topic.name, r.id)
+	part := m.olderPart(topic.name, r.id)
 	if err = log.Load(); err == nil && part != nil {
 		p.SetOlder(part)
 		expectOlder(log, part, topic)

@@ -105,8 +105,8 @@ func (x *ring) start(id int32, settings ...string) {
 	x.mu.Lock()
 	n.m, n.cut = m, false
 	session := int32(0)
-	n.srv = &api.Server{Node: api.Node{NodeID: id, Image: func() *controller.Image { return m.image.Load() }}, Replicas: m, FetchMaxBytes: 50 << 20,
-		Access: api.Access{Authorizer: api.AllowAll{}}, Now: time.Now, Sessions: fetch.NewCache(100, func() int32 { session++; return session })}
+	n.srv = &api.Server{NodeID: id, Image: func() *controller.Image { return m.image.Load() }, Replicas: m, FetchMaxBytes: 50 << 20,
+		Authorizer: api.AllowAll{}, Now: time.Now, Sessions: fetch.NewCache(100, func() int32 { session++; return session })}
 	m.Apply(controller.NewImage(), x.img, controller.FullDelta(x.img))
 	q := kmsg.NewPtrBrokerRegistrationRequest()
 	q.BrokerID, q.ClusterID, q.IncarnationID = id, x.img.ClusterID, [16]byte{byte(id), byte(x.offset)}

@@ -21,10 +21,10 @@ type Stored struct {
 	stores  map[string]Store // by the names of the logs
 }
 
-// StoredIn returns the records in the directories of m, which has had no Apply. An older part may
-// ask m about its partition, which then follows from img. StoredIn returns an error if one of the
+// Stored returns the records in the directories of m, which has had no Apply. An older part may
+// ask m about its partition, which then follows from img. Stored returns an error if one of the
 // directories cannot be read, because some records would be missing.
-func StoredIn(m *Manager, img *controller.Image) (*Stored, error) {
+func (m *Manager) Stored(img *controller.Image) (*Stored, error) {
 	m.image.Store(img)
 	m.readSettings(img)
 	s := &Stored{manager: m, stores: map[string]Store{}}
@@ -66,7 +66,7 @@ func (s *Stored) KeepOffset(id partition.ID, offset int64) error {
 	name := logName(topic.Name, id)
 	store := s.stores[name]
 	if store == nil {
-		d := m.directories.dirOf(name, p, slices.Index(p.Replicas, m.cfg.NodeID))
+		d := m.dirOf(name, p, slices.Index(p.Replicas, m.cfg.NodeID))
 		if d == nil {
 			return fmt.Errorf("the directory of %s is not in log.dirs", name)
 		}

@@ -50,7 +50,7 @@ func TestUnknownLogsAreSetAside(t *testing.T) {
 	}
 	for _, want := range []int64{size, 0} {
 		var s metrics.Snapshot
-		if Measure(b.m, &s); size == 0 || s.Dirs[0].Stray != want {
+		if b.m.Measure(&s); size == 0 || s.Dirs[0].Stray != want {
 			t.Errorf("%d stray bytes, want %d", s.Dirs[0].Stray, want)
 		}
 		store.strays = nil // the operator removes them

@@ -112,31 +112,24 @@ func (m *Manager) startTimers() {
 	m.cleaner.start()
 }
 
-// idleLogs are the logs with data that have not been loaded since the start. The lock of timers
-// guards them.
-type idleLogs struct {
-	manager   *Manager
-	unvisited []partition.ID
-}
-
-// visit applies retention to these logs, slowly and one at a time. So a broker with 10,000 idle
-// partitions does not open them all when it starts.
-func (x *idleLogs) visit(idle []partition.ID) {
-	t := &x.manager.timers
+// visitIdleLogs applies retention to these logs, slowly and one at a time. So a broker with 10,000
+// idle partitions does not open them all when it starts.
+func (m *Manager) visitIdleLogs(idle []partition.ID) {
+	t := &m.timers
 	t.mu.Lock()
 	i := len(t.all)
 	t.all = append(t.all, &periodic{interval: func() time.Duration { return visitEvery }})
-	x.unvisited = idle
+	m.idleLogs = idle
 	t.mu.Unlock()
-	x.visitNext(i, visitFirst)
+	m.visitNextIdleLog(i, visitFirst)
 }
 
-func (x *idleLogs) visitNext(i int, duration time.Duration) {
-	t := &x.manager.timers
+func (m *Manager) visitNextIdleLog(i int, duration time.Duration) {
+	t := &m.timers
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.stopped || len(x.unvisited) == 0 {
-		x.unvisited = nil
+	if t.stopped || len(m.idleLogs) == 0 {
+		m.idleLogs = nil
 		return
 	}
 	t.all[i].timer = t.afterFunc(duration, func() {
@@ -145,28 +138,28 @@ func (x *idleLogs) visitNext(i int, duration time.Duration) {
 			t.mu.Unlock()
 			return
 		}
-		n := len(x.unvisited) - 1
-		id := x.unvisited[n]
-		x.unvisited = x.unvisited[:n]
+		n := len(m.idleLogs) - 1
+		id := m.idleLogs[n]
+		m.idleLogs = m.idleLogs[:n]
 		t.busy.Add(1)
 		t.mu.Unlock()
 		var loaded *replica
-		x.manager.withReplica(id, func(r *replica) { loaded = r })
+		m.withReplica(id, func(r *replica) { loaded = r })
 		if loaded != nil {
 			loaded.deleteOldSegments()
 		}
 		t.busy.Done()
-		x.visitNext(i, visitEvery)
+		m.visitNextIdleLog(i, visitEvery)
 	})
 }
 
-// partitions returns the partitions of these logs. Others without a replica in memory are empty.
-func (x *idleLogs) partitions() map[partition.ID]bool {
-	t := &x.manager.timers
+// idlePartitions returns the partitions of idleLogs. Others without a replica in memory are empty.
+func (m *Manager) idlePartitions() map[partition.ID]bool {
+	t := &m.timers
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	all := make(map[partition.ID]bool, len(x.unvisited))
-	for _, id := range x.unvisited {
+	all := make(map[partition.ID]bool, len(m.idleLogs))
+	for _, id := range m.idleLogs {
 		all[id] = true
 	}
 	return all

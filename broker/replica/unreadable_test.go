@@ -147,7 +147,7 @@ func TestStoredCopyFailsAtDamage(t *testing.T) {
 		wantCode(t, "append", b.append(id, 1, r.Bytes()).Code, protocol.None)
 	}
 	testdamage.Header(t, dir, "damaged")
-	stored, err := StoredIn(b.m, b.img)
+	stored, err := b.m.Stored(b.img)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -180,7 +180,7 @@ func (c *conn) passStream() bool {
 	}
 	remote := c.nc.RemoteAddr().String()
 	if !c.mayJoin() {
-		denyStream(c, remote)
+		c.denyStream(remote)
 		return true
 	}
 	c.srv.removeConn(c) // the limits on clients do not apply
@@ -191,7 +191,7 @@ func (c *conn) passStream() bool {
 }
 
 // denyStream refuses a stream whose user may not act as a node.
-func denyStream(c *conn, remote string) {
+func (c *conn) denyStream(remote string) {
 	err := fmt.Errorf("%s may not act as a node: add it to super.users, "+
 		"or give it permission for ClusterAction on the cluster", c.session.Principal)
 	if normal := c.srv.streams.Deny(c.transport(), c.reader.takeRest(), err.Error()); !normal {
@@ -224,7 +224,7 @@ func (c *conn) stop() {
 		c.dropResponse(&q)
 	}
 	if c.api != nil {
-		api.Disconnected(c.api, &c.session)
+		c.api.Disconnected(&c.session)
 	}
 	c.reader.releaseAll()
 	c.releaseRequest()
@@ -272,7 +272,7 @@ func (c *conn) noteProgress(last int64) bool {
 }
 
 // serves reports whether the client may use this version of an API key.
-func serves(c *conn, entry *api.Entry, h protocol.Header) bool {
+func (c *conn) serves(entry *api.Entry, h protocol.Header) bool {
 	return c.api.Serves(&c.session, entry, h.Version, isNode(h.ClientID))
 }
 
@@ -286,8 +286,8 @@ func isNode(clientID []byte) bool {
 }
 
 // decodeBody decodes the body of a request. It reserves the memory for it in c.
-func decodeBody(c *conn, entry *api.Entry, h protocol.Header, body []byte) (kmsg.Request, error) {
-	if serves(c, entry, h) {
+func (c *conn) decodeBody(entry *api.Entry, h protocol.Header, body []byte) (kmsg.Request, error) {
+	if c.serves(entry, h) {
 		q := protocol.NewRequest(h)
 		if err := protocol.Decode(q, body, c); err != nil {
 			return nil, fmt.Errorf("a request of %d bytes: %w", len(body), err)
@@ -313,7 +313,7 @@ func (c *conn) handleRequest(frame []byte) error {
 	if entry == nil || !entry.Served(c.session.OnController) {
 		return fmt.Errorf("%w: api key %d is not served here", protocol.ErrMalformed, h.Key)
 	}
-	c.hasValidRequest = c.hasValidRequest || serves(c, entry, h)
+	c.hasValidRequest = c.hasValidRequest || c.serves(entry, h)
 	call := api.Call{Header: h, Session: &c.session, Received: c.srv.now(), Room: (*answerRoom)(c)}
 	if c.login != nil {
 		if err := c.login.checkOrder(entry, call.Received); err != nil {
@@ -323,7 +323,7 @@ func (c *conn) handleRequest(frame []byte) error {
 	if c.srv.outdated.Load() && needsMetadata(h.Key) {
 		return errOutdated
 	}
-	if call.Body, err = decodeBody(c, entry, h, body); err != nil {
+	if call.Body, err = c.decodeBody(entry, h, body); err != nil {
 		return err
 	}
 	if c.decodedBytes > uncountedBytes { // most responses are as long as their requests
@@ -358,11 +358,11 @@ func (c *conn) handleRequest(frame []byte) error {
 	}
 	c.answerBytes = 0
 	if resp == nil {
-		endWithoutResponse(c, &q)
+		c.endWithoutResponse(&q)
 		c.releaseDecoded()
 		return nil
 	}
-	measureResponse(c, &q, entry)
+	c.measureResponse(&q, entry)
 	c.releaseDecoded()
 	if err := c.respond(q); err != nil {
 		return err
@@ -372,7 +372,7 @@ func (c *conn) handleRequest(frame []byte) error {
 
 // measureResponse sets how many bytes a response holds while it is queued. It encodes the response
 // if that takes no further data.
-func measureResponse(c *conn, q *queuedResponse, entry *api.Entry) {
+func (c *conn) measureResponse(q *queuedResponse, entry *api.Entry) {
 	switch r := q.resp.(type) {
 	case *api.Pending:
 		q.heldBytes = queuedCost + max(c.decodedBytes, r.Held)

@@ -245,7 +245,7 @@ func (c *conn) writeQueue() {
 		switch {
 		case err != nil:
 		case q.resp == nil && q.encoded == nil:
-			endWithoutResponse(c, &q)
+			c.endWithoutResponse(&q)
 		default:
 			err = c.writeResponse(&q)
 		}
@@ -265,7 +265,7 @@ func (c *conn) writerFailed(q *queuedResponse) {
 }
 
 // endWithoutResponse ends a request that gets no response: a Produce with acks=0.
-func endWithoutResponse(c *conn, q *queuedResponse) {
+func (c *conn) endWithoutResponse(q *queuedResponse) {
 	c.srv.requests.CountAnswered(q.key, q.follower, c.srv.now().Sub(q.received))
 	q.release()
 }

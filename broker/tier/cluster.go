@@ -35,8 +35,8 @@ func continuedTopics(img *controller.Image) lostTopics {
 
 // inheritLost remembers which topics of a lost cluster are not restored, because that cluster was
 // deleting them. all are the topics below its prefix. The restored ones will be in the metadata.
-func inheritLost(s *Store, prefix string, all []restored, topics []*restored) error {
-	was, err := readCluster(s, prefix)
+func (s *Store) inheritLost(prefix string, all []restored, topics []*restored) error {
+	was, err := s.readCluster(prefix)
 	if err != nil {
 		return err
 	}
@@ -65,7 +65,7 @@ const maxDescription = 16 << 20
 
 // readCluster reads what the bucket knows of the cluster with a prefix. It ignores damaged objects,
 // because the next one will have the same contents.
-func readCluster(s *Store, prefix string) (*savedCluster, error) {
+func (s *Store) readCluster(prefix string) (*savedCluster, error) {
 	entries, err := s.listEntries(prefix + object.ClusterPrefix)
 	if err != nil {
 		return nil, err
@@ -94,8 +94,8 @@ func readCluster(s *Store, prefix string) (*savedCluster, error) {
 
 // readLost reads what the bucket knows of this cluster, and adds the topics of lost clusters that
 // the bucket does not know of yet.
-func readLost(s *Store, img *controller.Image) (*savedCluster, error) {
-	c, err := readCluster(s, s.clusterPrefix())
+func (s *Store) readLost(img *controller.Image) (*savedCluster, error) {
+	c, err := s.readCluster(s.clusterPrefix())
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +110,7 @@ func readLost(s *Store, img *controller.Image) (*savedCluster, error) {
 func (c *savedCluster) save(img *controller.Image, found []object.LostTopic) error {
 	s := c.s
 	now := object.Cluster{Lost: slices.SortedFunc(maps.Keys(c.lost), compareLost)}
-	if slices.ContainsFunc(found, func(t object.LostTopic) bool { return isLive(s, img, t) }) {
+	if slices.ContainsFunc(found, func(t object.LostTopic) bool { return s.isLive(img, t) }) {
 		now.Directories = directoriesOf(img)
 	}
 	var key string
@@ -134,11 +134,11 @@ func (c *savedCluster) save(img *controller.Image, found []object.LostTopic) err
 
 // describeCluster makes sure that the bucket has a description of this cluster before it has a new
 // topic. The description protects the topic if the cluster is lost, and another one gets its id.
-func describeCluster(s *Store, img *controller.Image, t *controller.Topic) error {
+func (s *Store) describeCluster(img *controller.Image, t *controller.Topic) error {
 	if s.isDescribed.Load() {
 		return nil
 	}
-	c, err := readCluster(s, s.clusterPrefix())
+	c, err := s.readCluster(s.clusterPrefix())
 	if err != nil {
 		return err
 	}
@@ -174,7 +174,7 @@ func (c *savedCluster) isEarlier(img *controller.Image) bool {
 }
 
 // isLive reports whether a topic in the bucket is a topic of this cluster.
-func isLive(s *Store, img *controller.Image, t object.LostTopic) bool {
+func (s *Store) isLive(img *controller.Image, t object.LostTopic) bool {
 	id, err := protocol.ParseUUID(t.ID)
 	return err == nil && t.Cluster == s.cfg.ClusterID() && img.TopicByID(id) != nil
 }
@@ -183,12 +183,12 @@ func isLive(s *Store, img *controller.Image, t object.LostTopic) bool {
 // prefix of this cluster. Topics of lost clusters are deleted only if the settings say that those
 // clusters are gone for good.
 func (s *Store) sweepCluster(img *controller.Image, found []object.LostTopic) error {
-	c, err := readLost(s, img)
+	c, err := s.readLost(img)
 	if err != nil {
 		return err
 	}
 	deleted := slices.DeleteFunc(slices.Clone(found), func(t object.LostTopic) bool {
-		return c.lost[t] || isLive(s, img, t)
+		return c.lost[t] || s.isLive(img, t)
 	})
 	if len(deleted) > 0 && c.isEarlier(img) {
 		s.log.Warn("tiered storage has topics of a lost cluster with the same id, and keeps them: to show them, "+
@@ -212,7 +212,7 @@ func (s *Store) sweepCluster(img *controller.Image, found []object.LostTopic) er
 	if s.takesOver {
 		continued := continuedTopics(s.image.Load()) // c may be newer than img
 		for t := range c.lost {
-			if !continued[t] && !isLive(s, img, t) {
+			if !continued[t] && !s.isLive(img, t) {
 				deleted = append(deleted, t)
 			}
 		}

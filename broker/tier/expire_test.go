@@ -25,7 +25,7 @@ func TestRetentionNeedsDeletePolicy(t *testing.T) {
 // The objects of a replica that lost its records stay for the retention time, or for a week if that
 // is unlimited.
 func TestForeignObjectsStay(t *testing.T) {
-	s := &Store{objects: objects{cfg: &Config{Options: new(Options), ClusterID: func() string { return "c" }}}}
+	s := &Store{cfg: Config{Options: new(Options), ClusterID: func() string { return "c" }}}
 	for retention, keep := range map[int64]int64{-1: keepForeign.Milliseconds(), 0: 0, 5000: 5000} {
 		c := &replica.Copyable{Config: &config.Topic{CleanupDelete: true, RetentionMs: retention}}
 		p := &part{s: s, chores: chores{foreign: make([]object.Object, 1)}}

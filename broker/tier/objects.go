@@ -16,12 +16,6 @@ import (
 	"weir/protocol"
 )
 
-// objects are the objects of clusters in the bucket.
-type objects struct {
-	cfg *Config
-	ctx context.Context // until Close
-}
-
 // clusterPrefix begins the keys of all objects of a cluster. Other programs may use the same
 // bucket, and so may other clusters.
 func clusterPrefix(prefix, clusterID string) string {
@@ -29,22 +23,22 @@ func clusterPrefix(prefix, clusterID string) string {
 }
 
 // clusterPrefix begins the keys of all objects of this cluster.
-func (o *objects) clusterPrefix() string {
-	return clusterPrefix(o.cfg.Options.Prefix, o.cfg.ClusterID())
+func (s *Store) clusterPrefix() string {
+	return clusterPrefix(s.cfg.Options.Prefix, s.cfg.ClusterID())
 }
 
 // topicPrefix begins the keys of all objects of a topic.
-func (o *objects) topicPrefix(id protocol.UUID) string { return o.clusterPrefix() + id.String() + "/" }
+func (s *Store) topicPrefix(id protocol.UUID) string { return s.clusterPrefix() + id.String() + "/" }
 
 // partitionPrefix begins the keys of all objects of a partition.
-func (o *objects) partitionPrefix(id partition.ID) string {
-	return o.topicPrefix(id.Topic) + strconv.Itoa(int(id.Partition)) + "/"
+func (s *Store) partitionPrefix(id partition.ID) string {
+	return s.topicPrefix(id.Topic) + strconv.Itoa(int(id.Partition)) + "/"
 }
 
 // listObjects lists the objects of a partition. One request is enough for most partitions. If there
 // are more objects, it lists the folders, and then the objects of several folders at the same time.
-func (o *objects) listObjects(ctx context.Context, prefix string) (*contents, error) {
-	x := &lister{bucket: o.cfg.Bucket, prefix: prefix}
+func (s *Store) listObjects(ctx context.Context, prefix string) (*contents, error) {
+	x := &lister{bucket: s.cfg.Bucket, prefix: prefix}
 	first, err := x.bucket.List(ctx, Query{Prefix: prefix})
 	if err != nil {
 		return nil, err
@@ -64,10 +58,10 @@ func (o *objects) listObjects(ctx context.Context, prefix string) (*contents, er
 }
 
 // listEntries returns all objects with a prefix, sorted by key.
-func (o *objects) listEntries(prefix string) ([]Entry, error) {
+func (s *Store) listEntries(prefix string) ([]Entry, error) {
 	var all []Entry
 	for q := (Query{Prefix: prefix}); ; {
-		page, err := o.cfg.Bucket.List(o.ctx, q)
+		page, err := s.cfg.Bucket.List(s.ctx, q)
 		if err != nil {
 			return nil, err
 		}
@@ -80,10 +74,10 @@ func (o *objects) listEntries(prefix string) ([]Entry, error) {
 }
 
 // listFolders returns the names of the folders directly below a prefix.
-func (o *objects) listFolders(prefix string) ([]string, error) {
+func (s *Store) listFolders(prefix string) ([]string, error) {
 	var names []string
 	for q := (Query{Prefix: prefix, Folders: true}); ; {
-		page, err := o.cfg.Bucket.List(o.ctx, q)
+		page, err := s.cfg.Bucket.List(s.ctx, q)
 		if err != nil {
 			return nil, err
 		}
@@ -98,8 +92,8 @@ func (o *objects) listFolders(prefix string) ([]string, error) {
 }
 
 // putBytes uploads a small object.
-func (o *objects) putBytes(key string, contents []byte) error {
-	return o.cfg.Bucket.PutObject(o.ctx, key, Upload{
+func (s *Store) putBytes(key string, contents []byte) error {
+	return s.cfg.Bucket.PutObject(s.ctx, key, Upload{
 		Body: bytes.NewReader(contents),
 		Size: int64(len(contents)),
 		Sum:  crc32.Checksum(contents, crc32.MakeTable(crc32.Castagnoli)),
@@ -107,14 +101,14 @@ func (o *objects) putBytes(key string, contents []byte) error {
 }
 
 // readTopic reads the newest description of a topic. The result is nil if there is none.
-func (o *objects) readTopic(prefix string) (t *object.Topic, version string, err error) {
-	found, err := o.listEntries(prefix + object.TopicPrefix)
+func (s *Store) readTopic(prefix string) (t *object.Topic, version string, err error) {
+	found, err := s.listEntries(prefix + object.TopicPrefix)
 	if err != nil || len(found) == 0 {
 		return nil, "", err
 	}
 	last := found[len(found)-1]
 	contents := make([]byte, min(last.Size, maxDescription))
-	if err := o.cfg.Bucket.Get(o.ctx, last.Key, contents, 0); err != nil {
+	if err := s.cfg.Bucket.Get(s.ctx, last.Key, contents, 0); err != nil {
 		return nil, "", err
 	}
 	version = strings.TrimPrefix(last.Key, prefix)
@@ -126,9 +120,9 @@ func (o *objects) readTopic(prefix string) (t *object.Topic, version string, err
 }
 
 // deleteAll deletes all objects with a prefix.
-func (o *objects) deleteAll(prefix string) error {
+func (s *Store) deleteAll(prefix string) error {
 	for {
-		page, err := o.cfg.Bucket.List(o.ctx, Query{Prefix: prefix})
+		page, err := s.cfg.Bucket.List(s.ctx, Query{Prefix: prefix})
 		if err != nil || len(page.Objects) == 0 {
 			return err
 		}
@@ -136,7 +130,7 @@ func (o *objects) deleteAll(prefix string) error {
 		for _, e := range page.Objects {
 			keys = append(keys, e.Key)
 		}
-		if err := o.cfg.Bucket.Delete(o.ctx, keys); err != nil {
+		if err := s.cfg.Bucket.Delete(s.ctx, keys); err != nil {
 			return err
 		}
 		if !page.More {

@@ -28,21 +28,21 @@ func (s *Store) Restore(cluster string) (*controller.BranchRequest, error) {
 		return nil, err
 	}
 	if len(ids) == 0 {
-		return nil, noSuchCluster(s, cluster)
+		return nil, s.noSuchCluster(cluster)
 	}
 	all := make([]restored, len(ids))
 	err = inParallel(len(ids), func(i int) (err error) {
-		all[i], err = readRestored(s, object.LostTopic{Cluster: cluster, ID: ids[i]})
+		all[i], err = s.readRestored(object.LostTopic{Cluster: cluster, ID: ids[i]})
 		return err
 	})
 	if err != nil {
 		return nil, err
 	}
 	topics := newestTopics(all)
-	if err := findEnds(s, topics); err != nil {
+	if err := s.findEnds(topics); err != nil {
 		return nil, err
 	}
-	if err := inheritLost(s, prefix, all, topics); err != nil {
+	if err := s.inheritLost(prefix, all, topics); err != nil {
 		return nil, err
 	}
 	q := &controller.BranchRequest{Source: sourcePrefix + cluster, Sources: map[string]string{}}
@@ -58,7 +58,7 @@ func (s *Store) Restore(cluster string) (*controller.BranchRequest, error) {
 }
 
 // noSuchCluster returns an error that names the clusters in the bucket.
-func noSuchCluster(s *Store, cluster string) error {
+func (s *Store) noSuchCluster(cluster string) error {
 	known, err := s.listFolders(s.cfg.Options.Prefix + "weir/")
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func noSuchCluster(s *Store, cluster string) error {
 }
 
 // readRestored reads the newest description of a topic.
-func readRestored(s *Store, id object.LostTopic) (restored, error) {
+func (s *Store) readRestored(id object.LostTopic) (restored, error) {
 	t, version, err := s.readTopic(lostPrefix(s.cfg.Options.Prefix, id))
 	r := restored{
 		Topic:   t,
@@ -102,7 +102,7 @@ func newestTopics(all []restored) []*restored {
 }
 
 // findEnds finds out where the partitions of all topics end, and which leader epochs follow.
-func findEnds(s *Store, topics []*restored) error {
+func (s *Store) findEnds(topics []*restored) error {
 	type place struct {
 		topic     *restored
 		partition int
@@ -115,7 +115,7 @@ func findEnds(s *Store, topics []*restored) error {
 	}
 	return inParallel(len(places), func(i int) error {
 		t, n := places[i].topic, places[i].partition
-		end, epoch, err := findEnd(s, t.source.origins(s.cfg.Options.Prefix, int32(n)))
+		end, epoch, err := s.findEnd(t.source.origins(s.cfg.Options.Prefix, int32(n)))
 		t.source[0].ends[n] = end
 		t.epochs[n] = epoch
 		return err
@@ -125,7 +125,7 @@ func findEnds(s *Store, topics []*restored) error {
 // findEnd returns the offset after the last record of a partition, and the next leader epoch. The
 // lost cluster may have been restored itself, and may have uploaded nothing of its own. Then the
 // objects of the cluster before it count.
-func findEnd(s *Store, origins []origin) (end int64, epoch int32, err error) {
+func (s *Store) findEnd(origins []origin) (end int64, epoch int32, err error) {
 	for i, from := range origins {
 		found, err := s.listObjects(s.ctx, from.prefix)
 		if err != nil {
@@ -162,7 +162,7 @@ func (s *Store) SaveRestored(img *controller.Image) error {
 	if err != nil {
 		return err
 	}
-	c, err := readLost(s, img)
+	c, err := s.readLost(img)
 	if err != nil {
 		return err
 	}

@@ -42,7 +42,6 @@ type Replicas interface {
 
 // Store keeps the older records of this broker's partitions in a bucket.
 type Store struct {
-	objects
 	reads
 	cfg      Config
 	replicas Replicas
@@ -93,7 +92,6 @@ func New(cfg Config) *Store {
 	}
 	s.image.Store(controller.NewImage())
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.objects = objects{&s.cfg, s.ctx}
 	s.reads.cfg, s.reads.ctx = &s.cfg, s.ctx
 	s.reads.spawn = s.spawn
 	s.chunks.limit = cfg.Options.CacheBytes

@@ -39,7 +39,7 @@ func (s *Store) describeTopic(img *controller.Image, t *controller.Topic, n int3
 		return err
 	}
 	if len(found) == 0 {
-		if err := describeCluster(s, img, t); err != nil {
+		if err := s.describeCluster(img, t); err != nil {
 			return err
 		}
 		contents := encodeTopic(img, t)
@@ -87,7 +87,7 @@ func (s *Store) saveTopic(img *controller.Image, t *controller.Topic) error {
 		old[i] = e.Key
 	}
 	if len(old) == 0 {
-		if err := describeCluster(s, img, t); err != nil {
+		if err := s.describeCluster(img, t); err != nil {
 			return err
 		}
 	}
@@ -192,7 +192,7 @@ func (s *Store) sweepTopics() error {
 	for _, x := range found {
 		id, _ := protocol.ParseUUID(x.ID)
 		if t := img.TopicByID(id); t != nil && !IsTiered(img, t) {
-			err = cmp.Or(err, deleteDisabled(s, img, t))
+			err = cmp.Or(err, s.deleteDisabled(img, t))
 		}
 	}
 	if !sweepsCluster(s.cfg.NodeID, img) {
@@ -207,7 +207,7 @@ func (s *Store) sweepTopics() error {
 
 // deleteDisabled deletes the objects of a topic that no longer uses tiered storage, as far as this
 // broker leads its partitions.
-func deleteDisabled(s *Store, img *controller.Image, t *controller.Topic) error {
+func (s *Store) deleteDisabled(img *controller.Image, t *controller.Topic) error {
 	for n, meta := range t.Partitions {
 		if meta.Leader != s.cfg.NodeID {
 			continue
@@ -218,7 +218,7 @@ func deleteDisabled(s *Store, img *controller.Image, t *controller.Topic) error 
 			}
 		}
 		id := partition.ID{Topic: t.ID, Partition: int32(n)}
-		if err := deletePartition(s, id, originsOf(img, t, s.cfg.Options.Prefix, id)); err != nil {
+		if err := s.deletePartition(id, originsOf(img, t, s.cfg.Options.Prefix, id)); err != nil {
 			return err
 		}
 	}
@@ -226,7 +226,7 @@ func deleteDisabled(s *Store, img *controller.Image, t *controller.Topic) error 
 }
 
 // deletePartition deletes the objects of a partition that no longer uses tiered storage.
-func deletePartition(s *Store, id partition.ID, origins []origin) error {
+func (s *Store) deletePartition(id partition.ID, origins []origin) error {
 	prefix := s.partitionPrefix(id)
 	if len(origins) == 0 {
 		return s.deleteAll(prefix)

@@ -73,7 +73,7 @@ func TestCrowds(t *testing.T) {
 func joinShare(m *Machine, id string) (coordinator.Effects, func(any) (int16, *string)) {
 	q := kmsg.NewPtrShareGroupHeartbeatRequest()
 	q.GroupID, q.MemberID, q.SubscribedTopicNames = "g", id, []string{"t"}
-	return m.Shares().Heartbeat(1000, 1, Client{ID: "c", Host: "/h"}, q), func(r any) (int16, *string) {
+	return m.ShareGroupHeartbeat(1000, 1, Client{ID: "c", Host: "/h"}, q), func(r any) (int16, *string) {
 		resp := r.(*kmsg.ShareGroupHeartbeatResponse)
 		return resp.ErrorCode, resp.ErrorMessage
 	}
@@ -85,7 +85,7 @@ func joinStreams(m *Machine, id string) (coordinator.Effects, func(any) (int16, 
 	q.ActiveTasks, q.StandbyTasks, q.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
 	q.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{
 		{SubtopologyID: "0", SourceTopics: []string{"t"}}}}
-	return m.Streams().Heartbeat(1000, 1, Client{ID: "c", Host: "/h"}, q), func(r any) (int16, *string) {
+	return m.StreamsGroupHeartbeat(1000, 1, Client{ID: "c", Host: "/h"}, q), func(r any) (int16, *string) {
 		resp := r.(*StreamsHeartbeat).Response
 		return resp.ErrorCode, resp.ErrorMessage
 	}

@@ -102,10 +102,10 @@ func (m *Machine) Elected(now int64) coordinator.Effects {
 		case g.consumer != nil:
 			s.loadConsumer(g)
 		case g.share != nil:
-			loadShare(s, g.share)
+			s.loadShare(g.share)
 			gone = append(gone, s.shareStep(g.share).missingTopics()...)
 		case g.streams != nil:
-			loadStreams(s, g.streams)
+			s.loadStreams(g.streams)
 		default:
 			s.loadClassic(g)
 		}
@@ -144,11 +144,11 @@ func (m *Machine) Expired(now int64, k coordinator.TimerKey) coordinator.Effects
 	case k.Kind == timerConsumerRegex:
 		s.regexExpired(g, k.Name)
 	case k.Kind >= timerStreamsSession:
-		streamsExpired(s, g, k)
+		s.streamsExpired(g, k)
 	case g == nil:
 	case k.Kind == timerShareSession:
 		if g.share != nil {
-			shareExpired(s, g.share, k)
+			s.shareExpired(g.share, k)
 		}
 	case k.Kind >= timerConsumerSession:
 		if g.consumer != nil {

@@ -21,10 +21,10 @@ func (m *Machine) Replay(at coordinator.Position, r coordinator.Record) error {
 		return m.replayGroupMetadata(&k, r.Value)
 	case typeShareMember, typeShareMetadata, typeShareTarget, typeShareTargetMember,
 		typeShareCurrent, typeShareState:
-		return replayShare(m, &k, r.Value)
+		return m.replayShare(&k, r.Value)
 	}
 	if k.kind >= typeStreamsMetadata {
-		return replayStreams(m, &k, r.Value)
+		return m.replayStreams(&k, r.Value)
 	}
 	return m.replayConsumer(&k, r.Value)
 }

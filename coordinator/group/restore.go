@@ -18,8 +18,8 @@ type RestoredOffset struct {
 // RestoreOffsets stores offsets that no member has committed. A group with members gets them, too.
 // The reply is the number of offsets that fit into one operation. The caller repeats the operation
 // with the others.
-func RestoreOffsets(
-	m *Machine, now int64, t coordinator.Token, group string, offsets []RestoredOffset,
+func (m *Machine) RestoreOffsets(
+	now int64, t coordinator.Token, group string, offsets []RestoredOffset,
 ) coordinator.Effects {
 	s := m.startStep(now)
 	if g := m.groups[group]; g != nil && g.share != nil {

@@ -117,12 +117,6 @@ func (c *shareGroup) deleteRecords(s *step) {
 	x.appendGroup(typeShareMetadata, nil)
 }
 
-// Shares has the operations of a Machine on share groups.
-type Shares struct{ machine *Machine }
-
-// Shares returns the operations on share groups.
-func (m *Machine) Shares() Shares { return Shares{m} }
-
 // shareStep is a step on a share group.
 type shareStep struct {
 	*step

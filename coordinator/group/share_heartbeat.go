@@ -11,14 +11,13 @@ import (
 	"weir/protocol"
 )
 
-// Heartbeat handles a ShareGroupHeartbeat request (76). The reply is a
+// ShareGroupHeartbeat handles a ShareGroupHeartbeat request (76). The reply is a
 // *kmsg.ShareGroupHeartbeatResponse.
-func (x Shares) Heartbeat(
+func (m *Machine) ShareGroupHeartbeat(
 	now int64, token coordinator.Token, c Client, r *kmsg.ShareGroupHeartbeatRequest,
 ) coordinator.Effects {
-	m := x.machine
 	s := m.startStep(now)
-	resp, err := shareHeartbeat(s, c, r)
+	resp, err := s.shareHeartbeat(c, r)
 	if err != nil {
 		s.undoEffects()
 		resp = newShareHeartbeatResponse(r)
@@ -63,14 +62,14 @@ type shareChange struct {
 	topics    map[string]int32 // subscriptions after this operation
 }
 
-func shareHeartbeat(
-	s *step, client Client, r *kmsg.ShareGroupHeartbeatRequest,
+func (s *step) shareHeartbeat(
+	client Client, r *kmsg.ShareGroupHeartbeatRequest,
 ) (*kmsg.ShareGroupHeartbeatResponse, *refusal) {
 	if err := checkShareHeartbeat(r); err != nil {
 		return nil, err
 	}
 	if r.MemberEpoch == epochLeave {
-		return shareLeave(s, r)
+		return s.shareLeave(r)
 	}
 	o := &shareChange{}
 	if err := o.openMember(s, r); err != nil {
@@ -315,8 +314,8 @@ func (o *shareChange) reconcileMember(epoch int32, target assignor.Assignment, c
 }
 
 // shareLeave handles the heartbeat of a member that leaves.
-func shareLeave(
-	s *step, r *kmsg.ShareGroupHeartbeatRequest,
+func (s *step) shareLeave(
+	r *kmsg.ShareGroupHeartbeatRequest,
 ) (*kmsg.ShareGroupHeartbeatResponse, *refusal) {
 	g := s.machine.groups[r.GroupID]
 	switch {
@@ -353,14 +352,14 @@ func (s shareStep) fenceMember(m *shareMember) {
 }
 
 // shareExpired handles the end of a member's session.
-func shareExpired(s *step, c *shareGroup, k coordinator.TimerKey) {
+func (s *step) shareExpired(c *shareGroup, k coordinator.TimerKey) {
 	if m := c.member(k.Part); m != nil {
 		s.shareStep(c).fenceMember(m)
 	}
 }
 
 // loadShare starts the session of each member.
-func loadShare(s *step, c *shareGroup) {
+func (s *step) loadShare(c *shareGroup) {
 	session := int64(s.machine.cfg.Group(c.id).ShareSessionMs)
 	for _, m := range c.members {
 		s.setTimer(timer(timerShareSession, c.id, m.id), s.now+session)

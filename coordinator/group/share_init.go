@@ -182,7 +182,7 @@ func (m *Machine) Answered(now int64, key, answer any, err error) coordinator.Ef
 		if err != nil {
 			code = protocol.CoordinatorNotAvailable
 		}
-		failShareRequest(s, ask, int16(code))
+		s.failShareRequest(ask, int16(code))
 		return s.effects
 	}
 	c := s.shareStep(g.share)
@@ -201,7 +201,7 @@ func (m *Machine) Answered(now int64, key, answer any, err error) coordinator.Ef
 
 // failShareRequest sends an error to the client whose request caused ask. The group was deleted in
 // the meantime, or the share coordinator did not answer.
-func failShareRequest(s *step, ask *shareRequest, code int16) {
+func (s *step) failShareRequest(ask *shareRequest, code int16) {
 	switch {
 	case ask.alterResponse != nil:
 		ask.alterResponse.ErrorCode = code

@@ -9,11 +9,10 @@ import (
 	"weir/protocol"
 )
 
-// Partitions returns the partitions of a share group whose state is initialized, for a
+// SharePartitions returns the partitions of a share group whose state is initialized, for a
 // DescribeShareGroupOffsets request (90). The reply is a
 // []kmsg.DescribeShareGroupOffsetsRequestGroupTopic.
-func (x Shares) Partitions(now int64, token coordinator.Token, id string) coordinator.Effects {
-	m := x.machine
+func (m *Machine) SharePartitions(now int64, token coordinator.Token, id string) coordinator.Effects {
 	s := m.startStep(now)
 	s.effects.Report = true
 	list := []kmsg.DescribeShareGroupOffsetsRequestGroupTopic{}
@@ -31,16 +30,15 @@ func (x Shares) Partitions(now int64, token coordinator.Token, id string) coordi
 	return s.effects
 }
 
-// Describe handles one group of a ShareGroupDescribe request (77). The reply is a
+// ShareGroupDescribe handles one group of a ShareGroupDescribe request (77). The reply is a
 // *kmsg.ShareGroupDescribeResponseGroup.
-func (x Shares) Describe(now int64, t coordinator.Token, id string) coordinator.Effects {
-	machine := x.machine
-	s := machine.startStep(now)
+func (m *Machine) ShareGroupDescribe(now int64, t coordinator.Token, id string) coordinator.Effects {
+	s := m.startStep(now)
 	s.effects.Report = true
 	resp := kmsg.NewShareGroupDescribeResponseGroup()
 	resp.GroupID = id
 	s.reply(t, &resp)
-	c, err := x.findGroup(id)
+	c, err := m.findShareGroup(id)
 	if err != nil {
 		resp.ErrorCode = int16(err.code)
 		resp.ErrorMessage = &err.message
@@ -49,7 +47,7 @@ func (x Shares) Describe(now int64, t coordinator.Token, id string) coordinator.
 	resp.GroupState = c.stateName()
 	resp.GroupEpoch = c.epoch
 	resp.AssignmentEpoch = c.assignmentEpoch
-	resp.Assignor = machine.cfg.ShareAssignors[0]
+	resp.Assignor = m.cfg.ShareAssignors[0]
 	for _, x := range c.members {
 		d := kmsg.NewShareGroupDescribeResponseGroupMember()
 		d.MemberID = x.id
@@ -59,7 +57,7 @@ func (x Shares) Describe(now int64, t coordinator.Token, id string) coordinator.
 		d.ClientHost = x.clientHost
 		d.SubscribedTopicNames = slices.Clone(x.topics)
 		for _, tp := range x.assigned {
-			if name, ok := machine.metadata.TopicName(tp.Topic); ok {
+			if name, ok := m.metadata.TopicName(tp.Topic); ok {
 				d.Assignment.TopicPartitions = append(d.Assignment.TopicPartitions,
 					kmsg.ShareGroupDescribeResponseGroupMemberAssignmentTopicPartition{
 						TopicID: tp.Topic, Topic: name, Partitions: slices.Clone(tp.Partitions),
@@ -74,9 +72,8 @@ func (x Shares) Describe(now int64, t coordinator.Token, id string) coordinator.
 	return s.effects
 }
 
-// findGroup returns a share group that exists.
-func (x Shares) findGroup(id string) (*shareGroup, *refusal) {
-	m := x.machine
+// findShareGroup returns a share group that exists.
+func (m *Machine) findShareGroup(id string) (*shareGroup, *refusal) {
 	g := m.groups[id]
 	switch {
 	case g == nil:
@@ -87,22 +84,21 @@ func (x Shares) findGroup(id string) (*shareGroup, *refusal) {
 	return g.share, nil
 }
 
-// AlterOffsets handles an AlterShareGroupOffsets request (91). The reply is a
+// AlterShareGroupOffsets handles an AlterShareGroupOffsets request (91). The reply is a
 // *kmsg.AlterShareGroupOffsetsResponse, which is sent when the share coordinator has the offsets.
-func (x Shares) AlterOffsets(
+func (m *Machine) AlterShareGroupOffsets(
 	now int64, token coordinator.Token, r *kmsg.AlterShareGroupOffsetsRequest,
 ) coordinator.Effects {
-	machine := x.machine
-	step := machine.startStep(now)
+	step := m.startStep(now)
 	resp := r.ResponseKind().(*kmsg.AlterShareGroupOffsetsResponse)
 	group := newShareGroup(r.GroupID)
 	code := protocol.None
-	if g := machine.groups[r.GroupID]; g != nil && g.share == nil {
+	if g := m.groups[r.GroupID]; g != nil && g.share == nil {
 		code = protocol.GroupIDNotFound
 	} else if g != nil {
 		group = g.share
 		code = g.share.checkDeleteGroup()
-		if code == protocol.None && machine.pendingDeletes[r.GroupID] > 0 {
+		if code == protocol.None && m.pendingDeletes[r.GroupID] > 0 {
 			code = protocol.CoordinatorLoadInProgress // the deletion could remove the new offsets
 		}
 	}
@@ -133,7 +129,7 @@ func (x Shares) AlterOffsets(
 	q := kmsg.NewPtrInitializeShareGroupStateRequest()
 	q.GroupID = r.GroupID
 	for i := range r.Topics {
-		out, ask := x.alterTopic(&r.Topics[i], group.epoch)
+		out, ask := m.alterShareTopic(&r.Topics[i], group.epoch)
 		resp.Topics = append(resp.Topics, out)
 		if len(ask.Partitions) > 0 {
 			q.Topics = append(q.Topics, ask)
@@ -152,12 +148,11 @@ func (x Shares) AlterOffsets(
 	return step.effects
 }
 
-// alterTopic checks which partitions of a topic exist. It returns the response for the topic, and
-// the request to the share coordinator for the existing partitions.
-func (x Shares) alterTopic(
+// alterShareTopic checks which partitions of a topic exist. It returns the response for the topic,
+// and the request to the share coordinator for the existing partitions.
+func (m *Machine) alterShareTopic(
 	t *kmsg.AlterShareGroupOffsetsRequestTopic, epoch int32,
 ) (kmsg.AlterShareGroupOffsetsResponseTopic, kmsg.InitializeShareGroupStateRequestTopic) {
-	m := x.machine
 	id, _ := m.metadata.TopicID(t.Topic)
 	out := kmsg.AlterShareGroupOffsetsResponseTopic{Topic: t.Topic, TopicID: id}
 	ask := kmsg.InitializeShareGroupStateRequestTopic{TopicID: id}
@@ -179,16 +174,15 @@ func (x Shares) alterTopic(
 	return out, ask
 }
 
-// DeleteOffsets handles a DeleteShareGroupOffsets request (92). The reply is a
+// DeleteShareGroupOffsets handles a DeleteShareGroupOffsets request (92). The reply is a
 // *kmsg.DeleteShareGroupOffsetsResponse, which is sent when the share coordinator has deleted the
 // offsets.
-func (x Shares) DeleteOffsets(
+func (m *Machine) DeleteShareGroupOffsets(
 	now int64, token coordinator.Token, r *kmsg.DeleteShareGroupOffsetsRequest,
 ) coordinator.Effects {
-	machine := x.machine
-	s := machine.startStep(now)
+	s := m.startStep(now)
 	resp := r.ResponseKind().(*kmsg.DeleteShareGroupOffsetsResponse)
-	group, err := x.findGroup(r.GroupID)
+	group, err := m.findShareGroup(r.GroupID)
 	if err == nil && !group.empty() {
 		err = &refusal{protocol.NonEmptyGroup, protocol.NonEmptyGroup.Message()}
 	}
@@ -210,8 +204,8 @@ func (x Shares) DeleteOffsets(
 			continue
 		}
 		seen[name] = true
-		id, exists := machine.metadata.TopicID(name)
-		partitions := state.deletablePartitions(id, machine.metadata.Partitions(name))
+		id, exists := m.metadata.TopicID(name)
+		partitions := state.deletablePartitions(id, m.metadata.Partitions(name))
 		if !exists || partitions == nil {
 			message := protocol.UnknownTopicOrPartition.Message()
 			if exists {

@@ -11,13 +11,13 @@ import (
 
 // replayShare applies a record of type 10 to 15. A tombstone for missing state is valid, because
 // compaction may have removed the earlier records.
-func replayShare(m *Machine, k *recordKey, value []byte) error {
+func (m *Machine) replayShare(k *recordKey, value []byte) error {
 	g := m.groups[string(k.group)]
 	if value == nil {
 		if g == nil || g.share == nil {
 			return nil
 		}
-		return replayShareTombstone(m, g, k)
+		return m.replayShareTombstone(g, k)
 	}
 	apply, err := decodeShare(k, value)
 	if err != nil {
@@ -84,7 +84,7 @@ func decodeShare(k *recordKey, value []byte) (apply func(*shareGroup), err error
 	return apply, err
 }
 
-func replayShareTombstone(m *Machine, g *group, k *recordKey) error {
+func (m *Machine) replayShareTombstone(g *group, k *recordKey) error {
 	c := g.share
 	id := string(k.member)
 	switch k.kind {

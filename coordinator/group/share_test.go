@@ -64,7 +64,7 @@ func (b *shareBed) heartbeat(group, member string, epoch int32, topics ...string
 	q := kmsg.NewPtrShareGroupHeartbeatRequest()
 	q.GroupID, q.MemberID, q.MemberEpoch, q.SubscribedTopicNames = group, member, epoch, topics
 	return b.ask(func(m *Machine, t coordinator.Token) coordinator.Effects {
-		return m.Shares().Heartbeat(b.now, t, Client{ID: "c", Host: "/h"}, q)
+		return m.ShareGroupHeartbeat(b.now, t, Client{ID: "c", Host: "/h"}, q)
 	}).(*kmsg.ShareGroupHeartbeatResponse)
 }
 
@@ -196,7 +196,7 @@ func TestShareOffsets(t *testing.T) {
 			{Topic: "b", Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{Partition: 0}}},
 		}
 		r := b.ask(func(m *Machine, t coordinator.Token) coordinator.Effects {
-			return m.Shares().AlterOffsets(b.now, t, q)
+			return m.AlterShareGroupOffsets(b.now, t, q)
 		})
 		if r == nil {
 			b.answer(nil)
@@ -221,7 +221,7 @@ func TestShareOffsets(t *testing.T) {
 		q := kmsg.NewPtrDeleteShareGroupOffsetsRequest()
 		q.GroupID, q.Topics = "g", []kmsg.DeleteShareGroupOffsetsRequestTopic{{Topic: topic}, {Topic: topic}}
 		r := b.ask(func(m *Machine, t coordinator.Token) coordinator.Effects {
-			return m.Shares().DeleteOffsets(b.now, t, q)
+			return m.DeleteShareGroupOffsets(b.now, t, q)
 		})
 		if r == nil {
 			b.answer(nil)
@@ -416,14 +416,14 @@ func TestShareJoinDuringDeletion(t *testing.T) {
 	q := kmsg.NewPtrDeleteShareGroupOffsetsRequest()
 	q.GroupID, q.Topics = "g", []kmsg.DeleteShareGroupOffsetsRequestTopic{{Topic: "orders"}}
 	if r := b.ask(func(m *Machine, t coordinator.Token) coordinator.Effects {
-		return m.Shares().DeleteOffsets(b.now, t, q)
+		return m.DeleteShareGroupOffsets(b.now, t, q)
 	}); r != nil {
 		t.Fatalf("%+v", r)
 	}
 	alter := kmsg.NewPtrAlterShareGroupOffsetsRequest()
 	alter.GroupID = "g"
 	if r := b.ask(func(m *Machine, t coordinator.Token) coordinator.Effects {
-		return m.Shares().AlterOffsets(b.now, t, alter)
+		return m.AlterShareGroupOffsets(b.now, t, alter)
 	}); protocol.Code(r.(*kmsg.AlterShareGroupOffsetsResponse).ErrorCode) != protocol.CoordinatorLoadInProgress {
 		t.Errorf("offsets are altered during their deletion: %+v", r)
 	}

@@ -225,12 +225,6 @@ func (c *streamsGroup) deleteRecords(s *step) {
 	delete(s.machine.descriptionRequests, c.id)
 }
 
-// Streams has the operations of a Machine on streams groups.
-type Streams struct{ machine *Machine }
-
-// Streams returns the operations on streams groups.
-func (m *Machine) Streams() Streams { return Streams{m} }
-
 // streamsStep is a step on a streams group.
 type streamsStep struct {
 	*step

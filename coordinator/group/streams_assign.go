@@ -221,7 +221,7 @@ func (s streamsStep) assignTasks(
 }
 
 // streamsDelayExpired computes the first target after the initial delay.
-func streamsDelayExpired(s *step, g *group, id string) {
+func (s *step) streamsDelayExpired(g *group, id string) {
 	delete(s.machine.delayedStreams, id)
 	if g == nil || g.streams == nil {
 		return
@@ -232,9 +232,9 @@ func streamsDelayExpired(s *step, g *group, id string) {
 }
 
 // streamsExpired handles a timer of a streams group.
-func streamsExpired(s *step, g *group, k coordinator.TimerKey) {
+func (s *step) streamsExpired(g *group, k coordinator.TimerKey) {
 	if k.Kind == timerStreamsInitial {
-		streamsDelayExpired(s, g, k.Name)
+		s.streamsDelayExpired(g, k.Name)
 		return
 	}
 	if g == nil || g.streams == nil {

@@ -13,18 +13,17 @@ import (
 	"weir/protocol"
 )
 
-// Describe handles one group of a StreamsGroupDescribe request (89), with the description of its
-// topology or without. The reply is a *kmsg.StreamsGroupDescribeResponseGroup.
-func (x Streams) Describe(
+// StreamsGroupDescribe handles one group of a StreamsGroupDescribe request (89), with the
+// description of its topology or without. The reply is a *kmsg.StreamsGroupDescribeResponseGroup.
+func (m *Machine) StreamsGroupDescribe(
 	now int64, token coordinator.Token, id string, description bool,
 ) coordinator.Effects {
-	machine := x.machine
-	s := machine.startStep(now)
+	s := m.startStep(now)
 	s.effects.Report = true
 	resp := kmsg.NewStreamsGroupDescribeResponseGroup()
 	resp.Group = id
 	s.reply(token, &resp)
-	g := machine.groups[id]
+	g := m.groups[id]
 	if g == nil || g.streams == nil || g.streams.topology == nil {
 		message := fmt.Sprintf("Group %s not found.", id)
 		if g != nil && g.streams == nil {

@@ -59,15 +59,15 @@ func (o *streamsChange) wantsDescription() bool {
 	return true
 }
 
-// SetDescription handles a StreamsGroupTopologyDescriptionUpdate request (93). The reply is a
-// *kmsg.StreamsGroupTopologyDescriptionUpdateResponse.
-func (x Streams) SetDescription(
+// SetStreamsDescription handles a StreamsGroupTopologyDescriptionUpdate request (93). The reply is
+// a *kmsg.StreamsGroupTopologyDescriptionUpdateResponse.
+func (m *Machine) SetStreamsDescription(
 	now int64, t coordinator.Token, r *kmsg.StreamsGroupTopologyDescriptionUpdateRequest,
 ) coordinator.Effects {
-	s := x.machine.startStep(now)
+	s := m.startStep(now)
 	resp := kmsg.NewPtrStreamsGroupTopologyDescriptionUpdateResponse()
 	resp.Version = r.Version
-	if err := setDescription(s, r); err != nil {
+	if err := s.setDescription(r); err != nil {
 		resp.ErrorCode = int16(err.code)
 		resp.ErrorMessage = &err.message
 	}
@@ -75,7 +75,7 @@ func (x Streams) SetDescription(
 	return s.effects
 }
 
-func setDescription(s *step, r *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) *refusal {
+func (s *step) setDescription(r *kmsg.StreamsGroupTopologyDescriptionUpdateRequest) *refusal {
 	switch {
 	case blank(r.MemberID):
 		return &refusal{protocol.InvalidRequest, "MemberId can't be empty."}

@@ -19,12 +19,13 @@ type StreamsHeartbeat struct {
 	Missing []kmsg.CreateTopicsRequestTopic
 }
 
-// Heartbeat handles a StreamsGroupHeartbeat request (88). The reply is a *StreamsHeartbeat.
-func (x Streams) Heartbeat(
+// StreamsGroupHeartbeat handles a StreamsGroupHeartbeat request (88). The reply is a
+// *StreamsHeartbeat.
+func (m *Machine) StreamsGroupHeartbeat(
 	now int64, t coordinator.Token, c Client, r *kmsg.StreamsGroupHeartbeatRequest,
 ) coordinator.Effects {
-	s := x.machine.startStep(now)
-	reply, err := streamsHeartbeat(s, c, r)
+	s := m.startStep(now)
+	reply, err := s.streamsHeartbeat(c, r)
 	if err != nil {
 		s.undoEffects()
 		resp := newStreamsResponse(r)
@@ -45,14 +46,14 @@ func newStreamsResponse(r *kmsg.StreamsGroupHeartbeatRequest) *kmsg.StreamsGroup
 	return resp
 }
 
-func streamsHeartbeat(
-	s *step, client Client, r *kmsg.StreamsGroupHeartbeatRequest,
+func (s *step) streamsHeartbeat(
+	client Client, r *kmsg.StreamsGroupHeartbeatRequest,
 ) (*StreamsHeartbeat, *refusal) {
 	if err := checkStreamsHeartbeat(r); err != nil {
 		return nil, err
 	}
 	if r.MemberEpoch < 0 {
-		return streamsLeave(s, r)
+		return s.streamsLeave(r)
 	}
 	o := &streamsChange{request: r}
 	if err := o.openMember(s); err != nil {

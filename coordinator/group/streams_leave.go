@@ -7,7 +7,7 @@ import (
 )
 
 // streamsLeave handles the heartbeat of a member that leaves. A static member may return later.
-func streamsLeave(s *step, r *kmsg.StreamsGroupHeartbeatRequest) (*StreamsHeartbeat, *refusal) {
+func (s *step) streamsLeave(r *kmsg.StreamsGroupHeartbeatRequest) (*StreamsHeartbeat, *refusal) {
 	group := s.machine.groups[r.Group]
 	switch {
 	case group == nil:
@@ -77,7 +77,7 @@ func (s streamsStep) cancelMemberTimers(id string) {
 
 // loadStreams starts the session of each member, and the rebalance time-out of members that must
 // give up tasks.
-func loadStreams(s *step, c *streamsGroup) {
+func (s *step) loadStreams(c *streamsGroup) {
 	session := int64(s.machine.cfg.Group(c.id).Streams.SessionMs)
 	for _, m := range c.members {
 		s.setTimer(timer(timerStreamsSession, c.id, m.id), s.now+session)

@@ -10,13 +10,13 @@ import (
 
 // replayStreams applies a record of type 17 to 23. A tombstone for missing state is valid, because
 // compaction may have removed the earlier records.
-func replayStreams(m *Machine, k *recordKey, value []byte) error {
+func (m *Machine) replayStreams(k *recordKey, value []byte) error {
 	g := m.groups[string(k.group)]
 	if value == nil {
 		if g == nil || g.streams == nil {
 			return nil
 		}
-		return replayStreamsTombstone(m, g, k)
+		return m.replayStreamsTombstone(g, k)
 	}
 	apply, err := decodeStreams(k, value)
 	if err != nil {
@@ -74,7 +74,7 @@ func decodeStreams(k *recordKey, value []byte) (apply func(*streamsGroup), err e
 	return apply, err
 }
 
-func replayStreamsTombstone(m *Machine, g *group, k *recordKey) error {
+func (m *Machine) replayStreamsTombstone(g *group, k *recordKey) error {
 	c := g.streams
 	id := string(k.member)
 	switch k.kind {

@@ -32,7 +32,7 @@ func beat(h *harness, epoch int32, change func(q *kmsg.StreamsGroupHeartbeatRequ
 		change(q)
 	}
 	return h.ask(func(m *Machine) coordinator.Effects {
-		return m.Streams().Heartbeat(h.now, 1, Client{ID: "c"}, q)
+		return m.StreamsGroupHeartbeat(h.now, 1, Client{ID: "c"}, q)
 	}).(*StreamsHeartbeat).Response
 }
 
@@ -146,7 +146,7 @@ func TestStreamsDescriptionOnce(t *testing.T) {
 	}
 	q := kmsg.NewPtrStreamsGroupTopologyDescriptionUpdateRequest()
 	q.Group, q.MemberID = "g", "m"
-	h.do(func(m *Machine) coordinator.Effects { return m.Streams().SetDescription(h.now, 1, q) })
+	h.do(func(m *Machine) coordinator.Effects { return m.SetStreamsDescription(h.now, 1, q) })
 	for range 2 {
 		if r = beat(h, r.MemberEpoch, nil); r.ErrorCode != 0 || r.TopologyDescriptionRequired {
 			t.Errorf("asked again: %+v", r)

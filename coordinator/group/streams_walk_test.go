@@ -174,7 +174,7 @@ func (w *streamsWalker) leave(c *streamsClient) {
 	}
 	if c.id != "" {
 		w.ask(func(m *Machine, t coordinator.Token) coordinator.Effects {
-			return m.Streams().Heartbeat(w.now, t, Client{}, q)
+			return m.StreamsGroupHeartbeat(w.now, t, Client{}, q)
 		})
 	}
 	c.restart(w)
@@ -194,7 +194,7 @@ func (w *streamsWalker) heartbeat(c *streamsClient) {
 		q.ActiveTasks, q.StandbyTasks, q.WarmupTasks = c.owned[0], c.owned[1], c.owned[2]
 	}
 	reply := w.ask(func(m *Machine, t coordinator.Token) coordinator.Effects {
-		return m.Streams().Heartbeat(w.now, t, Client{ID: "c"}, q)
+		return m.StreamsGroupHeartbeat(w.now, t, Client{ID: "c"}, q)
 	}).(*StreamsHeartbeat)
 	resp := reply.Response
 	w.seen[protocol.Code(resp.ErrorCode).String()]++

@@ -67,15 +67,15 @@ func TestGroupTypes(t *testing.T) {
 		}},
 		{"OffsetDelete", "G - - - - - - G G - -", deletesOffsets("t")},
 		{"AlterShareGroupOffsets", "- G G G G G G - N G G", func(m *Machine, now int64) coordinator.Effects {
-			return m.Shares().AlterOffsets(now, 1, &kmsg.AlterShareGroupOffsetsRequest{GroupID: "g"})
+			return m.AlterShareGroupOffsets(now, 1, &kmsg.AlterShareGroupOffsetsRequest{GroupID: "g"})
 		}},
 		{"DeleteShareGroupOffsets", "G G G G G G G - N G G", func(m *Machine, now int64) coordinator.Effects {
-			return m.Shares().DeleteOffsets(now, 1, &kmsg.DeleteShareGroupOffsetsRequest{GroupID: "g"})
+			return m.DeleteShareGroupOffsets(now, 1, &kmsg.DeleteShareGroupOffsetsRequest{GroupID: "g"})
 		}},
 		{"DescribeGroups", "G - - - - G G G G G G", func(m *Machine, now int64) coordinator.Effects { return m.DescribeGroup(now, 1, 6, "g") }},
 		{"ConsumerGroupDescribe", "G G G G G - - G G G G", func(m *Machine, now int64) coordinator.Effects { return m.ConsumerGroupDescribe(now, 1, "g") }},
-		{"ShareGroupDescribe", "G G G G G G G - - G G", func(m *Machine, now int64) coordinator.Effects { return m.Shares().Describe(now, 1, "g") }},
-		{"StreamsGroupDescribe", "G G G G G G G G G - -", func(m *Machine, now int64) coordinator.Effects { return m.Streams().Describe(now, 1, "g", true) }},
+		{"ShareGroupDescribe", "G G G G G G G - - G G", func(m *Machine, now int64) coordinator.Effects { return m.ShareGroupDescribe(now, 1, "g") }},
+		{"StreamsGroupDescribe", "G G G G G G G G G - -", func(m *Machine, now int64) coordinator.Effects { return m.StreamsGroupDescribe(now, 1, "g", true) }},
 		{"DeleteGroups", "G - - - N - N - N - N", func(m *Machine, now int64) coordinator.Effects { return m.DeleteGroup(now, 1, "g") }},
 	} {
 		codes := strings.Fields(x.codes)
@@ -149,7 +149,7 @@ func shares(member string, epoch int32) operation {
 	q := kmsg.NewPtrShareGroupHeartbeatRequest()
 	q.GroupID, q.MemberID, q.MemberEpoch, q.SubscribedTopicNames = "g", member, epoch, []string{"t"}
 	return func(m *Machine, now int64) coordinator.Effects {
-		return m.Shares().Heartbeat(now, 1, Client{ID: "c"}, q)
+		return m.ShareGroupHeartbeat(now, 1, Client{ID: "c"}, q)
 	}
 }
 
@@ -157,14 +157,14 @@ func runsTasks(member string, epoch int32) operation {
 	q := streamsRequest(epoch)
 	q.MemberID = member
 	return func(m *Machine, now int64) coordinator.Effects {
-		return m.Streams().Heartbeat(now, 1, Client{ID: "c"}, q)
+		return m.StreamsGroupHeartbeat(now, 1, Client{ID: "c"}, q)
 	}
 }
 
 func describesTopology(member string) operation {
 	q := kmsg.NewPtrStreamsGroupTopologyDescriptionUpdateRequest()
 	q.Group, q.MemberID = "g", member
-	return func(m *Machine, now int64) coordinator.Effects { return m.Streams().SetDescription(now, 1, q) }
+	return func(m *Machine, now int64) coordinator.Effects { return m.SetStreamsDescription(now, 1, q) }
 }
 
 func commits(member string, generation int32) operation {
