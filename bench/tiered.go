@@ -37,7 +37,7 @@ func (s *suite) readTieredFolder() error {
 	})
 }
 
-// readTieredS3 is readFolder with an S3 server. Kafka has no plug-in for S3 of its own.
+// readTieredS3 is readTieredFolder with an S3 server. Kafka has no plug-in for S3 of its own.
 func (s *suite) readTieredS3() error {
 	if earlierBinary != "" {
 		return fmt.Errorf("%w: the logs of an earlier binary may never become empty", errSkipped)

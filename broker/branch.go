@@ -244,12 +244,12 @@ func (x *branched) describe() string {
 		partitions += len(x.point.Topics[i].Partitions)
 	}
 	return fmt.Sprintf("this broker is a branch of %s as of %s, with %s, %s and %s", x.source,
-		momentOf(x.point), countOf(len(x.point.Topics), "topic"), countOf(partitions, "partition"),
-		countOf(len(x.point.Groups), "consumer group"))
+		momentOf(x.point), plural(len(x.point.Topics), "topic"), plural(partitions, "partition"),
+		plural(len(x.point.Groups), "consumer group"))
 }
 
-// countOf returns a number with a noun.
-func countOf(n int, noun string) string {
+// plural returns a number with a noun.
+func plural(n int, noun string) string {
 	if n != 1 {
 		noun += "s"
 	}

@@ -43,7 +43,7 @@ import (
 func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
 	o := newFetchOp(s, c, q)
 	if q.IsolationLevel != 0 && q.IsolationLevel != 1 {
-		return o.checkReadable(c, q), nil
+		return o.unparsableResponse(c, q), nil
 	}
 	if code := s.Sessions.Begin(&o.fetch, o.sessionRequest(c, q),
 		steady.Ms(s.Now())); code != protocol.None {
@@ -69,9 +69,9 @@ func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
 	}}, nil
 }
 
-// checkReadable returns the response to a request that Kafka fails to parse. Before version 13,
-// each partition contains the error code, too.
-func (o *fetchOp) checkReadable(c *Call, q *kmsg.FetchRequest) Response {
+// unparsableResponse returns the response to a request that Kafka fails to parse. Before version
+// 13, each partition contains the error code, too.
+func (o *fetchOp) unparsableResponse(c *Call, q *kmsg.FetchRequest) Response {
 	o.reset()
 	o.code = protocol.UnknownServerError
 	o.fetch = fetch.Fetch{Parts: o.fetch.Parts[:0]}

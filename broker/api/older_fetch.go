@@ -10,10 +10,10 @@ import (
 	"weir/protocol"
 )
 
-// countOlderParts returns how many partitions of a Fetch may be read elsewhere. The next requests
+// maxOlderParts returns how many partitions of a Fetch may be read elsewhere. The next requests
 // read the other partitions. Each request passes all partitions, so the limit grows with their
 // number.
-func (o *fetchOp) countOlderParts() int { return max(1024, len(o.parts)/2) }
+func (o *fetchOp) maxOlderParts() int { return max(1024, len(o.parts)/2) }
 
 // respondWithOlder returns the response to a Fetch if some of its records lie elsewhere. If this
 // broker has fetched some of them already, the client does not have to wait for the rest. With many
@@ -111,7 +111,7 @@ func (o *fetchOp) olderParts() []int {
 		return nil
 	}
 	first := int(o.s.olderTurn.Load() % uint32(len(all)))
-	out := make([]int, min(len(all), o.countOlderParts()))
+	out := make([]int, min(len(all), o.maxOlderParts()))
 	for k := range out {
 		out[k] = all[(first+k)%len(all)]
 	}

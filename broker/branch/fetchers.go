@@ -39,15 +39,15 @@ const (
 	nearFetch = 1 << 20
 )
 
-// countNearFetchers returns the limit of simultaneous requests to a source that is near. Such a
+// maxNearFetchers returns the limit of simultaneous requests to a source that is near. Such a
 // source responds at once, so the branch is always busy with its responses. More requests at the
 // same time would take processor time from the clients.
-func countNearFetchers() int { return min(max(2, runtime.GOMAXPROCS(0)), maxFetchers) }
+func maxNearFetchers() int { return min(max(2, runtime.GOMAXPROCS(0)), maxFetchers) }
 
 func (x *fetchers) init(s *source.Client) {
 	x.source = s
 	x.slots = make(chan struct{}, maxFetchers)
-	x.near = make(chan struct{}, countNearFetchers())
+	x.near = make(chan struct{}, maxNearFetchers())
 }
 
 // errNoFetcher is the error of acquire if too many Fetchers are in use.

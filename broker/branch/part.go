@@ -214,11 +214,11 @@ func (p *part) edge(from int64) int64 {
 	return from
 }
 
-// countBytes estimates the size of the records in the cache between two offsets. The caller holds
+// bytesBetween estimates the size of the records in the cache between two offsets. The caller holds
 // the lock.
-func (p *part) countBytes(from, to int64) (n int64) {
+func (p *part) bytesBetween(from, to int64) (n int64) {
 	for i := max(0, p.searchRun(from)-1); i < len(p.runs) && p.runs[i].start < to; i++ {
-		n += p.runs[i].countBytes(max(from, p.runs[i].start), min(to, p.runs[i].next))
+		n += p.runs[i].bytesBetween(max(from, p.runs[i].start), min(to, p.runs[i].next))
 	}
 	return n
 }

@@ -118,9 +118,9 @@ func (p *Partition) check() error {
 	return nil
 }
 
-// limitOffset returns the offset that a group has in the branch. ok is false if the branch does not
-// have the partition.
-func limitOffset(topics map[string]*Topic, c *source.Committed) (o Offset, ok bool) {
+// branchOffset returns the offset that a group has in the branch. ok is false if the branch does
+// not have the partition.
+func branchOffset(topics map[string]*Topic, c *source.Committed) (o Offset, ok bool) {
 	t := topics[c.Topic]
 	if t == nil || c.Partition < 0 || int(c.Partition) >= len(t.Partitions) {
 		return Offset{}, false

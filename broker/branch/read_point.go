@@ -322,7 +322,7 @@ func (r *pointReader) addGroups(groups []source.Group) {
 	for i := range groups {
 		g := Group{ID: groups[i].ID}
 		for k := range groups[i].Offsets {
-			if offset, ok := limitOffset(topics, &groups[i].Offsets[k]); ok {
+			if offset, ok := branchOffset(topics, &groups[i].Offsets[k]); ok {
 				g.Offsets = append(g.Offsets, offset)
 			}
 		}

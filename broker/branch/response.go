@@ -106,7 +106,7 @@ func (r *response) accept(fetched *source.Fetched) {
 // neither the source nor the disk waits for the other.
 func (s *stream) requestAhead(next, n int64) {
 	s.p.mu.Lock()
-	wanted := s.countWanted(n)
+	wanted := s.fetchBudget(n)
 	if next >= s.p.end || s.p.findRun(next) != nil {
 		wanted = 0
 	}

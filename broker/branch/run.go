@@ -73,8 +73,8 @@ func (r *run) size() int64 {
 	return r.log.Size()
 }
 
-// countBytes estimates the size of the records between two offsets.
-func (r *run) countBytes(from, to int64) int64 {
+// bytesBetween estimates the size of the records between two offsets.
+func (r *run) bytesBetween(from, to int64) int64 {
 	switch {
 	case r.packed == nil:
 		return r.log.Bytes(from, to)

@@ -52,7 +52,7 @@ func (p *part) startStream(from int64, all bool) *stream {
 	for _, s := range p.streams {
 		if s.next == edge {
 			if from > s.readAt {
-				s.read += p.countBytes(s.readAt, from)
+				s.read += p.bytesBetween(s.readAt, from)
 				s.readAt = from
 			}
 			s.all = s.all || all
@@ -64,7 +64,7 @@ func (p *part) startStream(from int64, all bool) *stream {
 		}
 	}
 	// Reading ahead is in vain if the source has deleted the next records.
-	if edge > from && !all && (p.countBytes(from, edge) >= minAhead || edge < p.sourceStart) {
+	if edge > from && !all && (p.bytesBetween(from, edge) >= minAhead || edge < p.sourceStart) {
 		return nil
 	}
 	s := &stream{
@@ -160,9 +160,9 @@ func (s *stream) hasMet() bool {
 	return false
 }
 
-// countWanted returns how many bytes the stream may fetch now, beside n that are not in the cache
+// fetchBudget returns how many bytes the stream may fetch now, beside n that are not in the cache
 // yet. The caller holds the lock of the part.
-func (s *stream) countWanted(n int64) int64 {
+func (s *stream) fetchBudget(n int64) int64 {
 	if s.all {
 		return maxAhead
 	}
@@ -170,7 +170,7 @@ func (s *stream) countWanted(n int64) int64 {
 	if s.isNear {
 		limit = nearAhead
 	}
-	return min(max(s.read, minAhead), limit) - s.p.countBytes(s.readAt, s.next) - n
+	return min(max(s.read, minAhead), limit) - s.p.bytesBetween(s.readAt, s.next) - n
 }
 
 // awaitReader waits until clients need more records. It returns false if the stream has ended.
@@ -180,7 +180,7 @@ func (s *stream) awaitReader() bool {
 	for isIdle := false; ; {
 		s.p.mu.Lock()
 		isDone := s.next >= s.p.end || s.next < s.p.lost || s.p.findRun(s.next) != nil || s.hasMet()
-		isWanted := s.countWanted(0) > 0
+		isWanted := s.fetchBudget(0) > 0
 		if isDone || !isWanted && isIdle && len(s.wake) == 0 {
 			s.leave(nil)
 			s.p.mu.Unlock()
@@ -303,7 +303,7 @@ func (s *stream) fetchOnce(ctx context.Context) (of string, err error) {
 	}
 	if r == nil {
 		s.p.mu.Lock()
-		wanted := s.countWanted(0)
+		wanted := s.fetchBudget(0)
 		s.p.mu.Unlock()
 		r = s.p.request(ctx, s.next, s.sizeOfRequest(wanted), s.isNear, true)
 	}

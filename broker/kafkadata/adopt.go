@@ -77,7 +77,7 @@ func Find(c Config) (d *Data, startOver bool, err error) {
 	d = &Data{cfg: c, note: n}
 	switch {
 	case n != nil && c.HasMetadata:
-		startOver, err = d.checkAgain()
+		startOver, err = d.checkKafkaChanges()
 		return d, startOver, err
 	case len(c.Dirs) == 0:
 		return nil, false, nil

@@ -33,12 +33,12 @@ func (d *Data) Describe() string {
 	}
 	return fmt.Sprintf("this broker continues the data of Apache Kafka in %s: %s, %s, %s; "+
 		"Kafka's files stay unchanged, and new data goes to %s", strings.Join(from, ", "),
-		countOf(int64(len(d.note.Topics)), "topic"), countOf(int64(partitions), "partition"),
-		countOf(offsets, "offset"), filepath.Join(d.cfg.MetadataDir))
+		plural(int64(len(d.note.Topics)), "topic"), plural(int64(partitions), "partition"),
+		plural(offsets, "offset"), filepath.Join(d.cfg.MetadataDir))
 }
 
-// countOf returns a number with a noun.
-func countOf(n int64, noun string) string {
+// plural returns a number with a noun.
+func plural(n int64, noun string) string {
 	if n != 1 {
 		noun += "s"
 	}

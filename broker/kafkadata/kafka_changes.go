@@ -28,9 +28,9 @@ type changes struct {
 	cut        []string // partitions whose last records Kafka has removed
 }
 
-// checkAgain finds out whether Kafka has run since the last start, and has records of its own at
-// offsets where Weir has others. The user must then choose.
-func (d *Data) checkAgain() (startOver bool, err error) {
+// checkKafkaChanges finds out whether Kafka has run since the last start, and has records of its
+// own at offsets where Weir has others. The user must then choose.
+func (d *Data) checkKafkaChanges() (startOver bool, err error) {
 	if len(d.cfg.Dirs) == 0 {
 		d.forgetRecords()
 		return false, nil
@@ -210,7 +210,7 @@ func (x *changes) countRecords(files *segments.Part, from int64) error {
 
 // describe says what is new.
 func (x *changes) describe() string {
-	text := countOf(x.records, "new record") + " in " + countOf(int64(x.partitions), "partition")
+	text := plural(x.records, "new record") + " in " + plural(int64(x.partitions), "partition")
 	if x.firstMs > 0 {
 		text += " since " + time.UnixMilli(x.firstMs).Format("2006-01-02 15:04:05 MST")
 	}

@@ -49,7 +49,7 @@ func (d *Data) CheckComplete() error {
 func (d *Data) FindLeftover() (*Leftover, error) {
 	if left := d.notCopied(); len(left) > 0 {
 		return nil, fmt.Errorf("%s have records that Weir has not copied yet (%s): start the broker, and "+
-			"wait until weir topics shows 100%% for all topics", countOf(int64(len(left)), "partition"),
+			"wait until weir topics shows 100%% for all topics", plural(int64(len(left)), "partition"),
 			firstOf(left))
 	}
 	x := &Leftover{data: d}

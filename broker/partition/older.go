@@ -3,7 +3,7 @@ package partition
 import "weir/protocol/record"
 
 // Older is the part of a partition whose records lie elsewhere, before those of the log: see
-// broker/older. Its methods return at once.
+// broker/remotelog. Its methods return at once.
 type Older interface {
 	// Start returns the offset of the first record, or -1 while it is not known. End returns the
 	// offset after the last record.

@@ -29,10 +29,10 @@ func (r *Registration) findIncomplete(ctx context.Context) []controller.Partitio
 	return ids
 }
 
-// measureLogs returns the lengths that elections wait for. Every heartbeat has them, because a new
+// logLengths returns the lengths that elections wait for. Every heartbeat has them, because a new
 // controller needs them again. Loading logs must not cost the broker its session, so it may take
 // several heartbeats.
-func (r *Registration) measureLogs(ctx context.Context) []controller.LogLength {
+func (r *Registration) logLengths(ctx context.Context) []controller.LogLength {
 	ids := r.awaiting.Load()
 	if ids == nil {
 		return nil

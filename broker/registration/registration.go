@@ -338,7 +338,7 @@ func (r *Registration) Beat(ctx context.Context) (registered bool) {
 	limit, cancel := context.WithTimeout(ctx, r.cfg.Settings.Duration("broker.session.timeout.ms")/2)
 	defer cancel()
 	r.sendPlacements(limit)
-	_, err := r.sendHeartbeat(limit, false, controller.LogReport{Lengths: r.measureLogs(limit)})
+	_, err := r.sendHeartbeat(limit, false, controller.LogReport{Lengths: r.logLengths(limit)})
 	if errors.Is(err, protocol.StaleBrokerEpoch) {
 		r.cfg.Log.Error("the broker is no longer registered: it was unregistered, or another "+
 			"process uses its node.id; restart it to register it again",

@@ -22,7 +22,7 @@ import (
 // Every log.cleaner.backoff.ms, it starts one worker for each log that needs compaction, up to
 // log.cleaner.threads. Each worker compacts the log with the highest dirty ratio, then the next
 // one, and ends when no log is left. Logs that have not been used since the start are skipped until
-// idleLogs.visit loads them.
+// visitIdleLogs loads them.
 type cleaner struct {
 	m    *Manager
 	stop chan struct{} // closed by Manager.Close

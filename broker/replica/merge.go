@@ -297,7 +297,7 @@ func (g *merge) appendOlder(b *remotelog.Batches) (next int64, err error) {
 
 // copyLog copies the partition's log, except for the newest records, and syncs the new log.
 func (g *merge) copyLog() error {
-	for g.countLeft() > maxFinalBytes {
+	for g.bytesLeft() > maxFinalBytes {
 		n, err := g.copyNext()
 		if err == nil {
 			err = g.checkStep(n)
@@ -309,8 +309,8 @@ func (g *merge) copyLog() error {
 	return g.log.Sync(g.log.End())
 }
 
-// countLeft estimates the bytes that are left to copy.
-func (g *merge) countLeft() int64 {
+// bytesLeft estimates the bytes that are left to copy.
+func (g *merge) bytesLeft() int64 {
 	return g.from.Bytes(max(g.log.End(), g.from.Start()), g.from.End())
 }
 
@@ -369,7 +369,7 @@ func (g *merge) replaceLog() (done bool, err error) {
 			err = errCleanerStops
 			return
 		}
-		if g.countLeft() > 2*maxFinalBytes {
+		if g.bytesLeft() > 2*maxFinalBytes {
 			return
 		}
 		if err = g.completeLog(); err == nil {

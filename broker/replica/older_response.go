@@ -79,7 +79,7 @@ func (r *olderResponse) readPresent(runs []olderRun) (missing, rest []olderRun) 
 		if r.add(remotelog.Ended, &run) {
 			continue
 		}
-		waits += run.countWaits()
+		waits += run.waitWeight()
 		if run.err != nil {
 			missing = append(missing, run)
 		}
@@ -99,8 +99,8 @@ func (r *olderResponse) add(ctx context.Context, run *olderRun) bool {
 	return true
 }
 
-// countWaits returns what the run counts among maxOlderWaits.
-func (run *olderRun) countWaits() int {
+// waitWeight returns what the run counts among maxOlderWaits.
+func (run *olderRun) waitWeight() int {
 	if _, isTiered := run.part.(remotelog.Tiered); isTiered {
 		return tieredWaits
 	}

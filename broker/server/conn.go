@@ -428,7 +428,7 @@ func (c *conn) releaseDecoded() {
 func (c *conn) releaseRequest() {
 	c.releaseDecoded()
 	if c.answerBytes > 0 {
-		c.srv.memory.countAnswer(-c.answerBytes)
+		c.srv.memory.forceReserveResponse(-c.answerBytes)
 		c.answerBytes = 0
 	}
 }

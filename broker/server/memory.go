@@ -151,9 +151,9 @@ func (m *memory) takeAnswer(n int, closed <-chan struct{}) error {
 	return m.takeOrWait(&m.answers, &m.waitForAnswers, n, nil, closed)
 }
 
-// countAnswer takes n bytes for a response that exists already, without waiting. A negative n gives
-// bytes back.
-func (m *memory) countAnswer(n int) {
+// forceReserveResponse takes n bytes for a response that exists already, without waiting. A
+// negative n gives bytes back.
+func (m *memory) forceReserveResponse(n int) {
 	if n <= 0 {
 		m.giveBack(&m.answers, -n)
 		return

@@ -329,7 +329,7 @@ func (q *queuedResponse) countMemory(n int) {
 		n = 0
 	}
 	if n != q.takenBytes {
-		q.memory.countAnswer(n - q.takenBytes)
+		q.memory.forceReserveResponse(n - q.takenBytes)
 		q.takenBytes = n
 	}
 }

@@ -67,7 +67,7 @@ func runBroker(flags settingFlags, p process) error {
 		return err
 	}
 	variable, topics := container.Topics(p.environ)
-	wanted := wantedTopics{variable: variable, topics: topics, server: openServer(static), log: log}
+	wanted := wantedTopics{variable: variable, topics: topics, server: plaintextAddress(static), log: log}
 	if runtime.GOOS == "windows" {
 		log.Warn("the broker was tried with Wine and with the rules of Windows for files. Not tried on Windows " +
 			"itself: a power failure, sleep, and virus scanners that hold its files. Keep a copy of records that " +

@@ -19,10 +19,10 @@ const (
 	largeHeap    = 96 << 20
 )
 
-// choosePercent returns how large the garbage may become, in percent of what is in use. By default,
+// gcPercentFor returns how large the garbage may become, in percent of what is in use. By default,
 // a broker with 100,000 partitions that were written once would keep twice the memory that it
 // needs, for as long as two minutes.
-func choosePercent(inUse uint64) int {
+func gcPercentFor(inUse uint64) int {
 	if inUse < largeHeap {
 		return usualPercent
 	}
@@ -43,7 +43,7 @@ func adaptAfterCollection(percent int) {
 	// whole. A larger object is freed on its own.
 	sign := new([64]byte)
 	runtime.AddCleanup(sign, func(percent int) {
-		next := choosePercent(measureHeap())
+		next := gcPercentFor(measureHeap())
 		if next != percent {
 			debug.SetGCPercent(next)
 		}

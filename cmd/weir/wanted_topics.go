@@ -86,8 +86,8 @@ func (w *wantedTopics) createTopic(ctx context.Context, t container.Topic) error
 // needsBrokers reports whether a topic has more replicas than the cluster has brokers now.
 func needsBrokers(err error) bool { return client.Is(err, protocol.InvalidReplicationFactor) }
 
-// openServer returns the address of a listener that needs neither TLS nor a login, or "".
-func openServer(s *config.Static) string {
+// plaintextAddress returns the address of a listener that needs neither TLS nor a login, or "".
+func plaintextAddress(s *config.Static) string {
 	listeners, _ := s.Listeners()
 	for _, l := range listeners {
 		if l.Controller || l.Protocol != config.Plaintext || l.Port == 0 {

@@ -95,10 +95,10 @@ func (c *partitionCounter) countPartitions(out *configuredTopology) (*topologyPr
 			"Source topics " + summarizeTopics(slices.Compact(missing)) + " are missing.",
 		}, nil
 	}
-	if err := c.countRepartitions(); err != nil {
+	if err := c.sizeRepartitionTopics(); err != nil {
 		return nil, err
 	}
-	if p, err := c.countCopartitions(); p != nil || err != nil {
+	if p, err := c.enforceCopartitioning(); p != nil || err != nil {
 		return p, err
 	}
 	out.tasks = map[string]int32{}
@@ -152,9 +152,10 @@ func (c *partitionCounter) partitionCount(topic string) int32 {
 	return c.counts[topic]
 }
 
-// countRepartitions sets the number of partitions of repartition topics for which the topology has
-// none. Each gets the highest number of the topics that are read by the subtopology that writes it.
-func (c *partitionCounter) countRepartitions() *refusal {
+// sizeRepartitionTopics sets the number of partitions of repartition topics for which the topology
+// has none. Each gets the highest number of the topics that are read by the subtopology that writes
+// it.
+func (c *partitionCounter) sizeRepartitionTopics() *refusal {
 	counts := map[string]int32{}
 	for _, x := range c.order {
 		for i := range x.repartitions {
@@ -203,9 +204,9 @@ func (c *partitionCounter) countRepartitions() *refusal {
 	return nil
 }
 
-// countCopartitions gives repartition topics that are joined the same number of partitions. It also
-// checks that all joined topics have the same number.
-func (c *partitionCounter) countCopartitions() (*topologyProblem, *refusal) {
+// enforceCopartitioning gives repartition topics that are joined the same number of partitions. It
+// also checks that all joined topics have the same number.
+func (c *partitionCounter) enforceCopartitioning() (*topologyProblem, *refusal) {
 	fixed, flexible := map[string]int32{}, map[string]struct{}{}
 	for _, subtopology := range c.order {
 		for i := range subtopology.repartitions {

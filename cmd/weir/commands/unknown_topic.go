@@ -40,7 +40,7 @@ func (s *Session) similarTopic(ctx context.Context, name string) string {
 	similar := ""
 	least := min(3, len(name)/2+1)
 	for _, other := range topics.Names() {
-		if d := countEdits(name, other, least); d < least {
+		if d := editDistance(name, other, least); d < least {
 			similar = other
 			least = d
 		}
@@ -48,9 +48,9 @@ func (s *Session) similarTopic(ctx context.Context, name string) string {
 	return similar
 }
 
-// countEdits returns how many bytes must be added, removed or replaced to turn a into b. If it is
-// limit or more, countEdits may return any number from limit on.
-func countEdits(a, b string, limit int) int {
+// editDistance returns how many bytes must be added, removed or replaced to turn a into b. If it is
+// limit or more, editDistance may return any number from limit on.
+func editDistance(a, b string, limit int) int {
 	if len(a)-len(b) >= limit || len(b)-len(a) >= limit {
 		return limit
 	}
