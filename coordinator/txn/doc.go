@@ -33,5 +33,5 @@
 // to the broker. It verifies partitions at levels 1 and 2, as Kafka does since 3.6.
 //
 // Start reading at txn.go, which has the states and their changes, and go on with machine.go. The
-// requests of clients are in init.go, add.go and end.go, and the markers in markers.go.
+// requests of clients are in init.go, add_partitions.go and end.go, and the markers in markers.go.
 package txn

@@ -2,9 +2,9 @@
 // packages, packages for the tests of other languages, what Homebrew and Scoop need, a list of the
 // libraries in the binary (SBOM), and checksums. Run it with make dist.
 //
-// Start reading at release. archive.go writes archives, pages.go finds the documents for them,
-// licenses.go the licenses, managers.go writes files for package managers, and testing.go calls the
-// tools of other languages.
+// Start reading at release. archive.go writes archives, linked_docs.go finds the documents for
+// them, licenses.go the licenses, package_managers.go writes files for package managers, and
+// testing.go calls the tools of other languages.
 package main
 
 import (

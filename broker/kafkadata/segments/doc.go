@@ -2,6 +2,7 @@
 // file there. A Part is the older part of a partition, for a broker that continues Kafka's log in
 // one of its own.
 //
-// Start reading at Open. folder.go finds the segments that count, and recover.go their end after a
-// kill. read.go returns batches, and old.go converts messages of format 0 and 1.
+// Start reading at Open. segment_files.go finds the segments that count, and recover.go their end
+// after a kill. read.go returns batches, and legacy_messages.go converts messages of format 0 and
+// 1.
 package segments
