@@ -112,7 +112,7 @@ func (b *Broker) startNode(founding *bootstrap.Founding) (*raft.Node, error) {
 			"directory or volume (%w)", dir, err)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("metadata in %s: %w", dir, err)
+		return nil, err // it names the directory
 	}
 	return node, nil
 }
