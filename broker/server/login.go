@@ -125,7 +125,7 @@ func (l *saslLogin) takeToken(token []byte) (answer []byte, lifetimeMs int64, er
 	session := &l.conn.session
 	principal := "User:" + who.Name
 	if l.isRepeated && principal != session.Principal {
-		//lint:ignore ST1005 clients see this text, and it is Kafka's
+		//nolint:staticcheck // clients see this text, and it is Kafka's
 		return nil, 0, fmt.Errorf("Cannot change principals during re-authentication from %s: %s",
 			dotted(session.Principal), dotted(principal))
 	}

@@ -122,6 +122,6 @@ func DumpText(coordinator string, offset int64, key, value []byte) (string, stri
 }
 
 func unreadable(r *kgo.Record, err error) error {
-	//lint:ignore ST1005 this is Kafka's text
+	//nolint:staticcheck // this is Kafka's text
 	return fmt.Errorf("Could not read record at offset %d due to: %w", r.Offset, err)
 }
