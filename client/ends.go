@@ -2,6 +2,8 @@ package client
 
 import (
 	"context"
+	"iter"
+	"maps"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -31,7 +33,8 @@ func FirstAndNext(
 	for leader, partitions := range leaders {
 		for timestamp, found := range map[int64]kadm.ListedOffsets{firstTimestamp: first, nextTimestamp: next} {
 			running.Go(func() {
-				resp, failed := c.Broker(int(leader)).RetriableRequest(ctx, offsetsRequest(partitions, timestamp))
+				req := offsetsRequest(maps.All(partitions), timestamp)
+				resp, failed := c.Broker(int(leader)).RetriableRequest(ctx, req)
 				mu.Lock()
 				defer mu.Unlock()
 				if failed != nil {
@@ -67,7 +70,7 @@ func leadersOf(topics kadm.TopicDetails) map[int32]map[string][]int32 {
 	return leaders
 }
 
-func offsetsRequest(partitions map[string][]int32, timestamp int64) *kmsg.ListOffsetsRequest {
+func offsetsRequest(partitions iter.Seq2[string, []int32], timestamp int64) *kmsg.ListOffsetsRequest {
 	q := kmsg.NewPtrListOffsetsRequest()
 	q.ReplicaID = -1
 	for topic, ids := range partitions {

@@ -103,20 +103,8 @@ func (c *Client) listOffsets(
 	if len(partitions) == 0 {
 		return out, nil
 	}
-	req := kmsg.NewPtrListOffsetsRequest()
-	req.ReplicaID = -1
+	req := offsetsRequest(byTopic(partitions), timestamp)
 	req.TimeoutMillis = int32(c.apiTimeout.Milliseconds())
-	for topic, ids := range byTopic(partitions) {
-		requestTopic := kmsg.NewListOffsetsRequestTopic()
-		requestTopic.Topic = topic
-		for _, id := range ids {
-			r := kmsg.NewListOffsetsRequestTopicPartition()
-			r.Partition = id
-			r.Timestamp = timestamp
-			requestTopic.Partitions = append(requestTopic.Partitions, r)
-		}
-		req.Topics = append(req.Topics, requestTopic)
-	}
 	limited, cancel := context.WithTimeout(ctx, c.apiTimeout)
 	defer cancel()
 	for _, shard := range c.Client.RequestSharded(limited, req) {
