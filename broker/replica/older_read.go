@@ -5,6 +5,8 @@ import (
 	"errors"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"weir/broker/partition"
 	"weir/broker/remotelog"
 	"weir/protocol"
@@ -26,14 +28,14 @@ type olderReads struct {
 	m       *Manager
 	ctx     context.Context // ends when the broker stops
 	stop    context.CancelFunc
-	memory  byteRoom
+	memory  *semaphore.Weighted // maxOlderBytes, granted in the order of the requests
 	outages remotelog.Outages
 }
 
 func (x *olderReads) init(m *Manager) {
 	x.m = m
 	x.ctx, x.stop = context.WithCancel(context.Background())
-	x.memory.left = maxOlderBytes
+	x.memory = semaphore.NewWeighted(maxOlderBytes)
 	x.outages.Pause = time.Minute
 }
 
@@ -64,10 +66,12 @@ func (m *Manager) ReadOlder(
 		bytes += int(runs[i].Request.MaxBytes)
 	}
 	bytes = min(bytes, maxOlderRead)
-	if !x.memory.reserve(ctx, bytes) {
+	reserved := int64(max(bytes, 0)) // a client can send negative limits
+	// Acquire fails if ctx has ended, but a caller that does not wait still gets free memory.
+	if !x.memory.TryAcquire(reserved) && x.memory.Acquire(ctx, reserved) != nil {
 		return
 	}
-	defer x.memory.release(bytes)
+	defer x.memory.Release(reserved)
 	newOlderResponse(x, len(runs), int32(min(bytes, int(limit())))).fill(ctx, runs)
 }
 

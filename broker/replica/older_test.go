@@ -366,8 +366,17 @@ func TestSlowOlderPart(t *testing.T) {
 		if res := b.readAny(remotelog.Ended, id, request(0)); res.Records.Size == 0 {
 			t.Errorf("got %+v although the records are here", res)
 		}
-		if left := b.m.olderReads.memory.left; left != maxOlderBytes {
-			t.Errorf("%d bytes are left of %d", left, maxOlderBytes)
+		// A negative limit reserves no memory.
+		q := request(0)
+		var res partition.ReadResult
+		b.m.Read(id, &q, &res)
+		q.MaxBytes = -1
+		b.m.ReadOlder(t.Context(), []partition.OlderRead{{ID: id, Request: &q, Result: &res}}, noLimit)
+		if res.Code != protocol.None {
+			t.Errorf("a negative limit got %+v", res)
+		}
+		if !b.m.olderReads.memory.TryAcquire(maxOlderBytes) {
+			t.Error("memory is still reserved after all reads")
 		}
 	})
 }
