@@ -36,7 +36,7 @@ func newSharer(t *testing.T, addr, id string) *sharer {
 	return &sharer{t: t, nc: nc, id: id}
 }
 
-// answerFunc sends a request on the connection of a member.
+// answerTo sends a request on the connection of a member.
 func answerTo[R kmsg.Response](m *sharer, q kmsg.Request) R {
 	m.t.Helper()
 	r, err := exchange(m.nc, q, 1)
