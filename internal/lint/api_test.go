@@ -11,6 +11,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -29,6 +30,44 @@ var libraryPackages = []string{
 // growingPackages are those whose new exported names are promised too. The others export names for
 // packages of this repository, so only what docs/api lists already has to stay.
 var growingPackages = []string{"broker", "broker/brokertest", "proxy", "proxy/filter"}
+
+// partlyStablePackages promise only the types that promised signatures contain, each with its
+// fields, methods, constants and constructors.
+var partlyStablePackages = []string{
+	"broker/metrics", "broker/otel", "broker/trace", "protocol/record", "proxy/recording",
+	"security/acl", "security/sasl",
+}
+
+var (
+	qualifiedType = regexp.MustCompile(`[a-z/]+\.[A-Z]\w*`)
+	// typeOfLine finds the type to which a line belongs, as go doc groups them.
+	typeOfLine = regexp.MustCompile(
+		`^(?:type (\w+)|field (\w+)|method \(\*?(\w+)|const \w+ [a-z/]+\.(\w+)$|func .*\) \(?\*?[a-z/]+\.(\w+)(?:, error\))?$)`)
+)
+
+// reachableLines returns the candidates that belong to a type which one of the roots contains,
+// directly or through other such candidates.
+func reachableLines(roots, candidates []string) map[string]bool {
+	byType := map[string][]string{}
+	for _, line := range candidates {
+		pkg, text, _ := strings.Cut(line, ": ")
+		if m := typeOfLine.FindStringSubmatch(text); m != nil {
+			name := pkg + "." + strings.Join(m[1:], "")
+			byType[name] = append(byType[name], line)
+		}
+	}
+	reached := map[string]bool{}
+	for queue := slices.Clone(roots); len(queue) > 0; queue = queue[1:] {
+		for _, name := range qualifiedType.FindAllString(queue[0], -1) {
+			for _, line := range byType[name] {
+				reached[line] = true
+			}
+			queue = append(queue, byType[name]...)
+			delete(byType, name)
+		}
+	}
+	return reached
+}
 
 // loadPackages returns the types of packages from the export data that the compiler writes.
 func loadPackages(dir string, paths ...string) ([]*types.Package, error) {
@@ -321,16 +360,24 @@ func TestAPILines(t *testing.T) {
 }
 
 func TestPromises(t *testing.T) {
+	const file = "../../docs/api/library.txt"
 	var paths []string
-	for _, p := range libraryPackages {
+	for _, p := range slices.Concat(libraryPackages, partlyStablePackages) {
 		paths = append(paths, "weir/"+p)
 	}
 	packages, err := loadPackages("../..", paths...)
 	if err != nil {
 		t.Fatal(err)
 	}
-	promise.Check(t, "../../docs/api/library.txt", apiLines(packages), func(line string) bool {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	partly := apiLines(packages[len(libraryPackages):])
+	reached := reachableLines(strings.Split(string(text), "\n"), partly)
+	have := slices.Concat(apiLines(packages[:len(libraryPackages)]), partly)
+	promise.Check(t, file, have, func(line string) bool {
 		name, _, _ := strings.Cut(line, ": ")
-		return slices.Contains(growingPackages, name)
+		return slices.Contains(growingPackages, name) || reached[line]
 	})
 }
