@@ -19,7 +19,7 @@ require (
 	github.com/hashicorp/memberlist v0.7.0
 	github.com/hashicorp/raft v1.8.0
 	github.com/hashicorp/serf v0.11.0
-	github.com/klauspost/compress v1.20.3
+	github.com/klauspost/compress v1.21.0
 	github.com/magiconair/properties v1.18.12
 	github.com/oiweiwei/gokrb5.fork/v9 v9.0.8
 	github.com/pierrec/lz4/v4 v4.1.33

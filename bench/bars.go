@@ -30,7 +30,7 @@ var topics = []topic{
 		{work: "zstd, consume 1 KiB", name: "CPU s/GiB", ratio: 1},
 		{work: "snappy, produce 1 KiB", name: "CPU s/GiB", ratio: 1},
 		{work: "snappy, consume 1 KiB", name: "CPU s/GiB", ratio: 1},
-		{work: "gzip, produce 1 KiB", name: "CPU s/GiB", ratio: 1.5},
+		{work: "gzip, produce 1 KiB", name: "CPU s/GiB", ratio: 1},
 		{work: "gzip, consume 1 KiB", name: "CPU s/GiB", ratio: 1},
 	}},
 	{"Response times", []figure{

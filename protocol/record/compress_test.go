@@ -102,7 +102,7 @@ func TestSnappyNotS2(t *testing.T) {
 		record[10], record[20] = byte(g.Uint32()), byte(g.Uint32())
 		text = append(text, record...)
 	}
-	packed := s2.Encode(nil, text)
+	packed := s2.Encode(nil, text) //nolint:staticcheck // the test needs S2's extensions of Snappy
 	if n, err := s2.DecodedLen(packed); err != nil || n > maxSnappyRatio*len(packed) {
 		t.Fatal("the data contains no S2 extension")
 	}

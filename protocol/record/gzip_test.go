@@ -3,6 +3,7 @@ package record
 import (
 	"bytes"
 	"compress/flate"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -93,6 +94,20 @@ func TestGzipHeadersOfJava(t *testing.T) {
 	got, err := Gzip.Decompress(nil, slices.Insert(packed, gzipFixedHeader, name...), 4)
 	if err != nil || string(got) != "text" {
 		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+// A block without distance codes must not use those of the block before it, which
+// klauspost/compress does before v1.20.5. Go's standard decoder rejects such a stream.
+func TestInflateWithoutDistanceCodes(t *testing.T) {
+	src, err := hex.DecodeString("0ce001040000008020000000000000000000000000080000000000000000" +
+		"0000000000000000000000f8ac06f00002000000401000000000000000000000000004" +
+		"000000000000000000000000000000000000003c0b")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text, _, err := inflate(nil, src, 100); !errors.Is(err, errDeflate) {
+		t.Errorf("got %q, %v", text, err)
 	}
 }
 
