@@ -34,6 +34,7 @@ func newSource(t *testing.T, address string) *source.Client {
 func newKafkaClient(t *testing.T, address string, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(address),
+		kgo.AlwaysRetryEOF(), // a broker that stops can close a connection before responding
 		kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 	if err != nil {
 		t.Fatal(err)

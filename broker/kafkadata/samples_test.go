@@ -113,6 +113,7 @@ func connect(t *testing.T, b *broker.Broker, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	c, err := kgo.NewClient(append([]kgo.Opt{
 		kgo.SeedBrokers(b.Addr()), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.AlwaysRetryEOF(), // a broker that stops can close a connection before responding
 		// If compaction has removed the last records, a client learns the end after its wait.
 		kgo.FetchMaxWait(100 * time.Millisecond),
 	}, opts...)...)

@@ -30,6 +30,7 @@ func client(t testing.TB, addrs []string, opts ...kgo.Opt) *kgo.Client {
 		kgo.SeedBrokers(addrs...), kgo.MetadataMinAge(20 * time.Millisecond), kgo.FetchMaxWait(100 * time.Millisecond),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.UnknownTopicRetries(1000), // a broker of a cluster can learn of a new topic late
+		kgo.AlwaysRetryEOF(),          // a broker that stops can close a connection before responding
 	}, opts...)...)
 	if err != nil {
 		t.Fatal(err)

@@ -46,6 +46,7 @@ func newClient(t *testing.T, seeds ...string) (*Client, *Cluster) {
 func newProducer(t *testing.T, options ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	client, err := kgo.NewClient(append(options, kgo.RecordPartitioner(kgo.ManualPartitioner()),
+		kgo.AlwaysRetryEOF(),              // a broker that stops can close a connection before responding
 		kgo.UnknownTopicRetries(1000))...) // a broker of a cluster can learn of a new topic late
 	if err != nil {
 		t.Fatal(err)
