@@ -15,7 +15,8 @@ KILLS     ?= 20
 ROUNDS    ?= 1 16 1 16
 MODULES   := . compat-tests bench
 
-STATICCHECK := honnef.co/go/tools/cmd/staticcheck@v0.8.2
+# An installed golangci-lint (version 2) saves minutes of compilation.
+GOLANGCI  ?= $(or $(shell command -v golangci-lint),$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2)
 
 # Only the race detector needs cgo. Everything else compiles like make build, and shares its
 # results. The linker drops what only debuggers read, so the compiler need not write it.
@@ -50,7 +51,7 @@ help:
 	@echo 'make arm64    tests of files and codecs on an emulated arm64 processor (qemu-user)'
 	@echo 'make dist     bin/dist: archives and packages for all platforms, SBOM and checksums (VERSION=1.2.3 HOMEPAGE=https://github.com/you/weir; Python, Node.js and Maven for their packages)'
 	@echo 'make fuzz     each fuzz target for FUZZTIME=$(FUZZTIME)'
-	@echo 'make lint     gofmt, vet (for macOS too), staticcheck and the rules of the house'
+	@echo 'make lint     golangci-lint, vet for macOS, and the checks of internal/lint'
 
 # -s -w leaves out what only debuggers read, a third of the binary. Stack traces stay complete.
 build:
@@ -178,11 +179,14 @@ fuzz:
 	  done; \
 	done
 
-# For macOS, vet shares what make platforms compiles without optimization.
+# Code older than a1cfec24 was written without errcheck and errorlint, so they check only later
+# changes. For macOS, vet shares what make platforms compiles without optimization.
 vet:
-	@unformatted=$$(git ls-files -co --exclude-standard '*.go' | xargs gofmt -l); \
-	[ -z "$$unformatted" ] || { echo "not gofmt-ed: $$unformatted" >&2; exit 1; }
-	@set -ex; for module in $(MODULES); do (cd $$module; $(GO) vet ./...; GOOS=darwin $(GO) vet '-gcflags=all=-N -l -dwarf=false' ./...; $(GO) run $(STATICCHECK) ./...); done
+	@git cat-file -e a1cfec24 || { echo 'make lint needs the history of the repository: run git fetch --unshallow' >&2; exit 1; }
+	@set -ex; for module in $(MODULES); do (cd $$module; \
+	  $(GOLANGCI) run; \
+	  $(GOLANGCI) run --enable-only errcheck,errorlint --new-from-rev a1cfec24; \
+	  GOOS=darwin $(GO) vet '-gcflags=all=-N -l -dwarf=false' ./...); done
 
 lint: vet
 	$(GO) test -count=1 ./internal/lint

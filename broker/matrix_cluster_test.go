@@ -161,7 +161,7 @@ func send[R kmsg.Response](c *matrixCluster, id int32, version int16, q kmsg.Req
 			c.conns[id], err = c.network.dial(c.t.Context(), "tcp", matrixAddress(id))
 			c.must(err)
 		}
-		c.conns[id].SetDeadline(time.Now().Add(patience))
+		_ = c.conns[id].SetDeadline(time.Now().Add(patience)) // exchange reports a closed connection
 		if response, err = exchange(c.conns[id], q, 1); err != nil {
 			c.conns[id].Close()
 			c.conns[id] = nil

@@ -197,7 +197,7 @@ func writeSynced(fsys vfs.FS, name string, write func(vfs.File) error) error {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		fsys.Remove(name)
+		return errors.Join(err, fsys.Remove(name))
 	}
-	return err
+	return nil
 }

@@ -34,7 +34,7 @@ func (s *segment) verify() error {
 	}
 	defer f.release()
 	_, err = io.Copy(zeroChecker{}, io.NewSectionReader(f, s.size.Load(), s.pad))
-	if err != errNotZero {
+	if !errors.Is(err, errNotZero) {
 		return err
 	}
 	next := s.next.Load()

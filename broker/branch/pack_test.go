@@ -46,7 +46,7 @@ func (b *bed) produceToEach(topic string, partitions, size int) (values [][]byte
 // beginEach lets the branch begin to fetch the records of all partitions, as a Fetch does.
 func beginEach(branch *Branch, topic string, partitions int) {
 	for n := range int32(partitions) {
-		readOnce(remotelog.Ended, branch.Part(topic, n), 0, false)
+		_, _, _, _ = readOnce(remotelog.Ended, branch.Part(topic, n), 0, false) // fails until they arrive
 	}
 }
 

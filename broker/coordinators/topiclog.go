@@ -196,6 +196,7 @@ func (l *topicLog) Load(
 }
 
 func damagedAt(offset int64, cause error) error {
+	//nolint:errorlint // a wrapped cause could be taken for the error code of the response
 	return fmt.Errorf("%w at offset %d: %v", coordinator.ErrDamaged, offset, cause)
 }
 

@@ -155,6 +155,12 @@ func (b *bed) read(id partition.ID, offset int64) partition.ReadResult {
 }
 
 // wantCode fails the test if the codes differ.
+func useReplica(t testing.TB, m *Manager, id partition.ID, use func(*replica)) {
+	t.Helper()
+	code, _ := m.withReplica(id, use)
+	wantCode(t, "use the replica", code, protocol.None)
+}
+
 func wantCode(t testing.TB, what string, got, want protocol.Code) {
 	t.Helper()
 	if got != want {

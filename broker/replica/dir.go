@@ -117,8 +117,7 @@ func (m *Manager) openDirs() error {
 		d.store = nil
 		d.offline.Store(true)
 		if errors.Is(err, wal.ErrLocked) {
-			m.closeDirs()
-			return fmt.Errorf("log directory %s: %w", c.Path, err)
+			return errors.Join(fmt.Errorf("log directory %s: %w", c.Path, err), m.closeDirs())
 		}
 		failed = append(failed, fmt.Errorf("log directory %s: %w", c.Path, err))
 	}

@@ -119,7 +119,7 @@ func (m *Manager) Lengths(ctx context.Context, ids []controller.PartitionID) []c
 }
 
 // visitReplicas loads partitions concurrently until ctx is done, and calls visit with the index and
-// the locked replica of each.
+// the locked replica of each. It skips those that cannot be used.
 func (m *Manager) visitReplicas(
 	ctx context.Context, ids []controller.PartitionID, visit func(int, *replica),
 ) {
@@ -128,7 +128,7 @@ func (m *Manager) visitReplicas(
 	for range min(len(ids), runtime.GOMAXPROCS(0)) {
 		workers.Go(func() {
 			for i := int(next.Add(1)) - 1; i < len(ids) && ctx.Err() == nil; i = int(next.Add(1)) - 1 {
-				m.withReplica(partition.ID(ids[i]), func(r *replica) { visit(i, r) })
+				_, _ = m.withReplica(partition.ID(ids[i]), func(r *replica) { visit(i, r) })
 			}
 		})
 	}

@@ -74,7 +74,7 @@ func (b *stoppedReplica) kill() {
 }
 
 func (b *stoppedReplica) end() (end int64) {
-	b.m.withReplica(b.id, func(r *replica) { end = r.log.End() })
+	useReplica(b.t, b.m, b.id, func(r *replica) { end = r.log.End() })
 	return end
 }
 
@@ -94,7 +94,7 @@ func TestIncompleteLogs(t *testing.T) {
 		}, 8, 0},
 		{"below the high watermark", func(b *stoppedReplica) {
 			b.open()
-			b.m.withReplica(b.id, func(r *replica) { b.must(r.log.TruncateTo(4)) })
+			useReplica(b.t, b.m, b.id, func(r *replica) { b.must(r.log.TruncateTo(4)) })
 			b.close()
 		}, 4, 0},
 	} {

@@ -15,7 +15,7 @@ import (
 // the log when it is complete and the controller knows the new directory. Moves continue after a
 // restart.
 //
-// Lock order: alter, move.mu, replica.mu, moves.mu.
+// Lock order: requestMu, move.mu, replica.mu, moves.mu.
 type moves struct {
 	m         *Manager
 	limit     throttle   // replica.alter.log.dirs.io.max.bytes.per.second

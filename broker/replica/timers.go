@@ -144,7 +144,7 @@ func (m *Manager) visitNextIdleLog(i int, duration time.Duration) {
 		t.busy.Add(1)
 		t.mu.Unlock()
 		var loaded *replica
-		m.withReplica(id, func(r *replica) { loaded = r })
+		_, _ = m.withReplica(id, func(r *replica) { loaded = r })
 		if loaded != nil {
 			loaded.deleteOldSegments()
 		}

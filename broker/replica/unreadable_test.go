@@ -68,7 +68,7 @@ func TestUnreadableRecordsAreNotSkipped(t *testing.T) {
 		b.open()
 		id := partition.ID{Topic: b.topic("t", one, 0)}
 		b.ok(id, 3)
-		b.m.withReplica(id, func(r *replica) {
+		useReplica(t, b.m, id, func(r *replica) {
 			r.log = misreading{r.log, func(*record.Data, int64) error { return c.err }}
 		})
 		for range 3 {
@@ -89,7 +89,7 @@ func TestInterpretedRecordsAreVerified(t *testing.T) {
 	for i := range int64(2) {
 		wantCode(t, "append", b.append(id, 1, batch(1, 1000+i)).Code, protocol.None)
 	}
-	b.m.withReplica(id, func(r *replica) { r.log = withWrongCRC(r.log, 1) })
+	useReplica(t, b.m, id, func(r *replica) { r.log = withWrongCRC(r.log, 1) })
 	for offset, want := range []protocol.Code{protocol.None, protocol.CorruptMessage} {
 		var res partition.ReadResult
 		b.m.Read(id, &partition.ReadRequest{Offset: int64(offset), MaxBytes: 1 << 20, AtLeastOne: true,
@@ -105,9 +105,10 @@ func TestFollowerStopsAtCorruptBatch(t *testing.T) {
 		id := x.topic("t", 1, 2, 3)
 		x.isolate(3)
 		for range 3 {
-			x.produce(1, id, 1)
+			_, code := x.produce(1, id, 1)
+			wantCode(t, "produce", code, protocol.None)
 		}
-		x.nodes[1].m.withReplica(id, func(r *replica) { r.log = withWrongCRC(r.log, 1) })
+		useReplica(t, x.nodes[1].m, id, func(r *replica) { r.log = withWrongCRC(r.log, 1) })
 		x.heal(3)
 		x.pass(20 * time.Second)
 		if _, end := x.end(3, id); end != 1 {
@@ -126,7 +127,7 @@ func TestDamagedLogIsNotMoved(t *testing.T) {
 		for range 3 {
 			x.ok(id, 1)
 		}
-		x.m.withReplica(id, func(r *replica) { r.log = withWrongCRC(r.log, 1) })
+		useReplica(t, x.m, id, func(r *replica) { r.log = withWrongCRC(r.log, 1) })
 		wantCode(t, "move", x.m.MoveLog(id, "/d1"), protocol.None)
 		x.pass(5 * time.Second)
 		if len(x.stores[0].removed) > 0 {

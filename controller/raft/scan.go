@@ -69,7 +69,7 @@ func (s *logScan) scanSegment(at place, visit func(*raft.Log) error) error {
 		var l raft.Log
 		entry, size := nextEntry(b[at.offset:])
 		_, err := decodeEntry(at.index, entry, &l)
-		if err == errCorrupt {
+		if errors.Is(err, errCorrupt) {
 			resume, found := findLaterWrite(b, at, s.lastTerm)
 			if !found {
 				break

@@ -89,7 +89,7 @@ func (s *state) readDurable() error {
 	path := filepath.Join(s.dir, durableName)
 	p, err := readPosition(s.dir)
 	switch {
-	case err == errCorrupt:
+	case errors.Is(err, errCorrupt):
 		d := fileDamage(path, "the file is corrupt")
 		d.Redundant = true
 		s.damage = append(s.damage, *d)

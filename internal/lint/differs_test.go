@@ -15,12 +15,6 @@ const differsMark = "Differs from Kafka:"
 // it.
 var label = regexp.MustCompile(`\b(Versions|Needs|Differs from Kafka):(\s|$)`)
 
-// startsWithLabel reports whether a line begins with a label.
-func startsWithLabel(text string) bool {
-	at := label.FindStringIndex(text)
-	return at != nil && at[0] == 0
-}
-
 // labelProblems finds labels in the middle of a line.
 func labelProblems(t *tree) []string {
 	var out []string

@@ -171,7 +171,7 @@ func (a *API) describeMore(q *request, owners []*owner) iter.Seq[*configResource
 			all, err := a.describeConfigs(&next, part...)
 			cancel()
 			if err != nil {
-				explain(a.Log, q.Request, err)
+				_ = explain(a.Log, q.Request, err) // logs it; the response has begun
 				panic(http.ErrAbortHandler)
 			}
 			for _, c := range all {

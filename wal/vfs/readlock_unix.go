@@ -3,6 +3,7 @@
 package vfs
 
 import (
+	"errors"
 	"os"
 	"syscall"
 )
@@ -11,7 +12,7 @@ func lockShared(f *os.File) error {
 	err := ignoringEINTR(func() error {
 		return syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB)
 	})
-	if err == syscall.EWOULDBLOCK {
+	if errors.Is(err, syscall.EWOULDBLOCK) {
 		return ErrLocked
 	}
 	return err
