@@ -22,7 +22,7 @@ var codecs = []struct {
 // compressed measures producing and consuming compressed batches at full speed. Both brokers
 // decompress each batch that is produced, to validate its records. Consumers get the batch as it
 // is. The figures count bytes before compression.
-func compressed(s *suite) error {
+func (s *suite) compressed() error {
 	return s.withBrokers(func(brokers []*broker) error {
 		for _, c := range codecs {
 			err := takeLoadTurns(s, brokers, c.name, c.name+", ", s.bytes(c.bytes),

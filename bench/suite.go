@@ -45,7 +45,7 @@ var errSkipped = errors.New("skipped")
 var phases = []phase{
 	{"throughput", (*suite).throughput},
 	{"reading", (*suite).reading},
-	{"compressed", compressed},
+	{"compressed", (*suite).compressed},
 	{"latency", (*suite).latencies},
 	{"tls", (*suite).encrypted},
 	{"logins", (*suite).logins},

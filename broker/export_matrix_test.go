@@ -2,7 +2,6 @@ package broker
 
 import (
 	"weir/controller"
-	"weir/controller/raft"
 )
 
 // Abandon makes Close skip the controlled shutdown.
@@ -12,4 +11,4 @@ func (b *Broker) Abandon() { b.registration.Abandon() }
 func (b *Broker) Image() *controller.Image { return b.node.Image() }
 
 // SnapshotMetadata takes a snapshot of the metadata.
-func (b *Broker) SnapshotMetadata() error { return raft.TakeSnapshot(b.node) }
+func (b *Broker) SnapshotMetadata() error { return b.node.TakeSnapshot() }

@@ -42,7 +42,7 @@ func (b *Broker) openReplicas() error {
 		OnPlaced:   b.placements.Add,
 		AlterISR:   b.isr.Propose,
 		Dial:       b.otherBrokers().Leader,
-		WasDeleted: func(topic protocol.UUID) bool { return raft.WasDeleted(b.node, topic) },
+		WasDeleted: func(topic protocol.UUID) bool { return b.node.WasDeleted(topic) },
 		Older: func(topic string, id partition.ID) remotelog.Part {
 			if part := b.kafka.Part(id); part != nil {
 				return part

@@ -46,7 +46,7 @@ func (b *Broker) startMetadata(ctx context.Context, founding *bootstrap.Founding
 		return err
 	}
 	b.node = node
-	b.logins.SetMetadata(func() *controller.Image { return raft.LastKnown(node) })
+	b.logins.SetMetadata(node.LastKnown)
 	b.connectMetadata()
 	if b.branched != nil { // before the replica manager, which asks it for older parts
 		b.node.Subscribe(b.branched.apply)
@@ -57,7 +57,7 @@ func (b *Broker) startMetadata(ctx context.Context, founding *bootstrap.Founding
 	if b.tiered != nil {
 		b.node.Subscribe(b.tiered.Apply)
 	}
-	if founding.How != raft.Alone || raft.Rejoining(node) || len(node.Servers()) > 1 {
+	if founding.How != raft.Alone || node.Rejoining() || len(node.Servers()) > 1 {
 		b.startClusterParts()
 	}
 	if err := b.waitForMetadata(ctx); err != nil {

@@ -13,7 +13,6 @@ import (
 	"weir/broker/tier/folder"
 	"weir/broker/tier/s3"
 	"weir/controller"
-	"weir/controller/raft"
 	"weir/protocol"
 )
 
@@ -53,7 +52,7 @@ func (b *Broker) openTieredStorage() error {
 		ClusterID:  func() string { return b.clusterID },
 		NodeID:     b.nodeID,
 		Newest:     func(ctx context.Context) (*controller.Image, error) { return b.newestMetadata(ctx) },
-		WasDeleted: func(topic protocol.UUID) bool { return raft.WasDeleted(b.node, topic) },
+		WasDeleted: func(topic protocol.UUID) bool { return b.node.WasDeleted(topic) },
 		Log:        b.loggers.Logger(logging.Replicas),
 		Now:        b.cfg.Now,
 	})

@@ -21,8 +21,8 @@ const (
 // leader does not answer. The topics are from metadata that the caller has just read: kadm would
 // read it again for each kind of offset, which takes most of the time if there are thousands of
 // topics.
-func FirstAndNext(
-	ctx context.Context, c *Client, topics kadm.TopicDetails,
+func (c *Client) FirstAndNext(
+	ctx context.Context, topics kadm.TopicDetails,
 ) (first, next kadm.ListedOffsets, err error) {
 	first = kadm.ListedOffsets{}
 	next = kadm.ListedOffsets{}

@@ -21,7 +21,7 @@ type Group struct {
 func (g Group) IsShare() bool { return strings.EqualFold(g.Type, "share") }
 
 // FindGroup returns the group with a name. ok is false if there is no such group.
-func FindGroup(ctx context.Context, c *Client, name string) (g Group, ok bool, err error) {
+func (c *Client) FindGroup(ctx context.Context, name string) (g Group, ok bool, err error) {
 	groups, err := c.ListGroups(ctx, nil, nil)
 	index := slices.IndexFunc(groups, func(g Group) bool { return g.ID == name })
 	if err != nil || index < 0 {

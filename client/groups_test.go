@@ -62,7 +62,7 @@ func TestLagIsNeverNegative(t *testing.T) {
 	if err := kadm.NewClient(c.Client).CommitAllOffsets(ctx, "g", offsets); err != nil {
 		t.Fatal(err)
 	}
-	lags, err := GroupLags(ctx, c, []Group{{ID: "g"}})
+	lags, err := c.GroupLags(ctx, []Group{{ID: "g"}})
 	if err != nil {
 		t.Fatal(err)
 	}

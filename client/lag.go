@@ -44,7 +44,7 @@ func (l *GroupLag) Topics() []string {
 
 // GroupLags returns the progress of groups of any type, in the order of groups. If a broker does
 // not answer, it leaves out the partitions whose end is not known.
-func GroupLags(ctx context.Context, c *Client, groups []Group) ([]GroupLag, error) {
+func (c *Client) GroupLags(ctx context.Context, groups []Group) ([]GroupLag, error) {
 	admin := kadm.NewClient(c.Client)
 	var names []string
 	for _, g := range groups {

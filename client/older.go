@@ -28,7 +28,7 @@ func (o Older) String() string {
 
 // OlderRecords returns which of the topics have older records in another cluster. It finds none if
 // the brokers do not answer, or if the user may not see the settings of topics.
-func OlderRecords(ctx context.Context, c *Client, topics []string) map[string]Older {
+func (c *Client) OlderRecords(ctx context.Context, topics []string) map[string]Older {
 	found := map[string]Older{}
 	if len(topics) == 0 {
 		return found

@@ -161,7 +161,7 @@ func Dialer(dial func(ctx context.Context, network, address string) (net.Conn, e
 
 // ProduceError returns the exception for a record that could not be written. It has the reason that
 // the broker gave, if there is one.
-func ProduceError(c *Client, record *kgo.Record, err error) error {
+func (c *Client) ProduceError(record *kgo.Record, err error) error {
 	k, ok := errors.AsType[*kerr.Error](err)
 	if !ok {
 		return unavailable("produce", err)

@@ -206,7 +206,7 @@ func (c *Client) DescribeCredentials(ctx context.Context, users []string) ([]Use
 
 // NodeUsers returns the users as which the brokers log in to each other with SCRAM. It returns none
 // if the brokers do not say so, because they are not Weir's or because the client may not know.
-func NodeUsers(ctx context.Context, c *Client) []string {
+func (c *Client) NodeUsers(ctx context.Context) []string {
 	resp, err := c.describeCredentials(ctx, []string{""}) // no user has this name
 	if err != nil {
 		return nil

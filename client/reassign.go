@@ -10,9 +10,6 @@ import (
 	"weir/protocol"
 )
 
-// Reassignments is a Client with the requests that move partitions.
-type Reassignments struct{ *Client }
-
 // Reassignment is a partition whose replicas are being changed.
 type Reassignment struct{ Replicas, Adding, Removing []int32 }
 

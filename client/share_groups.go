@@ -6,9 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// ShareGroups has the requests for share groups.
-type ShareGroups struct{ *Client }
-
 // ShareGroup is a share group as its coordinator describes it.
 type ShareGroup struct {
 	*kmsg.ShareGroupDescribeResponseGroup

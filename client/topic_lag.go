@@ -31,7 +31,7 @@ const parallelShareGroups = 8
 
 // ReadGroupOffsets returns the offsets of all groups that the user may see. A coordinator gets one
 // request for all its groups, except for share groups.
-func ReadGroupOffsets(ctx context.Context, c *Client) (*GroupOffsets, error) {
+func (c *Client) ReadGroupOffsets(ctx context.Context) (*GroupOffsets, error) {
 	groups, err := c.ListGroups(ctx, nil, nil)
 	if err != nil {
 		return nil, err

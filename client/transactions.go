@@ -10,9 +10,6 @@ import (
 	"weir/protocol"
 )
 
-// Transactions is a Client with the requests about transactions.
-type Transactions struct{ *Client }
-
 // Transaction is a transactional id with the state of its transaction.
 type Transaction struct {
 	ID, State     string

@@ -221,7 +221,7 @@ func (p *brokersPage) countPartitions(metadata kadm.Metadata) {
 // listMoves returns the partitions that are being moved now, and how much of each has been copied.
 func (c *cluster) listMoves(ctx context.Context, m kadm.Metadata, sizes map[client.Replica]int64) (moves []move) {
 	// Without the right to see them, the list is empty.
-	all, _ := client.Reassignments{Client: c.Client}.ListReassignments(ctx)
+	all, _ := c.ListReassignments(ctx)
 	for _, p := range client.SortedPartitions(all) {
 		x := all[p]
 		leader := m.Topics[p.Topic].Partitions[p.Partition].Leader
@@ -263,8 +263,7 @@ func changeBrokers(k *cluster, r *http.Request) (string, error) {
 		}
 		return "/brokers?done=elected", nil
 	}
-	moves := client.Reassignments{Client: k.Client}
-	running, err := moves.ListReassignments(r.Context())
+	running, err := k.ListReassignments(r.Context())
 	if err != nil {
 		return "", err
 	}
@@ -275,7 +274,7 @@ func changeBrokers(k *cluster, r *http.Request) (string, error) {
 		}
 	}
 	if len(cancelled) > 0 {
-		failed, err := moves.Reassign(r.Context(), cancelled, false)
+		failed, err := k.Reassign(r.Context(), cancelled, false)
 		if err != nil {
 			return "", err
 		}

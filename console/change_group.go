@@ -54,7 +54,7 @@ type offsetsPage struct {
 // form, the page of the group appears again with what was typed.
 func (s *Console) offsets(k *cluster, r *http.Request) (*page, error) {
 	name := r.URL.Query().Get("id")
-	group, ok, err := client.FindGroup(r.Context(), k.Client, name)
+	group, ok, err := k.FindGroup(r.Context(), name)
 	if err != nil {
 		return nil, err
 	}
@@ -84,7 +84,7 @@ func (s *Console) changeGroup(k *cluster, r *http.Request) (string, error) {
 	if r.PostFormValue("action") == "delete" {
 		return "/groups?done=group", k.DeleteGroup(r.Context(), name)
 	}
-	group, _, err := client.FindGroup(r.Context(), k.Client, name)
+	group, _, err := k.FindGroup(r.Context(), name)
 	if err != nil {
 		return "", err
 	}
@@ -102,7 +102,7 @@ func (s *Console) changeGroup(k *cluster, r *http.Request) (string, error) {
 		}
 	}
 	if group.IsShare() {
-		err = client.ShareGroups{Client: k.Client}.SetShareOffsets(r.Context(), name, offsets)
+		err = k.SetShareOffsets(r.Context(), name, offsets)
 	} else {
 		err = k.Commit(r.Context(), name, offsets)
 	}
@@ -179,7 +179,7 @@ func (c *cluster) committedOffsets(
 		}
 		return committed, err
 	}
-	offsets, err := client.ShareGroups{Client: c.Client}.ShareOffsets(ctx, group.ID)
+	offsets, err := c.ShareOffsets(ctx, group.ID)
 	for p, offset := range offsets {
 		if offset != nil {
 			committed[p] = offset.Start

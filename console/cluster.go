@@ -75,7 +75,7 @@ func (c *connection) offsets(ctx context.Context, topics ...string) (starts, end
 		if err != nil {
 			return nil, nil, err
 		}
-		starts, ends, err = client.FirstAndNext(ctx, c.Client, details)
+		starts, ends, err = c.FirstAndNext(ctx, details)
 		if err != nil || !isSettling(starts) && !isSettling(ends) || time.Now().After(end) {
 			return starts, ends, err
 		}

@@ -16,7 +16,7 @@ func (c *cluster) describeGroup(
 ) (members []client.GroupMember, assignor string, err error) {
 	switch strings.ToLower(group.Type) {
 	case "share":
-		shareGroup, err := client.ShareGroups{Client: c.Client}.DescribeShareGroup(ctx, group.ID)
+		shareGroup, err := c.DescribeShareGroup(ctx, group.ID)
 		if err != nil {
 			return nil, "", err
 		}

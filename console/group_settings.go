@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"weir/client"
 )
 
 type groupSettingsPage struct {
@@ -39,7 +37,7 @@ func showGroupSettings(k *cluster, r *http.Request, f form) (*page, error) {
 	if name == "" {
 		return nil, notFound("There is no such page.")
 	}
-	group, _, err := client.FindGroup(r.Context(), k.Client, name)
+	group, _, err := k.FindGroup(r.Context(), name)
 	if err != nil {
 		return nil, err
 	}

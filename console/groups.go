@@ -90,7 +90,7 @@ func (c *cluster) addLags(ctx context.Context, rows []groupRow) error {
 	for i := range rows {
 		groups[i] = rows[i].Group
 	}
-	lags, err := client.GroupLags(ctx, c.Client, groups)
+	lags, err := c.GroupLags(ctx, groups)
 	if err != nil {
 		return err
 	}
@@ -148,14 +148,14 @@ type groupPage struct {
 
 func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 	name := r.URL.Query().Get("id")
-	group, ok, err := client.FindGroup(r.Context(), k.Client, name)
+	group, ok, err := k.FindGroup(r.Context(), name)
 	if err != nil {
 		return nil, err
 	}
 	if !ok {
 		return nil, notFound("There is no group %s.", safe(name))
 	}
-	lags, err := client.GroupLags(r.Context(), k.Client, []client.Group{group})
+	lags, err := k.GroupLags(r.Context(), []client.Group{group})
 	if err != nil {
 		return nil, err
 	}

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/client"
 	"weir/client/jsonline"
 	"weir/internal/httpmemory"
 )
@@ -100,7 +99,7 @@ func (c *cluster) importBody(r *http.Request, body []byte) (result importedLines
 			result.Records++
 		case lost == 0 || line < lost:
 			lost = line
-			why := cause(client.ProduceError(c.Client, written.Record, written.Err)).Error()
+			why := cause(c.ProduceError(written.Record, written.Err)).Error()
 			err = fmt.Errorf("line %d: %s", line, why)
 			if lacksPermission(written.Err) {
 				err = written.Err

@@ -43,7 +43,7 @@ func (l *lagWatch) begin() <-chan struct{} {
 		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()
 		begun := time.Now()
-		found, err := client.ReadGroupOffsets(ctx, l.Client)
+		found, err := l.Client.ReadGroupOffsets(ctx)
 		l.lock.Lock()
 		defer l.lock.Unlock()
 		l.isSlow = time.Since(begun) > lagWait

@@ -28,12 +28,11 @@ func (c *cluster) limitMoves(r *http.Request, replicas map[client.TopicPartition
 	for p := range replicas {
 		current[p] = m.Topics[p.Topic].Partitions[p.Partition].Replicas
 	}
-	moves := client.Reassignments{Client: c.Client}
-	running, err := moves.ListReassignments(r.Context())
+	running, err := c.ListReassignments(r.Context())
 	if err != nil {
 		return err
 	}
-	return moves.LimitCopies(r.Context(), client.PlanCopies(running, replicas, current), rate)
+	return c.LimitCopies(r.Context(), client.PlanCopies(running, replicas, current), rate)
 }
 
 // findCopyLimit returns the limit of the brokers that run, or 0.
@@ -44,7 +43,7 @@ func (c *cluster) findCopyLimit(ctx context.Context, brokers []brokerRow) int64 
 			running = append(running, b.ID)
 		}
 	}
-	return client.Reassignments{Client: c.Client}.FindCopyLimit(ctx, running)
+	return c.FindCopyLimit(ctx, running)
 }
 
 // removeLimit lets brokers copy partitions as fast as they can.
@@ -58,7 +57,7 @@ func (c *cluster) removeLimit(ctx context.Context) error {
 		brokers = append(brokers, b.NodeID)
 	}
 	rates := []string{client.LeaderRate, client.FollowerRate}
-	err = client.Reassignments{Client: c.Client}.AlterBrokers(ctx, brokers, nil, rates)
+	err = c.AlterBrokers(ctx, brokers, nil, rates)
 	if err != nil {
 		return err
 	}

@@ -371,7 +371,7 @@ func movePartitions(k *cluster, r *http.Request) (string, error) {
 	if err := k.limitMoves(r, replicas); err != nil {
 		return "", err
 	}
-	failed, err := client.Reassignments{Client: k.Client}.Reassign(r.Context(), replicas, false)
+	failed, err := k.Reassign(r.Context(), replicas, false)
 	if err != nil {
 		return "", err
 	}

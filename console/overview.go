@@ -109,7 +109,7 @@ func (c *monitor) overview(ctx context.Context) (*overview, error) {
 	work.Go(func() { sizes = c.sizes(ctx, nil) })
 	var older map[string]client.Older
 	work.Go(func() { older = c.olderRecords(ctx, metadata.Topics.Names()) })
-	starts, ends, err := client.FirstAndNext(ctx, c.Client, metadata.Topics)
+	starts, ends, err := c.FirstAndNext(ctx, metadata.Topics)
 	work.Wait()
 	if err != nil {
 		return nil, err
@@ -158,7 +158,7 @@ func (c *monitor) olderRecords(ctx context.Context, topics []string) map[string]
 	if c.noBranch.Load() {
 		return nil
 	}
-	older := client.OlderRecords(ctx, c.Client, topics)
+	older := c.OlderRecords(ctx, topics)
 	c.noBranch.Store(len(older) == 0 && len(topics) > 0 && ctx.Err() == nil)
 	return older
 }

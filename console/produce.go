@@ -15,8 +15,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-
-	"weir/client"
 )
 
 type producePage struct {
@@ -190,7 +188,7 @@ func (s *Console) produce(k *cluster, r *http.Request) (string, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), 10*time.Second)
 	defer cancel()
 	if err = k.records.write(ctx, t.Topic, record).FirstErr(); err != nil {
-		return "", client.ProduceError(k.Client, record, err)
+		return "", k.ProduceError(record, err)
 	}
 	return fmt.Sprintf("/topics/%s/%d/%d?done=produced", t.Topic, record.Partition, record.Offset), nil
 }

@@ -127,7 +127,7 @@ func (c *cluster) listReaders(ctx context.Context, topic string) (readers []topi
 	if err != nil {
 		return nil, err
 	}
-	lags, err := client.GroupLags(ctx, c.Client, groups)
+	lags, err := c.GroupLags(ctx, groups)
 	if err != nil {
 		return nil, err
 	}
@@ -155,8 +155,7 @@ func (c *cluster) listProducers(ctx context.Context, t kadm.TopicDetail) ([]topi
 			partitions = append(partitions, client.TopicPartition{Topic: t.Topic, Partition: detail.Partition})
 		}
 	}
-	transactions := client.Transactions{Client: c.Client}
-	found, err := transactions.DescribeProducers(ctx, partitions, nil)
+	found, err := c.DescribeProducers(ctx, partitions, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -179,7 +178,7 @@ func (c *cluster) listProducers(ctx context.Context, t kadm.TopicDetail) ([]topi
 		return nil, nil
 	}
 	filter := client.TransactionFilter{Producers: slices.Collect(maps.Keys(byID)), Duration: -1}
-	named, _ := transactions.ListTransactions(ctx, filter) // the names are only a help
+	named, _ := c.ListTransactions(ctx, filter) // the names are only a help
 	for _, x := range named {
 		if row := byID[x.Producer]; row != nil {
 			row.Transaction = x.ID

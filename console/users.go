@@ -28,7 +28,7 @@ func (s *Console) users(k *cluster, r *http.Request, f form) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &usersPage{form: f, Nodes: client.NodeUsers(r.Context(), k.Client)}
+	p := &usersPage{form: f, Nodes: k.NodeUsers(r.Context())}
 	for _, credentials := range all {
 		var names []string
 		for _, c := range credentials.Credentials {
@@ -87,7 +87,7 @@ func (s *Console) showPassword(k *cluster, r *http.Request, f form) (*page, erro
 	title := "New user"
 	if p.Replace {
 		title = "New password"
-		p.Nodes = client.NodeUsers(r.Context(), k.Client)
+		p.Nodes = k.NodeUsers(r.Context())
 	}
 	return &page{Template: "password", Title: title, Section: "users", Data: p}, nil
 }

@@ -140,7 +140,7 @@ func (s *shard[M]) drainQueue() {
 	}
 }
 
-// maxSpare is the capacity up to which keep saves a queue.
+// maxSpare is the capacity up to which the slice of a queue is reused.
 const maxSpare = 1024
 
 // runEvents runs events and collects their records.
@@ -326,7 +326,7 @@ func (s *shard[M]) fireTimers() {
 }
 
 // armAlarm sets the alarm for the next timer or time-out. An alarm that fires too early does no
-// harm, so arm never moves it to a later time.
+// harm, so armAlarm never moves it to a later time.
 func (s *shard[M]) armAlarm() {
 	if s.state != active {
 		return

@@ -173,7 +173,7 @@ func (t *configTool) alterCredentials(ctx context.Context, added client.Properti
 	if err := t.kafka.AlterCredentials(ctx, t.names[0], passwords, removed); err != nil {
 		return client.Execution(err)
 	}
-	if len(passwords) > 0 && slices.Contains(client.NodeUsers(ctx, t.kafka), t.names[0]) {
+	if len(passwords) > 0 && slices.Contains(t.kafka.NodeUsers(ctx), t.names[0]) {
 		fmt.Fprintf(t.Err, "Note: the brokers log in to each other as the user %s. Running brokers are not "+
 			"disturbed. Before you start a broker again, change the password in its sasl.jaas.config too.\n",
 			t.names[0])

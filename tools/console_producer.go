@@ -150,7 +150,7 @@ func (w *writer) send(ctx context.Context, prompt bool) error {
 				err = w.producer.ProduceSync(sending, record).FirstErr()
 			}
 			if err != nil {
-				return client.ProduceError(w.cluster, record, err)
+				return w.cluster.ProduceError(record, err)
 			}
 			continue
 		}
@@ -175,7 +175,7 @@ func (w *writer) lost(r *kgo.Record, err error) {
 	client.Error(w.Err, fmt.Sprintf("Error when sending message to topic %s with key: %s, value: %s with error:",
 		r.Topic, size(r.Key), size(r.Value)),
 		"org.apache.kafka.clients.producer.internals.ErrorLoggingCallback")
-	fmt.Fprintln(w.Err, client.Java(client.ProduceError(w.cluster, r, err)))
+	fmt.Fprintln(w.Err, client.Java(w.cluster.ProduceError(r, err)))
 }
 
 // terminal reports whether a stream is a terminal.

@@ -130,7 +130,7 @@ func (t *latencyTool) run(ctx context.Context) error {
 		sent := t.record()
 		began := time.Now()
 		if err := producer.ProduceSync(ctx, sent).FirstErr(); err != nil {
-			return client.Execution(client.ProduceError(producer, sent, err))
+			return client.Execution(producer.ProduceError(sent, err))
 		}
 		limited, cancel := context.WithTimeout(ctx, time.Minute)
 		fetches := consumer.Client.PollFetches(limited)

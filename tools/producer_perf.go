@@ -110,7 +110,7 @@ func (t *producerPerf) commit(ctx context.Context) error {
 		return err
 	}
 	if err := t.producer.EndTransaction(ctx, kgo.TryCommit); err != nil {
-		return client.ProduceError(t.cluster, &kgo.Record{}, err)
+		return t.cluster.ProduceError(&kgo.Record{}, err)
 	}
 	return nil
 }
@@ -163,7 +163,7 @@ func (t *producerPerf) done(r *kgo.Record, err error, counts ...*perfStats) {
 	if err != nil {
 		t.failed.Add(1)
 		if !errors.Is(err, context.Canceled) {
-			fmt.Fprintln(t.Err, client.Java(client.ProduceError(t.cluster, r, err)))
+			fmt.Fprintln(t.Err, client.Java(t.cluster.ProduceError(r, err)))
 		}
 	} else {
 		for _, c := range counts {

@@ -105,7 +105,7 @@ func (s *restartCheck) isCatchingUp(applied, last int64, node *raft.Node) bool {
 	}
 	s.ended = true
 	if !node.Voter() {
-		raft.Reinstate(node, s.target)
+		node.Reinstate(s.target)
 	}
 	return false
 }

@@ -189,7 +189,7 @@ func (s *sharePartition) addWaiter(f *Fetch) {
 	s.wakeWaiter()
 }
 
-// clearWoken lets offer wake the next request, if f was the last that it has woken. The caller
+// clearWoken lets wakeWaiter wake the next request, if f was the last that it has woken. The caller
 // holds the lock.
 func (s *sharePartition) clearWoken(f *Fetch) {
 	if s.woken == f {

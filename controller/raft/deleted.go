@@ -10,7 +10,7 @@ import (
 // WasDeleted reports whether this node has applied the deletion of a topic since its start. That
 // includes the log after its own snapshot, which every start applies again, and what a leader's
 // snapshot no longer has. A result of false proves nothing.
-func WasDeleted(n *Node, topic protocol.UUID) bool {
+func (n *Node) WasDeleted(topic protocol.UUID) bool {
 	d := &n.machine.deleted
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -20,14 +20,14 @@ func TestWasDeleted(t *testing.T) {
 		t.Fatal(err)
 	}
 	n = start(t, testConfig(dir))
-	if !WasDeleted(n, deleted) || WasDeleted(n, kept) {
+	if !n.WasDeleted(deleted) || n.WasDeleted(kept) {
 		t.Fatal("only the deleted topic must count as deleted")
 	}
 	n.Close()
 	var snapshot bytes.Buffer
 	w := bufio.NewWriter(&snapshot)
 	err := errors.Join(writeSnapshot(w, controller.NewImage()), w.Flush(), n.machine.Restore(io.NopCloser(&snapshot)))
-	if err != nil || !WasDeleted(n, kept) {
+	if err != nil || !n.WasDeleted(kept) {
 		t.Fatalf("a topic that a later snapshot lacks does not count as deleted: %v", err)
 	}
 }

@@ -7,7 +7,7 @@ import "weir/controller"
 // LastKnown returns an image of the brokers, the SCRAM credentials and the ACLs in the node's
 // directory. The last of them may never have been committed, so the image is only good for finding
 // and recognizing other nodes.
-func LastKnown(n *Node) *controller.Image {
+func (n *Node) LastKnown() *controller.Image {
 	if n.knownImage != nil && n.AppliedIndex() < n.knownImage.Offset {
 		return n.knownImage
 	}

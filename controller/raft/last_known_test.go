@@ -25,7 +25,7 @@ func TestLastKnown(t *testing.T) {
 	if img := n.Image(); img.Broker(1) != nil {
 		t.Fatalf("the image at offset %d has the broker, although there is no leader", img.Offset)
 	}
-	b := LastKnown(n).Broker(1)
+	b := n.LastKnown().Broker(1)
 	if b == nil {
 		t.Fatal("the broker is not known")
 	}

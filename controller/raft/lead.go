@@ -463,7 +463,7 @@ func (l *leader) codeOf(err error) protocol.Code {
 }
 
 // TakeSnapshot saves the node's image, unless the latest snapshot already has it.
-func TakeSnapshot(n *Node) error {
+func (n *Node) TakeSnapshot() error {
 	if err := n.raft.Snapshot().Error(); !errors.Is(err, raft.ErrNothingNewToSnapshot) {
 		return err
 	}
@@ -479,7 +479,7 @@ func (n *Node) maybeSnapshot() {
 	n.running.Add(1)
 	go func() {
 		defer n.running.Done()
-		if err := TakeSnapshot(n); err != nil && !errors.Is(err, raft.ErrRaftShutdown) {
+		if err := n.TakeSnapshot(); err != nil && !errors.Is(err, raft.ErrRaftShutdown) {
 			n.cfg.Logger.Warn("metadata: taking a snapshot failed", "error", err)
 		}
 	}()

@@ -217,7 +217,7 @@ func (n *Node) Retired() bool {
 
 // Reinstate lets a node request a vote although it had one and lost it. last is the last entry that
 // the log had when this process started. A node that got its vote later stays retired.
-func Reinstate(n *Node, last int64) {
+func (n *Node) Reinstate(last int64) {
 	if entry := n.tenure.entry.Load(); entry <= last {
 		n.tenure.entry.CompareAndSwap(entry, 0)
 	}

@@ -48,7 +48,7 @@ func canRejoin(s *state, id int32) bool {
 
 // Rejoining reports whether a node has set damaged metadata aside and still waits for a leader's.
 // Meanwhile Servers may be empty or outdated.
-func Rejoining(n *Node) bool { return n.rejoin.active.Load() }
+func (n *Node) Rejoining() bool { return n.rejoin.active.Load() }
 
 // rejoin keeps a node out of elections until it has the metadata again.
 type rejoin struct {

@@ -100,7 +100,7 @@ func (q *trio) commit() (offset int64) {
 	})
 	for id, n := range q.nodes {
 		eventually(q.t, fmt.Sprint("the batch does not reach node ", id), func() bool {
-			return n.Image().Offset >= offset && !Rejoining(n)
+			return n.Image().Offset >= offset && !n.Rejoining()
 		})
 	}
 	return offset
@@ -152,7 +152,7 @@ func (p peer) send(t *testing.T, term uint64, logs []*raft.Log) bool {
 // whole log: also across restarts, and while its log says that it is the only voter.
 func TestDamagedVoterAbstains(t *testing.T) {
 	for name, damage := range map[string]func(dir string){
-		"log": func(dir string) { os.Truncate(lastFile(t, filepath.Join(dir, logName)), 0) },
+		"log": func(dir string) { writeFile(t, lastFile(t, filepath.Join(dir, logName)), nil) },
 		"log of an earlier version": func(dir string) {
 			path := lastFile(t, filepath.Join(dir, logName))
 			writeFile(t, path, append(make([]byte, 9), readFile(t, path)[9:]...))
@@ -164,7 +164,10 @@ func TestDamagedVoterAbstains(t *testing.T) {
 			q := newTrio(t)
 			dir, p := q.dirs[1], q.peer()
 			var logs []*raft.Log
-			scanLog(filepath.Join(dir, logName), func(l *raft.Log) error { logs = append(logs, l); return nil })
+			collect := func(l *raft.Log) error { logs = append(logs, l); return nil }
+			if _, err := scanLog(filepath.Join(dir, logName), collect); err != nil {
+				t.Fatal(err)
+			}
 			q.start(1)
 			eventually(t, "an intact node does not vote", func() bool { return p.getsVote(50) })
 			q.stop(1)
@@ -194,7 +197,7 @@ func TestDamagedVoterAbstains(t *testing.T) {
 				q.start(1)
 			}
 			logs[2].Index = uint64(len(full) + 1)
-			if !p.send(t, 51, logs[2:]) || Rejoining(q.nodes[1]) {
+			if !p.send(t, 51, logs[2:]) || q.nodes[1].Rejoining() {
 				t.Fatal("the node has not rejoined")
 			}
 			if p.getsVote(51) || !p.getsVote(60) {
@@ -230,7 +233,7 @@ func TestDamagedVoterRecovers(t *testing.T) {
 		clear(b[entryStarts(b)[3]:]) // what node 3 has is left
 		writeFile(t, path, b)
 		q.start(1, 3)
-		if !Rejoining(q.nodes[1]) {
+		if !q.nodes[1].Rejoining() {
 			t.Fatal("the damage was taken for a torn write")
 		}
 		q.start(2)

@@ -186,7 +186,7 @@ func TestReinstate(t *testing.T) {
 	} {
 		n := new(Node)
 		n.tenure.setEntry(test.vote)
-		Reinstate(n, test.start)
+		n.Reinstate(test.start)
 		if retired := n.tenure.entry.Load() > 0; retired != test.retired {
 			t.Errorf("%+v: retired %v", test, retired)
 		}

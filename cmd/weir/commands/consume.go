@@ -239,7 +239,7 @@ func (r *reader) silent() (partition int32, ok bool) {
 // hasAll reports whether the cluster itself has all records of the topic. A branch sends empty
 // responses while the cluster with its older records does not answer.
 func (r *reader) hasAll(ctx context.Context) bool {
-	older, ok := client.OlderRecords(ctx, r.Client, []string{r.what.Topic})[r.what.Topic]
+	older, ok := r.Client.OlderRecords(ctx, []string{r.what.Topic})[r.what.Topic]
 	return !ok || older.Here >= older.Records
 }
 

@@ -23,7 +23,7 @@ type groupRow struct {
 // topics.
 func (s *Session) ShowGroups(ctx context.Context, args []string) error {
 	name, err := pickName(args, func(name string) bool {
-		_, ok, err := client.FindGroup(ctx, s.Client, name)
+		_, ok, err := s.Client.FindGroup(ctx, name)
 		return err == nil && ok
 	})
 	if err != nil {
@@ -42,7 +42,7 @@ func (s *Session) Groups(ctx context.Context) error {
 		return plain(err)
 	}
 	slices.SortFunc(groups, func(a, b client.Group) int { return strings.Compare(a.ID, b.ID) })
-	lags, err := client.GroupLags(ctx, s.Client, groups)
+	lags, err := s.Client.GroupLags(ctx, groups)
 	if err != nil {
 		return err
 	}
@@ -73,14 +73,14 @@ func withoutEnd(partitions int) string {
 
 // Group prints the committed offsets and the lag of a group.
 func (s *Session) Group(ctx context.Context, name string) error {
-	group, ok, err := client.FindGroup(ctx, s.Client, name)
+	group, ok, err := s.Client.FindGroup(ctx, name)
 	if err != nil {
 		return plain(err)
 	}
 	if !ok {
 		return fmt.Errorf("there is no group %s at %s: weir groups lists them", name, s.Server)
 	}
-	lags, err := client.GroupLags(ctx, s.Client, []client.Group{group})
+	lags, err := s.Client.GroupLags(ctx, []client.Group{group})
 	if err != nil {
 		return err
 	}

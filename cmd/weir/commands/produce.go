@@ -12,7 +12,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/client"
 	"weir/client/jsonline"
 )
 
@@ -174,6 +173,6 @@ func (p *producer) sent(r *kgo.Record, err error) {
 	p.lock.Lock()
 	defer p.lock.Unlock()
 	if p.lost == nil {
-		p.lost = client.ProduceError(p.Client, r, err)
+		p.lost = p.Client.ProduceError(r, err)
 	}
 }

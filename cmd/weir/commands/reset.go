@@ -36,7 +36,7 @@ type offsetChange struct {
 
 // ResetGroup changes the offsets of a group. It first shows the changes, and asks the user.
 func (s *Session) ResetGroup(ctx context.Context, r Reset) error {
-	group, exists, err := client.FindGroup(ctx, s.Client, r.Group)
+	group, exists, err := s.Client.FindGroup(ctx, r.Group)
 	if err != nil {
 		return plain(err)
 	}

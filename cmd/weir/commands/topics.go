@@ -67,11 +67,11 @@ func (s *Session) Topics(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	starts, ends, err := client.FirstAndNext(ctx, s.Client, topics)
+	starts, ends, err := s.Client.FirstAndNext(ctx, topics)
 	if err != nil {
 		return err
 	}
-	older := client.OlderRecords(ctx, s.Client, topics.Names())
+	older := s.Client.OlderRecords(ctx, topics.Names())
 	rows := []topicRow{}
 	for _, t := range topics.Sorted() {
 		r := topicRow{Name: t.Topic, Partitions: len(t.Partitions), Replicas: t.Partitions.NumReplicas(),
@@ -141,7 +141,7 @@ func (s *Session) Topic(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	starts, ends, err := client.FirstAndNext(ctx, s.Client, kadm.TopicDetails{name: topic})
+	starts, ends, err := s.Client.FirstAndNext(ctx, kadm.TopicDetails{name: topic})
 	if err != nil {
 		return err
 	}
@@ -168,7 +168,7 @@ func (s *Session) Topic(ctx context.Context, name string) error {
 			offsetText(first), offsetText(next)})
 	}
 	values := map[string]any{"name": name, "partitions": rows}
-	if o, ok := client.OlderRecords(ctx, s.Client, []string{name})[name]; ok {
+	if o, ok := s.Client.OlderRecords(ctx, []string{name})[name]; ok {
 		values["older"] = o
 		t.title += fmt.Sprintf(", older records %s", o)
 	}

@@ -55,7 +55,7 @@ func (s *Session) countRecords(ctx context.Context, names []string) map[string]i
 	if err != nil {
 		return nil
 	}
-	starts, ends, err := client.FirstAndNext(ctx, s.Client, topics)
+	starts, ends, err := s.Client.FirstAndNext(ctx, topics)
 	if err != nil {
 		return nil
 	}

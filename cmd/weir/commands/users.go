@@ -58,7 +58,7 @@ func (s *Session) listUsers(ctx context.Context) ([]userRow, error) {
 	if err != nil {
 		return nil, s.explainRefusal(err, "Describe")
 	}
-	nodes := client.NodeUsers(ctx, s.Client)
+	nodes := s.Client.NodeUsers(ctx)
 	users := []userRow{}
 	for _, c := range all {
 		u := userRow{Name: c.Name, Mechanisms: []string{}, Brokers: slices.Contains(nodes, c.Name)}
@@ -136,7 +136,7 @@ func (s *Session) SetPassword(ctx context.Context, name string, replace bool, fr
 			return s.explainRefusal(err, "Alter")
 		}
 	}
-	if slices.Contains(client.NodeUsers(ctx, s.Client), name) {
+	if slices.Contains(s.Client.NodeUsers(ctx), name) {
 		fmt.Fprintf(s.Err, "Note: the brokers log in to each other as the user %s. Running brokers are not disturbed. "+
 			"Before you start a broker again, change the password in its sasl.jaas.config too.\n", name)
 	}
