@@ -15,8 +15,8 @@ KILLS     ?= 20
 ROUNDS    ?= 1 16 1 16
 MODULES   := . compat-tests bench
 
-# An installed golangci-lint (version 2) saves minutes of compilation.
-GOLANGCI  ?= $(or $(shell command -v golangci-lint),$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.12.2)
+# Older versions share their cache between checkouts, and then report the files of another checkout.
+GOLANGCI  ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 
 # Only the race detector needs cgo. Everything else compiles like make build, and shares its
 # results. The linker drops what only debuggers read, so the compiler need not write it.
@@ -35,7 +35,7 @@ UNRACED_FILES := grep -rlE --include='*_test.go' 'if .*raceEnabled' .
 UNRACED    := $(UNRACED_FILES) | xargs awk '/^func /{split($$2, name, "(")} /if .*raceEnabled/{print "^" name[1] "$$"}' | sort -u
 UNRACED_IN := $(UNRACED_FILES) | xargs dirname | sort -u
 
-.PHONY: help build install run test stress test-long compat bench image arm64 platforms dist fuzz vet lint clean
+.PHONY: help build install run test stress test-long test-race test-serial test-clients compat bench image arm64 platforms dist fuzz vet lint clean
 
 help:
 	@echo 'make build    bin/weir, a static binary'
@@ -100,32 +100,39 @@ test:
 stress:
 	@GO='$(GO)' ROUNDS='$(ROUNDS)' .ci/stress $$($(PACKAGES))
 
-# The race detector needs a C compiler that can link, so that is what is tried. The tests that run
-# without the detector measure memory: one package at a time, for a busy machine collects garbage
-# later.
-test-long: build
+# .ci/run runs these three parts concurrently.
+test-long: test-race test-serial test-clients
+	@$(call say,all passed)
+
+# The race detector needs a C compiler that can link, so that is what is tried. By default, each
+# program with the detector sleeps for a second before it exits. The tests that run without the
+# detector measure memory: one package at a time, for a busy machine collects garbage later.
+test-race:
 	@race=; \
 	if [ "$(RACE)" != off ]; then \
 	  cc=$$($(GO) env CC); \
 	  if echo 'int main(void) { return 0; }' | $${cc:-cc} -x c -o /dev/null - 2>/dev/null; then race=-race; \
 	  elif [ "$(RACE)" = insist ]; then echo "make: no working C compiler ($${cc:-cc}), and the race detector needs one" >&2; exit 1; fi; \
 	fi; \
-	set -e; \
+	set -e -- $$($(PACKAGES) | grep -vxF $(SERIAL:%=-e weir/%)); \
 	if [ -n "$$race" ]; then \
-	  $(call say,packages without goroutines); \
-	  $(GO) test -vet=off -timeout 30m $(SERIAL:%=./%); \
-	  $(call say,all other packages with the race detector); \
-	  CGO_ENABLED=1 $(GO) test -vet=off -race -timeout 30m $$($(PACKAGES) | grep -vxF "$$(printf 'weir/%s\n' $(SERIAL))"); \
+	  $(call say,packages with goroutines under the race detector); \
+	  CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race -timeout 30m "$$@"; \
 	  $(call say,tests of memory and long tests with one goroutine); \
 	  $(GO) test -vet=off -p 1 -timeout 30m -run "$$($(UNRACED) | paste -sd '|')" $$($(UNRACED_IN)); \
 	else \
-	  $(call say,all packages without the race detector: RACE=off or no C compiler); \
-	  $(GO) test -vet=off -timeout 30m $$($(PACKAGES)); \
+	  $(call say,packages with goroutines: RACE=off or no C compiler); \
+	  $(GO) test -vet=off -timeout 30m "$$@"; \
 	fi
+
+test-serial:
+	@$(call say,packages without goroutines)
+	$(GO) test -vet=off -timeout 30m $(SERIAL:%=./%)
+
+test-clients: build
 	@$(call say,Go clients)
-	cd compat-tests && WEIR_BIN="$(CURDIR)/bin/weir" $(GO) test -count=1 -timeout 60m .
-	cd bench && $(GO) test .
-	@$(call say,all passed)
+	cd compat-tests && WEIR_BIN="$(CURDIR)/bin/weir" $(GO) test -vet=off -count=1 -timeout 60m .
+	cd bench && $(GO) test -vet=off .
 
 compat: build
 	@missing=; for tool in kcat:kcat javac:default-jdk-headless mvn:maven node:nodejs npm:npm python3:python3 \

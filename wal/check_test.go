@@ -198,7 +198,8 @@ func TestGiveUpIsInterrupted(t *testing.T) {
 		}
 		intact := x.intact(damaged)
 		for n, fired := 1, true; fired; n++ {
-			if testing.Short() {
+			// make test-long runs this test a second time, without the race detector.
+			if testing.Short() || raceEnabled {
 				n += rnd.IntN(40)
 			}
 			path := copyTree(t, damaged)

@@ -1,6 +1,7 @@
 package brokertest
 
 import (
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -8,7 +9,9 @@ import (
 
 func runGo(t *testing.T, args ...string) string {
 	t.Helper()
-	out, err := exec.Command("go", args...).CombinedOutput()
+	cmd := exec.Command("go", args...)
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0") // shares the build cache of make build
+	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("go %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
