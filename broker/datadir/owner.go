@@ -23,7 +23,7 @@ type owner struct {
 	DirectoryID protocol.UUID
 }
 
-// checkOwner reads a directory's meta.properties. ok is false if the file does not exist.
+// readOwner reads a directory's meta.properties. ok is false if the file does not exist.
 func readOwner(f vfs.FS, dir string) (o owner, ok bool, err error) {
 	name := filepath.Join(dir, ownerName)
 	text, err := vfs.ReadFile(f, name)

@@ -61,7 +61,7 @@ func checkReload(t *testing.T, now int64, live *Partition, log *memlog.Log) {
 	}
 }
 
-// hardState describes the epochs and producers that the log contains. It omits epochs without a
+// hardStateOf describes the epochs and producers that the log contains. It omits epochs without a
 // batch, and batches below the log start.
 func hardStateOf(p *Partition, now int64) string {
 	var c epochCache

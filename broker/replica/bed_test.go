@@ -154,13 +154,14 @@ func (b *bed) read(id partition.ID, offset int64) partition.ReadResult {
 	return res
 }
 
-// wantCode fails the test if the codes differ.
+// useReplica calls use with the locked replica, and fails the test if there is none.
 func useReplica(t testing.TB, m *Manager, id partition.ID, use func(*replica)) {
 	t.Helper()
 	code, _ := m.withReplica(id, use)
 	wantCode(t, "use the replica", code, protocol.None)
 }
 
+// wantCode fails the test if the codes differ.
 func wantCode(t testing.TB, what string, got, want protocol.Code) {
 	t.Helper()
 	if got != want {
