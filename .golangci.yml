@@ -5,9 +5,6 @@ version: "2"
 run:
   relative-path-mode: cfg
 
-formatters:
-  enable: [gofmt]
-
 issues:
   max-issues-per-linter: 0
   max-same-issues: 0

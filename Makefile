@@ -51,7 +51,7 @@ help:
 	@echo 'make arm64    tests of files and codecs on an emulated arm64 processor (qemu-user)'
 	@echo 'make dist     bin/dist: archives and packages for all platforms, SBOM and checksums (VERSION=1.2.3 HOMEPAGE=https://github.com/you/weir; Python, Node.js and Maven for their packages)'
 	@echo 'make fuzz     each fuzz target for FUZZTIME=$(FUZZTIME)'
-	@echo 'make lint     golangci-lint, vet for macOS, and the checks of internal/lint'
+	@echo 'make lint     gofmt, golangci-lint, vet for macOS, and the checks of internal/lint'
 
 # -s -w leaves out what only debuggers read, a third of the binary. Stack traces stay complete.
 build:
@@ -186,9 +186,12 @@ fuzz:
 	  done; \
 	done
 
-# Code older than a1cfec24 was written without errcheck and errorlint, so they check only later
-# changes. For macOS, vet shares what make platforms compiles without optimization.
+# gofmt also sees the files for other systems, which golangci-lint does not load. Code older than
+# a1cfec24 was written without errcheck and errorlint, so they check only later changes. For macOS,
+# vet shares what make platforms compiles without optimization.
 vet:
+	@unformatted=$$(git ls-files -co --exclude-standard '*.go' | xargs gofmt -l); \
+	[ -z "$$unformatted" ] || { echo "not gofmt-ed: $$unformatted" >&2; exit 1; }
 	@git cat-file -e a1cfec24 || { echo 'make lint needs the history of the repository: run git fetch --unshallow' >&2; exit 1; }
 	@set -ex; for module in $(MODULES); do (cd $$module; \
 	  $(GOLANGCI) run; \

@@ -59,7 +59,7 @@ func (c *Client) GroupLags(ctx context.Context, groups []Group) ([]GroupLag, err
 	lags := make([]GroupLag, len(groups))
 	for i, g := range groups {
 		if g.IsShare() {
-			lags[i] = shareLag(ctx, c, admin, g.ID)
+			lags[i] = c.shareLag(ctx, admin, g.ID)
 		} else {
 			lags[i] = committed[g.ID]
 		}
@@ -103,7 +103,7 @@ func committedLags(ctx context.Context, admin *kadm.Client, names []string) (map
 
 // shareLag returns how far a share group has read. Members may complete records out of order, so
 // the lag can be smaller than the distance between the offsets.
-func shareLag(ctx context.Context, c *Client, admin *kadm.Client, name string) (l GroupLag) {
+func (c *Client) shareLag(ctx context.Context, admin *kadm.Client, name string) (l GroupLag) {
 	offsets, err := c.ShareOffsets(ctx, name)
 	if err != nil {
 		return GroupLag{Err: err}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"weir/internal/steady"
 	"weir/registry/avro"
 	"weir/registry/remote"
 	"weir/registry/schema"
@@ -67,10 +68,7 @@ func (s *schemas) load(ctx context.Context, id int32) bool {
 	defer cancel()
 	f, err := s.fetch(ctx, id)
 	if isMissing(err) {
-		select {
-		case <-time.After(retryAfter):
-		case <-ctx.Done():
-		}
+		_ = steady.Sleep(ctx, retryAfter) // fetch reports the end of ctx
 		f, err = s.fetch(ctx, id)
 	}
 	if isMissing(err) {
