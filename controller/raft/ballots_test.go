@@ -74,7 +74,7 @@ func (n bareNode) vote(t *testing.T, b ballot) {
 	t.Helper()
 	var r raft.RequestVoteResponse
 	err := n.peers.RequestVote("1", "1", &raft.RequestVoteRequest{
-		RPCHeader: bareHeader(b.id, b.address), Candidate: []byte("host"),
+		RPCHeader: bareHeader(b.id, b.address), Candidate: []byte("host"), //nolint:staticcheck // the library still reads it
 		Term: b.term, LastLogTerm: b.lastTerm, LastLogIndex: b.lastIndex,
 	}, &r)
 	if err != nil || r.Granted != b.granted {
