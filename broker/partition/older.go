@@ -31,6 +31,13 @@ type OwnOlder interface {
 	AddAborted(t record.AbortedTxn)
 }
 
+// listedOlder is an Older whose epochs come from a list of objects. The list can end before End,
+// because another broker has uploaded the rest.
+type listedOlder interface {
+	// Highest returns the highest offset that Epochs covers, or -1.
+	Highest() int64
+}
+
 // history is all that a partition has: its log, and the older part before it.
 type history struct {
 	hardState
@@ -152,6 +159,23 @@ func (h *history) allEpochs() *epochCache {
 	all.entries = append(append(all.entries[:0], older...), local...)
 	all.truncateFromStart(h.LogStart())
 	return all
+}
+
+// epochEnd returns the largest epoch that is not above epoch, and its end offset. If the epoch may
+// be among remote records that are not listed yet, exact is false: the result is then the epoch
+// itself and an upper bound of its end. A consumer would adopt an earlier epoch as that of its
+// position, and rewind to the end of that epoch when it validates the position with the next leader.
+func (h *history) epochEnd(epoch int32) (d EpochEnd, exact bool) {
+	d = h.allEpochs().endOffsetFor(epoch, h.log.End())
+	listed, ok := h.older.(listedOlder)
+	local := h.epochs.entries
+	if !ok || d.End < 0 || len(local) == 0 || epoch >= local[0].Epoch || d.End < local[0].Start {
+		return d, true
+	}
+	if start, end := h.olderRange(h.log.Start()); start >= end || listed.Highest()+1 >= end {
+		return d, true
+	}
+	return EpochEnd{Epoch: epoch, End: d.End}, false
 }
 
 // EpochOf returns the leader epoch of the record at offset, or -1.

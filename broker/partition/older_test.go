@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/broker/partition/memlog"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -142,4 +143,61 @@ func (w *walk) consume() (older int) {
 		}
 	}
 	return older
+}
+
+// listedTier is a broker's view of tiered storage, whose list of objects ends before the log starts.
+type listedTier struct {
+	tier
+	highest int64
+}
+
+func (t *listedTier) Highest() int64 { return t.highest }
+
+// A replica that has skipped the records of tiered storage can lead before it has listed their
+// objects. It must not deny the leader epochs that it has missed: a consumer would adopt the earlier
+// epoch, and rewind to its end at the next leader. A follower would keep records that diverge.
+func TestEpochsThatAreNotListed(t *testing.T) {
+	// Epoch 1 has the offsets 0 to 9, epoch 2 has 10 to 19, and epoch 3 has 20 to 29.
+	all := []EpochStart{{1, 0}, {2, 10}, {3, 20}}
+	for _, c := range []struct {
+		name string
+		view listedTier
+		ends map[int32]EpochEnd
+		// The result of a Fetch at offset 35 by a follower whose last epoch is 2.
+		code      protocol.Code
+		diverging int64
+	}{
+		{"no list", listedTier{tier{unknown: true}, -1},
+			map[int32]EpochEnd{1: {1, 30}, 2: {2, 30}, 4: {4, 30}}, protocol.OffsetNotAvailable, 0},
+		{"old list", listedTier{tier{end: 30, epochs: all[:1]}, 9},
+			map[int32]EpochEnd{0: {0, 0}, 2: {2, 30}, 3: {3, 30}, 5: {5, 30}}, protocol.OffsetNotAvailable, 0},
+		{"list with the next epoch", listedTier{tier{end: 30, epochs: all}, 24},
+			map[int32]EpochEnd{1: {1, 10}, 2: {2, 20}, 4: {4, 30}}, protocol.None, 20},
+		{"complete list", listedTier{tier{end: 30, epochs: all}, 29},
+			map[int32]EpochEnd{2: {2, 20}, 4: {3, 30}}, protocol.None, 20},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			log, topic := &memlog.Log{}, testTopic()
+			if err := log.Reset(30); err != nil {
+				t.Fatal(err)
+			}
+			p := New(ID{}, 1, log, &topic, &Settings{}, nil)
+			p.SetOlder(&c.view)
+			if err := p.Load(-1); err != nil {
+				t.Fatal(err)
+			}
+			var e Effects
+			p.BecomeLeader(1, &Metadata{Leader: 1, LeaderEpoch: 5, Replicas: []int32{1, 2}, ISR: []int32{1}}, &e)
+			for epoch, want := range c.ends {
+				if got, code := p.EpochEnd(5, epoch); got != want || code != protocol.None {
+					t.Errorf("epoch %d ends at %+v (%v), want %+v", epoch, got, code, want)
+				}
+			}
+			var plan ReadPlan
+			p.PlanRead(1, &ReadRequest{Offset: 35, LeaderEpoch: 5, LastFetchedEpoch: 2, ReplicaID: 2}, &plan, &e)
+			if plan.Code != c.code || c.code == protocol.None && plan.Diverging.End != c.diverging {
+				t.Errorf("a follower gets %v and %+v, want %v and the end %d", plan.Code, plan.Diverging, c.code, c.diverging)
+			}
+		})
+	}
 }

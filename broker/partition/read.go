@@ -80,9 +80,13 @@ func (p *Partition) planRead(nowMs int64, q *ReadRequest, r *ReadPlan, effects *
 		}
 	}
 	if q.LastFetchedEpoch >= 0 {
-		d := p.allEpochs().endOffsetFor(q.LastFetchedEpoch, end)
+		d, exact := p.epochEnd(q.LastFetchedEpoch)
 		if d.Epoch < 0 || d.End < 0 || q.Offset < start {
 			return protocol.OffsetOutOfRange
+		}
+		if !exact && d.End < q.Offset {
+			// The reader has diverged, but may have to truncate more than that. It retries.
+			return protocol.OffsetNotAvailable
 		}
 		if d.Epoch < q.LastFetchedEpoch && p.producers.hasHoleBefore(d.End) {
 			// The reader's epoch may be in the hole. It would truncate the only copy of it.
@@ -173,13 +177,12 @@ func (p *Partition) EpochEnd(currentLeaderEpoch, epoch int32) (EpochEnd, protoco
 	if c := p.check(currentLeaderEpoch, true); c != protocol.None {
 		return undefinedEnd, c
 	}
-	end := p.log.End()
-	epochs := p.allEpochs()
-	if p.topic.Follows && epoch > epochs.latest() {
+	if p.topic.Follows && epoch > p.allEpochs().latest() {
 		// The source may have epochs without records, and groups that have committed them.
-		return EpochEnd{Epoch: epoch, End: end}, protocol.None
+		return EpochEnd{Epoch: epoch, End: p.log.End()}, protocol.None
 	}
-	return epochs.endOffsetFor(epoch, end), protocol.None
+	end, _ := p.epochEnd(epoch)
+	return end, protocol.None
 }
 
 // OffsetBound is the state of the partition that ListOffsets needs before it searches the log.
