@@ -1,4 +1,3 @@
-// Package httproute has the routing that the schema registry and the REST proxy share.
 package httproute
 
 import (
