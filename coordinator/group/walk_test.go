@@ -85,6 +85,7 @@ type walkClient struct {
 // walkRequest is a request without a response.
 type walkRequest struct {
 	client *walkClient
+	member string // the client's id when it sent the request; it can forget the id while it waits
 	kind   string
 	at     int64
 	gen    int32
@@ -111,7 +112,7 @@ func newWalker(t *testing.T, seed int64) *walker {
 // send runs an operation of a client and handles the replies.
 func (w *walker) send(c *walkClient, kind string, gen int32, op func(m *Machine, t coordinator.Token) coordinator.Effects) {
 	w.token++
-	q := &walkRequest{client: c, kind: kind, at: w.now, gen: gen}
+	q := &walkRequest{client: c, member: c.id, kind: kind, at: w.now, gen: gen}
 	if g := w.m.groups[c.group]; gen >= 0 && (g == nil || g.classic == nil || g.classic.generation != gen) {
 		q.stale = true
 	}
@@ -204,7 +205,7 @@ func (c *walkClient) rejoin(code protocol.Code) {
 
 // own stores an assignment. The owner is the member, or its instance id.
 func (w *walker) own(c *walkClient, q *walkRequest, assignment []byte) {
-	owner := c.id
+	owner := q.member
 	if c.instance != nil {
 		owner = *c.instance
 	}
