@@ -105,8 +105,7 @@ func TestFollowerStopsAtCorruptBatch(t *testing.T) {
 		id := x.topic("t", 1, 2, 3)
 		x.isolate(3)
 		for range 3 {
-			_, code := x.produce(1, id, 1)
-			wantCode(t, "produce", code, protocol.None)
+			_, _ = x.produce(1, id, 1) // appended, but times out until broker 3 leaves the ISR
 		}
 		useReplica(t, x.nodes[1].m, id, func(r *replica) { r.log = withWrongCRC(r.log, 1) })
 		x.heal(3)
