@@ -15,7 +15,7 @@ const readingWork = "consume 1 KiB beside " + baseline
 var readingFigure = figure{work: readingWork, name: "MB/s", divisor: "MB/s of " + baseline,
 	quantile: 0.5, ratio: 1.15, higherIsBetter: true, weirOnly: true}
 
-// reading measures one consumer on today's Weir and on that of the baseline.
+// reading measures one consumer on this build of Weir and on the baseline build.
 func (s *suite) reading() error {
 	if earlierBinary != "" {
 		return fmt.Errorf("%w: the phase throughput compares the consumers", errSkipped)

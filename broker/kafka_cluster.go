@@ -16,7 +16,7 @@ import (
 	"weir/membership/stream"
 )
 
-// kafkaQuestion is the question of a rpc.KafkaData. The answer is an kafkadata.Report.
+// kafkaQuestion is the question of an rpc.KafkaData. The response is a kafkadata.Report.
 type kafkaQuestion struct {
 	Metadata bool `json:"metadata"` // whether the answer has Kafka's metadata, too
 	// Own is what the caller has, if it is no controller. The controllers do not know its address.

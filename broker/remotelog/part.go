@@ -116,7 +116,7 @@ type Continued interface {
 // the records from the log.
 type Copied interface {
 	Continued
-	// BytesToCopy returns the size of the records. The broker begins only if the disk has room for
+	// BytesToCopy returns the size of the records. The broker begins only if the disk has space for
 	// them. It is 0 if the records are to stay where they are.
 	BytesToCopy() int64
 }
@@ -129,7 +129,7 @@ var Ended = func() context.Context {
 	return ctx
 }()
 
-// FewParts is the number of older parts up to which a Fetch is answered as soon as one part has
+// FewParts is the number of remote logs up to which a Fetch completes as soon as one part has
 // records. With more parts, a Fetch waits for further records: each request passes all partitions
 // of its consumer, so responses with few of them take time that grows with the square of their
 // number.

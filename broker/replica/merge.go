@@ -21,7 +21,7 @@ import (
 //   - A compacted partition of a branch, which could not be compacted otherwise. The older part
 //     still keeps its records: a reset deletes the log, and the partition then needs the older part
 //     again.
-//   - Any partition with an remotelog.Copied, which is no longer needed afterwards.
+//   - Any partition with a remotelog.Copied, which is no longer needed afterwards.
 //
 // The new log has another name until it is complete. So a restart finds either the old log or the
 // new one:
@@ -37,7 +37,7 @@ type merge struct {
 	older remotelog.Part
 	start int64 // of the older part
 	cuts  int   // of the replica when the merge began
-	// isCopy is set for an remotelog.Copied. Its transactions end in the log.
+	// isCopy is set for a remotelog.Copied. Its transactions end in the log.
 	isCopy bool
 
 	// cut has the producers whose last transaction has no end in the older part, and the first
@@ -111,7 +111,7 @@ func (g *merge) begin() bool {
 	return true
 }
 
-// hasRoom reports whether the disk has room for the copy of an remotelog.Copied. Otherwise it ends the
+// hasRoom reports whether the disk has space to copy a remotelog.Copied. Otherwise it ends the
 // merge: clients go on to read the records where they are.
 func (g *merge) hasRoom() bool {
 	part, ok := g.older.(remotelog.Copied)
@@ -132,7 +132,7 @@ func (g *merge) hasRoom() bool {
 	return false
 }
 
-// forgetCopied tells an remotelog.Copied that the log has its records.
+// forgetCopied tells a remotelog.Copied that the log has its records.
 func (g *merge) forgetCopied() {
 	r := g.r
 	r.mu.Lock()

@@ -21,7 +21,7 @@ type Stored struct {
 	stores  map[string]Store // by the names of the logs
 }
 
-// Stored returns the records in the directories of m, which has had no Apply. An older part may
+// Stored returns the records in the directories of m, which has had no Apply. A remote log may
 // ask m about its partition, which then follows from img. Stored returns an error if one of the
 // directories cannot be read, because some records would be missing.
 func (m *Manager) Stored(img *controller.Image) (*Stored, error) {

@@ -12,7 +12,7 @@ import (
 	"weir/broker/tier/object"
 )
 
-// part is the older part of one partition. It implements remotelog.Part.
+// part is the remote log of one partition. It implements remotelog.Part.
 type part struct {
 	s  *Store
 	id partition.ID

@@ -53,7 +53,7 @@ func TestExpiry(t *testing.T) {
 		if v, ok := c.Get("short"); v != 1 || !ok || c.Len() != 2 {
 			t.Errorf("before it expires, the value is %d, %v; %d values", v, ok, c.Len())
 		}
-		time.Sleep(time.Nanosecond)
+		time.Sleep(time.Nanosecond) // reaches the expiry, in virtual time
 		if v, ok := c.Get("short"); v != 0 || ok {
 			t.Errorf("after it has expired, the value is %d, %v", v, ok)
 		}
@@ -95,7 +95,7 @@ func TestOutage(t *testing.T) {
 		if err := c.Outage(); !errors.Is(err, down) {
 			t.Errorf("during the outage: %v", err)
 		}
-		time.Sleep(time.Nanosecond)
+		time.Sleep(time.Nanosecond) // reaches the expiry, in virtual time
 		if err := c.Outage(); err != nil {
 			t.Errorf("after the outage: %v", err)
 		}

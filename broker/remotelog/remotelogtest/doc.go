@@ -1,3 +1,3 @@
-// Package remotelogtest has the older part of a partition in memory, for tests. It can be slow and
+// Package remotelogtest has the remote log of a partition in memory, for tests. It can be slow and
 // fail.
 package remotelogtest
