@@ -255,6 +255,7 @@ func (d *Dirs) openLogs(x *dir, c replica.DirConfig, o wal.Options) (replica.Sto
 	if err != nil {
 		return nil, err
 	}
+	d.shareWithKafka(x, filepath.Dir(x.path))
 	if err := d.claim(x); err != nil {
 		s.Close()
 		return nil, err
@@ -288,6 +289,7 @@ func (d *Dirs) openMetadata() error {
 		}
 		return err
 	}
+	d.shareWithKafka(x, filepath.Dir(x.path))
 	var err error
 	if x.lock, err = d.cfg.FS.Lock(filepath.Join(x.path, ".lock")); err != nil {
 		return err

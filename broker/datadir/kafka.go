@@ -120,13 +120,31 @@ func (d *Dirs) lockTop(x *dir) error {
 	if x.top == x.path || x.topLock != nil {
 		return nil
 	}
-	lock, err := d.cfg.FS.Lock(filepath.Join(x.top, ".lock"))
+	name := filepath.Join(x.top, ".lock")
+	lock, err := d.cfg.FS.Lock(name)
 	if errors.Is(err, vfs.ErrLocked) {
 		return fmt.Errorf("another broker, such as Apache Kafka, uses %s: stop it first (%w)", x.top,
 			wal.ErrLocked)
 	}
+	if err != nil {
+		return explainDenied(d.cfg.FS, x.top, err)
+	}
 	x.topLock = lock
-	return explainDenied(d.cfg.FS, x.top, err)
+	d.shareWithKafka(x, name)
+	return nil
+}
+
+// shareWithKafka lets a Kafka that runs as another user write to an entry that Weir has created in
+// Kafka's directory. Kafka opens .lock for writing, and before version 3.0 it creates files in the
+// parent of Weir's data. This is not left to the shutdown, because Weir may be killed.
+func (d *Dirs) shareWithKafka(x *dir, name string) {
+	if x.top == x.path {
+		return
+	}
+	if err := inheritAccess(d.cfg.FS, name); err != nil {
+		d.cfg.Log.Warn("cannot change the owner of a file: before Apache Kafka starts here as another user, "+
+			"let that user write to it", "file", name, "error", err)
+	}
 }
 
 // LockKafka locks the directories with data of Kafka, so that Kafka cannot start on them.
@@ -136,7 +154,7 @@ func (d *Dirs) LockKafka() error {
 			continue
 		}
 		if err := d.lockTop(x); err != nil {
-			return err
+			return x.explainUnwritable(err)
 		}
 	}
 	return nil
@@ -173,7 +191,10 @@ func (x *dir) explainUnwritable(err error) error {
 	case errors.Is(err, syscall.ENOSPC):
 		return fmt.Errorf("%w: Weir keeps its data beside that of Apache Kafka: free some space, or enlarge "+
 			"the volume", err)
-	case errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.EROFS):
+	case errors.Is(err, syscall.EROFS):
+		return fmt.Errorf("%w: Weir keeps its data beside that of Apache Kafka: let it write to %s, by "+
+			"mounting the volume read-write. Kafka's files stay unchanged", err, x.top)
+	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w: Weir keeps its data beside that of Apache Kafka: let it write to %s", err, x.top)
 	}
 	return err

@@ -4,7 +4,11 @@ package datadir
 
 import (
 	"io/fs"
+	"os"
+	"path/filepath"
 	"syscall"
+
+	"weir/wal/vfs"
 )
 
 // ownerOf returns the id of the user that owns a file.
@@ -14,4 +18,40 @@ func ownerOf(info fs.FileInfo) (id int, ok bool) {
 		return 0, false
 	}
 	return int(st.Uid), true
+}
+
+// inheritAccess gives a file or directory of this user the owner, group and permissions of its
+// parent, so that whoever can write to the parent can write to it. It follows no symbolic link,
+// because the owner of the parent could point one at any file.
+func inheritAccess(fsys vfs.FS, name string) error {
+	parent, err := fsys.Stat(filepath.Dir(name))
+	if err != nil {
+		return err
+	}
+	opened, err := fsys.OpenFile(name, os.O_RDONLY|syscall.O_NOFOLLOW, 0)
+	if err != nil {
+		return err
+	}
+	defer opened.Close()
+	info, err := opened.Stat()
+	if err != nil {
+		return err
+	}
+	f := vfs.Unwrap(opened)
+	want, ok := parent.Sys().(*syscall.Stat_t)
+	if owner, _ := ownerOf(info); f == nil || !ok || owner != os.Geteuid() {
+		return nil
+	}
+	mode := parent.Mode() & (fs.ModePerm | fs.ModeSetgid | fs.ModeSticky)
+	if f.Chown(int(want.Uid), int(want.Gid)) != nil {
+		// Only root can give a file away. The owner of the parent need not be in its group.
+		_ = f.Chown(-1, int(want.Gid))
+		if !info.IsDir() {
+			mode = 0o666
+		}
+	}
+	if !info.IsDir() {
+		mode &= 0o666
+	}
+	return f.Chmod(mode)
 }
