@@ -392,11 +392,12 @@ func (c *Controller) checkSettings(m *Image, r Resource, set map[string]string) 
 		if o := checkTopicName(r.Name); o.failed() {
 			return o
 		}
-		l := c.topicLayers(m, set)
+		stored := m.Config(r.Type, r.Name)
+		l := c.topicLayers(m, withoutLegacy(set, stored))
 		if o := settingOutcome(l.CheckTopicSet()); o.failed() {
 			return o
 		}
-		return settingOutcome(l.CheckTieredChange(m.Config(r.Type, r.Name)))
+		return settingOutcome(l.CheckTieredChange(stored))
 	}
 	l := c.topicLayers(m, nil)
 	if r.Type == GroupConfig {
@@ -424,6 +425,17 @@ func (c *Controller) checkSettings(m *Image, r Resource, set map[string]string) 
 	}
 	l.Broker = set
 	return settingOutcome(l.CheckBrokerValues(false))
+}
+
+// withoutLegacy returns a topic's configs without the unchanged ones that only an older Kafka
+// accepts, such as message.format.version. They must not prevent changes of other configs.
+func withoutLegacy(set, stored map[string]string) map[string]string {
+	set = maps.Clone(set)
+	maps.DeleteFunc(set, func(name, value string) bool {
+		old, had := stored[name]
+		return had && old == value && config.CheckTopic(name, value) != nil
+	})
+	return set
 }
 
 // isPattern reports whether a text is a regular expression that matches in linear time.

@@ -326,6 +326,44 @@ func TestIncrementalAlterConfigs(t *testing.T) {
 	}
 }
 
+// A topic from Kafka 3.x can have configs that are no longer valid.
+func TestAlterConfigsBesideLegacyConfigs(t *testing.T) {
+	w := soleBroker(t)
+	w.handle(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic("t", 1, 1)}})
+	of := Resource{TopicConfig, "t"}
+	w.commit([]Record{
+		newConfigRecord(of, "message.format.version", ptr("2.8")),
+		newConfigRecord(of, "message.downconversion.enable", ptr("false")),
+		newConfigRecord(of, "segment.bytes", ptr("10000")),
+	})
+	for _, c := range []struct {
+		name  string
+		value *string // nil deletes the config
+		want  protocol.Code
+	}{
+		{"retention.ms", ptr("5"), protocol.None},
+		{"retention.ms", ptr("x"), protocol.InvalidConfig},
+		{"segment.bytes", ptr("10001"), protocol.InvalidConfig},
+		{"message.format.version", ptr("3.0"), protocol.InvalidConfig},
+		{"message.format.version", nil, protocol.None},
+	} {
+		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: c.name, Value: c.value}
+		if c.value == nil {
+			change.Op = kmsg.IncrementalAlterConfigOpDelete
+		}
+		q := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "t",
+			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{change},
+		}}}
+		if got := protocol.Code(w.handle(q).(*kmsg.IncrementalAlterConfigsResponse).Resources[0].ErrorCode); got != c.want {
+			t.Errorf("change of %s: %v, want %v", c.name, got, c.want)
+		}
+	}
+	if c := w.m.Config(TopicConfig, "t"); len(c) != 3 || c["retention.ms"] != "5" || c["segment.bytes"] != "10000" {
+		t.Errorf("configs afterwards: %v", c)
+	}
+}
+
 func TestAlterConfigsReplaces(t *testing.T) {
 	w := soleBroker(t)
 	w.handle(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{with(topic("t", 1, 1), "retention.ms", "5", "segment.ms", "7000")}})
