@@ -1,7 +1,9 @@
 package wal
 
 import (
+	"log/slog"
 	"os"
+	"strings"
 	"testing"
 )
 
@@ -46,5 +48,26 @@ func TestBeginAt(t *testing.T) {
 	crash(t, d)
 	if l := logOf(t, open(t, path, Options{}), "empty"); l.Start() != 0 || l.End() != 0 {
 		t.Errorf("an empty log has the offsets [%d, %d) after a restart", l.Start(), l.End())
+	}
+}
+
+// A log that has a start but never had records has lost nothing, and a restart does not say so.
+func TestBeginAtLogsNoLoss(t *testing.T) {
+	for _, hasFiles := range []bool{false, true} {
+		path := t.TempDir()
+		d := open(t, path, Options{})
+		l := logOf(t, d, "t-0")
+		noError(t, l.BeginAt(100))
+		if hasFiles {
+			noError(t, l.SaveSnapshot(100, []byte("producers")))
+		}
+		l.SetHint("hint", 1) // as the high watermark of a partition with several replicas
+		noError(t, d.Checkpoint())
+		crash(t, d)
+		var log strings.Builder
+		l = logOf(t, open(t, path, Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}), "t-0")
+		if l.Start() != 100 || l.End() != 100 || strings.Contains(log.String(), "WARN") {
+			t.Errorf("files: %v: the log has the offsets [%d, %d): %s", hasFiles, l.Start(), l.End(), &log)
+		}
 	}
 }

@@ -265,8 +265,11 @@ func (r *recovery) startBeyond() error {
 	if r.checkpoint.start <= l.end.Load() {
 		return nil
 	}
-	l.dir.log.Warn("log ends below its start and continues there, empty", "log", l.name, "start",
-		r.checkpoint.start, "end", l.end.Load())
+	// After BeginAt, only the checkpoint has the start of a log without records. It has lost nothing.
+	if l.size.Load() > 0 || r.checkpoint.size > 0 {
+		l.dir.log.Warn("log ends below its start and continues there, empty", "log", l.name, "start",
+			r.checkpoint.start, "end", l.end.Load())
+	}
 	if err := l.resetTo(r.checkpoint.start); err != nil {
 		return l.fail("reset", err)
 	}
