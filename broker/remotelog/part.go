@@ -117,7 +117,7 @@ type Continued interface {
 type Copied interface {
 	Continued
 	// BytesToCopy returns the size of the records. The broker begins only if the disk has space for
-	// them. It is 0 if the records are to stay where they are.
+	// those of all partitions. It is 0 if the records are to stay where they are.
 	BytesToCopy() int64
 }
 

@@ -23,6 +23,8 @@ type dir struct {
 	offline      atomic.Bool
 	full         atomic.Bool  // offline until there is free space
 	fullLoggedMs atomic.Int64 // when a full disk was last logged
+	// warnOfCopyAtMs is the steady time before which a copy without space is not logged again.
+	warnOfCopyAtMs atomic.Int64
 	// cordoned means that new partitions get other directories, if there are any (KIP-1066).
 	cordoned atomic.Bool
 

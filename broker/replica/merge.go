@@ -63,11 +63,17 @@ const (
 
 // mergeOlderParts merges the older parts of partitions into their logs, one after the other.
 func (m *Manager) mergeOlderParts() {
+	hasSpace := m.findSpaceForCopies()
 	m.replicas.forEach(func(r *replica) {
 		g := &merge{r: r}
 		g.forgetCopied()
-		if g.begin() && g.hasRoom() {
-			g.end(g.run())
+		if !g.begin(hasSpace[r.dir.Load()]) {
+			return
+		}
+		err := g.run()
+		g.end(err)
+		if errors.Is(err, syscall.ENOSPC) {
+			delete(hasSpace, r.dir.Load())
 		}
 	})
 }
@@ -87,7 +93,8 @@ func (g *merge) isNeeded() (isNeeded, isCopy bool) {
 }
 
 // begin reports whether the partition needs a merge. If so, it prevents compaction until the end.
-func (g *merge) begin() bool {
+// A remotelog.Copied is merged only if mayCopy is set.
+func (g *merge) begin(mayCopy bool) bool {
 	r := g.r
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -96,7 +103,7 @@ func (g *merge) begin() bool {
 		return false
 	}
 	isNeeded, isCopy := g.isNeeded()
-	if !isNeeded {
+	if !isNeeded || isCopy && !mayCopy {
 		return false
 	}
 	r.cleaning = true
@@ -109,27 +116,6 @@ func (g *merge) begin() bool {
 	g.cuts = r.cuts
 	g.isCopy = isCopy
 	return true
-}
-
-// hasRoom reports whether the disk has space to copy a remotelog.Copied. Otherwise it ends the
-// merge: clients go on to read the records where they are.
-func (g *merge) hasRoom() bool {
-	part, ok := g.older.(remotelog.Copied)
-	if !ok {
-		return true
-	}
-	_, usable, err := g.store.Room()
-	if err != nil || usable >= part.BytesToCopy()+mergeReserve {
-		return true
-	}
-	r := g.r
-	r.mu.Lock()
-	r.cleaning = false
-	r.mergeAtMs = r.m.steadyMs() + mergePause.Milliseconds()
-	r.mu.Unlock()
-	r.m.log.Debug("the disk has no room for a copy of older records, so they are read where they are",
-		"log", r.name, "bytes", part.BytesToCopy())
-	return false
 }
 
 // forgetCopied tells a remotelog.Copied that the log has its records.
@@ -162,6 +148,10 @@ func (g *merge) end(err error) {
 	}
 	r.mu.Unlock()
 	r.deleteOldSegments() // retention has waited
+	if err != nil && g.isCopy {
+		g.copyFailed(err)
+		return
+	}
 	if err != nil {
 		r.cleanFailed(g.p, err)
 		return
@@ -386,6 +376,14 @@ func (g *merge) replaceLog() (done bool, err error) {
 // completeLog completes the new log. When it returns, the log survives a restart. The caller holds
 // r.mu.
 func (g *merge) completeLog() error {
+	if g.from.Start() == g.from.End() && g.log.End() < g.from.End() {
+		// The older part ends in a gap. An empty batch, as compaction leaves it, keeps the end offset.
+		last := g.from.End() - 1
+		b := record.Builder{BaseOffset: last, LeaderEpoch: partition.EpochAt(g.older.Epochs(), last)}
+		if err := g.append(b.Bytes()); err != nil {
+			return err
+		}
+	}
 	for g.log.End() < g.from.End() {
 		if _, err := g.copyNext(); err != nil {
 			return err

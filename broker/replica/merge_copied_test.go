@@ -1,12 +1,16 @@
 package replica
 
 import (
+	"log/slog"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"weir/broker/partition"
 	"weir/broker/remotelog"
 	"weir/broker/remotelog/remotelogtest"
+	"weir/controller"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal/vfs"
@@ -129,4 +133,84 @@ func TestCopyWithoutNewRecords(t *testing.T) {
 		t.Fatalf("not copied: the older part has the offsets %d to %d", part.Start(), part.End())
 	}
 	wantView(t, "copied", b.view(id, partition.ReadUncommitted), want)
+}
+
+// A part that ends in a gap is copied even if no record follows, and the log keeps its end offset.
+func TestCopyEndsInGap(t *testing.T) {
+	part := &copiedPart{Part: olderAccounts().Part}
+	b, id := newMergeBed(t, t.TempDir(), nil, part)
+	defer func() { b.close() }()
+	want := b.view(id, partition.ReadUncommitted)
+	b.m.mergeOlderParts()
+	if !b.isMerged(id) || part.Start() != part.End() {
+		t.Fatalf("not copied: the older part has the offsets %d to %d", part.Start(), part.End())
+	}
+	b.close()
+	b.open()
+	wantView(t, "copied", b.view(id, partition.ReadUncommitted), want)
+	if res := b.append(id, 1, keyed(record.Builder{LeaderEpoch: -1}, b.nowMs(), "a", "2")); res.BaseOffset != 40 {
+		t.Errorf("the next record has offset %d, want 40 (%v)", res.BaseOffset, res.Code)
+	}
+}
+
+// No partition is copied unless there is space for all of them, and the log says so once.
+func TestCopyNeedsSpaceForAll(t *testing.T) {
+	disk := vfs.NewFault(vfs.OS, "")
+	b, first := newMergeBed(t, t.TempDir(), disk, nil)
+	defer func() { b.close() }()
+	second := partition.ID{Topic: first.Topic, Partition: 1}
+	b.change(&controller.PartitionRecord{TopicID: second.Topic, PartitionID: 1, Replicas: one, ISR: one, Leader: 1,
+		LeaderEpoch: 6, Directories: []protocol.UUID{controller.DirUnassigned}})
+	b.close()
+	parts := map[partition.ID]*copiedPart{first: {Part: olderAccounts().Part}, second: {Part: olderAccounts().Part}}
+	var log strings.Builder
+	b.cfg.Log = slog.New(slog.NewTextHandler(&log, nil))
+	b.cfg.Older = func(_ string, id partition.ID) remotelog.Part { return parts[id] }
+	b.open()
+	b.awaitSync(first)
+	b.awaitSync(second)
+	disk.SetSpace(&vfs.Space{Total: 1 << 40, Usable: mergeReserve + 2<<20 - 1})
+	b.m.mergeOlderParts()
+	b.m.mergeOlderParts()
+	if b.isMerged(first) || b.isMerged(second) || strings.Count(log.String(), "not enough free space") != 1 {
+		t.Fatalf("a partition was copied, or there is not one warning: %s", &log)
+	}
+	disk.SetSpace(&vfs.Space{Total: 1 << 40, Usable: mergeReserve + 2<<20})
+	b.m.mergeOlderParts()
+	if !b.isMerged(first) || !b.isMerged(second) {
+		t.Errorf("not copied: %s", &log)
+	}
+}
+
+// Retention deletes the oldest records first, also while they are not copied.
+func TestRetentionBeforeCopy(t *testing.T) {
+	for name, test := range map[string]struct {
+		key, value string
+		olderAgeMs int64
+		expires    bool
+	}{
+		"size":                 {"retention.bytes", "0", 0, true},
+		"size not reached":     {"retention.bytes", "100000", 0, false},
+		"time":                 {"retention.ms", "500", 3_600_000, true},
+		"older part is recent": {"retention.ms", "500", -3_600_000, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			part := &copiedPart{Part: olderAccounts().Part, stays: true}
+			part.Add(keyed(record.Builder{BaseOffset: 40, LeaderEpoch: 3}, time.Now().UnixMilli()-test.olderAgeMs, "z", "1"))
+			b, id := newMergeBed(t, t.TempDir(), nil, part)
+			defer b.close()
+			b.set("t", "retention.ms", "-1")
+			b.set("t", "cleanup.policy", "delete")
+			b.put(id, 0, "a", "2") // a second old
+			want := b.view(id, partition.ReadUncommitted)
+			b.set("t", test.key, test.value)
+			b.m.replicas.get(id).deleteOldSegments()
+			got := b.view(id, partition.ReadUncommitted)
+			if !test.expires {
+				wantView(t, "after retention", got, want)
+			} else if !slices.Contains(got, "start 42") {
+				t.Errorf("after retention, a consumer gets %q", got)
+			}
+		})
+	}
 }

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -54,6 +55,23 @@ func (s *Stored) Size(topic string, id partition.ID) int64 {
 	return size
 }
 
+// Start returns the first offset of a partition's log. ok is false if it has never had records.
+func (s *Stored) Start(topic string, id partition.ID) (start int64, ok bool, err error) {
+	name := logName(topic, id)
+	store := s.stores[name]
+	if store == nil {
+		return 0, false, nil
+	}
+	log, err := store.Log(name)
+	if err == nil {
+		err = log.Load()
+	}
+	if err != nil {
+		return 0, false, err
+	}
+	return log.Start(), log.End() > 0, nil
+}
+
 // KeepOffset lets a partition of this broker continue at an offset, if it has no records yet.
 func (s *Stored) KeepOffset(id partition.ID, offset int64) error {
 	m := s.manager
@@ -80,6 +98,38 @@ func (s *Stored) KeepOffset(id partition.ID, offset int64) error {
 		return err
 	}
 	return log.Reset(offset)
+}
+
+// ListRanges calls fn with the first and the next offset of each log in a directory that is not
+// open. It skips internal topics.
+func ListRanges(d DirConfig, o wal.Options, fn func(id partition.ID, start, end int64)) (err error) {
+	store, err := OpenWAL(d, o)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, store.Close()) }()
+	names, err := store.Names()
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		id, ok := parseLogName(name)
+		for topic := range controller.InternalTopics {
+			ok = ok && name != logName(topic, id)
+		}
+		if !ok {
+			continue
+		}
+		log, err := store.Log(name)
+		if err == nil {
+			err = log.Load()
+		}
+		if err != nil {
+			return err
+		}
+		fn(id, log.Start(), log.End())
+	}
+	return nil
 }
 
 // Batches gets batches in the order of their offsets. They are valid during the call. It returns

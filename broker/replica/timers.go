@@ -222,6 +222,14 @@ func (r *replica) deleteOldSegments() {
 		r.setNextRetention(p, end, math.MaxInt64)
 		return
 	}
+	if part, ok := part.(remotelog.Copied); ok {
+		if expired, err := r.expireUncopied(part, log, bounds); !expired {
+			if err != nil {
+				r.logError("retention failed", err)
+			}
+			return
+		}
+	}
 	if !r.forgetMerged(p, log) {
 		return
 	}
