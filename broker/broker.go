@@ -149,9 +149,7 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 func (b *Broker) startInCluster(unlimited context.Context) error {
 	ctx, cancel := b.limitRegistration(unlimited)
 	defer func() { cancel() }()
-	stopReports := b.reportKafkaData(ctx)
-	founding, err := b.findCluster(ctx)
-	stopReports()
+	founding, err := b.findClusterWithKafka(ctx)
 	if err != nil {
 		return err
 	}

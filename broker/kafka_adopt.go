@@ -6,10 +6,20 @@ import (
 	"fmt"
 )
 
-// AdoptKafka ends the time in which a broker has the data of Apache Kafka beside its own: it
-// removes Kafka's files, after all of their records were copied. The broker must not run. confirm
-// gets the directories with these files and their size, and returns false to keep them.
-func (c Config) AdoptKafka(confirm func(dirs []string, bytes int64) bool) (err error) {
+// KafkaFiles describes what RemoveKafkaData removes, and what it leaves.
+type KafkaFiles struct {
+	Dirs  []string // the directories with files to remove
+	Bytes int64    // what these files take on the disk
+	Kept  []string // a line for everything that stays: its path, and why
+	// Deleted counts the records in the files to remove that retention or clients have deleted in
+	// Weir. It counts offsets.
+	Deleted int64
+}
+
+// RemoveKafkaData removes the files of Apache Kafka whose content the broker has copied. It returns
+// an error while clients still read records from them. The broker must not run. confirm returns
+// false to keep all files.
+func (c Config) RemoveKafkaData(confirm func(KafkaFiles) bool) (err error) {
 	c.setDefaults()
 	b := newBroker(c)
 	defer func() { err = errors.Join(err, b.stop()) }()
@@ -25,9 +35,20 @@ func (c Config) AdoptKafka(confirm func(dirs []string, bytes int64) bool) (err e
 	if err != nil {
 		return err
 	}
-	left, err := b.kafka.FindLeftover()
-	if err != nil || !confirm(left.Dirs, left.Bytes) {
+	left, err := b.kafka.FindLeftover(img, logs)
+	if err != nil || !confirm(KafkaFiles{Dirs: left.Dirs, Bytes: left.Bytes, Deleted: left.Deleted, Kept: left.Kept}) {
 		return err
 	}
-	return left.Remove(logs)
+	return left.Remove()
+}
+
+// AdoptKafka is like RemoveKafkaData, but logs what stays instead of passing it to confirm.
+func (c Config) AdoptKafka(confirm func(dirs []string, bytes int64) bool) error {
+	c.setDefaults()
+	return c.RemoveKafkaData(func(files KafkaFiles) bool {
+		for _, line := range files.Kept {
+			c.Logger.Warn("not removing " + line)
+		}
+		return confirm(files.Dirs, files.Bytes)
+	})
 }

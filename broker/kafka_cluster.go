@@ -102,9 +102,12 @@ func (x *agreement) hint() string {
 	if !x.own.HasData() && x.absent == nil {
 		return "start the other nodes"
 	}
-	return "the cluster has data of Apache Kafka, and waits for that of all nodes. If the data of a node " +
-		"is lost, start with kafka.data.lost=ID"
+	return allNodesHint + ". If the data of a node is lost, start with kafka.data.lost=ID"
 }
+
+// allNodesHint is for a node with Kafka's data that waits for others. They may still run Kafka.
+const allNodesHint = "the cluster has data of Apache Kafka, and cannot move one node at a time: stop Kafka " +
+	"on all nodes, and start Weir on all of them"
 
 // askNodes asks the nodes that have not answered yet.
 func (x *agreement) askNodes(ctx context.Context, seeds []string) {

@@ -2,14 +2,20 @@ package broker
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"weir/broker/bootstrap"
 	"weir/broker/datadir"
 	"weir/broker/kafkadata"
+	"weir/broker/logging"
+	"weir/broker/partition"
+	"weir/broker/replica"
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/wal"
 )
 
 // findKafka looks for data of Kafka that this broker continues. If the user wants to begin again
@@ -18,10 +24,21 @@ func (b *Broker) findKafka() error {
 	if err := b.dirs.LockKafka(); err != nil {
 		return err
 	}
+	if !b.dirs.HasMetadata() {
+		if err := b.dirs.RequireKafkaDirs(); err != nil {
+			return err
+		}
+	}
 	data, startOver, err := kafkadata.Find(b.kafkaConfig())
 	if err == nil && startOver {
-		if err = b.dirs.RemoveOwn(); err == nil {
+		if err = b.dirs.RequireKafkaDirs(); err == nil {
+			err = b.dirs.RemoveOwn()
+		}
+		if err == nil {
 			err = b.inspectDirs()
+		}
+		if err == nil {
+			err = b.dirs.LockKafka()
 		}
 		if err == nil {
 			data, _, err = kafkadata.Find(b.kafkaConfig())
@@ -38,13 +55,29 @@ func (b *Broker) kafkaConfig() kafkadata.Config {
 		MetadataDir: b.dirs.MetadataDir(),
 		HasMetadata: b.dirs.HasMetadata(),
 		HasOthers:   len(b.seeds()) > 0,
-		KeepsOwn:    b.listeners == nil, // weir export and weir adopt do not listen
+		KeepsOwn:    b.listeners == nil, // weir export and weir kafka-data remove do not listen
+		OwnRecords:  b.listOwnRecords,
 		NodeID:      b.dirs.Settings().NodeID(),
 		FS:          b.cfg.FS,
 		NewID:       b.cfg.newUUID,
 		Now:         b.cfg.Now,
 		Log:         b.log,
 	}
+}
+
+// listOwnRecords calls fn for the log of each partition that is not internal. No log directory is
+// open yet.
+func (b *Broker) listOwnRecords(fn func(id partition.ID, start, end int64)) error {
+	o := wal.Options{FS: b.cfg.FS, Now: b.cfg.Now, Logger: b.loggers.Logger(logging.WAL)}
+	for _, dir := range b.dirs.Logs() {
+		if _, err := b.cfg.FS.Stat(dir.Path); errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err := replica.ListRanges(dir, o, fn); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // openKafka prepares to continue the data of Kafka, if there is some. The data directories are

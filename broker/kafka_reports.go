@@ -2,11 +2,13 @@ package broker
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
+	"weir/broker/bootstrap"
 	"weir/broker/kafkadata"
 	"weir/broker/rpc"
 )
@@ -36,10 +38,26 @@ func (x *brokerReports) listReports() []*kafkadata.Report {
 // been started again.
 const reportPause = 2 * time.Second
 
+// findClusterWithKafka is findCluster for a node that may be about to continue Kafka's data.
+func (b *Broker) findClusterWithKafka(ctx context.Context) (*bootstrap.Founding, error) {
+	if b.kafka == nil || b.dirs.HasMetadata() {
+		return b.findCluster(ctx)
+	}
+	if b.kafka.HasOthers() {
+		b.log.Info("looking for the other nodes", "hint", allNodesHint)
+	}
+	defer b.reportKafkaData(ctx)()
+	founding, err := b.findCluster(ctx)
+	if err != nil && b.kafka.HasOthers() {
+		err = fmt.Errorf("%w; %s", err, allNodesHint)
+	}
+	return founding, err
+}
+
 // reportKafkaData tells the controllers what this broker has of Kafka's data, until stop is called.
 // They found the cluster only with the reports of all brokers that have replicas.
 func (b *Broker) reportKafkaData(ctx context.Context) (stop func()) {
-	if b.kafka == nil || b.dirs.HasMetadata() || b.settings.HasRole("controller") {
+	if b.settings.HasRole("controller") {
 		return func() {}
 	}
 	config := b.kafkaConfig()

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -55,7 +56,7 @@ func (d *Dirs) findKafka() error {
 			return explainDenied(fsys, x.top, err)
 		}
 		if x.kafka == nil {
-			if err := refuseKafkaBelow(fsys, x.top); err != nil {
+			if err := cmp.Or(refuseKafkaBelow(fsys, x.top), rejectOwnerless(fsys, x.top)); err != nil {
 				return err
 			}
 		}
@@ -110,6 +111,48 @@ func refuseKafkaBelow(fsys vfs.FS, path string) error {
 		if k, err := directory.Read(fsys, below); err == nil && k != nil {
 			return fmt.Errorf("log directory %s has no data, but %s has data of Apache Kafka: set "+
 				"log.dirs=%s to start with it, or use an empty directory or volume", path, below, below)
+		}
+	}
+	return nil
+}
+
+// rejectOwnerless returns an error if a directory that Weir has not used has records of Kafka, but
+// no meta.properties. The broker would start empty beside them.
+func rejectOwnerless(fsys vfs.FS, path string) error {
+	k, err := directory.List(fsys, path)
+	if err != nil || k.HasOwner || k.HasOurs {
+		return err
+	}
+	for _, p := range k.Partitions {
+		if !replica.IsLog(p.Folder()) && directory.HasSegments(fsys, filepath.Join(path, p.Folder())) {
+			return fmt.Errorf("log directory %s has the partition %s of Apache Kafka, but no meta.properties, "+
+				"as after an export that did not finish: restore that file, export again, or use an empty "+
+				"directory", path, p.Folder())
+		}
+	}
+	return nil
+}
+
+// RequireKafkaDirs returns an error if the broker is to begin with Kafka's data, and neither Kafka
+// nor Weir has used one of log.dirs. Its disk may not be mounted, and its partitions would begin
+// without records.
+func (d *Dirs) RequireKafkaDirs() error {
+	kafka := d.Kafka()
+	if len(kafka) == 0 || !d.cfg.Settings.HasRole("broker") {
+		return nil
+	}
+	for _, x := range d.all[:d.numLogDirs] {
+		if x.kafka != nil || x.top == x.path {
+			continue
+		}
+		k, err := directory.List(d.cfg.FS, x.top)
+		if err == nil && !k.HasOwner && !k.HasOurs {
+			err = errors.New("it has no meta.properties")
+		}
+		if err != nil {
+			return fmt.Errorf("cannot start on the data of Apache Kafka in %s without log directory %s: %w: "+
+				"mount its disk. If it is new or its data is lost, leave it out of log.dirs for the first start",
+				kafka[0].Directory.Path, x.top, err)
 		}
 	}
 	return nil

@@ -13,3 +13,6 @@ func ownerOf(fs.FileInfo) (id int, ok bool) { return 0, false }
 
 // inheritAccess does nothing, because new files inherit the permissions of their directory.
 func inheritAccess(vfs.FS, string) error { return nil }
+
+// DiskUsage returns the size of a file.
+func DiskUsage(info fs.FileInfo) int64 { return info.Size() }

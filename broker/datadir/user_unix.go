@@ -55,3 +55,11 @@ func inheritAccess(fsys vfs.FS, name string) error {
 	}
 	return f.Chmod(mode)
 }
+
+// DiskUsage returns the size of a file without the holes of a sparse file, such as Kafka's indexes.
+func DiskUsage(info fs.FileInfo) int64 {
+	if st, ok := info.Sys().(*syscall.Stat_t); ok {
+		return min(info.Size(), st.Blocks*512)
+	}
+	return info.Size()
+}

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/broker/datadir"
@@ -35,11 +36,14 @@ type Config struct {
 	HasOthers bool
 	// KeepsOwn is set for commands that must not remove Weir's data, whatever kafka.data says.
 	KeepsOwn bool
-	NodeID   int32
-	FS       vfs.FS
-	NewID    func() protocol.UUID
-	Now      func() time.Time
-	Log      *slog.Logger
+	// OwnRecords calls fn with the first and the next offset of each of Weir's logs. It is used only
+	// if the user has to choose between Weir's records and Kafka's.
+	OwnRecords func(fn func(id partition.ID, start, end int64)) error
+	NodeID     int32
+	FS         vfs.FS
+	NewID      func() protocol.UUID
+	Now        func() time.Time
+	Log        *slog.Logger
 }
 
 // Data is the data of Kafka that a broker continues.
@@ -58,6 +62,11 @@ type Data struct {
 	deleted *deletions.File
 	// unsettled are topics whose settings are not known, because ZooKeeper had them.
 	unsettled []string
+	// compacted are those of them whose keys show that they are compacted, and onceCompacted the
+	// others that Kafka has compacted at some time.
+	compacted, onceCompacted []string
+	// mayCopy is set when the logs of all parts are loaded, so that the broker knows their total size.
+	mayCopy atomic.Bool
 }
 
 // deletionsFile lies beside the note.
@@ -80,6 +89,7 @@ func Find(c Config) (d *Data, startOver bool, err error) {
 		startOver, err = d.checkKafkaChanges()
 		return d, startOver, err
 	case len(c.Dirs) == 0:
+		c.warnOfIgnoredAgain("log.dirs has no data of Apache Kafka")
 		return nil, false, nil
 	case c.HasMetadata:
 		return nil, false, refuseUnrelated(&c)
@@ -116,11 +126,14 @@ func (d *Data) read() error {
 	if !s.HasRole("broker") || hasQuorum && len(d.otherNodes()) > 0 {
 		d.cfg.HasOthers = true
 	}
-	d.note = &note{SinceMs: d.cfg.Now().UnixMilli()}
+	d.note = &note{Measured: true, SinceMs: d.cfg.Now().UnixMilli()}
 	for i := range d.cfg.Dirs {
 		d.note.addDir(d.cfg.FS, &d.cfg.Dirs[i])
 	}
-	if err := d.noteTopics(); err != nil || !d.cfg.HasOthers {
+	if err := d.noteTopics(); err != nil {
+		return err
+	}
+	if err := d.checkRetention(); err != nil || !d.cfg.HasOthers {
 		return err
 	}
 	return d.measureLogs()
@@ -160,6 +173,9 @@ func (d *Data) Open() (err error) {
 		return err
 	}
 	d.addParts()
+	if len(d.cfg.Dirs) == 0 {
+		d.skipRemovedParts()
+	}
 	return nil
 }
 

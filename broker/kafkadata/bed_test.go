@@ -2,9 +2,12 @@ package kafkadata_test
 
 import (
 	"bytes"
+	"fmt"
+	"hash/crc32"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -13,7 +16,10 @@ import (
 
 	"weir/broker"
 	"weir/broker/kafkadata/kafkadatatest"
+	"weir/broker/kafkadata/metadata"
 	"weir/config"
+	"weir/controller"
+	"weir/wal/vfs"
 )
 
 func must(t *testing.T, err error) {
@@ -107,4 +113,65 @@ func rangeOf(t *testing.T, b *broker.Broker, topic string, partition int32) (sta
 	must(t, err)
 	must(t, ends.Error())
 	return starts[topic][partition].Offset, ends[topic][partition].Offset
+}
+
+// editMetadata changes Kafka's metadata in a directory.
+func editMetadata(t *testing.T, dir string, change func([]controller.Record) []controller.Record) {
+	t.Helper()
+	dir = filepath.Join(dir, metadata.DirName)
+	image, err := metadata.ReadDir(vfs.OS, dir)
+	must(t, err)
+	var file bytes.Buffer
+	must(t, metadata.WriteCheckpoint(&file, slices.Values(change(slices.Collect(image.Records()))), 1))
+	must(t, os.WriteFile(filepath.Join(dir, metadata.CheckpointName(image.Offset, image.Epoch)), file.Bytes(), 0o644))
+}
+
+// editManifest changes the JSON of the manifest, to make one of an earlier version.
+func editManifest(t *testing.T, dir string, change *strings.Replacer) {
+	t.Helper()
+	path := filepath.Join(dir, "__cluster_metadata-9", "weir", "kafka-data")
+	data, err := os.ReadFile(path)
+	must(t, err)
+	_, text, _ := strings.Cut(string(data), "\n")
+	text = change.Replace(strings.Replace(text, `"measured":true,`, "", 1))
+	sum := crc32.Checksum([]byte(text), crc32.MakeTable(crc32.Castagnoli))
+	must(t, os.WriteFile(path, fmt.Appendf(nil, "weir on kafka's data, version 1, CRC-32C %08x\n%s", sum, text), 0o644))
+}
+
+// writeFile writes a file and creates its directory.
+func writeFile(t *testing.T, path string, data []byte) {
+	t.Helper()
+	must(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	must(t, os.WriteFile(path, data, 0o644))
+}
+
+// lastSegment returns the path and the content of the last segment of a partition.
+func lastSegment(t *testing.T, dir, partition string) (path string, data []byte) {
+	t.Helper()
+	logs, err := filepath.Glob(filepath.Join(dir, partition, "*.log"))
+	must(t, err)
+	data, err = os.ReadFile(logs[len(logs)-1])
+	must(t, err)
+	return logs[len(logs)-1], data
+}
+
+// noWarning fails if the log has a warning, other than that of the first election.
+func noWarning(t *testing.T, log string) {
+	t.Helper()
+	for line := range strings.Lines(log) {
+		if strings.Contains(line, "level=WARN") && !strings.Contains(line, "metadata quorum") {
+			t.Errorf("a warning, although nothing is lost: %s", line)
+		}
+	}
+}
+
+// dropConfig removes a config from all topics and brokers in Kafka's metadata.
+func dropConfig(t *testing.T, dir, suffix string) {
+	t.Helper()
+	editMetadata(t, dir, func(records []controller.Record) []controller.Record {
+		return slices.DeleteFunc(records, func(r controller.Record) bool {
+			c, ok := r.(*controller.ConfigRecord)
+			return ok && strings.HasSuffix(c.Name, suffix)
+		})
+	})
 }

@@ -21,8 +21,11 @@ import (
 
 	"weir/broker"
 	"weir/broker/kafkadata/kafkadatatest"
+	"weir/client"
 	"weir/config"
+	"weir/controller"
 	"weir/internal/testport"
+	"weir/internal/testwait"
 )
 
 // nodes are the nodes of a cluster, by node id. A node that does not run is nil.
@@ -330,7 +333,7 @@ func TestClusterWithoutBrokers(t *testing.T) {
 	x := newNodes(t)
 	x.quorum = "controller.quorum.voters=1@" + x.at[1][1]
 	err := x.startNode(1, filepath.Join(dir, "data1"), "initial.broker.registration.timeout.ms=300")
-	hasParts(t, fmt.Sprint(err), "no answer from the nodes 2,3", "kafka.data.lost=")
+	hasParts(t, fmt.Sprint(err), "no answer from the nodes 2,3", "kafka.data.lost=", "stop Kafka on all nodes")
 }
 
 // A broker does not drop its records because controllers without data have founded a new cluster.
@@ -344,7 +347,7 @@ func TestClusterWithEmptyController(t *testing.T) {
 	hasParts(t, fmt.Sprint(x.startNode(1, filepath.Join(dir, "data"))), "has none of the topics", "orders-2")
 }
 
-// weir adopt removes Kafka's files on one node after the other, while the cluster runs.
+// Kafka's files are removed on one node after the other, while the cluster runs.
 func TestClusterAdopts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("three brokers")
@@ -368,4 +371,50 @@ func TestClusterAdopts(t *testing.T) {
 	x.waitInSync(x.all[1], 3)
 	checkGroups(t, x.all[1], want)
 	checkClusterRecords(t, x.all[2], want, onlyOnThird, "first")
+}
+
+// A reassignment that Kafka had begun completes. The progress of the copy counts all brokers.
+func TestClusterContinuesReassignment(t *testing.T) {
+	if testing.Short() {
+		t.Skip("three brokers")
+	}
+	t.Parallel()
+	dir := kafkadatatest.Unpack(t, kafkadatatest.Kafka44ThreeKilled)
+	dirs := map[int]string{}
+	for id := 1; id <= 3; id++ {
+		dirs[id] = filepath.Join(dir, "data"+strconv.Itoa(id))
+		editMetadata(t, dirs[id], func(records []controller.Record) []controller.Record {
+			topic := ""
+			for _, r := range records {
+				if t, ok := r.(*controller.TopicRecord); ok {
+					topic = t.Name
+				}
+				if p, ok := r.(*controller.PartitionRecord); ok && topic == "transfers" {
+					p.Replicas, p.ISR, p.Adding, p.Removing = []int32{1, 3, 2}, []int32{1, 2}, []int32{3}, []int32{2}
+					p.Leader, p.ELR, p.LastELR = 1, nil, nil
+				}
+			}
+			return records
+		})
+	}
+	must(t, os.RemoveAll(filepath.Join(dirs[3], "transfers-0")))
+	x := newNodes(t)
+	x.start(dirs, "kafka.data.copy=false")
+	admin := kadm.NewClient(connect(t, x.all[1]))
+	testwait.Condition(t, "the reassignment completes", func() bool {
+		topics, err := admin.ListTopics(t.Context(), "transfers")
+		return err == nil && slices.Equal(topics["transfers"].Partitions[0].Replicas, []int32{1, 3})
+	})
+	_, end := rangeOf(t, x.all[1], "transfers", 0)
+	c, err := client.New(client.Properties{"bootstrap.servers": x.at[3][0]}, client.Admin, io.Discard)
+	must(t, err)
+	defer c.Close()
+	for range 6 { // the first request goes to any broker
+		older := c.OlderRecords(t.Context(), sampleTopics)
+		if o := older["transfers"]; o.Records == 0 || o.Records > end || older["orders-2"].Records < 3*3*395 {
+			t.Fatalf("the older records are %+v", older)
+		}
+	}
+	x.stop(3)
+	hasParts(t, c.OlderRecords(t.Context(), sampleTopics)["orders-2"].String(), "unknown on broker 3")
 }

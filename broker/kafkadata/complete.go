@@ -2,6 +2,7 @@ package kafkadata
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -146,7 +147,7 @@ func (d *Data) writeState(img *controller.Image, w *writer) (endings, error) {
 			}
 			id := partition.ID{Topic: t.ID, Partition: p.Index}
 			if err := d.takeOverState(at, topic, id, ends, w); err != nil {
-				return nil, err
+				return nil, fmt.Errorf("cannot take over %s from Apache Kafka: %w", p.Folder(), err)
 			}
 		}
 	}
@@ -261,20 +262,42 @@ type writer struct {
 	changed map[partition.ID]bool
 }
 
-// appendState appends records of a coordinator in batches like b.
+// appendState appends records of a coordinator in batches like b. A batch that exceeds the topic's
+// limit is split. A single record is then compressed, as it may have been in Kafka.
 func (w *writer) appendState(id partition.ID, b *record.Builder, records []stateRecord) error {
-	for i := range records {
-		b.BaseSequence = -1
-		b.Add(w.nowMs, records[i].key, records[i].value)
-		if b.Size() < maxStateBatch && i < len(records)-1 {
+	b.BaseSequence = -1
+	for most := len(records); len(records) > 0; {
+		b.Reset()
+		for _, r := range records[:min(most, len(records))] {
+			if b.Count() > 0 && b.Size()+len(r.key)+len(r.value) > maxStateBatch {
+				break
+			}
+			b.Add(w.nowMs, r.key, r.value)
+		}
+		_, err := w.append(id, b.AppendTo(nil))
+		if isTooLarge(err) && b.Count() > 1 {
+			most = b.Count() / 2
 			continue
 		}
-		if _, err := w.append(id, b.AppendTo(nil)); err != nil {
-			return fmt.Errorf("the state of a coordinator: %w", err)
+		if isTooLarge(err) {
+			compressed := *b
+			compressed.Codec = record.Zstd
+			_, err = w.append(id, compressed.AppendTo(nil))
 		}
-		b.Reset()
+		if isTooLarge(err) {
+			return fmt.Errorf("a record of %d bytes is too large: start with Kafka's server.properties, or "+
+				"raise message.max.bytes: %w", b.Size(), err)
+		}
+		if err != nil {
+			return err
+		}
+		records = records[b.Count():]
 	}
 	return nil
+}
+
+func isTooLarge(err error) bool {
+	return errors.Is(err, protocol.MessageTooLarge) || errors.Is(err, protocol.RecordListTooLarge)
 }
 
 // append appends a batch and returns its offset.

@@ -38,6 +38,7 @@ func (d *Data) readBatches(at place, fn func(record.Batch) error) error {
 	if err != nil {
 		return err
 	}
+	d.warnOfDropped(at, files)
 	if err := readFrom(files, files.Start(), fn); err != nil {
 		return fmt.Errorf("the data of Kafka: %s: %w", at.folder, err)
 	}

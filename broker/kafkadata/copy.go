@@ -2,9 +2,9 @@ package kafkadata
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"weir/broker/partition"
 	"weir/broker/remotelog"
@@ -14,13 +14,13 @@ import (
 	"weir/protocol"
 )
 
-// BytesToCopy implements remotelog.Copied. Files that cannot be read are not copied: a client that
-// needs them gets the error.
+// BytesToCopy implements remotelog.Copied. It is not 0 for files that are empty or cannot be read,
+// so that the broker copies the offsets of the former and reports the latter.
 func (p *part) BytesToCopy() int64 {
-	if !p.data.cfg.Settings.Bool("kafka.data.copy") {
+	if !p.data.mayCopy.Load() {
 		return 0
 	}
-	return p.size()
+	return max(p.size(), 1)
 }
 
 // Size returns the size of a partition's files in bytes, or 0 if Weir's log has their records.
@@ -72,9 +72,13 @@ func (d *Data) LoadLogs(ctx context.Context, in *replica.Manager) {
 			return
 		}
 		if !p.isCopied() {
-			in.Producers(id)
+			if _, code := in.Producers(id); code == protocol.KafkaStorageError {
+				d.cfg.Log.Warn("cannot open a partition, so its records are not copied from the files of Apache "+
+					"Kafka", "partition", p.place.folder, "error", code)
+			}
 		}
 	}
+	d.mayCopy.Store(true)
 }
 
 // CountRecords counts the records of a topic that were in Kafka's files, and those of them that
@@ -113,16 +117,28 @@ func (d *Data) forgetTopic(name string) {
 	}
 }
 
-// notCopied returns the folders of the partitions whose records are only in Kafka's files.
-func (d *Data) notCopied() []string {
-	var folders []string
+// checkCopied returns an error if clients can read records that are only in Kafka's files.
+func (d *Data) checkCopied() error {
+	var names []string
+	bytes := int64(0)
 	for _, p := range d.parts {
 		if !p.isCopied() {
-			folders = append(folders, filepath.Base(p.place.folder))
+			names = append(names, filepath.Base(p.place.folder))
+			bytes += p.size()
 		}
 	}
-	slices.SortFunc(folders, strings.Compare)
-	return folders
+	if len(names) == 0 {
+		return nil
+	}
+	slices.Sort(names)
+	verb := "have"
+	if len(names) == 1 {
+		verb = "has"
+	}
+	return fmt.Errorf("%s %s records that Weir has not copied yet (%s): run the broker with "+
+		"kafka.data.copy=true until weir topics shows 100%% for all topics. The copy needs at least %d MB of "+
+		"free space, and the broker's log says if it cannot proceed", plural(int64(len(names)), "partition"),
+		verb, firstOf(names), (bytes+replica.CopyReserve)/1e6)
 }
 
 var _ remotelog.Copied = (*part)(nil)

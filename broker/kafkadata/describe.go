@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"weir/broker/kafkadata/directory"
+	"weir/broker/kafkadata/segments"
 	"weir/controller"
 )
 
@@ -20,7 +21,9 @@ func (d *Data) Describe() string {
 	}
 	var from []string
 	for _, dir := range d.note.Dirs {
-		from = append(from, dir.Path)
+		if !dir.Ignored {
+			from = append(from, dir.Path)
+		}
 	}
 	d.mu.Lock() // a follower may be cutting its older part already
 	defer d.mu.Unlock()
@@ -47,32 +50,96 @@ func plural(n int64, noun string) string {
 
 // warnOfSettings lists the topics whose settings were in ZooKeeper.
 func (d *Data) warnOfSettings() {
-	if len(d.unsettled) == 0 {
-		return
+	warn := func(topics []string, text string) {
+		if len(topics) > 0 {
+			slices.Sort(topics)
+			d.cfg.Log.Warn(text, "topics", strings.Join(topics, ","))
+		}
 	}
-	slices.Sort(d.unsettled)
-	d.cfg.Log.Warn("ZooKeeper has the settings of Kafka's topics, so these topics keep all records "+
-		"(retention.ms=-1) until you set retention.ms", "topics", strings.Join(d.unsettled, ","))
+	warn(d.unsettled, "ZooKeeper has the settings of Kafka's topics, so these topics keep all records "+
+		"(retention.ms=-1, retention.bytes=-1, cleanup.policy=delete) until you change their configs")
+	warn(d.onceCompacted, "Kafka has compacted these topics at some time, but Weir does not until you set "+
+		"cleanup.policy=compact")
+	warn(d.compacted, "these topics will be compacted, because they belong to a schema registry or Kafka Connect")
 }
 
 // warnOfMissing lists the partitions of a single broker that have no files. A cluster knows only
 // after its nodes have exchanged what they have.
-func (n *note) warnOfMissing(image *controller.Image, c *Config) {
-	var missing []string
-	for i := range n.Topics {
-		t := &n.Topics[i]
-		noted := t.Partitions
-		for index := range int32(len(image.Topic(t.Name).Partitions)) {
-			if len(noted) > 0 && noted[0].Index == index {
-				noted = noted[1:]
-				continue
+func (d *Data) warnOfMissing(places map[directory.Partition]place) {
+	if d.cfg.HasOthers {
+		return
+	}
+	noted := d.note.partitions()
+	var missing, state []string
+	for t := range d.image.Topics() {
+		for n := range t.Partitions {
+			p := directory.Partition{Topic: t.Name, Index: int32(n)}
+			_, hasFiles := places[p]
+			switch {
+			case !isHidden(t.Name) && noted[p] == nil:
+				missing = append(missing, p.Folder())
+			case !hasFiles && !isForeign(t.Name):
+				state = append(state, p.Folder())
 			}
-			missing = append(missing, directory.Partition{Topic: t.Name, Index: index}.Folder())
 		}
 	}
-	if len(missing) > 0 && !c.HasOthers {
-		c.Log.Warn("Kafka has no files of some partitions, so they begin without records",
-			"partitions", firstOf(missing))
+	d.warnOfPartitions(missing, "Kafka has no files of some partitions, so they begin without records")
+	d.warnOfPartitions(state, "Kafka has no files of some internal partitions, so their groups, offsets and "+
+		"transactions are missing")
+}
+
+// warnOfUnserved lists the directories with records that belong to no partition of the metadata.
+func (d *Data) warnOfUnserved(places map[directory.Partition]place, parts []*part) {
+	var names []string
+	for i := range d.cfg.Dirs {
+		if l, err := directory.List(d.cfg.FS, d.cfg.Dirs[i].Directory.Path); err == nil { // it was read before
+			names = append(names, l.SetAside...)
+		}
+	}
+	for p, at := range places {
+		if d.image.Topic(p.Topic).Partition(p.Index) == nil && directory.HasSegments(d.cfg.FS, at.folder) {
+			names = append(names, p.Folder())
+		}
+	}
+	for _, p := range parts {
+		if p.noted == nil {
+			names = append(names, filepath.Base(p.place.folder))
+		}
+	}
+	d.warnOfPartitions(names, "like Kafka, Weir does not serve stray partitions and unfinished moves between "+
+		"log directories; their files stay")
+}
+
+// warnOfReassignments lists the partitions that Kafka was moving between brokers.
+func (d *Data) warnOfReassignments() {
+	var moving []string
+	for t := range d.image.Topics() {
+		for n, p := range t.Partitions {
+			if len(p.Adding)+len(p.Removing) > 0 {
+				moving = append(moving, directory.Partition{Topic: t.Name, Index: int32(n)}.Folder())
+			}
+		}
+	}
+	outcome := "the reassignment continues, and kafka-reassign-partitions --list shows it"
+	if !d.cfg.HasOthers {
+		outcome = "a single broker drops the reassignment"
+	}
+	d.warnOfPartitions(moving, "Kafka was reassigning some partitions: "+outcome)
+}
+
+func (d *Data) warnOfPartitions(names []string, text string) {
+	if len(names) > 0 {
+		slices.Sort(names)
+		d.cfg.Log.Warn(text, "partitions", firstOf(names))
+	}
+}
+
+// warnOfDropped says where a partition was cut because of a damaged batch.
+func (d *Data) warnOfDropped(at place, files *segments.Part) {
+	if files.Dropped() > 0 {
+		d.cfg.Log.Warn("a partition of Apache Kafka ends at a damaged batch, as it would in Kafka; the rest "+
+			"stays in its files, and is not served", "partition", at.folder, "offset", files.End(),
+			"bytes", files.Dropped())
 	}
 }
 

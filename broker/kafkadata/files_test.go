@@ -5,7 +5,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
@@ -14,10 +13,8 @@ import (
 	"weir/broker"
 	"weir/broker/brokertest"
 	"weir/broker/kafkadata/kafkadatatest"
-	"weir/broker/kafkadata/metadata"
 	"weir/controller"
 	"weir/protocol"
-	"weir/wal/vfs"
 )
 
 var sampleTopics = []string{"orders-2", "prices.v1", "transfers"}
@@ -44,8 +41,8 @@ func TestYearsLater(t *testing.T) {
 	}
 }
 
-// Each directory gets a folder of Weir with another number. weir adopt needs all of them, and
-// removes only Kafka's files from them.
+// Each directory gets a folder of Weir with another number. weir kafka-data remove needs all of
+// them, and removes only Kafka's files from them.
 func TestSeveralDirectories(t *testing.T) {
 	t.Parallel()
 	first, want := unpack(t, kafkadatatest.Kafka44Killed)
@@ -135,16 +132,11 @@ func TestEpochsWithoutZooKeeper(t *testing.T) {
 func TestRemoteRecords(t *testing.T) {
 	t.Parallel()
 	dir, _ := unpack(t, kafkadatatest.Kafka44Stopped)
-	folder := filepath.Join(dir, metadata.DirName)
-	image, err := metadata.ReadDir(vfs.OS, folder)
-	must(t, err)
-	records := append(slices.Collect(image.Records()), &controller.ConfigRecord{
-		ResourceType: controller.TopicConfig, ResourceName: "orders-2", Name: "remote.storage.enable", Value: new("true"),
+	editMetadata(t, dir, func(records []controller.Record) []controller.Record {
+		return append(records, &controller.ConfigRecord{
+			ResourceType: controller.TopicConfig, ResourceName: "orders-2", Name: "remote.storage.enable", Value: new("true"),
+		})
 	})
-	f, err := os.Create(filepath.Join(folder, metadata.CheckpointName(image.Offset, image.Epoch)))
-	must(t, err)
-	must(t, metadata.WriteCheckpoint(f, slices.Values(records), 1))
-	must(t, f.Close())
 	must(t, os.Remove(filepath.Join(dir, "orders-2-0", "00000000000000000000.log")))
 	cfg, log := configOf(t, dir)
 	first, _ := rangeOf(t, startWith(t, cfg), "orders-2", 0)

@@ -1,14 +1,21 @@
 package kafkadata
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
+	"log/slog"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
+	"weir/broker/datadir"
 	"weir/broker/kafkadata/directory"
 	"weir/broker/kafkadata/segments"
 	"weir/broker/partition"
+	"weir/protocol"
 	"weir/protocol/record"
 )
 
@@ -28,81 +35,196 @@ type changes struct {
 	cut        []string // partitions whose last records Kafka has removed
 }
 
-// checkKafkaChanges finds out whether Kafka has run since the last start, and has records of its
-// own at offsets where Weir has others. The user must then choose.
+// isEmpty reports whether Kafka's files have the same records as before.
+func (x *changes) isEmpty() bool {
+	return x.records == 0 && len(x.topics) == 0 && len(x.lost) == 0 && len(x.cut) == 0
+}
+
+// checkKafkaChanges finds out whether Kafka's directories have records at offsets where Weir has
+// others, because Kafka has run since the last start, or because a directory was missing. The user
+// must then choose.
 func (d *Data) checkKafkaChanges() (startOver bool, err error) {
-	if len(d.cfg.Dirs) == 0 {
-		d.forgetRecords()
+	c := &d.cfg
+	if len(c.Dirs) == 0 {
+		c.warnOfIgnoredAgain("log.dirs has no data of Apache Kafka")
 		return false, nil
 	}
-	if hasRun := d.updateDirs(); !hasRun {
+	hasRun, added := d.updateDirs()
+	if !hasRun && len(added) == 0 {
+		c.warnOfIgnoredAgain("Apache Kafka has not run since the last start")
+		d.compareEnds()
 		return false, nil
 	}
 	x, err := d.findChanges()
 	if err != nil {
 		return false, err
 	}
-	c := &d.cfg
+	cause := "on " + c.Dirs[0].Directory.Path + ", Apache Kafka has run after Weir"
+	for _, k := range added {
+		if !slices.ContainsFunc(d.note.Dirs, func(dir notedDir) bool { return dir.ID == k.ID.String() }) {
+			d.note.Dirs[d.note.addDir(c.FS, k)].Ignored = true
+			cause = k.Directory.Path + " was missing when Weir began with the data of Apache Kafka"
+		}
+	}
 	choice := c.Settings.String("kafka.data")
 	switch {
-	case x.records == 0 && len(x.topics) == 0 && len(x.lost) == 0 && len(x.cut) == 0:
-		c.Log.Info("Apache Kafka has run in between, and has no new records; what it changed in " +
-			"settings, users and groups is not taken over")
-	case choice != choiceKeep && d.note.Cluster:
-		return false, fmt.Errorf("on %s, Apache Kafka has run after Weir, and has %s, where Weir can have "+
-			"other records: start all nodes with --kafka-data=keep to go on with Weir's data. To continue "+
-			"Kafka's data instead, stop all nodes, and remove Weir's on each of them, which is %s here",
-			c.Dirs[0].Directory.Path, x.describe(), filepath.Dir(c.MetadataDir))
-	case choice != choiceKeep && c.KeepsOwn:
-		return false, fmt.Errorf("on %s, Apache Kafka has run after Weir, and has %s, where Weir can have "+
-			"other records: add --kafka-data=keep to go on with Weir's data, or start the broker with "+
-			"--kafka-data=again first", c.Dirs[0].Directory.Path, x.describe())
-	case choice == choiceAgain:
-		c.Log.Warn("Weir begins again with the data of Apache Kafka, and removes its own",
-			"reason", x.describe(), "removed", c.MetadataDir)
-		return true, nil
+	case x.isEmpty():
+		c.warnOfIgnoredAgain("Apache Kafka has no new records")
+		c.Log.Warn(cause+". Kafka has no new records, and Weir ignores other changes, such as to configs, "+
+			"users, ACLs and groups", "hint", c.startOverHint())
+		return false, nil
 	case choice == choiceKeep:
 		c.Log.Warn("Weir goes on with its own data, and ignores what is new in Apache Kafka's",
 			"ignored", x.describe())
-	default:
-		return false, fmt.Errorf("on %s, Apache Kafka has run after Weir, and has %s, where Weir can have "+
-			"other records: start with --kafka-data=again to continue Kafka's data and to remove Weir's, or "+
-			"with --kafka-data=keep to go on with Weir's", c.Dirs[0].Directory.Path, x.describe())
+		return false, nil
 	}
-	return false, nil
+	own := d.describeOwn()
+	conflict := fmt.Sprintf("%s, and has %s; Weir has got %s since it began", cause, x.describe(), own)
+	switch {
+	case d.note.Cluster:
+		return false, fmt.Errorf("%s: start all nodes with --kafka-data=keep to go on with Weir's data. To "+
+			"continue Kafka's data instead, stop all nodes, and remove Weir's on each of them, which is %s here",
+			conflict, c.ownDirs())
+	case c.KeepsOwn:
+		return false, fmt.Errorf("%s: add --kafka-data=keep to go on with Weir's data, or start the broker "+
+			"with --kafka-data=again first", conflict)
+	case choice != choiceAgain:
+		return false, fmt.Errorf("%s: start with --kafka-data=again to continue Kafka's data and to remove "+
+			"Weir's, or with --kafka-data=keep to go on with Weir's", conflict)
+	}
+	// Weir's data is removed only if Kafka's can replace it.
+	trial := &Data{cfg: *c}
+	trial.cfg.Log = slog.New(slog.DiscardHandler)
+	if err := trial.read(); err != nil {
+		return false, err
+	}
+	c.Log.Warn("Weir begins again with the data of Apache Kafka, and removes its own",
+		"reason", x.describe(), "removed", c.MetadataDir, "dropped", own)
+	return true, nil
 }
 
-// forgetRecords lets all partitions begin with Weir's records, because Kafka's files are gone.
-func (d *Data) forgetRecords() {
-	offsets := int64(0)
-	for i := range d.note.Topics {
-		for n := range d.note.Topics[i].Partitions {
-			p := &d.note.Topics[i].Partitions[n]
-			offsets += p.End - p.Start
-			p.Start = p.End
+// warnOfIgnoredAgain says why kafka.data=again has no effect, if it is set. It never removes Weir's
+// data without a conflict, because it may be left over from an earlier start.
+func (c *Config) warnOfIgnoredAgain(reason string) {
+	if c.KeepsOwn || c.Settings.String("kafka.data") != choiceAgain {
+		return
+	}
+	hint := "remove the option"
+	if len(c.Dirs) > 0 {
+		hint += "; " + c.startOverHint()
+	}
+	c.Log.Warn("--kafka-data=again is ignored: "+reason, "hint", hint)
+}
+
+func (c *Config) startOverHint() string {
+	return "to begin again with Kafka's data and drop all that Weir has got since, stop all nodes and remove " +
+		"Weir's data on each, which is " + c.ownDirs() + " here"
+}
+
+// ownDirs lists the directories that have Weir's data beside Kafka's.
+func (c *Config) ownDirs() string {
+	var all []string
+	for _, dir := range slices.Concat(c.Settings.LogDirs(), []string{c.Settings.MetadataLogDir()}) {
+		if ours := directory.FindOurs(c.FS, dir); ours != "" && !slices.Contains(all, filepath.Dir(ours)) {
+			all = append(all, filepath.Dir(ours))
 		}
 	}
-	if offsets > 0 {
+	return strings.Join(all, " and ")
+}
+
+// describeOwn says how many records Weir's logs have beyond Kafka's. It counts offsets.
+func (d *Data) describeOwn() string {
+	ends := map[partition.ID]int64{}
+	for _, t := range d.note.Topics {
+		id, _ := protocol.ParseUUID(t.ID) // check has parsed it
+		for _, p := range t.Partitions {
+			ends[partition.ID{Topic: id, Partition: p.Index}] = p.End
+		}
+	}
+	var records, partitions int64
+	err := d.cfg.OwnRecords(func(id partition.ID, start, end int64) {
+		if n := end - max(start, ends[id]); n > 0 {
+			records += n
+			partitions++
+		}
+	})
+	if err != nil {
+		return fmt.Sprintf("an unknown number of records (%v)", err)
+	}
+	return plural(records, "record") + " in " + plural(partitions, "partition")
+}
+
+// compareEnds warns once of records that a manifest of an earlier version hides, because it took
+// the end of a partition from a stale checkpoint.
+func (d *Data) compareEnds() {
+	if d.note.Measured || d.note.Compared {
+		return
+	}
+	places, err := d.findPlaces()
+	d.places = nil // a later start has no other use for them
+	var x changes
+	var names []string
+	for _, t := range d.note.Topics {
+		for _, p := range t.Partitions {
+			name := directory.Partition{Topic: t.Name, Index: p.Index}
+			at, ok := places[name]
+			if !ok || !at.options.Clean {
+				continue
+			}
+			files, failed := at.open(d.cfg.FS)
+			if failed == nil {
+				failed = x.countRecords(files, max(p.filesEnd(), files.Start()))
+			}
+			if err = cmp.Or(err, failed); x.partitions > len(names) {
+				names = append(names, name.Folder())
+			}
+		}
+	}
+	d.note.Compared = err == nil // a client that needs an unreadable file gets the error
+	if x.records > 0 {
+		d.cfg.Log.Warn("the files of Apache Kafka have records that Weir does not serve", "records", x.records,
+			"partitions", firstOf(names), "hint", d.cfg.startOverHint())
+	}
+}
+
+// skipRemovedParts lets partitions begin with Weir's records if Kafka's directory of them is gone
+// before it was copied. That is not saved, so the records are served again if the files come back.
+func (d *Data) skipRemovedParts() {
+	var gone []string
+	offsets := int64(0)
+	for _, p := range d.parts {
+		if p.isCopied() {
+			continue
+		}
+		if _, err := d.cfg.FS.Stat(p.place.folder); errors.Is(err, fs.ErrNotExist) {
+			gone = append(gone, filepath.Base(p.place.folder))
+			offsets += p.End() - p.Start()
+			p.start.Store(p.End())
+		}
+	}
+	if len(gone) > 0 {
+		slices.Sort(gone)
 		d.cfg.Log.Warn("the files of Apache Kafka are gone, so records that Weir had not copied are missing",
-			"offsets", offsets, "directory", d.note.Dirs[0].Path)
+			"offsets", offsets, "partitions", firstOf(gone), "directory", d.note.Dirs[0].Path)
 	}
 }
 
 // updateDirs notes where Kafka's directories are now. It reports whether Kafka may have run in
-// them.
-func (d *Data) updateDirs() (hasRun bool) {
-	for i := range d.note.Dirs {
-		noted := &d.note.Dirs[i]
-		for _, k := range d.cfg.Dirs {
-			if k.ID.String() != noted.ID {
-				continue
-			}
-			mark := markOf(d.cfg.FS, &k)
-			hasRun = hasRun || mark != noted.Mark
-			noted.Path, noted.Mark = k.Directory.Path, mark
+// them, and returns those that the manifest lacks.
+func (d *Data) updateDirs() (hasRun bool, added []*datadir.KafkaDir) {
+	for i := range d.cfg.Dirs {
+		k := &d.cfg.Dirs[i]
+		at := slices.IndexFunc(d.note.Dirs, func(x notedDir) bool { return x.ID == k.ID.String() })
+		if at < 0 {
+			added = append(added, k)
+			continue
 		}
+		noted := &d.note.Dirs[at]
+		mark := markOf(d.cfg.FS, k)
+		hasRun = hasRun || mark != noted.Mark
+		noted.Path, noted.Mark = k.Directory.Path, mark
 	}
-	return hasRun
+	return hasRun, added
 }
 
 // findChanges compares Kafka's partitions with the note.
@@ -135,6 +257,9 @@ func (d *Data) findChanges() (*changes, error) {
 	}
 	for name, at := range places {
 		if isKnown[name] || isHidden(name.Topic) {
+			continue
+		}
+		if ok, err := directory.IsPartition(d.cfg.FS, at.folder); !ok && err == nil {
 			continue
 		}
 		files, err := at.open(d.cfg.FS)

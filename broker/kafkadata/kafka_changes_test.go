@@ -85,7 +85,10 @@ func TestKafkaAgain(t *testing.T) {
 			}
 			runKafka(t, dir)
 			text := tryStart(t, "log.dirs="+dir)
-			for _, part := range []string{"3 new records in 1 partition", "--kafka-data=again", "--kafka-data=keep"} {
+			for _, part := range []string{
+				"3 new records in 1 partition", "Weir has got 7 records in 6 partitions", "--kafka-data=again",
+				"--kafka-data=keep",
+			} {
 				if !strings.Contains(text, part) {
 					t.Errorf("no %q in %q", part, text)
 				}
@@ -178,7 +181,7 @@ func TestKafkaAddsPartition(t *testing.T) {
 	hasParts(t, tryStart(t, "log.dirs="+dir), "420 new records in 1 partition")
 }
 
-// weir export and weir adopt get the settings of the broker. They never remove its data.
+// weir export and weir kafka-data remove get the settings of the broker. They never remove its data.
 func TestCommandsKeepOwnData(t *testing.T) {
 	t.Parallel()
 	dir, want := unpack(t, kafkadatatest.Kafka44Stopped)

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"weir/broker/kafkadata/directory"
 	"weir/broker/partition"
 	"weir/protocol"
 	"weir/protocol/record"
@@ -26,6 +27,11 @@ const (
 
 // note is the content of the file.
 type note struct {
+	// Measured is set if the ends of the partitions were read from their segments, and no topic is
+	// compacted on a guess. Earlier versions took the ends from a checkpoint that can be stale.
+	Measured bool `json:"measured,omitempty"`
+	// Compared is set when ends that were not Measured have been compared with the segments.
+	Compared bool `json:"compared,omitempty"`
 	// Complete is set when the broker has taken over groups and transactions. Clients are served
 	// only after that.
 	Complete bool `json:"complete"`
@@ -49,6 +55,8 @@ type notedDir struct {
 	Mark string `json:"mark"`
 	// Killed is set if Kafka was not stopped properly. Then its snapshots of producers are old.
 	Killed bool `json:"killed,omitempty"`
+	// Ignored is set if the directory was missing at the first start, and nothing in it is served.
+	Ignored bool `json:"ignored,omitempty"`
 }
 
 type notedTopic struct {
@@ -74,6 +82,17 @@ type notedPartition struct {
 	// Aborted are the transactions that were open at End and that Weir has aborted. Their markers
 	// are in Weir's log.
 	Aborted []record.AbortedTxn `json:"aborted,omitempty"`
+}
+
+// partitions returns the partitions of the manifest by name.
+func (n *note) partitions() map[directory.Partition]*notedPartition {
+	all := map[directory.Partition]*notedPartition{}
+	for _, t := range n.Topics {
+		for i := range t.Partitions {
+			all[directory.Partition{Topic: t.Name, Index: t.Partitions[i].Index}] = &t.Partitions[i]
+		}
+	}
+	return all
 }
 
 // filesEnd returns the offset up to which Kafka's files still have the records of the partition.

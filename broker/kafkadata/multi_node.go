@@ -33,7 +33,7 @@ func (m MissingBrokers) Error() string {
 // Data, because each of the founders can become the first leader.
 func FoundTogether(d *Data, c Config, all []*Report, metadata []byte) (*Data, error) {
 	if d == nil {
-		d = &Data{cfg: c, note: &note{SinceMs: c.Now().UnixMilli()}}
+		d = &Data{cfg: c, note: &note{Measured: true, SinceMs: c.Now().UnixMilli()}}
 	}
 	d.note.Cluster = true
 	for _, r := range all {
@@ -180,6 +180,8 @@ func (f *founders) place(topic string, p *controller.PartitionRecord) controller
 		TopicID:        p.TopicID,
 		Replicas:       p.Replicas,
 		ISR:            isr,
+		Adding:         p.Adding, // a running reassignment continues
+		Removing:       p.Removing,
 		Leader:         -1,
 		LeaderEpoch:    epoch,
 		PartitionEpoch: p.PartitionEpoch,

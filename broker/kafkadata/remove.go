@@ -6,33 +6,47 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"strings"
 
+	"weir/broker/datadir"
 	"weir/broker/kafkadata/directory"
+	"weir/broker/partition"
+	"weir/broker/remotelog/deletions"
 	"weir/broker/replica"
-	"weir/internal/lazyregexp"
-	"weir/wal/vfs"
+	"weir/controller"
+	"weir/protocol"
 )
 
-// ownerFile is removed first. Without it, a directory no longer has data of Kafka, so a removal
-// that is interrupted can be repeated.
+// A removal can be interrupted and repeated, because it keeps this order:
+//
+//  1. ownerFile in all directories, so that Kafka does not start on the rest.
+//  2. The partitions and the metadata log.
+//  3. stateFiles, which are needed to find out what the remaining partitions have.
+//  4. The manifest.
 const ownerFile = "meta.properties"
 
-// kafkaFiles are the files and folders in log.dirs that are no partition.
-var kafkaFiles = map[string]bool{
-	ownerFile: true, ".kafka_cleanshutdown": true, "recovery-point-offset-checkpoint": true,
-	"replication-offset-checkpoint": true, "log-start-offset-checkpoint": true,
-	"cleaner-offset-checkpoint": true, "bootstrap.checkpoint": true, "remote-log-index-cache": true,
+// stateFiles are the other files that Kafka writes at the top of a directory.
+var stateFiles = []string{
+	".kafka_cleanshutdown", directory.Flushed, directory.LogStarts, directory.Compacted,
+	"replication-offset-checkpoint", "bootstrap.checkpoint",
 }
-
-// leftFolder matches folders of partitions that Kafka no longer serves.
-var leftFolder = lazyregexp.New(`^.+-[0-9]+\.[0-9a-f]{32}-(delete|future|stray)$`)
 
 // Leftover is what Kafka has left behind and Weir no longer needs.
 type Leftover struct {
-	Dirs  []string // with files of Kafka
-	Bytes int64
-	paths []string
-	data  *Data
+	Dirs  []string // with files to remove
+	Bytes int64    // that they take on the disk
+	// Deleted counts the offsets in these files that retention or clients have deleted in Weir.
+	Deleted int64
+	// Kept has a line for everything else in Kafka's directories: its path, and why it stays.
+	Kept []string
+
+	owners, logs, state []string // the paths for each step, files before their directory
+	data                *Data
+	image               *controller.Image
+	stored              *replica.Stored
+	parts               map[directory.Partition]partition.ID
+	// mayHaveGuessed is set if an earlier version has chosen the cleanup.policy of the topics.
+	mayHaveGuessed bool
 }
 
 // CheckComplete returns an error if Weir does not have the groups and transactions of Kafka yet.
@@ -44,21 +58,46 @@ func (d *Data) CheckComplete() error {
 		"stop it again")
 }
 
-// FindLeftover returns the files of Kafka, if Weir has copied everything that clients can read. The
-// broker does not run.
-func (d *Data) FindLeftover() (*Leftover, error) {
-	if left := d.notCopied(); len(left) > 0 {
-		return nil, fmt.Errorf("%s have records that Weir has not copied yet (%s): start the broker, and "+
-			"wait until weir topics shows 100%% for all topics", plural(int64(len(left)), "partition"),
-			firstOf(left))
+// FindLeftover returns the files of Kafka whose content Weir has copied. It returns an error if
+// clients still need others. The broker does not run, and img is its metadata.
+//
+// The manifest alone is no proof of a copy: the user may have chosen to ignore newer records, and
+// earlier versions have missed some. So each partition is compared with its files.
+func (d *Data) FindLeftover(img *controller.Image, stored *replica.Stored) (*Leftover, error) {
+	if err := d.checkCopied(); err != nil {
+		return nil, err
 	}
-	x := &Leftover{data: d}
-	for _, dir := range d.note.Dirs {
+	x := &Leftover{
+		data: d, image: img, stored: stored, parts: map[directory.Partition]partition.ID{},
+		mayHaveGuessed: !d.note.Measured,
+	}
+	for id, p := range d.parts {
+		x.parts[directory.Partition{Topic: p.topic, Index: id.Partition}] = id
+	}
+	var dirs []*directory.Directory
+	seen := map[string]bool{}
+	for _, dir := range slices.Backward(d.note.Dirs) { // the last entry of a path counts
+		if seen[dir.Path] {
+			continue
+		}
+		seen[dir.Path] = true
+		if dir.Ignored {
+			x.keep(dir.Path, "Weir began without this directory")
+			continue
+		}
 		if !d.cfg.namesDir(dir.Path) { // it is not locked, and may be the original of a copy
 			return nil, fmt.Errorf("the files of Apache Kafka were also in %s: name all directories of the broker "+
 				"in log.dirs and metadata.log.dir", dir.Path)
 		}
-		if err := x.addDir(d.cfg.FS, dir.Path); err != nil {
+		k, err := directory.List(d.cfg.FS, dir.Path)
+		if err != nil {
+			return nil, err
+		}
+		x.mayHaveGuessed = x.mayHaveGuessed && !k.HasMetadata
+		dirs = append(dirs, &k.Directory)
+	}
+	for _, k := range slices.Backward(dirs) {
+		if err := x.addDir(k); err != nil {
 			return nil, err
 		}
 	}
@@ -71,84 +110,164 @@ func (c *Config) namesDir(path string) bool {
 		slices.ContainsFunc(c.Settings.LogDirs(), func(dir string) bool { return filepath.Clean(dir) == path })
 }
 
-// addDir adds the files of Kafka in one of its directories.
-func (x *Leftover) addDir(fsys vfs.FS, dir string) error {
-	entries, err := fsys.ReadDir(dir)
+const notCopied = "Weir has not copied it"
+
+func (x *Leftover) keep(path, reason string) { x.Kept = append(x.Kept, path+": "+reason) }
+
+// addDir decides about each entry of one of Kafka's directories.
+func (x *Leftover) addDir(k *directory.Directory) error {
+	fsys := x.data.cfg.FS
+	entries, err := fsys.ReadDir(k.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	ours := filepath.Base(filepath.Dir(directory.FindOurs(fsys, dir)))
-	before := len(x.paths)
+	places, err := placesIn(fsys, k)
+	if err != nil {
+		return err
+	}
+	before := len(x.owners) + len(x.logs) + len(x.state)
 	for _, e := range entries {
 		name := e.Name()
-		_, isPartition := directory.ParsePartition(name)
-		if name == ours || !isPartition && !kafkaFiles[name] && !leftFolder().MatchString(name) {
-			continue
+		path := filepath.Join(k.Path, name)
+		p, _ := directory.ParsePartition(name)
+		at, isPartition := places[p]
+		switch {
+		case name == ".lock", directory.IsOurs(name):
+		case name == ownerFile:
+			err = x.addFile(&x.owners, path)
+		case slices.Contains(stateFiles, name):
+			err = x.addFile(&x.state, path)
+		case name == directory.MetadataFolder:
+			err = x.addLog(path)
+		case isPartition:
+			if reason := x.reasonToKeep(p, at); reason != "" {
+				x.keep(path, reason)
+			} else {
+				err = x.addLog(path)
+			}
+		case strings.HasSuffix(name, "-delete"):
+			x.keep(path, "Kafka was deleting this partition, and "+notCopied)
+		default:
+			x.keep(path, notCopied)
 		}
-		path := filepath.Join(dir, name)
-		size, err := sizeOf(fsys, path)
 		if err != nil {
 			return err
 		}
-		x.Bytes += size
-		x.paths = append(x.paths, path)
 	}
-	if len(x.paths) > before {
-		x.Dirs = append(x.Dirs, dir)
+	if len(x.owners)+len(x.logs)+len(x.state) > before {
+		x.Dirs = append(x.Dirs, k.Path)
 	}
 	return nil
 }
 
-// sizeOf returns the size of a file, or of all files in a folder.
-func sizeOf(fsys vfs.FS, path string) (int64, error) {
-	info, err := fsys.Stat(path)
-	if err != nil || !info.IsDir() {
-		if err != nil {
-			return 0, err
-		}
-		return info.Size(), nil
+// reasonToKeep returns why the directory of a partition must stay. It is "" if each of its records
+// was copied, or was deleted in Weir. It adds the latter to x.Deleted.
+func (x *Leftover) reasonToKeep(name directory.Partition, at place) string {
+	d := x.data
+	id, isNoted := x.parts[name]
+	p := d.parts[id]
+	isState := isHidden(name.Topic) && x.image.Topic(name.Topic).Partition(name.Index) != nil
+	if !isState && (!isNoted || p.place.folder != at.folder) {
+		return notCopied
 	}
-	entries, err := fsys.ReadDir(path)
-	total := int64(0)
+	files, err := at.open(d.cfg.FS)
+	switch {
+	case err != nil:
+		return err.Error()
+	case files.Dropped() > 0:
+		return fmt.Sprintf("%d bytes after a damaged batch were not copied", files.Dropped())
+	case isState:
+		return ""
+	}
+	if is, err := directory.TopicID(d.cfg.FS, at.folder); err == nil && is != (protocol.UUID{}) && is != id.Topic {
+		return "it belongs to another topic with the same name"
+	}
+	var newer changes
+	if err := newer.countRecords(files, max(p.noted.filesEnd(), files.Start())); err != nil {
+		return err.Error()
+	}
+	assigned := x.image.TopicByID(id.Topic).Partition(id.Partition)
+	switch {
+	case newer.records > 0:
+		return fmt.Sprintf("Weir has not copied %s from offset %d on", plural(newer.records, "record"),
+			p.noted.filesEnd())
+	case files.Start() < min(p.noted.Start, files.End()):
+		return fmt.Sprintf("Weir has not copied the records below offset %d", p.noted.Start)
+	case files.Start() == files.End(),
+		slices.Contains(d.deleted.Before, deletions.Deletion{Topic: name.Topic, Partition: deletions.WholeTopic}):
+		return ""
+	case assigned == nil || !slices.Contains(assigned.Replicas, d.cfg.NodeID):
+		return "this broker has no replica of the partition"
+	case x.mayHaveGuessed &&
+		strings.Contains(x.image.Config(controller.TopicConfig, name.Topic)["cleanup.policy"], "compact"):
+		return "an earlier version of Weir may have compacted the topic without knowing its cleanup.policy"
+	}
+	start, ok, err := x.stored.Start(name.Topic, id)
+	if err != nil {
+		return "cannot open Weir's copy: " + err.Error()
+	}
+	if !ok {
+		start = p.End()
+	}
+	x.Deleted += max(0, min(start, files.End())-files.Start())
+	return ""
+}
+
+// addLog adds Kafka's files in the directory of a log, and the directory if it has nothing else.
+func (x *Leftover) addLog(dir string) error {
+	entries, err := x.data.cfg.FS.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	kept := len(x.Kept)
 	for _, e := range entries {
-		size, failed := sizeOf(fsys, filepath.Join(path, e.Name()))
-		total += size
-		err = errors.Join(err, failed)
+		path := filepath.Join(dir, e.Name())
+		if e.IsDir() || !directory.IsLogFile(e.Name()) {
+			x.keep(path, notCopied)
+		} else if err := x.addFile(&x.logs, path); err != nil {
+			return err
+		}
 	}
-	return total, err
+	if len(x.Kept) == kept {
+		x.logs = append(x.logs, dir)
+	}
+	return nil
+}
+
+func (x *Leftover) addFile(to *[]string, path string) error {
+	info, err := x.data.cfg.FS.Stat(path)
+	if err != nil {
+		return err
+	}
+	x.Bytes += datadir.DiskUsage(info)
+	*to = append(*to, path)
+	return nil
 }
 
 // Remove removes the files. The data of Weir then stands alone.
-func (x *Leftover) Remove(logs *replica.Stored) error {
-	d := x.data
+func (x *Leftover) Remove() error {
+	c := &x.data.cfg
 	// A partition whose records have all expired has its next offset only in the note.
-	for id, p := range d.parts {
-		if err := logs.KeepOffset(id, p.End()); err != nil {
+	for id, p := range x.data.parts {
+		if err := x.stored.KeepOffset(id, p.End()); err != nil {
 			return err
 		}
 	}
-	for _, dir := range x.Dirs {
-		err := d.cfg.FS.Remove(filepath.Join(dir, ownerFile))
-		if err == nil {
-			err = d.cfg.FS.SyncDir(dir)
+	own := []string{filepath.Join(c.MetadataDir, noteName), filepath.Join(c.MetadataDir, deletionsFile)}
+	for _, step := range [][]string{x.owners, x.logs, x.state, own} {
+		for _, path := range step {
+			if err := c.FS.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
 		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
-	}
-	for _, path := range x.paths {
-		if err := d.cfg.FS.RemoveAll(path); err != nil {
-			return err
-		}
-	}
-	for _, name := range []string{noteName, deletionsFile} {
-		err := d.cfg.FS.Remove(filepath.Join(d.cfg.MetadataDir, name))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
+		for _, dir := range append([]string{c.MetadataDir}, x.Dirs...) {
+			if err := c.FS.SyncDir(dir); err != nil {
+				return err
+			}
 		}
 	}
-	return d.cfg.FS.SyncDir(d.cfg.MetadataDir)
+	return nil
 }

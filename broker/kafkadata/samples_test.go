@@ -81,7 +81,7 @@ func start(t testing.TB, dir string, opts ...brokertest.Option) *broker.Broker {
 // settingsWithoutZooKeeper are the settings of the topics whose settings ZooKeeper has.
 var settingsWithoutZooKeeper = []kafkadatatest.Setting{
 	{Of: "TOPIC", Name: "orders-2", Setting: "retention.ms", Value: "-1"},
-	{Of: "TOPIC", Name: "prices.v1", Setting: "cleanup.policy", Value: "compact"},
+	{Of: "TOPIC", Name: "prices.v1", Setting: "retention.ms", Value: "-1"},
 	{Of: "TOPIC", Name: "__consumer_offsets", Setting: "cleanup.policy", Value: "compact"},
 }
 

@@ -34,11 +34,7 @@ func (d *Data) findPlaces() (map[directory.Partition]place, error) {
 	places := map[directory.Partition]place{}
 	for i := range d.cfg.Dirs {
 		k := &d.cfg.Dirs[i]
-		starts, err := k.ReadOffsets(d.cfg.FS, directory.LogStarts)
-		if err != nil {
-			return nil, k.ExplainDenied(d.cfg.FS, err)
-		}
-		flushed, err := k.ReadOffsets(d.cfg.FS, directory.Flushed)
+		here, err := placesIn(d.cfg.FS, k.Directory)
 		if err != nil {
 			return nil, k.ExplainDenied(d.cfg.FS, err)
 		}
@@ -48,14 +44,33 @@ func (d *Data) findPlaces() (map[directory.Partition]place, error) {
 					"move one of the two folders away", d.cfg.Dirs[was.dir].Directory.Path,
 					k.Directory.Path, p.Folder())
 			}
-			at := place{dir: i, folder: filepath.Join(k.Directory.Path, p.Folder())}
-			at.options = segments.Options{Start: starts[p], Flushed: -1, Clean: k.CleanlyStopped}
-			if offset, ok := flushed[p]; ok {
-				at.options.Flushed = offset
-			}
+			at := here[p]
+			at.dir = i
 			places[p] = at
 		}
 	}
 	d.places = places
+	return places, nil
+}
+
+// placesIn returns the places of the partitions in one directory, without place.dir.
+func placesIn(fsys vfs.FS, k *directory.Directory) (map[directory.Partition]place, error) {
+	starts, err := k.ReadOffsets(fsys, directory.LogStarts)
+	if err != nil {
+		return nil, err
+	}
+	flushed, err := k.ReadOffsets(fsys, directory.Flushed)
+	if err != nil {
+		return nil, err
+	}
+	places := make(map[directory.Partition]place, len(k.Partitions))
+	for _, p := range k.Partitions {
+		// Kafka marks a stop as clean even if it could not write the checkpoint, as on a full disk.
+		o := segments.Options{Start: starts[p], Flushed: -1, Clean: k.CleanlyStopped, Checkpoint: flushed[p]}
+		if offset, ok := flushed[p]; ok && !o.Clean {
+			o.Flushed = offset
+		}
+		places[p] = place{folder: filepath.Join(k.Path, p.Folder()), options: o}
+	}
 	return places, nil
 }

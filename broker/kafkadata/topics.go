@@ -4,14 +4,15 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 
 	"weir/broker/kafkadata/directory"
 	"weir/broker/partition"
 	"weir/controller"
-	"weir/internal/lazyregexp"
 	"weir/protocol"
 )
 
@@ -54,7 +55,9 @@ func (d *Data) noteTopics() error {
 			topic.Partitions = append(topic.Partitions, *p.noted)
 		}
 	}
-	d.note.warnOfMissing(d.image, &d.cfg)
+	d.warnOfMissing(places)
+	d.warnOfUnserved(places, all)
+	d.warnOfReassignments()
 	warnOfRemote(all, d.image, d.cfg.Log)
 	return nil
 }
@@ -93,6 +96,7 @@ func (p *part) measure() error {
 	if err != nil {
 		return err
 	}
+	p.data.warnOfDropped(p.place, files)
 	p.noted.Dir = p.place.dir
 	p.noted.Start, p.noted.End = files.Start(), files.End()
 	p.noted.Epochs = files.Epochs()
@@ -118,12 +122,11 @@ func (d *Data) imageOfFolders() (*controller.Image, error) {
 	if err != nil {
 		return nil, err
 	}
-	topics := map[string]int32{} // the number of partitions
-	for p := range places {
-		topics[p.Topic] = max(topics[p.Topic], p.Index+1)
-	}
-	compacted, err := d.compactedTopics()
+	topics, err := d.countPartitions(places)
 	if err != nil {
+		return nil, err
+	}
+	if err := d.findCompacted(places, topics); err != nil {
 		return nil, err
 	}
 	for name, partitions := range topics {
@@ -142,14 +145,55 @@ func (d *Data) imageOfFolders() (*controller.Image, error) {
 				Directories: make([]protocol.UUID, 1),
 			})
 		}
-		records = append(records, d.guessSettings(name, compacted[name])...)
+		records = append(records, d.guessSettings(name)...)
 	}
 	img, _, err := controller.Merge(controller.NewImage(), records, 0, 0)
 	return img, err
 }
 
-// guessSettings returns the settings of a topic whose settings were in ZooKeeper.
-func (d *Data) guessSettings(topic string, compacted bool) []controller.Record {
+// countPartitions returns the number of partitions of each topic in a cluster with ZooKeeper. It
+// returns an error if the data shows that the cluster had other brokers.
+func (d *Data) countPartitions(places map[directory.Partition]place) (map[string]int32, error) {
+	topics := map[string]int32{}
+	found := map[string]int32{}
+	for p, at := range places {
+		ok, err := directory.IsPartition(d.cfg.FS, at.folder)
+		if err != nil {
+			return nil, d.cfg.Dirs[at.dir].ExplainDenied(d.cfg.FS, err)
+		}
+		if ok {
+			topics[p.Topic] = max(topics[p.Topic], p.Index+1)
+			found[p.Topic]++
+		}
+	}
+	var signs []string
+	for _, name := range slices.Sorted(maps.Keys(topics)) {
+		if found[name] == topics[name] {
+			continue
+		}
+		if name == offsetsTopic { // the number decides in which partition a group is
+			topics[name] = max(topics[name], int32(d.cfg.Settings.Int64("offsets.topic.num.partitions")))
+		}
+		signs = append(signs, fmt.Sprintf("%s has %d of at least %d partitions", name, found[name], topics[name]))
+	}
+	// Since 0.11, Kafka creates the topic only with that many brokers. Cluster ids came later.
+	const replicas = "offsets.topic.replication.factor"
+	k, s := &d.cfg.Dirs[0], d.cfg.Settings
+	if topics[offsetsTopic] > 0 && k.Owner.ClusterID != "" && s.IsSet(replicas) && s.Int64(replicas) > 1 {
+		signs = append(signs, fmt.Sprint(replicas, " is ", s.Int64(replicas)))
+	}
+	if len(signs) == 0 || len(d.cfg.lost()) > 0 {
+		return topics, nil
+	}
+	return nil, fmt.Errorf("%s has only part of the data of a cluster with ZooKeeper (%s): name all of the "+
+		"broker's directories in log.dirs. If the cluster has other brokers, move it to KRaft first, or copy "+
+		"the records from the running Kafka (branch.follow). If their data is lost, start with "+
+		"kafka.data.lost=ID", k.Directory.Path, firstOf(signs))
+}
+
+// guessSettings returns the settings of a topic whose settings were in ZooKeeper. No default of the
+// broker may delete its records, because the topic may have overridden it.
+func (d *Data) guessSettings(topic string) []controller.Record {
 	if internal, ok := controller.InternalTopics[topic]; ok {
 		var records []controller.Record
 		for name, value := range internal.Fixed {
@@ -157,11 +201,15 @@ func (d *Data) guessSettings(topic string, compacted bool) []controller.Record {
 		}
 		return records
 	}
-	if compacted || isCompacted(topic) {
+	if slices.Contains(d.compacted, topic) {
 		return []controller.Record{topicSetting(topic, "cleanup.policy", "compact")}
 	}
 	d.unsettled = append(d.unsettled, topic)
-	return []controller.Record{topicSetting(topic, "retention.ms", "-1")}
+	return []controller.Record{
+		topicSetting(topic, "cleanup.policy", "delete"),
+		topicSetting(topic, "retention.ms", "-1"),
+		topicSetting(topic, "retention.bytes", "-1"),
+	}
 }
 
 func topicSetting(topic, name, value string) controller.Record {
@@ -194,26 +242,3 @@ func (d *Data) topicID(
 	}
 	return d.cfg.NewID(), nil
 }
-
-// compactedTopics returns the topics that Kafka has compacted at least once.
-func (d *Data) compactedTopics() (map[string]bool, error) {
-	topics := map[string]bool{}
-	for i := range d.cfg.Dirs {
-		offsets, err := d.cfg.Dirs[i].ReadOffsets(d.cfg.FS, directory.Compacted)
-		if err != nil {
-			return nil, err
-		}
-		for p := range offsets {
-			topics[p.Topic] = true
-		}
-	}
-	return topics, nil
-}
-
-// isCompacted reports whether a topic is compacted by its name: those of schema registries and of
-// Kafka Connect, with any prefix.
-func isCompacted(topic string) bool {
-	return topic == "_schemas" || connectTopic().MatchString(topic)
-}
-
-var connectTopic = lazyregexp.New(`(^|[-_.])connect[-_.](configs?|offsets?|status|statuses)$`)

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"strconv"
+	"strings"
 
 	"weir/config"
 	"weir/protocol"
@@ -45,35 +46,50 @@ type Owner struct {
 // Read reads a directory. It returns nil if Kafka has no data there. A directory that was only
 // formatted has none.
 func Read(fsys vfs.FS, path string) (*Directory, error) {
-	entries, err := fsys.ReadDir(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
-	}
-	if err != nil {
+	l, err := List(fsys, path)
+	if err != nil || !l.HasOwner || len(l.Partitions) == 0 && !l.HasMetadata {
 		return nil, err
 	}
-	d := &Directory{Path: path}
-	hasOwner := false
+	l.Owner, err = readOwner(fsys, filepath.Join(path, ownerName))
+	return &l.Directory, err
+}
+
+// Listing is what the names in a directory show. Its Owner is not set.
+type Listing struct {
+	Directory
+	HasOwner bool // there is a meta.properties
+	HasOurs  bool // Weir has used the directory
+	// SetAside names the directories of partitions that Kafka keeps, but does not serve.
+	SetAside []string
+}
+
+// List lists a directory, which need not exist.
+func List(fsys vfs.FS, path string) (*Listing, error) {
+	entries, err := fsys.ReadDir(path)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	d := &Listing{Directory: Directory{Path: path}}
 	for _, e := range entries {
-		switch e.Name() {
-		case ownerName:
-			hasOwner = true
-		case cleanStopName:
+		name := e.Name()
+		p, isPartition := ParsePartition(name)
+		switch {
+		case name == ownerName:
+			d.HasOwner = true
+		case name == cleanStopName:
 			d.CleanlyStopped = true
-		case MetadataFolder:
+		case name == MetadataFolder:
 			d.HasMetadata = true
-		default:
-			if p, ok := ParsePartition(e.Name()); ok && !isOurs(fsys, path, e.Name()) {
-				d.Partitions = append(d.Partitions, p)
-			}
+		case IsOurs(name):
+			d.HasOurs = true
+		case isPartition && !e.Type().IsRegular():
+			d.Partitions = append(d.Partitions, p)
+		case strings.HasSuffix(name, "-stray"), strings.HasSuffix(name, "-future"):
+			d.SetAside = append(d.SetAside, name)
 		}
 	}
-	if !hasOwner || len(d.Partitions) == 0 && !d.HasMetadata {
-		return nil, nil
-	}
 	sortPartitions(d.Partitions)
-	d.Owner, err = readOwner(fsys, filepath.Join(path, ownerName))
-	return d, err
+	return d, nil
 }
 
 // readOwner reads meta.properties, in the versions 0 (with ZooKeeper) and 1.

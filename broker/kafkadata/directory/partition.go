@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/internal/lazyregexp"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -71,3 +72,16 @@ func HasSegments(fsys vfs.FS, folder string) bool {
 		return ok && err == nil
 	})
 }
+
+// IsPartition reports whether a directory with the name of a partition has any file of Kafka.
+func IsPartition(fsys vfs.FS, path string) (bool, error) {
+	entries, err := fsys.ReadDir(path)
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return IsLogFile(e.Name()) }), err
+}
+
+// IsLogFile reports whether Kafka gives a file in the directory of a partition, or of the metadata
+// log, this name.
+func IsLogFile(name string) bool { return logFile().MatchString(name) }
+
+var logFile = lazyregexp.New(`^(\d{20}\.(log|index|timeindex|txnindex|snapshot)|\d{20}-\d{10}\.checkpoint|` +
+	`leader-epoch-checkpoint|partition\.metadata|quorum-state)(\.(deleted|cleaned|swap|part|tmp))*$`)

@@ -17,22 +17,23 @@ const (
 	oursFolder = "weir"
 )
 
-// isOurs reports whether a folder in log.dirs contains Weir's data.
-func isOurs(fsys vfs.FS, path, name string) bool {
+// IsOurs reports whether an entry in log.dirs has the name of a directory for Weir's data.
+func IsOurs(name string) bool {
 	digits, ok := strings.CutPrefix(name, oursPrefix)
-	if n, err := strconv.Atoi(digits); !ok || err != nil || n < firstOurs {
-		return false
-	}
-	_, err := fsys.Stat(filepath.Join(path, name, oursFolder))
-	return err == nil
+	n, err := strconv.Atoi(digits)
+	return ok && err == nil && n >= firstOurs
 }
 
 // FindOurs returns the directory below path that contains Weir's data, or "".
 func FindOurs(fsys vfs.FS, path string) string {
 	entries, _ := fsys.ReadDir(path) // a directory that does not exist has no data
 	for _, e := range entries {
-		if isOurs(fsys, path, e.Name()) {
-			return filepath.Join(path, e.Name(), oursFolder)
+		if !IsOurs(e.Name()) {
+			continue
+		}
+		ours := filepath.Join(path, e.Name(), oursFolder)
+		if _, err := fsys.Stat(ours); err == nil {
+			return ours
 		}
 	}
 	return ""

@@ -1,6 +1,7 @@
 package segments
 
 import (
+	"math"
 	"path/filepath"
 	"sort"
 	"sync"
@@ -15,13 +16,15 @@ type Options struct {
 	// Start is the offset in log-start-offset-checkpoint, or 0 if the partition is not there.
 	// Clients do not see records below it.
 	Start int64
-	// Flushed is the offset in recovery-point-offset-checkpoint, or -1 if the partition is not
-	// there.
+	// Flushed is an offset up to which the files are known to be complete, or -1.
 	Flushed int64
 	// Clean says that Kafka was stopped, and not killed, or that the end was found before. The
-	// partition then ends at Flushed, whatever the files have after it. Otherwise, Open checks all
-	// batches from the segment on that contains Flushed.
+	// partition then ends at Flushed, whatever the files have after it, or with its last segment if
+	// Flushed is -1. Otherwise, Open checks all batches from the segment on that contains Flushed.
 	Clean bool
+	// Checkpoint is the offset in recovery-point-offset-checkpoint after a clean stop. It can be
+	// stale, so it is the end only if damage hides the end of the last segment.
+	Checkpoint int64
 	// Replay says that there can be producers which no snapshot of Kafka has, because Kafka was
 	// killed, or because the partition ends earlier than for Kafka.
 	Replay bool
@@ -46,7 +49,11 @@ type Part struct {
 	segments []*segment // in order
 	start    atomic.Int64
 	end      int64
-	epochs   []partition.EpochStart
+	// limit is the offset at which walks end. Behind it, the files can have records that Kafka wrote
+	// later, or the damage at which the partition was cut.
+	limit   int64
+	dropped int64 // see Dropped
+	epochs  []partition.EpochStart
 	// state is the state of producers and transactions at the end, if Open had to read the log.
 	state []byte
 	// snapshots are the offsets for which Kafka has written the state of producers, in order.
@@ -64,10 +71,10 @@ type resume struct {
 	segment          *segment
 }
 
-// Open opens the folder of a partition. After a clean stop, it opens no segment. It may be called
+// Open opens the folder of a partition. If the end is known, it opens no segment. It may be called
 // for many partitions at the same time. The error names the file that Kafka would not read either.
 func Open(fs vfs.FS, dir string, o Options) (*Part, error) {
-	p := &Part{fs: fs, dir: dir, delete: o.Delete, replays: o.Replay, indexed: o.Indexed}
+	p := &Part{fs: fs, dir: dir, delete: o.Delete, replays: o.Replay, indexed: o.Indexed, limit: math.MaxInt64}
 	hasEpochs, err := p.listFolder()
 	if err != nil {
 		return nil, err
@@ -81,12 +88,12 @@ func Open(fs vfs.FS, dir string, o Options) (*Part, error) {
 	case len(p.segments) == 0:
 		p.end = max(o.Start, 0)
 	case o.Clean && o.Flushed >= 0:
-		p.end = o.Flushed
+		p.end, p.limit = o.Flushed, o.Flushed
 		for len(p.segments) > 1 && p.last().base > p.end {
 			p.segments = p.segments[:len(p.segments)-1]
 		}
 	case o.Clean:
-		p.end, err = p.nextOffset(p.last())
+		err = p.findEnd(o.Checkpoint)
 	default:
 		err = p.recover(o.Flushed)
 	}
@@ -107,6 +114,10 @@ func (p *Part) Start() int64 { return p.start.Load() }
 
 // End implements remotelog.Part.
 func (p *Part) End() int64 { return p.end }
+
+// Dropped returns the number of bytes that are not served because they begin with a damaged batch.
+// It is 0 if the end was known to Open.
+func (p *Part) Dropped() int64 { return p.dropped }
 
 // Epochs implements remotelog.Part. Messages of format 0 and 1 have no epoch.
 func (p *Part) Epochs() []partition.EpochStart { return p.epochs }
@@ -138,6 +149,7 @@ func (p *Part) Bytes() (total int64, err error) {
 				return total, err
 			}
 			size = info.Size()
+			s.size.Store(size)
 		}
 		total += size
 	}

@@ -280,3 +280,46 @@ func TestKnownEnd(t *testing.T) {
 		t.Errorf("got %d bytes at the end (%v)", r.Records.Size, err)
 	}
 }
+
+// A search by time sees nothing behind a known end: neither damage nor newer records.
+func TestTimesStopAtKnownEnd(t *testing.T) {
+	for _, cut := range []int{0, 5} {
+		x := newKafkaLog(t, rand.New(rand.NewSource(1)))
+		x.addBatch()
+		b := record.Builder{BaseOffset: x.next}
+		b.Add(5000, nil, nil)
+		x.file = b.AppendTo(x.file)
+		x.file = x.file[:len(x.file)-cut]
+		x.finishSegment()
+		p, err := Open(vfs.OS, x.dir, Options{Flushed: x.next, Clean: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r, err := p.FindMaxTime(t.Context()); err != nil || r.Offset < 0 || r.Offset >= x.next {
+			t.Errorf("cut %d: the largest timestamp is at offset %d, and the end at %d (%v)", cut, r.Offset, x.next, err)
+		}
+	}
+}
+
+// After a clean stop, the checkpoint is the end only if damage hides the end of the last segment.
+func TestEndAfterCleanStop(t *testing.T) {
+	for _, test := range []struct {
+		tail            string
+		checkpoint, end int64 // relative to the end of the valid batches
+		dropped         int64
+	}{
+		{"", -1, 0, 0}, {"", 7, 0, 0}, {"cut", 7, 7, 0}, {"cut", -1, 0, 3}, {"\x00\x00\x00", 0, 0, 0},
+	} {
+		x := newKafkaLog(t, rand.New(rand.NewSource(1)))
+		x.addBatch()
+		x.file = append(x.file, test.tail...)
+		x.finishSegment()
+		p, err := Open(vfs.OS, x.dir, Options{Flushed: -1, Clean: true, Checkpoint: x.next + test.checkpoint})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if p.End()-x.next != test.end || p.Dropped() != test.dropped {
+			t.Errorf("%+v: end %d, dropped %d", test, p.End()-x.next, p.Dropped())
+		}
+	}
+}

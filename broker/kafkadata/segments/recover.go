@@ -3,34 +3,72 @@ package segments
 import (
 	"errors"
 	"io"
+	"slices"
 
 	"weir/broker/partition"
 	"weir/protocol"
 	"weir/protocol/record"
 )
 
-// nextOffset returns the offset after the last record of a segment that was written completely.
-func (p *Part) nextOffset(s *segment) (int64, error) {
+// nextOffset returns the offset after the last record of a segment that was written completely, and
+// the position after its batch. If the error wraps protocol.ErrMalformed, both are where the damage
+// begins.
+func (p *Part) nextOffset(s *segment) (next, position int64, err error) {
 	f, size, err := p.openSegment(s)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
 	defer f.Close()
 	from, err := p.seek(s, f, size, 1<<63-1)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	next := s.base
+	next = s.base
 	for w := p.newWalk(s, f, from, size); ; {
 		u, err := w.step()
-		if err == io.EOF {
-			return next, nil
+		if errors.Is(err, io.EOF) {
+			return next, w.position, nil
 		}
 		if err != nil {
-			return 0, err
+			return next, w.position, err
 		}
 		next = u.next
 	}
+}
+
+// findEnd reads the end of the last segment after a clean stop. If that is damaged, and the
+// checkpoint shows that records follow, their offsets are not used again: a consumer that reaches
+// the damage gets an error.
+func (p *Part) findEnd(checkpoint int64) error {
+	next, position, err := p.nextOffset(p.last())
+	p.end = next
+	if !errors.Is(err, protocol.ErrMalformed) {
+		return err
+	}
+	if checkpoint > next {
+		p.end = checkpoint
+		return nil
+	}
+	return p.dropFrom(p.last(), position)
+}
+
+// dropFrom ends a segment at a position, and counts the bytes behind it. Zeros do not count,
+// because Kafka may have preallocated the file.
+func (p *Part) dropFrom(s *segment, position int64) error {
+	f, size, err := p.openSegment(s)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	s.size.Store(position)
+	if position == size {
+		return nil
+	}
+	rest, err := p.newWalk(s, f, position, size).load(position, checkedBytes)
+	if slices.ContainsFunc(rest, func(b byte) bool { return b != 0 }) {
+		p.dropped += size - position
+	}
+	return err
 }
 
 // checker checks the batches that Kafka may not have written completely, and collects what their
@@ -59,6 +97,11 @@ func (p *Part) recover(flushed int64) error {
 			return err
 		}
 		if !isWhole {
+			for _, later := range p.segments[first+i+1:] {
+				if err := p.dropFrom(later, 0); err != nil {
+					return err
+				}
+			}
 			p.segments = p.segments[:first+i+1]
 			break
 		}
@@ -106,10 +149,12 @@ func (c *checker) checkSegment(s *segment) (isWhole bool, err error) {
 	if err != io.EOF && !errors.Is(err, protocol.ErrMalformed) {
 		return false, err
 	}
-	s.size.Store(w.position)
 	s.index.Store(&index{found, true})
 	s.isChecked = true
-	return w.position == size, nil
+	if w.position == size {
+		return true, nil
+	}
+	return false, c.part.dropFrom(s, w.position)
 }
 
 func (c *checker) addBatch(s *segment, b record.Batch) {

@@ -120,7 +120,7 @@ func (p *Part) replaceSegments(plain, swaps []*segment) ([]*segment, error) {
 	}
 	first, last := swaps[0].base, int64(-1)
 	for _, s := range swaps {
-		next, err := p.nextOffset(s)
+		next, _, err := p.nextOffset(s)
 		if err != nil {
 			return nil, err
 		}

@@ -49,13 +49,18 @@ type walk struct {
 	name     string
 	position int64 // of the next unit
 	end      int64
-	window   int // how much to read at once
+	limit    int64 // the offset at which the walk ends
+	window   int   // how much to read at once
 	buffer   []byte
 	bufferAt int64 // the position of buffer
 }
 
 func (p *Part) newWalk(s *segment, f vfs.File, from, end int64) *walk {
+	if s.base >= p.limit {
+		end = from
+	}
 	return &walk{
+		limit:    p.limit,
 		file:     f,
 		name:     p.path(s.name(logSuffix)),
 		position: from,
@@ -123,7 +128,14 @@ func (w *walk) step() (u unit, err error) {
 	case u.magic != 0:
 		return u, w.damaged("format %d", u.magic)
 	}
+	if u.first >= w.limit {
+		w.end = w.position
+		return u, io.EOF
+	}
 	w.position += u.size
+	if u.next >= w.limit {
+		w.end = w.position
+	}
 	if w.window < checkedBytes {
 		w.window = record.HeaderSize
 		if u.size < largeBatch {

@@ -1,0 +1,184 @@
+package kafkadata_test
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"weir/broker"
+	"weir/broker/brokertest"
+	"weir/broker/kafkadata/kafkadatatest"
+	"weir/protocol/record"
+	"weir/wal/vfs"
+)
+
+// copyAll runs a broker until it has copied the topics of a sample, and returns its log.
+func copyAll(t *testing.T, dir string, set ...string) string {
+	t.Helper()
+	cfg, log := configOf(t, dir, append(set, "log.cleaner.backoff.ms=1")...)
+	b := startWith(t, cfg)
+	for _, topic := range sampleTopics {
+		awaitCopy(t, b, topic)
+	}
+	must(t, b.Close())
+	return log.String()
+}
+
+// removeFiles removes Kafka's files, and checks that the names are listed and still there.
+func removeFiles(t *testing.T, dir string, kept map[string]string, set ...string) (files broker.KafkaFiles) {
+	t.Helper()
+	cfg, _ := configOf(t, dir, set...)
+	must(t, cfg.RemoveKafkaData(func(found broker.KafkaFiles) bool {
+		files = found
+		return true
+	}))
+	first, _, _ := strings.Cut(dir, ",")
+	for name, reason := range kept {
+		path := filepath.Join(first, name)
+		if _, err := os.Stat(path); err != nil || !slices.ContainsFunc(files.Kept, func(line string) bool {
+			return strings.HasPrefix(line, path+": ") && strings.Contains(line, reason)
+		}) {
+			t.Errorf("%s is removed, or not listed with %q: %v, %q", name, reason, err, files.Kept)
+		}
+	}
+	if _, err := os.Stat(filepath.Join(first, "transfers-0")); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a copied partition is left: %v, %q", err, files.Kept)
+	}
+	return files
+}
+
+// Only what was copied is removed, and the rest is listed.
+func TestRemoveKeepsUncopied(t *testing.T) {
+	t.Parallel()
+	dir, _ := unpack(t, kafkadatatest.Kafka44Stopped)
+	const stray = "invoices-0.0123456789abcdef0123456789abcdef-stray"
+	for _, name := range []string{stray, "unknown-0"} {
+		must(t, os.CopyFS(filepath.Join(dir, name), os.DirFS(filepath.Join(dir, "orders-2-0"))))
+	}
+	for _, name := range []string{"notes-2026", "export-1/t-0/00000000000000000000.log", "orders-2-1/notes"} {
+		writeFile(t, filepath.Join(dir, name), nil)
+	}
+	giveOtherID(t, filepath.Join(dir, "orders-2-2"))
+	const sparse = 100 << 20
+	must(t, os.Truncate(filepath.Join(dir, "transfers-0", "00000000000000000000.timeindex"), sparse))
+	hasParts(t, copyAll(t, dir), stray+", orders-2-2, unknown-0")
+	b := start(t, dir)
+	var before kadm.Offsets
+	before.AddOffset("transfers", 0, 5, -1)
+	_, err := kadm.NewClient(connect(t, b)).DeleteRecords(t.Context(), before)
+	must(t, errors.Join(err, b.Close()))
+	runKafka(t, dir)
+	files := removeFiles(t, dir, map[string]string{
+		stray: "not copied", "unknown-0": "not copied", "notes-2026": "not copied", "export-1": "not copied",
+		"orders-2-1/notes": "not copied", "orders-2-2": "not copied", "orders-2-0": "3 records from offset 420",
+	}, "kafka.data=keep")
+	if files.Deleted != 5 {
+		t.Errorf("%d records count as deleted in Weir, want 5", files.Deleted)
+	}
+	if files.Bytes >= sparse && runtime.GOOS == "linux" {
+		t.Errorf("%d bytes were removed, which counts the hole in an index", files.Bytes)
+	}
+	if _, end := rangeOf(t, start(t, dir), "orders-2", 0); end != 420 {
+		t.Errorf("the partition ends at %d", end)
+	}
+}
+
+// An earlier version took the end of a partition from a stale checkpoint. The records behind it are
+// reported, and not removed.
+func TestRemoveWithStaleManifest(t *testing.T) {
+	t.Parallel()
+	dir, _ := unpack(t, kafkadatatest.Kafka44Stopped)
+	copyAll(t, dir)
+	editManifest(t, dir, strings.NewReplacer())
+	path, data := lastSegment(t, dir, "orders-2-0")
+	b := record.Builder{BaseOffset: 420}
+	b.Add(1, nil, nil)
+	writeFile(t, path, b.AppendTo(data))
+	const warning = `records that Weir does not serve" records=1 partitions=orders-2-0`
+	hasParts(t, copyAll(t, dir), warning)
+	if log := copyAll(t, dir); strings.Contains(log, warning) {
+		t.Errorf("the warning is repeated: %s", log)
+	}
+	removeFiles(t, dir, map[string]string{"orders-2-0": "1 record from offset 420"})
+}
+
+// An earlier version guessed which topics from ZooKeeper are compacted.
+func TestRemoveWithGuessedCompaction(t *testing.T) {
+	t.Parallel()
+	dir, _ := unpack(t, kafkadatatest.Kafka28Stopped)
+	b := start(t, dir)
+	set := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "cleanup.policy", Value: new("compact")}}
+	_, err := kadm.NewClient(connect(t, b)).AlterTopicConfigs(t.Context(), set, "prices.v1")
+	must(t, err)
+	must(t, b.Close())
+	copyAll(t, dir)
+	editManifest(t, dir, strings.NewReplacer())
+	removeFiles(t, dir, map[string]string{"prices.v1-0": "may have compacted"})
+}
+
+// Records behind a damaged batch are reported, and not removed.
+func TestDamagedBatch(t *testing.T) {
+	t.Parallel()
+	dir, _ := unpack(t, kafkadatatest.Kafka44Killed)
+	path, data := lastSegment(t, dir, "orders-2-0")
+	data[record.HeaderSize]++
+	writeFile(t, path, data)
+	hasParts(t, copyAll(t, dir), "ends at a damaged batch", fmt.Sprint("bytes=", len(data)))
+	removeFiles(t, dir, map[string]string{"orders-2-0": "after a damaged batch"})
+}
+
+// failingRemoval is a disk on which one file cannot be removed.
+type failingRemoval struct {
+	vfs.FS
+	name string
+}
+
+func (f failingRemoval) Remove(path string) error {
+	if filepath.Base(path) == f.name {
+		return errInterrupted
+	}
+	return f.FS.Remove(path)
+}
+
+// After an interrupted removal, the broker reports no loss, and the removal can be repeated.
+func TestInterruptedRemoval(t *testing.T) {
+	t.Parallel()
+	dir, want := unpack(t, kafkadatatest.Kafka44Stopped)
+	copyAll(t, dir)
+	cfg, _ := configOf(t, dir)
+	cfg.FS = failingRemoval{vfs.OS, "orders-2-1"}
+	if err := cfg.AdoptKafka(agree); !errors.Is(err, errInterrupted) {
+		t.Fatal(err)
+	}
+	noWarning(t, copyAll(t, dir))
+	if files := removeFiles(t, dir, nil); len(files.Kept) != 1 || !strings.Contains(files.Kept[0], "-delete") {
+		t.Errorf("%q is left, want only the deleted topic", files.Kept)
+	}
+	checkRecords(t, start(t, dir), want, "first")
+}
+
+// Records whose files were away for a while are served again.
+func TestFilesComeBack(t *testing.T) {
+	t.Parallel()
+	dir, want := unpack(t, kafkadatatest.Kafka44Stopped)
+	inPlace := brokertest.Set("kafka.data.copy", "false")
+	must(t, start(t, dir, inPlace).Close())
+	away := t.TempDir()
+	move := func(from, to string) {
+		for _, name := range []string{"meta.properties", "orders-2-0"} {
+			must(t, os.Rename(filepath.Join(from, name), filepath.Join(to, name)))
+		}
+	}
+	move(dir, away)
+	must(t, start(t, dir, inPlace).Close())
+	move(away, dir)
+	checkRecords(t, start(t, dir, inPlace), want, "first")
+}
