@@ -14,29 +14,41 @@ import (
 	"weir/cmd/weir/commands"
 )
 
+func kafkaDataCommand(p process) *cobra.Command {
+	return group("kafka-data", "Manage the files of Apache Kafka that a broker has started on",
+		removeKafkaDataCommand(p))
+}
+
+// adoptCommand is weir kafka-data remove under its former name.
 func adoptCommand(p process) *cobra.Command {
+	c := removeKafkaDataCommand(p)
+	c.Use, c.Hidden = "adopt", true
+	return c
+}
+
+func removeKafkaDataCommand(p process) *cobra.Command {
 	var flags settingFlags
 	var yes bool
 	c := &cobra.Command{
-		Use:   "adopt",
+		Use:   "remove",
 		Short: "Remove the files of Apache Kafka that a broker has copied",
 		Long: `A broker that starts on the data of Apache Kafka leaves Kafka's files as they are, and copies their
-records in the background. When weir topics shows 100% for all topics, stop the broker: weir adopt
-then removes Kafka's files. After that, Apache Kafka can only start on the data that weir export
-writes.
+records in the background. When weir topics shows 100% for all topics, stop the broker and run this
+command. It removes the files that the broker has copied, and lists everything that it leaves. After
+that, the only way back to Apache Kafka is weir export.
 
 The settings are those of weir broker.`,
-		Example: `  weir adopt --set log.dirs=/var/lib/kafka/data
-  weir adopt --config server.properties --yes`,
+		Example: `  weir kafka-data remove --set log.dirs=/var/lib/kafka/data
+  weir kafka-data remove --config server.properties --yes`,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error { return runAdopt(flags, yes, p) },
+		RunE: func(*cobra.Command, []string) error { return removeKafkaData(flags, yes, p) },
 	}
 	flags.add(c)
 	c.Flags().BoolVar(&yes, "yes", false, "remove the files without a question")
 	return c
 }
 
-func runAdopt(flags settingFlags, yes bool, p process) error {
+func removeKafkaData(flags settingFlags, yes bool, p process) error {
 	static, warnings, err := flags.resolve(p.environ)
 	log := brokerLog(p.err, static)
 	warn(log, warnings)
@@ -46,12 +58,19 @@ func runAdopt(flags settingFlags, yes bool, p process) error {
 	agreed := yes
 	var removed int64
 	cfg := broker.Config{Settings: static, Logger: log, LoginFile: loginFile(p.environ)}
-	err = cfg.AdoptKafka(func(dirs []string, bytes int64) bool {
-		if !yes {
-			agreed = askUser(p, fmt.Sprintf("Remove the files of Apache Kafka in %s (%s)?",
-				strings.Join(dirs, ", "), commands.BytesText(&bytes)))
+	err = cfg.RemoveKafkaData(func(files broker.KafkaFiles) bool {
+		for _, line := range files.Kept {
+			fmt.Fprintln(p.out, "keeping", line)
 		}
-		removed = bytes
+		if files.Deleted > 0 {
+			fmt.Fprintln(p.out, "records that only Kafka's files still have, because retention or clients "+
+				"have deleted them in Weir:", files.Deleted)
+		}
+		if !yes {
+			agreed = askUser(p, fmt.Sprintf("Remove the files of Apache Kafka that Weir has copied from %s (%s)?",
+				strings.Join(files.Dirs, ", "), commands.BytesText(&files.Bytes)))
+		}
+		removed = files.Bytes
 		return agreed
 	})
 	if err == nil && !agreed {
