@@ -216,7 +216,8 @@ type Sink interface {
 
 // Pending is a response that is not ready yet. Wait is called once, after all earlier responses are
 // written or the connection is closed. It returns when the response is ready, or when ctx is done
-// because the connection is closed.
+// because the connection is closed. The request's effects must be visible when Wait returns: the
+// connection's next request starts then. Only a Produce starts earlier, after a Produce or Fetch.
 type Pending struct {
 	Wait func(ctx context.Context) (Response, error)
 	Held int // the memory that it holds beyond the decoded request, in bytes

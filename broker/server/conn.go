@@ -23,8 +23,8 @@ import (
 // conn is the connection of one client. One goroutine, serve, reads requests and runs their
 // handlers in order. It also writes the responses, unless an earlier one is not ready: then
 // responses are queued, and a second goroutine writes them until the queue is empty
-// (response_queue.go). So several requests of a connection are in progress at once, and the
-// responses keep the order of the requests.
+// (response_queue.go). Requests take effect in order (request_order.go), and the responses keep
+// the order of the requests.
 type conn struct {
 	srv             *Server
 	api             *api.Server     // nil until the broker is ready
@@ -44,6 +44,7 @@ type conn struct {
 	decodedBytes    int          // bytes that the current request decodes to
 	answerBytes     int          // bytes taken for its response
 	trace           *traced      // nil unless the request is traced
+	lastPending     kmsg.Key     // of the last request that returned an api.Pending
 	muting          muting
 	queue           responseQueue
 }
@@ -99,7 +100,7 @@ func (c *conn) serve(begin func() bool) (again bool) {
 		if handled && isCrowd && (c.reader.r == c.reader.w || c.mustWait()) {
 			return true // the connection has to wait
 		}
-		if !c.waitForQueue() || !c.waitUntilUnmuted() {
+		if !c.waitForQueue() || !c.waitForTurn() || !c.waitUntilUnmuted() {
 			return false
 		}
 		frame, err := c.reader.nextFrame()
@@ -349,6 +350,7 @@ func (c *conn) handleRequest(frame []byte) error {
 		memory:      c.srv.memory,
 		takenBytes:  c.answerBytes,
 		received:    call.Received,
+		multiplexed: isMultiplexed(h),
 		follower:    fromFollower(call.Body),
 		load:        loadOf(call.Body, len(frame)),
 	}

@@ -324,7 +324,7 @@ func counted(all *metrics.Times) bool {
 func TestQueueIsBounded(t *testing.T) {
 	var mu sync.Mutex
 	calls := 0
-	s := serveRows(t, map[int16]api.Handler{17: func(*api.Server, *api.Call) (api.Response, error) {
+	s := serveRows(t, map[int16]api.Handler{0: func(*api.Server, *api.Call) (api.Response, error) {
 		mu.Lock()
 		calls++
 		mu.Unlock()
@@ -336,7 +336,7 @@ func TestQueueIsBounded(t *testing.T) {
 	nc := s.dial(t)
 	go func() {
 		for i := range int32(10 * maxQueued) {
-			if _, err := nc.Write(frame(handshake("x"), i)); err != nil {
+			if _, err := nc.Write(frame(kmsg.NewPtrProduceRequest(), i)); err != nil {
 				return
 			}
 		}

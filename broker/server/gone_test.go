@@ -21,8 +21,8 @@ func newParked() *parked {
 	}
 }
 
-func (p *parked) handle(s *api.Server, c *api.Call) (api.Response, error) {
-	r, _ := echo(s, c)
+func (p *parked) handle(_ *api.Server, c *api.Call) (api.Response, error) {
+	r := c.Body.ResponseKind()
 	p.taken <- struct{}{}
 	return &api.Pending{Wait: func(ctx context.Context) (api.Response, error) {
 		p.waiting <- struct{}{}
@@ -40,7 +40,7 @@ func (p *parked) handle(s *api.Server, c *api.Call) (api.Response, error) {
 func (p *parked) fill(nc net.Conn) {
 	go func() { // a write to a pipe returns when it was read
 		for i := range int32(maxQueued + 100) {
-			if _, err := nc.Write(frame(handshake("x"), i)); err != nil {
+			if _, err := nc.Write(frame(kmsg.NewPtrProduceRequest(), i)); err != nil {
 				return
 			}
 		}
@@ -63,7 +63,7 @@ func TestHalfClosed(t *testing.T) {
 	for name, tail := range map[string][]byte{"nothing": nil, "half a frame": {0, 0, 1, 0, 7}, "nonsense": {0xff, 0xff, 0xff, 0xff}, "an unknown key": frame(kmsg.NewPtrMetadataRequest(), 9)} {
 		run := func(t *testing.T, s *served, nc net.Conn, p *parked, end func()) {
 			go func() {
-				nc.Write(append(append(frame(handshake("x"), 0), frame(handshake("x"), 1)...), tail...))
+				nc.Write(append(append(frame(kmsg.NewPtrProduceRequest(), 0), frame(kmsg.NewPtrProduceRequest(), 1)...), tail...))
 				end()
 			}()
 			<-p.taken
@@ -84,7 +84,7 @@ func TestHalfClosed(t *testing.T) {
 		}
 		t.Run("tcp, then "+name, func(t *testing.T) {
 			p := newParked()
-			s := serveRows(t, map[int16]api.Handler{17: p.handle})
+			s := serveRows(t, map[int16]api.Handler{0: p.handle})
 			nc := s.dial(t)
 			nc.SetDeadline(time.Now().Add(time.Minute))
 			run(t, s, nc, p, func() { nc.(*net.TCPConn).CloseWrite() })
@@ -95,7 +95,7 @@ func TestHalfClosed(t *testing.T) {
 		t.Run("in memory, then "+name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				p := newParked()
-				s, nc := servePipe(t, map[int16]api.Handler{17: p.handle})
+				s, nc := servePipe(t, map[int16]api.Handler{0: p.handle})
 				run(t, s, nc, p, func() {})
 			})
 		})
@@ -107,14 +107,14 @@ func TestHalfClosed(t *testing.T) {
 func TestExpiredWhileWaiting(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newParked()
-		s, nc := servePipe(t, map[int16]api.Handler{17: p.handle, 18: echo})
+		s, nc := servePipe(t, map[int16]api.Handler{0: p.handle, 18: echo})
 		synctest.Wait()
 		s.mu.Lock()
 		for c := range s.conns {
 			c.login = &saslLogin{conn: c, state: loggedIn, expires: time.Now().Add(time.Second)}
 		}
 		s.mu.Unlock()
-		nc.Write(frame(handshake("x"), 0))
+		nc.Write(frame(kmsg.NewPtrProduceRequest(), 0))
 		time.Sleep(2 * time.Second)
 		nc.Write(frame(kmsg.NewPtrApiVersionsRequest(), 1))
 		synctest.Wait()
@@ -144,7 +144,7 @@ func (s *served) left() int {
 func TestGoneWhileFull(t *testing.T) {
 	t.Run("tcp", func(t *testing.T) {
 		p := newParked()
-		s := serveRows(t, map[int16]api.Handler{17: p.handle})
+		s := serveRows(t, map[int16]api.Handler{0: p.handle})
 		nc := s.dial(t)
 		p.fill(nc)
 		<-p.waiting // otherwise no request could be given up
@@ -158,7 +158,7 @@ func TestGoneWhileFull(t *testing.T) {
 	t.Run("in memory", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			p := newParked()
-			s, nc := servePipe(t, map[int16]api.Handler{17: p.handle})
+			s, nc := servePipe(t, map[int16]api.Handler{0: p.handle})
 			p.fill(nc)
 			synctest.Wait()
 			if s.left() != 1 {
@@ -198,21 +198,21 @@ func TestRoomWhileFull(t *testing.T) {
 	}
 	t.Run("tcp", func(t *testing.T) {
 		p := newParked()
-		run(t, p, serveRows(t, map[int16]api.Handler{17: p.handle}).dial(t))
+		run(t, p, serveRows(t, map[int16]api.Handler{0: p.handle}).dial(t))
 	})
 	t.Run("in memory", func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			p := newParked()
-			_, nc := servePipe(t, map[int16]api.Handler{17: p.handle})
+			_, nc := servePipe(t, map[int16]api.Handler{0: p.handle})
 			run(t, p, nc)
 		})
 	})
 	tooMuch := func(t *testing.T, take func(m *memory)) {
 		synctest.Test(t, func(t *testing.T) {
 			p := newParked()
-			s, nc := servePipe(t, map[int16]api.Handler{17: p.handle})
+			s, nc := servePipe(t, map[int16]api.Handler{0: p.handle})
 			take(s.memory)
-			go nc.Write(append(frame(handshake("x"), 0), frame(handshake("x"), 1)...))
+			go nc.Write(append(frame(kmsg.NewPtrProduceRequest(), 0), frame(kmsg.NewPtrProduceRequest(), 1)...))
 			for i := range int32(2) {
 				synctest.Wait()
 				if len(p.taken) != 1 {

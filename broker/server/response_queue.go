@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -27,6 +28,9 @@ const (
 // responseQueue holds the responses of a connection that wait for earlier ones. The reader of the
 // connection adds them, and the writer removes them.
 type responseQueue struct {
+	// pending counts the responses that later requests wait for. It changes under mu.
+	pending atomic.Int32
+
 	mu        sync.Mutex // guards all other fields
 	shrank    sync.Cond  // the queue has become shorter
 	responses []queuedResponse
@@ -38,6 +42,7 @@ type responseQueue struct {
 	// the reader waits for the queue and for the client's end; a read deadline wakes it
 	watching bool
 	ended    bool // the reader waits until the queue is empty, not for room
+	draining bool // the reader waits until no response is pending
 	failed   bool // no further response is written
 }
 
@@ -56,6 +61,7 @@ type queuedResponse struct {
 	throttleMs   int32 // the throttle time that a pending response has to carry
 	load         load  // of a Produce request
 	received     time.Time
+	multiplexed  bool // later requests do not wait for it
 	follower     bool // the client is another broker that copies records
 }
 
@@ -114,7 +120,7 @@ func (x *responseQueue) mustWait() bool {
 	if x.ended {
 		return x.writing
 	}
-	return x.isFull()
+	return x.isFull() || x.draining && x.pending.Load() > 0
 }
 
 // isFull reports whether further requests stay unread. When all connections together have queued
@@ -130,6 +136,20 @@ func (x *responseQueue) wakeReader() {
 	if x.watching && (!x.mustWait() || x.failed) {
 		x.socket.SetReadDeadline(time.Unix(1, 0)) // in the past: the read returns at once
 	}
+}
+
+func (x *responseQueue) setDraining(draining bool) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.draining = draining
+}
+
+// resolve notes that a pending response is ready.
+func (x *responseQueue) resolve() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.pending.Add(-1)
+	x.wakeReader()
 }
 
 // end notes that there will be no further request.
@@ -178,6 +198,10 @@ func (c *conn) respond(q queuedResponse) error {
 	}
 	defer c.queue.mu.Unlock()
 	c.queue.add(&q)
+	if pending && !q.multiplexed {
+		c.queue.pending.Add(1)
+		c.lastPending = kmsg.Key(q.key)
+	}
 	if !c.queue.writing {
 		c.queue.writing = true
 		go c.writeQueue()
@@ -185,10 +209,9 @@ func (c *conn) respond(q queuedResponse) error {
 	return nil
 }
 
-// waitForQueue waits until the queue has room, or until it is empty if the connection has ended. It
-// returns false if there will be no further request. In the meantime, the connection is not read.
-// So await also checks whether the client has disconnected, because the waiting requests of such a
-// client must end.
+// waitForQueue waits while responseQueue.mustWait is true. It returns false if there will be no
+// further request. In the meantime, the connection is not read. So waitForQueue also checks whether
+// the client has disconnected, because the waiting requests of such a client must end.
 func (c *conn) waitForQueue() bool {
 	c.queue.mu.Lock()
 	defer c.queue.mu.Unlock()
@@ -203,7 +226,9 @@ func (c *conn) waitForQueue() bool {
 		c.queue.mu.Lock()
 		c.queue.watching = false
 		c.nc.SetReadDeadline(time.Time{})
-		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) {
+		// A client that closed its socket resets the connection when it gets a response. The
+		// requests that it sent before still count if their turn has come.
+		if err != nil && !errors.Is(err, os.ErrDeadlineExceeded) && c.queue.mustWait() {
 			c.logEnd(err)
 			return false
 		}
@@ -241,6 +266,9 @@ func (c *conn) writeQueue() {
 		if p, ok := q.resp.(*api.Pending); ok {
 			q.resp, err = p.Wait(c.ctx)
 			c.muting.setThrottle(q.resp, q.throttleMs)
+			if err == nil && !q.multiplexed { // after an error, no later request may start
+				c.queue.resolve()
+			}
 		}
 		switch {
 		case err != nil:
