@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"sync"
 	"testing"
@@ -90,6 +91,24 @@ func TestOtherEncoders(t *testing.T) {
 			w.Close()
 		}
 		check("gzip members", Gzip, b.Bytes())
+	}
+}
+
+// snappy-java reads streams that follow each other as one.
+func TestSnappyConcatenatedStreams(t *testing.T) {
+	packed := snappyTo(snappyTo(snappyTo(nil, []byte("one, ")), nil), []byte("two"))
+	if got, err := Snappy.Decompress(nil, packed, 100); err != nil || string(got) != "one, two" {
+		t.Errorf("Decompress returned %q and %v", got, err)
+	}
+	r, err := Snappy.Reader(bytes.NewReader(packed))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, err := io.ReadAll(r); err != nil || string(got) != "one, two" {
+		t.Errorf("Reader returned %q and %v", got, err)
+	}
+	if _, err := Snappy.Decompress(nil, append(packed, xerialMagic...), 100); !errors.Is(err, protocol.ErrMalformed) {
+		t.Errorf("half a header: got %v, want ErrMalformed", err)
 	}
 }
 

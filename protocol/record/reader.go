@@ -59,17 +59,28 @@ type blocks struct {
 
 func newBlocks(src io.Reader) (io.ReadCloser, error) {
 	b := &blocks{src: bufio.NewReader(src)}
-	head, err := b.src.Peek(xerialHeader)
-	if err != nil || string(head[:len(xerialMagic)]) != xerialMagic {
+	if !b.skipHeader() {
 		return nil, ErrTooLarge
 	}
-	_, err = b.src.Discard(xerialHeader)
-	return io.NopCloser(b), err
+	return io.NopCloser(b), nil
+}
+
+// skipHeader skips the header of a stream, and reports whether there is one.
+func (b *blocks) skipHeader() bool {
+	head, _ := b.src.Peek(xerialHeader) // the next read finds the error
+	if !beginsXerial(head) {
+		return false
+	}
+	_, err := b.src.Discard(xerialHeader)
+	return err == nil
 }
 
 // Read implements io.Reader.
 func (b *blocks) Read(p []byte) (int, error) {
 	for len(b.rest) == 0 {
+		if b.skipHeader() {
+			continue
+		}
 		var head [4]byte
 		if _, err := io.ReadFull(b.src, head[:]); err != nil {
 			return 0, err

@@ -8,7 +8,7 @@ import (
 )
 
 // xerialMagic starts the stream format of snappy-java: a header of 16 bytes, then blocks with a
-// 32-bit size.
+// 32-bit size. Several streams may follow each other.
 const xerialMagic = "\x82SNAPPY\x00"
 
 const (
@@ -20,20 +20,29 @@ const (
 // copies at most 64 bytes.
 const maxSnappyRatio = 22
 
+// beginsXerial reports whether b begins with the header of a stream. No block has that size.
+func beginsXerial(b []byte) bool {
+	return len(b) >= xerialHeader && string(b[:len(xerialMagic)]) == xerialMagic
+}
+
 var errSnappy = errors.New("corrupt block")
 
 // unsnappy decompresses the stream format of the Java client, or a single block without framing, as
 // librdkafka and old versions of sarama send it.
 func unsnappy(dst, src []byte, limit int) ([]byte, error) {
 	start := len(dst)
-	if len(src) < xerialHeader || string(src[:len(xerialMagic)]) != xerialMagic {
+	if !beginsXerial(src) {
 		out, err := unsnappyBlock(dst, src, limit)
 		if err != nil {
 			return dst[:start], err
 		}
 		return out, nil
 	}
-	for src = src[xerialHeader:]; len(src) > 0; {
+	for len(src) > 0 {
+		if beginsXerial(src) {
+			src = src[xerialHeader:]
+			continue
+		}
 		if len(src) < 4 {
 			return dst[:start], corruptError(Snappy, errSnappy)
 		}
