@@ -19,6 +19,9 @@ import (
 //   - Version 5 treats a request as a repetition only if version 5 or the coordinator ended the
 //     previous transaction, with transaction.version=2. Kafka does so after any ended transaction,
 //     and thereby tells a fenced producer the epoch of its successor.
+//   - In version 5, a commit of a transaction that the coordinator has aborted, such as after its
+//     timeout, gets PRODUCER_FENCED. Kafka 4.4 returns INVALID_TXN_STATE, which is fatal for
+//     clients (KAFKA-20785).
 //   - If the next transaction needs a new producer id and the broker has none left, the response
 //     waits up to 5 seconds for one.
 

@@ -65,6 +65,9 @@ var known = []struct {
 	{21, "ListOffsets.Topics[~a].Partitions[0].Offset", "The maximum timestamp is that of an existing record", func(kafka, ours string) bool { return kafka == "9" && ours == "11" }},
 	{3, "Metadata.Topics[*~new].*", "If the request creates a topic, the response already describes it", nil},
 	{18, "ApiVersions.*Features*", "only the API keys and features that this broker supports", nil},
+	{26, "EndTxn.ErrorCode", "a commit of a transaction that the coordinator has aborted", func(kafka, ours string) bool {
+		return strings.Contains(kafka, "INVALID_TXN_STATE") && strings.Contains(ours, "PRODUCER_FENCED")
+	}},
 	{32, "DescribeConfigs.Resources[1].Configs[node.id].ConfigSynonyms*", "node.id and process.roles have defaults", nil},
 	{32, "DescribeConfigs.Resources[1].Configs[process.roles].ConfigSynonyms*", "node.id and process.roles have defaults", nil},
 	{35, "DescribeLogDirs.Dirs[0].Topics[*].Partitions[*].Size", "The sizes count the log's own framing", littleMore},

@@ -100,11 +100,14 @@ func (s *step) endTxnV2(to coordinator.Token, r *kmsg.EndTxnRequest, t *txn) {
 		s.failEndTxn(to, r, protocol.ProducerFenced)
 	case t.state == ongoing:
 		s.endTxnNow(to, r, t, prepare, t.startedAt)
+	case ended && retry && r.Commit && t.state == completeAbort:
+		// A client repeats the outcome that it asked for, so the coordinator has aborted the
+		// transaction, such as after its timeout. INVALID_TXN_STATE would be fatal for the
+		// application (KAFKA-20785).
+		s.failEndTxn(to, r, protocol.ProducerFenced)
+	case ended && retry && t.state != complete:
+		s.failEndTxn(to, r, protocol.InvalidTxnState)
 	case ended && retry:
-		if t.state != complete {
-			s.failEndTxn(to, r, protocol.InvalidTxnState)
-			return
-		}
 		s.answerEndTxn(to, r, protocol.None, producer{t.producerID, t.epoch})
 	case r.Commit: // the transaction is empty
 		s.failEndTxn(to, r, protocol.InvalidTxnState)
