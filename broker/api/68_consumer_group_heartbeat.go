@@ -17,6 +17,10 @@ import (
 // Needs: READ on Group; DESCRIBE on each Topic that is subscribed to by name. group.version must be
 // finalized at 1, and group.coordinator.rebalance.protocols must have consumer.
 // Differs from Kafka:
+//   - A static member that repeats its own join gets its assignment. Kafka 4.4 returns
+//     UNRELEASED_INSTANCE_ID, which is fatal for clients.
+//   - After the last member has left, offsets.retention.minutes counts from that moment, as for
+//     classic groups. Kafka 4.4 counts from each commit, and so deletes old offsets immediately.
 //   - A regular expression that compiles to more than about 10,000 instructions gets
 //     INVALID_REGULAR_EXPRESSION.
 //   - If several assignors have the same number of votes, the first one in the configuration wins.

@@ -18,8 +18,12 @@ import (
 // Needs: READ on Group; DESCRIBE on each Topic of the topology; CREATE on Cluster or on each
 // internal Topic that does not exist. streams.version must be finalized at 1, and
 // group.coordinator.rebalance.protocols must have streams.
-// Differs from Kafka: In the coordinator's records, the hash of the topics' metadata is FNV-1a
-// instead of XXH3.
+// Differs from Kafka:
+//   - A static member that repeats its own join gets its assignment. Kafka 4.4 returns
+//     UNRELEASED_INSTANCE_ID, which is fatal for clients.
+//   - After the last member has left, offsets.retention.minutes counts from that moment, as for
+//     classic groups. Kafka 4.4 counts from each commit, and so deletes old offsets immediately.
+//   - In the coordinator's records, the hash of the topics' metadata is FNV-1a instead of XXH3.
 
 func streamsGroupHeartbeat(s *Server, c *Call, q *kmsg.StreamsGroupHeartbeatRequest) (Response, error) {
 	refused := func(code protocol.Code, message string) Response {

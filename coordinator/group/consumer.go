@@ -84,6 +84,7 @@ type consumerGroup struct {
 	metadataHash    int64
 	assignmentEpoch int32
 	assignedAt      int64
+	emptySince      int64 // when the last member left, or 0
 	memberList[*consumerMember]
 	targets        map[string]assignor.Assignment
 	resolved       map[string]resolvedRegex
@@ -213,8 +214,10 @@ func (c *consumerGroup) isSubscribed(topic string) bool {
 	return ok
 }
 
-// expiresFrom makes the retention of each offset start at its commit.
-func (c *consumerGroup) expiresFrom() (since int64, byCommit, ok bool) { return 0, true, true }
+// expiresFrom makes the retention of each offset start at its commit, or when the last member left.
+func (c *consumerGroup) expiresFrom() (since int64, byCommit, ok bool) {
+	return c.emptySince, true, true
+}
 
 func (c *consumerGroup) deleteRecords(s *step) { c.deleteAllRecords(s.consumerStep(c), "", "") }
 

@@ -29,7 +29,7 @@ func (o *change) assignIfDue() (epoch int32, target assignor.Assignment) {
 			target = a
 		}
 	}
-	o.appendGroup(typeConsumerTarget, &consumerTargetValue{o.epoch, o.now})
+	o.appendGroup(typeConsumerTarget, &consumerTargetValue{epoch: o.epoch, timestamp: o.now})
 	return o.epoch, target
 }
 

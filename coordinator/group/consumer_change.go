@@ -130,6 +130,8 @@ func (o *change) openStatic(
 		}
 		o.known = true
 		return nil
+	case join && !classic && there.id == id && there.classic == nil && there.epoch != epochStaticLeave:
+		// The member repeats its own join, after a lost response or after it was fenced.
 	case join:
 		if !classic && there.classic == nil && there.epoch != epochStaticLeave {
 			return refuse(protocol.UnreleasedInstanceID,

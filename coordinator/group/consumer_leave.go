@@ -104,7 +104,7 @@ func (s consumerStep) fenceMembers(g *group, gone []*consumerMember) {
 		c.epoch + 1, s.machine.metadataHash(maps.Keys(topics)),
 	})
 	if len(gone) == len(c.members) {
-		s.appendGroup(typeConsumerTarget, &consumerTargetValue{epoch: c.epoch + 1})
+		s.appendGroup(typeConsumerTarget, &consumerTargetValue{epoch: c.epoch + 1, emptySince: s.now})
 	}
 }
 

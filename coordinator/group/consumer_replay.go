@@ -70,7 +70,9 @@ func decodeConsumer(k *recordKey, value []byte) (apply func(*consumerGroup), err
 	case typeConsumerTarget:
 		var v consumerTargetValue
 		err = v.decode(value)
-		apply = func(c *consumerGroup) { c.assignmentEpoch, c.assignedAt = v.epoch, v.timestamp }
+		apply = func(c *consumerGroup) {
+			c.assignmentEpoch, c.assignedAt, c.emptySince = v.epoch, v.timestamp, v.emptySince
+		}
 	case typeConsumerTargetMember:
 		var v consumerTargetMemberValue
 		err = v.decode(value)
@@ -112,7 +114,7 @@ func (m *Machine) replayConsumerTombstone(g *group, k *recordKey) error {
 		}
 	case typeConsumerTarget:
 		c.assignmentEpoch = -1
-		c.assignedAt = 0
+		c.assignedAt, c.emptySince = 0, 0
 	case typeConsumerTargetMember:
 		delete(c.targets, id)
 	case typeConsumerCurrent:

@@ -105,7 +105,7 @@ func (s consumerStep) appendAllRecords() {
 		s.appendMember(typeConsumerTargetMember, m.id,
 			&consumerTargetMemberValue{fromAssignment(c.targets[m.id])})
 	}
-	s.appendGroup(typeConsumerTarget, &consumerTargetValue{c.assignmentEpoch, c.assignedAt})
+	s.appendGroup(typeConsumerTarget, &consumerTargetValue{epoch: c.assignmentEpoch, timestamp: c.assignedAt})
 	for _, m := range c.members {
 		s.appendMember(typeConsumerCurrent, m.id, m.currentValue())
 	}

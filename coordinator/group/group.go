@@ -44,7 +44,7 @@ type protocolGroup interface {
 	// neither deleted nor expired.
 	isSubscribed(topic string) bool
 	// expiresFrom returns the time from which the retention of the offsets counts. If byCommit is
-	// set, it counts from each commit instead. If the offsets do not expire, ok is false.
+	// set, it counts from a later commit. If the offsets do not expire, ok is false.
 	expiresFrom() (since int64, byCommit, ok bool)
 	// deleteRecords adds the records that delete the group.
 	deleteRecords(s *step)

@@ -207,7 +207,7 @@ func (s *step) expireGroup(g *group) bool {
 				offset := &t.partitions[j]
 				base := since
 				if byCommit {
-					base = offset.committedAt
+					base = max(base, offset.committedAt)
 				}
 				if s.offsetExpired(offset, base) &&
 					len(g.offsets.open[openKey{t.name.name, offset.partition}]) == 0 {

@@ -113,14 +113,27 @@ func (v *consumerMemberValue) decode(data []byte) error {
 type consumerTargetValue struct {
 	epoch     int32
 	timestamp int64 // time of the assignment, 0 if not known (KIP-1263)
+	// emptySince is the time at which the last member left. It is 0 if the group has members, or if
+	// Kafka or an earlier version wrote the record.
+	emptySince int64
 }
+
+// emptySinceTag is a tagged field that Weir adds. Kafka and earlier versions skip it.
+const emptySinceTag = 10_000
 
 func (v *consumerTargetValue) append(b []byte) []byte {
 	b = wire.Append32(wire.Append16(b, 0), v.epoch)
-	if v.timestamp == 0 {
-		return append(b, 0)
+	count := len(b)
+	b = append(b, 0)
+	if v.timestamp != 0 {
+		b[count]++
+		b = wire.Append64(append(b, 0, 8), v.timestamp)
 	}
-	return wire.Append64(append(b, 1, 0, 8), v.timestamp)
+	if v.emptySince != 0 {
+		b[count]++
+		b = wire.Append64(append(wire.AppendUvarint(b, emptySinceTag), 8), v.emptySince)
+	}
+	return b
 }
 
 func (v *consumerTargetValue) decode(b []byte) error {
@@ -130,8 +143,11 @@ func (v *consumerTargetValue) decode(b []byte) error {
 	}
 	v.epoch = r.Int32()
 	r.Tags(func(tag int, f *wire.Reader) {
-		if tag == 0 {
+		switch tag {
+		case 0:
 			v.timestamp = f.Int64()
+		case emptySinceTag:
+			v.emptySince = f.Int64()
 		}
 	})
 	return r.End()

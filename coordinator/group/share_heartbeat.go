@@ -274,7 +274,7 @@ func (o *shareChange) assignIfDue() (epoch int32, target assignor.Assignment) {
 			target = a
 		}
 	}
-	o.appendGroup(typeShareTarget, &consumerTargetValue{o.epoch, o.now})
+	o.appendGroup(typeShareTarget, &consumerTargetValue{epoch: o.epoch, timestamp: o.now})
 	return o.epoch, target
 }
 

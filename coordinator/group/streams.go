@@ -70,6 +70,7 @@ type streamsGroup struct {
 	streamsMetadataValue
 	assignmentEpoch int32
 	assignedAt      int64
+	emptySince      int64            // when the last member left, or 0
 	topology        *streamsTopology // nil until the first member has joined
 	memberList[*streamsMember]
 	targets map[string]streamsTasks
@@ -201,8 +202,10 @@ func (c *streamsGroup) isSubscribed(topic string) bool {
 	return ok
 }
 
-// expiresFrom makes the retention of each offset start at its commit.
-func (c *streamsGroup) expiresFrom() (since int64, byCommit, ok bool) { return 0, true, true }
+// expiresFrom makes the retention of each offset start at its commit, or when the last member left.
+func (c *streamsGroup) expiresFrom() (since int64, byCommit, ok bool) {
+	return c.emptySince, true, true
+}
 
 // deleteRecords writes the records that delete the group with its members.
 func (c *streamsGroup) deleteRecords(s *step) {

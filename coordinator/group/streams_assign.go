@@ -216,7 +216,7 @@ func (s streamsStep) assignTasks(
 			s.appendMember(typeStreamsTargetMember, members[i].id, &streamsTargetValue{tasks})
 		}
 	}
-	s.appendGroup(typeStreamsTarget, &consumerTargetValue{epoch, s.now})
+	s.appendGroup(typeStreamsTarget, &consumerTargetValue{epoch: epoch, timestamp: s.now})
 	return target
 }
 

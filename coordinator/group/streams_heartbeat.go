@@ -244,6 +244,8 @@ func (o *streamsChange) openStatic(there *streamsMember, join bool) *refusal {
 			o.old = newStreamsMember(id)
 		}
 		return nil
+	case join && there.id == id && there.epoch != epochStaticLeave:
+		// The member repeats its own join, after a lost response or after it was fenced.
 	case join && there.epoch != epochStaticLeave:
 		return refuse(protocol.UnreleasedInstanceID,
 			"Static member %s with instance id %s cannot join the group because the instance "+

@@ -63,7 +63,7 @@ func (s streamsStep) fenceMember(m *streamsMember) {
 	next.epoch++
 	s.appendGroup(typeStreamsMetadata, &next)
 	if len(c.members) == 1 {
-		s.appendGroup(typeStreamsTarget, &consumerTargetValue{epoch: next.epoch})
+		s.appendGroup(typeStreamsTarget, &consumerTargetValue{epoch: next.epoch, emptySince: s.now})
 	}
 	s.cancelMemberTimers(m.id)
 	delete(c.offsets, m.id)

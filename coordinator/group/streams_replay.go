@@ -50,7 +50,9 @@ func decodeStreams(k *recordKey, value []byte) (apply func(*streamsGroup), err e
 	case typeStreamsTarget:
 		var v consumerTargetValue
 		err = v.decode(value)
-		apply = func(c *streamsGroup) { c.assignmentEpoch, c.assignedAt = v.epoch, v.timestamp }
+		apply = func(c *streamsGroup) {
+			c.assignmentEpoch, c.assignedAt, c.emptySince = v.epoch, v.timestamp, v.emptySince
+		}
 	case typeStreamsTargetMember:
 		var v streamsTargetValue
 		err = v.decode(value)
@@ -96,7 +98,7 @@ func (m *Machine) replayStreamsTombstone(g *group, k *recordKey) error {
 		}
 	case typeStreamsTarget:
 		c.assignmentEpoch = -1
-		c.assignedAt = 0
+		c.assignedAt, c.emptySince = 0, 0
 	case typeStreamsTargetMember:
 		delete(c.targets, id)
 	case typeStreamsCurrent:
