@@ -132,6 +132,7 @@ test-serial:
 test-clients: build
 	@$(call say,Go clients)
 	cd compat-tests && WEIR_BIN="$(CURDIR)/bin/weir" $(GO) test -vet=off -count=1 -timeout 60m .
+	cd compat-tests && WEIR_BIN="$(CURDIR)/bin/weir" $(GO) test -vet=off -count=1 -skip Kafka ./pipelined
 	cd bench && $(GO) test -vet=off .
 
 compat: build
