@@ -42,6 +42,20 @@ func NewPastState(log Log, at int64) (*PastState, error) {
 	return h, err
 }
 
+// ResumePastState returns the state that Encode has encoded, to continue it with later batches. It
+// omits the producers that have been idle for idleMs, unless that is not positive.
+func ResumePastState(state []byte, nowMs, idleMs int64) (*PastState, error) {
+	h := &PastState{}
+	if err := decodeState(state, &h.epochs, &h.producers); err != nil {
+		return nil, err
+	}
+	if idleMs > 0 {
+		h.producers.expire(nowMs, idleMs)
+	}
+	h.producers.ended = nil // copies have only committed records
+	return h, nil
+}
+
 // PastProducer is a producer in the log of another broker.
 type PastProducer struct {
 	ID               int64

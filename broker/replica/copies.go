@@ -20,6 +20,8 @@ type Copyable struct {
 	// Epochs are the leader epochs of the log, in rising order.
 	Epochs []partition.EpochStart
 	Log    *wal.Log
+	// ProducerExpireMs is producer.id.expiration.ms.
+	ProducerExpireMs int64
 }
 
 // BytesFrom estimates the size of the log from an offset to its end.
@@ -34,14 +36,15 @@ func (m *Manager) Copyable(id partition.ID) (c Copyable, code protocol.Code) {
 		}
 		leader, epoch := r.p.Leader()
 		c = Copyable{
-			Config:      r.topic.cfg,
-			IsLeader:    leader == m.cfg.NodeID,
-			LeaderEpoch: epoch,
-			Start:       log.Start(),
-			End:         log.End(),
-			Stable:      r.p.Decided(),
-			Epochs:      slices.Clone(r.p.Epochs()),
-			Log:         log,
+			Config:           r.topic.cfg,
+			IsLeader:         leader == m.cfg.NodeID,
+			LeaderEpoch:      epoch,
+			Start:            log.Start(),
+			End:              log.End(),
+			Stable:           r.p.Decided(),
+			Epochs:           slices.Clone(r.p.Epochs()),
+			Log:              log,
+			ProducerExpireMs: m.settings.Load().ProducerExpireMs,
 		}
 	})
 	return c, code

@@ -152,14 +152,15 @@ func (b *bed) setEpoch(epoch int32) {
 func (b *bed) Copyable(partition.ID) (replica.Copyable, protocol.Code) {
 	cfg := b.cfg
 	return replica.Copyable{
-		Config:      &cfg,
-		IsLeader:    b.leads,
-		LeaderEpoch: b.epoch,
-		Start:       b.log.Start(),
-		End:         b.log.End(),
-		Stable:      b.log.End(),
-		Epochs:      b.epochs,
-		Log:         b.log,
+		Config:           &cfg,
+		IsLeader:         b.leads,
+		LeaderEpoch:      b.epoch,
+		Start:            b.log.Start(),
+		End:              b.log.End(),
+		Stable:           b.log.End(),
+		Epochs:           b.epochs,
+		Log:              b.log,
+		ProducerExpireMs: 24 * 60 * 60 * 1000,
 	}, protocol.None
 }
 

@@ -39,7 +39,7 @@ func (s *Store) copySegments(p *part, c *replica.Copyable) error {
 	if len(due) == 0 || p.view.Load().lacksEnd(c) {
 		return nil
 	}
-	history, err := partition.NewPastState(c.Log, from)
+	history, err := p.stateBefore(c, from)
 	if err != nil {
 		return err
 	}
@@ -66,6 +66,39 @@ func (s *Store) copySegments(p *part, c *replica.Copyable) error {
 		}
 	}
 	return nil
+}
+
+// stateBefore returns the producers at the offset where the next object begins. It continues the
+// state of the last object, because the log does not show producers that have been idle for longer
+// than local retention.
+func (p *part) stateBefore(c *replica.Copyable, from int64) (*partition.PastState, error) {
+	objects := p.view.Load().objects
+	// The producer ids of a restored object belong to another cluster.
+	if last := len(objects) - 1; last >= 0 && objects[last].End == from && objects[last].Generation == 0 {
+		var state *partition.PastState
+		encoded, err := p.stateOf(objects[last])
+		if err == nil {
+			state, err = partition.ResumePastState(encoded, p.s.cfg.Now().UnixMilli(), c.ProducerExpireMs)
+		}
+		// A lost object must not prevent all further uploads.
+		if !errors.Is(err, protocol.ErrMalformed) && !errors.Is(err, ErrNotFound) {
+			return state, err
+		}
+	}
+	return partition.NewPastState(c.Log, from)
+}
+
+// stateOf returns the state in the index of an object. It needs no request for the object that this
+// broker has uploaded last.
+func (p *part) stateOf(o object.Object) ([]byte, error) {
+	if p.uploaded.name == o.Name {
+		return p.uploaded.state, nil
+	}
+	x, err := p.s.readIndex(p.s.ctx, p, o)
+	if err != nil {
+		return nil, err
+	}
+	return x.State, nil
 }
 
 // finishQuietSegment ends the last segment of a partition if all its records exceed local
@@ -179,6 +212,7 @@ func (s *Store) copySegment(
 		return false, err
 	}
 	p.failed = garbage{}
+	p.uploaded.name, p.uploaded.state = name, x.State
 	p.meter[metrics.RemoteCopyBytes].Add(o.Size)
 	p.addObject(o, x.Epochs)
 	s.replicas.Copied(p.id)

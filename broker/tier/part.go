@@ -38,7 +38,12 @@ type part struct {
 	// working is held by the periodic work, which alone uses the fields below.
 	working sync.Mutex
 	chores
-	failed     garbage // an upload that failed, but may have arrived
+	failed garbage // an upload that failed, but may have arrived
+	// uploaded is the last object that this broker has uploaded.
+	uploaded struct {
+		name  object.Name
+		state []byte
+	}
 	followedAt time.Time
 	finishedAt time.Time // when the last segment was ended early
 	listedFor  int32     // the leader epoch in which this broker has listed the objects
