@@ -64,6 +64,7 @@ func (r *reader) fetchedPartition(p *FetchedPartition) {
 	p.DivergingEnd = -1
 	p.LeaderID = -1
 	p.LeaderEpoch = -1
+	p.CompactedByAll = 0
 	r.readTags(func(tag uint32, b *reader) {
 		switch tag {
 		case 0:
@@ -71,6 +72,8 @@ func (r *reader) fetchedPartition(p *FetchedPartition) {
 			p.DivergingEnd = b.int64()
 		case 1:
 			p.LeaderID, p.LeaderEpoch = b.int32(), b.int32()
+		case compactedTag:
+			p.CompactedByAll = b.int64()
 		}
 	})
 }

@@ -45,6 +45,8 @@ type FetchPartition struct {
 	Aborted          []AbortedTransaction
 	PreferredReplica int32 // -1 if there is none (KIP-392)
 	RecordBytes      int   // size of the records; 0 is encoded as an empty set, never as null
+	// CompactedByAll tells a follower up to which offset all replicas have compacted the log.
+	CompactedByAll int64
 }
 
 // AbortedTransaction is a transaction whose records a read_committed consumer skips.
@@ -165,6 +167,11 @@ func (p *FetchPartition) appendTags(b []byte) []byte {
 		b[at]++
 		b = append(b, 1)
 		b = appendLeader(b, p.LeaderID, p.LeaderEpoch)
+	}
+	if p.CompactedByAll > 0 {
+		b[at]++
+		b = append(binary.AppendUvarint(b, compactedTag), 8)
+		b = append64(b, p.CompactedByAll)
 	}
 	return b
 }

@@ -97,6 +97,9 @@ func (b *broker) start() {
 	b.pollMetadata()
 	b.runHeartbeats()
 	b.runTimers()
+	if b.w.Compaction {
+		b.runCleaner()
+	}
 }
 
 // crash ends the incarnation. With PowerLoss, unsynced data is lost. With ELR alone, all logs are

@@ -18,7 +18,11 @@ func (w *World) injectFault(until int64) {
 	switch w.rng.IntN(16) {
 	case 0, 1, 2:
 		b.crash()
-		w.schedule(w.randomBetween(5, 700), b.start)
+		if w.Compaction && w.chance(400) {
+			w.schedule(w.randomBetween(700, 2000), b.start)
+		} else {
+			w.schedule(w.randomBetween(5, 700), b.start)
+		}
 	case 3, 4: // cut one direction between any two nodes, the quorum included
 		x := b.id
 		y := w.rng.Int32N(int32(len(w.brokers) + 1))

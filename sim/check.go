@@ -21,6 +21,9 @@ type checker struct {
 	groups         map[int32]*offset // by client
 	leaders        map[leadership]int32
 	highWatermarks map[leadership]int64 // last high watermark of a leader in its epoch
+	// history has the batches as they were before any replica compacted them.
+	history map[partition.ID][]record.Batch
+	expired int // tombstones and markers that compaction has removed
 }
 
 // offset is the committed offset of a group. Transactions commit their own number as the offset.
@@ -44,6 +47,7 @@ func (c *checker) init(w *World) {
 	c.w = w
 	c.leaders = map[leadership]int32{}
 	c.highWatermarks = map[leadership]int64{}
+	c.history = map[partition.ID][]record.Batch{}
 	c.groups = map[int32]*offset{}
 }
 
@@ -91,7 +95,7 @@ func (c *checker) equalBelow(id partition.ID, last int64) {
 			continue
 		}
 		limit := min(first.partition.HighWatermark(), r.partition.HighWatermark())
-		start := max(first.log.Start(), r.log.Start(), limit-last)
+		start := max(first.log.Start(), r.log.Start(), limit-last, c.compactedEnd(id))
 		if start < limit && !bytes.Equal(first.readBytes(start, limit), r.readBytes(start, limit)) {
 			c.w.fail("%s differs on brokers %d and %d below the high watermark %d",
 				c.w.partitionName(id),
@@ -155,8 +159,11 @@ func (c *checker) checkResult() {
 	for n := range int32(c.w.Partitions) {
 		id := c.w.partitions[n]
 		c.equalBelow(id, math.MaxInt64)
-		all := c.committedRecords(c.w.broker(c.w.quorum.committed.Partition(id.Topic,
-			id.Partition).Leader).replicas[id])
+		if c.w.Compaction {
+			c.checkCompacted(id)
+		}
+		leader := c.w.broker(c.w.quorum.committed.Partition(id.Topic, id.Partition).Leader)
+		all := c.committed(leader.replicas[id].allBatches()).values
 		last := map[int32]value{}
 		for _, v := range all {
 			if x, ok := last[v.client]; ok && (v.txn < x.txn || v.txn == x.txn && v.n <= x.n) {
@@ -183,41 +190,51 @@ func (c *checker) checkResult() {
 	}
 }
 
-// committedRecords returns the records of a log without those of aborted transactions. It does not
-// use the log's index of aborted transactions, because the readers that are checked against it do.
-func (c *checker) committedRecords(r *replica) []value {
-	type written struct {
-		value
-		producer int64
-	}
-	var all []written
-	// The open transactions by producer id: indexes of their records in all.
-	open := map[int64][]int{}
-	for _, batch := range r.readBatches(r.log.Start(), r.log.End(), math.MaxInt) {
-		err := record.Records(batch, func(x *record.Record) bool {
-			if !batch.Control() {
-				if batch.Transactional() {
-					open[batch.ProducerID()] = append(open[batch.ProducerID()], len(all))
-				}
-				all = append(all, written{valueOf(x.Value), -1})
-				return true
+// visible is what an application has after it has read committed records.
+type visible struct {
+	values []value          // of the records without a key, in order
+	byKey  map[string]value // the newest value of each key that is not deleted
+}
+
+// add adds the records of a data batch.
+func (v *visible) add(b record.Batch) error {
+	return record.Records(b, func(x *record.Record) bool {
+		switch {
+		case x.Key == nil:
+			v.values = append(v.values, valueOf(x.Value))
+		case x.Value == nil:
+			delete(v.byKey, string(x.Key))
+		case v.byKey == nil:
+			v.byKey = map[string]value{string(x.Key): valueOf(x.Value)}
+		default:
+			v.byKey[string(x.Key)] = valueOf(x.Value)
+		}
+		return true
+	})
+}
+
+// committed returns the records of a log without those of aborted transactions. It does not use the
+// log's index of aborted transactions, because the readers that are checked against it do.
+func (c *checker) committed(batches []record.Batch) (out visible) {
+	open := map[int64][]int{} // by producer id: indexes of the batches of its transaction
+	aborted := make([]bool, len(batches))
+	for i, b := range batches {
+		if b.Control() {
+			control, _, ok := record.ReadMarker(b)
+			for _, j := range open[b.ProducerID()] {
+				aborted[j] = ok && control == record.ControlAbort
 			}
-			if control, _, _ := record.ParseMarker(x); control == record.ControlAbort {
-				for _, i := range open[batch.ProducerID()] {
-					all[i].producer = batch.ProducerID()
-				}
-			}
-			delete(open, batch.ProducerID())
-			return true
-		})
-		if err != nil {
-			c.w.fail("%s: %w", c.w.partitionName(r.id), err)
+			delete(open, b.ProducerID())
+		} else if b.Transactional() {
+			open[b.ProducerID()] = append(open[b.ProducerID()], i)
 		}
 	}
-	var out []value
-	for _, x := range all {
-		if x.producer < 0 {
-			out = append(out, x.value)
+	for i, b := range batches {
+		if b.Control() || aborted[i] {
+			continue
+		}
+		if err := out.add(b); err != nil {
+			c.w.fail("batch at offset %d: %w", b.BaseOffset(), err)
 		}
 	}
 	return out
@@ -226,9 +243,9 @@ func (c *checker) committedRecords(r *replica) []value {
 // checkReader checks that a reader has read the committed records from the first one on, and no
 // others.
 func (c *checker) checkReader(r *reader, all []value) {
-	for i, v := range r.got {
+	for i, v := range r.got.values {
 		if i >= len(all) || all[i] != v {
-			c.w.fail("a reader of partition %d got %v, want the committed records %v", r.n, r.got,
+			c.w.fail("a reader of partition %d got %v, want the committed records %v", r.n, r.got.values,
 				all[:min(i+2, len(all))])
 			return
 		}

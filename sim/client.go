@@ -25,7 +25,11 @@ func (v value) bytes() []byte {
 	return binary.BigEndian.AppendUint32(b, uint32(v.n))
 }
 
+// valueOf returns the zero value for a tombstone.
 func valueOf(b []byte) value {
+	if b == nil {
+		return value{}
+	}
 	at := func(i int) int32 { return int32(binary.BigEndian.Uint32(b[i:])) }
 	return value{at(0), at(4), at(8)}
 }
@@ -44,6 +48,10 @@ func (w *World) startClients() {
 		}
 		w.checker.groups[p.client] = &offset{group: p.group}
 		w.startTask(p.run)
+	}
+	if w.Compaction {
+		w.startTask((&idempotent{w: w, id: deleter, seq: map[int32]int32{}}).run)
+		w.startTask((&transactional{w: w, client: updater, id: "updater", group: "updater"}).run)
 	}
 	for n := range int32(w.Partitions) {
 		w.startTask((&reader{w: w, n: n}).run)
@@ -71,6 +79,12 @@ type topicPartition struct {
 	n     int32
 }
 
+// The clients whose records have keys.
+const (
+	deleter = 2  // writes new keys, and deletes them a few records later
+	updater = 20 // overwrites a few keys in transactions
+)
+
 // newBatch returns a batch of one record.
 func (w *World) newBatch(v value, producer int64, epoch int16, seq int32) record.Batch {
 	b := record.Builder{
@@ -81,7 +95,16 @@ func (w *World) newBatch(v value, producer int64, epoch int16, seq int32) record
 		BaseSequence:  seq,
 		Transactional: v.txn > 0,
 	}
-	b.Add(w.now, nil, v.bytes())
+	switch {
+	case v.client == updater:
+		b.Add(w.now, fmt.Append(nil, "updated ", v.txn%2), v.bytes())
+	case v.client == deleter && seq%2 == 0:
+		b.Add(w.now, fmt.Append(nil, "deleted ", seq), v.bytes())
+	case v.client == deleter:
+		b.Add(w.now, fmt.Append(nil, "deleted ", seq-5), nil)
+	default:
+		b.Add(w.now, nil, v.bytes())
+	}
 	return b.Bytes()
 }
 
@@ -109,7 +132,9 @@ func (p *idempotent) run(t *task) {
 			w.checker.suspect = w.partitions[n]
 			return
 		}
-		w.checker.acked = append(w.checker.acked, placed{n, v})
+		if p.id != deleter {
+			w.checker.acked = append(w.checker.acked, placed{n, v})
+		}
 		p.seq[n]++
 	}
 }
@@ -151,14 +176,12 @@ type reader struct {
 	w          *World
 	n          int32
 	nextOffset int64
-	aborted    map[int64]bool // producers whose current transaction was aborted
-	got        []value
+	got        visible
 }
 
 func (r *reader) run(t *task) {
 	w := r.w
 	w.checker.readers = append(w.checker.readers, r)
-	r.aborted = map[int64]bool{}
 	for !w.ending {
 		t.wait(w.randomBetween(20, 100))
 		to := t.leaderOf(dataTopic, r.n)
@@ -180,20 +203,18 @@ func (r *reader) addRecords(a *fetched) {
 	slices.SortFunc(a.aborted, func(x, y record.AbortedTxn) int {
 		return cmp.Compare(x.FirstOffset, y.FirstOffset)
 	})
+	aborted := map[int64]bool{} // producers whose current transaction was aborted
 	for _, b := range a.batches {
 		for len(a.aborted) > 0 && a.aborted[0].FirstOffset <= b.LastOffset() {
-			r.aborted[a.aborted[0].ProducerID] = true
+			aborted[a.aborted[0].ProducerID] = true
 			a.aborted = a.aborted[1:]
 		}
 		r.nextOffset = b.NextOffset()
 		switch {
 		case b.Control():
-			delete(r.aborted, b.ProducerID())
-		case !b.Transactional() || !r.aborted[b.ProducerID()]:
-			_ = record.Records(b, func(x *record.Record) bool {
-				r.got = append(r.got, valueOf(x.Value))
-				return true
-			})
+			delete(aborted, b.ProducerID())
+		case !b.Transactional() || !aborted[b.ProducerID()]:
+			_ = r.got.add(b)
 		}
 	}
 }

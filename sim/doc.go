@@ -4,13 +4,14 @@
 //
 // The network loses, delays and reorders messages, and the clock is a number. Brokers crash, lose
 // unsynced data, all data or the end of a log, shut down, and are cut off in one direction or both,
-// while partitions are reassigned. Everything happens in one goroutine, so a seed always gives the
+// while partitions are reassigned and compacted. Everything happens in one goroutine, so a seed always gives the
 // same run.
 //
 // Only pure code can run here. The rest is modelled in a few lines that follow the same rules:
 //
 //   - quorum.go: Raft, as a replicated log
 //   - replica.go, fetch.go and damage.go: broker/replica
+//   - compaction.go: the cleaner of broker/replica and wal
 //   - coordinators.go and topiclog.go: broker/coordinators
 //   - serve.go: the handlers of broker/api
 //

@@ -56,6 +56,7 @@ func (r *replica) sendFetch() {
 		ReplicaID:        b.id,
 		ReplicaEpoch:     b.epoch,
 		ReplicaLogStart:  r.log.Start(),
+		ReplicaCompacted: r.partition.Compacted(),
 		Isolation:        partition.ReadToEnd,
 		OnlyLeader:       true,
 	}
@@ -154,6 +155,10 @@ func (r *replica) readBatches(from, limit int64, most int) []record.Batch {
 	return out
 }
 
+func (r *replica) allBatches() []record.Batch {
+	return r.readBatches(r.log.Start(), r.log.End(), math.MaxInt)
+}
+
 // readBytes returns all batches between two offsets as one slice.
 func (r *replica) readBytes(from, limit int64) []byte {
 	return slices.Concat(r.readBatches(from, limit, math.MaxInt)...)
@@ -195,12 +200,18 @@ func (r *replica) handleAnswer(q *partition.ReadRequest, a *fetchAnswer) {
 			return
 		}
 		_, err = r.partition.AppendAsFollower(&partition.Fetched{
-			Records:       a.records,
-			Offset:        q.Offset,
-			LeaderEpoch:   q.LeaderEpoch,
-			HighWatermark: a.HighWatermark,
-			LogStart:      a.LogStart,
+			Records:        a.records,
+			Offset:         q.Offset,
+			LeaderEpoch:    q.LeaderEpoch,
+			HighWatermark:  a.HighWatermark,
+			LastStable:     a.LastStable,
+			LogStart:       a.LogStart,
+			CompactedByAll: a.CompactedByAll,
 		}, set, &effects)
+		if r.log.End() < q.Offset {
+			b.w.note("broker %d missed a marker, and fetches partition %d again from offset %d", b.id,
+				r.id.Partition, r.log.End())
+		}
 	}
 	if err != nil {
 		r.b.w.fail("broker %d cannot apply what it fetched: %w", r.b.id, err)

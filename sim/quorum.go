@@ -254,7 +254,8 @@ func (q *quorum) createTopics() {
 		}
 		if name == dataTopic {
 			t.NumPartitions = int32(q.w.Partitions)
-		} else {
+		}
+		if name != dataTopic || q.w.Compaction {
 			set("cleanup.policy", "compact")
 		}
 		set("min.insync.replicas", "2")

@@ -99,7 +99,9 @@ func (s *session) runTransaction(t *task) bool {
 	w := s.w
 	s.txns++
 	x := &attempt{value: value{client: s.client, txn: s.txns}, offset: w.chance(700)}
-	w.checker.attempts = append(w.checker.attempts, x)
+	if s.client != updater { // compaction removes its records
+		w.checker.attempts = append(w.checker.attempts, x)
+	}
 	code := protocol.None
 	for range w.randomBetween(1, 4) {
 		if code = s.writeRecord(t, x); code != protocol.None {
@@ -129,6 +131,11 @@ func (s *session) runTransaction(t *task) bool {
 func (s *session) writeRecord(t *task, x *attempt) protocol.Code {
 	w := s.w
 	n := w.rng.Int32N(int32(w.Partitions))
+	if w.Compaction {
+		// Partition 0 stays without transactions if there are others. A follower that has missed a
+		// marker fetches records again, which would hide that it has also missed tombstones.
+		n = max(n, min(1, int32(w.Partitions)-1))
+	}
 	if w.Version < 2 {
 		if code := s.addPartition(t, n); code != protocol.None {
 			return code

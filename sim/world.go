@@ -21,6 +21,9 @@ type Options struct {
 	// Corruption shortens or damages logs of brokers that stop. Half of the crashes that would keep
 	// synced records are then kills, which keep all records and count as a clean shutdown.
 	Corruption bool
+	// Compaction lets replicas compact the topic that clients write to, adds clients that write and
+	// delete keys, and keeps some brokers down for many compactions.
+	Compaction bool
 	// Version is the transaction version. With 2, a request may arrive after its sender has given
 	// up on it. With 1, only the closed connection keeps such a request out, so it is lost.
 	Version int16

@@ -73,6 +73,11 @@ func (d Dirty) Ratio() float64 {
 type Cleaning struct {
 	CleanBounds
 	DeleteRetentionMs int64
+	// Tombstones and transaction markers from the offset KeepFrom on stay, even if they have
+	// expired. It may be nil.
+	KeepFrom *int64
+	// Force compacts the log even if it has no dirty part.
+	Force bool
 	// Producers returns the last record of each known producer, by producer id. It may be nil.
 	Producers func() map[int64]LastRecord
 	// Step is called before n bytes are read or written. It may wait, and its error ends the round.
@@ -86,6 +91,9 @@ type CleanStats struct {
 	BytesRead, BytesWritten int64
 	Records, Kept           int64
 	Files                   int // number of new files
+	// Held is the number of expired tombstones and markers that stay because of KeepFrom. All are
+	// below the offset HeldTo.
+	Held, HeldTo int64
 }
 
 // Cleaner contains the memory for compaction: an offset map and buffers. It can be used for any
@@ -271,7 +279,7 @@ func (r *cleanRound) compact() error {
 	}
 	upto := r.segs[r.segCount].base
 	r.stats.From, r.stats.To = first, first
-	if r.segCount == 0 || upto <= first {
+	if r.segCount == 0 || upto <= first && !r.cleaning.Force {
 		return nil
 	}
 	if err := r.buildMap(first, upto); err != nil {
@@ -339,6 +347,10 @@ func (r *cleanRound) beforeIO(n int) error {
 func (r *cleanRound) buildMap(first, upto int64) error {
 	keys := r.cleaner.keys
 	keys.clear()
+	if upto <= first {
+		keys.latest = first - 1
+		return nil
+	}
 	aborted, err := r.log.Aborted(nil, first, upto, math.MaxInt)
 	if err != nil {
 		return err

@@ -92,8 +92,10 @@ type batchFilter struct {
 	round   *cleanRound
 	upto    int64
 	rewrite record.Rewrite
-	discard bool // remove all records of the batch
-	expired bool // the delete horizon has passed: remove tombstones too
+	discard bool  // remove all records of the batch
+	expired bool  // the delete horizon has passed: remove tombstones too
+	held    bool  // the delete horizon has passed, but KeepFrom keeps the tombstones
+	next    int64 // the offset after the batch
 }
 
 // decideBatch decides how to copy a batch. If drop is set, the whole batch is removed. If stays is
@@ -103,13 +105,19 @@ func (f *batchFilter) decideBatch(
 ) (w *record.Rewrite, drop bool, err error) {
 	r := f.round
 	horizon, has := b.DeleteHorizonMs()
-	f.expired = has && horizon <= r.nowMs
+	f.expired, f.held, f.next = has && horizon <= r.nowMs, false, b.NextOffset()
+	if from := r.cleaning.KeepFrom; f.expired && from != nil && f.next > *from {
+		f.expired, f.held = false, true
+	}
 	done := false
 	if b.Control() {
 		if done, err = r.txns.addMarker(b); err != nil {
 			return nil, false, fmt.Errorf("%v: %w", err, ErrCorrupt)
 		}
 		f.discard = done && f.expired
+		if done && f.held {
+			f.countHeld()
+		}
 		r.aborted.addMarker(b, f.discard)
 	} else {
 		f.discard = r.txns.addBatch(b)
@@ -142,8 +150,15 @@ func (f *batchFilter) keepRecord(rec *record.Record) bool {
 		return true
 	case rec.Key == nil || rec.Offset < keys.newestOffset(rec.Key):
 		return false
+	case rec.Value == nil && f.held:
+		f.countHeld()
 	}
 	return rec.Value != nil || !f.expired
+}
+
+func (f *batchFilter) countHeld() {
+	f.round.stats.Held++
+	f.round.stats.HeldTo = f.next
 }
 
 // lastOfProducer reports whether the batch is the last one of its producer, which recovery needs.

@@ -30,6 +30,8 @@ import (
 //     batch shows where the next Fetch begins.
 //   - The quota consumer_byte_rate counts the bytes of record batches, without the rest of the
 //     response.
+//   - A client gets a batch that is larger than its consumer_byte_rate allows in all quota windows,
+//     and is throttled afterwards. Kafka never returns such a batch.
 //   - The broker copies small batches into memory. While more than 16 MiB of them wait for clients
 //     that do not read, a response to a client contains at most 64 KiB of records, or one batch.
 //   - If records of many partitions lie elsewhere, as with tiered storage, a response has those
@@ -106,6 +108,7 @@ func (o *fetchOp) sessionRequest(call *Call, request *kmsg.FetchRequest) *fetch.
 				Index:       p.Partition,
 				Offset:      p.FetchOffset,
 				LogStart:    p.LogStartOffset,
+				Compacted:   protocol.Compacted(p),
 				MaxBytes:    p.PartitionMaxBytes,
 				LeaderEpoch: max(p.CurrentLeaderEpoch, -1),
 				LastEpoch:   p.LastFetchedEpoch,
@@ -188,6 +191,7 @@ func (o *fetchOp) plan(call *Call, fetchRequest *kmsg.FetchRequest) {
 			ReplicaID:        o.replicaID,
 			ReplicaEpoch:     o.replicaEpoch,
 			ReplicaLogStart:  w.LogStart,
+			ReplicaCompacted: w.Compacted,
 		}
 	}
 }

@@ -307,6 +307,7 @@ func (o *fetchOp) finish() {
 			p.res.HighWatermark = -1
 			p.res.LastStable = -1
 			p.res.LogStart = -1
+			p.res.CompactedByAll = 0
 			p.res.Diverging.Epoch = -1
 			p.res.PreferredReplica = -1
 			p.res.LeaderID = -1
@@ -317,10 +318,11 @@ func (o *fetchOp) finish() {
 			}
 		}
 		o.told[i] = fetch.Response{
-			HighWatermark: p.res.HighWatermark,
-			LogStart:      p.res.LogStart,
-			Failed:        p.res.Code != protocol.None,
-			Records:       p.res.Records.Size > 0,
+			HighWatermark:  p.res.HighWatermark,
+			LogStart:       p.res.LogStart,
+			CompactedByAll: p.res.CompactedByAll,
+			Failed:         p.res.Code != protocol.None,
+			Records:        p.res.Records.Size > 0,
 			Always: p.res.Diverging.Epoch >= 0 ||
 				p.res.PreferredReplica >= 0,
 		}

@@ -93,6 +93,7 @@ func (o *fetchOp) encodePartition(i int) {
 		LeaderEpoch:      -1,
 		PreferredReplica: r.PreferredReplica,
 		RecordBytes:      r.Records.Size,
+		CompactedByAll:   r.CompactedByAll,
 	}
 	if p.DivergingEpoch < 0 {
 		p.DivergingEnd = -1

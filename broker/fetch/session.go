@@ -15,6 +15,7 @@ type Partition struct {
 	Index       int32
 	Offset      int64
 	LogStart    int64 // of a follower; -1 for a consumer
+	Compacted   int64 // a follower has compacted its log up to here
 	MaxBytes    int32
 	LeaderEpoch int32  // -1 if the client does not know it
 	LastEpoch   int32  // epoch of the last fetched record; -1 without one
@@ -37,6 +38,7 @@ type cachedPartition struct {
 	// The last values that were sent. highWatermark is -1 after an error, so that the next
 	// successful response is sent.
 	highWatermark, logStart int64
+	compactedByAll          int64
 	element                 *list.Element
 }
 
@@ -100,6 +102,7 @@ func (s *Session) update(want []Partition, forget []Partition) {
 // Response is the response for one partition.
 type Response struct {
 	HighWatermark, LogStart int64
+	CompactedByAll          int64
 	Failed                  bool // the response has an error code
 	Records                 bool // the response has records
 	// The response has a diverging epoch or a preferred replica, and must be sent even if nothing
@@ -118,6 +121,10 @@ func (c *cachedPartition) recordResponse(t Response) bool {
 	if c.logStart != t.LogStart {
 		send = true
 		c.logStart = t.LogStart
+	}
+	if c.compactedByAll != t.CompactedByAll {
+		send = true
+		c.compactedByAll = t.CompactedByAll
 	}
 	if t.Failed {
 		// No partition has this high watermark, so the response after the error is sent, too.

@@ -54,6 +54,7 @@ func (l *leaderConn) Fetch(
 		part.LastFetchedEpoch = w.LastEpoch
 		part.LogStartOffset = w.LogStart
 		part.PartitionMaxBytes = w.MaxBytes
+		protocol.SetCompacted(&part, w.Compacted)
 		topic := topicOf(&k.Topics, w.ID.Topic)
 		topic.Partitions = append(topic.Partitions, part)
 	}

@@ -82,6 +82,8 @@ type Replica struct {
 	Start, End, High int64
 	// RetentionPercent is the size of the log as a percentage of retention.bytes.
 	RetentionPercent int64
+	// HeldBack is the number of expired tombstones and markers that other replicas still need.
+	HeldBack int64
 
 	labels string
 }

@@ -185,6 +185,17 @@ var weirPartitions = []Family{
 	{"weir_partition_end_offset", "gauge", "topic, partition",
 		"The offset of the next record in the log on this broker.",
 		perReplica(func(r *Replica) int64 { return r.End })},
+	{"weir_tombstones_held_back", "gauge", "topic, partition",
+		"Tombstones and transaction markers that are older than delete.retention.ms, but stay " +
+			"because another replica is absent or has not compacted its log that far. " +
+			"Partitions without any are omitted.",
+		func(p *page, s *Snapshot) {
+			for i := range s.Replicas {
+				if r := &s.Replicas[i]; r.HeldBack > 0 {
+					p.writeValue(r.labels, float64(r.HeldBack))
+				}
+			}
+		}},
 	{"weir_partition_replicas", "gauge", "topic, partition",
 		"Replicas of a partition. Its leader reports it.",
 		perLedPartition(func(r *Replica) float64 { return float64(len(r.Meta.Replicas)) })},

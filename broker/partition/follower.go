@@ -7,16 +7,19 @@ import (
 
 // Fetched is what a follower received from its leader for one partition.
 type Fetched struct {
-	Records       []byte // whole batches, validated by record.Check; may be empty
-	Offset        int64  // the requested offset
-	LeaderEpoch   int32  // the leader epoch in the request
-	HighWatermark int64  // the leader's
-	LogStart      int64  // the leader's
+	Records        []byte // whole batches, validated by record.Check; may be empty
+	Offset         int64  // the requested offset
+	LeaderEpoch    int32  // the leader epoch in the request
+	HighWatermark  int64  // the leader's
+	LastStable     int64  // the leader's
+	LogStart       int64  // the leader's
+	CompactedByAll int64  // the leader's
 }
 
 // AppendAsFollower appends fetched records; set is the result of record.Check for them. A code
 // other than None means that the response belongs to another epoch or offset, and the follower must
-// fetch again. An error is the log's.
+// fetch again. An error is the log's. If the records show that a transaction marker was missed, the
+// log is truncated instead.
 func (p *Partition) AppendAsFollower(f *Fetched, set record.Set, e *Effects) (protocol.Code, error) {
 	switch {
 	case p.failure != protocol.None:
@@ -29,6 +32,9 @@ func (p *Partition) AppendAsFollower(f *Fetched, set record.Set, e *Effects) (pr
 		return protocol.OffsetOutOfRange, nil
 	}
 	if len(f.Records) > 0 {
+		if p.missesMarker(f, set.Next) {
+			return protocol.None, p.refetchOpenTxns(f.HighWatermark, e)
+		}
 		if code, err := p.appendFetched(f.Records, set, e); code != protocol.None || err != nil {
 			return code, err
 		}
@@ -39,6 +45,7 @@ func (p *Partition) AppendAsFollower(f *Fetched, set record.Set, e *Effects) (pr
 		}
 		p.Retained(e)
 	}
+	p.compactedByAll = max(p.compactedByAll, min(f.CompactedByAll, p.log.End()))
 	p.setHighWatermark(min(max(f.HighWatermark, p.log.Start()), p.log.End()), e)
 	return protocol.None, nil
 }
@@ -110,6 +117,7 @@ func (p *Partition) TruncateTo(offset int64, e *Effects) error {
 	if err := p.log.TruncateTo(offset); err != nil {
 		return err
 	}
+	p.truncateCompaction(p.log.End())
 	if err := p.rebuild(); err != nil {
 		return err
 	}
@@ -131,6 +139,7 @@ func (p *Partition) TruncateFullyAt(offset int64, e *Effects) error {
 		return err
 	}
 	p.clear()
+	p.truncateCompaction(0)
 	p.unsaved = 0
 	p.hasChanged = true
 	if err := p.cutOlder(offset); err != nil {

@@ -20,6 +20,7 @@ type follower struct {
 	fetchMs     int64 // time of the last fetch
 	caughtUpMs  int64 // when the follower last had all records
 	brokerEpoch int64
+	compacted   int64 // the follower has compacted its log up to here
 }
 
 // leaderChanged prepares the state for a new leader epoch.
@@ -192,6 +193,10 @@ func (p *Partition) updateFollower(
 	f.brokerEpoch = q.ReplicaEpoch
 	f.leaderEnd = max(leaderEnd, f.leaderEnd)
 	f.fetchMs = nowMs
+	if f.compacted != q.ReplicaCompacted {
+		f.compacted = q.ReplicaCompacted
+		p.advanceCompactedByAll()
+	}
 	p.proposeLargerISR(f, e)
 	if moved {
 		p.advanceHighWatermark(nowMs, e)

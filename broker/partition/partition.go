@@ -28,6 +28,7 @@ type Partition struct {
 	members
 	waiters
 	role
+	compaction
 
 	id            ID
 	topic         *config.Topic

@@ -22,6 +22,8 @@ type ReadPlan struct {
 	LeaderID    int32
 	LeaderEpoch int32
 	InSync      bool // the reader is an in-sync follower
+	// CompactedByAll is only set for a follower that has compacted its log.
+	CompactedByAll int64
 }
 
 // noPlan returns the plan of a Fetch that may not read anything.
@@ -126,7 +128,12 @@ func (p *Partition) planRead(nowMs int64, q *ReadRequest, r *ReadPlan, effects *
 		}
 		r.InSync = slices.Contains(p.isr.committed, f.id)
 		if !q.FromWait {
-			return p.updateFollower(nowMs, f, q, end, effects)
+			if code := p.updateFollower(nowMs, f, q, end, effects); code != protocol.None {
+				return code
+			}
+		}
+		if q.ReplicaCompacted > 0 {
+			r.CompactedByAll = p.compactedByAll
 		}
 	}
 	return protocol.None

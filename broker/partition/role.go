@@ -61,6 +61,7 @@ func (p *Partition) BecomeLeader(nowMs int64, m *Metadata, e *Effects) {
 	}
 	p.requestSync(e)
 	p.advanceHighWatermark(nowMs, e)
+	p.advanceCompactedByAll()
 	if newEpoch || newLeader {
 		p.wakeAll(e)
 	}

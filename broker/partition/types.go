@@ -93,6 +93,7 @@ type ReadRequest struct {
 	ReplicaID        int32 // -1 for a consumer
 	ReplicaEpoch     int64 // the follower's broker epoch; -1 if unknown
 	ReplicaLogStart  int64
+	ReplicaCompacted int64 // the follower has compacted its log up to here
 	// Near are the brokers in the consumer's rack that it can connect to. If this leader is not
 	// among them, but an in-sync replica is, the consumer is redirected to that replica (KIP-392).
 	// nil disables this.
@@ -106,7 +107,9 @@ type ReadResult struct {
 	HighWatermark int64 // -1 after most errors
 	LastStable    int64
 	LogStart      int64
-	Diverging     EpochEnd // Epoch is -1 if the logs do not diverge
+	// CompactedByAll is only set for a follower that has compacted its log.
+	CompactedByAll int64
+	Diverging      EpochEnd // Epoch is -1 if the logs do not diverge
 	// Aborted is nil after an error, and unless the isolation level is ReadCommitted.
 	Aborted          []record.AbortedTxn
 	PreferredReplica int32 // -1 if the consumer should read from this broker

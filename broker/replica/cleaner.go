@@ -16,6 +16,9 @@ import (
 // Differs from Kafka:
 //   - log compaction keeps the first and the last batch of each segment, even if all their records
 //     were removed. Clients do not receive these empty batches.
+//   - log compaction keeps tombstones and transaction markers beyond delete.retention.ms until all
+//     assigned replicas have compacted their logs that far. In Kafka, deleted keys and aborted
+//     records come back if a replica that was absent for that long becomes the leader.
 //   - log compaction can briefly use twice log.cleaner.dedupe.buffer.size, while its table of keys
 //     grows to that size. A log with few keys takes less.
 //
@@ -122,6 +125,10 @@ type cleanJob struct {
 	log   Log
 	topic *topic
 	upto  int64
+	// keepFrom is the offset from which other replicas may still need tombstones and markers.
+	keepFrom int64
+	// onlyExpire is set if the job only removes what an earlier one kept for other replicas.
+	onlyExpire bool
 }
 
 // claimDirtiest finds and claims the log with the highest dirty ratio among those that need
@@ -170,7 +177,8 @@ func (r *replica) findCleanJob() (job cleanJob, ratio float64, ok bool) {
 		r.mu.Unlock()
 		return job, 0, false
 	}
-	job = cleanJob{p: r.p, log: r.log, topic: r.topic, upto: r.p.Decided()}
+	job = cleanJob{p: r.p, log: r.log, topic: r.topic, upto: r.p.Decided(), keepFrom: r.p.CompactedByAll()}
+	isReleased := r.held.records > 0 && r.heldBackRecords() == 0
 	r.mu.Unlock()
 	cfg := job.topic.cfg
 	d, err := job.log.Dirty(wal.CleanBounds{
@@ -182,10 +190,13 @@ func (r *replica) findCleanJob() (job cleanJob, ratio float64, ok bool) {
 		r.cleanFailed(job.p, err)
 		return job, 0, false
 	}
-	if d.DirtyBytes == 0 {
-		return job, 0, false
+	if d.DirtyBytes > 0 && (d.Overdue || d.Ratio() > cfg.MinCleanableDirtyRatio) {
+		return job, d.Ratio(), true
 	}
-	return job, d.Ratio(), d.Overdue || d.Ratio() > cfg.MinCleanableDirtyRatio
+	// This job leaves the dirty part alone. Otherwise replicas would cause each other's jobs without
+	// end, regardless of min.cleanable.dirty.ratio.
+	job.upto, job.onlyExpire = min(job.upto, d.First), true
+	return job, 0, isReleased
 }
 
 // cleanLog compacts one log.
@@ -203,6 +214,8 @@ func (c *cleaner) cleanLog(memory *wal.Cleaner, r *replica, job cleanJob) {
 	stats, err := job.log.Clean(memory, wal.Cleaning{
 		CleanBounds:       wal.CleanBounds{Upto: job.upto, MinLagMs: job.topic.cfg.MinCompactionLagMs},
 		DeleteRetentionMs: job.topic.cfg.DeleteRetentionMs,
+		KeepFrom:          &job.keepFrom,
+		Force:             job.onlyExpire,
 		Producers:         func() map[int64]wal.LastRecord { return r.lastRecords(job.p) },
 		Step:              func(n int) error { return c.limitStep(r, job.p, n) },
 	})
@@ -211,7 +224,12 @@ func (c *cleaner) cleanLog(memory *wal.Cleaner, r *replica, job cleanJob) {
 	if err != nil || stats.To == stats.From {
 		r.cleanAtMs = m.nowMs() + c.settings().backoff.Milliseconds() // prefer other logs
 	}
+	if r.p == job.p && err == nil && (stats.To > stats.From || job.onlyExpire) {
+		r.noteCompacted()
+		r.noteHeldBack(stats)
+	}
 	r.mu.Unlock()
+	m.fetchers.refresh(r.id)
 	r.deleteOldSegments() // retention has waited
 	if err != nil {
 		r.cleanFailed(job.p, err)

@@ -150,6 +150,7 @@ func (f *fetcher) addToRequest(p *followedPartition) {
 		ID:          p.id,
 		Offset:      p.offset,
 		LogStart:    p.logStart,
+		Compacted:   p.compacted,
 		LeaderEpoch: p.epoch,
 		LastEpoch:   p.lastEpoch,
 		MaxBytes:    f.m.fetchers.fetchSettings.partBytes,
@@ -260,14 +261,21 @@ func (f *fetcher) storeRecords(
 		}
 	} else {
 		fetched := partition.Fetched{
-			Records:       a.Records,
-			Offset:        p.offset,
-			LeaderEpoch:   p.epoch,
-			HighWatermark: a.HighWatermark,
-			LogStart:      a.LogStart,
+			Records:        a.Records,
+			Offset:         p.offset,
+			LeaderEpoch:    p.epoch,
+			HighWatermark:  a.HighWatermark,
+			LastStable:     a.LastStable,
+			LogStart:       a.LogStart,
+			CompactedByAll: a.CompactedByAll,
 		}
 		if code, err = r.p.AppendAsFollower(&fetched, set, effects); code == protocol.None && err == nil {
 			err = r.expectOlderOfLeader(a.LogStart)
+			if end := r.log.End(); end < before {
+				f.m.log.Warn("replica fetches records again because the leader's compaction has "+
+					"removed a transaction marker that the replica missed",
+					"partition", r.name, "leader", f.key.leader, "from", end, "to", before)
+			}
 		}
 	}
 	if len(a.Records) > 0 && err == nil && code == protocol.None {
@@ -303,8 +311,9 @@ func (f *fetcher) updateOffset(p *followedPartition, r *replica, e *partition.Ef
 	if e.SyncUpTo > 0 {
 		f.unsynced = append(f.unsynced, unsynced{p, r.log, e.SyncUpTo})
 	}
-	start := r.log.Start()
-	if offset != p.offset || epoch != p.lastEpoch || start != p.logStart {
+	start, compacted := r.log.Start(), r.p.Compacted()
+	if offset != p.offset || epoch != p.lastEpoch || start != p.logStart || compacted != p.compacted {
+		p.compacted = compacted
 		p.offset = offset
 		p.lastEpoch = epoch
 		p.logStart = start

@@ -58,6 +58,7 @@ type followedPartition struct {
 	offset      int64
 	lastEpoch   int32
 	logStart    int64
+	compacted   int64
 	lag         int64 // behind the leader's high watermark, as of the last response
 	state       fetchState
 	inSession   bool

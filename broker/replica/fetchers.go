@@ -135,6 +135,18 @@ func (x *fetchers) unfollow(id partition.ID) {
 	}
 }
 
+// refresh lets the next Fetch request report the current state of a partition, if this broker
+// follows it.
+func (x *fetchers) refresh(id partition.ID) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if f := x.byPartition[id]; f != nil {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.changed = append(f.changed, id)
+	}
+}
+
 // removeIfUnused removes a fetcher without partitions. It returns false if the fetcher was given a
 // partition in the meantime and must continue.
 func (x *fetchers) removeIfUnused(f *fetcher) bool {

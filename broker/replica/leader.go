@@ -38,6 +38,7 @@ type FetchWant struct {
 	ID          partition.ID
 	Offset      int64
 	LogStart    int64
+	Compacted   int64 // the follower has compacted its log up to here
 	LeaderEpoch int32
 	LastEpoch   int32 // of the newest batch; -1 without one
 	MaxBytes    int32

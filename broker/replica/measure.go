@@ -103,6 +103,7 @@ func (r *replica) measure(out *metrics.Replica) {
 	out.Start = r.p.LogStart()
 	out.End = r.log.End()
 	out.High = r.p.HighWatermark()
+	out.HeldBack = r.heldBackRecords()
 	if cfg := r.topic.cfg; !cfg.Tiered || cfg.TieredReadOnly {
 		out.RetentionPercent = metrics.PercentOf(out.Size, cfg.RetentionBytes)
 	}

@@ -115,6 +115,7 @@ func copyPlan(res *partition.ReadResult, plan *partition.ReadPlan) {
 	res.HighWatermark = plan.HighWatermark
 	res.LastStable = plan.LastStable
 	res.LogStart = plan.LogStart
+	res.CompactedByAll = plan.CompactedByAll
 	res.Diverging = plan.Diverging
 }
 

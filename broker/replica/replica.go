@@ -52,6 +52,8 @@ type replica struct {
 	cuts        int   // how often the log was truncated
 	halfMerged  bool  // the merged log is complete, but does not have the name of the log yet
 
+	held heldBack // tombstones and markers that the last compaction kept for other replicas
+
 	incomplete     bool // the log may lack committed records, but the metadata may count on it
 	mayEndInDamage bool // the log was loaded with damage, and has had no leader since
 }
@@ -115,6 +117,8 @@ func (r *replica) load() protocol.Code {
 	r.flushTimer = nil
 	r.saving = false
 	r.uncleanable = false
+	r.held = heldBack{}
+	r.noteCompacted()
 	r.savedHW = max(hw, 0)
 	effects := takeEffects()
 	defer putEffects(effects)

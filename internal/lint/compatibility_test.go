@@ -52,13 +52,14 @@ type settings struct {
 	needless map[string][]string // settings that Weir does not need, by reason
 }
 
-// allSettings returns the settings in config's tables, except those that Kafka hides.
+// allSettings returns the settings in config's tables, except those that Kafka hides and
+// that work as expected.
 func allSettings() []settings {
 	var out []settings
 	for scope, name := range []string{config.BrokerScope: "broker", config.TopicScope: "topic", config.GroupScope: "group"} {
 		s := settings{scope: name, needless: map[string][]string{}}
 		for _, row := range config.Settings(config.Scope(scope)) {
-			if row.Internal {
+			if row.Internal && (row.Honoured || row.Needless != "") {
 				continue
 			}
 			s.all = append(s.all, row.Name)

@@ -29,6 +29,7 @@ type snapshot struct {
 // Log is a log in memory. The zero value is an empty log that starts at offset 0.
 type Log struct {
 	start, end, synced int64
+	compacted          int64
 	entries            []appendedSet
 	snapshots          []snapshot          // by at
 	aborted            []record.AbortedTxn // by LastOffset
@@ -168,6 +169,7 @@ func (l *Log) truncate(offset int64) {
 		l.end = max(l.entries[i-1].set.Next, l.start)
 	}
 	l.synced = min(l.synced, l.end)
+	l.compacted = min(l.compacted, l.end)
 	l.dropSnapshots()
 	l.aborted = slices.DeleteFunc(slices.Clone(l.aborted), func(t record.AbortedTxn) bool {
 		return t.LastOffset >= l.end
@@ -183,6 +185,7 @@ func (l *Log) Reset(start int64) error {
 	l.start = start
 	l.end = start
 	l.synced = start
+	l.compacted = 0
 	l.entries = nil
 	l.snapshots = nil
 	l.aborted = nil

@@ -1,0 +1,55 @@
+package replica
+
+import (
+	"slices"
+
+	"weir/wal"
+)
+
+// heldBack describes the expired tombstones and transaction markers that compaction keeps because
+// other replicas may need them. broker/partition/compaction.go has the invariants.
+type heldBack struct {
+	records  int64
+	to       int64 // they are all below this offset
+	isLogged bool  // the absent replicas were logged
+}
+
+// noteCompacted tells the partition how far its log is compacted. The caller holds r.mu.
+func (r *replica) noteCompacted() {
+	// Records in a remote log are not compacted.
+	if !r.topic.cfg.CleanupCompact || r.hasOlder() {
+		return
+	}
+	// After an error the offset stays lower, which is safe. findCleanJob reports the error.
+	if d, err := r.log.Dirty(wal.CleanBounds{}); err == nil {
+		r.p.SetCompacted(d.First)
+	}
+}
+
+// heldBackRecords returns how many records still wait for other replicas. The caller holds r.mu.
+func (r *replica) heldBackRecords() int64 {
+	if r.p.CompactedByAll() >= r.held.to {
+		return 0
+	}
+	return r.held.records
+}
+
+// noteHeldBack stores what a compaction has kept for other replicas. If some of them are absent, it
+// logs that once. Replicas in the ISR usually catch up with their next compaction. The caller holds
+// r.mu.
+func (r *replica) noteHeldBack(stats wal.CleanStats) {
+	r.held = heldBack{records: stats.Held, to: stats.HeldTo, isLogged: r.held.isLogged && stats.Held > 0}
+	meta := r.m.image.Load().Partition(r.id.Topic, r.id.Partition)
+	if r.held.isLogged || r.heldBackRecords() == 0 || meta == nil {
+		return
+	}
+	absent := slices.DeleteFunc(slices.Clone(meta.Replicas), func(id int32) bool {
+		return id == r.m.cfg.NodeID || slices.Contains(meta.ISR, id)
+	})
+	if len(absent) > 0 {
+		r.held.isLogged = true
+		r.m.log.Warn("compaction keeps expired tombstones and transaction markers because absent "+
+			"replicas need them; start these brokers, or reassign the partition",
+			"partition", r.name, "replicas", absent, "records", stats.Held)
+	}
+}
