@@ -118,9 +118,10 @@ func (p *Partition) TruncateTo(offset int64, e *Effects) error {
 		return err
 	}
 	p.truncateCompaction(p.log.End())
-	if err := p.rebuild(); err != nil {
+	if err := p.rebuildAfterTruncation(); err != nil {
 		return err
 	}
+	e.Snapshot = e.Snapshot || p.Incomplete()
 	p.hasChanged = true
 	p.producers.ended.dropReplicated(min(p.highWatermark, p.log.End()))
 	p.setHighWatermark(min(p.highWatermark, p.log.End()), e)

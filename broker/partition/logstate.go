@@ -58,6 +58,26 @@ func (h *hardState) rebuild() error {
 	return nil
 }
 
+// rebuildAfterTruncation is rebuild, but keeps the producers whose records are all below the log
+// start. The truncation does not concern them, but may have removed the snapshot that had them.
+func (h *hardState) rebuildAfterTruncation() error {
+	before := h.producers.byID
+	if err := h.rebuild(); err != nil || len(h.producers.holes) > 0 {
+		return err
+	}
+	for id, p := range before {
+		if h.producers.byID[id] != nil || p.txnFirst >= 0 || p.batchCount == 0 ||
+			p.batchAt(int(p.batchCount)-1).lastOffset >= h.log.Start() {
+			continue
+		}
+		if h.producers.byID == nil {
+			h.producers.byID = make(map[int64]*producer)
+		}
+		h.producers.byID[id] = p
+	}
+	return nil
+}
+
 // replayFrom applies the intact batches from an offset on to the state, and returns their size.
 func (h *hardState) replayFrom(from int64) (replayed int64, err error) {
 	// After DeleteRecords, the log can start within its first batch, which counts as a whole.

@@ -62,6 +62,7 @@ func (p *Partition) Synced(nowMs int64, e *Effects) {
 func (p *Partition) Retained(e *Effects) {
 	start := p.log.Start()
 	p.hasChanged = true
+	e.Snapshot = e.Snapshot || p.Incomplete()
 	p.epochs.truncateFromStart(start)
 	if p.highWatermark < start {
 		p.setHighWatermark(start, e)

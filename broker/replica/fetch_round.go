@@ -417,6 +417,7 @@ func (f *fetcher) findOffset(conn Leader, p *followedPartition) (protocol.Code, 
 			if err == nil && state != nil && r.p.AdoptProducers(state) != nil {
 				f.m.log.Warn("a later version has written the producers of older records", "partition", r.name)
 			}
+			e.Snapshot = r.p.Incomplete()
 		// The leader does have the offset now. Try again after a pause.
 		default:
 			code = protocol.OffsetOutOfRange
