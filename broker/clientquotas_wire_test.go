@@ -107,4 +107,19 @@ func TestClientQuotas(t *testing.T) {
 	if n, throttle := fetch(3 * (records - 1)); n != size || throttle != 0 {
 		t.Errorf("without a quota: %d bytes, throttled for %v", n, throttle)
 	}
+	if err := next.Close(); err != nil {
+		t.Fatal(err)
+	}
+
+	// A batch that no quota window can hold is returned all the same.
+	last, log := startBroker(t, nil, dir, "quota.window.num=2", fmt.Sprint("quota.window.size.seconds=", size-1))
+	b = &bed{"tcp", last.Addr(), log}
+	b.create(t, "quotas")
+	b.setQuota(t, "consumer_byte_rate", 1)
+	if n, throttle := fetch(0); n != size || throttle <= 0 {
+		t.Errorf("an oversized batch: %d bytes of %d, throttled for %v", n, size, throttle)
+	}
+	if n, _ := fetch(3); n != 0 {
+		t.Errorf("the fetch after an oversized batch brings %d bytes", n)
+	}
 }

@@ -295,9 +295,18 @@ func (o *fetchOp) finish() {
 	o.told = resizeSlice(o.told, n)
 	o.send = resizeSlice(o.send, n)
 	if o.quota != nil {
-		if o.throttleMs = o.quota.Fetched(o.size); o.throttleMs > 0 {
+		// A batch that exceeds the quota by itself would never be sent. It is sent when the client
+		// is within its quota, and delays the next request.
+		oversized := 0
+		if o.size > int(o.quota.MaxFetch()) {
+			oversized = o.size
+		}
+		if o.throttleMs = o.quota.Fetched(o.size - oversized); o.throttleMs > 0 {
 			o.postpone()
 			return
+		}
+		if oversized > 0 {
+			o.throttleMs = o.quota.Sent(oversized)
 		}
 	}
 	for i := range o.parts {
