@@ -151,14 +151,20 @@ func (c *Client) describeClassic(ctx context.Context, id string) (*GroupDescript
 		return nil, &Exception{Class: illegalArgument, Message: "GroupId " + id + " is not a consumer group (" +
 			g.ProtocolType + ")."}
 	}
+	return classicGroup(g), nil
+}
+
+// classicGroup converts a group. Only the assignments of consumers are partitions.
+func classicGroup(g *kmsg.DescribeGroupsResponseGroup) *GroupDescription {
 	d := &GroupDescription{ID: g.Group, State: g.State, Assignor: g.Protocol}
+	isConsumer := g.ProtocolType == "" || g.ProtocolType == "consumer"
 	for _, m := range g.Members {
 		member := GroupMember{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost}
 		if m.InstanceID != nil {
 			member.InstanceID = *m.InstanceID
 		}
 		var assignment kmsg.ConsumerMemberAssignment
-		if len(m.MemberAssignment) > 0 && assignment.ReadFrom(m.MemberAssignment) == nil {
+		if isConsumer && len(m.MemberAssignment) > 0 && assignment.ReadFrom(m.MemberAssignment) == nil {
 			for _, topic := range assignment.Topics {
 				for _, p := range topic.Partitions {
 					member.Assigned = append(member.Assigned, TopicPartition{topic.Topic, p})
@@ -167,7 +173,7 @@ func (c *Client) describeClassic(ctx context.Context, id string) (*GroupDescript
 		}
 		d.Members = append(d.Members, member)
 	}
-	return d, nil
+	return d
 }
 
 // withCoordinator adds the broker that coordinates the group.

@@ -2,9 +2,12 @@ package client
 
 import (
 	"context"
+	"fmt"
+	"math"
 	"slices"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/java"
@@ -20,14 +23,62 @@ type Group struct {
 // IsShare reports whether the members of a group share the records of each partition.
 func (g Group) IsShare() bool { return strings.EqualFold(g.Type, "share") }
 
-// FindGroup returns the group with a name. ok is false if there is no such group.
+// FindGroup returns the group with a name. ok is false if there is no such group. A group that
+// the user may not describe, or whose coordinator is offline, is an error.
 func (c *Client) FindGroup(ctx context.Context, name string) (g Group, ok bool, err error) {
 	groups, err := c.ListGroups(ctx, nil, nil)
 	index := slices.IndexFunc(groups, func(g Group) bool { return g.ID == name })
-	if err != nil || index < 0 {
+	if err != nil {
 		return Group{}, false, err
 	}
+	if index < 0 {
+		return Group{}, false, c.whyUnlisted(ctx, name)
+	}
 	return groups[index], true, nil
+}
+
+// whyUnlisted returns an error if a group may exist although no broker lists it.
+func (c *Client) whyUnlisted(ctx context.Context, name string) error {
+	brokers, err := c.Brokers(ctx)
+	if err != nil || len(brokers) == 0 {
+		return err
+	}
+	// Any broker checks the permission. Looking for the coordinator would create the offsets topic.
+	resp, err := c.CallBroker(ctx, brokers[0].ID, "describeGroups", &kmsg.DescribeGroupsRequest{Groups: []string{name}})
+	if err != nil {
+		return err
+	}
+	for _, g := range resp.(*kmsg.DescribeGroupsResponse).Groups {
+		if protocol.Code(g.ErrorCode) == protocol.GroupAuthorizationFailed {
+			return Failure(g.ErrorCode, nil)
+		}
+	}
+	offline, partitions := c.OfflineCoordinators(ctx)
+	if partitions > 0 {
+		if p := (java.HashCode(name) & math.MaxInt32) % int32(partitions); slices.Contains(offline, p) {
+			return fmt.Errorf("the coordinator of group %s is offline: partition %d of %s has no leader", name, p,
+				offsetsTopic)
+		}
+	}
+	return nil
+}
+
+const offsetsTopic = "__consumer_offsets"
+
+// OfflineCoordinators returns the partitions of the offsets topic without a leader, and the number
+// of all its partitions. No broker lists the groups of the former. If the topic cannot be described,
+// there are no groups yet, or the user may not see it.
+func (c *Client) OfflineCoordinators(ctx context.Context) (offline []int32, partitions int) {
+	topics, err := kadm.NewClient(c.Client).ListTopicsWithInternal(ctx, offsetsTopic)
+	if err != nil {
+		return nil, 0
+	}
+	for id, p := range topics[offsetsTopic].Partitions {
+		if p.Leader < 0 {
+			offline = append(offline, id)
+		}
+	}
+	return offline, len(topics[offsetsTopic].Partitions)
 }
 
 // ListGroups returns the groups of all brokers. states and types limit them; nil means all.

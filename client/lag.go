@@ -1,13 +1,18 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// GroupPartition has the progress of a group in one partition.
+// GroupPartition has the progress of a group in one partition. A number is -1 if it is not known.
+// Without a committed offset, the lag is known only if the partition is empty.
 type GroupPartition struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -18,17 +23,47 @@ type GroupPartition struct {
 
 // GroupLag has the progress of a group, or the error with which it could not be read.
 type GroupLag struct {
-	Partitions []GroupPartition
+	Partitions []GroupPartition // those with a committed offset, and those assigned to a member
+	Members    []GroupMember
+	Assignor   string
 	Unknown    int // number of partitions whose end is not known
-	Err        error
+	// Uncommitted is the number of partitions that have records and no committed offset, and
+	// UncommittedRecords the number of their offsets. Any of them can be unread.
+	Uncommitted        int
+	UncommittedRecords int64
+	MembersErr         error // if set, partitions without a committed offset can be missing
+	Err                error
 }
 
-// Sum returns the lag of all partitions together.
+// Sum returns the lag of the partitions for which it is known.
 func (l *GroupLag) Sum() (sum int64) {
 	for _, p := range l.Partitions {
-		sum += p.Lag
+		sum += max(0, p.Lag)
 	}
 	return sum
+}
+
+// Doubt says why the lag can be more than Sum. It is "" if Sum is exact.
+func (l *GroupLag) Doubt() string {
+	var reasons []string
+	if l.Unknown > 0 {
+		reasons = append(reasons, "the end of "+plural(l.Unknown, "partition")+" is not known")
+	}
+	if l.Uncommitted > 0 {
+		reasons = append(reasons, "no offset is committed for "+plural(l.Uncommitted, "partition")+" with "+
+			plural(l.UncommittedRecords, "record"))
+	}
+	if l.MembersErr != nil {
+		reasons = append(reasons, "the members are not known: "+l.MembersErr.Error())
+	}
+	return strings.Join(reasons, "; ")
+}
+
+func plural[T int | int64](n T, what string) string {
+	if n != 1 {
+		what += "s"
+	}
+	return fmt.Sprint(n, " ", what)
 }
 
 // Topics returns the names of the topics, without repetitions.
@@ -42,8 +77,7 @@ func (l *GroupLag) Topics() []string {
 	return topics
 }
 
-// GroupLags returns the progress of groups of any type, in the order of groups. If a broker does
-// not answer, it leaves out the partitions whose end is not known.
+// GroupLags returns the progress of groups of any type, in the order of groups.
 func (c *Client) GroupLags(ctx context.Context, groups []Group) ([]GroupLag, error) {
 	admin := kadm.NewClient(c.Client)
 	var names []string
@@ -52,96 +86,94 @@ func (c *Client) GroupLags(ctx context.Context, groups []Group) ([]GroupLag, err
 			names = append(names, g.ID)
 		}
 	}
-	committed, err := committedLags(ctx, admin, names)
+	var fetched kadm.FetchOffsetsResponses
+	if len(names) > 0 {
+		fetched = admin.FetchManyOffsets(ctx, names...)
+	}
+	memberships := c.memberships(ctx, groups)
+	lags := make([]GroupLag, len(groups))
+	offsets := make([]map[TopicPartition]*ShareOffset, len(groups)) // nil for a partition without a commit
+	topics, uncommitted := map[string]bool{}, map[string]bool{}
+	for i, g := range groups {
+		m := memberships[g.ID]
+		lags[i] = GroupLag{Members: m.members, Assignor: m.assignor, MembersErr: m.err, Err: fetched[g.ID].Err}
+		offsets[i] = map[TopicPartition]*ShareOffset{}
+		for _, member := range m.members {
+			for _, p := range member.Assigned {
+				offsets[i][p] = nil
+			}
+		}
+		if g.IsShare() {
+			var shared map[TopicPartition]*ShareOffset
+			shared, lags[i].Err = c.ShareOffsets(ctx, g.ID)
+			maps.DeleteFunc(shared, func(_ TopicPartition, o *ShareOffset) bool { return o == nil })
+			maps.Copy(offsets[i], shared)
+		}
+		fetched[g.ID].Fetched.Each(func(o kadm.OffsetResponse) {
+			if lags[i].Err = cmp.Or(lags[i].Err, o.Err); o.At >= 0 {
+				offsets[i][TopicPartition{o.Topic, o.Partition}] = &ShareOffset{Start: o.At, Lag: -1}
+			}
+		})
+		for p, o := range offsets[i] {
+			if topics[p.Topic] = true; o == nil {
+				uncommitted[p.Topic] = true
+			}
+		}
+	}
+	ends, err := listPartially(ctx, admin.ListEndOffsets, topics)
 	if err != nil {
 		return nil, err
 	}
-	lags := make([]GroupLag, len(groups))
-	for i, g := range groups {
-		if g.IsShare() {
-			lags[i] = c.shareLag(ctx, admin, g.ID)
-		} else {
-			lags[i] = committed[g.ID]
+	starts, err := listPartially(ctx, admin.ListStartOffsets, uncommitted)
+	if err != nil {
+		return nil, err
+	}
+	for i := range lags {
+		for _, p := range SortedPartitions(offsets[i]) {
+			lags[i].add(p, offsets[i][p], starts, ends)
 		}
 	}
 	return lags, nil
 }
 
-// committedLags returns the progress of groups that commit offsets, by name.
-func committedLags(ctx context.Context, admin *kadm.Client, names []string) (map[string]GroupLag, error) {
-	lags := map[string]GroupLag{}
-	if len(names) == 0 {
-		return lags, nil
+// add adds a partition. offset is nil if the group has committed none.
+func (l *GroupLag) add(p TopicPartition, offset *ShareOffset, starts, ends kadm.ListedOffsets) {
+	row := GroupPartition{Topic: p.Topic, Partition: p.Partition, Committed: -1, End: -1, Lag: -1}
+	if offset != nil {
+		row.Committed = offset.Start
 	}
-	fetched := admin.FetchManyOffsets(ctx, names...)
-	var topics []string
-	for _, f := range fetched {
-		for topic := range f.Fetched {
-			topics = append(topics, topic)
-		}
+	if end, ok := ends.Lookup(p.Topic, p.Partition); ok && end.Err == nil {
+		row.End = end.Offset
 	}
-	ends, err := endOffsets(ctx, admin, topics)
-	for name, f := range fetched {
-		l := GroupLag{Err: f.Err}
-		for _, o := range f.Fetched.Sorted() {
-			if o.At < 0 {
-				continue
-			}
-			end, ok := ends.Lookup(o.Topic, o.Partition)
-			if !ok || end.Err != nil {
-				l.Unknown++
-				continue
-			}
-			l.Partitions = append(l.Partitions, GroupPartition{
-				Topic: o.Topic, Partition: o.Partition, Committed: o.At, End: end.Offset, Lag: max(0, end.Offset-o.At),
-			})
-		}
-		lags[name] = l
+	records := row.End
+	if start, ok := starts.Lookup(p.Topic, p.Partition); ok && start.Err == nil {
+		records -= start.Offset
 	}
-	return lags, err
+	switch {
+	case row.End < 0:
+		l.Unknown++
+	case offset != nil:
+		row.Lag = offset.lagTo(row.End)
+	case records <= 0:
+		row.Lag = 0
+	default:
+		l.Uncommitted++
+		l.UncommittedRecords += records
+	}
+	l.Partitions = append(l.Partitions, row)
 }
 
-// shareLag returns how far a share group has read. Members may complete records out of order, so
-// the lag can be smaller than the distance between the offsets.
-func (c *Client) shareLag(ctx context.Context, admin *kadm.Client, name string) (l GroupLag) {
-	offsets, err := c.ShareOffsets(ctx, name)
-	if err != nil {
-		return GroupLag{Err: err}
-	}
-	var topics []string
-	for p := range offsets {
-		topics = append(topics, p.Topic)
-	}
-	ends, err := endOffsets(ctx, admin, topics)
-	l.Err = err
-	for _, p := range SortedPartitions(offsets) {
-		offset := offsets[p]
-		if offset == nil {
-			continue
-		}
-		end, ok := ends.Lookup(p.Topic, p.Partition)
-		if !ok || end.Err != nil {
-			l.Unknown++
-			continue
-		}
-		l.Partitions = append(l.Partitions, GroupPartition{
-			Topic: p.Topic, Partition: p.Partition, Committed: offset.Start, End: end.Offset,
-			Lag: offset.lagTo(end.Offset),
-		})
-	}
-	return l
-}
-
-// endOffsets returns the ends of topics, which may be named several times. It leaves out the
-// partitions of brokers that do not answer.
-func endOffsets(ctx context.Context, admin *kadm.Client, topics []string) (kadm.ListedOffsets, error) {
+// listPartially lists offsets of topics. It leaves out the partitions of brokers that do not
+// respond.
+func listPartially(
+	ctx context.Context, list func(context.Context, ...string) (kadm.ListedOffsets, error), topics map[string]bool,
+) (kadm.ListedOffsets, error) {
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	slices.Sort(topics)
-	ends, err := admin.ListEndOffsets(ctx, slices.Compact(topics)...)
+	offsets, err := list(ctx, slices.Sorted(maps.Keys(topics))...)
 	if Partial(err) {
 		err = nil
 	}
-	return ends, err
+	return offsets, err
 }

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
+	"slices"
 	"strings"
 )
 
@@ -12,6 +15,8 @@ type Source struct {
 	File      string // a properties file, "" for none
 	Server    string // host:port of brokers, separated by commas; takes precedence over File
 	Otherwise string // host:port of brokers if neither Server nor File names any
+
+	Warnings io.Writer // nil for none
 }
 
 // Load returns the client's settings. They include bootstrap.servers.
@@ -23,6 +28,24 @@ func (s Source) Load() (Properties, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s cannot be read: %w", s.File, err)
 	}
+	if s.Warnings != nil && s.Server == "" && p["bootstrap.servers"] == "" {
+		if keys := slices.DeleteFunc(slices.Sorted(maps.Keys(p)), isOtherKey); len(keys) > 0 {
+			text := fmt.Sprintf("warning: %s has %q, which is ignored: did you mean bootstrap.servers?", s.File, keys[0])
+			if s.Otherwise != "" {
+				text += " Using " + s.Otherwise
+			}
+			fmt.Fprintln(s.Warnings, text)
+		}
+	}
 	p["bootstrap.servers"] = cmp.Or(s.Server, p["bootstrap.servers"], s.Otherwise)
 	return p, nil
+}
+
+// isOtherKey reports whether a key is not a near miss of bootstrap.servers: a typo, or its name in
+// another client or framework.
+func isOtherKey(key string) bool {
+	const want = "bootstrap.servers"
+	plain := strings.NewReplacer("_", ".", "-", ".").Replace(strings.ToLower(key))
+	return key == want || EditDistance(plain, want, 4) >= 4 && !strings.HasSuffix(plain, "kafka."+want) &&
+		plain != "metadata.broker.list"
 }

@@ -1,8 +1,6 @@
 package client
 
 import (
-	"strconv"
-
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
@@ -18,17 +16,11 @@ func Problem(partitions kadm.PartitionDetails) string {
 			lagging++
 		}
 	}
-	countPartitions := func(n int) string {
-		if n == 1 {
-			return "1 partition"
-		}
-		return strconv.Itoa(n) + " partitions"
-	}
 	switch {
 	case leaderless > 0:
-		return countPartitions(leaderless) + " without a leader"
+		return plural(leaderless, "partition") + " without a leader"
 	case lagging > 0:
-		return countPartitions(lagging) + " with too few replicas in sync"
+		return plural(lagging, "partition") + " with too few replicas in sync"
 	}
 	return ""
 }

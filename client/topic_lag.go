@@ -24,6 +24,7 @@ type GroupOffsets struct {
 
 	committed []kmsg.OffsetFetchResponseGroup
 	shared    map[string]map[TopicPartition]*ShareOffset
+	members   map[string]membership
 }
 
 // parallelShareGroups limits the requests that are sent at the same time, one for each share group.
@@ -36,7 +37,8 @@ func (c *Client) ReadGroupOffsets(ctx context.Context) (*GroupOffsets, error) {
 	if err != nil {
 		return nil, err
 	}
-	offsets := &GroupOffsets{shared: map[string]map[TopicPartition]*ShareOffset{}}
+	offsets := &GroupOffsets{shared: map[string]map[TopicPartition]*ShareOffset{},
+		members: c.memberships(ctx, groups)}
 	fetch := kmsg.NewPtrOffsetFetchRequest()
 	var reading sync.WaitGroup
 	var mu sync.Mutex
@@ -83,6 +85,37 @@ func (o *GroupOffsets) addCommitted(coordinators []kgo.ResponseShard) {
 			o.committed = append(o.committed, g)
 		}
 	}
+}
+
+// Uncommitted returns, by topic, a group that reads a partition with records and has not committed
+// an offset for it. The lag of such a topic can be more than TopicLags says.
+func (o *GroupOffsets) Uncommitted(ends kadm.ListedOffsets) map[string]string {
+	type commit struct {
+		group string
+		TopicPartition
+	}
+	commits := map[commit]bool{}
+	for _, g := range o.committed {
+		if len(o.members[g.Group].members) == 0 {
+			continue
+		}
+		for _, t := range g.Topics {
+			for _, p := range t.Partitions {
+				commits[commit{g.Group, TopicPartition{t.Topic, p.Partition}}] = p.Offset >= 0
+			}
+		}
+	}
+	groups := map[string]string{}
+	for _, group := range slices.Sorted(maps.Keys(o.members)) {
+		for _, m := range o.members[group].members {
+			for _, p := range m.Assigned {
+				if !commits[commit{group, p}] && o.shared[group][p] == nil && ends[p.Topic][p.Partition].Offset > 0 {
+					groups[p.Topic] = group
+				}
+			}
+		}
+	}
+	return groups
 }
 
 // TopicLags returns the lag of each topic that groups have read, if its partitions end at ends. It

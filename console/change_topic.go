@@ -5,8 +5,10 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 
 	"weir/client"
+	"weir/config"
 )
 
 // whole reads a number from a form; an empty field is otherwise.
@@ -65,7 +67,7 @@ func (s *Console) createTopic(k *cluster, r *http.Request) (string, error) {
 	}
 	settings := map[string]*string{}
 	for _, pair := range lines {
-		settings[pair[0]] = &pair[1]
+		settings[pair[0]] = new(config.ParseAmount(pair[0], pair[1]))
 	}
 	done, err := k.admin.CreateTopic(r.Context(), int32(partitions), int16(min(replicas, 1<<15-1)), settings, name)
 	if err != nil {
@@ -77,7 +79,8 @@ func (s *Console) createTopic(k *cluster, r *http.Request) (string, error) {
 type deletePage struct {
 	form
 	topicFrame
-	Records int64
+	Records  int64
+	Complete bool // Records counts all partitions
 }
 
 func (s *Console) confirmDelete(k *cluster, r *http.Request, f form) (*page, error) {
@@ -85,16 +88,8 @@ func (s *Console) confirmDelete(k *cluster, r *http.Request, f form) (*page, err
 	if err != nil {
 		return nil, err
 	}
-	starts, ends, err := k.offsets(r.Context(), detail.Topic)
-	if err != nil {
-		return nil, err
-	}
 	p := &deletePage{form: f, topicFrame: frame(detail, "settings")}
-	for number := range detail.Partitions {
-		start, _ := starts.Lookup(detail.Topic, number)
-		end, _ := ends.Lookup(detail.Topic, number)
-		p.Records += max(0, end.Offset-start.Offset)
-	}
+	p.Records, p.Complete = countOffsets(k.bounds(r.Context(), detail, time.Time{}))
 	return &page{Template: "delete", Title: "Delete " + detail.Topic, Section: "topics", Data: p}, nil
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -44,7 +43,7 @@ func newCluster(config Config, user string, more ...kgo.Opt) (*cluster, error) {
 	p := maps.Clone(config.Client)
 	p.Default("client.id", clientID)
 	p.Default("default.api.timeout.ms", "10000")
-	more = append(more, kgo.BrokerMaxReadBytes(maxResponse), kgo.FetchMaxBytes(fetchBytes),
+	more = append(more, kgo.BrokerMaxReadBytes(maxResponse), kgo.FetchMaxBytes(client.FetchBytes),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite(),
 		kgo.ProducerBatchMaxBytes(maxForm))
 	if config.Dial != nil {
@@ -65,36 +64,20 @@ func newCluster(config Config, user string, more ...kgo.Opt) (*cluster, error) {
 	}, nil
 }
 
-// offsets returns the first and the next offsets of topics.
-func (c *connection) offsets(ctx context.Context, topics ...string) (starts, ends kadm.ListedOffsets, err error) {
-	if len(topics) == 0 {
-		return nil, nil, nil
-	}
-	for end := time.Now().Add(settleTime); ; {
-		details, err := c.admin.ListTopics(ctx, topics...)
-		if err != nil {
-			return nil, nil, err
-		}
-		starts, ends, err = c.FirstAndNext(ctx, details)
-		if err != nil || !isSettling(starts) && !isSettling(ends) || time.Now().After(end) {
-			return starts, ends, err
-		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
-			return nil, nil, ctx.Err()
-		}
-	}
+// bounds returns the offsets of all partitions of a topic. since can be zero.
+func (c *connection) bounds(ctx context.Context, t kadm.TopicDetail, since time.Time) map[int32]client.Bounds {
+	return c.NewReader(t, client.ReadMarked).Bounds(ctx, t.Partitions.Numbers(), since, 0)
 }
 
-// settleTime is how long a page waits for the leaders of a topic. After a topic was created, the
-// brokers of Kafka say for a moment that they do not lead its partitions.
-const settleTime = 3 * time.Second
-
-// isSettling reports whether the leader of a partition has yet to take over.
-func isSettling(offsets kadm.ListedOffsets) (settling bool) {
-	offsets.Each(func(o kadm.ListedOffset) { settling = settling || kerr.IsRetriable(o.Err) })
-	return settling
+// countOffsets returns the number of offsets of the partitions whose bounds are known, and whether
+// these are all.
+func countOffsets(bounds map[int32]client.Bounds) (n int64, complete bool) {
+	complete = true
+	for _, b := range bounds {
+		n += b.End - b.Start
+		complete = complete && b.Err == nil
+	}
+	return n, complete
 }
 
 // sizes returns the bytes on disk of partitions, of all replicas together. Without the right to
@@ -123,7 +106,7 @@ func (c *connection) topic(ctx context.Context, name string) (kadm.TopicDetail, 
 	}
 	topics, err := c.admin.ListTopicsWithInternal(ctx, name)
 	t := topics[name]
-	if lacksPermission(err) || lacksPermission(t.Err) {
+	if client.IsDenied(err) || client.IsDenied(t.Err) {
 		return t, &failure{http.StatusForbidden, "Your user lacks the permission Describe on topic " + name + "."}
 	}
 	if err != nil {

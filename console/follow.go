@@ -3,6 +3,7 @@ package console
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -85,7 +86,8 @@ func (s *scan) nextNews(ctx context.Context) (news followedNews) {
 	}
 	s.bytes = 0
 	p := &recordsPage{topicFrame: frame(s.topic, "records")}
-	if p.Rows, _, err = s.run(ctx); err != nil {
+	p.Rows, _, err = s.run(ctx)
+	if err = errors.Join(err, s.unreadable()); err != nil {
 		news.Status = "Some records cannot be read: " + safeText(cause(err).Error())
 	}
 	if len(p.Rows) > 0 {
@@ -102,18 +104,26 @@ func (s *scan) nextNews(ctx context.Context) (news followedNews) {
 func (s *scan) catchUp(ctx context.Context) (missed int64, err error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	_, ends, err := s.offsets(ctx, s.topic.Topic)
+	topic, err := s.recordReader.topic(ctx, s.topic.Topic) // leaders change
 	if err != nil {
 		return 0, err
 	}
+	s.topic = topic
+	bounds := s.bounds(ctx, topic, time.Time{})
 	most := int64(followingMost)
 	if s.match == nil {
 		most = int64(max(20, s.limit/len(s.cursors)))
 	}
 	for _, c := range s.cursors {
-		if end, ok := ends.Lookup(s.topic.Topic, c.partition); ok && end.Err == nil {
-			c.end = max(c.end, end.Offset)
+		b := bounds[c.partition]
+		if c.err = nil; b.Err != nil {
+			c.err = fmt.Errorf("partition %d: %w", c.partition, b.Err)
+			continue
 		}
+		if c.unplaced {
+			c.next, c.unplaced = b.End, false
+		}
+		c.end = max(c.end, b.End)
 		if skipped := c.end - most - c.next; skipped > 0 {
 			c.next += skipped
 			missed += skipped + int64(len(c.rows))

@@ -48,7 +48,8 @@ func showGroups(k *cluster, r *http.Request) (*page, error) {
 		}
 	}
 	p.Partial = p.All == 0 && !k.seesAll(r.Context())
-	p.Lost = k.countLost(r.Context())
+	lost, _ := k.OfflineCoordinators(r.Context())
+	p.Lost = len(lost)
 	// How far the groups have read takes the brokers long to say. The page needs it for the groups
 	// that it shows, or to find out which these are.
 	byProgress := strings.HasSuffix(p.Sort, "lag") || strings.HasSuffix(p.Sort, "topics")
@@ -64,24 +65,6 @@ func showGroups(k *cluster, r *http.Request) (*page, error) {
 		p.Rows, p.Hidden = firstRows(p.Rows)
 	}
 	return &page{Template: "groups", Title: "Groups", Section: "groups", Data: p}, nil
-}
-
-// countLost returns the number of partitions of the offsets topic without a leader: no broker lists
-// the groups in them. If the topic cannot be read, there are no groups yet, or the user may not see
-// it.
-func (c *cluster) countLost(ctx context.Context) (lost int) {
-	topics, err := c.DescribeTopics(ctx, []string{"__consumer_offsets"}, 2000)
-	if err != nil {
-		return 0
-	}
-	for _, t := range topics {
-		for _, p := range t.Partitions {
-			if p.Leader < 0 {
-				lost++
-			}
-		}
-	}
-	return lost
 }
 
 // addLags adds to each group how far it has read.
@@ -100,8 +83,8 @@ func (c *cluster) addLags(ctx context.Context, rows []groupRow) error {
 		rows[i].Lag = lag.Sum()
 		if lag.Err != nil {
 			rows[i].Err = safeText(cause(lag.Err).Error())
-		} else if lag.Unknown > 0 {
-			rows[i].Err = "The end of a partition is not known."
+		} else if doubt := lag.Doubt(); doubt != "" {
+			rows[i].Err = sentence(doubt)
 		}
 	}
 	return nil
@@ -138,7 +121,7 @@ type groupPage struct {
 	Members    []client.GroupMember
 	Partitions []groupPartition
 	Lag        int64
-	Unknown    string // why the members are not known
+	Unknown    string // why the lag can be more than Lag, or ""
 	Active     bool   // clients read in the group, so that brokers refuse to change it
 	Settings   bool   // the group can have settings
 	OutOfOrder bool   // the lag is smaller than the distance between the offsets
@@ -168,10 +151,11 @@ func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 	p.Active = !slices.Contains([]string{"", "Empty", "Dead"}, group.State)
 	for _, part := range lag.Partitions {
 		p.Partitions = append(p.Partitions, groupPartition{GroupPartition: part})
-		p.OutOfOrder = p.OutOfOrder || part.Lag < part.End-part.Committed
+		p.OutOfOrder = p.OutOfOrder || part.Committed >= 0 && part.Lag >= 0 && part.Lag < part.End-part.Committed
 	}
-	if p.Members, p.Assignor, err = k.describeGroup(r.Context(), group); err != nil {
-		p.Unknown = safeText(cause(err).Error())
+	p.Members, p.Assignor = lag.Members, lag.Assignor
+	if doubt := lag.Doubt(); doubt != "" {
+		p.Unknown = sentence(doubt)
 	}
 	for i := range p.Members {
 		p.Members[i].Host = strings.TrimPrefix(p.Members[i].Host, "/") // Java's way

@@ -1,21 +1,27 @@
 package console
 
 import (
-	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/client"
 	"weir/client/jsonline"
+	"weir/console/registry"
 	"weir/internal/httpmemory"
+	"weir/internal/recordjson"
 )
 
 const (
@@ -26,7 +32,7 @@ const (
 )
 
 // importPage lets the browser send a file with records. The file can have any size: a script sends
-// some lines at a time, first to check them all, then to write them.
+// a part at a time, first to check all records, then to write them.
 type importPage struct {
 	topicFrame
 	Write string // the command that writes a file
@@ -41,85 +47,170 @@ func (s *Console) showImport(k *cluster, r *http.Request) (*page, error) {
 		Data: importPage{frame(t, "produce"), s.shell("produce --json " + t.Topic)}}, nil
 }
 
-// importedLines is the answer to some lines of a file.
+// importedLines is the response to a part of a file.
 type importedLines struct {
-	Records int    // that were checked or written
-	Mistake string // why not all were, or ""
-	Rows    string // of a table with the first records
+	Records  int               // that were checked or written
+	Mistake  string            // why not all were, or ""
+	Report   []string          // after a failed write: what became of which lines
+	Warnings map[string]string // by kind
+	Rows     string            // of a table with the first records
+	// The next request begins after Used bytes of this one, and has Resume in its query.
+	Used   int
+	Resume string
 }
 
-// importLines checks the lines in a request, or writes them as records.
+// importLines checks the records in a request, or writes them.
 func (s *Console) importLines(w http.ResponseWriter, r *http.Request) {
-	var result importedLines
+	result := importedLines{Warnings: map[string]string{}}
 	k := s.user(r)
 	if k == nil {
 		result.Mistake = "Log in first."
 	} else if body, err := httpmemory.ReadBody(w, r, maxForm, importCost); err != nil {
 		result.Mistake = "The lines were not read: " + err.Error() + "."
-	} else if result, err = k.importBody(r, body); err != nil {
+	} else if err = k.importBody(r, body, &result); err != nil {
 		result.Mistake = safeText(cause(namePermission(r, err)).Error())
 	}
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(result) // fails if the browser has gone
 }
 
-func (c *cluster) importBody(r *http.Request, body []byte) (result importedLines, err error) {
-	first, err := strconv.Atoi(r.URL.Query().Get("line"))
-	if err != nil {
-		return result, invalid("The number of the first line is missing.")
-	}
-	records, wrong := parseLines(body, first)
-	if r.URL.Query().Get("action") != "write" {
-		result.Records = len(records)
-		if first == 1 {
-			result.Rows, err = c.records.drawImported(r.Context(), records)
+// importPart is the part of a file that one request has. Unless it is the last, it can end in the
+// middle of a record.
+type importPart struct {
+	recordjson.Splitter
+	isFirst, isLast bool
+	records         []*kgo.Record
+	numbers         []int // the line of each record, or its element in an array
+}
+
+func newImportPart(query url.Values) (*importPart, error) {
+	p := &importPart{isLast: !query.Has("more")}
+	if resume := query.Get("resume"); resume != "" {
+		if err := json.Unmarshal([]byte(resume), &p.Splitter); err != nil {
+			return nil, invalid("The position in the file is invalid.")
 		}
-		return result, errors.Join(wrong, err)
+		return p, nil
 	}
-	if wrong != nil {
-		return result, wrong
+	line, err := strconv.Atoi(query.Get("line"))
+	if err != nil || line < 1 {
+		return nil, invalid("The number of the first line is missing.")
+	}
+	p.Newlines, p.isFirst = line-1, line == 1
+	return p, nil
+}
+
+func (c *cluster) importBody(r *http.Request, body []byte, result *importedLines) error {
+	part, err := newImportPart(r.URL.Query())
+	if err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), importTime)
 	defer cancel()
 	t, err := c.topic(ctx, r.PathValue("topic"))
 	if err != nil {
-		return result, err
+		return err
 	}
-	choose := kgo.StickyKeyPartitioner(nil).ForTopic(t.Topic)
-	lines := map[*kgo.Record]int{}
-	for i, record := range records {
-		record.Topic = t.Topic
-		record.Partition = int32(choose.Partition(record, len(t.Partitions)))
-		lines[record] = first + i
-	}
-	lost := 0
-	for _, written := range c.records.write(ctx, t.Topic, records...) {
-		switch line := lines[written.Record]; {
-		case written.Err == nil:
-			result.Records++
-		case lost == 0 || line < lost:
-			lost = line
-			why := cause(c.ProduceError(written.Record, written.Err)).Error()
-			err = fmt.Errorf("line %d: %s", line, why)
-			if lacksPermission(written.Err) {
-				err = written.Err
-			}
+	wrong := c.parsePart(ctx, t.Topic, part, body, result)
+	if r.URL.Query().Get("action") != "write" {
+		result.Records = len(part.records)
+		if part.isFirst {
+			result.Rows, err = c.records.drawImported(ctx, part.records)
 		}
+		return errors.Join(wrong, err)
 	}
-	return result, err
+	if wrong != nil {
+		return wrong
+	}
+	return c.writePart(ctx, t, part, result)
 }
 
-// parseLines returns the records up to the first line with a mistake.
-func parseLines(body []byte, first int) (records []*kgo.Record, err error) {
-	body = bytes.TrimPrefix(body, []byte("\ufeff"))
-	for line := range bytes.Lines(body) {
-		record := &kgo.Record{}
-		if err := jsonline.Parse(bytes.TrimRight(line, "\r\n"), record); err != nil {
-			return records, fmt.Errorf("line %d: %w", first+len(records), err)
+// parsePart parses the complete records in body, up to the first mistake.
+func (c *cluster) parsePart(ctx context.Context, topic string, p *importPart, body []byte, result *importedLines) error {
+	policy := c.PolicyOf(ctx, topic)
+	parser := jsonline.Parser{Encode: c.records.importEncoder(ctx), Retention: policy.Retention,
+		Warn: func(kind, text string) { result.Warnings[kind] = sentence(fmt.Sprintf("%s: %s", p.At, text)) }}
+	for {
+		n, text, err := p.Split(body[result.Used:], p.isLast)
+		result.Used += n
+		if err == nil && text == nil {
+			state, err := json.Marshal(p.Splitter)
+			result.Resume = string(state)
+			return err
 		}
-		records = append(records, record)
+		record := &kgo.Record{Topic: topic}
+		if err == nil {
+			_, err = parser.Parse(text, record)
+		}
+		switch {
+		case errors.Is(err, recordjson.ErrNotRecord):
+			err = fmt.Errorf("%w. To write each line as a value, use weir produce %s", err, topic)
+		case errors.Is(err, jsonline.ErrNoEncoder):
+			err = fmt.Errorf("%w, and this console knows no schema registry", err)
+		case err == nil && policy.Compacted && record.Key == nil:
+			err = errors.New("the record has no key, which a compacted topic requires")
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %s", p.At, err.Error()) // not wrapped: the page would show only the cause
+		}
+		p.records = append(p.records, record)
+		p.numbers = append(p.numbers, cmp.Or(p.At.Element, p.At.Line))
 	}
-	return records, nil
+}
+
+// importEncoder encodes the keys and values that name a schema. It is nil without a registry.
+func (c *decoder) importEncoder(ctx context.Context) jsonline.Encoder {
+	if c.schemas == nil {
+		return nil
+	}
+	codecs := map[int32]*registry.Codec{}
+	return func(_ bool, id int32, text []byte) (_ []byte, err error) {
+		if id == 0 {
+			return nil, nil
+		}
+		if codecs[id] == nil {
+			if codecs[id], err = c.schemas.FindCodec(ctx, id); err != nil {
+				return nil, err
+			}
+		}
+		return codecs[id].Encode(id, text)
+	}
+}
+
+// writePart writes the records of a part. All earlier parts have been acknowledged.
+func (c *cluster) writePart(ctx context.Context, t kadm.TopicDetail, p *importPart, result *importedLines) error {
+	outcome := jsonline.Outcome{Unit: "line"}
+	if p.At.Element > 0 {
+		outcome.Unit = "element"
+	}
+	choose := kgo.StickyKeyPartitioner(nil).ForTopic(t.Topic)
+	numbers := map[*kgo.Record]int{}
+	for i, record := range p.records {
+		record.Partition = int32(choose.Partition(record, len(t.Partitions)))
+		numbers[record] = p.numbers[i]
+		outcome.Sent(p.numbers[i])
+	}
+	var largest *kgo.Record // of those in a batch that was too large
+	for _, written := range c.records.write(ctx, t.Topic, p.records...) {
+		outcome.Done(numbers[written.Record], written.Err)
+		if r := written.Record; errors.Is(written.Err, kerr.MessageTooLarge) &&
+			(largest == nil || len(r.Key)+len(r.Value) > len(largest.Key)+len(largest.Value)) {
+			largest = r
+		}
+	}
+	result.Records = outcome.Acknowledged
+	number, err := outcome.Failure()
+	if err == nil {
+		return nil
+	}
+	result.Report = outcome.Report(true, !p.isLast)
+	if client.IsDenied(err) {
+		return err
+	}
+	record, blamed := p.records[slices.Index(p.numbers, number)], outcome.Blame()
+	if errors.Is(err, kerr.MessageTooLarge) {
+		blamed = fmt.Sprintf("%s %d", outcome.Unit, numbers[largest])
+	}
+	return fmt.Errorf("%s: %s", blamed, cause(c.ProduceError(record, err)).Error())
 }
 
 // drawImported returns the rows of a table with the first records.

@@ -71,7 +71,8 @@ func TestRefusedImport(t *testing.T) {
 		large += rand.Text()
 	}
 	refused := s.send("write", 5, `{"value":"small"}`+"\n"+`{"value":"`+large+`"}`)
-	if !strings.HasPrefix(refused.Mistake, "line 5: ") && !strings.HasPrefix(refused.Mistake, "line 6: ") {
+	if !strings.HasPrefix(refused.Mistake, "line 6: ") || len(refused.Report) != 3 ||
+		!strings.HasSuffix(refused.Report[1], "6") {
 		t.Errorf("a large record: %+v", refused)
 	}
 	s.post("/users", 200, "name", "bob", "password", "hush")

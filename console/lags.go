@@ -56,10 +56,11 @@ func (l *lagWatch) begin() <-chan struct{} {
 }
 
 // read returns the lags of topics when done is closed, or what is known after a while. failed is
-// the number of groups whose offsets are not known, -1 for all.
+// the number of groups whose offsets are not known, -1 for all. For uncommitted, see
+// client.GroupOffsets.Uncommitted.
 func (l *lagWatch) read(
 	ctx context.Context, done <-chan struct{}, ends kadm.ListedOffsets,
-) (lags map[string]client.TopicLag, failed int) {
+) (lags map[string]client.TopicLag, uncommitted map[string]string, failed int) {
 	l.lock.Lock()
 	mustWait := !l.isSlow
 	l.lock.Unlock()
@@ -74,7 +75,7 @@ func (l *lagWatch) read(
 	known := l.known
 	l.lock.Unlock()
 	if known == nil {
-		return nil, -1
+		return nil, nil, -1
 	}
-	return known.TopicLags(ends), known.Failed
+	return known.TopicLags(ends), known.Uncommitted(ends), known.Failed
 }

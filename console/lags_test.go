@@ -46,13 +46,13 @@ func TestSlowCoordinator(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &lagWatch{}
 		begun := time.Now()
-		if _, failed := l.read(t.Context(), make(chan struct{}), nil); failed != -1 || time.Since(begun) != lagWait {
+		if _, _, failed := l.read(t.Context(), make(chan struct{}), nil); failed != -1 || time.Since(begun) != lagWait {
 			t.Errorf("without an answer: %d after %v", failed, time.Since(begun))
 		}
 		l.isSlow = true
 		l.known = &client.GroupOffsets{Failed: 3}
 		begun = time.Now()
-		if _, failed := l.read(t.Context(), make(chan struct{}), nil); failed != 3 || time.Since(begun) != 0 {
+		if _, _, failed := l.read(t.Context(), make(chan struct{}), nil); failed != 3 || time.Since(begun) != 0 {
 			t.Errorf("with earlier offsets: %d after %v", failed, time.Since(begun))
 		}
 	})

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"weir/client"
+	"weir/config"
 )
 
 // limitMoves sets the speed limit of the form, if there is one. The console calls it before the
@@ -16,7 +17,7 @@ func (c *cluster) limitMoves(r *http.Request, replicas map[client.TopicPartition
 	if typed == "" {
 		return nil
 	}
-	rate, err := strconv.ParseInt(parseAmount("limit.bytes", typed), 10, 64)
+	rate, err := strconv.ParseInt(config.ParseAmount("limit.bytes", typed), 10, 64)
 	if err != nil || rate <= 0 {
 		return invalid("Type how much each broker may copy in a second, such as 10MB.")
 	}

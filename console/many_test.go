@@ -5,9 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"weir/internal/testheap"
 )
 
@@ -82,15 +79,5 @@ func TestHistory(t *testing.T) {
 	}
 	if n := len(k.state.history); n != 3 || k.state.history[0].Topics != nil || len(k.state.history[1].Topics) != 1 || len(k.state.history[2].Topics) != 1 {
 		t.Errorf("the history has %d states: %+v", n, k.state.history)
-	}
-}
-
-// A page waits for a leader that is about to take over, and not for one that refuses.
-func TestSettling(t *testing.T) {
-	for err, want := range map[error]bool{nil: false, kerr.NotLeaderForPartition: true, kerr.TopicAuthorizationFailed: false} {
-		offsets := kadm.ListedOffsets{"a": {0: {Topic: "a"}, 1: {Topic: "a", Partition: 1, Err: err}}}
-		if got := isSettling(offsets); got != want {
-			t.Errorf("%v: %v", err, got)
-		}
 	}
 }

@@ -24,7 +24,8 @@ type topicRow struct {
 	Problem              string
 	Older                string // where the older records of a branch lie, or ""
 	Read                 client.TopicLag
-	ends                 int64 // the sum of the next offsets
+	Uncommitted          string // a group that can lag more than Read says, or ""
+	ends                 int64  // the sum of the next offsets
 }
 
 // Registered returns the number of running brokers and of stopped brokers that still have replicas.
@@ -114,13 +115,13 @@ func (c *monitor) overview(ctx context.Context) (*overview, error) {
 	if err != nil {
 		return nil, err
 	}
-	var lags map[string]client.TopicLag
-	lags, o.Unread = c.lags.read(ctx, offsetsRead, ends)
+	lags, uncommitted, unread := c.lags.read(ctx, offsetsRead, ends)
+	o.Unread = unread
 	reasons := newAbsences(metadata)
 	for _, detail := range metadata.Topics.Sorted() {
 		row := topicRow{Name: detail.Topic, Partitions: len(detail.Partitions),
 			Replicas: detail.Partitions.NumReplicas(),
-			Internal: detail.IsInternal, Size: -1, Read: lags[detail.Topic]}
+			Internal: detail.IsInternal, Size: -1, Read: lags[detail.Topic], Uncommitted: uncommitted[detail.Topic]}
 		others := kadm.PartitionDetails{} // whose problems have other reasons
 		for number, partition := range detail.Partitions {
 			if !reasons.explain(partition) {

@@ -2,15 +2,11 @@ package console
 
 import (
 	"context"
-	"errors"
 	"net/http"
-	"slices"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
-	"weir/protocol"
 )
 
 // permissions has the permission that a user needs for each page, by the pattern of its address. If
@@ -34,6 +30,7 @@ var permissions = map[string]string{
 	"POST /brokers/{broker}":                          "AlterConfigs on the cluster",
 	"POST /move":                                      "Alter on the cluster",
 	"GET /group":                                      "Describe on the group",
+	"GET /group/offsets":                              "Describe on the group",
 	"GET /group/settings":                             "DescribeConfigs on the group",
 	"POST /group/settings":                            "AlterConfigs on the group",
 	"GET /users":                                      "Describe on the cluster",
@@ -46,14 +43,6 @@ var permissions = map[string]string{
 	"POST /acls":                                      "Alter on the cluster",
 }
 
-// lacksPermission reports whether a broker has refused a request because of what its user may do.
-func lacksPermission(err error) bool {
-	return errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.GroupAuthorizationFailed) ||
-		errors.Is(err, kerr.ClusterAuthorizationFailed) ||
-		slices.ContainsFunc([]protocol.Code{protocol.TopicAuthorizationFailed, protocol.GroupAuthorizationFailed,
-			protocol.ClusterAuthorizationFailed}, func(code protocol.Code) bool { return client.Is(err, code) })
-}
-
 // namePermission returns an error that names the permission which the user of a request lacks.
 // Other errors stay as they are.
 func namePermission(r *http.Request, err error) error {
@@ -64,7 +53,7 @@ func namePermission(r *http.Request, err error) error {
 			needed = "Delete on the group"
 		}
 	}
-	if needed == "" || !lacksPermission(err) {
+	if needed == "" || !client.IsDenied(err) {
 		return err
 	}
 	return &failure{http.StatusForbidden, "Your user lacks the permission " + needed + "."}
@@ -73,12 +62,6 @@ func namePermission(r *http.Request, err error) error {
 // seesAll reports whether lists have everything. For a user without the permission Describe on the
 // cluster, brokers leave out what the user may not describe.
 func (c *cluster) seesAll(ctx context.Context) bool {
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.IncludeClusterAuthorizedOperations = true
-	answer, err := c.Call(ctx, "describeCluster", req)
-	if err != nil {
-		return true // an old cluster
-	}
-	may := answer.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations
-	return may&(1<<kmsg.ACLOperationDescribe) != 0
+	allowed, err := c.ClusterOperations(ctx)
+	return err != nil || !allowed.Lacks(kmsg.ACLOperationDescribe)
 }

@@ -59,7 +59,10 @@ func (c *recordReader) findAgain(r *http.Request, from string) (*kgo.Record, err
 	if large := (*tooLarge)(nil); errors.As(err, &large) {
 		return nil, &failure{http.StatusRequestEntityTooLarge, "This record is too large for a form."}
 	}
-	return found, err
+	if err != nil {
+		return nil, err
+	}
+	return found.Record, nil
 }
 
 // typedRecord returns what a user would have to type for a record. Data with a schema becomes JSON.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"weir/client"
+	"weir/config"
 )
 
 // quotaKind is something that a quota limits.
@@ -109,7 +110,7 @@ func changeQuota(k *cluster, r *http.Request) (string, error) {
 	if r.PostFormValue("action") == "delete" {
 		return "/quotas?done=unquota", k.AlterQuotas(r.Context(), entity, nil, []string{limit})
 	}
-	value, err := strconv.ParseFloat(parseAmount(limit, strings.TrimSpace(r.PostFormValue("value"))), 64)
+	value, err := strconv.ParseFloat(config.ParseAmount(limit, strings.TrimSpace(r.PostFormValue("value"))), 64)
 	if err != nil || !(value > 0) {
 		return "", invalid("Type how much is allowed: a number such as 20, or 10MB for bytes.")
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/client"
 	"weir/protocol/record"
 )
 
@@ -36,6 +37,7 @@ type recordPage struct {
 	Partition  int32
 	Offset     int64
 	Time       time.Time
+	State      client.TxnState
 	Key, Value content
 	Headers    []header
 	First, End int64
@@ -53,7 +55,7 @@ func (s *Console) record(k *cluster, r *http.Request) (*page, error) {
 			detail, found, first, end, err = k.records.find(r)
 		}
 	}
-	if large := (*tooLarge)(nil); err != nil && !errors.As(err, &large) && !lacksPermission(err) {
+	if large := (*tooLarge)(nil); err != nil && !errors.As(err, &large) && !client.IsDenied(err) {
 		return nil, err
 	}
 	partition, offset, _ := position(r)
@@ -62,7 +64,7 @@ func (s *Console) record(k *cluster, r *http.Request) (*page, error) {
 	if search, err := url.ParseQuery(r.URL.Query().Get("search")); err == nil {
 		p.Search = searchOf(search)
 	}
-	if lacksPermission(err) {
+	if client.IsDenied(err) {
 		p.Refusal = namePermission(r, err).Error()
 		return &page{Template: "record", Title: detail.Topic, Section: "topics", Status: http.StatusForbidden,
 			Data: p}, nil
@@ -80,8 +82,8 @@ func (s *Console) record(k *cluster, r *http.Request) (*page, error) {
 		}
 		return &page{Template: "record", Title: detail.Topic, Section: "topics", Data: p}, nil
 	}
-	p.Time = found.Timestamp
-	if p.Key, p.Value = k.records.decode(r.Context(), found, alone); p.Value.Kind == "binary" {
+	p.Time, p.State = found.Timestamp, found.State
+	if p.Key, p.Value = k.records.decode(r.Context(), found.Record, alone); p.Value.Kind == "binary" {
 		p.Value.dump(found.Value, wholeLength/4)
 	}
 	for i, h := range found.Headers {
@@ -129,6 +131,7 @@ func (s *Console) turn(r *http.Request) bool {
 
 // stream reads what the page of a large record shows. It waits for the headers no longer than most.
 func (p *recordPage) stream(ctx context.Context, k *cluster, s *stream, most time.Duration) (err error) {
+	p.State = s.state
 	if p.Time, err = s.seek(p.Offset); err != nil {
 		return err
 	}
@@ -200,7 +203,7 @@ func position(r *http.Request) (partition int32, offset int64, err error) {
 }
 
 // find returns the record that an address names, and the offsets that its partition has.
-func (c *recordReader) find(r *http.Request) (t kadm.TopicDetail, found *kgo.Record, first, end int64, err error) {
+func (c *recordReader) find(r *http.Request) (t kadm.TopicDetail, found *client.Record, first, end int64, err error) {
 	partition, offset, err := position(r)
 	if err != nil {
 		return t, nil, 0, 0, err
@@ -211,19 +214,17 @@ func (c *recordReader) find(r *http.Request) (t kadm.TopicDetail, found *kgo.Rec
 	if _, ok := t.Partitions[partition]; !ok {
 		return t, nil, 0, 0, notFound("Topic %s has no partition %d.", t.Topic, partition)
 	}
-	starts, ends, err := c.offsets(r.Context(), t.Topic)
-	if err != nil {
-		return t, nil, 0, 0, err
+	b := c.NewReader(t, client.ReadMarked).Bounds(r.Context(), []int32{partition}, time.Time{}, 0)[partition]
+	if b.Err != nil {
+		return t, nil, 0, 0, partitionError(client.TopicPartition{Topic: t.Topic, Partition: partition}, b.Err)
 	}
-	listedStart, _ := starts.Lookup(t.Topic, partition)
-	listedEnd, _ := ends.Lookup(t.Topic, partition)
-	if offset >= listedEnd.Offset {
+	if offset >= b.End {
 		return t, nil, 0, 0, notFound("Partition %d of topic %s has no record at offset %d yet: the next one gets "+
-			"offset %d.", partition, t.Topic, offset, listedEnd.Offset)
+			"offset %d.", partition, t.Topic, offset, b.End)
 	}
-	if offset < listedStart.Offset {
+	if offset < b.Start {
 		return t, nil, 0, 0, notFound("The record at offset %d was deleted: partition %d of topic %s begins at "+
-			"offset %d.", offset, partition, t.Topic, listedStart.Offset)
+			"offset %d.", offset, partition, t.Topic, b.Start)
 	}
 	records, _, err := c.fetch(r.Context(), t, partition,
 		span{begin: offset, from: offset, to: offset + 1, end: offset + 1}, maxOne)
@@ -232,9 +233,9 @@ func (c *recordReader) find(r *http.Request) (t kadm.TopicDetail, found *kgo.Rec
 			"end of a transaction.", offset)
 	}
 	if err != nil {
-		return t, nil, listedStart.Offset, listedEnd.Offset, err
+		return t, nil, b.Start, b.End, err
 	}
-	return t, records[0], listedStart.Offset, listedEnd.Offset, nil
+	return t, &records[0], b.Start, b.End, nil
 }
 
 // download sends the bytes of a key or a value as a file, whatever their number.

@@ -84,26 +84,11 @@ func parsePartition(text string) (int32, error) {
 	return int32(n), nil
 }
 
-var units = map[byte]time.Duration{'s': time.Second, 'm': time.Minute, 'h': time.Hour, 'd': 24 * time.Hour}
-
 // parseTime reads a time of the browser's time zone, or a time before now such as 10m.
 func parseTime(text, zone string, now time.Time) (time.Time, error) {
-	if n := len(text); n > 1 && units[text[n-1]] > 0 {
-		if ago, err := strconv.ParseInt(text[:n-1], 10, 32); err == nil && ago >= 0 {
-			return now.Add(-time.Duration(min(ago, 1e6)) * units[text[n-1]]), nil
-		}
-	}
 	minutes, _ := strconv.Atoi(zone)
-	place := time.FixedZone("", -min(max(minutes, -24*60), 24*60)*60)
-	for _, layout := range []string{time.RFC3339, "2006-01-02 15:04:05", "2006-01-02 15:04", "2006-01-02T15:04",
-		time.DateOnly} {
-		if t, err := time.ParseInLocation(layout, text, place); err == nil {
-			return t, nil
-		}
-	}
-	if t, err := time.ParseInLocation("15:04", text, place); err == nil {
-		today := now.In(place)
-		return time.Date(today.Year(), today.Month(), today.Day(), t.Hour(), t.Minute(), 0, 0, place), nil
+	if t, ok := client.ParseTime(text, now.In(time.FixedZone("", -min(max(minutes, -24*60), 24*60)*60))); ok {
+		return t, nil
 	}
 	return time.Time{}, invalid("Type a time in the field beside “from time”: 10m for ten minutes ago, 14:30 for " +
 		"today, or 2026-01-31 14:30.")
@@ -193,7 +178,9 @@ type recordsPage struct {
 	Mistake  string  // in what the reader has typed
 	Numbers  []int32 // of the partitions
 	Rows     []row
-	Total    int64 // offsets of the topic
+	Omitted  []string // why partitions are missing
+	Open     []string // the partitions with an open transaction
+	Total    int64    // offsets of the topic
 	Filtered bool
 	More     string // the address of the next page, "" for none
 	Stopped  bool   // the search has ended before the page was full
@@ -228,6 +215,11 @@ func (p *recordsPage) File() string {
 
 // MostSaved returns the number of records that the file can have.
 func (p *recordsPage) MostSaved() int { return savedRecords }
+
+// HasUnsaved reports whether the page shows records that the file leaves out.
+func (p *recordsPage) HasUnsaved() bool {
+	return slices.ContainsFunc(p.Rows, func(r row) bool { return r.TooLarge || r.State != client.Committed })
+}
 
 // Found returns the number of records of the page that match the query. The others are too large to
 // search.
@@ -272,13 +264,20 @@ func (s *Console) records(k *cluster, r *http.Request) (*page, error) {
 	}
 	more := true
 	if !query.Stopped {
-		if p.Rows, more, err = work.run(ctx); lacksPermission(err) {
+		if p.Rows, more, err = work.run(ctx); err != nil {
+			return nil, err
+		}
+		if err := work.unreadable(); client.IsDenied(err) {
 			// The other pages of the topic, such as Write, can be open to this user.
 			p.Mistake = namePermission(r, err).Error()
 			return &page{Template: "records", Title: t.Topic, Section: "topics", Status: http.StatusForbidden,
 				Data: p}, nil
-		} else if err != nil {
-			return nil, err
+		}
+	}
+	p.Omitted = work.omissions()
+	for _, c := range work.cursors {
+		if c.stable < c.end {
+			p.Open = append(p.Open, fmt.Sprintf("partition %d at offset %d", c.partition, c.stable))
 		}
 	}
 	p.Looked = query.Looked + work.looked
@@ -291,6 +290,9 @@ func (s *Console) records(k *cluster, r *http.Request) (*page, error) {
 		p.More = query.address(t.Topic, "next", work.position(p.Numbers))
 	}
 	shown := &page{Template: "records", Title: t.Topic, Section: "topics", Data: p}
+	if len(p.Rows) == 0 && len(p.Omitted) == len(work.cursors) {
+		shown.Status = http.StatusBadGateway
+	}
 	if p.Stopped && len(p.Rows) == 0 {
 		at := []string{"next", work.position(p.Numbers), "looked", strconv.FormatInt(p.Looked, 10)}
 		p.More = query.address(t.Topic, at...)
@@ -317,43 +319,29 @@ func (s *scan) left() (n int64) {
 
 // place decides where each partition is read first. It returns the number of offsets of the topic.
 func (s *scan) place(ctx context.Context, q *query) (total int64, err error) {
-	starts, ends, err := s.offsets(ctx, s.topic.Topic)
-	if err != nil {
-		return 0, err
+	bounds := s.bounds(ctx, s.topic, q.since)
+	if ctx.Err() != nil {
+		return 0, ctx.Err()
 	}
-	var since kadm.ListedOffsets
-	if q.Order == "time" {
-		since, err = s.admin.ListOffsetsAfterMilli(ctx, q.since.UnixMilli(), s.topic.Topic)
-		if err != nil && !client.Partial(err) {
-			return 0, err
-		}
-	}
+	total, _ = countOffsets(bounds)
 	var next []string
 	if q.Next != "" {
 		next = strings.Split(q.Next, ".")
 	}
 	for i, number := range slices.Sorted(maps.Keys(s.topic.Partitions)) {
-		start, _ := starts.Lookup(s.topic.Topic, number)
-		end, _ := ends.Lookup(s.topic.Topic, number)
-		total += max(0, end.Offset-start.Offset)
 		if q.partition >= 0 && q.partition != number {
 			continue
 		}
-		c := &cursor{partition: number, start: start.Offset, end: end.Offset, next: start.Offset}
-		if start.Err != nil || end.Err != nil {
-			c.err = fmt.Errorf("partition %d: %w", number, firstError(start.Err, end.Err))
+		b := bounds[number]
+		c := &cursor{partition: number, start: b.Start, stable: b.Stable, end: b.End, next: b.Since}
+		if b.Err != nil {
+			c.err, c.unplaced = fmt.Errorf("partition %d: %w", number, b.Err), true
 		}
 		switch q.Order {
 		case "newest", "live":
 			c.next = c.end
 		case "offset":
 			c.next = q.offset
-		case "time":
-			if found, ok := since.Lookup(s.topic.Topic, number); ok && found.Err == nil && found.Offset >= 0 {
-				c.next = found.Offset
-			} else {
-				c.next = c.end
-			}
 		}
 		if i < len(next) {
 			if offset, err := strconv.ParseInt(next[i], 10, 64); err == nil {
@@ -373,19 +361,13 @@ func (s *scan) place(ctx context.Context, q *query) (total int64, err error) {
 	return total, nil
 }
 
-func firstError(all ...error) error {
-	for _, err := range all {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // position returns where the next page begins, for Query.Next.
 func (s *scan) position(numbers []int32) string {
 	next := make([]string, len(numbers))
 	for _, c := range s.cursors {
+		if c.unplaced {
+			continue // the next page reads it from its beginning, if it is back
+		}
 		offset := c.next
 		if len(c.rows) > 0 {
 			offset = c.rows[0].Offset
@@ -428,20 +410,19 @@ func (s *Console) partitions(k *cluster, r *http.Request, f form) (*page, error)
 	if err != nil {
 		return nil, err
 	}
-	starts, ends, err := k.offsets(r.Context(), detail.Topic)
-	if err != nil {
-		return nil, err
-	}
+	bounds := k.bounds(r.Context(), detail, time.Time{})
 	set := kadm.TopicsSet{}
 	set.Add(detail.Topic, detail.Partitions.Numbers()...)
 	sizes := k.sizes(r.Context(), set)
 	p := &partitionsPage{form: f, topicFrame: frame(detail, "partitions")}
 	for _, d := range detail.Partitions.Sorted() {
-		start, _ := starts.Lookup(detail.Topic, d.Partition)
-		end, _ := ends.Lookup(detail.Topic, d.Partition)
+		b := bounds[d.Partition]
+		if b.Err != nil {
+			b.Start, b.End = -1, -1
+		}
 		slices.Sort(d.ISR)
 		row := partitionRow{Partition: d.Partition, Leader: d.Leader, Replicas: d.Replicas, ISR: d.ISR,
-			First: start.Offset, Next: end.Offset, Size: -1,
+			First: b.Start, Next: b.End, Size: -1,
 			Problem: client.Problem(kadm.PartitionDetails{d.Partition: d})}
 		if size, ok := sizes[client.TopicPartition{Topic: detail.Topic, Partition: d.Partition}]; ok {
 			row.Size = size

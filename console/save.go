@@ -23,8 +23,8 @@ const (
 )
 
 // saveRecords sends the records that a page has found, and those of the next pages, as a file with
-// a line of JSON for each. If the file cannot be completed, the connection ends, so that the
-// browser does not take a part for the whole.
+// a line of JSON for each committed record. If the file cannot be completed, the connection ends, so
+// that the browser does not take a part for the whole.
 func (s *Console) saveRecords(w http.ResponseWriter, r *http.Request) {
 	k := s.user(r)
 	if k == nil {
@@ -44,6 +44,9 @@ func (s *Console) saveRecords(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), savingTime)
 	defer cancel()
 	work, err := k.records.searchFor(ctx, r)
+	if err == nil {
+		err = work.unreadable()
+	}
 	if err != nil {
 		s.render(w, k, failed(namePermission(r, err)))
 		return

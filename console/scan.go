@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/client"
 	"weir/protocol/record"
 )
 
@@ -20,7 +21,6 @@ import (
 const (
 	searchTime   = 3 * time.Second
 	searchBytes  = 256 << 20
-	fetchBytes   = 1 << 20  // a response has at least one batch, whatever its size
 	maxUnpacked  = 32 << 20 // the records of a batch
 	maxOne       = 4 << 20  // the same, if the page shows only one of them
 	parallelRead = 4
@@ -36,7 +36,8 @@ type scan struct {
 	time   time.Duration
 	budget int64 // bytes that are read at once, searchBytes by default
 	match  func(*kgo.Record) bool
-	// encode returns what a file has of a record. Without it, the rows are for a page.
+	// encode returns what a file has of a record. A file has only committed records. Without encode,
+	// the rows are for a page.
 	encode func(*kgo.Record) []byte
 
 	cursors []*cursor
@@ -54,6 +55,8 @@ type cursor struct {
 	next       int64 // all before it, or from it on if the newest come first, has been read
 	chunk      int64 // offsets that are read at once
 	rows       []row // were read and are not yet shown, in the order in which they are shown
+	stable     int64 // an open transaction begins here, unless it is end
+	unplaced   bool  // the offsets are not known, and err says why
 	err        error
 }
 
@@ -64,6 +67,7 @@ type row struct {
 	Time       time.Time
 	Key, Value content
 	Headers    int
+	State      client.TxnState
 	TooLarge   bool // the batch of the record is larger than maxResponse
 	encoded    []byte
 }
@@ -81,7 +85,8 @@ func (c *cursor) done(newest bool) bool {
 	return c.err != nil || newest && c.next <= c.start || !newest && c.next >= c.end
 }
 
-// run returns the records to show. more reports whether the partitions have others.
+// run returns the records to show. more reports whether the partitions have others. The caller
+// has to report s.unreadable.
 func (s *scan) run(ctx context.Context) (rows []row, more bool, err error) {
 	limited, cancel := context.WithTimeout(ctx, s.time)
 	defer cancel()
@@ -109,10 +114,7 @@ func (s *scan) run(ctx context.Context) (rows []row, more bool, err error) {
 	for _, c := range s.cursors {
 		more = more || len(c.rows) > 0 || !c.done(s.newest)
 	}
-	if len(rows) == 0 { // otherwise the page shows the partitions that can be read
-		err = s.unreadable()
-	}
-	return rows, more, err
+	return rows, more, nil
 }
 
 // unreadable returns the errors of the partitions that could not be read to their end.
@@ -121,6 +123,16 @@ func (s *scan) unreadable() (err error) {
 		err = errors.Join(err, c.err)
 	}
 	return err
+}
+
+// omissions returns a sentence for each partition that could not be read.
+func (s *scan) omissions() (all []string) {
+	for _, c := range s.cursors {
+		if c.err != nil {
+			all = append(all, sentence(c.err.Error()))
+		}
+	}
+	return all
 }
 
 // step reads one batch if the search has not moved. Large records can take longer than a search
@@ -264,12 +276,12 @@ func (c *cursor) keepNewest(found []row, from int64, limit int) {
 
 // pick appends the records that the filter lets through. If they are more than a page shows, it
 // appends one more than that, so that the caller notices.
-func (s *scan) pick(ctx context.Context, records []*kgo.Record, found []row) []row {
+func (s *scan) pick(ctx context.Context, records []client.Record, found []row) []row {
 	bytes := int64(0)
-	var fit []*kgo.Record
+	var fit []client.Record
 	for _, r := range records {
 		bytes += int64(len(r.Key) + len(r.Value))
-		if s.match == nil || s.match(r) {
+		if (s.encode == nil || r.State == client.Committed) && (s.match == nil || s.match(r.Record)) {
 			fit = append(fit, r)
 		}
 	}
@@ -280,11 +292,13 @@ func (s *scan) pick(ctx context.Context, records []*kgo.Record, found []row) []r
 	}
 	for _, r := range fit {
 		if s.encode != nil {
-			w := row{Partition: r.Partition, Offset: r.Offset, Time: r.Timestamp, encoded: s.encode(r)}
+			w := row{Partition: r.Partition, Offset: r.Offset, Time: r.Timestamp, encoded: s.encode(r.Record)}
 			found = append(found, w)
 			continue
 		}
-		found = append(found, s.row(ctx, r))
+		w := s.row(ctx, r.Record)
+		w.State = r.State
+		found = append(found, w)
 	}
 	s.lock.Lock()
 	defer s.lock.Unlock()
@@ -304,6 +318,7 @@ type tooLarge struct {
 	most  int          // bytes that it would load
 	batch record.Batch // the header, after measure
 	time  time.Time    // of the newest record
+	state client.TxnState
 }
 
 // measure reads the header of the batch, which has the record at an offset.
@@ -312,7 +327,7 @@ func (t *tooLarge) measure(ctx context.Context, s *scan, partition int32, offset
 	t.batch.SetBaseOffset(offset)
 	// Without the header, the search goes on from the next offset.
 	_ = s.visit(ctx, s.topic, partition, offset, func(s *stream) error {
-		t.batch, t.time = s.batch, time.UnixMilli(s.batch.MaxTimestamp())
+		t.batch, t.time, t.state = s.batch, time.UnixMilli(s.batch.MaxTimestamp()), s.state
 		return nil
 	})
 }
@@ -329,5 +344,5 @@ func (t *tooLarge) row(partition int32, begin int64) row {
 		text = "A record of " + text + ". Open it to see how it begins."
 	}
 	return row{Partition: partition, Offset: max(begin, t.batch.BaseOffset()), Time: t.time, TooLarge: true,
-		Value: content{Kind: "too large", Text: text}}
+		State: t.state, Value: content{Kind: "too large", Text: text}}
 }

@@ -208,6 +208,6 @@ func (c *cluster) changeSetting(r *http.Request, kind kmsg.ConfigResourceType, r
 	if r.PostFormValue("default") != "" {
 		return c.AlterConfigs(r.Context(), kind, resource, nil, []string{name})
 	}
-	value := parseAmount(name, strings.TrimSpace(r.PostFormValue("value")))
+	value := config.ParseAmount(name, strings.TrimSpace(r.PostFormValue("value")))
 	return c.AlterConfigs(r.Context(), kind, resource, client.Properties{name: value}, nil)
 }

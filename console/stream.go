@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/client"
 	"weir/protocol/record"
 )
 
@@ -30,6 +31,7 @@ type stream struct {
 	conn     net.Conn
 	response *bufio.Reader    // the response
 	batch    record.Batch     // the header
+	state    client.TxnState  // of the batch's records
 	stored   io.LimitedReader // what is left of the batch after its header
 	crc      hash.Hash32      // of what was read of the batch
 	body     io.Closer        // the decompressor of the batch
@@ -107,6 +109,19 @@ func (d *diverted) SetReadDeadline(t time.Time) error {
 func (c *recordReader) visit(
 	ctx context.Context, t kadm.TopicDetail, partition int32, offset int64, read func(*stream) error,
 ) error {
+	// Only a read_committed response lists aborted transactions, and it ends at the first open one.
+	err := c.visitIsolated(ctx, t, partition, offset, true, read)
+	if errors.Is(err, errNoBatch) {
+		err = c.visitIsolated(ctx, t, partition, offset, false, read)
+	}
+	return err
+}
+
+var errNoBatch = errors.New("the broker returned no records")
+
+func (c *recordReader) visitIsolated(
+	ctx context.Context, t kadm.TopicDetail, partition int32, offset int64, committed bool, read func(*stream) error,
+) error {
 	dial, ok := c.Client.Client.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
 	if !ok {
 		return errors.New("the client has no function to connect")
@@ -124,7 +139,9 @@ func (c *recordReader) visit(
 		return err
 	}
 	defer copied.Close()
-	_, err = copied.Broker(int(t.Partitions[partition].Leader)).Request(ctx, fetchRequest(t, partition, offset))
+	req := c.NewReader(t, client.ReadMarked).FetchRequest([]client.Span{{Partition: partition, From: offset}},
+		committed, 0)
+	_, err = copied.Broker(int(t.Partitions[partition].Leader)).Request(ctx, req)
 	select {
 	case d := <-diversion:
 		s := &stream{conn: d.Conn, response: bufio.NewReaderSize(d.Conn, 64<<10)}
@@ -134,7 +151,7 @@ func (c *recordReader) visit(
 			end = time.Now().Add(patience)
 		}
 		if err = s.conn.SetReadDeadline(end); err == nil {
-			err = s.begin(d.version.Load())
+			err = s.begin(d.version.Load(), committed)
 		}
 		if err != nil {
 			return err
@@ -154,7 +171,7 @@ func (s *stream) close() {
 }
 
 // begin reads the response up to the end of the header of its first batch.
-func (s *stream) begin(version int32) error {
+func (s *stream) begin(version int32, committed bool) error {
 	if version < 12 {
 		return errors.New("the broker is too old for a stream")
 	}
@@ -196,14 +213,19 @@ func (s *stream) begin(version int32) error {
 	}
 	skip(4)
 	code()
-	skip(3 * 8) // high watermark, last stable offset, first offset
+	skip(3 * 8)                  // high watermark, last stable offset, first offset
+	aborted := map[int64]int64{} // the first offset of the earliest transaction, by producer id
 	for n := length(); n > 0 && err == nil; n-- {
-		skip(2 * 8) // an aborted transaction
+		var txn struct{ Producer, First int64 }
+		err = binary.Read(s.response, binary.BigEndian, &txn)
+		if first, ok := aborted[txn.Producer]; !ok || txn.First < first {
+			aborted[txn.Producer] = txn.First
+		}
 		skip(1)
 	}
 	skip(4) // the preferred replica
 	if length() < record.HeaderSize && err == nil {
-		return errors.New("the broker returned no records")
+		return errNoBatch
 	}
 	s.batch = make(record.Batch, record.HeaderSize)
 	if err == nil {
@@ -211,6 +233,13 @@ func (s *stream) begin(version int32) error {
 	}
 	if err == nil && (s.batch.Magic() != 2 || s.batch.Size() < record.HeaderSize) {
 		err = errors.New("the batch has an old format")
+	}
+	switch first, ok := aborted[s.batch.ProducerID()]; {
+	case !s.batch.Transactional():
+	case !committed:
+		s.state = client.Uncommitted
+	case ok && first <= s.batch.BaseOffset():
+		s.state = client.Aborted
 	}
 	return err
 }

@@ -156,6 +156,12 @@ func (c *content) dump(data []byte, most int) {
 
 // functions are what templates can call.
 var functions = template.FuncMap{
+	"known": func(n int64) string { // -1 stands for a number that is not known
+		if n < 0 {
+			return "unknown"
+		}
+		return count(n)
+	},
 	"count":  func(n any) string { return count(reflect.ValueOf(n).Int()) },
 	"bytes":  func(n any) string { return size(reflect.ValueOf(n).Int()) },
 	"plural": func(n any, what string) string { return plural(reflect.ValueOf(n).Int(), what) },

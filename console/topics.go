@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"weir/client"
 )
 
 // listLength is how many topics or groups a page lists. The search finds the others.
@@ -113,7 +115,7 @@ func (p *topicsPage) chart(history []*overview) {
 
 // reason prefers the message of a broker to the text of the error code.
 func reason(err error, message string) error {
-	if message != "" && !lacksPermission(err) {
+	if message != "" && !client.IsDenied(err) {
 		return &failure{http.StatusBadGateway, message}
 	}
 	return err

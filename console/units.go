@@ -4,17 +4,7 @@ import (
 	"math"
 	"strconv"
 	"strings"
-	"time"
 )
-
-// byteUnits are the units in which sizes can be typed, the longer names first.
-var byteUnits = []struct {
-	name  string
-	bytes float64
-}{
-	{"kib", 1 << 10}, {"mib", 1 << 20}, {"gib", 1 << 30}, {"tib", 1 << 40},
-	{"kb", 1e3}, {"mb", 1e6}, {"gb", 1e9}, {"tb", 1e12},
-}
 
 // isDuration reports whether a setting is a number of milliseconds.
 func isDuration(name string) bool { return strings.HasSuffix(name, ".ms") }
@@ -55,27 +45,4 @@ func period(ms int64) string {
 		}
 	}
 	return strconv.FormatInt(ms, 10) + " ms"
-}
-
-// parseAmount reads amounts such as 7d and 10MB for settings that count milliseconds or bytes. It
-// returns other texts as they are, because the brokers check them.
-func parseAmount(name, text string) string {
-	low := strings.ToLower(strings.ReplaceAll(text, " ", ""))
-	if n := len(low); isDuration(name) && n > 1 && units[low[n-1]] > 0 {
-		if amount, err := strconv.ParseFloat(low[:n-1], 64); err == nil {
-			return strconv.FormatInt(int64(amount*float64(units[low[n-1]]/time.Millisecond)), 10)
-		}
-	}
-	if !isSize(name) {
-		return text
-	}
-	for _, unit := range byteUnits {
-		if number, ok := strings.CutSuffix(low, unit.name); ok {
-			if amount, err := strconv.ParseFloat(number, 64); err == nil {
-				return strconv.FormatInt(int64(amount*unit.bytes), 10)
-			}
-			return text
-		}
-	}
-	return text
 }

@@ -1,6 +1,10 @@
 package console
 
-import "testing"
+import (
+	"testing"
+
+	"weir/config"
+)
 
 func TestAmounts(t *testing.T) {
 	for _, x := range []struct{ name, typed, value, words string }{
@@ -17,7 +21,7 @@ func TestAmounts(t *testing.T) {
 		{"producer_byte_rate", "10 MB", "10000000", "10 MB"},
 		{"cleanup.policy", "7d", "7d", ""},
 	} {
-		value := parseAmount(x.name, x.typed)
+		value := config.ParseAmount(x.name, x.typed)
 		if words := amountInWords(x.name, value); value != x.value || words != x.words {
 			t.Errorf("%s %s: %s, %q", x.name, x.typed, value, words)
 		}

@@ -18,6 +18,7 @@ type topicReader struct {
 	Name, State string
 	Partitions  int
 	Lag         int64
+	AtLeast     bool // the lag of a partition is not known
 }
 
 // topicProducer is a producer that has written to a topic. Brokers remember a producer with its
@@ -53,6 +54,7 @@ func (s *sample) Share(bytes int64) int64 {
 
 type usagePage struct {
 	topicFrame
+	Complete         bool  // Records counts all partitions
 	Size             int64 // on the disks of all brokers, -1 if it is unknown
 	Records          int64
 	Average          int64 // bytes that a record takes on one broker, -1 if it is unknown
@@ -86,14 +88,8 @@ func showUsage(k *cluster, r *http.Request) (*page, error) {
 		return nil, err
 	}
 	p := &usagePage{topicFrame: frame(t, "usage"), Size: -1, Average: -1}
-	starts, ends, err := k.offsets(ctx, t.Topic)
-	if err != nil {
-		return nil, err
-	}
-	ends.Each(func(end kadm.ListedOffset) {
-		start, _ := starts.Lookup(end.Topic, end.Partition)
-		p.Records += max(0, end.Offset-start.Offset)
-	})
+	bounds := k.bounds(ctx, t, time.Time{})
+	p.Records, p.Complete = countOffsets(bounds)
 	set := kadm.TopicsSet{}
 	set.Add(t.Topic, t.Partitions.Numbers()...)
 	for _, size := range k.sizes(ctx, set) {
@@ -109,7 +105,7 @@ func showUsage(k *cluster, r *http.Request) (*page, error) {
 			}
 		}
 	}
-	p.Sample = k.records.readSample(ctx, t, starts, ends)
+	p.Sample = k.records.readSample(ctx, t, bounds)
 	if p.Readers, err = k.listReaders(ctx, t.Topic); err != nil {
 		return nil, err
 	}
@@ -121,7 +117,7 @@ func showUsage(k *cluster, r *http.Request) (*page, error) {
 	return &page{Template: "usage", Title: t.Topic, Section: "topics", Data: p}, nil
 }
 
-// listReaders returns the groups that have committed offsets of a topic.
+// listReaders returns the groups that read a topic, or have committed offsets of it.
 func (c *cluster) listReaders(ctx context.Context, topic string) (readers []topicReader, err error) {
 	groups, err := c.ListGroups(ctx, nil, nil)
 	if err != nil {
@@ -136,7 +132,8 @@ func (c *cluster) listReaders(ctx context.Context, topic string) (readers []topi
 		for _, p := range lags[i].Partitions {
 			if p.Topic == topic {
 				row.Partitions++
-				row.Lag += p.Lag
+				row.Lag += max(0, p.Lag)
+				row.AtLeast = row.AtLeast || p.Lag < 0
 			}
 		}
 		if row.Partitions > 0 {
@@ -201,19 +198,18 @@ const (
 
 // readSample looks at the newest records of a topic. It returns nil if it can read none.
 func (c *recordReader) readSample(
-	ctx context.Context, detail kadm.TopicDetail, starts, ends kadm.ListedOffsets,
+	ctx context.Context, detail kadm.TopicDetail, bounds map[int32]client.Bounds,
 ) *sample {
 	s := &sample{}
 	byKey := map[string]*keyUse{}
 	for _, number := range detail.Partitions.Numbers()[:min(sampledPartitions, len(detail.Partitions))] {
-		start, _ := starts.Lookup(detail.Topic, number)
-		end, _ := ends.Lookup(detail.Topic, number)
-		from := max(start.Offset, end.Offset-sampledRecords)
-		if from >= end.Offset {
+		end := bounds[number].End
+		from := max(bounds[number].Start, end-sampledRecords)
+		if from >= end {
 			continue
 		}
 		records, _, err := c.fetch(ctx, detail, number,
-			span{begin: from, from: from, to: end.Offset, end: end.Offset}, maxUnpacked)
+			span{begin: from, from: from, to: end, end: end}, maxUnpacked)
 		if err != nil {
 			continue // the sample has the records that can be read
 		}
@@ -235,7 +231,7 @@ func (c *recordReader) readSample(
 			use := byKey[string(r.Key)]
 			if use == nil {
 				use = &keyUse{}
-				use.Key, _ = c.decode(ctx, r, inTable)
+				use.Key, _ = c.decode(ctx, r.Record, inTable)
 				byKey[string(r.Key)] = use
 			}
 			use.Records++

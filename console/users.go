@@ -117,7 +117,7 @@ func (s *Console) setPassword(k *cluster, r *http.Request) (string, error) {
 		// A user who may not see others can still set passwords.
 		if exists, err := k.hasPassword(r, name); exists {
 			return "", invalid("There is a user %s already, whose password was not changed.", safe(name))
-		} else if err != nil && !lacksPermission(err) {
+		} else if err != nil && !client.IsDenied(err) {
 			return "", err
 		}
 	}

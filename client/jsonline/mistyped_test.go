@@ -10,7 +10,7 @@ import (
 // The error for a field of a wrong type names the field, and no type of Go.
 func TestMistypedFields(t *testing.T) {
 	for _, line := range []string{`{"keyBase64":3}`, `{"headerList":[{"name":3}]}`, `{"valueBase64":{}}`, `[]`, `3`} {
-		err := Parse([]byte(line), &kgo.Record{})
+		err := parse([]byte(line), &kgo.Record{})
 		if err == nil || strings.Contains(err.Error(), "Go ") || strings.Contains(err.Error(), "recordjson") {
 			t.Errorf("%s: got the error %v", line, err)
 		}

@@ -3,11 +3,7 @@ package jsonline
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
-	"fmt"
-	"slices"
 	"strconv"
-	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -116,80 +112,4 @@ func AppendDecoded(out []byte, r *kgo.Record, key, value Decoded) ([]byte, error
 	encoder.SetEscapeHTML(false)
 	err := encoder.Encode(m)
 	return append(out, b.Bytes()...), err
-}
-
-// Encoder encodes a key or a value that is JSON. isKey says which. schema is the id that the line
-// names, or 0. The result is nil if the data has no schema, and stays as it is.
-type Encoder func(isKey bool, schema int32, json []byte) ([]byte, error)
-
-// Replace encodes JSON, and stores the result in data unless it is nil.
-func (e Encoder) Replace(data *[]byte, isKey bool, schema int32, json []byte) error {
-	if e == nil {
-		return nil
-	}
-	encoded, err := e(isKey, schema, json)
-	switch {
-	case err != nil && isKey:
-		return fmt.Errorf("the key cannot be encoded: %w", err)
-	case err != nil:
-		return fmt.Errorf("the value cannot be encoded: %w", err)
-	case encoded != nil:
-		*data = encoded
-	}
-	return nil
-}
-
-// Parse parses a line that Append has written, a line of kcat -J, or a line of the files
-// for tests. It ignores the topic, the partition and the offset.
-func Parse(line []byte, r *kgo.Record) error { return ParseEncoded(line, r, nil) }
-
-// ParseEncoded is Parse for a topic whose keys and values are encoded with schemas. encode can be
-// nil.
-func ParseEncoded(line []byte, r *kgo.Record, encode Encoder) error {
-	var l recordjson.Line
-	err := json.Unmarshal(line, &l)
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		if wrong.Field == "" {
-			return fmt.Errorf("the line must be a JSON object, and is of the type %s", wrong.Value)
-		}
-		return fmt.Errorf("the field %s cannot be of the type %s", wrong.Field, wrong.Value)
-	}
-	if err != nil {
-		return fmt.Errorf("it does not have the format of weir consume --json: %w", err)
-	}
-	if r.Key, err = l.KeyBytes(); err != nil {
-		return err
-	}
-	if r.Value, err = l.ValueBytes(); err != nil {
-		return err
-	}
-	if text := l.KeyJSON(); text != nil {
-		if err := encode.Replace(&r.Key, true, l.KeySchema, text); err != nil {
-			return err
-		}
-	}
-	if text := l.ValueJSON(); text != nil {
-		if err := encode.Replace(&r.Value, false, l.ValueSchema, text); err != nil {
-			return err
-		}
-	}
-	ms, ok, err := l.UnixMs()
-	if err != nil {
-		return err
-	}
-	if ok {
-		r.Timestamp = time.UnixMilli(ms)
-	}
-	headers, err := l.AllHeaders()
-	if err != nil {
-		return err
-	}
-	if l.HeaderList == nil && bytes.HasPrefix(l.Headers, []byte("{")) {
-		slices.SortStableFunc(headers, func(a, b recordjson.Header) int { return strings.Compare(a.Key, b.Key) })
-	}
-	r.Headers = nil
-	for _, h := range headers {
-		r.Headers = append(r.Headers, kgo.RecordHeader{Key: h.Key, Value: h.Value})
-	}
-	return nil
 }

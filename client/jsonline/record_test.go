@@ -10,6 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+func parse(line []byte, r *kgo.Record) error {
+	_, err := new(Parser).Parse(line, r)
+	return err
+}
+
 // An edit of the simple form changes only the header that it names.
 func TestEditedHeaders(t *testing.T) {
 	const list = `"headerList":[{"name":"b","valueBase64":"AMg="},{"name":"a","value":"1"},{"name":"a","value":"2"},{` +
@@ -27,7 +32,7 @@ func TestEditedHeaders(t *testing.T) {
 		`{"headers":{"b":"2","a":"1"}}`: {{Key: "a", Value: []byte("1")}, {Key: "b", Value: []byte("2")}},
 	} {
 		var r kgo.Record
-		if err := Parse([]byte(line), &r); err != nil || !reflect.DeepEqual(r.Headers, want) {
+		if err := parse([]byte(line), &r); err != nil || !reflect.DeepEqual(r.Headers, want) {
 			t.Errorf("%s becomes %+v, %v; want %+v", line, r.Headers, err, want)
 		}
 	}
@@ -41,7 +46,7 @@ func TestTimesAsJSON(t *testing.T) {
 			t.Fatal(err)
 		}
 		var copied kgo.Record
-		if err := Parse(line, &copied); err != nil || copied.Timestamp.UnixMilli() != ms {
+		if err := parse(line, &copied); err != nil || copied.Timestamp.UnixMilli() != ms {
 			t.Errorf("%s becomes %d, %v; want %d", line, copied.Timestamp.UnixMilli(), err, ms)
 		}
 	}
@@ -64,11 +69,11 @@ func TestHeadersAsJSON(t *testing.T) {
 			t.Fatal(err)
 		}
 		var copied kgo.Record
-		if err := Parse(line, &copied); err != nil || !reflect.DeepEqual(copied.Headers, x.headers) {
+		if err := parse(line, &copied); err != nil || !reflect.DeepEqual(copied.Headers, x.headers) {
 			t.Errorf("%s becomes %+v, %v; want %+v", line, copied.Headers, err, x.headers)
 		}
 		edited := strings.Replace(string(line), `"headers":{`, `"headers":{"new":"x",`, 1)
-		err = Parse([]byte(edited), &copied)
+		err = parse([]byte(edited), &copied)
 		if err != nil || !slices.ContainsFunc(copied.Headers, func(h kgo.RecordHeader) bool { return h.Key == "new" }) {
 			t.Errorf("%s becomes %+v, %v", edited, copied.Headers, err)
 		}

@@ -33,7 +33,7 @@ lists all of them.`,
 		RunE: func(*cobra.Command, []string) error {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Duration(limit))
 			defer cancel()
-			settings, err := f.source(p.environ).Load()
+			settings, err := f.sourceFor(p).Load()
 			if err != nil {
 				return err
 			}

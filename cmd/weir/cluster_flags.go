@@ -61,6 +61,13 @@ func (f *clusterFlags) source(environ []string) client.Source {
 	return s
 }
 
+// sourceFor is source for a command that prints warnings about the settings.
+func (f *clusterFlags) sourceFor(p process) client.Source {
+	s := f.source(p.environ)
+	s.Warnings = p.err
+	return s
+}
+
 // variable returns the value of an environment variable, or "".
 func variable(environ []string, name string) string {
 	value := ""

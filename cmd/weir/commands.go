@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,8 +32,8 @@ func shortCommands(p process) []*cobra.Command {
 // completeNoFiles keeps shells from offering the names of files as the values of flags that have no
 // other completion.
 func completeNoFiles(c *cobra.Command) {
-	flags := []string{"bootstrap-server", "by", "count", "last", "partitions", "replicas", "schema-registry", "set",
-		"since", "total"}
+	flags := []string{"bootstrap-server", "by", "count", "last", "partitions", "replicas", "replication-factor",
+		"schema-registry", "set", "since", "total"}
 	for _, flag := range flags {
 		if c.Flag(flag) != nil {
 			_ = c.RegisterFlagCompletionFunc(flag, cobra.NoFileCompletions)
@@ -67,7 +68,7 @@ func (f *shortFlags) options() commands.Options {
 }
 
 func (f *shortFlags) streams() commands.Streams {
-	return commands.Streams{In: os.Stdin, Out: f.out, Err: f.err}
+	return commands.Streams{In: cmp.Or[io.Reader](f.in, os.Stdin), Out: f.out, Err: f.err}
 }
 
 // session returns a function that connects to the cluster and runs a command until it ends or a
@@ -82,7 +83,7 @@ func (f *shortFlags) session(
 				return err
 			}
 			defer s.Close()
-			return run(ctx, s, args)
+			return s.Explain(run(ctx, s, args))
 		})
 	}
 }
@@ -167,13 +168,13 @@ func groupsCommand(p process) *cobra.Command {
 		}),
 	}
 	f.add(c)
-	c.AddCommand(resetGroupCommand(f), &cobra.Command{
+	c.AddCommand(withDryRun(f, resetGroupCommand(f)), withDryRun(f, &cobra.Command{
 		Use: "delete group...", Short: "Delete groups without members, with their offsets", Args: cobra.MinimumNArgs(1),
 		ValidArgsFunction: f.complete(0, (*commands.Session).GroupNames),
 		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
 			return s.DeleteGroups(ctx, args)
 		}),
-	})
+	}))
 	return c
 }
 
@@ -211,7 +212,7 @@ The command first shows the old and the new offsets, and asks before it changes 
 	})
 	c.Flags().StringVar(&r.To, "to", "", "go on at this `offset`, or at start or end")
 	c.Flags().Var(&from, "since", "go on with the records of the last `duration`, such as 10m or 2d, or since a time "+
-		"such as 2026-01-31T12:00")
+		"such as 14:30 or 2026-01-31T12:00")
 	c.Flags().Int64Var(&by, "by", 0, "go on this `number` of records later, or earlier if the number is negative")
 	c.Flags().BoolVarP(&r.Yes, "yes", "y", false, "change the group without a question")
 	c.MarkFlagsOneRequired("to", "since", "by")
@@ -242,18 +243,17 @@ name= brings the default back.`,
 	}
 	f.add(c)
 	c.Flags().BoolVar(&all, "all", false, "show the defaults too")
-	return c
+	return withDryRun(f, c)
 }
 
 func produceCommand(p process) *cobra.Command {
 	f := &shortFlags{process: p}
-	var keys bool
-	var with commands.Schemas
+	var what commands.Writing
 	c := &cobra.Command{
 		Use:   "produce topic",
 		Short: "Write lines to a topic",
 		Long: `Write each line of the standard input to a topic. With --json, the lines are records as weir consume
---json or kcat -J prints them.
+--json or kcat -J prints them; their topic, partition and offset are ignored.
 
 If the topic does not exist, the broker creates it, unless auto.create.topics.enable is false.`,
 		Example: `  weir produce orders < orders.txt
@@ -261,16 +261,19 @@ If the topic does not exist, the broker creates it, unless auto.create.topics.en
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: f.complete(1, (*commands.Session).TopicNames),
 		RunE: func(_ *cobra.Command, args []string) error {
-			f.findRegistry(&with)
+			what.Topic = args[0]
+			f.findRegistry(&what.Schemas)
 			return interruptible(func(ctx context.Context) error {
-				return commands.ProduceEncoded(ctx, f.options(), f.streams(), args[0], keys, with)
+				return commands.ProduceLines(ctx, f.options(), f.streams(), what)
 			})
 		},
 	}
 	f.add(c)
-	c.Flags().BoolVar(&keys, "keys", false, "each line is a key, a tab and a value")
+	c.Flags().BoolVar(&what.Keys, "keys", false, "each line is a key, a tab and a value")
+	c.Flags().BoolVar(&what.KeepPartitions, "keep-partitions", false,
+		"with --json, write each record to the partition that its line specifies")
 	c.PersistentFlags().Lookup("json").Usage = "each line is a record as JSON"
-	f.addRegistry(c, &with, "encode", "encode values that are JSON")
+	f.addRegistry(c, &what.Schemas, "encode", "encode values that are JSON")
 	return c
 }
 
@@ -282,8 +285,9 @@ func consumeCommand(p process) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "consume topic",
 		Short: "Print the records of a topic",
-		Long: `Print the records of a topic, up to its present end. Records of aborted transactions are left out.
-No group is used, so nothing changes for other consumers.
+		Long: `Print the records of a topic, up to its present end. No group is used, so nothing changes for other
+consumers. Aborted records are left out, and an open transaction holds back the records after it,
+unless the file of --command-config has isolation.level=read_uncommitted.
 
 The flags can be combined: --last 10 --since 1h prints at most 10 records, none older than an hour.`,
 		Example: `  weir consume orders
@@ -317,10 +321,12 @@ The flags can be combined: --last 10 --since 1h prints at most 10 records, none 
 	c.Flags().BoolVar(&what.Keys, "keys", false, "print a key and a tab before each value")
 	c.Flags().BoolVarP(&what.Follow, "follow", "f", false, "also print new records, until Ctrl-C")
 	c.Flags().Var(&from, "since",
-		"print only the records of the last `duration`, such as 10m or 2d, or since a time such as 2026-01-31T12:00")
+		"print only the records of the last `duration`, such as 10m or 2d, or since a time such as 14:30 or "+
+			"2026-01-31T12:00")
 	c.Flags().IntVarP(&count, "count", "n", 0, "stop after this `number` of records")
 	c.Flags().IntVar(&last, "last", 0, "print only this `number` of records, the newest of all partitions")
 	c.Flags().StringVar(&what.Offset, "offset", "", "begin at this `offset` of each partition, or at start or end")
+	c.Flags().Bool("from-beginning", false, "begin at the start of each partition, which is the default")
 	f.choosePartitions(c, &what.Partitions, 0, "read")
 	_ = c.RegisterFlagCompletionFunc("offset", offsets)
 	f.addRegistry(c, &what.Schemas, "decode", "print keys and values as JSON")

@@ -74,6 +74,18 @@ func TestShortCommands(t *testing.T) {
 			"them, and weir topics create order creates it\n", 1},
 		{"configs order retention.ms=1", "", "weir: there is no topic order at SERVER: did you mean orders? weir topics " +
 			"lists them, and weir topics create order creates it\n", 1},
+		{"topics create habit -p 3 --replication-factor 1 --dry-run", "SERVER: topic habit would be created with 3 partitions\n", "", 0},
+		{"topics create habit --set retention.bytes=10MB", "SERVER: topic habit created with 1 partition\n", "", 0},
+		{"configs habit retention.bytes= --dry-run", "SERVER: 1 setting of topic habit would be changed\n\n" +
+			"TOPIC  SETTING          NEW VALUE\nhabit  retention.bytes  the default\n", "", 0},
+		{"configs habit segment.bytes=64MiB", "SERVER: 2 settings of 1 topic\n\nTOPIC  SETTING          VALUE     FROM\n" +
+			"habit  retention.bytes  10000000  topic\nhabit  segment.bytes    67108864  topic\n", "", 0},
+		{"consume habit --from-beginning --since 00:00", "", "SERVER: 0 records of topic habit\n", 0},
+		{"groups reset g habit --to end --yes --dry-run", "SERVER: new group g, 1 offset would be changed\n\n" +
+			"TOPIC  PARTITION  OLD OFFSET  NEW OFFSET  NEW LAG\nhabit  0          none        0           0\n", "", 0},
+		{"groups", "SERVER: 0 groups\n", "", 0},
+		{"config orders", "", "weir: unknown command \"orders\" for \"weir config\": for the settings of a topic, type " +
+			"weir configs orders\n", 1},
 		{"topics create bad --set x", "", "weir: --set x: write name=value\n", 1},
 		{"__complete topics o", "orders\n:4\n", "Completion ended with directive: ShellCompDirectiveNoFileComp\n", 0},
 		{"topics delete orders", "SERVER: topic orders deleted with 0 records\n", "", 0},
@@ -90,6 +102,20 @@ func TestShortCommands(t *testing.T) {
 		if code != c.code || text(&out) != c.out || text(&errs) != c.errs {
 			t.Errorf("weir %s: exit code %d\n%s%s\nwant %d\n%s%s", c.line, code, text(&out), text(&errs), c.code, c.out,
 				c.errs)
+		}
+	}
+}
+
+// A dry run of a deletion changes nothing.
+func TestDryRuns(t *testing.T) {
+	server := brokertest.Start(t).Addr()
+	mustRun(t, server, "topics create t")
+	mustRun(t, server, "groups reset g t --to start --yes")
+	mustRun(t, server, "users add u --password secret")
+	for _, line := range []string{"groups delete g", "groups delete g", "users set-password u"} {
+		code, out, errs := output(nil, append(testenv.Fields(line), "--dry-run", "-b", server)...)
+		if code != 0 || !strings.Contains(out, " would be ") {
+			t.Errorf("weir %s --dry-run: exit code %d, %s%s", line, code, out, errs)
 		}
 	}
 }

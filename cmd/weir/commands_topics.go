@@ -26,14 +26,14 @@ func topicsCommand(p process) *cobra.Command {
 		}),
 	}
 	f.add(c)
-	c.AddCommand(createTopicCommand(f), addPartitionsCommand(f), withDryRun(f, trimTopicCommand(f)),
-		withDryRun(f, emptyTopicsCommand(f)), withDryRun(f, deleteTopicsCommand(f)))
+	c.AddCommand(withDryRun(f, createTopicCommand(f)), addPartitionsCommand(f),
+		withDryRun(f, trimTopicCommand(f)), withDryRun(f, emptyTopicsCommand(f)), withDryRun(f, deleteTopicsCommand(f)))
 	return c
 }
 
-// withDryRun adds the flag with which a command only says what it would delete.
+// withDryRun adds the flag with which a command only says what it would change.
 func withDryRun(f *shortFlags, c *cobra.Command) *cobra.Command {
-	c.Flags().BoolVar(&f.DryRun, "dry-run", false, "say how many records would go, and delete nothing")
+	c.Flags().BoolVar(&f.DryRun, "dry-run", false, "check and show the change, but do not make it")
 	return c
 }
 
@@ -77,7 +77,10 @@ func createTopicCommand(f *shortFlags) *cobra.Command {
 			return s.CreateTopic(ctx, t)
 		}),
 	}
-	c.Flags().Int32Var(&t.Partitions, "partitions", -1, "the number of partitions; -1 for the cluster's default")
+	c.Flags().Int32Var(&t.Partitions, "partitions", -1, "the number of partitions, also as -p; -1 for the cluster's default")
+	c.Flags().Int32VarP(&t.Partitions, "partition", "p", -1, "the same as --partitions")
+	c.Flags().Lookup("partition").Hidden = true
+	c.Flags().Int16Var(&t.Replicas, "replication-factor", -1, "the same as --replicas")
 	c.Flags().Int16Var(&t.Replicas, "replicas", -1, "the number of replicas; -1 for the cluster's default")
 	c.Flags().StringArrayVar(&settings, "set", nil, "a `name=value` setting of the topic; can be repeated")
 	c.Flags().StringVar(&t.Like, "like", "", "take the settings, partitions and replicas that no flag sets from this "+

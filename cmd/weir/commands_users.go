@@ -45,7 +45,7 @@ delete deletes them.`,
 		ValidArgsFunction: cobra.NoFileCompletions})
 	replace := passwordCommand(f, true, &cobra.Command{Use: "set-password user",
 		Short: "Replace the password of a user", ValidArgsFunction: f.complete(1, names)})
-	c.AddCommand(add, replace, deleted)
+	c.AddCommand(add, withDryRun(f, replace), deleted)
 	return c
 }
 

@@ -66,7 +66,7 @@ With --clusters, the pages show several clusters. The file names them with the f
 			all, err = readClusters(clusters, readOnly)
 		} else {
 			var settings client.Properties
-			settings, err = f.source(p.environ).Load()
+			settings, err = f.sourceFor(p).Load()
 			if registry != "" && err == nil {
 				settings["schema.registry.url"] = registry
 			}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -32,7 +33,7 @@ Run it where the client runs. The exit code is 0 if there is no problem, and 1 o
   weir doctor kafka.example.com:9093 --command-config client.properties --topic orders`,
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			from := f.source(p.environ)
+			from := f.sourceFor(p)
 			if len(args) > 0 {
 				from.Server = args[0]
 			}
@@ -81,11 +82,13 @@ Run it where the client runs. The exit code is 0 if there is no problem, and 1 o
 func examine(p process, client doctor.Client, servers []doctor.Address, limit time.Duration) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
+	out := bufio.NewWriter(p.out) // keeps the first error
 	var problems []doctor.Problem
 	for _, server := range servers {
 		facts := doctor.Examine(ctx, doctor.Network{}, client, server, limit, func(c *doctor.Contact) {
 			if ctx.Err() == nil {
-				doctor.PrintContact(p.out, c)
+				doctor.PrintContact(out, c)
+				_ = out.Flush() // the last Flush returns the error
 			}
 		})
 		if ctx.Err() != nil {
@@ -98,7 +101,10 @@ func examine(p process, client doctor.Client, servers []doctor.Address, limit ti
 		}
 		problems = append(problems, found...)
 	}
-	doctor.PrintProblems(p.out, problems)
+	doctor.PrintProblems(out, problems)
+	if err := out.Flush(); err != nil {
+		return fmt.Errorf("cannot write the report (problems found: %d): %w", len(problems), err)
+	}
 	if len(problems) > 0 {
 		return fmt.Errorf("problems found: %d", len(problems))
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"weir/client"
 	"weir/config"
 )
 
@@ -23,28 +24,17 @@ func (p *period) String() string { return time.Duration(*p).String() }
 // Type implements pflag.Value.
 func (p *period) Type() string { return "duration" }
 
-// since is a flag for the time at which something begins: a period before now, or a date with an
-// optional time. It implements pflag.Value.
+// since is a flag for the time at which something begins: a period before now, a time of today, or
+// a date. It implements pflag.Value.
 type since struct{ time.Time }
 
-// sinceLayouts are the forms of a date. Without a zone, the time is that of this machine.
-var sinceLayouts = []string{
-	time.RFC3339, "2006-01-02T15:04:05", "2006-01-02T15:04", "2006-01-02 15:04:05", "2006-01-02 15:04", "2006-01-02",
-}
-
-// Set implements pflag.Value.
+// Set implements pflag.Value. Without a zone, a time is in this machine's.
 func (s *since) Set(text string) error {
-	for _, layout := range sinceLayouts {
-		if t, err := time.ParseInLocation(layout, text, time.Local); err == nil {
-			s.Time = t
-			return nil
-		}
+	t, ok := client.ParseTime(text, time.Now())
+	if !ok {
+		return errors.New("want a duration such as 10m or 2d, or a time such as 14:30 or 2026-01-31T12:00")
 	}
-	var ago period
-	if ago.Set(text) != nil || ago < 0 {
-		return errors.New("want a duration such as 10m or 2d, or a time such as 2026-01-31T12:00")
-	}
-	s.Time = time.Now().Add(-time.Duration(ago))
+	s.Time = t
 	return nil
 }
 

@@ -31,6 +31,7 @@ func main() {
 
 // process has the parts of the process that commands use, so that tests can replace them.
 type process struct {
+	in       io.Reader // nil for os.Stdin
 	out, err io.Writer
 	environ  []string
 

@@ -78,7 +78,7 @@ func (f *settingFlags) resolve(environ []string) (*config.Static, []config.Warni
 	var given []string
 	for _, set := range slices.Concat(f.sets, f.overrides) {
 		if name, value, ok := strings.Cut(set, "="); ok {
-			set = name + "=" + config.WithoutUnit(strings.TrimSpace(name), value)
+			set = name + "=" + config.ParseAmount(strings.TrimSpace(name), value)
 		}
 		given = append(given, set)
 	}

@@ -38,7 +38,7 @@ passwords are left out.`,
 		Args: cobra.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return interruptible(func(ctx context.Context) error {
-				from := f.source(p.environ)
+				from := f.sourceFor(p)
 				consoles := strings.Split(addresses, ",")
 				if f.isGiven("bootstrap-server") || !c.Flags().Changed("at") {
 					found, err := findConsoles(ctx, from)

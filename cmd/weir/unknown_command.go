@@ -68,6 +68,9 @@ func explainFlag(c *cobra.Command, err error) error {
 	if !c.HasAvailableSubCommands() || len(args) == 0 || !strings.HasPrefix(err.Error(), "unknown ") {
 		return err
 	}
+	if c.Name() == "config" && similarCommand(c, args[0]) == "" {
+		return fmt.Errorf("%w: for the settings of a topic, type weir configs %s", unknownCommand(c, args), args[0])
+	}
 	if c.HasParent() && similarCommand(c, args[0]) == "" { // a topic or a group
 		return err
 	}

@@ -1,10 +1,12 @@
 package console
 
 import (
+	"encoding/binary"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"unicode/utf16"
 
 	"github.com/chromedp/chromedp"
 )
@@ -46,4 +48,35 @@ func TestImport(t *testing.T) {
 	choose("first.jsonl", strings.Repeat(line, 200_000))
 	choose("second.jsonl", line)
 	b.sees("The file has 1 record. These are the first:")
+}
+
+// An array in UTF-16 is sent in parts too. Warnings come before anything is written.
+func TestImportFromWindows(t *testing.T) {
+	page, clients := start(t)
+	produce(t, clients, "orders", "one")
+	element := `{"value":"` + strings.Repeat("Zürich ", 100) + `","note":1,"timestamp":1769857200}`
+	var file []byte
+	for _, u := range utf16.Encode([]rune("\ufeff[" + strings.Repeat(element+",", 1999) + element + "]\r\n")) {
+		file = binary.LittleEndian.AppendUint16(file, u)
+	}
+	path := filepath.Join(t.TempDir(), "array.json")
+	if err := os.WriteFile(path, file, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	b := open(t, page)
+	b.visit("/topics/orders/import")
+	b.do(chromedp.SetUploadFiles(chromedp.CSS(`[name="file"]`), []string{path}))
+	b.sees("The file has 2\u202f000 records.")
+	b.sees(`Line 1, element 1: unknown field "note" ignored`)
+	b.sees("milliseconds, not seconds")
+	b.everyLook("import with warnings")
+	b.fill("Write the records")
+	b.sees("2\u202f000 records were written.")
+
+	b.look("light", 390, 844)
+	b.visit("/topics/orders")
+	b.sees("Zürich")
+	if hidden := b.eval(`[...document.querySelectorAll(".tabs a")].filter(a => a.getBoundingClientRect().right > innerWidth).length`); hidden != "0" {
+		t.Errorf("%s tabs are off the screen of a phone", hidden)
+	}
 }

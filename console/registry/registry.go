@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/registry/avro"
 	"weir/registry/remote"
 	"weir/registry/schema"
 	"weir/registry/serde"
@@ -130,12 +131,23 @@ func (r *Registry) compileSchema(ctx context.Context, id int32) (read reader, si
 }
 
 // FindCodec returns the codec for a schema, to write data with it.
-func (r *Registry) FindCodec(ctx context.Context, id int32) (*serde.Codec, error) {
+func (r *Registry) FindCodec(ctx context.Context, id int32) (*Codec, error) {
 	s, imports, err := r.collectSchemas(ctx, id, true)
 	if err != nil {
 		return nil, err
 	}
-	return serde.NewCodec(schema.Type(s.Format()), s.Text, imports)
+	codec := &Codec{}
+	if codec.Codec, err = serde.NewCodec(schema.Type(s.Format()), s.Text, imports); err != nil {
+		return nil, err
+	}
+	if schema.Type(s.Format()) == schema.Avro {
+		parsed, err := avro.Parse(s.Text, imports)
+		if err != nil {
+			return nil, invalidError("Avro", err)
+		}
+		codec.avro = parsed.Type
+	}
+	return codec, nil
 }
 
 // collectSchemas gets a schema, and the schemas that it refers to.

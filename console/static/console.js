@@ -205,33 +205,34 @@ function follow(area) {
     else status.textContent = "The cluster does not answer. This page tries again.";
   };
 }
-// sendLines lets the server check the lines of a file, or write them. It sends at most a few megabytes
-// at a time, so that the file can have any size.
+// sendLines lets the server check the records of a file, or write them. It sends at most a few megabytes
+// at a time, so that the file can have any size. The server says where the last whole record ends.
 async function sendLines(file, action, show) {
-  let records = 0;
-  for (let at = 0, size = 1 << 20; at < file.size;) {
-    const bytes = new Uint8Array(await file.slice(at, at + size).arrayBuffer());
-    const end = at + bytes.length < file.size ? bytes.lastIndexOf(10) + 1 : bytes.length;
-    if (!end && size < 32e6) { // a long line
-      size *= 2;
-      continue;
-    }
-    if (!end) return {records, mistake: "line " + (records + 1) + " has more than 32 MB"};
-    const answer = await fetch("?action=" + action + "&line=" + (records + 1), {method: "POST", headers: {"Content-Type": "application/x-ndjson"}, body: bytes.subarray(0, end)});
+  let records = 0, resume = "";
+  for (let at = 0, size = 1 << 20; ;) {
+    const last = at + size >= file.size;
+    const query = new URLSearchParams({action, line: 1, resume, ...(last ? {} : {more: 1})});
+    const answer = await fetch("?" + query, {method: "POST", headers: {"Content-Type": "application/x-ndjson"}, body: await file.slice(at, at + size).arrayBuffer()});
     const result = await answer.json();
     records += result.Records;
-    if (result.Mistake) return {records, mistake: result.Mistake, rows: result.Rows};
-    at += end;
+    if (result.Mistake) return {records, mistake: result.Mistake, report: result.Report};
+    if (!result.Records && !last && result.Used < size / 2) { // a long record
+      if (size >= 32e6) return {records, mistake: "record " + (records + 1) + " has more than 32 MB"};
+      size = Math.min(2 * size, 32e6);
+      continue;
+    }
+    at += result.Used;
     size = 1 << 20;
-    if (!show(at, records, result.Rows)) return {records, stopped: true};
+    resume = result.Resume;
+    if (!show(at, records, result.Rows, result.Warnings) && !last) return {records, stopped: true};
+    if (last) return {records};
   }
-  return {records};
 }
 
 // importFile checks the file that a reader chooses, shows its first records, and then writes it.
 function importFile(form) {
   const [write, stop] = form.querySelectorAll("button"), status = document.getElementById("importing"), shown = document.getElementById("imported");
-  const bar = shown.querySelector("progress"), rows = shown.querySelector("tbody");
+  const bar = shown.querySelector("progress"), rows = shown.querySelector("tbody"), notes = document.getElementById("import-notes");
   const plural = n => String(n).replace(/\B(?=(\d{3})+$)/g, "\u202f") + (n === 1 ? " record" : " records");
   let run = 0, halted = false; // run is the number of the latest run; the others stop
   const begin = async action => {
@@ -244,9 +245,13 @@ function importFile(form) {
     status.textContent = writes ? "Writing…" : "Checking…";
     bar.max = file.size;
     let end, done = 0;
+    const warned = {}, list = lines => notes.replaceChildren(...lines.map(textContent => Object.assign(document.createElement("li"), {textContent})));
+    list([]);
     try {
-      end = await sendLines(file, action, (at, records, first) => {
+      end = await sendLines(file, action, (at, records, first, warnings) => {
         if (mine !== run || halted) return false;
+        for (const kind in writes ? {} : warnings) warned[kind] ??= warnings[kind];
+        list(Object.values(warned));
         if (first) {
           rows.replaceChildren(...new DOMParser().parseFromString("<table><tbody>" + first + "</tbody></table>", "text/html").querySelectorAll("tr"));
           localTimes(rows);
@@ -264,6 +269,7 @@ function importFile(form) {
     stop.hidden = bar.parentNode.hidden = true;
     write.disabled = writes || !!end.mistake || !end.records;
     if (end.mistake) status.className = "problem";
+    if (end.report) list(end.report.map(line => line[0].toUpperCase() + line.slice(1)));
     const mistake = end.mistake ? end.mistake[0].toUpperCase() + end.mistake.slice(1).replace(/\.?$/, ". ") : end.stopped ? "Stopped. " : "";
     if (writes) status.textContent = mistake + plural(end.records) + (end.records === 1 ? " was written." : " were written.");
     else status.textContent = mistake + (end.mistake || end.stopped ? "Nothing was written." : "The file has " + plural(end.records) + ". These are the first:");

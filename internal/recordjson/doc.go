@@ -1,6 +1,6 @@
-// Package recordjson reads records that are written as JSON: by weir consume --json, by kcat -J,
-// and by people in the files of a broker for tests. It does not read files, and does not send
-// records.
+// Package recordjson is the one parser of records in JSON: the output of weir consume --json and
+// kcat -J, and the files that people write. weir produce, the console's import and fixtures use it.
 //
-// Line in line.go has the fields of all these formats.
+// Splitter in split.go finds the objects in a file. Parse in record.go converts one to a Record.
+// line.go has the fields of all formats.
 package recordjson

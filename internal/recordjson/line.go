@@ -10,9 +10,8 @@ import (
 	"time"
 )
 
-// Line is a record as JSON. Its fields are those of all formats, so a program decodes any of them
-// into a Line.
-type Line struct {
+// line is a record as JSON, with the fields of all formats.
+type line struct {
 	Partition *int32          `json:"partition"`
 	Key       json.RawMessage `json:"key"`
 	Value     json.RawMessage `json:"value"`
@@ -27,6 +26,9 @@ type Line struct {
 	HeaderList  []ListedHeader  `json:"headerList"`
 	KeySchema   int32           `json:"keySchema"` // the id of the schema of a decoded key
 	ValueSchema int32           `json:"valueSchema"`
+
+	// Decoded is a readable copy of the value in the console's downloads.
+	Decoded json.RawMessage `json:"decoded"`
 
 	// Fields of the files that people write.
 	Timestamp        json.RawMessage `json:"timestamp"`
@@ -61,22 +63,10 @@ type Header struct {
 	Value []byte
 }
 
-// KeyBytes returns the key. For a JSON string, these are its characters. null means that there is
-// no key. Other JSON is used as it is written.
-func (l *Line) KeyBytes() ([]byte, error) {
-	return content("key", first(l.Key), l.KeyBase64, l.KeyUnderscored)
+// hasValue reports whether the line has a field for the value, even if it is null.
+func (l *line) hasValue() bool {
+	return l.Value != nil || l.Payload != nil || l.ValueBase64 != nil || l.ValueUnderscored != nil
 }
-
-// ValueBytes returns the value likewise.
-func (l *Line) ValueBytes() ([]byte, error) {
-	return content("value", first(l.Value, l.Payload), l.ValueBase64, l.ValueUnderscored)
-}
-
-// KeyJSON returns the key as it is written, or nil if there is none or if it is not JSON.
-func (l *Line) KeyJSON() json.RawMessage { return first(l.Key) }
-
-// ValueJSON returns the value likewise.
-func (l *Line) ValueJSON() json.RawMessage { return first(l.Value, l.Payload) }
 
 // first returns the first JSON value that is neither missing nor null.
 func first(values ...json.RawMessage) json.RawMessage {
@@ -88,26 +78,38 @@ func first(values ...json.RawMessage) json.RawMessage {
 	return nil
 }
 
-func content(field string, raw json.RawMessage, encodings ...*string) ([]byte, error) {
+// content returns a key or a value. For a JSON string, the bytes are its characters. Other JSON is
+// used as it is written.
+func content(field string, raw json.RawMessage, schema int32, encodings ...*string) (d Data, err error) {
 	for _, encoded := range encodings {
 		if encoded == nil {
 			continue
 		}
 		if raw != nil {
-			return nil, fmt.Errorf("want either %s or %s_base64", field, field)
+			return d, fmt.Errorf("want either %s or %s_base64", field, field)
 		}
-		b, err := base64.StdEncoding.DecodeString(*encoded)
-		if err != nil {
-			return nil, fmt.Errorf("%s_base64: %w", field, err)
+		if d.Bytes, err = base64.StdEncoding.DecodeString(*encoded); err != nil {
+			return d, fmt.Errorf("%s_base64: %w", field, err)
 		}
-		return b, nil
+		return d, nil
 	}
-	if raw == nil || raw[0] != '"' {
-		return raw, nil
+	if raw == nil {
+		return d, nil
+	}
+	if schema < 0 {
+		return d, fmt.Errorf("%sSchema: want the id of a schema, not %d", field, schema)
+	}
+	d = Data{Bytes: raw, JSON: raw, Schema: schema}
+	if raw[0] != '"' {
+		return d, nil
+	}
+	if err := checkEscapes(raw); err != nil {
+		return d, fmt.Errorf("%s: %w", field, err)
 	}
 	var text string
-	err := json.Unmarshal(raw, &text)
-	return []byte(text), err
+	err = json.Unmarshal(raw, &text)
+	d.Bytes = []byte(text)
+	return d, err
 }
 
 // layouts are the forms of a time. A fraction may follow the seconds in each.
@@ -117,8 +119,8 @@ var layouts = []string{
 	"2006-01-02 15:04:05 Z07:00", "2006-01-02 15:04:05 Z0700",
 }
 
-// UnixMs returns the time of the record in milliseconds since 1970. ok is false if there is none.
-func (l *Line) UnixMs() (ms int64, ok bool, err error) {
+// unixMs returns the time of the record in milliseconds since 1970. ok is false if there is none.
+func (l *line) unixMs() (ms int64, ok bool, err error) {
 	raw := first(l.Timestamp, l.Time, l.TS)
 	if raw == nil {
 		return 0, false, nil
@@ -138,10 +140,10 @@ func (l *Line) UnixMs() (ms int64, ok bool, err error) {
 		"2026-01-31T12:00:00Z, not %s", raw)
 }
 
-// AllHeaders returns the headers in their order. They are an object, or a list that alternates
-// between keys and values, like kcat's, or a HeaderList. An edit of the object changes the headers
-// of the list: the object has the last value of each name, as text.
-func (l *Line) AllHeaders() ([]Header, error) {
+// allHeaders returns the headers in their order. They are an object, a list that alternates between
+// keys and values like kcat's, a list of objects like rpk's, or a HeaderList. An edit of the object
+// changes the headers of the HeaderList: the object has the last value of each name, as text.
+func (l *line) allHeaders() ([]Header, error) {
 	simple, err := parseHeaders(first(l.Headers))
 	if err != nil || l.HeaderList == nil {
 		return simple, err
@@ -181,6 +183,20 @@ func parseHeaders(raw json.RawMessage) ([]Header, error) {
 	if raw == nil {
 		return nil, nil
 	}
+	if err := checkEscapes(raw); err != nil {
+		return nil, fmt.Errorf("headers: %w", err)
+	}
+	var objects []struct{ Key, Value *string }
+	if raw[0] == '[' && Decode(raw, &objects) == nil {
+		var all []Header
+		for _, h := range objects {
+			if h.Key == nil {
+				return nil, errors.New("headers: a header has no key")
+			}
+			all = append(all, newHeader(*h.Key, h.Value))
+		}
+		return all, nil
+	}
 	var pairs []*string
 	if json.Unmarshal(raw, &pairs) == nil && len(pairs)%2 == 0 {
 		var all []Header
@@ -194,7 +210,8 @@ func parseHeaders(raw json.RawMessage) ([]Header, error) {
 	}
 	d := json.NewDecoder(bytes.NewReader(raw))
 	if t, err := d.Token(); err != nil || t != json.Delim('{') {
-		return nil, errors.New("headers: want an object, or a list of keys and values in turn")
+		return nil, errors.New(`headers: want an object, a list of keys and values in turn, or a list of objects ` +
+			`with "key" and "value"`)
 	}
 	var all []Header
 	for d.More() {

@@ -1,7 +1,8 @@
 package recordjson
 
 import (
-	"encoding/json"
+	"errors"
+	"strings"
 	"testing"
 )
 
@@ -14,26 +15,48 @@ func TestFormats(t *testing.T) {
 			"timestamp":"2026-01-31 12:00:00+0100"}`,
 		"kcat -J": `{"topic":"t","partition":1,"offset":5,"tstype":"create","ts":1769857200000,"broker":1,
 			"headers":["a","1"],"key":"k","payload":null,"value_base64":"AMg="}`,
+		"headers as objects": `{"key":"k","valueBase64":"AMg=","headers":[{"key":"a","value":"1"}],"ts":1769857200000}`,
+		"a download":         `{"key":"k","value":null,"valueBase64":"AMg=","headers":{"a":"1"},"ts":1769857200000,"decoded":1}`,
 	} {
-		var l Line
-		if err := json.Unmarshal([]byte(text), &l); err != nil {
-			t.Fatal(err)
+		r, err := Parse([]byte(text))
+		if err != nil || r.Unknown != "" || string(r.Key.Bytes) != "k" || string(r.Value.Bytes) != "\x00\xc8" ||
+			!r.HasTime || r.Timestamp != 1769857200000 ||
+			len(r.Headers) != 1 || r.Headers[0].Key != "a" || string(r.Headers[0].Value) != "1" {
+			t.Errorf("%s: got %+v, %v", name, r, err)
 		}
-		key, err := l.KeyBytes()
-		if err != nil || string(key) != "k" {
-			t.Errorf("%s: got the key %q, %v", name, key, err)
+	}
+}
+
+// A value in an unknown field must not become a tombstone.
+func TestUnknownFields(t *testing.T) {
+	for _, c := range []struct {
+		text, unknown string
+		err           error
+	}{
+		{`{"id":1,"item":"tea"}`, `unknown fields "id", "item"`, ErrNotRecord},
+		{`{ }`, "", ErrNotRecord},
+		{`null`, "", ErrNotRecord},
+		{`{"key":"anna","vaule":"tea"}`, `unknown field "vaule"`, ErrNoValue},
+		{`{"key":"anna","decoded":"tea"}`, `unknown field "decoded"`, ErrNoValue},
+		{`{"key":"anna","value":"tea","note":1}`, `unknown field "note"`, nil},
+		{`{"key":"anna","value":null,"note":1}`, `unknown field "note"`, nil},
+		{`{"key":"anna"}`, "", nil},
+		{`{"Value":"tea"}`, "", nil},
+	} {
+		if r, err := Parse([]byte(c.text)); !errors.Is(err, c.err) || r.Unknown != c.unknown {
+			t.Errorf("%s: got %q, %v; want %q, %v", c.text, r.Unknown, err, c.unknown, c.err)
 		}
-		value, err := l.ValueBytes()
-		if err != nil || string(value) != "\x00\xc8" {
-			t.Errorf("%s: got the value %q, %v", name, value, err)
-		}
-		ms, ok, err := l.UnixMs()
-		if err != nil || !ok || ms != 1769857200000 {
-			t.Errorf("%s: got the time %d, %t, %v", name, ms, ok, err)
-		}
-		headers, err := l.AllHeaders()
-		if err != nil || len(headers) != 1 || headers[0].Key != "a" || string(headers[0].Value) != "1" {
-			t.Errorf("%s: got the headers %q, %v", name, headers, err)
+	}
+}
+
+func TestHalfCharacters(t *testing.T) {
+	for text, valid := range map[string]bool{
+		`{"value":"\ud83d\ude00"}`: true, `{"value":"\\ud83d"}`: true, `{"value":"\ufffd"}`: true,
+		`{"value":"\ud83d"}`: false, `{"key":"\ude00x"}`: false, `{"value":1,"headers":{"a":"\ud83d\u0041"}}`: false,
+		`{"value":1,"headerList":[{"name":"a","value":"\ud83d"}]}`: false,
+	} {
+		if _, err := Parse([]byte(text)); valid != (err == nil) || !valid && !strings.Contains(err.Error(), "half") {
+			t.Errorf("%s: got the error %v", text, err)
 		}
 	}
 }

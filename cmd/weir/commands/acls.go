@@ -130,7 +130,7 @@ func (s *Session) explainRefusal(err error, operation string) error {
 	case kerr.SecurityDisabled.Code:
 		return errUnchecked
 	case kerr.ClusterAuthorizationFailed.Code:
-		return fmt.Errorf("the user that logs in at %s needs the permission %s on the cluster", s.Server, operation)
+		return s.lacks(operation + " on the cluster")
 	}
 	return plain(err)
 }

@@ -120,7 +120,8 @@ func (s *Session) AddACLs(ctx context.Context, p Permission) error {
 			continue
 		}
 		if err := s.CreateACLs(ctx, r, entries); err != nil {
-			return fmt.Errorf("the ACLs for %s %s were not added: %w", r.Type, *r.Name, s.explainRefusal(err, "Alter"))
+			return fmt.Errorf("cannot add the ACLs for %s %s, after %s added: %w", r.Type, *r.Name,
+				count(len(added), "ACL"), s.explainRefusal(err, "Alter"))
 		}
 		for _, entry := range entries {
 			added = append(added, newACLRow(r, entry))
@@ -165,6 +166,11 @@ func (s *Session) DeleteACLs(ctx context.Context, p Permission) error {
 	if len(resources) == 0 {
 		resources = []client.ACLResource{{Type: anyType, Pattern: anyPattern}}
 	}
+	if s.DryRun {
+		if err := s.checkAlterCluster(ctx); err != nil {
+			return err
+		}
+	}
 	gone := []aclRow{}
 	for _, r := range resources {
 		found, err := s.DescribeACLs(ctx, r)
@@ -189,7 +195,7 @@ func (s *Session) DeleteACLs(ctx context.Context, p Permission) error {
 		return fmt.Errorf("%s has no such ACL at %s: weir acls %s lists them", principal(p.User), s.Server, p.User)
 	}
 	sortACLs(gone)
-	t := aclTable(fmt.Sprintf("%s: %s %s", s.Server, count(len(gone), "ACL"), s.deleted()), gone)
+	t := aclTable(fmt.Sprintf("%s: %s %s", s.Server, count(len(gone), "ACL"), s.did("deleted")), gone)
 	t.values = s.markDryRun(map[string]any{"deleted": gone})
 	return s.print(t)
 }

@@ -113,6 +113,7 @@ func (s *Session) listBrokers(ctx context.Context) ([]brokerRow, error) {
 		}
 	}
 	slices.SortFunc(all, func(a, b brokerRow) int { return cmp.Compare(a.ID, b.ID) })
+	s.warnIfHidden(ctx, "sizes are unknown: "+s.lacks("Describe on the cluster").Error())
 	s.addBrokerDetails(ctx, all)
 	return all, nil
 }
@@ -134,11 +135,15 @@ func (s *Session) addBrokerDetails(ctx context.Context, all []brokerRow) {
 	defer cancel()
 	var versions kadm.BrokersApiVersions
 	var dirs kadm.DescribedAllLogDirs
+	var err error
 	var asked sync.WaitGroup
 	// Without the permission to see them, the sizes stay unknown.
 	asked.Go(func() { versions, _ = s.admin.ApiVersions(ctx) })
-	asked.Go(func() { dirs, _ = s.admin.DescribeAllLogDirs(ctx, nil) })
+	asked.Go(func() { dirs, err = s.admin.DescribeAllLogDirs(ctx, nil) })
 	asked.Wait()
+	if isConnectionError(err) {
+		s.warn("sizes are unknown for a broker that is unreachable: %v", err)
+	}
 	for i := range all {
 		b := &all[i]
 		if !b.Up {

@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -31,12 +32,13 @@ func (s *Session) Configs(ctx context.Context, topics []string, all bool) error 
 			return err
 		}
 		topics = listed.Names()
+		s.warnIfHidden(ctx, hiddenTopics)
 	}
 	settings := []setting{}
 	for some := range slices.Chunk(topics, 1000) { // responses have a limited size
 		resources, err := s.admin.DescribeTopicConfigs(ctx, some...)
 		if err != nil {
-			return err
+			return s.denied(err, "DescribeConfigs on "+describeTopics(some))
 		}
 		for _, described := range resources {
 			if errors.Is(described.Err, kerr.UnknownTopicOrPartition) {
@@ -44,7 +46,7 @@ func (s *Session) Configs(ctx context.Context, topics []string, all bool) error 
 			}
 			if described.Err != nil {
 				return fmt.Errorf("topic %s at %s: %w", described.Name, s.Server,
-					reason(described.Err, described.ErrMessage))
+					s.denied(reason(described.Err, described.ErrMessage), "DescribeConfigs on topic "+described.Name))
 			}
 			for _, c := range described.Configs {
 				changed := c.Source == kmsg.ConfigSourceDynamicTopicConfig
@@ -85,7 +87,7 @@ func (s *Session) ChangeConfigs(ctx context.Context, topic string, changes []str
 		if !ok || name == "" {
 			return fmt.Errorf("%q is not a change: write name=value, or name= to restore the default", text)
 		}
-		value = config.WithoutUnit(name, value)
+		value = config.ParseAmount(name, value)
 		c := kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: &value}
 		if value == "" {
 			c.Op = kadm.DeleteConfig
@@ -93,17 +95,48 @@ func (s *Session) ChangeConfigs(ctx context.Context, topic string, changes []str
 		}
 		alter = append(alter, c)
 	}
-	results, err := s.admin.AlterTopicConfigs(ctx, alter, topic)
+	change := s.admin.AlterTopicConfigs
+	if s.DryRun {
+		change = s.admin.ValidateAlterTopicConfigs
+	}
+	results, err := change(ctx, alter, topic)
 	if err != nil {
-		return err
+		return s.denied(err, "AlterConfigs on topic "+topic)
 	}
 	for _, r := range results {
 		if errors.Is(r.Err, kerr.UnknownTopicOrPartition) {
 			return s.noTopic(ctx, topic)
 		}
 		if r.Err != nil {
-			return fmt.Errorf("topic %s at %s was not changed: %w", topic, s.Server, reason(r.Err, r.ErrMessage))
+			return fmt.Errorf("topic %s at %s was not changed: %w", topic, s.Server,
+				s.denied(reason(r.Err, r.ErrMessage), "AlterConfigs on topic "+topic))
 		}
 	}
-	return s.Configs(ctx, []string{topic}, false)
+	if s.DryRun {
+		return s.showChanges(topic, alter)
+	}
+	if err := s.Configs(ctx, []string{topic}, false); err != nil {
+		return fmt.Errorf("topic %s was changed, but its settings cannot be shown: %w", topic, err)
+	}
+	return nil
+}
+
+// showChanges prints the changes of a dry run.
+func (s *Session) showChanges(topic string, changes []kadm.AlterConfig) error {
+	t := table{columns: []string{"TOPIC", "SETTING", "NEW VALUE"},
+		title: fmt.Sprintf("%s: %s of topic %s would be changed", s.Server, count(len(changes), "setting"), topic)}
+	var settings []setting
+	for _, c := range changes {
+		settings = append(settings, setting{Topic: topic, Name: c.Name, Value: c.Value, Default: c.Value == nil})
+		t.rows = append(t.rows, []string{topic, c.Name, *cmp.Or(c.Value, new("the default"))})
+	}
+	t.values = s.markDryRun(map[string]any{"changed": topic, "settings": settings})
+	return s.print(t)
+}
+
+func describeTopics(names []string) string {
+	if len(names) == 1 {
+		return "topic " + names[0]
+	}
+	return "each topic"
 }

@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"sync"
+	"strings"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
 	"weir/client/jsonline"
@@ -30,286 +28,176 @@ type Reading struct {
 	Schemas
 }
 
-// Consume prints the records that a topic has now. With Follow, it also prints new records.
+// Consume prints the records that a topic has now. With Follow, it also prints new records. It
+// fails if it could not read or print one of them.
 func Consume(ctx context.Context, o Options, s Streams, what Reading) error {
-	seen := &answers{}
-	c, err := Connect(ctx, o, s, kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(),
-		kgo.FetchMaxWait(quiet/6), kgo.WithHooks(seen), kgo.KeepRetryableFetchErrors())
+	c, err := Connect(ctx, o, s)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	o = c.Options
-	spans, err := c.spansOf(ctx, what)
-	if err != nil {
-		return err
-	}
-	r := &reader{Session: c, what: what, seen: seen, progress: newProgress(s.Err, "read")}
-	r.take = r.format
-	r.toTerminal = Terminal(s.Out)
+	r := &reader{Session: c, what: what, progress: newProgress(s.Err, "read"), toTerminal: Terminal(s.Out)}
 	if r.toTerminal {
 		r.out = nil // the records themselves show the progress
 	}
 	r.decoder, err = newDecoder(ctx, what.Schemas, c.settings, func(problem string) {
 		r.clear()
-		fmt.Fprintf(s.Err, "%s: %s\n", o.Server, escapeHidden(problem)) // it can quote the data
+		fmt.Fprintf(s.Err, "%s: %s\n", c.Server, escapeHidden(problem)) // it can quote the data
 	})
 	if err != nil {
 		return err
 	}
+	ranges, err := r.plan(ctx)
+	if err != nil {
+		return c.Explain(err)
+	}
+	if what.Follow {
+		r.warnHeldBack()
+	}
 	switch {
+	case what.Follow && r.unread != nil:
 	case what.Count != nil && *what.Count == 0:
+		r.held = nil
 	case what.Last != nil:
-		err = r.readLast(ctx, spans, *what.Last)
+		err = r.readLast(ctx, ranges, *what.Last)
 	default:
-		err = r.read(ctx, spans, what.Follow)
+		err = r.read(ctx, ranges, what.Follow, r.format)
 	}
 	read := r.end()
+	if r.enough {
+		r.held = nil
+	}
+	r.warnHeldBack()
+	if err = errors.Join(r.unread, err); err == nil {
+		err = ctx.Err()
+	}
+	if client.IsDenied(err) {
+		return fmt.Errorf("cannot read topic %s: %w", what.Topic, c.lacks("Read on topic "+what.Topic))
+	}
 	if err == nil || errors.Is(err, context.Canceled) {
-		fmt.Fprintf(s.Err, "%s: %s of topic %s%s\n", o.Server, count(read, "record"), what.Topic, r.notDecoded())
+		aborted := ""
+		if r.aborted > 0 {
+			aborted = ", " + count(r.aborted, "aborted record") + " left out"
+		}
+		fmt.Fprintf(s.Err, "%s: %s of topic %s%s%s\n", c.Server, count(read, "record"), what.Topic, aborted,
+			r.notDecoded())
 	}
 	return err
 }
 
-// span is a part of a partition: the first offset, and the offset after the last record.
-type span struct{ first, next int64 }
-
-// spansOf returns what to read of each partition.
-func (s *Session) spansOf(ctx context.Context, what Reading) (map[int32]span, error) {
-	partitions, err := s.partitionsOf(ctx, what.Topic, what.Partitions)
-	if err != nil {
-		return nil, err
-	}
-	from := int64(startOffset)
-	if what.Offset != "" {
-		if from, err = parseOffset(what.Offset); err != nil {
-			return nil, fmt.Errorf("--offset: %w; for the last records, use --last", err)
-		}
-	}
-	starts, err := client.AllOffsets(ctx, patience, what.Topic, partitions, s.startsSince(what.Since))
-	if err != nil {
-		return nil, err
-	}
-	ends, err := client.AllOffsets(ctx, patience, what.Topic, partitions, s.admin.ListCommittedOffsets)
-	if err != nil {
-		return nil, err
-	}
-	spans := map[int32]span{}
-	for _, p := range partitions {
-		start, end := starts[p], ends[p]
-		if start < 0 || from == endOffset { // all records are older
-			start = end
-		}
-		spans[p] = span{max(start, min(from, end)), end}
-	}
-	return spans, nil
-}
-
-// startsSince returns a function that lists the offsets of the first records since a time, or of
-// all records if the time is zero.
-func (s *Session) startsSince(since time.Time) func(context.Context, ...string) (kadm.ListedOffsets, error) {
-	if since.IsZero() {
-		return s.admin.ListStartOffsets
-	}
-	return func(ctx context.Context, topics ...string) (kadm.ListedOffsets, error) {
-		return s.admin.ListOffsetsAfterMilli(ctx, since.UnixMilli(), topics...)
-	}
-}
-
 type reader struct {
 	*Session
-	what Reading
 	*progress
+	what    Reading
+	topic   *client.Reader
 	decoder *decoder // nil if records are printed as they are
 	coded   bool     // a value names a schema, and is printed as it is
-	seen    *answers
-	follow  bool            // go on after the end of the partitions
-	left    map[int32]int64 // the partitions that are being read, with their ends
-	failures
-	text []byte
-	take func(*kgo.Record) (full bool, err error) // handles a record
+	text    []byte   // formatted, and not yet written
+	enough  bool     // the limit of records is reached, or the output is closed
+
+	// What is left out.
+	unread  error    // of the partitions whose offsets are unknown
+	held    []string // a warning for each partition with an open transaction
+	aborted int
 
 	toTerminal bool // asking the system for each record would take longer than printing it
 }
 
-// read reads spans of partitions. With follow, it goes on at their ends.
-func (r *reader) read(ctx context.Context, spans map[int32]span, follow bool) error {
-	offsets := map[int32]kgo.Offset{}
-	r.left = map[int32]int64{}
-	r.failures = failures{next: map[int32]int64{}, retried: map[int32]error{}}
-	r.follow = follow
-	for p, s := range spans {
-		if follow || s.first < s.next {
-			offsets[p] = kgo.NewOffset().At(s.first)
-			r.left[p], r.next[p] = s.next, s.first
-		}
+// isolation returns the isolation.level of the client's file. Unlike in Kafka's consumer, the
+// default is read_committed.
+func (s *Session) isolation() (client.Isolation, error) {
+	switch level := s.settings["isolation.level"]; strings.ToLower(level) {
+	case "", "read_committed":
+		return client.ReadCommitted, nil
+	case "read_uncommitted":
+		return client.ReadUncommitted, nil
+	default:
+		return 0, fmt.Errorf("%s: isolation.level must be read_committed or read_uncommitted, not %q", s.Config, level)
 	}
-	r.kafka.AddConsumePartitions(map[string]map[int32]kgo.Offset{r.what.Topic: offsets})
-	err := r.run(ctx)
-	return errors.Join(r.fatal, err)
 }
 
-// quiet is how long Consume waits for records before it looks whether there are any left.
-// Compaction may have removed the last ones of a partition.
-const quiet = 3 * time.Second
+// plan returns what to read of each partition, and notes what cannot be read.
+func (r *reader) plan(ctx context.Context) (map[int32]client.Range, error) {
+	isolation, err := r.isolation()
+	if err != nil {
+		return nil, err
+	}
+	topic, partitions, err := r.partitionsOf(ctx, r.what.Topic, r.what.Partitions)
+	if err != nil {
+		return nil, err
+	}
+	from := int64(startOffset)
+	if r.what.Offset != "" {
+		if from, err = parseOffset(r.what.Offset); err != nil {
+			return nil, fmt.Errorf("--offset: %w; for the last records, use --last", err)
+		}
+	}
+	r.topic = r.NewReader(topic, isolation)
+	bounds := r.topic.Bounds(ctx, partitions, r.what.Since, r.timeout)
+	ranges := map[int32]client.Range{}
+	for _, p := range partitions {
+		b := bounds[p]
+		if b.Err != nil {
+			r.unread = errors.Join(r.unread, &client.PartitionError{
+				TopicPartition: client.TopicPartition{Topic: topic.Topic, Partition: p}, Offset: -1, Err: b.Err})
+			continue
+		}
+		end := b.End
+		if isolation == client.ReadCommitted {
+			end = b.Stable
+		}
+		first := max(b.Since, min(from, b.End))
+		if from == endOffset {
+			first = end
+		}
+		ranges[p] = client.Range{From: first, To: max(first, end)}
+		if held := max(first, end); held < b.End {
+			r.held = append(r.held, fmt.Sprintf("partition %d of topic %s: an open transaction at offset %d holds "+
+				"back up to %s; isolation.level=read_uncommitted in the file of --command-config reads them",
+				p, topic.Topic, b.Stable, count(b.End-held, "record")))
+		}
+	}
+	return ranges, ctx.Err()
+}
 
-// silence is how long Consume waits for a broker that does not answer.
-var silence = time.Minute
+func (r *reader) warnHeldBack() {
+	for _, text := range r.held {
+		r.warn("%s", text)
+	}
+	r.held = nil
+}
 
 // lookAgain is how often Consume looks for new partitions of a topic that it follows.
 var lookAgain = 10 * time.Second
 
-func (r *reader) run(ctx context.Context) error {
-	last := time.Now()
-	looked := time.Now()
-	for len(r.left) > 0 && ctx.Err() == nil && (r.fatal == nil || !r.follow) {
-		if r.follow && len(r.what.Partitions) == 0 && time.Since(looked) >= lookAgain {
-			r.addPartitions(ctx)
-			looked = time.Now()
-		}
-		limited, cancel := context.WithTimeout(ctx, min(quiet, lookAgain))
-		fetches := r.kafka.PollRecords(limited, pollRecords)
-		ended := limited.Err() != nil
-		cancel()
-		hasRecords := r.hasWanted(fetches)
-		if hasRecords {
-			r.seen.forget()
-		} else if !r.follow && ctx.Err() == nil {
-			silent, ok := r.silent()
-			if ended && !ok && r.hasAll(ctx) {
-				break
-			}
-			if time.Since(last) > silence {
-				return r.giveUp(silent)
+// read passes the records in ranges to take, and writes what take has formatted. With follow, it
+// continues at their ends.
+func (r *reader) read(
+	ctx context.Context, ranges map[int32]client.Range, follow bool, take func(*kgo.Record) error,
+) error {
+	stream := client.Stream{Ranges: ranges, Follow: follow, Timeout: r.silence}
+	if len(r.what.Partitions) == 0 {
+		stream.Discover = lookAgain
+	}
+	stream.Warn = func(text string) {
+		r.clear()
+		r.warn("%s", text)
+	}
+	stream.Take = func(c client.Chunk) (more bool, err error) {
+		r.aborted += c.Aborted
+		for i := 0; i < len(c.Records) && !r.enough && err == nil; i++ {
+			if record := c.Records[i].Record; r.what.Since.IsZero() || !record.Timestamp.Before(r.what.Since) {
+				err = take(record) // times can be in another order than offsets
 			}
 		}
-		full, err := r.takeAll(fetches)
-		if closed, failed := r.write(); full || closed || err != nil {
-			return errors.Join(err, failed)
-		}
-		if hasRecords {
-			last = time.Now() // after the output, which may have blocked
-		}
-		if err := r.noteErrors(ctx, fetches); err != nil {
-			return err
-		}
+		err = errors.Join(err, r.write())
+		return !r.enough, err
 	}
-	return ctx.Err()
+	return r.topic.Stream(ctx, stream)
 }
 
-// hasWanted reports whether there are records of partitions that are still being read.
-func (r *reader) hasWanted(fetches kgo.Fetches) (some bool) {
-	fetches.EachPartition(func(p kgo.FetchTopicPartition) {
-		_, reading := r.left[p.Partition]
-		some = some || reading && len(p.Records) > 0
-	})
-	return some
-}
-
-// addPartitions begins to read partitions that the topic did not have before. If no broker answers,
-// the next call finds them.
-func (r *reader) addPartitions(ctx context.Context) {
-	topic, err := r.find(ctx, r.what.Topic)
-	if err != nil {
-		return
-	}
-	offsets := map[int32]kgo.Offset{}
-	for p := range topic.Partitions {
-		if _, known := r.left[p]; !known {
-			offsets[p], r.left[p] = kgo.NewOffset().AtStart(), 0
-		}
-	}
-	if len(offsets) > 0 {
-		r.kafka.AddConsumePartitions(map[string]map[int32]kgo.Offset{r.what.Topic: offsets})
-	}
-}
-
-// silent returns a partition whose leader has not answered since the last records, so that it may
-// have more. ok is false if there is none. The first answer may be that with the last records.
-func (r *reader) silent() (partition int32, ok bool) {
-	for p := range r.left {
-		leader, _, err := r.kafka.PartitionLeader(r.what.Topic, p)
-		if err != nil || r.seen.countOf(leader) < 2 {
-			return p, true
-		}
-	}
-	return 0, false
-}
-
-// hasAll reports whether the cluster itself has all records of the topic. A branch sends empty
-// responses while the cluster with its older records does not answer.
-func (r *reader) hasAll(ctx context.Context) bool {
-	older, ok := r.Client.OlderRecords(ctx, []string{r.what.Topic})[r.what.Topic]
-	return !ok || older.Here >= older.Records
-}
-
-// answers counts the responses to Fetch requests by broker. It implements kgo.HookBrokerE2E and
-// kgo.HookBrokerThrottle.
-type answers struct {
-	mu sync.Mutex
-	n  map[int32]int
-}
-
-// OnBrokerE2E is called for each request.
-func (a *answers) OnBrokerE2E(b kgo.BrokerMetadata, key int16, x kgo.BrokerE2E) {
-	if key != int16(kmsg.Fetch) || x.Err() != nil {
-		return
-	}
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.n == nil {
-		a.n = map[int32]int{}
-	}
-	a.n[b.NodeID]++
-}
-
-// OnBrokerThrottle is called if a broker makes the client wait. Such a broker may have records,
-// although its response had none.
-func (a *answers) OnBrokerThrottle(b kgo.BrokerMetadata, _ time.Duration, _ bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	delete(a.n, b.NodeID)
-}
-
-func (a *answers) countOf(broker int32) int {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.n[broker]
-}
-
-func (a *answers) forget() {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	clear(a.n)
-}
-
-// takeAll handles the records of partitions that are still being read. It reports whether the limit
-// of records is reached.
-func (r *reader) takeAll(fetches kgo.Fetches) (full bool, err error) {
-	for iter := fetches.RecordIter(); !iter.Done(); {
-		record := iter.Next()
-		end, reading := r.left[record.Partition]
-		if !reading {
-			continue
-		}
-		if !r.follow && record.Offset >= end-1 {
-			delete(r.left, record.Partition)
-			r.kafka.PauseFetchPartitions(map[string][]int32{r.what.Topic: {record.Partition}})
-		}
-		// Times can be in another order than offsets.
-		if record.Attrs.IsControl() || !r.follow && record.Offset >= end || record.Timestamp.Before(r.what.Since) {
-			continue
-		}
-		if full, err = r.take(record); full || err != nil {
-			return full, err
-		}
-	}
-	return false, nil
-}
-
-// format adds a record to the text that write prints. It reports whether the limit of records is
-// reached.
-func (r *reader) format(record *kgo.Record) (full bool, err error) {
+// format adds a record to the text that write prints.
+func (r *reader) format(record *kgo.Record) (err error) {
 	var key, value jsonline.Decoded
 	if r.decoder == nil && !r.coded {
 		_, r.coded = serde.SchemaID(record.Value)
@@ -322,13 +210,14 @@ func (r *reader) format(record *kgo.Record) (full bool, err error) {
 	}
 	if r.JSON {
 		if r.text, err = jsonline.AppendDecoded(r.text, record, key, value); err != nil {
-			return false, err
+			return err
 		}
 	} else {
 		r.text = appendText(r.text, key.Text(record.Key), value.Text(record.Value), r.what.Keys, r.toTerminal)
 	}
 	r.add(len(record.Key) + len(record.Value))
-	return r.what.Count != nil && r.records == int64(*r.what.Count), nil
+	r.enough = r.what.Count != nil && r.records == int64(*r.what.Count)
+	return nil
 }
 
 // notDecoded returns a note with the number of keys and values that could not be decoded. Without a
@@ -343,16 +232,16 @@ func (r *reader) notDecoded() string {
 	return ", " + strconv.Itoa(r.decoder.raw) + " keys or values not decoded"
 }
 
-// write prints the formatted records. It reports whether the output takes no more of them. That is
-// an error, unless its reader has left, as with | head.
-func (r *reader) write() (closed bool, err error) {
+// write prints the formatted records. A reader that has left, as with | head, is not an error.
+func (r *reader) write() error {
 	if len(r.text) == 0 {
-		return false, nil
+		return nil
 	}
-	_, err = r.Out.Write(r.text)
+	_, err := r.Out.Write(r.text)
 	r.text = r.text[:0]
+	r.enough = r.enough || err != nil
 	if err == nil || isClosedPipe(err) {
-		return err != nil, nil
+		return nil
 	}
-	return true, fmt.Errorf("cannot write the records, so the output is incomplete: %w", err)
+	return fmt.Errorf("cannot write the records, so the output is incomplete: %w", err)
 }

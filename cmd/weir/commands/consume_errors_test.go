@@ -53,6 +53,11 @@ func TestConsumeDamagedPartitions(t *testing.T) {
 	lines := strings.Fields(out.String())
 	slices.Sort(lines)
 	sh.want(strings.Join(lines, " "), "header-0 intact-0 intact-1 intact-2 value-0")
+	out.Reset()
+	err = Consume(ctx, sh.Options, Streams{nil, &out, io.Discard}, Reading{Topic: "orders", Last: new(3)})
+	if err == nil || !strings.Contains(out.String(), "intact-2") {
+		t.Errorf("--last: got %q and the error %v", out.String(), err)
+	}
 }
 
 type failingWriter struct{ err error }

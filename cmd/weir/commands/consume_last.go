@@ -8,59 +8,47 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kgo"
+	"weir/client"
 
-	"weir/internal/fetchwake"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// readLast prints the newest records of all spans together, by their time. With Follow, it goes on
-// at the ends.
-func (r *reader) readLast(ctx context.Context, spans map[int32]span, size int) error {
-	fetchwake.Start(r.kafka) // for forget
+// readLast prints the newest records of all ranges together, by their time. With Follow, it
+// continues at the ends.
+func (r *reader) readLast(ctx context.Context, ranges map[int32]client.Range, size int) error {
 	t := newTail(size)
-	r.take = t.add
-	before := maps.Clone(spans) // what has not been read yet
+	before := maps.Clone(ranges) // what has not been read yet
 	// Offsets can lack a record, after a compaction for example. So a pass that finds too few
 	// records is followed by one that begins earlier.
-	for reach := int64(size); ; reach = 4*reach + 100 {
-		pass := map[int32]span{}
+	var unread error // the records that could be read are printed before it
+	for reach := int64(size); unread == nil; reach = 4*reach + 100 {
+		pass := map[int32]client.Range{}
 		for p, s := range before {
-			if t.counts[p] < size && s.first < s.next {
-				pass[p] = span{max(s.first, s.next-reach), s.next}
-				before[p] = span{s.first, pass[p].first}
+			if t.counts[p] < size && s.From < s.To {
+				pass[p] = client.Range{From: max(s.From, s.To-reach), To: s.To}
+				before[p] = client.Range{From: s.From, To: pass[p].From}
 			}
 		}
 		if len(pass) == 0 {
 			break
 		}
 		t.begin()
-		if err := r.read(ctx, pass, false); err != nil {
-			return err
+		if unread = r.read(ctx, pass, false, t.add); ctx.Err() != nil {
+			return unread
 		}
-		r.forget(slices.Collect(maps.Keys(pass)))
 	}
-	r.take = r.format
 	t.cut()
-	for _, record := range t.records {
-		full, err := r.format(record.Record)
-		if full || err != nil {
-			_, failed := r.write()
-			return errors.Join(err, failed)
-		}
+	var err error
+	for i := 0; i < len(t.records) && !r.enough && err == nil; i++ {
+		err = r.format(t.records[i].Record)
 	}
-	if closed, err := r.write(); closed || !r.what.Follow {
+	if err = errors.Join(unread, err, r.write()); err != nil || r.enough || !r.what.Follow {
 		return err
 	}
-	for p, s := range spans {
-		spans[p] = span{s.next, s.next}
+	for p, s := range ranges {
+		ranges[p] = client.Range{From: s.To}
 	}
-	return r.read(ctx, spans, true)
-}
-
-// forget makes the client ready to read partitions again from another offset.
-func (r *reader) forget(partitions []int32) {
-	r.kafka.RemoveConsumePartitions(map[string][]int32{r.what.Topic: partitions})
-	r.kafka.ResumeFetchPartitions(map[string][]int32{r.what.Topic: partitions})
+	return r.read(ctx, ranges, true, r.format)
 }
 
 // tail keeps the newest records of several partitions. It reads each partition in passes, of which
@@ -93,8 +81,8 @@ func (t *tail) begin() {
 	t.recent = map[int32]time.Time{}
 }
 
-// add keeps a record until there are enough newer ones. It implements reader.take.
-func (t *tail) add(r *kgo.Record) (full bool, err error) {
+// add keeps a record until there are enough newer ones.
+func (t *tail) add(r *kgo.Record) error {
 	at, more := t.recent[r.Partition]
 	if !more || r.Timestamp.After(at) {
 		at = r.Timestamp
@@ -111,7 +99,7 @@ func (t *tail) add(r *kgo.Record) (full bool, err error) {
 	if len(t.records) > 2*t.size+1000 {
 		t.cut()
 	}
-	return false, nil
+	return nil
 }
 
 // cut sorts the records, and drops all but the newest.

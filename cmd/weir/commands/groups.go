@@ -1,12 +1,17 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
 )
@@ -41,85 +46,154 @@ func (s *Session) Groups(ctx context.Context) error {
 	if err != nil {
 		return plain(err)
 	}
+	s.warnIfHidden(ctx, "only groups on which the user has the permission Describe are listed")
 	slices.SortFunc(groups, func(a, b client.Group) int { return strings.Compare(a.ID, b.ID) })
 	lags, err := s.Client.GroupLags(ctx, groups)
 	if err != nil {
 		return err
 	}
 	rows := []groupRow{}
+	var unread error
 	t := table{title: s.Server + ": " + count(len(groups), "group"), columns: []string{"GROUP", "STATE", "LAG"}}
 	for i, g := range groups {
 		groupLag := &lags[i]
 		r := groupRow{Name: g.ID, State: g.State, Lag: groupLag.Sum()}
 		lag := strconv.FormatInt(r.Lag, 10)
 		if groupLag.Err != nil {
-			r.Err = groupLag.Err.Error()
+			cause := s.denied(groupLag.Err, "Describe on group "+g.ID)
+			r.Err = cause.Error()
+			unread = cmp.Or(unread, fmt.Errorf("cannot read the offsets of group %s: %w", g.ID, cause))
+		} else {
+			r.Err = groupLag.Doubt()
+		}
+		if r.Err != "" {
 			lag = "unknown"
-		} else if groupLag.Unknown > 0 {
-			r.Err = withoutEnd(groupLag.Unknown)
-			lag = "unknown"
+			s.warn("the lag of group %s is unknown: %s", g.ID, r.Err)
 		}
 		rows = append(rows, r)
 		t.rows = append(t.rows, []string{r.Name, r.State, lag})
 	}
 	t.values = rows
 	t.bad = func(row []string) bool { return row[1] == "Dead" || row[2] == "unknown" }
-	return s.print(t)
+	err = errors.Join(s.print(t), unread)
+	if offline, _ := s.OfflineCoordinators(ctx); len(offline) > 0 {
+		err = errors.Join(err, fmt.Errorf("the list is incomplete: the groups in %s of __consumer_offsets are "+
+			"missing, because they are offline", count(len(offline), "partition")))
+	}
+	return err
 }
 
-func withoutEnd(partitions int) string {
-	return "the end of " + count(partitions, "partition") + " is not known"
+// memberRow is a member of a group.
+type memberRow struct {
+	ID         string             `json:"id"`
+	InstanceID string             `json:"instanceId,omitempty"`
+	ClientID   string             `json:"clientId"`
+	Host       string             `json:"host"`
+	Assigned   map[string][]int32 `json:"assigned"` // partitions by topic
 }
 
-// Group prints the committed offsets and the lag of a group.
-func (s *Session) Group(ctx context.Context, name string) error {
+// findGroup returns a group that exists.
+func (s *Session) findGroup(ctx context.Context, name string) (client.Group, error) {
 	group, ok, err := s.Client.FindGroup(ctx, name)
-	if err != nil {
-		return plain(err)
+	if err == nil && !ok {
+		err = fmt.Errorf("there is no group %s at %s: weir groups lists them", name, s.Server)
 	}
-	if !ok {
-		return fmt.Errorf("there is no group %s at %s: weir groups lists them", name, s.Server)
-	}
-	lags, err := s.Client.GroupLags(ctx, []client.Group{group})
+	return group, s.denied(err, "Describe on group "+name)
+}
+
+// Group prints the committed offsets, the lag and the members of a group.
+func (s *Session) Group(ctx context.Context, name string) error {
+	group, err := s.findGroup(ctx, name)
 	if err != nil {
 		return err
 	}
+	lags, err := s.Client.GroupLags(ctx, []client.Group{group})
+	if err != nil {
+		return s.denied(err, "Describe on the topics of group "+name)
+	}
 	l := &lags[0]
 	if l.Err != nil {
-		return l.Err
+		return s.denied(l.Err, "Describe on group "+name)
 	}
 	t := table{columns: []string{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG"},
 		title: fmt.Sprintf("%s: group %s, state %s, %s",
 			s.Server, name, group.State, count(len(l.Partitions), "partition"))}
-	if l.Unknown > 0 {
-		t.title += "; " + withoutEnd(l.Unknown)
+	if doubt := l.Doubt(); doubt != "" {
+		t.title += "; " + doubt
 	}
 	for _, p := range l.Partitions {
-		t.rows = append(t.rows, []string{p.Topic, strconv.Itoa(int(p.Partition)), strconv.FormatInt(p.Committed, 10),
-			strconv.FormatInt(p.End, 10), strconv.FormatInt(p.Lag, 10)})
+		committed := "none"
+		if p.Committed >= 0 {
+			committed = strconv.FormatInt(p.Committed, 10)
+		}
+		t.rows = append(t.rows, []string{p.Topic, strconv.Itoa(int(p.Partition)), committed, offsetText(p.End),
+			offsetText(p.Lag)})
 	}
+	members, rows := memberTable(l.Members)
 	t.values = map[string]any{"name": name, "state": group.State,
-		"partitions": append([]client.GroupPartition{}, l.Partitions...)}
-	return s.print(t)
-}
-
-// DeleteGroups deletes groups without members, with their offsets.
-func (s *Session) DeleteGroups(ctx context.Context, names []string) error {
-	results, err := s.admin.DeleteGroups(ctx, names...)
-	if err != nil {
+		"partitions": append([]client.GroupPartition{}, l.Partitions...), "members": rows}
+	if len(rows) > 0 {
+		t.below = &members
+	}
+	if err := s.print(t); err != nil || l.MembersErr == nil {
 		return err
 	}
-	var failed []error
-	for _, r := range results.Sorted() {
-		if r.Err != nil {
-			failed = append(failed, fmt.Errorf("group %s was not deleted: %w", r.Group, r.Err))
-		} else if err := s.done(map[string]any{"deleted": r.Group}, "%s: group %s deleted",
-			s.Server, r.Group); err != nil {
-			return err
+	return fmt.Errorf("the members of group %s are missing: %w", name,
+		s.denied(l.MembersErr, "Describe on the group and on its topics"))
+}
+
+func memberTable(members []client.GroupMember) (table, []memberRow) {
+	t := table{title: count(len(members), "member"), columns: []string{"MEMBER", "CLIENT", "HOST", "ASSIGNED"}}
+	rows := []memberRow{}
+	slices.SortFunc(members, func(a, b client.GroupMember) int { return strings.Compare(a.ID, b.ID) })
+	for _, m := range members {
+		row := memberRow{m.ID, m.InstanceID, m.ClientID, strings.TrimPrefix(m.Host, "/"), map[string][]int32{}}
+		client.SortPartitions(m.Assigned)
+		for _, p := range m.Assigned {
+			row.Assigned[p.Topic] = append(row.Assigned[p.Topic], p.Partition)
 		}
+		var assigned []string
+		for _, topic := range slices.Sorted(maps.Keys(row.Assigned)) {
+			assigned = append(assigned, topic+":"+ids(row.Assigned[topic]))
+		}
+		rows = append(rows, row)
+		t.rows = append(t.rows, []string{row.ID, row.ClientID, row.Host, strings.Join(assigned, " ")})
+	}
+	return t, rows
+}
+
+// DeleteGroups deletes groups without members, with their offsets. With DryRun, it only checks that
+// it could.
+func (s *Session) DeleteGroups(ctx context.Context, names []string) error {
+	var failed []error
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		if err := s.deleteGroup(ctx, name); err != nil {
+			failed = append(failed, fmt.Errorf("cannot delete group %s: %w", name,
+				s.denied(err, "Delete on group "+name)))
+			continue
+		}
+		failed = append(failed,
+			s.done(s.markDryRun(map[string]any{"deleted": name}), "%s: group %s %s", s.Server, name, s.did("deleted")))
 	}
 	return errors.Join(failed...)
 }
+
+func (s *Session) deleteGroup(ctx context.Context, name string) error {
+	if !s.DryRun {
+		results, err := s.admin.DeleteGroups(ctx, name)
+		return cmp.Or(err, results[name].Err)
+	}
+	group, err := s.findGroup(ctx, name)
+	if err == nil {
+		err = s.checkGroup(ctx, group, kmsg.ACLOperationDelete)
+	}
+	if err == nil && hasMembers(group) {
+		return kerr.NonEmptyGroup
+	}
+	return err
+}
+
+func hasMembers(g client.Group) bool { return g.State != "" && g.State != "Empty" && g.State != "Dead" }
 
 // GroupNames returns the names of all groups that begin with a prefix, for completion.
 func (s *Session) GroupNames(ctx context.Context, prefix string) []string {

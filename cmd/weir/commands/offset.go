@@ -8,6 +8,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"weir/client"
 )
 
 // Offsets with a meaning, as in Kafka's protocol.
@@ -32,12 +37,14 @@ func parseOffset(text string) (int64, error) {
 	return n, nil
 }
 
-// partitionsOf returns the ids of the partitions of a topic in order. If chosen has any, it returns
+// partitionsOf returns a topic and the ids of its partitions in order. If chosen has any, it returns
 // only these, after checking that they exist.
-func (s *Session) partitionsOf(ctx context.Context, topic string, chosen []int32) ([]int32, error) {
+func (s *Session) partitionsOf(
+	ctx context.Context, topic string, chosen []int32,
+) (kadm.TopicDetail, []int32, error) {
 	t, err := s.find(ctx, topic)
 	if err != nil {
-		return nil, err
+		return t, nil, err
 	}
 	var missing []error
 	for _, p := range chosen {
@@ -47,15 +54,28 @@ func (s *Session) partitionsOf(ctx context.Context, topic string, chosen []int32
 		}
 	}
 	if len(chosen) > 0 {
-		return slices.Compact(slices.Sorted(slices.Values(chosen))), errors.Join(missing...)
+		return t, slices.Compact(slices.Sorted(slices.Values(chosen))), errors.Join(missing...)
 	}
-	return slices.Sorted(maps.Keys(t.Partitions)), nil
+	return t, slices.Sorted(maps.Keys(t.Partitions)), nil
+}
+
+// allBounds returns the offsets of partitions, or an error if those of one are unknown after wait.
+func (s *Session) allBounds(
+	ctx context.Context, t kadm.TopicDetail, partitions []int32, since time.Time, wait time.Duration,
+) (map[int32]client.Bounds, error) {
+	bounds := s.NewReader(t, client.ReadUncommitted).Bounds(ctx, partitions, since, wait)
+	for _, p := range partitions {
+		if err := bounds[p].Err; err != nil {
+			return nil, fmt.Errorf("partition %d of topic %s: %w", p, t.Topic, err)
+		}
+	}
+	return bounds, nil
 }
 
 // PartitionNames returns the ids of the partitions of a topic that begin with a prefix, for
 // completion. The prefix can be a list, whose last id is completed.
 func (s *Session) PartitionNames(ctx context.Context, topic, prefix string) []string {
-	ids, err := s.partitionsOf(ctx, topic, nil)
+	_, ids, err := s.partitionsOf(ctx, topic, nil)
 	if err != nil {
 		return nil
 	}

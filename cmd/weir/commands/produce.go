@@ -1,178 +1,273 @@
 package commands
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/client"
 	"weir/client/jsonline"
 )
+
+// Writing says how ProduceLines reads its input.
+type Writing struct {
+	Topic          string
+	Keys           bool // a line is a key, a tab and a value
+	KeepPartitions bool // records in JSON go to the partitions that they specify
+	Schemas
+}
 
 // Produce writes each line of the standard input to a topic. With keys, a line is a key, a tab and
 // a value. With --json, it is an object as Consume prints it. If the topic does not exist, the
 // broker may create it, as for other producers.
 func Produce(ctx context.Context, o Options, s Streams, topic string, keys bool) error {
-	return ProduceEncoded(ctx, o, s, topic, keys, Schemas{})
+	return ProduceLines(ctx, o, s, Writing{Topic: topic, Keys: keys})
 }
 
 // ProduceEncoded is Produce for values that are JSON, which it encodes with schemas.
 func ProduceEncoded(ctx context.Context, o Options, s Streams, topic string, keys bool, with Schemas) error {
-	c, err := Connect(ctx, o, s, kgo.DefaultProduceTopic(topic),
-		kgo.ProducerBatchCompression(kgo.Lz4Compression(), kgo.NoCompression()))
+	return ProduceLines(ctx, o, s, Writing{Topic: topic, Keys: keys, Schemas: with})
+}
+
+// ProduceLines is Produce with all options. After a failure, the error says which lines were
+// acknowledged, which were not written, and which are unknown.
+func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error {
+	opts := []kgo.Opt{kgo.DefaultProduceTopic(what.Topic),
+		kgo.ProducerBatchCompression(kgo.Lz4Compression(), kgo.NoCompression())}
+	if what.KeepPartitions {
+		if !o.JSON {
+			return errors.New("--keep-partitions needs --json: only records in JSON specify a partition")
+		}
+		opts = append(opts, kgo.RecordPartitioner(keepPartitions{}))
+	}
+	c, err := Connect(ctx, o, s, opts...)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	o = c.Options
-	_, err = c.find(ctx, topic)
-	missing, isMissing := errors.AsType[*unknownTopic](err)
-	if isMissing {
+	timeout, err := c.settings.Int("delivery.timeout.ms", int(c.silence.Milliseconds()), 1)
+	if err != nil {
+		return err
+	}
+	p := &producer{Session: c, what: what, progress: newProgress(s.Err, "written"), wake: make(chan struct{}, 1),
+		outcome: jsonline.Outcome{Unit: "line"}}
+	topic, err := c.find(ctx, what.Topic)
+	p.partitions = len(topic.Partitions)
+	if missing, ok := errors.AsType[*unknownTopic](err); ok {
 		c.announceNewTopic(missing)
 	} else if err != nil {
-		return err
+		return c.Explain(err)
 	}
 	if Terminal(s.In) {
-		fmt.Fprintf(s.Err, "%s: each line is a record of topic %s. End with %s.\n", o.Server, topic, endOfInput)
+		fmt.Fprintf(s.Err, "%s: each line is a record of topic %s. End with %s.\n", c.Server, what.Topic, endOfInput)
 	}
-	p := &producer{Session: c, keys: keys, progress: newProgress(s.Err, "written")}
-	if p.encode, err = newEncoder(ctx, topic, with, c.settings); err != nil {
+	if p.parser.Encode, err = newEncoder(ctx, what.Topic, what.Schemas, c.settings); err != nil {
 		return err
 	}
-	if isMissing {
-		p.create = topic
+	if o.JSON {
+		p.parser.Retention = c.PolicyOf(ctx, what.Topic).Retention
 	}
-	read := make(chan error, 1)
-	go func() { read <- p.read(ctx) }()
-	select {
-	case err = <-read:
-	case <-ctx.Done(): // reading the input may block forever
-		err = ctx.Err()
-	}
-	all := p.flush(lastWait)
-	written := p.end()
-	if !all {
-		silent := fmt.Errorf("%s has written %s to topic %s, but no more within %v; the rest may be lost",
-			o.Server, count(written, "record"), topic, lastWait)
-		return errors.Join(silent, cmp.Or(p.failure(), err))
-	}
-	if lost := p.failure(); lost != nil {
-		return fmt.Errorf("%s written to topic %s at %s before a record was lost: %w",
-			count(written, "record"), topic, o.Server, lost)
-	}
-	if err == nil || errors.Is(err, context.Canceled) {
-		fmt.Fprintf(s.Err, "%s: %s written to topic %s\n", o.Server, count(written, "record"), topic)
-	}
-	return err
+	return p.run(ctx, time.Duration(timeout)*time.Millisecond)
 }
 
-// lastWait is how long Produce waits for a broker after the end of the input.
-const lastWait = time.Minute
-
-// flush waits until all records are written. It returns false if no record was written for a while:
-// the broker may be down. A slow broker gets as much time as it needs.
-func (p *producer) flush(patience time.Duration) bool {
-	written := func() int64 {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		return p.records
-	}
-	for before := written(); ; {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
-		err := p.kafka.Flush(ctx)
-		cancel()
-		if err == nil {
-			return true
-		}
-		now := written()
-		if now == before {
-			return false
-		}
-		before = now
-	}
-}
-
+// producer sends the lines of the input. One goroutine reads and sends, and can block forever in
+// both. So run never waits for it: it stops the producer, and then waits for the lines in flight.
 type producer struct {
 	*Session
 	*progress
-	keys   bool
-	create string           // a topic that does not exist yet, or ""
-	encode jsonline.Encoder // nil if records are written as they are
+	what       Writing
+	parser     jsonline.Parser
+	partitions int           // of the topic; 0 until it exists
+	wake       chan struct{} // the producer is stopped, and the last line in flight has a result
 
-	lock sync.Mutex
-	lost error
+	lock     sync.Mutex // guards what follows, and writes to Err
+	outcome  jsonline.Outcome
+	inFlight int
+	stopped  bool        // no more lines are sent
+	complete bool        // all lines of the input were sent
+	rejected *kgo.Record // of outcome.Failure
 }
 
-func (p *producer) failure() error {
+// run sends the input, and gives up if a line is not acknowledged within timeout.
+func (p *producer) run(ctx context.Context, timeout time.Duration) error {
+	read := make(chan error, 1)
+	go func() { read <- p.read(ctx) }()
+	tick := time.NewTicker(min(time.Second, timeout/4))
+	defer tick.Stop()
+	var inputErr error
+	oldest, since, warned := 0, time.Now(), false
+	for interrupt, stop := ctx.Done(), false; !p.isFinished(stop); {
+		select {
+		case inputErr = <-read:
+			stop = true
+			go func() { _ = p.kafka.Flush(context.WithoutCancel(ctx)) }() // ends the linger; Close ends it
+		case <-interrupt:
+			interrupt, stop = nil, true
+		case <-p.wake:
+		case now := <-tick.C:
+			p.lock.Lock()
+			line := p.outcome.Oldest()
+			p.lock.Unlock()
+			switch waited := now.Sub(since); {
+			case line == 0 || line != oldest:
+				oldest, since, warned = line, now, false
+			case waited > timeout:
+				return p.result(errors.Join(inputErr,
+					fmt.Errorf("no acknowledgement for %v: %w", timeout, p.diagnose(ctx, p.what.Topic))))
+			case waited > client.WarnAfter && !warned:
+				warned = true
+				p.warnf("records are not acknowledged: %v; retrying for %v", p.diagnose(ctx, p.what.Topic), timeout)
+			}
+		}
+	}
+	return p.result(cmp.Or(inputErr, ctx.Err()))
+}
+
+// isFinished reports whether no more lines are sent, and all that were sent have a result.
+func (p *producer) isFinished(stop bool) bool {
 	p.lock.Lock()
 	defer p.lock.Unlock()
-	return p.lost
+	p.stopped = p.stopped || stop
+	return p.stopped && p.inFlight == 0
 }
 
-// read sends the lines until the input or the context ends, or a record is lost. Lines that were
-// read are sent even if the context ends meanwhile.
-func (p *producer) read(ctx context.Context) error {
-	input, isWide := readLines(p.In)
-	if isWide {
-		fmt.Fprintln(p.Err, "The input is UTF-16, as PowerShell writes files. The records are UTF-8.")
+// result prints the number of records, or returns the failure with the fate of each line.
+func (p *producer) result(err error) error {
+	p.clear()
+	p.lock.Lock()
+	defer p.lock.Unlock()
+	p.stopped = true
+	written := count(p.outcome.Acknowledged, "record") + " written to topic " + p.what.Topic
+	if _, cause := p.outcome.Failure(); cause != nil {
+		cause = p.denied(p.ProduceError(p.rejected, cause), "Write on topic "+p.what.Topic)
+		err = errors.Join(fmt.Errorf("%s failed: %w", p.outcome.Blame(), cause), err)
+	} else if err == nil || errors.Is(err, context.Canceled) && p.inFlight == 0 {
+		fmt.Fprintf(p.Err, "%s: %s\n", p.Server, written)
+		return err
 	}
-	for n := 1; p.failure() == nil && ctx.Err() == nil; n++ {
-		line, err := input.ReadBytes('\n')
-		if len(line) == 0 && errors.Is(err, io.EOF) {
+	return fmt.Errorf("%w\n%s at %s\n  %s", err, written, p.Server,
+		strings.Join(p.outcome.Report(false, !p.complete), "\n  "))
+}
+
+func (p *producer) warnf(format string, a ...any) {
+	p.clear()
+	p.lock.Lock()
+	defer p.lock.Unlock()
+	p.warn(format, a...)
+}
+
+// numbered is a record with its line. It is the record's Context, which gets the line to the
+// callback without another allocation.
+type numbered struct {
+	context.Context
+	record kgo.Record
+	line   int
+	placed bool // record.Partition is set
+}
+
+// read sends the lines until the input ends or the producer is stopped. Lines that were read are
+// sent even if the context ends meanwhile.
+func (p *producer) read(ctx context.Context) error {
+	in := p.newInput()
+	background, done := context.WithoutCancel(ctx), p.done
+	for in.Scan() {
+		n := &numbered{Context: background}
+		n.record.Context = n
+		if err := in.parse(n); err != nil {
+			return fmt.Errorf("%s: %w", in.position(), err)
+		}
+		if p.partitions == 0 {
+			var err error
+			if p.partitions, err = p.letBrokerCreate(ctx, p.what.Topic); err != nil {
+				return p.Explain(err)
+			}
+		}
+		if id := n.record.Partition; n.placed && (id < 0 || int(id) >= p.partitions) {
+			return fmt.Errorf("%s: topic %s has no partition %d: it has %s; add partitions, or leave out "+
+				"--keep-partitions", in.position(), p.what.Topic, id, count(p.partitions, "partition"))
+		}
+		if !p.admit(n, in.splitter.At.Element) {
 			return nil
 		}
-		if err != nil && !errors.Is(err, io.EOF) {
-			return err
-		}
-		r, err := p.parse(bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r")))
-		if err != nil {
-			return fmt.Errorf("line %d: %w", n, err)
-		}
-		if p.create != "" {
-			if err := p.letBrokerCreate(ctx, p.create); err != nil {
-				return err
-			}
-			p.create = ""
-		}
-		p.kafka.Produce(context.WithoutCancel(ctx), r, p.sent)
+		p.kafka.Produce(background, &n.record, done)
 	}
+	if err := in.failure(); err != nil {
+		return err
+	}
+	p.lock.Lock()
+	defer p.lock.Unlock()
+	p.complete = true
 	return nil
 }
 
-// parse returns the record in a line.
-func (p *producer) parse(line []byte) (r *kgo.Record, err error) {
-	r = &kgo.Record{Value: line}
-	if p.JSON {
-		return r, jsonline.ParseEncoded(line, r, p.encode)
-	}
-	if p.keys {
-		ok := false
-		if r.Key, r.Value, ok = bytes.Cut(line, []byte("\t")); !ok {
-			return nil, errors.New("there is no tab between a key and a value")
-		}
-	}
-	if p.keys {
-		if err := p.encode.Replace(&r.Key, true, 0, r.Key); err != nil {
-			return nil, err
-		}
-	}
-	return r, p.encode.Replace(&r.Value, false, 0, r.Value)
-}
-
-func (p *producer) sent(r *kgo.Record, err error) {
-	if err == nil {
-		p.add(len(r.Key) + len(r.Value))
-		return
-	}
+// admit counts a record as sent, unless the producer is stopped. The records of an array go by
+// their element, because they can share a line.
+func (p *producer) admit(n *numbered, element int) bool {
 	p.lock.Lock()
 	defer p.lock.Unlock()
-	if p.lost == nil {
-		p.lost = p.Client.ProduceError(r, err)
+	if element > 0 {
+		p.outcome.Unit, n.line = "element", element
 	}
+	if !p.stopped {
+		p.outcome.Sent(n.line)
+		p.inFlight++
+	}
+	return !p.stopped
+}
+
+// done is the callback of kgo.
+func (p *producer) done(r *kgo.Record, err error) {
+	if err == nil {
+		p.add(len(r.Key) + len(r.Value))
+	}
+	line := r.Context.(*numbered).line
+	p.lock.Lock()
+	defer p.lock.Unlock()
+	p.outcome.Done(line, err)
+	p.inFlight--
+	if err != nil {
+		p.stopped = true
+		if first, _ := p.outcome.Failure(); first == line {
+			p.rejected = r
+		}
+	}
+	if p.stopped && p.inFlight == 0 {
+		select {
+		case p.wake <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// keepPartitions is a partitioner that leaves placed records where they are. Other records go where
+// Kafka's producer would put them.
+type keepPartitions struct{ kgo.TopicPartitioner }
+
+// ForTopic implements kgo.Partitioner.
+func (keepPartitions) ForTopic(topic string) kgo.TopicPartitioner {
+	return keepPartitions{kgo.StickyKeyPartitioner(nil).ForTopic(topic)}
+}
+
+// RequiresConsistency implements kgo.TopicPartitioner.
+func (k keepPartitions) RequiresConsistency(r *kgo.Record) bool {
+	return r.Context.(*numbered).placed || k.TopicPartitioner.RequiresConsistency(r)
+}
+
+// Partition implements kgo.TopicPartitioner.
+func (k keepPartitions) Partition(r *kgo.Record, n int) int {
+	if r.Context.(*numbered).placed {
+		return int(r.Partition)
+	}
+	return k.TopicPartitioner.Partition(r, n)
+}
+
+// OnNewBatch implements kgo.TopicPartitionerOnNewBatch.
+func (k keepPartitions) OnNewBatch() {
+	k.TopicPartitioner.(kgo.TopicPartitionerOnNewBatch).OnNewBatch()
 }

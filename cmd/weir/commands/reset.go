@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/client"
 )
 
@@ -38,15 +40,15 @@ type offsetChange struct {
 func (s *Session) ResetGroup(ctx context.Context, r Reset) error {
 	group, exists, err := s.Client.FindGroup(ctx, r.Group)
 	if err != nil {
-		return plain(err)
+		return s.denied(err, "Describe on group "+r.Group)
 	}
-	if exists && group.State != "" && group.State != "Empty" && group.State != "Dead" {
+	if exists && hasMembers(group) {
 		return fmt.Errorf("group %s at %s has members: stop them first, because they would go on where they are",
 			r.Group, s.Server)
 	}
 	committed, err := s.committedOffsets(ctx, group, r.Group)
 	if err != nil {
-		return plain(err)
+		return s.denied(err, "Describe on group "+r.Group)
 	}
 	if len(r.Topics) == 0 {
 		for _, p := range client.SortedPartitions(committed) {
@@ -93,7 +95,7 @@ func (s *Session) committedOffsets(
 func (s *Session) offsetChanges(
 	ctx context.Context, topic string, r Reset, committed map[client.TopicPartition]int64,
 ) ([]offsetChange, error) {
-	partitions, err := s.partitionsOf(ctx, topic, r.Partitions)
+	detail, partitions, err := s.partitionsOf(ctx, topic, r.Partitions)
 	if err != nil {
 		return nil, err
 	}
@@ -103,11 +105,7 @@ func (s *Session) offsetChanges(
 			return nil, fmt.Errorf("--to: %w; to move by a number of records, use --by", err)
 		}
 	}
-	starts, err := client.AllOffsets(ctx, patience, topic, partitions, s.startsSince(r.Since))
-	if err != nil {
-		return nil, err
-	}
-	ends, err := client.AllOffsets(ctx, patience, topic, partitions, s.admin.ListEndOffsets)
+	bounds, err := s.allBounds(ctx, detail, partitions, r.Since, s.timeout)
 	if err != nil {
 		return nil, err
 	}
@@ -122,13 +120,13 @@ func (s *Session) offsetChanges(
 		switch {
 		case r.By != nil:
 			next = old + *r.By
-		case wanted == endOffset || starts[p] < 0: // all records are older
-			next = ends[p]
+		case wanted == endOffset:
+			next = bounds[p].End
 		}
 		if r.By == nil || ok {
-			next = min(max(next, starts[p]), ends[p])
+			next = min(max(next, bounds[p].Since), bounds[p].End)
 			c.New = &next
-			c.Lag = ends[p] - next
+			c.Lag = bounds[p].End - next
 		}
 		changes = append(changes, c)
 	}
@@ -156,6 +154,14 @@ func (s *Session) changeOffsets(ctx context.Context, group client.Group, r Reset
 		name = "new " + name
 	}
 	t.title = fmt.Sprintf("%s: %s, %s to change", s.Server, name, count(len(offsets), "offset"))
+	if s.DryRun {
+		if err := s.checkReset(ctx, group, r); err != nil {
+			return fmt.Errorf("group %s at %s would not be changed: %w", r.Group, s.Server, s.deniedReset(err, r))
+		}
+		t.title = fmt.Sprintf("%s: %s, %s would be changed", s.Server, name, count(len(offsets), "offset"))
+		t.values = s.markDryRun(map[string]any{"name": r.Group, "changed": false, "partitions": changes})
+		return s.print(t)
+	}
 	if !s.JSON {
 		if err := s.print(t); err != nil {
 			return err
@@ -164,7 +170,9 @@ func (s *Session) changeOffsets(ctx context.Context, group client.Group, r Reset
 	agreed := len(offsets) > 0 && (r.Yes || s.askUser(ctx, "Change the group?"))
 	if agreed {
 		if err := s.commitOffsets(ctx, group, r.Group, offsets); err != nil {
-			return fmt.Errorf("group %s at %s was not changed: %w", r.Group, s.Server, plain(err))
+			// Each partition is committed or rejected by itself.
+			return fmt.Errorf("cannot change all offsets of group %s at %s (weir groups %s shows them): %w", r.Group,
+				s.Server, r.Group, s.deniedReset(err, r))
 		}
 	}
 	if agreed || s.JSON {
@@ -177,6 +185,22 @@ func (s *Session) changeOffsets(ctx context.Context, group client.Group, r Reset
 		return errors.New("nothing was changed: to change the group without a question, add --yes")
 	}
 	return nil
+}
+
+// checkReset returns the error that a commit would get. Brokers report the permissions only for
+// groups that exist.
+func (s *Session) checkReset(ctx context.Context, group client.Group, r Reset) (err error) {
+	if group.ID != "" {
+		err = s.checkGroup(ctx, group, kmsg.ACLOperationRead)
+	}
+	for i := 0; i < len(r.Topics) && err == nil; i++ {
+		err = s.checkTopic(ctx, r.Topics[i], kmsg.ACLOperationRead)
+	}
+	return err
+}
+
+func (s *Session) deniedReset(err error, r Reset) error {
+	return s.denied(err, "Read on group "+r.Group+" and on "+describeTopics(r.Topics))
 }
 
 func offsetOrNone(offset *int64) string {

@@ -19,7 +19,7 @@ type Options struct {
 	Config    string // a properties file, "" for none
 	Otherwise string // host:port of brokers if neither Server nor Config names any
 	JSON      bool
-	DryRun    bool // deletions of topics and records only say what they would delete
+	DryRun    bool // changes are only checked and shown
 }
 
 // Streams are the standard streams of the process.
@@ -36,20 +36,33 @@ type Session struct {
 	settings client.Properties // of Client
 	kafka    *kgo.Client       // of Client
 	admin    *kadm.Client      // with the connections of kafka
+
+	// timeout is how long a command waits for a leader at its start, and silence how long it retries
+	// after it has begun to read or write records. default.api.timeout.ms sets both.
+	timeout, silence time.Duration
 }
 
 // patience is how long a command waits for a broker.
 const patience = 10 * time.Second
 
+// silence is the default of Session.silence.
+var silence = time.Minute
+
 // Connect returns a connection to the cluster after one of its brokers has answered.
 func Connect(ctx context.Context, o Options, s Streams, more ...kgo.Opt) (*Session, error) {
-	p, err := client.Source{File: o.Config, Server: o.Server, Otherwise: o.Otherwise}.Load()
+	p, err := client.Source{File: o.Config, Server: o.Server, Otherwise: o.Otherwise, Warnings: s.Err}.Load()
 	if err != nil {
 		return nil, err
 	}
 	o.Server = p["bootstrap.servers"]
 	p.Default("client.id", "weir")
+	timeout, retry := patience, silence
+	if ms, err := p.Int("default.api.timeout.ms", -1, 0); err == nil && ms >= 0 { // client.New reports the error
+		timeout = time.Duration(ms) * time.Millisecond
+		retry = max(timeout, time.Millisecond)
+	}
 	p.Default("default.api.timeout.ms", "10000")
+	more = append(more, kgo.RetryTimeout(max(timeout, time.Millisecond)))
 	c, err := client.New(p, "weir", io.Discard, more...)
 	if err != nil {
 		return nil, withReason(ctx, o, p, plain(err))
@@ -59,7 +72,7 @@ func Connect(ctx context.Context, o Options, s Streams, more ...kgo.Opt) (*Sessi
 		return nil, err
 	}
 	return &Session{Options: o, Streams: s, Client: c, settings: p, kafka: c.Client,
-		admin: kadm.NewClient(c.Client)}, nil
+		admin: kadm.NewClient(c.Client), timeout: timeout, silence: retry}, nil
 }
 
 // plain returns the first cause of an error of the client, which says more than the errors around

@@ -21,7 +21,7 @@ type slow struct{ first *sync.Once }
 func (s slow) Hooks() []filter.Hook {
 	return []filter.Hook{filter.OnResponse(func(_ *filter.Exchange, r *kmsg.FetchResponse) error {
 		if len(r.Topics) > 0 && len(r.Topics[0].Partitions[0].RecordBatches) > 0 {
-			s.first.Do(func() { <-time.After(quiet + quiet/10) })
+			s.first.Do(func() { <-time.After(3300 * time.Millisecond) })
 		}
 		return nil
 	})}

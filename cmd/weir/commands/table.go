@@ -2,6 +2,7 @@ package commands
 
 import (
 	"encoding/json"
+	"fmt"
 	"io"
 	"os"
 	"strconv"
@@ -17,6 +18,7 @@ type table struct {
 	bad     func(row []string) bool // rows that need attention; nil for none
 	empty   string                  // what to do if there are no rows
 	values  any                     // for --json
+	below   *table                  // printed after this one, or nil
 }
 
 // The escape sequences of terminals.
@@ -26,15 +28,20 @@ const (
 	reset = "\x1b[0m"
 )
 
-// print writes the table, as JSON with --json.
-func (s *Session) print(t table) error {
+// print writes the table, as JSON with --json. An error repeats the title, which can be the only
+// report of a change.
+func (s *Session) print(t table) (err error) {
 	if s.JSON {
 		e := json.NewEncoder(s.Out)
 		e.SetIndent("", "  ")
-		return e.Encode(t.values)
+		err = e.Encode(t.values)
+	} else {
+		_, err = io.WriteString(s.Out, t.format(Terminal(s.Out)))
 	}
-	_, err := io.WriteString(s.Out, t.format(Terminal(s.Out)))
-	return err
+	if err != nil {
+		return fmt.Errorf("%w (%s): %w", errOutput, escapeHidden(strings.TrimSpace(t.title)), err)
+	}
+	return nil
 }
 
 // format returns the text of the table. Only terminals get colours, unless NO_COLOR is set, and
@@ -80,6 +87,9 @@ func (t *table) format(terminal bool) string {
 			colour = red
 		}
 		line(colour, row)
+	}
+	if t.below != nil {
+		b.WriteString("\n" + t.below.format(terminal))
 	}
 	return b.String()
 }

@@ -61,12 +61,15 @@ func pickName(args []string, exists func(string) bool) (string, error) {
 	return args[0], nil
 }
 
+const hiddenTopics = "only topics on which the user has the permission Describe are listed"
+
 // Topics prints all topics but the internal ones.
 func (s *Session) Topics(ctx context.Context) error {
 	topics, err := s.listTopics(ctx)
 	if err != nil {
 		return err
 	}
+	s.warnIfHidden(ctx, hiddenTopics)
 	starts, ends, err := s.Client.FirstAndNext(ctx, topics)
 	if err != nil {
 		return err
@@ -76,10 +79,18 @@ func (s *Session) Topics(ctx context.Context) error {
 	for _, t := range topics.Sorted() {
 		r := topicRow{Name: t.Topic, Partitions: len(t.Partitions), Replicas: t.Partitions.NumReplicas(),
 			Problem: client.Problem(t.Partitions)}
+		unknown := 0
 		for p := range t.Partitions {
-			if first, next := known(starts, t.Topic, p), known(ends, t.Topic, p); first >= 0 {
+			if first, next := known(starts, t.Topic, p), known(ends, t.Topic, p); first >= 0 && next >= 0 {
 				r.Records += max(0, next-first)
+			} else {
+				unknown++
 			}
+		}
+		if unknown > 0 {
+			r.Problem = cmp.Or(r.Problem, count(unknown, "partition")+" with unknown offsets")
+			s.warn("RECORDS of topic %s leaves out %s whose leader is offline or unreachable", t.Topic,
+				count(unknown, "partition"))
 		}
 		if o, ok := older[t.Topic]; ok {
 			r.Older = &o
@@ -163,6 +174,7 @@ func (s *Session) Topic(ctx context.Context, name string) error {
 		leader := strconv.Itoa(int(p.Leader))
 		if p.Leader < 0 {
 			leader = "none"
+			s.warn("partition %d: %v", p.Partition, &client.OfflineError{Replicas: p.Replicas})
 		}
 		t.rows = append(t.rows, []string{strconv.Itoa(int(p.Partition)), leader, ids(p.Replicas), ids(p.ISR),
 			offsetText(first), offsetText(next)})
@@ -200,7 +212,8 @@ func (s *Session) find(ctx context.Context, name string) (kadm.TopicDetail, erro
 	topics, err := s.admin.ListTopics(ctx, name)
 	t := topics[name]
 	if errors.Is(cmp.Or(err, t.Err), kerr.TopicAuthorizationFailed) {
-		return t, fmt.Errorf("the user may not use topic %s at %s: weir acls can allow it", name, s.Server)
+		return t, fmt.Errorf("the user may not use topic %s at %s: it needs the permission Describe on topic %s",
+			name, s.Server, name)
 	}
 	if err != nil {
 		return t, err
@@ -209,14 +222,6 @@ func (s *Session) find(ctx context.Context, name string) (kadm.TopicDetail, erro
 		return t, s.noTopic(ctx, name)
 	}
 	return t, nil
-}
-
-// reason prefers the message of a broker to the text of the error code.
-func reason(err error, message string) error {
-	if message != "" {
-		return errors.New(message)
-	}
-	return err
 }
 
 // done prints what was done.

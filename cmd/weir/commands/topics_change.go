@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -28,15 +29,20 @@ func (s *Session) CreateTopic(ctx context.Context, t NewTopic) error {
 		}
 	}
 	for k, v := range t.Settings {
-		v = config.WithoutUnit(k, v)
+		v = config.ParseAmount(k, v)
 		configs[k] = &v
 	}
-	r, err := s.admin.CreateTopic(ctx, t.Partitions, t.Replicas, configs, t.Name)
-	if err != nil {
-		return reason(err, r.ErrMessage)
+	create := s.admin.CreateTopics
+	if s.DryRun {
+		create = s.admin.ValidateCreateTopics
 	}
-	return s.done(map[string]any{"created": t.Name, "partitions": r.NumPartitions}, "%s: topic %s created with %s",
-		s.Server, t.Name, count(int(r.NumPartitions), "partition"))
+	results, err := create(ctx, t.Partitions, t.Replicas, configs, t.Name)
+	r := results[t.Name]
+	if err = cmp.Or(err, r.Err); err != nil {
+		return s.denied(reason(err, r.ErrMessage), "Create on topic "+t.Name+" or on the cluster")
+	}
+	return s.done(s.markDryRun(map[string]any{"created": t.Name, "partitions": r.NumPartitions}),
+		"%s: topic %s %s with %s", s.Server, t.Name, s.did("created"), count(int(r.NumPartitions), "partition"))
 }
 
 // copyTopic adds to a new topic what the topic in Like has: the partitions, the replicas and the
@@ -54,11 +60,12 @@ func (s *Session) copyTopic(ctx context.Context, t *NewTopic, configs map[string
 	}
 	resources, err := s.admin.DescribeTopicConfigs(ctx, t.Like)
 	if err != nil {
-		return err
+		return s.denied(err, "DescribeConfigs on topic "+t.Like)
 	}
 	for _, r := range resources {
 		if r.Err != nil {
-			return fmt.Errorf("the settings of topic %s at %s: %w", r.Name, s.Server, reason(r.Err, r.ErrMessage))
+			return fmt.Errorf("the settings of topic %s at %s: %w", r.Name, s.Server,
+				s.denied(reason(r.Err, r.ErrMessage), "DescribeConfigs on topic "+t.Like))
 		}
 		for _, c := range r.Configs {
 			if c.Source == kmsg.ConfigSourceDynamicTopicConfig {
@@ -83,10 +90,11 @@ func (s *Session) AddPartitions(ctx context.Context, name string, total int) err
 	if total > before {
 		results, err := s.admin.UpdatePartitions(ctx, total, name)
 		if err != nil {
-			return err
+			return s.denied(err, "Alter on topic "+name)
 		}
 		if r := results[name]; r.Err != nil {
-			return fmt.Errorf("topic %s at %s got no partitions: %w", name, s.Server, reason(r.Err, r.ErrMessage))
+			return fmt.Errorf("topic %s at %s got no partitions: %w", name, s.Server,
+				s.denied(reason(r.Err, r.ErrMessage), "Alter on topic "+name))
 		}
 	}
 	return s.done(map[string]any{"changed": name, "partitions": total, "added": total - before},

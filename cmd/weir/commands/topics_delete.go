@@ -1,13 +1,18 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
 )
@@ -21,6 +26,9 @@ func (s *Session) DeleteTopics(ctx context.Context, names []string) error {
 		for _, name := range names {
 			if _, err := s.find(ctx, name); err != nil {
 				failed = append(failed, err)
+			} else if err := s.checkDeletion(ctx, name); err != nil {
+				failed = append(failed, fmt.Errorf("topic %s would not be deleted: %w", name,
+					s.denied(err, "Delete on topic "+name)))
 			} else if err := s.showDeletion(name, records); err != nil {
 				return err
 			}
@@ -29,21 +37,35 @@ func (s *Session) DeleteTopics(ctx context.Context, names []string) error {
 	}
 	results, err := s.admin.DeleteTopics(ctx, names...)
 	if err != nil {
-		return err
+		return s.denied(err, "Delete on topic "+strings.Join(names, ", "))
 	}
 	for _, r := range results.Sorted() {
 		switch {
 		case errors.Is(r.Err, kerr.UnknownTopicOrPartition):
 			failed = append(failed, s.noTopic(ctx, r.Topic))
 		case r.Err != nil:
-			failed = append(failed, fmt.Errorf("topic %s was not deleted: %w", r.Topic, reason(r.Err, r.ErrMessage)))
+			failed = append(failed, fmt.Errorf("topic %s was not deleted: %w", r.Topic,
+				s.denied(reason(r.Err, r.ErrMessage), "Delete on topic "+r.Topic)))
 		default:
-			if err := s.showDeletion(r.Topic, records); err != nil {
-				return err
-			}
+			failed = append(failed, s.showDeletion(r.Topic, records))
 		}
 	}
 	return errors.Join(failed...)
+}
+
+// checkDeletion returns the error that the deletion of a topic would get. All on the cluster allows
+// it too, which brokers report as every operation that a cluster has.
+func (s *Session) checkDeletion(ctx context.Context, topic string) error {
+	err := s.checkTopic(ctx, topic, kmsg.ACLOperationDelete)
+	if !client.IsDenied(err) {
+		return err
+	}
+	allowed, failed := s.ClusterOperations(ctx)
+	if failed != nil || slices.ContainsFunc([]kmsg.ACLOperation{kmsg.ACLOperationCreate, kmsg.ACLOperationAlter,
+		kmsg.ACLOperationAlterConfigs, kmsg.ACLOperationClusterAction, kmsg.ACLOperationIdempotentWrite}, allowed.Lacks) {
+		return err
+	}
+	return nil
 }
 
 // countRecords returns the number of records of each topic. It leaves out topics with a partition
@@ -83,18 +105,18 @@ func (s *Session) showDeletion(topic string, records map[string]int64) error {
 		values["records"] = n
 		text = count(n, "record")
 	}
-	return s.done(s.markDryRun(values), "%s: topic %s %s with %s", s.Server, topic, s.deleted(), text)
+	return s.done(s.markDryRun(values), "%s: topic %s %s with %s", s.Server, topic, s.did("deleted"), text)
 }
 
-// deleted returns the words for what a deletion did, or would do.
-func (s *Session) deleted() string {
+// did returns the words for what a change did, or would do.
+func (s *Session) did(participle string) string {
 	if s.DryRun {
-		return "would be deleted"
+		return "would be " + participle
 	}
-	return "deleted"
+	return participle
 }
 
-// markDryRun marks the JSON of a deletion that did not happen.
+// markDryRun marks the JSON of a change that did not happen.
 func (s *Session) markDryRun(values map[string]any) map[string]any {
 	if s.DryRun {
 		values["dryRun"] = true
@@ -126,29 +148,25 @@ func (s *Session) Trim(ctx context.Context, topic string, chosen []int32, before
 	if err != nil {
 		return err
 	}
-	ids, err := s.partitionsOf(ctx, topic, chosen)
+	detail, ids, err := s.partitionsOf(ctx, topic, chosen)
 	if err != nil {
 		return err
 	}
-	starts, err := client.AllOffsets(ctx, patience, topic, ids, s.admin.ListStartOffsets)
-	if err != nil {
-		return err
-	}
-	ends, err := client.AllOffsets(ctx, patience, topic, ids, s.admin.ListEndOffsets)
+	bounds, err := s.allBounds(ctx, detail, ids, time.Time{}, s.timeout)
 	if err != nil {
 		return err
 	}
 	limits := kadm.Offsets{}
 	for _, p := range ids {
-		next := min(max(starts[p], limit), ends[p])
+		next := min(max(bounds[p].Start, limit), bounds[p].End)
 		if limit == endOffset {
-			next = ends[p]
+			next = bounds[p].End
 		}
 		limits.AddOffset(topic, p, next, -1)
 	}
 	results, err := s.deleteRecords(ctx, limits)
 	if err != nil {
-		return err
+		return s.denied(err, "Delete on topic "+topic)
 	}
 	rows := []trimRow{}
 	t := table{columns: []string{"PARTITION", "DELETED", "FIRST OFFSET"}}
@@ -161,10 +179,10 @@ func (s *Session) Trim(ctx context.Context, topic string, chosen []int32, before
 		}
 		if r.Err != nil {
 			failed = append(failed, fmt.Errorf("partition %d of topic %s at %s keeps its records: %w",
-				r.Partition, topic, s.Server, r.Err))
+				r.Partition, topic, s.Server, s.denied(r.Err, "Delete on topic "+topic)))
 			continue
 		}
-		row := trimRow{r.Partition, r.LowWatermark - starts[r.Partition], r.LowWatermark}
+		row := trimRow{r.Partition, r.LowWatermark - bounds[r.Partition].Start, r.LowWatermark}
 		deleted += row.Deleted
 		rows = append(rows, row)
 		if row.Deleted > 0 {
@@ -172,7 +190,7 @@ func (s *Session) Trim(ctx context.Context, topic string, chosen []int32, before
 				strconv.FormatInt(row.First, 10)})
 		}
 	}
-	t.title = fmt.Sprintf("%s: %s of topic %s %s", s.Server, count(deleted, "record"), topic, s.deleted())
+	t.title = fmt.Sprintf("%s: %s of topic %s %s", s.Server, count(deleted, "record"), topic, s.did("deleted"))
 	t.values = s.markDryRun(map[string]any{"name": topic, "deleted": deleted, "partitions": rows})
 	if len(rows) > 0 {
 		if err := s.print(t); err != nil {
@@ -190,6 +208,9 @@ func (s *Session) deleteRecords(ctx context.Context, limits kadm.Offsets) (kadm.
 	}
 	results := kadm.DeleteRecordsResponses{}
 	for topic, partitions := range limits {
+		if err := s.checkTopic(ctx, topic, kmsg.ACLOperationDelete); err != nil {
+			return nil, err
+		}
 		refused, err := s.keepsRecords(ctx, topic)
 		if err != nil {
 			return nil, err
@@ -211,7 +232,12 @@ func (s *Session) deleteRecords(ctx context.Context, limits kadm.Offsets) (kadm.
 // only compacted, or nil.
 func (s *Session) keepsRecords(ctx context.Context, topic string) (refused, err error) {
 	resources, err := s.admin.DescribeTopicConfigs(ctx, topic)
-	if err != nil {
+	for _, r := range resources {
+		err = cmp.Or(err, r.Err)
+	}
+	if client.IsDenied(err) { // the deletion itself does not need this permission
+		s.warn("cannot check the cleanup.policy: %v", s.lacks("DescribeConfigs on topic "+topic))
+	} else if err != nil {
 		return nil, err
 	}
 	for _, r := range resources {

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"weir/client"
+
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -40,7 +42,7 @@ func (s *Session) similarTopic(ctx context.Context, name string) string {
 	similar := ""
 	least := min(3, len(name)/2+1)
 	for _, other := range topics.Names() {
-		if d := editDistance(name, other, least); d < least {
+		if d := client.EditDistance(name, other, least); d < least {
 			similar = other
 			least = d
 		}
@@ -48,37 +50,12 @@ func (s *Session) similarTopic(ctx context.Context, name string) string {
 	return similar
 }
 
-// editDistance returns how many bytes must be added, removed or replaced to turn a into b. If it is
-// limit or more, editDistance may return any number from limit on.
-func editDistance(a, b string, limit int) int {
-	if len(a)-len(b) >= limit || len(b)-len(a) >= limit {
-		return limit
-	}
-	row := make([]int, len(b)+1) // the edits from the part of a that was read to each start of b
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			replaced := diagonal
-			if a[i] != b[j] {
-				replaced++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(replaced, row[j]+1, row[j+1]+1)
-		}
-	}
-	return row[len(b)]
-}
-
 // creation is how long a broker may need to create a topic.
 var creation = 5 * time.Second
 
 // letBrokerCreate asks the broker for a topic as producers do. If auto.create.topics.enable is set,
-// the broker then creates it.
-func (s *Session) letBrokerCreate(ctx context.Context, topic string) error {
+// the broker then creates it. It returns the number of partitions.
+func (s *Session) letBrokerCreate(ctx context.Context, topic string) (int, error) {
 	q := kmsg.NewPtrMetadataRequest()
 	q.AllowAutoTopicCreation = true
 	t := kmsg.NewMetadataRequestTopic()
@@ -87,25 +64,27 @@ func (s *Session) letBrokerCreate(ctx context.Context, topic string) error {
 	for until := time.Now().Add(creation); ; {
 		resp, err := q.RequestWith(ctx, s.kafka)
 		if err != nil {
-			return err
+			return 0, err
 		}
+		err = kerr.UnknownTopicOrPartition
 		if len(resp.Topics) == 1 {
 			err = kerr.ErrorForCode(resp.Topics[0].ErrorCode)
 		}
 		if err == nil {
-			return nil
+			return len(resp.Topics[0].Partitions), nil
 		}
 		if !kerr.IsRetriable(err) {
-			return fmt.Errorf("topic %s at %s cannot be created: %w", topic, s.Server, err)
+			return 0, fmt.Errorf("topic %s at %s cannot be created: %w", topic, s.Server,
+				s.denied(err, "Create on topic "+topic+" or on the cluster"))
 		}
 		if time.Now().After(until) {
-			return fmt.Errorf("there is no topic %s at %s, and the broker does not create topics for producers: "+
+			return 0, fmt.Errorf("there is no topic %s at %s, and the broker does not create topics for producers: "+
 				"weir topics create %s creates it", topic, s.Server, topic)
 		}
 		select {
 		case <-time.After(creation / 50):
 		case <-ctx.Done():
-			return ctx.Err()
+			return 0, ctx.Err()
 		}
 	}
 }

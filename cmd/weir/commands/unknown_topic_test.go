@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/broker/brokertest"
+	"weir/client"
 )
 
 // The first record creates a topic, and a user who has mistyped the name reads that.
@@ -55,7 +56,7 @@ func TestCountEdits(t *testing.T) {
 		a, b string
 		want int
 	}{{"orders", "orders", 0}, {"ordres", "orders", 2}, {"order", "orders", 1}, {"", "ab", 2}, {"abc", "xbcd", 2}} {
-		if got := editDistance(c.a, c.b, 10); got != c.want {
+		if got := client.EditDistance(c.a, c.b, 10); got != c.want {
 			t.Errorf("%q and %q: %d edits, want %d", c.a, c.b, got, c.want)
 		}
 	}

@@ -125,14 +125,24 @@ func (s *Session) SetPassword(ctx context.Context, name string, replace bool, fr
 		return fmt.Errorf("there is a user %s at %s already: weir users set-password %s replaces the password", name,
 			s.Server, name)
 	}
+	if s.DryRun {
+		if err := s.checkAlterCluster(ctx); err != nil {
+			return err
+		}
+		return s.done(s.markDryRun(map[string]any{"changed": name}), "%s: password of user %s would be changed",
+			s.Server, name)
+	}
 	text, err := from.read(ctx, s.Streams, name)
 	if err != nil {
 		return err
 	}
 	mechanisms := []string{"SCRAM-SHA-256", "SCRAM-SHA-512"}
-	for _, m := range mechanisms { // Kafka takes one change of a user in a request
+	for i, m := range mechanisms { // Kafka takes one change of a user in a request
 		set := map[string]client.Password{m: {Text: text, Iterations: scramIterations}}
-		if err := s.AlterCredentials(ctx, name, set, nil); err != nil {
+		if err := s.AlterCredentials(ctx, name, set, nil); err != nil && i > 0 {
+			return fmt.Errorf("the password of user %s was set for %s, but not for %s: %w", name, mechanisms[0], m,
+				s.explainRefusal(err, "Alter"))
+		} else if err != nil {
 			return s.explainRefusal(err, "Alter")
 		}
 	}
@@ -153,6 +163,11 @@ func (s *Session) DeleteUsers(ctx context.Context, names []string) error {
 	if err != nil {
 		return err
 	}
+	if s.DryRun {
+		if err := s.checkAlterCluster(ctx); err != nil {
+			return err
+		}
+	}
 	var failed []error
 	for _, name := range names {
 		found := findUser(all, name)
@@ -171,14 +186,18 @@ func (s *Session) DeleteUsers(ctx context.Context, names []string) error {
 					s.explainRefusal(err, "Alter")))
 				continue
 			}
+			before := len(failed)
 			for _, m := range found.Mechanisms[1:] {
 				if err := s.AlterCredentials(ctx, name, nil, []string{m}); err != nil {
 					failed = append(failed, fmt.Errorf("user %s can still log in with %s: %w", name, m, err))
 				}
 			}
+			if len(failed) > before {
+				continue
+			}
 		}
 		if err := s.done(s.markDryRun(map[string]any{"deleted": name}), "%s: user %s %s", s.Server, name,
-			s.deleted()); err != nil {
+			s.did("deleted")); err != nil {
 			return err
 		}
 	}

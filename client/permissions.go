@@ -1,0 +1,108 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/protocol"
+)
+
+// IsDenied reports whether a broker has rejected a request because its user lacks a permission.
+func IsDenied(err error) bool {
+	return slices.ContainsFunc([]*kerr.Error{
+		kerr.TopicAuthorizationFailed, kerr.GroupAuthorizationFailed, kerr.ClusterAuthorizationFailed,
+	}, func(denied *kerr.Error) bool { return errors.Is(err, denied) || Is(err, protocol.Code(denied.Code)) })
+}
+
+// Operations is the set of operations that the user may perform on a resource.
+type Operations int32
+
+// unknownOperations is what brokers send if they do not report the set.
+const unknownOperations Operations = math.MinInt32
+
+// Lacks reports whether the user is known not to have a permission.
+func (o Operations) Lacks(operation kmsg.ACLOperation) bool {
+	return o != unknownOperations && o&(1<<operation) == 0
+}
+
+// ClusterOperations returns what the user may do with the cluster. Without Describe on it, lists
+// have only the topics and groups that the user may describe.
+func (c *Client) ClusterOperations(ctx context.Context) (Operations, error) {
+	req := kmsg.NewPtrDescribeClusterRequest()
+	req.IncludeClusterAuthorizedOperations = true
+	resp, err := c.Call(ctx, "describeCluster", req)
+	if Is(err, protocol.UnsupportedVersion) {
+		return unknownOperations, nil
+	}
+	if err != nil {
+		return unknownOperations, err
+	}
+	return Operations(resp.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations), nil
+}
+
+// TopicOperations returns what the user may do with an existing topic.
+func (c *Client) TopicOperations(ctx context.Context, name string) (Operations, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.IncludeTopicAuthorizedOperations = true
+	topic := kmsg.NewMetadataRequestTopic()
+	topic.Topic = &name
+	req.Topics = append(req.Topics, topic)
+	resp, err := c.Call(ctx, "metadata", req)
+	if err != nil {
+		return unknownOperations, err
+	}
+	for _, t := range resp.(*kmsg.MetadataResponse).Topics {
+		return Operations(t.AuthorizedOperations), kerr.ErrorForCode(t.ErrorCode)
+	}
+	return unknownOperations, nil
+}
+
+// GroupOperations returns what the user may do with an existing group.
+func (c *Client) GroupOperations(ctx context.Context, g Group) (Operations, error) {
+	described, err := c.withCoordinator(ctx, &GroupDescription{ID: g.ID})
+	if err != nil {
+		return unknownOperations, err
+	}
+	ids := []string{g.ID}
+	var req kmsg.Request
+	switch strings.ToLower(g.Type) {
+	case "consumer":
+		req = &kmsg.ConsumerGroupDescribeRequest{Groups: ids, IncludeAuthorizedOperations: true}
+	case "share":
+		req = &kmsg.ShareGroupDescribeRequest{GroupIDs: ids, IncludeAuthorizedOperations: true}
+	case "streams":
+		req = &kmsg.StreamsGroupDescribeRequest{Groups: ids, IncludeAuthorizedOperations: true}
+	default:
+		req = &kmsg.DescribeGroupsRequest{Groups: ids, IncludeAuthorizedOperations: true}
+	}
+	resp, err := c.CallBroker(ctx, described.Coordinator.ID, "describeGroups", req)
+	operations, code := int32(unknownOperations), int16(0)
+	switch r := resp.(type) {
+	case *kmsg.ConsumerGroupDescribeResponse:
+		for _, d := range r.Groups {
+			operations, code = d.AuthorizedOperations, d.ErrorCode
+		}
+	case *kmsg.ShareGroupDescribeResponse:
+		for _, d := range r.Groups {
+			operations, code = d.AuthorizedOperations, d.ErrorCode
+		}
+	case *kmsg.StreamsGroupDescribeResponse:
+		for _, d := range r.Groups {
+			operations, code = d.AuthorizedOperations, d.ErrorCode
+		}
+	case *kmsg.DescribeGroupsResponse:
+		for _, d := range r.Groups {
+			operations, code = d.AuthorizedOperations, d.ErrorCode
+		}
+	}
+	if err == nil {
+		err = Failure(code, nil)
+	}
+	return Operations(operations), err
+}

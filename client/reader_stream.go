@@ -1,0 +1,298 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+)
+
+// Range is the offsets [From, To) of a partition.
+type Range struct{ From, To int64 }
+
+// Stream says what Reader.Stream reads, and where the records go.
+type Stream struct {
+	Ranges map[int32]Range
+	// Follow ignores the ends of the ranges, and retries without a limit.
+	Follow bool
+	// Discover is how often a stream that follows looks for new partitions, or 0 for never.
+	Discover time.Duration
+	// Timeout is how long a partition is retried without Follow.
+	Timeout time.Duration
+	// Take gets the chunks of each partition in order. It ends the stream with false or an error.
+	Take func(Chunk) (more bool, err error)
+	// Warn reports why the stream waits, and what a stream that follows has skipped.
+	Warn func(text string)
+}
+
+// WarnAfter is how long a command waits for a broker before it says so.
+const WarnAfter = 5 * time.Second
+
+// maxUnknownIDs is how many fetches in a row may fail with UNKNOWN_TOPIC_ID until the topic counts
+// as deleted. A broker also returns this error until it has heard of a new topic.
+const maxUnknownIDs = 10
+
+// PartitionError says which part of a topic was not read.
+type PartitionError struct {
+	TopicPartition
+	Offset int64 // the first one that was not read, or -1 if it is not known
+	Err    error
+}
+
+// Error implements error.
+func (e *PartitionError) Error() string {
+	from := ""
+	if e.Offset >= 0 {
+		from = fmt.Sprintf(" from offset %d", e.Offset)
+	}
+	return fmt.Sprintf("cannot read partition %d of topic %s%s, so the output is incomplete: %v", e.Partition, e.Topic,
+		from, e.Err)
+}
+
+// Unwrap returns the cause.
+func (e *PartitionError) Unwrap() error { return e.Err }
+
+// position is how far a stream has read a partition. While its leader has a fetch in flight, only
+// that fetch reads it, from a copy.
+type position struct {
+	Range
+	epoch      int32 // of the last record, or -1
+	busy       bool
+	failing    time.Time // since when fetches fail; zero after a success
+	held       time.Time // since when an open transaction blocks From; zero if none does
+	warned     bool      // about failing or held
+	unknownIDs int
+	reported   error // the last error code since failing, which can be why the broker has stopped
+}
+
+type stream struct {
+	*Reader
+	Stream
+	left    map[int32]*position
+	busy    map[int32]bool // leaders with a fetch in flight
+	results chan fetched
+	missed  []error // what was left out
+}
+
+type fetched struct {
+	leader int32
+	began  time.Time
+	chunks []Chunk
+	moved  map[int32]string // why a partition's Next is not where its records end
+}
+
+// Stream reads ranges of partitions, with one fetch in flight for each leader. If a partition cannot
+// be read, it still reads the others to their ends, and then returns a PartitionError for it. With
+// Follow, it returns that error immediately. ReadMarked is not supported.
+func (r *Reader) Stream(ctx context.Context, what Stream) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	s := &stream{Reader: r, Stream: what, left: map[int32]*position{}, busy: map[int32]bool{},
+		results: make(chan fetched)}
+	for p, offsets := range what.Ranges {
+		if what.Follow {
+			offsets.To = math.MaxInt64
+		}
+		if offsets.From < offsets.To {
+			s.left[p] = &position{Range: offsets, epoch: -1}
+		}
+	}
+	discovered := time.Now()
+	for s.launch(ctx); len(s.left) > 0 && (!s.Follow || len(s.missed) == 0); {
+		var f fetched
+		select {
+		case f = <-s.results:
+		case <-ctx.Done():
+		}
+		if ctx.Err() != nil {
+			return errors.Join(append(s.missed, ctx.Err())...)
+		}
+		delete(s.busy, f.leader)
+		for i := range f.chunks {
+			s.advance(&f, &f.chunks[i])
+		}
+		if s.Follow && s.Discover > 0 && time.Since(discovered) >= s.Discover {
+			s.discover(ctx)
+			discovered = time.Now()
+		}
+		s.launch(ctx) // before Take, so that brokers and the output work concurrently
+		for _, c := range f.chunks {
+			if more, err := s.Take(c); !more || err != nil {
+				return errors.Join(append(s.missed, err)...)
+			}
+		}
+	}
+	return errors.Join(s.missed...)
+}
+
+// discover adds the partitions that the topic did not have before.
+func (s *stream) discover(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, WarnAfter)
+	defer cancel()
+	s.refresh(ctx)
+	for p := range s.metadata() {
+		if s.left[p] == nil {
+			s.left[p] = &position{Range: Range{0, math.MaxInt64}, epoch: -1}
+		}
+	}
+}
+
+// launch starts a fetch for each leader that has none in flight.
+func (s *stream) launch(ctx context.Context) {
+	idle := slices.DeleteFunc(slices.Collect(maps.Keys(s.left)), func(p int32) bool { return s.left[p].busy })
+	for leader, partitions := range s.byLeader(idle) {
+		if s.busy[leader] {
+			continue
+		}
+		s.busy[leader] = true
+		// Brokers fill a response in the order of the request, so a fixed order would starve the last.
+		rand.Shuffle(len(partitions), func(i, j int) { partitions[i], partitions[j] = partitions[j], partitions[i] })
+		positions := make([]position, len(partitions))
+		for i, p := range partitions {
+			s.left[p].busy = true
+			positions[i] = *s.left[p]
+		}
+		go func() {
+			select {
+			case s.results <- s.poll(ctx, leader, partitions, positions):
+			case <-ctx.Done():
+			}
+		}()
+	}
+}
+
+// poll fetches from one leader. It uses none of the stream's mutable state.
+func (s *stream) poll(ctx context.Context, leader int32, partitions []int32, positions []position) fetched {
+	f := fetched{leader: leader, began: time.Now(), moved: map[int32]string{}}
+	var spans []Span
+	for i, p := range partitions {
+		at := positions[i]
+		if s.Follow && !at.failing.IsZero() && at.epoch >= 0 && leader >= 0 {
+			if end, ok := s.endOfEpoch(ctx, p, at.epoch); ok && end < at.From {
+				f.chunks = append(f.chunks, Chunk{Partition: p, Next: end, epoch: -1})
+				f.moved[p] = fmt.Sprintf("the log was truncated from offset %d to %d", at.From, end)
+				continue
+			}
+		}
+		spans = append(spans, Span{Partition: p, Begin: at.From, From: at.From, To: at.To, End: at.To})
+	}
+	if len(spans) == 0 {
+		return f
+	}
+	failed, progressed := false, false
+	for i, c := range s.fetch(ctx, leader, spans, fetchWait) {
+		if errors.Is(c.Err, kerr.OffsetOutOfRange) {
+			switch b := s.Bounds(ctx, []int32{c.Partition}, time.Time{}, 0)[c.Partition]; {
+			case b.Err != nil:
+				c.Err = b.Err
+			case c.Next < b.Start:
+				f.moved[c.Partition] = fmt.Sprintf("offsets %d to %d were deleted before they were read", c.Next,
+					min(b.Start, spans[i].To)-1)
+				c.Next, c.Err = b.Start, nil
+			case s.Follow && c.Next > b.End:
+				f.moved[c.Partition] = fmt.Sprintf("the log was truncated from offset %d to %d", c.Next, b.End)
+				c.Next, c.Err = b.End, nil
+			}
+		}
+		failed, progressed = failed || c.Err != nil, progressed || c.Next != spans[i].From
+		f.chunks = append(f.chunks, c)
+	}
+	if failed && (progressed || pause(ctx)) {
+		limited, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		s.refresh(limited)
+	}
+	return f
+}
+
+// endOfEpoch returns where a leader epoch ends in the leader's log. After an unclean election or a
+// reset, that can be before the records that were read.
+func (r *Reader) endOfEpoch(ctx context.Context, partition, epoch int32) (end int64, ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	var req kadm.OffsetForLeaderEpochRequest
+	req.Add(r.name, partition, epoch)
+	found, err := kadm.NewClient(r.client.Client).OffsetForLeaderEpoch(ctx, req)
+	o, ok := found[r.name][partition]
+	return o.EndOffset, err == nil && ok && o.Err == nil && o.EndOffset >= 0
+}
+
+// advance updates a partition's position with the result of a fetch.
+func (s *stream) advance(f *fetched, c *Chunk) {
+	at := s.left[c.Partition]
+	at.busy = false
+	warn := func(format string, a ...any) {
+		s.Warn(fmt.Sprintf("partition %d of topic %s: ", c.Partition, s.name) + fmt.Sprintf(format, a...))
+	}
+	miss := func(cause error) {
+		s.missed = append(s.missed, &PartitionError{TopicPartition{s.name, c.Partition}, at.From, cause})
+	}
+	why, moved := f.moved[c.Partition]
+	if !s.Follow && !moved && c.Err == nil && c.Next == at.From && c.Next >= s.limit(c) {
+		c.Err = kerr.OffsetNotAvailable // a new leader's high watermark can lag
+	}
+	if c.Err != nil {
+		if at.failing.IsZero() {
+			at.failing, at.warned, at.reported = f.began, false, nil
+		}
+		if _, unreachable := errors.AsType[*UnreachableError](c.Err); !unreachable {
+			at.reported = c.Err
+		} else if at.reported != nil {
+			c.Err = fmt.Errorf("%w, after %w", c.Err, at.reported)
+		}
+		if errors.Is(c.Err, kerr.UnknownTopicID) {
+			at.unknownIDs++
+		}
+		// The time of the attempt counts, not that of its result: the output can block for long.
+		switch waited := f.began.Sub(at.failing); {
+		case at.unknownIDs > maxUnknownIDs:
+			miss(fmt.Errorf("the topic was deleted: %w", c.Err))
+		case !isRetriable(c.Err):
+			miss(c.Err)
+		case !s.Follow && waited > s.Timeout:
+			miss(fmt.Errorf("no records for %v: %w", s.Timeout, c.Err))
+		case waited > WarnAfter && !at.warned:
+			at.warned = true
+			warn("waiting at offset %d: %v", at.From, c.Err)
+			return
+		default:
+			return
+		}
+		delete(s.left, c.Partition)
+		return
+	}
+	switch {
+	case moved && s.Follow:
+		warn("%s", why)
+	case moved:
+		miss(errors.New(why))
+	}
+	if !at.failing.IsZero() || c.Next != at.From {
+		if at.warned {
+			warn("resumed at offset %d", at.From)
+		}
+		at.failing, at.held, at.warned, at.unknownIDs = time.Time{}, time.Time{}, false, 0
+	}
+	if c.epoch >= 0 || moved {
+		at.epoch = c.epoch
+	}
+	if at.From = c.Next; at.From >= at.To {
+		delete(s.left, c.Partition)
+	}
+	if s.Isolation != ReadCommitted || at.From < c.Stable || c.Stable == c.End {
+		return
+	}
+	if at.held.IsZero() {
+		at.held = f.began
+	} else if f.began.Sub(at.held) > WarnAfter && !at.warned {
+		at.warned = true
+		warn("an open transaction holds back the records from offset %d on", c.Stable)
+	}
+}

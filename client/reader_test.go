@@ -1,0 +1,115 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker/brokertest"
+	"weir/internal/testwait"
+	"weir/proxy"
+	"weir/proxy/filter"
+)
+
+type hooks []filter.Hook
+
+func (h hooks) Hooks() []filter.Hook { return h }
+
+// newTestReader returns a reader of a topic with the records a, b and c, through a proxy.
+func newTestReader(t *testing.T, h ...filter.Hook) *Reader {
+	t.Helper()
+	p, err := proxy.Start(proxy.Config{Clusters: []proxy.Cluster{{Upstream: []string{brokertest.Start(t).Addr()},
+		Listen: "127.0.0.1:0", Filters: []filter.Filter{hooks(h)}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = p.Close() })
+	c, err := New(Properties{"bootstrap.servers": p.Addr()}, "test", io.Discard, kgo.AllowAutoTopicCreation())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	for _, value := range []string{"a", "b", "c"} {
+		if err := c.ProduceSync(testwait.Context(t), &kgo.Record{Topic: "t", Value: []byte(value)}).FirstErr(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	topics, err := kadm.NewClient(c.Client).ListTopics(t.Context(), "t")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c.NewReader(topics["t"], ReadCommitted)
+}
+
+func readAll(t *testing.T, r *Reader) (values string, err error) {
+	err = r.Stream(testwait.Context(t), Stream{Ranges: map[int32]Range{0: {0, 3}}, Timeout: time.Millisecond,
+		Warn: func(string) {}, Take: func(c Chunk) (bool, error) {
+			for _, record := range c.Records {
+				values += string(record.Value)
+			}
+			return true, nil
+		}})
+	return values, err
+}
+
+// Bounds waits for a leader that is about to take over, and not for one that denies the request.
+func TestBoundsWaitForNewLeader(t *testing.T) {
+	t.Parallel()
+	var code atomic.Int32
+	r := newTestReader(t, filter.OnResponse(func(_ *filter.Exchange, resp *kmsg.ListOffsetsResponse) error {
+		resp.Topics[0].Partitions[0].ErrorCode = int16(code.Swap(0))
+		return nil
+	}))
+	for first, want := range map[*kerr.Error]Bounds{
+		kerr.NotLeaderForPartition:    {Stable: 3, End: 3},
+		kerr.TopicAuthorizationFailed: {Err: kerr.TopicAuthorizationFailed},
+	} {
+		code.Store(int32(first.Code))
+		if got := r.Bounds(t.Context(), []int32{0}, time.Time{}, 0)[0]; got != want {
+			t.Errorf("after %v: got %+v, want %+v", first, got, want)
+		}
+	}
+}
+
+// Records that retention deletes under a reader are reported, and the others are read.
+func TestStreamReportsDeletedRecords(t *testing.T) {
+	t.Parallel()
+	r := newTestReader(t)
+	p := TopicPartition{"t", 0}
+	if _, err := r.client.DeleteRecords(t.Context(), []TopicPartition{p}, map[TopicPartition]int64{p: 2}); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := readAll(t, r); got != "c" || !strings.Contains(fmt.Sprint(err), "offsets 0 to 1 were deleted") {
+		t.Errorf("got %q, %v", got, err)
+	}
+}
+
+// Empty responses mean a compacted end of the log only if the offsets are on the leader's disk.
+func TestEmptyResponses(t *testing.T) {
+	t.Parallel()
+	var localStart atomic.Int64
+	r := newTestReader(t, filter.OnResponse(func(_ *filter.Exchange, resp *kmsg.FetchResponse) error {
+		resp.Topics[0].Partitions[0].RecordBatches = nil
+		return nil
+	}), filter.OnResponse(func(_ *filter.Exchange, resp *kmsg.ListOffsetsResponse) error {
+		resp.Topics[0].Partitions[0].Offset = localStart.Load()
+		return nil
+	}))
+	for start, want := range []error{nil, errNoRecords} {
+		localStart.Store(int64(start))
+		_, err := readAll(t, r)
+		c := r.Fetch(t.Context(), Span{To: 3, End: 3})
+		if !errors.Is(err, want) || !errors.Is(c.Err, want) || want == nil && c.Next != 3 {
+			t.Errorf("the local log starts at %d: got %v and %+v, want %v", start, err, c, want)
+		}
+	}
+}

@@ -1,0 +1,28 @@
+package client
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// Load only resolves the address. Nothing connects to it.
+func TestNearMissOfBootstrapServers(t *testing.T) {
+	for text, warns := range map[string]bool{
+		"": false, "client.id=a": false, "bootstrap.controllers=a:1": false,
+		"bootstrap.server=a:1": true, "BOOTSTRAP_SERVERS=a:1": true, "boostrap.servers=a:1": true,
+		"spring.kafka.bootstrap-servers=a:1": true,
+	} {
+		var warnings strings.Builder
+		s := Source{File: filepath.Join(t.TempDir(), "c"), Otherwise: "localhost:9092", Warnings: &warnings}
+		if err := os.WriteFile(s.File, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		p, err := s.Load()
+		if err != nil || p["bootstrap.servers"] != "localhost:9092" ||
+			warns != strings.Contains(warnings.String(), "did you mean bootstrap.servers? Using localhost:9092") {
+			t.Errorf("%q: got %v, %v, and the warning %q", text, p, err, warnings.String())
+		}
+	}
+}

@@ -1,0 +1,37 @@
+package client
+
+import (
+	"context"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// TopicPolicy has the configs of a topic that decide which records it keeps.
+type TopicPolicy struct {
+	Compacted bool          // records need a key
+	Retention time.Duration // after which records are deleted by their own timestamps; 0 for never
+}
+
+// PolicyOf returns the policy of a topic, for early warnings. It is zero if the configs cannot be
+// read: a producer does not need the permission to describe them.
+func (c *Client) PolicyOf(ctx context.Context, topic string) (p TopicPolicy) {
+	resources, err := kadm.NewClient(c.Client).DescribeTopicConfigs(ctx, topic)
+	if err != nil || len(resources) != 1 {
+		return p
+	}
+	values := map[string]string{}
+	for _, config := range resources[0].Configs {
+		values[config.Key] = config.MaybeValue()
+	}
+	p.Compacted = strings.Contains(values["cleanup.policy"], "compact")
+	ms, err := strconv.ParseInt(values["retention.ms"], 10, 64)
+	if err == nil && ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) &&
+		strings.Contains(values["cleanup.policy"], "delete") && values["message.timestamp.type"] != "LogAppendTime" {
+		p.Retention = time.Duration(ms) * time.Millisecond
+	}
+	return p
+}

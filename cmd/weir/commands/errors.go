@@ -1,0 +1,130 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"runtime"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/client"
+)
+
+// warn prints a warning on standard error. Its text can quote data.
+func (s *Session) warn(format string, a ...any) {
+	fmt.Fprintf(s.Err, "warning: %s\n", escapeHidden(fmt.Sprintf(format, a...)))
+}
+
+// reason prefers the message of a broker to the text of the error code.
+func reason(err error, message string) error {
+	if message != "" && !client.IsDenied(err) {
+		return errors.New(message)
+	}
+	return err
+}
+
+// lacks returns the error for a missing permission, such as "Read on topic orders".
+func (s *Session) lacks(permission string) error {
+	return fmt.Errorf("the user that logs in at %s needs the permission %s", s.Server, permission)
+}
+
+// denied names the permission if err is a denial. Other errors stay as they are.
+func (s *Session) denied(err error, permission string) error {
+	if client.IsDenied(err) {
+		return s.lacks(permission)
+	}
+	return plain(err)
+}
+
+// checkTopic returns the error that an operation on a topic would get, for a dry run.
+func (s *Session) checkTopic(ctx context.Context, topic string, operation kmsg.ACLOperation) error {
+	allowed, err := s.TopicOperations(ctx, topic)
+	if err == nil && allowed.Lacks(operation) {
+		return kerr.TopicAuthorizationFailed
+	}
+	return err
+}
+
+// checkGroup is checkTopic for a group.
+func (s *Session) checkGroup(ctx context.Context, group client.Group, operation kmsg.ACLOperation) error {
+	allowed, err := s.GroupOperations(ctx, group)
+	if err == nil && allowed.Lacks(operation) {
+		return kerr.GroupAuthorizationFailed
+	}
+	return err
+}
+
+// checkAlterCluster returns the error that a change of users or ACLs would get, for a dry run.
+func (s *Session) checkAlterCluster(ctx context.Context) error {
+	allowed, err := s.ClusterOperations(ctx)
+	if err == nil && allowed.Lacks(kmsg.ACLOperationAlter) {
+		return s.lacks("Alter on the cluster")
+	}
+	return err
+}
+
+// warnIfHidden warns that a list can be incomplete: brokers silently leave out what a user may not
+// describe.
+func (s *Session) warnIfHidden(ctx context.Context, what string) {
+	if allowed, err := s.ClusterOperations(ctx); err == nil && allowed.Lacks(kmsg.ACLOperationDescribe) {
+		s.warn("%s", what)
+	}
+}
+
+// Explain adds the cause to the error of a command if that is a lost connection, which the client
+// reports in many ways. Other errors stay as they are.
+func (s *Session) Explain(err error) error {
+	if !isConnectionError(err) {
+		return err
+	}
+	return fmt.Errorf("%w\nA broker of the cluster at %s is unreachable. If the command was changing something, "+
+		"the change may or may not have been made", err, s.Server)
+}
+
+func isConnectionError(err error) bool {
+	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, errOutput) {
+		return false
+	}
+	_, isNet := errors.AsType[*net.OpError](err)
+	return isNet || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
+		errors.Is(err, context.DeadlineExceeded) ||
+		strings.Contains(err.Error(), "broker closed the connection") || // kgo hides the causes of these two
+		strings.Contains(err.Error(), "has died")
+}
+
+// diagnose returns why a topic may be unavailable.
+func (s *Session) diagnose(ctx context.Context, topic string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+	defer cancel()
+	t, err := s.find(ctx, topic)
+	if isConnectionError(err) {
+		return fmt.Errorf("the brokers at %s are unreachable: %w", s.Server, err)
+	}
+	if err == nil {
+		_, err = s.allBounds(ctx, t, t.Partitions.Numbers(), time.Time{}, 0)
+	}
+	if err != nil {
+		return err
+	}
+	if problem := client.Problem(t.Partitions); problem != "" {
+		return fmt.Errorf("topic %s has %s", topic, problem)
+	}
+	return errors.New("the brokers respond, but do not complete the writes; their logs may say why")
+}
+
+// errOutput marks a failed write to standard output.
+var errOutput = errors.New("cannot write the output")
+
+// isClosedPipe reports whether a write has failed because the reader of a pipe has left.
+func isClosedPipe(err error) bool {
+	const brokenPipe, noData = syscall.Errno(109), syscall.Errno(232) // of Windows
+	return errors.Is(err, syscall.EPIPE) || errors.Is(err, io.ErrClosedPipe) ||
+		runtime.GOOS == "windows" && (errors.Is(err, brokenPipe) || errors.Is(err, noData))
+}

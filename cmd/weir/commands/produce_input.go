@@ -1,0 +1,102 @@
+package commands
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"fmt"
+
+	"weir/client/jsonline"
+	"weir/internal/recordjson"
+)
+
+// maxLine limits the memory for a line or an element of an array. A record has at most 1 MB, which
+// can take six times as much in JSON.
+const maxLine = 16 << 20
+
+// input splits the standard input of a producer into records.
+type input struct {
+	*bufio.Scanner
+	*producer
+	splitter recordjson.Splitter // of plain lines, it has only the position
+	isJSON   bool
+}
+
+func (p *producer) newInput() *input {
+	in := &input{producer: p, isJSON: p.JSON || p.what.UseSchemas && !p.what.Keys}
+	if in.isJSON {
+		if !p.JSON {
+			in.splitter.Layout = recordjson.Lines // a value can be an array
+		}
+		in.Scanner = bufio.NewScanner(p.In)
+		in.Split(in.splitter.Split)
+	} else {
+		lines, isWide := readLines(p.In)
+		if isWide {
+			p.warnf("the input is UTF-16, as PowerShell writes files. The records are UTF-8.")
+		}
+		in.Scanner = bufio.NewScanner(lines)
+	}
+	in.Buffer(make([]byte, inputSize), maxLine)
+	p.parser.Warn = func(_, text string) { p.warnf("%s: %s", in.position(), text) }
+	return in
+}
+
+func (in *input) position() recordjson.Position { return in.splitter.At }
+
+// parse converts the text that Scan has found.
+func (in *input) parse(n *numbered) error {
+	if !in.isJSON {
+		in.splitter.At.Line++
+	}
+	n.line = in.position().Line
+	if err := in.Scanner.Err(); err != nil { // Scan returns the part of a line before a read error
+		return fmt.Errorf("cannot read the input: %w", err)
+	}
+	r := &n.record
+	if in.JSON {
+		partition, err := in.parser.Parse(in.Bytes(), r)
+		if partition != nil && in.what.KeepPartitions {
+			r.Partition, n.placed = *partition, true
+		}
+		return in.advise(err)
+	}
+	r.Value = bytes.Clone(in.Bytes())
+	if in.what.Keys {
+		ok := false
+		if r.Key, r.Value, ok = bytes.Cut(r.Value, []byte("\t")); !ok {
+			return errors.New("there is no tab between a key and a value")
+		}
+		if err := in.parser.Encode.Replace(&r.Key, true, 0, r.Key); err != nil {
+			return err
+		}
+	}
+	return in.parser.Encode.Replace(&r.Value, false, 0, r.Value)
+}
+
+// advise adds the command line that the user probably needs.
+func (in *input) advise(err error) error {
+	switch {
+	case errors.Is(err, recordjson.ErrNotRecord), errors.Is(err, recordjson.ErrNoValue):
+		return fmt.Errorf("%w. To write each line as a value, leave out --json: weir produce %s", err, in.what.Topic)
+	case errors.Is(err, jsonline.ErrNoEncoder):
+		return fmt.Errorf("%w: add --encode, or --schema-registry with the registry's URL", err)
+	}
+	return err
+}
+
+// failure returns why Scan has ended early, or nil.
+func (in *input) failure() error {
+	err, at := in.Scanner.Err(), in.position()
+	if !in.isJSON {
+		at.Line++
+	}
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, bufio.ErrTooLong):
+		return fmt.Errorf("line %d: the record is too large: it has more than %d MiB", at.Line, maxLine>>20)
+	}
+	at.Line = max(at.Line, 1)
+	return fmt.Errorf("%s: %w", at, err)
+}
