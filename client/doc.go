@@ -3,4 +3,6 @@
 // Start reading at New, which makes a client from Kafka's client settings, and at Client.Call,
 // which sends one request. Most errors are Exceptions. They have the messages of Kafka's Java
 // client, because the tools print them and scripts search for them.
+//
+// The everyday commands and the console share Reader, which reads the records of topics.
 package client
