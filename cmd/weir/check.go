@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -36,6 +37,7 @@ has the records. It gives up a replicated or tiered partition only if --partitio
 	c.Flags().BoolVar(&f.json, "json", false, "print a line of JSON for each directory")
 	c.Flags().BoolVar(&f.giveUp, "give-up-damaged", false,
 		"permanently give up the records in the damaged ranges")
+	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "show what --give-up-damaged would give up, and change nothing")
 	c.Flags().StringSliceVar(&f.partitions, "partition", nil,
 		"give up only these `partitions`, such as orders-0, even if they are replicated or tiered")
 	return c
@@ -43,8 +45,8 @@ has the records. It gives up a replicated or tiered partition only if --partitio
 
 // checkFlags are the flags of weir check.
 type checkFlags struct {
-	json, giveUp bool
-	partitions   []string
+	json, giveUp, dryRun bool
+	partitions           []string
 }
 
 func runCheck(p process, dirs []string, f checkFlags) (result error) {
@@ -78,19 +80,28 @@ func runCheck(p process, dirs []string, f checkFlags) (result error) {
 
 // finishCheck prints a report, and gives up its damage if the flags say so.
 func finishCheck(p process, r *dircheck.Report, f checkFlags) error {
-	text := p.err
+	text := bufio.NewWriter(p.err) // keeps the first error
 	if !f.json {
-		text = p.out
+		text.Reset(p.out)
 		printFindings(text, r)
 	}
-	if f.giveUp {
-		r.GiveUp(f.partitions, func(loss dircheck.Loss) { printLoss(text, loss) })
+	if f.giveUp && f.dryRun {
+		printSection(text, "Would give up", r.WouldGiveUp(f.partitions), rangeText)
+	}
+	if err := text.Flush(); err != nil {
+		return fmt.Errorf("cannot write the report: %w", err)
+	}
+	if f.giveUp && !f.dryRun {
+		r.GiveUp(f.partitions, func(loss dircheck.Loss) {
+			printLoss(text, loss)
+			_ = text.Flush() // the last Flush returns the error
+		})
 	}
 	if f.json {
-		return json.NewEncoder(p.out).Encode(r)
+		return errors.Join(text.Flush(), json.NewEncoder(p.out).Encode(r))
 	}
 	printVerdict(text, r, f.giveUp)
-	return nil
+	return text.Flush()
 }
 
 // checkProgress shows how much is verified: in one line on a terminal, otherwise now and then.

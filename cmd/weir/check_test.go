@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -67,8 +68,12 @@ func TestCheckAndGiveUp(t *testing.T) {
 	if err != nil || len(r.Damaged) != 1 || r.Damaged[0].Topic != "t" {
 		t.Errorf("got %+v, %v", r, err)
 	}
+	wantCheck(t, []string{"--give-up-damaged", "--dry-run", dir}, 1, "Would give up:\n  topic t, partition 0: offsets 0 to")
 	wantCheck(t, []string{"--give-up-damaged", dir}, 0, "Giving up:\n  topic t, partition 0: offsets 0 to")
 	wantCheck(t, []string{dir}, 0, "no damage", "cut tail")
+	if code := run([]string{"check", dir}, process{out: fullDisk{}, err: io.Discard}); code != 1 {
+		t.Errorf("exit code %d on a full disk", code)
+	}
 }
 
 func TestCheckFails(t *testing.T) {

@@ -44,7 +44,7 @@ func (s *Session) DeleteTopics(ctx context.Context, names []string) error {
 		case errors.Is(r.Err, kerr.UnknownTopicOrPartition):
 			failed = append(failed, s.noTopic(ctx, r.Topic))
 		case r.Err != nil:
-			failed = append(failed, fmt.Errorf("topic %s was not deleted: %w", r.Topic,
+			failed = append(failed, fmt.Errorf("cannot delete topic %s: %w", r.Topic,
 				s.denied(reason(r.Err, r.ErrMessage), "Delete on topic "+r.Topic)))
 		default:
 			failed = append(failed, s.showDeletion(r.Topic, records))

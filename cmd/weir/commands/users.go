@@ -182,7 +182,7 @@ func (s *Session) DeleteUsers(ctx context.Context, names []string) error {
 		}
 		if !s.DryRun {
 			if err := s.AlterCredentials(ctx, name, nil, found.Mechanisms[:1]); err != nil {
-				failed = append(failed, fmt.Errorf("user %s was not deleted: %w", name,
+				failed = append(failed, fmt.Errorf("cannot delete user %s: %w", name,
 					s.explainRefusal(err, "Alter")))
 				continue
 			}

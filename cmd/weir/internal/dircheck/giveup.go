@@ -43,6 +43,13 @@ func (r *Report) GiveUp(partitions []string, announce func(Loss)) {
 	}
 }
 
+// WouldGiveUp returns the ranges that GiveUp would give up, and adds an error for each log that it
+// would keep.
+func (r *Report) WouldGiveUp(partitions []string) []Range {
+	logs := r.chooseLogs(partitions)
+	return slices.DeleteFunc(slices.Clone(r.Damaged), func(d Range) bool { return !slices.Contains(logs, d.Log) })
+}
+
 // chooseLogs returns the logs to give up, and adds an error for each that it has to keep.
 func (r *Report) chooseLogs(partitions []string) (logs []Log) {
 	for i, d := range r.Damaged {
