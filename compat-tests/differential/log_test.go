@@ -47,6 +47,10 @@ func (s *session) value(kind uint16, v []byte) string {
 	if v == nil {
 		return "tombstone"
 	}
+	// Weir adds the time at which the last member left, as the tagged field 10000.
+	if at := len(v) - 12; kind == 6 && at >= 0 && string(v[at:at+4]) == "\x01\x90\x4e\x08" {
+		v = append(v[:at:at], 0)
+	}
 	switch kind {
 	case 1: // version, offset and leader epoch; the times follow after the metadata
 		return fmt.Sprintf("%x, %d bytes", v[:min(len(v), 14)], len(v))

@@ -66,7 +66,7 @@ var known = []struct {
 	{3, "Metadata.Topics[*~new].*", "If the request creates a topic, the response already describes it", nil},
 	{18, "ApiVersions.*Features*", "only the API keys and features that this broker supports", nil},
 	{26, "EndTxn.ErrorCode", "a commit of a transaction that the coordinator has aborted", func(kafka, ours string) bool {
-		return strings.Contains(kafka, "INVALID_TXN_STATE") && strings.Contains(ours, "PRODUCER_FENCED")
+		return kafka == "48" && ours == "90" // INVALID_TXN_STATE and PRODUCER_FENCED
 	}},
 	{32, "DescribeConfigs.Resources[1].Configs[node.id].ConfigSynonyms*", "node.id and process.roles have defaults", nil},
 	{32, "DescribeConfigs.Resources[1].Configs[process.roles].ConfigSynonyms*", "node.id and process.roles have defaults", nil},
