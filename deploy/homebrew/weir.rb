@@ -41,7 +41,8 @@ class Weir < Formula
 
   service do
     run [opt_bin/"weir", "broker", etc/"weir/server.properties"]
-    keep_alive crashed: true
+    # Restarts after any failure, like the systemd unit. In launchd.plist(5), Crashed covers only signals.
+    keep_alive successful_exit: false
     working_dir var/"weir"
     log_path var/"log/weir.log"
     error_log_path var/"log/weir.log"

@@ -63,8 +63,9 @@ func TestManaged(t *testing.T) {
 	}
 
 	var manifest struct {
-		Version, Bin, Persist string
-		Architecture          map[string]struct {
+		Version, Bin string
+		Persist      []string
+		Architecture map[string]struct {
 			URL, Hash string
 			Dir       string `json:"extract_dir"`
 		}
@@ -72,7 +73,8 @@ func TestManaged(t *testing.T) {
 	if err := json.Unmarshal([]byte(readText(t, filepath.Join(r.out, "weir.json"))), &manifest); err != nil {
 		t.Fatal(err)
 	}
-	if manifest.Version != "1.2.3" || manifest.Bin != "weir.exe" || len(manifest.Architecture) != 2 {
+	if manifest.Version != "1.2.3" || manifest.Bin != "weir.exe" || len(manifest.Architecture) != 2 ||
+		!slices.Equal(manifest.Persist, []string{"server.properties", "data"}) { // log.dirs=data must survive an update
 		t.Errorf("the manifest is %+v", manifest)
 	}
 	for _, a := range manifest.Architecture {
@@ -80,8 +82,8 @@ func TestManaged(t *testing.T) {
 		if a.Dir+".zip" != path.Base(a.URL) {
 			t.Errorf("the folder in %s is %s", a.URL, a.Dir)
 		}
-		if names := namesInZip(t, filepath.Join(r.out, path.Base(a.URL))); !slices.Contains(names, a.Dir+"/"+manifest.Persist) {
-			t.Errorf("%s has no %s", a.URL, manifest.Persist)
+		if names := namesInZip(t, filepath.Join(r.out, path.Base(a.URL))); !slices.Contains(names, a.Dir+"/"+manifest.Persist[0]) {
+			t.Errorf("%s has no %s", a.URL, manifest.Persist[0])
 		}
 	}
 }
