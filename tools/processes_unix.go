@@ -22,7 +22,7 @@ func processes() ([]process, error) {
 			continue
 		}
 		cwd, _ := os.Readlink(filepath.Join(dir, "cwd"))
-		all = append(all, process{pid, strings.Split(strings.TrimSuffix(string(text), "\x00"), "\x00"), cwd})
+		all = append(all, process{pid: pid, args: strings.Split(strings.TrimSuffix(string(text), "\x00"), "\x00"), dir: cwd})
 	}
 	if len(dirs) > 0 {
 		return all, nil
@@ -37,7 +37,7 @@ func processes() ([]process, error) {
 			continue
 		}
 		if pid, err := strconv.Atoi(f[0]); err == nil && pid != os.Getpid() {
-			all = append(all, process{pid, f[1:], ""})
+			all = append(all, process{pid: pid, args: f[1:]})
 		}
 	}
 	return all, nil

@@ -25,7 +25,7 @@ func processes() ([]process, error) {
 		}
 		p, err := readProcess(entry.ProcessID)
 		if err != nil {
-			return nil, fmt.Errorf("process %d: its command line cannot be read: %w", entry.ProcessID, err)
+			p = process{pid: int(entry.ProcessID), err: err}
 		}
 		all = append(all, p)
 	}
@@ -65,7 +65,7 @@ func readProcess(pid uint32) (process, error) {
 	if err == nil && len(args) > 0 {
 		args[0] = "weir"
 	}
-	return process{int(pid), args, dir}, err
+	return process{pid: int(pid), args: args, dir: dir}, err
 }
 
 // readMemory copies a value from the memory of a process.

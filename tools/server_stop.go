@@ -79,6 +79,7 @@ type process struct {
 	pid  int
 	args []string
 	dir  string
+	err  error // why args and dir cannot be read, as for a service on Windows
 }
 
 func stopServers(s Streams, args []string, all []process, stop func(pid int) error) int {
@@ -95,12 +96,19 @@ func stopServers(s Streams, args []string, all []process, stop func(pid int) err
 		s.printLine("When both node-id and process-role are provided, the value for node-id will take precedence")
 		role = ""
 	}
+	code := 0
+	for _, p := range all {
+		if p.err != nil {
+			fmt.Fprintf(s.Err, "process %d is not stopped, because its command line cannot be read: %s. "+
+				"If it is the service, run sc.exe stop weir\n", p.pid, p.err)
+			code = 1
+		}
+	}
 	servers := slices.DeleteFunc(slices.Clone(all), func(p process) bool { return !p.serves() })
 	if len(servers) == 0 {
 		s.printLine("No kafka server to stop")
 		return 1
 	}
-	code := 0
 	for _, p := range servers {
 		if role != "" || node != "" {
 			settings, err := p.settings()

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -17,15 +18,15 @@ func TestStopServers(t *testing.T) {
 		t.Fatal(err)
 	}
 	all := []process{
-		{10, []string{"/usr/bin/weir", "broker", "--config=b.properties"}, dir},
-		{11, []string{"weir"}, dir},
-		{12, []string{"weir", "broker", "b.properties", "--override", "node.id=3"}, dir},
-		{13, []string{"weir", "--set", "node.id=4"}, dir},
-		{20, []string{"weir", "proxy", "--upstream", "kafka:9092"}, dir},
-		{21, []string{"weir", "kafka-topics", "--list"}, dir},
-		{22, []string{"weir", "--version"}, dir},
-		{23, []string{"vi", "weir"}, dir},
-		{24, []string{"kafka-server-stop"}, dir},
+		{pid: 10, args: []string{"/usr/bin/weir", "broker", "--config=b.properties"}, dir: dir},
+		{pid: 11, args: []string{"weir"}, dir: dir},
+		{pid: 12, args: []string{"weir", "broker", "b.properties", "--override", "node.id=3"}, dir: dir},
+		{pid: 13, args: []string{"weir", "--set", "node.id=4"}, dir: dir},
+		{pid: 20, args: []string{"weir", "proxy", "--upstream", "kafka:9092"}, dir: dir},
+		{pid: 21, args: []string{"weir", "kafka-topics", "--list"}, dir: dir},
+		{pid: 22, args: []string{"weir", "--version"}, dir: dir},
+		{pid: 23, args: []string{"vi", "weir"}, dir: dir},
+		{pid: 24, args: []string{"kafka-server-stop"}, dir: dir},
 	}
 	for _, c := range []struct {
 		args    []string
@@ -56,6 +57,14 @@ func TestStopServers(t *testing.T) {
 	code := stopServers(Streams{Out: &out}, nil, all[4:], nil)
 	if code != 1 || out.String() != "No kafka server to stop\n" {
 		t.Errorf("without a server: exit code %d, %q", code, out.String())
+	}
+	var stopped []int
+	code = stopServers(Streams{Err: &out}, nil, []process{{pid: 9, err: os.ErrPermission}, all[0]}, func(pid int) error {
+		stopped = append(stopped, pid)
+		return nil
+	})
+	if code != 1 || !slices.Equal(stopped, []int{10}) || !strings.Contains(out.String(), "process 9 is not stopped") {
+		t.Errorf("beside an unreadable process: stopped %v with exit code %d, %q", stopped, code, out.String())
 	}
 }
 
