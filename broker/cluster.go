@@ -12,12 +12,12 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"weir/broker/datadir"
 	"weir/config"
 	"weir/controller/raft"
+	"weir/internal/syserr"
 	"weir/wal/vfs"
 )
 
@@ -101,7 +101,7 @@ func (c *Cluster) Restart(ctx context.Context, id int32) error {
 	port := c.ports[id-1]
 	c.mu.Unlock()
 	b, err := c.startOnPort(ctx, id, cmp.Or(port, "0"))
-	if port != "" && errors.Is(err, syscall.EADDRINUSE) {
+	if port != "" && syserr.IsAddressInUse(err) {
 		b, err = c.startOnPort(ctx, id, "0")
 	}
 	if err != nil {

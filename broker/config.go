@@ -68,9 +68,6 @@ func (c *Config) setDefaults() {
 			return d.DialContext(ctx, network, address)
 		}
 	}
-	if c.Listen == nil {
-		c.Listen = net.Listen
-	}
 	if c.ListenPacket == nil {
 		c.ListenPacket = net.ListenPacket
 	}

@@ -1,11 +1,11 @@
 package container
 
 import (
-	"errors"
 	"net"
 	"strings"
 	"sync"
-	"syscall"
+
+	"weir/internal/syserr"
 )
 
 // publishedListener is the listener that the image adds on port 9092, see published.
@@ -16,7 +16,7 @@ const publishedListener = "PUBLISHED://0.0.0.0:9092"
 // on another port.
 func listenPublished(network, address string) (net.Listener, error) {
 	l, err := net.Listen(network, address)
-	if errors.Is(err, syscall.EADDRINUSE) && strings.HasSuffix(publishedListener, "//"+address) {
+	if syserr.IsAddressInUse(err) && strings.HasSuffix(publishedListener, "//"+address) {
 		return &silent{closed: make(chan struct{})}, nil
 	}
 	return l, err

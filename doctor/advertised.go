@@ -5,6 +5,8 @@ import (
 	"net"
 	"slices"
 	"strings"
+
+	"weir/internal/syserr"
 )
 
 // advertised explains why the client cannot connect to the addresses that the metadata names.
@@ -67,7 +69,7 @@ func (f *Facts) broker(c *Contact) (p Problem, bad bool) {
 			fmt.Sprintf("Port %d is not reachable there, port %d is. A container's port may be "+
 				"published under "+
 				"another number.", c.Port, f.Bootstrap.Port), f.advertise(c))
-	case c.Failed == Connect && refused(c.Err):
+	case c.Failed == Connect && syserr.IsRefused(c.Err):
 		return problem(AdvertisedPort, "Nothing listens there: the connection is refused.",
 			f.advertise(c))
 	case c.Failed == Connect:

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/internal/syserr"
 	"weir/protocol"
 )
 
@@ -92,7 +93,7 @@ func (f *Facts) bootstrap() Problem {
 		return Problem{BootstrapName,
 			fmt.Sprintf("The name %q does not resolve on this machine (%v).",
 				c.Host, reason(c.Err)), advice}
-	case c.Failed == Connect && refused(c.Err):
+	case c.Failed == Connect && syserr.IsRefused(c.Err):
 		advice := "Start the broker, or correct the port in bootstrap.servers. If the broker " +
 			"runs in a container, " +
 			"publish its port (docker run -p)."

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"weir/internal/syserr"
 	"weir/security"
 	"weir/security/connect"
 )
@@ -245,13 +246,9 @@ var steps = [...]string{
 	Done:      "",
 }
 
-func refused(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) }
-
 // closed reports whether the other side closed the connection.
 func closed(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
-		errors.Is(err, syscall.ECONNRESET) ||
-		errors.Is(err, syscall.EPIPE)
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || syserr.IsReset(err)
 }
 
 // reason returns the part of an error that helps the user. It leaves out local addresses and the

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"weir/internal/socket"
 	"weir/proxy/filter"
 	"weir/proxy/recording"
 	"weir/security"
@@ -207,7 +208,7 @@ func (c *Config) setDefaults() {
 		c.Dial = new(net.Dialer).DialContext
 	}
 	if c.Listen == nil {
-		c.Listen = net.Listen
+		c.Listen = socket.Listen
 	}
 }
 

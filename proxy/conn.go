@@ -10,11 +10,11 @@ import (
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
-	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/socket"
+	"weir/internal/syserr"
 	"weir/protocol"
 	"weir/proxy/filter"
 	"weir/proxy/recording"
@@ -149,7 +149,7 @@ func (c *conn) readPreamble() error {
 	defer cancel()
 	if err := tc.HandshakeContext(ctx); err != nil {
 		// Load balancers connect and reset the connection to find out whether the port is open.
-		sentNothing := tc.ConnectionState().Version == 0 && errors.Is(err, syscall.ECONNRESET)
+		sentNothing := tc.ConnectionState().Version == 0 && syserr.IsReset(err)
 		if errors.Is(err, io.EOF) || sentNothing || c.ctx.Err() != nil {
 			return errClosing
 		}

@@ -3,6 +3,8 @@ package proxy
 import (
 	"net"
 	"slices"
+
+	"weir/internal/socket"
 )
 
 // KnownBroker is a broker whose address at the proxy is known to clients.
@@ -34,7 +36,7 @@ func (p *Proxy) HandOver() (sockets []net.Listener, brokers []KnownBroker) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for l := range p.listeners {
-		sockets = append(sockets, l.socket)
+		sockets = append(sockets, socket.Parts(l.socket)...)
 	}
 	return sockets, brokers
 }

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"weir/internal/socket"
 )
 
 const (
@@ -175,7 +177,7 @@ func (c *cluster) isFreePort(port int) bool {
 	if err != nil {
 		return false
 	}
-	l, err := c.proxy.cfg.Listen("tcp", net.JoinHostPort(host, strconv.Itoa(port)))
+	l, err := socket.ListenJoined(c.proxy.cfg.Listen, net.JoinHostPort(host, strconv.Itoa(port)))
 	if err != nil {
 		return false
 	}

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/socket"
 	"weir/security"
 )
 
@@ -241,7 +242,7 @@ func (p *Proxy) listen(c *cluster, addr string, id int32) (*listener, error) {
 	if err := p.handover.await(p.ctx); err != nil {
 		return nil, err
 	}
-	nl, err := p.cfg.Listen("tcp", addr)
+	nl, err := socket.ListenJoined(p.cfg.Listen, addr)
 	if err != nil {
 		return nil, err
 	}

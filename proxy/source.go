@@ -11,6 +11,7 @@ import (
 
 	"weir/internal/buffer"
 	"weir/internal/socket"
+	"weir/internal/syserr"
 	"weir/protocol"
 )
 
@@ -255,7 +256,7 @@ func (s *source) readIfReady(fd uintptr) bool {
 	s.marked = 0
 	s.unread = 0
 	s.end, s.readErr = socket.Read(fd, s.buf.B)
-	if s.readErr == syscall.EAGAIN {
+	if syserr.WouldBlock(s.readErr) {
 		s.releaseBuffer()
 		return !s.beginWait()
 	}

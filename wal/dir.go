@@ -366,7 +366,8 @@ func (d *Dir) Remove(name string) error {
 	}
 	suffix := fmt.Sprintf(".%010x%s", rand.Uint64()&(1<<40-1), deleteSuffix)
 	to := d.path + "/" + name[:min(len(name), maxNameLen-len(suffix))] + suffix
-	err = d.moveLog(l, to)
+	l.closeForMove()
+	err = vfs.TryRename(d.fs, l.path, to)
 	if vfs.IsInUse(err) {
 		l.closeForGood()
 		synced := d.journal.syncRemovals()

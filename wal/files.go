@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"syscall"
 
+	"weir/internal/syserr"
 	"weir/wal/vfs"
 )
 
@@ -179,7 +179,7 @@ func (l *Log) syncNames() error {
 // offline only if the disk itself fails.
 func (l *Log) failUnlessRebuildable(op string, err error) error {
 	var fsync *fsyncError
-	if errors.As(err, &fsync) || errors.Is(err, syscall.EIO) || notExist(err) && l.leaving.Load() {
+	if errors.As(err, &fsync) || syserr.IsDevice(err) || notExist(err) && l.leaving.Load() {
 		return l.fail(op+" of", err)
 	}
 	return fmt.Errorf("%s of %s: %w", op, l.path, err)

@@ -5,8 +5,9 @@ import (
 	"fmt"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
+
+	"weir/internal/syserr"
 )
 
 const (
@@ -45,20 +46,15 @@ func isLasting(err error) bool {
 	return errors.As(err, &e)
 }
 
-// isSpace reports whether an error disappears when there is more free space. EFBIG is caused by a
-// limit on the file size.
+// isSpace reports whether an error disappears when there is more free space.
 func isSpace(err error) bool {
 	var fsync *fsyncError
-	return !errors.As(err, &fsync) && !isLasting(err) &&
-		(errors.Is(err, syscall.ENOSPC) ||
-			errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EFBIG))
+	return !errors.As(err, &fsync) && !isLasting(err) && syserr.IsOverSpaceLimit(err)
 }
 
 // isTransient reports whether an error concerns the process, not the disk.
 func isTransient(err error) bool {
-	return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) ||
-		errors.Is(err, syscall.ENOMEM) ||
-		errors.Is(err, ErrClosed)
+	return syserr.IsExhausted(err) || errors.Is(err, ErrClosed)
 }
 
 // health is the state of a directory: online or offline.

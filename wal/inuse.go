@@ -8,16 +8,22 @@ import (
 	"weir/wal/vfs"
 )
 
-// Windows refuses to rename a directory while a file in it is open, and to replace an open file. A
+// NTFS cannot rename a directory while a file in it is open, nor replace an open file. That also
+// holds for Linux programs in a directory that Windows shares, as with Docker Desktop and WSL. A
 // consumer can keep a file open for as long as it takes to send records. In these cases, the files
 // of a log are changed one after the other.
 
 // replacedSuffix is the suffix of a data file that compaction replaces while a reader uses it.
 const replacedSuffix = ".replaced"
 
-// moveLog renames the directory of a log, and closes its files for that. The caller holds the log's
-// mutex.
+// moveLog renames the directory of a log. The caller holds the log's mutex.
 func (d *Dir) moveLog(l *Log, to string) error {
+	l.closeForMove()
+	return d.fs.Rename(l.path, to)
+}
+
+// closeForMove closes the files of a log that no reader uses. The caller holds the log's mutex.
+func (l *Log) closeForMove() {
 	l.leaving.Store(true)
 	if l.handle != nil && !l.handle.closeFile() {
 		l.closeHandle()
@@ -27,7 +33,6 @@ func (d *Dir) moveLog(l *Log, to string) error {
 			s.closeFD(false)
 		}
 	}
-	return d.fs.Rename(l.path, to)
 }
 
 // removeInPlace removes the files of a log under their own names. The newest records go first, so a
@@ -45,7 +50,7 @@ func (l *Log) removeInPlace() error {
 func (l *Log) replaceDataFile(compacted string, index uint64) error {
 	fsys := l.dir.fs
 	name := l.segmentPath(index)
-	err := fsys.Rename(compacted, name)
+	err := vfs.TryRename(fsys, compacted, name)
 	if !vfs.IsInUse(err) {
 		return err
 	}

@@ -3,7 +3,8 @@ package wal
 import (
 	"fmt"
 	"sync/atomic"
-	"syscall"
+
+	"weir/internal/syserr"
 )
 
 const (
@@ -45,7 +46,7 @@ func (s *space) allocate(d *Dir, n int64) error {
 		return nil
 	}
 	return fmt.Errorf("%s: less than the reserve of %d bytes would remain free: %w", d.path,
-		s.reserve, syscall.ENOSPC)
+		s.reserve, syserr.ErrNoSpace)
 }
 
 // queryFree queries the file system, and reports whether n bytes above the reserve are free.

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"syscall"
 
 	"weir/broker/source"
+	"weir/internal/syserr"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -70,7 +70,7 @@ func (r *run) append(records []byte, set record.Set) error {
 	for {
 		set.Base = r.log.End() // there can be a gap before the records
 		err := r.log.Append(records, set)
-		if !errors.Is(err, syscall.ENOSPC) || !r.part.branch.cache.evictOne() {
+		if !syserr.IsNoSpace(err) || !r.part.branch.cache.evictOne() {
 			return err
 		}
 	}

@@ -7,10 +7,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"syscall"
 
 	"weir/broker/kafkadata/directory"
 	"weir/broker/replica"
+	"weir/internal/syserr"
 	"weir/protocol"
 	"weir/wal"
 	"weir/wal/vfs"
@@ -231,10 +231,10 @@ func (x *dir) unlockTop() error {
 func (x *dir) explainUnwritable(err error) error {
 	switch {
 	case x.kafka == nil:
-	case errors.Is(err, syscall.ENOSPC):
+	case syserr.IsNoSpace(err):
 		return fmt.Errorf("%w: Weir keeps its data beside that of Apache Kafka: free some space, or enlarge "+
 			"the volume", err)
-	case errors.Is(err, syscall.EROFS):
+	case syserr.IsReadOnly(err):
 		return fmt.Errorf("%w: Weir keeps its data beside that of Apache Kafka: let it write to %s, by "+
 			"mounting the volume read-write. Kafka's files stay unchanged", err, x.top)
 	case errors.Is(err, fs.ErrPermission):

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -17,6 +16,7 @@ import (
 	"weir/broker/rpc"
 	"weir/config"
 	"weir/controller/raft"
+	"weir/internal/syserr"
 	"weir/membership/stream"
 	"weir/protocol"
 	"weir/security/connect"
@@ -219,7 +219,7 @@ func (w *Watcher) watchNode(id int32) {
 		case err == nil:
 			nc.Close()
 			refused = 0
-		case errors.Is(err, syscall.ECONNREFUSED):
+		case syserr.IsRefused(err):
 			refused++
 		default:
 			// a timeout proves nothing, and a process that is ending may still accept connections
@@ -411,7 +411,7 @@ func (w *Watcher) CheckPredecessor(ctx context.Context, q *kmsg.BrokerRegistrati
 		who, err := w.cfg.Calls.WhoIs(dctx, address)
 		cancel()
 		gone = err == nil && protocol.UUID(who.Incarnation) != old.Incarnation ||
-			errors.Is(err, syscall.ECONNREFUSED)
+			syserr.IsRefused(err)
 	}
 	if !gone {
 		return

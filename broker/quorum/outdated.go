@@ -5,12 +5,12 @@ import (
 	"errors"
 	"net"
 	"sync"
-	"syscall"
 	"time"
 
 	"weir/broker/rpc"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/syserr"
 )
 
 // WatchMetadata finds out whether this node has all metadata of the cluster, until the broker
@@ -144,7 +144,7 @@ func othersServe(img *controller.Image, self int32) bool {
 // hasEnded reports whether an error means that no process has the address of a node.
 func hasEnded(err error) bool {
 	var name *net.DNSError
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &name) && name.IsNotFound
+	return syserr.IsRefused(err) || errors.As(err, &name) && name.IsNotFound
 }
 
 // askStatuses asks nodes for their status, all at the same time.

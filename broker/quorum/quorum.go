@@ -8,13 +8,13 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"weir/broker/logging"
 	"weir/broker/rpc"
 	"weir/config"
 	"weir/controller/raft"
+	"weir/internal/syserr"
 	"weir/membership/stream"
 	"weir/protocol"
 )
@@ -204,7 +204,7 @@ func (q *Quorum) checkAddress(p *Presence) (why string, ok bool) {
 		}
 		who, err := q.cfg.Calls.WhoIs(q.ctx, p.Address)
 		switch {
-		case errors.Is(err, syscall.ECONNREFUSED):
+		case syserr.IsRefused(err):
 			return "nothing listens on its address", true
 		case err != nil:
 			return "", false

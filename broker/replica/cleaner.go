@@ -2,12 +2,11 @@ package replica
 
 import (
 	"errors"
-	"slices"
 	"sync"
-	"syscall"
 	"time"
 
 	"weir/broker/partition"
+	"weir/internal/syserr"
 	"weir/wal"
 )
 
@@ -256,9 +255,8 @@ func (r *replica) lastRecords(p *partition.Partition) map[int64]wal.LastRecord {
 	return last
 }
 
-// temporaryErrors are errors that concern the space of the disk or the process, not the log.
-var temporaryErrors = []syscall.Errno{syscall.ENOSPC, syscall.EDQUOT, syscall.EFBIG, syscall.EMFILE,
-	syscall.ENFILE, syscall.ENOMEM}
+// isTemporary reports whether an error concerns the space of the disk or the process, not the log.
+func isTemporary(err error) bool { return syserr.IsOverSpaceLimit(err) || syserr.IsExhausted(err) }
 
 // cleanFailed excludes a log from compaction after an error, which it logs once. Temporary errors,
 // such as a full disk, do not exclude the log.
@@ -267,7 +265,7 @@ func (r *replica) cleanFailed(p *partition.Partition, err error) {
 	case errors.Is(err, errCleanerStops), errors.Is(err, wal.ErrClosed),
 		errors.Is(err, wal.ErrCleanedAway), errors.Is(err, wal.ErrOffline):
 		return
-	case slices.ContainsFunc(temporaryErrors, func(e syscall.Errno) bool { return errors.Is(err, e) }):
+	case isTemporary(err):
 		r.logError("log could not be compacted", err)
 		return
 	}

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"syscall"
 	"time"
 
 	"weir/broker/partition"
 	"weir/broker/remotelog"
+	"weir/internal/syserr"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -72,7 +72,7 @@ func (m *Manager) mergeOlderParts() {
 		}
 		err := g.run()
 		g.end(err)
-		if errors.Is(err, syscall.ENOSPC) {
+		if syserr.IsNoSpace(err) {
 			delete(hasSpace, r.dir.Load())
 		}
 	})
@@ -222,7 +222,7 @@ func (g *merge) checkStep(n int) error {
 		return errCleanerStops
 	}
 	if _, usable, err := g.store.Room(); err == nil && usable < mergeReserve {
-		return fmt.Errorf("copy older records into the log: %w", syscall.ENOSPC)
+		return fmt.Errorf("copy older records into the log: %w", syserr.ErrNoSpace)
 	}
 	return m.cleaner.limitIO(n)
 }

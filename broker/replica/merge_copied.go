@@ -3,8 +3,6 @@ package replica
 import (
 	"context"
 	"errors"
-	"slices"
-	"syscall"
 
 	"weir/broker/remotelog"
 	"weir/wal"
@@ -60,7 +58,7 @@ func (g *merge) copyFailed(err error) {
 	}
 	r := g.r
 	retry := "in " + mergePause.String()
-	if !slices.ContainsFunc(temporaryErrors, func(e syscall.Errno) bool { return errors.Is(err, e) }) {
+	if !isTemporary(err) {
 		retry = "after a restart"
 		r.mu.Lock()
 		r.uncleanable = r.uncleanable || r.p == g.p

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"weir/broker/partition"
 	"weir/broker/remotelog"
 	"weir/controller"
+	"weir/internal/syserr"
 	"weir/protocol"
 	"weir/wal"
 )
@@ -347,7 +347,7 @@ func (r *replica) logError(message string, err error, attrs ...any) {
 	if errors.Is(err, wal.ErrOffline) || errors.Is(err, wal.ErrClosed) {
 		return
 	}
-	if d := r.dir.Load(); d != nil && errors.Is(err, syscall.ENOSPC) {
+	if d := r.dir.Load(); d != nil && syserr.IsNoSpace(err) {
 		now := r.m.nowMs()
 		last := d.fullLoggedMs.Load()
 		if now-last < fullDiskLogPause.Milliseconds() || !d.fullLoggedMs.CompareAndSwap(last, now) {

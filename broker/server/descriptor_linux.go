@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"weir/internal/socket"
+	"weir/internal/syserr"
 	"weir/protocol/record"
 )
 
@@ -24,7 +25,7 @@ func hungUp(fd uintptr) bool {
 	p := []unix.PollFd{{Fd: int32(fd), Events: 0}}
 	for {
 		_, err := unix.Poll(p, 0)
-		if err != unix.EINTR {
+		if !syserr.IsInterrupted(err) {
 			return p[0].Revents != 0 // POLLHUP, POLLERR
 		}
 	}
@@ -43,7 +44,7 @@ func readArrived(fd uintptr, b []byte) (int, error) {
 }
 
 // isReadable reports whether a read of a socket would return at once, with bytes or an error.
-func isReadable(fd uintptr) bool { return socket.Peek(fd) != syscall.EAGAIN }
+func isReadable(fd uintptr) bool { return !syserr.WouldBlock(socket.Peek(fd)) }
 
 // readableBytes returns how many bytes a read of a socket would find.
 func readableBytes(fd uintptr) int {
@@ -92,10 +93,10 @@ var vecSends = sync.Pool{New: func() any {
 func (s *vecSend) writeAll(fd uintptr) bool {
 	for len(s.bufs) > 0 {
 		n, err := unix.SendmsgBuffers(int(fd), s.bufs[:min(len(s.bufs), maxVec)], nil, nil, s.flags)
-		if err == unix.EINTR {
+		if syserr.IsInterrupted(err) {
 			continue
 		}
-		if err == unix.EAGAIN {
+		if syserr.WouldBlock(err) {
 			return false
 		}
 		if err != nil {
@@ -157,10 +158,10 @@ var fileSends = sync.Pool{New: func() any {
 func (s *fileSend) sendAll(fd uintptr) bool {
 	for s.left > 0 {
 		n, err := unix.Sendfile(int(fd), s.file, &s.pos, s.left)
-		if err == unix.EINTR {
+		if syserr.IsInterrupted(err) {
 			continue
 		}
-		if err == unix.EAGAIN {
+		if syserr.WouldBlock(err) {
 			return false
 		}
 		if err == nil && n == 0 {

@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/buffer"
 	"weir/internal/socket"
+	"weir/internal/syserr"
 	"weir/protocol"
 )
 
@@ -268,7 +269,7 @@ func (f *frameReader) readRest(b []byte) (int, error) {
 // tryRest reads into f.tryRestInto if bytes have arrived.
 func (f *frameReader) tryRest(fd uintptr) bool {
 	f.tryRestBytes, f.err = readArrived(fd, f.tryRestInto)
-	if f.err != syscall.EAGAIN {
+	if !syserr.WouldBlock(f.err) {
 		return true
 	}
 	if least := min(len(f.tryRestInto), wakeForBytes); least != f.lowWaterMark {
@@ -331,7 +332,7 @@ func (f *frameReader) tryFirst(fd uintptr) bool {
 		into = into[:4] // only the length, so that fill reads no further than this frame
 	}
 	f.w, f.err = socket.Read(fd, into)
-	if f.err == syscall.EAGAIN {
+	if syserr.WouldBlock(f.err) {
 		f.dropBuffer()
 		return false
 	}

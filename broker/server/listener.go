@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"weir/config"
 	"weir/internal/socket"
+	"weir/internal/syserr"
 )
 
 // Listener is one of the sockets that the broker listens on.
@@ -20,8 +23,8 @@ type Listener struct {
 }
 
 // Listen opens the sockets of all configured listeners. A listener may have several addresses. By
-// default, it has both loopback addresses, or only the IPv4 address if the machine has no IPv6.
-// After an error, no socket stays open.
+// default, and with the host localhost, it has both loopback addresses, or only the IPv4 address if
+// the machine has no IPv6. listen may be nil. After an error, no socket stays open.
 func Listen(
 	ctx context.Context, s *config.Static,
 	listen func(network, address string) (net.Listener, error),
@@ -37,27 +40,35 @@ func Listen(
 		if port == 0 {
 			port = ports[e.Name]
 		}
-		l, err := openListener(s, e, net.JoinHostPort(e.Host, strconv.Itoa(int(port))), listen)
+		host := e.Host
+		if strings.EqualFold(host, "localhost") && slices.ContainsFunc(configured, func(o config.Listener) bool {
+			return o.Host == "::1" && o.Port == e.Port && o.Port != 0
+		}) {
+			host = "127.0.0.1" // the other listener has ::1
+		}
+		sockets, err := openSockets(s, e, net.JoinHostPort(host, strconv.Itoa(int(port))), listen)
 		if err != nil {
 			for _, l := range all {
 				l.Close()
 			}
 			return nil, err
 		}
-		if l == nil {
+		if len(sockets) == 0 {
 			continue
 		}
-		if tcp, ok := l.Addr().(*net.TCPAddr); ok && e.Port == 0 {
+		if tcp, ok := sockets[0].Addr().(*net.TCPAddr); ok && e.Port == 0 {
 			ports[e.Name] = int32(tcp.Port)
 		}
 		if e.AdvertisedPort == 0 {
-			l.Endpoint.AdvertisedPort = ports[e.Name]
+			e.AdvertisedPort = ports[e.Name]
 		}
 		switch e.AdvertisedHost {
 		case "", "0.0.0.0", "::": // controller listeners have the last two
-			l.Endpoint.AdvertisedHost = machineName(ctx, os.Hostname, net.DefaultResolver)
+			e.AdvertisedHost = machineName(ctx, os.Hostname, net.DefaultResolver)
 		}
-		all = append(all, l)
+		for _, nl := range sockets {
+			all = append(all, &Listener{nl, e})
+		}
 	}
 	if len(all) == 0 {
 		return nil, errors.New("no address to listen on")
@@ -65,25 +76,29 @@ func Listen(
 	return all, nil
 }
 
-// openListener listens on one address. If the address is optional and does not exist on this
-// machine, it returns nil and no error.
-func openListener(
-	s *config.Static, e config.Listener, address string,
-	listen func(network, address string) (net.Listener, error),
-) (*Listener, error) {
-	nl, err := listen("tcp", address)
+// openSockets listens on one address. If the address is optional and does not exist on this
+// machine, it returns no socket and no error.
+func openSockets(
+	s *config.Static, e config.Listener, address string, listen socket.ListenFunc,
+) ([]net.Listener, error) {
+	sockets, err := socket.ListenAll(listen, address)
 	if err != nil {
-		if e.Optional && !errors.Is(err, syscall.EADDRINUSE) {
+		if e.Optional && !syserr.IsAddressInUse(err) {
 			return nil, nil
 		}
 		return nil, fmt.Errorf("listener %s: cannot listen on %s: %w", e.Name, address,
 			socket.Cause(err))
 	}
-	if err := setSocketOptions(nl, s); err != nil {
-		nl.Close()
+	for _, nl := range sockets {
+		err = errors.Join(err, setSocketOptions(nl, s))
+	}
+	if err != nil {
+		for _, nl := range sockets {
+			nl.Close()
+		}
 		return nil, fmt.Errorf("listener %s on %s: %w", e.Name, address, err)
 	}
-	return &Listener{nl, e}, nil
+	return sockets, nil
 }
 
 // setSocketOptions applies socket.listen.backlog.size, socket.receive.buffer.bytes and

@@ -7,6 +7,7 @@ import (
 
 	"weir/internal/buffer"
 	"weir/internal/socket"
+	"weir/internal/syserr"
 	"weir/protocol/record"
 	"weir/wal/vfs"
 )
@@ -119,7 +120,7 @@ func (s *sender) Data(d *record.Data) error {
 		if err := s.flush(true); err != nil {
 			return err
 		}
-		if err := sendFile(s.raw, p, &s.progress); err == syscall.EIO {
+		if err := sendFile(s.raw, p, &s.progress); syserr.IsDevice(err) {
 			// sockets do not return EIO: the file failed
 			return d.Fail(err)
 		} else if err != nil {

@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"time"
 
+	"weir/internal/socket"
+	"weir/internal/syserr"
 	"weir/proxy"
 	"weir/proxy/file"
 )
@@ -63,7 +65,7 @@ func findPredecessor(config string) (*predecessor, error) {
 		return nil, err
 	}
 	conn, err := net.Dial("unix", filepath.Join(directory, controlName))
-	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ECONNREFUSED) {
+	if errors.Is(err, os.ErrNotExist) || syserr.IsRefused(err) {
 		return nil, nil
 	}
 	if err != nil {
@@ -144,10 +146,10 @@ func (b *predecessor) checkPorts(clusters []proxy.Cluster) error {
 }
 
 // listen is like net.Listen, but uses the socket of the running proxy if it has one for the
-// address.
+// address. Beside a running proxy it probes no port, because that proxy would accept the probe.
 func (b *predecessor) listen(network, addr string) (net.Listener, error) {
 	if b == nil {
-		return net.Listen(network, addr)
+		return socket.Listen(network, addr)
 	}
 	want, err := net.ResolveTCPAddr(network, addr)
 	if err != nil {

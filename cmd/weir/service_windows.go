@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,6 +10,8 @@ import (
 	"golang.org/x/sys/windows"
 	"golang.org/x/sys/windows/svc"
 	"golang.org/x/sys/windows/svc/eventlog"
+
+	"weir/internal/syserr"
 )
 
 const serviceName = "weir"
@@ -22,13 +23,17 @@ func runService() bool {
 	if is, err := svc.IsWindowsService(); err != nil || !is && hasOutput() {
 		return false
 	}
+	// Without a registered source, the Event Viewer says before each line that its description cannot
+	// be found (Microsoft's "Event Sources"). This fails if the source exists or the service's
+	// account may not register it, and the log works all the same.
+	_ = eventlog.InstallAsEventCreate(serviceName, eventlog.Error|eventlog.Warning|eventlog.Info)
 	events, err := eventlog.Open(serviceName)
 	if err != nil {
 		return false
 	}
 	defer events.Close()
 	err = svc.Run(serviceName, service{eventWriter{events}})
-	if errors.Is(err, windows.ERROR_FAILED_SERVICE_CONTROLLER_CONNECT) {
+	if syserr.IsNoService(err) {
 		return false
 	}
 	if err != nil {

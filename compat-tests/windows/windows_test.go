@@ -52,6 +52,8 @@ func TestPackages(t *testing.T) {
 		"wal": "-test.run=WhileReading|Retention|Clean|Truncat|Remove|Restart|SIGKILL|Snapshot|Start|Aborted|" +
 			"Tombstone|Model",
 		"controller/raft": "-test.skip=TestFailedWriteStopsTheNode",
+		"internal/syserr": "-test.run=.",
+		"internal/socket": "-test.run=.",
 		"broker/replica":  "-test.skip=TestMergeSurvivesCrash",
 	} {
 		t.Run(path, func(t *testing.T) {

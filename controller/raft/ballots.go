@@ -4,7 +4,8 @@ import (
 	"errors"
 	"io"
 	"strings"
-	"syscall"
+
+	"weir/internal/syserr"
 
 	"github.com/hashicorp/raft"
 )
@@ -77,8 +78,7 @@ func (t transport) TimeoutNow(
 func retryStale(ask func() error) error {
 	err := ask()
 	for range maxPool {
-		if !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) &&
-			!errors.Is(err, syscall.EPIPE) {
+		if !errors.Is(err, io.EOF) && !syserr.IsReset(err) {
 			break
 		}
 		err = ask()

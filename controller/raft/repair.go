@@ -10,9 +10,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
+	"weir/internal/syserr"
 	"weir/wal/vfs"
 
 	"github.com/tidwall/wal"
@@ -195,9 +195,7 @@ func cutFile(path string, size int64) error {
 // Errors of fsync do not count, because it is unknown what data they lost.
 func noSpace(err error) bool {
 	var p *fs.PathError
-	return errors.As(err, &p) && (p.Op == "write" || p.Op == "open") &&
-		(errors.Is(err, syscall.ENOSPC) ||
-			errors.Is(err, syscall.EDQUOT) || errors.Is(err, syscall.EFBIG))
+	return errors.As(err, &p) && (p.Op == "write" || p.Op == "open") && syserr.IsOverSpaceLimit(err)
 }
 
 // finishTruncation lets the library complete a truncation that a crash interrupted. All remaining

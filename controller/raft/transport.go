@@ -8,8 +8,9 @@ import (
 	"net"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
+
+	"weir/internal/syserr"
 
 	"github.com/hashicorp/raft"
 )
@@ -150,7 +151,7 @@ func (l layer) Dial(whom raft.ServerAddress, timeout time.Duration) (net.Conn, e
 		}
 		// The host or its name is unreachable; such attempts take longer and load other
 		// systems.
-		if !errors.Is(err, syscall.ECONNREFUSED) {
+		if !syserr.IsRefused(err) {
 			pause = min(2*pause, maxOpenPause)
 		}
 		select {

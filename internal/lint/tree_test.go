@@ -193,6 +193,7 @@ func (f *file) calls(pkg string, names ...string) []*ast.SelectorExpr {
 			for _, name := range names {
 				if sel.Sel.Name == name {
 					found = append(found, sel)
+					break
 				}
 			}
 		}

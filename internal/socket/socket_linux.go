@@ -3,6 +3,8 @@ package socket
 import (
 	"syscall"
 	"unsafe"
+
+	"weir/internal/syserr"
 )
 
 // Direct reports whether Read and Send work on this system.
@@ -40,11 +42,10 @@ func call(number, fd uintptr, b []byte, flags uintptr) (int, error) {
 	for {
 		n, _, errno := syscall.RawSyscall6(number, fd, uintptr(unsafe.Pointer(unsafe.SliceData(b))),
 			uintptr(len(b)), flags, 0, 0)
-		switch errno {
-		case 0:
+		if errno == 0 {
 			return int(n), nil
-		case syscall.EINTR:
-		default:
+		}
+		if !syserr.IsInterrupted(errno) {
 			return -1, errno
 		}
 	}

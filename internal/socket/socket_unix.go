@@ -2,7 +2,11 @@
 
 package socket
 
-import "syscall"
+import (
+	"syscall"
+
+	"weir/internal/syserr"
+)
 
 // Direct reports whether Read and Send work on this system.
 const Direct = true
@@ -13,7 +17,7 @@ func plain(uintptr)                          {}
 
 func repeatInterrupted(call func(int, []byte) (int, error), fd uintptr, b []byte) (int, error) {
 	for {
-		if n, err := call(int(fd), b[:min(len(b), Short)]); err != syscall.EINTR {
+		if n, err := call(int(fd), b[:min(len(b), Short)]); !syserr.IsInterrupted(err) {
 			return n, err
 		}
 	}

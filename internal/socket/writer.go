@@ -3,6 +3,8 @@ package socket
 import (
 	"sync/atomic"
 	"syscall"
+
+	"weir/internal/syserr"
 )
 
 // Writer writes short pieces of data to a socket, and waits while the socket's buffer is full. The
@@ -36,7 +38,7 @@ func (w *Writer) Write(raw syscall.RawConn, b []byte, passed *atomic.Int64) erro
 func (w *Writer) send(fd uintptr) bool {
 	for len(w.run) > 0 {
 		n, err := Send(fd, w.run)
-		if err == syscall.EAGAIN {
+		if syserr.WouldBlock(err) {
 			return false
 		}
 		w.err = err

@@ -2,7 +2,8 @@ package vfs
 
 import (
 	"os"
-	"syscall"
+
+	"weir/internal/syserr"
 
 	"golang.org/x/sys/unix"
 )
@@ -14,12 +15,10 @@ func lockForJava(f *os.File) error {
 	err := ignoringEINTR(func() error {
 		return unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: unix.F_WRLCK})
 	})
-	switch err {
-	case syscall.EAGAIN, syscall.EACCES:
-		return syscall.EWOULDBLOCK
-	default: // some file systems have only one kind of lock
-		return nil
+	if syserr.IsLocked(err) {
+		return err
 	}
+	return nil // some file systems have only one kind of lock
 }
 
 // unlockForJava releases the lock of lockForJava.

@@ -23,7 +23,7 @@ func open(name string, flag int, perm fs.FileMode) (*os.File, error) {
 		fd, err = syscall.Open(name, mode, uint32(perm.Perm()))
 		return err
 	})
-	if errors.Is(err, syscall.EPERM) { // only the owner of a file may keep its access time
+	if errors.Is(err, fs.ErrPermission) { // only the owner of a file may keep its access time
 		return os.OpenFile(name, flag, perm)
 	}
 	if err != nil {

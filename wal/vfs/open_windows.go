@@ -1,7 +1,6 @@
 package vfs
 
 import (
-	"errors"
 	"io/fs"
 	"os"
 
@@ -65,9 +64,4 @@ func dispositionFor(flag int) uint32 {
 		return windows.CREATE_NEW
 	}
 	return windows.OPEN_ALWAYS
-}
-
-// isInUse also matches a missing permission, which Windows reports in the same way.
-func isInUse(err error) bool {
-	return errors.Is(err, windows.ERROR_SHARING_VIOLATION) || errors.Is(err, windows.ERROR_ACCESS_DENIED)
 }

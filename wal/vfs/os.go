@@ -24,9 +24,11 @@ func (o osFS) Create(name string) (File, error) {
 	return o.OpenFile(name, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o644)
 }
 
-func (osFS) Rename(from, to string) error {
-	return retryInUse(func() error { return os.Rename(systemPath(from), systemPath(to)) })
+func (o osFS) Rename(from, to string) error {
+	return retryInUse(func() error { return o.tryRename(from, to) })
 }
+
+func (osFS) tryRename(from, to string) error { return os.Rename(systemPath(from), systemPath(to)) }
 
 func (osFS) Remove(name string) error {
 	return retryInUse(func() error { return os.Remove(systemPath(name)) })

@@ -9,6 +9,8 @@ import (
 	"io/fs"
 	"os"
 	"syscall"
+
+	"weir/internal/syserr"
 )
 
 // systemPath returns name, because only Windows reserves names.
@@ -28,7 +30,7 @@ func (osFS) Statfs(name string) (Space, error) {
 	if err := ignoringEINTR(func() error { return syscall.Statfs(name, &st) }); err != nil {
 		return Space{}, &fs.PathError{Op: "statfs", Path: name, Err: err}
 	}
-	unit := int64(st.Bsize)
+	unit := blockSize(&st)
 	return Space{Total: int64(st.Blocks) * unit, Usable: int64(st.Bavail) * unit}, nil
 }
 
@@ -47,7 +49,7 @@ func (osFS) Lock(name string) (io.Closer, error) {
 		return fileLock{f}, nil
 	}
 	f.Close()
-	if err == syscall.EWOULDBLOCK {
+	if syserr.IsLocked(err) {
 		return nil, fmt.Errorf("%s: %w", name, ErrLocked)
 	}
 	return nil, &fs.PathError{Op: "flock", Path: name, Err: err}
@@ -77,7 +79,7 @@ func inode(info fs.FileInfo) uint64 { return info.Sys().(*syscall.Stat_t).Ino }
 
 func ignoringEINTR(call func() error) error {
 	for {
-		if err := call(); err != syscall.EINTR {
+		if err := call(); !syserr.IsInterrupted(err) {
 			return err
 		}
 	}

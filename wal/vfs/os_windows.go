@@ -1,7 +1,6 @@
 package vfs
 
 import (
-	"errors"
 	"fmt"
 	"hash/fnv"
 	"io"
@@ -9,6 +8,8 @@ import (
 	"os"
 
 	"golang.org/x/sys/windows"
+
+	"weir/internal/syserr"
 )
 
 // SyncDir does nothing: Windows cannot flush a directory, and NTFS keeps a journal of names.
@@ -38,7 +39,7 @@ func (osFS) Lock(name string) (io.Closer, error) {
 		return f, nil
 	}
 	f.Close()
-	if errors.Is(err, windows.ERROR_LOCK_VIOLATION) {
+	if syserr.IsLocked(err) {
 		return nil, fmt.Errorf("%s: %w", name, ErrLocked)
 	}
 	return nil, &fs.PathError{Op: "LockFileEx", Path: name, Err: err}
@@ -49,7 +50,7 @@ func ReadAt(fd int, b []byte, offset int64) (int, error) {
 	var n uint32
 	at := windows.Overlapped{Offset: uint32(offset), OffsetHigh: uint32(offset >> 32)}
 	err := windows.ReadFile(windows.Handle(fd), b, &n, &at)
-	if errors.Is(err, windows.ERROR_HANDLE_EOF) {
+	if syserr.IsEndOfFile(err) {
 		return 0, nil
 	}
 	return int(n), err

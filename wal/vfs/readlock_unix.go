@@ -3,16 +3,17 @@
 package vfs
 
 import (
-	"errors"
 	"os"
 	"syscall"
+
+	"weir/internal/syserr"
 )
 
 func lockShared(f *os.File) error {
 	err := ignoringEINTR(func() error {
 		return syscall.Flock(int(f.Fd()), syscall.LOCK_SH|syscall.LOCK_NB)
 	})
-	if errors.Is(err, syscall.EWOULDBLOCK) {
+	if syserr.IsLocked(err) {
 		return ErrLocked
 	}
 	return err

@@ -1,8 +1,9 @@
 package vfs
 
 import (
-	"errors"
 	"os"
+
+	"weir/internal/syserr"
 
 	"golang.org/x/sys/windows"
 )
@@ -10,7 +11,7 @@ import (
 func lockShared(f *os.File) error {
 	err := windows.LockFileEx(windows.Handle(f.Fd()), windows.LOCKFILE_FAIL_IMMEDIATELY, 0, 1, 0,
 		new(windows.Overlapped))
-	if errors.Is(err, windows.ERROR_LOCK_VIOLATION) {
+	if syserr.IsLocked(err) {
 		return ErrLocked
 	}
 	return err

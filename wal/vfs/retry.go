@@ -2,19 +2,32 @@ package vfs
 
 import "time"
 
-// On Windows, virus scanners, indexers and editors open files for a moment.
+// On Windows, virus scanners, indexers and editors open files for a moment. Go's own tools wait as
+// long (cmd/internal/robustio).
 const (
-	inUseAttempts = 20
-	inUsePause    = 10 * time.Millisecond
+	inUseTimeout  = 2 * time.Second
+	maxInUsePause = 100 * time.Millisecond
 )
 
-// retryInUse repeats a change that the system refuses because a file is open.
+// retryInUse repeats a change that the system rejects because a file is open. It returns the last
+// error if that lasts, which may be a missing permission.
 func retryInUse(change func() error) error {
-	for attempt := 1; ; attempt++ {
+	var waited time.Duration
+	for pause := time.Millisecond; ; pause = min(2*pause, maxInUsePause) {
 		err := change()
-		if !IsInUse(err) || attempt == inUseAttempts {
+		if !IsInUse(err) || waited >= inUseTimeout {
 			return err
 		}
-		time.Sleep(inUsePause)
+		time.Sleep(pause)
+		waited += pause
 	}
+}
+
+// TryRename is like fsys.Rename, but does not wait for a file that is in use. It is for callers
+// that have another way, and hold a lock.
+func TryRename(fsys FS, from, to string) error {
+	if impatient, ok := fsys.(interface{ tryRename(from, to string) error }); ok {
+		return impatient.tryRename(from, to)
+	}
+	return fsys.Rename(from, to)
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"syscall"
+
+	"weir/internal/syserr"
 )
 
 // WindowsRules returns a file system for tests on Linux that refuses what Windows refuses:
@@ -53,20 +55,24 @@ func (w *windowsRules) Create(name string) (File, error) {
 }
 
 func (w *windowsRules) Rename(from, to string) error {
+	return retryInUse(func() error { return w.tryRename(from, to) })
+}
+
+func (w *windowsRules) tryRename(from, to string) error {
 	info, err := os.Lstat(from)
 	if err != nil {
 		return err
 	}
-	return w.change(func() error {
-		err := w.checkClosed(from, info.IsDir())
-		if err == nil {
-			err = w.checkClosed(to, true)
-		}
-		if err != nil {
-			return &os.LinkError{Op: "rename", Old: from, New: to, Err: err}
-		}
-		return w.FS.Rename(from, to)
-	})
+	w.mu.Lock() // this process opens and closes no other file meanwhile
+	defer w.mu.Unlock()
+	err = w.checkClosed(from, info.IsDir())
+	if err == nil {
+		err = w.checkClosed(to, true)
+	}
+	if err != nil {
+		return &os.LinkError{Op: "rename", Old: from, New: to, Err: err}
+	}
+	return TryRename(w.FS, from, to)
 }
 
 func (w *windowsRules) Remove(name string) error { return w.remove(name, w.FS.Remove) }
@@ -74,21 +80,13 @@ func (w *windowsRules) Remove(name string) error { return w.remove(name, w.FS.Re
 func (w *windowsRules) RemoveAll(name string) error { return w.remove(name, w.FS.RemoveAll) }
 
 func (w *windowsRules) remove(name string, remove func(string) error) error {
-	return w.change(func() error {
+	return retryInUse(func() error {
+		w.mu.Lock()
+		defer w.mu.Unlock()
 		if err := w.checkClosed(name, false); err != nil {
 			return &fs.PathError{Op: "remove", Path: name, Err: err}
 		}
 		return remove(name)
-	})
-}
-
-// change makes a change while this process opens and closes no other file, and repeats it as OS
-// does on Windows.
-func (w *windowsRules) change(change func() error) error {
-	return retryInUse(func() error {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		return change()
 	})
 }
 
@@ -115,7 +113,7 @@ func (w *windowsRules) checkClosed(path string, all bool) error {
 		}
 		id := idOf(&st)
 		if name, ok := names[id]; ok && (all || w.shared[uintptr(fd)] != id) {
-			return fmt.Errorf("%s: %w", name, errInUse)
+			return fmt.Errorf("%s: %w", name, syserr.ErrInUse)
 		}
 	}
 	return err

@@ -3,10 +3,14 @@ package vfs
 import (
 	"os"
 	"testing"
+	"testing/synctest"
 )
 
 // WindowsRules refuses what Windows refuses, and allows the rest.
-func TestWindowsRules(t *testing.T) {
+// The bubble skips the time for which each rejected change is repeated.
+func TestWindowsRules(t *testing.T) { synctest.Test(t, testWindowsRules) }
+
+func testWindowsRules(t *testing.T) {
 	fsys := WindowsRules(osFS{})
 	path := t.TempDir()
 	dir, name, other := path+"/dir", path+"/dir/a", path+"/dir/b"

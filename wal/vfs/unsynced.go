@@ -37,6 +37,8 @@ func (u unsyncedFS) Create(name string) (File, error) {
 	return unsyncedFile{f}, nil
 }
 
+func (u unsyncedFS) tryRename(from, to string) error { return TryRename(u.FS, from, to) }
+
 func (unsyncedFS) SyncDir(string) error { return nil }
 
 type unsyncedFile struct{ File }

@@ -2,20 +2,19 @@ package vfs
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
+
+	"weir/internal/syserr"
 )
 
 // ErrLocked is wrapped by the error of FS.Lock if another process holds the lock.
 var ErrLocked = errors.New("locked")
 
-// errInUse is the error of WindowsRules for a file that is open.
-var errInUse = fmt.Errorf("a file is open: %w", fs.ErrPermission)
-
 // IsInUse reports whether a file could not be renamed or removed because it is open, or a directory
-// because a file in it is. That happens on Windows.
-func IsInUse(err error) bool { return errors.Is(err, errInUse) || isInUse(err) }
+// because a file in it is. That happens on Windows, and in directories that Windows shares with
+// Linux. A missing permission looks the same.
+func IsInUse(err error) bool { return syserr.IsInUse(err) }
 
 // FS is the interface to a file system. Paths are those of the operating system. An FS is safe for
 // concurrent use.

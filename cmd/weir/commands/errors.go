@@ -6,15 +6,14 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"runtime"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/internal/syserr"
 )
 
 // warn prints a warning on standard error. Its text can quote data.
@@ -124,7 +123,5 @@ var errOutput = errors.New("cannot write the output")
 
 // isClosedPipe reports whether a write has failed because the reader of a pipe has left.
 func isClosedPipe(err error) bool {
-	const brokenPipe, noData = syscall.Errno(109), syscall.Errno(232) // of Windows
-	return errors.Is(err, syscall.EPIPE) || errors.Is(err, io.ErrClosedPipe) ||
-		runtime.GOOS == "windows" && (errors.Is(err, brokenPipe) || errors.Is(err, noData))
+	return syserr.IsBrokenPipe(err) || errors.Is(err, io.ErrClosedPipe)
 }

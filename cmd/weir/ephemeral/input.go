@@ -1,12 +1,12 @@
 package ephemeral
 
 import (
-	"errors"
 	"io"
 	"io/fs"
 	"os"
-	"syscall"
 	"time"
+
+	"weir/internal/syserr"
 )
 
 // retryInput is the pause between two attempts to read a pipe that other processes have made
@@ -26,7 +26,7 @@ func Closed(f *os.File) <-chan struct{} {
 		defer close(closed)
 		for {
 			_, err := io.Copy(io.Discard, f)
-			if !errors.Is(err, syscall.EAGAIN) {
+			if !syserr.WouldBlock(err) {
 				return
 			}
 			<-time.After(retryInput)

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/net/netutil"
 
 	"weir/internal/httpmemory"
+	"weir/internal/socket"
 )
 
 // Limits on clients. The time of a response is not limited, because a profile takes long and a page
@@ -88,14 +89,11 @@ func openMemory(log *slog.Logger) *httpmemory.Budget {
 func Start(c Config, pages []Page) (*Server, error) {
 	handler := route(pages)
 	s := &Server{}
-	if c.Listen == nil {
-		c.Listen = net.Listen
-	}
 	for i, address := range slices.Concat(c.Addresses, c.SecuredAddresses) {
-		l, err := c.Listen("tcp", address)
+		l, err := socket.ListenJoined(c.Listen, address)
 		if err != nil && c.AnyPort {
 			host, _, _ := net.SplitHostPort(address)
-			if l, err = net.Listen("tcp", net.JoinHostPort(host, "0")); err != nil {
+			if l, err = socket.ListenJoined(nil, net.JoinHostPort(host, "0")); err != nil {
 				c.Log.Warn("cannot serve pages over HTTP", "error", err.Error())
 				continue
 			}
@@ -138,7 +136,7 @@ func (s *Server) serve(c Config, l net.Listener, pages http.Handler, secured boo
 		ErrorLog:       slog.NewLogLogger(c.Log.Handler(), slog.LevelDebug),
 	}
 	s.servers = append(s.servers, server)
-	s.sockets = append(s.sockets, l)
+	s.sockets = append(s.sockets, socket.Parts(l)...)
 	host := address.IP.String()
 	if address.IP.IsUnspecified() {
 		host = "localhost"

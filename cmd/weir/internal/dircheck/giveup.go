@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"syscall"
 
 	"weir/broker/datadir"
 	"weir/broker/partition"
 	"weir/broker/replica"
+	"weir/internal/syserr"
 	"weir/protocol/record"
 	"weir/wal"
 	"weir/wal/vfs"
@@ -130,7 +130,7 @@ func txnsOf(txns []record.AbortedTxn) []Txn {
 }
 
 func explainSpace(err error) error {
-	if errors.Is(err, syscall.ENOSPC) {
+	if syserr.IsNoSpace(err) {
 		return fmt.Errorf("%w: free twice the size of the damaged segments, and run the command again", err)
 	}
 	return err

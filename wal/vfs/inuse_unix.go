@@ -1,5 +1,0 @@
-//go:build unix
-
-package vfs
-
-func isInUse(error) bool { return false }
