@@ -26,6 +26,8 @@ func main() {
 		return
 	}
 	prepareTerminal()
+	// Otherwise cobra exits when Windows' Explorer starts the program, as after a double click.
+	cobra.MousetrapHelpText = ""
 	os.Exit(run(os.Args[1:], process{out: os.Stdout, err: os.Stderr, environ: os.Environ()}))
 }
 
