@@ -51,7 +51,7 @@ help:
 	@echo 'make arm64    tests of files and codecs on an emulated arm64 processor (qemu-user)'
 	@echo 'make dist     bin/dist: archives and packages for all platforms, SBOM and checksums (VERSION=1.2.3 HOMEPAGE=https://github.com/you/weir; Python, Node.js and Maven for their packages)'
 	@echo 'make fuzz     each fuzz target for FUZZTIME=$(FUZZTIME)'
-	@echo 'make lint     gofmt, golangci-lint, vet for macOS, and the checks of internal/lint'
+	@echo 'make lint     gofmt, golangci-lint, vet for macOS and Windows, and the checks of internal/lint'
 
 # -s -w leaves out what only debuggers read, a third of the binary. Stack traces stay complete.
 build:
@@ -119,7 +119,7 @@ test-race:
 	  $(call say,packages with goroutines under the race detector); \
 	  CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race -timeout 30m "$$@"; \
 	  $(call say,tests of memory and long tests with one goroutine); \
-	  $(GO) test -vet=off -p 1 -timeout 30m -run "$$($(UNRACED) | paste -sd '|')" $$($(UNRACED_IN)); \
+	  $(GO) test -vet=off -p 1 -timeout 30m -run "$$($(UNRACED) | paste -sd '|' -)" $$($(UNRACED_IN)); \
 	else \
 	  $(call say,packages with goroutines: RACE=off or no C compiler); \
 	  $(GO) test -vet=off -timeout 30m "$$@"; \
@@ -198,6 +198,7 @@ vet:
 	  $(GOLANGCI) run; \
 	  $(GOLANGCI) run --enable-only errcheck,errorlint --new-from-rev a1cfec24; \
 	  GOOS=darwin $(GO) vet '-gcflags=all=-N -l -dwarf=false' ./...); done
+	GOOS=windows $(GO) vet '-gcflags=all=-N -l -dwarf=false' ./...
 
 lint: vet
 	$(GO) test -count=1 ./internal/lint

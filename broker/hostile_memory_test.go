@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
@@ -107,15 +106,6 @@ func (c *child) rss(t *testing.T) (now, peak int64) {
 }
 
 const hostiles = 10_000
-
-// enoughFiles skips the test where this process cannot open a socket for each hostile client. Go
-// has raised the soft limit already.
-func enoughFiles(t *testing.T) {
-	var limit syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil || limit.Cur < hostiles+500 {
-		t.Skipf("%d clients need %d files, allowed are %d", hostiles, hostiles+500, limit.Cur)
-	}
-}
 
 // crowd opens n connections that each send bytes and stay open. Closing them leaves no ports in
 // TIME_WAIT.

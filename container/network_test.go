@@ -1,8 +1,10 @@
 package container
 
 import (
+	"errors"
 	"net"
 	"strings"
+	"syscall"
 	"testing"
 
 	"weir/config"
@@ -71,12 +73,16 @@ func TestDoor(t *testing.T) {
 		// the address of another container
 		other := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 3)}}
 		c, err := other.Dial("tcp", l.Addr().String())
+		if errors.Is(err, syscall.EADDRNOTAVAIL) {
+			d.Close()
+			t.Skip("this system has only one loopback address, as macOS has")
+		}
 		if err != nil {
 			t.Fatal(err)
 		}
 		return c
 	}
-	ended := make(chan net.Conn)
+	ended := make(chan net.Conn, 1)
 	go func() {
 		c, _ := d.Accept()
 		ended <- c

@@ -481,9 +481,9 @@ func TestTrapUnlinkedFilesKeepSpace(t *testing.T) {
 }
 
 func deletedDescriptors(t *testing.T, below string) (n int) {
-	links, err := filepath.Glob("/proc/self/fd/*")
-	if err != nil {
-		t.Skip(err)
+	links, _ := filepath.Glob("/proc/self/fd/*") // a missing directory is no error
+	if len(links) == 0 {
+		t.Skip("only Linux lists the files of descriptors")
 	}
 	for _, link := range links {
 		if to, _ := os.Readlink(link); strings.HasPrefix(to, below) && strings.HasSuffix(to, "(deleted)") {

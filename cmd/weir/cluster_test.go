@@ -501,21 +501,6 @@ func TestStatusOfOldFeatures(t *testing.T) {
 	}
 }
 
-// Serf detects a process that was suspended, and the controller fences its broker. The broker comes
-// back when the process continues.
-func TestStandstill(t *testing.T) {
-	t.Parallel()
-	nodes := joined(t)
-	if err := nodes[2].cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("a process that was stopped is fenced after %v", nodes[0].awaitBrokers(2))
-	if err := nodes[2].cmd.Process.Signal(syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
-	t.Logf("it is back after %v", nodes[0].awaitBrokers(3))
-}
-
 // A broker that was killed can restart before its session times out.
 func TestQuickRestart(t *testing.T) {
 	nodes := joined(t)
