@@ -86,7 +86,7 @@ func (p *producer) findDuplicate(epoch int16, firstSeq, lastSeq int32) *seqBatch
 }
 
 // producers contains the producer state of a partition. It is hard state, which can be rebuilt from
-// the log, except for verifying and for the removal of replicated transactions from ended.
+// the log, except for verifying, starting, and the removal of replicated transactions from ended.
 type producers struct {
 	byID map[int64]*producer
 	// oldest and newest are the ends of the list of producers with an ongoing transaction.
@@ -98,6 +98,15 @@ type producers struct {
 	lastAborted int64
 	verifying   map[int64]*verification
 	holes       []hole // in order
+	// starting has the unknown producers that were told to retry, see mayStart.
+	starting map[int64]rejectedStart
+}
+
+// rejectedStart is the rejected batch of an unknown producer with the lowest sequence number.
+type rejectedStart struct {
+	epoch       int16
+	seq         int32
+	timestampMs int64 // the largest timestamp of the batch; determines expiration
 }
 
 func (t *producers) clear() {
@@ -125,6 +134,7 @@ func (t *producers) replayBatch(b record.Batch) (txn record.AbortedTxn, aborted 
 			t.byID = make(map[int64]*producer)
 		}
 		t.byID[id] = p
+		delete(t.starting, id)
 	}
 	p.setEpoch(b.ProducerEpoch())
 	p.timestampMs = b.MaxTimestamp()
@@ -150,8 +160,8 @@ func (t *producers) replayBatch(b record.Batch) (txn record.AbortedTxn, aborted 
 
 // checkBatch decides whether the leader may append a client's batch, like Kafka's
 // ProducerAppendInfo. If the batch is a duplicate, checkBatch returns the retained batch, and
-// nothing must be appended.
-func (t *producers) checkBatch(b record.Batch, g Guard) (dup *seqBatch, code protocol.Code) {
+// nothing must be appended. logEnd is the log end offset.
+func (t *producers) checkBatch(b record.Batch, g Guard, logEnd int64) (dup *seqBatch, code protocol.Code) {
 	id := b.ProducerID()
 	if id < 0 {
 		return nil, protocol.None
@@ -173,6 +183,10 @@ func (t *producers) checkBatch(b record.Batch, g Guard) (dup *seqBatch, code pro
 		return nil, protocol.InvalidProducerEpoch
 	}
 	if v := t.verifying[id]; v != nil && !v.inOrder(first, p) {
+		if _, retries := t.starting[id]; retries {
+			// It follows a batch that mayStart rejected. librdkafka would abort the transaction.
+			return nil, protocol.NotLeaderOrFollower
+		}
 		return nil, protocol.OutOfOrderSequenceNumber
 	}
 	if p == nil || p.epoch < 0 {
@@ -180,7 +194,9 @@ func (t *producers) checkBatch(b record.Batch, g Guard) (dup *seqBatch, code pro
 		if epoch < -1 {
 			return nil, protocol.InvalidProducerEpoch
 		}
-		// An unknown producer, for example an expired one, may start with any sequence number.
+		if !t.mayStart(b, logEnd) {
+			return nil, protocol.NotLeaderOrFollower
+		}
 		return nil, protocol.None
 	}
 	if epoch > p.epoch {
@@ -196,15 +212,54 @@ func (t *producers) checkBatch(b record.Batch, g Guard) (dup *seqBatch, code pro
 	return nil, protocol.None
 }
 
+// mayStart reports whether a batch may be the first one of an unknown producer. Such a producer,
+// for example an expired one, may start with any sequence number.
+//
+// In a partition that never had a record, a sequence number above 0 has two explanations:
+//
+//  1. An earlier batch was rejected because the broker did not know the partition yet. If this batch
+//     were appended, the earlier one would be out of order forever (KAFKA-15591).
+//  2. The producer wrote its earlier batches to a partition of this name that is gone: after a
+//     reset, or after the topic was deleted. It has nothing else to send.
+//
+// A producer retries its batches in order. So the batch is rejected with a retriable error, and the
+// lowest sequence number that comes a second time is the producer's first.
+//
+// Kafka 4.5 returns OUT_OF_ORDER_SEQUENCE_NUMBER instead, which in case 2 is fatal for librdkafka
+// and fails the records of sarama and KafkaJS. Of the retriable errors, NOT_LEADER_OR_FOLLOWER is
+// the only one after which franz-go retries without waiting seconds for new metadata.
+//
+// Differs from Kafka:
+//   - in a partition that never had a record, a producer's batch with a sequence number above 0 gets
+//     NOT_LEADER_OR_FOLLOWER until the producer has retried its earliest batch. Kafka 4.4 appends it,
+//     and can then lose the first batch for a new topic (KAFKA-15591). Kafka 4.5 accepts only sequence
+//     number 0, which stops some running producers after their topic is created again.
+func (t *producers) mayStart(b record.Batch, logEnd int64) bool {
+	id, epoch, seq := b.ProducerID(), b.ProducerEpoch(), b.BaseSequence()
+	lowest, rejected := t.starting[id]
+	rejected = rejected && lowest.epoch == epoch
+	switch {
+	case seq == 0, !rejected && logEnd > 0:
+		return true
+	case rejected && seq >= lowest.seq:
+		return seq == lowest.seq
+	}
+	if t.starting == nil {
+		t.starting = make(map[int64]rejectedStart)
+	}
+	t.starting[id] = rejectedStart{epoch: epoch, seq: seq, timestampMs: b.MaxTimestamp()}
+	return false
+}
+
 // checkBatches calls checkBatch for a record set. A set with a producer id contains only one batch,
 // as record.Validate ensures.
-func (t *producers) checkBatches(recs []byte, g Guard) (*seqBatch, protocol.Code) {
+func (t *producers) checkBatches(recs []byte, g Guard, logEnd int64) (*seqBatch, protocol.Code) {
 	first := record.Batch(recs)
 	if len(first) < record.HeaderSize {
 		return nil, protocol.CorruptMessage
 	}
 	if first.Size() == len(recs) {
-		return t.checkBatch(first, g)
+		return t.checkBatch(first, g, logEnd)
 	}
 	for len(recs) > 0 {
 		b, rest, err := record.Next(recs)
@@ -232,6 +287,9 @@ func (t *producers) expire(nowMs, maxIdleMs int64) {
 	})
 	maps.DeleteFunc(t.verifying, func(_ int64, v *verification) bool {
 		return nowMs-v.sinceMs >= maxIdleMs
+	})
+	maps.DeleteFunc(t.starting, func(_ int64, s rejectedStart) bool {
+		return nowMs-s.timestampMs >= maxIdleMs
 	})
 }
 
