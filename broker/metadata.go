@@ -88,11 +88,13 @@ func (b *Broker) startNode(founding *bootstrap.Founding) (*raft.Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	settings := controller.ConfigOf(b.settings)
+	settings.ContinuesKafka = b.kafka != nil
 	node, err := raft.Start(raft.Config{
 		Dir:       b.dirs.MetadataPath(),
 		NodeID:    b.nodeID,
 		ClusterID: b.clusterID,
-		Settings:  controller.ConfigOf(b.settings),
+		Settings:  settings,
 		Streams:   b.calls.Raft,
 		Found:     founding.How,
 		Formatted: formatted,

@@ -23,6 +23,7 @@ type Config struct {
 	DefaultReplicationFactor int16 // default.replication.factor
 	SessionTimeoutMs         int64 // broker.session.timeout.ms
 	DeleteTopics             bool  // delete.topic.enable
+	ContinuesKafka           bool  // the node has started on Kafka's data
 	// Static holds the settings that this node was started with. Topics inherit them. Nil means all
 	// defaults.
 	Static *config.Static

@@ -1,6 +1,7 @@
 package kafkadata
 
 import (
+	"encoding/binary"
 	"errors"
 	"slices"
 
@@ -93,7 +94,7 @@ func (d *Data) translate(
 	topic := "" // of the last TopicRecord
 	for rec := range image.Records() {
 		switch rec := rec.(type) {
-		case *controller.BootstrapRecord, *controller.RegisterBrokerRecord:
+		case *controller.BootstrapRecord, *controller.RegisterBrokerRecord, *controller.ProducerIDsRecord:
 			continue
 		case *controller.FeatureLevelRecord:
 			if _, known := controller.SupportedFeature(rec.Name); !known {
@@ -117,7 +118,8 @@ func (d *Data) translate(
 		}
 		records = append(records, rec)
 	}
-	return records
+	random := d.cfg.NewID()
+	return append(records, controller.ProducerIDsAfterKafka(image, binary.BigEndian.Uint64(random[8:])))
 }
 
 // isForeign reports whether a topic has state that only Kafka uses.
