@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -16,11 +18,16 @@ import (
 	"weir/broker/replica"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/protocol"
 )
 
 // Export says where Config.Export writes the data of a broker.
 type Export struct {
 	Directory string // a new or an empty directory
+	// MoreDirectories keep the layout of a broker with several directories. Together with Directory
+	// there is one for each of log.dirs, and then one for a separate metadata.log.dir. Without them,
+	// Directory gets everything.
+	MoreDirectories []string
 	// Metadata is the directory __cluster_metadata-0 in the export of another node. The controllers
 	// of a cluster must begin with the same metadata. It is "" for the first node.
 	Metadata string
@@ -36,7 +43,14 @@ type Exported struct {
 	Topics, Partitions int
 	Bytes              int64
 	Nodes              int      // in the cluster
-	LeftOut            []string // settings that Apache Kafka does not know, a line each
+	LeftOut            []string // settings that Apache Kafka does not know or accept, a line each
+	// Configs are those with which Kafka starts on the export, as name=value.
+	Configs []string
+	// MetadataDir is the directory __cluster_metadata-0 in the export.
+	MetadataDir string
+	// NeedsVoters is set if Kafka starts only with controller.quorum.voters, which the settings of
+	// the broker lack.
+	NeedsVoters bool
 }
 
 // Export writes the data of a broker that does not run as Apache Kafka 4.4 stores it. Kafka starts
@@ -53,23 +67,41 @@ func (c Config) Export(ctx context.Context, to Export) (_ *Exported, err error) 
 	if err != nil {
 		return nil, err
 	}
-	d, err := export.Create(c.FS, to.Directory)
-	if err != nil {
-		return nil, err
-	}
-	nodes := len(img.Brokers())
+	x := &exporter{broker: b, own: img, image: img, stored: stored, to: to}
 	if to.Metadata != "" {
-		if img, err = b.readExported(to.Metadata, img); err != nil {
+		if x.image, err = b.readExported(to.Metadata, img); err != nil {
 			return nil, err
 		}
 	}
-	x := &exporter{broker: b, image: img, stored: stored, directory: d, to: to}
+	if x.voters, err = b.exportedVoters(); err != nil {
+		return nil, err
+	}
+	if err := x.createDirectories(); err != nil {
+		return nil, err
+	}
 	out, err := x.export(ctx)
 	if err != nil {
-		return nil, errors.Join(err, d.Discard())
+		return nil, errors.Join(err, x.directories.Discard())
 	}
-	out.Nodes = nodes
 	return out, nil
+}
+
+// exportedVoters returns the controllers if the settings are those of a dynamic quorum.
+func (b *Broker) exportedVoters() ([]metadata.Voter, error) {
+	if !export.HasDynamicQuorum(b.settings) {
+		return nil, nil
+	}
+	servers, err := raft.ReadServers(b.dirs.MetadataPath())
+	if err != nil {
+		return nil, fmt.Errorf("metadata in %s: %w", b.dirs.MetadataDir(), err)
+	}
+	addresses := map[int32]string{}
+	for _, s := range servers {
+		if s.Voter {
+			addresses[s.ID] = s.Address
+		}
+	}
+	return export.VotersOf(b.settings, b.clusterID, addresses)
 }
 
 // readExported returns the metadata that another node has exported. They must not be older than
@@ -130,11 +162,16 @@ func (b *Broker) openStored(ctx context.Context) (*controller.Image, error) {
 
 // exporter copies the partitions of a broker.
 type exporter struct {
-	broker    *Broker
-	image     *controller.Image
-	stored    *replica.Stored
-	directory *export.Directory
-	to        Export
+	broker *Broker
+	own    *controller.Image // of this node
+	image  *controller.Image // for Kafka: own, or that in the export of another node
+	voters []metadata.Voter
+	stored *replica.Stored
+	to     Export
+
+	directories export.Directories
+	logDirs     int // how many of directories are in Kafka's log.dirs
+	metadataDir int // the index in directories
 
 	done, total atomic.Int64 // in bytes
 }
@@ -143,48 +180,108 @@ type exporter struct {
 // for the disk, the others go on.
 const exportWorkers = 4
 
+func (x *exporter) createDirectories() (err error) {
+	paths := append([]string{x.to.Directory}, x.to.MoreDirectories...)
+	x.logDirs = 1
+	if len(paths) > 1 {
+		x.logDirs = len(x.broker.dirs.Logs())
+		if x.metadataDir = x.dirIndex(x.broker.dirs.MetadataID()); x.metadataDir < 0 {
+			x.metadataDir = x.logDirs
+		}
+		if want := max(x.logDirs, x.metadataDir+1); len(paths) != want {
+			return fmt.Errorf("cannot export to %d directories, because the broker has %d: specify one for each "+
+				"of log.dirs and then one for a separate metadata.log.dir, or one for everything", len(paths), want)
+		}
+	}
+	x.directories, err = export.CreateAll(x.broker.cfg.FS, paths)
+	return err
+}
+
+// dirIndex returns the position of a directory in the broker's log.dirs, or -1.
+func (x *exporter) dirIndex(id protocol.UUID) int {
+	return slices.IndexFunc(x.broker.dirs.Logs(), func(d replica.DirConfig) bool { return d.ID == id })
+}
+
+// directoryOf returns the directory for a partition: the counterpart of the one that has it now.
+func (x *exporter) directoryOf(id partition.ID) *export.Directory {
+	index := 0
+	if t := x.own.TopicByID(id.Topic); t != nil && x.logDirs > 1 && t.Partition(id.Partition) != nil {
+		p := t.Partition(id.Partition)
+		if i := slices.Index(p.Replicas, x.broker.nodeID); i >= 0 && i < len(p.Directories) {
+			index = max(x.dirIndex(p.Directories[i]), 0)
+		}
+	}
+	return x.directories[index]
+}
+
 func (x *exporter) export(ctx context.Context) (*Exported, error) {
 	b := x.broker
-	out := &Exported{ClusterID: b.clusterID, NodeID: b.nodeID, Topics: x.image.NumTopics()}
-	jobs := x.findJobs()
-	space, err := b.cfg.FS.Statfs(x.to.Directory)
-	if err == nil && space.Usable < x.total.Load() {
-		return nil, fmt.Errorf("the export needs %d MB in %s, and %d MB are free", x.total.Load()/1e6,
-			x.to.Directory, space.Usable/1e6)
+	jobs, sizes := x.findJobs()
+	for _, d := range x.directories {
+		if space, err := b.cfg.FS.Statfs(d.Path()); err == nil && space.Usable < sizes[d] {
+			return nil, fmt.Errorf("the export needs %d MB in %s, and %d MB are free", sizes[d]/1e6, d.Path(),
+				space.Usable/1e6)
+		}
 	}
 	if err := x.copyAll(ctx, jobs); err != nil {
 		return nil, err
 	}
-	m := export.MetadataOf(x.image)
-	err = x.directory.Finish(export.Owner{ClusterID: b.clusterID, NodeID: b.nodeID}, m, b.cfg.Now().UnixMilli())
-	if err != nil {
-		return nil, err
+	m := export.MetadataOf(x.image, x.to.Metadata != "")
+	m.Voters = x.voters
+	owner := export.Owner{ClusterID: b.clusterID, NodeID: b.nodeID}
+	var paths []string
+	for i, d := range x.directories {
+		its := m
+		if i != x.metadataDir {
+			its = nil
+		}
+		if err := d.Finish(owner, its, b.cfg.Now().UnixMilli()); err != nil {
+			return nil, err
+		}
+		paths = append(paths, d.Path())
 	}
-	out.Partitions = len(jobs)
-	out.Bytes = x.done.Load()
-	out.LeftOut = m.LeftOut
-	return out, nil
+	configs := []string{fmt.Sprint("node.id=", b.nodeID), "log.dirs=" + strings.Join(paths[:x.logDirs], ",")}
+	if x.metadataDir > 0 {
+		configs = append(configs, "metadata.log.dir="+paths[x.metadataDir])
+	}
+	return &Exported{
+		ClusterID:   b.clusterID,
+		NodeID:      b.nodeID,
+		Topics:      x.image.NumTopics(),
+		Partitions:  len(jobs),
+		Bytes:       x.done.Load(),
+		Nodes:       len(x.own.Brokers()),
+		LeftOut:     m.LeftOut,
+		Configs:     configs,
+		MetadataDir: filepath.Join(paths[x.metadataDir], metadata.DirName),
+		NeedsVoters: len(x.voters) == 0 && len(b.settings.Voters()) == 0,
+	}, nil
 }
 
 // exportJob is a partition to copy.
 type exportJob struct {
 	topic *controller.Topic
 	id    partition.ID
+	to    *export.Directory
 }
 
-// findJobs returns the partitions that the broker has, and adds up their size.
-func (x *exporter) findJobs() (jobs []exportJob) {
+// findJobs returns the partitions that the broker has, and their size by directory.
+func (x *exporter) findJobs() (jobs []exportJob, sizes map[*export.Directory]int64) {
+	sizes = map[*export.Directory]int64{}
 	for topic := range x.image.Topics() {
 		for n := range topic.Partitions {
 			if !slices.Contains(topic.Partitions[n].Replicas, x.broker.nodeID) {
 				continue
 			}
 			id := partition.ID{Topic: topic.ID, Partition: int32(n)}
-			x.total.Add(x.stored.Size(topic.Name, id) + x.broker.kafka.Size(id))
-			jobs = append(jobs, exportJob{topic, id})
+			job := exportJob{topic, id, x.directoryOf(id)}
+			size := x.stored.Size(topic.Name, id) + x.broker.kafka.Size(id)
+			x.total.Add(size)
+			sizes[job.to] += size
+			jobs = append(jobs, job)
 		}
 	}
-	return jobs
+	return jobs, sizes
 }
 
 func (x *exporter) copyAll(ctx context.Context, jobs []exportJob) error {
@@ -213,7 +310,7 @@ func (x *exporter) copyAll(ctx context.Context, jobs []exportJob) error {
 func (x *exporter) copyPartition(ctx context.Context, job exportJob, buf *[]byte) error {
 	layers := x.image.Layers(x.broker.settings, x.broker.nodeID)
 	layers.Topic = x.image.Config(controller.TopicConfig, job.topic.Name)
-	to, err := x.directory.Partition(job.topic, job.id.Partition, layers.TopicConfig().SegmentBytes)
+	to, err := job.to.Partition(job.topic, job.id.Partition, layers.TopicConfig())
 	if err != nil {
 		return err
 	}

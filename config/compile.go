@@ -80,6 +80,8 @@ func (t *Topic) setValue(name, value string) {
 		}
 	case "index.interval.bytes":
 		t.IndexIntervalBytes = int32(toInt64(name, value))
+	case "segment.index.bytes":
+		t.SegmentIndexBytes = int32(toInt64(name, value))
 	case "max.decompressed.message.bytes":
 		t.MaxDecompressedMessageBytes = int32(toInt64(name, value))
 	case "max.message.bytes":

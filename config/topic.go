@@ -30,6 +30,7 @@ type Topic struct {
 	UncleanLeaderElection         bool
 	MaxDecompressedMessageBytes   int32 // for a record in a compressed batch (KIP-1119)
 	IndexIntervalBytes            int32
+	SegmentIndexBytes             int32
 	Preallocate                   bool
 	DeadLetters                   bool  // errors.deadletterqueue.group.enable
 	Follows                       bool  // the topic follows one of another cluster (branch.state)

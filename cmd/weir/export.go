@@ -6,7 +6,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
-	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/broker"
+	"weir/broker/kafkadata/export"
 	"weir/cmd/weir/commands"
 	"weir/tools"
 )
@@ -22,20 +23,25 @@ func exportCommand(p process) *cobra.Command {
 	var flags settingFlags
 	var to broker.Export
 	c := &cobra.Command{
-		Use:   "export directory",
+		Use:   "export directory...",
 		Short: "Write the data of a stopped broker for Apache Kafka",
 		Long: `Write the data of a stopped broker into a new directory, on which Apache Kafka 4.4 starts:
 topics with their records and offsets, settings, users, ACLs, quotas, groups and transactions.
 The data of the broker stays as it is.
 
-The settings are those of weir broker. Each node of a cluster exports its own data. The node
-that was stopped last comes first, and the others get its metadata with --metadata.`,
+The settings are those of weir broker. Pass the server.properties that Kafka will use, because
+the export depends on its quorum and its index sizes. To keep several directories, specify one
+for each of log.dirs, and then one for a separate metadata.log.dir.
+
+Each node of a cluster exports its own data. The node that was stopped last comes first, and
+the others get its metadata with --metadata.`,
 		Example: `  weir export /var/lib/kafka
   weir export /var/lib/kafka --config server.properties
+  weir export /disk1/export /disk2/export --config server.properties
   weir export /var/lib/kafka --set log.dirs=/var/lib/weir`,
-		Args: cobra.ExactArgs(1),
+		Args: cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
-			to.Directory = args[0]
+			to.Directory, to.MoreDirectories = args[0], args[1:]
 			return runExport(flags, to, p)
 		},
 	}
@@ -69,11 +75,23 @@ func runExport(flags settingFlags, to broker.Export, p process) error {
 	}
 	fmt.Fprintf(p.out, "topics: %d, partitions: %d, copied: %s in %.1f s\n", done.Topics, done.Partitions,
 		commands.BytesText(&done.Bytes), time.Since(progress.since).Seconds())
-	fmt.Fprintf(p.out, "Apache Kafka %s starts there with node.id=%d and log.dirs=%s\n", tools.LatestRelease,
-		done.NodeID, to.Directory)
+	for _, dir := range append([]string{to.Directory}, to.MoreDirectories...) {
+		user, err := export.HandOver(dir, static.LogDirs()[0])
+		if err != nil {
+			return fmt.Errorf("the export is complete, but cannot be given to Kafka's user: %w; use chown -R", err)
+		}
+		if user != 0 {
+			fmt.Fprintf(p.out, "%s belongs to user %d\n", dir, user)
+		}
+	}
+	fmt.Fprintf(p.out, "Apache Kafka %s starts there with %s\n", tools.LatestRelease,
+		strings.Join(done.Configs, " and "))
+	if done.NeedsVoters {
+		fmt.Fprintln(p.out, "Kafka also needs controller.quorum.voters. If its configuration has "+
+			"controller.quorum.bootstrap.servers instead, export again with --config server.properties")
+	}
 	if done.Nodes > 1 && to.Metadata == "" {
-		fmt.Fprintf(p.out, "Export the other nodes with --metadata %s\n",
-			filepath.Join(to.Directory, "__cluster_metadata-0"))
+		fmt.Fprintf(p.out, "Export the other nodes with --metadata %s\n", done.MetadataDir)
 	}
 	return nil
 }

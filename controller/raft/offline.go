@@ -43,3 +43,13 @@ func ReadImage(dir string) (*controller.Image, error) {
 	}
 	return m.image.Load(), nil
 }
+
+// ReadServers returns the nodes of the last configuration in the directory of a node that does not
+// run, ordered by id.
+func ReadServers(dir string) ([]Server, error) {
+	s, err := readState(dir, nil)
+	if err != nil {
+		return nil, err
+	}
+	return serversOf(s.servers), nil
+}

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"weir/broker/kafkadata/metadata"
+	"weir/config"
 	"weir/controller"
 	"weir/wal/vfs"
 )
@@ -42,6 +43,47 @@ func Create(fsys vfs.FS, path string) (*Directory, error) {
 	return &Directory{fs: fsys, path: path}, nil
 }
 
+// CreateAll creates the directories of a node. After an error, none of them is left.
+func CreateAll(fsys vfs.FS, paths []string) (all Directories, err error) {
+	for i, path := range paths {
+		for _, other := range paths[:i] {
+			if contains(path, other) || contains(other, path) {
+				return nil, fmt.Errorf("%s and %s overlap: specify separate directories", other, path)
+			}
+		}
+	}
+	for _, path := range paths {
+		d, err := Create(fsys, path)
+		if err != nil {
+			return nil, errors.Join(err, all.Discard())
+		}
+		all = append(all, d)
+	}
+	return all, nil
+}
+
+// contains reports whether path is dir or below it.
+func contains(dir, path string) bool {
+	dir, _ = filepath.Abs(dir) // fails only without a working directory, and then Create fails too
+	path, _ = filepath.Abs(path)
+	rel, err := filepath.Rel(dir, path)
+	return err == nil && filepath.IsLocal(rel)
+}
+
+// Directories are all directories of a node.
+type Directories []*Directory
+
+// Discard removes everything that was written.
+func (all Directories) Discard() (err error) {
+	for _, d := range all {
+		err = errors.Join(err, d.Discard())
+	}
+	return err
+}
+
+// Path returns the path of the directory.
+func (d *Directory) Path() string { return d.path }
+
 // Discard removes everything that was written.
 func (d *Directory) Discard() error {
 	if d.isNew {
@@ -54,14 +96,18 @@ func (d *Directory) Discard() error {
 	return err
 }
 
-// Partition adds a partition. Its segments end when they have segmentBytes.
-func (d *Directory) Partition(t *controller.Topic, number int32, segmentBytes int64) (*Partition, error) {
+// Partition adds a partition. Its segments keep the limits of the topic's config.
+func (d *Directory) Partition(t *controller.Topic, number int32, c *config.Topic) (*Partition, error) {
 	name := fmt.Sprintf("%s-%d", t.Name, number)
 	p := &Partition{
 		directory:    d,
 		name:         name,
 		path:         filepath.Join(d.path, name),
-		segmentBytes: min(segmentBytes, maxSegment),
+		segmentBytes: min(c.SegmentBytes, maxSegment),
+		index: segmentIndex{
+			interval: int64(c.IndexIntervalBytes),
+			capacity: int(c.SegmentIndexBytes)/timeEntryBytes - 1,
+		},
 	}
 	if err := d.fs.MkdirAll(p.path, 0o755); err != nil {
 		return nil, err
@@ -92,15 +138,30 @@ type Owner struct {
 	NodeID    int32
 }
 
-// Finish writes the metadata, and then the file without which Kafka does not start.
+// Finish writes the metadata, and then the file without which Kafka does not start. Only one
+// directory of a node has the metadata: m is nil for the others.
 func (d *Directory) Finish(o Owner, m *Metadata, nowMs int64) error {
 	err := d.writeOffsets("log-start-offset-checkpoint", d.starts)
 	if err == nil {
 		err = d.writeOffsets("replication-offset-checkpoint", d.ends) // clients may read up to here
 	}
+	if err == nil && m != nil {
+		err = d.writeMetadata(m, nowMs)
+	}
+	if err == nil {
+		err = d.fs.SyncDir(d.path)
+	}
 	if err != nil {
 		return err
 	}
+	text := fmt.Sprintf("version=1\ncluster.id=%s\nnode.id=%d\n", o.ClusterID, o.NodeID)
+	if m != nil && len(m.Voters) > 0 {
+		text += fmt.Sprintf("directory.id=%s\n", o.metadataDirID())
+	}
+	return vfs.ReplaceFile(d.fs, filepath.Join(d.path, "meta.properties"), []byte(text), 0o644)
+}
+
+func (d *Directory) writeMetadata(m *Metadata, nowMs int64) error {
 	dir := filepath.Join(d.path, metadata.DirName)
 	if err := d.fs.MkdirAll(dir, 0o755); err != nil {
 		return err
@@ -109,17 +170,11 @@ func (d *Directory) Finish(o Owner, m *Metadata, nowMs int64) error {
 	if err != nil {
 		return err
 	}
-	err = metadata.WriteCheckpoint(f, slices.Values(m.Records), nowMs)
+	err = metadata.WriteCheckpoint(f, slices.Values(m.Records), nowMs, m.Voters...)
 	if err := closeSynced(f, err); err != nil {
 		return err
 	}
-	for _, path := range []string{dir, d.path} {
-		if err := d.fs.SyncDir(path); err != nil {
-			return err
-		}
-	}
-	text := fmt.Sprintf("version=1\ncluster.id=%s\nnode.id=%d\n", o.ClusterID, o.NodeID)
-	return vfs.ReplaceFile(d.fs, filepath.Join(d.path, "meta.properties"), []byte(text), 0o644)
+	return d.fs.SyncDir(dir)
 }
 
 func (d *Directory) writeFile(path, text string) error {

@@ -1,13 +1,18 @@
 package export
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
 	"weir/broker/kafkadata/metadata"
+	"weir/config"
 	"weir/controller"
 	"weir/protocol"
 	"weir/protocol/record"
@@ -23,6 +28,11 @@ func batch(offset int64, n int) record.Batch {
 		b.Add(1, nil, []byte("value"))
 	}
 	return b.Bytes()
+}
+
+// segmentsOf returns the config of a topic with this segment.bytes.
+func segmentsOf(bytes int) *config.Topic {
+	return new(config.Layers).TopicConfig().With(map[string]string{"segment.bytes": strconv.Itoa(bytes)})
 }
 
 func create(t *testing.T) (*Directory, string) {
@@ -51,7 +61,7 @@ func names(t *testing.T, dir string) string {
 func TestDirectory(t *testing.T) {
 	d, path := create(t)
 	one, two := batch(20, 10), batch(40, 2)
-	p, err := d.Partition(topic, 0, int64(len(one)+len(two)))
+	p, err := d.Partition(topic, 0, segmentsOf(len(one)+len(two)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -80,7 +90,7 @@ func TestDirectory(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	forKafka := MetadataOf(m)
+	forKafka := MetadataOf(m, false)
 	if err := d.Finish(Owner{ClusterID: "cluster", NodeID: 1}, forKafka, 1); err != nil {
 		t.Fatal(err)
 	}
@@ -106,7 +116,7 @@ func TestDirectory(t *testing.T) {
 // TestCompactedStart checks that the first offset stays when compaction has removed its record.
 func TestCompactedStart(t *testing.T) {
 	d, path := create(t)
-	p, err := d.Partition(topic, 0, 1<<20)
+	p, err := d.Partition(topic, 0, segmentsOf(1<<20))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -135,7 +145,7 @@ func TestRefusedBatches(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			d, _ := create(t)
-			p, err := d.Partition(topic, 0, 1<<20)
+			p, err := d.Partition(topic, 0, segmentsOf(1<<20))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -150,7 +160,7 @@ func TestRefusedBatches(t *testing.T) {
 // TestDiscard checks that an export that failed leaves nothing, and that Create refuses its files.
 func TestDiscard(t *testing.T) {
 	d, path := create(t)
-	if _, err := d.Partition(topic, 0, 1<<20); err != nil {
+	if _, err := d.Partition(topic, 0, segmentsOf(1<<20)); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Create(vfs.OS, path); err == nil || !strings.Contains(err.Error(), "is not empty, it has orders-2-0") {
@@ -161,5 +171,138 @@ func TestDiscard(t *testing.T) {
 	}
 	if _, err := os.Stat(path); !os.IsNotExist(err) {
 		t.Errorf("the directory is still there: %v", err)
+	}
+}
+
+// Kafka indexes a batch that begins more than index.interval.bytes after the last indexed one.
+func TestSmallIndex(t *testing.T) {
+	size := len(batch(0, 1))
+	for _, c := range []struct{ indexBytes, interval, segments int }{
+		{12, 0, 12}, {24, 0, 6}, {47, 0, 4}, {48, 0, 3}, {12, size, 6}, {24, size, 3}, {12, 11 * size, 1},
+	} {
+		d, path := create(t)
+		p, err := d.Partition(topic, 0, segmentsOf(1<<20).With(map[string]string{
+			"segment.index.bytes": strconv.Itoa(c.indexBytes), "index.interval.bytes": strconv.Itoa(c.interval),
+		}))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for offset := int64(0); offset < 12; offset += 3 {
+			err = errors.Join(err, p.Append(slices.Concat(batch(offset, 1), batch(offset+1, 1), batch(offset+2, 1))))
+		}
+		if err := errors.Join(err, p.Close(0, 12)); err != nil {
+			t.Fatal(err)
+		}
+		if got := strings.Count(names(t, filepath.Join(path, "orders-2-0")), ".log"); got != c.segments {
+			t.Errorf("%+v: %d segments", c, got)
+		}
+	}
+}
+
+func TestConfigsThatKafkaRejects(t *testing.T) {
+	const onTopic, onBroker = controller.TopicConfig, controller.BrokerConfig
+	for _, c := range []struct {
+		kind              int8
+		name, value, want string // want is "" if the config is left out
+	}{
+		{onTopic, "segment.bytes", "10000", "1048576"},
+		{onTopic, "segment.bytes", "1048576", "1048576"},
+		{onTopic, "segment.index.bytes", "4", "12"},
+		{onTopic, "retention.ms", "-5", "-1"},
+		{onTopic, "cleanup.policy", "compact,compact", "compact,compact"},
+		{onTopic, "message.format.version", "2.8", ""},
+		{onTopic, "compression.type", "none", ""},
+		{onBroker, "log.segment.bytes", " 10000", "1048576"},
+		{onBroker, "log.index.size.max.bytes", "8", "12"},
+		{onBroker, "cordoned.log.dirs", "/data", ""},
+		{onBroker, "metric.reporters", "com.example.Reporter", "com.example.Reporter"},
+		{onBroker, "example.reporter.url", "x", "x"},
+	} {
+		var m Metadata
+		got := ""
+		if rec := m.forKafka(&controller.ConfigRecord{ResourceType: c.kind, Name: c.name, Value: &c.value}); rec != nil {
+			got = *rec.(*controller.ConfigRecord).Value
+		}
+		if got != c.want || (len(m.LeftOut) == 1) != (c.want != c.value) {
+			t.Errorf("%s=%s becomes %q, want %q; reported: %q", c.name, c.value, got, c.want, m.LeftOut)
+		}
+	}
+}
+
+// Kafka on an export does not use the producer ids that Weir uses if it is started again. All nodes
+// of a cluster export the same id.
+func TestProducerIDs(t *testing.T) {
+	m, _, err := controller.Merge(controller.NewImage(), []controller.Record{
+		&controller.FeatureLevelRecord{Name: controller.MetadataVersion, Level: 33},
+		&controller.ProducerIDsRecord{NextProducerID: 2000},
+	}, 900, 4)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var next []int64
+	for _, isExport := range []bool{false, true} {
+		if m, _, err = controller.Merge(controller.NewImage(), MetadataOf(m, isExport).Records, 900, 4); err != nil {
+			t.Fatal(err)
+		}
+		next = append(next, m.NextProducerID())
+	}
+	if next[0] < 1<<32 || next[1] != next[0] {
+		t.Errorf("the next producer ids of two nodes are %d", next)
+	}
+}
+
+func TestDynamicQuorum(t *testing.T) {
+	source, err := config.FromSets([]string{
+		"process.roles=broker,controller", "node.id=1", "controller.listener.names=CONTROLLER",
+		"listeners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://:9093", "controller.quorum.bootstrap.servers=localhost:9093",
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	settings, _, err := config.Resolve(source)
+	if err != nil || !HasDynamicQuorum(settings) {
+		t.Fatalf("the quorum is not dynamic: %v", err)
+	}
+	for want, addresses := range map[string]map[int32]string{
+		"1 CONTROLLER://localhost:9093;":                 {1: "old-host:1"},
+		"1 CONTROLLER://a:1;2 CONTROLLER://[fd00::2]:2;": {2: "[fd00::2]:2", 1: "a:1"},
+	} {
+		voters, err := VotersOf(settings, "cluster", addresses)
+		got := ""
+		for _, v := range voters {
+			got += fmt.Sprintf("%d %s;", v.ID, v.Endpoint)
+		}
+		if err != nil || got != want {
+			t.Fatalf("voters %s, %v, want %s", got, err, want)
+		}
+		d, path := create(t)
+		m := MetadataOf(controller.NewImage(), false)
+		m.Voters = voters
+		if err := d.Finish(Owner{ClusterID: "cluster", NodeID: 1}, m, 1); err != nil {
+			t.Fatal(err)
+		}
+		// Kafka votes only if its directory is the voter's.
+		meta, err := os.ReadFile(filepath.Join(path, "meta.properties"))
+		if !strings.Contains(string(meta), fmt.Sprintf("directory.id=%s\n", voters[0].Directory)) {
+			t.Errorf("meta.properties: %s, %v", meta, err)
+		}
+		checkpoint, err := os.ReadFile(filepath.Join(path, metadata.DirName, metadata.CheckpointName(m.Offset, m.Epoch)))
+		if !bytes.Contains(checkpoint, voters[0].Directory[:]) {
+			t.Errorf("the checkpoint has no voter: %v", err)
+		}
+	}
+}
+
+func TestCreateAllLeavesNothing(t *testing.T) {
+	dir := t.TempDir()
+	full := t.TempDir()
+	if err := os.Mkdir(filepath.Join(full, "x"), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	first := filepath.Join(dir, "a")
+	for _, second := range []string{first + "/", filepath.Join(first, "b"), dir, full} {
+		if _, err := CreateAll(vfs.OS, []string{first, second}); err == nil || names(t, dir) != "" {
+			t.Errorf("with %s: error %v, and %q is left", second, err, names(t, dir))
+		}
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"weir/config"
+	"weir/broker/kafkadata/metadata"
 	"weir/controller"
 	"weir/protocol"
 )
@@ -15,20 +15,28 @@ type Metadata struct {
 	Records []controller.Record
 	Offset  int64 // the log of Kafka's controllers goes on here, in a higher epoch
 	Epoch   int32
-	LeftOut []string // what Kafka does not know, a line each
+	LeftOut []string         // what Kafka does not know or accept, a line each
+	Voters  []metadata.Voter // nil unless the quorum is dynamic
 
 	isCluster bool
 }
 
-// MetadataOf returns the metadata of a cluster for Kafka.
-func MetadataOf(m *controller.Image) *Metadata {
+// MetadataOf returns the metadata of a cluster for Kafka. isExport is set if m was read from the
+// export of another node; the result then has the same records as that export.
+func MetadataOf(m *controller.Image, isExport bool) *Metadata {
 	out := &Metadata{Offset: max(m.Offset, 1), Epoch: max(m.Epoch, 1), isCluster: hasOthers(m)}
 	level := m.Feature(controller.MetadataVersion)
 	out.Records = append(out.Records, &controller.FeatureLevelRecord{Name: controller.MetadataVersion, Level: level})
 	for rec := range m.Records() {
+		if _, ok := rec.(*controller.ProducerIDsRecord); ok && !isExport {
+			continue
+		}
 		if rec = out.forKafka(rec); rec != nil {
 			out.Records = append(out.Records, rec)
 		}
+	}
+	if !isExport {
+		out.Records = append(out.Records, controller.ProducerIDsForKafka(m))
 	}
 	return out
 }
@@ -55,7 +63,9 @@ func (m *Metadata) forKafka(rec controller.Record) controller.Record {
 	case *controller.BootstrapRecord, *controller.RegisterBrokerRecord:
 		return nil // the cluster id is in another file, and brokers register at their start
 	case *controller.FeatureLevelRecord:
-		if rec.Name == controller.MetadataVersion || strings.HasPrefix(rec.Name, "weir.") {
+		// kraft.version is a control record beside the voters.
+		if rec.Name == controller.MetadataVersion || rec.Name == "kraft.version" ||
+			strings.HasPrefix(rec.Name, "weir.") {
 			return nil
 		}
 		if rec.Name == controller.ELRVersion && m.isCluster {
@@ -67,10 +77,7 @@ func (m *Metadata) forKafka(rec controller.Record) controller.Record {
 	case *controller.PartitionRecord:
 		return m.partitionForKafka(rec)
 	case *controller.ConfigRecord:
-		if why := m.refusal(rec); why != "" {
-			m.LeftOut = append(m.LeftOut, fmt.Sprintf("%s%s=%s: %s", resourceName(rec), rec.Name, *rec.Value, why))
-			return nil
-		}
+		return m.configForKafka(rec)
 	}
 	return rec
 }
@@ -96,34 +103,4 @@ func (m *Metadata) partitionForKafka(p *controller.PartitionRecord) *controller.
 	}
 	out.Directories = slices.Repeat([]protocol.UUID{controller.DirMigrating}, len(p.Replicas))
 	return &out
-}
-
-// refusal returns why Kafka does not get a setting, or "".
-func (m *Metadata) refusal(rec *controller.ConfigRecord) string {
-	scope, ok := map[int8]config.Scope{
-		controller.TopicConfig:  config.TopicScope,
-		controller.BrokerConfig: config.BrokerScope,
-	}[rec.ResourceType]
-	if !ok {
-		return ""
-	}
-	if s := config.Lookup(scope, rec.Name); s != nil && s.Weir {
-		return "Kafka has no such setting"
-	}
-	if scope == config.TopicScope &&
-		(strings.HasPrefix(rec.Name, "remote.") || strings.HasPrefix(rec.Name, "local.retention.")) {
-		return "the topic has all its records in the export, and needs no tiered storage"
-	}
-	return ""
-}
-
-// resourceName returns the beginning of a line about a setting.
-func resourceName(rec *controller.ConfigRecord) string {
-	switch {
-	case rec.ResourceType == controller.TopicConfig:
-		return "topic " + rec.ResourceName + ": "
-	case rec.ResourceName == "":
-		return "all brokers: "
-	}
-	return "broker " + rec.ResourceName + ": "
 }

@@ -12,11 +12,34 @@ import (
 // maxSegment is the size of Kafka's segments unless a topic has a smaller one.
 const maxSegment = 1 << 30
 
+// timeEntryBytes is the size of an entry in Kafka's time index, which fills before its offset index.
+const timeEntryBytes = 12
+
+// segmentIndex predicts the indexes that Kafka builds for a segment at its first start. Kafka exits
+// if they need more than segment.index.bytes.
+type segmentIndex struct {
+	interval int64 // index.interval.bytes
+	capacity int   // in entries, without the one that Kafka adds when it closes the segment
+	entries  int
+	last     int64 // the position of the batch with the last entry
+}
+
+// add reports whether the index has capacity for a batch at a position, and counts its entry.
+func (x *segmentIndex) add(position int64) bool {
+	if position-x.last <= x.interval {
+		return true
+	}
+	x.entries++
+	x.last = position
+	return x.entries <= x.capacity
+}
+
 // Partition is a partition of a Directory that is being written.
 type Partition struct {
 	directory    *Directory
 	name, path   string
 	segmentBytes int64
+	index        segmentIndex // of the last segment
 
 	file vfs.File // the last segment, or nil before the first one
 	base int64    // the offset in its name
@@ -42,7 +65,7 @@ func (p *Partition) Append(batches []byte) error {
 			return fmt.Errorf("%s: the batch at offset %d is damaged: delete the records up to offset %d with "+
 				"kafka-delete-records, or the topic", p.name, b.BaseOffset(), b.NextOffset())
 		case p.file == nil || p.size+int64(pos-done+len(b)) > p.segmentBytes && p.size+int64(pos-done) > 0 ||
-			b.NextOffset()-p.base > math.MaxInt32:
+			b.NextOffset()-p.base > math.MaxInt32 || !p.index.add(p.size+int64(pos-done)):
 			if err := p.write(batches[done:pos]); err != nil {
 				return err
 			}
@@ -77,6 +100,7 @@ func (p *Partition) roll(base int64) error {
 		return err
 	}
 	p.base, p.size = base, 0
+	p.index.entries, p.index.last = 0, 0
 	var err error
 	p.file, err = p.directory.fs.Create(p.segmentPath(base))
 	return err

@@ -6,7 +6,9 @@ import (
 	"io"
 	"iter"
 
+	"weir/config"
 	"weir/controller"
+	"weir/protocol"
 	"weir/protocol/record"
 )
 
@@ -20,14 +22,36 @@ func CheckpointName(offset int64, epoch int32) string {
 	return fmt.Sprintf("%020d-%010d.checkpoint", offset, epoch)
 }
 
+// The types of the control records that describe a dynamic quorum (KIP-853).
+const (
+	controlKRaftVersion int16 = 5
+	controlVoters       int16 = 6
+)
+
+// Voter is a controller of a dynamic quorum.
+type Voter struct {
+	ID        int32
+	Directory protocol.UUID // directory.id of its metadata directory
+	Endpoint  config.Endpoint
+}
+
 // WriteCheckpoint writes a checkpoint from which Kafka can start without a log. The level of
-// metadata.version must come first among the records.
-func WriteCheckpoint(w io.Writer, records iter.Seq[controller.Record], nowMs int64) error {
+// metadata.version must come first among the records. Without voters, Kafka needs them in
+// controller.quorum.voters.
+func WriteCheckpoint(w io.Writer, records iter.Seq[controller.Record], nowMs int64, voters ...Voter) error {
 	c := checkpoint{out: w, nowMs: nowMs}
 	// Each value begins with its version, 0, and ends without tagged fields.
 	header := binary.BigEndian.AppendUint64(make([]byte, 2, 11), uint64(nowMs))
 	if err := c.writeControl(controlSnapshotHeader, append(header, 0)); err != nil {
 		return err
+	}
+	if len(voters) > 0 {
+		if err := c.writeControl(controlKRaftVersion, []byte{0, 0, 0, 1, 0}); err != nil { // kraft.version=1
+			return err
+		}
+		if err := c.writeControl(controlVoters, encodeVoters(voters)); err != nil {
+			return err
+		}
 	}
 	var value []byte
 	for rec := range records {
@@ -45,6 +69,23 @@ func WriteCheckpoint(w io.Writer, records iter.Seq[controller.Record], nowMs int
 		}
 	}
 	return c.writeControl(controlSnapshotFooter, []byte{0, 0, 0})
+}
+
+// encodeVoters returns Kafka's VotersRecord, version 0.
+func encodeVoters(voters []Voter) []byte {
+	b := binary.AppendUvarint(make([]byte, 2), uint64(len(voters))+1)
+	for _, v := range voters {
+		b = binary.BigEndian.AppendUint32(b, uint32(v.ID))
+		b = append(b, v.Directory[:]...)
+		b = append(b, 2) // an array with one endpoint
+		for _, text := range []string{v.Endpoint.Name, v.Endpoint.Host} {
+			b = append(binary.AppendUvarint(b, uint64(len(text))+1), text...)
+		}
+		b = append(binary.BigEndian.AppendUint16(b, uint16(v.Endpoint.Port)), 0)
+		b = append(b, 0, 0, 0, 1, 0) // it supports kraft.version 0 to 1
+		b = append(b, 0)
+	}
+	return append(b, 0)
 }
 
 // checkpoint is a checkpoint that is being written.
