@@ -63,6 +63,7 @@ type Broker struct {
 	dialOptions     []kgo.Opt // how clients connect, if Addr is that of a secured listener
 	// Kafka's controllers do not tell when they are ready; brokers wait for them.
 	isController bool
+	prepared     *exec.Cmd // replaces the command, for a broker that starts only once
 	cmd          *exec.Cmd
 	exited       chan struct{} // closed when cmd has been waited for
 }
@@ -319,7 +320,9 @@ func (b *Broker) run() error {
 	}
 	defer log.Close()
 	cmd.Stderr = log
-	cmd.SysProcAttr = DieWithParent()
+	if cmd.SysProcAttr == nil {
+		cmd.SysProcAttr = DieWithParent()
+	}
 	stdout, err := cmd.StdoutPipe()
 	if err != nil {
 		return err
@@ -345,6 +348,9 @@ func (b *Broker) run() error {
 }
 
 func (b *Broker) command() (*exec.Cmd, error) {
+	if b.prepared != nil {
+		return b.prepared, nil
+	}
 	_, port, _ := net.SplitHostPort(cmp.Or(b.ownAddress, b.Addr))
 	// KAFKA_OPTS has the options of Kafka's JVM.
 	var options, settings []string

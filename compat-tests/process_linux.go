@@ -11,6 +11,15 @@ func DieWithParent() *syscall.SysProcAttr {
 	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }
 
+// asUser is like DieWithParent, for a process of another user and group. 0 keeps those of the test.
+func asUser(id int) *syscall.SysProcAttr {
+	attr := DieWithParent()
+	if id != 0 {
+		attr.Credential = &syscall.Credential{Uid: uint32(id), Gid: uint32(id)}
+	}
+	return attr
+}
+
 // lock waits until no other process has locked the file, and locks it.
 func lock(name string) (unlock func() error, err error) {
 	f, err := os.Create(name)
