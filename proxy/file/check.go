@@ -9,14 +9,15 @@ import (
 	"weir/security"
 )
 
-// Check validates a configuration file as Read does, but writes no files.
+// Check validates a configuration file as Read does, but writes no files. It also rejects mistakes
+// with which the proxy can still run, such as a rule that cannot match.
 func Check(name string) error {
 	f, err := readConfig(name, &File{checking: true, log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		return err
 	}
 	f.Close()
-	return nil
+	return joinProblems(name, f.warnings)
 }
 
 // ListClientAddresses returns what clients are told that reach the proxy at host, see
@@ -64,7 +65,7 @@ func CheckPorts(ctx context.Context, name string) (hints []string, err error) {
 	for _, hint := range f.hints {
 		hints = append(hints, fmt.Sprintf("%s:%d: %s", name, hint.Line, hint.Text))
 	}
-	var problems []Problem
+	problems := f.warnings
 	for _, p := range found {
 		line := f.lines[p.Cluster]
 		if p.Refused {

@@ -27,6 +27,7 @@ func (p Problem) Error() string {
 // decoder collects problems while a file is decoded.
 type decoder struct {
 	problems []Problem
+	warnings []Problem // see addWarning
 	// Of the cluster that is being decoded: the members of its groups by name, and the users that
 	// the rules of its filters name.
 	groups    map[string]filter.Users
@@ -103,7 +104,9 @@ func (d *decoder) decodeStruct(n *yaml.Node, to reflect.Value) {
 		case seen[key.Value] > 0:
 			d.addProblem(key.Line, "duplicate key %q: it is already set in line %d", key.Value, seen[key.Value])
 		default:
-			d.decode(value, to.FieldByIndex(yamlFields(to.Type())[field].Index))
+			info := yamlFields(to.Type())[field]
+			d.checkSecret(info, key, value)
+			d.decode(value, to.FieldByIndex(info.Index))
 		}
 		seen[key.Value] = key.Line
 	}

@@ -36,6 +36,7 @@ type File struct {
 	states   []string       // the fileState of each of these files when it was read
 	opened   []io.Closer    // the files that filters write to, and the keys of token issuers
 	checking bool
+	warnings []Problem // see addWarning
 	hints    []Problem // what works in another way than its author may expect
 	// The keys of token issuers, by URL: those of this file, and those that were in use before.
 	keys, knownKeys map[string]oauth.Keys
@@ -54,8 +55,8 @@ func (f *File) Close() {
 // line number.
 func Read(name string) (*File, error) { return ReadLogged(name, slog.New(slog.DiscardHandler)) }
 
-// ReadLogged is like Read. Later problems with what the file names, such as the keys of a token
-// issuer, are logged.
+// ReadLogged is like Read. It logs the mistakes that only Check rejects, and later problems with
+// what the file names, such as the keys of a token issuer.
 func ReadLogged(name string, log *slog.Logger) (*File, error) {
 	return readConfig(name, &File{log: log})
 }
@@ -73,9 +74,13 @@ func readConfig(name string, f *File) (*File, error) {
 	}
 	problems := f.parse(text)
 	if len(problems) == 0 {
+		f.logWarnings(name)
 		return f, nil
 	}
 	f.Close()
+	if f.checking {
+		problems = append(problems, f.warnings...)
+	}
 	return nil, joinProblems(name, problems)
 }
 
@@ -136,6 +141,7 @@ func (f *File) parse(text []byte) []Problem {
 	}
 	f.applySwitches(&d, nodes)
 	d.checkTenantPrefixes(f.Clusters, nodes)
+	f.warnings = d.warnings
 	return d.problems
 }
 

@@ -36,7 +36,7 @@ type filterFactory func(*decoder, *File, filterEntry) filter.Filter
 // filterFactories maps the names of filters in a file to the functions that create them.
 var filterFactories = map[string]filterFactory{
 	"read-only":  newFactory(readonly.New),
-	"schemas":    newFactory(schemas.New),
+	"schemas":    newFileFactory(newSchemasFilter),
 	"mask":       newFileFactory(newMaskFilter),
 	"emulate":    newFactory(emulate.New),
 	"access":     newFactory(access.New),
@@ -90,7 +90,21 @@ func newMaskFilter(f *File, c mask.Config) (*mask.Filter, error) {
 		return nil, err
 	}
 	c.Secret = secret
+	if c.PasswordFile != "" {
+		if c.Password, err = f.readPassword("password", "", c.PasswordFile); err != nil {
+			return nil, err
+		}
+	}
 	return mask.New(c)
+}
+
+func newSchemasFilter(f *File, c schemas.Config) (_ *schemas.Filter, err error) {
+	if c.PasswordFile != "" {
+		if c.Password, err = f.readPassword("password", "", c.PasswordFile); err != nil {
+			return nil, err
+		}
+	}
+	return schemas.New(c)
 }
 
 func newEncryptFilter(f *File, c encrypt.Config) (*encrypt.Filter, error) {
@@ -109,8 +123,15 @@ func (d *decoder) createFilters(f *File, entries []filterEntry) (created []filte
 			d.addProblem(entry.line, "unknown filter %q: want one of %s", entry.name, names)
 			continue
 		}
-		if x := create(d, f, entry); x != nil {
-			created = append(created, x)
+		x := create(d, f, entry)
+		if x == nil {
+			continue
+		}
+		created = append(created, x)
+		if w, ok := x.(filter.Warner); ok {
+			for _, text := range w.Warnings() {
+				d.addWarning(entry.line, "filter %s: %s", entry.name, text)
+			}
 		}
 	}
 	return created

@@ -194,7 +194,7 @@ func (f *File) loadCredentials(d *decoder, c *credentials, line int) *security.C
 func (f *File) readPassword(key, stated, file string) (string, error) {
 	if file == "" {
 		if strings.Contains(stated, "${") {
-			return "", fmt.Errorf("%s: variables such as ${NAME} are not replaced: use %s-file", key, key)
+			return "", errVariable(key)
 		}
 		return stated, nil
 	}

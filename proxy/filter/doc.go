@@ -11,5 +11,7 @@
 //   - a page in docs/filters, with a link in docs/proxy.md. A test runs its example: a block of
 //     yaml, and a block of console after it;
 //   - a line in refusingFilters of proxy/file/refusals_test.go, and its name in the list of
-//     filters that TestProblems expects.
+//     filters that TestProblems expects;
+//   - the tag secret:"true" on each field of its configuration that holds a password, so that a
+//     variable such as ${NAME} in it is reported, and another key for it that ends in -file.
 package filter

@@ -27,6 +27,14 @@ type Limiter interface {
 	Limit(a protocol.API) int16
 }
 
+// Warner is a Filter that can run although its configuration has mistakes, such as a setting that
+// it does not support. Each warning is an error in weir proxy check, and is logged when the proxy
+// starts or reloads.
+type Warner interface {
+	// Warnings returns one message for each mistake: what is wrong, and what to do.
+	Warnings() []string
+}
+
 // EveryKey as the Key of a Hook stands for all API keys. Such a hook must not set Request or
 // Response, as every message would have to be decoded for them.
 const EveryKey int16 = -1

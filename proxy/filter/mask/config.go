@@ -22,7 +22,9 @@ type Config struct {
 	// URLs of a schema registry, for records in Avro, Protobuf and JSON Schema, and its login.
 	Registry []string `yaml:"registry"`
 	User     string   `yaml:"user"`
-	Password string   `yaml:"password"`
+	Password string   `yaml:"password" secret:"true"`
+	// PasswordFile is a file that the caller of New has read into Password.
+	PasswordFile string `yaml:"password-file"`
 }
 
 // Rule says which fields are masked, and for which clients.

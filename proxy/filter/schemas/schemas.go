@@ -21,12 +21,14 @@ import (
 type Config struct {
 	Registry []string `yaml:"registry"` // URLs of one schema registry
 	User     string   `yaml:"user"`
-	Password string   `yaml:"password"`
+	Password string   `yaml:"password" secret:"true"`
 	Topics   []string `yaml:"topics"` // names, where * matches any characters
 	// The strategies for keys and values, such as TopicNameStrategy. If both are empty, values
 	// have this strategy.
 	Key   string `yaml:"key"`
 	Value string `yaml:"value"`
+	// PasswordFile is a file that the caller of New has read into Password.
+	PasswordFile string `yaml:"password-file"`
 }
 
 // patience is how long a request waits for the schema registry. The producer sends the records
