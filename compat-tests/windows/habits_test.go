@@ -111,6 +111,11 @@ func (w *wine) keepServices(t *testing.T) {
 	if err == nil {
 		err = shell.Start()
 	}
+	// The first program starts Wine's services, which inherit its output. If that were a pipe, the
+	// program's caller would wait for the end of the services.
+	if err == nil {
+		err = w.command("cmd", "/c", "exit").Run()
+	}
 	if err != nil {
 		t.Fatal(err)
 	}
