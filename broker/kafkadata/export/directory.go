@@ -1,6 +1,7 @@
 package export
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -26,6 +27,7 @@ type Directory struct {
 	// starts has the partitions that begin inside a segment, and ends has all of them, both as
 	// lines of Kafka's checkpoints.
 	starts, ends []string
+	names        map[string]string // of the partitions, by their form in lower case
 }
 
 // Create creates the directory. It may exist if it is empty.
@@ -109,12 +111,31 @@ func (d *Directory) Partition(t *controller.Topic, number int32, c *config.Topic
 			capacity: int(c.SegmentIndexBytes)/timeEntryBytes - 1,
 		},
 	}
-	if err := d.fs.MkdirAll(p.path, 0o755); err != nil {
+	if err := d.createPartitionDir(name); err != nil {
 		return nil, err
 	}
 	// Without this file, Kafka treats the partition as deleted.
 	text := fmt.Sprintf("version: 0\ntopic_id: %s", t.ID)
 	return p, d.writeFile(filepath.Join(p.path, "partition.metadata"), text)
+}
+
+// createPartitionDir creates the directory of a partition. It fails if the file system ignores case,
+// and another partition has the same directory.
+func (d *Directory) createPartitionDir(name string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	path, lower := filepath.Join(d.path, name), strings.ToLower(name)
+	if other, ok := d.names[lower]; ok {
+		if _, err := d.fs.Stat(path); !errors.Is(err, fs.ErrNotExist) {
+			return cmp.Or(err, fmt.Errorf("the partitions %s and %s need different directories, but the file "+
+				"system of %s ignores case: export to another file system", other, name, d.path))
+		}
+	}
+	if d.names == nil {
+		d.names = map[string]string{}
+	}
+	d.names[lower] = name
+	return d.fs.MkdirAll(path, 0o755)
 }
 
 // addOffset adds a partition with an offset to starts or ends.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -304,5 +305,26 @@ func TestCreateAllLeavesNothing(t *testing.T) {
 		if _, err := CreateAll(vfs.OS, []string{first, second}); err == nil || names(t, dir) != "" {
 			t.Errorf("with %s: error %v, and %q is left", second, err, names(t, dir))
 		}
+	}
+}
+
+// caseless is a file system in which names ignore case, as on macOS and Windows.
+type caseless struct{ vfs.FS }
+
+func (c caseless) Stat(name string) (fs.FileInfo, error) {
+	return c.FS.Stat(filepath.Join(filepath.Dir(name), strings.ToLower(filepath.Base(name))))
+}
+
+func TestNamesThatDifferInCase(t *testing.T) {
+	d, err := Create(caseless{vfs.OS}, t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := d.Partition(&controller.Topic{Name: "orders"}, 0, segmentsOf(1<<20)); err != nil {
+		t.Fatal(err)
+	}
+	_, err = d.Partition(&controller.Topic{Name: "Orders"}, 0, segmentsOf(1<<20))
+	if err == nil || !strings.Contains(err.Error(), "orders-0 and Orders-0") {
+		t.Errorf("got %v, want an error that names both partitions", err)
 	}
 }
