@@ -283,6 +283,8 @@ var produceScripts = []script{
 			b := batch{records: some(4), first: s.start, producer: id + 1, sequence: sequence}
 			s.ask(what, v, s.produce(v, "a", partition, b.encode()))
 		}
+		// In a partition that never had a record, Weir makes such a producer retry (KAFKA-15591).
+		s.quiet(v, s.produce(v, "a", 1, batch{records: some(1), first: s.start, producer: id + 3}.encode()))
 		other("a new producer that does not start at sequence 0", 17, 1)
 		other("the next sequence of the new producer", 21, 1)
 		other("a gap up to the highest sequences", math.MaxInt32-5, 1)
