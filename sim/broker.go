@@ -28,20 +28,23 @@ type broker struct {
 	cleanEpoch  int64 // broker epoch at the last clean shutdown or kill; otherwise -1
 	replicas    map[partition.ID]*replica
 	checkpoints map[partition.ID]int64 // checkpointed high watermarks
-	incomplete  map[partition.ID]bool  // damaged logs that the metadata may count on
+	// compactedByAll is checkpointed together with the high watermark.
+	compactedByAll map[partition.ID]int64
+	incomplete     map[partition.ID]bool // damaged logs that the metadata may count on
 	// Nil until the broker is first unfenced. Until then it answers no requests.
 	coordinators *coordinators
 }
 
 func newBroker(w *World, id int32) *broker {
 	return &broker{
-		w:           w,
-		id:          id,
-		cleanEpoch:  -1,
-		logs:        map[partition.ID]*memlog.Log{},
-		img:         controller.NewImage(),
-		checkpoints: map[partition.ID]int64{},
-		incomplete:  map[partition.ID]bool{},
+		w:              w,
+		id:             id,
+		cleanEpoch:     -1,
+		logs:           map[partition.ID]*memlog.Log{},
+		img:            controller.NewImage(),
+		checkpoints:    map[partition.ID]int64{},
+		compactedByAll: map[partition.ID]int64{},
+		incomplete:     map[partition.ID]bool{},
 	}
 }
 
@@ -119,6 +122,7 @@ func (b *broker) crash() {
 	} else if forget {
 		clear(b.logs)
 		clear(b.checkpoints)
+		clear(b.compactedByAll)
 	} else if b.w.PowerLoss {
 		for _, l := range b.logs {
 			l.Crash()
@@ -232,6 +236,7 @@ func (b *broker) removeReplica(id partition.ID) {
 	delete(b.replicas, id)
 	delete(b.logs, id)
 	delete(b.checkpoints, id)
+	delete(b.compactedByAll, id)
 	delete(b.incomplete, id)
 }
 
@@ -311,6 +316,7 @@ func (b *broker) runTimers() {
 		r.carryOut(&e)
 		if b.w.chance(300) {
 			b.checkpoints[id] = r.partition.HighWatermark()
+			b.compactedByAll[id] = r.partition.CompactedByAll()
 		}
 	}
 }

@@ -209,7 +209,7 @@ func (r *replica) handleAnswer(q *partition.ReadRequest, a *fetchAnswer) {
 			CompactedByAll: a.CompactedByAll,
 		}, set, &effects)
 		if r.log.End() < q.Offset {
-			b.w.note("broker %d missed a marker, and fetches partition %d again from offset %d", b.id,
+			b.w.note("broker %d missed a tombstone or a marker, and fetches partition %d again from offset %d", b.id,
 				r.id.Partition, r.log.End())
 		}
 	}

@@ -43,6 +43,7 @@ func (b *broker) openReplica(t *controller.Topic, id partition.ID) *replica {
 	if err := r.partition.Load(hw); err != nil {
 		b.w.fail("broker %d cannot load %s: %w", b.id, b.w.partitionName(id), err)
 	}
+	r.partition.RestoreCompactedByAll(b.compactedByAll[id])
 	r.partition.SetCompacted(l.Compacted())
 	b.replicas[id] = r
 	return r

@@ -13,10 +13,11 @@ import (
 type doubt int8
 
 const (
-	noDoubt  doubt = iota
-	refused        // the source does not have the offset, or does not know its history
-	stuck          // the source has records, but returns none
-	diverged       // the source has other records than this cluster
+	noDoubt   doubt = iota
+	refused         // the source does not have the offset, or does not know its history
+	stuck           // the source has records, but returns none
+	diverged        // the source has other records than this cluster
+	undecided       // the source has removed the marker of a transaction that is open here
 )
 
 // findOffsets finds out where to read on in partitions whose offset is in doubt.
@@ -70,7 +71,7 @@ func (x *readers) moveMirror(ctx context.Context, m *mirror, first, end int64) p
 		m.endsEarlyMs = 0
 	}
 	switch {
-	case m.doubt == diverged:
+	case m.doubt == diverged, m.doubt == undecided:
 		return x.stopMirror(m, at.End)
 	case end < at.End:
 		if m.endsEarlyMs == 0 {
@@ -97,13 +98,15 @@ func (x *readers) moveMirror(ctx context.Context, m *mirror, first, end int64) p
 }
 
 // stopMirror keeps the records of a partition that the source no longer has. Others have their
-// offsets there, so nothing more is copied.
+// offsets there, or the outcome of their transaction is unknown, so nothing more is copied.
 func (x *readers) stopMirror(m *mirror, end int64) protocol.Code {
-	m.doubt = diverged
+	cause := "has removed the marker of a transaction before it was copied, so its records may be aborted"
+	if m.doubt != undecided {
+		m.doubt, cause = diverged, "has lost records that were copied before"
+	}
 	if protocol.Code(m.problem.Load()) != protocol.OffsetOutOfRange {
-		x.cfg.Log.Error("the followed cluster has lost records that were copied before: they stay "+
-			"here, and the partition stops following", "topic", m.name.Topic,
-			"partition", m.name.Partition, "end", end)
+		x.cfg.Log.Error("the followed cluster "+cause+": they stay here, and the partition stops following",
+			"topic", m.name.Topic, "partition", m.name.Partition, "end", end)
 	}
 	m.problem.Store(int32(protocol.OffsetOutOfRange))
 	return protocol.OffsetOutOfRange

@@ -222,9 +222,14 @@ func (r *reader) handle(p *source.Fetched) {
 	if len(records) == 0 {
 		return
 	}
-	code := r.x.cfg.Replicas.AppendMirrored(m.id, &partition.Mirrored{Records: records, End: m.end})
+	code := r.x.cfg.Replicas.AppendMirrored(m.id, &partition.Mirrored{
+		Records: records, End: m.end, LogStart: p.Start, LastStable: p.LastStable, HighWatermark: p.HighWatermark,
+	})
 	m.isKnown = false
-	if code != protocol.None && code != protocol.OffsetOutOfRange {
+	if code == protocol.InvalidTxnState {
+		m.doubt = undecided
+		r.lose(m, protocol.None)
+	} else if code != protocol.None && code != protocol.OffsetOutOfRange {
 		r.lose(m, code)
 	}
 }

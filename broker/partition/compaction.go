@@ -16,14 +16,13 @@ import "weir/protocol/record"
 // one leader, and the rest of the log, without the tombstone, from the next.
 //
 // Followers report their compacted offset in Fetch requests, and the leader returns the minimum.
-// Nothing is stored: after a restart, a replica keeps everything until it has heard from all.
 
 // compaction is what a replica knows about the progress of compaction. 0 stands for unknown.
 type compaction struct {
 	compacted      int64
 	compactedByAll int64
-	// refetched is the last range that was fetched again because of a missed marker. If a marker
-	// is still missing there, the leader's log has the same defect, and another attempt is useless.
+	// refetched is the last range that was fetched again from this leader because of a missed
+	// marker. If one is still missing there, the leader's log has the same defect.
 	refetched Range
 }
 
@@ -32,6 +31,9 @@ func (c *compaction) Compacted() int64 { return c.compacted }
 
 // CompactedByAll returns the offset below which compaction may remove tombstones and markers.
 func (c *compaction) CompactedByAll() int64 { return c.compactedByAll }
+
+// RestoreCompactedByAll sets the value that CompactedByAll had before a restart.
+func (c *compaction) RestoreCompactedByAll(offset int64) { c.compactedByAll = offset }
 
 // SetCompacted must be called after Load and after each compaction, with the end of the compacted
 // part of the log.
@@ -49,13 +51,17 @@ func (p *Partition) advanceCompactedByAll() {
 	for i := range p.followers {
 		least = min(least, p.followers[i].compacted)
 	}
-	p.compactedByAll = max(p.compactedByAll, least)
+	// After an unclean election, other records get the offsets beyond the end.
+	p.compactedByAll = min(max(p.compactedByAll, least), p.log.End())
 }
 
-// truncateCompaction forgets the offsets from end on, which other records may get.
-func (c *compaction) truncateCompaction(end int64) {
-	c.compacted = min(c.compacted, end)
-	c.compactedByAll = min(c.compactedByAll, end)
+// wasLeftOut reports whether the other replicas have removed tombstones and markers that this one
+// lacks. That happens to a log that was not assigned for a while, or was restored from a backup. A
+// replica that counted has the records up to CompactedByAll, and a new one has known that offset
+// since its first records.
+func (p *Partition) wasLeftOut(f *Fetched) bool {
+	end := p.log.End()
+	return f.CompactedByAll > max(p.compactedByAll, end) && end > p.log.Start()
 }
 
 // missesMarker reports whether f shows that the leader has removed the marker of a transaction that

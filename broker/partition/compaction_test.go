@@ -48,7 +48,8 @@ func TestCompactedByAll(t *testing.T) {
 	if err := p.TruncateTo(3, &Effects{}); err != nil {
 		t.Fatal(err)
 	}
-	check("after a truncation", max(p.CompactedByAll(), p.Compacted()), 3)
+	p.BecomeLeader(1, &Metadata{Leader: 1, LeaderEpoch: 5, PartitionEpoch: 5, Replicas: []int32{1, 2}, ISR: []int32{1}}, &Effects{})
+	check("after an unclean election", max(p.CompactedByAll(), p.Compacted()), 3)
 }
 
 // txnBatch returns a transactional batch of one record at an offset.
@@ -139,5 +140,40 @@ func TestFollowerMissesMarker(t *testing.T) {
 				t.Errorf("after the second attempt, the log ends at %d, want 9", end)
 			}
 		})
+	}
+}
+
+// Another leader's log need not have the defects for which a range was fetched again.
+func TestFollowerMissesMarkerOfNextLeader(t *testing.T) {
+	p := followerOfLog(t, &memlog.Log{})
+	replicate(t, p, 100, 100, plainAt(0), txnBatch(1, 7, 0))
+	replicate(t, p, 100, 100, txnBatch(8, 7, 1))
+	replicate(t, p, 100, 100, txnBatch(50, 9, 0))
+	p.BecomeFollower(&Metadata{Leader: 3}, &Effects{})
+	replicate(t, p, 100, 100, plainAt(99))
+	if end := p.log.End(); end != 1 {
+		t.Errorf("the log ends at %d, want 1, before the transaction without a marker", end)
+	}
+}
+
+func TestFollowerWasLeftOut(t *testing.T) {
+	for _, test := range []struct {
+		name                      string
+		knew, compactedByAll, end int64
+	}{
+		{"was not assigned", 1, 5, 0},
+		{"is a new replica", 5, 5, 10},
+		{"was counted", 1, 2, 10},
+	} {
+		p := followerOfLog(t, &memlog.Log{})
+		replicate(t, p, 2, 2, plainAt(0), plainAt(1))
+		p.RestoreCompactedByAll(test.knew)
+		f := Fetched{Records: plainAt(9), Offset: 2, CompactedByAll: test.compactedByAll}
+		if code, err := p.AppendAsFollower(&f, record.Set{Base: 9, Next: 10}, &Effects{}); code != protocol.None || err != nil {
+			t.Fatal(code, err)
+		}
+		if end := p.log.End(); end != test.end {
+			t.Errorf("the log of a replica that %s ends at %d, want %d", test.name, end, test.end)
+		}
 	}
 }

@@ -18,8 +18,8 @@ type Fetched struct {
 
 // AppendAsFollower appends fetched records; set is the result of record.Check for them. A code
 // other than None means that the response belongs to another epoch or offset, and the follower must
-// fetch again. An error is the log's. If the records show that a transaction marker was missed, the
-// log is truncated instead.
+// fetch again. An error is the log's. If f shows that tombstones or markers were missed, the log is
+// truncated instead.
 func (p *Partition) AppendAsFollower(f *Fetched, set record.Set, e *Effects) (protocol.Code, error) {
 	switch {
 	case p.failure != protocol.None:
@@ -31,6 +31,10 @@ func (p *Partition) AppendAsFollower(f *Fetched, set record.Set, e *Effects) (pr
 	case f.Offset != p.log.End():
 		return protocol.OffsetOutOfRange, nil
 	}
+	if p.wasLeftOut(f) {
+		return protocol.None, p.TruncateTo(p.log.Start(), e)
+	}
+	p.compactedByAll = f.CompactedByAll
 	if len(f.Records) > 0 {
 		if p.missesMarker(f, set.Next) {
 			return protocol.None, p.refetchOpenTxns(f.HighWatermark, e)
@@ -45,7 +49,6 @@ func (p *Partition) AppendAsFollower(f *Fetched, set record.Set, e *Effects) (pr
 		}
 		p.Retained(e)
 	}
-	p.compactedByAll = max(p.compactedByAll, min(f.CompactedByAll, p.log.End()))
 	p.setHighWatermark(min(max(f.HighWatermark, p.log.Start()), p.log.End()), e)
 	return protocol.None, nil
 }
@@ -117,7 +120,7 @@ func (p *Partition) TruncateTo(offset int64, e *Effects) error {
 	if err := p.log.TruncateTo(offset); err != nil {
 		return err
 	}
-	p.truncateCompaction(p.log.End())
+	p.compacted = min(p.compacted, p.log.End())
 	if err := p.rebuildAfterTruncation(); err != nil {
 		return err
 	}
@@ -140,7 +143,7 @@ func (p *Partition) TruncateFullyAt(offset int64, e *Effects) error {
 		return err
 	}
 	p.clear()
-	p.truncateCompaction(0)
+	p.compacted = 0
 	p.unsaved = 0
 	p.hasChanged = true
 	if err := p.cutOlder(offset); err != nil {

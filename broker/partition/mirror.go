@@ -14,6 +14,8 @@ import (
 type Mirrored struct {
 	Records []byte // whole batches, validated by record.Check
 	End     int64  // the log end offset when the request was sent
+	// The source's offsets, as far as they are known.
+	LogStart, LastStable, HighWatermark int64
 }
 
 // MirrorPosition is the state of a log that follows a source.
@@ -59,8 +61,9 @@ func (p *Partition) checkMirrorAppend(end int64) protocol.Code {
 
 // AppendMirrored appends records of the source; set is the result of record.Check for them. A code
 // other than None means that nothing was appended: OFFSET_OUT_OF_RANGE if the log has changed since
-// the request, and FENCED_LEADER_EPOCH if the source has reached the leader epochs of this cluster.
-// An error is the log's.
+// the request, FENCED_LEADER_EPOCH if the source has reached the leader epochs of this cluster, and
+// INVALID_TXN_STATE if the source has removed the marker of a transaction that is open here. An
+// error is the log's.
 func (p *Partition) AppendMirrored(
 	nowMs int64, f *Mirrored, set record.Set, e *Effects,
 ) (protocol.Code, error) {
@@ -69,6 +72,11 @@ func (p *Partition) AppendMirrored(
 	}
 	if set.LeaderEpoch >= protocol.FirstEpochWith(p.leaderEpoch) {
 		return protocol.FencedLeaderEpoch, nil
+	}
+	if p.topic.CleanupCompact && p.missesMarker(&Fetched{
+		Records: f.Records, Offset: f.End, LogStart: f.LogStart, LastStable: f.LastStable, HighWatermark: f.HighWatermark,
+	}, set.Next) {
+		return protocol.InvalidTxnState, nil
 	}
 	isWithin := set.Base < f.End // the source's log starts within its first batch
 	if isWithin {

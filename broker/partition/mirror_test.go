@@ -316,3 +316,17 @@ func TestMirroredTransactions(t *testing.T) {
 		}
 	}
 }
+
+// The next marker of the producer would otherwise commit an aborted record.
+func TestMirrorMissesMarker(t *testing.T) {
+	b := newMirrorBed(t)
+	leader, _ := b.lead(0, ownEpoch)
+	leader.topic.CleanupCompact = true
+	if code := b.mirror(leader, txnBatch(0, 9, 0)); code != protocol.None {
+		t.Fatal(code)
+	}
+	f := Mirrored{Records: txnBatch(8, 9, 1), End: 1, HighWatermark: 10, LastStable: 10}
+	if code, err := leader.AppendMirrored(0, &f, record.Set{Base: 8, Next: 9}, &Effects{}); code != protocol.InvalidTxnState || err != nil {
+		t.Errorf("got %v and %v, want INVALID_TXN_STATE", code, err)
+	}
+}

@@ -201,3 +201,23 @@ func TestEpochsThatAreNotListed(t *testing.T) {
 		})
 	}
 }
+
+// Epoch 2 ended at 20. A follower that has epoch 2 up to exactly the leader's local start diverges.
+func TestFollowerDivergedAtLocalStart(t *testing.T) {
+	log, topic := &memlog.Log{}, testTopic()
+	if err := log.Reset(30); err != nil {
+		t.Fatal(err)
+	}
+	p := New(ID{}, 1, log, &topic, &Settings{}, nil)
+	p.SetOlder(&listedTier{tier{end: 30, epochs: []EpochStart{{1, 0}}}, 9})
+	if err := p.Load(-1); err != nil {
+		t.Fatal(err)
+	}
+	var e Effects
+	p.BecomeLeader(1, &Metadata{Leader: 1, LeaderEpoch: 5, Replicas: []int32{1, 2}, ISR: []int32{1}}, &e)
+	var plan ReadPlan
+	p.PlanRead(1, &ReadRequest{Offset: 30, LeaderEpoch: 5, LastFetchedEpoch: 2, ReplicaID: 2, ReplicaEpoch: -1}, &plan, &e)
+	if plan.Code == protocol.None && plan.Diverging.Epoch < 0 {
+		t.Errorf("the follower is accepted unchecked; proposed for the ISR: %v", e.Alter != nil)
+	}
+}

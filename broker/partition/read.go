@@ -22,7 +22,7 @@ type ReadPlan struct {
 	LeaderID    int32
 	LeaderEpoch int32
 	InSync      bool // the reader is an in-sync follower
-	// CompactedByAll is only set for a follower that has compacted its log.
+	// CompactedByAll is not set for consumers.
 	CompactedByAll int64
 }
 
@@ -86,8 +86,8 @@ func (p *Partition) planRead(nowMs int64, q *ReadRequest, r *ReadPlan, effects *
 		if d.Epoch < 0 || d.End < 0 || q.Offset < start {
 			return protocol.OffsetOutOfRange
 		}
-		if !exact && d.End < q.Offset {
-			// The reader has diverged, but may have to truncate more than that. It retries.
+		if !exact && d.End <= q.Offset {
+			// The reader may have diverged before that bound. It retries.
 			return protocol.OffsetNotAvailable
 		}
 		if d.Epoch < q.LastFetchedEpoch && p.producers.hasHoleBefore(d.End) {
@@ -132,9 +132,9 @@ func (p *Partition) planRead(nowMs int64, q *ReadRequest, r *ReadPlan, effects *
 				return code
 			}
 		}
-		if q.ReplicaCompacted > 0 {
-			r.CompactedByAll = p.compactedByAll
-		}
+	}
+	if f != nil || q.Isolation == ReadToEnd {
+		r.CompactedByAll = p.compactedByAll
 	}
 	return protocol.None
 }

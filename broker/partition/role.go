@@ -83,6 +83,7 @@ func (p *Partition) BecomeFollower(m *Metadata, e *Effects) (newEpoch bool) {
 	p.followers = nil
 	p.isr = isrState{}
 	if changed {
+		p.refetched = Range{}
 		p.failAll(protocol.NotLeaderOrFollower, e)
 		p.wakeAll(e)
 	}

@@ -107,7 +107,7 @@ type ReadResult struct {
 	HighWatermark int64 // -1 after most errors
 	LastStable    int64
 	LogStart      int64
-	// CompactedByAll is only set for a follower that has compacted its log.
+	// CompactedByAll is not set for consumers.
 	CompactedByAll int64
 	Diverging      EpochEnd // Epoch is -1 if the logs do not diverge
 	// Aborted is nil after an error, and unless the isolation level is ReadCommitted.

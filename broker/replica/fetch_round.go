@@ -273,7 +273,7 @@ func (f *fetcher) storeRecords(
 			err = r.expectOlderOfLeader(a.LogStart)
 			if end := r.log.End(); end < before {
 				f.m.log.Warn("replica fetches records again because the leader's compaction has "+
-					"removed a transaction marker that the replica missed",
+					"removed tombstones or transaction markers that the replica missed",
 					"partition", r.name, "leader", f.key.leader, "from", end, "to", before)
 			}
 		}

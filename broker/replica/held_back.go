@@ -14,6 +14,30 @@ type heldBack struct {
 	isLogged bool  // the absent replicas were logged
 }
 
+// Keys of the hints that keep the state of compaction over a restart.
+const (
+	compactedByAllHint = "all"
+	heldHint           = "held"
+	heldToHint         = "heldTo"
+)
+
+// restoreCompaction is called when the partition is loaded. The caller holds r.mu.
+func (r *replica) restoreCompaction() {
+	hint := func(key string) int64 { value, _ := r.log.Hint(key); return value }
+	r.held = heldBack{records: hint(heldHint), to: hint(heldToHint)}
+	r.p.RestoreCompactedByAll(hint(compactedByAllHint))
+	r.noteCompacted()
+}
+
+// hintCompaction prepares the next checkpoint. The caller holds r.mu.
+func (r *replica) hintCompaction() {
+	if r.topic.cfg.CleanupCompact {
+		r.log.SetHint(compactedByAllHint, r.p.CompactedByAll())
+		r.log.SetHint(heldHint, r.held.records)
+		r.log.SetHint(heldToHint, r.held.to)
+	}
+}
+
 // noteCompacted tells the partition how far its log is compacted. The caller holds r.mu.
 func (r *replica) noteCompacted() {
 	// Records in a remote log are not compacted.

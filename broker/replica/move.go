@@ -299,6 +299,8 @@ func (v *move) applyPlan(log Log, plan *partition.ReadPlan) (n int, err error) {
 		Offset:        plan.From,
 		HighWatermark: plan.HighWatermark,
 		LogStart:      plan.LocalStart,
+		// A copy from before a restart may lack tombstones that the log has since removed.
+		CompactedByAll: plan.CompactedByAll,
 	}, set, e)
 	if err == nil && code != protocol.None {
 		err = code

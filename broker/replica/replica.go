@@ -117,8 +117,7 @@ func (r *replica) load() protocol.Code {
 	r.flushTimer = nil
 	r.saving = false
 	r.uncleanable = false
-	r.held = heldBack{}
-	r.noteCompacted()
+	r.restoreCompaction()
 	r.savedHW = max(hw, 0)
 	effects := takeEffects()
 	defer putEffects(effects)

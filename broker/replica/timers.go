@@ -326,6 +326,7 @@ func (m *Manager) noteHints() {
 			return
 		}
 		noteOlder(r.log, r.older, r.topic)
+		r.hintCompaction()
 		if r.p.Replicas() == 1 {
 			return
 		}
