@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"weir/broker/branch"
+	"weir/broker/kafkadata"
 	"weir/broker/kafkadata/export"
 	"weir/broker/kafkadata/metadata"
 	"weir/broker/partition"
@@ -59,7 +60,7 @@ func (c Config) Export(ctx context.Context, to Export) (_ *Exported, err error) 
 	c.setDefaults()
 	b := newBroker(c)
 	defer func() { err = errors.Join(err, b.stop()) }()
-	img, err := b.openStored(ctx)
+	img, err := b.openStored(ctx, (*kafkadata.Data).Open)
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +117,8 @@ func (b *Broker) readExported(dir string, own *controller.Image) (*controller.Im
 }
 
 // openStored opens the directories of a broker that does not run, and returns its metadata.
-func (b *Broker) openStored(ctx context.Context) (*controller.Image, error) {
+// openKafka is called if the broker continues Kafka's data.
+func (b *Broker) openStored(ctx context.Context, openKafka func(*kafkadata.Data) error) (*controller.Image, error) {
 	if err := b.readDirs(); err != nil {
 		return nil, err
 	}
@@ -137,7 +139,7 @@ func (b *Broker) openStored(ctx context.Context) (*controller.Image, error) {
 	}
 	if err == nil && b.kafka != nil {
 		if err = b.kafka.CheckComplete(); err == nil {
-			err = b.kafka.Open()
+			err = openKafka(b.kafka)
 		}
 	}
 	if err != nil {

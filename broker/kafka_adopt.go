@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"weir/broker/kafkadata"
 )
 
 // KafkaFiles describes what RemoveKafkaData removes, and what it leaves.
@@ -23,7 +25,7 @@ func (c Config) RemoveKafkaData(confirm func(KafkaFiles) bool) (err error) {
 	c.setDefaults()
 	b := newBroker(c)
 	defer func() { err = errors.Join(err, b.stop()) }()
-	img, err := b.openStored(context.Background())
+	img, err := b.openStored(context.Background(), (*kafkadata.Data).Load)
 	if err != nil {
 		return err
 	}

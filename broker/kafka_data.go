@@ -52,6 +52,7 @@ func (b *Broker) kafkaConfig() kafkadata.Config {
 	return kafkadata.Config{
 		Settings:    b.dirs.Settings(),
 		Dirs:        b.dirs.Kafka(),
+		SharedDirs:  b.dirs.Shared(),
 		MetadataDir: b.dirs.MetadataDir(),
 		HasMetadata: b.dirs.HasMetadata(),
 		HasOthers:   len(b.seeds()) > 0,

@@ -34,6 +34,27 @@ func (d *Dirs) Kafka() []KafkaDir {
 	return out
 }
 
+// Shared returns the directories in the settings that have Weir's data in a subdirectory.
+func (d *Dirs) Shared() []string {
+	var out []string
+	for _, x := range d.all {
+		if x.top != x.path {
+			out = append(out, x.top)
+		}
+	}
+	return out
+}
+
+// OtherOwner returns the owner of a directory if it is another user, and this process runs as root.
+func OtherOwner(fsys vfs.FS, path string) (user int, ok bool) {
+	info, err := fsys.Stat(path)
+	if err != nil {
+		return 0, false
+	}
+	user, ok = ownerOf(info)
+	return user, ok && user != 0 && os.Geteuid() == 0
+}
+
 // findKafka looks for data of Kafka. If there is some, Weir's data lies one folder below log.dirs,
 // in all directories, so that Kafka can still start on them.
 func (d *Dirs) findKafka() error {

@@ -21,8 +21,8 @@ func ownerOf(info fs.FileInfo) (id int, ok bool) {
 }
 
 // inheritAccess gives a file or directory of this user the owner, group and permissions of its
-// parent, so that whoever can write to the parent can write to it. It follows no symbolic link,
-// because the owner of the parent could point one at any file.
+// parent, so that whoever can write to the parent can write to it. It skips symbolic and hard
+// links, because the owner of the parent could point one at any file.
 func inheritAccess(fsys vfs.FS, name string) error {
 	parent, err := fsys.Stat(filepath.Dir(name))
 	if err != nil {
@@ -39,7 +39,8 @@ func inheritAccess(fsys vfs.FS, name string) error {
 	}
 	f := vfs.Unwrap(opened)
 	want, ok := parent.Sys().(*syscall.Stat_t)
-	if owner, _ := ownerOf(info); f == nil || !ok || owner != os.Geteuid() {
+	has, isKnown := info.Sys().(*syscall.Stat_t)
+	if f == nil || !ok || !isKnown || int(has.Uid) != os.Geteuid() || !info.IsDir() && has.Nlink > 1 {
 		return nil
 	}
 	mode := parent.Mode() & (fs.ModePerm | fs.ModeSetgid | fs.ModeSticky)

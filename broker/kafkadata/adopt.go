@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -29,6 +30,9 @@ type Config struct {
 	Settings *config.Static
 	// Dirs are the directories with data of Kafka. They are locked.
 	Dirs []datadir.KafkaDir
+	// SharedDirs are the directories in the settings that have Weir's data in a subdirectory. They
+	// include Dirs.
+	SharedDirs []string
 	// MetadataDir is where Weir keeps its metadata. HasMetadata reports whether there is some.
 	MetadataDir string
 	HasMetadata bool
@@ -69,8 +73,12 @@ type Data struct {
 	mayCopy atomic.Bool
 }
 
-// deletionsFile lies beside the note.
-const deletionsFile = "kafka-deletions"
+// The files beside the manifest.
+const (
+	deletionsFile = "kafka-deletions"
+	// ignoredFile has the ids of the manifest's Ignored directories. It outlasts the manifest.
+	ignoredFile = "kafka-ignored"
+)
 
 // Find returns the data of Kafka that the broker continues, or nil if there is none. It changes
 // nothing. startOver is true if the user wants to begin again with Kafka's data: the caller then
@@ -100,11 +108,16 @@ func Find(c Config) (d *Data, startOver bool, err error) {
 // refuseUnrelated returns an error if Kafka has partitions beside data of Weir that does not
 // continue them. Clients would miss their records.
 func refuseUnrelated(c *Config) error {
+	ignored, err := vfs.ReadFile(c.FS, filepath.Join(c.MetadataDir, ignoredFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
 	for _, k := range c.Dirs {
 		if len(k.Partitions) == 0 {
 			continue
 		}
-		if c.Settings.String("kafka.data") == choiceKeep {
+		if c.Settings.String("kafka.data") == choiceKeep ||
+			slices.Contains(strings.Fields(string(ignored)), k.ID.String()) {
 			c.Log.Warn("Weir goes on with its own data, and ignores Apache Kafka's", "ignored", k.Directory.Path)
 			continue
 		}
@@ -133,6 +146,7 @@ func (d *Data) read() error {
 	if err := d.noteTopics(); err != nil {
 		return err
 	}
+	d.warnOfSettings() // a later start that completes this one does not know them
 	if err := d.checkRetention(); err != nil || !d.cfg.HasOthers {
 		return err
 	}
@@ -164,18 +178,21 @@ func (d *Data) save() error {
 	return d.note.save(d.cfg.FS, d.cfg.MetadataDir)
 }
 
-// Open saves what Find has found. Weir's directories are open.
-func (d *Data) Open() (err error) {
+// Open saves what Find has found, and calls Load.
+func (d *Data) Open() error {
 	if err := d.save(); err != nil {
 		return err
 	}
+	return d.Load()
+}
+
+// Load prepares the parts. It does not save the user's choice. Weir's directories are open.
+func (d *Data) Load() (err error) {
 	if d.deleted, err = deletions.Open(filepath.Join(d.cfg.MetadataDir, deletionsFile)); err != nil {
 		return err
 	}
 	d.addParts()
-	if len(d.cfg.Dirs) == 0 {
-		d.skipRemovedParts()
-	}
+	d.skipRemovedParts()
 	return nil
 }
 

@@ -21,7 +21,7 @@ type keyedStore struct {
 
 var (
 	schemaKey = lazyregexp.New(`^\{.*"keytype"\s*:\s*"[A-Z_]+".*\}$`)
-	offsetKey = lazyregexp.New(`^(\["[^"]+",\s*\{.*\}\]|\{"schema":null,"payload":\["[^"]+",\s*\{.*\}\]\})$`)
+	offsetKey = lazyregexp.New(`^(\{"schema":null,"payload":)?\["[^"]+",\s*(\{.*\}|null)\]\}?$`)
 
 	// keyedStores are the topic of schema registries and those of Kafka Connect.
 	keyedStores = []keyedStore{
@@ -29,7 +29,7 @@ var (
 		{"offset", offsetKey, offsetKey},
 		{
 			"config",
-			lazyregexp.New(`^(session-key|(connector|task|commit|target-state|restart|logger-cluster)-.+)$`),
+			lazyregexp.New(`^(session-key|(connector|task|tasks-fencing|commit|target-state|restart|logger-cluster)-.+)$`),
 			lazyregexp.New(`^(session-key$|commit-)`),
 		},
 		{

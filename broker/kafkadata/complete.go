@@ -61,7 +61,6 @@ func (d *Data) Complete(ctx context.Context, img *controller.Image, to *replica.
 	d.image = nil
 	d.logs = nil
 	d.places = nil
-	d.warnOfSettings()
 	return d.save()
 }
 

@@ -59,6 +59,10 @@ func TestMissingDirectory(t *testing.T) {
 		if !maps.Equal(before, checksums(t, second)) {
 			t.Error("files were removed from a directory that was never served")
 		}
+		// The choice outlasts the manifest, and a leftover again must not remove the only copy.
+		if _, end := rangeOf(t, start(t, both, brokertest.Set("kafka.data", "again")), "orders-2", 0); end != 420 {
+			t.Errorf("the partition ends at %d", end)
+		}
 	}
 }
 
@@ -152,10 +156,10 @@ func TestCompactionNeedsProof(t *testing.T) {
 	compacted := map[string][]string{
 		"_schemas":      {`{"keytype":"NOOP","magic":0}`, schema},
 		"registry":      {schema},
-		"a-configs":     {"session-key", "connector-x", "task-x-0", "commit-x", "target-state-x"},
+		"a-configs":     {"session-key", "connector-x", "task-x-0", "commit-x", "target-state-x", "tasks-fencing-x"},
 		"a-status":      {"status-connector-x", "status-task-x-0", "status-topic-t:connector-x"},
 		"a-offsets":     nil,
-		"other_offsets": {`["x",{"file":"f"}]`, `{"schema":null,"payload":["x",{"file":"f"}]}`},
+		"other_offsets": {`["x",{"file":"f"}]`, `{"schema":null,"payload":["x",{"file":"f"}]}`, `["y",null]`},
 	}
 	others := map[string][]string{
 		"audit": {"key", "key"}, "device-connect-status": {"device"}, "connect-offsets": nil,
@@ -207,4 +211,15 @@ func TestPartOfZooKeeperCluster(t *testing.T) {
 	if _, end := rangeOf(t, start(t, dir, brokertest.Set("kafka.data.lost", "2")), "t", 3); end != 1 {
 		t.Errorf("the partition ends at %d", end)
 	}
+}
+
+// The topics that will be compacted are logged even if a later start completes the first one.
+func TestCompactionIsLoggedBeforeInterruption(t *testing.T) {
+	t.Parallel()
+	dir, _ := unpack(t, kafkadatatest.Kafka28Stopped)
+	writeTopic(t, dir, "_schemas-0", `{"keytype":"NOOP","magic":0}`)
+	cfg, log := configOf(t, dir, "message.max.bytes=10")
+	_, err := broker.Start(t.Context(), cfg)
+	hasParts(t, fmt.Sprint(err), "cannot take over")
+	hasParts(t, log.String(), "topics=_schemas")
 }

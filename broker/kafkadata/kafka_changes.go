@@ -188,24 +188,27 @@ func (d *Data) compareEnds() {
 }
 
 // skipRemovedParts lets partitions begin with Weir's records if Kafka's directory of them is gone
-// before it was copied. That is not saved, so the records are served again if the files come back.
+// before it was copied: with all of Kafka's data, or with a directory that has left log.dirs. That
+// is not saved, so the records are served again if the files come back.
 func (d *Data) skipRemovedParts() {
-	var gone []string
+	var gone, dirs []string
 	offsets := int64(0)
 	for _, p := range d.parts {
-		if p.isCopied() {
+		if p.isCopied() || len(d.cfg.Dirs) > 0 && d.cfg.namesDir(filepath.Dir(p.place.folder)) {
 			continue
 		}
 		if _, err := d.cfg.FS.Stat(p.place.folder); errors.Is(err, fs.ErrNotExist) {
 			gone = append(gone, filepath.Base(p.place.folder))
+			dirs = append(dirs, filepath.Dir(p.place.folder))
 			offsets += p.End() - p.Start()
 			p.start.Store(p.End())
 		}
 	}
 	if len(gone) > 0 {
 		slices.Sort(gone)
+		slices.Sort(dirs)
 		d.cfg.Log.Warn("the files of Apache Kafka are gone, so records that Weir had not copied are missing",
-			"offsets", offsets, "partitions", firstOf(gone), "directory", d.note.Dirs[0].Path)
+			"offsets", offsets, "partitions", firstOf(gone), "directory", firstOf(slices.Compact(dirs)))
 	}
 }
 
@@ -249,7 +252,9 @@ func (d *Data) findChanges() (*changes, error) {
 				if noted.Start < noted.End {
 					found.lost = append(found.lost, name.Folder())
 				}
-				noted.Start = noted.End
+				if !d.mayBeUnmounted(d.note.Dirs[noted.Dir].Path) {
+					noted.Start = noted.End
+				}
 			} else if err := d.compare(found, topic, noted, at); err != nil {
 				return nil, err
 			}
@@ -276,6 +281,12 @@ func (d *Data) findChanges() (*changes, error) {
 	slices.Sort(found.topics)
 	found.topics = slices.Compact(found.topics)
 	return found, nil
+}
+
+// mayBeUnmounted reports whether a directory is in the settings, but has no meta.properties.
+func (d *Data) mayBeUnmounted(dir string) bool {
+	_, err := d.cfg.FS.Stat(filepath.Join(dir, ownerFile))
+	return err != nil && d.cfg.namesDir(dir)
 }
 
 // compare adds what is new in a partition, and notes which of its records the files still have.

@@ -3,6 +3,8 @@
 package kafkadata_test
 
 import (
+	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -31,4 +33,36 @@ func TestKafkaUserKeepsAccess(t *testing.T) {
 			t.Errorf("%s has owner %d and mode %v, want %d and %v", name, owner, info.Mode().Perm(), user, mode)
 		}
 	}
+}
+
+// A .lock with a second name may be any other file, so it keeps its owner and mode.
+func TestLinkedLockStays(t *testing.T) {
+	t.Parallel()
+	dir, _ := unpack(t, kafkadatatest.Kafka44Stopped)
+	other, lock := filepath.Join(t.TempDir(), "other"), filepath.Join(dir, ".lock")
+	must(t, errors.Join(os.WriteFile(other, nil, 0o600), os.RemoveAll(lock), os.Link(other, lock), os.Chmod(dir, 0o770)))
+	start(t, dir)
+	info, err := os.Stat(other)
+	must(t, err)
+	if info.Mode().Perm() != 0o600 {
+		t.Errorf("the file has mode %v", info.Mode())
+	}
+}
+
+// Root creates no log in the data of another user, whose broker could not write to it.
+func TestRemoveAsRoot(t *testing.T) {
+	if os.Geteuid() != 0 {
+		t.Skip("only root can give files to another user")
+	}
+	t.Parallel()
+	dir, _ := unpack(t, kafkadatatest.Kafka44Stopped)
+	writeFile(t, filepath.Join(dir, "log-start-offset-checkpoint"), []byte("0\n1\norders-2 1 100000\n"))
+	cfg, _ := configOf(t, dir, "log.cleaner.backoff.ms=1")
+	b := startWith(t, cfg)
+	for _, topic := range sampleTopics {
+		awaitCopy(t, b, topic)
+	}
+	must(t, b.Close())
+	must(t, os.Chown(filepath.Join(dir, "__cluster_metadata-9", "weir"), 1001, 1001))
+	hasParts(t, fmt.Sprint(cfg.AdoptKafka(agree)), "as user 1001")
 }

@@ -2,6 +2,7 @@ package kafkadata
 
 import (
 	"context"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -58,8 +59,11 @@ func (p *part) Read(ctx context.Context, q *remotelog.Range, r *remotelog.Batche
 		return remotelog.ErrOffsetOutOfRange
 	}
 	files, err := p.open()
-	if err != nil || q.From >= files.End() { // Kafka may have removed the last records
+	if err != nil {
 		return err
+	}
+	if q.From < files.Start() || q.From >= files.End() {
+		return p.checkOutside(q.From)
 	}
 	limited := *q
 	limited.Limit = min(q.Limit, p.End()) // Kafka may have written more since then
@@ -72,6 +76,18 @@ func (p *part) Read(ctx context.Context, q *remotelog.Range, r *remotelog.Batche
 		p.data.mu.Unlock()
 	}
 	return nil
+}
+
+// checkOutside returns an error for an offset outside of the files, unless Kafka has removed its
+// record. Otherwise the copy would take missing segments for a gap.
+func (p *part) checkOutside(offset int64) error {
+	p.data.mu.Lock()
+	defer p.data.mu.Unlock()
+	if offset >= p.noted.filesEnd() {
+		return nil
+	}
+	return fmt.Errorf("%s: the segments with offset %d are missing: restore them and restart the broker, or "+
+		"delete their records with weir topics trim", p.place.folder, offset)
 }
 
 // FindTime implements remotelog.Part.

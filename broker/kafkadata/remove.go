@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -15,6 +16,7 @@ import (
 	"weir/broker/replica"
 	"weir/controller"
 	"weir/protocol"
+	"weir/wal/vfs"
 )
 
 // A removal can be interrupted and repeated, because it keeps this order:
@@ -47,6 +49,9 @@ type Leftover struct {
 	parts               map[directory.Partition]partition.ID
 	// mayHaveGuessed is set if an earlier version has chosen the cleanup.policy of the topics.
 	mayHaveGuessed bool
+	// createsLogs is set if a partition needs a log to keep its next offset.
+	createsLogs bool
+	ignored     []string // for ignoredFile
 }
 
 // CheckComplete returns an error if Weir does not have the groups and transactions of Kafka yet.
@@ -73,6 +78,7 @@ func (d *Data) FindLeftover(img *controller.Image, stored *replica.Stored) (*Lef
 	}
 	for id, p := range d.parts {
 		x.parts[directory.Partition{Topic: p.topic, Index: id.Partition}] = id
+		x.createsLogs = x.createsLogs || stored.NeedsLog(id, p.End())
 	}
 	var dirs []*directory.Directory
 	seen := map[string]bool{}
@@ -83,6 +89,7 @@ func (d *Data) FindLeftover(img *controller.Image, stored *replica.Stored) (*Lef
 		seen[dir.Path] = true
 		if dir.Ignored {
 			x.keep(dir.Path, "Weir began without this directory")
+			x.ignored = append(x.ignored, dir.ID)
 			continue
 		}
 		if !d.cfg.namesDir(dir.Path) { // it is not locked, and may be the original of a copy
@@ -96,10 +103,32 @@ func (d *Data) FindLeftover(img *controller.Image, stored *replica.Stored) (*Lef
 		x.mayHaveGuessed = x.mayHaveGuessed && !k.HasMetadata
 		dirs = append(dirs, &k.Directory)
 	}
-	for _, k := range slices.Backward(dirs) {
+	if err := stored.CheckDirs(); err != nil {
+		return nil, err
+	}
+	slices.Reverse(dirs)
+	for _, path := range d.cfg.SharedDirs { // the manifest lacks those in which Kafka had no partition
+		if seen[path] {
+			continue
+		}
+		k, err := directory.List(d.cfg.FS, path)
+		switch {
+		case err != nil:
+			return nil, err
+		case len(k.Partitions) > 0 || k.HasMetadata:
+			x.keep(path, notCopied)
+		default:
+			dirs = append(dirs, &k.Directory)
+		}
+	}
+	for _, k := range dirs {
 		if err := x.addDir(k); err != nil {
 			return nil, err
 		}
+	}
+	if user, ok := datadir.OtherOwner(d.cfg.FS, d.cfg.MetadataDir); ok && x.createsLogs {
+		return nil, fmt.Errorf("the removal creates logs in %s, to which the broker could not write: run the "+
+			"command as user %d", d.cfg.MetadataDir, user)
 	}
 	return x, nil
 }
@@ -140,6 +169,8 @@ func (x *Leftover) addDir(k *directory.Directory) error {
 			err = x.addFile(&x.owners, path)
 		case slices.Contains(stateFiles, name):
 			err = x.addFile(&x.state, path)
+		case e.Type()&fs.ModeSymlink != 0: // its target is not locked, and may be the original of a copy
+			x.keep(path, "it is a symbolic link")
 		case name == directory.MetadataFolder:
 			err = x.addLog(path)
 		case isPartition:
@@ -198,6 +229,7 @@ func (x *Leftover) reasonToKeep(name directory.Partition, at place) string {
 		return fmt.Sprintf("Weir has not copied the records below offset %d", p.noted.Start)
 	case files.Start() == files.End(),
 		slices.Contains(d.deleted.Before, deletions.Deletion{Topic: name.Topic, Partition: deletions.WholeTopic}):
+		x.Deleted += files.End() - files.Start()
 		return ""
 	case assigned == nil || !slices.Contains(assigned.Replicas, d.cfg.NodeID):
 		return "this broker has no replica of the partition"
@@ -250,6 +282,9 @@ func (x *Leftover) addFile(to *[]string, path string) error {
 // Remove removes the files. The data of Weir then stands alone.
 func (x *Leftover) Remove() error {
 	c := &x.data.cfg
+	if err := x.saveChoices(); err != nil {
+		return err
+	}
 	// A partition whose records have all expired has its next offset only in the note.
 	for id, p := range x.data.parts {
 		if err := x.stored.KeepOffset(id, p.End()); err != nil {
@@ -270,4 +305,19 @@ func (x *Leftover) Remove() error {
 		}
 	}
 	return nil
+}
+
+// saveChoices saves what a repeated removal and the next start need. It usually writes nothing, so
+// the removal works on a full disk.
+func (x *Leftover) saveChoices() error {
+	d := x.data
+	saved, err := loadNote(d.cfg.FS, d.cfg.MetadataDir)
+	if err == nil && !reflect.DeepEqual(saved, d.note) {
+		err = d.save()
+	}
+	if err != nil || len(x.ignored) == 0 {
+		return err
+	}
+	ids := strings.Join(x.ignored, "\n") + "\n"
+	return vfs.ReplaceFile(d.cfg.FS, filepath.Join(d.cfg.MetadataDir, ignoredFile), []byte(ids), 0o644)
 }

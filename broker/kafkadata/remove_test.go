@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -16,6 +17,7 @@ import (
 	"weir/broker"
 	"weir/broker/brokertest"
 	"weir/broker/kafkadata/kafkadatatest"
+	"weir/internal/testwait"
 	"weir/protocol/record"
 	"weir/wal/vfs"
 )
@@ -181,4 +183,120 @@ func TestFilesComeBack(t *testing.T) {
 	must(t, start(t, dir, inPlace).Close())
 	move(away, dir)
 	checkRecords(t, start(t, dir, inPlace), want, "first")
+}
+
+// splitDirs moves partitions of a sample to a second log directory.
+func splitDirs(t *testing.T, first string, partitions ...string) (second string) {
+	t.Helper()
+	second = t.TempDir()
+	copyOwner(t, first, second)
+	for _, name := range partitions {
+		must(t, os.Rename(filepath.Join(first, name), filepath.Join(second, name)))
+	}
+	return second
+}
+
+// unmount replaces a directory by an empty one, until mount is called.
+func unmount(t *testing.T, dir string) (mount func()) {
+	t.Helper()
+	away := filepath.Join(t.TempDir(), "disk")
+	must(t, errors.Join(os.Rename(dir, away), os.Mkdir(dir, 0o755)))
+	return func() { must(t, errors.Join(os.RemoveAll(dir), os.Rename(away, dir))) }
+}
+
+// Missing segments are reported. They do not count as copied, so they are served when they are back.
+func TestSegmentsAreMissing(t *testing.T) {
+	t.Parallel()
+	dir, want := unpack(t, kafkadatatest.Kafka44Stopped)
+	must(t, start(t, dir, brokertest.Set("kafka.data.copy", "false")).Close())
+	all, err := filepath.Glob(filepath.Join(dir, "orders-2-0", "*.log"))
+	must(t, err)
+	all = append(all, filepath.Join(dir, "orders-2-1", "00000000000000000000.log"))
+	for _, path := range all {
+		must(t, os.Rename(path, path+".away"))
+	}
+	cfg, log := configOf(t, dir, "log.cleaner.backoff.ms=1")
+	b := startWith(t, cfg)
+	testwait.Condition(t, "both partitions are reported", func() bool {
+		return strings.Count(log.String(), "segments with offset 0 are missing") == 2
+	})
+	must(t, b.Close())
+	for _, path := range all {
+		must(t, os.Rename(path+".away", path))
+	}
+	checkRecords(t, start(t, dir), want, "first")
+}
+
+// keep does not give up the records on a disk that is only not mounted. Leaving it out of log.dirs does.
+func TestKeepWithUnmountedDisk(t *testing.T) {
+	t.Parallel()
+	first, want := unpack(t, kafkadatatest.Kafka44Stopped)
+	second := splitDirs(t, first, "orders-2-1")
+	both := first + "," + second
+	inPlace, keep := brokertest.Set("kafka.data.copy", "false"), brokertest.Set("kafka.data", "keep")
+	must(t, start(t, both, inPlace).Close())
+	runKafka(t, first)
+	mount := unmount(t, second)
+	must(t, start(t, both, inPlace, keep).Close())
+	cfg, log := configOf(t, first, "kafka.data.copy=false")
+	must(t, startWith(t, cfg).Close())
+	hasParts(t, log.String(), "are gone", "partitions=orders-2-1")
+	mount()
+	checkRecords(t, start(t, both, inPlace, keep), want, "first")
+}
+
+// Nothing is removed while a disk is not mounted: it can have files of Kafka, or Weir's copies.
+func TestRemoveWithUnmountedDisk(t *testing.T) {
+	t.Parallel()
+	first, _ := unpack(t, kafkadatatest.Kafka44Stopped)
+	second := splitDirs(t, first, "__consumer_offsets-9")
+	copyAll(t, first+","+second)
+	unmount(t, second)
+	cfg, _ := configOf(t, first+","+second)
+	hasParts(t, fmt.Sprint(cfg.AdoptKafka(agree)), "__consumer_offsets-9", "mount its disk")
+}
+
+// The removal counts the records of deleted topics, follows no symbolic link, and includes a
+// directory in which Kafka had no partition. Without a yes, it does not even save the choice.
+func TestRemoveReport(t *testing.T) {
+	t.Parallel()
+	dir, _ := unpack(t, kafkadatatest.Kafka44Stopped)
+	empty, outside := splitDirs(t, dir), splitDirs(t, dir, "orders-2-1")
+	must(t, os.Symlink(filepath.Join(outside, "orders-2-1"), filepath.Join(dir, "orders-2-1")))
+	writeFile(t, filepath.Join(empty, "notes"), nil)
+	both := dir + "," + empty
+	copyAll(t, both)
+	b := start(t, both)
+	admin := kadm.NewClient(connect(t, b))
+	_, end := rangeOf(t, b, "transfers", 0)
+	_, err := admin.DeleteTopic(t.Context(), "transfers")
+	must(t, errors.Join(err, b.Close()))
+	runKafka(t, dir)
+
+	cfg, _ := configOf(t, both, "kafka.data=keep")
+	must(t, cfg.RemoveKafkaData(func(broker.KafkaFiles) bool { return false }))
+	hasParts(t, tryStart(t, "log.dirs="+both), "--kafka-data=again")
+
+	before := checksums(t, outside)
+	files := removeFiles(t, both, map[string]string{"orders-2-1": "symbolic link"}, "kafka.data=keep")
+	if !maps.Equal(before, checksums(t, outside)) {
+		t.Error("files outside of log.dirs were removed")
+	}
+	if want := end - 1; files.Deleted != want { // the last marker is Weir's
+		t.Errorf("%d records count as deleted in Weir, want %d", files.Deleted, want)
+	}
+	hasParts(t, fmt.Sprint(files.Kept), filepath.Join(empty, "notes"))
+	if _, err := os.Stat(filepath.Join(empty, "meta.properties")); err == nil {
+		t.Error("meta.properties is left in the directory without partitions")
+	}
+}
+
+// The removal is how a full disk gets free space, so it does not write the manifest.
+func TestRemoveOnFullDisk(t *testing.T) {
+	t.Parallel()
+	dir, _ := unpack(t, kafkadatatest.Kafka44Stopped)
+	copyAll(t, dir)
+	cfg, _ := configOf(t, dir)
+	cfg.FS = &failingNotes{FS: vfs.OS}
+	must(t, cfg.AdoptKafka(agree))
 }

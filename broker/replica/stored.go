@@ -72,13 +72,43 @@ func (s *Stored) Start(topic string, id partition.ID) (start int64, ok bool, err
 	return log.Start(), log.End() > 0, nil
 }
 
+// CheckDirs returns an error if the metadata places a partition of this broker in a log directory
+// that is missing.
+func (s *Stored) CheckDirs() error {
+	m := s.manager
+	for t := range m.image.Load().Topics() {
+		for n, p := range t.Partitions {
+			i := slices.Index(p.Replicas, m.cfg.NodeID)
+			if i < 0 || i >= len(p.Directories) || isUnassigned(p.Directories[i]) ||
+				m.moves.dirByID(p.Directories[i]) != nil ||
+				s.stores[logName(t.Name, partition.ID{Topic: t.ID, Partition: int32(n)})] != nil {
+				continue
+			}
+			return fmt.Errorf("the log directory of %s-%d is missing: mount its disk, and name it in log.dirs. "+
+				"If it is lost, run the broker until the partition has a leader", t.Name, n)
+		}
+	}
+	return nil
+}
+
+// NeedsLog reports whether KeepOffset would create a log.
+func (s *Stored) NeedsLog(id partition.ID, offset int64) bool {
+	topic := s.manager.image.Load().TopicByID(id.Topic)
+	return s.keepsOffset(topic.Partition(id.Partition), offset) && s.stores[logName(topic.Name, id)] == nil
+}
+
+// keepsOffset is false for a replica that is being added: it gets all records from the leader.
+func (s *Stored) keepsOffset(p *controller.Partition, offset int64) bool {
+	node := s.manager.cfg.NodeID
+	return offset > 0 && p != nil && slices.Contains(p.Replicas, node) && !slices.Contains(p.Adding, node)
+}
+
 // KeepOffset lets a partition of this broker continue at an offset, if it has no records yet.
 func (s *Stored) KeepOffset(id partition.ID, offset int64) error {
 	m := s.manager
 	topic := m.image.Load().TopicByID(id.Topic)
 	p := topic.Partition(id.Partition)
-	if offset == 0 || p == nil || !slices.Contains(p.Replicas, m.cfg.NodeID) ||
-		slices.Contains(p.Adding, m.cfg.NodeID) { // a new replica gets all records from the leader
+	if !s.keepsOffset(p, offset) {
 		return nil
 	}
 	name := logName(topic.Name, id)
