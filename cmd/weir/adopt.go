@@ -28,7 +28,7 @@ func adoptCommand(p process) *cobra.Command {
 
 func removeKafkaDataCommand(p process) *cobra.Command {
 	var flags settingFlags
-	var yes bool
+	var yes, dryRun bool
 	c := &cobra.Command{
 		Use:   "remove",
 		Short: "Remove the files of Apache Kafka that a broker has copied",
@@ -38,17 +38,18 @@ command. It removes the files that the broker has copied, and lists everything t
 that, the only way back to Apache Kafka is weir export.
 
 The settings are those of weir broker.`,
-		Example: `  weir kafka-data remove --set log.dirs=/var/lib/kafka/data
+		Example: `  weir kafka-data remove --set log.dirs=/var/lib/kafka/data --dry-run
   weir kafka-data remove --config server.properties --yes`,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error { return removeKafkaData(flags, yes, p) },
+		RunE: func(*cobra.Command, []string) error { return removeKafkaData(flags, yes, dryRun, p) },
 	}
 	flags.add(c)
 	c.Flags().BoolVar(&yes, "yes", false, "remove the files without a question")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "say what would be removed and kept, and remove nothing")
 	return c
 }
 
-func removeKafkaData(flags settingFlags, yes bool, p process) error {
+func removeKafkaData(flags settingFlags, yes, dryRun bool, p process) error {
 	static, warnings, err := flags.resolve(p.environ)
 	log := brokerLog(p.err, static)
 	warn(log, warnings)
@@ -66,18 +67,23 @@ func removeKafkaData(flags settingFlags, yes bool, p process) error {
 			fmt.Fprintln(p.out, "records that only Kafka's files still have, because retention or clients "+
 				"have deleted them in Weir:", files.Deleted)
 		}
+		what := fmt.Sprintf("the files of Apache Kafka that Weir has copied from %s (%s)",
+			strings.Join(files.Dirs, ", "), commands.BytesText(&files.Bytes))
+		if dryRun {
+			fmt.Fprintln(p.out, "would remove", what)
+			return false
+		}
 		if !yes {
-			agreed = askUser(p, fmt.Sprintf("Remove the files of Apache Kafka that Weir has copied from %s (%s)?",
-				strings.Join(files.Dirs, ", "), commands.BytesText(&files.Bytes)))
+			agreed = askUser(p, "Remove "+what+"?")
 		}
 		removed = files.Bytes
 		return agreed
 	})
-	if err == nil && !agreed {
-		err = errors.New("nothing was removed: to remove the files without a question, add --yes")
-	}
-	if err != nil {
+	if err != nil || dryRun {
 		return err
+	}
+	if !agreed {
+		return errors.New("nothing was removed: to remove the files without a question, add --yes")
 	}
 	fmt.Fprintf(p.out, "removed %s of Apache Kafka's files\n", commands.BytesText(&removed))
 	return nil
