@@ -54,7 +54,7 @@ func TestSecondSignal(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c.Wait()
+	_ = c.Wait() // the exit code is checked next
 	if code := c.ProcessState.ExitCode(); code != 128+int(syscall.SIGTERM) && code != 128+int(syscall.SIGINT) {
 		t.Errorf("exit %d", code)
 	}
