@@ -28,12 +28,12 @@ func TestRealErrors(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := server.(*net.TCPConn).SetLinger(0); err != nil {
-		t.Fatal(err)
-	}
 	server.Close()
-	if _, err := client.Read(make([]byte, 1)); !IsReset(err) {
-		t.Errorf("a read after a reset: %v", err)
+	for err == nil { // the first write causes the reset, and at the latest a full buffer waits for it
+		_, err = client.Write(make([]byte, 1<<16))
+	}
+	if !IsReset(err) {
+		t.Errorf("a write after a reset: %v", err)
 	}
 	// The port of a connection's client is in use, but nothing listens on it.
 	held, err := net.Dial("tcp", address)
