@@ -124,6 +124,19 @@ func (c *Client) DescribeEach(ctx context.Context, kind kmsg.ConfigResourceType,
 func (c *Client) AlterConfigs(
 	ctx context.Context, kind kmsg.ConfigResourceType, name string, set Properties, remove []string,
 ) error {
+	return c.alterConfigs(ctx, kind, name, set, remove, false)
+}
+
+// ValidateConfigs returns the error that AlterConfigs would return, and changes nothing.
+func (c *Client) ValidateConfigs(
+	ctx context.Context, kind kmsg.ConfigResourceType, name string, set Properties, remove []string,
+) error {
+	return c.alterConfigs(ctx, kind, name, set, remove, true)
+}
+
+func (c *Client) alterConfigs(
+	ctx context.Context, kind kmsg.ConfigResourceType, name string, set Properties, remove []string, validate bool,
+) error {
 	r := kmsg.NewIncrementalAlterConfigsRequestResource()
 	r.ResourceType = kind
 	r.ResourceName = name
@@ -142,7 +155,7 @@ func (c *Client) AlterConfigs(
 		r.Configs = append(r.Configs, e)
 	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
-	req.Resources = append(req.Resources, r)
+	req.Resources, req.ValidateOnly = append(req.Resources, r), validate
 	answer, err := c.within(30*time.Second).Manage(ctx, "incrementalAlterConfigs", req)
 	if err != nil {
 		return err

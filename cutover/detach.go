@@ -1,6 +1,7 @@
 package cutover
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,7 +10,10 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
 	"weir/config"
@@ -25,9 +29,11 @@ type Detacher struct {
 	Out     io.Writer
 	JSON    bool           // prints the result only, as JSON
 	Pattern *regexp.Regexp // of the topics; nil for all
+	DryRun  bool           // Detach and DetachNow only check and print what they would do
 
 	detached []string  // topics
 	lost     []missing // what they lack
+	outErr   error     // of the first write to Out that failed
 }
 
 const (
@@ -49,6 +55,13 @@ func (d *Detacher) Detach(ctx context.Context) error {
 		}
 		return fmt.Errorf("%s follows another cluster, but has none of its topics yet. To end the following "+
 			"all the same, use --now", d.Server)
+	}
+	if d.DryRun {
+		if err := d.setStates(ctx, states, ""); err != nil {
+			return err
+		}
+		d.detached = slices.Sorted(maps.Keys(states))
+		return d.finish(ctx)
 	}
 	shown := time.Now().Add(firstProgress - progressPause)
 	for len(states) > 0 {
@@ -103,11 +116,16 @@ func (d *Detacher) detachAtOnce(ctx context.Context) error {
 	for _, m := range all {
 		d.say("%s", m)
 	}
-	if err := d.setStates(ctx, states, ""); err != nil {
-		return err
+	names := slices.Sorted(maps.Keys(states))
+	for i, name := range names {
+		err := d.setStates(ctx, map[string]string{name: states[name]}, "")
+		if err != nil && i > 0 && !d.DryRun {
+			return fmt.Errorf("%w\n%s detached before: %s", err, topicCount(i), strings.Join(names[:i], ", "))
+		} else if err != nil {
+			return err
+		}
 	}
-	d.detached = slices.Sorted(maps.Keys(states))
-	d.lost = all
+	d.detached, d.lost = names, all
 	return nil
 }
 
@@ -126,25 +144,61 @@ func (d *Detacher) noTopics(ctx context.Context) error {
 // source from now on.
 func (d *Detacher) finish(ctx context.Context) error {
 	err := d.showResult()
-	if err != nil || d.Pattern != nil {
+	if err = cmp.Or(err, d.outErr); err != nil {
+		err = fmt.Errorf("cannot write the output (%s): %w", d.summary(), err)
+	}
+	if d.Pattern != nil {
 		return err
 	}
-	return d.ignoreNewTopics(ctx)
+	return errors.Join(err, d.ignoreNewTopics(ctx))
+}
+
+func (d *Detacher) summary() string {
+	if d.DryRun {
+		return fmt.Sprintf("%s: %s would be detached", d.Server, topicCount(len(d.detached)))
+	}
+	return fmt.Sprintf("%s: %s detached", d.Server, topicCount(len(d.detached)))
 }
 
 func (d *Detacher) showResult() error {
-	d.say("%s: %s detached", d.Server, topicCount(len(d.detached)))
+	d.say("%s", d.summary())
 	if !d.JSON {
 		return nil
 	}
 	e := json.NewEncoder(d.Out)
 	e.SetIndent("", "  ")
-	return e.Encode(map[string]any{"detached": d.detached, "missing": d.lost})
+	result := map[string]any{"detached": d.detached, "missing": d.lost}
+	if d.DryRun {
+		result["dryRun"] = true
+	}
+	return e.Encode(result)
+}
+
+// alter changes configs. With DryRun, the broker only validates the change.
+func (d *Detacher) alter(
+	ctx context.Context, kind kmsg.ConfigResourceType, name string, set client.Properties, remove []string,
+) error {
+	alter, resource := d.AlterConfigs, "topic "+name
+	if d.DryRun {
+		alter = d.ValidateConfigs
+	}
+	if kind == client.BrokerResource {
+		resource = "the cluster"
+	}
+	return namePermission(alter(ctx, kind, name, set, remove), "AlterConfigs on "+resource)
+}
+
+// namePermission adds the missing permission to a denial.
+func namePermission(err error, permission string) error {
+	if client.IsDenied(err) {
+		return fmt.Errorf("the user needs the permission %s: %w", permission, err)
+	}
+	return err
 }
 
 // ignoreNewTopics ends the following of a cluster, whose topics were all detached.
 func (d *Detacher) ignoreNewTopics(ctx context.Context) error {
-	err := d.AlterConfigs(ctx, client.BrokerResource, "", client.Properties{config.Follow: ""}, nil)
+	err := d.alter(ctx, client.BrokerResource, "", client.Properties{config.Follow: ""}, nil)
 	if err != nil {
 		return fmt.Errorf("new topics of the source will still be followed, until you remove %s from the "+
 			"settings of all brokers: %w", config.Follow, err)
@@ -162,7 +216,8 @@ func topicCount(n int) string {
 // say prints a line, unless the output is JSON.
 func (d *Detacher) say(format string, args ...any) {
 	if !d.JSON {
-		fmt.Fprintf(d.Out, format+"\n", args...)
+		_, err := fmt.Fprintf(d.Out, format+"\n", args...)
+		d.outErr = cmp.Or(d.outErr, err)
 	}
 }
 
@@ -184,7 +239,8 @@ func (d *Detacher) states(ctx context.Context) (map[string]string, error) {
 			continue
 		}
 		if described.Err != nil {
-			return nil, fmt.Errorf("the settings of topic %s: %w", described.Name, described.Err)
+			return nil, fmt.Errorf("the settings of topic %s: %w", described.Name,
+				namePermission(described.Err, "DescribeConfigs on it"))
 		}
 		for _, e := range described.Entries {
 			if e.Name == config.FollowState && e.Value != nil && *e.Value != "" {
@@ -208,7 +264,7 @@ func (d *Detacher) setStates(ctx context.Context, states map[string]string, to s
 		} else {
 			set = client.Properties{config.FollowState: to}
 		}
-		if err := d.AlterConfigs(ctx, client.TopicResource, name, set, remove); err != nil {
+		if err := d.alter(ctx, client.TopicResource, name, set, remove); err != nil {
 			return fmt.Errorf("topic %s was not detached: %w", name, err)
 		}
 	}

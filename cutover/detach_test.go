@@ -3,6 +3,8 @@ package cutover
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"io"
 	"reflect"
 	"regexp"
 	"testing"
@@ -117,5 +119,43 @@ func TestDetachWithoutTopics(t *testing.T) {
 		p.wantFollows(false)
 		p.wantError(p.detacher().Detach(p.deadline()), "no topic follows another cluster")
 		p.wantError(p.detacher().DetachNow(p.deadline()), "no topic follows another cluster")
+	})
+}
+
+func TestDetachDryRun(t *testing.T) {
+	for want, detach := range map[string]func(*Detacher, context.Context) error{
+		"": (*Detacher).Detach, "b-0: 7 records are missing\n": (*Detacher).DetachNow,
+	} {
+		withPair(t, func(p *pair) {
+			p.source.topics["b"].end = 17
+			d := p.detacher()
+			d.DryRun = true
+			p.wantError(detach(d, p.deadline()), "")
+			p.wantOutput(want + "standby:9092: 2 topics would be detached\n")
+			p.wantStates(config.Following, config.Following)
+			p.wantFollows(true)
+			p.standby.readOnly["b"] = true
+			p.wantError(detach(d, p.deadline()), "topic b was not detached")
+		})
+	}
+}
+
+func TestDetachNowReportsPartialWork(t *testing.T) {
+	withPair(t, func(p *pair) {
+		p.standby.readOnly["b"] = true
+		p.wantError(p.detacher().DetachNow(p.deadline()), "1 topic detached before: a")
+		p.wantStates("", config.Following)
+	})
+}
+
+// The output is the only report of the records that were given up.
+func TestDetachWithFailedOutput(t *testing.T) {
+	withPair(t, func(p *pair) {
+		d := p.detacher()
+		reader, writer := io.Pipe()
+		reader.CloseWithError(errors.New("disk full"))
+		d.Out = writer
+		p.wantError(d.DetachNow(p.deadline()), "2 topics detached): disk full")
+		p.wantFollows(false)
 	})
 }

@@ -214,6 +214,7 @@ func (c *cluster) alterConfigs(q *kmsg.IncrementalAlterConfigsRequest, r *kmsg.I
 	switch {
 	case c.readOnly[asked.ResourceName]:
 		r.Resources[0].ErrorCode = int16(protocol.PolicyViolation)
+	case q.ValidateOnly:
 	case asked.ResourceType == kmsg.ConfigResourceTypeBroker:
 		c.configs[asked.Configs[0].Name] = value
 	default:

@@ -24,10 +24,11 @@ command waits until all records of a topic are here. Then producers can write to
 Ctrl-C ends the command; topics that were not detached until then go on following.`,
 		Example: `  weir branch detach
   weir branch detach --topics 'orders.*'
+  weir branch detach --now --dry-run
   weir branch detach --now`,
 		Args: cobra.NoArgs,
 		RunE: f.session(func(ctx context.Context, s *commands.Session, _ []string) error {
-			d := &cutover.Detacher{Client: s.Client, Server: s.Server, Out: s.Out, JSON: s.JSON}
+			d := &cutover.Detacher{Client: s.Client, Server: s.Server, Out: s.Out, JSON: s.JSON, DryRun: s.DryRun}
 			if topics != "" {
 				var err error
 				if d.Pattern, err = config.TopicPattern(topics); err != nil {
@@ -46,5 +47,5 @@ Ctrl-C ends the command; topics that were not detached until then go on followin
 	c.Flags().BoolVar(&now, "now", false,
 		"do not wait for the last records of the source, and print how many are missing")
 	completeNoFiles(c)
-	return c
+	return withDryRun(f, c)
 }
