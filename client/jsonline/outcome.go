@@ -3,8 +3,8 @@ package jsonline
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 
@@ -18,57 +18,79 @@ type Outcome struct {
 	Unit         string // what the numbers count: "line", or "element" of an array
 	Acknowledged int    // records
 
-	first, last int           // the lines that were sent
-	open        map[int]error // those that are not acknowledged; nil while a line is in flight
-	failed      int           // the first line with an error, or 0
+	first, last int // the lines that were sent
+	// open has, in ascending order, all lines that are not acknowledged, and some that are.
+	open    []sentLine
+	next    int // the index in open after that of the last result, where the next one probably is
+	failed  int // the first line with an error, or 0
+	failure error
 }
+
+// sentLine is a line that was handed to the producer.
+type sentLine struct {
+	line     int
+	previous int // the line that was sent before it; those in between are blank
+	done     bool
+	err      error
+}
+
+func (l sentLine) isAcknowledged() bool { return l.done && l.err == nil }
 
 // Sent records that a line was handed to the producer. Lines are sent in ascending order.
 func (o *Outcome) Sent(line int) {
-	if o.open == nil {
-		o.open, o.first = map[int]error{}, line
+	if o.first == 0 {
+		o.first, o.last = line, line-1
 	}
-	o.open[line], o.last = nil, line
+	if len(o.open) == cap(o.open) {
+		o.open = slices.DeleteFunc(o.open, sentLine.isAcknowledged)
+		o.open = slices.Grow(o.open, len(o.open)) // so that the next pass is as far away as this one was long
+	}
+	o.open, o.last = append(o.open, sentLine{line: line, previous: o.last}), line
 }
 
-// Done records the producer's result for a line.
+// Done records the producer's result for a line that was sent.
 func (o *Outcome) Done(line int, err error) {
-	if err == nil {
-		delete(o.open, line)
-		o.Acknowledged++
-		return
+	i := o.next
+	if i >= len(o.open) || o.open[i].line != line {
+		i = sort.Search(len(o.open), func(i int) bool { return o.open[i].line >= line })
 	}
-	o.open[line] = err
-	if o.failed == 0 || line < o.failed {
-		o.failed = line
+	o.open[i].done, o.open[i].err, o.next = true, err, i+1
+	if err == nil {
+		o.Acknowledged++
+	} else if o.failed == 0 || line < o.failed {
+		o.failed, o.failure = line, err
 	}
 }
 
 // Oldest returns the first line that has no result yet, or 0.
-func (o *Outcome) Oldest() (oldest int) {
-	for line, err := range o.open {
-		if err == nil && (oldest == 0 || line < oldest) {
-			oldest = line
+func (o *Outcome) Oldest() int {
+	for _, l := range o.open {
+		if !l.done {
+			return l.line
 		}
 	}
-	return oldest
+	return 0
 }
 
 // Failure returns the first line with an error and that error, or 0 and nil.
-func (o *Outcome) Failure() (line int, err error) { return o.failed, o.open[o.failed] }
+func (o *Outcome) Failure() (line int, err error) { return o.failed, o.failure }
 
 // Blame names the lines that have the error of Failure. A broker rejects a batch as a whole, so it
 // is not known which of several lines is the cause.
 func (o *Outcome) Blame() string {
-	cause := o.open[o.failed]
+	cause := o.failure
 	if code, ok := errors.AsType[*kerr.Error](cause); ok {
 		cause = code
 	}
 	var lines ranges
-	for _, line := range slices.Sorted(maps.Keys(o.open)) {
-		if errors.Is(o.open[line], cause) {
-			lines.add(line, line)
+	for _, l := range o.open {
+		if errors.Is(l.err, cause) {
+			lines.add(l.previous, l.line, l.line)
 		}
+	}
+	const most = 5 // the cause follows in the same line, and Report has all ranges
+	if len(lines) > most {
+		return lines[:most].format(o.Unit) + " and more"
 	}
 	return lines.format(o.Unit)
 }
@@ -82,18 +104,21 @@ func (o *Outcome) Report(before, more bool) []string {
 	if before {
 		next = 1
 	}
-	for _, line := range slices.Sorted(maps.Keys(o.open)) {
-		acknowledged.add(next, line-1)
-		if isRejection(o.open[line]) {
-			rejected.add(line, line)
-		} else {
-			unknown.add(line, line)
+	for _, l := range o.open {
+		if l.isAcknowledged() {
+			continue
 		}
-		next = line + 1
+		acknowledged.add(next-1, next, l.previous)
+		if isRejection(l.err) {
+			rejected.add(l.previous, l.line, l.line)
+		} else {
+			unknown.add(l.previous, l.line, l.line)
+		}
+		next = l.line + 1
 	}
-	acknowledged.add(next, o.last)
+	acknowledged.add(next-1, next, o.last)
 	if more {
-		rejected.add(o.last+1, endOfInput)
+		rejected.add(o.last, o.last+1, endOfInput)
 	}
 	return []string{
 		"acknowledged: " + acknowledged.format(o.Unit),
@@ -118,10 +143,11 @@ type ranges [][2]int
 
 const endOfInput = int(^uint(0) >> 1)
 
-func (r *ranges) add(from, to int) {
+// add adds a range. It extends the last one if that ends with the previous record's line.
+func (r *ranges) add(previous, from, to int) {
 	switch n := len(*r); {
 	case from > to:
-	case n > 0 && (*r)[n-1][1] == from-1:
+	case n > 0 && (*r)[n-1][1] == previous:
 		(*r)[n-1][1] = to
 	default:
 		*r = append(*r, [2]int{from, to})

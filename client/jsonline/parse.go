@@ -3,6 +3,7 @@ package jsonline
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -33,6 +34,9 @@ func (e Encoder) Replace(data *[]byte, isKey bool, schema int32, json []byte) er
 		return nil
 	}
 	encoded, err := e(isKey, schema, json)
+	if err == nil && encoded != nil {
+		err = recordjson.CheckText(json) // encoders substitute U+FFFD
+	}
 	if err != nil {
 		return fmt.Errorf("the %s cannot be encoded: %w", field, err)
 	}
@@ -53,6 +57,9 @@ type Parser struct {
 	warned []string
 }
 
+// maxTimestamp is the limit of kgo, which converts timestamps to nanoseconds and ignores overflows.
+const maxTimestamp = math.MaxInt64 / int64(time.Millisecond)
+
 // Parse fills r, and returns the partition that the line specifies, or nil.
 func (p *Parser) Parse(text []byte, r *kgo.Record) (partition *int32, err error) {
 	parsed, err := recordjson.Parse(text)
@@ -70,6 +77,10 @@ func (p *Parser) Parse(text []byte, r *kgo.Record) (partition *int32, err error)
 		p.Warn("unknown", parsed.Unknown+" ignored, as are unknown fields of later records")
 	}
 	if parsed.HasTime {
+		if ms := parsed.Timestamp; ms > maxTimestamp || ms < -maxTimestamp {
+			return nil, fmt.Errorf("timestamp %d is not within the years 1678 to 2261: timestamps are milliseconds "+
+				"since 1970", ms)
+		}
 		r.Timestamp = time.UnixMilli(parsed.Timestamp)
 		p.checkTime(r.Timestamp)
 	}

@@ -52,3 +52,57 @@ func TestOutcome(t *testing.T) {
 		t.Errorf("blames %s, waits for %d, acknowledged %d", o.Blame(), o.Oldest(), o.Acknowledged)
 	}
 }
+
+// Blank lines are not records, so they are not acknowledged either.
+func TestOutcomeWithBlankLines(t *testing.T) {
+	o := Outcome{Unit: "line"}
+	for line := 2; line <= 6; line += 2 {
+		o.Sent(line)
+		o.Done(line, kerr.InvalidRecord)
+	}
+	if got := o.Report(false, false); got[0] != "acknowledged: none" || got[1] != "not written: lines 2-6" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestOutcomeForgetsAcknowledgedLines(t *testing.T) {
+	o := Outcome{Unit: "line"}
+	o.Sent(1)
+	for line := 2; line < 10_000; line += 2 {
+		o.Sent(line)
+		o.Sent(line + 1)
+		o.Done(line+1, nil)
+		o.Done(line, nil)
+	}
+	if got := o.Report(false, false)[0]; got != "acknowledged: lines 2-9999" || o.Oldest() != 1 || cap(o.open) > 100 {
+		t.Errorf("%s, waits for line %d, keeps %d lines", got, o.Oldest(), cap(o.open))
+	}
+}
+
+func TestRejectsWhatWouldBeChanged(t *testing.T) {
+	encode := Encoder(func(bool, int32, []byte) ([]byte, error) { return []byte("encoded"), nil })
+	for line, want := range map[string]string{
+		`{"value":1,"timestamp":1769857200000000}`:  "timestamps are milliseconds",
+		`{"value":1,"time":"0001-01-01T00:00:00Z"}`: "not within the years",
+		`{"value":{"n":"\ud800"}}`:                  "half a character",
+	} {
+		_, err := (&Parser{Encode: encode}).Parse([]byte(line), &kgo.Record{})
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got the error %v, want %s", line, err, want)
+		}
+	}
+	if err := encode.Replace(new([]byte), false, 0, []byte("\"Z\xfcrich\"")); err == nil {
+		t.Error("Latin-1 was encoded")
+	}
+}
+
+func TestBlameIsShort(t *testing.T) {
+	o := Outcome{Unit: "line"}
+	for line := 1; line <= 100; line++ {
+		o.Sent(line)
+		o.Done(line, []error{nil, kerr.InvalidRecord}[line%2])
+	}
+	if got := o.Blame(); got != "lines 1, 3, 5, 7, 9 and more" {
+		t.Errorf("got %s", got)
+	}
+}

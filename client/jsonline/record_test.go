@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/internal/recordjson"
 )
 
 func parse(line []byte, r *kgo.Record) error {
@@ -39,15 +41,15 @@ func TestEditedHeaders(t *testing.T) {
 }
 
 // TestTimesAsJSON checks that a record keeps its time, even if the year has five digits.
+// Fixtures can store such a time; kgo cannot, so Parser rejects it.
 func TestTimesAsJSON(t *testing.T) {
 	for _, ms := range []int64{-1, 0, 1_700_000_000_123, 1_700_000_000_123_000, 1 << 60, -1 << 60} {
 		line, err := Append(nil, &kgo.Record{Value: []byte("v"), Timestamp: time.UnixMilli(ms)})
 		if err != nil {
 			t.Fatal(err)
 		}
-		var copied kgo.Record
-		if err := parse(line, &copied); err != nil || copied.Timestamp.UnixMilli() != ms {
-			t.Errorf("%s becomes %d, %v; want %d", line, copied.Timestamp.UnixMilli(), err, ms)
+		if copied, err := recordjson.Parse(line); err != nil || copied.Timestamp != ms {
+			t.Errorf("%s becomes %d, %v; want %d", line, copied.Timestamp, err, ms)
 		}
 	}
 }

@@ -157,6 +157,14 @@ func jsonKind(kind reflect.Kind) string {
 	return "a " + kind.String()
 }
 
+// CheckText rejects JSON in which encoding/json would replace something with U+FFFD.
+func CheckText(text []byte) error {
+	if !utf8.Valid(text) {
+		return errEncoding
+	}
+	return checkEscapes(text)
+}
+
 // checkEscapes rejects half a surrogate pair in valid JSON, which encoding/json turns into U+FFFD.
 func checkEscapes(text []byte) error {
 	escape := func(at int) rune {
