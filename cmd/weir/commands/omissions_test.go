@@ -246,3 +246,14 @@ func TestGroupWithoutCommits(t *testing.T) {
 		return s.DeleteGroups(ctx, []string{"classic", "consumer"})
 	}), "cannot delete group classic: NON_EMPTY_GROUP", "cannot delete group consumer: NON_EMPTY_GROUP")
 }
+
+func TestPlainLinesShareBlocks(t *testing.T) {
+	var in input
+	line := []byte("record")
+	if allocs := testing.AllocsPerRun(10_000, func() { in.clone(line) }); allocs != 0 {
+		t.Errorf("%v allocations for each line", allocs)
+	}
+	if empty := new(input).clone(line[:0]); empty == nil {
+		t.Error("an empty line has become a tombstone")
+	}
+}

@@ -171,14 +171,26 @@ type numbered struct {
 	placed bool // record.Partition is set
 }
 
+// Records and their bytes are allocated in blocks. One record in flight keeps its blocks alive, so
+// they are small.
+const (
+	recordsPerBlock = 64
+	bytesPerBlock   = 16 << 10
+)
+
 // read sends the lines until the input ends or the producer is stopped. Lines that were read are
 // sent even if the context ends meanwhile.
 func (p *producer) read(ctx context.Context) error {
 	in := p.newInput()
 	background, done := context.WithoutCancel(ctx), p.done
+	var free []numbered
 	for in.Scan() {
-		n := &numbered{Context: background}
-		n.record.Context = n
+		if len(free) == 0 {
+			free = make([]numbered, recordsPerBlock)
+		}
+		n := &free[0]
+		free = free[1:]
+		n.Context, n.record.Context = background, n
 		if err := in.parse(n); err != nil {
 			return fmt.Errorf("%s: %w", in.position(), err)
 		}

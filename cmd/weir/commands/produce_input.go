@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 
 	"weir/client/jsonline"
 	"weir/internal/recordjson"
@@ -20,6 +21,7 @@ type input struct {
 	*producer
 	splitter recordjson.Splitter // of plain lines, it has only the position
 	isJSON   bool
+	block    []byte // clone appends to it
 }
 
 func (p *producer) newInput() *input {
@@ -61,7 +63,7 @@ func (in *input) parse(n *numbered) error {
 		}
 		return in.advise(err)
 	}
-	r.Value = bytes.Clone(in.Bytes())
+	r.Value = in.clone(in.Bytes())
 	if in.what.Keys {
 		ok := false
 		if r.Key, r.Value, ok = bytes.Cut(r.Value, []byte("\t")); !ok {
@@ -72,6 +74,19 @@ func (in *input) parse(n *numbered) error {
 		}
 	}
 	return in.parser.Encode.Replace(&r.Value, false, 0, r.Value)
+}
+
+// clone copies a line out of the scanner's buffer. The copy of an empty line is not nil.
+func (in *input) clone(line []byte) []byte {
+	if len(line) > bytesPerBlock/8 {
+		return bytes.Clone(line)
+	}
+	if len(line) >= cap(in.block)-len(in.block) {
+		in.block = make([]byte, 0, bytesPerBlock)
+	}
+	from := len(in.block)
+	in.block = append(in.block, line...)
+	return slices.Clip(in.block[from:])
 }
 
 // advise adds the command line that the user probably needs.
