@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -66,7 +67,9 @@ func (r *Reader) metadata() kadm.PartitionDetails {
 
 // refresh updates the leaders. If that fails, requests keep failing with their own errors.
 func (r *Reader) refresh(ctx context.Context) {
-	topics, err := kadm.NewClient(r.client.Client).ListTopicsWithInternal(ctx, r.name)
+	ctx, cancel := context.WithTimeout(ctx, 2*askAnother)
+	defer cancel()
+	topics, err := r.client.TopicMetadata(ctx, r.name)
 	if t := topics[r.name]; err == nil && t.Err == nil && len(t.Partitions) > 0 {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -115,6 +118,8 @@ func (r *Reader) request(ctx context.Context, leader int32, req kmsg.Request) (k
 	switch {
 	case err == nil:
 		return resp, nil
+	case errors.Is(context.Cause(ctx), errSilent):
+		err = context.Cause(ctx)
 	case strings.Contains(err.Error(), "invalid large response size"): // kgo does not export this error
 		return nil, fmt.Errorf("%w: %w", ErrResponseTooLarge, err)
 	case permanent(err) != nil:
@@ -122,6 +127,9 @@ func (r *Reader) request(ctx context.Context, leader int32, req kmsg.Request) (k
 	}
 	return nil, &UnreachableError{leader, err}
 }
+
+// errSilent is the cause of an UnreachableError if a broker accepts connections and does not respond.
+var errSilent = errors.New("no response")
 
 // isRetriable reports whether a partition may be readable later.
 func isRetriable(err error) bool {
@@ -148,14 +156,23 @@ const settleTime = 3 * time.Second
 // that are offline or unreachable for the duration of wait.
 func (r *Reader) Bounds(ctx context.Context, partitions []int32, since time.Time, wait time.Duration) map[int32]Bounds {
 	all := make(map[int32]Bounds, len(partitions))
+	silent := map[int32]error{} // leaders that have used up the timeout
 	for began, attempt := time.Now(), 0; ; attempt++ {
 		var mu sync.Mutex
 		var running sync.WaitGroup
 		for leader, led := range r.byLeader(partitions) {
 			running.Go(func() {
-				found := r.boundsAt(ctx, leader, led, since)
+				mu.Lock()
+				found := slices.Repeat([]Bounds{{Err: silent[leader]}}, len(led))
+				mu.Unlock()
+				if found[0].Err == nil {
+					found = r.boundsAt(ctx, leader, led, since)
+				}
 				mu.Lock()
 				defer mu.Unlock()
+				if errors.Is(found[0].Err, errSilent) {
+					silent[leader] = found[0].Err
+				}
 				for i, p := range led {
 					all[p] = found[i]
 				}
@@ -171,7 +188,7 @@ func (r *Reader) Bounds(ctx context.Context, partitions []int32, since time.Time
 			if !isOffline && !isUnreachable {
 				limit = max(wait, settleTime)
 			}
-			// The first attempt can have used a connection that the broker had closed.
+			// The first attempt can have used a closed connection, or waited for a former leader.
 			if isRetriable(err) && (time.Since(began) < limit || isUnreachable && attempt == 0) {
 				again = append(again, p)
 			}
@@ -211,6 +228,9 @@ func (r *Reader) byLeader(partitions []int32) map[int32][]int32 {
 func (r *Reader) boundsAt(ctx context.Context, leader int32, partitions []int32, since time.Time) []Bounds {
 	all := make([]Bounds, len(partitions))
 	list := func(timestamp int64, isolation int8, set func(b *Bounds, offset int64)) {
+		if _, ok := errors.AsType[*UnreachableError](all[0].Err); ok {
+			return // each request could take until its timeout
+		}
 		for i, o := range r.listOffsets(ctx, leader, partitions, timestamp, isolation) {
 			if all[i].Err = cmp.Or(all[i].Err, o.Err); all[i].Err == nil {
 				set(&all[i], o.Offset)
@@ -220,9 +240,6 @@ func (r *Reader) boundsAt(ctx context.Context, leader int32, partitions []int32,
 		}
 	}
 	list(firstTimestamp, 0, func(b *Bounds, offset int64) { b.Start, b.Since = offset, offset })
-	if _, ok := errors.AsType[*UnreachableError](all[0].Err); ok {
-		return all // each request could take until its timeout
-	}
 	list(nextTimestamp, 0, func(b *Bounds, offset int64) { b.End = max(offset, b.Start) })
 	list(nextTimestamp, 1, func(b *Bounds, offset int64) { b.Stable = min(max(offset, b.Start), b.End) })
 	if !since.IsZero() {
@@ -245,6 +262,12 @@ func (r *Reader) listOffsets(
 			all[i].Err = &OfflineError{r.metadata()[p].Replicas}
 		}
 		return all
+	}
+	if timestamp < 0 { // a search by time can have to read remote storage
+		limit := max(r.client.apiTimeout, settleTime)
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w within %v", errSilent, limit))
+		defer cancel()
 	}
 	req := offsetsRequest(func(yield func(string, []int32) bool) { yield(r.name, partitions) }, timestamp)
 	req.IsolationLevel = isolation

@@ -134,8 +134,6 @@ func (r *Reader) Stream(ctx context.Context, what Stream) error {
 
 // discover adds the partitions that the topic did not have before.
 func (s *stream) discover(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, WarnAfter)
-	defer cancel()
 	s.refresh(ctx)
 	for p := range s.metadata() {
 		if s.left[p] == nil {
@@ -205,9 +203,7 @@ func (s *stream) poll(ctx context.Context, leader int32, partitions []int32, pos
 		f.chunks = append(f.chunks, c)
 	}
 	if failed && (progressed || pause(ctx)) {
-		limited, cancel := context.WithTimeout(ctx, time.Second)
-		defer cancel()
-		s.refresh(limited)
+		s.refresh(ctx)
 	}
 	return f
 }

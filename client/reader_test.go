@@ -113,3 +113,22 @@ func TestEmptyResponses(t *testing.T) {
 		}
 	}
 }
+
+// A frozen broker accepts connections, and kgo would wait for minutes.
+func TestBoundsOfSilentLeader(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for the timeout")
+	}
+	t.Parallel()
+	var requests atomic.Int32
+	r := newTestReader(t, filter.Hook{Key: int16(kmsg.ListOffsets), Before: func(*filter.Exchange) error {
+		requests.Add(1)
+		<-t.Context().Done()
+		return io.EOF
+	}})
+	r.client.apiTimeout = 0
+	err := r.Bounds(testwait.Context(t), []int32{0}, time.Time{}, 0)[0].Err
+	if fmt.Sprint(err) != "broker 1 is unreachable: no response within 3s" || requests.Load() != 1 {
+		t.Errorf("got the error %v after %d requests", err, requests.Load())
+	}
+}

@@ -209,7 +209,7 @@ func (s *Session) listTopics(ctx context.Context) (kadm.TopicDetails, error) {
 
 // find returns the metadata of a topic.
 func (s *Session) find(ctx context.Context, name string) (kadm.TopicDetail, error) {
-	topics, err := s.admin.ListTopics(ctx, name)
+	topics, err := s.TopicMetadata(ctx, name)
 	t := topics[name]
 	if errors.Is(cmp.Or(err, t.Err), kerr.TopicAuthorizationFailed) {
 		return t, fmt.Errorf("the user may not use topic %s at %s: it needs the permission Describe on topic %s",
