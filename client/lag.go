@@ -31,7 +31,8 @@ type GroupLag struct {
 	// UncommittedRecords the number of their offsets. Any of them can be unread.
 	Uncommitted        int
 	UncommittedRecords int64
-	MembersErr         error // if set, partitions without a committed offset can be missing
+	Hidden             []string // topics that members read, and that the user may not describe
+	MembersErr         error    // if set, partitions without a committed offset can be missing
 	Err                error
 }
 
@@ -52,6 +53,9 @@ func (l *GroupLag) Doubt() string {
 	if l.Uncommitted > 0 {
 		reasons = append(reasons, "no offset is committed for "+plural(l.Uncommitted, "partition")+" with "+
 			plural(l.UncommittedRecords, "record"))
+	}
+	if len(l.Hidden) > 0 {
+		reasons = append(reasons, "the user needs the permission Describe on topic "+strings.Join(l.Hidden, ", "))
 	}
 	if l.MembersErr != nil {
 		reasons = append(reasons, "the members are not known: "+l.MembersErr.Error())
@@ -120,6 +124,15 @@ func (c *Client) GroupLags(ctx context.Context, groups []Group) ([]GroupLag, err
 			}
 		}
 	}
+	// Classic groups reveal their whole assignment, but only the offsets of topics that the user may describe.
+	hidden, err := c.deniedTopics(ctx, uncommitted)
+	if err != nil {
+		return nil, err
+	}
+	for _, topic := range hidden {
+		delete(topics, topic)
+		delete(uncommitted, topic)
+	}
 	ends, err := listPartially(ctx, admin.ListEndOffsets, topics)
 	if err != nil {
 		return nil, err
@@ -130,7 +143,11 @@ func (c *Client) GroupLags(ctx context.Context, groups []Group) ([]GroupLag, err
 	}
 	for i := range lags {
 		for _, p := range SortedPartitions(offsets[i]) {
-			lags[i].add(p, offsets[i][p], starts, ends)
+			if topics[p.Topic] {
+				lags[i].add(p, offsets[i][p], starts, ends)
+			} else if !slices.Contains(lags[i].Hidden, p.Topic) {
+				lags[i].Hidden = append(lags[i].Hidden, p.Topic)
+			}
 		}
 	}
 	return lags, nil

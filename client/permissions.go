@@ -63,6 +63,41 @@ func (c *Client) TopicOperations(ctx context.Context, name string) (Operations, 
 	return unknownOperations, nil
 }
 
+// deniedTopics returns those of the topics that the user may not describe.
+func (c *Client) deniedTopics(ctx context.Context, topics map[string]bool) (denied []string, err error) {
+	if len(topics) == 0 {
+		return nil, nil
+	}
+	req := kmsg.NewPtrMetadataRequest()
+	for name := range topics {
+		req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	resp, err := req.RequestWith(ctx, c.Client)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range resp.Topics {
+		if t.Topic != nil && t.ErrorCode == kerr.TopicAuthorizationFailed.Code {
+			denied = append(denied, *t.Topic)
+		}
+	}
+	return denied, nil
+}
+
+// CheckGroupRead returns an error if the user lacks Read on a group, which need not exist. Any broker
+// checks this permission for a heartbeat, and one without a member changes nothing.
+func (c *Client) CheckGroupRead(ctx context.Context, name string) error {
+	brokers, err := c.Brokers(ctx)
+	if err != nil || len(brokers) == 0 {
+		return err
+	}
+	resp, err := c.CallBroker(ctx, brokers[0].ID, "heartbeat", &kmsg.HeartbeatRequest{Group: name, Generation: -1})
+	if err == nil && resp.(*kmsg.HeartbeatResponse).ErrorCode == kerr.GroupAuthorizationFailed.Code {
+		return kerr.GroupAuthorizationFailed
+	}
+	return err
+}
+
 // GroupOperations returns what the user may do with an existing group.
 func (c *Client) GroupOperations(ctx context.Context, g Group) (Operations, error) {
 	described, err := c.withCoordinator(ctx, &GroupDescription{ID: g.ID})

@@ -47,6 +47,15 @@ func TestDetach(t *testing.T) {
 		code := run(append([]string{"branch", "detach", "-b", moved.Addr()}, args...), process{out: &out, err: &out})
 		return strings.ReplaceAll(out.String(), moved.Addr(), "SERVER"), code
 	}
+	if out, code := detach("--now", "--dry-run"); code != 0 || !strings.HasSuffix(out, "2 topics would be detached\n") {
+		t.Errorf("exit code %d:\n%s", code, out)
+	}
+	for _, dryRun := range []string{"--dry-run", "--dry-run=false"} {
+		code, _, errs := output(nil, "topics", "empty", "orders", dryRun, "-b", moved.Addr())
+		if code != 1 || !strings.Contains(errs, "because it follows another cluster") {
+			t.Errorf("topics empty %s: exit code %d: %s", dryRun, code, errs)
+		}
+	}
 	if out, code := detach("--topics", "orders"); code != 0 || !strings.HasSuffix(out,
 		"topic orders accepts records\nSERVER: 1 topic detached\n") {
 		t.Errorf("exit code %d:\n%s", code, out)

@@ -46,9 +46,11 @@ func (s *Session) ResetGroup(ctx context.Context, r Reset) error {
 		return fmt.Errorf("group %s at %s has members: stop them first, because they would go on where they are",
 			r.Group, s.Server)
 	}
-	committed, err := s.committedOffsets(ctx, group, r.Group)
-	if err != nil {
-		return s.denied(err, "Describe on group "+r.Group)
+	var committed map[client.TopicPartition]int64
+	if exists || !s.DryRun { // the first request for offsets creates __consumer_offsets
+		if committed, err = s.committedOffsets(ctx, group, r.Group); err != nil {
+			return s.denied(err, "Describe on group "+r.Group)
+		}
 	}
 	if len(r.Topics) == 0 {
 		for _, p := range client.SortedPartitions(committed) {
@@ -187,11 +189,12 @@ func (s *Session) changeOffsets(ctx context.Context, group client.Group, r Reset
 	return nil
 }
 
-// checkReset returns the error that a commit would get. Brokers report the permissions only for
-// groups that exist.
+// checkReset returns the error that a commit would get.
 func (s *Session) checkReset(ctx context.Context, group client.Group, r Reset) (err error) {
 	if group.ID != "" {
 		err = s.checkGroup(ctx, group, kmsg.ACLOperationRead)
+	} else {
+		err = s.CheckGroupRead(ctx, r.Group)
 	}
 	for i := 0; i < len(r.Topics) && err == nil; i++ {
 		err = s.checkTopic(ctx, r.Topics[i], kmsg.ACLOperationRead)

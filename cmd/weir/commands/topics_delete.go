@@ -15,14 +15,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/config"
 )
 
 // DeleteTopics deletes topics, and prints the number of records in each topic. With DryRun, it only
 // prints the numbers.
 func (s *Session) DeleteTopics(ctx context.Context, names []string) error {
+	names = distinct(names)
 	records := s.countRecords(ctx, names)
 	var failed []error
 	if s.DryRun {
+		if s.isDeletionDisabled(ctx) {
+			return fmt.Errorf("no topic would be deleted: the brokers at %s have delete.topic.enable=false", s.Server)
+		}
 		for _, name := range names {
 			if _, err := s.find(ctx, name); err != nil {
 				failed = append(failed, err)
@@ -51,6 +56,40 @@ func (s *Session) DeleteTopics(ctx context.Context, names []string) error {
 		}
 	}
 	return errors.Join(failed...)
+}
+
+// distinct returns names in their order, without repetitions.
+func distinct(names []string) []string {
+	seen := map[string]bool{}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+		defer func() { seen[name] = true }()
+		return seen[name]
+	})
+}
+
+// isDeletionDisabled reports whether a broker is known to have delete.topic.enable=false. To delete
+// topics, a user does not need the permission to read this config.
+func (s *Session) isDeletionDisabled(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	brokers, err := s.Client.Brokers(ctx)
+	if err != nil || len(brokers) == 0 {
+		return false
+	}
+	resources, _ := s.admin.DescribeBrokerConfigs(ctx, brokers[0].ID)
+	return configOf(resources, "delete.topic.enable") == "false"
+}
+
+// configOf returns the value of a config of the only resource, or "" if it is not known.
+func configOf(resources kadm.ResourceConfigs, name string) string {
+	for _, r := range resources {
+		for _, c := range r.Configs {
+			if c.Key == name {
+				return c.MaybeValue()
+			}
+		}
+	}
+	return ""
 }
 
 // checkDeletion returns the error that the deletion of a topic would get. All on the cluster allows
@@ -152,6 +191,9 @@ func (s *Session) Trim(ctx context.Context, topic string, chosen []int32, before
 	if err != nil {
 		return err
 	}
+	if detail.IsInternal {
+		return fmt.Errorf("topic %s at %s keeps its records, because it is internal", topic, s.Server)
+	}
 	bounds, err := s.allBounds(ctx, detail, ids, time.Time{}, s.timeout)
 	if err != nil {
 		return err
@@ -174,8 +216,7 @@ func (s *Session) Trim(ctx context.Context, topic string, chosen []int32, before
 	var failed []error
 	for _, r := range results.Sorted() {
 		if errors.Is(r.Err, kerr.PolicyViolation) {
-			return fmt.Errorf("topic %s at %s keeps its records, because its cleanup.policy is compact.\n"+
-				"To allow the deletion, type: weir configs %s cleanup.policy=compact,delete", topic, s.Server, topic)
+			return s.explainPolicy(ctx, topic)
 		}
 		if r.Err != nil {
 			failed = append(failed, fmt.Errorf("partition %d of topic %s at %s keeps its records: %w",
@@ -229,7 +270,7 @@ func (s *Session) deleteRecords(ctx context.Context, limits kadm.Offsets) (kadm.
 }
 
 // keepsRecords returns the error with which brokers refuse to delete records of a topic that is
-// only compacted, or nil.
+// only compacted or follows another cluster, or nil.
 func (s *Session) keepsRecords(ctx context.Context, topic string) (refused, err error) {
 	resources, err := s.admin.DescribeTopicConfigs(ctx, topic)
 	for _, r := range resources {
@@ -240,12 +281,20 @@ func (s *Session) keepsRecords(ctx context.Context, topic string) (refused, err 
 	} else if err != nil {
 		return nil, err
 	}
-	for _, r := range resources {
-		for _, c := range r.Configs {
-			if c.Key == "cleanup.policy" && c.MaybeValue() == "compact" {
-				return kerr.PolicyViolation, nil
-			}
-		}
+	if configOf(resources, "cleanup.policy") == "compact" || configOf(resources, config.FollowState) != "" {
+		return kerr.PolicyViolation, nil
 	}
 	return nil, nil
+}
+
+// explainPolicy returns why brokers respond to DeleteRecords with POLICY_VIOLATION, which has no
+// message.
+func (s *Session) explainPolicy(ctx context.Context, topic string) error {
+	resources, _ := s.admin.DescribeTopicConfigs(ctx, topic) // without them, the usual cause is named
+	if configOf(resources, config.FollowState) != "" {
+		return fmt.Errorf("topic %s at %s keeps its records, because it follows another cluster until weir branch "+
+			"detach", topic, s.Server)
+	}
+	return fmt.Errorf("topic %s at %s keeps its records, because its cleanup.policy is compact.\n"+
+		"To allow the deletion, type: weir configs %s cleanup.policy=compact,delete", topic, s.Server, topic)
 }

@@ -129,6 +129,11 @@ func (s *Session) SetPassword(ctx context.Context, name string, replace bool, fr
 		if err := s.checkAlterCluster(ctx); err != nil {
 			return err
 		}
+		if from.File != "" {
+			if _, err := from.read(ctx, s.Streams, name); err != nil {
+				return err
+			}
+		}
 		return s.done(s.markDryRun(map[string]any{"changed": name}), "%s: password of user %s would be changed",
 			s.Server, name)
 	}
@@ -169,7 +174,7 @@ func (s *Session) DeleteUsers(ctx context.Context, names []string) error {
 		}
 	}
 	var failed []error
-	for _, name := range names {
+	for _, name := range distinct(names) {
 		found := findUser(all, name)
 		switch {
 		case found == nil:
