@@ -78,6 +78,9 @@ func (p *Partition) AppendAsLeader(nowMs int64, a *Append, r *Appended, e *Effec
 		r.Base = dup.baseOffset()
 		r.Next = dup.lastOffset + 1
 	} else if !p.write(a, r, e) {
+		if b := record.Batch(a.Records); !a.Coordinator && b.ProducerID() >= 0 {
+			p.producers.expectRetry(b)
+		}
 		return
 	}
 	r.LogStart = p.LogStart()

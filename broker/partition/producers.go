@@ -86,7 +86,7 @@ func (p *producer) findDuplicate(epoch int16, firstSeq, lastSeq int32) *seqBatch
 }
 
 // producers contains the producer state of a partition. It is hard state, which can be rebuilt from
-// the log, except for verifying, starting, and the removal of replicated transactions from ended.
+// the log, except for verifying, retrying, and the removal of replicated transactions from ended.
 type producers struct {
 	byID map[int64]*producer
 	// oldest and newest are the ends of the list of producers with an ongoing transaction.
@@ -98,12 +98,13 @@ type producers struct {
 	lastAborted int64
 	verifying   map[int64]*verification
 	holes       []hole // in order
-	// starting has the unknown producers that were told to retry, see mayStart.
-	starting map[int64]rejectedStart
+	// retrying has the producers that were told to retry a batch: by mayStart, or because it could
+	// not be written. Their later batches get a retriable error until then.
+	retrying map[int64]rejectedBatch
 }
 
-// rejectedStart is the rejected batch of an unknown producer with the lowest sequence number.
-type rejectedStart struct {
+// rejectedBatch is the rejected batch of a producer with the lowest sequence number.
+type rejectedBatch struct {
 	epoch       int16
 	seq         int32
 	timestampMs int64 // the largest timestamp of the batch; determines expiration
@@ -134,7 +135,9 @@ func (t *producers) replayBatch(b record.Batch) (txn record.AbortedTxn, aborted 
 			t.byID = make(map[int64]*producer)
 		}
 		t.byID[id] = p
-		delete(t.starting, id)
+	}
+	if len(t.retrying) > 0 {
+		delete(t.retrying, id)
 	}
 	p.setEpoch(b.ProducerEpoch())
 	p.timestampMs = b.MaxTimestamp()
@@ -183,7 +186,7 @@ func (t *producers) checkBatch(b record.Batch, g Guard, logEnd int64) (dup *seqB
 		return nil, protocol.InvalidProducerEpoch
 	}
 	if v := t.verifying[id]; v != nil && !v.inOrder(first, p) {
-		if _, retries := t.starting[id]; retries {
+		if _, retries := t.retrying[id]; retries {
 			// It follows a batch that mayStart rejected. librdkafka would abort the transaction.
 			return nil, protocol.NotLeaderOrFollower
 		}
@@ -199,11 +202,11 @@ func (t *producers) checkBatch(b record.Batch, g Guard, logEnd int64) (dup *seqB
 		}
 		return nil, protocol.None
 	}
-	if epoch > p.epoch {
-		if first != 0 {
-			return nil, protocol.OutOfOrderSequenceNumber
+	if epoch > p.epoch && first != 0 || epoch == p.epoch && !isNextSequence(p.lastSeq(), first) {
+		if earlier, ok := t.retrying[id]; ok && earlier.epoch == epoch {
+			// librdkafka would bump its epoch, and write its retries to other partitions twice.
+			return nil, protocol.NotLeaderOrFollower
 		}
-	} else if !isNextSequence(p.lastSeq(), first) {
 		return nil, protocol.OutOfOrderSequenceNumber
 	}
 	if p.txnFirst >= 0 && !b.Transactional() {
@@ -236,7 +239,7 @@ func (t *producers) checkBatch(b record.Batch, g Guard, logEnd int64) (dup *seqB
 //     number 0, which stops some running producers after their topic is created again.
 func (t *producers) mayStart(b record.Batch, logEnd int64) bool {
 	id, epoch, seq := b.ProducerID(), b.ProducerEpoch(), b.BaseSequence()
-	lowest, rejected := t.starting[id]
+	lowest, rejected := t.retrying[id]
 	rejected = rejected && lowest.epoch == epoch
 	switch {
 	case seq == 0, !rejected && logEnd > 0:
@@ -244,11 +247,16 @@ func (t *producers) mayStart(b record.Batch, logEnd int64) bool {
 	case rejected && seq >= lowest.seq:
 		return seq == lowest.seq
 	}
-	if t.starting == nil {
-		t.starting = make(map[int64]rejectedStart)
-	}
-	t.starting[id] = rejectedStart{epoch: epoch, seq: seq, timestampMs: b.MaxTimestamp()}
+	t.expectRetry(b)
 	return false
+}
+
+// expectRetry notes that a batch was rejected with a retriable error.
+func (t *producers) expectRetry(b record.Batch) {
+	if t.retrying == nil {
+		t.retrying = make(map[int64]rejectedBatch)
+	}
+	t.retrying[b.ProducerID()] = rejectedBatch{b.ProducerEpoch(), b.BaseSequence(), b.MaxTimestamp()}
 }
 
 // checkBatches calls checkBatch for a record set. A set with a producer id contains only one batch,
@@ -288,7 +296,7 @@ func (t *producers) expire(nowMs, maxIdleMs int64) {
 	maps.DeleteFunc(t.verifying, func(_ int64, v *verification) bool {
 		return nowMs-v.sinceMs >= maxIdleMs
 	})
-	maps.DeleteFunc(t.starting, func(_ int64, s rejectedStart) bool {
+	maps.DeleteFunc(t.retrying, func(_ int64, s rejectedBatch) bool {
 		return nowMs-s.timestampMs >= maxIdleMs
 	})
 }
