@@ -66,12 +66,15 @@ func TestFailover(t *testing.T) {
 	cluster[leader-1].Kill(t)
 	produce("after")
 	survivor := cluster[leader%3]
-	// Without the refused connection, only Serf would notice the loss, and log another reason.
-	if log := survivor.Log(); !strings.Contains(log, "the process of a node is gone") {
-		t.Errorf("the log does not say that the leader's process has ended:\n%s", log)
-	}
 	if records := readAll(t, survivor, "t"); len(records) != 2 {
 		t.Errorf("the topic has %d records, want 2", len(records))
+	}
+	// The last broker has no controller. Refused connections show that it is not the one cut off, so
+	// it must keep serving its clients.
+	cluster[(leader+1)%3].Kill(t)
+	time.Sleep(15 * time.Second) // nothing must happen, for longer than its metadata may be old
+	if log := survivor.Log(); strings.Contains(log, "it closes the connections of clients") {
+		t.Errorf("the last broker takes itself as cut off:\n%s", log)
 	}
 }
 
