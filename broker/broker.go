@@ -123,6 +123,7 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 		return nil, err
 	}
 	b.incarnation = b.logins.Incarnation()
+	b.tasks.start(func() { b.logins.WarnOfExpiry(b.ctx) })
 	if b.listeners, err = server.Listen(b.ctx, b.settings, cfg.Listen); err != nil {
 		return nil, err
 	}

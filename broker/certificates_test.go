@@ -11,6 +11,7 @@ import (
 
 	"weir/broker"
 	"weir/security"
+	"weir/security/securitytest"
 )
 
 // Java accepts certificates that Go refuses. In a trust store, they do not stop the broker. When a
@@ -84,4 +85,19 @@ func shake(t *testing.T, addr, store string) error {
 		return err
 	}
 	return nil
+}
+
+func TestCertificateExpiresSoon(t *testing.T) {
+	ca := securitytest.NewCA(t, t.TempDir(), "ca") // its certificates are valid for an hour
+	c, log := startCluster(t, 1, "listeners=SSL://localhost:0", "security.inter.broker.protocol=SSL",
+		"ssl.keystore.type=PEM", "ssl.keystore.location="+ca.KeyStore(t), "ssl.truststore.type=PEM", "ssl.truststore.location="+ca.File)
+	eventually(t, "the log warns", func() bool {
+		log.mu.Lock()
+		defer log.mu.Unlock()
+		return strings.Contains(log.text.String(), "a certificate expires soon")
+	})
+	expires := scrape(t, c.Broker(1))[`weir_certificate_expiry_timestamp_seconds{listener="SSL"}`]
+	if left := time.Until(time.Unix(int64(expires), 0)); left <= 0 || left > time.Hour {
+		t.Errorf("by the metric, the certificate expires in %v", left)
+	}
 }

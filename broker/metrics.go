@@ -43,6 +43,7 @@ func (b *Broker) WriteMetrics(ctx context.Context, w io.Writer) error {
 		}
 	}
 	b.server.Measure(&s)
+	b.logins.Measure(&s)
 	b.replicas.Measure(&s)
 	if b.tiered != nil {
 		b.tiered.Measure(&s)

@@ -75,6 +75,19 @@ func OptionsSSL(options map[string]string) (*SSL, error) {
 // used, with the reasons. The broker logs them when it starts, and after it has read changed files.
 func (s *SSL) Notes() []string { return s.state.Load().notes }
 
+// FirstToExpire returns the certificate in the key store's chains that expires first, or nil if
+// there is none.
+func (s *SSL) FirstToExpire() (first *x509.Certificate) {
+	for _, key := range s.current().keys {
+		for _, der := range key.Certificate {
+			if c, err := x509.ParseCertificate(der); err == nil && (first == nil || c.NotAfter.Before(first.NotAfter)) {
+				first = c
+			}
+		}
+	}
+	return first
+}
+
 // Alter applies new settings to later connections. If the new settings are invalid, it returns an
 // error, and the old settings stay in use. As in Kafka, a new certificate must have the same
 // distinguished name as the old one, unless ssl.allow.dn.changes is true. It must also have all of

@@ -3,6 +3,7 @@ package liveness
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"log/slog"
 	"net"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker/logging"
 	"weir/broker/rpc"
 	"weir/config"
 	"weir/controller/raft"
@@ -48,6 +50,8 @@ type Watcher struct {
 	gossip gossip
 	start  sync.Once
 	added  chan struct{} // a node was admitted to the cluster
+
+	rejections logging.Repeats
 
 	mu       sync.Mutex
 	watching map[int32]bool
@@ -274,9 +278,14 @@ func (w *Watcher) answers(incarnation protocol.UUID, address string) bool {
 		if err == nil {
 			return protocol.UUID(who.Incarnation) == incarnation
 		}
-		if !timedOut {
-			return provesLife(err)
+		if timedOut {
+			continue
 		}
+		isAlive := provesLife(err)
+		if isAlive && w.rejections.IsNew(time.Now(), address, "authentication") {
+			w.cfg.Log.Warn("a node is running, but new connections to it fail", "address", address, "error", err)
+		}
+		return isAlive
 	}
 	return false
 }
@@ -288,11 +297,18 @@ func provesLife(err error) bool {
 	var mechanism *connect.MechanismError
 	var unprepared *connect.UnpreparedError
 	var denied *stream.Denied
-	var certificate *tls.CertificateVerificationError
-	var alert tls.AlertError
 	return errors.As(err, &refused) || errors.As(err, &mechanism) || errors.As(err, &unprepared) ||
-		errors.As(err, &denied) || errors.As(err, &certificate) || errors.As(err, &alert) ||
+		errors.As(err, &denied) || isTLSRejection(err) ||
 		errors.Is(err, stream.ErrVersion)
+}
+
+// isTLSRejection reports whether one end of a TLS handshake has rejected the other's certificate.
+// Package security verifies certificates itself, so its errors are those of crypto/x509.
+func isTLSRejection(err error) bool {
+	op, isOp := errors.AsType[*net.OpError](err)
+	return isOp && op.Op == "remote error" || // how crypto/tls reports an alert
+		errors.As(err, new(*tls.CertificateVerificationError)) || errors.As(err, new(x509.CertificateInvalidError)) ||
+		errors.As(err, new(x509.UnknownAuthorityError)) || errors.As(err, new(x509.HostnameError))
 }
 
 // handleGone records that a process has ended. If this node is the active controller, it fences

@@ -2,6 +2,7 @@ package liveness
 
 import (
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +11,9 @@ import (
 
 	"weir/membership/stream"
 	"weir/protocol"
+	"weir/security"
 	"weir/security/connect"
+	"weir/security/securitytest"
 )
 
 // Each of the remaining voters has its own turn, in which it tells another one to ask for votes.
@@ -49,5 +52,52 @@ func TestRefusalsProveLife(t *testing.T) {
 		if provesLife(fmt.Errorf("login: %w", err)) {
 			t.Errorf("%v: the node counts as alive", err)
 		}
+	}
+}
+
+// The errors come from real handshakes, at both of their ends.
+func TestRejectedCertificateProvesLife(t *testing.T) {
+	ca, other := securitytest.NewCA(t, t.TempDir(), "ca"), securitytest.NewCA(t, t.TempDir(), "other")
+	ssl := func(keys, trusted *securitytest.CA) *security.SSL {
+		s, err := security.OptionsSSL(map[string]string{
+			"ssl.keystore.type": "PEM", "ssl.keystore.location": keys.KeyStore(t), "ssl.client.auth": "required",
+			"ssl.truststore.type": "PEM", "ssl.truststore.location": trusted.File,
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return s
+	}
+	server, err := ssl(ca, ca).Server()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, config := range map[string]*tls.Config{
+		"unknown server": ssl(ca, other).Client("localhost"),
+		"another host":   ssl(ca, ca).Client("example.com"),
+		"unknown client": ssl(other, ca).Client("localhost"),
+	} {
+		l, err := tls.Listen("tcp", "127.0.0.1:0", server)
+		if err != nil {
+			t.Fatal(err)
+		}
+		go func() {
+			if conn, err := l.Accept(); err == nil {
+				defer conn.Close()
+				_ = conn.(*tls.Conn).Handshake() // the client gets the error
+			}
+		}()
+		conn, err := tls.Dial("tcp", l.Addr().String(), config)
+		if err == nil {
+			_, err = conn.Read(make([]byte, 1))
+			conn.Close()
+		}
+		l.Close()
+		if !provesLife(err) {
+			t.Errorf("%s: after %v, the node counts as ended", name, err)
+		}
+	}
+	if !provesLife(x509.CertificateInvalidError{Reason: x509.Expired}) {
+		t.Error("a node with an expired certificate counts as ended")
 	}
 }

@@ -33,6 +33,8 @@ type Snapshot struct {
 	Clients   []Client
 	Spans     *Spans // nil if the broker exports no spans
 	System    System
+
+	Certificates []Certificate
 	// OmitPartitions leaves out all metrics with the label partition.
 	OmitPartitions bool
 
@@ -86,6 +88,12 @@ type Replica struct {
 	HeldBack int64
 
 	labels string
+}
+
+// Certificate is the certificate of a listener that expires first.
+type Certificate struct {
+	Listener string
+	Expires  time.Time
 }
 
 // Dir is a log directory.

@@ -31,6 +31,13 @@ var weirFamilies = slices.Concat([]Family{
 				p.writeValue(labels("listener", l.Name), float64(l.Open))
 			}
 		}},
+	{"weir_certificate_expiry_timestamp_seconds", "gauge", "listener",
+		"When the first certificate in the listener's key store expires, in seconds since 1970.",
+		func(p *page, s *Snapshot) {
+			for _, c := range s.Certificates {
+				p.writeValue(labels("listener", c.Listener), float64(c.Expires.Unix()))
+			}
+		}},
 	{"weir_connections_accepted_total", "counter", "listener",
 		"Connections that the broker has accepted.",
 		func(p *page, s *Snapshot) {

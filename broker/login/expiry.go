@@ -1,0 +1,62 @@
+package login
+
+import (
+	"context"
+	"crypto/x509"
+	"maps"
+	"slices"
+	"time"
+
+	"weir/broker/metrics"
+	"weir/internal/steady"
+)
+
+const (
+	expiryWarning = 30 * 24 * time.Hour // how long before a certificate expires the log warns
+	expiryCheck   = 24 * time.Hour
+)
+
+// expiring returns, by listener name, the certificate of its key store that expires first.
+func (x *Logins) expiring() map[string]*x509.Certificate {
+	all := map[string]*x509.Certificate{}
+	for name, l := range x.listeners {
+		if l.ssl == nil {
+			continue
+		}
+		if c := l.ssl.FirstToExpire(); c != nil {
+			all[name] = c
+		}
+	}
+	return all
+}
+
+// WarnOfExpiry logs certificates that expire soon, once a day, until ctx is done. It returns
+// immediately if no listener has a certificate.
+func (x *Logins) WarnOfExpiry(ctx context.Context) {
+	for {
+		all := x.expiring()
+		for name, c := range all {
+			left := c.NotAfter.Sub(x.cfg.Now())
+			if left > expiryWarning {
+				continue
+			}
+			what := "a certificate expires soon"
+			if left < 0 {
+				what = "a certificate has expired"
+			}
+			x.cfg.Log.Warn(what+"; replace the key store, or new connections will fail", "listener", name,
+				"subject", c.Subject.String(), "expires", c.NotAfter.UTC().Format(time.RFC3339))
+		}
+		if len(all) == 0 || steady.Sleep(ctx, expiryCheck) != nil {
+			return
+		}
+	}
+}
+
+// Measure adds the expiry of the listeners' certificates to a snapshot.
+func (x *Logins) Measure(s *metrics.Snapshot) {
+	all := x.expiring()
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		s.Certificates = append(s.Certificates, metrics.Certificate{Listener: name, Expires: all[name].NotAfter})
+	}
+}
