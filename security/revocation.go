@@ -30,6 +30,7 @@ type revocationLists []*revocationList
 type revocationList struct {
 	file    string
 	list    *x509.RevocationList
+	scope   listScope
 	revoked map[string]bool // the keys are serial numbers
 	// The latest certificate of an authority that the signature of the list was checked with.
 	signer   atomic.Pointer[x509.Certificate]
@@ -82,7 +83,8 @@ func parseRevocationLists(data []byte) (revocationLists, error) {
 		if err := checkWhole(list); err != nil {
 			return nil, err
 		}
-		l := &revocationList{list: list, revoked: make(map[string]bool, len(list.RevokedCertificateEntries))}
+		l := &revocationList{list: list, scope: readScope(list)}
+		l.revoked = make(map[string]bool, len(list.RevokedCertificateEntries))
 		for _, entry := range list.RevokedCertificateEntries {
 			l.revoked[string(entry.SerialNumber.Bytes())] = true
 		}
@@ -117,12 +119,11 @@ func parseRevocationList(der []byte) (*x509.RevocationList, error) {
 // checkWhole returns an error if a list has only the changes since another one, or not all kinds of
 // certificates.
 func checkWhole(list *x509.RevocationList) error {
-	scope := asn1.ObjectIdentifier{2, 5, 29, 28} // issuingDistributionPoint
 	for _, extension := range list.Extensions {
 		if !extension.Critical {
 			continue
 		}
-		if !extension.Id.Equal(scope) || !hasOnlyLocation(extension.Value) {
+		if !extension.Id.Equal(oidIssuingDistributionPoint) || !hasOnlyLocation(extension.Value) {
 			return fmt.Errorf("the revocation list of %s is not complete by itself (extension %s): use one that "+
 				"has all revoked certificates", list.Issuer, extension.Id)
 		}
@@ -145,13 +146,26 @@ func hasOnlyLocation(der []byte) bool {
 	return true
 }
 
-// isOutdated reports whether the authority should have issued a new list since.
-func (l *revocationList) isOutdated(now time.Time) bool {
-	return !l.list.NextUpdate.IsZero() && now.After(l.list.NextUpdate)
+// clockSkew is how far the clock of an authority may be ahead. Without it, each new list could lock
+// out all clients for a moment.
+const clockSkew = 5 * time.Minute
+
+func (l *revocationList) isEarly(now time.Time) bool {
+	return now.Add(clockSkew).Before(l.list.ThisUpdate)
 }
 
-func (l *revocationList) explainOutdated() string {
-	return fmt.Sprintf("the revocation list of %s in %s is valid until %s: certificates of this authority are "+
+// isOutdated reports whether the authority should have issued a new list since, or the list is not
+// valid yet.
+func (l *revocationList) isOutdated(now time.Time) bool {
+	return l.isEarly(now) || !l.list.NextUpdate.IsZero() && now.After(l.list.NextUpdate)
+}
+
+func (l *revocationList) explainOutdated(now time.Time) string {
+	if l.isEarly(now) {
+		return fmt.Sprintf("the revocation list of %s in %s is not valid before %s: the certificates that it covers "+
+			"are refused until then", l.list.Issuer, l.file, l.list.ThisUpdate.Format(time.RFC3339))
+	}
+	return fmt.Sprintf("the revocation list of %s in %s is valid until %s: the certificates that it covers are "+
 		"refused until the file has a new list", l.list.Issuer, l.file, l.list.NextUpdate.Format(time.RFC3339))
 }
 
@@ -192,36 +206,45 @@ func (all revocationLists) checkWay(way []*x509.Certificate, now time.Time) erro
 			return err
 		}
 	}
+	// The last authority is trusted without a list that covers it, unless it has revoked itself.
+	last := way[len(way)-1]
+	return all.checkListed(last, last)
+}
+
+// checkListed returns an error if an authority has issued a certificate, and has it in any list.
+func (all revocationLists) checkListed(c, authority *x509.Certificate) error {
+	for _, l := range all {
+		if l.revoked[string(c.SerialNumber.Bytes())] && l.isFrom(authority) &&
+			(c != authority || isSignedBy(c, c)) {
+			return &RevocationError{why: fmt.Sprintf("the certificate of %s is revoked", c.Subject)}
+		}
+	}
 	return nil
 }
 
 func (all revocationLists) checkCertificate(c, authority *x509.Certificate, now time.Time) error {
+	if err := all.checkListed(c, authority); err != nil {
+		return err
+	}
 	var outdated *revocationList
-	isKnown := false
 	for _, l := range all {
-		if !l.isFrom(authority) {
+		if !l.isFrom(authority) || !l.scope.covers(c) {
 			continue
 		}
-		if l.revoked[string(c.SerialNumber.Bytes())] {
-			return &RevocationError{why: fmt.Sprintf("the certificate of %s is revoked", c.Subject)}
+		if !l.isOutdated(now) {
+			return nil
 		}
-		if l.isOutdated(now) {
-			outdated = l
-		} else {
-			isKnown = true
-		}
+		outdated = l
 	}
-	switch {
-	case isKnown:
-		return nil
-	case outdated != nil:
-		return &RevocationError{why: outdated.explainOutdated(), Repeated: outdated.reported.Swap(true)}
+	if outdated != nil {
+		return &RevocationError{why: outdated.explainOutdated(now), Repeated: outdated.reported.Swap(true)}
 	}
-	return &RevocationError{why: fmt.Sprintf("the certificate of %s is refused: there is no revocation list of %s",
-		c.Subject, authority.Subject)}
+	return &RevocationError{why: fmt.Sprintf("the certificate of %s is refused: there is no revocation list of %s "+
+		"that covers it", c.Subject, authority.Subject)}
 }
 
-// notes says which authorities have no valid list.
+// notes says which authorities are revoked or have no list, and which lists have no valid
+// replacement.
 func (all revocationLists) notes(trusted []*x509.Certificate, now time.Time) (notes []string) {
 	for _, authority := range trusted {
 		lists := slices.DeleteFunc(slices.Clone(all), func(l *revocationList) bool { return !l.isFrom(authority) })
@@ -229,12 +252,17 @@ func (all revocationLists) notes(trusted []*x509.Certificate, now time.Time) (no
 			notes = append(notes, fmt.Sprintf("there is no revocation list of %s: the certificates that it has signed "+
 				"are refused", authority.Subject))
 		}
-		if slices.ContainsFunc(lists, func(l *revocationList) bool { return !l.isOutdated(now) }) {
-			continue
-		}
 		for _, l := range lists {
-			notes = append(notes, l.explainOutdated())
-			l.reported.Store(true)
+			replaces := func(m *revocationList) bool { return !m.isOutdated(now) && m.scope.includes(&l.scope) }
+			if !slices.ContainsFunc(lists, replaces) {
+				notes = append(notes, l.explainOutdated(now))
+				l.reported.Store(true)
+			}
+		}
+		for _, c := range trusted {
+			if err := lists.checkListed(c, authority); err != nil && isSignedBy(c, authority) {
+				notes = append(notes, fmt.Sprintf("%v: the certificates that it has signed are refused", err))
+			}
 		}
 	}
 	return notes

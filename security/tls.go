@@ -30,7 +30,8 @@ type TLSFiles struct {
 	// still be signed by CA.
 	CertificateOptional bool
 	// RevocationLists name files with the client certificates that are no longer valid, in PEM or
-	// DER. Each authority between a certificate and CA needs a list that has not expired.
+	// DER. Each certificate of a chain, up to the highest authority in CA, must be covered by a
+	// list that has not expired.
 	RevocationLists []string
 }
 
@@ -44,6 +45,7 @@ type loadedFiles struct {
 	cert *tls.Certificate // may be nil
 	ca   *x509.CertPool   // may be nil
 
+	trusted []*x509.Certificate // those in ca
 	revoked revocationLists
 	notes   []string
 }
@@ -81,6 +83,7 @@ func (t *TLS) Reload() error {
 			return fmt.Errorf("%s: %w", t.files.CA, err)
 		}
 		l.addNotes(t.files.CA, notes)
+		l.trusted = trusted
 		l.ca = x509.NewCertPool()
 		for _, c := range trusted {
 			l.ca.AddCert(c)
@@ -160,7 +163,7 @@ func (l *loadedFiles) checkRevoked(client tls.ConnectionState) error {
 	if len(client.PeerCertificates) == 0 {
 		return nil
 	}
-	return l.revoked.check(client.VerifiedChains, time.Now())
+	return l.revoked.check(completeChains(client.VerifiedChains, l.trusted), time.Now())
 }
 
 // Covers reports whether the certificate of a server is valid for a host name or an address.

@@ -55,6 +55,9 @@ func (c *CA) Revoke(t testing.TB, until time.Time, files ...string) []byte {
 	t.Helper()
 	c.next++
 	list := &x509.RevocationList{Number: big.NewInt(c.next), ThisUpdate: until.Add(-time.Hour), NextUpdate: until}
+	if now := time.Now(); list.ThisUpdate.After(now) {
+		list.ThisUpdate = now
+	}
 	for _, name := range files {
 		text, err := os.ReadFile(name)
 		if err != nil {
