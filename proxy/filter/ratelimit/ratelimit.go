@@ -68,17 +68,27 @@ func (f *Filter) Hooks() []filter.Hook {
 	return []filter.Hook{{
 		Key: filter.EveryKey,
 		Before: func(x *filter.Exchange) error {
-			if !f.limited.Restricts(x) {
+			if !f.limits(x) {
 				return nil
 			}
 			return x.Wait(f.charge(f.account(x), 1, float64(x.Bytes)))
 		},
 		After: func(x *filter.Exchange) {
-			if f.limited.Restricts(x) {
+			if f.limits(x) {
 				f.charge(f.account(x), 0, float64(x.Answered))
 			}
 		},
 	}}
+}
+
+// limits reports whether a request counts. Until a client has authenticated, its user is not known
+// yet, which is not the same as unknown. So the requests that begin a connection count only for a
+// client that has proven to be one of the limited users.
+func (f *Filter) limits(x *filter.Exchange) bool {
+	if filter.Begins(x.Key) && f.limited.NamesUsers() {
+		return x.Client.Principal != "" && f.limited.Permits(x)
+	}
+	return f.limited.Restricts(x)
 }
 
 // account returns what shares an allowance: a client id, or a user if the filter names users.

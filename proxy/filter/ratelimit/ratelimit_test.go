@@ -2,12 +2,15 @@ package ratelimit
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"weir/proxy/filter"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // A client that sends as fast as it can is held to its rate, and does not slow down other clients.
@@ -97,6 +100,39 @@ func TestUsers(t *testing.T) {
 	} {
 		if got := ask(c.user, c.remote, fmt.Sprint(i)); got != c.passes {
 			t.Errorf("request %d of %+v passes: %v", i, c, got)
+		}
+	}
+}
+
+// A limit for some users does not delay clients that have not authenticated yet.
+func TestAuthenticationIsNotLimited(t *testing.T) {
+	for _, c := range []Config{{Users: filter.Users{"bob"}}, {ExceptUsers: filter.Users{"alice", "CN=app"}}} {
+		c.Requests = 100
+		for _, r := range []struct {
+			who    filter.Identity
+			key    kmsg.Key
+			counts bool
+		}{
+			{filter.Identity{}, kmsg.ApiVersions, false},
+			{filter.Identity{}, kmsg.SASLHandshake, false},
+			{filter.Identity{}, kmsg.SASLAuthenticate, false},
+			{filter.Identity{User: "CN=app", HasUnknownLogin: true}, kmsg.SASLAuthenticate, false},
+			{filter.Identity{}, kmsg.Metadata, true},
+			{filter.Identity{User: "bob"}, kmsg.ApiVersions, true},
+		} {
+			f, err := New(c, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			x := &filter.Exchange{Context: t.Context(), Key: int16(r.key)}
+			x.Client.Identify(r.who)
+			filter.NewChain(f).Begin(x)
+			if err := errors.Join(x.Before(), x.After()); err != nil {
+				t.Fatal(err)
+			}
+			if counts := len(f.clients) > 0; counts != r.counts {
+				t.Errorf("%+v: %s of %+v counts: %v", c, r.key.Name(), r.who, counts)
+			}
 		}
 	}
 }
