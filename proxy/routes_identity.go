@@ -6,14 +6,13 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"weir/protocol"
 )
 
 // Clients since Kafka 4.4 name the cluster and the broker that they expect at an address
-// (KIP-1242). With routes, the id of the cluster depends on the names in them. So after a change of
-// routes, these clients get an error and forget where topics were. The proxy can then forward their
-// records without looking up each topic.
+// (KIP-1242). With routes, the id of the cluster depends on the names in them, and the proxy
+// accepts any id: Java clients 4.4 throw an exception from poll if another response arrives together
+// with REBOOTSTRAP_REQUIRED. So a client can have outdated routes whichever id it names, and the
+// topics of each request decide where it goes.
 
 // clusterID returns the id that clients see if the home has the id home, or nil for nil. It has the
 // form of Kafka's ids, and is the same for all proxies with the same routes.
@@ -42,19 +41,11 @@ func describeRoutes(routes []Route) (text string) {
 	return text
 }
 
-// checkIdentity notes which broker a client expects at its connection. It returns a response if the
-// client has to look for its topics again.
-func (t *topicRouter) checkIdentity(q *kmsg.ApiVersionsRequest) kmsg.Response {
+// noteClientBroker notes which broker a client expects at its connection.
+func (t *topicRouter) noteClientBroker(q *kmsg.ApiVersionsRequest) {
 	if q.Version < 5 { // the first version in which a client names a broker
-		return nil
+		return
 	}
-	id := t.sites.clusterID(t.router.site.latestID())
-	if q.ClusterID != nil && id != nil && *q.ClusterID != *id {
-		r := q.ResponseKind().(*kmsg.ApiVersionsResponse)
-		r.ErrorCode = int16(protocol.RebootstrapRequired)
-		return r
-	}
-	t.knowsRoutes = q.ClusterID != nil && id != nil
 	t.clientSite = t.sites.siteOfBroker(q.NodeID)
 	for i, r := range t.routers {
 		r.clientBroker = -1
@@ -63,5 +54,4 @@ func (t *topicRouter) checkIdentity(q *kmsg.ApiVersionsRequest) kmsg.Response {
 		}
 	}
 	q.NodeID = t.router.clientBroker
-	return nil
 }

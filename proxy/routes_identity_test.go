@@ -8,7 +8,8 @@ import (
 	"weir/protocol"
 )
 
-// A client that learned from other routes where its topics are has to learn it again.
+// A client that learned from other routes where its topics are is still served. Java clients 4.4 can
+// throw from poll after REBOOTSTRAP_REQUIRED.
 func TestRoutesIdentity(t *testing.T) {
 	t.Parallel()
 	r := startRouted(t)
@@ -37,7 +38,7 @@ func TestRoutesIdentity(t *testing.T) {
 	if *after == *before || connectAs(after) != 0 {
 		t.Errorf("after a change of routes the cluster id is %s, before %s", *after, *before)
 	}
-	if code := connectAs(before); code != protocol.RebootstrapRequired {
+	if code := connectAs(before); code != protocol.None {
 		t.Errorf("a client with the old cluster id gets %v", code)
 	}
 }

@@ -27,9 +27,7 @@ func (t *topicRouter) sendApiVersions(
 		case <-t.conn.ctx.Done():
 		}
 	}
-	if resp := t.checkIdentity(q); resp != nil {
-		return t.respondWith(request, resp)
-	}
+	t.noteClientBroker(q)
 	limit := func(all []kmsg.Response) kmsg.Response {
 		r := all[0].(*kmsg.ApiVersionsResponse)
 		for _, site := range t.sites.all[1:] {

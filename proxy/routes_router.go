@@ -18,8 +18,6 @@ type topicRouter struct {
 	routers []*router // by the index of the cluster
 	// The index of the cluster whose broker the client named; the home if the client named none.
 	clientSite int
-	// The client has learned from the current routes where its topics are.
-	knowsRoutes bool
 }
 
 // slowSite is how long a Metadata response waits for a cluster. After that it contains what the
@@ -58,7 +56,7 @@ func (t *topicRouter) close() {
 }
 
 // forwardUnread implements forwarder. A Produce to the broker that the client named is forwarded
-// without being decoded if its topics live there.
+// without being decoded if it has one topic, which lives there.
 func (t *topicRouter) forwardUnread(request pendingRequest, size int) (done bool, err error) {
 	if request.undecodable || request.key != int16(kmsg.Produce) || t.offeredSite() == nil {
 		return false, nil
@@ -69,7 +67,7 @@ func (t *topicRouter) forwardUnread(request pendingRequest, size int) (done bool
 	}
 	isRenamed := len(start.Topic) > 0 && t.sites.names.renames(t.clientSite)
 	isRefused := len(start.TransactionalID) > 0 && t.clientSite != homeSite
-	if isRenamed || isRefused || !t.knowsRoutes && !t.sites.hasOnlyTopic(t.clientSite, &start.ProduceStart) {
+	if isRenamed || isRefused || !t.sites.hasOnlyTopic(t.clientSite, &start.ProduceStart) {
 		return false, nil
 	}
 	return t.routers[t.clientSite].forwardUnread(request, size)
