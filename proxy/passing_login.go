@@ -37,6 +37,7 @@ func nameCertificate(shown *x509.Certificate, rules *security.PrincipalMapper) (
 		return who, fmt.Errorf("%w: %w", errLogin, err)
 	}
 	who.User = name
+	who.HasUnknownGroups = true
 	// Existing rules can have the subject as Go prints it, with its parts in a fixed order.
 	if sorted := shown.Subject.String(); rules == nil && sorted != name {
 		who.OtherNames = []string{sorted}
@@ -136,6 +137,8 @@ func (c *conn) awaitLoginAnswer() error {
 				LoginName:  who.LoginName,
 				Groups:     who.Groups,
 				OtherNames: append([]string{login.certificate.User}, login.certificate.OtherNames...),
+
+				HasUnknownGroups: who.HasUnknownGroups,
 			})
 		}
 	}

@@ -150,6 +150,7 @@ func (c *conn) continueLogin(r *kmsg.SASLAuthenticateRequest) (kmsg.Response, er
 	}
 	c.client.Identify(filter.Identity{
 		User: user, LoginName: login.ongoing.LoginName(), Groups: login.ongoing.Groups(),
+		HasUnknownGroups: login.ongoing.HasUnknownGroups(),
 	})
 	login.user = user
 	login.ongoing = nil

@@ -20,6 +20,8 @@ type login interface {
 	LoginName() string
 	// Groups returns the groups of the user that the credential names.
 	Groups() []string
+	// HasUnknownGroups reports whether the user may belong to other groups too.
+	HasUnknownGroups() bool
 	// Expires returns when the client's credential expires. The zero time means never.
 	Expires() time.Time
 }
@@ -58,6 +60,9 @@ func (passwordLogin) LoginName() string { return "" } // it is the same as the u
 
 func (passwordLogin) Groups() []string { return nil }
 
+// HasUnknownGroups is false, because the configuration says all about its own users.
+func (passwordLogin) HasUnknownGroups() bool { return false }
+
 func (passwordLogin) Expires() time.Time { return time.Time{} }
 
 // exchange is a login with one of SASL.Mechanisms.
@@ -80,6 +85,8 @@ func (e *exchange) User() string { return e.who.Name }
 func (e *exchange) LoginName() string { return e.who.LoginName }
 
 func (e *exchange) Groups() []string { return e.who.Groups }
+
+func (e *exchange) HasUnknownGroups() bool { return e.who.HasUnknownGroups }
 
 func (e *exchange) Expires() time.Time {
 	if e.who.ExpiresMs == 0 {

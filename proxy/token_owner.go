@@ -34,7 +34,7 @@ func (c *conn) findTokenOwner(id string) *sasl.Identity {
 			c.client.Remote, "error", err)
 		return nil
 	}
-	return &sasl.Identity{Name: owner}
+	return &sasl.Identity{Name: owner, HasUnknownGroups: true}
 }
 
 // askTokenOwner asks the broker for the owner of a token.

@@ -28,14 +28,20 @@ func (p Problem) Error() string {
 type decoder struct {
 	problems []Problem
 	warnings []Problem // see addWarning
-	// Of the cluster that is being decoded: the members of its groups by name, and the users that
-	// the rules of its filters name.
-	groups    map[string]filter.Users
+	hints    []Problem // see File.hints
+	// Of the cluster that is being decoded: its possible clients, the members of its groups by name,
+	// and the users that the rules of its filters name.
+	clients   possibleClients
+	groups    map[string]groupMembers
 	ruleUsers []namedUser
 }
 
 func (d *decoder) addProblem(line int, format string, args ...any) {
 	d.problems = append(d.problems, Problem{line, fmt.Sprintf(format, args...)})
+}
+
+func (d *decoder) addHint(line int, format string, args ...any) {
+	d.hints = append(d.hints, Problem{line, fmt.Sprintf(format, args...)})
 }
 
 // filterEntry is an element of the list of filters: a filter name with its settings. The settings
@@ -53,7 +59,7 @@ func (d *decoder) decode(n *yaml.Node, to reflect.Value) {
 	case to.Type() == reflect.TypeFor[filterEntry]():
 		d.decodeFilter(n, to.Addr().Interface().(*filterEntry))
 	case to.Type() == reflect.TypeFor[filter.Users]():
-		d.decodeUsers(n, to.Addr().Interface().(*filter.Users))
+		// decodeRuleUsers does that, because the meaning depends on the other keys of the rule.
 	case to.Kind() == reflect.Pointer:
 		if n.Tag != "!!null" {
 			to.Set(reflect.New(to.Type().Elem()))
@@ -110,6 +116,7 @@ func (d *decoder) decodeStruct(n *yaml.Node, to reflect.Value) {
 		}
 		seen[key.Value] = key.Line
 	}
+	d.decodeRuleUsers(n, to)
 }
 
 // yamlFields returns the fields of a struct that have YAML names, also those of embedded structs.

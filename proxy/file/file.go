@@ -142,6 +142,7 @@ func (f *File) parse(text []byte) []Problem {
 	f.applySwitches(&d, nodes)
 	d.checkTenantPrefixes(f.Clusters, nodes)
 	f.warnings = d.warnings
+	f.hints = d.hints
 	return d.problems
 }
 
@@ -197,7 +198,9 @@ func (f *File) convertCluster(d *decoder, c *cluster, n *yaml.Node) proxy.Cluste
 	v.TLS = f.loadListenerTLS(d, c.TLS, lineOf(n, "tls"))
 	v.UpstreamTLS = f.loadUpstreamTLS(d, c.UpstreamTLS, lineOf(n, "upstream-tls"))
 	f.loadPrincipals(d, c, &v, n)
-	v.SASL = f.loadSASL(d, c, n)
+	var users []security.User
+	v.SASL, users = f.loadSASL(d, c, n)
+	d.clients = findPossibleClients(c, &v, users)
 	if c.SASL != nil && c.SASL.LDAP != nil && c.TLS == nil {
 		d.addProblem(lineOf(n, "sasl", "ldap"), "ldap: clients send the passwords of the directory in "+
 			"clear text: add tls")
@@ -211,7 +214,7 @@ func (f *File) convertCluster(d *decoder, c *cluster, n *yaml.Node) proxy.Cluste
 	d.groups = f.loadGroups(d, c, n)
 	d.ruleUsers = nil
 	v.Filters = d.createFilters(f, c.Filters)
-	f.addUserHints(d, c, &v)
+	d.addUserHints(c, &v)
 	v.Routes = f.convertRoutes(d, c.Routes, n)
 	if len(d.problems) > before {
 		return v

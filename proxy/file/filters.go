@@ -128,6 +128,9 @@ func (d *decoder) createFilters(f *File, entries []filterEntry) (created []filte
 			continue
 		}
 		created = append(created, x)
+		if entry.settings != nil {
+			d.checkTopics(entry.settings)
+		}
 		if w, ok := x.(filter.Warner); ok {
 			for _, text := range w.Warnings() {
 				d.addWarning(entry.line, "filter %s: %s", entry.name, text)

@@ -1,9 +1,7 @@
 package file
 
 import (
-	"maps"
 	"reflect"
-	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -12,8 +10,8 @@ import (
 )
 
 // loadGroups returns the members of the groups of a cluster, which was decoded from n.
-func (f *File) loadGroups(d *decoder, c *cluster, n *yaml.Node) map[string]filter.Users {
-	members := map[string]filter.Users{}
+func (f *File) loadGroups(d *decoder, c *cluster, n *yaml.Node) map[string]groupMembers {
+	members := map[string]groupMembers{}
 	_, list := lookup(n, "groups")
 	d.addGroups(members, c.Groups, list)
 	if c.GroupsFile == "" {
@@ -36,16 +34,34 @@ func (f *File) loadGroups(d *decoder, c *cluster, n *yaml.Node) map[string]filte
 	if len(inFile.problems) > 0 {
 		d.addProblem(lineOf(n, "groups-file"), "%v", joinProblems(c.GroupsFile, inFile.problems))
 	}
+	for _, w := range inFile.warnings {
+		d.addWarning(lineOf(n, "groups-file"), "%s:%d: %s", c.GroupsFile, w.Line, w.Text)
+	}
 	return members
 }
 
+// nobody is a pattern that matches no user. An empty list would stand for all users.
+const nobody = filter.GroupPrefix
+
+// groupMembers are the members of a group.
+type groupMembers struct{ users, memberOf []listedName }
+
+// patterns returns the patterns for all members, see listedName.userPatterns.
+func (g groupMembers) patterns(grants bool) filter.Users {
+	all := filter.Users{nobody}
+	for _, l := range g.users {
+		all = append(all, l.userPatterns(grants)...)
+	}
+	for _, l := range g.memberOf {
+		all = append(all, l.groupPatterns(grants)...)
+	}
+	return all
+}
+
 // addGroups adds groups to members. listed was decoded from n.
-func (d *decoder) addGroups(members map[string]filter.Users, listed []group, n *yaml.Node) {
+func (d *decoder) addGroups(members map[string]groupMembers, listed []group, n *yaml.Node) {
 	for i, g := range listed {
 		line := n.Content[i].Line
-		// The first element matches nobody. Without it, a group without members would be an empty
-		// list, and that stands for all users.
-		all := filter.Users{filter.GroupPrefix}
 		_, known := members[g.Name]
 		switch {
 		case g.Name == "":
@@ -54,43 +70,19 @@ func (d *decoder) addGroups(members map[string]filter.Users, listed []group, n *
 			d.addProblem(line, "group %q is listed twice", g.Name)
 		}
 		for _, user := range g.Users {
+			const format = "group %q: %q is a group: list its users here"
 			if strings.HasPrefix(user, filter.GroupPrefix) {
-				d.addProblem(line, "group %q: %q is a group: list its users here", g.Name, user)
+				d.addProblem(line, format, g.Name, user)
+			} else if _, isGroup := cutPrefixFold(user, filter.GroupPrefix); isGroup {
+				d.addWarning(line, format, g.Name, user)
 			}
-			all = append(all, user)
 		}
-		for _, name := range g.MemberOf {
-			all = append(all, filter.GroupPrefix+name)
-		}
-		if _, err := filter.NewClients(all, nil, nil); err != nil {
+		_, users := lookup(n.Content[i], "users")
+		_, memberOf := lookup(n.Content[i], "member-of")
+		all := groupMembers{listNames(g.Users, users), listNames(g.MemberOf, memberOf)}
+		if _, err := filter.NewClients(all.patterns(false), nil, nil); err != nil {
 			d.addProblem(line, "group %q: %v", g.Name, err)
 		}
 		members[g.Name] = all
-	}
-}
-
-// decodeUsers decodes a list of users and groups, and replaces the groups by their members.
-func (d *decoder) decodeUsers(n *yaml.Node, to *filter.Users) {
-	var listed []string
-	d.decode(n, reflect.ValueOf(&listed).Elem())
-	for _, user := range listed {
-		if user != "*" { // it holds for unknown users too
-			d.ruleUsers = append(d.ruleUsers, namedUser{user, n.Line})
-		}
-		name, isGroup := strings.CutPrefix(user, filter.GroupPrefix)
-		if !isGroup {
-			*to = append(*to, user)
-			continue
-		}
-		members, ok := d.groups[name]
-		switch {
-		case ok:
-			*to = append(*to, members...)
-		case len(d.groups) == 0:
-			d.addProblem(n.Line, "group %q does not exist: add groups to the cluster", name)
-		default:
-			d.addProblem(n.Line, "group %q does not exist: want one of %s", name,
-				strings.Join(slices.Sorted(maps.Keys(d.groups)), ", "))
-		}
 	}
 }

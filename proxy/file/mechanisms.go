@@ -140,6 +140,7 @@ func (f *File) openTokenCheck(get security.Setting, names oauth.Names) (saslserv
 		who, err := v.Check(token)
 		if err == nil {
 			who.Groups = names.ReadGroups(token)
+			who.HasUnknownGroups = !names.ListsGroups(token)
 		}
 		return who, err
 	}, nil

@@ -16,28 +16,35 @@ import (
 	saslserver "weir/security/sasl"
 )
 
-// loadSASL returns the users that may log in at a cluster, which was decoded from n.
-func (f *File) loadSASL(d *decoder, c *cluster, n *yaml.Node) *proxy.SASL {
+// loadSASL returns how clients log in at a cluster, which was decoded from n, and the users that it
+// lists.
+func (f *File) loadSASL(d *decoder, c *cluster, n *yaml.Node) (*proxy.SASL, []security.User) {
 	s := c.SASL
 	if s == nil {
-		return nil
+		return nil, nil
 	}
-	line := lineOf(n, "sasl")
 	_, inline := lookup(n, "sasl")
 	_, inline = lookup(inline, "users")
 	listed, problems := f.readPasswords(s.Users, inline)
 	if len(problems) > 0 {
 		d.problems = append(d.problems, problems...)
-		return nil
+		return nil, nil
 	}
 	if s.UsersFile != "" {
 		fromFile, err := f.readUsers(s.UsersFile)
 		if err != nil {
 			d.addProblem(lineOf(n, "sasl", "users-file"), "users-file: %v", err)
-			return nil
+			return nil, nil
 		}
 		listed = append(listed, fromFile...)
 	}
+	return f.openSASL(d, c, n, listed), listed
+}
+
+// openSASL returns the mechanisms of a cluster with these users.
+func (f *File) openSASL(d *decoder, c *cluster, n *yaml.Node, listed []security.User) *proxy.SASL {
+	s := c.SASL
+	line := lineOf(n, "sasl")
 	if s.Session < 0 {
 		d.addProblem(lineOf(n, "sasl", "session"), "sasl: session %s is negative", s.Session)
 		return nil
@@ -101,6 +108,7 @@ func (f *File) addDirectory(d *decoder, to *proxy.SASL, c *directory, line int) 
 		e.Exchange = saslserver.NewPlain(newPasswordCheck(to.Users, func(name, password string) (string, error) {
 			user, groups, err := people.CheckGroups(name, password)
 			e.groups = groups
+			e.hasUnknownGroups = c.GroupAttribute == ""
 			return user, err
 		}))
 		return e
@@ -111,13 +119,15 @@ func (f *File) addDirectory(d *decoder, to *proxy.SASL, c *directory, line int) 
 // directoryLogin is a login that adds the groups in the directory to the user.
 type directoryLogin struct {
 	saslserver.Exchange
-	groups []string
+	groups           []string
+	hasUnknownGroups bool
 }
 
 func (l *directoryLogin) Step(token []byte) (answer []byte, who *saslserver.Identity, err error) {
 	answer, who, err = l.Exchange.Step(token)
 	if who != nil {
 		who.Groups = l.groups
+		who.HasUnknownGroups = l.hasUnknownGroups
 	}
 	return answer, who, err
 }

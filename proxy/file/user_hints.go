@@ -1,7 +1,6 @@
 package file
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -18,39 +17,35 @@ type namedUser struct {
 
 // addUserHints adds hints for rules by user that can hold for more clients than their author
 // expects, because the proxy does not know the user, or takes two users for one.
-func (f *File) addUserHints(d *decoder, c *cluster, v *proxy.Cluster) {
+func (d *decoder) addUserHints(c *cluster, v *proxy.Cluster) {
 	if len(d.ruleUsers) == 0 {
 		return
 	}
-	add := func(line int, format string, args ...any) {
-		f.hints = append(f.hints, Problem{line, fmt.Sprintf(format, args...)})
-	}
 	line := d.ruleUsers[0].line
-	hasCertificates := c.TLS != nil && c.TLS.CA != ""
-	passes := c.SASL == nil && c.UpstreamSASL == nil && !v.Single
+	hasCertificates := d.clients.hasCertificates
 	switch {
 	case c.SASL != nil:
-		f.addSameNames(d, v)
-	case passes:
+		d.addSameNames(v)
+	case d.clients.hasAnyName: // logins pass through
 		if v.PassingLogins.Ticket == nil {
-			add(line, "this rule names users: those that log in at the brokers with GSSAPI count as unknown. "+
+			d.addHint(line, "this rule names users: those that log in at the brokers with GSSAPI count as unknown. "+
 				"Set principals-file to a file with the keytab of the brokers")
 		}
 		if v.TokensMechanism == nil {
-			add(line, "this rule names users: those that log in at the brokers with delegation tokens count as "+
+			d.addHint(line, "this rule names users: those that log in at the brokers with delegation tokens count as "+
 				"unknown. Set tokens-sasl")
 		}
 		if hasCertificates {
-			add(line, "clients have a certificate, and can log in at the brokers: rules hold for both names")
+			d.addHint(line, "clients have a certificate, and can log in at the brokers: rules hold for both names")
 		}
 	case !hasCertificates:
-		add(line, "this rule names users, but all clients are unknown: add sasl to the cluster")
+		d.addHint(line, "this rule names users, but all clients are unknown: add sasl to the cluster")
 	}
 }
 
 // addSameNames adds a hint for each user in a rule who can be somebody else with another login.
 // Users of a directory cannot have the name of a user in the file.
-func (f *File) addSameNames(d *decoder, v *proxy.Cluster) {
+func (d *decoder) addSameNames(v *proxy.Cluster) {
 	if v.SASL == nil || v.SASL.Users == nil {
 		return
 	}
@@ -61,8 +56,8 @@ func (f *File) addSameNames(d *decoder, v *proxy.Cluster) {
 	for _, u := range d.ruleUsers {
 		if len(others) > 0 && v.SASL.Users.Knows(u.name) && !seen[u.name] {
 			seen[u.name] = true
-			f.hints = append(f.hints, Problem{u.line, fmt.Sprintf("user %q has a password here, and can also be the "+
-				"name of a login with %s: rules take both for the same user", u.name, strings.Join(others, " or "))})
+			d.addHint(u.line, "user %q has a password here, and can also be the "+
+				"name of a login with %s: rules take both for the same user", u.name, strings.Join(others, " or "))
 		}
 	}
 }

@@ -1,6 +1,9 @@
 package filter
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Client describes the sender of a request. It is the one place that says who a client is: the
 // proxy calls Identify when it learns that from a certificate or a login.
@@ -27,6 +30,9 @@ type Identity struct {
 	// HasUnknownLogin is true if the client may also be a user whose name the proxy cannot read.
 	// Rules that take something away from some users then hold for the client.
 	HasUnknownLogin bool
+	// HasUnknownGroups is true if the client may belong to groups that Groups does not list. Rules
+	// that take something away from any group then hold for the client.
+	HasUnknownGroups bool
 }
 
 // provenNames has all names of a client, so that no request needs memory for them.
@@ -35,6 +41,7 @@ type provenNames struct {
 	names, foldedNames   []string
 	groups, foldedGroups []string
 	hasUnknownLogin      bool
+	hasUnknownGroups     bool
 }
 
 // Identify sets who the client is.
@@ -49,6 +56,7 @@ func (c *Client) Identify(who Identity) {
 	c.LoginName = who.LoginName
 	c.proven = c.collectNames(who.OtherNames, who.Groups)
 	c.proven.hasUnknownLogin = who.HasUnknownLogin
+	c.proven.hasUnknownGroups = who.HasUnknownGroups
 }
 
 // collectNames returns all names of the client. A client that is not known has an empty name.
@@ -85,10 +93,15 @@ func (c *Client) allNames() *provenNames {
 var unknownClient = provenNames{names: []string{""}, foldedNames: []string{""}}
 
 // mayBeIn reports whether the client may be a user of a list that is in folded case. That is true
-// for every spelling of a name, and for a login that the proxy cannot read.
+// for every spelling of a name, for a login that the proxy cannot read, and for any group if the
+// client's groups are unknown.
 func (n *provenNames) mayBeIn(folded []string) bool {
-	return n.hasUnknownLogin || namesClient(folded, n.foldedNames, n.foldedGroups)
+	return n.hasUnknownLogin || n.hasUnknownGroups && slices.ContainsFunc(folded, isGroup) ||
+		namesClient(folded, n.foldedNames, n.foldedGroups)
 }
+
+// isGroup reports whether an element of Users is a group. GroupPrefix alone stands for nobody.
+func isGroup(user string) bool { return user != GroupPrefix && strings.HasPrefix(user, GroupPrefix) }
 
 // foldAll returns a list in which texts that differ only in case are the same.
 func foldAll(list []string) []string {

@@ -12,6 +12,7 @@ func TestClients(t *testing.T) {
 	ann := Identity{User: "ann", LoginName: "ann@example.com", Groups: []string{"staff", ""}}
 	carl := Identity{User: "carl", OtherNames: []string{"CN=carl,O=Example"}}
 	app := Identity{User: "CN=app", HasUnknownLogin: true}
+	dave := Identity{User: "dave", HasUnknownGroups: true}
 	for _, c := range []struct {
 		users, except Users
 		who           Identity
@@ -39,6 +40,11 @@ func TestClients(t *testing.T) {
 		{Users{"staff"}, nil, ann, false, false},
 		{Users{GroupPrefix}, nil, ann, false, false}, // a group without members
 		{Users{GroupPrefix}, nil, Identity{}, true, false},
+		{Users{"group:staff"}, nil, dave, true, false},
+		{Users{GroupPrefix, "ann"}, nil, dave, false, false},
+		{nil, Users{"group:staff"}, dave, true, false},
+		{Users{"group:staff"}, Users{"dave"}, dave, false, false},
+		{Users{"dave"}, nil, dave, true, true},
 		{Users{"CN=carl,*"}, nil, carl, true, true},
 		{Users{"bob"}, nil, app, true, false},
 		{Users{"CN=app"}, nil, app, true, true},

@@ -105,7 +105,7 @@ func (s *Server) ReadUser(message []byte) *sasl.Identity {
 	if _, _, err := e.Step(message); err != nil {
 		return nil
 	}
-	return &sasl.Identity{Name: e.user}
+	return &sasl.Identity{Name: e.user, HasUnknownGroups: true}
 }
 
 // exchange is one login.
@@ -140,7 +140,7 @@ func (e *exchange) Step(token []byte) (answer []byte, who *sasl.Identity, err er
 			err = errors.New("the client wants to encrypt messages with Kerberos: use TLS")
 		}
 		if err == nil {
-			return []byte{}, &sasl.Identity{Name: e.user}, nil
+			return []byte{}, &sasl.Identity{Name: e.user, HasUnknownGroups: true}, nil
 		}
 	default:
 		err = errors.New("the client has sent too many messages")

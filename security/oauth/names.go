@@ -24,11 +24,30 @@ func (n Names) Read(token string) *sasl.Identity {
 	if name = strings.TrimSpace(name); name == "" {
 		return nil
 	}
-	return &sasl.Identity{Name: name, Groups: n.groups(c)}
+	return &sasl.Identity{Name: name, Groups: n.groups(c), HasUnknownGroups: !n.listsGroups(c)}
 }
 
 // ReadGroups returns the groups of the user of a token.
 func (n Names) ReadGroups(token string) []string { return n.groups(readClaims(token)) }
+
+// ListsGroups reports whether a token lists all groups of its user. An empty list does. A token
+// without the claim does not: Microsoft Entra omits it for users of more than 200 groups.
+func (n Names) ListsGroups(token string) bool { return n.listsGroups(readClaims(token)) }
+
+func (n Names) listsGroups(c claims) bool {
+	// The claims in _claim_names are stored at another server (OpenID Connect Core, 5.6.2).
+	elsewhere, _ := c["_claim_names"].(map[string]any)
+	if n.Groups == "" || elsewhere[n.Groups] != nil {
+		return false
+	}
+	switch v := c[n.Groups].(type) {
+	case string:
+		return true
+	case []any:
+		return len(v) == len(n.groups(c))
+	}
+	return false
+}
 
 func (n Names) groups(c claims) []string {
 	if n.Groups == "" {

@@ -25,6 +25,8 @@ type Identity struct {
 	ExpiresMs int64  // when the credential expires, in Unix milliseconds; 0 for never
 	// The groups of the user that the credential names. Only the rules of the proxy use them.
 	Groups []string
+	// HasUnknownGroups is true if the credential does not say to which groups the user belongs.
+	HasUnknownGroups bool
 }
 
 // Refusal is the reason why a login failed.

@@ -85,7 +85,7 @@ func named(user string) *Identity {
 	if user == "" {
 		return nil
 	}
-	return &Identity{Name: user}
+	return &Identity{Name: user, HasUnknownGroups: true}
 }
 
 // Server reads the server's answer to the latest message, which is not an error. It returns whether

@@ -67,6 +67,30 @@ func New(c Config) (*Filter, error) {
 	return f, nil
 }
 
+// Warnings implements filter.Warner. It reports the rules that no request can reach.
+func (f *Filter) Warnings() (all []string) {
+	decided := map[int16]bool{} // the keys whose requests all match an earlier rule
+	for i := range f.rules {
+		r := &f.rules[i]
+		why := "ApiVersions and SASL requests are never denied, and only some requests have topics"
+		for _, api := range protocol.APIs {
+			if !r.hasKey(api.Key) || filter.Begins(api.Key) || len(r.topics) > 0 && !filter.HasTopics(api.Key) {
+				continue
+			}
+			if !decided[api.Key] {
+				why = ""
+				decided[api.Key] = r.clients.IsAll() && len(r.topics) == 0
+			} else if why != "" {
+				why = "earlier rules match all its requests, and the first match decides"
+			}
+		}
+		if why != "" {
+			all = append(all, fmt.Sprintf("rule %d cannot match: %s", i+1, why))
+		}
+	}
+	return all
+}
+
 // hasKey reports whether the rule is for an API key.
 func (r *rule) hasKey(key int16) bool {
 	return r.keys[0] == filter.EveryKey || slices.Contains(r.keys, key)

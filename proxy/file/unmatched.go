@@ -1,0 +1,136 @@
+package file
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"weir/internal/lazyregexp"
+	"weir/proxy"
+	"weir/proxy/filter"
+	"weir/security"
+	saslserver "weir/security/sasl"
+)
+
+// A part of a rule that provably cannot match is a warning. One that probably does not match what
+// its author means is a hint.
+
+// possibleClients says which users and groups the clients of a cluster can have.
+type possibleClients struct {
+	hasAnyName   bool            // brokers, a directory or an issuer name users
+	listed       []filter.Client // otherwise the users of the key sasl
+	mayBeUnknown bool
+	hasGroups    bool // an authentication can list the groups of its user
+
+	hasCertificates bool                      // that name users
+	mapper          *security.PrincipalMapper // of their subjects; nil if there is none
+}
+
+// findPossibleClients returns the clients that can connect to v, which was converted from c. listed
+// are the users of its key sasl.
+func findPossibleClients(c *cluster, v *proxy.Cluster, listed []security.User) possibleClients {
+	if c.SASL == nil {
+		passes := c.UpstreamSASL == nil && !v.Single
+		hasCertificates := c.TLS != nil && c.TLS.CA != ""
+		return possibleClients{
+			hasAnyName: passes, hasGroups: passes && c.GroupsClaim != "",
+			mayBeUnknown:    passes || !hasCertificates || c.TLS.ClientAuth == "requested",
+			hasCertificates: hasCertificates, mapper: v.CertificateNames,
+		}
+	}
+	p := possibleClients{
+		hasAnyName: v.SASL == nil || len(v.SASL.Mechanisms) > 0, // nil after a problem
+		hasGroups: c.SASL.LDAP != nil && c.SASL.LDAP.GroupAttribute != "" ||
+			c.GroupsClaim != "" && slices.Contains(c.SASL.Mechanisms, saslserver.OAuthBearer),
+		listed: make([]filter.Client, len(listed)),
+	}
+	for i, u := range listed {
+		p.listed[i].Identify(filter.Identity{User: u.Name})
+	}
+	return p
+}
+
+// whyNobody returns why no client can be one of these users, or "" if one can.
+func (p *possibleClients) whyNobody(users filter.Users, grants bool) string {
+	switch {
+	case p.hasAnyName || slices.Contains(users, "*"):
+	case p.hasCertificates:
+		if p.mapper == nil && !slices.ContainsFunc(users, canBeSubject) {
+			return `clients are named by the subjects of their certificates, such as "CN=bob,O=Shop"`
+		}
+	case p.mayBeUnknown:
+		if grants {
+			return "all clients are unknown: add sasl to the cluster"
+		}
+	default:
+		has := filter.RestrictsUser
+		if grants {
+			has = filter.AllowsUser
+		}
+		if !slices.ContainsFunc(p.listed, func(c filter.Client) bool { return has(users, &c) }) {
+			return "sasl has no such user"
+		}
+	}
+	return ""
+}
+
+func canBeSubject(pattern string) bool { return strings.ContainsAny(pattern, "=*?[") }
+
+// checkUser reports a user in the list key of a rule whom no client can be.
+func (d *decoder) checkUser(key string, l listedName, grants bool, line int) {
+	users := l.userPatterns(grants)
+	advice := ""
+	if _, ok := d.groups[l.text]; ok {
+		advice = fmt.Sprintf("; for the group, write %s%s", filter.GroupPrefix, l.text)
+	}
+	p := &d.clients
+	switch why := p.whyNobody(users, grants); {
+	case why != "":
+		d.addWarning(line, "%s: %q matches nobody: %s%s", key, l.text, why, advice)
+	case advice != "":
+		d.addHint(line, "%s: %q is a user%s", key, l.text, advice)
+	case !p.hasCertificates:
+	case p.mapper == nil && !slices.ContainsFunc(users, canBeSubject):
+		d.addHint(line, "%s: %q matches no certificate: their users are subjects, such as \"CN=bob,O=Shop\"",
+			key, l.text)
+	case p.mapper != nil && strings.Contains(l.text, "="):
+		d.addHint(line, "%s: %q matches a certificate only if ssl.principal.mapping.rules keep its subject",
+			key, l.text)
+	}
+}
+
+// checkGroup reports a group in the list key of a rule to which no client can belong. A group can
+// be empty, and can have users of other clusters too.
+func (d *decoder) checkGroup(key, name string, grants bool, line int) {
+	g := d.groups[name]
+	if len(g.memberOf) > 0 {
+		if !d.clients.hasGroups {
+			d.addWarning(line, "%s: member-of of group %q cannot match, because no authentication lists groups: "+
+				"set groups-claim for bearer tokens, or group-attribute of ldap", key, name)
+		}
+		return
+	}
+	if why := d.clients.whyNobody(g.patterns(grants), grants); why != "" && len(g.users) > 0 {
+		d.addWarning(line, "%s: no user of group %q matches anybody: %s", key, name, why)
+	}
+}
+
+// topicPattern matches the patterns that can match the name of a topic.
+var topicPattern = lazyregexp.New(`^(?:\\?[a-zA-Z0-9._-]|[*?]|\[.*\])+$`)
+
+// checkTopics reports the topics of a filter that cannot exist.
+func (d *decoder) checkTopics(settings *yaml.Node) {
+	for _, n := range settings.Content {
+		d.checkTopics(n)
+	}
+	if _, list := lookup(settings, "topics"); list != nil {
+		for _, n := range list.Content {
+			if !topicPattern().MatchString(n.Value) {
+				d.addWarning(n.Line, "topics: %q matches no topic: want letters, digits, dots, dashes, "+
+					"underscores, and * for any of them", n.Value)
+			}
+		}
+	}
+}
