@@ -72,7 +72,7 @@ var requestLists = map[string][]string{
 	"Groups":            {"GroupIDs"},
 	"Members":           {"MemberIDs"},
 	"Results":           {"Creations", "Filters", "Users", "FeatureUpdates", "Deletions", "Upsertions"},
-	"Topics":            {"Dirs.Topics"},
+	"Topics":            {"Dirs.Topics", "TopicNames"},
 }
 
 // requestFields maps fields of a response to the fields of the request that have another name.
