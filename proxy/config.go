@@ -96,6 +96,9 @@ type Cluster struct {
 	// PassingLogins name the users that log in at the brokers, if SASL passes through. Those of
 	// PLAIN and SCRAM are always known.
 	PassingLogins sasl.Readers
+	// Naming describes, in any form, the settings that name users and their groups. If Reload changes
+	// it, the client connections end, because filters would get outdated names.
+	Naming string
 	// TokensMechanism is the login with which the proxy asks the brokers for the owners of
 	// delegation tokens, if SASL passes through. Without it, clients with such tokens are unknown.
 	TokensMechanism security.Mechanism
@@ -137,6 +140,9 @@ type Cluster struct {
 	// Connections of the same age end at different times in the last fifth of it, so that clients
 	// do not return at once.
 	MaxLifetime time.Duration
+	// DrainTime bounds how long a connection outlives IdleTimeout and MaxLifetime to complete a SASL
+	// exchange, or to let a share consumer acknowledge its records; 0 means 10 s.
+	DrainTime time.Duration
 	// PassUnknown forwards API keys and versions that the proxy does not know. Their responses
 	// may contain addresses of the upstream cluster, so by default the proxy hides these keys
 	// and versions from clients.

@@ -48,6 +48,9 @@ type conn struct {
 	passing       passingLogin
 	// SASL tokens without headers that are still to come (SaslHandshake v0)
 	saslTokens atomic.Int32
+	// A SASL exchange has begun, and is not known to be complete: see noteAuthentication.
+	isAuthenticating atomic.Bool
+	sessions         openSessions
 
 	mu     sync.Mutex
 	ended  bool
@@ -89,6 +92,7 @@ func newConn(l *listener, nc net.Conn) *conn {
 		view:   clientView{cluster: l.cluster, generation: l.cluster.generation.Load(), host: localHost(nc)},
 	}
 	c.fromClient.gate = &c.gate
+	c.gate.isHeld = c.isInConversation
 	c.lifetime = newLifetime(c.proxy.cfg.Now())
 	c.ctx, c.cancel = context.WithCancel(c.proxy.ctx)
 	return c

@@ -216,7 +216,7 @@ func (d *directForwarder) askBroker(req kmsg.Request) (kmsg.Response, error) {
 	if !d.queue.push(own) {
 		return nil, errClosing
 	}
-	if err := d.toBroker.write(encodeOwnRequest(req, correlation)); err != nil {
+	if err := d.toBroker.write(d.conn.encodeAskedRequest(req, correlation)); err != nil {
 		return nil, err
 	}
 	select {

@@ -78,6 +78,8 @@ func (d *directForwarder) forwardResponse(request *pendingRequest, size int) (se
 	case request.undecodable:
 	case request.ownResponse != nil:
 		return 0, d.deliverOwnResponse(request, size)
+	case request.observe != nil:
+		return d.rewriteResponse(request, size)
 	case filtered && request.key == int16(kmsg.Fetch) && !isShort && x.Prefix() != "":
 		return forwardFetchWithoutPrefix(d.fromBroker, request, size, x.Prefix())
 	case filtered, addresses == apis.InBody,

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"maps"
 	"slices"
 	"time"
+
+	"weir/internal/syserr"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -17,6 +20,10 @@ const (
 	firstFindPause = time.Second
 	maxFindTries   = 8 // over four minutes
 )
+
+// errNeedsAuthentication explains what a broker with SASL does with an unauthenticated request.
+var errNeedsAuthentication = errors.New("the broker closed the connection after ApiVersions: it probably " +
+	"requires SASL authentication, and without upstream-sasl only clients can authenticate")
 
 // findBrokers asks the cluster for its brokers, unless a client has done so. Clients that were
 // connected before the proxy was restarted return to the ports of the brokers, which the proxy
@@ -86,6 +93,9 @@ func (c *cluster) listBrokers(ctx context.Context) ([]kmsg.MetadataResponseBroke
 		return nil, err
 	}
 	metadata, err := askBrokers(upstream, versions)
+	if c.config().upstreamLogin() == nil && (errors.Is(err, io.ErrUnexpectedEOF) || syserr.IsReset(err)) {
+		return nil, errNeedsAuthentication
+	}
 	if err != nil {
 		return nil, err
 	}

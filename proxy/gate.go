@@ -7,7 +7,13 @@ import "sync/atomic"
 //
 // Its number is odd while that goroutine waits for the next request, and even while it reads one.
 // It changes only if the goroutine has to wait, so busy connections do not pay for it.
-type gate struct{ turn atomic.Uint64 }
+type gate struct {
+	turn    atomic.Uint64
+	leaving atomic.Bool // see leave
+	// isHeld reports whether the connection has to stay open for further requests. Only the reading
+	// goroutine makes it true, while it reads a request.
+	isHeld func() bool
+}
 
 const closedGate = 1 << 63
 
@@ -23,6 +29,16 @@ func (g *gate) close() (waits bool) {
 	last := g.turn.Swap(closedGate)
 	return last != closedGate && last%2 == 1
 }
+
+// leave closes the gate at the first wait for a request at which it is not held. It reports whether
+// it has closed the gate now. If a response ends the hold, only another call notices that.
+func (g *gate) leave() (closed bool) {
+	g.leaving.Store(true)
+	turn := g.waitingSince()
+	return turn != 0 && !g.isHeld() && g.turn.CompareAndSwap(turn, closedGate)
+}
+
+func (g *gate) isLeaving() bool { return g.leaving.Load() }
 
 func (g *gate) isClosed() bool { return g.turn.Load() == closedGate }
 

@@ -52,7 +52,9 @@ func (p *Proxy) StopAccepting() {
 		l.socket.Close()
 	}
 	p.mu.Unlock()
-	p.handover.end()
+	if p.handover.end() {
+		p.replaced.Store(true)
+	}
 	p.accepting.Wait() // so that Drain knows the latest connections
 }
 

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"math/rand/v2"
@@ -19,6 +20,8 @@ const (
 	partingLimit = 500 * time.Millisecond
 	// drainSteps is the number of steps in which Drain ends connections.
 	drainSteps = 30
+	// usualDrainTime is the default of Cluster.DrainTime.
+	usualDrainTime = 10 * time.Second
 )
 
 // lifetime is what the proxy remembers of a client connection to find out when it has to end. Only
@@ -28,6 +31,7 @@ type lifetime struct {
 	early       float64   // which part of the last fifth of the longest lifetime is left out
 	silentTurn  uint64    // of the connection's gate when the client was last seen to be silent
 	silentSince time.Time // when silentTurn was noticed
+	ended       time.Time // when hasEnded became true
 }
 
 // hasEnded reports whether the connection is too old, or its client was silent for too long.
@@ -80,7 +84,15 @@ func (p *Proxy) endOldConnections(now time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for c := range p.conns {
-		if c.lifetime.hasEnded(c.cluster.config(), c.gate.waitingSince(), now) {
+		l, v := &c.lifetime, c.cluster.config()
+		if l.ended.IsZero() && l.hasEnded(v, c.gate.waitingSince(), now) {
+			l.ended = now
+		}
+		switch {
+		case l.ended.IsZero():
+		case now.Sub(l.ended) < cmp.Or(v.DrainTime, usualDrainTime):
+			c.leave()
+		default:
 			c.finish()
 		}
 	}
@@ -92,7 +104,8 @@ func (p *Proxy) endOldConnections(now time.Time) {
 // During the notice before that, clients are served as usual. But /readyz already fails, so a load
 // balancer can send them elsewhere when they connect again. Drain then ends the connections one
 // after another, so that they do not all return at the same time. In the last quarter of limit, no
-// client can connect. The caller closes the proxy.
+// client can connect. A connection that is in a SASL exchange, or whose share consumer has records
+// to acknowledge, gets the time for that until the last eighth. The caller closes the proxy.
 func (p *Proxy) Drain(notice, limit time.Duration) {
 	p.draining.Store(true)
 	_ = steady.Sleep(p.ctx, notice)
@@ -104,7 +117,10 @@ func (p *Proxy) Drain(notice, limit time.Duration) {
 	}
 	// Clients that connect now could not be served to the end.
 	p.closeListeners()
-	for range drainSteps {
+	for step := range drainSteps {
+		if step == drainSteps/2 {
+			p.finishAll()
+		}
 		if p.finishSome(1) == 0 {
 			break
 		}
@@ -128,22 +144,50 @@ func (p *Proxy) finishSome(steps int) (open int) {
 	defer p.mu.Unlock()
 	var served []*conn
 	for c := range p.conns {
-		if !c.gate.isClosed() {
+		if c.gate.isLeaving() || c.isInConversation() { // it needs as much time as it can get
+			c.leave()
+		} else {
 			served = append(served, c)
 		}
 	}
 	for _, c := range served[:(len(served)+steps-1)/steps] {
-		c.finish()
+		c.leave()
 	}
 	return len(p.conns)
+}
+
+// finishAll ends all connections, also those that are in a conversation.
+func (p *Proxy) finishAll() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for c := range p.conns {
+		c.finish()
+	}
+}
+
+// isInConversation reports whether the client would lose work if its connection ended between two
+// requests. Some clients do not retry an interrupted SASL exchange, and a share session ends with
+// its connection.
+func (c *conn) isInConversation() bool { return c.isAuthenticating.Load() || c.sessions.awaitsAcks() }
+
+// leave is like finish, but lets the client complete its conversation first. Call it regularly until
+// the connection has ended.
+func (c *conn) leave() {
+	if c.gate.leave() {
+		c.interruptWait()
+	}
 }
 
 // finish lets the connection end after the responses to the requests that were read. It waits for
 // nothing.
 func (c *conn) finish() {
-	if !c.gate.close() {
-		return // the goroutine that reads requests notices it before the next one
+	if c.gate.close() { // otherwise the goroutine that reads requests notices it before the next one
+		c.interruptWait()
 	}
+}
+
+// interruptWait wakes the goroutine that waits for a request at a closed gate.
+func (c *conn) interruptWait() {
 	if err := c.clientConn.SetReadDeadline(time.Unix(1, 0)); err != nil {
 		c.end()
 	}

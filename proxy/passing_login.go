@@ -110,6 +110,9 @@ func (d *directForwarder) readLoginAnswer(request *pendingRequest, size int) err
 		login.hasRefused = answer.ErrorCode != int16(protocol.None)
 	}
 	login.hasAccepted = !login.hasRefused && login.watched.Server(token)
+	if login.hasAccepted {
+		d.conn.isAuthenticating.Store(false)
+	}
 	return nil
 }
 

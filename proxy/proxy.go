@@ -30,6 +30,7 @@ type Proxy struct {
 
 	watching sync.Once   // for watchLifetimes
 	draining atomic.Bool // Drain was called
+	replaced atomic.Bool // another process has taken over the sockets
 
 	reloadMu sync.Mutex
 	clusters []*cluster // guarded by reloadMu
@@ -141,7 +142,7 @@ func (p *Proxy) logNotes(clusters []Cluster) {
 // filters apply from the next request on, its new upstream from the next connection on. If no new
 // upstream address is an old one, or that of a known broker, the upstream is another cluster. Then
 // the client connections end, because they lead to brokers of the old one. They also end if the
-// cluster gets other addresses or another mode. A cluster that is no longer listed stops accepting
+// cluster gets other addresses, another mode, name or Naming. A cluster that is no longer listed stops accepting
 // connections.
 //
 // If the new configuration is invalid, or a cluster is being switched, Reload changes nothing. If
@@ -171,7 +172,10 @@ func (p *Proxy) Reload(clusters []Cluster) error {
 			continue
 		}
 		c.closeListeners()
-		if i >= 0 {
+		isRenamed := slices.ContainsFunc(cfg.Clusters, func(v Cluster) bool {
+			return v.Listen == c.config().Listen && !isAnyPort(v.Listen)
+		})
+		if i >= 0 || isRenamed {
 			c.endClients() // they have the old addresses, which another cluster may use now
 		}
 	}
@@ -201,6 +205,9 @@ func (c *cluster) reconfigure(v *Cluster) {
 	})
 	if !sameUpstream {
 		c.forgetUpstream()
+	}
+	if v.Naming != old.Naming {
+		c.endClients()
 	}
 	c.reconfigureSites(old, v)
 }

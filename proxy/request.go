@@ -49,6 +49,10 @@ func (c *conn) handleRequest(size int) error {
 	if err := c.checkLogin(h, size); err != nil {
 		return err
 	}
+	c.noteAuthentication(h.Key)
+	if c.clientID != string(h.ClientID) { // the comparison allocates no memory
+		c.clientID = string(h.ClientID)
+	}
 	chain := c.cluster.chain.Load()
 	support, err := c.supportFor(h, chain)
 	if err != nil {
@@ -87,7 +91,7 @@ func (c *conn) handleRequest(size int) error {
 			return err
 		}
 	}
-	return c.handleDecoded(request, size)
+	return c.handleDecoded(chain, request, size)
 }
 
 // support tells what the proxy does with an API key in some version.
@@ -146,6 +150,8 @@ func (c *conn) mustDecode(request *pendingRequest) bool {
 		return true
 	case kmsg.SASLAuthenticate:
 		return true
+	case kmsg.ShareFetch, kmsg.ShareAcknowledge, kmsg.ConsumerGroupHeartbeat, kmsg.ShareGroupHeartbeat:
+		return true // see filterRequest
 	}
 	return false
 }
@@ -185,9 +191,6 @@ func (c *conn) peekHeader(size int) (h protocol.Header, err error) {
 func (c *conn) newExchange(
 	chain *filter.Chain, h protocol.Header, size int, received time.Time,
 ) *filter.Exchange {
-	if c.clientID != string(h.ClientID) { // the comparison allocates no memory
-		c.clientID = string(h.ClientID)
-	}
 	x := &filter.Exchange{
 		Context: c.ctx, Cluster: c.cluster.name, Broker: c.brokerID, Client: c.client, ClientID: c.clientID,
 		Key: h.Key, Version: h.Version, Received: received, Bytes: size,
@@ -217,7 +220,7 @@ func (c *conn) readRequest(size int) (*heldFrame, kmsg.Request, error) {
 
 // handleDecoded decodes a request, and runs the filters on it. Unless a filter or the proxy itself
 // has answered the request, handleDecoded then forwards it.
-func (c *conn) handleDecoded(request pendingRequest, size int) error {
+func (c *conn) handleDecoded(chain *filter.Chain, request pendingRequest, size int) error {
 	frame, decoded, err := c.readRequest(size)
 	if err != nil {
 		return err
@@ -226,15 +229,13 @@ func (c *conn) handleDecoded(request pendingRequest, size int) error {
 	request.noResponse = isSilentProduce(decoded)
 	if request.exchange != nil {
 		defer request.exchange.ReleaseRequest()
-		request.exchange.Memory = frame
-		resp, err := request.exchange.Request(decoded)
-		if err != nil {
-			return c.refuse(&request, decoded, frame, err)
-		}
-		if resp != nil {
-			return c.answer(&request, resp, frame)
-		}
-		frame.outdated = request.exchange.Changes()
+	}
+	resp, err := c.filterRequest(chain, &request, decoded, frame)
+	if err != nil {
+		return c.refuse(&request, decoded, frame, err)
+	}
+	if resp != nil {
+		return c.answer(&request, resp, frame)
 	}
 	if resp, loginErr := c.handleSASL(decoded); resp != nil || loginErr != nil {
 		if resp == nil {
@@ -308,6 +309,9 @@ func (c *conn) answer(request *pendingRequest, resp kmsg.Response, frame *heldFr
 func (c *conn) finishRequest(request *pendingRequest, sent int) error {
 	if request.size == 0 { // a SASL token without a header, or a request of the proxy itself
 		return nil
+	}
+	if request.acquires {
+		c.sessions.addAcquiring(-1)
 	}
 	took := c.proxy.cfg.Now().Sub(request.received)
 	c.cluster.meters.meterFor(request.brokerID, request.key).countExchange(request.size, sent, took)

@@ -21,8 +21,11 @@ type pendingRequest struct {
 	headless     bool             // a SASL token without a header
 	isLogin      bool             // a message of a login that passes through
 	noResponse   bool             // the broker does not answer it
+	acquires     bool             // a ShareFetch that counts in openSessions.acquiring
 	saslTokens   int32            // number of SASL tokens without headers that follow it
 	exchange     *filter.Exchange // nil if no filter watches the request
+	// Gets the response after the filters, before the client does; nil if the proxy does not need it.
+	observe func(kmsg.Response)
 	// Receives the response to a request of the proxy itself; nil for a client's request.
 	ownResponse chan kmsg.Response
 	received    time.Time

@@ -78,10 +78,15 @@ func (c *conn) filterResponse(request *pendingRequest, resp kmsg.Response) error
 			c.saslTokens.Store(request.saslTokens)
 		}
 	}
-	if request.exchange == nil {
-		return nil
+	if request.exchange != nil {
+		if err := request.exchange.Response(resp); err != nil {
+			return filterError(err)
+		}
 	}
-	return filterError(request.exchange.Response(resp))
+	if request.observe != nil {
+		request.observe(resp)
+	}
+	return nil
 }
 
 // Large responses are forwarded without being held in memory, so their length is sent before their

@@ -97,7 +97,7 @@ func (r *router) sendRequest(
 		request.brokerID = severalBrokers
 		plan.mustDecode = true
 	}
-	plan.mustDecode = plan.mustDecode || mustDecode
+	plan.mustDecode = plan.mustDecode || mustDecode || request.observe != nil
 	rep := &reply{router: r, request: request, plan: plan}
 	x := request.exchange
 	if x != nil && x.Twice {
@@ -186,8 +186,11 @@ func (r *router) send(p part, b []byte, stallTimeout time.Duration) *brokerCall 
 	return call
 }
 
-// askBroker implements forwarder. Any broker may answer.
+// askBroker implements forwarder. Any broker may answer, except for a group.
 func (r *router) askBroker(req kmsg.Request) (kmsg.Response, error) {
+	if isHeartbeat(req.Key()) || req.Key() == int16(kmsg.OffsetFetch) {
+		return r.askCluster(req)
+	}
 	call := r.send(part{brokerID: -1, request: req}, encodeOwnRequest(req, 0), 0)
 	return r.awaitCall(call).takeResponse()
 }

@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"reflect"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -39,6 +40,23 @@ func (t *topicRouter) sendOffsetCommit(
 		}
 	}
 	return t.combine(request, mergeResponses, legs...)
+}
+
+// sendHeartbeat removes hidden topics from a member's assignment. The home matches regular
+// expressions with all its topics, and a Java consumer takes no partition until it has the names of
+// all assigned topics.
+func (t *topicRouter) sendHeartbeat(request pendingRequest, q *kmsg.ConsumerGroupHeartbeatRequest) *reply {
+	resp, err := t.router.askCluster(q)
+	if err != nil {
+		return t.refuse(request, q, protocol.CoordinatorNotAvailable, "")
+	}
+	if a := resp.(*kmsg.ConsumerGroupHeartbeatResponse).Assignment; a != nil {
+		t.findTopicIDs(idsIn(reflect.ValueOf(a.Topics)))
+		a.Topics = slices.DeleteFunc(a.Topics, func(topic kmsg.ConsumerGroupHeartbeatResponseAssignmentTopic) bool {
+			return t.metadata().topicName(topic.TopicID) != "" && t.sites.siteOfTopic("", topic.TopicID) == nowhere
+		})
+	}
+	return t.respondWith(request, resp)
 }
 
 // confirmMember asks the home cluster whether a client may commit offsets. The result is the error

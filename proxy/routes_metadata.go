@@ -104,7 +104,7 @@ func (t *topicRouter) sendMetadata(request pendingRequest, q *kmsg.MetadataReque
 		partFrame := frame
 		if q.Version == 0 { // it cannot ask for no topics
 			part.Version = 1
-			partFrame = ownFrame(&part)
+			partFrame = t.conn.ownFrame(&part)
 		}
 		leg := router.sendRequest(request, &part, partFrame, true)
 		leg.giveUp = time.After(slowSite)

@@ -95,6 +95,9 @@ func (t *topicRouter) sendToSites(request pendingRequest, req kmsg.Request, fram
 			return t.refuseCrossing(request, req, crossings[row.BoundTo], topic)
 		}
 	}
+	if q, ok := req.(*kmsg.ConsumerGroupHeartbeatRequest); ok {
+		return t.sendHeartbeat(request, q)
+	}
 	if row.TopicList != "" {
 		return t.sendByTopic(request, req, frame, row.TopicList)
 	}

@@ -94,7 +94,7 @@ func (t *topicRouter) forwardDecoded(request pendingRequest, decoded kmsg.Reques
 // askBroker implements forwarder.
 func (t *topicRouter) askBroker(req kmsg.Request) (kmsg.Response, error) {
 	request := pendingRequest{key: req.Key(), version: req.GetVersion()}
-	rep := t.sendToSites(request, req, ownFrame(req))
+	rep := t.sendToSites(request, req, t.conn.ownFrame(req))
 	defer rep.release()
 	return rep.awaitResponse()
 }
@@ -103,14 +103,14 @@ func (t *topicRouter) askBroker(req kmsg.Request) (kmsg.Response, error) {
 // for it, and waits for the response. Byte slices in the response are not valid.
 func (r *router) askCluster(req kmsg.Request) (kmsg.Response, error) {
 	request := pendingRequest{key: req.Key(), version: req.GetVersion()}
-	rep := r.sendRequest(request, req, ownFrame(req), true)
+	rep := r.sendRequest(request, req, r.conn.ownFrame(req), true)
 	defer rep.release()
 	return rep.awaitResponse()
 }
 
 // ownFrame returns a frame for a request of the proxy itself, which has only a header.
-func ownFrame(req kmsg.Request) *heldFrame {
-	b := encodeOwnRequest(req, 0)
+func (c *conn) ownFrame(req kmsg.Request) *heldFrame {
+	b := c.encodeAskedRequest(req, 0)
 	return &heldFrame{header: b[4 : len(b)-len(req.AppendTo(nil))], outdated: true}
 }
 

@@ -73,6 +73,18 @@ func (c *conn) checkLogin(h protocol.Header, size int) error {
 	return nil
 }
 
+// noteAuthentication notes whether a request is part of an authentication. Any other request shows
+// that it is complete, also if the proxy cannot read the mechanism.
+func (c *conn) noteAuthentication(key int16) {
+	switch {
+	case key == int16(kmsg.SASLAuthenticate):
+	case key == int16(kmsg.SASLHandshake), c.login.user == "" && c.cluster.config().SASL != nil:
+		c.isAuthenticating.Store(true)
+	case c.isAuthenticating.Load():
+		c.isAuthenticating.Store(false)
+	}
+}
+
 // handleSASL answers SASL requests. The response is nil for all other requests. If handleSASL
 // returns an error, the connection is closed after the response, or without one.
 func (c *conn) handleSASL(req kmsg.Request) (kmsg.Response, error) {
@@ -153,6 +165,7 @@ func (c *conn) continueLogin(r *kmsg.SASLAuthenticateRequest) (kmsg.Response, er
 		HasUnknownGroups: login.ongoing.HasUnknownGroups(),
 	})
 	login.user = user
+	c.isAuthenticating.Store(false)
 	login.ongoing = nil
 	login.sessionEnd = expires
 	now := c.proxy.cfg.Now()

@@ -236,7 +236,7 @@ func (s *source) beginWait() bool {
 		return true
 	}
 	s.waiting = true
-	return s.gate.enter()
+	return s.gate.enter() && (!s.gate.isLeaving() || !s.gate.leave())
 }
 
 // endWait tells the gate that the wait is over. If it returns false, the bytes that have arrived

@@ -18,17 +18,24 @@ const reachabilityTTL = time.Second
 // Status returns the HTTP handler for monitoring. /metrics serves Prometheus metrics. /healthz
 // answers as long as the process runs. /readyz reports for each cluster whether the proxy can
 // connect to a broker, including TLS and SASL; its status is 503 if no cluster is reachable.
-// /readyz?cluster=NAME checks a single cluster. After Drain, the status is always 503.
+// /readyz?cluster=NAME checks a single cluster. After Drain, the status is always 503, unless
+// another process has taken over the sockets: then the address is still served, and each response
+// closes its connection, so that the next check reaches that process.
 func (p *Proxy) Status() http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(p.meters.registry, promhttp.HandlerOpts{}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	mux.HandleFunc("GET /readyz", p.readyz)
-	return mux
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if p.replaced.Load() {
+			w.Header().Set("Connection", "close")
+		}
+		mux.ServeHTTP(w, r)
+	})
 }
 
 func (p *Proxy) readyz(w http.ResponseWriter, r *http.Request) {
-	if p.draining.Load() {
+	if p.draining.Load() && !p.replaced.Load() {
 		http.Error(w, "the proxy is stopping", http.StatusServiceUnavailable)
 		return
 	}

@@ -195,13 +195,16 @@ func (p *pause) begin() {
 	}
 }
 
-func (p *pause) end() {
+// end reports whether there was a pause.
+func (p *pause) end() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.over != nil {
-		close(p.over)
-		p.over = nil
+	if p.over == nil {
+		return false
 	}
+	close(p.over)
+	p.over = nil
+	return true
 }
 
 // await waits for the end of the pause.

@@ -111,6 +111,20 @@ func encodeOwnRequest(req kmsg.Request, correlation int32) []byte {
 	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("weir-proxy")).AppendRequest(nil, req, correlation)
 }
 
+// encodeAskedRequest is like encodeOwnRequest. A heartbeat is sent on behalf of the client, and keeps
+// its client id, which the group shows. Only the request goroutine may send one.
+func (c *conn) encodeAskedRequest(req kmsg.Request, correlation int32) []byte {
+	if !isHeartbeat(req.Key()) {
+		return encodeOwnRequest(req, correlation)
+	}
+	return kmsg.NewRequestFormatter(kmsg.FormatterClientID(c.clientID)).AppendRequest(nil, req, correlation)
+}
+
+// isHeartbeat reports whether responses with an API key assign topics by their ids.
+func isHeartbeat(key int16) bool {
+	return key == int16(kmsg.ConsumerGroupHeartbeat) || key == int16(kmsg.ShareGroupHeartbeat)
+}
+
 // mustRenewLogin reports whether the proxy must authenticate again.
 func (u *upstreamConn) mustRenewLogin(now func() time.Time) bool {
 	return !u.renewLogin.IsZero() && !now().Before(u.renewLogin)

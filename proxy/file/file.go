@@ -31,10 +31,11 @@ type File struct {
 	// DrainTime is how long the proxy goes on after the signal to stop, see proxy.Drain.
 	DrainTime time.Duration
 
-	lines    map[string]int // of the clusters, by name
-	names    []string       // the configuration file and all files that it names
-	states   []string       // the fileState of each of these files when it was read
-	opened   []io.Closer    // the files that filters write to, and the keys of token issuers
+	lines    map[string]int               // of the clusters, by name
+	names    []string                     // the configuration file and all files that it names
+	states   []string                     // the fileState of each of these files when it was read
+	opened   []io.Closer                  // the files that filters write to, and the keys of token issuers
+	settings map[string]map[string]string // those of the properties files, by the name of the file
 	checking bool
 	warnings []Problem // see addWarning
 	hints    []Problem // what works in another way than its author may expect
@@ -101,6 +102,7 @@ func joinProblems(name string, problems []Problem) error {
 // parse decodes and validates the text of a file.
 func (f *File) parse(text []byte) []Problem {
 	f.keys = map[string]oauth.Keys{}
+	f.settings = map[string]map[string]string{}
 	var d decoder
 	root, problem := onlyDocument(text)
 	if problem != nil {
@@ -185,6 +187,7 @@ func (f *File) convertCluster(d *decoder, c *cluster, n *yaml.Node) proxy.Cluste
 		Name: c.Name, Upstream: c.Upstream, Listen: c.Listen, BasePort: c.BasePort,
 		Advertise: c.Advertise, PassUnknown: c.PassUnknown, ProxyProtocol: c.ProxyProtocol,
 		AdvertiseBrokers: c.AdvertiseBrokers, IdleTimeout: c.IdleTimeout, MaxLifetime: c.MaxLifetime,
+		DrainTime: f.DrainTime,
 	}
 	switch c.Mode {
 	case "", "ports":
@@ -200,6 +203,7 @@ func (f *File) convertCluster(d *decoder, c *cluster, n *yaml.Node) proxy.Cluste
 	f.loadPrincipals(d, c, &v, n)
 	var users []security.User
 	v.SASL, users = f.loadSASL(d, c, n)
+	v.Naming = f.describeNaming(c)
 	d.clients = findPossibleClients(c, &v, users)
 	if c.SASL != nil && c.SASL.LDAP != nil && c.TLS == nil {
 		d.addProblem(lineOf(n, "sasl", "ldap"), "ldap: clients send the passwords of the directory in "+

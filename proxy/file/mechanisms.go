@@ -38,6 +38,7 @@ func (f *File) readSettings(name string) (security.Setting, error) {
 	if err != nil {
 		return nil, err
 	}
+	f.settings[name] = source.Values
 	return func(setting string) (string, bool) {
 		v, ok := source.Values[setting]
 		return v, ok

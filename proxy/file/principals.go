@@ -32,6 +32,32 @@ func (f *File) loadPrincipals(d *decoder, c *cluster, v *proxy.Cluster, n *yaml.
 	}
 }
 
+// namingSettings are the settings of a broker or a listener that name users.
+var namingSettings = []string{
+	"ssl.principal.mapping.rules", "sasl.oauthbearer.sub.claim.name", "sasl.kerberos.principal.to.local.rules",
+}
+
+// describeNaming returns the proxy.Cluster.Naming of a cluster whose files were read. It leaves out
+// credentials, so that their renewal keeps connections.
+func (f *File) describeNaming(c *cluster) string {
+	all := []string{c.GroupsClaim}
+	files := []string{c.PrincipalsFile}
+	if c.SASL != nil {
+		files = append(files, c.SASL.SettingsFile)
+		if l := c.SASL.LDAP; l != nil {
+			all = append(all, l.UserDN, l.Filter, l.GroupAttribute)
+		}
+	}
+	for _, name := range files {
+		for _, setting := range namingSettings {
+			if value, ok := f.settings[name][setting]; ok {
+				all = append(all, setting, value)
+			}
+		}
+	}
+	return fmt.Sprintf("%q", all)
+}
+
 // readPrincipals reads a file with settings of a broker. Those that do not name users are ignored.
 func (f *File) readPrincipals(name string, v *proxy.Cluster, names *oauth.Names) error {
 	get, err := f.readSettings(name)

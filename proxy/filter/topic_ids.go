@@ -40,7 +40,12 @@ func (t *TopicIDs) Learn(id [16]byte, name string) {
 
 // Resolve asks the cluster for the names of all unknown topic ids in a request. Ids that the
 // cluster does not know stay unknown.
-func (t *TopicIDs) Resolve(x *Exchange, req kmsg.Request) error {
+func (t *TopicIDs) Resolve(x *Exchange, req kmsg.Request) error { return t.resolve(x, req) }
+
+// ResolveResponse is like Resolve, for a response that Exchange.Ask has returned.
+func (t *TopicIDs) ResolveResponse(x *Exchange, resp kmsg.Response) error { return t.resolve(x, resp) }
+
+func (t *TopicIDs) resolve(x *Exchange, message any) error {
 	var unknown []kmsg.MetadataRequestTopic
 	seen := map[[16]byte]bool{}
 	w := Walker{TopicID: func(id *[16]byte, _ string) Fate {
@@ -50,7 +55,7 @@ func (t *TopicIDs) Resolve(x *Exchange, req kmsg.Request) error {
 		}
 		return Keep
 	}}
-	w.Walk(req)
+	w.Walk(message)
 	if len(unknown) == 0 {
 		return nil
 	}

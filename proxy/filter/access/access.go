@@ -116,16 +116,21 @@ const (
 // decide returns the verdict of the first matching rule. topic is nil if the request has not been
 // decoded.
 func (f *Filter) decide(x *filter.Exchange, topic *string) verdict {
-	if filter.Begins(x.Key) {
+	return f.decideFor(x.Key, x, topic)
+}
+
+// decideFor is like decide, for a request of the same client with another API key.
+func (f *Filter) decideFor(key int16, x *filter.Exchange, topic *string) verdict {
+	if filter.Begins(key) {
 		return allowed
 	}
 	for i := range f.rules {
 		r := &f.rules[i]
-		if !r.hasKey(x.Key) || !r.isFor(x) {
+		if !r.hasKey(key) || !r.isFor(x) {
 			continue
 		}
 		if len(r.topics) > 0 {
-			if !filter.HasTopics(x.Key) {
+			if !filter.HasTopics(key) {
 				continue
 			}
 			if topic == nil {
@@ -170,7 +175,7 @@ func (f *Filter) Hooks() []filter.Hook {
 	hooks := []filter.Hook{{Key: filter.EveryKey, Before: f.checkHeader}}
 	for _, api := range protocol.APIs {
 		hasTopicRule := slices.ContainsFunc(f.rules, func(r rule) bool {
-			return len(r.topics) > 0 && r.hasKey(api.Key)
+			return len(r.topics) > 0 && (r.hasKey(api.Key) || assignsIDs(api.Key) && r.hasKey(int16(kmsg.Metadata)))
 		})
 		if hasTopicRule && api.Listeners&protocol.OnBroker != 0 && filter.HasTopics(api.Key) {
 			hooks = append(hooks, f.topicHook(api.Key))

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -21,7 +22,9 @@ func (f *Filter) topicHook(key int16) filter.Hook {
 	case kmsg.Produce:
 		h.Start = f.allowsProduce
 	case kmsg.Fetch:
-		h.Response = nil // hideTopics answers requests with denied topics
+		// hideTopics answers requests with denied topics. The proxy ends the sessions that this
+		// filter has not seen from their start.
+		h.Response = nil
 	}
 	return h
 }
@@ -63,7 +66,8 @@ func (f *Filter) hideTopics(x *filter.Exchange, req kmsg.Request) (kmsg.Response
 			return filter.Keep
 		},
 		TopicID: func(id *[16]byte, _ string) filter.Fate {
-			if f.isDenied(x, f.ids.Name(*id)) {
+			// The ids in a heartbeat only confirm an assignment.
+			if !assignsIDs(x.Key) && f.isDenied(x, f.ids.Name(*id)) {
 				f.ids.Hide(id)
 				x.Code = protocol.TopicAuthorizationFailed
 			}
@@ -78,7 +82,41 @@ func (f *Filter) hideTopics(x *filter.Exchange, req kmsg.Request) (kmsg.Response
 			return nil, filter.Refuse(protocol.TopicAuthorizationFailed, why)
 		}
 	}
-	return nil, nil
+	if !f.mayListDeniedIDs(x, req) {
+		return nil, nil
+	}
+	// showTopics needs the names of the ids in the response, and cannot ask for them itself.
+	resp, err := x.Ask(req)
+	if err == nil {
+		err = f.ids.ResolveResponse(x, resp)
+	}
+	return resp, err
+}
+
+// assignsIDs reports whether responses with an API key assign topics to a member by their ids.
+func assignsIDs(key int16) bool {
+	return key == int16(kmsg.ConsumerGroupHeartbeat) || key == int16(kmsg.ShareGroupHeartbeat)
+}
+
+// mayListDeniedIDs reports whether the broker chooses topics for the response, lists only their ids,
+// and some may be denied.
+func (f *Filter) mayListDeniedIDs(x *filter.Exchange, req kmsg.Request) bool {
+	q, ok := req.(*kmsg.OffsetFetchRequest)
+	if !ok {
+		return assignsIDs(x.Key) &&
+			(f.decide(x, nil) == dependsOnTopic || f.decideFor(int16(kmsg.Metadata), x, nil) == dependsOnTopic)
+	}
+	const idsSince = 10
+	return q.Version >= idsSince && f.decide(x, nil) == dependsOnTopic &&
+		slices.ContainsFunc(q.Groups, func(g kmsg.OffsetFetchRequestGroup) bool { return g.Topics == nil })
+}
+
+// isUnlisted reports whether a topic that a response has only by its id is left out. A member also
+// gets no topic whose metadata is denied: Java's consumer would wait for its name forever, and take
+// no other partition.
+func (f *Filter) isUnlisted(x *filter.Exchange, topic string) bool {
+	return f.isDenied(x, topic) ||
+		topic != "" && assignsIDs(x.Key) && f.decideFor(int16(kmsg.Metadata), x, &topic) == denied
 }
 
 // refuseFetch answers a Fetch with denied topics, and returns nil for all others.
@@ -96,7 +134,7 @@ func (f *Filter) refuseFetch(x *filter.Exchange, q *kmsg.FetchRequest) kmsg.Resp
 }
 
 // showTopics gives denied topics in a response their names and the right error, and removes them
-// from lists of all topics.
+// from lists of all topics and from assignments.
 func (f *Filter) showTopics(x *filter.Exchange, resp kmsg.Response) error {
 	w := filter.Walker{
 		Code: protocol.TopicAuthorizationFailed,
@@ -122,11 +160,14 @@ func (f *Filter) showTopics(x *filter.Exchange, resp kmsg.Response) error {
 				return filter.Keep
 			}
 			original, name := f.ids.Shown(*id)
-			if name == "" { // it was not hidden
-				return filter.Keep
+			switch {
+			case name != "": // it was hidden
+				*id = original
+				return filter.Deny
+			case f.isUnlisted(x, f.ids.Name(*id)):
+				return filter.Drop
 			}
-			*id = original
-			return filter.Deny
+			return filter.Keep
 		},
 	}
 	w.Walk(resp)
