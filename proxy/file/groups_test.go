@@ -1,13 +1,21 @@
 package file
 
 import (
+	"fmt"
+	"net"
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker/brokertest"
+	"weir/protocol"
+	"weir/proxy"
 	"weir/proxy/filter"
+	"weir/security/connect"
+	"weir/security/securitytest"
 )
 
 // A group in a rule stands for its members, which are in the file or in another one.
@@ -73,5 +81,31 @@ func TestGroupProblems(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v, want %q", text, err, want)
 		}
+	}
+}
+
+// A restriction for a group applies to a client that authenticates at the proxy with a token that
+// does not list groups.
+func TestTokenWithoutGroups(t *testing.T) {
+	t.Parallel()
+	issuer := securitytest.NewIssuer(t, "dave", "secret")
+	f := must(Read(write(t, fmt.Sprintf(`clusters:
+- {upstream: ['%s'], listen: '127.0.0.1:0', mode: single, sasl: {mechanisms: [OAUTHBEARER], settings-file: '%s'},
+   groups-claim: groups, groups: [{name: g, member-of: [contractors]}], filters: [{read-only: {users: [group:g]}}]}
+`, brokertest.Start(t).Addr(), properties(t, "sasl.oauthbearer.jwks.endpoint.url="+issuer.KeysURL(),
+		"sasl.oauthbearer.expected.audience=kafka", "sasl.oauthbearer.expected.issuer="+issuer.URL)))))
+	defer f.Close()
+	p := must(proxy.Start(proxy.Config{Clusters: f.Clusters}))
+	defer p.Close()
+	nc := must(net.Dial("tcp", p.Addr()))
+	defer nc.Close()
+	send := connect.Requests(nc, "test")
+	must(send(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "OAUTHBEARER"}))
+	must(send(&kmsg.SASLAuthenticateRequest{
+		SASLAuthBytes: []byte("n,,\x01auth=Bearer " + issuer.Token("dave", time.Hour) + "\x01\x01"),
+	}))
+	resp := must(send(&kmsg.DeleteTopicsRequest{Version: 1, TopicNames: []string{"a"}})).(*kmsg.DeleteTopicsResponse)
+	if code := protocol.Code(resp.Topics[0].ErrorCode); code != protocol.ClusterAuthorizationFailed {
+		t.Errorf("the client gets %v", code)
 	}
 }

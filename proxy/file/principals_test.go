@@ -74,3 +74,16 @@ func TestUserHints(t *testing.T) {
 		f.Close()
 	}
 }
+
+// Only the settings that name users end connections when they change.
+func TestNaming(t *testing.T) {
+	naming := func(claim string, settings ...string) string {
+		return must(Read(write(t, "clusters:\n- {upstream: [a:1], listen: ':1', groups-claim: "+claim+
+			", principals-file: "+properties(t, settings...)+"}\n"))).Clusters[0].Naming
+	}
+	usual := naming("roles", "a=1")
+	if naming("roles", "a=2") != usual || naming("groups", "a=1") == usual ||
+		naming("roles", "sasl.oauthbearer.sub.claim.name=email") == usual {
+		t.Errorf("the naming %s does not follow the settings", usual)
+	}
+}

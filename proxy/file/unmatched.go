@@ -109,6 +109,9 @@ func (d *decoder) checkGroup(key, name string, grants bool, line int) {
 		if !d.clients.hasGroups {
 			d.addWarning(line, "%s: member-of of group %q cannot match, because no authentication lists groups: "+
 				"set groups-claim for bearer tokens, or group-attribute of ldap", key, name)
+		} else if !grants && d.clients.mayBeUnknown {
+			d.addHint(line, "%s: users whose authentication at the brokers lists no groups, as with a password, "+
+				"count as members of group %q", key, name)
 		}
 		return
 	}

@@ -146,10 +146,8 @@ func (d *decoder) decodeUsers(key string, n *yaml.Node, grants bool) (users filt
 		case strings.HasPrefix(l.text, filter.GroupPrefix):
 			d.addProblem(n.Line, "%s", d.explainMissingGroup(name))
 		default:
+			users = append(users, l.text) // so that the list does not become empty, which stands for all
 			d.addWarning(n.Line, "%s", d.explainMissingGroup(name))
-		}
-		if isGroup && !strings.HasPrefix(l.text, filter.GroupPrefix) {
-			users = append(users, l.text) // a user can have this name
 		}
 	}
 	isMember := func(user string) bool { return user != nobody }
