@@ -37,6 +37,7 @@ func init() {
 	for _, name := range []string{
 		"AZURE_TENANT_ID", "AZURE_CLIENT_ID", "AZURE_CLIENT_SECRET", "AZURE_FEDERATED_TOKEN_FILE", "AZURE_AUTHORITY_HOST",
 		"IDENTITY_ENDPOINT", "IDENTITY_HEADER", "GOOGLE_APPLICATION_CREDENTIALS",
+		"AZURE_CLIENT_CERTIFICATE_PATH", "AZURE_USERNAME", "MSI_ENDPOINT", "IDENTITY_SERVER_THUMBPRINT",
 	} {
 		os.Unsetenv(name)
 	}
@@ -435,8 +436,6 @@ func TestSlowLogin(t *testing.T) {
 	t.Setenv("AZURE_POD_IDENTITY_AUTHORITY_HOST", slow.URL)
 	log := &memory{}
 	f := startWith(t, cloud.azure("k"), log)
-	clock := time.Now()
-	f.keys.now = func() time.Time { return clock }
 	var b record.Builder
 	b.Add(1, nil, []byte("value"))
 	ctx, cancel := context.WithCancelCause(t.Context())
@@ -444,14 +443,11 @@ func TestSlowLogin(t *testing.T) {
 		<-asked
 		cancel(context.DeadlineExceeded)
 	}()
-	if _, err := f.encryptRecords(ctx, nil, "t", 12, b.Bytes(), &room{}); err == nil {
-		t.Error("there is a key without a login")
-	}
-	if n := strings.Count(log.String(), "the login has not ended yet"); n != 1 {
-		t.Errorf("the log names the cause %d times:\n%s", n, log)
+	_, err := f.encryptRecords(ctx, nil, "t", 12, b.Bytes(), &room{})
+	if err == nil || !strings.Contains(err.Error(), "has not responded yet") || log.String() != "" {
+		t.Errorf("without a login: %v, log:\n%s", err, log)
 	}
 	close(answer)
-	clock = clock.Add(pause)
 	if _, err := f.encryptRecords(t.Context(), nil, "t", 12, b.Bytes(), &room{}); err != nil {
 		t.Error("after the login:", err)
 	}

@@ -37,7 +37,7 @@ func (e *batchError) isFinal() bool {
 var errUnreadable = errors.New("the records are unreadable")
 
 // missingKey is the error for a value whose data key is not in memory.
-type missingKey struct{ wrapped []byte }
+type missingKey struct{ name keyName }
 
 func (*missingKey) Error() string { return "the data key is not in memory" }
 
@@ -96,10 +96,8 @@ func (w *worker) decryptBatch(ctx context.Context, dst []byte, b record.Batch) (
 			return out, nil
 		case !errors.As(err, &missing):
 			return dst, fmt.Errorf("%w: %w", errUnreadable, err)
-		case ctx.Err() != nil:
-			return dst, ctx.Err()
 		}
-		if err := w.filter.keys.unwrap(ctx, w.topic, missing.wrapped); err != nil {
+		if _, err := w.filter.keys.get(ctx, missing.name); err != nil {
 			return dst, err
 		}
 	}
@@ -146,12 +144,13 @@ func (w *worker) openValue(buffer *[]byte, value []byte) ([]byte, error) {
 		return nil, err
 	}
 	if w.opening.cipher == nil || !bytes.Equal(w.opening.wrapped, e.wrapped) {
-		c := w.filter.keys.openingKey(w.topic, e.wrapped)
-		if c == nil {
-			return nil, &missingKey{bytes.Clone(e.wrapped)}
+		name := keyName{topic: w.topic, wrapped: string(e.wrapped)}
+		k := w.filter.keys.find(name)
+		if k == nil {
+			return nil, &missingKey{name}
 		}
 		w.opening.wrapped = append(w.opening.wrapped[:0], e.wrapped...)
-		w.opening.cipher = c
+		w.opening.cipher = k.cipher
 	}
 	*buffer, err = w.open((*buffer)[:0], w.opening.cipher, e)
 	return *buffer, err

@@ -3,5 +3,6 @@
 //
 // Start with Filter in encrypt.go, then produce.go and fetch.go. format.go has the format of an
 // encrypted value, which docs/formats/encryption.md describes. keyring.go keeps the data keys. It
-// gets them from a keySource, for which each source_*.go has an implementation.
+// gets them from a keySource, for which each source_*.go has an implementation. The four key
+// services share service.go and login.go for authentication, timeouts and back-off.
 package encrypt

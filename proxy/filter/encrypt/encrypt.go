@@ -47,6 +47,7 @@ type Filter struct {
 	ids                      filter.TopicIDs
 	sessions                 sessions
 	reported                 places
+	warnings                 []string
 	log                      *slog.Logger
 }
 
@@ -84,8 +85,22 @@ func New(c Config, readFile func(name string) ([]byte, error), log *slog.Logger)
 	if err != nil {
 		return nil, err
 	}
+	if s := source.remote(); s != nil {
+		s.login.log, f.warnings = log, s.warnings
+	}
 	f.keys = newKeyring(source, log)
 	return f, nil
+}
+
+// Warnings implements filter.Warner.
+func (f *Filter) Warnings() []string { return f.warnings }
+
+// Succeed implements filter.Successor. Data keys survive a reload if the key service and the name of
+// the key are unchanged.
+func (f *Filter) Succeed(old filter.Filter) {
+	if before, ok := old.(*Filter); ok && before.keys != f.keys && before.keys.adopt(f.keys) {
+		f.keys = before.keys
+	}
 }
 
 // newSource returns the configured source of keys.

@@ -11,8 +11,9 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
-	"time"
+	"testing/synctest"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -136,21 +137,23 @@ func TestShareFetch(t *testing.T) {
 // fakeSource is a source of keys that may be down.
 type fakeSource struct {
 	fileSource
-	down  bool
-	calls int
+	down  atomic.Bool
+	calls atomic.Int32
 }
 
-func (s *fakeSource) create(ctx context.Context, topic string) (key, wrapped []byte, err error) {
-	s.calls++
-	if s.down {
+func (s *fakeSource) create(topic string) (key, wrapped []byte, err error) {
+	s.calls.Add(1)
+	if s.down.Load() {
 		return nil, nil, errors.New("no route to the key service")
 	}
-	return s.fileSource.create(ctx, topic)
+	return s.fileSource.create(topic)
 }
 
 // While the source is down, topics with a key go on, new topics get a retriable error, and the log
 // names the cause once.
-func TestSourceDown(t *testing.T) {
+func TestSourceDown(t *testing.T) { synctest.Test(t, testSourceDown) }
+
+func testSourceDown(t *testing.T) {
 	file, err := parseKeyFile([]byte(keyLine("one", 'k')))
 	if err != nil {
 		t.Fatal(err)
@@ -158,17 +161,15 @@ func TestSourceDown(t *testing.T) {
 	source := &fakeSource{fileSource: *file}
 	f, log := newFilter(t, Config{Topics: []string{"*"}, Readers: []string{"*"}}, keyLine("one", 'k'))
 	f.keys = newKeyring(source, slog.New(slog.NewTextHandler(log, nil)))
-	now := time.Now()
-	f.keys.now = func() time.Time { return now }
 	var b record.Builder
 	b.Add(1, nil, []byte("value"))
 	if _, err := f.encryptRecords(t.Context(), nil, "known", 12, b.Bytes(), &room{}); err != nil {
 		t.Fatal(err)
 	}
-	source.down = true
-	now = now.Add(2 * maxAge)
+	source.down.Store(true)
+	idle(2 * maxAge)
 	for range 3 {
-		now = now.Add(2 * pause)
+		idle(2 * minPause)
 		if _, err := f.encryptRecords(t.Context(), nil, "known", 12, b.Bytes(), &room{}); err != nil {
 			t.Error("a topic with a key in memory:", err)
 		}
@@ -178,13 +179,12 @@ func TestSourceDown(t *testing.T) {
 			}
 		}
 	}
-	f.keys.calls.Lock()
-	if source.calls > 1+2*3 || strings.Count(log.String(), "no route") != 1 {
-		t.Errorf("%d calls, log:\n%s", source.calls, log)
+	synctest.Wait()
+	if source.calls.Load() > 1+2*3 || strings.Count(log.String(), "no route") != 1 {
+		t.Errorf("%d calls, log:\n%s", source.calls.Load(), log)
 	}
-	source.down = false
-	f.keys.calls.Unlock()
-	now = now.Add(2 * pause)
+	source.down.Store(false)
+	idle(2 * minPause)
 	if _, err := f.encryptRecords(t.Context(), nil, "new", 12, b.Bytes(), &room{}); err != nil || !strings.Contains(log.String(), "available again") {
 		t.Errorf("after the failure: error %v, log:\n%s", err, log)
 	}
@@ -221,22 +221,18 @@ func TestRefusedKeyOfOneTopic(t *testing.T) {
 			config.Vault, config.KMS = nil, &KMSConfig{Key: "alias/{topic}", Region: "eu-west-1", Endpoint: server.URL}
 		}
 		log := &memory{}
-		f, err := New(config, nil, slog.New(slog.NewTextHandler(log, nil)))
-		if err != nil {
-			t.Fatal(err)
-		}
-		now := time.Now()
-		f.keys.now = func() time.Time { return now }
-		var b record.Builder
-		b.Add(1, nil, []byte("value"))
-		for i := range 5 {
-			if _, err := f.encryptRecords(t.Context(), nil, "nokey", 12, b.Bytes(), &room{}); err == nil {
-				t.Errorf("%+v: a topic without a key is encrypted", c)
+		synctest.Test(t, func(t *testing.T) { // the clock stands still
+			f := startWith(t, config, log)
+			f.keys.source.remote().client.Transport = direct{server.Config.Handler}
+			for i := range 5 {
+				if _, err := produce(f, "nokey"); err == nil {
+					t.Errorf("%+v: a topic without a key is encrypted", c)
+				}
+				if _, err := produce(f, fmt.Sprint("good", i)); (err != nil) != c.stopsOthers {
+					t.Errorf("%+v: another topic: %v", c, err)
+				}
 			}
-			if _, err := f.encryptRecords(t.Context(), nil, fmt.Sprint("good", i), 12, b.Bytes(), &room{}); (err != nil) != c.stopsOthers {
-				t.Errorf("%+v: another topic: %v", c, err)
-			}
-		}
+		})
 		if n := strings.Count(log.String(), "WARN"); calls != 1 || n != 1 {
 			t.Errorf("%+v: %d calls and %d warnings within a pause:\n%s", c, calls, n, log)
 		}

@@ -27,7 +27,7 @@ func TestResetConnections(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		_, _, err = exchangeJSON(server.Client(), q)
+		_, err = exchangeJSON(server.Client(), q)
 		texts[fmt.Sprint(err)] = true
 	}
 	if len(texts) != 1 || texts["<nil>"] {

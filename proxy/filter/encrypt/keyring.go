@@ -4,20 +4,22 @@ import (
 	"context"
 	"crypto/cipher"
 	"errors"
+	"fmt"
 	"log/slog"
-	"net/http"
 	"sync"
 	"sync/atomic"
 	"time"
 )
 
-// keySource makes and decrypts data keys. Callers make one call at a time.
+// keySource makes and decrypts data keys. It is safe for concurrent use.
 type keySource interface {
 	// create returns a new data key of 32 bytes for a topic, and its wrapped form.
-	create(ctx context.Context, topic string) (key, wrapped []byte, err error)
+	create(topic string) (key, wrapped []byte, err error)
 	// unwrap returns the data key of a topic. The error is an *unusable if it is final. Both
-	// methods return a *keyRefused if only the key of this topic cannot be used.
-	unwrap(ctx context.Context, topic string, wrapped []byte) ([]byte, error)
+	// methods return a *keyError if only this key cannot be used.
+	unwrap(topic string, wrapped []byte) ([]byte, error)
+	// remote returns the key service behind the source, or nil.
+	remote() *service
 }
 
 // unusable is the error for a wrapped key that the source cannot decrypt, now or later.
@@ -25,241 +27,193 @@ type unusable struct{ why string }
 
 func (u *unusable) Error() string { return u.why }
 
-// keyRefused is the error if the source answers, but refuses to use the key of a topic: the key
-// does not exist, for example, or is disabled.
-type keyRefused struct{ error }
+// maxValues limits the use of a data key. AES-GCM allows 2^32 values (NIST SP 800-38D).
+const maxValues = 1 << 31
 
-// isAboutKey reports whether the status of a refusal is about the key in the request. Otherwise,
-// the source is overloaded, sealed or broken, or refuses the login, and calls for other keys would
-// fail too.
-func isAboutKey(status int) bool {
-	return status >= 400 && status < 500 && status != http.StatusTooManyRequests &&
-		status != http.StatusUnauthorized
-}
-
-// The limits of a data key. AES-GCM allows 2^32 values with a key (NIST SP 800-38D). A new key
-// each hour also makes new versions of the source's key take effect.
+// The lease of a data key in memory.
 const (
-	maxValues = 1 << 31
-	maxAge    = time.Hour
+	renewAge = 50 * time.Minute // from then on, a use renews the lease in the background
+	maxAge   = time.Hour        // from then on, a use waits for the renewal
+	// overdueWait limits that wait. It exceeds the patience of a request, so that a slow service
+	// can still rotate or revoke the key of a quiet topic.
+	overdueWait = 5 * time.Second
+	// extension is how long a key stays in use after a renewal has failed. It exceeds the time to
+	// the next failure, so that busy topics never wait during an outage.
+	extension = time.Minute
 )
 
 // maxKnown bounds the decrypted data keys in memory.
 const maxKnown = 1 << 16
 
-// pause is how long all requests fail at once after a call to the source has failed. Otherwise each
-// of them would wait in turn. If the source has refused one key, only requests for that key fail.
-const pause = time.Second
-
-// maxRefused bounds the refusals in memory.
-const maxRefused = 1 << 10
-
-// dataKey encrypts values of a topic. Only the filter that created it encrypts with it. Therefore a
-// counter that starts at 0 is enough for nonces that never repeat.
+// dataKey encrypts or decrypts values of a topic. Only the keyring that created it encrypts with it.
+// Therefore a counter that starts at 0 is enough for nonces that never repeat.
 type dataKey struct {
 	cipher cipher.AEAD
 	start  []byte // see appendStart
 	used   atomic.Uint64
-	made   time.Time
 }
 
-// keyring keeps data keys in memory.
+// keyName identifies a data key in a keyring.
+type keyName struct {
+	topic   string
+	wrapped string
+	sealing bool // the key that encrypts new values of the topic, whatever its wrapped form
+}
+
+// lease is a data key in memory.
+type lease struct {
+	key              *dataKey
+	renewAt, expires time.Time
+}
+
+// keyring keeps data keys in memory. Its invariants:
+//
+//  1. A key is used only if the source has provided it within maxAge, or has just failed to say
+//     whether it still would. Renewal replaces a sealing key, and decrypts any other key again.
+//  2. A key is dropped if the source revokes it after a fresh authentication. No other error does so.
+//  3. Calls to the source belong to no request: a request that stops waiting cancels nothing.
 type keyring struct {
-	source keySource
-	log    *slog.Logger
-	now    func() time.Time
+	// These bound the concurrent calls. They are separate so that consumers cannot delay producers.
+	creating, unwrapping chan struct{}
 
-	calls     sync.Mutex         // held during a call to the source
-	failed    failure            // of the last call that got an answer or waited for one
-	refused   map[string]failure // by the topic whose key the source refuses
-	mu        sync.RWMutex
-	sealing   map[string]*dataKey // by topic
-	unwrapped map[knownKey]cipher.AEAD
+	mu               sync.RWMutex // not held during calls to the source
+	source           keySource
+	log              *slog.Logger
+	sealing, opening map[keyName]lease
+	pending          map[keyName]*future[*dataKey]
+	failed           map[keyName]backoff
+	outage           []string  // the causes that were logged since the source last worked
+	slowUntil        time.Time // until then, no request waits for a renewal
 }
-
-// failure is a failed call to the source. The zero value stands for success.
-type failure struct {
-	err error
-	at  time.Time
-}
-
-type knownKey struct{ topic, wrapped string }
 
 func newKeyring(source keySource, log *slog.Logger) *keyring {
 	return &keyring{
-		source: source, log: log, now: time.Now, refused: map[string]failure{},
-		sealing: map[string]*dataKey{}, unwrapped: map[knownKey]cipher.AEAD{},
+		creating: make(chan struct{}, maxCalls), unwrapping: make(chan struct{}, maxCalls),
+		source: source, log: log, sealing: map[keyName]lease{}, opening: map[keyName]lease{},
+		pending: map[keyName]*future[*dataKey]{}, failed: map[keyName]backoff{},
 	}
 }
 
-// findSealing returns the key that encrypts the values of a topic now, or nil.
-func (r *keyring) findSealing(topic string) *dataKey {
-	r.mu.RLock()
-	defer r.mu.RUnlock()
-	return r.sealing[topic]
+// adopt makes r use the source of next, which is not in use yet, if both have the same keys of the
+// same service. A key file is never adopted: its lines may have changed.
+func (r *keyring) adopt(next *keyring) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	before, after := r.source.remote(), next.source.remote()
+	if before == nil || after == nil || before.name != after.name || before.keyID != after.keyID {
+		return false
+	}
+	after.succeed(before)
+	r.source, r.log = next.source, next.log
+	return true
 }
 
-// isFresh reports whether a key may encrypt more values without a successor.
-func (r *keyring) isFresh(k *dataKey) bool {
-	return k != nil && k.used.Load() < maxValues && r.now().Sub(k.made) < maxAge
-}
-
-// sealingKey returns a key to encrypt values of a topic. While an old key is being replaced, or the
-// source does not answer, the old key stays in use up to its hard limit.
+// sealingKey returns a key to encrypt values of a topic.
 func (r *keyring) sealingKey(ctx context.Context, topic string) (*dataKey, error) {
-	k := r.findSealing(topic)
-	if r.isFresh(k) {
-		return k, nil
-	}
-	if k != nil && k.used.Load() < maxValues {
-		if r.calls.TryLock() {
-			go r.replaceSealing(topic)
-		}
-		return k, nil
-	}
-	r.calls.Lock()
-	defer r.calls.Unlock()
-	if k := r.findSealing(topic); r.isFresh(k) {
-		return k, nil
-	}
-	return r.createSealing(ctx, topic)
+	return r.get(ctx, keyName{topic: topic, sealing: true})
 }
 
-// replaceSealing creates a new key for a topic in the background. The caller holds r.calls, which
-// replaceSealing releases.
-func (r *keyring) replaceSealing(topic string) {
-	defer r.calls.Unlock()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	_, _ = r.createSealing(ctx, topic) // the error was logged, and the old key is still in use
-}
-
-// createSealing creates a key to encrypt values of a topic. The caller holds r.calls.
-func (r *keyring) createSealing(ctx context.Context, topic string) (*dataKey, error) {
-	var k *dataKey
-	err := r.callSource(ctx, topic, func() error {
-		key, wrapped, err := r.source.create(ctx, topic)
-		if err != nil {
-			return err
-		}
-		if len(wrapped) > maxWrapped {
-			return errors.New("the encrypted data key is too long")
-		}
-		c, err := newCipher(key)
-		if err != nil {
-			return err
-		}
-		k = &dataKey{cipher: c, start: appendStart(nil, wrapped), made: r.now()}
-		r.remember(knownKey{topic, string(wrapped)}, c)
-		return nil
-	})
-	if err != nil {
-		return nil, err
+// leases returns the map for a key. The caller holds r.mu.
+func (r *keyring) leases(name keyName) map[keyName]lease {
+	if name.sealing {
+		return r.sealing
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.sealing[topic] = k
-	return k, nil
+	return r.opening
 }
 
-// openingKey returns the cipher for a wrapped key that is in memory, or nil.
-func (r *keyring) openingKey(topic string, wrapped []byte) cipher.AEAD {
+// lookUp returns the lease of a key, which may have expired. Its key is nil if there is none.
+func (r *keyring) lookUp(name keyName) lease {
 	r.mu.RLock()
 	defer r.mu.RUnlock()
-	return r.unwrapped[knownKey{topic, string(wrapped)}]
+	if l := r.leases(name)[name]; l.key != nil && l.key.used.Load() < maxValues {
+		return l
+	}
+	return lease{}
 }
 
-// unwrap asks the source for a data key, for later calls of openingKey.
-func (r *keyring) unwrap(ctx context.Context, topic string, wrapped []byte) error {
-	r.calls.Lock()
-	defer r.calls.Unlock()
-	if r.openingKey(topic, wrapped) != nil {
+// find returns a key that can be used without waiting, or nil.
+func (r *keyring) find(name keyName) *dataKey {
+	l, now := r.lookUp(name), time.Now()
+	if !now.Before(l.expires) {
 		return nil
 	}
-	return r.callSource(ctx, topic, func() error {
-		key, err := r.source.unwrap(ctx, topic, wrapped)
-		if err != nil {
-			return err
-		}
-		c, err := newCipher(key)
-		if err != nil {
-			return &unusable{"the data key has a wrong length"}
-		}
-		r.remember(knownKey{topic, string(wrapped)}, c)
-		return nil
-	})
+	if !now.Before(l.renewAt) {
+		r.start(name)
+	}
+	return l.key
 }
 
-// remember keeps the cipher of a data key. It forgets another if there are too many.
-func (r *keyring) remember(k knownKey, c cipher.AEAD) {
+// get returns a key, and waits for the source if necessary. Afterwards, find returns the key too.
+func (r *keyring) get(ctx context.Context, name keyName) (*dataKey, error) {
+	if k := r.find(name); k != nil {
+		return k, nil
+	}
+	call := r.start(name)
+	if r.lookUp(name).key != nil && r.awaitRenewal(ctx, call) {
+		if k := r.keep(name); k != nil {
+			return k, nil
+		}
+	}
+	if !call.isDone() {
+		select {
+		case <-call.done:
+		case <-ctx.Done():
+			return nil, fmt.Errorf("the key service has not responded yet: %w", ctx.Err())
+		}
+	}
+	return call.value, call.err
+}
+
+// awaitRenewal waits for the renewal of an expired lease, and reports whether it has failed or timed
+// out. A request that has no time left does not begin to wait.
+func (r *keyring) awaitRenewal(ctx context.Context, call *future[*dataKey]) (failed bool) {
+	r.mu.RLock()
+	isSlow := time.Now().Before(r.slowUntil)
+	r.mu.RUnlock()
+	if isSlow || ctx.Err() != nil {
+		return isSlow || call.isDone() && call.err != nil
+	}
+	select {
+	case <-call.done:
+		return call.err != nil
+	case <-time.After(overdueWait):
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.slowUntil = time.Now().Add(extension)
+		return true
+	}
+}
+
+// keep extends the lease of a key and returns the key, or nil if it was revoked.
+func (r *keyring) keep(name keyName) *dataKey {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.unwrapped) >= maxKnown {
-		for other := range r.unwrapped {
-			delete(r.unwrapped, other)
-			break
-		}
-	}
-	r.unwrapped[k] = c
+	return r.extend(name)
 }
 
-// callSource makes a call to the source for the key of a topic, or fails at once if an earlier call
-// has just failed. The caller holds r.calls.
-func (r *keyring) callSource(ctx context.Context, topic string, call func() error) error {
-	for _, f := range []failure{r.failed, r.refused[topic]} {
-		if f.err != nil && r.now().Sub(f.at) < pause {
-			return f.err
-		}
+// extend is keep for a caller that holds r.mu.
+func (r *keyring) extend(name keyName) *dataKey {
+	l := r.leases(name)[name]
+	if until := time.Now().Add(extension); l.key != nil && l.expires.Before(until) {
+		l.expires = until
+		r.leases(name)[name] = l
 	}
-	err := call()
-	if err != nil && ctx.Err() != nil && context.Cause(ctx) == context.Canceled {
-		return err // the client has left
+	return l.key
+}
+
+// isRevocation reports whether an error of the source says that a key must not be used.
+func isRevocation(err error) bool {
+	if e, ok := errors.AsType[*keyError](err); ok {
+		return e.verdict != keyFailed
 	}
-	if _, isFinal := errors.AsType[*unusable](err); isFinal {
-		return err // the source works, and so does the key
-	}
-	if _, isRefused := errors.AsType[*keyRefused](err); isRefused {
-		r.noteService(nil)
-		r.noteRefusal(topic, err)
-		return err
-	}
-	r.noteService(err)
-	if err == nil {
-		r.noteRefusal(topic, nil)
+	_, isFinal := errors.AsType[*unusable](err)
+	return isFinal
+}
+
+// finalIfRejected returns the error of keySource.unwrap for an error of service.call.
+func finalIfRejected(err error) error {
+	if e, ok := errors.AsType[*keyError](err); ok && e.verdict == inputRejected {
+		return &unusable{err.Error()}
 	}
 	return err
-}
-
-// noteService remembers whether the source answers. It logs the cause of a failure once, and the
-// end of the failure.
-func (r *keyring) noteService(err error) {
-	switch {
-	case err != nil && (r.failed.err == nil || r.failed.err.Error() != err.Error()):
-		r.log.Warn("encrypt: cannot get data keys; those in memory stay in use", "err", err)
-	case err == nil && r.failed.err != nil:
-		r.log.Info("encrypt: data keys are available again")
-	}
-	r.failed = failure{err, r.now()}
-}
-
-// noteRefusal does the same for the key of a topic.
-func (r *keyring) noteRefusal(topic string, err error) {
-	earlier, wasRefused := r.refused[topic]
-	if err == nil {
-		if wasRefused {
-			r.log.Info("encrypt: data keys for a topic are available again", "topic", topic)
-			delete(r.refused, topic)
-		}
-		return
-	}
-	if !wasRefused || earlier.err.Error() != err.Error() {
-		r.log.Warn("encrypt: cannot get data keys for a topic", "topic", topic, "err", err)
-	}
-	if !wasRefused && len(r.refused) >= maxRefused {
-		for other := range r.refused {
-			delete(r.refused, other)
-			break
-		}
-	}
-	r.refused[topic] = failure{err, r.now()}
 }

@@ -1,142 +1,192 @@
 package encrypt
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
-	"fmt"
-	"net/http"
-	"net/url"
+	"crypto/subtle"
+	"log/slog"
+	"os"
 	"strings"
+	"sync"
 	"time"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
 )
 
-// loginLimit is how long a server may take to answer with a token. It is longer than the patience
-// of a request: the token is then there for the next one.
-const loginLimit = 20 * time.Second
+const (
+	loginTimeout = 20 * time.Second
+	// renewalWait is how long a call waits for the next token while the current one is valid.
+	renewalWait = time.Second
+	// freshFor is how long an authentication counts as fresh. Many revoked keys thus cost one token.
+	freshFor = 10 * time.Second
+	// vouchFor is how often a denied key may cost a token if the service does not tell a denied key
+	// from an invalid token.
+	vouchFor = 5 * time.Minute
+)
 
-// login keeps a token for a key service, and gets the next one before the token ends. Callers make
-// one call at a time, as those of a keySource do.
+// token authenticates requests to a key service.
+type token struct {
+	text     string
+	aws      aws.Credentials // instead of text
+	lifetime time.Duration   // 0 if it does not expire
+
+	obtained     time.Time
+	vouchedUntil time.Time // guarded by session.mu; see vouchesFor
+}
+
+// hasUsed reports whether a percentage of the token's lifetime has passed.
+func (t *token) hasUsed(percent time.Duration) bool {
+	return t.lifetime > 0 && time.Since(t.obtained) >= t.lifetime/100*percent
+}
+
+// obtainFunc authenticates and returns a token. secret is the content of login.secretFile.
+type obtainFunc func(ctx context.Context, secret string) (*token, error)
+
+// login caches the token for a key service, and renews it before it expires. A token is given up
+// only for a newer one, or when the service rejects it.
 type login struct {
-	// obtain gets a new token. It lasts forever if lasts is 0.
-	obtain func(ctx context.Context) (token string, lasts time.Duration, err error)
-	// isRefused reports whether an answer of the key service is about the token, and not about a
-	// key.
-	isRefused func(ctx context.Context, token string, status int) bool
-
-	token  string
-	until  time.Time // when the next token is needed; the zero time stands for never
-	coming chan newToken
+	id         string // equal for two configurations with the same credentials; "" if unknown
+	secretFile string // optional; read for each authentication
+	obtain     obtainFunc
+	isStatic   bool // the token is configured, so there is nothing to cache or to renew
+	log        *slog.Logger
+	*session
 }
 
-type newToken struct {
-	token string
-	lasts time.Duration
-	err   error
+// session is the state of a login. It outlives reloads.
+type session struct {
+	mu      sync.Mutex
+	current *token
+	pending *future[*token]
+	failure backoff
+	secret  string // of the last attempt. A different one is tried without a pause.
 }
 
-// get returns the token.
-func (l *login) get(ctx context.Context) (string, error) {
-	if l.token != "" && (l.until.IsZero() || time.Now().Before(l.until)) {
-		return l.token, nil
+// get returns a token, and whether it was obtained for this caller.
+func (l *login) get() (t *token, isNew bool, err error) {
+	if l.isStatic {
+		secret, err := l.readSecret()
+		if err == nil {
+			t, err = l.obtain(context.Background(), secret)
+		}
+		return t, true, err
 	}
-	if l.coming == nil {
-		coming := make(chan newToken, 1)
-		l.coming = coming
-		go func() {
-			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), loginLimit)
-			defer cancel()
-			token, lasts, err := l.obtain(ctx)
-			coming <- newToken{token, lasts, err}
-		}()
+	t = l.cached()
+	if t != nil && !t.hasUsed(80) {
+		return t, false, nil
 	}
+	var timeout <-chan time.Time
+	if t != nil && !t.hasUsed(100) {
+		timeout = time.After(renewalWait)
+	}
+	next := l.start(t)
 	select {
-	case got := <-l.coming:
-		l.coming = nil
-		if got.err != nil {
-			return "", got.err
+	case <-next.done:
+		if next.err == nil || t == nil {
+			return next.value, true, next.err
 		}
-		l.token = got.token
-		l.until = time.Time{}
-		if got.lasts > 0 {
-			l.until = time.Now().Add(got.lasts - got.lasts/5)
-		}
-		return l.token, nil
-	case <-ctx.Done():
-		return "", fmt.Errorf("the login has not ended yet: %w", ctx.Err())
+	case <-timeout:
+	}
+	return t, false, nil
+}
+
+// replace returns a token that is newer than old.
+func (l *login) replace(old *token) (*token, error) {
+	next := l.start(old)
+	<-next.done
+	return next.value, next.err
+}
+
+// refresh makes sure that the next calls use a fresh authentication.
+func (l *login) refresh() error {
+	t := l.cached()
+	if l.isStatic || t != nil && time.Since(t.obtained) < freshFor {
+		return nil
+	}
+	_, err := l.replace(t)
+	return err
+}
+
+func (l *login) cached() *token {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.current
+}
+
+// discard forgets a token that the service has rejected.
+func (l *login) discard(t *token) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.current == t {
+		l.current = nil
 	}
 }
 
-// exchange sends a request with the token. If the key service refuses a token that it has accepted
-// before, exchange gets a new one and sends the request again.
-func (l *login) exchange(
-	ctx context.Context, client *http.Client, newRequest func(token string) (*http.Request, error),
-) (body []byte, status int, err error) {
-	for isOld := l.token != ""; ; isOld = false {
-		token, err := l.get(ctx)
-		if err != nil {
-			return nil, 0, err
-		}
-		q, err := newRequest(token)
-		if err != nil {
-			return nil, 0, err
-		}
-		body, status, err = exchangeJSON(client, q)
-		if err != nil || !isOld || !l.isRefused(ctx, token, status) {
-			return body, status, err
-		}
-		l.token = ""
+// vouchesFor reports whether a token counts as valid after the verdict tokenOrKey: it does if it got
+// that verdict when it was new, a short time ago.
+func (l *login) vouchesFor(t *token, isNew bool) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if isNew {
+		t.vouchedUntil = time.Now().Add(vouchFor)
 	}
+	return time.Now().Before(t.vouchedUntil)
 }
 
-// isUnauthorized is the isRefused of services that have a status for it.
-func isUnauthorized(_ context.Context, _ string, status int) bool {
-	return status == http.StatusUnauthorized
+// start begins to obtain the successor of old, unless another caller has done so.
+func (l *login) start(old *token) *future[*token] {
+	secret, err := l.readSecret()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case l.current != nil && l.current != old:
+		return resolved(l.current, nil)
+	case l.pending != nil:
+		return l.pending
+	case err != nil:
+		l.fail(err)
+		return resolved[*token](nil, err)
+	case subtle.ConstantTimeCompare([]byte(secret), []byte(l.secret)) == 0:
+		l.secret, l.failure = secret, backoff{}
+	}
+	if err := l.failure.check(); err != nil {
+		return resolved[*token](nil, err)
+	}
+	l.pending = newFuture[*token]()
+	go l.authenticate(secret)
+	return l.pending
 }
 
-// tokenAnswer is what an OAuth server answers (RFC 6749). The machines of Azure and Google answer
-// in the same form, but Azure's send numbers as text.
-type tokenAnswer struct {
-	Token       string      `json:"access_token"`
-	Lasts       json.Number `json:"expires_in"`
-	Error       any         `json:"error"`
-	Description string      `json:"error_description"`
-}
-
-// requestToken sends a request for a token. No error repeats a secret.
-func requestToken(client *http.Client, q *http.Request) (token string, lasts time.Duration, err error) {
-	body, status, err := exchangeJSON(client, q)
+// authenticate resolves l.pending.
+func (l *login) authenticate(secret string) {
+	ctx, cancel := context.WithTimeout(context.Background(), loginTimeout)
+	defer cancel()
+	began := time.Now()
+	t, err := l.obtain(ctx, secret)
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if err != nil {
-		return "", 0, fmt.Errorf("no token: %w", err)
+		l.fail(err)
+	} else {
+		t.obtained = began
+		l.current, l.failure = t, backoff{}
 	}
-	var a tokenAnswer
-	if err := json.Unmarshal(body, &a); err != nil && status == http.StatusOK {
-		return "", 0, fmt.Errorf("no token: %s answers with something else", q.URL.Host)
-	}
-	if status != http.StatusOK || a.Token == "" {
-		why := firstLine(strings.TrimSpace(fmt.Sprint(cmp.Or(a.Error, any("")), " ", a.Description)))
-		return "", 0, fmt.Errorf("no token: %s answers with status %d: %s", q.URL.Host, status, why)
-	}
-	seconds, _ := a.Lasts.Int64() // a server may leave it out
-	return a.Token, time.Duration(seconds) * time.Second, nil
+	l.pending.resolve(t, err)
+	l.pending = nil
 }
 
-// firstLine returns the start of an explanation. Azure's go on with ids and times, which differ
-// each time, and the keyring would log them again and again.
-func firstLine(text string) string {
-	text, _, _ = strings.Cut(text, "\n")
-	text, _, _ = strings.Cut(text, " Trace ID:")
-	text = strings.TrimSpace(text)
-	return text[:min(len(text), 300)]
+// fail records a failed authentication. While there is a token, no call fails because of it, so it
+// is logged here. The caller holds l.mu.
+func (l *login) fail(err error) {
+	if l.current != nil && l.failure.err == nil {
+		l.log.Warn("encrypt: cannot renew the token for the key service; the current one stays in use", "err", err)
+	}
+	l.failure.fail(err)
 }
 
-// newForm returns a request with a form in its body.
-func newForm(ctx context.Context, to string, form url.Values) (*http.Request, error) {
-	q, err := http.NewRequestWithContext(ctx, http.MethodPost, to, strings.NewReader(form.Encode()))
-	if err != nil {
-		return nil, errors.New("the URL of the login is invalid")
+func (l *login) readSecret() (string, error) {
+	if l.secretFile == "" {
+		return "", nil
 	}
-	q.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	return q, nil
+	content, err := os.ReadFile(l.secretFile)
+	return strings.TrimSpace(string(content)), err
 }

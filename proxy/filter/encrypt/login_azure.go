@@ -9,7 +9,6 @@ import (
 	"net/url"
 	"os"
 	"strings"
-	"time"
 
 	"weir/internal/weburl"
 )
@@ -17,12 +16,12 @@ import (
 // azureMachine is where the machines of Azure get the tokens of their managed identity.
 const azureMachine = "http://169.254.169.254"
 
-// openLogin returns the login for the vault at a host. Without a secret, the proxy uses the
+// configureLogin sets up s.login for the vault at a host. Without a secret, the proxy uses the
 // workload identity of its pod, or else the managed identity of its machine. Settings that are
 // missing come from the variables of Azure's own tools, such as AZURE_TENANT_ID.
-func (c AzureConfig) openLogin(vault string) (*login, error) {
+func (c AzureConfig) configureLogin(s *service, vault string) error {
 	if c.ClientSecret != "" && c.ClientSecretFile != "" {
-		return nil, errors.New("set either client-secret or client-secret-file")
+		return errors.New("set either client-secret or client-secret-file")
 	}
 	if c.ClientSecretFile == "" {
 		c.ClientSecret = cmp.Or(c.ClientSecret, os.Getenv("AZURE_CLIENT_SECRET"))
@@ -32,39 +31,73 @@ func (c AzureConfig) openLogin(vault string) (*login, error) {
 	c.Authority = cmp.Or(c.Authority, os.Getenv("AZURE_AUTHORITY_HOST"), "https://login.microsoftonline.com")
 	assertion := os.Getenv("AZURE_FEDERATED_TOKEN_FILE")
 	resource := azureResource(vault)
-	l := &login{isRefused: isUnauthorized}
-	if c.ClientSecret == "" && c.ClientSecretFile == "" && assertion == "" {
-		client := newLocalClient()
-		l.obtain = func(ctx context.Context) (string, time.Duration, error) {
+	hasSecret := c.ClientSecret != "" || c.ClientSecretFile != ""
+	if !hasSecret {
+		s.warnings = unsupportedAzureSettings(assertion == "")
+	}
+	l := &s.login
+	l.id = fmt.Sprintf("%q %q", c, assertion)
+	if !hasSecret && assertion == "" {
+		l.obtain = func(ctx context.Context, _ string) (*token, error) {
 			q, err := newIdentityRequest(ctx, resource, c.ClientID)
 			if err != nil {
-				return "", 0, err
+				return nil, err
 			}
-			return requestToken(client, q)
+			return requestToken(s.local, q)
 		}
-		return l, nil
+		return nil
 	}
 	if c.Tenant == "" || c.ClientID == "" {
-		return nil, errors.New("set tenant and client-id, or AZURE_TENANT_ID and AZURE_CLIENT_ID")
+		return errors.New("set tenant and client-id, or AZURE_TENANT_ID and AZURE_CLIENT_ID")
 	}
 	if _, err := weburl.Parse(c.Authority); err != nil {
-		return nil, fmt.Errorf("invalid authority: %w", err)
+		return fmt.Errorf("invalid authority: %w", err)
 	}
-	client := newClient()
-	l.obtain = func(ctx context.Context) (string, time.Duration, error) {
-		form, err := c.form(assertion)
-		if err != nil {
-			return "", 0, err
+	l.secretFile = c.ClientSecretFile
+	if !hasSecret {
+		l.secretFile = assertion // Kubernetes renews it
+	}
+	l.obtain = func(ctx context.Context, secret string) (*token, error) {
+		form := url.Values{
+			"grant_type": {"client_credentials"}, "client_id": {c.ClientID}, "scope": {resource + "/.default"},
 		}
-		form.Set("scope", resource+"/.default")
+		if hasSecret {
+			form.Set("client_secret", cmp.Or(c.ClientSecret, secret))
+		} else {
+			form.Set("client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer")
+			form.Set("client_assertion", secret)
+		}
 		to := strings.TrimRight(c.Authority, "/") + "/" + url.PathEscape(c.Tenant) + "/oauth2/v2.0/token"
 		q, err := newForm(ctx, to, form)
 		if err != nil {
-			return "", 0, err
+			return nil, err
 		}
-		return requestToken(client, q)
+		return requestToken(s.client, q)
 	}
-	return l, nil
+	return nil
+}
+
+// unsupportedAzureSettings returns a warning for each variable with which Azure's SDKs would
+// authenticate in another way than the proxy, which has no client secret.
+func unsupportedAzureSettings(usesManagedIdentity bool) (warnings []string) {
+	check := func(name, purpose string) {
+		if os.Getenv(name) != "" {
+			warnings = append(warnings, fmt.Sprintf("azure: %s (%s) is not supported and is ignored: "+
+				"unset it, or set client-secret-file", name, purpose))
+		}
+	}
+	check("AZURE_CLIENT_CERTIFICATE_PATH", "authentication with a certificate")
+	check("AZURE_USERNAME", "authentication as a user")
+	switch {
+	case !usesManagedIdentity:
+	case os.Getenv("IDENTITY_ENDPOINT") == "":
+		check("MSI_ENDPOINT", "Cloud Shell or Azure Machine Learning")
+	case os.Getenv("IDENTITY_HEADER") == "":
+		check("IDENTITY_ENDPOINT", "Azure Arc, without IDENTITY_HEADER")
+	default:
+		check("IDENTITY_SERVER_THUMBPRINT", "Service Fabric")
+	}
+	return warnings
 }
 
 // azureResource returns what tokens for a vault are for: https://vault.azure.net, for example.
@@ -75,31 +108,6 @@ func azureResource(vault string) string {
 		return "https://" + domain
 	}
 	return "https://vault.azure.net"
-}
-
-// form returns the fields with which the proxy proves its identity: a secret, or the token in the
-// file assertion, which Kubernetes renews.
-func (c AzureConfig) form(assertion string) (url.Values, error) {
-	form := url.Values{"grant_type": {"client_credentials"}, "client_id": {c.ClientID}}
-	name := c.ClientSecretFile
-	if c.ClientSecret == "" && name == "" {
-		name = assertion
-		form.Set("client_assertion_type", "urn:ietf:params:oauth:client-assertion-type:jwt-bearer")
-	}
-	secret := c.ClientSecret
-	if name != "" {
-		content, err := os.ReadFile(name)
-		if err != nil {
-			return nil, err
-		}
-		secret = strings.TrimSpace(string(content))
-	}
-	if form.Has("client_assertion_type") {
-		form.Set("client_assertion", secret)
-	} else {
-		form.Set("client_secret", secret)
-	}
-	return form, nil
 }
 
 // newIdentityRequest returns the request for a token of a managed identity. Containers and

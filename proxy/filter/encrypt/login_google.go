@@ -28,50 +28,51 @@ const (
 	googleMachine = "metadata.google.internal"
 )
 
-// openGoogleLogin returns the login with the credentials in a file.
-func openGoogleLogin(name string, readFile func(string) ([]byte, error)) (*login, error) {
-	l := &login{isRefused: isUnauthorized}
+// configureGoogleLogin sets up s.login with the credentials in a file.
+func configureGoogleLogin(s *service, name string, readFile func(string) ([]byte, error)) error {
+	l := &s.login
 	if name == "" {
 		name = os.Getenv("GOOGLE_APPLICATION_CREDENTIALS")
 		readFile = os.ReadFile
 	}
 	if name == "" {
-		client := newLocalClient()
-		l.obtain = func(ctx context.Context) (string, time.Duration, error) { return askGoogleMachine(ctx, client) }
-		return l, nil
+		l.id = googleMachine
+		l.obtain = func(ctx context.Context, _ string) (*token, error) { return askGoogleMachine(ctx, s.local) }
+		return nil
 	}
 	content, err := readFile(name)
 	if err != nil {
-		return nil, err
+		return err
 	}
+	l.id = string(content)
 	var kind struct {
 		Type string `json:"type"`
 	}
 	if json.Unmarshal(content, &kind) != nil {
-		return nil, fmt.Errorf("%s is not a file with credentials of Google", name)
+		return fmt.Errorf("%s is not a file with credentials of Google", name)
 	}
 	switch kind.Type {
 	case "service_account":
-		l.obtain, err = parseServiceAccount(content)
+		l.obtain, err = parseServiceAccount(s, content)
 	case "external_account":
-		l.obtain, err = parseExternalAccount(content)
+		l.obtain, err = parseExternalAccount(s, content)
 	default:
 		err = fmt.Errorf("credentials of the type %q are not supported: want service_account or "+
 			"external_account", kind.Type)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", name, err)
+		return fmt.Errorf("%s: %w", name, err)
 	}
-	return l, nil
+	return nil
 }
 
 // askGoogleMachine gets a token of the account that the machine runs as.
-func askGoogleMachine(ctx context.Context, client *http.Client) (string, time.Duration, error) {
+func askGoogleMachine(ctx context.Context, client *http.Client) (*token, error) {
 	host := cmp.Or(os.Getenv("GCE_METADATA_HOST"), googleMachine)
 	to := "http://" + host + "/computeMetadata/v1/instance/service-accounts/default/token"
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, to, nil)
 	if err != nil {
-		return "", 0, errors.New("GCE_METADATA_HOST is not a host")
+		return nil, errors.New("GCE_METADATA_HOST is not a host")
 	}
 	q.Header.Set("Metadata-Flavor", "Google")
 	return requestToken(client, q)
@@ -86,10 +87,7 @@ type serviceAccount struct {
 	key      *rsa.PrivateKey
 }
 
-// obtain is a function for login.obtain.
-type obtain = func(context.Context) (string, time.Duration, error)
-
-func parseServiceAccount(content []byte) (obtain, error) {
+func parseServiceAccount(s *service, content []byte) (obtainFunc, error) {
 	var a serviceAccount
 	if json.Unmarshal(content, &a) != nil || a.Email == "" {
 		return nil, errors.New("it has no client_email")
@@ -105,20 +103,19 @@ func parseServiceAccount(content []byte) (obtain, error) {
 	if _, err := weburl.Parse(a.TokenURL); err != nil {
 		return nil, fmt.Errorf("token_uri: %w", err)
 	}
-	client := newClient()
-	return func(ctx context.Context) (string, time.Duration, error) {
+	return func(ctx context.Context, _ string) (*token, error) {
 		assertion, err := a.sign(time.Now())
 		if err != nil {
-			return "", 0, err
+			return nil, err
 		}
 		q, err := newForm(ctx, a.TokenURL, url.Values{
 			"grant_type": {"urn:ietf:params:oauth:grant-type:jwt-bearer"},
 			"assertion":  {assertion},
 		})
 		if err != nil {
-			return "", 0, err
+			return nil, err
 		}
-		return requestToken(client, q)
+		return requestToken(s.client, q)
 	}, nil
 }
 
@@ -149,10 +146,11 @@ type externalAccount struct {
 	TokenURL    string `json:"token_url"`
 	Impersonate string `json:"service_account_impersonation_url"`
 	Source      struct {
-		File    string            `json:"file"`
-		URL     string            `json:"url"`
-		Headers map[string]string `json:"headers"`
-		Format  struct {
+		Environment string            `json:"environment_id"`
+		File        string            `json:"file"`
+		URL         string            `json:"url"`
+		Headers     map[string]string `json:"headers"`
+		Format      struct {
 			Type  string `json:"type"` // text (default) or json
 			Field string `json:"subject_token_field_name"`
 		} `json:"format"`
@@ -161,8 +159,8 @@ type externalAccount struct {
 	client, local *http.Client
 }
 
-func parseExternalAccount(content []byte) (obtain, error) {
-	a := externalAccount{client: newClient(), local: newLocalClient()}
+func parseExternalAccount(s *service, content []byte) (obtainFunc, error) {
+	a := externalAccount{client: s.client, local: s.local}
 	if json.Unmarshal(content, &a) != nil || a.Audience == "" {
 		return nil, errors.New("it has no audience")
 	}
@@ -178,13 +176,20 @@ func parseExternalAccount(content []byte) (obtain, error) {
 				"is invalid: %q", to)
 		}
 	}
+	if a.Source.Environment != "" {
+		// The url of such a source returns the name of an AWS role, which is not a token.
+		err := fmt.Errorf("credential_source.environment_id %q (federation with AWS) is not supported: "+
+			"use a token in a file or at a URL, or the key of a service account", a.Source.Environment)
+		s.warnings = append(s.warnings, "google: "+err.Error())
+		return func(context.Context, string) (*token, error) { return nil, err }, nil
+	}
 	return a.obtain, nil
 }
 
-func (a *externalAccount) obtain(ctx context.Context) (string, time.Duration, error) {
+func (a *externalAccount) obtain(ctx context.Context, _ string) (*token, error) {
 	subject, err := a.subjectToken(ctx)
 	if err != nil {
-		return "", 0, fmt.Errorf("credential_source: %w", err)
+		return nil, fmt.Errorf("credential_source: %w", err)
 	}
 	scope := googleScope
 	if a.Impersonate != "" {
@@ -199,13 +204,13 @@ func (a *externalAccount) obtain(ctx context.Context) (string, time.Duration, er
 		"subject_token":        {subject},
 	})
 	if err != nil {
-		return "", 0, err
+		return nil, err
 	}
-	token, lasts, err := requestToken(a.client, q)
+	t, err := requestToken(a.client, q)
 	if err != nil || a.Impersonate == "" {
-		return token, lasts, err
+		return t, err
 	}
-	return a.impersonate(ctx, token)
+	return a.impersonate(ctx, t)
 }
 
 // subjectToken returns the token of the other issuer.
@@ -240,33 +245,31 @@ func (a *externalAccount) askIssuer(ctx context.Context) ([]byte, error) {
 	for name, value := range a.Source.Headers {
 		q.Header.Set(name, value)
 	}
-	content, status, err := exchangeJSON(a.local, q)
-	if err == nil && status != http.StatusOK {
-		err = fmt.Errorf("%s answers with status %d", q.URL.Host, status)
+	r, err := exchangeJSON(a.local, q)
+	if err == nil && r.status != http.StatusOK {
+		return nil, r.noToken(q.URL.Host, http.StatusText(r.status))
 	}
-	return content, err
+	return r.body, err
 }
 
 // impersonate exchanges a token for one of a service account.
-func (a *externalAccount) impersonate(ctx context.Context, token string) (string, time.Duration, error) {
-	q, err := newJSONRequest(ctx, a.Impersonate, map[string]any{"scope": []string{googleScope}})
+func (a *externalAccount) impersonate(ctx context.Context, t *token) (*token, error) {
+	q, err := bearerRequest(a.Impersonate, map[string]any{"scope": []string{googleScope}})(ctx, t)
 	if err != nil {
-		return "", 0, err
+		return nil, err
 	}
-	q.Header.Set("Authorization", "Bearer "+token)
-	body, status, err := exchangeJSON(a.client, q)
+	r, err := exchangeJSON(a.client, q)
 	if err != nil {
-		return "", 0, fmt.Errorf("no token: %w", err)
+		return nil, fmt.Errorf("no token: %w", err)
 	}
 	var answer struct {
 		Token string    `json:"accessToken"`
 		Until time.Time `json:"expireTime"`
 		googleRefusals
 	}
-	_ = json.Unmarshal(body, &answer) // then there is no token
-	if status != http.StatusOK || answer.Token == "" {
-		why := firstLine(answer.Error.Message)
-		return "", 0, fmt.Errorf("no token: %s answers with status %d: %s", q.URL.Host, status, why)
+	_ = json.Unmarshal(r.body, &answer) // then there is no token
+	if r.status != http.StatusOK || answer.Token == "" {
+		return nil, r.noToken(q.URL.Host, answer.Error.Message)
 	}
-	return answer.Token, max(time.Until(answer.Until), time.Second), nil
+	return &token{text: answer.Token, lifetime: max(time.Until(answer.Until), time.Second)}, nil
 }

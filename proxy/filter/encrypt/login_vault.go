@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"strings"
 	"time"
 )
@@ -29,9 +28,14 @@ type VaultAppRole struct {
 	Mount        string `yaml:"mount"`          // the path of the auth method; default: approle
 }
 
-// openLogin returns the configured login, or nil if the configuration has a token.
-func (s *vaultSource) openLogin() (*login, error) {
-	c := &s.config
+// rejectedSecretPause is the time before a secret id that Vault has rejected is sent again. By
+// default, Vault locks an AppRole for all its users after five failures, and forgets failures only
+// after 15 minutes without one.
+const rejectedSecretPause = time.Hour
+
+// configureLogin sets up s.login.
+func (s *vaultSource) configureLogin() error {
+	c, l := &s.config, &s.login
 	configured := 0
 	for _, isSet := range []bool{c.Token != "", c.TokenFile != "", c.Kubernetes != nil, c.AppRole != nil} {
 		if isSet {
@@ -39,86 +43,66 @@ func (s *vaultSource) openLogin() (*login, error) {
 		}
 	}
 	if configured != 1 {
-		return nil, errors.New("vault: set one of token, token-file, kubernetes and approle")
+		return errors.New("vault: set one of token, token-file, kubernetes and approle")
 	}
-	var mount string
-	var credentials func() (map[string]string, error)
+	l.id = fmt.Sprintf("%q %q", c.Kubernetes, c.AppRole)
 	switch {
 	case c.Kubernetes != nil && c.Kubernetes.Role == "":
-		return nil, errors.New("vault: kubernetes needs a role")
+		return errors.New("vault: kubernetes needs a role")
 	case c.Kubernetes != nil:
-		mount = cmp.Or(c.Kubernetes.Mount, "kubernetes")
-		credentials = c.Kubernetes.credentials
+		l.secretFile = cmp.Or(c.Kubernetes.TokenFile, podToken)
+		l.obtain = func(ctx context.Context, secret string) (*token, error) {
+			body := map[string]string{"role": c.Kubernetes.Role, "jwt": secret}
+			return s.logIn(ctx, cmp.Or(c.Kubernetes.Mount, "kubernetes"), body)
+		}
 	case c.AppRole != nil && c.AppRole.RoleID == "":
-		return nil, errors.New("vault: approle needs a role-id")
+		return errors.New("vault: approle needs a role-id")
 	case c.AppRole != nil:
-		mount = cmp.Or(c.AppRole.Mount, "approle")
-		credentials = c.AppRole.credentials
-	default:
-		return nil, nil
-	}
-	return &login{
-		isRefused: s.refusesToken,
-		obtain: func(ctx context.Context) (string, time.Duration, error) {
-			body, err := credentials()
-			if err != nil {
-				return "", 0, err
+		l.secretFile = c.AppRole.SecretIDFile
+		l.obtain = func(ctx context.Context, secret string) (*token, error) {
+			body := map[string]string{"role_id": c.AppRole.RoleID}
+			if c.AppRole.SecretIDFile != "" {
+				body["secret_id"] = secret
 			}
-			return s.logIn(ctx, "auth/"+strings.Trim(mount, "/")+"/login", body)
-		},
-	}, nil
-}
-
-func (k *VaultKubernetes) credentials() (map[string]string, error) {
-	token, err := os.ReadFile(cmp.Or(k.TokenFile, podToken))
-	return map[string]string{"role": k.Role, "jwt": strings.TrimSpace(string(token))}, err
-}
-
-func (r *VaultAppRole) credentials() (map[string]string, error) {
-	body := map[string]string{"role_id": r.RoleID}
-	if r.SecretIDFile == "" {
-		return body, nil
+			return s.logIn(ctx, cmp.Or(c.AppRole.Mount, "approle"), body)
+		}
+	default:
+		l.isStatic, l.secretFile = true, c.TokenFile
+		l.obtain = func(_ context.Context, secret string) (*token, error) {
+			return &token{text: cmp.Or(c.Token, secret)}, nil
+		}
 	}
-	secret, err := os.ReadFile(r.SecretIDFile)
-	body["secret_id"] = strings.TrimSpace(string(secret))
-	return body, err
+	return nil
 }
 
-// logIn gets a token of Vault.
-func (s *vaultSource) logIn(ctx context.Context, path string, body any) (string, time.Duration, error) {
+// logIn gets a token from the auth method at a mount.
+func (s *vaultSource) logIn(ctx context.Context, mount string, body any) (*token, error) {
+	path := "auth/" + strings.Trim(mount, "/") + "/login"
 	q, err := s.newRequest(ctx, path, "", body)
 	if err != nil {
-		return "", 0, err
+		return nil, err
 	}
-	text, status, err := exchangeJSON(s.client, q)
+	r, err := exchangeJSON(s.client, q)
 	if err != nil {
-		return "", 0, fmt.Errorf("no token: %w", err)
+		return nil, fmt.Errorf("no token: %w", err)
 	}
 	var a struct {
 		Auth struct {
 			Token string `json:"client_token"`
 			Lasts int64  `json:"lease_duration"` // seconds
 		} `json:"auth"`
-		Errors []string `json:"errors"`
 	}
-	_ = json.Unmarshal(text, &a) // then there is no token
-	if status != http.StatusOK || a.Auth.Token == "" {
-		return "", 0, fmt.Errorf("no token: %s answers with status %d: %s", path, status, strings.Join(a.Errors, "; "))
+	_ = json.Unmarshal(r.body, &a) // then there is no token
+	if r.status == http.StatusOK && a.Auth.Token != "" {
+		return &token{text: a.Auth.Token, lifetime: time.Duration(a.Auth.Lasts) * time.Second}, nil
 	}
-	return a.Auth.Token, time.Duration(a.Auth.Lasts) * time.Second, nil
-}
-
-// refusesToken finds out whether Vault refuses the token, or only the use of a key: both have the
-// same status. Another login for each refused key would fill Vault with tokens.
-func (s *vaultSource) refusesToken(ctx context.Context, token string, status int) bool {
-	if status != http.StatusForbidden {
-		return false
+	why := vaultErrors(r.body)
+	failed := r.noToken(path, why)
+	if s.config.AppRole != nil && r.status == http.StatusBadRequest && why != "" {
+		return nil, &retryLater{
+			fmt.Errorf("%w; write a valid secret id to secret-id-file: this one is sent again only "+
+				"after an hour, so that Vault does not lock the AppRole", failed), rejectedSecretPause,
+		}
 	}
-	q, err := s.newRequest(ctx, "auth/token/lookup-self", token, nil)
-	if err != nil {
-		return false
-	}
-	q.Method = http.MethodGet
-	_, status, err = exchangeJSON(s.client, q)
-	return err == nil && status == http.StatusForbidden
+	return nil, failed
 }

@@ -55,10 +55,10 @@ func (f *Filter) encryptProduce(x *filter.Exchange, q *kmsg.ProduceRequest) (kms
 	})
 }
 
-// prepareKey sends the requests before this one to the broker if the topic has no key yet, because
+// prepareKey sends the requests before this one to the broker if the topic has no valid key, because
 // it can take seconds to get one.
 func (f *Filter) prepareKey(x *filter.Exchange, topic string) error {
-	if x.Flush == nil || f.keys.findSealing(topic) != nil {
+	if x.Flush == nil || f.keys.find(keyName{topic: topic, sealing: true}) != nil {
 		return nil
 	}
 	return x.Flush()

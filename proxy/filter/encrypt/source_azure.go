@@ -1,7 +1,6 @@
 package encrypt
 
 import (
-	"context"
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
@@ -21,10 +20,10 @@ type AzureConfig struct {
 	// https://shop.vault.azure.net/keys/kafka. It may end with a version, which then encrypts.
 	Key string `yaml:"key"`
 
-	// The login, see openLogin.
+	// The login, see configureLogin.
 	Tenant           string `yaml:"tenant"`
 	ClientID         string `yaml:"client-id"`
-	ClientSecret     string `yaml:"client-secret"`
+	ClientSecret     string `yaml:"client-secret" secret:"true"`
 	ClientSecretFile string `yaml:"client-secret-file"` // read for each login
 	Authority        string `yaml:"authority"`          // the URL of the login server
 }
@@ -38,10 +37,9 @@ const (
 // none. The wrapped form of a data key is the version of the vault's key, preceded by its length,
 // and the ciphertext. So older records stay readable when the key is rotated.
 type azureSource struct {
+	*service
 	key     string // the URL without a version
 	version string // "" stands for the latest
-	client  *http.Client
-	login   *login
 }
 
 var (
@@ -58,11 +56,12 @@ func newAzureSource(c AzureConfig) (*azureSource, error) {
 	if parts == nil || u.User != nil || u.RawQuery != "" || strings.Count(u.Path, "/") > 3 {
 		return nil, errors.New("azure: key must be the URL of a key, such as https://shop.vault.azure.net/keys/kafka")
 	}
-	login, err := c.openLogin(u.Hostname())
-	if err != nil {
+	s := &azureSource{service: newService("azure", classifyAzureError), key: parts[1], version: parts[2]}
+	s.keyID = parts[0]
+	if err := c.configureLogin(s.service, u.Hostname()); err != nil {
 		return nil, fmt.Errorf("azure: %w", err)
 	}
-	return &azureSource{key: parts[1], version: parts[2], client: newClient(), login: login}, nil
+	return s, nil
 }
 
 // azureText is binary data in the form that Key Vault uses.
@@ -87,12 +86,12 @@ type azureAnswer struct {
 	} `json:"error"`
 }
 
-func (s *azureSource) create(ctx context.Context, topic string) (key, wrapped []byte, err error) {
+func (s *azureSource) create(topic string) (key, wrapped []byte, err error) {
 	key = make([]byte, fileKeySize)
 	if _, err := rand.Read(key); err != nil {
 		return nil, nil, err
 	}
-	a, _, err := s.call(ctx, "wrapkey", topic, s.version, key)
+	a, err := s.useKey("wrapkey", topic, s.version, key)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -104,7 +103,7 @@ func (s *azureSource) create(ctx context.Context, topic string) (key, wrapped []
 	return key, append(wrapped, a.Value...), nil
 }
 
-func (s *azureSource) unwrap(ctx context.Context, topic string, wrapped []byte) ([]byte, error) {
+func (s *azureSource) unwrap(topic string, wrapped []byte) ([]byte, error) {
 	foreign := &unusable{"the data key is not from Azure Key Vault"}
 	if len(wrapped) == 0 || len(wrapped) <= 1+int(wrapped[0]) {
 		return nil, foreign
@@ -113,43 +112,29 @@ func (s *azureSource) unwrap(ctx context.Context, topic string, wrapped []byte) 
 	if !azureKeyVersion().MatchString(used) { // it becomes part of a URL
 		return nil, foreign
 	}
-	a, status, err := s.call(ctx, "unwrapkey", topic, used, wrapped[1+len(used):])
-	if status == http.StatusBadRequest {
-		return nil, &unusable{err.Error()}
-	}
-	if err != nil {
-		return nil, err
-	}
-	return a.Value, nil
+	a, err := s.useKey("unwrapkey", topic, used, wrapped[1+len(used):])
+	return a.Value, finalIfRejected(err)
 }
 
-// call makes a call to Key Vault. The status is 0 if there is no response. No error repeats a token
-// or a key.
-func (s *azureSource) call(
-	ctx context.Context, operation, topic, version string, value []byte,
-) (a azureAnswer, status int, err error) {
+// useKey makes a call to Key Vault.
+func (s *azureSource) useKey(operation, topic, version string, value []byte) (a azureAnswer, err error) {
 	key := strings.ReplaceAll(s.key, topicMark, topic)
 	to := key + "/" + version + "/" + operation + "?api-version=" + azureVersion
-	body, status, err := s.login.exchange(ctx, s.client, func(token string) (*http.Request, error) {
-		q, err := newJSONRequest(ctx, to, map[string]any{"alg": azureAlgorithm, "value": azureText(value)})
-		if err == nil {
-			q.Header.Set("Authorization", "Bearer "+token)
-		}
-		return q, err
-	})
-	if err != nil {
-		return a, status, fmt.Errorf("azure: %w", err)
+	err = s.call(key, bearerRequest(to, map[string]any{"alg": azureAlgorithm, "value": azureText(value)}), &a)
+	return a, err
+}
+
+func classifyAzureError(r response, _ *token) (verdict, string) {
+	var a azureAnswer
+	if json.Unmarshal(r.body, &a) != nil || a.Error.Code == "" {
+		return keyFailed, ""
 	}
-	if err := json.Unmarshal(body, &a); err != nil && status == http.StatusOK {
-		return a, status, errors.New("azure: the answer is not what Key Vault sends")
+	why := a.Error.Code + ": " + a.Error.Message
+	switch r.status {
+	case http.StatusBadRequest:
+		return inputRejected, why
+	case http.StatusForbidden, http.StatusNotFound:
+		return keyRevoked, why
 	}
-	if status != http.StatusOK {
-		why := firstLine(a.Error.Message)
-		err := fmt.Errorf("azure: status %d for the key %s: %s: %s", status, key, a.Error.Code, why)
-		if isAboutKey(status) {
-			err = &keyRefused{err}
-		}
-		return a, status, err
-	}
-	return a, status, nil
+	return keyFailed, why
 }

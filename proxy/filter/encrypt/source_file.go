@@ -2,7 +2,6 @@ package encrypt
 
 import (
 	"bytes"
-	"context"
 	"crypto/hkdf"
 	"crypto/rand"
 	"crypto/sha256"
@@ -63,7 +62,9 @@ func parseKeyFile(content []byte) (*fileSource, error) {
 	return s, nil
 }
 
-func (s *fileSource) create(context.Context, string) (key, wrapped []byte, err error) {
+func (s *fileSource) remote() *service { return nil }
+
+func (s *fileSource) create(string) (key, wrapped []byte, err error) {
 	wrapped = append([]byte{byte(len(s.newest))}, s.newest...)
 	salt := make([]byte, saltSize)
 	if _, err := rand.Read(salt); err != nil {
@@ -73,7 +74,7 @@ func (s *fileSource) create(context.Context, string) (key, wrapped []byte, err e
 	return key, append(wrapped, salt...), err
 }
 
-func (s *fileSource) unwrap(_ context.Context, _ string, wrapped []byte) ([]byte, error) {
+func (s *fileSource) unwrap(_ string, wrapped []byte) ([]byte, error) {
 	if len(wrapped) == 0 || len(wrapped) != 1+int(wrapped[0])+saltSize {
 		return nil, &unusable{"the data key is not from a key file"}
 	}

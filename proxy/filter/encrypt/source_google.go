@@ -2,13 +2,11 @@ package encrypt
 
 import (
 	"cmp"
-	"context"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"net/http"
 	"strings"
 
 	"weir/internal/lazyregexp"
@@ -29,9 +27,8 @@ type GoogleConfig struct {
 // googleSource gets data keys from Google Cloud KMS, which encrypts and decrypts keys, but makes
 // none. The wrapped form of a data key is the ciphertext of KMS, which names the key's version.
 type googleSource struct {
+	*service
 	key, endpoint string
-	client        *http.Client
-	login         *login
 }
 
 var googleKey = lazyregexp.New(`^projects/[^/]+/locations/[^/]+/keyRings/[^/]+/cryptoKeys/[^/]+$`)
@@ -45,13 +42,13 @@ func newGoogleSource(c GoogleConfig, readFile func(string) ([]byte, error)) (*go
 	if u, err := weburl.Parse(endpoint); err != nil || u.User != nil {
 		return nil, fmt.Errorf("google: invalid endpoint: %w", cmp.Or(err, errors.New("it must not have a user")))
 	}
-	login, err := openGoogleLogin(c.Credentials, readFile)
-	if err != nil {
+	endpoint = strings.TrimRight(endpoint, "/")
+	s := &googleSource{service: newService("google", classifyGoogleError), key: c.Key, endpoint: endpoint}
+	s.keyID = endpoint + "/v1/" + c.Key
+	if err := configureGoogleLogin(s.service, c.Credentials, readFile); err != nil {
 		return nil, fmt.Errorf("google: %w", err)
 	}
-	return &googleSource{
-		key: c.Key, endpoint: strings.TrimRight(endpoint, "/"), client: newClient(), login: login,
-	}, nil
+	return s, nil
 }
 
 // googleBody is the body of requests and responses. Checksums let both sides notice damaged data.
@@ -64,7 +61,6 @@ type googleBody struct {
 	BoundSum      *checksum `json:"additionalAuthenticatedDataCrc32c,omitempty"`
 	GotPlaintext  bool      `json:"verifiedPlaintextCrc32c,omitempty"`
 	GotBound      bool      `json:"verifiedAdditionalAuthenticatedDataCrc32c,omitempty"`
-	googleRefusals
 }
 
 // googleRefusals is the body of a response with an error.
@@ -72,7 +68,7 @@ type googleRefusals struct {
 	Error struct {
 		Message string `json:"message"`
 		Status  string `json:"status"`
-	} `json:"error,omitzero"`
+	} `json:"error"`
 }
 
 // checksum is a CRC32C. Google's JSON has it as text.
@@ -94,12 +90,12 @@ func sumOf(data []byte) *checksum {
 
 var errGoogleSum = errors.New("google: the data was damaged on its way: a checksum is wrong or missing")
 
-func (s *googleSource) create(ctx context.Context, topic string) (key, wrapped []byte, err error) {
+func (s *googleSource) create(topic string) (key, wrapped []byte, err error) {
 	key = make([]byte, fileKeySize)
 	if _, err := rand.Read(key); err != nil {
 		return nil, nil, err
 	}
-	a, err := s.call(ctx, "encrypt", topic, googleBody{Plaintext: key, PlaintextSum: sumOf(key)})
+	a, err := s.useKey("encrypt", topic, googleBody{Plaintext: key, PlaintextSum: sumOf(key)})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -109,16 +105,13 @@ func (s *googleSource) create(ctx context.Context, topic string) (key, wrapped [
 	return key, a.Ciphertext, nil
 }
 
-func (s *googleSource) unwrap(ctx context.Context, topic string, wrapped []byte) ([]byte, error) {
+func (s *googleSource) unwrap(topic string, wrapped []byte) ([]byte, error) {
 	if len(wrapped) == 0 {
 		return nil, &unusable{"the data key is not from Google Cloud KMS"}
 	}
-	a, err := s.call(ctx, "decrypt", topic, googleBody{Ciphertext: wrapped, CiphertextSum: sumOf(wrapped)})
-	if a.Error.Status == "INVALID_ARGUMENT" {
-		return nil, &unusable{err.Error()}
-	}
+	a, err := s.useKey("decrypt", topic, googleBody{Ciphertext: wrapped, CiphertextSum: sumOf(wrapped)})
 	if err != nil {
-		return nil, err
+		return nil, finalIfRejected(err)
 	}
 	if a.PlaintextSum == nil || *a.PlaintextSum != *sumOf(a.Plaintext) {
 		return nil, errGoogleSum
@@ -126,34 +119,29 @@ func (s *googleSource) unwrap(ctx context.Context, topic string, wrapped []byte)
 	return a.Plaintext, nil
 }
 
-// call makes a call to KMS, which binds the data key to the topic. No error repeats a token or a
-// key. The answer to a refused call has the status of the error.
-func (s *googleSource) call(
-	ctx context.Context, operation, topic string, body googleBody,
-) (a googleBody, err error) {
+// useKey makes a call to KMS, which binds the data key to the topic.
+func (s *googleSource) useKey(operation, topic string, body googleBody) (a googleBody, err error) {
 	body.Bound = []byte(topic)
 	body.BoundSum = sumOf(body.Bound)
 	key := strings.ReplaceAll(s.key, topicMark, topic)
-	answer, status, err := s.login.exchange(ctx, s.client, func(token string) (*http.Request, error) {
-		q, err := newJSONRequest(ctx, s.endpoint+"/v1/"+key+":"+operation, body)
-		if err == nil {
-			q.Header.Set("Authorization", "Bearer "+token)
+	err = s.call(key, bearerRequest(s.endpoint+"/v1/"+key+":"+operation, body), &a)
+	return a, err
+}
+
+func classifyGoogleError(r response, _ *token) (verdict, string) {
+	var a googleRefusals
+	if json.Unmarshal(r.body, &a) != nil {
+		return keyFailed, ""
+	}
+	why := a.Error.Status + ": " + a.Error.Message
+	switch a.Error.Status {
+	case "NOT_FOUND", "PERMISSION_DENIED", "FAILED_PRECONDITION":
+		return keyRevoked, why
+	case "INVALID_ARGUMENT":
+		// A wrong checksum means that the request was damaged in transit, and is to be retried.
+		if !strings.HasPrefix(a.Error.Message, "The checksum") {
+			return inputRejected, why
 		}
-		return q, err
-	})
-	if err != nil {
-		return a, fmt.Errorf("google: %w", err)
 	}
-	if err := json.Unmarshal(answer, &a); err != nil && status == http.StatusOK {
-		return a, errors.New("google: the answer is not what Cloud KMS sends")
-	}
-	if status != http.StatusOK {
-		why := firstLine(a.Error.Message)
-		err := fmt.Errorf("google: status %d for the key %s: %s: %s", status, key, a.Error.Status, why)
-		if isAboutKey(status) {
-			err = &keyRefused{err}
-		}
-		return a, err
-	}
-	return a, nil
+	return keyFailed, why
 }

@@ -15,7 +15,10 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	"github.com/aws/aws-sdk-go-v2/config"
+	"github.com/aws/smithy-go"
+	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"weir/internal/weburl"
 )
@@ -36,10 +39,10 @@ const maxKMSWrapped = 6144
 //
 // It signs the two requests itself: the client of the SDK would be another large library.
 type kmsSource struct {
+	*service
 	config   KMSConfig
 	settings aws.Config
 	signer   *v4.Signer
-	client   *http.Client
 }
 
 func newKMSSource(c KMSConfig) (*kmsSource, error) {
@@ -50,6 +53,8 @@ func newKMSSource(c KMSConfig) (*kmsSource, error) {
 	defer cancel()
 	settings, err := config.LoadDefaultConfig(
 		ctx, config.WithSharedConfigProfile(c.Profile), config.WithRegion(c.Region),
+		// The SDK removes the deadline from requests for credentials, and later callers join them.
+		config.WithHTTPClient(awshttp.NewBuildableClient().WithTimeout(loginTimeout)),
 	)
 	if err != nil {
 		return nil, fmt.Errorf("kms: the settings of AWS: %w", err)
@@ -67,7 +72,16 @@ func newKMSSource(c KMSConfig) (*kmsSource, error) {
 	if u.User != nil {
 		return nil, errors.New("kms: the endpoint must not have a user: credentials are found as AWS tools find them")
 	}
-	return &kmsSource{config: c, settings: settings, signer: v4.NewSigner(), client: newClient()}, nil
+	s := &kmsSource{service: newService("kms", classifyKMSError), config: c, settings: settings, signer: v4.NewSigner()}
+	// An alias is a name within an account, which the profile selects.
+	s.keyID = fmt.Sprintf("%q", []string{c.Endpoint, settings.Region, c.Profile, c.Key})
+	s.login.obtain = s.retrieveCredentials // without an id: a reload reads AWS' files again
+	if client, ok := settings.HTTPClient.(*awshttp.BuildableClient); ok {
+		if t := client.GetTransport().TLSClientConfig; t != nil && t.RootCAs != nil { // of AWS_CA_BUNDLE
+			trustOnly(s.client, t.RootCAs)
+		}
+	}
+	return s, nil
 }
 
 // defaultEndpoint returns the URL of KMS in the settings, or else that of their region.
@@ -82,7 +96,26 @@ func defaultEndpoint(ctx context.Context, settings aws.Config) string {
 	if strings.HasPrefix(settings.Region, "cn-") {
 		domain += ".cn"
 	}
+	if usesFIPS(ctx, settings.ConfigSources) {
+		return "https://kms-fips." + settings.Region + domain
+	}
 	return "https://kms." + settings.Region + domain
+}
+
+// usesFIPS returns the value of AWS_USE_FIPS_ENDPOINT, or else of use_fips_endpoint in the profile.
+func usesFIPS(ctx context.Context, sources []any) bool {
+	for _, source := range sources {
+		s, ok := source.(interface {
+			GetUseFIPSEndpoint(context.Context) (aws.FIPSEndpointState, bool, error)
+		})
+		if !ok {
+			continue
+		}
+		if state, found, err := s.GetUseFIPSEndpoint(ctx); err == nil && found {
+			return state == aws.FIPSEndpointStateEnabled
+		}
+	}
+	return false
 }
 
 // endpointOfKMS returns the endpoint that the settings of AWS have for KMS alone, or "". As in AWS'
@@ -122,37 +155,26 @@ type kmsAnswer struct {
 	Message    string `json:"message"`
 }
 
-func (s *kmsSource) create(ctx context.Context, topic string) (key, wrapped []byte, err error) {
-	a, err := s.call(ctx, "GenerateDataKey", kmsRequest{
-		KeyID: s.keyID(topic), KeySpec: "AES_256", Context: bindTo(topic),
-	})
-	if err != nil {
-		return nil, nil, err
-	}
-	return a.Plaintext, a.Ciphertext, nil
+func (s *kmsSource) create(topic string) (key, wrapped []byte, err error) {
+	id := s.keyOf(topic)
+	a, err := s.useKey("GenerateDataKey", id, kmsRequest{KeyID: id, KeySpec: "AES_256", Context: bindTo(topic)})
+	return a.Plaintext, a.Ciphertext, err
 }
 
-func (s *kmsSource) unwrap(ctx context.Context, topic string, wrapped []byte) ([]byte, error) {
+func (s *kmsSource) unwrap(topic string, wrapped []byte) ([]byte, error) {
 	if len(wrapped) == 0 || len(wrapped) > maxKMSWrapped {
 		return nil, &unusable{"the data key is not from KMS"}
 	}
-	id := s.keyID(topic)
+	id := s.keyOf(topic)
 	if strings.HasPrefix(id, "alias/") || strings.Contains(id, ":alias/") {
 		id = "" // the alias may have moved to a new key; the ciphertext names the old one
 	}
-	a, err := s.call(ctx, "Decrypt", kmsRequest{KeyID: id, Ciphertext: wrapped, Context: bindTo(topic)})
-	switch a.Type {
-	case "InvalidCiphertextException", "IncorrectKeyException":
-		return nil, &unusable{err.Error()}
-	}
-	if err != nil {
-		return nil, err
-	}
-	return a.Plaintext, nil
+	a, err := s.useKey("Decrypt", s.keyOf(topic), kmsRequest{KeyID: id, Ciphertext: wrapped, Context: bindTo(topic)})
+	return a.Plaintext, finalIfRejected(err)
 }
 
-// keyID returns what names the key of a topic in requests.
-func (s *kmsSource) keyID(topic string) string {
+// keyOf returns what names the key of a topic in requests.
+func (s *kmsSource) keyOf(topic string) string {
 	return strings.ReplaceAll(s.config.Key, topicMark, topic)
 }
 
@@ -160,55 +182,74 @@ func (s *kmsSource) keyID(topic string) string {
 // of its creation, and policies can name the context.
 func bindTo(topic string) map[string]string { return map[string]string{"topic": topic} }
 
-// call makes a signed call to KMS. No error repeats credentials or a key. The answer to a refused
-// call has the type of the error.
-func (s *kmsSource) call(ctx context.Context, operation string, body kmsRequest) (a kmsAnswer, err error) {
+// useKey makes a signed call to KMS.
+func (s *kmsSource) useKey(operation, key string, body kmsRequest) (a kmsAnswer, err error) {
 	text, err := json.Marshal(body)
 	if err != nil {
 		return a, err
 	}
-	q, err := http.NewRequestWithContext(ctx, http.MethodPost, s.config.Endpoint, bytes.NewReader(text))
-	if err != nil {
-		return a, errors.New("kms: the endpoint is invalid")
-	}
-	q.Header.Set("Content-Type", "application/x-amz-json-1.1")
-	q.Header.Set("X-Amz-Target", "TrentService."+operation)
-	if err := s.sign(ctx, q, text); err != nil {
-		return a, err
-	}
-	answer, status, err := exchangeJSON(s.client, q)
-	if err != nil {
-		return a, fmt.Errorf("kms: %w", err)
-	}
-	if err := json.Unmarshal(answer, &a); err != nil && status == http.StatusOK {
-		return a, errors.New("kms: the answer is not what KMS sends")
-	}
-	if status != http.StatusOK {
-		a.Type = a.Type[strings.LastIndexByte(a.Type, '#')+1:] // a namespace may precede it
-		err := fmt.Errorf("kms: %s: status %d: %s: %s", operation, status, a.Type, a.Message)
-		if isAboutKey(status) && a.Type != "ThrottlingException" { // KMS has no status 429
-			err = &keyRefused{err}
+	hash := sha256.Sum256(text)
+	err = s.call(key, func(ctx context.Context, t *token) (*http.Request, error) {
+		q, err := http.NewRequestWithContext(ctx, http.MethodPost, s.config.Endpoint, bytes.NewReader(text))
+		if err != nil {
+			return nil, errors.New("the endpoint is invalid")
 		}
-		return a, err
-	}
-	return kmsAnswer{Plaintext: a.Plaintext, Ciphertext: a.Ciphertext}, nil
+		q.Header.Set("Content-Type", "application/x-amz-json-1.1")
+		q.Header.Set("X-Amz-Target", "TrentService."+operation)
+		return q, s.signer.SignHTTP(ctx, t.aws, q, hex.EncodeToString(hash[:]), "kms", s.settings.Region, time.Now())
+	}, &a)
+	return a, err
 }
 
-// sign signs a request with the current credentials.
-func (s *kmsSource) sign(ctx context.Context, q *http.Request, body []byte) error {
+// classifyKMSError goes by the type of the error, because nearly all have the status 400.
+func classifyKMSError(r response, _ *token) (verdict, string) {
+	var a kmsAnswer
+	if json.Unmarshal(r.body, &a) != nil {
+		return keyFailed, ""
+	}
+	kind := a.Type[strings.LastIndexByte(a.Type, '#')+1:] // a namespace may precede it
+	why := kind + ": " + a.Message
+	switch kind {
+	case "NotFoundException", "DisabledException", "KMSInvalidStateException", "AccessDeniedException",
+		"InvalidKeyUsageException":
+		return keyRevoked, why
+	case "InvalidCiphertextException", "IncorrectKeyException":
+		return inputRejected, why
+	case "ExpiredTokenException", "UnrecognizedClientException", "InvalidClientTokenId", "InvalidSignatureException":
+		return tokenRejected, why
+	case "ThrottlingException":
+		return unavailable, why
+	}
+	return keyFailed, why
+}
+
+// retrieveCredentials is the obtainFunc. It bypasses the cache of the SDK, which would return
+// credentials that KMS has rejected.
+func (s *kmsSource) retrieveCredentials(ctx context.Context, _ string) (*token, error) {
+	if cache, ok := s.settings.Credentials.(*aws.CredentialsCache); ok {
+		cache.Invalidate()
+	}
 	found, err := s.settings.Credentials.Retrieve(ctx)
-	var refused interface{ ErrorCode() string }
-	if errors.As(err, &refused) {
-		// The whole text has the id of a request. The keyring would log it again and again.
-		return fmt.Errorf("kms: no credentials of AWS: %v", refused)
-	}
 	if err != nil {
-		return fmt.Errorf("kms: no credentials of AWS: %w", err)
+		return nil, credentialsError(err)
 	}
-	hash := sha256.Sum256(body)
-	err = s.signer.SignHTTP(ctx, found, q, hex.EncodeToString(hash[:]), "kms", s.settings.Region, time.Now())
-	if err != nil {
-		return fmt.Errorf("kms: %w", err)
+	t := &token{aws: found}
+	if found.CanExpire {
+		// During an outage, AWS hands out expired credentials, and still accepts them.
+		t.lifetime = max(time.Until(found.Expires), time.Minute)
 	}
-	return nil
+	return t, nil
+}
+
+// credentialsError returns the error of retrieveCredentials for an error of the SDK.
+func credentialsError(err error) error {
+	var after time.Duration
+	failed, ok := errors.AsType[*smithyhttp.ResponseError](err)
+	if ok && failed.Response != nil && failed.Response.Response != nil {
+		after = parseRetryAfter(failed.Response.Header.Get("Retry-After"))
+	}
+	if rejected, ok := errors.AsType[smithy.APIError](err); ok {
+		err = rejected // the whole text has the id of a request, so the keyring would log it repeatedly
+	}
+	return &retryLater{fmt.Errorf("no credentials of AWS: %w", err), after}
 }

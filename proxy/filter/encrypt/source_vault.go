@@ -2,14 +2,12 @@ package encrypt
 
 import (
 	"context"
-	"crypto/tls"
 	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 
 	"weir/internal/weburl"
@@ -21,7 +19,7 @@ type VaultConfig struct {
 	Mount     string `yaml:"mount"` // the path of the engine; default: transit
 	Key       string `yaml:"key"`   // the name of a key, in which {topic} stands for the topic
 	Namespace string `yaml:"namespace"`
-	Token     string `yaml:"token"`
+	Token     string `yaml:"token" secret:"true"`
 	TokenFile string `yaml:"token-file"` // read for each call: agents renew tokens
 	CA        string `yaml:"ca"`         // a file with trusted certificates; default: the system's
 	// Logins, instead of a token:
@@ -35,9 +33,8 @@ const topicMark = "{topic}"
 // vaultSource gets data keys from Vault. The wrapped form of a data key is Vault's ciphertext, such
 // as vault:v1:…
 type vaultSource struct {
+	*service
 	config VaultConfig
-	client *http.Client
-	login  *login // nil if the configuration has a token
 }
 
 func newVaultSource(c VaultConfig, readFile func(string) ([]byte, error)) (*vaultSource, error) {
@@ -54,7 +51,11 @@ func newVaultSource(c VaultConfig, readFile func(string) ([]byte, error)) (*vaul
 	if c.Key == "" {
 		c.Key = topicMark
 	}
-	transport := http.DefaultTransport.(*http.Transport).Clone()
+	c.URL, c.Mount = strings.TrimRight(c.URL, "/"), strings.Trim(c.Mount, "/")
+	s := &vaultSource{config: c}
+	s.service = newService("vault", s.classifyError)
+	s.keyID = fmt.Sprintf("%q", []string{c.URL, c.Namespace, c.Mount, c.Key})
+	s.client.CheckRedirect = checkRedirect
 	if c.CA != "" {
 		pem, err := readFile(c.CA)
 		if err != nil {
@@ -64,11 +65,9 @@ func newVaultSource(c VaultConfig, readFile func(string) ([]byte, error)) (*vaul
 		if !trusted.AppendCertsFromPEM(pem) {
 			return nil, fmt.Errorf("%s has no certificate", c.CA)
 		}
-		transport.TLSClientConfig = &tls.Config{RootCAs: trusted}
+		trustOnly(s.client, trusted)
 	}
-	s := &vaultSource{config: c, client: &http.Client{Transport: transport, CheckRedirect: checkRedirect}}
-	s.login, err = s.openLogin()
-	return s, err
+	return s, s.configureLogin()
 }
 
 // checkRedirect lets a standby node of Vault send requests to the active node, but not without TLS:
@@ -86,79 +85,79 @@ type vaultAnswer struct {
 		Plaintext  []byte `json:"plaintext"`
 		Ciphertext string `json:"ciphertext"`
 	} `json:"data"`
-	Errors []string `json:"errors"`
 }
 
-func (s *vaultSource) create(ctx context.Context, topic string) (key, wrapped []byte, err error) {
-	a, _, err := s.call(ctx, "datakey/plaintext", topic, map[string]any{"bits": 8 * fileKeySize})
-	if err != nil {
-		return nil, nil, err
-	}
-	return a.Data.Plaintext, []byte(a.Data.Ciphertext), nil
+func (s *vaultSource) create(topic string) (key, wrapped []byte, err error) {
+	a, err := s.transit("datakey/plaintext", topic, map[string]any{"bits": 8 * fileKeySize})
+	return a.Data.Plaintext, []byte(a.Data.Ciphertext), err
 }
 
-func (s *vaultSource) unwrap(ctx context.Context, topic string, wrapped []byte) ([]byte, error) {
-	a, status, err := s.call(ctx, "decrypt", topic, map[string]any{"ciphertext": string(wrapped)})
-	if status == http.StatusBadRequest {
-		return nil, &unusable{err.Error()}
-	}
-	if err != nil {
-		return nil, err
-	}
-	return a.Data.Plaintext, nil
+func (s *vaultSource) unwrap(topic string, wrapped []byte) ([]byte, error) {
+	a, err := s.transit("decrypt", topic, map[string]any{"ciphertext": string(wrapped)})
+	return a.Data.Plaintext, finalIfRejected(err)
 }
 
-// call makes a call to the transit engine. The status is 0 if there is no response. No error
-// repeats the token or a key.
-func (s *vaultSource) call(
-	ctx context.Context, operation, topic string, body map[string]any,
-) (a vaultAnswer, status int, err error) {
+// transit makes a call to the transit engine.
+func (s *vaultSource) transit(operation, topic string, body map[string]any) (a vaultAnswer, err error) {
 	name := strings.ReplaceAll(s.config.Key, topicMark, topic)
-	path := strings.Trim(s.config.Mount, "/") + "/" + operation + "/" + url.PathEscape(name)
-	answer, status, err := s.exchange(ctx, func(token string) (*http.Request, error) {
-		return s.newRequest(ctx, path, token, body)
-	})
-	if err != nil {
-		return a, status, fmt.Errorf("vault: %w", err)
-	}
-	if err := json.Unmarshal(answer, &a); err != nil && status == http.StatusOK {
-		return a, status, errors.New("vault: the answer is not what the transit engine sends")
-	}
-	if status != http.StatusOK {
-		err := fmt.Errorf("vault: status %d for the key %s: %s", status, name, strings.Join(a.Errors, "; "))
-		if isAboutKey(status) {
-			err = &keyRefused{err}
-		}
-		return a, status, err
-	}
-	return a, status, nil
+	path := s.config.Mount + "/" + operation + "/" + url.PathEscape(name)
+	err = s.call(name, func(ctx context.Context, t *token) (*http.Request, error) {
+		return s.newRequest(ctx, path, t.text, body)
+	}, &a)
+	return a, err
 }
 
-// exchange sends a request with the configured token, or with that of the login.
-func (s *vaultSource) exchange(
-	ctx context.Context, newRequest func(token string) (*http.Request, error),
-) (answer []byte, status int, err error) {
-	if s.login != nil {
-		return s.login.exchange(ctx, s.client, newRequest)
+// vaultErrors returns the errors in the body of a response on one line, or "" if it has none.
+func vaultErrors(body []byte) string {
+	var a struct {
+		Errors []string `json:"errors"`
 	}
-	token := s.config.Token
-	if s.config.TokenFile != "" {
-		content, err := os.ReadFile(s.config.TokenFile)
-		if err != nil {
-			return nil, 0, err
+	_ = json.Unmarshal(body, &a) // then there are none
+	return strings.Join(strings.Fields(strings.Join(a.Errors, "; ")), " ")
+}
+
+func (s *vaultSource) classifyError(r response, t *token) (verdict, string) {
+	why := vaultErrors(r.body)
+	switch {
+	case why == "":
+	case r.status == http.StatusBadRequest: // also if the key does not exist
+		return inputRejected, why
+	case r.status == http.StatusNotFound:
+		return keyRevoked, why
+	case r.status == http.StatusForbidden:
+		return s.classifyDenial(why, t), why
+	}
+	return keyFailed, why
+}
+
+// classifyDenial finds out whether Vault rejects the token, or only denies the use of a key: both
+// have the same status. An authentication for each denied key would fill Vault with tokens.
+func (s *vaultSource) classifyDenial(why string, t *token) verdict {
+	switch {
+	case strings.Contains(why, "invalid token"):
+		return tokenRejected
+	case why == "1 error occurred: * permission denied": // from the check of policies
+		return keyRevoked
+	}
+	r, err := s.send(func(ctx context.Context, t *token) (*http.Request, error) {
+		q, err := s.newRequest(ctx, "auth/token/lookup-self", t.text, nil)
+		if err == nil {
+			q.Method = http.MethodGet
 		}
-		token = strings.TrimSpace(string(content))
+		return q, err
+	}, t)
+	switch {
+	case err == nil && r.status == http.StatusOK:
+		return keyRevoked
+	case err == nil && r.status == http.StatusForbidden:
+		return tokenOrKey // a token without the default policy may not look itself up
 	}
-	q, err := newRequest(token)
-	if err != nil {
-		return nil, 0, err
-	}
-	return exchangeJSON(s.client, q)
+	return keyFailed
 }
 
 // newRequest returns a request to Vault. The token is "" for a login.
 func (s *vaultSource) newRequest(ctx context.Context, path, token string, body any) (*http.Request, error) {
-	q, err := newJSONRequest(ctx, strings.TrimRight(s.config.URL, "/")+"/v1/"+path, body)
+	q, err := newJSONRequest(ctx, s.config.URL+"/v1/"+path, body)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"weir/protocol/record"
 )
@@ -98,7 +99,7 @@ func TestVaultLogins(t *testing.T) {
 			if err := seal("c"); err != nil || vault.logins != 2 {
 				t.Errorf("after the token was revoked: %v, %d logins", err, vault.logins)
 			}
-			f.keys.source.(*vaultSource).login.until = f.keys.now() // the lease is nearly over
+			f.keys.source.(*vaultSource).login.current.obtained = time.Now().Add(-1200 * time.Second) // the lease is over
 			if err := seal("d"); err != nil || vault.logins != 3 {
 				t.Errorf("at the end of the lease: %v, %d logins", err, vault.logins)
 			}
