@@ -142,8 +142,8 @@ func (p *Proxy) logNotes(clusters []Cluster) {
 // filters apply from the next request on, its new upstream from the next connection on. If no new
 // upstream address is an old one, or that of a known broker, the upstream is another cluster. Then
 // the client connections end, because they lead to brokers of the old one. They also end if the
-// cluster gets other addresses, another mode, name or Naming. A cluster that is no longer listed stops accepting
-// connections.
+// cluster gets other addresses, or another mode, name or Naming. A cluster that is no longer listed
+// stops accepting connections.
 //
 // If the new configuration is invalid, or a cluster is being switched, Reload changes nothing. If
 // the listener of a cluster cannot be opened, Reload returns an error but still applies the changes
