@@ -231,13 +231,16 @@ func replica(ctx context.Context, client *kgo.Client, broker int, topic kadm.Top
 			return nil, err
 		}
 		if len(got.RecordBatches) == 0 {
-			if l.end != got.HighWatermark {
-				return nil, fmt.Errorf("the broker returns no records at offset %d, below the high watermark %d", l.end, got.HighWatermark)
-			}
-			if l.end >= upTo {
+			if l.end == got.HighWatermark && l.end >= upTo {
 				return l, nil
 			}
-			time.Sleep(50 * time.Millisecond) // wait until the follower learns the high watermark
+			// As in Kafka, a response is empty if tiered storage takes longer than
+			// remote.fetch.max.wait.ms. Or the follower has yet to learn the high watermark.
+			select {
+			case <-time.After(50 * time.Millisecond):
+			case <-ctx.Done():
+				return nil, fmt.Errorf("the broker returns no records at offset %d, with the high watermark %d", l.end, got.HighWatermark)
+			}
 			continue
 		}
 		if err := l.add(got.RecordBatches); err != nil {
