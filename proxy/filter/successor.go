@@ -1,6 +1,9 @@
 package filter
 
-import "reflect"
+import (
+	"reflect"
+	"slices"
+)
 
 // Successor is a Filter that continues the work of the filter that it replaces when the proxy gets
 // a new configuration.
@@ -10,11 +13,22 @@ type Successor interface {
 	Succeed(old Filter)
 }
 
+// MultiSuccessor is a Filter that chooses its predecessors itself, whatever their position.
+type MultiSuccessor interface {
+	// SucceedAll is called instead of Successor.Succeed, with all filters of the old chain. Other new
+	// filters get the same ones.
+	SucceedAll(old []Filter)
+}
+
 // Succeed lets the filters of a new chain continue the work of those in the old one. If there are
-// several of a type, the first continues the first.
+// several Successors of a type, the first continues the first.
 func (c *Chain) Succeed(old *Chain) {
 	isTaken := make([]bool, len(old.filters))
 	for _, f := range c.filters {
+		if s, ok := f.(MultiSuccessor); ok {
+			s.SucceedAll(slices.Clone(old.filters))
+			continue
+		}
 		s, ok := f.(Successor)
 		if !ok {
 			continue

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -97,10 +98,29 @@ func (f *Filter) Warnings() []string { return f.warnings }
 
 // Succeed implements filter.Successor. Data keys survive a reload if the key service and the name of
 // the key are unchanged.
-func (f *Filter) Succeed(old filter.Filter) {
-	if before, ok := old.(*Filter); ok && before.keys != f.keys && before.keys.adopt(f.keys) {
-		f.keys = before.keys
+func (f *Filter) Succeed(old filter.Filter) { f.SucceedAll([]filter.Filter{old}) }
+
+// SucceedAll implements filter.MultiSuccessor, so that data keys also survive if filters are
+// inserted, reordered, split or merged.
+func (f *Filter) SucceedAll(old []filter.Filter) {
+	if slices.Contains(old, filter.Filter(f)) {
+		return // f is in use, and has its keys
 	}
+	for _, each := range old {
+		if before, ok := each.(*Filter); ok {
+			f.keys.inherit(before.keys, f.usesKeysOf)
+		}
+	}
+}
+
+// usesKeysOf reports whether the filter needs the data keys that are bound to a topic.
+func (f *Filter) usesKeysOf(topic string) bool {
+	for _, original := range f.copies {
+		if original == topic {
+			return true
+		}
+	}
+	return f.encrypts(topic)
 }
 
 // newSource returns the configured source of keys.

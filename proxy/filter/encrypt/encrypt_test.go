@@ -134,6 +134,19 @@ func TestShareFetch(t *testing.T) {
 	}
 }
 
+// The leader may know a topic id that the broker which was asked does not know yet.
+func TestProduceToUnknownTopicID(t *testing.T) {
+	f, _ := newFilter(t, Config{Topics: []string{"t"}, Readers: []string{"*"}}, keyLine("one", 'k'))
+	x := begin(t, f, 13)
+	x.Asker = func(kmsg.Request) (kmsg.Response, error) { return kmsg.NewPtrMetadataResponse(), nil }
+	resp, err := x.Request(&kmsg.ProduceRequest{Version: 13, Acks: -1, Topics: []kmsg.ProduceRequestTopic{
+		{TopicID: [16]byte{1}, Partitions: []kmsg.ProduceRequestTopicPartition{{Records: plainBatch()}}},
+	}})
+	if resp == nil || err != nil || x.Code != protocol.UnknownTopicID {
+		t.Errorf("the plain records are forwarded: response %v, code %v, error %v", resp, x.Code, err)
+	}
+}
+
 // fakeSource is a source of keys that may be down.
 type fakeSource struct {
 	fileSource

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"weir/protocol"
+	"weir/proxy/filter"
 )
 
 const month = 30 * 24 * time.Hour
@@ -237,7 +238,65 @@ var failures = map[string]func(scene){
 	"deleted: quiet topic":  revocation("deleted", month, 0),
 	"deleted: slow service": revocation("deleted", month, 2300*time.Millisecond),
 	"deleted: disabled":     revocation("disabled", month, 0),
+	"deleted: slow confirmation": func(s scene) {
+		s.set(func(x *trouble) {
+			x.failure, x.delay, x.loginDelay = "deleted", 2300*time.Millisecond, 2300*time.Millisecond
+		})
+		idle(month)
+		s.check("while the proxy confirms the deletion", false)
+	},
+	"deleted: a later outage restores nothing": func(s scene) {
+		s.set(fails("deleted"))
+		idle(time.Hour)
+		_, _ = produce(s.f, "t")
+		idle(time.Hour)
+		s.set(fails("5xx"))
+		s.check("during the outage", false)
+	},
+	"deleted: a key for all topics": func(s scene) {
+		s.f = s.startWith(s.config("shared"))
+		s.sealed = mustProduce(s.T, s.f, "t")
+		mustProduce(s.T, s.f, "other")
+		s.set(fails("deleted"))
+		idle(time.Hour)
+		_, _ = produce(s.f, "other")
+		idle(time.Hour)
+		s.set(fails("5xx"))
+		s.check("during an outage", false)
+	},
 
+	"reload: filters are inserted, reordered, split and merged": func(s scene) {
+		chain := filter.NewChain(s.f)
+		sealed := map[string][]byte{}
+		// Each argument is the key of a filter, and its topics.
+		reload := func(specs ...string) {
+			var filters []filter.Filter
+			for _, spec := range specs {
+				words := strings.Fields(spec)
+				f := s.startWith(s.config(words[0]))
+				f.topics = words[1:]
+				filters = append(filters, f)
+			}
+			next := filter.NewChain(filters...)
+			next.Succeed(chain)
+			chain = next
+			for _, each := range filters {
+				f := each.(*Filter)
+				for _, topic := range f.topics {
+					if records := mustProduce(s.T, f, topic); sealed[topic] == nil {
+						sealed[topic] = records
+					} else if err := consume(f, topic, sealed[topic]); err != nil {
+						s.Errorf("%q, consuming %s: %v", specs, topic, err)
+					}
+				}
+			}
+		}
+		reload("one a b", "two c", "one d")
+		s.set(fails("5xx"))
+		reload("three", "two c", "one d", "one a b")
+		reload("one a", "one b", "one d", "two c")
+		reload("two c", "one a b d")
+	},
 	"reload": func(s scene) {
 		s.set(fails("5xx"))
 		for _, key := range []string{"{topic}", "{topic}", "other"} {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,8 +46,8 @@ const (
 // maxKnown bounds the decrypted data keys in memory.
 const maxKnown = 1 << 16
 
-// dataKey encrypts or decrypts values of a topic. Only the keyring that created it encrypts with it.
-// Therefore a counter that starts at 0 is enough for nonces that never repeat.
+// dataKey encrypts or decrypts values of a topic. Only the process that created it encrypts with it,
+// and keyrings share it by pointer. Therefore a counter is enough for nonces that never repeat.
 type dataKey struct {
 	cipher cipher.AEAD
 	start  []byte // see appendStart
@@ -64,6 +65,7 @@ type keyName struct {
 type lease struct {
 	key              *dataKey
 	renewAt, expires time.Time
+	isDoubted        bool // the source has revoked the key, and is being asked to confirm it
 }
 
 // keyring keeps data keys in memory. Its invariants:
@@ -71,41 +73,58 @@ type lease struct {
 //  1. A key is used only if the source has provided it within maxAge, or has just failed to say
 //     whether it still would. Renewal replaces a sealing key, and decrypts any other key again.
 //  2. A key is dropped if the source revokes it after a fresh authentication. No other error does so.
+//     The other keys that it may have revoked are then checked too, so that no outage prolongs them.
 //  3. Calls to the source belong to no request: a request that stops waiting cancels nothing.
 type keyring struct {
-	// These bound the concurrent calls. They are separate so that consumers cannot delay producers.
-	creating, unwrapping chan struct{}
+	source keySource
+	log    *slog.Logger
+	// These are separate so that consumers cannot delay producers.
+	creating, unwrapping callQueue
 
 	mu               sync.RWMutex // not held during calls to the source
-	source           keySource
-	log              *slog.Logger
 	sealing, opening map[keyName]lease
 	pending          map[keyName]*future[*dataKey]
 	failed           map[keyName]backoff
-	outage           []string  // the causes that were logged since the source last worked
-	slowUntil        time.Time // until then, no request waits for a renewal
+	rechecking       map[string]bool // by scope, see recheck
+	outage           []string        // the causes that were logged since the source last worked
+	slowUntil        time.Time       // until then, no request waits for a renewal
 }
 
 func newKeyring(source keySource, log *slog.Logger) *keyring {
 	return &keyring{
-		creating: make(chan struct{}, maxCalls), unwrapping: make(chan struct{}, maxCalls),
-		source: source, log: log, sealing: map[keyName]lease{}, opening: map[keyName]lease{},
-		pending: map[keyName]*future[*dataKey]{}, failed: map[keyName]backoff{},
+		creating:   callQueue{slots: make(chan struct{}, maxCalls)},
+		unwrapping: callQueue{slots: make(chan struct{}, maxCalls)},
+		source:     source, log: log, sealing: map[keyName]lease{}, opening: map[keyName]lease{},
+		pending: map[keyName]*future[*dataKey]{}, failed: map[keyName]backoff{}, rechecking: map[string]bool{},
 	}
 }
 
-// adopt makes r use the source of next, which is not in use yet, if both have the same keys of the
-// same service. A key file is never adopted: its lines may have changed.
-func (r *keyring) adopt(next *keyring) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	before, after := r.source.remote(), next.source.remote()
+// inherit copies the data keys of some topics from old, if both have the same keys of the same
+// service. Each keyring keeps its own source, because the credentials may differ. Nothing is copied
+// for a key file: its lines may have changed. r is not in use yet.
+func (r *keyring) inherit(old *keyring, wants func(topic string) bool) {
+	before, after := old.source.remote(), r.source.remote()
 	if before == nil || after == nil || before.name != after.name || before.keyID != after.keyID {
-		return false
+		return
 	}
 	after.succeed(before)
-	r.source, r.log = next.source, next.log
-	return true
+	old.mu.RLock()
+	defer old.mu.RUnlock()
+	for _, leases := range []map[keyName]lease{old.sealing, old.opening} {
+		for name, l := range leases {
+			if wants(name.topic) && l.renewAt.After(r.leases(name)[name].renewAt) {
+				putBounded(r.leases(name), name, l, maxKnown)
+			}
+		}
+	}
+	for name, last := range old.failed {
+		if wants(name.topic) {
+			putBounded(r.failed, name, last, maxFailed)
+		}
+	}
+	if old.outage != nil {
+		r.outage, r.slowUntil = slices.Clone(old.outage), old.slowUntil
+	}
 }
 
 // sealingKey returns a key to encrypt values of a topic.
@@ -149,7 +168,7 @@ func (r *keyring) get(ctx context.Context, name keyName) (*dataKey, error) {
 		return k, nil
 	}
 	call := r.start(name)
-	if r.lookUp(name).key != nil && r.awaitRenewal(ctx, call) {
+	if r.lookUp(name).key != nil && r.awaitRenewal(ctx, name, call) {
 		if k := r.keep(name); k != nil {
 			return k, nil
 		}
@@ -166,7 +185,7 @@ func (r *keyring) get(ctx context.Context, name keyName) (*dataKey, error) {
 
 // awaitRenewal waits for the renewal of an expired lease, and reports whether it has failed or timed
 // out. A request that has no time left does not begin to wait.
-func (r *keyring) awaitRenewal(ctx context.Context, call *future[*dataKey]) (failed bool) {
+func (r *keyring) awaitRenewal(ctx context.Context, name keyName, call *future[*dataKey]) (failed bool) {
 	r.mu.RLock()
 	isSlow := time.Now().Before(r.slowUntil)
 	r.mu.RUnlock()
@@ -179,15 +198,20 @@ func (r *keyring) awaitRenewal(ctx context.Context, call *future[*dataKey]) (fai
 	case <-time.After(overdueWait):
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.slowUntil = time.Now().Add(extension)
+		if !r.leases(name)[name].isDoubted { // otherwise the source has responded
+			r.slowUntil = time.Now().Add(extension)
+		}
 		return true
 	}
 }
 
-// keep extends the lease of a key and returns the key, or nil if it was revoked.
+// keep extends the lease of a key and returns the key, or nil if it was or is being revoked.
 func (r *keyring) keep(name keyName) *dataKey {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.leases(name)[name].isDoubted {
+		return nil
+	}
 	return r.extend(name)
 }
 
@@ -199,6 +223,14 @@ func (r *keyring) extend(name keyName) *dataKey {
 		r.leases(name)[name] = l
 	}
 	return l.key
+}
+
+// setDoubted sets lease.isDoubted if the key is in memory. The caller holds r.mu.
+func (r *keyring) setDoubted(name keyName, isDoubted bool) {
+	if l, ok := r.leases(name)[name]; ok {
+		l.isDoubted = isDoubted
+		r.leases(name)[name] = l
+	}
 }
 
 // isRevocation reports whether an error of the source says that a key must not be used.

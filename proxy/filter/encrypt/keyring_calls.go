@@ -4,14 +4,31 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
 const (
 	maxCalls  = 8       // concurrent calls of one kind to the source
+	maxQueued = 1 << 10 // calls of one kind that may be pending, except for renewals
 	maxFailed = 1 << 10 // failed calls in memory
 	maxCauses = 8       // causes that are logged for one outage
 )
+
+// callQueue bounds the calls of one kind.
+type callQueue struct {
+	slots   chan struct{} // has an element for each call in progress
+	pending int           // guarded by keyring.mu
+}
+
+var errBusy = errors.New("too many calls to the key service are pending")
+
+func (r *keyring) queue(name keyName) *callQueue {
+	if name.sealing {
+		return &r.creating
+	}
+	return &r.unwrapping
+}
 
 // start asks the source for a key, unless a call for it is in progress or has just failed.
 func (r *keyring) start(name keyName) *future[*dataKey] {
@@ -27,23 +44,27 @@ func (r *keyring) start(name keyName) *future[*dataKey] {
 	if last := r.failed[name]; last.check() != nil {
 		return resolved[*dataKey](nil, last.err)
 	}
+	if l.key == nil && r.queue(name).pending >= maxQueued {
+		return resolved[*dataKey](nil, errBusy)
+	}
+	r.queue(name).pending++
 	call := newFuture[*dataKey]()
 	r.pending[name] = call
-	go r.run(r.source, name, l.key != nil)
+	go r.run(name, l.key != nil)
 	return call
 }
 
 // run makes the call that start has registered.
-func (r *keyring) run(source keySource, name keyName, isRenewal bool) {
-	slots := r.unwrapping
-	if name.sealing {
-		slots = r.creating
-	}
+func (r *keyring) run(name keyName, isRenewal bool) {
+	source, slots := r.source, r.queue(name).slots
 	slots <- struct{}{}
 	defer func() { <-slots }()
 	began := time.Now()
 	key, wrapped, err := askSource(source, name)
 	if s := source.remote(); s != nil && isRenewal && isRevocation(err) {
+		r.mu.Lock()
+		r.setDoubted(name, true)
+		r.mu.Unlock()
 		// The token may be the cause: it can have lost its permissions, for example.
 		if loginErr := s.login.refresh(); loginErr != nil {
 			err = &keyError{fmt.Errorf("%w; cannot authenticate again to confirm it: %w", err, loginErr), keyFailed}
@@ -56,9 +77,9 @@ func (r *keyring) run(source keySource, name keyName, isRenewal bool) {
 	defer r.mu.Unlock()
 	r.report(name, err)
 	if err == nil {
-		l := lease{key, began.Add(renewAge), began.Add(maxAge)}
+		l := lease{key: key, renewAt: began.Add(renewAge), expires: began.Add(maxAge)}
 		if name.sealing {
-			r.sealing[name] = l
+			putBounded(r.sealing, name, l, maxKnown)
 			l.key = &dataKey{cipher: key.cipher} // maxValues does not limit decryption
 		}
 		putBounded(r.opening, keyName{topic: name.topic, wrapped: wrapped}, l, maxKnown)
@@ -69,7 +90,49 @@ func (r *keyring) run(source keySource, name keyName, isRenewal bool) {
 	}
 	r.pending[name].resolve(key, err)
 	delete(r.pending, name)
+	r.queue(name).pending--
+	if isRenewal && isRevocation(err) {
+		r.recheck(name.topic)
+	}
 }
+
+// recheck renews, one at a time, the data keys that depend on the same key of the service as those
+// of a topic. It cannot drop them unasked: a revocation may concern only one version or operation.
+// The caller holds r.mu.
+func (r *keyring) recheck(topic string) {
+	scope := topic
+	if s := r.source.remote(); s != nil && !strings.Contains(s.keyID, topicMark) {
+		scope = "" // all topics have the same key
+	}
+	if r.rechecking[scope] {
+		return
+	}
+	r.rechecking[scope] = true
+	var names []keyName
+	now := time.Now()
+	for _, leases := range []map[keyName]lease{r.sealing, r.opening} {
+		for name, l := range leases {
+			if scope == "" || name.topic == scope {
+				l.renewAt = now
+				leases[name] = l
+				names = append(names, name)
+			}
+		}
+	}
+	go func() {
+		for _, name := range names {
+			if r.lookUp(name).key != nil {
+				<-r.start(name).done
+			}
+		}
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.rechecking, scope)
+	}()
+}
+
+// errNoKey is not final: a gateway can respond with the status 200 in place of the service.
+var errNoKey = errors.New("the response of the key service has no data key")
 
 // askSource creates or decrypts a data key, and returns it with its wrapped form.
 func askSource(source keySource, name keyName) (*dataKey, string, error) {
@@ -77,6 +140,9 @@ func askSource(source keySource, name keyName) (*dataKey, string, error) {
 		key, err := source.unwrap(name.topic, []byte(name.wrapped))
 		if err != nil {
 			return nil, "", err
+		}
+		if len(key) == 0 {
+			return nil, "", errNoKey
 		}
 		c, err := newCipher(key)
 		if err != nil {
@@ -87,6 +153,9 @@ func askSource(source keySource, name keyName) (*dataKey, string, error) {
 	key, wrapped, err := source.create(name.topic)
 	if err != nil {
 		return nil, "", err
+	}
+	if len(key) == 0 || len(wrapped) == 0 {
+		return nil, "", errNoKey
 	}
 	if len(wrapped) > maxWrapped {
 		return nil, "", errors.New("the encrypted data key is too long")
@@ -104,6 +173,7 @@ func (r *keyring) recordFailure(name keyName, err error) {
 	if isRevocation(err) {
 		delete(r.leases(name), name)
 	} else {
+		r.setDoubted(name, false)
 		r.extend(name)
 	}
 	last := r.failed[name]

@@ -112,6 +112,13 @@ func (l *login) cached() *token {
 	return l.current
 }
 
+// isUnused reports whether the session has nothing to lose.
+func (l *login) isUnused() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.current == nil && l.pending == nil && l.failure.err == nil
+}
+
 // discard forgets a token that the service has rejected.
 func (l *login) discard(t *token) {
 	l.mu.Lock()

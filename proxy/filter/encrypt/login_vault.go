@@ -76,7 +76,7 @@ func (s *vaultSource) configureLogin() error {
 }
 
 // logIn gets a token from the auth method at a mount.
-func (s *vaultSource) logIn(ctx context.Context, mount string, body any) (*token, error) {
+func (s *vaultSource) logIn(ctx context.Context, mount string, body map[string]string) (*token, error) {
 	path := "auth/" + strings.Trim(mount, "/") + "/login"
 	q, err := s.newRequest(ctx, path, "", body)
 	if err != nil {
@@ -97,8 +97,13 @@ func (s *vaultSource) logIn(ctx context.Context, mount string, body any) (*token
 		return &token{text: a.Auth.Token, lifetime: time.Duration(a.Auth.Lasts) * time.Second}, nil
 	}
 	why := vaultErrors(r.body)
+	if secret := body["secret_id"]; secret != "" {
+		why = strings.ReplaceAll(why, secret, "…") // Vault quotes it in some errors
+	}
 	failed := r.noToken(path, why)
-	if s.config.AppRole != nil && r.status == http.StatusBadRequest && why != "" {
+	// These errors are corrected in Vault, and do not count as failed logins.
+	isOfSetup := strings.Contains(why, "CIDR restrictions") || why == "missing client token"
+	if s.config.AppRole != nil && r.status == http.StatusBadRequest && why != "" && !isOfSetup {
 		return nil, &retryLater{
 			fmt.Errorf("%w; write a valid secret id to secret-id-file: this one is sent again only "+
 				"after an hour, so that Vault does not lock the AppRole", failed), rejectedSecretPause,

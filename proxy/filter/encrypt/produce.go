@@ -38,6 +38,9 @@ func (f *Filter) encryptProduce(x *filter.Exchange, q *kmsg.ProduceRequest) (kms
 		t *kmsg.ProduceRequestTopic, p *kmsg.ProduceRequestTopicPartition,
 	) (*kmsg.ProduceResponseTopicPartition, error) {
 		name := f.topicName(t.Topic, t.TopicID)
+		if name == "" && t.TopicID != [16]byte{} { // the leader may know the id already
+			return refuseRecords(filter.Refuse(protocol.UnknownTopicID, "the topic id is unknown")), nil
+		}
 		if !f.encrypts(name) || len(p.Records) == 0 {
 			return nil, nil // the cluster refuses a topic without a name
 		}

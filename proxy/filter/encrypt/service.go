@@ -27,6 +27,10 @@ type service struct {
 
 	mu      sync.Mutex
 	failure backoff
+	// brokenKey got the last failure, if that was a 5xx. If it also got the one before, the pause
+	// applies only to this key.
+	brokenKey  string
+	isKeyPause bool
 }
 
 // verdict is what an error response means.
@@ -65,42 +69,55 @@ func (s *service) remote() *service { return s }
 // succeed takes over the back-off of the same service in an earlier configuration, and its token if
 // the credentials are the same.
 func (s *service) succeed(old *service) {
-	if s.login.id != "" && s.login.id == old.login.id {
+	if s.login.id != "" && s.login.id == old.login.id && s.login.isUnused() {
 		s.login.session = old.login.session
 	}
 	old.mu.Lock()
 	defer old.mu.Unlock()
-	s.failure = old.failure
+	if old.failure.until.After(s.failure.until) {
+		s.failure, s.brokenKey, s.isKeyPause = old.failure, old.brokenKey, old.isKeyPause
+	}
+}
+
+// checkPause returns the last error if calls for a key must pause.
+func (s *service) checkPause(key string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.isKeyPause && key != s.brokenKey {
+		return nil
+	}
+	return s.failure.check()
 }
 
 // call sends a request about a key, and decodes the response into result. No error repeats a token
 // or a data key. Only a *keyError names the key, so that an outage has one text for all topics.
 func (s *service) call(key string, newRequest requestFunc, result any) error {
-	s.mu.Lock()
-	err := s.failure.check()
-	s.mu.Unlock()
-	if err != nil {
+	if err := s.checkPause(key); err != nil {
 		return err
 	}
 	t, isNew, err := s.login.get()
 	for ; err == nil; isNew = true {
 		r, sendErr := s.send(newRequest, t)
 		if sendErr != nil {
-			return s.record(fmt.Errorf("%s: %w", s.name, sendErr))
+			return s.record(fmt.Errorf("%s: %w", s.name, sendErr), "")
 		}
 		if r.status == http.StatusOK {
 			if json.Unmarshal(r.body, result) != nil {
-				return s.record(fmt.Errorf("%s: the response is not from this kind of key service", s.name))
+				return s.record(fmt.Errorf("%s: the response is not from this kind of key service", s.name), "")
 			}
-			return s.record(nil)
+			return s.record(nil, "")
 		}
 		v, why := s.judge(r, t, isNew)
 		switch {
 		case v == keyFailed || v == keyRevoked || v == inputRejected:
-			_ = s.record(nil) // the service works
+			_ = s.record(nil, "") // the service works
 			return &keyError{fmt.Errorf("%s: status %d for the key %s: %s", s.name, r.status, key, why), v}
 		case v == unavailable || isNew:
-			return s.record(&retryLater{fmt.Errorf("%s: status %d: %s", s.name, r.status, why), r.retryAfter})
+			failure := &retryLater{fmt.Errorf("%s: status %d: %s", s.name, r.status, why), r.retryAfter}
+			if r.status >= 500 && r.retryAfter == 0 {
+				return s.record(failure, key)
+			}
+			return s.record(failure, "")
 		}
 		t, err = s.login.replace(t)
 	}
@@ -138,11 +155,14 @@ func (s *service) send(newRequest requestFunc, t *token) (response, error) {
 }
 
 // record updates the back-off with the result of a call, and returns err. A success does not end a
-// pause that a concurrent call has started.
-func (s *service) record(err error) error {
+// pause that a concurrent call has started. brokenKey is the key of the call if it may be the cause.
+func (s *service) record(err error, brokenKey string) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err != nil {
+		isCommon := s.failure.check() != nil && !s.isKeyPause // that pause is not narrowed
+		s.isKeyPause = brokenKey != "" && brokenKey == s.brokenKey && !isCommon
+		s.brokenKey = brokenKey
 		s.failure.fail(err)
 	} else if s.failure.check() == nil {
 		s.failure = backoff{}

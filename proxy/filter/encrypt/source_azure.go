@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"path"
 	"strings"
 
@@ -118,7 +119,7 @@ func (s *azureSource) unwrap(topic string, wrapped []byte) ([]byte, error) {
 
 // useKey makes a call to Key Vault.
 func (s *azureSource) useKey(operation, topic, version string, value []byte) (a azureAnswer, err error) {
-	key := strings.ReplaceAll(s.key, topicMark, topic)
+	key := strings.ReplaceAll(s.key, topicMark, url.PathEscape(topic))
 	to := key + "/" + version + "/" + operation + "?api-version=" + azureVersion
 	err = s.call(key, bearerRequest(to, map[string]any{"alg": azureAlgorithm, "value": azureText(value)}), &a)
 	return a, err

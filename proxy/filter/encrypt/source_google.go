@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"net/url"
 	"strings"
 
 	"weir/internal/lazyregexp"
@@ -123,7 +124,7 @@ func (s *googleSource) unwrap(topic string, wrapped []byte) ([]byte, error) {
 func (s *googleSource) useKey(operation, topic string, body googleBody) (a googleBody, err error) {
 	body.Bound = []byte(topic)
 	body.BoundSum = sumOf(body.Bound)
-	key := strings.ReplaceAll(s.key, topicMark, topic)
+	key := strings.ReplaceAll(s.key, topicMark, url.PathEscape(topic))
 	err = s.call(key, bearerRequest(s.endpoint+"/v1/"+key+":"+operation, body), &a)
 	return a, err
 }

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -201,6 +202,12 @@ func (s *kmsSource) useKey(operation, key string, body kmsRequest) (a kmsAnswer,
 	return a, err
 }
 
+// keyStoreOutages are parts of the messages for timeouts and overload of an external key store. KMS
+// reports them with the same type as a key that is pending deletion.
+var keyStoreOutages = []string{
+	"did not respond", "cannot communicate", "very high request rate", "internal error", "Retry the request",
+}
+
 // classifyKMSError goes by the type of the error, because nearly all have the status 400.
 func classifyKMSError(r response, _ *token) (verdict, string) {
 	var a kmsAnswer
@@ -210,8 +217,11 @@ func classifyKMSError(r response, _ *token) (verdict, string) {
 	kind := a.Type[strings.LastIndexByte(a.Type, '#')+1:] // a namespace may precede it
 	why := kind + ": " + a.Message
 	switch kind {
-	case "NotFoundException", "DisabledException", "KMSInvalidStateException", "AccessDeniedException",
-		"InvalidKeyUsageException":
+	case "KMSInvalidStateException":
+		if !slices.ContainsFunc(keyStoreOutages, func(text string) bool { return strings.Contains(a.Message, text) }) {
+			return keyRevoked, why
+		}
+	case "NotFoundException", "DisabledException", "AccessDeniedException", "InvalidKeyUsageException":
 		return keyRevoked, why
 	case "InvalidCiphertextException", "IncorrectKeyException":
 		return inputRejected, why

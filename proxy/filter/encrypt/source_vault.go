@@ -120,6 +120,10 @@ func (s *vaultSource) classifyError(r response, t *token) (verdict, string) {
 	why := vaultErrors(r.body)
 	switch {
 	case why == "":
+	case why == "missing client token": // with the status 400 from older versions
+		return tokenRejected, why
+	case strings.Contains(why, "backend is nil"): // with the status 404: the engine has not started
+		return unavailable, why
 	case r.status == http.StatusBadRequest: // also if the key does not exist
 		return inputRejected, why
 	case r.status == http.StatusNotFound:
