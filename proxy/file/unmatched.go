@@ -107,8 +107,12 @@ func (d *decoder) checkGroup(key, name string, grants bool, line int) {
 	g := d.groups[name]
 	if len(g.memberOf) > 0 {
 		if !d.clients.hasGroups {
-			d.addWarning(line, "%s: member-of of group %q cannot match, because no authentication lists groups: "+
-				"set groups-claim for bearer tokens, or group-attribute of ldap", key, name)
+			effect := "cannot match"
+			if p := &d.clients; !grants && (p.hasAnyName || p.hasCertificates) {
+				effect = "matches every user that the key sasl does not list"
+			}
+			d.addWarning(line, "%s: member-of of group %q %s, because no authentication lists groups: "+
+				"set groups-claim for bearer tokens, or group-attribute of ldap", key, name, effect)
 		} else if !grants && d.clients.mayBeUnknown {
 			d.addHint(line, "%s: users whose authentication at the brokers lists no groups, as with a password, "+
 				"count as members of group %q", key, name)

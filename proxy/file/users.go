@@ -18,12 +18,16 @@ type listedName struct {
 	text string
 	// The elements as YAML reads them, if it has split a subject at its commas: [CN=bob,O=Shop].
 	parts []string
+	// The subject with the elements before it, if they could be its first parts. Active Directory
+	// repeats the first key: [CN=bob,CN=Users,DC=corp].
+	longer []string
 }
 
 // listNames returns the elements of a list, which was decoded from n. It joins the parts of a
 // subject. The next subject begins where the first key repeats, so [CN=ann, CN=bob] has two.
 func listNames(listed []string, n *yaml.Node) (names []listedName) {
-	firstKey := "" // of the subject that the next element can continue
+	firstKey := ""       // of the subject that the next element can continue
+	var leading []string // the elements before that subject that have its first key and no other part
 	for i, text := range listed {
 		e := n.Content[i]
 		m := beginsWithKey().FindStringSubmatch(cutUserPrefix(text))
@@ -31,6 +35,11 @@ func listNames(listed []string, n *yaml.Node) (names []listedName) {
 		case m == nil || n.Style&yaml.FlowStyle == 0 || e.Style != 0:
 			firstKey = ""
 		case firstKey == "" || strings.EqualFold(m[1], firstKey) || cutUserPrefix(text) != text:
+			if firstKey == "" || cutUserPrefix(text) != text || names[len(names)-1].parts != nil {
+				leading = nil
+			} else {
+				leading = append(leading, listed[i-1])
+			}
 			firstKey = m[1]
 		default:
 			last, before := &names[len(names)-1], n.Content[i-1]
@@ -43,6 +52,10 @@ func listNames(listed []string, n *yaml.Node) (names []listedName) {
 				last.text += " "
 			}
 			last.text += text
+			last.longer = nil
+			for j := range leading {
+				last.longer = append(last.longer, strings.Join(leading[j:], ",")+","+last.text)
+			}
 			continue
 		}
 		names = append(names, listedName{text: text})
@@ -68,6 +81,9 @@ func cutUserPrefix(text string) string {
 // not get those that could be somebody else.
 func (l listedName) userPatterns(grants bool) filter.Users {
 	name := cutUserPrefix(l.text)
+	if grants && !strings.HasPrefix(l.text, "User:") {
+		name = l.text // issuers of tokens have names such as user:42, and user:* must not become *
+	}
 	if name != l.text && strings.HasPrefix(name, filter.GroupPrefix) {
 		name = `\` + name // it is no group
 	}
@@ -75,6 +91,9 @@ func (l listedName) userPatterns(grants bool) filter.Users {
 	if !grants {
 		for _, part := range l.parts {
 			all = append(all, cutUserPrefix(part))
+		}
+		for _, text := range l.longer {
+			all = append(all, subjectPatterns(cutUserPrefix(text), false)...)
 		}
 	}
 	return slices.Compact(all)
@@ -88,6 +107,9 @@ func (l listedName) groupPatterns(grants bool) filter.Users {
 	}
 	if !grants {
 		all = append(all, l.parts...)
+		for _, text := range l.longer {
+			all = append(all, text, strings.ReplaceAll(text, ", ", ","))
+		}
 	}
 	for i := range all {
 		all[i] = filter.GroupPrefix + all[i]

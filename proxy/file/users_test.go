@@ -30,7 +30,7 @@ func TestSpellingsOfUsers(t *testing.T) {
 	const bob, company = "CN=bob,O=Shop", `CN=Jürgen,O=Shop\, Inc.,C=DE`
 	const mail = "1.2.840.113549.1.9.1=#1607624073682e6f70,CN=bob"
 	for list, user := range map[string]string{
-		`[User:bob]`: "bob", `[user:b*]`: "bob", `[User:group:x]`: "group:x", `['User:ann']`: "User:ann",
+		`[User:bob]`: "bob", `[User:b*]`: "bob", `[User:group:x]`: "group:x", `['User:ann']`: "User:ann",
 		`[CN=bob,O=Shop]`: bob, `[CN=bob, O=Shop]`: bob, `[User:CN=bob,O=Shop]`: bob, `[O = Shop, CN = bob]`: bob,
 		`[ann, CN=ann,O=Shop, CN=bob,O=Shop]`: bob, `[CN=ann, CN=bob]`: "CN=bob", `['CN=bob', 'O=Shop']`: "O=Shop",
 		`['CN=bob, O=Shop']`: bob, `['cn=bob,o=Shop']`: bob, `['subject=O = Shop, CN = bob']`: bob,
@@ -66,12 +66,28 @@ func TestSpellingsOfUsers(t *testing.T) {
 func TestAmbiguousLists(t *testing.T) {
 	const staff = "groups: [{name: g, member-of: [cn=staff, ou=groups]}]\n  "
 	member := filter.Identity{User: "ann", Groups: []string{"cn=staff,ou=groups"}}
+	const users = "CN=bob,CN=Users,DC=corp"
 	for _, c := range []struct {
 		lines  string
 		who    filter.Identity
 		writes bool
 	}{
 		{"filters: [{read-only: {users: [CN=app, UID=7]}}]", filter.Identity{User: "CN=app"}, false},
+		{"filters: [{read-only: {users: [CN=ann, " + users + "]}}]", filter.Identity{User: users}, false},
+		{"filters: [{read-only: {users: [User:" + users + "]}}]", filter.Identity{User: users}, false},
+		{"filters: [{read-only: {users: [DC=corp, DC=eu, CN=bob]}}]", filter.Identity{User: "CN=bob,DC=eu,DC=corp"}, false},
+		{"filters: [{read-only: {users: [" + users + "]}}]", filter.Identity{User: "CN=ann,CN=Users,DC=corp"}, true},
+		{
+			"groups: [{name: g, member-of: [" + users + "]}]\n  filters: [{read-only: {users: [group:g]}}]",
+			filter.Identity{User: "ann", Groups: []string{users}}, false,
+		},
+		{"filters: [{read-only: {users: [user:bob]}}]", filter.Identity{User: "bob"}, false},
+		{"filters: [{read-only: {except-users: ['user:*']}}]", filter.Identity{User: "user:42"}, true},
+		{"filters: [{read-only: {except-users: ['user:*']}}]", filter.Identity{User: "service:42"}, false},
+		{
+			"groups: [{name: g, users: [bob]}]\n  filters: [{read-only: {users: [group:g]}}]",
+			filter.Identity{User: "ann", HasUnknownGroups: true}, true,
+		},
 		{"filters: [{read-only: {except-users: [CN=*,O=Shop]}}]", filter.Identity{User: "CN=bob,O=Other"}, false},
 		{"filters: [{read-only: {except-users: ['OU=a,OU=b']}}]", filter.Identity{User: "OU=b,OU=a"}, false},
 		{"filters: [{access: {rules: [{allow: true, users: []}, {}]}}]", member, false},
@@ -95,6 +111,7 @@ func TestRulesThatCannotMatch(t *testing.T) {
 	const single = "mode: single\n  "
 	const sasl = "sasl: {mechanisms: [PLAIN], users: [{name: bob, password: b}]}\n  groups: [{name: support, " +
 		"users: [bob, gone]}, {name: typo, users: [bbo]}, {name: empty}, {name: far, member-of: [x]}]\n  "
+	const far = "groups: [{name: far, member-of: [x]}]\n  "
 	readOnly := func(keys string) string { return "filters: [{read-only: {" + keys + "}}]" }
 	access := func(rules string) string { return "filters: [{access: {rules: [" + rules + "]}}]" }
 	for lines, want := range map[string]string{
@@ -113,6 +130,7 @@ func TestRulesThatCannotMatch(t *testing.T) {
 		tls + readOnly("users: [bob]"):                       "",
 		tls + single + readOnly("users: [CN=bob,O=Shop]"):    "",
 		tls + single + readOnly("users: [bob]"):              "named by the subjects of their certificates",
+		tls + single + far + readOnly("users: [group:far]"):  "matches every user that the key sasl does not list",
 		single + readOnly("users: [bob]"):                    "",
 		single + readOnly("except-users: [bob]"):             "all clients are unknown",
 		access("{allow: true, users: []}"):                   "this rule allows nobody",
