@@ -96,6 +96,32 @@ func (call *brokerCall) Reserve(n int) error {
 	return nil
 }
 
+// readFrame reads the response, of size bytes, into memory.
+func (call *brokerCall) readFrame(from *source, size int) error {
+	// Small responses need no budget, because their number is bounded.
+	if size > freeBytes {
+		if err := call.reserveMemory(&call.memory.frames, size); err != nil {
+			return err
+		}
+		call.frameBytes = size
+	}
+	call.pooled = buffer.Get(4 + size)
+	if err := from.readFullWithin(call.pooled.B[:4+size], call.memory.stallTimeout); err != nil {
+		call.release()
+		return err
+	}
+	call.frame = call.pooled.B[4 : 4+size]
+	return nil
+}
+
+// readLarge takes a large response into memory instead of streaming it.
+func (call *brokerCall) readLarge() error {
+	err := call.readFrame(call.large, call.largeSize)
+	call.large = nil
+	call.largeTaken <- err
+	return err
+}
+
 // release gives back the memory of the response.
 func (call *brokerCall) release() {
 	call.pooled.Release()

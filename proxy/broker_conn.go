@@ -11,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/buffer"
 	"weir/protocol"
 )
 
@@ -121,19 +120,9 @@ func (b *brokerConn) readResponse() error {
 	if call.streamLarge && size > peekBytes-4 {
 		return b.leaveToWriter(call, size)
 	}
-	// Small responses need no budget, because their number is bounded.
-	if size > freeBytes {
-		if err := call.reserveMemory(&call.memory.frames, size); err != nil {
-			return err
-		}
-		call.frameBytes = size
-	}
-	call.pooled = buffer.Get(4 + size)
-	if err := b.fromBroker.readFullWithin(call.pooled.B[:4+size], call.memory.stallTimeout); err != nil {
-		call.release()
+	if err := call.readFrame(b.fromBroker, size); err != nil {
 		return err
 	}
-	call.frame = call.pooled.B[4 : 4+size]
 	b.completeOldest(call)
 	return nil
 }

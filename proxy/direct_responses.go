@@ -74,11 +74,14 @@ func (d *directForwarder) forwardResponse(request *pendingRequest, size int) (se
 			return 0, err
 		}
 	}
+	withholds := d.conn.mustWithhold(request)
 	switch {
+	case request.undecodable && withholds:
+		return 0, errMustDecode(protocol.Header{Key: request.key, Version: request.version})
 	case request.undecodable:
 	case request.ownResponse != nil:
 		return 0, d.deliverOwnResponse(request, size)
-	case request.observe != nil:
+	case request.observe != nil, withholds:
 		return d.rewriteResponse(request, size)
 	case filtered && request.key == int16(kmsg.Fetch) && !isShort && x.Prefix() != "":
 		return forwardFetchWithoutPrefix(d.fromBroker, request, size, x.Prefix())

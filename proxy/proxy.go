@@ -143,7 +143,7 @@ func (p *Proxy) logNotes(clusters []Cluster) {
 // upstream address is an old one, or that of a known broker, the upstream is another cluster. Then
 // the client connections end, because they lead to brokers of the old one. They also end if the
 // cluster gets other addresses, or another mode, name or Naming. A cluster that is no longer listed
-// stops accepting connections.
+// stops accepting connections, and keeps its open ones until another has its name or address.
 //
 // If the new configuration is invalid, or a cluster is being switched, Reload changes nothing. If
 // the listener of a cluster cannot be opened, Reload returns an error but still applies the changes
@@ -172,13 +172,8 @@ func (p *Proxy) Reload(clusters []Cluster) error {
 			continue
 		}
 		c.closeListeners()
-		isRenamed := slices.ContainsFunc(cfg.Clusters, func(v Cluster) bool {
-			return v.Listen == c.config().Listen && !isAnyPort(v.Listen)
-		})
-		if i >= 0 || isRenamed {
-			c.endClients() // they have the old addresses, which another cluster may use now
-		}
 	}
+	p.endReplacedClients(kept, cfg.Clusters)
 	p.ports.renew(cfg.Clusters)
 	p.clusters = nil
 	var added []*cluster
@@ -192,6 +187,22 @@ func (p *Proxy) Reload(clusters []Cluster) error {
 	}
 	p.watchLifetimes(cfg.Clusters)
 	return errors.Join(p.openClusters(added)...)
+}
+
+// endReplacedClients closes the connections of the clusters that are not kept, also of those that an
+// earlier reload has removed, if one of next has their name or address. They have outdated filters,
+// and broker addresses that another cluster may use now.
+func (p *Proxy) endReplacedClients(kept map[string]*cluster, next []Cluster) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for client := range p.conns {
+		c := client.cluster
+		if kept[c.name] != c && slices.ContainsFunc(next, func(v Cluster) bool {
+			return v.Name == c.name || v.Listen == c.config().Listen && !isAnyPort(v.Listen)
+		}) {
+			client.end()
+		}
+	}
 }
 
 // reconfigure replaces the configuration of a cluster that keeps its addresses.

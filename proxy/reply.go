@@ -77,8 +77,15 @@ func (r *router) writeReply(rep *reply) error {
 	if err := rep.awaitCalls(); err != nil {
 		return err
 	}
+	withholds := r.conn.mustWithhold(&rep.request)
+	rep.plan.mustDecode = rep.plan.mustDecode || withholds
 	if len(rep.calls) == 1 && rep.calls[0].large != nil {
-		return r.streamReply(rep)
+		if !withholds {
+			return r.streamReply(rep)
+		}
+		if err := rep.calls[0].readLarge(); err != nil {
+			return err
+		}
 	}
 	unchanged, err := rep.isUnchanged()
 	if err != nil {

@@ -60,7 +60,7 @@ func (c *conn) handleRequest(size int) error {
 	}
 	request := pendingRequest{
 		key: h.Key, version: h.Version, correlation: h.CorrelationID,
-		received: c.proxy.cfg.Now(), size: 4 + size, brokerID: c.brokerID,
+		received: c.proxy.cfg.Now(), size: 4 + size, brokerID: c.brokerID, chain: chain,
 	}
 	switch support {
 	case unknownApiVersions:

@@ -24,6 +24,8 @@ type pendingRequest struct {
 	acquires     bool             // a ShareFetch that counts in openSessions.acquiring
 	saslTokens   int32            // number of SASL tokens without headers that follow it
 	exchange     *filter.Exchange // nil if no filter watches the request
+	chain        *filter.Chain    // the filters when a client sent the request
+	share        *shareSession    // of a forwarded ShareFetch; nil if the proxy does not know it
 	// Gets the response after the filters, before the client does; nil if the proxy does not need it.
 	observe func(kmsg.Response)
 	// Receives the response to a request of the proxy itself; nil for a client's request.

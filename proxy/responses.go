@@ -78,6 +78,7 @@ func (c *conn) filterResponse(request *pendingRequest, resp kmsg.Response) error
 			c.saslTokens.Store(request.saslTokens)
 		}
 	}
+	c.withholdRecords(request, resp)
 	if request.exchange != nil {
 		if err := request.exchange.Response(resp); err != nil {
 			return filterError(err)

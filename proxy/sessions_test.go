@@ -165,6 +165,24 @@ func TestReloadEndsOutdatedConnections(t *testing.T) {
 	}
 }
 
+// A cluster that returns to the configuration has no connections with its earlier filters.
+func TestRemovedClusterReturns(t *testing.T) {
+	f := newFake(t)
+	f.answer = echo
+	p, _ := start(t, Cluster{Name: "one"}, f.run(t).addr())
+	one := *p.clusters[0].config()
+	c := dial(t, p.Addr())
+	c.ask(ids(1))
+	reloadWith(t, p, func(v *Cluster) { v.Name = "two" })
+	c.ask(ids(1))
+	if err := p.Reload([]Cluster{one}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := c.try(ids(1)); err == nil {
+		t.Error("the connection is still served")
+	}
+}
+
 // shareConsumer is a member of the share group s with one topic.
 type shareConsumer struct {
 	*client

@@ -30,7 +30,8 @@ type shareSession struct {
 	ruling ruling // under which the filters last saw all topics
 	// The topics that the client has named, and those that the filters have left for the broker.
 	named, forwarded map[[16]byte]bool
-	acquired         []acquiredRange // not acknowledged yet
+	acquired         []acquiredRange   // not acknowledged yet
+	withheld         []withheldRecords // of at most one response
 }
 
 type acquiredRange struct {
@@ -79,20 +80,24 @@ func (c *conn) filterShareFetch(
 		q.Topics = slices.DeleteFunc(q.Topics, func(t kmsg.ShareFetchRequestTopic) bool { return len(t.Partitions) == 0 })
 	}
 	s.ruling = now
+	request.share = s
 	maps.Copy(s.forwarded, forwarded)
 	opens := q.ShareSessionEpoch == 0
 	request.observe = func(resp kmsg.Response) {
 		c.sessions.noteAcquired(member, s, opens, isFiltered, resp.(*kmsg.ShareFetchResponse))
 	}
-	if !c.gate.isLeaving() {
+	isLeaving, hasWithheld := c.gate.isLeaving(), c.sessions.hasWithheld(s)
+	if !isLeaving || hasWithheld {
 		request.acquires = true
 		c.sessions.addAcquiring(1)
-		return nil, nil
-	}
-	// The connection is about to end, so the request only delivers acknowledgements.
-	if !hasAcks {
+	} else if !hasAcks {
 		_ = steady.Sleep(c.ctx, emptyFetchPause) // forwarding fails if the connection has ended
 	}
+	if !isLeaving && !hasWithheld {
+		return nil, nil
+	}
+	// The connection is about to end, or the response has its records already. So the request only
+	// delivers acknowledgements.
 	q.MaxRecords, q.MaxBytes, q.MinBytes, q.MaxWaitMillis = 0, 0, 0, 0
 	frame.outdated = true
 	return nil, nil
@@ -128,6 +133,9 @@ func (o *openSessions) noteShareFetch(member shareMember, q *kmsg.ShareFetchRequ
 	}
 	if s == nil {
 		return nil, false
+	}
+	if q.ShareSessionEpoch == -1 || len(q.ForgottenTopicsData) > 0 {
+		s.withheld = nil // the client may not expect records of these partitions any more
 	}
 	for _, t := range q.Topics {
 		s.named[t.TopicID] = true
@@ -220,6 +228,12 @@ func (s *shareSession) release(done acquiredRange) {
 	s.acquired = slices.DeleteFunc(s.acquired, func(a acquiredRange) bool { return a.first > a.last })
 }
 
+func (o *openSessions) hasWithheld(s *shareSession) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return len(s.withheld) > 0
+}
+
 func (o *openSessions) addAcquiring(n int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -231,7 +245,7 @@ func (o *openSessions) awaitsAcks() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, s := range o.shares {
-		if len(s.acquired) > 0 {
+		if len(s.acquired) > 0 || len(s.withheld) > 0 {
 			return true
 		}
 	}
