@@ -1,6 +1,7 @@
 package config
 
 import (
+	"maps"
 	"slices"
 	"sort"
 	"strconv"
@@ -104,6 +105,19 @@ func (l *Layers) CheckBrokerValues(clusterDefault bool) error {
 		return &InvalidRequest{wrong}
 	}
 	return nil
+}
+
+// WithoutLegacyBroker returns the dynamic configs in set without those that are invalid, but
+// unchanged from stored. Only an older Kafka accepted them, and they must not prevent other changes.
+func WithoutLegacyBroker(set, stored map[string]string, clusterDefault bool) map[string]string {
+	set = maps.Clone(set)
+	maps.DeleteFunc(set, func(name, value string) bool {
+		old, had := stored[name]
+		alone := map[string]string{name: value}
+		l := Layers{Broker: alone, Cluster: alone}
+		return had && old == value && l.CheckBrokerValues(clusterDefault) != nil
+	})
+	return set
 }
 
 // checkChange checks the value of a single dynamic setting. It returns Kafka's error message, or

@@ -413,6 +413,7 @@ func (c *Controller) checkSettings(m *Image, r Resource, set map[string]string) 
 		}
 		return settingOutcome(config.CheckClientMetricsSet(set, isPattern))
 	}
+	set = config.WithoutLegacyBroker(set, m.Config(r.Type, r.Name), r.Name == "")
 	if r.Name == "" {
 		l.Cluster = set
 		l.Broker = nil

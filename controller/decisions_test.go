@@ -364,6 +364,25 @@ func TestAlterConfigsBesideLegacyConfigs(t *testing.T) {
 	}
 }
 
+func TestAlterBrokerBesideLegacyConfig(t *testing.T) {
+	for _, broker := range []string{"", "1"} {
+		w := soleBroker(t)
+		w.commit([]Record{newConfigRecord(Resource{BrokerConfig, broker}, "log.segment.bytes", ptr("10000"))})
+		for name, want := range map[string]protocol.Code{
+			"log.retention.ms": protocol.None, "log.segment.bytes": protocol.InvalidRequest,
+		} {
+			q := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+				ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: broker,
+				Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: name, Value: ptr("5000")}},
+			}}}
+			r := w.handle(q).(*kmsg.IncrementalAlterConfigsResponse).Resources[0]
+			if got := protocol.Code(r.ErrorCode); got != want {
+				t.Errorf("change of %s for broker %q: %v, want %v", name, broker, got, want)
+			}
+		}
+	}
+}
+
 func TestAlterConfigsReplaces(t *testing.T) {
 	w := soleBroker(t)
 	w.handle(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{with(topic("t", 1, 1), "retention.ms", "5", "segment.ms", "7000")}})

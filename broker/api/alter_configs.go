@@ -97,16 +97,17 @@ func (s *Server) checkBroker(who *Session, img *controller.Image, a *alteration,
 	if other { // this node does not know the static settings of that broker
 		now.Static = nil
 	}
-	l := now
+	l, checked := now, now
+	current := config.WithoutLegacyBroker(set, img.Config(a.resourceType, a.name), a.name == "")
 	if a.name == "" {
-		l.Cluster = set
+		l.Cluster, checked.Cluster = set, current
 	} else {
-		l.Broker = set
+		l.Broker, checked.Broker = set, current
 	}
 	var err error
 	if other {
-		err = l.CheckBrokerValues(false)
-	} else if err = l.CheckBrokerSet(a.name == ""); err == nil {
+		err = checked.CheckBrokerValues(false)
+	} else if err = checked.CheckBrokerSet(a.name == ""); err == nil {
 		err = l.CheckBrokerSteps(&now)
 	}
 	if err != nil {

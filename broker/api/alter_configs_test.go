@@ -199,6 +199,22 @@ func TestIncrementalAlterConfigs(t *testing.T) {
 	})
 }
 
+// Kafka 3.x accepted a small log.segment.bytes.
+func TestAlterBrokerBesideLegacyConfig(t *testing.T) {
+	for _, name := range []string{"", "1"} {
+		w := alterWorld(t)
+		w.set(controller.BrokerConfig, name, "log.segment.bytes", "10000")
+		for o, want := range map[op]protocol.Code{
+			{"log.retention.ms", 0, "5000"}:   protocol.None,
+			{"log.retention.ms", 0, "x"}:      protocol.InvalidRequest,
+			{"log.segment.bytes", 0, "10001"}: protocol.InvalidRequest,
+		} {
+			r := call[*kmsg.IncrementalAlterConfigsResponse](w, 1, incremental(change{4, name, []op{o}}))
+			code(t, r.Resources[0].ErrorCode, want, fmt.Sprint(name, o))
+		}
+	}
+}
+
 func TestAlterLoggers(t *testing.T) {
 	for _, c := range []struct {
 		name    string
