@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -89,10 +90,14 @@ func openMemory(log *slog.Logger) *httpmemory.Budget {
 func Start(c Config, pages []Page) (*Server, error) {
 	handler := route(pages)
 	s := &Server{}
-	for i, address := range slices.Concat(c.Addresses, c.SecuredAddresses) {
+	addresses := slices.Concat(c.Addresses, c.SecuredAddresses)
+	for i, address := range addresses {
+		host, port, _ := net.SplitHostPort(address) // listening reports the error
+		if strings.EqualFold(host, "localhost") && port != "0" && slices.Contains(addresses, "[::1]:"+port) {
+			address = "127.0.0.1:" + port // the other address has ::1
+		}
 		l, err := socket.ListenJoined(c.Listen, address)
 		if err != nil && c.AnyPort {
-			host, _, _ := net.SplitHostPort(address)
 			if l, err = socket.ListenJoined(nil, net.JoinHostPort(host, "0")); err != nil {
 				c.Log.Warn("cannot serve pages over HTTP", "error", err.Error())
 				continue

@@ -168,3 +168,18 @@ func TestMemoryIsCounted(t *testing.T) {
 		t.Error("the memory of the request is not counted")
 	}
 }
+
+// localhost includes ::1, unless another address of the server names it.
+func TestLocalhostBesideIPv6(t *testing.T) {
+	var opened []string
+	start(t, Config{
+		Addresses: []string{"localhost:8092", "[::1]:8092"},
+		Listen: func(network, address string) (net.Listener, error) {
+			opened = append(opened, address)
+			return net.Listen(network, "127.0.0.1:0")
+		},
+	})
+	if got := strings.Join(opened, " "); got != "127.0.0.1:8092 [::1]:8092" {
+		t.Errorf("listens on %s", got)
+	}
+}
