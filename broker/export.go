@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,6 +18,7 @@ import (
 	"weir/broker/kafkadata/metadata"
 	"weir/broker/partition"
 	"weir/broker/replica"
+	"weir/broker/tier"
 	"weir/controller"
 	"weir/controller/raft"
 	"weir/protocol"
@@ -44,7 +46,7 @@ type Exported struct {
 	Topics, Partitions int
 	Bytes              int64
 	Nodes              int      // in the cluster
-	LeftOut            []string // settings that Apache Kafka does not know or accept, a line each
+	LeftOut            []string // what Apache Kafka does not get, such as unknown configs, a line each
 	// Configs are those with which Kafka starts on the export, as name=value.
 	Configs []string
 	// MetadataDir is the directory __cluster_metadata-0 in the export.
@@ -60,7 +62,7 @@ func (c Config) Export(ctx context.Context, to Export) (_ *Exported, err error) 
 	c.setDefaults()
 	b := newBroker(c)
 	defer func() { err = errors.Join(err, b.stop()) }()
-	img, err := b.openStored(ctx, (*kafkadata.Data).Open)
+	img, err := b.openStored(ctx, (*kafkadata.Data).Open, true)
 	if err != nil {
 		return nil, err
 	}
@@ -68,14 +70,35 @@ func (c Config) Export(ctx context.Context, to Export) (_ *Exported, err error) 
 	if err != nil {
 		return nil, err
 	}
+	if err := stored.CheckDirs(); err != nil {
+		return nil, err
+	}
 	x := &exporter{broker: b, own: img, image: img, stored: stored, to: to}
 	if to.Metadata != "" {
-		if x.image, err = b.readExported(to.Metadata, img); err != nil {
+		if x.image, err = export.ReadGiven(b.cfg.FS, to.Metadata, b.clusterID, img); err != nil {
 			return nil, err
 		}
 	}
-	if x.voters, err = b.exportedVoters(); err != nil {
-		return nil, err
+	servers, err := raft.ReadServers(b.dirs.MetadataPath())
+	if err != nil {
+		return nil, fmt.Errorf("metadata in %s: %w", b.dirs.MetadataDir(), err)
+	}
+	voters := map[int32]string{}
+	for _, s := range servers {
+		if s.Voter {
+			voters[s.ID] = s.Address
+		}
+	}
+	x.nodes = len(img.Brokers())
+	for _, s := range servers {
+		if img.Broker(s.ID) == nil { // only a controller
+			x.nodes++
+		}
+	}
+	if export.HasDynamicQuorum(b.settings) {
+		if x.voters, err = export.VotersOf(b.settings, b.clusterID, voters); err != nil {
+			return nil, err
+		}
 	}
 	if err := x.createDirectories(); err != nil {
 		return nil, err
@@ -87,38 +110,12 @@ func (c Config) Export(ctx context.Context, to Export) (_ *Exported, err error) 
 	return out, nil
 }
 
-// exportedVoters returns the controllers if the settings are those of a dynamic quorum.
-func (b *Broker) exportedVoters() ([]metadata.Voter, error) {
-	if !export.HasDynamicQuorum(b.settings) {
-		return nil, nil
-	}
-	servers, err := raft.ReadServers(b.dirs.MetadataPath())
-	if err != nil {
-		return nil, fmt.Errorf("metadata in %s: %w", b.dirs.MetadataDir(), err)
-	}
-	addresses := map[int32]string{}
-	for _, s := range servers {
-		if s.Voter {
-			addresses[s.ID] = s.Address
-		}
-	}
-	return export.VotersOf(b.settings, b.clusterID, addresses)
-}
-
-// readExported returns the metadata that another node has exported. They must not be older than
-// those of this node.
-func (b *Broker) readExported(dir string, own *controller.Image) (*controller.Image, error) {
-	img, err := metadata.ReadDir(b.cfg.FS, dir)
-	if err == nil && (img.Epoch < own.Epoch || img.Epoch == own.Epoch && img.Offset < own.Offset) {
-		err = fmt.Errorf("%s is older than the metadata of this node: export this node first, and give its "+
-			"metadata to the others", dir)
-	}
-	return img, err
-}
-
 // openStored opens the directories of a broker that does not run, and returns its metadata.
-// openKafka is called if the broker continues Kafka's data.
-func (b *Broker) openStored(ctx context.Context, openKafka func(*kafkadata.Data) error) (*controller.Image, error) {
+// openKafka is called if the broker continues Kafka's data. needsAllDirs rejects a directory that
+// the broker has never used.
+func (b *Broker) openStored(
+	ctx context.Context, openKafka func(*kafkadata.Data) error, needsAllDirs bool,
+) (*controller.Image, error) {
 	if err := b.readDirs(); err != nil {
 		return nil, err
 	}
@@ -132,6 +129,11 @@ func (b *Broker) openStored(ctx context.Context, openKafka func(*kafkadata.Data)
 	}
 	if unfinished, err := b.dirs.ResetUnfinished(); err != nil || unfinished {
 		return nil, errors.Join(err, errors.New("a reset was interrupted: start the broker, and stop it again"))
+	}
+	if needsAllDirs {
+		if err := b.dirs.CheckUsed(); err != nil { // opening would format it
+			return nil, err
+		}
 	}
 	err := b.openReplicas()
 	if errors.Is(err, replica.ErrLocked) {
@@ -170,6 +172,7 @@ type exporter struct {
 	voters []metadata.Voter
 	stored *replica.Stored
 	to     Export
+	nodes  int // in the cluster
 
 	directories export.Directories
 	logDirs     int // how many of directories are in Kafka's log.dirs
@@ -221,8 +224,8 @@ func (x *exporter) export(ctx context.Context) (*Exported, error) {
 	jobs, sizes := x.findJobs()
 	for _, d := range x.directories {
 		if space, err := b.cfg.FS.Statfs(d.Path()); err == nil && space.Usable < sizes[d] {
-			return nil, fmt.Errorf("the export needs %d MB in %s, and %d MB are free", sizes[d]/1e6, d.Path(),
-				space.Usable/1e6)
+			return nil, fmt.Errorf("the export needs %d MB in %s, and %d MB are free", (sizes[d]+1e6-1)/1e6,
+				d.Path(), space.Usable/1e6)
 		}
 	}
 	if err := x.copyAll(ctx, jobs); err != nil {
@@ -230,6 +233,9 @@ func (x *exporter) export(ctx context.Context) (*Exported, error) {
 	}
 	m := export.MetadataOf(x.image, x.to.Metadata != "")
 	m.Voters = x.voters
+	if x.nodes <= 1 && x.to.Metadata == "" { // no other node needs the same metadata
+		m.VaryProducerIDs(x.image, rand.Uint64())
+	}
 	owner := export.Owner{ClusterID: b.clusterID, NodeID: b.nodeID}
 	var paths []string
 	for i, d := range x.directories {
@@ -240,7 +246,11 @@ func (x *exporter) export(ctx context.Context) (*Exported, error) {
 		if err := d.Finish(owner, its, b.cfg.Now().UnixMilli()); err != nil {
 			return nil, err
 		}
-		paths = append(paths, d.Path())
+		path, err := filepath.Abs(d.Path()) // Kafka has another working directory
+		if err != nil {
+			return nil, err
+		}
+		paths = append(paths, filepath.ToSlash(path)) // a backslash is an escape in a properties file
 	}
 	configs := []string{fmt.Sprint("node.id=", b.nodeID), "log.dirs=" + strings.Join(paths[:x.logDirs], ",")}
 	if x.metadataDir > 0 {
@@ -252,8 +262,8 @@ func (x *exporter) export(ctx context.Context) (*Exported, error) {
 		Topics:      x.image.NumTopics(),
 		Partitions:  len(jobs),
 		Bytes:       x.done.Load(),
-		Nodes:       len(x.own.Brokers()),
-		LeftOut:     m.LeftOut,
+		Nodes:       x.nodes,
+		LeftOut:     append(m.LeftOut, export.MissingTopics(x.image, x.own)...),
 		Configs:     configs,
 		MetadataDir: filepath.Join(paths[x.metadataDir], metadata.DirName),
 		NeedsVoters: len(x.voters) == 0 && len(b.settings.Voters()) == 0,
@@ -327,6 +337,11 @@ func (x *exporter) copyPartition(ctx context.Context, job exportJob, buf *[]byte
 	})
 	if err != nil {
 		return err
+	}
+	b := x.broker
+	if start > 0 && b.tiered == nil && tier.IsTiered(x.image, job.topic) && b.kafka.Part(job.id) == nil {
+		return fmt.Errorf("the records before offset %d may be in tiered storage, which is not configured: pass "+
+			"the broker's configuration with --config, or disable remote.storage.enable for the topic", start)
 	}
 	return to.Close(start, end)
 }

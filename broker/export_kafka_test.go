@@ -52,6 +52,10 @@ func TestExport(t *testing.T) {
 	if err := c.Close(); err != nil {
 		t.Fatal(err)
 	}
+	_, _, err := exportOf(t, "", "log.dirs="+filepath.Join(dir, "1"))
+	if err == nil || !strings.Contains(err.Error(), "tiered storage") {
+		t.Errorf("error %v without the configs of tiered storage", err)
+	}
 	done, err := stopped.Export(t.Context(), to)
 	if err != nil {
 		t.Fatal(err)

@@ -25,7 +25,7 @@ func (c Config) RemoveKafkaData(confirm func(KafkaFiles) bool) (err error) {
 	c.setDefaults()
 	b := newBroker(c)
 	defer func() { err = errors.Join(err, b.stop()) }()
-	img, err := b.openStored(context.Background(), (*kafkadata.Data).Load)
+	img, err := b.openStored(context.Background(), (*kafkadata.Data).Load, false)
 	if err != nil {
 		return err
 	}

@@ -36,6 +36,11 @@ func ProducerIDsForKafka(m *Image) *ProducerIDsRecord {
 	return skipToNextRange(m, 0, uint64(m.Offset)*spread>>32)
 }
 
+// ProducerIDsForSingleKafka is like ProducerIDsForKafka, for a cluster of one node.
+func ProducerIDsForSingleKafka(m *Image, random uint64) *ProducerIDsRecord {
+	return skipToNextRange(m, 0, random)
+}
+
 func skipToNextRange(m *Image, half int64, random uint64) *ProducerIDsRecord {
 	first := (m.nextProducerID/branchProducerIDs+1)*branchProducerIDs + half
 	first += int64(random%producerIDStarts) * producerIDBlock

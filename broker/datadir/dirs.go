@@ -199,6 +199,17 @@ func HoldsMetadata(files vfs.FS, path string) bool {
 	return false
 }
 
+// CheckUsed returns an error if the broker has never run with one of the directories.
+func (d *Dirs) CheckUsed() error {
+	for _, x := range d.all {
+		if x.isUnclaimed {
+			return fmt.Errorf("log directory %s has no data of this broker: mount its disk, or leave it out of "+
+				"log.dirs", x.top)
+		}
+	}
+	return nil
+}
+
 // LostDisk reports whether there are logs of a cluster, but not its metadata. Such a node must not
 // found a cluster.
 func (d *Dirs) LostDisk() bool { return d.lostDisk }

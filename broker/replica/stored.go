@@ -38,10 +38,36 @@ func (m *Manager) Stored(img *controller.Image) (*Stored, error) {
 			return nil, fmt.Errorf("log directory %s: %w", d.Path, err)
 		}
 		for _, name := range names {
-			s.stores[name] = d.store
+			// A crash at the end of a move leaves the old log behind: see settleLog.
+			if id, ok := parseLogName(name); s.stores[name] == nil || ok && s.isAssigned(id, d) {
+				s.stores[name] = d.store
+			}
 		}
 	}
 	return s, nil
+}
+
+// isAssigned reports whether the metadata places a partition in a directory.
+func (s *Stored) isAssigned(id partition.ID, d *dir) bool {
+	t := s.manager.image.Load().TopicByID(id.Topic)
+	return t != nil && s.manager.moves.assignedDir(t, id) == d
+}
+
+// checkAbsent returns an error if a log that is in no directory has had records.
+func (s *Stored) checkAbsent(name string) error {
+	if s.stores[name+futureSuffix] != nil {
+		return errors.New("a move between log directories was interrupted: start the broker, and stop it again")
+	}
+	for _, d := range s.manager.dirs {
+		size, err := d.store.Size(name)
+		if err != nil {
+			return err
+		}
+		if size > 0 {
+			return fmt.Errorf("%s is missing in %s: restore it, or delete the topic", name, d.Path)
+		}
+	}
+	return nil
 }
 
 // Size returns the size of a partition's log in bytes, without loading it.
@@ -182,6 +208,8 @@ func (s *Stored) Copy(
 			return 0, 0, err
 		}
 		start, end = log.Start(), log.End()
+	} else if err := s.checkAbsent(name); err != nil {
+		return 0, 0, err
 	}
 	c := copying{ctx, buf, to}
 	from := start

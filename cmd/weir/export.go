@@ -64,7 +64,7 @@ func runExport(flags settingFlags, to broker.Export, p process) error {
 	to.Progress = progress.report
 	cfg := broker.Config{Settings: static, Logger: log, LoginFile: loginFile(p.environ)}
 	done, err := cfg.Export(ctx, to)
-	if ctx.Err() != nil {
+	if err != nil && ctx.Err() != nil {
 		return fmt.Errorf("stopped before the end: %s has no export", to.Directory)
 	}
 	if err != nil {

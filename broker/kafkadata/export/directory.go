@@ -61,7 +61,30 @@ func CreateAll(fsys vfs.FS, paths []string) (all Directories, err error) {
 		}
 		all = append(all, d)
 	}
+	if err := all.checkSeparate(); err != nil {
+		return nil, errors.Join(err, all.Discard())
+	}
 	return all, nil
+}
+
+// checkSeparate returns an error if empty directories overlap although their paths do not, because
+// of links, mounts or names that ignore case. Not all file systems have inode numbers that show it.
+func (all Directories) checkSeparate() (err error) {
+	probe := func(i int) string { return filepath.Join(all[i].path, fmt.Sprint("probe", i, ".tmp")) }
+	for i, d := range all {
+		if err := d.writeFile(probe(i), ""); err != nil {
+			return err
+		}
+	}
+	for i, d := range all {
+		entries, failed := d.fs.ReadDir(d.path)
+		if len(entries) > 1 {
+			return fmt.Errorf("%s overlaps with another directory of the export: specify separate directories",
+				d.path)
+		}
+		err = errors.Join(err, failed, d.fs.Remove(probe(i)))
+	}
+	return err
 }
 
 // contains reports whether path is dir or below it.
@@ -92,6 +115,9 @@ func (d *Directory) Discard() error {
 		return d.fs.RemoveAll(d.path)
 	}
 	entries, err := d.fs.ReadDir(d.path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil // it was another name of a directory that is discarded
+	}
 	for _, e := range entries {
 		err = errors.Join(err, d.fs.RemoveAll(filepath.Join(d.path, e.Name())))
 	}

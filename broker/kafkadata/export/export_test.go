@@ -308,6 +308,40 @@ func TestCreateAllLeavesNothing(t *testing.T) {
 	}
 }
 
+// Symbolic links and names that ignore case give a directory several paths.
+func TestCreateAllRejectsAliases(t *testing.T) {
+	dir, alias := t.TempDir(), filepath.Join(t.TempDir(), "alias")
+	if err := os.Symlink(dir, alias); err != nil {
+		t.Skip(err) // Windows needs a privilege for it
+	}
+	for _, paths := range [][]string{
+		{dir, alias}, {dir, filepath.Join(alias, "b")}, {filepath.Join(dir, "a"), filepath.Join(alias, "a")},
+	} {
+		if _, err := CreateAll(vfs.OS, paths); err == nil || names(t, dir) != "" {
+			t.Errorf("with %s: error %v, and %q is left", paths, err, names(t, dir))
+		}
+	}
+}
+
+// Kafka's directory from before the migration has the same cluster id, and often a higher offset.
+func TestCheckNewer(t *testing.T) {
+	image := func(offset, nextProducerID int64) *controller.Image {
+		records := []controller.Record{&controller.ProducerIDsRecord{NextProducerID: nextProducerID}}
+		m, _, err := controller.Merge(controller.NewImage(), records, offset, 4)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return m
+	}
+	own := image(50, 3<<31)
+	if err := checkNewer(image(50, 2<<32), own); err != nil {
+		t.Errorf("an export: %v", err)
+	}
+	if checkNewer(image(49, 2<<32), own) == nil || checkNewer(image(9000, 1000), own) == nil {
+		t.Error("older metadata, or Kafka's original one, is accepted")
+	}
+}
+
 // caseless is a file system in which names ignore case, as on macOS and Windows.
 type caseless struct{ vfs.FS }
 

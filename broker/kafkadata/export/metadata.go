@@ -41,6 +41,16 @@ func MetadataOf(m *controller.Image, isExport bool) *Metadata {
 	return out
 }
 
+// VaryProducerIDs gives Kafka other producer ids than in an earlier export of the same image, whose
+// producers may still run.
+func (m *Metadata) VaryProducerIDs(of *controller.Image, random uint64) {
+	for i, rec := range m.Records {
+		if _, ok := rec.(*controller.ProducerIDsRecord); ok {
+			m.Records[i] = controller.ProducerIDsForSingleKafka(of, random)
+		}
+	}
+}
+
 // hasOthers reports whether partitions are on different brokers.
 func hasOthers(m *controller.Image) bool {
 	first := int32(-1)
