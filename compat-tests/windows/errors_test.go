@@ -43,11 +43,9 @@ func newClient(t *testing.T, seeds string, options ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-// A refused connection shows that a broker's process has ended. The session timeout is too long to
-// cause the failover.
 func TestFailover(t *testing.T) {
 	t.Setenv("WEIR_BIN", newWine(t).buildProgram(t))
-	cluster := compat.StartCluster(t, compat.ClusterConfig{Brokers: 3, Settings: []string{"broker.session.timeout.ms=600000"}})
+	cluster := compat.StartCluster(t, compat.ClusterConfig{Brokers: 3})
 	client := newClient(t, cluster.Seeds(), kgo.DefaultProduceTopic("t"))
 	admin := kadm.NewClient(client)
 	await(t, "create the topic", func() error { _, err := admin.CreateTopic(t.Context(), 1, 3, nil, "t"); return err })
@@ -69,8 +67,16 @@ func TestFailover(t *testing.T) {
 	if records := readAll(t, survivor, "t"); len(records) != 2 {
 		t.Errorf("the topic has %d records, want 2", len(records))
 	}
+	cluster[leader-1].Restart(t)
+	await(t, "all replicas are in sync", func() error {
+		if topics, err = admin.ListTopics(t.Context(), "t"); err == nil && len(topics["t"].Partitions[0].ISR) < 3 {
+			err = errors.New("the topic is under-replicated")
+		}
+		return err
+	})
 	// The last broker has no controller. Refused connections show that it is not the one cut off, so
 	// it must keep serving its clients.
+	cluster[leader-1].Kill(t)
 	cluster[(leader+1)%3].Kill(t)
 	time.Sleep(15 * time.Second) // nothing must happen, for longer than its metadata may be old
 	if log := survivor.Log(); strings.Contains(log, "it closes the connections of clients") {
