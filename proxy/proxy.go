@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/internal/socket"
+	"weir/proxy/filter"
 	"weir/security"
 )
 
@@ -164,6 +165,7 @@ func (p *Proxy) Reload(clusters []Cluster) error {
 		}
 	}
 	kept := map[string]*cluster{}
+	var gone []*filter.Chain
 	for _, c := range p.clusters {
 		i := slices.IndexFunc(cfg.Clusters, func(v Cluster) bool { return v.Name == c.name })
 		if i >= 0 && c.isServed() && cfg.Clusters[i].hasSameAddresses(c.config()) {
@@ -172,6 +174,7 @@ func (p *Proxy) Reload(clusters []Cluster) error {
 			continue
 		}
 		c.closeListeners()
+		gone = append(gone, c.chain.Load())
 	}
 	p.endReplacedClients(kept, cfg.Clusters)
 	p.ports.renew(cfg.Clusters)
@@ -181,6 +184,7 @@ func (p *Proxy) Reload(clusters []Cluster) error {
 		c := kept[v.Name]
 		if c == nil {
 			c = p.newCluster(v)
+			c.chain.Load().SucceedOthers(gone)
 			added = append(added, c)
 		}
 		p.clusters = append(p.clusters, c)

@@ -183,6 +183,24 @@ func TestRemovedClusterReturns(t *testing.T) {
 	}
 }
 
+// heir is a filter that remembers its predecessors.
+type heir struct{ of []filter.Filter }
+
+func (h *heir) Hooks() []filter.Hook           { return nil }
+func (h *heir) SucceedAll(old []filter.Filter) { h.of = old }
+
+// Data keys of the encrypt filter survive in this way.
+func TestRenamedClusterKeepsStateOfFilters(t *testing.T) {
+	f := newFake(t)
+	f.run(t)
+	first, second := &heir{}, &heir{}
+	p, _ := start(t, Cluster{Listen: testport.FreeAddress(t), Single: true, Filters: []filter.Filter{first}}, f.addr())
+	reloadWith(t, p, func(v *Cluster) { v.Name, v.Filters = "other", []filter.Filter{second} })
+	if !slices.Contains(second.of, filter.Filter(first)) {
+		t.Errorf("the new filter succeeds %v, want the old one", second.of)
+	}
+}
+
 // shareConsumer is a member of the share group s with one topic.
 type shareConsumer struct {
 	*client

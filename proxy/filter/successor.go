@@ -43,6 +43,20 @@ func (c *Chain) Succeed(old *Chain) {
 	}
 }
 
+// SucceedOthers lets the MultiSuccessors of a new cluster's chain continue the work of filters in
+// clusters that are gone, because one of these may be the same cluster with another name or address.
+func (c *Chain) SucceedOthers(gone []*Chain) {
+	var old []Filter
+	for _, chain := range gone {
+		old = append(old, chain.filters...)
+	}
+	for _, f := range c.filters {
+		if s, ok := f.(MultiSuccessor); ok {
+			s.SucceedAll(slices.Clone(old))
+		}
+	}
+}
+
 // Metered is a Filter with metrics of its own.
 type Metered interface {
 	// Metrics calls add with the current value of each metric.
