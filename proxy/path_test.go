@@ -387,7 +387,12 @@ func TestNothingLeaks(t *testing.T) {
 		}
 		runtime.GC() // a pool keeps the pipes that splice uses
 		runtime.GC()
-		d, err := os.ReadDir("/dev/fd") // on Linux, macOS and the BSDs
+		dir, err := os.Open("/dev/fd")
+		if err != nil {
+			t.Skip("this system does not list descriptors:", err)
+		}
+		defer dir.Close()
+		d, err := dir.Readdirnames(-1) // macOS cannot stat all of them, as ReadDir may
 		if err != nil {
 			t.Fatal(err)
 		}
