@@ -275,6 +275,15 @@ func TestShareSessions(t *testing.T) {
 		acquire()
 		deny(t, p, "other")
 		expect("another topic is denied", true, 1, protocol.None)
+		reloadWith(t, p, func(v *Cluster) {
+			v.Filters = []filter.Filter{hooks{{Key: int16(kmsg.ShareFetch), Before: func(*filter.Exchange) error {
+				return p.Reload([]Cluster{*p.clusters[0].config()})
+			}}}}
+		})
+		expect("a reload during the request", true, 0, protocol.None)
+		deny(t, p, "other")
+		expect("with the withheld record", false, 1, protocol.None)
+		expect("after the withheld record", true, 2, protocol.None)
 		deny(t, p, "jobs")
 		expect("its topic is denied", false, 0, protocol.ShareSessionNotFound)
 		c.epoch, c.acquired = 0, nil
