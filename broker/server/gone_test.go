@@ -50,6 +50,14 @@ func (p *parked) fill(nc net.Conn) {
 	}
 }
 
+// produceFrames returns n Produce requests, whose correlation ids count from 0.
+func produceFrames(n int32) (frames []byte) {
+	for id := range n {
+		frames = append(frames, frame(kmsg.NewPtrProduceRequest(), id)...)
+	}
+	return frames
+}
+
 // goesNow resets a client's connection, so that the server sees that the client is gone.
 func goesNow(nc net.Conn) {
 	nc.(*net.TCPConn).SetLinger(0)
@@ -63,7 +71,7 @@ func TestHalfClosed(t *testing.T) {
 	for name, tail := range map[string][]byte{"nothing": nil, "half a frame": {0, 0, 1, 0, 7}, "nonsense": {0xff, 0xff, 0xff, 0xff}, "an unknown key": frame(kmsg.NewPtrMetadataRequest(), 9)} {
 		run := func(t *testing.T, s *served, nc net.Conn, p *parked, end func()) {
 			go func() {
-				nc.Write(append(append(frame(kmsg.NewPtrProduceRequest(), 0), frame(kmsg.NewPtrProduceRequest(), 1)...), tail...))
+				_, _ = nc.Write(append(produceFrames(2), tail...)) // the server may close before the tail
 				end()
 			}()
 			<-p.taken
@@ -114,7 +122,9 @@ func TestExpiredWhileWaiting(t *testing.T) {
 			c.login = &saslLogin{conn: c, state: loggedIn, expires: time.Now().Add(time.Second)}
 		}
 		s.mu.Unlock()
-		nc.Write(frame(kmsg.NewPtrProduceRequest(), 0))
+		if _, err := nc.Write(produceFrames(1)); err != nil {
+			t.Fatal(err)
+		}
 		time.Sleep(2 * time.Second)
 		nc.Write(frame(kmsg.NewPtrApiVersionsRequest(), 1))
 		synctest.Wait()
@@ -212,7 +222,7 @@ func TestRoomWhileFull(t *testing.T) {
 			p := newParked()
 			s, nc := servePipe(t, map[int16]api.Handler{0: p.handle})
 			take(s.memory)
-			go nc.Write(append(frame(kmsg.NewPtrProduceRequest(), 0), frame(kmsg.NewPtrProduceRequest(), 1)...))
+			go func() { _, _ = nc.Write(produceFrames(2)) }() // the responses show that it was read
 			for i := range int32(2) {
 				synctest.Wait()
 				if len(p.taken) != 1 {
