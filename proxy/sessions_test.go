@@ -24,10 +24,17 @@ import (
 
 const testMember = "AAAAAAAAAAAAAAAAAAAAAQ"
 
+// configOf returns the configuration of the only cluster of a proxy.
+func configOf(p *Proxy) Cluster {
+	p.reloadMu.Lock()
+	defer p.reloadMu.Unlock()
+	return *p.clusters[0].config()
+}
+
 // reloadWith reloads the only cluster of a proxy after a change.
 func reloadWith(t *testing.T, p *Proxy, change func(*Cluster)) {
 	t.Helper()
-	v := *p.clusters[0].config()
+	v := configOf(p)
 	change(&v)
 	if err := p.Reload([]Cluster{v}); err != nil {
 		t.Fatal(err)
@@ -277,7 +284,7 @@ func TestShareSessions(t *testing.T) {
 		expect("another topic is denied", true, 1, protocol.None)
 		reloadWith(t, p, func(v *Cluster) {
 			v.Filters = []filter.Filter{hooks{{Key: int16(kmsg.ShareFetch), Before: func(*filter.Exchange) error {
-				return p.Reload([]Cluster{*p.clusters[0].config()})
+				return p.Reload([]Cluster{configOf(p)})
 			}}}}
 		})
 		expect("a reload during the request", true, 0, protocol.None)
