@@ -6,7 +6,22 @@ import (
 	"slices"
 
 	"weir/controller"
+	"weir/internal/nodehealth"
 )
+
+// health returns what is wrong with this node. It does no I/O, and waits for none.
+func (b *Broker) health() nodehealth.Report {
+	var r nodehealth.Report
+	if b.replicas == nil {
+		return r
+	}
+	for _, d := range b.replicas.Dirs(false) {
+		if d.Full {
+			r.Dirs = append(r.Dirs, nodehealth.Dir{Path: d.Path, State: nodehealth.Full})
+		}
+	}
+	return r
+}
 
 // CheckReady returns nil if clients can produce to this broker, or the reason why they cannot. A
 // node that is only a controller is ready when the cluster has an active controller.
@@ -15,6 +30,9 @@ func (b *Broker) CheckReady() error {
 	case <-b.ctx.Done():
 		return errors.New("the broker stops")
 	default:
+	}
+	if h := b.health(); len(h.Dirs) > 0 {
+		return errors.New(h.String())
 	}
 	if b.outdated.Load() {
 		return errors.New("the node does not get the metadata of the cluster")

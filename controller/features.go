@@ -53,6 +53,7 @@ var SupportedFeatures = []FeatureRange{
 	{Name: StreamsVersion, Min: 0, Max: 1},     // streams groups (KIP-1071)
 	{Name: TransactionVersion, Min: 0, Max: 2}, // KIP-890
 	{Name: FollowVersion, Min: 0, Max: 1},
+	{Name: HealingVersion, Min: 0, Max: 1},
 	{Name: SecurityVersion, Min: 0, Max: 1},
 }
 
@@ -99,7 +100,9 @@ func MissingFeatures(m *Image, s *config.Static) []Record {
 }
 
 // IsOnDemand reports whether the first record that needs a feature finalizes it.
-func IsOnDemand(name string) bool { return name == SecurityVersion || name == FollowVersion }
+func IsOnDemand(name string) bool {
+	return name == SecurityVersion || name == FollowVersion || name == HealingVersion
+}
 
 // unifyMinISR gives all brokers the same min.insync.replicas, which eligible leader replicas
 // require: the controller decides by this setting which replicas are eligible, and leaders decide

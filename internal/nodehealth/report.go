@@ -1,0 +1,42 @@
+package nodehealth
+
+import (
+	"fmt"
+	"strings"
+)
+
+// State is the state of a directory that cannot be written for now.
+type State string
+
+// The states of a directory. A healthy directory has none.
+const (
+	Hung State = "hung" // writes or syncs do not return
+	Full State = "full"
+)
+
+// Dir is a log directory or the metadata directory.
+type Dir struct {
+	Path  string `json:"path"`
+	State State  `json:"state"`
+}
+
+// Report is what a node knows about itself. The zero value is a healthy node.
+type Report struct {
+	Dirs    []Dir `json:"dirs,omitempty"`    // only those that are hung or full
+	Damaged int   `json:"damaged,omitempty"` // replicas with damage that is not repaired yet
+}
+
+// Healthy reports whether the node has no problem.
+func (r Report) Healthy() bool { return len(r.Dirs) == 0 && r.Damaged == 0 }
+
+// String lists the problems. It is empty for a healthy node.
+func (r Report) String() string {
+	var problems []string
+	for _, d := range r.Dirs {
+		problems = append(problems, fmt.Sprintf("the disk of %s is %s", d.Path, d.State))
+	}
+	if r.Damaged > 0 {
+		problems = append(problems, fmt.Sprintf("damaged replicas: %d", r.Damaged))
+	}
+	return strings.Join(problems, "; ")
+}
