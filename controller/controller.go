@@ -51,6 +51,7 @@ type Controller struct {
 	upkeep        upkeep
 	mutations     mutations
 	removedTopics map[string]removedTopic // by topic name, see ResetRequest
+	reason        string                  // of the current decision, see because
 }
 
 // New returns the controller for a node that has just become the leader. The first call starts a

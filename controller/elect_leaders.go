@@ -165,6 +165,7 @@ func (u *upkeep) nextRoundMs() int64 {
 func (c *Controller) runUpkeep(in Input) []Record {
 	u := &c.upkeep
 	if name := c.topicToGrow(in.Image); name != "" {
+		c.because("an internal topic gets more replicas")
 		return c.growTopic(in.Image, name)
 	}
 	switch {
@@ -176,6 +177,7 @@ func (c *Controller) runUpkeep(in Input) []Record {
 	case u.uncleanMs != 0 && in.SteadyMs >= u.uncleanMs:
 		u.uncleanMs = in.SteadyMs + c.topicLayers(in.Image,
 			nil).Duration("unclean.leader.election.interval.ms").Milliseconds()
+		c.because("unclean.leader.election.enable is set")
 		records := c.elections(in.Image).electEverywhere(electUnclean, isLeaderless)
 		if len(records) >= maxElections {
 			u.uncleanMs = in.SteadyMs
@@ -186,6 +188,7 @@ func (c *Controller) runUpkeep(in Input) []Record {
 		if !c.topicLayers(in.Image, nil).Bool("auto.leader.rebalance.enable") {
 			return nil
 		}
+		c.because("the preferred leader is in sync (auto.leader.rebalance.enable)")
 		records := c.elections(in.Image).electEverywhere(electPreferred, func(p *Partition) bool {
 			return !p.hasPreferredLeader()
 		})

@@ -26,6 +26,7 @@ type world struct {
 	all     []batch
 	altered map[string]bool
 	pids    map[int64]bool
+	changes []Change // of the latest decision
 }
 
 func newWorld(t *testing.T, seed uint64, elr bool) *world {
@@ -104,6 +105,7 @@ func (w *world) handle(q kmsg.Request) kmsg.Response {
 	if resp == nil {
 		w.t.Fatalf("Handle does not support %T", q)
 	}
+	w.changes = w.c.Explain(w.input(q), records)
 	w.commit(records)
 	return resp
 }

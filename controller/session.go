@@ -74,6 +74,7 @@ func (c *Controller) BrokerGone(in Input, broker int32, epoch int64, fence bool)
 	if !fence || b.Fenced {
 		return nil
 	}
+	c.because("broker %d is unreachable", b.ID)
 	return c.elections(in.Image).fenceBroker(b, nil)
 }
 
@@ -99,6 +100,7 @@ func (c *Controller) Tick(in Input) []Record {
 	if stale == nil {
 		return c.runUpkeep(in)
 	}
+	c.because("broker %d sent no heartbeat for %d ms", stale.ID, c.cfg.SessionTimeoutMs)
 	return c.elections(in.Image).fenceBroker(stale, nil)
 }
 

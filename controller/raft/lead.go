@@ -49,6 +49,7 @@ const maxEntryRecords = 5000
 type flight struct {
 	submission *submission // nil if no request waits for the batch, as in runUpkeep
 	records    []controller.Record
+	changes    []controller.Change // logged when the batch is committed
 	futures    []raft.ApplyFuture
 }
 
@@ -70,6 +71,7 @@ type leader struct {
 	inFlight   int
 	flights    chan flight
 	landings   chan landing
+	changes    changeLog
 }
 
 // runController runs the controller goroutine until Close. It serves requests while this node
@@ -117,9 +119,10 @@ func (n *Node) serveRequests() bool {
 	l := &leader{
 		node: n, controller: controller.New(n.cfg.Settings), term: n.raft.CurrentTerm(),
 		flights: make(chan flight, maxInFlight), landings: make(chan landing, maxInFlight),
+		changes: changeLog{log: n.cfg.Logger},
 	}
 	landed := make(chan struct{})
-	go func() { defer close(landed); l.awaitFlights() }()
+	go func() { defer close(landed); defer l.changes.close(); l.awaitFlights() }()
 	defer func() {
 		close(l.flights)
 		select {
@@ -242,21 +245,21 @@ func (l *leader) isSole() bool {
 
 // decideSubmission answers a submission, immediately or after its batch has landed.
 func (l *leader) decideSubmission(s *submission) {
+	in := l.newInput(s.req)
 	if s.ended != nil {
-		s.records = l.controller.BrokerGone(l.newInput(nil), s.ended.broker, s.ended.epoch,
-			s.ended.fence)
+		s.records = l.controller.BrokerGone(in, s.ended.broker, s.ended.epoch, s.ended.fence)
 	}
 	if s.req == nil {
-		l.proposeBatch(flight{submission: s, records: s.records}, s.ended == nil)
+		l.proposeBatch(l.newFlight(in, s, s.records), s.ended == nil)
 		return
 	}
-	resp, records := l.controller.Handle(l.newInput(s.req))
+	resp, records := l.controller.Handle(in)
 	if resp == nil {
 		s.answer(protocol.UnsupportedVersion)
 		return
 	}
 	s.resp = resp
-	l.proposeBatch(flight{submission: s, records: records}, isAtomic(s.req.Key()))
+	l.proposeBatch(l.newFlight(in, s, records), isAtomic(s.req.Key()))
 	if registersBroker(records) {
 		// The broker's epoch is the index of the batch. Nothing can be decided about the
 		// broker before it is known.
@@ -267,6 +270,12 @@ func (l *leader) decideSubmission(s *submission) {
 			}
 		}
 	}
+}
+
+// newFlight returns the flight of a decision. It must follow every decision, also one without
+// records, so that no reason is left for the next one.
+func (l *leader) newFlight(in controller.Input, s *submission, records []controller.Record) flight {
+	return flight{submission: s, records: records, changes: l.controller.Explain(in, records)}
 }
 
 func (l *leader) newInput(req kmsg.Request) controller.Input {
@@ -384,8 +393,9 @@ func (l *leader) runUpkeep() {
 	if l.inFlight == maxInFlight {
 		return
 	}
-	if records := l.controller.Tick(l.newInput(nil)); len(records) > 0 {
-		l.proposeBatch(flight{records: records}, false)
+	in := l.newInput(nil)
+	if f := l.newFlight(in, nil, l.controller.Tick(in)); len(f.records) > 0 {
+		l.proposeBatch(f, false)
 	}
 }
 
@@ -420,6 +430,9 @@ func (l *leader) awaitFlights() {
 			if len(f.futures) > 0 {
 				d.err = raft.ErrLeadershipLost
 			}
+		}
+		if d.err == nil {
+			l.changes.add(f.changes)
 		}
 		if d.err == nil && d.offset > 0 && !l.node.publisher.waitOffset(d.offset) {
 			d.err = raft.ErrRaftShutdown
