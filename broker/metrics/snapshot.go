@@ -25,6 +25,7 @@ type Snapshot struct {
 	Tasks     *RemoteTasks // nil without tiered storage
 	Replicas  []Replica
 	Dirs      []Dir
+	Repairs   Repairs
 	Requests  *Requests
 	Recent    *Recent
 	Listeners []Listener

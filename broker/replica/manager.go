@@ -50,6 +50,9 @@ type Config struct {
 	// OnDirs is called when a log directory goes offline or comes back. The call may come from any
 	// goroutine and is made without locks.
 	OnDirs func()
+	// HealthChanged is called when the result of Damaged changes, from any goroutine and without
+	// locks. It may be nil.
+	HealthChanged func()
 	// OnPlaced is called when this broker has chosen a directory that the metadata does not have
 	// for the partition. It must not block.
 	OnPlaced func(id partition.ID, dir protocol.UUID)
@@ -78,6 +81,7 @@ type Manager struct {
 	olderReads  olderReads
 	throttles   throttles
 	cleaner     cleaner
+	repairs     repairs
 	// idleLogs are the logs with data that have not been loaded since the start. timers.mu guards
 	// them.
 	idleLogs []partition.ID

@@ -13,6 +13,7 @@ import (
 func (m *Manager) Measure(s *metrics.Snapshot) {
 	img := m.image.Load()
 	m.topics.measure(img, s)
+	s.Repairs.Damaged = len(m.Damaged())
 	layers := m.layers(img)
 	common := int32(layers.Int64(minISR))
 	unread := m.idlePartitions()
