@@ -104,6 +104,16 @@ func (d *durableFile) raise(change func(*position)) {
 	_ = d.write(false)
 }
 
+// current returns the position, or the unknown one.
+func (d *durableFile) current() position {
+	if d == nil {
+		return position{}
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.position
+}
+
 // lower must be called before the entries after index are deleted.
 func (d *durableFile) lower(index uint64) error {
 	if d == nil {

@@ -55,6 +55,8 @@ type logStore struct {
 	// Called with stored entries before StoreLogs returns; may be nil.
 	stored  func([]*raft.Log)
 	durable *durableFile // lowered before entries are deleted; stored raises it
+	// Reports whether a snapshot replaces an unreadable entry; may be nil.
+	superseded func(index uint64, damage error) bool
 	// running is set once Raft's goroutines call the store. They would panic if an entry cannot
 	// be read. Instead, the store ends the goroutine.
 	running atomic.Bool
@@ -183,6 +185,9 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 	}
 	err = fmt.Errorf("%s: entry %d: %w", s.dir, index, err)
 	if s.running.Load() {
+		if s.superseded != nil && s.superseded(index, err) {
+			return raft.ErrLogNotFound
+		}
 		s.fail(err)
 		runtime.Goexit()
 	}

@@ -82,6 +82,7 @@ type Node struct {
 	stable     *stableStore
 	durable    *durableFile
 	rejoin     rejoin
+	healer     healer
 	machine    *machine
 	publisher  *publisher
 	sole       bool              // this node was the only voter at start

@@ -54,7 +54,9 @@ func (n *Node) openStores() (err error) {
 	if err != nil {
 		return err
 	}
-	snaps := recordedSnapshots{files, recorder{n.durable, &n.rejoin, n.cfg.NodeID}}
+	snaps := verifiedSnapshots{recordedSnapshots{files, recorder{n.durable, &n.rejoin, n.cfg.NodeID}}, n}
+	n.healer.newest.Store(state.snapshot.Index)
+	n.log.superseded = n.supersedes
 	config, transport := n.raftConfig(), n.transport
 	if state.rejoining {
 		transport = n.rejoin.begin(n, config)
