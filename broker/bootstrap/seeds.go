@@ -60,8 +60,19 @@ func isOwnAddress(ctx context.Context, address string, endpoints []config.Listen
 		if int32(port) != bound && int32(port) != l.AdvertisedPort {
 			return false
 		}
-		return host == l.Host || host == l.AdvertisedHost || isLocal(ctx, host)
+		return host == l.Host || host == l.AdvertisedHost || !areOtherLoopbacks(host, l.Host) && isLocal(ctx, host)
 	})
+}
+
+// areOtherLoopbacks reports whether two hosts are different addresses of 127.0.0.0/8.
+func areOtherLoopbacks(a, b string) bool {
+	ip := func(host string) net.IP {
+		if host == "localhost" {
+			host = "127.0.0.1"
+		}
+		return net.ParseIP(host).To4()
+	}
+	return ip(a).IsLoopback() && ip(b).IsLoopback() && !ip(a).Equal(ip(b))
 }
 
 // lookupIP is replaced by tests.

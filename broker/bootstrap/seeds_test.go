@@ -126,3 +126,19 @@ func TestLateName(t *testing.T) {
 		t.Errorf("the first controller becomes %+v, %v; want the founder", f, err)
 	}
 }
+
+// Several nodes of one host can use the same port on different loopback addresses.
+func TestOtherLoopbackAddress(t *testing.T) {
+	for _, x := range []struct {
+		bound, address string
+		own            bool
+	}{
+		{"127.0.0.2", "127.0.0.1:9092", false}, {"127.0.0.2", "localhost:9092", false}, {"localhost", "127.0.0.2:9092", false},
+		{"127.0.0.1", "localhost:9092", true}, {"localhost", "127.0.0.1:9092", true}, {"", "127.0.0.2:9092", true},
+	} {
+		l := config.Listener{Host: x.bound, Port: 9092, AdvertisedHost: x.bound, AdvertisedPort: 9092}
+		if own := isOwnAddress(t.Context(), x.address, []config.Listener{l}); own != x.own {
+			t.Errorf("%+v: %v", x, own)
+		}
+	}
+}

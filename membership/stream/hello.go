@@ -214,7 +214,9 @@ func identityMismatch(mine, other Identity, kind Kind) string {
 		return ""
 	case kind == Call: // a node that asks to join does not know the cluster yet
 		return ""
-	case mine.Quorum == "" || mine.Quorum != other.Quorum:
+	case mine.Quorum == "" || other.Quorum == "":
+		return "one of the two nodes belongs to no cluster yet, and waits for an active controller to admit it"
+	case mine.Quorum != other.Quorum:
 		return "one of the two nodes belongs to no cluster yet, and their " +
 			"controller.quorum.voters differ"
 	}

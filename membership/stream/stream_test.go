@@ -71,7 +71,7 @@ func TestHandshake(t *testing.T) {
 		{"two clusters", Raft, "", "", Identity{Cluster: a}, Identity{Cluster: b}, "belongs to cluster " + b + ", not " + a, "belongs to cluster " + b},
 		{"two clusters, even to ask", Call, "", "", Identity{Cluster: a}, Identity{Cluster: b}, "belongs to cluster", "belongs to cluster"},
 		{"who joins may ask", Call, "", "", Identity{Node: -1}, Identity{Cluster: b}, "", ""},
-		{"who joins may do no more", Raft, "", "", Identity{Node: -1}, Identity{Cluster: b}, "belongs to no cluster yet", "belongs to no cluster yet"},
+		{"who joins may do no more", Raft, "", "", Identity{Node: -1}, Identity{Cluster: b}, "no cluster yet, and waits for", "no cluster yet, and waits for"},
 		{"voters of one list", Raft, "", "", Identity{Quorum: "q"}, Identity{Quorum: "q"}, "", ""},
 		{"a voter that has lost its data", Raft, "", "", Identity{Quorum: "q"}, Identity{Quorum: "q", Cluster: a}, "", ""},
 		{"voters of two lists", Raft, "", "", Identity{Quorum: "q"}, Identity{Quorum: "r"}, "their controller.quorum.voters differ", "their controller.quorum.voters differ"},
