@@ -131,7 +131,7 @@ func (w *Watcher) Seeds() []string {
 // memberFailed handles a process that does not answer Serf.
 func (w *Watcher) memberFailed(m membership.Member) {
 	incarnation, err := protocol.ParseUUID(m.Incarnation)
-	if err != nil {
+	if err != nil || !w.node.Load().Voter() {
 		return
 	}
 	w.cfg.Go(func() { w.Suspect(m.Node, incarnation, m.Address) })

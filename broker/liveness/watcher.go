@@ -52,6 +52,8 @@ type Watcher struct {
 	added  chan struct{} // a node was admitted to the cluster
 
 	rejections logging.Repeats
+	timeouts   confirmTimeouts
+	suspects   sync.Map // the incarnations that Suspect is checking
 
 	mu       sync.Mutex
 	watching map[int32]bool
@@ -92,9 +94,6 @@ func (w *Watcher) Added() {
 
 // A process counts as ended when nothing listens on its address in this many attempts in a row.
 const redials = 3
-
-// A process that does not answer Serf counts as ended after this many time-outs in a row.
-const confirmAttempts = 3
 
 // Times of watching.
 const (
@@ -174,6 +173,7 @@ func (w *Watcher) setAlive(id int32, incarnation protocol.UUID) {
 	defer w.mu.Unlock()
 	if w.gone[id] == incarnation {
 		delete(w.gone, id)
+		w.timeouts.noteOverload(time.Now()) // the verdict was wrong
 	}
 }
 
@@ -255,44 +255,9 @@ func (w *Watcher) waitForStreamEnd(nc net.Conn) {
 	rpc.WaitForEnd(nc, stream.Identity{})
 }
 
-// Suspect checks a process that does not answer Serf. If it does not accept connections at its
-// address either, and has not answered Serf in the meantime, it counts as ended.
-func (w *Watcher) Suspect(id int32, incarnation protocol.UUID, address string) {
-	if w.answers(incarnation, address) || w.ctx.Err() != nil {
-		return
-	}
-	w.handleGone(id, incarnation)
-	if w.Hears(id, incarnation) { // it has answered Serf in the meantime
-		w.setAlive(id, incarnation)
-	}
-}
-
-// answers reports whether a process answers at its address. A busy machine can keep a process from
-// answering in time, so only several time-outs in a row mean that the process has ended.
-func (w *Watcher) answers(incarnation protocol.UUID, address string) bool {
-	for range confirmAttempts {
-		ctx, cancel := context.WithTimeout(w.ctx, confirmTimeout)
-		who, err := w.cfg.Calls.WhoIs(ctx, address)
-		timedOut := ctx.Err() != nil
-		cancel()
-		if err == nil {
-			return protocol.UUID(who.Incarnation) == incarnation
-		}
-		if timedOut {
-			continue
-		}
-		isAlive := provesLife(err)
-		if isAlive && w.rejections.IsNew(time.Now(), address, "authentication") {
-			w.cfg.Log.Warn("a node is running, but new connections to it fail", "address", address, "error", err)
-		}
-		return isAlive
-	}
-	return false
-}
-
-// provesLife reports whether only a running node can have caused an error, such as a refused login.
+// ProvesLife reports whether only a running node can have caused an error, such as a refused login.
 // If this node has no credentials, the error says nothing about the other one.
-func provesLife(err error) bool {
+func ProvesLife(err error) bool {
 	var refused *connect.RefusedError
 	var mechanism *connect.MechanismError
 	var unprepared *connect.UnpreparedError

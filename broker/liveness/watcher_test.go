@@ -44,12 +44,12 @@ func TestRefusalsProveLife(t *testing.T) {
 		&stream.Denied{Reason: "no permission"},
 		&tls.CertificateVerificationError{Err: errors.New("expired")},
 	} {
-		if !provesLife(fmt.Errorf("login: %w", err)) {
+		if !ProvesLife(fmt.Errorf("login: %w", err)) {
 			t.Errorf("%v: the node counts as ended", err)
 		}
 	}
 	for _, err := range []error{io.EOF, syscall.ECONNREFUSED, &stream.Refused{Reason: "another cluster"}} {
-		if provesLife(fmt.Errorf("login: %w", err)) {
+		if ProvesLife(fmt.Errorf("login: %w", err)) {
 			t.Errorf("%v: the node counts as alive", err)
 		}
 	}
@@ -93,11 +93,11 @@ func TestRejectedCertificateProvesLife(t *testing.T) {
 			conn.Close()
 		}
 		l.Close()
-		if !provesLife(err) {
+		if !ProvesLife(err) {
 			t.Errorf("%s: after %v, the node counts as ended", name, err)
 		}
 	}
-	if !provesLife(x509.CertificateInvalidError{Reason: x509.Expired}) {
+	if !ProvesLife(x509.CertificateInvalidError{Reason: x509.Expired}) {
 		t.Error("a node with an expired certificate counts as ended")
 	}
 }
