@@ -47,6 +47,10 @@ func (x *Logins) client(name string, isController bool) (*client, error) {
 			if ssl, err = security.NewSSL(layers.ForListener(name)); err != nil {
 				return nil, err
 			}
+			if x.clientStores == nil {
+				x.clientStores = map[string]*security.SSL{}
+			}
+			x.clientStores[name] = ssl
 		}
 		c.TLS = ssl.Client
 	}

@@ -9,6 +9,7 @@ import (
 
 	"weir/broker/metrics"
 	"weir/internal/steady"
+	"weir/security"
 )
 
 const (
@@ -16,38 +17,43 @@ const (
 	expiryCheck   = 24 * time.Hour
 )
 
-// expiring returns, by listener name, the certificate of its key store that expires first.
+// expiring returns, by listener name, the certificate of its key store that expires first. That
+// includes the key store for a listener that only other nodes have.
 func (x *Logins) expiring() map[string]*x509.Certificate {
-	all := map[string]*x509.Certificate{}
+	stores := map[string]*security.SSL{}
+	maps.Copy(stores, x.clientStores)
 	for name, l := range x.listeners {
-		if l.ssl == nil {
-			continue
+		if l.ssl != nil {
+			stores[name] = l.ssl
 		}
-		if c := l.ssl.FirstToExpire(); c != nil {
+	}
+	all := map[string]*x509.Certificate{}
+	for name, ssl := range stores {
+		if c := ssl.FirstToExpire(); c != nil {
 			all[name] = c
 		}
 	}
 	return all
 }
 
-// WarnOfExpiry logs certificates that expire soon, once a day, until ctx is done. It returns
-// immediately if no listener has a certificate.
+// WarnOfExpiry logs certificates that expire soon, once a day and when they expire, until ctx is
+// done. It returns immediately if the node has no certificate.
 func (x *Logins) WarnOfExpiry(ctx context.Context) {
 	for {
-		all := x.expiring()
+		all, pause := x.expiring(), expiryCheck
 		for name, c := range all {
 			left := c.NotAfter.Sub(x.cfg.Now())
 			if left > expiryWarning {
 				continue
 			}
-			what := "a certificate expires soon"
-			if left < 0 {
-				what = "a certificate has expired"
+			what := "a certificate has expired"
+			if left >= 0 {
+				what, pause = "a certificate expires soon", min(pause, left+time.Second)
 			}
 			x.cfg.Log.Warn(what+"; replace the key store, or new connections will fail", "listener", name,
 				"subject", c.Subject.String(), "expires", c.NotAfter.UTC().Format(time.RFC3339))
 		}
-		if len(all) == 0 || steady.Sleep(ctx, expiryCheck) != nil {
+		if len(all) == 0 || steady.Sleep(ctx, pause) != nil {
 			return
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"weir/config"
 	"weir/controller"
+	"weir/security"
 	"weir/security/jaas"
 )
 
@@ -37,6 +38,8 @@ type Logins struct {
 	altered   atomic.Pointer[config.Layers]
 	closed    atomic.Bool
 	image     atomic.Pointer[func() *controller.Image] // nil until the node has metadata
+
+	clientStores map[string]*security.SSL // for listeners that only other nodes have, by name
 }
 
 // Open reads the settings of all listeners and the files that they name. The error names the
