@@ -199,6 +199,7 @@ func (b *Broker) startInCluster(unlimited context.Context) error {
 			return err
 		}
 	}
+	b.quorum.AwaitVote(ctx)
 	b.serveClients(isBroker)
 	return nil
 }

@@ -16,6 +16,7 @@ import (
 
 	"weir/broker/datadir"
 	"weir/config"
+	"weir/controller"
 	"weir/controller/raft"
 	"weir/internal/syserr"
 	"weir/wal/vfs"
@@ -204,7 +205,7 @@ func (b *Broker) knowsAll(all []*Broker) bool {
 		if r := img.Broker(other.nodeID); r == nil || r.Fenced || r.Incarnation != other.incarnation {
 			return false
 		}
-		if other.settings.HasRole("controller") {
+		if other.settings.HasRole("controller") && img.Vote(other.nodeID).State != controller.VoteRemoved {
 			eligible++
 		}
 	}

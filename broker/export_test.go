@@ -68,3 +68,14 @@ func (b *Broker) Elect(id int32) error { return b.node.Elect(b.ctx, id) }
 
 // Heartbeat sends a heartbeat and returns whether the broker is still registered.
 func (b *Broker) Heartbeat() bool { return b.registration.Beat(b.ctx) }
+
+// Vote returns the last decision about a node's vote that the broker knows.
+func (b *Broker) Vote(id int32) controller.VoteState { return b.node.Image().Vote(id).State }
+
+// DemoteAsEarlierVersion takes a vote like a controller that records no decisions.
+func (b *Broker) DemoteAsEarlierVersion(id int32) error {
+	return errors.Join(b.node.Propose(b.ctx, controller.Vote{}.Records(id)...), b.node.Demote(id))
+}
+
+// TakeSnapshot saves the metadata of the broker's node in a snapshot.
+func (b *Broker) TakeSnapshot() error { return b.node.TakeSnapshot() }

@@ -23,6 +23,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/nodehealth"
 )
 
 // startMetadata starts this node's part of the metadata quorum, and waits until it has the metadata
@@ -187,6 +188,11 @@ func (b *Broker) connectMetadata() {
 			}
 			return "this broker is a branch of another cluster, and a branch is a single broker"
 		},
+		Sick: func() bool {
+			return slices.ContainsFunc(b.health().Dirs, func(d nodehealth.Dir) bool {
+				return d.Path == b.dirs.MetadataDir() || d.Path == b.dirs.MetadataPath()
+			})
+		},
 		Admitted: func() {
 			b.startClusterParts()
 			b.watcher.Added()
@@ -215,6 +221,7 @@ func (b *Broker) startClusterParts() {
 	b.othersOnce.Do(func() {
 		b.watcher.Start()
 		b.tasks.start(b.quorum.Attend)
+		b.tasks.start(b.quorum.KeepVoters)
 		b.tasks.start(b.quorum.WatchMetadata)
 	})
 }
@@ -243,11 +250,10 @@ func (b *Broker) decideRequest(ctx context.Context, req kmsg.Request) (kmsg.Resp
 		resp, err := b.quorum.Decide(ctx, req)
 		return resp, b.node.Image().Offset, err
 	}
-	resp, offset, err := b.node.Decide(ctx, req)
-	if brokerRequest, ok := req.(*kmsg.UnregisterBrokerRequest); ok && err == nil {
-		err = b.quorum.RemoveUnregistered(brokerRequest.BrokerID, resp.(*kmsg.UnregisterBrokerResponse))
+	if request, ok := req.(*kmsg.UnregisterBrokerRequest); ok {
+		return b.quorum.UnregisterBroker(ctx, request)
 	}
-	return resp, offset, err
+	return b.node.Decide(ctx, req)
 }
 
 // boundAddresses returns the addresses that the listeners with a name were bound to.

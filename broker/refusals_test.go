@@ -263,7 +263,7 @@ func TestUnregisteredVoterReturns(t *testing.T) {
 	if r := askBroker[*kmsg.UnregisterBrokerResponse](t, c.Broker(1), q); r.ErrorCode != 0 {
 		t.Fatalf("%+v", r)
 	}
-	votes("two votes", 2)
+	votes("one vote", 1)
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	if err := c.Restart(ctx, back); err != nil {

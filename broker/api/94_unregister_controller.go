@@ -10,8 +10,8 @@ import (
 // UnregisterController (94), v0. Answered by the controller; every broker forwards.
 //
 // Needs: ALTER on Cluster.
-// Differs from Kafka: A node whose process does not answer also leaves the metadata quorum, unless
-// it is also a registered broker. A node that runs stays a controller.
+// Differs from Kafka: A node that is not a registered broker hands over its vote as with
+// UnregisterBroker, and leaves the metadata quorum when its process has ended.
 
 func unregisterController(s *Server, c *Call, q *kmsg.UnregisterControllerRequest) (Response, error) {
 	resp := q.ResponseKind().(*kmsg.UnregisterControllerResponse)

@@ -96,7 +96,7 @@ func (q *Quorum) Decide(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 			r.VoterDirectoryID, q.removeVoter)
 		return resp, nil
 	case *kmsg.UnregisterControllerRequest:
-		return q.unregisterController(r)
+		return q.unregisterController(ctx, r)
 	}
 	return nil, fmt.Errorf("the quorum does not answer a %T", req)
 }

@@ -1,7 +1,7 @@
 // Package quorum decides which nodes belong to the metadata quorum and which of them vote.
 //
 // The leader of the quorum is the active controller. It admits nodes (Quorum.Admit), at first
-// without a vote, and gives them a vote if there are too few voters (promote). Every other node
+// without a vote. plan.go decides who votes, and Quorum.KeepVoters carries that out. Every other node
 // regularly sends a Presence to the leader, with its address and how much of the metadata it has
 // (Quorum.Attend). The leader answers with an Admission. Administrators see and change the voters
 // with Kafka's DescribeQuorum, AddRaftVoter and RemoveRaftVoter (describe.go, voters.go).

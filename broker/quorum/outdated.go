@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/broker/liveness"
 	"weir/broker/rpc"
 	"weir/controller"
 	"weir/controller/raft"
@@ -124,7 +125,7 @@ func isCurrent(applied int64, reports []report, img *controller.Image, self int3
 			if r.Led && r.Applied > applied {
 				return false
 			}
-		case r.Voter && !hasEnded(r.err) && (b == nil || !b.Fenced):
+		case r.Voter && !hasEnded(r.err) && !liveness.ProvesLife(r.err) && (b == nil || !b.Fenced):
 			silent++
 		}
 	}

@@ -25,6 +25,15 @@ type Presence struct {
 	// Features are the feature levels that the node supports. A node of an earlier version does not
 	// send them, and checks by itself whether it can read the metadata.
 	Features []controller.FeatureRange `json:",omitempty"`
+
+	// A node of an earlier version sends none of the following.
+
+	// Complete is like Ready, but also set if the node has lost a vote. Only a leader of an earlier
+	// version, which does not record why, relies on the node not to ask for another.
+	Complete bool    `json:",omitempty"`
+	Unfit    bool    `json:",omitempty"` // its metadata disk is hung or full, or its metadata was corrupt
+	Rack     string  `json:",omitempty"`
+	Static   []int32 `json:",omitempty"` // the ids in its controller.quorum.voters
 }
 
 // Admission is the response to a Presence. If the node is not admitted, Refused is the reason. If
@@ -55,6 +64,10 @@ func NewPresence(
 		Votes:       s.HasRole("controller"),
 		Features:    controller.SupportedFeatures,
 		Empty:       true,
+		Rack:        s.String("broker.rack"),
+	}
+	for _, v := range s.Voters() {
+		p.Static = append(p.Static, v.ID)
 	}
 	if known, _, ok := c.Cluster(); ok {
 		p.Cluster = known

@@ -3,10 +3,13 @@ package quorum
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
+	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/steady"
 	"weir/membership/stream"
 )
 
@@ -21,7 +24,34 @@ const (
 // address may have changed, or the node may now be ready for a vote. Attend returns when the broker
 // stops.
 func (q *Quorum) Attend() {
-	q.repeatUntilStop(func() time.Duration { return q.AttendOnce(q.ctx) })
+	retries := 0
+	q.repeatUntilStop(func() time.Duration {
+		if pause := q.AttendOnce(q.ctx); pause > attendSoon {
+			retries = 0
+			return pause
+		}
+		retries++
+		return retryPause(retries)
+	})
+}
+
+// retryPause returns the pause after so many messages in a row that must be repeated. Each message is
+// a new connection, and overload may be the reason why the node lags or finds no leader.
+func retryPause(retries int) time.Duration {
+	return min(attendSoon*time.Duration(1+retries/5), attendLater/2)
+}
+
+// seedsPerRound limits the nodes that a node without a leader asks before it pauses.
+const seedsPerRound = 3
+
+// nextSeeds returns the next few of the other nodes, in turn.
+func (q *Quorum) nextSeeds() []string {
+	seeds := slices.Compact(slices.Sorted(slices.Values(q.cfg.Nodes.Seeds())))
+	if len(seeds) <= seedsPerRound {
+		return seeds
+	}
+	first := int(q.seedRound.Add(1) * seedsPerRound % int64(len(seeds)))
+	return append(seeds, seeds...)[first : first+seedsPerRound]
 }
 
 // repeatUntilStop calls step until the broker stops. The function step returns the time until the
@@ -50,19 +80,14 @@ func (q *Quorum) AttendOnce(ctx context.Context) time.Duration {
 	}
 	ask := []string{address}
 	if id < 0 {
-		ask = q.cfg.Nodes.Seeds()
+		ask = q.nextSeeds()
 	}
 	for _, address := range ask {
 		p := q.currentPresence()
-		// Retired is read after the applied index. So the node is not retired by any entry up to
-		// that index.
-		retired := node.Retired()
-		complete := node.CommitIndex() > 0 && p.Index >= node.CommitIndex()-1
-		p.Ready = complete && !retired
 		a, err := SendPresence(ctx, q.cfg.Calls, address, p)
 		starting := err == nil && q.restart.isCatchingUp(p.Index, a.Index, node)
 		switch {
-		case err == nil && (!complete || starting):
+		case err == nil && (!p.Complete && !p.Unfit || starting):
 			return attendSoon
 		case err == nil:
 			return attendLater
@@ -81,6 +106,23 @@ func (q *Quorum) AttendOnce(ctx context.Context) time.Duration {
 		}
 	}
 	return attendSoon
+}
+
+// AwaitVote returns when a node that has lost its vote with its disk is a voter again, or after a
+// moment. The next node may be stopped as soon as this one is ready, and an even number of voters
+// tolerates fewer failures.
+func (q *Quorum) AwaitVote(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	for !q.cfg.Node.Voter() && len(q.Voters())%2 == 0 {
+		if s := q.cfg.Node.Image().Vote(q.cfg.NodeID).State; s != controller.VoteReleased && s != controller.VoteAdded {
+			return
+		}
+		q.AttendOnce(ctx)
+		if steady.Sleep(ctx, attendSoon/5) != nil {
+			return
+		}
+	}
 }
 
 // restartCheck compares this node's old log with the cluster, once after the process has started.
@@ -118,8 +160,15 @@ func (s *restartCheck) finish() {
 }
 
 func (q *Quorum) currentPresence() Presence {
+	node := q.cfg.Node
 	p := NewPresence(q.cfg.Settings, q.cfg.Calls, "", q.cfg.Incarnation)
-	p.Empty = false
-	p.Index = q.cfg.Node.AppliedIndex()
+	p.Node, p.Empty = q.cfg.NodeID, false
+	p.Unfit = node.Rejoining() || q.cfg.Sick != nil && q.cfg.Sick()
+	commit := node.CommitIndex()
+	p.Index = node.AppliedIndex()
+	p.Complete = commit > 0 && p.Index >= commit-1 && !p.Unfit
+	// Retired is read after the applied index. So the node is not retired by any entry up to that
+	// index.
+	p.Ready = p.Complete && !node.Retired() && !q.removed()
 	return p
 }

@@ -8,11 +8,13 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/broker/logging"
 	"weir/broker/rpc"
 	"weir/config"
+	"weir/controller"
 	"weir/controller/raft"
 	"weir/internal/syserr"
 	"weir/membership/stream"
@@ -39,6 +41,7 @@ type Config struct {
 	Nodes       Nodes
 	Closed      func() bool     // reports whether no node can join now; nil for never
 	Single      func() string   // why no other node can ever join, or ""; nil for a normal cluster
+	Sick        func() bool     // reports whether the disk of the metadata is hung or full; may be nil
 	Admitted    func()          // called after a node was admitted
 	End         func(err error) // called when this process must end
 	// Outdated is called when the metadata of this node becomes too old for clients, and when it is
@@ -55,21 +58,23 @@ type Quorum struct {
 	ctx     context.Context // done when the broker stops
 	refused logging.Repeats
 	restart restartCheck
+	removed func() bool // whether this node had lost its vote when it started
 
-	mu sync.Mutex // held while the membership or the votes change
-	// nodes without a vote that are ready for one, and when they last reported that
-	ready     map[int32]time.Time
-	readyTerm int32 // of the leader to which they reported it
-	// nodes whose vote UnregisterBroker took. RemoveRaftVoter succeeds for them, as for others.
-	demoted map[int32]bool
-	// lastVoteChange is an entry of the metadata log. A node that has not applied it may not know
-	// yet that it had a vote and lost it.
-	lastVoteChange int64
+	seedRound atomic.Int64 // see nextSeeds
+	reports   reports
+	wake      chan struct{} // for KeepVoters
+
+	// changing is held from the probes for a change of the voters until the change is done. Lock it
+	// before mu.
+	changing        sync.Mutex
+	mu              sync.Mutex // held while the membership or the votes change
+	removalsChecked [2]int     // the term and the number of voters when recordOldRemovals last ran
 }
 
 // New returns a Quorum that ends with ctx.
 func New(ctx context.Context, c Config) *Quorum {
-	return &Quorum{cfg: c, ctx: ctx, ready: map[int32]time.Time{}, demoted: map[int32]bool{}}
+	removed := sync.OnceValue(func() bool { return c.Node.LostVote(c.NodeID, 0) })
+	return &Quorum{cfg: c, ctx: ctx, removed: removed, wake: make(chan struct{}, 1)}
 }
 
 // Handlers returns the handlers for the calls of other nodes.
@@ -83,7 +88,8 @@ func (q *Quorum) Handlers() map[rpc.Kind]rpc.Handler {
 			return appendJSON(dst, q.Admit(p))
 		},
 		rpc.Status: func(dst, _ []byte, _ stream.Identity) ([]byte, error) {
-			return appendJSON(dst, q.localStatus())
+			self := q.currentPresence()
+			return appendJSON(dst, statusResponse{nodeStatus: q.localStatus(), Self: &self})
 		},
 	}
 }
@@ -92,12 +98,6 @@ func appendJSON(dst []byte, v any) ([]byte, error) {
 	text, err := json.Marshal(v)
 	return append(dst, text...), err
 }
-
-// readyFor is how long a node's report that it is ready for a vote is valid.
-const readyFor = 15 * time.Second
-
-// promoteLag is the maximum number of entries that a node may lack when it gets a vote.
-const promoteLag = 1000
 
 // Admit admits a node to the cluster. It adds the node to the quorum's configuration, at first
 // without a vote. If this node is not the leader, the response has the leader's address.
@@ -158,6 +158,10 @@ func (q *Quorum) Admit(p Presence) Admission {
 			return askAgain
 		}
 		q.cfg.Admitted()
+		q.notePresence(admitted, p)
+		if p.Votes && !q.Voters()[admitted] {
+			q.wakeKeeper()
+		}
 		return Admission{Cluster: img.ClusterID, Node: admitted, Index: last}
 	}
 	return askAgain
@@ -166,21 +170,48 @@ func (q *Quorum) Admit(p Presence) Admission {
 // errAddressChanged is returned if the address of a node id has changed after the check.
 var errAddressChanged = errors.New("the node id has moved to another address")
 
-// addNode adds a node to the quorum's configuration, and promotes nodes to voters if there are too
-// few. It returns the node's id, and the last entry of the log before any promotion. It fails with
-// errAddressChanged if the node id is no longer at the address holder.
+// addNode adds a node to the quorum's configuration. It returns the node's id, and the last entry of
+// the log. It fails with errAddressChanged if the node id is no longer at the address holder.
 func (q *Quorum) addNode(p Presence, holder string) (id int32, last int64, err error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	if q.addressOf(p.Node) != holder {
 		return -1, 0, errAddressChanged
 	}
-	id, err = q.cfg.Node.Admit(p.Node, p.Address, p.Empty, q.isFree)
+	node := q.cfg.Node
+	if len(node.Servers()) == 1 && len(q.cfg.Settings.Voters()) == 0 &&
+		node.Image().Vote(q.cfg.NodeID).State == controller.VoteUnknown {
+		// Nobody has chosen the vote of a single node.
+		err = q.record(controller.Vote{State: controller.VoteChosen}, q.cfg.NodeID)
+	}
+	emptied := p.Empty && q.Voters()[p.Node]
+	if emptied && err == nil {
+		err = q.recordEmptied(p.Node)
+	}
+	if err == nil {
+		id, err = node.Admit(p.Node, p.Address, p.Empty, q.isFree)
+	}
 	if err != nil {
 		return -1, 0, err
 	}
-	last = q.cfg.Node.LastIndex()
-	return id, last, q.promote(id, p)
+	if emptied {
+		q.logVoters("a node is no longer a voter", id, "it has lost its metadata")
+	}
+	if p.Empty && holder == "" && node.Image().Vote(id).State != controller.VoteUnknown {
+		err = q.record(controller.Vote{}, id) // the decision was about an earlier node with this id
+	}
+	return id, node.LastIndex(), err
+}
+
+// recordEmptied records whether a voter that has lost its metadata must get its vote back.
+func (q *Quorum) recordEmptied(id int32) error {
+	switch q.cfg.Node.Image().Vote(id).State {
+	case controller.VoteChosen:
+		return q.record(controller.Vote{State: controller.VoteReleased}, id)
+	case controller.VoteUnknown:
+		return q.record(controller.Vote{State: controller.VoteAdded}, id)
+	}
+	return nil
 }
 
 // refuse returns a refusal, and logs it. If a node asks repeatedly, it is logged once a minute.
@@ -262,57 +293,6 @@ func (q *Quorum) isFree(id int32) bool {
 	}
 	return true
 }
-
-// promote gives votes to nodes if there are too few voters. It keeps the number of voters odd: if
-// the number is even, one node gets a vote, and if it is odd, two nodes get votes together. An even
-// number of voters tolerates no more failures than the odd number below it, but needs one more node
-// for a majority. The caller holds the lock.
-//
-// A node that has lost its vote does not ask for another one. So a node's report is valid only if
-// the node has applied all changes of votes, by this leader and by earlier ones.
-func (q *Quorum) promote(node int32, p Presence) error {
-	votes := q.Voters()
-	if votes[node] || !p.Votes || !p.Ready || p.Index < q.cfg.Node.CommitIndex()-promoteLag {
-		delete(q.ready, node)
-		return nil
-	}
-	if _, term, _ := q.cfg.Node.Leader(); term != q.readyTerm {
-		q.readyTerm = term
-		q.lastVoteChange = q.cfg.Node.CommitIndex()
-		clear(q.ready)
-	}
-	if p.Index < q.lastVoteChange {
-		return errBehind
-	}
-	now := q.cfg.Now()
-	q.ready[node] = now
-	// The reporting node is certainly alive, and so comes first. The other one may have ended since
-	// its report. If it got its vote first, there would be no majority for anything else.
-	able := []int32{node}
-	for _, s := range q.cfg.Node.Servers() { // nodes in q.ready may have been forgotten since
-		if s.ID != node && !s.Voter && now.Sub(q.ready[s.ID]) < readyFor {
-			able = append(able, s.ID)
-		}
-	}
-	count := 1
-	if len(votes)%2 == 1 {
-		count = 2
-	}
-	if len(able) < count || len(votes)+count > raft.MaxVoters {
-		return nil
-	}
-	for _, id := range able[:count] {
-		if err := q.cfg.Node.Promote(id); err != nil {
-			return err
-		}
-		delete(q.ready, id)
-		q.cfg.Log.Info("a node has got a vote", "node", id)
-	}
-	return nil
-}
-
-// errBehind makes a node that is ready for a vote send its next message soon.
-var errBehind = errors.New("the node does not know the latest changes of votes yet")
 
 // Voters returns the ids of the voters.
 func (q *Quorum) Voters() map[int32]bool {

@@ -2,7 +2,9 @@ package quorum
 
 import (
 	"context"
+	"crypto/x509"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"testing"
@@ -86,34 +88,43 @@ func TestAdmitAsksWithoutLock(t *testing.T) {
 	}
 }
 
-// A node that was ready for a vote and has left the quorum does not count towards the two that get
-// votes together.
-func TestForgottenWhileReady(t *testing.T) {
+// A node that has reported and died since gets no vote: the leader would lose its majority.
+func TestDeadNodeGetsNoVote(t *testing.T) {
 	q := alone(t)
-	q.Admit(Presence{Node: 3, Address: "127.0.0.1:1"})
-	ready := Presence{Node: 3, Address: "127.0.0.1:1", Votes: true, Ready: true, Index: q.cfg.Node.LastIndex()}
-	q.Admit(ready)
-	q.mu.Lock()
-	q.ready[2] = time.Now() // the quorum does not name node 2
-	q.mu.Unlock()
-	if a := q.Admit(ready); a.Node != 3 {
-		t.Errorf("the node has to ask again: %+v", a)
-	}
-}
-
-// Two nodes are due to get votes. The leader first gives a vote to the node that has just reported.
-// If the other node has ended, the leader and the first node are still a majority.
-func TestLivingNodeVotesFirst(t *testing.T) {
-	q := alone(t)
-	q.Admit(Presence{Node: 2, Address: "127.0.0.1:1"})
-	q.Admit(Presence{Node: 3, Address: "127.0.0.1:2"})
 	for id := int32(2); id <= 3; id++ {
 		q.Admit(Presence{Node: id, Address: fmt.Sprint("127.0.0.1:", id-1), Votes: true, Ready: true, Index: q.cfg.Node.LastIndex()})
 	}
-	// Neither node exists, so only the first vote can be committed.
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	if _, waits := q.ready[3]; waits || len(q.ready) != 1 {
-		t.Errorf("the nodes that still wait for a vote are %v, want node 2", q.ready)
+	if q.view().nextStep().action != promote {
+		t.Fatal("by their reports, the nodes are not due to get votes")
+	}
+	if err := q.keepOnce(); err != nil || len(q.Voters()) != 1 {
+		t.Errorf("voters %v, error %v", q.Voters(), err)
+	}
+}
+
+func TestSickNodeIsNoCandidate(t *testing.T) {
+	q := alone(t)
+	for _, sick := range []bool{false, true} {
+		q.cfg.Sick = func() bool { return sick }
+		p := q.currentPresence()
+		p.Node, p.Address = 2, "127.0.0.1:1"
+		q.Admit(p)
+		if m := q.view().member(2); m.candidate() == sick || p.Ready == sick {
+			t.Errorf("sick %v: %+v after %+v", sick, m, p)
+		}
+	}
+}
+
+// A node whose new connections fail for an expired certificate is not cut off, and keeps its clients.
+func TestExpiredCertificateIsNoSilence(t *testing.T) {
+	img, _, err := controller.Merge(controller.NewImage(), []controller.Record{&controller.RegisterBrokerRecord{BrokerID: 2}}, 1, 1)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for err, want := range map[error]bool{x509.CertificateInvalidError{Reason: x509.Expired}: true, io.EOF: false} {
+		reports := []report{{Server: raft.Server{ID: 2, Voter: true}, err: err}, {Server: raft.Server{ID: 3, Voter: true}, err: err}}
+		if got := isCurrent(1, reports, img, 1); got != want {
+			t.Errorf("%v: current %v", err, got)
+		}
 	}
 }

@@ -12,6 +12,9 @@ import (
 // configForKafka returns a config as Kafka gets it, or nil. Kafka does not start with an invalid
 // value in its metadata, and those of Kafka 3.x had wider limits.
 func (m *Metadata) configForKafka(rec *controller.ConfigRecord) controller.Record {
+	if rec.ResourceType == controller.VoteConfig {
+		return nil
+	}
 	scope, ok := map[int8]config.Scope{
 		controller.TopicConfig:  config.TopicScope,
 		controller.BrokerConfig: config.BrokerScope,

@@ -1,0 +1,45 @@
+package raft
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/hashicorp/raft"
+)
+
+// LostVote reports whether the log shows that a node became a non-voter after the entry since, and
+// has been one ever since. It knows nothing of entries that only a snapshot has.
+func (n *Node) LostVote(id int32, since int64) bool {
+	if id == n.cfg.NodeID {
+		since = max(since, n.tenure.since)
+	}
+	demoted := false // an entry after since lists the node without a vote
+	for index := n.LastIndex(); index > 0 && (demoted || index > since); index-- {
+		var l raft.Log
+		if n.log.GetLog(uint64(index), &l) != nil {
+			return false
+		}
+		if l.Type != raft.LogConfiguration {
+			continue
+		}
+		servers, err := decodeServers(l.Data)
+		i := slices.IndexFunc(servers, func(s raft.Server) bool { return s.ID == serverID(id) })
+		switch {
+		case err != nil || i < 0:
+			return false
+		case servers[i].Suffrage == raft.Voter:
+			return demoted
+		}
+		demoted = index > since
+	}
+	return false
+}
+
+// TransferTo makes another voter the leader. Only the leader can do so.
+func (n *Node) TransferTo(id int32) error {
+	address := configuredAddress(n.raft, serverID(id))
+	if address == "" {
+		return fmt.Errorf("node %d is not in the quorum", id)
+	}
+	return n.raft.LeadershipTransferToServer(serverID(id), address).Error()
+}
