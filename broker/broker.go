@@ -86,6 +86,7 @@ type Broker struct {
 
 	othersOnce sync.Once   // see startClusterParts
 	outdated   atomic.Bool // see setOutdated
+	started    atomic.Bool // all parts exist
 	tasks      tasks
 	ctx        context.Context // until stop
 	cancel     context.CancelFunc
@@ -200,6 +201,7 @@ func (b *Broker) startInCluster(unlimited context.Context) error {
 		}
 	}
 	b.quorum.AwaitVote(ctx)
+	b.started.Store(true)
 	b.serveClients(isBroker)
 	return nil
 }

@@ -21,6 +21,7 @@ import (
 type Config struct {
 	Settings *config.Static // nil: all defaults
 	Logger   *slog.Logger   // nil: slog.Default()
+	Version  string         // of the program, for status and metrics; "" if it is unknown
 	// LoginFile is the path of a JAAS login configuration file. Users of Kafka name it in
 	// KAFKA_OPTS with -Djava.security.auth.login.config. SASL listeners use it if sasl.jaas.config
 	// is not set.

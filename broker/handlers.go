@@ -186,6 +186,7 @@ func (b *Broker) newAPI() *api.Server {
 		NewID:          b.cfg.newUUID,
 		CatchUp:        b.catchUp,
 		Controllers:    b.quorum.Controllers,
+		Survey:         b.quorum.Survey,
 		CheckListeners: b.logins.Check,
 		NodeUsers:      b.logins.NodeUsers(),
 		LeaderID: func() int32 {

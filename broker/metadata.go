@@ -176,6 +176,7 @@ func (b *Broker) connectMetadata() {
 		Node:        b.node,
 		Calls:       b.calls,
 		Nodes:       b.watcher,
+		Report:      b.nodeReport,
 		Log:         b.log,
 		Now:         b.cfg.Now,
 		Closed: func() bool { // a reset restores a single broker

@@ -135,7 +135,7 @@ func showHeld(k *cluster, r *http.Request) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, sizes := k.readDisks(r.Context())
+	_, sizes := readDisks(r.Context(), k.ReadClusterState(r.Context(), &metadata))
 	p := &heldPage{ID: int32(id)}
 	for _, t := range metadata.Topics.Sorted() {
 		for _, detail := range t.Partitions.Sorted() {

@@ -8,8 +8,8 @@ import (
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker/status"
 	"weir/client"
 	"weir/protocol"
 )
@@ -20,9 +20,13 @@ type brokerRow struct {
 	Address, Rack   string
 	Up              bool
 	Controller      bool
+	Node            status.Member
 	Leads, Replicas int
 	disk
 }
+
+// Responds reports whether the node is known to respond. A broker that is fenced can do so.
+func (b brokerRow) Responds() bool { return b.Node.Responds != nil && *b.Node.Responds }
 
 // disk is what a broker stores. The numbers are -1 if they are unknown.
 type disk struct {
@@ -54,6 +58,7 @@ func (m move) Field() string { return m.Topic + "/" + strconv.Itoa(int(m.Partiti
 type brokersPage struct {
 	form
 	Controller      int32 // -1 if it is unknown
+	State           *client.ClusterState
 	Rows            []brokerRow
 	Headings        []heading
 	Up              int
@@ -89,13 +94,13 @@ func showBrokers(k *cluster, r *http.Request, f form) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &brokersPage{form: f, Controller: k.findController(r.Context(), metadata.Controller)}
-	stored, sizes := k.readDisks(r.Context())
-	p.Rows = k.listBrokers(r.Context(), metadata)
+	state := k.ReadClusterState(r.Context(), &metadata)
+	p := &brokersPage{form: f, Controller: state.Leader, State: state, Rows: listBrokers(state)}
+	stored, sizes := readDisks(r.Context(), state)
 	for i := range p.Rows {
 		row := &p.Rows[i]
 		row.Controller = row.ID == p.Controller
-		if row.Up {
+		if row.Up && row.Node.Broker != status.Unknown {
 			p.Up++
 		}
 		row.disk = disk{Size: -1, Free: -1}
@@ -108,7 +113,7 @@ func showBrokers(k *cluster, r *http.Request, f form) (*page, error) {
 	p.Headings = sortRows(r, "sort", p.Rows, brokerColumns)
 	p.TroubleHeadings = sortRows(r, "troubled", p.Troubled, troubledColumns)
 	p.Troubled, p.TroubledHidden = firstRows(p.Troubled)
-	p.Moves, p.MovesHidden = firstRows(k.listMoves(r.Context(), metadata, sizes))
+	p.Moves, p.MovesHidden = firstRows(listMoves(state.Moves(), metadata, sizes))
 	p.CopyLimit = k.findCopyLimit(r.Context(), p.Rows)
 	return &page{Template: "brokers", Title: "Brokers", Section: "brokers", Data: p}, nil
 }
@@ -124,38 +129,20 @@ func (p *brokersPage) Trouble() int {
 
 // listBrokers returns the brokers, also those that are registered and do not run. Old clusters list
 // only those that run.
-func (c *cluster) listBrokers(ctx context.Context, m kadm.Metadata) (rows []brokerRow) {
-	for _, b := range c.KnownBrokers(ctx, m) {
-		rows = append(rows, brokerRow{ID: b.ID, Address: b.Address, Rack: b.Rack, Up: b.Up})
+func listBrokers(state *client.ClusterState) (rows []brokerRow) {
+	for _, b := range state.Brokers {
+		rows = append(rows, brokerRow{ID: b.ID, Address: b.Address, Rack: b.Rack, Up: b.Up,
+			Node: state.Member(b.ID)})
 	}
 	return rows
 }
 
-// findController returns the active controller. Only the metadata quorum names it: in Metadata,
-// brokers name any broker. Clusters with ZooKeeper have no quorum, and their metadata is right.
-func (c *cluster) findController(ctx context.Context, named int32) int32 {
-	req := kmsg.NewPtrDescribeQuorumRequest()
-	t := kmsg.NewDescribeQuorumRequestTopic()
-	t.Topic = "__cluster_metadata"
-	t.Partitions = append(t.Partitions, kmsg.NewDescribeQuorumRequestTopicPartition())
-	req.Topics = append(req.Topics, t)
-	answer, err := c.Request(ctx, req)
-	if err != nil {
-		return named
-	}
-	resp := answer.(*kmsg.DescribeQuorumResponse)
-	if resp.ErrorCode != 0 || len(resp.Topics) == 0 || len(resp.Topics[0].Partitions) == 0 {
-		return named
-	}
-	return resp.Topics[0].Partitions[0].LeaderID
-}
-
 // readDisks returns what each broker stores, and the size of each replica. Brokers that do not
 // answer, or that the user may not ask, are left out.
-func (c *cluster) readDisks(ctx context.Context) (map[int32]disk, map[client.Replica]int64) {
+func readDisks(ctx context.Context, state *client.ClusterState) (map[int32]disk, map[client.Replica]int64) {
 	disks := map[int32]disk{}
 	sizes := map[client.Replica]int64{}
-	all, _ := c.admin.DescribeAllLogDirs(ctx, nil)
+	all, _ := state.LogDirs(ctx, nil)
 	for broker, dirs := range all {
 		d := disk{Free: -1}
 		volumes := map[[2]int64]bool{} // directories on the same volume report the same numbers
@@ -196,12 +183,15 @@ func (p *brokersPage) countPartitions(metadata kadm.Metadata) {
 			if b := index[d.Leader]; b != nil {
 				b.Leads++
 			}
-			t := troubled{TopicPartition: client.TopicPartition{Topic: d.Topic, Partition: d.Partition},
-				Problem: client.Problem(kadm.PartitionDetails{d.Partition: d})}
 			for _, id := range d.Replicas {
 				if b := index[id]; b != nil {
 					b.Replicas++
 				}
+			}
+			d = p.State.Settled(d)
+			t := troubled{TopicPartition: client.TopicPartition{Topic: d.Topic, Partition: d.Partition},
+				Problem: client.Problem(kadm.PartitionDetails{d.Partition: d})}
+			for _, id := range d.Replicas {
 				if !slices.Contains(d.ISR, id) {
 					t.Behind = append(t.Behind, id)
 				}
@@ -219,9 +209,9 @@ func (p *brokersPage) countPartitions(metadata kadm.Metadata) {
 }
 
 // listMoves returns the partitions that are being moved now, and how much of each has been copied.
-func (c *cluster) listMoves(ctx context.Context, m kadm.Metadata, sizes map[client.Replica]int64) (moves []move) {
-	// Without the right to see them, the list is empty.
-	all, _ := c.ListReassignments(ctx)
+func listMoves(
+	all map[client.TopicPartition]client.Reassignment, m kadm.Metadata, sizes map[client.Replica]int64,
+) (moves []move) {
 	for _, p := range client.SortedPartitions(all) {
 		x := all[p]
 		leader := m.Topics[p.Topic].Partitions[p.Partition].Leader
@@ -304,7 +294,7 @@ func showBroker(k *cluster, r *http.Request, f form) (*page, error) {
 		return nil, err
 	}
 	p := &brokerPage{}
-	for _, row := range k.listBrokers(r.Context(), m) {
+	for _, row := range listBrokers(k.ReadClusterState(r.Context(), &m)) {
 		if row.ID == int32(id) {
 			p.brokerRow = row
 		}

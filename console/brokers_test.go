@@ -5,7 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
 	"weir/internal/testwait"
@@ -97,4 +99,33 @@ func TestMovePartitions(t *testing.T) {
 	}
 	s.contains(s.get("/", 200), "Brokers 2 of 3")
 	s.contains(s.get("/move", 200), "more replicas than brokers run")
+}
+
+// A replica that a move still copies is not in sync, but that is no problem.
+func TestMovingPartitionIsNoProblem(t *testing.T) {
+	if testing.Short() {
+		t.Skip("four brokers")
+	}
+	all := brokertest.StartCluster(t, 4)
+	s := show(t, Config{}, all.Addrs()[0])
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "orders", NumPartitions: -1, ReplicationFactor: -1,
+		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{1}}}}}
+	if _, err := create.RequestWith(t.Context(), s.client); err != nil {
+		t.Fatal(err)
+	}
+	testwait.For(t, all.Wait)
+	if err := all.Stop(4); err != nil { // so that the move cannot complete
+		t.Fatal(err)
+	}
+	var move kadm.AlterPartitionAssignmentsReq
+	move.Assign("orders", 0, []int32{4})
+	if _, err := s.admin.AlterPartitionAssignments(t.Context(), move); err != nil {
+		t.Fatal(err)
+	}
+	s.awaitText("/brokers", "does not run 0 1")
+	s.contains(s.get("/brokers", 200), "Partitions with a problem 0", "Moving now")
+	for _, path := range []string{"/", "/brokers", "/topics/orders/partitions"} {
+		s.lacks(s.get(path, 200), "too few replicas", "lacks broker")
+	}
 }

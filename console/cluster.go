@@ -80,11 +80,13 @@ func countOffsets(bounds map[int32]client.Bounds) (n int64, complete bool) {
 	return n, complete
 }
 
-// sizes returns the bytes on disk of partitions, of all replicas together. Without the right to
+// readSizes returns the bytes on disk of partitions, of all replicas together. Without the right to
 // know them it returns nothing.
-func (c *connection) sizes(ctx context.Context, topics kadm.TopicsSet) map[client.TopicPartition]int64 {
+func readSizes(
+	ctx context.Context, state *client.ClusterState, topics kadm.TopicsSet,
+) map[client.TopicPartition]int64 {
 	out := map[client.TopicPartition]int64{}
-	all, _ := c.admin.DescribeAllLogDirs(ctx, topics)
+	all, _ := state.LogDirs(ctx, topics)
 	all.Each(func(d kadm.DescribedLogDir) {
 		for topic, partitions := range d.Topics {
 			for p, state := range partitions {

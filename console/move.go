@@ -56,7 +56,7 @@ func showPlan(k *cluster, r *http.Request, f form) (*page, error) {
 	typed := r.URL.Query()
 	p := &planPage{form: form{typed, f.Problem}, Limit: f.Value("limit"), Single: typed.Get("partition") != ""}
 	shown := &page{Template: "move", Title: "Move partitions", Section: "brokers", Data: p}
-	_, sizes := k.readDisks(r.Context())
+	_, sizes := readDisks(r.Context(), k.ReadClusterState(r.Context(), &metadata))
 	if err := p.plan(metadata, typed, sizes); err != nil {
 		if p.Problem == "" { // or the reason why the move has failed, which matters more
 			p.Problem = err.Error()

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"weir/broker/metrics"
+	"weir/broker/status"
 	"weir/client"
 )
 
@@ -39,6 +40,7 @@ type overview struct {
 	Brokers int
 	Missing int        // brokers that have replicas and do not run
 	Absent  []*absence // what they cause
+	Nodes   status.Cluster
 	Topics  []topicRow
 	Records int64            // that were ever written
 	Traffic *metrics.Traffic // of the broker that serves the page; nil if none does
@@ -103,11 +105,13 @@ func (c *monitor) overview(ctx context.Context) (*overview, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := &overview{Begun: begun, Latency: time.Since(begun), Brokers: len(metadata.Brokers)}
+	o := &overview{Begun: begun, Latency: time.Since(begun)}
+	state := c.ReadClusterState(ctx, &metadata)
+	o.Brokers, o.Nodes = len(metadata.Brokers), state.Cluster
 	offsetsRead := c.lags.begin()
 	var sizes map[client.TopicPartition]int64
 	var work sync.WaitGroup
-	work.Go(func() { sizes = c.sizes(ctx, nil) })
+	work.Go(func() { sizes = readSizes(ctx, state, nil) })
 	var older map[string]client.Older
 	work.Go(func() { older = c.olderRecords(ctx, metadata.Topics.Names()) })
 	starts, ends, err := c.FirstAndNext(ctx, metadata.Topics)
@@ -124,7 +128,7 @@ func (c *monitor) overview(ctx context.Context) (*overview, error) {
 			Internal: detail.IsInternal, Size: -1, Read: lags[detail.Topic], Uncommitted: uncommitted[detail.Topic]}
 		others := kadm.PartitionDetails{} // whose problems have other reasons
 		for number, partition := range detail.Partitions {
-			if !reasons.explain(partition) {
+			if partition = state.Settled(partition); !reasons.explain(partition) {
 				others[number] = partition
 			}
 			start, _ := starts.Lookup(detail.Topic, number)

@@ -389,6 +389,7 @@ type partitionRow struct {
 }
 
 type partitionsPage struct {
+	State *client.ClusterState
 	form
 	topicFrame
 	Rows     []partitionRow
@@ -410,11 +411,12 @@ func (s *Console) partitions(k *cluster, r *http.Request, f form) (*page, error)
 	if err != nil {
 		return nil, err
 	}
+	state := k.ReadClusterState(r.Context(), &kadm.Metadata{Topics: kadm.TopicDetails{detail.Topic: detail}})
 	bounds := k.bounds(r.Context(), detail, time.Time{})
 	set := kadm.TopicsSet{}
 	set.Add(detail.Topic, detail.Partitions.Numbers()...)
-	sizes := k.sizes(r.Context(), set)
-	p := &partitionsPage{form: f, topicFrame: frame(detail, "partitions")}
+	sizes := readSizes(r.Context(), state, set)
+	p := &partitionsPage{form: f, State: state, topicFrame: frame(detail, "partitions")}
 	for _, d := range detail.Partitions.Sorted() {
 		b := bounds[d.Partition]
 		if b.Err != nil {
@@ -423,7 +425,7 @@ func (s *Console) partitions(k *cluster, r *http.Request, f form) (*page, error)
 		slices.Sort(d.ISR)
 		row := partitionRow{Partition: d.Partition, Leader: d.Leader, Replicas: d.Replicas, ISR: d.ISR,
 			First: b.Start, Next: b.End, Size: -1,
-			Problem: client.Problem(kadm.PartitionDetails{d.Partition: d})}
+			Problem: client.Problem(kadm.PartitionDetails{d.Partition: state.Settled(d)})}
 		if size, ok := sizes[client.TopicPartition{Topic: detail.Topic, Partition: d.Partition}]; ok {
 			row.Size = size
 		}

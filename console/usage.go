@@ -92,7 +92,7 @@ func showUsage(k *cluster, r *http.Request) (*page, error) {
 	p.Records, p.Complete = countOffsets(bounds)
 	set := kadm.TopicsSet{}
 	set.Add(t.Topic, t.Partitions.Numbers()...)
-	for _, size := range k.sizes(ctx, set) {
+	for _, size := range readSizes(ctx, k.ReadClusterState(ctx, &kadm.Metadata{}), set) {
 		p.Size = max(0, p.Size) + size
 	}
 	if p.Size >= 0 && p.Records > 0 {

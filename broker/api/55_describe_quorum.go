@@ -1,8 +1,11 @@
 package api
 
 import (
+	"context"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker/status"
 	"weir/protocol"
 	"weir/security/acl"
 )
@@ -16,6 +19,8 @@ import (
 //   - The controller asks each replica for its log end offset. Kafka reports the offset of the last
 //     fetch. For a replica that does not respond, the offset is -1.
 //   - Every node follows the metadata log, so every node without a vote is an observer.
+//   - A tagged field asks for the versions and the health of the nodes. Such a request is not
+//     forwarded.
 
 // unknownPartitionCost estimates the memory for an unknown partition in the response.
 const unknownPartitionCost = 250
@@ -49,6 +54,13 @@ func describeQuorum(s *Server, call *Call, q *kmsg.DescribeQuorumRequest) (Respo
 			resp.Topics = append(resp.Topics, rt)
 		}
 		return resp, nil
+	}
+	if s.Survey != nil && status.WantsSurvey(q) {
+		q, err := copyRequest(q)
+		if err != nil {
+			return nil, err
+		}
+		return respondLater(s.Log, func() Response { return s.Survey(context.Background(), q) }), nil
 	}
 	return forward(s, s.forwardTimeout(), q, refuse)
 }

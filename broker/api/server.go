@@ -65,6 +65,9 @@ type Server struct {
 	// reach them on a controller listener. It may ask the other nodes, and returns within a second.
 	// Brokers without a controller listener never call it.
 	Controllers func(ctx context.Context, listener string) []protocol.NodeEndpoint
+	// Survey responds to a DescribeQuorum that asks for the nodes' health, within two seconds and
+	// without the controller. It may be nil.
+	Survey func(ctx context.Context, q *kmsg.DescribeQuorumRequest) kmsg.Response
 	// CheckListeners returns an error if the listeners of this broker cannot use altered settings.
 	// It may read files. Nil allows all settings.
 	CheckListeners func(settings *config.Layers) error

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker/status"
 	"weir/controller"
 	"weir/controller/raft"
 	"weir/protocol"
@@ -26,6 +27,8 @@ type nodeStatus struct {
 	// Controllers are the node's controller listeners, with their advertised addresses. A node of
 	// an earlier version does not send them.
 	Controllers []controller.Endpoint `json:",omitempty"`
+	// Details is set if the question asks for it. A node of an earlier version does not send it.
+	Details *nodeDetails `json:",omitempty"`
 }
 
 // statusTimeout limits the time that the leader waits for the status of the nodes.
@@ -107,14 +110,23 @@ func (q *Quorum) describeQuorum(ctx context.Context, r *kmsg.DescribeQuorumReque
 	resp.ErrorMessage = new(string) // "", not null, as in Kafka
 	node := q.cfg.Node
 	servers := node.Servers()
-	known := q.readStatuses(ctx, servers)
-	_, term, _ := node.Leader()
+	var known map[int32]nodeStatus
+	var leader nodeLeader
+	if status.WantsSurvey(r) {
+		known = q.readDetails(ctx, servers)
+		leader = q.findLeader(known)
+		q.surveyOf(ctx, known).AddTo(resp)
+	} else {
+		known = q.readStatuses(ctx, servers)
+		_, term, _ := node.Leader()
+		leader = nodeLeader{q.cfg.NodeID, term, node.CommitIndex()}
+	}
 	now := q.cfg.Now().UnixMilli()
 	p := kmsg.NewDescribeQuorumResponseTopicPartition()
 	p.ErrorMessage = new(string)
-	p.LeaderID = q.cfg.NodeID
-	p.LeaderEpoch = term
-	p.HighWatermark = node.CommitIndex() + 1
+	p.LeaderID = leader.id
+	p.LeaderEpoch = leader.term
+	p.HighWatermark = leader.committed + 1
 	for _, s := range servers {
 		replica := kmsg.NewDescribeQuorumResponseTopicPartitionReplicaState()
 		replica.ReplicaID = s.ID
@@ -123,7 +135,7 @@ func (q *Quorum) describeQuorum(ctx context.Context, r *kmsg.DescribeQuorumReque
 			// Kafka's end offset is that of the next entry.
 			replica.LogEndOffset = st.End + 1
 			replica.LastFetchTimestamp = now
-			if st.End >= node.CommitIndex() {
+			if st.End >= leader.committed {
 				replica.LastCaughtUpTimestamp = now
 			}
 			// As in Kafka, the voters of controller.quorum.voters have no directory ids.

@@ -13,6 +13,7 @@ import (
 
 	"weir/broker/logging"
 	"weir/broker/rpc"
+	"weir/broker/status"
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
@@ -47,6 +48,7 @@ type Config struct {
 	// Outdated is called when the metadata of this node becomes too old for clients, and when it is
 	// current again. See WatchMetadata.
 	Outdated func(outdated bool)
+	Report   func() status.NodeReport // what this node knows about itself; must not wait for a disk
 	Log      *slog.Logger
 	Now      func() time.Time
 }
@@ -87,10 +89,7 @@ func (q *Quorum) Handlers() map[rpc.Kind]rpc.Handler {
 			}
 			return appendJSON(dst, q.Admit(p))
 		},
-		rpc.Status: func(dst, _ []byte, _ stream.Identity) ([]byte, error) {
-			self := q.currentPresence()
-			return appendJSON(dst, statusResponse{nodeStatus: q.localStatus(), Self: &self})
-		},
+		rpc.Status: q.handleStatus,
 	}
 }
 

@@ -3,7 +3,6 @@ package status
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -29,18 +28,40 @@ type Cluster struct {
 	Unused []string `json:"unusedFeatures,omitempty"`
 	// partitions with fewer replicas in sync than they have
 	Troubled []Partition `json:"underReplicated"`
+	// Stale is set if there is no active controller, or if the broker lacks its latest metadata. More
+	// partitions than those in Troubled may then be under-replicated.
+	Stale bool `json:"stale"`
 }
+
+// The values of Member.Broker and Member.Health.
+const (
+	Alive       = "alive"
+	Fenced      = "fenced"
+	Unreachable = "unreachable" // does not respond, and no controller has fenced it
+	NoBroker    = "-"           // the node is only a controller
+
+	Healthy   = "ok"
+	Unhealthy = "unhealthy"
+
+	Unknown = "unknown" // also a value of Member.Version
+)
 
 // Member is one node.
 type Member struct {
 	ID      int32  `json:"id"`
 	Address string `json:"address"` // for clients; of a controller, the address of its listener
 	Rack    string `json:"rack,omitempty"`
-	Broker  string `json:"broker"` // alive, fenced, or - for a node that is no broker
+	Broker  string `json:"broker"` // Alive, Fenced, Unreachable, Unknown or NoBroker
 	Voter   bool   `json:"voter"`
 	// entries of the metadata log that the node lacks; -1 where it does not answer
 	Lag   int64 `json:"lag"`
 	Leads int   `json:"leads"` // how many partitions it leads
+
+	Responds *bool  `json:"responds"`          // to the broker that was asked; nil if that is unknown
+	Version  string `json:"version"`           // of Weir
+	Health   string `json:"health"`            // Healthy, Unhealthy or Unknown
+	Problem  string `json:"problem,omitempty"` // why it is unhealthy; includes why its /readyz fails
+	Hung     bool   `json:"-"`                 // a disk is hung, so requests about its logs may not return
 }
 
 // Partition is a partition with fewer replicas in sync than it has.
@@ -80,12 +101,6 @@ func ReadFrom(ctx context.Context, b Requester) (*Cluster, error) {
 	dq.Version = 2
 	dq.EndpointType = 1
 	dq.IncludeFencedBrokers = true
-	qq := kmsg.NewPtrDescribeQuorumRequest()
-	qq.Version = 2
-	qq.Topics = []kmsg.DescribeQuorumRequestTopic{{
-		Topic:      "__cluster_metadata",
-		Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}},
-	}}
 	meta, err := call[*kmsg.MetadataResponse](ctx, b, mq)
 	if err != nil {
 		return nil, err
@@ -107,34 +122,36 @@ func ReadFrom(ctx context.Context, b Requester) (*Cluster, error) {
 	}
 	s := &Cluster{ClusterID: nodes.ClusterID, Leader: -1}
 	s.findUnusedFeatures(versions)
-	s.addBrokers(nodes)
-	s.addPartitions(meta)
-	qctx, cancel := context.WithTimeout(ctx, quorumTimeout)
-	defer cancel()
-	quorum, err := call[*kmsg.DescribeQuorumResponse](qctx, b, qq)
-	if err == nil {
-		s.addQuorum(quorum)
-		switch code := protocol.Code(quorum.ErrorCode); code {
-		case protocol.None:
-			err = s.readReassignments(qctx, b)
-		case protocol.NotController, protocol.RequestTimedOut:
-		default:
-			err = code
+	for _, b := range nodes.Brokers {
+		rack := ""
+		if b.Rack != nil {
+			rack = *b.Rack
 		}
+		s.AddBroker(b.NodeID, net.JoinHostPort(b.Host, fmt.Sprint(b.Port)), rack, b.IsFenced)
 	}
-	var late net.Error
-	if err != nil && !(errors.As(err, &late) && late.Timeout()) {
+	if err := s.ReadQuorum(ctx, b); err != nil {
 		return nil, err
 	}
-	slices.SortFunc(s.Members, func(a, b Member) int { return int(a.ID) - int(b.ID) })
+	s.addPartitions(meta)
+	if err := s.readReassignments(ctx, b); err != nil && !isTimeout(err) {
+		return nil, err
+	}
 	return s, nil
+}
+
+// Member returns a node. For an id that the cluster does not have, nothing is known.
+func (s *Cluster) Member(id int32) Member {
+	if i := slices.IndexFunc(s.Members, func(m Member) bool { return m.ID == id }); i >= 0 {
+		return s.Members[i]
+	}
+	return Member{ID: id, Broker: NoBroker, Lag: -1, Version: Unknown, Health: Unknown}
 }
 
 func (s *Cluster) findOrAddMember(id int32) *Member {
 	i := slices.IndexFunc(s.Members, func(m Member) bool { return m.ID == id })
 	if i < 0 {
 		i = len(s.Members)
-		s.Members = append(s.Members, Member{ID: id, Broker: "-", Lag: -1})
+		s.Members = append(s.Members, s.Member(id))
 	}
 	return &s.Members[i]
 }
@@ -155,18 +172,12 @@ func (s *Cluster) findUnusedFeatures(r *kmsg.ApiVersionsResponse) {
 	}
 }
 
-// addBrokers adds the registered brokers.
-func (s *Cluster) addBrokers(r *kmsg.DescribeClusterResponse) {
-	for _, b := range r.Brokers {
-		m := s.findOrAddMember(b.NodeID)
-		m.Address = net.JoinHostPort(b.Host, fmt.Sprint(b.Port))
-		m.Broker = "alive"
-		if b.Rack != nil {
-			m.Rack = *b.Rack
-		}
-		if b.IsFenced {
-			m.Broker = "fenced"
-		}
+// AddBroker adds a registered broker.
+func (s *Cluster) AddBroker(id int32, address, rack string, fenced bool) {
+	m := s.findOrAddMember(id)
+	m.Address, m.Rack, m.Broker = address, rack, Alive
+	if fenced {
+		m.Broker = Fenced
 	}
 }
 
@@ -176,6 +187,7 @@ func (s *Cluster) addPartitions(r *kmsg.MetadataResponse) {
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
 			s.Partitions++
+			p.Leader, p.ISR = s.Correct(p.Leader, p.ISR)
 			if p.Leader >= 0 {
 				s.findOrAddMember(p.Leader).Leads++
 			}
@@ -195,9 +207,11 @@ func (s *Cluster) addPartitions(r *kmsg.MetadataResponse) {
 
 // readReassignments asks the controller which partitions are being reassigned.
 func (s *Cluster) readReassignments(ctx context.Context, b Requester) error {
-	if len(s.Troubled) == 0 {
+	if len(s.Troubled) == 0 || s.Stale {
 		return nil
 	}
+	ctx, cancel := context.WithTimeout(ctx, quorumTimeout)
+	defer cancel()
 	moves, err := call[*kmsg.ListPartitionReassignmentsResponse](ctx, b,
 		kmsg.NewPtrListPartitionReassignmentsRequest())
 	if err == nil {
@@ -219,36 +233,6 @@ func (s *Cluster) removeReassigned(r *kmsg.ListPartitionReassignmentsResponse) {
 		return len(p.ISR) >= len(p.Replicas)-adding[p.Topic][p.Partition]
 	})
 }
-
-// addQuorum adds the nodes of the metadata quorum, and how far each of them is behind.
-func (s *Cluster) addQuorum(r *kmsg.DescribeQuorumResponse) {
-	if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-		return
-	}
-	p := r.Topics[0].Partitions[0]
-	s.Leader = p.LeaderID
-	s.Term = p.LeaderEpoch
-	s.Committed = p.HighWatermark
-	for i, list := range [][]kmsg.DescribeQuorumResponseTopicPartitionReplicaState{p.CurrentVoters,
-		p.Observers} {
-		for _, state := range list {
-			m := s.findOrAddMember(state.ReplicaID)
-			m.Voter = i == 0
-			if state.LogEndOffset >= 0 {
-				m.Lag = max(0, p.HighWatermark-state.LogEndOffset)
-			}
-		}
-	}
-	for _, node := range r.Nodes {
-		if m := s.findOrAddMember(node.NodeID); m.Address == "" && len(node.Listeners) > 0 {
-			m.Address = net.JoinHostPort(node.Listeners[0].Host, fmt.Sprint(node.Listeners[0].Port))
-		}
-	}
-}
-
-// quorumTimeout limits the wait for the controller. Without an active controller, the rest of the
-// status is still useful.
-const quorumTimeout = 5 * time.Second
 
 // readTimeout limits the time for all responses, if the caller has set no earlier deadline.
 const readTimeout = 10 * time.Minute

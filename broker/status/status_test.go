@@ -1,10 +1,15 @@
 package status
 
 import (
+	"context"
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/nodehealth"
 )
 
 // TestFindUnused has the features of a broker of an older version, on which a command for people
@@ -25,5 +30,98 @@ func TestFindUnused(t *testing.T) {
 	})
 	if want := []string{"share.version", "streams.version"}; !slices.Equal(s.Unused, want) {
 		t.Errorf("got %q, want %q", s.Unused, want)
+	}
+}
+
+// fakeBroker has the metadata of three live brokers and one partition that broker 3 leads.
+type fakeBroker struct {
+	leader int32
+	survey *Survey // nil for a broker that makes none
+}
+
+func (f fakeBroker) Request(_ context.Context, q kmsg.Request) (kmsg.Response, error) {
+	all := []int32{1, 2, 3}
+	switch r := q.ResponseKind().(type) {
+	case *kmsg.MetadataResponse:
+		r.Topics = []kmsg.MetadataResponseTopic{{Topic: new("t"),
+			Partitions: []kmsg.MetadataResponseTopicPartition{{Leader: 3, Replicas: all, ISR: all}}}}
+		return r, nil
+	case *kmsg.DescribeClusterResponse:
+		for _, id := range all {
+			r.Brokers = append(r.Brokers, kmsg.DescribeClusterResponseBroker{NodeID: id})
+		}
+		return r, nil
+	case *kmsg.DescribeQuorumResponse:
+		if f.survey == nil && f.leader < 0 {
+			return nil, context.DeadlineExceeded
+		}
+		p := kmsg.DescribeQuorumResponseTopicPartition{LeaderID: f.leader}
+		for _, id := range all {
+			p.CurrentVoters = append(p.CurrentVoters, kmsg.DescribeQuorumResponseTopicPartitionReplicaState{ReplicaID: id})
+		}
+		r.Topics = []kmsg.DescribeQuorumResponseTopic{{Partitions: []kmsg.DescribeQuorumResponseTopicPartition{p}}}
+		if f.survey != nil {
+			f.survey.AddTo(r)
+		}
+		return r, nil
+	default:
+		return r, nil
+	}
+}
+
+func TestHealth(t *testing.T) {
+	type reports = map[int32]*NodeReport
+	well := &NodeReport{Version: "1.0"}
+	hung := &NodeReport{Version: "1.1", NotReady: "the disk of /d is hung",
+		Health: nodehealth.Report{Dirs: []nodehealth.Dir{{Path: "/d", State: nodehealth.Hung}}}}
+	for name, c := range map[string]struct {
+		broker                  fakeBroker
+		members, warning, notes string
+		troubled                int
+	}{
+		"a sick node and an old one": {
+			broker:  fakeBroker{1, &Survey{Nodes: reports{1: well, 2: hung, 3: nil}}},
+			members: "alive ok 0 ;alive unhealthy 0 the disk of /d is hung;alive unknown 1 ;",
+			notes:   "Weir version: 1.0 on node 1; 1.1 on node 2; unknown on node 3. Health unknown for node 3:",
+		},
+		"no controller": {
+			broker:   fakeBroker{-1, &Survey{Nodes: reports{1: well}}},
+			members:  "alive ok 0 ;unreachable unhealthy 0 does not respond;unreachable unhealthy 0 does not respond;",
+			warning:  "Voters: nodes 1, 2, 3. Responding: node 1. Start at least 1 of nodes 2, 3.",
+			troubled: 1,
+		},
+		"outdated metadata": {
+			broker:  fakeBroker{2, &Survey{Nodes: reports{1: well, 2: well, 3: well}, Outdated: true}},
+			members: "alive ok 0 ;alive ok 0 ;alive ok 1 ;",
+			warning: "Ask another broker.",
+		},
+		"Kafka": {
+			broker:  fakeBroker{1, nil},
+			members: "alive unknown 0 ;alive unknown 0 ;alive unknown 1 ;",
+			notes:   "Health unknown for nodes 1, 2, 3:",
+		},
+		"Kafka without a controller": {
+			broker:  fakeBroker{-1, nil},
+			members: "unknown unknown 0 ;unknown unknown 0 ;unknown unknown 1 ;",
+			warning: "start all nodes.",
+		},
+	} {
+		s, err := ReadFrom(t.Context(), c.broker)
+		if err != nil {
+			t.Fatal(err)
+		}
+		members := ""
+		for _, m := range s.Members {
+			members += fmt.Sprintf("%s %s %d %s;", m.Broker, m.Health, m.Leads, m.Problem)
+		}
+		if members != c.members || len(s.Troubled) != c.troubled {
+			t.Errorf("%s: members %q, under-replicated %v", name, members, s.Troubled)
+		}
+		if s.Stale != (c.warning != "") || !strings.HasSuffix(s.Warning(), c.warning) {
+			t.Errorf("%s: warning %q", name, s.Warning())
+		}
+		if notes := strings.Join(s.Notes(), " "); !strings.HasPrefix(notes, c.notes) {
+			t.Errorf("%s: notes %q", name, notes)
+		}
 	}
 }

@@ -96,6 +96,7 @@ func runBroker(flags settingFlags, p process) error {
 	spans := otel.New(p.environ, versionText(nil), log)
 	defer spans.Close()
 	started, err := flags.ephemeral.startNodes(ctx, broker.Config{Settings: static, Logger: log,
+		Version:   programVersion(),
 		LoginFile: loginFile(p.environ), Spans: spans, Listen: container.Listen(static),
 		SchemaRegistry: now.registry.urls(), SchemaRegistryUser: now.registry.reader})
 	if err != nil {

@@ -24,9 +24,10 @@ func clusterCommand(p process) *cobra.Command {
 		Use:   "status",
 		Short: "Print the nodes of a cluster and its under-replicated partitions",
 		Long: `Print the nodes of a cluster: whether the broker is alive, whether the node votes in the metadata
-quorum, how many entries it lags behind, and how many partitions it leads. Then follows how many
-partitions lack a broker, because its replica is not in sync. A few partitions are listed; --json
-lists all of them.`,
+quorum, how many entries it lags behind, and how many partitions it leads. Then follow the nodes'
+problems and versions, and how many partitions lack a broker, because its replica is not in sync. A
+few partitions are listed; --json lists all of them. Without an active controller, the output says
+which nodes to start.`,
 		Example: `  weir cluster status --bootstrap-server localhost:9092
   weir cluster status --bootstrap-server kafka:9093 --command-config client.properties`,
 		Args: cobra.NoArgs,
@@ -98,8 +99,17 @@ func printStatus(out io.Writer, s *broker.ClusterStatus, server string) error {
 	if s.Leader < 0 {
 		leader = "no controller"
 	}
-	fmt.Fprintf(out, "cluster %s: %s, %d partitions, %d under-replicated\n\n",
-		s.ClusterID, leader, s.Partitions, len(s.Troubled))
+	troubled := fmt.Sprintf("%d under-replicated", len(s.Troubled))
+	if s.Stale {
+		troubled = "at least " + troubled
+		if len(s.Troubled) == 0 {
+			troubled = "unknown how many are under-replicated"
+		}
+	}
+	fmt.Fprintf(out, "cluster %s: %s, %d partitions, %s\n\n", s.ClusterID, leader, s.Partitions, troubled)
+	if s.Stale {
+		fmt.Fprintf(out, "%s\n\n", strings.ReplaceAll(s.Warning(), ". ", ".\n"))
+	}
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NODE\tADDRESS\tRACK\tBROKER\tQUORUM\tLAG\tLEADS")
 	for _, m := range s.Members {
@@ -107,7 +117,7 @@ func printStatus(out io.Writer, s *broker.ClusterStatus, server string) error {
 		lag := fmt.Sprint(m.Lag)
 		rack := m.Rack
 		switch {
-		case s.Leader < 0:
+		case s.Leader < 0 && m.Responds == nil:
 			quorum = "?"
 		case m.ID == s.Leader:
 			quorum = "leader"
@@ -122,6 +132,9 @@ func printStatus(out io.Writer, s *broker.ClusterStatus, server string) error {
 		}
 		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\t%d\n", m.ID, m.Address, rack, m.Broker, quorum, lag, m.Leads)
 	}
+	if lines := append(s.Problems(false), s.Notes()...); len(lines) > 0 {
+		fmt.Fprintf(t, "\n%s\n", strings.Join(lines, "\n"))
+	}
 	printLacks(t, s.Troubled)
 	if len(s.Troubled) > 0 && len(s.Troubled) <= maxTroubledRows {
 		fmt.Fprintln(t, "\nTOPIC\tPARTITION\tLEADER\tREPLICAS\tIN SYNC")
@@ -130,7 +143,7 @@ func printStatus(out io.Writer, s *broker.ClusterStatus, server string) error {
 		}
 	}
 	err := t.Flush()
-	if n := countLeaderless(s); n > 0 {
+	if n := countLeaderless(s); n > 0 && !s.Stale { // an election needs the controller
 		fmt.Fprintf(out, leaderless, n, server)
 	}
 	if len(s.Unused) > 0 {

@@ -30,9 +30,13 @@ func versionCommand(p process) *cobra.Command {
 }
 
 func versionLine() string {
-	info, _ := debug.ReadBuildInfo()
 	return fmt.Sprintf("weir %s, as Apache Kafka 4.4, %s %s/%s",
-		versionText(info), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+		programVersion(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+}
+
+func programVersion() string {
+	info, _ := debug.ReadBuildInfo()
+	return versionText(info)
 }
 
 // versionText returns the version. If the commit is known, it follows after a plus sign. info may

@@ -10,6 +10,11 @@ import (
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"weir/broker/status"
+	"weir/client"
 )
 
 // brokerRow is a broker in the list. Numbers are nil if they are not known.
@@ -24,6 +29,9 @@ type brokerRow struct {
 	Size     *int64 `json:"size"` // of the logs in bytes
 	Free     *int64 `json:"free"` // on the volumes of the log directories
 	Problem  string `json:"problem,omitempty"`
+	Version  string `json:"version"` // of Weir, or unknown
+	Health   string `json:"health"`  // ok, unhealthy or unknown
+	Stale    bool   `json:"stale"`   // up and leads are only the last known state
 
 	Dirs []dirRow `json:"-"`
 }
@@ -43,9 +51,12 @@ func (s *Session) ShowBrokers(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	all, err := s.listBrokers(ctx)
+	all, state, err := s.listBrokers(ctx)
 	if err != nil {
 		return err
+	}
+	if state.Stale {
+		s.warn("%s", state.Warning())
 	}
 	if name != "" {
 		return s.showBroker(all, name)
@@ -63,6 +74,11 @@ func (s *Session) ShowBrokers(ctx context.Context, args []string) error {
 	t.title = s.Server + ": " + count(len(all), "broker")
 	if down > 0 {
 		t.title += fmt.Sprintf(", %d down", down)
+	}
+	last := &t
+	for _, line := range append(state.Problems(true), state.Notes()...) {
+		last.below = &table{title: line}
+		last = last.below
 	}
 	return s.print(t)
 }
@@ -92,13 +108,14 @@ func (s *Session) showBroker(all []brokerRow, name string) error {
 }
 
 // listBrokers returns the brokers by id, also those that do not run.
-func (s *Session) listBrokers(ctx context.Context) ([]brokerRow, error) {
+func (s *Session) listBrokers(ctx context.Context) ([]brokerRow, *client.ClusterState, error) {
 	metadata, err := s.admin.Metadata(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
+	state := s.ReadClusterState(ctx, &metadata)
 	var all []brokerRow
-	for _, known := range s.KnownBrokers(ctx, metadata) {
+	for _, known := range state.Brokers {
 		all = append(all, brokerRow{ID: known.ID, Address: known.Address, Rack: known.Rack, Up: known.Up})
 	}
 	for _, topic := range metadata.Topics {
@@ -114,8 +131,8 @@ func (s *Session) listBrokers(ctx context.Context) ([]brokerRow, error) {
 	}
 	slices.SortFunc(all, func(a, b brokerRow) int { return cmp.Compare(a.ID, b.ID) })
 	s.warnIfHidden(ctx, "sizes are unknown: "+s.lacks("Describe on the cluster").Error())
-	s.addBrokerDetails(ctx, all)
-	return all, nil
+	s.addBrokerDetails(ctx, all, state)
+	return all, state, nil
 }
 
 // findBroker returns a broker. It adds brokers that do not run: old clusters only name them as
@@ -130,33 +147,50 @@ func findBroker(all *[]brokerRow, id int32) *brokerRow {
 }
 
 // addBrokerDetails asks each broker that runs for its version and its log directories.
-func (s *Session) addBrokerDetails(ctx context.Context, all []brokerRow) {
+func (s *Session) addBrokerDetails(ctx context.Context, all []brokerRow, state *client.ClusterState) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	var versions kadm.BrokersApiVersions
 	var dirs kadm.DescribedAllLogDirs
 	var err error
 	var asked sync.WaitGroup
 	// Without the permission to see them, the sizes stay unknown.
-	asked.Go(func() { versions, _ = s.admin.ApiVersions(ctx) })
-	asked.Go(func() { dirs, err = s.admin.DescribeAllLogDirs(ctx, nil) })
+	asked.Go(func() { dirs, err = state.LogDirs(ctx, nil) })
+	for i := range all {
+		if all[i].Up {
+			asked.Go(func() { s.addRelease(ctx, &all[i]) })
+		}
+	}
 	asked.Wait()
 	if isConnectionError(err) {
 		s.warn("sizes are unknown for a broker that is unreachable: %v", err)
 	}
 	for i := range all {
 		b := &all[i]
-		if !b.Up {
-			b.Problem = "down"
-			continue
-		}
-		if v, ok := versions[b.ID]; !ok || v.Err != nil {
-			b.Problem = "does not answer"
-		} else {
-			b.Kafka = strings.TrimPrefix(v.VersionGuess(), "v")
-		}
+		m := state.Member(b.ID)
+		b.Version, b.Health, b.Stale = m.Version, m.Health, state.Stale
 		b.addDirs(dirs[b.ID])
+		switch responds := m.Responds != nil && *m.Responds; {
+		case !b.Up && (!responds || m.Problem == ""):
+			b.Problem = "down"
+		case b.Problem == "" || responds && m.Problem != "":
+			b.Problem = m.Problem
+		}
+		if b.Problem != "" {
+			b.Health = status.Unhealthy
+		}
 	}
+}
+
+// addRelease asks a broker which release of Kafka has its protocol.
+func (s *Session) addRelease(ctx context.Context, b *brokerRow) {
+	q := kmsg.NewPtrApiVersionsRequest()
+	q.ClientSoftwareName, q.ClientSoftwareVersion = "weir", "1"
+	r, err := q.RequestWith(ctx, s.Broker(int(b.ID)))
+	if err != nil || r.ErrorCode != 0 {
+		b.Problem = "does not answer"
+		return
+	}
+	b.Kafka = strings.TrimPrefix(kversion.FromApiVersionsResponse(r).VersionGuess(), "v")
 }
 
 // addDirs adds the log directories of a broker. Directories on the same volume report the same free

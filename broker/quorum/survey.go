@@ -1,0 +1,117 @@
+package quorum
+
+import (
+	"context"
+	"encoding/json"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker/rpc"
+	"weir/broker/status"
+	"weir/controller/raft"
+	"weir/membership/stream"
+)
+
+// surveyTimeout limits each of the two steps of a survey: asking the nodes, and waiting for the
+// metadata that they have.
+const surveyTimeout = time.Second
+
+// statusQuestion is the question of rpc.Status. Nodes of an earlier version ignore it.
+type statusQuestion struct {
+	Details bool `json:",omitempty"`
+}
+
+// nodeDetails is the part of a node's status that only a survey needs.
+type nodeDetails struct {
+	Report    status.NodeReport
+	Active    bool // the node is the active controller
+	Term      int32
+	Committed int64
+	Published int64 // the offset of the image from which the node serves clients
+}
+
+// nodeLeader is the active controller, or -1, with its term and its last committed entry.
+type nodeLeader struct {
+	id, term  int32
+	committed int64
+}
+
+// Survey responds to a DescribeQuorum request that asks for a status.Survey. Any node can do so.
+func (q *Quorum) Survey(ctx context.Context, r *kmsg.DescribeQuorumRequest) kmsg.Response {
+	return q.describeQuorum(ctx, r)
+}
+
+func (q *Quorum) handleStatus(dst, question []byte, _ stream.Identity) ([]byte, error) {
+	var asked statusQuestion
+	if json.Unmarshal(question, &asked) == nil && asked.Details {
+		return appendJSON(dst, q.detailedStatus())
+	}
+	self := q.currentPresence()
+	return appendJSON(dst, statusResponse{nodeStatus: q.localStatus(), Self: &self})
+}
+
+func (q *Quorum) detailedStatus() nodeStatus {
+	node, st := q.cfg.Node, q.localStatus()
+	_, term, _ := node.Leader()
+	st.Details = &nodeDetails{Report: q.cfg.Report(), Active: node.Serving(), Term: term,
+		Committed: node.CommitIndex(), Published: node.Image().Offset}
+	return st
+}
+
+// readDetails is like readStatuses, with the details.
+func (q *Quorum) readDetails(ctx context.Context, servers []raft.Server) map[int32]nodeStatus {
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	known := map[int32]nodeStatus{q.cfg.NodeID: q.detailedStatus()}
+	var mu sync.Mutex
+	var asked sync.WaitGroup
+	for _, s := range servers {
+		if s.ID == q.cfg.NodeID {
+			continue
+		}
+		asked.Go(func() {
+			var st nodeStatus
+			if q.cfg.Calls.Call(ctx, q.cfg.Nodes.Address(s.ID), rpc.Status, statusQuestion{true}, &st) == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				known[s.ID] = st
+			}
+		})
+	}
+	asked.Wait()
+	return known
+}
+
+// findLeader returns the node that says that it is the active controller. This node's own view is
+// not enough: it names a dead leader until its election timeout.
+func (q *Quorum) findLeader(known map[int32]nodeStatus) nodeLeader {
+	id, term, ok := q.cfg.Node.Leader()
+	leader := nodeLeader{-1, term, q.cfg.Node.CommitIndex()}
+	if st := known[id]; ok && st.Led && st.Details == nil { // a node of an earlier version
+		leader = nodeLeader{id, term, st.Applied}
+	}
+	for id, st := range known {
+		if d := st.Details; d != nil && d.Active && (leader.id < 0 || d.Term > leader.term) {
+			leader = nodeLeader{id, d.Term, d.Committed}
+		}
+	}
+	return leader
+}
+
+func (q *Quorum) surveyOf(ctx context.Context, known map[int32]nodeStatus) *status.Survey {
+	survey := &status.Survey{Nodes: map[int32]*status.NodeReport{}}
+	var newest int64
+	for id, st := range known {
+		survey.Nodes[id] = nil
+		if st.Details != nil {
+			survey.Nodes[id] = &st.Details.Report
+			newest = max(newest, st.Details.Published)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	survey.Outdated = q.cfg.Node.WaitImage(ctx, newest) != nil
+	return survey
+}

@@ -1,0 +1,91 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Warning says why the state is stale, and what to do. It is empty if the state is current.
+func (s *Cluster) Warning() string {
+	const lastKnown = "so leaders and in-sync replicas are only the last known ones."
+	switch {
+	case !s.Stale:
+		return ""
+	case s.Leader >= 0:
+		return "The broker that was asked has outdated metadata, " + lastKnown + " Ask another broker."
+	}
+	text := "The cluster has no active controller, " + lastKnown
+	voters := s.ids(func(m *Member) bool { return m.Voter })
+	if len(voters) == 0 {
+		return text + " This broker does not say which nodes are voters: start all nodes."
+	}
+	silent := s.ids(func(m *Member) bool { return m.Voter && (m.Responds == nil || !*m.Responds) })
+	responding := slices.DeleteFunc(slices.Clone(voters), func(id int32) bool {
+		return slices.Contains(silent, id)
+	})
+	text += fmt.Sprintf(" Voters: %s. Responding: %s.", nodeList(voters), nodeList(responding))
+	switch missing := len(voters)/2 + 1 - len(responding); {
+	case missing <= 0:
+		return text + " That is a majority. If it elects no controller, see the problems of these nodes."
+	case missing == len(silent):
+		return text + fmt.Sprintf(" Start %s.", nodeList(silent))
+	default:
+		return text + fmt.Sprintf(" Start at least %d of %s.", missing, nodeList(silent))
+	}
+}
+
+// Notes returns sentences about the nodes' versions, and about nodes whose health is unknown.
+func (s *Cluster) Notes() (notes []string) {
+	var versions, parts []string
+	for _, m := range s.Members {
+		if !slices.Contains(versions, m.Version) {
+			versions = append(versions, m.Version)
+			same := s.ids(func(other *Member) bool { return other.Version == m.Version })
+			parts = append(parts, m.Version+" on "+nodeList(same))
+		}
+	}
+	if slices.ContainsFunc(versions, func(v string) bool { return v != Unknown }) {
+		notes = append(notes, "Weir version: "+strings.Join(parts, "; ")+".")
+	}
+	if unknown := s.ids(func(m *Member) bool { return m.Health == Unknown }); len(unknown) > 0 {
+		notes = append(notes, "Health unknown for "+nodeList(unknown)+
+			": only recent versions of Weir report it, to users with Describe on the cluster.")
+	}
+	return notes
+}
+
+// Problems returns a line for each node with a problem. With onlyControllers it omits brokers.
+func (s *Cluster) Problems(onlyControllers bool) (lines []string) {
+	for _, m := range s.Members {
+		if m.Problem != "" && (!onlyControllers || m.Broker == NoBroker) {
+			lines = append(lines, fmt.Sprintf("node %d: %s", m.ID, m.Problem))
+		}
+	}
+	return lines
+}
+
+func (s *Cluster) ids(matches func(*Member) bool) (ids []int32) {
+	for i := range s.Members {
+		if matches(&s.Members[i]) {
+			ids = append(ids, s.Members[i].ID)
+		}
+	}
+	return ids
+}
+
+// nodeList returns "none", "node 1" or "nodes 1, 2".
+func nodeList(ids []int32) string {
+	var names []string
+	for _, id := range ids {
+		names = append(names, strconv.Itoa(int(id)))
+	}
+	switch len(ids) {
+	case 0:
+		return "none"
+	case 1:
+		return "node " + names[0]
+	}
+	return "nodes " + strings.Join(names, ", ")
+}

@@ -1,0 +1,113 @@
+package client
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"weir/broker/status"
+)
+
+// ClusterState is the nodes of a cluster with their health, as weir cluster status shows them.
+type ClusterState struct {
+	status.Cluster               // without its partitions
+	Brokers        []KnownBroker // a broker that is unreachable is not up
+
+	c     *Client
+	moves func() map[TopicPartition]Reassignment
+}
+
+// ReadClusterState reads the state of the nodes. If no controller has removed unreachable brokers
+// from metadata, it does so. If the cluster has no quorum, or the user may not describe it, the
+// nodes' health is unknown, and the controller is the one in metadata.
+func (c *Client) ReadClusterState(ctx context.Context, metadata *kadm.Metadata) *ClusterState {
+	s := &ClusterState{c: c, Brokers: c.KnownBrokers(ctx, *metadata)}
+	var err error
+	for _, seed := range c.Client.SeedBrokers() {
+		read := status.Cluster{Leader: -1}
+		for _, b := range s.Brokers {
+			read.AddBroker(b.ID, b.Address, b.Rack, !b.Up)
+		}
+		if err = read.ReadQuorum(ctx, seed); err != nil {
+			read.Leader = metadata.Controller
+		}
+		if err == nil || !s.Stale {
+			s.Cluster = read
+		}
+		if err == nil && (!s.Stale || s.Leader < 0) { // no other broker knows more
+			break
+		}
+	}
+	for i, b := range s.Brokers {
+		s.Brokers[i].Up = b.Up && s.Member(b.ID).Broker != status.Unreachable
+	}
+	metadata.Brokers = slices.DeleteFunc(metadata.Brokers, func(b kadm.BrokerDetail) bool {
+		return s.Member(b.NodeID).Broker == status.Unreachable
+	})
+	for _, t := range metadata.Topics {
+		for n, p := range t.Partitions {
+			p.Leader, p.ISR = s.Correct(p.Leader, p.ISR)
+			t.Partitions[n] = p
+		}
+	}
+	s.moves = sync.OnceValue(func() map[TopicPartition]Reassignment {
+		if s.Stale {
+			return nil
+		}
+		moves, _ := c.ListReassignments(ctx)
+		return moves
+	})
+	return s
+}
+
+// Moves returns the running reassignments, which it reads on first use. They are missing without an
+// active controller, or without the permission to list them.
+func (s *ClusterState) Moves() map[TopicPartition]Reassignment { return s.moves() }
+
+// Settled returns a partition without the replicas that a reassignment is still copying. They are
+// not in sync yet, but that is no problem.
+func (s *ClusterState) Settled(p kadm.PartitionDetail) kadm.PartitionDetail {
+	if len(p.ISR) >= len(p.Replicas) {
+		return p
+	}
+	adding := s.Moves()[TopicPartition{p.Topic, p.Partition}].Adding
+	p.Replicas = slices.DeleteFunc(slices.Clone(p.Replicas), func(id int32) bool {
+		return slices.Contains(adding, id) && !slices.Contains(p.ISR, id)
+	})
+	return p
+}
+
+// LogDirs is like DescribeAllLogDirs of kadm, but does not wait for brokers that do not respond or
+// whose disk is hung. They are missing in the result.
+func (s *ClusterState) LogDirs(ctx context.Context, topics kadm.TopicsSet) (kadm.DescribedAllLogDirs, error) {
+	admin := kadm.NewClient(s.c.Client)
+	isStuck := func(m status.Member) bool {
+		return m.Hung || m.Responds != nil && !*m.Responds && m.Broker != status.Fenced
+	}
+	if !slices.ContainsFunc(s.Members, isStuck) {
+		return admin.DescribeAllLogDirs(ctx, topics)
+	}
+	all := kadm.DescribedAllLogDirs{}
+	var failed error
+	var mu sync.Mutex
+	var asked sync.WaitGroup
+	for _, b := range s.Brokers {
+		if !b.Up || isStuck(s.Member(b.ID)) {
+			continue
+		}
+		asked.Go(func() {
+			dirs, err := admin.DescribeBrokerLogDirs(ctx, b.ID, topics)
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				failed = err
+				return
+			}
+			all[b.ID] = dirs
+		})
+	}
+	asked.Wait()
+	return all, failed
+}
