@@ -37,7 +37,7 @@ UNRACED_FILES := grep -rlE --include='*_test.go' 'if .*raceEnabled' .
 UNRACED    := $(UNRACED_FILES) | xargs awk '/^func /{split($$2, name, "(")} /if .*raceEnabled/{print "^" name[1] "$$"}' | sort -u
 UNRACED_IN := $(UNRACED_FILES) | xargs dirname | sort -u
 
-.PHONY: help build install run test stress test-long test-race test-serial test-clients compat bench image arm64 platforms dist fuzz vet lint clean
+.PHONY: help build install run test stress test-long test-race test-serial test-clients compat bench image arm64 platforms dist fuzz vet lint alerts clean
 
 help:
 	@echo 'make build    bin/weir, a static binary'
@@ -54,6 +54,7 @@ help:
 	@echo 'make dist     bin/dist: archives and packages for all platforms, SBOM and checksums (VERSION=1.2.3 HOMEPAGE=https://github.com/you/weir; Python, Node.js and Maven for their packages)'
 	@echo 'make fuzz     each fuzz target for FUZZTIME=$(FUZZTIME)'
 	@echo 'make lint     gofmt, golangci-lint, vet for macOS and Windows, and the checks of internal/lint'
+	@echo 'make alerts   the unit tests of the alert rules (promtool)'
 
 # -s -w leaves out what only debuggers read, a third of the binary. Stack traces stay complete.
 build:
@@ -204,6 +205,9 @@ vet:
 
 lint: vet
 	$(GO) test -count=1 ./internal/lint
+
+alerts:
+	promtool test rules deploy/grafana/alerts_test.yaml
 
 clean:
 	rm -rf bin

@@ -15,14 +15,15 @@ import (
 const scrapeWait = time.Second
 
 // WriteMetrics writes the metrics of the broker in Prometheus' text format. docs/metrics.md lists
-// them. They do not include metrics of the Go runtime, which belong to the whole process.
+// them. They do not include metrics of the Go runtime, which belong to the whole process. While a disk
+// hangs, the values that depend on it are omitted.
 func (b *Broker) WriteMetrics(ctx context.Context, w io.Writer) error {
-	ctx, cancel := context.WithTimeout(ctx, scrapeWait)
-	defer cancel()
 	s := metrics.Snapshot{
 		Now:     b.cfg.Now(),
 		NodeID:  b.nodeID,
 		Ready:   b.CheckReady() == nil,
+		Version: b.cfg.Version,
+		Health:  b.health(),
 		Leader:  -1,
 		Image:   b.node.Image(),
 		Changes: b.changes,
@@ -42,13 +43,29 @@ func (b *Broker) WriteMetrics(ctx context.Context, w io.Writer) error {
 			High:  b.node.CommitIndex() + 1,
 		}
 	}
+	for _, server := range b.node.Servers() {
+		if server.Voter {
+			s.Voters = append(s.Voters, server.ID)
+		}
+	}
 	b.server.Measure(&s)
 	b.logins.Measure(&s)
 	b.replicas.Measure(&s)
 	if b.tiered != nil {
-		b.tiered.Measure(&s)
+		tiered, _ := metrics.Collect(&s, "tiered storage", func() (part metrics.Snapshot) {
+			b.tiered.Measure(&part)
+			return part
+		})
+		s.Tasks, s.Tiered, s.Remote = tiered.Tasks, tiered.Tiered, tiered.Remote
 	}
-	b.groups.Measure(ctx, &s, b.endOffsets)
+	// The caller's goroutine may have to run a coordinator's pending writes first.
+	groups := metrics.Snapshot{NodeID: s.NodeID, Image: s.Image, Replicas: s.Replicas}
+	s.Groups, _ = metrics.Collect(&s, "groups", func() []metrics.Group {
+		ctx, cancel := context.WithTimeout(ctx, scrapeWait)
+		defer cancel()
+		b.groups.Measure(ctx, &groups, b.endOffsets)
+		return groups.Groups
+	})
 	b.api.Telemetry.Latest(func(id protocol.UUID, who telemetry.ClientInfo, m *telemetry.Metrics) {
 		s.Clients = append(s.Clients, clientMetrics(id, &who, m))
 	})

@@ -4,6 +4,9 @@
 // during a scrape: the broker collects a Snapshot, and Write computes the metrics from it. Start
 // reading at Write in write.go.
 //
+// A scrape must finish while a disk hangs. Whatever touches a disk, or takes a lock that is held
+// during I/O, runs inside Collect.
+//
 // To add a metric, add a Family to weir.go, which lists Weir's metrics, or to kafka.go, which lists
 // the metrics with Kafka's names. If Snapshot lacks the value, add a field, and set it in the
 // Measure of the package that knows the value (broker/server, broker/replica or

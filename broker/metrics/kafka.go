@@ -136,6 +136,17 @@ var kafkaReplicas = []Family{
 			}
 			return n
 		})},
+	{"kafka_log_logmanager_offlinelogdirectorycount", "gauge", "",
+		"Log directories that are offline.",
+		singleValue(func(s *Snapshot) (n float64) {
+			for _, d := range s.Dirs {
+				n += boolValue(!d.Online)
+			}
+			return n
+		})},
+	{"kafka_server_replicamanager_reassigningpartitions", "gauge", "",
+		"Partitions that this broker leads and that are being moved to other brokers.",
+		singleValue(countReassigning)},
 	{"kafka_server_replicamanager_isrshrinks_total", "counter", "",
 		"Times that a partition that this broker leads lost replicas in sync.",
 		singleValue(func(s *Snapshot) float64 { return float64(s.Changes.shrinks.Load()) })},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/controller"
+	"weir/internal/nodehealth"
 )
 
 // Snapshot is the state of a broker during a scrape.
@@ -35,10 +36,14 @@ type Snapshot struct {
 	Spans     *Spans // nil if the broker exports no spans
 	System    System
 
+	Version      string // of Weir, or ""
+	Health       nodehealth.Report
+	Voters       []int32
 	Certificates []Certificate
 	// OmitPartitions leaves out all metrics with the label partition.
 	OmitPartitions bool
 
+	missing                 []string // see Collect
 	sinceStart, lastMinutes []requestTimes
 	reads, recentReads      requestTimes // from tiered storage
 	led                     []*Replica
@@ -54,6 +59,8 @@ type Recent struct {
 	reads      timeWindow // from tiered storage
 	cpuSeconds float64
 	scrapedAt  time.Time
+
+	parts parts
 }
 
 // Spans counts the spans for an OpenTelemetry collector.
@@ -77,7 +84,7 @@ type Replica struct {
 	ID     int32
 	MinISR int32
 	Meta   *controller.Partition
-	Size   int64
+	Size   int64 // -1 if it is unknown
 	// Offline is set if the log directory is offline.
 	Offline bool
 	// Start and End are offsets, and High is the high watermark. They are -1 if the log has not
@@ -87,6 +94,8 @@ type Replica struct {
 	RetentionPercent int64
 	// HeldBack is the number of expired tombstones and markers that other replicas still need.
 	HeldBack int64
+	// Followers is empty unless this broker leads the partition.
+	Followers []Follower
 
 	labels string
 }

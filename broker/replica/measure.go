@@ -1,7 +1,9 @@
 package replica
 
 import (
+	"cmp"
 	"slices"
+	"sync"
 
 	"weir/broker/metrics"
 	"weir/broker/partition"
@@ -9,14 +11,14 @@ import (
 )
 
 // Measure adds to a snapshot what the metrics of topics, partitions and log directories need. It
-// loads no log.
+// loads no log. The sizes and offsets in a directory whose disk hangs stay unknown.
 func (m *Manager) Measure(s *metrics.Snapshot) {
 	img := m.image.Load()
 	m.topics.measure(img, s)
 	s.Repairs.Damaged = len(m.Damaged())
 	layers := m.layers(img)
 	common := int32(layers.Int64(minISR))
-	unread := m.idlePartitions()
+	var all []measured
 	for t := range img.Topics() {
 		least := common
 		if img.Config(controller.TopicConfig, t.Name)[minISR] != "" {
@@ -26,37 +28,89 @@ func (m *Manager) Measure(s *metrics.Snapshot) {
 			if !slices.Contains(p.Replicas, m.cfg.NodeID) {
 				continue
 			}
-			id := partition.ID{Topic: t.ID, Partition: int32(n)}
-			s.Replicas = append(s.Replicas, metrics.Replica{
-				Topic:  t.Name,
-				ID:     id.Partition,
-				Meta:   p,
-				MinISR: least,
-			})
-			out := &s.Replicas[len(s.Replicas)-1]
-			if replica := m.replicas.get(id); replica != nil {
-				replica.measure(out)
-			} else if unread[id] {
-				out.Start = -1
-				out.End = -1
-				out.High = -1
-				out.Size = m.unreadSize(logName(t.Name, id))
-			} else if part := m.olderPart(t.Name, id); part != nil && part.Start() >= 0 {
-				out.Start = part.Start()
-				out.End = part.End()
-				out.High = part.End()
-			}
+			known := metrics.Replica{Topic: t.Name, ID: int32(n), Meta: p, MinISR: least}
+			all = append(all, measured{known, partition.ID{Topic: t.ID, Partition: int32(n)}, len(s.Replicas)})
+			known.Size, known.Start, known.End, known.High, known.RetentionPercent = -1, -1, -1, -1, -1
+			s.Replicas = append(s.Replicas, known)
 		}
 	}
-	for index, info := range m.Dirs(false) {
-		s.Dirs = append(s.Dirs, metrics.Dir{
+	dirs := m.Dirs(false)
+	s.Dirs = make([]metrics.Dir, len(dirs))
+	found := make([][]measured, len(dirs))
+	var measuring sync.WaitGroup
+	for i, info := range dirs {
+		s.Dirs[i] = metrics.Dir{
 			Path:   info.Path,
 			Online: info.Code == 0,
 			Total:  info.TotalBytes,
 			Free:   info.UsableBytes,
-			Stray:  m.dirs[index].straySize(),
+			Stray:  -1,
+		}
+		measuring.Go(func() {
+			d := m.dirs[i]
+			if r, ok := metrics.Collect(s, d.Path, func() dirMeasures { return d.measure(all) }); ok {
+				found[i], s.Dirs[i].Stray = r.replicas, r.stray
+			}
 		})
 	}
+	measuring.Wait()
+	for _, list := range found {
+		for _, r := range list {
+			s.Replicas[r.index] = r.Replica
+		}
+	}
+}
+
+// measured is a replica with its index in a snapshot.
+type measured struct {
+	metrics.Replica
+	id    partition.ID
+	index int
+}
+
+type dirMeasures struct {
+	replicas []measured
+	stray    int64
+}
+
+// measure measures those of all replicas that are in d. It can wait for d's disk, but not for that
+// of another directory. Replicas without a directory count as those of the first one.
+func (d *dir) measure(all []measured) (out dirMeasures) {
+	m := d.m
+	unread := m.idlePartitions()
+	for _, x := range all {
+		r := m.replicas.get(x.id)
+		var at *dir
+		if r != nil {
+			at = r.dir.Load()
+		} else if unread[x.id] {
+			at = m.dirWithLog(logName(x.Topic, x.id))
+		}
+		if cmp.Or(at, m.dirs[0]) != d {
+			continue
+		}
+		if r != nil {
+			r.measure(&x.Replica)
+		} else if unread[x.id] {
+			x.Start, x.End, x.High = -1, -1, -1
+			x.Size = m.unreadSize(logName(x.Topic, x.id))
+		} else if part := m.olderPart(x.Topic, x.id); part != nil && part.Start() >= 0 {
+			x.Start, x.End, x.High = part.Start(), part.End(), part.End()
+		}
+		out.replicas = append(out.replicas, x)
+	}
+	out.stray = d.straySize()
+	return out
+}
+
+// dirWithLog returns the directory in which a log belongs, or nil. With one directory it is nil.
+func (m *Manager) dirWithLog(name string) *dir {
+	for _, d := range m.dirs {
+		if has, _ := d.findLog(name); has {
+			return d
+		}
+	}
+	return nil
 }
 
 const minISR = "min.insync.replicas"
@@ -105,6 +159,9 @@ func (r *replica) measure(out *metrics.Replica) {
 	out.End = r.log.End()
 	out.High = r.p.HighWatermark()
 	out.HeldBack = r.heldBackRecords()
+	r.p.EachFollowerLag(r.m.nowMs(), func(id int32, offsets, ms int64) {
+		out.Followers = append(out.Followers, metrics.Follower{ID: id, Lag: offsets, LagMs: ms})
+	})
 	if cfg := r.topic.cfg; !cfg.Tiered || cfg.TieredReadOnly {
 		out.RetentionPercent = metrics.PercentOf(out.Size, cfg.RetentionBytes)
 	}

@@ -1,0 +1,237 @@
+# Unit tests of alerts.yaml: promtool test rules alerts_test.yaml. Each alert fires and resolves.
+rule_files: [alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: a broker is down
+    interval: 1m
+    input_series:
+      - {series: 'up{job="weir",instance="a"}', values: 1 0x4 1}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: WeirBrokerDown, exp_alerts: []}
+      - eval_time: 4m
+        alertname: WeirBrokerDown
+        exp_alerts: &brokerDown
+          - exp_labels: {job: weir, instance: a, severity: critical}
+            exp_annotations:
+              summary: a does not answer
+              description: Prometheus cannot read the metrics of this broker. Its partitions have other leaders if they have other replicas.
+      - {eval_time: 6m, alertname: WeirBrokerDown, exp_alerts: []}
+  - name: a broker is not ready
+    interval: 1m
+    input_series:
+      - {series: 'weir_ready{job="weir",instance="a"}', values: 1 0x7 1}
+    alert_rule_test:
+      - {eval_time: 5m, alertname: WeirNotReady, exp_alerts: []}
+      - eval_time: 7m
+        alertname: WeirNotReady
+        exp_alerts: &notReady
+          - exp_labels: {job: weir, instance: a, severity: critical}
+            exp_annotations:
+              summary: clients cannot produce to a
+              description: The page /readyz of the broker says why.
+      - {eval_time: 9m, alertname: WeirNotReady, exp_alerts: []}
+  - name: the controller is lost
+    interval: 1m
+    input_series:
+      - {series: 'weir_controller_active{job="weir",instance="a"}', values: 1 0x4}
+      - {series: 'weir_controller_active{job="weir",instance="b"}', values: 0x4 1}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: WeirNoController, exp_alerts: []}
+      - eval_time: 3m
+        alertname: WeirNoController
+        exp_alerts: &noController
+          - exp_labels: {job: weir, severity: critical}
+            exp_annotations:
+              summary: the cluster has no active controller
+              description: More than half of the controllers must run. Until then, lost leaders are not replaced and topics cannot change.
+      - {eval_time: 5m, alertname: WeirNoController, exp_alerts: []}
+  - name: partitions have no leader
+    interval: 1m
+    input_series:
+      - {series: 'weir_cluster_partitions_offline{job="weir",instance="a"}', values: 0 3x3 0}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: WeirPartitionsOffline, exp_alerts: []}
+      - eval_time: 3m
+        alertname: WeirPartitionsOffline
+        exp_alerts: &partitionsOffline
+          - exp_labels: {job: weir, instance: a, severity: critical}
+            exp_annotations:
+              summary: 3 partitions have no leader
+              description: Clients can neither write nor read them. Start the brokers that have their replicas.
+      - {eval_time: 5m, alertname: WeirPartitionsOffline, exp_alerts: []}
+  - name: too few replicas are in sync
+    interval: 1m
+    input_series:
+      - {series: 'weir_partitions_under_min_isr{job="weir",instance="a"}', values: 0 1x3 0}
+      - {series: 'weir_partitions_under_min_isr{job="weir",instance="b"}', values: 0 2x3 0}
+    alert_rule_test:
+      - {eval_time: 2m, alertname: WeirWritesRefused, exp_alerts: []}
+      - eval_time: 4m
+        alertname: WeirWritesRefused
+        exp_alerts: &writesRefused
+          - exp_labels: {job: weir, severity: critical}
+            exp_annotations:
+              summary: 3 partitions refuse writes with acks=all
+              description: Fewer replicas are in sync than min.insync.replicas demands.
+      - {eval_time: 5m, alertname: WeirWritesRefused, exp_alerts: []}
+  - name: an unclean election
+    interval: 1m
+    input_series:
+      - {series: 'weir_cluster_unclean_elections_total{job="weir",instance="a"}', values: 0 0 1x20}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: WeirRecordsAtRisk, exp_alerts: []}
+      - eval_time: 3m
+        alertname: WeirRecordsAtRisk
+        exp_alerts: &recordsAtRisk
+          - exp_labels: {job: weir, instance: a, severity: critical}
+            exp_annotations:
+              summary: a partition has a leader that was not in sync
+              description: Records that were acknowledged may be lost. Find out what happened before the old leader starts again.
+      - {eval_time: 15m, alertname: WeirRecordsAtRisk, exp_alerts: []}
+  - name: a log directory fails
+    interval: 1m
+    input_series:
+      - {series: 'weir_log_dir_online{job="weir",instance="a",dir="/d"}', values: 1 0x3 1}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: WeirLogDirOffline, exp_alerts: []}
+      - eval_time: 3m
+        alertname: WeirLogDirOffline
+        exp_alerts: &logDirOffline
+          - exp_labels: {job: weir, instance: a, dir: /d, severity: critical}
+            exp_annotations:
+              summary: /d on a is offline
+              description: The disk has failed, or is so full that the broker cannot use it. The broker's log has the error.
+      - {eval_time: 5m, alertname: WeirLogDirOffline, exp_alerts: []}
+  - name: a disk fills, stays full for ten hours, and is cleared
+    interval: 5m
+    input_series:
+      - {series: 'weir_log_dir_total_bytes{job="weir",instance="a",dir="/d"}', values: 100000x160}
+      - {series: 'weir_log_dir_free_bytes{job="weir",instance="a",dir="/d"}', values: 12064-500x24 64x120 50000x12}
+    alert_rule_test:
+      - {eval_time: 15m, alertname: WeirDiskFull, exp_alerts: []}
+      - eval_time: 1h
+        alertname: WeirDiskFull
+        exp_alerts: &diskFull
+          - exp_labels: {job: weir, instance: a, dir: /d, severity: critical}
+            exp_annotations:
+              summary: /d on a is full, or will be within a day
+              description: Add space, or keep records for a shorter time (retention.ms, retention.bytes).
+      - {eval_time: 8h, alertname: WeirDiskFull, exp_alerts: *diskFull}
+      - {eval_time: 12h, alertname: WeirDiskFull, exp_alerts: *diskFull}
+      - {eval_time: 12h30m, alertname: WeirDiskFull, exp_alerts: []}
+  - name: a small disk is full although its reserve is 5 % of it
+    interval: 1m
+    input_series:
+      - {series: 'weir_log_dir_total_bytes{job="weir",instance="a",dir="/d"}', values: 1000x40}
+      - {series: 'weir_log_dir_free_bytes{job="weir",instance="a",dir="/d"}', values: 50x30 500x9}
+      - {series: 'weir_disk_full{job="weir",instance="a",dir="/d"}', values: 1x30 0x9}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: WeirDiskFull, exp_alerts: *diskFull}
+      - {eval_time: 32m, alertname: WeirDiskFull, exp_alerts: []}
+  - name: a disk is 95 % full and does not grow
+    interval: 1m
+    input_series:
+      - {series: 'weir_log_dir_total_bytes{job="weir",instance="a",dir="/d"}', values: 1000x40}
+      - {series: 'weir_log_dir_free_bytes{job="weir",instance="a",dir="/d"}', values: 50x40}
+      - {series: 'weir_disk_full{job="weir",instance="a",dir="/d"}', values: 0x40}
+    alert_rule_test:
+      - {eval_time: 40m, alertname: WeirDiskFull, exp_alerts: []}
+  - name: a disk hangs
+    interval: 1m
+    input_series:
+      - {series: 'weir_disk_hung{job="weir",instance="a",dir="/d"}', values: 0 1x3 0}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: WeirDiskHung, exp_alerts: []}
+      - eval_time: 3m
+        alertname: WeirDiskHung
+        exp_alerts: &diskHung
+          - exp_labels: {job: weir, instance: a, dir: /d, severity: critical}
+            exp_annotations:
+              summary: the disk of /d on a is hung
+              description: Writes do not return. Other replicas have taken over where they could. Check the device.
+      - {eval_time: 5m, alertname: WeirDiskHung, exp_alerts: []}
+  - name: damage is not repaired
+    interval: 1m
+    input_series:
+      - {series: 'weir_damaged_replicas{job="weir",instance="a"}', values: 0 1x19 0}
+    alert_rule_test:
+      - {eval_time: 10m, alertname: WeirReplicasDamaged, exp_alerts: []}
+      - eval_time: 18m
+        alertname: WeirReplicasDamaged
+        exp_alerts: &replicasDamaged
+          - exp_labels: {job: weir, instance: a, severity: critical}
+            exp_annotations:
+              summary: a has damaged replicas that it cannot repair
+              description: No intact copy was reachable. Start the brokers with the other replicas. The broker's log has the partitions and offsets.
+      - {eval_time: 21m, alertname: WeirReplicasDamaged, exp_alerts: []}
+  - name: a certificate has 30 days and 5 minutes left, and is replaced
+    interval: 1m
+    input_series:
+      - {series: 'weir_certificate_expiry_timestamp_seconds{job="weir",instance="a",listener="SSL"}', values: 2592300x9 31536000}
+    alert_rule_test:
+      - {eval_time: 4m, alertname: WeirCertificateExpiring, exp_alerts: []}
+      - eval_time: 6m
+        alertname: WeirCertificateExpiring
+        exp_alerts: &certificateExpiring
+          - exp_labels: {job: weir, instance: a, listener: SSL, severity: warning}
+            exp_annotations:
+              summary: the certificate of SSL on a expires within 30 days, or has expired
+              description: Replace the key store. With an expired certificate, new connections fail.
+      - {eval_time: 10m, alertname: WeirCertificateExpiring, exp_alerts: []}
+  - name: one follower is slow, and another has a single spike
+    interval: 1m
+    input_series:
+      - {series: 'weir_follower_lag_seconds{job="weir",instance="a",follower="2"}', values: 0 3x19 0x10}
+      - {series: 'weir_follower_lag_seconds{job="weir",instance="a",follower="3"}', values: 0 900 0x29}
+    alert_rule_test:
+      - {eval_time: 8m, alertname: WeirFollowerSlow, exp_alerts: []}
+      - eval_time: 18m
+        alertname: WeirFollowerSlow
+        exp_alerts: &followerSlow
+          - exp_labels: {job: weir, follower: "2", severity: warning}
+            exp_annotations:
+              summary: broker 2 follows its leaders slowly
+              description: It is still in sync, so producers with acks=all wait for it. Check its disk, network and CPU.
+      - {eval_time: 27m, alertname: WeirFollowerSlow, exp_alerts: []}
+  - name: replicas stay out of sync
+    interval: 1m
+    input_series:
+      - {series: 'weir_partitions_under_replicated{job="weir",instance="a"}', values: 0 4x34 0}
+    alert_rule_test:
+      - {eval_time: 29m, alertname: WeirUnderReplicated, exp_alerts: []}
+      - eval_time: 33m
+        alertname: WeirUnderReplicated
+        exp_alerts: &underReplicated
+          - exp_labels: {job: weir, severity: warning}
+            exp_annotations:
+              summary: 4 partitions have replicas that are not in sync
+              description: A broker is down, or cannot follow. The loss of another one can stop clients.
+      - {eval_time: 36m, alertname: WeirUnderReplicated, exp_alerts: []}
+  - name: a segment is repaired
+    interval: 1m
+    input_series:
+      - {series: 'weir_repairs_total{job="weir",instance="a"}', values: 0 0 1x70}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: WeirDamageRepaired, exp_alerts: []}
+      - eval_time: 3m
+        alertname: WeirDamageRepaired
+        exp_alerts: &damageRepaired
+          - exp_labels: {job: weir, instance: a, severity: warning}
+            exp_annotations:
+              summary: a has repaired damaged files
+              description: Its disk has returned wrong data. Check the device, and replace it if this repeats.
+      - {eval_time: 65m, alertname: WeirDamageRepaired, exp_alerts: []}
+  - name: the scrub is late, and then completes
+    interval: 1m
+    input_series:
+      - {series: 'weir_scrub_age_seconds{job="weir",instance="a"}', values: 1814000+60x79 600000}
+    alert_rule_test:
+      - {eval_time: 30m, alertname: WeirScrubOverdue, exp_alerts: []}
+      - eval_time: 75m
+        alertname: WeirScrubOverdue
+        exp_alerts: &scrubOverdue
+          - exp_labels: {job: weir, instance: a, severity: warning}
+            exp_annotations:
+              summary: a has not verified all its files for three weeks
+              description: Damage in files that nobody reads stays unnoticed. Raise the scrub's rate limit, or run weir cluster scrub.
+      - {eval_time: 80m, alertname: WeirScrubOverdue, exp_alerts: []}
