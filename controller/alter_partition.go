@@ -5,7 +5,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/config"
 	"weir/protocol"
 )
 
@@ -20,7 +19,7 @@ func (c *Controller) alterPartition(
 		response.ErrorCode = int16(code)
 		return response, nil
 	}
-	base := c.topicDefaults(in.Image)
+	e := c.elections(in.Image)
 	var records []Record
 	seen := map[*Partition]bool{}
 	for i := range q.Topics {
@@ -38,7 +37,7 @@ func (c *Controller) alterPartition(
 					// The request names the partition twice, and the second change is based on the
 					// state before the first.
 					partition.ErrorCode = int16(protocol.InvalidUpdateVersion)
-				} else if rec := alterISR(in.Image, base, topic, q, &t.Partitions[j],
+				} else if rec := e.alterISR(topic, q, &t.Partitions[j],
 					&partition); rec != nil {
 					seen[old] = true
 					records = append(records, rec)
@@ -53,11 +52,12 @@ func (c *Controller) alterPartition(
 
 // alterISR decides one partition. It fills in the response and returns a record if something
 // changes.
-func alterISR(
-	m *Image, base *config.Topic, topic *Topic, q *kmsg.AlterPartitionRequest,
+func (e elections) alterISR(
+	topic *Topic, q *kmsg.AlterPartitionRequest,
 	want *kmsg.AlterPartitionRequestTopicPartition,
 	answer *kmsg.AlterPartitionResponseTopicPartition,
 ) Record {
+	m, base := e.image, e.defaults
 	old := topic.Partition(want.Partition)
 	isr := want.NewISR
 	if q.Version >= 3 {
@@ -70,10 +70,14 @@ func alterISR(
 		answer.ErrorCode = int16(code)
 		return nil
 	}
-	change := newPartitionChange(m, topic, want.Partition)
+	change := e.changeOf(topic, want.Partition)
 	change.election = electionOf(m, topic, base)
 	change.minISR = minISROf(m, topic, base)
 	change.isr = slices.Clone(isr)
+	if slices.ContainsFunc(exclude(isr, old.ISR...), change.isDispensable) {
+		answer.ErrorCode = int16(protocol.IneligibleReplica) // it would step back at once
+		return nil
+	}
 	change.recovering = want.LeaderRecoveryState == 1
 	rec := change.buildRecord()
 	now := old

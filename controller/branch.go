@@ -57,7 +57,7 @@ var notInBranch = []string{
 func (c *Controller) createBranch(in Input, request *BranchRequest) (kmsg.Response, []Record) {
 	r := &BranchResponse{}
 	w := topicCreation{controller: c, input: in}
-	placer := newPlacer(in.Image, in.Rand)
+	placer := newPlacer(in)
 	names := map[string]bool{}
 	folded := map[string]bool{}
 	for i := range request.Branched {

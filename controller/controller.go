@@ -48,6 +48,7 @@ func ConfigOf(s *config.Static) Config {
 type Controller struct {
 	cfg           Config
 	sessions      map[int32]*session
+	sick          reports
 	upkeep        upkeep
 	mutations     mutations
 	removedTopics map[string]removedTopic // by topic name, see ResetRequest
@@ -60,6 +61,7 @@ func New(cfg Config) *Controller {
 	return &Controller{
 		cfg:       cfg,
 		sessions:  map[int32]*session{},
+		sick:      reports{},
 		mutations: newMutations(cfg.Static),
 	}
 }
@@ -79,6 +81,7 @@ type Input struct {
 	// means that only registered brokers exist.
 	IsNode func(id int32) bool
 
+	sick      reports
 	allowance *allowance // of the client that sent the request
 	user      string     // the principal that sent the request; "" if not known
 	ofClient  bool       // the request is not from a broker itself
@@ -100,6 +103,7 @@ func Handles(key int16) bool {
 // The caller checks authorization, and that only a broker itself changes its settings.
 func (c *Controller) Handle(in Input) (resp kmsg.Response, records []Record) {
 	c.trackSessions(in.Image, in.SteadyMs)
+	in.sick = c.sick
 	switch q := in.Request.(type) {
 	case *ClientRequest:
 		in.Request = q.Request

@@ -110,7 +110,7 @@ func (c *Controller) addPartitions(
 		return nil, o
 	}
 	if q.Assignment == nil {
-		return placeNew(in, newPlacer(in.Image, in.Rand), topic.ID, have, more, factor)
+		return placeNew(in, newPlacer(in), topic.ID, have, more, factor)
 	}
 	var records []*PartitionRecord
 	for i, assignment := range q.Assignment {

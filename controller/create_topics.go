@@ -251,7 +251,7 @@ func (w *topicCreation) placePartitions(
 	if factor == -1 {
 		factor = int(w.controller.cfg.DefaultReplicationFactor)
 	}
-	return placeNew(w.input, newPlacer(w.input.Image, w.input.Rand), id, 0, n, factor)
+	return placeNew(w.input, newPlacer(w.input), id, 0, n, factor)
 }
 
 // placeNew creates n partitions, starting with id first.
@@ -274,6 +274,7 @@ func placeNew(
 		if len(isr) == 0 {
 			return nil, unable("All brokers are currently fenced or in controlled shutdown.")
 		}
+		isr = in.sick.healthyFirst(in.Image, isr)
 		records = append(records, in.Image.newPartition(topic, int32(first+i), replicas, isr))
 	}
 	return records, outcome{}

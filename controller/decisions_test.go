@@ -421,7 +421,7 @@ func TestPlacement(t *testing.T) {
 	}
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
-	p := newPlacer(m, rand.New(rand.NewPCG(seed, 0)))
+	p := newPlacerOf(m.brokers, rand.New(rand.NewPCG(seed, 0)))
 	leaders := map[int32]int{}
 	for range 600 {
 		r := p.placePartition(3)

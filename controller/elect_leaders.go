@@ -6,7 +6,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/config"
 	"weir/protocol"
 )
 
@@ -29,9 +28,9 @@ func (c *Controller) electLeaders(in Input, q *kmsg.ElectLeadersRequest) (kmsg.R
 			"Unknown election type "+decimal(int32(q.ElectionType))), nil
 	}
 	var records []Record
-	base := c.topicDefaults(in.Image)
+	e := c.elections(in.Image)
 	elect := func(a *kmsg.ElectLeadersResponseTopic, topic *Topic, id int32, all bool) {
-		rec, outcome := electLeader(in.Image, base, topic, a.Topic, id, kind)
+		rec, outcome := e.electLeader(topic, a.Topic, id, kind)
 		if rec != nil {
 			records = append(records, rec)
 		}
@@ -68,8 +67,8 @@ func (c *Controller) electLeaders(in Input, q *kmsg.ElectLeadersRequest) (kmsg.R
 	return r, records
 }
 
-func electLeader(
-	m *Image, base *config.Topic, t *Topic, name string, id int32, kind election,
+func (e elections) electLeader(
+	t *Topic, name string, id int32, kind election,
 ) (*PartitionChangeRecord, outcome) {
 	p := t.Partition(id)
 	switch {
@@ -83,9 +82,9 @@ func electLeader(
 		kind == electUnclean && p.Leader != noLeader:
 		return nil, outcome{protocol.ElectionNotNeeded, protocol.ElectionNotNeeded.Message()}
 	}
-	change := newPartitionChange(m, t, id)
+	change := e.changeOf(t, id)
 	change.election = kind
-	change.minISR = minISROf(m, t, base)
+	change.minISR = minISROf(e.image, t, e.defaults)
 	rec := change.buildRecord()
 	if rec != nil {
 		return rec, outcome{}
@@ -215,7 +214,7 @@ func (e elections) electEverywhere(
 			if !which(p) {
 				continue
 			}
-			change := newPartitionChange(e.image, t, int32(id))
+			change := e.changeOf(t, int32(id))
 			change.election = kind
 			change.minISR = minISROf(e.image, t, e.defaults)
 			if rec := change.buildRecord(); rec != nil {

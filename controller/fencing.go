@@ -17,9 +17,19 @@ type activity struct {
 type elections struct {
 	image    *Image
 	defaults *config.Topic // the configuration of a topic without settings of its own
+	sick     reports
 }
 
-func (c *Controller) elections(m *Image) elections { return elections{m, c.topicDefaults(m)} }
+func (c *Controller) elections(m *Image) elections {
+	return elections{m, c.topicDefaults(m), c.sick}
+}
+
+// changeOf starts a change whose election avoids sick replicas.
+func (e elections) changeOf(topic *Topic, id int32) *partitionChange {
+	change := newPartitionChange(e.image, topic, id)
+	change.sick = e.sick
+	return change
+}
 
 // changePartitions appends the changes that an activity causes in the partitions that which
 // selects. image does not include the activity.
@@ -42,7 +52,7 @@ func (e elections) changePartitions(
 				kind = electionOf(e.image, topic, e.defaults)
 				minISR = minISROf(e.image, topic, e.defaults)
 			}
-			change := newPartitionChange(e.image, topic, int32(id))
+			change := e.changeOf(topic, int32(id))
 			change.acceptable = change.acceptableIf(active)
 			change.election, change.minISR = kind, minISR
 			if a.unclean != noLeader {

@@ -112,7 +112,7 @@ func (c *Controller) followTopics(
 	}
 	gate, why := newFollowGate(in.Image)
 	w := topicCreation{controller: c, input: in}
-	placer := newPlacer(in.Image, in.Rand)
+	placer := newPlacer(in)
 	names := map[string]bool{}
 	folded := map[string]bool{}
 	for i := range topics {

@@ -21,12 +21,14 @@ func (c *Controller) handleHeartbeat(
 		return r, nil
 	}
 	report, ok := logReportOf(q)
-	if !ok {
+	sickness, valid := sicknessOf(q)
+	if !ok || !valid {
 		r.ErrorCode = int16(protocol.InvalidRequest)
 		return r, nil
 	}
 	s := c.sessions[b.ID]
 	s.setLengths(report.Lengths)
+	c.sick.set(b.ID, sickness)
 	next := c.nextState(in.Image, b, s, q)
 	var records []Record
 	if next == stateUnfenced && b.Fenced && len(report.Incomplete) > 0 {
@@ -59,6 +61,9 @@ func (c *Controller) handleHeartbeat(
 	}
 	if len(records) == 0 { // otherwise the image is out of date
 		records = c.electLongest(in.Image, report.Lengths)
+	}
+	if len(records) == 0 {
+		records = c.stepBack(in.Image, b)
 	}
 	if cordoned, changed := cordonedDirs(in.Image, b, q.CordonedLogDirs); changed {
 		records = append(records, &BrokerRegistrationChangeRecord{

@@ -69,7 +69,7 @@ func (c *Controller) topicToGrow(m *Image) string {
 		cordoned := slices.ContainsFunc(all,
 			func(id int32) bool { b := m.Broker(id); return b == nil || !b.acceptsReplicas() })
 		if len(all) >= c.cfg.Static.Int(kind.Replicas) || cordoned ||
-			len(m.brokersForReplica(all)) == 0 {
+			len(c.brokersForReplica(m, all)) == 0 {
 			continue
 		}
 		settled := func(p *Partition) bool {
@@ -85,7 +85,7 @@ func (c *Controller) topicToGrow(m *Image) string {
 
 // brokersForReplica returns the active brokers without a replica that accept new replicas. It
 // prefers brokers in racks without a replica, if there are any.
-func (m *brokerTable) brokersForReplica(replicas []int32) []int32 {
+func (c *Controller) brokersForReplica(m *Image, replicas []int32) []int32 {
 	racks := map[string]bool{}
 	for _, r := range replicas {
 		if b := m.Broker(r); b != nil {
@@ -94,7 +94,8 @@ func (m *brokerTable) brokersForReplica(replicas []int32) []int32 {
 	}
 	var all, elsewhere []int32
 	for _, b := range m.brokers {
-		if !m.Active(b.ID) || !b.acceptsReplicas() || slices.Contains(replicas, b.ID) {
+		if !m.Active(b.ID) || !b.acceptsReplicas() || c.sick.rejectsReplicas(b) ||
+			slices.Contains(replicas, b.ID) {
 			continue
 		}
 		all = append(all, b.ID)
@@ -114,7 +115,7 @@ func (c *Controller) growTopic(m *Image, name string) []Record {
 	t := m.Topic(name)
 	kind := InternalTopics[name]
 	have := slices.Sorted(slices.Values(t.Partitions[0].Replicas))
-	more := m.brokersForReplica(have)
+	more := c.brokersForReplica(m, have)
 	last := len(have)+1 == c.cfg.Static.Int(kind.Replicas)
 	if !last {
 		more = more[:1] // until then, all partitions stay on the same brokers

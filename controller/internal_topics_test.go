@@ -160,7 +160,7 @@ func TestInternalTopicsOfMany(t *testing.T) {
 	for id, rack := range []string{"a", "a", "b"} {
 		w.commit([]Record{&RegisterBrokerRecord{BrokerID: int32(id), Incarnation: uuidA, BrokerEpoch: -1, Rack: rack}})
 	}
-	if got := w.m.brokersForReplica([]int32{0}); !slices.Equal(got, []int32{2}) {
+	if got := w.c.brokersForReplica(w.m, []int32{0}); !slices.Equal(got, []int32{2}) {
 		t.Errorf("next replica beside a broker in rack a: %v, want broker 2", got)
 	}
 }

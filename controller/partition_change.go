@@ -10,9 +10,10 @@ import (
 type election int
 
 const (
-	electOnline    election = iota // any replica in the ISR
-	electPreferred                 // the first replica, if it is in the ISR
-	electUnclean                   // any live replica if there is no other, which can lose records
+	electOnline     election = iota // any replica in the ISR
+	electPreferred                  // the first replica, if it is in the ISR
+	electUnclean                    // any live replica if there is no other, which can lose records
+	electHealthiest                 // the leader, unless a healthier replica is in the ISR
 )
 
 const noLeader int32 = -1
@@ -26,6 +27,7 @@ type partitionChange struct {
 	id         int32
 	old        *Partition
 	acceptable func(broker int32) bool // the broker is active and the replica's directory online
+	sick       reports
 	election   election
 	minISR     int
 	elr        bool    // eligible leader replicas (KIP-966) are enabled
@@ -168,15 +170,19 @@ func (c *partitionChange) isSafeLeader(r int32) bool {
 
 // chooseLeader returns the new leader, and whether electing it can lose records.
 func (c *partitionChange) chooseLeader() (chooseLeader int32, unclean bool) {
-	if c.election == electPreferred && len(c.replicas) > 0 && c.isSafeLeader(c.replicas[0]) {
+	if c.election == electPreferred && len(c.replicas) > 0 && c.isSafeLeader(c.replicas[0]) &&
+		c.severityOf(c.replicas[0]) <= c.severityOf(c.old.Leader) {
 		return c.replicas[0], false
 	}
 	if c.isSafeLeader(c.old.Leader) {
+		if c.election == electHealthiest {
+			return c.healthiestLeader(c.old.Leader), false
+		}
 		return c.old.Leader, false
 	}
 	for _, r := range c.replicas {
 		if c.isSafeLeader(r) {
-			return r, false
+			return c.healthiestLeader(r), false
 		}
 	}
 	if c.longest != noLeader {

@@ -18,6 +18,9 @@ type placer struct {
 	unfenced int
 	epoch    int // partitions placed since the last shuffle
 	offset   int // the first rack of the next partition
+	// healthy leaves out brokers with hung or full disks; nil if there are none. Such a broker gets
+	// replicas only if the replication factor needs it, like one that is down.
+	healthy *placer
 }
 
 type rack struct {
@@ -33,10 +36,19 @@ type ring struct {
 	offset int // where this epoch started
 }
 
-func newPlacer(m *Image, rand Rand) *placer {
+func newPlacer(in Input) *placer {
+	p := newPlacerOf(in.Image.brokers, in.Rand)
+	if slices.ContainsFunc(in.Image.brokers, in.sick.rejectsReplicas) {
+		p.healthy = newPlacerOf(
+			slices.DeleteFunc(slices.Clone(in.Image.brokers), in.sick.rejectsReplicas), in.Rand)
+	}
+	return p
+}
+
+func newPlacerOf(brokers []*Broker, rand Rand) *placer {
 	p := &placer{rand: rand}
 	byName := map[string]*rack{}
-	for _, b := range m.brokers {
+	for _, b := range brokers {
 		// A broker that is already down does get replicas, because it will come back.
 		if b.ShuttingDown && !b.Fenced || !b.acceptsReplicas() {
 			continue
@@ -81,6 +93,9 @@ func (p *placer) checkFactor(factor int) string {
 
 // placePartition returns the replicas of the next partition. Call check first.
 func (p *placer) placePartition(factor int) []int32 {
+	if p.healthy != nil && p.healthy.checkFactor(factor) == "" {
+		return p.healthy.placePartition(factor)
+	}
 	if p.epoch == p.unfenced && p.unfenced > 1 {
 		shuffle(p.rand, p.racks)
 		for _, r := range p.racks {

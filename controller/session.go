@@ -56,6 +56,7 @@ func (c *Controller) trackSessions(m *Image, nowMs int64) {
 		for id := range c.sessions {
 			if m.Broker(id) == nil {
 				delete(c.sessions, id)
+				delete(c.sick, id)
 			}
 		}
 	}

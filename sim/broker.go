@@ -18,6 +18,7 @@ type broker struct {
 	id        int32
 	logs      map[partition.ID]*memlog.Log
 	img       *controller.Image
+	disk      disk
 	nextBatch int // index of the next batch in the quorum's log
 
 	up          bool
@@ -173,7 +174,8 @@ func (b *broker) pollMetadata() {
 
 // applyBatches applies batches of the quorum's log. from is the index of the first.
 func (b *broker) applyBatches(batches []committedBatch, from int) {
-	if !b.up || from > b.nextBatch || from+len(batches) <= b.nextBatch {
+	if !b.up || from > b.nextBatch || from+len(batches) <= b.nextBatch ||
+		b.disk.hung && b.disk.holdsMetadata {
 		return
 	}
 	for _, x := range batches[b.nextBatch-from:] {
@@ -266,6 +268,7 @@ func (b *broker) runHeartbeats() {
 	q.CurrentMetadataOffset = b.img.Offset
 	q.WantShutdown = b.leaving
 	b.logReport().AddTo(q)
+	b.sickness().AddTo(q)
 	b.submit(q, func(r kmsg.Response) {
 		switch a := r.(*kmsg.BrokerHeartbeatResponse); {
 		case protocol.Code(a.ErrorCode) == protocol.StaleBrokerEpoch:
@@ -292,7 +295,7 @@ func (b *broker) register() {
 			MaxSupportedVersion: f.Max,
 		})
 	}
-	q.LogDirs = [][16]byte{{0xd, byte(b.id)}}
+	q.LogDirs = [][16]byte{b.dirID()}
 	q.PreviousBrokerEpoch = b.cleanEpoch
 	b.submit(q, func(r kmsg.Response) {
 		if a := r.(*kmsg.BrokerRegistrationResponse); a.ErrorCode == 0 {

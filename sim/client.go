@@ -153,7 +153,7 @@ func (t *task) produce(q produceRequest, tries int) protocol.Code {
 			t.w.note("record %v to broker %d, partition %d: no answer", q.lastValue(), to, q.n)
 			t.wait(10)
 		case code == protocol.NotLeaderOrFollower, code == protocol.NotEnoughReplicas,
-			code == protocol.NotEnoughReplicasAfterAppend,
+			code == protocol.NotEnoughReplicasAfterAppend, code == protocol.KafkaStorageError,
 			code == protocol.ConcurrentTransactions:
 			t.wait(10)
 		default:

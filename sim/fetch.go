@@ -41,7 +41,7 @@ func (r *replica) sendFetch() {
 	var e partition.Effects
 	offset, last := r.partition.FetchFrom(&e)
 	if e.SyncUpTo > 0 {
-		b.schedule(b.w.syncTime(), func() {
+		b.afterSync(func() {
 			if r.fetchID == mine {
 				r.syncLog()
 				r.sendFetch()
@@ -110,7 +110,7 @@ func (w *waitingFetch) finish() {
 // for new records.
 func (b *broker) serveFetch(id partition.ID, q partition.ReadRequest, reply func(*fetchAnswer)) {
 	r := b.replicas[id]
-	if !b.up || b.coordinators == nil || r == nil {
+	if !b.up || b.coordinators == nil || r == nil || b.disk.hung {
 		reply(&fetchAnswer{ReadPlan: partition.ReadPlan{Code: protocol.NetworkException}})
 		return
 	}
@@ -184,7 +184,7 @@ func (r *replica) handleAnswer(q *partition.ReadRequest, a *fetchAnswer) {
 	case a.Code == protocol.FencedLeaderEpoch && epoch == q.LeaderEpoch:
 		r.fetchID = 0 // wait for newer metadata
 		return
-	case a.Code != protocol.None:
+	case a.Code != protocol.None, b.disk.hung, b.disk.full && len(a.records) > 0:
 		wait = retryMs
 	case a.Diverging.Epoch >= 0:
 		if epoch == q.LeaderEpoch {

@@ -61,7 +61,7 @@ func (r *replica) carryOut(e *partition.Effects) {
 		b.w.checker.checkHighWatermark(r)
 	}
 	if e.SyncUpTo > 0 {
-		b.schedule(b.w.syncTime(), r.syncLog)
+		b.afterSync(r.syncLog)
 	}
 	if e.Alter != nil {
 		r.proposeISR(e.Alter)
@@ -167,7 +167,9 @@ func (r *replica) appendAsLeader(a *partition.Append, to partition.Completer) pa
 	}
 	var effects partition.Effects
 	var out partition.Appended
+	done := r.b.rejectWrites(r.log)
 	r.partition.AppendAsLeader(r.b.w.now, a, &out, &effects)
+	done()
 	if out.Code == protocol.None {
 		_, epoch := r.partition.Leader()
 		r.b.w.checker.checkLeader(r.id, epoch, r.b.id)

@@ -72,7 +72,7 @@ func TestSameSeed(t *testing.T) {
 
 // optionsOf derives the options of a run from its seed. Every second seed has PowerLoss.
 func optionsOf(seed uint64) Options {
-	o := Options{Seed: seed, Brokers: 3 + int(seed>>1%3), Partitions: 1 + int(seed>>3%3), ChaosMs: 3000, PauseMs: 300, PowerLoss: seed%2 == 0, ELR: seed>>5%2 == 0, Corruption: seed%5 < 3, Compaction: seed%7 < 3, Version: 2}
+	o := Options{Seed: seed, Brokers: 3 + int(seed>>1%3), Partitions: 1 + int(seed>>3%3), ChaosMs: 3000, PauseMs: 300, PowerLoss: seed%2 == 0, ELR: seed>>5%2 == 0, Corruption: seed%5 < 3, Compaction: seed%7 < 3, SickDisks: seed%11 < 6, Version: 2}
 	if seed>>6%3 == 0 {
 		o.Version = 1
 	}

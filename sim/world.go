@@ -21,6 +21,7 @@ type Options struct {
 	// Corruption shortens or damages logs of brokers that stop. Half of the crashes that would keep
 	// synced records are then kills, which keep all records and count as a clean shutdown.
 	Corruption bool
+	SickDisks  bool // disks hang and fill up for a while
 	// Compaction lets replicas compact the topic that clients write to, adds clients that write and
 	// delete keys, and keeps some brokers down for many compactions.
 	Compaction bool
@@ -124,6 +125,9 @@ func runWorld(o Options) (*World, error) {
 	w.runFor(200)
 	w.checker.compareRegularly()
 	w.injectFault(w.now + o.ChaosMs)
+	if o.SickDisks {
+		w.injectDiskFault(w.now + o.ChaosMs)
+	}
 	w.runFor(o.ChaosMs)
 	w.endFaults()
 	w.runFor(500)

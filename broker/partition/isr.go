@@ -21,6 +21,26 @@ type follower struct {
 	caughtUpMs  int64 // when the follower last had all records
 	brokerEpoch int64
 	compacted   int64 // the follower has compacted its log up to here
+
+	// rejected is set if the controller has kept the follower out of the ISR at rejectedMs although
+	// its broker is in service, which means that the replica is sick.
+	rejected   bool
+	rejectedMs int64
+}
+
+// rejectedPauseMs is how long a leader does not propose a rejected follower again. It would
+// otherwise do so at each of its fetches.
+const rejectedPauseMs = 1000
+
+func (f *follower) rejectedWithin(nowMs, ms int64) bool {
+	return f.rejected && nowMs >= f.rejectedMs && nowMs-f.rejectedMs < ms
+}
+
+// noteRejected records that the controller has left a follower out of the ISR.
+func (m *members) noteRejected(nowMs int64, id int32) {
+	if f := m.follower(id); f != nil && m.eligible(f) {
+		f.rejected, f.rejectedMs = true, nowMs
+	}
 }
 
 // leaderChanged prepares the state for a new leader epoch.
@@ -106,8 +126,9 @@ func (m *members) replicatedUpTo(own, end, nowMs, lagMs int64) int64 {
 	for i := range m.followers {
 		f := &m.followers[i]
 		// A caught-up replica that may join the ISR counts too. Otherwise it might never catch up
-		// with a busy leader.
-		if f.end < own && (m.isr.mayContain(f.id) || (f.caughtUp(end, nowMs, lagMs) && m.eligible(f))) {
+		// with a busy leader. A sick one must not hold up the producers that it has stepped back for.
+		if f.end < own && (m.isr.mayContain(f.id) ||
+			f.caughtUp(end, nowMs, lagMs) && m.eligible(f) && !f.rejectedWithin(nowMs, lagMs)) {
 			own = f.end
 		}
 	}
@@ -197,7 +218,7 @@ func (p *Partition) updateFollower(
 		f.compacted = q.ReplicaCompacted
 		p.advanceCompactedByAll()
 	}
-	p.proposeLargerISR(f, e)
+	p.proposeLargerISR(nowMs, f, e)
 	if moved {
 		p.advanceHighWatermark(nowMs, e)
 	}
@@ -205,9 +226,10 @@ func (p *Partition) updateFollower(
 	return protocol.None
 }
 
-func (p *Partition) proposeLargerISR(f *follower, e *Effects) {
+func (p *Partition) proposeLargerISR(nowMs int64, f *follower, e *Effects) {
 	if p.isr.change != noChange || slices.Contains(p.isr.committed, f.id) ||
-		f.end < p.highWatermark || f.end < p.epochStartOffset || !p.eligible(f) {
+		f.end < p.highWatermark || f.end < p.epochStartOffset || !p.eligible(f) ||
+		f.rejectedWithin(nowMs, rejectedPauseMs) {
 		return
 	}
 	p.isr.change = expanding
@@ -258,6 +280,9 @@ func (p *Partition) AlterAnswered(nowMs int64, q *Proposal, a *Answer, e *Effect
 		p.partitionEpoch = a.PartitionEpoch
 		p.advanceHighWatermark(nowMs, e)
 	case protocol.IneligibleReplica, protocol.OperationNotAttempted:
+		if a.Code == protocol.IneligibleReplica && p.isr.change == expanding {
+			p.noteRejected(nowMs, p.isr.joining)
+		}
 		p.isr.commit(p.isr.committed)
 		p.advanceHighWatermark(nowMs, e)
 	case protocol.UnknownTopicOrPartition, protocol.UnknownTopicID, protocol.FencedLeaderEpoch,

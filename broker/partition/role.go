@@ -42,6 +42,11 @@ func (p *Partition) BecomeLeader(nowMs int64, m *Metadata, e *Effects) {
 	// If neither epoch is newer, a response of the controller has already set this state. A
 	// proposal since then stays pending, because the controller may have committed it.
 	if newEpoch || newLeader || m.PartitionEpoch > p.partitionEpoch {
+		for _, id := range p.isr.committed {
+			if !slices.Contains(m.ISR, id) && p.isr.change != shrinking {
+				p.noteRejected(nowMs, id)
+			}
+		}
 		p.isr.commit(m.ISR)
 	}
 	p.assign(m.Replicas)

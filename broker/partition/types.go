@@ -195,6 +195,7 @@ type DirInfo struct {
 	Path        string
 	Code        protocol.Code // KAFKA_STORAGE_ERROR if offline
 	Full        bool          // offline until there is free space
+	Hung        bool          // writes or syncs do not return
 	Cordoned    bool          // gets no new partitions
 	TotalBytes  int64
 	UsableBytes int64

@@ -1,0 +1,148 @@
+package controller
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/protocol"
+)
+
+// sicknessAt returns the report of a broker whose replica of t-0 has a severity.
+func (w *world) sicknessAt(id int32, s severity) Sickness {
+	switch dirs := [][16]byte{{byte(id), 1}}; s {
+	case damaged:
+		return Sickness{Damaged: []PartitionID{w.firstOfT()}}
+	case full:
+		return Sickness{Full: dirs}
+	case hung:
+		return Sickness{Hung: dirs, Slow: true}
+	}
+	return Sickness{}
+}
+
+func (w *world) report(id int32, s Sickness) {
+	w.t.Helper()
+	w.beat(id, s.AddTo)
+}
+
+func TestSickBrokerStepsBackAndReturns(t *testing.T) {
+	for _, s := range []severity{damaged, full, hung} {
+		w := elrCluster(t)
+		w.report(0, w.sicknessAt(0, s))
+		w.want("t", 1, []int32{1, 2}, nil)
+		if want := "broker 0 " + s.String() + ", and steps back"; w.changes[0].Reason != want {
+			t.Errorf("reason %q, want %q", w.changes[0].Reason, want)
+		}
+		if stays := slices.Contains(w.part(1).ISR, 0); stays != (s == damaged) {
+			t.Errorf("broker 0 %s: in the ISR of another partition: %v", s, stays)
+		}
+		if code := w.alterISR(0, 1, 2, 0); code != protocol.IneligibleReplica {
+			t.Errorf("broker 0 %s and joins the ISR: %v", s, code)
+		}
+		w.report(0, Sickness{})
+		if code := w.alterISR(0, 1, 2, 0); code != protocol.None {
+			t.Errorf("a recovered broker joins the ISR: %v", code)
+		}
+		w.elect(preferredElection, 0)
+		w.want("t", 0, []int32{1, 2, 0}, nil)
+	}
+}
+
+func TestSteppingBackKeepsMinISR(t *testing.T) {
+	w := elrCluster(t)
+	w.fenceBroker(2)
+	w.report(0, w.sicknessAt(0, damaged))
+	w.want("t", 1, []int32{0, 1}, nil)
+	if got := w.elect(preferredElection, 0)[0]; got != protocol.PreferredLeaderNotAvailable {
+		t.Errorf("election of a damaged preferred leader: %v", got)
+	}
+	w.fenceBroker(1)
+	w.report(0, w.sicknessAt(0, hung))
+	w.want("t", 0, []int32{0}, []int32{1})
+}
+
+// A damaged replica can take writes, so it returns to let a hung one leave.
+func TestLessSickReplicaTakesOver(t *testing.T) {
+	w := elrCluster(t)
+	w.report(0, w.sicknessAt(0, damaged))
+	w.report(1, w.sicknessAt(1, hung))
+	w.want("t", 2, []int32{1, 2}, nil)
+	if code := w.alterISR(0, 1, 2, 0); code != protocol.None {
+		t.Fatalf("the damaged replica joins: %v", code)
+	}
+	w.report(0, w.sicknessAt(0, damaged))
+	w.report(1, w.sicknessAt(1, hung))
+	w.want("t", 2, []int32{2, 0}, nil)
+}
+
+func TestNoElectionWhenAllDisksAreSlow(t *testing.T) {
+	w := elrCluster(t)
+	before := w.m
+	for _, id := range []int32{0, 1, 2} {
+		w.report(id, Sickness{Slow: true})
+	}
+	for _, id := range []int32{0, 1, 2} {
+		w.report(id, w.sicknessAt(id, hung))
+	}
+	if w.m != before {
+		t.Errorf("the partition has changed: %+v", w.part(0))
+	}
+}
+
+func TestSickBrokerGetsNoNewReplicas(t *testing.T) {
+	w := elrCluster(t)
+	w.report(0, w.sicknessAt(0, full))
+	w.handle(create(topic("two", 9, 2), topic("three", 9, 3)))
+	for _, p := range w.m.Topic("two").Partitions {
+		if slices.Contains(p.Replicas, 0) {
+			t.Errorf("replicas %v include the full broker", p.Replicas)
+		}
+	}
+	for _, p := range w.m.Topic("three").Partitions {
+		if p.Leader == 0 || len(p.Replicas) != 3 {
+			t.Errorf("leader %d and replicas %v, want three replicas and a healthy leader", p.Leader, p.Replicas)
+		}
+	}
+}
+
+func TestMalformedSickness(t *testing.T) {
+	w := three(t)
+	r := w.beat(0, func(q *kmsg.BrokerHeartbeatRequest) { q.UnknownTags.Set(sicknessTag, []byte("{")) })
+	if code := protocol.Code(r.ErrorCode); code != protocol.InvalidRequest {
+		t.Errorf("got %v", code)
+	}
+}
+
+// Whatever the brokers report, the partition keeps a clean leader and enough in-sync replicas, and
+// comes to rest with the healthiest leader while replicas keep trying to join and to lead.
+func TestSteppingBackSettles(t *testing.T) {
+	for seed := range uint64(100) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		w := elrCluster(t)
+		for range 5 {
+			states := [3]severity{severity(r.IntN(4)), severity(r.IntN(4)), severity(r.IntN(4))}
+			round := func() {
+				for _, id := range r.Perm(3) {
+					w.report(int32(id), w.sicknessAt(int32(id), states[id]))
+					if p := w.part(0); !slices.Contains(p.ISR, int32(id)) {
+						w.alterISR(0, append(slices.Clone(p.ISR), int32(id))...)
+					}
+					w.elect(preferredElection, 0)
+					if p := w.part(0); len(p.ISR) < 2 || len(p.ELR) > 0 || p.Recovering || p.Leader < 0 {
+						t.Fatalf("seed %d, states %d: %+v", seed, states, p)
+					}
+				}
+			}
+			for range 4 {
+				round()
+			}
+			settled := w.part(0)
+			if round(); w.part(0) != settled || states[settled.Leader] != slices.Min(states[:]) {
+				t.Fatalf("seed %d, states %d: %+v, then %+v", seed, states, settled, w.part(0))
+			}
+		}
+	}
+}
