@@ -34,6 +34,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/nodehealth"
 	"weir/membership/stream"
 	"weir/protocol"
 	"weir/protocol/release"
@@ -60,6 +61,7 @@ type Broker struct {
 	server       *server.Server
 	isr          *registration.ISRChanges
 	placements   *registration.Placements
+	disks        nodehealth.Disks
 	replicas     *replica.Manager
 	watcher      *liveness.Watcher
 	node         *raft.Node
@@ -489,6 +491,9 @@ func (b *Broker) stop() error {
 	}
 	if b.tierFolder != nil {
 		errs = append(errs, b.tierFolder.Close())
+	}
+	for _, d := range b.disks {
+		d.Close()
 	}
 	errs = append(errs, b.branched.end(), b.kafka.Close())
 	if b.dirs != nil {

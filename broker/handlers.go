@@ -31,18 +31,20 @@ func (b *Broker) openReplicas() error {
 		return err
 	}
 	b.replicas, err = replica.Open(replica.Config{
-		NodeID:     b.nodeID,
-		Static:     b.settings,
-		Dirs:       b.dirs.Logs(),
-		FS:         b.cfg.FS,
-		Log:        b.loggers.Logger(logging.Replicas),
-		Now:        b.cfg.Now,
-		OpenStore:  b.dirs.OpenStore,
-		OnDirs:     b.dirsChanged,
-		OnPlaced:   b.placements.Add,
-		AlterISR:   b.isr.Propose,
-		Dial:       b.otherBrokers().Leader,
-		WasDeleted: func(topic protocol.UUID) bool { return b.node.WasDeleted(topic) },
+		NodeID:        b.nodeID,
+		Static:        b.settings,
+		Dirs:          b.watchDisks(),
+		FS:            b.cfg.FS,
+		Log:           b.loggers.Logger(logging.Replicas),
+		Now:           b.cfg.Now,
+		OpenStore:     b.dirs.OpenStore,
+		OnDirs:        b.dirsChanged,
+		OnSteppedBack: b.server.CloseConnections,
+		HealthChanged: b.placements.Wake,
+		OnPlaced:      b.placements.Add,
+		AlterISR:      b.isr.Propose,
+		Dial:          b.otherBrokers().Leader,
+		WasDeleted:    func(topic protocol.UUID) bool { return b.node.WasDeleted(topic) },
 		Older: func(topic string, id partition.ID) remotelog.Part {
 			if part := b.kafka.Part(id); part != nil {
 				return part

@@ -5,22 +5,57 @@ import (
 	"fmt"
 	"slices"
 
+	"weir/broker/replica"
 	"weir/controller"
 	"weir/internal/nodehealth"
 )
 
-// health returns what is wrong with this node. It does no I/O, and waits for none.
-func (b *Broker) health() nodehealth.Report {
-	var r nodehealth.Report
-	if b.replicas == nil {
-		return r
+// watchDisks creates b.disks, and returns the log directories with theirs.
+func (b *Broker) watchDisks() []replica.DirConfig {
+	watch := func(path string) *nodehealth.Disk {
+		if b.disks.Of(path) == nil {
+			b.disks = append(b.disks, nodehealth.NewDisk(nodehealth.DiskConfig{
+				Path:    path,
+				FS:      b.cfg.FS,
+				Timeout: b.settings.Duration("disk.hang.timeout.ms"),
+				Changed: b.placements.Wake,
+				Log:     b.log,
+			}))
+		}
+		return b.disks.Of(path)
 	}
-	for _, d := range b.replicas.Dirs(false) {
-		if d.Full {
-			r.Dirs = append(r.Dirs, nodehealth.Dir{Path: d.Path, State: nodehealth.Full})
+	dirs := b.dirs.Logs()
+	for i := range dirs {
+		dirs[i].Disk = watch(dirs[i].Path)
+	}
+	watch(b.dirs.MetadataDir())
+	return dirs
+}
+
+// maxReportedDamage limits the partitions in a heartbeat. The others follow as these are repaired.
+const maxReportedDamage = 10_000
+
+// sickness returns what the controller needs to know to let this broker step back.
+func (b *Broker) sickness() controller.Sickness {
+	s := controller.Sickness{Slow: !b.disks.Prompt(), Damaged: b.replicas.Damaged()}
+	s.Damaged = s.Damaged[:min(len(s.Damaged), maxReportedDamage)]
+	for _, d := range b.dirs.Logs() {
+		switch b.disks.Of(d.Path).State() {
+		case nodehealth.Hung:
+			s.Hung = append(s.Hung, d.ID)
+		case nodehealth.Full:
+			s.Full = append(s.Full, d.ID)
 		}
 	}
-	return r
+	return s
+}
+
+// health returns what is wrong with this node. It does not wait for a hung disk.
+func (b *Broker) health() nodehealth.Report {
+	if b.replicas == nil {
+		return nodehealth.Report{}
+	}
+	return nodehealth.Report{Dirs: b.disks.Problems(), Damaged: len(b.replicas.Damaged())}
 }
 
 // CheckReady returns nil if clients can produce to this broker, or the reason why they cannot. A

@@ -77,6 +77,7 @@ func (b *Broker) startMetadata(ctx context.Context, founding *bootstrap.Founding
 		ISRChanges:  b.isr,
 		Placements:  b.placements,
 		Outdated:    b.outdated.Load,
+		Sickness:    b.sickness,
 		Log:         b.log,
 	})
 	return nil
@@ -103,6 +104,7 @@ func (b *Broker) startNode(founding *bootstrap.Founding) (*raft.Node, error) {
 		Since:     founding.Since,
 		NewID:     b.cfg.newUUID().String(),
 		Unsynced:  !b.settings.Bool("fsync.enable"),
+		Disk:      b.disks.Of(dir),
 		AddressOf: b.watcher.HeardAt,
 		OnServing: b.watcher.FenceGone,
 		Logger:    b.loggers.Logger(logging.Controller),
@@ -173,6 +175,7 @@ func (b *Broker) connectMetadata() {
 		NodeID:      b.nodeID,
 		Incarnation: b.incarnation,
 		Directory:   b.dirs.MetadataID(),
+		Disks:       b.disks,
 		Node:        b.node,
 		Calls:       b.calls,
 		Nodes:       b.watcher,
@@ -220,6 +223,9 @@ func (b *Broker) connectMetadata() {
 // startClusterParts starts the parts that only a cluster of several nodes needs.
 func (b *Broker) startClusterParts() {
 	b.othersOnce.Do(func() {
+		for _, d := range b.disks {
+			d.ProbeWhileIdle()
+		}
 		b.watcher.Start()
 		b.tasks.start(b.quorum.Attend)
 		b.tasks.start(b.quorum.KeepVoters)

@@ -22,6 +22,10 @@ var logTable = []Setting{
 		Doc:  "The zstd level that the broker compresses with."},
 	{Name: "cordoned.log.dirs", Type: List, Update: PerBroker, Honoured: true,
 		Doc: "Log directories that get no new partitions. * means all directories."},
+	{Name: "disk.hang.timeout.ms", Type: Int, Default: "5000", Honoured: true, Weir: true,
+		Rule: &Rule{Min: 100, Max: math.MaxInt32},
+		Doc: "Time without a completed write or sync after which a disk counts as hung. Healthy " +
+			"nodes then take over its partitions."},
 	{Name: "fsync.enable", Type: Boolean, Default: "true", Honoured: true, Weir: true,
 		Doc: "For tests: with false, the broker never waits for the disk. All data may be " +
 			"damaged after a crash of the machine, but not after a crash of the broker."},

@@ -122,6 +122,9 @@ func (d *Dir) fail(op string, err error) error {
 		return off
 	}
 	h.err.Store(off)
+	if off.curable {
+		d.opts.Disk.NoSpace(probeBytes)
+	}
 	d.log.Error("log directory is offline", "error", err, "temporary", off.curable)
 	if d.opts.OnOffline != nil {
 		h.notify(func() { d.opts.OnOffline(d.path, off) })

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weir/internal/nodehealth"
 	"weir/protocol/record"
 )
 
@@ -147,8 +148,10 @@ func (l *Log) Append(recs []byte, set record.Set) error {
 		return err
 	}
 	if err := l.dir.space.allocate(l.dir, int64(len(recs)+maxPrefix)); err != nil {
+		l.dir.opts.Disk.NoSpace(int64(len(recs) + maxPrefix))
 		return err
 	}
+	defer l.dir.opts.Disk.Begin(nodehealth.Write).End()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.gone.Load() {

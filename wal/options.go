@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"weir/internal/nodehealth"
 	"weir/wal/vfs"
 )
 
@@ -44,6 +45,8 @@ type Options struct {
 	// syscall.ENOSPC. 0 uses 64 MiB or 1% of the file system, whichever is less. A negative value
 	// disables the limit.
 	ReserveBytes int64
+	// Disk is told of writes, syncs and appends that do not fit. It may be nil.
+	Disk *nodehealth.Disk
 
 	// CutTailRetention is how long the batches that recovery cuts off a log are kept. 0 uses a
 	// week, and a negative value keeps them for ever.

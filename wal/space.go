@@ -34,6 +34,7 @@ func (s *space) init(d *Dir) error {
 	if s.reserve == 0 {
 		s.reserve = min(maxReserve, st.Total/100)
 	}
+	d.opts.Disk.SetReserve(s.reserve)
 	return nil
 }
 

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"sync"
 	"sync/atomic"
+
+	"weir/internal/nodehealth"
 )
 
 // flusher makes a log durable. It implements group commit, seals files, and keeps the log's state
@@ -147,6 +149,7 @@ func (s *segment) syncFile() error {
 		return err
 	}
 	defer f.release()
+	defer s.dir.opts.Disk.Begin(nodehealth.Sync).End()
 	err = f.Sync()
 	if errors.Is(err, fs.ErrPermission) {
 		err = s.syncAsWriter()

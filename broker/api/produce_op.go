@@ -214,9 +214,15 @@ func outcomeOf(ctx context.Context, ack partition.Ack) protocol.Code {
 		return ack.Code()
 	default:
 	}
+	var abandoned <-chan struct{}
+	if a, ok := ack.(interface{ Abandoned() <-chan struct{} }); ok {
+		abandoned = a.Abandoned()
+	}
 	select {
 	case <-ack.Done():
 		return ack.Code()
+	case <-abandoned: // the disk is hung, and another replica is about to lead
+		return protocol.NotLeaderOrFollower
 	case <-ctx.Done():
 		return protocol.RequestTimedOut
 	}

@@ -78,20 +78,22 @@ func (f *Forwarder) Submit(ctx context.Context, req kmsg.Request) (kmsg.Response
 // REQUEST_TIMED_OUT, the caller may try another controller.
 func (f *Forwarder) sendToLeader(ctx context.Context, req kmsg.Request) (kmsg.Response, error) {
 	id, address := f.cfg.Node.LeaderAddress()
-	switch {
-	case id == f.cfg.NodeID:
-		resp, _, err := f.cfg.Decide(ctx, req)
-		return resp, err
-	case id < 0:
+	if id < 0 {
 		return nil, protocol.NotController
+	}
+	leads, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if id != f.cfg.NodeID || f.cfg.Node.HasPeers() {
+		go f.watch(leads, cancel, id)
+	}
+	if id == f.cfg.NodeID {
+		resp, _, err := f.cfg.Decide(leads, req)
+		return resp, err
 	}
 	nc, err := f.stream(ctx, address)
 	if err != nil {
 		return nil, protocol.NotController
 	}
-	leads, cancel := context.WithCancel(ctx)
-	defer cancel()
-	go f.watch(leads, cancel, id)
 	body, err := f.cfg.Calls.Exchange(leads, nc, question(ctx, req))
 	if err != nil {
 		nc.Close()
@@ -109,7 +111,7 @@ func (f *Forwarder) sendToLeader(ctx context.Context, req kmsg.Request) (kmsg.Re
 const leaderCheck = 100 * time.Millisecond
 
 // watch calls cancel when the node id is no longer the controller. That node may be disconnected
-// from the network, and would never answer.
+// from the network, or wait for a hung disk, and would never answer.
 func (f *Forwarder) watch(ctx context.Context, cancel func(), id int32) {
 	t := time.NewTicker(leaderCheck)
 	defer t.Stop()

@@ -24,6 +24,10 @@ type nodeStatus struct {
 	// Led is set if the node is the active controller, or hears from it. A node of an earlier
 	// version does not send it.
 	Led bool `json:",omitempty"`
+	// Prompt is set if the node's disks respond quickly, and Sick if one is hung or full. A node of
+	// an earlier version sends neither.
+	Prompt bool `json:",omitempty"`
+	Sick   bool `json:",omitempty"`
 	// Controllers are the node's controller listeners, with their advertised addresses. A node of
 	// an earlier version does not send them.
 	Controllers []controller.Endpoint `json:",omitempty"`
@@ -39,6 +43,8 @@ func (q *Quorum) localStatus() nodeStatus {
 	leader, _ := q.cfg.Node.LeaderAddress()
 	st := nodeStatus{
 		Led:       leader >= 0,
+		Prompt:    q.cfg.Disks.Prompt(),
+		Sick:      q.cfg.Disks.Sick(),
 		Directory: q.cfg.Directory.String(),
 		End:       q.cfg.Node.LastIndex(),
 		Applied:   q.cfg.Node.AppliedIndex(),

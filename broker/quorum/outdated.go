@@ -15,7 +15,7 @@ import (
 )
 
 // WatchMetadata finds out whether this node has all metadata of the cluster, until the broker
-// stops. It calls Config.Outdated when the node lacks metadata for too long, and again when it has
+// stops. An active controller with a sick disk steps back first. It calls Config.Outdated when the node lacks metadata for too long, and again when it has
 // it. The reason may be a full disk, or a network that does not let the node reach the active
 // controller.
 //
@@ -28,12 +28,14 @@ func (q *Quorum) WatchMetadata() {
 	}
 	a := newAge(session, q.cfg.Now())
 	q.repeatUntilStop(func() time.Duration {
+		q.stepBack(session / 9)
 		began := q.cfg.Now()
-		current := q.hasAllMetadata(session / 9)
+		current, urgent := q.hasAllMetadata(session / 9)
+		a.urgent = urgent
 		if q.ctx.Err() == nil && a.note(began, q.cfg.Now(), current) {
 			q.cfg.Outdated(a.outdated)
 		}
-		return a.pause(current)
+		return a.pause(current && q.cfg.Disks.Prompt())
 	})
 }
 
@@ -43,6 +45,7 @@ type age struct {
 	current  time.Time     // when the node last had all metadata
 	behind   time.Time     // the first check since then; zero if there was none
 	outdated bool
+	urgent   bool // the node cannot catch up, so clients need not wait for the limit
 }
 
 func newAge(session time.Duration, now time.Time) *age { return &age{session: session, current: now} }
@@ -59,7 +62,7 @@ func (a *age) note(began, ended time.Time, current bool) (changed bool) {
 		a.outdated = false
 	case a.behind.IsZero():
 		a.behind = ended
-	case ended.Sub(a.current) >= a.session*2/3 && ended.Sub(a.behind) >= a.session/9:
+	case (a.urgent || ended.Sub(a.current) >= a.session*2/3) && ended.Sub(a.behind) >= a.session/9:
 		a.outdated = true
 	}
 	return a.outdated != before
@@ -82,18 +85,20 @@ type report struct {
 
 // hasAllMetadata reports whether this node has applied what the active controller has. If this node
 // does not reach the active controller, it asks the others. timeout limits each of the two steps.
-func (q *Quorum) hasAllMetadata(timeout time.Duration) bool {
+// urgent means that a disk of this node is hung, and that the controller's are not even slow.
+func (q *Quorum) hasAllMetadata(timeout time.Duration) (current, urgent bool) {
 	node := q.cfg.Node
 	id, _ := node.LeaderAddress()
 	if id == q.cfg.NodeID {
-		return true
+		return true, false
 	}
 	var others []raft.Server
 	for _, s := range node.Servers() {
 		if s.ID == id {
 			r := q.askStatuses(q.ctx, timeout, []raft.Server{s})[0]
 			if r.err == nil && r.Led {
-				return node.AppliedIndex() >= r.Applied
+				urgent = r.Prompt && q.cfg.Disks.Hung()
+				return node.AppliedIndex() >= r.Applied && (!urgent || !node.Unpublished()), urgent
 			}
 		}
 		if s.ID != q.cfg.NodeID {
@@ -101,7 +106,7 @@ func (q *Quorum) hasAllMetadata(timeout time.Duration) bool {
 		}
 	}
 	reports := q.askStatuses(q.ctx, timeout, others)
-	return isCurrent(node.AppliedIndex(), reports, node.Image(), q.cfg.NodeID)
+	return isCurrent(node.AppliedIndex(), reports, node.Image(), q.cfg.NodeID), false
 }
 
 // isCurrent decides by the reports of all other nodes whether a node that does not reach the active

@@ -17,6 +17,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/nodehealth"
 	"weir/internal/syserr"
 	"weir/membership/stream"
 	"weir/protocol"
@@ -32,6 +33,7 @@ type Nodes interface {
 
 // Config has the settings and dependencies of a Quorum.
 type Config struct {
+	Disks       nodehealth.Disks
 	Settings    *config.Static
 	Endpoints   []config.Listener // of this node
 	NodeID      int32

@@ -53,6 +53,7 @@ type Config struct {
 	ISRChanges  *ISRChanges
 	Placements  *Placements
 	Outdated    func() bool // reports whether the metadata of this node is too old for clients
+	Sickness    func() controller.Sickness
 	Log         *slog.Logger
 }
 
@@ -252,6 +253,8 @@ func (r *Registration) sendHeartbeat(
 	q.CurrentMetadataOffset = r.cfg.Node.Image().Offset
 	q.WantShutdown = leaving
 	report.AddTo(q)
+	sickness := r.cfg.Sickness()
+	sickness.AddTo(q)
 	dirs := r.cfg.Replicas.Dirs(false)
 	q.WantFence = r.cancel != nil && (isFull(dirs) || r.cfg.Outdated()) && r.othersServe()
 	_, q.OfflineLogDirs = r.cfg.Dirs.IDs(dirs)

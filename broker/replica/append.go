@@ -14,7 +14,13 @@ import (
 type pendingAck struct {
 	done chan struct{}
 	code protocol.Code
+	// hanging is closed if the directory hangs; may be nil. Completing the request would then need
+	// a lock that a blocked write may hold.
+	hanging <-chan struct{}
 }
+
+// Abandoned returns a channel that is closed if the result may never come.
+func (a *pendingAck) Abandoned() <-chan struct{} { return a.hanging }
 
 func newPendingAck() *pendingAck { return &pendingAck{done: make(chan struct{})} }
 
@@ -47,6 +53,8 @@ func (m *Manager) Append(id partition.ID, q *partition.AppendRequest, res *parti
 		t = found.topic
 		if t.internal && !q.InternalOK && !q.Coordinator {
 			res.Code = protocol.InvalidTopicException
+		} else if d := r.dir.Load(); d.isHung() && d.Disk.BlocksWrites() {
+			res.Code = protocol.NotLeaderOrFollower
 		} else if res.Code = r.p.CheckAppend(q.Acks); res.Code != protocol.None {
 			r.refuseAppend(res)
 		}
@@ -155,6 +163,9 @@ func (r *replica) appendRecords(
 	res.Code = out.Code
 	if out.WaitHW || out.WaitSync {
 		k := newPendingAck()
+		if d := r.dir.Load(); r.p.Replicas() > 1 && !d.isHung() {
+			k.hanging = d.Disk.Hanging()
+		}
 		r.p.Await(&out, k)
 		res.Ack = k
 	}

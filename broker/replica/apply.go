@@ -31,11 +31,12 @@ func (m *Manager) Apply(old, img *controller.Image, delta *controller.Delta) {
 		m.dropTopic(topic, img.TopicByID(topic.ID))
 	}
 	refetch := configsChanged(delta) && m.reconfigure(img, delta)
+	steppedBack := false
 	for i := range delta.Topics {
 		topicDelta := &delta.Topics[i]
 		for _, n := range topicDelta.Partitions {
 			m.placePartition(topicDelta.Topic, n)
-			m.applyPartition(topicDelta, n)
+			steppedBack = m.applyPartition(topicDelta, n) || steppedBack
 			m.fetchers.applyPartition(topicDelta.Topic, n)
 		}
 	}
@@ -44,6 +45,9 @@ func (m *Manager) Apply(old, img *controller.Image, delta *controller.Delta) {
 	}
 	if len(delta.Brokers) > 0 {
 		m.fetchers.wakeFetchersOf(delta.Brokers)
+	}
+	if steppedBack && m.cfg.OnSteppedBack != nil {
+		m.cfg.OnSteppedBack()
 	}
 }
 
@@ -104,18 +108,22 @@ func (m *Manager) reconfigure(img *controller.Image, delta *controller.Delta) (a
 	cache.mu.Unlock()
 	if all {
 		m.readSettings(img)
-		m.replicas.forEach(func(r *replica) { r.reconfigure(img.TopicByID(r.id.Topic)) })
+		m.replicas.forEach(func(r *replica) { r.reconfigureOrPostpone(img.TopicByID(r.id.Topic)) })
 		return true
 	}
 	for id := range changed {
 		t := img.TopicByID(id)
 		for n := range t.Partitions {
 			if r := m.replicas.get(partition.ID{Topic: id, Partition: int32(n)}); r != nil {
-				r.reconfigure(t)
+				r.reconfigureOrPostpone(t)
 			}
 		}
 	}
 	return false
+}
+
+func (r *replica) reconfigureOrPostpone(t *controller.Topic) {
+	r.m.applyOrPostpone(r.id, r.name, func() { r.reconfigure(t) })
 }
 
 // reconfigure applies the topic's current configuration.
@@ -147,19 +155,20 @@ func (r *replica) reconfigure(t *controller.Topic) {
 }
 
 // applyPartition applies the metadata of a changed partition. A partition that is not loaded reads
-// its metadata when it is loaded.
-func (m *Manager) applyPartition(t *controller.TopicDelta, n int32) {
+// its metadata when it is loaded. It reports whether a hung directory has lost the leadership.
+func (m *Manager) applyPartition(t *controller.TopicDelta, n int32) (steppedBack bool) {
 	id := partition.ID{Topic: t.Topic.ID, Partition: n}
+	self := m.cfg.NodeID
+	was, is := t.Old.Partition(n), t.Topic.Partition(n)
 	if r := m.replicas.get(id); r != nil {
-		r.applyTopic(t.Topic)
-		return
+		m.applyOrPostpone(id, r.name, func() { r.applyTopic(t.Topic) })
+		return was != nil && was.Leader == self && is.Leader != self && r.dir.Load().isHung()
 	}
-	was := t.Old.Partition(n)
-	is := t.Topic.Partition(n)
-	if was != nil && slices.Contains(was.Replicas, m.cfg.NodeID) &&
-		!slices.Contains(is.Replicas, m.cfg.NodeID) {
-		m.removeLog(logName(t.Topic.Name, id))
+	if was != nil && slices.Contains(was.Replicas, self) && !slices.Contains(is.Replicas, self) {
+		name := logName(t.Topic.Name, id)
+		m.applyOrPostpone(id, name, func() { m.removeLog(name) })
 	}
+	return false
 }
 
 // applyTopic applies the metadata of the topic t to a loaded partition. t is nil if the topic was
@@ -218,13 +227,15 @@ func (m *Manager) dropTopic(t, again *controller.Topic) {
 	m.moves.forgetTopic(t)
 	m.logNames(t, func(id partition.ID, name string) {
 		m.fetchers.unfollow(id)
-		if p := again.Partition(id.Partition); p != nil && slices.Contains(p.Replicas, m.cfg.NodeID) {
-			m.emptyPartition(id)
-		} else if r := m.replicas.get(id); r != nil {
-			r.removeWithLog(protocol.UnknownTopicOrPartition)
-		} else {
-			m.removeLog(name)
-		}
+		m.applyOrPostpone(id, name, func() {
+			if p := again.Partition(id.Partition); p != nil && slices.Contains(p.Replicas, m.cfg.NodeID) {
+				m.emptyPartition(id)
+			} else if r := m.replicas.get(id); r != nil {
+				r.removeWithLog(protocol.UnknownTopicOrPartition)
+			} else {
+				m.removeLog(name)
+			}
+		})
 	})
 }
 

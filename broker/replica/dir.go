@@ -8,9 +8,11 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"weir/broker/partition"
 	"weir/controller"
+	"weir/internal/nodehealth"
 	"weir/protocol"
 	"weir/wal"
 )
@@ -26,7 +28,8 @@ type dir struct {
 	// warnOfCopyAtMs is the steady time before which a copy without space is not logged again.
 	warnOfCopyAtMs atomic.Int64
 	// cordoned means that new partitions get other directories, if there are any (KIP-1066).
-	cordoned atomic.Bool
+	cordoned    atomic.Bool
+	spaceIsLate atomic.Int32 // calls of store.Room that space has given up on, and that still wait
 
 	mu sync.Mutex
 	// The logs that belong in this directory. It is only used with several directories.
@@ -108,6 +111,7 @@ func (m *Manager) openDirs() error {
 			Logger:    m.log,
 			OnOffline: d.wentOffline,
 			OnOnline:  d.cameBack,
+			Disk:      c.Disk,
 			// For wal, 0 is the default.
 			CutTailRetention: cmp.Or(m.cfg.Static.Duration("log.cut.tail.retention.ms"), 1),
 		}
@@ -170,17 +174,25 @@ func (m *Manager) closeDirs() error {
 
 func (m *Manager) removeLogFiles(name string) {
 	for _, d := range m.dirs {
+		has, _ := d.findLog(name)
 		d.forgetLog(name)
-		if d.store == nil {
-			continue
+		switch {
+		case d.store == nil:
+		case has || len(m.dirs) == 1:
+			d.removeLogFiles(name)
+		case !d.isHung(): // otherwise the next start removes a copy that it may have
+			d.awaitUnlessHung(func() { d.removeLogFiles(name) })
 		}
-		err := d.store.Remove(name)
-		if len(m.dirs) > 1 {
-			err = errors.Join(err, d.store.Remove(name+futureSuffix))
-		}
-		if err != nil && !d.offline.Load() {
-			m.log.Error("could not remove a log", "log", name, "dir", d.Path, "error", err)
-		}
+	}
+}
+
+func (d *dir) removeLogFiles(name string) {
+	err := d.store.Remove(name)
+	if len(d.m.dirs) > 1 {
+		err = errors.Join(err, d.store.Remove(name+futureSuffix))
+	}
+	if err != nil && !d.offline.Load() {
+		d.m.log.Error("could not remove a log", "log", name, "dir", d.Path, "error", err)
 	}
 }
 
@@ -200,7 +212,7 @@ func (m *Manager) unreadSize(name string) (size int64) {
 //     or a client has asked for it before the partition existed
 //   - the directory that the metadata names
 //   - the directory that already contains the log
-//   - the directory with the fewest logs. A cordoned directory is used only if all are cordoned
+//   - the directory with the fewest logs. One that is cordoned, hung or full is used only if all are
 //
 // dirOf returns nil if the metadata names a directory that is missing but may come back.
 func (m *Manager) dirOf(name string, p *controller.Partition, i int) *dir {
@@ -225,8 +237,8 @@ func (m *Manager) dirOf(name string, p *controller.Partition, i int) *dir {
 	var best *dir
 	fewest := 0
 	better := func(d *dir, n int) bool {
-		if cordoned := d.cordoned.Load(); best == nil || cordoned != best.cordoned.Load() {
-			return best == nil || !cordoned
+		if avoided := d.isAvoided(); best == nil || avoided != best.isAvoided() {
+			return best == nil || !avoided
 		}
 		return n < fewest
 	}
@@ -245,6 +257,8 @@ func (m *Manager) dirOf(name string, p *controller.Partition, i int) *dir {
 	}
 	return best
 }
+
+func (d *dir) isAvoided() bool { return d.cordoned.Load() || d.Disk.State() != "" }
 
 // mayCreateAnew reports whether a partition can be created anew although the metadata names a
 // directory that is missing. This requires that every configured directory can be read, as an
@@ -358,7 +372,7 @@ func isUnassigned(id protocol.UUID) bool {
 }
 
 // Dirs describes the log directories in their configured order. It lists their logs only if
-// withLogs is set.
+// withLogs is set. Otherwise it does not wait for a disk that is slow to respond.
 func (m *Manager) Dirs(withLogs bool) []partition.DirInfo {
 	out := make([]partition.DirInfo, len(m.dirs))
 	for i, d := range m.dirs {
@@ -367,21 +381,46 @@ func (m *Manager) Dirs(withLogs bool) []partition.DirInfo {
 			TotalBytes:  -1,
 			UsableBytes: -1,
 			Cordoned:    d.cordoned.Load(),
+			Hung:        d.Disk.State() == nodehealth.Hung,
 		}
 		if d.offline.Load() {
 			out[i].Code = protocol.KafkaStorageError
 			out[i].Full = d.full.Load()
 			continue
 		}
-		if total, usable, err := d.store.Room(); err == nil {
-			out[i].TotalBytes = total
-			out[i].UsableBytes = usable
-		}
+		out[i].TotalBytes, out[i].UsableBytes = d.space()
 		if withLogs {
 			out[i].Logs = m.logsOf(d)
 		}
 	}
 	return out
+}
+
+// spaceWait limits the wait for the free space of a directory. Heartbeats and metrics need it.
+const spaceWait = time.Second
+
+// space returns the size and the free bytes of the file system, or -1 if they are not known.
+func (d *dir) space() (total, usable int64) {
+	unknown := [2]int64{-1, -1}
+	if d.spaceIsLate.Load() > 0 {
+		return -1, -1
+	}
+	result := make(chan [2]int64, 1)
+	go func() {
+		if total, usable, err := d.store.Room(); err == nil {
+			result <- [2]int64{total, usable}
+		} else {
+			result <- unknown
+		}
+	}()
+	select {
+	case r := <-result:
+		return r[0], r[1]
+	case <-time.After(spaceWait):
+		d.spaceIsLate.Add(1)
+		go func() { <-result; d.spaceIsLate.Add(-1) }()
+		return -1, -1
+	}
 }
 
 // logsOf lists the partitions whose log is in d. This includes partitions that the metadata assigns

@@ -23,7 +23,9 @@ type fetchSettings struct {
 
 // fetchOnce sends one Fetch request and processes the response.
 func (f *fetcher) fetchOnce() {
-	f.syncRecords()
+	if f.syncRecords(); f.active == 0 {
+		return
+	}
 	f.buildRequest()
 	f.mu.Lock()
 	conn := f.conn
@@ -71,19 +73,6 @@ func (f *fetcher) fetchOnce() {
 		f.sessionEpoch = nextSessionEpoch(f.req.SessionEpoch)
 	}
 	f.findOffsets(conn)
-}
-
-// syncRecords syncs the records that the next request would acknowledge, for topics with
-// flush.messages. A partition whose sync failed is left out of the request. The goroutine that
-// syncs the partition itself logs the error.
-func (f *fetcher) syncRecords() {
-	for _, u := range f.unsynced {
-		if err := u.log.Sync(u.upTo); err != nil && u.p.state == fetchActive {
-			f.pauseAfterError(u.p, protocol.KafkaStorageError)
-		}
-	}
-	clear(f.unsynced)
-	f.unsynced = f.unsynced[:0]
 }
 
 // waitAfterFailure waits after an error that concerns all partitions of this leader.

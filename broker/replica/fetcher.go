@@ -2,6 +2,7 @@ package replica
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/broker/partition"
@@ -43,14 +44,6 @@ type fetcher struct {
 	req             FetchRequest
 }
 
-// unsynced describes appended records of a topic with flush.messages. They must be synced before
-// the next request, which acknowledges them.
-type unsynced struct {
-	p    *followedPartition
-	log  Log
-	upTo int64
-}
-
 // followedPartition is a partition that a fetcher fetches.
 type followedPartition struct {
 	id          partition.ID
@@ -66,6 +59,10 @@ type followedPartition struct {
 	isAtDamage  bool // the next batch is corrupt, which was logged
 	failures    int
 	retryMs     int64
+
+	// Set by the goroutines that sync the log: see syncRecords.
+	syncs      atomic.Int32 // in progress
+	syncFailed atomic.Bool
 }
 
 type fetchState int8
@@ -218,6 +215,9 @@ func (f *fetcher) resumePartitions() {
 	for p := range f.paused {
 		// The partition was removed, or added again, in the meantime.
 		gone := p.state != fetchPaused || f.partitions[p.id] != p
+		if !gone && p.syncs.Load() > 0 {
+			p.retryMs = now + syncCheckMs
+		}
 		if !gone && p.retryMs > now {
 			continue
 		}

@@ -8,10 +8,11 @@ import (
 
 	"weir/broker/partition"
 	"weir/controller"
+	"weir/protocol"
 )
 
 // fetchers are the goroutines that fetch partitions from their leaders. There are up to
-// num.replica.fetchers of them for each leader, each with its own connection. They start when this
+// num.replica.fetchers of them for each leader and log directory, each with its own connection. They start when this
 // broker is registered, because its Fetch requests contain its broker epoch.
 //
 // Lock order: fetchers.mu, then fetcher.mu. Neither is held while a partition is being locked.
@@ -31,6 +32,7 @@ type fetchers struct {
 type fetcherKey struct {
 	leader int32
 	index  int
+	dir    protocol.UUID // zero with one log directory. A hung one must not stop the others' fetchers
 }
 
 func (x *fetchers) init(m *Manager) {
@@ -80,7 +82,13 @@ func (x *fetchers) applyPartition(t *controller.Topic, n int32) {
 	p := t.Partition(n)
 	self := x.m.cfg.NodeID
 	if p != nil && p.Leader >= 0 && p.Leader != self && slices.Contains(p.Replicas, self) {
-		x.follow(id, p.Leader, p.LeaderEpoch)
+		k := fetcherKey{leader: p.Leader}
+		if len(x.m.dirs) > 1 {
+			if d := x.m.dirWithLog(id, logName(t.Name, id)); d != nil {
+				k.dir = d.ID
+			}
+		}
+		x.follow(id, k, p.LeaderEpoch)
 	} else {
 		x.unfollow(id)
 	}
@@ -103,14 +111,14 @@ func (x *fetchers) applyImage(img *controller.Image) {
 	}
 }
 
-func (x *fetchers) follow(id partition.ID, leader, epoch int32) {
+func (x *fetchers) follow(id partition.ID, k fetcherKey, epoch int32) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if x.closed {
 		return
 	}
 	h := uint32(id.Topic[2])<<8 ^ uint32(id.Topic[7]) ^ uint32(id.Partition)*31
-	k := fetcherKey{leader, int(h % uint32(x.perLeader))}
+	k.index = int(h % uint32(x.perLeader))
 	f := x.byKey[k]
 	if f == nil {
 		f = newFetcher(x.m, k)

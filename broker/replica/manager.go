@@ -13,6 +13,7 @@ import (
 	"weir/broker/remotelog"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/nodehealth"
 	"weir/internal/steady"
 	"weir/protocol"
 	"weir/wal"
@@ -53,6 +54,9 @@ type Config struct {
 	// HealthChanged is called when the result of Damaged changes, from any goroutine and without
 	// locks. It may be nil.
 	HealthChanged func()
+	// OnSteppedBack is called when a hung directory has lost leaderships. Requests that have waited
+	// since before the hang was noticed cannot be interrupted, so their clients must reconnect.
+	OnSteppedBack func()
 	// OnPlaced is called when this broker has chosen a directory that the metadata does not have
 	// for the partition. It must not block.
 	OnPlaced func(id partition.ID, dir protocol.UUID)
@@ -61,7 +65,8 @@ type Config struct {
 // DirConfig is one log directory.
 type DirConfig struct {
 	Path string
-	ID   protocol.UUID // directory.id in the directory's meta.properties
+	ID   protocol.UUID    // directory.id in the directory's meta.properties
+	Disk *nodehealth.Disk // nil is always healthy
 }
 
 // Manager manages the partitions of this broker. It implements the interface Replicas of
@@ -82,6 +87,7 @@ type Manager struct {
 	throttles   throttles
 	cleaner     cleaner
 	repairs     repairs
+	backlog     backlog
 	// idleLogs are the logs with data that have not been loaded since the start. timers.mu guards
 	// them.
 	idleLogs []partition.ID
@@ -193,6 +199,9 @@ var noHint = leaderHint{-1, -1}
 // withReplica locks the partition, which is loaded if necessary, and calls use. It returns the
 // reason if the partition cannot be used.
 func (m *Manager) withReplica(id partition.ID, use func(*replica)) (protocol.Code, leaderHint) {
+	if m.backlog.queueOf(id) != nil {
+		return m.unresponsive(id)
+	}
 	for {
 		r := m.replicas.get(id)
 		if r == nil {
@@ -203,7 +212,10 @@ func (m *Manager) withReplica(id partition.ID, use func(*replica)) (protocol.Cod
 			}
 		}
 		// If r was removed, a newer metadata image may assign the partition to this broker again.
-		if code, removed := r.useLocked(use); !removed {
+		if !r.lockUnlessHung() {
+			return m.unresponsive(id)
+		}
+		if code, removed := r.useAndUnlock(use); !removed {
 			return code, noHint
 		}
 	}

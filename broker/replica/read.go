@@ -281,10 +281,10 @@ func (m *Manager) Watch(id partition.ID, offset int64, i partition.Isolation, w 
 // Unwatch undoes Watch.
 func (m *Manager) Unwatch(id partition.ID, w partition.Waiter) {
 	r := m.replicas.get(id)
-	if r == nil {
+	// A waiter that stays is woken once more, which waiters tolerate.
+	if r == nil || !r.lockUnlessHung() {
 		return
 	}
-	r.mu.Lock()
 	if r.p != nil {
 		r.p.Unwatch(w)
 	}

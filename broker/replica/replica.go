@@ -78,6 +78,12 @@ func (r *replica) load() protocol.Code {
 	if d == nil || d.offline.Load() {
 		return protocol.KafkaStorageError
 	}
+	if d.isHung() && d.Disk.BlocksWrites() && len(meta.Replicas) > 1 {
+		return protocol.NotLeaderOrFollower // loading may write
+	}
+	if r.dir.Load() == nil {
+		r.dir.Store(d) // for lockUnlessHung, should the disk hang now
+	}
 	if now := m.steadyMs(); r.brokenMs != 0 && now-r.brokenMs < reloadPause.Milliseconds() {
 		return protocol.KafkaStorageError
 	}
@@ -185,10 +191,9 @@ func (r *replica) unloadTruncated(e *partition.Effects) {
 	r.unload(e)
 }
 
-// useLocked locks r, loads it if necessary, and calls use. removed means that r is no longer the
-// replica of its partition.
-func (r *replica) useLocked(use func(*replica)) (code protocol.Code, removed bool) {
-	r.mu.Lock()
+// useAndUnlock loads the locked r if necessary, calls use, and unlocks r. removed means that r is no
+// longer the replica of its partition.
+func (r *replica) useAndUnlock(use func(*replica)) (code protocol.Code, removed bool) {
 	defer r.mu.Unlock()
 	if r.p == nil {
 		if r.isRemoved {

@@ -169,7 +169,7 @@ func (m *Manager) idlePartitions() map[partition.ID]bool {
 // nothing to delete.
 func (m *Manager) deleteAllOldSegments() {
 	now := m.nowMs()
-	m.replicas.forEach(func(r *replica) {
+	m.forEachResponsive(func(r *replica) {
 		r.mu.Lock()
 		due := now >= r.retainAtMs && r.log != nil
 		r.mu.Unlock()
@@ -306,20 +306,20 @@ func (r *replica) setNextRetention(p *partition.Partition, end, atMs int64) {
 // checkpoint saves the hints of all logs.
 func (m *Manager) checkpoint() {
 	m.noteHints()
-	for _, d := range m.dirs {
+	m.forEachDir(func(d *dir) {
 		if d.offline.Load() {
-			continue
+			return
 		}
 		if err := d.store.Checkpoint(); err != nil && !errors.Is(err, wal.ErrOffline) {
 			m.log.Error("checkpoint failed", "dir", d.Path, "error", err)
 		}
-	}
+	})
 }
 
 // noteHints sets the hints that say which records lie in tiered storage, and the high watermarks of
 // partitions with several replicas. With a single replica, that is the log end offset.
 func (m *Manager) noteHints() {
-	m.replicas.forEach(func(r *replica) {
+	m.forEachResponsive(func(r *replica) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.p == nil {
@@ -339,7 +339,7 @@ func (m *Manager) noteHints() {
 
 // findLaggards makes leaders remove followers that lag from the in-sync replicas.
 func (m *Manager) findLaggards() {
-	m.replicas.forEach(func(r *replica) {
+	m.forEachResponsive(func(r *replica) {
 		e := takeEffects()
 		r.mu.Lock()
 		if r.p != nil && r.p.Replicas() > 1 {
@@ -353,7 +353,7 @@ func (m *Manager) findLaggards() {
 }
 
 func (m *Manager) expireProducers() {
-	m.replicas.forEach(func(r *replica) {
+	m.forEachResponsive(func(r *replica) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.p != nil && r.p.Producers() > 0 {

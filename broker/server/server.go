@@ -157,9 +157,13 @@ func (s *Server) Apply(_, img *controller.Image, delta *controller.Delta) {
 // logins: if a connection ends before that, clients suspect a wrong security protocol.
 func (s *Server) SetOutdated(outdated bool) {
 	s.outdated.Store(outdated)
-	if !outdated {
-		return
+	if outdated {
+		s.CloseConnections()
 	}
+}
+
+// CloseConnections closes the connections of all clients, and does not wait for their requests.
+func (s *Server) CloseConnections() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for c := range s.conns {

@@ -29,6 +29,7 @@ const fullEvery = 10 * time.Second
 // when there is space; until then it cannot save a new term.
 func (n *Node) noSpace(err error) {
 	n.full.failed.Store(true)
+	n.cfg.Disk.NoSpace(probeSize)
 	if n.log.running.Load() && n.Voter() {
 		if n.countVoters() == 1 {
 			n.stable.electing.Store(true)
@@ -60,7 +61,7 @@ func (n *Node) electAnother() {
 		turn, cancel := context.WithTimeout(n.streams, electTurn)
 		// An error means that the voter is away, which the next turn covers.
 		_ = n.Elect(turn, s.ID)
-		elected := n.awaitOtherLeader(turn)
+		elected := n.AwaitOtherLeader(turn)
 		cancel()
 		if elected || n.streams.Err() != nil {
 			return
@@ -68,8 +69,8 @@ func (n *Node) electAnother() {
 	}
 }
 
-// awaitOtherLeader reports whether another node has become the leader before ctx is done.
-func (n *Node) awaitOtherLeader(ctx context.Context) bool {
+// AwaitOtherLeader reports whether another node has become the leader before ctx is done.
+func (n *Node) AwaitOtherLeader(ctx context.Context) bool {
 	t := time.NewTicker(commitTimeout)
 	defer t.Stop()
 	for {

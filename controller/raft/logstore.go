@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/nodehealth"
 	"weir/wal/vfs"
 
 	"github.com/hashicorp/raft"
@@ -208,6 +209,7 @@ func (s *logStore) StoreLogs(logs []*raft.Log) error {
 	if s.broken != nil {
 		return s.broken
 	}
+	defer s.disk.health.Begin(nodehealth.Sync).End()
 	next, err := s.log.LastIndex()
 	if err != nil {
 		return s.fail(err)

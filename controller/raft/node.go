@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/controller"
+	"weir/internal/nodehealth"
 	"weir/protocol"
 )
 
@@ -40,6 +41,7 @@ type Config struct {
 	Since int64
 	// Unsynced leaves it to the operating system when data is written to the disk.
 	Unsynced bool
+	Disk     *nodehealth.Disk // times the writes to the log; may be nil
 	// AddressOf returns the current address of a node if it is known better than from the log.
 	// It may be nil.
 	AddressOf func(id int32) (string, bool)
@@ -106,7 +108,8 @@ type Node struct {
 	hint       featureHint
 	stranded   strandedHint
 
-	full fullDisk
+	full  fullDisk
+	heard heardLeader
 
 	mu      sync.Mutex
 	err     error // why the node stopped by itself
@@ -357,7 +360,7 @@ func (n *Node) submit(ctx context.Context, s *submission) error {
 // Leader returns the node id of the active controller, and the current term. ok is false if there
 // is no active controller.
 func (n *Node) Leader() (id, epoch int32, ok bool) {
-	_, server := n.raft.LeaderWithID()
+	_, server := n.leaderWithID()
 	v, err := strconv.ParseInt(string(server), 10, 32)
 	return int32(v), int32(n.raft.CurrentTerm()), err == nil
 }

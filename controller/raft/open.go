@@ -15,7 +15,7 @@ import (
 // is none, and starts Raft.
 func (n *Node) openStores() (err error) {
 	c := &n.cfg
-	disk := disk{unsynced: c.Unsynced}
+	disk := disk{unsynced: c.Unsynced, health: c.Disk}
 	if n.transport, err = n.newTransport(); err != nil {
 		return err
 	}

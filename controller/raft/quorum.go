@@ -63,7 +63,7 @@ func (n *Node) Voter() bool {
 // LeaderAddress returns the id and the address of the active controller, or -1 and "" if none is
 // known.
 func (n *Node) LeaderAddress() (id int32, address string) {
-	a, server := n.raft.LeaderWithID()
+	a, server := n.leaderWithID()
 	v, err := strconv.ParseInt(string(server), 10, 32)
 	if err != nil || a == "" {
 		return -1, ""

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/nodehealth"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -275,7 +276,10 @@ func (s *stableStore) clearValues() {
 }
 
 // disk writes files and directories durably, unless it is unsynced.
-type disk struct{ unsynced bool }
+type disk struct {
+	unsynced bool
+	health   *nodehealth.Disk
+}
 
 func (d disk) files() vfs.FS {
 	if d.unsynced {

@@ -1,0 +1,63 @@
+package replica
+
+import (
+	"time"
+
+	"weir/protocol"
+)
+
+// unsynced describes appended records of a topic with flush.messages. They must be synced before
+// the next request, which acknowledges them.
+type unsynced struct {
+	p    *followedPartition
+	log  Log
+	upTo int64
+}
+
+const (
+	// syncWait is how long the other partitions of a leader wait for syncs. It is enough for most
+	// disks, and saves removing partitions from the session and adding them again.
+	syncWait = 25 * time.Millisecond
+	// syncCheckMs is how often a fetcher looks whether a slower sync has ended.
+	syncCheckMs = 10
+)
+
+// syncRecords syncs the records that the next request would acknowledge. A partition whose sync is
+// slow or has failed is left out of the request. The goroutine that syncs the partition itself logs
+// the error.
+func (f *fetcher) syncRecords() {
+	if len(f.unsynced) == 0 {
+		return
+	}
+	done := make(chan struct{}, len(f.unsynced))
+	for _, u := range f.unsynced {
+		u.p.syncs.Add(1)
+		f.m.fetchers.wg.Go(func() {
+			if u.log.Sync(u.upTo) != nil {
+				u.p.syncFailed.Store(true)
+			}
+			u.p.syncs.Add(-1)
+			done <- struct{}{}
+		})
+	}
+	late := time.NewTimer(syncWait)
+	defer late.Stop()
+	for left := len(f.unsynced); left > 0; left-- {
+		select {
+		case <-done:
+		case <-late.C:
+			left = 0
+		}
+	}
+	for _, u := range f.unsynced {
+		switch {
+		case u.p.state != fetchActive:
+		case u.p.syncs.Load() > 0:
+			f.pausePartition(u.p, syncCheckMs)
+		case u.p.syncFailed.Swap(false):
+			f.pauseAfterError(u.p, protocol.KafkaStorageError)
+		}
+	}
+	clear(f.unsynced)
+	f.unsynced = f.unsynced[:0]
+}
