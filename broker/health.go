@@ -37,7 +37,7 @@ const maxReportedDamage = 10_000
 
 // sickness returns what the controller needs to know to let this broker step back.
 func (b *Broker) sickness() controller.Sickness {
-	s := controller.Sickness{Slow: !b.disks.Prompt(), Damaged: b.replicas.Damaged()}
+	s := controller.Sickness{Slow: b.disks.Slow(), Damaged: b.replicas.Damaged()}
 	s.Damaged = s.Damaged[:min(len(s.Damaged), maxReportedDamage)]
 	for _, d := range b.dirs.Logs() {
 		switch b.disks.Of(d.Path).State() {

@@ -29,7 +29,8 @@ type Sickness struct {
 	Hung [][16]byte `json:",omitempty"` // ids of log directories
 	Full [][16]byte `json:",omitempty"`
 	// Slow means that a disk may be about to count as hung. If all nodes share the disk, the first
-	// of them to report the hang must not hand its work to the others.
+	// of them to report the hang must not hand its work to the others. A hung disk that is not
+	// slow is recovering: its replicas join no ISR yet, but give up nothing more.
 	Slow    bool          `json:",omitempty"`
 	Damaged []PartitionID `json:",omitempty"`
 }
@@ -186,9 +187,12 @@ func (c *Controller) stepBack(m *Image, b *Broker) (records []Record) {
 			change.minISR = minISR
 			change.election = electHealthiest
 			severity := change.severityOf(b.ID)
+			if severity == healthy || severity == hung && !c.sick[b.ID].Slow {
+				continue
+			}
 			if change.isDispensable(b.ID) {
 				change.isr = exclude(p.ISR, b.ID)
-			} else if p.Leader != b.ID || severity == healthy {
+			} else if p.Leader != b.ID {
 				continue
 			}
 			if rec := change.buildRecord(); rec != nil {

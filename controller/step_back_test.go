@@ -87,6 +87,11 @@ func TestNoElectionWhenAllDisksAreSlow(t *testing.T) {
 	for _, id := range []int32{0, 1, 2} {
 		w.report(id, w.sicknessAt(id, hung))
 	}
+	for _, id := range []int32{0, 1, 2} { // the disk responds again
+		w.report(id, Sickness{Hung: w.sicknessAt(id, hung).Hung})
+	}
+	w.report(1, Sickness{})
+	w.report(0, Sickness{Hung: w.sicknessAt(0, hung).Hung})
 	if w.m != before {
 		t.Errorf("the partition has changed: %+v", w.part(0))
 	}

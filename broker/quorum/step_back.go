@@ -18,7 +18,8 @@ const electTurn = 500 * time.Millisecond
 // disks are slow too, a slow controller is better than none.
 func (q *Quorum) stepBack(timeout time.Duration) {
 	node := q.cfg.Node
-	if id, _ := node.LeaderAddress(); id != q.cfg.NodeID || !q.cfg.Disks.Sick() {
+	isRecovering := q.cfg.Disks.Hung() && !q.cfg.Disks.Slow()
+	if id, _ := node.LeaderAddress(); id != q.cfg.NodeID || !q.cfg.Disks.Sick() || isRecovering {
 		return
 	}
 	voters := slices.DeleteFunc(node.Servers(), func(s raft.Server) bool { return !s.Voter })

@@ -196,7 +196,7 @@ func (d *Disk) judge(old *verdict) *verdict {
 	syncs.tick()
 	v := &verdict{
 		full:    d.lacking.Load() > 0,
-		slow:    writes.age > 0 || syncs.age > 0,
+		slow:    writes.age > 0 || syncs.age > 0 || d.probing.Load(), // probes start with a tick
 		blocked: writes.stalled >= hangTicks,
 		hanging: old.hanging,
 	}

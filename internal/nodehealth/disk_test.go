@@ -84,6 +84,14 @@ func TestSlowDiskStaysHung(t *testing.T) {
 	}
 }
 
+func TestUnfinishedProbeIsSlow(t *testing.T) {
+	d, pass, _ := newTestDisk(t, vfs.OS)
+	d.probing.Store(true)
+	if pass(1); !d.Slow() {
+		t.Error("the disk is not slow")
+	}
+}
+
 func TestFullDisk(t *testing.T) {
 	fs := vfs.NewFault(vfs.OS, "")
 	d, pass, _ := newTestDisk(t, fs)

@@ -31,5 +31,8 @@ func (all Disks) Hung() bool {
 	return slices.ContainsFunc(all, func(d *Disk) bool { return d.State() == Hung })
 }
 
+// Slow reports whether a disk is slow right now. A hung disk that is not slow is recovering.
+func (all Disks) Slow() bool { return slices.ContainsFunc(all, (*Disk).Slow) }
+
 // Prompt reports whether no disk is slow or hung.
-func (all Disks) Prompt() bool { return !all.Hung() && !slices.ContainsFunc(all, (*Disk).Slow) }
+func (all Disks) Prompt() bool { return !all.Hung() && !all.Slow() }
