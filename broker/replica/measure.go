@@ -84,7 +84,7 @@ func (d *dir) measure(all []measured) (out dirMeasures) {
 		if r != nil {
 			at = r.dir.Load()
 		} else if unread[x.id] {
-			at = m.dirWithLog(logName(x.Topic, x.id))
+			at = m.dirWithLog(x.id, logName(x.Topic, x.id))
 		}
 		if cmp.Or(at, m.dirs[0]) != d {
 			continue
@@ -101,16 +101,6 @@ func (d *dir) measure(all []measured) (out dirMeasures) {
 	}
 	out.stray = d.straySize()
 	return out
-}
-
-// dirWithLog returns the directory in which a log belongs, or nil. With one directory it is nil.
-func (m *Manager) dirWithLog(name string) *dir {
-	for _, d := range m.dirs {
-		if has, _ := d.findLog(name); has {
-			return d
-		}
-	}
-	return nil
 }
 
 const minISR = "min.insync.replicas"
