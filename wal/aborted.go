@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"sync/atomic"
 
 	"weir/protocol/record"
 )
@@ -43,6 +44,8 @@ type abortedIndex struct {
 	// The transactions after the full files; a slice in use is never changed.
 	open  []record.AbortedTxn
 	saved int // number of open transactions in the newest file
+
+	rebuilds atomic.Int64 // odd between ForgetState and StateRebuilt
 }
 
 // abortedFile is a full file.
@@ -113,6 +116,17 @@ func (l *Log) AbortedThrough() int64 {
 // Aborted appends to dst the aborted transactions that may have records in a range of the log. The
 // range begins at from, ends below limit and contains the given number of bytes.
 func (l *Log) Aborted(
+	dst []record.AbortedTxn, from, limit int64, bytes int,
+) ([]record.AbortedTxn, error) {
+	before := l.aborted.rebuilds.Load()
+	all, err := l.findAborted(dst, from, limit, bytes)
+	if before%2 == 1 || l.aborted.rebuilds.Load() != before {
+		return dst, fmt.Errorf("aborted transactions of %s: %w", l.path, ErrChanged)
+	}
+	return all, err
+}
+
+func (l *Log) findAborted(
 	dst []record.AbortedTxn, from, limit int64, bytes int,
 ) ([]record.AbortedTxn, error) {
 	full, open, through := l.aborted.lists()

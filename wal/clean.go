@@ -310,9 +310,8 @@ func (r *cleanRound) compact() error {
 		return errGone
 	}
 	r.stats.To = end
-	if err := l.dir.journal.writeStates(map[string]state{
-		l.name: l.flush.checkpointState(),
-	}); err != nil {
+	// Other replicas rely on the end, and a repair must know what the log no longer has.
+	if err := l.saveState(); err != nil {
 		return l.failUnlessRebuildable("checkpoint", err)
 	}
 	return nil
@@ -403,7 +402,7 @@ var errMapFull = errors.New("the offset map is full")
 func (r *cleanRound) eachBatch(s *segment, fn func(b record.Batch, entry, last bool) error) error {
 	file, err := s.acquire()
 	if err != nil {
-		return err
+		return s.readFailed(s.findings(), err)
 	}
 	defer file.release()
 	rd := batchReader{

@@ -110,7 +110,8 @@ func (s *segment) copyIntact(end int64, dir string, makeDir func() error) error 
 	last := int64(-1)
 	sc := newScanner(f, 0)
 	sc.good, sc.torn = s.size.Load(), true
-	sc.onBatch = func(at, size int64) {
+	sc.onBatch = func(at int64, b batchInfo) {
+		size := b.size
 		if at > last { // the first batches of an invalid entry are scanned twice
 			batches, last = append(batches, io.NewSectionReader(f, at, size)), at
 		}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
+
+	"weir/internal/syserr"
 )
 
 // Invariants for records that were durable and can no longer be read:
@@ -25,6 +27,8 @@ const (
 	HintShortened = "shortened"
 	// damagedHint is the first offset of known damage, or -1. Loading scans its segment again.
 	damagedHint = "damaged"
+	// lastDamagedHint is the same for the last damaged range.
+	lastDamagedHint = "lastDamaged"
 )
 
 // Damage is a range of offsets whose records cannot be read. As an error, it wraps ErrCorrupt.
@@ -136,10 +140,15 @@ func (e *suspectError) Unwrap() error { return e.err }
 
 // readFailed returns the error for a reader of s that knew seen and failed with err.
 func (s *segment) readFailed(seen *findings, err error) error {
-	if err = s.orGone(err); errors.Is(err, ErrCorrupt) {
+	if err = s.orGone(err); isDamage(err) {
 		return &suspectError{s, seen, err}
 	}
 	return err
+}
+
+// isDamage reports whether the error of a read may concern only its file, not the whole disk.
+func isDamage(err error) bool {
+	return errors.Is(err, ErrCorrupt) || notExist(err) || syserr.IsDevice(err)
 }
 
 // investigate scans the segment, unless another reader has done so. It returns nil if there are new
@@ -174,31 +183,20 @@ func (e *suspectError) investigateLocked() error {
 // rescan verifies every batch of the segment, replaces its index and its findings, and logs new
 // damage. The caller holds s.load, and l.mu if the segment is the tail.
 func (s *segment) rescan() ([]point, error) {
-	f, err := s.acquire()
-	if err != nil {
-		return nil, err
-	}
-	defer f.release()
-	info, err := f.Stat()
+	sc, err := s.scanFile(nil)
 	if err != nil {
 		return nil, err
 	}
 	size, next := s.size.Load(), s.next.Load()
-	sc := newScanner(f, s.base)
-	sc.following = next
-	if err := sc.scanDurable(min(size, info.Size())); err != nil {
-		return nil, fmt.Errorf("scan %s: %w", s.path(), err)
-	}
-	if sc.good < size {
-		sc.markDamage(fmt.Sprintf("the file has %d of %d bytes", info.Size(), size))
-	}
-	sc.endDamage(next)
 	old := s.findings()
 	// The scan cannot see the files that are missing before and after this one.
 	missing := slices.DeleteFunc(slices.Clone(old.damage), func(d Damage) bool {
 		return d.From >= s.base && (d.Position < size && d.File == s.path() || d.From < sc.next)
 	})
 	found := &findings{damage: sortedDamage(missing, sc.damageIn(s.path()))}
+	if len(found.damage) == 0 && s.badSectors.Load() != nil {
+		found.damage = []Damage{{From: next, To: next, File: s.path(), Position: size, Reason: unreadable}}
+	}
 	found.gaps = sc.gaps || sc.next < next && found.firstDamage(sc.next, next) == nil
 	if len(found.damage) > 0 {
 		s.dir.indexes.remove(s) // no sidecar has this index, so it stays in memory
@@ -220,21 +218,70 @@ func (s *segment) rescan() ([]point, error) {
 	return sc.points, nil
 }
 
+const unreadable = "a sector cannot be read"
+
+// scanFile scans all batches of the segment, and calls onBatch for the intact ones unless it is
+// nil. A missing file and bad sectors are damage.
+func (s *segment) scanFile(onBatch func(at int64, b batchInfo)) (*scanner, error) {
+	size, next := s.size.Load(), s.next.Load()
+	f, err := s.acquire()
+	if notExist(err) && !s.log.leaving.Load() {
+		if _, err := s.dir.fs.Stat(s.log.walPath()); err != nil {
+			return nil, err // the disk may be gone
+		}
+		sc := newScanner(nil, s.base)
+		sc.markDamage("the file is missing")
+		sc.endDamage(next)
+		return sc, nil
+	} else if err != nil {
+		return nil, err
+	}
+	defer f.release()
+	info, err := f.Stat()
+	if err != nil {
+		return nil, err
+	}
+	sc := newScanner(f, s.base)
+	sc.following, sc.onBatch = next, onBatch
+	if err := sc.scanDurable(min(size, info.Size())); f.skipBadSectors(err) {
+		return s.scanFile(onBatch)
+	} else if err != nil {
+		return nil, fmt.Errorf("scan %s: %w", s.path(), err)
+	}
+	if sc.good < size {
+		sc.markDamage(fmt.Sprintf("the file has %d of %d bytes", info.Size(), size))
+	}
+	sc.endDamage(next)
+	if s.badSectors.Load() != nil {
+		for i := range sc.damage {
+			sc.damage[i].Reason = unreadable
+		}
+	}
+	return sc, nil
+}
+
 func (l *Log) logDamage(d Damage) {
-	l.dir.log.Error("segment is damaged: reads of these offsets fail, and the others continue. "+
-		"Stop the broker and run weir check on the log directory",
+	l.dir.log.Error("segment is damaged: reads of these offsets fail until they are repaired, and "+
+		"the others continue",
 		"log", l.name, "file", d.File, "position", d.Position, "from", d.From, "to", d.To,
 		"reason", d.Reason)
 }
 
-// noteDamage saves where the known damage begins, so that the next start knows of it.
+// noteDamage saves where the known damage begins, so that the next start knows of it, and reports
+// it.
 func (l *Log) noteDamage() {
-	from := int64(-1)
-	if all := l.Damage(); len(all) > 0 {
-		from = all[0].From
+	all := l.Damage()
+	from, last := int64(-1), int64(-1)
+	if len(all) > 0 {
+		from, last = all[0].From, all[len(all)-1].From
 	}
-	if _, had := l.hints.get(damagedHint); (had || from >= 0) && l.hints.set(damagedHint, from) {
-		l.hintsDirty.Store(true)
+	if _, had := l.hints.get(damagedHint); had || from >= 0 {
+		if changed := l.hints.set(damagedHint, from); l.hints.set(lastDamagedHint, last) || changed {
+			l.hintsDirty.Store(true)
+		}
+	}
+	if len(all) > 0 && l.dir.opts.OnDamage != nil {
+		l.dir.opts.OnDamage(l.name, slices.ContainsFunc(all, func(d Damage) bool { return d.From < d.To }))
 	}
 }
 

@@ -107,7 +107,7 @@ func (g *givingUp) run() error {
 	}
 	var kept []*newFile
 	for _, f := range files {
-		if err := g.keepOriginal(f.old); err != nil {
+		if err := f.old.keepOriginal(g.loss.Originals); err != nil {
 			return err
 		}
 		if f.isEmpty() {

@@ -43,10 +43,10 @@ func (f *newFile) scanIntact(onBatch func(file io.ReaderAt, at, size int64)) (ui
 	sc := newScanner(file, s.base)
 	sc.following = s.next.Load()
 	last := int64(-1)
-	sc.onBatch = func(at, size int64) {
+	sc.onBatch = func(at int64, b batchInfo) {
 		if at > last { // the first batches of an invalid entry are scanned twice
 			last = at
-			onBatch(file, at, size)
+			onBatch(file, at, b.size)
 		}
 	}
 	err = sc.scanDurable(s.size.Load())
@@ -160,19 +160,22 @@ func (p *entryPacker) finish() error {
 	return p.out.Truncate(p.size + int64(p.left))
 }
 
-// keepOriginal durably copies the file of s if it has invalid bytes. s may be nil.
-func (g *givingUp) keepOriginal(s *segment) error {
+// keepOriginal durably copies the file of s if it has invalid bytes, into the directory dir. s
+// may be nil.
+func (s *segment) keepOriginal(dir string) error {
 	if s == nil || !slices.ContainsFunc(s.findings().damage, func(d Damage) bool {
 		return d.File == s.path() && d.Position < s.size.Load()+s.pad
 	}) {
 		return nil
 	}
 	in, err := s.acquire()
-	if err != nil {
+	if notExist(err) {
+		return nil
+	} else if err != nil {
 		return err
 	}
 	defer in.release()
-	fsys, dir := s.dir.fs, g.loss.Originals
+	fsys := s.dir.fs
 	if err := fsys.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}

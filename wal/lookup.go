@@ -87,7 +87,7 @@ func (s *segment) scanBatches(
 	if s.base < limit && from < limit {
 		c, err := newCursor(s, size, found, from, limit)
 		if err != nil {
-			return false, s.orGone(err)
+			return false, s.readFailed(found, err)
 		}
 		defer c.close()
 		for {

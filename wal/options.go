@@ -41,6 +41,9 @@ type Options struct {
 	// are called without locks.
 	OnOffline func(dir string, err error)
 	OnOnline  func(dir string)
+	// OnDamage is called when a log has found damage, or has some left after a repair. It may be
+	// called with locks held, and must not block or use the log.
+	OnDamage func(log string, lacksRecords bool)
 	// ReserveBytes is the minimum of free space. Below it, appends fail with an error that wraps
 	// syscall.ENOSPC. 0 uses 64 MiB or 1% of the file system, whichever is less. A negative value
 	// disables the limit.

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"weir/internal/buffer"
+	"weir/internal/syserr"
 	"weir/protocol/record"
 )
 
@@ -117,7 +118,15 @@ type reader struct {
 func (r *reader) holdsData() bool { return len(r.buffers)+len(r.files) > 0 }
 
 // Fail implements record.Failer.
-func (r *reader) Fail(err error) error { return r.log.fail("read", err) }
+func (r *reader) Fail(err error) error {
+	for _, f := range r.files {
+		s := f.segment
+		if syserr.IsDevice(err) && s.verifyLive() == nil && s.badSectors.Load() != nil {
+			return fmt.Errorf("%s: %s: %w", s.path(), unreadable, ErrCorrupt)
+		}
+	}
+	return r.log.fail("read", err)
+}
 
 // Release implements record.Releaser.
 func (r *reader) Release() {

@@ -47,11 +47,16 @@ func (l *Log) Load() error {
 	if err := l.dir.Offline(); err != nil {
 		return err
 	}
-	r := recovery{log: l}
-	if err := r.loadLog(); err != nil {
+	for r := (recovery{log: l}); ; r = (recovery{log: l, badSectors: r.badSectors}) {
+		err := r.loadLog()
+		if err == nil {
+			break
+		}
 		closeSegments(r.segs)
 		l.dropHandle() // the next attempt changes the files behind the handle
-		return l.fail("load", err)
+		if !r.skipBadSectors(err) {
+			return l.fail("load", err)
+		}
 	}
 	l.loaded.Store(true)
 	return nil
@@ -65,6 +70,9 @@ type recovery struct {
 	pos        position // up to which the log was durable
 	scanAll    bool     // pos is not from the checkpoint
 	cut        pendingCut
+
+	reading    uint64              // the segment that inspect is reading, or 0
+	badSectors map[uint64]*[]int64 // by segment
 
 	segs  []*segment
 	index uint64 // index of the next entry
@@ -104,7 +112,7 @@ func (r *recovery) loadLog() error {
 	if err := r.inspect(); err != nil {
 		return err
 	}
-	if r.segs == nil {
+	if r.reading = 0; r.segs == nil {
 		return r.loadEmpty()
 	}
 	if err := r.repair(); err != nil {
@@ -233,15 +241,18 @@ func (r *recovery) reportDamage() error {
 	for _, d := range l.Damage() {
 		l.logDamage(d)
 	}
-	if at, ok := l.hints.get(damagedHint); ok && at >= 0 {
+	for _, hint := range [...]string{damagedHint, lastDamagedHint} {
+		at, ok := r.checkpoint.hints[hint]
 		segs := l.view.Load().segs
 		s := segs[findSegment(segs, max(at, l.start.Load()))]
-		if !s.isDamaged() && s.size.Load() > 0 {
-			s.load.Lock()
-			defer s.load.Unlock()
-			if _, err := s.rescan(); err != nil {
-				return err
-			}
+		if !ok || at < 0 || s.isDamaged() || s.size.Load() == 0 {
+			continue
+		}
+		s.load.Lock()
+		_, err := s.rescan()
+		s.load.Unlock()
+		if err != nil {
+			return err
 		}
 	}
 	l.noteDamage()

@@ -142,6 +142,9 @@ func (r *recovery) lacksFirst(index uint64) bool {
 // firstOffset returns the first offset in a segment, or math.MaxInt64 if the file does not begin
 // with a plausible header.
 func (r *recovery) firstOffset(index uint64) (int64, error) {
+	if bad := r.badSectors[index]; bad != nil && (*bad)[0] == 0 {
+		return math.MaxInt64, nil
+	}
 	f, err := r.log.dir.fs.OpenFile(r.log.segmentPath(index), os.O_RDONLY, 0)
 	if err != nil {
 		return 0, err
@@ -150,6 +153,7 @@ func (r *recovery) firstOffset(index uint64) (int64, error) {
 	var b [maxPrefix + record.HeaderSize]byte
 	got, err := f.ReadAt(b[:], 0)
 	if err != nil && err != io.EOF {
+		r.reading = index
 		return 0, err
 	}
 	if h := entryHeader(b[:got]); h != nil {

@@ -24,7 +24,8 @@ func (r *recovery) loadFile(index uint64, later []uint64) error {
 	if !r.follows && (index == r.pos.index || index > r.pos.index && r.open != nil) {
 		r.next, r.follows = max(r.next, r.pos.next), index == r.pos.index
 	}
-	s := newSegment(r.log, index, r.next)
+	s := r.newSegment(index, r.next)
+	r.reading = index
 	r.segs = append(r.segs, s)
 	hole := r.open
 	r.open = nil

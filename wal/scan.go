@@ -25,10 +25,10 @@ type scanner struct {
 		entries uint64
 		offset  int64
 	}
-	denseFrom int64                // from this position on, a gap is invalid
-	baseKnown bool                 // the first batch of the file must begin at next too
-	torn      bool                 // the file may end within a batch
-	onBatch   func(at, size int64) // called for each intact batch; may be nil
+	denseFrom int64                       // from this position on, a gap is invalid
+	baseKnown bool                        // the first batch of the file must begin at next too
+	torn      bool                        // the file may end within a batch
+	onBatch   func(at int64, b batchInfo) // called for each intact batch; may be nil
 
 	idx     indexer
 	points  []point
@@ -121,7 +121,7 @@ func (sc *scanner) addBatch(at int64, b batchInfo) {
 		sc.points = append(sc.points, pt)
 	}
 	if sc.onBatch != nil {
-		sc.onBatch(at, b.size)
+		sc.onBatch(at, b)
 	}
 	sc.gaps = sc.gaps || b.offset > sc.next && at > maxPrefix
 	sc.next = b.next

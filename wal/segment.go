@@ -52,6 +52,8 @@ type segment struct {
 
 	pts   atomic.Pointer[points]   // nil if they must be loaded from the sidecar
 	found atomic.Pointer[findings] // nil if neither gaps nor damage are known
+	// badSectors has the positions of unreadable sectors, in order. It is nil if there are none.
+	badSectors atomic.Pointer[[]int64]
 	// hot is set when the points or the file descriptor are used, and cleared by clockCache.
 	hot  atomic.Bool
 	load sync.Mutex // held while the points are loaded or rebuilt
@@ -172,7 +174,8 @@ func (r *recentPositions) findPosition(offset int64) int64 {
 // reads it any more.
 type readFile struct {
 	vfs.File
-	refs atomic.Int32
+	segment *segment
+	refs    atomic.Int32
 }
 
 func (f *readFile) release() {
@@ -195,7 +198,7 @@ func (s *segment) acquire() (*readFile, error) {
 		if err != nil {
 			return nil, err
 		}
-		s.fd = &readFile{File: f}
+		s.fd = &readFile{File: f, segment: s}
 		s.fd.refs.Store(1)
 		s.dir.readers.add(s, 1)
 	}

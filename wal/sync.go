@@ -142,7 +142,7 @@ func (s *segment) syncFile() error {
 		return nil
 	}
 	f, err := s.acquire()
-	if errors.Is(err, errGone) {
+	if errors.Is(err, errGone) || notExist(err) && s.isDamaged() {
 		return nil
 	}
 	if err != nil {

@@ -1,0 +1,11 @@
+//go:build !linux && !darwin
+
+package wal
+
+import (
+	"errors"
+
+	"weir/wal/vfs"
+)
+
+func openDirect(vfs.FS, string) (vfs.File, error) { return nil, errors.ErrUnsupported }
