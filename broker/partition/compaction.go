@@ -21,6 +21,9 @@ import "weir/protocol/record"
 type compaction struct {
 	compacted      int64
 	compactedByAll int64
+	// cleanBelow is at most compactedByAll, and invariant 1 holds below it: the log was compacted that
+	// far, or was copied from replicas that were.
+	cleanBelow int64
 	// refetched is the last range that was fetched again from this leader because of a missed
 	// marker. If one is still missing there, the leader's log has the same defect.
 	refetched Range
@@ -34,6 +37,26 @@ func (c *compaction) CompactedByAll() int64 { return c.compactedByAll }
 
 // RestoreCompactedByAll sets the value that CompactedByAll had before a restart.
 func (c *compaction) RestoreCompactedByAll(offset int64) { c.compactedByAll = offset }
+
+// Clean returns the offset below which this replica is known to have no aborted record, and no value
+// that a later record below that offset replaces. For a log that was left out or restored from a
+// backup, it is below CompactedByAll.
+func (c *compaction) Clean() int64 { return max(c.compacted, c.cleanBelow) }
+
+// CleanBelow returns the value for RestoreCleanBelow.
+func (c *compaction) CleanBelow() int64 { return min(c.Clean(), c.compactedByAll) }
+
+// RestoreCleanBelow sets the value that CleanBelow had before a restart.
+func (c *compaction) RestoreCleanBelow(offset int64) { c.cleanBelow = offset }
+
+// learnCompactedByAll adopts the leader's value. An empty log gets all its records from replicas that
+// are clean that far.
+func (p *Partition) learnCompactedByAll(offset int64) {
+	p.compactedByAll = offset
+	if p.cleanBelow = p.CleanBelow(); p.log.Start() == p.log.End() {
+		p.cleanBelow = offset
+	}
+}
 
 // SetCompacted must be called after Load and after each compaction, with the end of the compacted
 // part of the log.
@@ -53,6 +76,7 @@ func (p *Partition) advanceCompactedByAll() {
 	}
 	// After an unclean election, other records get the offsets beyond the end.
 	p.compactedByAll = min(max(p.compactedByAll, least), p.log.End())
+	p.cleanBelow = p.CleanBelow()
 }
 
 // wasLeftOut reports whether the other replicas have removed tombstones and markers that this one

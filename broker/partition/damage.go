@@ -78,3 +78,16 @@ func (p *Partition) IntactEnd(damage []Range) EpochEnd {
 	}
 	return EpochEnd{Epoch: p.epochs.epochOf(end - 1), End: end}
 }
+
+// CutsDamage reports whether Diverged would cut at or within damage, and so remove the lost offsets
+// before that point too. A replica in the ISR must wait for their repair: the leader counts on its
+// log end, and may be replaced by it. damage is the known damage of the log.
+func (p *Partition) CutsDamage(d EpochEnd, damage []Range) bool {
+	to := p.divergesAt(d)
+	return to < p.log.End() && slices.ContainsFunc(damage, func(r Range) bool { return r.From < to && to <= r.To })
+}
+
+// AwaitRepair says whether a repair of the log is expected soon. While holes have made the partition
+// forget producers, it then rejects their batches with a retriable error, because they could be
+// duplicates.
+func (p *Partition) AwaitRepair(isExpected bool) { p.producers.awaitsRepair = isExpected }

@@ -34,7 +34,7 @@ func (p *Partition) AppendAsFollower(f *Fetched, set record.Set, e *Effects) (pr
 	if p.wasLeftOut(f) {
 		return protocol.None, p.TruncateTo(p.log.Start(), e)
 	}
-	p.compactedByAll = f.CompactedByAll
+	p.learnCompactedByAll(f.CompactedByAll)
 	if len(f.Records) > 0 {
 		if p.missesMarker(f, set.Next) {
 			return protocol.None, p.refetchOpenTxns(f.HighWatermark, e)
@@ -85,6 +85,11 @@ func (p *Partition) Diverged(d EpochEnd, e *Effects) error {
 	if p.isLeader || p.failure != protocol.None {
 		return nil
 	}
+	return p.TruncateTo(p.divergesAt(d), e)
+}
+
+// divergesAt returns the offset to which Diverged truncates.
+func (p *Partition) divergesAt(d EpochEnd) int64 {
 	end := p.log.End()
 	to := p.highWatermark
 	if d.End >= 0 {
@@ -102,7 +107,7 @@ func (p *Partition) Diverged(d EpochEnd, e *Effects) error {
 			to = min(own.End, d.End, end)
 		}
 	}
-	return p.TruncateTo(to, e)
+	return to
 }
 
 // TruncateTo removes all records at and above offset.

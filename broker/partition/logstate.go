@@ -213,3 +213,9 @@ func (h *hardState) SaveSnapshot() error {
 	}
 	return nil
 }
+
+// ReplaceSnapshot saves the hard state even if it has not changed, because a snapshot was lost.
+func (h *hardState) ReplaceSnapshot() error {
+	h.hasChanged = true
+	return h.SaveSnapshot()
+}

@@ -95,9 +95,10 @@ type producers struct {
 	ended          endedTxns
 	// lastAborted is the offset of the newest abort marker, or -1. The log's index of aborted
 	// transactions must reach this offset.
-	lastAborted int64
-	verifying   map[int64]*verification
-	holes       []hole // in order
+	lastAborted  int64
+	verifying    map[int64]*verification
+	holes        []hole // in order
+	awaitsRepair bool   // see AwaitRepair
 	// retrying has the producers that were told to retry a batch: by mayStart, or because it could
 	// not be written. Their later batches get a retriable error until then.
 	retrying map[int64]rejectedBatch
@@ -176,6 +177,10 @@ func (t *producers) checkBatch(b record.Batch, g Guard, logEnd int64) (dup *seqB
 		if dup = p.findDuplicate(epoch, first, b.LastSequence()); dup != nil {
 			return dup, protocol.None
 		}
+	}
+	if t.awaitsRepair && len(t.holes) > 0 {
+		t.expectRetry(b)
+		return nil, protocol.NotLeaderOrFollower
 	}
 	if b.Transactional() {
 		if code = t.mayWrite(p, id, epoch, g); code != protocol.None {
