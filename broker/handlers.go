@@ -43,6 +43,7 @@ func (b *Broker) openReplicas() error {
 		HealthChanged: b.placements.Wake,
 		OnPlaced:      b.placements.Add,
 		AlterISR:      b.isr.Propose,
+		AskReplica:    b.askReplica,
 		Dial:          b.otherBrokers().Leader,
 		WasDeleted:    func(topic protocol.UUID) bool { return b.node.WasDeleted(topic) },
 		Older: func(topic string, id partition.ID) remotelog.Part {
@@ -171,6 +172,7 @@ func (b *Broker) newAPI() *api.Server {
 		ClusterID:  b.clusterID,
 		Controller: b.controller,
 		Replicas:   b.replicas,
+		Scrub:      b.replicas.Scrub,
 		Sessions: fetch.NewCache(b.settings.Int("max.incremental.fetch.session.cache.slots"),
 			newID),
 		FetchMaxBytes: int32(b.settings.Int("fetch.max.bytes")),

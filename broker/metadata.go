@@ -19,6 +19,7 @@ import (
 	"weir/broker/logging"
 	"weir/broker/quorum"
 	"weir/broker/registration"
+	"weir/broker/rpc"
 	"weir/broker/server"
 	"weir/config"
 	"weir/controller"
@@ -217,6 +218,7 @@ func (b *Broker) connectMetadata() {
 	handlers := b.controller.Handlers()
 	maps.Copy(handlers, b.quorum.Handlers())
 	maps.Copy(handlers, b.kafkaHandlers())
+	handlers[rpc.Repair] = b.offerBatches
 	b.calls.SetHandlers(handlers)
 }
 

@@ -140,6 +140,13 @@ var logTable = []Setting{
 			"Default: log.roll.jitter.hours."},
 	{Name: "log.roll.ms", Type: Long, Null: true, Update: ClusterWide, Honoured: true,
 		Doc: "Milliseconds before a new segment starts. Default: log.roll.hours."},
+	{Name: "log.scrub.bytes.per.second", Type: Long, Default: "8388608", Honoured: true, Weir: true,
+		Rule: &atLeast1,
+		Doc:  "The rate at which the background scrub reads. The default verifies 5 TB in a week."},
+	{Name: "log.scrub.interval.ms", Type: Long, Default: "604800000", Honoured: true, Weir: true,
+		Rule: &atLeast0,
+		Doc: "How often the background scrub verifies all logs, so that damage is repaired " +
+			"before a reader needs the records. 0 disables it."},
 	{Name: "log.segment.bytes", Type: Int, Default: "1073741824", Update: ClusterWide,
 		Honoured: true, Rule: &Rule{Min: 1048576, Max: math.MaxInt64},
 		Doc: "Maximum size of a segment. Weir starts a new file after 64 MiB even if this is " +

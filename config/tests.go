@@ -5,6 +5,7 @@ package config
 func ForTests() map[string]string {
 	return map[string]string{
 		"group.initial.rebalance.delay.ms": "0",
+		"log.scrub.interval.ms":            "0",
 		"fsync.enable":                     "false",
 	}
 }

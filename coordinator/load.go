@@ -31,6 +31,18 @@ func (s *shard[M]) startLoad() {
 	s.runtime.enqueueLoad(load[M]{shard: s, generation: s.generation, epoch: s.epoch, ctx: ctx})
 }
 
+// restartLoad replaces a load that is running or waits for its retry.
+func (s *shard[M]) restartLoad() {
+	if s.state != loading {
+		return
+	}
+	if s.cancel != nil {
+		s.cancel()
+	}
+	s.generation++
+	s.startLoad()
+}
+
 // retryLoad loads the shard after a pause, which grows with each failure.
 func (s *shard[M]) retryLoad() {
 	pause := min(firstPause<<min(s.tries, 10), longestPause)
@@ -142,7 +154,7 @@ func (s *shard[M]) failLoad(err error) {
 	level, message := slog.LevelWarn, "cannot load the coordinator, will retry"
 	if s.isDamaged() {
 		level, message = slog.LevelError, "cannot load the coordinator, because its state would be "+
-			"stale. Make a healthy replica the leader, or stop the broker and run weir check"
+			"stale. It loads when its log is repaired"
 		s.notifyWaiters()
 	}
 	if isNew {

@@ -161,6 +161,14 @@ func (r *Runtime[M]) Resigned(partition, epoch int32) {
 	}
 }
 
+// Repaired reports that damage in the log of a partition was repaired. If the partition is not loaded
+// yet, its load begins again immediately.
+func (r *Runtime[M]) Repaired(partition int32) {
+	if s := r.shard(partition); s != nil {
+		s.submit(event[M]{control: s.restartLoad})
+	}
+}
+
 // TopicDeleted reports that the topic was deleted. A new topic starts again at epoch 0.
 func (r *Runtime[M]) TopicDeleted() {
 	for _, s := range r.copyShards() {

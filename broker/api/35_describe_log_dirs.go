@@ -9,6 +9,7 @@ import (
 
 	"weir/broker/partition"
 	"weir/controller"
+	"weir/internal/scrub"
 	"weir/protocol"
 	"weir/security/acl"
 )
@@ -17,13 +18,16 @@ import (
 //
 // Versions: 2 flexible · 3 an error for the whole request · 4 sizes of the volumes (KIP-827) · 5
 // cordoned directories (KIP-1066).
-// Needs: DESCRIBE on Cluster.
+// Needs: DESCRIBE on Cluster; ALTER for the tagged field of weir cluster scrub.
 // Differs from Kafka:
 //   - Topics and partitions are sorted.
 //   - The sizes count the log's own framing, which takes a few bytes for each batch.
 
 func describeLogDirs(s *Server, c *Call, q *kmsg.DescribeLogDirsRequest) (Response, error) {
 	resp := q.ResponseKind().(*kmsg.DescribeLogDirsResponse)
+	if start, ok := scrub.ParseRequest(q); ok {
+		return describeScrub(s, c, start, resp)
+	}
 	if !s.mayCluster(c.Session, acl.Describe) {
 		resp.ErrorCode = int16(protocol.ClusterAuthorizationFailed)
 		return resp, nil
@@ -50,6 +54,19 @@ func describeLogDirs(s *Server, c *Call, q *kmsg.DescribeLogDirsRequest) (Respon
 		resp.Dirs = append(resp.Dirs, d)
 	}
 	return resp, nil
+}
+
+// describeScrub serves weir cluster scrub.
+func describeScrub(s *Server, c *Call, start bool, resp *kmsg.DescribeLogDirsResponse) (Response, error) {
+	if !s.mayCluster(c.Session, acl.Alter) {
+		resp.ErrorCode = int16(protocol.ClusterAuthorizationFailed)
+		return resp, nil
+	}
+	if s.Scrub == nil {
+		return resp, nil
+	}
+	report := s.Scrub(start)
+	return resp, report.AddTo(resp)
 }
 
 // namedPartition identifies a partition as requests do.

@@ -14,6 +14,7 @@ import (
 	"weir/broker/telemetry"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/scrub"
 	"weir/internal/steady"
 	"weir/protocol"
 	"weir/protocol/record"
@@ -33,9 +34,11 @@ type Server struct {
 	ClusterID  string
 	Controller Controller
 	Replicas   Replicas
-	Groups     Groups
-	Txns       Txns
-	Shares     ShareState
+	// Scrub returns the state of the last requested scrub. With start, it first starts one.
+	Scrub  func(start bool) scrub.Report
+	Groups Groups
+	Txns   Txns
+	Shares ShareState
 	// ShareGroups delivers records to share groups.
 	ShareGroups *share.Manager
 	Sessions    *fetch.Cache // incremental fetch sessions

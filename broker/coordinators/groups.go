@@ -86,6 +86,7 @@ func NewGroups(c Config) *Groups {
 		Linger:  c.Settings.Duration("group.coordinator.append.linger.ms"),
 	})
 	g.leadership.runtime = g.Runtime
+	c.Replicas.WatchRepairs(g.leadership.noteRepair)
 	g.updates.updateAll = g.updateMachines
 	return g
 }

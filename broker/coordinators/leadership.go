@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weir/broker/partition"
 	"weir/config"
 	"weir/controller"
 )
@@ -18,7 +19,15 @@ type leadership struct {
 	runtime  interface {
 		Elected(partition, epoch int32)
 		Resigned(partition, epoch int32)
+		Repaired(partition int32)
 		TopicDeleted()
+	}
+}
+
+// noteRepair lets a coordinator load a partition whose log was damaged.
+func (l *leadership) noteRepair(id partition.ID) {
+	if t := l.log.topic.Load(); t != nil && t.id == id.Topic {
+		l.runtime.Repaired(id.Partition)
 	}
 }
 

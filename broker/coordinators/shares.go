@@ -64,6 +64,7 @@ func NewShares(c Config, others *peer.Pool) *Shares {
 		Linger:  s.Duration("share.coordinator.append.linger.ms"),
 	})
 	x.leadership.runtime = x.Runtime
+	c.Replicas.WatchRepairs(x.leadership.noteRepair)
 	x.updates.updateAll = x.pruneMachines
 	return x
 }

@@ -175,6 +175,9 @@ func (l *topicLog) Load(
 			return -1, run.data.Code
 		}
 		next, err := run.replay(offset)
+		if errors.Is(err, coordinator.ErrDamaged) {
+			l.replicas.Suspect(id, next)
+		}
 		if err != nil {
 			return -1, err
 		}
@@ -214,7 +217,7 @@ type replayRun struct {
 }
 
 // replay passes the records that were read to the machine, starting at the offset from. It returns
-// the offset after the last record.
+// the offset after the last intact record.
 func (x *replayRun) replay(from int64) (next int64, err error) {
 	run, err := replica.ReadAll(&x.data.Records, &x.buf)
 	if err != nil {
@@ -224,10 +227,10 @@ func (x *replayRun) replay(from int64) (next int64, err error) {
 	for len(run) > 0 {
 		var b record.Batch
 		if b, run, err = record.Next(run); err != nil {
-			return -1, damagedAt(next, err)
+			return next, damagedAt(next, err)
 		}
 		if !b.CheckCRC() {
-			return -1, damagedAt(next, errors.New("the batch has a wrong CRC"))
+			return next, damagedAt(next, errors.New("the batch has a wrong CRC"))
 		}
 		if b.NextOffset() > from {
 			x.replayBatch(b, from)

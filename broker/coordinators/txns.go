@@ -75,6 +75,7 @@ func NewTxns(c Config, markers, verifications *peer.Pool) *Txns {
 		Timeout: c.Settings.Duration("request.timeout.ms"),
 	})
 	x.leadership.runtime = x.Runtime
+	c.Replicas.WatchRepairs(x.leadership.noteRepair)
 	x.updates.updateAll = x.updateMachines
 	return x
 }

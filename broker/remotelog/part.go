@@ -85,6 +85,12 @@ type Tiered interface {
 	Expect(start, end, newestMs int64)
 }
 
+// Relister is implemented by a Tiered that can look for the objects that another broker has uploaded.
+type Relister interface {
+	// Relist waits until End includes these objects, unless the list was read a moment ago.
+	Relist(ctx context.Context) error
+}
+
 // Stateful is implemented by a Part that knows the state of the partition at earlier offsets.
 type Stateful interface {
 	// StateAt returns the state at an offset, as partition.PastState encodes it. It is nil if the

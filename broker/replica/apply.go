@@ -45,6 +45,7 @@ func (m *Manager) Apply(old, img *controller.Image, delta *controller.Delta) {
 	}
 	if len(delta.Brokers) > 0 {
 		m.fetchers.wakeFetchersOf(delta.Brokers)
+		m.repairs.retryAll()
 	}
 	if steppedBack && m.cfg.OnSteppedBack != nil {
 		m.cfg.OnSteppedBack()

@@ -112,6 +112,7 @@ func (m *Manager) openDirs() error {
 			OnOffline: d.wentOffline,
 			OnOnline:  d.cameBack,
 			Disk:      c.Disk,
+			OnDamage:  m.repairs.noteDamage,
 			// For wal, 0 is the default.
 			CutTailRetention: cmp.Or(m.cfg.Static.Duration("log.cut.tail.retention.ms"), 1),
 		}

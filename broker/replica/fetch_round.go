@@ -180,8 +180,8 @@ func (f *fetcher) handleFenced(p *followedPartition) {
 	f.stopPartition(p, fetchNone)
 }
 
-const corruptFetchMessage = "fetched records are corrupt, so the replica cannot continue. " +
-	"Make a healthy replica the leader, or stop the leader and run weir check"
+const corruptFetchMessage = "fetched records are corrupt, so the replica waits until the leader " +
+	"has repaired its log"
 
 // handleRecords appends the fetched records, or truncates the log where it diverges from the
 // leader's.
@@ -193,6 +193,7 @@ func (f *fetcher) handleRecords(p *followedPartition, a *protocol.FetchedPartiti
 				"leader", f.key.leader, "offset", p.offset, "error", err)
 		}
 		p.isAtDamage = true
+		f.m.repairs.suspect(p.id, f.key.leader, p.offset)
 		f.pauseAfterError(p, protocol.CorruptMessage)
 		return
 	}
@@ -240,7 +241,11 @@ func (f *fetcher) storeRecords(
 	before := p.offset
 	if a.DivergingEpoch >= 0 {
 		if _, epoch := r.p.Leader(); epoch == p.epoch {
-			err = r.p.Diverged(partition.EpochEnd{Epoch: a.DivergingEpoch, End: a.DivergingEnd}, effects)
+			diverging := partition.EpochEnd{Epoch: a.DivergingEpoch, End: a.DivergingEnd}
+			if r.mustRepairBefore(diverging) {
+				return protocol.CorruptMessage, nil
+			}
+			err = r.p.Diverged(diverging, effects)
 			// After every restart of a leader that was this broker, only its own epoch entry is
 			// removed and no records. That is not worth a log message.
 			if end := r.log.End(); err == nil && end < before {

@@ -17,6 +17,7 @@ type heldBack struct {
 // Keys of the hints that keep the state of compaction over a restart.
 const (
 	compactedByAllHint = "all"
+	cleanBelowHint     = "cleanBelow"
 	heldHint           = "held"
 	heldToHint         = "heldTo"
 )
@@ -26,6 +27,11 @@ func (r *replica) restoreCompaction() {
 	hint := func(key string) int64 { value, _ := r.log.Hint(key); return value }
 	r.held = heldBack{records: hint(heldHint), to: hint(heldToHint)}
 	r.p.RestoreCompactedByAll(hint(compactedByAllHint))
+	clean, ok := r.log.Hint(cleanBelowHint)
+	if !ok { // earlier versions did not save it
+		clean = hint(compactedByAllHint)
+	}
+	r.p.RestoreCleanBelow(clean)
 	r.noteCompacted()
 }
 
@@ -33,6 +39,7 @@ func (r *replica) restoreCompaction() {
 func (r *replica) hintCompaction() {
 	if r.topic.cfg.CleanupCompact {
 		r.log.SetHint(compactedByAllHint, r.p.CompactedByAll())
+		r.log.SetHint(cleanBelowHint, r.p.CleanBelow())
 		r.log.SetHint(heldHint, r.held.records)
 		r.log.SetHint(heldToHint, r.held.to)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"weir/broker/partition"
 	"weir/controller"
@@ -16,13 +17,21 @@ import (
 // saved high watermark. Its replica must not count as complete because of what the metadata said
 // before the restart. wal.HintShortened keeps that knowledge until the metadata no longer says so.
 
+// repairWait is how long idempotent producers wait for a repair that would restore their state.
+const repairWait = 15 * time.Second
+
 // checkComplete finds out whether a log that was just loaded from d is incomplete. The caller holds
 // r.mu.
 func (r *replica) checkComplete(d *dir, meta *controller.Partition) error {
+	if log, ok := r.log.(*wal.Log); ok {
+		log.StateRebuilt() // a repair may have failed to do that
+	}
 	shortened, _ := r.log.Hint(wal.HintShortened)
 	damaged := len(r.damage()) > 0
 	r.incomplete = shortened == 1 || damaged || r.log.End() < r.savedHW
 	r.mayEndInDamage = damaged
+	r.p.AwaitRepair(damaged && len(meta.Replicas) > 1 && r.m.cfg.AskReplica != nil)
+	r.awaitsRepairUntilMs = r.m.steadyMs() + repairWait.Milliseconds()
 	if !r.incomplete || shortened == 1 || len(meta.Replicas) == 1 {
 		return nil
 	}
@@ -54,6 +63,12 @@ func (r *replica) settleIncomplete(meta *controller.Partition, e *partition.Effe
 		r.log.SetHint(wal.HintShortened, 0)
 	}
 	return nil
+}
+
+// mustRepairBefore reports whether the follower has to postpone a truncation. The caller holds r.mu.
+func (r *replica) mustRepairBefore(d partition.EpochEnd) bool {
+	meta := r.m.image.Load().Partition(r.id.Topic, r.id.Partition)
+	return meta != nil && slices.Contains(meta.ISR, r.m.cfg.NodeID) && r.p.CutsDamage(d, r.damage())
 }
 
 // damage returns the offsets that are known to be unreadable. The caller holds r.mu.

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"log/slog"
 	"math"
 	"slices"
@@ -57,6 +58,9 @@ type Config struct {
 	// OnSteppedBack is called when a hung directory has lost leaderships. Requests that have waited
 	// since before the hang was noticed cannot be interrupted, so their clients must reconnect.
 	OnSteppedBack func()
+	// AskReplica asks another broker for intact batches, which its Manager.Offer returns. It may be
+	// nil if there are no other brokers.
+	AskReplica func(ctx context.Context, broker int32, q *partition.RepairRequest) (*partition.RepairOffer, error)
 	// OnPlaced is called when this broker has chosen a directory that the metadata does not have
 	// for the partition. It must not block.
 	OnPlaced func(id partition.ID, dir protocol.UUID)
@@ -88,6 +92,7 @@ type Manager struct {
 	cleaner     cleaner
 	repairs     repairs
 	backlog     backlog
+	scrubs      scrubs
 	// idleLogs are the logs with data that have not been loaded since the start. timers.mu guards
 	// them.
 	idleLogs []partition.ID
@@ -116,6 +121,8 @@ func Open(cfg Config) (*Manager, error) {
 		t.init(cfg.Static.Int("replication.quota.window.num"),
 			cfg.Static.Int64("replication.quota.window.size.seconds")*1000)
 	}
+	m.repairs.init(m)
+	m.scrubs.m = m
 	m.moves.init(m)
 	m.olderReads.init(m)
 	m.image.Store(controller.NewImage())
@@ -155,6 +162,7 @@ func (m *Manager) Close() error {
 	}
 	m.fetchers.close()
 	m.timers.stop()
+	m.repairs.stop()
 	close(m.cleaner.stop)
 	m.moves.close()
 	m.olderReads.stop()

@@ -15,7 +15,7 @@ import (
 func (m *Manager) Measure(s *metrics.Snapshot) {
 	img := m.image.Load()
 	m.topics.measure(img, s)
-	s.Repairs.Damaged = len(m.Damaged())
+	s.Repairs = m.Repairs()
 	layers := m.layers(img)
 	common := int32(layers.Int64(minISR))
 	var all []measured

@@ -64,7 +64,7 @@ func olderAccounts() *keptPart {
 
 // newMergeBed returns a bed on disk with a compacted topic that continues part.
 func newMergeBed(t testing.TB, path string, disk vfs.FS, part remotelog.Part) (*bed, partition.ID) {
-	b := newBed(t, 1)
+	b := newBed(t, 1, "log.scrub.interval.ms=0") // the scrub would load the logs
 	b.close()
 	b.stores, b.cfg.OpenStore = nil, nil
 	b.cfg.Dirs[0].Path = filepath.Join(path, "d0")

@@ -92,6 +92,9 @@ func (m *Manager) read(id partition.ID, q *partition.ReadRequest, res *partition
 		res.Records.Release()
 		return m.read(id, q, res)
 	}
+	if _, isKnown := errors.AsType[*wal.Damage](err); !isKnown && errors.Is(err, wal.ErrCorrupt) {
+		m.Suspect(id, plan.From)
+	}
 	if err != nil {
 		refuseRead(r.logAndConvert("read failed", err, "offset", plan.From), res)
 	}

@@ -56,6 +56,8 @@ type replica struct {
 
 	incomplete     bool // the log may lack committed records, but the metadata may count on it
 	mayEndInDamage bool // the log was loaded with damage, and has had no leader since
+
+	awaitsRepairUntilMs int64 // steady time; see repairWait
 }
 
 // load creates the partition's state from the newest metadata image and the log. The caller holds
@@ -154,6 +156,9 @@ func (r *replica) failLoading(err error) protocol.Code {
 	if !errors.Is(err, wal.ErrOffline) {
 		r.brokenMs = r.m.steadyMs()
 	}
+	if errors.Is(err, wal.ErrCorrupt) {
+		r.m.repairs.noteDamage(r.name, true)
+	}
 	r.logError("log could not be loaded", err)
 	return protocol.KafkaStorageError
 }
@@ -239,6 +244,7 @@ func (r *replica) finishLocked(e *partition.Effects) {
 // noteCut tells those that copy the log that it was truncated. The caller holds r.mu.
 func (r *replica) noteCut() {
 	r.cuts++
+	r.m.repairs.retry(r.id)
 	r.m.moves.noteTruncation(r.name, r.log.End())
 }
 

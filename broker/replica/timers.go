@@ -110,6 +110,8 @@ func (m *Manager) startTimers() {
 	m.timers.runPeriodically(ms("replica.lag.time.max.ms", 2), m.findLaggards)
 	m.timers.runPeriodically(ms("producer.id.expiration.check.interval.ms", 1), m.expireProducers)
 	m.cleaner.start()
+	m.repairs.start()
+	m.scrubs.start()
 }
 
 // visitIdleLogs applies retention to these logs, slowly and one at a time. So a broker with 10,000
@@ -303,8 +305,9 @@ func (r *replica) setNextRetention(p *partition.Partition, end, atMs int64) {
 	r.mu.Unlock()
 }
 
-// checkpoint saves the hints of all logs.
+// checkpoint saves the hints of all logs. Its timer also starts the scrub.
 func (m *Manager) checkpoint() {
+	m.scrubs.startIfDue()
 	m.noteHints()
 	m.forEachDir(func(d *dir) {
 		if d.offline.Load() {

@@ -21,7 +21,7 @@ import (
 // must not change.
 type Kind byte
 
-// The kinds of calls. Package forward answers requests, package broker answers KafkaData, and
+// The kinds of calls. Package forward answers requests, package broker answers KafkaData and Repair, and
 // package quorum answers the others.
 const (
 	Request       Kind = 1 // a Kafka request that the active controller has to decide
@@ -29,6 +29,7 @@ const (
 	Status        Kind = 3 // how much of the metadata a node has
 	ClientRequest Kind = 4 // a Request together with the client that has sent it
 	KafkaData     Kind = 5 // what a node has of a cluster of Apache Kafka, before its first start
+	Repair        Kind = 6 // intact batches for a damaged replica
 )
 
 // A call is sent as its uint32 length, the kind, and the request. The response is its uint32
@@ -239,6 +240,16 @@ func WaitForEnd(nc net.Conn, _ stream.Identity) {
 // Open opens a stream for several calls of Exchange.
 func (x *Calls) Open(ctx context.Context, address string) (net.Conn, error) {
 	nc, _, err := x.openStream(ctx, stream.Call, address)
+	return nc, err
+}
+
+// OpenTo is like Open, but fails if another node has the address now.
+func (x *Calls) OpenTo(ctx context.Context, node int32, address string) (net.Conn, error) {
+	nc, who, err := x.openStream(ctx, stream.Call, address)
+	if err == nil && who.Node != node {
+		nc.Close()
+		return nil, fmt.Errorf("%s is the address of node %d, not %d", address, who.Node, node)
+	}
 	return nc, err
 }
 

@@ -237,3 +237,5 @@ func (b *bed) runOnce() {
 	b.startTasks().Wait()
 	b.sweep()
 }
+
+func (b *bed) Suspect(partition.ID, int64) {}

@@ -163,8 +163,9 @@ func (s *Store) copySegment(
 			err = builder.AddBatches(recs)
 		}
 		if errors.Is(err, wal.ErrCorrupt) || errors.Is(err, protocol.ErrMalformed) {
+			s.replicas.Suspect(p.id, from)
 			return false, fmt.Errorf("the log is damaged, so all replicas keep the offsets from %d on "+
-				"locally; make a healthy replica the leader: %w", from, err)
+				"locally until it is repaired: %w", from, err)
 		}
 		if err != nil {
 			return false, err

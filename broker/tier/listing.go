@@ -126,6 +126,12 @@ func (p *part) startListing(c *replica.Copyable) *listing {
 // uploads new objects and deletes old ones, which the other replicas notice late.
 func relistAfter(s *config.Static) time.Duration { return min(5*time.Second, taskInterval(s)) }
 
+// Relist implements remotelog.Relister.
+func (p *part) Relist(ctx context.Context) error {
+	_, err := p.relist(ctx)
+	return err
+}
+
 // relist lists the objects again, unless that has just happened. It reports whether there is a new
 // list. The error is that of ctx if ctx ends first.
 func (p *part) relist(ctx context.Context) (isNew bool, err error) {

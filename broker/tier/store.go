@@ -38,6 +38,7 @@ type Config struct {
 type Replicas interface {
 	Copyable(id partition.ID) (replica.Copyable, protocol.Code)
 	Copied(id partition.ID)
+	Suspect(id partition.ID, offset int64)
 }
 
 // Store keeps the older records of this broker's partitions in a bucket.

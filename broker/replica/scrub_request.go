@@ -1,0 +1,125 @@
+package replica
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"weir/broker/partition"
+	"weir/internal/scrub"
+	"weir/wal"
+)
+
+// maxScrubEntries limits each list of a report.
+const maxScrubEntries = 1000
+
+// Scrub returns the state of the last requested scrub, which has the ID 0 if there was none. With
+// start, it first starts one unless one is running. That scrub has no rate limit, and tries to
+// repair each log that it has verified.
+func (m *Manager) Scrub(start bool) scrub.Report {
+	s, x := &m.scrubs, &m.repairs
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if last := &s.requested; start && (last.ID == 0 || last.Done) {
+		x.mu.Lock()
+		if x.started && x.ctx.Err() == nil {
+			*last = scrub.Report{ID: max(last.ID+1, m.nowMs())}
+			x.goBusy(s.runRequested)
+		}
+		x.mu.Unlock()
+	}
+	return s.requested // its lists are only appended to
+}
+
+// update changes the report of a running scrub.
+func (s *scrubs) update(change func(*scrub.Report)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.requested.ID != 0 && !s.requested.Done {
+		change(&s.requested)
+	}
+}
+
+func appendLimited[T any](report *scrub.Report, list []T, entry T) []T {
+	if len(list) >= maxScrubEntries {
+		report.Omitted++
+		return list
+	}
+	return append(list, entry)
+}
+
+func (s *scrubs) noteRepair(id partition.ID, d wal.Damage, sources []string) {
+	entry := s.describe(id, d)
+	entry.Source = strings.Join(sources, ", ")
+	s.update(func(report *scrub.Report) { report.Repaired = appendLimited(report, report.Repaired, entry) })
+}
+
+func (s *scrubs) describe(id partition.ID, d wal.Damage) scrub.Range {
+	entry := scrub.Range{Partition: id.Partition, From: d.From, To: d.To, File: d.File, Reason: d.Reason}
+	if t := s.m.image.Load().TopicByID(id.Topic); t != nil {
+		entry.Topic = t.Name
+	}
+	return entry
+}
+
+func (s *scrubs) runRequested() {
+	m := s.m
+	addError := func(what string, err error) {
+		s.update(func(report *scrub.Report) {
+			report.Errors = appendLimited(report, report.Errors, fmt.Sprintf("%s: %v", what, err))
+		})
+	}
+	pass := s.newPass(func(n int) {
+		s.update(func(report *scrub.Report) { report.Bytes += int64(n) })
+	})
+	pass.reached = func(string, int64) {}
+	pass.failed = addError
+	var damaged []partition.ID
+	pass.verified = func(l loadedLog) {
+		s.update(func(report *scrub.Report) { report.Logs++ })
+		if len(l.log.Damage()) > 0 && !slices.Contains(damaged, l.r.id) {
+			damaged = append(damaged, l.r.id)
+		}
+	}
+	for _, d := range m.dirs {
+		began := m.nowMs()
+		if err := pass.scrubDir(d, "", 0); err != nil {
+			addError(d.Path, err)
+		} else {
+			s.save(d, wal.ScrubState{CompleteMs: began})
+		}
+	}
+	for _, id := range damaged {
+		s.repairOrReport(id)
+	}
+	s.update(func(report *scrub.Report) { report.Done = true })
+}
+
+// repairOrReport repairs a replica now, and reports the damage that remains.
+func (s *scrubs) repairOrReport(id partition.ID) {
+	m := s.m
+	const attempts = 5 // a compaction or a truncation can interrupt one
+	var result repairResult
+	for range attempts {
+		m.repairs.note(id, func(*repairJob) {})
+		if result = m.repairs.attempt(id); !result.mustRetry || !m.repairs.sleep(firstRepairPause) {
+			break
+		}
+	}
+	l, _ := m.loadLog(id, nil)
+	if l.log == nil {
+		if result.isUnknown {
+			entry := s.describe(id, wal.Damage{})
+			s.update(func(report *scrub.Report) {
+				report.Errors = appendLimited(report, report.Errors,
+					fmt.Sprintf("%s-%d: %s", entry.Topic, entry.Partition, result.reason))
+			})
+		}
+		return
+	}
+	for _, d := range l.log.Damage() {
+		entry := s.describe(id, d)
+		entry.Obstacle = result.reason
+		s.update(func(report *scrub.Report) { report.Damaged = appendLimited(report, report.Damaged, entry) })
+	}
+}

@@ -1,0 +1,81 @@
+package scrub
+
+import (
+	"encoding/json"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// tag is far above Kafka's own tags. In a request its value is one byte, 1 to start a scrub and 0 to
+// get its state. In a response it is a Report as JSON.
+const tag = 10_001
+
+// Report is the state of a broker's last requested scrub.
+type Report struct {
+	ID    int64 `json:"id"` // 0 if none was requested since the broker started
+	Done  bool  `json:"done"`
+	Logs  int   `json:"logs"`
+	Bytes int64 `json:"bytes"`
+
+	Repaired []Range  `json:"repaired,omitempty"`
+	Rebuilt  []string `json:"rebuilt,omitempty"` // paths of indexes and snapshots
+	Damaged  []Range  `json:"damaged,omitempty"` // the damage that remains
+	Errors   []string `json:"errors,omitempty"`  // what could not be verified
+	// Omitted is the number of entries that did not fit into these lists.
+	Omitted int `json:"omitted,omitempty"`
+}
+
+// Range is damage of the offsets from From up to To, without To. If they are equal, no records were
+// affected.
+type Range struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	From      int64  `json:"from"`
+	To        int64  `json:"to"`
+	File      string `json:"file"`
+	Reason    string `json:"reason"`
+	Source    string `json:"source,omitempty"`   // of the repair
+	Obstacle  string `json:"obstacle,omitempty"` // why it was not repaired
+}
+
+// NewRequest returns a request for the report. With start, it also starts a scrub.
+func NewRequest(start bool) *kmsg.DescribeLogDirsRequest {
+	q := kmsg.NewPtrDescribeLogDirsRequest()
+	q.Topics = []kmsg.DescribeLogDirsRequestTopic{} // nil would list all logs
+	value := []byte{0}
+	if start {
+		value[0] = 1
+	}
+	q.UnknownTags.Set(tag, value)
+	return q
+}
+
+// ParseRequest reports whether q comes from NewRequest.
+func ParseRequest(q *kmsg.DescribeLogDirsRequest) (start, ok bool) {
+	value := find(&q.UnknownTags)
+	return len(value) == 1 && value[0] == 1, len(value) == 1
+}
+
+// AddTo adds the report to a response.
+func (r *Report) AddTo(resp *kmsg.DescribeLogDirsResponse) error {
+	value, err := json.Marshal(r)
+	resp.UnknownTags.Set(tag, value)
+	return err
+}
+
+// ParseResponse returns the report in a response, or nil if the broker cannot scrub.
+func ParseResponse(resp *kmsg.DescribeLogDirsResponse) (r *Report, err error) {
+	if value := find(&resp.UnknownTags); value != nil {
+		err = json.Unmarshal(value, &r)
+	}
+	return r, err
+}
+
+func find(tags *kmsg.Tags) (value []byte) {
+	tags.Each(func(t uint32, b []byte) {
+		if t == tag {
+			value = b
+		}
+	})
+	return value
+}
