@@ -1,0 +1,221 @@
+package balance
+
+import (
+	"cmp"
+	"slices"
+)
+
+// model is the cluster while it is planned. Brokers and racks are indexes here, not ids and names.
+type model struct {
+	goals      Goals
+	brokers    []broker
+	open       []int32 // the brokers that take replicas
+	topics     []topic
+	partitions []partition
+	replicas   []int32 // by broker
+	together   []int32 // for each pair of brokers, the partitions that both have
+	changes    int
+	stuck      []Stuck
+}
+
+type broker struct {
+	Broker
+	rack  int
+	bytes int64 // of its replicas
+}
+
+type topic struct {
+	*Topic
+	partitions []partition
+	replicas   []int32 // by broker
+	total      int     // of replicas
+	copies     int     // replicas that the plan adds
+}
+
+type partition struct {
+	*Partition
+	topic    *topic
+	id       int32
+	fixed    bool // it is never changed
+	was, now []int32
+	reason   Reason
+}
+
+// none stands for no broker.
+const none int32 = -1
+
+func newModel(c Cluster, goals Goals) *model {
+	m := &model{goals: goals, topics: make([]topic, len(c.Topics))}
+	index := map[int32]int32{}
+	racks := map[string]int{}
+	add := func(b Broker) int32 {
+		if _, known := racks[b.Rack]; !known {
+			racks[b.Rack] = len(racks)
+		}
+		index[b.ID] = int32(len(m.brokers))
+		if b.State == Open {
+			m.open = append(m.open, index[b.ID])
+		}
+		m.brokers = append(m.brokers, broker{Broker: b, rack: racks[b.Rack]})
+		return index[b.ID]
+	}
+	for _, b := range c.Brokers {
+		add(b)
+	}
+	partitions, replicas := 0, 0
+	for _, t := range c.Topics {
+		partitions += len(t.Partitions)
+		for _, p := range t.Partitions {
+			replicas += len(p.Replicas)
+		}
+	}
+	m.partitions = make([]partition, 0, partitions)
+	all := make([]int32, 0, 2*replicas)
+	for i := range c.Topics {
+		t := &m.topics[i]
+		t.Topic = &c.Topics[i]
+		for n := range t.Partitions {
+			p := &t.Partitions[n]
+			start := len(all)
+			for _, id := range p.Replicas {
+				b, known := index[id]
+				if !known {
+					b = add(Broker{ID: id, State: Lost})
+				}
+				all = append(all, b)
+			}
+			was := slices.Clip(all[start:])
+			all = append(all, was...)
+			m.partitions = append(m.partitions, partition{
+				Partition: p, topic: t, id: int32(n), fixed: t.Frozen || p.Moving || p.Offline,
+				was: was, now: slices.Clip(all[start+len(was):]),
+			})
+		}
+		t.partitions = m.partitions[len(m.partitions)-len(t.Partitions):]
+	}
+	m.count()
+	return m
+}
+
+// count fills in the counts of a new model.
+func (m *model) count() {
+	n := len(m.brokers)
+	m.replicas, m.together = make([]int32, n), make([]int32, n*n)
+	byTopic := make([]int32, n*len(m.topics))
+	for i := range m.topics {
+		m.topics[i].replicas = byTopic[i*n : (i+1)*n]
+	}
+	for i := range m.partitions {
+		p := &m.partitions[i]
+		for at, b := range p.now {
+			m.account(p, b, p.now[:at], 1)
+		}
+	}
+}
+
+// account adds the replica on b to the counts, or subtracts it if sign is -1. others are the
+// partition's other replicas; b among them is ignored.
+func (m *model) account(p *partition, b int32, others []int32, sign int32) {
+	m.replicas[b] += sign
+	p.topic.replicas[b] += sign
+	p.topic.total += int(sign)
+	if !slices.Contains(p.was, b) {
+		p.topic.copies += int(sign)
+	}
+	m.brokers[b].bytes += int64(sign) * p.Size
+	n := int32(len(m.brokers))
+	for _, other := range others {
+		if other != b {
+			m.together[b*n+other] += sign
+			m.together[other*n+b] += sign
+		}
+	}
+}
+
+// move moves a replica. It adds one if from is none, and drops one if to is none.
+func (m *model) move(p *partition, from, to int32, why Reason) {
+	m.changes++
+	p.noteReason(why)
+	at := slices.Index(p.now, from)
+	if from == none {
+		at = len(p.now)
+		p.now = append(p.now, to)
+	} else {
+		m.account(p, from, p.now, -1)
+		m.brokers[from].Used -= p.Size
+	}
+	if to == none {
+		p.now = slices.Delete(p.now, at, at+1)
+		return
+	}
+	p.now[at] = to
+	m.account(p, to, p.now, 1)
+	m.brokers[to].Used += p.Size
+}
+
+func (p *partition) noteReason(why Reason) {
+	if p.reason == 0 || why < p.reason {
+		p.reason = why
+	}
+}
+
+func (p *partition) has(b int32) bool { return slices.Contains(p.now, b) }
+
+// isFree reports whether moving a replica copies no more data than the plan does already.
+func (p *partition) isFree(from, to int32) bool {
+	return p.reason != 0 && (!slices.Contains(p.was, from) || slices.Contains(p.was, to))
+}
+
+// mayMove reports whether the plan may move a replica for one of the given goals, or has to move the
+// partition anyway. It does not look at racks and disks.
+func (m *model) mayMove(p *partition, from, to int32, goals Goals) bool {
+	return !p.fixed && !p.has(to) && p.has(from) && (m.goals >= goals && !p.Placed || p.isFree(from, to))
+}
+
+// inRack counts the replicas of p in the rack of b, without the one on except, and without those
+// that are about to be replaced.
+func (m *model) inRack(p *partition, b, except int32) (n int) {
+	for _, other := range p.now {
+		if o := &m.brokers[other]; other != except && o.rack == m.brokers[b].rack && o.State < Lost {
+			n++
+		}
+	}
+	return n
+}
+
+func (m *model) keepsRacks(p *partition, from, to int32) bool {
+	return m.brokers[from].rack == m.brokers[to].rack || m.inRack(p, to, from) <= m.inRack(p, from, from)
+}
+
+// mayEven reports whether goal 4 may move a replica without harm to the higher goals.
+func (m *model) mayEven(p *partition, from, to int32) bool {
+	return m.mayMove(p, from, to, All) && m.keepsRacks(p, from, to) &&
+		m.brokers[to].takesOver(p.Size, &m.brokers[from])
+}
+
+// shared returns how many partitions b shares with the replicas of p, without the one on except.
+func (m *model) shared(p *partition, b, except int32) (n int32) {
+	for _, other := range p.now {
+		if other != except {
+			n += m.together[int(b)*len(m.brokers)+int(other)]
+		}
+	}
+	return n
+}
+
+// moves returns the difference between the model and the cluster.
+func (m *model) moves() (moves []Move) {
+	for i := range m.partitions {
+		p := &m.partitions[i]
+		if slices.Equal(p.was, p.now) {
+			continue
+		}
+		to := make([]int32, len(p.now))
+		for at, b := range p.now {
+			to[at] = m.brokers[b].ID
+		}
+		moves = append(moves, Move{p.topic.Name, p.id, p.Replicas, to, p.Size, p.reason})
+	}
+	slices.SortStableFunc(moves, func(a, b Move) int { return cmp.Compare(a.Reason, b.Reason) })
+	return moves
+}
