@@ -100,8 +100,9 @@ func TestConsumeGivesUpAfterStorageErrors(t *testing.T) {
 	dir := t.TempDir()
 	o := Options{Server: brokertest.Start(t, brokertest.Set("log.dirs", dir)).Addr()}
 	produceOrder(t, o.Server)
-	segments, _ := filepath.Glob(filepath.Join(dir, "orders-0.*", "wal", "*"))
-	if err := os.Remove(segments[0]); err != nil {
+	// A missing segment would be damage. Without its directory, the disk may be gone for a while.
+	logs, _ := filepath.Glob(filepath.Join(dir, "orders-0.*", "wal"))
+	if err := os.RemoveAll(logs[0]); err != nil {
 		t.Skip("an open file cannot be removed:", err)
 	}
 	err := Consume(t.Context(), o, Streams{strings.NewReader(""), io.Discard, io.Discard}, Reading{Topic: "orders"})
