@@ -49,7 +49,8 @@ type Broker struct {
 	nodeID      int32
 	release     *release.Release // which the broker emulates, or nil
 	clusterID   string
-	incarnation protocol.UUID // of this process
+	incarnation protocol.UUID   // of this process
+	recovery    quorum.Recovery // the last one of the cluster when this node started
 	listeners   []*server.Listener
 	endpoints   []config.Listener // of the listeners
 	authorizer  api.Authorizer
@@ -114,29 +115,9 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 	if err := b.initial.readFixtures(b.settings, b.cfg.Now(), b.log); err != nil {
 		return nil, err
 	}
-	if err := b.openSecurity(); err != nil {
+	if err := b.openPorts(ctx); err != nil {
 		return nil, err
 	}
-	if b.logins, err = login.Open(ctx, login.Config{
-		Settings: b.settings,
-		File:     cfg.LoginFile,
-		Log:      b.log,
-		Now:      cfg.Now,
-	}); err != nil {
-		return nil, err
-	}
-	b.incarnation = b.logins.Incarnation()
-	b.tasks.start(func() { b.logins.WarnOfExpiry(b.ctx) })
-	if b.listeners, err = server.Listen(b.ctx, b.settings, cfg.Listen); err != nil {
-		return nil, err
-	}
-	for _, l := range b.listeners {
-		b.endpoints = append(b.endpoints, l.Endpoint)
-	}
-	if err := b.readDirs(); err != nil {
-		return nil, err
-	}
-	b.acceptConnections()
 	b.cfg.peers.addAddress(b)
 	if err := b.startInCluster(ctx); err != nil {
 		return nil, err
@@ -146,6 +127,39 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 	}
 	go b.stopAfterFault()
 	return b, nil
+}
+
+// openPorts reads to which node the directories belong, and starts to accept connections.
+func (b *Broker) openPorts(ctx context.Context) (err error) {
+	if err := b.openSecurity(); err != nil {
+		return err
+	}
+	if b.logins, err = login.Open(ctx, login.Config{
+		Settings: b.settings,
+		File:     b.cfg.LoginFile,
+		Log:      b.log,
+		Now:      b.cfg.Now,
+	}); err != nil {
+		return err
+	}
+	b.incarnation = b.logins.Incarnation()
+	b.tasks.start(func() { b.logins.WarnOfExpiry(b.ctx) })
+	if b.listeners, err = server.Listen(b.ctx, b.settings, b.cfg.Listen); err != nil {
+		return err
+	}
+	for _, l := range b.listeners {
+		b.endpoints = append(b.endpoints, l.Endpoint)
+	}
+	if err := b.readDirs(); err != nil {
+		return err
+	}
+	if b.dirs.HasMetadata() {
+		if b.recovery, err = quorum.LoadRecovery(b.dirs.MetadataPath()); err != nil {
+			return err
+		}
+	}
+	b.acceptConnections()
+	return nil
 }
 
 // startInCluster opens the data of a broker that accepts connections, finds or founds its cluster,
@@ -297,6 +311,7 @@ func (b *Broker) acceptConnections() {
 		Authorizes: b.settings.String("authorizer.class.name") != "" &&
 			!b.settings.IsSet("cluster.key"),
 	})
+	b.calls.SetGeneration(b.recovery.Generation)
 	if b.clusterID != "" && b.dirs.HasMetadata() {
 		// other nodes may already ask whether there is a cluster
 		b.calls.SetCluster(b.clusterID, b.nodeID)
@@ -341,6 +356,10 @@ func (b *Broker) findCluster(ctx context.Context) (*bootstrap.Founding, error) {
 	b.settings = f.Settings
 	b.clusterID = f.ClusterID
 	b.nodeID = f.Settings.NodeID()
+	if f.Recovery != nil {
+		b.recovery = *f.Recovery
+		b.calls.SetGeneration(b.recovery.Generation)
+	}
 	b.calls.SetCluster(b.clusterID, b.nodeID)
 	b.dirs.SetOwner(b.clusterID, b.nodeID)
 	return f, nil

@@ -79,3 +79,6 @@ func (b *Broker) DemoteAsEarlierVersion(id int32) error {
 
 // TakeSnapshot saves the metadata of the broker's node in a snapshot.
 func (b *Broker) TakeSnapshot() error { return b.node.TakeSnapshot() }
+
+// HasController reports whether the broker's node knows an active controller.
+func (b *Broker) HasController() bool { _, _, ok := b.node.Leader(); return ok }

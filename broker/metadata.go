@@ -91,6 +91,11 @@ func (b *Broker) startNode(founding *bootstrap.Founding) (*raft.Node, error) {
 	if err != nil {
 		return nil, err
 	}
+	if !b.dirs.HasMetadata() {
+		if err := b.recovery.Save(b.dirs.MetadataPath()); err != nil {
+			return nil, err
+		}
+	}
 	settings := controller.ConfigOf(b.settings)
 	settings.ContinuesKafka = b.kafka != nil
 	node, err := raft.Start(raft.Config{
@@ -130,6 +135,9 @@ func (b *Broker) waitForMetadata(ctx context.Context) error {
 	if err := b.node.WaitImage(ctx, 0); err != nil {
 		if cause := context.Cause(ctx); cause != nil {
 			err = cause
+		}
+		if errors.Is(err, quorum.ErrEnds) {
+			return err
 		}
 		return fmt.Errorf("metadata in %s: no leader of the cluster was found%s: %w", dir,
 			describeSearched(b.watcher.Seeds()), err)
@@ -206,7 +214,9 @@ func (b *Broker) connectMetadata() {
 			b.abortStart(err)
 			b.fail(err)
 		},
-		Outdated: func(outdated bool) { b.setOutdated(outdated) },
+		Recovery:     b.recovery,
+		MetadataPath: b.dirs.MetadataPath(),
+		Outdated:     func(outdated bool) { b.setOutdated(outdated) },
 	})
 	b.controller = forward.New(b.ctx, forward.Config{
 		NodeID:  b.nodeID,

@@ -8,6 +8,8 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/broker/quorum"
@@ -38,8 +40,9 @@ type Founding struct {
 	Settings  *config.Static
 	ClusterID string // "" while the founders of a cluster have no leader yet
 	How       raft.Founding
-	Voters    []raft.Server // of a cluster that is founded by several nodes
-	Since     int64         // the last entry of the cluster's log at the admission
+	Voters    []raft.Server    // of a cluster that is founded by several nodes
+	Since     int64            // the last entry of the cluster's log at the admission
+	Recovery  *quorum.Recovery // of the cluster that the node has joined, or nil
 }
 
 // Find decides what this node becomes. If the node has no metadata and its settings name other
@@ -66,6 +69,8 @@ func Find(ctx context.Context, c Config) (*Founding, error) {
 				"of another node", s.String("cluster.join"))
 		}
 	case c.LostDisk:
+	case len(s.Voters()) > 1 && votes && wasRecovered(ctx, c.Calls, seeds.Others):
+		return f, f.joinCluster(ctx, &c, seeds.Others, false)
 	case len(s.Voters()) > 1 && votes:
 		// as in Kafka, a voter that lost its disk starts too: without its vote, the cluster may
 		// have no majority
@@ -86,6 +91,22 @@ func Find(ctx context.Context, c Config) (*Founding, error) {
 	}
 	return f, f.joinCluster(ctx, &c, seeds.Others,
 		votes && !c.LostDisk && len(s.List("cluster.join")) == 0)
+}
+
+// wasRecovered reports whether one of the nodes belongs to a recovered cluster. Empty static voters are
+// a majority then, and would bootstrap a second cluster.
+func wasRecovered(ctx context.Context, calls *rpc.Calls, others []string) bool {
+	var recovered atomic.Bool
+	var all sync.WaitGroup
+	for _, address := range others {
+		all.Go(func() {
+			if who, err := calls.WhoIs(ctx, address); err == nil && who.Generation != 0 {
+				recovered.Store(true)
+			}
+		})
+	}
+	all.Wait()
+	return recovered.Load()
 }
 
 // isFirst reports whether this node has the first address of the seeds and may found their cluster.
@@ -159,6 +180,7 @@ func (f *Founding) joinCluster(ctx context.Context, c *Config, seeds []string, m
 			if err == nil {
 				f.ClusterID = a.Cluster
 				f.Since = a.Index
+				f.Recovery = a.Recovery
 				f.Settings = c.Settings.WithNodeID(a.Node, "the cluster")
 				c.Log.Info("joined a cluster", "cluster", a.Cluster, "node", a.Node, "by", address)
 				return nil

@@ -34,6 +34,9 @@ type Presence struct {
 	Unfit    bool    `json:",omitempty"` // its metadata disk is hung or full, or its metadata was corrupt
 	Rack     string  `json:",omitempty"`
 	Static   []int32 `json:",omitempty"` // the ids in its controller.quorum.voters
+	// Directory and End identify its metadata, as in Survivor.
+	Directory string `json:",omitempty"`
+	End       int64  `json:",omitempty"`
 }
 
 // Admission is the response to a Presence. If the node is not admitted, Refused is the reason. If
@@ -49,6 +52,8 @@ type Admission struct {
 	// Index is the last entry of the leader's log before it gave the node a vote. So a node can
 	// tell such a vote from those that it had before its start.
 	Index int64 `json:",omitempty"`
+	// Recovery is the last recovery of the cluster, or nil.
+	Recovery *Recovery `json:",omitempty"`
 }
 
 // NewPresence returns the Presence of an empty node. cluster is the id that its settings or its
@@ -98,6 +103,8 @@ func SendPresence(ctx context.Context, c *rpc.Calls, address string, p Presence)
 			return a, err
 		}
 		switch {
+		case a.Recovery == nil && c.Generation() != 0:
+			return Admission{}, fmt.Errorf("the node at %s is from before the recovery of the cluster", address)
 		case a.Ends:
 			return a, fmt.Errorf("%w: %s", ErrEnds, a.Refused)
 		case a.Refused != "":

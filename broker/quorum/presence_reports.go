@@ -72,6 +72,7 @@ func (q *Quorum) repeatUntilStop(step func() time.Duration) {
 // node does not know the leader, it asks any other node, because the other nodes may not know the
 // address of this node.
 func (q *Quorum) AttendOnce(ctx context.Context) time.Duration {
+	q.meetOtherGenerations(ctx)
 	node := q.cfg.Node
 	id, address := node.LeaderAddress()
 	if id == q.cfg.NodeID {
@@ -84,7 +85,7 @@ func (q *Quorum) AttendOnce(ctx context.Context) time.Duration {
 	}
 	for _, address := range ask {
 		p := q.currentPresence()
-		a, err := SendPresence(ctx, q.cfg.Calls, address, p)
+		a, err := q.sendPresence(ctx, address, p)
 		starting := err == nil && q.restart.isCatchingUp(p.Index, a.Index, node)
 		switch {
 		case err == nil && (!p.Complete && !p.Unfit || starting):
@@ -163,6 +164,7 @@ func (q *Quorum) currentPresence() Presence {
 	node := q.cfg.Node
 	p := NewPresence(q.cfg.Settings, q.cfg.Calls, "", q.cfg.Incarnation)
 	p.Node, p.Empty = q.cfg.NodeID, false
+	p.Directory, p.End = q.cfg.Directory.String(), node.LastIndex()
 	p.Unfit = node.Rejoining() || q.cfg.Sick != nil && q.cfg.Sick()
 	commit := node.CommitIndex()
 	p.Index = node.AppliedIndex()

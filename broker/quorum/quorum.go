@@ -53,6 +53,9 @@ type Config struct {
 	Report   func() status.NodeReport // what this node knows about itself; must not wait for a disk
 	Log      *slog.Logger
 	Now      func() time.Time
+
+	MetadataPath string
+	Recovery     Recovery // as stored in MetadataPath
 }
 
 // Quorum decides which nodes belong to the metadata quorum. On the leader it makes the decisions,
@@ -63,6 +66,9 @@ type Quorum struct {
 	refused logging.Repeats
 	restart restartCheck
 	removed func() bool // whether this node had lost its vote when it started
+
+	recovery atomic.Pointer[Recovery]
+	adopting sync.Mutex // held while recovery changes
 
 	seedRound atomic.Int64 // see nextSeeds
 	reports   reports
@@ -78,18 +84,24 @@ type Quorum struct {
 // New returns a Quorum that ends with ctx.
 func New(ctx context.Context, c Config) *Quorum {
 	removed := sync.OnceValue(func() bool { return c.Node.LostVote(c.NodeID, 0) })
-	return &Quorum{cfg: c, ctx: ctx, removed: removed, wake: make(chan struct{}, 1)}
+	q := &Quorum{cfg: c, ctx: ctx, removed: removed, wake: make(chan struct{}, 1)}
+	q.recovery.Store(&c.Recovery)
+	return q
 }
 
 // Handlers returns the handlers for the calls of other nodes.
 func (q *Quorum) Handlers() map[rpc.Kind]rpc.Handler {
 	return map[rpc.Kind]rpc.Handler{
-		rpc.Presence: func(dst, question []byte, _ stream.Identity) ([]byte, error) {
+		rpc.Presence: func(dst, question []byte, from stream.Identity) ([]byte, error) {
 			var p Presence
 			if err := json.Unmarshal(question, &p); err != nil {
 				return nil, err
 			}
-			return appendJSON(dst, q.Admit(p))
+			a, err := q.answerPresence(p, from.Generation)
+			if err != nil {
+				return nil, err
+			}
+			return appendJSON(dst, a)
 		},
 		rpc.Status: q.handleStatus,
 	}

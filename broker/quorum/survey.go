@@ -21,6 +21,8 @@ const surveyTimeout = time.Second
 // statusQuestion is the question of rpc.Status. Nodes of an earlier version ignore it.
 type statusQuestion struct {
 	Details bool `json:",omitempty"`
+	Remains bool `json:",omitempty"` // for a recovery
+	Image   bool `json:",omitempty"` // the remains include the image
 }
 
 // nodeDetails is the part of a node's status that only a survey needs.
@@ -48,8 +50,7 @@ func (q *Quorum) handleStatus(dst, question []byte, _ stream.Identity) ([]byte, 
 	if json.Unmarshal(question, &asked) == nil && asked.Details {
 		return appendJSON(dst, q.detailedStatus())
 	}
-	self := q.currentPresence()
-	return appendJSON(dst, statusResponse{nodeStatus: q.localStatus(), Self: &self})
+	return q.answerStatus(dst, asked)
 }
 
 func (q *Quorum) detailedStatus() nodeStatus {
@@ -73,7 +74,7 @@ func (q *Quorum) readDetails(ctx context.Context, servers []raft.Server) map[int
 		}
 		asked.Go(func() {
 			var st nodeStatus
-			if q.cfg.Calls.Call(ctx, q.cfg.Nodes.Address(s.ID), rpc.Status, statusQuestion{true}, &st) == nil {
+			if q.cfg.Calls.Call(ctx, q.cfg.Nodes.Address(s.ID), rpc.Status, statusQuestion{Details: true}, &st) == nil {
 				mu.Lock()
 				defer mu.Unlock()
 				known[s.ID] = st

@@ -48,6 +48,7 @@ func (x *Calls) identity() stream.Identity {
 		Quorum:      x.voters,
 		Incarnation: x.incarnation,
 		CannotDial:  x.isOnlyController,
+		Generation:  x.Generation(),
 	}
 }
 

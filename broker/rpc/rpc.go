@@ -75,6 +75,7 @@ type Calls struct {
 	reverse          *reverseStreams
 	met              func(int32, protocol.UUID)
 
+	generations  generations
 	voters       string // see votersHash
 	incarnation  protocol.UUID
 	place        atomic.Pointer[place] // nil until this node belongs to a cluster
@@ -212,6 +213,10 @@ func (x *Calls) openStream(
 	ctx context.Context, kind stream.Kind, address string,
 ) (net.Conn, stream.Identity, error) {
 	nc, who, err := x.hub.Open(ctx, kind, address)
+	if cluster, _, _ := x.Cluster(); cluster != "" && who.Cluster == cluster && who.Generation != x.Generation() &&
+		kind == stream.Watch {
+		x.NoteOtherGeneration(address)
+	}
 	if err == nil && x.met != nil {
 		x.met(who.Node, protocol.UUID(who.Incarnation))
 	}
@@ -329,6 +334,9 @@ func (x *Calls) handleCall(kind Kind, question []byte, from stream.Identity) ([]
 	}
 	if isStarting && (handlers == nil || (*handlers)[kind] == nil) {
 		return nil, errors.New("the node is starting")
+	}
+	if from.Generation != x.Generation() && kind != Presence && kind != Status {
+		return nil, errors.New("the cluster was recovered, and only one of the two nodes belongs to the new quorum")
 	}
 	handle := (*handlers)[kind]
 	if handle == nil {

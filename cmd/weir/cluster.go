@@ -54,7 +54,7 @@ which nodes to start.`,
 	f.add(status.Flags(), defaultServer, usualServer)
 	status.Flags().BoolVar(&asJSON, "json", false, "print JSON instead of tables")
 	status.Flags().Var(&limit, "timeout", "give up after this `duration`")
-	return group("cluster", "Inspect a cluster", status, clusterScrubCommand(p))
+	return group("cluster", "Inspect or repair a cluster", status, clusterScrubCommand(p), recoverCommand(p))
 }
 
 // readStatus reads the status of a cluster from the first of the bootstrap servers that answers.

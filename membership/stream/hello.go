@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
+	"strings"
 )
 
 // magic follows Prefix and precedes the version, so that other data is not mistaken for a stream of
@@ -53,6 +55,30 @@ type Identity struct {
 	Node        int32    // -1 if the node has no id yet
 	Incarnation [16]byte // identifies the process
 	CannotDial  bool     // the node can only open streams on Reverse streams
+	Generation  Generation
+}
+
+// Generation tells apart the nodes from before and after a recovery of their cluster. Its upper half
+// counts the recoveries, and its lower half is random. It is 0 until the first one.
+type Generation uint64
+
+// IsAfter reports whether g has had more recoveries than other.
+func (g Generation) IsAfter(other Generation) bool { return g>>32 > other>>32 }
+
+// Next returns the generation after one more recovery.
+func (g Generation) Next(random uint32) Generation { return (g>>32+1)<<32 | Generation(random) }
+
+// generationPrefix marks a generation in the hello. It takes the place of Identity.Quorum, which
+// matters only until a node knows its cluster, because earlier versions reject further fields.
+const generationPrefix = "generation "
+
+// checkGeneration returns an error for a stream between nodes of different generations. Streams of
+// kind Call stay possible, so that the nodes can settle which of them continues.
+func checkGeneration(mine, other Identity, kind Kind) error {
+	if kind != Call && mine.Generation != other.Generation {
+		return &Refused{"the cluster was recovered, and only one of the two nodes belongs to the new quorum"}
+	}
+	return nil
 }
 
 // Refused is the error for a stream that the other end has refused.
@@ -122,7 +148,11 @@ func (h *hello) encode(first byte) []byte {
 	b = append(b, h.nonce[:]...)
 	b = binary.BigEndian.AppendUint32(b, uint32(h.identity.Node))
 	b = append(b, h.identity.Incarnation[:]...)
-	for _, s := range []string{h.identity.Cluster, h.identity.Quorum} {
+	quorum := h.identity.Quorum
+	if h.identity.Generation != 0 {
+		quorum = generationPrefix + strconv.FormatUint(uint64(h.identity.Generation), 10)
+	}
+	for _, s := range []string{h.identity.Cluster, quorum} {
 		s = s[:min(len(s), 255)]
 		b = append(append(b, byte(len(s))), s...)
 	}
@@ -178,6 +208,11 @@ func parseHello(b []byte) (*hello, error) {
 	}
 	if len(b) > 0 {
 		return nil, errNoHello
+	}
+	if text, ok := strings.CutPrefix(h.identity.Quorum, generationPrefix); ok {
+		if g, err := strconv.ParseUint(text, 10, 64); err == nil && g != 0 && text[0] != '0' {
+			h.identity.Quorum, h.identity.Generation = "", Generation(g)
+		}
 	}
 	return h, nil
 }

@@ -141,7 +141,7 @@ func (h *Hub) openHandshake(nc net.Conn, kind Kind) (Identity, error) {
 	if why := identityMismatch(h.cfg.Identity(), other.identity, kind); why != "" {
 		return other.identity, &Refused{why}
 	}
-	return other.identity, nil
+	return other.identity, checkGeneration(h.cfg.Identity(), other.identity, kind)
 }
 
 // Accept handles a connection whose first byte was Prefix. rest is the data that was already read,
@@ -158,6 +158,9 @@ func (h *Hub) Accept(nc net.Conn, rest []byte) error {
 	}
 	nc.SetDeadline(time.Now().Add(h.limit))
 	opened, err := h.acceptHandshake(nc)
+	if err == nil { // only now, so that the other end learns this node's generation
+		err = checkGeneration(h.cfg.Identity(), opened.identity, opened.kind)
+	}
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,131 @@
+package quorum
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"weir/membership/stream"
+	"weir/wal/vfs"
+)
+
+// Each recovery of a lost quorum starts a new generation of the cluster. Nodes of different
+// generations share neither Raft nor gossip nor requests. They only exchange a Presence, after which
+// the older one adopts the newer generation if the recovery has counted on it, and stops otherwise.
+
+// Recovery is the last recovery of the cluster. Its zero value means that there was none. Each node
+// stores it as JSON beside its metadata.
+type Recovery struct {
+	Generation stream.Generation
+	Survivors  []Survivor
+}
+
+// Survivor is a node whose metadata a recovery has compared with that of the others.
+type Survivor struct {
+	Node      int32
+	Directory string // the id of the directory of its metadata
+	End       int64  // the last entry of its log
+}
+
+// includes reports whether a node took part in the recovery, and has got no metadata since. The
+// recovered metadata then has everything that the node has acted on.
+func (r Recovery) includes(node Survivor) bool {
+	return slices.ContainsFunc(r.Survivors, func(s Survivor) bool {
+		return s.Node == node.Node && s.Directory == node.Directory && node.End <= s.End
+	})
+}
+
+const recoveryName = "recovery.json"
+
+// LoadRecovery reads the recovery in a metadata directory.
+func LoadRecovery(dir string) (r Recovery, err error) {
+	path := filepath.Join(dir, recoveryName)
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return r, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &r)
+	}
+	if err != nil {
+		return r, fmt.Errorf("cannot read %s: %w; copy the file from another node", path, err)
+	}
+	return r, nil
+}
+
+// Save stores the recovery in a metadata directory.
+func (r Recovery) Save(dir string) error {
+	path := filepath.Join(dir, recoveryName)
+	if r.Generation == 0 {
+		return os.RemoveAll(path)
+	}
+	text, err := json.Marshal(r)
+	if err == nil {
+		err = os.MkdirAll(dir, 0o755)
+	}
+	if err == nil {
+		err = vfs.ReplaceFile(vfs.OS, path, text, 0o644)
+	}
+	if err == nil {
+		err = vfs.OS.SyncDir(filepath.Dir(dir))
+	}
+	return err
+}
+
+const oldNode = "the cluster was recovered without this node, so its metadata is obsolete: move its data " +
+	"directories away, and start it with cluster.join"
+
+// answerPresence responds to the Presence of a node of any generation.
+func (q *Quorum) answerPresence(p Presence, from stream.Generation) (Admission, error) {
+	own := *q.recovery.Load()
+	var a Admission
+	switch {
+	case p.Empty || from == own.Generation:
+		a = q.Admit(p)
+	case !own.Generation.IsAfter(from):
+		q.cfg.Calls.NoteOtherGeneration(p.Address)
+		return a, errors.New("the two nodes are not from the same recovery of the cluster")
+	case own.includes(Survivor{p.Node, p.Directory, p.End}):
+		a.Leader = q.cfg.Calls.Address() // it asks again, in the new generation
+	default:
+		a = q.refuse(p, oldNode, true)
+	}
+	if own.Generation != 0 {
+		a.Recovery = &own
+	}
+	return a, nil
+}
+
+// sendPresence is SendPresence for a node with metadata. It adopts a recovery that includes this node.
+func (q *Quorum) sendPresence(ctx context.Context, address string, p Presence) (Admission, error) {
+	a, err := SendPresence(ctx, q.cfg.Calls, address, p)
+	if a.Recovery == nil || !a.Recovery.includes(Survivor{p.Node, p.Directory, p.End}) {
+		return a, err
+	}
+	q.adopting.Lock()
+	defer q.adopting.Unlock()
+	if a.Recovery.Generation.IsAfter(q.cfg.Calls.Generation()) {
+		if err := a.Recovery.Save(q.cfg.MetadataPath); err != nil {
+			q.cfg.Log.Warn("cannot store the recovery of the cluster", "error", err.Error())
+			return a, err
+		}
+		q.recovery.Store(a.Recovery)
+		q.cfg.Calls.SetGeneration(a.Recovery.Generation)
+		q.cfg.Log.Warn("the cluster was recovered; this node continues with the recovered metadata", "by", address)
+	}
+	return a, err
+}
+
+// meetOtherGenerations sends a Presence to the nodes of another generation that this node has met.
+func (q *Quorum) meetOtherGenerations(ctx context.Context) {
+	for _, address := range q.cfg.Calls.TakeOtherGenerations() {
+		if _, err := q.sendPresence(ctx, address, q.currentPresence()); errors.Is(err, ErrEnds) {
+			q.cfg.End(err)
+		}
+	}
+}

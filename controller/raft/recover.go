@@ -1,0 +1,101 @@
+package raft
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"weir/controller"
+)
+
+// Copy describes the metadata of one node, including entries that may not be committed. Nodes send it
+// to each other as JSON.
+type Copy struct {
+	Index, Term int64 // of the last entry
+	HighestTerm int64 // that the node has seen
+	Servers     []Server
+	Rejoining   bool   // it may lack entries that the node has acknowledged
+	Snapshot    []byte `json:",omitempty"` // of the image, if it was asked for
+}
+
+// ReadCopy reads the metadata in the directory of a node that is stopped or has no leader.
+func ReadCopy(dir string, withImage bool) (Copy, error) {
+	s, img, err := readStored(dir)
+	if err != nil {
+		return Copy{}, err
+	}
+	c := Copy{
+		Index:       int64(max(s.log.last, s.snapshot.Index)),
+		Term:        int64(s.lastTerm()),
+		HighestTerm: int64(s.highestTerm()),
+		Servers:     serversOf(s.servers),
+		Rejoining:   s.rejoining,
+	}
+	if withImage {
+		var b bytes.Buffer
+		w := bufio.NewWriter(&b)
+		err = errors.Join(writeSnapshot(w, img), w.Flush())
+		c.Snapshot = b.Bytes()
+	}
+	return c, err
+}
+
+// ReadCopy reads this node's metadata from its directory.
+func (n *Node) ReadCopy(withImage bool) (Copy, error) { return ReadCopy(n.cfg.Dir, withImage) }
+
+// Image returns the image of a copy that was read with one.
+func (c Copy) Image() (*controller.Image, error) { return readSnapshot(bytes.NewReader(c.Snapshot)) }
+
+// Rebuild replaces the metadata in the directory of a stopped node with an image and a
+// configuration. The image's offset and epoch must be above those in the directory. A crash leaves
+// the old or the new metadata. The old log and snapshots are moved to the stray directory.
+func Rebuild(dir string, img *controller.Image, servers []Server, logger *slog.Logger, now time.Time) error {
+	r := &repair{state: &state{dir: dir}, logger: logger, now: now}
+	old, err := listSnapshots(dir)
+	if err != nil {
+		return err
+	}
+	files, err := raft.NewFileSnapshotStoreWithLogger(dir, len(old)+1, newRaftLogger(logger, false))
+	if err != nil {
+		return err
+	}
+	// The term comes first: a term below the snapshot's would count as damage.
+	term := binary.BigEndian.AppendUint64(nil, uint64(img.Epoch))
+	if err := r.disk.replaceFile(dir, stableName, encodeStable(map[string][]byte{
+		keyCurrentTerm: term, keyLastVoteTerm: term, keyLastVoteCand: []byte(unknownCandidate),
+	})); err != nil {
+		return err
+	}
+	var c raft.Configuration
+	for _, s := range servers {
+		server := raft.Server{Suffrage: raft.Nonvoter, ID: serverID(s.ID), Address: raft.ServerAddress(s.Address)}
+		if s.Voter {
+			server.Suffrage = raft.Voter
+		}
+		c.Servers = append(c.Servers, server)
+	}
+	_, encoder := raft.NewInmemTransport("")
+	sink, err := files.Create(raft.SnapshotVersionMax, uint64(img.Offset), uint64(img.Epoch), c, uint64(img.Offset), encoder)
+	if err == nil {
+		err = imageSnapshot{img}.Persist(sink)
+	}
+	if err != nil {
+		return err
+	}
+	if err := os.RemoveAll(rejoinPath(dir)); err != nil {
+		return err
+	}
+	for _, s := range old {
+		if err := r.moveAside(s.path); err != nil {
+			return err
+		}
+	}
+	return errors.Join(r.moveAside(filepath.Join(dir, logName)), r.disk.syncDir(filepath.Join(dir, snapshotsName)))
+}
