@@ -5,6 +5,7 @@
 // regularly sends a Presence to the leader, with its address and how much of the metadata it has
 // (Quorum.Attend). The leader answers with an Admission. Administrators see and change the voters
 // with Kafka's DescribeQuorum, AddRaftVoter and RemoveRaftVoter (describe.go, voters.go).
+// survey.go and recovery.go serve the recovery of a lost quorum.
 //
 // Package controller/raft implements the consensus. Package broker/bootstrap lets an empty node
 // find a cluster to join. Start with Quorum.Admit.
