@@ -144,3 +144,33 @@ func TestDisappearedNodeIsSeldomDialed(t *testing.T) {
 		t.Errorf("the node was dialed %d times in a second", n)
 	}
 }
+
+// On an overloaded cluster, new connections time out first. A node that still hears the active
+// controller is not cut off, so it keeps its clients and does not ask the other nodes.
+func TestSlowConnectionsAreNoCutOff(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it waits for most of a session")
+	}
+	t.Parallel()
+	var slow atomic.Bool
+	var timedOut atomic.Int32
+	c, ctx := ownCluster(t, 3, Config{Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+		if !slow.Load() {
+			return new(net.Dialer).DialContext(ctx, network, address)
+		}
+		<-ctx.Done()
+		timedOut.Add(1)
+		return nil, ctx.Err()
+	}})
+	slow.Store(true)
+	defer slow.Store(false)
+	end := time.Now().Add(c.Broker(1).settings.Duration("broker.session.timeout.ms"))
+	waitUntil(ctx, t, "a session has passed", func() bool {
+		for _, b := range c.running() {
+			if b.outdated.Load() {
+				t.Fatalf("broker %d drops its clients", b.nodeID)
+			}
+		}
+		return time.Now().After(end) && timedOut.Load() > 0
+	})
+}

@@ -133,12 +133,12 @@ func (w *Watcher) checkSeeds() {
 		return
 	}
 	for _, address := range w.cfg.Seeds() {
-		nc, _, err := w.cfg.Calls.Watch(w.ctx, address)
+		nc, who, err := w.cfg.Calls.Watch(w.ctx, address)
 		if err == nil {
 			nc.Close()
 		}
 		var refused *stream.Refused
-		if errors.As(err, &refused) {
+		if cluster, _, _ := w.cfg.Calls.Cluster(); errors.As(err, &refused) && who.Cluster != cluster {
 			w.cfg.Log.Warn("a configured address belongs to a node of another cluster",
 				"address", address, "error", refused.Error())
 		}

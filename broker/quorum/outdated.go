@@ -95,7 +95,12 @@ func (q *Quorum) hasAllMetadata(timeout time.Duration) (current, urgent bool) {
 	var others []raft.Server
 	for _, s := range node.Servers() {
 		if s.ID == id {
+			asked := time.Now()
 			r := q.askStatuses(q.ctx, timeout, []raft.Server{s})[0]
+			if r.err != nil && node.HeardLeaderSince(asked) && !q.cfg.Disks.Sick() {
+				// Only new connections are slow. Asking all nodes, or dropping the clients, would add load.
+				return true, false
+			}
 			if r.err == nil && r.Led {
 				urgent = r.Prompt && q.cfg.Disks.Hung()
 				return node.AppliedIndex() >= r.Applied && (!urgent || !node.Unpublished()), urgent

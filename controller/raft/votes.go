@@ -3,6 +3,7 @@ package raft
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -34,6 +35,9 @@ func (n *Node) LostVote(id int32, since int64) bool {
 	}
 	return false
 }
+
+// HeardLeaderSince reports whether a request of the leader has arrived after t.
+func (n *Node) HeardLeaderSince(t time.Time) bool { return n.raft.LastContact().After(t) }
 
 // TransferTo makes another voter the leader. Only the leader can do so.
 func (n *Node) TransferTo(id int32) error {

@@ -230,6 +230,15 @@ func TestConfigsThatKafkaRejects(t *testing.T) {
 	}
 }
 
+func TestVotesAreNotExported(t *testing.T) {
+	var m Metadata
+	for _, rec := range (controller.Vote{State: controller.VoteAdded}).Records(1) {
+		if got := m.forKafka(rec); got != nil || len(m.LeftOut) > 0 {
+			t.Errorf("Kafka gets %+v; reported: %q", got, m.LeftOut)
+		}
+	}
+}
+
 // Kafka on an export does not use the producer ids that Weir uses if it is started again. All nodes
 // of a cluster export the same id.
 func TestProducerIDs(t *testing.T) {
