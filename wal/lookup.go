@@ -228,10 +228,9 @@ func (c *cursor) readBytes(pos, n int64) ([]byte, error) {
 			c.window = buffer.Get(scanStep)
 		}
 		c.windowPos = pos
-		c.windowLen = int(min(want, c.size-pos))
-		if _, err := c.file.ReadAt(c.window.B[:c.windowLen], pos); err != nil {
-			c.windowLen = 0
-			return nil, fmt.Errorf("at %d: %w", pos, readError(err))
+		var err error
+		if c.windowLen, err = c.file.readAhead(c.window.B[:min(want, c.size-pos)], pos, int(n)); err != nil {
+			return nil, fmt.Errorf("at %d: %w", pos, err)
 		}
 	}
 	return c.window.B[pos-c.windowPos : pos-c.windowPos+n], nil

@@ -307,6 +307,16 @@ func (r *reader) readSmallAt(f *readFile, pos, n, end int64) (more bool, err err
 	return more, err
 }
 
+// readAhead fills b, of which the caller needs only the first bytes. The rest may be missing, because a
+// file that was cut while the log was open is shorter than its segment.
+func (f *readFile) readAhead(b []byte, pos int64, needed int) (int, error) {
+	n, err := f.ReadAt(b, pos)
+	if err != nil && (err != io.EOF || n < needed) {
+		return 0, readError(err)
+	}
+	return n, nil
+}
+
 func readError(err error) error {
 	if err == io.EOF {
 		return fmt.Errorf("file ends too early: %w", ErrCorrupt)
@@ -500,10 +510,11 @@ func (r *reader) readHeader(f *readFile, pos, end int64, ahead bool) (record.Bat
 		if ahead {
 			n = min(indexInterval, end-pos)
 		}
-		if _, err := f.ReadAt(r.window.B[:n], pos); err != nil {
-			return nil, readError(err)
+		got, err := f.readAhead(r.window.B[:n], pos, record.HeaderSize)
+		if err != nil {
+			return nil, err
 		}
-		r.windowPos, r.windowEnd = pos, pos+n
+		r.windowPos, r.windowEnd = pos, pos+int64(got)
 	}
 	return r.window.B[pos-r.windowPos:][:record.HeaderSize], nil
 }

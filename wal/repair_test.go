@@ -137,6 +137,18 @@ func TestRepairOpenLog(t *testing.T) {
 				if _, err := scrubAll(l); err != nil || (reports > 0) != (state != "whole") {
 					t.Fatalf("the scrub has reported damage %d times: %v", reports, err)
 				}
+				// A repair of a compacted log scans the intact batches.
+				intact, scanned := len(x.consume(t, l, 1<<20)), 0
+				for from := int64(0); from < l.End(); {
+					err := l.Scan(from, func(h record.Batch) bool { from = h.NextOffset(); scanned++; return true })
+					if damage, ok := errors.AsType[*Damage](err); ok {
+						from, err = damage.To, nil
+					}
+					noError(t, err)
+				}
+				if scanned != intact || intact < len(x.intact(path)) {
+					t.Errorf("of %d intact batches, %d were read and %d scanned", len(x.intact(path)), intact, scanned)
+				}
 				noError(t, x.repair(l, allOffsets))
 				grown := *x
 				grown.batches = append(slices.Clone(x.batches), storedBatch{Batch: appendBatch(t, l, 3, 100, 1)})
