@@ -422,6 +422,7 @@ func (w *walk) settle() {
 		w.elect()
 	}
 	for range 300 {
+		w.now += 10 // a leader pauses after a rejected change of the ISR
 		for _, id := range w.ids() {
 			w.tell(id)
 			w.follow(id)
