@@ -24,13 +24,15 @@ type compaction struct {
 	// cleanBelow is at most compactedByAll, and invariant 1 holds below it: the log was compacted that
 	// far, or was copied from replicas that were.
 	cleanBelow int64
+	// withheld is how much less than compacted the replica reports, because a repair will lower it.
+	withheld int64
 	// refetched is the last range that was fetched again from this leader because of a missed
 	// marker. If one is still missing there, the leader's log has the same defect.
 	refetched Range
 }
 
 // Compacted returns the offset up to which this replica has compacted its log.
-func (c *compaction) Compacted() int64 { return c.compacted }
+func (c *compaction) Compacted() int64 { return max(c.compacted-c.withheld, 0) }
 
 // CompactedByAll returns the offset below which compaction may remove tombstones and markers.
 func (c *compaction) CompactedByAll() int64 { return c.compactedByAll }
@@ -61,6 +63,9 @@ func (p *Partition) learnCompactedByAll(offset int64) {
 // SetCompacted must be called after Load and after each compaction, with the end of the compacted
 // part of the log.
 func (p *Partition) SetCompacted(offset int64) {
+	if p.withheld > 0 {
+		p.withheld = max(offset-p.Compacted(), 0)
+	}
 	p.compacted = offset
 	p.advanceCompactedByAll()
 }
@@ -70,7 +75,7 @@ func (p *Partition) advanceCompactedByAll() {
 	if !p.isLeader {
 		return
 	}
-	least := p.compacted
+	least := p.Compacted()
 	for i := range p.followers {
 		least = min(least, p.followers[i].compacted)
 	}

@@ -50,6 +50,16 @@ func (t *producers) limitCommitted(r *ReadPlan) protocol.Code {
 	return protocol.None
 }
 
+// limitForFollower returns the last stable offset for a follower. A transaction that a hole has made
+// the leader forget may still be open. The follower would conclude that it has missed the marker, and
+// truncate what may be the only copy of the hole.
+func (t *producers) limitForFollower(lastStable int64) int64 {
+	if len(t.holes) > 0 {
+		return min(lastStable, t.holes[0].undecided)
+	}
+	return lastStable
+}
+
 // hasHoleBefore reports whether a hole ends at offset.
 func (t *producers) hasHoleBefore(offset int64) bool {
 	return slices.ContainsFunc(t.holes, func(h hole) bool { return h.To == offset })
@@ -80,8 +90,8 @@ func (p *Partition) IntactEnd(damage []Range) EpochEnd {
 }
 
 // CutsDamage reports whether Diverged would cut at or within damage, and so remove the lost offsets
-// before that point too. A replica in the ISR must wait for their repair: the leader counts on its
-// log end, and may be replaced by it. damage is the known damage of the log.
+// before that point too. A replica that is in sync or eligible must wait for their repair: it may
+// become the leader, and must then have all committed offsets. damage is the known damage of the log.
 func (p *Partition) CutsDamage(d EpochEnd, damage []Range) bool {
 	to := p.divergesAt(d)
 	return to < p.log.End() && slices.ContainsFunc(damage, func(r Range) bool { return r.From < to && to <= r.To })
@@ -91,3 +101,11 @@ func (p *Partition) CutsDamage(d EpochEnd, damage []Range) bool {
 // forget producers, it then rejects their batches with a retriable error, because they could be
 // duplicates.
 func (p *Partition) AwaitRepair(isExpected bool) { p.producers.awaitsRepair = isExpected }
+
+// SaveIntactSnapshot is like SaveSnapshot, but does not displace an intact snapshot by one with holes.
+func (p *Partition) SaveIntactSnapshot() error {
+	if len(p.producers.holes) > 0 {
+		return nil
+	}
+	return p.SaveSnapshot()
+}

@@ -88,6 +88,18 @@ func TestEpochLostInDamage(t *testing.T) {
 	}
 }
 
+// The follower has a record of epoch 0 where the leader has lost one of epoch 1. In the ISR, it would
+// become the leader and the source of the repair.
+func TestFollowerDivergesWithinHole(t *testing.T) {
+	p, _ := damagedLeader(t)
+	var plan ReadPlan
+	p.PlanRead(1, &ReadRequest{Offset: 4, Isolation: ReadToEnd, LeaderEpoch: 3, LastFetchedEpoch: 0, ReplicaID: 2,
+		ReplicaEpoch: -1}, &plan, &Effects{})
+	if plan.Code != protocol.CorruptMessage {
+		t.Errorf("the follower gets %v", plan.Code)
+	}
+}
+
 func TestIntactEnd(t *testing.T) {
 	p, _ := damagedLeader(t)
 	for _, test := range []struct {

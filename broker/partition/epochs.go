@@ -20,11 +20,13 @@ func (c *epochCache) assign(epoch int32, start int64) {
 	if epoch < 0 || start < 0 {
 		return
 	}
+	// A former leader that lost its end has an empty epoch there, after which an earlier one continues.
+	c.truncateFromEnd(start)
 	n := len(c.entries)
-	if n > 0 && c.entries[n-1].Epoch == epoch && start >= c.entries[n-1].Start {
+	if n > 0 && c.entries[n-1].Epoch == epoch {
 		return
 	}
-	for n > 0 && (c.entries[n-1].Epoch >= epoch || c.entries[n-1].Start >= start) {
+	for n > 0 && c.entries[n-1].Epoch >= epoch {
 		n--
 	}
 	c.entries = append(c.entries[:n], EpochStart{epoch, start})

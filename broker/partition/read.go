@@ -98,6 +98,11 @@ func (p *Partition) planRead(nowMs int64, q *ReadRequest, r *ReadPlan, effects *
 			r.Diverging = d
 			return protocol.None
 		}
+		if f != nil && q.Offset == d.End && d.End > start && p.producers.hasHoleBefore(d.End) &&
+			!slices.Contains(p.isr.committed, f.id) {
+			// A later epoch may begin in the hole. Only the ISR is known to have its committed records.
+			return protocol.CorruptMessage
+		}
 	}
 	if q.Offset < start || q.Offset > end {
 		return protocol.OffsetOutOfRange
@@ -135,6 +140,7 @@ func (p *Partition) planRead(nowMs int64, q *ReadRequest, r *ReadPlan, effects *
 	}
 	if f != nil || q.Isolation == ReadToEnd {
 		r.CompactedByAll = p.compactedByAll
+		r.LastStable = p.producers.limitForFollower(r.LastStable)
 	}
 	return protocol.None
 }

@@ -12,18 +12,20 @@ import (
 // tiered storage. It accepts a batch only with proof that this log had it, or that it is committed
 // (repair_rules.go). The caller takes these steps:
 //
-//  1. NewRepair, which copies what the rules need. Steps 2 and 3 do not use the partition.
+//  1. NewRepair, which copies what the rules need. The methods of Repair do not use the partition.
 //  2. Fetch.
-//  3. Finish, with compaction of the log stopped from here on.
-//  4. CheckRepair. If it says so, remove the state that was derived without the lost batches.
-//  5. Replace the damage in the log with the fills.
-//  6. Repaired.
+//  3. Stop compaction of the log. Call Withhold, and if it says so, ConfirmWithheld until it succeeds.
+//  4. Finish.
+//  5. CheckRepair. If it says so, remove the state that was derived without the lost batches.
+//  6. Replace the damage in the log with the fills.
+//  7. Repaired, and Rebuild if state was removed.
 //
 // If the log is truncated in between, the caller starts again.
 
 // RepairRequest asks a source for intact batches.
 type RepairRequest struct {
-	ID ID
+	ID      ID
+	Replica int32 // the requester
 	Range
 	// Before and After are offsets around the damage whose leader epochs the requester knows.
 	Before, After int64
@@ -41,6 +43,8 @@ type RepairOffer struct {
 	HighWatermark, Decided  int64
 	Clean, CompactedByAll   int64 // see compaction
 	EpochBefore, EpochAfter int32 // -1 if unknown
+	// Reported is the compacted offset that the source has of the requester, or 0 unless it leads.
+	Reported int64
 }
 
 // Fill has the batches for a part of a damaged range. They begin at From, or below it at the log
@@ -63,6 +67,7 @@ type Repair struct {
 	Rejected map[int]string
 
 	id         ID
+	self       int32
 	damage     []Range
 	start, end int64
 	epochs     []EpochStart
@@ -81,7 +86,7 @@ type Repair struct {
 func (p *Partition) NewRepair(damage []Range, aborted []record.AbortedTxn) *Repair {
 	r := &Repair{
 		Rejected: map[int]string{},
-		id:       p.id, damage: damage, start: p.log.Start(), end: p.log.End(),
+		id:       p.id, self: p.self, damage: damage, start: p.log.Start(), end: p.log.End(),
 		epochs: slices.Clone(p.epochs.entries), holes: slices.Clone(p.producers.holes),
 		aborted: aborted, ongoing: map[int64]int64{},
 		clean: p.Clean(), byAll: p.compactedByAll,
@@ -101,7 +106,7 @@ func (r *Repair) Fetch(
 	sources, chunkBytes, maxBytes int, ask func(source int, q *RepairRequest) *RepairOffer,
 ) {
 	for _, d := range r.damage {
-		q := RepairRequest{ID: r.id, Range: d, Before: d.From - 1, After: d.To, MaxBytes: chunkBytes}
+		q := RepairRequest{ID: r.id, Replica: r.self, Range: d, Before: d.From - 1, After: d.To, MaxBytes: chunkBytes}
 		for _, h := range r.holes {
 			if h.From <= q.After && q.After < h.To {
 				q.After = h.To
@@ -152,6 +157,28 @@ func (r *Repair) chooseFill(
 	return Fill{}, next
 }
 
+// Withhold lowers the compacted offset that the replica reports to what the repair will leave. If the
+// leader still had the old one, all replicas could remove tombstones whose older values the repair
+// brings back. Withhold returns the leader that must confirm the new offset, or -1.
+func (p *Partition) Withhold(r *Repair) (leader int32) {
+	if p.withheld = max(p.compacted-r.Dirty(), 0); p.withheld == 0 || p.isLeader {
+		return -1
+	}
+	return p.leaderID
+}
+
+// ConfirmWithheld reports whether the leader has got the lower offset in time.
+func (r *Repair) ConfirmWithheld(askLeader func(*RepairRequest) *RepairOffer) bool {
+	o := askLeader(&RepairRequest{ID: r.id, Replica: r.self})
+	return o != nil && o.Reported <= r.Dirty() && r.isCleanBelow(o.CompactedByAll)
+}
+
+// isCleanBelow reports whether rule 5 still holds with a newer CompactedByAll.
+func (r *Repair) isCleanBelow(byAll int64) bool { return byAll <= max(r.byAll, r.Dirty()) }
+
+// EndRepairs must be called when the log has no damage left.
+func (p *Partition) EndRepairs() { p.withheld, p.producers.awaitsRepair = 0, false }
+
 // CheckRepair reports whether the fills are still acceptable. If the state was derived without some
 // of their offsets, forgetFrom is not negative: the caller must then durably remove the snapshots
 // above it and the aborted transactions from it on, before it changes the log.
@@ -159,14 +186,11 @@ func (p *Partition) CheckRepair(r *Repair) (forgetFrom int64, ok bool) {
 	forgetFrom = -1
 	holes := p.producers.holes
 	for _, f := range r.Fills {
-		if p.compactedByAll > max(r.byAll, f.From, f.clean) {
-			return -1, false
-		}
 		if slices.ContainsFunc(holes, func(h hole) bool { return h.From < f.To && f.From < h.To }) {
 			forgetFrom = holes[0].From
 		}
 	}
-	return forgetFrom, p.failure == protocol.None && slices.Equal(holes, r.holes)
+	return forgetFrom, p.failure == protocol.None && r.isCleanBelow(p.compactedByAll) && slices.Equal(holes, r.holes)
 }
 
 // Dirty returns the offset from which the repaired log may have values that later records replace.
@@ -182,7 +206,7 @@ func (r *Repair) Dirty() int64 {
 // Repaired must be called when the log has the fills.
 func (p *Partition) Repaired(r *Repair, e *Effects) {
 	p.cleanBelow = p.CleanBelow()
-	p.compacted = min(p.compacted, r.Dirty())
+	p.compacted, p.withheld = min(p.compacted, r.Dirty()), 0
 	p.wakeAll(e)
 }
 

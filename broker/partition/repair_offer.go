@@ -19,7 +19,14 @@ func (p *Partition) NewOffer(q *RepairRequest) *RepairOffer {
 		return p.epochs.epochOf(offset)
 	}
 	from := max(q.From, start)
+	var reported int64
+	for i := range p.followers {
+		if p.followers[i].id == q.Replica {
+			reported = p.followers[i].compacted
+		}
+	}
 	return &RepairOffer{
+		Reported:      reported,
 		Range:         Range{from, max(from, min(q.To, end))},
 		HighWatermark: p.highWatermark, Decided: p.Decided(),
 		Clean: p.Clean(), CompactedByAll: p.compactedByAll,

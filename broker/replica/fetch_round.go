@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"time"
@@ -264,7 +265,7 @@ func (f *fetcher) storeRecords(
 			CompactedByAll: a.CompactedByAll,
 		}
 		if code, err = r.p.AppendAsFollower(&fetched, set, effects); code == protocol.None && err == nil {
-			err = r.expectOlderOfLeader(a.LogStart)
+			err = cmp.Or(r.expectOlderOfLeader(a.LogStart), r.saveCopiedClean())
 			if end := r.log.End(); end < before {
 				f.m.log.Warn("replica fetches records again because the leader's compaction has "+
 					"removed tombstones or transaction markers that the replica missed",

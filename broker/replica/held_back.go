@@ -84,3 +84,17 @@ func (r *replica) noteHeldBack(stats wal.CleanStats) {
 			"partition", r.name, "replicas", absent, "records", stats.Held)
 	}
 }
+
+// saveCopiedClean saves how far a log is clean because it was copied from compacted replicas. A
+// restart could not find that out again, and repairs depend on it. The caller holds r.mu.
+func (r *replica) saveCopiedClean() error {
+	clean := r.p.CleanBelow()
+	if clean <= r.p.Compacted() || !r.topic.cfg.CleanupCompact || r.log.Start() == r.log.End() {
+		return nil
+	}
+	if saved, _ := r.log.Hint(cleanBelowHint); saved >= clean {
+		return nil
+	}
+	r.hintCompaction()
+	return r.dir.Load().store.Checkpoint()
+}

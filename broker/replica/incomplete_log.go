@@ -68,7 +68,7 @@ func (r *replica) settleIncomplete(meta *controller.Partition, e *partition.Effe
 // mustRepairBefore reports whether the follower has to postpone a truncation. The caller holds r.mu.
 func (r *replica) mustRepairBefore(d partition.EpochEnd) bool {
 	meta := r.m.image.Load().Partition(r.id.Topic, r.id.Partition)
-	return meta != nil && slices.Contains(meta.ISR, r.m.cfg.NodeID) && r.p.CutsDamage(d, r.damage())
+	return meta != nil && meta.CountsAsComplete(r.m.cfg.NodeID) && r.p.CutsDamage(d, r.damage())
 }
 
 // damage returns the offsets that are known to be unreadable. The caller holds r.mu.

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"weir/broker/partition"
 	"weir/protocol"
@@ -157,6 +158,9 @@ func (run *repairRun) repairSegment(l loadedLog, patch *wal.Patch) (repaired boo
 	if err := patch.Begin(); err != nil {
 		return false, err
 	}
+	if err := l.withhold(repair); err != nil {
+		return false, err
+	}
 	if err := repair.Finish(l.log); err != nil {
 		return false, err
 	}
@@ -183,11 +187,35 @@ func (l loadedLog) newRepair(lost []partition.Range) (*partition.Repair, error) 
 	if len(lost) == 0 {
 		return l.p.NewRepair(nil, nil), nil
 	}
+	// The state has what the lost batches said, but a restart before their repair would lose it.
+	if err := l.p.SaveIntactSnapshot(); err != nil {
+		l.r.logError("producer state could not be saved", err)
+	}
 	aborted, err := l.log.Aborted(nil, lost[0].From, lost[len(lost)-1].To, math.MaxInt)
 	if errors.Is(err, wal.ErrCorrupt) {
 		l.r.m.Suspect(l.r.id, lost[0].From)
 	}
 	return l.p.NewRepair(lost, aborted), err
+}
+
+// withhold waits until the leader knows how far the repaired log will be compacted.
+func (l loadedLog) withhold(repair *partition.Repair) error {
+	m := l.r.m
+	l.r.mu.Lock()
+	leader := l.p.Withhold(repair)
+	l.r.mu.Unlock()
+	if leader < 0 {
+		return nil
+	}
+	m.fetchers.refresh(l.r.id)
+	source := m.brokerSource(leader)
+	for pause := 10 * time.Millisecond; !repair.ConfirmWithheld(source.ask); pause *= 2 {
+		if source.err != nil || pause > 2*time.Second || !m.repairs.sleep(pause) {
+			return errors.Join(fmt.Errorf("the leader, broker %d, has not confirmed that compaction waits "+
+				"for this replica", leader), source.err)
+		}
+	}
+	return nil
 }
 
 // commitRepair swaps the repaired segment in, and updates the partition.
@@ -279,7 +307,9 @@ func (run *repairRun) explain(repair *partition.Repair) {
 // result looks at what remains.
 func (run *repairRun) result() repairResult {
 	l, code := run.m.loadLog(run.id, func(l loadedLog) {
-		if len(l.r.damage()) == 0 || run.m.steadyMs() >= l.r.awaitsRepairUntilMs {
+		if len(l.r.damage()) == 0 {
+			l.p.EndRepairs()
+		} else if run.m.steadyMs() >= l.r.awaitsRepairUntilMs {
 			l.p.AwaitRepair(false)
 		}
 	})

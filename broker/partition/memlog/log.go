@@ -33,7 +33,7 @@ type Log struct {
 	entries            []appendedSet
 	snapshots          []snapshot          // by at
 	aborted            []record.AbortedTxn // by LastOffset
-	damage             *Damage
+	damage             []Damage            // in order; never changed
 	// FailAppends makes the nth Append from now fail; 1 is the next. 0 disables this.
 	FailAppends int
 	// FailSync makes every Sync fail.
@@ -81,7 +81,13 @@ func (l *Log) Sync() error {
 
 // Crash removes all unsynced records and their snapshots, like a loss of power.
 func (l *Log) Crash() {
-	l.truncate(l.synced)
+	synced, damage := l.synced, l.damage
+	l.damage = nil // a log never ends below its durable position
+	l.truncate(synced)
+	l.damage = slices.DeleteFunc(slices.Clone(damage), func(d Damage) bool { return d.From >= synced })
+	if n := len(l.damage); n > 0 && l.damage[n-1].To >= l.end {
+		l.damage[n-1].To, l.end, l.synced = synced, synced, synced
+	}
 }
 
 // indexOf returns the index of the entry that contains offset, or len(entries).
@@ -97,20 +103,24 @@ func (l *Log) indexOf(offset int64) int {
 
 // forEachBatch calls fn for each batch from the one that contains offset, until fn returns false.
 func (l *Log) forEachBatch(offset int64, fn func(b record.Batch) bool) error {
+	damage := l.damageIn(offset, l.end)
 	for i := l.indexOf(offset); i < len(l.entries); i++ {
 		for rest := l.entries[i].recs; len(rest) > 0; {
 			b, r, err := record.Next(rest)
 			if err != nil {
 				return err
 			}
-			if d := l.damage; d != nil && b.NextOffset() > max(offset, d.From) && b.BaseOffset() < d.To {
-				return d
+			if damage != nil && b.BaseOffset() >= damage.From {
+				return damage
 			}
 			if b.NextOffset() > offset && !fn(b) {
 				return nil
 			}
 			rest = r
 		}
+	}
+	if damage != nil {
+		return damage
 	}
 	return nil
 }
@@ -136,8 +146,8 @@ func (l *Log) truncate(offset int64) {
 	if offset >= l.end {
 		return
 	}
-	if l.damage != nil && offset <= l.damage.To {
-		offset, l.damage = min(offset, l.damage.From), nil
+	for n := len(l.damage); n > 0 && offset <= l.damage[n-1].To; n-- {
+		offset, l.damage = min(offset, l.damage[n-1].From), l.damage[:n-1]
 	}
 	i := l.indexOf(offset)
 	var keep []byte
@@ -252,11 +262,13 @@ func (l *Log) Aborted(
 	dst []record.AbortedTxn, from, limit int64, bytes int,
 ) ([]record.AbortedTxn, error) {
 	upto := from
-	_ = l.forEachBatch(from, func(b record.Batch) bool {
+	if l.forEachBatch(from, func(b record.Batch) bool {
 		upto = b.NextOffset()
 		bytes -= len(b)
 		return bytes > 0
-	})
+	}) != nil {
+		upto = limit
+	}
 	for _, t := range l.aborted {
 		if t.LastOffset >= from && t.FirstOffset < min(upto, limit) {
 			dst = append(dst, t)

@@ -1,19 +1,21 @@
 package memlog
 
 import (
+	"errors"
+
 	"weir/protocol/record"
 )
 
 // Read reads whole batches into dst, from the one that contains from up to limit. It reads at most
 // maxBytes, except that the first batch may be larger if atLeastOne is set. The memory that dst
-// refers to never changes.
+// refers to never changes. A read ends before damage, and fails if there is no batch before it.
 func (l *Log) Read(dst *record.Data, from, limit int64, maxBytes int, atLeastOne bool) error {
 	dst.Pieces = dst.Pieces[:0]
 	dst.Size = 0
 	if from < l.start || from > l.end {
 		return ErrOutOfRange
 	}
-	return l.forEachBatch(from, func(b record.Batch) bool {
+	err := l.forEachBatch(from, func(b record.Batch) bool {
 		if b.NextOffset() > limit || (dst.Size+len(b) > maxBytes && (dst.Size > 0 || !atLeastOne)) {
 			return false
 		}
@@ -21,6 +23,10 @@ func (l *Log) Read(dst *record.Data, from, limit int64, maxBytes int, atLeastOne
 		dst.Size += len(b)
 		return true
 	})
+	if d, ok := errors.AsType[*Damage](err); ok && (dst.Size > 0 || max(d.From, from) >= limit) {
+		return nil
+	}
+	return err
 }
 
 // Bytes returns the number of bytes that a Read from from to limit returns.
