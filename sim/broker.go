@@ -29,8 +29,9 @@ type broker struct {
 	cleanEpoch  int64 // broker epoch at the last clean shutdown or kill; otherwise -1
 	replicas    map[partition.ID]*replica
 	checkpoints map[partition.ID]int64 // checkpointed high watermarks
-	// compactedByAll is checkpointed together with the high watermark.
+	// compactedByAll and cleanBelow are checkpointed together with the high watermark.
 	compactedByAll map[partition.ID]int64
+	cleanBelow     map[partition.ID]int64
 	incomplete     map[partition.ID]bool // damaged logs that the metadata may count on
 	// Nil until the broker is first unfenced. Until then it answers no requests.
 	coordinators *coordinators
@@ -45,6 +46,7 @@ func newBroker(w *World, id int32) *broker {
 		img:            controller.NewImage(),
 		checkpoints:    map[partition.ID]int64{},
 		compactedByAll: map[partition.ID]int64{},
+		cleanBelow:     map[partition.ID]int64{},
 		incomplete:     map[partition.ID]bool{},
 	}
 }
@@ -101,6 +103,9 @@ func (b *broker) start() {
 	b.pollMetadata()
 	b.runHeartbeats()
 	b.runTimers()
+	if b.w.Corruption {
+		b.runRepairs()
+	}
 	if b.w.Compaction {
 		b.runCleaner()
 	}
@@ -111,7 +116,7 @@ func (b *broker) start() {
 // crashes at once, and of the others by the missing heartbeats.
 func (b *broker) crash() {
 	forget := b.w.ELR && !b.w.PowerLoss
-	if !b.up || forget && !b.w.quorum.canSpare(b.id) {
+	if !b.up || forget && (!b.w.quorum.canSpare(b.id) || slices.ContainsFunc(b.w.partitions, b.w.hasRot)) {
 		return
 	}
 	b.w.note("broker %d crashes", b.id)
@@ -124,6 +129,7 @@ func (b *broker) crash() {
 		clear(b.logs)
 		clear(b.checkpoints)
 		clear(b.compactedByAll)
+		clear(b.cleanBelow)
 	} else if b.w.PowerLoss {
 		for _, l := range b.logs {
 			l.Crash()
@@ -239,6 +245,7 @@ func (b *broker) removeReplica(id partition.ID) {
 	delete(b.logs, id)
 	delete(b.checkpoints, id)
 	delete(b.compactedByAll, id)
+	delete(b.cleanBelow, id)
 	delete(b.incomplete, id)
 }
 
@@ -320,6 +327,7 @@ func (b *broker) runTimers() {
 		if b.w.chance(300) {
 			b.checkpoints[id] = r.partition.HighWatermark()
 			b.compactedByAll[id] = r.partition.CompactedByAll()
+			b.cleanBelow[id] = r.partition.CleanBelow()
 		}
 	}
 }

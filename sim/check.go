@@ -24,6 +24,9 @@ type checker struct {
 	// history has the batches as they were before any replica compacted them.
 	history map[partition.ID][]record.Batch
 	expired int // tombstones and markers that compaction has removed
+	repairs int
+	// repairedEnd has the highest offset up to which a replica was repaired.
+	repairedEnd map[partition.ID]int64
 }
 
 // offset is the committed offset of a group. Transactions commit their own number as the offset.
@@ -48,6 +51,7 @@ func (c *checker) init(w *World) {
 	c.leaders = map[leadership]int32{}
 	c.highWatermarks = map[leadership]int64{}
 	c.history = map[partition.ID][]record.Batch{}
+	c.repairedEnd = map[partition.ID]int64{}
 	c.groups = map[int32]*offset{}
 }
 
@@ -96,6 +100,9 @@ func (c *checker) equalBelow(id partition.ID, last int64) {
 		}
 		limit := min(first.partition.HighWatermark(), r.partition.HighWatermark())
 		start := max(first.log.Start(), r.log.Start(), limit-last, c.compactedEnd(id))
+		if c.w.Compaction || !slices.Contains(c.w.partitions[:c.w.Partitions], id) {
+			start = max(start, c.repairedEnd[id]) // a repair may omit aborted batches of compacted topics
+		}
 		if start < limit && !bytes.Equal(first.readBytes(start, limit), r.readBytes(start, limit)) {
 			c.w.fail("%s differs on brokers %d and %d below the high watermark %d",
 				c.w.partitionName(id),
@@ -120,6 +127,10 @@ func (c *checker) findUnsettled() string {
 		p := c.w.quorum.committed.Partition(id.Topic, id.Partition)
 		if len(p.ISR) != len(p.Replicas) || p.Leader < 0 || len(p.Adding)+len(p.Removing) > 0 {
 			return fmt.Sprintf("%s has not recovered: %+v", c.w.partitionName(id), *p)
+		}
+		if c.w.hasRot(id) {
+			c.suspect = id
+			return c.w.partitionName(id) + " has a damaged replica"
 		}
 		leader := c.w.broker(p.Leader).replicas[id]
 		if leader == nil || leader.partition.LastStable() != leader.log.End() {
@@ -153,6 +164,10 @@ func (r *replica) String() string {
 func (c *checker) checkResult() {
 	if c.w.failure != nil {
 		return
+	}
+	for _, id := range c.w.partitions[c.w.Partitions:] {
+		c.equalBelow(id, math.MaxInt64)
+		c.checkCommittedBatches(id)
 	}
 	seen := map[placed]bool{}
 	records := map[value]int32{} // number of records by client and transaction
@@ -213,9 +228,32 @@ func (v *visible) add(b record.Batch) error {
 	})
 }
 
-// committed returns the records of a log without those of aborted transactions. It does not use the
-// log's index of aborted transactions, because the readers that are checked against it do.
+// committed returns the records of a log without those of aborted transactions.
 func (c *checker) committed(batches []record.Batch) (out visible) {
+	for _, b := range committedBatches(batches) {
+		if err := out.add(b); err != nil {
+			c.w.fail("batch at offset %d: %w", b.BaseOffset(), err)
+		}
+	}
+	return out
+}
+
+// checkCommittedBatches checks that all replicas of a partition have the same committed batches.
+func (c *checker) checkCommittedBatches(id partition.ID) {
+	meta := c.w.quorum.committed.Partition(id.Topic, id.Partition)
+	want := slices.Concat(committedBatches(c.w.broker(meta.Leader).replicas[id].allBatches())...)
+	for _, b := range meta.Replicas {
+		if !bytes.Equal(slices.Concat(committedBatches(c.w.broker(b).replicas[id].allBatches())...), want) {
+			c.w.fail("%s has other committed records on broker %d than on its leader", c.w.partitionName(id), b)
+			c.suspect = id
+		}
+	}
+}
+
+// committedBatches returns the batches with records, without markers and aborted transactions. It
+// does not use the log's index of aborted transactions, because the readers that are checked against
+// it do.
+func committedBatches(batches []record.Batch) (out []record.Batch) {
 	open := map[int64][]int{} // by producer id: indexes of the batches of its transaction
 	aborted := make([]bool, len(batches))
 	for i, b := range batches {
@@ -230,11 +268,8 @@ func (c *checker) committed(batches []record.Batch) (out visible) {
 		}
 	}
 	for i, b := range batches {
-		if b.Control() || aborted[i] {
-			continue
-		}
-		if err := out.add(b); err != nil {
-			c.w.fail("batch at offset %d: %w", b.BaseOffset(), err)
+		if !b.Control() && !aborted[i] && b.Count() > 0 {
+			out = append(out, b)
 		}
 	}
 	return out

@@ -50,7 +50,7 @@ func (w *World) hasSpare(id partition.ID, broker int32) bool {
 
 // isDamaged reports whether the metadata may count on a damaged replica of a partition.
 func (w *World) isDamaged(id partition.ID) bool {
-	return slices.ContainsFunc(w.brokers, func(b *broker) bool { return b.incomplete[id] })
+	return w.hasRot(id) || slices.ContainsFunc(w.brokers, func(b *broker) bool { return b.incomplete[id] })
 }
 
 // isCurrent reports whether the metadata of the broker contains its registration.
@@ -60,7 +60,7 @@ func (b *broker) isCurrent() bool { return b.epoch >= 0 && b.img.Offset >= b.epo
 // when the metadata no longer counts on it.
 func (r *replica) settleIncomplete(p *controller.Partition, e *partition.Effects) {
 	b := r.b
-	if !b.isCurrent() {
+	if !b.isCurrent() || !b.incomplete[r.id] {
 		return
 	}
 	if damage := r.log.Damage(); damage != nil && p.Leader == b.id {
@@ -85,15 +85,14 @@ func (b *broker) logReport() (report controller.LogReport) {
 	}
 	for id := range b.img.AwaitingLongest(b.id) {
 		r := b.replicas[partition.ID(id)]
-		var damage []partition.Range
-		if d := r.log.Damage(); d != nil {
-			damage = append(damage, partition.Range(*d))
-		}
+		damage := r.damage()
 		_, epoch := r.partition.Leader()
 		end := r.partition.IntactEnd(damage)
 		length := controller.LogLength{
 			PartitionID: id, LeaderEpoch: epoch, LastEpoch: end.Epoch, End: end.End,
-			Damaged: r.log.End() - end.End,
+		}
+		for _, d := range damage {
+			length.Damaged += d.To - d.From
 		}
 		for _, start := range r.partition.Epochs() {
 			length.AddEpoch(start.Epoch, start.Start)

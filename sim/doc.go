@@ -11,6 +11,7 @@
 //
 //   - quorum.go: Raft, as a replicated log
 //   - replica.go, fetch.go and damage.go: broker/replica
+//   - repair.go: corrupt disks, and the repairs of broker/replica
 //   - disk.go: hung and full disks
 //   - compaction.go: the cleaner of broker/replica and wal
 //   - coordinators.go and topiclog.go: broker/coordinators

@@ -33,7 +33,7 @@ func (r *replica) sendFetch() {
 		r.fetchID = 0
 		return
 	}
-	if b.epoch < 0 || r.log.Damage() != nil {
+	if b.epoch < 0 || r.log.Damage() != nil && b.incomplete[r.id] {
 		r.fetchNext(retryMs)
 		return
 	}
@@ -137,15 +137,19 @@ func (r *replica) readLog(request *partition.ReadRequest) *fetchAnswer {
 	}
 	if a.Code == protocol.None && a.Diverging.Epoch < 0 && a.From < a.Limit {
 		a.records = slices.Concat(r.readBatches(a.From, a.Limit, int(r.b.w.randomBetween(1, 2000)))...)
+		if len(a.records) == 0 && r.log.Damage() != nil {
+			a.Code = protocol.CorruptMessage
+		}
 	}
 	r.carryOut(&e)
 	return a
 }
 
-// readBatches reads whole batches from the log, up to most bytes but at least one batch.
+// readBatches reads whole batches from the log, up to most bytes but at least one batch. It
+// stops at damage.
 func (r *replica) readBatches(from, limit int64, most int) []record.Batch {
 	var d record.Data
-	if err := r.log.Read(&d, from, limit, most, true); err != nil {
+	if err := r.log.Read(&d, from, limit, most, true); err != nil && r.log.Damage() == nil {
 		r.b.w.fail("broker %d reads %d..%d: %w", r.b.id, from, limit, err)
 	}
 	out := make([]record.Batch, len(d.Pieces))
@@ -186,6 +190,9 @@ func (r *replica) handleAnswer(q *partition.ReadRequest, a *fetchAnswer) {
 		return
 	case a.Code != protocol.None, b.disk.hung, b.disk.full && len(a.records) > 0:
 		wait = retryMs
+	case a.Diverging.Epoch >= 0 && r.partition.CutsDamage(a.Diverging, r.damage()) &&
+		b.img.Partition(r.id.Topic, r.id.Partition).CountsAsComplete(b.id):
+		wait = retryMs
 	case a.Diverging.Epoch >= 0:
 		if epoch == q.LeaderEpoch {
 			before := r.log.End()
@@ -208,6 +215,9 @@ func (r *replica) handleAnswer(q *partition.ReadRequest, a *fetchAnswer) {
 			LogStart:       a.LogStart,
 			CompactedByAll: a.CompactedByAll,
 		}, set, &effects)
+		if clean := r.partition.CleanBelow(); clean > max(r.partition.Compacted(), b.cleanBelow[r.id]) {
+			b.cleanBelow[r.id], b.compactedByAll[r.id] = clean, r.partition.CompactedByAll()
+		}
 		if r.log.End() < q.Offset {
 			b.w.note("broker %d missed a tombstone or a marker, and fetches partition %d again from offset %d", b.id,
 				r.id.Partition, r.log.End())

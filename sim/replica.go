@@ -19,6 +19,7 @@ type replica struct {
 	partition *partition.Partition
 	log       *memlog.Log
 	fetchID   int64 // identifies the current fetch; answers to earlier fetches are ignored. 0: none
+	changes   int   // counts truncations, damage and repairs, which end a repair in progress
 }
 
 var settings = partition.Settings{ReplicaLagMs: 300, ProducerExpireMs: -1, SnapshotBytes: 4 << 10}
@@ -44,6 +45,8 @@ func (b *broker) openReplica(t *controller.Topic, id partition.ID) *replica {
 		b.w.fail("broker %d cannot load %s: %w", b.id, b.w.partitionName(id), err)
 	}
 	r.partition.RestoreCompactedByAll(b.compactedByAll[id])
+	r.partition.RestoreCleanBelow(b.cleanBelow[id])
+	r.partition.AwaitRepair(true)
 	r.partition.SetCompacted(l.Compacted())
 	b.replicas[id] = r
 	return r
@@ -52,6 +55,9 @@ func (b *broker) openReplica(t *controller.Topic, id partition.ID) *replica {
 // carryOut carries out the effects of a step.
 func (r *replica) carryOut(e *partition.Effects) {
 	b := r.b
+	if e.Cut {
+		r.changes++
+	}
 	if e.Snapshot {
 		if err := r.partition.SaveSnapshot(); err != nil {
 			b.w.fail("snapshot: %w", err)

@@ -21,8 +21,8 @@ func run(t *testing.T, o Options) {
 		t.Log(line)
 	}
 	if testing.Verbose() {
-		t.Logf("seed %d: %d records acknowledged, %d transactions, %d leader epochs, %d batches of metadata, %d ms, %d events", o.Seed, len(w.checker.acked), len(w.checker.attempts),
-			len(w.checker.leaders), len(w.quorum.log), w.now-startMs, w.seq)
+		t.Logf("seed %d: %d records acknowledged, %d transactions, %d leader epochs, %d batches of metadata, %d repairs, %d ms, %d events", o.Seed, len(w.checker.acked), len(w.checker.attempts),
+			len(w.checker.leaders), len(w.quorum.log), w.checker.repairs, w.now-startMs, w.seq)
 	}
 	if err == nil {
 		return

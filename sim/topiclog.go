@@ -112,6 +112,9 @@ func (l *topicLog) Load(_ context.Context, n, epoch int32, into coordinator.Repl
 	if bound.Code != protocol.None {
 		return -1, bound.Code
 	}
+	if replica.log.Damage() != nil {
+		return -1, coordinator.ErrDamaged
+	}
 	l.b.w.note("broker %d loads %s-%d in epoch %d, %d..%d", l.b.id, l.topic, n, epoch,
 		bound.LogStart, bound.Limit)
 	for _, b := range replica.readBatches(bound.LogStart, bound.Limit, 1<<30) {

@@ -19,7 +19,8 @@ type Options struct {
 	// logs of the broker, but no other broker crashes until this one has registered again.
 	ELR bool
 	// Corruption shortens or damages logs of brokers that stop. Half of the crashes that would keep
-	// synced records are then kills, which keep all records and count as a clean shutdown.
+	// synced records are then kills, which keep all records and count as a clean shutdown. It
+	// also destroys committed batches in the middle of logs, but never their last copy.
 	Corruption bool
 	SickDisks  bool // disks hang and fill up for a while
 	// Compaction lets replicas compact the topic that clients write to, adds clients that write and
@@ -125,6 +126,9 @@ func runWorld(o Options) (*World, error) {
 	w.runFor(200)
 	w.checker.compareRegularly()
 	w.injectFault(w.now + o.ChaosMs)
+	if o.Corruption {
+		w.injectRot(w.now + o.ChaosMs)
+	}
 	if o.SickDisks {
 		w.injectDiskFault(w.now + o.ChaosMs)
 	}
