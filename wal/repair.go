@@ -183,6 +183,11 @@ func (p *Patch) swap() error {
 		}
 	}
 	if !p.leading {
+		for _, d := range p.found.damage {
+			if d.From < old.base && d.To > p.start { // the files before it are still missing
+				p.made[0].addDamage(d)
+			}
+		}
 		defer l.dir.indexes.remove(old)
 		old.fdMu.Lock() // nobody may open the file until the view has changed
 		defer old.fdMu.Unlock()

@@ -122,6 +122,25 @@ func TestRepair(t *testing.T) {
 	})
 }
 
+// The first remaining segment also has the damage of the missing ones before it.
+func TestRepairKeepsMissingStart(t *testing.T) {
+	x := newSample(t, stopCleanly)
+	for _, state := range []string{"torn", "short"} {
+		path := copyTree(t, x.path)
+		x.editSegment(t, path, 0, segmentStates["missing"])
+		x.editSegment(t, path, 1, segmentStates[state])
+		for range 2 {
+			d := open(t, path, Options{FS: vfs.Unsynced})
+			l := logOf(t, d, "t-0")
+			noError(t, x.repair(l, func(at int64) bool { return at >= 30 }))
+			if got := l.Damage(); len(got) != 1 || got[0].From != 0 || got[0].To != 30 {
+				t.Fatalf("%s: got the damage %+v, want the offsets of the first segment", state, got)
+			}
+			noError(t, d.Close())
+		}
+	}
+}
+
 // TestRepairOpenLog damages the segments, including the tail, while the log is open.
 func TestRepairOpenLog(t *testing.T) {
 	t.Parallel()
