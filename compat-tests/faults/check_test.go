@@ -41,11 +41,41 @@ func sick(client *kgo.Client) string {
 	return ""
 }
 
-// readAll reads all partitions of some topics to the end.
+// missingVotes describes a quorum in which not all brokers are voters with the whole log, or returns
+// "".
+func missingVotes(client *kgo.Client) string {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
+	defer cancel()
+	request := kmsg.NewPtrDescribeQuorumRequest()
+	request.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
+	response, err := request.RequestWith(ctx, client.Broker(1))
+	if err == nil {
+		err = kerr.ErrorForCode(response.ErrorCode)
+	}
+	if err != nil {
+		return fmt.Sprintf("describe the quorum: %v", err)
+	}
+	quorum := response.Topics[0].Partitions[0]
+	const inFlight = 10 // entries, because the metadata changes all the time
+	for _, voter := range quorum.CurrentVoters {
+		if voter.LogEndOffset < 0 || voter.LogEndOffset < quorum.HighWatermark-inFlight {
+			return fmt.Sprintf("voter %d has %d of %d entries", voter.ReplicaID, voter.LogEndOffset, quorum.HighWatermark)
+		}
+	}
+	if len(quorum.CurrentVoters) != brokers {
+		return fmt.Sprintf("the quorum has %d voters", len(quorum.CurrentVoters))
+	}
+	return ""
+}
+
+// readAll reads all partitions of some topics to the end. The time for that grows with the length of
+// the run, so only the time without records is limited.
 func readAll(t testing.TB, seeds []string, into map[place]string, isolation kgo.IsolationLevel, topics ...string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), settleWithin)
+	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
+	stalled := time.AfterFunc(settleWithin, cancel)
+	defer stalled.Stop()
 	client, err := kgo.NewClient(common(seeds, kgo.ConsumeTopics(topics...), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchIsolationLevel(isolation), kgo.KeepControlRecords())...)
 	if err != nil {
 		t.Fatal(err)
@@ -65,6 +95,9 @@ func readAll(t testing.TB, seeds []string, into map[place]string, isolation kgo.
 		fetches := client.PollFetches(ctx)
 		if ctx.Err() != nil {
 			t.Fatalf("cannot read all partitions; still missing, by end offset: %v", left)
+		}
+		if fetches.NumRecords() > 0 {
+			stalled.Reset(settleWithin)
 		}
 		fetches.EachRecord(func(r *kgo.Record) {
 			if !r.Attrs.IsControl() {
@@ -91,7 +124,7 @@ func (j *journal) check(t testing.TB, records map[place]string) {
 	}
 	var log []place
 	for at := range records {
-		if at.topic == topicIn {
+		if at.topic == j.topic {
 			log = append(log, at)
 		}
 	}

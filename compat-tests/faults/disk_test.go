@@ -33,6 +33,7 @@ func (b *node) mount() {
 		b.image = ""
 		b.network.must(fmt.Sprintf("mount -t tmpfs -o size=%dm faults %s", diskMB, b.dir))
 	}
+	b.mounted = true
 }
 
 // mountImage creates an ext4 file system in a file in memory, and mounts it.
@@ -92,6 +93,30 @@ func (b *node) losePower() {
 		b.t.Fatal(err)
 	}
 	b.network.must("mount -o loop " + b.image + " " + b.dir)
+}
+
+// hang makes all writes to the broker's disk wait, until the returned function is called. A shell
+// thaws the disk when its input ends, so that it also does if the test's process dies.
+func (b *node) hang() (thaw func()) {
+	b.t.Helper()
+	cmd := exec.Command("sh", "-c", `mountpoint -q "$0" && fsfreeze -f "$0" || exit 1
+		trap '' PIPE; echo frozen; read -r _; fsfreeze -u "$0"`, b.dir)
+	cmd.Stderr, cmd.SysProcAttr = os.Stderr, &syscall.SysProcAttr{Setpgid: true}
+	in, inErr := cmd.StdinPipe()
+	out, outErr := cmd.StdoutPipe()
+	if err := errors.Join(inErr, outErr, cmd.Start()); err != nil {
+		b.t.Fatal(err)
+	}
+	thaw = func() {
+		if err := errors.Join(in.Close(), cmd.Wait()); err != nil {
+			b.t.Errorf("freeze and thaw the disk of broker %d: %v", b.id, err)
+		}
+	}
+	if _, err := out.Read(make([]byte, 1)); err != nil {
+		thaw()
+		b.t.FailNow()
+	}
+	return thaw
 }
 
 // fill fills the broker's disk. The returned function frees the space durably, because a power

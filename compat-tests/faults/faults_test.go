@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -40,16 +41,18 @@ const (
 type run struct {
 	t       *testing.T
 	network *network
-	store   *compat.Store // has the older records of all topics
+	store   *compat.Store // has the older records of the busy topics; may be nil
 	nodes   []*node
 	random  *rand.Rand
 	began   time.Time
+	rollMs  int64       // segment.ms of the tiered topics
+	damaged int         // batches
 	admin   *kgo.Client // connects to the brokers directly, never through the proxy
 }
 
 // Faults of all kinds happen to three brokers while producers, transactions and groups of both
 // protocols are active. No acknowledged record is lost or duplicated, transactions are complete or
-// absent, replicas are equal, no broker keeps telling clients old metadata, and the cluster
+// absent, replicas are intact and equal, no broker keeps telling clients old metadata, and the cluster
 // recovers after each fault.
 func TestFaults(t *testing.T) {
 	lasts := 10 * time.Minute
@@ -67,17 +70,50 @@ func TestFaults(t *testing.T) {
 		}
 	}
 	t.Logf("%s=%d %s=%v", envSeed, seed, envLasts, lasts)
-	r := newRun(t, seed)
+	binary, err := compat.Binary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := newRun(t, seed, binary, true)
+	// The final checks need a request for each tiered segment, so a long run has longer segments.
+	r.rollMs = max(2*time.Second, lasts/300).Milliseconds()
+	r.underLoad(func(j *journal) {
+		for time.Since(r.began) < lasts && !t.Failed() {
+			what := r.fault()
+			// Without all votes, the next fault could cost the majority for good.
+			if r.random.IntN(3) > 0 || what == "metadata" {
+				r.healed(what, j)
+			}
+		}
+		r.healed("the last fault", j)
+	})
+	if n := len(r.store.Objects("/weir/")); n < partitions {
+		t.Errorf("tiered storage has only %d objects", n)
+	}
+}
+
+// underLoad calls disturb while clients of all kinds are active. Then it checks all records, and
+// the files of all replicas.
+func (r *run) underLoad(disturb func(*journal)) {
+	t := r.t
 	seeds := r.seeds()
 	if flags := strings.Fields(os.Getenv(envProxy)); len(flags) > 0 {
 		// The proxy runs in the clients' network, so faults also separate it from brokers.
 		flags = append([]string{"--upstream", strings.Join(seeds, ","), "--listen", "127.0.0.1:0"}, flags...)
 		seeds = []string{compat.StartProxy(t, flags...)[""]}
 	}
-	journal := &journal{acked: map[string]place{}, refused: map[string]int{}}
+	journal, local := newJournal(topicIn, sendPause), newJournal(topicLocal, 5*sendPause)
 	crews := []*crew{newCrew("classic", false), newCrew("next", true)}
 	movers := []*mover{newMover("classic-movers", false), newMover("next-movers", true)}
-	r.createTopics(topicIn, movers[0].topic, movers[1].topic)
+	configs := localTopic
+	if r.store != nil {
+		// Soon only the newest records are on the local disks.
+		configs = map[string]string{
+			"remote.storage.enable": "true", "local.retention.bytes": "1", "segment.ms": fmt.Sprint(r.rollMs),
+		}
+	}
+	r.createTopics(configs, topicIn, movers[0].topic, movers[1].topic)
+	r.createTopics(localTopic, topicLocal)
 
 	var sending, reading sync.WaitGroup
 	stopped, stop := context.WithCancel(context.Background())
@@ -89,6 +125,7 @@ func TestFaults(t *testing.T) {
 	for i := range producers {
 		sending.Go(func() { journal.produce(stopped, t, seeds, fmt.Sprintf("p%d", i)) })
 	}
+	sending.Go(func() { local.produce(stopped, t, seeds, "local") })
 	for i := range members {
 		for _, c := range crews {
 			reading.Go(func() { c.consume(finished, t, seeds) })
@@ -103,13 +140,7 @@ func TestFaults(t *testing.T) {
 		reading.Go(func() { changes.read(finished, t, b) })
 	}
 	r.working(journal, crews, movers)
-	for time.Since(r.began) < lasts && !t.Failed() {
-		what := r.fault()
-		if r.random.IntN(3) > 0 {
-			r.healed(what, journal)
-		}
-	}
-	r.healed("the last fault", journal)
+	disturb(journal)
 	stop()
 	sending.Wait()
 
@@ -123,10 +154,12 @@ func TestFaults(t *testing.T) {
 	}
 	finish()
 	reading.Wait()
+	r.intact()
 	records := map[place]string{}
-	readAll(t, r.seeds(), records, kgo.ReadUncommitted(), topicIn)
+	readAll(t, r.seeds(), records, kgo.ReadUncommitted(), topicIn, topicLocal)
 	readAll(t, r.seeds(), records, kgo.ReadCommitted(), movers[0].topic, movers[1].topic)
 	journal.check(t, records)
+	local.check(t, records)
 	for _, c := range crews {
 		c.check(t, records)
 	}
@@ -135,16 +168,13 @@ func TestFaults(t *testing.T) {
 	}
 	compat.CheckCommits(t, r.seeds()...)
 	checkReplicas(t, r.admin)
-	if n := len(r.store.Objects("/weir/")); n < partitions {
-		t.Errorf("tiered storage has only %d objects", n)
-	}
 }
 
-func newRun(t *testing.T, seed uint64) *run {
+func newRun(t *testing.T, seed uint64, binary string, tiered bool) *run {
 	dir := t.TempDir()
 	r := &run{t: t, random: rand.New(rand.NewPCG(seed, 0))}
 	t.Cleanup(func() { keep(t, dir) })
-	r.network, r.store, r.nodes = startCluster(t, dir, seed%2 == 0)
+	r.network, r.store, r.nodes = startCluster(t, dir, binary, seed%2 == 0, tiered)
 	t.Cleanup(func() { keepData(t, dir) })
 	client, err := kgo.NewClient(common(r.seeds())...)
 	if err != nil {
@@ -194,17 +224,14 @@ func (r *run) seeds() (seeds []string) {
 	return seeds
 }
 
-// tieredTopic are the settings of all topics. Soon only the newest records are on the local disks.
-var tieredTopic = map[string]string{
-	"remote.storage.enable": "true", "local.retention.bytes": "1", "segment.ms": "2000",
-}
+var localTopic = map[string]string{"segment.ms": "10000"}
 
-func (r *run) createTopics(names ...string) {
+func (r *run) createTopics(values map[string]string, names ...string) {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
 	configs := map[string]*string{}
-	for key, value := range tieredTopic {
+	for key, value := range values {
 		configs[key] = &value
 	}
 	made, err := kadm.NewClient(r.admin).CreateTopics(ctx, partitions, brokers, configs, names...)
@@ -245,6 +272,9 @@ func (r *run) healed(after string, j *journal) {
 			}
 		}
 		why := sick(r.admin)
+		if why == "" {
+			why = missingVotes(r.admin)
+		}
 		if why == "" {
 			break
 		}
@@ -295,13 +325,22 @@ func (r *run) some(from, to time.Duration) {
 func (r *run) fault() string {
 	kinds := []string{"kill", "kill", "freeze", "roll", "all"}
 	if r.network.real {
-		kinds = append(kinds, "cut", "cut", "alone", "full", "full")
+		kinds = append(kinds, "cut", "cut", "alone")
+	}
+	if r.nodes[0].mounted {
+		kinds = append(kinds, "full", "full", "corrupt", "corrupt", "corrupt", "metadata")
 	}
 	if r.nodes[0].image != "" {
-		kinds = append(kinds, "power", "power")
+		kinds = append(kinds, "power", "power", "hung", "hung")
 	}
 	if only := os.Getenv(envOnly); only != "" {
+		possible := kinds
 		kinds = strings.Split(only, ",")
+		for _, kind := range kinds {
+			if !slices.Contains(possible, kind) {
+				r.t.Fatalf("%s: %q is none of the faults that are possible here: %q", envOnly, kind, slices.Compact(possible))
+			}
+		}
 	}
 	kind := kinds[r.random.IntN(len(kinds))]
 	one, other := r.nodes[r.random.IntN(brokers)], r.nodes[r.random.IntN(brokers)]
@@ -374,8 +413,18 @@ func (r *run) fault() string {
 		r.some(0, 6*time.Second)
 		one.begin()
 		one.awaitReady()
-	default:
-		r.t.Fatalf("%s: there is no fault of the kind %q", envOnly, kind)
+	case "hung":
+		r.logf("the disk of broker %d hangs", one.id)
+		thaw := one.hang()
+		r.some(500*time.Millisecond, 30*time.Second)
+		thaw()
+	case "corrupt":
+		for range 1 + r.random.IntN(4) {
+			r.corruptPartition()
+		}
+		r.some(0, 5*time.Second)
+	case "metadata":
+		r.corruptMetadata(one)
 	}
 	r.logf("%s is over", kind)
 	return kind

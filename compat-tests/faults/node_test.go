@@ -28,6 +28,7 @@ type node struct {
 	addr    string // address for clients
 	dir     string // if the test runs as root, a small file system of its own
 	image   string // the file with that file system, or "" if power cannot be cut
+	mounted bool   // dir is a file system that the test has mounted
 	network *network
 	args    []string
 	cmd     *exec.Cmd
@@ -39,12 +40,9 @@ type node struct {
 // startCluster starts three brokers. If joined is set, it does what the README shows: one broker
 // after the other joins the cluster of the first, and gets its id from it. Otherwise the brokers
 // have Kafka's usual settings for a quorum, and start at the same time.
-func startCluster(t testing.TB, dir string, joined bool) (*network, *compat.Store, []*node) {
+// Without tiered, the result has no store.
+func startCluster(t testing.TB, dir, binary string, joined, tiered bool) (*network, *compat.Store, []*node) {
 	t.Helper()
-	binary, err := compat.Binary()
-	if err != nil {
-		t.Fatal(err)
-	}
 	n := newNetwork(t, brokers)
 	port := func(kind, id int) int {
 		if n.real {
@@ -56,9 +54,12 @@ func startCluster(t testing.TB, dir string, joined bool) (*network, *compat.Stor
 	for id := 1; id <= brokers; id++ {
 		voters = append(voters, fmt.Sprintf("%d@%s:%d", id, n.addrs[id], port(1, id)))
 	}
-	// The store is in the clients' network, so faults also separate it from brokers.
-	store := compat.StartStore(t, n.addrs[0])
-	all := append(store.Settings(), settings...)
+	var store *compat.Store
+	all := settings
+	if tiered { // The store is in the clients' network, so faults also separate it from brokers.
+		store = compat.StartStore(t, n.addrs[0])
+		all = append(store.Settings(), settings...)
+	}
 	var nodes []*node
 	for id := 1; id <= brokers; id++ {
 		b := &node{t: t, id: id, addr: fmt.Sprintf("%s:%d", n.addrs[id], port(0, id)), dir: filepath.Join(dir, strconv.Itoa(id)), network: n, args: []string{binary, "broker"}}
@@ -101,6 +102,9 @@ var settings = []string{
 	"offsets.topic.replication.factor=3", "offsets.topic.num.partitions=6",
 	"transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2", "transaction.state.log.num.partitions=6",
 	"leader.imbalance.check.interval.seconds=5",
+	// The internal topics are compacted, and the scrub finds damage that nobody reads.
+	"offsets.topic.segment.bytes=1048576", "transaction.state.log.segment.bytes=1048576",
+	"log.scrub.interval.ms=10000", "log.scrub.bytes.per.second=268435456",
 	"group.initial.rebalance.delay.ms=0", "group.min.session.timeout.ms=1000",
 	"group.consumer.heartbeat.interval.ms=1000", "group.consumer.min.heartbeat.interval.ms=1000",
 	"group.consumer.session.timeout.ms=6000", "group.consumer.min.session.timeout.ms=6000",

@@ -13,6 +13,7 @@ import (
 
 const (
 	topicIn    = "stream"
+	topicLocal = "local" // is not tiered, so only other replicas can repair it
 	partitions = 6
 	producers  = 4
 	sendPause  = 10 * time.Millisecond // pause of a producer between two records
@@ -20,6 +21,9 @@ const (
 
 // journal is the state of the producers' records.
 type journal struct {
+	topic string
+	pause time.Duration // of a producer between two records
+
 	mu      sync.Mutex
 	sent    int
 	acked   map[string]place // acknowledged records by value
@@ -27,6 +31,10 @@ type journal struct {
 	last    time.Time        // time of the last acknowledgement
 	// longest time between two acknowledgements since the last call of longest
 	gap time.Duration
+}
+
+func newJournal(topic string, pause time.Duration) *journal {
+	return &journal{topic: topic, pause: pause, acked: map[string]place{}, refused: map[string]int{}}
 }
 
 type place struct {
@@ -67,7 +75,7 @@ func (j *journal) longest() time.Duration {
 // produce sends numbered records to all partitions until ctx ends, and returns when all are
 // acknowledged. The client never gives up a record, because nobody else could send it again.
 func (j *journal) produce(ctx context.Context, t testing.TB, seeds []string, name string) {
-	client, err := kgo.NewClient(common(seeds, kgo.DefaultProduceTopic(topicIn), kgo.RecordPartitioner(kgo.ManualPartitioner()),
+	client, err := kgo.NewClient(common(seeds, kgo.DefaultProduceTopic(j.topic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.StopProducerOnDataLossDetected(), kgo.ProducerLinger(5*time.Millisecond))...)
 	if err != nil {
 		t.Error(err)
@@ -75,7 +83,7 @@ func (j *journal) produce(ctx context.Context, t testing.TB, seeds []string, nam
 	}
 	defer client.Close()
 	padding := strings.Repeat(".", 100)
-	tick := time.NewTicker(sendPause)
+	tick := time.NewTicker(j.pause)
 	defer tick.Stop()
 	for n := 0; ; n++ {
 		select {
