@@ -20,14 +20,11 @@ import (
 // writeKept makes the tests of kept data write this data instead of comparing with it.
 var writeKept = flag.String("keep", "", "write the kept data of this commit with the binary in WEIR_BIN")
 
-// keptCommits are the commits whose data the test has. For each, COMMIT.tar.gz is the data
+// keptFile returns the name of a file about one of ReleasedCommits. COMMIT.tar.gz is the data
 // directory of a broker, COMMIT.txt is what clients saw in it, and COMMIT-proxy.yaml is a proxy
 // file. The test wrote the first two with the binary of that commit:
 //
 //	WEIR_BIN=path/to/that/weir go test . -run TestKeptData -keep COMMIT
-var keptCommits = []string{"0961f29", "332d49b", "42c609d", "a1cfec2"}
-
-// keptFile returns the name of a file about a commit.
 func keptFile(commit, end string) string { return filepath.Join("testdata", commit+end) }
 
 // keptSettings prevent a broker from removing data because of its age.
@@ -43,7 +40,7 @@ func TestKeptData(t *testing.T) {
 	if os.Getenv(envExternal) != "" || os.Getenv(envKafka) != "" || os.Getenv(envProxy) != "" {
 		t.Skip("the data belongs to Weir only")
 	}
-	for _, commit := range keptCommits {
+	for _, commit := range ReleasedCommits {
 		if *writeKept == "" || *writeKept == commit {
 			t.Run(commit, func(t *testing.T) { checkKept(t, commit) })
 		}

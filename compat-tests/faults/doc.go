@@ -1,5 +1,6 @@
 // Package faults runs clients against a cluster of three processes while these are killed, stopped
-// and disconnected, and then checks all records. The older ones are in tiered storage. It contains
-// only a test, which make compat runs for ten minutes. The constants at the top of faults_test.go
-// name the environment variables that shorten the test or repeat a seed.
+// and disconnected, and while their disks hang, fill up and corrupt data. Then it checks all records
+// and the replicas' files. make compat runs that test for ten minutes. The constants at the top of
+// faults_test.go name the environment variables that shorten it or repeat a seed. Another test
+// upgrades a cluster from each released commit under the same load.
 package faults

@@ -1,0 +1,101 @@
+package faults
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	compat "weir-compat"
+)
+
+// A cluster of each released commit is upgraded one broker after the other, under load. It recovers
+// after each step, and no record is lost or duplicated. The test builds these commits, so it needs
+// the repository's history.
+func TestRollingUpgrade(t *testing.T) {
+	current, err := compat.Binary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, commit := range compat.ReleasedCommits {
+		for seed, quorum := range []string{"joined", "static"} { // as in newRun
+			t.Run(commit+"/"+quorum, func(t *testing.T) {
+				r := newRun(t, uint64(seed), buildCommit(t, commit), false)
+				r.underLoad(func(j *journal) {
+					r.healed("the start", j)
+					for done, i := range r.random.Perm(brokers) {
+						b := r.nodes[i]
+						b.stop()
+						b.args[0] = current
+						b.begin()
+						b.awaitReady()
+						r.healed(fmt.Sprint("the upgrade of broker ", b.id), j)
+						r.checkVersions(current, b, done+1)
+						r.some(time.Second, 2*time.Second)
+					}
+				})
+			})
+		}
+	}
+}
+
+// checkVersions checks that weir cluster status shows all nodes as alive, and knows the version and
+// the health of exactly the upgraded ones.
+func (r *run) checkVersions(binary string, asked *node, upgraded int) {
+	r.t.Helper()
+	// On a busy machine, a node can miss the second that it has to respond.
+	for limit := time.Now().Add(healWithin); ; time.Sleep(200 * time.Millisecond) {
+		out, err := exec.Command(binary, "cluster", "status", "--json", "--bootstrap-server", asked.addr).Output()
+		var status struct {
+			Members []struct{ Broker, Version, Health string }
+		}
+		if err == nil {
+			err = json.Unmarshal(out, &status)
+		}
+		healthy, unknown := 0, 0
+		for _, m := range status.Members {
+			switch {
+			case m.Broker != "alive":
+			case m.Version != "unknown" && m.Health == "ok":
+				healthy++
+			case m.Version == "unknown" && m.Health == "unknown":
+				unknown++
+			}
+		}
+		if healthy == upgraded && unknown == brokers-upgraded {
+			return
+		}
+		if time.Now().After(limit) {
+			r.t.Fatalf("status with %d upgraded nodes: %v\n%s", upgraded, err, out)
+		}
+	}
+}
+
+// buildCommit returns the binary of a commit. It stays in bin for later runs.
+func buildCommit(t *testing.T, commit string) string {
+	t.Helper()
+	binary, err := filepath.Abs("../../bin/weir-" + commit)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(binary); err == nil {
+		return binary
+	}
+	tree := t.TempDir()
+	archive := filepath.Join(tree, "source.tar")
+	for _, args := range [][]string{
+		{"git", "-C", "../..", "archive", "--output", archive, commit},
+		{"tar", "-x", "-f", archive, "-C", tree},
+		{"go", "build", "-C", tree, "-trimpath", "-buildvcs=false", "-o", binary, "./cmd/weir"},
+	} {
+		cmd := exec.Command(args[0], args[1:]...)
+		cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", cmd, err, out)
+		}
+	}
+	return binary
+}
