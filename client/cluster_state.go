@@ -1,9 +1,13 @@
 package client
 
 import (
+	"cmp"
 	"context"
+	"net"
 	"slices"
+	"strconv"
 	"sync"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -19,29 +23,16 @@ type ClusterState struct {
 	moves func() map[TopicPartition]Reassignment
 }
 
-// ReadClusterState reads the state of the nodes. If no controller has removed unreachable brokers
-// from metadata, it does so. If the cluster has no quorum, or the user may not describe it, the
+// ReadClusterState reads the state of the nodes, and removes unreachable brokers from metadata.
+// If the cluster has no quorum, or the user may not describe it, the
 // nodes' health is unknown, and the controller is the one in metadata.
 func (c *Client) ReadClusterState(ctx context.Context, metadata *kadm.Metadata) *ClusterState {
-	s := &ClusterState{c: c, Brokers: c.KnownBrokers(ctx, *metadata)}
-	var err error
-	for _, seed := range c.Client.SeedBrokers() {
-		read := status.Cluster{Leader: -1}
-		for _, b := range s.Brokers {
-			read.AddBroker(b.ID, b.Address, b.Rack, !b.Up)
+	s := &ClusterState{c: c, Cluster: c.readNodes(ctx, metadata)}
+	for _, m := range s.Members {
+		if m.Broker != status.NoBroker {
+			up := m.Broker != status.Fenced && m.Broker != status.Unreachable
+			s.Brokers = append(s.Brokers, KnownBroker{ID: m.ID, Address: m.Address, Rack: m.Rack, Up: up})
 		}
-		if err = read.ReadQuorum(ctx, seed); err != nil {
-			read.Leader = metadata.Controller
-		}
-		if err == nil || !s.Stale {
-			s.Cluster = read
-		}
-		if err == nil && (!s.Stale || s.Leader < 0) { // no other broker knows more
-			break
-		}
-	}
-	for i, b := range s.Brokers {
-		s.Brokers[i].Up = b.Up && s.Member(b.ID).Broker != status.Unreachable
 	}
 	metadata.Brokers = slices.DeleteFunc(metadata.Brokers, func(b kadm.BrokerDetail) bool {
 		return s.Member(b.NodeID).Broker == status.Unreachable
@@ -60,6 +51,36 @@ func (c *Client) ReadClusterState(ctx context.Context, metadata *kadm.Metadata) 
 		return moves
 	})
 	return s
+}
+
+// silentAfter is how long readNodes waits for a broker before it asks the next one.
+const silentAfter = 3 * time.Second
+
+// readNodes asks one broker after the other, until one has current metadata. The bootstrap servers
+// are not enough: a broker with outdated metadata closes connections, and may be the only one of
+// them, as for its own console.
+func (c *Client) readNodes(ctx context.Context, metadata *kadm.Metadata) status.Cluster {
+	nodes := status.Cluster{Leader: metadata.Controller} // all that old clusters tell
+	asked := c.Client.SeedBrokers()
+	for _, b := range metadata.Brokers {
+		nodes.AddBroker(b.NodeID, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))), *cmp.Or(b.Rack, new("")), false)
+		asked = append(asked, c.Broker(int(b.NodeID)))
+	}
+	for _, b := range asked {
+		read := status.Cluster{Leader: -1}
+		limited, cancel := context.WithTimeout(ctx, silentAfter)
+		err := read.ReadBrokers(limited, b)
+		if cancel(); err != nil {
+			continue
+		}
+		if read.ReadQuorum(ctx, b) != nil {
+			read.Leader = metadata.Controller
+		}
+		if nodes = read; !read.Stale || read.Leader < 0 {
+			break
+		}
+	}
+	return nodes
 }
 
 // Moves returns the running reassignments, which it reads on first use. They are missing without an

@@ -25,8 +25,12 @@ type brokerRow struct {
 	disk
 }
 
-// Responds reports whether the node is known to respond. A broker that is fenced can do so.
-func (b brokerRow) Responds() bool { return b.Node.Responds != nil && *b.Node.Responds }
+// Down reports whether the broker is not up, and there is no more to say. A fenced broker can report
+// a problem, and one that is unreachable may still reach the controller.
+func (b brokerRow) Down() bool {
+	responds := b.Node.Responds != nil && *b.Node.Responds
+	return !b.Up && b.Node.Broker != status.Unreachable && (!responds || b.Node.Problem == "")
+}
 
 // disk is what a broker stores. The numbers are -1 if they are unknown.
 type disk struct {

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"net"
 	"regexp"
 	"strings"
 	"testing"
@@ -127,5 +128,29 @@ func TestMovingPartitionIsNoProblem(t *testing.T) {
 	s.contains(s.get("/brokers", 200), "Partitions with a problem 0", "Moving now")
 	for _, path := range []string{"/", "/brokers", "/topics/orders/partitions"} {
 		s.lacks(s.get(path, 200), "too few replicas", "lacks broker")
+	}
+}
+
+// A broker with outdated metadata closes each new connection after its first request. The console
+// then uses another one.
+func TestBrokerClosesConnections(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the client pauses before each retry")
+	}
+	t.Parallel()
+	closing, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer closing.Close()
+	go func() {
+		for c, err := closing.Accept(); err == nil; c, err = closing.Accept() {
+			_, _ = c.Read(make([]byte, 1024)) // with unread bytes, Close would reset the connection
+			c.Close()
+		}
+	}()
+	s := show(t, Config{}, closing.Addr().String(), brokertest.Start(t).Addr())
+	for range 4 { // the client asks the servers in turn
+		s.contains(s.get("/brokers", 200), "Running 1 of 1")
 	}
 }

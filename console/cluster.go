@@ -46,6 +46,8 @@ func newCluster(config Config, user string, more ...kgo.Opt) (*cluster, error) {
 	more = append(more, kgo.BrokerMaxReadBytes(maxResponse), kgo.FetchMaxBytes(client.FetchBytes),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite(),
 		kgo.ProducerBatchMaxBytes(maxForm))
+	// A broker with outdated metadata closes new connections, and another broker can respond.
+	more = append(more, kgo.AlwaysRetryEOF())
 	if config.Dial != nil {
 		more = append(more, client.Dialer(config.Dial))
 	}

@@ -321,11 +321,11 @@ func (c *conn) handleRequest(frame []byte) error {
 			return c.refuseOutOfOrder(h, err)
 		}
 	}
-	if c.srv.outdated.Load() && needsMetadata(h.Key) {
-		return errOutdated
-	}
 	if call.Body, err = c.decodeBody(entry, h, body); err != nil {
 		return err
+	}
+	if c.srv.outdated.Load() && needsMetadata(h.Key) && !isSurvey(call.Body) {
+		return errOutdated
 	}
 	if c.decodedBytes > uncountedBytes { // most responses are as long as their requests
 		if err := call.Room.Reserve(c.decodedBytes); err != nil {

@@ -18,6 +18,7 @@ import (
 	"weir/broker/login"
 	"weir/broker/metrics"
 	"weir/broker/otel"
+	"weir/broker/status"
 	"weir/broker/trace"
 	"weir/config"
 	"weir/controller"
@@ -181,6 +182,13 @@ func needsMetadata(key int16) bool {
 		return false
 	}
 	return true
+}
+
+// isSurvey reports whether a request asks for the health of the nodes. An operator needs that most
+// from a node that is sick.
+func isSurvey(q kmsg.Request) bool {
+	describe, ok := q.(*kmsg.DescribeQuorumRequest)
+	return ok && status.WantsSurvey(describe)
 }
 
 // Close ends all connections and waits for their goroutines.

@@ -45,7 +45,6 @@ func (s *Cluster) ReadQuorum(ctx context.Context, b Requester) error {
 		return err
 	}
 	s.Stale = s.Leader < 0 || survey != nil && survey.Outdated
-	slices.SortFunc(s.Members, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
 	for i := range s.Members {
 		s.Members[i].addHealth(survey, s.Stale)
 	}
@@ -97,7 +96,7 @@ func (m *Member) addHealth(survey *Survey, stale bool) {
 	switch {
 	case !responds:
 		m.Problem = "does not respond"
-		if stale && m.Broker == Alive {
+		if m.Broker == Alive {
 			m.Broker = Unreachable
 		}
 	case report == nil:
@@ -121,8 +120,8 @@ func (m *Member) addHealth(survey *Survey, stale bool) {
 	}
 }
 
-// Correct returns a partition's leader and ISR without the brokers that are unreachable, but that no
-// controller has fenced. It does not change isr.
+// Correct returns a partition's leader and ISR without the brokers that are unreachable, if the
+// metadata is stale. It does not change isr.
 func (s *Cluster) Correct(leader int32, isr []int32) (int32, []int32) {
 	if !s.Stale {
 		return leader, isr

@@ -97,19 +97,12 @@ type Requester interface {
 func ReadFrom(ctx context.Context, b Requester) (*Cluster, error) {
 	mq := kmsg.NewPtrMetadataRequest()
 	mq.Version = 12
-	dq := kmsg.NewPtrDescribeClusterRequest()
-	dq.Version = 2
-	dq.EndpointType = 1
-	dq.IncludeFencedBrokers = true
 	meta, err := call[*kmsg.MetadataResponse](ctx, b, mq)
 	if err != nil {
 		return nil, err
 	}
-	nodes, err := call[*kmsg.DescribeClusterResponse](ctx, b, dq)
-	if err == nil && nodes.ErrorCode != 0 {
-		err = protocol.Code(nodes.ErrorCode)
-	}
-	if err != nil {
+	s := &Cluster{Leader: -1}
+	if err := s.ReadBrokers(ctx, b); err != nil {
 		return nil, err
 	}
 	vq := kmsg.NewPtrApiVersionsRequest()
@@ -120,15 +113,7 @@ func ReadFrom(ctx context.Context, b Requester) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Cluster{ClusterID: nodes.ClusterID, Leader: -1}
 	s.findUnusedFeatures(versions)
-	for _, b := range nodes.Brokers {
-		rack := ""
-		if b.Rack != nil {
-			rack = *b.Rack
-		}
-		s.AddBroker(b.NodeID, net.JoinHostPort(b.Host, fmt.Sprint(b.Port)), rack, b.IsFenced)
-	}
 	if err := s.ReadQuorum(ctx, b); err != nil {
 		return nil, err
 	}
@@ -148,10 +133,11 @@ func (s *Cluster) Member(id int32) Member {
 }
 
 func (s *Cluster) findOrAddMember(id int32) *Member {
-	i := slices.IndexFunc(s.Members, func(m Member) bool { return m.ID == id })
-	if i < 0 {
-		i = len(s.Members)
-		s.Members = append(s.Members, s.Member(id))
+	i, found := slices.BinarySearchFunc(s.Members, id, func(m Member, id int32) int {
+		return cmp.Compare(m.ID, id)
+	})
+	if !found {
+		s.Members = slices.Insert(s.Members, i, s.Member(id))
 	}
 	return &s.Members[i]
 }
@@ -170,6 +156,26 @@ func (s *Cluster) findUnusedFeatures(r *kmsg.ApiVersionsResponse) {
 			s.Unused = append(s.Unused, f.Name)
 		}
 	}
+}
+
+// ReadBrokers adds the cluster's id and its registered brokers.
+func (s *Cluster) ReadBrokers(ctx context.Context, b Requester) error {
+	q := kmsg.NewPtrDescribeClusterRequest()
+	q.Version = 2
+	q.EndpointType = 1
+	q.IncludeFencedBrokers = true
+	r, err := call[*kmsg.DescribeClusterResponse](ctx, b, q)
+	if err != nil {
+		return err
+	}
+	if r.ErrorCode != 0 {
+		return protocol.Code(r.ErrorCode)
+	}
+	s.ClusterID = r.ClusterID
+	for _, b := range r.Brokers {
+		s.AddBroker(b.NodeID, net.JoinHostPort(b.Host, fmt.Sprint(b.Port)), *cmp.Or(b.Rack, new("")), b.IsFenced)
+	}
+	return nil
 }
 
 // AddBroker adds a registered broker.

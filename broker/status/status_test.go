@@ -90,6 +90,10 @@ func TestHealth(t *testing.T) {
 			warning:  "Voters: nodes 1, 2, 3. Responding: node 1. Start at least 1 of nodes 2, 3.",
 			troubled: 1,
 		},
+		"a frozen broker that is not fenced yet": {
+			broker:  fakeBroker{1, &Survey{Nodes: reports{1: well, 2: well}}},
+			members: "alive ok 0 ;alive ok 0 ;unreachable unhealthy 1 does not respond;",
+		},
 		"outdated metadata": {
 			broker:  fakeBroker{2, &Survey{Nodes: reports{1: well, 2: well, 3: well}, Outdated: true}},
 			members: "alive ok 0 ;alive ok 0 ;alive ok 1 ;",

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -57,9 +59,9 @@ which nodes to start.`,
 	return group("cluster", "Inspect or repair a cluster", status, clusterScrubCommand(p), recoverCommand(p))
 }
 
-// readStatus reads the status of a cluster from the first of the bootstrap servers that answers.
-// Each of them gets an equal part of the time.
-func readStatus(ctx context.Context, settings client.Properties) (s *broker.ClusterStatus, err error) {
+// readStatus reads the status of a cluster from the first of the bootstrap servers that responds and
+// does not lag behind the active controller. Each of them gets an equal part of the time.
+func readStatus(ctx context.Context, settings client.Properties) (last *broker.ClusterStatus, err error) {
 	all := strings.Split(settings["bootstrap.servers"], ",")
 	for i, server := range all {
 		limited := ctx
@@ -69,8 +71,21 @@ func readStatus(ctx context.Context, settings client.Properties) (s *broker.Clus
 			defer cancel()
 		}
 		settings["bootstrap.servers"] = strings.TrimSpace(server)
-		if s, err = readStatusFrom(limited, settings); err == nil {
-			return s, nil
+		var s *broker.ClusterStatus
+		if s, err = readStatusFrom(limited, settings); err != nil {
+			continue
+		}
+		if last = s; !s.Stale || s.Leader < 0 {
+			break
+		}
+	}
+	if last != nil {
+		return last, nil
+	}
+	if errors.Is(err, io.EOF) {
+		if c, failed := client.New(settings, "weir", io.Discard); failed == nil {
+			defer c.Close()
+			err = cmp.Or(c.ExplainOutdated(ctx), err)
 		}
 	}
 	return nil, err

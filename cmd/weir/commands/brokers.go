@@ -170,6 +170,8 @@ func (s *Session) addBrokerDetails(ctx context.Context, all []brokerRow, state *
 		b.Version, b.Health, b.Stale = m.Version, m.Health, state.Stale
 		b.addDirs(dirs[b.ID])
 		switch responds := m.Responds != nil && *m.Responds; {
+		case m.Broker == status.Unreachable && !state.Stale: // the controller may still hear from it
+			b.Problem = m.Problem
 		case !b.Up && (!responds || m.Problem == ""):
 			b.Problem = "down"
 		case b.Problem == "" || responds && m.Problem != "":

@@ -28,6 +28,9 @@ func waitForBroker(ctx context.Context, c *client.Client, o Options, p client.Pr
 		return err
 	}
 	limit := time.Duration(wait) * time.Millisecond
+	if err := c.DropSilentSeeds(ctx, min(limit, stepLimit)); err != nil {
+		return err
+	}
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	answered := make(chan error, 1)
@@ -55,8 +58,17 @@ func waitForBroker(ctx context.Context, c *client.Client, o Options, p client.Pr
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
+		if reason := explainOutdated(ctx, c); reason != nil {
+			return fmt.Errorf("no broker answers at %s: %w", o.Server, reason)
+		}
 		return withReason(ctx, o, p, plain(err))
 	}
+}
+
+func explainOutdated(ctx context.Context, c *client.Client) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*stepLimit) // the broker waits for other nodes
+	defer cancel()
+	return c.ExplainOutdated(ctx)
 }
 
 // withReason returns an error that says why no broker answers. If the doctor does not know it

@@ -1,7 +1,9 @@
 package commands
 
 import (
+	"context"
 	"crypto/tls"
+	"errors"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -10,7 +12,12 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/broker/brokertest"
+	"weir/broker/status"
+	"weir/proxy"
+	"weir/proxy/filter"
 )
 
 // listenTLS returns the address of a server that closes each connection after the TLS handshake.
@@ -77,6 +84,63 @@ func TestHint(t *testing.T) {
 	_, err = Connect(t.Context(), Options{Server: server, Config: file}, Streams{})
 	want := "type: weir doctor " + server + " --command-config " + file
 	if err == nil || !strings.HasSuffix(err.Error(), want) {
+		t.Errorf("got the error %v, want %q at its end", err, want)
+	}
+}
+
+// outdated is a filter that acts like a broker with outdated metadata and a problem.
+type outdated struct{}
+
+func (outdated) Hooks() []filter.Hook {
+	return []filter.Hook{
+		filter.OnRequest(func(*filter.Exchange, *kmsg.MetadataRequest) (kmsg.Response, error) {
+			return nil, errors.New("outdated")
+		}),
+		filter.OnResponse(func(_ *filter.Exchange, r *kmsg.DescribeQuorumResponse) error {
+			(&status.Survey{Nodes: map[int32]*status.NodeReport{1: {NotReady: "its disk is hung"}}}).AddTo(r)
+			return nil
+		}),
+	}
+}
+
+// Bootstrap servers that are frozen or close connections do not fail a command if another one
+// responds. If the only one closes connections, the error has its problem.
+func TestSickBootstrapServers(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it waits for timeouts")
+	}
+	t.Parallel()
+	b := brokertest.Start(t)
+	p, err := proxy.Start(proxy.Config{Clusters: []proxy.Cluster{{Upstream: []string{b.Addr()}, Listen: "127.0.0.1:0",
+		Filters: []filter.Filter{outdated{}}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Close()
+	frozen, err := net.Listen("tcp", "127.0.0.1:0") // accepts connections and never responds
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer frozen.Close()
+	sh := shell{t, Options{Server: strings.Join([]string{frozen.Addr().String(), p.Addr(), b.Addr()}, ",")}}
+	text := sh.try("", func(ctx context.Context, s *Session) error {
+		for range 6 { // the client asks the servers in turn
+			if _, err := s.Request(ctx, kmsg.NewPtrMetadataRequest()); err != nil {
+				return err
+			}
+		}
+		return s.ShowBrokers(ctx, nil)
+	})
+	if !strings.HasPrefix(text, "SERVER: 1 broker\n") {
+		t.Errorf("got:\n%s", text)
+	}
+
+	file := filepath.Join(t.TempDir(), "client.properties")
+	if err := os.WriteFile(file, []byte("default.api.timeout.ms=100\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	_, err = Connect(t.Context(), Options{Server: p.Addr(), Config: file}, Streams{})
+	if want := "use another broker\nnode 1: its disk is hung"; err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("got the error %v, want %q at its end", err, want)
 	}
 }

@@ -62,7 +62,8 @@ func Connect(ctx context.Context, o Options, s Streams, more ...kgo.Opt) (*Sessi
 		retry = max(timeout, time.Millisecond)
 	}
 	p.Default("default.api.timeout.ms", "10000")
-	more = append(more, kgo.RetryTimeout(max(timeout, time.Millisecond)))
+	// A broker with outdated metadata closes new connections, and another broker can respond.
+	more = append(more, kgo.RetryTimeout(max(timeout, time.Millisecond)), kgo.AlwaysRetryEOF())
 	c, err := client.New(p, "weir", io.Discard, more...)
 	if err != nil {
 		return nil, withReason(ctx, o, p, plain(err))
