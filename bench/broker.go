@@ -28,6 +28,8 @@ type broker struct {
 	dir  string
 	port int
 
+	mounted bool // see mountDisk
+
 	program  string           // another binary of Weir
 	control  int              // port of Kafka's controller listener
 	secured  *securedListener // the listener for clients, if it is not the one at port
@@ -193,6 +195,11 @@ func (b *broker) wait() error {
 func (b *broker) remove() error {
 	if err := b.stop(false); err != nil {
 		return err
+	}
+	if b.mounted {
+		if err := runWithoutCgo("umount", "-l", b.dataDir()); err != nil {
+			return err
+		}
 	}
 	return os.RemoveAll(b.dir)
 }

@@ -24,6 +24,11 @@ const clusterSize = 3
 
 // newCluster is like newBroker, for a cluster. Topics have three replicas and need two in sync.
 func newCluster(name, parent string) (*cluster, error) {
+	return newClusterOn(name, parent, func(*broker) error { return nil })
+}
+
+// newClusterOn is like newCluster, and calls prepare for each broker before it is formatted.
+func newClusterOn(name, parent string, prepare func(*broker) error) (*cluster, error) {
 	c := &cluster{name: name}
 	var voters []string
 	for id := 1; id <= clusterSize; id++ {
@@ -42,6 +47,9 @@ func newCluster(name, parent string) (*cluster, error) {
 			"default.replication.factor=3", "min.insync.replicas=2",
 			"offsets.topic.replication.factor=3",
 			"transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2")
+		if err := prepare(b); err != nil {
+			return err
+		}
 		return b.format()
 	})
 }

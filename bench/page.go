@@ -62,6 +62,10 @@ var notes = map[string]string{
 		"are built here. Like that of the Kafka project, Kafka's image has archives of its classes. " +
 		"A test starts its broker with the package for its language, and Kafka in Java with " +
 		"@EmbeddedKafka. The time ends with the first response to a request for metadata.",
+	"Sick disks": "Each broker has a small ext4 file system, which is filled, or frozen with fsfreeze. " +
+		"The disk returns after 60 s, so a gap of that length means that the cluster waited for it. " +
+		"Kafka has neither a repair nor a scrub. The repair is the time of weir cluster scrub after " +
+		"a replica was overwritten with zeros. The scrub runs at its default rate.",
 	"The proxy": "These figures are quotients, with a proxy in front of Kafka and in front of Weir. " +
 		"The bar must hold for both.",
 	confluentTopic: "The programs take turns in front of the same Weir broker. Confluent's have " +

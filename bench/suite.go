@@ -72,6 +72,8 @@ var phases = []phase{
 	{"txnids", (*suite).transactionalIDs},
 	{"replication", (*suite).replication},
 	{"failover", (*suite).failover},
+	{"disks", (*suite).disks},
+	{"repair", (*suite).repair},
 	{"clusterstart", (*suite).clusterStart},
 	{"replicas", (*suite).manyReplicas},
 	{"schemas", (*suite).schemas},
