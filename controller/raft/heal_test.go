@@ -65,8 +65,10 @@ func TestLeaderReplacesDamagedFiles(t *testing.T) {
 			eventually(t, "the node does not get the metadata", func() bool {
 				return follower.Image().Offset >= leader.Image().Offset && len(follower.Servers()) == 2
 			})
-			if !leader.Serving() || leader.Err() != nil || leader.healer.newest.Load() < 9 {
-				t.Fatalf("serving %v, error %v, snapshot at %d", leader.Serving(), leader.Err(), leader.healer.newest.Load())
+			// Raft can send the snapshot before the store has noted it.
+			eventually(t, "the leader has no new snapshot", func() bool { return leader.healer.newest.Load() >= 9 })
+			if !leader.Serving() || leader.Err() != nil {
+				t.Fatalf("serving %v, error %v", leader.Serving(), leader.Err())
 			}
 			leader.Close()
 			found, err := Check(c.Dir)
