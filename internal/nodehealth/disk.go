@@ -1,6 +1,7 @@
 package nodehealth
 
 import (
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/syserr"
 	"weir/wal/vfs"
 )
 
@@ -45,6 +47,9 @@ type Disk struct {
 	closed bool
 	ticks  int
 	calm   int // consecutive ticks without a slow operation
+	// A disk that hangs again and again must stay calm for longer: see noteRelapse.
+	relapses    int
+	recoveredAt int // in ticks; 0 before the first recovery
 }
 
 // verdict is the result of a tick. It is replaced, never changed.
@@ -61,7 +66,12 @@ const (
 	stuckTicks = 6 * hangTicks // of one operation, even if others finish
 	calmTicks  = 3             // without a slow operation, before a hung disk counts as recovered
 	probeTicks = 2             // between two probes of a healthy disk
+	// A hang within this time after a recovery is a relapse.
+	relapseTicks = 120 * hangTicks
 )
+
+// maxRelapses limits the calm that a disk needs to 16 times calmTicks.
+const maxRelapses = 2
 
 // probeName is the file that probes write. Earlier versions and Kafka ignore it.
 const probeName = ".weir_probe"
@@ -203,9 +213,12 @@ func (d *Disk) judge(old *verdict) *verdict {
 	if d.calm++; v.slow {
 		d.calm = 0
 	}
-	v.hung = writes.hangs() || syncs.hangs() || old.hung && d.calm < calmTicks
-	if old.hung && !v.hung {
-		v.hanging = make(chan struct{})
+	v.hung = writes.hangs() || syncs.hangs() || old.hung && d.calm < calmTicks<<(2*d.relapses)
+	switch {
+	case v.hung && !old.hung:
+		d.noteRelapse()
+	case old.hung && !v.hung:
+		v.hanging, d.recoveredAt = make(chan struct{}), d.ticks
 	}
 	d.verdict.Store(v)
 	d.ticks++
@@ -214,6 +227,16 @@ func (d *Disk) judge(old *verdict) *verdict {
 		d.probes.Go(d.probe)
 	}
 	return v
+}
+
+// noteRelapse is called when a hang begins. Each hang of a replica in the ISR costs producers the
+// timeout, so a flapping disk should stay out. A single broker gains nothing from that.
+func (d *Disk) noteRelapse() {
+	if d.Probed() && d.recoveredAt > 0 && d.ticks-d.recoveredAt < relapseTicks {
+		d.relapses = min(d.relapses+1, maxRelapses)
+	} else {
+		d.relapses = 0
+	}
 }
 
 func (d *Disk) logChange(old, now *verdict) {
@@ -246,7 +269,7 @@ func (d *Disk) probe() {
 	if space, err := d.cfg.FS.Statfs(d.cfg.Path); err == nil {
 		if free := space.Usable - d.reserve.Load(); free <= 0 {
 			d.NoSpace(maxLacking / 16)
-		} else if free >= 2*lacking {
+		} else if lacking > 0 && free >= 2*lacking && d.fits(min(lacking, maxLacking/16)) {
 			d.lacking.CompareAndSwap(lacking, 0)
 		}
 	}
@@ -264,4 +287,16 @@ func (d *Disk) probe() {
 	write.End()
 	defer d.Begin(Sync).End()
 	_ = f.Sync()
+}
+
+// fits reports whether a new file can be written. The free space does not show that the inodes or a
+// quota are used up.
+func (d *Disk) fits(bytes int64) bool {
+	path := filepath.Join(d.cfg.Path, probeName+".tmp")
+	f, err := d.cfg.FS.Create(path)
+	if err == nil {
+		_, err = f.Write(make([]byte, bytes))
+		err = errors.Join(err, f.Close(), d.cfg.FS.Remove(path))
+	}
+	return !syserr.IsNoSpace(err)
 }

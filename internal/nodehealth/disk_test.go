@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/syserr"
 	"weir/wal/vfs"
 )
 
@@ -81,6 +82,35 @@ func TestSlowDiskStaysHung(t *testing.T) {
 		pass(ticks)
 		op.End()
 		wantState(t, d, Hung)
+	}
+}
+
+func TestFlappingDiskStaysHungForLonger(t *testing.T) {
+	d, pass, _ := newTestDisk(t, vfs.Unsynced)
+	d.ProbeWhileIdle()
+	for _, round := range []struct{ healthy, calm int }{{0, 3}, {10, 12}, {10, 48}, {10, 48}, {relapseTicks, 3}} {
+		pass(round.healthy)
+		op := d.Begin(Sync)
+		pass(stuckTicks + 2) // the probes make progress
+		op.End()
+		pass(round.calm - 1)
+		wantState(t, d, Hung)
+		pass(1)
+		wantState(t, d, "")
+	}
+}
+
+func TestDiskWithoutInodesStaysFull(t *testing.T) {
+	fs := vfs.NewFault(vfs.OS, "")
+	d, pass, _ := newTestDisk(t, fs)
+	d.NoSpace(1)
+	fs.Fail(1, syserr.ErrNoSpace, vfs.Only(vfs.Create))
+	pass(1)
+	wantState(t, d, Full)
+	pass(1)
+	wantState(t, d, "")
+	if left, err := fs.ReadDir(d.cfg.Path); len(left) > 0 || err != nil {
+		t.Errorf("files %v, error %v", left, err)
 	}
 }
 
