@@ -59,6 +59,22 @@ func TestShrinkToOneNode(t *testing.T) {
 	}
 }
 
+// Kafka's procedure removes the controller first.
+func TestUnregisteringRemovedVoterLeavesOne(t *testing.T) {
+	long(t)
+	t.Parallel()
+	c, _ := startCluster(t, 3)
+	lead(t, c, 1)
+	removeVote(t, c.Broker(1), 3)
+	if code := unregister(t, c.Broker(1), 3); code != protocol.None {
+		t.Fatal(code)
+	}
+	awaitVoters(t, c.Broker(1), func(voters []int32) bool { return len(voters) == 1 })
+	if state := c.Broker(1).Vote(3); state != controller.VoteRemoved {
+		t.Errorf("the vote of the running node is %q", state)
+	}
+}
+
 func TestDeadVoterIsReplaced(t *testing.T) {
 	long(t)
 	t.Parallel()

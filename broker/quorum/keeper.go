@@ -130,9 +130,7 @@ func (q *Quorum) takeStep() (done bool, err error) {
 	case demote:
 		err = q.demote(s.nodes[0], s.reason)
 	case release:
-		if err = q.record(controller.Vote{State: controller.VoteReleased}, s.nodes...); err == nil {
-			q.cfg.Log.Info("releasing the vote of a node", "nodes", s.nodes, "reason", s.reason)
-		}
+		err = q.release(s)
 	case retain:
 		if err = q.record(controller.Vote{State: controller.VoteChosen}, s.nodes...); err == nil {
 			q.cfg.Log.Info("a node stays a voter", "node", s.nodes[0], "reason", s.reason)
@@ -156,6 +154,14 @@ func (q *Quorum) record(vote controller.Vote, nodes ...int32) error {
 	ctx, cancel := context.WithTimeout(q.ctx, changeTimeout)
 	defer cancel()
 	return q.cfg.Node.Propose(ctx, records...)
+}
+
+func (q *Quorum) release(s step) error {
+	err := q.record(controller.Vote{State: controller.VoteReleased}, s.nodes...)
+	if err == nil {
+		q.cfg.Log.Info("releasing the vote of a node", "nodes", s.nodes, "reason", s.reason)
+	}
+	return err
 }
 
 func (q *Quorum) promote(id int32, reason string) error {

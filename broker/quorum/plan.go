@@ -147,9 +147,8 @@ func (v view) finishMove(outgoing []member) step {
 		if i := slices.IndexFunc(outgoing, func(m member) bool { return m.state == controller.VoteReleased }); i >= 0 {
 			return stepFor(retain, outgoing[i], "no node can replace it")
 		}
-		if movable := v.byDispensability(v.filter(member.movable)); len(movable) > 0 &&
-			v.without(append(outgoing, movable[0])...).hasMajority() {
-			return stepFor(release, movable[0], "a voter is unregistered, and the number of voters stays odd")
+		if s := v.makeOdd(); s.action != wait {
+			return s
 		}
 	}
 	m := outgoing[0]
@@ -166,6 +165,17 @@ func (v view) finishMove(outgoing []member) step {
 		return stepFor(demote, m, "the number of voters stays odd")
 	}
 	return stepFor(demote, m, "its vote was released")
+}
+
+// makeOdd releases a vote if the seats are even and no node can take another. Only an unregistration
+// does so: otherwise the missing voter returns, or an operator has chosen that number.
+func (v view) makeOdd() step {
+	movable := v.byDispensability(v.filter(member.movable))
+	if len(v.filter(member.seated))%2 != 0 || len(v.successors()) > 0 || len(movable) == 0 ||
+		!v.without(append(v.filter(member.outgoing), movable[0])...).hasMajority() {
+		return step{}
+	}
+	return stepFor(release, movable[0], "a voter is unregistered, and the number of voters stays odd")
 }
 
 // successors returns the candidates in the order in which they get votes: each is from the rack that

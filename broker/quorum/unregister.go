@@ -99,9 +99,9 @@ func (q *Quorum) handOver(ctx context.Context, id int32) (why string, err error)
 	switch {
 	case ctx.Err() != nil:
 		return "", ctx.Err()
-	case m == nil || !m.voter && m.state == controller.VoteRemoved:
+	case m == nil:
 		return "", nil
-	case m.static:
+	case m.static && (m.voter || m.state != controller.VoteRemoved):
 		q.cfg.Log.Info("an unregistered node stays a voter, because it is in controller.quorum.voters", "node", id)
 		return "", nil
 	case m.voter && !v.canHandOver(id) && len(q.Voters()) == 1:
@@ -112,7 +112,7 @@ func (q *Quorum) handOver(ctx context.Context, id int32) (why string, err error)
 		return fmt.Sprintf("cannot unregister node %d: without its vote, no majority of the voters is live; "+
 			"start or unregister the stopped voters first", id), nil
 	}
-	if err := q.record(controller.Vote{State: controller.VoteLeaving, Incarnation: q.incarnationOf(id)}, id); err != nil {
+	if err := q.recordLeaving(v, m); err != nil {
 		return "", err
 	}
 	if err := q.takeSteps(ctx); err != nil {
@@ -122,6 +122,23 @@ func (q *Quorum) handOver(ctx context.Context, id int32) (why string, err error)
 		return "", protocol.RequestTimedOut
 	}
 	return "", nil
+}
+
+// recordLeaving records that m, a member of v, is being unregistered. If it has lost its vote before,
+// to an operator or with its disk, the voters may have been even since, and now become odd.
+func (q *Quorum) recordLeaving(v view, m *member) error {
+	before := m.state
+	if m.state = controller.VoteLeaving; !m.voter && before != controller.VoteUnknown {
+		if s := v.makeOdd(); s.action == release {
+			if err := q.release(s); err != nil {
+				return err
+			}
+		}
+	}
+	if !m.voter && before == controller.VoteRemoved {
+		return nil // that decision outlasts a restart
+	}
+	return q.record(controller.Vote{State: controller.VoteLeaving, Incarnation: q.incarnationOf(m.id)}, m.id)
 }
 
 // incarnationOf returns the last known process of a node, or zero.
