@@ -28,6 +28,8 @@ type nodeStatus struct {
 	// an earlier version sends neither.
 	Prompt bool `json:",omitempty"`
 	Sick   bool `json:",omitempty"`
+	// Stalled is set if a disk is hung, and the node cannot store metadata.
+	Stalled bool `json:",omitempty"`
 	// Controllers are the node's controller listeners, with their advertised addresses. A node of
 	// an earlier version does not send them.
 	Controllers []controller.Endpoint `json:",omitempty"`
@@ -45,6 +47,7 @@ func (q *Quorum) localStatus() nodeStatus {
 		Led:       leader >= 0,
 		Prompt:    q.cfg.Disks.Prompt(),
 		Sick:      q.cfg.Disks.Sick(),
+		Stalled:   q.cfg.Disks.Hung() && q.hasSickMetadataDisk(),
 		Directory: q.cfg.Directory.String(),
 		End:       q.cfg.Node.LastIndex(),
 		Applied:   q.cfg.Node.AppliedIndex(),

@@ -15,9 +15,9 @@ import (
 )
 
 // WatchMetadata finds out whether this node has all metadata of the cluster, until the broker
-// stops. An active controller with a sick disk steps back first. It calls Config.Outdated when the node lacks metadata for too long, and again when it has
+// stops. It calls Config.Outdated when the node lacks metadata for too long, and again when it has
 // it. The reason may be a full disk, or a network that does not let the node reach the active
-// controller.
+// controller. An active controller with a sick disk steps back first.
 //
 // Clients must use another broker then: this one would send them to old leaders and deleted topics.
 // Without an active controller, all brokers go on with the metadata that they have, as Kafka's do.
@@ -80,7 +80,8 @@ func (a *age) pause(current bool) time.Duration {
 type report struct {
 	raft.Server
 	nodeStatus
-	err error
+	isOld bool // the node runs a version that does not watch its disks
+	err   error
 }
 
 // hasAllMetadata reports whether this node has applied what the active controller has. If this node
@@ -102,8 +103,7 @@ func (q *Quorum) hasAllMetadata(timeout time.Duration) (current, urgent bool) {
 				return true, false
 			}
 			if r.err == nil && r.Led {
-				urgent = r.Prompt && q.cfg.Disks.Hung()
-				return node.AppliedIndex() >= r.Applied && (!urgent || !node.Unpublished()), urgent
+				return compareWithLeader(r.nodeStatus, node.AppliedIndex(), q.cfg.Disks.Hung(), node.Unpublished())
 			}
 		}
 		if s.ID != q.cfg.NodeID {
@@ -112,6 +112,18 @@ func (q *Quorum) hasAllMetadata(timeout time.Duration) (current, urgent bool) {
 	}
 	reports := q.askStatuses(q.ctx, timeout, others)
 	return isCurrent(node.AppliedIndex(), reports, node.Image(), q.cfg.NodeID), false
+}
+
+// compareWithLeader is hasAllMetadata for a node that has the status of the active controller.
+//
+// A controller whose metadata disk counts as hung stays only if the other voters are slow too. All
+// nodes then lag by a sync, and fencing them in turn would move the leaders in a circle.
+func compareWithLeader(leader nodeStatus, applied int64, hung, unpublished bool) (current, urgent bool) {
+	if hung && leader.Stalled {
+		return true, false
+	}
+	urgent = hung && leader.Prompt
+	return applied >= leader.Applied && !(urgent && unpublished), urgent
 }
 
 // isCurrent decides by the reports of all other nodes whether a node that does not reach the active
@@ -168,9 +180,9 @@ func (q *Quorum) askStatuses(
 	var all sync.WaitGroup
 	for i, s := range servers {
 		all.Go(func() {
-			out[i].Server = s
-			out[i].err = q.cfg.Calls.Call(ctx, q.cfg.Nodes.Address(s.ID), rpc.Status, struct{}{},
-				&out[i].nodeStatus)
+			var st statusResponse
+			err := q.cfg.Calls.Call(ctx, q.cfg.Nodes.Address(s.ID), rpc.Status, struct{}{}, &st)
+			out[i] = report{Server: s, nodeStatus: st.nodeStatus, isOld: st.Self == nil, err: err}
 		})
 	}
 	all.Wait()

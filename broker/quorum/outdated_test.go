@@ -85,3 +85,21 @@ func TestIsCurrent(t *testing.T) {
 		}
 	}
 }
+
+func TestCompareWithLeader(t *testing.T) {
+	for name, test := range map[string]struct {
+		leader                nodeStatus
+		hung, current, urgent bool
+	}{
+		"only this disk hangs":          {nodeStatus{Applied: 2, Prompt: true}, true, false, true},
+		"the leader's is slow":          {nodeStatus{Applied: 2}, true, false, false},
+		"both hang":                     {nodeStatus{Applied: 2, Stalled: true}, true, true, false},
+		"only the leader's hangs":       {nodeStatus{Applied: 2, Stalled: true}, false, false, false},
+		"applied, but cannot be served": {nodeStatus{Applied: 1, Prompt: true}, true, false, true},
+		"applied":                       {nodeStatus{Applied: 1, Prompt: true}, false, true, false},
+	} {
+		if current, urgent := compareWithLeader(test.leader, 1, test.hung, true); current != test.current || urgent != test.urgent {
+			t.Errorf("%s: current %v, urgent %v", name, current, urgent)
+		}
+	}
+}

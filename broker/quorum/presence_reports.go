@@ -165,7 +165,7 @@ func (q *Quorum) currentPresence() Presence {
 	p := NewPresence(q.cfg.Settings, q.cfg.Calls, "", q.cfg.Incarnation)
 	p.Node, p.Empty = q.cfg.NodeID, false
 	p.Directory, p.End = q.cfg.Directory.String(), node.LastIndex()
-	p.Unfit = node.Rejoining() || q.cfg.Sick != nil && q.cfg.Sick()
+	p.Unfit = node.Rejoining() || q.hasSickMetadataDisk()
 	commit := node.CommitIndex()
 	p.Index = node.AppliedIndex()
 	p.Complete = commit > 0 && p.Index >= commit-1 && !p.Unfit
@@ -174,3 +174,5 @@ func (q *Quorum) currentPresence() Presence {
 	p.Ready = p.Complete && !node.Retired() && !q.removed()
 	return p
 }
+
+func (q *Quorum) hasSickMetadataDisk() bool { return q.cfg.Sick != nil && q.cfg.Sick() }
