@@ -168,12 +168,15 @@ const (
 	askPause    = 300 * time.Millisecond
 )
 
+// askTimeout is the time for a node to read all its metadata from the disk, and to send it.
+const askTimeout = time.Minute
+
 // askRemains returns nil if no node with metadata is at an address. A process that accepts the
 // connection may be a survivor, so any later failure is an error.
 func askRemains(ctx context.Context, calls *rpc.Calls, process protocol.UUID, address string, image bool) (*Remains, error) {
 	for attempt := 1; ; attempt++ {
 		var st statusResponse
-		err := calls.Call(ctx, address, rpc.Status, statusQuestion{Remains: true, Image: image}, &st)
+		err := calls.CallWithin(ctx, askTimeout, address, rpc.Status, statusQuestion{Remains: true, Image: image}, &st)
 		switch op, isOp := errors.AsType[*net.OpError](err); {
 		case isOp && op.Op == "dial" && !syserr.IsExhausted(err):
 			return nil, nil
@@ -190,7 +193,11 @@ func askRemains(ctx context.Context, calls *rpc.Calls, process protocol.UUID, ad
 		if who, err := calls.WhoIs(ctx, address); err == nil && (who.Cluster == "" || who.Incarnation == process) {
 			return nil, nil // it waits to join, or is this node under another name
 		}
-		if attempt == askAttempts || errors.Is(err, context.DeadlineExceeded) || steady.Sleep(ctx, askPause) != nil {
+		if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
+			return nil, fmt.Errorf("the node at %s accepts connections but does not respond: %w; restart it, or stop "+
+				"it to give it up", address, err)
+		}
+		if attempt == askAttempts || steady.Sleep(ctx, askPause) != nil {
 			return nil, fmt.Errorf("cannot read the metadata of the node at %s: %w; use this node's own configuration "+
 				"and credentials, or stop that node to give it up", address, err)
 		}

@@ -7,6 +7,8 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,6 +16,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/protocol"
 )
 
 // nowhere is Nodes without gossip.
@@ -126,5 +129,27 @@ func TestExpiredCertificateIsNoSilence(t *testing.T) {
 		if got := isCurrent(1, reports, img, 1); got != want {
 			t.Errorf("%v: current %v", err, got)
 		}
+	}
+}
+
+// frozenConn is a connection to a stopped process, on which every read has timed out.
+type frozenConn struct{ net.Conn }
+
+func (frozenConn) Read([]byte) (int, error)    { return 0, os.ErrDeadlineExceeded }
+func (frozenConn) Write(b []byte) (int, error) { return len(b), nil }
+
+func TestFrozenSurvivorIsAskedOnce(t *testing.T) {
+	dials := 0
+	calls := rpc.New(rpc.Config{Settings: alone(t).cfg.Settings, NodeID: 1, Log: slog.New(slog.DiscardHandler),
+		Endpoints: []config.Listener{{Name: "PLAINTEXT", InterBroker: true}},
+		Dial: func(context.Context, string, string) (net.Conn, error) {
+			dials++
+			nc, _ := net.Pipe()
+			return frozenConn{nc}, nil
+		}})
+	defer calls.Close()
+	_, err := askRemains(t.Context(), calls, protocol.UUID{}, "frozen:1", false)
+	if !strings.Contains(fmt.Sprint(err), "does not respond") || dials > 2 {
+		t.Errorf("after %d connections: %v", dials, err)
 	}
 }

@@ -178,7 +178,12 @@ const whoIsTimeout = time.Second
 
 // Call sends a call to the node at an address. Both the request and the response are JSON.
 func (x *Calls) Call(ctx context.Context, address string, kind Kind, question, answer any) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	return x.CallWithin(ctx, callTimeout, address, kind, question, answer)
+}
+
+// CallWithin is Call with another timeout. The handshake keeps its own.
+func (x *Calls) CallWithin(ctx context.Context, timeout time.Duration, address string, kind Kind, question, answer any) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	nc, err := x.Open(ctx, address)
 	if err != nil {

@@ -50,7 +50,11 @@ func runRecover(p process, flags settingFlags, yes bool) error {
 	cfg := broker.Config{Settings: static, Logger: log, LoginFile: loginFile(p.environ)}
 	err = cfg.Recover(context.Background(), func(r broker.Recovery) error {
 		printRecovery(p.out, r)
-		if !yes && !askUser(p, "Are the lost nodes wiped, and do you accept these losses?") {
+		question := "Do you accept these losses?"
+		if len(r.Lost) > 0 {
+			question = "Are the lost nodes wiped, and do you accept these losses?"
+		}
+		if !yes && !askUser(p, question) {
 			return errors.New("nothing was changed: to recover without a question, add --yes")
 		}
 		return nil
@@ -58,25 +62,32 @@ func runRecover(p process, flags settingFlags, yes bool) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(p.out, "The quorum is rebuilt. Start this node, and then replace the lost nodes with empty ones.")
+	fmt.Fprintln(p.out, "The quorum is rebuilt. Start this node, and then replace any lost nodes with empty ones.\n"+
+		"Do not run this command on the other survivors.")
 	return nil
 }
 
 func printRecovery(out io.Writer, r broker.Recovery) {
 	fmt.Fprintf(out, `Cluster %s
 Surviving nodes: %s. Node %d has the most complete metadata (%d entries). Node %d becomes the voter.
-Lost nodes: %s. They are unregistered and cannot return with their data. If one of them has
+`, r.ClusterID, ids(r.Survivors), r.Source, r.Entries, r.NodeID)
+	if len(r.Lost) > 0 {
+		fmt.Fprintf(out, `Lost nodes: %s. They are unregistered and cannot return with their data. If one of them has
 survived, start it and run the command again.
-
+`, ids(r.Lost))
+	}
+	fmt.Fprint(out, `
 What can be lost:
   - Metadata changes that no survivor has received: topics, configs, users and ACLs can have an older
     state, and deleted ones can return.
   - Records, committed offsets and transaction outcomes that only the lost nodes had. Each partition
     continues with its longest surviving replica.
-`, r.ClusterID, ids(r.Survivors), r.Source, r.Entries, r.NodeID, ids(r.Lost))
+`)
 	printPartitions(out, "Partitions whose surviving replicas were all out of sync", r.AtRisk)
 	printPartitions(out, "Partitions without a surviving replica, which stay offline", r.Offline)
-	fmt.Fprint(out, "\nWipe the lost nodes first: old voters that reach only each other continue as a second cluster.\n")
+	if len(r.Lost) > 0 {
+		fmt.Fprint(out, "\nWipe the lost nodes first: old voters that reach only each other continue as a second cluster.\n")
+	}
 }
 
 func printPartitions(out io.Writer, what string, names []string) {
