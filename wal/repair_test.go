@@ -13,7 +13,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
+	"weir/internal/testwait"
 	"weir/protocol/record"
 	"weir/wal/vfs"
 )
@@ -223,6 +225,34 @@ func TestRepairCrashes(t *testing.T) {
 				break
 			}
 		}
+	}
+}
+
+// A repair that finds the disk full at any point keeps the intact batches, and succeeds later.
+func TestRepairOnFullDisk(t *testing.T) {
+	t.Parallel()
+	x := newSample(t, stopCleanly)
+	for n := 1; ; n++ {
+		path := copyTree(t, x.path)
+		x.editSegment(t, path, len(x.files)-1, segmentStates["one page"])
+		f := vfs.NewFault(vfs.Unsynced, t.TempDir())
+		d := open(t, path, Options{FS: f, probeInterval: time.Millisecond})
+		l := logOf(t, d, "t-0")
+		_, err := scrubAll(l)
+		noError(t, err)
+		f.Fail(n, syscall.ENOSPC, vfs.Only(vfs.Create, vfs.Write, vfs.Rename))
+		err = x.repair(l, allOffsets)
+		f.Heal()
+		if err == nil && !f.Fired() {
+			return
+		}
+		testwait.Condition(t, "the directory is online", func() bool { return d.Offline() == nil })
+		l = logOf(t, d, "t-0")
+		if got := x.consume(t, l, 1<<20); len(got) < len(x.intact(path)) {
+			t.Fatalf("operation %d (%v): the log has %v", n, err, got)
+		}
+		noError(t, errors.Join(x.repair(l, allOffsets), d.Close()))
+		x.checkRepaired(t, path)
 	}
 }
 
