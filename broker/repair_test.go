@@ -235,6 +235,35 @@ func TestRepairRestoresState(t *testing.T) {
 	}
 }
 
+// A repair that hangs stops neither those in other directories nor the scrub.
+func TestRepairOnHungDisk(t *testing.T) {
+	t.Parallel()
+	s := startSickCluster(t, "log.scrub.interval.ms=0")
+	b := &repairBed{T: t, c: s.c, x: s.clusterClient}
+	for _, topic := range []string{"healthy", "stuck"} { // in a and b
+		s.create(t, topic, 1, 2, 3)
+		s.mustProduce(1, topic, "value of "+topic)
+	}
+	testdamage.Value(t, s.path(3, "b"), "value of stuck")
+	thawRepair := s.disk.freeze(t, ".clean.tmp", false)
+	q := scrub.NewRequest(true)
+	q.Version = 4
+	askBroker[*kmsg.DescribeLogDirsResponse](t, s.c.Broker(3), q)
+	eventually(t, "the repair waits for the disk", func() bool { return s.disk.blocked.Load() > 0 })
+	thaw := s.disk.freeze(t, s.path(3, "b"), false)
+	s.awaitReady(3, "is hung")
+	testdamage.Value(t, s.path(3, "a"), "value of healthy")
+	eventually(t, "the scrub repairs one directory, and reports the other", func() bool {
+		r := b.scrub(3)
+		return len(r.Repaired) == 1 && len(r.Errors) > 0
+	})
+
+	thaw()
+	thawRepair()
+	eventually(t, "no damage remains", func() bool { return scrape(t, s.c.Broker(3))["weir_damaged_replicas"] == 0 })
+	s.reach("stuck", 1, 1, 2, 3)
+}
+
 // The segment is missing on all replicas, and has been uploaded.
 func TestRepairFromTieredStorage(t *testing.T) {
 	t.Parallel()

@@ -47,6 +47,7 @@ type repairJob struct {
 	pause        time.Duration
 	suspects     []suspect
 	isLogged     bool // that the damage cannot be repaired
+	isRunning    bool // an attempt has not returned; it may wait for a hung disk
 }
 
 // suspect is an offset at which a reader has got invalid data from a broker.
@@ -167,6 +168,13 @@ func (x *repairs) retry(id partition.ID) {
 	}
 }
 
+// isPending reports whether a replica waits for a repair, or its repair has not been reported yet.
+func (x *repairs) isPending(id partition.ID) bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.jobs[id] != nil
+}
+
 // retryAll makes all repairs due, because a broker may have returned.
 func (x *repairs) retryAll() {
 	x.mu.Lock()
@@ -215,7 +223,8 @@ func (x *repairs) runIfDue() {
 	})
 }
 
-// attempt repairs as much of a replica as it can, and plans the next attempt.
+// attempt repairs as much of a replica as it can, and plans the next attempt. It does not wait for a
+// disk that hangs, so that the replicas in other directories are still repaired.
 func (x *repairs) attempt(id partition.ID) repairResult {
 	x.working.Lock()
 	defer x.working.Unlock()
@@ -225,6 +234,23 @@ func (x *repairs) attempt(id partition.ID) repairResult {
 		x.mu.Unlock()
 		return repairResult{}
 	}
+	isStuck := job.isRunning
+	job.isRunning, job.dueMs = true, x.m.steadyMs()+longestRepairPause.Milliseconds()
+	x.mu.Unlock()
+	var d *dir
+	if r := x.m.replicas.get(id); r != nil {
+		d = r.dir.Load()
+	}
+	var result repairResult
+	if isStuck || d.awaitUnlessHung(func() { result = x.run(id, job) }) != nil {
+		return repairResult{reason: errDirUnusable.Error(), isUnknown: true}
+	}
+	return result
+}
+
+// run is the work of an attempt.
+func (x *repairs) run(id partition.ID, job *repairJob) repairResult {
+	x.mu.Lock()
 	suspects := job.suspects
 	job.suspects = nil
 	x.mu.Unlock()
@@ -240,6 +266,8 @@ func (x *repairs) attempt(id partition.ID) repairResult {
 
 	x.mu.Lock()
 	defer x.mu.Unlock()
+	defer x.runIfDue()
+	job.isRunning = false
 	if job.notes == notes && !result.isUnknown {
 		x.setLacking(job, result.lacksRecords)
 	}

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"math"
 	"slices"
@@ -92,7 +93,7 @@ func (s *scrubs) continuePass(d *dir, intervalMs int64) (dueMs int64) {
 	}
 	limiter := scrubLimiter{m: m, rate: m.cfg.Static.Int64("log.scrub.bytes.per.second")}
 	savedMs := m.steadyMs()
-	pass := s.newPass(limiter.wait)
+	pass := s.newPass(m.repairs.ctx, limiter.wait)
 	pass.reached = func(log string, offset int64) {
 		state.Log, state.Offset = log, offset
 		if now := m.steadyMs(); now-savedMs >= saveScrubEvery.Milliseconds() {
@@ -161,21 +162,21 @@ func (x *scrubLimiter) wait(n int) {
 // scrubPass verifies logs, one after the other.
 type scrubPass struct {
 	m        *Manager
+	ctx      context.Context
 	scrubber wal.Scrubber
 	reached  func(log string, offset int64) // everything before this position is verified
 	failed   func(log string, err error)
 	verified func(l loadedLog) // may be nil
 }
 
-// newPass returns a pass that calls afterRead after each read.
-func (s *scrubs) newPass(afterRead func(n int)) *scrubPass {
-	ctx := s.m.repairs.ctx
+// newPass returns a pass that calls afterRead after each read, and that ends with ctx.
+func (s *scrubs) newPass(ctx context.Context, afterRead func(n int)) *scrubPass {
 	step := func(n int) error {
 		s.bytes.Add(int64(n))
 		afterRead(n)
 		return ctx.Err()
 	}
-	return &scrubPass{m: s.m, scrubber: wal.Scrubber{Step: step, Rebuilt: s.m.noteRebuilt}}
+	return &scrubPass{m: s.m, ctx: ctx, scrubber: wal.Scrubber{Step: step, Rebuilt: s.m.noteRebuilt}}
 }
 
 // scrubDir verifies the logs of a directory from a position on. It returns an error if it could not
@@ -205,8 +206,8 @@ func (x *scrubPass) scrubDir(d *dir, fromLog string, fromOffset int64) error {
 		x.reached(name, fromOffset)
 		err := x.scrubLog(id, fromOffset)
 		switch {
-		case x.m.repairs.ctx.Err() != nil:
-			return x.m.repairs.ctx.Err()
+		case x.ctx.Err() != nil:
+			return x.ctx.Err()
 		case !d.isUsable():
 			return errDirUnusable
 		case err != nil:
@@ -239,7 +240,7 @@ func (x *scrubPass) scrubLog(id partition.ID, from int64) error {
 		}
 		return nil
 	}
-	if x.verified != nil {
+	if x.verified != nil && x.ctx.Err() == nil {
 		x.verified(l)
 	}
 	return err

@@ -1,12 +1,16 @@
 package replica
 
 import (
+	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"weir/broker/partition"
 	"weir/internal/scrub"
+	"weir/protocol"
 	"weir/wal"
 )
 
@@ -62,37 +66,53 @@ func (s *scrubs) describe(id partition.ID, d wal.Damage) scrub.Range {
 	return entry
 }
 
-func (s *scrubs) runRequested() {
-	m := s.m
-	addError := func(what string, err error) {
-		s.update(func(report *scrub.Report) {
-			report.Errors = appendLimited(report, report.Errors, fmt.Sprintf("%s: %v", what, err))
-		})
-	}
-	pass := s.newPass(func(n int) {
-		s.update(func(report *scrub.Report) { report.Bytes += int64(n) })
+func (s *scrubs) addError(what string, err error) {
+	s.update(func(report *scrub.Report) {
+		report.Errors = appendLimited(report, report.Errors, fmt.Sprintf("%s: %v", what, err))
 	})
-	pass.reached = func(string, int64) {}
-	pass.failed = addError
+}
+
+func (s *scrubs) runRequested() {
 	var damaged []partition.ID
-	pass.verified = func(l loadedLog) {
-		s.update(func(report *scrub.Report) { report.Logs++ })
-		if len(l.log.Damage()) > 0 && !slices.Contains(damaged, l.r.id) {
-			damaged = append(damaged, l.r.id)
+	for _, d := range s.m.dirs {
+		ctx, abandon := context.WithCancel(s.m.repairs.ctx)
+		var found []partition.ID
+		var err error
+		isHung := d.awaitUnlessHung(func() { found, err = s.verifyRequested(ctx, d) }) != nil
+		if abandon(); isHung {
+			s.addError(d.Path, errDirUnusable)
+			continue
+		}
+		if damaged = append(damaged, found...); err != nil {
+			s.addError(d.Path, err)
 		}
 	}
-	for _, d := range m.dirs {
-		began := m.nowMs()
-		if err := pass.scrubDir(d, "", 0); err != nil {
-			addError(d.Path, err)
-		} else {
-			s.save(d, wal.ScrubState{CompleteMs: began})
-		}
-	}
-	for _, id := range damaged {
+	slices.SortFunc(damaged, compareIDs)
+	for _, id := range slices.Compact(damaged) { // a log may have moved to another directory
 		s.repairOrReport(id)
 	}
 	s.update(func(report *scrub.Report) { report.Done = true })
+}
+
+// verifyRequested verifies a directory, and returns the replicas that need a repair.
+func (s *scrubs) verifyRequested(ctx context.Context, d *dir) (damaged []partition.ID, err error) {
+	pass := s.newPass(ctx, func(n int) {
+		s.update(func(report *scrub.Report) { report.Bytes += int64(n) })
+	})
+	pass.reached = func(string, int64) {}
+	pass.failed = s.addError
+	pass.verified = func(l loadedLog) {
+		s.update(func(report *scrub.Report) { report.Logs++ })
+		if len(l.log.Damage()) > 0 || s.m.repairs.isPending(l.r.id) {
+			damaged = append(damaged, l.r.id)
+		}
+	}
+	began := s.m.nowMs()
+	if err := pass.scrubDir(d, "", 0); err != nil {
+		return damaged, err
+	}
+	s.save(d, wal.ScrubState{CompleteMs: began})
+	return damaged, nil
 }
 
 // repairOrReport repairs a replica now, and reports the damage that remains.
@@ -106,14 +126,12 @@ func (s *scrubs) repairOrReport(id partition.ID) {
 			break
 		}
 	}
-	l, _ := m.loadLog(id, nil)
+	l, code := m.loadLog(id, nil)
 	if l.log == nil {
-		if result.isUnknown {
+		if code == protocol.KafkaStorageError {
 			entry := s.describe(id, wal.Damage{})
-			s.update(func(report *scrub.Report) {
-				report.Errors = appendLimited(report, report.Errors,
-					fmt.Sprintf("%s-%d: %s", entry.Topic, entry.Partition, result.reason))
-			})
+			s.addError(fmt.Sprintf("%s-%d", entry.Topic, entry.Partition),
+				errors.New(cmp.Or(result.reason, "the log cannot be loaded")))
 		}
 		return
 	}
