@@ -78,6 +78,14 @@ func TestLessSickReplicaTakesOver(t *testing.T) {
 	w.want("t", 2, []int32{2, 0}, nil)
 }
 
+// A hung disk that is recovering stays in the ISR, but does not inherit a leadership.
+func TestFailoverAvoidsSickReplica(t *testing.T) {
+	w := elrCluster(t)
+	w.report(1, Sickness{Hung: w.sicknessAt(1, hung).Hung})
+	w.fenceBroker(0)
+	w.want("t", 2, []int32{1, 2}, nil)
+}
+
 func TestNoElectionWhenAllDisksAreSlow(t *testing.T) {
 	w := elrCluster(t)
 	before := w.m

@@ -132,7 +132,7 @@ func TestFullDisk(t *testing.T) {
 	for _, step := range []struct {
 		usable int64
 		want   State
-	}{{1 << 20, Full}, {1<<20 + 100, Full}, {2 << 20, ""}} {
+	}{{1 << 20, Full}, {1<<20 + 100<<10, Full}, {2 << 20, ""}} {
 		fs.SetSpace(&vfs.Space{Total: 100 << 20, Usable: step.usable})
 		pass(probeTicks)
 		wantState(t, d, step.want)
