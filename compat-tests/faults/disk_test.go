@@ -42,7 +42,9 @@ func (b *node) mountImage() error {
 	if err := os.Mkdir(memory, 0o755); err != nil {
 		return err
 	}
-	if err := b.network.run(fmt.Sprintf("mount -t tmpfs -o size=%dm faults %s", 2*diskMB+16, memory)); err != nil {
+	// The image from before a power failure stays mounted in the other brokers' mount namespaces
+	// until they restart, so there must be space for several.
+	if err := b.network.run(fmt.Sprintf("mount -t tmpfs -o size=%dm faults %s", 8*diskMB, memory)); err != nil {
 		return err
 	}
 	b.t.Cleanup(func() {
