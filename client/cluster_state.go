@@ -10,6 +10,9 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/status"
 )
@@ -24,10 +27,38 @@ type ClusterState struct {
 }
 
 // ReadClusterState reads the state of the nodes, and removes unreachable brokers from metadata.
-// If the cluster has no quorum, or the user may not describe it, the
-// nodes' health is unknown, and the controller is the one in metadata.
+// If the cluster has no quorum, or the user may not describe it, the nodes' health is unknown, and
+// the controller is the one in metadata.
 func (c *Client) ReadClusterState(ctx context.Context, metadata *kadm.Metadata) *ClusterState {
-	s := &ClusterState{c: c, Cluster: c.readNodes(ctx, metadata)}
+	return c.newClusterState(ctx, c.readNodes(ctx), metadata)
+}
+
+// ReadCluster is like ReadClusterState, and reads the metadata of all topics from the broker that
+// has reported the nodes. So Stale applies to both, and no request goes to a broker that is frozen.
+func (c *Client) ReadCluster(ctx context.Context) (metadata kadm.Metadata, s *ClusterState, err error) {
+	nodes := c.readNodes(ctx)
+	if nodes.from != nil {
+		metadata, err = readMetadata(ctx, nodes.from)
+	} else if err = c.ExplainOutdated(ctx); err == nil {
+		metadata, err = kadm.NewClient(c.Client).Metadata(ctx)
+	}
+	if err != nil {
+		return metadata, nil, err
+	}
+	s = c.newClusterState(ctx, nodes, &metadata)
+	return metadata, s, nil
+}
+
+func (c *Client) newClusterState(ctx context.Context, nodes nodeReport, metadata *kadm.Metadata) *ClusterState {
+	s := &ClusterState{c: c, Cluster: nodes.Cluster}
+	if !nodes.hasQuorum {
+		s.Leader = metadata.Controller
+	}
+	if nodes.from == nil { // all that old clusters tell
+		for _, b := range metadata.Brokers {
+			s.AddBroker(b.NodeID, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))), *cmp.Or(b.Rack, new("")), false)
+		}
+	}
 	for _, m := range s.Members {
 		if m.Broker != status.NoBroker {
 			up := m.Broker != status.Fenced && m.Broker != status.Unreachable
@@ -56,31 +87,57 @@ func (c *Client) ReadClusterState(ctx context.Context, metadata *kadm.Metadata) 
 // silentAfter is how long readNodes waits for a broker before it asks the next one.
 const silentAfter = 3 * time.Second
 
+// nodeReport is what a broker says about the nodes.
+type nodeReport struct {
+	status.Cluster
+	from      *kgo.Broker // nil if no broker has responded
+	hasQuorum bool        // it has also described the quorum
+}
+
 // readNodes asks one broker after the other, until one has current metadata. The bootstrap servers
 // are not enough: a broker with outdated metadata closes connections, and may be the only one of
 // them, as for its own console.
-func (c *Client) readNodes(ctx context.Context, metadata *kadm.Metadata) status.Cluster {
-	nodes := status.Cluster{Leader: metadata.Controller} // all that old clusters tell
-	asked := c.Client.SeedBrokers()
-	for _, b := range metadata.Brokers {
-		nodes.AddBroker(b.NodeID, net.JoinHostPort(b.Host, strconv.Itoa(int(b.Port))), *cmp.Or(b.Rack, new("")), false)
-		asked = append(asked, c.Broker(int(b.NodeID)))
-	}
-	for _, b := range asked {
-		read := status.Cluster{Leader: -1}
+func (c *Client) readNodes(ctx context.Context) (nodes nodeReport) {
+	for _, b := range append(c.Client.SeedBrokers(), c.Client.DiscoveredBrokers()...) {
+		read := nodeReport{Cluster: status.Cluster{Leader: -1}, from: b}
 		limited, cancel := context.WithTimeout(ctx, silentAfter)
 		err := read.ReadBrokers(limited, b)
+		if err != nil { // the connection may have ended since its last use
+			err = read.ReadBrokers(limited, b)
+		}
 		if cancel(); err != nil {
 			continue
 		}
-		if read.ReadQuorum(ctx, b) != nil {
-			read.Leader = metadata.Controller
-		}
+		read.hasQuorum = read.ReadQuorum(ctx, b) == nil
 		if nodes = read; !read.Stale || read.Leader < 0 {
 			break
 		}
 	}
 	return nodes
+}
+
+// readMetadata is like Metadata of kadm, which cannot ask a given broker.
+func readMetadata(ctx context.Context, b *kgo.Broker) (kadm.Metadata, error) {
+	r, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, b)
+	if err != nil {
+		return kadm.Metadata{}, err
+	}
+	m := kadm.Metadata{Cluster: *cmp.Or(r.ClusterID, new("")), Controller: r.ControllerID, Topics: kadm.TopicDetails{}}
+	for _, b := range r.Brokers {
+		m.Brokers = append(m.Brokers, kadm.BrokerDetail{NodeID: b.NodeID, Host: b.Host, Port: b.Port, Rack: b.Rack})
+	}
+	slices.SortFunc(m.Brokers, func(a, b kadm.BrokerDetail) int { return cmp.Compare(a.NodeID, b.NodeID) })
+	for _, t := range r.Topics {
+		topic := kadm.TopicDetail{Topic: *cmp.Or(t.Topic, new("")), ID: t.TopicID, IsInternal: t.IsInternal,
+			Partitions: kadm.PartitionDetails{}, Err: kerr.ErrorForCode(t.ErrorCode)}
+		for _, p := range t.Partitions {
+			topic.Partitions[p.Partition] = kadm.PartitionDetail{Topic: topic.Topic, Partition: p.Partition,
+				Leader: p.Leader, LeaderEpoch: p.LeaderEpoch, Replicas: p.Replicas, ISR: p.ISR,
+				OfflineReplicas: p.OfflineReplicas, Err: kerr.ErrorForCode(p.ErrorCode)}
+		}
+		m.Topics[topic.Topic] = topic
+	}
+	return m, nil
 }
 
 // Moves returns the running reassignments, which it reads on first use. They are missing without an

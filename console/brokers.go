@@ -94,11 +94,10 @@ var troubledColumns = []column[troubled]{
 }
 
 func showBrokers(k *cluster, r *http.Request, f form) (*page, error) {
-	metadata, err := k.admin.Metadata(r.Context())
+	metadata, state, err := k.ReadCluster(r.Context())
 	if err != nil {
 		return nil, err
 	}
-	state := k.ReadClusterState(r.Context(), &metadata)
 	p := &brokersPage{form: f, Controller: state.Leader, State: state, Rows: listBrokers(state)}
 	stored, sizes := readDisks(r.Context(), state)
 	for i := range p.Rows {

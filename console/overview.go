@@ -3,6 +3,8 @@ package console
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -102,6 +104,9 @@ func (c *monitor) overviews(ctx context.Context, since time.Time) (history []*ov
 func (c *monitor) overview(ctx context.Context) (*overview, error) {
 	begun := time.Now()
 	metadata, err := c.admin.Metadata(ctx)
+	if errors.Is(err, io.EOF) {
+		err = cmp.Or(c.ExplainOutdated(ctx), err)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -109,11 +109,10 @@ func (s *Session) showBroker(all []brokerRow, name string) error {
 
 // listBrokers returns the brokers by id, also those that do not run.
 func (s *Session) listBrokers(ctx context.Context) ([]brokerRow, *client.ClusterState, error) {
-	metadata, err := s.admin.Metadata(ctx)
+	metadata, state, err := s.ReadCluster(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	state := s.ReadClusterState(ctx, &metadata)
 	var all []brokerRow
 	for _, known := range state.Brokers {
 		all = append(all, brokerRow{ID: known.ID, Address: known.Address, Rack: known.Rack, Up: known.Up})
@@ -130,7 +129,10 @@ func (s *Session) listBrokers(ctx context.Context) ([]brokerRow, *client.Cluster
 		}
 	}
 	slices.SortFunc(all, func(a, b brokerRow) int { return cmp.Compare(a.ID, b.ID) })
-	s.warnIfHidden(ctx, "sizes are unknown: "+s.lacks("Describe on the cluster").Error())
+	// The nodes' health needs the same permission, and the question could go to a frozen broker.
+	if !slices.ContainsFunc(state.Members, func(m status.Member) bool { return m.Responds != nil }) {
+		s.warnIfHidden(ctx, "sizes are unknown: "+s.lacks("Describe on the cluster").Error())
+	}
 	s.addBrokerDetails(ctx, all, state)
 	return all, state, nil
 }

@@ -2,11 +2,14 @@ package commands
 
 import (
 	"context"
+	"net"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/broker/brokertest"
+	"weir/client"
 	"weir/internal/testwait"
 )
 
@@ -54,5 +57,36 @@ func TestBytesText(t *testing.T) {
 	}
 	if got := BytesText(nil); got != "unknown" {
 		t.Errorf("no number: got %s", got)
+	}
+}
+
+// The list is complete while a broker that the controller has not fenced responds to no client.
+func TestBrokersWithFrozenBroker(t *testing.T) {
+	if testing.Short() {
+		t.Skip("three brokers")
+	}
+	t.Parallel()
+	c := brokertest.StartCluster(t, 3)
+	frozen, err := net.Listen("tcp", "127.0.0.1:0") // accepts connections and never responds
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer frozen.Close()
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		if address != c.Addrs()[0] {
+			address = frozen.Addr().String()
+		}
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}
+	s, err := Connect(t.Context(), Options{Server: c.Addrs()[0]}, Streams{}, client.Dialer(dial))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 25*time.Second) // less than request.timeout.ms
+	defer cancel()
+	metadata, state, err := s.ReadCluster(ctx)
+	if err != nil || len(state.Brokers) != 3 || metadata.Cluster != state.ClusterID {
+		t.Errorf("got the metadata %+v, the state %+v and the error %v", metadata, state, err)
 	}
 }

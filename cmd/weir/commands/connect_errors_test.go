@@ -96,6 +96,9 @@ func (outdated) Hooks() []filter.Hook {
 		filter.OnRequest(func(*filter.Exchange, *kmsg.MetadataRequest) (kmsg.Response, error) {
 			return nil, errors.New("outdated")
 		}),
+		filter.OnRequest(func(*filter.Exchange, *kmsg.DescribeClusterRequest) (kmsg.Response, error) {
+			return nil, errors.New("outdated")
+		}),
 		filter.OnResponse(func(_ *filter.Exchange, r *kmsg.DescribeQuorumResponse) error {
 			(&status.Survey{Nodes: map[int32]*status.NodeReport{1: {NotReady: "its disk is hung"}}}).AddTo(r)
 			return nil
