@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -82,32 +83,31 @@ func (s *suite) failDisks(name string) error {
 	return nil
 }
 
-// measure causes the fault while a client produces. Then it restarts the leader, because Kafka
-// stops when its only disk is full.
+// measure causes the fault while a client produces. The measurement lasts until the partition has
+// another leader or the disk has returned, so it cannot end before the fault has had its effect.
+// Then it restarts the leader, because Kafka stops when its only disk is full.
 func (f diskFault) measure(c *cluster, topic string, leader *broker) (result, error) {
-	measured, ended := make(chan struct{}), make(chan error, 1)
-	began := false
+	var failed error
+	endFault := func() error { return nil }
 	gap, err := longestGap(c, topic, func() {
-		began = true
-		go func() { // the client must not pause while the disk fills
-			end, err := f.begin(leader.dataDir())
-			if err == nil {
-				select {
-				case <-measured:
-				case <-time.After(diskReturnsAfter):
-				}
-				err = end()
-			}
-			ended <- err
-		}()
+		end, err := f.begin(leader.dataDir())
+		if err != nil {
+			failed = err
+			return
+		}
+		endFault = sync.OnceValue(end)
+		began := time.Now()
+		time.AfterFunc(diskReturnsAfter, func() { _ = endFault() }) // the other call has the error
+		failed = poll(c.otherThan(leader), func(w *wire) (bool, error) {
+			time.Sleep(100 * time.Millisecond) // polling must not take the brokers' CPU time
+			moved, err := c.hasOtherLeader(w, topic, leader)
+			return moved || time.Since(began) > diskReturnsAfter, err
+		})
 	})
-	if close(measured); began {
-		err = errors.Join(err, <-ended)
+	if err := errors.Join(err, failed, endFault()); err != nil {
+		return nil, err
 	}
-	if err == nil {
-		err = leader.stop(false)
-	}
-	if err != nil {
+	if err := leader.stop(false); err != nil {
 		return nil, err
 	}
 	return result{gapFigure: gap}, leader.start()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -94,22 +95,23 @@ func measureSignal(signal syscall.Signal, c *cluster, topic string, leader *brok
 // measureStop stops the leader with SIGSTOP, so that its connections stay open. A client on such a
 // connection would measure its own timeout, so another broker is polled for the new leader.
 func measureStop(c *cluster, topic string, leader *broker) (result, error) {
-	metadata := kmsg.NewPtrMetadataRequest()
-	t := kmsg.NewMetadataRequestTopic()
-	t.Topic = kmsg.StringPtr(topic)
-	metadata.Topics = append(metadata.Topics, t)
 	begin := time.Now()
 	leader.signal(syscall.SIGSTOP)
 	defer leader.signal(syscall.SIGCONT)
-	err := poll(c.otherThan(leader), func(w *wire) (bool, error) {
-		response, err := w.call(metadata, 8)
-		if err != nil {
-			return false, err
-		}
-		now := response.(*kmsg.MetadataResponse).Topics[0].Partitions[0].Leader
-		return now > 0 && c.nodes[now-1] != leader, nil
-	})
+	err := poll(c.otherThan(leader), func(w *wire) (bool, error) { return c.hasOtherLeader(w, topic, leader) })
 	return result{"another leader ms": milliseconds(time.Since(begin))}, err
+}
+
+// hasOtherLeader reports whether another broker than old leads the only partition of a topic.
+func (c *cluster) hasOtherLeader(w *wire, topic string, old *broker) (bool, error) {
+	metadata := kmsg.NewPtrMetadataRequest()
+	metadata.Topics = []kmsg.MetadataRequestTopic{{Topic: &topic}}
+	response, err := w.call(metadata, 8)
+	if err != nil {
+		return false, err
+	}
+	now := response.(*kmsg.MetadataResponse).Topics[0].Partitions[0].Leader
+	return now > 0 && c.nodes[now-1] != old, nil
 }
 
 // acks records the longest time between two acknowledgements.
@@ -147,8 +149,8 @@ func (a *acks) areArriving() bool {
 }
 
 // longestGap produces a record every two milliseconds, calls happen, and returns the longest time
-// without an acknowledgement since then, in milliseconds. The client retries after 10 ms, so that
-// its backoff hardly counts.
+// without an acknowledgement since then, in milliseconds. It produces while happen runs, and for
+// some seconds after that. The client retries after 10 ms, so that its backoff hardly counts.
 func longestGap(c *cluster, topic string, happen func()) (float64, error) {
 	const before, after = time.Second, 3 * time.Second
 	client, err := producer(c, topic, kgo.MetadataMinAge(50*time.Millisecond),
@@ -169,7 +171,12 @@ func longestGap(c *cluster, topic string, happen func()) (float64, error) {
 	}
 	send(func(passed time.Duration) bool { return passed > before && a.areArriving() })
 	a.resetLongest()
-	happen()
+	var happened atomic.Bool
+	go func() {
+		happen()
+		happened.Store(true)
+	}()
+	send(func(time.Duration) bool { return happened.Load() })
 	send(func(passed time.Duration) bool {
 		return passed > after && a.areArriving() || passed > maxWait
 	})

@@ -65,7 +65,9 @@ var notes = map[string]string{
 	"Sick disks": "Each broker has a small ext4 file system, which is filled, or frozen with fsfreeze. " +
 		"The disk returns after 60 s, so a gap of that length means that the cluster waited for it. " +
 		"Kafka has neither a repair nor a scrub. The repair is the time of weir cluster scrub after " +
-		"a replica was overwritten with zeros. The scrub runs at its default rate.",
+		"a replica was overwritten with zeros. The scrub runs at its default rate. Kafka has one run " +
+		"of each fault, and Weir three. Other programs kept both processors busy during these runs, " +
+		"so the times are longer than on a quiet machine.",
 	"The proxy": "These figures are quotients, with a proxy in front of Kafka and in front of Weir. " +
 		"The bar must hold for both.",
 	confluentTopic: "The programs take turns in front of the same Weir broker. Confluent's have " +
