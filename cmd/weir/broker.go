@@ -60,7 +60,8 @@ func runBroker(flags settingFlags, p process) error {
 	requests := awaitStopRequests(&flags.ephemeral)
 	defer requests.close()
 	static, warnings, err := flags.resolve(p.environ)
-	log := brokerLog(p.err, static)
+	log, flush := runningLog(p.err, static)
+	defer flush()
 	defer flags.ephemeral.clean(log)()
 	warn(log, warnings)
 	if err != nil {

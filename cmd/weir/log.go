@@ -5,6 +5,7 @@ import (
 	"log/slog"
 
 	"weir/config"
+	"weir/internal/nodehealth"
 )
 
 // newLog returns a logger that writes lines to w, as text or as JSON.
@@ -23,4 +24,12 @@ func brokerLog(w io.Writer, s *config.Static) *slog.Logger {
 		level = slog.LevelInfo // the settings are checked, so this cannot happen
 	}
 	return newLog(w, s.String("logger.format"), level)
+}
+
+// runningLog is brokerLog for a broker that must keep running while w is blocked. flush waits for w.
+func runningLog(w io.Writer, s *config.Static) (log *slog.Logger, flush func()) {
+	out := &nodehealth.Output{To: w}
+	log = brokerLog(out, s)
+	out.Dropped = func(lines int) { log.Error("log lines were dropped while the log was blocked", "lines", lines) }
+	return log, out.Flush
 }
