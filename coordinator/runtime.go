@@ -107,7 +107,7 @@ func (r *Runtime[M]) shard(partition int32) *shard[M] {
 // queued.
 func (r *Runtime[M]) Do(partition int32, op Operation[M], done Done) {
 	s := r.shard(partition)
-	if s == nil {
+	if s == nil || s.deposed.Load() {
 		done(nil, ErrNotCoordinator)
 		return
 	}
@@ -130,7 +130,7 @@ func (r *Runtime[M]) Partitions() []int32 {
 	defer r.mu.RUnlock()
 	var out []int32
 	for p, s := range r.shards {
-		if s.elected.Load() {
+		if s.elected.Load() && !s.deposed.Load() {
 			out = append(out, p)
 		}
 	}
@@ -149,6 +149,7 @@ func (r *Runtime[M]) Elected(partition, epoch int32) {
 	}
 	r.mu.Unlock()
 	if s != nil {
+		s.announce(epoch, false)
 		s.submit(event[M]{control: func() { s.elect(epoch) }})
 	}
 }
@@ -157,6 +158,7 @@ func (r *Runtime[M]) Elected(partition, epoch int32) {
 // if the runtime knows a newer epoch.
 func (r *Runtime[M]) Resigned(partition, epoch int32) {
 	if s := r.shard(partition); s != nil {
+		s.announce(epoch, true)
 		s.submit(event[M]{control: func() { s.resign(epoch) }})
 	}
 }
@@ -172,6 +174,9 @@ func (r *Runtime[M]) Repaired(partition int32) {
 // TopicDeleted reports that the topic was deleted. A new topic starts again at epoch 0.
 func (r *Runtime[M]) TopicDeleted() {
 	for _, s := range r.copyShards() {
+		s.mu.Lock()
+		s.announced = -1
+		s.mu.Unlock()
 		s.submit(event[M]{control: func() { s.unload(); s.epoch = -1 }})
 	}
 }

@@ -37,11 +37,13 @@ type shard[M Machine] struct {
 	runtime   *Runtime[M]
 	partition int32
 	elected   atomic.Bool
+	deposed   atomic.Bool // see announce
 
-	mu      sync.Mutex
-	queue   []event[M]
-	spare   []event[M]
-	running bool
+	mu        sync.Mutex
+	announced int32 // the newest epoch that announce has seen
+	queue     []event[M]
+	spare     []event[M]
+	running   bool
 
 	// Only the goroutine that runs the shard uses the fields below.
 
@@ -68,6 +70,17 @@ type shard[M Machine] struct {
 
 func newShard[M Machine](r *Runtime[M], partition int32) *shard[M] {
 	return &shard[M]{runtime: r, partition: partition, epoch: -1, waiting: make(map[Token]Done)}
+}
+
+// announce notes a change of the leader before the shard handles it. The shard may wait for a hung
+// disk, and requests must not queue behind it once another broker leads.
+func (s *shard[M]) announce(epoch int32, deposed bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if epoch >= s.announced {
+		s.announced = epoch
+		s.deposed.Store(deposed)
+	}
 }
 
 // submit runs e at once if the shard is idle, and queues it otherwise.

@@ -78,6 +78,26 @@ func TestBatchesWhatQueuedUp(t *testing.T) {
 	})
 }
 
+func TestResignedShardRejectsWhileItsAppendHangs(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBed(t, nil)
+		b.lead()
+		b.log.block, b.log.entered = make(chan struct{}), make(chan struct{}, 10)
+		go b.ask(write("a"))
+		<-b.log.entered
+		b.rt.Resigned(0, 100)
+		b.ask(read).want(t, "during the append", "error: "+ErrNotCoordinator.Error())
+		if led := b.rt.Partitions(); len(led) > 0 {
+			t.Errorf("the runtime leads %v", led)
+		}
+		b.rt.Elected(0, 101)
+		b.rt.Resigned(0, 100)
+		close(b.log.block)
+		synctest.Wait()
+		b.ask(read).want(t, "after the next election", "1")
+	})
+}
+
 func TestRepliesWaitForTheHighWatermark(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBed(t, nil)
