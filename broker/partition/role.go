@@ -45,6 +45,10 @@ func (p *Partition) BecomeLeader(nowMs int64, m *Metadata, e *Effects) {
 		for _, id := range p.isr.committed {
 			if !slices.Contains(m.ISR, id) && p.isr.change != shrinking {
 				p.noteRejected(nowMs, id)
+				// Its broker may return with a full disk, and must not hold up the high watermark.
+				if f := p.follower(id); f != nil {
+					f.caughtUpMs, f.fetchMs = 0, 0
+				}
 			}
 		}
 		p.isr.commit(m.ISR)
