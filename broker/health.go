@@ -3,11 +3,13 @@ package broker
 import (
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 
 	"weir/broker/replica"
 	"weir/controller"
 	"weir/internal/nodehealth"
+	"weir/wal/vfs"
 )
 
 // watchDisks creates b.disks, and returns the log directories with theirs.
@@ -16,7 +18,7 @@ func (b *Broker) watchDisks() []replica.DirConfig {
 		if b.disks.Of(path) == nil {
 			b.disks = append(b.disks, nodehealth.NewDisk(nodehealth.DiskConfig{
 				Path:    path,
-				FS:      b.cfg.FS,
+				FS:      probeFS{b.cfg.FS},
 				Timeout: b.settings.Duration("disk.hang.timeout.ms"),
 				Changed: b.placements.Wake,
 				Log:     b.log,
@@ -30,6 +32,18 @@ func (b *Broker) watchDisks() []replica.DirConfig {
 	}
 	watch(b.dirs.MetadataDir())
 	return dirs
+}
+
+// probeFS implements nodehealth.FS.
+type probeFS struct{ vfs.FS }
+
+func (p probeFS) Usable(dir string) (int64, error) {
+	space, err := p.Statfs(dir)
+	return space.Usable, err
+}
+
+func (p probeFS) OpenForWriting(name string) (nodehealth.File, error) {
+	return p.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o644)
 }
 
 // maxReportedDamage limits the partitions in a heartbeat. The others follow as these are repaired.

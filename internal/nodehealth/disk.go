@@ -2,21 +2,33 @@ package nodehealth
 
 import (
 	"errors"
+	"io"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"weir/internal/syserr"
-	"weir/wal/vfs"
 )
+
+// FS is the file system that probes use.
+type FS interface {
+	Usable(dir string) (bytes int64, err error)
+	OpenForWriting(name string) (File, error) // creates the file if necessary
+	Remove(name string) error
+}
+
+// File is a file of an FS.
+type File interface {
+	io.WriteCloser
+	Sync() error
+}
 
 // DiskConfig configures a Disk.
 type DiskConfig struct {
 	Path    string // the directory
-	FS      vfs.FS
+	FS      FS
 	Timeout time.Duration // disk.hang.timeout.ms
 	// Changed is called after State or Slow has changed, without locks and by one goroutine at a
 	// time.
@@ -266,8 +278,8 @@ func (d *Disk) probe() {
 	defer d.probing.Store(false)
 	write := d.Begin(Write)
 	lacking := d.lacking.Load()
-	if space, err := d.cfg.FS.Statfs(d.cfg.Path); err == nil {
-		if free := space.Usable - d.reserve.Load(); free <= 0 {
+	if usable, err := d.cfg.FS.Usable(d.cfg.Path); err == nil {
+		if free := usable - d.reserve.Load(); free <= 0 {
 			d.NoSpace(maxLacking / 16)
 		} else if lacking > 0 && free >= 2*lacking && d.fits(min(lacking, maxLacking/16)) {
 			d.lacking.CompareAndSwap(lacking, 0)
@@ -277,7 +289,7 @@ func (d *Disk) probe() {
 		write.End()
 		return
 	}
-	f, err := d.cfg.FS.OpenFile(filepath.Join(d.cfg.Path, probeName), os.O_WRONLY|os.O_CREATE, 0o644)
+	f, err := d.cfg.FS.OpenForWriting(filepath.Join(d.cfg.Path, probeName))
 	if err != nil {
 		write.End()
 		return
@@ -293,7 +305,7 @@ func (d *Disk) probe() {
 // quota are used up.
 func (d *Disk) fits(bytes int64) bool {
 	path := filepath.Join(d.cfg.Path, probeName+".tmp")
-	f, err := d.cfg.FS.Create(path)
+	f, err := d.cfg.FS.OpenForWriting(path)
 	if err == nil {
 		_, err = f.Write(make([]byte, bytes))
 		err = errors.Join(err, f.Close(), d.cfg.FS.Remove(path))

@@ -2,6 +2,7 @@ package nodehealth
 
 import (
 	"log/slog"
+	"os"
 	"testing"
 	"time"
 
@@ -9,11 +10,22 @@ import (
 	"weir/wal/vfs"
 )
 
+type probeFS struct{ vfs.FS }
+
+func (p probeFS) Usable(dir string) (int64, error) {
+	space, err := p.Statfs(dir)
+	return space.Usable, err
+}
+
+func (p probeFS) OpenForWriting(name string) (File, error) {
+	return p.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o644)
+}
+
 // newTestDisk returns a Disk whose timer never fires, and a function that lets ticks pass.
 func newTestDisk(t *testing.T, fs vfs.FS) (d *Disk, pass func(ticks int), changes *int) {
 	changes = new(int)
 	d = NewDisk(DiskConfig{
-		Path: t.TempDir(), FS: fs, Timeout: 100 * time.Hour, Log: slog.New(slog.DiscardHandler),
+		Path: t.TempDir(), FS: probeFS{fs}, Timeout: 100 * time.Hour, Log: slog.New(slog.DiscardHandler),
 		Changed: func() { *changes++ },
 	})
 	t.Cleanup(d.Close)
