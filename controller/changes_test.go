@@ -22,16 +22,16 @@ func (w *world) wantChanges(want ...string) {
 func TestExplain(t *testing.T) {
 	w := three(t)
 	w.wantChanges()
-	w.alterISR(0, 0, 1)
+	_ = w.alterISR(0, 0, 1)
 	w.wantChanges("t-0: ISR shrank: broker 2 fell behind")
-	w.reassign(0, 0, 1)
+	_ = w.reassign(0, 0, 1)
 	w.wantChanges("t-0: reassignment completed: AlterPartitionReassignments request")
-	w.reassign(0, 1, 2)
+	_ = w.reassign(0, 1, 2)
 	w.wantChanges("t-0: reassignment started: AlterPartitionReassignments request")
-	w.reassign(0)
+	_ = w.reassign(0)
 	w.wantChanges("t-0: reassignment cancelled: AlterPartitionReassignments request")
-	w.reassign(0, 1, 2)
-	w.alterISR(0, 0, 1, 2)
+	_ = w.reassign(0, 1, 2)
+	_ = w.alterISR(0, 0, 1, 2)
 	w.wantChanges("t-0: reassignment completed: broker 2 caught up", "t-0: leader changed: broker 2 caught up")
 
 	w.beat(0, func(q *kmsg.BrokerHeartbeatRequest) { q.WantShutdown = true })
@@ -51,7 +51,7 @@ func TestExplain(t *testing.T) {
 	w.wantChanges("t-0: unclean leader election: records may be lost: ElectLeaders request")
 	w.beat(2, nil)
 	w.wantChanges("t-1: leader changed: broker 2 is online")
-	w.alterISR(1, 2, 1)
+	_ = w.alterISR(1, 2, 1)
 	w.wantChanges("t-1: ISR expanded: broker 1 caught up")
 }
 

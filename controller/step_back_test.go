@@ -141,7 +141,7 @@ func TestSteppingBackSettles(t *testing.T) {
 				for _, id := range r.Perm(3) {
 					w.report(int32(id), w.sicknessAt(int32(id), states[id]))
 					if p := w.part(0); !slices.Contains(p.ISR, int32(id)) {
-						w.alterISR(0, append(slices.Clone(p.ISR), int32(id))...)
+						_ = w.alterISR(0, append(slices.Clone(p.ISR), int32(id))...) // a sick replica is rejected
 					}
 					w.elect(preferredElection, 0)
 					if p := w.part(0); len(p.ISR) < 2 || len(p.ELR) > 0 || p.Recovering || p.Leader < 0 {
