@@ -311,7 +311,7 @@ func (r *reader) readSmallAt(f *readFile, pos, n, end int64) (more bool, err err
 // file that was cut while the log was open is shorter than its segment.
 func (f *readFile) readAhead(b []byte, pos int64, needed int) (int, error) {
 	n, err := f.ReadAt(b, pos)
-	if err != nil && (err != io.EOF || n < needed) {
+	if err != nil && (!errors.Is(err, io.EOF) || n < needed) {
 		return 0, readError(err)
 	}
 	return n, nil
