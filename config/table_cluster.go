@@ -16,6 +16,26 @@ var clusterTable = []Setting{
 		Doc: "The rack or zone of this broker. The replicas of a partition are spread over racks."},
 	{Name: "broker.session.timeout.ms", Type: Int, Default: "9000", Honoured: true,
 		Doc: "Time without a heartbeat after which the controller fences a broker."},
+	{Name: "cluster.balance", Type: String, Null: true, Update: ClusterWide, Honoured: true, Weir: true,
+		Rule: &Rule{Words: []string{"off", "repair", "auto"}},
+		Doc: "Whether the controller moves replicas by itself. repair replaces the replicas of dead " +
+			"brokers, spreads partitions over racks and relieves full disks; auto also evens out " +
+			"replicas and leaders. Default: what was recorded when the cluster was created, or off."},
+	{Name: "cluster.balance.cancel.pause.ms", Type: Long, Default: "3600000", Update: ClusterWide,
+		Honoured: true, Weir: true, Rule: &atLeast0,
+		Doc: "How long automatic moves pause after a client has cancelled a reassignment."},
+	{Name: "cluster.balance.dead.broker.ms", Type: Long, Default: "900000", Update: ClusterWide,
+		Honoured: true, Weir: true, Rule: &atLeast1,
+		Doc: "Time after which the replicas of a broker that is down are rebuilt on other brokers."},
+	{Name: "cluster.balance.interval.ms", Type: Int, Default: "30000", Update: ClusterWide,
+		Honoured: true, Weir: true, Rule: &atLeast1,
+		Doc: "How often brokers report their disk usage, and the controller plans moves."},
+	{Name: "cluster.balance.rate", Type: Long, Default: "67108864", Update: ClusterWide,
+		Honoured: true, Weir: true, Rule: &atLeast1,
+		Doc: "Maximum bytes per second that a broker copies for Weir's own moves of replicas."},
+	{Name: "cluster.balance.stable.ms", Type: Long, Default: "300000", Update: ClusterWide,
+		Honoured: true, Weir: true, Rule: &atLeast0,
+		Doc: "How long no broker must have started or stopped before automatic moves begin."},
 	{Name: "cluster.id", Type: String, Null: true, Honoured: true, Weir: true, Rule: &clusterID,
 		Doc: "The cluster id, usually 16 bytes in URL-safe base64. The broker refuses a data " +
 			"directory of another cluster. Default: the id in the data directory, or a random " +

@@ -112,7 +112,10 @@ func TestUpdateModesAsKafka(t *testing.T) {
 	for _, row := range golden(t, "updates.tsv") {
 		want[row[0]] = map[string]Update{"per-broker": PerBroker, "cluster-wide": ClusterWide}[row[1]]
 	}
-	want[Follow] = ClusterWide // Kafka has no such setting
+	for _, own := range []string{Follow, "cluster.balance", "cluster.balance.cancel.pause.ms", "cluster.balance.dead.broker.ms",
+		"cluster.balance.interval.ms", "cluster.balance.rate", "cluster.balance.stable.ms"} {
+		want[own] = ClusterWide // Kafka has no such setting
+	}
 	for _, s := range Settings(BrokerScope) {
 		if s.Update != want[s.Name] {
 			t.Errorf("%s: update mode %d, want %d", s.Name, s.Update, want[s.Name])

@@ -4,6 +4,7 @@ package config
 // group does not wait three seconds for more members, and the broker does not wait for the disk.
 func ForTests() map[string]string {
 	return map[string]string{
+		"cluster.balance":                  "off",
 		"group.initial.rebalance.delay.ms": "0",
 		"log.scrub.interval.ms":            "0",
 		"fsync.enable":                     "false",

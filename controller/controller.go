@@ -42,14 +42,15 @@ func ConfigOf(s *config.Static) Config {
 }
 
 // Controller decides requests while its node leads the quorum. Everything durable is in the Image
-// that each call receives. The controller itself keeps only broker sessions, quota usage and the
-// ids of topics that a reset removed, which a new leader starts afresh. It is not safe for
+// that each call receives. The controller itself keeps only broker sessions, quota usage, planned
+// moves and the ids of topics that a reset removed, which a new leader starts afresh. It is not safe for
 // concurrent use.
 type Controller struct {
 	cfg           Config
 	sessions      map[int32]*session
 	sick          reports
 	upkeep        upkeep
+	balancer      balancer
 	mutations     mutations
 	removedTopics map[string]removedTopic // by topic name, see ResetRequest
 	reason        string                  // of the current decision, see because
@@ -122,11 +123,13 @@ func (c *Controller) Handle(in Input) (resp kmsg.Response, records []Record) {
 			r, records := c.followTopics(in, followed)
 			return r, records
 		}
-		return c.createTopics(in, q)
+		resp, records = c.createTopics(in, q)
+		return resp, markPlaced(in.Image, assignedTopics(q), records)
 	case *kmsg.DeleteTopicsRequest:
 		return c.deleteTopics(in, q)
 	case *kmsg.CreatePartitionsRequest:
-		return c.createPartitions(in, q)
+		resp, records = c.createPartitions(in, q)
+		return resp, markPlaced(in.Image, assignedTopics(q), records)
 	case *kmsg.AlterConfigsRequest:
 		return c.alterConfigs(in, q)
 	case *kmsg.IncrementalAlterConfigsRequest:
@@ -134,9 +137,9 @@ func (c *Controller) Handle(in Input) (resp kmsg.Response, records []Record) {
 	case *kmsg.ElectLeadersRequest:
 		return c.electLeaders(in, q)
 	case *kmsg.AlterPartitionAssignmentsRequest:
-		return c.alterReassignments(in, q)
+		return c.reassign(in, q)
 	case *kmsg.ListPartitionReassignmentsRequest:
-		return listReassignments(in.Image, q), nil
+		return c.listReassignments(in, q), nil
 	case *kmsg.AlterClientQuotasRequest:
 		return alterClientQuotas(in.Image, q)
 	case *kmsg.AlterPartitionRequest:

@@ -195,6 +195,8 @@ func (c *Controller) runUpkeep(in Input) []Record {
 			u.balanceMs = in.SteadyMs
 		}
 		return records
+	case in.SteadyMs >= c.balancer.dueMs():
+		return c.balanceStep(in)
 	}
 	return nil
 }

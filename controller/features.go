@@ -52,6 +52,7 @@ var SupportedFeatures = []FeatureRange{
 	{Name: ShareVersion, Min: 0, Max: 2},       // share groups (KIP-932), dead letters (KIP-1191)
 	{Name: StreamsVersion, Min: 0, Max: 1},     // streams groups (KIP-1071)
 	{Name: TransactionVersion, Min: 0, Max: 2}, // KIP-890
+	{Name: BalanceVersion, Min: 0, Max: 1},
 	{Name: FollowVersion, Min: 0, Max: 1},
 	{Name: HealingVersion, Min: 0, Max: 1},
 	{Name: SecurityVersion, Min: 0, Max: 1},
@@ -101,7 +102,7 @@ func MissingFeatures(m *Image, s *config.Static) []Record {
 
 // IsOnDemand reports whether the first record that needs a feature finalizes it.
 func IsOnDemand(name string) bool {
-	return name == SecurityVersion || name == FollowVersion || name == HealingVersion
+	return name == SecurityVersion || name == FollowVersion || name == HealingVersion || name == BalanceVersion
 }
 
 // unifyMinISR gives all brokers the same min.insync.replicas, which eligible leader replicas

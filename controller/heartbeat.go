@@ -22,13 +22,18 @@ func (c *Controller) handleHeartbeat(
 	}
 	report, ok := logReportOf(q)
 	sickness, valid := sicknessOf(q)
-	if !ok || !valid {
+	usage, readable := diskUsageOf(q)
+	if !ok || !valid || !readable {
 		r.ErrorCode = int16(protocol.InvalidRequest)
 		return r, nil
 	}
 	s := c.sessions[b.ID]
 	s.setLengths(report.Lengths)
 	c.sick.set(b.ID, sickness)
+	if usage != nil {
+		c.balancer.woken = c.balancer.woken || s.usage == nil && c.balancer.planMs != 0 // it may be waiting
+		s.usage = usage
+	}
 	next := c.nextState(in.Image, b, s, q)
 	var records []Record
 	if next == stateUnfenced && b.Fenced && len(report.Incomplete) > 0 {

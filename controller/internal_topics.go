@@ -53,34 +53,49 @@ var internalNames = slices.Sorted(maps.Keys(InternalTopics))
 // The configured value could be more than the topic has replicas.
 const SmallMinISR = "1"
 
-// topicToGrow returns the name of an internal topic that can have one more replica, or "". Unless
-// the replication factor is set explicitly, a small cluster creates these topics with one replica
-// on each broker. They then grow with the cluster, by one replica at a time: the next step starts
-// when all replicas are in sync, so the topic stays available.
+// followsCluster reports whether a topic is an internal one whose replication factor is not set
+// explicitly. A small cluster creates it with one replica on each broker. It then grows with the
+// cluster, and shrinks when brokers are removed.
+func (c *Controller) followsCluster(name string) bool {
+	kind, internal := InternalTopics[name]
+	return internal && !c.cfg.Static.IsSet(kind.Replicas)
+}
+
+// topicToGrow returns the name of an internal topic that can have one more replica, or "". The next
+// step starts when all replicas are in sync, so the topic stays available.
 func (c *Controller) topicToGrow(m *Image) string {
 	for _, name := range internalNames {
 		t := m.Topic(name)
-		kind := InternalTopics[name]
-		if t == nil || len(m.brokers) <= len(t.Partitions[0].Replicas) ||
-			c.cfg.Static.IsSet(kind.Replicas) {
+		if t == nil || !c.followsCluster(name) {
 			continue
 		}
-		all := t.Partitions[0].Replicas
-		cordoned := slices.ContainsFunc(all,
-			func(id int32) bool { b := m.Broker(id); return b == nil || !b.acceptsReplicas() })
-		if len(all) >= c.cfg.Static.Int(kind.Replicas) || cordoned ||
-			len(c.brokersForReplica(m, all)) == 0 {
+		factor := t.smallestFactor()
+		if factor >= min(len(m.brokers), c.cfg.Static.Int(InternalTopics[name].Replicas)) {
 			continue
 		}
-		settled := func(p *Partition) bool {
-			return !p.isReassigning() && len(p.Replicas) == len(all) && len(p.ISR) == len(all) &&
-				containsAll(all, p.Replicas)
+		// Partitions on different brokers are a user's choice, unless Weir has moved them.
+		mayDiffer := m.partitionsOf(t, movedKey) != "" && m.partitionsOf(t, placedKey) == ""
+		first := t.Partitions[0].Replicas
+		cordoned := func(id int32) bool { b := m.Broker(id); return b == nil || !b.acceptsReplicas() }
+		blocked := func(p *Partition) bool {
+			return p.isReassigning() || len(p.ISR) < len(p.Replicas) ||
+				!mayDiffer && (len(p.Replicas) != len(first) || !containsAll(first, p.Replicas)) ||
+				slices.ContainsFunc(p.Replicas, cordoned) ||
+				len(p.Replicas) == factor && len(c.brokersForReplica(m, p.Replicas)) == 0
 		}
-		if !slices.ContainsFunc(t.Partitions, func(p *Partition) bool { return !settled(p) }) {
+		if !slices.ContainsFunc(t.Partitions, blocked) {
 			return name
 		}
 	}
 	return ""
+}
+
+func (t *Topic) smallestFactor() int {
+	factor := len(t.Partitions[0].Replicas)
+	for _, p := range t.Partitions {
+		factor = min(factor, len(p.Replicas))
+	}
+	return factor
 }
 
 // brokersForReplica returns the active brokers without a replica that accept new replicas. It
@@ -95,7 +110,7 @@ func (c *Controller) brokersForReplica(m *Image, replicas []int32) []int32 {
 	var all, elsewhere []int32
 	for _, b := range m.brokers {
 		if !m.Active(b.ID) || !b.acceptsReplicas() || c.sick.rejectsReplicas(b) ||
-			slices.Contains(replicas, b.ID) {
+			m.isLeaving(b.ID) || slices.Contains(replicas, b.ID) {
 			continue
 		}
 		all = append(all, b.ID)
@@ -114,16 +129,20 @@ func (c *Controller) brokersForReplica(m *Image, replicas []int32) []int32 {
 func (c *Controller) growTopic(m *Image, name string) []Record {
 	t := m.Topic(name)
 	kind := InternalTopics[name]
-	have := slices.Sorted(slices.Values(t.Partitions[0].Replicas))
-	more := c.brokersForReplica(m, have)
-	last := len(have)+1 == c.cfg.Static.Int(kind.Replicas)
-	if !last {
-		more = more[:1] // until then, all partitions stay on the same brokers
-	}
+	factor := t.smallestFactor()
+	last := factor+1 == c.cfg.Static.Int(kind.Replicas)
 	base := c.topicDefaults(m)
 	var records []Record
-	for id := range t.Partitions {
-		want := append(slices.Clone(have), more[id%len(more)])
+	for id, p := range t.Partitions {
+		if len(p.Replicas) > factor {
+			continue
+		}
+		have := slices.Sorted(slices.Values(p.Replicas))
+		more := c.brokersForReplica(m, have)
+		if !last {
+			more = more[:1] // until then, all partitions stay on the same brokers
+		}
+		want := append(have, more[id%len(more)])
 		first := id % len(want)
 		want = slices.Concat(want[first:], want[:first])
 		if rec, _ := changeReassignment(m, base, t, int32(id), want, false); rec != nil {
@@ -141,6 +160,18 @@ func (c *Controller) growTopic(m *Image, name string) []Record {
 			Name:         key,
 			Value:        &value,
 		})
+	}
+	return records
+}
+
+// lowerMinISR returns the records that undo the last step of growTopic for topics that shrink.
+func (c *Controller) lowerMinISR(m *Image, names []string) (records []Record) {
+	for _, name := range names {
+		setting, ok := InternalTopics[name].From[minISRSetting]
+		if ok && !c.cfg.Static.IsSet(setting) && m.Config(TopicConfig, name)[minISRSetting] == c.cfg.Static.String(setting) {
+			records = append(records,
+				&ConfigRecord{ResourceType: TopicConfig, ResourceName: name, Name: minISRSetting, Value: new(SmallMinISR)})
+		}
 	}
 	return records
 }

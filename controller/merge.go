@@ -243,10 +243,12 @@ func (g *merger) removeTopic(rec *RemoveTopicRecord) error {
 	if old := g.old.TopicByID(rec.TopicID); old != nil {
 		g.deleted = append(g.deleted, old)
 	}
-	if r := (Resource{TopicConfig, t.Name}); g.configOf(r) != nil {
-		g.touchResource(r)
-		g.configs.delete(r)
-		g.resources[r] = false
+	for _, r := range [...]Resource{{TopicConfig, t.Name}, {BalanceConfig, t.ID.String()}} {
+		if g.configOf(r) != nil {
+			g.touchResource(r)
+			g.configs.delete(r)
+			g.resources[r] = false
+		}
 	}
 	return nil
 }

@@ -18,8 +18,8 @@ type placer struct {
 	unfenced int
 	epoch    int // partitions placed since the last shuffle
 	offset   int // the first rack of the next partition
-	// healthy leaves out brokers with hung or full disks; nil if there are none. Such a broker gets
-	// replicas only if the replication factor needs it, like one that is down.
+	// healthy leaves out brokers that have hung or full disks, are lost or are being removed; nil if
+	// there are none. Such a broker gets replicas only if the replication factor needs it.
 	healthy *placer
 }
 
@@ -38,9 +38,11 @@ type ring struct {
 
 func newPlacer(in Input) *placer {
 	p := newPlacerOf(in.Image.brokers, in.Rand)
-	if slices.ContainsFunc(in.Image.brokers, in.sick.rejectsReplicas) {
-		p.healthy = newPlacerOf(
-			slices.DeleteFunc(slices.Clone(in.Image.brokers), in.sick.rejectsReplicas), in.Rand)
+	avoided := func(b *Broker) bool {
+		return in.sick.rejectsReplicas(b) || in.Image.isLeaving(b.ID) || in.Image.isLost(b)
+	}
+	if slices.ContainsFunc(in.Image.brokers, avoided) {
+		p.healthy = newPlacerOf(slices.DeleteFunc(slices.Clone(in.Image.brokers), avoided), in.Rand)
 	}
 	return p
 }

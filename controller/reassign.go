@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/config"
+	"weir/internal/balance"
 	"weir/protocol"
 )
 
@@ -14,10 +15,11 @@ func decimal(n int32) string { return strconv.Itoa(int(n)) }
 
 // alterReassignments handles AlterPartitionReassignments (KIP-455). A reassignment has up to three
 // steps: it adds the new replicas, waits until they are in sync, and removes the old ones. The last
-// step happens when the leader's AlterPartition reports the new replicas in sync.
+// step happens when the leader's AlterPartition reports the new replicas in sync. In Weir's own
+// moves, a replica may stay on a broker that could not get a new one.
 func (c *Controller) alterReassignments(
-	in Input, request *kmsg.AlterPartitionAssignmentsRequest,
-) (kmsg.Response, []Record) {
+	in Input, request *kmsg.AlterPartitionAssignmentsRequest, own bool,
+) (*kmsg.AlterPartitionAssignmentsResponse, []Record) {
 	response := request.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)
 	response.AllowReplicationFactorChange = request.AllowReplicationFactorChange
 	base := c.topicDefaults(in.Image)
@@ -51,6 +53,10 @@ func (c *Controller) alterReassignments(
 				}
 			case want.Replicas == nil:
 				rec, o = cancelReassignment(in.Image, base, topic, want.Partition)
+			case own:
+				if o = checkOwnMove(in.Image, topic, want.Partition, want.Replicas, sameFactor); !o.failed() {
+					rec = startReassignment(in.Image, base, topic, want.Partition, want.Replicas)
+				}
 			default:
 				rec, o = changeReassignment(in.Image, base, topic, want.Partition, want.Replicas,
 					sameFactor)
@@ -75,8 +81,25 @@ func (c *Controller) alterReassignments(
 
 func (p *Partition) isReassigning() bool { return len(p.Adding) > 0 || len(p.Removing) > 0 }
 
-// changeReassignment starts a reassignment to the wanted replicas. Replicas that are to be removed
-// stay at the end of the list until the new ones are in sync.
+// checkOwnMove validates a move that one of Weir's commands has planned.
+func checkOwnMove(m *Image, t *Topic, id int32, want []int32, sameFactor bool) outcome {
+	p := t.Partitions[id]
+	if p.isReassigning() && isForeignMove(m, t, id) {
+		return outcome{protocol.ReassignmentInProgress, "A client's reassignment of the partition is running."}
+	}
+	added := exclude(want, p.Replicas...)
+	switch {
+	case len(want) == 0 || len(slices.Compact(slices.Sorted(slices.Values(want)))) < len(want):
+		return m.checkAssignment(want, 0)
+	case sameFactor && len(want) != len(p.target()):
+		return outcome{protocol.InvalidReplicationFactor, "The replication factor has changed since the plan."}
+	case len(added) > 0:
+		return m.checkAssignment(added, 0)
+	}
+	return outcome{}
+}
+
+// changeReassignment validates the wanted replicas, and starts the reassignment.
 func changeReassignment(
 	m *Image, base *config.Topic, t *Topic, id int32, want []int32, sameFactor bool,
 ) (*PartitionChangeRecord, outcome) {
@@ -84,13 +107,20 @@ func changeReassignment(
 	if o := m.checkAssignment(want, 0); o.failed() {
 		return nil, o
 	}
-	if have := len(exclude(p.Replicas, p.Removing...)); sameFactor && have != len(want) {
+	if have := len(p.target()); sameFactor && have != len(want) {
 		return nil, outcome{
 			protocol.InvalidReplicationFactor,
 			"The replication factor is changed from " + strconv.Itoa(have) + " to " +
 				strconv.Itoa(len(want)),
 		}
 	}
+	return startReassignment(m, base, t, id, want), outcome{}
+}
+
+// startReassignment starts a reassignment to the wanted replicas, or returns nil if nothing changes.
+// Replicas that are to be removed stay at the end of the list until the new ones are in sync.
+func startReassignment(m *Image, base *config.Topic, t *Topic, id int32, want []int32) *PartitionChangeRecord {
+	p := t.Partitions[id]
 	// Replicas that an earlier reassignment is still adding count as new. If the later reassignment
 	// adds or removes none, Kafka keeps the lists of the earlier one, and then removes replicas
 	// that the later one wants.
@@ -102,7 +132,7 @@ func changeReassignment(
 	change.minISR = minISROf(m, t, base)
 	change.replicas = append(slices.Clone(want), removing...)
 	change.removing, change.adding = removing, adding
-	return change.buildRecord(), outcome{}
+	return change.buildRecord()
 }
 
 // cancelReassignment removes the replicas that were being added.
@@ -137,8 +167,12 @@ func cancelReassignment(
 }
 
 // listReassignments handles ListPartitionReassignments (KIP-455).
-func listReassignments(image *Image, q *kmsg.ListPartitionReassignmentsRequest) kmsg.Response {
+func (c *Controller) listReassignments(in Input, q *kmsg.ListPartitionReassignmentsRequest) kmsg.Response {
+	image := in.Image
 	r := q.ResponseKind().(*kmsg.ListPartitionReassignmentsResponse)
+	if balance.IsAttached(&q.UnknownTags) {
+		balance.Attach(&r.UnknownTags, c.balanceStatus(in))
+	}
 	add := func(t *Topic, ids []int32) {
 		topic := kmsg.NewListPartitionReassignmentsResponseTopic()
 		topic.Topic = t.Name

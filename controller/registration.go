@@ -177,5 +177,5 @@ func (c *Controller) unregisterBroker(
 	records := c.elections(in.Image).changePartitions(a, func(partition *Partition) bool {
 		return slices.Contains(partition.ISR, b.ID) || slices.Contains(partition.ELR, b.ID)
 	}, nil)
-	return r, append(records, &UnregisterBrokerRecord{b.ID, b.Epoch})
+	return r, slices.Concat(records, []Record{&UnregisterBrokerRecord{b.ID, b.Epoch}}, forgetBroker(in.Image, b.ID))
 }

@@ -152,7 +152,7 @@ func (c *Controller) resetConfigs(m *Image, formatted []Record) []Record {
 	var records []Record
 	for r, set := range m.Configs() {
 		for _, key := range slices.Sorted(maps.Keys(set)) {
-			if was, ok := first.Config(r.Type, r.Name)[key]; r.Type != TopicConfig && r.Type != VoteConfig &&
+			if was, ok := first.Config(r.Type, r.Name)[key]; r.Type != TopicConfig && !IsPrivateConfig(r.Type) &&
 				(!ok || was != set[key]) {
 				records = append(records, &ConfigRecord{
 					ResourceType: r.Type,

@@ -11,6 +11,7 @@ type session struct {
 	shutdownOffset int64
 	ended          bool                      // its process has ended
 	lengths        map[PartitionID]LogLength // in the last heartbeat
+	usage          *DiskUsage                // the last one that it has reported, or nil
 }
 
 func (s *session) setLengths(reported []LogLength) {
@@ -52,6 +53,7 @@ func (c *Controller) trackSessions(m *Image, nowMs int64) {
 		}
 	}
 	c.scheduleUpkeep(m, nowMs)
+	c.watchBrokers(m, nowMs)
 	if len(c.sessions) > len(m.brokers) {
 		for id := range c.sessions {
 			if m.Broker(id) == nil {
@@ -122,7 +124,7 @@ func (c *Controller) NextDeadlineMs(m *Image) int64 {
 	if c.topicToGrow(m) != "" {
 		return 0
 	}
-	next := c.upkeep.nextRoundMs()
+	next := min(c.upkeep.nextRoundMs(), c.balancer.dueMs())
 	for _, b := range m.brokers {
 		if s := c.sessions[b.ID]; s != nil && !b.Fenced {
 			next = min(next, s.lastMs+c.cfg.SessionTimeoutMs+1)
@@ -134,6 +136,7 @@ func (c *Controller) NextDeadlineMs(m *Image) int64 {
 // Applied tells the controller that its records are committed, and at which offset.
 func (c *Controller) Applied(records []Record, offset int64) {
 	for _, rec := range records {
+		c.balancer.applied(rec)
 		if rec, ok := rec.(*ConfigRecord); ok && rec.Name == "unclean.leader.election.enable" {
 			c.electUncleanSoon()
 		}

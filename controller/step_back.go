@@ -40,6 +40,9 @@ const sicknessTag = 10_001
 
 func (s *Sickness) any() bool { return len(s.Hung)+len(s.Full)+len(s.Damaged) > 0 }
 
+// hasBadDisk reports whether a disk is hung or full. It accepts nil.
+func (s *Sickness) hasBadDisk() bool { return s != nil && len(s.Hung)+len(s.Full) > 0 }
+
 // AddTo adds the report to a heartbeat, unless it is empty.
 func (s *Sickness) AddTo(q *kmsg.BrokerHeartbeatRequest) {
 	if s.any() || s.Slow {

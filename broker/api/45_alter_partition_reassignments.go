@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/controller"
+	"weir/internal/balance"
 	"weir/protocol"
 	"weir/security/acl"
 )
@@ -30,7 +31,7 @@ func alterPartitionReassignments(
 		return controller.RefuseReassignments(q, protocol.ClusterAuthorizationFailed,
 			protocol.ClusterAuthorizationFailed.Message()), nil
 	}
-	if len(q.Topics) == 0 {
+	if len(q.Topics) == 0 && !balance.IsAttached(&q.UnknownTags) {
 		resp := q.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)
 		resp.ErrorMessage = new(string) // "", not null, as in Kafka
 		return resp, nil                // even if the timeout has expired

@@ -68,6 +68,7 @@ type Registration struct {
 	abandoned    atomic.Bool // the broker stops without a controlled shutdown
 	// the partitions whose election waits for the length of their log here, or nil
 	awaiting atomic.Pointer[[]controller.PartitionID]
+	usage    usageReports
 }
 
 // New returns a Registration that does nothing until Start.
@@ -160,16 +161,16 @@ func cause(ctx context.Context, err error) error {
 }
 
 // heartbeatOnNews sends the next heartbeat at once if it has news for the controller. There are
-// three cases. While another broker shuts down, the controller waits until this broker has the
+// four cases. While another broker shuts down, the controller waits until this broker has the
 // metadata in which the other broker leads no partition. After a change of this broker's settings,
-// the heartbeat reports the cordoned log directories. And an election may wait for the length of a
-// log.
+// the heartbeat reports the cordoned log directories. An election may wait for the length of a log.
+// And the removal of a broker waits for the disk usage.
 func (r *Registration) heartbeatOnNews(_, img *controller.Image, delta *controller.Delta) {
 	if r.findAwaiting(img, delta) {
 		r.cfg.Placements.Wake()
 	}
 	for _, c := range delta.Configs {
-		if c.Type == controller.BrokerConfig &&
+		if c.Type == controller.BalanceConfig && c.Name == "" || c.Type == controller.BrokerConfig &&
 			(c.Name == "" || c.Name == strconv.Itoa(int(r.cfg.NodeID))) {
 			r.wantedOffset.Store(img.Offset)
 			r.cfg.Placements.Wake()
@@ -255,6 +256,8 @@ func (r *Registration) sendHeartbeat(
 	report.AddTo(q)
 	sickness := r.cfg.Sickness()
 	sickness.AddTo(q)
+	usage := r.nextUsage()
+	usage.AddTo(q)
 	dirs := r.cfg.Replicas.Dirs(false)
 	q.WantFence = r.cancel != nil && (isFull(dirs) || r.cfg.Outdated()) && r.othersServe()
 	_, q.OfflineLogDirs = r.cfg.Dirs.IDs(dirs)
@@ -266,6 +269,7 @@ func (r *Registration) sendHeartbeat(
 	q.CordonedLogDirs = r.cordonedDirs(dirs)
 	resp, err := r.cfg.Controller.Submit(ctx, q)
 	if err != nil {
+		r.usage.ready.CompareAndSwap(nil, usage)
 		return nil, err
 	}
 	beat := resp.(*kmsg.BrokerHeartbeatResponse)

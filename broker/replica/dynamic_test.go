@@ -15,8 +15,14 @@ import (
 // elsewhere lists the dynamic broker settings that are not defaults of topic settings, and the test
 // that changes each of them.
 var elsewhere = map[string]string{
-	"branch.follow":     "broker/mirror TestMoveUnderLoad",
-	"cordoned.log.dirs": "TestCordonedDirs",
+	"cluster.balance":                                  "controller.TestBalanceSettingsApplyAtOnce",
+	"cluster.balance.cancel.pause.ms":                  "controller.TestBalanceSettingsApplyAtOnce",
+	"cluster.balance.dead.broker.ms":                   "controller.TestBalanceSettingsApplyAtOnce",
+	"cluster.balance.interval.ms":                      "controller.TestBalanceSettingsApplyAtOnce",
+	"cluster.balance.stable.ms":                        "controller.TestBalanceSettingsApplyAtOnce",
+	"cluster.balance.rate":                             "commands.TestInterruptedRemoval",
+	"branch.follow":                                    "broker/mirror TestMoveUnderLoad",
+	"cordoned.log.dirs":                                "TestCordonedDirs",
 	"errors.deadletterqueue.auto.create.topics.enable": "broker TestDeadLetters",
 	"errors.deadletterqueue.topic.name.prefix":         "broker TestDeadLetters",
 	"follower.fetch.last.tiered.offset.enable":         "TestFollowerBeginsBehindUploadedRecords",

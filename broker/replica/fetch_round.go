@@ -213,6 +213,9 @@ func (f *fetcher) handleRecords(p *followedPartition, a *protocol.FetchedPartiti
 		return
 	}
 	code = refusal
+	if f.key.paced {
+		f.m.fetchers.pacer.count(f.m.steadyMs(), len(a.Records))
+	}
 	if limited {
 		f.m.throttles.follower.countBytes(f.m.nowMs(), len(a.Records))
 	}

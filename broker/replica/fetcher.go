@@ -95,6 +95,7 @@ func (f *fetcher) run() {
 			return
 		case f.active == 0:
 			f.waitForChange(f.msUntilResume())
+		case f.key.paced && f.awaitTurn():
 		case !f.connect():
 			f.failures++
 			f.waitForChange(backoff(f.failures, f.m.fetchers.fetchSettings.backoffMs))

@@ -19,6 +19,7 @@ import (
 type fetchers struct {
 	m             *Manager
 	fetchSettings fetchSettings
+	pacer         pacer
 	epoch         atomic.Int64 // broker epoch of this broker; -1 until it is registered
 
 	mu          sync.Mutex
@@ -33,6 +34,7 @@ type fetcherKey struct {
 	leader int32
 	index  int
 	dir    protocol.UUID // zero with one log directory. A hung one must not stop the others' fetchers
+	paced  bool          // it copies new replicas for Weir's own moves: see pacer
 }
 
 func (x *fetchers) init(m *Manager) {
@@ -83,6 +85,8 @@ func (x *fetchers) applyPartition(t *controller.Topic, n int32) {
 	self := x.m.cfg.NodeID
 	if p != nil && p.Leader >= 0 && p.Leader != self && slices.Contains(p.Replicas, self) {
 		k := fetcherKey{leader: p.Leader}
+		k.paced = slices.Contains(p.Adding, self) && !slices.Contains(p.ISR, self) &&
+			x.m.image.Load().IsOwnMove(t, n)
 		if len(x.m.dirs) > 1 {
 			if d := x.m.dirWithLog(id, logName(t.Name, id)); d != nil {
 				k.dir = d.ID
@@ -101,6 +105,7 @@ func (x *fetchers) applyImage(img *controller.Image) {
 	}
 	l := x.m.layers(img)
 	n := max(int(l.Int64("num.replica.fetchers")), 1)
+	x.pacer.setRate(l.Int64("cluster.balance.rate"))
 	x.mu.Lock()
 	x.perLeader = n
 	x.mu.Unlock()

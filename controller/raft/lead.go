@@ -194,6 +194,7 @@ func (l *leader) prepareToServe() error {
 		if len(n.cfg.Formatted) > 0 {
 			records = controller.FormattedRecords(id, n.cfg.Settings.Static, n.cfg.Formatted)
 		}
+		records = append(records, controller.DefaultBalance(n.cfg.Settings)...)
 	case !l.isSole():
 		records = nil // in a larger cluster an administrator must raise features
 	case len(records) > 0:

@@ -1,6 +1,9 @@
 package balance
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // State says what the plan may do with a broker.
 type State int
@@ -140,4 +143,20 @@ func Plan(c Cluster, goals Goals) Result {
 	m.evenLeaders()
 	m.varySuccessors()
 	return Result{m.moves(), m.stuck}
+}
+
+// OnlyLeaving returns the brokers for a plan that only drains. Lost and unregistered brokers keep
+// their replicas in it: nobody has asked to replace them. replicas counts the replicas by broker.
+func OnlyLeaving(brokers []Broker, replicas map[int32]int) []Broker {
+	brokers, unregistered := slices.Clone(brokers), maps.Clone(replicas)
+	for i := range brokers {
+		delete(unregistered, brokers[i].ID)
+		if brokers[i].State == Lost {
+			brokers[i].State = Down
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(unregistered)) {
+		brokers = append(brokers, Broker{ID: id, State: Down})
+	}
+	return brokers
 }

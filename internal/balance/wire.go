@@ -28,18 +28,23 @@ type Status struct {
 	Mode Mode
 	// Waiting says why no automatic moves start now, or is empty.
 	Waiting string `json:",omitempty"`
+	// DrainWaiting says why not even a drain can start moves, or is empty.
+	DrainWaiting string `json:",omitempty"`
 	// Brokers have no sizes: DescribeLogDirs has current ones.
 	Brokers []Broker
-	Placed  map[string][]int32 `json:",omitempty"` // by topic, the partitions that a client has placed
-	Own     map[string][]int32 `json:",omitempty"` // by topic, Weir's own running moves
+	// Replicas counts the replicas by broker, also those of topics that the client may not see.
+	Replicas map[int32]int
+	// Placed has the partitions that a client has placed. Its keys are topic ids, because a proxy may
+	// hide or change names.
+	Placed  map[string][]int32 `json:",omitempty"`
 	Shrinks []string           `json:",omitempty"` // the topics with Topic.Shrinks
-	Growing []string           `json:",omitempty"` // internal topics that get more replicas by themselves
 	Rate    int64              // bytes per second that a broker copies for Weir's own moves
 }
 
 // Command is the tagged field of an AlterPartitionReassignments request. The reassignments in such a
 // request are Weir's own: they do not count as placed by a client, run under the internal rate limit,
-// and end with the election of the preferred leader. The response repeats the field.
+// and end with the election of the preferred leader. Automatic moves wait for one interval
+// after it. The response repeats the field.
 type Command struct {
 	// Remove starts to drain these brokers. The controller continues by itself, in every Mode, and
 	// places no new replicas on them until they are unregistered or in Keep.
@@ -55,7 +60,7 @@ func Attach[T Status | Command | struct{}](tags *kmsg.Tags, v T) {
 }
 
 // Attached returns the tagged field of a request or response, or nil if it has none.
-func Attached[T Status | Command | struct{}](tags *kmsg.Tags) (v *T, err error) {
+func Attached[T Status | Command](tags *kmsg.Tags) (v *T, err error) {
 	tags.Each(func(key uint32, text []byte) {
 		if key == tag {
 			v = new(T)
@@ -63,4 +68,10 @@ func Attached[T Status | Command | struct{}](tags *kmsg.Tags) (v *T, err error) 
 		}
 	})
 	return v, err
+}
+
+// IsAttached reports whether a request or response has the tagged field.
+func IsAttached(tags *kmsg.Tags) (found bool) {
+	tags.Each(func(key uint32, _ []byte) { found = found || key == tag })
+	return found
 }

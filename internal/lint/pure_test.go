@@ -21,6 +21,7 @@ var pure = map[string]bool{
 	"broker/share/inflight":      true,
 	"coordinator/txn":            true,
 	"broker/tier/object":         true,
+	"internal/balance":           true,
 	"proxy/apis":                 true,
 	"proxy/ports":                true,
 	"registry/avro":              true,

@@ -12,7 +12,7 @@ import (
 // configForKafka returns a config as Kafka gets it, or nil. Kafka does not start with an invalid
 // value in its metadata, and those of Kafka 3.x had wider limits.
 func (m *Metadata) configForKafka(rec *controller.ConfigRecord) controller.Record {
-	if rec.ResourceType == controller.VoteConfig {
+	if controller.IsPrivateConfig(rec.ResourceType) {
 		return nil
 	}
 	scope, ok := map[int8]config.Scope{

@@ -1,0 +1,214 @@
+package controller
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"weir/internal/balance"
+)
+
+// The controller drains the brokers that are being removed, and repairs and balances the cluster as
+// far as cluster.balance allows. The invariants:
+//
+//  1. A move is an ordinary reassignment, so a replica is removed only after its successor is in sync.
+//  2. The intent is in the metadata (see BalanceConfig), and the plan only in memory. A new controller
+//     plans anew, and so does every round.
+//  3. A drain was asked for, so it runs in every mode and never pauses.
+
+const (
+	// movesPerBroker limits the partitions that a broker copies at a time. They share its rate limit,
+	// so more would only keep each of them in transit for longer.
+	movesPerBroker = 2
+	// balanceStepMs is the least time between two steps, which scan all partitions.
+	balanceStepMs = 50
+)
+
+// balancer is the part of balancing that a new controller starts afresh.
+type balancer struct {
+	members   map[int32]member
+	observed  bool  // no record has changed a broker since members was updated
+	changedMs int64 // when the membership last changed
+	commandMs int64 // when a command last started moves; 0 for never
+
+	woken  bool  // something has happened that the next step has to look at
+	stepMs int64 // of the last step
+	planMs int64 // when the next plan is due; 0 if the controller has nothing to move
+
+	// The moves of the last plan that have not started, and what the plan has assumed. Without
+	// brokers, the next step plans again.
+	queue   []balance.Move
+	brokers []balance.Broker
+	goals   balance.Goals
+}
+
+// dueMs returns when the next step is due.
+func (b *balancer) dueMs() int64 {
+	switch {
+	case b.woken:
+		return b.stepMs + balanceStepMs
+	case b.planMs != 0:
+		return b.planMs
+	}
+	return math.MaxInt64
+}
+
+// applied wakes the balancer after a record that may give it work.
+func (b *balancer) applied(rec Record) {
+	switch rec := rec.(type) {
+	case *RegisterBrokerRecord, *UnregisterBrokerRecord, *BrokerRegistrationChangeRecord:
+		b.observed = false
+	case *ConfigRecord:
+		if rec.ResourceType == BrokerConfig && strings.HasPrefix(rec.Name, balanceSetting) {
+			b.woken, b.planMs = true, 0
+		} else if rec.ResourceType == BalanceConfig && rec.Name != placedKey {
+			b.woken = true
+		}
+	case *PartitionChangeRecord:
+		b.woken = b.woken || b.planMs != 0 && (rec.Replicas != nil || rec.Adding != nil)
+	}
+}
+
+// watchBrokers follows the membership in every mode, because the commands also need to know for how
+// long a broker has been down. It wakes the balancer of a new controller.
+func (c *Controller) watchBrokers(m *Image, nowMs int64) {
+	if b := &c.balancer; !b.observed {
+		b.observed = true
+		b.observe(m, nowMs)
+		b.woken = b.woken || m.BalanceMode(c.cfg.Static, c.cfg.NodeID) != balance.Off ||
+			len(m.Leaving()) > 0 || m.hasOwnMoves()
+	}
+}
+
+// balanceStep does the next piece of work. Its records wake the balancer again.
+func (c *Controller) balanceStep(in Input) []Record {
+	b, m := &c.balancer, in.Image
+	b.woken, b.stepMs = false, in.SteadyMs
+	b.observe(m, in.SteadyMs)
+	mode := m.BalanceMode(c.cfg.Static, c.cfg.NodeID)
+	brokers := c.brokerStates(m, in.SteadyMs)
+	if in.SteadyMs >= b.planMs {
+		b.planMs = in.SteadyMs + c.topicLayers(m, nil).Int64("cluster.balance.interval.ms")
+		b.brokers = nil
+	}
+	if records := append(recordBrokers(m, mode, brokers), c.finishMoves(m)...); len(records) > 0 {
+		return records
+	}
+	leaving := len(m.Leaving()) > 0
+	if !leaving && (mode == balance.Off || len(brokers) < 2) {
+		if b.queue = nil; !m.hasOwnMoves() {
+			b.planMs = 0
+		}
+		return nil
+	}
+	goals := balance.Repair
+	switch {
+	case mode != balance.Off && c.whyWaiting(in, brokers) == "":
+		// What is even without a broker that is expected back would be uneven with it.
+		if mode == balance.Auto && !slices.ContainsFunc(brokers, isDown) {
+			goals = balance.All
+		}
+	case leaving && c.whyUnplannable(m) == "":
+		goals, brokers = balance.Drain, balance.OnlyLeaving(brokers, m.replicasByBroker())
+	default:
+		b.brokers = nil
+		return nil
+	}
+	if goals != b.goals || !slices.Equal(brokers, b.brokers) {
+		b.goals, b.brokers = goals, brokers
+		b.queue = balance.Plan(c.plannedCluster(m, brokers), goals).Moves
+	}
+	return c.startMoves(m)
+}
+
+func isDown(b balance.Broker) bool { return b.State == balance.Down }
+
+// recordBrokers returns the records that bring the marks of brokers up to date. With the mark of a
+// lost broker, a new controller does not wait for that broker again.
+func recordBrokers(m *Image, mode balance.Mode, brokers []balance.Broker) (records []Record) {
+	for _, state := range brokers {
+		b, key := m.Broker(state.ID), lostKey+decimal(state.ID)
+		switch {
+		case b == nil:
+			records = append(records, forgetBroker(m, state.ID)...)
+		case state.State == balance.Lost && !m.isLost(b) && mode != balance.Off:
+			records = append(records, balanceRecord("", key, strconv.FormatInt(b.Epoch, 10)))
+		case !b.Fenced && m.Config(BalanceConfig, "")[key] != "":
+			records = append(records, balanceRecord("", key, ""))
+		}
+	}
+	return records
+}
+
+// finishMoves elects the preferred leaders of own moves that have ended, and removes their marks.
+func (c *Controller) finishMoves(m *Image) (records []Record) {
+	e, k := c.elections(m), marks{image: m}
+	for t, n := range m.markedPartitions(ownKey) {
+		if t.Partitions[n].isReassigning() {
+			continue
+		}
+		k.set(t.ID, ownKey, n, false)
+		if rec, _ := e.electLeader(t, t.Name, n, electPreferred); rec != nil {
+			c.because("a move has changed the preferred leader")
+			if records = append(records, rec); len(records) == maxElections {
+				break
+			}
+		}
+	}
+	return append(records, k.records()...)
+}
+
+// startMoves starts the queued moves whose brokers are free. They all have the same reason, which is
+// logged with them.
+func (c *Controller) startMoves(m *Image) (records []Record) {
+	b := &c.balancer
+	if len(b.queue) == 0 {
+		return nil
+	}
+	copying := map[int32]int{}
+	for t, n := range m.markedPartitions(ownKey) {
+		// A move without a leader is not copying, and must not hold up the others.
+		if p := t.Partitions[n]; p.Leader != noLeader {
+			for _, id := range exclude(p.Adding, p.ISR...) {
+				copying[id]++
+			}
+		}
+	}
+	base, k := c.topicDefaults(m), marks{image: m}
+	var reason balance.Reason
+	var shrunk []string
+	b.queue = slices.DeleteFunc(b.queue, func(move balance.Move) (done bool) {
+		adding := exclude(move.To, move.From...)
+		if reason != 0 && move.Reason != reason || len(records) == maxElections ||
+			slices.ContainsFunc(adding, func(id int32) bool { return copying[id] >= movesPerBroker }) {
+			return false
+		}
+		t := m.Topic(move.Topic)
+		if !isStillValid(m, t, move) {
+			return true
+		}
+		if rec := startReassignment(m, base, t, move.Partition, move.To); rec != nil {
+			records, reason = append(records, rec), move.Reason
+			k.startOwn(t, move.Partition)
+			for _, id := range adding {
+				copying[id]++
+			}
+			if len(move.To) < len(move.From) && !slices.Contains(shrunk, t.Name) {
+				shrunk = append(shrunk, t.Name)
+			}
+		}
+		return true
+	})
+	c.because("%s", reason)
+	// The marks come first: if the batch is cut short, no move is taken for a client's.
+	return slices.Concat(k.records(), c.lowerMinISR(m, shrunk), records)
+}
+
+// isStillValid reports whether a planned move fits its partition. t is nil if the topic was deleted.
+func isStillValid(m *Image, t *Topic, move balance.Move) bool {
+	p := t.Partition(move.Partition)
+	return p != nil && p.Leader != noLeader && slices.Equal(p.target(), move.From) &&
+		(!p.isReassigning() || !isForeignMove(m, t, move.Partition)) &&
+		(move.Reason <= balance.BrokerLost || !m.partitionsOf(t, placedKey).has(move.Partition))
+}

@@ -1,0 +1,92 @@
+package controller
+
+import (
+	"slices"
+
+	"weir/internal/balance"
+)
+
+// brokerStates returns the registered brokers, and those that are being removed, without sizes.
+func (c *Controller) brokerStates(m *Image, nowMs int64) []balance.Broker {
+	deadMs := c.topicLayers(m, nil).Int64("cluster.balance.dead.broker.ms")
+	var all []balance.Broker
+	for _, b := range m.brokers {
+		state := balance.Open
+		switch {
+		case m.isLeaving(b.ID):
+			state = balance.Leaving
+		case m.isLost(b), b.Fenced && nowMs-c.balancer.members[b.ID].sinceMs >= deadMs:
+			state = balance.Lost
+		case !m.Active(b.ID):
+			state = balance.Down
+		case !b.acceptsReplicas() || c.sick.rejectsReplicas(b):
+			state = balance.Closed
+		}
+		all = append(all, balance.Broker{ID: b.ID, Rack: b.Rack, State: state})
+	}
+	for _, id := range m.Leaving() {
+		if m.Broker(id) == nil {
+			all = append(all, balance.Broker{ID: id, State: balance.Leaving})
+		}
+	}
+	return all
+}
+
+// plannedCluster returns the planner's input. A running move counts as done.
+func (c *Controller) plannedCluster(m *Image, brokers []balance.Broker) balance.Cluster {
+	cluster := balance.Cluster{Brokers: slices.Clone(brokers)}
+	byID := map[int32]*balance.Broker{}
+	usage := map[int32]*DiskUsage{}
+	for i := range cluster.Brokers {
+		b := &cluster.Brokers[i]
+		byID[b.ID] = b
+		if s := c.sessions[b.ID]; s != nil && s.usage != nil {
+			usage[b.ID], b.Capacity, b.Used = s.usage, s.usage.Capacity, s.usage.Used
+		}
+	}
+	isGone := func(id int32) bool { return byID[id] == nil || byID[id].State >= balance.Lost }
+	for t := range m.Topics() {
+		topicID := t.ID.String()
+		sizeOn := func(broker, partition int32) int64 {
+			if u := usage[broker]; u != nil {
+				return u.Sizes[topicID][partition]
+			}
+			return 0
+		}
+		placed := m.partitionsOf(t, placedKey)
+		partitions := make([]balance.Partition, len(t.Partitions))
+		for i, p := range t.Partitions {
+			n, planned := int32(i), &partitions[i]
+			*planned = balance.Partition{Replicas: p.target(), Placed: placed.has(n), Offline: p.Leader == noLeader}
+			for _, id := range p.Replicas {
+				planned.Size = max(planned.Size, sizeOn(id, n))
+			}
+			// An own move to a broker that is gone may never end, so it gets another target.
+			planned.Moving = p.isReassigning() &&
+				(isForeignMove(m, t, n) || !slices.ContainsFunc(planned.Replicas, isGone))
+			for _, id := range p.Adding {
+				if b := byID[id]; b != nil {
+					b.Used += planned.Size - sizeOn(id, n)
+				}
+			}
+			for _, id := range p.Removing {
+				if b := byID[id]; b != nil {
+					b.Used -= sizeOn(id, n)
+				}
+			}
+		}
+		cluster.Topics = append(cluster.Topics,
+			balance.Topic{Name: t.Name, Partitions: partitions, Shrinks: c.followsCluster(t.Name)})
+	}
+	return cluster
+}
+
+// target returns the replicas that the partition has when its reassignment, if any, has ended.
+func (p *Partition) target() []int32 { return exclude(p.Replicas, p.Removing...) }
+
+// isForeignMove reports whether a partition that is being reassigned moves on behalf of a client.
+// The growth of an internal topic has no mark.
+func isForeignMove(m *Image, t *Topic, n int32) bool {
+	_, internal := InternalTopics[t.Name]
+	return !m.IsOwnMove(t, n) && (!internal || m.partitionsOf(t, placedKey).has(n))
+}

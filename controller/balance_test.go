@@ -1,0 +1,405 @@
+package controller
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/config"
+	"weir/internal/balance"
+	"weir/protocol"
+)
+
+// balancing is a cluster whose brokers send heartbeats and copy replicas as time passes.
+type balancing struct {
+	*world
+	down    map[int32]bool
+	racks   map[int32]string
+	stalled bool     // no replica catches up
+	started []Change // all reassignments that have started
+}
+
+func staticOf(t *testing.T, set ...string) *config.Static {
+	t.Helper()
+	source, err := config.FromSets(set)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s, _, err := config.Resolve(source)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func newBalancing(t *testing.T, mode string, brokers int32) *balancing {
+	b := &balancing{world: newWorld(t, 11, true), down: map[int32]bool{}, racks: map[int32]string{}}
+	b.c.cfg.Static = staticOf(t, "cluster.balance="+mode)
+	for id := range brokers {
+		b.start(id + 1)
+	}
+	return b
+}
+
+func (b *balancing) start(id int32) {
+	q := registration(id, byte(b.offset))
+	q.Rack = new(b.racks[id])
+	b.handle(q)
+	b.beat(id, nil)
+	delete(b.down, id)
+}
+
+func (b *balancing) create(topics ...kmsg.CreateTopicsRequestTopic) {
+	b.handle(&kmsg.CreateTopicsRequest{Topics: topics})
+}
+
+// run lets time pass, in steps that keep the sessions alive.
+func (b *balancing) run(d time.Duration) {
+	b.t.Helper()
+	for end := b.now + d.Milliseconds(); b.now < end; {
+		b.now += 5000
+		for _, broker := range b.m.Brokers() {
+			if !b.down[broker.ID] {
+				b.beat(broker.ID, new(DiskUsage).AddTo)
+			}
+		}
+		for i := 0; i < 20 && b.c.NextDeadlineMs(b.m) <= b.now; i++ {
+			records := b.c.Tick(b.input(nil))
+			for _, change := range b.c.Explain(b.input(nil), records) {
+				if change.Kind == MoveStarted {
+					b.started = append(b.started, change)
+				}
+			}
+			b.commit(records)
+			b.now += balanceStepMs
+		}
+		b.copyReplicas()
+	}
+}
+
+func (b *balancing) copyReplicas() {
+	for t := range b.m.Topics() {
+		for n, p := range t.Partitions {
+			isr := b.m.activeOf(p.Replicas)
+			if b.stalled || p.Leader == noLeader || containsAll(p.ISR, isr) {
+				continue
+			}
+			change := kmsg.AlterPartitionRequestTopicPartition{Partition: int32(n), LeaderEpoch: p.LeaderEpoch,
+				PartitionEpoch: p.PartitionEpoch}
+			for _, id := range isr {
+				change.NewEpochISR = append(change.NewEpochISR,
+					kmsg.AlterPartitionRequestTopicPartitionNewEpochISR{BrokerID: id, BrokerEpoch: -1})
+			}
+			b.handle(&kmsg.AlterPartitionRequest{BrokerID: p.Leader, BrokerEpoch: b.m.Broker(p.Leader).Epoch,
+				Topics: []kmsg.AlterPartitionRequestTopic{{TopicID: t.ID,
+					Partitions: []kmsg.AlterPartitionRequestTopicPartition{change}}}})
+		}
+	}
+}
+
+// wantSpread checks the replicas and the leaders of a topic, as broker:replicas/leaders.
+func (b *balancing) wantSpread(topic, want string) {
+	b.t.Helper()
+	replicas, leaders := map[int32]int{}, map[int32]int{}
+	for _, p := range b.m.Topic(topic).Partitions {
+		leaders[p.Leader]++
+		for _, id := range p.Replicas {
+			replicas[id]++
+		}
+	}
+	var got []string
+	for _, id := range slices.Sorted(maps.Keys(replicas)) {
+		got = append(got, fmt.Sprintf("%d:%d/%d", id, replicas[id], leaders[id]))
+	}
+	if strings.Join(got, " ") != want {
+		b.t.Fatalf("topic %s: %v, want %s", topic, got, want)
+	}
+}
+
+func (b *balancing) status() *balance.Status {
+	q := kmsg.NewPtrListPartitionReassignmentsRequest()
+	balance.Attach(&q.UnknownTags, struct{}{})
+	s, err := balance.Attached[balance.Status](&b.handle(q).(*kmsg.ListPartitionReassignmentsResponse).UnknownTags)
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	return s
+}
+
+func (b *balancing) wantWaiting(text string) {
+	b.t.Helper()
+	if got := b.status().Waiting; !strings.Contains(got, text) || len(b.started) > 0 {
+		b.t.Fatalf("%d moves have started, and it waits because %q; want none, and %q", len(b.started), got, text)
+	}
+}
+
+func (b *balancing) command(c balance.Command) protocol.Code {
+	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	balance.Attach(&q.UnknownTags, c)
+	return protocol.Code(b.handle(q).(*kmsg.AlterPartitionAssignmentsResponse).ErrorCode)
+}
+
+// reassignAsClient moves a partition as kafka-reassign-partitions does. No replicas cancel the move.
+func (b *balancing) reassignAsClient(topic string, n int32, replicas ...int32) {
+	b.t.Helper()
+	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+	q.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: topic,
+		Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Partition: n, Replicas: replicas}}}}
+	if code := b.handle(q).(*kmsg.AlterPartitionAssignmentsResponse).Topics[0].Partitions[0].ErrorCode; code != 0 {
+		b.t.Fatal(protocol.Code(code))
+	}
+}
+
+func TestNewBrokersTakeTheirShare(t *testing.T) {
+	for mode, want := range map[string]string{"auto": "1:4/4 2:4/4 3:4/4", "repair": "1:12/12", "off": "1:12/12"} {
+		b := newBalancing(t, mode, 1)
+		b.create(topic("t", 12, 1), assigned("mine", []int32{1}, []int32{1}))
+		b.handle(&kmsg.CreatePartitionsRequest{Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: "mine", Count: 3,
+			Assignment: []kmsg.CreatePartitionsRequestTopicAssignment{{Replicas: []int32{1}}}}}})
+		b.start(2)
+		b.start(3)
+		b.run(4 * time.Minute)
+		b.wantSpread("t", "1:12/12")
+		b.stalled = true
+		b.run(3 * time.Minute)
+		if mode == "auto" && (len(b.started) != 2*movesPerBroker || b.started[0].Reason != balance.TopicReplicas.String()) {
+			t.Errorf("started %+v, want two moves for each new broker, with their reason", b.started)
+		}
+		b.stalled = false
+		b.run(time.Minute)
+		b.wantSpread("t", want)
+		b.wantSpread("mine", "1:3/3")
+		if b.m.hasOwnMoves() {
+			t.Error("marks of moves are left")
+		}
+	}
+}
+
+func TestRollingRestartMovesNothing(t *testing.T) {
+	b := newBalancing(t, "auto", 4)
+	b.create(topic("t", 8, 3))
+	b.run(7 * time.Minute)
+	b.started = nil
+	for id := range int32(4) {
+		b.down[id+1] = true
+		b.run(time.Duration(3*id+1) * time.Minute)
+		b.start(id + 1)
+		b.run(time.Minute)
+	}
+	if b.run(10 * time.Minute); len(b.started) > 0 {
+		t.Errorf("moves: %+v", b.started)
+	}
+}
+
+// The mark of a lost broker lets a new controller continue without another 15 minutes.
+func TestLostBrokerIsReplaced(t *testing.T) {
+	b := newBalancing(t, "repair", 4)
+	b.create(topic("t", 12, 3), assigned("mine", []int32{4, 1}))
+	b.down[4] = true
+	b.run(14 * time.Minute)
+	b.wantWaiting("")
+	b.stalled = true
+	b.run(2 * time.Minute)
+	b.c, b.stalled = New(b.c.cfg), false
+	b.run(7 * time.Minute)
+	if n := b.status().Replicas; n[4] != 0 || n[1]+n[2]+n[3] != 38 {
+		t.Errorf("replicas by broker: %v", n)
+	}
+	b.create(topic("new", 8, 3))
+	if b.status().Replicas[4] != 0 {
+		t.Error("a lost broker gets new replicas")
+	}
+}
+
+func TestOutagePausesRepair(t *testing.T) {
+	for _, c := range []struct {
+		brokers int32
+		want    string
+	}{{6, "2 of 6 brokers are down"}, {7, "all brokers of rack a are down"}} {
+		b := newBalancing(t, "auto", 0)
+		b.racks[1], b.racks[2] = "a", "a"
+		for id := range c.brokers {
+			b.start(id + 1)
+		}
+		b.create(topic("t", 12, 3))
+		b.down[1], b.down[2] = true, true
+		b.run(20 * time.Minute)
+		b.wantWaiting(c.want)
+		b.command(balance.Command{Remove: []int32{1}})
+		if b.run(time.Minute); b.status().Replicas[1] != 0 {
+			t.Error("the outage has paused a drain")
+		}
+	}
+}
+
+func TestClientsPauseBalancing(t *testing.T) {
+	b := newBalancing(t, "auto", 1)
+	b.create(topic("t", 6, 1))
+	b.start(2)
+	b.stalled = true
+	b.reassignAsClient("t", 0, 2)
+	b.run(10 * time.Minute)
+	b.wantWaiting("a client's reassignment of t-0")
+	b.reassignAsClient("t", 0)
+	b.c, b.stalled = New(b.c.cfg), false
+	b.run(59 * time.Minute)
+	b.wantWaiting("cancelled")
+	b.run(3 * time.Minute)
+	if b.wantSpread("t", "1:3/3 2:3/3"); b.m.Topic("t").Partitions[0].Leader != 1 {
+		t.Error("a partition that a client has reassigned was moved")
+	}
+}
+
+// A drain runs with cluster.balance=off, under a new controller, and leaves other dead brokers alone.
+func TestDrain(t *testing.T) {
+	b := newBalancing(t, "off", 5)
+	b.create(topic("t", 20, 2), assigned("mine", []int32{3, 1}))
+	b.down[5] = true
+	b.run(20 * time.Minute)
+	before := b.status().Replicas
+	if code := b.command(balance.Command{Remove: []int32{9}}); code != protocol.BrokerIDNotRegistered {
+		t.Errorf("removal of an unknown broker: %v", code)
+	}
+	b.stalled = true
+	b.command(balance.Command{Remove: []int32{3}})
+	b.run(time.Minute)
+	b.command(balance.Command{Keep: []int32{3}})
+	if b.run(time.Minute); len(b.started) == 0 || !maps.Equal(b.status().Replicas, before) {
+		t.Fatalf("after %d moves were cancelled: %v, want %v", len(b.started), b.status().Replicas, before)
+	}
+	b.command(balance.Command{Remove: []int32{3}})
+	b.create(topic("new", 8, 1))
+	b.c, b.stalled = New(b.c.cfg), false
+	b.run(time.Minute)
+	if n := b.status().Replicas; n[3] != 0 || n[5] != before[5] {
+		t.Fatalf("replicas by broker: %v, before %v", n, before)
+	}
+	b.handle(&kmsg.UnregisterBrokerRequest{BrokerID: 3})
+	if b.start(3); len(b.m.Leaving()) > 0 {
+		t.Error("a new broker with the same id is drained")
+	}
+}
+
+func TestMoveToLostBrokerGetsAnotherTarget(t *testing.T) {
+	b := newBalancing(t, "repair", 3)
+	b.create(assigned("t", []int32{1}))
+	b.stalled = true
+	b.command(balance.Command{Remove: []int32{1}})
+	b.run(10 * time.Second)
+	target := b.m.Topic("t").Partitions[0].Adding[0]
+	b.down[target] = true
+	b.run(time.Minute)
+	b.stalled = false
+	b.run(16 * time.Minute)
+	b.wantSpread("t", fmt.Sprintf("%d:1/1", 5-target))
+}
+
+func TestInternalTopicsShrinkAndGrowAgain(t *testing.T) {
+	const name = "__transaction_state"
+	b := newBalancing(t, "off", 1)
+	b.create(with(topic(name, 6, 1), minISRSetting, SmallMinISR))
+	b.start(2)
+	b.start(3)
+	want := func(factor int, minISR string) {
+		t.Helper()
+		b.run(time.Minute)
+		if got, _ := b.factors(name); !slices.Equal(got, []int{factor}) || b.m.Config(TopicConfig, name)[minISRSetting] != minISR {
+			t.Fatalf("factors %v with %v, want %d and %s", got, b.m.Config(TopicConfig, name), factor, minISR)
+		}
+	}
+	want(3, "2")
+	b.command(balance.Command{Remove: []int32{3}})
+	want(2, "1")
+	b.handle(&kmsg.UnregisterBrokerRequest{BrokerID: 3})
+	// The replicas of a dead broker scatter over two new ones.
+	b.down[2] = true
+	b.run(time.Minute)
+	b.start(4)
+	b.start(5)
+	b.command(balance.Command{Remove: []int32{2}})
+	want(3, "2")
+}
+
+func TestOlderBrokerStopsBalancing(t *testing.T) {
+	b := newBalancing(t, "auto", 1)
+	b.create(topic("t", 4, 1))
+	q := registration(2, 1)
+	q.Features = slices.DeleteFunc(q.Features, func(f kmsg.BrokerRegistrationRequestFeature) bool { return f.Name == BalanceVersion })
+	b.handle(q)
+	b.run(10 * time.Minute)
+	b.wantWaiting("broker 2 runs a version without balancing")
+	if code := b.command(balance.Command{Remove: []int32{1}}); code != protocol.UnsupportedVersion {
+		t.Errorf("removal: %v", code)
+	}
+}
+
+func TestBalanceSettingsApplyAtOnce(t *testing.T) {
+	b := newBalancing(t, "off", 3)
+	set := func(name, value string) {
+		b.commit([]Record{&ConfigRecord{BrokerConfig, "", balanceSetting + name, &value}})
+		b.run(5 * time.Second)
+	}
+	b.create(topic("t", 6, 2))
+	b.down[3] = true
+	b.run(time.Minute)
+	set(".interval.ms", "3600000")
+	set("", "repair")
+	set(".dead.broker.ms", "1000")
+	b.command(balance.Command{Remove: []int32{2}})
+	b.command(balance.Command{Keep: []int32{2}})
+	b.wantWaiting("cancelled")
+	set(".cancel.pause.ms", "0")
+	b.wantWaiting("membership")
+	set(".stable.ms", "120000")
+	set(".interval.ms", "1000")
+	if b.run(2 * time.Minute); b.status().Replicas[3] != 0 {
+		t.Errorf("replicas by broker: %v", b.status().Replicas)
+	}
+}
+
+func TestDefaultBalance(t *testing.T) {
+	for _, c := range []struct {
+		set   string
+		kafka bool
+		want  balance.Mode
+	}{
+		{"node.id=1", false, balance.Auto},
+		{"node.id=1", true, balance.Off},
+		{"controller.quorum.fetch.timeout.ms=3000", false, balance.Off},
+		{"emulate.version=3.9", false, balance.Off},
+		{"cluster.balance=" + config.ForTests()[balanceSetting], false, balance.Off},
+		{"cluster.balance=repair", true, balance.RepairOnly},
+	} {
+		w := newWorld(t, 1, true)
+		w.commit(DefaultBalance(Config{Static: staticOf(t, c.set), ContinuesKafka: c.kafka}))
+		if w.handle(&ResetRequest{}); w.m.BalanceMode(nil, 2) != c.want {
+			t.Errorf("%+v: another node has %s", c, w.m.BalanceMode(nil, 2))
+		}
+		w.commit([]Record{&ConfigRecord{BrokerConfig, "", balanceSetting, new("repair")}})
+		if got := w.m.BalanceMode(staticOf(t, "cluster.balance=off"), 2); got != balance.RepairOnly {
+			t.Errorf("%+v: %s after a change at run time", c, got)
+		}
+	}
+}
+
+func TestMarksEndWithTheirTopic(t *testing.T) {
+	b := newBalancing(t, "off", 1)
+	b.create(topic("t", 70, 1))
+	for _, n := range []int32{0, 5, 69} {
+		b.reassignAsClient("t", n, 1)
+	}
+	if got := b.status().Placed[b.m.Topic("t").ID.String()]; !slices.Equal(got, []int32{0, 5, 69}) {
+		t.Errorf("placed: %v", got)
+	}
+	b.handle(&kmsg.DeleteTopicsRequest{Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new("t")}}})
+	for r := range b.m.Configs() {
+		if r.Type == BalanceConfig {
+			t.Errorf("%v is left", r)
+		}
+	}
+}

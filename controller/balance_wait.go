@@ -1,0 +1,119 @@
+package controller
+
+import (
+	"fmt"
+	"strconv"
+	"time"
+
+	"weir/internal/balance"
+)
+
+// member is a broker as the balancer has last seen it.
+type member struct {
+	epoch   int64
+	active  bool
+	sinceMs int64 // when it last entered or left service, or when this controller first saw it
+}
+
+// observe notes the brokers that have joined, left, stopped or restarted.
+func (b *balancer) observe(m *Image, nowMs int64) {
+	now := make(map[int32]member, len(m.brokers))
+	changed := len(b.members) != len(m.brokers)
+	for _, broker := range m.brokers {
+		is := member{broker.Epoch, m.Active(broker.ID), nowMs}
+		// A broker that registers again and again without entering service is still down.
+		if was, known := b.members[broker.ID]; known && was.active == is.active && (!is.active || was.epoch == is.epoch) {
+			is.sinceMs = was.sinceMs
+		} else {
+			changed = true
+		}
+		now[broker.ID] = is
+	}
+	b.members = now
+	if changed {
+		b.changedMs = nowMs
+	}
+}
+
+// whyWaiting returns why no automatic move may start now, or "".
+func (c *Controller) whyWaiting(in Input, brokers []balance.Broker) string {
+	m, l := in.Image, c.topicLayers(in.Image, nil)
+	left := func(setting string, passedMs int64) time.Duration {
+		return l.Duration(setting) - time.Duration(passedMs)*time.Millisecond
+	}
+	inWords := func(d time.Duration) time.Duration { return (d + time.Second - 1).Truncate(time.Second) }
+	if why := outage(brokers); why != "" {
+		return why
+	}
+	if at, err := strconv.ParseInt(m.Config(BalanceConfig, "")[cancelledKey], 10, 64); err == nil {
+		// The clock of this controller may be behind that of the one that recorded the time.
+		if d := left("cluster.balance.cancel.pause.ms", max(in.NowMs-at, at-in.NowMs)); d > 0 {
+			return fmt.Sprintf("a reassignment was cancelled, which pauses it for another %v", inWords(d))
+		}
+	}
+	for t := range m.Topics() {
+		for n, p := range t.Partitions {
+			if p.isReassigning() && isForeignMove(m, t, int32(n)) {
+				return fmt.Sprintf("a client's reassignment of %s-%d is running", t.Name, n)
+			}
+		}
+	}
+	if d := left("cluster.balance.stable.ms", in.SteadyMs-c.balancer.changedMs); d > 0 {
+		return fmt.Sprintf("the membership has to stay unchanged for another %v", inWords(d))
+	}
+	if at := c.balancer.commandMs; at != 0 && left("cluster.balance.interval.ms", in.SteadyMs-at) > 0 {
+		return "a command is moving replicas"
+	}
+	return c.whyUnplannable(m)
+}
+
+// whyUnplannable returns why no move at all may start now, or "".
+func (c *Controller) whyUnplannable(m *Image) string {
+	if why := olderBroker(m); why != "" {
+		return why
+	}
+	for _, b := range m.brokers {
+		// A broker with a hung or full disk may be unable to report.
+		if m.Active(b.ID) && c.sessions[b.ID].usage == nil && !c.sick[b.ID].hasBadDisk() {
+			return fmt.Sprintf("broker %d has not reported its disk usage yet", b.ID)
+		}
+	}
+	return ""
+}
+
+// olderBroker names a broker in service that does not support BalanceVersion, or returns "".
+func olderBroker(m *Image) string {
+	for _, b := range m.brokers {
+		if _, ok := b.feature(BalanceVersion); !ok && !b.Fenced {
+			return fmt.Sprintf("broker %d runs a version without balancing", b.ID)
+		}
+	}
+	return ""
+}
+
+// outage describes the brokers that are down if they are so many that they probably share a cause,
+// and that their replicas would overload the others. Otherwise it returns "".
+func outage(brokers []balance.Broker) string {
+	down, all := map[string]int{}, map[string]int{}
+	allDown, total := 0, 0
+	for _, b := range brokers {
+		if b.State == balance.Leaving {
+			continue
+		}
+		total++
+		all[b.Rack]++
+		if b.State == balance.Down || b.State == balance.Lost {
+			allDown++
+			down[b.Rack]++
+		}
+	}
+	if allDown >= 2 && 3*allDown >= total {
+		return fmt.Sprintf("%d of %d brokers are down", allDown, total)
+	}
+	for _, b := range brokers {
+		if b.Rack != "" && down[b.Rack] >= 2 && down[b.Rack] == all[b.Rack] {
+			return "all brokers of rack " + b.Rack + " are down"
+		}
+	}
+	return ""
+}

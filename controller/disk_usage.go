@@ -1,0 +1,40 @@
+package controller
+
+import (
+	"encoding/json"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// DiskUsage is what balancing needs to know about a broker's disks. While the controller may move
+// replicas, a broker adds it to one heartbeat in each cluster.balance.interval.ms. Like Sickness, it
+// is not stored in the metadata.
+type DiskUsage struct {
+	// The size of the disks that take replicas, and the bytes in use. Both are 0 if unknown.
+	Capacity, Used int64
+	// Sizes has the bytes of the replicas that are not empty, by topic id and partition.
+	Sizes map[string]map[int32]int64 `json:",omitempty"`
+}
+
+// diskUsageTag is the tagged field of BrokerHeartbeat with a DiskUsage: see logReportTag.
+const diskUsageTag = 10_002
+
+// AddTo adds the report to a heartbeat, unless it is nil.
+func (u *DiskUsage) AddTo(q *kmsg.BrokerHeartbeatRequest) {
+	if u != nil {
+		text, _ := json.Marshal(u) // these types cannot fail
+		q.UnknownTags.Set(diskUsageTag, text)
+	}
+}
+
+// diskUsageOf returns the report in a heartbeat, or nil. ok is false if it is malformed.
+func diskUsageOf(q *kmsg.BrokerHeartbeatRequest) (u *DiskUsage, ok bool) {
+	ok = true
+	q.UnknownTags.Each(func(tag uint32, text []byte) {
+		if tag == diskUsageTag {
+			u = new(DiskUsage)
+			ok = json.Unmarshal(text, u) == nil
+		}
+	})
+	return u, ok
+}
