@@ -22,13 +22,18 @@ func (c *Client) ListReassignments(ctx context.Context) (map[TopicPartition]Reas
 		return nil, err
 	}
 	resp := answer.(*kmsg.ListPartitionReassignmentsResponse)
+	return ReassignmentsOf(resp), Failure(resp.ErrorCode, resp.ErrorMessage)
+}
+
+// ReassignmentsOf returns the reassignments in a response.
+func ReassignmentsOf(resp *kmsg.ListPartitionReassignmentsResponse) map[TopicPartition]Reassignment {
 	all := map[TopicPartition]Reassignment{}
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			all[TopicPartition{t.Topic, p.Partition}] = Reassignment{p.Replicas, p.AddingReplicas, p.RemovingReplicas}
 		}
 	}
-	return all, Failure(resp.ErrorCode, resp.ErrorMessage)
+	return all
 }
 
 // Reassign changes the replicas of partitions. An empty list of replicas cancels a reassignment.
@@ -37,6 +42,21 @@ func (c *Client) ListReassignments(ctx context.Context) (map[TopicPartition]Reas
 func (c *Client) Reassign(
 	ctx context.Context, replicas map[TopicPartition][]int32, fixed bool,
 ) (failed map[TopicPartition]error, err error) {
+	req := ReassignRequest(replicas, fixed)
+	if fixed {
+		if version, err := c.newestVersion(ctx, req.Key()); err != nil {
+			return nil, err
+		} else if version < 1 {
+			return nil, tooOld("The broker does not support the AllowReplicationFactorChange option for the " +
+				"AlterPartitionReassignments API. Consider re-sending the request without the option or updating the " +
+				"server version")
+		}
+	}
+	return c.SendReassignments(ctx, req)
+}
+
+// ReassignRequest returns the request of Reassign. Brokers before Kafka 4.1 ignore fixed.
+func ReassignRequest(replicas map[TopicPartition][]int32, fixed bool) *kmsg.AlterPartitionAssignmentsRequest {
 	req := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	req.TimeoutMillis = 30000
 	req.AllowReplicationFactorChange = !fixed
@@ -53,15 +73,13 @@ func (c *Client) Reassign(
 		r.Replicas = replicas[partition]
 		req.Topics[n-1].Partitions = append(req.Topics[n-1].Partitions, r)
 	}
-	if fixed {
-		if version, err := c.newestVersion(ctx, req.Key()); err != nil {
-			return nil, err
-		} else if version < 1 {
-			return nil, tooOld("The broker does not support the AllowReplicationFactorChange option for the " +
-				"AlterPartitionReassignments API. Consider re-sending the request without the option or updating the " +
-				"server version")
-		}
-	}
+	return req
+}
+
+// SendReassignments sends a request, and returns like Reassign.
+func (c *Client) SendReassignments(
+	ctx context.Context, req *kmsg.AlterPartitionAssignmentsRequest,
+) (failed map[TopicPartition]error, err error) {
 	answer, err := c.Manage(ctx, "alterPartitionReassignments", req)
 	if err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -130,4 +131,40 @@ func (c *Client) readCopyLimit(ctx context.Context, broker int32) int64 {
 		}
 	}
 	return 0
+}
+
+// RemoveCopyLimit removes the throttles of all brokers in service and all topics.
+func (c *Client) RemoveCopyLimit(ctx context.Context) error {
+	m, err := kadm.NewClient(c.Client).Metadata(ctx)
+	if err != nil {
+		return err
+	}
+	var brokers []int32
+	for _, b := range m.Brokers {
+		brokers = append(brokers, b.NodeID)
+	}
+	rates := []string{LeaderRate, FollowerRate}
+	err = c.AlterBrokers(ctx, brokers, nil, rates)
+	if err != nil {
+		return err
+	}
+	for described := range c.DescribeEach(ctx, TopicResource, m.Topics.Names()) {
+		if described.Err != nil {
+			return described.Err
+		}
+		var lists []string
+		for _, e := range described.Entries {
+			if (e.Name == LeaderReplicas || e.Name == FollowerReplicas) &&
+				e.Source == kmsg.ConfigSourceDynamicTopicConfig {
+				lists = append(lists, e.Name)
+			}
+		}
+		if lists == nil {
+			continue
+		}
+		if err := c.AlterConfigs(ctx, TopicResource, described.Name, nil, lists); err != nil {
+			return err
+		}
+	}
+	return nil
 }

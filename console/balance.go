@@ -17,18 +17,18 @@ type share struct {
 	Size            int64 // bytes on disk; 0 also if the broker does not tell
 }
 
-// balance is the share of a broker now, and after the moves of a plan.
-type balance struct {
+// brokerShare is the share of a broker now, and after the moves of a plan.
+type brokerShare struct {
 	Broker     int32
 	Now, After share
 }
 
 // weighBrokers returns the shares of the brokers with these ids.
-func weighBrokers(ids []int32, m kadm.Metadata, sizes map[client.Replica]int64, moves []placement) []*balance {
-	var all []*balance
-	known := map[int32]*balance{}
+func weighBrokers(ids []int32, m kadm.Metadata, sizes map[client.Replica]int64, moves []placement) []*brokerShare {
+	var all []*brokerShare
+	known := map[int32]*brokerShare{}
 	for _, id := range ids {
-		known[id] = &balance{Broker: id}
+		known[id] = &brokerShare{Broker: id}
 		all = append(all, known[id])
 	}
 	planned := map[client.TopicPartition]*placement{}
@@ -77,24 +77,24 @@ func weighBrokers(ids []int32, m kadm.Metadata, sizes map[client.Replica]int64, 
 // unevenness is what one broker has far more of than another.
 type unevenness struct {
 	What        string // leads or size, as the list of its partitions is sorted
-	Most, Least *balance
+	Most, Least *brokerShare
 }
 
 // findUnevenness compares the brokers that have the most and the least. Small differences are
 // normal.
-func findUnevenness(all []*balance) (found []unevenness) {
+func findUnevenness(all []*brokerShare) (found []unevenness) {
 	if len(all) < 2 {
 		return nil
 	}
 	for _, kind := range []struct {
 		name  string
 		small int64
-		value func(*balance) int64
+		value func(*brokerShare) int64
 	}{
-		{"leads", 2, func(b *balance) int64 { return int64(b.Now.Leads) }},
-		{"size", 1_000_000, func(b *balance) int64 { return b.Now.Size }},
+		{"leads", 2, func(b *brokerShare) int64 { return int64(b.Now.Leads) }},
+		{"size", 1_000_000, func(b *brokerShare) int64 { return b.Now.Size }},
 	} {
-		order := func(x, y *balance) int { return cmp.Compare(kind.value(x), kind.value(y)) }
+		order := func(x, y *brokerShare) int { return cmp.Compare(kind.value(x), kind.value(y)) }
 		most, least := slices.MaxFunc(all, order), slices.MinFunc(all, order)
 		if kind.value(most)-kind.value(least) > max(kind.small, kind.value(most)/4) {
 			found = append(found, unevenness{kind.name, most, least})

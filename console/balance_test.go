@@ -2,6 +2,7 @@ package console
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -64,25 +65,50 @@ func TestMoveOnePartition(t *testing.T) {
 	s.awaitText("/topics/orders/partitions?sort=partition", "3 2 2 2")
 }
 
-func TestSpreadOnePartition(t *testing.T) {
-	s := newSpreader([]kadm.BrokerDetail{{NodeID: 1}, {NodeID: 2}, {NodeID: 3}})
-	if err := s.chooseFirst("3"); err != nil {
+// The console balances, changes replication factors and removes brokers, as the commands do.
+func TestBalanceAndRemoveBroker(t *testing.T) {
+	if testing.Short() {
+		t.Skip("two brokers")
+	}
+	all := brokertest.StartCluster(t, 2)
+	s := show(t, Config{}, all.Addrs()...)
+	s.createOn("orders", 1, 4)
+	testwait.For(t, all.Wait)
+	carryOut := func(address string) {
+		t.Helper()
+		s.post(address, 200, "all", "1", "balance", "1")
+		testwait.Condition(t, "the partitions have moved", func() bool {
+			return !strings.Contains(s.get("/brokers", 200), "Moving now")
+		})
+		testwait.For(t, all.Wait)
+	}
+	s.contains(s.get("/move", 200), "a client has placed them: 4 partitions", "Nothing has to move: the other")
+	s.contains(s.get("/move?placed=on", 200), "2 partitions will move")
+	carryOut("/move?placed=on")
+	carryOut("/move?replicas=2")
+	s.contains(s.get("/brokers/2/partitions", 200), "stores 4 replicas", "Remove the broker")
+	s.contains(s.source("/move?topic=orders&partition=0&leader=1", 200)+s.source("/move?topic=orders&partition=0&leader=2", 200),
+		`name="move" value="orders/0/`, "already in its place")
+
+	const removal = "/brokers/2/remove"
+	s.contains(s.post(removal, 422, "action", "drain"), "nothing was changed", "orders 3", "no other broker")
+	carryOut("/move?replicas=1")
+	s.contains(s.post(removal, 422, "action", "unregister"), "is not being removed")
+	s.contains(s.post(removal, 200, "action", "drain"), "The broker is being drained")
+	s.contains(s.post(removal, 200, "action", "cancel"), "The broker stays in the cluster")
+	s.post(removal, 200, "action", "drain")
+	s.awaitText(removal, "Unregister the broker")
+	s.contains(s.post(removal, 200, "action", "unregister"), "The broker was removed")
+	if err := all.Stop(2); err != nil {
 		t.Fatal(err)
 	}
-	moves, _ := s.spread([]kadm.PartitionDetail{{Topic: "t", Replicas: []int32{1, 3, 2}}}, 0)
-	if len(moves) != 1 || ids(moves[0].After) != "3, 1, 2" {
-		t.Errorf("with another leader: %+v", moves)
-	}
-	moves, _ = s.spread(nil, 0)
-	if len(moves) != 0 {
-		t.Errorf("without partitions: %+v", moves)
-	}
+	s.awaitText("/brokers/1/partitions", "leads 4 partitions")
 }
 
 func TestUnevenness(t *testing.T) {
-	weigh := func(leads ...int) (all []*balance) {
+	weigh := func(leads ...int) (all []*brokerShare) {
 		for i, n := range leads {
-			all = append(all, &balance{Broker: int32(i), Now: share{Leads: n, Size: int64(n) * 1000}})
+			all = append(all, &brokerShare{Broker: int32(i), Now: share{Leads: n, Size: int64(n) * 1000}})
 		}
 		return all
 	}

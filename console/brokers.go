@@ -242,7 +242,7 @@ func removeIDs(all, removed []int32) (rest []int32) {
 // changeBrokers elects the preferred leaders, cancels moves, or removes their limit.
 func changeBrokers(k *cluster, r *http.Request) (string, error) {
 	if r.PostFormValue("action") == "unlimit" {
-		return "/brokers?done=unlimited", k.removeLimit(r.Context())
+		return "/brokers?done=unlimited", k.RemoveCopyLimit(r.Context())
 	}
 	if r.PostFormValue("action") == "elect" {
 		failed, err := k.ElectLeaders(r.Context(), 0, nil)

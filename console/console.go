@@ -122,6 +122,7 @@ func New(c Config) (*Console, error) {
 	s.form("/brokers", showBrokers, changeBrokers)
 	s.form("/brokers/{broker}", showBroker, changeBroker)
 	s.page("GET /brokers/{broker}/partitions", showHeld)
+	s.form("/brokers/{broker}/remove", showRemoval, changeRemoval)
 	s.form("/move", showPlan, movePartitions)
 	s.page("GET /groups", showGroups)
 	s.form("/group", s.group, s.changeGroup)

@@ -29,6 +29,8 @@ var notices = map[string]string{
 	"created": "The topic was created.", "deleted": "The topic was deleted.", "set": "The setting was changed.",
 	"quota": "The quota was set.", "unquota": "The quota was removed.",
 	"moving":     "The partitions are being moved.",
+	"kept":       "The broker stays in the cluster. Replicas that have moved stay where they are.",
+	"drained":    "The broker was removed. If its process still runs, stop it.",
 	"unlimited":  "The limit was removed.",
 	"cancelled":  "The partitions stay where they were.",
 	"elected":    "The preferred replicas lead again.",

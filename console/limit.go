@@ -46,39 +46,3 @@ func (c *cluster) findCopyLimit(ctx context.Context, brokers []brokerRow) int64 
 	}
 	return c.FindCopyLimit(ctx, running)
 }
-
-// removeLimit lets brokers copy partitions as fast as they can.
-func (c *cluster) removeLimit(ctx context.Context) error {
-	m, err := c.admin.Metadata(ctx)
-	if err != nil {
-		return err
-	}
-	var brokers []int32
-	for _, b := range m.Brokers {
-		brokers = append(brokers, b.NodeID)
-	}
-	rates := []string{client.LeaderRate, client.FollowerRate}
-	err = c.AlterBrokers(ctx, brokers, nil, rates)
-	if err != nil {
-		return err
-	}
-	for described := range c.DescribeEach(ctx, client.TopicResource, m.Topics.Names()) {
-		if described.Err != nil {
-			return described.Err
-		}
-		var lists []string
-		for _, e := range described.Entries {
-			if (e.Name == client.LeaderReplicas || e.Name == client.FollowerReplicas) &&
-				isDynamic(client.TopicResource, e.Source) {
-				lists = append(lists, e.Name)
-			}
-		}
-		if lists == nil {
-			continue
-		}
-		if err := c.AlterConfigs(ctx, client.TopicResource, described.Name, nil, lists); err != nil {
-			return err
-		}
-	}
-	return nil
-}

@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"net/http"
@@ -13,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"weir/client"
+	"weir/internal/balance"
+	"weir/internal/rebalance"
 )
 
 // placement says on which brokers the replicas of a partition are, the preferred leader first, and
@@ -32,92 +35,150 @@ func (m placement) Field() string {
 type planPage struct {
 	form
 	Brokers []brokerChoice
-	Rows    []placement
+	Rows    []placement // the first moves
+	Moves   int
 	Size    int64 // bytes to copy
-	Further bool  // more partitions have to move later
 	Stay    int   // partitions that need more brokers than run
+	Stuck   []rebalance.Stuck
+	Placed  int // partitions that stay because a client has placed them
+	Running int // reassignments, which the plan leaves alone
 	Limit   string
 	Single  bool // the plan is for a single partition
-	Balance []*balance
+	// IsChoice means that the user has chosen the brokers. The moves then count as placed by a client,
+	// so that balancing does not undo them.
+	IsChoice bool
+	Balance  []*brokerShare
 }
 
 type brokerChoice struct {
-	ID     int32
-	Rack   string
-	Chosen bool
+	ID       int32
+	Rack     string
+	Chosen   bool
+	IsClosed bool // it takes no replicas
 }
 
 // showPlan plans how to spread a partition, those of a topic, or all of them over some brokers.
 func showPlan(k *cluster, r *http.Request, f form) (*page, error) {
-	metadata, err := k.admin.Metadata(r.Context())
+	layout, err := rebalance.Read(r.Context(), k.Client)
 	if err != nil {
 		return nil, err
 	}
-	typed := r.URL.Query()
-	p := &planPage{form: form{typed, f.Problem}, Limit: f.Value("limit"), Single: typed.Get("partition") != ""}
+	p := &planPage{form: form{r.URL.Query(), f.Problem}, Limit: f.Value("limit"), Running: len(layout.Running)}
 	shown := &page{Template: "move", Title: "Move partitions", Section: "brokers", Data: p}
-	_, sizes := readDisks(r.Context(), k.ReadClusterState(r.Context(), &metadata))
-	if err := p.plan(metadata, typed, sizes); err != nil {
+	moves, err := p.plan(r.Context(), k, layout)
+	if err != nil {
 		if p.Problem == "" { // or the reason why the move has failed, which matters more
 			p.Problem = err.Error()
 		}
 		shown.Status = http.StatusUnprocessableEntity
 	}
-	p.Balance = weighBrokers(metadata.Brokers.NodeIDs(), metadata, sizes, p.Rows)
+	all := placementsOf(moves)
+	for _, row := range all {
+		p.Size += row.Size
+	}
+	p.Moves = len(all)
+	p.Rows, _ = firstRows(all)
+	p.Stuck, _ = firstRows(p.Stuck)
+	p.Balance = weighBrokers(layout.Metadata.Brokers.NodeIDs(), layout.Metadata, layout.Sizes, all)
 	return shown, nil
 }
 
-// plan adds the moves that a form asks for.
-func (p *planPage) plan(m kadm.Metadata, typed url.Values, sizes map[client.Replica]int64) error {
-	brokers := p.chooseBrokers(m, typed["broker"])
-	partitions, replicas, err := choosePartitions(m, typed)
-	if err != nil {
-		return err
+func placementsOf(moves []balance.Move) (all []placement) {
+	for _, m := range moves {
+		all = append(all, placement{client.TopicPartition{Topic: m.Topic, Partition: m.Partition}, m.From, m.To,
+			m.Size * int64(len(m.Adding()))})
 	}
-	if replicas == 0 && len(brokers) == len(m.Brokers) {
-		all := len(partitions)
-		partitions = slices.DeleteFunc(partitions, func(partition kadm.PartitionDetail) bool {
-			return len(partition.Replicas) > len(brokers)
-		})
-		p.Stay = all - len(partitions)
-	}
-	if err := checkBrokers(partitions, replicas, len(brokers)); err != nil {
-		return err
-	}
-	plan := newSpreader(brokers)
-	if p.Single && len(partitions) == 1 {
-		plan.countOthers(m, partitions[0])
-		if err := plan.chooseFirst(typed.Get("leader")); err != nil {
-			return err
-		}
-	}
-	p.Rows, p.Further = plan.spread(partitions, replicas)
-	for i := range p.Rows {
-		row := &p.Rows[i]
-		size := int64(0)
-		for _, id := range row.Before {
-			size = max(size, sizes[client.Replica{TopicPartition: row.TopicPartition, Broker: id}])
-		}
-		row.Size = size * int64(len(removeIDs(row.After, row.Before)))
-		p.Size += row.Size
-	}
-	return nil
+	return all
 }
 
-// chooseBrokers returns the brokers that a form names, all if it names none.
-func (p *planPage) chooseBrokers(m kadm.Metadata, wanted []string) (brokers []kadm.BrokerDetail) {
-	for _, detail := range m.Brokers {
-		choice := brokerChoice{ID: detail.NodeID,
-			Chosen: len(wanted) == 0 || slices.Contains(wanted, strconv.Itoa(int(detail.NodeID)))}
-		if detail.Rack != nil {
-			choice.Rack = *detail.Rack
+// plan returns the moves that the form asks for. Replicas leave the brokers that are not chosen,
+// and those that do not run.
+func (p *planPage) plan(ctx context.Context, k *cluster, layout *rebalance.Layout) ([]balance.Move, error) {
+	p.Single = p.Value("partition") != ""
+	chosen := p.chooseBrokers(layout)
+	partitions, replicas, err := choosePartitions(layout.Metadata, p.Values)
+	if err != nil {
+		return nil, err
+	}
+	p.IsChoice = p.Single || len(chosen) < len(p.Brokers)
+	tooFew := func(d kadm.PartitionDetail) bool {
+		return len(layout.Target(client.TopicPartition{Topic: d.Topic, Partition: d.Partition})) > len(chosen)
+	}
+	if all := len(partitions); replicas == 0 && len(chosen) == len(p.Brokers) {
+		partitions = slices.DeleteFunc(partitions, tooFew)
+		p.Stay = all - len(partitions)
+	}
+	if err := checkBrokers(partitions, replicas, len(chosen)); err != nil {
+		return nil, err
+	}
+	goal := rebalance.Goal{Replicas: replicas, Placed: p.Single || p.Value("placed") != "",
+		Without: removeIDs(slices.Sorted(maps.Keys(layout.Replicas())), chosen)}
+	for _, b := range p.Brokers {
+		if !b.Chosen {
+			goal.Without = append(goal.Without, b.ID)
 		}
+	}
+	if name := strings.TrimSpace(p.Value("topic")); name != "" {
+		goal.Topics = []string{name}
+	}
+	if p.Single && len(partitions) != 1 {
+		return nil, nil
+	} else if p.Single {
+		goal.Partition = &partitions[0].Partition
+	}
+	if replicas > 0 {
+		if err := layout.CheckReplicas(ctx, k.Client, goal); err != nil {
+			return nil, invalid("The replicas cannot change: %s.", safe(err.Error()))
+		}
+	}
+	plan := layout.Plan(goal)
+	p.Placed = len(plan.Placed)
+	p.Stuck = slices.DeleteFunc(plan.Stuck, func(s rebalance.Stuck) bool {
+		return replicas == 0 && tooFew(kadm.PartitionDetail{Topic: s.Topic, Partition: s.Partition})
+	})
+	if p.Single && p.Value("leader") != "" {
+		return chooseLeader(layout, partitions[0], plan.Moves, chosen, p.Value("leader"))
+	}
+	return plan.Moves, nil
+}
+
+// chooseBrokers returns the brokers in service that a form names, all if it names none.
+func (p *planPage) chooseBrokers(layout *rebalance.Layout) (chosen []int32) {
+	wanted, running := p.Values["broker"], layout.Metadata.Brokers.NodeIDs()
+	for _, b := range layout.Brokers {
+		if !slices.Contains(running, b.ID) || b.State == balance.Leaving {
+			continue
+		}
+		choice := brokerChoice{ID: b.ID, Rack: b.Rack, IsClosed: b.State != balance.Open,
+			Chosen: len(wanted) == 0 || slices.Contains(wanted, strconv.Itoa(int(b.ID)))}
 		if choice.Chosen {
-			brokers = append(brokers, detail)
+			chosen = append(chosen, b.ID)
 		}
 		p.Brokers = append(p.Brokers, choice)
 	}
-	return brokers
+	return chosen
+}
+
+// chooseLeader changes the plan of a single partition so that a broker is its preferred leader. It
+// replaces the last replica if the broker has none.
+func chooseLeader(
+	layout *rebalance.Layout, d kadm.PartitionDetail, moves []balance.Move, chosen []int32, typed string,
+) ([]balance.Move, error) {
+	id, err := strconv.ParseInt(typed, 10, 32)
+	if err != nil || !slices.Contains(chosen, int32(id)) {
+		return nil, invalid("The partition does not go to broker %s, so that broker cannot lead it.", safe(typed))
+	}
+	p := client.TopicPartition{Topic: d.Topic, Partition: d.Partition}
+	m := balance.Move{Topic: d.Topic, Partition: d.Partition, From: layout.Target(p), To: layout.Target(p),
+		Size: layout.Size(p)}
+	if len(moves) > 0 {
+		m = moves[0]
+	}
+	others := removeIDs(m.To, []int32{int32(id)})
+	if m.To = append([]int32{int32(id)}, others[:len(m.To)-1]...); slices.Equal(m.To, m.From) {
+		return nil, nil
+	}
+	return []balance.Move{m}, nil
 }
 
 // choosePartitions returns the partitions that a form selects, and how many replicas they get. 0
@@ -164,214 +225,30 @@ func checkBrokers(all []kadm.PartitionDetail, replicas, brokers int) error {
 	return nil
 }
 
-// spreader plans where replicas go. It moves no more than is needed.
-type spreader struct {
-	racks  map[int32]string
-	stores map[int32]int // replicas by broker
-	leads  map[int32]int // preferred leaders by broker
-	after  [][]int32
-	first  int32 // the preferred leader that the user has chosen, or -1
-}
-
-func newSpreader(brokers []kadm.BrokerDetail) *spreader {
-	s := &spreader{racks: map[int32]string{}, stores: map[int32]int{}, leads: map[int32]int{}, first: -1}
-	for _, b := range brokers {
-		s.racks[b.NodeID] = strconv.Itoa(int(b.NodeID)) // without racks, each broker is on its own
-		if b.Rack != nil {
-			s.racks[b.NodeID] = "rack " + *b.Rack
-		}
-		s.stores[b.NodeID] = 0
-	}
-	return s
-}
-
-// countOthers counts the replicas of all partitions that do not move.
-func (s *spreader) countOthers(m kadm.Metadata, moved kadm.PartitionDetail) {
-	for _, t := range m.Topics {
-		for number, p := range t.Partitions {
-			if t.Topic == moved.Topic && number == moved.Partition {
-				continue
-			}
-			for _, id := range p.Replicas {
-				if _, ok := s.stores[id]; ok {
-					s.stores[id]++
-				}
-			}
-			if _, ok := s.stores[p.Leader]; ok {
-				s.leads[p.Leader]++
-			}
-		}
-	}
-}
-
-// chooseFirst reads the preferred leader that a user has chosen, if any.
-func (s *spreader) chooseFirst(typed string) error {
-	if typed == "" {
-		return nil
-	}
-	id, err := strconv.ParseInt(typed, 10, 32)
-	if _, ok := s.stores[int32(id)]; err != nil || !ok {
-		return invalid("The partition does not go to broker %s, so that broker cannot lead it.", safe(typed))
-	}
-	s.first = int32(id)
-	return nil
-}
-
-// spread plans the replicas of partitions, so that each broker stores and leads about the same
-// number, and the replicas of a partition are in different racks if possible. further reports that
-// more partitions have to move than one plan has.
-func (s *spreader) spread(all []kadm.PartitionDetail, replicas int) (moves []placement, further bool) {
-	for _, p := range all {
-		var kept []int32
-		for _, id := range p.Replicas {
-			if _, ok := s.racks[id]; ok && len(kept) < cmp.Or(replicas, len(p.Replicas)) {
-				kept = append(kept, id)
-				s.stores[id]++
-			}
-		}
-		s.after = append(s.after, kept)
-	}
-	for i, p := range all {
-		for len(s.after[i]) < cmp.Or(replicas, len(p.Replicas)) {
-			s.addReplica(i)
-		}
-	}
-	for range 2 * listLength {
-		if !s.evenOut() {
-			break
-		}
-	}
-	for i, p := range all {
-		if s.first >= 0 {
-			s.moveToFront(i)
-		}
-		if slices.Equal(s.after[i], p.Replicas) {
-			s.leads[p.Replicas[0]]++
-		}
-	}
-	for i, p := range all {
-		if slices.Equal(s.after[i], p.Replicas) {
-			continue
-		}
-		if len(moves) == listLength {
-			return moves, true
-		}
-		if s.first < 0 {
-			s.chooseLeader(i)
-		}
-		moves = append(moves, placement{TopicPartition: client.TopicPartition{Topic: p.Topic, Partition: p.Partition},
-			Before: p.Replicas, After: s.after[i]})
-	}
-	return moves, false
-}
-
-// addReplica adds the broker that stores the fewest replicas, in a new rack if there is one.
-func (s *spreader) addReplica(i int) {
-	best := int32(-1)
-	for _, id := range slices.Sorted(maps.Keys(s.racks)) {
-		if slices.Contains(s.after[i], id) {
-			continue
-		}
-		if best < 0 || cmp.Or(cmp.Compare(s.inRack(i, id), s.inRack(i, best)), s.stores[id]-s.stores[best]) < 0 {
-			best = id
-		}
-	}
-	s.after[i] = append(s.after[i], best)
-	s.stores[best]++
-}
-
-// inRack counts the replicas of a partition in the rack of a broker, without those of the broker.
-func (s *spreader) inRack(i int, broker int32) (n int) {
-	for _, id := range s.after[i] {
-		if id != broker && s.racks[id] == s.racks[broker] {
-			n++
-		}
-	}
-	return n
-}
-
-// evenOut moves one replica from a broker with many to a broker with few. It reports whether it has
-// found one.
-func (s *spreader) evenOut() bool {
-	order := slices.Sorted(maps.Keys(s.stores))
-	slices.SortStableFunc(order, func(a, b int32) int { return s.stores[a] - s.stores[b] })
-	for _, full := range slices.Backward(order) {
-		for _, free := range order {
-			if s.stores[full]-s.stores[free] < 2 {
-				break
-			}
-			for i, replicas := range s.after {
-				at := slices.Index(replicas, full)
-				if at < 0 || slices.Contains(replicas, free) {
-					continue
-				}
-				crowded := s.inRack(i, full)
-				replicas[at] = free
-				if s.inRack(i, free) > crowded {
-					replicas[at] = full
-					continue
-				}
-				s.stores[full]--
-				s.stores[free]++
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// moveToFront makes the chosen broker the preferred leader. It replaces the last replica if the
-// broker has none.
-func (s *spreader) moveToFront(i int) {
-	replicas := s.after[i]
-	at := slices.Index(replicas, s.first)
-	if at < 0 {
-		at = len(replicas) - 1
-	}
-	s.after[i] = slices.Concat([]int32{s.first}, replicas[:at], replicas[at+1:])
-}
-
-// chooseLeader puts the broker that leads the fewest partitions first.
-func (s *spreader) chooseLeader(i int) {
-	replicas := s.after[i]
-	first := 0
-	for at, id := range replicas {
-		if s.leads[id] < s.leads[replicas[first]] {
-			first = at
-		}
-	}
-	replicas[0], replicas[first] = replicas[first], replicas[0]
-	s.leads[replicas[0]]++
-}
-
-// movePartitions begins to move partitions as showPlan has shown.
+// movePartitions begins to move partitions as showPlan has shown. If the page had no space for all
+// moves, it plans them again.
 func movePartitions(k *cluster, r *http.Request) (string, error) {
-	replicas := map[client.TopicPartition][]int32{}
-	for _, field := range r.PostForm["move"] {
-		parts := strings.Split(field, "/")
-		if len(parts) != 3 {
-			return "", invalid("%s is not a topic, a partition and brokers.", safe(field))
-		}
-		partition, err := parsePartition(parts[1])
-		if err != nil {
-			return "", err
-		}
-		p := client.TopicPartition{Topic: parts[0], Partition: partition}
-		for text := range strings.SplitSeq(parts[2], ",") {
-			id, err := strconv.ParseInt(text, 10, 32)
-			if err != nil {
-				return "", invalid("%s is not the id of a broker.", safe(text))
-			}
-			replicas[p] = append(replicas[p], int32(id))
+	moves, err := parseMoves(r.PostForm["move"])
+	if err == nil && r.PostFormValue("all") != "" {
+		var layout *rebalance.Layout
+		if layout, err = rebalance.Read(r.Context(), k.Client); err == nil {
+			moves, err = (&planPage{form: form{Values: r.URL.Query()}}).plan(r.Context(), k, layout)
 		}
 	}
-	if len(replicas) == 0 {
+	if err != nil {
+		return "", err
+	}
+	if len(moves) == 0 {
 		return "", invalid("There are no partitions to move.")
+	}
+	replicas := map[client.TopicPartition][]int32{}
+	for _, m := range moves {
+		replicas[client.TopicPartition{Topic: m.Topic, Partition: m.Partition}] = m.To
 	}
 	if err := k.limitMoves(r, replicas); err != nil {
 		return "", err
 	}
-	failed, err := k.Reassign(r.Context(), replicas, false)
+	failed, err := rebalance.Start(r.Context(), k.Client, moves, r.PostFormValue("balance") != "")
 	if err != nil {
 		return "", err
 	}
@@ -379,4 +256,27 @@ func movePartitions(k *cluster, r *http.Request) (string, error) {
 		return "", partitionError(p, failed[p])
 	}
 	return "/brokers?done=moving", nil
+}
+
+// parseMoves reads the values of placement.Field.
+func parseMoves(fields []string) (moves []balance.Move, err error) {
+	for _, field := range fields {
+		parts := strings.Split(field, "/")
+		if len(parts) != 3 {
+			return nil, invalid("%s is not a topic, a partition and brokers.", safe(field))
+		}
+		m := balance.Move{Topic: parts[0]}
+		if m.Partition, err = parsePartition(parts[1]); err != nil {
+			return nil, err
+		}
+		for text := range strings.SplitSeq(parts[2], ",") {
+			id, err := strconv.ParseInt(text, 10, 32)
+			if err != nil {
+				return nil, invalid("%s is not the id of a broker.", safe(text))
+			}
+			m.To = append(m.To, int32(id))
+		}
+		moves = append(moves, m)
+	}
+	return moves, nil
 }

@@ -28,6 +28,8 @@ var permissions = map[string]string{
 	"POST /brokers":                                   "Alter on the cluster",
 	"GET /brokers/{broker}":                           "DescribeConfigs on the cluster",
 	"POST /brokers/{broker}":                          "AlterConfigs on the cluster",
+	"GET /brokers/{broker}/remove":                    "Describe on the cluster",
+	"POST /brokers/{broker}/remove":                   "Alter on the cluster",
 	"POST /move":                                      "Alter on the cluster",
 	"GET /group":                                      "Describe on the group",
 	"GET /group/offsets":                              "Describe on the group",

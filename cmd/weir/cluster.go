@@ -15,6 +15,7 @@ import (
 
 	"weir/broker"
 	"weir/client"
+	"weir/internal/rebalance"
 	"weir/tools"
 )
 
@@ -29,7 +30,7 @@ func clusterCommand(p process) *cobra.Command {
 quorum, how many entries it lags behind, and how many partitions it leads. Then follow the nodes'
 problems and versions, and how many partitions lack a broker, because its replica is not in sync. A
 few partitions are listed; --json lists all of them. Without an active controller, the output says
-which nodes to start.`,
+which nodes to start. At the end, it reports imbalance and topics with one replica.`,
 		Example: `  weir cluster status --bootstrap-server localhost:9092
   weir cluster status --bootstrap-server kafka:9093 --command-config client.properties`,
 		Args: cobra.NoArgs,
@@ -45,18 +46,29 @@ which nodes to start.`,
 			if err != nil {
 				return fmt.Errorf("cannot read the cluster status from %s: %w", server, err)
 			}
+			settings["bootstrap.servers"] = server
+			imbalance := &rebalance.Imbalance{Error: "the state of the cluster is stale"}
+			if !s.Stale {
+				imbalance = readImbalance(ctx, settings)
+			}
 			if asJSON {
 				e := json.NewEncoder(p.out)
 				e.SetIndent("", "  ")
-				return e.Encode(s)
+				return e.Encode(struct {
+					*broker.ClusterStatus
+					Balance *rebalance.Imbalance `json:"balance"`
+				}{s, imbalance})
 			}
-			return printStatus(p.out, s, server)
+			if err := printStatus(p.out, s, server); err != nil || s.Stale {
+				return err
+			}
+			return printImbalance(p.out, imbalance, server)
 		},
 	}
 	f.add(status.Flags(), defaultServer, usualServer)
 	status.Flags().BoolVar(&asJSON, "json", false, "print JSON instead of tables")
 	status.Flags().Var(&limit, "timeout", "give up after this `duration`")
-	return group("cluster", "Inspect or repair a cluster", status, clusterScrubCommand(p), recoverCommand(p))
+	return group("cluster", "Inspect or repair a cluster", status, clusterBalanceCommand(p), clusterScrubCommand(p), recoverCommand(p))
 }
 
 // readStatus reads the status of a cluster from the first of the bootstrap servers that responds and

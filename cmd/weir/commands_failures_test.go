@@ -52,6 +52,7 @@ var everydayCommands = []everydayCommand{
 	{"topics create X-new", kmsg.CreateTopics, unaffected, needs("Create on topic X-new")},
 	{"topics create X-new --dry-run", kmsg.CreateTopics, unaffected, needs("Create on topic X-new")},
 	{"topics add-partitions X --total 2", kmsg.CreatePartitions, unaffected, needs("Alter on topic X")},
+	{"topics set-replicas 1 X", kmsg.ListPartitionReassignments, unaffected, needs("Alter on the cluster")},
 	{"topics trim X --before 1", kmsg.DeleteRecords, failOffline, needs("Delete on topic X")},
 	{"topics empty X", kmsg.DeleteRecords, failOffline, needs("Delete on topic X")},
 	{"topics empty X --dry-run", kmsg.ListOffsets, failOffline, needs("Delete on topic X")},
@@ -79,6 +80,7 @@ var everydayCommands = []everydayCommand{
 	{"acls delete X", kmsg.DeleteACLs, unaffected, needs("Describe on the cluster")},
 	{"acls delete X --dry-run", kmsg.DescribeACLs, unaffected, needs("Alter on the cluster")},
 	{"brokers", kmsg.DescribeLogDirs, outcome{0, "1 down"}, outcome{0, "needs the permission Describe on the cluster"}},
+	{"brokers remove 1 --cancel", kmsg.ListPartitionReassignments, unaffected, needs("Alter on the cluster")},
 }
 
 func rowName(row int) string { return fmt.Sprintf("x%02d", row) }

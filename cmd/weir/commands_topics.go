@@ -26,7 +26,7 @@ func topicsCommand(p process) *cobra.Command {
 		}),
 	}
 	f.add(c)
-	c.AddCommand(withDryRun(f, createTopicCommand(f)), addPartitionsCommand(f),
+	c.AddCommand(withDryRun(f, createTopicCommand(f)), addPartitionsCommand(f), setReplicasCommand(f),
 		withDryRun(f, trimTopicCommand(f)), withDryRun(f, emptyTopicsCommand(f)), withDryRun(f, deleteTopicsCommand(f)))
 	return c
 }

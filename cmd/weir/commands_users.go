@@ -182,7 +182,8 @@ func brokersCommand(p process) *cobra.Command {
 they lead and store, and which of them are down. With an id, the command shows the log directories
 of a broker.`,
 		Example: `  weir brokers
-  weir brokers 3`,
+  weir brokers 3
+  weir brokers remove 3`,
 		Args: nameOrCommand,
 		ValidArgsFunction: f.complete(1, func(s *commands.Session, ctx context.Context, prefix string) []string {
 			return s.BrokerIDs(ctx, prefix)
@@ -192,5 +193,6 @@ of a broker.`,
 		}),
 	}
 	f.add(c)
+	c.AddCommand(removeBrokerCommand(f))
 	return c
 }

@@ -1,0 +1,220 @@
+package commands
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker"
+	"weir/broker/brokertest"
+	"weir/client"
+	"weir/internal/rebalance"
+	"weir/internal/testwait"
+)
+
+// lopsided is a cluster whose topic orders has six partitions with records, all on broker 1.
+type lopsided struct {
+	shell
+	cluster *broker.Cluster
+}
+
+func newLopsided(t *testing.T, brokers int, opts ...brokertest.Option) lopsided {
+	if testing.Short() {
+		t.Skip("several brokers")
+	}
+	t.Parallel()
+	c := brokertest.StartCluster(t, brokers, opts...)
+	l := lopsided{shell{t, Options{Server: c.Addrs()[0]}}, c}
+	l.session(func(ctx context.Context, s *Session) error {
+		q := kmsg.NewPtrCreateTopicsRequest()
+		q.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: "orders", NumPartitions: -1, ReplicationFactor: -1}}
+		for n := range int32(6) {
+			q.Topics[0].ReplicaAssignment = append(q.Topics[0].ReplicaAssignment,
+				kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: n, Replicas: []int32{1}})
+		}
+		_, err := q.RequestWith(ctx, s.kafka)
+		return err
+	})
+	testwait.For(t, c.Wait)
+	var lines strings.Builder
+	for n := range 60 {
+		fmt.Fprintf(&lines, "%d\t%x\n", n, n*7919)
+	}
+	l.run(lines.String(), func(ctx context.Context, o Options, std Streams) error { return Produce(ctx, o, std, "orders", true) })
+	return l
+}
+
+func (l lopsided) read() (layout *rebalance.Layout) {
+	l.Helper()
+	l.session(func(ctx context.Context, s *Session) (err error) {
+		layout, err = rebalance.Read(ctx, s.Client)
+		return err
+	})
+	return layout
+}
+
+// wantSpread checks the replicas and leaders of orders by broker, and that all records are there.
+func (l lopsided) wantSpread(replicas, leaders string) {
+	l.Helper()
+	testwait.For(l, l.cluster.Wait)
+	has, leads := map[int32]int{}, map[int32]int{}
+	for _, p := range l.read().Metadata.Topics["orders"].Partitions {
+		leads[p.Leader]++
+		for _, id := range p.Replicas {
+			has[id]++
+		}
+	}
+	l.want(fmt.Sprint(has, leads), "map["+replicas+"] map["+leaders+"]")
+	text := l.run("", func(ctx context.Context, o Options, std Streams) error {
+		return Consume(ctx, o, std, Reading{Topic: "orders"})
+	})
+	if n := strings.Count(text, "\n"); n != 60 {
+		l.Errorf("%d records, want 60", n)
+	}
+}
+
+func (l lopsided) says(command func(context.Context, *Session) error, parts ...string) {
+	l.Helper()
+	text := l.try("", command)
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			l.Fatalf("no %q in:\n%s", part, text)
+		}
+	}
+}
+
+func balanceAll(placed bool, throttle int64) func(context.Context, *Session) error {
+	return func(ctx context.Context, s *Session) error { return s.Balance(ctx, placed, throttle) }
+}
+
+func setReplicas(n int, names ...string) func(context.Context, *Session) error {
+	return func(ctx context.Context, s *Session) error { return s.SetReplicas(ctx, n, names, 0) }
+}
+
+func removeBroker(id string) func(context.Context, *Session) error {
+	return func(ctx context.Context, s *Session) error { return s.RemoveBroker(ctx, id) }
+}
+
+func TestBalance(t *testing.T) {
+	l := newLopsided(t, 3)
+	l.says(balanceAll(false, 0), "nothing to move", "--include-placed", "orders  0,1,2,3,4,5")
+	dry := l
+	dry.DryRun, dry.JSON = true, true
+	var plan moveReport
+	if err := json.Unmarshal([]byte(dry.session(balanceAll(true, 0))), &plan); err != nil || len(plan.Moves) != 4 || plan.Bytes == 0 {
+		t.Errorf("dry run: %+v, %v", plan, err)
+	}
+	l.wantSpread("1:6", "1:6")
+	l.says(balanceAll(true, 1<<20), "the cluster is balanced: 4 partitions moved")
+	l.wantSpread("1:2 2:2 3:2", "1:2 2:2 3:2")
+	l.session(func(ctx context.Context, s *Session) error {
+		if rate := s.FindCopyLimit(ctx, []int32{1, 2, 3}); rate != 0 {
+			t.Errorf("a throttle of %d is left", rate)
+		}
+		return nil
+	})
+	l.says(balanceAll(true, 0), "nothing to move")
+}
+
+func TestSetReplicasAndRemoveBrokers(t *testing.T) {
+	l := newLopsided(t, 3)
+	if notes := fmt.Sprint(l.read().Imbalance().Notes("")); !strings.Contains(notes, "weir topics set-replicas 3 orders") {
+		t.Errorf("notes: %s", notes)
+	}
+	l.says(balanceAll(true, 0), "the cluster is balanced")
+	l.says(setReplicas(4, "orders"), "error: 4 replicas need as many brokers")
+	l.says(setReplicas(3, "order"), "error:", "orders")
+	l.says(setReplicas(3), "the topics have 3 replicas: 6 partitions moved")
+	l.wantSpread("1:6 2:6 3:6", "1:2 2:2 3:2")
+	l.says(removeBroker("3"), "orders  5", "no other broker", "nothing was changed")
+	config := func(value string) {
+		l.session(func(ctx context.Context, s *Session) error {
+			return s.ChangeConfigs(ctx, "orders", []string{"min.insync.replicas=" + value})
+		})
+		testwait.For(t, l.cluster.Wait)
+	}
+	config("2")
+	l.says(setReplicas(1), "error: topic orders has min.insync.replicas=2")
+	config("1")
+	l.says(setReplicas(1, "orders"), "the topics have 1 replica")
+	l.wantSpread("1:2 2:2 3:2", "1:2 2:2 3:2")
+
+	if err := l.cluster.Stop(2); err != nil {
+		t.Fatal(err)
+	}
+	l.says(removeBroker("2"), "no broker in service has a complete replica", "nothing was changed")
+	if err := l.cluster.Restart(t.Context(), 2); err != nil {
+		t.Fatal(err)
+	}
+	testwait.For(t, l.cluster.Wait)
+	for _, id := range []int32{3, 2} {
+		l.says(removeBroker(fmt.Sprint(id)), fmt.Sprintf("broker %d is removed", id))
+		if err := l.cluster.Stop(id); err != nil {
+			t.Fatal(err)
+		}
+	}
+	l.wantSpread("1:6", "1:6")
+	l.says(removeBroker("2"), "error: there is no broker 2")
+	l.says(removeBroker("1"), "error: without broker 1")
+}
+
+// At one byte per second, a broker copies one response and then pauses, so the drain stays unfinished.
+func TestInterruptedRemoval(t *testing.T) {
+	l := newLopsided(t, 2, brokertest.Set("cluster.balance.rate", "1"))
+	start := func() {
+		ctx, interrupt := context.WithCancel(t.Context())
+		ended := make(chan string)
+		go func() {
+			ended <- l.try("", func(_ context.Context, s *Session) error { return s.RemoveBroker(ctx, "1") })
+		}()
+		l.await("moves run", func() bool { return len(l.read().Running) > 0 })
+		interrupt()
+		if text := <-ended; !strings.Contains(text, "incomplete") {
+			t.Fatalf("after the interruption:\n%s", text)
+		}
+	}
+	start()
+	l.says(func(ctx context.Context, s *Session) error { return s.KeepBroker(ctx, "1") }, "removal of broker 1 cancelled")
+	if layout := l.read(); len(layout.Running) > 0 || layout.IsLeaving(1) || layout.Replicas()[1] == 0 {
+		t.Fatalf("after --cancel: %+v, %v", layout.Status, layout.Running)
+	}
+	start()
+	l.session(func(ctx context.Context, s *Session) error {
+		_, err := kadm.NewClient(s.kafka).AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "cluster.balance.rate", Value: new("1000000")}})
+		return err
+	})
+	l.says(removeBroker("1"), "broker 1 is removed")
+	l.Server = l.cluster.Broker(2).Addr()
+	if err := l.cluster.Stop(1); err != nil {
+		t.Fatal(err)
+	}
+	l.wantSpread("2:6", "2:6")
+}
+
+// A move that somebody cancels is not started again.
+func TestBalanceStopsAfterCancel(t *testing.T) {
+	l := newLopsided(t, 2)
+	ended := make(chan string)
+	l.session(func(ctx context.Context, s *Session) error { // no replica gets into the ISR
+		return s.AlterConfigs(ctx, client.BrokerResource, "", client.Properties{"cluster.balance.rate": "1"}, nil)
+	})
+	testwait.For(t, l.cluster.Wait)
+	go func() { ended <- l.try("", balanceAll(true, 0)) }()
+	l.await("moves run", func() bool { return len(l.read().Running) > 0 })
+	l.session(func(ctx context.Context, s *Session) error {
+		cancelled := map[client.TopicPartition][]int32{}
+		for p := range l.read().Running {
+			cancelled[p] = nil
+		}
+		_, err := s.Reassign(ctx, cancelled, false)
+		return err
+	})
+	if text := <-ended; !strings.Contains(text, "incomplete") || !strings.Contains(text, "has cancelled the move") {
+		t.Errorf("after a cancel:\n%s", text)
+	}
+}

@@ -1,0 +1,72 @@
+package console
+
+import (
+	"net/http"
+	"strconv"
+
+	"weir/internal/balance"
+	"weir/internal/rebalance"
+)
+
+// removalPage shows what the removal of a broker takes, and then its progress.
+type removalPage struct {
+	form
+	ID        int32
+	IsLeaving bool
+	Replicas  int
+	Size      int64 // bytes to copy
+	Stuck     []rebalance.Stuck
+	Hidden    int // further stuck partitions
+}
+
+func readRemoval(k *cluster, r *http.Request) (*removalPage, error) {
+	id, err := strconv.ParseInt(r.PathValue("broker"), 10, 32)
+	if err != nil {
+		return nil, notFound("There is no such page.")
+	}
+	layout, err := rebalance.Read(r.Context(), k.Client)
+	if err == nil {
+		err = layout.Denied
+	}
+	if err != nil {
+		return nil, err
+	}
+	p := &removalPage{ID: int32(id), IsLeaving: layout.IsLeaving(int32(id))}
+	progress, _, err := layout.DrainProgress(p.ID)
+	if err != nil {
+		return nil, invalid("Broker %d cannot be removed: %s.", id, safe(err.Error()))
+	}
+	p.Replicas, p.Size = progress.Left, progress.BytesLeft
+	p.Stuck, p.Hidden = firstRows(progress.Stuck)
+	return p, nil
+}
+
+func showRemoval(k *cluster, r *http.Request, f form) (*page, error) {
+	p, err := readRemoval(k, r)
+	if err != nil {
+		return nil, err
+	}
+	p.form = f
+	return &page{Template: "remove", Title: "Remove broker " + r.PathValue("broker"), Section: "brokers", Data: p}, nil
+}
+
+// changeRemoval starts, cancels or completes the removal of a broker.
+func changeRemoval(k *cluster, r *http.Request) (string, error) {
+	p, err := readRemoval(k, r)
+	if err != nil {
+		return "", err
+	}
+	switch ids := []int32{p.ID}; r.PostFormValue("action") {
+	case "cancel":
+		return "/brokers?done=kept", rebalance.Send(r.Context(), k.Client, balance.Command{Keep: ids})
+	case "unregister":
+		return "/brokers?done=drained", (&rebalance.Watcher{Client: k.Client}).Unregister(r.Context(), p.ID)
+	case "drain":
+		if len(p.Stuck) > 0 {
+			return "", invalid("Some replicas cannot move, so nothing was changed.")
+		}
+		return "/brokers/" + strconv.Itoa(int(p.ID)) + "/remove",
+			rebalance.Send(r.Context(), k.Client, balance.Command{Remove: ids})
+	}
+	return "", invalid("Choose what to do with the broker.")
+}

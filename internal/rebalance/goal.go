@@ -1,0 +1,147 @@
+package rebalance
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"weir/client"
+	"weir/internal/balance"
+)
+
+// Goal is what a user asks for. The zero value balances the whole cluster.
+type Goal struct {
+	Topics    []string // the topics that may change; nil for all
+	Partition *int32   // the only partition of these topics that may change, or nil
+	// Replicas is their replication factor. With it, data moves only to reach that factor.
+	Replicas int
+	Placed   bool    // partitions that a client has placed move too
+	Without  []int32 // brokers that give up their replicas of the topics
+}
+
+// Plan is what it takes to reach a Goal.
+type Plan struct {
+	Moves []balance.Move
+	Stuck []Stuck
+	// Placed are the partitions that a client has placed, and that stay for this reason.
+	Placed []client.TopicPartition
+}
+
+// Stuck is a partition that cannot get its replicas.
+type Stuck struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	Cause     string `json:"cause"`
+}
+
+// Bytes returns how much the brokers copy for the moves.
+func (p *Plan) Bytes() (n int64) {
+	for _, m := range p.Moves {
+		n += m.Size * int64(len(m.Adding()))
+	}
+	return n
+}
+
+// covers returns whether the goal lets a topic change.
+func (g *Goal) covers() func(topic string) bool {
+	names := make(map[string]bool, len(g.Topics))
+	for _, name := range g.Topics {
+		names[name] = true
+	}
+	return func(topic string) bool { return g.Topics == nil || names[topic] }
+}
+
+// Plan plans the moves for a goal. Partitions that are being reassigned stay as they are.
+func (l *Layout) Plan(g Goal) *Plan {
+	c, covers, plan := l.cluster(), g.covers(), &Plan{}
+	for i := range c.Brokers {
+		if slices.Contains(g.Without, c.Brokers[i].ID) {
+			c.Brokers[i].State = balance.Leaving
+		}
+	}
+	for i := range c.Topics {
+		t := &c.Topics[i]
+		t.Frozen, t.Replicas = t.Frozen || !covers(t.Name), g.Replicas
+		t.Shrinks = false // only the controller shrinks a topic, together with its min.insync.replicas
+		if l.FollowsCluster(t.Name) && !t.Frozen && len(t.Partitions) > 0 && len(t.Partitions[0].Replicas) > g.Replicas {
+			t.Replicas = 0 // it would grow again
+		}
+		for n := range t.Partitions {
+			p := &t.Partitions[n]
+			p.Moving = p.Moving || g.Partition != nil && int32(n) != *g.Partition
+			if p.Placed = p.Placed && !g.Placed; p.Placed && !t.Frozen && g.Replicas == 0 {
+				plan.Placed = append(plan.Placed, keyOf(t.Name, int32(n)))
+			}
+		}
+	}
+	goals := balance.All
+	if g.Replicas > 0 {
+		goals = balance.Drain
+	}
+	result := balance.Plan(c, goals)
+	plan.Moves, plan.Stuck = result.Moves, stuckOf(result.Stuck)
+	return plan
+}
+
+func stuckOf(all []balance.Stuck) (stuck []Stuck) {
+	for _, s := range all {
+		cause := fmt.Sprintf("a replica cannot be added or dropped: %s", s.Cause)
+		if s.Broker >= 0 {
+			cause = fmt.Sprintf("its replica cannot leave broker %d: %s", s.Broker, s.Cause)
+		}
+		stuck = append(stuck, Stuck{s.Topic, s.Partition, cause})
+	}
+	return slices.Compact(stuck)
+}
+
+// CheckReplicas returns why the topics of a goal must not get its replication factor, or nil.
+func (l *Layout) CheckReplicas(ctx context.Context, c *client.Client, g Goal) error {
+	brokers := 0
+	for _, b := range l.Brokers {
+		if b.State < balance.Lost && !slices.Contains(g.Without, b.ID) {
+			brokers++
+		}
+	}
+	if g.Replicas > brokers {
+		return fmt.Errorf("%d replicas need as many brokers, and there are only %d; start more brokers first",
+			g.Replicas, brokers)
+	}
+	var changed []string
+	covers := g.covers()
+	for _, t := range l.Metadata.Topics.Sorted() {
+		changes, lowers := false, false
+		for n := range t.Partitions {
+			have := len(l.Target(keyOf(t.Topic, n)))
+			changes, lowers = changes || have != g.Replicas, lowers || have > g.Replicas
+		}
+		switch follows := l.FollowsCluster(t.Topic); {
+		case !changes || !covers(t.Topic), follows && lowers && g.Topics == nil:
+		case follows && lowers:
+			return fmt.Errorf("topic %s would grow again with the cluster; to keep it smaller, start the "+
+				"controllers with its replication factor set, such as offsets.topic.replication.factor", t.Topic)
+		default:
+			changed = append(changed, t.Topic)
+		}
+	}
+	return checkMinISR(ctx, c, changed, g.Replicas)
+}
+
+func checkMinISR(ctx context.Context, c *client.Client, topics []string, replicas int) error {
+	for d := range c.DescribeEach(ctx, client.TopicResource, topics) {
+		if d.Err != nil {
+			return fmt.Errorf("cannot read min.insync.replicas of topic %s, which needs DescribeConfigs on it: %w",
+				d.Name, d.Err)
+		}
+		for _, e := range d.Entries {
+			if e.Name != "min.insync.replicas" || e.Value == nil {
+				continue
+			}
+			if least, _ := strconv.Atoi(*e.Value); least > replicas {
+				return fmt.Errorf("topic %s has min.insync.replicas=%d, so it needs at least as many replicas; "+
+					"lower the config first: weir configs %s min.insync.replicas=%d", d.Name, least, d.Name, replicas)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,112 @@
+package rebalance
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"weir/internal/balance"
+)
+
+// Imbalance is what the commands would change in a cluster.
+type Imbalance struct {
+	Error   string       `json:"error,omitempty"`   // why the rest is unknown
+	Mode    balance.Mode `json:"mode,omitempty"`    // cluster.balance; Kafka has none
+	Waiting string       `json:"waiting,omitempty"` // why no automatic move starts
+	Running int          `json:"running"`           // reassignments
+	// Moves counts the partitions that weir cluster balance would move, by reason.
+	Moves   map[string]int `json:"moves,omitempty"`
+	Stuck   []Stuck        `json:"stuck,omitempty"`
+	Leaving []int32        `json:"leaving,omitempty"` // brokers that are being removed
+	// OneReplica are the topics that could have more replicas than the one that they have.
+	OneReplica []string `json:"oneReplica,omitempty"`
+
+	replicas int // that the cluster can give these topics
+}
+
+// Imbalance compares the layout with a balanced one.
+func (l *Layout) Imbalance() *Imbalance {
+	if l.Denied != nil {
+		return &Imbalance{Error: "the user lacks Describe on the cluster"}
+	}
+	plan := l.Plan(Goal{})
+	im := &Imbalance{Running: len(l.Running), Moves: map[string]int{}}
+	if l.Status != nil {
+		im.Mode, im.Waiting = l.Status.Mode, l.Status.Waiting
+	}
+	for _, m := range plan.Moves {
+		im.Moves[m.Reason.String()]++
+	}
+	im.Stuck = slices.DeleteFunc(plan.Stuck, func(s Stuck) bool { return l.FollowsCluster(s.Topic) })
+	for _, b := range l.Brokers {
+		if b.State == balance.Leaving {
+			im.Leaving = append(im.Leaving, b.ID)
+		} else if b.State == balance.Open {
+			im.replicas = min(im.replicas+1, 3)
+		}
+	}
+	for _, t := range l.Metadata.Topics.Sorted() {
+		if im.replicas > 1 && t.Partitions.NumReplicas() == 1 && !l.FollowsCluster(t.Topic) {
+			im.OneReplica = append(im.OneReplica, t.Topic)
+		}
+	}
+	return im
+}
+
+// maxNamed limits the topics that a note names.
+const maxNamed = 5
+
+// Notes returns a sentence for each finding, with the command that helps. flags follows each command.
+func (im *Imbalance) Notes(flags string) (notes []string) {
+	add := func(format string, a ...any) { notes = append(notes, fmt.Sprintf(format, a...)) }
+	if im.Error != "" {
+		add("It is unknown whether the cluster is balanced: %s", im.Error)
+	}
+	for _, id := range im.Leaving {
+		add("Broker %d is being removed. To finish: weir brokers remove %d%s", id, id, flags)
+	}
+	if im.Running > 0 {
+		add("Running reassignments: %d.", im.Running)
+	}
+	var reasons []string
+	for reason := balance.BrokerLeaves; reason <= balance.Leaders; reason++ {
+		if n := im.Moves[reason.String()]; n > 0 {
+			reasons = append(reasons, fmt.Sprintf("%d because %s", n, reason))
+		}
+	}
+	if len(reasons) > 0 {
+		add("The cluster is not balanced. Partitions to move: %s. To move them now: weir cluster balance%s",
+			strings.Join(reasons, ", "), flags)
+		if im.Waiting != "" {
+			add("Automatic moves (cluster.balance=%s) wait: %s.", im.Mode, im.Waiting)
+		}
+	}
+	if n := len(im.Stuck); n > 0 {
+		add("Partitions that cannot get their replicas: %d, such as %s-%d: %s.", n, im.Stuck[0].Topic,
+			im.Stuck[0].Partition, im.Stuck[0].Cause)
+	}
+	if n := len(im.OneReplica); n > 0 {
+		named := strings.Join(im.OneReplica, " ")
+		if n > maxNamed {
+			named = "--all"
+		}
+		add("Topics with one replica, which are lost with one disk: %d. To add replicas: weir topics set-replicas %d %s%s",
+			n, im.replicas, named, flags)
+	}
+	return notes
+}
+
+// HiddenReplicas returns how many replicas belong to topics that the user may not describe, as far
+// as the controller says. Running reassignments make the count uncertain, so it is then 0.
+func (l *Layout) HiddenReplicas() (n int) {
+	if len(l.Running) > 0 {
+		return 0
+	}
+	for _, replicas := range l.Replicas() {
+		n += replicas
+	}
+	l.Metadata.Topics.EachPartition(func(p kadm.PartitionDetail) { n -= len(p.Replicas) })
+	return max(n, 0)
+}

@@ -1,0 +1,293 @@
+package rebalance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"weir/client"
+	"weir/internal/balance"
+	"weir/protocol"
+)
+
+// What a broker copies at a time for a command. The old replica stays until the new one is complete,
+// so all moves at once could fill the disks.
+const (
+	movesPerBroker = 64
+	bytesPerBroker = 1 << 30
+)
+
+// maxPasses limits how often a run plans. It plans again because others may have changed partitions.
+const maxPasses = 8
+
+// metadataLag is how long a broker's metadata may take to show what the controller has decided.
+const metadataLag = 5 * time.Second
+
+// Outcome is what a run has done, also if it has failed.
+type Outcome struct {
+	Moved   []balance.Move
+	Elected int // partitions whose preferred replica has become the leader, beyond the moves
+	Stuck   []Stuck
+	Placed  []client.TopicPartition // as in Plan
+}
+
+// Run moves partitions until a goal is reached, and elects the preferred leaders. It also waits for
+// reassignments of the goal's topics that already run. With a throttle, in bytes per second, it sets
+// Kafka's throttles, and removes them once no reassignment runs.
+func (w *Watcher) Run(ctx context.Context, g Goal, throttle int64) (*Outcome, error) {
+	r := &run{Watcher: w, goal: g, throttle: throttle}
+	err := r.reachGoal(ctx)
+	if throttle > 0 && ctx.Err() == nil {
+		err = errors.Join(err, r.removeThrottles(ctx))
+	}
+	return &r.Outcome, err
+}
+
+type run struct {
+	*Watcher
+	Outcome
+	goal     Goal
+	throttle int64
+	layout   *Layout
+	queue    []balance.Move
+	active   map[client.TopicPartition]*activeMove
+	ended    int // moves, also those that others have started
+}
+
+type activeMove struct {
+	balance.Move
+	isOurs bool
+	seen   time.Time // when it was started, or last listed as running
+}
+
+func (r *run) reachGoal(ctx context.Context) (err error) {
+	covers := r.goal.covers()
+	for range maxPasses {
+		if r.layout, err = r.look(ctx); err != nil {
+			return err
+		}
+		plan := r.layout.Plan(r.goal)
+		r.queue, r.Stuck, r.Placed = plan.Moves, plan.Stuck, plan.Placed
+		r.active = map[client.TopicPartition]*activeMove{}
+		for p := range r.layout.Running {
+			if covers(p.Topic) {
+				r.active[p] = &activeMove{Move: balance.Move{To: r.layout.Target(p)}, seen: time.Now()}
+			}
+		}
+		if len(r.queue)+len(r.active) == 0 {
+			if err := r.electPreferred(ctx); err != nil || len(r.Stuck) == 0 {
+				return err
+			}
+			return ErrStuck
+		}
+		if err := r.setThrottles(ctx); err != nil {
+			return err
+		}
+		if err := r.runPass(ctx); err != nil {
+			return err
+		}
+	}
+	return errors.New("moves are still needed, because the cluster keeps changing or rejects them; run the command again")
+}
+
+// runPass runs the queued moves, and waits until all active ones have ended.
+func (r *run) runPass(ctx context.Context) (err error) {
+	for len(r.queue)+len(r.active) > 0 {
+		started, err := r.startMoves(ctx)
+		if err != nil {
+			return err
+		}
+		if r.layout, err = r.look(ctx); err != nil {
+			return err
+		}
+		ended := r.ended
+		if err := r.noteEnded(); err != nil {
+			return err
+		}
+		p := Progress{Done: r.ended, Left: len(r.queue) + len(r.active), BytesLeft: (&Plan{Moves: r.queue}).Bytes()}
+		for _, key := range client.SortedPartitions(r.active) {
+			p.BytesLeft += r.layout.bytesLeft(key)
+			if why := r.layout.whyStuck(key); why != "" {
+				p.Stuck = append(p.Stuck, Stuck{key.Topic, key.Partition, why})
+			}
+		}
+		isBlocked := started == 0 && ended == r.ended && len(p.Stuck) > 0 && len(p.Stuck) == len(r.active)
+		if err := r.report(p, isBlocked); err != nil {
+			r.Stuck = append(r.Stuck, p.Stuck...)
+			return fmt.Errorf("%w, and %d more moves were not started", err, len(r.queue))
+		}
+	}
+	return nil
+}
+
+// startMoves starts the queued moves whose brokers are free. Its request is sent even without any,
+// because it makes automatic moves wait. A move that no longer fits is left to the next pass.
+func (r *run) startMoves(ctx context.Context) (started int, err error) {
+	moves, bytes := map[int32]int{}, map[int32]int64{}
+	for p := range r.active {
+		for _, id := range r.layout.Running[p].Adding {
+			moves[id]++
+			bytes[id] += r.layout.Size(p)
+		}
+	}
+	var batch []balance.Move
+	r.queue = slices.DeleteFunc(r.queue, func(m balance.Move) bool {
+		p, adding := keyOf(m.Topic, m.Partition), m.Adding()
+		if _, running := r.layout.Running[p]; running || !slices.Equal(r.layout.Target(p), m.From) {
+			return true
+		}
+		if len(batch) == maxBatch || slices.ContainsFunc(adding, func(id int32) bool {
+			return moves[id] >= movesPerBroker || moves[id] > 0 && bytes[id]+m.Size > bytesPerBroker
+		}) {
+			return false
+		}
+		for _, id := range adding {
+			moves[id]++
+			bytes[id] += m.Size
+		}
+		batch = append(batch, m)
+		return true
+	})
+	var failed map[client.TopicPartition]error
+	if err := r.retry(ctx, func() (err error) { failed, err = Start(ctx, r.Client, batch, true); return err }); err != nil {
+		return 0, err
+	}
+	for _, m := range batch {
+		switch p := keyOf(m.Topic, m.Partition); {
+		case failed[p] == nil:
+			r.active[p] = &activeMove{m, true, time.Now()}
+			started++
+		case !client.Is(failed[p], protocol.UnknownTopicOrPartition) && !client.Is(failed[p], protocol.ReassignmentInProgress) &&
+			!client.Is(failed[p], protocol.InvalidReplicationFactor):
+			r.Stuck = append(r.Stuck, Stuck{m.Topic, m.Partition, failed[p].Error()})
+			err = fmt.Errorf("%w: the controller has rejected their moves", ErrStuck)
+		}
+	}
+	return started, err
+}
+
+// maxBatch limits the partitions in one request. The controllers accept ten times as many.
+const maxBatch = 1000
+
+// Start starts moves, as Weir's own (see balance.Command) or as a client's. It returns the errors of
+// those that were rejected. After an error, some moves may have started.
+func Start(
+	ctx context.Context, c *client.Client, moves []balance.Move, own bool,
+) (map[client.TopicPartition]error, error) {
+	all := map[client.TopicPartition]error{}
+	for first := true; first || len(moves) > 0; first = false {
+		// The controller checks that the replication factor stays, in case the plan has seen a
+		// reassignment in the metadata that had already ended.
+		batch, keepsFactor := map[client.TopicPartition][]int32{}, true
+		for ; len(moves) > 0 && len(batch) < maxBatch; moves = moves[1:] {
+			m := &moves[0]
+			batch[keyOf(m.Topic, m.Partition)], keepsFactor = m.To, keepsFactor && len(m.From) == len(m.To)
+		}
+		q := client.ReassignRequest(batch, keepsFactor)
+		if own {
+			balance.Attach(&q.UnknownTags, balance.Command{})
+		}
+		failed, err := c.SendReassignments(ctx, q)
+		if err != nil {
+			return all, err
+		}
+		maps.Copy(all, failed)
+	}
+	return all, nil
+}
+
+// noteEnded removes the moves that have ended. It fails if somebody has cancelled one: the next pass
+// would repeat it.
+func (r *run) noteEnded() error {
+	for _, p := range client.SortedPartitions(r.active) {
+		m, now := r.active[p], r.layout.Target(p)
+		if _, running := r.layout.Running[p]; running {
+			m.seen = time.Now()
+			continue
+		}
+		switch isDone := slices.Equal(now, m.To); {
+		case isDone && m.isOurs:
+			r.Moved = append(r.Moved, m.Move)
+		case isDone, len(now) == 0: // or its topic was deleted
+		case time.Since(m.seen) < metadataLag:
+			continue
+		case m.isOurs && len(without(now, m.From))+len(without(m.From, now)) == 0:
+			return fmt.Errorf("somebody has cancelled the move of %s, so no more moves were started", p)
+		}
+		delete(r.active, p)
+		r.ended++
+	}
+	return nil
+}
+
+// electPreferred gives the leadership of the goal's partitions to their preferred replicas.
+func (r *run) electPreferred(ctx context.Context) error {
+	for some := range slices.Chunk(r.layout.Unpreferred(r.goal), maxBatch) {
+		var results map[client.TopicPartition]error
+		err := r.retry(ctx, func() (err error) { results, err = r.Client.ElectLeaders(ctx, 0, some); return err })
+		if err != nil {
+			return fmt.Errorf("cannot elect the preferred leaders: %w", err)
+		}
+		for _, p := range client.SortedPartitions(results) {
+			switch err := results[p]; {
+			case err == nil:
+				r.Elected++
+			case !client.Is(err, protocol.ElectionNotNeeded) && !client.Is(err, protocol.UnknownTopicOrPartition):
+				r.Stuck = append(r.Stuck, Stuck{p.Topic, p.Partition, "its preferred replica cannot lead: " + err.Error()})
+			}
+		}
+	}
+	return nil
+}
+
+// Unpreferred returns the partitions of a goal whose preferred replica is in sync but does not lead.
+func (l *Layout) Unpreferred(g Goal) (all []client.TopicPartition) {
+	covers := g.covers()
+	for _, t := range l.Metadata.Topics.Sorted() {
+		for _, p := range t.Partitions.Sorted() {
+			if covers(t.Topic) && len(p.Replicas) > 0 && p.Leader != p.Replicas[0] && slices.Contains(p.ISR, p.Replicas[0]) {
+				all = append(all, keyOf(t.Topic, p.Partition))
+			}
+		}
+	}
+	return all
+}
+
+func (r *run) setThrottles(ctx context.Context) error {
+	if r.throttle == 0 {
+		return nil
+	}
+	wanted, current := map[client.TopicPartition][]int32{}, map[client.TopicPartition][]int32{}
+	for _, m := range r.queue {
+		if p := keyOf(m.Topic, m.Partition); len(m.Adding()) > 0 {
+			wanted[p], current[p] = m.To, m.From
+		}
+	}
+	copies := client.PlanCopies(r.layout.Running, wanted, current)
+	for p, c := range copies { // a broker that is down cannot take the config, and sends nothing
+		isDown := func(id int32) bool { return !r.layout.up[id] }
+		copies[p] = client.Copying{Sources: slices.DeleteFunc(slices.Clone(c.Sources), isDown),
+			Targets: slices.DeleteFunc(slices.Clone(c.Targets), isDown)}
+	}
+	if err := r.Client.LimitCopies(ctx, copies, r.throttle); err != nil {
+		return fmt.Errorf("cannot set the throttles, which needs AlterConfigs on the cluster and the topics: %w", err)
+	}
+	return nil
+}
+
+func (r *run) removeThrottles(ctx context.Context) error {
+	running, err := r.Client.ListReassignments(ctx)
+	if err == nil && len(running) > 0 {
+		err = fmt.Errorf("%d reassignments still run", len(running))
+	}
+	if err == nil {
+		err = r.Client.RemoveCopyLimit(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("the throttles are still set; run the command again with --throttle to remove them: %w", err)
+	}
+	return nil
+}
