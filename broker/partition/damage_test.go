@@ -100,6 +100,17 @@ func TestFollowerDivergesWithinHole(t *testing.T) {
 	}
 }
 
+// A new leader may not know yet how much is committed. The follower's knowledge may be the only proof
+// that its batches can repair another replica.
+func TestFollowerKeepsHighWatermark(t *testing.T) {
+	p, _ := damagedLeader(t)
+	p.BecomeFollower(&Metadata{Leader: 2, LeaderEpoch: 4, Replicas: []int32{1, 2}, ISR: []int32{1, 2}}, &Effects{})
+	code, err := p.AppendAsFollower(&Fetched{Offset: 6, LeaderEpoch: 4, HighWatermark: 2}, record.Set{}, &Effects{})
+	if o := p.NewOffer(&RepairRequest{}); code != protocol.None || err != nil || o.HighWatermark != 6 {
+		t.Errorf("got %v, %v and the high watermark %d, want 6", code, err, o.HighWatermark)
+	}
+}
+
 func TestIntactEnd(t *testing.T) {
 	p, _ := damagedLeader(t)
 	for _, test := range []struct {

@@ -20,6 +20,9 @@ type Fetched struct {
 // other than None means that the response belongs to another epoch or offset, and the follower must
 // fetch again. An error is the log's. If f shows that tombstones or markers were missed, the log is
 // truncated instead.
+//
+// Differs from Kafka: a follower's high watermark does not fall to that of a new leader, because a
+// repair needs it as proof that records are committed.
 func (p *Partition) AppendAsFollower(f *Fetched, set record.Set, e *Effects) (protocol.Code, error) {
 	switch {
 	case p.failure != protocol.None:
@@ -49,7 +52,7 @@ func (p *Partition) AppendAsFollower(f *Fetched, set record.Set, e *Effects) (pr
 		}
 		p.Retained(e)
 	}
-	p.setHighWatermark(min(max(f.HighWatermark, p.log.Start()), p.log.End()), e)
+	p.setHighWatermark(min(max(f.HighWatermark, p.highWatermark, p.log.Start()), p.log.End()), e)
 	return protocol.None, nil
 }
 
