@@ -55,10 +55,12 @@ func (w *World) mayRot(id partition.ID) bool {
 
 // keepsCopies reports whether each committed batch of a partition remains intact and durable on one
 // of its replicas if a broker has the given log. That replica must know after a restart that the batch
-// is committed, because the damaged ones may lose the leader epochs that would prove it.
+// is committed, because the damaged ones may lose the leader epochs that would prove it. A log
+// that has lost tombstones which the others have removed is no copy: it would bring deleted keys back.
 func (w *World) keepsCopies(id partition.ID, victim *broker, damaged *memlog.Log) bool {
 	var damage []memlog.Damage
 	var sources []*replica
+	var compactedByAll int64
 	logOf := func(b *broker) *memlog.Log {
 		if b == victim {
 			return damaged
@@ -69,6 +71,7 @@ func (w *World) keepsCopies(id partition.ID, victim *broker, damaged *memlog.Log
 		if b := w.broker(n); b.replicas[id] != nil && b.replicas[id].log == b.logs[id] {
 			damage = append(damage, logOf(b).AllDamage()...)
 			sources = append(sources, b.replicas[id])
+			compactedByAll = max(compactedByAll, b.replicas[id].partition.CompactedByAll())
 		} else if b == victim {
 			return false
 		}
@@ -77,7 +80,7 @@ func (w *World) keepsCopies(id partition.ID, victim *broker, damaged *memlog.Log
 		for offset := d.From; offset < d.To; offset++ {
 			if !slices.ContainsFunc(sources, func(r *replica) bool {
 				l := logOf(r.b)
-				return offset < min(r.partition.HighWatermark(), r.b.checkpoints[id], l.Synced()) &&
+				return offset < min(r.partition.HighWatermark(), r.b.checkpoints[id], l.Synced()) && l.End() >= compactedByAll &&
 					!slices.ContainsFunc(l.AllDamage(), func(x memlog.Damage) bool { return x.From <= offset && offset < x.To })
 			}) {
 				return false
