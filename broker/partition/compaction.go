@@ -157,3 +157,18 @@ func (p *Partition) refetchOpenTxns(leaderHW int64, e *Effects) error {
 	p.refetched = Range{p.log.End(), leaderHW}
 	return nil
 }
+
+// EachProducer calls fn for each producer with the offset of the record whose batch compaction must
+// keep, or -1. That is its last committed one: a later batch may still be truncated, and a state that
+// is then derived from the log would expect an old sequence number.
+func (p *Partition) EachProducer(fn func(id int64, epoch int16, lastOffset int64)) {
+	for id, x := range p.producers.byID {
+		last := int64(-1)
+		for i := range int(x.batchCount) {
+			if offset := x.batchAt(i).lastOffset; i == 0 || offset < p.highWatermark {
+				last = offset
+			}
+		}
+		fn(id, x.epoch, last)
+	}
+}

@@ -111,6 +111,16 @@ func TestFollowerKeepsHighWatermark(t *testing.T) {
 	}
 }
 
+func TestCompactionKeepsLastCommittedBatch(t *testing.T) {
+	p, _ := damagedLeader(t)
+	p.producers.byID[7].addBatch(seqBatch{lastSeq: 2, lastOffset: p.highWatermark})
+	kept := map[int64]int64{}
+	p.EachProducer(func(id int64, _ int16, last int64) { kept[id] = last })
+	if kept[7] != 4 {
+		t.Errorf("compaction keeps the offsets %v, want 4 for producer 7", kept)
+	}
+}
+
 func TestIntactEnd(t *testing.T) {
 	p, _ := damagedLeader(t)
 	for _, test := range []struct {

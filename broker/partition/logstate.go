@@ -179,18 +179,6 @@ func (h *hardState) DescribeProducers() []ProducerState {
 	return out
 }
 
-// EachProducer calls fn for every producer. lastOffset is the last offset of its newest data batch,
-// or -1 if that is unknown.
-func (h *hardState) EachProducer(fn func(id int64, epoch int16, lastOffset int64)) {
-	for id, p := range h.producers.byID {
-		last := int64(-1)
-		if p.batchCount > 0 {
-			last = p.batchAt(int(p.batchCount) - 1).lastOffset
-		}
-		fn(id, p.epoch, last)
-	}
-}
-
 // Relocate replaces the log with a complete copy in another directory. The caller must then call
 // SaveSnapshot and Synced.
 func (h *hardState) Relocate(log Log) { h.log, h.hasChanged = log, true }
