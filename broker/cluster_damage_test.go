@@ -45,7 +45,12 @@ func TestDamagedLeaderWaitsForHealthyReplica(t *testing.T) {
 	for _, round := range []struct {
 		damaged, healthy int32
 		stop             func(int32) error
-	}{{2, 3, c.Stop}, {3, 2, c.LosePower}} {
+		leaders          []int32
+	}{
+		{2, 3, c.Stop, []int32{3}},
+		// No replica is complete, so the logs are compared. If the repair comes first, they are equal.
+		{3, 2, c.LosePower, []int32{2, 3}},
+	} {
 		do(round.stop(round.healthy))
 		reach(round.damaged, round.damaged)
 		do(c.Kill(round.damaged))
@@ -57,7 +62,10 @@ func TestDamagedLeaderWaitsForHealthyReplica(t *testing.T) {
 		restart(round.damaged)
 		reach(-1)
 		restart(round.healthy)
-		reach(round.healthy, 2, 3)
+		eventually(t, "a leader with both replicas in sync", func() bool {
+			p, _ := x.partition("t", 0)
+			return slices.Contains(round.leaders, p.Leader) && sameSet(p.ISR, []int32{2, 3})
+		})
 		_, id := x.partition("t", 0)
 		for _, replica := range []int32{2, 3} {
 			eventually(t, "all records are there", func() bool {
