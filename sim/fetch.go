@@ -191,7 +191,8 @@ func (r *replica) handleAnswer(q *partition.ReadRequest, a *fetchAnswer) {
 	case a.Code != protocol.None, b.disk.hung, b.disk.full && len(a.records) > 0:
 		wait = retryMs
 	case a.Diverging.Epoch >= 0 && r.partition.CutsDamage(a.Diverging, r.damage()) &&
-		b.img.Partition(r.id.Topic, r.id.Partition).CountsAsComplete(b.id):
+		b.img.Partition(r.id.Topic, r.id.Partition).CountsAsComplete(b.id),
+		a.Diverging.Epoch >= 0 && r.partition.CutsCompacted(a.Diverging, r.damage()) && !b.incomplete[r.id]:
 		wait = retryMs
 	case a.Diverging.Epoch >= 0:
 		if epoch == q.LeaderEpoch {

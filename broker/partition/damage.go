@@ -97,6 +97,16 @@ func (p *Partition) CutsDamage(d EpochEnd, damage []Range) bool {
 	return to < p.log.End() && slices.ContainsFunc(damage, func(r Range) bool { return r.From < to && to <= r.To })
 }
 
+// CutsCompacted reports whether Diverged would cut at or within damage that begins below Clean.
+// Any replica must wait for its repair: the shorter log would lack tombstones that the others may have
+// removed, and would be discarded with records of which it may have the last intact copy.
+func (p *Partition) CutsCompacted(d EpochEnd, damage []Range) bool {
+	to := p.divergesAt(d)
+	return to < p.log.End() && slices.ContainsFunc(damage, func(r Range) bool {
+		return r.From <= to && to <= r.To && r.From < p.Clean()
+	})
+}
+
 // AwaitRepair says whether a repair of the log is expected soon. While holes have made the partition
 // forget producers, it then rejects their batches with a retriable error, because they could be
 // duplicates.

@@ -121,6 +121,16 @@ func TestCompactionKeepsLastCommittedBatch(t *testing.T) {
 	}
 }
 
+func TestTruncationWaitsForRepairOfCompactedPart(t *testing.T) {
+	p, _ := damagedLeader(t)
+	diverging, damage := EpochEnd{Epoch: 0, End: 3}, []Range{{3, 4}}
+	for compacted, want := range map[int64]bool{3: false, 5: true} {
+		if p.SetCompacted(compacted); p.CutsCompacted(diverging, damage) != want {
+			t.Errorf("compacted up to %d: the truncation waits is %v, want %v", compacted, !want, want)
+		}
+	}
+}
+
 func TestIntactEnd(t *testing.T) {
 	p, _ := damagedLeader(t)
 	for _, test := range []struct {

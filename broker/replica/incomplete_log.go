@@ -48,7 +48,8 @@ func (r *replica) settleIncomplete(meta *controller.Partition, e *partition.Effe
 		r.mayEndInDamage = false
 		// The leader relies on the log end of a replica in the ISR, so that must not go back.
 		end, intact := r.log.End(), r.p.IntactEnd(r.damage()).End
-		if intact < end && !slices.Contains(meta.ISR, self) {
+		isCompacted := intact < r.p.Clean() && r.m.repairsFromReplicas() // see CutsCompacted
+		if intact < end && !slices.Contains(meta.ISR, self) && !isCompacted {
 			if err := r.p.TruncateTo(intact, e); err != nil {
 				return err
 			}
@@ -68,7 +69,13 @@ func (r *replica) settleIncomplete(meta *controller.Partition, e *partition.Effe
 // mustRepairBefore reports whether the follower has to postpone a truncation. The caller holds r.mu.
 func (r *replica) mustRepairBefore(d partition.EpochEnd) bool {
 	meta := r.m.image.Load().Partition(r.id.Topic, r.id.Partition)
-	return meta != nil && meta.CountsAsComplete(r.m.cfg.NodeID) && r.p.CutsDamage(d, r.damage())
+	return meta != nil && meta.CountsAsComplete(r.m.cfg.NodeID) && r.p.CutsDamage(d, r.damage()) ||
+		r.m.repairsFromReplicas() && r.p.CutsCompacted(d, r.damage())
+}
+
+// repairsFromReplicas reports whether the other brokers can be asked for damaged batches.
+func (m *Manager) repairsFromReplicas() bool {
+	return m.cfg.AskReplica != nil && m.image.Load().AllSupport(controller.HealingVersion)
 }
 
 // damage returns the offsets that are known to be unreadable. The caller holds r.mu.

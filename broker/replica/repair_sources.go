@@ -11,7 +11,6 @@ import (
 
 	"weir/broker/partition"
 	"weir/broker/remotelog"
-	"weir/controller"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal"
@@ -90,7 +89,7 @@ var errNoRepairs = errors.New("some brokers run a version without repairs")
 func (m *Manager) brokerSource(id int32) *repairSource {
 	x := &m.repairs
 	offer := func(ctx context.Context, q *partition.RepairRequest) (*partition.RepairOffer, error) {
-		if m.cfg.AskReplica == nil || !m.image.Load().AllSupport(controller.HealingVersion) {
+		if !m.repairsFromReplicas() {
 			return nil, errNoRepairs
 		}
 		o, err := m.cfg.AskReplica(ctx, id, q)
