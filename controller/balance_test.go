@@ -403,3 +403,17 @@ func TestMarksEndWithTheirTopic(t *testing.T) {
 		}
 	}
 }
+
+func TestIsReplacing(t *testing.T) {
+	one, two := []int32{1}, []int32{2}
+	for p, want := range map[*Partition]bool{
+		{Adding: two, Removing: one}:           true,
+		{Adding: two}:                          false,
+		{Adding: []int32{2, 3}, Removing: one}: false,
+		{Adding: two, Removing: one, ELR: two}: false,
+	} {
+		if p.IsReplacing() != want {
+			t.Errorf("%+v: want %v", p, want)
+		}
+	}
+}

@@ -81,6 +81,13 @@ func (c *Controller) alterReassignments(
 
 func (p *Partition) isReassigning() bool { return len(p.Adding) > 0 || len(p.Removing) > 0 }
 
+// IsReplacing reports whether a reassignment replaces exactly one replica. It ends when the successor
+// joins the ISR, so the successor never becomes an eligible leader replica, and the leader may leave it
+// out when it limits min.insync.replicas to the number of replicas.
+func (p *Partition) IsReplacing() bool {
+	return len(p.Adding) == 1 && len(p.Removing) == 1 && !slices.Contains(p.ELR, p.Adding[0])
+}
+
 // checkOwnMove validates a move that one of Weir's commands has planned.
 func checkOwnMove(m *Image, t *Topic, id int32, want []int32, sameFactor bool) outcome {
 	p := t.Partitions[id]

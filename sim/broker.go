@@ -221,6 +221,7 @@ func (b *broker) applyTopic(topic *controller.Topic) {
 			PartitionEpoch: m.PartitionEpoch,
 			Replicas:       m.Replicas,
 			ISR:            m.ISR,
+			Replacing:      m.IsReplacing(),
 		}
 		if m.Leader == b.id {
 			r.fetchID = 0

@@ -16,6 +16,8 @@ import (
 // Differs from Kafka:
 //   - If a request names a partition twice, the second entry gets INVALID_REQUEST.
 //   - A reassignment that replaces an earlier one never removes a replica that it asks for itself.
+//   - While one replica is replaced, a partition with fewer replicas than min.insync.replicas still
+//     accepts acks=all. Kafka rejects such records until the new replica is in sync.
 
 func alterPartitionReassignments(
 	s *Server, c *Call, q *kmsg.AlterPartitionAssignmentsRequest,

@@ -181,8 +181,14 @@ func (r *Replica) underReplicated() bool {
 	return len(r.Meta.ISR) < len(r.Meta.Replicas)-len(r.Meta.Adding)
 }
 
-// minISR returns min.insync.replicas, but at most the number of replicas.
-func (r *Replica) minISR() int { return min(int(r.MinISR), len(r.Meta.Replicas)) }
+// minISR returns min.insync.replicas, but at most the number of replicas, as the leader counts them.
+func (r *Replica) minISR() int {
+	replicas := len(r.Meta.Replicas)
+	if r.Meta.IsReplacing() {
+		replicas--
+	}
+	return min(int(r.MinISR), replicas)
+}
 
 // countLed returns the number of partitions led by this broker for which is returns true.
 func (s *Snapshot) countLed(matches func(r *Replica) bool) (n float64) {

@@ -74,6 +74,7 @@ type members struct {
 	brokers   Brokers
 	isr       isrState
 	followers []follower // the other replicas; nil on a follower
+	replacing bool       // see Metadata.Replacing
 }
 
 // assign removes followers that are no longer replicas, and adds new replicas with unknown offsets.

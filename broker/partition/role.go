@@ -12,6 +12,8 @@ type Metadata struct {
 	LeaderEpoch    int32
 	PartitionEpoch int32
 	Replicas, ISR  []int32
+	// Replacing means that one of Replicas is the successor of another, and has never been in sync.
+	Replacing bool
 }
 
 // role says whether this replica leads the partition or follows its leader, and in which epoch.
@@ -54,6 +56,7 @@ func (p *Partition) BecomeLeader(nowMs int64, m *Metadata, e *Effects) {
 		p.isr.commit(m.ISR)
 	}
 	p.assign(m.Replicas)
+	p.replacing = m.Replacing
 	if newEpoch || newLeader {
 		end := p.log.End()
 		p.epochStartOffset = end

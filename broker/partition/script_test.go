@@ -271,7 +271,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 	case "leader", "follower":
 		m := Metadata{
 			Leader: int32(a.i64("leader", int64(id))), LeaderEpoch: int32(a.i64("epoch", 1)), PartitionEpoch: int32(a.i64("pepoch", 1)),
-			Replicas: a.i32s("replicas"), ISR: a.i32s("isr"),
+			Replicas: a.i32s("replicas"), ISR: a.i32s("isr"), Replacing: a.has("replacing"),
 		}
 		if d.Cmd == "leader" {
 			n.p.BecomeLeader(s.now, &m, &e)

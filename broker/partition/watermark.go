@@ -90,5 +90,12 @@ func (p *Partition) limits() readLimits {
 	}
 }
 
-// minISR returns min.insync.replicas, but at most the number of replicas.
-func (p *Partition) minISR() int { return min(int(p.topic.MinInsyncReplicas), len(p.followers)+1) }
+// minISR returns min.insync.replicas, but at most the number of replicas. A replica and its successor
+// count as one, or the move of a topic with fewer replicas than that setting would stop its producers.
+func (p *Partition) minISR() int {
+	replicas := len(p.followers) + 1
+	if p.replacing {
+		replicas--
+	}
+	return min(int(p.topic.MinInsyncReplicas), replicas)
+}

@@ -172,6 +172,7 @@ func (r *replica) applyLeader(meta *controller.Partition, e *partition.Effects) 
 		PartitionEpoch: meta.PartitionEpoch,
 		Replicas:       meta.Replicas,
 		ISR:            meta.ISR,
+		Replacing:      meta.IsReplacing(),
 	}
 	if meta.Leader == r.m.cfg.NodeID {
 		r.p.BecomeLeader(r.m.nowMs(), &md, e)
