@@ -64,14 +64,22 @@ func (c *Controller) plannedCluster(m *Image, brokers []balance.Broker) balance.
 			// An own move to a broker that is gone may never end, so it gets another target.
 			planned.Moving = p.isReassigning() &&
 				(isForeignMove(m, t, n) || !slices.ContainsFunc(planned.Replicas, isGone))
-			for _, id := range p.Adding {
-				if b := byID[id]; b != nil {
-					b.Used += planned.Size - sizeOn(id, n)
+		}
+		// A report may be older than the end of a move. If the moved replica still counted on its old
+		// broker, more replicas would leave a full disk than need to.
+		for id, u := range usage {
+			for n, size := range u.Sizes[topicID] {
+				if t.Partition(n) != nil && !slices.Contains(partitions[n].Replicas, id) {
+					byID[id].Used -= size
+					partitions[n].Size = max(partitions[n].Size, size)
 				}
 			}
-			for _, id := range p.Removing {
-				if b := byID[id]; b != nil {
-					b.Used -= sizeOn(id, n)
+		}
+		for i, planned := range partitions {
+			for _, id := range planned.Replicas {
+				size := sizeOn(id, int32(i))
+				if b := byID[id]; b != nil && (size == 0 || slices.Contains(t.Partitions[i].Adding, id)) {
+					b.Used += planned.Size - size
 				}
 			}
 		}

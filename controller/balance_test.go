@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,8 +21,9 @@ type balancing struct {
 	*world
 	down    map[int32]bool
 	racks   map[int32]string
-	stalled bool     // no replica catches up
-	started []Change // all reassignments that have started
+	usage   map[int32]*DiskUsage // what the brokers report; empty disks by default
+	stalled bool                 // no replica catches up
+	started []Change             // all reassignments that have started
 }
 
 func staticOf(t *testing.T, set ...string) *config.Static {
@@ -65,7 +67,7 @@ func (b *balancing) run(d time.Duration) {
 		b.now += 5000
 		for _, broker := range b.m.Brokers() {
 			if !b.down[broker.ID] {
-				b.beat(broker.ID, new(DiskUsage).AddTo)
+				b.beat(broker.ID, cmp.Or(b.usage[broker.ID], new(DiskUsage)).AddTo)
 			}
 		}
 		for i := 0; i < 20 && b.c.NextDeadlineMs(b.m) <= b.now; i++ {
@@ -402,6 +404,17 @@ func TestMarksEndWithTheirTopic(t *testing.T) {
 			t.Errorf("%v is left", r)
 		}
 	}
+}
+
+func TestOldReportMovesNoMoreThanNeeded(t *testing.T) {
+	const gb = 1 << 30
+	b := newBalancing(t, "repair", 1)
+	b.create(topic("t", 4, 1))
+	b.start(2)
+	b.usage = map[int32]*DiskUsage{2: {Capacity: 100 * gb}, 1: {Capacity: 100 * gb, Used: 85 * gb,
+		Sizes: map[string]map[int32]int64{b.m.Topic("t").ID.String(): {0: 10 * gb, 1: 10 * gb, 2: 10 * gb, 3: 10 * gb}}}}
+	b.run(7 * time.Minute)
+	b.wantSpread("t", "1:3/3 2:1/1")
 }
 
 func TestIsReplacing(t *testing.T) {
