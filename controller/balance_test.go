@@ -406,6 +406,17 @@ func TestMarksEndWithTheirTopic(t *testing.T) {
 	}
 }
 
+// A broker whose own cluster.balance is off has to report too.
+func TestControllerAsksForDiskUsage(t *testing.T) {
+	for mode, want := range map[string]bool{"repair": true, "off": false} {
+		sent := newBalancing(t, mode, 2).beat(2, nil)
+		got := kmsg.BrokerHeartbeatResponse{Version: sent.Version}
+		if err := got.ReadFrom(sent.AppendTo(nil)); err != nil || AsksForDiskUsage(&got) != want {
+			t.Errorf("%s: asks %v, error %v", mode, AsksForDiskUsage(&got), err)
+		}
+	}
+}
+
 func TestOldReportMovesNoMoreThanNeeded(t *testing.T) {
 	const gb = 1 << 30
 	b := newBalancing(t, "repair", 1)

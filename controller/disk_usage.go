@@ -16,7 +16,8 @@ type DiskUsage struct {
 	Sizes map[string]map[int32]int64 `json:",omitempty"`
 }
 
-// diskUsageTag is the tagged field of BrokerHeartbeat with a DiskUsage: see logReportTag.
+// diskUsageTag is the tagged field of BrokerHeartbeat with a DiskUsage: see logReportTag. In the
+// response, it is empty and asks for reports.
 const diskUsageTag = 10_002
 
 // AddTo adds the report to a heartbeat, unless it is nil.
@@ -25,6 +26,13 @@ func (u *DiskUsage) AddTo(q *kmsg.BrokerHeartbeatRequest) {
 		text, _ := json.Marshal(u) // these types cannot fail
 		q.UnknownTags.Set(diskUsageTag, text)
 	}
+}
+
+// AsksForDiskUsage reports whether the controller wants reports. A broker cannot always tell by itself,
+// because cluster.balance may be set only on the controller's node.
+func AsksForDiskUsage(r *kmsg.BrokerHeartbeatResponse) (asks bool) {
+	r.UnknownTags.Each(func(tag uint32, _ []byte) { asks = asks || tag == diskUsageTag })
+	return asks
 }
 
 // diskUsageOf returns the report in a heartbeat, or nil. ok is false if it is malformed.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/balance"
 	"weir/protocol"
 )
 
@@ -33,6 +34,9 @@ func (c *Controller) handleHeartbeat(
 	if usage != nil {
 		c.balancer.woken = c.balancer.woken || s.usage == nil && c.balancer.planMs != 0 // it may be waiting
 		s.usage = usage
+	}
+	if len(in.Image.brokers) > 1 && in.Image.BalanceMode(c.cfg.Static, c.cfg.NodeID) != balance.Off {
+		r.UnknownTags.Set(diskUsageTag, nil)
 	}
 	next := c.nextState(in.Image, b, s, q)
 	var records []Record

@@ -276,6 +276,7 @@ func (r *Registration) sendHeartbeat(
 	if beat.ErrorCode != 0 {
 		return nil, protocol.Code(beat.ErrorCode)
 	}
+	r.usage.asked.Store(controller.AsksForDiskUsage(beat))
 	return beat, nil
 }
 

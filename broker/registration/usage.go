@@ -6,7 +6,6 @@ import (
 
 	"weir/broker/partition"
 	"weir/controller"
-	"weir/internal/balance"
 	"weir/protocol"
 )
 
@@ -14,6 +13,7 @@ import (
 // heartbeat never waits for it.
 type usageReports struct {
 	ready     atomic.Pointer[controller.DiskUsage] // for the next heartbeat
+	asked     atomic.Bool                          // by the last response to a heartbeat
 	measuring atomic.Bool                          // guards the fields below
 	last      time.Time
 	term      int32 // of the controller at that time; a new one has no reports
@@ -22,8 +22,7 @@ type usageReports struct {
 // nextUsage returns the report for a heartbeat, or nil, and starts a measurement if one is due.
 func (r *Registration) nextUsage() *controller.DiskUsage {
 	u, img := &r.usage, r.cfg.Node.Image()
-	balances := len(img.Brokers()) > 1 && img.BalanceMode(r.cfg.Settings, r.cfg.NodeID) != balance.Off
-	if (balances || len(img.Leaving()) > 0) && u.measuring.CompareAndSwap(false, true) {
+	if (u.asked.Load() || len(img.Leaving()) > 0) && u.measuring.CompareAndSwap(false, true) {
 		l := img.Layers(r.cfg.Settings, r.cfg.NodeID)
 		if img.Epoch == u.term && time.Since(u.last) < l.Duration("cluster.balance.interval.ms") {
 			u.measuring.Store(false)
