@@ -428,6 +428,15 @@ func TestOldReportMovesNoMoreThanNeeded(t *testing.T) {
 	b.wantSpread("t", "1:3/3 2:1/1")
 }
 
+func TestGrownInternalTopicHasEvenLeaders(t *testing.T) {
+	b := newBalancing(t, "auto", 1)
+	b.create(topic("__consumer_offsets", 6, 1))
+	b.start(2)
+	b.start(3)
+	b.run(time.Minute)
+	b.wantSpread("__consumer_offsets", "1:6/2 2:6/2 3:6/2")
+}
+
 func TestIsReplacing(t *testing.T) {
 	one, two := []int32{1}, []int32{2}
 	for p, want := range map[*Partition]bool{

@@ -3,6 +3,8 @@ package controller
 import (
 	"maps"
 	"slices"
+
+	"weir/internal/balance"
 )
 
 // InternalTopic describes how to create a topic in which Kafka keeps its own state.
@@ -133,6 +135,8 @@ func (c *Controller) growTopic(m *Image, name string) []Record {
 	last := factor+1 == c.cfg.Static.Int(kind.Replicas)
 	base := c.topicDefaults(m)
 	var records []Record
+	// With the mark of an own move, the new preferred leader is elected when the move ends.
+	k, elects := marks{image: m}, m.BalanceMode(c.cfg.Static, c.cfg.NodeID) == balance.Auto
 	for id, p := range t.Partitions {
 		if len(p.Replicas) > factor {
 			continue
@@ -147,8 +151,12 @@ func (c *Controller) growTopic(m *Image, name string) []Record {
 		want = slices.Concat(want[first:], want[:first])
 		if rec, _ := changeReassignment(m, base, t, int32(id), want, false); rec != nil {
 			records = append(records, rec)
+			if elects {
+				k.set(t.ID, ownKey, int32(id), true)
+			}
 		}
 	}
+	records = append(records, k.records()...)
 	const key = "min.insync.replicas"
 	setting, ok := kind.From[key]
 	if last && ok && !c.cfg.Static.IsSet(setting) &&
