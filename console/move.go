@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"weir/client"
+	"weir/client/rebalance"
 	"weir/internal/balance"
-	"weir/internal/rebalance"
 )
 
 // placement says on which brokers the replicas of a partition are, the preferred leader first, and

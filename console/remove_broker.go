@@ -4,8 +4,8 @@ import (
 	"net/http"
 	"strconv"
 
+	"weir/client/rebalance"
 	"weir/internal/balance"
-	"weir/internal/rebalance"
 )
 
 // removalPage shows what the removal of a broker takes, and then its progress.

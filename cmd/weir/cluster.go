@@ -15,7 +15,7 @@ import (
 
 	"weir/broker"
 	"weir/client"
-	"weir/internal/rebalance"
+	"weir/client/rebalance"
 	"weir/tools"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"weir/client"
-	"weir/internal/rebalance"
+	"weir/client/rebalance"
 )
 
 // imbalanceTimeout limits what the imbalance adds to weir cluster status, which must respond while

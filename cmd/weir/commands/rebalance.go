@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strconv"
 
+	"weir/client/rebalance"
 	"weir/internal/balance"
-	"weir/internal/rebalance"
 )
 
 // Balance moves replicas until the cluster is balanced. throttle is in bytes per second, or 0.

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"weir/client"
+	"weir/client/rebalance"
 	"weir/internal/balance"
-	"weir/internal/rebalance"
 )
 
 // moveReport is the result of a command that moves replicas.

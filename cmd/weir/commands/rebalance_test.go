@@ -13,7 +13,7 @@ import (
 	"weir/broker"
 	"weir/broker/brokertest"
 	"weir/client"
-	"weir/internal/rebalance"
+	"weir/client/rebalance"
 	"weir/internal/testwait"
 )
 
