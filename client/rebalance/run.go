@@ -49,12 +49,13 @@ func (w *Watcher) Run(ctx context.Context, g Goal, throttle int64) (*Outcome, er
 type run struct {
 	*Watcher
 	Outcome
-	goal     Goal
-	throttle int64
-	layout   *Layout
-	queue    []balance.Move
-	active   map[client.TopicPartition]*activeMove
-	ended    int // moves, also those that others have started
+	goal      Goal
+	throttle  int64
+	throttled []int32 // the brokers whose throttles were set
+	layout    *Layout // the last one that could be read
+	queue     []balance.Move
+	active    map[client.TopicPartition]*activeMove
+	ended     int // moves, also those that others have started
 }
 
 type activeMove struct {
@@ -63,10 +64,18 @@ type activeMove struct {
 	seen   time.Time // when it was started, or last listed as running
 }
 
-func (r *run) reachGoal(ctx context.Context) (err error) {
+func (r *run) refresh(ctx context.Context) error {
+	layout, err := r.look(ctx)
+	if err == nil {
+		r.layout = layout
+	}
+	return err
+}
+
+func (r *run) reachGoal(ctx context.Context) error {
 	covers := r.goal.covers()
 	for range maxPasses {
-		if r.layout, err = r.look(ctx); err != nil {
+		if err := r.refresh(ctx); err != nil {
 			return err
 		}
 		plan := r.layout.Plan(r.goal)
@@ -94,13 +103,13 @@ func (r *run) reachGoal(ctx context.Context) (err error) {
 }
 
 // runPass runs the queued moves, and waits until all active ones have ended.
-func (r *run) runPass(ctx context.Context) (err error) {
+func (r *run) runPass(ctx context.Context) error {
 	for len(r.queue)+len(r.active) > 0 {
 		started, err := r.startMoves(ctx)
 		if err != nil {
 			return err
 		}
-		if r.layout, err = r.look(ctx); err != nil {
+		if err := r.refresh(ctx); err != nil {
 			return err
 		}
 		ended := r.ended
@@ -271,6 +280,7 @@ func (r *run) setThrottles(ctx context.Context) error {
 		isDown := func(id int32) bool { return !r.layout.up[id] }
 		copies[p] = client.Copying{Sources: slices.DeleteFunc(slices.Clone(c.Sources), isDown),
 			Targets: slices.DeleteFunc(slices.Clone(c.Targets), isDown)}
+		r.throttled = append(r.throttled, without(slices.Concat(copies[p].Sources, copies[p].Targets), r.throttled)...)
 	}
 	if err := r.Client.LimitCopies(ctx, copies, r.throttle); err != nil {
 		return fmt.Errorf("cannot set the throttles, which needs AlterConfigs on the cluster and the topics: %w", err)
@@ -288,6 +298,12 @@ func (r *run) removeThrottles(ctx context.Context) error {
 	}
 	if err != nil {
 		return fmt.Errorf("the throttles are still set; run the command again with --throttle to remove them: %w", err)
+	}
+	for _, id := range r.throttled {
+		if !r.layout.up[id] && r.layout.IsRegistered(id) {
+			return fmt.Errorf("broker %d is down and keeps its throttles; when it is back, run the command again "+
+				"with --throttle", id)
+		}
 	}
 	return nil
 }
