@@ -140,7 +140,14 @@ func (b *balancing) wantWaiting(text string) {
 	}
 }
 
-func (b *balancing) command(c balance.Command) protocol.Code {
+func (b *balancing) command(c balance.Command) {
+	b.t.Helper()
+	if code := b.tryCommand(c); code != protocol.None {
+		b.t.Fatalf("%+v: %v", c, code)
+	}
+}
+
+func (b *balancing) tryCommand(c balance.Command) protocol.Code {
 	q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 	balance.Attach(&q.UnknownTags, c)
 	return protocol.Code(b.handle(q).(*kmsg.AlterPartitionAssignmentsResponse).ErrorCode)
@@ -264,7 +271,7 @@ func TestDrain(t *testing.T) {
 	b.down[5] = true
 	b.run(20 * time.Minute)
 	before := b.status().Replicas
-	if code := b.command(balance.Command{Remove: []int32{9}}); code != protocol.BrokerIDNotRegistered {
+	if code := b.tryCommand(balance.Command{Remove: []int32{9}}); code != protocol.BrokerIDNotRegistered {
 		t.Errorf("removal of an unknown broker: %v", code)
 	}
 	b.stalled = true
@@ -335,7 +342,7 @@ func TestOlderBrokerStopsBalancing(t *testing.T) {
 	b.handle(q)
 	b.run(10 * time.Minute)
 	b.wantWaiting("broker 2 runs a version without balancing")
-	if code := b.command(balance.Command{Remove: []int32{1}}); code != protocol.UnsupportedVersion {
+	if code := b.tryCommand(balance.Command{Remove: []int32{1}}); code != protocol.UnsupportedVersion {
 		t.Errorf("removal: %v", code)
 	}
 }
