@@ -22,8 +22,8 @@ GOLANGCI  ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2
 # results. The linker drops what only debuggers read, so the compiler need not write it.
 export CGO_ENABLED := 0
 export GOFLAGS += -trimpath -gcflags=all=-dwarf=false
-# Without inlining, the AWS SDK is smaller, and it only waits for the network: see decision 0001.
-export GOFLAGS += -gcflags=github.com/aws/...=-l
+# Without inlining, these are smaller, and they only wait for the network: see decision 0001.
+export GOFLAGS += -gcflags=github.com/aws/...=-l -gcflags=weir/tools=-l -gcflags=weir/rest/v3=-l
 
 # Packages that start no goroutine, nor do their tests (internal/lint checks that), so that the race
 # detector would find nothing. It makes them several times slower.
