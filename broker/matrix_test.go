@@ -295,7 +295,12 @@ func (r cellRun) settle(id int32, topic, what string, request func() protocol.Co
 	what = fmt.Sprintf("%s of %s on node %d", what, topic, id)
 	var code protocol.Code
 	testwait.Condition(r.t, what+" has a result", func() bool {
-		code = request()
+		// A damaged leader steps back. When it is repaired and in sync, it can lead again.
+		if code = request(); isTransient(code) && id == r.node {
+			if p := r.partition(topic); p != nil && p.Leader > 0 && p.Leader != id && slices.Contains(p.ISR, id) {
+				r.elect(id, topic)
+			}
+		}
 		return !isTransient(code) && (code != protocol.CoordinatorNotAvailable || r.mayFail(id, topic))
 	})
 	isReport := code == protocol.CorruptMessage || code == protocol.KafkaStorageError || code == protocol.CoordinatorNotAvailable
