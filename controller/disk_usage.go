@@ -1,7 +1,7 @@
 package controller
 
 import (
-	"encoding/json"
+	"weir/internal/tagged"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -23,26 +23,12 @@ const diskUsageTag = 10_002
 // AddTo adds the report to a heartbeat, unless it is nil.
 func (u *DiskUsage) AddTo(q *kmsg.BrokerHeartbeatRequest) {
 	if u != nil {
-		text, _ := json.Marshal(u) // these types cannot fail
-		q.UnknownTags.Set(diskUsageTag, text)
+		tagged.SetJSON(&q.UnknownTags, diskUsageTag, u)
 	}
 }
 
 // AsksForDiskUsage reports whether the controller wants reports. A broker cannot always tell by itself,
 // because cluster.balance may be set only on the controller's node.
-func AsksForDiskUsage(r *kmsg.BrokerHeartbeatResponse) (asks bool) {
-	r.UnknownTags.Each(func(tag uint32, _ []byte) { asks = asks || tag == diskUsageTag })
-	return asks
-}
-
-// diskUsageOf returns the report in a heartbeat, or nil. ok is false if it is malformed.
-func diskUsageOf(q *kmsg.BrokerHeartbeatRequest) (u *DiskUsage, ok bool) {
-	ok = true
-	q.UnknownTags.Each(func(tag uint32, text []byte) {
-		if tag == diskUsageTag {
-			u = new(DiskUsage)
-			ok = json.Unmarshal(text, u) == nil
-		}
-	})
-	return u, ok
+func AsksForDiskUsage(r *kmsg.BrokerHeartbeatResponse) bool {
+	return tagged.Has(&r.UnknownTags, diskUsageTag)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/balance"
+	"weir/internal/tagged"
 	"weir/protocol"
 )
 
@@ -23,8 +24,8 @@ func (c *Controller) handleHeartbeat(
 	}
 	report, ok := logReportOf(q)
 	sickness, valid := sicknessOf(q)
-	usage, readable := diskUsageOf(q)
-	if !ok || !valid || !readable {
+	usage, err := tagged.JSON[DiskUsage](&q.UnknownTags, diskUsageTag)
+	if !ok || !valid || err != nil {
 		r.ErrorCode = int16(protocol.InvalidRequest)
 		return r, nil
 	}

@@ -2,11 +2,11 @@ package controller
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/tagged"
 	"weir/protocol"
 )
 
@@ -46,22 +46,17 @@ func (s *Sickness) hasBadDisk() bool { return s != nil && len(s.Hung)+len(s.Full
 // AddTo adds the report to a heartbeat, unless it is empty.
 func (s *Sickness) AddTo(q *kmsg.BrokerHeartbeatRequest) {
 	if s.any() || s.Slow {
-		text, _ := json.Marshal(s) // these types cannot fail
-		q.UnknownTags.Set(sicknessTag, text)
+		tagged.SetJSON(&q.UnknownTags, sicknessTag, s)
 	}
 }
 
 // sicknessOf returns the report in a heartbeat, or nil. ok is false if it is malformed.
 func sicknessOf(q *kmsg.BrokerHeartbeatRequest) (s *Sickness, ok bool) {
-	ok = true
-	q.UnknownTags.Each(func(tag uint32, text []byte) {
-		if tag == sicknessTag {
-			s = new(Sickness)
-			ok = json.Unmarshal(text, s) == nil
-			slices.SortFunc(s.Damaged, comparePartitionIDs)
-		}
-	})
-	return s, ok
+	s, err := tagged.JSON[Sickness](&q.UnknownTags, sicknessTag)
+	if s != nil {
+		slices.SortFunc(s.Damaged, comparePartitionIDs)
+	}
+	return s, err == nil
 }
 
 func comparePartitionIDs(a, b PartitionID) int {

@@ -66,7 +66,8 @@ func describeScrub(s *Server, c *Call, start bool, resp *kmsg.DescribeLogDirsRes
 		return resp, nil
 	}
 	report := s.Scrub(start)
-	return resp, report.AddTo(resp)
+	report.AddTo(resp)
+	return resp, nil
 }
 
 // namedPartition identifies a partition as requests do.

@@ -1,11 +1,10 @@
 package status
 
 import (
-	"encoding/json"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/nodehealth"
+	"weir/internal/tagged"
 )
 
 // surveyTag is a tagged field that Weir adds to DescribeQuorum. In the request it is empty, and
@@ -30,23 +29,13 @@ type NodeReport struct {
 }
 
 // WantsSurvey reports whether a request asks for a Survey.
-func WantsSurvey(q *kmsg.DescribeQuorumRequest) (wants bool) {
-	q.UnknownTags.Each(func(tag uint32, _ []byte) { wants = wants || tag == surveyTag })
-	return wants
-}
+func WantsSurvey(q *kmsg.DescribeQuorumRequest) bool { return tagged.Has(&q.UnknownTags, surveyTag) }
 
 // AddTo adds the survey to a response.
-func (s *Survey) AddTo(r *kmsg.DescribeQuorumResponse) {
-	text, _ := json.Marshal(s) // has only strings and numbers
-	r.UnknownTags.Set(surveyTag, text)
-}
+func (s *Survey) AddTo(r *kmsg.DescribeQuorumResponse) { tagged.SetJSON(&r.UnknownTags, surveyTag, s) }
 
 // surveyOf returns the survey in a response, or nil if there is none that can be read.
-func surveyOf(r *kmsg.DescribeQuorumResponse) (s *Survey) {
-	r.UnknownTags.Each(func(tag uint32, text []byte) {
-		if tag == surveyTag && json.Unmarshal(text, &s) != nil {
-			s = nil
-		}
-	})
+func surveyOf(r *kmsg.DescribeQuorumResponse) *Survey {
+	s, _ := tagged.JSON[Survey](&r.UnknownTags, surveyTag) // without it, the health is unknown
 	return s
 }

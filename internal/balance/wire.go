@@ -1,9 +1,9 @@
 package balance
 
 import (
-	"encoding/json"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/tagged"
 )
 
 // Clients reach the controller's part of balancing through Kafka's reassignment APIs, with their
@@ -54,24 +54,10 @@ type Command struct {
 }
 
 // Attach sets the tagged field of a request or response.
-func Attach[T Status | Command | struct{}](tags *kmsg.Tags, v T) {
-	text, _ := json.Marshal(v) // these types cannot fail
-	tags.Set(tag, text)
-}
+func Attach[T Status | Command | struct{}](tags *kmsg.Tags, v T) { tagged.SetJSON(tags, tag, v) }
 
 // Attached returns the tagged field of a request or response, or nil if it has none.
-func Attached[T Status | Command](tags *kmsg.Tags) (v *T, err error) {
-	tags.Each(func(key uint32, text []byte) {
-		if key == tag {
-			v = new(T)
-			err = json.Unmarshal(text, v)
-		}
-	})
-	return v, err
-}
+func Attached[T Status | Command](tags *kmsg.Tags) (*T, error) { return tagged.JSON[T](tags, tag) }
 
 // IsAttached reports whether a request or response has the tagged field.
-func IsAttached(tags *kmsg.Tags) (found bool) {
-	tags.Each(func(key uint32, _ []byte) { found = found || key == tag })
-	return found
-}
+func IsAttached(tags *kmsg.Tags) bool { return tagged.Has(tags, tag) }

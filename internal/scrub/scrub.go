@@ -1,7 +1,7 @@
 package scrub
 
 import (
-	"encoding/json"
+	"weir/internal/tagged"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -52,30 +52,14 @@ func NewRequest(start bool) *kmsg.DescribeLogDirsRequest {
 
 // ParseRequest reports whether q comes from NewRequest.
 func ParseRequest(q *kmsg.DescribeLogDirsRequest) (start, ok bool) {
-	value := find(&q.UnknownTags)
+	value, _ := tagged.Get(&q.UnknownTags, tag)
 	return len(value) == 1 && value[0] == 1, len(value) == 1
 }
 
 // AddTo adds the report to a response.
-func (r *Report) AddTo(resp *kmsg.DescribeLogDirsResponse) error {
-	value, err := json.Marshal(r)
-	resp.UnknownTags.Set(tag, value)
-	return err
-}
+func (r *Report) AddTo(resp *kmsg.DescribeLogDirsResponse) { tagged.SetJSON(&resp.UnknownTags, tag, r) }
 
 // ParseResponse returns the report in a response, or nil if the broker cannot scrub.
-func ParseResponse(resp *kmsg.DescribeLogDirsResponse) (r *Report, err error) {
-	if value := find(&resp.UnknownTags); value != nil {
-		err = json.Unmarshal(value, &r)
-	}
-	return r, err
-}
-
-func find(tags *kmsg.Tags) (value []byte) {
-	tags.Each(func(t uint32, b []byte) {
-		if t == tag {
-			value = b
-		}
-	})
-	return value
+func ParseResponse(resp *kmsg.DescribeLogDirsResponse) (*Report, error) {
+	return tagged.JSON[Report](&resp.UnknownTags, tag)
 }
