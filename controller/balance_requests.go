@@ -199,7 +199,6 @@ func (c *Controller) balanceStatus(in Input) balance.Status {
 		Brokers:  c.brokerStates(m, in.SteadyMs),
 		Placed:   map[string][]int32{},
 		Replicas: m.replicasByBroker(),
-		Rate:     c.topicLayers(m, nil).Int64("cluster.balance.rate"),
 	}
 	if s.Mode != balance.Off {
 		s.Waiting = c.whyWaiting(in, s.Brokers)

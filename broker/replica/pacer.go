@@ -5,7 +5,7 @@ import "sync"
 // pacer limits the rate at which this broker copies new replicas for Weir's own moves
 // (cluster.balance.rate). These replicas have fetchers of their own, so no in-sync replica waits
 // with them. Unlike a throttle, it pauses after every response: an average over seconds would allow
-// bursts at full speed, which producers notice.
+// bursts at full speed, which producers notice. The scrub has a pacer of its own.
 type pacer struct {
 	mu     sync.Mutex
 	rate   int64   // bytes per second

@@ -91,9 +91,8 @@ func (s *scrubs) continuePass(d *dir, intervalMs int64) (dueMs int64) {
 		}
 		state = wal.ScrubState{CompleteMs: state.CompleteMs, BeganMs: now}
 	}
-	limiter := scrubLimiter{m: m, rate: m.cfg.Static.Int64("log.scrub.bytes.per.second")}
 	savedMs := m.steadyMs()
-	pass := s.newPass(m.repairs.ctx, limiter.wait)
+	pass := s.newPass(m.repairs.ctx, s.limitTo(m.cfg.Static.Int64("log.scrub.bytes.per.second")))
 	pass.reached = func(log string, offset int64) {
 		state.Log, state.Offset = log, offset
 		if now := m.steadyMs(); now-savedMs >= saveScrubEvery.Milliseconds() {
@@ -143,19 +142,15 @@ func (s *scrubs) updateAge() {
 	s.oldestMs.Store(oldest)
 }
 
-// scrubLimiter limits the rate of one pass.
-type scrubLimiter struct {
-	m        *Manager
-	rate     int64 // bytes per second
-	freeAtMs float64
-}
-
-func (x *scrubLimiter) wait(n int) {
-	now := float64(x.m.steadyMs())
-	x.freeAtMs = max(x.freeAtMs, now) + float64(max(n, scrubReadCost))*1000/float64(x.rate)
-	wait := time.Duration((x.freeAtMs - now) * float64(time.Millisecond))
-	if wait >= throttleSlack {
-		x.m.repairs.sleep(wait)
+// limitTo returns the afterRead of a pass that reads at most rate bytes per second.
+func (s *scrubs) limitTo(rate int64) func(n int) {
+	limit := &pacer{rate: rate}
+	return func(n int) {
+		now := s.m.steadyMs()
+		limit.count(now, max(n, scrubReadCost))
+		if wait := time.Duration(limit.pauseMs(now)) * time.Millisecond; wait >= throttleSlack {
+			s.m.repairs.sleep(wait)
+		}
 	}
 }
 

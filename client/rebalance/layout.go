@@ -50,7 +50,8 @@ func Read(ctx context.Context, c *client.Client) (*Layout, error) {
 	if l.Status, err = balance.Attached[balance.Status](&resp.UnknownTags); err != nil {
 		return nil, fmt.Errorf("cannot decode the controller's state of balancing: %w", err)
 	}
-	if l.Metadata, err = kadm.NewClient(c.Client).Metadata(ctx); err != nil {
+	var state *client.ClusterState
+	if l.Metadata, state, err = c.ReadCluster(ctx); err != nil {
 		return nil, err
 	}
 	for _, t := range l.Metadata.Topics {
@@ -59,7 +60,6 @@ func Read(ctx context.Context, c *client.Client) (*Layout, error) {
 				"clients have placed; connect without the emulation of a Kafka before 2.8")
 		}
 	}
-	state := c.ReadClusterState(ctx, &l.Metadata)
 	for _, known := range state.Brokers {
 		l.up[known.ID] = known.Up
 		b := balance.Broker{ID: known.ID, Rack: known.Rack}

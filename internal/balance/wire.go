@@ -38,7 +38,6 @@ type Status struct {
 	// hide or change names.
 	Placed  map[string][]int32 `json:",omitempty"`
 	Shrinks []string           `json:",omitempty"` // the topics with Topic.Shrinks
-	Rate    int64              // bytes per second that a broker copies for Weir's own moves
 }
 
 // Command is the tagged field of an AlterPartitionReassignments request. The reassignments in such a

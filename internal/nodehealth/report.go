@@ -26,9 +26,6 @@ type Report struct {
 	Damaged int   `json:"damaged,omitempty"` // replicas with damage that is not repaired yet
 }
 
-// Healthy reports whether the node has no problem.
-func (r Report) Healthy() bool { return len(r.Dirs) == 0 && r.Damaged == 0 }
-
 // String lists the problems. It is empty for a healthy node.
 func (r Report) String() string {
 	var problems []string
