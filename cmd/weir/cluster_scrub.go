@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -57,7 +58,9 @@ run the command again to wait for it. The user needs Alter on the cluster.`,
 				e.SetIndent("", "  ")
 				err = e.Encode(result)
 			} else {
-				result.print(p.out)
+				out := bufio.NewWriter(p.out) // it keeps the first error
+				result.print(out)
+				err = out.Flush()
 			}
 			return cmp.Or(err, result.failure())
 		},

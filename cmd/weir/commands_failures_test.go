@@ -146,10 +146,12 @@ func TestEverydayFailures(t *testing.T) {
 			}
 			return server, outcome{1, syscall.ENOSPC.Error()}
 		}, fullDisk{})
-		var errs bytes.Buffer
-		if code := run([]string{"doctor", server}, process{out: fullDisk{}, err: &errs}); code != 1 ||
-			!strings.Contains(errs.String(), syscall.ENOSPC.Error()) {
-			t.Errorf("weir doctor: exit code %d, %s", code, errs.String())
+		for _, args := range [][]string{{"doctor", server}, {"cluster", "scrub", "-b", server}} {
+			var errs bytes.Buffer
+			if code := run(args, process{out: fullDisk{}, err: &errs}); code != 1 ||
+				!strings.Contains(errs.String(), syscall.ENOSPC.Error()) {
+				t.Errorf("weir %v: exit code %d, %s", args, code, errs.String())
+			}
 		}
 	})
 }
