@@ -82,6 +82,10 @@ func (l *Layout) DrainProgress(id int32) (p Progress, isCopying bool, err error)
 			p.Stuck = append(p.Stuck, Stuck{m.Topic, m.Partition, l.Status.DrainWaiting})
 		}
 	}
+	// Why such replicas do not move is unknown, and without an entry the wait would never end.
+	if len(p.Stuck)+len(plan.Moves) == 0 && p.Left > 0 && l.IsLeaving(id) && l.HiddenReplicas() > 0 {
+		p.Stuck = append(p.Stuck, Stuck{"?", -1, "the remaining replicas belong to topics that the user may not describe"})
+	}
 	return p, isCopying, nil
 }
 
