@@ -18,7 +18,7 @@ import (
 const BalanceVersion = "weir.balance.version"
 
 // BalanceConfig is the type of the resources that hold the intent of balancing, so that a new
-// controller continues. Like those of VoteConfig, no request can read or change them. The resource
+// controller continues. As with VoteConfig, no request can read or change them. The resource
 // without a name is the cluster; the others are named by topic id.
 const BalanceConfig int8 = 101
 

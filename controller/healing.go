@@ -1,7 +1,7 @@
 package controller
 
 // HealingVersion is the feature of the calls and records with which nodes repair each other. Nodes
-// make such calls once AllSupport it. The first such record finalizes it.
+// make such calls once AllSupport it. Only the recovery of a quorum finalizes it.
 const HealingVersion = "weir.healing.version"
 
 // AllSupport reports whether every registered broker supports an on-demand feature.

@@ -25,7 +25,7 @@ type Recovery struct {
 	Survivors  []Survivor
 }
 
-// Survivor is a node whose metadata a recovery has compared with that of the others.
+// Survivor is a node whose metadata a recovery has compared with the other nodes'.
 type Survivor struct {
 	Node      int32
 	Directory string // the id of the directory of its metadata

@@ -30,7 +30,7 @@ func (q *Quorum) stepBack(timeout time.Duration) {
 	}
 }
 
-// healthyVoters returns those of the other voters that can take over, the best first. canVote tells
+// healthyVoters returns the other voters that can take over, the best first. canVote tells
 // whether this node can save a vote, which a full disk does in its reserve.
 //
 // An election succeeds only if a majority saves its votes within the election timeout. If the other

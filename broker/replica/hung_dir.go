@@ -43,7 +43,7 @@ func (r *replica) lockUnlessHung() bool {
 		if r.mu.TryLock() {
 			return true
 		}
-		time.Sleep(lockPause)
+		time.Sleep(lockPause) // a mutex has no wait with a timeout
 	}
 	return false
 }

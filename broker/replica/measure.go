@@ -73,8 +73,8 @@ type dirMeasures struct {
 	stray    int64
 }
 
-// measure measures those of all replicas that are in d. It can wait for d's disk, but not for that
-// of another directory. Replicas without a directory count as those of the first one.
+// measure measures the replicas that are in d. It can wait for d's disk, but not for another
+// directory's. Replicas without a directory are counted in the first one.
 func (d *dir) measure(all []measured) (out dirMeasures) {
 	m := d.m
 	unread := m.idlePartitions()

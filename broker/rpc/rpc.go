@@ -21,8 +21,8 @@ import (
 // must not change.
 type Kind byte
 
-// The kinds of calls. Package forward answers requests, package broker answers KafkaData and Repair, and
-// package quorum answers the others.
+// The kinds of calls. Package forward handles requests, package broker handles KafkaData and Repair, and
+// package quorum handles the others.
 const (
 	Request       Kind = 1 // a Kafka request that the active controller has to decide
 	Presence      Kind = 2 // a node reports that it is running, or asks to join the cluster

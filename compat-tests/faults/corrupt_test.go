@@ -110,6 +110,7 @@ func overwrite(file string, at, size int64, change func([]byte)) error {
 // corruptMetadata restarts a broker with a flipped bit in its metadata log, when the other two have
 // their votes and intact copies.
 func (r *run) corruptMetadata(b *node) {
+	// The voters can only be polled.
 	for limit := time.Now().Add(healWithin); missingVotes(r.admin) != ""; time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(limit) {
 			r.t.Fatalf("the quorum has not recovered: %s", missingVotes(r.admin))
