@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker/api"
 	"weir/broker/bootstrap"
 	"weir/broker/fixtures"
 	"weir/broker/partition"
@@ -67,11 +68,22 @@ func (s *initialState) refused(place string, code protocol.Code, message string)
 // topics, records and offsets that it began with.
 //
 // Clients can stay connected. Consumers keep their partitions, and continue at the beginning of the
-// logs. A group with members is kept, but loses its offsets. A transaction in progress is aborted,
-// and its producer can begin another transaction.
+// logs. Group members whose connections are closed are removed. A group that still has members is
+// kept, but loses its offsets. A transaction in progress is aborted, and its producer can begin
+// another transaction.
 //
 // A cluster can be reset if all its brokers run in this process, see [StartCluster].
-func (b *Broker) Reset(ctx context.Context) error {
+func (b *Broker) Reset(ctx context.Context) error { return b.ResetWith(ctx, ResetOptions{}) }
+
+// ResetOptions change what a reset removes. The zero value is what [Broker.Reset] does.
+type ResetOptions struct {
+	// AllMembers also removes the group members that are connected. Those that still run join again
+	// after their next heartbeat.
+	AllMembers bool
+}
+
+// ResetWith is [Broker.Reset] with options.
+func (b *Broker) ResetWith(ctx context.Context, options ResetOptions) error {
 	all := b.cfg.peers.withBroker(b)
 	for _, x := range all {
 		x.initial.mu.Lock()
@@ -91,7 +103,7 @@ func (b *Broker) Reset(ctx context.Context) error {
 			return fmt.Errorf("reset: transactions: %w", err)
 		}
 	}
-	if err := b.resetGroups(ctx, all); err != nil {
+	if err := b.resetGroups(ctx, all, options); err != nil {
 		return fmt.Errorf("reset: %w", err)
 	}
 	if err := b.initial.appendRecords(ctx, b.node.Image(), all); err != nil {
@@ -104,7 +116,7 @@ func (b *Broker) Reset(ctx context.Context) error {
 }
 
 // resetGroups restores the metadata, and removes the offsets and groups in all brokers.
-func (b *Broker) resetGroups(ctx context.Context, all []*Broker) error {
+func (b *Broker) resetGroups(ctx context.Context, all []*Broker, options ResetOptions) error {
 	var resume []func()
 	resumeAll := func() {
 		for _, f := range resume {
@@ -122,8 +134,19 @@ func (b *Broker) resetGroups(ctx context.Context, all []*Broker) error {
 		return err
 	}
 	resumeAll()
+	var connected func(group, member string) bool
+	if !options.AllMembers {
+		var servers []*api.Server
+		for _, x := range all {
+			servers = append(servers, x.api)
+		}
+		connected = api.ConnectedMembers(servers)
+	}
 	shareGroups := map[string]bool{}
 	for _, x := range all {
+		if err := x.groups.DropMembers(ctx, connected); err != nil {
+			return err
+		}
 		if err := x.groups.Reset(ctx, shareGroups); err != nil {
 			return err
 		}

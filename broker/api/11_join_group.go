@@ -2,6 +2,7 @@ package api
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -52,6 +53,7 @@ func joinGroup(s *Server, c *Call, q *kmsg.JoinGroupRequest) (Response, error) {
 		id := s.NewID()
 		who.NewID = fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
 	}
+	s.noteMember(c, q.Group, cmp.Or(q.MemberID, who.NewID))
 	call := newCoordinatorCall(1)
 	call.runInGroup(s, 0, q.Group, func(machine *group.Machine, now int64,
 		token coordinator.Token) coordinator.Effects {

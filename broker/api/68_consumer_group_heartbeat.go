@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -49,6 +50,7 @@ func consumerGroupHeartbeat(
 	if q.MemberID == "" {
 		who.NewID = s.NewID().String()
 	}
+	s.noteMember(c, q.Group, cmp.Or(q.MemberID, who.NewID))
 	return s.askGroup(q.Group, func(m *group.Machine, now int64,
 		t coordinator.Token) coordinator.Effects {
 		return m.ConsumerGroupHeartbeat(now, t, who, q)

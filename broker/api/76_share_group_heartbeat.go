@@ -37,6 +37,7 @@ func shareGroupHeartbeat(s *Server, c *Call, q *kmsg.ShareGroupHeartbeatRequest)
 	}):
 		return failed(protocol.TopicAuthorizationFailed), nil
 	}
+	s.noteMember(c, q.GroupID, q.MemberID)
 	return s.askGroup(q.GroupID, func(m *group.Machine, now int64,
 		t coordinator.Token) coordinator.Effects {
 		return m.ShareGroupHeartbeat(now, t, who, q)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -99,6 +100,8 @@ type Server struct {
 	olderTurn     atomic.Uint32 // which partition olderParts begins with
 	// unchangedBelow is nil until the first reset, see BeginReset.
 	unchangedBelow atomic.Pointer[func(topic string, partition int32) int64]
+	// memberSessions has a *Session for each open connection that group members use.
+	memberSessions sync.Map
 }
 
 // Controller sends requests to the active controller, which may be on another node.
@@ -149,6 +152,7 @@ type Session struct {
 	// because waiting Produce requests run concurrently
 	waitedInVain atomic.Int64
 	staleOffsets staleOffsets
+	members      connectionMembers
 }
 
 // User returns the name in the principal, without its type.
@@ -157,9 +161,12 @@ func (s *Session) User() string {
 	return user
 }
 
-// Disconnected removes the data that belongs to a connection: share sessions, and the client's
-// metrics.
+// Disconnected removes the data that belongs to a connection: share sessions, group members' use of
+// it, and the client's metrics.
 func (s *Server) Disconnected(who *Session) {
+	if who.members.keys != nil {
+		s.memberSessions.Delete(who)
+	}
 	if who.sharing.Load() {
 		s.ShareGroups.Disconnected(who)
 	}

@@ -15,10 +15,16 @@ func Fixtures(dir string) Option { return Set("fixtures", dir) }
 // takes milliseconds. Clients may stay connected: see [broker.Broker.Reset].
 func Reset(t testing.TB, b *broker.Broker) {
 	t.Helper()
+	ResetWith(t, b, broker.ResetOptions{})
+}
+
+// ResetWith is [Reset] with options, such as the removal of group members that are still connected.
+func ResetWith(t testing.TB, b *broker.Broker, options broker.ResetOptions) {
+	t.Helper()
 	// The context of a test has ended when t.Cleanup calls Reset.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), startTimeout)
 	defer cancel()
-	if err := b.Reset(ctx); err != nil {
+	if err := b.ResetWith(ctx, options); err != nil {
 		t.Fatalf("brokertest: %v", err)
 	}
 }

@@ -29,6 +29,14 @@ func (g *Groups) KeepOffsets() (resume func()) {
 	return func() { g.resetting.Store(false) }
 }
 
+// DropMembers removes the members for which connected returns false, or all if connected is nil.
+func (g *Groups) DropMembers(ctx context.Context, connected func(group, member string) bool) error {
+	op := func(m *group.Machine, now int64, t coordinator.Token) coordinator.Effects {
+		return m.DropMembers(now, t, connected)
+	}
+	return resetAll(ctx, g.Partitions(), g.Do, op, nil)
+}
+
 // Reset removes all offsets, and all groups without members. It adds the share groups that remain
 // to shareGroups.
 func (g *Groups) Reset(ctx context.Context, shareGroups map[string]bool) error {

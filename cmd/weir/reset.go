@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 	"time"
+
+	"weir/broker"
 )
 
 // resetTimeout limits a reset, which normally takes milliseconds.
@@ -18,6 +20,12 @@ func (b *running) reset(allowed bool) http.HandlerFunc {
 				"reset.enable=true.", http.StatusForbidden)
 			return
 		}
+		members := r.URL.Query().Get("members")
+		if members != "" && members != "all" {
+			http.Error(w, fmt.Sprintf("members=%s is not valid: use members=all to remove all group members, or "+
+				"omit it to remove those whose connections are closed", members), http.StatusBadRequest)
+			return
+		}
 		now := b.Load()
 		if now == nil {
 			http.Error(w, "the broker is starting", http.StatusServiceUnavailable)
@@ -27,7 +35,7 @@ func (b *running) reset(allowed bool) http.HandlerFunc {
 		// If the client disconnects, the reset must still complete.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), resetTimeout)
 		defer cancel()
-		err := now.Reset(ctx)
+		err := now.ResetWith(ctx, broker.ResetOptions{AllMembers: members == "all"})
 		if err == nil && b.registry.reset != nil {
 			err = b.registry.reset(ctx)
 		}

@@ -66,6 +66,8 @@ func (o *change) openGroup(id string, create bool) *refusal {
 	case g != nil && g.consumer != nil:
 		o.group = g.consumer
 		return nil
+	case !create && o.machine.dropped[id]:
+		return refuseDropped(id)
 	case !create && g == nil:
 		return refuse(protocol.GroupIDNotFound, "Consumer group %s not found.", id)
 	case !create, g != nil && (g.share != nil || g.streams != nil):

@@ -19,6 +19,10 @@ type group struct {
 	streams *streamsGroup // hard, except for the fields marked as soft
 
 	classic *classicGroup // soft: built from metadata
+
+	// reconnectBy is when members that the previous coordinator knew have had the time to find
+	// this one. It is soft state, and 0 for a group that had no members then.
+	reconnectBy int64
 }
 
 // protocolGroup is a classic, consumer, share or streams group, as the operations for offsets and

@@ -44,6 +44,9 @@ type Machine struct {
 	// topology. It is soft state, and not in the group for the same reason.
 	descriptionRequests map[string]descriptionRequest
 
+	// dropped has the groups from which a reset has removed members. It is soft state.
+	dropped map[string]bool
+
 	step step
 }
 
@@ -108,6 +111,9 @@ func (m *Machine) Elected(now int64) coordinator.Effects {
 			s.loadStreams(g.streams)
 		default:
 			s.loadClassic(g)
+		}
+		if g := m.groups[id]; !protocolOf(g).empty() {
+			g.reconnectBy = now + reconnectMs
 		}
 	}
 	if len(gone) > 0 {

@@ -74,6 +74,9 @@ func (s *step) startCommit(
 ) (code protocol.Code) {
 	g := s.machine.groups[c.group]
 	if g == nil && generation >= 0 {
+		if s.machine.dropped[c.group] {
+			return protocol.UnknownMemberID // see refuseDropped
+		}
 		if knowsMissing {
 			return protocol.GroupIDNotFound
 		}

@@ -7,6 +7,109 @@ import (
 	"weir/protocol"
 )
 
+// reconnectMs is how long the members of a group need to send a heartbeat to a new coordinator:
+// twice the longest default heartbeat interval.
+const reconnectMs = 10_000
+
+// maxDropped limits the groups in Machine.dropped. Tests can use a new group each time.
+const maxDropped = 10_000
+
+// DropMembers removes the members for which connected returns false, also static ones, or all
+// members if connected is nil. The other members rebalance. The reply is as for Reset.
+//
+// Shortly after the election of a coordinator, a member without a connection may be looking for it.
+// Its session then ends at group.reconnectBy, unless it sends a heartbeat.
+func (m *Machine) DropMembers(
+	now int64, t coordinator.Token, connected func(group, member string) bool,
+) coordinator.Effects {
+	s := m.startStep(now)
+	done := true
+	for _, id := range m.groupIDs() {
+		if len(s.buf) > maxSweep {
+			done = false
+			break
+		}
+		g := m.groups[id]
+		s.dropMembers(g, func(sessionTimer uint8, member string) bool {
+			if connected != nil && connected(id, member) {
+				return false
+			}
+			if connected != nil && now < g.reconnectBy {
+				s.setTimer(timer(sessionTimer, id, member), g.reconnectBy)
+				return false
+			}
+			if m.dropped == nil || len(m.dropped) >= maxDropped {
+				m.dropped = map[string]bool{}
+			}
+			m.dropped[id] = true
+			return true
+		})
+	}
+	s.reply(t, done)
+	return s.effects
+}
+
+// dropMembers removes the members of a group that drop selects.
+func (s *step) dropMembers(g *group, drop func(sessionTimer uint8, member string) bool) {
+	switch {
+	case g.consumer != nil:
+		s.consumerStep(g.consumer).fenceMembers(g, g.consumer.selectMembers(timerConsumerSession, drop))
+	case g.share != nil:
+		x := s.shareStep(g.share)
+		gone := g.share.selectMembers(timerShareSession, drop)
+		for _, m := range gone {
+			x.fenceMember(m)
+		}
+		if len(gone) > 1 && len(gone) == len(g.share.members) { // each has seen the others remain
+			x.appendGroup(typeShareTarget, &consumerTargetValue{epoch: g.share.epoch + 1})
+		}
+	case g.streams != nil:
+		x := s.streamsStep(g.streams)
+		gone := g.streams.selectMembers(timerStreamsSession, drop)
+		for _, m := range gone {
+			x.fenceMember(m)
+		}
+		if len(gone) > 1 && len(gone) == len(g.streams.members) {
+			x.appendGroup(typeStreamsTarget,
+				&consumerTargetValue{epoch: g.streams.epoch + 1, emptySince: s.now})
+		}
+	case g.classic != nil:
+		s.classicStep(g.classic).dropClassic(drop)
+	}
+}
+
+func (l *memberList[M]) selectMembers(sessionTimer uint8, drop func(uint8, string) bool) []M {
+	return slices.DeleteFunc(slices.Clone(l.members), func(m M) bool {
+		return !drop(sessionTimer, m.memberID())
+	})
+}
+
+// dropClassic also removes member ids that have not joined yet, because a rebalance waits for them.
+func (s classicStep) dropClassic(drop func(sessionTimer uint8, member string) bool) {
+	c := s.group
+	ids := slices.Concat(sortedKeys(c.byID), sortedKeys(c.pending))
+	before := len(c.members)
+	for _, id := range ids {
+		if drop(timerClassicSession, id) {
+			s.removeMember(id)
+		}
+	}
+	switch {
+	case c.state == statePreparing && len(c.members) == 0:
+		s.completeJoin()
+	case c.state == statePreparing:
+		s.completeIfAllJoined()
+	case len(c.members) < before:
+		s.prepareRebalance()
+	}
+}
+
+// refuseDropped rejects a member whose group a reset has removed with it. Clients join again after
+// UNKNOWN_MEMBER_ID, whereas GROUP_ID_NOT_FOUND is fatal for them.
+func refuseDropped(group string) *refusal {
+	return refuse(protocol.UnknownMemberID, "A reset has removed the member from group %s.", group)
+}
+
 // Reset removes all offsets, and all groups without members. Members stay, so that connected
 // consumers notice nothing. The reply is true if everything is removed, and false if the caller has
 // to repeat the operation.

@@ -104,6 +104,8 @@ func (s *step) shareHeartbeat(
 func (o *shareChange) openMember(s *step, r *kmsg.ShareGroupHeartbeatRequest) *refusal {
 	join := r.MemberEpoch == epochJoin
 	switch g := s.machine.groups[r.GroupID]; {
+	case g == nil && !join && s.machine.dropped[r.GroupID]:
+		return refuseDropped(r.GroupID)
 	case g == nil && !join:
 		return refuse(protocol.GroupIDNotFound, "Share group %s not found.", r.GroupID)
 	case g == nil:

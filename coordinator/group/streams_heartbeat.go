@@ -202,6 +202,8 @@ func (o *streamsChange) openMember(s *step) *refusal {
 	switch g := s.machine.groups[r.Group]; {
 	case g != nil && g.streams != nil:
 		o.streamsStep = s.streamsStep(g.streams)
+	case !join && s.machine.dropped[r.Group]:
+		return refuseDropped(r.Group)
 	case g == nil && !join:
 		return refuse(protocol.GroupIDNotFound, "Streams group %s not found.", r.Group)
 	case !join, g != nil && g.protocol() != nil && (g.classic == nil || !g.classic.empty()):

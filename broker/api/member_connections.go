@@ -1,0 +1,68 @@
+package api
+
+import (
+	"hash/maphash"
+	"sync"
+)
+
+// maxConnectionMembers limits the members that one connection remembers. Beyond it the connection
+// forgets them all, and the next heartbeats add those that still exist.
+const maxConnectionMembers = 4096
+
+// uuidLength is the length of the uuid that ends the id of a member of a classic group.
+const uuidLength = 36
+
+// memberKey is a hash of a group id and a member id, because both can be long.
+type memberKey uint64
+
+var memberSeed = maphash.MakeSeed()
+
+func keyOfMember(group, member string) memberKey {
+	return memberKey(maphash.Comparable(memberSeed, [2]string{group, member}))
+}
+
+// connectionMembers has the group members that have joined or sent a heartbeat on one connection.
+// Only the goroutine that runs the connection's handlers changes it, so that one reads without mu.
+type connectionMembers struct {
+	mu   sync.Mutex
+	keys map[memberKey]struct{}
+}
+
+// noteMember records that a member uses a connection. A member without an id yet is known by the
+// new id that the coordinator is offered for it.
+func (s *Server) noteMember(c *Call, group, member string) {
+	who := c.Session
+	x, key := &who.members, keyOfMember(group, member)
+	if _, known := x.keys[key]; known {
+		return
+	}
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.keys == nil {
+		s.memberSessions.Store(who, nil)
+	}
+	if x.keys == nil || len(x.keys) >= maxConnectionMembers {
+		x.keys = map[memberKey]struct{}{}
+	}
+	x.keys[key] = struct{}{}
+}
+
+// ConnectedMembers returns a function that reports whether a member of a group has joined or sent a
+// heartbeat on a connection to one of the servers that is open now.
+func ConnectedMembers(servers []*Server) func(group, member string) bool {
+	open := map[memberKey]bool{}
+	for _, s := range servers {
+		for key := range s.memberSessions.Range {
+			who := key.(*Session)
+			who.members.mu.Lock()
+			for key := range who.members.keys {
+				open[key] = true
+			}
+			who.members.mu.Unlock()
+		}
+	}
+	return func(group, member string) bool {
+		return open[keyOfMember(group, member)] ||
+			open[keyOfMember(group, member[max(len(member)-uuidLength, 0):])]
+	}
+}

@@ -1,0 +1,202 @@
+package brokertest
+
+import (
+	"encoding/binary"
+	"io"
+	"net"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker"
+	"weir/protocol"
+)
+
+// plainConn is one connection that sends nothing by itself, unlike a client.
+type plainConn struct {
+	t *testing.T
+	*net.TCPConn
+}
+
+func dialPlain(t *testing.T, b *broker.Broker) plainConn {
+	t.Helper()
+	c, err := net.Dial("tcp", b.Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { c.Close() })
+	if err := c.SetDeadline(time.Now().Add(timeout)); err != nil {
+		t.Fatal(err)
+	}
+	return plainConn{t, c.(*net.TCPConn)}
+}
+
+func (c plainConn) send(q kmsg.Request) {
+	c.t.Helper()
+	if _, err := c.Write(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1)); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+func (c plainConn) call(q kmsg.Request) kmsg.Response {
+	c.t.Helper()
+	c.send(q)
+	var size uint32
+	if err := binary.Read(c, binary.BigEndian, &size); err != nil {
+		c.t.Fatal(err)
+	}
+	frame := make([]byte, size)
+	if _, err := io.ReadFull(c, frame); err != nil {
+		c.t.Fatal(err)
+	}
+	frame = frame[4:]
+	if q.IsFlexible() {
+		frame = frame[1:]
+	}
+	resp := q.ResponseKind()
+	if err := resp.ReadFrom(frame); err != nil {
+		c.t.Fatal(err)
+	}
+	return resp
+}
+
+// hangUp returns when the broker has closed its end too.
+func (c plainConn) hangUp() {
+	c.t.Helper()
+	if err := c.CloseWrite(); err != nil {
+		c.t.Fatal(err)
+	}
+	if _, err := io.Copy(io.Discard, c); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// groups returns the ids of all groups, sorted.
+func (c plainConn) groups() (ids []string) {
+	for _, g := range c.call(&kmsg.ListGroupsRequest{}).(*kmsg.ListGroupsResponse).Groups {
+		ids = append(ids, g.Group)
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+// longSessions keeps members from expiring while a test runs.
+var longSessions = []Option{
+	Set("group.consumer.max.session.timeout.ms", "600000"), Set("group.consumer.session.timeout.ms", "600000"),
+	Set("group.share.max.session.timeout.ms", "600000"), Set("group.share.session.timeout.ms", "600000"),
+	Set("group.streams.max.session.timeout.ms", "600000"), Set("group.streams.session.timeout.ms", "600000"),
+}
+
+// heartbeater sends a member's heartbeat on a connection.
+type heartbeater func(plainConn) protocol.Code
+
+// joinAs joins a group of a type, as a static member if the type has those.
+func joinAs(c plainConn, kind, group, member string) heartbeater {
+	c.t.Helper()
+	var epoch int32
+	id := member
+	beat := func(c plainConn) protocol.Code {
+		var code int16
+		var next int32
+		switch kind {
+		case "classic":
+			if epoch > 0 {
+				q := &kmsg.HeartbeatRequest{Version: 3, Group: group, MemberID: id, Generation: epoch}
+				return protocol.Code(c.call(q).(*kmsg.HeartbeatResponse).ErrorCode)
+			}
+			r := c.call(classicJoin(group, member)).(*kmsg.JoinGroupResponse)
+			if code, next = r.ErrorCode, r.Generation; code == 0 {
+				id = r.MemberID
+			}
+		case "consumer":
+			q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+			q.Version, q.Group, q.MemberID, q.MemberEpoch, q.InstanceID = 1, group, id, epoch, &member
+			if epoch == 0 {
+				q.RebalanceTimeoutMillis, q.SubscribedTopicNames = 600_000, []string{"a"}
+				q.Topics = []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+			}
+			r := c.call(q).(*kmsg.ConsumerGroupHeartbeatResponse)
+			code, next = r.ErrorCode, r.MemberEpoch
+		case "share":
+			r := c.call(&kmsg.ShareGroupHeartbeatRequest{Version: 1, GroupID: group, MemberID: id,
+				MemberEpoch: epoch, SubscribedTopicNames: []string{"a"}}).(*kmsg.ShareGroupHeartbeatResponse)
+			code, next = r.ErrorCode, r.MemberEpoch
+		case "streams":
+			q := kmsg.NewPtrStreamsGroupHeartbeatRequest()
+			q.Group, q.MemberID, q.MemberEpoch = group, id, epoch
+			if epoch == 0 {
+				q.RebalanceTimeoutMillis, q.ProcessID = 600_000, &member
+				q.ActiveTasks, q.StandbyTasks, q.WarmupTasks = []kmsg.TaskIDs{}, []kmsg.TaskIDs{}, []kmsg.TaskIDs{}
+				q.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{}
+				q.Topology.Subtopologies = slices.Grow(q.Topology.Subtopologies, 1)[:1]
+				q.Topology.Subtopologies[0].SubtopologyID = "0"
+				q.Topology.Subtopologies[0].SourceTopics = []string{"a"}
+			}
+			r := c.call(q).(*kmsg.StreamsGroupHeartbeatResponse)
+			code, next = r.ErrorCode, r.MemberEpoch
+		}
+		if code == 0 {
+			epoch = next
+		}
+		return protocol.Code(code)
+	}
+	// The coordinator starts with the first FindCoordinator. The connection's deadline ends the loop.
+	for {
+		c.call(&kmsg.FindCoordinatorRequest{CoordinatorKey: group})
+		switch code := beat(c); code {
+		case protocol.None:
+			return beat
+		case protocol.NotCoordinator, protocol.CoordinatorNotAvailable, protocol.CoordinatorLoadInProgress:
+		default:
+			c.t.Fatalf("%s joins %s: %v", member, group, code)
+		}
+	}
+}
+
+func classicJoin(group, instance string) *kmsg.JoinGroupRequest {
+	return &kmsg.JoinGroupRequest{Version: 5, Group: group, InstanceID: &instance, ProtocolType: "test",
+		SessionTimeoutMillis: 600_000, RebalanceTimeoutMillis: 600_000,
+		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "p"}}}
+}
+
+// A reset removes the members whose connections are all closed, and the others only on request.
+func TestResetDropsMembers(t *testing.T) {
+	t.Parallel()
+	b := Start(t, append(longSessions, Fixtures(folder(t, "topics.jsonl", `{"topic":"a"}`)))...)
+	closed, open := dialPlain(t, b), dialPlain(t, b)
+	live, dead := map[string]heartbeater{}, map[string]heartbeater{}
+	for _, kind := range []string{"classic", "consumer", "share", "streams"} {
+		dead[kind] = joinAs(closed, kind, kind+"-dead", "m")
+		live[kind+"-live"] = joinAs(open, kind, kind+"-live", "m")
+		live[kind+"-moved"] = joinAs(closed, kind, kind+"-moved", "m")
+		live[kind+"-moved"](open)
+		if kind != "classic" { // its join would wait for the first member
+			joinAs(closed, kind, kind+"-dead", "second")
+			dead[kind+"-beside a live one"] = joinAs(closed, kind, kind+"-live", "second")
+		}
+	}
+	closed.hangUp()
+	// The broker forgets a connection just after it has closed it.
+	for end := time.Now().Add(timeout); len(open.groups()) != len(live); Reset(t, b) {
+		if time.Now().After(end) {
+			t.Fatalf("the groups are %q, want those with connected members", open.groups())
+		}
+	}
+	check := func(members map[string]heartbeater, want protocol.Code) {
+		t.Helper()
+		for name, beat := range members {
+			if got := beat(open); got != want {
+				t.Errorf("%s: got %v, want %v", name, got, want)
+			}
+		}
+	}
+	check(live, protocol.None)
+	check(dead, protocol.UnknownMemberID)
+	ResetWith(t, b, broker.ResetOptions{AllMembers: true})
+	if got := open.groups(); len(got) != 0 {
+		t.Errorf("the groups %q are left", got)
+	}
+	check(live, protocol.UnknownMemberID)
+}
