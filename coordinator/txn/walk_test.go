@@ -33,15 +33,20 @@ func TestWalk(t *testing.T) {
 		t.Run(kind, func(t *testing.T) {
 			t.Logf("WEIR_TXN_SEED=%d", seed)
 			w := newWalker(t, seed, kind)
-			for range ops {
-				w.step()
-			}
-			w.finish()
-			t.Logf("%d operations, %v", w.ops, w.count)
 			want := []string{"init NONE", "init CONCURRENT_TRANSACTIONS", "end NONE", "reload", "late produce refused", "marker lost", "marked commit", "marked abort", "timed out", "fenced"}
 			if kind == "second" {
 				want = append(want, "late end", "late marker refused", "rotated")
 			}
+			for range ops {
+				w.step()
+			}
+			// Some seeds need more operations to reach the rare events.
+			isMissing := func(what string) bool { return w.count[what] == 0 }
+			for more := 20 * ops; more > 0 && slices.ContainsFunc(want, isMissing); more-- {
+				w.step()
+			}
+			w.finish()
+			t.Logf("%d operations, %v", w.ops, w.count)
 			for _, what := range want {
 				if ops >= 20_000 && w.count[what] == 0 {
 					t.Errorf("the walk never saw %s", what)
