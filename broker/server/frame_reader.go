@@ -128,6 +128,15 @@ func (f *frameReader) releaseFrame() {
 	}
 }
 
+// keepOnlyKey gives the buffer back if it holds no more of the next frame than its length and API
+// key, which it keeps.
+func (f *frameReader) keepOnlyKey() {
+	if n := f.w - f.r; n > 0 && n <= keyEnd {
+		rest := f.takeRest()
+		f.buf, f.w = buffer.Wrap(rest[:n:n]), n
+	}
+}
+
 func (f *frameReader) releaseReserved() {
 	if f.reserved > 0 {
 		f.memory.giveFrame(f.reserved, &f.overLimit)
@@ -208,6 +217,8 @@ func (f *frameReader) fill(n int) error {
 		}
 		if f.memory.queuesAreFull() {
 			end = min(end, f.r+n) // the next frame would keep the buffer while it waits
+		} else if f.memory.manyAreBlocked() {
+			end = min(end, f.r+n+keyEnd)
 		}
 		var m int
 		for m == 0 && err == nil {
@@ -328,7 +339,7 @@ func (f *frameReader) readFirst() error {
 func (f *frameReader) tryFirst(fd uintptr) bool {
 	f.buf = buffer.Get(f.firstSize())
 	into := f.buf.B
-	if f.memory.queuesAreFull() {
+	if f.memory.queuesAreFull() || f.memory.manyAreBlocked() {
 		into = into[:4] // only the length, so that fill reads no further than this frame
 	}
 	f.w, f.err = socket.Read(fd, into)

@@ -19,6 +19,7 @@ const maxSpares = 64
 func (s *Server) serveConns(c *conn, begin func() bool) {
 	for c != nil {
 		if c.serve(begin) {
+			c.reader.keepOnlyKey()
 			go s.waitForRequest(c)
 		} else {
 			s.removeConn(c)
@@ -29,6 +30,8 @@ func (s *Server) serveConns(c *conn, begin func() bool) {
 }
 
 func alreadyPrepared() bool { return true }
+
+func alreadyEnded() bool { return false }
 
 // nextReadyConn waits for the connection of a client that has sent a request. It returns nil if
 // there is no crowd, if enough other goroutines wait already, or if the server is closed.
@@ -53,6 +56,15 @@ func (s *Server) nextReadyConn() *conn {
 // serves it.
 func (s *Server) waitForRequest(c *conn) {
 	c.reader.waitUntilReadable()
+	if c.isNextBlocked() { // waiting in serve would double the stack
+		s.memory.blocked.Add(1)
+		ok := c.waitForPending()
+		s.memory.blocked.Add(-1)
+		if !ok {
+			s.serveConns(c, alreadyEnded)
+			return
+		}
+	}
 	if !c.mustWait() {
 		select {
 		case s.readyConns <- c:
@@ -64,9 +76,9 @@ func (s *Server) waitForRequest(c *conn) {
 }
 
 // mustWait reports whether the next request must wait, because the connection is muted or because
-// earlier responses are not written.
+// earlier responses are pending or not written.
 func (c *conn) mustWait() bool {
-	if c.muting.leftMs() > 0 {
+	if c.muting.leftMs() > 0 || c.isNextBlocked() {
 		return true
 	}
 	c.queue.mu.Lock()

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"net"
 	"runtime"
 	"strconv"
@@ -33,6 +34,33 @@ func TestCrowd(t *testing.T) {
 	s.Close()
 	for s.spareCount.Load() > 0 {
 		runtime.Gosched()
+	}
+}
+
+// TestCrowdWithPendingResponses is like TestCrowd, but each request waits for the previous one,
+// with and without reading ahead.
+func TestCrowdWithPendingResponses(t *testing.T) {
+	later := func(a *api.Server, c *api.Call) (api.Response, error) {
+		resp, err := echo(a, c)
+		return &api.Pending{Wait: func(context.Context) (api.Response, error) {
+			runtime.Gosched()
+			return resp, err
+		}}, nil
+	}
+	for _, blocked := range []int32{0, maxBlocked + 1} {
+		s := serveRows(t, map[int16]api.Handler{17: later}, func(s *Server) {
+			s.crowdSize = 0
+			s.memory.blocked.Store(blocked)
+		})
+		var all sync.WaitGroup
+		for i := range 20 {
+			nc := s.dial(t)
+			if err := nc.SetDeadline(time.Now().Add(time.Minute)); err != nil {
+				t.Fatal(err)
+			}
+			all.Go(func() { converse(t, nc, i) })
+		}
+		all.Wait()
 	}
 }
 

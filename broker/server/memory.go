@@ -42,6 +42,8 @@ var errMemory = errors.New("too many bytes of requests and responses in flight")
 type memory struct {
 	// How much is left of the limits that need no lock. Below 0, the limit is exceeded.
 	queued, records atomic.Int64
+	// blocked counts the connections of a crowd whose next request waits for a pending response.
+	blocked atomic.Int32
 
 	mu sync.Mutex // guards the fields below
 
@@ -70,6 +72,7 @@ const (
 	fewRecordBytes    = 64 << 10 // for each response beyond maxRecordBytes
 	readReservation   = 1 << 20  // counted for a response while its handler reads records
 	maxAllQueuedBytes = 8 << 20
+	maxBlocked        = 256 // connections that wait with a buffer of unread requests
 
 	waitForMemory = 10 * time.Second
 )
@@ -184,6 +187,10 @@ func (m *memory) beginRead() int32 {
 
 // queuesAreFull reports whether the limit for queued responses is reached.
 func (m *memory) queuesAreFull() bool { return m.queued.Load() <= 0 }
+
+// manyAreBlocked reports whether connections must not read ahead of the next request's API key,
+// because each would keep its buffer while it waits.
+func (m *memory) manyAreBlocked() bool { return m.blocked.Load() > maxBlocked }
 
 // isTight reports whether each connection may have only one request in progress.
 func (m *memory) isTight() bool {

@@ -48,13 +48,29 @@ func (c *conn) waitForTurn() bool {
 		c.logEnd(err)
 		return false
 	}
-	if mayOverlap(c.lastPending, next) {
-		return true
-	}
-	c.queue.setDraining(true)
-	defer c.queue.setDraining(false)
-	return c.waitForQueue()
+	return mayOverlap(c.lastPending, next) || c.waitForPending()
 }
+
+// waitForPending waits until no response is pending. It returns false if there will be no further
+// request.
+func (c *conn) waitForPending() bool {
+	c.queue.setDraining(true)
+	ok := c.waitForQueue()
+	c.queue.setDraining(false)
+	return ok
+}
+
+// isNextBlocked reports whether the API key of the next request has been read, and the request must
+// wait for a pending response. It does not block.
+func (c *conn) isNextBlocked() bool {
+	if c.queue.pending.Load() == 0 || c.reader.w-c.reader.r < keyEnd {
+		return false
+	}
+	return !mayOverlap(c.lastPending, c.reader.bufferedKey())
+}
+
+// keyEnd is the size of a frame's length and API key.
+const keyEnd = 6
 
 // noKey stands for a request that is missing or has an invalid length, which nextFrame reports.
 const noKey kmsg.Key = -1
@@ -67,8 +83,12 @@ func (f *frameReader) peekKey() (kmsg.Key, error) {
 	if size := int(int32(binary.BigEndian.Uint32(f.buf.B[f.r:]))); size < 2 || size > f.max {
 		return noKey, nil
 	}
-	if err := f.fill(6); err != nil {
+	if err := f.fill(keyEnd); err != nil {
 		return noKey, err
 	}
-	return kmsg.Key(binary.BigEndian.Uint16(f.buf.B[f.r+4:])), nil
+	return f.bufferedKey(), nil
+}
+
+func (f *frameReader) bufferedKey() kmsg.Key {
+	return kmsg.Key(binary.BigEndian.Uint16(f.buf.B[f.r+4:]))
 }

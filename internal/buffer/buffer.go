@@ -48,6 +48,9 @@ func Get(n int) *Buffer {
 	return &Buffer{B: make([]byte, size), class: class}
 }
 
+// Wrap returns a buffer that is not recycled.
+func Wrap(b []byte) *Buffer { return &Buffer{B: b, class: -1} }
+
 // Release recycles b, which may be nil. The caller must not use b or a part of it afterwards.
 func (b *Buffer) Release() {
 	switch {
