@@ -11,6 +11,7 @@ type index struct {
 	subjects subjects
 	contexts contexts
 	guids    map[GUID][]*Version
+	retired  retired
 
 	// Identities keeps what comparisons of schemas need to know of the versions. Without it, each
 	// comparison parses the texts again.
@@ -57,6 +58,9 @@ func (x *index) addVersion(v *Version) {
 	x.subjects[v.Subject] = slices.Insert(versions, position, v)
 
 	name, _ := splitSubject(v.Subject)
+	if name == defaultContext {
+		x.retired.remove(v.ID) // fixtures and imports bring their ids back
+	}
 	c := x.contexts.findOrAdd(name)
 	if same := c.versions[v.ID]; len(same) > 0 && same[0].Text == v.Text {
 		v.Text = same[0].Text // one copy of the text is enough
@@ -180,4 +184,9 @@ func (x *index) HighestID(subject string) int32 {
 }
 
 // FindGUID returns the versions that have a schema.
-func (x *index) FindGUID(id GUID) []*Version { return x.guids[id] }
+func (x *index) FindGUID(id GUID) []*Version {
+	if earlier, ok := x.retired.byGUID[id]; ok && len(x.guids[id]) == 0 {
+		return x.retired.find(earlier)
+	}
+	return x.guids[id]
+}

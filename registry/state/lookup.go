@@ -46,6 +46,9 @@ func (s *State) Versions(subject string, selection Selection) ([]*Version, error
 func (s *State) FindVersion(subject string, number int32, selection Selection) (*Version, error) {
 	versions, err := s.Versions(subject, selection)
 	if err != nil {
+		if v := s.findRetiredSubject(subject, number); v != nil {
+			return v, nil
+		}
 		return nil, err
 	}
 	position, found := findVersion(versions, number)
@@ -101,6 +104,9 @@ func (s *State) FindID(id int32, subject string) ([]*Version, error) {
 				return found, nil
 			}
 		}
+	}
+	if found := s.retired.find(id); found != nil && name == defaultContext {
+		return found, nil
 	}
 	c := s.contexts[name]
 	if c == nil || len(c.versions[id]) == 0 || bare != "" && name != defaultContext {

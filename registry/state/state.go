@@ -42,9 +42,10 @@ func New(formats map[schema.Type]schema.Format) *State {
 
 // NewAfter returns a state without schemas that takes the place of an earlier one. In the default
 // context, it does not give the ids of the earlier state to other schemas, because clients remember
-// ids for as long as they run.
+// ids for as long as they run. See also ShowRetired. The earlier state must not be used any more.
 func NewAfter(before *State) *State {
 	s := New(before.formats)
+	s.retired = before.retire()
 	s.DefaultLevel = before.DefaultLevel
 	if s.Identities = before.Identities; s.Identities != nil {
 		s.Identities.Clear()

@@ -13,7 +13,7 @@ import (
 
 // Reset reads the topic again, after the cluster has removed all topics and created those of a new
 // beginning. If the topic is not among these, the state is empty, and the next change creates the
-// topic.
+// topic. The ids of the earlier schemas stay readable.
 func (s *Store) Reset(ctx context.Context) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
@@ -21,6 +21,7 @@ func (s *Store) Reset(ctx context.Context) error {
 	s.client.PurgeTopicsFromClient(s.Topic)
 	s.mu.Lock()
 	s.forget()
+	s.state.ShowRetired()
 	s.mu.Unlock()
 	// The other client would remember for some time that the topic is missing.
 	client, err := kgo.NewClient(s.Client...)
