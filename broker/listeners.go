@@ -32,3 +32,14 @@ func (b *Broker) Trace(
 ) (exchanges iter.Seq[trace.Exchange], ok bool) {
 	return b.server.Tap.Watch(ctx, client)
 }
+
+// TraceProcess is like [Broker.Trace] for all brokers of the [Cluster] that b belongs to, including
+// those that restart later.
+func (b *Broker) TraceProcess(
+	ctx context.Context, client string,
+) (exchanges iter.Seq[trace.Exchange], ok bool) {
+	if b.cfg.peers == nil {
+		return b.Trace(ctx, client)
+	}
+	return b.cfg.peers.tap.Watch(ctx, client)
+}

@@ -1,6 +1,10 @@
 package broker
 
-import "sync"
+import (
+	"sync"
+
+	"weir/broker/trace"
+)
 
 // peers has the addresses at which the brokers of a Cluster listen for each other. A broker adds
 // its address before it is ready, because brokers that start again need a majority to become ready.
@@ -8,6 +12,7 @@ type peers struct {
 	mu        sync.Mutex
 	addresses map[string]string // the latest address for each node id
 	running   func() []*Broker  // the brokers that have started, by node id
+	tap       trace.Tap         // the requests to all brokers
 }
 
 // withBroker returns all running brokers of the Cluster that b belongs to, or only b.

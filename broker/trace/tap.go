@@ -30,6 +30,9 @@ const maxWatchers = 16
 
 // Tap passes exchanges from the server to watchers. The zero value is ready to use.
 type Tap struct {
+	// Shared also gets all exchanges, if it is not nil. Set it before the first request.
+	Shared *Tap
+
 	watchers atomic.Pointer[[]*watcher]
 	lock     sync.Mutex // for changes of watchers
 }
@@ -92,6 +95,9 @@ func (t *Tap) change(change func([]*watcher) []*watcher) bool {
 
 // Watched reports whether there is a watcher for a client.
 func (t *Tap) Watched(client []byte) bool {
+	if t.Shared != nil && t.Shared.Watched(client) {
+		return true
+	}
 	all := t.watchers.Load()
 	return all != nil &&
 		slices.ContainsFunc(*all, func(w *watcher) bool {
@@ -101,6 +107,9 @@ func (t *Tap) Watched(client []byte) bool {
 
 // Pass sends an exchange to the watchers of its client.
 func (t *Tap) Pass(x *Exchange) {
+	if t.Shared != nil {
+		t.Shared.Pass(x)
+	}
 	all := t.watchers.Load()
 	if all == nil {
 		return

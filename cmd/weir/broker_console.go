@@ -33,7 +33,7 @@ func (b *running) console(s *config.Static, log *slog.Logger) http.Handler {
 		}
 		setup, err := consoleSetup(s, now.ClientListeners())
 		if err == nil {
-			setup.Log, setup.Trace, setup.Traffic = log, now.Trace, now.Traffic
+			setup.Log, setup.Trace, setup.Traffic = log, now.TraceProcess, now.Traffic
 			if s.String("schema.registry.url") == "" {
 				setup.Client["schema.registry.url"] = b.registry.url
 				setup.RegistryLogin = b.registry.passwords
