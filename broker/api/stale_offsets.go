@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -8,15 +9,16 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/fetch"
+	"weir/broker/partition"
 	"weir/controller"
 	"weir/protocol"
 )
 
 // staleOffsets has the offsets that a consumer had reached when a reset of the broker emptied the
 // logs. After a reset, most clients request a new offset with OffsetForLeaderEpoch or ListOffsets.
-// Other clients, such as sarama, only look up the leader again and continue at the old offset. They
-// would skip all records before it. So the broker answers their Fetch with OFFSET_OUT_OF_RANGE, and
-// does not store the offsets that they commit.
+// Other clients, such as sarama and @platformatic/kafka, only look up the leader again and continue
+// at the old offset. They would skip all records before it. So the broker answers their Fetch with
+// OFFSET_OUT_OF_RANGE, and does not store the offsets that they commit.
 //
 // Each connection has its own staleOffsets. The zero value is ready to use, and stays empty without
 // a reset.
@@ -26,21 +28,53 @@ type staleOffsets struct {
 	offsets    map[topicPartition]staleOffset
 }
 
+// maxStaleOffsets limits the memory of a connection that fetches from ever new unknown topics.
+const maxStaleOffsets = 100_000
+
 type staleOffset struct {
 	offset     int64
-	isReported bool // a Fetch was answered with OFFSET_OUT_OF_RANGE
+	epoch      int32 // the leader epoch that the client knew, or -1
+	isReported bool  // a Fetch was answered with OFFSET_OUT_OF_RANGE
 }
 
 // add stores the offset of a Fetch that failed.
-func (x *staleOffsets) add(topic string, index int32, offset int64) {
+func (x *staleOffsets) add(topic string, index int32, offset int64, epoch int32) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.offsets == nil {
+	if x.offsets == nil || len(x.offsets) >= maxStaleOffsets {
 		x.offsets = map[topicPartition]staleOffset{}
 	}
-	x.offsets[topicPartition{topic, index}] = staleOffset{offset: offset}
+	k := topicPartition{topic, index}
+	if was, ok := x.offsets[k]; ok && was.offset == offset && !was.isReported {
+		epoch = min(epoch, was.epoch) // a retry may know the new epoch already
+	}
+	x.offsets[k] = staleOffset{offset: offset, epoch: epoch}
 	x.hasOffsets.Store(true)
 }
+
+// epochOf returns the leader epoch in which the client reached its old offset, or -1.
+func (x *staleOffsets) epochOf(topic string, index int32) int32 {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if was, ok := x.offsets[topicPartition{topic, index}]; ok && !was.isReported {
+		return was.epoch
+	}
+	return -1
+}
+
+// rename gives the offset that was stored under a topic id the name of the topic.
+func (x *staleOffsets) rename(id protocol.UUID, topic string, index int32) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	k := topicPartition{nameOfID(id), index}
+	if was, ok := x.offsets[k]; ok {
+		delete(x.offsets, k)
+		x.offsets[topicPartition{topic, index}] = was
+	}
+}
+
+// nameOfID stands for a topic that does not exist now. No topic can have such a name.
+func nameOfID(id protocol.UUID) string { return "/" + string(id[:]) }
 
 // contains reports whether the client had reached an offset before the reset.
 func (x *staleOffsets) contains(topic string, index int32, offset int64) bool {
@@ -107,19 +141,20 @@ func (s *Server) BeginReset(unchangedBelow func(topic string, partition int32) i
 }
 
 // rememberOffsets stores the offsets of partitions that may have failed because of a reset, for
-// isStale. It ignores requests with topic ids, because clients that use topic ids notice a reset
-// themselves.
+// isStale.
 func (o *fetchOp) rememberOffsets() {
 	unchangedBelow := o.s.unchangedBelow.Load()
-	if unchangedBelow == nil || o.follower || o.request.ByID {
+	if unchangedBelow == nil || o.follower {
 		return
 	}
 	for i := range o.parts {
 		p := &o.parts[i]
 		switch p.res.Code {
-		case protocol.NotLeaderOrFollower, protocol.FencedLeaderEpoch, protocol.UnknownTopicOrPartition:
-			if p.req.Offset > (*unchangedBelow)(p.name, o.fetch.Parts[i].Index) {
-				o.session.staleOffsets.add(p.name, o.fetch.Parts[i].Index, p.req.Offset)
+		case protocol.NotLeaderOrFollower, protocol.FencedLeaderEpoch, protocol.UnknownTopicOrPartition,
+			protocol.UnknownTopicID:
+			if p.req.Offset > (*unchangedBelow)(p.name, p.id.Partition) {
+				name := cmp.Or(p.name, nameOfID(p.id.Topic))
+				o.session.staleOffsets.add(name, p.id.Partition, p.req.Offset, p.req.LeaderEpoch)
 			}
 		}
 	}
@@ -128,6 +163,22 @@ func (o *fetchOp) rememberOffsets() {
 // isStale reports whether a client continues at its old offset although it knows the new leader
 // epoch.
 func (o *fetchOp) isStale(topic *controller.Topic, w *fetch.Partition) bool {
-	return (w.LeaderEpoch < 0 || w.LeaderEpoch == topic.Partitions[w.Index].LeaderEpoch) &&
-		o.session.staleOffsets.beginsAtStale(topic.Name, w.Index, w.Offset)
+	x, current := &o.session.staleOffsets, topic.Partitions[w.Index].LeaderEpoch
+	if !x.hasOffsets.Load() || w.LeaderEpoch >= 0 && w.LeaderEpoch != current {
+		return false
+	}
+	x.rename(topic.ID, topic.Name, w.Index)
+	// A change of the leader fails a Fetch in the same way as a reset. The end of the client's old
+	// epoch tells them apart, unless the name now belongs to another topic with epochs of its own.
+	if old := x.epochOf(topic.Name, w.Index); old >= 0 && (o.request.ByID || old < current) {
+		end, code := o.s.Replicas.EpochEnd(partition.ID{Topic: topic.ID, Partition: w.Index}, current, old)
+		if code != protocol.None {
+			return false
+		}
+		if end.End >= w.Offset {
+			x.forget(topic.Name, w.Index)
+			return false
+		}
+	}
+	return x.beginsAtStale(topic.Name, w.Index, w.Offset)
 }

@@ -9,7 +9,7 @@ func TestStaleOffsets(t *testing.T) {
 	if x.beginsAtStale("t", 0, 5) || x.contains("t", 0, 5) {
 		t.Error("an offset is stale without a reset")
 	}
-	x.add("t", 0, 5)
+	x.add("t", 0, 5, -1)
 	if x.beginsAtStale("t", 1, 5) || !x.beginsAtStale("t", 0, 5) || x.beginsAtStale("t", 0, 5) {
 		t.Error("want one refusal, and only of the partition that was lost")
 	}
@@ -20,7 +20,7 @@ func TestStaleOffsets(t *testing.T) {
 	if x.contains("t", 0, 3) || x.hasOffsets.Load() {
 		t.Error("the offset is stale after the client has asked for offsets")
 	}
-	x.add("t", 0, 5)
+	x.add("t", 0, 5, -1)
 	if x.beginsAtStale("t", 0, 0) || x.beginsAtStale("t", 0, 5) || x.hasOffsets.Load() {
 		t.Error("the client began at 0, and is refused when it reaches its old offset")
 	}
