@@ -67,6 +67,7 @@ func runBroker(flags settingFlags, p process) error {
 	if err != nil {
 		return err
 	}
+	flags.ephemeral.markNew(static, log)
 	variable, topics := container.Topics(p.environ)
 	wanted := wantedTopics{variable: variable, topics: topics, server: plaintextAddress(static), log: log}
 	if runtime.GOOS == "windows" {
@@ -94,6 +95,7 @@ func runBroker(flags settingFlags, p process) error {
 		return err
 	}
 	defer more.close()
+	now.rest = more.rest.server
 	spans := otel.New(p.environ, versionText(nil), log)
 	defer spans.Close()
 	started, err := flags.ephemeral.startNodes(ctx, broker.Config{Settings: static, Logger: log,

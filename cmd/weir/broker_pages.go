@@ -27,6 +27,7 @@ type running struct {
 	atomic.Pointer[broker.Broker]
 	started  chan struct{} // closed when the broker has started
 	registry ownRegistry   // does not change after that
+	rest     *restServer   // nor does this; nil without a REST proxy
 }
 
 func (b *running) store(now *broker.Broker) {
@@ -69,7 +70,7 @@ func brokerPages(s *config.Static, b *running, log *slog.Logger) []web.Page {
 		{Pattern: "GET /readyz", Handler: b.check((*broker.Broker).CheckReady), Always: true},
 		{Pattern: "GET /readyz/in-sync", Handler: b.check((*broker.Broker).CheckInSync), Always: true},
 		{Pattern: "GET /metrics", Handler: b.metrics(), Always: true},
-		{Pattern: "POST /reset", Handler: foreign.Handler(b.reset(s.Bool("reset.enable")))},
+		{Pattern: "POST /reset", Handler: foreign.Handler(b.reset(s))},
 	}
 	if s.Bool("http.pprof.enable") {
 		pages = append(pages, []web.Page{

@@ -22,7 +22,7 @@ import (
 )
 
 // ephemeralFlag names --ephemeral as the source of settings.
-const ephemeralFlag = "--ephemeral"
+const ephemeralFlag = ephemeral.Flag
 
 // ephemeralBroker is what --ephemeral changes: a program in any language starts such a broker for
 // its tests. docs/ephemeral.md is the promise to these programs.
@@ -77,6 +77,19 @@ func (e *ephemeralBroker) addDefaults(given []config.Source) (_ []config.Source,
 	}
 	e.sources = slices.Insert(given, 0, config.FromMap(ephemeralFlag, defaults))
 	return e.sources, nil
+}
+
+// markNew marks the directories that a reset may empty, before the broker writes to them.
+func (e *ephemeralBroker) markNew(s *config.Static, log *slog.Logger) {
+	if !e.on {
+		return
+	}
+	if err := ephemeral.MarkNew(s); err != nil {
+		log.Warn("cannot mark a directory as created for tests", "error", err.Error())
+	}
+	if err := ephemeral.CheckReset(s); err != nil && s.Bool("reset.enable") {
+		log.Warn("resets will be rejected", "reason", err.Error())
+	}
 }
 
 // isDefault reports whether the user has not given a setting its value. A service that the user has

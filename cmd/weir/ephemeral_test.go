@@ -105,16 +105,7 @@ func TestEphemeral(t *testing.T) {
 	if resp, err := http.Post(p.addresses["reset_url"], "", nil); err != nil || resp.StatusCode != http.StatusOK {
 		t.Errorf("reset: %v, %v", resp, err)
 	}
-	// The REST proxy may know the old topics for a moment.
-	until(t, "the topic is gone", func() bool {
-		resp, err := http.Get(p.addresses["rest_url"] + "/topics")
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer resp.Body.Close()
-		topics, err := io.ReadAll(resp.Body)
-		return err == nil && strings.TrimSpace(string(topics)) == "[]"
-	})
+	p.get(t, "rest_url", "/topics", "[]")
 	p.get(t, "console_url", "/readyz", "ok")
 	writer.Close()
 	p.end(t, inputClosed)

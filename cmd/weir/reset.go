@@ -7,17 +7,18 @@ import (
 	"time"
 
 	"weir/broker"
+	"weir/cmd/weir/ephemeral"
+	"weir/config"
 )
 
 // resetTimeout limits a reset, which normally takes milliseconds.
 const resetTimeout = time.Minute
 
-// reset resets the broker to its first state, if reset.enable is true.
-func (b *running) reset(allowed bool) http.HandlerFunc {
+// reset serves POST /reset.
+func (b *running) reset(s *config.Static) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if !allowed {
-			http.Error(w, "A reset removes all topics and records. To allow that, start the broker with --set "+
-				"reset.enable=true.", http.StatusForbidden)
+		if err := ephemeral.CheckReset(s); err != nil {
+			http.Error(w, err.Error(), http.StatusForbidden)
 			return
 		}
 		members := r.URL.Query().Get("members")
@@ -32,17 +33,27 @@ func (b *running) reset(allowed bool) http.HandlerFunc {
 			return
 		}
 		began := time.Now()
-		// If the client disconnects, the reset must still complete.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), resetTimeout)
-		defer cancel()
-		err := now.ResetWith(ctx, broker.ResetOptions{AllMembers: members == "all"})
-		if err == nil && b.registry.reset != nil {
-			err = b.registry.reset(ctx)
-		}
-		if err != nil {
+		if err := b.resetAll(r.Context(), now, broker.ResetOptions{AllMembers: members == "all"}); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
 		}
 		fmt.Fprintf(w, "reset in %d ms\n", time.Since(began).Milliseconds())
 	}
+}
+
+// resetAll resets the brokers of this process and its services. The caller has asked
+// ephemeral.CheckReset.
+func (b *running) resetAll(ctx context.Context, now *broker.Broker, options broker.ResetOptions) error {
+	// If the client disconnects, the reset must still complete.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), resetTimeout)
+	defer cancel()
+	// The proxy's clients end first: its consumers commit offsets as they close, and its producers
+	// would create their topics again.
+	if b.rest != nil {
+		defer b.rest.pause()()
+	}
+	if err := now.ResetWith(ctx, options); err != nil || b.registry.reset == nil {
+		return err
+	}
+	return b.registry.reset(ctx)
 }

@@ -24,10 +24,10 @@ const restConnections = 10_000
 type restServer struct {
 	http    *web.Server
 	handler atomic.Pointer[http.ServeMux]
-	close   []func()
+	later   atomic.Pointer[restSetup] // with which the first request opens the proxy
 
-	later  atomic.Pointer[restSetup] // with which the first request opens the proxy
-	opener sync.Once
+	opening sync.Mutex // held while the proxy opens, closes or is paused
+	close   []func()
 }
 
 // listenForREST opens the HTTP listener of a REST proxy.
@@ -80,14 +80,30 @@ func (s *restServer) openLater(setup *restSetup) { s.later.Store(setup) }
 
 // opened returns the handler, or nil if the broker of this process does not run yet.
 func (s *restServer) opened() *http.ServeMux {
+	if mux := s.handler.Load(); mux != nil {
+		return mux
+	}
+	s.opening.Lock()
+	defer s.opening.Unlock()
 	if setup := s.later.Load(); setup != nil && s.handler.Load() == nil {
-		s.opener.Do(func() {
-			if err := s.open(setup); err != nil {
-				setup.log.Warn("the REST proxy cannot start", "error", err.Error())
-			}
-		})
+		if err := s.open(setup); err != nil {
+			setup.log.Warn("the REST proxy cannot start", "error", err.Error())
+			s.later.Store(nil)
+		}
 	}
 	return s.handler.Load()
+}
+
+// pause closes the Kafka clients and consumer instances, and so forgets all topics and schemas. New
+// requests wait until the caller calls resume, and then open the proxy again.
+func (s *restServer) pause() (resume func()) {
+	s.opening.Lock()
+	s.handler.Store(nil)
+	for _, end := range s.close {
+		end()
+	}
+	s.close = nil
+	return s.opening.Unlock
 }
 
 // newSchemas returns a client of the schema registry, or nil if there is none.
@@ -148,10 +164,8 @@ func (s *restServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // Close stops the proxy. Consumer instances leave their groups, so the cluster must still run.
 func (s *restServer) Close() {
 	s.http.Close()
-	s.opener.Do(func() {}) // waits for a request that opens the proxy
-	for _, end := range s.close {
-		end()
-	}
+	s.later.Store(nil)
+	s.pause()()
 }
 
 // describeURLs returns the addresses of the proxy for a message.
