@@ -61,6 +61,10 @@ var clusterTable = []Setting{
 		Doc: "How long the quorum leader collects writes before it stores them."},
 	{Name: "controller.quorum.auto.join.enable", Type: Boolean, Default: "false",
 		Doc: "A starting controller that is not a voter asks to become one."},
+	{Name: "controller.quorum.bootstrap.require.all", Type: Boolean, Default: "false", Honoured: true,
+		Weir: true,
+		Doc: "Bootstrap a new cluster only when all nodes in controller.quorum.bootstrap.servers, " +
+			"not just most, report that they belong to none."},
 	{Name: "controller.quorum.bootstrap.servers", Type: List, Honoured: true, Rule: &hostsAndPorts,
 		Doc: "Addresses (host:port) of nodes through which this node finds the controllers."},
 	{Name: "controller.quorum.dead.voter.timeout.ms", Type: Long, Default: "900000", Honoured: true,

@@ -20,6 +20,8 @@ import (
 	"weir/protocol"
 )
 
+const requireAll = "controller.quorum.bootstrap.require.all"
+
 // Config has the settings and dependencies of Find.
 type Config struct {
 	Settings    *config.Static
@@ -85,7 +87,7 @@ func Find(ctx context.Context, c Config) (*Founding, error) {
 	case len(seeds.Others) == 0 && !votes:
 		return nil, errors.New("process.roles=broker: name a controller in " +
 			"controller.quorum.voters, controller.quorum.bootstrap.servers or cluster.join")
-	case len(seeds.Others) == 0, votes && isFirst(ctx, &c, seeds):
+	case len(seeds.Others) == 0 && (len(seeds.All) < 2 || !s.Bool(requireAll)), votes && isFirst(ctx, &c, seeds):
 		f.foundAlone(&c)
 		return f, nil
 	}
@@ -111,7 +113,15 @@ func wasRecovered(ctx context.Context, calls *rpc.Calls, others []string) bool {
 
 // isFirst reports whether this node has the first address of the seeds and may found their cluster.
 func isFirst(ctx context.Context, c *Config, seeds Seeds) bool {
-	return isOwnAddress(ctx, slices.Min(seeds.All), c.Endpoints) && MayFound(ctx, c, seeds.Others)
+	all := slices.Compact(slices.Sorted(slices.Values(seeds.All)))
+	if !isOwnAddress(ctx, all[0], c.Endpoints) {
+		return false
+	}
+	if c.Settings.Bool(requireAll) {
+		// Not seeds.Others: a stale DNS record can make another node's name look like this node's.
+		return awaitClusterless(ctx, c, all[1:], true)
+	}
+	return MayFound(ctx, c, seeds.Others)
 }
 
 // foundAlone makes this node the founder of a cluster.
@@ -216,9 +226,21 @@ func (f *Founding) joinCluster(ctx context.Context, c *Config, seeds []string, m
 // they belong to no cluster. If this node had lost the data of an existing cluster, at least one of
 // these nodes would belong to that cluster.
 func MayFound(ctx context.Context, c *Config, others []string) bool {
+	return awaitClusterless(ctx, c, others, false)
+}
+
+// awaitClusterless implements MayFound. A majority proves nothing if the list grows with the
+// cluster, because new nodes can be that majority. So with all, every address must lead to a
+// different node without a cluster.
+func awaitClusterless(ctx context.Context, c *Config, others []string, all bool) bool {
+	needed, which := (len(others)+1)/2+1, "most"
+	if all {
+		needed, which = len(others)+1, "all"
+	}
 	reported := time.Time{}
 	for {
 		clusterless := 1
+		seen := map[protocol.UUID]bool{c.Incarnation: true}
 		lastErr := errors.New("fewer than half of the nodes run")
 		for _, address := range others {
 			who, err := c.Calls.WhoIs(ctx, address)
@@ -229,16 +251,19 @@ func MayFound(ctx context.Context, c *Config, others []string) bool {
 				return false
 			case err != nil:
 				lastErr = err
+			case all && seen[who.Incarnation]:
+				lastErr = fmt.Errorf("%s leads to the same node as another address", address)
 			default:
+				seen[who.Incarnation] = true
 				clusterless++
 			}
 		}
-		if 2*clusterless > len(others)+1 {
+		if clusterless >= needed {
 			return true
 		}
 		if now := c.Now(); now.Sub(reported) > reportEvery {
 			reported = now
-			c.Log.Info("waiting for most of the first nodes before a cluster is founded",
+			c.Log.Info("waiting for "+which+" of the first nodes before a cluster is founded",
 				"asked", others, "error", lastErr.Error())
 		}
 		select {
