@@ -37,7 +37,7 @@ UNRACED_FILES := grep -rlE --include='*_test.go' 'if .*raceEnabled' .
 UNRACED    := $(UNRACED_FILES) | xargs awk '/^func /{split($$2, name, "(")} /if .*raceEnabled/{print "^" name[1] "$$"}' | sort -u
 UNRACED_IN := $(UNRACED_FILES) | xargs dirname | sort -u
 
-.PHONY: help build install run test stress test-long test-race test-serial test-clients compat bench image arm64 platforms dist fuzz vet lint alerts clean
+.PHONY: help build install run test stress test-long test-race test-serial test-clients compat bench image arm64 platforms dist fuzz vet lint alerts kubernetes clean
 
 help:
 	@echo 'make build    bin/weir, a static binary'
@@ -55,6 +55,7 @@ help:
 	@echo 'make fuzz     each fuzz target for FUZZTIME=$(FUZZTIME)'
 	@echo 'make lint     gofmt, golangci-lint, vet for macOS and Windows, and the checks of internal/lint'
 	@echo 'make alerts   the unit tests of the alert rules (promtool)'
+	@echo 'make kubernetes  generate deploy/kubernetes/weir.yaml from the chart (helm)'
 
 # -s -w leaves out what only debuggers read, a third of the binary. Stack traces stay complete.
 build:
@@ -208,6 +209,10 @@ lint: vet
 
 alerts:
 	promtool test rules deploy/grafana/alerts_test.yaml
+
+kubernetes:
+	@command -v helm >/dev/null || { echo 'make kubernetes needs helm' >&2; exit 1; }
+	text=$$(deploy/kubernetes/generate) && printf '%s\n' "$$text" >deploy/kubernetes/weir.yaml
 
 clean:
 	rm -rf bin

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"golang.org/x/net/dns/dnsmessage"
@@ -17,6 +18,7 @@ const zone = "shop.svc.cluster.local."
 type nameServer struct {
 	mu      sync.Mutex
 	records map[string][]netip.Addr // by full name, with a dot at the end
+	failing atomic.Bool             // whether all queries get SERVFAIL
 }
 
 // startNameServer listens on port 53 of an address until the test ends.
@@ -76,7 +78,9 @@ func (s *nameServer) answer(query []byte) []byte {
 	if !known || len(addresses) == 0 {
 		reply.RCode = dnsmessage.RCodeNameError
 	}
-	if question.Type == dnsmessage.TypeA {
+	if s.failing.Load() {
+		reply.RCode = dnsmessage.RCodeServerFailure
+	} else if question.Type == dnsmessage.TypeA {
 		for _, address := range addresses {
 			reply.Answers = append(reply.Answers, dnsmessage.Resource{
 				Header: dnsmessage.ResourceHeader{Name: question.Name, Class: dnsmessage.ClassINET, TTL: 5},

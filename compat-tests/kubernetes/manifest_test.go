@@ -5,39 +5,55 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"sigs.k8s.io/yaml"
 )
 
-// manifest has the objects of weir.yaml.
+const plainFile = "../../deploy/kubernetes/weir.yaml"
+
+// manifest has the objects of one cluster.
 type manifest struct {
-	services map[string]*corev1.Service
-	budget   *policyv1.PodDisruptionBudget
-	set      *appsv1.StatefulSet
+	services  map[string]*corev1.Service
+	budget    *policyv1.PodDisruptionBudget
+	set       *appsv1.StatefulSet
+	configMap corev1.ConfigMap
+	job       batchv1.Job
+	monitor   struct {
+		Spec struct {
+			Selector  metav1.LabelSelector
+			Endpoints []struct{ Port, Path string }
+		}
+	}
 }
 
-// readManifest decodes weir.yaml. A field that Kubernetes does not know is an error.
-func readManifest(t testing.TB) *manifest {
+func readManifest(t testing.TB, file string) *manifest {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "..", "deploy", "kubernetes", "weir.yaml"))
+	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return decodeManifest(t, text)
+}
+
+// decodeManifest decodes YAML documents. A field that Kubernetes does not know is an error.
+func decodeManifest(t testing.TB, text []byte) *manifest {
+	t.Helper()
 	m := &manifest{services: map[string]*corev1.Service{}}
 	for i, document := range bytes.Split(text, []byte("\n---\n")) {
-		if err := m.add(document); err != nil {
-			t.Fatalf("document %d of weir.yaml: %v", i+1, err)
+		if err := m.add(append(slices.Clip(document), '\n')); err != nil {
+			t.Fatalf("document %d: %v", i+1, err)
 		}
 	}
 	if m.budget == nil || m.set == nil {
-		t.Fatal("weir.yaml has no PodDisruptionBudget or no StatefulSet")
+		t.Fatal("the manifest has no PodDisruptionBudget or no StatefulSet")
 	}
 	return m
 }
@@ -63,13 +79,30 @@ func (m *manifest) add(document []byte) error {
 	case "apps/v1 StatefulSet":
 		m.set = &appsv1.StatefulSet{}
 		return yaml.UnmarshalStrict(document, m.set)
+	case "v1 ConfigMap":
+		return yaml.UnmarshalStrict(document, &m.configMap)
+	case "batch/v1 Job":
+		return yaml.UnmarshalStrict(document, &m.job)
+	case "monitoring.coreos.com/v1 ServiceMonitor":
+		return yaml.Unmarshal(document, &m.monitor)
 	}
 	return fmt.Errorf("the test does not know the kind %s %s", kind.APIVersion, kind.Kind)
 }
 
-// TestManifest checks the references between the objects, which Kubernetes does not check.
-func TestManifest(t *testing.T) {
-	m := readManifest(t)
+// bootstrapService returns the name of the service for clients.
+func (m *manifest) bootstrapService() string {
+	for name, service := range m.services {
+		if service.Spec.ClusterIP != "None" {
+			return name
+		}
+	}
+	return ""
+}
+
+func TestManifest(t *testing.T) { readManifest(t, plainFile).checkReferences(t) }
+
+// checkReferences checks the references between the objects, which Kubernetes does not check.
+func (m *manifest) checkReferences(t *testing.T) {
 	labels := m.set.Spec.Template.Labels
 	selectors := map[string]map[string]string{
 		"StatefulSet":         m.set.Spec.Selector.MatchLabels,

@@ -36,6 +36,8 @@ func newPodNetwork(t testing.TB) *podNetwork {
 	n.run("ip -n %s link add br0 type bridge", n.name)
 	n.run("ip -n %s link set br0 up", n.name)
 	n.run("ip link add %s type veth peer name host netns %s", n.name, n.name)
+	// The kernel removes a namespace's links in the background, too late for the next test.
+	t.Cleanup(func() { n.run("ip link del %s", n.name) })
 	n.run("ip -n %s link set host master br0 up", n.name)
 	n.run("ip addr add %s/%d dev %s", n.own, n.length, n.name)
 	n.run("ip link set %s up", n.name)

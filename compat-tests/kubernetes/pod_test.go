@@ -1,12 +1,15 @@
 package kubernetes
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -22,12 +25,11 @@ const (
 	readyWithin  = time.Minute
 	probeEvery   = 100 * time.Millisecond
 	nameLag      = time.Second // until DNS knows the address of a new pod
-	volume       = "/mnt"      // where the pod's volume is mounted; /data does not exist everywhere
 	resolverFile = "nameserver %s\nsearch " + namespace + ".svc.cluster.local svc.cluster.local cluster.local\noptions ndots:5\n"
 )
 
-// pod is a pod of the StatefulSet. Its container is a process with a network namespace, a host name
-// and a volume of its own, and with a root file system that it cannot write.
+// pod is a pod of the StatefulSet or the job. Its container is a process with a network namespace, a
+// host name and volumes of its own, and with a root file system that it cannot write.
 type pod struct {
 	name    string
 	address netip.Addr
@@ -35,56 +37,94 @@ type pod struct {
 	exited  chan struct{}
 }
 
-// cluster runs the pods of the manifest, as the controller of the StatefulSet and the kubelet do.
+// cluster runs the pods of a manifest, as the controller of the StatefulSet and the kubelet do.
 type cluster struct {
-	t       testing.TB
-	dir     string
-	spec    corev1.PodSpec
-	network *podNetwork
-	names   *nameServer
-	pods    []*pod // by ordinal
+	*manifest // assign another one to apply it; running pods stay as they are
+	t         testing.TB
+	dir       string
+	secrets   map[string]map[string]string
+	podLabels map[string]string // those that Kubernetes adds
+	network   *podNetwork
+	names     *nameServer
+	pods      map[int]*pod // the last one with each ordinal
+	started   []*pod
 }
 
-func newCluster(t testing.TB) *cluster {
+func newCluster(t testing.TB, m *manifest) *cluster {
 	t.Helper()
-	m := readManifest(t)
 	network := newPodNetwork(t)
 	c := &cluster{
-		t:       t,
-		dir:     t.TempDir(),
-		spec:    m.set.Spec.Template.Spec,
-		network: network,
-		names:   startNameServer(t, network.own.String()),
-		pods:    make([]*pod, *m.set.Spec.Replicas),
+		manifest: m,
+		t:        t,
+		dir:      t.TempDir(),
+		network:  network,
+		names:    startNameServer(t, network.own.String()),
+		pods:     map[int]*pod{},
 	}
 	t.Cleanup(c.killPods)
+	binary, err := compat.Binary()
+	if err == nil {
+		err = os.Symlink(binary, filepath.Join(c.dir, "weir"))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 	return c
+}
+
+// start starts pods, and waits until they are ready.
+func (c *cluster) start(ordinals ...int) {
+	c.t.Helper()
+	for _, ordinal := range ordinals {
+		c.startPod(ordinal)
+	}
+	for _, ordinal := range ordinals {
+		c.awaitReady(ordinal)
+	}
 }
 
 // startPod starts the pod with an ordinal. The pod gets a new address, and keeps its volume.
 func (c *cluster) startPod(ordinal int) {
 	c.t.Helper()
-	p := &pod{name: fmt.Sprintf("weir-%d", ordinal), exited: make(chan struct{})}
+	p := c.run(fmt.Sprintf("%s-%d", c.set.Name, ordinal), c.set.Spec.Template.Spec)
+	c.pods[ordinal] = p
+	time.Sleep(nameLag)
+	c.names.setAddresses(p.name+"."+c.set.Spec.ServiceName, p.address)
+}
+
+// run starts a pod. A directory with all its volumes is mounted at /mnt. That includes the data,
+// because /data does not exist everywhere.
+func (c *cluster) run(name string, spec corev1.PodSpec) *pod {
+	c.t.Helper()
+	p := &pod{name: name, exited: make(chan struct{})}
 	var netns string
 	netns, p.address = c.network.addPod()
 
-	disk := filepath.Join(c.dir, p.name)
-	if err := os.MkdirAll(disk, 0o755); err != nil {
-		c.t.Fatal(err)
+	c.createVolumes(name, spec)
+	resolver := c.writeFile(name+".resolv.conf", fmt.Sprintf(resolverFile, c.network.own))
+	hosts := c.writeFile(name+".hosts", fmt.Sprintf("127.0.0.1 localhost\n%s %s.%s.%s %s\n", p.address, name,
+		c.set.Spec.ServiceName, strings.TrimSuffix(zone, "."), name))
+	variables := c.variables(name, spec.Containers[0])
+	command := []string{"weir", "broker"} // what the image runs by default
+	if own := spec.Containers[0].Command; own != nil {
+		command = nil
+		for _, word := range own {
+			command = append(command, expand(word, variables))
+		}
 	}
-	resolver := c.writeFile(p.name+".resolv.conf", fmt.Sprintf(resolverFile, c.network.own))
-	hosts := c.writeFile(p.name+".hosts", fmt.Sprintf("127.0.0.1 localhost\n%s %s.weir.%s %s\n", p.address, p.name, strings.TrimSuffix(zone, "."), p.name))
-	binary, err := compat.Binary()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-	const container = `hostname "$1" && mount --bind "$2" ` + volume + ` && mount --bind "$3" /etc/resolv.conf &&
+	const container = `hostname "$1" && mount --bind "$2" /mnt && mount --bind "$3" /etc/resolv.conf &&
 		mount --bind "$4" /etc/hosts && mount -o remount,bind,ro / && shift 4 && exec "$@"`
-	p.command = exec.Command("ip", "netns", "exec", netns, "unshare", "--mount", "--uts",
-		"sh", "-c", container, "sh", p.name, disk, resolver, hosts, binary, "broker")
-	p.command.Env = append(c.variables(p.name), "WEIR_CONTAINER=true", "KAFKA_LOG_DIRS="+volume, "PATH="+os.Getenv("PATH"))
+	p.command = exec.Command("ip", append([]string{"netns", "exec", netns, "unshare", "--mount", "--uts",
+		"sh", "-c", container, "sh", name, filepath.Join(c.dir, name), resolver, hosts}, command...)...)
+	if variables["KAFKA_LOG_DIRS"] != "" {
+		variables["KAFKA_LOG_DIRS"] = "/mnt" + variables["KAFKA_LOG_DIRS"]
+	}
+	p.command.Env = []string{"WEIR_CONTAINER=true", "KUBERNETES_SERVICE_HOST=kubernetes", "PATH=" + c.dir + ":" + os.Getenv("PATH")}
+	for name, value := range variables {
+		p.command.Env = append(p.command.Env, name+"="+value)
+	}
 	p.command.SysProcAttr = compat.DieWithParent()
-	log, err := os.OpenFile(c.logFile(p), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	log, err := os.Create(c.logFile(p))
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -97,39 +137,149 @@ func (c *cluster) startPod(ordinal int) {
 		defer close(p.exited)
 		_ = p.command.Wait() // ProcessState has the exit code
 	}()
-	c.pods[ordinal] = p
+	c.started = append(c.started, p)
+	return p
+}
 
-	time.Sleep(nameLag)
-	c.names.setAddresses(p.name+".weir", p.address)
+// createVolumes creates the directories that a pod mounts, and writes its secrets into them.
+func (c *cluster) createVolumes(podName string, spec corev1.PodSpec) {
+	c.t.Helper()
+	if err := os.MkdirAll(filepath.Join(c.dir, podName), 0o755); err != nil {
+		c.t.Fatal(err)
+	}
+	for _, mount := range spec.Containers[0].VolumeMounts {
+		dir := filepath.Join(podName, strings.TrimPrefix(mount.MountPath, "/mnt"))
+		if err := os.MkdirAll(filepath.Join(c.dir, dir), 0o755); err != nil {
+			c.t.Fatal(err)
+		}
+		for _, v := range spec.Volumes {
+			if v.Name != mount.Name || v.Secret == nil {
+				continue
+			}
+			secret := c.secrets[v.Secret.SecretName]
+			for _, item := range v.Secret.Items {
+				c.writeFile(filepath.Join(dir, item.Path), secret[item.Key])
+			}
+			if v.Secret.Items == nil {
+				for key, text := range secret {
+					c.writeFile(filepath.Join(dir, key), text)
+				}
+			}
+		}
+	}
+}
+
+// deleteVolumes deletes the data of a stopped pod.
+func (c *cluster) deleteVolumes(ordinal int) {
+	c.t.Helper()
+	if err := os.RemoveAll(filepath.Join(c.dir, c.pods[ordinal].name)); err != nil {
+		c.t.Fatal(err)
+	}
 }
 
 // variables returns the environment of a pod's container.
-func (c *cluster) variables(podName string) []string {
-	var environ []string
-	var expand []string // pairs for strings.NewReplacer
-	for _, v := range c.spec.Containers[0].Env {
-		value := strings.NewReplacer(expand...).Replace(v.Value)
-		if v.ValueFrom != nil {
-			switch field := v.ValueFrom.FieldRef.FieldPath; field {
-			case "metadata.name":
-				value = podName
-			case "metadata.namespace":
-				value = namespace
-			default:
-				c.t.Fatalf("the test does not know the field %s", field)
-			}
-		}
-		expand = append(expand, "$("+v.Name+")", value)
-		environ = append(environ, v.Name+"="+value)
+func (c *cluster) variables(podName string, container corev1.Container) map[string]string {
+	fields := map[string]string{"metadata.name": podName, "metadata.namespace": namespace}
+	for label, value := range c.podLabels {
+		fields["metadata.labels['"+label+"']"] = value
 	}
-	return environ
+	all := map[string]string{}
+	for _, v := range container.Env {
+		switch from := v.ValueFrom; {
+		case from == nil:
+			all[v.Name] = expand(v.Value, all)
+		case from.FieldRef != nil:
+			all[v.Name] = fields[from.FieldRef.FieldPath]
+		case from.ConfigMapKeyRef != nil && from.ConfigMapKeyRef.Name == c.configMap.Name:
+			all[v.Name] = c.configMap.Data[from.ConfigMapKeyRef.Key]
+		default:
+			c.t.Fatalf("the test does not know the source of %s", v.Name)
+		}
+	}
+	return all
+}
+
+var reference = regexp.MustCompile(`\$\$|\$\([^)]*\)`)
+
+// expand replaces $(NAME) and $$ as the kubelet does.
+func expand(text string, variables map[string]string) string {
+	return reference.ReplaceAllStringFunc(text, func(s string) string {
+		if s == "$$" {
+			return "$"
+		}
+		if value, found := variables[s[2:len(s)-1]]; found {
+			return value
+		}
+		return s
+	})
+}
+
+// exec runs a command in a pod, as kubectl exec does.
+func (c *cluster) exec(ordinal int, command ...string) string {
+	c.t.Helper()
+	p := c.pods[ordinal]
+	ctx, cancel := context.WithTimeout(c.t.Context(), 2*readyWithin)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "nsenter", append([]string{"--target", strconv.Itoa(p.command.Process.Pid), "--mount", "--net", "--uts"}, command...)...)
+	cmd.Env = p.command.Env
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		c.t.Fatalf("%q in %s: %v\n%s", command, p.name, err, out)
+	}
+	return string(out)
+}
+
+// await repeats a check until it succeeds.
+func await(t testing.TB, check func() error) {
+	t.Helper()
+	for deadline := time.Now().Add(2 * readyWithin); ; time.Sleep(probeEvery) {
+		err := check()
+		if err == nil {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
+	}
+}
+
+// awaitLog returns when a pod has logged a text n times.
+func (c *cluster) awaitLog(p *pod, text string, n int) {
+	c.t.Helper()
+	await(c.t, func() error {
+		log, err := os.ReadFile(c.logFile(p))
+		if err == nil && strings.Count(string(log), text) < n {
+			err = fmt.Errorf("%s has not logged %q %d times", p.name, text, n)
+		}
+		return err
+	})
+}
+
+// awaitExit returns the exit code of a pod that ends by itself.
+func (c *cluster) awaitExit(p *pod) int {
+	c.t.Helper()
+	select {
+	case <-p.exited:
+	case <-time.After(readyWithin):
+		c.t.Fatalf("%s still runs after %v", p.name, readyWithin)
+	}
+	return p.command.ProcessState.ExitCode()
+}
+
+func (p *pod) isRunning() bool {
+	select {
+	case <-p.exited:
+		return false
+	default:
+		return true
+	}
 }
 
 // awaitReady probes a pod as the kubelet does, and then adds the pod to the service of the clients.
 func (c *cluster) awaitReady(ordinal int) {
 	c.t.Helper()
-	c.awaitProbe(c.pods[ordinal], c.spec.Containers[0].StartupProbe)
-	c.awaitProbe(c.pods[ordinal], c.spec.Containers[0].ReadinessProbe)
+	c.awaitProbe(c.pods[ordinal], c.set.Spec.Template.Spec.Containers[0].StartupProbe)
+	c.awaitProbe(c.pods[ordinal], c.set.Spec.Template.Spec.Containers[0].ReadinessProbe)
 	c.publish()
 }
 
@@ -146,10 +296,8 @@ func (c *cluster) awaitProbe(p *pod, probe *corev1.Probe) {
 			}
 			err = fmt.Errorf("status %s", response.Status)
 		}
-		select {
-		case <-p.exited:
+		if !p.isRunning() {
 			c.t.Fatalf("%s exited: %v", p.name, p.command.ProcessState)
-		default:
 		}
 		if time.Now().After(deadline) {
 			c.t.Fatalf("%s is not ready after %v: %v", p.name, readyWithin, err)
@@ -157,22 +305,22 @@ func (c *cluster) awaitProbe(p *pod, probe *corev1.Probe) {
 	}
 }
 
-// publish sets the addresses of the service "kafka" to those of the running pods.
+// publish sets the addresses of the bootstrap service to those of the running pods.
 func (c *cluster) publish() {
 	var running []netip.Addr
 	for _, p := range c.pods {
-		if p != nil && p.command.ProcessState == nil {
+		if p.isRunning() {
 			running = append(running, p.address)
 		}
 	}
-	c.names.setAddresses("kafka", running...)
+	c.names.setAddresses(c.bootstrapService(), running...)
 }
 
 // stopPod ends a pod as Kubernetes does: with SIGTERM, and SIGKILL after the grace period.
 func (c *cluster) stopPod(ordinal int) {
 	c.t.Helper()
 	p := c.pods[ordinal]
-	grace := time.Duration(*c.spec.TerminationGracePeriodSeconds) * time.Second
+	grace := time.Duration(*c.set.Spec.Template.Spec.TerminationGracePeriodSeconds) * time.Second
 	if err := p.command.Process.Signal(syscall.SIGTERM); err != nil {
 		c.t.Fatal(err)
 	}
@@ -184,17 +332,17 @@ func (c *cluster) stopPod(ordinal int) {
 	if code := p.command.ProcessState.ExitCode(); code != 0 {
 		c.t.Errorf("%s exited with code %d", p.name, code)
 	}
+	c.names.setAddresses(p.name + "." + c.set.Spec.ServiceName)
+	c.publish()
 }
 
 // killPods ends all pods. If the test failed, killPods also logs the end of each pod's log.
 func (c *cluster) killPods() {
-	for _, p := range c.pods {
-		if p != nil {
-			_ = p.command.Process.Kill() // fails only if the process has already ended
-			<-p.exited
-			if c.t.Failed() {
-				c.t.Logf("end of the log of %s:\n%s", p.name, c.logTail(p))
-			}
+	for _, p := range c.started {
+		_ = p.command.Process.Kill() // fails only if the process has already ended
+		<-p.exited
+		if c.t.Failed() {
+			c.t.Logf("end of the log of %s at %s:\n%s", p.name, p.address, c.logTail(p))
 		}
 	}
 }
@@ -208,7 +356,7 @@ func (c *cluster) writeFile(name, text string) string {
 	return file
 }
 
-func (c *cluster) logFile(p *pod) string { return filepath.Join(c.dir, p.name+".log") }
+func (c *cluster) logFile(p *pod) string { return filepath.Join(c.dir, p.address.String()+".log") }
 
 // logTail returns the end of a pod's log.
 func (c *cluster) logTail(p *pod) string {

@@ -16,14 +16,18 @@ import (
 // TestRollingRestart starts the pods one after the other, and then restarts them as a rolling
 // update does, from the last to the first, while a client writes. At the end, all pods stop and
 // start again, as after a power failure of the data centre. No acknowledged record may be lost.
+//
+// The cluster is created from weir.yaml, or from the last version of that file that was not generated.
 func TestRollingRestart(t *testing.T) {
-	c := newCluster(t)
-	for ordinal := range c.pods {
-		c.startPod(ordinal)
-	}
-	for ordinal := range c.pods {
-		c.awaitReady(ordinal)
-	}
+	t.Run("current", func(t *testing.T) { testRollingRestart(t, plainFile) })
+	t.Run("before the chart", func(t *testing.T) { testRollingRestart(t, oldFile) })
+}
+
+const oldFile = "testdata/before-chart.yaml"
+
+func testRollingRestart(t *testing.T, first string) {
+	c := newCluster(t, readManifest(t, first))
+	c.start(0, 1, 2)
 	client := c.newClient(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
@@ -31,12 +35,12 @@ func TestRollingRestart(t *testing.T) {
 		t.Fatal(err)
 	}
 
+	c.manifest = readManifest(t, plainFile)
 	w := startWriter(ctx, client)
 	for ordinal := len(c.pods) - 1; ordinal >= 0; ordinal-- {
 		w.awaitRecords(t, 200)
 		c.stopPod(ordinal)
-		c.startPod(ordinal)
-		c.awaitReady(ordinal)
+		c.start(ordinal)
 	}
 	w.awaitRecords(t, 200)
 	written := w.stop(t)
@@ -44,20 +48,15 @@ func TestRollingRestart(t *testing.T) {
 	for ordinal := range c.pods {
 		c.stopPod(ordinal)
 	}
-	for ordinal := range c.pods {
-		c.startPod(ordinal)
-	}
-	for ordinal := range c.pods {
-		c.awaitReady(ordinal)
-	}
+	c.start(0, 1, 2)
 	c.checkRecords(ctx, t, written)
 }
 
-// newClient returns a client that starts at the service "kafka", and finds pods by their names.
+// newClient returns a client that starts at the bootstrap service, and finds pods by their names.
 func (c *cluster) newClient(t testing.TB, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
 	opts = append([]kgo.Opt{
-		kgo.SeedBrokers("kafka:9092"),
+		kgo.SeedBrokers(c.bootstrapService() + ":9092"),
 		kgo.Dialer(c.dial),
 		kgo.AlwaysRetryEOF(),
 		kgo.MetadataMinAge(100 * time.Millisecond),
@@ -139,9 +138,9 @@ func (w *writer) stop(t testing.TB) int {
 }
 
 // checkRecords reads the topic, and checks that each of the first n records is there once.
-func (c *cluster) checkRecords(ctx context.Context, t testing.TB, n int) {
+func (c *cluster) checkRecords(ctx context.Context, t testing.TB, n int, opts ...kgo.Opt) {
 	t.Helper()
-	consumer := c.newClient(t, kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	consumer := c.newClient(t, append(opts, kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))...)
 	seen := map[string]int{}
 	for len(seen) < n {
 		fetches := consumer.PollFetches(ctx)

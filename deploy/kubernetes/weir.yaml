@@ -7,7 +7,22 @@
 #     kubectl rollout status statefulset/weir
 #
 # Clients in the same namespace then use the bootstrap address kafka:9092.
+#
+# Generated from deploy/helm by "make kubernetes".
 
+# Kubernetes drains one node at a time, so that two of three replicas stay in sync.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: weir
+  labels:
+    app.kubernetes.io/name: weir
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: weir
+---
 # The bootstrap address of clients. It leads to brokers that are ready.
 apiVersion: v1
 kind: Service
@@ -23,8 +38,7 @@ spec:
       port: 9092
       targetPort: kafka
 ---
-# The names of the pods, such as weir-0.weir. Brokers need the names before they are ready, because
-# they find each other by them.
+# The names of the pods. Brokers need them before they are ready, to find each other.
 apiVersion: v1
 kind: Service
 metadata:
@@ -48,19 +62,6 @@ spec:
       targetPort: gossip
       protocol: UDP
 ---
-# Kubernetes drains one node at a time, so that two of three replicas stay in sync.
-apiVersion: policy/v1
-kind: PodDisruptionBudget
-metadata:
-  name: weir
-  labels:
-    app.kubernetes.io/name: weir
-spec:
-  maxUnavailable: 1
-  selector:
-    matchLabels:
-      app.kubernetes.io/name: weir
----
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -70,7 +71,7 @@ metadata:
 spec:
   serviceName: weir
   replicas: 3
-  # The first brokers found the cluster together, so none of them may wait for another to be ready.
+  # The first brokers bootstrap the cluster together, so none may wait for another to be ready.
   podManagementPolicy: Parallel
   selector:
     matchLabels:
@@ -81,13 +82,13 @@ spec:
         app.kubernetes.io/name: weir
     spec:
       terminationGracePeriodSeconds: 60 # a broker first hands its partitions over to the others
-      enableServiceLinks: false # the variables of links begin with KAFKA_, like settings
+      enableServiceLinks: false # the variables of links begin with KAFKA_, like configs
       securityContext:
-        runAsUser: 1000
-        runAsGroup: 1000
-        runAsNonRoot: true
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 1000
+        runAsNonRoot: true
+        runAsUser: 1000
         seccompProfile:
           type: RuntimeDefault
       # Two brokers on one machine would fail together.
@@ -100,7 +101,18 @@ spec:
               app.kubernetes.io/name: weir
       containers:
         - name: broker
-          image: weir # the name of your image
+          image: weir
+          resources:
+            limits:
+              memory: 1Gi
+            requests:
+              cpu: 250m
+              memory: 256Mi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
           ports:
             - name: kafka
               containerPort: 9092
@@ -120,29 +132,38 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            - name: KAFKA_PROCESS_ROLES
-              value: broker,controller
-            - name: KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS
-              value: weir-0.weir:9093,weir-1.weir:9093,weir-2.weir:9093
-            - name: KAFKA_CONTROLLER_LISTENER_NAMES
-              value: CONTROLLER
-            - name: KAFKA_LISTENERS
-              value: PLAINTEXT://:9092,CONTROLLER://:9093
             - name: KAFKA_ADVERTISED_LISTENERS
-              value: PLAINTEXT://$(POD_NAME).weir.$(POD_NAMESPACE).svc:9092
-            - name: KAFKA_LISTENER_SECURITY_PROTOCOL_MAP
-              value: PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
+              value: "PLAINTEXT://$(POD_NAME).weir.$(POD_NAMESPACE).svc:9092"
+            - name: KAFKA_CONTROLLER_LISTENER_NAMES
+              value: "CONTROLLER"
+            - name: KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS
+              value: "weir-0.weir.$(POD_NAMESPACE).svc:9093,weir-1.weir.$(POD_NAMESPACE).svc:9093,weir-2.weir.$(POD_NAMESPACE).svc:9093"
             - name: KAFKA_DEFAULT_REPLICATION_FACTOR
               value: "3"
+            - name: KAFKA_INITIAL_BROKER_REGISTRATION_TIMEOUT_MS
+              value: "86400000"
+            - name: KAFKA_INTER_BROKER_LISTENER_NAME
+              value: "PLAINTEXT"
+            - name: KAFKA_LISTENER_SECURITY_PROTOCOL_MAP
+              value: "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT"
+            - name: KAFKA_LISTENERS
+              value: "PLAINTEXT://:9092,CONTROLLER://:9093"
+            - name: KAFKA_LOG_DIRS
+              value: "/data"
             - name: KAFKA_MIN_INSYNC_REPLICAS
               value: "2"
-            - name: KAFKA_LOG_DIRS
-              value: /data
-            # Metrics, health and the console, which asks for no login: see docs/metrics.md.
+            - name: KAFKA_PROCESS_ROLES
+              value: "broker,controller"
+            - name: WEIR_CLUSTER_BALANCE
+              value: "off"
+            # A pod that does not respond may have the cluster's data, so an empty pod 0 waits for it.
+            - name: WEIR_CONTROLLER_QUORUM_BOOTSTRAP_REQUIRE_ALL
+              value: "true"
+            # Metrics, health and the console: see docs/metrics.md.
             - name: WEIR_HTTP_LISTENERS
               value: HTTP://0.0.0.0:8092
           # After a restart, the replicas of a broker first catch up with the others. Until then,
-          # the other brokers have to stay, so that producers can go on. A copy may take a day.
+          # the other brokers have to stay, so that producers can continue. A copy may take a day.
           startupProbe:
             httpGet:
               path: /readyz/in-sync
@@ -160,17 +181,6 @@ spec:
               port: http
             periodSeconds: 10
             failureThreshold: 6
-          resources:
-            requests:
-              cpu: 250m
-              memory: 256Mi
-            limits:
-              memory: 1Gi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
           volumeMounts:
             - name: data
               mountPath: /data

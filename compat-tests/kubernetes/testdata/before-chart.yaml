@@ -1,0 +1,184 @@
+# A cluster of three Weir brokers. Each broker has a volume of its own, and is a controller too.
+#
+# Push the image of "make image" to a registry that your cluster can reach, write its name into the
+# line "image:" below, and run:
+#
+#     kubectl apply -f weir.yaml
+#     kubectl rollout status statefulset/weir
+#
+# Clients in the same namespace then use the bootstrap address kafka:9092.
+
+# The bootstrap address of clients. It leads to brokers that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: kafka
+  labels:
+    app.kubernetes.io/name: weir
+spec:
+  selector:
+    app.kubernetes.io/name: weir
+  ports:
+    - name: kafka
+      port: 9092
+      targetPort: kafka
+---
+# The names of the pods, such as weir-0.weir. Brokers need the names before they are ready, because
+# they find each other by them.
+apiVersion: v1
+kind: Service
+metadata:
+  name: weir
+  labels:
+    app.kubernetes.io/name: weir
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    app.kubernetes.io/name: weir
+  ports:
+    - name: kafka
+      port: 9092
+      targetPort: kafka
+    - name: controller
+      port: 9093
+      targetPort: controller
+    - name: gossip
+      port: 9093
+      targetPort: gossip
+      protocol: UDP
+---
+# Kubernetes drains one node at a time, so that two of three replicas stay in sync.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: weir
+  labels:
+    app.kubernetes.io/name: weir
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: weir
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: weir
+  labels:
+    app.kubernetes.io/name: weir
+spec:
+  serviceName: weir
+  replicas: 3
+  # The first brokers found the cluster together, so none of them may wait for another to be ready.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: weir
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: weir
+    spec:
+      terminationGracePeriodSeconds: 60 # a broker first hands its partitions over to the others
+      enableServiceLinks: false # the variables of links begin with KAFKA_, like settings
+      securityContext:
+        runAsUser: 1000
+        runAsGroup: 1000
+        runAsNonRoot: true
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      # Two brokers on one machine would fail together.
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: weir
+      containers:
+        - name: broker
+          image: weir # the name of your image
+          ports:
+            - name: kafka
+              containerPort: 9092
+            - name: controller
+              containerPort: 9093
+            - name: gossip
+              containerPort: 9093
+              protocol: UDP
+            - name: http
+              containerPort: 8092
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
+            - name: POD_NAMESPACE
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.namespace
+            - name: KAFKA_PROCESS_ROLES
+              value: broker,controller
+            - name: KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS
+              value: weir-0.weir:9093,weir-1.weir:9093,weir-2.weir:9093
+            - name: KAFKA_CONTROLLER_LISTENER_NAMES
+              value: CONTROLLER
+            - name: KAFKA_LISTENERS
+              value: PLAINTEXT://:9092,CONTROLLER://:9093
+            - name: KAFKA_ADVERTISED_LISTENERS
+              value: PLAINTEXT://$(POD_NAME).weir.$(POD_NAMESPACE).svc:9092
+            - name: KAFKA_LISTENER_SECURITY_PROTOCOL_MAP
+              value: PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT
+            - name: KAFKA_DEFAULT_REPLICATION_FACTOR
+              value: "3"
+            - name: KAFKA_MIN_INSYNC_REPLICAS
+              value: "2"
+            - name: KAFKA_LOG_DIRS
+              value: /data
+            # Metrics, health and the console, which asks for no login: see docs/metrics.md.
+            - name: WEIR_HTTP_LISTENERS
+              value: HTTP://0.0.0.0:8092
+          # After a restart, the replicas of a broker first catch up with the others. Until then,
+          # the other brokers have to stay, so that producers can go on. A copy may take a day.
+          startupProbe:
+            httpGet:
+              path: /readyz/in-sync
+              port: http
+            periodSeconds: 2
+            failureThreshold: 43200
+          readinessProbe:
+            httpGet:
+              path: /readyz
+              port: http
+            periodSeconds: 2
+          livenessProbe:
+            httpGet:
+              path: /healthz
+              port: http
+            periodSeconds: 10
+            failureThreshold: 6
+          resources:
+            requests:
+              cpu: 250m
+              memory: 256Mi
+            limits:
+              memory: 1Gi
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
+          volumeMounts:
+            - name: data
+              mountPath: /data
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests:
+            storage: 10Gi

@@ -1,0 +1,6 @@
+apiVersion: v2
+name: weir
+description: Weir, a Kafka-compatible broker
+type: application
+version: 0.1.0
+keywords: [kafka, streaming]
