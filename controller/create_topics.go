@@ -128,6 +128,9 @@ func (w *topicCreation) createTopic(t *kmsg.CreateTopicsRequestTopic) {
 		was = w.identity(t.Topic)
 		partitions, o = w.placePartitions(t, was.id)
 	}
+	if !o.failed() && len(t.ReplicaAssignment) == 0 {
+		was.keepLeaders(w.input.Image, partitions)
+	}
 	if !o.failed() {
 		o = w.input.allowance.charge(len(partitions))
 	}

@@ -14,10 +14,10 @@ import (
 // Then. Its records are one batch, so no client sees a state in between. If one of the requests
 // fails, nothing changes.
 //
-// A topic that is created again under its old name keeps its topic id, and its leader epoch
-// increases. So clients that stay connected can continue to use the topic. Some clients would never
-// accept a topic with another id. By the epoch they notice that its log has become shorter. A topic
-// in tiered storage gets another id.
+// A topic that is created again under its old name keeps its topic id and its leaders, and its
+// leader epoch increases. So clients that stay connected can continue to use the topic. Some clients
+// would never accept a topic with another id. By the epoch they notice that its log has become
+// shorter. A topic in tiered storage gets another id.
 type ResetRequest struct {
 	kmsg.CreateTopicsRequest // gives the request a key and a version; its fields are not used
 	// Then are requests to create topics, SCRAM credentials and access control entries, or the
@@ -46,6 +46,24 @@ type removedTopic struct {
 	id protocol.UUID
 	// The epochs of the new partitions.
 	leaderEpoch, partitionEpoch int32
+	leaders                     []int32 // by partition
+}
+
+// keepLeaders gives new partitions the leaders that they had before the reset, if those can lead.
+// Only that broker can tell a connected consumer that its offset belongs to the old log.
+func (t *removedTopic) keepLeaders(img *Image, partitions []*PartitionRecord) {
+	for i, p := range partitions[:min(len(partitions), len(t.leaders))] {
+		leader := t.leaders[i]
+		if leader == p.Leader || len(img.activeOf([]int32{leader})) == 0 {
+			continue
+		}
+		replicas := slices.Clone(p.Replicas)
+		if at := slices.Index(replicas, leader); at >= 0 {
+			replicas[at] = replicas[0]
+		}
+		replicas[0] = leader
+		partitions[i] = img.newPartition(p.TopicID, p.PartitionID, replicas, img.activeOf(replicas))
+	}
 }
 
 // setEpochs gives a new partition epochs above those that it had before the reset.
@@ -80,6 +98,7 @@ func (c *Controller) resetCluster(in Input, request *ResetRequest) (kmsg.Respons
 		}
 		f := removedTopic{id: t.ID}
 		for _, partition := range t.Partitions {
+			f.leaders = append(f.leaders, partition.Leader)
 			f.leaderEpoch = max(f.leaderEpoch, partition.LeaderEpoch+1)
 			f.partitionEpoch = max(f.partitionEpoch, partition.PartitionEpoch+1)
 		}

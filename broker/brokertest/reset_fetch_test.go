@@ -1,6 +1,7 @@
 package brokertest
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -101,4 +102,26 @@ func TestTraceOfACluster(t *testing.T) {
 		return
 	}
 	t.Error("the request to broker 2 is not shown")
+}
+
+// A consumer's old offset is known only on its connection to the leader, so the leader must stay.
+func TestResetKeepsLeaders(t *testing.T) {
+	t.Parallel()
+	b := StartCluster(t, 2, Fixtures(folder(t, "topics.jsonl", `{"topic":"a","partitions":2}`))).Broker(1)
+	c := dialPlain(t, b)
+	leaders := func() (all []int32) {
+		for _, topic := range c.call(&kmsg.MetadataRequest{Version: 12}).(*kmsg.MetadataResponse).Topics {
+			for _, p := range topic.Partitions {
+				if *topic.Topic == "a" {
+					all = append(all, p.Leader)
+				}
+			}
+		}
+		return all
+	}
+	want := leaders() // both on broker 1, which has loaded the fixtures alone
+	Reset(t, b)
+	if got := leaders(); len(got) != 2 || !slices.Equal(got, want) {
+		t.Errorf("the leaders are %v, and were %v", got, want)
+	}
 }
