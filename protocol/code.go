@@ -10,6 +10,16 @@ func (c Code) String() string {
 	return "UNKNOWN_CODE_" + strconv.Itoa(int(c))
 }
 
+// FindCode returns the error with Kafka's name, such as NOT_LEADER_OR_FOLLOWER.
+func FindCode(name string) (Code, bool) {
+	for c, known := range codeNames {
+		if known == name && c != None {
+			return c, true
+		}
+	}
+	return None, false
+}
+
 // Error implements error. None means success, so never return it as an error.
 func (c Code) Error() string { return c.String() }
 

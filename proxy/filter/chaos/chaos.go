@@ -105,10 +105,8 @@ func newFault(c Fault) (fault, error) {
 
 // findCode returns the error code with a name.
 func findCode(name string) (protocol.Code, error) {
-	for c := protocol.Code(-1); c < 500; c++ {
-		if c.String() == name && c != protocol.None {
-			return c, nil
-		}
+	if c, ok := protocol.FindCode(name); ok {
+		return c, nil
 	}
 	return 0, fmt.Errorf("unknown error code %q; use a name of Kafka's protocol such as REQUEST_TIMED_OUT", name)
 }
