@@ -87,13 +87,15 @@ type Broker struct {
 	kafka          *kafkadata.Data // nil unless this broker continues data of Kafka
 	kafkaReports   brokerReports
 
-	othersOnce sync.Once   // see startClusterParts
-	outdated   atomic.Bool // see setOutdated
-	started    atomic.Bool // all parts exist
-	tasks      tasks
-	ctx        context.Context // until stop
-	cancel     context.CancelFunc
-	abortStart context.CancelCauseFunc // ends a start that is in progress
+	othersOnce  sync.Once   // see startClusterParts
+	outdated    atomic.Bool // see setOutdated
+	started     atomic.Bool // all parts exist
+	isSuspended bool        // the control API has stopped it; guarded by supervisor.mu
+	hasCrashed  atomic.Bool // the control API simulates a crash
+	tasks       tasks
+	ctx         context.Context // until stop
+	cancel      context.CancelFunc
+	abortStart  context.CancelCauseFunc // ends a start that is in progress
 
 	closeOnce sync.Once
 	closed    chan struct{}
@@ -125,6 +127,9 @@ func Start(ctx context.Context, cfg Config) (_ *Broker, err error) {
 	if b.tiered != nil {
 		b.tiered.Start()
 	}
+	if cfg.supervisor != nil {
+		cfg.supervisor.attach(b)
+	}
 	go b.stopAfterFault()
 	return b, nil
 }
@@ -144,7 +149,7 @@ func (b *Broker) openPorts(ctx context.Context) (err error) {
 	}
 	b.incarnation = b.logins.Incarnation()
 	b.tasks.start(func() { b.logins.WarnOfExpiry(b.ctx) })
-	if b.listeners, err = server.Listen(b.ctx, b.settings, b.cfg.Listen); err != nil {
+	if b.listeners, err = server.Listen(b.ctx, b.settings, b.cfg.ports.listen(b.cfg.Listen)); err != nil {
 		return err
 	}
 	for _, l := range b.listeners {
@@ -406,6 +411,15 @@ func (b *Broker) Ready() string {
 // Close stops the broker. It disconnects the clients, and returns when all logs are synced. It may
 // be called more than once.
 func (b *Broker) Close() error {
+	if s := b.cfg.supervisor; s != nil && s.cluster == nil {
+		s.close()
+		b = b.Current()
+	}
+	return b.shutDown()
+}
+
+// shutDown is Close for this Broker, not for one that has replaced it.
+func (b *Broker) shutDown() error {
 	b.closeOnce.Do(func() {
 		b.closeErr = b.stop()
 		close(b.closed)
@@ -415,17 +429,24 @@ func (b *Broker) Close() error {
 }
 
 // Wait returns when the broker has stopped: after Close, or because a data directory that it needs
-// has failed. In the second case, the error is one line with the reason.
+// has failed. In the second case, the error is one line with the reason. A stop by the control API
+// does not count.
 func (b *Broker) Wait() error {
-	select {
-	case <-b.closed:
-	case <-b.failed.Done():
-		b.Close() // its error follows from the fault, and stopAfterFault logs it
+	for {
+		select {
+		case <-b.closed:
+		case <-b.failed.Done():
+			_ = b.Close() // its error follows from the fault, and stopAfterFault logs it
+		}
+		if err := context.Cause(b.failed); err != nil {
+			return err
+		}
+		next := b.cfg.supervisor.awaitSuccessor(b)
+		if next == nil {
+			return b.closeErr
+		}
+		b = next
 	}
-	if err := context.Cause(b.failed); err != nil {
-		return err
-	}
-	return b.closeErr
 }
 
 // stopAfterFault stops the broker after a fatal fault.
@@ -503,7 +524,7 @@ func (b *Broker) stop() error {
 	}
 	if b.replicas != nil {
 		err := b.replicas.Close()
-		if err == nil && b.registration != nil {
+		if err == nil && b.registration != nil && !b.hasCrashed.Load() {
 			b.registration.MarkStopped()
 		}
 		errs = append(errs, err)
@@ -535,6 +556,17 @@ func (t *tasks) start(f func()) {
 	if !t.closed {
 		t.running.Go(f)
 	}
+}
+
+// enter counts the caller's goroutine as a task, unless the broker stops. The caller must then call
+// running.Done.
+func (t *tasks) enter() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.closed {
+		t.running.Add(1)
+	}
+	return !t.closed
 }
 
 // stop prevents new goroutines, and returns when all running ones have ended.

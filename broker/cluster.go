@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/broker/control"
 	"weir/broker/datadir"
 	"weir/config"
 	"weir/controller"
@@ -37,8 +38,9 @@ type ClusterConfig struct {
 type Cluster struct {
 	cfg     ClusterConfig
 	mu      sync.Mutex
-	brokers []*Broker // nil: stopped
-	ports   []string  // for clients, by broker; "" before its first start
+	brokers []*Broker     // nil: stopped
+	ports   []string      // for clients, by broker; "" before its first start
+	pinned  []pinnedPorts // by broker, for the listeners that settings name
 }
 
 // StartCluster runs brokers 1 to n as one cluster in this process, on free ports of 127.0.0.1. It
@@ -50,6 +52,7 @@ func StartCluster(ctx context.Context, n int, cfg ClusterConfig) (*Cluster, erro
 	}
 	c := &Cluster{cfg: cfg, brokers: make([]*Broker, n), ports: make([]string, n)}
 	c.cfg.peers = &peers{running: c.running}
+	c.cfg.supervisor, c.pinned = newSupervisor(c), make([]pinnedPorts, n)
 	// Brokers that had been a cluster need each other to start. If no broker has metadata, the
 	// first founds a cluster. The others join.
 	var old, more []int32
@@ -133,6 +136,7 @@ func (c *Cluster) startOnPort(ctx context.Context, id int32, port string) (*Brok
 		return nil, err
 	}
 	cfg := c.cfg.Config
+	cfg.ports = &c.pinned[id-1]
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default()).With("node.id", id)
 	sources := append(slices.Clip(c.cfg.Sources), source)
 	if cfg.Settings, _, err = config.Resolve(sources...); err != nil {
@@ -223,6 +227,14 @@ func (c *Cluster) Broker(id int32) *Broker {
 	return c.brokers[id-1]
 }
 
+// Control returns the control API of the brokers, or nil without control.enable.
+func (c *Cluster) Control() *control.Control {
+	if s := c.cfg.supervisor; len(s.Brokers()) > 0 {
+		return s.control
+	}
+	return nil
+}
+
 // Addrs returns the addresses of the running brokers, for clients.
 func (c *Cluster) Addrs() []string {
 	c.mu.Lock()
@@ -254,6 +266,7 @@ func (c *Cluster) Stop(id int32) error {
 // Close closes all brokers at once. They skip the controlled shutdown, as no broker is left to take
 // their partitions.
 func (c *Cluster) Close() error {
+	c.cfg.supervisor.close()
 	c.mu.Lock()
 	for _, b := range c.brokers {
 		if b != nil {

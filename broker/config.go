@@ -44,8 +44,10 @@ type Config struct {
 	// metadata uses directly: FS can make operations fail or slow, but not move files elsewhere.
 	FS vfs.FS
 
-	peers   *peers        // the other brokers of a Cluster
-	catchUp time.Duration // how long requests wait for newer metadata
+	peers      *peers        // the other brokers of a Cluster
+	supervisor *supervisor   // nil without control.enable
+	ports      *pinnedPorts  // of the node, with a supervisor
+	catchUp    time.Duration // how long requests wait for newer metadata
 }
 
 // setDefaults replaces nil fields with their defaults.
@@ -77,6 +79,11 @@ func (c *Config) setDefaults() {
 	}
 	if c.catchUp == 0 {
 		c.catchUp = maxCatchUp
+	}
+	if !c.Settings.Bool("control.enable") {
+		c.supervisor, c.ports = nil, nil
+	} else if c.supervisor == nil {
+		c.supervisor, c.ports = newSupervisor(nil), &pinnedPorts{}
 	}
 }
 

@@ -176,6 +176,7 @@ func (b *Broker) newAPI() *api.Server {
 		Controller: b.controller,
 		Replicas:   b.replicas,
 		Scrub:      b.replicas.Scrub,
+		Clean:      b.replicas.CleanNow,
 		Sessions: fetch.NewCache(b.settings.Int("max.incremental.fetch.session.cache.slots"),
 			newID),
 		FetchMaxBytes: int32(b.settings.Int("fetch.max.bytes")),
@@ -202,6 +203,9 @@ func (b *Broker) newAPI() *api.Server {
 			}
 			return -1
 		},
+	}
+	if b.cfg.supervisor != nil {
+		s.Faults = b.cfg.supervisor.faults
 	}
 	if b.branched != nil {
 		s.OlderRecords = b.branched.olderRecords

@@ -70,7 +70,7 @@ func (s *initialState) refused(place string, code protocol.Code, message string)
 // Clients can stay connected. Consumers keep their partitions, and continue at the beginning of the
 // logs. Group members whose connections are closed are removed. A group that still has members is
 // kept, but loses its offsets. A transaction in progress is aborted, and its producer can begin
-// another transaction.
+// another transaction. Faults of the control API are removed, and brokers that it has stopped start.
 //
 // A cluster can be reset if all its brokers run in this process, see [StartCluster].
 func (b *Broker) Reset(ctx context.Context) error { return b.ResetWith(ctx, ResetOptions{}) }
@@ -84,6 +84,12 @@ type ResetOptions struct {
 
 // ResetWith is [Broker.Reset] with options.
 func (b *Broker) ResetWith(ctx context.Context, options ResetOptions) error {
+	if s := b.cfg.supervisor; s != nil {
+		if err := s.prepareReset(ctx); err != nil {
+			return fmt.Errorf("reset: %w", err)
+		}
+		b = b.Current()
+	}
 	all := b.cfg.peers.withBroker(b)
 	for _, x := range all {
 		x.initial.mu.Lock()

@@ -11,6 +11,9 @@ var httpTable = []Setting{
 	{Name: "console.read.only", Type: Boolean, Default: "false", Honoured: true, Weir: true,
 		Doc: "Let the web console only show the cluster. The console then refuses to change " +
 			"anything, whatever permissions its users have."},
+	{Name: "control.enable", Type: Boolean, Default: "false", Honoured: true, Weir: true,
+		Doc: "For tests: serve the control API on the HTTP listener, at a secret address that the " +
+			"broker prints. It can read and write everything, inject faults and stop the broker."},
 	{Name: "http.hosts", Type: List, Honoured: true, Weir: true, Rule: &hostNames,
 		Doc: "Further host names by which browsers and other clients may reach the HTTP " +
 			"listener. IP addresses, localhost, the machine's name and the hosts of listeners " +

@@ -54,8 +54,20 @@ func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
 		return o, nil
 	}
 	o.plan(c, q)
+	if c.injection != nil {
+		if err := o.injectFault(c.injection); err != nil {
+			o.Release()
+			return nil, err
+		}
+	}
 	o.moveErrorsToEnd()
 	o.read(false)
+	if c.injection != nil {
+		if o.notePositions(c.injection); c.injection.code() != protocol.None {
+			o.finishInjected(c.injection)
+			return o, nil
+		}
+	}
 	deadline := c.Received.Add(time.Duration(q.MaxWaitMillis) * time.Millisecond)
 	if o.elsewhere > 0 {
 		return o.respondWithOlder(deadline), nil

@@ -60,9 +60,19 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 	}
 	c.Session.sharing.Store(true)
 	o.lockMs = int32(s.ShareGroups.Config(*q.GroupID).LockMs)
-	call := s.acknowledge(c.Session, *q.GroupID, *q.MemberID, acks, c.Header.Version >= 2, renew)
 	o.all = q.ShareSessionEpoch == 0
 	o.plan(c, q, parts, want)
+	if c.injection != nil {
+		if failed, err := o.injectFault(c.injection); err != nil {
+			return nil, err
+		} else if failed {
+			wait, o.fetch.MayWait = 0, false
+		}
+	}
+	if o.code != protocol.None {
+		return o, nil
+	}
+	call := s.acknowledge(c.Session, *q.GroupID, *q.MemberID, acks, c.Header.Version >= 2, renew)
 	finish := func(outcomes []operationResult) Response {
 		o.addAcknowledgements(acks, outcomes)
 		if q.ShareSessionEpoch == -1 {

@@ -57,12 +57,12 @@ func clientOf(s *Session) acl.Client {
 
 // Authorize implements Authorizer.
 func (a *ACLs) Authorize(s *Session, op acl.Operation, r acl.Resource, name string) bool {
-	return a.Rules.Allows(a.Image().ACLIndex(), clientOf(s), acl.Operation(op), acl.Resource(r), name)
+	return s.isControl || a.Rules.Allows(a.Image().ACLIndex(), clientOf(s), acl.Operation(op), acl.Resource(r), name)
 }
 
 // AuthorizeSome implements Authorizer.
 func (a *ACLs) AuthorizeSome(s *Session, op acl.Operation, r acl.Resource) bool {
-	return a.Rules.AllowsSome(a.Image().ACLIndex(), clientOf(s), acl.Operation(op), acl.Resource(r))
+	return s.isControl || a.Rules.AllowsSome(a.Image().ACLIndex(), clientOf(s), acl.Operation(op), acl.Resource(r))
 }
 
 // noAuthorizer is the error for requests about ACLs if the broker has no authorizer.

@@ -46,6 +46,7 @@ type fetchOp struct {
 	elsewhere  int
 	olderBytes int // size of the records that lay elsewhere, and were read
 	wake       chan struct{}
+	refetch    <-chan struct{} // see fault.State.Refetch
 	timer      *time.Timer
 	check      fetchCheck
 
@@ -67,7 +68,8 @@ type fetchPart struct {
 	res  partition.ReadResult
 	// isOlder is set if res has records that lay elsewhere, or an error of that place. It is not
 	// read again.
-	isOlder bool
+	isOlder    bool
+	isInjected bool // code comes from a fault of the control API
 }
 
 // nextOffset returns the first offset at which the partition may have records for the client.
@@ -77,6 +79,7 @@ func (p *fetchPart) reset() {
 	p.name = ""
 	p.code = protocol.None
 	p.isOlder = false
+	p.isInjected = false
 	p.res.Throttled = false
 	p.res.Records.Release()
 }
@@ -87,6 +90,9 @@ func newFetchOp(s *Server, c *Call, q *kmsg.FetchRequest) *fetchOp {
 	o := fetchOps.Get().(*fetchOp)
 	o.s = s
 	o.session = c.Session
+	if first := &c.Session.staleOffsets.firstFetch; first.Load() == 0 {
+		first.Store(s.resets.Load() + 1)
+	}
 	o.version = c.Header.Version
 	o.listener = c.Session.ListenerName
 	o.code = protocol.None
@@ -101,8 +107,10 @@ func newFetchOp(s *Server, c *Call, q *kmsg.FetchRequest) *fetchOp {
 	o.room = nil
 	o.quota = nil
 	o.throttleMs = 0
+	o.refetch = nil
 	if !o.follower {
 		o.room = c.Room
+		o.refetch = c.Faults.Refetch()
 	}
 	if c.Quota != nil && !o.follower {
 		o.quota = c.Quota
@@ -248,6 +256,8 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 			waiting = o.check.by.Load() == nil && !o.hasEnough()
 		case <-o.timer.C:
 			waiting = false
+		case <-o.refetch:
+			waiting = false
 		case <-ctx.Done():
 			waiting = false
 		}
@@ -258,6 +268,12 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 		o.s.Replicas.Unwatch(o.parts[i].id, o)
 	}
 	o.read(true)
+	select {
+	case <-o.refetch: // also if records have ended the wait: they may be newer than the fault
+		o.releaseRecords()
+		o.size, o.copied = 0, 0
+	default:
+	}
 	o.finish()
 }
 

@@ -54,6 +54,9 @@ func ConnectedMembers(servers []*Server) func(group, member string) bool {
 	for _, s := range servers {
 		for key := range s.memberSessions.Range {
 			who := key.(*Session)
+			if who.Peer != nil && who.Peer.HasClosed() {
+				continue
+			}
 			who.members.mu.Lock()
 			for key := range who.members.keys {
 				open[key] = true

@@ -10,7 +10,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker/fault"
 	"weir/broker/fetch"
+	"weir/broker/partition"
 	"weir/broker/share"
 	"weir/broker/telemetry"
 	"weir/config"
@@ -36,7 +38,10 @@ type Server struct {
 	Controller Controller
 	Replicas   Replicas
 	// Scrub returns the state of the last requested scrub. With start, it first starts one.
-	Scrub  func(start bool) scrub.Report
+	Scrub func(start bool) scrub.Report
+	// Clean runs retention and compaction on a replica now.
+	Clean  func(ctx context.Context, id partition.ID) error
+	Faults *fault.Set // of the control API; nil without it
 	Groups Groups
 	Txns   Txns
 	Shares ShareState
@@ -100,6 +105,7 @@ type Server struct {
 	olderTurn     atomic.Uint32 // which partition olderParts begins with
 	// unchangedBelow is nil until the first reset, see BeginReset.
 	unchangedBelow atomic.Pointer[func(topic string, partition int32) int64]
+	resets         atomic.Int64 // calls of BeginReset
 	// memberSessions has a *Session for each open connection that group members use.
 	memberSessions sync.Map
 }
@@ -144,10 +150,14 @@ type Session struct {
 	SoftwareName     string
 	SoftwareVersion  string
 	Login            Login // nil if the listener has no SASL
+	// Peer tells whether the client has closed the connection, which the server notices only after
+	// the pending responses. It is nil if the system cannot tell.
+	Peer interface{ HasClosed() bool }
 
-	sharing  atomic.Bool // the client has opened a share session
-	measured atomic.Bool // the client has used the APIs for client metrics
-	produces waitingProduces
+	isControl bool        // the control API, which has all permissions
+	sharing   atomic.Bool // the client has opened a share session
+	measured  atomic.Bool // the client has used the APIs for client metrics
+	produces  waitingProduces
 	// when the connection last waited for newer metadata without success, by steady.Ms; atomic
 	// because waiting Produce requests run concurrently
 	waitedInVain atomic.Int64
@@ -182,8 +192,11 @@ type Call struct {
 	Session  *Session
 	Body     kmsg.Request
 	Received time.Time
-	Room     Room  // nil means that there is no limit
-	Quota    Quota // nil means that there are no quotas
+	Room     Room         // nil means that there is no limit
+	Quota    Quota        // nil means that there are no quotas
+	Faults   *fault.State // nil means that the request meets no faults
+
+	injection *injection // set for a Fetch or ShareFetch while Faults is active
 }
 
 // Quota is the fetch quota of the client that sent the request. It is valid until the response is

@@ -24,6 +24,8 @@ import (
 // a reset.
 type staleOffsets struct {
 	hasOffsets atomic.Bool
+	// firstFetch is one more than the number of resets at the connection's first Fetch, or 0.
+	firstFetch atomic.Int64
 	mu         sync.Mutex // a waiting Fetch can end while the connection handles another request
 	offsets    map[topicPartition]staleOffset
 }
@@ -137,6 +139,7 @@ func (s *Session) withoutStaleOffsets(
 // BeginReset tells the handlers that a reset will now empty all logs. Only records below the offset
 // that unchangedBelow returns for a partition will be there again.
 func (s *Server) BeginReset(unchangedBelow func(topic string, partition int32) int64) {
+	s.resets.Add(1)
 	s.unchangedBelow.Store(&unchangedBelow)
 }
 
@@ -147,8 +150,13 @@ func (o *fetchOp) rememberOffsets() {
 	if unchangedBelow == nil || o.follower {
 		return
 	}
+	// Without a leader epoch, only the age of the connection tells a reset from a new leader.
+	isNew := o.session.staleOffsets.firstFetch.Load() > o.s.resets.Load()
 	for i := range o.parts {
 		p := &o.parts[i]
+		if p.isInjected || isNew && p.req.LeaderEpoch < 0 && p.res.Code == protocol.NotLeaderOrFollower {
+			continue
+		}
 		switch p.res.Code {
 		case protocol.NotLeaderOrFollower, protocol.FencedLeaderEpoch, protocol.UnknownTopicOrPartition,
 			protocol.UnknownTopicID:

@@ -90,6 +90,7 @@ func gather(opts []Option) *options {
 	for name, value := range config.ForTests() {
 		Set(name, value)(o)
 	}
+	Set("control.enable", "true")(o)
 	for _, opt := range opts {
 		opt(o)
 	}

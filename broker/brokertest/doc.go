@@ -16,5 +16,7 @@
 // members. fsync.enable is false, so that brokers do not wait for the disk. Use [Set] to change
 // them.
 //
+// [Control] writes and reads records, waits for groups, injects faults and stops brokers.
+//
 // Start reading at brokertest.go.
 package brokertest

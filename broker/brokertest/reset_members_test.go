@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
+	"runtime"
 	"slices"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
+	"weir/internal/testwait"
 	"weir/protocol"
 )
 
@@ -199,4 +201,27 @@ func TestResetDropsMembers(t *testing.T) {
 		t.Errorf("the groups %q are left", got)
 	}
 	check(live, protocol.UnknownMemberID)
+}
+
+// The broker reads nothing from a connection while its JoinGroup waits, but a reset sees that the
+// client is gone.
+func TestResetDropsAWaitingMember(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux reports a closed peer without a read")
+	}
+	t.Parallel()
+	b := Start(t)
+	open, waiting := dialPlain(t, b), dialPlain(t, b)
+	joinAs(open, "classic", "g", "first")
+	members := func() int {
+		q := &kmsg.DescribeGroupsRequest{Groups: []string{"g"}}
+		return len(open.call(q).(*kmsg.DescribeGroupsResponse).Groups[0].Members)
+	}
+	waiting.send(classicJoin("g", "second"))
+	testwait.Condition(t, "the second member waits", func() bool { return members() == 2 })
+	waiting.Close()
+	testwait.Condition(t, "a reset removes it", func() bool {
+		Reset(t, b)
+		return members() == 1
+	})
 }

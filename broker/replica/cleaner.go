@@ -110,7 +110,7 @@ func (c *cleaner) cleanLogs(s cleanerSettings, r *replica, job cleanJob) {
 	m := c.m
 	memory := wal.NewCleaner(s.mapBytes, s.loadFactor, s.ioBytes)
 	for r != nil && !m.closed.Load() {
-		c.cleanLog(memory, r, job)
+		_ = c.cleanLog(memory, r, job) // the other logs are not affected
 		if c.settings() != s {
 			return
 		}
@@ -198,8 +198,8 @@ func (r *replica) findCleanJob() (job cleanJob, ratio float64, ok bool) {
 	return job, 0, isReleased
 }
 
-// cleanLog compacts one log.
-func (c *cleaner) cleanLog(memory *wal.Cleaner, r *replica, job cleanJob) {
+// cleanLog compacts one log. It has logged the error that it returns.
+func (c *cleaner) cleanLog(memory *wal.Cleaner, r *replica, job cleanJob) error {
 	m := c.m
 	r.mu.Lock()
 	if r.p == job.p {
@@ -232,13 +232,14 @@ func (c *cleaner) cleanLog(memory *wal.Cleaner, r *replica, job cleanJob) {
 	r.deleteOldSegments() // retention has waited
 	if err != nil {
 		r.cleanFailed(job.p, err)
-		return
+		return err
 	}
 	if stats.To > stats.From {
 		m.log.Debug("log compacted", "log", r.name, "from", stats.From, "to", stats.To,
 			"read", stats.BytesRead, "written", stats.BytesWritten,
 			"records", stats.Records, "kept", stats.Kept)
 	}
+	return nil
 }
 
 // lastRecords returns the last record of each known producer. Compaction must keep these batches.

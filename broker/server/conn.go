@@ -71,6 +71,9 @@ func newConn(s *Server, nc net.Conn, l *Listener) *conn {
 		OnController:     l.Endpoint.Controller,
 		Principal:        "User:ANONYMOUS",
 	}
+	if raw != nil {
+		c.session.Peer = c
+	}
 	c.markUsed()
 	if c.security = s.logins.Listener(l.Endpoint.Name); c.security != nil {
 		c.setUpSecurity()
@@ -129,7 +132,7 @@ func (c *conn) serve(begin func() bool) (again bool) {
 func answersBefore(err error) bool {
 	var refusal *loginError
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
-		errors.Is(err, protocol.ErrMalformed) ||
+		errors.Is(err, protocol.ErrMalformed) || errors.Is(err, api.ErrInjected) ||
 		errors.Is(err, errExpired) || errors.Is(err, errMemory) || errors.As(err, &refusal)
 }
 
@@ -210,6 +213,12 @@ func (c *conn) finishAnswers() {
 	c.releaseRequest()
 	c.queue.end()
 	c.waitForQueue()
+}
+
+// HasClosed implements api.Session.Peer.
+func (c *conn) HasClosed() (closed bool) {
+	err := descriptorOf(c.nc).Control(func(fd uintptr) { closed = stoppedSending(fd) })
+	return closed || err != nil
 }
 
 // abort closes the connection. Its goroutines end soon after.

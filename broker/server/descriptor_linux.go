@@ -21,8 +21,13 @@ const hasDescriptors = true
 // hungUp reports whether the other end of a socket is closed, even if some of its data is still
 // unread. It returns false if the other end has only stopped sending. With TCP, a closed end looks
 // the same as that until this end sends something.
-func hungUp(fd uintptr) bool {
-	p := []unix.PollFd{{Fd: int32(fd), Events: 0}}
+func hungUp(fd uintptr) bool { return hasEvents(fd, 0) }
+
+// stoppedSending is like hungUp, but also true if the other end has only stopped sending.
+func stoppedSending(fd uintptr) bool { return hasEvents(fd, unix.POLLRDHUP) }
+
+func hasEvents(fd uintptr, events int16) bool {
+	p := []unix.PollFd{{Fd: int32(fd), Events: events}}
 	for {
 		_, err := unix.Poll(p, 0)
 		if !syserr.IsInterrupted(err) {

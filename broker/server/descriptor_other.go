@@ -16,6 +16,7 @@ const hasDescriptors = false
 var errNoDescriptors = errors.New("not supported on this system")
 
 func hungUp(uintptr) bool                                      { return true }
+func stoppedSending(uintptr) bool                              { return true }
 func setLowWaterMark(uintptr, int) error                       { return errNoDescriptors }
 func readArrived(uintptr, []byte) (int, error)                 { return 0, errNoDescriptors }
 func isReadable(uintptr) bool                                  { return true }

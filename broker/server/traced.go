@@ -37,6 +37,12 @@ func (c *conn) callHandler(entry *api.Entry, call *api.Call) (api.Response, erro
 	if c.srv.spans != nil && c.api != nil { // nodes log in before there is a broker
 		c.beginSpan(entry, call)
 	}
+	if c.api != nil && !c.session.OnController {
+		call.Faults = c.api.Faults.Load()
+	}
+	if call.Faults.IsActive() && !isNode(call.Header.ClientID) && !fromFollower(call.Body) {
+		return c.api.HandleWithFaults(c.ctx, entry, call)
+	}
 	return entry.Handle(c.api, call)
 }
 

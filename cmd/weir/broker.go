@@ -64,6 +64,9 @@ func runBroker(flags settingFlags, p process) error {
 	defer flush()
 	defer flags.ephemeral.clean(log)()
 	warn(log, warnings)
+	if err == nil {
+		err = flags.ephemeral.secured.Check(static)
+	}
 	if err != nil {
 		return err
 	}
@@ -115,7 +118,7 @@ func runBroker(flags settingFlags, p process) error {
 	}
 	wanted.create(ctx)
 	if flags.ephemeral.on {
-		flags.ephemeral.announce(p.out, addressesOf(static, started, pages, more), started.ready(), log)
+		flags.ephemeral.announce(p.out, flags.ephemeral.addressesOf(static, started, pages, more), started.ready(), log)
 	} else {
 		announce(p, static, started.first, pages)
 	}
@@ -127,6 +130,9 @@ func runBroker(flags settingFlags, p process) error {
 func announce(p process, s *config.Static, b *broker.Broker, pages *web.Server) {
 	ready := strings.Join(append([]string{b.Ready()}, pages.URLs()...), ", ")
 	fmt.Fprintf(p.out, "ready: %s, %d ms\n", ready, time.Since(started).Milliseconds())
+	if url := controlURL(b, pages); url != nil {
+		fmt.Fprintf(p.out, "control_url: %s\n", *url)
+	}
 	if container.IsContainer(p.environ) {
 		container.Announce(p.out, b.NodeID(), s.HasRole("broker"))
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"iter"
 	"log/slog"
 	"net"
 	"net/http"
@@ -13,6 +14,8 @@ import (
 	"sync"
 
 	"weir/broker"
+	"weir/broker/metrics"
+	"weir/broker/trace"
 	"weir/client"
 	"weir/config"
 	"weir/console"
@@ -33,7 +36,11 @@ func (b *running) console(s *config.Static, log *slog.Logger) http.Handler {
 		}
 		setup, err := consoleSetup(s, now.ClientListeners())
 		if err == nil {
-			setup.Log, setup.Trace, setup.Traffic = log, now.TraceProcess, now.Traffic
+			setup.Log = log
+			setup.Traffic = func() metrics.Traffic { return b.Load().Traffic() }
+			setup.Trace = func(ctx context.Context, client string) (iter.Seq[trace.Exchange], bool) {
+				return b.Load().TraceProcess(ctx, client)
+			}
 			if s.String("schema.registry.url") == "" {
 				setup.Client["schema.registry.url"] = b.registry.url
 				setup.RegistryLogin = b.registry.passwords

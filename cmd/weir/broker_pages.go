@@ -18,21 +18,31 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"weir/broker"
+	"weir/broker/control"
 	"weir/cmd/weir/web"
 	"weir/config"
 )
 
 // running is the broker of this process. It is empty until the broker has started.
 type running struct {
-	atomic.Pointer[broker.Broker]
+	first    atomic.Pointer[broker.Broker]
 	started  chan struct{} // closed when the broker has started
 	registry ownRegistry   // does not change after that
 	rest     *restServer   // nor does this; nil without a REST proxy
 }
 
 func (b *running) store(now *broker.Broker) {
-	b.Store(now)
+	b.first.Store(now)
 	close(b.started)
+}
+
+// Load returns the broker, or nil until it has started. The control API can replace it, and leave it
+// stopped.
+func (b *running) Load() *broker.Broker {
+	if first := b.first.Load(); first != nil {
+		return first.Current()
+	}
+	return nil
 }
 
 // await returns the broker when it has started.
@@ -72,6 +82,9 @@ func brokerPages(s *config.Static, b *running, log *slog.Logger) []web.Page {
 		{Pattern: "GET /metrics", Handler: b.metrics(), Always: true},
 		{Pattern: "POST /reset", Handler: foreign.Handler(b.reset(s))},
 	}
+	if s.Bool("control.enable") { // waits must not use up the room for other pages
+		pages = append(pages, web.Page{Pattern: control.Prefix, Handler: http.HandlerFunc(b.control), Always: true})
+	}
 	if s.Bool("http.pprof.enable") {
 		pages = append(pages, []web.Page{
 			{Pattern: "GET /debug/pprof/", Handler: http.HandlerFunc(pprof.Index)},
@@ -80,6 +93,22 @@ func brokerPages(s *config.Static, b *running, log *slog.Logger) []web.Page {
 		}...)
 	}
 	return pages
+}
+
+// control serves the control API.
+func (b *running) control(w http.ResponseWriter, r *http.Request) {
+	if now, err := b.await(r.Context()); err == nil {
+		now.Control().ServeHTTP(w, r)
+	}
+}
+
+// controlURL returns the address of a broker's control API, or nil if it has none.
+func controlURL(b *broker.Broker, pages *web.Server) *string {
+	base := firstURL(pages.URLs())
+	if base == nil || b.Control() == nil {
+		return nil
+	}
+	return new(*base + b.Control().Path())
 }
 
 // healthz answers as long as the process runs.

@@ -1,8 +1,10 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
+	"net"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -112,7 +114,10 @@ func connectToOwn(now *running) ([]kgo.Opt, error) {
 	if err != nil {
 		return nil, err
 	}
-	return append(options, kgo.Dialer(b.Dial)), nil
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		return broker.NewLocal(now.Load()).Dial(ctx, network, address)
+	}
+	return append(options, kgo.Dialer(dial)), nil
 }
 
 // close stops the registry. The broker must still run, so that the registry can leave its group.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"errors"
 	"io"
 	"log/slog"
 	"maps"
@@ -28,15 +29,19 @@ const ephemeralFlag = ephemeral.Flag
 // its tests. docs/ephemeral.md is the promise to these programs.
 type ephemeralBroker struct {
 	on        bool
-	nodes     int                  // the number of brokers
+	nodes     int    // the number of brokers
+	secure    string // the value of --secure
+	secured   ephemeral.Secured
 	sources   []config.Source      // of the settings
 	closed    <-chan struct{}      // closed at the end of standard input; nil if it cannot tell
-	directory *ephemeral.Directory // nil if the user has named a directory
+	directory *ephemeral.Directory // nil if nothing needs one
 }
 
 func (e *ephemeralBroker) addFlag(c *cobra.Command) {
 	c.Flags().BoolVar(&e.on, "ephemeral", false, "for tests in any language: use free ports and a temporary "+
 		"directory, print the addresses as JSON, and stop when standard input is closed")
+	c.Flags().StringVar(&e.secure, "secure", "", "with --ephemeral: make clients use `sasl`, tls or both, and "+
+		"print their settings")
 	e.nodes = 1
 }
 
@@ -53,6 +58,9 @@ func (e *ephemeralBroker) watch() {
 
 // addDefaults puts the settings of an ephemeral broker before those that the user has given.
 func (e *ephemeralBroker) addDefaults(given []config.Source) (_ []config.Source, err error) {
+	if !e.on && e.secure != "" {
+		return nil, errors.New("--secure needs --ephemeral: docs/security.md says how to secure other brokers")
+	}
 	if !e.on {
 		return given, nil
 	}
@@ -62,20 +70,32 @@ func (e *ephemeralBroker) addDefaults(given []config.Source) (_ []config.Source,
 		registryListeners: "http://127.0.0.1:0",
 		restListeners:     "http://127.0.0.1:0",
 		"reset.enable":    "true",
+		"control.enable":  "true",
 	}
 	maps.Copy(defaults, config.ForTests())
-	names := func(s config.Source) bool {
-		_, one := s.Lookup("log.dir")
-		_, several := s.Lookup("log.dirs")
-		return one || several
+	isGiven := func(key string) bool {
+		return slices.ContainsFunc(given, func(s config.Source) bool {
+			_, ok := s.Lookup(key)
+			return ok
+		})
 	}
-	if !slices.ContainsFunc(given, names) {
+	hasDirs := isGiven("log.dir") || isGiven("log.dirs")
+	if !hasDirs || e.secure != "" {
 		if e.directory, err = ephemeral.NewDirectory(); err != nil {
 			return nil, err
 		}
+	}
+	if !hasDirs {
 		defaults["log.dirs"] = e.directory.Data()
 	}
-	e.sources = slices.Insert(given, 0, config.FromMap(ephemeralFlag, defaults))
+	e.sources = []config.Source{config.FromMap(ephemeralFlag, defaults)}
+	if e.secure != "" {
+		if e.secured, err = e.directory.Secure(e.secure, isGiven("authorizer.class.name")); err != nil {
+			return nil, err
+		}
+		e.sources = append(e.sources, config.FromMap("--secure", e.secured.Broker))
+	}
+	e.sources = append(e.sources, given...)
 	return e.sources, nil
 }
 
@@ -127,11 +147,13 @@ type addresses struct {
 	REST      *string `json:"rest_url"`
 	Console   *string `json:"console_url"`
 	Reset     *string `json:"reset_url"`
+	Control   *string `json:"control_url"`
+	ephemeral.Secured
 }
 
 // addressesOf returns the addresses of brokers that have started, with their services.
-func addressesOf(s *config.Static, n *nodes, pages *web.Server, more *services) addresses {
-	var a addresses
+func (e *ephemeralBroker) addressesOf(s *config.Static, n *nodes, pages *web.Server, more *services) addresses {
+	a := addresses{Control: controlURL(n.first, pages), Secured: e.secured}
 	var bootstrap []string
 	for _, b := range n.brokers() {
 		if all := b.ClientListeners(); len(all) > 0 {

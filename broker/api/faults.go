@@ -1,0 +1,223 @@
+package api
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker/fault"
+	"weir/protocol"
+	"weir/protocol/refusal"
+)
+
+// ErrInjected closes a connection because of an injected fault. The responses to earlier requests
+// must still be written, so that only the selected request is affected.
+var ErrInjected = errors.New("a fault of the control API closes the connection")
+
+// injection is a request while there are faults or observers. It waits on the goroutine of the
+// connection, so later requests cannot overtake it.
+type injection struct {
+	ctx     context.Context // done when the connection is closed
+	s       *Server
+	call    *Call
+	request fault.Request
+	fault   *fault.Fault // nil if none hits the request
+	fired   bool
+}
+
+// HandleWithFaults calls the handler of a client's request, and carries out the fault of c.Faults
+// that matches it. ctx is done when the connection is closed.
+func (s *Server) HandleWithFaults(ctx context.Context, e *Entry, c *Call) (Response, error) {
+	x := &injection{ctx: ctx, s: s, call: c}
+	switch c.Body.(type) {
+	case *kmsg.FetchRequest, *kmsg.ShareFetchRequest:
+		c.injection = x // only the handler knows the partitions of the session
+	default:
+		if err := x.begin(nil); err != nil {
+			return nil, err
+		}
+		if x.code() != protocol.None {
+			return x.end(x.fail(e))
+		}
+	}
+	return x.end(e.Handle(s, c))
+}
+
+// begin finds the fault for the request, and fires it unless the work comes first.
+func (x *injection) begin(partitions iter.Seq2[string, int32]) error {
+	x.request = fault.Request{
+		Body:       x.call.Body,
+		ClientID:   string(x.call.Header.ClientID),
+		Broker:     x.s.NodeID,
+		Partitions: partitions,
+		TopicID: func(name string) (id protocol.UUID) {
+			if t := x.s.Image().Topic(name); t != nil {
+				id = t.ID
+			}
+			return id
+		},
+	}
+	if x.fault = x.call.Faults.Claim(&x.request); x.fault == nil || x.fault.After {
+		return nil
+	}
+	return x.fire()
+}
+
+func (x *injection) code() protocol.Code {
+	if x.fault == nil {
+		return protocol.None
+	}
+	return x.fault.Code
+}
+
+func (x *injection) fire() error {
+	x.fired = true
+	x.s.Log.Info("a fault of the control API hits a request", "fault", x.fault.ID,
+		"request", kmsg.NameForKey(x.call.Header.Key), "client.id", x.request.ClientID)
+	if err := x.fault.Fire(x.ctx); err != nil {
+		return err
+	}
+	x.call.Received = x.s.Now() // the delay does not count towards the request's own timeout
+	if x.fault.Disconnect {
+		return ErrInjected
+	}
+	return nil
+}
+
+// end fires a fault that comes after the work, when the response is ready.
+func (x *injection) end(resp Response, err error) (Response, error) {
+	if x.fault == nil || x.fired {
+		return resp, err
+	}
+	resp, err = awaitResponse(x.ctx, resp, err)
+	if err = errors.Join(err, x.fire()); err != nil {
+		if r, ok := resp.(Streamed); ok {
+			r.Release()
+		}
+		return nil, err
+	}
+	return resp, nil
+}
+
+// fail returns a response in which the selected parts of the request have the error. The handler
+// gets the other parts as a request of their own.
+func (x *injection) fail(e *Entry) (Response, error) {
+	body, err := copyRequest(x.call.Body) // the response must not alias the frame
+	if err != nil {
+		return nil, err
+	}
+	handle := func(q kmsg.Request) (kmsg.Response, error) {
+		call := *x.call
+		call.Body = q
+		return x.s.handleAndWait(x.ctx, e, &call)
+	}
+	if _, ok := body.(*kmsg.MetadataRequest); ok {
+		return x.failTopics(handle(body))
+	}
+	x.request.Body = body
+	selected, rest := x.fault.Split(&x.request)
+	if selected == nil { // its topic was deleted since the match
+		return handle(body)
+	}
+	failure := refusal.Of(selected, x.fault.Code, fmt.Sprintf("Injected by fault %d of the control API.", x.fault.ID))
+	var resp kmsg.Response
+	if x.fault.After {
+		_, err = handle(selected)
+	}
+	if rest != nil && err == nil {
+		resp, err = handle(rest)
+	}
+	switch q, isProduce := body.(*kmsg.ProduceRequest); {
+	case err != nil:
+		return nil, err
+	case isProduce && q.Acks == 0:
+		return nil, ErrInjected
+	case resp == nil:
+		return failure, nil
+	}
+	fault.Merge(resp, failure)
+	return resp, nil
+}
+
+// failTopics puts the error into the selected topics of a Metadata response, which keeps its brokers.
+func (x *injection) failTopics(resp kmsg.Response, err error) (Response, error) {
+	if err != nil {
+		return nil, err
+	}
+	topics := resp.(*kmsg.MetadataResponse).Topics
+	for i := range topics {
+		if t := &topics[i]; t.Topic != nil && x.fault.Selects(*t.Topic, -1) {
+			t.ErrorCode, t.Partitions = int16(x.fault.Code), nil
+		}
+	}
+	return resp, nil
+}
+
+// injectFault applies the fault that matches a planned Fetch.
+func (o *fetchOp) injectFault(x *injection) error {
+	err := x.begin(func(yield func(string, int32) bool) {
+		for i := 0; i < len(o.parts) && yield(o.parts[i].name, o.parts[i].id.Partition); {
+			i++
+		}
+	})
+	if err != nil || x.code() == protocol.None {
+		return err
+	}
+	for i := range o.parts {
+		if p := &o.parts[i]; x.fault.FailsSession() || x.fault.Selects(p.name, p.id.Partition) {
+			p.code, p.isInjected = x.fault.Code, true
+		}
+	}
+	return nil
+}
+
+// finishInjected completes a Fetch that an error has hit. It does not wait for records.
+func (o *fetchOp) finishInjected(x *injection) {
+	o.finish()
+	if x.fault.FailsSession() {
+		o.code, o.sessionID = x.fault.Code, 0
+		clear(o.send)
+	}
+}
+
+// notePositions tells the observers which partitions the client has a valid position in.
+func (o *fetchOp) notePositions(x *injection) {
+	for i := range o.parts {
+		if p := &o.parts[i]; p.code == protocol.None && p.res.Code == protocol.None {
+			x.call.Faults.NoteFetch(o.session,
+				fault.Reader{ClientID: x.request.ClientID, Topic: p.name, Partition: p.id.Partition})
+		}
+	}
+}
+
+// injectFault applies the fault that matches a planned ShareFetch, and reports whether it is an error.
+func (o *shareFetchOp) injectFault(x *injection) (failed bool, err error) {
+	img, parts := o.s.Image(), o.fetch.Parts
+	nameOf := func(i int) string {
+		if t := img.TopicByID(parts[i].ID.Topic); t != nil {
+			return t.Name
+		}
+		return ""
+	}
+	err = x.begin(func(yield func(string, int32) bool) {
+		for i := 0; i < len(parts) && yield(nameOf(i), parts[i].ID.Partition); {
+			i++
+		}
+	})
+	if err != nil || x.code() == protocol.None {
+		return false, err
+	}
+	if x.fault.FailsSession() {
+		o.code, o.fetch.Parts = x.fault.Code, nil
+		return true, nil
+	}
+	for i := range parts {
+		if x.fault.Selects(nameOf(i), parts[i].ID.Partition) {
+			parts[i].Code = x.fault.Code
+		}
+	}
+	return true, nil
+}

@@ -1,0 +1,232 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker/api"
+	"weir/protocol/record"
+)
+
+// Group is the state of a group of any type.
+type Group struct {
+	Name       string     `json:"group"`
+	Type       string     `json:"type"` // classic, consumer, share or streams
+	State      string     `json:"state"`
+	Members    []Member   `json:"members"`
+	Partitions []Position `json:"partitions"`
+
+	missing []string                 // subscribed topics that do not exist
+	offsets map[topicPartition]int64 // committed
+}
+
+// Member is a member of a group.
+type Member struct {
+	ID         string `json:"member_id"`
+	InstanceID string `json:"instance_id"`
+	ClientID   string `json:"client_id"`
+
+	topics      []string // subscribed or assigned
+	assigned    []topicPartition
+	isConnected bool
+}
+
+// Position is the progress of a group in a partition.
+type Position struct {
+	Topic     string `json:"topic"`
+	Partition int32  `json:"partition"`
+	MemberID  string `json:"member_id"` // "" if it is not assigned
+	Committed *int64 `json:"committed"`
+	End       int64  `json:"end"`
+	// Lag counts the offsets from Committed, or else from the log start offset, to End. Transaction
+	// markers and aborted records have offsets too, so a group can have caught up with a lag.
+	Lag      int64 `json:"lag"`
+	CaughtUp bool  `json:"caught_up"`
+
+	hasValidOffset bool // a consumer would begin at Committed
+	isHeld         bool // by an open transaction
+}
+
+type topicPartition struct {
+	topic     string
+	partition int32
+}
+
+// maxShown limits the members and the partitions in a message.
+const maxShown = 20
+
+// String describes the group for an error message. Partitions that are behind come first.
+func (g *Group) String() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "the %s group is %s with %d members", g.Type, g.State, len(g.Members))
+	for _, m := range g.Members[:min(len(g.Members), maxShown)] {
+		fmt.Fprintf(&b, "\n  member %q: client id %q, %d partitions", m.ID, m.ClientID, len(m.assigned))
+		if !m.isConnected {
+			b.WriteString(", not connected")
+		}
+	}
+	behind := slices.DeleteFunc(slices.Clone(g.Partitions), func(p Position) bool { return p.CaughtUp })
+	all := append(behind, slices.DeleteFunc(slices.Clone(g.Partitions), func(p Position) bool { return !p.CaughtUp })...)
+	for _, p := range all[:min(len(all), maxShown)] {
+		committed := "no committed offset"
+		if p.Committed != nil {
+			committed = fmt.Sprint("committed ", *p.Committed)
+		}
+		fmt.Fprintf(&b, "\n  %s-%d: %s, end %d, lag %d", p.Topic, p.Partition, committed, p.End, p.Lag)
+		if p.MemberID == "" {
+			b.WriteString(", not assigned")
+		}
+		if p.isHeld {
+			b.WriteString(", a transaction is open")
+		}
+	}
+	if len(all) > maxShown {
+		fmt.Fprintf(&b, "\n  and %d more partitions", len(all)-maxShown)
+	}
+	return b.String()
+}
+
+// atCoordinator calls f with the handlers of a group's coordinator.
+func (c *Control) atCoordinator(
+	ctx context.Context, v view, name string, f func(context.Context, *api.Server) error,
+) error {
+	if name == "" {
+		return invalid("group is missing")
+	}
+	topic, partition := v.server.GroupPartition(name)
+	if v.Topic(topic) == nil {
+		return notFound("group %q does not exist, and there are no other groups", name)
+	}
+	return c.atLeader(ctx, v, topic, partition, f)
+}
+
+// listGroups returns the groups that a broker coordinates.
+func listGroups(ctx context.Context, s *api.Server) ([]kmsg.ListGroupsResponseGroup, error) {
+	resp, err := ask(ctx, s, &kmsg.ListGroupsRequest{}, 5)
+	if err != nil {
+		return nil, err
+	}
+	return resp.(*kmsg.ListGroupsResponse).Groups, nil
+}
+
+// readGroup returns a group with its members and offsets, but without Partitions.
+func (c *Control) readGroup(ctx context.Context, v view, name string) (g *Group, err error) {
+	err = c.atCoordinator(ctx, v, name, func(ctx context.Context, s *api.Server) error {
+		// OffsetFetch comes first, because it fails if the broker is not the coordinator yet.
+		offsets, err := committedOffsets(ctx, s, name)
+		if err != nil {
+			return err
+		}
+		all, err := listGroups(ctx, s)
+		i := slices.IndexFunc(all, func(x kmsg.ListGroupsResponseGroup) bool { return x.Group == name })
+		if err != nil || i < 0 {
+			return err
+		}
+		if g, err = describeMembers(ctx, s, name, all[i].GroupType); err != nil {
+			return err
+		}
+		if g.offsets = offsets; g.Type == "share" {
+			g.offsets, err = shareOffsets(ctx, s, name)
+		}
+		return err
+	})
+	if err == nil && g == nil {
+		return nil, notFound("group %q does not exist", name)
+	}
+	return g, err
+}
+
+func committedOffsets(ctx context.Context, s *api.Server, name string) (map[topicPartition]int64, error) {
+	resp, err := ask(ctx, s, &kmsg.OffsetFetchRequest{Group: name}, 7)
+	if err != nil {
+		return nil, err
+	}
+	offsets := map[topicPartition]int64{}
+	for _, t := range resp.(*kmsg.OffsetFetchResponse).Topics {
+		for _, p := range t.Partitions {
+			offsets[topicPartition{t.Topic, p.Partition}] = p.Offset
+		}
+	}
+	return offsets, nil
+}
+
+func shareOffsets(ctx context.Context, s *api.Server, name string) (map[topicPartition]int64, error) {
+	resp, err := ask(ctx, s, &kmsg.DescribeShareGroupOffsetsRequest{
+		Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: name}},
+	}, 0)
+	if err != nil {
+		return nil, err
+	}
+	offsets := map[topicPartition]int64{}
+	for _, t := range resp.(*kmsg.DescribeShareGroupOffsetsResponse).Groups[0].Topics {
+		for _, p := range t.Partitions {
+			offsets[topicPartition{t.Topic, p.Partition}] = p.StartOffset
+		}
+	}
+	return offsets, nil
+}
+
+// describeGroup returns a group with its Partitions: those of the topics that its members subscribe
+// to, or without members, of the topics for which it has offsets. It reads the logs after the offsets,
+// so a group never seems to be further than it is.
+func (c *Control) describeGroup(ctx context.Context, v view, name string) (*Group, error) {
+	g, err := c.readGroup(ctx, v, name)
+	if err != nil {
+		return nil, err
+	}
+	var topics []string
+	owners := map[topicPartition]string{}
+	for _, m := range g.Members {
+		topics = append(topics, m.topics...)
+		for _, tp := range m.assigned {
+			owners[tp] = m.ID
+		}
+	}
+	for tp := range g.offsets {
+		if len(g.Members) == 0 {
+			topics = append(topics, tp.topic)
+		}
+	}
+	slices.Sort(topics)
+	for _, topic := range slices.Compact(topics) {
+		t := v.Topic(topic)
+		if t == nil {
+			g.missing = append(g.missing, topic)
+			continue
+		}
+		for partition := range int32(len(t.Partitions)) {
+			tp := topicPartition{topic, partition}
+			p := Position{Topic: topic, Partition: partition, MemberID: owners[tp]}
+			if offset, ok := g.offsets[tp]; ok && offset >= 0 {
+				p.Committed = &offset
+			}
+			if err := c.measure(ctx, v, &p); err != nil {
+				return nil, err
+			}
+			g.Partitions = append(g.Partitions, p)
+		}
+	}
+	return g, nil
+}
+
+// measure compares the committed offset of a position with the log.
+func (c *Control) measure(ctx context.Context, v view, p *Position) error {
+	b, err := c.bounds(ctx, v, p.Topic, p.Partition)
+	if err != nil {
+		return err
+	}
+	s := scan{topic: p.Topic, partition: p.Partition, next: b.start, end: b.stable, committed: true}
+	if p.hasValidOffset = p.Committed != nil && b.start <= *p.Committed && *p.Committed <= b.end; p.hasValidOffset {
+		s.next = *p.Committed
+	}
+	p.End, p.Lag, p.isHeld = b.end, b.end-s.next, b.stable < b.end
+	p.CaughtUp = !p.isHeld
+	return c.scan(ctx, v, &s, batchBytes, func(*record.Record) bool {
+		p.CaughtUp = false
+		return false
+	})
+}

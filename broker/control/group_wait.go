@@ -1,0 +1,136 @@
+package control
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"weir/broker/api"
+	"weir/broker/fault"
+)
+
+// WaitPositions waits until a group has at least so many members, and will deliver all records that are
+// written from then on. An assignment is not enough: a member that has yet to look up the end of a
+// partition would skip them.
+func (c *Control) WaitPositions(ctx context.Context, group string, members int) (*Group, error) {
+	var observer *fault.Observer
+	var observed string // the assignment during which observer has watched
+	defer func() { observer.Close() }()
+	return c.waitFor(ctx, group, "have its positions", max(members, 1), func(g *Group, err error) error {
+		if err != nil {
+			observed = ""
+			return err
+		}
+		if len(g.missing) > 0 {
+			return notYet("it subscribes to topic %q, which does not exist: create the topic first", g.missing[0])
+		}
+		if i := slices.IndexFunc(g.Partitions, func(p Position) bool { return p.MemberID == "" }); i >= 0 {
+			return notYet("%s-%d is not assigned", g.Partitions[i].Topic, g.Partitions[i].Partition)
+		}
+		i := slices.IndexFunc(g.Partitions, func(p Position) bool { return !p.hasValidOffset })
+		switch {
+		case i < 0:
+			return nil
+		case g.Type == "share": // its first ShareFetch stores the start offset
+			return notYet("no member has fetched %s-%d", g.Partitions[i].Topic, g.Partitions[i].Partition)
+		}
+		if now := fmt.Sprint(g.Members); now != observed {
+			observer.Close()
+			observer, observed = c.faults.Observe(), now
+		}
+		return c.checkFetches(ctx, g, observer)
+	})
+}
+
+// checkFetches returns a temporary error unless all partitions without an offset were fetched by their
+// members. A Fetch has only a client id, which members of other groups can share. So there must be a
+// connection for each of them.
+func (c *Control) checkFetches(ctx context.Context, g *Group, observer *fault.Observer) error {
+	others := map[fault.Reader]int{}
+	err := c.eachRunning(ctx, func(ctx context.Context, s *api.Server) error {
+		all, err := listGroups(ctx, s)
+		for _, listed := range all {
+			if listed.Group == g.Name || listed.GroupState == "Empty" {
+				continue
+			}
+			other, err := describeMembers(ctx, s, listed.Group, listed.GroupType)
+			if err != nil {
+				return err
+			}
+			for _, m := range other.Members {
+				for _, tp := range m.assigned {
+					if m.isConnected && other.Type != "share" {
+						others[fault.Reader{ClientID: m.ClientID, Topic: tp.topic, Partition: tp.partition}]++
+					}
+				}
+			}
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	for _, p := range g.Partitions {
+		m := g.Members[slices.IndexFunc(g.Members, func(m Member) bool { return m.ID == p.MemberID })]
+		r := fault.Reader{ClientID: m.ClientID, Topic: p.Topic, Partition: p.Partition}
+		switch n := observer.Connections(r); {
+		case p.hasValidOffset || n > others[r]:
+		case n == 0:
+			return notYet("client %q has not fetched %s-%d: it must be polling during the wait", m.ClientID, p.Topic,
+				p.Partition)
+		default:
+			return notYet("only %d of the %d consumers with client id %q have fetched %s-%d: give each group its own "+
+				"client id", n, others[r]+1, m.ClientID, p.Topic, p.Partition)
+		}
+	}
+	return nil
+}
+
+// WaitCaughtUp waits until a group has at least so many members, and has committed all records of its
+// topics.
+func (c *Control) WaitCaughtUp(ctx context.Context, group string, members int) (*Group, error) {
+	return c.waitFor(ctx, group, "catch up", members, func(g *Group, err error) error {
+		if err == nil && slices.ContainsFunc(g.Partitions, func(p Position) bool { return !p.CaughtUp }) {
+			return notYet("it has not committed all records")
+		}
+		return err
+	})
+}
+
+// waitFor describes a group until check returns nil. check gets an error if the group is not stable or
+// has no partitions.
+func (c *Control) waitFor(
+	ctx context.Context, name, goal string, members int, check func(*Group, error) error,
+) (g *Group, err error) {
+	err = retry(ctx, fmt.Sprintf("waiting for group %q to %s", name, goal), func() error {
+		v, err := c.view(ctx)
+		if err == nil {
+			g, err = c.describeGroup(ctx, v, name)
+		}
+		if statusOf(err) == http.StatusNotFound {
+			err = notYet("%v", err)
+		}
+		if err != nil {
+			return check(nil, err)
+		}
+		switch {
+		case len(g.Members) < members:
+			err = notYet("it has %d of %d members", len(g.Members), members)
+		case len(g.Members) > 0 && g.State != "Stable":
+			err = notYet("it is rebalancing")
+		case len(g.Partitions) == 0 && len(g.missing) > 0:
+			err = notYet("it subscribes to topic %q, which does not exist: create the topic first", g.missing[0])
+		case len(g.Partitions) == 0:
+			err = notYet("it has no partitions")
+		}
+		if err = check(g, err); err != nil {
+			return fmt.Errorf("%w; %v", err, g)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return g, nil
+}

@@ -1,0 +1,210 @@
+package control
+
+import (
+	"bytes"
+	"context"
+	"crypto/subtle"
+	"encoding/json"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/broker/fault"
+	"weir/internal/recordjson"
+)
+
+// Prefix is the beginning of the API's path, which the secret follows.
+const Prefix = "/control/"
+
+const maxRequestBytes = 64 << 20
+
+// Path returns the path at which ServeHTTP serves the API. It contains the secret.
+func (c *Control) Path() string { return Prefix + c.secret }
+
+// ServeHTTP serves the operations below Path.
+func (c *Control) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	result, err := c.serve(w, r)
+	w.Header().Set("Content-Type", "application/json")
+	if err != nil {
+		w.WriteHeader(statusOf(err))
+		result = map[string]any{"error": err.Error()}
+	} else if result == nil {
+		result = struct{}{}
+	}
+	_ = json.NewEncoder(w).Encode(result) // fails only if the client has disconnected
+}
+
+func (c *Control) serve(w http.ResponseWriter, r *http.Request) (any, error) {
+	secret, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), "/")
+	if subtle.ConstantTimeCompare([]byte(secret), []byte(c.secret)) != 1 {
+		return nil, notFound("this is not the control_url of this broker, which changes at each start")
+	}
+	if r.Method != http.MethodPost {
+		w.Header().Set("Allow", http.MethodPost)
+		return nil, &statusError{http.StatusMethodNotAllowed, "all operations of the control API take a POST"}
+	}
+	if err := new(http.CrossOriginProtection).Check(r); err != nil {
+		return nil, &statusError{http.StatusForbidden, err.Error()}
+	}
+	timeout := DefaultTimeout
+	if text := r.URL.Query().Get("timeout_ms"); text != "" {
+		ms, err := strconv.ParseUint(text, 10, 31)
+		if err != nil || ms == 0 {
+			return nil, invalid("timeout_ms=%s is not a positive number of milliseconds", text)
+		}
+		timeout = time.Duration(ms) * time.Millisecond
+	}
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))
+	if err != nil {
+		return nil, invalid("cannot read the request, which can have %d MiB: %v", maxRequestBytes>>20, err)
+	}
+	if len(bytes.TrimSpace(body)) == 0 {
+		body = []byte("{}")
+	}
+	var names []string
+	for _, op := range c.operations() {
+		if names = append(names, "/"+op.name); op.name != name {
+			continue
+		}
+		if err := recordjson.Decode(body, op.fields); err != nil {
+			return nil, invalid("invalid request for /%s: %v", name, err)
+		}
+		ctx, cancel := context.WithTimeout(r.Context(), timeout)
+		defer cancel()
+		return op.run(ctx)
+	}
+	return nil, notFound("unknown operation %q: use one of %s", "/"+name, strings.Join(names, ", "))
+}
+
+// httpOperation is an operation for one request, which is decoded into fields before run is called.
+type httpOperation struct {
+	name   string
+	fields any
+	run    func(context.Context) (any, error)
+}
+
+// operations lists all operations. docs/control.md describes them.
+func (c *Control) operations() []httpOperation {
+	var (
+		none     struct{}
+		newTopic Topic
+		query    Query
+		rewind   Rewinding
+		write    writeRequest
+		wait     waitRequest
+		spec     faultRequest
+		topic    struct{ Topic string }
+		group    struct{ Group string }
+		evict    struct{ Group, Member string }
+		id       struct{ ID int64 }
+		hits     struct{ ID, Hits int64 }
+		start    struct{ Broker *int32 }
+		stop     struct {
+			Broker *int32
+			Crash  bool
+		}
+		move struct {
+			Topic     string
+			Partition int32
+			Broker    *int32
+		}
+		fence struct {
+			ID string `json:"transactional_id"`
+		}
+	)
+	brokers := func(err error) (any, error) { return map[string]any{"brokers": c.Brokers()}, err }
+	return []httpOperation{
+		{"topics/create", &newTopic, func(ctx context.Context) (any, error) { return nil, c.CreateTopic(ctx, newTopic) }},
+		{"topics/clean", &topic, func(ctx context.Context) (any, error) { return nil, c.Clean(ctx, topic.Topic) }},
+		{"records/write", &write, func(ctx context.Context) (any, error) { return write.run(ctx, c) }},
+		{"records/read", &query, func(ctx context.Context) (any, error) {
+			records, err := c.Read(ctx, query)
+			return map[string]any{"records": records}, err
+		}},
+		{"groups/describe", &group, func(ctx context.Context) (any, error) { return c.Describe(ctx, group.Group) }},
+		{"groups/wait", &wait, func(ctx context.Context) (any, error) { return wait.run(ctx, c) }},
+		{"groups/rebalance", &group, func(ctx context.Context) (any, error) { return nil, c.Rebalance(ctx, group.Group) }},
+		{"groups/evict", &evict, func(ctx context.Context) (any, error) {
+			return nil, c.Evict(ctx, evict.Group, evict.Member)
+		}},
+		{"groups/rewind", &rewind, func(ctx context.Context) (any, error) { return nil, c.Rewind(ctx, rewind) }},
+		{"faults/add", &spec, func(context.Context) (any, error) { return spec.run(c) }},
+		{"faults/get", &hits, func(ctx context.Context) (any, error) { return c.WaitFault(ctx, hits.ID, int(hits.Hits)) }},
+		{"faults/remove", &id, func(context.Context) (any, error) { return c.RemoveFault(id.ID) }},
+		{"faults/list", &none, func(context.Context) (any, error) { return map[string]any{"faults": c.Faults()}, nil }},
+		{"brokers/list", &none, func(context.Context) (any, error) { return brokers(nil) }},
+		{"brokers/stop", &stop, func(ctx context.Context) (any, error) {
+			return brokers(c.Stop(ctx, stop.Broker, stop.Crash))
+		}},
+		{"brokers/start", &start, func(ctx context.Context) (any, error) { return brokers(c.Start(ctx, start.Broker)) }},
+		{"brokers/restart", &stop, func(ctx context.Context) (any, error) {
+			return brokers(c.Restart(ctx, stop.Broker, stop.Crash))
+		}},
+		{"leaders/move", &move, func(ctx context.Context) (any, error) {
+			leader, err := c.MoveLeader(ctx, move.Topic, move.Partition, move.Broker)
+			return map[string]any{"broker": leader}, err
+		}},
+		{"producers/fence", &fence, func(ctx context.Context) (any, error) { return nil, c.Fence(ctx, fence.ID) }},
+	}
+}
+
+type writeRequest struct {
+	Topic       string
+	Partitioner Partitioner
+	Records     []json.RawMessage
+}
+
+func (q *writeRequest) run(ctx context.Context, c *Control) (any, error) {
+	records := make([]NewRecord, len(q.Records))
+	for i, text := range q.Records {
+		r, err := recordjson.Parse(text)
+		switch {
+		case err != nil:
+			return nil, invalid("record %d: %v", i+1, err)
+		case r.Unknown != "":
+			return nil, invalid("record %d: %s", i+1, r.Unknown)
+		case r.Key.Schema != 0 || r.Value.Schema != 0:
+			return nil, invalid("record %d: keySchema and valueSchema are not supported: send the encoded bytes", i+1)
+		}
+		records[i] = NewRecord{Key: r.Key.Bytes, Value: r.Value.Bytes, Partition: r.Partition}
+		if r.HasTime {
+			records[i].Timestamp = &r.Timestamp
+		}
+		for _, h := range r.Headers {
+			records[i].Headers = append(records[i].Headers, Header(h))
+		}
+	}
+	written, err := c.Write(ctx, q.Topic, q.Partitioner, records)
+	return map[string]any{"records": written}, err
+}
+
+type waitRequest struct {
+	Group, Until string
+	Members      int
+}
+
+func (q *waitRequest) run(ctx context.Context, c *Control) (any, error) {
+	switch q.Until {
+	case "positions":
+		return c.WaitPositions(ctx, q.Group, q.Members)
+	case "caught_up":
+		return c.WaitCaughtUp(ctx, q.Group, q.Members)
+	}
+	return nil, invalid("until is %q: use positions or caught_up", q.Until)
+}
+
+type faultRequest struct {
+	fault.Spec
+	DelayText string `json:"delay"`
+}
+
+func (q *faultRequest) run(c *Control) (_ any, err error) {
+	if q.DelayText != "" {
+		if q.Delay, err = time.ParseDuration(q.DelayText); err != nil {
+			return nil, invalid("delay is %q: use a time with a unit, such as 200ms", q.DelayText)
+		}
+	}
+	return c.AddFault(q.Spec)
+}

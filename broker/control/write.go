@@ -1,0 +1,176 @@
+package control
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"hash/crc32"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker/api"
+	"weir/broker/fixtures"
+	"weir/protocol"
+	"weir/protocol/record"
+)
+
+// NewRecord is a record to write.
+type NewRecord struct {
+	Key, Value []byte // nil for null
+	Headers    []Header
+	Partition  *int32 // nil: the key chooses it, or all partitions take turns
+	Timestamp  *int64 // in milliseconds since 1970; nil for now
+}
+
+// Header is a header of a record.
+type Header struct {
+	Key   string `json:"key"`
+	Value []byte `json:"value_base64"`
+}
+
+// Written is where a record was written.
+type Written struct {
+	Partition int32 `json:"partition"`
+	Offset    int64 `json:"offset"`
+}
+
+// Partitioner is the hash function that chooses the partition of a key.
+type Partitioner string
+
+// The partitioners. "" stands for Murmur2.
+const (
+	Murmur2 Partitioner = "murmur2" // of Java, KafkaJS and franz-go
+	CRC32   Partitioner = "crc32"   // of librdkafka
+)
+
+// batchBytes is the size that a batch exceeds only if it has a single record.
+const batchBytes = 16 << 10
+
+// Write writes records with acks=all. It creates the topic if the broker creates topics on first use.
+// An error says how many records were written before it.
+func (c *Control) Write(ctx context.Context, topic string, by Partitioner, records []NewRecord) ([]Written, error) {
+	if by != "" && by != Murmur2 && by != CRC32 {
+		return nil, invalid("unknown partitioner %q: use %s or %s", by, Murmur2, CRC32)
+	}
+	v, err := c.ensureTopic(ctx, topic)
+	if err != nil {
+		return nil, err
+	}
+	written := make([]Written, len(records))
+	byPartition := make([][]int, len(v.Topic(topic).Partitions))
+	for i, r := range records {
+		if _, err := v.topic(topic, r.Partition); err != nil {
+			return nil, err
+		}
+		if r.Timestamp != nil && *r.Timestamp < 0 {
+			return nil, invalid("record %d: the timestamp %d is before 1970", i+1, *r.Timestamp)
+		}
+		p := c.partitionOf(r, by, int32(len(byPartition)))
+		byPartition[p] = append(byPartition[p], i)
+	}
+	done, now := 0, v.server.Now().UnixMilli()
+	for p, left := range byPartition {
+		for len(left) > 0 {
+			batch, n := buildBatch(records, left, now)
+			base, err := c.produce(ctx, topic, int32(p), batch)
+			if err != nil {
+				return nil, fmt.Errorf("%w (%d of %d records were written before)", err, done, len(records))
+			}
+			for j, i := range left[:n] {
+				written[i] = Written{int32(p), base + int64(j)}
+			}
+			left, done = left[n:], done+n
+		}
+	}
+	return written, nil
+}
+
+// ensureTopic returns a view that has the topic.
+func (c *Control) ensureTopic(ctx context.Context, topic string) (v view, err error) {
+	created := false
+	err = retry(ctx, fmt.Sprintf("creating topic %q", topic), func() error {
+		if v, err = c.view(ctx); err != nil {
+			return err
+		}
+		if _, err = v.topic(topic, nil); err == nil || topic == "" {
+			return err
+		}
+		if !v.server.Config.Bool("auto.create.topics.enable") {
+			return notFound("%v, and auto.create.topics.enable is false: create it first", err)
+		}
+		if err = c.create(ctx, v, Topic{Name: topic}); err != nil && !errors.Is(err, protocol.TopicAlreadyExists) {
+			return err
+		}
+		created = true
+		return notYet("it is not in the metadata yet")
+	})
+	if err == nil && created {
+		err = c.awaitMetadata(ctx)
+	}
+	return v, err
+}
+
+func (c *Control) partitionOf(r NewRecord, by Partitioner, partitions int32) int32 {
+	switch {
+	case r.Partition != nil:
+		return *r.Partition
+	case r.Key != nil && by == CRC32:
+		return int32(crc32.ChecksumIEEE(r.Key) % uint32(partitions))
+	case r.Key != nil:
+		return fixtures.PartitionOf(r.Key, partitions)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.turn++
+	return int32((c.turn - 1) % int64(partitions))
+}
+
+// buildBatch returns a batch of the first n records that indexes names.
+func buildBatch(records []NewRecord, indexes []int, now int64) (batch []byte, n int) {
+	var b record.Builder
+	for _, i := range indexes {
+		r := &records[i]
+		size, headers := len(r.Key)+len(r.Value), make([]record.Header, len(r.Headers))
+		for j, h := range r.Headers {
+			size += len(h.Key) + len(h.Value)
+			headers[j] = record.Header{Key: h.Key, Value: h.Value}
+		}
+		if b.Count() > 0 && b.Size()+size > batchBytes {
+			break
+		}
+		ms := now
+		if r.Timestamp != nil {
+			ms = *r.Timestamp
+		}
+		b.Add(ms, r.Key, r.Value, headers...)
+	}
+	return b.Bytes(), b.Count()
+}
+
+// produce appends a batch, and returns its first offset.
+func (c *Control) produce(ctx context.Context, topic string, partition int32, batch []byte) (base int64, err error) {
+	q := &kmsg.ProduceRequest{Acks: -1, TimeoutMillis: requestTimeoutMs, Topics: []kmsg.ProduceRequestTopic{{
+		Topic: topic, Partitions: []kmsg.ProduceRequestTopicPartition{{Partition: partition, Records: batch}},
+	}}}
+	send := func(ctx context.Context, s *api.Server) error {
+		resp, err := ask(ctx, s, q, 11)
+		if resp == nil || errors.Is(err, protocol.RequestTimedOut) || errors.Is(err, protocol.NotEnoughReplicasAfterAppend) {
+			// Not wrapped: another attempt could duplicate the records.
+			return fmt.Errorf("it is not known whether the records were written: %s", err.Error())
+		}
+		result := &resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
+		base = result.BaseOffset
+		if errors.Is(err, protocol.CorruptMessage) { // retriable only for damage on the way
+			err = errors.New(err.Error())
+		}
+		return withMessage(err, result.ErrorMessage)
+	}
+	err = retry(ctx, "writing records", func() error {
+		v, err := c.view(ctx)
+		if err != nil {
+			return err
+		}
+		return c.atLeader(ctx, v, topic, partition, send)
+	})
+	return base, err
+}

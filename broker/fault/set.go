@@ -1,0 +1,152 @@
+package fault
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+// Limits of a Set.
+const (
+	maxListed     = 1000   // faults that were not removed
+	maxRemembered = 10_000 // the latest faults, whose hits can be read after their removal
+)
+
+// Set has the faults of all brokers in a process. It is safe for concurrent use.
+type Set struct {
+	state atomic.Pointer[State]
+
+	mu     sync.Mutex // guards the fields below, and changes of state
+	listed []*Fault
+	byID   map[int64]*Fault
+	lastID int64
+}
+
+// State is what a request needs to know of a Set. It never changes. A nil State has no faults.
+type State struct {
+	set       *Set
+	armed     []*Fault // those that can still hit, oldest first
+	observers []*Observer
+	refetch   chan struct{}
+}
+
+// NewSet returns a Set without faults.
+func NewSet() *Set {
+	s := &Set{byID: map[int64]*Fault{}}
+	s.state.Store(&State{set: s, refetch: make(chan struct{})})
+	return s
+}
+
+// Load returns the current state, or nil for a nil Set. It is one atomic load.
+func (s *Set) Load() *State {
+	if s == nil {
+		return nil
+	}
+	return s.state.Load()
+}
+
+// IsActive reports whether there are faults or observers.
+func (s *State) IsActive() bool { return s != nil && len(s.armed)+len(s.observers) > 0 }
+
+// Refetch returns a channel that is closed when a Fetch that began in this state must return without
+// records, so that a new fault or observer sees the client's next one.
+func (s *State) Refetch() <-chan struct{} {
+	if s == nil {
+		return nil
+	}
+	return s.refetch
+}
+
+// publish replaces the state after a change. The caller holds the lock.
+func (s *Set) publish(observers []*Observer, refetch bool) {
+	old := s.state.Load()
+	next := &State{set: s, observers: observers, refetch: old.refetch}
+	next.armed = slices.DeleteFunc(slices.Clone(s.listed), func(f *Fault) bool { return f.left == 0 })
+	if refetch {
+		next.refetch = make(chan struct{})
+		defer close(old.refetch)
+	}
+	s.state.Store(next)
+}
+
+// Add validates a Spec, and adds its fault.
+func (s *Set) Add(spec Spec) (*Fault, error) {
+	f, err := compile(spec)
+	if err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.listed) >= maxListed {
+		return nil, fmt.Errorf("there are %d faults already: remove those that are done", maxListed)
+	}
+	s.lastID++
+	f.ID = s.lastID
+	s.byID[f.ID] = f
+	delete(s.byID, f.ID-maxRemembered)
+	s.listed = append(s.listed, f)
+	s.publish(s.state.Load().observers, f.hasKey(int16(kmsg.Fetch)))
+	return f, nil
+}
+
+// Find returns the fault with an id, also after its removal, or nil.
+func (s *Set) Find(id int64) *Fault {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if i := slices.IndexFunc(s.listed, func(f *Fault) bool { return f.ID == id }); i >= 0 {
+		return s.listed[i]
+	}
+	return s.byID[id]
+}
+
+// List returns the faults that were not removed.
+func (s *Set) List() []*Fault {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.listed)
+}
+
+// Remove removes faults and ends their delays.
+func (s *Set) Remove(faults ...*Fault) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.listed = slices.DeleteFunc(s.listed, func(f *Fault) bool {
+		if !slices.Contains(faults, f) {
+			return false
+		}
+		f.left = 0
+		close(f.removed)
+		return true
+	})
+	s.publish(s.state.Load().observers, false)
+}
+
+// Claim returns the oldest fault that matches a request, or nil. The caller must call Fire on it.
+func (s *State) Claim(r *Request) *Fault {
+	for _, f := range s.armed {
+		switch {
+		case !f.hasKey(r.Body.Key()), r.ClientID == registryClientID && f.spec.ClientID == "":
+		case !f.matches(r):
+			f.missed.Add(1)
+		case s.set.claim(f):
+			return f
+		}
+	}
+	return nil
+}
+
+// claim uses up one of the times of a fault, and reports whether one was left.
+func (s *Set) claim(f *Fault) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if f.left <= 0 {
+		return f.left == Always
+	}
+	if f.left--; f.left == 0 {
+		s.publish(s.state.Load().observers, false)
+	}
+	return true
+}
