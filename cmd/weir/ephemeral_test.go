@@ -88,7 +88,7 @@ func TestEphemeral(t *testing.T) {
 	temp := t.TempDir()
 	input, writer := pipe(t)
 	p := startEphemeral(t, temp, input, "broker")
-	if len(p.addresses) != 5 || !strings.HasPrefix(p.addresses["bootstrap_servers"], "127.0.0.1:") {
+	if len(p.addresses) != 6 || !strings.HasPrefix(p.addresses["bootstrap_servers"], "127.0.0.1:") {
 		t.Errorf("addresses %v", p.addresses)
 	}
 	wantEntries(t, temp, 1)
