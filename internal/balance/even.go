@@ -2,7 +2,7 @@ package balance
 
 import (
 	"cmp"
-	"math"
+	"math/rand/v2"
 	"slices"
 )
 
@@ -110,32 +110,35 @@ func sortAlmostSorted(s []int32, compare func(a, b int32) int) {
 }
 
 // selectFrom returns the partitions that may change and that keep accepts, for the broker b. Those
-// for which first is true come first. Each broker starts at another place, or all of them would give
-// away the same partitions and keep the same replica sets (goal 5).
-func selectFrom(all []partition, b int32, keep, first func(*partition) bool) []*partition {
-	front := []*partition{}
-	var back []*partition
-	_, place := math.Modf(float64(b) * math.Phi)
-	start := int(place * float64(len(all)))
-	for _, part := range [][]partition{all[start:], all[:start]} {
-		for i := range part {
-			switch p := &part[i]; {
-			case p.fixed || !keep(p):
-			case first(p):
-				front = append(front, p)
-			default:
-				back = append(back, p)
-			}
+// for which first is true come first. Each broker gets another order, or all of them would give away
+// the same partitions and keep the same replica sets (goal 5).
+func (m *model) selectFrom(all []partition, b int32, keep, first func(*partition) bool) []*partition {
+	front, back := m.scratch[0][:0], m.scratch[1][:0]
+	for i := range all {
+		switch p := &all[i]; {
+		case p.fixed || !keep(p):
+		case first(p):
+			front = append(front, p)
+		default:
+			back = append(back, p)
 		}
 	}
-	return append(front, back...)
+	m.scratch = [2][]*partition{front, back}
+	random := rand.NewPCG(uint64(b), uint64(m.changes))
+	for _, list := range m.scratch {
+		for i := range list {
+			j := random.Uint64() % uint64(i+1)
+			list[i], list[j] = list[j], list[i]
+		}
+	}
+	return append(append(make([]*partition, 0, len(front)+len(back)), front...), back...)
 }
 
 // replicasOn returns a function for evening.items. Partitions that the plan changes anyway come
 // first, because another target for them may cost nothing.
-func replicasOn(all []partition) func(int32) []*partition {
+func (m *model) replicasOn(all []partition) func(int32) []*partition {
 	return func(b int32) []*partition {
-		return selectFrom(all, b, func(p *partition) bool { return p.has(b) },
+		return m.selectFrom(all, b, func(p *partition) bool { return p.has(b) },
 			func(p *partition) bool { return p.isFree(b, none) || len(p.now) < len(p.was) })
 	}
 }
@@ -153,7 +156,7 @@ func (m *model) evenTopics() {
 	for i := range m.topics {
 		if t := &m.topics[i]; !t.Frozen && m.isUneven(t.replicas) {
 			m.even(evening{
-				count: t.replicas, second: m.replicas, items: replicasOn(t.partitions),
+				count: t.replicas, second: m.replicas, items: m.replicasOn(t.partitions),
 				mayCross: m.keepsRacks, may: m.mayEven, cost: m.copyCost,
 				hand: func(p *partition, from, to int32) { m.move(p, from, to, TopicReplicas) },
 			})
@@ -177,7 +180,7 @@ func (m *model) evenReplicas() {
 		for m.isUneven(m.replicas) && m.even(evening{
 			count: m.replicas, second: m.replicas,
 			items: func(b int32) []*partition {
-				return slices.DeleteFunc(replicasOn(m.partitions)(b),
+				return slices.DeleteFunc(m.replicasOn(m.partitions)(b),
 					func(p *partition) bool { return !allowed(p, b, none) })
 			},
 			mayCross: m.keepsRacks,

@@ -47,7 +47,7 @@ func (l *leaders) evening(
 	return evening{
 		count: count, second: l.all, may: may, hand: l.lead,
 		items: func(b int32) []*partition {
-			return selectFrom(all, b, func(p *partition) bool { return len(p.now) > 1 && p.now[0] == b }, isChanged)
+			return l.selectFrom(all, b, func(p *partition) bool { return len(p.now) > 1 && p.now[0] == b }, isChanged)
 		},
 		cost: func(*partition, int32, int32) int32 { return 0 },
 	}

@@ -1,9 +1,6 @@
 package balance
 
-import (
-	"cmp"
-	"slices"
-)
+import "slices"
 
 // model is the cluster while it is planned. Brokers and racks are indexes here, not ids and names.
 type model struct {
@@ -16,6 +13,7 @@ type model struct {
 	together   []int32 // for each pair of brokers, the partitions that both have
 	changes    int
 	stuck      []Stuck
+	scratch    [2][]*partition // for selectFrom
 }
 
 type broker struct {
@@ -203,8 +201,21 @@ func (m *model) shared(p *partition, b, except int32) (n int32) {
 	return n
 }
 
-// moves returns the difference between the model and the cluster.
-func (m *model) moves() (moves []Move) {
+// moves returns the difference between the model and the cluster, sorted by reason.
+func (m *model) moves() []Move {
+	var next [Leaders + 2]int // the place of the next move of each reason
+	for i := range m.partitions {
+		if p := &m.partitions[i]; !slices.Equal(p.was, p.now) {
+			next[p.reason+1]++
+		}
+	}
+	for r := range Leaders + 1 {
+		next[r+1] += next[r]
+	}
+	if next[Leaders+1] == 0 {
+		return nil
+	}
+	moves := make([]Move, next[Leaders+1])
 	for i := range m.partitions {
 		p := &m.partitions[i]
 		if slices.Equal(p.was, p.now) {
@@ -214,8 +225,8 @@ func (m *model) moves() (moves []Move) {
 		for at, b := range p.now {
 			to[at] = m.brokers[b].ID
 		}
-		moves = append(moves, Move{p.topic.Name, p.id, p.Replicas, to, p.Size, p.reason})
+		moves[next[p.reason]] = Move{p.topic.Name, p.id, p.Replicas, to, p.Size, p.reason}
+		next[p.reason]++
 	}
-	slices.SortStableFunc(moves, func(a, b Move) int { return cmp.Compare(a.Reason, b.Reason) })
 	return moves
 }

@@ -2,6 +2,7 @@ package balance
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"math/rand/v2"
 	"reflect"
@@ -318,6 +319,31 @@ func TestReplicaSetsVary(t *testing.T) {
 	for pair, n := range successions {
 		if n > 11 { // twice the average, of 55 leaderships
 			t.Errorf("broker %d would get %d leaderships of broker %d", pair[1], n, pair[0])
+		}
+	}
+}
+
+// The replicas of a small cluster are in a regular order, which must not survive its growth.
+func TestLeadershipsSpreadAfterGrowth(t *testing.T) {
+	for _, steps := range [][]int{{3, 0, 6}, {3, 6, 0}, {3, 0, 4, 5, 6}} { // brokers; 0 sets three replicas
+		for _, racks := range []int{1, 3} {
+			c := Cluster{Topics: []Topic{onFirst(rand.New(rand.NewPCG(1, 5)), 1, "t", 600, 1)}}
+			for _, n := range steps {
+				if n == 0 {
+					c.Topics[0].Replicas = 3
+					c = apply(c, Plan(c, Drain).Moves)
+				} else {
+					c.Brokers = brokers(n, racks)
+					c = balanced(c)
+				}
+			}
+			successions := map[[2]int32]int{}
+			for _, p := range c.Topics[0].Partitions {
+				successions[[2]int32(p.Replicas[:2])]++
+			}
+			if most := slices.Max(slices.Collect(maps.Values(successions))); most > 35 { // 25 at best with racks
+				t.Errorf("%v in %d racks: one broker would get %d of the 100 leaderships of another", steps, racks, most)
+			}
 		}
 	}
 }
