@@ -15,7 +15,8 @@ import (
 //  1. A move is an ordinary reassignment, so a replica is removed only after its successor is in sync.
 //  2. The intent is in the metadata (see BalanceConfig), and the plan only in memory. A new controller
 //     plans anew, and so does every round.
-//  3. A drain was asked for, so it runs in every mode and never pauses.
+//  3. A drain was asked for, so it runs in every mode and never pauses. The same holds for a move that
+//     has started: if its target is lost, it gets another one.
 
 const (
 	// movesPerBroker limits the partitions that a broker copies at a time. They share its rate limit,
@@ -95,8 +96,9 @@ func (c *Controller) balanceStep(in Input) []Record {
 	if records := append(recordBrokers(m, mode, brokers), c.finishMoves(m)...); len(records) > 0 {
 		return records
 	}
-	leaving := len(m.Leaving()) > 0
-	if !leaving && (mode == balance.Off || len(brokers) < 2) {
+	abandoned := abandonedReplicas(m, brokers)
+	isUrgent := len(m.Leaving())+len(abandoned) > 0
+	if !isUrgent && (mode == balance.Off || len(brokers) < 2) {
 		if b.queue = nil; !m.hasOwnMoves() {
 			b.planMs = 0
 		}
@@ -109,17 +111,37 @@ func (c *Controller) balanceStep(in Input) []Record {
 		if mode == balance.Auto && !slices.ContainsFunc(brokers, isDown) {
 			goals = balance.All
 		}
-	case leaving && c.whyUnplannable(m) == "":
+	case isUrgent && c.whyUnplannable(m) == "":
 		goals, brokers = balance.Drain, balance.OnlyLeaving(brokers, m.replicasByBroker())
+		c.expectRestarts(m, brokers, in.SteadyMs)
 	default:
 		b.brokers = nil
 		return nil
 	}
 	if goals != b.goals || !slices.Equal(brokers, b.brokers) {
 		b.goals, b.brokers = goals, brokers
-		b.queue = balance.Plan(c.plannedCluster(m, brokers), goals).Moves
+		b.queue = balance.Plan(c.plannedCluster(m, brokers, abandoned), goals).Moves
+	}
+	// The plan has spread the preferred leaders, but a restart may have left others in their place. An
+	// interval that the user has set decides alone when they return.
+	if goals == balance.All && len(b.queue) == 0 && c.upkeep.balanceMs != 0 &&
+		!c.cfg.Static.IsSet("leader.imbalance.check.interval.seconds") {
+		c.upkeep.balanceMs = in.SteadyMs
 	}
 	return c.startMoves(m)
+}
+
+// expectRestarts lets a drain count on the brokers that have been down for less than one interval. The
+// moves to them wait. Otherwise a restart would leave their share on other brokers, or in the wrong rack.
+func (c *Controller) expectRestarts(m *Image, brokers []balance.Broker, nowMs int64) {
+	b, l := &c.balancer, c.topicLayers(m, nil)
+	waitMs := min(l.Int64("cluster.balance.interval.ms"), l.Int64("cluster.balance.dead.broker.ms"))
+	for i, state := range brokers {
+		was, known := b.members[state.ID]
+		if endMs := was.sinceMs + waitMs; known && isDown(state) && nowMs < endMs && !m.isLost(m.Broker(state.ID)) {
+			brokers[i].State, b.planMs = balance.Open, min(b.planMs, endMs)
+		}
+	}
 }
 
 func isDown(b balance.Broker) bool { return b.State == balance.Down }
@@ -181,14 +203,14 @@ func (c *Controller) startMoves(m *Image) (records []Record) {
 	b.queue = slices.DeleteFunc(b.queue, func(move balance.Move) (done bool) {
 		adding := exclude(move.To, move.From...)
 		if reason != 0 && move.Reason != reason || len(records) == maxElections ||
-			slices.ContainsFunc(adding, func(id int32) bool { return copying[id] >= movesPerBroker }) {
+			slices.ContainsFunc(adding, func(id int32) bool { return copying[id] >= movesPerBroker || !m.Active(id) }) {
 			return false
 		}
 		t := m.Topic(move.Topic)
 		if !isStillValid(m, t, move) {
 			return true
 		}
-		if rec := startReassignment(m, base, t, move.Partition, move.To); rec != nil {
+		if rec := startReassignment(m, base, t, move.Partition, move.To, true); rec != nil {
 			records, reason = append(records, rec), move.Reason
 			k.startOwn(t, move.Partition)
 			for _, id := range adding {

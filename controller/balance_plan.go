@@ -32,8 +32,24 @@ func (c *Controller) brokerStates(m *Image, nowMs int64) []balance.Broker {
 	return all
 }
 
+// abandonedReplicas returns the replicas that own moves are adding on lost or unregistered brokers.
+func abandonedReplicas(m *Image, brokers []balance.Broker) map[*Partition][]int32 {
+	abandoned := map[*Partition][]int32{}
+	for t, n := range m.markedPartitions(ownKey) {
+		p := t.Partitions[n]
+		for _, id := range p.Adding {
+			if !slices.ContainsFunc(brokers, func(b balance.Broker) bool { return b.ID == id && b.State != balance.Lost }) {
+				abandoned[p] = append(abandoned[p], id)
+			}
+		}
+	}
+	return abandoned
+}
+
 // plannedCluster returns the planner's input. A running move counts as done.
-func (c *Controller) plannedCluster(m *Image, brokers []balance.Broker) balance.Cluster {
+func (c *Controller) plannedCluster(
+	m *Image, brokers []balance.Broker, abandoned map[*Partition][]int32,
+) balance.Cluster {
 	cluster := balance.Cluster{Brokers: slices.Clone(brokers)}
 	byID := map[int32]*balance.Broker{}
 	usage := map[int32]*DiskUsage{}
@@ -57,12 +73,13 @@ func (c *Controller) plannedCluster(m *Image, brokers []balance.Broker) balance.
 		partitions := make([]balance.Partition, len(t.Partitions))
 		for i, p := range t.Partitions {
 			n, planned := int32(i), &partitions[i]
-			*planned = balance.Partition{Replicas: p.target(), Placed: placed.has(n), Offline: p.Leader == noLeader}
+			*planned = balance.Partition{Replicas: p.target(), Placed: placed.has(n), Offline: p.Leader == noLeader,
+				Abandoned: abandoned[p]}
 			for _, id := range p.Replicas {
 				planned.Size = max(planned.Size, sizeOn(id, n))
 			}
 			// An own move to a broker that is gone may never end, so it gets another target.
-			planned.Moving = p.isReassigning() &&
+			planned.Moving = p.isReassigning() && planned.Abandoned == nil &&
 				(isForeignMove(m, t, n) || !slices.ContainsFunc(planned.Replicas, isGone))
 		}
 		// A report may be older than the end of a move. If the moved replica still counted on its old

@@ -294,18 +294,93 @@ func TestDrain(t *testing.T) {
 	}
 }
 
+// Commands never pause, so this happens in every mode, and while automatic moves wait.
 func TestMoveToLostBrokerGetsAnotherTarget(t *testing.T) {
-	b := newBalancing(t, "repair", 3)
-	b.create(assigned("t", []int32{1}))
-	b.stalled = true
-	b.command(balance.Command{Remove: []int32{1}})
-	b.run(10 * time.Second)
-	target := b.m.Topic("t").Partitions[0].Adding[0]
-	b.down[target] = true
-	b.run(time.Minute)
-	b.stalled = false
-	b.run(16 * time.Minute)
-	b.wantSpread("t", fmt.Sprintf("%d:1/1", 5-target))
+	for _, mode := range []string{"repair", "off", "paused"} {
+		for _, drains := range []bool{true, false} {
+			b := newBalancing(t, strings.Replace(mode, "paused", "auto", 1), 3)
+			b.create(assigned("t", []int32{1}))
+			b.stalled = true
+			if mode == "paused" {
+				b.reassignAsClient("t", 0, 2)
+				b.reassignAsClient("t", 0)
+			}
+			want := "%d:1/1"
+			if drains {
+				b.command(balance.Command{Remove: []int32{1}})
+			} else { // as set-replicas does
+				q := kmsg.NewPtrAlterPartitionAssignmentsRequest()
+				q.Topics = []kmsg.AlterPartitionAssignmentsRequestTopic{{Topic: "t",
+					Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: []int32{1, 2}}}}}
+				balance.Attach(&q.UnknownTags, balance.Command{})
+				b.handle(q)
+				want = "1:1/1 %d:1/0"
+			}
+			b.run(10 * time.Second)
+			target := b.m.Topic("t").Partitions[0].Adding[0]
+			b.down[target] = true
+			if b.run(time.Minute); !AsksForDiskUsage(b.beat(1, nil)) {
+				t.Errorf("%s: the controller asks for no disk usage, and cannot plan without", mode)
+			}
+			b.run(16 * time.Minute)
+			if p := b.m.Topic("t").Partitions[0]; slices.Contains(p.Replicas, target) {
+				t.Fatalf("%s: the move still has broker %d: %+v", mode, target, p)
+			}
+			b.stalled = false
+			b.run(time.Minute)
+			b.wantSpread("t", fmt.Sprintf(want, 5-target))
+		}
+	}
+}
+
+// A drain waits for a broker that restarts, but not for one that stays down.
+func TestDrainKeepsRacksDuringRestart(t *testing.T) {
+	for returns, want := range map[bool]string{true: "1:6/0 4:6/6", false: "1:6/0 3:6/6"} {
+		b := newBalancing(t, "off", 0)
+		b.racks = map[int32]string{1: "a", 2: "b", 3: "a", 4: "b"}
+		for id := range int32(4) {
+			b.start(id + 1)
+		}
+		b.create(assigned("t", slices.Repeat([][]int32{{2, 1}}, 6)...))
+		b.down[4] = true
+		for b.m.Active(4) {
+			b.run(5 * time.Second)
+		}
+		b.command(balance.Command{Remove: []int32{2}})
+		if b.run(20 * time.Second); returns {
+			b.start(4)
+		}
+		b.run(time.Minute)
+		b.wantSpread("t", want)
+	}
+}
+
+func TestReplacedBrokersAreNoOutage(t *testing.T) {
+	b := newBalancing(t, "repair", 6)
+	b.create(topic("t", 12, 3))
+	for _, id := range []int32{6, 5, 4} {
+		b.down[id] = true
+		b.run(20 * time.Minute)
+	}
+	b.wantSpread("t", "1:12/4 2:12/4 3:12/4")
+}
+
+func TestLeadersReturnOnceMembershipIsStable(t *testing.T) {
+	const interval = "leader.imbalance.check.interval.seconds=300"
+	for set, returns := range map[string]bool{"node.id=1": true, interval: false, "auto.leader.rebalance.enable=false": false} {
+		b := newBalancing(t, "auto", 0)
+		b.c.cfg.Static = staticOf(t, "cluster.balance=auto", "cluster.balance.stable.ms=10000", set)
+		for id := range int32(3) {
+			b.start(id + 1)
+		}
+		b.create(assigned("t", []int32{3, 1, 2}))
+		b.down[3] = true
+		b.run(time.Minute)
+		b.start(3)
+		if b.run(time.Minute); b.m.Topic("t").Partitions[0].hasPreferredLeader() != returns {
+			t.Errorf("%s: %+v", set, b.m.Topic("t").Partitions[0])
+		}
+	}
 }
 
 func TestInternalTopicsShrinkAndGrowAgain(t *testing.T) {

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -42,7 +43,7 @@ func (c *Controller) whyWaiting(in Input, brokers []balance.Broker) string {
 		return l.Duration(setting) - time.Duration(passedMs)*time.Millisecond
 	}
 	inWords := func(d time.Duration) time.Duration { return (d + time.Second - 1).Truncate(time.Second) }
-	if why := outage(brokers); why != "" {
+	if why := outage(m, brokers); why != "" {
 		return why
 	}
 	if at, err := strconv.ParseInt(m.Config(BalanceConfig, "")[cancelledKey], 10, 64); err == nil {
@@ -92,12 +93,17 @@ func olderBroker(m *Image) string {
 }
 
 // outage describes the brokers that are down if they are so many that they probably share a cause,
-// and that their replicas would overload the others. Otherwise it returns "".
-func outage(brokers []balance.Broker) string {
+// and that their replicas would overload the others. Otherwise it returns "". A lost broker without
+// replicas has been replaced, so it does not count.
+func outage(m *Image, brokers []balance.Broker) string {
+	var replicas map[int32]int
+	if slices.ContainsFunc(brokers, func(b balance.Broker) bool { return b.State == balance.Lost }) {
+		replicas = m.replicasByBroker()
+	}
 	down, all := map[string]int{}, map[string]int{}
 	allDown, total := 0, 0
 	for _, b := range brokers {
-		if b.State == balance.Leaving {
+		if b.State == balance.Leaving || b.State == balance.Lost && replicas[b.ID] == 0 {
 			continue
 		}
 		total++

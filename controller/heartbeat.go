@@ -36,7 +36,8 @@ func (c *Controller) handleHeartbeat(
 		c.balancer.woken = c.balancer.woken || s.usage == nil && c.balancer.planMs != 0 // it may be waiting
 		s.usage = usage
 	}
-	if len(in.Image.brokers) > 1 && in.Image.BalanceMode(c.cfg.Static, c.cfg.NodeID) != balance.Off {
+	if len(in.Image.brokers) > 1 &&
+		(c.balancer.planMs != 0 || in.Image.BalanceMode(c.cfg.Static, c.cfg.NodeID) != balance.Off) {
 		r.UnknownTags.Set(diskUsageTag, nil)
 	}
 	next := c.nextState(in.Image, b, s, q)

@@ -55,7 +55,7 @@ func (c *Controller) alterReassignments(
 				rec, o = cancelReassignment(in.Image, base, topic, want.Partition)
 			case own:
 				if o = checkOwnMove(in.Image, topic, want.Partition, want.Replicas, sameFactor); !o.failed() {
-					rec = startReassignment(in.Image, base, topic, want.Partition, want.Replicas)
+					rec = startReassignment(in.Image, base, topic, want.Partition, want.Replicas, true)
 				}
 			default:
 				rec, o = changeReassignment(in.Image, base, topic, want.Partition, want.Replicas,
@@ -121,18 +121,25 @@ func changeReassignment(
 				strconv.Itoa(len(want)),
 		}
 	}
-	return startReassignment(m, base, t, id, want), outcome{}
+	return startReassignment(m, base, t, id, want, false), outcome{}
 }
 
 // startReassignment starts a reassignment to the wanted replicas, or returns nil if nothing changes.
 // Replicas that are to be removed stay at the end of the list until the new ones are in sync.
-func startReassignment(m *Image, base *config.Topic, t *Topic, id int32, want []int32) *PartitionChangeRecord {
+func startReassignment(
+	m *Image, base *config.Topic, t *Topic, id int32, want []int32, own bool,
+) *PartitionChangeRecord {
 	p := t.Partitions[id]
 	// Replicas that an earlier reassignment is still adding count as new. If the later reassignment
 	// adds or removes none, Kafka keeps the lists of the earlier one, and then removes replicas
 	// that the later one wants.
 	removing := slices.Clone(exclude(p.Replicas, want...))
 	adding := slices.Clone(exclude(want, exclude(p.Replicas, p.Adding...)...))
+	if own {
+		// An unfinished replica is dropped now, as by a cancel. As one more to remove, it would make the
+		// move wait for all replicas that stay, and a later cancel would keep it.
+		removing = exclude(removing, exclude(p.Adding, p.ISR...)...)
+	}
 	slices.Sort(removing)
 	slices.Sort(adding)
 	change := newPartitionChange(m, t, id)

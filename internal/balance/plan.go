@@ -43,6 +43,9 @@ type Partition struct {
 	Placed   bool    // a client chose the replicas, so only goal 1 changes them
 	Moving   bool    // a reassignment runs, so the partition is not changed
 	Offline  bool    // it has no leader from which a new replica could copy
+	// Abandoned are replicas that a running move cannot complete. They are replaced like those of a Lost
+	// broker, whatever the state of their brokers.
+	Abandoned []int32
 }
 
 // Cluster is the input of Plan, which does not modify it.
@@ -143,6 +146,14 @@ func Plan(c Cluster, goals Goals) Result {
 	m.evenLeaders()
 	m.varySuccessors()
 	return Result{m.moves(), m.stuck}
+}
+
+// PlanLeaders returns the moves that spread the preferred leaders evenly. They copy no data.
+func PlanLeaders(c Cluster) []Move {
+	m := newModel(c, All)
+	m.evenLeaders()
+	m.varySuccessors()
+	return m.moves()
 }
 
 // OnlyLeaving returns the brokers for a plan that only drains. Lost and unregistered brokers keep

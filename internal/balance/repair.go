@@ -18,10 +18,10 @@ func (m *model) drain() {
 			m.move(p, m.leastNeeded(p, func(int32) bool { return true }), none, ReplicationFactor)
 		}
 		for at := len(p.now) - 1; at >= 0; at-- { // backward, because a replica may be dropped
-			switch from := p.now[at]; m.brokers[from].State {
-			case Leaving:
+			switch from := p.now[at]; {
+			case m.brokers[from].State == Leaving:
 				m.replace(p, from, BrokerLeaves)
-			case Lost:
+			case m.brokers[from].State == Lost || slices.Contains(p.Abandoned, m.brokers[from].ID):
 				m.replace(p, from, BrokerLost)
 			}
 		}
@@ -126,7 +126,7 @@ func (m *model) spreadOverRacks() {
 
 // leaveCrowdedRack moves a replica of p to a rack that has fewer, and reports whether it could.
 func (m *model) leaveCrowdedRack(p *partition) bool {
-	var crowded []int32
+	crowded := make([]int32, 0, 8) // on the stack
 	for _, b := range p.now {
 		if m.brokers[b].State <= Closed && m.inRack(p, b, b) > 0 {
 			crowded = append(crowded, b)
