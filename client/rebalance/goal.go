@@ -18,6 +18,8 @@ type Goal struct {
 	Replicas int
 	Placed   bool    // partitions that a client has placed move too
 	Without  []int32 // brokers that give up their replicas of the topics
+	// OnlyLeaders spreads the leaders over the replicas that the partitions have, and copies no data.
+	OnlyLeaders bool
 }
 
 // Plan is what it takes to reach a Goal.
@@ -74,6 +76,9 @@ func (l *Layout) Plan(g Goal) *Plan {
 				plan.Placed = append(plan.Placed, keyOf(t.Name, int32(n)))
 			}
 		}
+	}
+	if g.OnlyLeaders {
+		return &Plan{Moves: balance.PlanLeaders(c)}
 	}
 	goals := balance.All
 	if g.Replicas > 0 {

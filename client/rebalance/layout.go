@@ -106,6 +106,10 @@ func (l *Layout) addDisks(b *balance.Broker, dirs kadm.DescribedLogDirs) {
 	}
 }
 
+func (l *Layout) hasState(id int32, state balance.State) bool {
+	return slices.ContainsFunc(l.Brokers, func(b balance.Broker) bool { return b.ID == id && b.State == state })
+}
+
 func keyOf(topic string, partition int32) client.TopicPartition {
 	return client.TopicPartition{Topic: topic, Partition: partition}
 }
@@ -204,7 +208,7 @@ func (l *Layout) whyStuck(p client.TopicPartition) string {
 		if !l.up[id] {
 			return fmt.Sprintf("broker %d is down", id)
 		}
-		if slices.ContainsFunc(l.Brokers, func(b balance.Broker) bool { return b.ID == id && b.State == balance.Closed }) {
+		if l.hasState(id, balance.Closed) {
 			return fmt.Sprintf("broker %d accepts no replicas", id)
 		}
 	}

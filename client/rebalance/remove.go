@@ -14,9 +14,7 @@ import (
 )
 
 // IsLeaving reports whether a broker is being removed.
-func (l *Layout) IsLeaving(id int32) bool {
-	return slices.ContainsFunc(l.Brokers, func(b balance.Broker) bool { return b.ID == id && b.State == balance.Leaving })
-}
+func (l *Layout) IsLeaving(id int32) bool { return l.hasState(id, balance.Leaving) }
 
 // PlanRemoval returns the moves that drain a broker, as far as they have not started, and the
 // partitions that cannot leave it. The controller plans for itself, and may choose other targets.

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
+
 	"weir/client"
 	"weir/internal/balance"
 	"weir/protocol"
@@ -34,15 +36,30 @@ type Outcome struct {
 	Placed  []client.TopicPartition // as in Plan
 }
 
-// Run moves partitions until a goal is reached, and elects the preferred leaders. It also waits for
-// reassignments of the goal's topics that already run. With a throttle, in bytes per second, it sets
-// Kafka's throttles, and removes them once no reassignment runs.
+// Run moves partitions until a goal is reached, and elects the preferred leaders. Unless the goal has
+// OnlyLeaders, it also waits for reassignments of its topics that already run. With a throttle, in bytes
+// per second, it sets Kafka's throttles, and removes them once no reassignment runs.
 func (w *Watcher) Run(ctx context.Context, g Goal, throttle int64) (*Outcome, error) {
-	r := &run{Watcher: w, goal: g, throttle: throttle}
+	r := &run{Watcher: w, goal: g, throttle: throttle, active: map[client.TopicPartition]*activeMove{},
+		elected: map[client.TopicPartition]bool{}}
 	err := r.reachGoal(ctx)
+	if err == nil && g.Replicas > 0 && r.ended > 0 {
+		// Its plans have chosen leaders only for the partitions that they have changed.
+		r.goal.OnlyLeaders = true
+		stuck := r.Stuck
+		err = r.reachGoal(ctx)
+		r.Stuck = append(stuck, r.Stuck...)
+	}
+	if err == nil {
+		err = r.electPreferred(ctx)
+	}
+	if err == nil && len(r.Stuck) > 0 {
+		err = ErrStuck
+	}
 	if throttle > 0 && ctx.Err() == nil {
 		err = errors.Join(err, r.removeThrottles(ctx))
 	}
+	r.Elected = len(r.elected)
 	return &r.Outcome, err
 }
 
@@ -55,7 +72,12 @@ type run struct {
 	layout    *Layout // the last one that could be read
 	queue     []balance.Move
 	active    map[client.TopicPartition]*activeMove
+	elected   map[client.TopicPartition]bool
 	ended     int // moves, also those that others have started
+	// A queued move whose target is not open waits for half of Patience, because the broker may only be
+	// restarting. Then it is postponed: the next pass chooses another target.
+	allOpen   time.Time // when no queued move last had such a target
+	postponed bool
 }
 
 type activeMove struct {
@@ -79,18 +101,14 @@ func (r *run) reachGoal(ctx context.Context) error {
 			return err
 		}
 		plan := r.layout.Plan(r.goal)
-		r.queue, r.Stuck, r.Placed = plan.Moves, plan.Stuck, plan.Placed
-		r.active = map[client.TopicPartition]*activeMove{}
+		r.queue, r.Stuck, r.Placed, r.postponed = plan.Moves, plan.Stuck, plan.Placed, false
 		for p := range r.layout.Running {
-			if covers(p.Topic) {
+			if covers(p.Topic) && r.active[p] == nil && !r.goal.OnlyLeaders {
 				r.active[p] = &activeMove{Move: balance.Move{To: r.layout.Target(p)}, seen: time.Now()}
 			}
 		}
 		if len(r.queue)+len(r.active) == 0 {
-			if err := r.electPreferred(ctx); err != nil || len(r.Stuck) == 0 {
-				return err
-			}
-			return ErrStuck
+			return nil
 		}
 		if err := r.setThrottles(ctx); err != nil {
 			return err
@@ -124,6 +142,9 @@ func (r *run) runPass(ctx context.Context) error {
 			}
 		}
 		isBlocked := started == 0 && ended == r.ended && len(p.Stuck) > 0 && len(p.Stuck) == len(r.active)
+		if isBlocked && r.postponed {
+			return nil
+		}
 		if err := r.report(p, isBlocked); err != nil {
 			r.Stuck = append(r.Stuck, p.Stuck...)
 			return fmt.Errorf("%w, and %d more moves were not started", err, len(r.queue))
@@ -143,10 +164,15 @@ func (r *run) startMoves(ctx context.Context) (started int, err error) {
 		}
 	}
 	var batch []balance.Move
+	waits, givesUp := false, time.Since(r.allOpen) >= r.Patience/2
 	r.queue = slices.DeleteFunc(r.queue, func(m balance.Move) bool {
 		p, adding := keyOf(m.Topic, m.Partition), m.Adding()
 		if _, running := r.layout.Running[p]; running || !slices.Equal(r.layout.Target(p), m.From) {
 			return true
+		}
+		if slices.ContainsFunc(adding, func(id int32) bool { return !r.layout.hasState(id, balance.Open) }) {
+			waits, r.postponed = true, r.postponed || givesUp
+			return givesUp
 		}
 		if len(batch) == maxBatch || slices.ContainsFunc(adding, func(id int32) bool {
 			return moves[id] >= movesPerBroker || moves[id] > 0 && bytes[id]+m.Size > bytesPerBroker
@@ -160,6 +186,9 @@ func (r *run) startMoves(ctx context.Context) (started int, err error) {
 		batch = append(batch, m)
 		return true
 	})
+	if !waits {
+		r.allOpen = time.Now()
+	}
 	var failed map[client.TopicPartition]error
 	if err := r.retry(ctx, func() (err error) { failed, err = Start(ctx, r.Client, batch, true); return err }); err != nil {
 		return 0, err
@@ -218,6 +247,8 @@ func (r *run) noteEnded() error {
 			continue
 		}
 		switch isDone := slices.Equal(now, m.To); {
+		case isDone && m.isOurs && r.goal.OnlyLeaders:
+			r.elected[p] = true
 		case isDone && m.isOurs:
 			r.Moved = append(r.Moved, m.Move)
 		case isDone, len(now) == 0: // or its topic was deleted
@@ -232,19 +263,46 @@ func (r *run) noteEnded() error {
 	return nil
 }
 
-// electPreferred gives the leadership of the goal's partitions to their preferred replicas.
+// electPreferred gives the leadership of the goal's partitions to their preferred replicas. For up to
+// Patience, it waits for those that are catching up, as after a restart, and until the metadata shows
+// the new leaders.
 func (r *run) electPreferred(ctx context.Context) error {
-	for some := range slices.Chunk(r.layout.Unpreferred(r.goal), maxBatch) {
+	covers, failed := r.goal.covers(), map[client.TopicPartition]bool{}
+	for began := time.Now(); ; {
+		if err := r.elect(ctx, failed); err != nil {
+			return fmt.Errorf("cannot elect the preferred leaders: %w", err)
+		}
+		waits := false
+		r.layout.Metadata.Topics.EachPartition(func(p kadm.PartitionDetail) {
+			key := keyOf(p.Topic, p.Partition)
+			_, running := r.layout.Running[key]
+			waits = waits || covers(p.Topic) && !running && !failed[key] && p.Leader >= 0 && len(p.Replicas) > 0 &&
+				p.Leader != p.Replicas[0] && r.layout.hasState(p.Replicas[0], balance.Open)
+		})
+		if !waits || time.Since(began) >= r.Patience {
+			return nil
+		}
+		if err := r.refresh(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// elect elects the preferred replicas that are in sync, except those that have failed, and adds to these.
+func (r *run) elect(ctx context.Context, failed map[client.TopicPartition]bool) error {
+	all := slices.DeleteFunc(r.layout.Unpreferred(r.goal), func(p client.TopicPartition) bool { return failed[p] })
+	for some := range slices.Chunk(all, maxBatch) {
 		var results map[client.TopicPartition]error
 		err := r.retry(ctx, func() (err error) { results, err = r.Client.ElectLeaders(ctx, 0, some); return err })
 		if err != nil {
-			return fmt.Errorf("cannot elect the preferred leaders: %w", err)
+			return err
 		}
 		for _, p := range client.SortedPartitions(results) {
 			switch err := results[p]; {
 			case err == nil:
-				r.Elected++
+				r.elected[p] = true
 			case !client.Is(err, protocol.ElectionNotNeeded) && !client.Is(err, protocol.UnknownTopicOrPartition):
+				failed[p] = true
 				r.Stuck = append(r.Stuck, Stuck{p.Topic, p.Partition, "its preferred replica cannot lead: " + err.Error()})
 			}
 		}

@@ -137,6 +137,13 @@ func (s *Session) RemoveBroker(ctx context.Context, name string) error {
 	r.add(nil, stuck, nil)
 	if r.Drained = new(progress.last.Done); err == nil {
 		r.Drained = new(layout.Replicas()[id])
+		// The drain has chosen leaders only for its own partitions. This comes first, because the command
+		// may be connected only to the broker that leaves.
+		w.Report = func(rebalance.Progress) {}
+		leaders, failure := w.Run(ctx, rebalance.Goal{OnlyLeaders: true}, 0)
+		if r.Elections = leaders.Elected; failure != nil && ctx.Err() == nil {
+			s.warn("the leaders may be uneven, so run weir cluster balance: %v", failure)
+		}
 		err = w.Unregister(ctx, id)
 	}
 	if r.Complete = err == nil; ctx.Err() != nil || len(stuck) > 0 {

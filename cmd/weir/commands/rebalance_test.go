@@ -3,17 +3,23 @@ package commands
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
 	"weir/broker/brokertest"
 	"weir/client"
 	"weir/client/rebalance"
+	"weir/internal/balance"
 	"weir/internal/testwait"
 )
 
@@ -217,4 +223,67 @@ func TestBalanceStopsAfterCancel(t *testing.T) {
 	if text := <-ended; !strings.Contains(text, "incomplete") || !strings.Contains(text, "has cancelled the move") {
 		t.Errorf("after a cancel:\n%s", text)
 	}
+}
+
+// The drain itself changes only the partitions of its broker.
+func TestRemovalEndsWithEvenLeaders(t *testing.T) {
+	l := newLopsided(t, 3)
+	l.session(func(ctx context.Context, s *Session) error {
+		_, err := kadm.NewClient(s.kafka).CreateTopic(ctx, 6, 2, nil, "events")
+		testwait.For(t, l.cluster.Wait)
+		var moves []balance.Move
+		for n := range int32(6) {
+			moves = append(moves, balance.Move{Topic: "events", Partition: n, To: []int32{1, 2}})
+		}
+		_, failure := rebalance.Start(ctx, s.Client, moves, true)
+		return errors.Join(err, failure)
+	})
+	l.await("the moves have ended", func() bool { return len(l.read().Running) == 0 })
+	testwait.For(t, l.cluster.Wait)
+	l.says(removeBroker("3"), "broker 3 is removed")
+	leads := map[int32]int{}
+	for _, p := range l.read().Metadata.Topics["events"].Partitions {
+		leads[p.Leader]++
+	}
+	l.want(fmt.Sprint(leads), "map[1:3 2:3]")
+}
+
+// The moves that have not started when their target stops go to another broker.
+func TestQueuedMovesGetAnotherTarget(t *testing.T) {
+	l := newLopsided(t, 3, brokertest.Set("cluster.balance.rate", "1")) // no move ends before the first report
+	const partitions = 140                                              // over 64 for each target
+	l.session(func(ctx context.Context, s *Session) error {
+		q := kmsg.NewPtrCreatePartitionsRequest()
+		q.Topics = []kmsg.CreatePartitionsRequestTopic{{Topic: "orders", Count: partitions,
+			Assignment: slices.Repeat([]kmsg.CreatePartitionsRequestTopicAssignment{{Replicas: []int32{1}}}, partitions-6)}}
+		_, err := q.RequestWith(ctx, s.kafka)
+		return err
+	})
+	testwait.For(t, l.cluster.Wait)
+	producer, err := kgo.NewClient(kgo.SeedBrokers(l.Server), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer producer.Close()
+	var records []*kgo.Record
+	for n := range int32(partitions) {
+		records = append(records, &kgo.Record{Topic: "orders", Partition: n, Value: make([]byte, 100)})
+	}
+	if err := producer.ProduceSync(t.Context(), records...).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	l.session(func(ctx context.Context, s *Session) error {
+		stopTarget := sync.OnceFunc(func() {
+			err := s.AlterConfigs(ctx, client.BrokerResource, "", client.Properties{"cluster.balance.rate": "1000000"}, nil)
+			l.await("the first moves have ended", func() bool { return len(l.read().Running) == 0 })
+			if err := errors.Join(err, l.cluster.Stop(3)); err != nil {
+				t.Fatal(err)
+			}
+			testwait.For(t, l.cluster.Wait)
+		})
+		w := &rebalance.Watcher{Client: s.Client, Patience: 2 * time.Second, Report: func(rebalance.Progress) { stopTarget() }}
+		_, err := w.Run(ctx, rebalance.Goal{Topics: []string{"orders"}, Replicas: 2}, 0)
+		return err
+	})
+	l.want(fmt.Sprint(l.read().Replicas()), "map[1:140 2:76 3:64]")
 }
