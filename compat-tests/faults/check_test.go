@@ -171,12 +171,13 @@ func checkReplicas(t testing.TB, client *kgo.Client) {
 	for _, topic := range topics {
 		for p := range topic.Partitions {
 			var first *log
-			for id := 1; id <= brokers; id++ {
+			replicas := topic.Partitions[p].Replicas
+			for _, id := range replicas {
 				var upTo int64
 				if first != nil {
 					upTo = first.end
 				}
-				l, err := replica(t.Context(), client, id, topic, p, upTo)
+				l, err := replica(t.Context(), client, int(id), topic, p, upTo)
 				if err != nil {
 					t.Errorf("%s-%d on broker %d: %v", topic.Topic, p, id, err)
 					break
@@ -185,7 +186,7 @@ func checkReplicas(t testing.TB, client *kgo.Client) {
 				if first == nil {
 					first = l
 				} else if why := first.differs(l, topic.IsInternal); why != "" {
-					different.add(topic.Topic, p, "on brokers", 1, id, why)
+					different.add(topic.Topic, p, "on brokers", replicas[0], id, why)
 				}
 			}
 		}

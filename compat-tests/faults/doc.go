@@ -2,5 +2,6 @@
 // and disconnected, and while their disks hang, fill up and corrupt data. Then it checks all records
 // and the replicas' files. make compat runs that test for ten minutes. The constants at the top of
 // faults_test.go name the environment variables that shorten it or repeat a seed. Another test
-// upgrades a cluster from each released commit under the same load.
+// upgrades a cluster from each released commit under the same load, and a third lets a cluster grow,
+// lose a broker and shrink under it.
 package faults

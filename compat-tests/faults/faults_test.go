@@ -43,6 +43,7 @@ type run struct {
 	network *network
 	store   *compat.Store // has the older records of the busy topics; may be nil
 	nodes   []*node
+	factor  int16 // replication factor of new topics
 	random  *rand.Rand
 	began   time.Time
 	rollMs  int64       // segment.ms of the tiered topics
@@ -172,7 +173,7 @@ func (r *run) underLoad(disturb func(*journal)) {
 
 func newRun(t *testing.T, seed uint64, binary string, tiered bool) *run {
 	dir := t.TempDir()
-	r := &run{t: t, random: rand.New(rand.NewPCG(seed, 0))}
+	r := &run{t: t, factor: brokers, random: rand.New(rand.NewPCG(seed, 0))}
 	t.Cleanup(func() { keep(t, dir) })
 	r.network, r.store, r.nodes = startCluster(t, dir, binary, seed%2 == 0, tiered)
 	t.Cleanup(func() { keepData(t, dir) })
@@ -188,7 +189,7 @@ func newRun(t *testing.T, seed uint64, binary string, tiered bool) *run {
 // keep checks the brokers' logs for panics, and copies the logs to the folder in
 // WEIR_COMPAT_FAULTS_KEEP, if that is set.
 func keep(t *testing.T, dir string) {
-	for id := range brokers {
+	for id := range largestCluster {
 		name := fmt.Sprintf("%d.log", id+1)
 		text, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
@@ -234,7 +235,7 @@ func (r *run) createTopics(values map[string]string, names ...string) {
 	for key, value := range values {
 		configs[key] = &value
 	}
-	made, err := kadm.NewClient(r.admin).CreateTopics(ctx, partitions, brokers, configs, names...)
+	made, err := kadm.NewClient(r.admin).CreateTopics(ctx, partitions, r.factor, configs, names...)
 	if err == nil {
 		err = made.Error()
 	}
