@@ -31,16 +31,14 @@ func (m *model) evenBytes() {
 	slices.SortStableFunc(order, func(a, b int32) int {
 		return cmp.Compare(m.brokers[a].bytes, m.brokers[b].bytes)
 	})
-	lists := make([][]*partition, len(m.brokers)) // may be out of date; the next call sees the rest
+	var lists [][]*partition // may be out of date; the next call sees the rest
 	for _, from := range slices.Backward(order) {
 		for _, to := range order {
 			if m.gap(from, to) == 0 {
 				continue
 			}
-			for _, b := range []int32{from, to} {
-				if lists[b] == nil {
-					lists[b] = m.bySize(b)
-				}
+			if lists == nil {
+				lists = m.bySize()
 			}
 			m.exchange(from, to, lists[from], lists[to])
 		}
@@ -54,7 +52,9 @@ func (m *model) exchange(from, to int32, large, small []*partition) {
 	var anyTopic []*partition
 	for _, q := range small {
 		if m.mayEven(q, to, from) {
-			sameTopic[q.topic] = append(sameTopic[q.topic], q)
+			if len(q.topic.partitions) > 1 {
+				sameTopic[q.topic] = append(sameTopic[q.topic], q)
+			}
 			if q.keepsTopicEven(to, from) {
 				anyTopic = append(anyTopic, q)
 			}
@@ -93,7 +93,10 @@ func (m *model) exchange(from, to int32, large, small []*partition) {
 			return list, false
 		}
 		var swapped bool
-		if sameTopic[p.topic], swapped = swap(sameTopic[p.topic]); !swapped && p.keepsTopicEven(from, to) {
+		if list := sameTopic[p.topic]; list != nil {
+			sameTopic[p.topic], swapped = swap(list)
+		}
+		if !swapped && p.keepsTopicEven(from, to) {
 			anyTopic, _ = swap(anyTopic)
 		}
 	}

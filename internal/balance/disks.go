@@ -43,12 +43,16 @@ func (b *broker) takesOver(size int64, from *broker) bool {
 
 // relieveDisks moves the largest replicas away from disks that are too full (goal 3).
 func (m *model) relieveDisks() {
+	var lists [][]*partition // no replica moves to a full disk, so its list stays complete
 	for i := range m.brokers {
 		from, b := int32(i), &m.brokers[i]
 		if b.State > Closed || b.excessWith(0) == 0 {
 			continue
 		}
-		for _, p := range m.bySize(from) {
+		if lists == nil {
+			lists = m.bySize()
+		}
+		for _, p := range lists[from] {
 			if b.excessWith(0) == 0 || p.Size == 0 {
 				break
 			}
@@ -63,13 +67,31 @@ func (m *model) relieveDisks() {
 	}
 }
 
-// bySize returns the partitions that may change and have a replica on b, the largest first.
-func (m *model) bySize(b int32) (on []*partition) {
+// bySize returns for each broker the partitions that may change and have a replica on it, the largest
+// first.
+func (m *model) bySize() [][]*partition {
+	type sized struct {
+		size int64
+		at   int
+	}
+	all := make([][]sized, len(m.brokers))
+	for b := range all {
+		all[b] = make([]sized, 0, m.replicas[b])
+	}
 	for i := range m.partitions {
-		if p := &m.partitions[i]; !p.fixed && p.has(b) {
-			on = append(on, p)
+		if p := &m.partitions[i]; !p.fixed {
+			for _, b := range p.now {
+				all[b] = append(all[b], sized{p.Size, i})
+			}
 		}
 	}
-	slices.SortStableFunc(on, func(p, q *partition) int { return cmp.Compare(q.Size, p.Size) })
-	return on
+	lists := make([][]*partition, len(all))
+	for b, on := range all {
+		slices.SortFunc(on, func(p, q sized) int { return cmp.Or(cmp.Compare(q.size, p.size), p.at-q.at) })
+		lists[b] = make([]*partition, len(on))
+		for i, p := range on {
+			lists[b][i] = &m.partitions[p.at]
+		}
+	}
+	return lists
 }

@@ -2,7 +2,6 @@ package balance
 
 import (
 	"cmp"
-	"math/rand/v2"
 	"slices"
 )
 
@@ -12,8 +11,10 @@ type evening struct {
 	second []int32 // decides between brokers with equal counts
 	// items returns what a broker has. It is called once for each broker, when first needed.
 	items func(b int32) []*partition
-	// mayCross, if set, is the part of may that depends only on the racks. Items that cannot go to a
-	// rack are then rejected once, and not for each of its brokers.
+	// isSpent, if set, reports that an item can go to no broker any more, so that it is rejected once.
+	isSpent func(p *partition, from int32) bool
+	// mayCross, if set, is a part of may that has the same result for all targets in a rack. Items that
+	// cannot go to a rack are then rejected once, and not for each of its brokers.
 	mayCross func(p *partition, from, to int32) bool
 	may      func(p *partition, from, to int32) bool
 	cost     func(p *partition, from, to int32) int32 // of an item that may be handed over
@@ -40,40 +41,44 @@ func (m *model) isUneven(count []int32) bool {
 // of brokers looks at an item about once, so a call that changes something may leave more to do.
 func (m *model) even(e evening) (changed bool) {
 	n := len(m.brokers)
-	items := make([][]*partition, n*n) // for each broker, by the rack that they may go to
-	itemsFor := func(from, to int32) []*partition {
-		byRack := items[int(from)*n:]
-		own, other := m.brokers[from].rack, m.brokers[to].rack
-		if byRack[own] == nil {
-			byRack[own] = e.items(from)
+	all := make([][]*partition, n)     // for each broker; nil in place of spent items
+	items := make([][]*partition, n*n) // for each broker, by target rack; nil in place of those that cannot cross
+	next := make([]int, n*n)           // for each pair, the first item that it has not rejected
+	step := func(from, to int32) bool {
+		if all[from] == nil {
+			all[from] = e.items(from)
 		}
-		if e.mayCross == nil {
-			return byRack[own]
+		list, at := all[from], &next[int(from)*n+int(to)]
+		if e.mayCross != nil {
+			forRack := &items[int(from)*n+m.brokers[to].rack]
+			if *forRack == nil {
+				*forRack = slices.Clone(list)
+			}
+			list = *forRack
 		}
-		if byRack[other] == nil {
-			byRack[other] = []*partition{}
-			for _, p := range byRack[own] {
-				if e.mayCross(p, from, to) {
-					byRack[other] = append(byRack[other], p)
+		var best *partition
+		var lowest int32
+		for i, seen := *at, 0; i < len(list) && (best == nil || seen < lookAhead && i < *at+8*lookAhead); i++ {
+			switch p := list[i]; {
+			case p == nil || all[from][i] == nil:
+			case e.isSpent != nil && e.isSpent(p, from):
+				all[from][i] = nil
+			case e.mayCross != nil && !e.mayCross(p, from, to):
+				list[i] = nil
+			case best == nil:
+				if e.may(p, from, to) {
+					best, lowest, seen, *at = p, e.cost(p, from, to), 1, i
+				}
+			default:
+				seen++
+				if cost := e.cost(p, from, to); cost < lowest && e.may(p, from, to) {
+					best, lowest = p, cost
 				}
 			}
 		}
-		return byRack[other]
-	}
-	next := make([]int, n*n) // for each pair, the first item that it has not rejected
-	step := func(from, to int32) bool {
-		list, at := itemsFor(from, to), &next[int(from)*n+int(to)]
-		for *at < len(list) && !e.may(list[*at], from, to) {
-			*at++
-		}
-		if *at == len(list) {
+		if best == nil {
+			*at = len(list)
 			return false
-		}
-		best, lowest := list[*at], e.cost(list[*at], from, to)
-		for _, p := range list[*at+1 : min(*at+lookAhead, len(list))] {
-			if cost := e.cost(p, from, to); cost < lowest && e.may(p, from, to) {
-				best, lowest = p, cost
-			}
 		}
 		e.hand(best, from, to)
 		return true
@@ -114,23 +119,26 @@ func sortAlmostSorted(s []int32, compare func(a, b int32) int) {
 // the same partitions and keep the same replica sets (goal 5).
 func (m *model) selectFrom(all []partition, b int32, keep, first func(*partition) bool) []*partition {
 	front, back := m.scratch[0][:0], m.scratch[1][:0]
-	for i := range all {
-		switch p := &all[i]; {
-		case p.fixed || !keep(p):
-		case first(p):
-			front = append(front, p)
-		default:
-			back = append(back, p)
+	// Whole runs are shuffled, because a random order of all partitions would miss the CPU's cache.
+	var order [256]int
+	runs, state := min(len(all), len(order)), uint64(b)<<44^m.attempt<<32^uint64(m.changes)
+	for i := range runs {
+		state = (state ^ state>>29 + 1) * 0x9e3779b97f4a7c15 // a multiplicative hash
+		j := state >> 32 % uint64(i+1)
+		order[i], order[j] = order[j], i
+	}
+	for _, run := range order[:runs] {
+		for i, end := run*len(all)/runs, (run+1)*len(all)/runs; i < end; i++ {
+			switch p := &all[i]; {
+			case p.fixed || !keep(p):
+			case first(p):
+				front = append(front, p)
+			default:
+				back = append(back, p)
+			}
 		}
 	}
 	m.scratch = [2][]*partition{front, back}
-	random := rand.NewPCG(uint64(b), uint64(m.changes))
-	for _, list := range m.scratch {
-		for i := range list {
-			j := random.Uint64() % uint64(i+1)
-			list[i], list[j] = list[j], list[i]
-		}
-	}
 	return append(append(make([]*partition, 0, len(front)+len(back)), front...), back...)
 }
 
@@ -172,23 +180,25 @@ func (p *partition) keepsTopicEven(from, to int32) bool {
 // evenReplicas spreads the replicas of all topics (goal 4). It first takes them from topics of which
 // the plan copies less than a new broker's share, and a fifth more.
 func (m *model) evenReplicas() {
-	hasShareLeft := func(p *partition, from, to int32) bool {
-		return p.isFree(from, to) || 5*p.topic.copies*len(m.open) < 6*p.topic.total
+	hasShareLeft := func(p *partition, from int32) bool {
+		return p.isFree(from, none) || 5*p.topic.copies*len(m.open) < 6*p.topic.total
 	}
-	always := func(*partition, int32, int32) bool { return true }
-	for _, allowed := range []func(*partition, int32, int32) bool{hasShareLeft, always} {
+	always := func(*partition, int32) bool { return true }
+	for _, allowed := range []func(*partition, int32) bool{hasShareLeft, always} {
 		for m.isUneven(m.replicas) && m.even(evening{
 			count: m.replicas, second: m.replicas,
-			items: func(b int32) []*partition {
-				return slices.DeleteFunc(m.replicasOn(m.partitions)(b),
-					func(p *partition) bool { return !allowed(p, b, none) })
-			},
-			mayCross: m.keepsRacks,
+			items: m.replicasOn(m.partitions), mayCross: m.keepsRacks,
+			isSpent: func(p *partition, from int32) bool { return !p.has(from) || !allowed(p, from) },
 			may: func(p *partition, from, to int32) bool {
-				return allowed(p, from, to) && p.keepsTopicEven(from, to) && m.mayEven(p, from, to)
+				return p.keepsTopicEven(from, to) && m.mayEven(p, from, to)
 			},
 			cost: m.copyCost,
-			hand: func(p *partition, from, to int32) { m.move(p, from, to, AllReplicas) },
+			hand: func(p *partition, from, to int32) {
+				if !hasShareLeft(p, from) {
+					m.overShare++
+				}
+				m.move(p, from, to, AllReplicas)
+			},
 		}) {
 		}
 	}

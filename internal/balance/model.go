@@ -12,6 +12,8 @@ type model struct {
 	replicas   []int32 // by broker
 	together   []int32 // for each pair of brokers, the partitions that both have
 	changes    int
+	overShare  int    // moves that evenReplicas has taken from topics beyond their share
+	attempt    uint64 // varies the order in which partitions are considered
 	stuck      []Stuck
 	scratch    [2][]*partition // for selectFrom
 }

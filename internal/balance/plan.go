@@ -130,7 +130,21 @@ type Result struct {
 // Plan returns the moves that bring a cluster as close to the goals as possible. The same input
 // gives the same result.
 func Plan(c Cluster, goals Goals) Result {
+	m := placeReplicas(c, goals, 0)
+	// If the shares of small topics were just missed, other choices usually meet them.
+	for attempt := uint64(1); attempt < 8 && m.overShare > 0 && m.overShare < 4 && len(m.partitions) < 10_000; attempt++ {
+		if other := placeReplicas(c, goals, attempt); other.overShare < m.overShare {
+			m = other
+		}
+	}
+	m.evenLeaders()
+	m.varySuccessors()
+	return Result{m.moves(), m.stuck}
+}
+
+func placeReplicas(c Cluster, goals Goals, attempt uint64) *model {
 	m := newModel(c, goals)
+	m.attempt = attempt
 	// A lower goal can free the disk space that a higher one has lacked.
 	for before := -1; before != m.changes; {
 		before = m.changes
@@ -143,9 +157,7 @@ func Plan(c Cluster, goals Goals) Result {
 			m.evenBytes()
 		}
 	}
-	m.evenLeaders()
-	m.varySuccessors()
-	return Result{m.moves(), m.stuck}
+	return m
 }
 
 // PlanLeaders returns the moves that spread the preferred leaders evenly. They copy no data.
