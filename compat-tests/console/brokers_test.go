@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -101,7 +102,7 @@ func TestBrokers(t *testing.T) {
 	b.sees("The partitions are being moved.")
 	b.sees("Moving now")
 	b.sees("does not run")
-	b.sees("lack broker " + last)
+	b.sees("1 partition lacks broker " + last) // a replica that is being added is not missing
 	b.everyLook("broken")
 	b.fill("Cancel")
 	b.sees("The partitions stay where they were.")
@@ -115,4 +116,55 @@ func TestBrokers(t *testing.T) {
 	b.visit("/move")
 	b.fill("Show the moves", "topic", "other")
 	b.sees("There is no topic other.")
+}
+
+// A cluster that has grown is balanced, gets more replicas, and shrinks again.
+func TestBalanceAndRemove(t *testing.T) {
+	first := compat.Start(t, "cluster.balance=off")
+	c, err := kgo.NewClient(kgo.SeedBrokers(first.Addr))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if _, err := kadm.NewClient(c).CreateTopic(t.Context(), 6, 1, nil, "orders"); err != nil {
+		t.Fatal(err)
+	}
+	for _, id := range []string{"2", "3"} {
+		compat.Start(t, "node.id="+id, "cluster.join="+first.Addr)
+	}
+	_, ready := begin(t, "console", "--bootstrap-server", first.Addr, "--listen", "127.0.0.1:0")
+	b := open(t, regexp.MustCompile(`http://\S+[0-9]`).FindString(ready))
+	move := func(want string, fields ...string) {
+		b.visit("/move")
+		b.fill("Show the moves", fields...)
+		b.sees(want)
+		b.everyLook("balance")
+		b.fill("Move the partitions")
+		b.sees("The partitions are being moved.")
+		b.until("nothing moves", func() bool { return !b.shows("Moving now") })
+	}
+	move("4 partitions will move", "topic", "orders")
+	b.visit("/move")
+	b.sees("the partitions are already spread evenly")
+	move("6 partitions will move", "replicas", "3")
+
+	b.visit("/brokers/3/partitions")
+	b.click(`a[href="/brokers/3/remove"]`)
+	b.sees("no other broker is in service and accepts replicas")
+	b.everyLook("removal stuck")
+	move("6 partitions will move", "replicas", "2")
+	b.visit("/brokers/3/remove")
+	b.sees("It has 4 replicas")
+	b.everyLook("removal")
+	b.fill("Drain the broker")
+	b.sees("It has 0 replicas")
+	b.everyLook("drained")
+	b.fill("Keep the broker")
+	b.sees("3 of 3")
+	b.visit("/brokers/3/remove")
+	b.fill("Drain the broker")
+	b.fill("Unregister the broker")
+	b.sees("2 of 2")
+	b.visit("/brokers/3/remove")
+	b.sees("there is no broker 3")
 }
