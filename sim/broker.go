@@ -33,6 +33,7 @@ type broker struct {
 	compactedByAll map[partition.ID]int64
 	cleanBelow     map[partition.ID]int64
 	incomplete     map[partition.ID]bool // damaged logs that the metadata may count on
+	asksForUsage   bool                  // the last response to a heartbeat does
 	// Nil until the broker is first unfenced. Until then it answers no requests.
 	coordinators *coordinators
 }
@@ -277,8 +278,10 @@ func (b *broker) runHeartbeats() {
 	q.WantShutdown = b.leaving
 	b.logReport().AddTo(q)
 	b.sickness().AddTo(q)
+	b.diskUsage().AddTo(q)
 	b.submit(q, func(r kmsg.Response) {
-		switch a := r.(*kmsg.BrokerHeartbeatResponse); {
+		a := r.(*kmsg.BrokerHeartbeatResponse)
+		switch b.asksForUsage = controller.AsksForDiskUsage(a); {
 		case protocol.Code(a.ErrorCode) == protocol.StaleBrokerEpoch:
 			b.epoch = -1
 		case a.ErrorCode != 0:
@@ -294,6 +297,7 @@ func (b *broker) register() {
 	q := kmsg.NewPtrBrokerRegistrationRequest()
 	q.BrokerID = b.id
 	q.ClusterID = clusterID
+	q.Rack = b.rack()
 	q.IncarnationID = [16]byte{byte(b.id), byte(b.incarnation >> 8), byte(b.incarnation)}
 	q.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "P", Host: "h", Port: uint16(b.id)}}
 	for _, f := range append(slices.Clip(controller.SupportedFeatures), controller.LogReports) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/balance"
 	"weir/protocol"
 )
 
@@ -173,7 +174,11 @@ func (w *World) reassignPartition() {
 			replicas = append(replicas, int32(i)+1)
 		}
 	}
-	w.quorum.submit(newAssignment(w.quorum.committed.TopicByID(id.Topic).Name, id.Partition, replicas),
+	q := newAssignment(w.quorum.committed.TopicByID(id.Topic).Name, id.Partition, replicas)
+	if w.Balance != "" && w.chance(750) { // the loop leaves alone what a client has placed
+		balance.Attach(&q.UnknownTags, balance.Command{})
+	}
+	w.quorum.submit(q,
 		func(r kmsg.Response) {
 			code := r.(*kmsg.AlterPartitionAssignmentsResponse).Topics[0].Partitions[0].ErrorCode
 			w.note("reassignment of %s to brokers %v: %v", w.partitionName(id), replicas,

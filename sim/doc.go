@@ -4,8 +4,8 @@
 //
 // The network loses, delays and reorders messages, and the clock is a number. Brokers crash, lose
 // unsynced data, all data or the end of a log, shut down, and are cut off in one direction or both,
-// while partitions are reassigned and compacted. Everything happens in one goroutine, so a seed always gives the
-// same run.
+// while partitions are reassigned and compacted, and the controller balances the cluster (balance.go).
+// Everything happens in one goroutine, so a seed always gives the same run.
 //
 // Only pure code can run here. The rest is modelled in a few lines that follow the same rules:
 //

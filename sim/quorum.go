@@ -68,6 +68,7 @@ func (q *quorum) startTerm() {
 		DefaultReplicationFactor: 3,
 		SessionTimeoutMs:         500,
 		DeleteTopics:             true,
+		Static:                   q.w.balancing.static,
 	})
 	q.decided = q.committed
 	q.pending = nil
@@ -100,8 +101,10 @@ func (q *quorum) loseLeader() {
 func (q *quorum) runTimers() {
 	q.w.schedule(20, q.runTimers)
 	if !q.hasNoLeader && q.controller.NextDeadlineMs(q.decided) <= q.w.now {
-		if recs := q.controller.Tick(q.newInput(nil)); len(recs) > 0 {
+		in := q.newInput(nil)
+		if recs := q.controller.Tick(in); len(recs) > 0 {
 			q.propose(recs, nil, nil)
+			q.checkMoves(in, recs)
 		}
 	}
 }

@@ -7,10 +7,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"weir/internal/balance"
 )
 
 // run runs a seed. If the seed fails, run repeats it with a trace.
-func run(t *testing.T, o Options) {
+func run(t *testing.T, o Options) *World {
 	t.Helper()
 	w, err := runWorld(o)
 	if err != nil && !o.Trace {
@@ -25,7 +27,7 @@ func run(t *testing.T, o Options) {
 			len(w.checker.leaders), len(w.quorum.log), w.checker.repairs, w.now-startMs, w.seq)
 	}
 	if err == nil {
-		return
+		return w
 	}
 	for _, b := range w.brokers {
 		if r := b.replicas[w.checker.suspect]; r != nil {
@@ -33,6 +35,7 @@ func run(t *testing.T, o Options) {
 		}
 	}
 	t.Fatal(err)
+	return nil
 }
 
 // TestSeeds runs WEIR_SIM_SEEDS seeds, 200 by default, beginning with WEIR_SIM_SEED or a random
@@ -52,6 +55,28 @@ func TestSeeds(t *testing.T) {
 		o.Trace = seeds == 1
 		run(t, o)
 	}
+}
+
+// The seeds are fixed, so that the result does not depend on luck.
+func TestBalancingMovesReplicas(t *testing.T) {
+	moves, retargeted := map[string]int{}, 0
+	for seed := range uint64(10) {
+		w := run(t, Options{Seed: seed, Brokers: 5, Partitions: 3, ChaosMs: 3000, PauseMs: 600, Version: 2,
+			Balance: balance.Auto, Racks: int(seed % 2 * 3)})
+		for reason, n := range w.balancing.moves {
+			moves[reason] += n
+		}
+		retargeted += w.balancing.retargeted
+	}
+	for _, reason := range []balance.Reason{balance.BrokerLeaves, balance.BrokerLost, balance.TopicReplicas} {
+		if moves[reason.String()] == 0 {
+			t.Errorf("no move because %s; the moves: %v", reason, moves)
+		}
+	}
+	if retargeted == 0 {
+		t.Error("no move got another target")
+	}
+	t.Log(moves, retargeted)
 }
 
 // TestSameSeed checks that a seed always gives the same run, which fails if anything depends on the
@@ -78,6 +103,10 @@ func optionsOf(seed uint64) Options {
 	}
 	if seed>>2%2 == 0 {
 		o.PauseMs = 1200
+	}
+	if n := seed % 13; n < 6 && o.Brokers > 3 { // with three brokers, no replica can move
+		o.Balance = []balance.Mode{balance.Off, balance.RepairOnly, balance.Auto}[min(n, 2)]
+		o.Racks = int(seed % 17 % 4)
 	}
 	return o
 }

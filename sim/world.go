@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 
 	"weir/broker/partition"
+	"weir/internal/balance"
 )
 
 // Options define a run: its seed, its size and its faults.
@@ -26,6 +28,9 @@ type Options struct {
 	// Compaction lets replicas compact the topic that clients write to, adds clients that write and
 	// delete keys, and keeps some brokers down for many compactions.
 	Compaction bool
+	// Balance is cluster.balance. If it is empty, no broker is removed either.
+	Balance balance.Mode
+	Racks   int // 0 for brokers without racks
 	// Version is the transaction version. With 2, a request may arrive after its sender has given
 	// up on it. With 1, only the closed connection keeps such a request out, so it is lost.
 	Version int16
@@ -48,6 +53,7 @@ type World struct {
 	target     partition.ID   // partition that most faults aim at
 	tasks      tasks
 	checker    checker
+	balancing  balancing
 	trace      []string
 	failure    error
 }
@@ -113,6 +119,9 @@ func runWorld(o Options) (*World, error) {
 	}
 	defer w.tasks.stop()
 	w.checker.init(w)
+	if o.Balance != "" {
+		w.initBalancing()
+	}
 	w.quorum = newQuorum(w)
 	for id := range int32(o.Brokers) {
 		w.brokers = append(w.brokers, newBroker(w, id+1))
@@ -132,12 +141,15 @@ func runWorld(o Options) (*World, error) {
 	if o.SickDisks {
 		w.injectDiskFault(w.now + o.ChaosMs)
 	}
+	if o.Balance != "" {
+		w.injectMoves(w.now + o.ChaosMs)
+	}
 	w.runFor(o.ChaosMs)
 	w.endFaults()
 	w.runFor(500)
 	w.ending = true
 	w.runUntil(recoveryMs, w.tasks.unfinished)
-	w.runUntil(recoveryMs, w.checker.findUnsettled)
+	w.runUntil(recoveryMs, func() string { return cmp.Or(w.checker.findUnsettled(), w.findUnbalanced()) })
 	w.startTask(w.checker.fetchOffsets)
 	w.runUntil(recoveryMs, w.tasks.unfinished)
 	w.checker.checkResult()
