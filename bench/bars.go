@@ -128,6 +128,7 @@ var topics = []topic{
 		{work: "3,000 partitions, three replicas", name: "leaders moved after kill -9 ms", ratio: 0.1},
 	}},
 	{"Sick disks", diskFigures()},
+	{"Balancing", moveFigures},
 	{"The proxy", []figure{
 		{work: "proxy, produce 1 KiB", name: "CPU s/GiB", divisor: "forwarder CPU s/GiB", ratio: 1.4,
 			forEachProxy: true},

@@ -68,6 +68,9 @@ var notes = map[string]string{
 		"a replica was overwritten with zeros. The scrub runs at its default rate. Kafka has one run " +
 		"of each fault, and Weir three. Other programs kept both processors busy during these runs, " +
 		"so the times are longer than on a quiet machine.",
+	"Balancing": "weir topics set-replicas copies a partition to one of three brokers at the default " +
+		"cluster.balance.rate. Meanwhile a producer sends 1,000 records of 1 KiB per second to six other " +
+		"partitions with three replicas. Periods with and without a move take turns.",
 	"The proxy": "These figures are quotients, with a proxy in front of Kafka and in front of Weir. " +
 		"The bar must hold for both.",
 	confluentTopic: "The programs take turns in front of the same Weir broker. Confluent's have " +

@@ -74,6 +74,7 @@ var phases = []phase{
 	{"failover", (*suite).failover},
 	{"disks", (*suite).disks},
 	{"repair", (*suite).repair},
+	{"moves", (*suite).moves},
 	{"clusterstart", (*suite).clusterStart},
 	{"replicas", (*suite).manyReplicas},
 	{"schemas", (*suite).schemas},
