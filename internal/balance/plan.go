@@ -157,6 +157,14 @@ func placeReplicas(c Cluster, goals Goals, attempt uint64) *model {
 			m.evenBytes()
 		}
 	}
+	// Moves that have undone each other must not change the leader.
+	for i := range m.partitions {
+		if p := &m.partitions[i]; p.reason != 0 && len(p.now) == len(p.was) &&
+			!slices.ContainsFunc(p.was, func(b int32) bool { return !p.has(b) }) {
+			copy(p.now, p.was)
+			p.reason = 0
+		}
+	}
 	return m
 }
 

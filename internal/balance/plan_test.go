@@ -323,6 +323,20 @@ func TestReplicaSetsVary(t *testing.T) {
 	}
 }
 
+// Replicas that the search has moved away and back would otherwise change the leader in each plan.
+func TestUndoneMovesKeepTheOrder(t *testing.T) {
+	c := Cluster{brokers(5, 1), []Topic{
+		topicOf("a", 90<<24, []int32{1, 4, 5}), topicOf("b", 190<<24, []int32{4, 1, 2}),
+		topicOf("c", 68<<24, []int32{3, 1, 2}, []int32{5, 2, 1}),
+	}}
+	c.Topics[2].Partitions[1].Size = 219 << 24
+	for _, m := range Plan(c, All).Moves {
+		if len(m.Adding()) == 0 && m.Reason != Leaders {
+			t.Errorf("%+v", m)
+		}
+	}
+}
+
 // The replicas of a small cluster are in a regular order, which must not survive its growth.
 func TestLeadershipsSpreadAfterGrowth(t *testing.T) {
 	for _, steps := range [][]int{{3, 0, 6}, {3, 6, 0}, {3, 0, 4, 5, 6}} { // brokers; 0 sets three replicas
