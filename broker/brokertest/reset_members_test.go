@@ -45,6 +45,12 @@ func (c plainConn) send(q kmsg.Request) {
 func (c plainConn) call(q kmsg.Request) kmsg.Response {
 	c.t.Helper()
 	c.send(q)
+	return c.receive(q)
+}
+
+// receive reads the response to a request.
+func (c plainConn) receive(q kmsg.Request) kmsg.Response {
+	c.t.Helper()
 	var size uint32
 	if err := binary.Read(c, binary.BigEndian, &size); err != nil {
 		c.t.Fatal(err)

@@ -47,6 +47,9 @@ func (f *Fault) matches(r *Request) bool {
 		return false
 	}
 	by := s.selectors()
+	if by&^selectorsOf(r.Body.Key()) != 0 { // possible without Keys
+		return false
+	}
 	if q, ok := r.Body.(*kmsg.MetadataRequest); ok && len(q.Topics) == 0 {
 		if hasAll := q.Topics == nil || q.Version == 0; !hasAll {
 			return by == 0 && f.Code == protocol.None // an error needs a topic

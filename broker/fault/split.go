@@ -62,8 +62,12 @@ func selectorsOf(key int16) (all selectors) {
 			all |= 1 << i
 		}
 	}
-	// The partitions of CreateTopics have no results of their own.
-	if !refusal.HasField(reflect.TypeOf(kmsg.ResponseForKey(key)), "Partition") {
+	// The responses of these have no result for each topic or partition that the request mentions.
+	switch kmsg.Key(key) {
+	case kmsg.WriteTxnMarkers, kmsg.AlterReplicaLogDirs, kmsg.DescribeLogDirs, kmsg.StreamsGroupHeartbeat,
+		kmsg.StreamsGroupTopologyDescriptionUpdate, kmsg.ConsumerGroupHeartbeat:
+		all &^= byTopic | byPartition
+	case kmsg.CreateTopics, kmsg.DescribeTopicPartitions:
 		all &^= byPartition
 	}
 	return all
@@ -197,7 +201,7 @@ func merge(to, from reflect.Value) {
 }
 
 func haveSameName(a, b reflect.Value) bool {
-	return slices.ContainsFunc([]string{"Topic", "TopicID", "Group", "GroupID"}, func(name string) bool {
+	return slices.ContainsFunc([]string{"Topic", "TopicID", "Group", "GroupID", "TransactionalID"}, func(name string) bool {
 		x := a.FieldByName(name)
 		return x.IsValid() && !x.IsZero() && x.Equal(b.FieldByName(name))
 	})
