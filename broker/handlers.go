@@ -19,6 +19,7 @@ import (
 	"weir/controller"
 	"weir/controller/raft"
 	"weir/protocol"
+	"weir/wal/vfs"
 )
 
 // openReplicas opens the data directories and the logs in them.
@@ -176,6 +177,7 @@ func (b *Broker) newAPI() *api.Server {
 		Controller: b.controller,
 		Replicas:   b.replicas,
 		Scrub:      b.replicas.Scrub,
+		ReadAt:     vfs.ReadAt,
 		Clean:      b.replicas.CleanNow,
 		Sessions: fetch.NewCache(b.settings.Int("max.incremental.fetch.session.cache.slots"),
 			newID),

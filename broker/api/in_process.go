@@ -11,7 +11,6 @@ import (
 	"weir/coordinator/group"
 	"weir/protocol"
 	"weir/protocol/record"
-	"weir/wal/vfs"
 )
 
 // controlClientID is the client id and the user of requests that the control API makes.
@@ -43,13 +42,13 @@ func (s *Server) handleAndWait(ctx context.Context, e *Entry, c *Call) (kmsg.Res
 		return Decoded(r), err
 	case Streamed:
 		defer r.Release()
-		var frame frameBuffer
+		frame := frameBuffer{readAt: s.ReadAt}
 		if err := r.Stream(0, &frame); err != nil {
 			return nil, err
 		}
 		decoded := protocol.NewResponse(c.Header.Key, c.Header.Version)
 		head := 4 + len(protocol.AppendResponseHeader(nil, c.Header.Key, c.Header.Version, 0))
-		return decoded, decoded.ReadFrom(frame[head:])
+		return decoded, decoded.ReadFrom(frame.bytes[head:])
 	}
 	return nil, err
 }
@@ -63,10 +62,13 @@ func awaitResponse(ctx context.Context, resp Response, err error) (Response, err
 }
 
 // frameBuffer is a Sink that keeps a response in memory.
-type frameBuffer []byte
+type frameBuffer struct {
+	bytes  []byte
+	readAt func(fd int, b []byte, pos int64) (int, error)
+}
 
 // Bytes implements Sink.
-func (f *frameBuffer) Bytes(b []byte) { *f = append(*f, b...) }
+func (f *frameBuffer) Bytes(b []byte) { f.bytes = append(f.bytes, b...) }
 
 // Data implements Sink.
 func (f *frameBuffer) Data(d *record.Data) error {
@@ -77,7 +79,7 @@ func (f *frameBuffer) Data(d *record.Data) error {
 		}
 		b := make([]byte, p.N)
 		for done := 0; done < p.N; {
-			n, err := vfs.ReadAt(p.FD, b[done:], p.Pos+int64(done))
+			n, err := f.readAt(p.FD, b[done:], p.Pos+int64(done))
 			if err != nil {
 				return d.Fail(err)
 			}

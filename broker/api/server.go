@@ -39,6 +39,8 @@ type Server struct {
 	Replicas   Replicas
 	// Scrub returns the state of the last requested scrub. With start, it first starts one.
 	Scrub func(start bool) scrub.Report
+	// ReadAt reads the file of a record.Piece.
+	ReadAt func(fd int, b []byte, pos int64) (int, error)
 	// Clean runs retention and compaction on a replica now.
 	Clean  func(ctx context.Context, id partition.ID) error
 	Faults *fault.Set // of the control API; nil without it
