@@ -24,6 +24,10 @@ export CGO_ENABLED := 0
 export GOFLAGS += -trimpath -gcflags=all=-dwarf=false
 # Without inlining, these are smaller, and they only wait for the network: see decision 0001.
 export GOFLAGS += -gcflags=github.com/aws/...=-l -gcflags=weir/tools=-l -gcflags=weir/rest/v3=-l
+export GOFLAGS += -gcflags=weir/broker/control=-l -gcflags=weir/cmd/weir=-l -gcflags=weir/doctor=-l
+export GOFLAGS += -gcflags=weir/client/rebalance=-l -gcflags=weir/cutover=-l
+export GOFLAGS += -gcflags=github.com/hashicorp/serf/...=-l -gcflags=github.com/hashicorp/memberlist=-l
+export GOFLAGS += -gcflags=github.com/spf13/...=-l
 
 # Packages that start no goroutine, nor do their tests (internal/lint checks that), so that the race
 # detector would find nothing. It makes them several times slower.
