@@ -179,7 +179,9 @@ func TestResetDropsMembers(t *testing.T) {
 		dead[kind] = joinAs(closed, kind, kind+"-dead", "m")
 		live[kind+"-live"] = joinAs(open, kind, kind+"-live", "m")
 		live[kind+"-moved"] = joinAs(closed, kind, kind+"-moved", "m")
-		live[kind+"-moved"](open)
+		if code := live[kind+"-moved"](open); code != protocol.None {
+			t.Fatalf("%s: a heartbeat on another connection got %v", kind, code)
+		}
 		if kind != "classic" { // its join would wait for the first member
 			joinAs(closed, kind, kind+"-dead", "second")
 			dead[kind+"-beside a live one"] = joinAs(closed, kind, kind+"-live", "second")

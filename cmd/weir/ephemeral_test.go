@@ -282,3 +282,45 @@ func TestEphemeralDoesNotStart(t *testing.T) {
 		wantEntries(t, temp, 0)
 	}
 }
+
+// The services of a broker forget what a test has done, but schema ids stay readable. A directory
+// that was not created for tests is not reset.
+func TestResetOfServices(t *testing.T) {
+	t.Parallel()
+	post := func(address, body string, status int, want string) {
+		t.Helper()
+		kind := "application/vnd.kafka.json.v2+json"
+		if strings.Contains(address, "/subjects/") {
+			kind = "application/json"
+		}
+		resp, err := http.Post(address, kind, strings.NewReader(body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		if got, err := io.ReadAll(resp.Body); err != nil || resp.StatusCode != status || !strings.Contains(string(got), want) {
+			t.Fatalf("%s: status %d, %v: %s", address, resp.StatusCode, err, got)
+		}
+	}
+	data := t.TempDir()
+	input, writer := pipe(t)
+	p := startEphemeral(t, t.TempDir(), input, "broker", "--set", "log.dirs="+data)
+	rest, reset := p.addresses["rest_url"], p.addresses["reset_url"]
+	post(p.addresses["schema_registry_url"]+"/subjects/s/versions", `{"schema": "\"long\""}`, http.StatusOK, `"id":1`)
+	for _, topic := range []string{"first", "second"} {
+		post(reset+"?members=all", "", http.StatusOK, "")
+		post(rest+"/consumers/g", `{"name": "c"}`, http.StatusOK, "")
+		post(rest+"/topics/"+topic, `{"records": [{"value": 1}]}`, http.StatusOK, `"offset":0`)
+		p.get(t, "rest_url", "/topics", `["`+topic+`"]`)
+		p.get(t, "schema_registry_url", "/schemas/ids/1", "long")
+		p.get(t, "schema_registry_url", "/subjects", "[]")
+	}
+	post(reset+"?members=some", "", http.StatusBadRequest, "members=all")
+	if err := os.Remove(filepath.Join(data, "created-for-tests")); err != nil {
+		t.Fatal(err)
+	}
+	post(reset, "", http.StatusForbidden, "was not created for tests")
+	p.get(t, "rest_url", "/topics", `["second"]`)
+	writer.Close()
+	p.end(t, inputClosed)
+}
