@@ -31,6 +31,7 @@ import (
 	"weir/broker/server"
 	"weir/broker/tier"
 	"weir/broker/tier/folder"
+	"weir/broker/trace"
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
@@ -322,7 +323,12 @@ func (b *Broker) acceptConnections() {
 		b.calls.SetCluster(b.clusterID, b.nodeID)
 	}
 	b.calls.SetEarlyHandlers(b.kafkaHandlers())
+	var sharedTap *trace.Tap
+	if b.cfg.peers != nil {
+		sharedTap = &b.cfg.peers.tap
+	}
 	b.server = server.Start(server.Config{
+		SharedTap: sharedTap,
 		Settings:  b.settings,
 		Listeners: b.listeners,
 		Logins:    b.logins,

@@ -139,9 +139,6 @@ func (b *Broker) serveClients(isBroker bool) {
 	follow := b.logins.Follow(b.nodeID)
 	follow(nil, b.node.Image(), controller.FullDelta(b.node.Image()))
 	b.node.Subscribe(follow)
-	if b.cfg.peers != nil {
-		b.server.Tap.Shared = &b.cfg.peers.tap
-	}
 	b.server.Serve(b.api)
 	b.calls.Serve()
 	b.node.Subscribe(b.server.Apply)

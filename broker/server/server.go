@@ -35,6 +35,7 @@ type Config struct {
 	Log       *slog.Logger
 	Now       func() time.Time
 	Spans     *otel.Exporter // nil if requests have no spans
+	SharedTap *trace.Tap     // of all brokers in the process; may be nil
 }
 
 // Streams tells how to recognize connections from other nodes of the cluster, which share a
@@ -123,6 +124,7 @@ func newServer(c Config) *Server {
 		crowdSize:     crowdSize,
 		readyConns:    make(chan *conn),
 	}
+	s.Tap.Shared = c.SharedTap
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.memory.onShortage = s.startWatchingStalls
 	return s
