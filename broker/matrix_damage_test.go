@@ -34,6 +34,7 @@ var fileKinds = []struct {
 	{regexp.MustCompile(`^\.kafka_cleanshutdown$`), "kafka_cleanshutdown", noErrors},
 	{regexp.MustCompile(`^meta\.properties$`), "meta.properties", mayNotStart},
 	{regexp.MustCompile(`^wal-checkpoint$`), "wal-checkpoint", noErrors},
+	{regexp.MustCompile(`^scrub-checkpoint$`), "scrub-checkpoint", noErrors},
 	{regexp.MustCompile(`^__cluster_metadata$`), "metadata directory", mayNotStart},
 	{regexp.MustCompile(`^__cluster_metadata/log/\d{20}$`), "metadata segment", needsQuorum},
 	{regexp.MustCompile(`^__cluster_metadata/snapshots/[\d-]+/meta\.json$`), "metadata snapshot header", needsQuorum},
