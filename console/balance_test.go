@@ -87,8 +87,14 @@ func TestBalanceAndRemoveBroker(t *testing.T) {
 	carryOut("/move?placed=on")
 	carryOut("/move?replicas=2")
 	s.contains(s.get("/brokers/2/partitions", 200), "stores 4 replicas", "Remove the broker")
-	s.contains(s.source("/move?topic=orders&partition=0&leader=1", 200)+s.source("/move?topic=orders&partition=0&leader=2", 200),
-		`name="move" value="orders/0/`, "already in its place")
+	// The planner may have chosen either broker as the leader.
+	toOther := s.source("/move?topic=orders&partition=0&leader=1", 200)
+	toLeader := s.source("/move?topic=orders&partition=0&leader=2", 200)
+	if strings.Contains(toOther, "already in its place") {
+		toOther, toLeader = toLeader, toOther
+	}
+	s.contains(toOther, `name="move" value="orders/0/`)
+	s.contains(toLeader, "already in its place")
 
 	const removal = "/brokers/2/remove"
 	s.contains(s.post(removal, 422, "action", "drain"), "nothing was changed", "orders 3", "no other broker")
