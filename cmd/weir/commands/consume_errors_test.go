@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -16,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
+	"weir/broker/fault"
 	"weir/internal/testdamage"
 )
 
@@ -97,14 +96,11 @@ func TestConsumeOutputFails(t *testing.T) {
 func TestConsumeGivesUpAfterStorageErrors(t *testing.T) {
 	defer func(old time.Duration) { silence = old }(silence)
 	silence = 2 * time.Second
-	dir := t.TempDir()
-	o := Options{Server: brokertest.Start(t, brokertest.Set("log.dirs", dir)).Addr()}
+	b := brokertest.Start(t)
+	o := Options{Server: b.Addr()}
 	produceOrder(t, o.Server)
-	// A missing segment would be damage. Without its directory, the disk may be gone for a while.
-	logs, _ := filepath.Glob(filepath.Join(dir, "orders-0.*", "wal"))
-	if err := os.RemoveAll(logs[0]); err != nil {
-		t.Skip("an open file cannot be removed:", err)
-	}
+	brokertest.Control(t, b).Inject(brokertest.Fault{Keys: []string{"Fetch"}, Topic: "orders",
+		Error: "KAFKA_STORAGE_ERROR", Times: fault.Always})
 	err := Consume(t.Context(), o, Streams{strings.NewReader(""), io.Discard, io.Discard}, Reading{Topic: "orders"})
 	if !errors.Is(err, kerr.KafkaStorageError) || !strings.Contains(err.Error(), "from offset 0") {
 		t.Errorf("got %v, want a storage error at offset 0", err)
