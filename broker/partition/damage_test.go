@@ -88,6 +88,31 @@ func TestEpochLostInDamage(t *testing.T) {
 	}
 }
 
+// The replica led without writing, and then fetched a batch of an earlier epoch. If its state put
+// that batch into the empty epoch, a repair would reject it.
+func TestEmptyEpochBeforeDamage(t *testing.T) {
+	log := &memlog.Log{}
+	appendBatch := func() {
+		b := plainBatch(0, 0, "a")
+		b.SetBaseOffset(log.End())
+		b.SetLeaderEpoch(0)
+		if err := log.Append(b, record.Set{Base: log.End(), Next: log.End() + 1}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	appendBatch()
+	if err := leaderOfLog(t, log).ReplaceSnapshot(); err != nil {
+		t.Fatal(err)
+	}
+	appendBatch()
+	log.Corrupt(1, 2)
+	cfg := testTopic()
+	p := New(ID{}, 1, log, &cfg, &Settings{}, nil)
+	if err := p.Load(-1); err != nil || EpochAt(p.Epochs(), 1) != 0 {
+		t.Errorf("got the epochs %v, error %v, want only epoch 0", p.Epochs(), err)
+	}
+}
+
 // The follower has a record of epoch 0 where the leader has lost one of epoch 1. In the ISR, it would
 // become the leader and the source of the repair.
 func TestFollowerDivergesWithinHole(t *testing.T) {

@@ -95,6 +95,9 @@ func (h *hardState) replayFrom(from int64) (replayed int64, err error) {
 		if !ok || damage.Resume() <= next {
 			return replayed, err
 		}
+		// A snapshot can end with an epoch in which this replica led and wrote nothing. The lost
+		// batches may then belong to an earlier one.
+		h.epochs.truncateFromEnd(next)
 		h.producers.skipDamage(Range{next, damage.Resume()})
 		next = damage.Resume()
 	}
