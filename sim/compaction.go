@@ -41,7 +41,7 @@ func (r *replica) compact() {
 		w.fail("snapshot: %w", err)
 	}
 	c := cleaning{
-		now: w.now, upto: upto, keepFrom: r.partition.CompactedByAll(),
+		now: w.now, upto: upto, keepFrom: r.partition.CompactedByAll(), epoch: -1,
 		newest: map[string]int64{}, hasRecords: map[int64]bool{}, lastOf: map[int64]int64{},
 	}
 	c.aborted, _ = r.log.Aborted(nil, r.log.Start(), upto, math.MaxInt)
@@ -63,6 +63,7 @@ func (r *replica) compact() {
 // cleaning is the state of one compaction.
 type cleaning struct {
 	now, upto, keepFrom int64
+	epoch               int32 // leader epoch of the previous batch
 	aborted             []record.AbortedTxn
 	newest              map[string]int64 // offset by key
 	hasRecords          map[int64]bool   // by producer: its current transaction has a batch
@@ -86,11 +87,11 @@ func (c *cleaning) rewrite(b record.Batch) record.Batch {
 	last, isKnown := c.lastOf[id]
 	rewrite := record.Rewrite{
 		Empty:       isKnown && (last == b.LastOffset() || last < 0 && b.Control()),
-		Placeholder: b.BaseOffset() == 0 || b.NextOffset() == c.upto,
+		Placeholder: b.LeaderEpoch() != c.epoch || b.NextOffset() == c.upto,
 		HorizonMs:   c.now + deleteRetentionMs,
 		Horizon:     b.Control() && !c.hasRecords[id],
 	}
-	c.hasRecords[id] = b.Transactional() && !b.Control()
+	c.hasRecords[id], c.epoch = b.Transactional() && !b.Control(), b.LeaderEpoch()
 	rewrite.Keep = func(x *record.Record) bool {
 		switch {
 		case !b.Control() && (c.isAborted(b) || x.Key != nil && x.Offset < c.newest[string(x.Key)]):

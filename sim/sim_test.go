@@ -104,10 +104,7 @@ func optionsOf(seed uint64) Options {
 	if seed>>2%2 == 0 {
 		o.PauseMs = 1200
 	}
-	// With three brokers, no replica can move. With Compaction, frequent moves expose a known bug, as in
-	// seed 7012307: if the first batch of a leader epoch is compacted away, a new replica sees that epoch
-	// begin too late, and as the leader misses that a follower has diverged within the gap.
-	if n := seed % 13; n < 9 && o.Brokers > 3 && !o.Compaction {
+	if n := seed % 13; n < 9 && o.Brokers > 3 { // with three brokers, no replica can move
 		o.Balance = []balance.Mode{balance.Off, balance.RepairOnly, balance.Auto}[min(n, 2)]
 		o.Racks = int(seed % 17 % 4)
 	}

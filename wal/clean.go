@@ -24,7 +24,9 @@ import (
 //
 // Unlike Kafka, compaction keeps the first and the last batch of each new file, as headers if all
 // their records were removed. They define the range of offsets of the file, which may become the
-// first or the last file of the log.
+// first or the last file of the log. It also keeps the first batch of each leader epoch. A replica
+// that copies the log would otherwise see the previous epoch end too late, and as the leader would
+// miss that a follower has diverged within the gap.
 //
 // Appends, reads, retention and truncation continue during a round. A group that was removed or
 // truncated in the meantime is not replaced.

@@ -382,6 +382,37 @@ func TestGaps(t *testing.T) {
 	}
 }
 
+// A new replica learns from the batches where each leader epoch begins.
+func TestCleanKeepsStartsOfEpochs(t *testing.T) {
+	t.Parallel()
+	l := logOf(t, open(t, t.TempDir(), Options{}), "t-0")
+	l.SetPolicy(Policy{SegmentBytes: 10 << 10})
+	for i := range 600 {
+		b := record.Batch(kvBatch(0, []kv{{l.End(), 1, "key", "value"}}))
+		b.SetLeaderEpoch(int32(i / 50))
+		if err := l.Append(b, setOf(b)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range 2 { // the second round finds placeholders, and merges the files
+		clean(t, l, Cleaning{CleanBounds: CleanBounds{Upto: l.End()}, Force: true})
+		var starts []int64
+		err := l.Scan(0, func(b record.Batch) bool {
+			if int(b.LeaderEpoch()) >= len(starts) {
+				starts = append(starts, b.BaseOffset())
+			}
+			return true
+		})
+		want := []int64{0, 50, 100, 150, 200, 250, 300, 350, 400, 450, 500, 550}
+		if err != nil || !slices.Equal(starts, want) {
+			t.Fatalf("the epochs begin at %v, error %v, want %v", starts, err, want)
+		}
+	}
+	if first := recordsOf(t, l)[0].offset; first < 400 {
+		t.Errorf("the record at offset %d was kept", first)
+	}
+}
+
 // TestCleanIsOvertaken interrupts a compaction in different ways. The log must remain valid.
 func TestCleanIsOvertaken(t *testing.T) {
 	t.Parallel()

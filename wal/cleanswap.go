@@ -43,14 +43,14 @@ func (r *cleanRound) cleanGroup(at, upper int, upto int64) error {
 	defer w.closeOrRemove()
 	changed := len(group) > 1
 	filter := batchFilter{round: r, upto: upto}
-	first := true
+	first, epoch := true, int32(0)
 	for i, s := range group {
 		err := r.eachBatch(s, func(b record.Batch, entry, last bool) error {
-			rw, drop, err := filter.decideBatch(b, first || last && i == final)
+			rw, drop, err := filter.decideBatch(b, first || b.LeaderEpoch() != epoch || last && i == final)
 			if err != nil {
 				return err
 			}
-			first = false
+			first, epoch = false, b.LeaderEpoch()
 			r.stats.Records += int64(b.Count())
 			if drop {
 				changed = true

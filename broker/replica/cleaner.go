@@ -13,8 +13,10 @@ import (
 // cleaner compacts the logs of topics with cleanup.policy=compact, as Kafka's LogCleaner does.
 //
 // Differs from Kafka:
-//   - log compaction keeps the first and the last batch of each segment, even if all their records
-//     were removed. Clients do not receive these empty batches.
+//   - log compaction keeps the first and the last batch of each segment, and the first batch of each
+//     leader epoch, even if all their records were removed. Clients do not receive these empty
+//     batches. In Kafka, a replica that has copied a compacted log can miss, as the leader, that a
+//     follower has diverged.
 //   - log compaction keeps tombstones and transaction markers beyond delete.retention.ms until all
 //     assigned replicas have compacted their logs that far. In Kafka, deleted keys and aborted
 //     records come back if a replica that was absent for that long becomes the leader.
