@@ -2,6 +2,7 @@ package lint
 
 import (
 	"fmt"
+	"io/fs"
 	"path"
 	"regexp"
 	"slices"
@@ -194,4 +195,39 @@ func TestDocsCanFail(t *testing.T) {
 	wantProblem(t, decisionProblems(tr),
 		"0 lines for module example.com/b",
 		"example.com/c has a line but is not imported")
+}
+
+// excerptProblems checks that each code block of a guide is part of a file that the guide links to.
+// These files are tests, so the examples run. Indentation and empty lines may differ.
+func excerptProblems(t *tree, guide string) (out []string) {
+	squeeze := func(s string) string { return strings.Join(strings.Fields(s), " ") }
+	text := string(t.texts[guide])
+	var sources []string
+	for _, m := range link.FindAllStringSubmatch(text, -1) {
+		if src, err := fs.ReadFile(t.fs, path.Join(path.Dir(guide), m[1])); err == nil && path.Ext(m[1]) != ".md" {
+			sources = append(sources, squeeze(string(src)))
+		}
+	}
+	blocks := fence.FindAllString(text, -1)
+	if len(blocks) == 0 {
+		return []string{guide + ": it has no examples"}
+	}
+	for _, block := range blocks {
+		_, code, _ := strings.Cut(strings.TrimSuffix(block, "```"), "\n")
+		if !slices.ContainsFunc(sources, func(src string) bool { return strings.Contains(src, squeeze(code)) }) {
+			first, _, _ := strings.Cut(code, "\n")
+			out = append(out, fmt.Sprintf("%s: no linked test has the example that begins with %q", guide, first))
+		}
+	}
+	return out
+}
+
+func TestGuideShowsTests(t *testing.T) {
+	report(t, excerptProblems(repository(t), "docs/test-your-application.md"))
+}
+
+func TestGuideShowsTestsCanFail(t *testing.T) {
+	tr := tiny(t, "testing/test_a.py", "def test_a():\n    run()\n    check()\n",
+		"docs/a.md", "[a](../testing/test_a.py)\n```python\nrun()\ncheck()\n```\n```python\ncheck()\nrun()\n```\n")
+	wantProblem(t, excerptProblems(tr, "docs/a.md"), `begins with "check()"`)
 }
