@@ -1,15 +1,28 @@
 #![doc = include_str!("../README.md")]
 #![warn(missing_docs)]
 
+mod brokers;
+mod control;
+mod fault;
+mod group;
+mod log;
 mod process;
+mod records;
 mod rest;
 
+use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::fmt;
 use std::path::Path;
 use std::time::Duration;
 
+pub use brokers::{Broker, Shutdown, ALL_BROKERS};
+use control::Control;
+use fault::Faults;
+pub use fault::{Fault, FaultSpec};
+pub use group::{Group, GroupDescription, GroupPartition, Member};
 use process::Process;
+pub use records::{FullRecord, NewRecord, NewTopic, Query, Written};
 pub use rest::Record;
 use serde_json::Value;
 
@@ -36,6 +49,7 @@ pub type Result<T> = std::result::Result<T, Error>;
 pub struct Weir {
     addresses: Value,
     process: Option<Process>,
+    faults: Faults,
 }
 
 impl Weir {
@@ -53,6 +67,7 @@ impl Weir {
         Builder {
             program: None,
             arguments: vec!["broker".into(), "--ephemeral".into()],
+            inherit_env: false,
             timeout: Duration::from_secs(60),
         }
     }
@@ -66,7 +81,7 @@ impl Weir {
         let line = std::env::var("WEIR_ADDRESSES").unwrap_or_default();
         let addresses: Value = serde_json::from_str(&line).unwrap_or_default();
         if addresses["bootstrap_servers"].is_string() {
-            return Ok(Self { addresses, process: None });
+            return Ok(Self { addresses, process: None, faults: Faults::default() });
         }
         Err(Error(format!(
             "WEIR_ADDRESSES must be JSON such as {{\"bootstrap_servers\": \"localhost:9092\"}}, \
@@ -77,25 +92,54 @@ impl Weir {
     /// The address for Kafka clients, such as `127.0.0.1:33483`.
     #[must_use]
     pub fn bootstrap_servers(&self) -> &str {
-        self.addresses["bootstrap_servers"].as_str().unwrap_or_default()
+        self.address("bootstrap_servers").unwrap_or_default()
     }
 
     /// The address of the schema registry.
     #[must_use]
     pub fn schema_registry_url(&self) -> Option<&str> {
-        self.addresses["schema_registry_url"].as_str()
+        self.address("schema_registry_url")
     }
 
     /// The address of the REST proxy.
     #[must_use]
     pub fn rest_url(&self) -> Option<&str> {
-        self.addresses["rest_url"].as_str()
+        self.address("rest_url")
     }
 
     /// The address of the web console.
     #[must_use]
     pub fn console_url(&self) -> Option<&str> {
-        self.addresses["console_url"].as_str()
+        self.address("console_url")
+    }
+
+    /// The address of the control API.
+    #[must_use]
+    pub fn control_url(&self) -> Option<&str> {
+        self.address("control_url")
+    }
+
+    /// Each use of the broker begins here, so this is where a thread registers for the log.
+    fn address(&self, name: &str) -> Option<&str> {
+        if let Some(process) = &self.process {
+            process.log.show_on_panic();
+        }
+        self.addresses[name].as_str()
+    }
+
+    /// The configs that librdkafka needs to connect and authenticate.
+    #[must_use]
+    pub fn client_config(&self) -> BTreeMap<String, String> {
+        let mut config = strings(&self.addresses["client_config"]["librdkafka"]);
+        config.insert("bootstrap.servers".into(), self.bootstrap_servers().into());
+        config
+    }
+
+    /// Those of `protocol`, `mechanism`, `username`, `password` and `ca_file` that apply. The map is
+    /// empty without [`Builder::secure`].
+    #[must_use]
+    pub fn security(&self) -> BTreeMap<String, String> {
+        strings(&self.addresses["security"])
     }
 
     /// Creates a topic.
@@ -104,6 +148,9 @@ impl Weir {
     ///
     /// The broker refuses names that are taken or invalid.
     pub fn create_topic(&self, name: &str, partitions: u32) -> Result<()> {
+        if self.control_url().is_some() {
+            return self.create_topic_with(&NewTopic::named(name).partitions(partitions));
+        }
         rest::create_topic(self.rest()?, name, partitions)
     }
 
@@ -113,20 +160,34 @@ impl Weir {
     ///
     /// The broker can refuse the record, for example because it is too large.
     pub fn produce(&self, topic: &str, key: Option<&[u8]>, value: Option<&[u8]>) -> Result<()> {
-        rest::produce(self.rest()?, topic, key, value)
+        if self.control_url().is_none() {
+            return rest::produce(self.rest()?, topic, key, value);
+        }
+        let mut record = NewRecord::to(topic);
+        if let Some(key) = key {
+            record = record.key(key);
+        }
+        if let Some(value) = value {
+            record = record.value(value);
+        }
+        self.produce_with(&record).map(drop)
     }
 
-    /// Returns all records of a topic, by partition and offset.
+    /// Returns the committed records of a topic, by partition and offset.
+    /// [`records_with`](Self::records_with) also returns their headers and timestamps.
     ///
     /// # Errors
     ///
     /// The topic must exist.
     pub fn records(&self, topic: &str) -> Result<Vec<Record>> {
+        if self.control_url().is_some() {
+            return self.plain_records(&Query::of(topic));
+        }
         rest::records(self.rest()?, topic)
     }
 
-    /// Returns all records of a topic as soon as it has so many of them. The topic need not exist
-    /// yet.
+    /// Returns the committed records of a topic as soon as it has so many of them. The topic need
+    /// not exist yet.
     ///
     /// # Errors
     ///
@@ -137,41 +198,88 @@ impl Weir {
         count: usize,
         timeout: Duration,
     ) -> Result<Vec<Record>> {
-        rest::wait_for_records(self.rest()?, topic, count, timeout)
+        if self.control_url().is_none() {
+            return rest::wait_for_records(self.rest()?, topic, count, timeout);
+        }
+        // The timeout limits only the wait: even a timeout of zero returns what is already there.
+        let found = self.plain_records(&Query::of(topic).missing_ok())?;
+        if found.len() >= count {
+            return Ok(found);
+        }
+        self.plain_records(&Query::of(topic).count(count).timeout(timeout))
+    }
+
+    fn plain_records(&self, query: &Query) -> Result<Vec<Record>> {
+        Ok(self.records_with(query)?.into_iter().map(Record::from).collect())
+    }
+
+    fn control(&self, method: &str) -> Result<Control> {
+        self.control_url().map(|url| Control(url.to_owned())).ok_or_else(|| {
+            Error(format!(
+                "{method}() needs the control API, and this broker has no control_url: use a newer \
+                 weir, or add control_url to WEIR_ADDRESSES"
+            ))
+        })
     }
 
     fn rest(&self) -> Result<&str> {
         self.rest_url().ok_or_else(|| {
-            Error("topics and records need a REST proxy, and this broker has no rest_url".into())
+            Error(
+                "topics and records need the control API or a REST proxy, and this broker has no \
+                 control_url and no rest_url"
+                    .into(),
+            )
         })
     }
 
-    /// Removes all topics and records, and loads the fixtures again.
+    /// Removes all topics, records and faults, starts stopped brokers, and loads the fixtures again.
     ///
     /// # Errors
     ///
-    /// A broker that was not started for tests has no `reset_url`.
+    /// A broker that was not started for tests has no `reset_url`. A fault that never fired is
+    /// reported after the reset.
     pub fn reset(&self) -> Result<()> {
-        let url = self.addresses["reset_url"]
-            .as_str()
+        self.reset_with("")
+    }
+
+    /// Like [`reset`](Self::reset), and also removes the group members that are still connected.
+    ///
+    /// # Errors
+    ///
+    /// As in [`reset`](Self::reset).
+    pub fn reset_all_members(&self) -> Result<()> {
+        self.control("reset_all_members")?; // older brokers ignore the parameter
+        self.reset_with("?members=all")
+    }
+
+    fn reset_with(&self, query: &str) -> Result<()> {
+        let url = self
+            .address("reset_url")
             .ok_or_else(|| Error("this broker cannot be reset: it has no reset_url".into()))?;
-        rest::send(minreq::post(url)).map(drop)
+        rest::send(minreq::post(format!("{url}{query}")))?;
+        self.faults.remove_all()
     }
 
     /// What the broker has logged, if this value has started it.
     #[must_use]
     pub fn log(&self) -> String {
-        self.process.as_ref().map(Process::log).unwrap_or_default()
+        self.process.as_ref().map(|process| process.log.text()).unwrap_or_default()
     }
 }
 
 impl Drop for Weir {
-    /// Ends the broker, and shows its log if the test has failed.
+    /// Ends the broker, and shows its log if the test has failed. Panics if a fault never fired.
     fn drop(&mut self) {
-        if self.process.is_some() && std::thread::panicking() {
-            eprintln!("log of the Kafka broker:\n{}", self.log());
+        if let Some(process) = self.process.as_ref().filter(|_| std::thread::panicking()) {
+            process.log.show_once();
         }
+        fault::fail_test(self.faults.remove_all());
     }
+}
+
+fn strings(object: &Value) -> BTreeMap<String, String> {
+    let fields = object.as_object().into_iter().flatten();
+    fields.filter_map(|(name, value)| Some((name.clone(), value.as_str()?.to_owned()))).collect()
 }
 
 /// The settings of a broker.
@@ -180,6 +288,7 @@ impl Drop for Weir {
 pub struct Builder {
     program: Option<OsString>,
     arguments: Vec<OsString>,
+    inherit_env: bool,
     timeout: Duration,
 }
 
@@ -202,6 +311,18 @@ impl Builder {
     /// Sets a setting of the broker, such as `num.partitions`.
     pub fn setting(self, name: &str, value: impl fmt::Display) -> Self {
         self.arguments(["--set", &format!("{name}={value}")])
+    }
+
+    /// Requires `sasl`, `tls` or `both`. Clients use [`Weir::client_config`].
+    pub fn secure(self, mode: &str) -> Self {
+        self.arguments(["--secure", mode])
+    }
+
+    /// Sets whether the broker reads settings from the variables `KAFKA_*`, `WEIR_*` and
+    /// `CLUSTER_ID`. By default it does not, because they are meant for other programs.
+    pub fn inherit_env(mut self, inherit: bool) -> Self {
+        self.inherit_env = inherit;
+        self
     }
 
     /// Adds arguments for `weir broker`.
@@ -231,9 +352,11 @@ impl Builder {
     pub fn start(self) -> Result<Weir> {
         let variable = std::env::var_os("WEIR_BINARY").filter(|name| !name.is_empty());
         let program = self.program.or(variable).unwrap_or_else(|| "weir".into());
-        let (process, line) = Process::start(&program, &self.arguments, self.timeout)?;
+        let (process, line) =
+            Process::start(&program, &self.arguments, self.inherit_env, self.timeout)?;
         let addresses = serde_json::from_str(&line)
             .map_err(|e| Error(format!("the broker printed no addresses: {e}")))?;
-        Ok(Weir { addresses, process: Some(process) })
+        process.log.show_on_panic();
+        Ok(Weir { addresses, process: Some(process), faults: Faults::default() })
     }
 }

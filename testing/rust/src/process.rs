@@ -1,25 +1,22 @@
-use std::collections::VecDeque;
 use std::ffi::{OsStr, OsString};
 use std::io::{BufRead, BufReader, ErrorKind};
 use std::path::Path;
 use std::process::{Child, ChildStderr, Command, Stdio};
 use std::sync::mpsc::{channel, RecvTimeoutError};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use crate::log::Log;
 use crate::{Error, Result};
 
-const LINES_KEPT: usize = 10_000;
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
-
-type Log = Arc<Mutex<VecDeque<String>>>;
 
 /// A process that ends when its standard input is closed, also if the test is killed.
 #[derive(Debug)]
 pub struct Process {
     child: Child,
-    log: Log,
+    pub log: Arc<Log>,
     reader: Option<JoinHandle<()>>,
 }
 
@@ -28,16 +25,21 @@ impl Process {
     pub fn start(
         program: &OsStr,
         arguments: &[OsString],
+        inherit_env: bool,
         timeout: Duration,
     ) -> Result<(Self, String)> {
-        let mut child = Command::new(program)
+        let log = Arc::<Log>::default();
+        let mut command = Command::new(program);
+        if !inherit_env {
+            drop_settings(&mut command, &log);
+        }
+        let mut child = command
             .args(arguments)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped())
             .spawn()
             .map_err(|e| Error(explain(program, &e)))?;
-        let log = Log::default();
         // The broker waits while the pipe is full, so a thread has to read it all the time.
         let reader = child.stderr.take().map(|pipe| {
             let log = Arc::clone(&log);
@@ -65,14 +67,9 @@ impl Process {
             (_, Ok(Some(status))) => format!("did not start ({status})"),
             _ => "did not start".to_owned(),
         };
-        let log = process.log();
+        let log = process.log.text();
         let log = if log.is_empty() { "its log is empty" } else { &log };
         Err(Error(format!("weir {reason}: {log}")))
-    }
-
-    pub fn log(&self) -> String {
-        let lines = self.log.lock().unwrap_or_else(PoisonError::into_inner);
-        lines.iter().map(String::as_str).collect::<Vec<_>>().join("\n")
     }
 
     /// Ends the process. It removes its files.
@@ -98,13 +95,33 @@ impl Drop for Process {
     }
 }
 
+/// Removes the variables that are meant for the application, or for the developer's own broker.
+fn drop_settings(command: &mut Command, log: &Log) {
+    let mut names = Vec::new();
+    for (variable, _) in std::env::vars_os() {
+        let name = variable.to_string_lossy().into_owned();
+        if (name.starts_with("KAFKA_") || name.starts_with("WEIR_") || name == "CLUSTER_ID")
+            && !matches!(name.as_str(), "WEIR_BINARY" | "WEIR_ADDRESSES")
+        {
+            command.env_remove(variable);
+            names.push(name);
+        }
+    }
+    if !names.is_empty() {
+        names.sort();
+        let notice = format!(
+            "weir-testing: the broker does not get the variables {}; to pass them, use the option \
+             inherit_env",
+            names.join(", ")
+        );
+        eprintln!("{notice}");
+        log.push(notice);
+    }
+}
+
 fn read_log(pipe: ChildStderr, log: &Log) {
     for line in BufReader::new(pipe).split(b'\n').map_while(std::result::Result::ok) {
-        let mut lines = log.lock().unwrap_or_else(PoisonError::into_inner);
-        lines.push_back(String::from_utf8_lossy(&line).into_owned());
-        if lines.len() > LINES_KEPT {
-            lines.pop_front();
-        }
+        log.push(String::from_utf8_lossy(&line).into_owned());
     }
 }
 

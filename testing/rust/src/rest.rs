@@ -11,6 +11,7 @@ use serde_json::{json, Value};
 
 use crate::{Error, Result};
 
+pub const TIMEOUT: Duration = Duration::from_secs(60);
 const CONSUMER: &str = "application/vnd.kafka.v2+json";
 const BINARY: &str = "application/vnd.kafka.binary.v2+json";
 
@@ -32,14 +33,20 @@ pub struct Record {
 
 /// Sends a request, and returns the JSON of the response.
 pub fn send(request: Request) -> Result<Value> {
+    send_within(request, TIMEOUT)
+}
+
+pub fn send_within(request: Request, timeout: Duration) -> Result<Value> {
     let response = request
-        .with_timeout(60)
+        .with_timeout(timeout.as_secs())
         .send()
-        .map_err(|e| Error(format!("the broker does not answer: {e}")))?;
+        .map_err(|e| Error(format!("the broker does not respond: {e}")))?;
     let text = response.as_str().unwrap_or_default().trim();
     let answer: Value = serde_json::from_str(text).unwrap_or_default();
     if response.status_code >= 300 {
-        return Err(Error(answer["message"].as_str().unwrap_or(text).to_owned()));
+        // The control API has the field error, and the REST proxy has message.
+        let message = answer["error"].as_str().or(answer["message"].as_str());
+        return Err(Error(message.unwrap_or(text).to_owned()));
     }
     Ok(answer)
 }
@@ -100,7 +107,9 @@ pub fn wait_for_records(
 pub fn records(url: &str, topic: &str) -> Result<Vec<Record>> {
     let partitions = format!("{url}/topics/{topic}/partitions");
     let mut ends = HashMap::new();
-    for found in send(minreq::get(&partitions))?.as_array().into_iter().flatten() {
+    let listed = send(minreq::get(&partitions))
+        .map_err(|e| Error(format!("cannot read topic {topic}: {e}")))?;
+    for found in listed.as_array().into_iter().flatten() {
         let partition = found["partition"].as_i64().unwrap_or_default();
         let offsets = send(minreq::get(format!("{partitions}/{partition}/offsets")))?;
         let end = offsets["end_offset"].as_i64().unwrap_or_default();

@@ -32,10 +32,10 @@ fn records_come_back_in_order() {
 
 #[test]
 fn mistakes_have_the_words_of_the_broker() {
-    assert_refused(KAFKA.create_topic("a topic", 1), "Invalid topic name");
-    assert_refused(KAFKA.records("missing"), "does not host this topic");
+    assert_refused(KAFKA.create_topic("a topic", 1), "Topic name is invalid");
+    assert_refused(KAFKA.records("missing"), "topic \"missing\" does not exist");
     let none = KAFKA.wait_for_records("missing", 1, Duration::ZERO);
-    assert_refused(none, "0 records instead of 1: ");
+    assert_refused(none, "timed out reading topic \"missing\"");
 }
 
 #[test]
