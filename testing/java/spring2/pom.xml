@@ -46,10 +46,6 @@
         </exclusion>
         <exclusion>
           <groupId>org.apache.kafka</groupId>
-          <artifactId>kafka-streams-test-utils</artifactId>
-        </exclusion>
-        <exclusion>
-          <groupId>org.apache.kafka</groupId>
           <artifactId>kafka-test-common-runtime</artifactId>
         </exclusion>
         <exclusion>

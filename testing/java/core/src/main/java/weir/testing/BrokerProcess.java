@@ -9,6 +9,9 @@ import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
@@ -21,9 +24,13 @@ final class BrokerProcess {
   private final Thread reader;
   private final Deque<String> log = new ArrayDeque<>();
 
-  BrokerProcess(List<String> command) {
+  BrokerProcess(List<String> command, boolean inheritEnv) {
+    ProcessBuilder builder = new ProcessBuilder(command);
+    if (!inheritEnv) {
+      dropSettings(builder.environment());
+    }
     try {
-      process = new ProcessBuilder(command).start();
+      process = builder.start();
     } catch (IOException e) {
       throw new WeirException(Program.explain(command.get(0), e), e);
     }
@@ -31,6 +38,21 @@ final class BrokerProcess {
     reader = new Thread(this::readLog, "weir log");
     reader.setDaemon(true);
     reader.start();
+  }
+
+  /** Removes the variables that are meant for the application, or for the developer's own broker. */
+  private void dropSettings(Map<String, String> environment) {
+    Set<String> names = new TreeSet<>(environment.keySet());
+    names.removeIf(name -> !name.matches("(KAFKA|WEIR)_.*|CLUSTER_ID"));
+    names.removeAll(Set.of("WEIR_BINARY", "WEIR_ADDRESSES"));
+    if (!names.isEmpty()) {
+      names.forEach(environment::remove);
+      String notice =
+          "weir-testing: the broker does not get the variables " + String.join(", ", names)
+              + "; to pass them, use the option inheritEnv";
+      log.add(notice);
+      System.err.println(notice);
+    }
   }
 
   private void readLog() {

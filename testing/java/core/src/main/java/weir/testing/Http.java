@@ -10,6 +10,7 @@ import java.net.HttpURLConnection;
 import java.net.Proxy;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 
 /**
  * Sends requests to the broker. The class uses {@link HttpURLConnection}, because {@code
@@ -17,13 +18,16 @@ import java.nio.charset.StandardCharsets;
  */
 final class Http {
   static final String JSON = "application/json";
-
-  private static final int TIMEOUT_MS = 60_000;
+  static final int TIMEOUT_MS = 60_000;
 
   private Http() {}
 
   /** Sends a request whose body is JSON or null, and returns the JSON of the response. */
   static JsonElement send(String method, String url, JsonElement body, String type) {
+    return send(method, url, body, type, TIMEOUT_MS);
+  }
+
+  static JsonElement send(String method, String url, JsonElement body, String type, int timeoutMs) {
     HttpURLConnection call;
     int status;
     String text;
@@ -32,7 +36,7 @@ final class Http {
       call = (HttpURLConnection) URI.create(url).toURL().openConnection(Proxy.NO_PROXY);
       call.setRequestMethod(method);
       call.setConnectTimeout(TIMEOUT_MS);
-      call.setReadTimeout(TIMEOUT_MS);
+      call.setReadTimeout(timeoutMs);
       call.setRequestProperty(body == null ? "Accept" : "Content-Type", type);
       if (method.equals("POST")) {
         write(call, body == null ? "" : body.toString());
@@ -40,14 +44,19 @@ final class Http {
       status = call.getResponseCode();
       text = read(status < 400 ? call.getInputStream() : call.getErrorStream());
     } catch (IOException e) {
-      throw new WeirException(url + " does not answer: " + e, e);
+      // The path can contain the secret of the control API.
+      throw new WeirException(URI.create(url).getAuthority() + " does not respond: " + e, e);
     }
     boolean isJson = call.getContentType() != null && call.getContentType().contains("json");
     JsonElement answer =
         isJson && !text.isEmpty() ? JsonParser.parseString(text) : JsonNull.INSTANCE;
     if (status >= 300) {
-      throw new WeirException(
-          isJson ? answer.getAsJsonObject().get("message").getAsString() : text.strip());
+      for (String name : List.of("error", "message")) { // of the control API and the REST proxy
+        if (answer.isJsonObject() && Control.has(answer.getAsJsonObject(), name)) {
+          throw new WeirException(answer.getAsJsonObject().get(name).getAsString());
+        }
+      }
+      throw new WeirException(text.isBlank() ? "HTTP status " + status : text.strip());
     }
     return answer;
   }

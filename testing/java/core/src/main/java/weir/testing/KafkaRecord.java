@@ -1,6 +1,9 @@
 package weir.testing;
 
+import com.google.gson.JsonObject;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.List;
 
 /** A record of a topic. */
 public final class KafkaRecord {
@@ -9,6 +12,9 @@ public final class KafkaRecord {
   private final long offset;
   private final byte[] key;
   private final byte[] value;
+  // The REST proxy returns neither of these. Then they are null.
+  private final Instant timestamp;
+  private final List<Header> headers;
 
   KafkaRecord(String topic, int partition, long offset, byte[] key, byte[] value) {
     this.topic = topic;
@@ -16,6 +22,23 @@ public final class KafkaRecord {
     this.offset = offset;
     this.key = key;
     this.value = value;
+    this.timestamp = null;
+    this.headers = null;
+  }
+
+  /** Converts a record of the control API. */
+  KafkaRecord(JsonObject json) {
+    topic = json.get("topic").getAsString();
+    partition = json.get("partition").getAsInt();
+    offset = json.get("offset").getAsLong();
+    key = Control.bytes(json, "key_base64");
+    value = Control.bytes(json, "value_base64");
+    timestamp = Instant.ofEpochMilli(json.get("timestamp").getAsLong());
+    headers =
+        Control.list(
+            json,
+            "headers",
+            header -> new Header(header.get("key").getAsString(), Control.bytes(header, "value_base64")));
   }
 
   /** Returns the topic. */
@@ -53,6 +76,22 @@ public final class KafkaRecord {
     return value;
   }
 
+  /** Returns the timestamp. It needs the control API. */
+  public Instant timestamp() {
+    if (timestamp == null) {
+      throw Weir.needsControl("timestamp()");
+    }
+    return timestamp;
+  }
+
+  /** Returns the headers in their order. It needs the control API. */
+  public List<Header> headers() {
+    if (headers == null) {
+      throw Weir.needsControl("headers()");
+    }
+    return List.copyOf(headers);
+  }
+
   @Override
   public String toString() {
     return topic + "-" + partition + "@" + offset + ": " + key() + "=" + value();
@@ -62,7 +101,7 @@ public final class KafkaRecord {
     return text == null ? null : text.getBytes(StandardCharsets.UTF_8);
   }
 
-  private static String text(byte[] data) {
+  static String text(byte[] data) {
     return data == null ? null : new String(data, StandardCharsets.UTF_8);
   }
 }

@@ -58,7 +58,7 @@ final class RestProxy {
         found = records(topic);
       } catch (WeirException e) {
         if (count == 0) {
-          throw e;
+          throw new WeirException("cannot read topic " + topic + ": " + e.getMessage(), e);
         }
         reason = ": " + e.getMessage();
       }

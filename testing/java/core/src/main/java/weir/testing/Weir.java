@@ -1,5 +1,7 @@
 package weir.testing;
 
+import static weir.testing.Control.fields;
+
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import com.google.gson.JsonParser;
@@ -8,23 +10,31 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.UUID;
+import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
  * A Kafka broker for tests. {@link #start()} starts a broker, which ends with the JVM at the
  * latest. {@link #connect()} uses a broker that already runs.
  */
 public final class Weir implements AutoCloseable {
+  /** Stands for all brokers in {@link #stopBroker}, {@link #startBroker} and {@link #restartBroker}. */
+  public static final int ALL_BROKERS = -1;
+
   private static final String ADDRESSES = "WEIR_ADDRESSES";
 
   private final JsonObject addresses;
   private final BrokerProcess process; // null if the broker already ran
   private final RestProxy proxy; // null if the broker has none
+  private final Control control; // null if the broker has none
+  private final List<Fault> faults = new CopyOnWriteArrayList<>(); // not removed yet
 
   private Weir(JsonObject addresses, BrokerProcess process) {
     this.addresses = addresses;
     this.process = process;
     this.proxy = restUrl() == null ? null : new RestProxy(restUrl());
+    this.control = controlUrl() == null ? null : new Control(controlUrl());
   }
 
   /** Starts a broker with the default settings. */
@@ -84,10 +94,39 @@ public final class Weir implements AutoCloseable {
     return address("console_url");
   }
 
+  /** Returns the address of the control API, or null. */
+  public String controlUrl() {
+    return address("control_url");
+  }
+
   private String address(String name) {
-    return addresses.has(name) && !addresses.get(name).isJsonNull()
-        ? addresses.get(name).getAsString()
-        : null;
+    return Control.has(addresses, name) ? addresses.get(name).getAsString() : null;
+  }
+
+  /** Returns a new map with the configs that kafka-clients needs to connect and authenticate. */
+  public Map<String, Object> clientConfig() {
+    Map<String, Object> config = new TreeMap<>();
+    config.put("bootstrap.servers", bootstrapServers());
+    if (Control.has(addresses, "client_config")) {
+      config.putAll(strings(addresses.getAsJsonObject("client_config"), "java"));
+    }
+    return config;
+  }
+
+  /**
+   * Returns those of {@code protocol}, {@code mechanism}, {@code username}, {@code password} and
+   * {@code ca_file} that apply. The map is empty without {@link Builder#secure}.
+   */
+  public Map<String, String> security() {
+    return strings(addresses, "security");
+  }
+
+  private static Map<String, String> strings(JsonObject parent, String name) {
+    Map<String, String> all = new TreeMap<>();
+    if (Control.has(parent, name)) {
+      parent.getAsJsonObject(name).entrySet().forEach(e -> all.put(e.getKey(), e.getValue().getAsString()));
+    }
+    return all;
   }
 
   /** Creates a topic with a name that no other topic has, and returns the name. */
@@ -102,7 +141,23 @@ public final class Weir implements AutoCloseable {
 
   /** Creates a topic with settings such as {@code cleanup.policy}, and returns its name. */
   public String createTopic(String name, int partitions, Map<String, String> settings) {
+    if (control != null) {
+      return createTopic(name, partitions, 0, settings);
+    }
     rest().createTopic(name, partitions, settings);
+    return name;
+  }
+
+  /** Creates a topic, and returns its name. A replication factor of 0 is the broker's default. */
+  public String createTopic(
+      String name, int partitions, int replicationFactor, Map<String, String> config) {
+    JsonObject request =
+        fields(
+            "topic", name,
+            "partitions", partitions,
+            "replication_factor", replicationFactor,
+            "config", new TreeMap<>(config));
+    control("a replication factor").call("topics/create", request);
     return name;
   }
 
@@ -113,27 +168,133 @@ public final class Weir implements AutoCloseable {
 
   /** Writes a record. The key and the value can be null. */
   public void produce(String topic, String key, String value) {
-    rest().produce(topic, KafkaRecord.bytes(key), KafkaRecord.bytes(value));
+    produce(topic, KafkaRecord.bytes(key), KafkaRecord.bytes(value));
   }
 
   /** Writes a record. The key and the value can be null. */
   public void produce(String topic, byte[] key, byte[] value) {
-    rest().produce(topic, key, value);
+    if (control != null) {
+      produce(NewRecord.to(topic).key(key).value(value));
+    } else {
+      rest().produce(topic, key, value);
+    }
   }
 
-  /** Returns all records of a topic, by partition and offset. */
+  /** Writes a record, which can have headers, a timestamp and a partition. */
+  public Written produce(NewRecord record) {
+    JsonObject response = control("produce(NewRecord)").call("records/write", record.request());
+    return Control.list(response, "records", Written::new).get(0);
+  }
+
+  /** Returns the committed records of a topic, by partition and offset. */
   public List<KafkaRecord> records(String topic) {
-    return rest().waitForRecords(topic, 0, Duration.ZERO);
+    return records(topic, 0, Control.TIMEOUT);
   }
 
-  /** Returns all records of a topic as soon as it has so many of them. */
+  /** Returns the committed records of a topic as soon as it has so many of them. */
   public List<KafkaRecord> records(String topic, int count, Duration timeout) {
-    return rest().waitForRecords(topic, count, timeout);
+    if (control == null) {
+      return rest().waitForRecords(topic, count, timeout);
+    }
+    // The timeout limits only the wait: even a timeout of zero returns what is already there.
+    List<KafkaRecord> found = records(count > 0 ? Query.of(topic).missingOk() : Query.of(topic));
+    return found.size() >= count ? found : records(Query.of(topic).count(count).timeout(timeout));
+  }
+
+  /** Returns the records that a query selects, by partition and offset. */
+  public List<KafkaRecord> records(Query query) {
+    JsonObject response = control("records(Query)").call("records/read", query.fields, query.timeout);
+    return Control.list(response, "records", KafkaRecord::new);
+  }
+
+  /** Runs retention and compaction on a topic now. */
+  public void clean(String topic) {
+    control("clean()").call("topics/clean", fields("topic", topic));
+  }
+
+  /** Returns a handle for a consumer group, which need not exist yet. */
+  public Group group(String id) {
+    return new Group(control("group()"), id);
+  }
+
+  /**
+   * Injects a fault. Unless it is optional, it must have fired when it is removed: by {@link
+   * Fault#close()}, {@link #reset()}, {@link #close()}, or the end of a test with {@link WeirTest}.
+   */
+  public Fault fault(FaultSpec spec) {
+    Fault fault = new Fault(control("fault()"), spec, faults::remove);
+    faults.add(fault);
+    return fault;
+  }
+
+  /** Returns the broker's descriptions of all faults that were not removed. */
+  public List<String> faults() {
+    JsonObject response = control("faults()").call("faults/list", fields());
+    return Control.list(response, "faults", fault -> fault.get("description").getAsString());
+  }
+
+  List<Fault> ownFaults() {
+    return new ArrayList<>(faults);
+  }
+
+  /** Returns the brokers of the cluster, by node id. */
+  public List<Broker> brokers() {
+    return Control.list(control("brokers()").call("brokers/list", fields()), "brokers", Broker::new);
+  }
+
+  /** Stops a broker or {@link #ALL_BROKERS}, and returns when the others have taken over. */
+  public void stopBroker(int id, Shutdown how) {
+    control("stopBroker()").call("brokers/stop", fields("broker", node(id), "crash", how == Shutdown.CRASH));
+  }
+
+  /** Starts a stopped broker or {@link #ALL_BROKERS}, with the same ports and data. */
+  public void startBroker(int id) {
+    control("startBroker()").call("brokers/start", fields("broker", node(id)));
+  }
+
+  /** Stops and starts a broker or {@link #ALL_BROKERS}. */
+  public void restartBroker(int id, Shutdown how) {
+    control("restartBroker()").call("brokers/restart", fields("broker", node(id), "crash", how == Shutdown.CRASH));
+  }
+
+  private static Integer node(int id) {
+    return id == ALL_BROKERS ? null : id;
+  }
+
+  /** Makes another running broker the leader of a partition, and returns its id. */
+  public int moveLeader(String topic, int partition) {
+    return moveLeader(topic, partition, null);
+  }
+
+  /** Makes a broker the leader of a partition, and returns its id. */
+  public int moveLeader(String topic, int partition, Integer broker) {
+    JsonObject request = fields("topic", topic, "partition", partition, "broker", broker);
+    return control("moveLeader()").call("leaders/move", request).get("broker").getAsInt();
+  }
+
+  /** Fences a transactional producer as a new instance would, and aborts its open transaction. */
+  public void fenceProducer(String transactionalId) {
+    control("fenceProducer()").call("producers/fence", fields("transactional_id", transactionalId));
+  }
+
+  private Control control(String feature) {
+    if (control == null) {
+      throw needsControl(feature);
+    }
+    return control;
+  }
+
+  static WeirException needsControl(String feature) {
+    return new WeirException(
+        feature + " needs the control API, and this broker has no control_url: use a newer weir, "
+            + "or add control_url to " + ADDRESSES);
   }
 
   private RestProxy rest() {
     if (proxy == null) {
-      throw new WeirException("topics and records need a REST proxy, and this broker has no rest_url");
+      throw new WeirException(
+          "topics and records need the control API or a REST proxy, and this broker has no "
+              + "control_url and no rest_url");
     }
     return proxy;
   }
@@ -143,12 +304,27 @@ public final class Weir implements AutoCloseable {
     return address("reset_url") != null;
   }
 
-  /** Removes all topics and records, and loads the fixtures again. */
+  /**
+   * Removes all topics, records and faults, starts stopped brokers, and loads the fixtures again.
+   *
+   * @throws AssertionError after the reset, if a fault never fired
+   */
   public void reset() {
+    resetWith("");
+  }
+
+  /** Like {@link #reset()}, and also removes the group members that are still connected. */
+  public void resetAllMembers() {
+    control("resetAllMembers()"); // older brokers ignore the parameter
+    resetWith("?members=all");
+  }
+
+  private void resetWith(String query) {
     if (!canReset()) {
       throw new WeirException("this broker cannot be reset: it has no reset_url");
     }
-    Http.send("POST", address("reset_url"), null, Http.JSON);
+    Http.send("POST", address("reset_url") + query, null, Http.JSON);
+    Fault.removeAll(ownFaults());
   }
 
   /** Returns what the broker has logged, if this object has started it. */
@@ -156,11 +332,19 @@ public final class Weir implements AutoCloseable {
     return process == null ? "" : process.log();
   }
 
-  /** Ends the broker, if this object has started it, and removes its data. */
+  /**
+   * Removes this object's faults. If it has started the broker, it stops it and removes its data.
+   *
+   * @throws AssertionError after the broker has stopped, if a fault never fired
+   */
   @Override
   public void close() {
-    if (process != null) {
-      process.stop();
+    try {
+      Fault.removeAll(ownFaults());
+    } finally {
+      if (process != null) {
+        process.stop();
+      }
     }
   }
 
@@ -168,6 +352,7 @@ public final class Weir implements AutoCloseable {
   public static final class Builder {
     private final List<String> arguments = new ArrayList<>(List.of("broker", "--ephemeral"));
     private Path program;
+    private boolean inheritEnv;
     private Duration timeout = Duration.ofMinutes(1);
 
     private Builder() {}
@@ -190,6 +375,20 @@ public final class Weir implements AutoCloseable {
     /** Sets a setting of the broker, such as {@code num.partitions}. */
     public Builder setting(String name, Object value) {
       return arguments("--set", name + "=" + value);
+    }
+
+    /** Requires {@code sasl}, {@code tls} or {@code both}. Clients use {@link Weir#clientConfig()}. */
+    public Builder secure(String mode) {
+      return arguments("--secure", mode);
+    }
+
+    /**
+     * Sets whether the broker reads settings from the variables {@code KAFKA_*}, {@code WEIR_*} and
+     * {@code CLUSTER_ID}. By default it does not, because they are meant for other programs.
+     */
+    public Builder inheritEnv(boolean inherit) {
+      inheritEnv = inherit;
+      return this;
     }
 
     /** Adds arguments for {@code weir broker}. */
@@ -218,7 +417,7 @@ public final class Weir implements AutoCloseable {
       List<String> command = new ArrayList<>();
       command.add((program == null ? Program.find() : program).toString());
       command.addAll(arguments);
-      BrokerProcess process = new BrokerProcess(command);
+      BrokerProcess process = new BrokerProcess(command, inheritEnv);
       String line = process.firstLine(timeout);
       return new Weir(JsonParser.parseString(line).getAsJsonObject(), process);
     }

@@ -10,7 +10,8 @@ import org.junit.jupiter.api.extension.ExtendWith;
 /**
  * Gives a test class a Kafka broker. Its methods can have a parameter of type {@link Weir}.
  *
- * <p>Each class has a broker of its own, so classes can run at the same time.
+ * <p>Each class has a broker of its own, so classes can run at the same time. A nested class
+ * uses the broker of its enclosing class, unless its own annotation asks for other broker options.
  */
 @Target(ElementType.TYPE)
 @Retention(RetentionPolicy.RUNTIME)
@@ -28,6 +29,15 @@ public @interface WeirTest {
 
   /** The settings of the broker, such as {@code num.partitions=3}. */
   String[] settings() default {};
+
+  /** What clients must use: {@code sasl}, {@code tls} or {@code both}. */
+  String secure() default "";
+
+  /** Whether the broker reads settings from the variables {@code KAFKA_*} and {@code WEIR_*}. */
+  boolean inheritEnv() default false;
+
+  /** Whether the reset also removes group members that are still connected. */
+  boolean resetAllMembers() default false;
 
   /**
    * Whether the broker loses all topics and records before each test. It never does so if the tests

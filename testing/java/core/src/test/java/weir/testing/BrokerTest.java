@@ -1,6 +1,7 @@
 package weir.testing;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -21,11 +22,11 @@ import org.junit.jupiter.api.io.TempDir;
 
 @WeirTest
 class BrokerTest {
-  private static String message(Runnable call) {
+  static String message(Runnable call) {
     return assertThrows(WeirException.class, call::run).getMessage();
   }
 
-  private static void assertContains(String part, String text) {
+  static void assertContains(String part, String text) {
     assertTrue(text.contains(part), () -> "\"" + text + "\" does not contain \"" + part + "\"");
   }
 
@@ -44,9 +45,9 @@ class BrokerTest {
   @Test
   void mistakesHaveTheWordsOfTheBroker(Weir kafka) {
     assertEquals(List.of(), kafka.records(kafka.createTopic()));
-    assertContains("does not host this topic", message(() -> kafka.records("missing")));
-    assertContains("0 records instead of 1: ", message(() -> kafka.records("missing", 1, Duration.ZERO)));
-    assertContains("Invalid topic name", message(() -> kafka.createTopic("a topic", 1)));
+    assertContains("\"missing\" does not exist", message(() -> kafka.records("missing")));
+    assertContains("timed out reading", message(() -> kafka.records("missing", 1, Duration.ZERO)));
+    assertContains("Topic name is invalid", message(() -> kafka.createTopic("a topic", 1)));
   }
 
   @Test
@@ -87,6 +88,38 @@ class BrokerTest {
     assertContains("no reset_url", message(same::reset));
   }
 
+  private static ProcessBuilder java(Class<?> main) {
+    return new ProcessBuilder(
+        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+        "-cp",
+        System.getProperty("java.class.path"),
+        main.getName());
+  }
+
+  /** A program that the next test runs with KAFKA_NUM_PARTITIONS=7. */
+  static final class WithVariables {
+    public static void main(String[] args) {
+      NewRecord record = NewRecord.to("orders").partition(6);
+      try (Weir plain = Weir.start();
+          Weir inheriting = Weir.builder().inheritEnv(true).start()) {
+        message(() -> plain.produce(record));
+        inheriting.produce(record);
+      }
+    }
+  }
+
+  @Test
+  void brokerDoesNotGetTheVariablesOfTheApplication() throws Exception {
+    ProcessBuilder java = java(WithVariables.class).redirectErrorStream(true);
+    java.environment().putAll(Map.of("KAFKA_NUM_PARTITIONS", "7", "WEIR_TOKEN", "secret"));
+    Process test = java.start();
+    String output = new String(test.getInputStream().readAllBytes());
+    assertEquals(0, test.waitFor(), output);
+    assertContains("KAFKA_NUM_PARTITIONS", output);
+    assertContains("WEIR_TOKEN", output);
+    assertFalse(output.contains("secret"), output);
+  }
+
   /** A program that the next test kills. */
   static final class Forgetful {
     public static void main(String[] args) throws Exception {
@@ -98,12 +131,7 @@ class BrokerTest {
   @Test
   @Timeout(60)
   void killedTestLeavesNothing(@TempDir Path folder) throws Exception {
-    ProcessBuilder java =
-        new ProcessBuilder(
-            Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-            "-cp",
-            System.getProperty("java.class.path"),
-            Forgetful.class.getName());
+    ProcessBuilder java = java(Forgetful.class);
     java.environment().put("TMPDIR", folder.toString());
     Process test = java.redirectError(ProcessBuilder.Redirect.INHERIT).start();
     String address = new BufferedReader(new InputStreamReader(test.getInputStream())).readLine();

@@ -8,11 +8,15 @@ import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass
 
 import java.io.ByteArrayOutputStream;
 import java.io.PrintStream;
+import java.lang.annotation.Retention;
+import java.lang.annotation.RetentionPolicy;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.TestInstance;
 import org.junit.platform.testkit.engine.EngineTestKit;
 
 class ExtensionTest {
@@ -68,6 +72,81 @@ class ExtensionTest {
     void fails() {
       fail("on purpose");
     }
+  }
+
+  @Retention(RetentionPolicy.RUNTIME)
+  @WeirTest(secure = "sasl")
+  @interface SecuredTest {}
+
+  @SecuredTest
+  @TestInstance(TestInstance.Lifecycle.PER_CLASS)
+  static class Composed {
+    private final Weir outer;
+
+    Composed(Weir kafka) {
+      outer = kafka;
+    }
+
+    @Test
+    void constructorGetsTheBroker(Weir kafka) {
+      assertEquals(kafka, outer);
+      assertEquals("PLAIN", kafka.security().get("mechanism"));
+    }
+
+    @Nested
+    @WeirTest(settings = "num.partitions=3")
+    class OtherOptions {
+      @Test
+      void hasItsOwnBroker(Weir kafka) {
+        assertNotEquals(outer, kafka);
+        kafka.produce(NewRecord.to("orders").partition(2));
+      }
+    }
+
+    @Nested
+    @WeirTest(reset = false)
+    class NoOptions {
+      @Test
+      void sharesTheBroker(Weir kafka) {
+        assertEquals(outer, kafka);
+      }
+    }
+  }
+
+  @WeirTest(reset = false)
+  static class UnusedFaults {
+    @BeforeAll
+    static void faultOfTheClassOutlivesItsTests(Weir kafka) {
+      kafka.fault(ControlTest.unused());
+    }
+
+    @Test
+    void fails(Weir kafka) {
+      kafka.fault(ControlTest.unused());
+    }
+
+    @Test
+    void staysAborted(Weir kafka) {
+      kafka.fault(ControlTest.unused());
+      Assumptions.abort();
+    }
+
+    @Test
+    void passes(Weir kafka) {
+      kafka.fault(ControlTest.unused().optional());
+    }
+  }
+
+  @Test
+  void annotationIsFoundAsJUnitFindsIt() {
+    run(Composed.class, 3, 0);
+  }
+
+  @Test
+  void faultThatNeverFiredFailsWhatHasAddedIt() {
+    var results = EngineTestKit.engine("junit-jupiter").selectors(selectClass(UnusedFaults.class)).execute();
+    results.testEvents().assertStatistics(all -> all.succeeded(1).failed(1).aborted(1));
+    results.containerEvents().assertStatistics(all -> all.failed(1));
   }
 
   @Test

@@ -3,6 +3,7 @@ package weir.testing.spring;
 import java.util.Map;
 import java.util.Properties;
 import java.util.TreeMap;
+import java.util.concurrent.ConcurrentHashMap;
 import weir.testing.Weir;
 
 /**
@@ -10,6 +11,9 @@ import weir.testing.Weir;
  * Kafka's own class. Spring calls the methods in the order in which they are here.
  */
 public abstract class Cluster implements AutoCloseable {
+  /** By bootstrap servers, because the type of Spring's getCluster() differs between releases. */
+  private static final Map<String, Weir> RUNNING = new ConcurrentHashMap<>();
+
   private final int number;
   private final Map<String, Object> settings;
   private Weir kafka;
@@ -22,6 +26,15 @@ public abstract class Cluster implements AutoCloseable {
     this.settings.remove("log.dir");
   }
 
+  /** Returns the brokers for {@code EmbeddedKafkaBroker.getBrokersAsString()}. */
+  public static Weir weirAt(String bootstrapServers) {
+    Weir kafka = RUNNING.get(bootstrapServers);
+    if (kafka == null) {
+      throw new IllegalStateException("no embedded broker is running at " + bootstrapServers);
+    }
+    return kafka;
+  }
+
   /** Has no effect: a broker of Weir formats its folder itself. */
   public void format() {}
 
@@ -30,6 +43,7 @@ public abstract class Cluster implements AutoCloseable {
     Weir.Builder brokers = Weir.builder().nodes(number);
     settings.forEach(brokers::setting);
     kafka = brokers.start();
+    RUNNING.put(kafka.bootstrapServers(), kafka);
   }
 
   /** Has no effect: the brokers are ready when {@link #startup} returns. */
@@ -50,6 +64,7 @@ public abstract class Cluster implements AutoCloseable {
   @Override
   public void close() {
     if (kafka != null) {
+      RUNNING.remove(kafka.bootstrapServers(), kafka);
       kafka.close();
     }
   }

@@ -1,7 +1,10 @@
 package weir.testing.spring;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 
+import java.net.ConnectException;
+import java.net.Socket;
 import java.time.Duration;
 import java.util.Map;
 import org.apache.kafka.clients.consumer.Consumer;
@@ -13,7 +16,9 @@ import org.junit.jupiter.api.Test;
 import org.springframework.kafka.core.DefaultKafkaConsumerFactory;
 import org.springframework.kafka.core.DefaultKafkaProducerFactory;
 import org.springframework.kafka.test.EmbeddedKafkaBroker;
+import org.springframework.kafka.test.EmbeddedKafkaZKBroker;
 import org.springframework.kafka.test.context.EmbeddedKafka;
+import org.springframework.kafka.test.core.BrokerAddress;
 import org.springframework.kafka.test.utils.KafkaTestUtils;
 
 /** Tests as they were written for Kafka. */
@@ -59,5 +64,25 @@ class EmbeddedKafkaTest {
       assertEquals(3, broker.getBrokersAsString().split(",").length);
       sendAndReceive(broker, 2);
     }
+  }
+
+  @Test
+  void bouncedBrokerRestartsWithItsPortAndTopics() throws Exception {
+    var broker = new EmbeddedKafkaZKBroker(1, false, 3, "orders");
+    broker.afterPropertiesSet();
+    try {
+      BrokerAddress address = broker.getBrokerAddress(0);
+      broker.bounce(address);
+      assertThrows(ConnectException.class, () -> new Socket(address.getHost(), address.getPort()).close());
+      broker.restart(0);
+      sendAndReceive(broker, 3);
+    } finally {
+      broker.destroy();
+    }
+  }
+
+  @Test
+  void testUtilitiesOfKafkaStreamsArePresent() throws Exception {
+    Class.forName("org.apache.kafka.streams.TopologyTestDriver");
   }
 }

@@ -1,5 +1,11 @@
 package org.springframework.kafka.test;
 
+import org.springframework.kafka.test.core.BrokerAddress;
+import weir.testing.Broker;
+import weir.testing.Shutdown;
+import weir.testing.Weir;
+import weir.testing.spring.Cluster;
+
 /**
  * The brokers that Spring for Apache Kafka 3 starts for {@code @EmbeddedKafka} without {@code kraft
  * = true}. This class takes the place of Spring's own, which starts a ZooKeeper.
@@ -37,6 +43,38 @@ public class EmbeddedKafkaZKBroker extends EmbeddedKafkaKraftBroker {
       brokerProperty("listeners", "PLAINTEXT://127.0.0.1:" + ports[0]);
     }
     return this;
+  }
+
+  /** Returns the address of a broker. The first has the index 0. */
+  public BrokerAddress getBrokerAddress(int index) {
+    return getBrokerAddresses()[index];
+  }
+
+  /** Returns the addresses of the brokers. */
+  public BrokerAddress[] getBrokerAddresses() {
+    return weir().brokers().stream()
+        .map(broker -> BrokerAddress.fromAddress(broker.address()))
+        .toArray(BrokerAddress[]::new);
+  }
+
+  /** Stops the broker with this address. As in Spring, only {@link #restart} starts it again. */
+  public void bounce(BrokerAddress address) {
+    for (Broker broker : weir().brokers()) {
+      if (BrokerAddress.fromAddress(broker.address()).equals(address)) {
+        weir().stopBroker(broker.id(), Shutdown.CLEAN);
+        return;
+      }
+    }
+    throw new IllegalArgumentException(address + " is none of the brokers " + getBrokersAsString());
+  }
+
+  /** Starts a stopped broker, with the same port and data. The first has the index 0. */
+  public void restart(int index) throws Exception {
+    weir().startBroker(weir().brokers().get(index).id());
+  }
+
+  private Weir weir() {
+    return Cluster.weirAt(getBrokersAsString());
   }
 
   /** Has no effect: there is no ZooKeeper. */

@@ -24,6 +24,9 @@ import org.apache.kafka.common.KafkaFuture;
 import org.apache.kafka.common.TopicPartition;
 import org.springframework.beans.factory.DisposableBean;
 import org.springframework.beans.factory.InitializingBean;
+import org.springframework.kafka.test.core.BrokerAddress;
+import weir.testing.Broker;
+import weir.testing.Shutdown;
 import weir.testing.Weir;
 
 /**
@@ -182,10 +185,42 @@ public class EmbeddedKafkaBroker implements InitializingBean, DisposableBean {
 
   /** Returns the addresses of the brokers, with commas between them. */
   public String getBrokersAsString() {
+    return weir().bootstrapServers();
+  }
+
+  private Weir weir() {
     if (kafka == null) {
       throw new IllegalStateException("the broker has not started");
     }
-    return kafka.bootstrapServers();
+    return kafka;
+  }
+
+  /** Returns the address of a broker. The first has the index 0. */
+  public BrokerAddress getBrokerAddress(int index) {
+    return getBrokerAddresses()[index];
+  }
+
+  /** Returns the addresses of the brokers. */
+  public BrokerAddress[] getBrokerAddresses() {
+    return weir().brokers().stream()
+        .map(broker -> BrokerAddress.fromAddress(broker.address()))
+        .toArray(BrokerAddress[]::new);
+  }
+
+  /** Stops the broker with this address. As in Spring, only {@link #restart} starts it again. */
+  public void bounce(BrokerAddress address) {
+    for (Broker broker : weir().brokers()) {
+      if (BrokerAddress.fromAddress(broker.address()).equals(address)) {
+        weir().stopBroker(broker.id(), Shutdown.CLEAN);
+        return;
+      }
+    }
+    throw new IllegalArgumentException(address + " is none of the brokers " + getBrokersAsString());
+  }
+
+  /** Starts a stopped broker, with the same port and data. The first has the index 0. */
+  public void restart(int index) throws Exception {
+    weir().startBroker(weir().brokers().get(index).id());
   }
 
   /** Returns the topics that this object has created. */

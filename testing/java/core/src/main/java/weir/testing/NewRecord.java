@@ -1,0 +1,95 @@
+package weir.testing;
+
+import com.google.gson.JsonArray;
+import com.google.gson.JsonNull;
+import com.google.gson.JsonObject;
+import java.time.Instant;
+
+/** A record for {@link Weir#produce(NewRecord)}. Keys and values can be null. */
+public final class NewRecord {
+  private final String topic;
+  private final JsonArray headers = new JsonArray();
+  private byte[] key;
+  private byte[] value;
+  private Long timestamp;
+  private Integer partition;
+  private String partitioner;
+
+  private NewRecord(String topic) {
+    this.topic = topic;
+  }
+
+  /** Returns a record for a topic, without a key and a value. */
+  public static NewRecord to(String topic) {
+    return new NewRecord(topic);
+  }
+
+  /** Sets the key. */
+  public NewRecord key(String text) {
+    return key(KafkaRecord.bytes(text));
+  }
+
+  /** Sets the key. */
+  public NewRecord key(byte[] bytes) {
+    key = bytes;
+    return this;
+  }
+
+  /** Sets the value. */
+  public NewRecord value(String text) {
+    return value(KafkaRecord.bytes(text));
+  }
+
+  /** Sets the value. */
+  public NewRecord value(byte[] bytes) {
+    value = bytes;
+    return this;
+  }
+
+  /** Adds a header. A name can occur more than once. */
+  public NewRecord header(String name, String text) {
+    return header(name, KafkaRecord.bytes(text));
+  }
+
+  /** Adds a header. A name can occur more than once. */
+  public NewRecord header(String name, byte[] bytes) {
+    headers.add(Control.fields("name", name, "valueBase64", bytes));
+    return this;
+  }
+
+  /** Sets the timestamp. The default is the current time. */
+  public NewRecord timestamp(Instant time) {
+    timestamp = time.toEpochMilli();
+    return this;
+  }
+
+  /** Sets the partition. By default, the key chooses it. */
+  public NewRecord partition(int number) {
+    partition = number;
+    return this;
+  }
+
+  /** Sets the hash of the key: {@code murmur2} as in Java, or {@code crc32} as in librdkafka. */
+  public NewRecord partitioner(String name) {
+    partitioner = name;
+    return this;
+  }
+
+  JsonObject request() {
+    JsonObject record =
+        Control.fields(
+            "key_base64", key,
+            "value_base64", value,
+            "headerList", headers,
+            "timestamp", timestamp,
+            "partition", partition);
+    if (value == null) {
+      record.add("value", JsonNull.INSTANCE);
+    }
+    JsonArray records = new JsonArray();
+    records.add(record);
+    JsonObject request = Control.fields("topic", topic, "partitioner", partitioner);
+    request.add("records", records);
+    return request;
+  }
+}
