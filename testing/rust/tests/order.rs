@@ -8,7 +8,7 @@ async fn order() {
     let kafka = Weir::start().unwrap();
     kafka.create_topic("orders", 1).unwrap();
 
-    let hosts = vec![kafka.bootstrap_servers().to_owned()];
+    let hosts = kafka.bootstrap_servers().split(',').map(String::from).collect();
     let client = ClientBuilder::new(hosts).build().await.unwrap();
     let orders = client.partition_client("orders", 0, UnknownTopicHandling::Retry).await.unwrap();
     let tea = Record {
