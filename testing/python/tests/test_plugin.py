@@ -1,6 +1,9 @@
+import json
 import os
 
 import pytest
+
+from weir_testing import Weir
 
 broker_each = """
 import os
@@ -30,11 +33,15 @@ def test_each_test_has_an_empty_broker(pytester: pytest.Pytester) -> None:
     pytester.runpytest_subprocess().assert_outcomes(passed=2)
 
 
-def test_settings(pytester: pytest.Pytester) -> None:
+def test_settings(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("WEIR_SCHEMA_REGISTRY_LISTENERS", "")
     pytester.makeini(
         """
         [pytest]
         kafka_fixtures = fixtures
+        kafka_secure = sasl
+        kafka_inherit_env = true
+        kafka_reset_all_members = true
         kafka_settings =
             num.partitions=2
             auto.create.topics.enable=false
@@ -48,6 +55,8 @@ def test_settings(pytester: pytest.Pytester) -> None:
         """
         def test_fixtures(kafka_broker):
             assert [r.partition for r in kafka_broker.records("orders")] == [1]
+            assert kafka_broker.security["protocol"] == "SASL_PLAINTEXT"
+            assert kafka_broker.schema_registry_url is None
         """
     )
     pytester.runpytest_subprocess("--rootdir", "below").assert_outcomes(passed=1)
@@ -111,3 +120,59 @@ def test_workers_share_a_broker(pytester: pytest.Pytester) -> None:
     result.assert_outcomes(passed=4, failed=1)
     assert result.stdout.str().count("ready: broker") == 1
     assert "WEIR_ADDRESSES" not in os.environ
+
+
+def test_workers_do_not_reset_a_running_broker(
+    pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    pytester.makepyfile("def test_kept(kafka_broker): assert kafka_broker.records('orders')")
+    with Weir.start() as kafka:
+        kafka.produce("orders", "tea")
+        monkeypatch.setenv("WEIR_ADDRESSES", json.dumps(kafka.addresses))
+        result = pytester.runpytest_subprocess("-n", "2")
+    result.assert_outcomes(passed=1)
+    result.stdout.fnmatch_lines(["*2 workers share the broker in WEIR_ADDRESSES*"])
+
+
+def test_fault_that_never_fires_fails_its_test(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(
+        """
+        import pytest
+        from weir_testing import Weir
+
+        @pytest.fixture
+        def broken(kafka_broker):
+            kafka_broker.fault("Fetch", disconnect=True)
+
+        def test_left(kafka_server):
+            kafka_server.fault("Produce", disconnect=True)
+
+        def test_fixture(broken):
+            pass
+
+        def test_earlier_failure(kafka_broker, broken):
+            kafka_broker.fault("Produce", disconnect=True)
+            raise KeyError
+
+        def test_earlier_failure_with_own_broker():
+            with Weir.start() as kafka:
+                kafka.fault("Produce", disconnect=True)
+                raise KeyError
+
+        def test_skipped(broken):
+            pytest.skip("its fault cannot fire")
+
+        def test_next(kafka_server):
+            assert kafka_server.faults() == []
+        """
+    )
+    result = pytester.runpytest_subprocess("-vv")
+    result.assert_outcomes(passed=2, failed=3, errors=1, skipped=1)
+    result.stdout.fnmatch_lines_random(
+        [
+            "FAILED *::test_left - *never fired*Produce*",
+            "ERROR *::test_fixture - *never fired*Fetch*",
+            "FAILED *::test_earlier_failure - KeyError",
+            "FAILED *::test_earlier_failure_with_own_broker - KeyError",
+        ]
+    )

@@ -48,16 +48,14 @@ def test_records_come_back_in_order(kafka: Weir) -> None:
 
 def test_empty_and_missing_topics(kafka: Weir) -> None:
     assert kafka.records(kafka.create_topic()) == []
-    with pytest.raises(
-        WeirError, match=r"missing has 0 records instead of 1: This server does not"
-    ):
+    with pytest.raises(WeirError, match="missing has 0 records instead of 1: timed out"):
         kafka.records("missing", count=1, timeout=0)
-    with pytest.raises(WeirError, match="does not host this topic"):
+    with pytest.raises(WeirError, match='topic "missing" does not exist'):
         kafka.records("missing")
 
 
 def test_mistakes_have_the_brokers_words(kafka: Weir) -> None:
-    with pytest.raises(WeirError, match="Invalid topic name"):
+    with pytest.raises(WeirError, match="Topic name is invalid"):
         kafka.create_topic("a topic")
     kafka.create_topic("twice")
     with pytest.raises(WeirError, match="already exists"):
@@ -77,7 +75,12 @@ def test_reset_returns_to_the_fixtures(tmp_path: Path) -> None:
 
 
 def test_settings_and_arguments() -> None:
-    settings = {"listeners": "PLAINTEXT://127.0.0.1:0", "rest.listeners": "", "reset.enable": False}
+    settings = {
+        "listeners": "PLAINTEXT://127.0.0.1:0",
+        "rest.listeners": "",
+        "reset.enable": False,
+        "control.enable": False,
+    }
     with Weir.start(settings=settings, arguments=["--emulate", "2.8"]) as kafka:
         with pytest.raises(WeirError, match="no reset_url"):
             kafka.reset()

@@ -7,8 +7,21 @@ With pytest, ask for the fixture ``kafka_broker``. Elsewhere, start a broker wit
         producer = Producer({"bootstrap.servers": kafka.bootstrap_servers})
 """
 
-from weir_testing._broker import Weir
+from weir_testing._broker import Broker, Weir
 from weir_testing._errors import WeirError
-from weir_testing._rest import Record
+from weir_testing._fault import Fault
+from weir_testing._group import Group, GroupDescription, Member, Position
+from weir_testing._records import Record, Written
 
-__all__ = ["Record", "Weir", "WeirError"]
+__all__ = [
+    "Broker",
+    "Fault",
+    "Group",
+    "GroupDescription",
+    "Member",
+    "Position",
+    "Record",
+    "Weir",
+    "WeirError",
+    "Written",
+]

@@ -3,17 +3,32 @@ from __future__ import annotations
 import json
 import os
 import uuid
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
 from types import TracebackType
+from typing import Any
 
+from weir_testing._control import Control, needs_control
 from weir_testing._errors import WeirError
-from weir_testing._http import request
+from weir_testing._fault import Fault, added_through, remove_all
+from weir_testing._group import Group
+from weir_testing._http import TimedOutError, request
 from weir_testing._process import Process
 from weir_testing._program import find_program
-from weir_testing._rest import Record, RestProxy
+from weir_testing._records import Record, Written, encode, parse_record
+from weir_testing._rest import RestProxy
 
 #: Names a server that already runs: the line of JSON that ``weir broker --ephemeral`` prints.
 ADDRESSES = "WEIR_ADDRESSES"
+
+
+@dataclass(frozen=True)
+class Broker:
+    """A broker of the cluster: its node id, and ``running``, ``starting`` or ``stopped``."""
+
+    id: int
+    address: str
+    state: str
 
 
 class Weir:
@@ -22,7 +37,7 @@ class Weir:
     :meth:`start` starts a broker, and :meth:`connect` uses a broker that already runs.
     """
 
-    def __init__(self, addresses: Mapping[str, str | None], process: Process | None = None) -> None:
+    def __init__(self, addresses: Mapping[str, Any], process: Process | None = None) -> None:
         #: All addresses, as in ``WEIR_ADDRESSES``.
         self.addresses = dict(addresses)
         bootstrap_servers = addresses.get("bootstrap_servers")
@@ -30,12 +45,16 @@ class Weir:
             raise WeirError(f"there is no address for Kafka clients in {self.addresses}")
         #: For Kafka clients, such as ``127.0.0.1:33483``.
         self.bootstrap_servers: str = bootstrap_servers
-        self.schema_registry_url = addresses.get("schema_registry_url")
-        self.rest_url = addresses.get("rest_url")
-        self.console_url = addresses.get("console_url")
-        self.reset_url = addresses.get("reset_url")
+        self.schema_registry_url: str | None = addresses.get("schema_registry_url")
+        self.rest_url: str | None = addresses.get("rest_url")
+        self.console_url: str | None = addresses.get("console_url")
+        self.reset_url: str | None = addresses.get("reset_url")
+        self.control_url: str | None = addresses.get("control_url")
+        #: With ``secure``: ``protocol``, ``mechanism``, ``username``, ``password`` and ``ca_file``.
+        self.security: dict[str, str] = addresses.get("security") or {}
         self._process = process
         self._proxy = RestProxy(self.rest_url) if self.rest_url else None
+        self._api = Control(self.control_url) if self.control_url else None
 
     @classmethod
     def start(
@@ -48,6 +67,8 @@ class Weir:
         arguments: Sequence[str] = (),
         program: str | os.PathLike[str] | None = None,
         timeout: float = 60,
+        secure: str | None = None,
+        inherit_env: bool = False,
     ) -> Weir:
         """Start a broker.
 
@@ -59,6 +80,9 @@ class Weir:
         :param program: the file ``weir``, by default the one in the variable ``WEIR_BINARY``, in
             this package or in the ``PATH``
         :param timeout: how many seconds the start can take
+        :param secure: require ``"sasl"``, ``"tls"`` or ``"both"``: see :attr:`client_config`
+        :param inherit_env: pass the variables ``KAFKA_*``, ``WEIR_*`` and ``CLUSTER_ID`` to the
+            broker, which reads its configs from them
         """
         command = [find_program(program), "broker", "--ephemeral"]
         if fixtures is not None:
@@ -67,10 +91,11 @@ class Weir:
             command += ["--emulate", emulate]
         if nodes != 1:
             command += ["--nodes", str(nodes)]
-        for name, value in (settings or {}).items():
-            text = str(value).lower() if isinstance(value, bool) else value
-            command += ["--set", f"{name}={text}"]
-        process = Process([*command, *arguments], timeout)
+        if secure is not None:
+            command += ["--secure", secure]
+        for name, value in _texts(settings).items():
+            command += ["--set", f"{name}={value}"]
+        process = Process([*command, *arguments], timeout, inherit_env)
         return cls(process.addresses, process)
 
     @classmethod
@@ -92,15 +117,37 @@ class Weir:
                 f'{ADDRESSES} must be JSON such as {{"bootstrap_servers": "localhost:9092"}}'
             ) from error
 
+    @property
+    def client_config(self) -> dict[str, Any]:
+        """A new dict with all that confluent-kafka needs to connect and authenticate."""
+        secured = (self.addresses.get("client_config") or {}).get("librdkafka", {})
+        return {"bootstrap.servers": self.bootstrap_servers, **secured}
+
     def create_topic(
         self,
         name: str | None = None,
         partitions: int = 1,
         settings: Mapping[str, object] | None = None,
+        *,
+        replication_factor: int | None = None,
+        config: Mapping[str, object] | None = None,
     ) -> str:
-        """Create a topic, and return its name. Without a name, it gets one that no topic has."""
+        """Create a topic, and return its name. Without a name, it gets one that no topic has.
+
+        ``config`` has configs such as ``cleanup.policy``. ``settings`` is another name for it.
+        """
         name = name or f"topic-{uuid.uuid4()}"
-        self._rest().create_topic(name, partitions, settings or {})
+        texts = {**_texts(settings), **_texts(config)}
+        if self._api:
+            self._api.call(
+                "topics/create",
+                topic=name,
+                partitions=partitions,
+                replication_factor=replication_factor,
+                config=texts,
+            )
+        else:
+            self._rest(replication_factor=replication_factor).create_topic(name, partitions, texts)
         return name
 
     def produce(
@@ -109,29 +156,173 @@ class Weir:
         value: object,
         key: object = None,
         *,
-        headers: Mapping[str, str | bytes] | None = None,
+        headers: Mapping[str, object] | Iterable[tuple[str, object]] | None = None,
         partition: int | None = None,
-    ) -> None:
-        """Write a record.
+        timestamp: int | None = None,
+        partitioner: str | None = None,
+    ) -> Written:
+        """Write a record, and return its partition and offset.
 
         Bytes are written as they are, a ``str`` as UTF-8, ``None`` as no value, and other objects
         as JSON.
+
+        :param timestamp: milliseconds since 1970
+        :param partitioner: ``"murmur2"`` as in Java (the default), or ``"crc32"`` as in librdkafka
         """
-        self._rest().produce(topic, value, key, headers or {}, partition)
+        pairs = headers.items() if isinstance(headers, Mapping) else headers or ()
+        if not self._api:
+            proxy = self._rest(timestamp=timestamp, partitioner=partitioner)
+            return proxy.produce(topic, value, key, pairs, partition)
+        record = {
+            "key_base64": encode(key),
+            "value_base64": encode(value),
+            "headerList": [{"name": name, "valueBase64": encode(data)} for name, data in pairs],
+            "partition": partition,
+            "timestamp": timestamp,
+        }
+        done = self._api.call(
+            "records/write", topic=topic, records=[record], partitioner=partitioner
+        )["records"][0]
+        return Written(done["partition"], done["offset"])
 
-    def records(self, topic: str, count: int = 0, timeout: float = 10) -> list[Record]:
-        """Return all records of a topic, by partition and offset.
+    def records(
+        self,
+        topic: str,
+        count: int = 0,
+        timeout: float = 10,
+        *,
+        partition: int | None = None,
+        uncommitted: bool = False,
+        missing_ok: bool = False,
+    ) -> list[Record]:
+        """Return the committed records of a topic, by partition and offset.
 
-        :param count: wait until the topic has so many records
+        :param count: wait until there are so many records
         :param timeout: how many seconds to wait for them
+        :param uncommitted: include the records of aborted and open transactions
+        :param missing_ok: a topic that does not exist has no records, instead of being an error
         """
-        return self._rest().wait_for_records(topic, count, timeout)
+        if not self._api:
+            proxy = self._rest(
+                partition=partition, uncommitted=uncommitted or None, missing_ok=missing_ok or None
+            )
+            return proxy.wait_for_records(topic, count, timeout)
+        query: dict[str, Any] = {"topic": topic, "partition": partition, "uncommitted": uncommitted}
+        if not count:
+            found = self._api.call("records/read", missing_ok=missing_ok, **query)["records"]
+            return [parse_record(record) for record in found]
+        try:
+            found = self._api.call("records/read", timeout, count=count, **query)["records"]
+        except TimedOutError as error:
+            # The timeout limits only the wait: even 0 returns the records that are already there.
+            found = self._api.call("records/read", missing_ok=True, **query)["records"]
+            if len(found) < count:
+                raise WeirError(
+                    f"topic {topic} has {len(found)} records instead of {count}: {error}"
+                ) from None
+        return [parse_record(record) for record in found]
 
-    def reset(self) -> None:
-        """Remove all topics and records, and load the fixtures again."""
+    def clean(self, topic: str) -> None:
+        """Run retention and compaction on a topic now."""
+        self._control("clean()").call("topics/clean", topic=topic)
+
+    def group(self, group_id: str) -> Group:
+        """Return a handle for a consumer group, which need not exist yet."""
+        return Group(self._control("group()"), group_id)
+
+    def fault(
+        self,
+        keys: str | Sequence[str] = (),
+        *,
+        topic: str | None = None,
+        partition: int | None = None,
+        group: str | None = None,
+        transactional_id: str | None = None,
+        client_id: str | None = None,
+        broker: int | None = None,
+        times: int = 1,
+        error: str | None = None,
+        delay: float | None = None,
+        disconnect: bool = False,
+        lose_response: bool = False,
+        after: bool = False,
+        optional: bool = False,
+    ) -> Fault:
+        """Inject a fault into the next requests that match.
+
+        Unless it is ``optional``, it must have fired when it is removed: by :meth:`Fault.remove`,
+        :meth:`reset`, :meth:`stop`, or the end of a pytest test.
+
+        :param keys: request types, such as ``"Produce"``
+        :param times: how many requests are affected, or -1 for all
+        :param error: respond with this error, such as ``"NOT_ENOUGH_REPLICAS"``
+        :param delay: delay the request by so many seconds
+        :param disconnect: close the connection without doing the work
+        :param lose_response: do the work, and then close the connection
+        :param after: do the work before the error or the delay
+        """
+        control = self._control("fault()")
+        added = control.call(
+            "faults/add",
+            keys=[keys] if isinstance(keys, str) else list(keys),
+            topic=topic,
+            partition=partition,
+            group=group,
+            transactional_id=transactional_id,
+            client_id=client_id,
+            broker=broker,
+            times=times,
+            error=error,
+            delay=None if delay is None else f"{delay:f}s",
+            disconnect=disconnect,
+            lose_response=lose_response,
+            after=after,
+        )
+        return Fault(control, added["id"], optional)
+
+    def faults(self) -> list[str]:
+        """Return the broker's descriptions of all faults that were not removed."""
+        return [f["description"] for f in self._control("faults()").call("faults/list")["faults"]]
+
+    def brokers(self) -> list[Broker]:
+        """Return the brokers of the cluster, by node id."""
+        found = self._control("brokers()").call("brokers/list")["brokers"]
+        return [Broker(b["broker"], b["address"], b["state"]) for b in found]
+
+    def stop_broker(self, broker: int | None = None, *, crash: bool = False) -> None:
+        """Stop one broker or all, and return when the others have taken over."""
+        self._control("stop_broker()").call("brokers/stop", broker=broker, crash=crash)
+
+    def start_broker(self, broker: int | None = None) -> None:
+        """Start one stopped broker or all, with the same ports and data."""
+        self._control("start_broker()").call("brokers/start", broker=broker)
+
+    def restart_broker(self, broker: int | None = None, *, crash: bool = False) -> None:
+        """Stop and start one broker or all."""
+        self._control("restart_broker()").call("brokers/restart", broker=broker, crash=crash)
+
+    def move_leader(self, topic: str, partition: int = 0, broker: int | None = None) -> int:
+        """Make a broker the leader, by default another running one, and return its id."""
+        control = self._control("move_leader()")
+        moved = control.call("leaders/move", topic=topic, partition=partition, broker=broker)
+        return int(moved["broker"])
+
+    def fence_producer(self, transactional_id: str) -> None:
+        """Fence a producer as a new instance would, and abort its open transaction."""
+        self._control("fence_producer()").call("producers/fence", transactional_id=transactional_id)
+
+    def reset(self, *, all_members: bool = False) -> None:
+        """Remove all topics, records and faults, start stopped brokers, and load the fixtures.
+
+        :param all_members: also remove the group members that are still connected
+        :raises AssertionError: after the reset, if a fault never fired
+        """
         if not self.reset_url:
             raise WeirError("this broker cannot be reset: it has no reset_url")
-        request("POST", self.reset_url)
+        if all_members:
+            self._control("all_members")  # older brokers ignore the parameter
+        request("POST", self.reset_url + ("?members=all" if all_members else ""))
+        remove_all(added_through(self._api))
 
     @property
     def log(self) -> str:
@@ -139,9 +330,15 @@ class Weir:
         return str(self._process.log) if self._process else ""
 
     def stop(self) -> None:
-        """End the broker, if this object has started it, and remove its data."""
-        if self._process:
-            self._process.stop()
+        """Remove this object's faults. If it has started the broker, stop it and remove its data.
+
+        :raises AssertionError: after the broker has stopped, if a fault never fired
+        """
+        try:
+            remove_all(added_through(self._api))
+        finally:
+            if self._process:
+                self._process.stop()
 
     def __enter__(self) -> Weir:
         return self
@@ -152,9 +349,29 @@ class Weir:
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
+        if error is not None:
+            remove_all(added_through(self._api), has_failed=True)
         self.stop()
 
-    def _rest(self) -> RestProxy:
+    def _control(self, feature: str) -> Control:
+        if not self._api:
+            raise needs_control(feature)
+        return self._api
+
+    def _rest(self, **unsupported: object) -> RestProxy:
+        for option, value in unsupported.items():
+            if value is not None:
+                raise needs_control(option)
         if not self._proxy:
-            raise WeirError("topics and records need a REST proxy, and this broker has no rest_url")
+            raise WeirError(
+                "topics and records need the control API or a REST proxy, and this broker has no "
+                "control_url and no rest_url"
+            )
         return self._proxy
+
+
+def _texts(config: Mapping[str, object] | None) -> dict[str, str]:
+    return {
+        name: str(value).lower() if isinstance(value, bool) else str(value)
+        for name, value in (config or {}).items()
+    }

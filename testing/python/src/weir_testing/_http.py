@@ -13,6 +13,12 @@ from urllib.parse import urlsplit
 
 from weir_testing._errors import WeirError
 
+TIMEOUT = 60
+
+
+class TimedOutError(WeirError):
+    """The broker has given up waiting."""
+
 
 def request(
     method: str,
@@ -20,10 +26,11 @@ def request(
     body: object = None,
     content_type: str = "application/json",
     accept: str = "*/*",
+    timeout: float = TIMEOUT,
 ) -> Any:
     """Send a request whose body is JSON, and return the JSON of the response."""
     host = urlsplit(url).netloc
-    connection = http.client.HTTPConnection(host, timeout=60)
+    connection = http.client.HTTPConnection(host, timeout=timeout)
     headers = {"Accept": accept}
     text = None
     if body is not None:
@@ -39,5 +46,7 @@ def request(
         connection.close()
     is_json = "json" in response.headers.get("Content-Type", "")
     if response.status >= 300:
-        raise WeirError(json.loads(answer)["message"] if is_json else answer.decode().strip())
+        found = json.loads(answer) if is_json else {}
+        message = found.get("message") or found.get("error") or answer.decode().strip()
+        raise (TimedOutError if response.status == 504 else WeirError)(message)
     return json.loads(answer) if is_json and answer else None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import io
 import json
+import logging
 import os
 import subprocess
 import threading
@@ -23,12 +24,14 @@ processes: weakref.WeakSet[Process] = weakref.WeakSet()
 class Process:
     """A process that ends when its standard input is closed, also if the test is killed."""
 
-    def __init__(self, command: list[str], timeout: float) -> None:
+    def __init__(self, command: list[str], timeout: float, inherit_env: bool = False) -> None:
+        self.log = Log()
         try:
             # Without buffers, a fork can close its copy of standard input at any time.
             self._popen = subprocess.Popen(
                 command,
                 bufsize=0,
+                env=None if inherit_env else _environment(self.log),
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 stderr=subprocess.PIPE,
@@ -36,7 +39,6 @@ class Process:
         except OSError as error:
             raise WeirError(explain(command[0], error)) from error
         processes.add(self)
-        self.log = Log()
         # The broker waits while the pipe is full, so a thread has to read it all the time.
         self._reader = threading.Thread(
             target=self.log.read, args=[self._popen.stderr], name="weir log", daemon=True
@@ -44,7 +46,7 @@ class Process:
         self._reader.start()
         self.addresses = self._read_addresses(timeout)
 
-    def _read_addresses(self, timeout: float) -> dict[str, str | None]:
+    def _read_addresses(self, timeout: float) -> dict[str, Any]:
         is_late = threading.Event()
 
         def kill() -> None:
@@ -59,7 +61,7 @@ class Process:
         finally:
             timer.cancel()
         if line.startswith(b"{") and not is_late.is_set():
-            return cast("dict[str, str | None]", json.loads(line))
+            return cast("dict[str, Any]", json.loads(line))
         self.stop()
         if is_late.is_set():
             reason = f"was not ready after {timeout} seconds"
@@ -102,8 +104,12 @@ class Log:
         """Keep all lines until the process ends."""
         with io.TextIOWrapper(io.BufferedReader(cast(io.RawIOBase, pipe)), "utf-8", "replace") as f:
             for line in f:
-                self._lines.append(line.rstrip("\n"))
-                self.length += 1
+                self.add(line.rstrip("\n"))
+
+    def add(self, line: str) -> None:
+        """Keep a line."""
+        self._lines.append(line)
+        self.length += 1
 
     def since(self, length: int) -> str:
         """Return the lines that came after the log had this length."""
@@ -112,6 +118,23 @@ class Log:
 
     def __str__(self) -> str:
         return self.since(0)
+
+
+def _environment(log: Log) -> dict[str, str]:
+    """Leave out the variables that are meant for the application or the developer's own broker."""
+    dropped = sorted(
+        name
+        for name in os.environ.keys() - {"WEIR_BINARY", "WEIR_ADDRESSES"}
+        if name.startswith(("KAFKA_", "WEIR_")) or name == "CLUSTER_ID"
+    )
+    if dropped:
+        notice = (
+            f"weir-testing: the broker does not get the variables {', '.join(dropped)}; to pass "
+            "them, use the option inherit_env"
+        )
+        logging.getLogger("weir_testing").warning(notice)
+        log.add(notice)
+    return {name: value for name, value in os.environ.items() if name not in dropped}
 
 
 def _close_inputs() -> None:

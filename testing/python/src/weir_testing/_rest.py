@@ -2,31 +2,18 @@
 
 from __future__ import annotations
 
-import base64
-import json
 import time
 import uuid
-from collections.abc import Iterator, Mapping
-from dataclasses import dataclass
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 from urllib.parse import quote
 
 from weir_testing._errors import WeirError
 from weir_testing._http import request
+from weir_testing._records import Record, Written, decode, encode
 
 _CONSUMER = "application/vnd.kafka.v2+json"
 _BINARY = "application/vnd.kafka.binary.v2+json"
-
-
-@dataclass(frozen=True)
-class Record:
-    """A record of a topic."""
-
-    topic: str
-    partition: int
-    offset: int
-    key: bytes | None
-    value: bytes | None
 
 
 class RestProxy:
@@ -36,9 +23,9 @@ class RestProxy:
         self._url = url
         self._cluster = ""
 
-    def create_topic(self, name: str, partitions: int, settings: Mapping[str, object]) -> None:
+    def create_topic(self, name: str, partitions: int, config: Mapping[str, str]) -> None:
         """Create a topic."""
-        configs = [{"name": key, "value": str(value)} for key, value in settings.items()]
+        configs = [{"name": key, "value": value} for key, value in config.items()]
         body = {"topic_name": name, "partitions_count": partitions, "configs": configs}
         request("POST", f"{self._cluster_url()}/topics", body)
 
@@ -47,23 +34,24 @@ class RestProxy:
         topic: str,
         value: object,
         key: object,
-        headers: Mapping[str, str | bytes],
+        headers: Iterable[tuple[str, object]],
         partition: int | None,
-    ) -> None:
+    ) -> Written:
         """Write a record."""
         record: dict[str, Any] = {
-            "headers": [{"name": name, "value": _encode(data)} for name, data in headers.items()]
+            "headers": [{"name": name, "value": encode(data)} for name, data in headers]
         }
         if value is not None:
-            record["value"] = {"type": "BINARY", "data": _encode(value)}
+            record["value"] = {"type": "BINARY", "data": encode(value)}
         if key is not None:
-            record["key"] = {"type": "BINARY", "data": _encode(key)}
+            record["key"] = {"type": "BINARY", "data": encode(key)}
         if partition is not None:
             record["partition_id"] = partition
         url = f"{self._cluster_url()}/topics/{quote(topic, '')}/records"
         answer = request("POST", url, record)
         if answer["error_code"] != 200:
             raise WeirError(f"{topic}: {answer['message']}")
+        return Written(answer["partition_id"], answer["offset"])
 
     def wait_for_records(self, topic: str, count: int, timeout: float) -> list[Record]:
         """Read a topic until it has enough records. If count is not 0, it need not exist yet."""
@@ -118,8 +106,8 @@ class RestProxy:
                         found["topic"],
                         partition,
                         offset,
-                        _decode(found["key"]),
-                        _decode(found["value"]),
+                        decode(found["key"]),
+                        decode(found["value"]),
                     )
                 if offset + 1 >= ends.get(partition, 0):
                     ends.pop(partition, None)
@@ -128,15 +116,3 @@ class RestProxy:
         if not self._cluster:
             self._cluster = request("GET", f"{self._url}/v3/clusters")["data"][0]["cluster_id"]
         return f"{self._url}/v3/clusters/{self._cluster}"
-
-
-def _encode(data: object) -> str:
-    if not isinstance(data, (bytes, str)):
-        data = json.dumps(data)
-    if isinstance(data, str):
-        data = data.encode()
-    return base64.b64encode(data).decode()
-
-
-def _decode(data: str | None) -> bytes | None:
-    return None if data is None else base64.b64decode(data)

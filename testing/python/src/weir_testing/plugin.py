@@ -5,16 +5,19 @@ from __future__ import annotations
 import json
 import os
 import re
+import warnings
 from collections.abc import Generator, Iterator
 from typing import Any
 
 import pytest
 
-from weir_testing import _process
+from weir_testing import _fault, _process
 from weir_testing._broker import ADDRESSES, Weir
 from weir_testing._errors import WeirError
 
 _logs = pytest.StashKey[dict[_process.Log, int]]()
+_faults_before_setup = pytest.StashKey[list[_fault.Fault]]()
+_faults_before_call = pytest.StashKey[list[_fault.Fault]]()
 _SECTION = "log of the Kafka broker"
 
 
@@ -25,6 +28,9 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addini("kafka_nodes", "number of brokers, which form a cluster", default="1")
     parser.addini("kafka_settings", "settings of the broker: name=value", type="linelist")
     parser.addini("kafka_shared", "all workers of pytest-xdist share a broker", type="bool")
+    parser.addini("kafka_secure", "what the broker requires: sasl, tls or both")
+    parser.addini("kafka_inherit_env", "pass KAFKA_* and WEIR_* to the broker", type="bool")
+    parser.addini("kafka_reset_all_members", "a reset removes connected consumers", type="bool")
 
 
 @pytest.fixture(scope="session")
@@ -35,16 +41,26 @@ def kafka_server(pytestconfig: pytest.Config) -> Iterator[Weir]:
 
 
 @pytest.fixture
-def kafka_broker(kafka_server: Weir, pytestconfig: pytest.Config) -> Weir:
+def kafka_broker(kafka_server: Weir, pytestconfig: pytest.Config) -> Iterator[Weir]:
     """A Kafka broker that has only the topics and records of ``kafka_fixtures``."""
     if kafka_server.reset_url and not pytestconfig.getini("kafka_shared"):
-        kafka_server.reset()
-    return kafka_server
+        workers = getattr(pytestconfig, "workerinput", {}).get("workercount", 1)
+        if workers > 1 and not kafka_server._process:
+            warnings.warn(
+                f"{workers} workers share the broker in {ADDRESSES}, so it is not reset. Give each "
+                "test its own topics, and set kafka_shared = true",
+                stacklevel=1,
+            )
+        else:
+            kafka_server.reset(all_members=pytestconfig.getini("kafka_reset_all_members"))
+    before = list(_fault.active)
+    yield kafka_server
+    _fault.remove_all(f for f in _fault.added_through(kafka_server._api) if f not in before)
 
 
 @pytest.fixture
 def kafka_topic(kafka_broker: Weir, request: pytest.FixtureRequest) -> str:
-    """The name of a new topic that no other test uses."""
+    """The name of a new topic that no other test uses. It uses ``kafka_broker``, which resets."""
     name = re.sub("[^A-Za-z0-9_.-]+", "-", request.node.name)[:150]
     return kafka_broker.create_topic(f"{name}-{os.urandom(4).hex()}")
 
@@ -59,6 +75,8 @@ def _open(config: pytest.Config) -> Weir:
         emulate=config.getini("kafka_emulate") or None,
         nodes=int(config.getini("kafka_nodes")),
         arguments=[f"--set={setting}" for setting in config.getini("kafka_settings")],
+        secure=config.getini("kafka_secure") or None,
+        inherit_env=config.getini("kafka_inherit_env"),
     )
 
 
@@ -92,14 +110,34 @@ class _SharedBroker:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item: pytest.Item) -> None:
-    """Remember where the logs of this test begin."""
+    """Remember where the logs and the faults of this test begin."""
     item.stash[_logs] = {process.log: process.log.length for process in _process.processes}
+    item.stash[_faults_before_setup] = list(_fault.active)
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_call(item: pytest.Item) -> None:
+    """Remove the faults that a test has left. pytest calls this only if the test has passed."""
+    _fault.remove_all(_faults_since(item, _faults_before_call))
+
+
+def _faults_since(
+    item: pytest.Item, before: pytest.StashKey[list[_fault.Fault]]
+) -> list[_fault.Fault]:
+    return [fault for fault in _fault.active if fault not in item.stash.get(before, [fault])]
 
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
-    """Add what brokers have logged during a test that has failed."""
+    """Add what brokers have logged during a test that has failed, and release its faults."""
     report: pytest.TestReport = (yield).get_result()
+    if report.when == "setup":
+        item.stash[_faults_before_call] = list(_fault.active)
+    if not report.passed:
+        # The test has ended early, so its faults may have had no chance to fire.
+        for fault in _faults_since(item, _faults_before_setup):
+            fault.optional = True
+        _fault.remove_all(_faults_since(item, _faults_before_call), has_failed=True)
     if report.failed:
         lengths = item.stash.get(_logs, {})  # empty if another plugin has refused the test
         for process in _process.processes:

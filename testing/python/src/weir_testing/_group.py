@@ -1,0 +1,87 @@
+"""Waits for a consumer group, and disturbs it."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import Any
+
+from weir_testing._control import TIMEOUT, Control, parse
+
+
+@dataclass(frozen=True)
+class Member:
+    """A member of a group."""
+
+    member_id: str
+    instance_id: str
+    client_id: str
+
+
+@dataclass(frozen=True)
+class Position:
+    """A group's progress in a partition. ``member_id`` is empty if it is not assigned."""
+
+    topic: str
+    partition: int
+    member_id: str
+    committed: int | None
+    end: int
+    lag: int
+    caught_up: bool
+
+
+@dataclass(frozen=True)
+class GroupDescription:
+    """The members and offsets of a group."""
+
+    group: str
+    type: str
+    state: str
+    members: list[Member]
+    partitions: list[Position]
+
+
+class Group:
+    """A consumer group. A wait that times out reports the members, positions and lag."""
+
+    def __init__(self, control: Control, group: str) -> None:
+        self._control = control
+        self._group = group
+
+    def describe(self) -> GroupDescription:
+        """Return the members and offsets."""
+        return _description(self._call("describe"))
+
+    def wait_positions(self, members: int = 0, timeout: float = TIMEOUT) -> GroupDescription:
+        """Wait until the group receives all records that are written from now on.
+
+        Another thread must be polling. ``members`` is the least number of members to wait for.
+        """
+        return _description(self._call("wait", timeout, until="positions", members=members))
+
+    def wait_caught_up(self, members: int = 0, timeout: float = TIMEOUT) -> GroupDescription:
+        """Wait until the group has committed all records of its topics."""
+        return _description(self._call("wait", timeout, until="caught_up", members=members))
+
+    def rebalance(self) -> None:
+        """Make the members join again."""
+        self._call("rebalance")
+
+    def evict(self, member: str | None = None) -> None:
+        """Remove the members with this member id, instance id or client id, or all members."""
+        self._call("evict", member=member)
+
+    def rewind(
+        self, topic: str | None = None, partition: int | None = None, offset: int | None = None
+    ) -> None:
+        """Set committed offsets, by default all to the beginning, so that records come again."""
+        self._call("rewind", topic=topic, partition=partition, offset=offset)
+
+    def _call(self, operation: str, timeout: float = TIMEOUT, **fields: object) -> Any:
+        return self._control.call(f"groups/{operation}", timeout, group=self._group, **fields)
+
+
+def _description(found: dict[str, Any]) -> GroupDescription:
+    members = [parse(Member, member) for member in found["members"]]
+    partitions = [parse(Position, position) for position in found["partitions"]]
+    return GroupDescription(found["group"], found["type"], found["state"], members, partitions)

@@ -1,0 +1,219 @@
+import dataclasses
+import math
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+from pathlib import Path
+from queue import Queue
+from threading import Event
+from typing import Any
+
+import pytest
+from confluent_kafka import Consumer, KafkaException, Producer
+from confluent_kafka.admin import AdminClient
+
+from weir_testing import Record, Weir, WeirError
+
+TIMEOUT = 60
+
+
+@contextmanager
+def consuming(kafka: Weir) -> Iterator["Queue[object]"]:
+    """Run a member of the group billing, which commits each record before it reports it."""
+    values: Queue[object] = Queue()
+    stop = Event()
+    config = {"group.id": "billing", "client.id": "app", "heartbeat.interval.ms": 50}
+
+    def run() -> None:
+        with closing(Consumer({**kafka.client_config, **config, "enable.auto.commit": False})) as c:
+            c.subscribe(["orders"])
+            while not stop.is_set():
+                if message := c.poll(0.05):
+                    c.commit(message=message, asynchronous=False)
+                    values.put(message.value())
+
+    with ThreadPoolExecutor() as pool:
+        running = pool.submit(run)
+        try:
+            yield values
+        finally:
+            stop.set()
+            running.result()
+
+
+def test_records_have_headers_and_timestamps(kafka_broker: Weir) -> None:
+    kafka_broker.create_topic("orders", 2)
+    headers = [("id", b"\xff"), ("id", b""), ("none", None)]
+    written = kafka_broker.produce(
+        "orders", bytearray(b"tea"), b"", headers=headers, partition=1, timestamp=1234
+    )
+    assert (written.partition, written.offset) == (1, 0)
+    [record] = kafka_broker.records("orders", count=1, timeout=0)
+    assert (record.headers, record.timestamp) == (headers, 1234)
+    assert record == Record("orders", 1, 0, b"", b"tea")
+    assert dataclasses.astuple(record) == ("orders", 1, 0, b"", b"tea")
+    assert kafka_broker.records("orders", count=1, timeout=math.inf) == [record]
+    assert kafka_broker.records("orders", partition=0) == []
+    assert kafka_broker.records("orders.dlq", missing_ok=True) == []
+
+
+def test_crc32_places_keys_as_librdkafka_does(kafka_broker: Weir) -> None:
+    kafka_broker.create_topic("orders", 7)
+    producer = Producer(kafka_broker.client_config)
+    for key in "abcde":
+        producer.produce("orders", key=key)
+        kafka_broker.produce("orders", None, key, partitioner="crc32")
+    assert producer.flush(TIMEOUT) == 0
+    assert len({(r.key, r.partition) for r in kafka_broker.records("orders", count=10)}) == 5
+
+
+def test_clean(kafka_broker: Weir) -> None:
+    topic = kafka_broker.create_topic(config={"cleanup.policy": "compact"})
+    kafka_broker.produce(topic, "tea", "17")
+    kafka_broker.produce(topic, "coffee", "17")
+    kafka_broker.clean(topic)
+    assert [r.value for r in kafka_broker.records(topic)] == [b"coffee"]
+
+
+def test_group(kafka_broker: Weir) -> None:
+    kafka_broker.create_topic("orders")
+    group = kafka_broker.group("billing")
+    with consuming(kafka_broker) as values:
+        [member] = group.wait_positions(members=1, timeout=TIMEOUT).members
+        assert member.client_id == "app"
+        kafka_broker.produce("orders", "tea")
+        assert values.get(timeout=TIMEOUT) == b"tea"
+        assert [(p.committed, p.lag) for p in group.wait_caught_up().partitions] == [(1, 0)]
+        group.rewind("orders", 0, 0)
+        assert values.get(timeout=TIMEOUT) == b"tea"
+        [member] = group.describe().members
+        group.evict("app")
+        assert group.wait_positions(timeout=TIMEOUT).members != [member]
+        group.rebalance()
+        with pytest.raises(WeirError, match="timed out"):
+            group.wait_positions(members=2, timeout=0.01)
+
+
+def test_reset_of_all_members(kafka_broker: Weir) -> None:
+    kafka_broker.produce("orders", "tea")
+    config = {**kafka_broker.client_config, "group.id": "left", "auto.offset.reset": "earliest"}
+    with closing(Consumer(config)) as consumer:
+        consumer.subscribe(["orders"])
+        assert consumer.poll(TIMEOUT)
+        kafka_broker.reset(all_members=True)
+        with pytest.raises(WeirError, match="does not exist"):
+            kafka_broker.group("left").describe()
+
+
+def test_fault(kafka_broker: Weir) -> None:
+    topic = kafka_broker.create_topic()
+    selectors: dict[str, Any] = {"topic": topic, "partition": 0, "client_id": "app", "broker": 1}
+    fault = kafka_broker.fault(
+        ["Produce"], **selectors, times=2, error="NOT_ENOUGH_REPLICAS", delay=0.001, after=True
+    )
+    assert len(kafka_broker.faults()) == 1
+    with pytest.raises(WeirError, match=r"timed out waiting for 1 hits: fault \d+ .*Produce"):
+        fault.wait(timeout=0)
+    producer = Producer({**kafka_broker.client_config, "client.id": "app"})
+    producer.produce(topic, "tea")
+    fault.wait(2, TIMEOUT)
+    assert producer.flush(TIMEOUT) == 0
+    assert len(kafka_broker.records(topic)) == 3
+    kafka_broker.reset()
+    assert (fault.hits, kafka_broker.faults()) == (2, [])
+    with pytest.raises(WeirError, match="removed before it had 3 hits"):
+        fault.wait(3)
+    with pytest.raises(WeirError, match="Produce"):
+        kafka_broker.fault("Send", disconnect=True)
+
+
+def test_fault_that_never_fires() -> None:
+    never = r"never fired: fault \d+ .*EndTxn"
+    with Weir.start() as kafka:
+        with pytest.raises(AssertionError, match=never), kafka.fault("EndTxn", disconnect=True):
+            pass
+        with pytest.raises(KeyError), kafka.fault("EndTxn", disconnect=True):
+            raise KeyError
+        with kafka.fault("EndTxn", transactional_id="shop", disconnect=True, optional=True):
+            assert len(kafka.faults()) == 1
+        for end in (kafka.reset, kafka.stop):
+            fault = kafka.fault("EndTxn", disconnect=True)
+            with pytest.raises(AssertionError, match=never):
+                end()
+            assert fault.hits == 0
+        with pytest.raises(WeirError, match="does not answer"):
+            kafka.brokers()
+
+
+def test_fence_producer(kafka_broker: Weir) -> None:
+    producer = Producer({**kafka_broker.client_config, "transactional.id": "fenced"})
+    producer.init_transactions(TIMEOUT)
+    producer.begin_transaction()
+    producer.produce(kafka_broker.create_topic(), "tea")
+    assert producer.flush(TIMEOUT) == 0
+    kafka_broker.fence_producer("fenced")
+    with pytest.raises(KafkaException, match="fenced"):
+        producer.commit_transaction(TIMEOUT)
+
+
+def test_cluster() -> None:
+    with Weir.start(nodes=3) as kafka:
+        topic = kafka.create_topic(replication_factor=3)
+        assert kafka.move_leader(topic, 0, 2) == 2
+        admin = AdminClient(kafka.client_config)
+        assert len(admin.list_topics(topic, TIMEOUT).topics[topic].partitions[0].replicas) == 3
+        kafka.stop_broker(2)
+        assert [b.id for b in kafka.brokers() if b.state == "stopped"] == [2]
+        kafka.start_broker(2)
+        assert ",".join(b.address for b in kafka.brokers()) == kafka.bootstrap_servers
+        assert {b.state for b in kafka.brokers()} == {"running"}
+
+
+def test_secure() -> None:
+    with Weir.start(secure="both") as kafka:
+        assert (kafka.security["protocol"], kafka.rest_url) == ("SASL_SSL", None)
+        producer = Producer(kafka.client_config)
+        producer.produce(kafka.create_topic("orders"), "tea")
+        assert producer.flush(TIMEOUT) == 0
+        kafka.produce("orders", "coffee")
+        assert [r.value for r in kafka.records("orders")] == [b"tea", b"coffee"]
+
+
+def test_without_control_url(kafka_broker: Weir) -> None:
+    kafka = Weir.connect(
+        kafka_broker.bootstrap_servers,
+        rest_url=kafka_broker.rest_url,
+        reset_url=kafka_broker.reset_url,
+    )
+    topic = kafka.create_topic(settings={"cleanup.policy": "compact"})
+    assert kafka.produce(topic, "tea", "17", headers={"source": "web"}) == (0, 0)
+    [record] = kafka.records(topic, count=1, timeout=TIMEOUT)
+    assert record == Record(topic, 0, 0, b"17", b"tea")
+    assert kafka_broker.records(topic)[0].headers == [("source", b"web")]
+    for call in (
+        lambda: record.headers,
+        lambda: kafka.create_topic(replication_factor=1),
+        lambda: kafka.produce(topic, "tea", timestamp=0),
+        lambda: kafka.records(topic, partition=0),
+        lambda: kafka.reset(all_members=True),
+        lambda: kafka.group("billing"),
+    ):
+        with pytest.raises(WeirError, match="no control_url"):
+            call()
+
+
+def test_variables_of_the_application_are_dropped(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setenv("KAFKA_LOG_DIRS", str(tmp_path))
+    monkeypatch.setenv("WEIR_RESET_ENABLE", "false")
+    monkeypatch.setenv("CLUSTER_ID", "MkU3OEVBNTcwNTJENDM2Qg")
+    with Weir.start() as kafka:
+        assert kafka.reset_url
+        assert not any(tmp_path.iterdir())
+    for name in ("KAFKA_LOG_DIRS", "WEIR_RESET_ENABLE", "CLUSTER_ID"):
+        assert name in kafka.log
+        assert name in caplog.text
+    assert str(tmp_path) not in caplog.text
+    with Weir.start(inherit_env=True):
+        assert any(tmp_path.iterdir())
