@@ -1,5 +1,6 @@
 #![doc = include_str!("../README.md")]
 #![warn(missing_docs)]
+#![allow(clippy::test_attr_in_doctest)] // check-readme runs the README's test
 
 mod brokers;
 mod control;
