@@ -9,14 +9,14 @@ export default defineConfig(
   js.configs.recommended,
   {
     rules: { "no-unused-vars": ["error", { ignoreRestSiblings: true }] },
-    languageOptions: { globals: readonly("process") },
+    languageOptions: { globals: readonly("Buffer", "console", "process") },
   },
   {
     files: ["test/jest/*.js"],
     languageOptions: { sourceType: "commonjs", globals: readonly("expect", "test") },
   },
   {
-    files: ["src/*.ts"],
+    files: ["src/*.{ts,mts}"],
     extends: [ts.configs.strictTypeChecked],
     languageOptions: { parserOptions: { projectService: true } },
     rules: { "@typescript-eslint/restrict-template-expressions": "off" },

@@ -64,14 +64,16 @@ function packLibrary() {
   const folder = join(work, "library");
   cpSync(join(here, "dist"), join(folder, "dist"), { recursive: true });
   copyFileSync(join(here, "README.md"), join(folder, "README.md"));
-  const programs = Object.values(platforms).map(([os, cpu]) => [`weir-testing-${os}-${cpu}`, manifest.version]);
-  pack(folder, { ...manifest, optionalDependencies: Object.fromEntries(programs) });
+  // It must not depend on the packages with the program: they are not in npm's registry, so anyone
+  // could publish packages with their names.
+  pack(folder, manifest);
 }
 
 try {
   mkdirSync(out, { recursive: true });
   packProgram();
-  if (!existsSync(join(out, `${manifest.name}-${manifest.version}.tgz`))) {
+  // make dist calls this script for each platform.
+  if (!process.env.WEIR_PLATFORM || !existsSync(join(out, `${manifest.name}-${manifest.version}.tgz`))) {
     packLibrary();
   }
 } finally {

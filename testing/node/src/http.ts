@@ -5,6 +5,9 @@ import { text } from "node:stream/consumers";
 // does not know the addresses of this machine.
 const agent = new Agent();
 
+/** The broker has given up waiting. */
+export class TimedOut extends Error {}
+
 /** Sends a request whose body is JSON, and returns the JSON of the response. */
 export async function send(
   method: string,
@@ -26,7 +29,8 @@ export async function send(
   });
   const content: unknown = /^[[{]/.test(answer) ? JSON.parse(answer) : answer.trim();
   if (status >= 300) {
-    throw new Error((content as { message?: string }).message ?? String(content));
+    const { message, error } = content as { message?: string; error?: string };
+    throw new (status === 504 ? TimedOut : Error)(message ?? error ?? String(content));
   }
   return content;
 }

@@ -1,10 +1,17 @@
 import { randomUUID } from "node:crypto";
-import { send } from "./http";
+import { readFileSync } from "node:fs";
+import { Control, needsControl } from "./control";
+import { active, Fault, type FaultOptions, removeAll, type Status } from "./fault";
+import { Group, type GroupDescription, type WaitOptions } from "./group";
+import { send, TimedOut } from "./http";
 import { Process } from "./process";
 import { findProgram } from "./program";
-import { type Data, type Record, type RecordOptions, RestProxy } from "./rest";
+import { encode, fromControl, fromRest, headerList } from "./records";
+import type { Data, Encoded, FullRecord, Query, Record, RecordOptions, Written } from "./records";
+import { RestProxy } from "./rest";
 
-export type { Data, Record, RecordOptions };
+export type { Data, FullRecord, Query, Record, RecordOptions, Written };
+export type { Fault, FaultOptions, Group, GroupDescription, WaitOptions };
 
 /** The line of JSON that `weir broker --ephemeral` prints. */
 export interface Addresses {
@@ -13,6 +20,33 @@ export interface Addresses {
   rest_url?: string | null;
   console_url?: string | null;
   reset_url?: string | null;
+  control_url?: string | null;
+  /** Only with the option `secure`. */
+  security?: { protocol: string; mechanism?: string; username?: string; password?: string; ca_file?: string };
+  client_config?: { [client in "java" | "librdkafka"]: { [name: string]: string } };
+}
+
+/** What KafkaJS needs to connect and authenticate. */
+export interface ClientConfig {
+  brokers: string[];
+  ssl?: { ca?: string };
+  sasl?: { mechanism: "plain"; username: string; password: string };
+}
+
+/** A broker of the cluster. */
+export interface Broker {
+  id: number;
+  address: string;
+  state: "running" | "starting" | "stopped";
+}
+
+export interface TopicOptions {
+  partitions?: number;
+  replicationFactor?: number;
+  /** The topic's configs, such as `{ "cleanup.policy": "compact" }`. */
+  config?: object;
+  /** Another name for `config`. */
+  settings?: object;
 }
 
 export interface StartOptions {
@@ -30,18 +64,24 @@ export interface StartOptions {
   program?: string;
   /** How many milliseconds the start can take. */
   timeout?: number;
+  /** What the broker requires of clients: see `clientConfig`. */
+  secure?: "sasl" | "tls" | "both";
+  /** Passes the variables KAFKA_*, WEIR_* and CLUSTER_ID to the broker, which reads configs from them. */
+  inheritEnv?: boolean;
 }
 
 /** A Kafka broker for tests. */
 export class Weir {
-  /** For Kafka clients, such as `127.0.0.1:33483`. */
+  /** For Kafka clients, such as `127.0.0.1:33483`. A cluster has commas between its addresses. */
   readonly bootstrapServers: string;
   readonly schemaRegistryUrl: string | null;
   readonly restUrl: string | null;
   readonly consoleUrl: string | null;
   readonly resetUrl: string | null;
+  readonly controlUrl: string | null;
   readonly #process: Process | undefined;
   readonly #proxy: RestProxy | undefined;
+  readonly #api: Control | undefined;
 
   private constructor(
     /** All addresses, as in the variable WEIR_ADDRESSES. */
@@ -53,8 +93,10 @@ export class Weir {
     this.restUrl = addresses.rest_url ?? null;
     this.consoleUrl = addresses.console_url ?? null;
     this.resetUrl = addresses.reset_url ?? null;
+    this.controlUrl = addresses.control_url ?? null;
     this.#process = process;
     this.#proxy = this.restUrl ? new RestProxy(this.restUrl) : undefined;
+    this.#api = this.controlUrl ? new Control(this.controlUrl) : undefined;
   }
 
   /** Starts a broker. It ends with this process at the latest. */
@@ -69,12 +111,15 @@ export class Weir {
     if (options.nodes !== undefined) {
       args.push("--nodes", String(options.nodes));
     }
+    if (options.secure !== undefined) {
+      args.push("--secure", options.secure);
+    }
     for (const [name, value] of Object.entries(options.settings ?? {})) {
       args.push("--set", `${name}=${value}`);
     }
     args.push(...(options.args ?? []));
     const program = findProgram(options.program);
-    const [process, line] = await Process.start(program, args, options.timeout ?? 60_000);
+    const [process, line] = await Process.start(program, args, options.timeout ?? 60_000, options.inheritEnv);
     return new Weir(JSON.parse(line) as Addresses, process);
   }
 
@@ -99,34 +144,150 @@ export class Weir {
     return new Weir(found as Addresses);
   }
 
+  /** A new object with the options for KafkaJS: `new Kafka(weir.clientConfig)`. */
+  get clientConfig(): ClientConfig {
+    const config: ClientConfig = { brokers: this.bootstrapServers.split(",") };
+    const { protocol, mechanism, username = "", password = "", ca_file: ca } = this.addresses.security ?? {};
+    if (protocol?.endsWith("SSL")) {
+      config.ssl = ca ? { ca: readFileSync(ca, "utf8") } : {};
+    }
+    if (mechanism) {
+      config.sasl = { mechanism: mechanism.toLowerCase() as "plain", username, password };
+    }
+    return config;
+  }
+
   /** Creates a topic, and returns its name. Without a name, it gets one that no topic has. */
-  async createTopic(
-    name = `topic-${randomUUID()}`,
-    { partitions = 1, settings = {} }: { partitions?: number; settings?: object } = {},
-  ): Promise<string> {
-    await this.#rest().createTopic(name, partitions, settings);
+  async createTopic(name = `topic-${randomUUID()}`, options: TopicOptions = {}): Promise<string> {
+    const { partitions = 1, replicationFactor } = options;
+    const entries = Object.entries({ ...options.settings, ...options.config });
+    const config = Object.fromEntries(entries.map(([key, value]) => [key, String(value)]));
+    if (this.#api) {
+      await this.#api.call("topics/create", { topic: name, partitions, replicationFactor, config });
+    } else {
+      await this.#rest({ replicationFactor }).createTopic(name, partitions, config);
+    }
     return name;
   }
 
-  /** Writes a record. */
-  async produce(topic: string, value: Data, options: RecordOptions = {}): Promise<void> {
-    await this.#rest().produce(topic, value, options);
+  /** Writes a record, and returns its partition and offset. */
+  async produce(topic: string, value: Data, options: RecordOptions = {}): Promise<Written> {
+    const { key, partition, timestamp, partitioner } = options;
+    if (!this.#api) {
+      return this.#rest({ timestamp, partitioner }).produce(topic, value, options);
+    }
+    const record = {
+      key_base64: encode(key),
+      value_base64: encode(value),
+      headerList: headerList(options).map(([name, data]) => ({ name, valueBase64: encode(data) })),
+      partition,
+      timestamp,
+    };
+    const fields = { topic, records: [record], partitioner };
+    return (await this.#api.call<{ records: [Written] }>("records/write", fields)).records[0];
   }
 
   /**
-   * Returns all records of a topic, by partition and offset. With `count`, it waits until the topic
-   * has so many records, at most `timeout` milliseconds.
+   * Returns the committed records of a topic, by partition and offset. With `count`, it waits until
+   * there are so many records, at most `timeout` milliseconds.
    */
-  async records(topic: string, { count = 0, timeout = 10_000 } = {}): Promise<Record[]> {
-    return this.#rest().waitForRecords(topic, count, timeout);
+  async records(topic: string, query: Query = {}): Promise<FullRecord[]> {
+    const { count = 0, timeout = 10_000, partition, uncommitted, missingOk } = query;
+    const api = this.#api;
+    if (!api) {
+      const proxy = this.#rest({ partition, uncommitted, missingOk });
+      return (await proxy.waitForRecords(topic, count, timeout)).map(fromRest);
+    }
+    const fields = { topic, partition, uncommitted };
+    const read = (missingOk?: boolean) => api.call<{ records: Encoded[] }>("records/read", { ...fields, missingOk });
+    if (count === 0) {
+      return (await read(missingOk)).records.map(fromControl);
+    }
+    try {
+      return (await api.wait<{ records: Encoded[] }>("records/read", { ...fields, count }, timeout)).records.map(fromControl);
+    } catch (error) {
+      if (!(error instanceof TimedOut)) {
+        throw error;
+      }
+      // The timeout limits only the wait: even 0 returns the records that are already there.
+      const { records } = await read(true);
+      if (records.length < count) {
+        throw new Error(`topic ${topic} has ${records.length} records instead of ${count}: ${error.message}`, { cause: error });
+      }
+      return records.map(fromControl);
+    }
   }
 
-  /** Removes all topics and records, and loads the fixtures again. */
-  async reset(): Promise<void> {
+  /** Runs retention and compaction on a topic now. */
+  async clean(topic: string): Promise<void> {
+    await this.#control("clean()").call("topics/clean", { topic });
+  }
+
+  /** Returns a handle for a consumer group, which need not exist yet. */
+  group(id: string): Group {
+    return new Group(this.#control("group()"), id);
+  }
+
+  /**
+   * Injects a fault into the next requests of these types, such as "Produce". Unless it is optional,
+   * it must have fired when it is removed, which `reset()` and `stop()` also do.
+   */
+  async fault(keys: string | string[], { optional = false, delay, ...options }: FaultOptions): Promise<Fault> {
+    const control = this.#control("fault()");
+    const fields = { ...options, keys: [keys].flat(), delay: delay === undefined ? delay : `${delay}ms` };
+    return new Fault(control, (await control.call<Status>("faults/add", fields)).id, optional);
+  }
+
+  /** Returns the broker's descriptions of all faults that were not removed. */
+  async faults(): Promise<string[]> {
+    const { faults } = await this.#control("faults()").call<{ faults: Status[] }>("faults/list");
+    return faults.map((fault) => fault.description);
+  }
+
+  /** Returns the brokers of the cluster, by node id. */
+  async brokers(): Promise<Broker[]> {
+    const { brokers } = await this.#control("brokers()").call<{ brokers: (Broker & { broker: number })[] }>("brokers/list");
+    return brokers.map(({ broker, address, state }) => ({ id: broker, address, state }));
+  }
+
+  /** Stops one broker or all, and returns when the others have taken over. */
+  async stopBroker(broker: number | "all" = "all", { crash = false } = {}): Promise<void> {
+    await this.#control("stopBroker()").call("brokers/stop", { broker: nodeId(broker), crash });
+  }
+
+  /** Starts one stopped broker or all, with the same ports and data. */
+  async startBroker(broker: number | "all" = "all"): Promise<void> {
+    await this.#control("startBroker()").call("brokers/start", { broker: nodeId(broker) });
+  }
+
+  /** Stops and starts one broker or all. */
+  async restartBroker(broker: number | "all" = "all", { crash = false } = {}): Promise<void> {
+    await this.#control("restartBroker()").call("brokers/restart", { broker: nodeId(broker), crash });
+  }
+
+  /** Makes a broker the leader of a partition, by default another running one, and returns its id. */
+  async moveLeader(topic: string, partition = 0, broker?: number): Promise<number> {
+    return (await this.#control("moveLeader()").call<{ broker: number }>("leaders/move", { topic, partition, broker })).broker;
+  }
+
+  /** Fences a transactional producer as a new instance would, and aborts its open transaction. */
+  async fenceProducer(transactionalId: string): Promise<void> {
+    await this.#control("fenceProducer()").call("producers/fence", { transactionalId });
+  }
+
+  /**
+   * Removes all topics, records and faults, starts stopped brokers, and loads the fixtures again.
+   * `allMembers` also removes the group members that are still connected.
+   */
+  async reset({ allMembers = false } = {}): Promise<void> {
     if (!this.resetUrl) {
       throw new Error("this broker cannot be reset: it has no reset_url");
     }
-    await send("POST", this.resetUrl);
+    if (allMembers) {
+      this.#control("allMembers"); // older brokers ignore the parameter
+    }
+    await send("POST", this.resetUrl + (allMembers ? "?members=all" : ""));
+    await this.#removeFaults();
   }
 
   /** What the broker has logged, if this object has started it. */
@@ -134,19 +295,43 @@ export class Weir {
     return this.#process?.log.join("\n") ?? "";
   }
 
-  /** Ends the broker, if this object has started it, and removes its data. */
+  /** Removes this object's faults. If it has started the broker, it stops it and removes its data. */
   async stop(): Promise<void> {
-    await this.#process?.stop();
+    try {
+      await this.#removeFaults();
+    } finally {
+      await this.#process?.stop();
+    }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop();
   }
 
-  #rest(): RestProxy {
+  #removeFaults(): Promise<void> {
+    return removeAll([...active.keys()].filter((fault) => active.get(fault) === this.#api));
+  }
+
+  #control(feature: string): Control {
+    if (!this.#api) {
+      throw needsControl(feature);
+    }
+    return this.#api;
+  }
+
+  #rest(unsupported: object): RestProxy {
+    for (const [option, value] of Object.entries(unsupported)) {
+      if (value !== undefined && value !== false) {
+        throw needsControl(option);
+      }
+    }
     if (!this.#proxy) {
-      throw new Error("topics and records need a REST proxy, and this broker has no rest_url");
+      throw new Error("topics and records need the control API or a REST proxy, and this broker has no control_url and no rest_url");
     }
     return this.#proxy;
   }
+}
+
+function nodeId(broker: number | "all"): number | undefined {
+  return broker === "all" ? undefined : broker;
 }

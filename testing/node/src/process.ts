@@ -7,24 +7,31 @@ import { explain } from "./program";
 const linesKept = 10_000;
 const stopTimeout = 10_000;
 
-const started = new Set<Process>();
+/** All brokers that this process has started. */
+export const started = new Set<Process>();
 
-// Test runners set the exit status when a test has failed.
-process.once("exit", (status) => {
-  for (const { log } of status === 0 ? [] : started) {
-    process.stderr.write(`log of the Kafka broker:\n${log.join("\n")}\n`);
+// Test runners set the exit status when a test has failed. Jest does that in a listener of its own,
+// so ours moves to the end.
+process.once("exit", printLogs);
+process.on("beforeExit", () => process.off("exit", printLogs).once("exit", printLogs));
+
+function printLogs(status: number): void {
+  for (const { report } of status || process.exitCode ? started : []) {
+    process.stderr.write(`${report}\n`);
   }
-});
+}
 
 /**
  * A process that ends when its standard input is closed, also if the test is killed. It does not
  * keep Node running, so a test that forgets to stop it still ends.
  */
 export class Process {
-  readonly log: string[] = [];
   readonly #child: ChildProcessWithoutNullStreams;
 
-  private constructor(child: ChildProcessWithoutNullStreams) {
+  private constructor(
+    child: ChildProcessWithoutNullStreams,
+    readonly log: string[],
+  ) {
     this.#child = child;
     createInterface(child.stderr).on("line", (line) => {
       if (this.log.push(line) > linesKept) {
@@ -34,15 +41,17 @@ export class Process {
   }
 
   /** Starts a program, and returns the process with its first line on standard output. */
-  static async start(program: string, args: string[], timeout: number): Promise<[Process, string]> {
+  static async start(program: string, args: string[], timeout: number, inheritEnv = false): Promise<[Process, string]> {
+    const log: string[] = [];
+    const env = inheritEnv ? process.env : environment(log);
     let child: ChildProcessWithoutNullStreams;
     try {
-      child = spawn(program, args, { windowsHide: true });
+      child = spawn(program, args, { env, windowsHide: true });
       await once(child, "spawn");
     } catch (error) {
       throw new Error(explain(program, error as NodeJS.ErrnoException), { cause: error });
     }
-    const broker = new Process(child);
+    const broker = new Process(child, log);
     const closed = once(child, "close").then(() => [undefined]);
     const first = once(createInterface(child.stdout), "line");
     // After a pause in a debugger, timers run before Node reads the line that is waiting.
@@ -64,10 +73,19 @@ export class Process {
     return [broker, line];
   }
 
+  get hasEnded(): boolean {
+    return this.#child.exitCode !== null || this.#child.signalCode !== null;
+  }
+
+  /** The log with a heading. */
+  get report(): string {
+    return ["log of the Kafka broker:", ...this.log].join("\n");
+  }
+
   /** Ends the process. It removes its files. */
   async stop(): Promise<void> {
     const child = this.#child;
-    if (child.exitCode !== null || child.signalCode !== null) {
+    if (this.hasEnded) {
       return;
     }
     this.#hold(true);
@@ -89,6 +107,20 @@ export class Process {
       }
     }
   }
+}
+
+/** Leaves out the variables that are meant for the application or the developer's own broker. */
+function environment(log: string[]): NodeJS.ProcessEnv {
+  const isDropped = (name: string) => /^(KAFKA_|WEIR_(?!(BINARY|ADDRESSES)$)|CLUSTER_ID$)/.test(name);
+  const dropped = Object.keys(process.env).filter(isDropped).sort();
+  if (dropped.length > 0) {
+    const notice =
+      `weir-testing: the broker does not get the variables ${dropped.join(", ")}; to pass them, use ` +
+      "the option inheritEnv";
+    console.warn(notice);
+    log.push(notice);
+  }
+  return Object.fromEntries(Object.entries(process.env).filter(([name]) => !isDropped(name)));
 }
 
 /** Says why a program that has ended wrote no addresses. */

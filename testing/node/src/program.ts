@@ -18,7 +18,7 @@ export function findProgram(named?: string): string {
   try {
     return createRequire(__filename).resolve(`${packageName}/bin/${file}`);
   } catch {
-    // npm leaves out an optional package without a word.
+    // The package is not installed.
   }
   for (const folder of (process.env.PATH ?? "").split(delimiter)) {
     if (folder && existsSync(join(folder, file))) {
@@ -27,9 +27,8 @@ export function findProgram(named?: string): string {
   }
   throw new Error(
     `there is no program weir for ${platform}: the package ${packageName} is not installed, or an ` +
-      "antivirus program has removed its file. A lock file that was written on another system can " +
-      "lack the package: install it again without the lock file, or name the program in the " +
-      "variable WEIR_BINARY",
+      "antivirus program has removed its file. Install the package from its .tgz file, as the README " +
+      "says, or name the program in the variable WEIR_BINARY",
   );
 }
 

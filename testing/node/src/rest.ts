@@ -1,25 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
+import { maxTimeout } from "./control";
 import { send } from "./http";
-
-/** A record of a topic. */
-export interface Record {
-  topic: string;
-  partition: number;
-  offset: number;
-  key: Buffer | null;
-  value: Buffer | null;
-}
-
-/** Bytes are written as they are, strings as UTF-8, `null` as no value, other values as JSON. */
-export type Data = unknown;
-
-/** What a record can have besides its value. */
-export interface RecordOptions {
-  key?: Data;
-  headers?: { [name: string]: string | Uint8Array };
-  partition?: number;
-}
+import { type Data, decode, encode, headerList, type Record, type RecordOptions, type Written } from "./records";
 
 const consumerType = { type: "application/vnd.kafka.v2+json" };
 const binaryType = { accept: "application/vnd.kafka.binary.v2+json" };
@@ -30,30 +13,32 @@ export class RestProxy {
 
   constructor(readonly url: string) {}
 
-  async createTopic(name: string, partitions: number, settings: object): Promise<void> {
-    const configs = Object.entries(settings).map(([name, value]) => ({ name, value: String(value) }));
+  async createTopic(name: string, partitions: number, config: { [name: string]: string }): Promise<void> {
+    const configs = Object.entries(config).map(([name, value]) => ({ name, value }));
     const body = { topic_name: name, partitions_count: partitions, configs };
     await send("POST", `${await this.#clusterUrl()}/topics`, body);
   }
 
-  async produce(topic: string, value: Data, options: RecordOptions): Promise<void> {
+  async produce(topic: string, value: Data, options: RecordOptions): Promise<Written> {
     const url = `${await this.#clusterUrl()}/topics/${encodeURIComponent(topic)}/records`;
-    const headers = Object.entries(options.headers ?? {});
     const answer = await send("POST", url, {
       key: field(options.key),
       value: field(value),
-      headers: headers.map(([name, data]) => ({ name, value: encode(data) })),
+      headers: headerList(options).map(([name, data]) => ({ name, value: encode(data) })),
       partition_id: options.partition,
     });
     const { error_code: code, message } = answer as { error_code: number; message?: string };
     if (code !== 200) {
       throw new Error(`${topic}: ${message ?? code}`);
     }
+    const { partition_id: partition, offset } = answer as { partition_id: number; offset: number };
+    return { partition, offset };
   }
 
   /** Reads a topic until it has enough records. If count is not 0, it need not exist yet. */
   async waitForRecords(topic: string, count: number, timeout: number): Promise<Record[]> {
-    const end = Date.now() + timeout;
+    // Tests can freeze Date and setTimeout, but not this signal.
+    const end = AbortSignal.timeout(Math.min(Math.max(Math.ceil(timeout), 0), maxTimeout));
     for (;;) {
       let found: Record[] = [];
       let reason = "";
@@ -68,7 +53,7 @@ export class RestProxy {
       if (found.length >= count) {
         return found;
       }
-      if (Date.now() > end) {
+      if (end.aborted) {
         throw new Error(`topic ${topic} has ${found.length} records instead of ${count}${reason}`);
       }
       await sleep(50);
@@ -146,16 +131,6 @@ async function readUntil(consumer: string, ends: Map<number, number>): Promise<R
 }
 
 function field(data: Data): { type: string; data: string } | undefined {
-  return data === null || data === undefined ? undefined : { type: "BINARY", data: encode(data) };
-}
-
-function encode(data: Data): string {
-  if (data instanceof Uint8Array) {
-    return Buffer.from(data).toString("base64");
-  }
-  return Buffer.from(typeof data === "string" ? data : JSON.stringify(data)).toString("base64");
-}
-
-function decode(data: string | null): Buffer | null {
-  return data === null ? null : Buffer.from(data, "base64");
+  const encoded = encode(data);
+  return encoded === undefined ? undefined : { type: "BINARY", data: encoded };
 }

@@ -42,9 +42,9 @@ test("records come back in order", async () => {
 
 test("mistakes have the broker's words", async () => {
   assert.deepEqual(await kafka.records(await kafka.createTopic()), []);
-  await assert.rejects(kafka.records("missing"), /does not host this topic/);
-  await assert.rejects(kafka.records("missing", { count: 1, timeout: 0 }), /0 records instead of 1: This server/);
-  await assert.rejects(kafka.createTopic("a topic"), /Invalid topic name/);
+  await assert.rejects(kafka.records("missing"), /topic "missing" does not exist/);
+  await assert.rejects(kafka.records("missing", { count: 1, timeout: 0 }), /0 records instead of 1: timed out/);
+  await assert.rejects(kafka.createTopic("a topic"), /Topic name is invalid/);
 });
 
 test("a reset returns to the fixtures", async () => {
@@ -101,7 +101,8 @@ test("a running broker", async () => {
 });
 
 // Runs a module in a process of its own, with a proxy that answers nothing.
-const own = { encoding: "utf8", env: { ...process.env, HTTP_PROXY: "http://127.0.0.1:1", NODE_USE_ENV_PROXY: "1", TMPDIR: folder } };
+const inherited = Object.entries(process.env).filter(([name]) => !/^(KAFKA_|WEIR_(?!BINARY)|CLUSTER_ID)/.test(name));
+const own = { encoding: "utf8", env: { ...Object.fromEntries(inherited), HTTP_PROXY: "http://127.0.0.1:1", NODE_USE_ENV_PROXY: "1", TMPDIR: folder } };
 
 test("a script that forgets to stop the broker ends", () => {
   const source = 'import { Weir } from "weir-testing"; const k = await Weir.start(); await k.createTopic("a"); console.log("ready");';

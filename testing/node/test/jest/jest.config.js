@@ -1,1 +1,1 @@
-module.exports = { globalSetup: "weir-testing/global-setup" };
+module.exports = { globalSetup: "weir-testing/global-setup", setupFilesAfterEnv: ["weir-testing/jest"] };

@@ -1,1 +1,1 @@
-export default { test: { include: ["*.test.mjs"], globalSetup: "weir-testing/global-setup" } };
+export default { test: { include: ["*.test.mjs"], globalSetup: "weir-testing/global-setup", setupFiles: "weir-testing/vitest" } };

@@ -1,0 +1,57 @@
+import { send, TimedOut } from "./http";
+
+/** The default limit of an operation, in milliseconds. */
+const defaultTimeout = 30_000;
+
+/** The most that timers and the broker take. */
+export const maxTimeout = 2 ** 31 - 1;
+
+/** Vitest and Jest end a test after 5 seconds, so a longer wait reports before that. */
+const reportAfter = 3_000;
+
+/** Calls the operations of the control API, which docs/control.md describes. */
+export class Control {
+  constructor(readonly url: string) {}
+
+  /** Runs an operation. The names of the fields and of the response are in camel case. */
+  async call<T>(operation: string, fields: object = {}, timeout = defaultTimeout): Promise<T> {
+    const ms = Math.min(Math.max(Math.ceil(timeout), 1), maxTimeout);
+    const body = rename(fields, (name) => name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));
+    return camel(await send("POST", `${this.url}/${operation}?timeout_ms=${ms}`, body)) as T;
+  }
+
+  /** Runs an operation that only waits, and can therefore be repeated. */
+  async wait<T>(operation: string, fields: object, timeout = defaultTimeout): Promise<T> {
+    try {
+      return await this.call(operation, fields, Math.min(timeout, reportAfter));
+    } catch (error) {
+      if (!(error instanceof TimedOut) || timeout <= reportAfter) {
+        throw error;
+      }
+      console.warn(`weir-testing: still waiting after ${reportAfter} ms: ${error.message.replace(/^timed out /, "")}`);
+      return this.call(operation, fields, timeout - reportAfter);
+    }
+  }
+}
+
+/** Returns the error for a broker without the control API. */
+export function needsControl(feature: string): Error {
+  return new Error(
+    `${feature} needs the control API, and this broker has no control_url: use a newer weir, or add ` +
+      "control_url to WEIR_ADDRESSES",
+  );
+}
+
+function rename(object: object, to: (name: string) => string, convert = (value: unknown) => value): object {
+  return Object.fromEntries(Object.entries(object).map(([name, value]) => [to(name), convert(value)]));
+}
+
+function camel(value: unknown): unknown {
+  if (Array.isArray(value)) {
+    return Array.from(value, camel);
+  }
+  if (typeof value !== "object" || value === null) {
+    return value;
+  }
+  return rename(value, (name) => name.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase()), camel);
+}

@@ -1,0 +1,68 @@
+import type { Control } from "./control";
+
+/** The members and offsets of a group. */
+export interface GroupDescription {
+  group: string;
+  type: string;
+  state: string;
+  members: { memberId: string; instanceId: string; clientId: string }[];
+  partitions: {
+    topic: string;
+    partition: number;
+    /** Empty if the partition is not assigned. */
+    memberId: string;
+    committed: number | null;
+    end: number;
+    lag: number;
+    caughtUp: boolean;
+  }[];
+}
+
+export interface WaitOptions {
+  /** Also waits for at least so many members. */
+  members?: number;
+  /** How many milliseconds to wait: 30 seconds by default. */
+  timeout?: number;
+}
+
+/** A consumer group. A wait that times out reports the members, positions and lag. */
+export class Group {
+  readonly #control: Control;
+
+  constructor(
+    control: Control,
+    readonly id: string,
+  ) {
+    this.#control = control;
+  }
+
+  /** Returns the members and offsets. */
+  describe(): Promise<GroupDescription> {
+    return this.#control.call("groups/describe", { group: this.id });
+  }
+
+  /** Waits until the group receives all records that are written from now on. */
+  waitPositions({ members, timeout }: WaitOptions = {}): Promise<GroupDescription> {
+    return this.#control.wait("groups/wait", { group: this.id, until: "positions", members }, timeout);
+  }
+
+  /** Waits until the group has committed all records of its topics. */
+  waitCaughtUp({ members, timeout }: WaitOptions = {}): Promise<GroupDescription> {
+    return this.#control.wait("groups/wait", { group: this.id, until: "caught_up", members }, timeout);
+  }
+
+  /** Makes the members join again. */
+  async rebalance(): Promise<void> {
+    await this.#control.call("groups/rebalance", { group: this.id });
+  }
+
+  /** Removes the members with this member id, instance id or client id, or all members. */
+  async evict(member?: string): Promise<void> {
+    await this.#control.call("groups/evict", { group: this.id, member });
+  }
+
+  /** Sets committed offsets, by default all to the beginning, so that records are delivered again. */
+  async rewind(to: { topic?: string; partition?: number; offset?: number } = {}): Promise<void> {
+    await this.#control.call("groups/rewind", { ...to, group: this.id });
+  }
+}

@@ -1,0 +1,18 @@
+import { afterFile, afterTest, beforeTest } from "./hooks";
+
+declare const beforeEach: (hook: () => unknown) => void, afterEach: typeof beforeEach, afterAll: typeof beforeEach;
+
+interface State {
+  currentlyRunningTest?: { errors: unknown[] } | null;
+}
+
+/** Jest tells a hook nothing about the test, so this reads the state of its runner, jest-circus. */
+function hasFailed(): boolean {
+  const key = Object.getOwnPropertySymbols(globalThis).find((symbol) => symbol.description === "JEST_STATE_SYMBOL");
+  const state = key && (Reflect.get(globalThis, key) as State);
+  return Boolean(state?.currentlyRunningTest?.errors.length);
+}
+
+beforeEach(beforeTest);
+afterEach(() => afterTest(hasFailed() ? "fail" : "pass"));
+afterAll(afterFile);

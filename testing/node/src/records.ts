@@ -1,0 +1,98 @@
+import { needsControl } from "./control";
+
+/** A record of a topic. */
+export interface Record {
+  topic: string;
+  partition: number;
+  offset: number;
+  key: Buffer | null;
+  value: Buffer | null;
+}
+
+/** A record that was read. The headers and the timestamp are not enumerable, so comparisons ignore them. */
+export interface FullRecord extends Record {
+  /** The names and values, in order. A name can occur more than once. */
+  readonly headers: [string, Buffer | null][];
+  /** The milliseconds since 1970. */
+  readonly timestamp: number;
+}
+
+/** Bytes are written as they are, strings as UTF-8, `null` as no value, other values as JSON. */
+export type Data = unknown;
+
+/** What a record can have besides its value. */
+export interface RecordOptions {
+  key?: Data;
+  headers?: { [name: string]: string | Uint8Array } | [string, string | Uint8Array | null][];
+  partition?: number;
+  /** The milliseconds since 1970. */
+  timestamp?: number;
+  /** How a key chooses the partition: as in KafkaJS and Java (the default), or as in librdkafka. */
+  partitioner?: "murmur2" | "crc32";
+}
+
+/** Where a record was written. */
+export interface Written {
+  partition: number;
+  offset: number;
+}
+
+/** Selects the records to read. */
+export interface Query {
+  /** Waits until there are so many records. */
+  count?: number;
+  /** How many milliseconds to wait for them. */
+  timeout?: number;
+  partition?: number;
+  /** Includes the records of aborted and open transactions. */
+  uncommitted?: boolean;
+  /** A topic that does not exist has no records, instead of being an error. */
+  missingOk?: boolean;
+}
+
+/** A record as the control API returns it. */
+export interface Encoded extends Written {
+  topic: string;
+  timestamp: number;
+  keyBase64: string | null;
+  valueBase64: string | null;
+  headers: { key: string; valueBase64: string | null }[];
+}
+
+export function fromControl({ topic, partition, offset, keyBase64, valueBase64, headers, timestamp }: Encoded): FullRecord {
+  const record = { topic, partition, offset, key: decode(keyBase64), value: decode(valueBase64) };
+  return Object.defineProperties(record, {
+    headers: { value: headers.map((header) => [header.key, decode(header.valueBase64)]), writable: true },
+    timestamp: { value: timestamp, writable: true },
+  }) as FullRecord;
+}
+
+/** The REST proxy returns neither headers nor timestamps, so reading them is an error. */
+export function fromRest(record: Record): FullRecord {
+  for (const name of ["headers", "timestamp"]) {
+    Object.defineProperty(record, name, {
+      get() {
+        throw needsControl(`record.${name}`);
+      },
+    });
+  }
+  return record as FullRecord;
+}
+
+export function headerList({ headers }: RecordOptions): [string, Data][] {
+  return Array.isArray(headers) ? headers : Object.entries(headers ?? {});
+}
+
+export function encode(data: Data): string | undefined {
+  if (data === null || data === undefined) {
+    return undefined;
+  }
+  if (data instanceof Uint8Array) {
+    return Buffer.from(data).toString("base64");
+  }
+  return Buffer.from(typeof data === "string" ? data : JSON.stringify(data)).toString("base64");
+}
+
+export function decode(data: string | null): Buffer | null {
+  return data === null ? null : Buffer.from(data, "base64");
+}
