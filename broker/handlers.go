@@ -117,7 +117,7 @@ func (b *Broker) startCoordinators(isBroker bool) {
 	b.shares = coordinators.NewShares(c, others.Pool("shares"))
 	b.groups.UseShares(b.shares)
 	b.shareGroups = coordinators.NewShareGroups(c, b.shares, others.Pool("dead-letters"))
-	b.api.Groups, b.api.OffsetMarkers = b.groups, b.groups
+	b.api.Groups, b.api.OffsetMarkers, b.api.Rebalances = b.groups, b.groups, b.groups.Rebalances
 	b.api.Shares = b.shares
 	b.api.ShareGroups = b.shareGroups.Manager
 	b.api.Txns, b.api.TxnVerifier = b.txns, b.txns

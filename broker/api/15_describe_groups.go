@@ -5,6 +5,7 @@ import (
 
 	"weir/coordinator"
 	"weir/coordinator/group"
+	"weir/internal/grouphistory"
 	"weir/protocol"
 	"weir/security/acl"
 )
@@ -15,9 +16,14 @@ import (
 // (KIP-1043).
 // Needs: DESCRIBE on Group.
 // Differs from Kafka: Groups that do not fit into one response get INVALID_REQUEST. A description
-// includes changes that are not replicated yet.
+// includes changes that are not replicated yet. A request with Weir's tagged field gets the recent
+// rebalances instead of a description.
 
 func describeGroups(server *Server, c *Call, q *kmsg.DescribeGroupsRequest) (Response, error) {
+	if grouphistory.IsWanted(q) && len(q.Groups) == 1 && server.Rebalances != nil &&
+		server.mayGroup(c.Session, acl.Describe, q.Groups[0]) {
+		return describeRebalances(server, c, q)
+	}
 	call, err := newWeighedCall(c, len(q.Groups), weighGroup)
 	if err != nil {
 		return nil, err
@@ -56,5 +62,32 @@ func describeGroups(server *Server, c *Call, q *kmsg.DescribeGroupsRequest) (Res
 		}
 		resp.Groups = append(resp.Groups, described...)
 		return resp
+	}), nil
+}
+
+// describeRebalances responds with the rebalances of one group. Only its coordinator knows one that
+// is in progress.
+func describeRebalances(server *Server, c *Call, q *kmsg.DescribeGroupsRequest) (Response, error) {
+	call, err := newWeighedCall(c, 1, func(any) int { return 0 })
+	if err != nil {
+		return nil, err
+	}
+	id := q.Groups[0]
+	call.runInGroup(server, 0, id, func(machine *group.Machine, now int64, token coordinator.Token) coordinator.Effects {
+		list := server.Rebalances(id)
+		if running, ok := machine.RunningRebalance(now, id); ok {
+			list = append(list, running)
+		}
+		return coordinator.Effects{Replies: []coordinator.Reply{{To: token, Response: list}}, Report: true}
+	})
+	return call.respond(func(outcomes []operationResult) Response {
+		list, ok := outcomes[0].response.([]grouphistory.Rebalance)
+		if !ok {
+			list = server.Rebalances(id)
+		}
+		g := kmsg.NewDescribeGroupsResponseGroup()
+		g.Group = id
+		grouphistory.Attach(&g, list)
+		return &kmsg.DescribeGroupsResponse{Version: q.Version, Groups: []kmsg.DescribeGroupsResponseGroup{g}}
 	}), nil
 }

@@ -17,6 +17,7 @@ import (
 	"weir/broker/telemetry"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/grouphistory"
 	"weir/internal/scrub"
 	"weir/internal/steady"
 	"weir/protocol"
@@ -44,9 +45,11 @@ type Server struct {
 	// Clean runs retention and compaction on a replica now.
 	Clean  func(ctx context.Context, id partition.ID) error
 	Faults *fault.Set // of the control API; nil without it
-	Groups Groups
-	Txns   Txns
-	Shares ShareState
+	// Rebalances returns the ended rebalances of a group, oldest first. It may be nil.
+	Rebalances func(group string) []grouphistory.Rebalance
+	Groups     Groups
+	Txns       Txns
+	Shares     ShareState
 	// ShareGroups delivers records to share groups.
 	ShareGroups *share.Manager
 	Sessions    *fetch.Cache // incremental fetch sessions

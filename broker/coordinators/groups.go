@@ -14,6 +14,7 @@ import (
 	"weir/controller"
 	"weir/coordinator"
 	"weir/coordinator/group"
+	"weir/internal/grouphistory"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -41,6 +42,7 @@ type Groups struct {
 	errorCode  func(error) protocol.Code // the error code for a failed operation
 	config     atomic.Pointer[group.Config]
 	metadata   atomic.Pointer[groupMetadata]
+	history    history
 
 	shares    atomic.Pointer[Shares] // nil until UseShares
 	updates   updates
@@ -69,6 +71,7 @@ func NewGroups(c Config) *Groups {
 			},
 		},
 		errorCode: c.API.CoordinatorCode,
+		history:   history{log: c.Log},
 	}
 	img := controller.NewImage()
 	g.metadata.Store(&groupMetadata{img})
@@ -116,6 +119,9 @@ func (g *Groups) Do(partition int32, op coordinator.Operation[*group.Machine], d
 	}
 	g.Runtime.Do(partition, op, done)
 }
+
+// Rebalances returns the rebalances of a group that have ended on this broker, oldest first.
+func (g *Groups) Rebalances(group string) []grouphistory.Rebalance { return g.history.of(group) }
 
 // Stop ends the coordinator, after the last image was published.
 func (g *Groups) Stop() {
@@ -220,6 +226,7 @@ func (g *Groups) machineConfig(img *controller.Image) *group.Config {
 		StreamsMaxSize:          number("group.streams.max.size"),
 		StreamsDescriptions: l.String("group.streams.topology.description.plugin.class") ==
 			config.InMemoryTopologies,
+		History:       &g.history,
 		MaxBatchBytes: func() int { return g.leadership.log.MaxBatchBytes(0) },
 		Group: func(id string) group.GroupConfig {
 			own := img.Config(controller.GroupConfig, id)

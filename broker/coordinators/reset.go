@@ -37,12 +37,13 @@ func (g *Groups) DropMembers(ctx context.Context, connected func(group, member s
 	return resetAll(ctx, g.Partitions(), g.Do, op, nil)
 }
 
-// Reset removes all offsets, and all groups without members. It adds the share groups that remain
-// to shareGroups.
+// Reset removes all offsets and rebalances, and all groups without members. It adds the share groups
+// that remain to shareGroups.
 func (g *Groups) Reset(ctx context.Context, shareGroups map[string]bool) error {
 	if err := resetAll(ctx, g.Partitions(), g.Do, (*group.Machine).Reset, nil); err != nil {
 		return err
 	}
+	g.history.clear()
 	list := func(m *group.Machine, now int64, t coordinator.Token) coordinator.Effects {
 		return m.ListGroups(now, t, nil, []string{"share"})
 	}

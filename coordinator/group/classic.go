@@ -5,6 +5,7 @@ import (
 
 	"weir/coordinator"
 	"weir/coordinator/wire"
+	"weir/internal/grouphistory"
 	"weir/protocol"
 )
 
@@ -174,6 +175,9 @@ func (s classicStep) setState(to state) {
 	s.group.previous = s.group.state
 	s.group.state = to
 	s.group.since = s.now
+	if to == stateStable || to == stateEmpty {
+		s.machine.endRebalance(s.group.id, grouphistory.Completed)
+	}
 }
 
 // renewSession restarts the session time-out of a member.
@@ -241,6 +245,7 @@ func (s classicStep) removeMember(id string) {
 	if m == nil {
 		return
 	}
+	s.noteAwaited(m)
 	s.answerJoin(m, joinError(m.joinRequest.version, "", protocol.UnknownMemberID))
 	s.answerSync(m, protocol.UnknownMemberID)
 	delete(c.byID, id)
@@ -255,6 +260,16 @@ func (s classicStep) removeMember(id string) {
 		if len(c.members) > 0 {
 			c.leader = c.members[0].id
 		}
+	}
+}
+
+// removeFor removes a member, or a member id that has not joined yet, and notes the cause of the
+// rebalance that the caller starts.
+func (s classicStep) removeFor(cause grouphistory.Cause, id string, reason *string) {
+	m := s.group.byID[id]
+	s.removeMember(id)
+	if m != nil {
+		s.noteChange(s.group.id, 0, cause, m.identity(), reason)
 	}
 }
 

@@ -2,12 +2,14 @@ package group
 
 import (
 	"bytes"
+	"maps"
 	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/coordinator"
+	"weir/internal/grouphistory"
 	"weir/protocol"
 )
 
@@ -193,9 +195,22 @@ func (j *joinStep) rejoin() {
 		// cannot.
 		j.reply(j.token, c.joinResponse(m, j.request.Version, false))
 	default:
+		if c.state != statePreparing {
+			j.noteChange(c.id, 0, j.rejoinCause(m), m.identity(), j.request.Reason)
+		}
 		j.updateMember(m)
 		j.rebalanceOrComplete()
 	}
+}
+
+// rejoinCause returns why the request of a known member starts a rebalance.
+func (j *joinStep) rejoinCause(m *classicMember) grouphistory.Cause {
+	before, after := map[string]struct{}{}, map[string]struct{}{}
+	if j.group.protocolType == consumerType && readSubscribedTopics(m.metadata(j.group.protocol), before) &&
+		readSubscribedTopics(j.protocols[0].metadata, after) && !maps.Equal(before, after) {
+		return grouphistory.SubscriptionChanged
+	}
+	return grouphistory.Rejoined
 }
 
 // joinResponse returns the response for a member of the current generation. The leader also gets
@@ -244,6 +259,7 @@ func (j *joinStep) joinNew(id string) {
 	c.addMember(m, j.request.ProtocolType)
 	j.parkJoin(m)
 	j.renewSessionFor(m, newMemberJoinMs)
+	j.noteChange(c.id, 0, grouphistory.Joined, m.identity(), j.request.Reason)
 	j.rebalanceOrComplete()
 }
 
@@ -260,6 +276,7 @@ func (j *joinStep) updateMember(m *classicMember) {
 // parkJoin leaves the request waiting. An earlier request of the same member ends, because its
 // client no longer waits for it.
 func (j *joinStep) parkJoin(m *classicMember) {
+	j.noteAwaited(m)
 	j.answerJoin(m, joinError(m.joinRequest.version, m.id, protocol.RebalanceInProgress))
 	m.joinRequest = waitingRequest{j.token, j.request.Version}
 	j.group.joining++
@@ -303,6 +320,7 @@ func (j *joinStep) replaceStatic(old *classicMember, id string) {
 		j.answerJoin(m, resp)
 		j.writeMetadata(c.metadataValue())
 	case c.state == stateStable || c.state == stateCompleting:
+		j.noteChange(c.id, 0, grouphistory.Rejoined, m.identity(), j.request.Reason)
 		j.prepareRebalance()
 	default:
 		j.completeIfAllJoined()

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/coordinator"
+	"weir/internal/grouphistory"
 	"weir/protocol"
 )
 
@@ -31,7 +32,7 @@ func (m *Machine) LeaveGroup(
 	for _, x := range members {
 		code := protocol.UnknownMemberID
 		if g != nil && g.classic != nil {
-			code = s.classicStep(g.classic).removeLeaving(x.MemberID, x.InstanceID)
+			code = s.classicStep(g.classic).removeLeaving(x.MemberID, x.InstanceID, x.Reason)
 		}
 		left = left || code == protocol.None
 		results = append(results, kmsg.LeaveGroupResponseMember{
@@ -68,7 +69,7 @@ func leaveResponse(
 
 // removeLeaving removes the member with a member id, an instance id or both. A member id that has
 // not joined yet can also leave.
-func (s classicStep) removeLeaving(id string, instance *string) protocol.Code {
+func (s classicStep) removeLeaving(id string, instance, reason *string) protocol.Code {
 	if id == "" {
 		if instance == nil || s.group.instances[*instance] == nil {
 			return protocol.UnknownMemberID
@@ -79,6 +80,9 @@ func (s classicStep) removeLeaving(id string, instance *string) protocol.Code {
 			return code
 		}
 	}
-	s.removeMember(id)
+	if _, pending := s.group.pending[id]; pending && s.group.state != stateEmpty {
+		s.noteChange(s.group.id, 0, grouphistory.Left, grouphistory.NewMember(id, "", ""), reason)
+	}
+	s.removeFor(grouphistory.Left, id, reason)
 	return protocol.None
 }

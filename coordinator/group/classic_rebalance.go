@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"weir/coordinator"
+	"weir/internal/grouphistory"
 	"weir/protocol"
 )
 
@@ -139,7 +140,7 @@ func (s classicStep) syncExpired() {
 	}
 	for _, m := range slices.Clone(s.group.members) {
 		if m.unsynced {
-			s.removeMember(m.id)
+			s.removeFor(grouphistory.RebalanceTimeout, m.id, nil)
 		}
 	}
 	s.prepareRebalance()
@@ -156,7 +157,7 @@ func (s classicStep) sessionExpired(id string) {
 			return
 		}
 	}
-	s.removeMember(id)
+	s.removeFor(grouphistory.SessionTimeout, id, nil)
 	switch {
 	case c.state == statePreparing:
 		if c.allJoined() {
@@ -226,6 +227,7 @@ func (s *step) loadClassic(g *group) {
 	c.learnTopics()
 	if len(c.members) > int(s.machine.cfg.MaxSize) {
 		// Members can commit their offsets before the surplus ones are refused.
+		s.noteChange(c.id, 0, grouphistory.SettingsChanged, grouphistory.Member{}, nil)
 		s.classicStep(c).prepareRebalance()
 	}
 }

@@ -25,6 +25,9 @@ type Config struct {
 	// StreamsDescriptions says whether the coordinator keeps descriptions of topologies.
 	StreamsDescriptions bool
 
+	// History may be nil. All configs of a machine have the same one.
+	History History
+
 	// MaxBatchBytes returns the limit of the records that one operation writes. It may be nil.
 	MaxBatchBytes func() int
 

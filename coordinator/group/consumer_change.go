@@ -19,6 +19,7 @@ import (
 type change struct {
 	consumerStep
 	client     Client
+	reason     *string       // why a classic member joins, or nil
 	oldClassic *classicGroup // the classic group that this operation upgrades, or nil
 
 	// old is the member before the request. A new member has an empty one, and a member that
@@ -50,6 +51,11 @@ func (o *change) checkSize() *refusal {
 
 // applySideEffects applies the effects that must not occur if the request is refused.
 func (o *change) applySideEffects() {
+	if o.epoch > o.group.epoch {
+		cause, member := changeCause(o.next.identity(), !o.known, o.subscribed,
+			equalText(o.old.assignor, o.next.assignor))
+		o.noteChange(o.group.id, o.epoch, cause, member, o.reason)
+	}
 	if o.oldClassic != nil {
 		o.endClassicRequests()
 	}

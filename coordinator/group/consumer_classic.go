@@ -2,12 +2,14 @@ package group
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/coordinator"
 	"weir/coordinator/wire"
+	"weir/internal/grouphistory"
 	"weir/protocol"
 )
 
@@ -37,7 +39,7 @@ func (s consumerStep) classicJoin(
 			"Cannot join the consumer group %s with the classic protocol because the group "+
 				"migration is disabled.", c.id)
 	}
-	o := &change{consumerStep: s, client: client}
+	o := &change{consumerStep: s, client: client, reason: r.Reason}
 	memberID := r.MemberID
 	unknown := r.MemberID == ""
 	if unknown {
@@ -79,6 +81,7 @@ func (s consumerStep) classicJoin(
 			o.reconcileMember(c.assignmentEpoch, o.oldTarget(), owned, true)
 			s.downgrade(g, nil, o.next, false)
 		} else {
+			s.noteChange(c.id, o.epoch, grouphistory.Rejoined, o.next.identity(), r.Reason)
 			s.downgrade(g, nil, o.next, true)
 		}
 	} else {
@@ -247,6 +250,7 @@ func (s *step) consumerClassicLeave(g *group, token coordinator.Token, r *kmsg.L
 	c := g.consumer
 	var results []kmsg.LeaveGroupResponseMember
 	var gone []*consumerMember
+	var reason *string
 	for _, who := range leavingMembers(r) {
 		m := c.member(who.MemberID)
 		code := protocol.None
@@ -259,7 +263,7 @@ func (s *step) consumerClassicLeave(g *group, token coordinator.Token, r *kmsg.L
 		case who.InstanceID != nil && who.MemberID != "" && who.MemberID != m.id:
 			code = protocol.FencedInstanceID
 		case !slices.Contains(gone, m):
-			gone = append(gone, m)
+			gone, reason = append(gone, m), cmp.Or(reason, who.Reason)
 		}
 		answer := kmsg.NewLeaveGroupResponseMember()
 		answer.MemberID = who.MemberID
@@ -267,7 +271,7 @@ func (s *step) consumerClassicLeave(g *group, token coordinator.Token, r *kmsg.L
 		answer.ErrorCode = int16(code)
 		results = append(results, answer)
 	}
-	s.consumerStep(c).fenceMembers(g, gone)
+	s.consumerStep(c).fenceMembers(g, gone, grouphistory.Left, reason)
 	s.reply(token, leaveResponse(r.Version, results))
 }
 

@@ -1,5 +1,7 @@
 package group
 
+import "weir/internal/grouphistory"
+
 // mayDowngrade reports whether the group becomes a classic group without these members, because all
 // others use the classic protocol.
 func (s consumerStep) mayDowngrade(gone []*consumerMember) bool {
@@ -99,6 +101,8 @@ func (s consumerStep) downgrade(
 	g.classic = to
 	if rebalance {
 		cs.prepareRebalance()
+	} else {
+		s.machine.endRebalance(c.id, grouphistory.Completed)
 	}
 }
 

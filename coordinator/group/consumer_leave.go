@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/coordinator"
+	"weir/internal/grouphistory"
 	"weir/protocol"
 )
 
@@ -39,7 +40,7 @@ func (s *step) consumerLeave(
 	resp.MemberID = &r.MemberID
 	resp.MemberEpoch = r.MemberEpoch
 	if r.InstanceID == nil || r.MemberEpoch != epochStaticLeave {
-		cs.fenceMembers(g, []*consumerMember{m})
+		cs.fenceMembers(g, []*consumerMember{m}, grouphistory.Left, nil)
 		return resp, nil
 	}
 	// The member keeps its partitions and its session timer. After its return it may commit them
@@ -76,11 +77,14 @@ func (s consumerStep) cancelMemberTimers(id string) {
 
 // fenceMembers removes members and starts a new epoch for the others. If all others use the classic
 // protocol, the group becomes a classic group.
-func (s consumerStep) fenceMembers(g *group, gone []*consumerMember) {
+func (s consumerStep) fenceMembers(g *group, gone []*consumerMember, cause grouphistory.Cause, reason *string) {
 	if len(gone) == 0 {
 		return
 	}
 	c := s.group
+	for _, m := range gone {
+		s.noteChange(c.id, c.epoch+1, cause, m.identity(), reason)
+	}
 	if s.mayDowngrade(gone) {
 		s.downgrade(g, gone, nil, true)
 		return
@@ -118,7 +122,7 @@ func (s *step) consumerExpired(g *group, k coordinator.TimerKey) {
 	if m == nil || k.Kind == timerConsumerRebalance && (m.state != memberUnrevoked || m.epoch < 0) {
 		return
 	}
-	s.consumerStep(c).fenceMembers(g, []*consumerMember{m})
+	s.consumerStep(c).fenceMembers(g, []*consumerMember{m}, timeoutCause(k.Kind == timerConsumerSession), nil)
 }
 
 // loadConsumer starts the session of each member, and the rebalance time-out of members that must

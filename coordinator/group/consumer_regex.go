@@ -7,6 +7,7 @@ import (
 	"regexp/syntax"
 	"slices"
 
+	"weir/internal/grouphistory"
 	"weir/protocol"
 )
 
@@ -125,6 +126,7 @@ func (s consumerStep) resolveRegexes(may func(topic string) bool) {
 	hash := s.machine.metadataHash(maps.Keys(topics))
 	if bump || hash != c.metadataHash {
 		s.appendGroup(typeConsumerMetadata, &consumerMetadataValue{c.epoch + 1, hash})
+		s.noteChange(c.id, c.epoch+1, grouphistory.PatternResolved, grouphistory.Member{}, nil)
 		c.checkedVersion = s.machine.metadata.Version()
 	}
 }

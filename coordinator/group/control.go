@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"weir/coordinator"
+	"weir/internal/grouphistory"
 	"weir/protocol"
 )
 
@@ -21,6 +22,7 @@ func (m *Machine) Rebalance(now int64, t coordinator.Token, id string) coordinat
 		if g.classic == nil || g.protocol() != protocolGroup(g.classic) {
 			s.evict(g, nil)
 		} else if g.classic.state == stateStable || g.classic.state == stateCompleting {
+			s.noteChange(id, 0, grouphistory.Requested, grouphistory.Member{}, nil)
 			s.classicStep(g.classic).prepareRebalance()
 		}
 	})

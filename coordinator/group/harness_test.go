@@ -103,10 +103,12 @@ type harness struct {
 	written []coordinator.Record // of the last operation
 	every   int                  // the checks run after this many operations; 0: never
 	ops     int
+	history testHistory
 }
 
 func newHarness(t testing.TB, cfg *Config) *harness {
 	h := &harness{t: t, cfg: cfg, md: newTestMetadata(), now: 1_000_000, timers: machinetest.Timers{}, every: 1}
+	cfg.History = &h.history
 	h.m = New(cfg, h.md)
 	h.apply(h.m.Elected(h.now))
 	return h
@@ -120,6 +122,9 @@ func (h *harness) do(op func(m *Machine) coordinator.Effects) {
 	var before string
 	if check {
 		before = hardState(h.m)
+	}
+	if check {
+		defer h.checkRebalances(h.epochs(), len(h.history.ended))
 	}
 	e := op(h.m)
 	if check {

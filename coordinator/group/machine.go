@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weir/coordinator"
+	"weir/internal/grouphistory"
 	"weir/protocol"
 )
 
@@ -44,6 +45,9 @@ type Machine struct {
 	// topology. It is soft state, and not in the group for the same reason.
 	descriptionRequests map[string]descriptionRequest
 
+	// rebalances has the rebalances in progress, by group. It is soft state.
+	rebalances map[string]*rebalance
+
 	// dropped has the groups from which a reset has removed members. It is soft state.
 	dropped map[string]bool
 
@@ -62,6 +66,7 @@ func New(cfg *Config, md Metadata) *Machine {
 		pending:             pendingOffsets{},
 		resolving:           map[string]func(string) bool{},
 		initializeSent:      map[string]map[protocol.UUID]int64{},
+		rebalances:          map[string]*rebalance{},
 		pendingDeletes:      map[string]int{},
 		delayedStreams:      map[string]struct{}{},
 		descriptionRequests: map[string]descriptionRequest{},
@@ -134,6 +139,7 @@ func (m *Machine) Resigned(now int64) []coordinator.Reply {
 		if g := m.groups[id]; g.classic != nil {
 			s.unloadClassic(g)
 		}
+		m.endRebalance(id, grouphistory.Interrupted)
 	}
 	return s.effects.Replies
 }

@@ -235,6 +235,10 @@ func (s *step) offsetExpired(c *committedOffset, base int64) bool {
 
 // deleteGroup writes the records that delete a group without members.
 func (s *step) deleteGroup(g *group) {
+	if h := s.machine.cfg.History; h != nil {
+		delete(s.machine.rebalances, g.id)
+		h.Forget(g.id)
+	}
 	if p := g.protocol(); p != nil {
 		p.deleteRecords(s)
 		return

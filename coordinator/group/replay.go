@@ -19,6 +19,9 @@ func (m *Machine) Replay(at coordinator.Position, r coordinator.Record) error {
 		return m.replayOffset(at, &k, r.Value)
 	case typeGroupMetadata:
 		return m.replayGroupMetadata(&k, r.Value)
+	}
+	defer m.checkRebalance(k.group)
+	switch k.kind {
 	case typeShareMember, typeShareMetadata, typeShareTarget, typeShareTargetMember,
 		typeShareCurrent, typeShareState:
 		return m.replayShare(&k, r.Value)

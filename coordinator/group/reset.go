@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"weir/coordinator"
+	"weir/internal/grouphistory"
 	"weir/protocol"
 )
 
@@ -53,12 +54,13 @@ func (m *Machine) DropMembers(
 func (s *step) dropMembers(g *group, drop func(sessionTimer uint8, member string) bool) {
 	switch {
 	case g.consumer != nil:
-		s.consumerStep(g.consumer).fenceMembers(g, g.consumer.selectMembers(timerConsumerSession, drop))
+		s.consumerStep(g.consumer).fenceMembers(g, g.consumer.selectMembers(timerConsumerSession, drop),
+			grouphistory.Evicted, nil)
 	case g.share != nil:
 		x := s.shareStep(g.share)
 		gone := g.share.selectMembers(timerShareSession, drop)
 		for _, m := range gone {
-			x.fenceMember(m)
+			x.fenceMember(m, grouphistory.Evicted)
 		}
 		if len(gone) > 1 && len(gone) == len(g.share.members) { // each has seen the others remain
 			x.appendGroup(typeShareTarget, &consumerTargetValue{epoch: g.share.epoch + 1})
@@ -67,7 +69,7 @@ func (s *step) dropMembers(g *group, drop func(sessionTimer uint8, member string
 		x := s.streamsStep(g.streams)
 		gone := g.streams.selectMembers(timerStreamsSession, drop)
 		for _, m := range gone {
-			x.fenceMember(m)
+			x.fenceMember(m, grouphistory.Evicted)
 		}
 		if len(gone) > 1 && len(gone) == len(g.streams.members) {
 			x.appendGroup(typeStreamsTarget,
@@ -91,7 +93,7 @@ func (s classicStep) dropClassic(drop func(sessionTimer uint8, member string) bo
 	before := len(c.members)
 	for _, id := range ids {
 		if drop(timerClassicSession, id) {
-			s.removeMember(id)
+			s.removeFor(grouphistory.Evicted, id, nil)
 		}
 	}
 	switch {

@@ -8,6 +8,7 @@ import (
 
 	"weir/coordinator"
 	"weir/coordinator/group/assignor"
+	"weir/internal/grouphistory"
 	"weir/protocol"
 )
 
@@ -174,6 +175,8 @@ func (o *shareChange) updateSubscription(client Client, r *kmsg.ShareGroupHeartb
 	if bump = bump || hash != o.group.metadataHash; bump {
 		o.epoch++
 		o.appendGroup(typeShareMetadata, &shareMetadataValue{o.epoch, hash})
+		cause, member := changeCause(next.identity(), !known, !same, true)
+		o.noteChange(o.group.id, o.epoch, cause, member, nil)
 	}
 	o.group.checkedVersion = o.machine.metadata.Version()
 	return bump
@@ -331,7 +334,7 @@ func (s *step) shareLeave(
 		return nil, refuse(protocol.UnknownMemberID, "Member %s is not a member of group %s.",
 			r.MemberID, r.GroupID)
 	}
-	s.shareStep(g.share).fenceMember(m)
+	s.shareStep(g.share).fenceMember(m, grouphistory.Left)
 	resp := newShareHeartbeatResponse(r)
 	resp.MemberID = &r.MemberID
 	resp.MemberEpoch = r.MemberEpoch
@@ -339,8 +342,9 @@ func (s *step) shareLeave(
 }
 
 // fenceMember removes a member and starts a new epoch for the others.
-func (s shareStep) fenceMember(m *shareMember) {
+func (s shareStep) fenceMember(m *shareMember, cause grouphistory.Cause) {
 	c := s.group
+	s.noteChange(c.id, c.epoch+1, cause, m.identity(), nil)
 	for _, kind := range [3]int16{typeShareCurrent, typeShareTargetMember, typeShareMember} {
 		s.appendMember(kind, m.id, nil)
 	}
@@ -356,7 +360,7 @@ func (s shareStep) fenceMember(m *shareMember) {
 // shareExpired handles the end of a member's session.
 func (s *step) shareExpired(c *shareGroup, k coordinator.TimerKey) {
 	if m := c.member(k.Part); m != nil {
-		s.shareStep(c).fenceMember(m)
+		s.shareStep(c).fenceMember(m, grouphistory.SessionTimeout)
 	}
 }
 

@@ -245,5 +245,5 @@ func (s *step) streamsExpired(g *group, k coordinator.TimerKey) {
 	if m == nil || k.Kind == timerStreamsRebalance && m.state != streamsUnrevoked {
 		return
 	}
-	s.streamsStep(c).fenceMember(m)
+	s.streamsStep(c).fenceMember(m, timeoutCause(k.Kind == timerStreamsSession))
 }

@@ -105,6 +105,11 @@ type streamsChange struct {
 // applySideEffects applies the effects that must not occur if the request is refused.
 func (o *streamsChange) applySideEffects() {
 	c := o.group
+	if o.epoch > c.epoch {
+		cause, member := changeCause(o.next.identity(), o.request.MemberEpoch == epochJoin, false,
+			o.metadataHash != c.metadataHash || o.validatedEpoch() != c.validated)
+		o.noteChange(c.id, o.epoch, cause, member, nil)
+	}
 	if o.oldClassic != nil {
 		o.classicStep(o.oldClassic).cancelTimers()
 	}

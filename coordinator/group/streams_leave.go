@@ -3,6 +3,7 @@ package group
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/grouphistory"
 	"weir/protocol"
 )
 
@@ -39,7 +40,7 @@ func (s *step) streamsLeave(r *kmsg.StreamsGroupHeartbeatRequest) (*StreamsHeart
 	reply := &StreamsHeartbeat{Response: resp}
 	x := s.streamsStep(c)
 	if r.InstanceID == nil || r.MemberEpoch != epochStaticLeave {
-		x.fenceMember(m)
+		x.fenceMember(m, grouphistory.Left)
 		return reply, nil
 	}
 	// The member keeps its tasks and its session timer. After its return it may commit with any
@@ -54,8 +55,9 @@ func (s *step) streamsLeave(r *kmsg.StreamsGroupHeartbeatRequest) (*StreamsHeart
 }
 
 // fenceMember removes a member and starts a new epoch for the others.
-func (s streamsStep) fenceMember(m *streamsMember) {
+func (s streamsStep) fenceMember(m *streamsMember, cause grouphistory.Cause) {
 	c := s.group
+	s.noteChange(c.id, c.epoch+1, cause, m.identity(), nil)
 	for _, kind := range [3]int16{typeStreamsCurrent, typeStreamsTargetMember, typeStreamsMember} {
 		s.appendMember(kind, m.id, nil)
 	}

@@ -2,6 +2,7 @@ package group
 
 import (
 	"reflect"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -114,7 +115,7 @@ func joins(version int16) operation {
 	q.Version, q.Group, q.SessionTimeoutMillis, q.RebalanceTimeoutMillis, q.ProtocolType = version, "g", 10_000, 10_000, consumerType
 	q.Protocols = []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: subscribe("t")}}
 	return func(m *Machine, now int64) coordinator.Effects {
-		return m.JoinGroup(now, 1, Client{ID: "c", NewID: "1"}, q)
+		return m.JoinGroup(now, 1, Client{ID: "c", NewID: strconv.Itoa(int(version) - 2)}, q) // ids are unique
 	}
 }
 

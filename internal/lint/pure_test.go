@@ -22,6 +22,7 @@ var pure = map[string]bool{
 	"coordinator/txn":            true,
 	"broker/tier/object":         true,
 	"internal/balance":           true,
+	"internal/grouphistory":      true,
 	"proxy/apis":                 true,
 	"proxy/ports":                true,
 	"registry/avro":              true,

@@ -1,0 +1,38 @@
+package grouphistory
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/tagged"
+)
+
+// A DescribeGroups request with this tagged field gets the rebalances that the broker knows, for
+// a group of any type, also from a former coordinator. The request names one group as usual, so ACLs
+// and proxies apply.
+const tag = 10_000
+
+// NewRequest returns the request for the rebalances of a group.
+func NewRequest(group string) *kmsg.DescribeGroupsRequest {
+	q := &kmsg.DescribeGroupsRequest{Groups: []string{group}}
+	q.UnknownTags.Set(tag, nil)
+	return q
+}
+
+// IsWanted reports whether a request asks for rebalances.
+func IsWanted(q *kmsg.DescribeGroupsRequest) bool { return tagged.Has(&q.UnknownTags, tag) }
+
+// Attach adds rebalances to a response.
+func Attach(g *kmsg.DescribeGroupsResponseGroup, list []Rebalance) {
+	if len(list) > 0 {
+		tagged.SetJSON(&g.UnknownTags, tag, list)
+	}
+}
+
+// Attached returns the rebalances in a response.
+func Attached(g *kmsg.DescribeGroupsResponseGroup) ([]Rebalance, error) {
+	list, err := tagged.JSON[[]Rebalance](&g.UnknownTags, tag)
+	if list == nil {
+		return nil, err
+	}
+	return *list, nil
+}
