@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 )
@@ -19,6 +20,8 @@ type GroupPartition struct {
 	Committed int64  `json:"committed"`
 	End       int64  `json:"end"`
 	Lag       int64  `json:"lag"`
+	// OldestUnread is the timestamp of the next record of the group. Only FindOldestUnread sets it.
+	OldestUnread time.Time `json:"oldestUnread,omitzero"`
 }
 
 // GroupLag has the progress of a group, or the error with which it could not be read.

@@ -43,9 +43,10 @@ type Reader struct {
 	Isolation    Isolation
 	Decompressor kgo.Decompressor
 
-	client *Client
-	name   string
-	id     [16]byte
+	client   *Client
+	name     string
+	id       [16]byte
+	oneBatch bool // each fetch gets only the first batch
 
 	mu         sync.Mutex
 	partitions kadm.PartitionDetails // replaced, never changed

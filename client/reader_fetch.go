@@ -196,6 +196,9 @@ func (r *Reader) FetchRequest(spans []Span, committed bool, wait time.Duration) 
 		p.Partition = s.Partition
 		p.FetchOffset = s.From
 		p.PartitionMaxBytes = FetchBytes
+		if r.oneBatch {
+			p.PartitionMaxBytes = 1
+		}
 		p.CurrentLeaderEpoch = details[s.Partition].LeaderEpoch
 		topic.Partitions = append(topic.Partitions, p)
 	}

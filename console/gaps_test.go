@@ -42,7 +42,7 @@ func TestShareGroupPage(t *testing.T) {
 		}
 	}
 	s.contains(s.get("/groups", 200), "g", "share", "orders")
-	s.contains(s.get("/group?id=g", 200), "Records behind 0", "Members 1", "orders", "2 0 worker")
+	s.contains(s.get("/group?id=g", 200), "Records behind 0", "Members 1", "orders", "2 0 – worker")
 	s.contains(s.get("/group?id=g", 200), "Clients read in this group now.")
 	c.Close()
 	s.contains(s.get("/group?id=g", 200), "No client reads", "Show the changes")

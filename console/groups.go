@@ -5,8 +5,10 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"weir/client"
+	"weir/internal/grouphistory"
 )
 
 type groupRow struct {
@@ -102,6 +104,12 @@ var groupPartitionColumns = []column[groupPartition]{
 	numberColumn("committed", "Committed", func(p *groupPartition) int64 { return p.Committed }),
 	numberColumn("next", "Next offset", func(p *groupPartition) int64 { return p.End }),
 	numberColumn("lag", "Lag", func(p *groupPartition) int64 { return p.Lag }),
+	numberColumn("age", "Oldest unread", func(p *groupPartition) int64 {
+		if p.OldestUnread.IsZero() {
+			return 0
+		}
+		return time.Since(p.OldestUnread).Milliseconds()
+	}),
 	textColumn("member", "Read by", func(p *groupPartition) string { return p.Member }),
 }
 
@@ -126,6 +134,11 @@ type groupPage struct {
 	Settings   bool   // the group can have settings
 	OutOfOrder bool   // the lag is smaller than the distance between the offsets
 
+	OldestUnread      time.Time // zero if no unread record is known
+	AgeUnknown        string    // why an older record may be unread, or ""
+	Rebalances        []grouphistory.Rebalance
+	RebalancesMissing string // why the list may be incomplete, or ""
+
 	PartitionHeadings, MemberHeadings []heading
 }
 
@@ -149,6 +162,12 @@ func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 	p := &groupPage{form: f, Name: name, State: group.State, Topics: lag.Topics(), Lag: lag.Sum()}
 	p.Settings = hasSettings(group.Type)
 	p.Active = !slices.Contains([]string{"", "Empty", "Dead"}, group.State)
+	if p.OldestUnread, err = k.FindOldestUnread(r.Context(), lag); err != nil {
+		p.AgeUnknown = safeText(err.Error())
+	}
+	if p.Rebalances, err = k.Rebalances(r.Context(), name); err != nil {
+		p.RebalancesMissing = safeText(err.Error())
+	}
 	for _, part := range lag.Partitions {
 		p.Partitions = append(p.Partitions, groupPartition{GroupPartition: part})
 		p.OutOfOrder = p.OutOfOrder || part.Committed >= 0 && part.Lag >= 0 && part.Lag < part.End-part.Committed

@@ -13,6 +13,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"weir/client"
 )
 
 // content is a key, a value or a header, as text.
@@ -167,7 +169,7 @@ var functions = template.FuncMap{
 	"plural": func(n any, what string) string { return plural(reflect.ValueOf(n).Int(), what) },
 	"safe":   safe, "iso": iso, "since": since,
 	"clock": func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.000") },
-	"ids":   ids,
+	"ids":   ids, "age": client.Age,
 }
 
 // ids lists the ids of brokers.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -135,9 +136,9 @@ func TestGroups(t *testing.T) {
 	}
 	sh.want(sh.session(func(ctx context.Context, s *Session) error { return s.Groups(ctx) }),
 		"SERVER: 1 group\n\nGROUP    STATE  LAG\nbilling  Empty  2\n")
-	sh.want(sh.session(func(ctx context.Context, s *Session) error { return s.Group(ctx, "billing") }),
-		"SERVER: group billing, state Empty, 1 partition\n\nTOPIC   PARTITION  COMMITTED  END  LAG\n"+
-			"orders  0          1          3    2\n")
+	sh.want(regexp.MustCompile(`is \w+s old`).ReplaceAllString(sh.session(showBilling), "is AGE old"),
+		"SERVER: group billing, state Empty, 1 partition; the oldest unread record is AGE old\n\n"+
+			"TOPIC   PARTITION  COMMITTED  END  LAG\norders  0          1          3    2\n")
 	sh.JSON = true
 	var groups []groupRow
 	text := sh.session(func(ctx context.Context, s *Session) error { return s.Groups(ctx) })

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/internal/grouphistory"
 )
 
 // groupRow is a group in the list.
@@ -101,7 +102,7 @@ func (s *Session) findGroup(ctx context.Context, name string) (client.Group, err
 	return group, s.denied(err, "Describe on group "+name)
 }
 
-// Group prints the committed offsets, the lag and the members of a group.
+// Group prints the committed offsets, the lag, the members and the recent rebalances of a group.
 func (s *Session) Group(ctx context.Context, name string) error {
 	group, err := s.findGroup(ctx, name)
 	if err != nil {
@@ -118,8 +119,17 @@ func (s *Session) Group(ctx context.Context, name string) error {
 	t := table{columns: []string{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG"},
 		title: fmt.Sprintf("%s: group %s, state %s, %s",
 			s.Server, name, group.State, count(len(l.Partitions), "partition"))}
-	if doubt := l.Doubt(); doubt != "" {
+	doubt := l.Doubt()
+	if doubt != "" {
 		t.title += "; " + doubt
+	}
+	oldest, err := s.Client.FindOldestUnread(ctx, l)
+	if t.title += describeAge(oldest, err == nil); err != nil && doubt == "" {
+		s.warn("the age of the oldest unread record is not known exactly: %v", err)
+	}
+	rebalances, err := s.Client.Rebalances(ctx, name)
+	if err != nil {
+		s.warn("rebalances may be missing: %v", err)
 	}
 	for _, p := range l.Partitions {
 		committed := "none"
@@ -131,9 +141,13 @@ func (s *Session) Group(ctx context.Context, name string) error {
 	}
 	members, rows := memberTable(l.Members)
 	t.values = map[string]any{"name": name, "state": group.State,
-		"partitions": append([]client.GroupPartition{}, l.Partitions...), "members": rows}
+		"partitions": append([]client.GroupPartition{}, l.Partitions...), "members": rows,
+		"rebalances": append([]grouphistory.Rebalance{}, rebalances...)}
+	if len(rebalances) > 0 {
+		t.below = rebalanceTable(rebalances)
+	}
 	if len(rows) > 0 {
-		t.below = &members
+		members.below, t.below = t.below, &members
 	}
 	if err := s.print(t); err != nil || l.MembersErr == nil {
 		return err

@@ -1,0 +1,121 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+const (
+	// maxAged limits the partitions from which FindOldestUnread fetches, because the console repeats it.
+	maxAged = 200
+	// agedAtOnce is the number of concurrent fetches.
+	agedAtOnce = 8
+)
+
+// FindOldestUnread sets OldestUnread of the partitions that have a lag, and returns the oldest of these
+// times, or zero. It fetches one batch of each, which needs the permission Read. An error says why an
+// older record may exist.
+func (c *Client) FindOldestUnread(ctx context.Context, l *GroupLag) (oldest time.Time, err error) {
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	var behind []*GroupPartition
+	for i := range l.Partitions {
+		if l.Partitions[i].Lag > 0 {
+			behind = append(behind, &l.Partitions[i])
+		}
+	}
+	if doubt := l.Doubt(); doubt != "" {
+		err = errors.New(doubt)
+	}
+	if len(behind) > maxAged {
+		slices.SortStableFunc(behind, func(a, b *GroupPartition) int { return cmp.Compare(b.Lag, a.Lag) })
+		behind, err = behind[:maxAged], fmt.Errorf("only the %d partitions with the highest lag were read", maxAged)
+	}
+	readers := map[string]func() (*Reader, error){}
+	failures, slots := make([]error, len(behind)), make(chan struct{}, agedAtOnce)
+	var running sync.WaitGroup
+	for i, p := range behind {
+		if readers[p.Topic] == nil {
+			readers[p.Topic] = sync.OnceValues(func() (*Reader, error) { return c.batchReader(ctx, p.Topic) })
+		}
+		reader := readers[p.Topic]
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			r, err := reader()
+			if err == nil {
+				p.OldestUnread, err = r.firstTimestamp(ctx, p.Partition, p.Committed, p.End)
+			}
+			if err != nil {
+				failures[i] = fmt.Errorf("cannot read partition %d of topic %s: %w", p.Partition, p.Topic, err)
+			}
+		})
+	}
+	running.Wait()
+	for i, p := range behind {
+		if err = cmp.Or(err, failures[i]); !p.OldestUnread.IsZero() && (oldest.IsZero() || p.OldestUnread.Before(oldest)) {
+			oldest = p.OldestUnread
+		}
+	}
+	return oldest, err
+}
+
+// batchReader returns a reader that fetches one batch at a time. It checks the permission first,
+// because brokers log each request that they deny.
+func (c *Client) batchReader(ctx context.Context, topic string) (*Reader, error) {
+	allowed, err := c.TopicOperations(ctx, topic)
+	if err == nil && allowed.Lacks(kmsg.ACLOperationRead) {
+		err = errors.New("the user needs the permission Read on it")
+	}
+	if err != nil {
+		return nil, err
+	}
+	topics, err := c.TopicMetadata(ctx, topic)
+	if err := cmp.Or(err, topics[topic].Err); err != nil {
+		return nil, err
+	}
+	r := c.NewReader(topics[topic], ReadMarked)
+	r.oneBatch = true
+	return r, nil
+}
+
+// firstTimestamp returns the timestamp of the first record in [from, end) that was not aborted, or zero.
+func (r *Reader) firstTimestamp(ctx context.Context, partition int32, from, end int64) (time.Time, error) {
+	for from < end {
+		chunk := r.Fetch(ctx, Span{partition, from, from, end, end})
+		if errors.Is(chunk.Err, kerr.OffsetOutOfRange) { // retention has deleted unread records
+			if b := r.Bounds(ctx, []int32{partition}, time.Time{}, 0)[partition]; b.Err == nil && b.Start > from {
+				from = b.Start
+				continue
+			}
+		}
+		if chunk.Err != nil {
+			return time.Time{}, chunk.Err
+		}
+		if i := slices.IndexFunc(chunk.Records, func(x Record) bool { return x.State != Aborted }); i >= 0 {
+			if timestamp := chunk.Records[i].Timestamp; timestamp.UnixMilli() >= 0 {
+				return timestamp.UTC(), nil
+			}
+			return time.Time{}, errors.New("the record has no timestamp")
+		}
+		from = chunk.Next
+	}
+	return time.Time{}, nil
+}
+
+// Age returns the age of a record for people. The clock of its producer may be ahead.
+func Age(timestamp time.Time) string {
+	age := max(time.Since(timestamp), 0).Round(time.Second)
+	if days := age / (24 * time.Hour); days >= 2 {
+		return plural(int64(days), "day")
+	}
+	return age.String()
+}

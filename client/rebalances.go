@@ -1,0 +1,71 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/grouphistory"
+)
+
+// detailTimeout limits the wait for details, without which the description of a group is still useful.
+const detailTimeout = 5 * time.Second
+
+// Rebalances returns the last rebalances of a group, newest first. Apache Kafka has none. It asks all
+// brokers, because the coordinator may have moved. An error names those whose rebalances are missing.
+func (c *Client) Rebalances(ctx context.Context, group string) (all []grouphistory.Rebalance, err error) {
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	brokers, err := c.Brokers(ctx)
+	if err != nil {
+		return nil, err
+	}
+	type result struct {
+		list []grouphistory.Rebalance
+		err  error
+	}
+	results := make([]chan result, len(brokers))
+	for i, b := range brokers {
+		results[i] = make(chan result, 1)
+		go func() {
+			list, err := c.rebalancesAt(ctx, b.ID, group)
+			results[i] <- result{list, err}
+		}()
+	}
+	for i, b := range brokers {
+		r := result{err: errSilent}
+		select {
+		case r = <-results[i]:
+		case <-ctx.Done(): // kgo ignores the context until a new connection has responded
+			if len(results[i]) > 0 {
+				r = <-results[i]
+			}
+		}
+		if all = append(all, r.list...); r.err != nil {
+			err = errors.Join(err, fmt.Errorf("broker %d: %w", b.ID, r.err))
+		}
+	}
+	slices.Reverse(all)
+	slices.SortStableFunc(all, func(a, b grouphistory.Rebalance) int { return b.Began.Compare(a.Began) })
+	return all[:min(len(all), grouphistory.Kept)], err
+}
+
+func (c *Client) rebalancesAt(ctx context.Context, broker int32, group string) ([]grouphistory.Rebalance, error) {
+	resp, err := c.Broker(int(broker)).RetriableRequest(ctx, grouphistory.NewRequest(group))
+	if err != nil {
+		return nil, err
+	}
+	groups := resp.(*kmsg.DescribeGroupsResponse).Groups
+	switch {
+	case len(groups) != 1:
+		return nil, fmt.Errorf("the response has %d groups instead of one", len(groups))
+	case groups[0].ErrorCode == kerr.GroupAuthorizationFailed.Code:
+		return nil, kerr.GroupAuthorizationFailed
+	}
+	return grouphistory.Attached(&groups[0])
+}
