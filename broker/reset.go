@@ -85,6 +85,8 @@ type ResetOptions struct {
 // ResetWith is [Broker.Reset] with options.
 func (b *Broker) ResetWith(ctx context.Context, options ResetOptions) error {
 	if s := b.cfg.supervisor; s != nil {
+		s.resetting.Lock()
+		defer s.resetting.Unlock()
 		if err := s.prepareReset(ctx); err != nil {
 			return fmt.Errorf("reset: %w", err)
 		}

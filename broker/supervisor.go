@@ -25,7 +25,9 @@ type supervisor struct {
 	faults  *fault.Set
 	cluster *Cluster // nil for a single broker
 
-	changing sync.Mutex // held while brokers are stopped or their starts are begun
+	// The locks are taken in this order.
+	resetting sync.Mutex // held during a reset, which a stop must not interrupt
+	changing  sync.Mutex // held while brokers are stopped or their starts are begun
 
 	mu       sync.Mutex // guards the fields below, and those of the nodes
 	changed  sync.Cond  // a node has a new broker, or isClosed is set
@@ -189,6 +191,8 @@ func (s *supervisor) Stop(ctx context.Context, ids []int32, crash bool) error {
 
 // suspend stops brokers, and reports whether a majority is left.
 func (s *supervisor) suspend(ids []int32, crash bool) (hasMajority bool, err error) {
+	s.resetting.Lock()
+	defer s.resetting.Unlock()
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	s.cancelStarts(ids)
@@ -322,7 +326,9 @@ func (s *supervisor) restart(ctx context.Context, n *supervised, old *Broker, r 
 		r.err = fmt.Errorf("broker %d now has the address %s, because another socket has taken %s", old.nodeID,
 			n.broker.Addr(), old.Addr())
 	}
-	if r.err != nil && ctx.Err() == nil {
+	if r.err != nil && ctx.Err() != nil {
+		r.err = fmt.Errorf("broker %d was stopped while it was starting", old.nodeID)
+	} else if r.err != nil {
 		old.log.Error("the control API could not start the broker", "error", r.err.Error())
 	}
 }
@@ -340,13 +346,14 @@ func (s *supervisor) await(ctx context.Context, check func(*Broker) error) error
 	}
 }
 
-// prepareReset removes the faults, and starts the brokers that the control API has stopped.
+// prepareReset removes the faults, and starts the brokers that the control API has stopped. The
+// caller holds s.resetting.
 func (s *supervisor) prepareReset(ctx context.Context) error {
 	s.control.Forget()
 	var ids []int32
 	s.mu.Lock()
 	for id, n := range s.nodes {
-		if n.broker.isSuspended {
+		if n.broker.isSuspended || n.start != nil {
 			ids = append(ids, id)
 		}
 	}

@@ -63,7 +63,7 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 	o.all = q.ShareSessionEpoch == 0
 	o.plan(c, q, parts, want)
 	if c.injection != nil {
-		if failed, err := o.injectFault(c.injection); err != nil {
+		if failed, err := o.injectFault(c.injection, acks); err != nil {
 			return nil, err
 		} else if failed {
 			wait, o.fetch.MayWait = 0, false
@@ -151,6 +151,7 @@ func (o *shareFetchOp) plan(call *Call, q *kmsg.ShareFetchRequest, ids, fresh []
 		MaxRecords: int64(q.MaxRecords),
 		BatchSize:  int64(q.BatchSize),
 		MaxBytes:   min(q.MaxBytes, s.FetchMaxBytes),
+		Refetch:    call.Faults.Refetch(),
 	}
 	if call.Room != nil {
 		o.fetch.MaxBytes = min(o.fetch.MaxBytes, call.Room.BeginRead())

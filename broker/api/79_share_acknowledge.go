@@ -1,6 +1,8 @@
 package api
 
 import (
+	"cmp"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/partition"
@@ -40,6 +42,13 @@ func shareAcknowledge(server *Server, c *Call, request *kmsg.ShareAcknowledgeReq
 			acks = append(acks, ack)
 		}
 	}
+	if c.injection != nil {
+		code, err := c.injection.injectIntoAcks(acks)
+		if err != nil {
+			return nil, err
+		}
+		resp.ErrorCode = int16(code)
+	}
 	group, member := *request.GroupID, *request.MemberID
 	call := server.acknowledge(c.Session, group, member, acks, c.Header.Version >= 2, request.IsRenewAck)
 	listener := c.Session.ListenerName
@@ -76,8 +85,9 @@ func shareAcknowledge(server *Server, c *Call, request *kmsg.ShareAcknowledgeReq
 
 // shareAck has the acknowledgements of one partition.
 type shareAck struct {
-	id   partition.ID
-	list []inflight.Acknowledgement
+	id       partition.ID
+	list     []inflight.Acknowledgement
+	injected protocol.Code // replaces a successful result
 }
 
 func (a *shareAck) add(first, last int64, types []int8) {
@@ -133,12 +143,12 @@ func (s *Server) acknowledge(
 			code = protocol.UnknownTopicOrPartition
 		}
 		if code != protocol.None || len(x.list) == 0 {
-			a.storeResult(i, nil, code)
+			a.storeResult(i, nil, cmp.Or(code, x.injected))
 			continue
 		}
 		s.ShareGroups.Acknowledge(group, member, x.id, x.list, func(err *inflight.Refusal) {
 			if err == nil {
-				a.storeResult(i, nil, protocol.None)
+				a.storeResult(i, nil, x.injected)
 				return
 			}
 			a.storeResult(i, err, err.Code)

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/fault"
+	"weir/broker/partition"
 	"weir/protocol"
 	"weir/protocol/refusal"
 )
@@ -33,8 +35,8 @@ type injection struct {
 func (s *Server) HandleWithFaults(ctx context.Context, e *Entry, c *Call) (Response, error) {
 	x := &injection{ctx: ctx, s: s, call: c}
 	switch c.Body.(type) {
-	case *kmsg.FetchRequest, *kmsg.ShareFetchRequest:
-		c.injection = x // only the handler knows the partitions of the session
+	case *kmsg.FetchRequest, *kmsg.ShareFetchRequest, *kmsg.ShareAcknowledgeRequest:
+		c.injection = x // only the handler knows the partitions of the session, and advances its epoch
 	default:
 		if err := x.begin(nil); err != nil {
 			return nil, err
@@ -77,13 +79,10 @@ func (x *injection) fire() error {
 	x.fired = true
 	x.s.Log.Info("a fault of the control API hits a request", "fault", x.fault.ID,
 		"request", kmsg.NameForKey(x.call.Header.Key), "client.id", x.request.ClientID)
-	if err := x.fault.Fire(x.ctx); err != nil {
-		return err
+	if x.fault.Fire(x.ctx) {
+		return cmp.Or(x.ctx.Err(), ErrInjected)
 	}
 	x.call.Received = x.s.Now() // the delay does not count towards the request's own timeout
-	if x.fault.Disconnect {
-		return ErrInjected
-	}
 	return nil
 }
 
@@ -93,6 +92,9 @@ func (x *injection) end(resp Response, err error) (Response, error) {
 		return resp, err
 	}
 	resp, err = awaitResponse(x.ctx, resp, err)
+	if x.fault.IsRemoved() && x.code() == protocol.None { // while a request such as Fetch waited
+		return resp, err
+	}
 	if err = errors.Join(err, x.fire()); err != nil {
 		if r, ok := resp.(Streamed); ok {
 			r.Release()
@@ -194,19 +196,9 @@ func (o *fetchOp) notePositions(x *injection) {
 }
 
 // injectFault applies the fault that matches a planned ShareFetch, and reports whether it is an error.
-func (o *shareFetchOp) injectFault(x *injection) (failed bool, err error) {
-	img, parts := o.s.Image(), o.fetch.Parts
-	nameOf := func(i int) string {
-		if t := img.TopicByID(parts[i].ID.Topic); t != nil {
-			return t.Name
-		}
-		return ""
-	}
-	err = x.begin(func(yield func(string, int32) bool) {
-		for i := 0; i < len(parts) && yield(nameOf(i), parts[i].ID.Partition); {
-			i++
-		}
-	})
+func (o *shareFetchOp) injectFault(x *injection, acks []shareAck) (failed bool, err error) {
+	parts := o.fetch.Parts
+	err = x.beginShare(len(parts), func(i int) partition.ID { return parts[i].ID }, acks)
 	if err != nil || x.code() == protocol.None {
 		return false, err
 	}
@@ -215,9 +207,45 @@ func (o *shareFetchOp) injectFault(x *injection) (failed bool, err error) {
 		return true, nil
 	}
 	for i := range parts {
-		if x.fault.Selects(nameOf(i), parts[i].ID.Partition) {
+		if x.fault.Selects(x.named(parts[i].ID)) {
 			parts[i].Code = x.fault.Code
 		}
 	}
 	return true, nil
+}
+
+// injectIntoAcks applies the fault that matches a ShareAcknowledge, and returns the error code of the
+// whole response.
+func (x *injection) injectIntoAcks(acks []shareAck) (protocol.Code, error) {
+	err := x.beginShare(len(acks), func(i int) partition.ID { return acks[i].id }, acks)
+	if err != nil || x.code() == protocol.None || !x.fault.FailsSession() {
+		return protocol.None, err
+	}
+	return x.fault.Code, nil
+}
+
+// beginShare is begin for a request of a share session with n partitions. An error also fails the
+// selected acknowledgements.
+func (x *injection) beginShare(n int, id func(int) partition.ID, acks []shareAck) error {
+	err := x.begin(func(yield func(string, int32) bool) {
+		for i := 0; i < n && yield(x.named(id(i))); {
+			i++
+		}
+	})
+	for i := range acks {
+		if a := &acks[i]; x.code() != protocol.None && (x.fault.FailsSession() || x.fault.Selects(x.named(a.id))) {
+			if a.injected = x.fault.Code; !x.fault.After {
+				a.list = nil
+			}
+		}
+	}
+	return err
+}
+
+// named returns a partition with the name of its topic, which is empty if the topic is unknown.
+func (x *injection) named(id partition.ID) (topic string, number int32) {
+	if t := x.s.Image().TopicByID(id.Topic); t != nil {
+		topic = t.Name
+	}
+	return topic, id.Partition
 }

@@ -1,6 +1,7 @@
 package brokertest
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/fault"
+	"weir/internal/testwait"
 	"weir/protocol"
 	batch "weir/protocol/record"
 )
@@ -91,7 +93,7 @@ func TestProduceFaults(t *testing.T) {
 	}
 }
 
-// A delayed request is not overtaken, and a reset or a removal ends its delay.
+// A delayed request is not overtaken. A removal ends its delay, and a reset closes its connection.
 func TestDelay(t *testing.T) {
 	t.Parallel()
 	b := Start(t)
@@ -112,10 +114,43 @@ func TestDelay(t *testing.T) {
 	if got := c.Records("orders"); len(got) != 6 {
 		t.Errorf("the work is not done before the delay: %q", values(got))
 	}
-	Reset(t, b)
+	delay.Remove()
 	conn.groups()
+
+	delay = c.Inject(Fault{Topic: "orders", Delay: time.Hour})
+	conn.send(produceToBoth("d", -1))
+	delay.Wait(1)
+	Reset(t, b)
+	if _, err := conn.Read(make([]byte, 1)); !errors.Is(err, io.EOF) {
+		t.Errorf("the previous test's request was not dropped: %v", err)
+	}
 	if left := c.API.Faults(); len(left) > 0 || delay.Hits() != 1 {
 		t.Errorf("after a reset: %v, %d hits", left, delay.Hits())
+	}
+}
+
+func TestRemovedFaultSparesAWaitingRequest(t *testing.T) {
+	t.Parallel()
+	b := Start(t)
+	c := Control(t, b)
+	c.CreateTopic(Topic{Name: "orders"})
+	c.Inject(Fault{Keys: []string{"Fetch"}, Topic: "other", Disconnect: true}).Optional = true
+	lost := c.Inject(Fault{Keys: []string{"Fetch"}, LoseResponse: true})
+	lost.Optional = true
+	p := kmsg.NewFetchRequestTopicPartition()
+	p.PartitionMaxBytes = 1 << 20
+	q := kmsg.NewPtrFetchRequest()
+	q.Version, q.ReplicaID, q.MinBytes, q.MaxWaitMillis = 12, -1, 1, 600_000
+	q.Topics = []kmsg.FetchRequestTopic{{Topic: "orders", Partitions: []kmsg.FetchRequestTopicPartition{p}}}
+	conn := dialPlain(t, b)
+	conn.send(q)
+	testwait.Condition(t, "the Fetch has passed the first fault", func() bool {
+		return strings.HasSuffix(c.API.Faults()[0].Description, "did not match: 1")
+	})
+	lost.Remove()
+	c.Produce("orders", NewRecord{})
+	if conn.receive(q); lost.Hits() > 0 {
+		t.Error("the fault has fired after its removal")
 	}
 }
 

@@ -8,7 +8,9 @@ import (
 	"io"
 	"net/http"
 	"reflect"
+	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -295,6 +297,29 @@ func TestRestartOfASingleBroker(t *testing.T) {
 		t.Errorf("Close has not closed the successor: %v", err)
 	}
 	wantError(t, c.API.Start(t.Context(), nil), "closed")
+}
+
+// A stop comes before or after a reset, and never makes it fail.
+func TestStopDuringAReset(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t)
+	c := brokertest.Control(t, b)
+	for range 3 {
+		c.Stop(brokertest.AllBrokers)
+		var isReset atomic.Bool
+		stopped := make(chan error, 1)
+		go func() {
+			for c.API.Brokers()[0].State == control.Stopped && !isReset.Load() {
+				runtime.Gosched()
+			}
+			stopped <- c.API.Stop(t.Context(), nil, true)
+		}()
+		err := b.Reset(t.Context())
+		isReset.Store(true)
+		if err = errors.Join(err, <-stopped); err != nil {
+			t.Fatal(err)
+		}
+	}
 }
 
 func TestControlOverHTTP(t *testing.T) {

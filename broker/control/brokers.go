@@ -65,6 +65,8 @@ func (c *Control) Start(ctx context.Context, broker *int32) error {
 
 // Restart is Stop and Start.
 func (c *Control) Restart(ctx context.Context, broker *int32, crash bool) error {
+	c.restarting.Add(1)
+	defer c.restarting.Add(-1)
 	if err := c.Stop(ctx, broker, crash); err != nil {
 		return err
 	}
@@ -84,7 +86,7 @@ func (c *Control) Fence(ctx context.Context, id string) error {
 	if id == "" {
 		return invalid("transactional_id is missing")
 	}
-	return retry(ctx, fmt.Sprintf("fencing producer %q", id), func() error {
+	return c.retry(ctx, fmt.Sprintf("fencing producer %q", id), func() error {
 		v, err := c.view(ctx)
 		if err != nil {
 			return err

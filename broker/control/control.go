@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,7 +36,9 @@ type Process interface {
 }
 
 // ErrStopped is the error of Process.Use for a broker that does not run in this process.
-var ErrStopped = errors.New("it is not running")
+var ErrStopped = errors.New("it is not running in this process")
+
+var errAllStopped = errors.New("all brokers are stopped: start one first")
 
 // Control is the control API of the brokers in one process. It is safe for concurrent use. Its methods
 // retry temporary errors until their context is done, and then report what they last saw.
@@ -43,6 +46,9 @@ type Control struct {
 	process Process
 	faults  *fault.Set
 	secret  string
+
+	resets     atomic.Int64 // calls of Forget
+	restarting atomic.Int32 // calls of Restart in progress
 
 	mu      sync.Mutex
 	created map[string]bool // topics of CreateTopic since the last reset
@@ -54,9 +60,11 @@ func New(p Process, faults *fault.Set) *Control {
 	return &Control{process: p, faults: faults, secret: rand.Text(), created: map[string]bool{}}
 }
 
-// Forget removes the faults and what else one test must not leave to the next. A reset calls it.
+// Forget removes what one test must not leave to the next: faults, delayed requests and waiting
+// operations. A reset calls it.
 func (c *Control) Forget() {
-	c.faults.Remove(c.faults.List()...)
+	c.resets.Add(1)
+	c.faults.Reset()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	clear(c.created)
@@ -104,26 +112,41 @@ const (
 	maxPause   = 16 * time.Millisecond
 )
 
-// retry calls attempt until it succeeds, its error is permanent, or ctx is done.
-func retry(ctx context.Context, what string, attempt func() error) error {
+// retry calls attempt until it succeeds, its error is permanent, a reset begins, or ctx is done. An
+// operation that has begun outlasts a stop of all brokers.
+func (c *Control) retry(ctx context.Context, what string, attempt func() error) error {
 	var seen error
+	resets := c.resets.Load()
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
 		err := attempt()
-		if err == nil || !isTemporary(err) {
+		if err == nil || !isTemporary(err) && (seen == nil || !errors.Is(err, errAllStopped)) {
 			return err
 		}
 		if seen == nil || ctx.Err() == nil { // an interrupted attempt has seen nothing
 			seen = err
 		}
 		if steady.Sleep(ctx, pause) != nil {
-			return notYet("timed out %s: %v", what, seen)
+			return notYet("timed out %s%s: %v", what, c.notRunning(), seen)
+		}
+		if c.resets.Load() != resets {
+			return fmt.Errorf("a reset began while %s: %s", what, seen.Error())
 		}
 	}
 }
 
+// notRunning describes the brokers that do not run, which often explain a timeout.
+func (c *Control) notRunning() (text string) {
+	for _, b := range c.process.Brokers() {
+		if b.State != Running {
+			text += fmt.Sprintf(" (broker %d is %s)", b.ID, b.State)
+		}
+	}
+	return text
+}
+
 // eachRunning calls f for each running broker, until the first error.
 func (c *Control) eachRunning(ctx context.Context, f func(context.Context, *api.Server) error) error {
-	called, starting := false, false
+	called, starting := false, c.restarting.Load() > 0
 	for _, b := range c.process.Brokers() {
 		starting = starting || b.State == Starting
 		if b.State != Running {
@@ -137,10 +160,10 @@ func (c *Control) eachRunning(ctx context.Context, f func(context.Context, *api.
 	switch {
 	case called:
 		return nil
-	case starting:
+	case starting || c.restarting.Load() > 0:
 		return notYet("no broker has started yet")
 	}
-	return errors.New("all brokers are stopped: start one first")
+	return errAllStopped
 }
 
 // view is the newest metadata, and the broker that has it.
@@ -233,7 +256,7 @@ func (c *Control) awaitMetadata(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return retry(ctx, "waiting for the metadata to spread", func() error {
+	return c.retry(ctx, "waiting for the metadata to spread", func() error {
 		return c.eachRunning(ctx, func(_ context.Context, s *api.Server) error {
 			if s.Image().Offset < v.Offset {
 				return notYet("broker %d is behind", s.NodeID)

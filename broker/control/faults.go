@@ -25,7 +25,7 @@ func (c *Control) WaitFault(ctx context.Context, id int64, hits int) (s fault.St
 	if f == nil {
 		return s, notFound("there is no fault %d", id)
 	}
-	err = retry(ctx, fmt.Sprintf("waiting for %d hits", hits), func() error {
+	err = c.retry(ctx, fmt.Sprintf("waiting for %d hits", hits), func() error {
 		if s = f.Status(); s.Hits < hits {
 			return notYet("%s", s.Description)
 		}

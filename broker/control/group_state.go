@@ -2,6 +2,7 @@ package control
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/api"
+	"weir/broker/partition"
+	"weir/protocol"
 	"weir/protocol/record"
 )
 
@@ -118,7 +121,7 @@ func (c *Control) readGroup(ctx context.Context, v view, name string) (g *Group,
 	err = c.atCoordinator(ctx, v, name, func(ctx context.Context, s *api.Server) error {
 		// OffsetFetch comes first, because it fails if the broker is not the coordinator yet.
 		offsets, err := committedOffsets(ctx, s, name)
-		if err != nil {
+		if err != nil && !errors.Is(err, protocol.GroupIDNotFound) { // the response for a share group
 			return err
 		}
 		all, err := listGroups(ctx, s)
@@ -204,6 +207,9 @@ func (c *Control) describeGroup(ctx context.Context, v view, name string) (*Grou
 			if offset, ok := g.offsets[tp]; ok && offset >= 0 {
 				p.Committed = &offset
 			}
+			if g.Type == "share" {
+				c.findShareStart(ctx, v, name, &p)
+			}
 			if err := c.measure(ctx, v, &p); err != nil {
 				return nil, err
 			}
@@ -211,6 +217,19 @@ func (c *Control) describeGroup(ctx context.Context, v view, name string) (*Grou
 		}
 	}
 	return g, nil
+}
+
+// findShareStart sets Committed to the leader's start offset, which is ahead of the stored one.
+func (c *Control) findShareStart(ctx context.Context, v view, group string, p *Position) {
+	// measure reports a missing leader.
+	_ = c.atLeader(ctx, v, p.Topic, p.Partition, func(ctx context.Context, s *api.Server) error {
+		t := v.Topic(p.Topic)
+		id, epoch := partition.ID{Topic: t.ID, Partition: p.Partition}, t.Partitions[p.Partition].LeaderEpoch
+		if start := s.ShareGroups.StartOffset(ctx, group, id, epoch); start >= 0 {
+			p.Committed = &start
+		}
+		return nil
+	})
 }
 
 // measure compares the committed offset of a position with the log.

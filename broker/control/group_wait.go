@@ -32,7 +32,7 @@ func (c *Control) WaitPositions(ctx context.Context, group string, members int) 
 		switch {
 		case i < 0:
 			return nil
-		case g.Type == "share": // its first ShareFetch stores the start offset
+		case g.Type == "share": // its first ShareFetch chooses the start offset
 			return notYet("no member has fetched %s-%d", g.Partitions[i].Topic, g.Partitions[i].Partition)
 		}
 		if now := fmt.Sprint(g.Members); now != observed {
@@ -103,7 +103,7 @@ func (c *Control) WaitCaughtUp(ctx context.Context, group string, members int) (
 func (c *Control) waitFor(
 	ctx context.Context, name, goal string, members int, check func(*Group, error) error,
 ) (g *Group, err error) {
-	err = retry(ctx, fmt.Sprintf("waiting for group %q to %s", name, goal), func() error {
+	err = c.retry(ctx, fmt.Sprintf("waiting for group %q to %s", name, goal), func() error {
 		v, err := c.view(ctx)
 		if err == nil {
 			g, err = c.describeGroup(ctx, v, name)

@@ -11,7 +11,7 @@ import (
 
 // Describe returns the members of a group, and its progress in each partition.
 func (c *Control) Describe(ctx context.Context, name string) (g *Group, err error) {
-	err = retry(ctx, fmt.Sprintf("describing group %q", name), func() error {
+	err = c.retry(ctx, fmt.Sprintf("describing group %q", name), func() error {
 		v, err := c.view(ctx)
 		if err == nil {
 			g, err = c.describeGroup(ctx, v, name)
@@ -26,7 +26,7 @@ type operation = coordinator.Operation[*group.Machine]
 
 // changeGroup runs the operation that plan makes of the current state of a group.
 func (c *Control) changeGroup(ctx context.Context, name string, plan func(view, *Group) (operation, error)) error {
-	return retry(ctx, fmt.Sprintf("changing group %q", name), func() error {
+	return c.retry(ctx, fmt.Sprintf("changing group %q", name), func() error {
 		v, err := c.view(ctx)
 		if err != nil {
 			return err

@@ -56,7 +56,7 @@ type partitionRead struct {
 func (c *Control) Read(ctx context.Context, q Query) ([]Record, error) {
 	var r reading
 	all := []Record{}
-	err := retry(ctx, fmt.Sprintf("reading topic %q", q.Topic), func() error {
+	err := c.retry(ctx, fmt.Sprintf("reading topic %q", q.Topic), func() error {
 		v, err := c.view(ctx)
 		if err != nil {
 			return err

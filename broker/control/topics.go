@@ -33,7 +33,7 @@ func (c *Control) CreateTopic(ctx context.Context, t Topic) error {
 	c.mu.Lock()
 	isOwn := c.created[t.Name]
 	c.mu.Unlock()
-	err := retry(ctx, fmt.Sprintf("creating topic %q", t.Name), func() error {
+	err := c.retry(ctx, fmt.Sprintf("creating topic %q", t.Name), func() error {
 		v, err := c.view(ctx)
 		if err != nil {
 			return err
@@ -121,7 +121,7 @@ func (c *Control) Clean(ctx context.Context, topic string) error {
 	if err := c.awaitMetadata(ctx); err != nil { // the test may just have changed the topic's configs
 		return err
 	}
-	return retry(ctx, fmt.Sprintf("cleaning topic %q", topic), func() error {
+	return c.retry(ctx, fmt.Sprintf("cleaning topic %q", topic), func() error {
 		v, err := c.view(ctx)
 		if err != nil {
 			return err
@@ -160,7 +160,7 @@ func (c *Control) MoveLeader(ctx context.Context, topic string, partition int32,
 			return 0, err
 		}
 	}
-	err := retry(ctx, fmt.Sprintf("moving the leader of %s-%d", topic, partition), func() error {
+	err := c.retry(ctx, fmt.Sprintf("moving the leader of %s-%d", topic, partition), func() error {
 		v, err := c.view(ctx)
 		if err != nil {
 			return err

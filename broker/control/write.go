@@ -88,7 +88,7 @@ func (c *Control) Write(ctx context.Context, topic string, by Partitioner, recor
 // ensureTopic returns a view that has the topic.
 func (c *Control) ensureTopic(ctx context.Context, topic string) (v view, err error) {
 	created := false
-	err = retry(ctx, fmt.Sprintf("creating topic %q", topic), func() error {
+	err = c.retry(ctx, fmt.Sprintf("creating topic %q", topic), func() error {
 		if v, err = c.view(ctx); err != nil {
 			return err
 		}
@@ -165,7 +165,7 @@ func (c *Control) produce(ctx context.Context, topic string, partition int32, ba
 		}
 		return withMessage(err, result.ErrorMessage)
 	}
-	err = retry(ctx, "writing records", func() error {
+	err = c.retry(ctx, "writing records", func() error {
 		v, err := c.view(ctx)
 		if err != nil {
 			return err

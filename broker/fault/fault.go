@@ -23,6 +23,7 @@ type Fault struct {
 	keys    []int16
 	left    int           // requests that it can still claim, or Always; guarded by Set.mu
 	removed chan struct{} // closed under Set.mu
+	isReset bool          // a reset has removed it; valid when removed is closed
 	hits    atomic.Int64
 	missed  atomic.Int64 // requests of its types that did not match
 }
@@ -33,8 +34,8 @@ type Request struct {
 	ClientID string
 	Broker   int32
 	TopicID  func(name string) protocol.UUID // zero for an unknown topic
-	// Partitions has the partitions of a Fetch or ShareFetch, whose body omits those that its session
-	// already has. It is nil for other requests.
+	// Partitions has the partitions of a request in a fetch or share session, whose body can omit those
+	// that the session already has. It is nil for other requests.
 	Partitions iter.Seq2[string, int32]
 }
 
@@ -78,18 +79,31 @@ func (f *Fault) Selects(topic string, partition int32) bool {
 }
 
 // Fire counts a hit, and waits until the delay has passed, the fault is removed or ctx is done. The
-// hit is counted before the client can notice it.
-func (f *Fault) Fire(ctx context.Context) error {
+// hit is counted before the client can notice it. Fire reports whether to close the connection. That
+// includes a delay that a reset ends, because the waiting requests belong to the previous test.
+func (f *Fault) Fire(ctx context.Context) (disconnect bool) {
 	f.hits.Add(1)
 	if f.spec.Delay == 0 {
-		return nil
+		return f.Disconnect
 	}
 	select {
 	case <-time.After(f.spec.Delay):
+		return f.Disconnect
 	case <-f.removed:
+		return f.Disconnect || f.isReset
 	case <-ctx.Done():
+		return true
 	}
-	return ctx.Err()
+}
+
+// IsRemoved reports whether the fault was removed from its Set.
+func (f *Fault) IsRemoved() bool {
+	select {
+	case <-f.removed:
+		return true
+	default:
+		return false
+	}
 }
 
 // Status is the state of a fault.

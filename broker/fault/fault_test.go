@@ -83,7 +83,7 @@ func TestClaim(t *testing.T) {
 		t.Error("a fault without selectors hits ApiVersions or the schema registry")
 	}
 	before := set.Load()
-	set.Remove(set.List()...)
+	set.Reset()
 	if set.Load().IsActive() || before.Claim(heartbeat) != nil || set.Find(always.ID) != always {
 		t.Error("a removed fault is still active, or its hits are lost")
 	}

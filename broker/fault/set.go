@@ -51,8 +51,8 @@ func (s *Set) Load() *State {
 // IsActive reports whether there are faults or observers.
 func (s *State) IsActive() bool { return s != nil && len(s.armed)+len(s.observers) > 0 }
 
-// Refetch returns a channel that is closed when a Fetch that began in this state must return without
-// records, so that a new fault or observer sees the client's next one.
+// Refetch returns a channel that is closed when a Fetch or ShareFetch that began in this state must
+// return without records, so that a new fault or observer sees the client's next one.
 func (s *State) Refetch() <-chan struct{} {
 	if s == nil {
 		return nil
@@ -88,7 +88,7 @@ func (s *Set) Add(spec Spec) (*Fault, error) {
 	s.byID[f.ID] = f
 	delete(s.byID, f.ID-maxRemembered)
 	s.listed = append(s.listed, f)
-	s.publish(s.state.Load().observers, f.hasKey(int16(kmsg.Fetch)))
+	s.publish(s.state.Load().observers, f.hasKey(int16(kmsg.Fetch)) || f.hasKey(int16(kmsg.ShareFetch)))
 	return f, nil
 }
 
@@ -109,15 +109,20 @@ func (s *Set) List() []*Fault {
 	return slices.Clone(s.listed)
 }
 
-// Remove removes faults and ends their delays.
-func (s *Set) Remove(faults ...*Fault) {
+// Remove removes a fault, and lets the requests that it delays continue.
+func (s *Set) Remove(f *Fault) { s.remove(f) }
+
+// Reset removes all faults, and drops the requests that they delay.
+func (s *Set) Reset() { s.remove(nil) }
+
+func (s *Set) remove(only *Fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.listed = slices.DeleteFunc(s.listed, func(f *Fault) bool {
-		if !slices.Contains(faults, f) {
+		if only != nil && f != only {
 			return false
 		}
-		f.left = 0
+		f.left, f.isReset = 0, only == nil
 		close(f.removed)
 		return true
 	})

@@ -28,6 +28,8 @@ type Fetch struct {
 	// only if there are such records.
 	OlderWait func() time.Duration
 	Parts     []Part // in the order in which they are read
+	// Refetch is closed when the request must acquire no more records, and stop waiting. It may be nil.
+	Refetch <-chan struct{}
 
 	wake        chan struct{}
 	size        int   // of the records of the partitions that were read
@@ -178,6 +180,12 @@ func (f *Fetch) acquireRange(
 	}
 	var res partition.ReadResult
 	f.readLog(part, p, x.First, min(want, maxBytes), &res)
+	select {
+	case <-f.Refetch: // after the read, because only records from before the close may be acquired
+		res.Records.Release()
+		return 0, false, true
+	default:
+	}
 	switch {
 	case len(p.Acquired) > 0 && (res.Code != protocol.None || res.Records.Size == 0):
 		return 0, false, true // the next request gets the error
@@ -307,6 +315,8 @@ func (f *Fetch) Wait(ctx context.Context, d time.Duration) {
 			f.enqueue()
 		case <-timer.C:
 			f.Read()
+			return
+		case <-f.Refetch:
 			return
 		case <-ctx.Done():
 			return

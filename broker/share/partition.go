@@ -50,16 +50,7 @@ func (s *sharePartition) loadState() {
 			s.manager.removePartition(s, clientError(r.Code, "").Code)
 			return
 		}
-		list := make([]inflight.Batch, len(r.Batches))
-		for i, b := range r.Batches {
-			list[i] = inflight.Batch{
-				First: b.First,
-				Last:  b.Last,
-				State: inflight.State(b.State),
-				Count: b.Count,
-			}
-		}
-		stateEpoch := r.StateEpoch
+		list, stateEpoch := storedBatches(r), r.StateEpoch
 		begin := func(start int64, code protocol.Code) {
 			if code != protocol.None {
 				s.manager.removePartition(s, code)
@@ -73,6 +64,49 @@ func (s *sharePartition) loadState() {
 			s.findStart(begin)
 		}
 	})
+}
+
+func storedBatches(r *coordinator.State) []inflight.Batch {
+	list := make([]inflight.Batch, len(r.Batches))
+	for i, b := range r.Batches {
+		list[i] = inflight.Batch{
+			First: b.First,
+			Last:  b.Last,
+			State: inflight.State(b.State),
+			Count: b.Count,
+		}
+	}
+	return list
+}
+
+// StartOffset returns the first offset whose delivery is not complete, or -1 if it is unknown. This
+// broker must be the leader. The share coordinator's start offset is not enough: it is missing before
+// the first acknowledgement, and does not include the last one.
+func (m *Manager) StartOffset(ctx context.Context, group string, id partition.ID, leaderEpoch int32) int64 {
+	if s := m.findPartition(partitionKey{group, id}); s != nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.state == nil {
+			return -1
+		}
+		return s.state.Start()
+	}
+	start := make(chan int64, 1)
+	k := coordinator.Key{Group: group, Topic: id.Topic, Partition: id.Partition}
+	m.cfg.Store.Read(&k, leaderEpoch, func(r *coordinator.State) {
+		if r.Code != protocol.None || r.Start < 0 {
+			start <- -1
+			return
+		}
+		state, _ := inflight.Load(nil, r.Start, storedBatches(r))
+		start <- state.Start()
+	})
+	select {
+	case offset := <-start:
+		return offset
+	case <-ctx.Done():
+		return -1
+	}
 }
 
 // begin sets the loaded state.

@@ -47,6 +47,9 @@ func (b *running) resetAll(ctx context.Context, now *broker.Broker, options brok
 	// If the client disconnects, the reset must still complete.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), resetTimeout)
 	defer cancel()
+	if c := now.Control(); c != nil { // a fault would delay the proxy's clients as they close
+		c.Forget()
+	}
 	// The proxy's clients end first: its consumers commit offsets as they close, and its producers
 	// would create their topics again.
 	if b.rest != nil {

@@ -1,0 +1,139 @@
+//go:build unix
+
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"io"
+	"net/http"
+	"regexp"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/client"
+)
+
+// postFor sends a request, and checks the status and a part of the response.
+func postFor(t *testing.T, url, body string, status int, want string) {
+	t.Helper()
+	resp, err := http.Post(url, "application/vnd.kafka.v2+json", strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	if got, err := io.ReadAll(resp.Body); err != nil || resp.StatusCode != status || !strings.Contains(string(got), want) {
+		t.Fatalf("%s: status %d, %s, %v", url, resp.StatusCode, got, err)
+	}
+}
+
+// The printed settings let a client in, also after a crash and a reset, and nobody else gets in.
+func TestEphemeralSecure(t *testing.T) {
+	t.Parallel()
+	for mode, protocol := range map[string]string{"sasl": "SASL_PLAINTEXT", "tls": "SSL", "both": "SASL_SSL"} {
+		temp := t.TempDir()
+		c := command(t, "broker", "--ephemeral", "--secure", mode)
+		input, writer := pipe(t)
+		c.Env, c.Stdin = append(c.Env, "TMPDIR="+temp), input
+		out, err := c.StdoutPipe()
+		if err == nil {
+			err = c.Start()
+		}
+		var a addresses
+		if err == nil {
+			err = json.NewDecoder(out).Decode(&a)
+		}
+		if err != nil {
+			t.Fatalf("%s: %v", mode, err)
+		}
+		rd, plain := a.Clients["librdkafka"], a.Security
+		if plain["protocol"] != protocol || rd["security.protocol"] != protocol ||
+			rd["sasl.password"] != plain["password"] || (plain["password"] == "") != (mode == "tls") ||
+			rd["ssl.ca.location"] != plain["ca_file"] || (plain["ca_file"] == "") != (mode == "sasl") {
+			t.Errorf("%s: got %+v", mode, a.Secured)
+		}
+		connect := func(config client.Properties) *kgo.Client {
+			config["bootstrap.servers"] = *a.Bootstrap
+			options, err := client.Options(config)
+			if err != nil {
+				t.Fatal(err)
+			}
+			cl, err := kgo.NewClient(append(options, kgo.DefaultProduceTopic("orders"))...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return cl
+		}
+		postFor(t, *a.Control+"/brokers/stop", `{"crash": true}`, 200, "stopped")
+		postFor(t, *a.Reset, "", 200, "reset")
+		postFor(t, *a.Control+"/topics/create", `{"topic": "orders"}`, 200, "{}")
+		user, stranger := connect(a.Clients["java"]), connect(client.Properties{})
+		if err := user.ProduceSync(t.Context(), kgo.StringRecord("tea")).FirstErr(); err != nil {
+			t.Errorf("%s: %v", mode, err)
+		}
+		if stranger.Ping(t.Context()) == nil {
+			t.Errorf("%s: a client without the settings got metadata", mode)
+		}
+		user.Close()
+		stranger.Close()
+		postFor(t, *a.Control+"/records/read", `{"topic": "orders"}`, 200, `"dGVh"`)
+		writer.Close()
+		if err := c.Wait(); err != nil {
+			t.Errorf("%s: %v", mode, err)
+		}
+		wantEntries(t, temp, 0)
+	}
+}
+
+// control.enable and reset.enable do not imply each other.
+func TestControlEnable(t *testing.T) {
+	t.Parallel()
+	pages := regexp.MustCompile(`http://[^,\s]+`)
+	dir := t.TempDir()
+	c, ready, rest := start(t, dir, "control.enable=true", "http.listeners=127.0.0.1:0")
+	line, err := bufio.NewReader(rest).ReadString('\n')
+	url, found := strings.CutPrefix(strings.TrimSpace(line), "control_url: ")
+	if err != nil || !found {
+		t.Fatalf("the second line is %q, %v", line, err)
+	}
+	postFor(t, url+"/records/write", `{"topic": "orders", "records": [{"value": "tea"}]}`, 200, `"offset":0`)
+	postFor(t, pages.FindString(ready)+"/reset", "", 403, "reset.enable")
+	postFor(t, url+"/brokers/restart", `{"crash": true}`, 200, "running")
+	postFor(t, url+"/records/read", `{"topic": "orders"}`, 200, `"dGVh"`)
+	postFor(t, url+"/brokers/stop", "", 200, "stopped")
+	if err := c.Process.Signal(syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	if err := c.Wait(); err != nil {
+		t.Fatalf("the process with a stopped broker ended with %v", err)
+	}
+
+	c, _, rest = start(t, dir, "reset.enable=true", "http.listeners=127.0.0.1:0")
+	if err := c.Process.Signal(syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
+	if more, err := io.ReadAll(rest); err != nil || len(more) > 0 {
+		t.Errorf("without control.enable, the broker printed %q, %v", more, err)
+	}
+}
+
+// The reset closes the REST proxy's consumers, whose last requests must meet no fault.
+func TestResetRemovesFaultsFirst(t *testing.T) {
+	t.Parallel()
+	input, _ := pipe(t)
+	a := startEphemeral(t, t.TempDir(), input, "broker").addresses
+	control, consumers := a["control_url"], a["rest_url"]+"/consumers/g"
+	postFor(t, control+"/topics/create", `{"topic": "orders"}`, 200, "{}")
+	postFor(t, consumers, `{"name": "c"}`, 200, "base_uri")
+	postFor(t, consumers+"/instances/c/subscription", `{"topics": ["orders"]}`, 204, "")
+	if status, body := read(t, consumers+"/instances/c/records?timeout=1"); status != 200 {
+		t.Fatalf("status %d, %s", status, body)
+	}
+	postFor(t, control+"/groups/wait", `{"group": "g", "until": "caught_up", "members": 1}`, 200, "Stable")
+	postFor(t, control+"/faults/add", `{"keys": ["LeaveGroup"], "disconnect": true}`, 200, `"id":1`)
+	postFor(t, a["reset_url"], "", 200, "reset")
+	postFor(t, control+"/faults/get", `{"id": 1}`, 200, `"hits":0`)
+}
