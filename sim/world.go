@@ -152,6 +152,8 @@ func runWorld(o Options) (*World, error) {
 	w.runUntil(recoveryMs, func() string { return cmp.Or(w.checker.findUnsettled(), w.findUnbalanced()) })
 	w.startTask(w.checker.fetchOffsets)
 	w.runUntil(recoveryMs, w.tasks.unfinished)
+	// A coordinator may have recorded the end of the last transaction in the meantime.
+	w.runUntil(recoveryMs, w.checker.findUnsettled)
 	w.checker.checkResult()
 	if w.failure != nil {
 		return w, fmt.Errorf("seed %d: %w", o.Seed, w.failure)
