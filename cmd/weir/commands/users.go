@@ -115,11 +115,12 @@ func (s *Session) SetPassword(ctx context.Context, name string, replace bool, fr
 	if err != nil {
 		return err
 	}
-	found := findUser(all, name)
+	// The first user of a cluster has a password in sasl.jaas.config, and none in the list until it is set.
+	found, isNode := findUser(all, name), slices.Contains(s.Client.NodeUsers(ctx), name)
 	switch {
 	case name == "":
 		return errors.New("the name of a user must not be empty")
-	case found == nil && replace:
+	case found == nil && replace && !isNode:
 		return s.noUser(name)
 	case found != nil && !replace:
 		return fmt.Errorf("there is a user %s at %s already: weir users set-password %s replaces the password", name,
@@ -151,7 +152,7 @@ func (s *Session) SetPassword(ctx context.Context, name string, replace bool, fr
 			return s.explainRefusal(err, "Alter")
 		}
 	}
-	if slices.Contains(s.Client.NodeUsers(ctx), name) {
+	if isNode {
 		fmt.Fprintf(s.Err, "Note: the brokers log in to each other as the user %s. Running brokers are not disturbed. "+
 			"Before you start a broker again, change the password in its sasl.jaas.config too.\n", name)
 	}

@@ -107,6 +107,10 @@ func TestUsersLogIn(t *testing.T) {
 	sh.want(sh.try("hush\n", func(ctx context.Context, s *Session) error {
 		return s.SetPassword(ctx, "ada", false, Secret{})
 	}), "SERVER: user ada added\n")
+	dry := sh
+	dry.DryRun = true
+	dry.want(dry.try("", func(ctx context.Context, s *Session) error { return s.SetPassword(ctx, "admin", true, Secret{}) }),
+		"SERVER: password of user admin would be changed\n")
 	if text := sh.try("hush\n", func(ctx context.Context, s *Session) error {
 		return s.SetPassword(ctx, "admin", false, Secret{})
 	}); !strings.Contains(text, "the brokers log in to each other as the user admin") {
