@@ -31,6 +31,11 @@ func (c *Controller) electLeaders(in Input, q *kmsg.ElectLeadersRequest) (kmsg.R
 	e := c.elections(in.Image)
 	elect := func(a *kmsg.ElectLeadersResponseTopic, topic *Topic, id int32, all bool) {
 		rec, outcome := e.electLeader(topic, a.Topic, id, kind)
+		if outcome.code == protocol.EligibleLeadersNotAvailable {
+			if rec = c.electOnNewDisk(e, topic, id); rec != nil {
+				outcome.code, outcome.message = protocol.None, ""
+			}
+		}
 		if rec != nil {
 			records = append(records, rec)
 		}
@@ -94,6 +99,22 @@ func (e elections) electLeader(
 		code = protocol.EligibleLeadersNotAvailable
 	}
 	return nil, outcome{code, code.Message()}
+}
+
+// electOnNewDisk is the last resort of an unclean election: it elects a replica whose directory its
+// broker no longer has, and lets the broker create it anew. The old directory may only be unmounted, so
+// this takes a request, and unclean.leader.election.enable is not enough. A broker with an offline
+// directory is left out, because that directory may have the records.
+func (c *Controller) electOnNewDisk(e elections, t *Topic, id int32) *PartitionChangeRecord {
+	for _, r := range t.Partitions[id].Replicas {
+		if e.image.Active(r) && c.sessions[r].allDirsOnline {
+			change := e.changeOf(t, id)
+			change.minISR = minISROf(e.image, t, e.defaults)
+			change.longest, change.dirs = r, map[int32]protocol.UUID{r: e.image.defaultDir(r)}
+			return change.buildRecord()
+		}
+	}
+	return nil
 }
 
 func (p *Partition) hasPreferredLeader() bool {

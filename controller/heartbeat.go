@@ -31,6 +31,8 @@ func (c *Controller) handleHeartbeat(
 	}
 	s := c.sessions[b.ID]
 	s.setLengths(report.Lengths)
+	s.lostDir = s.lostDir || len(q.OfflineLogDirs) > 0
+	s.allDirsOnline = !s.lostDir
 	c.sick.set(b.ID, sickness)
 	if usage != nil {
 		c.balancer.woken = c.balancer.woken || s.usage == nil && c.balancer.planMs != 0 // it may be waiting

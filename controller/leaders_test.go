@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -258,5 +259,34 @@ func TestReassignmentCancelled(t *testing.T) {
 		Directories: []protocol.UUID{{3, 1}, {0, 1}}, LeaderRecoveryState: -1}})
 	if code := w.reassign(0); code != protocol.InvalidReplicaAssignment {
 		t.Errorf("cancellation that would lose records: %v, want INVALID_REPLICA_ASSIGNMENT", code)
+	}
+}
+
+// Only a request gives up the records in a directory that is gone, and not while a directory is offline.
+func TestElectUncleanOnNewDisk(t *testing.T) {
+	for _, elr := range []bool{false, true} {
+		w := newWorld(t, 3, elr)
+		w.mustRegister(1, 1)
+		w.beat(1, nil)
+		w.handle(&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{assigned("t", []int32{1})}})
+		w.commit([]Record{&ConfigRecord{TopicConfig, "t", "unclean.leader.election.enable", ptr("true")}})
+		w.beat(1, func(q *kmsg.BrokerHeartbeatRequest) { q.WantShutdown, q.WantFence = true, true })
+		w.now += time.Minute.Milliseconds()
+		q := registration(1, 2)
+		q.LogDirs = [][16]byte{{9, 9}}
+		w.handle(q)
+		w.beat(1, func(q *kmsg.BrokerHeartbeatRequest) { q.OfflineLogDirs = [][16]byte{{1, 1}} })
+		w.beat(1, nil) // it has space again, but is not registered yet
+		if got := w.elect(uncleanElection, 0); got[0] != protocol.EligibleLeadersNotAvailable {
+			t.Errorf("with an offline directory: %v", got)
+		}
+		w.handle(q)
+		if w.beat(1, nil); w.elect(preferredElection, 0)[0] == 0 || w.part(0).Leader != noLeader {
+			t.Errorf("without an unclean election: %+v", w.part(0))
+		}
+		got := w.elect(uncleanElection, 0)
+		if p := w.part(0); got[0] != 0 || p.Leader != 1 || !p.Recovering || p.directoryOf(1) != q.LogDirs[0] {
+			t.Errorf("%v, %+v; want leader 1 in its new directory", got, p)
+		}
 	}
 }

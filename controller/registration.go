@@ -72,6 +72,7 @@ func (c *Controller) registerBroker(
 	}
 	c.sessions[q.BrokerID].lastMs = in.SteadyMs
 	c.sessions[q.BrokerID].ended = false
+	c.sessions[q.BrokerID].lostDir = false
 	return r, append(append(records, rec), found...)
 }
 

@@ -12,6 +12,9 @@ type session struct {
 	ended          bool                      // its process has ended
 	lengths        map[PartitionID]LogLength // in the last heartbeat
 	usage          *DiskUsage                // the last one that it has reported, or nil
+	// A directory that has space again is online only after the next registration, so lostDir lasts until
+	// then. allDirsOnline is its opposite as of the last heartbeat, and false without one.
+	lostDir, allDirsOnline bool
 }
 
 func (s *session) setLengths(reported []LogLength) {
