@@ -16,7 +16,7 @@ import (
 //  2. The intent is in the metadata (see BalanceConfig), and the plan only in memory. A new controller
 //     plans anew, and so does every round.
 //  3. A drain was asked for, so it runs in every mode and never pauses. The same holds for a move that
-//     has started: if its target is lost, it gets another one.
+//     has started: if its target is lost or its disk fails, it gets another one.
 
 const (
 	// movesPerBroker limits the partitions that a broker copies at a time. They share its rate limit,
@@ -96,7 +96,7 @@ func (c *Controller) balanceStep(in Input) []Record {
 	if records := append(recordBrokers(m, mode, brokers), c.finishMoves(m)...); len(records) > 0 {
 		return records
 	}
-	abandoned := abandonedReplicas(m, brokers)
+	abandoned := c.abandonedReplicas(m, brokers)
 	isUrgent := len(m.Leaving())+len(abandoned) > 0
 	if !isUrgent && (mode == balance.Off || len(brokers) < 2) {
 		if b.queue = nil; !m.hasOwnMoves() {
@@ -223,6 +223,7 @@ func (c *Controller) startMoves(m *Image) (records []Record) {
 		return true
 	})
 	c.because("%s", reason)
+	c.planned = len(records) > 0
 	// The marks come first: if the batch is cut short, no move is taken for a client's.
 	return slices.Concat(k.records(), c.lowerMinISR(m, shrunk), records)
 }

@@ -32,18 +32,26 @@ func (c *Controller) brokerStates(m *Image, nowMs int64) []balance.Broker {
 	return all
 }
 
-// abandonedReplicas returns the replicas that own moves are adding on lost or unregistered brokers.
-func abandonedReplicas(m *Image, brokers []balance.Broker) map[*Partition][]int32 {
+// abandonedReplicas returns the replicas that own moves are adding on lost or unregistered brokers,
+// or in a directory that is offline or full. Giving up such a replica also frees its space.
+func (c *Controller) abandonedReplicas(m *Image, brokers []balance.Broker) map[*Partition][]int32 {
 	abandoned := map[*Partition][]int32{}
 	for t, n := range m.markedPartitions(ownKey) {
 		p := t.Partitions[n]
 		for _, id := range p.Adding {
-			if !slices.ContainsFunc(brokers, func(b balance.Broker) bool { return b.ID == id && b.State != balance.Lost }) {
+			isLeft := func(b balance.Broker) bool { return b.ID == id && b.State != balance.Lost }
+			if !slices.ContainsFunc(brokers, isLeft) || c.cannotCopy(m, p, id) {
 				abandoned[p] = append(abandoned[p], id)
 			}
 		}
 	}
 	return abandoned
+}
+
+// cannotCopy reports whether the directory of a replica that is not in sync is offline or full.
+func (c *Controller) cannotCopy(m *Image, p *Partition, id int32) bool {
+	b, s, dir := m.Broker(id), c.sick[id], p.directoryOf(id)
+	return b != nil && !slices.Contains(p.ISR, id) && (!b.hasOnlineDir(dir) || s != nil && s.ofDir(b, dir) == full)
 }
 
 // plannedCluster returns the planner's input. A running move counts as done.

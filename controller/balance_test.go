@@ -19,11 +19,12 @@ import (
 // balancing is a cluster whose brokers send heartbeats and copy replicas as time passes.
 type balancing struct {
 	*world
-	down    map[int32]bool
-	racks   map[int32]string
-	usage   map[int32]*DiskUsage // what the brokers report; empty disks by default
-	stalled bool                 // no replica catches up
-	started []Change             // all reassignments that have started
+	down     map[int32]bool
+	racks    map[int32]string
+	usage    map[int32]*DiskUsage // what the brokers report; empty disks by default
+	sickness map[int32]*Sickness
+	stalled  bool     // no replica catches up
+	started  []Change // all reassignments that have started
 }
 
 func staticOf(t *testing.T, set ...string) *config.Static {
@@ -67,7 +68,10 @@ func (b *balancing) run(d time.Duration) {
 		b.now += 5000
 		for _, broker := range b.m.Brokers() {
 			if !b.down[broker.ID] {
-				b.beat(broker.ID, cmp.Or(b.usage[broker.ID], new(DiskUsage)).AddTo)
+				b.beat(broker.ID, func(q *kmsg.BrokerHeartbeatRequest) {
+					cmp.Or(b.usage[broker.ID], new(DiskUsage)).AddTo(q)
+					cmp.Or(b.sickness[broker.ID], new(Sickness)).AddTo(q)
+				})
 			}
 		}
 		for i := 0; i < 20 && b.c.NextDeadlineMs(b.m) <= b.now; i++ {
@@ -176,7 +180,8 @@ func TestNewBrokersTakeTheirShare(t *testing.T) {
 		b.wantSpread("t", "1:12/12")
 		b.stalled = true
 		b.run(3 * time.Minute)
-		if mode == "auto" && (len(b.started) != 2*movesPerBroker || b.started[0].Reason != balance.TopicReplicas.String()) {
+		if mode == "auto" && (len(b.started) != 2*movesPerBroker || !b.started[0].Planned ||
+			b.started[0].Reason != balance.TopicReplicas.String()) {
 			t.Errorf("started %+v, want two moves for each new broker, with their reason", b.started)
 		}
 		b.stalled = false
@@ -329,6 +334,27 @@ func TestMoveToLostBrokerGetsAnotherTarget(t *testing.T) {
 			b.stalled = false
 			b.run(time.Minute)
 			b.wantSpread("t", fmt.Sprintf(want, 5-target))
+		}
+	}
+}
+
+func TestMoveToFailedDiskGetsAnotherTarget(t *testing.T) {
+	for _, isFull := range []bool{true, false} {
+		b := newBalancing(t, "off", 3)
+		b.create(assigned("t", []int32{1}), assigned("other", []int32{3}))
+		b.stalled = true
+		b.command(balance.Command{Remove: []int32{1}})
+		b.run(10 * time.Second)
+		broker := b.m.Broker(2)
+		if isFull {
+			b.sickness = map[int32]*Sickness{2: {Full: [][16]byte{broker.LogDirs[0]}}}
+		} else {
+			b.commit([]Record{&BrokerRegistrationChangeRecord{BrokerID: 2, BrokerEpoch: broker.Epoch,
+				LogDirs: []protocol.UUID{{9, 9}}}})
+		}
+		b.run(time.Minute)
+		if p := b.m.Topic("t").Partitions[0]; len(b.started) != 2 || !slices.Equal(p.Replicas, []int32{3, 1}) {
+			t.Errorf("full=%v: %+v after the moves %+v, want a move to broker 2 and then to 3", isFull, p, b.started)
 		}
 	}
 }

@@ -30,6 +30,7 @@ type Change struct {
 	Topic     string
 	Partition int32
 	Old, New  *Partition
+	Planned   bool // the balancer has chosen this move, so it is never summarised
 }
 
 // because sets the reason for the records of the current decision. Without it, Explain derives a
@@ -40,8 +41,8 @@ func (c *Controller) because(format string, args ...any) { c.reason = fmt.Sprint
 // is the Input of that decision. It returns nothing in a cluster with one broker, where partitions
 // merely follow the broker's starts and stops.
 func (c *Controller) Explain(in Input, records []Record) []Change {
-	reason := c.reason
-	c.reason = ""
+	reason, planned := c.reason, c.planned
+	c.reason, c.planned = "", false
 	if len(records) == 0 || len(in.Image.brokers) < 2 {
 		return nil
 	}
@@ -66,7 +67,7 @@ func (c *Controller) Explain(in Input, records []Record) []Change {
 		now := old.withChange(rec)
 		changed[id] = now
 		for _, kind := range kindsOf(old, now) {
-			change := Change{kind, reason, topic.Name, rec.PartitionID, old, now}
+			change := Change{kind, reason, topic.Name, rec.PartitionID, old, now, planned && (kind == MoveStarted || kind == MoveCompleted)}
 			if reason == "" {
 				change.Reason = replicationReason(old, now)
 			}

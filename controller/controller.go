@@ -54,6 +54,7 @@ type Controller struct {
 	mutations     mutations
 	removedTopics map[string]removedTopic // by topic name, see ResetRequest
 	reason        string                  // of the current decision, see because
+	planned       bool                    // the current decision starts moves of the balancer
 }
 
 // New returns the controller for a node that has just become the leader. The first call starts a

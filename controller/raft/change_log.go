@@ -43,6 +43,10 @@ func (c *changeLog) add(changes []controller.Change) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, change := range changes {
+		if change.Planned {
+			(&changeGroup{[]controller.Change{change}, 1}).write(c.log)
+			continue
+		}
 		g := c.groupOf(change)
 		if g.count++; g.count <= maxChangeLines {
 			g.first = append(g.first, change)

@@ -2,6 +2,7 @@ package raft
 
 import (
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -43,6 +44,9 @@ func TestChangeLog(t *testing.T) {
 		want("")
 		time.Sleep(changeLogPause) // on the fake clock
 		want(`INFO msg="ISR shrank" partitions=1300 reason=why first=t-0,t-1,t-2,t-3,t-4` + "\n")
+		c.add(slices.Repeat([]controller.Change{
+			{Kind: controller.MoveStarted, Reason: "why", Topic: "t", Old: old, New: now, Planned: true}}, 9))
+		want(strings.Repeat(`INFO msg="reassignment started"`+details, 9))
 		add(controller.LeaderLost, 0)
 		c.close()
 		want(`WARN msg="partition has no leader"` + details)

@@ -169,7 +169,12 @@ func (p *partition) isFree(from, to int32) bool {
 // mayMove reports whether the plan may move a replica for one of the given goals, or has to move the
 // partition anyway. It does not look at racks and disks.
 func (m *model) mayMove(p *partition, from, to int32, goals Goals) bool {
-	return !p.fixed && !p.has(to) && p.has(from) && (m.goals >= goals && !p.Placed || p.isFree(from, to))
+	return !p.fixed && !p.has(to) && p.has(from) && (m.goals >= goals && !p.Placed || p.isFree(from, to)) &&
+		!m.hasFailed(p, to)
+}
+
+func (m *model) hasFailed(p *partition, b int32) bool {
+	return p.Abandoned != nil && slices.Contains(p.Abandoned, m.brokers[b].ID)
 }
 
 // inRack counts the replicas of p in the rack of b, without the one on except, and without those

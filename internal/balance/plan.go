@@ -44,7 +44,7 @@ type Partition struct {
 	Moving   bool    // a reassignment runs, so the partition is not changed
 	Offline  bool    // it has no leader from which a new replica could copy
 	// Abandoned are replicas that a running move cannot complete. They are replaced like those of a Lost
-	// broker, whatever the state of their brokers.
+	// broker, whatever the state of their brokers, and these brokers get no replica of the partition.
 	Abandoned []int32
 }
 
@@ -70,6 +70,7 @@ type Reason int
 // The reasons for a move.
 const (
 	BrokerLeaves Reason = iota + 1
+	TargetFailed
 	BrokerLost
 	ReplicationFactor
 	Racks
@@ -82,8 +83,9 @@ const (
 
 func (r Reason) String() string {
 	return [...]string{
-		"", "a broker is being removed", "a broker is lost", "the replication factor changes",
-		"replicas share a rack", "a disk is over 80% full", "the topic's replicas are uneven",
+		"", "a broker is being removed", "the target of a move has failed", "a broker is lost",
+		"the replication factor changes", "replicas share a rack", "a disk is over 80% full",
+		"the topic's replicas are uneven",
 		"the brokers have uneven numbers of replicas", "the brokers store uneven amounts of data",
 		"the leaders are uneven",
 	}[r]

@@ -279,6 +279,16 @@ func TestStuckPartitions(t *testing.T) {
 	}
 }
 
+// The lower goals would like the replica on the empty broker.
+func TestAbandonedReplicaDoesNotReturn(t *testing.T) {
+	topic := topicOf("t", 1, []int32{1}, []int32{2}, []int32{2})
+	topic.Partitions[0].Abandoned = []int32{1}
+	moves := Plan(Cluster{brokers(2, 1), []Topic{topic}}, Drain).Moves
+	if len(moves) != 1 || moves[0].To[0] != 2 || moves[0].Reason != TargetFailed {
+		t.Errorf("moves: %+v", moves)
+	}
+}
+
 func TestBytes(t *testing.T) {
 	for _, x := range []struct {
 		large, small int64

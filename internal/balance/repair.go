@@ -21,8 +21,10 @@ func (m *model) drain() {
 			switch from := p.now[at]; {
 			case m.brokers[from].State == Leaving:
 				m.replace(p, from, BrokerLeaves)
-			case m.brokers[from].State == Lost || slices.Contains(p.Abandoned, m.brokers[from].ID):
+			case m.brokers[from].State == Lost:
 				m.replace(p, from, BrokerLost)
+			case m.hasFailed(p, from):
+				m.replace(p, from, TargetFailed)
 			}
 		}
 		for p.topic.Replicas > len(p.now) && m.replace(p, none, ReplicationFactor) {
@@ -43,6 +45,9 @@ func (m *model) replace(p *partition, from int32, why Reason) bool {
 	if !p.Offline {
 		stuck.Cause = NoBroker
 		to := m.bestTarget(p, from, func(to int32) bool {
+			if m.hasFailed(p, to) {
+				return false
+			}
 			stuck.Cause = NoSpace
 			return m.brokers[to].fits(p.Size)
 		})

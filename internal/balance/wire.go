@@ -46,7 +46,7 @@ type Status struct {
 // after it. The response repeats the field.
 type Command struct {
 	// Remove starts to drain these brokers. The controller continues by itself, in every Mode, and
-	// places no new replicas on them until they are unregistered or in Keep.
+	// avoids them for new partitions until they are unregistered or in Keep.
 	Remove []int32 `json:",omitempty"`
 	// Keep ends the drain of these brokers, and cancels its running moves.
 	Keep []int32 `json:",omitempty"`
