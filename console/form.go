@@ -31,6 +31,7 @@ var notices = map[string]string{
 	"moving":     "The partitions are being moved.",
 	"kept":       "The broker stays in the cluster. Replicas that have moved stay where they are.",
 	"drained":    "The broker was removed. If its process still runs, stop it.",
+	"voter":      "The broker was removed. Do not stop its node while weir cluster status lists it as a voter.",
 	"unlimited":  "The limit was removed.",
 	"cancelled":  "The partitions stay where they were.",
 	"elected":    "The preferred replicas lead again.",

@@ -60,7 +60,11 @@ func changeRemoval(k *cluster, r *http.Request) (string, error) {
 	case "cancel":
 		return "/brokers?done=kept", rebalance.Send(r.Context(), k.Client, balance.Command{Keep: ids})
 	case "unregister":
-		return "/brokers?done=drained", (&rebalance.Watcher{Client: k.Client}).Unregister(r.Context(), p.ID)
+		err := (&rebalance.Watcher{Client: k.Client}).Unregister(r.Context(), p.ID)
+		if err == nil && rebalance.MayVote(r.Context(), k.Client, p.ID) {
+			return "/brokers?done=voter", nil
+		}
+		return "/brokers?done=drained", err
 	case "drain":
 		if len(p.Stuck) > 0 {
 			return "", invalid("Some replicas cannot move, so nothing was changed.")

@@ -66,8 +66,8 @@ func (l *Layout) Plan(g Goal) *Plan {
 		t := &c.Topics[i]
 		t.Frozen, t.Replicas = t.Frozen || !covers(t.Name), g.Replicas
 		t.Shrinks = false // only the controller shrinks a topic, together with its min.insync.replicas
-		if l.FollowsCluster(t.Name) && !t.Frozen && len(t.Partitions) > 0 && len(t.Partitions[0].Replicas) > g.Replicas {
-			t.Replicas = 0 // it would grow again
+		if l.WouldGrowAgain(t.Name, g.Replicas) && len(t.Partitions) > 0 && len(t.Partitions[0].Replicas) > g.Replicas {
+			t.Replicas = 0
 		}
 		for n := range t.Partitions {
 			p := &t.Partitions[n]
@@ -85,7 +85,9 @@ func (l *Layout) Plan(g Goal) *Plan {
 		goals = balance.Drain
 	}
 	result := balance.Plan(c, goals)
-	plan.Moves, plan.Stuck = result.Moves, stuckOf(result.Stuck)
+	plan.Moves, plan.Stuck = result.Moves, stuckOf(slices.DeleteFunc(result.Stuck, func(s balance.Stuck) bool {
+		return s.Cause == balance.NoBroker && l.FollowsCluster(s.Topic) && l.IsLeaving(s.Broker) // the drain shrinks it
+	}))
 	return plan
 }
 
@@ -120,7 +122,7 @@ func (l *Layout) CheckReplicas(ctx context.Context, c *client.Client, g Goal) er
 			have := len(l.Target(keyOf(t.Topic, n)))
 			changes, lowers = changes || have != g.Replicas, lowers || have > g.Replicas
 		}
-		switch follows := l.FollowsCluster(t.Topic); {
+		switch follows := l.WouldGrowAgain(t.Topic, g.Replicas); {
 		case !changes || !covers(t.Topic), follows && lowers && g.Topics == nil:
 		case follows && lowers:
 			return fmt.Errorf("topic %s would grow again with the cluster; to keep it smaller, start the "+

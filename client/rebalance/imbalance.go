@@ -23,7 +23,8 @@ type Imbalance struct {
 	// OneReplica are the topics that could have more replicas than the one that they have.
 	OneReplica []string `json:"oneReplica,omitempty"`
 
-	replicas int // that the cluster can give these topics
+	replicas int  // that the cluster can give these topics
+	lowers   bool // giving all topics that many would take replicas from some
 }
 
 // Imbalance compares the layout with a balanced one.
@@ -50,6 +51,9 @@ func (l *Layout) Imbalance() *Imbalance {
 	for _, t := range l.Metadata.Topics.Sorted() {
 		if im.replicas > 1 && t.Partitions.NumReplicas() == 1 && !l.FollowsCluster(t.Topic) {
 			im.OneReplica = append(im.OneReplica, t.Topic)
+		}
+		for _, p := range t.Partitions {
+			im.lowers = im.lowers || len(p.Replicas) > im.replicas && !l.WouldGrowAgain(t.Topic, im.replicas)
 		}
 	}
 	return im
@@ -88,12 +92,14 @@ func (im *Imbalance) Notes(flags string) (notes []string) {
 			im.Stuck[0].Partition, im.Stuck[0].Cause)
 	}
 	if n := len(im.OneReplica); n > 0 {
-		named := strings.Join(im.OneReplica, " ")
-		if n > maxNamed {
+		which, named := "", strings.Join(im.OneReplica[:min(n, maxNamed)], " ")
+		if n > maxNamed && im.lowers {
+			which = " to the first of them (--json lists all)"
+		} else if n > maxNamed {
 			named = "--all"
 		}
-		add("Topics with one replica, which are lost with one disk: %d. To add replicas: weir topics set-replicas %d %s%s",
-			n, im.replicas, named, flags)
+		add("Topics with one replica, which are lost with one disk: %d. To add replicas%s: weir topics set-replicas %d %s%s",
+			n, which, im.replicas, named, flags)
 	}
 	return notes
 }

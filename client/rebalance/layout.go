@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -166,6 +167,21 @@ func (l *Layout) FollowsCluster(topic string) bool {
 	return l.Status != nil && slices.Contains(l.Status.Shrinks, topic)
 }
 
+// grownReplicas is the replication factor to which such a topic grows: the default of its config.
+const grownReplicas = 3
+
+// WouldGrowAgain reports whether the controller would undo it if a topic were lowered to a factor.
+func (l *Layout) WouldGrowAgain(topic string, replicas int) bool {
+	return l.FollowsCluster(topic) && replicas < grownReplicas
+}
+
+// Down returns the brokers that have replicas and are down, but are expected back.
+func (l *Layout) Down() []int32 {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(l.Replicas())), func(id int32) bool {
+		return l.up[id] || l.Status != nil && !l.hasState(id, balance.Down)
+	})
+}
+
 // cluster returns the planner's input, with the topics in the order of their names.
 func (l *Layout) cluster() balance.Cluster {
 	c := balance.Cluster{Brokers: slices.Clone(l.Brokers)}
@@ -207,6 +223,10 @@ func (l *Layout) whyStuck(p client.TopicPartition) string {
 	for _, id := range without(awaited, d.ISR) {
 		if !l.up[id] {
 			return fmt.Sprintf("broker %d is down", id)
+		}
+		// The replicas of a broker that the same response does not list are offline too.
+		if slices.Contains(d.OfflineReplicas, id) && slices.Contains(l.Metadata.Brokers.NodeIDs(), id) {
+			return fmt.Sprintf("its log directory on broker %d is offline", id)
 		}
 		if l.hasState(id, balance.Closed) {
 			return fmt.Sprintf("broker %d accepts no replicas", id)

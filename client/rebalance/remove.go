@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker/status"
 	"weir/client"
 	"weir/internal/balance"
 	"weir/protocol"
@@ -147,4 +149,11 @@ func (w *Watcher) Unregister(ctx context.Context, id int32) error {
 			return err
 		}
 	})
+}
+
+// MayVote reports whether an unregistered node is still a voter, or whether that is unknown. Stopping
+// it may then cost the cluster its controller.
+func MayVote(ctx context.Context, c *client.Client, id int32) bool {
+	s := c.ReadClusterState(ctx, &kadm.Metadata{})
+	return s.Member(id).Voter || !slices.ContainsFunc(s.Members, func(m status.Member) bool { return m.Voter })
 }

@@ -256,6 +256,9 @@ func (r *run) noteEnded() error {
 			continue
 		case m.isOurs && len(without(now, m.From))+len(without(m.From, now)) == 0:
 			return fmt.Errorf("somebody has cancelled the move of %s, so no more moves were started", p)
+		case m.isOurs && !r.goal.OnlyLeaders: // it has got another target
+			m.To = now
+			r.Moved = append(r.Moved, m.Move)
 		}
 		delete(r.active, p)
 		r.ended++

@@ -16,7 +16,12 @@ func (s *Session) Balance(ctx context.Context, placed bool, throttle int64) erro
 	if err != nil {
 		return err
 	}
-	return s.reachGoal(ctx, layout, rebalance.Goal{Placed: placed}, throttle, "the cluster is balanced")
+	reached := "the cluster is balanced"
+	for _, id := range layout.Down() {
+		s.warn("broker %d is down and keeps its replicas; run the command again when it is back, or remove it", id)
+		reached = "the brokers in service are balanced"
+	}
+	return s.reachGoal(ctx, layout, rebalance.Goal{Placed: placed}, throttle, reached)
 }
 
 // SetReplicas changes the replication factor of topics, or of all topics if names is nil.
@@ -35,7 +40,7 @@ func (s *Session) SetReplicas(ctx context.Context, replicas int, names []string,
 		return err
 	}
 	for _, t := range layout.Metadata.Topics.Sorted() {
-		if names == nil && layout.FollowsCluster(t.Topic) && t.Partitions.NumReplicas() > replicas {
+		if names == nil && layout.WouldGrowAgain(t.Topic, replicas) && t.Partitions.NumReplicas() > replicas {
 			s.warn("topic %s keeps its replicas, because it grows with the cluster", t.Topic)
 		}
 	}
@@ -119,6 +124,9 @@ func (s *Session) RemoveBroker(ctx context.Context, name string) error {
 	reached := fmt.Sprintf("broker %d is removed", id)
 	if len(plan.Stuck) > 0 {
 		r.add(nil, plan.Stuck, nil)
+		if layout.IsLeaving(id) {
+			s.warn("the controller continues to drain broker %d; --cancel stops that", id)
+		}
 		return errors.Join(s.printMoves(&r, reached), fmt.Errorf("cannot remove broker %d, and nothing was changed; "+
 			"start the brokers that are down or another one, or lower the replication factor with weir topics set-replicas", id))
 	}
@@ -145,6 +153,7 @@ func (s *Session) RemoveBroker(ctx context.Context, name string) error {
 			s.warn("the leaders may be uneven, so run weir cluster balance: %v", failure)
 		}
 		err = w.Unregister(ctx, id)
+		r.Voter = err == nil && rebalance.MayVote(ctx, s.Client, id)
 	}
 	if r.Complete = err == nil; ctx.Err() != nil || len(stuck) > 0 {
 		s.warn("the controller continues to drain broker %d; run the command again to unregister it, or with "+

@@ -17,6 +17,7 @@ type moveReport struct {
 	DryRun    bool              `json:"dryRun,omitempty"`
 	Broker    *int32            `json:"broker,omitempty"`  // that is removed
 	Drained   *int              `json:"drained,omitempty"` // replicas that have left it
+	Voter     bool              `json:"voter,omitempty"`   // it may still be a voter, so it must not simply be stopped
 	Moves     []moveRow         `json:"moves"`
 	Bytes     int64             `json:"bytes"`
 	Elections int               `json:"elections"`         // of preferred leaders, beyond the moves
@@ -118,7 +119,11 @@ func (s *Session) printMoves(r *moveReport, reached string) error {
 			last.below.rows = append(last.below.rows, []string{p.Topic, numbers(p.Partitions)})
 		}
 	}
-	if r.Broker != nil && r.Complete && !r.DryRun {
+	if r.Voter {
+		last.below = &table{title: "Do not stop it while weir cluster status lists it as a voter. A node in " +
+			"controller.quorum.voters keeps its vote until you run weir kafka-metadata-quorum remove-controller, " +
+			"and so does the only controller."}
+	} else if r.Broker != nil && r.Complete && !r.DryRun {
 		last.below = &table{title: "If its process still runs, stop it. It joins again when it is started."}
 	}
 	return s.print(t)

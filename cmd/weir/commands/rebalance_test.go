@@ -154,6 +154,7 @@ func TestSetReplicasAndRemoveBrokers(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.says(removeBroker("2"), "no broker in service has a complete replica", "nothing was changed")
+	l.says(balanceAll(false, 0), "broker 2 is down", "the brokers in service are balanced")
 	if err := l.cluster.Restart(t.Context(), 2); err != nil {
 		t.Fatal(err)
 	}
@@ -286,4 +287,16 @@ func TestQueuedMovesGetAnotherTarget(t *testing.T) {
 		return err
 	})
 	l.want(fmt.Sprint(l.read().Replicas()), "map[1:140 2:76 3:64]")
+}
+
+// The only node with the controller role keeps its vote, as a static voter does.
+func TestRemovedVoterMustKeepRunning(t *testing.T) {
+	if testing.Short() {
+		t.Skip("two brokers")
+	}
+	t.Parallel()
+	first := brokertest.Start(t)
+	brokertest.Start(t, brokertest.Set("process.roles", "broker"), brokertest.Set("controller.listener.names", "CONTROLLER"),
+		brokertest.Set("node.id", "2"), brokertest.Set("cluster.join", first.Addr()))
+	lopsided{shell: shell{t, Options{Server: first.Addr()}}}.says(removeBroker("1"), "broker 1 is removed", "Do not stop it")
 }

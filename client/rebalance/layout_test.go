@@ -1,0 +1,89 @@
+package rebalance
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"weir/client"
+	"weir/internal/balance"
+)
+
+const offsets = "__consumer_offsets"
+
+// layoutOf returns n open brokers, and topics with one partition whose replicas are in sync.
+func layoutOf(n int32, topics map[string][]int32) *Layout {
+	l := &Layout{up: map[int32]bool{}, Metadata: kadm.Metadata{Topics: kadm.TopicDetails{}},
+		Status: &balance.Status{Shrinks: []string{offsets}, Replicas: map[int32]int{}}}
+	for id := int32(1); id <= n; id++ {
+		l.Brokers, l.up[id] = append(l.Brokers, balance.Broker{ID: id}), true
+	}
+	for name, replicas := range topics {
+		l.Metadata.Topics[name] = kadm.TopicDetail{Topic: name,
+			Partitions: kadm.PartitionDetails{0: {Topic: name, Leader: replicas[0], Replicas: replicas, ISR: replicas}}}
+		for _, id := range replicas {
+			l.Status.Replicas[id]++
+		}
+	}
+	return l
+}
+
+func TestAdviceNeverLowersReplicas(t *testing.T) {
+	topics := map[string][]int32{"orders": {1, 2, 3}}
+	for n := range maxNamed + 1 {
+		topics[fmt.Sprint("t", n)] = []int32{1}
+	}
+	l := layoutOf(3, topics)
+	for _, want := range []string{"set-replicas 3 --all", "set-replicas 2 t0 t1 t2 t3 t4"} {
+		if notes := strings.Join(l.Imbalance().Notes(""), "\n"); !strings.HasSuffix(notes, want) {
+			t.Errorf("want %q in:\n%s", want, notes)
+		}
+		l.Brokers[2].State = balance.Down
+	}
+}
+
+func TestInternalTopics(t *testing.T) {
+	l := layoutOf(5, map[string][]int32{offsets: {1, 2, 3, 4, 5}})
+	for replicas, moves := range map[int]int{3: 1, 2: 0} {
+		if plan := l.Plan(Goal{Replicas: replicas}); len(plan.Moves) != moves {
+			t.Errorf("to %d replicas: %+v, want %d moves", replicas, plan, moves)
+		}
+	}
+	l.Brokers[4].State = balance.Leaving
+	if plan := l.Plan(Goal{}); len(plan.Stuck) > 0 {
+		t.Errorf("a topic that the drain shrinks is stuck: %+v", plan.Stuck)
+	}
+}
+
+func TestDown(t *testing.T) {
+	l := layoutOf(4, map[string][]int32{"t": {1, 2, 3}})
+	l.up = map[int32]bool{1: true}
+	l.Brokers[1].State, l.Brokers[2].State, l.Brokers[3].State = balance.Down, balance.Lost, balance.Down
+	if got := l.Down(); !slices.Equal(got, []int32{2}) {
+		t.Errorf("got %v, want only the broker whose replicas stay", got)
+	}
+}
+
+func TestMoveToOfflineDirectoryIsStuck(t *testing.T) {
+	l, p := layoutOf(2, map[string][]int32{"t": {1}}), keyOf("t", 0)
+	l.Running = map[client.TopicPartition]client.Reassignment{p: {Replicas: []int32{1, 2}, Adding: []int32{2}}}
+	l.Metadata.Topics["t"].Partitions[0] = kadm.PartitionDetail{Leader: 1, ISR: []int32{1}, OfflineReplicas: []int32{2}}
+	if why := l.whyStuck(p); why != "" {
+		t.Errorf("the cause for a broker that has just stopped is %q", why)
+	}
+	l.Metadata.Brokers = kadm.BrokerDetails{{NodeID: 1}, {NodeID: 2}}
+	if why := l.whyStuck(p); !strings.Contains(why, "on broker 2 is offline") {
+		t.Errorf("the cause is %q", why)
+	}
+}
+
+func TestMoveWithAnotherTargetCounts(t *testing.T) {
+	r := run{layout: layoutOf(3, map[string][]int32{"t": {3}}), active: map[client.TopicPartition]*activeMove{
+		keyOf("t", 0): {Move: balance.Move{From: []int32{1}, To: []int32{2}}, isOurs: true}}}
+	if err := r.noteEnded(); err != nil || len(r.Moved) != 1 || r.Moved[0].To[0] != 3 {
+		t.Errorf("moved: %+v, %v", r.Moved, err)
+	}
+}
