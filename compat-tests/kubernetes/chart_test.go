@@ -124,6 +124,27 @@ func TestTemplateIgnoresReplicaCount(t *testing.T) {
 	}
 }
 
+// With the brokers' resources, the job would need a node of its own, and would run again when they change.
+func TestJobIgnoresBrokerResources(t *testing.T) {
+	large := render(t, allFeatures+"resources: {requests: {memory: 32Gi}, limits: {memory: 32Gi}}")
+	if !reflect.DeepEqual(large.job, render(t, allFeatures).job) {
+		t.Errorf("the job has changed: %+v", large.job)
+	}
+}
+
+func TestUsualSpellings(t *testing.T) {
+	for values, want := range map[string]string{
+		"racks: [1, 2, 3]":                         "racks=( '1' '2' '3' )",
+		"image: {pullSecrets: [{name: registry}]}": `- name: "registry"`,
+		"topics: [{name: orders, config: }]":       "--topic='orders'",
+		"global:":                                  "StatefulSet",
+	} {
+		if out, err := template(t, "events", values); err != nil || !bytes.Contains(out, []byte(want)) {
+			t.Errorf("%s: error %v, want %q in:\n%.300s", values, err, want, out)
+		}
+	}
+}
+
 // TestServiceMonitor checks that each broker is scraped once, and that the job is not.
 func TestServiceMonitor(t *testing.T) {
 	m := render(t, "{serviceMonitor: {enabled: true}, topics: [{name: orders}]}")

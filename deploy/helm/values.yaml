@@ -54,6 +54,12 @@ sasl:
 #     config:
 #       retention.ms: 604800000
 topics: []
+jobResources:
+  requests:
+    cpu: 50m
+    memory: 64Mi
+  limits:
+    memory: 256Mi
 
 # Needs the Prometheus Operator.
 serviceMonitor:

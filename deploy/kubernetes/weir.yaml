@@ -102,17 +102,17 @@ spec:
       containers:
         - name: broker
           image: weir
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
           resources:
             limits:
               memory: 1Gi
             requests:
               cpu: 250m
               memory: 256Mi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
           ports:
             - name: kafka
               containerPort: 9092

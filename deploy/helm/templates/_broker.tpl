@@ -68,7 +68,7 @@ if ((REPLICA_COUNT > 1)); then
 fi
 {{- end }}
 {{- with .Values.racks }}
-racks=({{ range . }} {{ include "weir.word" (replace "\\" "\\\\" .) }}{{ end }} )
+racks=({{ range . }} {{ include "weir.word" (include "weir.text" . | replace "\\" "\\\\") }}{{ end }} )
 export KAFKA_BROKER_RACK=${racks[${POD_NAME##*-} % ${#racks[@]}]}
 {{- end }}
 {{- with .Values.rackLabel }}

@@ -48,9 +48,6 @@ image: {{ list $image .Values.image.tag | compact | join ":" | toYaml }}
 {{- with .Values.image.pullPolicy }}
 imagePullPolicy: {{ . }}
 {{- end }}
-{{- with .Values.resources }}
-resources: {{- toYaml . | nindent 2 }}
-{{- end }}
 securityContext:
   allowPrivilegeEscalation: false
   readOnlyRootFilesystem: true

@@ -43,6 +43,9 @@ spec:
       containers:
         - name: broker
           {{- include "weir.container" . | nindent 10 }}
+          {{- with .Values.resources }}
+          resources: {{- toYaml . | nindent 12 }}
+          {{- end }}
           {{- with include "weir.brokerScript" . | trim }}
           command:
             - bash

@@ -12,6 +12,9 @@ template:
     containers:
       - name: topics
         {{- include "weir.container" . | nindent 8 }}
+        {{- with .Values.jobResources }}
+        resources: {{- toYaml . | nindent 10 }}
+        {{- end }}
         {{- $secured := or .Values.tls.enabled .Values.sasl.enabled }}
         command:
           - bash
