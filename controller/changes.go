@@ -67,7 +67,8 @@ func (c *Controller) Explain(in Input, records []Record) []Change {
 		now := old.withChange(rec)
 		changed[id] = now
 		for _, kind := range kindsOf(old, now) {
-			change := Change{kind, reason, topic.Name, rec.PartitionID, old, now, planned && (kind == MoveStarted || kind == MoveCompleted)}
+			isMove := kind == MoveStarted || kind == MoveCompleted
+			change := Change{kind, reason, topic.Name, rec.PartitionID, old, now, planned && isMove}
 			if reason == "" {
 				change.Reason = replicationReason(old, now)
 			}
