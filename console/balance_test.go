@@ -4,12 +4,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
 	"weir/client"
+	"weir/client/rebalance"
 	"weir/internal/testwait"
 )
 
@@ -131,5 +133,22 @@ func TestUnevenness(t *testing.T) {
 	after := weighBrokers([]int32{1, 2}, m, sizes, []placement{{TopicPartition: client.TopicPartition{Topic: "t"}, After: []int32{2}}})
 	if after[0].Now != (share{1, 1, 7}) || after[0].After != (share{}) || after[1].Now != (share{}) || after[1].After != (share{1, 1, 7}) {
 		t.Errorf("a move changes %+v and %+v", after[0], after[1])
+	}
+}
+
+func TestRateOfDrain(t *testing.T) {
+	var meters drainMeters
+	look := func(second int, isLeaving bool, left int64) *rebalance.Progress {
+		p := &rebalance.Progress{BytesLeft: left}
+		meters.measure(2, isLeaving, timeAt(second), p)
+		return p
+	}
+	look(0, true, 10_000)
+	if p := look(2, true, 8000); p.Rate != 1000 || p.TimeLeft() != 9*time.Second {
+		t.Errorf("got %d bytes per second and %v left, want 1000 and 9s", p.Rate, p.TimeLeft())
+	}
+	look(4, false, 6000)
+	if p := look(6, true, 4000); p.Rate != 0 {
+		t.Errorf("a new drain has the rate %d of the cancelled one", p.Rate)
 	}
 }

@@ -24,6 +24,7 @@ type cluster struct {
 
 	records *recordReader
 	state   *monitor
+	drains  drainMeters
 }
 
 // connection sends requests to the brokers, and finds topics and offsets.

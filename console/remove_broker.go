@@ -3,6 +3,8 @@ package console
 import (
 	"net/http"
 	"strconv"
+	"sync"
+	"time"
 
 	"weir/client/rebalance"
 	"weir/internal/balance"
@@ -15,8 +17,31 @@ type removalPage struct {
 	IsLeaving bool
 	Replicas  int
 	Size      int64 // bytes to copy
+	Rate      int64 // bytes per second; 0 if unknown
+	TimeLeft  time.Duration
 	Stuck     []rebalance.Stuck
 	Hidden    int // further stuck partitions
+}
+
+// drainMeters derives the rate of each drain from the reloads of its page.
+type drainMeters struct {
+	mu       sync.Mutex
+	byBroker map[int32]rebalance.Meter
+}
+
+func (d *drainMeters) measure(broker int32, isLeaving bool, now time.Time, p *rebalance.Progress) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !isLeaving {
+		delete(d.byBroker, broker)
+		return
+	}
+	if d.byBroker == nil {
+		d.byBroker = map[int32]rebalance.Meter{}
+	}
+	meter := d.byBroker[broker]
+	meter.Measure(now, p)
+	d.byBroker[broker] = meter
 }
 
 func readRemoval(k *cluster, r *http.Request) (*removalPage, error) {
@@ -36,7 +61,8 @@ func readRemoval(k *cluster, r *http.Request) (*removalPage, error) {
 	if err != nil {
 		return nil, invalid("Broker %d cannot be removed: %s.", id, safe(err.Error()))
 	}
-	p.Replicas, p.Size = progress.Left, progress.BytesLeft
+	k.drains.measure(p.ID, p.IsLeaving, time.Now(), &progress)
+	p.Replicas, p.Size, p.Rate, p.TimeLeft = progress.Left, progress.BytesLeft, progress.Rate, progress.TimeLeft()
 	p.Stuck, p.Hidden = firstRows(progress.Stuck)
 	return p, nil
 }

@@ -41,9 +41,28 @@ type Watcher struct {
 	Patience time.Duration
 	Report   func(Progress) // called after each look at the cluster
 
-	samples    []sample // of the last rateWindow, and the one before
+	meter      Meter
+	done       int // at the last look
 	stuckSince time.Time
 	pause      time.Duration
+}
+
+// Meter derives the rate from the progress over time.
+type Meter struct {
+	samples []sample // of the last rateWindow, and the one before
+}
+
+// Measure remembers a progress, and sets its Rate and Outrun.
+func (m *Meter) Measure(now time.Time, p *Progress) {
+	m.samples = append(m.samples, sample{now, p.BytesLeft, p.Done})
+	for len(m.samples) > 1 && now.Sub(m.samples[1].at) >= rateWindow {
+		m.samples = m.samples[1:]
+	}
+	if first := m.samples[0]; now.Sub(first.at) >= longestPause {
+		p.Rate = max(0, int64(float64(first.left-p.BytesLeft)/now.Sub(first.at).Seconds()))
+		p.Outrun = now.Sub(first.at) >= rateWindow && p.Rate == 0 && p.BytesLeft > 0 && p.Done == first.done &&
+			len(p.Stuck) == 0
+	}
 }
 
 type sample struct {
@@ -101,18 +120,10 @@ func (w *Watcher) look(ctx context.Context) (l *Layout, err error) {
 // change. It returns ErrStuck after that has lasted for Patience.
 func (w *Watcher) report(p Progress, isBlocked bool) error {
 	now := time.Now()
-	if n := len(w.samples); n > 0 && p.Done != w.samples[n-1].done {
-		w.pause = shortestPause
+	if p.Done != w.done {
+		w.pause, w.done = shortestPause, p.Done
 	}
-	w.samples = append(w.samples, sample{now, p.BytesLeft, p.Done})
-	for len(w.samples) > 1 && now.Sub(w.samples[1].at) >= rateWindow {
-		w.samples = w.samples[1:]
-	}
-	if first := w.samples[0]; now.Sub(first.at) >= longestPause {
-		p.Rate = max(0, int64(float64(first.left-p.BytesLeft)/now.Sub(first.at).Seconds()))
-		p.Outrun = now.Sub(first.at) >= rateWindow && p.Rate == 0 && p.BytesLeft > 0 && p.Done == first.done &&
-			len(p.Stuck) == 0
-	}
+	w.meter.Measure(now, &p)
 	w.Report(p)
 	switch {
 	case !isBlocked:
