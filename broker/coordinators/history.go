@@ -99,8 +99,8 @@ func (h *history) logRebalance(group string, r *grouphistory.Rebalance) {
 		attrs = append(attrs, "further_changes", r.Further)
 	}
 	attrs = append(attrs, "duration", r.Duration())
-	if r.WaitedFor.ID != "" {
-		attrs = append(attrs, "waited_for", r.WaitedFor.ID)
+	if m := r.WaitedFor; m.ID != "" {
+		attrs = append(attrs, "waited_for", m.ID, "waited_for_client", m.ClientID, "waited_for_host", m.Host)
 	}
 	h.log.Info("group rebalance "+string(r.State), attrs...)
 }

@@ -31,10 +31,11 @@ func TestRebalanceIsLogged(t *testing.T) {
 	var out strings.Builder
 	h := history{log: slog.New(slog.NewTextHandler(&out, nil))}
 	h.Add("billing", grouphistory.Rebalance{Cause: grouphistory.Left, Reason: "poll\ntimeout", DurationMs: 1500,
-		Member: grouphistory.NewMember("a-1", "a", "/10.0.0.1"), WaitedFor: grouphistory.Member{ID: "b-1"},
+		Member: grouphistory.NewMember("a-1", "a", "/10.0.0.1"), WaitedFor: grouphistory.NewMember("b-1", "b", "/10.0.0.2"),
 		State: grouphistory.Completed})
 	const want = `msg="group rebalance completed" group=billing cause="the member left" member=a-1 client=a ` +
-		`host=10.0.0.1 reason="poll\ntimeout" duration=1.5s waited_for=b-1` + "\n"
+		`host=10.0.0.1 reason="poll\ntimeout" duration=1.5s waited_for=b-1 waited_for_client=b ` +
+		"waited_for_host=10.0.0.2\n"
 	if !strings.HasSuffix(out.String(), want) {
 		t.Errorf("got %s, want %s", out.String(), want)
 	}

@@ -89,6 +89,8 @@ func (s classicStep) completeJoin() {
 	for _, m := range slices.Clone(c.members) {
 		if m.joinRequest.token == 0 && m.instance == nil {
 			s.removeMember(m.id)
+		} else {
+			s.noteAwaited(m)
 		}
 	}
 	if len(c.members) > 0 && !c.electJoined() {

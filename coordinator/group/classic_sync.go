@@ -50,6 +50,7 @@ func (s classicStep) syncGroup(t coordinator.Token, r *kmsg.SyncGroupRequest) {
 	s.answerSync(m, protocol.RebalanceInProgress)
 	m.syncRequest = waitingRequest{t, r.Version}
 	if c.leader == m.id {
+		s.noteAwaited(m)
 		s.applyAssignment(r.GroupAssignment)
 	}
 }

@@ -17,11 +17,23 @@ type History interface {
 // rebalance is a rebalance in progress. It is soft state, and affects no decision.
 type rebalance struct {
 	grouphistory.Rebalance
+	longestMs int64 // the wait for WaitedFor
 
 	// Only for the protocols in which the coordinator assigns.
-	epoch      int32  // of the group after the newest change
-	reachedAll int32  // an epoch that all members are known to have reached
-	cursor     string // the member at which the last search stopped
+	epoch        int32               // of the group after the newest change
+	changed      int64               // the time of the newest change
+	reachedAll   int32               // an epoch that all members are known to have reached
+	cursor       string              // the member at which the last search stopped
+	awaited      grouphistory.Member // the member at the cursor if it has not reached the epoch, or zero
+	awaitedSince int64
+}
+
+// noteWait keeps the member with the longest wait. The last one would mislead: after a stuck member
+// is removed, the group waits briefly for the healthy ones.
+func (r *rebalance) noteWait(member grouphistory.Member, ms int64) {
+	if member.ID != "" && ms > 0 && ms >= r.longestMs {
+		r.WaitedFor, r.longestMs = member, ms
+	}
 }
 
 // noteChange starts a rebalance, or counts a change as part of the one in progress. epoch is the
@@ -43,7 +55,7 @@ func (s *step) noteChange(
 		}}
 		m.rebalances[group] = r
 	}
-	r.epoch = epoch
+	r.epoch, r.changed = epoch, s.now
 }
 
 // endRebalance passes the rebalance in progress to the history, if there is one.
@@ -53,9 +65,7 @@ func (m *Machine) endRebalance(group string, state grouphistory.State) {
 		return
 	}
 	delete(m.rebalances, group)
-	if r.State, r.DurationMs = state, m.step.now-r.Began.UnixMilli(); r.DurationMs == 0 {
-		r.WaitedFor = grouphistory.Member{}
-	}
+	r.State, r.DurationMs = state, m.step.now-r.Began.UnixMilli()
 	m.cfg.History.Add(group, r.Rebalance)
 }
 
@@ -67,24 +77,26 @@ func (m *Machine) RunningRebalance(now int64, group string) (_ grouphistory.Reba
 	}
 	running := r.Rebalance
 	running.State, running.DurationMs = grouphistory.Running, now-r.Began.UnixMilli()
+	running.WaitedFor = r.awaited
 	if c := g.classic; c != nil {
 		running.WaitedFor = grouphistory.Member{}
-		isMissing := func(x *classicMember) bool {
-			return c.state == statePreparing && x.joinRequest.token == 0 || c.state == stateCompleting && x.id == c.leader
-		}
-		if i := slices.IndexFunc(c.members, isMissing); i >= 0 {
+		if i := slices.IndexFunc(c.members, c.awaits); i >= 0 {
 			running.WaitedFor = c.members[i].identity()
 		}
 	}
 	return running, true
 }
 
-// noteAwaited records that a classic group no longer waits for a member, which has either joined
-// again or was removed.
+// awaits reports whether the group waits for the JoinGroup request of a member, or for its assignment.
+func (c *classicGroup) awaits(m *classicMember) bool {
+	return c.state == statePreparing && !m.isNew && m.joinRequest.token == 0 ||
+		c.state == stateCompleting && m.id == c.leader
+}
+
+// noteAwaited records that a classic group stops waiting for a member, if it did wait.
 func (s classicStep) noteAwaited(m *classicMember) {
-	if r := s.machine.rebalances[s.group.id]; r != nil && s.group.state == statePreparing &&
-		!m.isNew && m.joinRequest.token == 0 {
-		r.WaitedFor = m.identity()
+	if r := s.machine.rebalances[s.group.id]; r != nil && s.group.awaits(m) {
+		r.noteWait(m.identity(), s.now-s.group.since)
 	}
 }
 
@@ -95,6 +107,7 @@ func (m *Machine) checkRebalance(group []byte) {
 	if r == nil {
 		return
 	}
+	r.noteWait(r.awaited, m.step.now-r.awaitedSince)
 	g, done := m.groups[string(group)], false
 	switch {
 	case g == nil:
@@ -121,15 +134,20 @@ type assignedMember interface {
 // isSettled reports whether all members have their targets. A member that has reached the epoch only
 // waits for others, so it never counts as the one that the group waits for.
 func isSettled[M assignedMember](r *rebalance, l *memberList[M], assignmentEpoch int32) bool {
+	if _, ok := l.find(r.cursor); !ok {
+		r.awaited = grouphistory.Member{}
+	}
 	if assignmentEpoch < r.epoch {
 		return false
 	}
 	if r.reachedAll != assignmentEpoch {
 		if m, ok := nextMember(r, l, func(m M) bool { epoch, _ := m.progress(); return epoch != assignmentEpoch }); ok {
-			r.WaitedFor = m.identity()
+			if member := m.identity(); member != r.awaited {
+				r.awaited, r.awaitedSince = member, r.changed
+			}
 			return false
 		}
-		r.reachedAll = assignmentEpoch
+		r.reachedAll, r.awaited = assignmentEpoch, grouphistory.Member{}
 	}
 	_, waits := nextMember(r, l, func(m M) bool { _, complete := m.progress(); return !complete })
 	return !waits

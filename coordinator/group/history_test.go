@@ -85,24 +85,27 @@ func describeRebalance(r grouphistory.Rebalance) string {
 // testClient returns a client whose classic member id is name-1.
 func testClient(name string) Client { return Client{ID: name, Host: "/10.0.0.1", NewID: "1"} }
 
-func TestClassicRebalances(t *testing.T) {
-	h := newHarness(t, testConfig())
-	join := func(name, id, reason string, topics ...string) {
-		subscription := kmsg.ConsumerMemberMetadata{Topics: topics}
+func (h *harness) joinAs(name, id string, instance *string, reason string, topics ...string) {
+	subscription := kmsg.ConsumerMemberMetadata{Topics: topics}
+	q := &kmsg.JoinGroupRequest{Version: 3, Group: "g", MemberID: id, InstanceID: instance, Reason: &reason,
+		SessionTimeoutMillis: 45_000, RebalanceTimeoutMillis: 20_000, ProtocolType: consumerType,
+		Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: subscription.AppendTo(nil)}}}
+	h.do(func(m *Machine) coordinator.Effects { return m.JoinGroup(h.now, 1, testClient(name), q) })
+}
+
+func (h *harness) syncAs(ids ...string) {
+	for _, id := range ids {
 		h.do(func(m *Machine) coordinator.Effects {
-			return m.JoinGroup(h.now, 1, testClient(name), &kmsg.JoinGroupRequest{Version: 3, Group: "g", MemberID: id,
-				SessionTimeoutMillis: 45_000, RebalanceTimeoutMillis: 20_000, ProtocolType: consumerType, Reason: &reason,
-				Protocols: []kmsg.JoinGroupRequestProtocol{{Name: "range", Metadata: subscription.AppendTo(nil)}}})
+			return m.SyncGroup(h.now, 1, &kmsg.SyncGroupRequest{Group: "g", MemberID: id,
+				Generation: m.groups["g"].classic.generation})
 		})
 	}
-	sync := func(ids ...string) {
-		for _, id := range ids {
-			h.do(func(m *Machine) coordinator.Effects {
-				return m.SyncGroup(h.now, 1, &kmsg.SyncGroupRequest{Group: "g", MemberID: id,
-					Generation: m.groups["g"].classic.generation})
-			})
-		}
-	}
+}
+
+func TestClassicRebalances(t *testing.T) {
+	h := newHarness(t, testConfig())
+	join := func(name, id, reason string, topics ...string) { h.joinAs(name, id, nil, reason, topics...) }
+	sync := h.syncAs
 	join("a", "", "start", "t")
 	join("b", "", "", "t")
 	h.advance(6000, nil)
@@ -142,25 +145,29 @@ func TestClassicRebalances(t *testing.T) {
 	h.wantRebalances(`joined d@10.0.0.1 "" +0, interrupted in 1s, waited for ""`)
 }
 
+func (h *harness) setPartitions(partitions int32) {
+	h.md = h.md.with("t", 1, partitions)
+	h.do(func(m *Machine) coordinator.Effects { return m.MetadataChanged(h.now, h.md) })
+}
+
+// confirmAssignment sends the heartbeat of a consumer that owns what it was assigned.
+func (h *harness) confirmAssignment(id string) {
+	q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
+	q.Version, q.Group, q.MemberID, q.RebalanceTimeoutMillis = 1, "g", id, 20_000
+	q.SubscribedTopicNames, q.Topics = []string{"t"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
+	if g := h.m.groups["g"]; g != nil && g.consumer.member(id) != nil {
+		q.MemberEpoch = g.consumer.member(id).epoch
+		for _, a := range g.consumer.member(id).assigned {
+			q.Topics = append(q.Topics, kmsg.ConsumerGroupHeartbeatRequestTopic{TopicID: a.topic, Partitions: a.partitions})
+		}
+	}
+	h.do(func(m *Machine) coordinator.Effects { return m.ConsumerGroupHeartbeat(h.now, 1, testClient(id), q) })
+}
+
 // The member that joins is the last to get its partitions, but the group waits for their owner.
 func TestConsumerRebalances(t *testing.T) {
 	h := newHarness(t, testConfig())
-	addTopic := func(partitions int32) {
-		h.md = h.md.with("t", 1, partitions)
-		h.do(func(m *Machine) coordinator.Effects { return m.MetadataChanged(h.now, h.md) })
-	}
-	heartbeat := func(id string) { // confirms the assignment that the member has got
-		q := kmsg.NewPtrConsumerGroupHeartbeatRequest()
-		q.Version, q.Group, q.MemberID, q.RebalanceTimeoutMillis = 1, "g", id, 20_000
-		q.SubscribedTopicNames, q.Topics = []string{"t"}, []kmsg.ConsumerGroupHeartbeatRequestTopic{}
-		if g := h.m.groups["g"]; g != nil && g.consumer.member(id) != nil {
-			q.MemberEpoch = g.consumer.member(id).epoch
-			for _, a := range g.consumer.member(id).assigned {
-				q.Topics = append(q.Topics, kmsg.ConsumerGroupHeartbeatRequestTopic{TopicID: a.topic, Partitions: a.partitions})
-			}
-		}
-		h.do(func(m *Machine) coordinator.Effects { return m.ConsumerGroupHeartbeat(h.now, 1, testClient(id), q) })
-	}
+	addTopic, heartbeat := h.setPartitions, h.confirmAssignment
 	addTopic(2)
 	heartbeat("a")
 	for _, id := range []string{"b", "a", "a", "b"} {
@@ -197,4 +204,55 @@ func TestShareRebalances(t *testing.T) {
 	heartbeat("b", h.m.groups["g"].share.member("b").epoch)
 	h.wantRebalances(`joined a@10.0.0.1 "" +0, completed in 0s, waited for ""`,
 		`joined b@10.0.0.1 "" +1, completed in 4s, waited for "b"`)
+}
+
+// After a member has held up a rebalance, the others need a moment too. They are not to blame.
+func TestRebalanceNamesLongestWait(t *testing.T) {
+	t.Run("consumer", func(t *testing.T) {
+		h := newHarness(t, testConfig())
+		h.setPartitions(6)
+		for _, id := range []string{"a", "paused", "a", "a", "paused"} {
+			h.confirmAssignment(id)
+		}
+		h.history = testHistory{}
+		for range 13 {
+			h.confirmAssignment("c")
+			h.confirmAssignment("a")
+			h.advance(4000, nil)
+		}
+		h.confirmAssignment("c")
+		h.wantRebalances(`joined c@10.0.0.1 "" +1, completed in 48s, waited for "paused"`)
+	})
+	start := func(t *testing.T) *harness {
+		h := newHarness(t, testConfig())
+		h.joinAs("leader", "", nil, "", "t")
+		h.joinAs("static", "", new("static"), "", "t")
+		h.advance(6000, nil)
+		return h
+	}
+	t.Run("static member", func(t *testing.T) {
+		h := start(t)
+		h.syncAs("leader-1", "static-1")
+		h.history = testHistory{}
+		h.joinAs("c", "", nil, "", "t")
+		h.advance(1000, nil)
+		h.joinAs("leader", "leader-1", nil, "", "t")
+		h.advance(19_000, nil)
+		h.syncAs("leader-1")
+		h.wantRebalances(`joined c@10.0.0.1 "" +0, completed in 20s, waited for "static"`)
+	})
+	t.Run("slow leader", func(t *testing.T) {
+		h := start(t)
+		h.advance(9000, nil)
+		h.syncAs("leader-1")
+		h.wantRebalances(`joined leader@10.0.0.1 "" +1, completed in 15s, waited for "leader"`)
+	})
+	t.Run("stuck leader", func(t *testing.T) {
+		h := start(t)
+		h.syncAs("static-1")
+		h.advance(21_000, nil)
+		h.joinAs("static", "static-1", new("static"), "", "t")
+		h.syncAs("static-1")
+		h.wantRebalances(`joined leader@10.0.0.1 "" +2, completed in 27s, waited for "leader"`)
+	})
 }
