@@ -16,7 +16,7 @@ import (
 const (
 	// maxAged limits the partitions from which FindOldestUnread fetches, because the console repeats it.
 	maxAged = 200
-	// agedAtOnce is the number of concurrent fetches.
+	// agedAtOnce is the number of concurrent fetches from one broker, so a stalled one delays no others.
 	agedAtOnce = 8
 )
 
@@ -40,19 +40,22 @@ func (c *Client) FindOldestUnread(ctx context.Context, l *GroupLag) (oldest time
 		behind, err = behind[:maxAged], fmt.Errorf("only the %d partitions with the highest lag were read", maxAged)
 	}
 	readers := map[string]func() (*Reader, error){}
-	failures, slots := make([]error, len(behind)), make(chan struct{}, agedAtOnce)
+	failures := make([]error, len(behind))
+	var slotsByLeader sync.Map
 	var running sync.WaitGroup
 	for i, p := range behind {
 		if readers[p.Topic] == nil {
 			readers[p.Topic] = sync.OnceValues(func() (*Reader, error) { return c.batchReader(ctx, p.Topic) })
 		}
 		reader := readers[p.Topic]
-		slots <- struct{}{}
 		running.Go(func() {
-			defer func() { <-slots }()
 			r, err := reader()
 			if err == nil {
+				found, _ := slotsByLeader.LoadOrStore(r.metadata()[p.Partition].Leader, make(chan struct{}, agedAtOnce))
+				slots := found.(chan struct{})
+				slots <- struct{}{}
 				p.OldestUnread, err = r.firstTimestamp(ctx, p.Partition, p.Committed, p.End)
+				<-slots
 			}
 			if err != nil {
 				failures[i] = fmt.Errorf("cannot read partition %d of topic %s: %w", p.Partition, p.Topic, err)
@@ -60,12 +63,12 @@ func (c *Client) FindOldestUnread(ctx context.Context, l *GroupLag) (oldest time
 		})
 	}
 	running.Wait()
-	for i, p := range behind {
-		if err = cmp.Or(err, failures[i]); !p.OldestUnread.IsZero() && (oldest.IsZero() || p.OldestUnread.Before(oldest)) {
+	for _, p := range behind {
+		if !p.OldestUnread.IsZero() && (oldest.IsZero() || p.OldestUnread.Before(oldest)) {
 			oldest = p.OldestUnread
 		}
 	}
-	return oldest, err
+	return oldest, cmp.Or(cmp.Or(failures...), err)
 }
 
 // batchReader returns a reader that fetches one batch at a time. It checks the permission first,

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -46,13 +45,27 @@ func (c *Client) Rebalances(ctx context.Context, group string) (all []grouphisto
 				r = <-results[i]
 			}
 		}
-		if all = append(all, r.list...); r.err != nil {
-			err = errors.Join(err, fmt.Errorf("broker %d: %w", b.ID, r.err))
+		if all = appendNew(all, r.list); r.err != nil {
+			failure := fmt.Errorf("broker %d: %w", b.ID, r.err)
+			if err != nil { // on one line, unlike errors.Join
+				failure = fmt.Errorf("%w; %w", err, failure)
+			}
+			err = failure
 		}
 	}
 	slices.Reverse(all)
 	slices.SortStableFunc(all, func(a, b grouphistory.Rebalance) int { return b.Began.Compare(a.Began) })
 	return all[:min(len(all), grouphistory.Kept)], err
+}
+
+// appendNew adds the rebalances that no other broker has reported. A proxy with a single address
+// sends the requests for all brokers to the coordinator.
+func appendNew(all, list []grouphistory.Rebalance) []grouphistory.Rebalance {
+	return append(all, slices.DeleteFunc(list, func(r grouphistory.Rebalance) bool {
+		return slices.ContainsFunc(all, func(x grouphistory.Rebalance) bool {
+			return x.Began.Equal(r.Began) && x.Cause == r.Cause && x.Member == r.Member
+		})
+	})...)
 }
 
 func (c *Client) rebalancesAt(ctx context.Context, broker int32, group string) ([]grouphistory.Rebalance, error) {

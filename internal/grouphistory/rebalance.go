@@ -38,6 +38,15 @@ func NewMember(id, clientID, host string) Member {
 	return Member{Clip(id), Clip(clientID), strings.TrimPrefix(host, "/")}
 }
 
+// ShortID returns the end of the member id. It tells apart the instances of an application, which
+// often share their client id and host.
+func (m Member) ShortID() string {
+	if id := []rune(m.ID); len(id) > 4 {
+		return "…" + string(id[len(id)-4:])
+	}
+	return m.ID
+}
+
 // maxText is the length to which Kafka's Java client cuts its reasons.
 const maxText = 255
 
@@ -58,7 +67,7 @@ type Rebalance struct {
 	// Further counts the changes that came during the rebalance, and so became part of it.
 	Further    int   `json:"furtherChanges,omitempty"`
 	DurationMs int64 `json:"durationMs"`
-	// WaitedFor is the last member for which the group had to wait, or zero.
+	// WaitedFor is the member for which the group waited longest, or waits now. It can be zero.
 	WaitedFor Member `json:"waitedFor,omitzero"`
 	State     State  `json:"state"`
 }

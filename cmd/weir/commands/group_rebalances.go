@@ -16,7 +16,7 @@ func rebalanceTable(list []grouphistory.Rebalance) *table {
 		if m.ID == "" {
 			return "-"
 		}
-		return escapeHidden(m.ClientID + "@" + m.Host)
+		return escapeHidden(m.ClientID + "@" + m.Host + " " + m.ShortID())
 	}
 	for _, r := range list {
 		duration, cause := r.Duration().String(), r.Cause.Explain()

@@ -3,11 +3,14 @@ package commands
 import (
 	"context"
 	"encoding/json"
-	"strings"
+	"errors"
+	"fmt"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -53,8 +56,11 @@ func TestRebalancesOfGroup(t *testing.T) {
 	kafka := brokertest.Control(t, cluster)
 	sh := shell{t, Options{Server: cluster.Broker(1).Addr()}}
 	sh.joinBilling("shop\x1b[2J", "first\nstart")
-	sh.contains(sh.session(showBilling), " recent rebalance", ` (running)  shop\x1b[2J@127.0.0.1  shop\x1b[2J@127.0.0.1  `+
-		`the member joined: "first\nstart"`)
+	var r []grouphistory.Rebalance
+	sh.await("the rebalance is reported", func() bool { r = sh.billing().Rebalances; return len(r) > 0 })
+	name := func(m grouphistory.Member) string { return `shop\x1b[2J@127.0.0.1 …` + m.ID[len(m.ID)-4:] + "  " }
+	sh.contains(sh.session(showBilling), " recent rebalance",
+		" (running)  "+name(r[0].Member)+name(r[0].WaitedFor)+`the member joined: "first\nstart"`)
 
 	// The former coordinator keeps its rebalance.
 	if _, err := kafka.API.MoveLeader(testwait.Context(t), "__consumer_offsets", 0, nil); err != nil {
@@ -68,12 +74,42 @@ func TestRebalancesOfGroup(t *testing.T) {
 			got[last].Reason == "first\nstart" && got[last].State == grouphistory.Interrupted
 	})
 
-	kafka.Inject(brokertest.Fault{Keys: []string{"DescribeGroups"}, Broker: new(int32(2)), Error: "GROUP_AUTHORIZATION_FAILED"})
+	for _, id := range []int32{2, 3} {
+		kafka.Inject(brokertest.Fault{Keys: []string{"DescribeGroups"}, Broker: &id, Error: "GROUP_AUTHORIZATION_FAILED"})
+	}
 	sh.session(func(ctx context.Context, s *Session) error {
-		if _, err := s.Client.Rebalances(ctx, "billing"); err == nil || !strings.HasPrefix(err.Error(), "broker 2: ") {
-			t.Errorf("got the error %v, want one that names broker 2", err)
+		want := fmt.Sprintf("broker 2: %v; broker 3: %[1]v", kerr.GroupAuthorizationFailed)
+		if _, err := s.Client.Rebalances(ctx, "billing"); err == nil || err.Error() != want {
+			t.Errorf("got the error %v, want %s", err, want)
 		}
 		return nil
+	})
+}
+
+func TestStalledBrokerDoesNotHideOtherAges(t *testing.T) {
+	t.Parallel()
+	cluster := brokertest.StartCluster(t, 2)
+	kafka := brokertest.Control(t, cluster)
+	var lag client.GroupLag
+	for i, topic := range []string{"stalled", "healthy"} {
+		kafka.Produce(topic, brokertest.NewRecord{})
+		if _, err := kafka.API.MoveLeader(testwait.Context(t), topic, 0, new(int32(i+1))); err != nil {
+			t.Fatal(err)
+		}
+		lag.Partitions = append(lag.Partitions, slices.Repeat([]client.GroupPartition{{Topic: topic, End: 1, Lag: 1}}, 20)...)
+	}
+	stall := kafka.Inject(brokertest.Fault{Keys: []string{"Fetch"}, Topic: "stalled", Delay: time.Hour, Times: -1})
+	sh, limit := shell{t, Options{Server: cluster.Broker(1).Addr()}}, 50*time.Millisecond
+	sh.await("the healthy broker is read", func() (isRead bool) {
+		sh.session(func(ctx context.Context, s *Session) error {
+			limit = min(2*limit, time.Minute) // a busy machine needs longer
+			ctx, cancel := context.WithTimeout(ctx, limit)
+			defer cancel()
+			oldest, err := s.Client.FindOldestUnread(ctx, &lag)
+			isRead = !oldest.IsZero() && err != nil
+			return nil
+		})
+		return isRead && stall.Hits() > 0
 	})
 }
 
@@ -146,4 +182,14 @@ func TestOldestUnreadRecord(t *testing.T) {
 	kafka.Inject(brokertest.Fault{Keys: []string{"Fetch"}, Topic: "t", Error: "CORRUPT_MESSAGE"})
 	sh.contains(sh.try("", showBilling), "warning: the age of the oldest unread record is not known exactly: "+
 		"cannot read partition 0 of topic t: CORRUPT_MESSAGE")
+
+	// A doubt about another partition must not hide the failure.
+	kafka.Inject(brokertest.Fault{Keys: []string{"Fetch"}, Topic: "t", Error: "CORRUPT_MESSAGE"})
+	sh.session(func(ctx context.Context, s *Session) error {
+		l := &client.GroupLag{Unknown: 1, Partitions: []client.GroupPartition{{Topic: "t", Committed: 2, End: 3, Lag: 1}}}
+		if _, err := s.Client.FindOldestUnread(ctx, l); !errors.Is(err, kerr.CorruptMessage) {
+			t.Errorf("got the error %v, want that of the fetch", err)
+		}
+		return nil
+	})
 }

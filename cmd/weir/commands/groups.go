@@ -124,7 +124,7 @@ func (s *Session) Group(ctx context.Context, name string) error {
 		t.title += "; " + doubt
 	}
 	oldest, err := s.Client.FindOldestUnread(ctx, l)
-	if t.title += describeAge(oldest, err == nil); err != nil && doubt == "" {
+	if t.title += describeAge(oldest, err == nil); err != nil && err.Error() != doubt {
 		s.warn("the age of the oldest unread record is not known exactly: %v", err)
 	}
 	rebalances, err := s.Client.Rebalances(ctx, name)
