@@ -49,6 +49,14 @@ test("records have headers and timestamps", async () => {
   assert.deepEqual(await weir.records("orders.dlq", { missingOk: true }), []);
 });
 
+test("records without keys keep their order", async () => {
+  await weir.createTopic("orders", { partitions: 2 });
+  for (const value of "abc") {
+    await weir.produce("orders", value);
+  }
+  assert.equal((await weir.records("orders")).map((r) => r.value).join(""), "abc");
+});
+
 test("partitioners", async () => {
   await weir.createTopic("orders", { partitions: 7 });
   const crc32 = 0xe8b7be43; // of "a"

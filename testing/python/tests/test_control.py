@@ -57,6 +57,13 @@ def test_records_have_headers_and_timestamps(kafka_broker: Weir) -> None:
     assert kafka_broker.records("orders.dlq", missing_ok=True) == []
 
 
+def test_records_without_keys_keep_their_order(kafka_broker: Weir) -> None:
+    kafka_broker.create_topic("orders", 2)
+    for value in "abc":
+        kafka_broker.produce("orders", value)
+    assert [r.value for r in kafka_broker.records("orders")] == [b"a", b"b", b"c"]
+
+
 def test_crc32_places_keys_as_librdkafka_does(kafka_broker: Weir) -> None:
     kafka_broker.create_topic("orders", 7)
     producer = Producer(kafka_broker.client_config)

@@ -162,12 +162,18 @@ def test_fault_that_never_fires_fails_its_test(pytester: pytest.Pytester) -> Non
         def test_skipped(broken):
             pytest.skip("its fault cannot fire")
 
+        def test_subtest(kafka_server, subtests):
+            kafka_server.fault("Produce", disconnect=True)
+            with subtests.test():
+                pytest.skip("the next subtest needs the fault")
+            assert kafka_server.faults()
+
         def test_next(kafka_server):
             assert kafka_server.faults() == []
         """
     )
     result = pytester.runpytest_subprocess("-vv")
-    result.assert_outcomes(passed=2, failed=3, errors=1, skipped=1)
+    result.assert_outcomes(passed=3, failed=3, errors=1, skipped=2)
     result.stdout.fnmatch_lines_random(
         [
             "FAILED *::test_left - *never fired*Produce*",
@@ -176,3 +182,28 @@ def test_fault_that_never_fires_fails_its_test(pytester: pytest.Pytester) -> Non
             "FAILED *::test_earlier_failure_with_own_broker - KeyError",
         ]
     )
+
+
+def test_stopped_broker_runs_again_before_teardown(pytester: pytest.Pytester) -> None:
+    pytester.makepyfile(
+        """
+        import pytest
+
+        @pytest.fixture
+        def app(kafka_broker):
+            yield
+            kafka_broker.produce("orders", "last words")
+
+        def test_failed(kafka_broker, app):
+            kafka_broker.stop_broker()
+            raise KeyError
+
+        def test_without_reset(kafka_server):
+            kafka_server.create_topic()
+
+        def test_started_again(kafka_broker, app):
+            kafka_broker.stop_broker(1)
+            kafka_broker.start_broker()
+        """
+    )
+    pytester.runpytest_subprocess().assert_outcomes(passed=2, failed=1)

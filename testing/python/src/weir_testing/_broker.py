@@ -55,6 +55,7 @@ class Weir:
         self._process = process
         self._proxy = RestProxy(self.rest_url) if self.rest_url else None
         self._api = Control(self.control_url) if self.control_url else None
+        self._stopped: set[int | None] = set()  # the arguments of stop_broker
 
     @classmethod
     def start(
@@ -173,6 +174,8 @@ class Weir:
         if not self._api:
             proxy = self._rest(timestamp=timestamp, partitioner=partitioner)
             return proxy.produce(topic, value, key, pairs, partition)
+        if key is None and partition is None:
+            partition = 0  # otherwise they would be spread, and records() would change their order
         record = {
             "key_base64": encode(key),
             "value_base64": encode(value),
@@ -292,6 +295,7 @@ class Weir:
     def stop_broker(self, broker: int | None = None, *, crash: bool = False) -> None:
         """Stop one broker or all, and return when the others have taken over."""
         self._control("stop_broker()").call("brokers/stop", broker=broker, crash=crash)
+        self._stopped.add(broker)
 
     def start_broker(self, broker: int | None = None) -> None:
         """Start one stopped broker or all, with the same ports and data."""
@@ -334,6 +338,7 @@ class Weir:
 
         :raises AssertionError: after the broker has stopped, if a fault never fired
         """
+        self._stopped.clear()
         try:
             remove_all(added_through(self._api))
         finally:
@@ -352,6 +357,10 @@ class Weir:
         if error is not None:
             remove_all(added_through(self._api), has_failed=True)
         self.stop()
+
+    def _start_stopped(self) -> None:
+        while self._stopped:
+            self.start_broker(self._stopped.pop())
 
     def _control(self, feature: str) -> Control:
         if not self._api:

@@ -18,6 +18,7 @@ from weir_testing._errors import WeirError
 _logs = pytest.StashKey[dict[_process.Log, int]]()
 _faults_before_setup = pytest.StashKey[list[_fault.Fault]]()
 _faults_before_call = pytest.StashKey[list[_fault.Fault]]()
+_broker = pytest.StashKey[Weir]()
 _SECTION = "log of the Kafka broker"
 
 
@@ -41,7 +42,9 @@ def kafka_server(pytestconfig: pytest.Config) -> Iterator[Weir]:
 
 
 @pytest.fixture
-def kafka_broker(kafka_server: Weir, pytestconfig: pytest.Config) -> Iterator[Weir]:
+def kafka_broker(
+    kafka_server: Weir, pytestconfig: pytest.Config, request: pytest.FixtureRequest
+) -> Iterator[Weir]:
     """A Kafka broker that has only the topics and records of ``kafka_fixtures``."""
     if kafka_server.reset_url and not pytestconfig.getini("kafka_shared"):
         workers = getattr(pytestconfig, "workerinput", {}).get("workercount", 1)
@@ -53,6 +56,7 @@ def kafka_broker(kafka_server: Weir, pytestconfig: pytest.Config) -> Iterator[We
             )
         else:
             kafka_server.reset(all_members=pytestconfig.getini("kafka_reset_all_members"))
+    request.node.stash[_broker] = kafka_server
     before = list(_fault.active)
     yield kafka_server
     _fault.remove_all(f for f in _fault.added_through(kafka_server._api) if f not in before)
@@ -133,11 +137,21 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
     report: pytest.TestReport = (yield).get_result()
     if report.when == "setup":
         item.stash[_faults_before_call] = list(_fault.active)
+        if _broker in item.stash:
+            # The last finalizer runs first, so fixtures can close their clients without a timeout.
+            item.addfinalizer(item.stash[_broker]._start_stopped)
     if not report.passed:
         # The test has ended early, so its faults may have had no chance to fire.
         for fault in _faults_since(item, _faults_before_setup):
             fault.optional = True
-        _fault.remove_all(_faults_since(item, _faults_before_call), has_failed=True)
+
+        def remove() -> None:
+            _fault.remove_all(_faults_since(item, _faults_before_call), has_failed=True)
+
+        if report.when == "call":
+            item.addfinalizer(remove)  # after the report of a subtest, the test continues
+        else:
+            remove()
     if report.failed:
         lengths = item.stash.get(_logs, {})  # empty if another plugin has refused the test
         for process in _process.processes:
