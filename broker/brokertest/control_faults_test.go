@@ -160,7 +160,7 @@ func TestFetchFaultInASession(t *testing.T) {
 	c := Control(t, b)
 	Reset(t, b) // an injected error must not count as a sign of this reset
 	c.CreateTopic(Topic{Name: "orders", Partitions: 2})
-	c.Produce("orders", NewRecord{}, NewRecord{})
+	c.Produce("orders", NewRecord{}, NewRecord{Partition: new(int32(1))})
 	conn := dialPlain(t, b)
 	q := kmsg.NewPtrFetchRequest()
 	q.Version, q.ReplicaID, q.SessionEpoch, q.MinBytes = 12, -1, 0, 1
@@ -193,7 +193,7 @@ func TestFetchFaultInASession(t *testing.T) {
 	conn.send(q)
 	begun.Wait(1)
 	c.Inject(Fault{Keys: []string{"Fetch"}, Topic: "orders", Partition: new(int32(1)), Error: "NOT_LEADER_OR_FOLLOWER"})
-	c.Produce("orders", NewRecord{}, NewRecord{})
+	c.Produce("orders", NewRecord{}, NewRecord{Partition: new(int32(1))})
 	for _, topic := range conn.receive(q).(*kmsg.FetchResponse).Topics {
 		for _, p := range topic.Partitions {
 			if len(p.RecordBatches) > 0 {

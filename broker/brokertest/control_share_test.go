@@ -128,7 +128,7 @@ func TestShareFaults(t *testing.T) {
 	begun.Wait(1)
 	c.Inject(Fault{Keys: []string{"ShareFetch"}, Group: "s", Topic: "a", Partition: new(int32(1)),
 		Error: "NOT_LEADER_OR_FOLLOWER"})
-	c.Produce("a", NewRecord{}, NewRecord{})
+	c.Produce("a", NewRecord{}, NewRecord{Partition: new(int32(1))})
 	want(s.events(s.receive(q)))
 	want(s.events(s.call(s.request(time.Hour, 0, 1))), "0: offset 1", "1: errors 6, 6")
 	want(s.events(s.call(s.request(time.Hour))), "1: offset 1")

@@ -52,7 +52,6 @@ type Control struct {
 
 	mu      sync.Mutex
 	created map[string]bool // topics of CreateTopic since the last reset
-	turn    int64           // records without a key since then
 }
 
 // New returns the control API of a process whose brokers use faults.
@@ -68,7 +67,6 @@ func (c *Control) Forget() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	clear(c.created)
-	c.turn = 0
 }
 
 // statusError is an error with its HTTP status. An error without one is a rejection by the broker.

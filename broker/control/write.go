@@ -18,7 +18,7 @@ import (
 type NewRecord struct {
 	Key, Value []byte // nil for null
 	Headers    []Header
-	Partition  *int32 // nil: the key chooses it, or all partitions take turns
+	Partition  *int32 // nil: the key chooses it; 0 without a key
 	Timestamp  *int64 // in milliseconds since 1970; nil for now
 }
 
@@ -65,7 +65,7 @@ func (c *Control) Write(ctx context.Context, topic string, by Partitioner, recor
 		if r.Timestamp != nil && *r.Timestamp < 0 {
 			return nil, invalid("record %d: the timestamp %d is before 1970", i+1, *r.Timestamp)
 		}
-		p := c.partitionOf(r, by, int32(len(byPartition)))
+		p := partitionOf(r, by, int32(len(byPartition)))
 		byPartition[p] = append(byPartition[p], i)
 	}
 	done, now := 0, v.server.Now().UnixMilli()
@@ -110,7 +110,7 @@ func (c *Control) ensureTopic(ctx context.Context, topic string) (v view, err er
 	return v, err
 }
 
-func (c *Control) partitionOf(r NewRecord, by Partitioner, partitions int32) int32 {
+func partitionOf(r NewRecord, by Partitioner, partitions int32) int32 {
 	switch {
 	case r.Partition != nil:
 		return *r.Partition
@@ -119,10 +119,7 @@ func (c *Control) partitionOf(r NewRecord, by Partitioner, partitions int32) int
 	case r.Key != nil:
 		return fixtures.PartitionOf(r.Key, partitions)
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.turn++
-	return int32((c.turn - 1) % int64(partitions))
+	return 0 // reads are by partition, so spreading the records would change their order
 }
 
 // buildBatch returns a batch of the first n records that indexes names.

@@ -180,8 +180,7 @@ export class Weir {
       key_base64: encode(key),
       value_base64: encode(value),
       headerList: headerList(options).map(([name, data]) => ({ name, valueBase64: encode(data) })),
-      // Records without a key would be spread, and records() would change their order.
-      partition: partition ?? (key === undefined || key === null ? 0 : undefined),
+      partition,
       timestamp,
     };
     const fields = { topic, records: [record], partitioner };

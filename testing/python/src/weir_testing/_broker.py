@@ -174,8 +174,6 @@ class Weir:
         if not self._api:
             proxy = self._rest(timestamp=timestamp, partitioner=partitioner)
             return proxy.produce(topic, value, key, pairs, partition)
-        if key is None and partition is None:
-            partition = 0  # otherwise they would be spread, and records() would change their order
         record = {
             "key_base64": encode(key),
             "value_base64": encode(value),
