@@ -201,10 +201,11 @@ func (f *fetcher) handleRecords(p *followedPartition, a *protocol.FetchedPartiti
 	a.Records = intact
 	p.isAtDamage = p.isAtDamage && len(intact) == 0
 	var r *replica
+	var log Log
 	var refusal protocol.Code
 	limited := false
 	code, _ := f.m.changeReplica(p.id, func(found *replica, effects *partition.Effects) {
-		r = found
+		r, log = found, found.log
 		refusal, err = f.storeRecords(p, a, set, r, effects)
 		limited = r.topic.throttledAsFollower.contains(p.id.Partition)
 	})
@@ -215,6 +216,7 @@ func (f *fetcher) handleRecords(p *followedPartition, a *protocol.FetchedPartiti
 	code = refusal
 	if f.key.paced {
 		f.m.fetchers.pacer.count(f.m.steadyMs(), len(a.Records))
+		f.syncCopy(p, log, len(a.Records))
 	}
 	if limited {
 		f.m.throttles.follower.countBytes(f.m.nowMs(), len(a.Records))

@@ -61,3 +61,21 @@ func (f *fetcher) syncRecords() {
 	clear(f.unsynced)
 	f.unsynced = f.unsynced[:0]
 }
+
+// copySyncBytes is how much a move copies between two syncs.
+const copySyncBytes = 4 << 20
+
+// syncCopy counts n bytes of a replica that is being moved here, and syncs them in small steps in the
+// background. The sync of a whole segment would occupy the disk for so long that producers notice.
+func (f *fetcher) syncCopy(p *followedPartition, log Log, n int) {
+	if p.copied += n; p.copied < copySyncBytes || p.syncs.Load() > 0 {
+		return
+	}
+	p.copied = 0
+	p.syncs.Add(1)
+	upTo := p.offset
+	f.m.fetchers.wg.Go(func() {
+		defer p.syncs.Add(-1)
+		_ = log.Sync(upTo) // nothing waits for it, and a disk error takes the directory offline
+	})
+}

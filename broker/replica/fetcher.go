@@ -59,6 +59,7 @@ type followedPartition struct {
 	isAtDamage  bool // the next batch is corrupt, which was logged
 	failures    int
 	retryMs     int64
+	copied      int // bytes since syncCopy last started a sync
 
 	// Set by the goroutines that sync the log: see syncRecords.
 	syncs      atomic.Int32 // in progress
