@@ -87,7 +87,12 @@ func (m *model) bySize() [][]*partition {
 	}
 	lists := make([][]*partition, len(all))
 	for b, on := range all {
-		slices.SortFunc(on, func(p, q sized) int { return cmp.Or(cmp.Compare(q.size, p.size), p.at-q.at) })
+		slices.SortFunc(on, func(p, q sized) int {
+			if p.size != q.size {
+				return cmp.Compare(q.size, p.size)
+			}
+			return p.at - q.at
+		})
 		lists[b] = make([]*partition, len(on))
 		for i, p := range on {
 			lists[b][i] = &m.partitions[p.at]

@@ -1,7 +1,6 @@
 package balance
 
 import (
-	"cmp"
 	"slices"
 )
 
@@ -86,7 +85,10 @@ func (m *model) even(e evening) (changed bool) {
 	order := slices.Clone(m.open)
 	exhausted := make([]bool, n) // it can get nothing more
 	compare := func(a, b int32) int {
-		return cmp.Or(cmp.Compare(e.count[a], e.count[b]), cmp.Compare(e.second[a], e.second[b]))
+		if e.count[a] != e.count[b] {
+			return int(e.count[a] - e.count[b])
+		}
+		return int(e.second[a] - e.second[b])
 	}
 	for {
 		sortAlmostSorted(order, compare)
@@ -174,7 +176,7 @@ func (m *model) evenTopics() {
 
 // keepsTopicEven reports whether a move makes the replicas of the topic no less even.
 func (p *partition) keepsTopicEven(from, to int32) bool {
-	return p.topic.replicas[from] > p.topic.replicas[to]
+	return p.ofTopic[from] > p.ofTopic[to]
 }
 
 // evenReplicas spreads the replicas of all topics (goal 4). It first takes them from topics of which

@@ -32,13 +32,19 @@ type topic struct {
 	copies     int     // replicas that the plan adds
 }
 
+// partition has the fields that the searches read side by side, because cache misses dominate their time.
 type partition struct {
+	now              []int32
+	inline           [6]int32 // holds now and was, unless they are longer
+	ofTopic          []int32  // topic.replicas
+	topic            *topic
+	Size             int64
+	id               int32
+	fixed            bool // it is never changed
+	Placed, abandons bool
+	was              []int32
+	reason           Reason
 	*Partition
-	topic    *topic
-	id       int32
-	fixed    bool // it is never changed
-	was, now []int32
-	reason   Reason
 }
 
 // none stands for no broker.
@@ -62,21 +68,22 @@ func newModel(c Cluster, goals Goals) *model {
 	for _, b := range c.Brokers {
 		add(b)
 	}
-	partitions, replicas := 0, 0
+	partitions := 0
 	for _, t := range c.Topics {
 		partitions += len(t.Partitions)
-		for _, p := range t.Partitions {
-			replicas += len(p.Replicas)
-		}
 	}
 	m.partitions = make([]partition, 0, partitions)
-	all := make([]int32, 0, 2*replicas)
 	for i := range c.Topics {
 		t := &m.topics[i]
 		t.Topic = &c.Topics[i]
 		for n := range t.Partitions {
 			p := &t.Partitions[n]
-			start := len(all)
+			m.partitions = append(m.partitions, partition{
+				Partition: p, topic: t, id: int32(n), fixed: t.Frozen || p.Moving || p.Offline,
+				Size: p.Size, Placed: p.Placed, abandons: p.Abandoned != nil,
+			})
+			added := &m.partitions[len(m.partitions)-1]
+			all := added.inline[:0]
 			for _, id := range p.Replicas {
 				b, known := index[id]
 				if !known {
@@ -84,12 +91,8 @@ func newModel(c Cluster, goals Goals) *model {
 				}
 				all = append(all, b)
 			}
-			was := slices.Clip(all[start:])
-			all = append(all, was...)
-			m.partitions = append(m.partitions, partition{
-				Partition: p, topic: t, id: int32(n), fixed: t.Frozen || p.Moving || p.Offline,
-				was: was, now: slices.Clip(all[start+len(was):]),
-			})
+			all = append(all, all...)
+			added.now, added.was = slices.Clip(all[:len(p.Replicas)]), slices.Clip(all[len(p.Replicas):])
 		}
 		t.partitions = m.partitions[len(m.partitions)-len(t.Partitions):]
 	}
@@ -107,6 +110,7 @@ func (m *model) count() {
 	}
 	for i := range m.partitions {
 		p := &m.partitions[i]
+		p.ofTopic = p.topic.replicas
 		for at, b := range p.now {
 			m.account(p, b, p.now[:at], 1)
 		}
@@ -174,7 +178,7 @@ func (m *model) mayMove(p *partition, from, to int32, goals Goals) bool {
 }
 
 func (m *model) hasFailed(p *partition, b int32) bool {
-	return p.Abandoned != nil && slices.Contains(p.Abandoned, m.brokers[b].ID)
+	return p.abandons && slices.Contains(p.Abandoned, m.brokers[b].ID)
 }
 
 // inRack counts the replicas of p in the rack of b, without the one on except, and without those
