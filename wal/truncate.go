@@ -204,10 +204,10 @@ func (c cutPoint) publishSegments(l *Log, segs []*segment) {
 	old := segs[c.segIndex]
 	s := newSegment(l, old.index, old.base)
 	next := c.position(old).next
-	if c.pos == 0 {
-		s.base = next
-	} else {
+	if c.pos > 0 {
 		s.firstTs, s.createdMs = old.firstTs, old.createdMs
+	} else if len(c.kept) == 0 { // a gap before the kept batches stays part of the segment
+		s.base = next
 	}
 	s.cum.Store(old.cum.Load())
 	s.after = old.index + uint64(c.entries)

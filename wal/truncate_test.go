@@ -433,3 +433,19 @@ func TestTruncationKeepsStartBeforeGap(t *testing.T) {
 		t.Errorf("the log is [%d, %d), want [0, 0)", l.Start(), l.End())
 	}
 }
+
+// A log that begins with a gap keeps its start if a truncation leaves a part of its first entry.
+func TestTruncationKeepsLeadingGap(t *testing.T) {
+	path := t.TempDir()
+	d := open(t, path, Options{})
+	l := logOf(t, d, "t-0")
+	recs := append(testBatch(4, 1, 100, 1), testBatch(5, 1, 100, 1)...)
+	set := setOf(recs)
+	set.Base = 0
+	if err := errors.Join(l.Append(recs, set), l.TruncateTo(5), FinishLastSegment(l, 5), d.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if l = logOf(t, open(t, path, Options{}), "t-0"); l.Start() != 0 || l.End() != 5 {
+		t.Errorf("the log is [%d, %d) after a restart, want [0, 5)", l.Start(), l.End())
+	}
+}
