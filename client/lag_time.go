@@ -22,7 +22,7 @@ const (
 
 // FindOldestUnread sets OldestUnread of the partitions that have a lag, and returns the oldest of these
 // times, or zero. It fetches one batch of each, which needs the permission Read. An error says why an
-// older record may exist.
+// older record may exist, as does l.Doubt.
 func (c *Client) FindOldestUnread(ctx context.Context, l *GroupLag) (oldest time.Time, err error) {
 	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
@@ -31,9 +31,6 @@ func (c *Client) FindOldestUnread(ctx context.Context, l *GroupLag) (oldest time
 		if l.Partitions[i].Lag > 0 {
 			behind = append(behind, &l.Partitions[i])
 		}
-	}
-	if doubt := l.Doubt(); doubt != "" {
-		err = errors.New(doubt)
 	}
 	if len(behind) > maxAged {
 		slices.SortStableFunc(behind, func(a, b *GroupPartition) int { return cmp.Compare(b.Lag, a.Lag) })

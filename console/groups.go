@@ -135,7 +135,7 @@ type groupPage struct {
 	OutOfOrder bool   // the lag is smaller than the distance between the offsets
 
 	OldestUnread      time.Time // zero if no unread record is known
-	AgeUnknown        string    // why an older record may be unread, or ""
+	AgeUnknown        string    // why not all unread records were examined, or ""
 	Rebalances        []grouphistory.Rebalance
 	RebalancesMissing string // why the list may be incomplete, or ""
 

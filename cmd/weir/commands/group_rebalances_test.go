@@ -25,6 +25,8 @@ func showBilling(ctx context.Context, s *Session) error { return s.Group(ctx, "b
 type billingJSON struct {
 	Partitions []client.GroupPartition
 	Rebalances []grouphistory.Rebalance
+
+	OldestUnreadError, RebalancesError string
 }
 
 func (s shell) billing() (g billingJSON) {
@@ -77,13 +79,7 @@ func TestRebalancesOfGroup(t *testing.T) {
 	for _, id := range []int32{2, 3} {
 		kafka.Inject(brokertest.Fault{Keys: []string{"DescribeGroups"}, Broker: &id, Error: "GROUP_AUTHORIZATION_FAILED"})
 	}
-	sh.session(func(ctx context.Context, s *Session) error {
-		want := fmt.Sprintf("broker 2: %v; broker 3: %[1]v", kerr.GroupAuthorizationFailed)
-		if _, err := s.Client.Rebalances(ctx, "billing"); err == nil || err.Error() != want {
-			t.Errorf("got the error %v, want %s", err, want)
-		}
-		return nil
-	})
+	sh.want(sh.billing().RebalancesError, fmt.Sprintf("broker 2: %v; broker 3: %[1]v", kerr.GroupAuthorizationFailed))
 }
 
 func TestStalledBrokerDoesNotHideOtherAges(t *testing.T) {
@@ -183,12 +179,15 @@ func TestOldestUnreadRecord(t *testing.T) {
 	sh.contains(sh.try("", showBilling), "warning: the age of the oldest unread record is not known exactly: "+
 		"cannot read partition 0 of topic t: CORRUPT_MESSAGE")
 
+	kafka.Inject(brokertest.Fault{Keys: []string{"Fetch"}, Topic: "t", Error: "CORRUPT_MESSAGE"})
+	sh.contains(sh.billing().OldestUnreadError, "cannot read partition 0 of topic t")
+
 	// A doubt about another partition must not hide the failure.
 	kafka.Inject(brokertest.Fault{Keys: []string{"Fetch"}, Topic: "t", Error: "CORRUPT_MESSAGE"})
 	sh.session(func(ctx context.Context, s *Session) error {
 		l := &client.GroupLag{Unknown: 1, Partitions: []client.GroupPartition{{Topic: "t", Committed: 2, End: 3, Lag: 1}}}
 		if _, err := s.Client.FindOldestUnread(ctx, l); !errors.Is(err, kerr.CorruptMessage) {
-			t.Errorf("got the error %v, want that of the fetch", err)
+			t.Errorf("got the error %v, want CORRUPT_MESSAGE", err)
 		}
 		return nil
 	})

@@ -123,12 +123,16 @@ func (s *Session) Group(ctx context.Context, name string) error {
 	if doubt != "" {
 		t.title += "; " + doubt
 	}
+	values := map[string]any{"name": name, "state": group.State}
 	oldest, err := s.Client.FindOldestUnread(ctx, l)
-	if t.title += describeAge(oldest, err == nil); err != nil && err.Error() != doubt {
+	t.title += describeAge(oldest, err == nil && doubt == "")
+	if err != nil {
+		values["oldestUnreadError"] = err.Error()
 		s.warn("the age of the oldest unread record is not known exactly: %v", err)
 	}
 	rebalances, err := s.Client.Rebalances(ctx, name)
 	if err != nil {
+		values["rebalancesError"] = err.Error()
 		s.warn("rebalances may be missing: %v", err)
 	}
 	for _, p := range l.Partitions {
@@ -140,9 +144,9 @@ func (s *Session) Group(ctx context.Context, name string) error {
 			offsetText(p.Lag)})
 	}
 	members, rows := memberTable(l.Members)
-	t.values = map[string]any{"name": name, "state": group.State,
-		"partitions": append([]client.GroupPartition{}, l.Partitions...), "members": rows,
-		"rebalances": append([]grouphistory.Rebalance{}, rebalances...)}
+	values["partitions"], values["members"] = append([]client.GroupPartition{}, l.Partitions...), rows
+	values["rebalances"] = append([]grouphistory.Rebalance{}, rebalances...)
+	t.values = values
 	if len(rebalances) > 0 {
 		t.below = rebalanceTable(rebalances)
 	}
