@@ -105,6 +105,9 @@ func (e elections) electLeader(
 // broker no longer has, and lets the broker create it anew. The old directory may only be unmounted, so
 // this takes a request, and unclean.leader.election.enable is not enough. A broker with an offline
 // directory is left out, because that directory may have the records.
+//
+// An ordinary unclean election must have failed. It accepts any active replica in an online directory,
+// so that proves that no active broker has the partition's directory.
 func (c *Controller) electOnNewDisk(e elections, t *Topic, id int32) *PartitionChangeRecord {
 	for _, r := range t.Partitions[id].Replicas {
 		if e.image.Active(r) && c.sessions[r].allDirsOnline {

@@ -1,8 +1,6 @@
 package balance
 
-import (
-	"slices"
-)
+import "slices"
 
 // evening hands items, replicas or leaderships, from brokers with many to brokers with few.
 type evening struct {

@@ -292,7 +292,7 @@ func TestQueuedMovesGetAnotherTarget(t *testing.T) {
 // The only node with the controller role keeps its vote, as a static voter does.
 func TestRemovedVoterMustKeepRunning(t *testing.T) {
 	if testing.Short() {
-		t.Skip("two brokers")
+		t.Skip("starting a cluster is too slow for -short")
 	}
 	t.Parallel()
 	first := brokertest.Start(t)
