@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
+	"weir/broker/fault"
 	"weir/client"
 	"weir/internal/grouphistory"
 	"weir/internal/testwait"
@@ -26,7 +27,7 @@ type billingJSON struct {
 	Partitions []client.GroupPartition
 	Rebalances []grouphistory.Rebalance
 
-	OldestUnreadError, RebalancesError string
+	OldestUnreadError string
 }
 
 func (s shell) billing() (g billingJSON) {
@@ -77,9 +78,12 @@ func TestRebalancesOfGroup(t *testing.T) {
 	})
 
 	for _, id := range []int32{2, 3} {
-		kafka.Inject(brokertest.Fault{Keys: []string{"DescribeGroups"}, Broker: &id, Error: "GROUP_AUTHORIZATION_FAILED"})
+		kafka.Inject(brokertest.Fault{Keys: []string{"DescribeGroups"}, Broker: &id, Times: fault.Always,
+			Error: "GROUP_AUTHORIZATION_FAILED"})
 	}
-	sh.want(sh.billing().RebalancesError, fmt.Sprintf("broker 2: %v; broker 3: %[1]v", kerr.GroupAuthorizationFailed))
+	sh.JSON = true
+	sh.contains(sh.try("", showBilling),
+		fmt.Sprintf(`"rebalancesError": "broker 2: %v; broker 3: %[1]v"`, kerr.GroupAuthorizationFailed))
 }
 
 func TestStalledBrokerDoesNotHideOtherAges(t *testing.T) {
