@@ -146,7 +146,12 @@ func TestFollowerContinuesAfterRepairOfLeader(t *testing.T) {
 	b.produce(5)
 	testdamage.Value(t, b.dirOf(1), numbered(2))
 	b.restart(3)
-	eventually(t, "the leader is repaired", func() bool { return b.countLogged(`source="broker 2"`) == 1 })
+	eventually(t, "the leader is repaired", func() bool {
+		// Broker 3 has the record only if the leader has stepped back first, so that it came from broker 2.
+		p, _ := b.x.partition("t", 0)
+		return b.countLogged("repaired a damaged segment") == 1 &&
+			(b.countLogged(`source="broker 2"`) == 1 || p.LeaderEpoch > 0 && b.countLogged(`source="broker 3"`) == 1)
+	})
 	b.awaitHealthy()
 	b.checkFiles()
 }
