@@ -105,6 +105,7 @@ func (b *Broker) startCoordinators(isBroker bool) {
 		NodeID:   b.nodeID,
 		Replicas: b.replicas,
 		API:      b.api,
+		Observer: b.api.Observer,
 		Log:      b.log,
 		Now:      b.cfg.Now,
 	}
@@ -130,6 +131,8 @@ func (b *Broker) startCoordinators(isBroker bool) {
 		b.node.Subscribe(b.follower.Apply)
 		b.tasks.start(func() { b.follower.Run(b.ctx) })
 	}
+	b.node.Subscribe(b.api.Observer.Apply)
+	b.tasks.start(func() { b.api.Observer.Run(b.ctx) })
 }
 
 // serveClients lets the server answer clients.
@@ -185,6 +188,7 @@ func (b *Broker) newAPI() *api.Server {
 			NewID:    b.cfg.newUUID,
 			Log:      b.log,
 		}),
+		Observer:       b.newObserver(),
 		Schemas:        openSchemaRegistry(b.settings, &b.cfg, b.log),
 		Now:            b.cfg.Now,
 		Log:            b.loggers.Logger(logging.Requests),

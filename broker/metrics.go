@@ -48,6 +48,7 @@ func (b *Broker) WriteMetrics(ctx context.Context, w io.Writer) error {
 			s.Voters = append(s.Voters, server.ID)
 		}
 	}
+	s.Findings, _ = b.api.Observer.Findings()
 	b.server.Measure(&s)
 	b.logins.Measure(&s)
 	b.replicas.Measure(&s)

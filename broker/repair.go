@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
-	"errors"
 	"fmt"
 
 	"weir/broker/partition"
@@ -35,20 +34,7 @@ func (b *Broker) offerBatches(dst, request []byte, _ stream.Identity) ([]byte, e
 func (b *Broker) askReplica(
 	ctx context.Context, broker int32, q *partition.RepairRequest,
 ) (*partition.RepairOffer, error) {
-	address := b.watcher.Address(broker)
-	if address == "" {
-		return nil, errors.New("its address is unknown")
-	}
-	request, err := json.Marshal(q)
-	if err != nil {
-		return nil, err
-	}
-	nc, err := b.calls.OpenTo(ctx, broker, address)
-	if err != nil {
-		return nil, err
-	}
-	defer nc.Close()
-	body, err := b.calls.Exchange(ctx, nc, append(rpc.NewCall(rpc.Repair), request...))
+	body, err := b.callBroker(ctx, broker, rpc.Repair, q)
 	if err != nil {
 		return nil, err
 	}

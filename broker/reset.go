@@ -163,6 +163,7 @@ func (b *Broker) resetGroups(ctx context.Context, all []*Broker, options ResetOp
 		if err := x.shares.Reset(ctx, shareGroups); err != nil {
 			return fmt.Errorf("share groups: %w", err)
 		}
+		x.api.Observer.Reset()
 	}
 	return nil
 }

@@ -24,34 +24,11 @@ func (c *Client) Rebalances(ctx context.Context, group string) (all []grouphisto
 	if err != nil {
 		return nil, err
 	}
-	type result struct {
-		list []grouphistory.Rebalance
-		err  error
-	}
-	results := make([]chan result, len(brokers))
-	for i, b := range brokers {
-		results[i] = make(chan result, 1)
-		go func() {
-			list, err := c.rebalancesAt(ctx, b.ID, group)
-			results[i] <- result{list, err}
-		}()
-	}
-	for i, b := range brokers {
-		r := result{err: errSilent}
-		select {
-		case r = <-results[i]:
-		case <-ctx.Done(): // kgo ignores the context until a new connection has responded
-			if len(results[i]) > 0 {
-				r = <-results[i]
-			}
-		}
-		if all = appendNew(all, r.list); r.err != nil {
-			failure := fmt.Errorf("broker %d: %w", b.ID, r.err)
-			if err != nil { // on one line, unlike errors.Join
-				failure = fmt.Errorf("%w; %w", err, failure)
-			}
-			err = failure
-		}
+	lists, err := askEach(ctx, brokers, func(id int32) ([]grouphistory.Rebalance, error) {
+		return c.rebalancesAt(ctx, id, group)
+	})
+	for _, list := range lists {
+		all = appendNew(all, list)
 	}
 	slices.Reverse(all)
 	slices.SortStableFunc(all, func(a, b grouphistory.Rebalance) int { return b.Began.Compare(a.Began) })

@@ -78,7 +78,7 @@ var (
 		groupsTable, coordinatorsTable,
 		transactionsTable, securityTable, saslTable, remoteTable, metricsTable, httpTable,
 		restTable, loggerTable, schemasTable, emulationTable, branchTable,
-		followTable,
+		followTable, findingsTable,
 	}
 	topicTables = [...][]Setting{topicTable, schemaTopicTable, branchTopicTable,
 		followTopicTable}

@@ -53,6 +53,7 @@ var SupportedFeatures = []FeatureRange{
 	{Name: StreamsVersion, Min: 0, Max: 1},     // streams groups (KIP-1071)
 	{Name: TransactionVersion, Min: 0, Max: 2}, // KIP-890
 	{Name: BalanceVersion, Min: 0, Max: 1},
+	{Name: FindingsVersion, Min: 0, Max: 1},
 	{Name: FollowVersion, Min: 0, Max: 1},
 	{Name: HealingVersion, Min: 0, Max: 1},
 	{Name: SecurityVersion, Min: 0, Max: 1},
@@ -100,9 +101,14 @@ func MissingFeatures(m *Image, s *config.Static) []Record {
 	return records
 }
 
+// FindingsVersion is the feature of the call with which brokers exchange facts about clients. They make
+// it once AllSupport it. No record needs it, so it is never finalized.
+const FindingsVersion = "weir.findings.version"
+
 // IsOnDemand reports whether the first record that needs a feature finalizes it.
 func IsOnDemand(name string) bool {
-	return name == SecurityVersion || name == FollowVersion || name == HealingVersion || name == BalanceVersion
+	return name == SecurityVersion || name == FollowVersion || name == HealingVersion || name == BalanceVersion ||
+		name == FindingsVersion
 }
 
 // unifyMinISR gives all brokers the same min.insync.replicas, which eligible leader replicas

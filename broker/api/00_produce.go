@@ -50,11 +50,16 @@ func produce(s *Server, c *Call, q *kmsg.ProduceRequest) (Response, error) {
 
 // appendAll appends the records of all partitions and encodes the results.
 func (o *produceOp) appendAll(call *Call, q *kmsg.ProduceRequest) {
+	conn := o.s.observed(call)
 	for i := range q.Topics {
 		topic := &q.Topics[i]
 		o.encoder.Topic(topic.Topic, topic.TopicID, len(topic.Partitions))
 		for j := range topic.Partitions {
-			o.append(i, j, &topic.Partitions[j])
+			p := &topic.Partitions[j]
+			o.append(i, j, p)
+			if conn != nil && o.result.Code == protocol.None {
+				o.s.Observer.Produced(conn, o.topics[i].topic, p.Partition, o.result.BaseOffset, p.Records, q.TransactionID)
+			}
 		}
 	}
 	o.frame = o.encoder.Finish(0, o.leaderEndpoints(o.s.Image(), call.Session.ListenerName))

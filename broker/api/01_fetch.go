@@ -47,6 +47,9 @@ func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
 	if q.IsolationLevel != 0 && q.IsolationLevel != 1 {
 		return o.unparsableResponse(c, q), nil
 	}
+	if !o.follower {
+		s.observeFetch(c, q)
+	}
 	if code := s.Sessions.Begin(&o.fetch, o.sessionRequest(c, q),
 		steady.Ms(s.Now())); code != protocol.None {
 		o.reset()

@@ -94,6 +94,9 @@ func listOffsets(server *Server, call *Call, q *kmsg.ListOffsetsRequest) (Respon
 				if !search.run() {
 					later = append(later, search)
 				}
+				if q.ReplicaID < 0 {
+					server.observeLookup(call, topic.Name, p.Timestamp, rp)
+				}
 			}
 		}
 		resp.Topics = append(resp.Topics, rt)

@@ -49,10 +49,14 @@ func offsetFetch(server *Server, c *Call, q *kmsg.OffsetFetchRequest) (Response,
 			return machine.OffsetFetch(now, token, q.Version, &r, q.RequireStable)
 		})
 	}
+	conn := server.observed(c)
 	return call.respond(func(outcomes []operationResult) Response {
 		resp := q.ResponseKind().(*kmsg.OffsetFetchResponse)
 		for i := range outcomes {
 			resp.Groups = append(resp.Groups, answers[i].answer(server, c.Session, &outcomes[i], q.Version))
+			if g := &resp.Groups[i]; conn != nil && !answers[i].all && g.ErrorCode == 0 {
+				server.Observer.OffsetsFetched(conn, g.Group, g.Topics)
+			}
 		}
 		if q.Version < 8 {
 			oldFetch(resp, q)

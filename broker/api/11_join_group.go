@@ -53,7 +53,7 @@ func joinGroup(s *Server, c *Call, q *kmsg.JoinGroupRequest) (Response, error) {
 		id := s.NewID()
 		who.NewID = fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
 	}
-	s.noteMember(c, q.Group, cmp.Or(q.MemberID, who.NewID))
+	s.noteMember(c, q.Group, cmp.Or(q.MemberID, who.NewID), true)
 	call := newCoordinatorCall(1)
 	call.runInGroup(s, 0, q.Group, func(machine *group.Machine, now int64,
 		token coordinator.Token) coordinator.Effects {

@@ -5,6 +5,7 @@ import (
 
 	"weir/coordinator"
 	"weir/coordinator/group"
+	"weir/internal/findings"
 	"weir/protocol"
 	"weir/security/acl"
 )
@@ -13,9 +14,13 @@ import (
 //
 // Versions: 3 flexible · 4 state filter (KIP-518) · 5 type filter (KIP-848).
 // Needs: DESCRIBE on Cluster for all groups, else DESCRIBE on each Group that is listed.
-// Differs from Kafka: The list includes changes that are not replicated yet.
+// Differs from Kafka: The list includes changes that are not replicated yet. A request with Weir's
+// tagged field gets the findings about groups instead.
 
 func listGroups(server *Server, c *Call, q *kmsg.ListGroupsRequest) (Response, error) {
+	if server.Observer != nil && findings.AreWanted(&q.UnknownTags) {
+		return respondWithFindings(server, c, findings.NewGroupsResponse)
+	}
 	partitions := server.Groups.Partitions()
 	call := newCoordinatorCall(len(partitions))
 	for i, p := range partitions {

@@ -50,7 +50,7 @@ func consumerGroupHeartbeat(
 	if q.MemberID == "" {
 		who.NewID = s.NewID().String()
 	}
-	s.noteMember(c, q.Group, cmp.Or(q.MemberID, who.NewID))
+	s.noteMember(c, q.Group, cmp.Or(q.MemberID, who.NewID), q.MemberEpoch == 0)
 	return s.askGroup(q.Group, func(m *group.Machine, now int64,
 		t coordinator.Token) coordinator.Effects {
 		return m.ConsumerGroupHeartbeat(now, t, who, q)

@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/controller"
+	"weir/internal/findings"
 	"weir/protocol"
 	"weir/security/acl"
 )
@@ -14,11 +15,14 @@ import (
 //
 // Versions: 0 flexible (KIP-966).
 // Needs: DESCRIBE on Topic.
-// Differs from Kafka: nothing known.
+// Differs from Kafka: A request with Weir's tagged field gets the findings about topics instead.
 
 func describeTopicPartitions(
 	s *Server, c *Call, q *kmsg.DescribeTopicPartitionsRequest,
 ) (Response, error) {
+	if s.Observer != nil && findings.AreWanted(&q.UnknownTags) {
+		return respondWithFindings(s, c, findings.NewTopicsResponse)
+	}
 	resp := q.ResponseKind().(*kmsg.DescribeTopicPartitionsResponse)
 	switch {
 	case !cursorValid(q):

@@ -37,7 +37,7 @@ func shareGroupHeartbeat(s *Server, c *Call, q *kmsg.ShareGroupHeartbeatRequest)
 	}):
 		return failed(protocol.TopicAuthorizationFailed), nil
 	}
-	s.noteMember(c, q.GroupID, q.MemberID)
+	s.noteMember(c, q.GroupID, q.MemberID, q.MemberEpoch == 0)
 	return s.askGroup(q.GroupID, func(m *group.Machine, now int64,
 		t coordinator.Token) coordinator.Effects {
 		return m.ShareGroupHeartbeat(now, t, who, q)

@@ -44,7 +44,7 @@ func streamsGroupHeartbeat(s *Server, c *Call, q *kmsg.StreamsGroupHeartbeatRequ
 			return refused(code, message), nil
 		}
 	}
-	s.noteMember(c, q.Group, q.MemberID)
+	s.noteMember(c, q.Group, q.MemberID, q.MemberEpoch == 0)
 	who := s.groupClient(c)
 	session := c.Session
 	quota := c.quotaClient(true)

@@ -351,6 +351,9 @@ func (o *fetchOp) finish() {
 			Always: p.res.Diverging.Epoch >= 0 ||
 				p.res.PreferredReplica >= 0,
 		}
+		if p.code == protocol.None && p.res.Code == protocol.OffsetOutOfRange && !o.follower {
+			o.s.observeOutOfRange(o.session, p.id, p.req.Offset)
+		}
 		if p.res.Sent != nil && p.res.Records.Size > 0 {
 			p.res.Sent.Add(int64(p.res.Records.Size))
 		}

@@ -30,7 +30,10 @@ type connectionMembers struct {
 
 // noteMember records that a member uses a connection. A member without an id yet is known by the
 // new id that the coordinator is offered for it.
-func (s *Server) noteMember(c *Call, group, member string) {
+func (s *Server) noteMember(c *Call, group, member string, joins bool) {
+	if conn := s.observed(c); conn != nil {
+		s.Observer.Member(conn, c.Received, group, member, joins)
+	}
 	who := c.Session
 	x, key := &who.members, keyOfMember(group, member)
 	if _, known := x.keys[key]; known {

@@ -12,6 +12,7 @@ import (
 
 	"weir/broker/fault"
 	"weir/broker/fetch"
+	"weir/broker/observer"
 	"weir/broker/partition"
 	"weir/broker/share"
 	"weir/broker/telemetry"
@@ -47,9 +48,11 @@ type Server struct {
 	Faults *fault.Set // of the control API; nil without it
 	// Rebalances returns the ended rebalances of a group, oldest first. It may be nil.
 	Rebalances func(group string) []grouphistory.Rebalance
-	Groups     Groups
-	Txns       Txns
-	Shares     ShareState
+	// Observer finds the mistakes of clients. It may be nil.
+	Observer *observer.Observer
+	Groups   Groups
+	Txns     Txns
+	Shares   ShareState
 	// ShareGroups delivers records to share groups.
 	ShareGroups *share.Manager
 	Sessions    *fetch.Cache // incremental fetch sessions
@@ -168,6 +171,7 @@ type Session struct {
 	waitedInVain atomic.Int64
 	staleOffsets staleOffsets
 	members      connectionMembers
+	observed     observer.Conn
 }
 
 // User returns the name in the principal, without its type.
@@ -181,6 +185,9 @@ func (s *Session) User() string {
 func (s *Server) Disconnected(who *Session) {
 	if who.members.keys != nil {
 		s.memberSessions.Delete(who)
+	}
+	if s.Observer != nil {
+		s.Observer.Closed(&who.observed)
 	}
 	if who.sharing.Load() {
 		s.ShareGroups.Disconnected(who)

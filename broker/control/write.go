@@ -4,12 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/api"
-	"weir/broker/fixtures"
+	"weir/internal/partitioner"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -115,9 +114,9 @@ func partitionOf(r NewRecord, by Partitioner, partitions int32) int32 {
 	case r.Partition != nil:
 		return *r.Partition
 	case r.Key != nil && by == CRC32:
-		return int32(crc32.ChecksumIEEE(r.Key) % uint32(partitions))
+		return partitioner.CRC32(r.Key, partitions)
 	case r.Key != nil:
-		return fixtures.PartitionOf(r.Key, partitions)
+		return partitioner.Murmur2(r.Key, partitions)
 	}
 	return 0 // reads are by partition, so spreading the records would change their order
 }

@@ -31,6 +31,7 @@ type Config struct {
 	NodeID   int32
 	Replicas *replica.Manager
 	API      *api.Server
+	Observer Observer // may be nil
 	Log      *slog.Logger
 	Now      func() time.Time
 }
@@ -71,7 +72,7 @@ func NewGroups(c Config) *Groups {
 			},
 		},
 		errorCode: c.API.CoordinatorCode,
-		history:   history{log: c.Log},
+		history:   history{log: c.Log, observer: c.Observer},
 	}
 	img := controller.NewImage()
 	g.metadata.Store(&groupMetadata{img})

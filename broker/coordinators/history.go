@@ -16,7 +16,8 @@ const maxRebalances = 20_000
 // history logs rebalances, and keeps the last ones of each group. It outlives the machines, so a
 // former coordinator still has them. It implements group.History.
 type history struct {
-	log *slog.Logger
+	log      *slog.Logger
+	observer Observer // may be nil
 
 	mu      sync.Mutex
 	byGroup map[groupKey]*list.Element
@@ -63,8 +64,18 @@ func (h *history) remove(key groupKey) *groupRebalances {
 	return g
 }
 
+// Departed implements group.History.
+func (h *history) Departed(group string, d grouphistory.Departure) {
+	if h.observer != nil {
+		h.observer.Departed(group, d)
+	}
+}
+
 // Forget implements group.History.
 func (h *history) Forget(group string) {
+	if h.observer != nil {
+		h.observer.ForgetGroup(group)
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.remove(keyOf(group))

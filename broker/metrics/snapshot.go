@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/controller"
+	"weir/internal/findings"
 	"weir/internal/nodehealth"
 )
 
@@ -27,6 +28,7 @@ type Snapshot struct {
 	Replicas  []Replica
 	Dirs      []Dir
 	Repairs   Repairs
+	Findings  []findings.Finding
 	Requests  *Requests
 	Recent    *Recent
 	Listeners []Listener

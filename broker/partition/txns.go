@@ -77,6 +77,14 @@ func (t *producers) firstUnstable() int64 {
 	return first
 }
 
+// OldestTxn returns the producer and the first offset of the oldest ongoing transaction.
+func (h *hardState) OldestTxn() (producerID, first int64, ok bool) {
+	if p := h.producers.oldest; p != nil {
+		return p.id, p.txnFirst, true
+	}
+	return 0, 0, false
+}
+
 // endedTxn is a transaction whose marker may not be replicated yet.
 type endedTxn struct {
 	first, marker int64 // offsets

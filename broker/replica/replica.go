@@ -52,6 +52,8 @@ type replica struct {
 	cuts        int   // how often the log was truncated
 	halfMerged  bool  // the merged log is complete, but does not have the name of the log yet
 
+	expiredBelow int64 // the start of the log when retention last deleted segments
+
 	held heldBack // tombstones and markers that the last compaction kept for other replicas
 
 	incomplete     bool // the log may lack committed records, but the metadata may count on it

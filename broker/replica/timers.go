@@ -235,7 +235,7 @@ func (r *replica) deleteOldSegments() {
 	if !r.forgetMerged(p, log) {
 		return
 	}
-	_, err := log.Retain(bounds)
+	removed, err := log.Retain(bounds)
 	if err != nil {
 		r.logError("retention failed", err)
 		return
@@ -244,6 +244,9 @@ func (r *replica) deleteOldSegments() {
 		e := takeEffects()
 		r.mu.Lock()
 		if r.p == p {
+			if removed {
+				r.expiredBelow = log.Start()
+			}
 			p.Retained(e)
 			r.unlockAndFinish(e)
 		} else {

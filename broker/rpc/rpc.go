@@ -21,8 +21,8 @@ import (
 // must not change.
 type Kind byte
 
-// The kinds of calls. Package forward handles requests, package broker handles KafkaData and Repair, and
-// package quorum handles the others.
+// The kinds of calls. Package forward handles requests, package broker handles KafkaData, Repair
+// and Findings, and package quorum handles the others.
 const (
 	Request       Kind = 1 // a Kafka request that the active controller has to decide
 	Presence      Kind = 2 // a node reports that it is running, or asks to join the cluster
@@ -30,6 +30,7 @@ const (
 	ClientRequest Kind = 4 // a Request together with the client that has sent it
 	KafkaData     Kind = 5 // what a node has of a cluster of Apache Kafka, before its first start
 	Repair        Kind = 6 // intact batches for a damaged replica
+	Findings      Kind = 7 // facts about clients
 )
 
 // A call is sent as its uint32 length, the kind, and the request. The response is its uint32

@@ -269,7 +269,11 @@ func (s classicStep) removeFor(cause grouphistory.Cause, id string, reason *stri
 	m := s.group.byID[id]
 	s.removeMember(id)
 	if m != nil {
-		s.noteChange(s.group.id, 0, cause, m.identity(), reason)
+		d := grouphistory.Departure{Member: m.identity(), Cause: cause}
+		if s.group.protocolType == consumerType {
+			d.GroupType = "classic"
+		}
+		s.noteDeparture(s.group.id, 0, d, m.rebalanceMs, reason)
 	}
 }
 

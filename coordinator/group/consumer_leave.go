@@ -83,7 +83,11 @@ func (s consumerStep) fenceMembers(g *group, gone []*consumerMember, cause group
 	}
 	c := s.group
 	for _, m := range gone {
-		s.noteChange(c.id, c.epoch+1, cause, m.identity(), reason)
+		d := grouphistory.Departure{Member: m.identity(), GroupType: c.kind(), Cause: cause}
+		if m.classic != nil {
+			d.GroupType = "classic"
+		}
+		s.noteDeparture(c.id, c.epoch+1, d, m.rebalanceMs, reason)
 	}
 	if s.mayDowngrade(gone) {
 		s.downgrade(g, gone, nil, true)

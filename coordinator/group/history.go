@@ -10,6 +10,8 @@ import (
 // History receives the rebalances that have ended. Its methods must not call the machine.
 type History interface {
 	Add(group string, r grouphistory.Rebalance)
+	// Departed is called when a group of consumers removes a member.
+	Departed(group string, d grouphistory.Departure)
 	// Forget is called when a group is deleted.
 	Forget(group string)
 }

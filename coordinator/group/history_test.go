@@ -23,6 +23,8 @@ func (x *testHistory) Add(group string, r grouphistory.Rebalance) {
 
 func (x *testHistory) Forget(string) {}
 
+func (x *testHistory) Departed(string, grouphistory.Departure) {}
+
 // epochs returns the generation or epoch of each group that has members.
 func (h *harness) epochs() map[string]int32 {
 	all := map[string]int32{}

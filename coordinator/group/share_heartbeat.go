@@ -344,7 +344,7 @@ func (s *step) shareLeave(
 // fenceMember removes a member and starts a new epoch for the others.
 func (s shareStep) fenceMember(m *shareMember, cause grouphistory.Cause) {
 	c := s.group
-	s.noteChange(c.id, c.epoch+1, cause, m.identity(), nil)
+	s.noteDeparture(c.id, c.epoch+1, grouphistory.Departure{Member: m.identity(), GroupType: c.kind(), Cause: cause}, 0, nil)
 	for _, kind := range [3]int16{typeShareCurrent, typeShareTargetMember, typeShareMember} {
 		s.appendMember(kind, m.id, nil)
 	}

@@ -57,7 +57,8 @@ func (s *step) streamsLeave(r *kmsg.StreamsGroupHeartbeatRequest) (*StreamsHeart
 // fenceMember removes a member and starts a new epoch for the others.
 func (s streamsStep) fenceMember(m *streamsMember, cause grouphistory.Cause) {
 	c := s.group
-	s.noteChange(c.id, c.epoch+1, cause, m.identity(), nil)
+	d := grouphistory.Departure{Member: m.identity(), GroupType: c.kind(), Cause: cause}
+	s.noteDeparture(c.id, c.epoch+1, d, m.rebalanceMs, nil)
 	for _, kind := range [3]int16{typeStreamsCurrent, typeStreamsTargetMember, typeStreamsMember} {
 		s.appendMember(kind, m.id, nil)
 	}

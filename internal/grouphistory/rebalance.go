@@ -58,6 +58,17 @@ func Clip(text string) string {
 	return strings.Clone(text)
 }
 
+// Departure is the removal of a member from a group.
+type Departure struct {
+	Member    Member
+	GroupType string // classic, consumer, share or streams
+	Cause     Cause
+	Reason    string // the client's own, of any length
+	// PollInterval is the member's rebalance timeout, which consumers set to their poll interval. It is
+	// 0 if the member has none.
+	PollInterval time.Duration
+}
+
 // Rebalance lasts from a change of a group until all members have their new assignment.
 type Rebalance struct {
 	Began  time.Time `json:"began"`

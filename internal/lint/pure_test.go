@@ -22,6 +22,8 @@ var pure = map[string]bool{
 	"coordinator/txn":            true,
 	"broker/tier/object":         true,
 	"internal/balance":           true,
+	"internal/findings":          true,
+	"internal/partitioner":       true,
 	"internal/grouphistory":      true,
 	"proxy/apis":                 true,
 	"proxy/ports":                true,

@@ -1,0 +1,80 @@
+package api
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker/observer"
+	"weir/broker/partition"
+	"weir/internal/findings"
+	"weir/protocol"
+	"weir/security/acl"
+)
+
+// observed returns the connection of a request for the Observer, or nil if it is not observed.
+func (s *Server) observed(c *Call) *observer.Conn {
+	who := c.Session
+	if s.Observer == nil || who.isControl {
+		return nil
+	}
+	who.observed.Identify(c.Header.ClientID, who.RemoteHost, who.SoftwareName, who.Peer)
+	return &who.observed
+}
+
+// observeFetch tells the Observer about the Fetch of a consumer.
+func (s *Server) observeFetch(c *Call, q *kmsg.FetchRequest) {
+	if conn := s.observed(c); conn != nil {
+		s.Observer.Fetched(conn, c.Received, q, func(topic string) bool { return s.mayTopic(c.Session, acl.Read, topic) })
+	}
+}
+
+// observeOutOfRange tells the Observer about a partition of a Fetch that observeFetch has seen.
+func (s *Server) observeOutOfRange(who *Session, id partition.ID, offset int64) {
+	if s.Observer != nil && !who.isControl {
+		s.Observer.OutOfRange(&who.observed, id, offset)
+	}
+}
+
+// observeLookup tells the Observer about a partition of a ListOffsets, also if its result comes later.
+func (s *Server) observeLookup(c *Call, topic string, timestamp int64, p *kmsg.ListOffsetsResponseTopicPartition) {
+	conn, latest := s.observed(c), int64(-1)
+	if timestamp == latestTimestamp {
+		latest = p.Offset
+	}
+	if conn != nil && p.ErrorCode == int16(protocol.None) {
+		s.Observer.LookedUp(conn, findings.Partition{Topic: topic, Index: p.Partition}, latest)
+	}
+}
+
+// respondWithFindings responds to one of the two requests for findings. Each evaluates the rules, and
+// so sends this broker's facts to the others.
+func respondWithFindings[R kmsg.Response](
+	s *Server, c *Call, build func(int16, []findings.Finding, findings.Status) R,
+) (Response, error) {
+	who, version := c.Session, c.Header.Version
+	return &Pending{Wait: func(ctx context.Context) (Response, error) {
+		all, status := s.Findings(ctx)
+		all = slices.DeleteFunc(all, func(f findings.Finding) bool {
+			return f.Group != "" && !s.mayGroup(who, acl.Describe, f.Group) ||
+				f.Topic != "" && !s.mayTopic(who, acl.Describe, f.Topic)
+		})
+		for i := range all {
+			if f := &all[i]; f.TransactionalID != "" && !s.mayTxn(who, acl.Describe, f.TransactionalID) {
+				f.TransactionalID = ""
+			}
+		}
+		return build(version, all, status), nil
+	}}, nil
+}
+
+// Findings evaluates the rules, and returns all findings of this broker.
+func (s *Server) Findings(ctx context.Context) ([]findings.Finding, findings.Status) {
+	isFresh := s.Observer.Refresh(ctx)
+	all, status := s.Observer.Findings()
+	if !isFresh {
+		status.Gaps = append(status.Gaps, "its evaluation has not ended in time")
+	}
+	return all, status
+}

@@ -1,0 +1,80 @@
+package observer
+
+import (
+	"hash/maphash"
+	"sync"
+	"sync/atomic"
+
+	"weir/internal/findings"
+)
+
+// maxPerConn limits each of the maps of a connection.
+const maxPerConn = 4096
+
+var seed = maphash.MakeSeed()
+
+// Conn is what the observer knows about a connection. The zero value is ready for Identify.
+type Conn struct {
+	who atomic.Pointer[identity]
+
+	mu sync.Mutex
+	// These fields keep a steady producer away from Observer.mu.
+	producer    int64 // of the last batch
+	hasProducer bool
+	records     int   // of that producer
+	round       int64 // in which samples were taken
+	samples     int
+	// committed has the topics that the client reads with read_committed. A change needs both locks.
+	committed map[topicKey]struct{}
+
+	// These fields are guarded by Observer.mu.
+	members map[memberKey]struct{}
+	left    map[uint64]findings.Timeout // by the hash of the group; see Departed
+}
+
+type identity struct {
+	findings.Client
+	rawID string // the beginning of the client id
+	slot  uint8  // in Observer.watchUntil
+	peer  Peer
+}
+
+// Peer tells whether a client has closed its connection.
+type Peer interface{ HasClosed() bool }
+
+// Identify sets the client of a connection. Call it before any method that takes c. peer may be nil.
+func (c *Conn) Identify(clientID []byte, host, software string, peer Peer) {
+	clientID = clientID[:min(len(clientID), 256)] // more than findings.Client keeps
+	if who := c.who.Load(); who != nil && who.rawID == string(clientID) {
+		return
+	}
+	who := &identity{rawID: string(clientID), peer: peer}
+	who.Client = findings.NewClient(who.rawID, host, software)
+	who.slot = uint8(maphash.Comparable(seed, [2]string{who.ID, who.Host}))
+	c.who.Store(who)
+}
+
+func (c *Conn) client() findings.Client { return c.who.Load().Client }
+
+// isOpen also notices a close while a JoinGroup waits, when the server does not read.
+func (c *Conn) isOpen() bool {
+	peer := c.who.Load().peer
+	return peer == nil || !peer.HasClosed()
+}
+
+// Closed removes what belongs to a connection.
+func (o *Observer) Closed(c *Conn) {
+	if c.who.Load() == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.forgetMembers(c)
+	delete(o.committedReaders, c)
+	if c.hasProducer && c.records < findings.FewRecords {
+		o.addUse(findings.ProducerUse{ID: c.producer, Client: c.client(), IsClosed: true})
+		o.wake()
+	}
+}

@@ -1,0 +1,109 @@
+package observer
+
+import (
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker/partition"
+	"weir/internal/findings"
+	"weir/internal/steady"
+	"weir/protocol"
+)
+
+// OffsetsFetched records the response to an OffsetFetch that named its partitions.
+func (o *Observer) OffsetsFetched(c *Conn, group string, topics []kmsg.OffsetFetchResponseGroupTopic) {
+	if len(group) > findings.MaxName {
+		return
+	}
+	group, now, img := strings.Clone(group), o.cfg.Now(), o.cfg.Image()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for _, t := range topics {
+		topic := img.Topic(t.Topic)
+		for _, p := range t.Partitions {
+			if p.ErrorCode == 0 && topic.Partition(p.Partition) != nil {
+				o.rules.NoteOffsetFetch(now, group, c.client(), findings.Partition{Topic: topic.Name, Index: p.Partition}, p.Offset)
+			}
+		}
+	}
+	o.wake()
+}
+
+// LookedUp records a partition of a ListOffsets request. latest is the result, or -1 if the client did
+// not ask for the end. The observer keeps at.Topic.
+func (o *Observer) LookedUp(c *Conn, at findings.Partition, latest int64) {
+	who, now := c.who.Load(), o.cfg.Now()
+	o.watchUntil[who.slot].Store(steady.Ms(now) + findings.WatchFor.Milliseconds())
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.rules.NoteLookup(now, findings.NewReader(who.Client, at), latest)
+}
+
+// topicKey is a topic as a Fetch names it.
+type topicKey struct {
+	name string
+	id   protocol.UUID
+}
+
+// Fetched records the Fetch request of a consumer. mayRead checks its permission for a topic.
+func (o *Observer) Fetched(c *Conn, now time.Time, q *kmsg.FetchRequest, mayRead func(topic string) bool) {
+	if q.IsolationLevel == int8(partition.ReadCommitted) {
+		o.noteCommittedReader(c, q, mayRead)
+	}
+	who := c.who.Load()
+	if len(q.Topics) == 0 || steady.Ms(now) > o.watchUntil[who.slot].Load() {
+		return
+	}
+	img := o.cfg.Image()
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	for i := range q.Topics {
+		t := &q.Topics[i]
+		name := nameOf(img, topicKey{t.Topic, t.TopicID})
+		for j := range t.Partitions {
+			p := &t.Partitions[j]
+			o.rules.NoteFetch(now, findings.NewReader(who.Client, findings.Partition{Topic: name, Index: p.Partition}), p.FetchOffset)
+		}
+	}
+}
+
+func (o *Observer) noteCommittedReader(c *Conn, q *kmsg.FetchRequest, mayRead func(topic string) bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := range q.Topics {
+		key := topicKey{q.Topics[i].Topic, q.Topics[i].TopicID}
+		if _, ok := c.committed[key]; ok || len(c.committed) >= maxPerConn {
+			continue
+		}
+		name := nameOf(o.cfg.Image(), key)
+		if name == "" || !mayRead(name) {
+			continue
+		}
+		if key.name != "" {
+			key.name = name // not the request's memory
+		}
+		o.mu.Lock()
+		if c.committed == nil {
+			c.committed = map[topicKey]struct{}{}
+		}
+		c.committed[key], o.committedReaders[c] = struct{}{}, struct{}{}
+		o.mu.Unlock()
+		o.mayHaveTxns.Store(true)
+		o.wake()
+	}
+}
+
+// OutOfRange records that a consumer got OFFSET_OUT_OF_RANGE.
+func (o *Observer) OutOfRange(c *Conn, id partition.ID, offset int64) {
+	t := o.cfg.Image().TopicByID(id.Topic)
+	_, _, expired, ok := o.cfg.Replicas.Bounds(id)
+	if t == nil || !ok || !findings.IsLoss(offset, expired) {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	who := findings.NewReader(c.client(), findings.Partition{Topic: t.Name, Index: id.Partition})
+	o.rules.NoteLoss(o.cfg.Now(), who, offset, expired)
+}

@@ -1,0 +1,65 @@
+package replica
+
+import (
+	"slices"
+
+	"weir/broker/partition"
+	"weir/protocol"
+	"weir/protocol/record"
+)
+
+// These methods implement observer.Replicas.
+
+// Bounds returns the offsets of a partition that this broker leads. Retention has deleted the records
+// below expired since the partition was loaded.
+func (m *Manager) Bounds(id partition.ID) (start, stable, expired int64, ok bool) {
+	m.withReplica(id, func(r *replica) {
+		b := r.p.ListBound(partition.ReadCommitted, -1, true)
+		start, stable, expired = b.LogStart, b.Limit, min(r.expiredBelow, b.LogStart)
+		ok = b.Code == protocol.None && !b.Unsure && !b.Lagging
+	})
+	return start, stable, expired, ok
+}
+
+// Peek reads once from the local log of a partition that this broker leads. It calls fn for each batch
+// that a consumer would deliver, until fn returns false.
+func (m *Manager) Peek(id partition.ID, offset int64, maxBytes int32, i partition.Isolation, fn func(record.Batch) bool) {
+	var res partition.ReadResult
+	defer res.Records.Release()
+	m.read(id, &partition.ReadRequest{
+		Offset: offset, MaxBytes: maxBytes, AtLeastOne: true, Isolation: i, OnlyLeader: true,
+		LeaderEpoch: -1, LastFetchedEpoch: -1, ReplicaID: -1, ReplicaEpoch: -1,
+	}, &res)
+	if res.Code != protocol.None {
+		return
+	}
+	batches, err := copyData(&res.Records)
+	for err == nil && len(batches) > 0 {
+		var b record.Batch
+		if b, batches, err = record.Next(batches); err != nil || b.Control() || b.Count() == 0 {
+			continue
+		}
+		isAborted := slices.ContainsFunc(res.Aborted, func(t record.AbortedTxn) bool {
+			return t.ProducerID == b.ProducerID() && t.FirstOffset <= b.BaseOffset() && b.BaseOffset() <= t.LastOffset
+		})
+		if !isAborted && !fn(b) {
+			return
+		}
+	}
+}
+
+// EachOpenTransaction calls fn with the oldest open transaction of each loaded partition that this
+// broker leads.
+func (m *Manager) EachOpenTransaction(fn func(id partition.ID, producer, first int64)) {
+	m.forEachResponsive(func(r *replica) {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.p == nil {
+			return
+		}
+		leader, _ := r.p.Leader()
+		if producer, first, ok := r.p.OldestTxn(); ok && leader == m.cfg.NodeID {
+			fn(r.id, producer, first)
+		}
+	})
+}

@@ -1,0 +1,45 @@
+package client
+
+import (
+	"context"
+	"fmt"
+)
+
+// askEach calls ask for all brokers concurrently, and returns the results that have arrived when ctx is
+// done. The error names the other brokers, on one line.
+func askEach[T any](ctx context.Context, brokers []Node, ask func(id int32) (T, error)) (all []T, err error) {
+	type result struct {
+		value T
+		err   error
+	}
+	results := make([]chan result, len(brokers))
+	for i, b := range brokers {
+		results[i] = make(chan result, 1)
+		go func() {
+			value, err := ask(b.ID)
+			results[i] <- result{value, err}
+		}()
+	}
+	for i, b := range brokers {
+		r := result{err: errSilent}
+		select {
+		case r = <-results[i]:
+		case <-ctx.Done(): // kgo ignores the context until a new connection has responded
+			if len(results[i]) > 0 {
+				r = <-results[i]
+			}
+		}
+		if all = append(all, r.value); r.err != nil {
+			err = joinInLine(err, fmt.Errorf("broker %d: %w", b.ID, r.err))
+		}
+	}
+	return all, err
+}
+
+// joinInLine is errors.Join without a line break.
+func joinInLine(a, b error) error {
+	if a == nil {
+		return b
+	}
+	return fmt.Errorf("%w; %w", a, b)
+}

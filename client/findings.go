@@ -1,0 +1,75 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/findings"
+)
+
+// ErrNoFindings means that the brokers have no findings: they are Apache Kafka or an earlier Weir.
+var ErrNoFindings = errors.New("the cluster does not report findings")
+
+// brokerFindings is the response of one broker.
+type brokerFindings struct {
+	broker    int32
+	list      []findings.Finding
+	responded bool
+	status    *findings.Status // nil if the broker does not know findings
+}
+
+// Findings returns the findings of all brokers about resources that the user may describe, with warnings
+// first. An error other than ErrNoFindings names the brokers whose findings may be missing.
+func (c *Client) Findings(ctx context.Context) (all []findings.Finding, err error) {
+	limited, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	brokers, err := c.Brokers(limited)
+	if err != nil {
+		return nil, err
+	}
+	first, err := c.askForFindings(ctx, brokers, func() kmsg.Request { return findings.NewGroupsRequest() })
+	var able []Node
+	var unable error
+	for i, r := range first {
+		if all = append(all, r.list...); r.status != nil {
+			able = append(able, brokers[i])
+		} else if r.responded {
+			unable = joinInLine(unable, fmt.Errorf("broker %d: it does not report findings", r.broker))
+		}
+	}
+	if len(able) == 0 && unable != nil {
+		return nil, ErrNoFindings
+	}
+	second, failure := c.askForFindings(ctx, able, func() kmsg.Request { return findings.NewTopicsRequest() })
+	for _, e := range []error{unable, failure} {
+		if e != nil {
+			err = joinInLine(err, e)
+		}
+	}
+	for _, r := range second {
+		if all = append(all, r.list...); r.responded && r.status == nil {
+			err = joinInLine(err, fmt.Errorf("broker %d: it does not report findings about topics", r.broker))
+		} else if r.responded && len(r.status.Gaps) > 0 {
+			err = joinInLine(err, fmt.Errorf("broker %d: %s", r.broker, strings.Join(r.status.Gaps, ", ")))
+		}
+	}
+	return findings.Merge(all), err
+}
+
+func (c *Client) askForFindings(ctx context.Context, brokers []Node, request func() kmsg.Request) ([]brokerFindings, error) {
+	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	defer cancel()
+	return askEach(ctx, brokers, func(id int32) (r brokerFindings, err error) {
+		resp, err := c.Broker(int(id)).RetriableRequest(ctx, request())
+		if err != nil {
+			return r, err
+		}
+		r.list, r.status, err = findings.Attached(resp)
+		r.broker, r.responded = id, err == nil
+		return r, err
+	})
+}

@@ -1,0 +1,148 @@
+package group
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"weir/coordinator"
+	"weir/internal/findings"
+	"weir/internal/grouphistory"
+	"weir/protocol"
+)
+
+// noteDeparture is noteChange for the removal of a member. d has no GroupType if the members are
+// not consumers.
+func (s *step) noteDeparture(group string, epoch int32, d grouphistory.Departure, pollMs int32, reason *string) {
+	s.noteChange(group, epoch, d.Cause, d.Member, reason)
+	if h := s.machine.cfg.History; h != nil && d.GroupType != "" {
+		d.Reason, d.PollInterval = stringOrEmpty(reason), time.Duration(pollMs)*time.Millisecond
+		h.Departed(group, d)
+	}
+}
+
+// Observe describes the groups of consumers that have members. The reply is a []findings.Group.
+func (m *Machine) Observe(now int64, token coordinator.Token) coordinator.Effects {
+	s := m.startStep(now)
+	s.effects.Report = true
+	var all []findings.Group
+	for _, id := range m.groupIDs() {
+		g := m.groups[id]
+		if g.memberCount() == 0 || len(id) > findings.MaxName {
+			continue
+		}
+		o := observation{g: g, metadata: m.metadata, subscribed: map[string]struct{}{}}
+		o.ID, o.IsStable = id, g.protocol().stateName() == "Stable" && m.rebalances[id] == nil
+		switch {
+		case g.consumer != nil:
+			o.addConsumers(g.consumer)
+		case g.share != nil:
+			o.addShareMembers(g.share)
+		case g.streams != nil:
+			o.addStreamsMembers(g.streams)
+		case g.classic.protocolType == consumerType:
+			o.addClassicMembers(g.classic)
+		default:
+			continue
+		}
+		for topic := range o.subscribed {
+			o.Partitions += int(m.metadata.Partitions(topic))
+		}
+		all = append(all, o.Group)
+	}
+	s.reply(token, all)
+	return s.effects
+}
+
+// observation builds the description of one group.
+type observation struct {
+	findings.Group
+	g          *group
+	metadata   Metadata
+	subscribed map[string]struct{}
+}
+
+// addMember adds a member. topics must be sorted, and must never change.
+func (o *observation) addMember(who grouphistory.Member, id string, topics []string) {
+	o.Members = append(o.Members, findings.Member{ID: id, Client: findings.Client{ID: who.ClientID, Host: who.Host}, Topics: topics})
+	if n := len(o.Members); n == 1 || !slices.Equal(topics, o.Members[n-2].Topics) {
+		for _, t := range topics {
+			o.subscribed[t] = struct{}{}
+		}
+	}
+}
+
+// assign adds partitions that exist to the last member.
+func (o *observation) assign(topic string, partitions ...int32) {
+	m := &o.Members[len(o.Members)-1]
+	id, _ := o.metadata.TopicID(topic)
+	n := o.metadata.Partitions(topic)
+	for _, p := range partitions {
+		a := findings.Assignment{Partition: findings.Partition{Topic: topic, Index: p}, Committed: -1}
+		if c := o.g.offsets.get(topic, p); c != nil && (c.topicID == id || c.topicID == protocol.UUID{}) {
+			a.Committed = c.offset
+		}
+		if 0 <= p && p < n {
+			m.Assigned = append(m.Assigned, a)
+		}
+	}
+}
+
+func (o *observation) addClassicMembers(c *classicGroup) {
+	for _, m := range c.members {
+		topics := map[string]struct{}{}
+		isKnown := readSubscribedTopics(m.metadata(c.protocol), topics)
+		o.addMember(m.identity(), m.id, slices.Sorted(maps.Keys(topics)))
+		a, ok := decodeAssignment(m.assignment)
+		o.IsStable = o.IsStable && isKnown && (ok || len(m.assignment) == 0)
+		for i := 0; ok && i < len(a.Topics); i++ {
+			o.assign(a.Topics[i].Topic, a.Topics[i].Partitions...)
+		}
+	}
+}
+
+func (o *observation) addConsumers(c *consumerGroup) {
+	for _, m := range c.members {
+		topics := m.topics
+		if *m.regex != "" {
+			resolved, ok := c.resolved[*m.regex]
+			o.IsStable = o.IsStable && ok
+			topics = slices.Compact(slices.Sorted(slices.Values(slices.Concat(topics, resolved.topics))))
+		}
+		o.addMember(m.identity(), m.id, topics)
+		for _, tp := range m.assigned {
+			if name, ok := o.metadata.TopicName(tp.topic); ok {
+				o.assign(name, tp.partitions...)
+			}
+		}
+	}
+}
+
+// addShareMembers adds no partitions: members share them, and commit no offsets.
+func (o *observation) addShareMembers(c *shareGroup) {
+	for _, m := range c.members {
+		o.addMember(m.identity(), m.id, m.topics)
+	}
+	clear(o.subscribed)
+	o.Partitions = -1
+}
+
+// addStreamsMembers adds the source partitions of active tasks. A member without any may be a standby.
+func (o *observation) addStreamsMembers(c *streamsGroup) {
+	o.Partitions = -1
+	sources := map[string][]string{}
+	for _, s := range c.topology.subtopologies {
+		sources[s.id] = slices.Clone(s.sources)
+		for _, t := range s.repartitions {
+			sources[s.id] = append(sources[s.id], t.name)
+		}
+	}
+	for _, m := range c.members {
+		o.addMember(m.identity(), m.id, nil)
+		for _, task := range m.assigned[roleActive] {
+			for _, topic := range sources[task.Subtopology] {
+				o.assign(topic, task.Partition)
+			}
+		}
+	}
+}

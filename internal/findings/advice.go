@@ -1,0 +1,75 @@
+package findings
+
+// advice is a text in the vocabulary of each library. A missing entry stands for Java's.
+type advice [libraries]string
+
+func (a *advice) to(c Client) string {
+	if text := a[c.library()]; text != "" {
+		return text
+	}
+	return a[java]
+}
+
+var (
+	pollAdvice = advice{
+		java:       "Call poll more often: lower max.poll.records, or raise max.poll.interval.ms.",
+		librdkafka: "Call poll more often, or raise max.poll.interval.ms.",
+		kafkaJS:    "Return from eachMessage or eachBatch sooner, or raise rebalanceTimeout.",
+		sarama: "Return from ConsumeClaim when the session's context is done, or raise " +
+			"Consumer.Group.Rebalance.Timeout.",
+		franzGo:     "Call AllowRebalance sooner, take fewer records with PollRecords, or raise kgo.RebalanceTimeout.",
+		kafkaPython: "Call poll more often: lower max_poll_records, or raise max_poll_interval_ms.",
+	}
+	sessionAdvice = advice{
+		java: "Find out what pauses the process, or raise session.timeout.ms. A static member also stops " +
+			"its heartbeats when it exceeds max.poll.interval.ms.",
+		kafkaJS:     "Call heartbeat() while eachMessage or eachBatch works, or raise sessionTimeout.",
+		sarama:      "Find out what pauses the process, or raise Consumer.Group.Session.Timeout.",
+		franzGo:     "Find out what pauses the process, or raise kgo.SessionTimeout.",
+		kafkaPython: "Find out what pauses the process, or raise session_timeout_ms.",
+	}
+	earliestSetting = advice{
+		java:        "auto.offset.reset=earliest",
+		kafkaJS:     "fromBeginning: true",
+		sarama:      "Consumer.Offsets.Initial = sarama.OffsetOldest",
+		franzGo:     "kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())",
+		kafkaPython: `auto_offset_reset="earliest"`,
+	}
+	groupSetting = advice{
+		java:        "group.id",
+		kafkaJS:     "groupId",
+		sarama:      "group id in NewConsumerGroup",
+		franzGo:     "kgo.ConsumerGroup",
+		kafkaPython: "group_id",
+	}
+	commitSetting = advice{
+		java:        "enable.auto.commit",
+		kafkaJS:     "autoCommit",
+		sarama:      "MarkMessage, Consumer.Offsets.AutoCommit",
+		franzGo:     "kgo.DisableAutoCommit",
+		kafkaPython: "enable_auto_commit",
+	}
+	transactionSetting = advice{
+		java:        "transaction.timeout.ms",
+		kafkaJS:     "transactionTimeout",
+		sarama:      "Producer.Transaction.Timeout",
+		franzGo:     "kgo.TransactionTimeout",
+		kafkaPython: "transaction_timeout_ms",
+	}
+	// Only librdkafka hashes with CRC32 by default. Any other library was configured to.
+	murmur2Advice = advice{
+		java:        "remove partitioner.class in Java, or set partitioner=murmur2_random in librdkafka",
+		librdkafka:  "set partitioner=murmur2_random",
+		kafkaJS:     "set createPartitioner: Partitioners.DefaultPartitioner",
+		sarama:      "set Producer.Partitioner to one that hashes with murmur2",
+		franzGo:     "use kgo.RecordPartitioner(kgo.StickyKeyPartitioner(nil))",
+		kafkaPython: "remove the partitioner argument",
+	}
+	producerType = advice{
+		java:       "KafkaProducer",
+		librdkafka: "producer",
+		kafkaJS:    "producer",
+		sarama:     "SyncProducer or AsyncProducer",
+		franzGo:    "kgo.Client",
+	}
+)

@@ -1,0 +1,9 @@
+// Package findings has the rules by which a broker explains the mistakes of its clients. It is pure:
+// broker/observer collects the facts, and passes them with the time.
+//
+// A rule claims only what its facts prove, so a missing fact suppresses a finding. All state is
+// bounded, and no fact or finding contains the key or value of a record.
+//
+// Start with Finding in finding.go and Rules in rules.go. docs/troubleshooting.md describes the
+// findings, and decision 0026 which broker evaluates each.
+package findings

@@ -1,0 +1,96 @@
+package findings
+
+import (
+	"fmt"
+	"regexp"
+	"time"
+)
+
+// A client that creates manyProducers within Times.Window, with fewer than FewRecords each, is a
+// finding.
+const (
+	manyProducers = 100
+	FewRecords    = 10
+)
+
+// ProducerUse says what a producer has written to one broker since that broker last said so.
+type ProducerUse struct {
+	ID      int64  `json:"id"`
+	Client  Client `json:"client"`
+	Topic   string `json:"topic"`
+	Records int    `json:"records"`
+	// AtLeast follows from the sequence numbers, so it includes records that no broker has reported.
+	AtLeast  int  `json:"atLeast"`
+	IsClosed bool `json:"isClosed,omitempty"` // its connection
+}
+
+type newProducer struct {
+	family           Client
+	topic            string
+	records, atLeast int
+	first, last      time.Time
+	isClosed         bool
+}
+
+// counters matches what libraries add to a client id to make it unique, as in producer-17.
+var counters = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-9]+`)
+
+// NoteProducerUse adds up the records of a producer on all brokers.
+func (r *Rules) NoteProducerUse(now time.Time, u ProducerUse) {
+	p, ok := r.newProducers.get(u.ID)
+	if !ok && u.Records == 0 {
+		return
+	}
+	if !ok {
+		p = &newProducer{family: u.Client, topic: u.Topic, first: now}
+		p.family.ID = counters.ReplaceAllLiteralString(u.Client.ID, "*")
+	}
+	p.records, p.atLeast = p.records+u.Records, max(p.atLeast, u.AtLeast)
+	p.last, p.isClosed = now, u.IsClosed
+	r.newProducers.put(u.ID, p)
+}
+
+// EvaluateProducers evaluates ProducerChurn. A producer counts once it has closed a connection or has
+// been quiet for long, because every producer begins with few records. settle is the time in which
+// other brokers report their share. It reports whether another evaluation is needed although nothing
+// else happens.
+func (r *Rules) EvaluateProducers(now time.Time, settle time.Duration) (again bool) {
+	type tally struct {
+		all, finished int
+		last          time.Time
+		topic         string
+	}
+	families := map[Client]tally{}
+	for id, p := range r.newProducers.all() {
+		if now.Sub(p.last) > r.times.Window {
+			r.newProducers.delete(id)
+		}
+		if now.Sub(p.first) > r.times.Window || max(p.records, p.atLeast) >= FewRecords {
+			continue
+		}
+		t := families[p.family]
+		t.all++
+		if quiet := now.Sub(p.last); quiet >= r.times.Stall || p.isClosed && quiet >= settle {
+			t.finished++
+			if t.topic == "" || p.topic < t.topic {
+				t.topic = p.topic
+			}
+			if p.last.After(t.last) {
+				t.last = p.last
+			}
+		}
+		families[p.family] = t
+	}
+	for family, t := range families {
+		again = again || t.all >= manyProducers && t.finished < t.all
+		f := Finding{Name: ProducerChurn, Severity: Warning, Topic: t.topic, Instance: family.String()}
+		if e, ok := r.findings.get(f.key()); t.finished < manyProducers || ok && !t.last.After(e.newest) {
+			continue
+		}
+		f.Evidence = fmt.Sprintf("Within %s, %s created %d producers that wrote fewer than %d records each.",
+			span(r.times.Window), family, t.finished, FewRecords)
+		f.Fix = fmt.Sprintf("Create one %s, and reuse it for all records.", producerType.to(family))
+		r.report(now, f).newest = t.last
+	}
+	return again
+}

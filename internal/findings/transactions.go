@@ -1,0 +1,93 @@
+package findings
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+)
+
+// Transaction is the oldest open transaction in a partition that this broker leads.
+type Transaction struct {
+	Partition
+	ProducerID int64
+	First      int64 // offset
+}
+
+// Producer describes a transactional producer. Either field is zero if it is unknown.
+type Producer struct {
+	TransactionalID string
+	Client          Client
+}
+
+// NoteProducer records who has a producer id.
+func (r *Rules) NoteProducer(id int64, p Producer) {
+	if len(p.TransactionalID) > MaxName {
+		p.TransactionalID = ""
+	}
+	r.producers.put(id, p)
+}
+
+// KnowsProducer reports whether NoteProducer has recorded a producer's client.
+func (r *Rules) KnowsProducer(id int64, c Client) bool {
+	p, ok := r.producers.get(id)
+	return ok && p.Client == c
+}
+
+// UnknownProducers returns the producers whose transactions have been open for long, and were begun
+// on another leader or before a restart. Only their coordinator knows their transactional ids.
+func (r *Rules) UnknownProducers(now time.Time) (ids []int64) {
+	for t, since := range r.transactions {
+		if _, ok := r.producers.get(t.ProducerID); !ok && now.Sub(since) >= r.times.Stall/2 {
+			ids = append(ids, t.ProducerID)
+		}
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}
+
+// EvaluateTransactions evaluates OpenTransaction. waiting has a client for each topic that is read with
+// read_committed.
+func (r *Rules) EvaluateTransactions(now time.Time, open []Transaction, waiting map[string]Client) {
+	slices.SortFunc(open, func(a, b Transaction) int { return cmp.Compare(a.Index, b.Index) })
+	since := make(map[Transaction]time.Time, len(open))
+	var current []Finding
+	reported := map[findingKey]bool{}
+	for _, t := range open {
+		at, ok := r.transactions[t]
+		if !ok {
+			at = now
+		}
+		if since[t] = at; now.Sub(at) < r.times.Stall {
+			continue
+		}
+		p, _ := r.producers.get(t.ProducerID)
+		if f := HeldBack(t, p, now.Sub(at), waiting[t.Topic]); !reported[f.key()] {
+			reported[f.key()] = true
+			current = append(current, f)
+		}
+	}
+	r.transactions = since
+	r.replace(now, current, OpenTransaction)
+}
+
+// HeldBack returns an OpenTransaction finding without its times. It is a notice unless a consumer
+// is known to read the topic with read_committed.
+func HeldBack(t Transaction, p Producer, age time.Duration, consumer Client) Finding {
+	severity, who, whom := Notice, fmt.Sprintf("producer id %d", t.ProducerID), "read_committed consumers"
+	if p.Client != (Client{}) {
+		who = p.Client.String()
+	}
+	if consumer != (Client{}) {
+		severity, whom = Warning, whom+", such as "+consumer.String()+","
+	}
+	return Finding{
+		Name: OpenTransaction, Severity: severity, Topic: t.Topic, TransactionalID: p.TransactionalID,
+		Instance: strconv.FormatInt(t.ProducerID, 10),
+		Evidence: fmt.Sprintf("A transaction of %s has been open for at least %s, so %s get nothing from offset %d of "+
+			"partition %d on.", who, span(age), whom, t.First, t.Index),
+		Fix: fmt.Sprintf("Commit or abort each transaction, also after an error, or lower the producer's %s.",
+			transactionSetting.to(p.Client)),
+	}
+}

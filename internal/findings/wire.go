@@ -1,0 +1,112 @@
+package findings
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/tagged"
+)
+
+// A ListGroups request with this tagged field makes a broker evaluate its rules, and gets the
+// findings about groups. A DescribeTopicPartitions request with it gets the other findings. Each
+// finding is attached to the entry of its group or topic, so that proxies filter and rename it.
+const tag = 10_001
+
+// Status says what may be missing from the findings of a broker.
+type Status struct {
+	Gaps []string `json:"gaps,omitempty"` // each is a clause, such as "broker 2 did not respond"
+}
+
+// NewGroupsRequest returns the first of the two requests. Apache Kafka responds with no groups.
+func NewGroupsRequest() *kmsg.ListGroupsRequest {
+	q := &kmsg.ListGroupsRequest{StatesFilter: []string{"Dead"}}
+	q.UnknownTags.Set(tag, nil)
+	return q
+}
+
+// NewTopicsRequest returns the second request. Send it after all brokers have responded to the
+// first, which makes them exchange their facts.
+func NewTopicsRequest() *kmsg.DescribeTopicPartitionsRequest {
+	q := &kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 1}
+	q.UnknownTags.Set(tag, nil)
+	return q
+}
+
+// AreWanted reports whether a request with these tagged fields asks for findings.
+func AreWanted(tags *kmsg.Tags) bool { return tagged.Has(tags, tag) }
+
+// NewGroupsResponse returns a response with the findings that concern a group.
+func NewGroupsResponse(version int16, all []Finding, s Status) *kmsg.ListGroupsResponse {
+	resp := &kmsg.ListGroupsResponse{Version: version}
+	tagged.SetJSON(&resp.UnknownTags, tag, s)
+	byGroup := groupBy(all, func(f *Finding) string { return f.Group })
+	for _, name := range slices.Sorted(maps.Keys(byGroup)) {
+		g := kmsg.ListGroupsResponseGroup{Group: name}
+		tagged.SetJSON(&g.UnknownTags, tag, byGroup[name])
+		resp.Groups = append(resp.Groups, g)
+	}
+	return resp
+}
+
+// NewTopicsResponse returns a response with the findings that concern no group.
+func NewTopicsResponse(version int16, all []Finding, s Status) *kmsg.DescribeTopicPartitionsResponse {
+	resp := &kmsg.DescribeTopicPartitionsResponse{Version: version}
+	tagged.SetJSON(&resp.UnknownTags, tag, s)
+	byTopic := groupBy(all, func(f *Finding) string {
+		if f.Group != "" {
+			return ""
+		}
+		return f.Topic
+	})
+	for _, name := range slices.Sorted(maps.Keys(byTopic)) {
+		t := kmsg.NewDescribeTopicPartitionsResponseTopic()
+		t.Topic = &name
+		tagged.SetJSON(&t.UnknownTags, tag, byTopic[name])
+		resp.Topics = append(resp.Topics, t)
+	}
+	return resp
+}
+
+// groupBy leaves out findings whose name is empty.
+func groupBy(all []Finding, name func(*Finding) string) map[string][]Finding {
+	by := map[string][]Finding{}
+	for _, f := range all {
+		if n := name(&f); n != "" {
+			by[n] = append(by[n], f)
+		}
+	}
+	return by
+}
+
+// Attached returns the findings in a response to either request. The status is nil if the broker
+// does not know findings.
+func Attached(resp kmsg.Response) (all []Finding, s *Status, err error) {
+	add := func(tags *kmsg.Tags, rename func(*Finding)) {
+		list, failure := tagged.JSON[[]Finding](tags, tag)
+		if failure != nil {
+			err = failure
+		} else if list != nil {
+			for _, f := range *list {
+				rename(&f)
+				all = append(all, f)
+			}
+		}
+	}
+	switch r := resp.(type) {
+	case *kmsg.ListGroupsResponse:
+		s, err = tagged.JSON[Status](&r.UnknownTags, tag)
+		for _, g := range r.Groups {
+			add(&g.UnknownTags, func(f *Finding) { f.Group = g.Group })
+		}
+	case *kmsg.DescribeTopicPartitionsResponse:
+		s, err = tagged.JSON[Status](&r.UnknownTags, tag)
+		for _, t := range r.Topics {
+			if t.Topic != nil {
+				add(&t.UnknownTags, func(f *Finding) { f.Topic = *t.Topic })
+			}
+		}
+	}
+	return all, s, err
+}
