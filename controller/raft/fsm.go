@@ -14,12 +14,13 @@ import (
 // goroutine. It never blocks, as the publisher notifies subscribers in a goroutine of its own.
 type machine struct {
 	// Includes everything applied; published slightly later.
-	image   atomic.Pointer[controller.Image]
-	publish func(publication)
-	failed  func(error) // called if a committed batch cannot be merged
-	broken  error
-	bytes   atomic.Int64 // bytes applied since the latest snapshot
-	deleted deletedTopics
+	image    atomic.Pointer[controller.Image]
+	publish  func(publication)
+	failed   func(error) // called if a committed batch cannot be merged
+	restored func()      // called after a snapshot has replaced the image; may be nil
+	broken   error
+	bytes    atomic.Int64 // bytes applied since the latest snapshot
+	deleted  deletedTopics
 }
 
 func newMachine(publish func(publication), failed func(error)) *machine {
@@ -78,5 +79,8 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	m.deleted.add(delta.Deleted)
 	m.image.Store(img)
 	m.publish(publication{old, img, delta})
+	if m.restored != nil {
+		m.restored()
+	}
 	return nil
 }

@@ -2,6 +2,7 @@ package raft
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -83,8 +84,11 @@ func (l raftLogger) Warn(msg string, args ...any) {
 
 func (l raftLogger) Error(msg string, args ...any) {
 	for _, a := range args {
-		if err, ok := a.(error); ok && noSpace(err) {
+		switch err, _ := a.(error); {
+		case noSpace(err):
 			return // the log store has logged it, and Raft retries every second
+		case errors.Is(err, errDeposed):
+			return
 		}
 	}
 	if ignoredMessages[msg] || l.said.wasRecent(msg, args) {

@@ -110,6 +110,9 @@ type Node struct {
 
 	full  fullDisk
 	heard heardLeader
+	quiet *quiet
+
+	reconfigured chan struct{} // see ServersChanged
 
 	mu      sync.Mutex
 	err     error // why the node stopped by itself
@@ -185,10 +188,14 @@ func Start(c Config) (*Node, error) {
 		led:       make(chan struct{}),
 		stopped:   make(chan struct{}),
 		ready:     make(chan struct{}),
+		quiet:     newQuiet(),
+
+		reconfigured: make(chan struct{}, 1),
 	}
 	n.tenure.id = serverID(c.NodeID)
 	n.streams, n.hangUp = context.WithCancel(context.Background())
 	n.machine = newMachine(n.publisher.enqueue, n.fail)
+	n.machine.restored = n.noteServers
 	if err := n.openStores(); err != nil {
 		return nil, fmt.Errorf("metadata in %s: %w", c.Dir, err)
 	}

@@ -31,6 +31,17 @@ func (n *Node) Servers() []Server {
 	return serversOf(f.Configuration().Servers)
 }
 
+// ServersChanged signals a single receiver that the result of Servers may be about to change: a
+// configuration or a snapshot has arrived, and Raft adopts it a moment later.
+func (n *Node) ServersChanged() <-chan struct{} { return n.reconfigured }
+
+func (n *Node) noteServers() {
+	select {
+	case n.reconfigured <- struct{}{}:
+	default:
+	}
+}
+
 func serversOf(list []raft.Server) []Server {
 	var out []Server
 	for _, s := range list {

@@ -67,7 +67,7 @@ func (t transport) AppendEntries(
 	id raft.ServerID, at raft.ServerAddress, q *raft.AppendEntriesRequest,
 	r *raft.AppendEntriesResponse,
 ) error {
-	err := t.NetworkTransport.AppendEntries(id, addressWithID(id, at), q, r)
+	err := t.sendWhenDue(id, at, q, r)
 	for tries := 0; err == nil && notStored(q, r) && tries < storeTries; tries++ {
 		select {
 		case <-time.After(storePause):
@@ -106,12 +106,16 @@ var errMoved = errors.New("the address of the node has changed")
 // configuredAddress returns the address of a node in the latest configuration, or "" if it is not
 // listed.
 func configuredAddress(r *raft.Raft, id raft.ServerID) raft.ServerAddress {
+	return configuredServer(r, id).Address
+}
+
+func configuredServer(r *raft.Raft, id raft.ServerID) raft.Server {
 	for _, s := range r.GetConfiguration().Configuration().Servers {
 		if s.ID == id {
-			return s.Address
+			return s
 		}
 	}
-	return ""
+	return raft.Server{}
 }
 
 // InstallSnapshot sends a snapshot to a node that is too far behind.

@@ -1,0 +1,131 @@
+package raft
+
+import (
+	"bytes"
+	"errors"
+	"net"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+func TestOnlyRepetitionsAreHeld(t *testing.T) {
+	type request = raft.AppendEntriesRequest
+	repetition, heartbeat := &request{Term: 2, PrevLogEntry: 7, LeaderCommitIndex: 7}, &request{Term: 2}
+	q := newQuiet()
+	isHeld := func(id raft.ServerID, req *request) bool { d, _ := q.holdFor(id, req); return d > 0 }
+	q.noteEntries([]*raft.Log{{Index: 7}})
+	_, news := q.holdFor("voter", repetition)
+	q.settle("voter", settledFollower{2, 7, true}, news)
+	q.settle("observer", settledFollower{2, 7, false}, news)
+	if !isHeld("voter", repetition) || !isHeld("observer", repetition) || !isHeld("observer", heartbeat) {
+		t.Error("a request without news is not held")
+	}
+	if isHeld("other", repetition) || isHeld("other", heartbeat) {
+		t.Error("a request to a follower that has confirmed nothing is held")
+	}
+	for name, req := range map[string]*request{
+		"heartbeat":   heartbeat,
+		"entries":     {Term: 2, PrevLogEntry: 7, LeaderCommitIndex: 7, Entries: []*raft.Log{{Index: 8}}},
+		"uncommitted": {Term: 2, PrevLogEntry: 7, LeaderCommitIndex: 6},
+		"new commit":  {Term: 2, PrevLogEntry: 8, LeaderCommitIndex: 8},
+		"new term":    {Term: 3, PrevLogEntry: 7, LeaderCommitIndex: 7},
+	} {
+		if isHeld("voter", req) {
+			t.Errorf("%s: held", name)
+		}
+	}
+
+	q.release()
+	select {
+	case <-news:
+	default:
+		t.Error("held requests are not released")
+	}
+	if q.settle("voter", settledFollower{2, 7, true}, news); isHeld("voter", repetition) {
+		t.Error("a confirmation from before a release counts")
+	}
+	q.noteEntries([]*raft.Log{{Index: 8}})
+	_, news = q.holdFor("voter", repetition)
+	if q.settle("voter", settledFollower{2, 7, true}, news); isHeld("voter", repetition) {
+		t.Error("a request is held while the leader stores an entry")
+	}
+}
+
+// tapped implements Streams, and counts the heartbeats since the last other request.
+type tapped struct {
+	ports
+	beats *atomic.Int32
+}
+
+func (s tapped) DialNode(node int32, address string, timeout time.Duration) (net.Conn, error) {
+	nc, err := s.ports.DialNode(node, address, timeout)
+	return tappedConn{nc, s.beats}, err
+}
+
+type tappedConn struct {
+	net.Conn
+	beats *atomic.Int32
+}
+
+func (c tappedConn) Write(b []byte) (int, error) {
+	if bytes.Contains(b, []byte("PrevLogEntry\x00")) { // in MessagePack
+		c.beats.Add(1)
+	} else {
+		c.beats.Store(0)
+	}
+	return c.Conn.Write(b)
+}
+
+// An idle leader sends only heartbeats, and yet no news waits for maxHold.
+func TestIdleLeaderIsQuiet(t *testing.T) {
+	var beats atomic.Int32
+	c := testConfig(t.TempDir())
+	c.Streams = tapped{listen(t), &beats}
+	leader := start(t, c)
+	leader.quiet.mu.Lock()
+	leader.quiet.maxHold = time.Hour
+	leader.quiet.mu.Unlock()
+	c = testConfig(t.TempDir())
+	c.NodeID, c.Streams, c.Found = leader.cfg.NodeID+1, listen(t), Never
+	follower, address := start(t, c), c.Streams.Addr().String()
+	if _, err := leader.Admit(c.NodeID, address, false, nil); err != nil {
+		t.Fatal(err)
+	}
+	settle := func(step string) {
+		t.Helper()
+		eventually(t, step+": the follower lags", func() bool { return follower.CommitIndex() == leader.LastIndex() })
+		eventually(t, step+": the leader repeats itself", func() bool { return beats.Load() >= 2 })
+	}
+	settle("joined")
+	select {
+	case <-follower.ServersChanged():
+	default:
+		t.Error("the follower does not announce the new configuration")
+	}
+
+	join(t, leader, 1)
+	settle("new entries")
+
+	follower.Close()
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.Streams = ports{l}
+	follower = start(t, c)
+	settle("restarted")
+
+	// A request that was held until its term ended is not sent.
+	term, last := leader.raft.CurrentTerm()+1, leader.raft.LastIndex()
+	req := &raft.AppendEntriesRequest{Term: term, PrevLogEntry: last, LeaderCommitIndex: last}
+	leader.quiet.mu.Lock()
+	leader.quiet.maxHold, leader.quiet.settled["9"] = time.Nanosecond, settledFollower{term, last, true}
+	leader.quiet.mu.Unlock()
+	err = leader.transport.AppendEntries("9", raft.ServerAddress(address), req, &raft.AppendEntriesResponse{})
+	if !errors.Is(err, errDeposed) {
+		t.Errorf("request of another term: %v", err)
+	}
+}
