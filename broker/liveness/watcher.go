@@ -102,14 +102,15 @@ const (
 	confirmTimeout = 300 * time.Millisecond
 	watchSoon      = 50 * time.Millisecond
 	watchLater     = time.Second
+	lookLater      = 30 * time.Second // for new nodes, if nothing has announced one
 )
 
-// watchAll watches every node of the quorum, including nodes that join later.
+// watchAll watches every node of the quorum, including nodes that join later. A change is announced
+// before it is visible, so it looks again at growing intervals.
 func (w *Watcher) watchAll() {
-	t := time.NewTicker(watchSoon)
-	defer t.Stop()
-	for {
-		for _, s := range w.node.Load().Servers() {
+	for pause := redialPause; ; {
+		node := w.node.Load()
+		for _, s := range node.Servers() {
 			if s.ID != w.cfg.NodeID && w.markWatched(s.ID) {
 				w.cfg.Go(func() { w.watchNode(s.ID) })
 			}
@@ -117,7 +118,10 @@ func (w *Watcher) watchAll() {
 		select {
 		case <-w.ctx.Done():
 			return
-		case <-t.C:
+		case <-time.After(pause):
+			pause = min(2*pause, lookLater)
+		case <-node.ServersChanged():
+			pause = redialPause
 		case <-w.added:
 		}
 	}
@@ -216,6 +220,7 @@ func (w *Watcher) watchNode(id int32) {
 			incarnation := protocol.UUID(who.Incarnation)
 			w.setAlive(id, incarnation)
 			w.waitForStreamEnd(nc)
+			w.node.Load().Resend()
 			lost = &incarnation
 			refused = 0
 			wait = redialPause
