@@ -47,19 +47,27 @@ type Config struct {
 	Cluster string // the id of the cluster; members of other clusters are refused
 	Key     []byte // encrypts gossip if it is not empty
 	Streams Streams
+	// Links carries packets to members that have no sockets, if it is not nil.
+	Links Streams
 	// Sockets on the port of the streams, closed by Close; without any, only streams are used.
 	Packets []net.PacketConn
 	IP      net.IP // IP and Port are where other members send packets and open streams
 	Port    int
 	// Seeds returns addresses of possible members. They are contacted until another member is
-	// found, and from time to time afterwards.
-	Seeds    func() []string
+	// found, and afterwards from time to time if no live member has the address.
+	Seeds func() []string
+	// Voters returns the nodes that act on failures, and so get news first. It may be nil.
+	Voters   func() []int32
 	Resolver *net.Resolver // resolves host names of seeds; nil means the system's resolver
 	// Called when a member stops responding; calls are in order and not concurrent.
 	Failed func(Member)
 	Joined func(Member) // called like Failed when a member appears or returns; may be nil
 	Logger *slog.Logger
+
+	interval time.Duration // replaces probeInterval in tests
 }
+
+func (c *Config) wantsLinks() bool { return c.Links != nil && len(c.Packets) == 0 }
 
 // Streams opens and accepts streams for gossip.
 type Streams interface {
@@ -74,6 +82,7 @@ type Membership struct {
 	net    *transport
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup
+	news   chan string // see announce
 
 	mu    sync.RWMutex
 	alive map[int32]Member
@@ -85,10 +94,9 @@ type Membership struct {
 // Parameters of failure detection. A dead host is detected in 1.0 to 1.4 s, and a process that
 // pauses for 0.3 s is not reported as failed.
 const (
-	probeInterval  = 250 * time.Millisecond
-	probeTimeout   = 100 * time.Millisecond
-	gossipInterval = 50 * time.Millisecond
-	suspicionMult  = 3
+	probeInterval = 250 * time.Millisecond
+	probeTimeout  = 100 * time.Millisecond
+	suspicionMult = 3
 )
 
 // Intervals for contacting seeds: until another member is found, and afterwards.
@@ -100,12 +108,11 @@ const (
 // Start starts membership. It does not wait for other members.
 func Start(c Config) (*Membership, error) {
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
-	m := &Membership{cfg: c, alive: map[int32]Member{}}
+	m := &Membership{cfg: c, alive: map[int32]Member{}, news: make(chan string, 16)}
 	m.net = newTransport(&m.cfg, m.nameOf)
 	conf := serf.DefaultConfig()
 	conf.Init()
-	// A restarted process is a new member, as the previous one may still be suspected.
-	conf.NodeName = strconv.Itoa(int(c.Self.Node)) + "#" + c.Self.Incarnation
+	conf.NodeName = memberName(c.Self)
 	conf.Tags = map[string]string{
 		tagNode:        strconv.Itoa(int(c.Self.Node)),
 		tagIncarnation: c.Self.Incarnation,
@@ -114,9 +121,12 @@ func Start(c Config) (*Membership, error) {
 		tagRack:        c.Self.Rack,
 		tagVersion:     c.Self.Version,
 	}
+	if c.wantsLinks() {
+		conf.Tags[tagLinks] = "1"
+	}
 	conf.EnableNameConflictResolution = false
-	conf.LeavePropagateDelay = 2 * gossipInterval
-	conf.BroadcastTimeout = 5 * gossipInterval
+	conf.LeavePropagateDelay = probeTimeout
+	conf.BroadcastTimeout = probeInterval
 	conf.DisableCoordinates = true
 	conf.ValidateNodeNames = false
 	conf.ReconnectInterval = joinLater
@@ -125,7 +135,7 @@ func Start(c Config) (*Membership, error) {
 	conf.Merge = mergeGuard{c.Cluster}
 	events := make(chan serf.Event, 1024)
 	conf.EventCh = events
-	lines := log.New(logWriter{c.Logger}, "", 0)
+	lines := log.New(logWriter{m}, "", 0)
 	conf.Logger = lines
 	conf.LogOutput = nil
 
@@ -137,9 +147,11 @@ func Start(c Config) (*Membership, error) {
 	ml.BindPort = c.Port
 	ml.AdvertiseAddr = c.IP.String()
 	ml.AdvertisePort = c.Port
-	ml.ProbeInterval = probeInterval
+	ml.ProbeInterval = cmp.Or(c.interval, probeInterval)
 	ml.ProbeTimeout = probeTimeout
-	ml.GossipInterval = gossipInterval
+	ml.GossipInterval = ml.ProbeInterval // see news.go
+	ml.RetransmitMult = retransmitMult
+	ml.EnableCompression = false // it allocates 64 KiB for each probe; receivers accept both forms
 	ml.SuspicionMult = suspicionMult
 	ml.TCPTimeout, ml.DeadNodeReclaimTime = 2*time.Second, 100*time.Millisecond
 	if len(c.Key) > 0 {
@@ -157,7 +169,17 @@ func Start(c Config) (*Membership, error) {
 	m.cancel = cancel
 	m.tasks.Go(func() { m.watchEvents(ctx, events) })
 	m.tasks.Go(func() { m.joinSeeds(ctx) })
+	m.tasks.Go(func() { m.spreadNews(ctx) })
 	return m, nil
+}
+
+// memberName returns the name of a process in Serf. A restarted process is a new member, as the
+// previous one may still be suspected.
+func memberName(m Member) string { return strconv.Itoa(int(m.Node)) + "#" + m.Incarnation }
+
+// packetAddress returns the IP address and port by which Serf knows a member.
+func packetAddress(s serf.Member) string {
+	return net.JoinHostPort(s.Addr.String(), strconv.Itoa(int(s.Port)))
 }
 
 // Names of Serf tags. All tags together are limited to 512 bytes.
@@ -168,6 +190,7 @@ const (
 	tagAddress     = "addr"
 	tagRack        = "rack"
 	tagVersion     = "ver"
+	tagLinks       = "link" // set if the member gets its packets on links
 )
 
 func memberOf(s serf.Member) (Member, bool) {
@@ -207,14 +230,16 @@ func (m *Membership) handleEvent(e serf.MemberEvent) {
 		switch e.Type {
 		case serf.EventMemberJoin, serf.EventMemberUpdate:
 			m.alive[member.Node] = member
-			m.setName(net.JoinHostPort(sm.Addr.String(), strconv.Itoa(int(sm.Port))),
-				member.Address)
+			m.setName(packetAddress(sm), member.Address)
 		case serf.EventMemberFailed, serf.EventMemberLeave, serf.EventMemberReap:
 			if known.Incarnation == member.Incarnation {
 				delete(m.alive, member.Node)
 			}
 		}
 		m.mu.Unlock()
+		if sm.Name != memberName(m.cfg.Self) {
+			m.net.updateLink(e.Type, packetAddress(sm), sm)
+		}
 		m.cfg.Logger.Debug("membership", "event", e.Type.String(), "node", member.Node, "address",
 			member.Address)
 		switch {
@@ -231,14 +256,9 @@ func (m *Membership) handleEvent(e serf.MemberEvent) {
 // itself joins only once, and the parts of a divided cluster have to find each other again.
 func (m *Membership) joinSeeds(ctx context.Context) {
 	wait := joinSoon
+	aliases := map[string]bool{}
 	for {
-		if seeds := m.resolveSeeds(ctx, m.cfg.Seeds()); len(seeds) > 0 {
-			n, err := m.serf.Join(seeds, true)
-			if err != nil && n == 0 {
-				m.cfg.Logger.Debug("membership: no seed has answered yet", "seeds", seeds, "error",
-					err.Error())
-			}
-		}
+		m.joinMissing(ctx, aliases)
 		if m.hasOthers() {
 			wait = joinLater
 		} else {
@@ -249,6 +269,38 @@ func (m *Membership) joinSeeds(ctx context.Context) {
 			return
 		case <-time.After(wait):
 		}
+	}
+}
+
+// joinMissing contacts the seeds at which no live member is known. If every node contacted all
+// others, the cost would be quadratic. aliases collects the seeds that have responded although no
+// member has their address, such as another listener of a node; they matter only to a lone member.
+func (m *Membership) joinMissing(ctx context.Context, aliases map[string]bool) {
+	live := map[string]bool{}
+	for _, s := range m.others() {
+		live[s.Tags[tagAddress]], live[packetAddress(s)] = true, true
+	}
+	if len(live) == 0 {
+		clear(aliases)
+	}
+	isCovered := func(seed string) bool { return live[seed] || aliases[seed] }
+	seeds := slices.DeleteFunc(slices.Clone(m.cfg.Seeds()), isCovered) // saves their lookups
+	if seeds = slices.DeleteFunc(m.resolveSeeds(ctx, seeds), isCovered); len(seeds) == 0 {
+		return
+	}
+	n, err := m.serf.Join(seeds, true)
+	if n == 0 {
+		m.cfg.Logger.Debug("membership: no seed has answered yet", "seeds", seeds, "error", err)
+		return
+	}
+	m.announce("")
+	if n == len(seeds) {
+		for _, seed := range seeds {
+			aliases[seed] = true
+		}
+	}
+	for _, s := range m.serf.Members() {
+		delete(aliases, packetAddress(s))
 	}
 }
 
@@ -340,7 +392,7 @@ func (m *Membership) Members() []Member {
 func (m *Membership) Close() error {
 	m.cancel()
 	m.tasks.Wait()
-	err := m.serf.Leave()
+	err := m.leave()
 	shutdownErr := m.serf.Shutdown()
 	if err == nil {
 		err = shutdownErr
@@ -366,14 +418,15 @@ var errForeign = errors.New("another cluster")
 
 // logWriter receives the log of the libraries and passes it on at debug level. Invalid data from
 // outside has been refused before.
-type logWriter struct{ to *slog.Logger }
+type logWriter struct{ m *Membership }
 
 // Write implements io.Writer. Each call passes one line.
 func (w logWriter) Write(line []byte) (int, error) {
 	text := strings.TrimSpace(string(line))
-	if w.to != nil {
-		w.to.Debug("membership: " + text)
+	if name, isNews := concernedMember(text); isNews {
+		w.m.announce(name)
 	}
+	w.m.cfg.Logger.Debug("membership: " + text)
 	return len(line), nil
 }
 

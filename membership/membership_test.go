@@ -14,14 +14,16 @@ import (
 
 // plain implements Streams without a handshake.
 type plain struct {
-	l   net.Listener
-	out chan net.Conn
-	cut atomic.Bool // no data is sent or received
+	l     net.Listener
+	out   chan net.Conn
+	cut   atomic.Bool // no data is sent or received
+	dials atomic.Int32
 }
 
 func (p *plain) Streams() <-chan net.Conn { return p.out }
 
 func (p *plain) Dial(to string, timeout time.Duration) (net.Conn, error) {
+	p.dials.Add(1)
 	if p.cut.Load() {
 		return nil, net.ErrClosed
 	}
@@ -62,6 +64,11 @@ type host struct {
 // newHost starts membership on a free port, with other hosts as seeds.
 func newHost(t testing.TB, node int32, cluster, key string, seeds ...*host) *host {
 	t.Helper()
+	return newHostWith(t, func(*Config) {}, node, cluster, key, seeds...)
+}
+
+func newHostWith(t testing.TB, configure func(*Config), node int32, cluster, key string, seeds ...*host) *host {
+	t.Helper()
 	h := &host{failed: make(chan Member, 100), joined: make(chan Member, 100)}
 	for range 20 { // the port must be free for TCP and UDP
 		l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -91,7 +98,7 @@ func newHost(t testing.TB, node int32, cluster, key string, seeds ...*host) *hos
 		}
 	}()
 	addr := h.streams.l.Addr().(*net.TCPAddr)
-	m, err := Start(Config{
+	c := Config{
 		Self:    Member{Node: node, Incarnation: fmt.Sprintf("i%d-%d", node, addr.Port), Address: addr.String(), Rack: "r", Version: "1"},
 		Cluster: cluster, Key: []byte(key), Streams: h.streams, Packets: []net.PacketConn{h.packets}, IP: addr.IP, Port: addr.Port,
 		Seeds: func() (out []string) {
@@ -101,7 +108,9 @@ func newHost(t testing.TB, node int32, cluster, key string, seeds ...*host) *hos
 			return out
 		},
 		Failed: func(m Member) { h.failed <- m }, Joined: func(m Member) { h.joined <- m }, Logger: slog.New(slog.DiscardHandler),
-	})
+	}
+	configure(&c)
+	m, err := Start(c)
 	if err != nil {
 		t.Fatal(err)
 	}

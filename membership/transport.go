@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -24,12 +25,14 @@ type transport struct {
 	head    [packetHead]byte
 	packets chan *memberlist.Packet
 	streams <-chan net.Conn
-	done    chan struct{}
+	ctx     context.Context // ends with Shutdown
+	cancel  context.CancelFunc
 	once    sync.Once
 	readers sync.WaitGroup
 
 	mu      sync.Mutex
-	refused time.Time // when a packet of another cluster was logged last
+	refused time.Time        // when a packet of another cluster was logged last
+	links   map[string]*link // by IP address and port
 }
 
 func newTransport(c *Config, name func(ip string) string) *transport {
@@ -38,7 +41,12 @@ func newTransport(c *Config, name func(ip string) string) *transport {
 		name:    name,
 		packets: make(chan *memberlist.Packet),
 		streams: c.Streams.Streams(),
-		done:    make(chan struct{}),
+		links:   map[string]*link{},
+	}
+	t.ctx, t.cancel = context.WithCancel(context.Background())
+	if c.wantsLinks() {
+		streams := c.Links.Streams()
+		t.readers.Go(func() { t.acceptLinks(streams) })
 	}
 	t.head[0] = packetMagic
 	sum := sha256.Sum256([]byte(c.Cluster))
@@ -59,6 +67,9 @@ var errNoPackets = errors.New("no socket for packets to this address")
 
 // WriteTo sends a packet.
 func (t *transport) WriteTo(b []byte, to string) (time.Time, error) {
+	if t.sendOnLink(b, to) {
+		return time.Now(), nil
+	}
 	if len(t.cfg.Packets) == 0 {
 		return time.Now(), nil // as if it were lost: memberlist then asks by a stream
 	}
@@ -89,7 +100,7 @@ func (t *transport) readPackets(p net.PacketConn) {
 				return
 			}
 			select { // the socket reports here that a port is unreachable
-			case <-t.done:
+			case <-t.ctx.Done():
 				return
 			case <-time.After(time.Millisecond):
 			}
@@ -106,7 +117,7 @@ func (t *transport) readPackets(p net.PacketConn) {
 		}
 		select {
 		case t.packets <- packet:
-		case <-t.done:
+		case <-t.ctx.Done():
 			return
 		}
 	}
@@ -138,10 +149,10 @@ func (t *transport) DialTimeout(to string, timeout time.Duration) (net.Conn, err
 // StreamCh returns the accepted streams.
 func (t *transport) StreamCh() <-chan net.Conn { return t.streams }
 
-// Shutdown closes the sockets.
+// Shutdown closes the sockets and the links.
 func (t *transport) Shutdown() error {
 	t.once.Do(func() {
-		close(t.done)
+		t.cancel()
 		for _, p := range t.cfg.Packets {
 			p.Close()
 		}

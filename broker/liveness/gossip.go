@@ -43,10 +43,12 @@ func (w *Watcher) startGossip() {
 		Cluster: cluster,
 		Key:     []byte(w.cfg.Settings.String("cluster.key")),
 		Streams: w.cfg.Calls.Gossip,
+		Links:   w.cfg.Calls.Packets,
 		Packets: packets,
 		IP:      ip,
 		Port:    port,
 		Seeds:   w.Seeds,
+		Voters:  w.voters,
 		Failed:  w.memberFailed,
 		Joined:  w.memberAlive,
 		Logger:  w.cfg.MembershipLog,
@@ -70,8 +72,8 @@ func (w *Watcher) startGossip() {
 
 // listenPackets opens the sockets for gossip packets, and returns the first address.
 //
-// If nodes have to log in to each other, but there is no cluster.key to encrypt packets, Serf sends
-// no packets, because anybody could forge them. It then only uses streams.
+// If nodes have to log in to each other, but there is no cluster.key to encrypt packets, there are
+// no sockets, because anybody could forge packets. They then travel on authenticated streams.
 func (w *Watcher) listenPackets() (packets []net.PacketConn, bound *net.TCPAddr) {
 	streamsOnly := w.cfg.Secured && w.cfg.Settings.String("cluster.key") == ""
 	for _, address := range w.cfg.Addresses {
@@ -126,6 +128,15 @@ func (w *Watcher) Seeds() []string {
 		}
 	}
 	return out
+}
+
+func (w *Watcher) voters() (ids []int32) {
+	for _, s := range w.node.Load().Servers() {
+		if s.Voter {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
 }
 
 // memberFailed handles a process that does not answer Serf.

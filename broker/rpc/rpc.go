@@ -61,8 +61,9 @@ type Config struct {
 
 // Calls opens and accepts streams between nodes. It is safe for concurrent use.
 type Calls struct {
-	Raft   *stream.Listener // the streams of the metadata quorum
-	Gossip *stream.Listener // the streams of membership
+	Raft    *stream.Listener // the streams of the metadata quorum
+	Gossip  *stream.Listener // the streams of membership
+	Packets *stream.Listener // the streams that carry the packets of membership
 
 	hub      *stream.Hub
 	log      *slog.Logger
@@ -97,6 +98,7 @@ func New(c Config) *Calls {
 		met:              c.Met,
 		Raft:             stream.Listen(stream.Raft),
 		Gossip:           stream.Listen(stream.Gossip),
+		Packets:          stream.Listen(stream.Packets),
 		authorizes:       c.Authorizes,
 		log:              c.Log,
 		maxBytes:         c.Settings.Int("socket.request.max.bytes"),
@@ -113,14 +115,16 @@ func New(c Config) *Calls {
 		Address:  address,
 		Joining:  x.clusterKnown,
 		Handle: map[stream.Kind]func(net.Conn, stream.Identity){
-			stream.Raft:   x.Raft.Deliver,
-			stream.Gossip: x.Gossip.Deliver,
-			stream.Call:   x.answerCalls,
-			stream.Watch:  WaitForEnd,
+			stream.Raft:    x.Raft.Deliver,
+			stream.Gossip:  x.Gossip.Deliver,
+			stream.Packets: x.Packets.Deliver,
+			stream.Call:    x.answerCalls,
+			stream.Watch:   WaitForEnd,
 		},
 	})
 	x.Raft.Serve(x.hub)
 	x.Gossip.Serve(x.hub)
+	x.Packets.Serve(x.hub)
 	return x
 }
 
@@ -163,6 +167,7 @@ func (x *Calls) SetEarlyHandlers(handlers map[Kind]Handler) { x.early.Store(&han
 func (x *Calls) CloseListeners() {
 	x.Raft.Close()
 	x.Gossip.Close()
+	x.Packets.Close()
 }
 
 // Close ends all streams.
@@ -191,6 +196,10 @@ func (x *Calls) CallWithin(ctx context.Context, timeout time.Duration, address s
 		return err
 	}
 	defer nc.Close()
+	return x.exchangeJSON(ctx, nc, address, kind, question, answer)
+}
+
+func (x *Calls) exchangeJSON(ctx context.Context, nc net.Conn, address string, kind Kind, question, answer any) error {
 	text, err := json.Marshal(question)
 	if err != nil {
 		return err
@@ -223,17 +232,23 @@ func (x *Calls) openStream(
 		kind == stream.Watch {
 		x.NoteOtherGeneration(address)
 	}
-	if err == nil && x.met != nil {
+	if err == nil {
+		x.noteReached(address, who)
+	}
+	return nc, who, err
+}
+
+// noteReached is called when the node at an address has responded.
+func (x *Calls) noteReached(address string, who stream.Identity) {
+	if x.met != nil {
 		x.met(who.Node, protocol.UUID(who.Incarnation))
 	}
 	switch {
-	case err != nil:
 	case who.CannotDial && x.secured:
 		x.reverse.keepOpen(x.reverse.ctx, x, address)
 	case x.authorizes || x.checksLogins:
 		x.reverse.keepOpen(x.reverse.starting, x, address)
 	}
-	return nc, who, err
 }
 
 // Watch opens a stream on which nothing is sent. The stream ends when the process at the other end

@@ -34,10 +34,11 @@ const (
 	Call                    // requests to the controller, and requests to join the cluster
 	Watch                   // carries no data; its end shows that the process has ended
 	Reverse                 // waits until the other end begins a stream on it
+	Packets                 // the packets of membership, for a node without a socket for them
 	kinds
 )
 
-var kindNames = [kinds]string{"", "raft", "gossip", "call", "watch", "reverse"}
+var kindNames = [kinds]string{"", "raft", "gossip", "call", "watch", "reverse", "packets"}
 
 // String returns the name of the kind for logs.
 func (k Kind) String() string {
