@@ -97,9 +97,11 @@ func (q *Quorum) hasAllMetadata(timeout time.Duration) (current, urgent bool) {
 	for _, s := range node.Servers() {
 		if s.ID == id {
 			asked := time.Now()
-			r := q.askStatuses(q.ctx, timeout, []raft.Server{s})[0]
+			ctx, cancel := context.WithTimeout(q.ctx, timeout)
+			r := q.askStatus(ctx, q.toLeader.Call, s)
+			cancel()
 			if r.err != nil && node.HeardLeaderSince(asked) && !q.cfg.Disks.Sick() {
-				// Only new connections are slow. Asking all nodes, or dropping the clients, would add load.
+				// Only this call is slow. Asking all nodes, or dropping the clients, would add load.
 				return true, false
 			}
 			if r.err == nil && r.Led {
@@ -179,12 +181,14 @@ func (q *Quorum) askStatuses(
 	out := make([]report, len(servers))
 	var all sync.WaitGroup
 	for i, s := range servers {
-		all.Go(func() {
-			var st statusResponse
-			err := q.cfg.Calls.Call(ctx, q.cfg.Nodes.Address(s.ID), rpc.Status, struct{}{}, &st)
-			out[i] = report{Server: s, nodeStatus: st.nodeStatus, isOld: st.Self == nil, err: err}
-		})
+		all.Go(func() { out[i] = q.askStatus(ctx, q.cfg.Calls.Call, s) })
 	}
 	all.Wait()
 	return out
+}
+
+func (q *Quorum) askStatus(ctx context.Context, call caller, s raft.Server) report {
+	var st statusResponse
+	err := call(ctx, q.cfg.Nodes.Address(s.ID), rpc.Status, struct{}{}, &st)
+	return report{Server: s, nodeStatus: st.nodeStatus, isOld: st.Self == nil, err: err}
 }

@@ -97,9 +97,16 @@ const maxRedirects = 3
 // SendPresence sends a Presence to the node at an address. If that node names another leader,
 // SendPresence sends the Presence to the leader.
 func SendPresence(ctx context.Context, c *rpc.Calls, address string, p Presence) (Admission, error) {
+	return sendPresenceBy(ctx, c.Call, c, address, p)
+}
+
+// caller is rpc.Calls.Call or rpc.Line.Call.
+type caller func(ctx context.Context, address string, kind rpc.Kind, question, answer any) error
+
+func sendPresenceBy(ctx context.Context, call caller, c *rpc.Calls, address string, p Presence) (Admission, error) {
 	for range maxRedirects {
 		var a Admission
-		if err := c.Call(ctx, address, rpc.Presence, p, &a); err != nil {
+		if err := call(ctx, address, rpc.Presence, p, &a); err != nil {
 			return a, err
 		}
 		switch {

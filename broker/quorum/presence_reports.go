@@ -35,8 +35,8 @@ func (q *Quorum) Attend() {
 	})
 }
 
-// retryPause returns the pause after so many messages in a row that must be repeated. Each message is
-// a new connection, and overload may be the reason why the node lags or finds no leader.
+// retryPause returns the pause after so many messages in a row that must be repeated. Overload
+// may be the reason why the node lags or finds no leader.
 func retryPause(retries int) time.Duration {
 	return min(attendSoon*time.Duration(1+retries/5), attendLater/2)
 }

@@ -67,6 +67,8 @@ type Quorum struct {
 	restart restartCheck
 	removed func() bool // whether this node had lost its vote when it started
 
+	toLeader *rpc.Line // for the periodic calls
+
 	recovery atomic.Pointer[Recovery]
 	adopting sync.Mutex // held while recovery changes
 
@@ -84,7 +86,7 @@ type Quorum struct {
 // New returns a Quorum that ends with ctx.
 func New(ctx context.Context, c Config) *Quorum {
 	removed := sync.OnceValue(func() bool { return c.Node.LostVote(c.NodeID, 0) })
-	q := &Quorum{cfg: c, ctx: ctx, removed: removed, wake: make(chan struct{}, 1)}
+	q := &Quorum{cfg: c, ctx: ctx, removed: removed, wake: make(chan struct{}, 1), toLeader: c.Calls.NewLine(ctx)}
 	q.recovery.Store(&c.Recovery)
 	return q
 }

@@ -103,7 +103,7 @@ func (q *Quorum) answerPresence(p Presence, from stream.Generation) (Admission, 
 
 // sendPresence is SendPresence for a node with metadata. It adopts a recovery that includes this node.
 func (q *Quorum) sendPresence(ctx context.Context, address string, p Presence) (Admission, error) {
-	a, err := SendPresence(ctx, q.cfg.Calls, address, p)
+	a, err := sendPresenceBy(ctx, q.toLeader.Call, q.cfg.Calls, address, p)
 	if a.Recovery == nil || !a.Recovery.includes(Survivor{p.Node, p.Directory, p.End}) {
 		return a, err
 	}
