@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/controller"
+	"weir/internal/steady"
 	"weir/protocol"
 )
 
@@ -18,13 +19,11 @@ const (
 // KeepVoters changes the voters as plan.go decides, while this node is the active controller. It
 // returns when the broker stops.
 func (q *Quorum) KeepVoters() {
-	t := time.NewTicker(keepInterval)
-	defer t.Stop()
 	for {
 		select {
 		case <-q.ctx.Done():
 			return
-		case <-t.C:
+		case <-time.After(steady.Align(keepInterval)):
 		case <-q.wake:
 		}
 		if !q.cfg.Node.Serving() {

@@ -63,7 +63,7 @@ func (q *Quorum) repeatUntilStop(step func() time.Duration) {
 		select {
 		case <-q.ctx.Done():
 		case <-next.C:
-			next.Reset(step())
+			next.Reset(steady.Align(step()))
 		}
 	}
 }

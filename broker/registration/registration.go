@@ -318,7 +318,8 @@ const lastReportTimeout = time.Second
 // broker stays out of the cluster until it is restarted.
 func (r *Registration) runHeartbeats(ctx context.Context) {
 	defer close(r.done)
-	t := time.NewTicker(max(r.cfg.Settings.Duration("broker.heartbeat.interval.ms"), time.Millisecond))
+	interval := max(r.cfg.Settings.Duration("broker.heartbeat.interval.ms"), time.Millisecond)
+	t := time.NewTimer(steady.Align(interval))
 	defer t.Stop()
 	for registered := true; registered; registered = r.Beat(ctx) {
 		select {
@@ -333,6 +334,7 @@ func (r *Registration) runHeartbeats(ctx context.Context) {
 			}
 			return
 		case <-t.C:
+			t.Reset(steady.Align(interval))
 		case <-r.cfg.Placements.wake:
 			// The other subscribers are just getting that image. The loop checks ctx.
 			_ = r.cfg.Node.WaitImage(ctx, r.wantedOffset.Load())

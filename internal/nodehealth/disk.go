@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/steady"
 	"weir/internal/syserr"
 )
 
@@ -186,8 +187,12 @@ func (d *Disk) startTicking() {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	pause := d.cfg.Timeout / hangTicks
+	if d.Probed() && pause%steady.Tick == 0 { // otherwise every tick would be shorter
+		pause = steady.Align(pause)
+	}
 	if !d.closed {
-		d.timer = time.AfterFunc(d.cfg.Timeout/hangTicks, d.tick)
+		d.timer = time.AfterFunc(pause, d.tick)
 	}
 }
 
