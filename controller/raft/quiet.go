@@ -3,9 +3,12 @@ package raft
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"weir/internal/steady"
 )
 
 // The library sends each follower the commit index every commitTimeout, also if nothing has changed.
@@ -16,17 +19,20 @@ import (
 //     that the leader's whole log is committed.
 //  2. A new entry, a failed request or Resend releases all held requests.
 //  3. No response is made up, so the leader's lease rests on real contacts only.
-//  4. Heartbeats to voters are never held.
+//  4. Heartbeats to such followers are held until a common tick, so that one wake-up serves them
+//     all. A voter never waits longer for one than the library could make it wait.
 const (
-	maxHold = 10 * time.Second
-	// The interval of heartbeats to non-voters that have everything. They take no part in elections
-	// or in the lease, but forget the leader after heartbeatTimeout.
-	observerBeat = 400 * time.Millisecond
+	maxHold   = 10 * time.Second
+	voterBeat = heartbeatTimeout / 5 // the library's interval is random, from half of this to this
+	// Non-voters take no part in elections or in the lease, but forget the leader after
+	// heartbeatTimeout.
+	observerBeat = 2 * voterBeat
 )
 
 // quiet tracks the followers to which the leader has nothing to tell.
 type quiet struct {
-	epoch time.Time // observerBeat counts from here, so that one wake-up serves all non-voters
+	epoch     time.Time   // the first tick
+	prompting atomic.Bool // see promptHeartbeats
 
 	mu      sync.Mutex
 	maxHold time.Duration
@@ -39,10 +45,13 @@ type quiet struct {
 type settledFollower struct {
 	term, index uint64
 	voter       bool
+	nextBeat    time.Duration // the tick for its next heartbeat, since epoch; 0 for immediately
 }
 
 func newQuiet() *quiet {
-	return &quiet{epoch: time.Now(), maxHold: maxHold, news: make(chan struct{}), settled: map[raft.ServerID]settledFollower{}}
+	now := time.Now()
+	epoch := now.Add(-steady.SinceTick(now)) // voterBeat equals steady.Tick
+	return &quiet{epoch: epoch, maxHold: maxHold, news: make(chan struct{}), settled: map[raft.ServerID]settledFollower{}}
 }
 
 // noteEntries is called before entries are stored, so that the released requests travel during the
@@ -63,15 +72,22 @@ func (q *quiet) release() {
 }
 
 // holdFor returns how long a request may wait, and the channel that ends the wait early.
-func (q *quiet) holdFor(id raft.ServerID, req *raft.AppendEntriesRequest) (time.Duration, <-chan struct{}) {
+func (q *quiet) holdFor(id raft.ServerID, req *raft.AppendEntriesRequest, now time.Time) (time.Duration, <-chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch f, ok := q.settled[id]; {
 	case !ok || f.term != req.Term:
 	case isAllCommitted(req) && req.PrevLogEntry == f.index:
 		return q.maxHold, q.news
-	case isHeartbeat(req) && !f.voter:
-		return observerBeat - time.Since(q.epoch)%observerBeat, q.news
+	case isHeartbeat(req):
+		period, passed := observerBeat, now.Sub(q.epoch)
+		if f.voter {
+			period = voterBeat
+		}
+		sendAt := max(f.nextBeat, passed)
+		f.nextBeat = sendAt.Truncate(period) + period
+		q.settled[id] = f
+		return sendAt - passed, q.news
 	}
 	return 0, q.news
 }
@@ -81,7 +97,7 @@ func (q *quiet) holdFor(id raft.ServerID, req *raft.AppendEntriesRequest) (time.
 func (q *quiet) settle(id raft.ServerID, f settledFollower, news <-chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if news == q.news && f.index >= q.newest {
+	if _, known := q.settled[id]; !known && news == q.news && f.index >= q.newest {
 		q.settled[id] = f
 	}
 }
@@ -94,7 +110,8 @@ func isAllCommitted(req *raft.AppendEntriesRequest) bool {
 	return len(req.Entries) == 0 && req.PrevLogEntry > 0 && req.LeaderCommitIndex == req.PrevLogEntry
 }
 
-// errDeposed drops a held request. It would make the follower wait for a leader that has resigned.
+// errDeposed drops a request or a response of a leader that has resigned. A held request would make
+// the follower wait for that leader.
 var errDeposed = errors.New("the leadership has ended")
 
 // sendWhenDue sends a request, after holding it if it tells the follower nothing.
@@ -102,11 +119,12 @@ func (t transport) sendWhenDue(
 	id raft.ServerID, at raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse,
 ) error {
 	n := t.node
-	hold, news := n.quiet.holdFor(id, req)
+	hold, news := n.quiet.holdFor(id, req, time.Now())
 	if hold > 0 {
 		select {
 		case <-news:
 		case <-time.After(hold):
+			n.promptHeartbeats()
 		case <-n.closing:
 		}
 		if n.raft.State() != raft.Leader || n.raft.CurrentTerm() != req.Term {
@@ -115,13 +133,27 @@ func (t transport) sendWhenDue(
 	}
 	err := t.NetworkTransport.AppendEntries(id, addressWithID(id, at), req, resp)
 	switch {
+	case n.log.running.Load() && n.raft.CurrentTerm() != req.Term:
+		return errDeposed // a rejection would fail a VerifyLeader of that term, and so depose the next leader
 	case err != nil || !resp.Success:
 		n.quiet.release() // the follower may have restarted, and then lacks the commit index
 	case isAllCommitted(req) && n.log.running.Load():
 		server := configuredServer(n.raft, id)
-		n.quiet.settle(id, settledFollower{req.Term, req.PrevLogEntry, server.Suffrage == raft.Voter}, news)
+		n.quiet.settle(id, settledFollower{term: req.Term, index: req.PrevLogEntry, voter: server.Suffrage == raft.Voter}, news)
 	}
 	return err
+}
+
+// promptHeartbeats makes the library pass the next heartbeats to the transport as soon as the current
+// ones are done. They then wait for the next tick, and the library's timer for each follower never
+// expires. Only the number of wake-ups depends on this.
+func (n *Node) promptHeartbeats() {
+	if !n.quiet.prompting.Swap(true) {
+		go func() {
+			defer n.quiet.prompting.Store(false)
+			n.raft.VerifyLeader() // blocks while Raft is busy; the result is of no interest
+		}()
+	}
 }
 
 // Resend makes a leader contact its followers immediately. Call it when a node may have restarted;

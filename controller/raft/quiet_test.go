@@ -15,19 +15,18 @@ func TestOnlyRepetitionsAreHeld(t *testing.T) {
 	type request = raft.AppendEntriesRequest
 	repetition, heartbeat := &request{Term: 2, PrevLogEntry: 7, LeaderCommitIndex: 7}, &request{Term: 2}
 	q := newQuiet()
-	isHeld := func(id raft.ServerID, req *request) bool { d, _ := q.holdFor(id, req); return d > 0 }
+	isHeld := func(id raft.ServerID, req *request) bool { d, _ := q.holdFor(id, req, q.epoch); return d > 0 }
 	q.noteEntries([]*raft.Log{{Index: 7}})
-	_, news := q.holdFor("voter", repetition)
-	q.settle("voter", settledFollower{2, 7, true}, news)
-	q.settle("observer", settledFollower{2, 7, false}, news)
-	if !isHeld("voter", repetition) || !isHeld("observer", repetition) || !isHeld("observer", heartbeat) {
+	_, news := q.holdFor("voter", repetition, q.epoch)
+	q.settle("voter", settledFollower{term: 2, index: 7, voter: true}, news)
+	q.settle("observer", settledFollower{term: 2, index: 7, voter: false}, news)
+	if !isHeld("voter", repetition) || !isHeld("observer", repetition) {
 		t.Error("a request without news is not held")
 	}
 	if isHeld("other", repetition) || isHeld("other", heartbeat) {
 		t.Error("a request to a follower that has confirmed nothing is held")
 	}
 	for name, req := range map[string]*request{
-		"heartbeat":   heartbeat,
 		"entries":     {Term: 2, PrevLogEntry: 7, LeaderCommitIndex: 7, Entries: []*raft.Log{{Index: 8}}},
 		"uncommitted": {Term: 2, PrevLogEntry: 7, LeaderCommitIndex: 6},
 		"new commit":  {Term: 2, PrevLogEntry: 8, LeaderCommitIndex: 8},
@@ -44,13 +43,38 @@ func TestOnlyRepetitionsAreHeld(t *testing.T) {
 	default:
 		t.Error("held requests are not released")
 	}
-	if q.settle("voter", settledFollower{2, 7, true}, news); isHeld("voter", repetition) {
+	if q.settle("voter", settledFollower{term: 2, index: 7, voter: true}, news); isHeld("voter", repetition) {
 		t.Error("a confirmation from before a release counts")
 	}
 	q.noteEntries([]*raft.Log{{Index: 8}})
-	_, news = q.holdFor("voter", repetition)
-	if q.settle("voter", settledFollower{2, 7, true}, news); isHeld("voter", repetition) {
+	_, news = q.holdFor("voter", repetition, q.epoch)
+	if q.settle("voter", settledFollower{term: 2, index: 7, voter: true}, news); isHeld("voter", repetition) {
 		t.Error("a request is held while the leader stores an entry")
+	}
+}
+
+func TestHeartbeatsShareTicks(t *testing.T) {
+	const ms = time.Millisecond
+	q := newQuiet()
+	q.settle("voter", settledFollower{term: 2, index: 7, voter: true}, q.news)
+	q.settle("observer", settledFollower{term: 2, index: 7}, q.news)
+	for _, step := range []struct {
+		id            raft.ServerID
+		arrives, sent time.Duration
+	}{
+		{"voter", 30 * ms, 30 * ms}, // the time of the previous one is unknown
+		{"voter", 160 * ms, 200 * ms},
+		{"voter", 201 * ms, 400 * ms},
+		{"voter", 601 * ms, 601 * ms}, // a missed tick is not skipped
+		{"voter", 602 * ms, 800 * ms},
+		{"observer", 90 * ms, 90 * ms},
+		{"observer", 91 * ms, 400 * ms},
+		{"observer", 401 * ms, 800 * ms},
+	} {
+		hold, _ := q.holdFor(step.id, &raft.AppendEntriesRequest{Term: 2}, q.epoch.Add(step.arrives))
+		if step.arrives+hold != step.sent {
+			t.Errorf("%+v: held for %v", step, hold)
+		}
 	}
 }
 
@@ -122,10 +146,18 @@ func TestIdleLeaderIsQuiet(t *testing.T) {
 	term, last := leader.raft.CurrentTerm()+1, leader.raft.LastIndex()
 	req := &raft.AppendEntriesRequest{Term: term, PrevLogEntry: last, LeaderCommitIndex: last}
 	leader.quiet.mu.Lock()
-	leader.quiet.maxHold, leader.quiet.settled["9"] = time.Nanosecond, settledFollower{term, last, true}
+	leader.quiet.maxHold, leader.quiet.settled["9"] = time.Nanosecond, settledFollower{term: term, index: last, voter: true}
 	leader.quiet.mu.Unlock()
 	err = leader.transport.AppendEntries("9", raft.ServerAddress(address), req, &raft.AppendEntriesResponse{})
 	if !errors.Is(err, errDeposed) {
 		t.Errorf("request of another term: %v", err)
+	}
+	if follower.raft.CurrentTerm() == term {
+		t.Error("the follower has received the request")
+	}
+	req = &raft.AppendEntriesRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, Term: 1}
+	err = leader.transport.AppendEntries("8", raft.ServerAddress(address), req, &raft.AppendEntriesResponse{})
+	if !errors.Is(err, errDeposed) {
+		t.Errorf("response to an earlier term: %v", err)
 	}
 }
