@@ -45,7 +45,7 @@ type Repair struct {
 func Check(path string, progress func(done, total int64)) (*Checked, error) {
 	d := &Dir{
 		path: path, fs: vfs.ReadOnly, log: slog.New(slog.DiscardHandler),
-		opts: Options{Now: time.Now, MaxOpen: defaultMaxOpen},
+		opts: Options{Now: time.Now, MaxOpen: DefaultMaxOpen},
 	}
 	d.initClocks()
 	journal, damaged, err := readJournal(d.fs, path)

@@ -277,7 +277,7 @@ func (l *Log) noteDamage() {
 	}
 	if _, had := l.hints.get(damagedHint); had || from >= 0 {
 		if changed := l.hints.set(damagedHint, from); l.hints.set(lastDamagedHint, last) || changed {
-			l.hintsDirty.Store(true)
+			l.markDirty()
 		}
 	}
 	if len(all) > 0 && l.dir.opts.OnDamage != nil {

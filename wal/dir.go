@@ -25,7 +25,6 @@ const (
 	// deleteSuffix.
 	deletedNameLen = 11 + len(deleteSuffix)
 
-	defaultMaxOpen  = 800
 	indexCacheBytes = 16 << 20 // size of the indexes of sealed segments in memory
 	tailBudgetBytes = 256 << 20
 	workers         = 8  // number of files that are synced concurrently
@@ -48,6 +47,7 @@ type Dir struct {
 
 	mu     sync.Mutex
 	logs   map[string]*Log
+	dirty  map[string]struct{} // names of the logs that the next checkpoint saves
 	closed bool
 
 	writers   clockCache[*Log]     // files that are open for writing
@@ -77,7 +77,7 @@ func OpenDir(path string, opts Options) (*Dir, error) {
 		opts.Logger = slog.New(slog.DiscardHandler)
 	}
 	if opts.MaxOpen <= 0 {
-		opts.MaxOpen = defaultMaxOpen
+		opts.MaxOpen = DefaultMaxOpen
 	}
 	if opts.CutTailRetention == 0 {
 		opts.CutTailRetention = defaultCutTailRetention
@@ -432,7 +432,7 @@ func (d *Dir) Checkpoint() error {
 	if err := d.checkPresent(); err != nil {
 		return d.fail("checkpoint", err)
 	}
-	logs, changed := d.allLogs(), make(map[string]state)
+	logs, changed := d.takeDirtyLogs(), make(map[string]state)
 	for _, l := range logs {
 		if l.hintsDirty.Swap(false) {
 			changed[l.name] = l.flush.checkpointState()
@@ -441,7 +441,7 @@ func (d *Dir) Checkpoint() error {
 	if err := d.journal.writeStates(changed); err != nil {
 		for _, l := range logs {
 			if _, ok := changed[l.name]; ok {
-				l.hintsDirty.Store(true)
+				l.markDirty()
 			}
 		}
 		return d.fail("checkpoint", err)
@@ -456,6 +456,19 @@ func (d *Dir) checkPresent() error {
 		return err
 	}
 	return d.journal.checkPresent()
+}
+
+// takeDirtyLogs returns the logs for which markDirty was called since the last call.
+func (d *Dir) takeDirtyLogs() (logs []*Log) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for name := range d.dirty {
+		if l := d.logs[name]; l != nil {
+			logs = append(logs, l)
+		}
+	}
+	d.dirty = nil
+	return logs
 }
 
 func (d *Dir) allLogs() []*Log {

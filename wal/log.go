@@ -128,8 +128,23 @@ func (l *Log) SetPolicy(p Policy) { l.policy.Store(&p) }
 // saves it, and so does Dir.Close if the log has a directory.
 func (l *Log) SetHint(key string, value int64) {
 	if l.hints.set(key, value) && l.loaded.Load() {
-		l.hintsDirty.Store(true)
+		l.markDirty()
 	}
+}
+
+// markDirty makes the next Dir.Checkpoint save the state of the log.
+func (l *Log) markDirty() {
+	if l.hintsDirty.Load() {
+		return
+	}
+	d := l.dir
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.dirty == nil {
+		d.dirty = make(map[string]struct{})
+	}
+	d.dirty[l.name] = struct{}{}
+	l.hintsDirty.Store(true) // last, so that a caller that returns early can rely on d.dirty
 }
 
 // Hint returns the last value that was set for a key, also after a restart. The log must be loaded.

@@ -28,13 +28,16 @@ var (
 	ErrClosed = errors.New("log is closed")
 )
 
+// DefaultMaxOpen fits the usual minimum of 1,024 open files for a process.
+const DefaultMaxOpen = 800
+
 // Options configure a log directory. The zero value is usable.
 type Options struct {
 	FS     vfs.FS           // nil uses the file system of the operating system
 	Now    func() time.Time // nil uses time.Now
 	Logger *slog.Logger     // nil discards messages
-	// MaxOpen limits the number of files that are kept open for writing and for reading. 0 uses a
-	// default of less than 1,000 in total.
+	// MaxOpen limits the number of files that are kept open for writing and for reading. 0 uses
+	// DefaultMaxOpen.
 	MaxOpen int
 	// OnOffline is called when the directory goes offline, and again when a full directory
 	// (ErrNoSpace) fails for good. OnOnline is called when a full directory is online again. Both

@@ -74,7 +74,7 @@ func (f *flusher) noteSynced(pos position) {
 	f.mu.Lock()
 	f.synced = pos
 	f.mu.Unlock()
-	f.log.hintsDirty.Store(true)
+	f.log.markDirty()
 }
 
 func (l *Log) checkUsable() error {
