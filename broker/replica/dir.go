@@ -98,6 +98,14 @@ func (d *dir) cameBack(string) {
 	}
 }
 
+// maxOpenSegments returns how many segment files each log directory keeps open, if the process may have
+// limit files open. Opening a file costs more than appending a small batch to it, and a busy partition
+// needs two. Most of the limit remains for connections, and for other brokers in the same process.
+func maxOpenSegments(limit uint64, dirs int) int {
+	const most = 16_384 // for all directories
+	return max(int(min(limit/8, most))/dirs, wal.DefaultMaxOpen)
+}
+
 func (m *Manager) openDirs() error {
 	var failed []error
 	open := 0
@@ -113,6 +121,7 @@ func (m *Manager) openDirs() error {
 			OnOnline:  d.cameBack,
 			Disk:      c.Disk,
 			OnDamage:  m.repairs.noteDamage,
+			MaxOpen:   maxOpenSegments(openFileLimit(), len(m.cfg.Dirs)),
 			// For wal, 0 is the default.
 			CutTailRetention: cmp.Or(m.cfg.Static.Duration("log.cut.tail.retention.ms"), 1),
 		}
