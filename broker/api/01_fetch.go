@@ -9,6 +9,7 @@ import (
 
 	"weir/broker/fetch"
 	"weir/broker/partition"
+	"weir/controller"
 	"weir/internal/steady"
 	"weir/protocol"
 	"weir/security/acl"
@@ -34,6 +35,8 @@ import (
 //     and is throttled afterwards. Kafka never returns such a batch.
 //   - The broker copies small batches into memory. While more than 16 MiB of them wait for clients
 //     that do not read, a response to a client contains at most 64 KiB of records, or one batch.
+//   - An idle follower asks for up to ten times replica.fetch.wait.max.ms. Its request waits longer
+//     than that config of the leader only while no partition of its session changes.
 //   - If records of many partitions lie elsewhere, as with tiered storage, a response has those
 //     that arrived first. The next responses have the others.
 //   - In versions 0 to 3, the size limits count the batches in the log, not the messages that the
@@ -50,8 +53,7 @@ func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
 	if !o.follower {
 		s.observeFetch(c, q)
 	}
-	if code := s.Sessions.Begin(&o.fetch, o.sessionRequest(c, q),
-		steady.Ms(s.Now())); code != protocol.None {
+	if code := s.Sessions.Begin(&o.fetch, o.sessionRequest(c, q), steady.Ms(c.Received)); code != protocol.None {
 		o.reset()
 		o.code = code
 		return o, nil
@@ -72,18 +74,37 @@ func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
 		}
 	}
 	deadline := c.Received.Add(time.Duration(q.MaxWaitMillis) * time.Millisecond)
+	deadline = o.limitFollowerWait(c.Received, deadline)
 	if o.elsewhere > 0 {
 		return o.respondWithOlder(deadline), nil
 	}
-	if q.MaxWaitMillis <= 0 || len(o.fetch.Parts) == 0 || o.urgent || o.size >= o.minBytes {
+	if q.MaxWaitMillis <= 0 || o.fetch.Size == 0 || o.urgent || o.size >= o.minBytes {
 		o.finish()
 		return o, nil
 	}
+	held := o.Held() // from now on, fetchChecks may add partitions
 	o.watch()
-	return &Pending{Held: o.Held(), Wait: func(ctx context.Context) (Response, error) {
+	return &Pending{Held: held, Wait: func(ctx context.Context) (Response, error) {
 		o.wait(ctx, deadline)
 		return o, nil
 	}}, nil
+}
+
+// limitFollowerWait returns the deadline of a request. An idle follower asks for a long wait, so that
+// an idle cluster seldom wakes up. That wait applies only while no partition of its session changes:
+// the follower must learn a new high watermark, and repeat its fetch to join the ISR, as early as usual.
+func (o *fetchOp) limitFollowerWait(received, deadline time.Time) time.Time {
+	if !o.follower || !o.fetch.Incremental || o.minBytes > 1 {
+		return deadline
+	}
+	usual := received.Add(o.s.Config.Duration("replica.fetch.wait.max.ms"))
+	if !usual.Before(deadline) {
+		return deadline
+	}
+	if len(o.parts) == 0 {
+		o.idleDeadline = deadline
+	}
+	return usual
 }
 
 // unparsableResponse returns the response to a request that Kafka fails to parse. Before version
@@ -114,6 +135,20 @@ func (o *fetchOp) sessionRequest(call *Call, request *kmsg.FetchRequest) *fetch.
 	}
 	r.ByID = call.Header.Version >= 13
 	r.Follower = o.follower
+	r.UnixMs = call.Received.UnixMilli()
+	r.Scope = fetch.Scope{
+		MetadataOffset: o.image.Offset,
+		Principal:      call.Session.Principal,
+		Host:           call.Session.RemoteHost,
+		Listener:       o.listener,
+		Rack:           request.Rack,
+		Version:        o.version,
+		Isolation:      request.IsolationLevel,
+		ReplicaID:      o.replicaID,
+		ReplicaEpoch:   o.replicaEpoch,
+	}
+	// Faults select among all partitions, and any partition may have a stale offset.
+	r.ReadAll = call.injection != nil || call.Session.staleOffsets.hasOffsets.Load()
 	r.Want, r.Forget = r.Want[:0], r.Forget[:0]
 	for i := range request.Topics {
 		topic := &request.Topics[i]
@@ -152,42 +187,32 @@ func (o *fetchOp) sessionRequest(call *Call, request *kmsg.FetchRequest) *fetch.
 }
 
 // plan looks up and authorizes each partition, and prepares its read.
-func (o *fetchOp) plan(call *Call, fetchRequest *kmsg.FetchRequest) {
-	img := o.s.Image()
-	clusterAction := o.follower && o.s.Authorizer.Authorize(call.Session, acl.ClusterAction,
-		acl.Cluster, ClusterName)
-	n := len(o.fetch.Parts)
-	o.parts = resizeSlice(o.parts, n)
-	isolation := partition.Isolation(fetchRequest.IsolationLevel)
+func (o *fetchOp) plan(call *Call, q *kmsg.FetchRequest) {
+	o.isolation = partition.Isolation(q.IsolationLevel)
+	allowed := false
 	if o.follower {
-		isolation = partition.ReadToEnd
+		o.isolation = partition.ReadToEnd
+		allowed = o.s.Authorizer.Authorize(call.Session, acl.ClusterAction, acl.Cluster, ClusterName)
 	}
-	near := o.s.nearbyBrokers(o, fetchRequest.Rack)
-	format := formatFor(o.version)
+	o.near = o.s.nearbyBrokers(o, q.Rack)
 	o.limitConverted()
-	for i := range o.fetch.Parts {
-		w := &o.fetch.Parts[i]
-		part := &o.parts[i]
-		part.reset()
-		topic := img.Topic(w.Name)
-		if o.request.ByID {
-			topic = img.TopicByID(w.ID)
+	o.parts = resizeSlice(o.parts, len(o.fetch.Parts))
+	var topic *controller.Topic
+	for i := range o.parts {
+		w, part := &o.fetch.Parts[i], &o.parts[i]
+		if i == 0 || !o.sameTopic(i-1, i) {
+			topic = o.topicOf(w)
 		}
-		if topic != nil {
-			part.name = topic.Name
-			part.id = partition.ID{Topic: topic.ID, Partition: w.Index}
-			w.LastName = topic.Name
-		} else { // a session remembers the names of deleted topics
-			part.name = cmp.Or(w.Name, w.LastName)
-			part.id = partition.ID{Topic: w.ID, Partition: w.Index}
+		o.planRead(i, topic)
+		if !o.follower && (i == 0 || part.name != o.parts[i-1].name) {
+			allowed = o.s.Authorizer.Authorize(call.Session, acl.Read, acl.Topic, part.name)
 		}
 		switch {
 		case topic == nil && o.request.ByID && w.LastName == "":
 			part.code = protocol.UnknownTopicID
-		case o.follower && !clusterAction,
-			!o.follower && !o.s.Authorizer.Authorize(call.Session, acl.Read, acl.Topic, part.name):
+		case !allowed:
 			part.code = protocol.TopicAuthorizationFailed
-		case topic == nil && w.LastName != "" && img.Topic(w.LastName) != nil:
+		case topic == nil && w.LastName != "" && o.image.Topic(w.LastName) != nil:
 			// The topic was deleted and created again.
 			part.code = protocol.InconsistentTopicID
 		case topic == nil, w.Index < 0, topic != nil && int(w.Index) >= len(topic.Partitions):
@@ -195,18 +220,54 @@ func (o *fetchOp) plan(call *Call, fetchRequest *kmsg.FetchRequest) {
 		case !o.follower && o.isStale(topic, w):
 			part.code = protocol.OffsetOutOfRange
 		}
-		part.req = partition.ReadRequest{
-			Format:           format,
-			Offset:           w.Offset,
-			Isolation:        isolation,
-			Near:             near,
-			OnlyLeader:       o.follower || call.Header.Version < 11,
-			LeaderEpoch:      w.LeaderEpoch,
-			LastFetchedEpoch: w.LastEpoch,
-			ReplicaID:        o.replicaID,
-			ReplicaEpoch:     o.replicaEpoch,
-			ReplicaLogStart:  w.LogStart,
-			ReplicaCompacted: w.Compacted,
-		}
 	}
+}
+
+// topicOf returns the topic of a partition, or nil if it does not exist.
+func (o *fetchOp) topicOf(w *fetch.Partition) *controller.Topic {
+	if o.request.ByID {
+		return o.image.TopicByID(w.ID)
+	}
+	return o.image.Topic(w.Name)
+}
+
+// planRead prepares the read of partition i. topic may be nil.
+func (o *fetchOp) planRead(i int, topic *controller.Topic) {
+	w, part := &o.fetch.Parts[i], &o.parts[i]
+	part.reset()
+	if topic != nil {
+		part.name = topic.Name
+		part.id = partition.ID{Topic: topic.ID, Partition: w.Index}
+		w.LastName = topic.Name
+	} else { // a session remembers the names of deleted topics
+		part.name = cmp.Or(w.Name, w.LastName)
+		part.id = partition.ID{Topic: w.ID, Partition: w.Index}
+	}
+	part.req = partition.ReadRequest{
+		Format:           formatFor(o.version),
+		Offset:           w.Offset,
+		Isolation:        o.isolation,
+		Near:             o.near,
+		OnlyLeader:       o.follower || o.version < 11,
+		LeaderEpoch:      w.LeaderEpoch,
+		LastFetchedEpoch: w.LastEpoch,
+		ReplicaID:        o.replicaID,
+		ReplicaEpoch:     o.replicaEpoch,
+		ReplicaLogStart:  w.LogStart,
+		ReplicaCompacted: w.Compacted,
+		Subscriber:       w.Subscriber(),
+	}
+}
+
+// addChanged adds the partitions of the session that have changed since the request began. They were
+// idle, so they have passed the checks of plan in the same fetch.Scope. It returns false if the request
+// must stop waiting.
+func (o *fetchOp) addChanged() bool {
+	ok, had := o.fetch.AddChanged(), len(o.parts)
+	o.parts = resizeSlice(o.parts, len(o.fetch.Parts))
+	for i := had; i < len(o.parts); i++ {
+		o.planRead(i, o.topicOf(&o.fetch.Parts[i]))
+		o.isUnsorted = true
+	}
+	return ok
 }

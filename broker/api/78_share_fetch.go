@@ -33,7 +33,7 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 		return o, nil
 	}
 	want, forget, acks := sharePartitions(q)
-	parts, code := s.ShareGroups.OpenSession(c.Session, *q.GroupID, *q.MemberID, q.ShareSessionEpoch, want,
+	session, code := s.ShareGroups.OpenSession(c.Session, *q.GroupID, *q.MemberID, q.ShareSessionEpoch, want,
 		forget, len(acks) > 0)
 	wait := time.Duration(max(q.MaxWaitMillis, 0)) * time.Millisecond
 	o.code = code
@@ -61,7 +61,7 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 	c.Session.sharing.Store(true)
 	o.lockMs = int32(s.ShareGroups.Config(*q.GroupID).LockMs)
 	o.all = q.ShareSessionEpoch == 0
-	o.plan(c, q, parts, want)
+	o.plan(c, q, session, want)
 	if c.injection != nil {
 		if failed, err := o.injectFault(c.injection, acks); err != nil {
 			return nil, err
@@ -74,6 +74,7 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 	}
 	call := s.acknowledge(c.Session, *q.GroupID, *q.MemberID, acks, c.Header.Version >= 2, renew)
 	finish := func(outcomes []operationResult) Response {
+		o.fetch.End()
 		o.addAcknowledgements(acks, outcomes)
 		if q.ShareSessionEpoch == -1 {
 			s.ShareGroups.EndSession(*q.GroupID, *q.MemberID)
@@ -81,7 +82,7 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 		o.charge(c.Quota)
 		return o
 	}
-	if renew || len(o.fetch.Parts) == 0 || o.fetch.HasEnough() && o.fetch.Read() ||
+	if renew || o.fetch.Size() == 0 || o.fetch.HasEnough() && o.fetch.Read() ||
 		wait == 0 && !o.fetch.NeedsOlder() {
 		return call.respond(finish), nil
 	}
@@ -140,7 +141,7 @@ func sharePartitions(q *kmsg.ShareFetchRequest) (want, forget []partition.ID, ac
 
 // plan prepares the reads. Each request of a session begins with a different partition, so that one
 // partition with many records does not delay the others.
-func (o *shareFetchOp) plan(call *Call, q *kmsg.ShareFetchRequest, ids, fresh []partition.ID) {
+func (o *shareFetchOp) plan(call *Call, q *kmsg.ShareFetchRequest, session *share.Session, fresh []partition.ID) {
 	s := o.s
 	o.fetch = share.Fetch{
 		Manager:    s.ShareGroups,
@@ -163,6 +164,8 @@ func (o *shareFetchOp) plan(call *Call, q *kmsg.ShareFetchRequest, ids, fresh []
 	}
 	o.fetch.MinBytes = int64(min(q.MinBytes, o.fetch.MaxBytes))
 	img := s.Image()
+	scope := share.Scope{MetadataOffset: img.Offset, Principal: call.Session.Principal, Host: call.Session.RemoteHost}
+	ids := o.fetch.Begin(session, scope, call.injection != nil) // faults select among all partitions
 	o.fetch.Parts = make([]share.Part, 0, len(ids))
 	for i := range ids {
 		p := share.Part{ID: ids[(i+int(q.ShareSessionEpoch))%len(ids)]}

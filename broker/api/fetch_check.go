@@ -12,7 +12,7 @@ import (
 type fetchCheck struct {
 	by     atomic.Pointer[fetchChecks] // checks the request while it is waiting, nil otherwise
 	queued atomic.Bool                 // the request is in the queue of fetchChecks
-	mu     sync.Mutex                  // held while fetchChecks reads the partitions of the request
+	mu     sync.Mutex                  // guards the partitions of the request while by is set
 }
 
 // end returns when fetchChecks does not use the request any more.
@@ -57,7 +57,7 @@ func (x *fetchChecks) run() {
 		for _, o := range ops {
 			o.check.queued.Store(false) // from now on, new records need another check
 			o.check.mu.Lock()
-			if o.check.by.Load() != nil && o.hasEnough() {
+			if o.check.by.Load() != nil && o.isReady() {
 				o.signal()
 			}
 			o.check.mu.Unlock()

@@ -1,8 +1,10 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"sort"
 	"sync"
 	"time"
 	"unsafe"
@@ -11,6 +13,7 @@ import (
 
 	"weir/broker/fetch"
 	"weir/broker/partition"
+	"weir/controller"
 	"weir/internal/steady"
 	"weir/protocol"
 	"weir/protocol/record"
@@ -23,6 +26,9 @@ import (
 type fetchOp struct {
 	s            *Server
 	session      *Session
+	image        *controller.Image // when the request began
+	isolation    partition.Isolation
+	near         []int32
 	version      int16
 	listener     string
 	code         protocol.Code // error code of the whole response
@@ -36,12 +42,13 @@ type fetchOp struct {
 	request fetch.Request
 	fetch   fetch.Fetch
 	// parts[i], told[i] and send[i] belong to fetch.Parts[i].
-	parts  []fetchPart
-	told   []fetch.Response
-	send   []bool
-	size   int  // size of the records that were read
-	copied int  // the part of size that is in memory: only small batches are
-	urgent bool // do not wait: there is an error, a diverging epoch or a preferred replica
+	parts      []fetchPart
+	told       []fetch.Response
+	send       []bool
+	size       int  // size of the records that were read
+	copied     int  // the part of size that is in memory: only small batches are
+	urgent     bool // do not wait: there is an error, a diverging epoch or a preferred replica
+	isUnsorted bool // addChanged has appended to parts
 	// elsewhere is the number of partitions whose next records lie elsewhere, and were not read.
 	elsewhere  int
 	olderBytes int // size of the records that lay elsewhere, and were read
@@ -49,6 +56,8 @@ type fetchOp struct {
 	refetch    <-chan struct{} // see fault.State.Refetch
 	timer      *time.Timer
 	check      fetchCheck
+	// idleDeadline replaces the deadline until a partition changes, unless it is zero.
+	idleDeadline time.Time
 
 	quota      Quota // nil if there is no quota, as for followers
 	throttleMs int32
@@ -69,6 +78,7 @@ type fetchPart struct {
 	// isOlder is set if res has records that lay elsewhere, or an error of that place. It is not
 	// read again.
 	isOlder    bool
+	isWatched  bool
 	isInjected bool // code comes from a fault of the control API
 }
 
@@ -80,7 +90,9 @@ func (p *fetchPart) reset() {
 	p.code = protocol.None
 	p.isOlder = false
 	p.isInjected = false
+	p.isWatched = false
 	p.res.Throttled = false
+	p.res.EmptyTo = 0
 	p.res.Records.Release()
 }
 
@@ -90,6 +102,9 @@ func newFetchOp(s *Server, c *Call, q *kmsg.FetchRequest) *fetchOp {
 	o := fetchOps.Get().(*fetchOp)
 	o.s = s
 	o.session = c.Session
+	o.image = s.Image()
+	o.isUnsorted = false
+	o.idleDeadline = time.Time{}
 	if first := &c.Session.staleOffsets.firstFetch; first.Load() == 0 {
 		first.Store(s.resets.Load() + 1)
 	}
@@ -140,8 +155,14 @@ func resizeSlice[T any](s []T, n int) []T {
 	return s[:n]
 }
 
-// read reads all partitions in order, within the limits, like Kafka's ReplicaManager.readFromLog.
+// read reads the partitions in order, within the limits, like Kafka's ReplicaManager.readFromLog.
+// After a wait, it also reads those that have changed meanwhile, and skips those that are known not to.
 func (o *fetchOp) read(fromWait bool) {
+	if fromWait {
+		if o.addChanged(); o.isUnsorted {
+			sort.Sort((*readOrder)(o))
+		}
+	}
 	left := o.maxBytes // may be negative, which is an error for each partition with records
 	if o.olderBytes > 0 {
 		left = max(left-int32(o.olderBytes), 0)
@@ -171,10 +192,15 @@ func (o *fetchOp) read(fromWait bool) {
 			o.urgent = o.urgent || p.res.Code != protocol.None
 			continue
 		}
-		p.req.MaxBytes = min(o.fetch.Parts[i].MaxBytes, left)
+		w := &o.fetch.Parts[i]
+		if w.Subscribed {
+			continue
+		}
+		p.req.MaxBytes = min(w.MaxBytes, left)
 		p.req.AtLeastOne = first
 		p.req.FromWait = fromWait
 		o.s.Replicas.Read(p.id, &p.req, &p.res)
+		w.Subscribed = p.res.Subscribed
 		o.copied += p.res.Records.InMemory()
 		if p.res.OlderTo > 0 {
 			o.elsewhere++
@@ -196,7 +222,7 @@ func (o *fetchOp) read(fromWait bool) {
 	}
 	// As in Kafka, a client waits for the other partitions. A follower must learn at once that this
 	// broker does not know a partition yet.
-	o.urgent = o.urgent || refused == len(o.parts) || refused > 0 && o.follower
+	o.urgent = o.urgent || refused == o.fetch.Size || refused > 0 && o.follower
 }
 
 // releaseRecords releases the records that were read, because they are read again later.
@@ -206,21 +232,44 @@ func (o *fetchOp) releaseRecords() {
 	}
 }
 
-// watch releases the records that were read, and registers the operation with every partition.
+// watch releases the records that were read, and registers the operation with its session and its
+// partitions.
 func (o *fetchOp) watch() {
 	var checks *fetchChecks
 	if o.minBytes > 1 {
 		checks = &o.s.fetchChecks
 	}
+	o.check.mu.Lock()
+	defer o.check.mu.Unlock()
 	o.check.by.Store(checks)
 	o.releaseRecords()
+	o.fetch.Await(o, !o.idleDeadline.IsZero())
+	o.watchParts()
+}
+
+// watchParts watches the partitions that do not notify the session.
+func (o *fetchOp) watchParts() {
 	for i := range o.parts {
-		p := &o.parts[i]
-		// a throttled partition waits for its quota, not for records
-		if !p.res.Throttled && p.code == protocol.None {
+		if p := &o.parts[i]; !p.isWatched && o.mayHaveRecords(i) {
+			p.isWatched = true
 			o.s.Replicas.Watch(p.id, p.nextOffset(), p.req.Isolation, o)
 		}
 	}
+}
+
+// mayHaveRecords reports whether partition i can end the wait before it notifies the session. A
+// throttled partition waits for its quota, not for records.
+func (o *fetchOp) mayHaveRecords(i int) bool {
+	return !o.fetch.Parts[i].Subscribed && !o.parts[i].res.Throttled && o.parts[i].code == protocol.None
+}
+
+// isReady reports whether a request that was woken can stop waiting.
+func (o *fetchOp) isReady() bool {
+	if !o.addChanged() || o.hasEnough() {
+		return true
+	}
+	o.watchParts()
+	return false
 }
 
 // Wake implements partition.Waiter. A partition may still call it when the operation is back in the
@@ -244,7 +293,7 @@ func (o *fetchOp) signal() {
 // wait waits until there are enough records to send, an error occurs, the deadline passes or the
 // client disconnects. Then it reads the partitions again.
 func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
-	d := deadline.Sub(o.s.Now())
+	d := cmp.Or(o.idleDeadline, deadline).Sub(o.s.Now())
 	if o.timer == nil {
 		o.timer = time.NewTimer(d)
 	} else {
@@ -253,7 +302,11 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 	for waiting := true; waiting; {
 		select {
 		case <-o.wake:
-			waiting = o.check.by.Load() == nil && !o.hasEnough()
+			waiting = o.check.by.Load() == nil && !o.isReady()
+			if waiting && !o.idleDeadline.IsZero() && len(o.parts) > 0 {
+				o.idleDeadline = time.Time{}
+				o.timer.Reset(deadline.Sub(o.s.Now()))
+			}
 		case <-o.timer.C:
 			waiting = false
 		case <-o.refetch:
@@ -265,7 +318,9 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 	o.timer.Stop()
 	o.check.end()
 	for i := range o.parts {
-		o.s.Replicas.Unwatch(o.parts[i].id, o)
+		if p := &o.parts[i]; p.isWatched {
+			o.s.Replicas.Unwatch(p.id, o)
+		}
 	}
 	o.read(true)
 	select {
@@ -282,7 +337,7 @@ func (o *fetchOp) hasEnough() bool {
 	total := 0
 	for i := range o.parts {
 		p := &o.parts[i]
-		if p.res.Throttled || p.code != protocol.None {
+		if !o.mayHaveRecords(i) {
 			continue
 		}
 		n := o.s.Replicas.Available(p.id, p.nextOffset(), p.req.Isolation, p.req.LeaderEpoch,
@@ -407,11 +462,29 @@ func (o *fetchOp) moveErrorsToEnd() {
 	}
 }
 
+// readOrder sorts the partitions of an incremental request as its session and moveErrorsToEnd do.
+type readOrder fetchOp
+
+func (o *readOrder) Len() int { return len(o.parts) }
+
+func (o *readOrder) Less(i, j int) bool {
+	if a, b := o.parts[i].code != protocol.None, o.parts[j].code != protocol.None; a != b {
+		return b
+	}
+	return o.fetch.Parts[i].Before(&o.fetch.Parts[j])
+}
+
+func (o *readOrder) Swap(i, j int) {
+	o.parts[i], o.parts[j] = o.parts[j], o.parts[i]
+	o.fetch.Parts[i], o.fetch.Parts[j] = o.fetch.Parts[j], o.fetch.Parts[i]
+}
+
 // Release releases the buffers of the log, and returns the operation to the pool.
 func (o *fetchOp) Release() {
 	o.releaseRecords()
 	o.s = nil
 	o.session = nil
+	o.image = nil
 	o.room = nil
 	o.quota = nil
 	fetchOps.Put(o)

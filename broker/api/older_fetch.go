@@ -62,7 +62,7 @@ func (o *fetchOp) readOlder(ctx context.Context) bool {
 		return false
 	}
 	limit := int(o.maxBytes)
-	if o.elsewhere < len(o.parts) {
+	if o.elsewhere < o.fetch.Size {
 		limit /= 2 // the rest is for records in the logs
 	}
 	reads := make([]partition.OlderRead, len(parts))

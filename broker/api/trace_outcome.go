@@ -34,6 +34,9 @@ func (o *fetchOp) outcome() (topic string, code protocol.Code) {
 			break
 		}
 	}
+	if o.fetch.Incremental {
+		topic = o.fetch.OnlyTopic()
+	}
 	for i := range o.parts {
 		if code == protocol.None && o.send[i] {
 			code = o.parts[i].res.Code
@@ -48,12 +51,9 @@ func (o *shareFetchOp) outcome() (topic string, code protocol.Code) {
 		if code == protocol.None {
 			code = o.fetch.Parts[i].Code
 		}
-		if o.fetch.Parts[i].ID.Topic != o.fetch.Parts[0].ID.Topic {
-			return "", code
-		}
 	}
-	if len(o.fetch.Parts) > 0 {
-		if t := o.s.Image().TopicByID(o.fetch.Parts[0].ID.Topic); t != nil {
+	if id, ok := o.fetch.OnlyTopic(); ok {
+		if t := o.s.Image().TopicByID(id); t != nil {
 			topic = t.Name
 		}
 	}

@@ -1,6 +1,7 @@
 package fetch
 
 import (
+	"cmp"
 	"container/list"
 	"slices"
 	"sync"
@@ -35,6 +36,9 @@ type Request struct {
 	Follower  bool
 	Want      []Partition
 	Forget    []Partition
+	Scope     Scope
+	ReadAll   bool  // also read the partitions that have not changed
+	UnixMs    int64 // the current time since 1970
 }
 
 // Fetch is a Fetch request in the context of its session. It determines which partitions to read,
@@ -47,7 +51,9 @@ type Fetch struct {
 	follower    bool
 	epoch       int32 // session epoch of an incremental request
 	Incremental bool
-	Parts       []Partition
+	// Parts are the partitions to read. An incremental request omits those that have not changed.
+	Parts []Partition
+	Size  int // the number of partitions, including the omitted ones
 }
 
 // Begin finds the session of a request and fills f. It reuses the memory of f.Parts. An error
@@ -60,12 +66,14 @@ func (c *Cache) Begin(f *Fetch, r *Request, nowMs int64) protocol.Code {
 	f.follower = r.Follower
 	f.Incremental = false
 	f.Parts = f.Parts[:0]
+	f.Size = 0
 	if r.Epoch == initialEpoch || r.Epoch == finalEpoch {
 		if r.SessionID != 0 {
 			c.remove(r.SessionID)
 		}
 		f.create = r.Epoch == initialEpoch
 		f.Parts = appendDistinct(f.Parts, r.Want)
+		f.Size = len(f.Parts)
 		return protocol.None
 	}
 	c.mu.Lock()
@@ -82,7 +90,7 @@ func (c *Cache) Begin(f *Fetch, r *Request, nowMs int64) protocol.Code {
 	if s.byID != r.ByID {
 		return protocol.FetchSessionTopicIDError
 	}
-	s.update(r.Want, r.Forget)
+	s.beginRequest(f, r)
 	if len(s.partitions) == 0 {
 		c.remove(r.SessionID)
 		return protocol.None
@@ -92,12 +100,36 @@ func (c *Cache) Begin(f *Fetch, r *Request, nowMs int64) protocol.Code {
 	f.session = s
 	f.epoch = r.Epoch
 	f.Incremental = true
-	for e := s.order.Front(); e != nil; e = e.Next() {
-		partition := e.Value.(*cachedPartition)
-		f.Parts = append(f.Parts, partition.want)
-		f.Parts[len(f.Parts)-1].entry = partition
-	}
+	f.Size = len(s.partitions)
 	return protocol.None
+}
+
+// appendParts appends partitions of the session. The caller holds the session's lock.
+func (f *Fetch) appendParts(list []*cachedPartition) {
+	for _, c := range list {
+		f.Parts = append(f.Parts, c.want)
+		p := &f.Parts[len(f.Parts)-1]
+		p.entry, p.turn = c, c.turn
+	}
+}
+
+// isCurrent reports whether no other request of the session has overtaken f. The caller holds the
+// session's lock.
+func (f *Fetch) isCurrent() bool { return f.session.epoch == nextEpoch(f.epoch) }
+
+// OnlyTopic returns the topic of an incremental request, or "" if its session has several.
+func (f *Fetch) OnlyTopic() (name string) {
+	f.session.mu.Lock()
+	defer f.session.mu.Unlock()
+	seen := false
+	for _, c := range f.session.partitions {
+		topic := cmp.Or(c.want.Name, c.want.LastName)
+		if seen && topic != name {
+			return ""
+		}
+		name, seen = topic, true
+	}
+	return name
 }
 
 // appendDistinct appends the partitions in want. If a partition is named twice, the last one
@@ -146,17 +178,21 @@ func (f *Fetch) End(responses []Response, send []bool, nowMs int64) (int32, prot
 	s := f.session
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.epoch != nextEpoch(f.epoch) {
+	if !f.isCurrent() {
 		return 0, protocol.InvalidFetchSessionEpoch
 	}
+	s.changes.mu.Lock()
+	defer s.changes.mu.Unlock()
 	for i := range f.Parts {
 		c := f.Parts[i].entry
+		c.isIdle = f.Parts[i].Subscribed && !c.isQueued
 		c.want.LastName = f.Parts[i].LastName
 		send[i] = c.recordResponse(responses[i])
-		if responses[i].Records && s.partitions[c.want.key()] == c {
-			s.order.MoveToBack(c.element)
+		if responses[i].Records {
+			s.moveToEnd(c)
 		}
 	}
+	s.changes.endRequest()
 	return s.id, protocol.None
 }
 
@@ -168,9 +204,12 @@ func (f *Fetch) Postpone() (int32, protocol.Code) {
 	}
 	f.session.mu.Lock()
 	defer f.session.mu.Unlock()
-	if f.session.epoch != nextEpoch(f.epoch) {
+	if !f.isCurrent() {
 		return 0, protocol.InvalidFetchSessionEpoch
 	}
+	f.session.changes.mu.Lock()
+	defer f.session.changes.mu.Unlock()
+	f.session.changes.endRequest()
 	return f.session.id, protocol.None
 }
 
@@ -189,7 +228,7 @@ func (c *Cache) addSession(f *Fetch, responses []Response, nowMs int64) int32 {
 		epoch:     1,
 		byID:      f.byID,
 		follower:  f.follower,
-		order:     list.New(),
+		changes:   new(changes),
 		usedMs:    nowMs,
 		createdMs: nowMs,
 		size:      len(f.Parts),
@@ -283,6 +322,7 @@ func (c *Cache) removeLocked(s *Session) {
 	delete(c.sessions, s.id)
 	c.byUse.Remove(s.useElement)
 	s.useElement = nil
+	s.changes.close()
 }
 
 // Len returns the number of sessions.

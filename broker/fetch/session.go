@@ -1,9 +1,12 @@
 package fetch
 
 import (
+	"cmp"
 	"container/list"
+	"slices"
 	"sync"
 
+	"weir/broker/partition"
 	"weir/protocol"
 )
 
@@ -20,7 +23,33 @@ type Partition struct {
 	LeaderEpoch int32  // -1 if the client does not know it
 	LastEpoch   int32  // epoch of the last fetched record; -1 without one
 	LastName    string // last known topic name of ID
-	entry       *cachedPartition
+	// Subscribed must be set if the last read of the partition has subscribed.
+	Subscribed bool
+	entry      *cachedPartition
+	turn       uint64
+}
+
+// Subscriber returns the subscriber for a read of p, or nil unless the request is incremental.
+func (p *Partition) Subscriber() partition.Subscriber {
+	if p.entry == nil {
+		return nil
+	}
+	return p.entry
+}
+
+// Before reports whether the session reads p before q.
+func (p *Partition) Before(q *Partition) bool { return p.turn < q.turn }
+
+// Scope is all that the result of a read depends on, except the partition and what the client wants
+// from it. If the scope of a request differs from the previous one, the request reads all partitions.
+type Scope struct {
+	MetadataOffset            int64 // stands for topics, brokers, ACLs and configs
+	Principal, Host, Listener string
+	Rack                      string
+	Version                   int16
+	Isolation                 int8
+	ReplicaID                 int32
+	ReplicaEpoch              int64
 }
 
 // partitionKey identifies a partition in a session.
@@ -39,7 +68,11 @@ type cachedPartition struct {
 	// successful response is sent.
 	highWatermark, logStart int64
 	compactedByAll          int64
-	element                 *list.Element
+	// turn orders the partitions for reading. Those that returned records move to the end.
+	turn uint64
+
+	changes *changes
+	tracking
 }
 
 // Session is an incremental fetch session (KIP-227).
@@ -50,9 +83,9 @@ type Session struct {
 	byID       bool  // topics are named by id, as in version 13 and later
 	follower   bool
 	partitions map[partitionKey]*cachedPartition
-	// order contains the partitions, as *cached, in the order in which they are read. Partitions
-	// that returned records move to the end.
-	order *list.List
+	lastTurn   uint64
+	scope      Scope // of the last request
+	changes    *changes
 
 	// The fields below are guarded by Cache.mu.
 	usedMs     int64
@@ -77,26 +110,58 @@ func nextEpoch(e int32) int32 {
 	return e + 1
 }
 
-// update adds, changes and forgets partitions as a request demands. The caller holds s.mu.
+// update adds, changes and forgets partitions as a request demands. The caller holds s.mu and
+// s.changes.mu.
 func (s *Session) update(want []Partition, forget []Partition) {
 	for i := range want {
 		w := want[i]
-		w.entry = nil
+		w.entry, w.Subscribed = nil, false
 		if c := s.partitions[w.key()]; c != nil {
 			w.LastName = c.want.LastName
 			c.want = w
+			s.changes.queue(c)
 			continue
 		}
-		c := &cachedPartition{want: w, highWatermark: -1, logStart: -1}
-		c.element = s.order.PushBack(c)
+		c := &cachedPartition{want: w, highWatermark: -1, logStart: -1, changes: s.changes}
+		s.moveToEnd(c)
+		s.changes.queue(c)
 		s.partitions[w.key()] = c
 	}
 	for i := range forget {
 		if c := s.partitions[forget[i].key()]; c != nil {
-			s.order.Remove(c.element)
+			c.isForgotten = true
+			s.changes.queue(c) // only ends its idle time
 			delete(s.partitions, forget[i].key())
 		}
 	}
+}
+
+func (s *Session) moveToEnd(c *cachedPartition) {
+	s.lastTurn++
+	c.turn = s.lastTurn
+}
+
+// beginRequest applies an incremental request, and adds the partitions that it must read to f. The
+// caller holds s.mu.
+func (s *Session) beginRequest(f *Fetch, r *Request) {
+	x := s.changes
+	x.mu.Lock()
+	overtaken := x.endRequest()
+	s.update(r.Want, r.Forget)
+	if r.ReadAll || r.Scope != s.scope {
+		s.scope = r.Scope
+		for _, c := range s.partitions {
+			x.queue(c)
+		}
+	}
+	if r.Follower {
+		x.fetchMs = r.UnixMs
+	}
+	taken := x.take()
+	slices.SortFunc(taken, func(a, b *cachedPartition) int { return cmp.Compare(a.turn, b.turn) })
+	f.appendParts(taken)
+	x.mu.Unlock()
+	wake(overtaken)
 }
 
 // Response is the response for one partition.

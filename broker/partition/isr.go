@@ -22,6 +22,10 @@ type follower struct {
 	brokerEpoch int64
 	compacted   int64 // the follower has compacted its log up to here
 
+	// idle is set while the follower's fetch session may skip the partition. fetchMs and caughtUpMs
+	// then lack those fetches: see countIdleFetches.
+	idle Subscriber
+
 	// rejected is set if the controller has kept the follower out of the ISR at rejectedMs although
 	// its broker is in service, which means that the replica is sick.
 	rejected   bool
@@ -49,7 +53,7 @@ func (f *follower) leaderChanged(nowMs, leaderEnd int64, newLeader, inSync bool)
 	if inSync {
 		at = nowMs
 	}
-	f.caughtUpMs = at
+	f.caughtUpMs, f.idle = at, nil
 	if newLeader {
 		*f = follower{
 			id:          f.id,
@@ -65,7 +69,11 @@ func (f *follower) leaderChanged(nowMs, leaderEnd int64, newLeader, inSync bool)
 }
 
 func (f *follower) caughtUp(leaderEnd, nowMs, lagMs int64) bool {
-	return f.end == leaderEnd || nowMs-f.caughtUpMs <= lagMs
+	if f.end == leaderEnd {
+		return true
+	}
+	f.countIdleFetches()
+	return nowMs-f.caughtUpMs <= lagMs
 }
 
 // members are the replicas, as the leader sees them.
@@ -202,6 +210,9 @@ func (p *Partition) updateFollower(
 ) protocol.Code {
 	if epoch, _, _ := p.broker(f.id); q.ReplicaEpoch != -1 && epoch > q.ReplicaEpoch {
 		return protocol.NotLeaderOrFollower // the fetch is from before that broker's restart
+	}
+	if !f.isAt(q) {
+		f.endIdle(e)
 	}
 	switch {
 	case q.Offset >= leaderEnd:

@@ -10,6 +10,7 @@ func (p *Partition) EachFollowerLag(nowMs int64, fn func(id int32, offsets, ms i
 		case f.end >= end:
 			fn(f.id, 0, 0)
 		default:
+			f.countIdleFetches()
 			fn(f.id, end-f.end, max(0, nowMs-f.caughtUpMs))
 		}
 	}

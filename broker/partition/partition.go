@@ -33,6 +33,7 @@ type Partition struct {
 	id            ID
 	topic         *config.Topic
 	settings      *Settings
+	subscribers   subscribers
 	highWatermark int64
 }
 
@@ -114,12 +115,29 @@ func (p *Partition) Tick(nowMs int64, e *Effects) {
 	p.advanceHighWatermark(nowMs, e)
 }
 
+// NeedsTick reports whether Tick may have work to do, now or later, if no other step comes first.
+func (p *Partition) NeedsTick() bool {
+	if p.Replicas() <= 1 || p.failure != protocol.None {
+		return false
+	}
+	end := p.log.End()
+	for _, id := range p.isr.committed {
+		if f := p.follower(id); id != p.self && (f == nil || f.end != end) {
+			return true
+		}
+	}
+	return p.highWatermark < end || len(p.produces) > 0
+}
+
 // Fail completes all waiting requests with code, and makes all later ones fail with it. The
 // partition cannot be used again. When the log directory is back, create a new one.
 func (p *Partition) Fail(code protocol.Code, e *Effects) {
 	p.failure = code
 	p.failAll(code, e)
 	p.wakeAll(e)
+	for i := range p.subscribers.byIsolation { // the caller may drop p without calling Notify
+		p.notifyReaders(Isolation(i), true, e)
+	}
 }
 
 // Stop ends the partition because its topic was deleted or this broker is no longer one of its

@@ -159,6 +159,7 @@ func (m *members) nearest(q *ReadRequest) int32 {
 			f.end < q.Offset || f.start > q.Offset {
 			continue
 		}
+		f.countIdleFetches()
 		if best == nil || f.end > best.end || f.end == best.end && f.caughtUpMs > best.caughtUpMs {
 			best = f
 		}

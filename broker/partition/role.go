@@ -49,7 +49,7 @@ func (p *Partition) BecomeLeader(nowMs int64, m *Metadata, e *Effects) {
 				p.noteRejected(nowMs, id)
 				// Its broker may return with a full disk, and must not hold up the high watermark.
 				if f := p.follower(id); f != nil {
-					f.caughtUpMs, f.fetchMs = 0, 0
+					f.caughtUpMs, f.fetchMs, f.idle = 0, 0, nil
 				}
 			}
 		}

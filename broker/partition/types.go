@@ -99,6 +99,8 @@ type ReadRequest struct {
 	// nil disables this.
 	Near     []int32
 	FromWait bool // the read continues a long poll, so the follower's state is not updated again
+	// Subscriber, if not nil, is subscribed to the partition if there is nothing to read.
+	Subscriber Subscriber
 }
 
 // ReadResult is the result of a ReadRequest. The caller must release Records.
@@ -125,6 +127,8 @@ type ReadResult struct {
 	// is empty, and an OlderRead reads them.
 	OlderTo   int64
 	Throttled bool // the follower must wait for more records because of its quota
+	// Subscribed is set if the result stays the same until the request's Subscriber is notified.
+	Subscribed bool
 	// Sent counts the bytes that are sent to the client. It is nil if the partition is not here.
 	Sent Counter
 }

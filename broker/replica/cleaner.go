@@ -139,7 +139,7 @@ func (c *cleaner) claimDirtiest() (*replica, cleanJob) {
 	var best *replica
 	var bestJob cleanJob
 	most := -1.0
-	m.replicas.forEach(func(r *replica) {
+	m.forEachDue(taskCompaction, func(r *replica) {
 		job, ratio, ok := r.findCleanJob()
 		if ok && ratio > most {
 			best = r

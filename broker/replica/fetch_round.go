@@ -20,6 +20,9 @@ type fetchSettings struct {
 	maxBytes  int32 // replica.fetch.response.max.bytes
 	partBytes int32 // replica.fetch.max.bytes
 	backoffMs int64 // replica.fetch.backoff.ms
+	// idleWaitMs replaces waitMs after an empty response. The leader still responds within its own
+	// waitMs if a partition changes.
+	idleWaitMs int64
 }
 
 // fetchOnce sends one Fetch request and processes the response.
@@ -35,10 +38,12 @@ func (f *fetcher) fetchOnce() {
 	if !f.isWaitingAtLeader {
 		f.req.MaxWait = 0
 	}
+	f.isSleeping = f.req.MaxWait.Milliseconds() > f.m.fetchers.fetchSettings.waitMs
 	f.mu.Unlock()
+	f.isIdle = true
 	head, err := conn.Fetch(&f.req, f.handlePartition)
 	f.mu.Lock()
-	f.isWaitingAtLeader = false
+	f.isWaitingAtLeader, f.isSleeping = false, false
 	interrupted := f.interrupted
 	f.interrupted = false
 	f.mu.Unlock()
@@ -100,6 +105,9 @@ func (f *fetcher) buildRequest() {
 	q.ReplicaID = f.m.cfg.NodeID
 	q.BrokerEpoch = f.m.fetchers.epoch.Load()
 	wait := s.waitMs
+	if f.isIdle && f.sessionID != 0 {
+		wait = s.idleWaitMs
+	}
 	// Partitions that are waiting for a retry must not wait for records of other partitions.
 	if len(f.paused) > 0 {
 		wait = min(wait, f.msUntilResume())
@@ -149,6 +157,7 @@ func (f *fetcher) addToRequest(p *followedPartition) {
 
 // handlePartition processes the response for one partition.
 func (f *fetcher) handlePartition(a *protocol.FetchedPartition) {
+	f.isIdle = false
 	p := f.partitions[partition.ID{Topic: a.Topic, Partition: a.Index}]
 	if p == nil || p.state != fetchActive {
 		return

@@ -22,6 +22,7 @@ type fetcher struct {
 	changed           []partition.ID         // added to wanted, changed or removed
 	conn              Leader                 // nil if not connected
 	isWaitingAtLeader bool                   // a Fetch request is waiting at the leader
+	isSleeping        bool                   // for longer than replica.fetch.wait.max.ms
 	isInterrupting    bool                   // a timer is set to interrupt that request
 	interruptedMs     int64
 	interrupted       bool // the connection was closed to fetch new partitions at once
@@ -41,6 +42,7 @@ type fetcher struct {
 	previousSession int32
 	sessionEpoch    int32 // session epoch of the next request
 	failures        int   // consecutive failures of the connection
+	isIdle          bool  // the last response had no partitions
 	req             FetchRequest
 }
 

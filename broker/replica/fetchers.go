@@ -46,11 +46,21 @@ func (x *fetchers) init(m *Manager) {
 		partBytes: int32(s.Int("replica.fetch.max.bytes")),
 		backoffMs: max(s.Int64("replica.fetch.backoff.ms"), 1),
 	}
+	x.fetchSettings.setIdleWait(s.Int64("replica.lag.time.max.ms"))
 	x.m = m
 	x.byKey = map[fetcherKey]*fetcher{}
 	x.byPartition = map[partition.ID]*fetcher{}
 	x.perLeader = 1
 	x.epoch.Store(-1)
+}
+
+// setIdleWait sets idleWaitMs: 5 s with the default configs. A follower counts as caught up as of the
+// start of its last request, so the wait must leave it most of lagMs to fetch new records.
+func (s *fetchSettings) setIdleWait(lagMs int64) {
+	s.idleWaitMs = s.waitMs
+	if s.minBytes <= 1 { // otherwise the wait also delays records
+		s.idleWaitMs = max(s.waitMs, min(10*s.waitMs, lagMs/6))
+	}
 }
 
 // Registered sets the broker epoch. The first call starts the fetchers.
@@ -157,6 +167,9 @@ func (x *fetchers) refresh(id partition.ID) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.changed = append(f.changed, id)
+		if f.isSleeping {
+			f.interruptRequest()
+		}
 	}
 }
 
@@ -236,10 +249,9 @@ func (f *fetcher) removePartition(id partition.ID) {
 	}
 }
 
-// interruptRequest wakes the fetcher. If its request is waiting at the leader, for up to
-// replica.fetch.wait.max.ms, interruptRequest closes the connection. Otherwise the leader of a new
-// partition would have to wait that long before all replicas can acknowledge a record. The caller
-// holds f.mu.
+// interruptRequest wakes the fetcher. If its request is waiting at the leader, interruptRequest
+// closes the connection. Otherwise the leader of a new partition would have to wait for the end of
+// that request before all replicas can acknowledge a record. The caller holds f.mu.
 func (f *fetcher) interruptRequest() {
 	f.wakeUp()
 	if !f.isWaitingAtLeader || f.isInterrupting {

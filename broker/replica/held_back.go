@@ -25,6 +25,7 @@ const (
 // restoreCompaction is called when the partition is loaded. The caller holds r.mu.
 func (r *replica) restoreCompaction() {
 	hint := func(key string) int64 { value, _ := r.log.Hint(key); return value }
+	r.hinted = compactionHints{}
 	r.held = heldBack{records: hint(heldHint), to: hint(heldToHint)}
 	r.p.RestoreCompactedByAll(hint(compactedByAllHint))
 	clean, ok := r.log.Hint(cleanBelowHint)
@@ -35,13 +36,25 @@ func (r *replica) restoreCompaction() {
 	r.noteCompacted()
 }
 
+// compactionHints are the values of these hints for a log.
+type compactionHints struct {
+	log                                      Log
+	compactedByAll, cleanBelow, held, heldTo int64
+}
+
+// compactionHints returns the current values. The caller holds r.mu.
+func (r *replica) compactionHints() compactionHints {
+	return compactionHints{r.log, r.p.CompactedByAll(), r.p.CleanBelow(), r.held.records, r.held.to}
+}
+
 // hintCompaction prepares the next checkpoint. The caller holds r.mu.
 func (r *replica) hintCompaction() {
 	if r.topic.cfg.CleanupCompact {
-		r.log.SetHint(compactedByAllHint, r.p.CompactedByAll())
-		r.log.SetHint(cleanBelowHint, r.p.CleanBelow())
-		r.log.SetHint(heldHint, r.held.records)
-		r.log.SetHint(heldToHint, r.held.to)
+		r.hinted = r.compactionHints()
+		r.log.SetHint(compactedByAllHint, r.hinted.compactedByAll)
+		r.log.SetHint(cleanBelowHint, r.hinted.cleanBelow)
+		r.log.SetHint(heldHint, r.hinted.held)
+		r.log.SetHint(heldToHint, r.hinted.heldTo)
 	}
 }
 

@@ -78,14 +78,18 @@ func (m *Manager) forEachDir(work func(*dir)) {
 	}
 }
 
-// forEachResponsive is like forEachDir for the replicas that have been loaded.
-func (m *Manager) forEachResponsive(work func(*replica)) {
+// forEachResponsive is like forEachDir for the replicas for which a task may be due.
+func (m *Manager) forEachResponsive(task taskSet, work func(*replica)) {
+	due := m.due.list(task)
+	if len(due) == 0 {
+		return
+	}
 	m.forEachDir(func(d *dir) {
-		m.replicas.forEach(func(r *replica) {
+		for _, r := range due {
 			if r.dir.Load() == d {
-				work(r)
+				r.visit(task, work)
 			}
-		})
+		}
 	})
 }
 

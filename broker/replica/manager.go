@@ -85,6 +85,7 @@ type Manager struct {
 	replicas    replicas
 	topics      topicCache
 	timers      timers
+	due         dueReplicas
 	fetchers    fetchers
 	moves       moves
 	olderReads  olderReads
@@ -114,6 +115,7 @@ func Open(cfg Config) (*Manager, error) {
 	m := &Manager{cfg: cfg, log: cfg.Log}
 	m.timers.afterFunc, m.timers.busy = cfg.AfterFunc, &m.busy
 	m.replicas.init()
+	m.due.byTask = map[taskSet]map[*replica]struct{}{}
 	m.cleaner.m = m
 	m.cleaner.stop = make(chan struct{})
 	m.fetchers.init(m)
@@ -259,6 +261,7 @@ func (m *Manager) createReplica(id partition.ID) (*replica, protocol.Code, leade
 		return nil, protocol.NotLeaderOrFollower, leaderHint{p.Leader, p.LeaderEpoch}
 	}
 	r := &replica{m: m, id: id, name: logName(t.Name, id), retainAtMs: math.MinInt64}
+	r.mu.r = r
 	return m.replicas.add(r), protocol.None, noHint
 }
 

@@ -64,7 +64,7 @@ const (
 // mergeOlderParts merges the older parts of partitions into their logs, one after the other.
 func (m *Manager) mergeOlderParts() {
 	hasSpace := m.findSpaceForCopies()
-	m.replicas.forEach(func(r *replica) {
+	m.forEachDue(taskMerge, func(r *replica) {
 		g := &merge{r: r}
 		g.forgetCopied()
 		if !g.begin(hasSpace[r.dir.Load()]) {

@@ -21,7 +21,7 @@ func (m *Manager) findSpaceForCopies() map[*dir]bool {
 		stays      bool
 	}
 	needs := map[*dir]need{}
-	m.replicas.forEach(func(r *replica) {
+	m.forEachDue(taskMerge, func(r *replica) {
 		r.mu.Lock()
 		part, ok := r.older.(remotelog.Copied)
 		ok = ok && r.p != nil && r.hasOlder()

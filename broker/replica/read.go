@@ -42,7 +42,12 @@ func (m *Manager) read(id partition.ID, q *partition.ReadRequest, res *partition
 		t = found.topic
 		log = found.log
 		leading = found.topic.throttledAsLeader.contains(id.Partition)
-		r.p.PlanRead(m.nowMs(), q, &plan, effects)
+		nowMs := int64(0) // only a follower's read needs the time
+		if q.ReplicaID >= 0 {
+			nowMs = m.nowMs()
+		}
+		r.p.PlanRead(nowMs, q, &plan, effects)
+		res.Subscribed = q.Subscriber != nil && r.p.Subscribe(q, &plan, effects)
 	})
 	if code != protocol.None {
 		res.Code = code

@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -29,7 +28,8 @@ type replica struct {
 
 	quietUntilMs atomic.Int64 // logAndConvert logs no error before this time
 
-	mu        sync.Mutex
+	mu        replicaLock
+	listed    taskSet              // the lists of m.due that contain r
 	p         *partition.Partition // nil if not loaded
 	log       Log
 	older     remotelog.Part      // nil if all records are in the log
@@ -54,7 +54,8 @@ type replica struct {
 
 	expiredBelow int64 // the start of the log when retention last deleted segments
 
-	held heldBack // tombstones and markers that the last compaction kept for other replicas
+	hinted compactionHints // at the last hintCompaction
+	held   heldBack        // tombstones and markers that the last compaction kept for other replicas
 
 	incomplete     bool // the log may lack committed records, but the metadata may count on it
 	mayEndInDamage bool // the log was loaded with damage, and has had no leader since

@@ -171,7 +171,7 @@ func (m *Manager) idlePartitions() map[partition.ID]bool {
 // nothing to delete.
 func (m *Manager) deleteAllOldSegments() {
 	now := m.nowMs()
-	m.forEachResponsive(func(r *replica) {
+	m.forEachResponsive(taskRetention, func(r *replica) {
 		r.mu.Lock()
 		due := now >= r.retainAtMs && r.log != nil
 		r.mu.Unlock()
@@ -325,7 +325,7 @@ func (m *Manager) checkpoint() {
 // noteHints sets the hints that say which records lie in tiered storage, and the high watermarks of
 // partitions with several replicas. With a single replica, that is the log end offset.
 func (m *Manager) noteHints() {
-	m.forEachResponsive(func(r *replica) {
+	m.forEachResponsive(taskHints, func(r *replica) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.p == nil {
@@ -333,19 +333,21 @@ func (m *Manager) noteHints() {
 		}
 		noteOlder(r.log, r.older, r.topic)
 		r.hintCompaction()
-		if r.p.Replicas() == 1 {
-			return
-		}
-		if hw := r.p.HighWatermark(); hw != r.savedHW {
-			r.savedHW = hw
-			r.log.SetHint(highWatermarkHint, hw)
+		if r.hasUnsavedHighWatermark() {
+			r.savedHW = r.p.HighWatermark()
+			r.log.SetHint(highWatermarkHint, r.savedHW)
 		}
 	})
 }
 
+// hasUnsavedHighWatermark reports whether noteHints must set that hint. The caller holds r.mu.
+func (r *replica) hasUnsavedHighWatermark() bool {
+	return r.p.Replicas() != 1 && r.p.HighWatermark() != r.savedHW
+}
+
 // findLaggards makes leaders remove followers that lag from the in-sync replicas.
 func (m *Manager) findLaggards() {
-	m.forEachResponsive(func(r *replica) {
+	m.forEachResponsive(taskLaggards, func(r *replica) {
 		e := takeEffects()
 		r.mu.Lock()
 		if r.p != nil && r.p.Replicas() > 1 {
@@ -359,7 +361,7 @@ func (m *Manager) findLaggards() {
 }
 
 func (m *Manager) expireProducers() {
-	m.forEachResponsive(func(r *replica) {
+	m.forEachResponsive(taskProducers, func(r *replica) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
 		if r.p != nil && r.p.Producers() > 0 {

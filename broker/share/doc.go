@@ -7,6 +7,6 @@
 // connections or Kafka's messages.
 //
 // Start reading at manager.go. partition.go manages one share partition, with the timer that ends
-// acquisition locks. fetch.go serves a member's request for records, and sessions.go keeps the
-// share sessions.
+// acquisition locks. fetch.go serves a member's request for records, sessions.go keeps the share
+// sessions, and parking.go lets their requests skip partitions without records.
 package share

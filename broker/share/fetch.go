@@ -34,6 +34,13 @@ type Fetch struct {
 	wake        chan struct{}
 	size        int   // of the records of the partitions that were read
 	recordsLeft int64 // records that may still be acquired
+
+	session *Session // nil without Begin
+	arrival uint64   // orders the requests
+	skipped int      // partitions of the session that are not in Parts
+	// Manager.mu guards these two: see addUnparked.
+	unparked  []*sharePartition
+	isWaiting bool
 }
 
 // Part is a partition of a Fetch.
@@ -63,7 +70,7 @@ func (f *Fetch) Read() bool {
 		return true
 	}
 	answer := false
-	each := max(int(f.MaxBytes)/max(len(f.Parts), 1), 1)
+	each := max(int(f.MaxBytes)/max(f.Size(), 1), 1)
 	for i := range f.Parts {
 		p := &f.Parts[i]
 		if left := int(f.MaxBytes) - f.size; p.Code == protocol.None && f.recordsLeft > 0 && left > 0 {
@@ -297,10 +304,12 @@ func (f *Fetch) Wait(ctx context.Context, d time.Duration) {
 	}
 	f.wake = make(chan struct{}, 1)
 	defer f.dequeue()
+	f.addUnparked(true)
 	f.enqueue()
 	for {
 		select {
 		case <-f.wake:
+			f.addUnparked(true)
 			if !f.HasEnough() {
 				// Records that are appended before watchLogs returns do not wake the request.
 				f.watchLogs()
@@ -314,6 +323,7 @@ func (f *Fetch) Wait(ctx context.Context, d time.Duration) {
 			}
 			f.enqueue()
 		case <-timer.C:
+			f.addUnparked(true)
 			f.Read()
 			return
 		case <-f.Refetch:
@@ -346,6 +356,7 @@ func (f *Fetch) wakeNext() {
 }
 
 func (f *Fetch) dequeue() {
+	f.addUnparked(false)
 	for i := range f.Parts {
 		if s := f.Parts[i].partition; s != nil {
 			s.removeWaiter(f)

@@ -87,7 +87,8 @@ type Manager struct {
 
 	mu            sync.Mutex
 	partitions    map[partitionKey]*sharePartition
-	sessions      map[sessionKey]*session
+	sessions      map[sessionKey]*Session
+	requests      uint64         // counts the calls of Fetch.Begin
 	sessionCounts map[string]int // number of sessions by group
 	// remembered is the number of partitions in all sessions, and rememberedLimit is its limit.
 	remembered, rememberedLimit int
@@ -100,7 +101,7 @@ func New(cfg Config) *Manager {
 	m := &Manager{
 		cfg:             cfg,
 		partitions:      map[partitionKey]*sharePartition{},
-		sessions:        map[sessionKey]*session{},
+		sessions:        map[sessionKey]*Session{},
 		sessionCounts:   map[string]int{},
 		rememberedLimit: maxRemembered,
 		sessionRoom:     make(chan struct{}, 1),

@@ -29,6 +29,7 @@ type sharePartition struct {
 	// was woken and has not read yet. It also gets the records that become available until then.
 	waiters []*Fetch
 	woken   *Fetch
+	parked  []*parking
 	// beyondEnd is an offset after the end of the log, at which a request has tried to read. An
 	// unclean election can shorten the log.
 	beyondEnd int64
@@ -185,6 +186,7 @@ func (s *sharePartition) fence(code protocol.Code) {
 	if s.fenceCode == protocol.None {
 		s.fenceCode = code
 	}
+	s.unparkSessions()
 	waiters := s.waiters
 	watch := s.logWatch
 	s.waiters = nil
@@ -241,7 +243,7 @@ func (s *sharePartition) removeWaiter(f *Fetch) {
 		s.waiters = slices.Delete(s.waiters, i, i+1)
 	}
 	var idle *logWatch
-	if len(s.waiters) == 0 {
+	if len(s.waiters) == 0 && len(s.parked) == 0 {
 		idle = s.logWatch
 		s.logWatch = nil
 	}
@@ -252,11 +254,11 @@ func (s *sharePartition) removeWaiter(f *Fetch) {
 	}
 }
 
-// wakeWaiter wakes the first waiting request if records may be available. Otherwise it waits for
-// new records in the log.
+// wakeWaiter unparks the sessions and wakes the first waiting request if records may be available.
+// Otherwise it waits for new records in the log.
 func (s *sharePartition) wakeWaiter() {
 	s.mu.Lock()
-	if len(s.waiters) == 0 || s.woken != nil || s.state == nil || s.fenceCode != protocol.None {
+	if len(s.waiters)+len(s.parked) == 0 || s.woken != nil || s.state == nil || s.fenceCode != protocol.None {
 		s.mu.Unlock()
 		return
 	}
@@ -267,19 +269,16 @@ func (s *sharePartition) wakeWaiter() {
 	}
 	isolation := s.applyConfig().Isolation
 	available := s.manager.cfg.Replicas.Available(s.key.id, at, isolation, -1, true)
-	if available < 0 && s.beyondEnd == at {
-		// The log ends before: the request waits for its time-out.
-		s.mu.Unlock()
-		return
-	}
 	if available == 0 {
-		if s.logWatch != nil {
+		old := s.logWatch
+		if old != nil && old.isolation == isolation {
 			s.mu.Unlock()
 			return
 		}
-		watch := &logWatch{s}
+		watch := &logWatch{s, isolation}
 		s.logWatch = watch
 		s.mu.Unlock()
+		old.stop()
 		s.manager.cfg.Replicas.Watch(s.key.id, at, isolation, watch)
 		s.mu.Lock()
 		ended := s.logWatch != watch
@@ -287,6 +286,12 @@ func (s *sharePartition) wakeWaiter() {
 		if ended { // possibly before the log knew the watch
 			watch.stop()
 		}
+		return
+	}
+	s.unparkSessions()
+	// If the log ends before the offset, a request waits for its time-out.
+	if len(s.waiters) == 0 || available < 0 && s.beyondEnd == at {
+		s.mu.Unlock()
 		return
 	}
 	fetch := s.waiters[0]
@@ -298,7 +303,10 @@ func (s *sharePartition) wakeWaiter() {
 
 // logWatch waits for new records in the log of a share partition. The log knows a watch by its
 // address, so a watch that ends late does not end the next watch.
-type logWatch struct{ partition *sharePartition }
+type logWatch struct {
+	partition *sharePartition
+	isolation partition.Isolation
+}
 
 // Wake implements partition.Waiter: the log has new records, or has failed.
 func (w *logWatch) Wake() {

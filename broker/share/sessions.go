@@ -21,19 +21,25 @@ const maxRemembered = 4 << 20
 
 type sessionKey struct{ group, member string }
 
-// session is a share session: the partitions that a member reads.
-type session struct {
-	epoch      int32 // of the next request
-	partitions []partition.ID
-	conn       any // the connection that opened it
+// Session is a share session: the partitions that a member reads. Manager.mu guards it.
+type Session struct {
+	epoch int32 // of the next request
+	conn  any   // the connection that opened it
+	size  int   // the number of partitions
+	// After updateActive, each partition is either in active or in parked: see parking.go.
+	active   []partition.ID
+	parked   map[partition.ID]*parking
+	unparked []partition.ID // since updateActive
+	scope    Scope          // of the last request
+	current  *Fetch         // nil between requests
 }
 
-// OpenSession starts or continues a session for a ShareFetch request, and returns the partitions to
-// read. If the request ends the session, there are none. acks tells whether the request has
+// OpenSession starts or continues a session for a ShareFetch request, and returns it for Fetch.Begin.
+// It returns nil if the request ends the session. acks tells whether the request has
 // acknowledgements.
 func (m *Manager) OpenSession(
 	conn any, group, member string, epoch int32, want, forget []partition.ID, acks bool,
-) ([]partition.ID, protocol.Code) {
+) (*Session, protocol.Code) {
 	k := sessionKey{group, member}
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -54,9 +60,9 @@ func (m *Manager) OpenSession(
 			}
 			m.sessionCounts[group]++
 		} else {
-			m.remembered -= len(s.partitions)
+			m.closeSession(s)
 		}
-		s = &session{epoch: 1, conn: conn}
+		s = &Session{epoch: 1, conn: conn, parked: map[partition.ID]*parking{}}
 		m.sessions[k] = s
 		if len(m.sessions) < m.cfg.MaxSessions {
 			m.signalRoom() // wakes the next member that waits for a session
@@ -68,11 +74,17 @@ func (m *Manager) OpenSession(
 	default:
 		s.advanceEpoch()
 	}
-	m.remembered -= len(s.partitions)
-	s.addPartitions(want)
-	s.removePartitions(forget)
-	m.remembered += len(s.partitions)
-	return s.partitions, protocol.None
+	m.remembered -= s.size
+	s.update(want, forget)
+	m.remembered += s.size
+	return s, protocol.None
+}
+
+// closeSession releases the partitions of a session that has ended. The caller holds m.mu.
+func (m *Manager) closeSession(s *Session) {
+	m.remembered -= s.size
+	s.unparkAll()
+	*s = Session{parked: map[partition.ID]*parking{}}
 }
 
 func (m *Manager) signalRoom() {
@@ -95,27 +107,37 @@ func (m *Manager) AwaitRoom(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil
 }
 
-// addPartitions adds partitions. It copies the list, because requests in progress use the old one.
-func (s *session) addPartitions(want []partition.ID) {
+// update adds and removes partitions as a request demands. The request reads all that it names.
+func (s *Session) update(want, forget []partition.ID) {
+	s.current = nil
+	for _, id := range slices.Concat(want, forget) {
+		if k := s.parked[id]; k != nil {
+			k.unpark()
+		}
+	}
+	s.updateActive()
+	s.addPartitions(want)
+	s.removePartitions(forget)
+	s.size = len(s.active) + len(s.parked)
+}
+
+func (s *Session) addPartitions(want []partition.ID) {
 	if len(want) == 0 {
 		return
 	}
-	known := make(map[partition.ID]struct{}, len(s.partitions)+len(want))
-	for _, id := range s.partitions {
+	known := make(map[partition.ID]struct{}, len(s.active)+len(want))
+	for _, id := range s.active {
 		known[id] = struct{}{}
 	}
-	parts := slices.Clone(s.partitions)
 	for _, id := range want {
 		if _, ok := known[id]; !ok {
 			known[id] = struct{}{}
-			parts = append(parts, id)
+			s.active = append(s.active, id)
 		}
 	}
-	s.partitions = parts
 }
 
-// removePartitions removes partitions. Like add, it copies the list.
-func (s *session) removePartitions(list []partition.ID) {
+func (s *Session) removePartitions(list []partition.ID) {
 	if len(list) == 0 {
 		return
 	}
@@ -123,13 +145,14 @@ func (s *session) removePartitions(list []partition.ID) {
 	for _, id := range list {
 		gone[id] = struct{}{}
 	}
-	s.partitions = slices.DeleteFunc(slices.Clone(s.partitions), func(id partition.ID) bool {
+	// The copy frees the memory of the removed partitions, which no longer count towards the limit.
+	s.active = slices.Clone(slices.DeleteFunc(s.active, func(id partition.ID) bool {
 		_, ok := gone[id]
 		return ok
-	})
+	}))
 }
 
-func (s *session) advanceEpoch() {
+func (s *Session) advanceEpoch() {
 	s.epoch++
 	if s.epoch <= 0 {
 		s.epoch = 1
@@ -187,7 +210,7 @@ func (m *Manager) endSession(k sessionKey, conn any) {
 	}
 	delete(m.sessions, k)
 	m.signalRoom()
-	m.remembered -= len(s.partitions)
+	m.closeSession(s)
 	m.sessionCounts[k.group]--
 	last := m.sessionCounts[k.group] == 0
 	if last {

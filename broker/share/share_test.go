@@ -316,7 +316,8 @@ func TestSessionEpochs(t *testing.T) {
 		{epoch: 0, want: []partition.ID{partID}, parts: []partition.ID{partID}},
 		{epoch: 1, parts: []partition.ID{partID}},
 	} {
-		parts, code := w.OpenSession("c", "g", "a", x.epoch, x.want, x.forget, x.acks)
+		session, code := w.OpenSession("c", "g", "a", x.epoch, x.want, x.forget, x.acks)
+		parts := w.fetch("a", 1).Begin(session, Scope{}, false)
 		if code != x.code || !slices.Equal(parts, x.parts) {
 			t.Fatalf("step %d, epoch %d: got %v, %v, want %v, %v", i, x.epoch, parts, code, x.parts, x.code)
 		}
