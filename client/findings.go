@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -27,11 +28,15 @@ type brokerFindings struct {
 func (c *Client) Findings(ctx context.Context) (all []findings.Finding, err error) {
 	limited, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
-	brokers, err := c.Brokers(limited)
+	brokers, err := firstResult(limited, func() ([]Node, error) { return c.Brokers(limited) })
 	if err != nil {
 		return nil, err
 	}
-	first, err := c.askForFindings(ctx, brokers, func() kmsg.Request { return findings.NewGroupsRequest() })
+	timeout := detailTimeout
+	if deadline, ok := ctx.Deadline(); ok { // a silent broker must leave time for the second request
+		timeout = min(timeout, time.Until(deadline)*3/4)
+	}
+	first, err := c.askForFindings(ctx, timeout, brokers, func() kmsg.Request { return findings.NewGroupsRequest() })
 	var able []Node
 	var unable error
 	for i, r := range first {
@@ -44,7 +49,7 @@ func (c *Client) Findings(ctx context.Context) (all []findings.Finding, err erro
 	if len(able) == 0 && unable != nil {
 		return nil, ErrNoFindings
 	}
-	second, failure := c.askForFindings(ctx, able, func() kmsg.Request { return findings.NewTopicsRequest() })
+	second, failure := c.askForFindings(ctx, detailTimeout, able, func() kmsg.Request { return findings.NewTopicsRequest() })
 	for _, e := range []error{unable, failure} {
 		if e != nil {
 			err = joinInLine(err, e)
@@ -60,8 +65,10 @@ func (c *Client) Findings(ctx context.Context) (all []findings.Finding, err erro
 	return findings.Merge(all), err
 }
 
-func (c *Client) askForFindings(ctx context.Context, brokers []Node, request func() kmsg.Request) ([]brokerFindings, error) {
-	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+func (c *Client) askForFindings(
+	ctx context.Context, timeout time.Duration, brokers []Node, request func() kmsg.Request,
+) ([]brokerFindings, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return askEach(ctx, brokers, func(id int32) (r brokerFindings, err error) {
 		resp, err := c.Broker(int(id)).RetriableRequest(ctx, request())

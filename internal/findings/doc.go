@@ -5,5 +5,5 @@
 // bounded, and no fact or finding contains the key or value of a record.
 //
 // Start with Finding in finding.go and Rules in rules.go. docs/troubleshooting.md describes the
-// findings, and decision 0026 which broker evaluates each.
+// findings, and decision 0029 which broker evaluates each.
 package findings

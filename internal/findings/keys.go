@@ -2,8 +2,9 @@ package findings
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"encoding/binary"
 	"fmt"
-	"hash/fnv"
 	"slices"
 	"time"
 
@@ -44,9 +45,8 @@ func (s *KeySample) Add(key []byte, partition int32, offset int64) {
 	murmur2, crc := partitioner.Murmur2(key, s.Partitions), partitioner.CRC32(key, s.Partitions)
 	s.NotMurmur2, s.NotCRC32 = s.NotMurmur2 || partition != murmur2, s.NotCRC32 || partition != crc
 	if murmur2 != crc && !s.fitsNeither() {
-		h := fnv.New64a()
-		h.Write(key)
-		s.keep(PlacedKey{h.Sum64(), partition, offset})
+		sum := sha256.Sum256(key) // the same on all brokers, and uniform for similar keys
+		s.keep(PlacedKey{binary.BigEndian.Uint64(sum[:]), partition, offset})
 	}
 }
 
@@ -81,7 +81,8 @@ func (r *Rules) NoteKeys(now time.Time, s KeySample) {
 	})
 	w := &writer{KeySample: KeySample{Topic: s.Topic, Partitions: s.Partitions, Client: s.Client}, first: now}
 	if i := slices.IndexFunc(list, func(x *writer) bool { return x.Client == s.Client && x.Partitions == s.Partitions }); i >= 0 {
-		w, list = list[i], append(list[:i], list[i+1:]...)
+		w = list[i]
+		list = slices.Delete(list, i, i+1)
 	}
 	if !w.fitsNeither() {
 		w.first = now

@@ -83,8 +83,17 @@ func (r *Rules) EvaluateProducers(now time.Time, settle time.Duration) (again bo
 	}
 	for family, t := range families {
 		again = again || t.all >= manyProducers && t.finished < t.all
+		if t.finished < manyProducers {
+			continue
+		}
 		f := Finding{Name: ProducerChurn, Severity: Warning, Topic: t.topic, Instance: family.String()}
-		if e, ok := r.findings.get(f.key()); t.finished < manyProducers || ok && !t.last.After(e.newest) {
+		var reported time.Time
+		for _, e := range r.findings.all() {
+			if e.Name == f.Name && e.Instance == f.Instance { // one for each client, whatever its topics
+				f.Topic, reported = e.Topic, e.newest
+			}
+		}
+		if !t.last.After(reported) {
 			continue
 		}
 		f.Evidence = fmt.Sprintf("Within %s, %s created %d producers that wrote fewer than %d records each.",

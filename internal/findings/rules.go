@@ -30,7 +30,7 @@ const maxFindings = 1000
 type Rules struct {
 	times    Times
 	findings table[findingKey, *entry]
-	fresh    []Finding // new since TakeNew
+	fresh    []*entry // new since TakeNew
 
 	timeouts  table[string, []time.Time] // by group
 	uneven    map[string]time.Time       // since when a group is uneven
@@ -48,9 +48,9 @@ type Rules struct {
 // each time that its cause returns.
 type entry struct {
 	Finding
-	isActive bool
-	amounts  map[int32]int64 // records by partition, for findings that add them up
-	newest   time.Time       // of the facts, for findings whose facts are evaluated repeatedly
+	isActive, hasWarned bool
+	amounts             map[int32]int64 // records by partition, for findings that add them up
+	newest              time.Time       // of the facts, for findings whose facts are evaluated repeatedly
 }
 
 // New returns rules without facts.
@@ -72,10 +72,10 @@ func (r *Rules) report(now time.Time, f Finding) *entry {
 	if e.isActive {
 		f.FirstSeen = e.FirstSeen
 	}
-	isNew := e.Name == "" || e.Severity == Notice && f.Severity == Warning
-	if isNew && len(r.fresh) < maxFindings {
-		r.fresh = append(r.fresh, f)
+	if isNew := e.Name == "" || !e.hasWarned && f.Severity == Warning; isNew && len(r.fresh) < maxFindings {
+		r.fresh = append(r.fresh, e)
 	}
+	e.hasWarned = e.hasWarned || f.Severity == Warning
 	e.Finding, e.isActive = f, true
 	r.findings.put(f.key(), e)
 	return e
@@ -111,10 +111,12 @@ func (r *Rules) List(now time.Time) (all []Finding, overflowed bool) {
 }
 
 // TakeNew returns the findings that are new since the last call.
-func (r *Rules) TakeNew() []Finding {
-	fresh := r.fresh
+func (r *Rules) TakeNew() (all []Finding) {
+	for _, e := range r.fresh {
+		all = append(all, e.Finding)
+	}
 	r.fresh = nil
-	return fresh
+	return Merge(all)
 }
 
 // ForgetGroup removes the findings about a deleted group.
