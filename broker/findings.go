@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"sync"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -14,6 +15,7 @@ import (
 )
 
 func (b *Broker) newObserver() *observer.Observer {
+	var lines sync.Map // of *rpc.Line, by broker
 	return observer.New(observer.Config{
 		NodeID:           b.nodeID,
 		Settings:         b.settings,
@@ -22,11 +24,16 @@ func (b *Broker) newObserver() *observer.Observer {
 		Groups:           func(ctx context.Context) ([]findings.Group, bool) { return b.groups.Observe(ctx) },
 		TransactionalIDs: b.transactionalIDs,
 		Call: func(ctx context.Context, broker int32, q *observer.Request, resp *observer.Response) error {
-			body, err := b.callBroker(ctx, broker, rpc.Findings, q)
-			if err != nil {
-				return err
+			address := b.watcher.Address(broker)
+			if address == "" {
+				return errors.New("its address is unknown")
 			}
-			return json.Unmarshal(body, resp)
+			line, ok := lines.Load(broker)
+			if !ok { // a round calls each broker once
+				line = b.calls.NewLine(b.ctx)
+				lines.Store(broker, line)
+			}
+			return line.(*rpc.Line).Call(ctx, address, rpc.Findings, q, resp)
 		},
 		Now: b.cfg.Now,
 		Log: b.log,

@@ -2,7 +2,6 @@ package broker
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -306,22 +305,4 @@ func warnMinISR(log *slog.Logger, own *config.Static, img *controller.Image) {
 		own.String(name) != set {
 		log.Warn("the cluster's "+name+" overrides the broker's", "cluster", set, "broker", own.String(name))
 	}
-}
-
-// callBroker sends a request to another broker as JSON, and returns the response.
-func (b *Broker) callBroker(ctx context.Context, broker int32, kind rpc.Kind, q any) ([]byte, error) {
-	address := b.watcher.Address(broker)
-	if address == "" {
-		return nil, errors.New("its address is unknown")
-	}
-	request, err := json.Marshal(q)
-	if err != nil {
-		return nil, err
-	}
-	nc, err := b.calls.OpenTo(ctx, broker, address)
-	if err != nil {
-		return nil, err
-	}
-	defer nc.Close()
-	return b.calls.Exchange(ctx, nc, append(rpc.NewCall(kind), request...))
 }

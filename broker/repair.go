@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
+	"errors"
 	"fmt"
 
 	"weir/broker/partition"
@@ -34,7 +35,20 @@ func (b *Broker) offerBatches(dst, request []byte, _ stream.Identity) ([]byte, e
 func (b *Broker) askReplica(
 	ctx context.Context, broker int32, q *partition.RepairRequest,
 ) (*partition.RepairOffer, error) {
-	body, err := b.callBroker(ctx, broker, rpc.Repair, q)
+	address := b.watcher.Address(broker)
+	if address == "" {
+		return nil, errors.New("its address is unknown")
+	}
+	request, err := json.Marshal(q)
+	if err != nil {
+		return nil, err
+	}
+	nc, err := b.calls.OpenTo(ctx, broker, address)
+	if err != nil {
+		return nil, err
+	}
+	defer nc.Close()
+	body, err := b.calls.Exchange(ctx, nc, append(rpc.NewCall(rpc.Repair), request...))
 	if err != nil {
 		return nil, err
 	}

@@ -18,7 +18,7 @@ import (
 const callTimeout = time.Second
 
 // Request is what one broker sends to another in a round. Brokers of different versions exchange it as
-// JSON.
+// JSON. It may arrive twice, which can only hide a finding.
 type Request struct {
 	Questions []findings.Question `json:"questions,omitempty"` // for a leader
 	Producers []int64             `json:"producers,omitempty"` // for a transaction coordinator

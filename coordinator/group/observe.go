@@ -130,6 +130,9 @@ func (o *observation) addShareMembers(c *shareGroup) {
 // addStreamsMembers adds the source partitions of active tasks. A member without any may be a standby.
 func (o *observation) addStreamsMembers(c *streamsGroup) {
 	o.Partitions = -1
+	if c.topology == nil {
+		return
+	}
 	sources := map[string][]string{}
 	for _, s := range c.topology.subtopologies {
 		sources[s.id] = slices.Clone(s.sources)
