@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"sync"
 	"testing"
@@ -247,13 +248,22 @@ func (s *stack) down() error {
 	return errs
 }
 
+// warning matches a false alarm: the examples and their clients make no mistakes.
+var warning = regexp.MustCompile(`WARN.*client finding`)
+
 // end removes the containers. If the test failed, it also logs what they printed.
 func (s *stack) end() {
 	for name, c := range s.containers {
-		if !s.t.Failed() || c == nil {
+		if c == nil {
 			continue
 		}
-		s.t.Logf("%s printed:\n%s", name, logs(c))
+		text := logs(c)
+		if warning.MatchString(text) {
+			s.t.Errorf("%s has logged a finding as a warning", name)
+		}
+		if s.t.Failed() {
+			s.t.Logf("%s printed:\n%s", name, text)
+		}
 	}
 	if err := s.down(); err != nil {
 		s.t.Error(err)
