@@ -128,6 +128,7 @@ var topics = []topic{
 		{work: "3,000 partitions, three replicas", name: "created ms", ratio: 0.3},
 		{work: "3,000 partitions, three replicas", name: "leaders moved after kill -9 ms", ratio: 0.1},
 	}},
+	{"Idle clusters", idleFigures},
 	{"Sick disks", diskFigures()},
 	{"Balancing", moveFigures},
 	{"The proxy", []figure{

@@ -125,7 +125,7 @@ func (c *cluster) awaitAll() error {
 					}
 				}
 			}
-			return len(r.Brokers) == clusterSize, nil
+			return len(r.Brokers) == len(c.nodes), nil
 		})
 	})
 }

@@ -81,6 +81,8 @@ var phases = []phase{
 	{"moves", (*suite).moves},
 	{"clusterstart", (*suite).clusterStart},
 	{"replicas", (*suite).manyReplicas},
+	{"idle", (*suite).idleCluster},
+	{"idlenodes", (*suite).largeIdleClusters},
 	{"schemas", (*suite).schemas},
 	{"confluent", (*suite).confluent},
 	{"tiered", (*suite).readTieredFolder},
