@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/internal/findings"
 	"weir/internal/grouphistory"
 )
 
@@ -102,12 +103,13 @@ func (s *Session) findGroup(ctx context.Context, name string) (client.Group, err
 	return group, s.denied(err, "Describe on group "+name)
 }
 
-// Group prints the committed offsets, the lag, the members and the recent rebalances of a group.
+// Group prints the committed offsets, the lag, the members, the recent rebalances and the findings of a group.
 func (s *Session) Group(ctx context.Context, name string) error {
 	group, err := s.findGroup(ctx, name)
 	if err != nil {
 		return err
 	}
+	addFindings := s.requestFindings(ctx, func(f findings.Finding) bool { return f.Group == name })
 	lags, err := s.Client.GroupLags(ctx, []client.Group{group})
 	if err != nil {
 		return s.denied(err, "Describe on the topics of group "+name)
@@ -146,6 +148,7 @@ func (s *Session) Group(ctx context.Context, name string) error {
 	members, rows := memberTable(l.Members)
 	values["partitions"], values["members"] = append([]client.GroupPartition{}, l.Partitions...), rows
 	values["rebalances"] = append([]grouphistory.Rebalance{}, rebalances...)
+	addFindings(&t, values)
 	t.values = values
 	if len(rebalances) > 0 {
 		t.below = rebalanceTable(rebalances)

@@ -19,6 +19,7 @@ type table struct {
 	empty   string                  // what to do if there are no rows
 	values  any                     // for --json
 	below   *table                  // printed after this one, or nil
+	footer  string                  // printed last, as it is
 }
 
 // The escape sequences of terminals.
@@ -91,7 +92,7 @@ func (t *table) format(terminal bool) string {
 	if t.below != nil {
 		b.WriteString("\n" + t.below.format(terminal))
 	}
-	return b.String()
+	return b.String() + t.footer
 }
 
 // escape replaces characters that cannot be seen in the title and the rows. A client chooses the

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/client"
+	"weir/internal/findings"
 )
 
 // topicRow is a topic in the list. Records counts offsets: compaction and transactions leave fewer
@@ -146,12 +147,13 @@ type partitionRow struct {
 	Next      int64   `json:"next"`
 }
 
-// Topic prints the partitions of a topic.
+// Topic prints the partitions and the findings of a topic.
 func (s *Session) Topic(ctx context.Context, name string) error {
 	topic, err := s.find(ctx, name)
 	if err != nil {
 		return err
 	}
+	addFindings := s.requestFindings(ctx, func(f findings.Finding) bool { return f.Topic == name })
 	starts, ends, err := s.Client.FirstAndNext(ctx, kadm.TopicDetails{name: topic})
 	if err != nil {
 		return err
@@ -183,6 +185,9 @@ func (s *Session) Topic(ctx context.Context, name string) error {
 	if o, ok := s.Client.OlderRecords(ctx, []string{name})[name]; ok {
 		values["older"] = o
 		t.title += fmt.Sprintf(", older records %s", o)
+	}
+	if addFindings(&t, values); t.footer == "" {
+		delete(values, "findings") // like older, it is only present if it has something to say
 	}
 	t.values = values
 	t.bad = func(row []string) bool {

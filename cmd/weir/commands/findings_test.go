@@ -1,0 +1,52 @@
+package commands
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/broker/brokertest"
+	"weir/broker/fault"
+	"weir/internal/findings"
+)
+
+func TestFindingsOfGroupAndTopic(t *testing.T) {
+	t.Parallel()
+	cluster := brokertest.StartCluster(t, 2)
+	kafka := brokertest.Control(t, cluster)
+	sh := shell{t, Options{Server: cluster.Broker(1).Addr()}}
+	showTopic := func(name string) func(context.Context, *Session) error {
+		return func(ctx context.Context, s *Session) error { return s.Topic(ctx, name) }
+	}
+	kafka.Produce("orders", brokertest.NewRecord{})
+	kafka.Produce("other", brokertest.NewRecord{})
+	sh.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
+	kafka.WaitPositions("billing")
+
+	const want = "\n1 finding\n\nnotice starts-at-end (group \"billing\", topic \"orders\")\n  The group had no"
+	sh.contains(sh.session(showBilling), want)
+	sh.contains(sh.session(showTopic("orders")), want)
+	sh.JSON = true
+	sh.contains(sh.session(showBilling), `"findings": [`, `"name": "starts-at-end"`)
+	sh.contains(sh.session(showTopic("orders")), `"findings": [`, `"name": "starts-at-end"`)
+	if got := sh.session(showTopic("other")); strings.Contains(got, "findings") {
+		t.Errorf("another topic has findings:\n%s", got)
+	}
+
+	if !testing.Short() { // the command retries for 5 seconds
+		kafka.Inject(brokertest.Fault{Keys: []string{"ListGroups"}, Broker: new(int32(2)), Times: fault.Always,
+			Disconnect: true})
+		sh.contains(sh.try("", showTopic("orders")), `"findingsError": "broker 2: `, "warning: findings may be missing: broker 2")
+	}
+}
+
+func TestFindingsStayText(t *testing.T) {
+	const evil = "\x1b[2J\n\u202e"
+	got := FormatFindings([]findings.Finding{{Name: evil, Severity: evil, Group: evil, Topic: evil,
+		TransactionalID: evil, Evidence: evil, Fix: evil}})
+	if strings.Count(got, `\x1b[2J\n\u202e`) != 7 || strings.Count(got, "\n") != 4 {
+		t.Errorf("got %q, want seven escaped fields in four lines", got)
+	}
+}
