@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -28,7 +29,10 @@ func doctorCommand(p process) *cobra.Command {
 The doctor takes the steps of a client, with the client's properties file: it connects to a broker,
 logs in, asks for the cluster's brokers, and connects to each address that they advertise. Then it
 says what is wrong and which setting to change. It works with any Kafka cluster and changes nothing.
-Run it where the client runs. The exit code is 0 if there is no problem, and 1 otherwise.`,
+Run it where the client runs. The exit code is 0 if there is no problem, and 1 otherwise.
+
+Last, it prints findings: mistakes of the cluster's clients, such as a consumer that skips records.
+They never change the exit code.`,
 		Example: `  weir doctor localhost:9092
   weir doctor kafka.example.com:9093 --command-config client.properties --topic orders`,
 		Args: cobra.MaximumNArgs(1),
@@ -65,7 +69,7 @@ Run it where the client runs. The exit code is 0 if there is no problem, and 1 o
 			}
 			client.Topic = topic
 			client.Release = release
-			return examine(p, client, addresses, time.Duration(limit))
+			return examine(p, client, settings, addresses, time.Duration(limit))
 		},
 	}
 	f.add(c.Flags(), "",
@@ -79,11 +83,14 @@ Run it where the client runs. The exit code is 0 if there is no problem, and 1 o
 
 // examine reports what a client finds that tries the bootstrap servers in turn. Like the client, it
 // goes on with the first server that answers.
-func examine(p process, client doctor.Client, servers []doctor.Address, limit time.Duration) error {
+func examine(
+	p process, client doctor.Client, settings map[string]string, servers []doctor.Address, limit time.Duration,
+) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	out := bufio.NewWriter(p.out) // keeps the first error
 	var problems []doctor.Problem
+	var reached string // the bootstrap server, if it has led to a broker
 	for _, server := range servers {
 		facts := doctor.Examine(ctx, doctor.Network{}, client, server, limit, func(c *doctor.Contact) {
 			if ctx.Err() == nil {
@@ -97,11 +104,17 @@ func examine(p process, client doctor.Client, servers []doctor.Address, limit ti
 		found := doctor.Diagnose(&facts)
 		if facts.Bootstrap.Failed == doctor.Done {
 			problems = found
+			if slices.ContainsFunc(facts.Brokers, func(c doctor.Contact) bool { return c.Failed == doctor.Done }) {
+				reached = server.String()
+			}
 			break
 		}
 		problems = append(problems, found...)
 	}
 	doctor.PrintProblems(out, problems)
+	if reached != "" && out.Flush() == nil {
+		readFindings(ctx, settings, reached, client.Topic, limit).print(out, client.Topic)
+	}
 	if err := out.Flush(); err != nil {
 		return fmt.Errorf("cannot write the report (problems found: %d): %w", len(problems), err)
 	}

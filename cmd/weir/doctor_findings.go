@@ -1,0 +1,88 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/client"
+	"weir/cmd/weir/commands"
+	"weir/internal/findings"
+)
+
+// findingsReport is the last part of the doctor's report.
+type findingsReport struct {
+	all       []findings.Finding
+	missing   error // why findings may be missing
+	isDerived bool  // the brokers report no findings
+}
+
+// readFindings asks a cluster for its findings, or else derives them from admin requests.
+func readFindings(
+	ctx context.Context, settings client.Properties, server, topic string, limit time.Duration,
+) (r findingsReport) {
+	settings = maps.Clone(settings)
+	settings["bootstrap.servers"] = server
+	settings.Default("client.id", "weir-doctor")
+	for _, name := range []string{"request.timeout.ms", "default.api.timeout.ms"} {
+		settings[name] = strconv.FormatInt(min(max(limit, time.Millisecond), time.Hour).Milliseconds(), 10)
+	}
+	// A broker that stays unreachable must not use up its step with retries.
+	c, err := client.NewService(settings, "weir-doctor", io.Discard, kgo.RequestRetries(2))
+	if err != nil {
+		return findingsReport{missing: err}
+	}
+	defer c.Close()
+	const steps = 3 // of Findings
+	limited, cancel := context.WithTimeout(ctx, steps*min(limit, time.Hour))
+	defer cancel()
+	if r.all, r.missing = c.Findings(limited); errors.Is(r.missing, client.ErrNoFindings) {
+		times := findings.DefaultTimes
+		r.isDerived = true
+		r.all, r.missing = c.DeriveFindings(ctx,
+			client.Derivation{Topic: topic, Timeout: limit, Pause: min(times.Interval(), limit), Stall: times.Stall})
+	}
+	return r
+}
+
+// print writes the findings about a topic, or all for "".
+func (r findingsReport) print(out io.Writer, topic string) {
+	scope, aboutGroups := "the groups and topics that this client may describe", 0
+	if topic != "" {
+		scope = fmt.Sprintf("topic %q and its clients", topic)
+		r.all = slices.DeleteFunc(r.all, func(f findings.Finding) bool {
+			if r.isDerived || f.Topic == topic { // derived findings are about users of the topic
+				return false
+			}
+			if f.Topic == "" || f.Name == findings.UnevenMembers { // the group may read this topic, too
+				aboutGroups++
+			}
+			return true
+		})
+	}
+	switch {
+	case len(r.all) > 0:
+		fmt.Fprintf(out, "\nFindings about %s:\n%s\n", scope, commands.FormatFindings(r.all))
+	case r.missing == nil:
+		fmt.Fprintf(out, "\nNo findings about %s.\n", scope)
+	default:
+		fmt.Fprintln(out)
+	}
+	if r.missing != nil {
+		fmt.Fprintf(out, "Findings may be missing: %s\n", commands.EscapeHidden(r.missing.Error()))
+	}
+	if aboutGroups > 0 {
+		fmt.Fprintf(out, "Findings about whole groups: %d. Run the doctor without --topic to see them.\n", aboutGroups)
+	}
+	if r.isDerived {
+		fmt.Fprintln(out, "This cluster does not report findings, so only admin requests were used. member-timeouts, "+
+			"starts-at-end, stuck-offset, mixed-partitioners and producer-churn need a Weir broker.")
+	}
+}
