@@ -25,6 +25,8 @@ type cluster struct {
 	records *recordReader
 	state   *monitor
 	drains  drainMeters
+
+	findings findingsCache
 }
 
 // connection sends requests to the brokers, and finds topics and offsets.

@@ -128,6 +128,7 @@ func New(c Config) (*Console, error) {
 	s.form("/group", s.group, s.changeGroup)
 	s.page("GET /group/offsets", s.offsets)
 	s.form("/group/settings", showGroupSettings, changeGroupSetting)
+	s.page("GET /findings", showFindings)
 	s.page("GET /schemas", showSubjects)
 	s.form("/subject", showSubject, changeSubject)
 	s.form("/subject/new", showRegistration, registerSchema)

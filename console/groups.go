@@ -138,6 +138,7 @@ type groupPage struct {
 	AgeUnknown        string    // why not all unread records were examined, or ""
 	Rebalances        []grouphistory.Rebalance
 	RebalancesMissing string // why the list may be incomplete, or ""
+	Findings          findingsView
 
 	PartitionHeadings, MemberHeadings []heading
 }
@@ -151,6 +152,7 @@ func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 	if !ok {
 		return nil, notFound("There is no group %s.", safe(name))
 	}
+	findings := k.requestFindings(r)
 	lags, err := k.GroupLags(r.Context(), []client.Group{group})
 	if err != nil {
 		return nil, err
@@ -168,6 +170,7 @@ func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 	if p.Rebalances, err = k.Rebalances(r.Context(), name); err != nil {
 		p.RebalancesMissing = safeText(err.Error())
 	}
+	p.Findings = findings.ofGroup(r.Context(), name)
 	for _, part := range lag.Partitions {
 		p.Partitions = append(p.Partitions, groupPartition{GroupPartition: part})
 		p.OutOfOrder = p.OutOfOrder || part.Committed >= 0 && part.Lag >= 0 && part.Lag < part.End-part.Committed

@@ -193,6 +193,7 @@ type recordsPage struct {
 	Write    string // the command to write a record
 	Read     string // the command that shows new records
 	Follow   string // the address that sends new records, or ""
+	Findings findingsView
 }
 
 // Hint says what is unusual about the conditions of the search, or is "".
@@ -253,6 +254,9 @@ func (s *Console) records(k *cluster, r *http.Request) (*page, error) {
 	p := &recordsPage{topicFrame: frame(t, "records"), Query: query, Numbers: slices.Sorted(maps.Keys(t.Partitions)),
 		Filtered: work.match != nil, Write: s.shell("produce " + t.Topic)}
 	p.Search = searchOf(r.URL.Query())
+	if query.Next == "" { // not again for each further page
+		p.Findings = k.requestFindings(r).ofTopic(ctx, t.Topic, findingsAboveRecords)
+	}
 	if query.Order == "live" {
 		p.Filtered = false // nothing has been searched yet
 		p.Read = s.shell("consume " + t.Topic)

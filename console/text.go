@@ -170,6 +170,7 @@ var functions = template.FuncMap{
 	"safe":   safe, "iso": iso, "since": since,
 	"clock": func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.000") },
 	"ids":   ids, "age": client.Age,
+	"isTopic": func(name string) bool { return client.CheckTopicName(name) == nil },
 }
 
 // ids lists the ids of brokers.

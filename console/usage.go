@@ -65,6 +65,7 @@ type usagePage struct {
 	Producers        []topicProducer
 	ProducerHeadings []heading
 	Unknown          string // why the producers are not known
+	Findings         findingsView
 }
 
 var readerColumns = []column[topicReader]{
@@ -88,6 +89,7 @@ func showUsage(k *cluster, r *http.Request) (*page, error) {
 		return nil, err
 	}
 	p := &usagePage{topicFrame: frame(t, "usage"), Size: -1, Average: -1}
+	findings := k.requestFindings(r)
 	bounds := k.bounds(ctx, t, time.Time{})
 	p.Records, p.Complete = countOffsets(bounds)
 	set := kadm.TopicsSet{}
@@ -112,6 +114,7 @@ func showUsage(k *cluster, r *http.Request) (*page, error) {
 	if p.Producers, err = k.listProducers(ctx, t); err != nil {
 		p.Unknown = safeText(cause(err).Error())
 	}
+	p.Findings = findings.ofTopic(ctx, t.Topic, findingsOnPage)
 	p.ReaderHeadings = sortRows(r, "sort", p.Readers, readerColumns)
 	p.ProducerHeadings = sortRows(r, "producers", p.Producers, producerColumns)
 	return &page{Template: "usage", Title: t.Topic, Section: "topics", Data: p}, nil
