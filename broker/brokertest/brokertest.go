@@ -45,6 +45,7 @@ func Start(t testing.TB, opts ...Option) *broker.Broker {
 	}
 	logger.Info("started", "broker", b.Ready())
 	closeWith(t, b.Close)
+	findingsOnFailure(t, b.Control())
 	return b
 }
 
@@ -82,6 +83,7 @@ func StartCluster(t testing.TB, n int, opts ...Option) *broker.Cluster {
 	}
 	logger.Info("started", "brokers", c.Addrs())
 	closeWith(t, c.Close)
+	findingsOnFailure(t, c.Control())
 	return c
 }
 

@@ -108,8 +108,10 @@ func record(test func(t *recorder)) string {
 		}()
 		test(r)
 	}()
-	for i := len(r.cleanups) - 1; i >= 0; i-- {
-		r.cleanups[i]()
+	for len(r.cleanups) > 0 { // a cleanup can add another
+		last := r.cleanups[len(r.cleanups)-1]
+		r.cleanups = r.cleanups[:len(r.cleanups)-1]
+		last()
 	}
 	return r.output.String()
 }

@@ -45,6 +45,7 @@ func Control(t testing.TB, brokers interface{ Control() *control.Control }) *Con
 	if brokers.Control() == nil {
 		t.Fatal("brokertest: Control needs control.enable=true")
 	}
+	findingsOnFailure(t, brokers.Control())
 	return &Controller{API: brokers.Control(), t: t}
 }
 

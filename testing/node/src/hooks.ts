@@ -1,6 +1,7 @@
 // What the setup files for Vitest and Jest do around each test. Concurrent tests count as one,
 // because it is unknown which of them has added a fault.
 import { active, type Fault, removeAll } from "./fault";
+import { summaries } from "./findings";
 import { type Process, started } from "./process";
 
 let running = 0;
@@ -15,7 +16,7 @@ export function beforeTest(): void {
   }
 }
 
-/** Removes the test's faults. If the test fails, it prints the logs of the brokers that ran. */
+/** Removes the test's faults. If the test fails, it prints the logs and findings of the brokers. */
 export async function afterTest(outcome: "pass" | "fail" | "skip"): Promise<void> {
   outcomes.add(outcome);
   running = Math.max(running - 1, 0); // Jest skips beforeEach after a failure in beforeAll
@@ -31,10 +32,14 @@ export async function afterTest(outcome: "pass" | "fail" | "skip"): Promise<void
     seen.add("fail");
     throw error;
   } finally {
+    const findings = seen.has("fail") ? await summaries() : "";
     for (const broker of started) {
       if (seen.has("fail") && !stopped.has(broker)) {
         console.error(broker.report);
       }
+    }
+    if (findings) {
+      console.error(findings);
     }
   }
 }

@@ -13,7 +13,7 @@ export async function send(
   method: string,
   url: string,
   body?: unknown,
-  { type = "application/json", accept = "*/*" } = {},
+  { type = "application/json", accept = "*/*", timeout = 0 } = {},
 ): Promise<unknown> {
   const [status, answer] = await new Promise<[number, string]>((resolve, reject) => {
     const headers = body === undefined ? { accept } : { accept, "content-type": type };
@@ -22,6 +22,9 @@ export async function send(
         resolve([response.statusCode ?? 0, all]);
       }, reject);
     });
+    if (timeout > 0) {
+      call.setTimeout(timeout, () => call.destroy(new Error(`no response in ${timeout} ms`)));
+    }
     call.on("error", (error) => {
       reject(new Error(`${url} does not answer: ${error.message}`, { cause: error }));
     });

@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { Control, needsControl } from "./control";
 import { active, Fault, type FaultOptions, removeAll, type Status } from "./fault";
+import { controlUrls, type Finding, summary } from "./findings";
 import { Group, type GroupDescription, type WaitOptions } from "./group";
 import { send, TimedOut } from "./http";
 import { Process } from "./process";
@@ -11,7 +12,7 @@ import type { Data, Encoded, FullRecord, Query, Record, RecordOptions, Written }
 import { RestProxy } from "./rest";
 
 export type { Data, FullRecord, Query, Record, RecordOptions, Written };
-export type { Fault, FaultOptions, Group, GroupDescription, WaitOptions };
+export type { Fault, FaultOptions, Finding, Group, GroupDescription, WaitOptions };
 
 /** The line of JSON that `weir broker --ephemeral` prints. */
 export interface Addresses {
@@ -97,6 +98,9 @@ export class Weir {
     this.#process = process;
     this.#proxy = this.restUrl ? new RestProxy(this.restUrl) : undefined;
     this.#api = this.controlUrl ? new Control(this.controlUrl) : undefined;
+    if (this.controlUrl) {
+      controlUrls.add(this.controlUrl);
+    }
   }
 
   /** Starts a broker. It ends with this process at the latest. */
@@ -244,6 +248,15 @@ export class Weir {
     return faults.map((fault) => fault.description);
   }
 
+  /** Returns the mistakes of clients that the brokers have seen. If some may be missing, it prints why. */
+  async findings(): Promise<Finding[]> {
+    const { findings, gaps } = await this.#control("findings()").call<{ findings: Finding[]; gaps: string[] }>("findings/list");
+    for (const gap of gaps) {
+      console.warn(`weir-testing: findings may be missing from ${gap}`);
+    }
+    return findings;
+  }
+
   /** Returns the brokers of the cluster, by node id. */
   async brokers(): Promise<Broker[]> {
     const { brokers } = await this.#control("brokers()").call<{ brokers: (Broker & { broker: number })[] }>("brokers/list");
@@ -286,6 +299,7 @@ export class Weir {
     if (allMembers) {
       this.#control("allMembers"); // older brokers ignore the parameter
     }
+    await this.#logFindings();
     await send("POST", this.resetUrl + (allMembers ? "?members=all" : ""));
     await this.#removeFaults();
   }
@@ -300,12 +314,22 @@ export class Weir {
     try {
       await this.#removeFaults();
     } finally {
+      if (this.#process && controlUrls.delete(this.controlUrl ?? "")) {
+        await this.#logFindings();
+      }
       await this.#process?.stop();
     }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop();
+  }
+
+  /** Makes the broker log its findings before they are lost: a failure may be reported only later. */
+  async #logFindings(): Promise<void> {
+    if (this.controlUrl) {
+      await summary(this.controlUrl);
+    }
   }
 
   #removeFaults(): Promise<void> {

@@ -2,6 +2,7 @@ import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import type { Socket } from "node:net";
+import { summariesAtExit } from "./findings";
 import { explain } from "./program";
 
 const linesKept = 10_000;
@@ -16,9 +17,13 @@ process.once("exit", printLogs);
 process.on("beforeExit", () => process.off("exit", printLogs).once("exit", printLogs));
 
 function printLogs(status: number): void {
-  for (const { report } of status || process.exitCode ? started : []) {
+  if (!status && !process.exitCode) {
+    return;
+  }
+  for (const { report } of started) {
     process.stderr.write(`${report}\n`);
   }
+  process.stderr.write(summariesAtExit());
 }
 
 /**

@@ -11,7 +11,7 @@ const runners = {
 };
 
 for (const [name, command] of Object.entries(runners)) {
-  test(`${name} shares a broker, checks faults and prints logs`, (t) => {
+  test(`${name} shares a broker, checks faults and prints logs and findings`, (t) => {
     const directory = mkdtempSync(join(tmpdir(), "weir-runner-"));
     t.after(() => rmSync(directory, { recursive: true }));
     const report = join(directory, "report.json");
@@ -32,8 +32,11 @@ for (const [name, command] of Object.entries(runners)) {
       "fails with a broker of its own: first",
       "fails because its fault never fires: a fault never fired",
       "fails before its fault can fire: first",
+      "fails with a finding: first",
     ];
     assert.deepEqual(failures, expected, output);
     assert.deepEqual(output.match(/ready: broker \d+/g)?.sort(), ["ready: broker 1", "ready: broker 7"], output);
+    // The first is from the test. A broker that still runs when the runner ends is asked again.
+    assert.match(output.split("ready: broker 1")[0], /notice starts-at-end \(group "billing"/);
   });
 }

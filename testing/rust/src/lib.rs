@@ -5,6 +5,7 @@
 mod brokers;
 mod control;
 mod fault;
+mod findings;
 mod group;
 mod log;
 mod process;
@@ -15,13 +16,16 @@ use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::fmt;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 pub use brokers::{Broker, Shutdown, ALL_BROKERS};
 use control::Control;
 use fault::Faults;
 pub use fault::{Fault, FaultSpec};
+pub use findings::Finding;
 pub use group::{Group, GroupDescription, GroupPartition, Member};
+use log::Log;
 use process::Process;
 pub use records::{FullRecord, NewRecord, NewTopic, Query, Written};
 pub use rest::Record;
@@ -49,11 +53,22 @@ pub type Result<T> = std::result::Result<T, Error>;
 #[derive(Debug)]
 pub struct Weir {
     addresses: Value,
-    process: Option<Process>,
+    /// Only its drop matters, which ends the broker.
+    _process: Option<Process>,
+    log: Arc<Log>,
     faults: Faults,
 }
 
 impl Weir {
+    fn new(addresses: Value, process: Option<Process>) -> Self {
+        let log = process.as_ref().map(|process| Arc::clone(&process.log)).unwrap_or_default();
+        if let Some(url) = addresses["control_url"].as_str() {
+            log.add_findings_of(url);
+        }
+        log.show_on_panic();
+        Self { addresses, _process: process, log, faults: Faults::default() }
+    }
+
     /// Starts a broker with the default settings.
     ///
     /// # Errors
@@ -82,7 +97,7 @@ impl Weir {
         let line = std::env::var("WEIR_ADDRESSES").unwrap_or_default();
         let addresses: Value = serde_json::from_str(&line).unwrap_or_default();
         if addresses["bootstrap_servers"].is_string() {
-            return Ok(Self { addresses, process: None, faults: Faults::default() });
+            return Ok(Self::new(addresses, None));
         }
         Err(Error(format!(
             "WEIR_ADDRESSES must be JSON such as {{\"bootstrap_servers\": \"localhost:9092\"}}, \
@@ -122,9 +137,7 @@ impl Weir {
 
     /// Each use of the broker begins here, so this is where a thread registers for the log.
     fn address(&self, name: &str) -> Option<&str> {
-        if let Some(process) = &self.process {
-            process.log.show_on_panic();
-        }
+        self.log.show_on_panic();
         self.addresses[name].as_str()
     }
 
@@ -264,15 +277,15 @@ impl Weir {
     /// What the broker has logged, if this value has started it.
     #[must_use]
     pub fn log(&self) -> String {
-        self.process.as_ref().map(|process| process.log.text()).unwrap_or_default()
+        self.log.text()
     }
 }
 
 impl Drop for Weir {
     /// Ends the broker, and shows its log if the test has failed. Panics if a fault never fired.
     fn drop(&mut self) {
-        if let Some(process) = self.process.as_ref().filter(|_| std::thread::panicking()) {
-            process.log.show_once();
+        if std::thread::panicking() {
+            self.log.show_once();
         }
         fault::fail_test(self.faults.remove_all());
     }
@@ -357,7 +370,6 @@ impl Builder {
             Process::start(&program, &self.arguments, self.inherit_env, self.timeout)?;
         let addresses = serde_json::from_str(&line)
             .map_err(|e| Error(format!("the broker printed no addresses: {e}")))?;
-        process.log.show_on_panic();
-        Ok(Weir { addresses, process: Some(process), faults: Faults::default() })
+        Ok(Weir::new(addresses, Some(process)))
     }
 }

@@ -1,9 +1,9 @@
-//! Keeps a broker's log, and shows it when a thread that has used the broker panics.
+//! Keeps a broker's log, and shows it with the findings when a thread that has used the broker panics.
 
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, Once, PoisonError, Weak};
+use std::sync::{Arc, Mutex, Once, OnceLock, PoisonError, Weak};
 
 const LINES_KEPT: usize = 10_000;
 
@@ -15,10 +15,15 @@ thread_local! {
 #[derive(Debug, Default)]
 pub struct Log {
     lines: Mutex<VecDeque<String>>,
+    control_url: OnceLock<String>,
     shown: AtomicBool,
 }
 
 impl Log {
+    pub fn add_findings_of(&self, control_url: &str) {
+        self.control_url.get_or_init(|| control_url.to_owned());
+    }
+
     pub fn push(&self, line: String) {
         let mut lines = self.lines.lock().unwrap_or_else(PoisonError::into_inner);
         lines.push_back(line);
@@ -64,6 +69,12 @@ impl Log {
 
     fn show(&self) {
         self.shown.store(true, Ordering::Relaxed);
-        eprintln!("log of the Kafka broker:\n{}", self.text());
+        let text = self.text();
+        if !text.is_empty() {
+            eprintln!("log of the Kafka broker:\n{text}");
+        }
+        if let Some(text) = self.control_url.get().and_then(|url| crate::findings::summary(url)) {
+            eprint!("findings of the Kafka broker:\n{text}");
+        }
     }
 }

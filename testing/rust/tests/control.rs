@@ -234,3 +234,40 @@ fn without_a_control_url_the_rest_proxy_is_used() {
     let (passed, output) = run("with_rest_proxy", &[("WEIR_ADDRESSES", &addresses.to_string())]);
     assert!(passed, "{output}");
 }
+
+/// Makes the new group billing skip a record.
+fn start_at_end(kafka: &Weir) {
+    kafka.produce("orders", None, Some(b"tea")).unwrap();
+    let consumer: BaseConsumer = config(kafka).set("group.id", "billing").create().unwrap();
+    consumer.subscribe(&["orders"]).unwrap();
+    let end = std::time::Instant::now() + TIMEOUT;
+    while consumer.assignment().unwrap().count() == 0 && std::time::Instant::now() < end {
+        assert!(consumer.poll(Duration::from_millis(50)).is_none());
+    }
+    kafka.group("billing").wait_positions().unwrap();
+}
+
+#[test]
+#[ignore = "the next test runs it"]
+fn failing_with_a_finding() {
+    let kafka = Weir::connect().or_else(|_| Weir::start()).unwrap();
+    start_at_end(&kafka);
+    panic!("on purpose");
+}
+
+#[test]
+fn a_failed_test_shows_the_findings() {
+    let shared = Weir::start().unwrap();
+    let addresses = serde_json::json!({
+        "bootstrap_servers": shared.bootstrap_servers(),
+        "control_url": shared.control_url(),
+    });
+    for addresses in [String::new(), addresses.to_string()] {
+        let (passed, output) = run("failing_with_a_finding", &[("WEIR_ADDRESSES", &addresses)]);
+        assert!(!passed);
+        assert_contains(&output, "on purpose");
+        assert_contains(&output, "findings of the Kafka broker:\nnotice starts-at-end (group");
+    }
+    let found = &shared.findings().unwrap()[0];
+    assert_eq!((&*found.name, found.group.as_deref()), ("starts-at-end", Some("billing")));
+}

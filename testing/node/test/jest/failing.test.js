@@ -1,4 +1,5 @@
 const { Weir } = require("weir-testing");
+const startAtEnd = require("../start-at-end.cjs");
 
 // runners.test.mjs expects the tests whose names begin with "fails" to fail.
 
@@ -14,6 +15,11 @@ test("fails because its fault never fires", async () => {
 
 test("fails before its fault can fire", async () => {
   await Weir.connect().fault("EndTxn", { disconnect: true });
+  throw new Error("first");
+});
+
+test("fails with a finding", async () => {
+  await startAtEnd(Weir.connect(), "billing");
   throw new Error("first");
 });
 

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { Weir } from "weir-testing";
+import startAtEnd from "../start-at-end.cjs";
 
 // runners.test.mjs expects the tests whose names begin with "fails" to fail.
 
@@ -15,6 +16,11 @@ test("fails because its fault never fires", async () => {
 
 test("fails before its fault can fire", async () => {
   await Weir.connect().fault("EndTxn", { disconnect: true });
+  throw new Error("first");
+});
+
+test("fails with a finding", async () => {
+  await startAtEnd(Weir.connect(), "billing");
   throw new Error("first");
 });
 

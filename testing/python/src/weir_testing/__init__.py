@@ -10,12 +10,14 @@ With pytest, ask for the fixture ``kafka_broker``. Elsewhere, start a broker wit
 from weir_testing._broker import Broker, Weir
 from weir_testing._errors import WeirError
 from weir_testing._fault import Fault
+from weir_testing._findings import Finding
 from weir_testing._group import Group, GroupDescription, Member, Position
 from weir_testing._records import Record, Written
 
 __all__ = [
     "Broker",
     "Fault",
+    "Finding",
     "Group",
     "GroupDescription",
     "Member",

@@ -2,12 +2,14 @@ from __future__ import annotations
 
 import json
 import os
+import sys
 import uuid
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from types import TracebackType
 from typing import Any
 
+from weir_testing import _findings
 from weir_testing._control import Control, needs_control
 from weir_testing._errors import WeirError
 from weir_testing._fault import Fault, added_through, remove_all
@@ -56,6 +58,8 @@ class Weir:
         self._proxy = RestProxy(self.rest_url) if self.rest_url else None
         self._api = Control(self.control_url) if self.control_url else None
         self._stopped: set[int | None] = set()  # the arguments of stop_broker
+        if self.control_url:
+            _findings.urls.add(self.control_url)
 
     @classmethod
     def start(
@@ -285,6 +289,16 @@ class Weir:
         """Return the broker's descriptions of all faults that were not removed."""
         return [f["description"] for f in self._control("faults()").call("faults/list")["faults"]]
 
+    def findings(self) -> list[_findings.Finding]:
+        """Return the mistakes of clients that the brokers have seen.
+
+        If some may be missing, it prints why.
+        """
+        found = self._control("findings()").call("findings/list")
+        for gap in found["gaps"]:
+            print(f"weir-testing: findings may be missing from {gap}", file=sys.stderr)
+        return [_findings.parse_finding(finding) for finding in found["findings"]]
+
     def brokers(self) -> list[Broker]:
         """Return the brokers of the cluster, by node id."""
         found = self._control("brokers()").call("brokers/list")["brokers"]
@@ -341,6 +355,9 @@ class Weir:
             remove_all(added_through(self._api))
         finally:
             if self._process:
+                if self.control_url and self.control_url in _findings.urls:
+                    _findings.urls.remove(self.control_url)
+                    _findings.summary(self.control_url)  # for the log, in case the test fails
                 self._process.stop()
 
     def __enter__(self) -> Weir:

@@ -1,4 +1,4 @@
-"""The pytest plugin: fixtures, and the broker's log beside a test that fails."""
+"""The pytest plugin: fixtures, and the broker's log and findings beside a test that fails."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from weir_testing import _fault, _process
+from weir_testing import _fault, _findings, _process
 from weir_testing._broker import ADDRESSES, Weir
 from weir_testing._errors import WeirError
 
@@ -133,7 +133,7 @@ def _faults_since(
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
-    """Add what brokers have logged during a test that has failed, and release its faults."""
+    """Add the findings and logs of brokers to a test that has failed, and release its faults."""
     report: pytest.TestReport = (yield).get_result()
     if report.when == "setup":
         item.stash[_faults_before_call] = list(_fault.active)
@@ -153,8 +153,10 @@ def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
         else:
             remove()
     if report.failed:
+        findings = [_findings.summary(url) for url in sorted(_findings.urls)]
         lengths = item.stash.get(_logs, {})  # empty if another plugin has refused the test
         for process in _process.processes:
             text = process.log.since(lengths.get(process.log, 0))
             if text:
                 report.sections.append((_SECTION, text))
+        report.sections += [("findings of the Kafka broker", text) for text in findings if text]

@@ -35,7 +35,7 @@ final class Http {
       // A proxy that the JVM uses for other requests does not know the addresses of this machine.
       call = (HttpURLConnection) URI.create(url).toURL().openConnection(Proxy.NO_PROXY);
       call.setRequestMethod(method);
-      call.setConnectTimeout(TIMEOUT_MS);
+      call.setConnectTimeout(Math.min(TIMEOUT_MS, timeoutMs));
       call.setReadTimeout(timeoutMs);
       call.setRequestProperty(body == null ? "Accept" : "Content-Type", type);
       if (method.equals("POST")) {

@@ -35,6 +35,7 @@ public final class Weir implements AutoCloseable {
     this.process = process;
     this.proxy = restUrl() == null ? null : new RestProxy(restUrl());
     this.control = controlUrl() == null ? null : new Control(controlUrl());
+    Findings.watch(controlUrl());
   }
 
   /** Starts a broker with the default settings. */
@@ -233,6 +234,15 @@ public final class Weir implements AutoCloseable {
     return Control.list(response, "faults", fault -> fault.get("description").getAsString());
   }
 
+  /** Returns the mistakes of clients that the brokers have seen. If some may be missing, it prints why. */
+  public List<Finding> findings() {
+    JsonObject response = control("findings()").call("findings/list", fields());
+    response
+        .getAsJsonArray("gaps")
+        .forEach(gap -> System.err.println("weir-testing: findings may be missing from " + gap.getAsString()));
+    return Control.list(response, "findings", Finding::new);
+  }
+
   List<Fault> ownFaults() {
     return new ArrayList<>(faults);
   }
@@ -343,6 +353,7 @@ public final class Weir implements AutoCloseable {
       Fault.removeAll(ownFaults());
     } finally {
       if (process != null) {
+        Findings.closing(controlUrl());
         process.stop();
       }
     }

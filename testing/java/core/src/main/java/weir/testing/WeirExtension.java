@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Optional;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
+import org.junit.jupiter.api.extension.AfterTestExecutionCallback;
 import org.junit.jupiter.api.extension.BeforeAllCallback;
 import org.junit.jupiter.api.extension.BeforeEachCallback;
 import org.junit.jupiter.api.extension.ExtensionContext;
@@ -15,12 +16,14 @@ import org.junit.jupiter.api.extension.ParameterResolver;
 import org.junit.jupiter.api.extension.TestWatcher;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.platform.commons.support.AnnotationSupport;
+import org.opentest4j.TestAbortedException;
 
 /** Starts and stops the brokers of {@link WeirTest}. */
 final class WeirExtension
     implements BeforeAllCallback,
         AfterAllCallback,
         BeforeEachCallback,
+        AfterTestExecutionCallback,
         AfterEachCallback,
         ParameterResolver,
         TestWatcher {
@@ -59,9 +62,29 @@ final class WeirExtension
     store(context).put(Fault.class, kafka.ownFaults());
   }
 
+  /** Runs before the methods with {@code @AfterEach}: some findings end when their clients close. */
+  @Override
+  public void afterTestExecution(ExtensionContext context) {
+    printFindingsIfFailed(context);
+  }
+
+  private static void printFindingsIfFailed(ExtensionContext context) {
+    if (context.getExecutionException().filter(e -> !(e instanceof TestAbortedException)).isPresent()) {
+      printFindingsOnce(context);
+    }
+  }
+
+  private static void printFindingsOnce(ExtensionContext context) {
+    if (store(context).get(Finding.class) == null) {
+      store(context).put(Finding.class, true);
+      System.err.print(Findings.summary(broker(context).controlUrl()));
+    }
+  }
+
   /** Removes the faults that the test has added. */
   @Override
   public void afterEach(ExtensionContext context) {
+    printFindingsIfFailed(context);
     List<?> earlier = store(context).remove(Fault.class, List.class);
     if (earlier == null) {
       return;
@@ -72,6 +95,7 @@ final class WeirExtension
       Fault.removeAll(added);
     } catch (AssertionError | WeirException e) {
       if (context.getExecutionException().isEmpty()) {
+        printFindingsOnce(context);
         throw e;
       }
       // A test that has failed or was aborted keeps its own result.
@@ -97,7 +121,14 @@ final class WeirExtension
   /** Starts the broker at its first use: with PER_CLASS, the constructor runs before beforeAll. */
   private static Weir broker(ExtensionContext context) {
     ExtensionContext owner = owner(annotated(context).orElseThrow());
-    return store(owner).getOrComputeIfAbsent(Weir.class, key -> open(options(owner)), Weir.class);
+    return store(owner).getOrComputeIfAbsent(Weir.class, key -> openUnwatched(options(owner)), Weir.class);
+  }
+
+  /** Only the tests of its own class show the findings of a broker. */
+  private static Weir openUnwatched(WeirTest options) {
+    Weir kafka = open(options);
+    Findings.forget(kafka.controlUrl());
+    return kafka;
   }
 
   private static Weir open(WeirTest options) {

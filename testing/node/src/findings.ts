@@ -1,0 +1,52 @@
+import { spawnSync } from "node:child_process";
+import { send } from "./http";
+
+/** A mistake of a client that the broker has seen, which docs/troubleshooting.md explains. */
+export interface Finding {
+  /** Such as `starts-at-end`. */
+  name: string;
+  severity: "warning" | "notice";
+  group?: string;
+  topic?: string;
+  transactionalId?: string;
+  evidence: string;
+  fix: string;
+}
+
+/** The control_url of each broker that this process uses. */
+export const controlUrls = new Set<string>();
+
+/** Less than the 5 seconds that Jest gives a hook. */
+const timeout = 3_000;
+
+/**
+ * Returns the findings with a heading, or "". The broker also logs the new ones. It never fails, and
+ * waits only briefly: the broker may be stopped, frozen, or too old.
+ */
+export async function summary(url: string): Promise<string> {
+  try {
+    const { text } = (await send("POST", `${url}/findings/list?timeout_ms=2000`, {}, { timeout })) as { text?: string };
+    return text ? `findings of the Kafka broker:\n${text}` : "";
+  } catch {
+    return "";
+  }
+}
+
+/** Returns the findings of all brokers. */
+export async function summaries(urls: string[] = [...controlUrls]): Promise<string> {
+  return (await Promise.all(urls.map(summary))).join("");
+}
+
+/** Is `summaries` for a process that is exiting, and so cannot wait for a response itself. */
+export function summariesAtExit(): string {
+  if (controlUrls.size === 0) {
+    return "";
+  }
+  const script = `require(${JSON.stringify(__filename)})
+    .summaries(JSON.parse(require("node:fs").readFileSync(0, "utf8")))
+    .then((text) => process.stdout.write(text))`;
+  const input = JSON.stringify([...controlUrls]); // not an argument, because the URLs contain secrets
+  const env = { ...process.env, NODE_OPTIONS: "" };
+  const done = spawnSync(process.execPath, ["--eval", script], { input, env, timeout: 2 * timeout, windowsHide: true });
+  return done.status === 0 ? done.stdout.toString() : "";
+}

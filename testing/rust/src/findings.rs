@@ -1,0 +1,61 @@
+//! The mistakes of clients that a broker has seen, which docs/troubleshooting.md explains.
+
+use std::time::Duration;
+
+use serde_json::json;
+
+use crate::control::{list, text};
+use crate::{rest, Result, Weir};
+
+/// A mistake of a client that the broker has seen.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Finding {
+    /// The stable name, such as `starts-at-end`.
+    pub name: String,
+    /// `warning` or `notice`.
+    pub severity: String,
+    /// The group that it concerns.
+    pub group: Option<String>,
+    /// The topic that it concerns.
+    pub topic: Option<String>,
+    /// The transactional id that it concerns.
+    pub transactional_id: Option<String>,
+    /// What the broker has seen.
+    pub evidence: String,
+    /// What to change in the client.
+    pub fix: String,
+}
+
+impl Weir {
+    /// Returns the current findings. If some may be missing, it prints why.
+    ///
+    /// # Errors
+    ///
+    /// The broker must have a control API with findings.
+    pub fn findings(&self) -> Result<Vec<Finding>> {
+        let response = self.control("findings")?.call("findings/list", &json!({}))?;
+        for gap in response["gaps"].as_array().into_iter().flatten().filter_map(|g| g.as_str()) {
+            eprintln!("weir-testing: findings may be missing from {gap}");
+        }
+        list(&response, "findings", |f| {
+            Ok(Finding {
+                name: text(f, "name")?,
+                severity: text(f, "severity")?,
+                group: text(f, "group").ok(),
+                topic: text(f, "topic").ok(),
+                transactional_id: text(f, "transactionalId").ok(),
+                evidence: text(f, "evidence")?,
+                fix: text(f, "fix")?,
+            })
+        })
+    }
+}
+
+/// Returns the findings as text, if there are any. It waits only briefly, and ignores errors: the
+/// broker may be stopped, frozen, or too old.
+pub fn summary(control_url: &str) -> Option<String> {
+    let request = minreq::post(format!("{control_url}/findings/list?timeout_ms=2000"));
+    let response = rest::send_within(request.with_body("{}"), Duration::from_secs(3)).ok()?;
+    text(&response, "text").ok().filter(|text| !text.is_empty())
+}
