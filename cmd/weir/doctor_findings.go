@@ -35,7 +35,7 @@ func readFindings(
 		settings[name] = strconv.FormatInt(min(max(limit, time.Millisecond), time.Hour).Milliseconds(), 10)
 	}
 	// A broker that stays unreachable must not use up its step with retries.
-	c, err := client.NewService(settings, "weir-doctor", io.Discard, kgo.RequestRetries(2))
+	c, err := client.NewService(settings, "weir-doctor", io.Discard, kgo.RequestRetries(2), kgo.RetryTimeout(limit))
 	if err != nil {
 		return findingsReport{missing: err}
 	}

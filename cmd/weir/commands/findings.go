@@ -25,31 +25,20 @@ func FormatFindings(all []findings.Finding) string {
 // EscapeHidden replaces characters that cannot be seen with escapes such as \x1b.
 func EscapeHidden(text string) string { return escapeHidden(text) }
 
-// requestFindings asks for findings in the background, so that a silent broker delays a command only
-// once. The returned function adds the wanted ones to the end of a table, and to its JSON values.
-func (s *Session) requestFindings(
-	ctx context.Context, wanted func(findings.Finding) bool,
-) func(t *table, values map[string]any) {
-	var all []findings.Finding
-	done := make(chan error, 1)
-	go func() {
-		var err error
-		all, err = s.Client.Findings(ctx)
-		done <- err
-	}()
-	return func(t *table, values map[string]any) {
-		err := <-done
-		if errors.Is(err, client.ErrNoFindings) {
-			return // an empty list would claim that there are none
-		}
-		if err != nil {
-			values["findingsError"] = err.Error()
-			s.warn("findings may be missing: %v", err)
-		}
-		all = slices.DeleteFunc(all, func(f findings.Finding) bool { return !wanted(f) })
-		values["findings"] = append([]findings.Finding{}, all...)
-		if len(all) > 0 {
-			t.footer = "\n" + count(len(all), "finding") + "\n" + FormatFindings(all)
-		}
+// addFindings adds the wanted findings to the end of a table, and to its JSON values. Call it last: a
+// broker that is slow to evaluate them delays all later requests on its connection.
+func (s *Session) addFindings(ctx context.Context, t *table, values map[string]any, wanted func(findings.Finding) bool) {
+	all, err := s.Client.Findings(ctx)
+	if errors.Is(err, client.ErrNoFindings) {
+		return // an empty list would claim that there are none
+	}
+	if err != nil {
+		values["findingsError"] = err.Error()
+		s.warn("findings may be missing: %v", err)
+	}
+	all = slices.DeleteFunc(all, func(f findings.Finding) bool { return !wanted(f) })
+	values["findings"] = append([]findings.Finding{}, all...)
+	if len(all) > 0 {
+		t.footer = "\n" + count(len(all), "finding") + "\n" + FormatFindings(all)
 	}
 }

@@ -109,7 +109,6 @@ func (s *Session) Group(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	addFindings := s.requestFindings(ctx, func(f findings.Finding) bool { return f.Group == name })
 	lags, err := s.Client.GroupLags(ctx, []client.Group{group})
 	if err != nil {
 		return s.denied(err, "Describe on the topics of group "+name)
@@ -148,7 +147,7 @@ func (s *Session) Group(ctx context.Context, name string) error {
 	members, rows := memberTable(l.Members)
 	values["partitions"], values["members"] = append([]client.GroupPartition{}, l.Partitions...), rows
 	values["rebalances"] = append([]grouphistory.Rebalance{}, rebalances...)
-	addFindings(&t, values)
+	s.addFindings(ctx, &t, values, func(f findings.Finding) bool { return f.Group == name })
 	t.values = values
 	if len(rebalances) > 0 {
 		t.below = rebalanceTable(rebalances)

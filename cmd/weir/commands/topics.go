@@ -153,7 +153,6 @@ func (s *Session) Topic(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	addFindings := s.requestFindings(ctx, func(f findings.Finding) bool { return f.Topic == name })
 	starts, ends, err := s.Client.FirstAndNext(ctx, kadm.TopicDetails{name: topic})
 	if err != nil {
 		return err
@@ -186,7 +185,8 @@ func (s *Session) Topic(ctx context.Context, name string) error {
 		values["older"] = o
 		t.title += fmt.Sprintf(", older records %s", o)
 	}
-	if addFindings(&t, values); t.footer == "" {
+	s.addFindings(ctx, &t, values, func(f findings.Finding) bool { return f.Topic == name })
+	if t.footer == "" {
 		delete(values, "findings") // like older, it is only present if it has something to say
 	}
 	t.values = values
