@@ -4,23 +4,26 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/findings"
+	"weir/protocol"
 )
 
-// ErrNoFindings means that the brokers have no findings: they are Apache Kafka or an earlier Weir.
+// ErrNoFindings means that the brokers have no findings: they are Apache Kafka, an earlier Weir, or
+// do not offer both requests, as when they emulate a release before 3.8.
 var ErrNoFindings = errors.New("the cluster does not report findings")
 
 // brokerFindings is the response of one broker.
 type brokerFindings struct {
-	broker    int32
-	list      []findings.Finding
-	responded bool
-	status    *findings.Status // nil if the broker does not know findings
+	broker                   int32
+	list                     []findings.Finding
+	responded, isUnsupported bool
+	status                   *findings.Status // nil if the broker does not know findings
 }
 
 // Findings returns the findings of all brokers about resources that the user may describe, with warnings
@@ -50,6 +53,9 @@ func (c *Client) Findings(ctx context.Context) (all []findings.Finding, err erro
 		return nil, ErrNoFindings
 	}
 	second, failure := c.askForFindings(ctx, detailTimeout, able, func() kmsg.Request { return findings.NewTopicsRequest() })
+	if slices.ContainsFunc(second, func(r brokerFindings) bool { return r.isUnsupported }) {
+		return nil, ErrNoFindings
+	}
 	for _, e := range []error{unable, failure} {
 		if e != nil {
 			err = joinInLine(err, e)
@@ -73,6 +79,7 @@ func (c *Client) askForFindings(
 	return askEach(ctx, brokers, func(id int32) (r brokerFindings, err error) {
 		resp, err := c.Broker(int(id)).RetriableRequest(ctx, request())
 		if err != nil {
+			r.isUnsupported = Is(permanent(err), protocol.UnsupportedVersion)
 			return r, err
 		}
 		r.list, r.status, err = findings.Attached(resp)

@@ -2,6 +2,7 @@ package brokertest_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -158,4 +159,11 @@ func TestFindingsSkipAbortedRecords(t *testing.T) {
 	view.await(true, "stayed at 1", "the record at offset 3")
 	consumer.Close()
 	view.await(false, "stuck-offset")
+}
+
+func TestFindingsOfAnEmulatedRelease(t *testing.T) {
+	b := brokertest.Start(t, brokertest.Set("emulate.version", "2.8"))
+	if _, err := viewFindings(t, b.Addr()).Findings(t.Context()); !errors.Is(err, client.ErrNoFindings) {
+		t.Errorf("the error is %v, want %v", err, client.ErrNoFindings)
+	}
 }

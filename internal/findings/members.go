@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"weir/internal/grouphistory"
 )
 
 // Group is a group of consumers that has members.
@@ -23,6 +25,11 @@ type Member struct {
 	IsConnected bool     // otherwise its process may have ended
 	Topics      []string // subscribed, sorted
 	Assigned    []Assignment
+}
+
+// String tells apart members with the same client id and host.
+func (m *Member) String() string {
+	return fmt.Sprintf("%s (member %q)", m.Client, grouphistory.Member{ID: m.ID}.ShortID())
 }
 
 // Assignment is a partition of a Member.
@@ -73,7 +80,7 @@ func Uneven(g *Group) (all []Finding) {
 	return append(all, Finding{
 		Name: UnevenMembers, Severity: Notice, Group: g.ID, Instance: "idle", Fix: fix,
 		Evidence: fmt.Sprintf("No partition is assigned to %d of %s, such as %s; the subscribed topics have %s.",
-			idleCount, count(len(g.Members), "member"), idle.Client, count(g.Partitions, "partition")),
+			idleCount, count(len(g.Members), "member"), idle, count(g.Partitions, "partition")),
 	})
 }
 
@@ -85,7 +92,7 @@ func differentTopics(group string, with, without *Member) Finding {
 	f := Finding{
 		Name: UnevenMembers, Severity: Notice, Group: group, Instance: "subscriptions",
 		Evidence: fmt.Sprintf("Members subscribe to different topics: %s subscribes to this one, and %s does not.",
-			with.Client, without.Client),
+			with, without),
 		Fix: fmt.Sprintf("Give each application its own %s, so that they do not rebalance together.",
 			groupSetting.to(with.Client)),
 	}

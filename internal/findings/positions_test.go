@@ -165,7 +165,7 @@ func TestRetentionLoss(t *testing.T) {
 
 func TestUnevenMembers(t *testing.T) {
 	s := newGroupScene(t, -1, 0)
-	s.group.Members = append(s.group.Members, Member{Client: Client{ID: "sarama"}, IsConnected: true, Topics: []string{"orders"}})
+	s.group.Members = append(s.group.Members, Member{ID: "sarama-91c2", Client: Client{ID: "sarama"}, IsConnected: true, Topics: []string{"orders"}})
 	s.run(time.Second, 0)
 	s.want()
 	s.run(time.Second, 0)
@@ -177,5 +177,5 @@ func TestUnevenMembers(t *testing.T) {
 	other := &s.group.Members[1]
 	other.Topics, other.Assigned = []string{"orders", "refunds"}, []Assignment{{Partition{"refunds", 0}, -1}}
 	s.run(time.Minute, 0)
-	s.want(`topic "refunds"`, `"sarama" at  subscribes to this one`)
+	s.want(`topic "refunds"`, `(member "…91c2") subscribes to this one`)
 }
