@@ -27,7 +27,10 @@ export GOFLAGS += -gcflags=github.com/aws/...=-l -gcflags=weir/tools=-l -gcflags
 export GOFLAGS += -gcflags=weir/broker/control=-l -gcflags=weir/cmd/weir=-l -gcflags=weir/doctor=-l
 export GOFLAGS += -gcflags=weir/client/rebalance=-l -gcflags=weir/cutover=-l
 export GOFLAGS += -gcflags=github.com/hashicorp/serf/...=-l -gcflags=github.com/hashicorp/memberlist=-l
-export GOFLAGS += -gcflags=github.com/spf13/...=-l
+export GOFLAGS += -gcflags=github.com/spf13/...=-l -gcflags=github.com/miekg/dns=-l -gcflags=go.yaml.in/...=-l
+export GOFLAGS += -gcflags=github.com/prometheus/...=-l -gcflags=github.com/twmb/franz-go/pkg/kadm=-l
+export GOFLAGS += -gcflags=weir/internal/findings=-l -gcflags=weir/client=-l -gcflags=weir/cmd/weir/commands=-l
+export GOFLAGS += -gcflags=weir/console=-l -gcflags=weir/proxy/file=-l
 
 # Packages that start no goroutine, nor do their tests (internal/lint checks that), so that the race
 # detector would find nothing. It makes them several times slower.
