@@ -15,6 +15,7 @@ import (
 // elsewhere lists the dynamic broker settings that are not defaults of topic settings, and the test
 // that changes each of them.
 var elsewhere = map[string]string{
+	"findings.muted":                                   "TestFindingsObeyACLsAndTheMuteSetting in broker/brokertest",
 	"cluster.balance":                                  "controller.TestBalanceSettingsApplyAtOnce",
 	"cluster.balance.cancel.pause.ms":                  "controller.TestBalanceSettingsApplyAtOnce",
 	"cluster.balance.dead.broker.ms":                   "controller.TestBalanceSettingsApplyAtOnce",
