@@ -48,6 +48,7 @@ type fetchBed struct {
 
 	mu        sync.Mutex
 	proposals []partition.Proposal
+	answer    func(*partition.Answer) // responds to the last proposal
 }
 
 func newFetchBed(t *testing.T, settings ...string) *fetchBed {
@@ -63,10 +64,10 @@ func newFetchBed(t *testing.T, settings ...string) *fetchBed {
 		Dial: func(int32) (replica.Leader, error) {
 			return &playedLeader{bed: b, wants: map[partition.ID]replica.FetchWant{}, closed: make(chan struct{})}, nil
 		},
-		AlterISR: func(p *partition.Proposal, _ func(*partition.Answer)) {
+		AlterISR: func(p *partition.Proposal, answer func(*partition.Answer)) {
 			b.mu.Lock()
 			defer b.mu.Unlock()
-			b.proposals = append(b.proposals, *p)
+			b.proposals, b.answer = append(b.proposals, *p), answer
 		},
 	})
 	b.must(err)

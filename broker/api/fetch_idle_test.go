@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/partition"
+	"weir/controller"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -100,6 +101,27 @@ func TestIdleFollowerStaysInSyncUntilItDies(t *testing.T) {
 		time.Sleep(2 * time.Second) // synctest's clock
 		if list := b.takeProposals(); len(list) != 1 || len(list[0].ISR) != 1 {
 			t.Fatalf("the follower was not removed 40 s after its last request: %+v", list)
+		}
+	})
+}
+
+// A follower that the controller has rejected is proposed again, although its partition is idle.
+func TestIdleFollowerJoinsTheISR(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		b := newFetchBed(t)
+		b.createTopic("t", idleTopic, 1, 1, 2)
+		b.apply(&controller.PartitionChangeRecord{
+			TopicID: idleTopic, Leader: controller.NoLeaderChange, ISR: []int32{1}, LeaderRecoveryState: -1,
+		})
+		follower := newTailer(b, 2, 1)
+		for range 2 {
+			for range 3 {
+				follower.receive(follower.send(500 * time.Millisecond))
+			}
+			if list := b.takeProposals(); len(list) != 1 {
+				t.Fatalf("got the proposals %+v, want one", list)
+			}
+			b.answer(&partition.Answer{Code: protocol.IneligibleReplica})
 		}
 	})
 }
