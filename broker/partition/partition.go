@@ -33,7 +33,7 @@ type Partition struct {
 	id            ID
 	topic         *config.Topic
 	settings      *Settings
-	subscribers   subscribers
+	subscribers   *subscribers // nil until the first subscription
 	highWatermark int64
 }
 
@@ -135,8 +135,10 @@ func (p *Partition) Fail(code protocol.Code, e *Effects) {
 	p.failure = code
 	p.failAll(code, e)
 	p.wakeAll(e)
-	for i := range p.subscribers.byIsolation { // the caller may drop p without calling Notify
-		p.notifyReaders(Isolation(i), true, e)
+	if p.subscribers != nil { // the caller may drop p without calling Notify
+		for i := range p.subscribers.byIsolation {
+			p.notifyReaders(Isolation(i), true, e)
+		}
 	}
 }
 

@@ -102,6 +102,9 @@ func (p *Partition) Subscribe(q *ReadRequest, r *ReadPlan, e *Effects) bool {
 			return false
 		}
 	}
+	if p.subscribers == nil {
+		p.subscribers = new(subscribers)
+	}
 	p.notify(&v, e)
 	p.subscribers.add(q.Subscriber, q.Isolation)
 	if f != nil && f.idle != q.Subscriber {
@@ -121,10 +124,10 @@ func (p *Partition) mayRedirect(q *ReadRequest) bool {
 // after each series of steps, and then call Notify. The start of a remote log moves without a step, so
 // such partitions must also be checked periodically.
 func (p *Partition) MustNotify() bool {
-	return p.subscribers.count() > 0 && p.readView() != p.subscribers.seen
+	return p.subscribers != nil && p.subscribers.count() > 0 && p.readView() != p.subscribers.seen
 }
 
-// Notify notifies the subscribers whose reads may have another result.
+// Notify notifies the subscribers whose reads may have another result. MustNotify must be true.
 func (p *Partition) Notify(e *Effects) {
 	v := p.readView()
 	p.notify(&v, e)

@@ -77,7 +77,7 @@ func (w *world) parked(name string) *member {
 func TestParkedSessionMissesNothing(t *testing.T) {
 	for name, cause := range map[string]func(*world){
 		"new records":       func(w *world) { w.log.produce(1) },
-		"released records":  func(w *world) { w.acknowledge("other", 0, 9, inflight.Release) },
+		"released records":  func(w *world) { _ = w.acknowledge("other", 0, 9, inflight.Release) },
 		"a member has left": func(w *world) { w.EndSession("g", "other") },
 		"a new leader":      func(w *world) { w.epoch = -1; w.LeadersChanged() },
 	} {
