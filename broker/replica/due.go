@@ -13,10 +13,18 @@ import (
 type replicaLock struct {
 	sync.Mutex
 	r *replica
+	// isUnchanged saves the next Unlock its checks. It is for the calls that a Fetch without a session
+	// makes for each partition.
+	isUnchanged bool
 }
 
 // Unlock lists the replica for its due tasks, notifies its subscribers and unlocks it.
 func (l *replicaLock) Unlock() {
+	if l.isUnchanged {
+		l.isUnchanged = false
+		l.Mutex.Unlock()
+		return
+	}
 	r := l.r
 	r.listDueTasks()
 	if r.p == nil || !r.p.MustNotify() {
@@ -55,6 +63,9 @@ func (r *replica) dueTasks() (due taskSet) {
 	if r.older != nil {
 		// A remote log changes without r.mu. The visit for the hints also notifies the subscribers.
 		due |= taskMerge | taskHints
+	}
+	if r.shared != nil {
+		due |= taskHints
 	}
 	if r.p == nil {
 		return due

@@ -36,6 +36,7 @@ func (m *Manager) read(id partition.ID, q *partition.ReadRequest, res *partition
 	var r *replica
 	var log Log // r.log can change after the lock is released
 	var plan partition.ReadPlan
+	var others sharing
 	leading := false
 	code, hint := m.changeReplica(id, func(found *replica, effects *partition.Effects) {
 		r = found
@@ -46,8 +47,12 @@ func (m *Manager) read(id partition.ID, q *partition.ReadRequest, res *partition
 		if q.ReplicaID >= 0 {
 			nowMs = m.nowMs()
 		}
+		r.mu.isUnchanged = q.ReplicaID < 0
 		r.p.PlanRead(nowMs, q, &plan, effects)
 		res.Subscribed = q.Subscriber != nil && r.p.Subscribe(q, &plan, effects)
+		if q.Subscriber != nil && q.ReplicaID < 0 && plan.From < plan.Limit {
+			others = r.beginSharing(&plan)
+		}
 	})
 	if code != protocol.None {
 		res.Code = code
@@ -82,7 +87,7 @@ func (m *Manager) read(id partition.ID, q *partition.ReadRequest, res *partition
 		res.OlderTo = plan.Limit
 		return t
 	}
-	skipped, err := readBatches(log, &plan, q, res)
+	skipped, err := r.readShared(others, log, &plan, q, res)
 	if limited {
 		m.throttles.leader.countBytes(m.nowMs(), res.Records.Size)
 	}
@@ -259,6 +264,7 @@ func (m *Manager) Available(
 	var ok bool
 	elsewhere := int64(0)
 	code, _ := m.withReplica(id, func(r *replica) {
+		r.mu.isUnchanged = true
 		log = r.log
 		limit, ok = r.p.Readable(offset, i, epoch, onlyLeader)
 		if local := log.Start(); offset < local && r.older != nil {
@@ -280,7 +286,10 @@ func (m *Manager) Available(
 // that is already so.
 func (m *Manager) Watch(id partition.ID, offset int64, i partition.Isolation, w partition.Waiter) {
 	ready := false
-	code, _ := m.withReplica(id, func(r *replica) { ready = r.p.Watch(offset, i, w) })
+	code, _ := m.withReplica(id, func(r *replica) {
+		r.mu.isUnchanged = true
+		ready = r.p.Watch(offset, i, w)
+	})
 	if ready || code != protocol.None {
 		w.Wake()
 	}
@@ -296,6 +305,7 @@ func (m *Manager) Unwatch(id partition.ID, w partition.Waiter) {
 	if r.p != nil {
 		r.p.Unwatch(w)
 	}
+	r.mu.isUnchanged = true
 	r.mu.Unlock()
 }
 

@@ -54,6 +54,9 @@ type replica struct {
 
 	expiredBelow int64 // the start of the log when retention last deleted segments
 
+	shared        *sharedRead // the next checkpoint frees it
+	lastReadLimit int64       // see beginSharing
+
 	hinted compactionHints // at the last hintCompaction
 	held   heldBack        // tombstones and markers that the last compaction kept for other replicas
 
@@ -211,6 +214,7 @@ func (r *replica) useAndUnlock(use func(*replica)) (code protocol.Code, removed 
 		if code := r.load(); code != protocol.None {
 			return code, r.isRemoved
 		}
+		r.listDueTasks() // use may set isUnchanged
 	}
 	use(r)
 	return protocol.None, false

@@ -328,7 +328,7 @@ func (m *Manager) noteHints() {
 	m.forEachResponsive(taskHints, func(r *replica) {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		if r.p == nil {
+		if r.shared = nil; r.p == nil {
 			return
 		}
 		noteOlder(r.log, r.older, r.topic)
