@@ -23,14 +23,12 @@ import (
 	"weir/protocol/record"
 )
 
-// inBubble runs a test with synctest. Pooled operations have channels, which cannot enter or leave a
-// bubble.
-func inBubble(t *testing.T, test func(*testing.T)) {
-	t.Helper()
-	emptyPool := func() { fetchOps = sync.Pool{New: fetchOps.New} }
-	emptyPool()
-	defer emptyPool()
-	synctest.Test(t, test)
+// isolateFetchOps empties the pool of operations now and after the test. They have channels, which
+// cannot enter or leave a bubble of synctest.
+func isolateFetchOps(t *testing.T) {
+	empty := func() { fetchOps = sync.Pool{New: fetchOps.New} }
+	empty()
+	t.Cleanup(empty)
 }
 
 // fetchBed is broker 1 with its Fetch handler and real logs. The test plays the controller, and the
@@ -53,6 +51,7 @@ type fetchBed struct {
 
 func newFetchBed(t *testing.T, settings ...string) *fetchBed {
 	t.Helper()
+	isolateFetchOps(t)
 	b := &fetchBed{t: t, toFollower: make(chan func(map[partition.ID]replica.FetchWant) *protocol.FetchedPartition)}
 	source, err := config.FromSets(append(settings, "replica.selector.class="+rackAware, "allow.everyone.if.no.acl.found=true",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"))

@@ -64,7 +64,7 @@ func (x *tailer) receive(f *sentFetch) (batches int) {
 }
 
 func TestFetchVisitsOnlyChangedPartitions(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newFetchBed(t)
 		b.createTopic("t", idleTopic, 100, 1, 2)
 		consumer, follower := newTailer(b, -1, 100), newTailer(b, 2, 100)
@@ -86,7 +86,7 @@ func TestFetchVisitsOnlyChangedPartitions(t *testing.T) {
 
 // The requests of a session count as fetches of its idle partitions, and only those requests.
 func TestIdleFollowerStaysInSyncUntilItDies(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newFetchBed(t) // followers may lag for 30 s, which is checked every 15 s
 		b.createTopic("t", idleTopic, 1, 1, 2)
 		follower := newTailer(b, 2, 1)
@@ -107,7 +107,7 @@ func TestIdleFollowerStaysInSyncUntilItDies(t *testing.T) {
 
 // A follower that the controller has rejected is proposed again, although its partition is idle.
 func TestIdleFollowerJoinsTheISR(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newFetchBed(t)
 		b.createTopic("t", idleTopic, 1, 1, 2)
 		b.apply(&controller.PartitionChangeRecord{
@@ -129,7 +129,7 @@ func TestIdleFollowerJoinsTheISR(t *testing.T) {
 // A follower's long wait must not delay a new high watermark.
 func TestIdleFollowerWaitsOnlyWhileNothingChanges(t *testing.T) {
 	for _, change := range []time.Duration{100 * time.Millisecond, 2 * time.Second} {
-		inBubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := newFetchBed(t)
 			b.createTopic("t", idleTopic, 1, 1, 2, 3)
 			fast, slow := newTailer(b, 2, 1), newTailer(b, 3, 1)
@@ -152,7 +152,7 @@ func TestIdleFollowerWaitsOnlyWhileNothingChanges(t *testing.T) {
 // A delayed request of an old connection lowers the follower's offset at the leader. The session must
 // report the offset again, or the high watermark would stay behind.
 func TestIdleFollowerCorrectsADelayedFetch(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newFetchBed(t)
 		b.createTopic("t", idleTopic, 1, 1, 2, 3)
 		fast, slow := newTailer(b, 2, 1), newTailer(b, 3, 1)
@@ -175,7 +175,7 @@ func TestIdleFollowerCorrectsADelayedFetch(t *testing.T) {
 // Idle partitions no longer wake a request whose session is closed or has a later request.
 func TestFetchStopsWaitingWithoutItsSession(t *testing.T) {
 	for _, epoch := range []int32{-1, 3} {
-		inBubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b := newFetchBed(t)
 			b.createTopic("t", idleTopic, 1, 1)
 			x := newTailer(b, -1, 1)
@@ -193,7 +193,7 @@ func TestFetchStopsWaitingWithoutItsSession(t *testing.T) {
 // that a wake-up was lost.
 func TestFetchLosesNoWakeUp(t *testing.T) {
 	const partitions, rounds = 4, 300
-	inBubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := newFetchBed(t)
 		b.createTopic("t", idleTopic, partitions, 1, 2)
 		follower, consumer := newTailer(b, 2, partitions), newTailer(b, -1, partitions)

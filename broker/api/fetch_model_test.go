@@ -30,7 +30,14 @@ func TestSessionsMatchFullScan(t *testing.T) {
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			inBubble(t, func(t *testing.T) { newSessionModel(t, seed).run(1200) })
+			synctest.Test(t, func(t *testing.T) {
+				m := newSessionModel(t, seed)
+				m.sleep = func(d time.Duration) {
+					time.Sleep(d + time.Microsecond) // so that no wait ends at the same instant as a broker's timer
+					synctest.Wait()
+				}
+				m.run(1200)
+			})
 		})
 	}
 }
@@ -51,6 +58,7 @@ type sessionModel struct {
 	denied        map[protocol.UUID]bool // ids of the ACLs that exist
 	producer      int64                  // the last producer id
 	open          map[partition.ID]int64 // the producer of an open transaction
+	sleep         func(time.Duration)
 	step          int
 	hasDeleted    bool // the step has deleted records
 }
@@ -209,11 +217,7 @@ func (m *sessionModel) lead() {
 	})
 }
 
-// pause lets time pass. No timer of the brokers ends at the same instant as a request's wait.
-func (m *sessionModel) pause() {
-	time.Sleep(time.Duration(m.rng.IntN(400))*time.Millisecond + time.Microsecond) // synctest's clock
-	synctest.Wait()
-}
+func (m *sessionModel) pause() { m.sleep(time.Duration(m.rng.IntN(400)) * time.Millisecond) }
 
 func (m *sessionModel) deleteRecords() {
 	if id := m.partition(); m.oneIn(3) {
@@ -237,8 +241,7 @@ func (m *sessionModel) changeMetadata() {
 			m.apply(&controller.PartitionChangeRecord{
 				TopicID: id.Topic, PartitionID: id.Partition, Leader: 3 - p.Leader, ISR: p.Replicas, LeaderRecoveryState: -1,
 			})
-			time.Sleep(25*time.Millisecond + time.Microsecond) // synctest's clock: the fetcher reconnects
-			synctest.Wait()
+			m.sleep(25 * time.Millisecond) // the fetcher reconnects
 		}
 	}
 }
