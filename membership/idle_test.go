@@ -1,12 +1,17 @@
 package membership
 
 import (
+	"errors"
 	"log/slog"
 	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/hashicorp/serf/serf"
+
+	"weir/internal/testwait"
 )
 
 // withoutTimers leaves only the pings of news.go to carry gossip.
@@ -129,4 +134,31 @@ func TestPacketsWithoutSockets(t *testing.T) {
 	if responds(old) || links.strays.Load() > 0 {
 		t.Error("a member that has not asked for a link gets one")
 	}
+}
+
+// slowLinks implements Streams. Dial fails when the test receives from it.
+type slowLinks chan struct{}
+
+func (slowLinks) Streams() <-chan net.Conn { return nil }
+
+func (s slowLinks) Dial(string, time.Duration) (net.Conn, error) {
+	s <- struct{}{}
+	return nil, net.ErrClosed
+}
+
+func TestProbesWaitForTheFirstHandshakeOnly(t *testing.T) {
+	const to = "127.0.0.1:1"
+	links := make(slowLinks)
+	tr := newTransport(&Config{Streams: links, Links: links}, func(ip string) string { return ip })
+	t.Cleanup(func() { _ = tr.Shutdown() }) // it cannot fail
+	tr.updateLink(serf.EventMemberJoin, to, serf.Member{Name: "2#a", Tags: map[string]string{tagLinks: "1"}})
+	tr.updateLink(serf.EventMemberLeave, to, serf.Member{Name: "2#earlier"})
+	if _, err := tr.WriteTo([]byte{0}, to); !errors.Is(err, errOpening) {
+		t.Errorf("probe during the handshake: %v", err)
+	}
+	<-links
+	testwait.Condition(t, "probes count after a failed handshake", func() bool {
+		_, err := tr.WriteTo([]byte{0}, to)
+		return err == nil
+	})
 }

@@ -4,8 +4,10 @@ import (
 	"bufio"
 	"context"
 	"encoding/binary"
+	"errors"
 	"io"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -18,16 +20,21 @@ import (
 // needs a new stream, with its TLS handshake and authentication.
 const (
 	linkQueue   = 64 // packets that wait for a link
-	linkTimeout = 2 * time.Second
+	linkTimeout = 4 * time.Second
 	redialPause = time.Second // after an attempt to open a link, whatever its result
 )
 
 // link sends packets to one member.
 type link struct {
-	member string // its name in Serf
-	queue  chan []byte
-	close  context.CancelFunc
+	member  string // its name in Serf
+	queue   chan []byte
+	close   context.CancelFunc
+	opening atomic.Bool // the member is new, and the first attempt to open the link has not ended
 }
+
+// errOpening makes memberlist skip a probe. On a busy machine, the first handshake with a new member
+// can take longer than a suspicion, and the member could not refute it.
+var errOpening = errors.New("the link to the member is not open yet")
 
 // updateLink follows an event of the member at an IP address and port.
 func (t *transport) updateLink(event serf.EventType, to string, s serf.Member) {
@@ -35,8 +42,8 @@ func (t *transport) updateLink(event serf.EventType, to string, s serf.Member) {
 	defer t.mu.Unlock()
 	old := t.links[to]
 	appeared := event == serf.EventMemberJoin || event == serf.EventMemberUpdate
-	if !appeared && (old == nil || old.member != s.Name) {
-		return // a later process has the address
+	if isSame := old != nil && old.member == s.Name; isSame == appeared {
+		return // the member has its link already, or a later process has the address
 	}
 	if old != nil {
 		old.close()
@@ -48,52 +55,63 @@ func (t *transport) updateLink(event serf.EventType, to string, s serf.Member) {
 		ctx, cancel := context.WithCancel(t.ctx)
 		l := &link{member: s.Name, queue: make(chan []byte, linkQueue), close: cancel}
 		t.links[to] = l
-		go t.runLink(ctx, to, l.queue)
+		l.opening.Store(appeared)
+		go t.runLink(ctx, to, l)
 	}
 }
 
 // sendOnLink reports whether the member at an address gets its packets on a link. It never blocks.
-func (t *transport) sendOnLink(packet []byte, to string) bool {
+func (t *transport) sendOnLink(packet []byte, to string) (linked bool, err error) {
 	t.mu.Lock()
 	l := t.links[to]
 	t.mu.Unlock()
 	if l == nil {
-		return false
+		return false, nil
 	}
 	frame := binary.BigEndian.AppendUint16(make([]byte, 0, 2+len(packet)), uint16(len(packet)))
 	select {
 	case l.queue <- append(frame, packet...):
 	default:
 	}
-	return true
+	if l.opening.Load() {
+		return true, errOpening
+	}
+	return true, nil
 }
 
-// runLink sends frames until ctx is done. It opens a stream when there is a frame to send.
-func (t *transport) runLink(ctx context.Context, to string, frames <-chan []byte) {
+// runLink sends frames until ctx is done. It opens the first stream to a new member immediately, and
+// any other when there is a frame to send.
+func (t *transport) runLink(ctx context.Context, to string, l *link) {
 	var dialed time.Time
 	for {
-		select {
-		case <-ctx.Done():
-			return
-		case first := <-frames:
-			if time.Since(dialed) < redialPause {
-				continue
+		var first []byte
+		if !l.opening.Load() {
+			select {
+			case <-ctx.Done():
+				return
+			case first = <-l.queue:
 			}
-			nc, err := t.cfg.Links.Dial(t.name(to), linkTimeout)
-			if dialed = time.Now(); err == nil {
-				writeFrames(ctx, nc, first, frames)
-			}
+		}
+		if time.Since(dialed) < redialPause {
+			continue
+		}
+		nc, err := t.cfg.Links.Dial(t.name(to), linkTimeout)
+		l.opening.Store(false)
+		if dialed = time.Now(); err == nil {
+			writeFrames(ctx, nc, first, l.queue)
 		}
 	}
 }
 
-// writeFrames writes until that fails or ctx is done, and closes the stream.
+// writeFrames writes until that fails or ctx is done, and closes the stream. frame may be nil.
 func writeFrames(ctx context.Context, nc net.Conn, frame []byte, more <-chan []byte) {
 	defer nc.Close()
 	defer context.AfterFunc(ctx, func() { nc.Close() })()
 	for {
-		if _, err := nc.Write(frame); err != nil {
-			return
+		if frame != nil {
+			if _, err := nc.Write(frame); err != nil {
+				return
+			}
 		}
 		select {
 		case frame = <-more:

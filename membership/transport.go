@@ -67,8 +67,8 @@ var errNoPackets = errors.New("no socket for packets to this address")
 
 // WriteTo sends a packet.
 func (t *transport) WriteTo(b []byte, to string) (time.Time, error) {
-	if t.sendOnLink(b, to) {
-		return time.Now(), nil
+	if linked, err := t.sendOnLink(b, to); linked {
+		return time.Now(), err
 	}
 	if len(t.cfg.Packets) == 0 {
 		return time.Now(), nil // as if it were lost: memberlist then asks by a stream
