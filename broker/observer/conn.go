@@ -34,10 +34,13 @@ type Conn struct {
 
 type identity struct {
 	findings.Client
-	rawID string // the beginning of the client id
-	slot  uint8  // in Observer.watchUntil
-	peer  Peer
+	rawID  string // the beginning of the client id
+	slot   uint8  // in Observer.watchUntil
+	peer   Peer
+	serial uint64 // unique, from 1
 }
+
+var serials atomic.Uint64
 
 // Peer tells whether a client has closed its connection.
 type Peer interface{ HasClosed() bool }
@@ -48,7 +51,7 @@ func (c *Conn) Identify(clientID []byte, host, software string, peer Peer) {
 	if who := c.who.Load(); who != nil && who.rawID == string(clientID) {
 		return
 	}
-	who := &identity{rawID: string(clientID), peer: peer}
+	who := &identity{rawID: string(clientID), peer: peer, serial: serials.Add(1)}
 	who.Client = findings.NewClient(who.rawID, host, software)
 	who.slot = uint8(maphash.Comparable(seed, [2]string{who.ID, who.Host}))
 	c.who.Store(who)

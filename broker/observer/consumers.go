@@ -17,14 +17,15 @@ func (o *Observer) OffsetsFetched(c *Conn, group string, topics []kmsg.OffsetFet
 	if len(group) > findings.MaxName {
 		return
 	}
-	group, now, img := strings.Clone(group), o.cfg.Now(), o.cfg.Image()
+	group, who, now, img := strings.Clone(group), c.who.Load(), o.cfg.Now(), o.cfg.Image()
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, t := range topics {
 		topic := img.Topic(t.Topic)
 		for _, p := range t.Partitions {
 			if p.ErrorCode == 0 && topic.Partition(p.Partition) != nil {
-				o.rules.NoteOffsetFetch(now, group, c.client(), findings.Partition{Topic: topic.Name, Index: p.Partition}, p.Offset)
+				at := findings.Partition{Topic: topic.Name, Index: p.Partition}
+				o.rules.NoteOffsetFetch(now, group, who.Client, who.serial, at, p.Offset)
 			}
 		}
 	}

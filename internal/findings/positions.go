@@ -51,9 +51,10 @@ type position struct {
 	committed int64     // at the last evaluation or OffsetFetch, or -1
 	starting  bool      // an OffsetFetch at since waits for the first Fetch
 	isNew     bool      // that OffsetFetch found no offset
+	conn      uint64    // of the last OffsetFetch that found none
 	lostTo    int64     // losses below this offset are counted
 	assigned  *Assignment
-	active    time.Time // when a connected member last had the partition
+	active    time.Time // when a connected member last had the partition, or conn last asked
 
 	// These fields describe the time since committed has changed.
 	end     int64         // the first known end, or -1
@@ -82,14 +83,22 @@ func (r *Rules) position(now time.Time, k positionKey, c Client, committed int64
 	return p
 }
 
-// NoteOffsetFetch records that a client has learned a committed offset, or -1 for none.
-func (r *Rules) NoteOffsetFetch(now time.Time, group string, c Client, at Partition, offset int64) {
+// NoteOffsetFetch records that a client has learned a committed offset, or -1 for none. conn
+// identifies its connection, and is not 0.
+func (r *Rules) NoteOffsetFetch(now time.Time, group string, c Client, conn uint64, at Partition, offset int64) {
 	k := positionKey{group, at}
-	if p, ok := r.positions.get(k); ok && offset >= 0 && offset == p.committed && now.Sub(p.active) < r.times.Stall {
+	switch p, ok := r.positions.get(k); {
+	case !ok || offset != p.committed:
+	case offset >= 0 && now.Sub(p.active) < r.times.Stall:
 		return // nothing new, and the client may be a tool that watches the lag
+	case offset < 0 && conn == p.conn:
+		p.active = now
+		return // the client has already started, and may have read all records without a commit
 	}
 	p := r.position(now, k, c, offset)
-	p.setCommitted(offset)
+	if p.setCommitted(offset); offset < 0 {
+		p.conn, p.active = conn, now
+	}
 	if offset < 0 || !p.starting || !p.isNew { // some clients commit their first offset immediately
 		p.since, p.starting, p.isNew = now, true, offset < 0
 	}

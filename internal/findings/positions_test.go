@@ -117,7 +117,7 @@ func TestStartsAtEnd(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newGroupScene(t, c.committed, 12)
 			s.answer.Start = 2
-			s.NoteOffsetFetch(s.now, "billing", rdClient, orders, c.committed)
+			s.NoteOffsetFetch(s.now, "billing", rdClient, 1, orders, c.committed)
 			for _, x := range c.steps {
 				if s.pass(time.Millisecond); x.isLookup {
 					s.NoteLookup(s.now, who, x.offset)
@@ -178,4 +178,32 @@ func TestUnevenMembers(t *testing.T) {
 	other.Topics, other.Assigned = []string{"orders", "refunds"}, []Assignment{{Partition{"refunds", 0}, -1}}
 	s.run(time.Minute, 0)
 	s.want(`topic "refunds"`, `(member "…91c2") subscribes to this one`)
+}
+
+// start makes a consumer without a committed offset look up an offset, or -1 for another one than the
+// end, and fetch.
+func (s *groupScene) start(conn uint64, latest, fetched int64) {
+	who := NewReader(rdClient, orders)
+	s.pass(time.Millisecond)
+	s.NoteOffsetFetch(s.now, "billing", rdClient, conn, orders, -1)
+	s.NoteLookup(s.now, who, latest)
+	s.NoteFetch(s.now, who, fetched)
+}
+
+func TestConsumerThatChecksItsLagDoesNotStart(t *testing.T) {
+	for _, isMember := range []bool{true, false} {
+		s := newGroupScene(t, -1, 10)
+		if !isMember {
+			s.group.Members = nil
+		}
+		s.start(1, -1, 0)
+		for range 3 {
+			s.start(1, 10, 10)
+			s.run(time.Minute, 0)
+			s.want()
+		}
+		s.start(2, 10, 10) // the next run
+		s.run(time.Second, 0)
+		s.want("skipped 10 records")
+	}
 }

@@ -173,7 +173,7 @@ func TestStateIsBounded(t *testing.T) {
 	for i := range 3 * maxPositions {
 		name := fmt.Sprint(i)
 		c, p := Client{ID: name}, Partition{Topic: name}
-		s.NoteOffsetFetch(s.now, name, c, p, -1)
+		s.NoteOffsetFetch(s.now, name, c, 1, p, -1)
 		s.NoteLookup(s.now, NewReader(c, p), 1)
 		s.NoteProducer(int64(i), Producer{name, c})
 		s.NoteProducerUse(s.now, ProducerUse{ID: int64(i), Records: 1})
