@@ -57,6 +57,7 @@ type position struct {
 	active    time.Time // when a connected member last had the partition, or conn last asked
 
 	// These fields describe the time since committed has changed.
+	floor   int64         // committed, or else the first known start, or -1
 	end     int64         // the first known end, or -1
 	growing time.Duration // for how long the end has been beyond it, or -1
 	record  int64         // the first unread record, once it is probed, or -1
@@ -65,7 +66,7 @@ type position struct {
 
 func (p *position) setCommitted(offset int64) {
 	if offset != p.committed {
-		p.committed, p.end, p.growing, p.record, p.expired = offset, -1, -1, -1, -1
+		p.committed, p.floor, p.end, p.growing, p.record, p.expired = offset, offset, -1, -1, -1, -1
 	}
 }
 
@@ -222,10 +223,14 @@ func total(amounts map[int32]int64) string {
 }
 
 // checkLosses evaluates RetentionLoss for the client's Fetch requests. One from below the committed
-// offset belongs to another group with the same client id, or was a seek.
+// offset belongs to another group with the same client id, or was a seek. A group without a committed
+// offset can lose only records that existed when it was first evaluated.
 func (r *Rules) checkLosses(now time.Time, k positionKey, p *position, a *Answer) {
+	if p.floor < 0 {
+		p.floor = a.Start
+	}
 	for _, l := range a.Losses {
-		if !l.At.Before(p.since) && l.From >= p.committed {
+		if !l.At.Before(p.since) && l.From >= p.floor {
 			r.reportLoss(now, k, p, l.From, l.To)
 		}
 	}

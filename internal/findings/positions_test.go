@@ -207,3 +207,16 @@ func TestConsumerThatChecksItsLagDoesNotStart(t *testing.T) {
 		s.want("skipped 10 records")
 	}
 }
+
+func TestNewGroupDoesNotGetTheLossOfAnother(t *testing.T) {
+	s, who := newGroupScene(t, -1, 100), NewReader(rdClient, orders)
+	s.answer.Start, s.answer.Expired = 50, 50
+	s.start(1, -1, 50)
+	s.NoteLoss(s.now, who, 20, 50) // an old group with the same default client id
+	s.run(time.Minute, 0)
+	s.want()
+	s.answer.Start, s.answer.Expired = 70, 70
+	s.NoteLoss(s.now, who, 60, 70)
+	s.run(time.Second, 0)
+	s.want("retention-loss", "10 records")
+}
