@@ -220,3 +220,12 @@ func TestNewGroupDoesNotGetTheLossOfAnother(t *testing.T) {
 	s.run(time.Second, 0)
 	s.want("retention-loss", "10 records")
 }
+
+func TestGroupDeletedBeforeItsEvaluation(t *testing.T) {
+	s := newGroupScene(t, -1, 10)
+	s.start(1, 10, 10)
+	s.group.Members = nil
+	s.ForgetGroup("billing")
+	s.run(time.Minute, 0)
+	s.want()
+}

@@ -119,9 +119,10 @@ func (r *Rules) TakeNew() (all []Finding) {
 	return Merge(all)
 }
 
-// ForgetGroup removes the findings about a deleted group.
+// ForgetGroup removes the facts and findings about a deleted group.
 func (r *Rules) ForgetGroup(group string) {
 	r.findings.deleteFunc(func(k findingKey, _ *entry) bool { return k.group == group && group != "" })
+	r.positions.deleteFunc(func(k positionKey, _ *position) bool { return k.group == group })
 	r.timeouts.delete(group)
 }
 
