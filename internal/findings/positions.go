@@ -130,6 +130,7 @@ func (r *Rules) Questions(now time.Time, groups []Group) []Question {
 			r.positions.delete(k)
 		}
 	}
+	r.positions.overflowed = r.positions.overflowed && r.positions.len() >= maxPositions
 	return all
 }
 

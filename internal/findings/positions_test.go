@@ -229,3 +229,35 @@ func TestGroupDeletedBeforeItsEvaluation(t *testing.T) {
 	s.run(time.Minute, 0)
 	s.want()
 }
+
+func TestMoreFindingsThanAreKept(t *testing.T) {
+	s := newScene(t)
+	var open []Transaction
+	for id := range int64(4 * maxFindings) {
+		open = append(open, Transaction{orders, id, 0})
+	}
+	logged := 0
+	for range 5 {
+		s.EvaluateTransactions(s.now, open, nil)
+		logged += len(s.TakeNew())
+		s.pass(time.Minute)
+	}
+	if all, overflowed := s.List(s.now); logged != maxFindings || len(all) != maxFindings || !overflowed {
+		t.Errorf("%d findings were new, %d are listed, and overflowed is %v", logged, len(all), overflowed)
+	}
+}
+
+func TestListIsCompleteAgain(t *testing.T) {
+	s := newGroupScene(t, 5, 5)
+	for i := range int32(2*maxPositions + 1) {
+		s.NoteOffsetFetch(s.now, "other", rdClient, 1, Partition{"orders", i}, 0)
+	}
+	if _, overflowed := s.List(s.now); !overflowed {
+		t.Error("the list is not reported as partial")
+	}
+	s.pass(time.Minute)
+	s.run(time.Second, 0)
+	if _, overflowed := s.List(s.now); overflowed {
+		t.Error("the list is still reported as partial")
+	}
+}

@@ -56,7 +56,7 @@ type entry struct {
 // New returns rules without facts.
 func New(t Times) *Rules {
 	r := &Rules{times: t}
-	r.findings.limit, r.timeouts.limit, r.writers.limit = maxFindings, 1000, 200
+	r.findings.limit, r.timeouts.limit, r.writers.limit = 2*maxFindings, 1000, 200 // a round calls replace twice
 	r.positions.limit, r.readers.limit = maxPositions, 10_000
 	r.producers.limit, r.newProducers.limit = 2000, 5000
 	return r
@@ -81,8 +81,12 @@ func (r *Rules) report(now time.Time, f Finding) *entry {
 	return e
 }
 
-// replace makes current the only active findings with these names.
+// replace makes current the only active findings with these names. It keeps the same ones of too many
+// in each round: those that the table drops would be new again and again.
 func (r *Rules) replace(now time.Time, current []Finding, names ...Name) {
+	if len(current) > maxFindings {
+		current, r.findings.overflowed = Merge(current)[:maxFindings], true
+	}
 	keys := make(map[findingKey]bool, len(current))
 	for _, f := range current {
 		r.report(now, f)

@@ -178,11 +178,11 @@ func TestStateIsBounded(t *testing.T) {
 		s.NoteProducer(int64(i), Producer{name, c})
 		s.NoteProducerUse(s.now, ProducerUse{ID: int64(i), Records: 1})
 		s.NoteKeys(s.now, KeySample{Topic: fmt.Sprint(i % 1000), Client: c})
-		s.NoteTimeout(s.now, Timeout{Group: fmt.Sprint(i / 20)})
+		s.NoteTimeout(s.now, Timeout{Group: fmt.Sprint(i / 10)})
 	}
 	for i, n := range [][2]int{
 		{s.positions.len(), 50_000}, {s.readers.len(), 20_000}, {s.producers.len(), 4000}, {s.newProducers.len(), 10_000},
-		{s.writers.len(), 400}, {s.timeouts.len(), 2000}, {s.findings.len(), 2000}, {len(s.fresh), 1000},
+		{s.writers.len(), 400}, {s.timeouts.len(), 2000}, {s.findings.len(), 4000}, {len(s.fresh), 1000},
 	} {
 		if n[0] > n[1] {
 			t.Errorf("table %d has %d entries, want at most %d", i, n[0], n[1])
