@@ -294,6 +294,9 @@ func (r *Rules) checkStall(now time.Time, k positionKey, p *position, a *Answer,
 	return p.record >= 0 && p.growing >= r.patience()
 }
 
+// consumeCommand precedes the only name of a resource in the text of a finding.
+const consumeCommand = "weir consume "
+
 type stuckPartition struct {
 	index int32
 	end   int64
@@ -311,7 +314,7 @@ func stuckFinding(group, topic string, all []stuckPartition) Finding {
 		Evidence: fmt.Sprintf("The committed offset of partition %d has stayed at %d for %s while %s had it, "+
 			"and the lag has grown to %d%s.", p.index, p.committed, span(p.growing), p.client, p.end-p.committed, others),
 		Fix: fmt.Sprintf("Check whether the application fails at the record at offset %d "+
-			"(weir consume %s --partition %d --offset %[1]d -n 1), and whether it commits (%[4]s).",
+			"("+consumeCommand+"%s --partition %d --offset %[1]d -n 1), and whether it commits (%[4]s).",
 			p.record, topic, p.index, commitSetting.to(p.client)),
 	}
 }

@@ -239,3 +239,18 @@ func TestFindingsFollowTheirEntries(t *testing.T) {
 		t.Error("Kafka's response has a status")
 	}
 }
+
+func TestFindingsLoseTheTenantsPrefix(t *testing.T) {
+	stuck := stuckFinding("a.billing", "a.orders", []stuckPartition{{position: &position{}}})
+	groups := NewGroupsResponse(5, []Finding{stuck}, Status{})
+	groups.Groups[0].Group = "billing"
+	got, _, _ := Attached(groups)
+	if got[0].Topic != "orders" || !strings.Contains(got[0].Fix, "weir consume orders ") {
+		t.Errorf("got %v", got)
+	}
+	topics := NewTopicsResponse(0, []Finding{{Topic: "a.orders", TransactionalID: "a.payments"}}, Status{})
+	topics.Topics[0].Topic = new("orders")
+	if got, _, _ = Attached(topics); got[0].TransactionalID != "payments" {
+		t.Errorf("got %v", got)
+	}
+}

@@ -3,6 +3,7 @@ package findings
 import (
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -98,15 +99,25 @@ func Attached(resp kmsg.Response) (all []Finding, s *Status, err error) {
 	case *kmsg.ListGroupsResponse:
 		s, err = tagged.JSON[Status](&r.UnknownTags, tag)
 		for _, g := range r.Groups {
-			add(&g.UnknownTags, func(f *Finding) { f.Group = g.Group })
+			add(&g.UnknownTags, func(f *Finding) { f.rename(&f.Group, g.Group) })
 		}
 	case *kmsg.DescribeTopicPartitionsResponse:
 		s, err = tagged.JSON[Status](&r.UnknownTags, tag)
 		for _, t := range r.Topics {
 			if t.Topic != nil {
-				add(&t.UnknownTags, func(f *Finding) { f.Topic = *t.Topic })
+				add(&t.UnknownTags, func(f *Finding) { f.rename(&f.Topic, *t.Topic) })
 			}
 		}
 	}
 	return all, s, err
+}
+
+// rename sets a field of f to the name of its entry. If a proxy has removed a tenant's prefix from that
+// name, the other names lose it too.
+func (f *Finding) rename(field *string, name string) {
+	if prefix, ok := strings.CutSuffix(*field, name); ok {
+		f.Fix = strings.Replace(f.Fix, consumeCommand+prefix, consumeCommand, 1)
+		f.Topic, f.TransactionalID = strings.TrimPrefix(f.Topic, prefix), strings.TrimPrefix(f.TransactionalID, prefix)
+	}
+	*field = name
 }
