@@ -62,7 +62,7 @@ func respondWithFindings[R kmsg.Response](
 		})
 		for i := range all {
 			if f := &all[i]; f.TransactionalID != "" && !s.mayTxn(who, acl.Describe, f.TransactionalID) {
-				f.TransactionalID = ""
+				f.HideTransactionalID()
 			}
 		}
 		return build(version, all, status), nil

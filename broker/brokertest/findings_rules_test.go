@@ -63,7 +63,7 @@ func mustSucceed(t *testing.T, err error) {
 
 func beginTransaction(t *testing.T, address string) *kgo.Client {
 	producer := newClient(t, address, kgo.TransactionalID("payments"), kgo.TransactionTimeout(10*time.Minute),
-		kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		kgo.ClientID("producer-payments"), kgo.RecordPartitioner(kgo.ManualPartitioner())) // Java's default id
 	mustSucceed(t, producer.BeginTransaction())
 	mustSucceed(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders"}).FirstErr())
 	return producer
@@ -135,7 +135,7 @@ func TestFindingsObeyACLsAndTheMuteSetting(t *testing.T) {
 	}
 	deny(kadm.NewACLs().TransactionalIDs("payments"))
 	view.await(false, "payments")
-	view.await(true, "open-transaction")
+	view.await(true, "open-transaction", "A transaction of producer id", "has been open for at least")
 	deny(kadm.NewACLs().Groups("billing"))
 	view.await(false, "starts-at-end")
 	deny(kadm.NewACLs().Topics("orders"))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -85,9 +86,18 @@ func HeldBack(t Transaction, p Producer, age time.Duration, consumer Client) Fin
 	return Finding{
 		Name: OpenTransaction, Severity: severity, Topic: t.Topic, TransactionalID: p.TransactionalID,
 		Instance: strconv.FormatInt(t.ProducerID, 10),
-		Evidence: fmt.Sprintf("A transaction of %s has been open for at least %s, so %s get nothing from offset %d of "+
+		Evidence: fmt.Sprintf("A transaction of %s"+hasBeenOpen+"%s, so %s get nothing from offset %d of "+
 			"partition %d on.", who, span(age), whom, t.First, t.Index),
 		Fix: fmt.Sprintf("Commit or abort each transaction, also after an error, or lower the producer's %s.",
 			transactionSetting.to(p.Client)),
 	}
 }
+
+// HideTransactionalID removes the transactional id of an OpenTransaction finding, and the producer's
+// client id, which by default contains it in Java.
+func (f *Finding) HideTransactionalID() {
+	_, rest, _ := strings.Cut(f.Evidence, hasBeenOpen)
+	f.TransactionalID, f.Evidence = "", "A transaction of producer id "+f.Instance+hasBeenOpen+rest
+}
+
+const hasBeenOpen = " has been open for at least "
