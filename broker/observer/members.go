@@ -81,7 +81,7 @@ func (o *Observer) Departed(group string, d grouphistory.Departure) {
 	t := findings.Timeout{Group: strings.Clone(group), GroupType: d.GroupType, Client: c.client()}
 	switch d.Cause {
 	case grouphistory.SessionTimeout, grouphistory.RebalanceTimeout:
-		if t.IsSession = d.Cause == grouphistory.SessionTimeout; c.isOpen() {
+		if t.IsSession = d.Cause == grouphistory.SessionTimeout; c.isOpen() && !o.wasPaused() {
 			o.rules.NoteTimeout(now, t)
 		}
 	case grouphistory.Left:

@@ -59,13 +59,14 @@ type Observer struct {
 
 	mu      sync.Mutex
 	rules   *findings.Rules
-	resets  int
 	gaps    []string // of the last round
 	members map[memberKey]membership
 	// committedReaders has the connections that read with read_committed.
 	committedReaders map[*Conn]struct{}
 	batches          []sampledBatch
 	uses             map[int64]findings.ProducerUse
+	// Run takes its next step by deadline, unless that is zero. resumed is when it last was late.
+	deadline, resumed time.Time
 }
 
 // New returns an Observer, which evaluates nothing until Run.
@@ -103,7 +104,7 @@ func (o *Observer) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-work:
-			due = time.After(o.times.Interval())
+			due = o.schedule(true)
 			continue
 		case <-due:
 		case done := <-o.queries:
@@ -118,13 +119,46 @@ func (o *Observer) Run(ctx context.Context) {
 				more = false
 			}
 		}
-		if due = nil; o.round(ctx) {
-			due = time.After(o.times.Interval())
-		}
+		o.expectStep(2 * callTimeout)
+		due = o.schedule(o.round(ctx))
 		for _, done := range waiting {
 			close(done)
 		}
 	}
+}
+
+// schedule returns the timer of the next round, or nil if none is needed.
+func (o *Observer) schedule(isNeeded bool) <-chan time.Time {
+	if !isNeeded {
+		o.expectStep(0)
+		return nil
+	}
+	o.expectStep(o.times.Interval())
+	return time.After(o.times.Interval())
+}
+
+// expectStep records a step of Run, and how soon the next one follows, or 0 if that is unknown.
+func (o *Observer) expectStep(within time.Duration) {
+	const tolerance = time.Second
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	now := time.Now()
+	if o.isLate(now) {
+		o.resumed = now
+	}
+	if o.deadline = (time.Time{}); within > 0 {
+		o.deadline = now.Add(within + tolerance)
+	}
+}
+
+func (o *Observer) isLate(now time.Time) bool { return !o.deadline.IsZero() && now.After(o.deadline) }
+
+// wasPaused reports whether this process has just stood still, as in a debugger or a paused container.
+// Sessions then expire before the heartbeats that wait in the sockets are read. The caller holds o.mu.
+func (o *Observer) wasPaused() bool {
+	const aftermath = 5 * time.Second
+	now := time.Now()
+	return o.isLate(now) || now.Sub(o.resumed) < aftermath
 }
 
 // refreshTimeout lets a round that waits for a silent broker end.
@@ -217,5 +251,4 @@ func (o *Observer) Reset() {
 	defer o.mu.Unlock()
 	o.rules, o.batches, o.gaps = findings.New(o.times), nil, nil
 	clear(o.uses)
-	o.resets++
 }

@@ -122,3 +122,34 @@ func TestSteadyRequestsDoNotAllocate(t *testing.T) {
 		t.Errorf("%v allocations", n)
 	}
 }
+
+// The heartbeats of healthy members wait in the sockets of a broker that is paused.
+func TestPausedBrokerBlamesNoMember(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, _ := newObserver()
+		groups, thaw := o.cfg.Groups, make(chan struct{})
+		o.cfg.Groups = func(ctx context.Context) ([]findings.Group, bool) {
+			<-thaw
+			return groups(ctx)
+		}
+		go o.Run(t.Context())
+		c := newConn(nil)
+		o.Member(c, time.Now(), "billing", "m", true)
+		timeOut := func(when string, want int) {
+			for range 3 {
+				o.Member(c, time.Now(), "billing", "m", true)
+				o.Departed("billing", grouphistory.Departure{Member: grouphistory.Member{ID: "m"}, Cause: grouphistory.SessionTimeout})
+			}
+			if all, _ := o.Findings(); len(all) != want {
+				t.Errorf("%s: the findings are %v", when, all)
+			}
+		}
+		time.Sleep(time.Minute) // virtual
+		timeOut("before the late round", 0)
+		close(thaw)
+		synctest.Wait()
+		timeOut("after the late round", 0)
+		time.Sleep(time.Minute) // virtual
+		timeOut("later", 1)
+	})
+}

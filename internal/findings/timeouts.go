@@ -42,7 +42,7 @@ func (r *Rules) NoteTimeout(now time.Time, t Timeout) {
 	}
 	r.report(now, Finding{
 		Name: MemberTimeouts, Severity: Warning, Group: t.Group, Fix: fix,
-		Evidence: fmt.Sprintf("Members timed out %s in %s, and each caused a rebalance; the last was %s, which %s.",
+		Evidence: fmt.Sprintf("Members timed out %s in %s, which makes the group rebalance; the last was %s, which %s.",
 			times, span(r.times.Window), t.Client, cause),
 	})
 }
