@@ -223,8 +223,14 @@ func (o *Observer) logNew() {
 
 // Apply handles a new metadata image. It is a raft.Subscriber.
 func (o *Observer) Apply(_, _ *controller.Image, d *controller.Delta) {
-	if len(d.Topics) > 0 { // a new leader inherits open transactions
-		o.mayHaveTxns.Store(true)
+	if len(d.Topics)+len(d.Deleted) == 0 {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.mayHaveTxns.Store(true) // a new leader inherits open transactions
+	if len(o.committedReaders) > 0 {
+		o.wake()
 	}
 	if len(d.Deleted) == 0 {
 		return
@@ -233,8 +239,6 @@ func (o *Observer) Apply(_, _ *controller.Image, d *controller.Delta) {
 	for _, t := range d.Deleted {
 		deleted[t.Name] = true
 	}
-	o.mu.Lock()
-	defer o.mu.Unlock()
 	o.rules.ForgetTopics(deleted)
 }
 

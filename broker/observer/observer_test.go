@@ -153,3 +153,21 @@ func TestPausedBrokerBlamesNoMember(t *testing.T) {
 		timeOut("later", 1)
 	})
 }
+
+// A consumer that already reads the topic sends nothing new when this broker inherits a transaction.
+func TestNewLeaderLooksForTransactions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		o, rounds := newObserver()
+		go o.Run(t.Context())
+		for want := range int64(2) {
+			o.Apply(nil, nil, &controller.Delta{Topics: make([]controller.TopicDelta, 1)})
+			time.Sleep(time.Hour) // virtual
+			if n := rounds.Load(); n != want {
+				t.Errorf("%d rounds with %d read_committed consumers", n, want)
+			}
+			o.mu.Lock()
+			o.committedReaders[newConn(nil)] = struct{}{}
+			o.mu.Unlock()
+		}
+	})
+}
