@@ -96,9 +96,26 @@ func (o *observation) addClassicMembers(c *classicGroup) {
 		a, ok := decodeAssignment(m.assignment)
 		o.IsStable = o.IsStable && isKnown && (ok || len(m.assignment) == 0)
 		for i := 0; ok && i < len(a.Topics); i++ {
-			o.assign(a.Topics[i].Topic, a.Topics[i].Partitions...)
+			o.assign(o.subscribedName(a.Topics[i].Topic, topics), a.Topics[i].Partitions...)
 		}
 	}
+}
+
+// subscribedName returns the cluster's name for an assigned topic. A proxy adds a tenant's prefix to the
+// group id and the subscription, but not to an assignment before SyncGroup version 5.
+func (o *observation) subscribedName(topic string, subscribed map[string]struct{}) string {
+	const maxPrefix = 100
+	if _, ok := subscribed[topic]; ok {
+		return topic
+	}
+	for i := range min(len(o.ID), maxPrefix) {
+		if c := o.ID[i]; c == '.' || c == '-' || c == '_' {
+			if _, ok := subscribed[o.ID[:i+1]+topic]; ok {
+				return o.ID[:i+1] + topic
+			}
+		}
+	}
+	return topic
 }
 
 func (o *observation) addConsumers(c *consumerGroup) {
