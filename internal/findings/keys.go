@@ -101,16 +101,21 @@ func (r *Rules) EvaluateKeys(now time.Time) {
 	for topic, list := range r.writers.all() {
 		for _, crc := range list {
 			f := Finding{Name: MixedPartitioners, Severity: Warning, Topic: topic, Instance: crc.Client.String()}
-			if e, ok := r.findings.get(f.key()); ok && crc.hasChanged && crc.fitsNeither() {
-				e.isActive = false
+			var reported time.Time
+			if e, ok := r.findings.get(f.key()); ok {
+				reported, e.isActive = e.newest, e.isActive && (!crc.hasChanged || !crc.fitsNeither())
 			}
 			for _, murmur2 := range list {
-				if a, b, ok := splitKey(murmur2, crc); ok {
+				both := crc.last // one client alone does not prolong the finding
+				if murmur2.last.Before(both) {
+					both = murmur2.last
+				}
+				if a, b, ok := splitKey(murmur2, crc); ok && both.After(reported) {
 					f.Evidence = fmt.Sprintf("The same key went to two partitions: %s put it in partition %d (offset %d), "+
 						"as murmur2 does, and %s in partition %d (offset %d), as CRC32 does.",
 						murmur2.Client, a.Partition, a.Offset, crc.Client, b.Partition, b.Offset)
 					f.Fix = fmt.Sprintf("Use one partitioner. For %s, %s.", crc.Client, murmur2Advice.to(crc.Client))
-					r.report(now, f)
+					r.report(now, f).newest = both
 					break
 				}
 			}

@@ -129,6 +129,17 @@ func TestKeys(t *testing.T) {
 	s.want()
 }
 
+func TestKeysExpireAnHourAfterTheLastMistake(t *testing.T) {
+	s := newScene(t)
+	s.writeKeys(rdClient, 6, 0, 10, partitioner.CRC32)
+	for range 61 {
+		s.writeKeys(javaClient, 6, 0, 10, partitioner.Murmur2)
+		s.want("mixed-partitioners")
+		s.pass(time.Minute)
+	}
+	s.want()
+}
+
 func TestProducerChurn(t *testing.T) {
 	const settle = 10 * time.Second
 	create := func(t *testing.T, n int, uses ...ProducerUse) *scene {
