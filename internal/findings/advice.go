@@ -10,6 +10,8 @@ func (a *advice) to(c Client) string {
 	return a[java]
 }
 
+const staticMembers = " A static member also stops its heartbeats when it exceeds max.poll.interval.ms."
+
 var (
 	pollAdvice = advice{
 		java:       "Call poll more often: lower max.poll.records, or raise max.poll.interval.ms.",
@@ -21,8 +23,7 @@ var (
 		kafkaPython: "Call poll more often: lower max_poll_records, or raise max_poll_interval_ms.",
 	}
 	sessionAdvice = advice{
-		java: "Find out what pauses the process, or raise session.timeout.ms. A static member also stops " +
-			"its heartbeats when it exceeds max.poll.interval.ms.",
+		java:        "Find out what pauses the process, or raise session.timeout.ms." + staticMembers,
 		kafkaJS:     "Call heartbeat() while eachMessage or eachBatch works, or raise sessionTimeout.",
 		sarama:      "Find out what pauses the process, or raise Consumer.Group.Session.Timeout.",
 		franzGo:     "Find out what pauses the process, or raise kgo.SessionTimeout.",

@@ -57,7 +57,7 @@ func TestTimeouts(t *testing.T) {
 	s.want("warning member-timeouts", "3 times in 10 minutes", `"kafkajs\x1b"`, "sessionTimeout")
 	timeout.GroupType = "consumer"
 	s.NoteTimeout(s.now, timeout)
-	s.want("4 times", "consumer.session.timeout.ms")
+	s.want("4 times", "consumer.session.timeout.ms", "static member")
 	if n := len(s.TakeNew()); n != 1 {
 		t.Errorf("%d findings are new, want 1", n)
 	}

@@ -39,6 +39,9 @@ func (r *Rules) NoteTimeout(now time.Time, t Timeout) {
 			fix = fmt.Sprintf("Find out what pauses the process, or raise the group config %s.session.timeout.ms.",
 				t.GroupType)
 		}
+		if t.GroupType == "consumer" {
+			fix += staticMembers
+		}
 	}
 	r.report(now, Finding{
 		Name: MemberTimeouts, Severity: Warning, Group: t.Group, Fix: fix,
