@@ -87,6 +87,9 @@ func (r *Rules) position(now time.Time, k positionKey, c Client, committed int64
 // NoteOffsetFetch records that a client has learned a committed offset, or -1 for none. conn
 // identifies its connection, and is not 0.
 func (r *Rules) NoteOffsetFetch(now time.Time, group string, c Client, conn uint64, at Partition, offset int64) {
+	if r.deleted[group] {
+		r.purge()
+	}
 	k := positionKey{group, at}
 	switch p, ok := r.positions.get(k); {
 	case !ok || offset != p.committed:
@@ -107,6 +110,7 @@ func (r *Rules) NoteOffsetFetch(now time.Time, group string, c Client, conn uint
 
 // Questions begins an evaluation of the groups that this broker coordinates.
 func (r *Rules) Questions(now time.Time, groups []Group) []Question {
+	r.purge()
 	for _, p := range r.positions.all() {
 		p.assigned = nil
 	}
@@ -149,6 +153,7 @@ func (r *Rules) question(k positionKey, p *position) Question {
 // EvaluateGroups ends an evaluation. answers lacks the questions whose leader did not respond. It
 // reports whether another evaluation is needed although nothing else happens.
 func (r *Rules) EvaluateGroups(now time.Time, groups []Group, answers map[Question]Answer) (again bool) {
+	r.purge()
 	elapsed := min(now.Sub(r.evaluated), 2*r.times.Interval()) // nothing is known about a longer pause
 	r.evaluated = now
 	stuck := map[findingKey][]stuckPartition{}

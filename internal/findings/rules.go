@@ -2,6 +2,7 @@ package findings
 
 import (
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -33,6 +34,7 @@ type Rules struct {
 	fresh    []*entry // new since TakeNew
 
 	timeouts  table[string, []time.Time] // by group
+	deleted   map[string]bool            // groups; see purge
 	uneven    map[string]time.Time       // since when a group is uneven
 	positions table[positionKey, *position]
 	evaluated time.Time // the last EvaluateGroups
@@ -55,7 +57,7 @@ type entry struct {
 
 // New returns rules without facts.
 func New(t Times) *Rules {
-	r := &Rules{times: t}
+	r := &Rules{times: t, deleted: map[string]bool{}}
 	r.findings.limit, r.timeouts.limit, r.writers.limit = 2*maxFindings, 1000, 200 // a round calls replace twice
 	r.positions.limit, r.readers.limit = maxPositions, 10_000
 	r.producers.limit, r.newProducers.limit = 2000, 5000
@@ -105,6 +107,7 @@ func (r *Rules) hasExpired(now time.Time, e *entry) bool {
 
 // List returns the current findings, and whether there were more than the rules keep.
 func (r *Rules) List(now time.Time) (all []Finding, overflowed bool) {
+	r.purge()
 	r.findings.deleteFunc(func(_ findingKey, e *entry) bool { return r.hasExpired(now, e) })
 	for _, e := range r.findings.all() {
 		if e.isActive {
@@ -125,9 +128,24 @@ func (r *Rules) TakeNew() (all []Finding) {
 
 // ForgetGroup removes the facts and findings about a deleted group.
 func (r *Rules) ForgetGroup(group string) {
-	r.findings.deleteFunc(func(k findingKey, _ *entry) bool { return k.group == group && group != "" })
-	r.positions.deleteFunc(func(k positionKey, _ *position) bool { return k.group == group })
+	const batch = 1000
+	if group == "" || len(group) > MaxName {
+		return
+	}
 	r.timeouts.delete(group)
+	if r.deleted[strings.Clone(group)] = true; len(r.deleted) >= batch {
+		r.purge()
+	}
+}
+
+// purge completes ForgetGroup. It visits all positions, so it handles many groups at a time. Call it
+// before reading findings or positions, or storing one of a deleted group.
+func (r *Rules) purge() {
+	if len(r.deleted) > 0 {
+		r.findings.deleteFunc(func(k findingKey, _ *entry) bool { return r.deleted[k.group] })
+		r.positions.deleteFunc(func(k positionKey, _ *position) bool { return r.deleted[k.group] })
+		clear(r.deleted)
+	}
 }
 
 // ForgetTopics removes the facts and findings about deleted topics.

@@ -21,6 +21,9 @@ type Timeout struct {
 // NoteTimeout evaluates MemberTimeouts.
 func (r *Rules) NoteTimeout(now time.Time, t Timeout) {
 	const kept = 100
+	if r.deleted[t.Group] {
+		r.purge()
+	}
 	list, _ := r.timeouts.get(t.Group)
 	list = slices.DeleteFunc(list, func(at time.Time) bool { return now.Sub(at) > r.times.Window })
 	list = append(slices.Delete(list, 0, max(len(list)+1-kept, 0)), now)

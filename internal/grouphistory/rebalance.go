@@ -41,7 +41,7 @@ func NewMember(id, clientID, host string) Member {
 // ShortID returns the end of the member id. It tells apart the instances of an application, which
 // often share their client id and host.
 func (m Member) ShortID() string {
-	if id := []rune(m.ID); len(id) > 4 {
+	if id := []rune(strings.TrimRight(m.ID, "=")); len(id) > 4 {
 		return "…" + string(id[len(id)-4:])
 	}
 	return m.ID
