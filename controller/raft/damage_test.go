@@ -254,7 +254,7 @@ func TestTornWriteIsSetAside(t *testing.T) {
 // segment and of the stable file that are valid by themselves.
 func TestPositionFollowsTruncation(t *testing.T) {
 	dir := founded(t)
-	n := &Node{cfg: testConfig(dir)}
+	n := &Node{cfg: testConfig(dir), quiet: newQuiet()}
 	s, err := readState(dir, nil)
 	if err != nil {
 		t.Fatal(err)
