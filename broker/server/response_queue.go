@@ -204,7 +204,7 @@ func (c *conn) respond(q queuedResponse) error {
 	}
 	if !c.queue.writing {
 		c.queue.writing = true
-		go c.writeQueue()
+		c.srv.startWriter(c)
 	}
 	return nil
 }

@@ -78,6 +78,8 @@ type Server struct {
 	crowdSize     int32         // the constant crowdSize, except in tests
 	readyConns    chan *conn    // connections of a crowd that have a request
 	spareCount    atomic.Int32  // goroutines that receive from readyConns
+	queuedConns   chan *conn    // connections that need a writer
+	spareWriters  atomic.Int32  // goroutines that receive from queuedConns
 	refusals      logging.Repeats
 	requests      metrics.Requests
 	spans         *otel.Exporter
@@ -123,6 +125,7 @@ func newServer(c Config) *Server {
 		ready:         make(chan struct{}),
 		crowdSize:     crowdSize,
 		readyConns:    make(chan *conn),
+		queuedConns:   make(chan *conn),
 	}
 	s.Tap.Shared = c.SharedTap
 	s.ctx, s.cancel = context.WithCancel(context.Background())
