@@ -59,7 +59,7 @@ var kafkaTopics = []Family{
 		"Partitions in Produce requests that failed.",
 		perTopicAndTotal(FailedProduceRequests)},
 	{"kafka_server_brokertopicmetrics_totalfetchrequests_total", "counter", "topic",
-		"Partitions in Fetch requests.",
+		"Partitions that Fetch requests have read. A fetch session skips idle partitions.",
 		perTopicAndTotal(FetchRequests)},
 	{"kafka_server_brokertopicmetrics_failedfetchrequests_total", "counter", "topic",
 		"Partitions in Fetch requests that failed.",

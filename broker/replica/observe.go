@@ -13,12 +13,12 @@ import (
 // Bounds returns the offsets of a partition that this broker leads. Retention has deleted the records
 // below expired since the partition was loaded.
 func (m *Manager) Bounds(id partition.ID) (start, stable, expired int64, ok bool) {
-	m.withReplica(id, func(r *replica) {
+	code, _ := m.withReplica(id, func(r *replica) {
 		b := r.p.ListBound(partition.ReadCommitted, -1, true)
 		start, stable, expired = b.LogStart, b.Limit, min(r.expiredBelow, b.LogStart)
 		ok = b.Code == protocol.None && !b.Unsure && !b.Lagging
 	})
-	return start, stable, expired, ok
+	return start, stable, expired, ok && code == protocol.None
 }
 
 // Peek reads once from the local log of a partition that this broker leads. It calls fn for each batch
