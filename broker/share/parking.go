@@ -47,12 +47,19 @@ func (s *Session) unparkAll() {
 	}
 }
 
-// updateActive applies the parking since its last call to s.active. The caller holds Manager.mu.
+// updateActive applies the parking since its last call to s.active. A partition that was unparked
+// again keeps its place, because requests begin with each place in turn. The caller holds Manager.mu.
 func (s *Session) updateActive() {
 	if len(s.parked) == 0 {
 		return
 	}
-	s.active = slices.DeleteFunc(s.active, func(id partition.ID) bool { return s.parked[id] != nil })
+	s.active = slices.DeleteFunc(s.active, func(id partition.ID) bool {
+		k := s.parked[id]
+		if k != nil && k.isOver {
+			delete(s.parked, id)
+		}
+		return k != nil && !k.isOver
+	})
 	for _, id := range s.unparked {
 		if k := s.parked[id]; k != nil && k.isOver { // the session may have parked there again
 			delete(s.parked, id)

@@ -153,3 +153,36 @@ func TestParkedSessionsKeepTheirTurn(t *testing.T) {
 		}
 	})
 }
+
+// A request that is full after its first partition finds nothing in the others. That must not reorder
+// the session, or some partitions would never be the first.
+func TestFullRequestsStarveNoPartition(t *testing.T) {
+	w := newWorld(t)
+	w.log.produce(10) // in each partition
+	want := []partition.ID{{Partition: 0}, {Partition: 1}, {Partition: 2}}
+	var served []int32
+	for epoch := range 6 {
+		session, code := w.OpenSession("a", "g", "a", int32(epoch), want, nil, false)
+		if want = nil; code != protocol.None {
+			t.Fatal(code)
+		}
+		f := w.fetch("a", 10)
+		f.Parts, f.MayWait, f.MinBytes = nil, true, 2
+		ids := f.Begin(session, Scope{}, false)
+		for i := range ids { // the order of the ShareFetch handler
+			f.Parts = append(f.Parts, Part{ID: ids[(i+epoch)%len(ids)]})
+		}
+		if !f.HasEnough() || !f.Read() {
+			t.Fatalf("request %d finds no records", epoch)
+		}
+		f.End()
+		for _, p := range f.Parts {
+			if len(p.Acquired) > 0 {
+				served = append(served, p.ID.Partition)
+			}
+		}
+	}
+	if !slices.Equal(served, []int32{0, 1, 2, 0, 1, 2}) {
+		t.Errorf("the requests got records of the partitions %v, want each in turn", served)
+	}
+}
