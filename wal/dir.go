@@ -45,6 +45,10 @@ type Dir struct {
 	space    space
 	cutTails cutTails
 
+	// checkpointing is held by Checkpoint, which must also wait for the changes that a concurrent
+	// call has taken.
+	checkpointing sync.Mutex
+
 	mu     sync.Mutex
 	logs   map[string]*Log
 	dirty  map[string]struct{} // names of the logs that the next checkpoint saves
@@ -432,6 +436,8 @@ func (d *Dir) Checkpoint() error {
 	if err := d.checkPresent(); err != nil {
 		return d.fail("checkpoint", err)
 	}
+	d.checkpointing.Lock()
+	defer d.checkpointing.Unlock()
 	logs, changed := d.takeDirtyLogs(), make(map[string]state)
 	for _, l := range logs {
 		if l.hintsDirty.Swap(false) {

@@ -11,7 +11,7 @@
 //
 // A goroutine takes locks in this order, and those of only one log:
 //
-//  1. Log.cleaning, which is only tried.
+//  1. Log.cleaning, which is only tried, or Dir.checkpointing.
 //  2. The right to sync: flusher.busy, which flusher.blockSyncs takes.
 //  3. Log.side and Log.mu. Only a goroutine that has 2 may hold both, and so in either order:
 //     compaction takes side first, saveAll takes mu first.
