@@ -37,7 +37,8 @@ var replicationTable = []Setting{
 		Rule: &atLeast0,
 		Doc:  "Maximum size of a fetch response to a follower."},
 	{Name: "replica.fetch.wait.max.ms", Type: Int, Default: "500", Honoured: true,
-		Doc: "Maximum time that the leader waits for new records before it answers a follower."},
+		Doc: "Maximum time that the leader waits for new records before it responds to a follower. " +
+			"While none of the follower's partitions changes, it waits up to ten times as long."},
 	{Name: "replica.high.watermark.checkpoint.interval.ms", Type: Long, Default: "5000",
 		Honoured: true,
 		Doc:      "How often high watermarks are saved to disk."},
