@@ -27,7 +27,7 @@ type chunk struct {
 // Read reads whole batches. It implements remotelog.Part.
 func (p *part) Read(ctx context.Context, q *remotelog.Range, r *remotelog.Batches) error {
 	p.meter[metrics.RemoteFetchRequests].Add(1)
-	began := time.Now()
+	began, seen := time.Now(), p.view.Load()
 	err := p.readBatches(ctx, q, r)
 	_, isMissing := errors.AsType[*missingError](err)
 	if isMissing || errors.Is(err, ErrNotFound) {
@@ -35,7 +35,7 @@ func (p *part) Read(ctx context.Context, q *remotelog.Range, r *remotelog.Batche
 		switch {
 		case interrupted != nil:
 			err = interrupted // the list will tell the next request whether the object is missing
-		case isNew:
+		case isNew, p.view.Load() != seen: // another request's list may have ended during the read
 			err = p.readBatches(ctx, q, r) // the leader has deleted the object, or it was restored
 		}
 	}
