@@ -97,9 +97,10 @@ func TestStartsAtEnd(t *testing.T) {
 	type step struct {
 		isLookup bool
 		offset   int64
+		pause    time.Duration
 	}
-	lookUp := func(offset int64) step { return step{true, offset} }
-	fetch := func(offset int64) step { return step{false, offset} }
+	lookUp := func(offset int64) step { return step{isLookup: true, offset: offset} }
+	fetch := func(offset int64) step { return step{offset: offset} }
 	for name, c := range map[string]struct {
 		committed int64
 		steps     []step
@@ -110,6 +111,7 @@ func TestStartsAtEnd(t *testing.T) {
 		"earliest, then the end offsets": {-1, []step{lookUp(earliest), fetch(2), lookUp(10), fetch(10)}, nil},
 		"no records, then the end":       {-1, []step{lookUp(2), fetch(2), lookUp(10), fetch(10)}, nil},
 		"two groups with one client id":  {-1, []step{lookUp(10), fetch(10), lookUp(earliest), fetch(2)}, nil},
+		"the other group comes late":     {-1, []step{lookUp(10), fetch(10), {pause: WatchFor}, lookUp(earliest), fetch(2)}, nil},
 		"a tool that does not fetch":     {-1, []step{lookUp(10)}, nil},
 		"a seek to a time":               {-1, []step{lookUp(earliest), fetch(7)}, nil},
 		"a group that has caught up":     {10, []step{lookUp(10), fetch(10)}, nil},
@@ -119,9 +121,9 @@ func TestStartsAtEnd(t *testing.T) {
 			s.answer.Start = 2
 			s.NoteOffsetFetch(s.now, "billing", rdClient, 1, orders, c.committed)
 			for _, x := range c.steps {
-				if s.pass(time.Millisecond); x.isLookup {
+				if s.pass(time.Millisecond + x.pause); x.isLookup {
 					s.NoteLookup(s.now, who, x.offset)
-				} else {
+				} else if x.pause == 0 {
 					s.NoteFetch(s.now, who, x.offset)
 				}
 			}
