@@ -15,8 +15,8 @@ func TestFetchIsWokenAfterItsResponse(t *testing.T) {
 			defer close(woken)
 			o.Wake()
 		}()
+		o.check.end() // as each wait does before the response is built
 		o.Release()
 		<-woken
-		o.check.end()
 	}
 }

@@ -333,8 +333,8 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 	o.finish()
 }
 
-// growStack gives the goroutine the stack that reading and sending records need. A waiting request has
-// a new goroutine, whose stack would otherwise be copied several times, each time with more frames.
+// growStack gives the goroutine the stack that reading and sending records need. A waiting request may
+// have a new goroutine, whose stack would otherwise be copied several times, each time with more frames.
 //
 //go:noinline
 func growStack(i int) byte {
