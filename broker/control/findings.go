@@ -33,6 +33,9 @@ func (c *Control) Findings(ctx context.Context) (out Findings, err error) {
 			return nil
 		})
 	}
+	if err != nil && len(out.Findings) > 0 { // a failed test prints Text also after an error
+		out.Gaps = append(out.Gaps, "the other brokers: "+err.Error())
+	}
 	out.Findings = findings.Merge(out.Findings)
 	for _, f := range out.Findings {
 		out.Text += f.String() + "\n"

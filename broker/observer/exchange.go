@@ -22,7 +22,7 @@ const callTimeout = time.Second
 type Request struct {
 	Questions []findings.Question `json:"questions,omitempty"` // for a leader
 	Producers []int64             `json:"producers,omitempty"` // for a transaction coordinator
-	// Keys and Uses go to the broker in service with the lowest id, which adds up those of all brokers.
+	// Keys and Uses go to the broker in service with the lowest id, which adds up all brokers' counts.
 	Keys []findings.KeySample   `json:"keys,omitempty"`
 	Uses []findings.ProducerUse `json:"uses,omitempty"`
 }
@@ -119,6 +119,9 @@ func (x *exchange) run(ctx context.Context) {
 			}
 			mu.Lock()
 			defer mu.Unlock()
+			if id == o.cfg.NodeID && ctx.Err() != nil {
+				x.gaps = append(x.gaps, "it has not read all of its partitions in time")
+			}
 			if err != nil || len(resp.Answers) != len(q.Questions) {
 				x.gaps = append(x.gaps, fmt.Sprintf("it cannot reach broker %d", id))
 				x.undelivered = append(x.undelivered, q.Uses...)

@@ -171,3 +171,13 @@ func TestNewLeaderLooksForTransactions(t *testing.T) {
 		}
 	})
 }
+
+func TestAnInterruptedRoundIsPartial(t *testing.T) {
+	o, _ := newObserver()
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	x := &exchange{o: o, img: o.cfg.Image(), requests: map[int32]*Request{0: {Questions: make([]findings.Question, 1)}}}
+	if x.run(ctx); len(x.gaps) != 1 {
+		t.Errorf("the gaps are %q, want one", x.gaps)
+	}
+}
