@@ -110,7 +110,7 @@ func (s *suite) measureIdle(program string, nodes int) (result, error) {
 	if err := c.awaitLeaders(c.nodes[0], "idle", 100); err != nil {
 		return nil, err
 	}
-	time.Sleep(idleSettling)
+	time.Sleep(idleSettling) // no event reports when the cluster has become idle
 	before, err := c.costSoFar()
 	if err != nil {
 		return nil, err

@@ -81,15 +81,6 @@ func inStep[T any](ctx context.Context, timeout time.Duration, ask func(context.
 	}
 }
 
-// askInStep is askEach with a timeout.
-func askInStep[T any](
-	ctx context.Context, timeout time.Duration, brokers []Node, ask func(context.Context, int32) (T, error),
-) ([]T, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	return askEach(ctx, brokers, func(id int32) (T, error) { return ask(ctx, id) })
-}
-
 // limitPerBroker cuts a list to maxDerivedPerBroker, and returns an error if it was longer.
 func limitPerBroker[T any](list []T) ([]T, error) {
 	if len(list) <= maxDerivedPerBroker {

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"fmt"
+	"time"
 )
 
 // askEach calls ask for all brokers concurrently, and returns the results that have arrived when ctx is
@@ -34,6 +35,15 @@ func askEach[T any](ctx context.Context, brokers []Node, ask func(id int32) (T, 
 		}
 	}
 	return all, err
+}
+
+// askInStep is askEach with a timeout.
+func askInStep[T any](
+	ctx context.Context, timeout time.Duration, brokers []Node, ask func(context.Context, int32) (T, error),
+) ([]T, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	return askEach(ctx, brokers, func(id int32) (T, error) { return ask(ctx, id) })
 }
 
 // joinInLine is errors.Join without a line break.

@@ -74,9 +74,7 @@ func (c *Client) Findings(ctx context.Context) (all []findings.Finding, err erro
 func (c *Client) askForFindings(
 	ctx context.Context, timeout time.Duration, brokers []Node, request func() kmsg.Request,
 ) ([]brokerFindings, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	return askEach(ctx, brokers, func(id int32) (r brokerFindings, err error) {
+	return askInStep(ctx, timeout, brokers, func(ctx context.Context, id int32) (r brokerFindings, err error) {
 		resp, err := c.Broker(int(id)).RetriableRequest(ctx, request())
 		if err != nil {
 			r.isUnsupported = Is(permanent(err), protocol.UnsupportedVersion)

@@ -24,7 +24,7 @@ type Config struct {
 	// Groups returns the groups with members that this broker coordinates. complete is false if some
 	// are missing.
 	Groups func(ctx context.Context) (all []findings.Group, complete bool)
-	// TransactionalIDs returns those of the producers that this broker coordinates.
+	// TransactionalIDs maps the producers that this broker coordinates to their transactional ids.
 	TransactionalIDs func(ctx context.Context, producers []int64) map[int64]string
 	// Call sends a request to another broker, which passes it to Respond.
 	Call func(ctx context.Context, broker int32, q *Request, resp *Response) error

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// keptKeys is the size of a sample. Samples keep the keys with the lowest hashes, so that those of
-	// clients with the same keys overlap.
+	// keptKeys is the size of a sample. Samples keep the keys with the lowest hashes, so that two
+	// clients with the same keys have overlapping samples.
 	keptKeys    = 64
 	keptWriters = 16 // for each topic
 )
