@@ -84,7 +84,7 @@ func TestFindingsJoinTheFactsOfAllBrokers(t *testing.T) {
 	}
 	view.await(true, "mixed-partitioners", `"java"`, `"rdkafka"`)
 
-	newConsumer(t, address, kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+	consumer := newConsumer(t, address, kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	view.await(true, "starts-at-end", "20 records in 3 partitions")
 
 	// The new leader has not seen the Produce request.
@@ -94,6 +94,10 @@ func TestFindingsJoinTheFactsOfAllBrokers(t *testing.T) {
 	view.await(true, "warning open-transaction", `"payments"`, "producer id")
 	mustSucceed(t, producer.EndTransaction(t.Context(), kgo.TryCommit))
 	view.await(false, "open-transaction")
+
+	// A member that stayed subscribed to the topic that the reset deletes would be a new finding.
+	consumer.Close()
+	view.await(true, "starts-at-end")
 
 	kafka.Inject(brokertest.Fault{Keys: []string{"ListGroups"}, Broker: new(int32(2)), Disconnect: true, Times: -1})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
