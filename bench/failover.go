@@ -25,10 +25,10 @@ type failure struct {
 }
 
 var failures = []failure{
-	{"kill -9 of a leader", "killed", 10, 2, false, measureKill},
-	{"kill -9 of a leader that is the controller", "both", 10, 2, true, measureKill},
+	{"kill -9 of a leader", "killed", 10, 3, false, measureKill},
+	{"kill -9 of a leader that is the controller", "both", 10, 3, true, measureKill},
 	{"SIGTERM of a leader", "ended", 5, 3, false, measureTerm},
-	{"SIGSTOP of a leader", "halted", 3, 2, false, measureStop},
+	{"SIGSTOP of a leader", "halted", 3, 3, false, measureStop},
 }
 
 // failover measures how long a partition is unavailable after its leader fails.
