@@ -1,4 +1,4 @@
-# One broker with two users, on localhost:9094. Containers connect to kafka:9092 without a login.
+# One broker with two users, on localhost:9094. Containers connect to kafka:9092 without authentication.
 services:
   kafka:
     image: weir # instead of bitnami/kafka:4.0

@@ -1,4 +1,4 @@
-# One broker with logins and permissions, on localhost:9092. Its users are in the mounted file.
+# One broker with SASL authentication and ACLs, on localhost:9092. Its users are in the mounted file.
 version: "3.8"
 
 services:

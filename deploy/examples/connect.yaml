@@ -1,4 +1,4 @@
-# One broker on localhost:9092, and Kafka Connect with its REST interface on localhost:8083.
+# One broker on localhost:9092, and Kafka Connect with its REST API on localhost:8083.
 services:
   kafka:
     image: weir # instead of confluentinc/cp-kafka:8.1.0

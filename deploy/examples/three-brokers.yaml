@@ -1,4 +1,4 @@
-# Three brokers that are controllers too, on localhost:29092, localhost:39092 and localhost:49092.
+# Three brokers that are also controllers, on localhost:29092, localhost:39092 and localhost:49092.
 x-kafka: &kafka
   image: weir # instead of apache/kafka:4.4.0
   restart: unless-stopped

@@ -1,5 +1,5 @@
 # One broker with a health check. A second container creates the topics as soon as the broker is
-# healthy, and ends. Clients on this machine connect to localhost:9092.
+# healthy, and exits. Clients on this machine connect to localhost:9092.
 services:
   kafka:
     image: weir # instead of confluentinc/cp-kafka:8.1.0

@@ -1,5 +1,5 @@
-# Alert rules for Prometheus (rule_files). Each alert needs action by a person. Most of them mean
-# that clients cannot write or read. alerts_test.yaml tests them: promtool test rules alerts_test.yaml
+# Alert rules for Prometheus (rule_files). Each alert requires operator action. Most of them mean
+# that clients cannot produce or consume. alerts_test.yaml tests them: promtool test rules alerts_test.yaml
 groups:
   - name: weir
     rules:
@@ -8,42 +8,42 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: Prometheus cannot read the metrics of this broker. Its partitions have other leaders if they have other replicas.
+          summary: "{{ $labels.instance }} does not respond"
+          description: Prometheus cannot scrape this broker. Its partitions fail over to other replicas, if they have any.
       - alert: WeirNotReady
         expr: weir_ready == 0
         for: 5m
         labels: {severity: critical}
         annotations:
           summary: "clients cannot produce to {{ $labels.instance }}"
-          description: The page /readyz of the broker says why.
+          description: The broker's /readyz endpoint returns the reason.
       - alert: WeirNoController
         expr: sum by (job) (weir_controller_active) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
           summary: the cluster has no active controller
-          description: More than half of the controllers must run. Until then, lost leaders are not replaced and topics cannot change.
+          description: A majority of the controllers must be running. Until then, no leaders are elected and topics cannot be changed.
       - alert: WeirPartitionsOffline
         expr: weir_cluster_partitions_offline > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} partitions have no leader"
-          description: Clients can neither write nor read them. Start the brokers that have their replicas.
+          summary: "{{ $value }} partitions are offline"
+          description: They have no leader, so clients can neither produce nor consume. Start the brokers that host their replicas.
       - alert: WeirWritesRefused
         expr: sum by (job) (weir_partitions_under_min_isr) > 0
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} partitions refuse writes with acks=all"
-          description: Fewer replicas are in sync than min.insync.replicas demands.
+          summary: "{{ $value }} partitions reject writes with acks=all"
+          description: Fewer replicas are in sync than min.insync.replicas requires.
       - alert: WeirRecordsAtRisk
         expr: increase(weir_cluster_unclean_elections_total[10m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: a partition has a leader that was not in sync
-          description: Records that were acknowledged may be lost. Find out what happened before the old leader starts again.
+          summary: an unclean leader election took place
+          description: The new leader was not in sync, so acknowledged records may be lost. Investigate before you restart the old leader.
       - alert: WeirLogDirOffline
         expr: weir_log_dir_online == 0
         for: 1m
@@ -62,7 +62,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.dir }} on {{ $labels.instance }} is full, or will be within a day"
-          description: Add space, or keep records for a shorter time (retention.ms, retention.bytes).
+          description: Add disk space, or reduce the retention (retention.ms, retention.bytes).
       - alert: WeirDiskHung
         expr: weir_disk_hung == 1
         for: 1m
@@ -89,7 +89,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has not verified all its files for three weeks"
-          description: Damage in files that nobody reads stays unnoticed. Raise the scrub's rate limit, or run weir cluster scrub.
+          description: Corruption in segments that are not read goes undetected. Raise the scrub's rate limit, or run weir cluster scrub.
       - alert: WeirCertificateExpiring
         expr: weir_certificate_expiry_timestamp_seconds - time() < 30 * 24 * 3600
         labels: {severity: warning}
@@ -101,12 +101,12 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "broker {{ $labels.follower }} follows its leaders slowly"
+          summary: "broker {{ $labels.follower }} has a high replication lag"
           description: It is still in sync, so producers with acks=all wait for it. Check its disk, network and CPU.
       - alert: WeirUnderReplicated
         expr: sum by (job) (weir_partitions_under_replicated) > 0
         for: 30m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} partitions have replicas that are not in sync"
-          description: A broker is down, or cannot follow. The loss of another one can stop clients.
+          summary: "{{ $value }} partitions are under-replicated"
+          description: A broker is offline or cannot keep up. Another failure can make these partitions unavailable.

@@ -13,8 +13,8 @@ tests:
         exp_alerts: &brokerDown
           - exp_labels: {job: weir, instance: a, severity: critical}
             exp_annotations:
-              summary: a does not answer
-              description: Prometheus cannot read the metrics of this broker. Its partitions have other leaders if they have other replicas.
+              summary: a does not respond
+              description: Prometheus cannot scrape this broker. Its partitions fail over to other replicas, if they have any.
       - {eval_time: 6m, alertname: WeirBrokerDown, exp_alerts: []}
   - name: a broker is not ready
     interval: 1m
@@ -28,7 +28,7 @@ tests:
           - exp_labels: {job: weir, instance: a, severity: critical}
             exp_annotations:
               summary: clients cannot produce to a
-              description: The page /readyz of the broker says why.
+              description: The broker's /readyz endpoint returns the reason.
       - {eval_time: 9m, alertname: WeirNotReady, exp_alerts: []}
   - name: the controller is lost
     interval: 1m
@@ -43,9 +43,9 @@ tests:
           - exp_labels: {job: weir, severity: critical}
             exp_annotations:
               summary: the cluster has no active controller
-              description: More than half of the controllers must run. Until then, lost leaders are not replaced and topics cannot change.
+              description: A majority of the controllers must be running. Until then, no leaders are elected and topics cannot be changed.
       - {eval_time: 5m, alertname: WeirNoController, exp_alerts: []}
-  - name: partitions have no leader
+  - name: partitions are offline
     interval: 1m
     input_series:
       - {series: 'weir_cluster_partitions_offline{job="weir",instance="a"}', values: 0 3x3 0}
@@ -56,8 +56,8 @@ tests:
         exp_alerts: &partitionsOffline
           - exp_labels: {job: weir, instance: a, severity: critical}
             exp_annotations:
-              summary: 3 partitions have no leader
-              description: Clients can neither write nor read them. Start the brokers that have their replicas.
+              summary: 3 partitions are offline
+              description: They have no leader, so clients can neither produce nor consume. Start the brokers that host their replicas.
       - {eval_time: 5m, alertname: WeirPartitionsOffline, exp_alerts: []}
   - name: too few replicas are in sync
     interval: 1m
@@ -71,8 +71,8 @@ tests:
         exp_alerts: &writesRefused
           - exp_labels: {job: weir, severity: critical}
             exp_annotations:
-              summary: 3 partitions refuse writes with acks=all
-              description: Fewer replicas are in sync than min.insync.replicas demands.
+              summary: 3 partitions reject writes with acks=all
+              description: Fewer replicas are in sync than min.insync.replicas requires.
       - {eval_time: 5m, alertname: WeirWritesRefused, exp_alerts: []}
   - name: an unclean election
     interval: 1m
@@ -85,8 +85,8 @@ tests:
         exp_alerts: &recordsAtRisk
           - exp_labels: {job: weir, instance: a, severity: critical}
             exp_annotations:
-              summary: a partition has a leader that was not in sync
-              description: Records that were acknowledged may be lost. Find out what happened before the old leader starts again.
+              summary: an unclean leader election took place
+              description: The new leader was not in sync, so acknowledged records may be lost. Investigate before you restart the old leader.
       - {eval_time: 15m, alertname: WeirRecordsAtRisk, exp_alerts: []}
   - name: a log directory fails
     interval: 1m
@@ -115,7 +115,7 @@ tests:
           - exp_labels: {job: weir, instance: a, dir: /d, severity: critical}
             exp_annotations:
               summary: /d on a is full, or will be within a day
-              description: Add space, or keep records for a shorter time (retention.ms, retention.bytes).
+              description: Add disk space, or reduce the retention (retention.ms, retention.bytes).
       - {eval_time: 8h, alertname: WeirDiskFull, exp_alerts: *diskFull}
       - {eval_time: 12h, alertname: WeirDiskFull, exp_alerts: *diskFull}
       - {eval_time: 12h30m, alertname: WeirDiskFull, exp_alerts: []}
@@ -190,7 +190,7 @@ tests:
         exp_alerts: &followerSlow
           - exp_labels: {job: weir, follower: "2", severity: warning}
             exp_annotations:
-              summary: broker 2 follows its leaders slowly
+              summary: broker 2 has a high replication lag
               description: It is still in sync, so producers with acks=all wait for it. Check its disk, network and CPU.
       - {eval_time: 27m, alertname: WeirFollowerSlow, exp_alerts: []}
   - name: replicas stay out of sync
@@ -204,8 +204,8 @@ tests:
         exp_alerts: &underReplicated
           - exp_labels: {job: weir, severity: warning}
             exp_annotations:
-              summary: 4 partitions have replicas that are not in sync
-              description: A broker is down, or cannot follow. The loss of another one can stop clients.
+              summary: 4 partitions are under-replicated
+              description: A broker is offline or cannot keep up. Another failure can make these partitions unavailable.
       - {eval_time: 36m, alertname: WeirUnderReplicated, exp_alerts: []}
   - name: a segment is repaired
     interval: 1m
@@ -233,5 +233,5 @@ tests:
           - exp_labels: {job: weir, instance: a, severity: warning}
             exp_annotations:
               summary: a has not verified all its files for three weeks
-              description: Damage in files that nobody reads stays unnoticed. Raise the scrub's rate limit, or run weir cluster scrub.
+              description: Corruption in segments that are not read goes undetected. Raise the scrub's rate limit, or run weir cluster scrub.
       - {eval_time: 80m, alertname: WeirScrubOverdue, exp_alerts: []}

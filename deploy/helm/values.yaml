@@ -1,5 +1,5 @@
-# The number of brokers. Raising it restarts no pod. Before you lower it, remove the brokers with
-# the highest pod numbers: see docs/kubernetes.md.
+# The number of brokers. Raising it does not restart any pod. Before you lower it, remove the
+# brokers with the highest ordinals: see docs/kubernetes.md.
 replicaCount: 1
 
 image:
@@ -29,14 +29,14 @@ config: {}
 
 # The racks of pods 0, 1, 2 and so on; the list repeats. This does not affect scheduling.
 racks: []
-# Instead of racks: the pod label that has the rack, such as topology.kubernetes.io/zone. The pods
+# Instead of racks: the pod label that holds the rack, such as topology.kubernetes.io/zone. The pods
 # are also spread over the nodes by this label.
 rackLabel: ""
 
 tls:
   enabled: false
   existingSecret: "" # with tls.crt, tls.key and ca.crt
-  # A key of the secret that has both the private key and the certificate, such as cert-manager's
+  # A key of the secret that contains both the private key and the certificate, such as cert-manager's
   # tls-combined.pem. Brokers then use a renewed certificate without a restart.
   combinedKey: ""
 
@@ -47,7 +47,7 @@ sasl:
   existingSecret: ""
   passwordKey: password
 
-# Topics that a job creates unless they exist. Omitted fields have the brokers' defaults.
+# Topics that a Job creates if they do not exist. Omitted fields use the brokers' defaults.
 #   - name: orders
 #     partitions: 6
 #     replicas: 3

@@ -1,7 +1,7 @@
-# A cluster of three Weir brokers. Each broker has a volume of its own, and is a controller too.
+# A cluster of three Weir brokers. Each broker has its own volume and is also a controller.
 #
-# Push the image of "make image" to a registry that your cluster can reach, write its name into the
-# line "image:" below, and run:
+# Push the image of "make image" to a registry that your cluster can reach, put its name on the
+# "image:" line below, and run:
 #
 #     kubectl apply -f weir.yaml
 #     kubectl rollout status statefulset/weir

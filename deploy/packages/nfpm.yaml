@@ -15,7 +15,7 @@ depends:
   - init-system-helpers
   - passwd
 recommends:
-  # The authorities that the broker trusts when it connects to an https address.
+  # The CAs that the broker trusts when it connects to an https address.
   - ca-certificates
 contents:
   - src: ${WEIR_BINARY}
