@@ -48,7 +48,7 @@ class ProgramHook(BuildHookInterface):  # type: ignore[type-arg]
             program = str(Path(self.folder) / "weir")
             go("build", "-trimpath", "-ldflags", "-s -w", "-o", program, "./cmd/weir")
         if not program or not platform:
-            self.app.display_warning("Go is not installed, so the package is without the program")
+            self.app.display_warning("Go is not installed, so the package has no weir binary")
             return
         if platform not in tags:
             self.app.display_warning(f"there is no wheel for {platform}")

@@ -5,7 +5,7 @@
   <artifactId>weir-testing-spring</artifactId>
   <version>0.1.0-SNAPSHOT</version>
   <name>weir-testing-spring</name>
-  <description>Runs tests with Spring's @EmbeddedKafka on Weir, without a changed line</description>
+  <description>Runs tests with Spring's @EmbeddedKafka on Weir, without code changes</description>
   <licenses>
     <license>
       <name>Apache-2.0</name>

@@ -5,7 +5,7 @@
   <artifactId>weir-testing-spring2</artifactId>
   <version>0.1.0-SNAPSHOT</version>
   <name>weir-testing-spring2</name>
-  <description>Runs tests with @EmbeddedKafka of Spring for Apache Kafka 2 on Weir, without a changed line</description>
+  <description>Runs tests with @EmbeddedKafka of Spring for Apache Kafka 2 on Weir, without code changes</description>
   <licenses>
     <license>
       <name>Apache-2.0</name>

@@ -23,10 +23,10 @@ export async function send(
       }, reject);
     });
     if (timeout > 0) {
-      call.setTimeout(timeout, () => call.destroy(new Error(`no response in ${timeout} ms`)));
+      call.setTimeout(timeout, () => call.destroy(new Error(`no response within ${timeout} ms`)));
     }
     call.on("error", (error) => {
-      reject(new Error(`${url} does not answer: ${error.message}`, { cause: error }));
+      reject(new Error(`${url} does not respond: ${error.message}`, { cause: error }));
     });
     call.end(body === undefined ? undefined : JSON.stringify(body));
   });

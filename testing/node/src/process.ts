@@ -133,5 +133,5 @@ function explainStart(line: string | undefined, signal: string | null): string {
   if (line !== undefined) {
     return `may be another program, because it printed "${line}" instead of addresses`;
   }
-  return signal ? `was ended by ${signal}` : "did not start";
+  return signal ? `was terminated by ${signal}` : "did not start";
 }

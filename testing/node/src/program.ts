@@ -26,9 +26,9 @@ export function findProgram(named?: string): string {
     }
   }
   throw new Error(
-    `there is no program weir for ${platform}: the package ${packageName} is not installed, or an ` +
+    `there is no weir binary for ${platform}: the package ${packageName} is not installed, or an ` +
       "antivirus program has removed its file. Install the package from its .tgz file, as the README " +
-      "says, or name the program in the variable WEIR_BINARY",
+      "says, or set WEIR_BINARY to the path of the binary",
   );
 }
 

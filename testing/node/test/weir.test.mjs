@@ -75,7 +75,7 @@ test("a broker that cannot start says why", async () => {
   writeFileSync(program, "#!/bin/sh\necho hello; cat");
   await assert.rejects(Weir.start({ program }), /may be another program/);
   writeFileSync(program, "#!/bin/sh\nkill -9 $$");
-  await assert.rejects(Weir.start({ program }), /ended by SIGKILL/);
+  await assert.rejects(Weir.start({ program }), /terminated by SIGKILL/);
 });
 
 test("a pause during the start, as in a debugger, does not end the broker", async () => {

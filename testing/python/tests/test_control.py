@@ -148,7 +148,7 @@ def test_fault_that_never_fires() -> None:
             with pytest.raises(AssertionError, match=never):
                 end()
             assert fault.hits == 0
-        with pytest.raises(WeirError, match="does not answer"):
+        with pytest.raises(WeirError, match="does not respond"):
             kafka.brokers()
 
 

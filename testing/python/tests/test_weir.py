@@ -100,7 +100,7 @@ def test_program_that_cannot_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
     with pytest.raises(WeirError, match="not executable"):
         Weir.start(program=text)
     text.chmod(0o755)
-    with pytest.raises(WeirError, match="not a program for"):
+    with pytest.raises(WeirError, match="not a binary for"):
         Weir.start(program=text)
     monkeypatch.setenv("WEIR_BINARY", str(tmp_path / "gone"))
     with pytest.raises(WeirError, match=r"gone cannot run: .* Correct the variable WEIR_BINARY"):
@@ -110,7 +110,7 @@ def test_program_that_cannot_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 @pytest.mark.skipif(os.name == "nt", reason="Windows has no sh")
 @pytest.mark.parametrize(
     ("script", "reason"),
-    [("echo hello; cat", "may be another program"), ("kill -9 $$", "ended by signal 9")],
+    [("echo hello; cat", "may be another program"), ("kill -9 $$", "terminated by signal 9")],
 )
 def test_program_that_prints_no_addresses(tmp_path: Path, script: str, reason: str) -> None:
     program = tmp_path / "weir"

@@ -128,7 +128,7 @@ fn read_log(pipe: ChildStderr, log: &Log) {
 fn explain(program: &OsStr, error: &std::io::Error) -> String {
     let reason = match error.kind() {
         ErrorKind::NotFound => {
-            "there is no such program. Build it with make build, and name it in the variable \
+            "the binary was not found. Build it with make build, and put its path in the variable \
              WEIR_BINARY. An antivirus program may have removed the file"
                 .to_owned()
         }

@@ -116,7 +116,7 @@ class Weir:
         try:
             return cls(json.loads(os.environ[ADDRESSES]))
         except KeyError:
-            raise WeirError(f"name the address of the broker, or set {ADDRESSES}") from None
+            raise WeirError(f"pass the address of the broker, or set {ADDRESSES}") from None
         except (ValueError, AttributeError) as error:
             raise WeirError(
                 f'{ADDRESSES} must be JSON such as {{"bootstrap_servers": "localhost:9092"}}'

@@ -41,7 +41,7 @@ def request(
         response = connection.getresponse()
         answer = response.read()
     except OSError as error:
-        raise WeirError(f"{url} does not answer: {error}") from error
+        raise WeirError(f"{url} does not respond: {error}") from error
     finally:
         connection.close()
     is_json = "json" in response.headers.get("Content-Type", "")

@@ -68,7 +68,7 @@ class Process:
         elif line:
             reason = f"may be another program, because it printed {line!r} instead of addresses"
         elif self._popen.returncode < 0:
-            reason = f"was ended by signal {-self._popen.returncode}"
+            reason = f"was terminated by signal {-self._popen.returncode}"
         else:
             reason = "did not start"
         raise WeirError(f"weir {reason}: {str(self.log) or 'its log is empty'}")

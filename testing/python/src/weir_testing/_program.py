@@ -25,10 +25,10 @@ def find_program(named: str | os.PathLike[str] | None) -> str:
     if found := shutil.which("weir"):
         return found
     raise WeirError(
-        f"there is no program weir for {platform.system()} {platform.machine()}: neither in this "
-        f"package ({_bundled}) nor in the PATH. Build it with make build, and name it in the "
-        f"variable {VARIABLE}. If the package had the program, an antivirus program may have "
-        "removed it"
+        f"there is no weir binary for {platform.system()} {platform.machine()}: neither in this "
+        f"package ({_bundled}) nor in the PATH. Build it with make build, and set "
+        f"{VARIABLE} to its path. If the package included the binary, an antivirus program may "
+        "have removed it"
     )
 
 
@@ -42,7 +42,7 @@ def explain(program: str, error: OSError) -> str:
     elif error.errno == errno.EACCES:
         reason = "it is not executable, or its disk is mounted with the option noexec"
     elif error.errno == errno.ENOEXEC:
-        reason = f"it is not a program for {platform.system()} {platform.machine()}"
+        reason = f"it is not a binary for {platform.system()} {platform.machine()}"
     else:
         reason = str(error)
     return f"the program {program} cannot run: {reason}"

@@ -24,10 +24,10 @@ _SECTION = "log of the Kafka broker"
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     """Add the settings, which pytest reads from pyproject.toml or pytest.ini."""
-    parser.addini("kafka_fixtures", "folder with the topics and records of the Kafka broker")
-    parser.addini("kafka_emulate", "release of Kafka that the broker behaves like, such as 2.8")
+    parser.addini("kafka_fixtures", "directory with the topics and records of the Kafka broker")
+    parser.addini("kafka_emulate", "Kafka release that the broker emulates, such as 2.8")
     parser.addini("kafka_nodes", "number of brokers, which form a cluster", default="1")
-    parser.addini("kafka_settings", "settings of the broker: name=value", type="linelist")
+    parser.addini("kafka_settings", "broker configs: name=value", type="linelist")
     parser.addini("kafka_shared", "all workers of pytest-xdist share a broker", type="bool")
     parser.addini("kafka_secure", "what the broker requires: sasl, tls or both")
     parser.addini("kafka_inherit_env", "pass KAFKA_* and WEIR_* to the broker", type="bool")

@@ -31,7 +31,7 @@ final class Program {
       }
     } catch (IOException e) {
       throw new WeirException(
-          "the program for " + SYSTEM + " cannot be unpacked to " + caches() + ": " + e, e);
+          "the binary for " + SYSTEM + " cannot be unpacked to " + caches() + ": " + e, e);
     }
     String path = System.getenv("PATH");
     for (String folder : path == null ? new String[0] : path.split(File.pathSeparator)) {
@@ -40,8 +40,8 @@ final class Program {
       }
     }
     throw new WeirException(
-        "there is no program weir for " + SYSTEM + ": add the dependency weir-testing with the "
-            + "classifier " + SYSTEM + ", or name the program in the variable " + VARIABLE);
+        "there is no weir binary for " + SYSTEM + ": add the dependency weir-testing with the "
+            + "classifier " + SYSTEM + ", or set " + VARIABLE + " to the path of the binary");
   }
 
   /**
@@ -100,8 +100,8 @@ final class Program {
       reason = "the file does not exist. Correct the variable " + VARIABLE
           + ". An antivirus program may have removed the file";
     } else if (!Files.isExecutable(file)) {
-      reason = "it is not executable, or its disk is mounted with the option noexec. For a program "
-          + "from a jar, name a folder on another disk in the variable XDG_CACHE_HOME";
+      reason = "it is not executable, or its disk is mounted with the option noexec. For a binary "
+          + "from a jar, set XDG_CACHE_HOME to a directory on another disk";
     }
     return "the program " + program + " cannot run: " + reason;
   }

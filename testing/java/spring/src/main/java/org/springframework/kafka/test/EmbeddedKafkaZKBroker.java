@@ -65,7 +65,7 @@ public class EmbeddedKafkaZKBroker extends EmbeddedKafkaKraftBroker {
         return;
       }
     }
-    throw new IllegalArgumentException(address + " is none of the brokers " + getBrokersAsString());
+    throw new IllegalArgumentException(address + " is not one of the brokers " + getBrokersAsString());
   }
 
   /** Starts a stopped broker, with the same port and data. The first has the index 0. */
