@@ -100,7 +100,7 @@ func testDenied(t *testing.T, common []string, user string) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	want := user + " may not act as a node: add it to super.users, or give it permission for ClusterAction"
+	want := user + " is not authorized to act as a node: add it to super.users, or grant it ClusterAction"
 	var logs [2]logText
 	first, err := start(ctx, &logs[0])
 	if err != nil {

@@ -102,14 +102,14 @@ func TestBadLoginsAreRefusedAndLogged(t *testing.T) {
 	}
 	e := base64.RawURLEncoding
 	for _, bad := range []struct{ name, mechanism, message, log string }{
-		{"alg: none", "OAUTHBEARER", bearer(e.EncodeToString([]byte(`{"alg":"none"}`)) + "." + e.EncodeToString([]byte(good)) + "."), "its signature is of a kind that is not accepted"},
-		{"another key", "OAUTHBEARER", other.login(good), "error=\"OAUTHBEARER: the signature of the token is wrong\""},
+		{"alg: none", "OAUTHBEARER", bearer(e.EncodeToString([]byte(`{"alg":"none"}`)) + "." + e.EncodeToString([]byte(good)) + "."), "its signature algorithm is not accepted"},
+		{"another key", "OAUTHBEARER", other.login(good), "error=\"OAUTHBEARER: the token's signature is invalid\""},
 		{"another issuer", "OAUTHBEARER", us.login(claims("https://evil.test", time.Hour)), "issuer"},
 		{"expired", "OAUTHBEARER", us.login(claims("https://id.test", -time.Minute)), "expired"},
 		{"another user", "PLAIN", "alice\x00admin\x00hush-hush", "authorization id"},
 		{"a wrong password", "PLAIN", "\x00admin\x00guess", "Invalid username or password"},
 	} {
-		before := strings.Count(log.String(), "login refused")
+		before := strings.Count(log.String(), "authentication failed")
 		conn, r := logIn(t, c.Addrs()[0], bad.mechanism, bad.message)
 		// With a token, the client learns the reason first, and then that it failed.
 		if bad.mechanism == "OAUTHBEARER" {
@@ -124,7 +124,7 @@ func TestBadLoginsAreRefusedAndLogged(t *testing.T) {
 		if _, err := io.ReadFull(conn, make([]byte, 1)); err != io.EOF {
 			t.Errorf("%s: the connection is not closed: %v", bad.name, err)
 		}
-		lines := slices.DeleteFunc(strings.Split(log.String(), "\n"), func(line string) bool { return !strings.Contains(line, "login refused") })
+		lines := slices.DeleteFunc(strings.Split(log.String(), "\n"), func(line string) bool { return !strings.Contains(line, "authentication failed") })
 		if len(lines) != before+1 || !strings.Contains(lines[len(lines)-1], bad.log) {
 			t.Errorf("%s: got %d more lines, want one with %q:\n%s", bad.name, len(lines)-before, bad.log, strings.Join(lines, "\n"))
 		}
@@ -142,7 +142,7 @@ func TestBadLoginsAreRefusedAndLogged(t *testing.T) {
 		secured.Close()
 		t.Error("a listener without TLS does a TLS handshake")
 	}
-	if !strings.Contains(log.String(), "the client speaks TLS, and this listener does not") {
+	if !strings.Contains(log.String(), "the client uses TLS, but this listener does not") {
 		t.Errorf("the log does not mention the client with TLS:\n%s", log)
 	}
 	if _, err := exchange(nc, kmsg.NewPtrMetadataRequest(), 9); err != nil {

@@ -39,17 +39,17 @@ func (b *Broker) openBranch(ctx context.Context) error {
 	isNew := errors.Is(err, fs.ErrNotExist)
 	switch {
 	case err != nil && !isNew:
-		return fmt.Errorf("the data of the branch: %w", err)
+		return fmt.Errorf("branch data: %w", err)
 	case isNew && len(b.settings.List("branch")) == 0:
 		return nil
 	case b.settings.String(config.Follow) != "":
 		// The topics of the branch would look as if they followed, and miss all new records.
-		return fmt.Errorf("%s=%s: the data in %s is that of a branch, which cannot follow a cluster: name "+
-			"an empty directory in log.dirs, such as --set log.dirs=follow", config.Follow,
+		return fmt.Errorf("%s=%s: %s contains a branch, which cannot follow a cluster: set log.dirs to an "+
+			"empty directory, such as --set log.dirs=follow", config.Follow,
 			b.settings.String(config.Follow), dir)
 	case isNew && b.dirs.HasMetadata():
-		return fmt.Errorf("branch=%s: %s has the data of a broker that is no branch: name an "+
-			"empty directory in log.dirs, such as --set log.dirs=branch",
+		return fmt.Errorf("branch=%s: %s contains the data of a broker that is not a branch: set log.dirs to "+
+			"an empty directory, such as --set log.dirs=branch",
 			b.settings.String("branch"), dir)
 	}
 	s, err := b.connectToSource(point)
@@ -79,7 +79,7 @@ func (b *Broker) openBranch(ctx context.Context) error {
 	})
 	if err != nil {
 		s.client.Close()
-		return fmt.Errorf("the data of the branch in %s: %w", dir, err)
+		return fmt.Errorf("branch data in %s: %w", dir, err)
 	}
 	b.branched = x
 	return nil
@@ -221,7 +221,7 @@ func (x *branched) beginReset() (end func(), err error) {
 	end = func() { x.resetting.Store(false) }
 	if err := x.Reset(); err != nil {
 		end()
-		return nil, fmt.Errorf("the data of the branch: %w", err)
+		return nil, fmt.Errorf("branch data: %w", err)
 	}
 	return end, nil
 }
@@ -229,9 +229,9 @@ func (x *branched) beginReset() (end func(), err error) {
 // logLeftOut reports what this cluster does not accept of the source.
 func logLeftOut(log *slog.Logger, r *controller.BranchResponse) {
 	for _, l := range r.LeftOut {
-		what := "a topic of the source is left out"
+		what := "skipping a topic of the source cluster"
 		if l.Setting != "" {
-			what = "a setting of the source is left out"
+			what = "skipping a config of the source cluster"
 		}
 		log.Warn(what, "topic", l.Topic, "setting", l.Setting, "reason", l.Reason)
 	}

@@ -100,7 +100,7 @@ func (s *branchSource) readPoint(ctx context.Context) (*branch.Point, error) {
 		return nil, err
 	}
 	o.At = at
-	s.broker.log.Info("reading the topics of the source", "source", s.name)
+	s.broker.log.Info("reading the topics of the source cluster", "source", s.name)
 	p, err := branch.ReadPoint(ctx, s.client, o)
 	if err != nil {
 		return nil, s.explain(err)
@@ -144,7 +144,7 @@ func (s *branchSource) moment() (time.Time, error) {
 
 // nothingMatches returns the error for an expression that no topic matches. It names some topics.
 func (s *branchSource) nothingMatches(ctx context.Context) error {
-	text := fmt.Sprintf("branch.topics=%s: no topic of %s has such a name",
+	text := fmt.Sprintf("branch.topics=%s: no topic of %s matches",
 		s.settings.String(config.BranchTopics), s.name)
 	cluster, err := s.client.ReadCluster(ctx)
 	if err != nil || len(cluster.Topics) == 0 {
@@ -167,8 +167,8 @@ func (s *branchSource) checkPoint(ctx context.Context, p *branch.Point, dir stri
 		return err
 	}
 	other := func(setting, value string) error {
-		return fmt.Errorf("%s=%s: %s has a branch of %s as of %s: name an empty directory in "+
-			"log.dirs for another branch", setting, value, dir, strings.Join(p.Source, ","), momentOf(p))
+		return fmt.Errorf("%s=%s: %s contains a branch of %s as of %s: set log.dirs to an empty directory "+
+			"for a new branch", setting, value, dir, strings.Join(p.Source, ","), momentOf(p))
 	}
 	// A duration counted from the first start, which nobody remembers.
 	_, notAgo := config.ParsePeriod(s.settings.String("branch.at"))

@@ -236,7 +236,7 @@ func (b *Broker) limitRegistration(ctx context.Context) (context.Context, contex
 		ms := b.settings.Int64("initial.broker.registration.timeout.ms")
 		limit := time.Duration(ms) * time.Millisecond
 		ctx, end = context.WithTimeoutCause(ctx, limit,
-			fmt.Errorf("no cluster after %v (initial.broker.registration.timeout.ms)", limit))
+			fmt.Errorf("could not join a cluster within %v (initial.broker.registration.timeout.ms)", limit))
 	}
 	ctx, b.abortStart = context.WithCancelCause(ctx)
 	abort := b.abortStart
@@ -462,16 +462,16 @@ func (b *Broker) stopAfterFault() {
 		return
 	case <-b.node.Done(): // the metadata could not be written
 		if err := b.node.Err(); err != nil {
-			b.fail(fmt.Errorf("the metadata failed: %w", err))
+			b.fail(fmt.Errorf("metadata failure: %w", err))
 		}
 	case <-b.failed.Done():
 	}
 	select {
 	case <-b.closed:
 	case <-b.failed.Done():
-		b.log.Error("the broker stops", "error", context.Cause(b.failed).Error())
+		b.log.Error("stopping the broker", "error", context.Cause(b.failed).Error())
 		if err := b.Close(); err != nil {
-			b.log.Warn("an error while stopping", "error", err.Error())
+			b.log.Warn("error during shutdown", "error", err.Error())
 		}
 	}
 }

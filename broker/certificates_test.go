@@ -35,8 +35,8 @@ func TestCertificatesThatGoRefuses(t *testing.T) {
 		{"odd-negative-serial.pem", "x509negativeserial=0", "negative serial number"},
 		{"odd-negative-serial.pem", "x509negativeserial=1", ""}, // as in the weir command
 		{"odd-uri.pem", "x509negativeserial=0", "cannot parse URI"},
-		{"odd-sha1.pem", "x509negativeserial=0", "a signature with SHA-1"},
-		{"key-RSA.pem", "x509negativeserial=0", "no authority in ssl.truststore.location has signed"},
+		{"odd-sha1.pem", "x509negativeserial=0", "is signed with SHA-1"},
+		{"key-RSA.pem", "x509negativeserial=0", "is not signed by a CA in ssl.truststore.location"},
 	} {
 		t.Setenv("GODEBUG", client.godebug)
 		before := len(log.String())

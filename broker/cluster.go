@@ -173,13 +173,13 @@ func (c *Cluster) Wait(ctx context.Context) error {
 	}
 	for _, b := range running {
 		if err := b.node.WaitImage(ctx, newest); err != nil {
-			return fmt.Errorf("broker %d does not have the newest metadata yet: %w", b.NodeID(), err)
+			return fmt.Errorf("broker %d does not have the latest metadata yet: %w", b.NodeID(), err)
 		}
 		for !b.knowsAll(running) {
 			select {
 			case <-t.C:
 			case <-ctx.Done():
-				return fmt.Errorf("broker %d does not know all %d brokers yet: %w", b.NodeID(),
+				return fmt.Errorf("broker %d has not discovered all %d brokers yet: %w", b.NodeID(),
 					len(running), ctx.Err())
 			}
 		}

@@ -50,7 +50,7 @@ func TestTombstoneWaitsForAbsentReplica(t *testing.T) {
 	log.mu.Lock()
 	text := log.text.String()
 	log.mu.Unlock()
-	if n := strings.Count(text, "compaction keeps expired tombstones"); n != 2 || !strings.Contains(text, "replicas=[3]") {
+	if n := strings.Count(text, "compaction retains expired tombstones"); n != 2 || !strings.Contains(text, "replicas=[3]") {
 		t.Errorf("the absent replica is logged %d times, want once by each other replica:\n%s", n, text)
 	}
 	if err := c.Restart(testwait.Context(t), 3); err != nil {

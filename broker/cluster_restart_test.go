@@ -40,7 +40,7 @@ func TestRestartKeepsLogsOfNewTopics(t *testing.T) {
 	}
 	log.mu.Lock()
 	defer log.mu.Unlock()
-	if text := log.text.String(); strings.Contains(text, "removed a log") {
+	if text := log.text.String(); strings.Contains(text, "removed a stray log") {
 		t.Error("a log was removed")
 	}
 }

@@ -415,7 +415,7 @@ func TestRubbishOnTheClustersPort(t *testing.T) {
 		text = strings.Join(log.troubles(0), "")
 		return strings.Contains(text, "dropped a packet")
 	})
-	streams, lost := strings.Count(text, "a stream of another node was refused"), strings.Count(text, "dropped a packet that does not belong to this cluster")
+	streams, lost := strings.Count(text, "rejected a stream from another node"), strings.Count(text, "dropped a packet that does not belong to this cluster")
 	clients := strings.Count(text, "connection closed")
 	if streams == 0 || streams > 20 || lost != 1 || clients != 1 {
 		t.Errorf("%d lines about streams, %d about packets, %d about clients:\n%s", streams, lost, clients, text)

@@ -86,7 +86,7 @@ func TestDeadVoterIsReplaced(t *testing.T) {
 	awaitVoters(t, c.Broker(1), func(voters []int32) bool { return len(voters) == 3 && !slices.Contains(voters, dead) })
 	log.mu.Lock()
 	defer log.mu.Unlock()
-	if !strings.Contains(log.text.String(), "it has been dead for longer than") {
+	if !strings.Contains(log.text.String(), "it has been offline for longer than") {
 		t.Error("the log lacks the reason")
 	}
 }

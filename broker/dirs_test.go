@@ -97,7 +97,7 @@ func TestKafkasDirectory(t *testing.T) {
 	put("meta.properties", ids)
 	put("bootstrap.checkpoint", "")
 	put("t-0/partition.metadata", "version: 0\ntopic_id: Y8xl7J4WRK-jCsWqWmOAqw")
-	refusal := dir + " has partitions of Apache Kafka, and __cluster_metadata-0 is not there"
+	refusal := dir + " contains Apache Kafka partitions, but __cluster_metadata-0 is missing"
 	refused := func(what, setting string, want ...string) {
 		t.Helper()
 		before := contents(t, dir)
@@ -169,7 +169,7 @@ func TestNewerData(t *testing.T) {
 			t.Fatal(err)
 		}
 		before := contents(t, dir)
-		startsNot(t, newer.file, "log.dirs="+dir, dir, "a newer version of Weir wrote")
+		startsNot(t, newer.file, "log.dirs="+dir, dir, "was written by a newer version of Weir")
 		if after := contents(t, dir); !maps.Equal(before, after) {
 			t.Errorf("%s: the directory had %q and has %q", newer.file, before, after)
 		}

@@ -121,11 +121,11 @@ func (b *Broker) openStored(
 	}
 	dir := b.dirs.MetadataDir()
 	if !b.dirs.HasMetadata() && b.kafka != nil {
-		return nil, fmt.Errorf("%s has only data of Apache Kafka: start the broker on it first",
+		return nil, fmt.Errorf("%s contains only Apache Kafka data: start the broker on it first",
 			b.settings.LogDirs()[0])
 	}
 	if !b.dirs.HasMetadata() {
-		return nil, fmt.Errorf("%s has no data of a broker: name its directory with --set log.dirs=", dir)
+		return nil, fmt.Errorf("%s contains no broker data: specify the data directory with --set log.dirs=", dir)
 	}
 	if unfinished, err := b.dirs.ResetUnfinished(); err != nil || unfinished {
 		return nil, errors.Join(err, errors.New("a reset was interrupted: start the broker, and stop it again"))
@@ -224,7 +224,7 @@ func (x *exporter) export(ctx context.Context) (*Exported, error) {
 	jobs, sizes := x.findJobs()
 	for _, d := range x.directories {
 		if space, err := b.cfg.FS.Statfs(d.Path()); err == nil && space.Usable < sizes[d] {
-			return nil, fmt.Errorf("the export needs %d MB in %s, and %d MB are free", (sizes[d]+1e6-1)/1e6,
+			return nil, fmt.Errorf("the export needs %d MB in %s, but only %d MB are free", (sizes[d]+1e6-1)/1e6,
 				d.Path(), space.Usable/1e6)
 		}
 	}

@@ -60,7 +60,7 @@ func TestExportFindsAllLogs(t *testing.T) {
 		}
 	}
 	fillAndStop(t, "t", both)
-	fails("a directory is not named", "name it in log.dirs", "log.dirs="+a)
+	fails("a directory is not named", "add it to log.dirs", "log.dirs="+a)
 	unmounted := t.TempDir()
 	fails("a disk is not mounted", "mount its disk", "log.dirs="+a+","+unmounted)
 	if entries, _ := os.ReadDir(unmounted); len(entries) > 0 {

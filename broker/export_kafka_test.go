@@ -67,7 +67,7 @@ func TestExport(t *testing.T) {
 		t.Errorf("%d records up to offset %d", records, next)
 	}
 	_, err = (broker.Config{Settings: settings("log.dirs=" + folder)}).Export(t.Context(), broker.Export{Directory: folder})
-	if err == nil || !strings.Contains(err.Error(), "has no data of a broker") {
+	if err == nil || !strings.Contains(err.Error(), "contains no broker data") {
 		t.Errorf("error %v for a folder without data", err)
 	}
 }

@@ -77,14 +77,14 @@ func (b *Broker) health() nodehealth.Report {
 func (b *Broker) CheckReady() error {
 	select {
 	case <-b.ctx.Done():
-		return errors.New("the broker stops")
+		return errors.New("the broker is shutting down")
 	default:
 	}
 	if h := b.health(); len(h.Dirs) > 0 {
 		return errors.New(h.String())
 	}
 	if b.outdated.Load() {
-		return errors.New("the node does not get the metadata of the cluster")
+		return errors.New("the node is not receiving the cluster metadata")
 	}
 	if _, _, ok := b.node.Leader(); !ok {
 		return errors.New("the cluster has no active controller")
@@ -99,7 +99,7 @@ func (b *Broker) CheckReady() error {
 	case self.Fenced:
 		return fmt.Errorf("broker %d is fenced", b.nodeID)
 	case self.ShuttingDown:
-		return errors.New("the broker stops")
+		return errors.New("the broker is shutting down")
 	}
 	for _, d := range b.replicas.Dirs(false) {
 		if d.Code == 0 {

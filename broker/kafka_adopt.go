@@ -30,8 +30,8 @@ func (c Config) RemoveKafkaData(confirm func(KafkaFiles) bool) (err error) {
 		return err
 	}
 	if b.kafka == nil {
-		return fmt.Errorf("%s has no data of Apache Kafka that a broker has continued: name its directory "+
-			"with --set log.dirs=", b.settings.LogDirs()[0])
+		return fmt.Errorf("%s contains no Apache Kafka data that Weir has taken over: specify the data "+
+			"directory with --set log.dirs=", b.settings.LogDirs()[0])
 	}
 	logs, err := b.replicas.Stored(img)
 	if err != nil {

@@ -86,13 +86,13 @@ func (b *Broker) agreeOnKafka(ctx context.Context) error {
 		}
 		if now := b.cfg.Now(); now.Sub(noted) > agreementNote {
 			noted = now
-			b.log.Info("waiting for the other nodes before the cluster is founded", "missing", x.missing(),
+			b.log.Info("waiting for the other nodes before bootstrapping the cluster", "missing", x.missing(),
 				"hint", x.hint())
 		}
 		select {
 		case <-time.After(agreementPause):
 		case <-ctx.Done():
-			return fmt.Errorf("no answer from %s; %s: %w", x.missing(), x.hint(), context.Cause(ctx))
+			return fmt.Errorf("no response from %s; %s: %w", x.missing(), x.hint(), context.Cause(ctx))
 		}
 	}
 }
@@ -106,8 +106,8 @@ func (x *agreement) hint() string {
 }
 
 // allNodesHint is for a node with Kafka's data that waits for others. They may still run Kafka.
-const allNodesHint = "the cluster has data of Apache Kafka, and cannot move one node at a time: stop Kafka " +
-	"on all nodes, and start Weir on all of them"
+const allNodesHint = "the cluster has Apache Kafka data and cannot migrate one node at a time: stop Kafka on " +
+	"all nodes, then start Weir on all of them"
 
 // askNodes asks the nodes that have not answered yet.
 func (x *agreement) askNodes(ctx context.Context, seeds []string) {
@@ -211,15 +211,16 @@ func (x *agreement) joinMembers(members []int32, seeds []string) (done bool, err
 	case len(x.answers) < len(seeds):
 		return false, nil
 	}
-	return false, fmt.Errorf("most nodes have data of Apache Kafka to continue, but the nodes %v already have "+
-		"data of Weir: stop all nodes, and remove the folder __cluster_metadata-9 in log.dirs on these", members)
+	return false, fmt.Errorf("most nodes have Apache Kafka data to take over, but nodes %v already have Weir "+
+		"data: stop all nodes, and remove the directory __cluster_metadata-9 from log.dirs on "+
+		"those nodes", members)
 }
 
 // useCluster gives a node without data of Kafka the cluster id of the others.
 func (b *Broker) useCluster(id string) error {
 	if b.clusterID != "" {
-		return fmt.Errorf("this node has no data of Apache Kafka, and is to found cluster %s. The others have "+
-			"data of cluster %s: list the controllers in controller.quorum.voters", b.clusterID, id)
+		return fmt.Errorf("this node has no Apache Kafka data and would bootstrap cluster %s, but the others "+
+			"have data of cluster %s: list the controllers in controller.quorum.voters", b.clusterID, id)
 	}
 	b.clusterID = id
 	b.calls.SetCluster(id, b.nodeID)
@@ -272,7 +273,7 @@ func checkReports(all []*kafkadata.Report) (cluster string, err error) {
 		}
 		nodes[r.Node] = true
 		if cluster != "" && r.Cluster != "" && r.Cluster != cluster {
-			return "", fmt.Errorf("the nodes have data of different clusters of Apache Kafka: %s, and %s on node %d",
+			return "", fmt.Errorf("the nodes have data from different Apache Kafka clusters: %s, and %s on node %d",
 				cluster, r.Cluster, r.Node)
 		}
 		if r.Cluster != "" {
@@ -295,5 +296,5 @@ func (x *agreement) readMetadata(ctx context.Context, latest *kafkadata.Report) 
 		err := x.b.calls.Call(ctx, address, rpc.KafkaData, kafkaQuestion{Metadata: true}, &answer)
 		return answer.Metadata, err
 	}
-	return nil, errors.New("no node has the metadata of Apache Kafka")
+	return nil, errors.New("no node has Apache Kafka's metadata")
 }

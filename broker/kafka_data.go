@@ -95,8 +95,8 @@ func (b *Broker) openKafka(ctx context.Context, founding *bootstrap.Founding) er
 	}
 	for _, key := range []string{"fixtures", "branch", config.Follow} {
 		if b.settings.String(key) != "" {
-			return fmt.Errorf("%s=%s: %s has data of Apache Kafka, which this broker continues: name an "+
-				"empty directory in log.dirs", key, b.settings.String(key), b.settings.LogDirs()[0])
+			return fmt.Errorf("%s=%s: %s contains Apache Kafka data, which this broker takes over: set "+
+				"log.dirs to an empty directory", key, b.settings.String(key), b.settings.LogDirs()[0])
 		}
 	}
 	switch {
@@ -160,7 +160,7 @@ func (b *Broker) countKafkaRecords(topic string) (source string, all, here int64
 		return "", 0, 0
 	}
 	if all, here = b.kafka.CountRecords(t.ID); all > 0 {
-		source = "the files of Apache Kafka"
+		source = "Apache Kafka's segments"
 	}
 	return source, all, here
 }

@@ -36,7 +36,7 @@ var ErrPassword = login.ErrPassword
 func (l *Local) LogIn(listener, name, password, host string) (*User, error) {
 	rules := l.broker.logins.Listener(listener)
 	if rules == nil || !rules.HasSASL() {
-		return nil, fmt.Errorf("clients of the listener %s do not log in with a password", listener)
+		return nil, fmt.Errorf("listener %s does not use password authentication", listener)
 	}
 	who, err := rules.CheckPassword(name, password)
 	if err != nil {

@@ -65,7 +65,7 @@ func TestLogsHoldNoSecrets(t *testing.T) {
 		}
 	}
 	eventually(t, "the log has the refused login", func() bool { // the client hears of it first
-		return strings.Contains(log.String(), "login refused")
+		return strings.Contains(log.String(), "authentication failed")
 	})
 	if text := log.String(); strings.Contains(text, "hush") {
 		t.Errorf("the log has a secret:\n%s", text)

@@ -118,9 +118,9 @@ func (b *Broker) startNode(founding *bootstrap.Founding) (*raft.Node, error) {
 		Rand:      randomSource{b.cfg.Rand},
 	})
 	if errors.Is(err, raft.ErrTooNew) {
-		return nil, fmt.Errorf("a newer version of Weir wrote the data in %s, which this version "+
-			"cannot read and has not changed: start the newer version again, or use an empty "+
-			"directory or volume (%w)", dir, err)
+		return nil, fmt.Errorf("the data in %s was written by a newer version of Weir; this version cannot "+
+			"read it and has not changed it: start the newer version again, or use an empty directory or "+
+			"volume (%w)", dir, err)
 	}
 	if err != nil {
 		return nil, err // it names the directory
@@ -144,7 +144,7 @@ func (b *Broker) waitForMetadata(ctx context.Context) error {
 	}
 	img := b.node.Image()
 	if b.clusterID != "" && img.ClusterID != b.clusterID {
-		return fmt.Errorf("metadata in %s belongs to cluster %s, this broker to %s", dir,
+		return fmt.Errorf("metadata in %s belongs to cluster %s, but this broker belongs to %s", dir,
 			img.ClusterID, b.clusterID)
 	}
 	b.clusterID = img.ClusterID
@@ -154,8 +154,8 @@ func (b *Broker) waitForMetadata(ctx context.Context) error {
 		return err
 	}
 	if f, level, bad := img.TooNew(); bad {
-		return fmt.Errorf("metadata in %s is of a newer version: feature %s is at level %d, this "+
-			"binary serves %d to %d", dir, f.Name, level, f.Min, f.Max)
+		return fmt.Errorf("metadata in %s is from a newer version: feature %s is at level %d, but this "+
+			"version supports %d to %d", dir, f.Name, level, f.Min, f.Max)
 	}
 	warnMinISR(b.log, b.settings, img)
 	if b.tiered == nil && b.settings.HasRole("broker") {
@@ -199,7 +199,7 @@ func (b *Broker) connectMetadata() {
 			if b.branched == nil {
 				return ""
 			}
-			return "this broker is a branch of another cluster, and a branch is a single broker"
+			return "this broker is a branch of another cluster, and a branch can have only one broker"
 		},
 		Sick: func() bool {
 			return slices.ContainsFunc(b.health().Dirs, func(d nodehealth.Dir) bool {
@@ -250,10 +250,10 @@ func (b *Broker) startClusterParts() {
 // or current again. Meanwhile the broker is fenced, so that others lead its partitions.
 func (b *Broker) setOutdated(outdated bool) {
 	if outdated {
-		b.log.Warn("this node does not get the metadata of the cluster; it closes the connections " +
-			"of clients, so that they use other brokers")
+		b.log.Warn("this node is not receiving the cluster metadata; closing client connections so that " +
+			"clients use other brokers")
 	} else {
-		b.log.Info("this node has the metadata of the cluster again, and serves clients")
+		b.log.Info("this node is receiving the cluster metadata again and serving clients")
 	}
 	b.outdated.Store(outdated)
 	b.server.SetOutdated(outdated)
@@ -294,7 +294,7 @@ func describeSearched(addresses []string) string {
 		return ""
 	}
 	slices.Sort(addresses)
-	return fmt.Sprintf(" at %s (if a node has moved, name its new address in cluster.join)",
+	return fmt.Sprintf(" at %s (if a node has moved, add its new address to cluster.join)",
 		strings.Join(slices.Compact(addresses), ", "))
 }
 

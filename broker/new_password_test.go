@@ -112,7 +112,7 @@ func TestNewPasswordOfNodes(t *testing.T) {
 	if _, err := start(5*time.Second, dirs[2], "old", "cluster.join="+nodes[0].Addr()); err == nil {
 		t.Error("a node starts again with the old password")
 	}
-	if text := log.String(); !strings.Contains(text, "refuse the password of this node: change it in "+setting) {
+	if text := log.String(); !strings.Contains(text, "reject this node's password: change it in "+setting) {
 		t.Errorf("the node does not say where to change the password:\n%s", text)
 	}
 	for i := range slices.Backward(nodes) {

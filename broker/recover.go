@@ -64,7 +64,7 @@ func (c Config) Recover(ctx context.Context, confirm func(Recovery) error) (err 
 		return err
 	}
 	if !reflect.DeepEqual(plan.Recovery, asked.Recovery) {
-		return errors.New("nodes have started or stopped meanwhile, so nothing was changed: run the command again")
+		return errors.New("nodes started or stopped in the meantime, so nothing was changed: run the command again")
 	}
 	// The generation comes first: with the new metadata but without it, this node would lead old nodes.
 	if err := plan.next.Save(b.dirs.MetadataPath()); err != nil {
@@ -127,7 +127,8 @@ func (b *Broker) planRecovery(ctx context.Context, self quorum.Remains) (*recove
 		return nil, fmt.Errorf("metadata of node %d: %w", inventory.Best.Node, err)
 	}
 	if img.ClusterID != b.clusterID {
-		return nil, fmt.Errorf("the metadata of node %d is not that of cluster %s", inventory.Best.Node, b.clusterID)
+		return nil, fmt.Errorf("the metadata of node %d does not belong to cluster %s",
+			inventory.Best.Node, b.clusterID)
 	}
 	if old := img.Broker(b.nodeID); old != nil && b.settings.HasRole("broker") &&
 		!slices.ContainsFunc(b.dirs.Logs(), func(d replica.DirConfig) bool { return slices.Contains(old.LogDirs, d.ID) }) {

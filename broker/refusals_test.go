@@ -170,7 +170,7 @@ func TestJoinOfAnotherVersion(t *testing.T) {
 	c, _ := startCluster(t, 1)
 	other := serveStreams(t, otherVersion)
 	err := startOne(t, t.TempDir(), "cluster.join="+other)
-	if err == nil || !strings.Contains(err.Error(), "not let into the cluster of "+other) || !strings.Contains(err.Error(), "uses stream version 2, this node uses version 1") {
+	if err == nil || !strings.Contains(err.Error(), "cannot join the cluster of "+other) || !strings.Contains(err.Error(), "uses stream version 2, this node uses version 1") {
 		t.Errorf("it hears %v", err)
 	}
 	if c.Broker(1).MayFound(t.Context(), other) {

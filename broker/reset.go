@@ -48,8 +48,8 @@ func (s *initialState) readFixtures(settings *config.Static, now time.Time, log 
 	}
 	s.fixtures = set
 	if set.ACLs && settings.String("authorizer.class.name") == "" {
-		log.Warn("the fixtures have access control entries, but every client may do "+
-			"everything: authorizer.class.name is not set", "fixtures", s.dir)
+		log.Warn("the fixtures contain ACLs, but they are not enforced: authorizer.class.name is "+
+			"not set", "fixtures", s.dir)
 	}
 	return nil
 }
@@ -101,7 +101,7 @@ func (b *Broker) ResetWith(ctx context.Context, options ResetOptions) error {
 		return fmt.Errorf("reset: %w", err)
 	}
 	if b.kafka != nil {
-		return errors.New("reset: this broker continues the data of Apache Kafka, and is no broker for tests")
+		return errors.New("reset: this broker has taken over Apache Kafka's data and is not a test broker")
 	}
 	if err := b.dirs.BeginReset(); err != nil {
 		return fmt.Errorf("reset: %w", err)
@@ -200,11 +200,10 @@ func (b *Broker) planInitialState(founding *bootstrap.Founding) error {
 		return errors.New("remote.restore.cluster: the first broker must start alone; others can join it later")
 	}
 	if b.branched != nil {
-		return errors.New("branch: a branch is a single broker, and the settings name other nodes")
+		return errors.New("branch: a branch can have only one broker, but the configuration lists other nodes")
 	}
 	if b.cfg.peers == nil { // otherwise the first broker has loaded them
-		b.log.Warn("this node does not load its fixtures, because only a broker that starts a new " +
-			"cluster alone does that")
+		b.log.Warn("not loading the fixtures: only a broker that bootstraps a new cluster alone loads them")
 	}
 	return nil
 }

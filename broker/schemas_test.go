@@ -131,7 +131,7 @@ func TestSchemaIDs(t *testing.T) {
 		for value, why := range map[string]string{
 			"text":    "The value does not begin with a schema id",
 			misplaced: "is not registered under the subject shop-value",
-			unknown:   "which no subject of the schema registry has",
+			unknown:   "which is not registered under any subject",
 		} {
 			r := produceChecked(t, nc, batchOfValues(codec, good, value), "shop", "free")
 			if protocol.Code(r[0].ErrorCode) != protocol.InvalidRecord || len(r[0].ErrorRecords) != 1 || r[0].ErrorRecords[0].RelativeOffset != 1 ||
@@ -199,7 +199,7 @@ func TestSilentSchemaRegistry(t *testing.T) {
 		t.Errorf("another connection: %+v", r[0])
 	}
 	r := <-results
-	if protocol.Code(r.ErrorCode) != protocol.NotEnoughReplicas || !strings.Contains(*r.ErrorMessage, "the schema registry has not answered yet") {
+	if protocol.Code(r.ErrorCode) != protocol.NotEnoughReplicas || !strings.Contains(*r.ErrorMessage, "the schema registry has not responded yet") {
 		t.Errorf("%+v", r)
 	}
 	close(registry.answer)

@@ -34,7 +34,7 @@ func ReadClusterStatusFrom(ctx context.Context, b Requester) (*ClusterStatus, er
 func (b *Broker) nodeReport() status.NodeReport {
 	r := status.NodeReport{Version: b.cfg.Version}
 	if !b.started.Load() {
-		r.NotReady = "the broker starts"
+		r.NotReady = "the broker is starting"
 		return r
 	}
 	r.Health = b.health()

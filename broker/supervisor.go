@@ -219,7 +219,7 @@ func (s *supervisor) suspend(ids []int32, crash bool) (hasMajority bool, err err
 }
 
 func (s *supervisor) stopBroker(b *Broker, crash bool) (err error) {
-	b.log.Info("the control API stops the broker", "crash", crash)
+	b.log.Info("stopping the broker at the request of the control API", "crash", crash)
 	if crash {
 		b.hasCrashed.Store(true)
 		for _, l := range b.listeners {
@@ -323,7 +323,7 @@ func (s *supervisor) restart(ctx context.Context, n *supervised, old *Broker, r 
 	defer s.mu.Unlock()
 	n.start = nil
 	if r.err == nil && n.broker.Addr() != old.Addr() {
-		r.err = fmt.Errorf("broker %d now has the address %s, because another socket has taken %s", old.nodeID,
+		r.err = fmt.Errorf("broker %d now listens on %s, because %s is in use by another socket", old.nodeID,
 			n.broker.Addr(), old.Addr())
 	}
 	if r.err != nil && ctx.Err() != nil {

@@ -29,13 +29,14 @@ func (b *Broker) reportOtherFolders(ctx context.Context) {
 	}
 	img, err := b.newestMetadata(ctx)
 	if err != nil {
-		b.log.Warn("it is unknown whether all brokers share the folder of tiered storage", "error", err)
+		b.log.Warn("cannot verify that all brokers share the tiered storage directory", "error", err)
 		return
 	}
 	for _, other := range img.Brokers() {
 		if other.ID != b.nodeID && img.Active(other.ID) && b.tierFolder.Lacks(other.LogDirs) {
-			b.log.Error("another broker does not share the folder of tiered storage, so each lacks the records of the "+
-				"other: use a disk that all brokers share, or S3", "folder", b.tierFolder.String(), "broker", other.ID)
+			b.log.Error("another broker does not share the tiered storage directory, so neither can read the other's "+
+				"remote records: use a disk that all brokers share, "+
+				"or S3", "folder", b.tierFolder.String(), "broker", other.ID)
 		}
 	}
 }

@@ -77,7 +77,7 @@ func TestFolderOfEachBroker(t *testing.T) {
 			}
 			return quickStart(filepath.Join(shared, fmt.Sprint("broker-", id)))
 		}})
-		said := strings.Count(strings.Join(log.troubles(0), ""), "does not share the folder")
+		said := strings.Count(strings.Join(log.troubles(0), ""), "does not share the tiered storage directory")
 		if isShared && said > 0 || !isShared && said < 3 { // one line for each pair at least
 			t.Errorf("shared: %v, but the log says %d times that it is not", isShared, said)
 		}

@@ -64,8 +64,8 @@ func (b *Broker) openTieredStorage() error {
 func reportTieredTopics(log *slog.Logger, img *controller.Image) {
 	for t := range img.Topics() {
 		if tier.IsTiered(img, t) {
-			log.Error("a topic uses tiered storage, but this broker does not, so consumers miss its older records: "+
-				"set remote.log.storage.system.enable=true and the settings of the store", "topic", t.Name)
+			log.Error("a topic uses tiered storage, but this broker does not, so consumers miss its remote "+
+				"records: set remote.log.storage.system.enable=true and configure the object store", "topic", t.Name)
 		}
 	}
 }
@@ -79,7 +79,7 @@ func (b *Broker) newestMetadata(ctx context.Context) (*controller.Image, error) 
 	q := kmsg.NewPtrListPartitionReassignmentsRequest()
 	q.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{}
 	if _, err := b.controller.Submit(ctx, q); err != nil {
-		return nil, fmt.Errorf("the active controller does not answer: %w", err)
+		return nil, fmt.Errorf("the active controller does not respond: %w", err)
 	}
 	return b.node.Image(), nil
 }
@@ -97,12 +97,12 @@ func (b *Broker) planRestore() error {
 		return err
 	}
 	if b.tiered == nil {
-		return fmt.Errorf("%s=%s: set remote.log.storage.system.enable=true, and name the bucket", key, cluster)
+		return fmt.Errorf("%s=%s: set remote.log.storage.system.enable=true, and specify the bucket", key, cluster)
 	}
 	if b.restored, err = b.tiered.Restore(cluster); err != nil {
 		return fmt.Errorf("%s: %w", key, err)
 	}
-	b.log.Info("the topics of another cluster are restored from tiered storage", "cluster", cluster,
+	b.log.Info("restoring the topics of another cluster from tiered storage", "cluster", cluster,
 		"topics", len(b.restored.Branched))
 	return nil
 }
@@ -114,6 +114,6 @@ func (b *Broker) saveRestored() {
 		return
 	}
 	if err := b.tiered.SaveRestored(b.node.Image()); err != nil {
-		b.log.Error("the restored topics are not described in tiered storage yet", "error", err)
+		b.log.Error("the manifests of the restored topics are not in tiered storage yet", "error", err)
 	}
 }

@@ -124,8 +124,8 @@ func TestSecuredBadInput(t *testing.T) {
 		t.Errorf("a good client: %v", err)
 	}
 	for _, want := range []string{
-		"the client sent Metadata and has not logged in", "SaslAuthenticate in the wrong place", "SaslHandshake in the wrong place", "wants the SASL mechanism",
-		"sasl.server.max.receive.size", "does not speak TLS", "the certificate of the client",
+		"the client sent Metadata before authenticating", "unexpected SaslAuthenticate request", "unexpected SaslHandshake request", "requested SASL mechanism",
+		"sasl.server.max.receive.size", "does not use TLS", "client certificate",
 	} {
 		if !strings.Contains(b.Log(), want) {
 			t.Errorf("the log lacks %q", want)

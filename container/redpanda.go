@@ -48,9 +48,8 @@ func ofRedpanda(name string) (config.Source, error) {
 	var listeners, advertised, all []string
 	for _, e := range file.Redpanda.Listeners {
 		if e.Method != "" && e.Method != "none" {
-			return config.Source{}, fmt.Errorf("%s: the listener %s has authentication_method: "+
-				"%s, and this image only knows none: set up logins with the variables of "+
-				"Kafka's images",
+			return config.Source{}, fmt.Errorf("%s: listener %s has authentication_method: %s, but this "+
+				"image supports only none: configure authentication with the variables of Kafka's images",
 				name, e.Name, e.Method)
 		}
 		listeners = append(listeners, e.String())

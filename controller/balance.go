@@ -172,7 +172,7 @@ func (c *Controller) finishMoves(m *Image) (records []Record) {
 		}
 		k.set(t.ID, ownKey, n, false)
 		if rec, _ := e.electLeader(t, t.Name, n, electPreferred); rec != nil {
-			c.because("a move has changed the preferred leader")
+			c.because("a reassignment changed the preferred leader")
 			if records = append(records, rec); len(records) == maxElections {
 				break
 			}

@@ -148,7 +148,7 @@ func checkLeaving(m *Image, q *kmsg.AlterPartitionAssignmentsRequest, command *b
 	if len(q.Topics) > 0 || len(command.Remove) > 0 && len(command.Keep) > 0 ||
 		len(command.Remove)+len(command.Keep) > maxElections {
 		return outcome{protocol.InvalidRequest, "A request either removes brokers, keeps brokers, or reassigns " +
-			"partitions, and names at most " + strconv.Itoa(maxElections) + " brokers."}
+			"partitions, and lists at most " + strconv.Itoa(maxElections) + " brokers."}
 	}
 	if len(command.Remove) == 0 {
 		return outcome{}

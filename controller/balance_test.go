@@ -234,7 +234,7 @@ func TestOutagePausesRepair(t *testing.T) {
 	for _, c := range []struct {
 		brokers int32
 		want    string
-	}{{6, "2 of 6 brokers are down"}, {7, "all brokers of rack a are down"}} {
+	}{{6, "2 of 6 brokers are offline"}, {7, "all brokers of rack a are offline"}} {
 		b := newBalancing(t, "auto", 0)
 		b.racks[1], b.racks[2] = "a", "a"
 		for id := range c.brokers {
@@ -442,7 +442,7 @@ func TestOlderBrokerStopsBalancing(t *testing.T) {
 	q.Features = slices.DeleteFunc(q.Features, func(f kmsg.BrokerRegistrationRequestFeature) bool { return f.Name == BalanceVersion })
 	b.handle(q)
 	b.run(10 * time.Minute)
-	b.wantWaiting("broker 2 runs a version without balancing")
+	b.wantWaiting("broker 2 runs a version that does not support balancing")
 	if code := b.tryCommand(balance.Command{Remove: []int32{1}}); code != protocol.UnsupportedVersion {
 		t.Errorf("removal: %v", code)
 	}

@@ -55,12 +55,12 @@ func (c *Controller) whyWaiting(in Input, brokers []balance.Broker) string {
 	for t := range m.Topics() {
 		for n, p := range t.Partitions {
 			if p.isReassigning() && isForeignMove(m, t, int32(n)) {
-				return fmt.Sprintf("a client's reassignment of %s-%d is running", t.Name, n)
+				return fmt.Sprintf("a client's reassignment of %s-%d is in progress", t.Name, n)
 			}
 		}
 	}
 	if d := left("cluster.balance.stable.ms", in.SteadyMs-c.balancer.changedMs); d > 0 {
-		return fmt.Sprintf("the membership has to stay unchanged for another %v", inWords(d))
+		return fmt.Sprintf("the membership must stay unchanged for another %v", inWords(d))
 	}
 	if at := c.balancer.commandMs; at != 0 && left("cluster.balance.interval.ms", in.SteadyMs-at) > 0 {
 		return "a command is moving replicas"
@@ -86,7 +86,7 @@ func (c *Controller) whyUnplannable(m *Image) string {
 func olderBroker(m *Image) string {
 	for _, b := range m.brokers {
 		if _, ok := b.feature(BalanceVersion); !ok && !b.Fenced {
-			return fmt.Sprintf("broker %d runs a version without balancing", b.ID)
+			return fmt.Sprintf("broker %d runs a version that does not support balancing", b.ID)
 		}
 	}
 	return ""
@@ -114,11 +114,11 @@ func outage(m *Image, brokers []balance.Broker) string {
 		}
 	}
 	if allDown >= 2 && 3*allDown >= total {
-		return fmt.Sprintf("%d of %d brokers are down", allDown, total)
+		return fmt.Sprintf("%d of %d brokers are offline", allDown, total)
 	}
 	for _, b := range brokers {
 		if b.Rack != "" && down[b.Rack] >= 2 && down[b.Rack] == all[b.Rack] {
-			return "all brokers of rack " + b.Rack + " are down"
+			return "all brokers of rack " + b.Rack + " are offline"
 		}
 	}
 	return ""

@@ -137,7 +137,7 @@ func (r *reader) fail(what string) {
 
 func (r *reader) next(n int) []byte {
 	if n > len(r.b) {
-		r.fail("cut short")
+		r.fail("truncated")
 		return nil
 	}
 	v := r.b[:n]

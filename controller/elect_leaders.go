@@ -188,7 +188,7 @@ func (u *upkeep) nextRoundMs() int64 {
 func (c *Controller) runUpkeep(in Input) []Record {
 	u := &c.upkeep
 	if name := c.topicToGrow(in.Image); name != "" {
-		c.because("an internal topic gets more replicas")
+		c.because("the replication factor of an internal topic is being increased")
 		return c.growTopic(in.Image, name)
 	}
 	switch {

@@ -49,7 +49,7 @@ func (c *Controller) alterReassignments(
 			case seen[partition]:
 				o = outcome{
 					protocol.InvalidRequest,
-					"Partition " + a.Topic + ":" + decimal(want.Partition) + " is named twice.",
+					"Partition " + a.Topic + ":" + decimal(want.Partition) + " is listed twice.",
 				}
 			case want.Replicas == nil:
 				rec, o = cancelReassignment(in.Image, base, topic, want.Partition)
@@ -92,7 +92,7 @@ func (p *Partition) IsReplacing() bool {
 func checkOwnMove(m *Image, t *Topic, id int32, want []int32, sameFactor bool) outcome {
 	p := t.Partitions[id]
 	if p.isReassigning() && isForeignMove(m, t, id) {
-		return outcome{protocol.ReassignmentInProgress, "A client's reassignment of the partition is running."}
+		return outcome{protocol.ReassignmentInProgress, "A client's reassignment of the partition is in progress."}
 	}
 	added := exclude(want, p.Replicas...)
 	switch {

@@ -26,7 +26,7 @@ func newSecurityGate(m *Image) securityGate {
 		if f, ok := b.feature(SecurityVersion); !ok || f.Max < 1 {
 			g.problem = outcome{
 				protocol.UnsupportedVersion,
-				fmt.Sprintf("Broker %d runs a version without ACLs, SCRAM credentials and "+
+				fmt.Sprintf("Broker %d runs a version that does not support ACLs, SCRAM credentials and "+
 					"delegation tokens. Upgrade it first.", b.ID),
 			}
 		}

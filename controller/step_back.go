@@ -200,7 +200,7 @@ func (c *Controller) stepBack(m *Image, b *Broker) (records []Record) {
 		}
 	}
 	if len(records) > 0 {
-		c.because("broker %d %s, and steps back", b.ID, worst)
+		c.because("broker %d %s, so healthy replicas take over", b.ID, worst)
 	}
 	return records
 }

@@ -33,7 +33,7 @@ func TestSickBrokerStepsBackAndReturns(t *testing.T) {
 		w := elrCluster(t)
 		w.report(0, w.sicknessAt(0, s))
 		w.want("t", 1, []int32{1, 2}, nil)
-		if want := "broker 0 " + s.String() + ", and steps back"; w.changes[0].Reason != want {
+		if want := "broker 0 " + s.String() + ", so healthy replicas take over"; w.changes[0].Reason != want {
 			t.Errorf("reason %q, want %q", w.changes[0].Reason, want)
 		}
 		if stays := slices.Contains(w.part(1).ISR, 0); stays != (s == damaged) {

@@ -14,7 +14,7 @@ var (
 	ErrLoading        = errors.New("the coordinator is loading")
 	ErrNotCoordinator = errors.New("this is not the coordinator")
 	ErrTimeout        = errors.New("the write was not committed in time")
-	ErrTooLarge       = errors.New("the records of one operation do not fit into a batch")
+	ErrTooLarge       = errors.New("the records of one operation do not fit in a batch")
 	ErrDamaged        = errors.New("the coordinator's log is damaged")
 	ErrFailed         = errors.New("the state machine failed")
 )

@@ -419,7 +419,7 @@ func (s *shard[M]) failAndReload(err error) {
 	if s.state != active {
 		return
 	}
-	s.runtime.log.Warn("the coordinator failed and will be loaded again", "partition", s.partition,
+	s.runtime.log.Warn("the coordinator failed and will be reloaded", "partition", s.partition,
 		"epoch", s.epoch, "error", err.Error())
 	s.dropMachine(err)
 	s.state = loading

@@ -290,7 +290,7 @@ func (m *Membership) joinMissing(ctx context.Context, aliases map[string]bool) {
 	}
 	n, err := m.serf.Join(seeds, true)
 	if n == 0 {
-		m.cfg.Logger.Debug("membership: no seed has answered yet", "seeds", seeds, "error", err)
+		m.cfg.Logger.Debug("membership: no seed node has responded yet", "seeds", seeds, "error", err)
 		return
 	}
 	m.announce("")

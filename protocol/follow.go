@@ -31,28 +31,28 @@ const SourceEnd = -1000
 func ExplainSource(code Code) string {
 	switch code {
 	case NetworkException, RequestTimedOut:
-		return "the source does not answer"
+		return "the source cluster does not respond"
 	case SaslAuthenticationFailed, UnsupportedSaslMechanism,
 		IllegalSaslState:
-		return "the source refuses the login"
+		return "authentication to the source cluster failed"
 	case TopicAuthorizationFailed, ClusterAuthorizationFailed:
-		return "the source does not allow READ on the topic"
+		return "the source cluster denies READ on the topic"
 	case UnknownTopicOrPartition, UnknownTopicID:
-		return "the source no longer has the topic"
+		return "the topic no longer exists in the source cluster"
 	case InconsistentTopicID:
-		return "the topic was deleted at the source, and another one created with its name"
+		return "the topic was deleted and recreated in the source cluster"
 	case OffsetOutOfRange:
-		return "the source has lost records that are here"
+		return "the source cluster has lost records that were already copied"
 	case BrokerNotAvailable, NotLeaderOrFollower:
-		return "the leader of the partition does not follow the source now"
+		return "the partition's leader is not currently following the source cluster"
 	case PolicyViolation:
 		return "the topic does not follow another cluster"
 	case FencedLeaderEpoch:
-		return "the source has higher leader epochs than this cluster"
+		return "the source cluster has higher leader epochs than this cluster"
 	case CorruptMessage:
-		return "the next records are corrupt at the source"
+		return "the next records are corrupt in the source cluster"
 	case LeaderNotAvailable:
-		return "the partition has no leader at the source"
+		return "the partition has no leader in the source cluster"
 	}
 	return "the error is " + code.String()
 }

@@ -60,8 +60,8 @@ func (v *Cluster) checkBrokerAddresses() error {
 			return invalidSetting("broker-addresses", "broker-addresses: %q has more than one *", b.Advertised)
 		}
 		if stars == 0 && strings.Contains(b.ConnectTo+b.ServerName, "*") {
-			return invalidSetting("broker-addresses", "broker-addresses: %q has no *, so none can stand in its "+
-				"other keys", b.Advertised)
+			return invalidSetting("broker-addresses", "broker-addresses: %q contains no *, so its other keys "+
+				"cannot use *", b.Advertised)
 		}
 		if b.ServerName != "" && v.UpstreamTLS == nil {
 			return invalidSetting("broker-addresses", "broker-addresses: server-name needs upstream-tls")

@@ -181,7 +181,7 @@ func (b *brokerConn) end(err error) {
 	closedEarly := len(lost) > 0 && (errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF))
 	invalid := errors.Is(err, protocol.ErrMalformed) || errors.Is(err, errBudget)
 	if (closedEarly || invalid) && b.client.ctx.Err() == nil {
-		b.cluster.warnLimited("lost "+err.Error(), "upstream connection lost with unanswered requests",
+		b.cluster.warnLimited("lost "+err.Error(), "upstream connection lost with requests in flight",
 			"broker", b.brokerID, "client", b.client.client.Remote, "error", err.Error())
 	}
 	if refused && b.client.ctx.Err() == nil {

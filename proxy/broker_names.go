@@ -80,7 +80,7 @@ func (v *Cluster) checkAdvertisedBrokers() error {
 		return invalidSetting(key, "advertise-brokers %q: in mode sni, the host must contain $id, and all brokers "+
 			"have the same port", v.AdvertiseBrokers)
 	case v.hasBrokerPorts() && !n.hostHas && !n.addsID && n.port > 0:
-		return invalidSetting(key, "advertise-brokers %q gives all brokers one address: add +$id to the port",
+		return invalidSetting(key, "advertise-brokers %q gives all brokers the same address: add +$id to the port",
 			v.AdvertiseBrokers)
 	case v.hasBrokerPorts() && n.port > 0 && !v.hasFixedPorts():
 		return invalidSetting(key, "advertise-brokers %q has a port, so the ports of the brokers must be fixed: "+

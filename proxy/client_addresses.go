@@ -103,7 +103,7 @@ func (a *ClientAddresses) Connect(ctx context.Context) []error {
 func (c *cluster) listBrokerIDs(ctx context.Context) ([]int32, error) {
 	brokers, err := c.listBrokers(ctx)
 	if err != nil && ctx.Err() != nil {
-		err = errors.New("no broker has answered in time")
+		err = errors.New("no broker responded in time")
 	}
 	ids := slices.Clone(c.proxy.ports.brokers(c.name)) // also those that are down
 	for _, b := range brokers {

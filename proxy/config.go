@@ -192,7 +192,7 @@ func checkListenAddresses(clusters []Cluster) error {
 			}
 		}
 		if slices.ContainsFunc(reserved, c.Bootstrap.Overlaps) {
-			return fmt.Errorf("cluster %q: listen address %s is also that of the status pages", c.Name, c.Listen)
+			return fmt.Errorf("cluster %q: listen address %s is also used by the status endpoints", c.Name, c.Listen)
 		}
 	}
 	return nil
@@ -257,7 +257,7 @@ func (v *Cluster) complete() error {
 		return invalidSetting("mode", "single and sni cannot be combined: choose one mode")
 	case v.SNI && (v.TLS == nil || v.Advertise == ""):
 		return invalidSetting("mode",
-			"sni needs tls and advertise, the host name that clients are told")
+			"sni needs tls and advertise, the host name advertised to clients")
 	}
 	if v.TLS != nil {
 		if _, err := v.TLS.Server(); err != nil {
@@ -304,7 +304,7 @@ func (v *Cluster) checkUpstream() error {
 		}
 	}
 	if v.UpstreamSASL != nil && v.UpstreamMechanism != nil {
-		return invalidSetting("upstream-sasl", "the proxy can log in to the brokers only with one mechanism")
+		return invalidSetting("upstream-sasl", "the proxy can authenticate to the brokers with only one mechanism")
 	}
 	if v.UpstreamSASL != nil {
 		if err := v.UpstreamSASL.Check(); err != nil {

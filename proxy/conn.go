@@ -181,7 +181,7 @@ func (c *conn) readPreamble() error {
 // endAfterPanic recovers from a panic, and ends only the connection that caused it.
 func (c *conn) endAfterPanic() {
 	if p := recover(); p != nil {
-		c.cluster.log.Error("panic while serving a connection; the connection is closed",
+		c.cluster.log.Error("panic while serving a connection; closing the connection",
 			"client", c.client.Remote, "panic", p, "stack", string(debug.Stack()))
 		c.end()
 	}

@@ -16,7 +16,7 @@ import (
 type unansweredError struct{ broker net.Addr }
 
 func (e *unansweredError) Error() string {
-	return "upstream broker closed the connection with unanswered requests"
+	return "upstream broker closed the connection with requests in flight"
 }
 
 // forwardResponses forwards responses until an error occurs. The error is io.EOF if the broker

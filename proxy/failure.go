@@ -19,7 +19,7 @@ var (
 	errClosing = errors.New("closing")
 	// errWrongBroker ends a connection after the broker that it is for turned out to have
 	// another address.
-	errWrongBroker = errors.New("the broker has another address")
+	errWrongBroker = errors.New("the broker's address has changed")
 )
 
 // filterError marks an error as caused by a filter. It returns nil for nil.
@@ -69,7 +69,7 @@ func (c *conn) logFailure(side string, err error) {
 	case errors.Is(err, io.EOF):
 	case errors.As(err, &revoked):
 		if !revoked.Repeated {
-			c.cluster.warnLimited(revoked.Error(), "client refused", "client", client, "reason", revoked.Error())
+			c.cluster.warnLimited(revoked.Error(), "client rejected", "client", client, "reason", revoked.Error())
 		}
 	case errors.Is(err, errLogin):
 		c.cluster.warnLimited("login "+err.Error(), "client authentication failed",
@@ -79,7 +79,7 @@ func (c *conn) logFailure(side string, err error) {
 			err.Error())
 	case errors.Is(err, errDial):
 		c.cluster.warnLimited("dial "+err.Error(),
-			"upstream broker unreachable; the client connection is closed",
+			"upstream broker unreachable; closing the client connection",
 			"client", client, "error", err.Error())
 	default:
 		c.cluster.log.Debug("connection lost", "side", side, "client", client, "error", err.Error())

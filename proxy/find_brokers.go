@@ -47,7 +47,7 @@ func (c *cluster) findBrokers() {
 			return
 		}
 		// If only clients can log in to the brokers, a client has to be the first.
-		c.log.Debug("the brokers are not known yet", "error", err.Error())
+		c.log.Debug("the brokers have not been discovered yet", "error", err.Error())
 		pause *= 2
 	}
 }
@@ -74,7 +74,7 @@ func (c *cluster) requestBrokers() error {
 // reportHiddenBroker logs that clients do not see a broker.
 func (c *cluster) reportHiddenBroker(id int32, err error) {
 	c.logLimited(slog.LevelError, fmt.Sprint("offer ", id),
-		"broker cannot be offered to clients; it is dropped from responses", "broker", id, "error", err.Error())
+		"broker cannot be advertised to clients; it is dropped from responses", "broker", id, "error", err.Error())
 }
 
 // listBrokers asks a broker for all brokers, and notes which ports they need.

@@ -75,7 +75,7 @@ func (c *cluster) offerKnown(all []KnownBroker) {
 		}
 		c.brokers[b.id] = b
 		if b.offerErr = c.offerBroker(b); b.offerErr != nil {
-			c.log.Error("broker cannot be offered to clients yet", "broker", b.id, "error", b.offerErr.Error())
+			c.log.Error("broker cannot be advertised to clients yet", "broker", b.id, "error", b.offerErr.Error())
 		}
 	}
 }

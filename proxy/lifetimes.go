@@ -11,7 +11,7 @@ import (
 )
 
 // errFinished ends a client connection between two requests, because the proxy wants that.
-var errFinished = errors.New("the proxy ends the connection")
+var errFinished = errors.New("the proxy closed the connection")
 
 const (
 	// maxLifetimePause is the longest time between two looks at the ages of connections.

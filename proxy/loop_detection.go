@@ -40,7 +40,7 @@ func (p *Proxy) markRequest(req *kmsg.ApiVersionsRequest) error {
 		}
 	}
 	if len(before) >= maxLoopMarks*loopMarkSize {
-		return fmt.Errorf("%w: the request has already passed %d proxies, the most allowed",
+		return fmt.Errorf("%w: the request has already passed through %d proxies, the maximum",
 			errDial, maxLoopMarks)
 	}
 	req.UnknownTags.Set(loopMarkTag, append(bytes.Clone(before), p.loopMark...))

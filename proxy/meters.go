@@ -40,7 +40,7 @@ func newMeters(held func() float64) *meters {
 		sent:     counter("sent_bytes_total", "Bytes of the responses to completed requests.", byExchange...),
 		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name:    "weir_proxy_request_seconds",
-			Help:    "Time from the header of a request to the end of its response.",
+			Help:    "Request latency, from the request's header to the end of its response.",
 			Buckets: []float64{.0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30},
 		}, []string{"cluster", "key"}),
 		open: prometheus.NewGaugeVec(prometheus.GaugeOpts{

@@ -74,7 +74,7 @@ func listBrokers(ctx context.Context, all []*cluster) {
 	for _, c := range all {
 		asked.Go(func() {
 			if _, err := c.listBrokers(ctx); err != nil {
-				c.log.Debug("the brokers are not known yet", "error", err.Error())
+				c.log.Debug("the brokers have not been discovered yet", "error", err.Error())
 			}
 		})
 	}
@@ -150,7 +150,7 @@ func (p *Proxy) openLater(c *cluster, earlier string) {
 	err := p.openCluster(c)
 	switch {
 	case err == nil:
-		c.log.Info("the cluster is served now", "at", c.bootstrap.addr())
+		c.log.Info("now serving the cluster", "at", c.bootstrap.addr())
 	case !waitsForOther(err):
 		c.log.Error(err.Error())
 	}

@@ -198,8 +198,8 @@ func TestHostileUpstream(t *testing.T) {
 		"another correlation id": {framed([]byte{0, 0, 0, 9, 0, 0, 0, 0, 0}), "has correlation id 9"},
 		"negative length":        {[]byte{0x80, 0, 0, 0}, "frame of -2147483648 bytes"},
 		"no correlation id":      {framed([]byte{0}), "response of 1 bytes"},
-		"cut":                    {[]byte{0, 0, 0, 100, 0, 0, 0, 1, 0}, "unanswered requests"},
-		"nothing":                {nil, "unanswered requests"},
+		"cut":                    {[]byte{0, 0, 0, 100, 0, 0, 0, 1, 0}, "requests in flight"},
+		"nothing":                {nil, "requests in flight"},
 		"brokers without end":    {framed([]byte{0, 0, 0, 1, 0, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff, 7, 0, 0}), "an invalid length"},
 		"two answers":            {append(framed([]byte{0, 0, 0, 1, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0, 1, 0, 0, 0, 0, 0}), 0, 0, 0, 4, 0, 0, 0, 2), "without a request"},
 	} {

@@ -91,7 +91,7 @@ func (r *router) planRequest(req kmsg.Request) (routePlan, error) {
 	case *kmsg.SASLHandshakeRequest, *kmsg.SASLAuthenticateRequest:
 		// The client would have to authenticate to every broker.
 		return routePlan{response: filter.Refusal(req, protocol.UnsupportedSaslMechanism,
-			"SASL cannot pass through a proxy that offers all brokers at one address.")}, nil
+			"SASL cannot pass through a proxy that serves all brokers at one address.")}, nil
 	case *kmsg.ProduceRequest:
 		// That broker accepts the records or names the leader, as without a proxy.
 		if id := r.offeredClientBroker(); id >= 0 {

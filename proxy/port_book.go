@@ -84,7 +84,7 @@ func (b *portBook) save() {
 		return
 	}
 	if err := b.remember(now); err != nil {
-		b.log.Error("the ports of brokers cannot be remembered", "error", err.Error())
+		b.log.Error("cannot persist the ports of brokers", "error", err.Error())
 		return
 	}
 	b.last = now
@@ -170,7 +170,7 @@ func (b *portBook) admit(name string, isFree func(port int) bool) (earlier strin
 	if earlier, waits := b.book.WaitsFor(name); waits {
 		return earlier, &PortProblem{Cluster: name, err: fmt.Errorf(
 			"cluster %q is not served until the brokers of cluster %q are known, because both could need the "+
-				"same ports: to serve it at once, %s", name, earlier, b.proposeBase(name, isFree))}
+				"same ports: to serve it immediately, %s", name, earlier, b.proposeBase(name, isFree))}
 	}
 	b.book.GiveListed(name)
 	b.save()

@@ -35,7 +35,7 @@ type router struct {
 var errNoLeader = errors.New("the partition has no leader")
 
 // errRefusedSilently reports that records with acks=0 were refused by the proxy.
-var errRefusedSilently = errors.New("the proxy refused records")
+var errRefusedSilently = errors.New("the proxy rejected records")
 
 func newRouter(c *conn) *router {
 	r := &router{

@@ -178,8 +178,8 @@ func (t *topicRouter) hideCopies(r *kmsg.MetadataResponse) {
 		there := t.sites.all[owner].cluster.metadata.topicName(topic.TopicID)
 		other, _ := t.sites.names.clientName(owner, there)
 		t.conn.cluster.warnLimited("copy "+name,
-			"a topic cannot be offered to clients: it has the id of a topic in another cluster, "+
-				"as after one of them was restored from a copy",
+			"a topic is hidden from clients: it has the same id as a topic in another cluster, as after one "+
+				"of them was restored from a copy",
 			"topic", name, "other", other)
 		hidden := kmsg.NewMetadataResponseTopic()
 		hidden.Topic = &name

@@ -93,9 +93,9 @@ func checkTopicName(name string, isPrefix bool) error {
 	legal := func(c rune) bool { return c < 0x80 && isNameByte(byte(c)) }
 	switch {
 	case !isPrefix && (name == "" || name == "." || name == ".."):
-		return fmt.Errorf("%q is not the name of a topic", name)
+		return fmt.Errorf("%q is not a valid topic name", name)
 	case len(name) > longest:
-		return fmt.Errorf("%q is longer than %d characters, the limit of Kafka", name, longest)
+		return fmt.Errorf("%q is longer than %d characters, Kafka's limit", name, longest)
 	case strings.ContainsFunc(name, func(c rune) bool { return !legal(c) }):
 		return fmt.Errorf("invalid topic %q: use letters, digits, dots, dashes and underscores, "+
 			"and * only at the end", name)

@@ -23,11 +23,11 @@ type crossing struct {
 
 var (
 	crossingTransaction = crossing{protocol.PolicyViolation,
-		"Topic %s is in another cluster than this transaction, and cannot be part of it."}
+		"Topic %s is in a different cluster than this transaction, and cannot be part of it."}
 	crossingGroup = crossing{protocol.InvalidRequest,
-		"Topic %s is in another cluster than this group. Only members with group.protocol=classic can read it."}
+		"Topic %s is in a different cluster than this group. Only members with group.protocol=classic can read it."}
 	crossingShareGroup = crossing{protocol.InvalidRequest,
-		"Topic %s is in another cluster than this share group, which cannot read it."}
+		"Topic %s is in a different cluster than this share group, which cannot read it."}
 	crossingACL = crossing{protocol.InvalidRequest, "Topic %s is in another cluster: create its ACLs there."}
 )
 
@@ -349,7 +349,7 @@ func (s *sites) topicWithACL(q *kmsg.CreateACLsRequest) string {
 // answer it.
 func (t *topicRouter) refuseCrossing(request pendingRequest, req kmsg.Request, c crossing, topic string) *reply {
 	why := fmt.Sprintf(c.why, topic)
-	t.conn.cluster.warnLimited(why, "a request that would need two clusters was refused",
+	t.conn.cluster.warnLimited(why, "rejected a request that spans two clusters",
 		"client", t.conn.client.Remote, "reason", why)
 	return t.refuse(request, req, c.code, why)
 }

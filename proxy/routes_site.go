@@ -197,7 +197,7 @@ func (s *site) visit(ctx context.Context) (fewerVersions bool, err error) {
 	metadata := resp.(*kmsg.MetadataResponse)
 	for _, b := range metadata.Brokers {
 		if b.NodeID >= siteBrokers {
-			return false, fmt.Errorf("broker %d: with routes, the ids of brokers must be below %d",
+			return false, fmt.Errorf("broker %d: with routes, broker ids must be below %d",
 				b.NodeID, siteBrokers)
 		}
 		_, err := s.cluster.learnBroker(generation, b.NodeID, address{b.Host, b.Port})

@@ -232,10 +232,10 @@ func TestRoutesRefuse(t *testing.T) {
 	beat.SubscribedTopicNames = []string{"a", "b.x"}
 	resp, err := beat.RequestWith(t.Context(), r.client())
 	if err != nil || !errors.Is(kerr.ErrorForCode(resp.ErrorCode), kerr.InvalidRequest) ||
-		!strings.Contains(*resp.ErrorMessage, "Topic b.x is in another cluster") {
+		!strings.Contains(*resp.ErrorMessage, "Topic b.x is in a different cluster") {
 		t.Errorf("%+v, %v", resp, err)
 	}
-	if !strings.Contains(r.log.String(), "Topic b.x is in another cluster than this transaction") {
+	if !strings.Contains(r.log.String(), "Topic b.x is in a different cluster than this transaction") {
 		t.Error("the log does not say why")
 	}
 }
@@ -414,7 +414,7 @@ func TestRoutesToCopy(t *testing.T) {
 	if want := fmt.Sprintf("a 0, copy.a %d, b 0, ", protocol.InvalidTopicException); got != want {
 		t.Errorf("topics %s want %s", got, want)
 	}
-	if !strings.Contains(log.String(), "the id of a topic in another cluster") {
+	if !strings.Contains(log.String(), "the same id as a topic in another cluster") {
 		t.Error("the log does not say why")
 	}
 }

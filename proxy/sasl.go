@@ -140,7 +140,7 @@ func (c *conn) continueLogin(r *kmsg.SASLAuthenticateRequest) (kmsg.Response, er
 	user := login.ongoing.User() // empty until the last step
 	expires := login.ongoing.Expires()
 	if e, ok := login.ongoing.(*exchange); ok && e.refused() != "" {
-		c.cluster.warnLimited("token "+e.refused(), "refused the bearer token of a client", "client",
+		c.cluster.warnLimited("token "+e.refused(), "rejected a client's bearer token", "client",
 			c.client.Remote, "error", e.refused())
 	}
 	if err == nil && user != "" && login.user != "" && user != login.user {

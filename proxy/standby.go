@@ -66,7 +66,7 @@ func (v *Cluster) checkStandby() error {
 	}
 	if v.SASL == nil && (v.upstreamLogin() == nil) != (to.upstreamLogin() == nil) {
 		return invalidSetting("standby", "standby: either both clusters need upstream-sasl or neither, "+
-			"because clients cannot change how they log in")
+			"because clients cannot change how they authenticate")
 	}
 	return nil
 }

@@ -111,7 +111,7 @@ func (s *Switching) check(ctx context.Context) error {
 		}
 		errs = append(errs, err)
 	}
-	return fmt.Errorf("the standby of cluster %q does not answer: %w", s.cluster.name, errors.Join(errs...))
+	return fmt.Errorf("the standby of cluster %q does not respond: %w", s.cluster.name, errors.Join(errs...))
 }
 
 func (s *Switching) checkBroker(ctx context.Context, addr string) error {
@@ -160,7 +160,7 @@ func (s *Switching) HoldClients() {
 // Finish lets the clients go on in the other cluster.
 func (s *Switching) Finish() {
 	if !s.ended {
-		s.cluster.log.Info("clients go on in the other cluster", "from", s.from.Upstream, "to", s.to.Upstream)
+		s.cluster.log.Info("switched clients to the other cluster", "from", s.from.Upstream, "to", s.to.Upstream)
 	}
 	s.end(&s.to)
 }

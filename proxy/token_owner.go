@@ -54,5 +54,5 @@ func (u *upstreamConn) askTokenOwner(id string) (owner string, err error) {
 			return t.PrincipalName, nil
 		}
 	}
-	return "", errors.New("the user of tokens-sasl may not describe the token")
+	return "", errors.New("the user of tokens-sasl is not authorized to describe the token")
 }

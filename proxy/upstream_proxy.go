@@ -67,5 +67,5 @@ func readConnectResponse(nc net.Conn) error {
 	if len(words) >= 2 && strings.HasPrefix(words[0], "HTTP/1.") && len(words[1]) == 3 && words[1][0] == '2' {
 		return nil
 	}
-	return fmt.Errorf("the proxy answered CONNECT with %.100q", status)
+	return fmt.Errorf("the proxy responded to CONNECT with %.100q", status)
 }

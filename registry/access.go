@@ -16,7 +16,7 @@ type User interface {
 }
 
 // ErrLogin is the error of Config.LogIn for a client without a valid login.
-var ErrLogin = errors.New("the client must log in with a valid name and password")
+var ErrLogin = errors.New("authentication failed: a valid username and password are required")
 
 // permission says what a request needs.
 type permission struct {

@@ -58,7 +58,7 @@ func explainJSON(err error) string {
 		what = wrong.Field
 	}
 	found, _, _ := strings.Cut(wrong.Value, " ") // without the number itself
-	return fmt.Sprintf("%s must be %s, and is of the type %s", what, describeType(wrong.Type), found)
+	return fmt.Sprintf("%s must be %s, but has the type %s", what, describeType(wrong.Type), found)
 }
 
 func describeType(t reflect.Type) string {
@@ -72,7 +72,7 @@ func describeType(t reflect.Type) string {
 	case reflect.Struct, reflect.Map:
 		return "an object"
 	}
-	return "a whole number of 32 bits"
+	return "a 32-bit integer"
 }
 
 // convertBody returns JSON in which single values have the types of the fields in t, as far as that

@@ -36,12 +36,12 @@ func TestEncodings(t *testing.T) {
 // Errors name the member of the body, and no type of Go.
 func TestBodyErrors(t *testing.T) {
 	for body, want := range map[string]string{
-		`{"schema":{}}`:                          "schema must be a string, and is of the type object",
-		`{"schema":"x","references":{}}`:         "references must be a list, and is of the type object",
-		`{"schema":"x","metadata":[]}`:           "metadata must be an object, and is of the type array",
-		`{"schema":"x","id":99999999999}`:        "id must be a whole number of 32 bits, and is of the type number",
-		`{"schema":"x","version":"one"}`:         "version must be a whole number of 32 bits, and is of the type string",
-		`[]`:                                     "the body must be an object, and is of the type array",
+		`{"schema":{}}`:                          "schema must be a string, but has the type object",
+		`{"schema":"x","references":{}}`:         "references must be a list, but has the type object",
+		`{"schema":"x","metadata":[]}`:           "metadata must be an object, but has the type array",
+		`{"schema":"x","id":99999999999}`:        "id must be a 32-bit integer, but has the type number",
+		`{"schema":"x","version":"one"}`:         "version must be a 32-bit integer, but has the type string",
+		`[]`:                                     "the body must be an object, but has the type array",
 		`{"schema":"x",}`:                        "invalid character '}'",
 		`{"schema":"x","id":"7","version":"-1"}`: "",
 	} {

@@ -23,7 +23,7 @@ const (
 )
 
 // errForwarded means that the leader has answered the client.
-var errForwarded = errors.New("the leader has answered")
+var errForwarded = errors.New("the leader has responded")
 
 // ErrNotLeader is the error of Store.Change if another registry has become the leader.
 var ErrNotLeader = errors.New("another registry has become the leader")
@@ -50,7 +50,7 @@ func (s *server) change(q *request, decide func(*state.State) ([]state.Record, e
 		case <-ctx.Done():
 			return &state.Error{
 				Code:    50003,
-				Message: "Error while forwarding the request to the leader: no leader answers",
+				Message: "Error while forwarding the request to the leader: no leader responds",
 			}
 		}
 	}

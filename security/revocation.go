@@ -162,11 +162,12 @@ func (l *revocationList) isOutdated(now time.Time) bool {
 
 func (l *revocationList) explainOutdated(now time.Time) string {
 	if l.isEarly(now) {
-		return fmt.Sprintf("the revocation list of %s in %s is not valid before %s: the certificates that it covers "+
-			"are refused until then", l.list.Issuer, l.file, l.list.ThisUpdate.Format(time.RFC3339))
+		return fmt.Sprintf("the revocation list of %s in %s is not valid before %s: the certificates that it "+
+			"covers are rejected until then", l.list.Issuer, l.file, l.list.ThisUpdate.Format(time.RFC3339))
 	}
-	return fmt.Sprintf("the revocation list of %s in %s is valid until %s: the certificates that it covers are "+
-		"refused until the file has a new list", l.list.Issuer, l.file, l.list.NextUpdate.Format(time.RFC3339))
+	return fmt.Sprintf("the revocation list of %s in %s is valid until %s: the certificates that it covers "+
+		"are rejected until the file has a "+
+		"new list", l.list.Issuer, l.file, l.list.NextUpdate.Format(time.RFC3339))
 }
 
 // isFrom reports whether an authority has signed the list. Two authorities can have one name.
@@ -239,8 +240,8 @@ func (all revocationLists) checkCertificate(c, authority *x509.Certificate, now 
 	if outdated != nil {
 		return &RevocationError{why: outdated.explainOutdated(now), Repeated: outdated.reported.Swap(true)}
 	}
-	return &RevocationError{why: fmt.Sprintf("the certificate of %s is refused: there is no revocation list of %s "+
-		"that covers it", c.Subject, authority.Subject)}
+	return &RevocationError{why: fmt.Sprintf("the certificate of %s is rejected: there is no revocation list of "+
+		"%s that covers it", c.Subject, authority.Subject)}
 }
 
 // notes says which authorities are revoked or have no list, and which lists have no valid
@@ -249,8 +250,8 @@ func (all revocationLists) notes(trusted []*x509.Certificate, now time.Time) (no
 	for _, authority := range trusted {
 		lists := slices.DeleteFunc(slices.Clone(all), func(l *revocationList) bool { return !l.isFrom(authority) })
 		if len(lists) == 0 {
-			notes = append(notes, fmt.Sprintf("there is no revocation list of %s: the certificates that it has signed "+
-				"are refused", authority.Subject))
+			notes = append(notes, fmt.Sprintf("there is no revocation list of %s: the certificates that it has "+
+				"signed are rejected", authority.Subject))
 		}
 		for _, l := range lists {
 			replaces := func(m *revocationList) bool { return !m.isOutdated(now) && m.scope.includes(&l.scope) }
@@ -261,7 +262,7 @@ func (all revocationLists) notes(trusted []*x509.Certificate, now time.Time) (no
 		}
 		for _, c := range trusted {
 			if err := lists.checkListed(c, authority); err != nil && isSignedBy(c, authority) {
-				notes = append(notes, fmt.Sprintf("%v: the certificates that it has signed are refused", err))
+				notes = append(notes, fmt.Sprintf("%v: the certificates that it has signed are rejected", err))
 			}
 		}
 	}

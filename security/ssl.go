@@ -279,8 +279,8 @@ func readSSL(get Setting) (*sslState, error) {
 	case !ok || strings.EqualFold(algorithm, "https"):
 		s.checksHostname = true
 	case algorithm != "":
-		return nil, fmt.Errorf("ssl.endpoint.identification.algorithm=%s is not supported: use "+
-			"https, or an empty value to turn off the check of host names", algorithm)
+		return nil, fmt.Errorf("ssl.endpoint.identification.algorithm=%s is not supported: use https, or an "+
+			"empty value to disable host name verification", algorithm)
 	}
 	r := storeReader{get: get}
 	if s.keys, err = r.readKeys(); err != nil {

@@ -179,8 +179,8 @@ func checkCompatible(old, state *sslState, get Setting) error {
 				"ssl.allow.dn.changes=true to allow it", b.Subject, a.Subject)
 		}
 		if !alternatives && !containsAll(alternativeNames(b), alternativeNames(a)) {
-			return fmt.Errorf("the new certificate of %q lacks alternative names of the old one: "+
-				"set ssl.allow.san.changes=true to allow it", b.Subject)
+			return fmt.Errorf("the new certificate of %q lacks subject alternative names of the old one: set "+
+				"ssl.allow.san.changes=true to allow it", b.Subject)
 		}
 	}
 	return nil

@@ -211,7 +211,7 @@ func TestSSLSettingsRefused(t *testing.T) {
 		"ssl.keystore.type=PEM ssl.keystore.password=hush":                             "ssl.key.password",
 		"ssl.client.auth=maybe":                                                        "none, requested or required",
 		"ssl.enabled.protocols=TLSv1.4":                                                "TLSv1.4",
-		"ssl.enabled.protocols=TLSv1.1,SSLv3":                                          "none of them is safe; use",
+		"ssl.enabled.protocols=TLSv1.1,SSLv3":                                          "none of them is secure; use",
 		"ssl.protocol=GOST":                                                            "ssl.protocol",
 		"ssl.cipher.suites=AES":                                                        `"AES"`,
 		"ssl.cipher.suites=TLS_DHE_RSA_WITH_AES_256_GCM_SHA384":                        "allows none of these",
@@ -238,7 +238,7 @@ func TestCipherSuites(t *testing.T) {
 		{"", tls.VersionTLS12, tls.VersionTLS13, ""},
 		{old, tls.VersionTLS12, tls.VersionTLS12, ""},
 		{modern, tls.VersionTLS13, tls.VersionTLS13, "always offers all three"},
-		{old + "," + modern + ",TLS_DHE_RSA_WITH_AES_256_GCM_SHA384", tls.VersionTLS12, tls.VersionTLS13, "not offered by this program: TLS_DHE"},
+		{old + "," + modern + ",TLS_DHE_RSA_WITH_AES_256_GCM_SHA384", tls.VersionTLS12, tls.VersionTLS13, "not supported by Weir: TLS_DHE"},
 		{"SSL_RSA_WITH_3DES_EDE_CBC_SHA", tls.VersionTLS12, tls.VersionTLS12, ""},
 	} {
 		s := mustSSL(t, "ssl.cipher.suites="+c.suites)

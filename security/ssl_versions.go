@@ -52,7 +52,7 @@ func readVersions(get Setting) (versions, []string, error) {
 		}
 	}
 	if len(missing) > 0 {
-		notes = append(notes, "ssl.cipher.suites: not offered by this program: "+
+		notes = append(notes, "ssl.cipher.suites: not supported by Weir: "+
 			strings.Join(missing, ", "))
 	}
 	if len(fixed) > 0 && len(fixed) < 3 {
@@ -103,12 +103,12 @@ func readProtocols(get Setting) (versions, []string, error) {
 		v.max = max(v.max, id)
 	}
 	if v.min == 0 {
-		return v, nil, fmt.Errorf("ssl.enabled.protocols=%s: none of them is safe; use TLSv1.3 "+
+		return v, nil, fmt.Errorf("ssl.enabled.protocols=%s: none of them is secure; use TLSv1.3 "+
 			"and TLSv1.2", strings.Join(names, ","))
 	}
 	if len(old) > 0 {
-		return v, []string{"ssl.enabled.protocols: these protocols are not safe, so they are not " +
-			"offered: " + strings.Join(old, ", ")}, nil
+		return v, []string{"ssl.enabled.protocols: these protocols are insecure and " +
+			"not offered: " + strings.Join(old, ", ")}, nil
 	}
 	return v, nil, nil
 }

@@ -71,7 +71,7 @@ func (t *TLS) Reload() error {
 		l.addNotes(t.files.Cert, notes)
 	}
 	if t.files.CA == "" && (t.files.CertificateOptional || len(t.files.RevocationLists) > 0) {
-		return errors.New("certificates of clients can only be checked with ca, a file with their authorities")
+		return errors.New("client certificates can be verified only with ca, a file with their CA certificates")
 	}
 	if t.files.CA != "" {
 		pem, err := os.ReadFile(t.files.CA)

@@ -45,7 +45,7 @@ func NewUsers(all []User, mechanisms ...string) (*Users, error) {
 	for _, user := range all {
 		if user.Name == "" || user.Password == "" || !utf8.ValidString(user.Name) ||
 			bytes.IndexByte([]byte(user.Name+user.Password), 0) >= 0 {
-			return nil, fmt.Errorf("user %q: set a name and a password, without zero bytes", user.Name)
+			return nil, fmt.Errorf("user %q: set a name and a password, without NUL bytes", user.Name)
 		}
 		if _, twice := u.plain[user.Name]; twice {
 			return nil, fmt.Errorf("user %q is listed twice", user.Name)

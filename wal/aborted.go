@@ -491,8 +491,8 @@ func (l *Log) trimAborted() {
 	x.mu.Unlock()
 	for _, first := range gone {
 		if err := l.dir.fs.Remove(l.abortedPath(first)); err != nil && !notExist(err) {
-			l.dir.log.Warn("could not delete an old index of aborted transactions, the next "+
-				"start tries again", "log", l.name, "error", err)
+			l.dir.log.Warn("could not delete an old index of aborted transactions, will retry at the "+
+				"next start", "log", l.name, "error", err)
 		}
 	}
 }

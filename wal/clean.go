@@ -41,7 +41,7 @@ const (
 
 // ErrCleanedAway is wrapped by the error of a Clean whose files were removed or truncated in the
 // meantime. Groups that were replaced before are valid.
-var ErrCleanedAway = errors.New("files were removed or truncated during compaction")
+var ErrCleanedAway = errors.New("segments were removed or truncated during compaction")
 
 // CleanBounds limit which files may be compacted.
 type CleanBounds struct {

@@ -306,8 +306,8 @@ func (w *cleanWriter) closeOrRemove() {
 		return
 	}
 	if err := w.round.log.dir.fs.Remove(w.path); err != nil && !notExist(err) {
-		w.round.log.dir.log.Warn("could not remove an incomplete compacted file, the next "+
-			"start tries again", "path", w.path, "error", err)
+		w.round.log.dir.log.Warn("could not remove an incomplete compacted segment, will retry at the "+
+			"next start", "path", w.path, "error", err)
 	}
 }
 

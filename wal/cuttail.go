@@ -59,7 +59,7 @@ func (r *recovery) cutTail() error {
 		err = l.dir.fs.Truncate(tail.path(), tail.size.Load())
 	}
 	if err == nil {
-		l.dir.log.Warn("cut off the incomplete end of a log, which was not synced", attrs...)
+		l.dir.log.Warn("truncated the incomplete end of a log, which was not synced", attrs...)
 	}
 	return err
 }
@@ -172,10 +172,10 @@ func (c *cutTails) expire(d *Dir) {
 		}
 		delete(c.cutMs, path)
 		if err := d.fs.RemoveAll(path); err != nil {
-			d.log.Warn("could not remove an expired cut tail, the next start tries again",
+			d.log.Warn("could not remove the expired copy of a truncated tail, will retry at the next start",
 				"path", path, "error", err)
 		} else {
-			d.log.Info("removed an expired cut tail", "path", path)
+			d.log.Info("removed the expired copy of a truncated tail", "path", path)
 		}
 	}
 }

@@ -261,8 +261,8 @@ func (s *segment) scanFile(onBatch func(at int64, b batchInfo)) (*scanner, error
 }
 
 func (l *Log) logDamage(d Damage) {
-	l.dir.log.Error("segment is damaged: reads of these offsets fail until they are repaired, and "+
-		"the others continue",
+	l.dir.log.Error("segment is damaged: reads of these offsets fail until they are repaired; other offsets "+
+		"are unaffected",
 		"log", l.name, "file", d.File, "position", d.Position, "from", d.From, "to", d.To,
 		"reason", d.Reason)
 }

@@ -251,7 +251,7 @@ func (d *Dir) unlinkLater(path string) {
 			err = d.fs.RemoveAll(path)
 		}
 		if err != nil {
-			d.log.Warn("could not remove a deleted log, the next start tries again", "path", path,
+			d.log.Warn("could not remove a deleted log, will retry at the next start", "path", path,
 				"error", err)
 		}
 	})

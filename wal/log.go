@@ -26,7 +26,7 @@ const (
 )
 
 // errGone means that a segment was removed after it was looked up.
-var errGone = errors.New("segment is gone")
+var errGone = errors.New("segment was deleted")
 
 // Log is the log of one partition. It is safe for concurrent use. Readers, such as Start, End,
 // Synced, Size and Read, share no lock with appends. Methods that change the log exclude each

@@ -262,7 +262,7 @@ func (l *Log) SeekTimestamp(ms, limit int64) (offset int64, ok bool, err error) 
 			}
 			return offset, ok, nil
 		}
-		if err := l.prepareRetry("look up a time in", v, err); err != nil {
+		if err := l.prepareRetry("look up a timestamp in", v, err); err != nil {
 			return 0, false, err
 		}
 	}
@@ -300,7 +300,7 @@ func (v *view) seekTimestamp(ms, start, limit int64) (offset int64, ok bool, err
 			from = damage.To
 		}
 		if err != nil {
-			return 0, false, fmt.Errorf("look up time in %s: %w", s.path(), err)
+			return 0, false, fmt.Errorf("look up a timestamp in %s: %w", s.path(), err)
 		}
 		if ok {
 			return offset, true, nil
@@ -318,7 +318,7 @@ func (l *Log) MaxTimestamp() (ms, offset int64) {
 		if err == nil {
 			return ms, offset
 		}
-		if l.prepareRetry("look up the newest time in", v, err) != nil {
+		if l.prepareRetry("look up the latest timestamp in", v, err) != nil {
 			break
 		}
 	}

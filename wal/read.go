@@ -319,7 +319,7 @@ func (f *readFile) readAhead(b []byte, pos int64, needed int) (int, error) {
 
 func readError(err error) error {
 	if err == io.EOF {
-		return fmt.Errorf("file ends too early: %w", ErrCorrupt)
+		return fmt.Errorf("file is truncated: %w", ErrCorrupt)
 	}
 	return err
 }

@@ -225,7 +225,7 @@ func (r *recovery) repair() error {
 func (r *recovery) removeFiles(files []uint64) error {
 	l := r.log
 	for _, index := range slices.Backward(files) {
-		l.dir.log.Warn("removing a data file that does not belong to the log", "log", l.name,
+		l.dir.log.Warn("removing a segment that does not belong to the log", "log", l.name,
 			"file", index)
 		if err := l.dir.fs.Remove(l.segmentPath(index)); err != nil && !notExist(err) {
 			return err
@@ -278,7 +278,8 @@ func (r *recovery) startBeyond() error {
 	}
 	// After BeginAt, only the checkpoint has the start of a log without records. It has lost nothing.
 	if l.size.Load() > 0 || r.checkpoint.size > 0 {
-		l.dir.log.Warn("log ends below its start and continues there, empty", "log", l.name, "start",
+		l.dir.log.Warn("log ends below its start offset; continuing at the start offset with an empty log",
+			"log", l.name, "start",
 			r.checkpoint.start, "end", l.end.Load())
 	}
 	if err := l.resetTo(r.checkpoint.start); err != nil {

@@ -24,7 +24,7 @@ import (
 
 // ErrChanged is wrapped by the error of a Patch whose log was truncated, compacted or damaged
 // further, or is being compacted. The caller should get new patches and try again.
-var ErrChanged = errors.New("the log has changed during the repair")
+var ErrChanged = errors.New("the log changed during the repair")
 
 // Fill has the batches for a part of a damaged range.
 type Fill struct {
@@ -229,8 +229,8 @@ func (s *segment) forgetLeading() {
 func (p *Patch) Close() {
 	if p.tmp != "" {
 		if err := p.log.dir.fs.Remove(p.tmp); err != nil && !notExist(err) {
-			p.log.dir.log.Warn("could not remove an incomplete repaired file, the next start tries "+
-				"again", "path", p.tmp, "error", err)
+			p.log.dir.log.Warn("could not remove an incomplete repaired segment, will retry at the "+
+				"next start", "path", p.tmp, "error", err)
 		}
 	}
 	if p.isCleaning {

@@ -26,7 +26,7 @@ func (l *Log) SetStart(offset int64) error {
 	err := l.saveState()
 	if err != nil {
 		l.start.CompareAndSwap(offset, old)
-		return l.fail("move the start of", err)
+		return l.fail("advance the start offset of", err)
 	}
 	l.mu.Lock()
 	segs := l.view.Load().segs
@@ -38,7 +38,7 @@ func (l *Log) SetStart(offset int64) error {
 	l.trimAborted()
 	l.copyStart(offset, false)
 	l.mu.Unlock()
-	return l.fail("drop files of", l.unlinkSegments(gone))
+	return l.fail("delete segments of", l.unlinkSegments(gone))
 }
 
 // Retain deletes whole files, oldest first, like Kafka does with segments. A file is deleted if the
@@ -63,7 +63,7 @@ func (l *Log) Retain(r Retention) (removed bool, err error) {
 	var marker *baseMarker
 	if n == len(segs) {
 		if err := l.startFile(); err != nil {
-			l.dir.log.Warn("retention keeps the last file because a new one cannot be created",
+			l.dir.log.Warn("retention keeps the active segment because a new one cannot be created",
 				"log", l.name,
 				"error", l.failUnlessRebuildable("roll", err))
 			n--
@@ -97,7 +97,7 @@ func (l *Log) Retain(r Retention) (removed bool, err error) {
 		if !isSpace(err) {
 			return true, l.fail("retention of", err)
 		}
-		l.dir.log.Warn("log start could not be written to the checkpoint", "log", l.name, "error",
+		l.dir.log.Warn("log start offset could not be written to the checkpoint", "log", l.name, "error",
 			err)
 	}
 	l.mu.Lock()

@@ -275,7 +275,8 @@ func (s *segment) isOutdated() bool {
 func (s *segment) newestRecordMs() int64 {
 	if s.isOutdated() {
 		if _, err := s.loadPoints(); err != nil {
-			s.log.dir.log.Warn("timestamps of removed records still count", "file", s.path(),
+			s.log.dir.log.Warn("cannot load a segment's index, so the timestamps of removed records still count",
+				"file", s.path(),
 				"error", err)
 		}
 	}

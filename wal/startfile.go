@@ -21,7 +21,7 @@ func (l *Log) copyStart(offset int64, sync bool) {
 		err = l.dir.fs.SyncDir(l.path)
 	}
 	if err != nil {
-		l.dir.log.Warn("could not save a copy of the log start", "log", l.name, "error", err)
+		l.dir.log.Warn("could not save a copy of the log start offset", "log", l.name, "error", err)
 	}
 }
 

@@ -66,7 +66,7 @@ func describeConfigs(s *Server, call *Call, q *kmsg.DescribeConfigsRequest) (Res
 	return answer, nil
 }
 
-const tooManyResources = "The request describes more resources than fit into one answer."
+const tooManyResources = "The request describes more resources than fit in one response."
 
 func knownResource(t int8) bool {
 	switch t {

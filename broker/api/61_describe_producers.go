@@ -69,7 +69,7 @@ func (s *Server) describeProducers(
 	}
 	if left <= 0 {
 		rp.ErrorCode = int16(protocol.InvalidRequest)
-		rp.ErrorMessage = text("The request describes more producers than fit into one answer.")
+		rp.ErrorMessage = text("The request describes more producers than fit in one response.")
 		return 0
 	}
 	all, code := s.Replicas.Producers(partition.ID{Topic: topic.ID, Partition: n})

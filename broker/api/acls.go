@@ -36,7 +36,7 @@ func NewAuthorizer(
 		return AllowAll{}, "", nil
 	case old, oldest:
 		warning = "authorizer.class.name=" + class +
-			" needed ZooKeeper, and Kafka 4 has it no more: " + standard + " is used instead"
+			" requires ZooKeeper and was removed in Kafka 4: " + standard + " is used instead"
 	case standard:
 	default:
 		return nil, "", fmt.Errorf("authorizer.class.name=%s: only %s is supported", class, standard)

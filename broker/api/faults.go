@@ -17,7 +17,7 @@ import (
 
 // ErrInjected closes a connection because of an injected fault. The responses to earlier requests
 // must still be written, so that only the selected request is affected.
-var ErrInjected = errors.New("a fault of the control API closes the connection")
+var ErrInjected = errors.New("a fault injected by the control API closed the connection")
 
 // injection is a request while there are faults or observers. It waits on the goroutine of the
 // connection, so later requests cannot overtake it.
@@ -77,7 +77,7 @@ func (x *injection) code() protocol.Code {
 
 func (x *injection) fire() error {
 	x.fired = true
-	x.s.Log.Info("a fault of the control API hits a request", "fault", x.fault.ID,
+	x.s.Log.Info("injecting a fault of the control API into a request", "fault", x.fault.ID,
 		"request", kmsg.NameForKey(x.call.Header.Key), "client.id", x.request.ClientID)
 	if x.fault.Fire(x.ctx) {
 		return cmp.Or(x.ctx.Err(), ErrInjected)

@@ -74,7 +74,7 @@ func (s *Server) Findings(ctx context.Context) ([]findings.Finding, findings.Sta
 	isFresh := s.Observer.Refresh(ctx)
 	all, status := s.Observer.Findings()
 	if !isFresh {
-		status.Gaps = append(status.Gaps, "its evaluation has not ended in time")
+		status.Gaps = append(status.Gaps, "its evaluation timed out")
 	}
 	return all, status
 }

@@ -48,7 +48,7 @@ var errNoAnswer = errors.New("the request failed without a response")
 // recoverAndLog recovers from a panic and logs it. Defer it in goroutines outside of a connection.
 func recoverAndLog(log *slog.Logger) {
 	if p := recover(); p != nil {
-		log.Error("panic while answering a request; the connection is closed", "panic", p,
+		log.Error("panic while handling a request; closing the connection", "panic", p,
 			"stack", string(debug.Stack()))
 	}
 }
@@ -68,7 +68,7 @@ func submit[R kmsg.Response](to Controller, timeout time.Duration, req kmsg.Requ
 	}
 	r, ok := resp.(R)
 	if !ok {
-		return none, fmt.Errorf("the controller answered %T with %T", req, resp)
+		return none, fmt.Errorf("the controller responded to %T with %T", req, resp)
 	}
 	return r, nil
 }

@@ -56,8 +56,8 @@ func (o *produceOp) checkSchemas(q *kmsg.ProduceRequest) {
 			check := schemaCheck{topic: i, part: j, rule: rule}
 			if o.s.Schemas == nil {
 				check.code = protocol.InvalidConfig
-				check.message = "The topic requires schema ids, but the broker knows no schema " +
-					"registry: set confluent.schema.registry.url"
+				check.message = "The topic requires schema ids, but the broker has no schema registry " +
+					"configured: set confluent.schema.registry.url"
 			} else if verr := convertForCheck(q.Version, partition); verr != nil {
 				check.code, check.message = verr.Code, verr.Message
 			} else {

@@ -67,8 +67,8 @@ func Find(ctx context.Context, c Config) (*Founding, error) {
 	switch {
 	case len(s.List("cluster.join")) > 0:
 		if len(seeds.Others) == 0 {
-			return nil, fmt.Errorf("cluster.join=%s names only this node: set it to the address "+
-				"of another node", s.String("cluster.join"))
+			return nil, fmt.Errorf("cluster.join=%s lists only this node: set it to the address of "+
+				"another node", s.String("cluster.join"))
 		}
 	case c.LostDisk:
 	case len(s.Voters()) > 1 && votes && wasRecovered(ctx, c.Calls, seeds.Others):
@@ -85,8 +85,8 @@ func Find(ctx context.Context, c Config) (*Founding, error) {
 		}
 		return f, nil
 	case len(seeds.Others) == 0 && !votes:
-		return nil, errors.New("process.roles=broker: name a controller in " +
-			"controller.quorum.voters, controller.quorum.bootstrap.servers or cluster.join")
+		return nil, errors.New("process.roles=broker: specify a controller in controller.quorum.voters, " +
+			"controller.quorum.bootstrap.servers or cluster.join")
 	case len(seeds.Others) == 0 && (len(seeds.All) < 2 || !s.Bool(requireAll)), votes && isFirst(ctx, &c, seeds):
 		f.foundAlone(&c)
 		return f, nil
@@ -170,7 +170,7 @@ const seedsInterval = time.Second
 // it waits nevertheless, because DNS may not have the other nodes yet. The name of the pod itself
 // is no such case.
 func (f *Founding) joinCluster(ctx context.Context, c *Config, seeds []string, mayFound bool) error {
-	lastErr := errors.New("no node was asked")
+	lastErr := errors.New("no node was contacted")
 	reported := time.Time{}
 	seedsRead := time.Now()
 	for {
@@ -201,7 +201,7 @@ func (f *Founding) joinCluster(ctx context.Context, c *Config, seeds []string, m
 			var refused *stream.Refused
 			if errors.As(err, &refused) || errors.Is(err, quorum.ErrNotAdmitted) ||
 				otherVersion == len(seeds) {
-				return fmt.Errorf("not let into the cluster of %s: %w", address, err)
+				return fmt.Errorf("cannot join the cluster of %s: %w", address, err)
 			}
 			if ctx.Err() == nil { // an interrupted attempt would hide why the others failed
 				lastErr = err
@@ -209,7 +209,7 @@ func (f *Founding) joinCluster(ctx context.Context, c *Config, seeds []string, m
 		}
 		if now := c.Now(); now.Sub(reported) > reportEvery {
 			reported = now
-			c.Log.Info("waiting for a member of the cluster to answer", "asked", seeds,
+			c.Log.Info("waiting for a member of the cluster to respond", "asked", seeds,
 				"error", lastErr.Error())
 		}
 		select {
@@ -241,7 +241,7 @@ func awaitClusterless(ctx context.Context, c *Config, others []string, all bool)
 	for {
 		clusterless := 1
 		seen := map[protocol.UUID]bool{c.Incarnation: true}
-		lastErr := errors.New("fewer than half of the nodes run")
+		lastErr := errors.New("fewer than half of the nodes are running")
 		for _, address := range others {
 			who, err := c.Calls.WhoIs(ctx, address)
 			var refused *stream.Refused
@@ -252,7 +252,7 @@ func awaitClusterless(ctx context.Context, c *Config, others []string, all bool)
 			case err != nil:
 				lastErr = err
 			case all && seen[who.Incarnation]:
-				lastErr = fmt.Errorf("%s leads to the same node as another address", address)
+				lastErr = fmt.Errorf("%s resolves to the same node as another address", address)
 			default:
 				seen[who.Incarnation] = true
 				clusterless++
@@ -263,7 +263,7 @@ func awaitClusterless(ctx context.Context, c *Config, others []string, all bool)
 		}
 		if now := c.Now(); now.Sub(reported) > reportEvery {
 			reported = now
-			c.Log.Info("waiting for "+which+" of the first nodes before a cluster is founded",
+			c.Log.Info("waiting for "+which+" of the initial nodes before bootstrapping the cluster",
 				"asked", others, "error", lastErr.Error())
 		}
 		select {

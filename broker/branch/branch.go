@@ -234,7 +234,7 @@ func (b *Branch) findRuns() error {
 		}
 		p, start := b.findPart(name)
 		if p == nil {
-			b.log.Warn("the cache has unknown files, which are removed", "name", name)
+			b.log.Warn("removing unknown files from the branch cache", "name", name)
 			if err := b.cache.dir.Remove(name); err != nil {
 				return err
 			}

@@ -52,7 +52,7 @@ func openCache(c Config) (*cache, error) {
 		MaxOpen: cacheFiles,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("cache of the branch: %w", err)
+		return nil, fmt.Errorf("branch cache: %w", err)
 	}
 	return &cache{
 		dir:      dir,

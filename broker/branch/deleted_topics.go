@@ -55,7 +55,7 @@ func (b *Branch) loseTopic(t *topic) {
 	if !t.isGone.CompareAndSwap(false, true) {
 		return
 	}
-	b.log.Error("the source has deleted a topic; the branch keeps the records in its cache", "topic",
+	b.log.Error("a topic was deleted in the source cluster; the branch keeps its cached records", "topic",
 		t.name)
 	for _, p := range t.parts {
 		p.setSourceStart(p.end)

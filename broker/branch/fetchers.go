@@ -51,7 +51,7 @@ func (x *fetchers) init(s *source.Client) {
 }
 
 // errNoFetcher is the error of acquire if too many Fetchers are in use.
-var errNoFetcher = errors.New("too many requests to the source")
+var errNoFetcher = errors.New("too many requests to the source cluster")
 
 // lease is a Fetcher in use.
 type lease struct {

@@ -28,9 +28,9 @@ func (x *outages) begin(of string, err error) {
 		x.current = map[string]bool{}
 	}
 	x.current[of] = true
-	what := "records of the source cannot be read, those in the cache still can"
+	what := "cannot read from the source cluster; cached records are still available"
 	if of == theCache {
-		what = "records of the source cannot be stored, so clients have to ask for them again"
+		what = "cannot cache records of the source cluster, so clients must fetch them again"
 	}
 	x.log.Error(what, "of", of, "error", err)
 }
@@ -41,6 +41,6 @@ func (x *outages) end(of string) {
 	defer x.mu.Unlock()
 	if x.current[of] {
 		delete(x.current, of)
-		x.log.Info("records of the source can be read again", "of", of)
+		x.log.Info("the source cluster can be read again", "of", of)
 	}
 }

@@ -70,7 +70,7 @@ func (p *Point) check() error {
 	for i := range p.Topics {
 		t := &p.Topics[i]
 		if topics[t.Name] != nil || t.Name == "" {
-			return fmt.Errorf("%w: topic %q is there twice, or has no name", protocol.ErrMalformed, t.Name)
+			return fmt.Errorf("%w: topic %q is listed twice or has no name", protocol.ErrMalformed, t.Name)
 		}
 		topics[t.Name] = t
 		if _, err := t.id(); err != nil {

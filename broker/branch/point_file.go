@@ -69,8 +69,8 @@ func decodePoint(data []byte) (*Point, error) {
 	line, text, _ := bytes.Cut(data, []byte("\n"))
 	want := fmt.Appendf(nil, pointHeader, crc32.Checksum(text, castagnoli))
 	if !bytes.Equal(line, bytes.TrimSpace(want)) {
-		return nil, fmt.Errorf("%w: the checksum is wrong, or a newer version of Weir has written the "+
-			"file", protocol.ErrMalformed)
+		return nil, fmt.Errorf("%w: checksum mismatch, or the file was written by a newer version "+
+			"of Weir", protocol.ErrMalformed)
 	}
 	p := &Point{}
 	if err := json.Unmarshal(text, p); err != nil {

@@ -159,7 +159,7 @@ func TestReadPointWithoutPermission(t *testing.T) {
 	if len(p.Topics) != 1 || p.Topics[0].Name != "mine" || len(p.Topics[0].Settings) != 0 {
 		t.Errorf("got the topics %+v, want mine", p.Topics)
 	}
-	for _, want := range []string{"may not read them", "default settings"} {
+	for _, want := range []string{"lacks Read permission", "default topic configs"} {
 		if !strings.Contains(log.String(), want) {
 			t.Errorf("the log does not say that %s:\n%s", want, &log)
 		}

@@ -69,7 +69,7 @@ func ReadPoint(ctx context.Context, s *source.Client, o Options) (*Point, error)
 		}
 	}
 	if err := p.check(); err != nil {
-		return nil, fmt.Errorf("the source contradicts itself: %w", err)
+		return nil, fmt.Errorf("inconsistent responses from the source cluster: %w", err)
 	}
 	return p, nil
 }
@@ -104,7 +104,7 @@ func (r *pointReader) chooseTopics(cluster *source.Cluster) {
 		}
 		r.p.Topics = append(r.p.Topics, topic)
 	}
-	r.report("topics are left out because the user may not read them", denied)
+	r.report("skipping topics on which the user lacks Read permission", denied)
 }
 
 // matchWholeNames changes the expression for topics so that it does not match a part of a name.
@@ -145,7 +145,7 @@ func (r *pointReader) readSettings(ctx context.Context, names []string) error {
 	if err != nil {
 		return err
 	}
-	r.report("topics get default settings because the user may not describe those of the source",
+	r.report("using default topic configs because the user lacks DescribeConfigs in the source cluster",
 		denied)
 	for topic, all := range settings {
 		maps.DeleteFunc(all, func(name, value string) bool { return !r.canUse(topic, name, value) })
@@ -161,7 +161,7 @@ func (r *pointReader) canUse(topic, name, value string) bool {
 	}
 	if err := config.CheckTopic(name, value); err != nil {
 		if r.o.Logger != nil {
-			r.o.Logger.Warn("a setting of the source is left out", "topic", topic, "error", err)
+			r.o.Logger.Warn("skipping a config of the source cluster", "topic", topic, "error", err)
 		}
 		return false
 	}
@@ -174,7 +174,7 @@ func (r *pointReader) canUse(topic, name, value string) bool {
 func (r *pointReader) readOffsets(ctx context.Context) error {
 	groups, err := r.s.Groups(ctx)
 	if err != nil && !errors.Is(err, source.ErrUnsupported) {
-		return fmt.Errorf("groups of the source: %w", err)
+		return fmt.Errorf("groups of the source cluster: %w", err)
 	}
 	offsets, err := r.readBounds(ctx)
 	if err != nil {
@@ -230,7 +230,7 @@ func (r *pointReader) readBounds(ctx context.Context) ([]partitionOffsets, error
 	}
 	wg.Wait()
 	if err := errors.Join(firstErr, endErr, atErr); err != nil {
-		return nil, fmt.Errorf("offsets of the source: %w", err)
+		return nil, fmt.Errorf("offsets of the source cluster: %w", err)
 	}
 	for i := range all {
 		all[i].first = first[i]
@@ -271,7 +271,7 @@ func (r *pointReader) removeFailedTopics(all []partitionOffsets) {
 	r.p.Topics = slices.DeleteFunc(r.p.Topics, func(t Topic) bool {
 		code, ok := failed[t.Name]
 		if ok && r.o.Logger != nil {
-			r.o.Logger.Warn("a topic is left out", "topic", t.Name, "error", code)
+			r.o.Logger.Warn("skipping a topic", "topic", t.Name, "error", code)
 		}
 		return ok
 	})
@@ -298,7 +298,7 @@ func (r *pointReader) readEpochs(ctx context.Context) error {
 	}
 	found, err := r.s.Epochs(ctx, asked)
 	if err != nil && !errors.Is(err, source.ErrUnsupported) {
-		return fmt.Errorf("leader epochs of the source: %w", err)
+		return fmt.Errorf("leader epochs of the source cluster: %w", err)
 	}
 	for i, p := range to {
 		for _, e := range found[i] {

@@ -13,10 +13,10 @@ import (
 )
 
 // errCache is wrapped by the errors of the cache.
-var errCache = errors.New("the cache of the branch failed")
+var errCache = errors.New("the branch cache failed")
 
 // errDiverged means that the source has lost the next records, and has others at their offsets.
-var errDiverged = errors.New("the log of the source has diverged from the branch")
+var errDiverged = errors.New("the source cluster's log has diverged from the branch")
 
 // store puts the records of a response into the cache, and wakes the clients that wait for them.
 func (s *stream) store(r *source.Fetched) error {

@@ -108,7 +108,7 @@ func (s *stream) fetchRecords() {
 }
 
 // errDeleted means that the source no longer has the next records.
-var errDeleted = errors.New("the source has deleted the records")
+var errDeleted = errors.New("the source cluster has deleted the records")
 
 // giveUp ends the stream because the source no longer has the next records. The part loses them
 // only if a client needs them, or a copy that can go on behind them. If the stream was reading
@@ -125,7 +125,7 @@ func (s *stream) giveUp() {
 	s.leave(nil)
 	p.mu.Unlock()
 	if isNeeded && !isGone { // loseTopic has logged that a topic is gone
-		p.branch.log.Warn("the source has deleted records that the branch did not have yet",
+		p.branch.log.Warn("the source cluster deleted records that the branch had not cached yet",
 			"topic", p.topic.name, "partition", p.number, "from", s.next, "sourceStart", sourceStart)
 	}
 }
@@ -274,7 +274,7 @@ func errorForClient(err error) protocol.Code {
 
 // errNothing means that the source has returned no records, although there are some. That happens
 // while a new leader does not know its high watermark yet.
-var errNothing = errors.New("the source has returned no records")
+var errNothing = errors.New("the source cluster returned no records")
 
 // wholeSource names the source in the log if it is not known which broker has the problem.
 const wholeSource = "the source"

@@ -62,7 +62,7 @@ func TestSourceDeletesRecords(t *testing.T) {
 		t.Errorf("got %d records after the deleted ones, want 5", len(got))
 	}
 	b.finishLog()
-	if n := strings.Count(b.log.String(), "has deleted records"); n != 1 {
+	if n := strings.Count(b.log.String(), "the source cluster deleted records"); n != 1 {
 		t.Errorf("%d lines in the log about the deleted records", n)
 	}
 }
@@ -142,7 +142,8 @@ func TestSourceDeletesRecordsAhead(t *testing.T) {
 				t.Errorf("deleted records: %v, the part starts at %d, want %d", err, p.Start(), c.start)
 			}
 			b.finishLog()
-			if n := strings.Count(b.log.String(), "the source has deleted"); n != 1 {
+			log := b.log.String()
+			if n := strings.Count(log, "the source cluster deleted") + strings.Count(log, "a topic was deleted"); n != 1 {
 				t.Errorf("%d lines in the log about what the source has deleted", n)
 			}
 		})
@@ -203,7 +204,7 @@ func TestTopicIsGone(t *testing.T) {
 		if x := b.branch.Progress()[1]; !x.Gone {
 			t.Errorf("progress %+v", x)
 		}
-		if n := strings.Count(b.log.String(), "has deleted a topic"); n != 1 {
+		if n := strings.Count(b.log.String(), "a topic was deleted"); n != 1 {
 			t.Errorf("%d lines in the log about the topic", n)
 		}
 	}
@@ -240,7 +241,7 @@ func TestSourceIsDown(t *testing.T) {
 			t.Errorf("without the source: %v", err)
 		}
 	}
-	if n := strings.Count(b.log.String(), "cannot be read"); n != 1 {
+	if n := strings.Count(b.log.String(), "cannot read from the source cluster"); n != 1 {
 		t.Errorf("%d lines in the log about the outage", n)
 	}
 	brokertest.Start(t, settings...)
@@ -384,7 +385,7 @@ func TestDiskIsFull(t *testing.T) {
 		}
 	}
 	b.finishLog()
-	for _, line := range []string{"cannot be stored", "can be read again"} {
+	for _, line := range []string{"cannot cache records", "can be read again"} {
 		if n := strings.Count(b.log.String(), line); n != len(topics) {
 			t.Errorf("%d lines in the log with %q, want %d", n, line, len(topics))
 		}

@@ -246,8 +246,8 @@ func TestBranchAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range []struct{ setting, value, want string }{
-		{"branch.at", "2020-01-31", "has a branch of " + source.Addr() + " as of"},
-		{"branch.topics", "orders", "has a branch of " + source.Addr() + " as of"},
+		{"branch.at", "2020-01-31", "contains a branch of " + source.Addr() + " as of"},
+		{"branch.topics", "orders", "contains a branch of " + source.Addr() + " as of"},
 	} {
 		got := record(func(r *recorder) { Start(r, Branch(source.Addr()), Set("log.dirs", data), Set(c.setting, c.value)) })
 		if !strings.Contains(got, c.want) {
@@ -422,9 +422,9 @@ func TestBranchErrors(t *testing.T) {
 		{"a bad expression", []Option{Branch(source.Addr()), Set("branch.topics", "orders[")}, []string{"branch.topics=orders[", "a regular expression"}},
 		{"a bad time", []Option{Branch(source.Addr()), Set("branch.at", "yesterday")}, []string{"branch.at=yesterday", "a time such as 2026-12-01"}},
 		{"a time to come", []Option{Branch(source.Addr()), Set("branch.at", "2999-01-01")}, []string{"branch.at=2999-01-01", "in the future"}},
-		{"a broker that is no branch", []Option{Branch(source.Addr()), Set("log.dirs", normal)}, []string{"no branch", "empty directory"}},
+		{"a broker that is not a branch", []Option{Branch(source.Addr()), Set("log.dirs", normal)}, []string{"not a branch", "empty directory"}},
 		{"a branch that shall follow", []Option{Set("branch.follow", source.Addr()), Set("log.dirs", branched)},
-			[]string{"branch.follow=", "that of a branch", "empty directory"}},
+			[]string{"branch.follow=", "contains a branch", "empty directory"}},
 		{"several brokers", []Option{Branch(source.Addr()), Set("cluster.join", source.Addr())}, []string{"cluster.join=", "a branch is a single broker"}},
 		{"no file", []Option{Branch(source.Addr()), Set("branch.command.config", "no.such.file")}, []string{"branch.command.config", "no.such.file"}},
 	} {
@@ -442,7 +442,7 @@ func TestBranchIsSingle(t *testing.T) {
 	t.Parallel()
 	b := Start(t, Branch(sourceForBranches(t).Addr()))
 	got := record(func(r *recorder) { Start(r, Set("cluster.join", b.Addr())) })
-	if want := "a branch is a single broker"; !strings.Contains(got, want) {
+	if want := "a branch can have only one broker"; !strings.Contains(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

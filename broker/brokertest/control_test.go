@@ -81,7 +81,7 @@ func TestRecords(t *testing.T) {
 		{Partition: new(int32(0))}, {Partition: new(int32(1)), Value: make([]byte, 2<<20)},
 	})
 	wantError(t, err, "MESSAGE_TOO_LARGE")
-	wantError(t, err, "1 of 2 records were written")
+	wantError(t, err, "1 of 2 records were already written")
 	_, err = c.API.Read(t.Context(), brokertest.Query{Topic: "orders.dlq"})
 	wantError(t, err, `topic "orders.dlq" does not exist`)
 	if got := c.Read(brokertest.Query{Topic: "orders.dlq", MissingOK: true}); len(got) > 0 {
@@ -349,7 +349,7 @@ func TestControlOverHTTP(t *testing.T) {
 		{url + "/faults/add", `{"keys": ["Fetch"], "delay": "5ms", "broker": 1}`, "", 200, `"id":1,"hits":0`},
 		{url + "/faults/list", "", "", 200, "broker=1 delay=5ms"},
 		{url + "/faults/remove", `{"id": 1}`, "", 200, `"hits":0`},
-		{url + "/faults/get", `{"id": 2}`, "", 404, "no fault 2"},
+		{url + "/faults/get", `{"id": 2}`, "", 404, "fault 2 does not exist"},
 		{url + "/leaders/move", `{"topic": "t"}`, "", 409, "no other broker"},
 		{url + "/brokers/restart", `{"crash": true}`, "", 200, `"state":"running"`},
 	} {

@@ -37,7 +37,7 @@ func TestLeanBroker(t *testing.T) {
 		if err == nil {
 			b.Close()
 		}
-		if err == nil || !strings.Contains(err.Error(), "the build tag weir_lean leaves out "+part) {
+		if err == nil || !strings.Contains(err.Error(), "the build tag weir_lean excludes "+part) {
 			t.Errorf("a broker that needs %s: got %v", part, err)
 		}
 	}

@@ -254,7 +254,7 @@ func (c *Control) awaitMetadata(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.retry(ctx, "waiting for the metadata to spread", func() error {
+	return c.retry(ctx, "waiting for the metadata to propagate", func() error {
 		return c.eachRunning(ctx, func(_ context.Context, s *api.Server) error {
 			if s.Image().Offset < v.Offset {
 				return notYet("broker %d is behind", s.NodeID)

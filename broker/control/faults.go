@@ -23,7 +23,7 @@ func (c *Control) AddFault(spec fault.Spec) (fault.Status, error) {
 func (c *Control) WaitFault(ctx context.Context, id int64, hits int) (s fault.Status, err error) {
 	f := c.faults.Find(id)
 	if f == nil {
-		return s, notFound("there is no fault %d", id)
+		return s, notFound("fault %d does not exist", id)
 	}
 	err = c.retry(ctx, fmt.Sprintf("waiting for %d hits", hits), func() error {
 		if s = f.Status(); s.Hits < hits {
@@ -38,7 +38,7 @@ func (c *Control) WaitFault(ctx context.Context, id int64, hits int) (s fault.St
 func (c *Control) RemoveFault(id int64) (fault.Status, error) {
 	f := c.faults.Find(id)
 	if f == nil {
-		return fault.Status{}, notFound("there is no fault %d", id)
+		return fault.Status{}, notFound("fault %d does not exist", id)
 	}
 	c.faults.Remove(f)
 	return f.Status(), nil

@@ -17,7 +17,7 @@ func (c *Control) WaitPositions(ctx context.Context, group string, members int) 
 	var observer *fault.Observer
 	var observed string // the assignment during which observer has watched
 	defer func() { observer.Close() }()
-	return c.waitFor(ctx, group, "have its positions", max(members, 1), func(g *Group, err error) error {
+	return c.waitFor(ctx, group, "have fetch positions", max(members, 1), func(g *Group, err error) error {
 		if err != nil {
 			observed = ""
 			return err

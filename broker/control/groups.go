@@ -89,7 +89,7 @@ type Rewinding struct {
 // Rewind sets committed offsets and evicts all members, which then join again and begin there.
 func (c *Control) Rewind(ctx context.Context, r Rewinding) error {
 	if r.Topic == "" && r.Partition != nil {
-		return invalid("partition needs a topic")
+		return invalid("partition requires a topic")
 	}
 	return c.changeGroup(ctx, r.Group, func(v view, g *Group) (operation, error) {
 		partitions, err := r.partitions(v, g)
@@ -130,7 +130,8 @@ func (r *Rewinding) partitions(v view, g *Group) (all []topicPartition, err erro
 			}
 		}
 		if all == nil {
-			return nil, fmt.Errorf("group %q has no committed offsets: wait until it has caught up, or name a topic", g.Name)
+			return nil, fmt.Errorf("group %q has no committed offsets: wait until it has caught up, or specify "+
+				"a topic", g.Name)
 		}
 		return all, nil
 	}

@@ -39,11 +39,11 @@ func (c *Control) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (c *Control) serve(w http.ResponseWriter, r *http.Request) (any, error) {
 	secret, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), "/")
 	if subtle.ConstantTimeCompare([]byte(secret), []byte(c.secret)) != 1 {
-		return nil, notFound("this is not the control_url of this broker, which changes at each start")
+		return nil, notFound("this is not the control_url of this broker; the URL changes at each start")
 	}
 	if r.Method != http.MethodPost {
 		w.Header().Set("Allow", http.MethodPost)
-		return nil, &statusError{http.StatusMethodNotAllowed, "all operations of the control API take a POST"}
+		return nil, &statusError{http.StatusMethodNotAllowed, "the control API accepts only POST requests"}
 	}
 	if err := new(http.CrossOriginProtection).Check(r); err != nil {
 		return nil, &statusError{http.StatusForbidden, err.Error()}
@@ -58,7 +58,7 @@ func (c *Control) serve(w http.ResponseWriter, r *http.Request) (any, error) {
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))
 	if err != nil {
-		return nil, invalid("cannot read the request, which can have %d MiB: %v", maxRequestBytes>>20, err)
+		return nil, invalid("cannot read the request (the limit is %d MiB): %v", maxRequestBytes>>20, err)
 	}
 	if len(bytes.TrimSpace(body)) == 0 {
 		body = []byte("{}")
@@ -204,7 +204,7 @@ type faultRequest struct {
 func (q *faultRequest) run(c *Control) (_ any, err error) {
 	if q.DelayText != "" {
 		if q.Delay, err = time.ParseDuration(q.DelayText); err != nil {
-			return nil, invalid("delay is %q: use a time with a unit, such as 200ms", q.DelayText)
+			return nil, invalid("delay is %q: use a duration with a unit, such as 200ms", q.DelayText)
 		}
 	}
 	return c.AddFault(q.Spec)

@@ -103,7 +103,8 @@ func (c *Control) readMore(ctx context.Context, v view, q Query, r *reading) ([]
 		}
 		s := scan{topic: q.Topic, partition: p, next: max(x.next, b.start), end: b.end, committed: !q.Uncommitted}
 		if s.committed && b.stable < b.end {
-			s.end, held = b.stable, fmt.Sprintf("; an open transaction hides the records of partition %d from offset %d on",
+			s.end, held = b.stable, fmt.Sprintf("; an open transaction hides the records of partition %d starting at "+
+				"offset %d",
 				p, b.stable)
 		}
 		err = c.scan(ctx, v, &s, 1<<20, func(found *record.Record) bool {

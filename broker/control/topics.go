@@ -200,7 +200,7 @@ func (c *Control) otherBroker(p *controller.Partition) (other *int32) {
 func (c *Control) stepToLeader(ctx context.Context, v view, t *controller.Topic, partition, to int32) (err error) {
 	switch p := t.Partitions[partition]; {
 	case len(p.Adding)+len(p.Removing) > 0:
-		return notYet("its replicas are being moved: adding %v, removing %v", p.Adding, p.Removing)
+		return notYet("its replicas are being reassigned: adding %v, removing %v", p.Adding, p.Removing)
 	case p.Leader == to:
 		return nil
 	case p.Replicas[0] != to:

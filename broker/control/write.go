@@ -73,7 +73,7 @@ func (c *Control) Write(ctx context.Context, topic string, by Partitioner, recor
 			batch, n := buildBatch(records, left, now)
 			base, err := c.produce(ctx, topic, int32(p), batch)
 			if err != nil {
-				return nil, fmt.Errorf("%w (%d of %d records were written before)", err, done, len(records))
+				return nil, fmt.Errorf("%w (%d of %d records were already written)", err, done, len(records))
 			}
 			for j, i := range left[:n] {
 				written[i] = Written{int32(p), base + int64(j)}

@@ -148,8 +148,8 @@ func (x *deadLetters) copyRecords(src letterSource, list []letter) (isLeader boo
 				return false
 			}
 			if err != nil {
-				x.cfg.Log.Warn("records of a share group were not read, so their dead letters have "+
-					"no key and value", "group", src.group,
+				x.cfg.Log.Warn("cannot read records of a share group, so their dead-letter records have no "+
+					"key or value", "group", src.group,
 					"partition", src.id.Partition, "first", next, "last", d.Last, "error", err.Error())
 			}
 		}

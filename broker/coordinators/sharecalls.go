@@ -67,7 +67,7 @@ func (q *shareCall[R]) send() {
 func (q *shareCall[R]) sendToBroker(node int32) {
 	resp, err := q.shares.brokers.Request(context.Background(), node, q.newRequest())
 	if err != nil {
-		q.shares.api.Log.Debug("a share coordinator did not answer", "broker", node,
+		q.shares.api.Log.Debug("a share coordinator did not respond", "broker", node,
 			"error", err.Error())
 		if errors.Is(err, peer.ErrClosed) {
 			q.pausesLeft = 0

@@ -179,7 +179,7 @@ func (x *Txns) sendRequest(q coordinator.Send, answered func(answer any, err err
 		go func() { // it ends when the pool is closed
 			resp, err := x.markers.Request(context.Background(), q.Node, r)
 			if err != nil {
-				x.api.Log.Debug("markers were not written", "broker", q.Node, "error", err.Error())
+				x.api.Log.Debug("cannot write transaction markers", "broker", q.Node, "error", err.Error())
 			}
 			answered(resp, err)
 		}()

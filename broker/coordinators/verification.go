@@ -70,7 +70,7 @@ func (v *verification) send() {
 		go func() { // it ends when the pool is closed
 			resp, err := x.verifications.Request(context.Background(), node, v.request)
 			if err != nil {
-				x.api.Log.Debug("a transaction coordinator did not answer", "broker", node,
+				x.api.Log.Debug("a transaction coordinator did not respond", "broker", node,
 					"error", err.Error())
 				v.answerAll(protocol.NetworkException)
 				return

@@ -26,8 +26,8 @@ func RequireSameUser(files vfs.FS, dir string) error {
 		return nil
 	}
 	if user, ok := ownerOf(info); ok && user != 0 {
-		return fmt.Errorf("the data in %s belongs to user %d, who could not change root's files: run "+
-			"the command as that user", dir, user)
+		return fmt.Errorf("the data in %s is owned by user %d, who could not modify files created by root: "+
+			"run the command as that user", dir, user)
 	}
 	return nil
 }

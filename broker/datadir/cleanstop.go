@@ -57,8 +57,8 @@ func (d *Dirs) MarkStopped(dirs []partition.DirInfo, epoch int64) {
 			continue
 		}
 		if err := vfs.ReplaceFile(d.cfg.FS, filepath.Join(info.Path, CleanStopName), text, 0o644); err != nil {
-			d.cfg.Log.Warn("cannot note the clean stop: the replicas here will not count as "+
-				"complete", "dir", info.Path, "error", err.Error())
+			d.cfg.Log.Warn("cannot record the clean shutdown: this broker's replicas will be treated as "+
+				"possibly incomplete", "dir", info.Path, "error", err.Error())
 		}
 	}
 }

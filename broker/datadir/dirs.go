@@ -62,7 +62,7 @@ func Inspect(c Config) (*Dirs, error) {
 	d := &Dirs{cfg: c, clusterID: c.Settings.ClusterID(), nodeID: c.Settings.NodeID()}
 	for _, path := range c.Settings.LogDirs() {
 		if d.find(path) != nil {
-			return nil, fmt.Errorf("log.dirs names %s twice", filepath.Clean(path))
+			return nil, fmt.Errorf("log.dirs lists %s twice", filepath.Clean(path))
 		}
 		d.all = append(d.all, newDir(path))
 	}
@@ -158,9 +158,9 @@ func (d *Dirs) checkTogether() error {
 			d.lostDisk = true
 			return nil
 		}
-		return fmt.Errorf("metadata.log.dir %s holds no metadata, but log directory %s has the "+
-			"logs of a cluster: bring the metadata back, name another node of the cluster in "+
-			"cluster.join, or remove the logs",
+		return fmt.Errorf("metadata.log.dir %s contains no metadata, but log directory %s contains a "+
+			"cluster's logs: restore the metadata, set cluster.join to another node of the cluster, or "+
+			"remove the logs",
 			d.metadata.path, x.path)
 	}
 	return nil
@@ -203,8 +203,8 @@ func HoldsMetadata(files vfs.FS, path string) bool {
 func (d *Dirs) CheckUsed() error {
 	for _, x := range d.all {
 		if x.isUnclaimed {
-			return fmt.Errorf("log directory %s has no data of this broker: mount its disk, or leave it out of "+
-				"log.dirs", x.top)
+			return fmt.Errorf("log directory %s has no data of this broker: mount its disk, or remove it "+
+				"from log.dirs", x.top)
 		}
 	}
 	return nil
@@ -280,7 +280,7 @@ func (d *Dirs) OpenMetadata() error {
 		return nil
 	}
 	if err := d.openMetadata(); err != nil {
-		return fmt.Errorf("the directory of the metadata, %s: %w", d.metadata.path, err)
+		return fmt.Errorf("metadata directory %s: %w", d.metadata.path, err)
 	}
 	return nil
 }
@@ -311,7 +311,7 @@ func (d *Dirs) openMetadata() error {
 // CheckMetadata returns an error if metadata.log.dir is one of log.dirs and could not be opened.
 func (d *Dirs) CheckMetadata() error {
 	if err := d.metadata.err; err != nil {
-		return fmt.Errorf("the directory of the metadata, %s: %w", d.metadata.path, err)
+		return fmt.Errorf("metadata directory %s: %w", d.metadata.path, err)
 	}
 	return nil
 }
@@ -385,7 +385,7 @@ func (d *Dirs) CheckFailed(dirs []partition.DirInfo) error {
 		case !lost:
 			left++
 		case filepath.Clean(info.Path) == d.metadata.path:
-			return fmt.Errorf("the directory of the metadata, %s, failed", d.metadata.path)
+			return fmt.Errorf("metadata directory %s failed", d.metadata.path)
 		}
 	}
 	if left < len(dirs) {

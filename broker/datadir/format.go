@@ -54,7 +54,7 @@ func (d *Dirs) Bootstrap() ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case len(text) < 4 || binary.BigEndian.Uint32(text) != crc32.Checksum(text[4:], castagnoli):
-		return nil, fmt.Errorf("%s is damaged: format the directory again with kafka-storage", name)
+		return nil, fmt.Errorf("%s is corrupt: format the directory again with kafka-storage", name)
 	}
 	return text[4:], nil
 }

@@ -113,8 +113,9 @@ func refuseMix(fsys vfs.FS, path string) error {
 			continue
 		}
 		if directory.HasSegments(fsys, filepath.Join(path, e.Name())) {
-			return fmt.Errorf("log directory %s has data of Weir, and the partition %s of Apache Kafka: move "+
-				"Kafka's folders away, or name Kafka's whole directory in log.dirs", path, e.Name())
+			return fmt.Errorf("log directory %s contains both Weir's data and the Apache Kafka partition %s: "+
+				"move Kafka's directories elsewhere, or set log.dirs to Kafka's complete "+
+				"log directory", path, e.Name())
 		}
 	}
 	return nil
@@ -130,7 +131,7 @@ func refuseKafkaBelow(fsys vfs.FS, path string) error {
 			continue
 		}
 		if k, err := directory.Read(fsys, below); err == nil && k != nil {
-			return fmt.Errorf("log directory %s has no data, but %s has data of Apache Kafka: set "+
+			return fmt.Errorf("log directory %s has no data, but %s contains Apache Kafka data: set "+
 				"log.dirs=%s to start with it, or use an empty directory or volume", path, below, below)
 		}
 	}
@@ -146,9 +147,9 @@ func rejectOwnerless(fsys vfs.FS, path string) error {
 	}
 	for _, p := range k.Partitions {
 		if !replica.IsLog(p.Folder()) && directory.HasSegments(fsys, filepath.Join(path, p.Folder())) {
-			return fmt.Errorf("log directory %s has the partition %s of Apache Kafka, but no meta.properties, "+
-				"as after an export that did not finish: restore that file, export again, or use an empty "+
-				"directory", path, p.Folder())
+			return fmt.Errorf("log directory %s contains the Apache Kafka partition %s but no "+
+				"meta.properties, as after an incomplete export: restore that file, export again, or use an "+
+				"empty directory", path, p.Folder())
 		}
 	}
 	return nil
@@ -171,8 +172,8 @@ func (d *Dirs) RequireKafkaDirs() error {
 			err = errors.New("it has no meta.properties")
 		}
 		if err != nil {
-			return fmt.Errorf("cannot start on the data of Apache Kafka in %s without log directory %s: %w: "+
-				"mount its disk. If it is new or its data is lost, leave it out of log.dirs for the first start",
+			return fmt.Errorf("cannot start on the Apache Kafka data in %s without log directory %s: %w: "+
+				"mount its disk. If it is new or its data is lost, remove it from log.dirs for the first start",
 				kafka[0].Directory.Path, x.top, err)
 		}
 	}
@@ -187,7 +188,7 @@ func (d *Dirs) lockTop(x *dir) error {
 	name := filepath.Join(x.top, ".lock")
 	lock, err := d.cfg.FS.Lock(name)
 	if errors.Is(err, vfs.ErrLocked) {
-		return fmt.Errorf("another broker, such as Apache Kafka, uses %s: stop it first (%w)", x.top,
+		return fmt.Errorf("another broker, such as Apache Kafka, is using %s: stop it first (%w)", x.top,
 			wal.ErrLocked)
 	}
 	if err != nil {
@@ -206,8 +207,8 @@ func (d *Dirs) shareWithKafka(x *dir, name string) {
 		return
 	}
 	if err := inheritAccess(d.cfg.FS, name); err != nil {
-		d.cfg.Log.Warn("cannot change the owner of a file: before Apache Kafka starts here as another user, "+
-			"let that user write to it", "file", name, "error", err)
+		d.cfg.Log.Warn("cannot change the owner of a file: before starting Apache Kafka here as another "+
+			"user, give that user write access to it", "file", name, "error", err)
 	}
 }
 
@@ -253,13 +254,13 @@ func (x *dir) explainUnwritable(err error) error {
 	switch {
 	case x.kafka == nil:
 	case syserr.IsNoSpace(err):
-		return fmt.Errorf("%w: Weir keeps its data beside that of Apache Kafka: free some space, or enlarge "+
+		return fmt.Errorf("%w: Weir stores its data next to Apache Kafka's: free some space, or enlarge "+
 			"the volume", err)
 	case syserr.IsReadOnly(err):
-		return fmt.Errorf("%w: Weir keeps its data beside that of Apache Kafka: let it write to %s, by "+
-			"mounting the volume read-write. Kafka's files stay unchanged", err, x.top)
+		return fmt.Errorf("%w: Weir stores its data next to Apache Kafka's and needs write access to %s: "+
+			"mount the volume read-write. Kafka's files stay unchanged", err, x.top)
 	case errors.Is(err, fs.ErrPermission):
-		return fmt.Errorf("%w: Weir keeps its data beside that of Apache Kafka: let it write to %s", err, x.top)
+		return fmt.Errorf("%w: Weir stores its data next to Apache Kafka's: give it write access to %s", err, x.top)
 	}
 	return err
 }
@@ -279,8 +280,8 @@ func explainDenied(fsys vfs.FS, path string, err error) error {
 	if !ok || owner == os.Getuid() {
 		return err
 	}
-	return fmt.Errorf("%w: the data of Kafka belongs to user %d, and Weir runs as user %d: start Weir as "+
-		"that user (in a compose file: user: \"%d\")", err, owner, os.Getuid(), owner)
+	return fmt.Errorf("%w: Kafka's data is owned by user %d, but Weir runs as user %d: start Weir as that "+
+		"user (in a compose file: user: \"%d\")", err, owner, os.Getuid(), owner)
 }
 
 // ExplainDenied adds to an error about Kafka's files which user may read them.

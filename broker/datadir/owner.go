@@ -38,8 +38,8 @@ func readOwner(f vfs.FS, dir string) (o owner, ok bool, err error) {
 		return o, false, fmt.Errorf("%s: %w", ownerName, err)
 	}
 	if v, err := strconv.Atoi(src.Values["version"]); err == nil && v > 1 {
-		return o, false, fmt.Errorf("%s has version=%d: a newer version of Weir wrote it, which "+
-			"this version cannot read", ownerName, v)
+		return o, false, fmt.Errorf("%s has version=%d: it was written by a newer version of Weir, and this "+
+			"version cannot read it", ownerName, v)
 	}
 	o.ClusterID = src.Values["cluster.id"]
 	id, err := strconv.ParseInt(src.Values["node.id"], 10, 32)
@@ -75,11 +75,11 @@ func writeOwner(f vfs.FS, dir string, o owner) error {
 // matches any cluster.
 func (o owner) check(dir, clusterID string, nodeID int32) error {
 	if o.NodeID != nodeID {
-		return fmt.Errorf("log directory %s belongs to broker %d, this one is %d (node.id)", dir,
+		return fmt.Errorf("log directory %s belongs to broker %d, but node.id is %d", dir,
 			o.NodeID, nodeID)
 	}
 	if clusterID != "" && !isSameCluster(o.ClusterID, clusterID) {
-		return fmt.Errorf("log directory %s belongs to cluster %s, this broker to %s", dir,
+		return fmt.Errorf("log directory %s belongs to cluster %s, but this broker belongs to %s", dir,
 			o.ClusterID, clusterID)
 	}
 	return nil

@@ -49,7 +49,7 @@ func (d *Dirs) MarkRunning(dirs []partition.DirInfo, epoch int64) {
 			continue
 		}
 		if err := d.markRunning(info.Path, epoch); err != nil {
-			d.cfg.Log.Debug("cannot note that the broker runs", "dir", info.Path, "error", err.Error())
+			d.cfg.Log.Debug("cannot record that the broker is running", "dir", info.Path, "error", err.Error())
 		}
 	}
 }

@@ -34,8 +34,8 @@ func TestInvalidSpecs(t *testing.T) {
 		"CreateTopics requests have no partition": {
 			Keys: []string{"CreateTopics"}, Topic: "t", Partition: new(int32), Disconnect: true},
 		"cannot be injected into ApiVersions": {Keys: []string{"ApiVersions"}, Error: "INVALID_REQUEST"},
-		"an error needs keys":                 {Error: "INVALID_REQUEST"},
-		"partition needs a topic":             {Partition: new(int32), Disconnect: true},
+		"error requires keys":                 {Error: "INVALID_REQUEST"},
+		"partition requires a topic":          {Partition: new(int32), Disconnect: true},
 		"set a delay, one of":                 {Keys: produce, After: true},
 		"one of error, disconnect":            {Keys: produce, Error: "INVALID_REQUEST", LoseResponse: true},
 		"times is -2":                         {Times: -2, Disconnect: true},

@@ -81,7 +81,7 @@ func (s *Set) Add(spec Spec) (*Fault, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.listed) >= maxListed {
-		return nil, fmt.Errorf("there are %d faults already: remove those that are done", maxListed)
+		return nil, fmt.Errorf("there are already %d faults: remove those that are no longer needed", maxListed)
 	}
 	s.lastID++
 	f.ID = s.lastID

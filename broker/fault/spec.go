@@ -44,14 +44,14 @@ func compile(s Spec) (*Fault, error) {
 	case s.Times < Always:
 		return nil, fmt.Errorf("times is %d: use a positive number, or -1 for all requests", s.Times)
 	case s.Delay < 0:
-		return nil, fmt.Errorf("delay is %v: use a positive time", s.Delay)
+		return nil, fmt.Errorf("delay is %v: use a positive duration", s.Delay)
 	case s.Partition != nil && (s.Topic == "" || *s.Partition < 0):
-		return nil, errors.New("partition needs a topic, and must not be negative")
+		return nil, errors.New("partition requires a topic and must not be negative")
 	case s.Error != "" && f.Disconnect, s.Disconnect && s.LoseResponse,
 		s.Error == "" && !f.Disconnect && s.Delay == 0:
 		return nil, errors.New("set a delay, one of error, disconnect and lose_response, or both")
 	case s.Error != "" && len(s.Keys) == 0:
-		return nil, errors.New("an error needs keys: name the request types, such as Produce")
+		return nil, errors.New("error requires keys: specify the request types, such as Produce")
 	}
 	f.left = cmp.Or(s.Times, 1)
 	for _, name := range s.Keys {

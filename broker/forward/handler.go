@@ -37,7 +37,7 @@ func (f *Forwarder) answer(
 	dst, question []byte, client *controller.Client, from stream.Identity,
 ) ([]byte, error) {
 	if from.Cluster == "" {
-		return nil, errors.New("the node that asks is in no cluster")
+		return nil, errors.New("the requesting node does not belong to a cluster")
 	}
 	if len(question) < 8 {
 		return nil, protocol.ErrMalformed
@@ -48,7 +48,7 @@ func (f *Forwarder) answer(
 	}
 	limit := time.Duration(int32(binary.BigEndian.Uint32(question[4:]))) * time.Millisecond
 	if !f.cfg.Decides(h.Key) {
-		return nil, fmt.Errorf("the controller does not decide requests with api key %d", h.Key)
+		return nil, fmt.Errorf("the controller does not handle requests with API key %d", h.Key)
 	}
 	req := protocol.NewRequest(h)
 	if err := protocol.Decode(req, question[8:], nil); err != nil {

@@ -117,8 +117,8 @@ func (l *leaderConn) ListOffset(
 	}
 	response := resp.(*kmsg.ListOffsetsResponse)
 	if len(response.Topics) != 1 || len(response.Topics[0].Partitions) != 1 {
-		return partition.OffsetResult{}, fmt.Errorf("%w: the ListOffsets response has other "+
-			"partitions than the request", protocol.ErrMalformed)
+		return partition.OffsetResult{}, fmt.Errorf("%w: the partitions in the ListOffsets response do not "+
+			"match the request", protocol.ErrMalformed)
 	}
 	part := &response.Topics[0].Partitions[0]
 	return partition.OffsetResult{

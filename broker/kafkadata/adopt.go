@@ -97,7 +97,7 @@ func Find(c Config) (d *Data, startOver bool, err error) {
 		startOver, err = d.checkKafkaChanges()
 		return d, startOver, err
 	case len(c.Dirs) == 0:
-		c.warnOfIgnoredAgain("log.dirs has no data of Apache Kafka")
+		c.warnOfIgnoredAgain("log.dirs contains no Apache Kafka data")
 		return nil, false, nil
 	case c.HasMetadata:
 		return nil, false, refuseUnrelated(&c)
@@ -118,12 +118,12 @@ func refuseUnrelated(c *Config) error {
 		}
 		if c.Settings.String("kafka.data") == choiceKeep ||
 			slices.Contains(strings.Fields(string(ignored)), k.ID.String()) {
-			c.Log.Warn("Weir goes on with its own data, and ignores Apache Kafka's", "ignored", k.Directory.Path)
+			c.Log.Warn("continuing with Weir's data and ignoring Apache Kafka's", "ignored", k.Directory.Path)
 			continue
 		}
-		return fmt.Errorf("%s has partitions of Apache Kafka, and %s has data of Weir that does not continue "+
-			"them: start with --kafka-data=keep to go on with Weir's data, or move Weir's data away to "+
-			"continue Kafka's", k.Directory.Path, c.MetadataDir)
+		return fmt.Errorf("%s contains Apache Kafka partitions, and %s contains unrelated Weir data: start "+
+			"with --kafka-data=keep to continue with Weir's data, or move Weir's data elsewhere to take "+
+			"over Kafka's", k.Directory.Path, c.MetadataDir)
 	}
 	return nil
 }
@@ -207,17 +207,17 @@ func (d *Data) readImage() (err error) {
 			return k.ExplainDenied(d.cfg.FS, err)
 		case k.Owner.ZooKeeper:
 			if d.cfg.HasOthers {
-				return fmt.Errorf("%s has data of a cluster with ZooKeeper, and the settings name other "+
-					"nodes: this version continues such data only on a single broker. Move the cluster to "+
-					"KRaft first, or name an empty directory and copy the records from the running Kafka "+
-					"(branch.follow)", k.Directory.Path)
+				return fmt.Errorf("%s contains data of a ZooKeeper-based cluster, and the configuration "+
+					"lists other nodes: this version takes over such data only on a single broker. Migrate "+
+					"the cluster to KRaft first, or use an empty directory and copy the records from the "+
+					"running Kafka (branch.follow)", k.Directory.Path)
 			}
 			d.image, err = d.imageOfFolders()
 			return err
 		}
 	}
-	return fmt.Errorf("%s has partitions of Apache Kafka, and %s is not there: name its directory in "+
-		"metadata.log.dir", d.cfg.Dirs[0].Directory.Path, metadata.DirName)
+	return fmt.Errorf("%s contains Apache Kafka partitions, but %s is missing: set metadata.log.dir to "+
+		"its directory", d.cfg.Dirs[0].Directory.Path, metadata.DirName)
 }
 
 // addParts creates the older part of each partition.

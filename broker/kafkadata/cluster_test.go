@@ -281,7 +281,7 @@ func TestClusterWithLostNode(t *testing.T) {
 	before := checksums(t, dir)
 	x := newNodes(t)
 	err := x.startNode(2, filepath.Join(dir, "data2"), "initial.broker.registration.timeout.ms=500")
-	if err == nil || !strings.Contains(err.Error(), "no answer from node 1 at "+x.at[1][1]) {
+	if err == nil || !strings.Contains(err.Error(), "no response from node 1 at "+x.at[1][1]) {
 		t.Errorf("node 2 alone: %v, want an error that names the missing nodes", err)
 	}
 	x.start(map[int]string{1: filepath.Join(dir, "data1"), 2: filepath.Join(dir, "data2")}, "kafka.data.lost=3")
@@ -333,7 +333,7 @@ func TestClusterWithoutBrokers(t *testing.T) {
 	x := newNodes(t)
 	x.quorum = "controller.quorum.voters=1@" + x.at[1][1]
 	err := x.startNode(1, filepath.Join(dir, "data1"), "initial.broker.registration.timeout.ms=300")
-	hasParts(t, fmt.Sprint(err), "no answer from the nodes 2,3", "kafka.data.lost=", "stop Kafka on all nodes")
+	hasParts(t, fmt.Sprint(err), "no response from the nodes 2,3", "kafka.data.lost=", "stop Kafka on all nodes")
 }
 
 // A broker does not drop its records because controllers without data have founded a new cluster.

@@ -81,12 +81,13 @@ func (n *note) checkTopics(img *controller.Image, c *Config) error {
 	switch {
 	case len(unknown) == 0:
 	case isRelated, c.Settings.String("kafka.data") == choiceKeep:
-		c.Log.Warn("the cluster does not have some topics in the files of Apache Kafka, so their records are "+
-			"ignored", "topics", firstOf(unknown))
+		c.Log.Warn("some topics in Apache Kafka's files do not exist in the cluster, so their records "+
+			"are ignored", "topics", firstOf(unknown))
 	default:
 		return fmt.Errorf("the cluster has none of the topics that Apache Kafka has in %s (%s): start with "+
-			"--kafka-data=keep to ignore them. To continue them, stop all nodes, remove Weir's data on each, and "+
-			"start the controllers with the directories that they had in Kafka", n.Dirs[0].Path, firstOf(unknown))
+			"--kafka-data=keep to ignore them. To take them over, stop all nodes, remove Weir's data on each, "+
+			"and start the controllers with the directories that they had "+
+			"in Kafka", n.Dirs[0].Path, firstOf(unknown))
 	}
 	return nil
 }

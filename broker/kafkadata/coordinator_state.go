@@ -40,7 +40,7 @@ func (d *Data) readBatches(at place, fn func(record.Batch) error) error {
 	}
 	d.warnOfDropped(at, files)
 	if err := readFrom(files, files.Start(), fn); err != nil {
-		return fmt.Errorf("the data of Kafka: %s: %w", at.folder, err)
+		return fmt.Errorf("Kafka's data: %s: %w", at.folder, err)
 	}
 	return nil
 }
@@ -224,7 +224,7 @@ func (d *Data) convertState(
 		kept = append(kept, all[i])
 	}
 	if first != nil {
-		d.cfg.Log.Warn("some records of Kafka's coordinators are left out", "partition", filepath.Base(at.folder),
+		d.cfg.Log.Warn("skipped some records of Kafka's coordinators", "partition", filepath.Base(at.folder),
 			"records", len(all)-len(kept), "error", first.Error())
 	}
 	return kept

@@ -73,8 +73,8 @@ func (d *Data) LoadLogs(ctx context.Context, in *replica.Manager) {
 		}
 		if !p.isCopied() {
 			if _, code := in.Producers(id); code == protocol.KafkaStorageError {
-				d.cfg.Log.Warn("cannot open a partition, so its records are not copied from the files of Apache "+
-					"Kafka", "partition", p.place.folder, "error", code)
+				d.cfg.Log.Warn("cannot open a partition, so its records are not copied from Apache "+
+					"Kafka's segments", "partition", p.place.folder, "error", code)
 			}
 		}
 	}
@@ -101,8 +101,8 @@ func (d *Data) Apply(_, _ *controller.Image, changes *controller.Delta) {
 		}
 		err := d.deleted.Add(deletions.Deletion{Topic: t.Name, Partition: deletions.WholeTopic})
 		if err != nil {
-			d.cfg.Log.Warn("could not note that a topic was deleted, so its old records stay in the "+
-				"files of Apache Kafka", "topic", t.Name, "error", err)
+			d.cfg.Log.Warn("cannot record that a topic was deleted, so its old records stay in Apache "+
+				"Kafka's segments", "topic", t.Name, "error", err)
 		}
 		d.forgetTopic(t.Name)
 	}

@@ -34,8 +34,8 @@ func (d *Data) Describe() string {
 			offsets += p.End - p.Start
 		}
 	}
-	return fmt.Sprintf("this broker continues the data of Apache Kafka in %s: %s, %s, %s; "+
-		"Kafka's files stay unchanged, and new data goes to %s", strings.Join(from, ", "),
+	return fmt.Sprintf("this broker has taken over the Apache Kafka data in %s: %s, %s, %s; Kafka's files "+
+		"stay unchanged, and new data goes to %s", strings.Join(from, ", "),
 		plural(int64(len(d.note.Topics)), "topic"), plural(int64(partitions), "partition"),
 		plural(offsets, "offset"), filepath.Join(d.cfg.MetadataDir))
 }
@@ -56,10 +56,10 @@ func (d *Data) warnOfSettings() {
 			d.cfg.Log.Warn(text, "topics", strings.Join(topics, ","))
 		}
 	}
-	warn(d.unsettled, "ZooKeeper has the settings of Kafka's topics, so these topics keep all records "+
+	warn(d.unsettled, "Kafka's topic configs are stored in ZooKeeper, so these topics retain all records "+
 		"(retention.ms=-1, retention.bytes=-1, cleanup.policy=delete) until you change their configs")
-	warn(d.onceCompacted, "Kafka has compacted these topics at some time, but Weir does not until you set "+
-		"cleanup.policy=compact")
+	warn(d.onceCompacted, "Kafka has compacted these topics in the past, but Weir will not until you "+
+		"set cleanup.policy=compact")
 	warn(d.compacted, "these topics will be compacted, because they belong to a schema registry or Kafka Connect")
 }
 
@@ -83,9 +83,9 @@ func (d *Data) warnOfMissing(places map[directory.Partition]place) {
 			}
 		}
 	}
-	d.warnOfPartitions(missing, "Kafka has no files of some partitions, so they begin without records")
-	d.warnOfPartitions(state, "Kafka has no files of some internal partitions, so their groups, offsets and "+
-		"transactions are missing")
+	d.warnOfPartitions(missing, "Kafka has no segments for some partitions, so they start empty")
+	d.warnOfPartitions(state, "Kafka has no segments for some internal partitions, so their groups, offsets "+
+		"and transactions are missing")
 }
 
 // warnOfUnserved lists the directories with records that belong to no partition of the metadata.
@@ -122,7 +122,7 @@ func (d *Data) warnOfReassignments() {
 	}
 	outcome := "the reassignment continues, and kafka-reassign-partitions --list shows it"
 	if !d.cfg.HasOthers {
-		outcome = "a single broker drops the reassignment"
+		outcome = "the reassignment is cancelled because there is only one broker"
 	}
 	d.warnOfPartitions(moving, "Kafka was reassigning some partitions: "+outcome)
 }
@@ -137,8 +137,8 @@ func (d *Data) warnOfPartitions(names []string, text string) {
 // warnOfDropped says where a partition was cut because of a damaged batch.
 func (d *Data) warnOfDropped(at place, files *segments.Part) {
 	if files.Dropped() > 0 {
-		d.cfg.Log.Warn("a partition of Apache Kafka ends at a damaged batch, as it would in Kafka; the rest "+
-			"stays in its files, and is not served", "partition", at.folder, "offset", files.End(),
+		d.cfg.Log.Warn("an Apache Kafka partition ends at a corrupt batch, as it would in Kafka; the rest "+
+			"stays in its segments and is not served", "partition", at.folder, "offset", files.End(),
 			"bytes", files.Dropped())
 	}
 }

@@ -61,7 +61,7 @@ func TestSeveralDirectories(t *testing.T) {
 	must(t, b.Close())
 	_, err := os.Stat(filepath.Join(second, "__cluster_metadata-10", "weir"))
 	must(t, err)
-	hasParts(t, fmt.Sprint(broker.Config{Settings: settings(t, first)}.AdoptKafka(agree)), second, "name all directories")
+	hasParts(t, fmt.Sprint(broker.Config{Settings: settings(t, first)}.AdoptKafka(agree)), second, "list all of the broker's directories")
 	if !maps.Equal(before, checksums(t, second)) {
 		t.Error("the files of Kafka have changed")
 	}
@@ -107,7 +107,7 @@ func TestFolderOfDeletedTopic(t *testing.T) {
 	if _, end := rangeOf(t, startWith(t, cfg), "orders-2", 1); end != 0 {
 		t.Errorf("the partition ends at %d", end)
 	}
-	hasParts(t, log.String(), `begin without records"`, "orders-2-1")
+	hasParts(t, log.String(), `start empty"`, "orders-2-1")
 }
 
 func giveOtherID(t *testing.T, folder string) {
@@ -152,9 +152,9 @@ func TestBadDirectories(t *testing.T) {
 	hasParts(t, tryStart(t, "log.dirs="+dir, "cluster.id="+protocol.UUID{7, 7}.String()), "belongs to cluster")
 	own := t.TempDir()
 	must(t, start(t, own, idOfCompose).Close())
-	hasParts(t, tryStart(t, "log.dirs="+own+","+dir), "does not continue them", "--kafka-data=keep")
+	hasParts(t, tryStart(t, "log.dirs="+own+","+dir), "contains unrelated Weir data", "--kafka-data=keep")
 	must(t, os.CopyFS(filepath.Join(own, "orders-2-0"), os.DirFS(filepath.Join(dir, "orders-2-0"))))
-	hasParts(t, tryStart(t, "log.dirs="+own), "the partition orders-2-0 of Apache Kafka")
+	hasParts(t, tryStart(t, "log.dirs="+own), "the Apache Kafka partition orders-2-0")
 	if !maps.Equal(before, checksums(t, dir)) {
 		t.Error("the files of Kafka have changed")
 	}

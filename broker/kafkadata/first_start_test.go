@@ -55,7 +55,7 @@ func TestMissingDirectory(t *testing.T) {
 		}
 		must(t, b.Close())
 		before := checksums(t, second)
-		hasParts(t, fmt.Sprint(removeFiles(t, both, nil).Kept), second+": Weir began without")
+		hasParts(t, fmt.Sprint(removeFiles(t, both, nil).Kept), second+": Weir took over without")
 		if !maps.Equal(before, checksums(t, second)) {
 			t.Error("files were removed from a directory that was never served")
 		}
@@ -100,7 +100,7 @@ func TestAgainWithoutEffect(t *testing.T) {
 	hasParts(t, copyAll(t, dir, "kafka.data=again"), "again is ignored: Apache Kafka has no new records", "ACLs")
 	runKafka(t, dir)
 	must(t, os.RemoveAll(filepath.Join(dir, "__cluster_metadata-0")))
-	hasParts(t, tryStart(t, "log.dirs="+dir, "kafka.data=again"), "__cluster_metadata-0 is not there")
+	hasParts(t, tryStart(t, "log.dirs="+dir, "kafka.data=again"), "__cluster_metadata-0 is missing")
 	_, err := os.Stat(filepath.Join(own, "weir", "kafka-data"))
 	must(t, err)
 }

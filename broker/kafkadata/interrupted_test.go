@@ -162,7 +162,7 @@ func TestFilesAreGone(t *testing.T) {
 	if first, end := rangeOf(t, startWith(t, cfg), "orders-2", 0); first != 420 || end != 420 {
 		t.Errorf("the offsets are %d to %d, want 420 to 420", first, end)
 	}
-	hasParts(t, log.String(), "the files of Apache Kafka are gone")
+	hasParts(t, log.String(), "Apache Kafka's segments are gone")
 }
 
 // refusingDisk is a disk on which no folder can be made.
@@ -178,7 +178,7 @@ func TestUnwritableDirectory(t *testing.T) {
 	t.Parallel()
 	dir, _ := unpack(t, kafkadatatest.Kafka44Stopped)
 	for refusal, advice := range map[error]string{
-		syscall.ENOSPC: "free some space", syscall.EROFS: "let it write to", fs.ErrPermission: "let it write to",
+		syscall.ENOSPC: "free some space", syscall.EROFS: "needs write access to", fs.ErrPermission: "give it write access to",
 	} {
 		cfg, _ := configOf(t, dir)
 		cfg.FS = refusingDisk{vfs.OS, refusal}

@@ -46,7 +46,7 @@ func (x *changes) isEmpty() bool {
 func (d *Data) checkKafkaChanges() (startOver bool, err error) {
 	c := &d.cfg
 	if len(c.Dirs) == 0 {
-		c.warnOfIgnoredAgain("log.dirs has no data of Apache Kafka")
+		c.warnOfIgnoredAgain("log.dirs contains no Apache Kafka data")
 		return false, nil
 	}
 	hasRun, added := d.updateDirs()
@@ -59,11 +59,11 @@ func (d *Data) checkKafkaChanges() (startOver bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	cause := "on " + c.Dirs[0].Directory.Path + ", Apache Kafka has run after Weir"
+	cause := "on " + c.Dirs[0].Directory.Path + ", Apache Kafka ran after Weir"
 	for _, k := range added {
 		if !slices.ContainsFunc(d.note.Dirs, func(dir notedDir) bool { return dir.ID == k.ID.String() }) {
 			d.note.Dirs[d.note.addDir(c.FS, k)].Ignored = true
-			cause = k.Directory.Path + " was missing when Weir began with the data of Apache Kafka"
+			cause = k.Directory.Path + " was missing when Weir took over Apache Kafka's data"
 		}
 	}
 	choice := c.Settings.String("kafka.data")
@@ -74,23 +74,23 @@ func (d *Data) checkKafkaChanges() (startOver bool, err error) {
 			"users, ACLs and groups", "hint", c.startOverHint())
 		return false, nil
 	case choice == choiceKeep:
-		c.Log.Warn("Weir goes on with its own data, and ignores what is new in Apache Kafka's",
+		c.Log.Warn("continuing with Weir's data and ignoring Apache Kafka's new data",
 			"ignored", x.describe())
 		return false, nil
 	}
 	own := d.describeOwn()
-	conflict := fmt.Sprintf("%s, and has %s; Weir has got %s since it began", cause, x.describe(), own)
+	conflict := fmt.Sprintf("%s, and has %s; Weir has received %s since it took over", cause, x.describe(), own)
 	switch {
 	case d.note.Cluster:
-		return false, fmt.Errorf("%s: start all nodes with --kafka-data=keep to go on with Weir's data. To "+
-			"continue Kafka's data instead, stop all nodes, and remove Weir's on each of them, which is %s here",
+		return false, fmt.Errorf("%s: start all nodes with --kafka-data=keep to continue with Weir's data. To "+
+			"take over Kafka's data instead, stop all nodes and remove Weir's data on each (%s on this node)",
 			conflict, c.ownDirs())
 	case c.KeepsOwn:
-		return false, fmt.Errorf("%s: add --kafka-data=keep to go on with Weir's data, or start the broker "+
-			"with --kafka-data=again first", conflict)
+		return false, fmt.Errorf("%s: add --kafka-data=keep to continue with Weir's data, or start the "+
+			"broker with --kafka-data=again first", conflict)
 	case choice != choiceAgain:
-		return false, fmt.Errorf("%s: start with --kafka-data=again to continue Kafka's data and to remove "+
-			"Weir's, or with --kafka-data=keep to go on with Weir's", conflict)
+		return false, fmt.Errorf("%s: start with --kafka-data=again to take over Kafka's data and remove "+
+			"Weir's, or with --kafka-data=keep to continue with Weir's", conflict)
 	}
 	// Weir's data is removed only if Kafka's can replace it.
 	trial := &Data{cfg: *c}
@@ -98,7 +98,7 @@ func (d *Data) checkKafkaChanges() (startOver bool, err error) {
 	if err := trial.read(); err != nil {
 		return false, err
 	}
-	c.Log.Warn("Weir begins again with the data of Apache Kafka, and removes its own",
+	c.Log.Warn("taking over Apache Kafka's data again and removing Weir's",
 		"reason", x.describe(), "removed", c.MetadataDir, "dropped", own)
 	return true, nil
 }
@@ -117,8 +117,8 @@ func (c *Config) warnOfIgnoredAgain(reason string) {
 }
 
 func (c *Config) startOverHint() string {
-	return "to begin again with Kafka's data and drop all that Weir has got since, stop all nodes and remove " +
-		"Weir's data on each, which is " + c.ownDirs() + " here"
+	return "to take over Kafka's data again and discard everything that Weir has received since, stop all " +
+		"nodes and remove Weir's data on each, which is " + c.ownDirs() + " here"
 }
 
 // ownDirs lists the directories that have Weir's data beside Kafka's.
@@ -182,7 +182,7 @@ func (d *Data) compareEnds() {
 	}
 	d.note.Compared = err == nil // a client that needs an unreadable file gets the error
 	if x.records > 0 {
-		d.cfg.Log.Warn("the files of Apache Kafka have records that Weir does not serve", "records", x.records,
+		d.cfg.Log.Warn("Apache Kafka's segments contain records that Weir does not serve", "records", x.records,
 			"partitions", firstOf(names), "hint", d.cfg.startOverHint())
 	}
 }
@@ -207,7 +207,7 @@ func (d *Data) skipRemovedParts() {
 	if len(gone) > 0 {
 		slices.Sort(gone)
 		slices.Sort(dirs)
-		d.cfg.Log.Warn("the files of Apache Kafka are gone, so records that Weir had not copied are missing",
+		d.cfg.Log.Warn("Apache Kafka's segments are gone, so records that Weir had not copied are missing",
 			"offsets", offsets, "partitions", firstOf(gone), "directory", firstOf(slices.Compact(dirs)))
 	}
 }
@@ -354,10 +354,10 @@ func (x *changes) describe() string {
 		text += ", the new topics " + firstOf(x.topics)
 	}
 	if len(x.cut) > 0 {
-		text += ", and no longer the last records of " + firstOf(x.cut)
+		text += ", and has lost the last records of " + firstOf(x.cut)
 	}
 	if len(x.lost) > 0 {
-		text += ", and no longer the partitions " + firstOf(x.lost)
+		text += ", and has lost the partitions " + firstOf(x.lost)
 	}
 	return text
 }

@@ -86,7 +86,7 @@ func TestKafkaAgain(t *testing.T) {
 			runKafka(t, dir)
 			text := tryStart(t, "log.dirs="+dir)
 			for _, part := range []string{
-				"3 new records in 1 partition", "Weir has got 7 records in 6 partitions", "--kafka-data=again",
+				"3 new records in 1 partition", "Weir has received 7 records in 6 partitions", "--kafka-data=again",
 				"--kafka-data=keep",
 			} {
 				if !strings.Contains(text, part) {
@@ -149,7 +149,7 @@ func TestKafkaReplacesRecords(t *testing.T) {
 		"new topic with the same name": {giveOtherID, "the new topics orders-2", 0},
 		"another leader": {func(t *testing.T, folder string) {
 			must(t, os.WriteFile(filepath.Join(folder, "leader-epoch-checkpoint"), []byte("0\n2\n0 0\n5 420\n"), 0o644))
-		}, "no longer the last records of orders-2-0", 420},
+		}, "has lost the last records of orders-2-0", 420},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -135,8 +135,8 @@ func loadNote(fsys vfs.FS, dir string) (*note, error) {
 	want := fmt.Sprintf(noteHeader, crc32.Checksum(text, castagnoli))
 	n := &note{}
 	if string(line)+"\n" != want {
-		return nil, fmt.Errorf("%s: %w: the checksum is wrong, or a newer version of Weir has written "+
-			"the file", path, protocol.ErrMalformed)
+		return nil, fmt.Errorf("%s: %w: checksum mismatch, or the file was written by a newer version "+
+			"of Weir", path, protocol.ErrMalformed)
 	}
 	if err := json.Unmarshal(text, n); err != nil {
 		return nil, fmt.Errorf("%s: %w: %w", path, protocol.ErrMalformed, err)

@@ -25,7 +25,7 @@ func Latest(all []*Report) *Report {
 type MissingBrokers map[int32]bool
 
 func (m MissingBrokers) Error() string {
-	return nodesOf(m) + " with replicas of Apache Kafka"
+	return nodesOf(m) + " with Apache Kafka replicas"
 }
 
 // FoundTogether prepares a cluster of several nodes. all has the reports of all nodes that are not
@@ -44,11 +44,11 @@ func FoundTogether(d *Data, c Config, all []*Report, metadata []byte) (*Data, er
 	}
 	epoch, records, err := controller.DecodeBatch(metadata)
 	if err != nil {
-		return nil, fmt.Errorf("the metadata of Kafka from another node: %w", err)
+		return nil, fmt.Errorf("Kafka's metadata from another node: %w", err)
 	}
 	image, _, err := controller.Merge(controller.NewImage(), records, 0, int32(epoch))
 	if err != nil {
-		return nil, fmt.Errorf("the metadata of Kafka from another node: %w", err)
+		return nil, fmt.Errorf("Kafka's metadata from another node: %w", err)
 	}
 	f := newFounders(all)
 	founding := d.translate(image, f.place)
@@ -56,12 +56,12 @@ func FoundTogether(d *Data, c Config, all []*Report, metadata []byte) (*Data, er
 		return nil, MissingBrokers(f.unknown)
 	}
 	if len(f.missing) > 0 {
-		d.cfg.Log.Warn("no node has the files of some partitions, so they begin without records",
+		d.cfg.Log.Warn("no node has the segments of some partitions, so they start empty",
 			"partitions", firstOf(f.missing))
 	}
 	if len(f.older) > 0 {
-		d.cfg.Log.Warn("no node that was in sync has the files of some partitions, so their newest records "+
-			"may be missing", "partitions", firstOf(f.older))
+		d.cfg.Log.Warn("no in-sync replica has the segments of some partitions, so their newest records may "+
+			"be missing", "partitions", firstOf(f.older))
 	}
 	d.note.Founding = controller.AppendBatch(nil, 0, founding)
 	return d, nil
@@ -73,8 +73,8 @@ func (d *Data) JoinCluster(clusterID string) error {
 	if len(d.cfg.Dirs) == 0 || d.cfg.Dirs[0].Owner.ClusterID == clusterID {
 		return nil
 	}
-	return fmt.Errorf("%s has data of another cluster of Apache Kafka (%s) than this node is to join (%s): "+
-		"name an empty directory in log.dirs", d.cfg.Dirs[0].Directory.Path, d.cfg.Dirs[0].Owner.ClusterID,
+	return fmt.Errorf("%s contains data of Apache Kafka cluster %s, but this node is joining cluster %s: set "+
+		"log.dirs to an empty directory", d.cfg.Dirs[0].Directory.Path, d.cfg.Dirs[0].Owner.ClusterID,
 		clusterID)
 }
 

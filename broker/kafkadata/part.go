@@ -173,7 +173,7 @@ func (p *part) CutTo(offset int64) error {
 	p.place.options.Replay = true
 	p.start.Store(min(p.start.Load(), offset))
 	p.end.Store(offset)
-	d.cfg.Log.Info("the files of Apache Kafka have records that the leader lacks, which are ignored",
+	d.cfg.Log.Info("ignoring records in Apache Kafka's segments that the leader does not have",
 		"partition", filepath.Base(p.place.folder), "from", offset, "to", was.End)
 	return nil
 }
@@ -187,7 +187,7 @@ func (p *part) AddAborted(t record.AbortedTxn) {
 		return
 	}
 	if err := d.note.save(d.cfg.FS, d.cfg.MetadataDir); err != nil {
-		d.cfg.Log.Warn("could not note an aborted transaction, whose records are in the files of Apache Kafka",
+		d.cfg.Log.Warn("cannot record an aborted transaction whose records are in Apache Kafka's segments",
 			"partition", filepath.Base(p.place.folder), "error", err)
 	}
 }

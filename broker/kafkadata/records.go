@@ -80,8 +80,8 @@ func (d *Data) checkAlone() error {
 	if len(others) == 0 {
 		return nil
 	}
-	return errors.New("the data of Apache Kafka is that of a cluster, and has replicas on " +
-		nodesOf(others) + ": name all controllers in controller.quorum.voters, as for Kafka. If the data of " +
+	return errors.New("the Apache Kafka data belongs to a cluster with replicas on " +
+		nodesOf(others) + ": list all controllers in controller.quorum.voters, as for Kafka. If the data of " +
 		"the other nodes is lost, start with kafka.data.lost=" + listOf(others))
 }
 
@@ -98,7 +98,7 @@ func (d *Data) translate(
 			continue
 		case *controller.FeatureLevelRecord:
 			if _, known := controller.SupportedFeature(rec.Name); !known {
-				d.cfg.Log.Warn("a feature of Kafka's cluster is left out", "feature", rec.Name)
+				d.cfg.Log.Warn("skipping a feature of the Kafka cluster", "feature", rec.Name)
 				continue
 			}
 		case *controller.TopicRecord:

@@ -59,8 +59,8 @@ func (d *Data) CheckComplete() error {
 	if d.note.Complete {
 		return nil
 	}
-	return errors.New("the first start on the data of Apache Kafka was interrupted: start the broker, and " +
-		"stop it again")
+	return errors.New("the first start on Apache Kafka's data was interrupted: start the broker, and stop " +
+		"it again")
 }
 
 // FindLeftover returns the files of Kafka whose content Weir has copied. It returns an error if
@@ -88,13 +88,13 @@ func (d *Data) FindLeftover(img *controller.Image, stored *replica.Stored) (*Lef
 		}
 		seen[dir.Path] = true
 		if dir.Ignored {
-			x.keep(dir.Path, "Weir began without this directory")
+			x.keep(dir.Path, "Weir took over without this directory")
 			x.ignored = append(x.ignored, dir.ID)
 			continue
 		}
 		if !d.cfg.namesDir(dir.Path) { // it is not locked, and may be the original of a copy
-			return nil, fmt.Errorf("the files of Apache Kafka were also in %s: name all directories of the broker "+
-				"in log.dirs and metadata.log.dir", dir.Path)
+			return nil, fmt.Errorf("Apache Kafka also had files in %s: list all of the broker's directories in "+
+				"log.dirs and metadata.log.dir", dir.Path)
 		}
 		k, err := directory.List(d.cfg.FS, dir.Path)
 		if err != nil {
@@ -209,7 +209,7 @@ func (x *Leftover) reasonToKeep(name directory.Partition, at place) string {
 	case err != nil:
 		return err.Error()
 	case files.Dropped() > 0:
-		return fmt.Sprintf("%d bytes after a damaged batch were not copied", files.Dropped())
+		return fmt.Sprintf("%d bytes after a corrupt batch were not copied", files.Dropped())
 	case isState:
 		return ""
 	}
@@ -223,7 +223,7 @@ func (x *Leftover) reasonToKeep(name directory.Partition, at place) string {
 	assigned := x.image.TopicByID(id.Topic).Partition(id.Partition)
 	switch {
 	case newer.records > 0:
-		return fmt.Sprintf("Weir has not copied %s from offset %d on", plural(newer.records, "record"),
+		return fmt.Sprintf("Weir has not copied %s starting at offset %d", plural(newer.records, "record"),
 			p.noted.filesEnd())
 	case files.Start() < min(p.noted.Start, files.End()):
 		return fmt.Sprintf("Weir has not copied the records below offset %d", p.noted.Start)

@@ -80,7 +80,7 @@ func TestRemoveKeepsUncopied(t *testing.T) {
 	runKafka(t, dir)
 	files := removeFiles(t, dir, map[string]string{
 		stray: "not copied", "unknown-0": "not copied", "notes-2026": "not copied", "export-1": "not copied",
-		"orders-2-1/notes": "not copied", "orders-2-2": "not copied", "orders-2-0": "3 records from offset 420",
+		"orders-2-1/notes": "not copied", "orders-2-2": "not copied", "orders-2-0": "3 records starting at offset 420",
 	}, "kafka.data=keep")
 	if files.Deleted != 5 {
 		t.Errorf("%d records count as deleted in Weir, want 5", files.Deleted)
@@ -109,7 +109,7 @@ func TestRemoveWithStaleManifest(t *testing.T) {
 	if log := copyAll(t, dir); strings.Contains(log, warning) {
 		t.Errorf("the warning is repeated: %s", log)
 	}
-	removeFiles(t, dir, map[string]string{"orders-2-0": "1 record from offset 420"})
+	removeFiles(t, dir, map[string]string{"orders-2-0": "1 record starting at offset 420"})
 }
 
 // An earlier version guessed which topics from ZooKeeper are compacted.
@@ -133,8 +133,8 @@ func TestDamagedBatch(t *testing.T) {
 	path, data := lastSegment(t, dir, "orders-2-0")
 	data[record.HeaderSize]++
 	writeFile(t, path, data)
-	hasParts(t, copyAll(t, dir), "ends at a damaged batch", fmt.Sprint("bytes=", len(data)))
-	removeFiles(t, dir, map[string]string{"orders-2-0": "after a damaged batch"})
+	hasParts(t, copyAll(t, dir), "ends at a corrupt batch", fmt.Sprint("bytes=", len(data)))
+	removeFiles(t, dir, map[string]string{"orders-2-0": "after a corrupt batch"})
 }
 
 // failingRemoval is a disk on which one file cannot be removed.

@@ -50,8 +50,8 @@ func (d *Data) checkRetention() error {
 			"7 days, -1 for no limit)", firstOf(expired))
 	}
 	if len(expiring) > 0 {
-		c.Log.Warn("Kafka's server.properties was not given, so topics without retention.ms keep records for "+
-			"the default of 7 days: start with that file, or set log.retention.hours", "topics", firstOf(expiring))
+		c.Log.Warn("Kafka's server.properties was not specified, so topics without retention.ms use the default "+
+			"retention of 7 days: start with that file, or set log.retention.hours", "topics", firstOf(expiring))
 	}
 	return nil
 }

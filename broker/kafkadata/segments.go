@@ -20,7 +20,7 @@ type place struct {
 func (p *place) open(fsys vfs.FS) (*segments.Part, error) {
 	files, err := segments.Open(fsys, p.folder, p.options)
 	if err != nil {
-		return nil, fmt.Errorf("the data of Kafka: %w", err)
+		return nil, fmt.Errorf("Kafka's data: %w", err)
 	}
 	return files, nil
 }
@@ -40,8 +40,8 @@ func (d *Data) findPlaces() (map[directory.Partition]place, error) {
 		}
 		for _, p := range k.Partitions {
 			if was, twice := places[p]; twice {
-				return nil, fmt.Errorf("%s and %s both have %s, and Kafka would not start with them: "+
-					"move one of the two folders away", d.cfg.Dirs[was.dir].Directory.Path,
+				return nil, fmt.Errorf("%s and %s both contain %s, and Kafka would not start with them: move "+
+					"one of the two directories elsewhere", d.cfg.Dirs[was.dir].Directory.Path,
 					k.Directory.Path, p.Folder())
 			}
 			at := here[p]

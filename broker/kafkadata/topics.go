@@ -185,10 +185,10 @@ func (d *Data) countPartitions(places map[directory.Partition]place) (map[string
 	if len(signs) == 0 || len(d.cfg.lost()) > 0 {
 		return topics, nil
 	}
-	return nil, fmt.Errorf("%s has only part of the data of a cluster with ZooKeeper (%s): name all of the "+
-		"broker's directories in log.dirs. If the cluster has other brokers, move it to KRaft first, or copy "+
-		"the records from the running Kafka (branch.follow). If their data is lost, start with "+
-		"kafka.data.lost=ID", k.Directory.Path, firstOf(signs))
+	return nil, fmt.Errorf("%s contains only part of the data of a ZooKeeper-based cluster (%s): list all of "+
+		"the broker's directories in log.dirs. If the cluster has other brokers, migrate it to KRaft first, "+
+		"or copy the records from the running Kafka (branch.follow). If their data is lost, start "+
+		"with kafka.data.lost=ID", k.Directory.Path, firstOf(signs))
 }
 
 // guessSettings returns the settings of a topic whose settings were in ZooKeeper. No default of the

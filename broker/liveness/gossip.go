@@ -54,7 +54,7 @@ func (w *Watcher) startGossip() {
 		Logger:  w.cfg.MembershipLog,
 	})
 	if err != nil {
-		w.cfg.Log.Warn("gossip does not start: the loss of a host will be noticed late",
+		w.cfg.Log.Warn("cannot start gossip: host failures will take longer to detect",
 			"error", err.Error())
 		return
 	}
@@ -86,8 +86,8 @@ func (w *Watcher) listenPackets() (packets []net.PacketConn, bound *net.TCPAddr)
 		}
 		p, err := w.cfg.ListenPacket("udp", a.String())
 		if err != nil {
-			w.cfg.Log.Warn("cannot listen for gossip packets: nodes find each other, and notice "+
-				"the loss of a host, by streams only",
+			w.cfg.Log.Warn("cannot listen for gossip packets: node discovery and failure detection use "+
+				"only TCP",
 				"address", a.String(), "error", socket.Cause(err).Error())
 			continue
 		}

@@ -292,7 +292,7 @@ func (w *Watcher) handleGone(id int32, incarnation protocol.UUID) {
 	node := w.node.Load()
 	if r := node.Image().Broker(id); r == nil || r.Incarnation == incarnation {
 		// otherwise a new process has replaced it
-		w.cfg.Log.Info("the process of a node is gone", "node", id)
+		w.cfg.Log.Info("a node's process has exited", "node", id)
 	}
 	if node.Serving() {
 		w.FenceGone()
@@ -324,7 +324,7 @@ func (w *Watcher) startElection(gone int32) {
 			return
 		}
 		if err := node.Elect(w.ctx, candidate); err != nil {
-			w.cfg.Log.Debug("cannot tell a voter to ask for votes", "node", candidate,
+			w.cfg.Log.Debug("cannot tell a voter to start an election", "node", candidate,
 				"error", err.Error())
 		}
 	})
@@ -356,11 +356,11 @@ func (w *Watcher) FenceGone() {
 			continue
 		}
 		if err := w.fence(r.ID, r.Incarnation, r.Epoch); err != nil {
-			w.cfg.Log.Warn("cannot fence a broker whose process is gone", "broker", r.ID,
+			w.cfg.Log.Warn("cannot fence a broker whose process has exited", "broker", r.ID,
 				"error", err.Error())
 			continue
 		}
-		w.cfg.Log.Info("fenced a broker whose process is gone", "broker", r.ID)
+		w.cfg.Log.Info("fenced a broker whose process has exited", "broker", r.ID)
 	}
 }
 
@@ -404,7 +404,7 @@ func (w *Watcher) CheckPredecessor(ctx context.Context, q *kmsg.BrokerRegistrati
 	}
 	if err := node.BrokerGone(ctx, old.ID, old.Epoch, false); err != nil &&
 		!errors.Is(err, raft.ErrNotLeader) {
-		w.cfg.Log.Debug("cannot end the session of a broker's earlier process", "broker", old.ID,
+		w.cfg.Log.Debug("cannot expire the session of a broker's previous process", "broker", old.ID,
 			"error", err.Error())
 	}
 }

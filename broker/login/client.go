@@ -67,7 +67,7 @@ func (x *Logins) client(name string, isController bool) (*client, error) {
 		mechanism = r.onlyMechanism(mechanism)
 	}
 	if moduleOf[mechanism] == "" {
-		return nil, fmt.Errorf("%s=%s is not supported for logins between nodes: use one of %s",
+		return nil, fmt.Errorf("%s=%s is not supported for authentication between nodes: use one of %s",
 			key, mechanism, strings.Join(supported, ", "))
 	}
 	if enabled, _ := r.get("sasl.enabled.mechanisms"); !isController &&
@@ -126,8 +126,8 @@ func (r *reader) credentials(mechanism string, m jaas.Module) (security.Mechanis
 	user := m.Options["username"]
 	password := m.Options["password"]
 	if user == "" || password == "" {
-		return unable{mechanism, errors.New("the JAAS login module of this listener needs a " +
-			"username and a password, because nodes use them to log in to each other")}, nil
+		return unable{mechanism, errors.New("the JAAS login module of this listener needs a username and a " +
+			"password, because nodes use them to authenticate to each other")}, nil
 	}
 	return &passwordLogin{
 		Credentials: &security.Credentials{Mechanism: mechanism, User: user, Password: password},

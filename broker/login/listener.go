@@ -91,11 +91,11 @@ func (l *Listener) openTLS(layers *config.Layers) error {
 	warn()
 	l.ssl.Reloaded = func(err error) {
 		if err != nil {
-			log.Warn("cannot use the changed key store or trust store; the old one stays in use",
+			log.Warn("cannot load the changed key store or trust store; the previous one stays in use",
 				"error", err.Error())
 			return
 		}
-		log.Info("now using the changed key store or trust store")
+		log.Info("reloaded the key store or trust store")
 		warn()
 	}
 	return nil
@@ -149,7 +149,7 @@ func (l *Listener) alterTLS(layers *config.Layers) error {
 		return err
 	}
 	l.rememberSettings(read)
-	l.logins.cfg.Log.Info("now using the altered TLS settings", "listener", l.endpoint.Name)
+	l.logins.cfg.Log.Info("applied the updated TLS configuration", "listener", l.endpoint.Name)
 	return nil
 }
 

@@ -162,8 +162,8 @@ func (x *Logins) alter() {
 		layers := x.altered.Load()
 		for name, l := range x.listeners {
 			if err := alter(l, layers); err != nil {
-				x.cfg.Log.Warn("cannot use the altered security settings of a listener; the "+
-					"old ones stay in use", "listener", name, "error", err.Error())
+				x.cfg.Log.Warn("cannot apply the updated security configuration of a listener; the previous "+
+					"one stays in use", "listener", name, "error", err.Error())
 			}
 		}
 		x.altering[i].Unlock()

@@ -118,7 +118,7 @@ func TestOpenWarnsOfUnsignedTokens(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer x.Close()
-	if !strings.Contains(log, "every client can be any user") {
+	if !strings.Contains(log, "any client can authenticate as any user") {
 		t.Errorf("log: %s", log)
 	}
 }

@@ -60,7 +60,7 @@ func (l *Listener) openMechanisms(
 	enabled, _ := r.get("sasl.enabled.mechanisms")
 	out.names = splitList(enabled)
 	if len(out.names) == 0 {
-		return nil, errors.New("sasl.enabled.mechanisms is empty, so no client could log in")
+		return nil, errors.New("sasl.enabled.mechanisms is empty, so no client could authenticate")
 	}
 	for _, name := range out.names {
 		m, err := r.open(ctx, name, old)
@@ -86,7 +86,7 @@ func (r *reader) open(ctx context.Context, name string, old *mechanisms) (mechan
 	}
 	module, err := r.module(name)
 	if err != nil && name == kerberos.Mechanism {
-		return none, fmt.Errorf("%w. GSSAPI (Kerberos) is Kafka's default. For another login, set "+
+		return none, fmt.Errorf("%w. GSSAPI (Kerberos) is Kafka's default. For another mechanism, set "+
 			"sasl.enabled.mechanisms to one or more of %s", err, strings.Join(supported, ", "))
 	}
 	if err != nil {
@@ -181,11 +181,11 @@ func (r *reader) module(name string) (jaas.Module, error) {
 	file := r.l.logins.file
 	if file == nil {
 		if text, ok := r.get("sasl.jaas.config"); ok && text != "" {
-			return jaas.Module{}, fmt.Errorf("sasl.jaas.config has to name the listener and "+
-				"the mechanism: call it %s", full)
+			return jaas.Module{}, fmt.Errorf("sasl.jaas.config must be prefixed with the listener and the "+
+				"mechanism: rename it to %s", full)
 		}
-		return jaas.Module{}, fmt.Errorf("%s has no login module: set %s, or name a login "+
-			"configuration file in KAFKA_OPTS (-Djava.security.auth.login.config=FILE)", name, full)
+		return jaas.Module{}, fmt.Errorf("%s has no login module: set %s, or specify a JAAS file in "+
+			"KAFKA_OPTS (-Djava.security.auth.login.config=FILE)", name, full)
 	}
 	modules, err := file.Server(r.l.endpoint.Name)
 	if err != nil {
@@ -234,10 +234,10 @@ func (r *reader) openOAuth(
 			return none, err
 		}
 		if old == nil {
-			r.l.logins.cfg.Log.Warn("OAUTHBEARER accepts unsigned tokens: every client can be "+
-				"any user. "+
+			r.l.logins.cfg.Log.Warn("OAUTHBEARER accepts unsigned tokens: any client can authenticate as any user. "+
 				"Set sasl.server.callback.handler.class to "+
-				"org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler to check signatures",
+				"org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler to "+
+				"verify signatures",
 				"listener", r.l.endpoint.Name)
 		}
 		return mechanism{begin: func() sasl.Exchange { return sasl.NewOAuthBearer(u.Check) }}, nil

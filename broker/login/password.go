@@ -8,7 +8,7 @@ import (
 )
 
 // ErrPassword reports a name and a password that no mechanism of a listener accepts.
-var ErrPassword = errors.New("the name or the password is wrong")
+var ErrPassword = errors.New("invalid username or password")
 
 // maxSteps limits the messages of a login with a password. SCRAM has two in each direction.
 const maxSteps = 4

@@ -57,8 +57,8 @@ func (p *passwordLogin) secure(
 		return nil, err
 	}
 	if p.isTimeToTell() {
-		p.logins.cfg.Log.Warn("other nodes refuse the password of this node: change it in "+p.place+
-			", and start this node again", "user", p.User, "address", address)
+		p.logins.cfg.Log.Warn("other nodes reject this node's password: change it in "+p.place+
+			", and restart this node", "user", p.User, "address", address)
 	}
 	return nil, fmt.Errorf("%w (if the password of the user %s was changed, also change it in %s)",
 		err, p.User, p.place)
@@ -89,8 +89,8 @@ func (p *passwordLogin) setRefused(address string, refused bool) {
 	}
 	p.mu.Unlock()
 	if refused && p.isTimeToTell() {
-		p.logins.cfg.Log.Warn("the password with which this node logs in to other nodes was changed. "+
-			"This node goes on until it stops. Before its next start, change the password in "+p.place,
+		p.logins.cfg.Log.Warn("the password with which this node authenticates to other nodes was changed. "+
+			"The node keeps running, but before its next start, change the password in "+p.place,
 			"user", p.User)
 	}
 }

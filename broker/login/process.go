@@ -79,7 +79,7 @@ func (p *process) hello() []byte {
 	return b
 }
 
-var errStranger = errors.New("the other end is not a process of this cluster")
+var errStranger = errors.New("the peer is not a process of this cluster")
 
 // secret returns the common secret with the process that has sent a message, if the cluster knows
 // that process.
@@ -163,7 +163,7 @@ func (e *processExchange) Step(token []byte) ([]byte, *sasl.Identity, error) {
 		return nil, nil, &sasl.Refusal{Reason: err.Error()}
 	}
 	if e.user = string(token[helloSize:]); e.user == "" {
-		return nil, nil, &sasl.Refusal{Reason: "the node has sent no user"}
+		return nil, nil, &sasl.Refusal{Reason: "the node sent no username"}
 	}
 	hello := e.process.hello()
 	e.want = processProof(secret, "client", token, hello)

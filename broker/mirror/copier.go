@@ -91,12 +91,12 @@ func (c *copier) noteRound(err error) {
 	case err != nil:
 		c.failures++
 		if c.failures == patientRounds {
-			c.cfg.Log.Warn("new topics and the offsets of groups cannot be copied from the followed cluster",
+			c.cfg.Log.Warn("cannot copy new topics and group offsets from the source cluster",
 				"error", err)
 		}
 		return
 	case c.failures >= patientRounds:
-		c.cfg.Log.Info("the offsets of groups are copied from the followed cluster again")
+		c.cfg.Log.Info("resumed copying group offsets from the source cluster")
 	}
 	c.failures = 0
 }
@@ -108,7 +108,7 @@ func (c *copier) copyOnce(ctx context.Context, img *controller.Image) error {
 		return err
 	}
 	if cluster.ID == img.ClusterID {
-		return fmt.Errorf("%s names this cluster itself", config.Follow)
+		return fmt.Errorf("%s points to this cluster itself", config.Follow)
 	}
 	topics := c.selectTopics(cluster)
 	if err := c.createTopics(ctx, img, topics); err != nil {
@@ -144,7 +144,7 @@ func (c *copier) selectTopics(cluster *source.Cluster) map[string]*source.Topic 
 		switch {
 		case t.Internal || len(t.Partitions) == 0:
 		case !t.CanRead:
-			c.logOnce("a topic is not followed, because the source does not allow READ on it", t.Name)
+			c.logOnce("not following a topic, because the source cluster denies READ on it", t.Name)
 		case pattern == nil || pattern.MatchString(t.Name) || t.Name == schemasTopic:
 			selected[t.Name] = t
 		}
@@ -177,7 +177,7 @@ func (c *copier) createTopics(
 		case img.Topic(name) == nil:
 			missing = append(missing, name)
 		case img.Config(controller.TopicConfig, name)[config.FollowState] == "" && !c.wasFollowed(img, name):
-			c.logOnce("a topic is not followed, because this cluster had one with its name", name)
+			c.logOnce("not following a topic, because this cluster already had a topic with that name", name)
 		}
 	}
 	if len(missing) == 0 || !c.hasBrokers(img) {
@@ -188,7 +188,7 @@ func (c *copier) createTopics(
 		return err
 	}
 	if len(denied) > 0 {
-		c.logOnce("topics get default settings, because the source does not allow DESCRIBE_CONFIGS",
+		c.logOnce("using default topic configs, because the source cluster denies DESCRIBE_CONFIGS",
 			denied[0], "topics", len(denied))
 	}
 	var next []controller.FollowedTopic
@@ -257,13 +257,13 @@ func (c *copier) submit(ctx context.Context, topics []controller.FollowedTopic) 
 	for _, x := range controller.FollowLeftOut(r) {
 		if x.Setting == "" {
 			left[x.Topic] = true
-			c.logOnce("a topic is not followed", x.Topic, "reason", x.Reason)
+			c.logOnce("not following a topic", x.Topic, "reason", x.Reason)
 		} else {
 			c.logOnce(settingLeftOut+x.Setting, x.Topic, "reason", x.Reason)
 		}
 	}
 	if n := len(topics) - len(left); n > 0 {
-		c.cfg.Log.Info("topics follow the other cluster", "topics", n, "first", topics[0].Name)
+		c.cfg.Log.Info("topics are following the source cluster", "topics", n, "first", topics[0].Name)
 	}
 	return nil
 }

@@ -113,7 +113,7 @@ func (c *copier) finishDetaching(
 	for _, name := range complete {
 		delete(c.quiet, name)
 	}
-	c.cfg.Log.Info("topics were detached from the followed cluster", "topics", len(complete),
+	c.cfg.Log.Info("topics were detached from the source cluster", "topics", len(complete),
 		"first", complete[0])
 	c.warnOfLateRecords(ctx, complete, names, ends)
 	return nil
@@ -131,8 +131,8 @@ func (c *copier) warnOfLateRecords(
 	}
 	for i, p := range names {
 		if slices.Contains(complete, p.Topic) && now[i].Offset > ends[i].Offset {
-			c.cfg.Log.Error("a producer still writes to the cluster that was followed: its newest "+
-				"records can be missing here", "topic", p.Topic, "partition", p.Partition,
+			c.cfg.Log.Error("a producer is still writing to the source cluster: its newest records may be "+
+				"missing here", "topic", p.Topic, "partition", p.Partition,
 				"from", ends[i].Offset, "to", now[i].Offset)
 		}
 	}

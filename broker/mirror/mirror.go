@@ -106,7 +106,7 @@ func (f *Follower) follow(ctx context.Context, sources []string) {
 	if err != nil {
 		if f.failed != err.Error() {
 			f.failed = err.Error()
-			f.cfg.Log.Error("the cluster in branch.follow cannot be followed", "error", err)
+			f.cfg.Log.Error("cannot follow the cluster in branch.follow", "error", err)
 		}
 		return
 	}

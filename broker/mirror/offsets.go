@@ -83,7 +83,7 @@ func (x *readers) moveMirror(ctx context.Context, m *mirror, first, end int64) p
 		return x.stopMirror(m, at.End)
 	case first > at.End:
 		if at.End > at.Start {
-			x.cfg.Log.Warn("the followed cluster has deleted records before they were copied",
+			x.cfg.Log.Warn("the source cluster deleted records before they were copied",
 				"topic", m.name.Topic, "partition", m.name.Partition, "from", at.End, "to", first)
 		}
 		return x.cfg.Replicas.SkipMirrored(m.id, at.End, first)
@@ -100,12 +100,12 @@ func (x *readers) moveMirror(ctx context.Context, m *mirror, first, end int64) p
 // stopMirror keeps the records of a partition that the source no longer has. Others have their
 // offsets there, or the outcome of their transaction is unknown, so nothing more is copied.
 func (x *readers) stopMirror(m *mirror, end int64) protocol.Code {
-	cause := "has removed the marker of a transaction before it was copied, so its records may be aborted"
+	cause := "removed a transaction marker before it was copied, so the transaction's records may be aborted"
 	if m.doubt != undecided {
-		m.doubt, cause = diverged, "has lost records that were copied before"
+		m.doubt, cause = diverged, "has lost records that were already copied"
 	}
 	if protocol.Code(m.problem.Load()) != protocol.OffsetOutOfRange {
-		x.cfg.Log.Error("the followed cluster "+cause+": they stay here, and the partition stops following",
+		x.cfg.Log.Error("the source cluster "+cause+": they stay here, and the partition stops following",
 			"topic", m.name.Topic, "partition", m.name.Partition, "end", end)
 	}
 	m.problem.Store(int32(protocol.OffsetOutOfRange))

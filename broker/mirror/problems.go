@@ -22,10 +22,10 @@ func (x *problems) noteCluster(err error) {
 	defer x.mu.Unlock()
 	switch {
 	case err != nil && !x.silent:
-		x.log.Warn("the followed cluster cannot be read", "reason", protocol.ExplainSource(codeOf(err)),
+		x.log.Warn("cannot read from the source cluster", "reason", protocol.ExplainSource(codeOf(err)),
 			"error", err.Error())
 	case err == nil && x.silent:
-		x.log.Info("the followed cluster can be read again")
+		x.log.Info("the source cluster can be read again")
 	}
 	x.silent = err != nil
 }
@@ -41,7 +41,7 @@ func (x *problems) noteTopic(topic string, code protocol.Code) {
 		x.topics = map[string]protocol.Code{}
 	}
 	x.topics[topic] = code
-	x.log.Warn("a topic cannot follow the other cluster", "topic", topic, "reason", protocol.ExplainSource(code))
+	x.log.Warn("a topic cannot follow the source cluster", "topic", topic, "reason", protocol.ExplainSource(code))
 }
 
 // clearTopic notes that a topic can be read again.
@@ -50,6 +50,6 @@ func (x *problems) clearTopic(topic string) {
 	defer x.mu.Unlock()
 	if _, ok := x.topics[topic]; ok {
 		delete(x.topics, topic)
-		x.log.Info("a topic follows the other cluster again", "topic", topic)
+		x.log.Info("a topic is following the source cluster again", "topic", topic)
 	}
 }

@@ -166,7 +166,7 @@ func (r *reader) buildRequest() {
 // finishRequest notes the result of a whole request.
 func (r *reader) finishRequest(err error) {
 	if err != nil {
-		r.x.cfg.Log.Debug("a broker of the followed cluster does not answer", "broker", r.broker,
+		r.x.cfg.Log.Debug("a broker of the source cluster is not responding", "broker", r.broker,
 			"error", err)
 		for _, m := range r.mirrors {
 			r.lose(m, codeOf(err))

@@ -144,7 +144,7 @@ func (c *copier) alterTopic(
 }
 
 // settingLeftOut begins the message about a setting of the source that this cluster refuses.
-const settingLeftOut = "a setting of a followed topic was left out: "
+const settingLeftOut = "skipped a config of a followed topic: "
 
 func sameChanges(a, configs []kmsg.IncrementalAlterConfigsRequestResourceConfig) bool {
 	return slices.EqualFunc(a, configs, func(a, b kmsg.IncrementalAlterConfigsRequestResourceConfig) bool {

@@ -96,7 +96,7 @@ func (x *exchange) run(ctx context.Context) {
 	defer cancel()
 	x.answers, x.transactionalIDs = map[findings.Question]findings.Answer{}, map[int64]string{}
 	if !x.img.AllSupport(controller.FindingsVersion) {
-		x.gaps = append(x.gaps, "most findings need the facts of all brokers, and one has an older version")
+		x.gaps = append(x.gaps, "most findings need data from all brokers, and one runs an older version")
 		maps.DeleteFunc(x.requests, func(id int32, _ *Request) bool { return id != o.cfg.NodeID })
 		x.to(o.cfg.NodeID).Uses = nil
 	}
@@ -120,7 +120,7 @@ func (x *exchange) run(ctx context.Context) {
 			mu.Lock()
 			defer mu.Unlock()
 			if id == o.cfg.NodeID && ctx.Err() != nil {
-				x.gaps = append(x.gaps, "it has not read all of its partitions in time")
+				x.gaps = append(x.gaps, "it did not read all of its partitions in time")
 			}
 			if err != nil || len(resp.Answers) != len(q.Questions) {
 				x.gaps = append(x.gaps, fmt.Sprintf("it cannot reach broker %d", id))

@@ -189,7 +189,7 @@ func (o *Observer) Findings() ([]findings.Finding, findings.Status) {
 	status := findings.Status{Gaps: slices.Clone(o.gaps)}
 	o.mu.Unlock()
 	if overflowed {
-		status.Gaps = append(status.Gaps, "there are more findings or assigned partitions than it keeps")
+		status.Gaps = append(status.Gaps, "there are more findings or assigned partitions than it can track")
 	}
 	return o.unmuted(all), status
 }

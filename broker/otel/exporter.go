@@ -33,10 +33,10 @@ const closeWait = 2 * time.Second
 func New(environ []string, version string, log *slog.Logger) *Exporter {
 	s, warnings, err := readSettings(environ)
 	for _, w := range warnings {
-		log.Warn("a variable for OpenTelemetry is ignored", "error", w.Error())
+		log.Warn("ignoring an OpenTelemetry environment variable", "error", w.Error())
 	}
 	if err != nil {
-		log.Warn("no spans are exported", "error", err.Error())
+		log.Warn("span export is disabled", "error", err.Error())
 	}
 	if s == nil || err != nil {
 		return nil
@@ -52,7 +52,7 @@ func New(environ []string, version string, log *slog.Logger) *Exporter {
 	e.stopping, e.stop = context.WithCancel(context.Background())
 	ctx, cancel := context.WithCancel(context.Background())
 	e.abort = cancel
-	log.Info("spans of requests are exported", "url", s.url.Redacted())
+	log.Info("exporting request spans", "url", s.url.Redacted())
 	go e.sendQueued(ctx)
 	return e
 }

@@ -205,9 +205,9 @@ func TestRefusals(t *testing.T) {
 		exported, dropped int64
 		log               string
 	}{
-		{http.StatusServiceUnavailable, 5, "", 0, 2, "it answered with status 503 Service Unavailable"},
-		{http.StatusBadRequest, 1, "", 0, 2, "it answered with status 400 Bad Request"},
-		{http.StatusTemporaryRedirect, 1, "", 0, 2, "it answered with status 307 Temporary Redirect"},
+		{http.StatusServiceUnavailable, 5, "", 0, 2, "it responded with status 503 Service Unavailable"},
+		{http.StatusBadRequest, 1, "", 0, 2, "it responded with status 400 Bad Request"},
+		{http.StatusTemporaryRedirect, 1, "", 0, 2, "it responded with status 307 Temporary Redirect"},
 		{http.StatusOK, 1, "\x0a\x06\x08\x01\x12\x02no", 1, 1, ""},
 		{http.StatusOK, 1, "\x0a\xff\xff\xff", 2, 0, ""},
 		{http.StatusOK, 1, "", 2, 0, ""},
@@ -228,7 +228,7 @@ func TestRefusals(t *testing.T) {
 		if exported, dropped := e.Counts(); exported != x.exported || dropped != x.dropped || len(c.heads) != x.tries {
 			t.Errorf("%d %q: %d tries, exported %d, dropped %d", x.status, x.body, len(c.heads), exported, dropped)
 		}
-		if !strings.Contains(log.String(), x.log) || strings.Contains(log.String(), "does not accept") != (x.log != "") {
+		if !strings.Contains(log.String(), x.log) || strings.Contains(log.String(), "cannot export spans") != (x.log != "") {
 			t.Errorf("%d: the log is %s", x.status, log)
 		}
 	}
@@ -297,7 +297,7 @@ func TestSettings(t *testing.T) {
 		{"OTEL_EXPORTER_OTLP_ENDPOINT=http://c:1 OTEL_EXPORTER_OTLP_CERTIFICATE=doc.go", "", "there is no certificate in doc.go"},
 		{"OTEL_EXPORTER_OTLP_ENDPOINT=http://c:1 OTEL_EXPORTER_OTLP_CLIENT_KEY=doc.go", "", "OTEL_EXPORTER_OTLP_CLIENT_CERTIFICATE: "},
 		{"OTEL_EXPORTER_OTLP_ENDPOINT=http://c:1 OTEL_EXPORTER_OTLP_TIMEOUT=5s", "http://c:1/v1/traces", `OTEL_EXPORTER_OTLP_TIMEOUT: "5s" is not a positive number`},
-		{"OTEL_EXPORTER_OTLP_ENDPOINT=http://c:1 OTEL_EXPORTER_OTLP_HEADERS=secret", "http://c:1/v1/traces", "OTEL_EXPORTER_OTLP_HEADERS: a part is not of the form key=value"},
+		{"OTEL_EXPORTER_OTLP_ENDPOINT=http://c:1 OTEL_EXPORTER_OTLP_HEADERS=secret", "http://c:1/v1/traces", "OTEL_EXPORTER_OTLP_HEADERS: an entry is not of the form key=value"},
 		{"OTEL_EXPORTER_OTLP_ENDPOINT=http://c:1 OTEL_TRACES_SAMPLER=xray", "http://c:1/v1/traces", "OTEL_TRACES_SAMPLER: xray is not supported"},
 		{"OTEL_EXPORTER_OTLP_ENDPOINT=http://c:1 OTEL_TRACES_SAMPLER=traceidratio OTEL_TRACES_SAMPLER_ARG=NaN", "http://c:1/v1/traces", "OTEL_TRACES_SAMPLER_ARG"},
 		{"OTEL_EXPORTER_OTLP_ENDPOINT=http://c:1 OTEL_EXPORTER_OTLP_COMPRESSION=br", "http://c:1/v1/traces", "OTEL_EXPORTER_OTLP_COMPRESSION: br is not supported"},

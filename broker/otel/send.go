@@ -80,7 +80,7 @@ func (e *Exporter) logChange(err error) {
 		if e.url.Port() == "4317" {
 			reason += " (collectors usually have port 4317 for gRPC, and 4318 for HTTP)"
 		}
-		e.log.Warn("the OpenTelemetry collector does not accept spans", "url", e.url.Redacted(),
+		e.log.Warn("cannot export spans to the OpenTelemetry collector", "url", e.url.Redacted(),
 			"error", reason)
 	case err == nil && e.failing:
 		e.log.Info("the OpenTelemetry collector accepts spans again", "url", e.url.Redacted())
@@ -111,7 +111,7 @@ func (e *Exporter) sendOnce(
 	defer resp.Body.Close()
 	answer, err := io.ReadAll(io.LimitReader(resp.Body, maxResponse))
 	if resp.StatusCode/100 != 2 {
-		err = fmt.Errorf("it answered with status %s", resp.Status)
+		err = fmt.Errorf("it responded with status %s", resp.Status)
 		if slices.Contains([]int{http.StatusTooManyRequests, http.StatusBadGateway,
 			http.StatusServiceUnavailable, http.StatusGatewayTimeout}, resp.StatusCode) {
 			seconds, _ := strconv.Atoi(resp.Header.Get("Retry-After"))
@@ -124,7 +124,7 @@ func (e *Exporter) sendOnce(
 	}
 	refused, reason := parseRefusal(answer)
 	if refused > 0 {
-		e.log.Debug("the OpenTelemetry collector refuses spans", "spans", refused,
+		e.log.Debug("the OpenTelemetry collector rejected spans", "spans", refused,
 			"reason", Text(reason))
 	}
 	return refused, nil

@@ -184,7 +184,7 @@ func eachPair(name, list string, each func(key, value string)) (err error) {
 		key, value, ok := strings.Cut(item, "=")
 		plain, bad := url.PathUnescape(strings.TrimSpace(value))
 		if key = strings.TrimSpace(key); !ok || key == "" || bad != nil {
-			err = fmt.Errorf("%s: a part is not of the form key=value", name)
+			err = fmt.Errorf("%s: an entry is not of the form key=value", name)
 			continue
 		}
 		each(key, plain)
@@ -224,8 +224,8 @@ func (v variables) readSampler() (sampler, error) {
 	case "":
 		return sampler{true, allTraces}, nil
 	}
-	return sampler{true, allTraces}, fmt.Errorf("OTEL_TRACES_SAMPLER: %s is not supported, only "+
-		"always_on, always_off and traceidratio, also with parentbased_ before them",
+	return sampler{true, allTraces}, fmt.Errorf("OTEL_TRACES_SAMPLER: %s is not supported, only always_on, "+
+		"always_off and traceidratio, optionally prefixed with parentbased_",
 		v["OTEL_TRACES_SAMPLER"])
 }
 

@@ -23,7 +23,7 @@ import (
 const (
 	rejectedInvalid   = "its batches are invalid"
 	rejectedHistory   = "its leader epochs do not prove that it has the same records"
-	rejectedLacking   = "it lacks records"
+	rejectedLacking   = "it is missing records"
 	rejectedAhead     = "it has removed tombstones or markers that this replica still needs"
 	rejectedBehind    = "it has not compacted its log as far as the other replicas"
 	rejectedUndecided = "it does not know the outcome of a transaction"

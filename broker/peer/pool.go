@@ -42,7 +42,7 @@ type Pool struct {
 }
 
 // ErrClosed is the error of all requests after Close.
-var ErrClosed = errors.New("the broker is being stopped")
+var ErrClosed = errors.New("the broker is shutting down")
 
 // After a failure to connect, requests fail at once for this time, which doubles with each further
 // failure.
@@ -149,7 +149,7 @@ func (p *Pool) Forget(broker int32) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if l := p.links[broker]; l != nil && l.conn != nil {
-		l.conn.end(errors.New("the broker has left or has another address"))
+		l.conn.end(errors.New("the broker has left the cluster or changed its address"))
 	}
 }
 
@@ -272,7 +272,7 @@ func (s *shared) expires(now time.Time) bool {
 	return limited && !now.Before(c.RenewAt())
 }
 
-var errReplaced = errors.New("another connection has taken the place of this one")
+var errReplaced = errors.New("the connection was replaced by another one")
 
 // retire closes the connection as soon as no request is in flight on it.
 func (s *shared) retire() {

@@ -110,7 +110,7 @@ func (q *Quorum) Decide(ctx context.Context, req kmsg.Request) (kmsg.Response, e
 	case *kmsg.UnregisterControllerRequest:
 		return q.unregisterController(ctx, r)
 	}
-	return nil, fmt.Errorf("the quorum does not answer a %T", req)
+	return nil, fmt.Errorf("the quorum does not handle %T", req)
 }
 
 // describeQuorum answers DescribeQuorum. It asks all nodes how much of the metadata they have.

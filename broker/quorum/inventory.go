@@ -117,13 +117,14 @@ func (s *Inventory) chooseBest() error {
 		return cmp.Or(cmp.Compare(a.Term, b.Term), cmp.Compare(a.Index, b.Index))
 	})
 	if s.Best.Index == 0 {
-		return errors.New("neither this node nor a running one has metadata: start the surviving nodes, and " +
-			"specify one in cluster.join")
+		return errors.New("neither this node nor any running node has metadata: start the surviving nodes, " +
+			"and specify one in cluster.join")
 	}
 	last := s.lastRecovery()
 	for _, r := range s.Survivors {
 		if r.Index > 0 && r.Recovery.Generation != last.Generation && !last.includes(r.survivor()) {
-			return fmt.Errorf("node %d was left out of an earlier recovery: stop it, and move its data directories away", r.Node)
+			return fmt.Errorf("node %d was excluded from an earlier recovery: stop it, and move its data "+
+				"directories elsewhere", r.Node)
 		}
 	}
 	var voters, present []int32
@@ -184,7 +185,7 @@ func askRemains(ctx context.Context, calls *rpc.Calls, process protocol.UUID, ad
 		case st.Led:
 			return nil, fmt.Errorf("the cluster needs no recovery: the node at %s has an active controller", address)
 		case st.Remains == nil:
-			return nil, fmt.Errorf("the node at %s runs an earlier version: restart it with this one", address)
+			return nil, fmt.Errorf("the node at %s runs an older version: restart it with this version", address)
 		case st.Remains.Index <= 1 && !st.Remains.Rejoining:
 			return nil, fmt.Errorf("the node at %s has lost its data: stop it until the cluster is recovered", address)
 		default:
@@ -194,12 +195,12 @@ func askRemains(ctx context.Context, calls *rpc.Calls, process protocol.UUID, ad
 			return nil, nil // it waits to join, or is this node under another name
 		}
 		if timeout, ok := errors.AsType[net.Error](err); ok && timeout.Timeout() {
-			return nil, fmt.Errorf("the node at %s accepts connections but does not respond: %w; restart it, or stop "+
-				"it to give it up", address, err)
+			return nil, fmt.Errorf("the node at %s accepts connections but does not respond: %w; restart it, or "+
+				"stop it to exclude it", address, err)
 		}
 		if attempt == askAttempts || steady.Sleep(ctx, askPause) != nil {
-			return nil, fmt.Errorf("cannot read the metadata of the node at %s: %w; use this node's own configuration "+
-				"and credentials, or stop that node to give it up", address, err)
+			return nil, fmt.Errorf("cannot read the metadata of the node at %s: %w; use this node's own "+
+				"configuration and credentials, or stop that node to exclude it", address, err)
 		}
 	}
 }

@@ -86,8 +86,8 @@ func (q *Quorum) recordOldRemovals() error {
 		if err := q.record(controller.Vote{State: controller.VoteRemoved}, s.ID); err != nil {
 			return err
 		}
-		q.cfg.Log.Info("a node stays a non-voter, because its vote was removed under an earlier version; "+
-			"to undo that, use weir kafka-metadata-quorum add-controller", "node", s.ID)
+		q.cfg.Log.Info("a node remains a non-voter because it was removed from the voters under an older "+
+			"version; to undo that, use weir kafka-metadata-quorum add-controller", "node", s.ID)
 	}
 	q.removalsChecked = checked
 	return nil
@@ -132,10 +132,10 @@ func (q *Quorum) takeStep() (done bool, err error) {
 		err = q.release(s)
 	case retain:
 		if err = q.record(controller.Vote{State: controller.VoteChosen}, s.nodes...); err == nil {
-			q.cfg.Log.Info("a node stays a voter", "node", s.nodes[0], "reason", s.reason)
+			q.cfg.Log.Info("a node remains a voter", "node", s.nodes[0], "reason", s.reason)
 		}
 	case transfer:
-		q.cfg.Log.Info("handing over the controller role", "to", s.nodes[0], "reason", s.reason)
+		q.cfg.Log.Info("transferring the active controller role", "to", s.nodes[0], "reason", s.reason)
 		if err = q.cfg.Node.TransferTo(s.nodes[0]); err == nil {
 			err = protocol.NotController
 		}
@@ -158,7 +158,7 @@ func (q *Quorum) record(vote controller.Vote, nodes ...int32) error {
 func (q *Quorum) release(s step) error {
 	err := q.record(controller.Vote{State: controller.VoteReleased}, s.nodes...)
 	if err == nil {
-		q.cfg.Log.Info("releasing the vote of a node", "nodes", s.nodes, "reason", s.reason)
+		q.cfg.Log.Info("preparing to remove a node from the voters", "nodes", s.nodes, "reason", s.reason)
 	}
 	return err
 }

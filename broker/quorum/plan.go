@@ -109,7 +109,7 @@ func (v view) nextStep() step {
 func (v view) startMove(seats, next []member) step {
 	movable := v.byDispensability(v.filter(member.movable))
 	if i := slices.IndexFunc(movable, func(m member) bool { return m.dead }); i >= 0 && len(next) > 0 {
-		return stepFor(release, movable[i], "it has been dead for longer than "+deadVoterTimeout)
+		return stepFor(release, movable[i], "it has been offline for longer than "+deadVoterTimeout)
 	}
 	if slices.ContainsFunc(seats, func(m member) bool { return !m.live }) {
 		return step{} // its rack may be unknown, and the quorum has less to spare
@@ -158,13 +158,13 @@ func (v view) finishMove(outgoing []member) step {
 	case m.id == v.leader:
 		live := v.without(m).filter(func(m member) bool { return m.voter && m.live })
 		return stepFor(transfer, live[max(0, slices.IndexFunc(live, member.seated))],
-			"the vote of the active controller moves")
+			"the active controller is being replaced as a voter")
 	case m.state == controller.VoteLeaving:
 		return stepFor(demote, m, "it is unregistered")
 	case leaving:
-		return stepFor(demote, m, "the number of voters stays odd")
+		return stepFor(demote, m, "the number of voters must stay odd")
 	}
-	return stepFor(demote, m, "its vote was released")
+	return stepFor(demote, m, "it was marked for removal from the voters")
 }
 
 // makeOdd releases a vote if the seats are even and no node can take another. Only an unregistration
@@ -175,7 +175,7 @@ func (v view) makeOdd() step {
 		!v.without(append(v.filter(member.outgoing), movable[0])...).hasMajority() {
 		return step{}
 	}
-	return stepFor(release, movable[0], "a voter is unregistered, and the number of voters stays odd")
+	return stepFor(release, movable[0], "a voter is unregistered, and the number of voters must stay odd")
 }
 
 // successors returns the candidates in the order in which they get votes: each is from the rack that

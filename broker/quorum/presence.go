@@ -111,7 +111,7 @@ func sendPresenceBy(ctx context.Context, call caller, c *rpc.Calls, address stri
 		}
 		switch {
 		case a.Recovery == nil && c.Generation() != 0:
-			return Admission{}, fmt.Errorf("the node at %s is from before the recovery of the cluster", address)
+			return Admission{}, fmt.Errorf("the node at %s predates the cluster's recovery", address)
 		case a.Ends:
 			return a, fmt.Errorf("%w: %s", ErrEnds, a.Refused)
 		case a.Refused != "":

@@ -100,7 +100,7 @@ func (q *Quorum) AttendOnce(ctx context.Context) time.Duration {
 		notAdmitted := errors.Is(err, ErrNotAdmitted)
 		if (notAdmitted || errors.As(err, &denied)) &&
 			q.refused.IsNew(q.cfg.Now(), address, err.Error()) {
-			q.cfg.Log.Warn("the cluster refuses this node", "error", err.Error())
+			q.cfg.Log.Warn("the cluster rejected this node", "error", err.Error())
 		}
 		if notAdmitted {
 			return attendLater

@@ -141,7 +141,7 @@ func (q *Quorum) Admit(p Presence) Admission {
 	}
 	if f, level, bad := img.Unserved(p.Features); bad && p.Empty && len(p.Features) > 0 {
 		// the node would end, and stay in the configuration
-		why := fmt.Sprintf("the cluster has %s at level %d, and the node serves %d to %d", f.Name,
+		why := fmt.Sprintf("the cluster has %s at level %d, but the node supports %d to %d", f.Name,
 			level, f.Min, f.Max)
 		return q.refuse(p, why, true)
 	}
@@ -168,7 +168,7 @@ func (q *Quorum) Admit(p Presence) Admission {
 			continue
 		}
 		if err != nil {
-			q.cfg.Log.Debug("a node was not let in yet", "node", p.Node, "address", p.Address,
+			q.cfg.Log.Debug("a node cannot join yet", "node", p.Node, "address", p.Address,
 				"error", err.Error())
 			return askAgain
 		}
@@ -232,7 +232,7 @@ func (q *Quorum) recordEmptied(id int32) error {
 // refuse returns a refusal, and logs it. If a node asks repeatedly, it is logged once a minute.
 func (q *Quorum) refuse(p Presence, why string, ends bool) Admission {
 	if q.refused.IsNew(q.cfg.Now(), p.Address, fmt.Sprintf("%d %s", p.Node, why)) {
-		q.cfg.Log.Warn("a node was not let in", "node", p.Node, "address", p.Address, "reason", why)
+		q.cfg.Log.Warn("rejected a node's request to join", "node", p.Node, "address", p.Address, "reason", why)
 	}
 	return Admission{Refused: why, Ends: ends}
 }
@@ -251,7 +251,7 @@ func (q *Quorum) checkAddress(p *Presence) (why string, ok bool) {
 		who, err := q.cfg.Calls.WhoIs(q.ctx, p.Address)
 		switch {
 		case syserr.IsRefused(err):
-			return "nothing listens on its address", true
+			return "nothing is listening on its address", true
 		case err != nil:
 			return "", false
 		case protocol.UUID(who.Incarnation).String() != p.Incarnation:

@@ -78,7 +78,7 @@ func (r Recovery) Save(dir string) error {
 }
 
 const oldNode = "the cluster was recovered without this node, so its metadata is obsolete: move its data " +
-	"directories away, and start it with cluster.join"
+	"directories elsewhere, and start it with cluster.join"
 
 // answerPresence responds to the Presence of a node of any generation.
 func (q *Quorum) answerPresence(p Presence, from stream.Generation) (Admission, error) {
@@ -111,7 +111,7 @@ func (q *Quorum) sendPresence(ctx context.Context, address string, p Presence) (
 	defer q.adopting.Unlock()
 	if a.Recovery.Generation.IsAfter(q.cfg.Calls.Generation()) {
 		if err := a.Recovery.Save(q.cfg.MetadataPath); err != nil {
-			q.cfg.Log.Warn("cannot store the recovery of the cluster", "error", err.Error())
+			q.cfg.Log.Warn("cannot save the cluster's recovery state", "error", err.Error())
 			return a, err
 		}
 		q.recovery.Store(a.Recovery)

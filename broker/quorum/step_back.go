@@ -23,8 +23,8 @@ func (q *Quorum) stepBack(timeout time.Duration) {
 	others := slices.DeleteFunc(node.Servers(), func(s raft.Server) bool { return !s.Voter || s.ID == q.cfg.NodeID })
 	for _, r := range healthyVoters(q.askStatuses(q.ctx, timeout, others), q.cfg.Disks.Prompt()) {
 		if q.elect(r.ID) {
-			q.cfg.Log.Warn("this node has handed over the role of the active controller, because one "+
-				"of its disks is hung or full", "controller", r.ID)
+			q.cfg.Log.Warn("this node resigned as the active controller because one of its disks is hung "+
+				"or full", "controller", r.ID)
 			return
 		}
 	}

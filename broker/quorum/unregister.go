@@ -102,14 +102,14 @@ func (q *Quorum) handOver(ctx context.Context, id int32) (why string, err error)
 	case m == nil:
 		return "", nil
 	case m.static && (m.voter || m.state != controller.VoteRemoved):
-		q.cfg.Log.Info("an unregistered node stays a voter, because it is in controller.quorum.voters", "node", id)
+		q.cfg.Log.Info("an unregistered node remains a voter because it is in controller.quorum.voters", "node", id)
 		return "", nil
 	case m.voter && !v.canHandOver(id) && len(q.Voters()) == 1:
-		q.cfg.Log.Warn("an unregistered node stays the only voter, because no other node can be one; "+
-			"the cluster needs it", "node", id)
+		q.cfg.Log.Warn("an unregistered node remains the only voter because no other node is eligible; the "+
+			"cluster needs it", "node", id)
 		return "", nil
 	case m.voter && !v.canHandOver(id):
-		return fmt.Sprintf("cannot unregister node %d: without its vote, no majority of the voters is live; "+
+		return fmt.Sprintf("cannot unregister node %d: without it, no majority of the voters is online; "+
 			"start or unregister the stopped voters first", id), nil
 	}
 	if err := q.recordLeaving(v, m); err != nil {

@@ -53,8 +53,8 @@ func (q *Quorum) addVoter(id int32, v view) (protocol.Code, string) {
 	m := v.member(id)
 	switch {
 	case m == nil:
-		return protocol.InvalidRequest, fmt.Sprintf("node %d does not follow the metadata: start "+
-			"it with cluster.join first", id)
+		return protocol.InvalidRequest, fmt.Sprintf("node %d is not replicating the metadata: start it with "+
+			"cluster.join first", id)
 	case m.voter:
 		// The cluster may have been faster than the operator, who still wants this voter.
 		if m.state != controller.VoteAdded && len(v.members) > 1 {
@@ -65,14 +65,14 @@ func (q *Quorum) addVoter(id int32, v view) (protocol.Code, string) {
 		why := fmt.Sprintf("The voter id for %d is already part of the set of voters.", id)
 		return protocol.DuplicateVoter, why
 	case len(q.Voters()) >= raft.MaxVoters:
-		return protocol.InvalidRequest, fmt.Sprintf("there are %d voters already", len(q.Voters()))
+		return protocol.InvalidRequest, fmt.Sprintf("there are already %d voters", len(q.Voters()))
 	case !m.live:
 		return protocol.RequestTimedOut, fmt.Sprintf("node %d does not respond, or cannot store metadata: "+
-			"check that it runs, and its disk", id)
+			"check that it is running, and check its disk", id)
 	}
 	err := q.record(controller.Vote{State: controller.VoteAdded}, id)
 	if err == nil {
-		err = q.promote(id, "an operator has added it")
+		err = q.promote(id, "an operator added it")
 	}
 	if err != nil {
 		return protocol.RequestTimedOut, err.Error()
@@ -94,11 +94,11 @@ func (q *Quorum) removeVoter(id int32, v view) (protocol.Code, string) {
 		return protocol.InvalidRequest, "the only voter cannot be removed"
 	case !v.without(*m).hasMajority():
 		return protocol.InvalidRequest, fmt.Sprintf("cannot remove voter %d: without it, no majority of the "+
-			"voters is live; start or remove the stopped voters first", id)
+			"voters is online; start or remove the stopped voters first", id)
 	}
 	err := q.record(controller.Vote{State: controller.VoteRemoved}, id)
 	if err == nil {
-		err = q.demote(id, "an operator has removed it")
+		err = q.demote(id, "an operator removed it")
 	}
 	if err != nil {
 		return protocol.RequestTimedOut, err.Error()

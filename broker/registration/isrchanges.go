@@ -145,7 +145,7 @@ func (x *ISRChanges) sendProposals(proposals []isrChange) []isrChange {
 	}
 	if err != nil {
 		if x.ctx.Err() == nil {
-			x.log.Warn("cannot tell the controller the in-sync replicas", "partitions", len(proposals),
+			x.log.Warn("cannot send ISR changes to the controller", "partitions", len(proposals),
 				"error", err.Error())
 		}
 		return proposals

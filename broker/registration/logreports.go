@@ -24,8 +24,8 @@ func (r *Registration) findIncomplete(ctx context.Context) []controller.Partitio
 	if t := r.cfg.Node.Image().TopicByID(ids[0].Topic); t != nil {
 		attrs = append(attrs, "topic", t.Name, "partition", ids[0].Partition)
 	}
-	r.cfg.Log.Warn("replicas on this broker may have lost records. Their partitions elect a "+
-		"complete replica, or the longest one when all replicas are back", attrs...)
+	r.cfg.Log.Warn("replicas on this broker may have lost records. Their partitions will elect a complete "+
+		"replica as leader, or the longest one when all replicas are back", attrs...)
 	return ids
 }
 

@@ -84,7 +84,7 @@ func (r *Registration) sendPlacements(ctx context.Context) {
 		}
 		if err != nil {
 			if ctx.Err() == nil {
-				r.cfg.Log.Warn("cannot tell the controller the directories of partitions",
+				r.cfg.Log.Warn("cannot send the directory assignments of partitions to the controller",
 					"partitions", len(some), "error", err.Error())
 			}
 			return

@@ -411,7 +411,7 @@ func (r *Registration) moveLeaders() {
 			return
 		}
 		if steady.Sleep(limit, leavePause) != nil {
-			r.cfg.Log.Warn("the controlled shutdown did not end in time",
+			r.cfg.Log.Warn("controlled shutdown timed out",
 				"limit", leaveTimeout.String())
 			return
 		}

@@ -29,7 +29,7 @@ func (m *Manager) DeleteRecords(id partition.ID, offset int64) partition.DeleteR
 		return partition.DeleteResult{Code: code, LowWatermark: -1}
 	}
 	if err != nil {
-		in.logError("log start offset could not be moved", err)
+		in.logError("log start offset could not be advanced", err)
 	}
 	return res
 }

@@ -352,8 +352,8 @@ func (d *dir) reportChangedID(img *controller.Image) {
 			}
 			name := logName(topic.Name, partition.ID{Topic: topic.ID, Partition: int32(n)})
 			if size, _ := d.store.Size(name); size > 0 {
-				d.m.log.Error(fmt.Sprintf("logs are offline, because the metadata expects them in a "+
-					"log directory with another id. If meta.properties was lost or damaged, stop the "+
+				d.m.log.Error(fmt.Sprintf("logs are offline because the metadata expects them in a log "+
+					"directory with a different id. If meta.properties was lost or corrupted, stop the "+
 					"broker and set directory.id=%s in it", id), "dir", d.Path, "id", d.ID, "log", name)
 				return
 			}

@@ -65,7 +65,7 @@ func (f *fetcher) fetchOnce() {
 		return
 	case head.Code != protocol.None:
 		f.endSession()
-		f.waitAfterFailure("fetch from a leader was refused", head.Code)
+		f.waitAfterFailure("the leader rejected a fetch", head.Code)
 		return
 	}
 	f.failures = 0
@@ -281,8 +281,8 @@ func (f *fetcher) storeRecords(
 		if code, err = r.p.AppendAsFollower(&fetched, set, effects); code == protocol.None && err == nil {
 			err = cmp.Or(r.expectOlderOfLeader(a.LogStart), r.saveCopiedClean())
 			if end := r.log.End(); end < before {
-				f.m.log.Warn("replica fetches records again because the leader's compaction has "+
-					"removed tombstones or transaction markers that the replica missed",
+				f.m.log.Warn("replica is refetching records because the leader's compaction removed "+
+					"tombstones or transaction markers that the replica missed",
 					"partition", r.name, "leader", f.key.leader, "from", end, "to", before)
 			}
 		}
@@ -403,7 +403,7 @@ func (f *fetcher) findOffset(conn Leader, p *followedPartition) (protocol.Code, 
 	}
 	state, err := f.stateAt(p.id, start.Offset)
 	if err != nil {
-		f.m.log.Warn("a follower cannot read the producers of older records yet", "topic", topic.Name,
+		f.m.log.Warn("a follower cannot read the producer state of the remote log yet", "topic", topic.Name,
 			"partition", p.id.Partition, "error", err)
 		return protocol.KafkaStorageError, nil
 	}
@@ -424,7 +424,7 @@ func (f *fetcher) findOffset(conn Leader, p *followedPartition) (protocol.Code, 
 		case start.Offset > from:
 			err = r.p.TruncateFullyAt(start.Offset, e)
 			if err == nil && state != nil && r.p.AdoptProducers(state) != nil {
-				f.m.log.Warn("a later version has written the producers of older records", "partition", r.name)
+				f.m.log.Warn("the producer state of the remote log was written by a newer version", "partition", r.name)
 			}
 			e.Snapshot = r.p.Incomplete()
 		// The leader does have the offset now. Try again after a pause.
@@ -449,7 +449,7 @@ func (f *fetcher) findOffset(conn Leader, p *followedPartition) (protocol.Code, 
 		return protocol.KafkaStorageError, nil
 	}
 	if from != to {
-		f.m.log.Warn("replica moved to another offset because the leader does not have its own",
+		f.m.log.Warn("replica offset was reset because it is out of range on the leader",
 			"partition", r.name, "leader", f.key.leader, "from", from, "to", to)
 	}
 	return code, nil

@@ -199,7 +199,7 @@ func (f *fetcher) pauseAfterError(p *followedPartition, code protocol.Code) {
 	f.pausePartition(p, backoff(p.failures, f.m.fetchers.fetchSettings.backoffMs))
 	// The first failures are usually caused by metadata that has not arrived yet.
 	if p.failures == 8 {
-		f.m.log.Warn("replica cannot be fetched", "partition", p.id.String(),
+		f.m.log.Warn("cannot fetch for a replica", "partition", p.id.String(),
 			"leader", f.key.leader, "error", code.String())
 	}
 }
@@ -263,7 +263,7 @@ func (f *fetcher) connect() bool {
 	}
 	c, err := f.m.cfg.Dial(f.key.leader)
 	if err != nil {
-		f.m.log.Debug("leader cannot be reached", "leader", f.key.leader, "error", err)
+		f.m.log.Debug("leader is unreachable", "leader", f.key.leader, "error", err)
 		return false
 	}
 	f.mu.Lock()

@@ -92,8 +92,8 @@ func (r *replica) noteHeldBack(stats wal.CleanStats) {
 	})
 	if len(absent) > 0 {
 		r.held.isLogged = true
-		r.m.log.Warn("compaction keeps expired tombstones and transaction markers because absent "+
-			"replicas need them; start these brokers, or reassign the partition",
+		r.m.log.Warn("compaction retains expired tombstones and transaction markers because offline replicas "+
+			"need them; start those brokers, or reassign the partition",
 			"partition", r.name, "replicas", absent, "records", stats.Held)
 	}
 }

@@ -53,7 +53,7 @@ func (r *replica) settleIncomplete(meta *controller.Partition, e *partition.Effe
 			if err := r.p.TruncateTo(intact, e); err != nil {
 				return err
 			}
-			r.m.log.Warn("fetching the damaged end of a log from the leader again",
+			r.m.log.Warn("refetching the damaged end of a log from the leader",
 				"partition", r.name, "leader", meta.Leader, "from", intact, "to", end)
 		}
 	}

@@ -129,7 +129,7 @@ func (g *merge) forgetCopied() {
 		return
 	}
 	if err := part.DeleteTo(part.End()); err != nil {
-		r.logError("could not note that older records were copied", err)
+		r.logError("could not record that the remote log was copied", err)
 	}
 }
 
@@ -158,10 +158,10 @@ func (g *merge) end(err error) {
 	}
 	g.forgetCopied()
 	if g.isCopy { // there can be thousands
-		r.m.log.Debug("older records were copied into the log", "log", r.name)
+		r.m.log.Debug("remote records were copied into the local log", "log", r.name)
 		return
 	}
-	r.m.log.Info("older records were copied into the log, which can now be compacted", "log", r.name)
+	r.m.log.Info("remote records were copied into the local log, which can now be compacted", "log", r.name)
 }
 
 // run does the work of the merge. The error is errCleanerStops if the partition has changed.
@@ -222,7 +222,7 @@ func (g *merge) checkStep(n int) error {
 		return errCleanerStops
 	}
 	if _, usable, err := g.store.Room(); err == nil && usable < mergeReserve {
-		return fmt.Errorf("copy older records into the log: %w", syserr.ErrNoSpace)
+		return fmt.Errorf("copy remote records into the local log: %w", syserr.ErrNoSpace)
 	}
 	return m.cleaner.limitIO(n)
 }

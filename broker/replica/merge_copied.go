@@ -42,8 +42,9 @@ func (m *Manager) findSpaceForCopies() map[*dir]bool {
 		hasSpace[d] = err != nil || free >= needed
 		if now := m.steadyMs(); !hasSpace[d] && now >= d.warnOfCopyAtMs.Load() {
 			d.warnOfCopyAtMs.Store(now + mergePause.Milliseconds())
-			m.log.Warn("not enough free space to copy the records of Apache Kafka, so they are read from its "+
-				"files, which cannot be removed: free some space, enlarge the volume, or set kafka.data.copy=false",
+			m.log.Warn("not enough free space to copy Apache Kafka's records, so they are read from its "+
+				"segments, which cannot be removed: free some space, enlarge the volume, or "+
+				"set kafka.data.copy=false",
 				"dir", d.Path, "needed_mb", (needed+1e6-1)/1e6, "free_mb", free/1e6)
 		}
 	}
@@ -64,8 +65,8 @@ func (g *merge) copyFailed(err error) {
 		r.uncleanable = r.uncleanable || r.p == g.p
 		r.mu.Unlock()
 	}
-	r.logError("cannot copy the records of a partition, so they are read from the files of Apache Kafka, "+
-		"which cannot be removed", err, "retry", retry)
+	r.logError("cannot copy the records of a partition, so they are read from Apache Kafka's segments, which "+
+		"cannot be removed", err, "retry", retry)
 }
 
 // expireUncopied applies retention to the records that are only in a remotelog.Copied. It reports

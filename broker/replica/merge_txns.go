@@ -36,7 +36,7 @@ func (g *merge) settleTxns() error {
 		err = g.copyOlder()
 	}
 	if err == nil && g.copy.LastStable() < g.copy.HighWatermark() {
-		err = errors.New("the older records have a transaction without an end")
+		err = errors.New("the remote log has a transaction without an end marker")
 	}
 	return err
 }

@@ -62,7 +62,7 @@ func (m *Manager) changeMirrored(
 		r.startFlushTimer()
 	})
 	if err != nil {
-		return r.logAndConvert("append of records of the followed cluster failed", err)
+		return r.logAndConvert("append of records from the source cluster failed", err)
 	}
 	return firstCode(code, refusal)
 }
@@ -72,9 +72,9 @@ func (m *Manager) changeMirrored(
 func (r *replica) endMirroredTxns(e *partition.Effects) {
 	e.EndMirrored = false
 	if err := r.p.EndMirroredTxns(r.m.nowMs(), e); err != nil {
-		r.logError("open transactions of the followed cluster could not be aborted", err)
+		r.logError("open transactions of the source cluster could not be aborted", err)
 	}
 }
 
 // followsMessage is the error message for producers.
-const followsMessage = "The topic follows another cluster, and accepts records after weir branch detach."
+const followsMessage = "The topic follows another cluster and is read-only until you run weir branch detach."

@@ -180,7 +180,7 @@ func (x *olderReads) errorCode(r *replica, err error) protocol.Code {
 		return protocol.NotLeaderOrFollower
 	}
 	if x.outages.NoteError(err, x.m.steadyMs()) {
-		x.m.log.Error("older records cannot be read", "partition", r.name, "error", err)
+		x.m.log.Error("cannot read remote records", "partition", r.name, "error", err)
 	}
 	return protocol.KafkaStorageError
 }

@@ -337,7 +337,7 @@ func TestErrorsOfOlderPart(t *testing.T) {
 			wantCode(t, "list", b.m.ListOlder(t.Context(), id, 5, 0, -1, true).Code, c.want)
 		}
 	}
-	if n := strings.Count(lines.String(), "older records cannot be read"); n != 1 {
+	if n := strings.Count(lines.String(), "cannot read remote records"); n != 1 {
 		t.Errorf("logged %d times:\n%s", n, &lines)
 	}
 }

@@ -84,7 +84,7 @@ func (m *Manager) sourcesOf(r *replica) []*repairSource {
 	return sources
 }
 
-var errNoRepairs = errors.New("some brokers run a version without repairs")
+var errNoRepairs = errors.New("some brokers run a version that does not support repairs")
 
 func (m *Manager) brokerSource(id int32) *repairSource {
 	x := &m.repairs

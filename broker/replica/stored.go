@@ -110,7 +110,7 @@ func (s *Stored) CheckDirs() error {
 				s.stores[logName(t.Name, partition.ID{Topic: t.ID, Partition: int32(n)})] != nil {
 				continue
 			}
-			return fmt.Errorf("the log directory of %s-%d is missing: mount its disk, and name it in log.dirs. "+
+			return fmt.Errorf("the log directory of %s-%d is missing: mount its disk, and add it to log.dirs. "+
 				"If it is lost, run the broker until the partition has a leader", t.Name, n)
 		}
 	}

@@ -49,10 +49,10 @@ func (d *dir) wasDeleted(id partition.ID) bool {
 
 func (d *dir) removeObsolete(name string) {
 	if err := d.store.Remove(name); err != nil {
-		d.m.log.Error("could not remove a log without a partition", "log", name, "error", err)
+		d.m.log.Error("could not remove a stray log", "log", name, "error", err)
 		return
 	}
-	d.m.log.Info("removed a log without a partition", "log", name, "dir", d.Path)
+	d.m.log.Info("removed a stray log", "log", name, "dir", d.Path)
 }
 
 func (d *dir) setAside(name string) {
@@ -61,12 +61,12 @@ func (d *dir) setAside(name string) {
 	d.noStrays = false
 	path, err := d.store.SetAside(name)
 	if err != nil {
-		d.m.log.Error("could not set aside a log that the metadata does not know", "log", name,
+		d.m.log.Error("could not set aside a stray log that is not in the metadata", "log", name,
 			"dir", d.Path, "error", err)
 		return
 	}
-	d.m.log.Warn("set aside a log that the metadata does not know; remove the directory if its "+
-		"topic was deleted", "path", path)
+	d.m.log.Warn("set aside a stray log that is not in the metadata; remove the directory if its topic "+
+		"was deleted", "path", path)
 }
 
 // straySize returns the size of the stray logs, or -1 if it is unknown. It lists a directory with

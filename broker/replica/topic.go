@@ -97,7 +97,7 @@ func (m *Manager) compileTopic(img *controller.Image, name string) *topic {
 	target, err := record.ParseTarget(x.cfg.CompressionType, x.cfg.CompressionGzipLevel,
 		x.cfg.CompressionLz4Level, x.cfg.CompressionZstdLevel)
 	if err != nil {
-		m.log.Error("invalid compression settings are ignored", "topic", name, "error", err)
+		m.log.Error("ignoring invalid compression configs", "topic", name, "error", err)
 	}
 	x.compression = target
 	return x

@@ -316,8 +316,8 @@ func (x *Calls) readMessage(r io.Reader) (first byte, body []byte, err error) {
 	}
 	n := int64(binary.BigEndian.Uint32(head[:])) - 1
 	if n < 0 || n > int64(x.maxBytes) {
-		return 0, nil, fmt.Errorf("%w: a call of %d bytes; allowed are 0 to %d "+
-			"(socket.request.max.bytes)", protocol.ErrMalformed, n, x.maxBytes)
+		return 0, nil, fmt.Errorf("%w: a call of %d bytes; the size must be 0 to "+
+			"%d (socket.request.max.bytes)", protocol.ErrMalformed, n, x.maxBytes)
 	}
 	body, err = io.ReadAll(io.LimitReader(r, n))
 	if err == nil && int64(len(body)) < n {
@@ -332,7 +332,7 @@ func (x *Calls) answerCalls(nc net.Conn, from stream.Identity) {
 		kind, question, err := x.readMessage(nc)
 		if err != nil {
 			if errors.Is(err, protocol.ErrMalformed) {
-				x.log.Warn("cannot read a call of another node", "remote", nc.RemoteAddr().String(),
+				x.log.Warn("cannot read an RPC from another node", "remote", nc.RemoteAddr().String(),
 					"node", from.Node, "error", err.Error())
 			}
 			return

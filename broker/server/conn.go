@@ -86,7 +86,7 @@ func newConn(s *Server, nc net.Conn, l *Listener) *conn {
 func (c *conn) serve(begin func() bool) (again bool) {
 	defer func() {
 		if p := recover(); p != nil {
-			c.srv.log.Error("panic while serving a request; the connection is closed",
+			c.srv.log.Error("panic while serving a request; closing the connection",
 				"remote", c.session.RemoteHost, "panic", p, "stack", string(debug.Stack()))
 		}
 	}()
@@ -196,8 +196,8 @@ func (c *conn) passStream() bool {
 
 // denyStream refuses a stream whose user may not act as a node.
 func (c *conn) denyStream(remote string) {
-	err := fmt.Errorf("%s may not act as a node: add it to super.users, "+
-		"or give it permission for ClusterAction on the cluster", c.session.Principal)
+	err := fmt.Errorf("%s is not authorized to act as a node: add it to super.users, or grant it "+
+		"ClusterAction on the cluster", c.session.Principal)
 	if normal := c.srv.streams.Deny(c.transport(), c.reader.takeRest(), err.Error()); !normal {
 		c.srv.warnRefused(remote, c.session.ListenerName, err)
 	}
@@ -321,7 +321,7 @@ func (c *conn) handleRequest(frame []byte) error {
 	}
 	entry := c.srv.entryOf(h.Key)
 	if entry == nil || !entry.Served(c.session.OnController) {
-		return fmt.Errorf("%w: api key %d is not served here", protocol.ErrMalformed, h.Key)
+		return fmt.Errorf("%w: API key %d is not supported on this listener", protocol.ErrMalformed, h.Key)
 	}
 	c.hasValidRequest = c.hasValidRequest || c.serves(entry, h)
 	call := api.Call{Header: h, Session: &c.session, Received: c.srv.now(), Room: (*answerRoom)(c)}

@@ -70,10 +70,10 @@ func (f *frameReader) nextFrame() ([]byte, error) {
 	size := int(int32(binary.BigEndian.Uint32(f.buf.B[f.r:])))
 	if size < 0 || size > f.max {
 		if size>>16 == tlsHello {
-			return nil, fmt.Errorf("%w: the client speaks TLS, and this listener does not: its "+
-				"security.protocol has to be PLAINTEXT or SASL_PLAINTEXT", protocol.ErrMalformed)
+			return nil, fmt.Errorf("%w: the client uses TLS, but this listener does not: the client's "+
+				"security.protocol must be PLAINTEXT or SASL_PLAINTEXT", protocol.ErrMalformed)
 		}
-		return nil, fmt.Errorf("%w: a request of %d bytes; allowed are 0 to %d (%s)",
+		return nil, fmt.Errorf("%w: a request of %d bytes; the size must be 0 to %d (%s)",
 			protocol.ErrMalformed, size, f.max, f.limit)
 	}
 	if err := f.fill(4 + size); err != nil {

@@ -78,7 +78,7 @@ func (l *saslLogin) Handshake(version int16, mechanism string) (protocol.Code, [
 	l.exchange = l.security.Begin(mechanism)
 	if l.exchange == nil {
 		// The name is the client's: it may be long, or have line breaks.
-		l.refusal = &loginError{fmt.Sprintf("the client wants the SASL mechanism %.40q; enabled are %v",
+		l.refusal = &loginError{fmt.Sprintf("the client requested SASL mechanism %.40q; the enabled mechanisms are %v",
 			mechanism, enabled)}
 		return protocol.UnsupportedSaslMechanism, enabled
 	}
@@ -165,8 +165,8 @@ func (l *saslLogin) answerToken(frame []byte) error {
 
 // errExpired ends the connection of a client that did not log in again in time. Clients then
 // connect anew.
-var errExpired = errors.New("the client did not log in again in time (connections.max.reauth.ms, " +
-	"or the lifetime of its token)")
+var errExpired = errors.New("the client did not re-authenticate in time (connections.max.reauth.ms, or the " +
+	"lifetime of its token)")
 
 // checkOrder returns an error for a request that the client may not send now.
 func (l *saslLogin) checkOrder(entry *api.Entry, now time.Time) error {
@@ -189,11 +189,11 @@ func (l *saslLogin) checkOrder(entry *api.Entry, now time.Time) error {
 		return nil
 	}
 	if key == kmsg.SASLAuthenticate || key == kmsg.SASLHandshake || key == kmsg.ApiVersions {
-		return &loginError{fmt.Sprintf("the client sent %s in the wrong place of its login",
+		return &loginError{fmt.Sprintf("the client sent an unexpected %s request during authentication",
 			entry.API.Name)}
 	}
-	return &loginError{fmt.Sprintf("the client sent %s and has not logged in: its "+
-		"security.protocol has to be %s", entry.API.Name, l.security.Protocol())}
+	return &loginError{fmt.Sprintf("the client sent %s before authenticating: its security.protocol must "+
+		"be %s", entry.API.Name, l.security.Protocol())}
 }
 
 // finishRequest handles the response to a request of the login. After a refusal, it delays the

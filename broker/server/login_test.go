@@ -47,7 +47,7 @@ func TestLoginsHaveATimeLimit(t *testing.T) {
 				if took := time.Since(start); took != loginTimeout {
 					t.Errorf("%s, drips = %v: disconnected after %v, want %v", name, drips, took, loginTimeout)
 				}
-				if !strings.Contains(log.String(), "the client did not log in within 30s") {
+				if !strings.Contains(log.String(), "the client did not authenticate within 30s") {
 					t.Errorf("%s, drips = %v: log %q", name, drips, log.String())
 				}
 			})
@@ -71,7 +71,7 @@ func TestTLSOnPlaintextListener(t *testing.T) {
 	if !c.prepare() {
 		t.Fatal("the connection has ended without a reason")
 	}
-	if _, err := c.reader.nextFrame(); err == nil || !strings.Contains(err.Error(), "speaks TLS") {
+	if _, err := c.reader.nextFrame(); err == nil || !strings.Contains(err.Error(), "uses TLS") {
 		t.Error(err)
 	}
 }

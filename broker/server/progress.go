@@ -69,15 +69,15 @@ func (s *Server) watchStalls() {
 			var reason string
 			switch {
 			case requests && in:
-				reason = "the client does not send the rest of its request"
+				reason = "the client is not sending the rest of its request"
 			case responses && out:
-				reason = "the client does not read its response"
+				reason = "the client is not reading its response"
 			default:
 				continue
 			}
 			s.log.Warn("connection closed", "remote", c.nc.RemoteAddr().String(),
 				"listener", c.session.ListenerName,
-				"error", reason+", and others wait for memory")
+				"error", reason+", and other requests are waiting for memory")
 			c.abort()
 		}
 		s.mu.Unlock()

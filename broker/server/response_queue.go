@@ -253,7 +253,7 @@ func (c *conn) writeQueue() {
 	var q queuedResponse
 	defer func() {
 		if p := recover(); p != nil {
-			c.srv.log.Error("panic while answering a request; the connection is closed",
+			c.srv.log.Error("panic while handling a request; closing the connection",
 				"remote", c.session.RemoteHost, "panic", p, "stack", string(debug.Stack()))
 			c.writerFailed(&q)
 		}

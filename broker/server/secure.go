@@ -118,7 +118,7 @@ func (c *conn) answerLoginRequest() error {
 
 // errNodeLogin ends the connection of a node that has not logged in. While nodes meet, they do not
 // know yet which of their listeners has an address. They try again, and log what keeps failing.
-var errNodeLogin = errors.New("a node opened a stream before its login")
+var errNodeLogin = errors.New("a node opened a stream before authenticating")
 
 // logRefusal logs why the TLS handshake or the login of a client has failed. It logs each reason at
 // most once a minute for a host.
@@ -134,15 +134,15 @@ func (c *conn) logRefusal(err error) {
 			"listener", c.session.ListenerName)
 		return
 	case timedOut(err):
-		err = fmt.Errorf("the client did not log in within %v", loginTimeout)
+		err = fmt.Errorf("the client did not authenticate within %v", loginTimeout)
 	case connectionLost(err):
 		// Health checks connect and say nothing, and clients that end reset their connections.
-		c.srv.log.Debug("connection lost before the login", "remote", c.nc.RemoteAddr().String(),
+		c.srv.log.Debug("connection lost before authentication", "remote", c.nc.RemoteAddr().String(),
 			"listener", c.session.ListenerName)
 		return
 	}
 	if c.srv.refusals.IsNew(c.srv.now(), c.nc.RemoteAddr().String(), err.Error()) {
-		c.srv.log.Warn("login refused", "remote", c.nc.RemoteAddr().String(),
+		c.srv.log.Warn("authentication failed", "remote", c.nc.RemoteAddr().String(),
 			"listener", c.session.ListenerName, "error", err.Error())
 	}
 }
@@ -166,30 +166,30 @@ func explainTLSError(err error) error {
 	text := err.Error()
 	switch {
 	case errors.As(err, &record):
-		return errors.New("the client does not speak TLS: its security.protocol has to be SSL or SASL_SSL")
+		return errors.New("the client does not use TLS: its security.protocol must be SSL or SASL_SSL")
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return fmt.Errorf("the certificate of the client, %q, is valid from %s to %s only",
+		return fmt.Errorf("client certificate %q is valid only from %s to %s",
 			invalid.Cert.Subject,
 			invalid.Cert.NotBefore.UTC().Format(time.RFC3339), invalid.Cert.NotAfter.UTC().Format(time.RFC3339))
 	case errors.As(err, &unknown) && unknown.Cert != nil && strings.Contains(text, "insecure algorithm"):
-		return fmt.Errorf("the certificate of the client, %q, or one of its issuers has a "+
-			"signature with SHA-1 or MD5, which is not safe: sign it again with SHA-256", unknown.Cert.Subject)
+		return fmt.Errorf("client certificate %q or one of its issuers is signed with SHA-1 or MD5, which is "+
+			"insecure: sign it again with SHA-256", unknown.Cert.Subject)
 	case errors.As(err, &unknown) && unknown.Cert != nil &&
 		strings.Contains(text, "possibly because of"):
 		// The authority is trusted, but the signature or the authority is not valid.
-		return fmt.Errorf("the certificate of the client, %q, is not accepted: %w",
+		return fmt.Errorf("client certificate %q was rejected: %w",
 			unknown.Cert.Subject, unknown)
 	case errors.As(err, &unknown) && unknown.Cert != nil:
-		return fmt.Errorf("no authority in ssl.truststore.location has signed the certificate of "+
-			"the client, %q", unknown.Cert.Subject)
+		return fmt.Errorf("client certificate %q is not signed by a CA "+
+			"in ssl.truststore.location", unknown.Cert.Subject)
 	case strings.Contains(text, "failed to parse client certificate"):
 		_, reason, _ := strings.Cut(text, "failed to parse client certificate: ")
-		return fmt.Errorf("the certificate of the client is not valid, so Go refuses it (%s): replace it", reason)
+		return fmt.Errorf("the client certificate is invalid, so Go rejects it (%s): replace it", reason)
 	case strings.Contains(text, "didn't provide a certificate"):
-		return errors.New("the client shows no certificate, and ssl.client.auth=required")
+		return errors.New("the client presented no certificate, but ssl.client.auth=required")
 	case strings.Contains(text, "remote error"):
-		return fmt.Errorf("the client refuses the TLS connection (%w): check whether it trusts "+
-			"the broker's certificate", err)
+		return fmt.Errorf("the client aborted the TLS handshake (%w): check that it trusts the "+
+			"broker's certificate", err)
 	}
 	return fmt.Errorf("TLS handshake: %w", err)
 }

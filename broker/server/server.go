@@ -178,7 +178,7 @@ func (s *Server) CloseConnections() {
 }
 
 // errOutdated ends the connection of a client, see SetOutdated.
-var errOutdated = errors.New("the metadata of this node is too old for clients")
+var errOutdated = errors.New("this node's metadata is too stale to serve clients")
 
 // needsMetadata reports whether the answer to a request may depend on the metadata.
 func needsMetadata(key int16) bool {
@@ -259,7 +259,7 @@ func (s *Server) admit(socket net.Conn, l *Listener) {
 	if err := s.connQuotas.addConnection(s.ctx, l.Endpoint.Name, host); err != nil {
 		socket.Close()
 		if s.ctx.Err() == nil {
-			s.log.Warn("connection refused", "remote", socket.RemoteAddr().String(),
+			s.log.Warn("connection rejected", "remote", socket.RemoteAddr().String(),
 				"listener", l.Endpoint.Name, "error", err.Error())
 		}
 		return
@@ -376,7 +376,7 @@ func (s *Server) warnRefused(remote, listener string, err error) {
 		err = socket.Cause(err)
 	}
 	if s.refusals.IsNew(s.now(), remote, err.Error()) {
-		s.log.Warn("a stream of another node was refused", "remote", remote, "listener", listener,
+		s.log.Warn("rejected a stream from another node", "remote", remote, "listener", listener,
 			"error", err.Error())
 	}
 }

@@ -405,7 +405,7 @@ func (s *sharePartition) sendState(change *inflight.Change, done func(*inflight.
 			return
 		}
 		err := clientError(r.Code, r.Message)
-		s.manager.cfg.Log.Debug("the state of a share partition was not stored", "group", s.key.group,
+		s.manager.cfg.Log.Debug("cannot persist the state of a share partition", "group", s.key.group,
 			"partition", s.key.id.Partition, "error", r.Code.String())
 		done(err)
 		switch err.Code {

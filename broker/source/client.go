@@ -162,7 +162,7 @@ func (c *Client) requestFromAny(
 		all = err
 	}
 	if all == nil {
-		return nil, errors.New("the source has no address")
+		return nil, errors.New("the source cluster has no address")
 	}
 	return nil, all
 }

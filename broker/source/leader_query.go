@@ -76,7 +76,7 @@ func (a answers) find(p TopicPartition) int {
 // checkComplete returns an error if the response lacks a partition.
 func (a answers) checkComplete(name string) error {
 	for p := range a.left {
-		return fmt.Errorf("%w: the %s response lacks %s-%d", protocol.ErrMalformed, name, p.Topic,
+		return fmt.Errorf("%w: the %s response is missing %s-%d", protocol.ErrMalformed, name, p.Topic,
 			p.Partition)
 	}
 	return nil

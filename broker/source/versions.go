@@ -11,7 +11,7 @@ import (
 )
 
 // ErrUnsupported is wrapped by the errors for what the source is too old to answer.
-var ErrUnsupported = errors.New("the source does not support the request")
+var ErrUnsupported = errors.New("the source cluster does not support the request")
 
 // versionRange is a range of versions, inclusive.
 type versionRange struct{ min, max int16 }
@@ -38,7 +38,7 @@ var ours = versions{
 func (v versions) choose(key, limit int16) (int16, error) {
 	own, ok := ours[key]
 	if !ok {
-		return 0, fmt.Errorf("a client that only reads may not send API key %d", key)
+		return 0, fmt.Errorf("a read-only client must not send API key %d", key)
 	}
 	its, ok := v[key]
 	version := min(own.max, its.max, limit)

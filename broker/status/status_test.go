@@ -94,10 +94,10 @@ func TestHealth(t *testing.T) {
 			broker:  fakeBroker{1, &Survey{Nodes: reports{1: well, 2: well}}},
 			members: "alive ok 0 ;alive ok 0 ;unreachable unhealthy 1 does not respond;",
 		},
-		"outdated metadata": {
+		"stale metadata": {
 			broker:  fakeBroker{2, &Survey{Nodes: reports{1: well, 2: well, 3: well}, Outdated: true}},
 			members: "alive ok 0 ;alive ok 0 ;alive ok 1 ;",
-			warning: "Ask another broker.",
+			warning: "Query another broker.",
 		},
 		"Kafka": {
 			broker:  fakeBroker{1, nil},

@@ -14,12 +14,12 @@ func (s *Cluster) Warning() string {
 	case !s.Stale:
 		return ""
 	case s.Leader >= 0:
-		return "The broker that was asked has outdated metadata, " + lastKnown + " Ask another broker."
+		return "The queried broker has stale metadata, " + lastKnown + " Query another broker."
 	}
 	text := "The cluster has no active controller, " + lastKnown
 	voters := s.ids(func(m *Member) bool { return m.Voter })
 	if len(voters) == 0 {
-		return text + " This broker does not say which nodes are voters: start all nodes."
+		return text + " This broker does not report which nodes are voters: start all nodes."
 	}
 	silent := s.ids(func(m *Member) bool { return m.Voter && (m.Responds == nil || !*m.Responds) })
 	responding := slices.DeleteFunc(slices.Clone(voters), func(id int32) bool {
@@ -28,7 +28,7 @@ func (s *Cluster) Warning() string {
 	text += fmt.Sprintf(" Voters: %s. Responding: %s.", nodeList(voters), nodeList(responding))
 	switch missing := len(voters)/2 + 1 - len(responding); {
 	case missing <= 0:
-		return text + " That is a majority. If it elects no controller, see the problems of these nodes."
+		return text + " That is a majority. If they elect no controller, see the problems of these nodes."
 	case missing == len(silent):
 		return text + fmt.Sprintf(" Start %s.", nodeList(silent))
 	default:

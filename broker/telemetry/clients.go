@@ -204,7 +204,7 @@ func (c *Clients) Push(conn any, p *Push, who *ClientInfo) protocol.Code {
 	}
 	m, err := c.decodePush(p)
 	if err != nil {
-		c.cfg.Log.Debug("the metrics of a client cannot be read", "client", p.ID.String(),
+		c.cfg.Log.Debug("cannot decode a client's metrics", "client", p.ID.String(),
 			"error", err.Error())
 		code = protocol.InvalidRecord
 	}

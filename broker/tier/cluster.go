@@ -80,7 +80,7 @@ func (s *Store) readCluster(prefix string) (*savedCluster, error) {
 		c, err := object.ParseCluster(strings.TrimPrefix(e.Key, prefix), contents)
 		if err != nil {
 			if s.outages.NoteError(err, s.cfg.Now().UnixMilli()) {
-				s.log.Error("tiered storage: the description of a cluster is damaged", "error", err)
+				s.log.Error("tiered storage: the manifest of a cluster is corrupt", "error", err)
 			}
 			continue
 		}
@@ -191,8 +191,9 @@ func (s *Store) sweepCluster(img *controller.Image, found []object.LostTopic) er
 		return c.lost[t] || s.isLive(img, t)
 	})
 	if len(deleted) > 0 && c.isEarlier(img) {
-		s.log.Warn("tiered storage has topics of a lost cluster with the same id, and keeps them: to show them, "+
-			"start with an empty data directory and remote.restore.cluster", "cluster", s.cfg.ClusterID(),
+		s.log.Warn("tiered storage contains topics of a lost cluster with the same id, and keeps them: to "+
+			"restore them, start with an empty data directory "+
+			"and remote.restore.cluster", "cluster", s.cfg.ClusterID(),
 			"topics", len(deleted))
 		for _, t := range deleted {
 			c.lost[t] = true
@@ -244,8 +245,8 @@ func (s *Store) provenDeleted(topics []object.LostTopic) (deleted []object.LostT
 			continue
 		}
 		if unknown[t] = true; !s.unknown[t] {
-			s.log.Warn("tiered storage keeps the objects of a topic that the metadata does not know; "+
-				"remove them if the topic was deleted", "prefix", prefix)
+			s.log.Warn("tiered storage keeps the objects of a topic that is not in the metadata; remove them "+
+				"if the topic was deleted", "prefix", prefix)
 		}
 	}
 	s.unknown = unknown

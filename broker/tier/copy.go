@@ -164,8 +164,8 @@ func (s *Store) copySegment(
 		}
 		if errors.Is(err, wal.ErrCorrupt) || errors.Is(err, protocol.ErrMalformed) {
 			s.replicas.Suspect(p.id, from)
-			return false, fmt.Errorf("the log is damaged, so all replicas keep the offsets from %d on "+
-				"locally until it is repaired: %w", from, err)
+			return false, fmt.Errorf("the log is damaged, so all replicas retain offset %d and later locally "+
+				"until it is repaired: %w", from, err)
 		}
 		if err != nil {
 			return false, err
@@ -285,7 +285,7 @@ type body struct {
 	rest   []byte // the records that were read and not returned yet
 }
 
-var errLogChanged = errors.New("the log has changed during the upload")
+var errLogChanged = errors.New("the log changed during the upload")
 
 // Read implements io.Reader.
 func (b *body) Read(dst []byte) (int, error) {

@@ -24,7 +24,7 @@ func findFolder(s *config.Static, prefix string, values map[string]string) (stri
 		return "", nil
 	}
 	if values[name] == "" {
-		return "", fmt.Errorf("%s%s: tiered storage needs the path of a folder", prefix, name)
+		return "", fmt.Errorf("%s%s: tiered storage needs the path of a directory", prefix, name)
 	}
 	return values[name], nil
 }

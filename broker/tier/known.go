@@ -133,9 +133,9 @@ type missingError struct {
 }
 
 func (e *missingError) Error() string {
-	return fmt.Sprintf("the objects with offsets %d to %d are missing below %s: check the name of the "+
-		"bucket and key.prefix, or restore the objects. To give these records up, delete all records before offset "+
-		"%d with weir kafka-delete-records", e.from, e.to-1, e.where, e.to)
+	return fmt.Sprintf("the objects with offsets %d to %d are missing under %s: check the bucket name and "+
+		"key.prefix, or restore the objects. To abandon these records, delete all records before offset %d with "+
+		"weir kafka-delete-records", e.from, e.to-1, e.where, e.to)
 }
 
 func (p *part) missing(from, to int64) error {
@@ -157,7 +157,7 @@ func (p *part) reportMissing(topic string, c *replica.Copyable) {
 	}
 	attrs := []any{"topic", topic, "partition", p.id.Partition, "error", p.missing(from, to)}
 	if v.lacksEnd(c) {
-		attrs = append(attrs, "uploads", "wait until then")
+		attrs = append(attrs, "uploads", "paused until then")
 	}
-	p.s.log.Error("older records are missing, and clients that read them get an error", attrs...)
+	p.s.log.Error("remote records are missing, and clients that fetch them get an error", attrs...)
 }

@@ -186,7 +186,7 @@ func (p *part) readList(ctx context.Context, c *replica.Copyable) (todo chores, 
 		}
 		kept, spare, foreign = object.Select(found.objects, x.Epochs, newest.End)
 		if len(kept) == 0 {
-			return todo, fmt.Errorf("object %s is damaged: its leader epochs contradict its name", p.key(newest))
+			return todo, fmt.Errorf("object %s is corrupt: its leader epochs do not match its name", p.key(newest))
 		}
 		// If an object is missing whose records are in the log, the leader uploads the records
 		// again. Until then, retention must keep them.

@@ -114,7 +114,7 @@ func (s *Store) readTopic(prefix string) (t *object.Topic, version string, err e
 	version = strings.TrimPrefix(last.Key, prefix)
 	parsed, err := object.ParseTopic(version, contents)
 	if err != nil {
-		return nil, "", fmt.Errorf("object %s is damaged: %w", last.Key, err)
+		return nil, "", fmt.Errorf("object %s is corrupt: %w", last.Key, err)
 	}
 	return &parsed, version, nil
 }

@@ -50,17 +50,17 @@ func ReadOptions(s *config.Static) (*Options, error) {
 	}
 	switch {
 	case isTrue(values["encryption.enabled"]):
-		return nil, wrong("encryption.enabled", "Weir does not encrypt objects itself: use the encryption "+
-			"of the bucket, and remove this setting")
+		return nil, wrong("encryption.enabled", "Weir does not encrypt objects itself: use the bucket's "+
+			"server-side encryption, and remove this config")
 	case backend != "" && !strings.HasSuffix(backend, ".S3Storage") && o.Folder == "":
-		return nil, wrong("storage.backend.class", "Weir keeps records in S3, in stores that speak its protocol, "+
-			"or in a folder (FileSystemStorage)")
+		return nil, wrong("storage.backend.class", "Weir stores records in S3, in S3-compatible stores, or in a "+
+			"directory (FileSystemStorage)")
 	case values["segment.format"] != "" && values["segment.format"] != "kafka":
-		return nil, wrong("segment.format", "Weir knows only the format kafka")
+		return nil, wrong("segment.format", "Weir supports only the format kafka")
 	}
 	if isTrue(values["compression.enabled"]) {
-		o.Warnings = append(o.Warnings, prefix+"compression.enabled has no effect: objects have the "+
-			"compression of the producers")
+		o.Warnings = append(o.Warnings, prefix+"compression.enabled has no effect: objects keep the "+
+			"producers' compression")
 	}
 	isOnDisk := strings.HasSuffix(values["fetch.chunk.cache.class"], ".DiskChunkCache")
 	if isOnDisk && values["fetch.chunk.cache.size"] != "" {
@@ -86,7 +86,7 @@ func ReadOptions(s *config.Static) (*Options, error) {
 		}
 		n, err := strconv.ParseInt(text, 10, 64)
 		if err != nil || n < x.lowest || n > x.highest {
-			return nil, wrong(x.name, fmt.Sprintf("allowed is a number from %d to %d", x.lowest, x.highest))
+			return nil, wrong(x.name, fmt.Sprintf("must be a number from %d to %d", x.lowest, x.highest))
 		}
 		if n >= 0 { // Aiven's plug-in takes -1 for no limit, but the memory of a broker has one
 			*x.field = n
@@ -107,8 +107,8 @@ func (o *Options) limitCaches(memory int64) {
 	}
 	o.IndexCacheBytes = min(o.IndexCacheBytes, highest/4)
 	o.CacheBytes = min(o.CacheBytes, highest-o.IndexCacheBytes)
-	o.Warnings = append(o.Warnings, fmt.Sprintf("the caches of tiered storage use %d MiB of memory, and not what the "+
-		"settings say: that is a quarter of what the broker may use", highest>>20))
+	o.Warnings = append(o.Warnings, fmt.Sprintf("the tiered storage caches are limited to %d MiB instead of the "+
+		"configured size: that is a quarter of the broker's memory limit", highest>>20))
 }
 
 func isTrue(text string) bool { return strings.EqualFold(strings.TrimSpace(text), "true") }

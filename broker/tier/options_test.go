@@ -62,12 +62,12 @@ func TestFolderOption(t *testing.T) {
 	}{
 		{[]string{local, "rsm.config.dir=/a"}, "/a", ""},
 		{[]string{local, "remote.log.storage.manager.impl.prefix=x.", "x.dir=/a"}, "/a", ""},
-		{[]string{local}, "", "rsm.config.dir: tiered storage needs the path of a folder"},
+		{[]string{local}, "", "rsm.config.dir: tiered storage needs the path of a directory"},
 		{[]string{local, "rsm.config.dir=/a", "rsm.config.storage.s3.bucket.name=b"}, "", ""},
 		{[]string{aiven, files, "rsm.config.storage.root=/b"}, "/b", ""},
-		{[]string{aiven, files}, "", "rsm.config.storage.root: tiered storage needs the path of a folder"},
+		{[]string{aiven, files}, "", "rsm.config.storage.root: tiered storage needs the path of a directory"},
 		{[]string{aiven, s3, "rsm.config.dir=/a", "rsm.config.storage.root=/b"}, "", ""},
-		{[]string{aiven, azure, "rsm.config.storage.root=/b"}, "", "AzureBlobStorage: Weir keeps records in S3"},
+		{[]string{aiven, azure, "rsm.config.storage.root=/b"}, "", "AzureBlobStorage: Weir stores records in S3"},
 		{[]string{"rsm.config.dir=/a"}, "", ""},
 	} {
 		source, err := config.FromSets(x.settings)

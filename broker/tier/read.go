@@ -195,7 +195,7 @@ func (r *reads) loadIndex(key string, o object.Object) (*object.Index, error) {
 		err = fmt.Errorf("%w: an index of %d bytes", protocol.ErrMalformed, n)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("object %s is damaged: %w", key, err)
+		return nil, fmt.Errorf("object %s is corrupt: %w", key, err)
 	}
 	if n > int64(len(b)) {
 		b = make([]byte, n)
@@ -208,7 +208,7 @@ func (r *reads) loadIndex(key string, o object.Object) (*object.Index, error) {
 		err = fmt.Errorf("%w: it has offsets %d to %d", protocol.ErrMalformed, x.Start, x.End-1)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("object %s is damaged: %w", key, err)
+		return nil, fmt.Errorf("object %s is corrupt: %w", key, err)
 	}
 	return x, nil
 }
@@ -246,7 +246,7 @@ func (r *reads) chunkLoader(key cacheKey, x *object.Index, first, end int) func(
 			return nil, err
 		}
 		if err := x.CheckBlocks(first, end, data); err != nil {
-			return nil, fmt.Errorf("object %s is damaged: %w", key.object, err)
+			return nil, fmt.Errorf("object %s is corrupt: %w", key.object, err)
 		}
 		return data, nil
 	}

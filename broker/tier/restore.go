@@ -64,9 +64,9 @@ func (s *Store) noSuchCluster(cluster string) error {
 		return err
 	}
 	if len(known) == 0 {
-		return fmt.Errorf("the bucket has no topics of any cluster below %sweir/", s.cfg.Options.Prefix)
+		return fmt.Errorf("the bucket has no topics of any cluster under %sweir/", s.cfg.Options.Prefix)
 	}
-	return fmt.Errorf("the bucket has no topics of cluster %s, but of %s", cluster, strings.Join(known, ", "))
+	return fmt.Errorf("the bucket has no topics of cluster %s, only of %s", cluster, strings.Join(known, ", "))
 }
 
 // readRestored reads the newest description of a topic.

@@ -287,18 +287,18 @@ func (s *Store) maintain(img *controller.Image, t *controller.Topic, p *part) {
 	}
 	p.beginMeasuring(c.LeaderEpoch)
 	if err := p.list(s.ctx, &c); err != nil {
-		s.logError("the objects of a partition cannot be listed", t.Name, p.id.Partition, err)
+		s.logError("cannot list the objects of a partition", t.Name, p.id.Partition, err)
 		return
 	}
 	if err := s.describeTopic(img, t, p.id.Partition); err != nil {
-		s.logError("the settings of a topic cannot be uploaded", t.Name, p.id.Partition, err)
+		s.logError("cannot upload the configs of a topic", t.Name, p.id.Partition, err)
 		return
 	}
 	if err := s.copySegments(p, &c); err != nil {
-		s.logError("a segment cannot be uploaded", t.Name, p.id.Partition, err)
+		s.logError("cannot upload a segment", t.Name, p.id.Partition, err)
 	}
 	if err := s.expire(p, &c); err != nil {
-		s.logError("old objects cannot be deleted", t.Name, p.id.Partition, err)
+		s.logError("cannot delete old objects", t.Name, p.id.Partition, err)
 	}
 	p.reportMissing(t.Name, &c)
 	p.measureSize(&c)

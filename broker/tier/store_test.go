@@ -397,7 +397,7 @@ func testRestore(t *testing.T, takesOver bool) {
 	lost.setEpoch(7)
 	lost.write(200)
 	lost.runOnce()
-	if _, err := lost.Restore("unknown"); err == nil || !strings.Contains(err.Error(), "but of cluster") {
+	if _, err := lost.Restore("unknown"); err == nil || !strings.Contains(err.Error(), "only of cluster") {
 		t.Errorf("an unknown cluster: %v", err)
 	}
 	q, err := lost.Restore("cluster")

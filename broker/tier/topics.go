@@ -118,7 +118,7 @@ func (s *Store) sweep() {
 	lost := s.forgetTopics(img)
 	if now := s.cfg.Now(); lost || !now.Before(s.sweepAt) || now.Before(s.sweepsUntil) {
 		if err := s.sweepTopics(); err != nil {
-			s.logError("the bucket cannot be searched for deleted topics", "", 0, err)
+			s.logError("cannot scan the bucket for deleted topics", "", 0, err)
 			return
 		}
 		s.sweepAt = now.Add(sweepEvery)

@@ -84,7 +84,7 @@ func TestRejectsWhatWouldBeChanged(t *testing.T) {
 	for line, want := range map[string]string{
 		`{"value":1,"timestamp":1769857200000000}`:  "timestamps are milliseconds",
 		`{"value":1,"time":"0001-01-01T00:00:00Z"}`: "not within the years",
-		`{"value":{"n":"\ud800"}}`:                  "half a character",
+		`{"value":{"n":"\ud800"}}`:                  "unpaired surrogate",
 	} {
 		_, err := (&Parser{Encode: encode}).Parse([]byte(line), &kgo.Record{})
 		if err == nil || !strings.Contains(err.Error(), want) {

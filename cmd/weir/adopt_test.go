@@ -14,7 +14,7 @@ import (
 func TestKafkaDataRemoveNames(t *testing.T) {
 	for _, name := range [][]string{{"kafka-data", "remove"}, {"adopt"}} {
 		code, _, errs := output(nil, append(name, "--yes", "--set", "log.dirs="+t.TempDir())...)
-		if code != 1 || !strings.Contains(errs, "has no data of a broker") {
+		if code != 1 || !strings.Contains(errs, "contains no broker data") {
 			t.Errorf("%s: exit code %d: %s", name, code, errs)
 		}
 	}

@@ -64,7 +64,7 @@ func TestDetach(t *testing.T) {
 		t.Fatal(err)
 	}
 	if out, code := detach("--now"); code != 0 ||
-		!strings.Contains(out, "bills-0: records can be missing, because the source does not answer\n") || !strings.HasSuffix(out, "SERVER: 1 topic detached\n") {
+		!strings.Contains(out, "bills-0: records can be missing, because the source cluster does not respond\n") || !strings.HasSuffix(out, "SERVER: 1 topic detached\n") {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 	if out, code := detach(); code != 1 || out != "weir: no topic follows another cluster at SERVER\n" {

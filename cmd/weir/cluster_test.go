@@ -427,7 +427,7 @@ func TestBootstrapServers(t *testing.T) {
 	}
 	before := len(nodes[0].log.String())
 	nodes[0].begin()
-	for !strings.Contains(nodes[0].log.String()[before:], "waiting for most of the first nodes") {
+	for !strings.Contains(nodes[0].log.String()[before:], "waiting for most of the initial nodes") {
 		select {
 		case line := <-nodes[0].said:
 			t.Fatalf("it says %q", line)

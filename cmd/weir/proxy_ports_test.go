@@ -33,7 +33,7 @@ func TestCheckOfPorts(t *testing.T) {
 		return output(nil, "proxy", "check", config)
 	}
 	code, _, errs := check(europe, "")
-	want := fmt.Sprintf(":3: cluster \"america\" is not served: broker 1 would get port %d, which is that of broker 2 of "+
+	want := fmt.Sprintf(":3: cluster \"america\" is not served: broker 1 would get port %d, which is assigned to broker 2 of "+
 		"cluster \"europe\": set base-port: ", port+3)
 	proposed := regexp.MustCompile(`base-port: \d+`).FindString(errs)
 	if code != 1 || !strings.Contains(errs, want) || proposed == "" {

@@ -297,7 +297,7 @@ func TestSwitchFails(t *testing.T) {
 	slow := make(chan bool)
 	go func() {
 		defer close(slow)
-		if out, code := g.switchTo("silent"); code != 1 || !strings.Contains(out, "does not answer") {
+		if out, code := g.switchTo("silent"); code != 1 || !strings.Contains(out, "does not respond") {
 			t.Errorf("exit code %d:\n%s", code, out)
 		}
 	}()
@@ -344,7 +344,7 @@ func TestSwitchFails(t *testing.T) {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 	if out, code := g.switchTo("shop", "--now"); code != 0 ||
-		!strings.Contains(out, "orders-0: records can be missing, because the source does not answer\n") {
+		!strings.Contains(out, "orders-0: records can be missing, because the source cluster does not respond\n") {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 	write(writer)

@@ -24,7 +24,7 @@ func TestReplacedWhileItStoodStill(t *testing.T) {
 	if err := old.cmd.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
-	ends := regexp.MustCompile(`the broker stops.* node id ` + old.id + ` belongs to the node at ` + successor.addr)
+	ends := regexp.MustCompile(`stopping the broker.* node id ` + old.id + ` belongs to the node at ` + successor.addr)
 	until(t, "one of two nodes "+old.id+" ends", func() bool { return ends.MatchString(old.log.String()) })
 	if err := old.cmd.Wait(); err == nil {
 		t.Error("it ends as if nothing were wrong")

@@ -62,7 +62,7 @@ func TestProcesses(t *testing.T) {
 	}
 	produce()
 	for _, n := range append(c.Controllers[:3:3], c.Brokers...) {
-		if log := n.Log(); strings.Contains(log, compat.SecuredPassword) || strings.Contains(log, "login refused") {
+		if log := n.Log(); strings.Contains(log, compat.SecuredPassword) || strings.Contains(log, "authentication failed") {
 			t.Errorf("the log of the node at %s:\n%s", n.Addr, log)
 		}
 	}

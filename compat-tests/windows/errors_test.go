@@ -79,7 +79,7 @@ func TestFailover(t *testing.T) {
 	cluster[leader-1].Kill(t)
 	cluster[(leader+1)%3].Kill(t)
 	time.Sleep(15 * time.Second) // nothing must happen, for longer than its metadata may be old
-	if log := survivor.Log(); strings.Contains(log, "it closes the connections of clients") {
+	if log := survivor.Log(); strings.Contains(log, "closing client connections") {
 		t.Errorf("the last broker takes itself as cut off:\n%s", log)
 	}
 }

@@ -117,8 +117,8 @@ func TestDecode(t *testing.T) {
 
 		{framed(1, "\x54\x02\x04hi"), "the data does not match schema 1: "},
 		{framed(1, "\x54\x00\xd0\x0f\x08Lundx"), "the data does not match schema 1: 1 bytes follow the value"},
-		{framed(2, "\x02\x08"), "the data does not match schema 2: it names a message that the schema lacks"},
-		{framed(2, ""), "the data does not match schema 2: it does not say which message it has"},
+		{framed(2, "\x02\x08"), "the data does not match schema 2: it refers to a message that is not in the schema"},
+		{framed(2, ""), "the data does not match schema 2: it has no message index"},
 		{framed(2, "\x02\x02\xff"), "the data does not match schema 2: "},
 		{framed(3, `{"a"`), "the data does not match schema 3: it is not JSON"},
 		{framed(5, "\xfe\xff\xff\xff\xff\xff\x01\x00"), "the data does not match schema 5: "},
@@ -126,8 +126,8 @@ func TestDecode(t *testing.T) {
 		{framed(7, "x"), "the Avro schema is invalid: "},
 		{framed(8, "x"), "the Protobuf schema is invalid: "},
 		{framed(9, "x"), `schemas of the type "THRIFT" are unknown to Weir`},
-		{framed(10, "x"), "the schema registry lacks version 1 of gone, to which the schema refers"},
-		{framed(12, "x"), "the answer of the schema registry is larger than 4 MiB"},
+		{framed(10, "x"), "the schema registry does not have version 1 of gone, which the schema references"},
+		{framed(12, "x"), "the schema registry's response is larger than 4 MiB"},
 		{framed(13, "\x00", field(1, "x"), field(2, "y")), `Protobuf A 13 {"b":"x","(unknown fields)":1}`},
 		{framed(21, "\x00", "\x08\x03\x12\x03\x02\x04\x01", "\x1a\x04\x08\x01\x12\x00", "\x1a\x07\x08\x02\x12\x03\x0a\x01z", "\x25\x00\x00\x80\x3f", "\x2a\x09\x0a\x07\x0a\x01k\x12\x02\x08\x00", "\x32\x02\x08\x07", "\x3b\x08\x05\x3c"),
 			`Protobuf p.All 21 {"e":"B","z":[1,2,-1],"m":{"1":{},"2":{"s":"z"}},"f":1,"j":{"k":null},"w":7,"g":{"n":5}}`},
@@ -146,7 +146,7 @@ func TestDecode(t *testing.T) {
 		{framed(99, "x"), "the schema registry has no schema 99"},
 		{framed(1, strings.Repeat("x", maxData)), "data of more than 1 MB is not decoded"},
 		{[]byte("text"), "the data names no schema"},
-		{framed(11, "x"), "does not answer like a schema registry"},
+		{framed(11, "x"), "does not respond like a schema registry"},
 	} {
 		d, err := r.Decode(t.Context(), x.data)
 		got := fmt.Sprint(err)
@@ -187,10 +187,10 @@ func TestRegistryIsAway(t *testing.T) {
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("the client followed a redirect") }))
 	defer elsewhere.Close()
 	for want, handle := range map[string]http.HandlerFunc{
-		"answers with status 500": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500) },
-		"answers with status 302": func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, elsewhere.URL, http.StatusFound) },
-		"refuses the user":        func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(403) },
-		"does not answer":         func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
+		"responded with status 500":   func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(500) },
+		"responded with status 302":   func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, elsewhere.URL, http.StatusFound) },
+		"rejected the credentials in": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(403) },
+		"does not respond":            func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) },
 	} {
 		asked.Store(0)
 		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { asked.Add(1); handle(w, r) }))

@@ -151,8 +151,8 @@ func (s *state) checkStable() error {
 
 // corruptError returns the error for damage that this node cannot repair.
 func corruptError(dir string, d *Damage) error {
-	return fmt.Errorf("%w: %s. Nothing was changed. Restore the node's data from a backup. If other "+
-		"nodes of the cluster have an active controller, move %s away instead, and start the node "+
+	return fmt.Errorf("%w: %s. Nothing was changed. Restore the node's data from a backup. If other nodes of "+
+		"the cluster have an active controller, move %s elsewhere instead, and start the node "+
 		`with cluster.join. To give up the damaged part, see "Damaged metadata" in docs/damage.md`,
 		ErrCorrupt, d, dir)
 }

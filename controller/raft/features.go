@@ -38,8 +38,8 @@ func (h *featureHint) look(n *Node, img *controller.Image) {
 		return
 	}
 	h.logged = names
-	n.cfg.Logger.Info("the cluster still has the features of an older version: to use the new "+
-		"ones, run the command once", "features", names,
+	n.cfg.Logger.Info("the cluster still uses the feature levels of an older version: to enable the new "+
+		"features, run the command once", "features", names,
 		"command",
 		"weir kafka-features --bootstrap-server "+brokerAddress(img)+" upgrade --release-version "+
 			controller.Release)

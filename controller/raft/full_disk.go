@@ -42,7 +42,7 @@ func (n *Node) noSpace(err error) {
 		n.full.loggedNs.Store(last)
 		return
 	}
-	n.cfg.Logger.Warn("metadata: the disk is full; changes are refused until there is space", "dir",
+	n.cfg.Logger.Warn("metadata: the disk is full; changes are rejected until space is freed", "dir",
 		n.cfg.Dir, "error", err.Error())
 }
 

@@ -348,7 +348,7 @@ func (l *leader) decidedImage() *controller.Image {
 		// The index is not known yet. Only broker epochs depend on it, see decideSubmission.
 		image, _, err := controller.Merge(l.image, records, l.image.Offset+1, int32(l.term))
 		if err != nil {
-			l.node.cfg.Logger.Error("metadata: a decision of the controller cannot be merged",
+			l.node.cfg.Logger.Error("metadata: cannot apply the controller's records",
 				"error", err)
 			continue
 		}

@@ -440,7 +440,7 @@ func (n *Node) shutDown() error {
 	case err := <-ended:
 		return err
 	case <-time.After(endLimit): // from now on the stores refuse all calls
-		return errors.New("the goroutines of the metadata quorum did not end in time")
+		return errors.New("timed out waiting for the goroutines of the metadata quorum to exit")
 	}
 }
 

@@ -112,7 +112,7 @@ func isAllCommitted(req *raft.AppendEntriesRequest) bool {
 
 // errDeposed drops a request or a response of a leader that has resigned. A held request would make
 // the follower wait for that leader.
-var errDeposed = errors.New("the leadership has ended")
+var errDeposed = errors.New("leadership was lost")
 
 // sendWhenDue sends a request, after holding it if it tells the follower nothing.
 func (t transport) sendWhenDue(

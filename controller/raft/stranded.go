@@ -28,9 +28,9 @@ func (h *strandedHint) look(n *Node, img *controller.Image) {
 	if partitions == 0 {
 		return
 	}
-	n.cfg.Logger.Error("partitions have no leader, although all of their brokers run: the replica "+
-		"that had all records is lost, or its log directory is offline. If it does not come back, "+
-		"run the command. Records that only this replica had are then gone",
+	n.cfg.Logger.Error("partitions are offline although all of their brokers are running: the replica that "+
+		"had all records is lost, or its log directory is offline. If it does not come back, run the "+
+		"command. Records that only this replica had are then lost",
 		"partitions", partitions, "topic", topic,
 		"command", "weir kafka-leader-election --bootstrap-server "+brokerAddress(img)+
 			" --election-type unclean --all-topic-partitions")

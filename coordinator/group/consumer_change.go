@@ -43,8 +43,8 @@ func (o *change) checkSize() *refusal {
 	if limit := o.machine.cfg.MaxBatchBytes(); limit > 0 &&
 		coordinator.BatchBytes(o.effects.Records) > limit {
 		return refuse(protocol.UnknownServerError,
-			"The records of group %s do not fit into a batch of %d bytes, the "+
-				"max.message.bytes of its topic.", o.group.id, limit)
+			"The records of group %s do not fit in a batch of %d bytes, the max.message.bytes of "+
+				"its topic.", o.group.id, limit)
 	}
 	return nil
 }

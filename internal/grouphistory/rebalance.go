@@ -102,7 +102,7 @@ func (c Cause) Explain() string {
 	case Joined:
 		return "the member joined"
 	case Rejoined:
-		return "the member joined again"
+		return "the member rejoined"
 	case Left:
 		return "the member left"
 	case SubscriptionChanged:

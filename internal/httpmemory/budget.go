@@ -13,9 +13,9 @@ import (
 // Errors of a reservation.
 var (
 	// ErrBusy says that other requests hold the memory. A later attempt can succeed.
-	ErrBusy = errors.New("other requests use the memory for HTTP now: try again later")
+	ErrBusy = errors.New("the memory for HTTP requests is exhausted: try again later")
 	// ErrTooLarge says that a request needs more memory than all requests may have together.
-	ErrTooLarge = errors.New("the request needs more memory than this server has for HTTP")
+	ErrTooLarge = errors.New("the request needs more memory than this server allows for HTTP")
 )
 
 // IsRefusal reports whether a request failed because it got no memory.

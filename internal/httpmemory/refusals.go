@@ -31,7 +31,7 @@ func (r *refusals) add(log *slog.Logger) {
 }
 
 func (r *refusals) report(log *slog.Logger) {
-	log.Warn("HTTP requests were refused, because other requests hold the memory",
+	log.Warn("rejected HTTP requests because the memory for HTTP is exhausted",
 		"requests", r.count)
 	r.count = 0
 	r.isWaiting = true

@@ -266,7 +266,7 @@ func (d *Disk) logChange(old, now *verdict) {
 		log.Error("the disk is hung: writes or syncs do not return. Healthy nodes take over this "+
 			"node's work until the disk recovers", "timeout", d.cfg.Timeout.String())
 	case old.hung && !now.hung:
-		log.Info("the disk responds again")
+		log.Info("the disk is responding again")
 	}
 	switch {
 	case now.full && !old.full:

@@ -97,7 +97,7 @@ func content(field string, raw json.RawMessage, schema int32, encodings ...*stri
 		return d, nil
 	}
 	if schema < 0 {
-		return d, fmt.Errorf("%sSchema: want the id of a schema, not %d", field, schema)
+		return d, fmt.Errorf("%sSchema: want a schema id, not %d", field, schema)
 	}
 	d = Data{Bytes: raw, JSON: raw, Schema: schema}
 	if raw[0] != '"' {
@@ -210,7 +210,7 @@ func parseHeaders(raw json.RawMessage) ([]Header, error) {
 	}
 	d := json.NewDecoder(bytes.NewReader(raw))
 	if t, err := d.Token(); err != nil || t != json.Delim('{') {
-		return nil, errors.New(`headers: want an object, a list of keys and values in turn, or a list of objects ` +
+		return nil, errors.New(`headers: want an object, a list of alternating keys and values, or a list of objects ` +
 			`with "key" and "value"`)
 	}
 	var all []Header
@@ -221,7 +221,7 @@ func parseHeaders(raw json.RawMessage) ([]Header, error) {
 		}
 		var value *string
 		if err := d.Decode(&value); err != nil {
-			return nil, fmt.Errorf("headers: %v: want a text or null", key)
+			return nil, fmt.Errorf("headers: %v: want a string or null", key)
 		}
 		all = append(all, newHeader(key.(string), value))
 	}

@@ -55,7 +55,7 @@ func TestHalfCharacters(t *testing.T) {
 		`{"value":"\ud83d"}`: false, `{"key":"\ude00x"}`: false, `{"value":1,"headers":{"a":"\ud83d\u0041"}}`: false,
 		`{"value":1,"headerList":[{"name":"a","value":"\ud83d"}]}`: false,
 	} {
-		if _, err := Parse([]byte(text)); valid != (err == nil) || !valid && !strings.Contains(err.Error(), "half") {
+		if _, err := Parse([]byte(text)); valid != (err == nil) || !valid && !strings.Contains(err.Error(), "unpaired surrogate") {
 			t.Errorf("%s: got the error %v", text, err)
 		}
 	}

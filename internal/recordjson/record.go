@@ -39,7 +39,7 @@ type Data struct {
 }
 
 // ErrNotRecord is the error for an object without a known field. It is probably a plain value.
-var ErrNotRecord = errors.New(`the object has no field of a record, such as "key" or "value"`)
+var ErrNotRecord = errors.New(`the object has no record field, such as "key" or "value"`)
 
 // ErrNoValue is the error for an object that has unknown fields and no value.
 var ErrNoValue = errors.New(`there is no "value": correct the name, or add "value": null for a tombstone`)
@@ -127,7 +127,7 @@ func Decode(text []byte, to any) error {
 		return explain(err)
 	}
 	if len(bytes.TrimSpace(text[d.InputOffset():])) > 0 {
-		return errors.New("there is more than one JSON object in this line")
+		return errors.New("there is more than one JSON object on this line")
 	}
 	return nil
 }
@@ -138,9 +138,9 @@ func explain(err error) error {
 	case ok && mistyped.Field != "":
 		return fmt.Errorf("%s: want %s, not a JSON %s", mistyped.Field, jsonKind(mistyped.Type.Kind()), mistyped.Value)
 	case ok:
-		return fmt.Errorf("want a JSON object in each line, not a JSON %s", mistyped.Value)
+		return fmt.Errorf("want a JSON object on each line, not a JSON %s", mistyped.Value)
 	case errors.Is(err, io.ErrUnexpectedEOF):
-		return errors.New("the JSON object does not end in this line")
+		return errors.New("the JSON object does not end on this line")
 	}
 	return errors.New(strings.TrimPrefix(err.Error(), "json: "))
 }
@@ -148,7 +148,7 @@ func explain(err error) error {
 func jsonKind(kind reflect.Kind) string {
 	switch {
 	case kind >= reflect.Int && kind <= reflect.Int64:
-		return "a whole number"
+		return "an integer"
 	case kind == reflect.Slice:
 		return "a list"
 	case kind == reflect.Map || kind == reflect.Struct:
@@ -180,7 +180,7 @@ func checkEscapes(text []byte) error {
 		}
 		if r := escape(i); utf16.IsSurrogate(r) {
 			if utf16.DecodeRune(r, escape(i+6)) == utf8.RuneError {
-				return fmt.Errorf("%s is half a character: write bytes that are not text as Base64", text[i:i+6])
+				return fmt.Errorf("%s is an unpaired surrogate: write bytes that are not text as Base64", text[i:i+6])
 			}
 			i += 6
 		}

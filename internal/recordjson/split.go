@@ -102,7 +102,7 @@ func (s *Splitter) Split(data []byte, atEOF bool) (advance int, value []byte, er
 		s.At.Line = s.Newlines + 1
 		err = errors.New("the file is UTF-16 and ends in the middle of a character")
 	case atEOF && s.Layout > Lines && s.Layout != arrayEnd:
-		err = errors.New("the JSON array does not end")
+		err = errors.New("the JSON array is not closed")
 	}
 	return advance, nil, err
 }
@@ -201,7 +201,7 @@ func (s *Splitter) element(data []byte, atEOF bool) (n int, value []byte, err er
 		return n, nil, err
 	}
 	if n == 0 {
-		return n, nil, errors.New("the JSON array is invalid: it has a comma too many")
+		return n, nil, errors.New("the JSON array is invalid: it has an extra comma")
 	}
 	var compact bytes.Buffer
 	if err := json.Compact(&compact, value); err != nil {
@@ -233,7 +233,7 @@ func (s *Splitter) decode(text []byte) ([]byte, error) {
 		out = utf8.AppendRune(out, r)
 	}
 	if len(text) > 0 {
-		return nil, errors.New("the text is not valid UTF-16: it has half a character")
+		return nil, errors.New("the text is not valid UTF-16: it has an unpaired surrogate")
 	}
 	return out, nil
 }

@@ -42,9 +42,9 @@ func TestSplit(t *testing.T) {
 		"{}\n[1]":                            "1:{} 2:[1]",
 		"[]":                                 "",
 		"\n[{\"a\": \"]\\\"}\"},\n{\n\"b\": [1, {}]\n}, 3\n]\n": `2:{"a":"]\"}"} 3:{"b":[1,{}]} 5:3`,
-		"[{},\n{}":        "1:{} 2:{} line 2, element 2: the JSON array does not end",
+		"[{},\n{}":        "1:{} 2:{} line 2, element 2: the JSON array is not closed",
 		"[{}\n{}]":        "1:{} line 2, element 1: the JSON array is invalid: want a comma or ] after an element",
-		"[{},]":           "1:{} line 1, element 2: the JSON array is invalid: it has a comma too many",
+		"[{},]":           "1:{} line 1, element 2: the JSON array is invalid: it has an extra comma",
 		"[{}]\n[{}]":      "1:{} line 2, element 1: there is more text after the JSON array",
 		"[{\"a\":\"x}\n]": `line 1, element 1: the JSON array is invalid: invalid character '\n' in string literal`,
 	} {

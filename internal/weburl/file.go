@@ -20,7 +20,7 @@ func FilePath(u *url.URL) (string, error) {
 	}
 	path := find(u.Host, u.Path)
 	if u.Scheme != "file" || path == "" {
-		return "", errors.New("a file needs its full path, as in " + example)
+		return "", errors.New("a file URL needs an absolute path, as in " + example)
 	}
 	// EscapedPath ignores RawPath if that contains an unescaped space.
 	if verbatim := find(u.Host, cmp.Or(u.RawPath, u.EscapedPath())); verbatim != path {

@@ -105,8 +105,8 @@ func (h *Hub) openHandshake(nc net.Conn, kind Kind) (Identity, error) {
 	var status [1]byte
 	if _, err := io.ReadFull(nc, status[:]); err != nil {
 		if errors.Is(err, io.EOF) {
-			err = errors.New("the other end closed the connection without a response: check " +
-				"that the address is a listener of a Weir broker")
+			err = errors.New("the peer closed the connection without a response: check that the address is a " +
+				"listener of a Weir broker")
 		}
 		return Identity{}, err
 	}

@@ -106,7 +106,7 @@ func (l *Listener) DialNode(node int32, to string, timeout time.Duration) (net.C
 	nc, who, err := l.hub.Open(ctx, l.kind, to)
 	if err == nil && node >= 0 && who.Node != node {
 		nc.Close()
-		return nil, fmt.Errorf("node %d answered at %s, want node %d", who.Node, to, node)
+		return nil, fmt.Errorf("node %d responded at %s, want node %d", who.Node, to, node)
 	}
 	return nc, err
 }

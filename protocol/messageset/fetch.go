@@ -10,7 +10,7 @@ import (
 
 // ErrZstd is the error for batches that old clients cannot read, because no message format has
 // zstd.
-var ErrZstd = errors.New("zstd is not possible in messages of format 0 and 1")
+var ErrZstd = errors.New("message formats 0 and 1 do not support zstd")
 
 // AppendMessages appends the records of a batch as messages of format 0 or 1. Headers are left out,
 // and so are the markers of transactions. Without compression, the messages begin at the offset

@@ -50,9 +50,9 @@ func parseNext(m *message, run []byte, o *record.Options) (rest []byte, _ *recor
 	case kind == corrupt:
 		return nil, refuse(protocol.CorruptMessage, "a message has a wrong size or CRC")
 	case kind == malformed:
-		return nil, refuse(protocol.InvalidRecord, "a message is not well formed")
+		return nil, refuse(protocol.InvalidRecord, "a message is malformed")
 	case len(run)-len(rest) > int(o.MaxMessageBytes):
-		return nil, refuse(protocol.MessageTooLarge, "a message of %d bytes, not more than %d allowed",
+		return nil, refuse(protocol.MessageTooLarge, "a message of %d bytes exceeds the limit of %d",
 			len(run)-len(rest), o.MaxMessageBytes)
 	}
 	return rest, nil
@@ -129,7 +129,7 @@ func addInner(batch *record.Builder, wrapper *message, run []byte) *record.Error
 		case kind == corrupt:
 			return refuse(protocol.CorruptMessage, "a compressed message has a wrong size or CRC")
 		case kind == malformed:
-			return refuse(protocol.InvalidRecord, "a compressed message is not well formed")
+			return refuse(protocol.InvalidRecord, "a compressed message is malformed")
 		case m.codec() != record.Uncompressed:
 			return refuse(protocol.InvalidRecord, "a compressed message within another")
 		case m.magic != wrapper.magic:

@@ -153,9 +153,9 @@ func (c *kafkaCase) tolerated(err *Error) bool {
 	case c.o.Target.Recompress && strings.Contains(err.detail, "when compressed with"):
 		return true
 	case b.Codec() != Uncompressed:
-		return strings.Contains(err.detail, "not well formed") || strings.Contains(err.detail, "malformed") || strings.Contains(err.detail, "decompresses")
+		return strings.Contains(err.detail, "malformed") || strings.Contains(err.detail, "decompresses")
 	}
-	return c.o.Target.Recompress && strings.Contains(err.detail, "not well formed") && c.code != protocol.None
+	return c.o.Target.Recompress && strings.Contains(err.detail, "is malformed") && c.code != protocol.None
 }
 
 // inOrder reports whether all offset deltas are correct.

@@ -289,7 +289,7 @@ func checkHeader(b Batch, o *Options) *Error {
 		return refuse(protocol.InvalidRecord, "base offset %d, not 0", b.BaseOffset())
 	}
 	if size > int(o.MaxMessageBytes) {
-		return refuse(protocol.MessageTooLarge, "a batch of %d bytes, not more than %d allowed",
+		return refuse(protocol.MessageTooLarge, "a batch of %d bytes exceeds the limit of %d",
 			size, o.MaxMessageBytes)
 	}
 	if size < HeaderSize {
@@ -365,9 +365,9 @@ func (s *recordScan) scanRecords(o *Options, data []byte) *Error {
 		if next < 0 {
 			if b.Codec() == Uncompressed && hasEndlessVarint(data) {
 				return refuse(protocol.UnknownServerError,
-					"record %d of %d has a size without an end", i, count)
+					"record %d of %d has an unterminated length", i, count)
 			}
-			return refuse(protocol.InvalidRecord, "record %d of %d is not well formed", i, count)
+			return refuse(protocol.InvalidRecord, "record %d of %d is malformed", i, count)
 		}
 		if r.body > limit {
 			return refuse(protocol.InvalidRecord, "record %d is larger than %d bytes", i, limit)
@@ -380,7 +380,7 @@ func (s *recordScan) scanRecords(o *Options, data []byte) *Error {
 		high = max(high, ts)
 	}
 	if len(data) > 0 {
-		return refuse(protocol.InvalidRecord, "%d bytes behind the last of %d records", len(data),
+		return refuse(protocol.InvalidRecord, "%d bytes after the last of %d records", len(data),
 			count)
 	}
 	s.ahead = ahead

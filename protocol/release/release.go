@@ -55,7 +55,7 @@ func Find(name string) (*Release, error) {
 		return nil, err
 	}
 	if found == nil {
-		return nil, fmt.Errorf("%q is no release of Kafka that Weir knows: it knows %s", name,
+		return nil, fmt.Errorf("%q is not a Kafka release that Weir supports: use one of %s", name,
 			strings.Join(names, ", "))
 	}
 	return found, nil

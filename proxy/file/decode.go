@@ -86,7 +86,7 @@ func (d *decoder) decode(n *yaml.Node, to reflect.Value) {
 			plain.Tag = ""
 		}
 		if err := plain.Decode(to.Addr().Interface()); err != nil {
-			d.addProblem(n.Line, "invalid value %q: want a %s", n.Value, describeValues(to))
+			d.addProblem(n.Line, "invalid value %q: want %s", n.Value, describeValues(to))
 		}
 	}
 }
@@ -108,7 +108,7 @@ func (d *decoder) decodeStruct(n *yaml.Node, to reflect.Value) {
 		case field < 0:
 			d.addProblem(key.Line, "unknown key %q: want one of %s", key.Value, strings.Join(known, ", "))
 		case seen[key.Value] > 0:
-			d.addProblem(key.Line, "duplicate key %q: it is already set in line %d", key.Value, seen[key.Value])
+			d.addProblem(key.Line, "duplicate key %q: it is already set on line %d", key.Value, seen[key.Value])
 		default:
 			info := yamlFields(to.Type())[field]
 			d.checkSecret(info, key, value)
@@ -137,15 +137,15 @@ func yamlKeys(t reflect.Type) []string {
 func describeValues(v reflect.Value) string {
 	switch {
 	case v.Type().String() == "time.Duration":
-		return "duration such as 50ms or 2s"
+		return "a duration such as 50ms or 2s"
 	case v.CanInt() || v.CanUint():
-		return "whole number"
+		return "an integer"
 	case v.CanFloat():
-		return "number"
+		return "a number"
 	case v.Kind() == reflect.Bool:
-		return "boolean, true or false"
+		return "a boolean, true or false"
 	}
-	return "text"
+	return "a string"
 }
 
 // decodeFilter decodes an element of the list of filters: a name, or a name with settings.

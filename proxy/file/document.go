@@ -145,18 +145,18 @@ func explainSyntax(p Problem, text string) Problem {
 		indent := line[:len(line)-len(strings.TrimLeft(line, " \t"))]
 		switch {
 		case strings.Contains(indent, "\t"):
-			return Problem{i + 1, "a tab indents this line: YAML allows only spaces"}
+			return Problem{i + 1, "this line is indented with a tab: YAML allows only spaces"}
 		case strings.Contains(line, "\u00a0"):
-			return Problem{i + 1, "a no-break space is in this line: replace it by a space"}
+			return Problem{i + 1, "this line contains a no-break space: replace it with a space"}
 		case strings.HasPrefix(line, "```"):
 			return Problem{i + 1, "this line is Markdown, not YAML: remove it"}
 		case i+1 == p.Line && strings.Contains(line, "${"):
-			p.Text += ": variables such as ${NAME} are not replaced"
+			p.Text += ": variables such as ${NAME} are not expanded"
 			return p
 		}
 	}
 	if p.Text == "did not find expected key" || p.Text == "did not find expected '-' indicator" {
-		p.Text += ": the indentation of this line fits no line above it"
+		p.Text += ": the indentation of this line matches no line above it"
 	}
 	return p
 }

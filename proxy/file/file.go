@@ -117,7 +117,7 @@ func (f *File) parse(text []byte) []Problem {
 		d.addProblem(lineOf(root, "drain-time"), "drain-time %s is negative", f.DrainTime)
 	}
 	if len(doc.Clusters) == 0 && len(d.problems) == 0 {
-		d.addProblem(root.Line, "no cluster is configured: add one below the key clusters")
+		d.addProblem(root.Line, "no cluster is configured: add one under the key clusters")
 	}
 	nodes := clusterNodes(root)
 	nameLines := map[string]int{}
@@ -128,10 +128,10 @@ func (f *File) parse(text []byte) []Problem {
 		nameLine := lineOf(nodes[i], "name")
 		listenLine := lineOf(nodes[i], "listen")
 		if line, used := nameLines[c.Name]; used {
-			d.addProblem(nameLine, "cluster name %q is already used in line %d", c.Name, line)
+			d.addProblem(nameLine, "cluster name %q is already used on line %d", c.Name, line)
 		}
 		if line, used := listenLines[c.Listen]; used && !strings.HasSuffix(c.Listen, ":0") {
-			d.addProblem(listenLine, "listen address %s is already used in line %d", c.Listen, line)
+			d.addProblem(listenLine, "listen address %s is already used on line %d", c.Listen, line)
 		}
 		nameLines[c.Name] = nameLine
 		f.lines[c.Name] = nodes[i].Line
@@ -206,8 +206,8 @@ func (f *File) convertCluster(d *decoder, c *cluster, n *yaml.Node) proxy.Cluste
 	v.Naming = f.describeNaming(c)
 	d.clients = findPossibleClients(c, &v, users)
 	if c.SASL != nil && c.SASL.LDAP != nil && c.TLS == nil {
-		d.addProblem(lineOf(n, "sasl", "ldap"), "ldap: clients send the passwords of the directory in "+
-			"clear text: add tls")
+		d.addProblem(lineOf(n, "sasl", "ldap"), "ldap: clients send their LDAP passwords in clear text: "+
+			"add tls")
 	}
 	v.UpstreamSASL, v.UpstreamMechanism = f.loadUpstreamSASL(d, c.UpstreamSASL, n)
 	v.Via = parseUpstreamProxy(d, c.UpstreamProxy, lineOf(n, "upstream-proxy"))

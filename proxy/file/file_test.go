@@ -73,20 +73,20 @@ func TestProblems(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                                       "the file is empty",
 		"clusters:\n  - name: [":                 "2: did not find expected node content",
-		"clusters:\n- name: a\n\tlisten: :1":     "3: a tab indents this line",
-		"status:\u00a0:1\nclusters: []":          "1: a no-break space",
+		"clusters:\n- name: a\n\tlisten: :1":     "3: this line is indented with a tab",
+		"status:\u00a0:1\nclusters: []":          "1: this line contains a no-break space",
 		"```yaml\nclusters: []\n```":             "1: this line is Markdown",
 		"clusters:\n- name: ü\n  listen: \xfc\n": "3: the text is not UTF-8",
 		"clusters: {}":                           "1: want a list here",
 		"clusters: []":                           "1: no cluster is configured",
 		"x: 1\nclusters:\n- upstream: [a:1]\n  listen: :1\n  listn: 2": `1: unknown key "x": want one of clusters
 5: unknown key "listn": want one of name, upstream, listen`,
-		"clusters:\n- upstream: [a:1]\n  listen: :1\n- upstream: [a]\n  listen: :1\n- listen: x\n  name: c\n": `4: cluster name "" is already used in line 2
-5: listen address :1 is already used in line 3
+		"clusters:\n- upstream: [a:1]\n  listen: :1\n- upstream: [a]\n  listen: :1\n- listen: x\n  name: c\n": `4: cluster name "" is already used on line 2
+5: listen address :1 is already used on line 3
 4: invalid upstream "a": want host:port
 6: no upstream address is configured`,
-		"clusters:\n- upstream: [a:1]\n  listen: :1\n  base-port: many\n  listen: :2\n  mode: both": `4: invalid value "many": want a whole number
-5: duplicate key "listen": it is already set in line 3
+		"clusters:\n- upstream: [a:1]\n  listen: :1\n  base-port: many\n  listen: :2\n  mode: both": `4: invalid value "many": want an integer
+5: duplicate key "listen": it is already set on line 3
 6: invalid mode "both": want ports, single or sni`,
 		"clusters:\n- upstream: [a:1]\n  listen: :1\n  filters:\n  - nope\n  - chaos:\n      faults:\n      - rate: x\n  - chaos:\n      faults: [{rate: 2}]\n  - {a: 1, b: 2}\n  - audit: {keys: [Nope]}": `5: unknown filter "nope": want one of access, audit, chaos, emulate, encrypt, mask, policy, rate-limit, read-only, schemas, shadow, tenant
 8: invalid value "x": want a number
@@ -100,7 +100,7 @@ func TestProblems(t *testing.T) {
 		// The parser reports the beginning of the list or mapping.
 		"clusters:\n- upstream: [a:1]\n  tls:\n    cert: a\n   key: b\n":                             "5: did not find expected key: the indentation",
 		"clusters:\n  - name: a\n  upstream: [a:1]\n":                                                "3: did not find expected '-' indicator: the indentation",
-		"clusters:\n- name: a\n  upstream: [${KAFKA}]\n  listen: :1\n":                               "3: did not find expected ',' or ']': variables such as ${NAME} are not replaced",
+		"clusters:\n- name: a\n  upstream: [${KAFKA}]\n  listen: :1\n":                               "3: did not find expected ',' or ']': variables such as ${NAME} are not expanded",
 		"clusters:\n- name: a\n  upstream: [\n    a:1\n  ]\n  listen: 'x\n\n":                        "6: found unexpected end of stream",
 		"clusters:\n- upstream: [a:1]\n  listen: :1\n---\nclusters: []\n":                            "5: a second YAML document",
 		"clusters:\n- upstream: [a:1]\n  listen: :1\n  advertise: http://x\n":                        `4: invalid advertise "http://x": want a host, or host:port`,

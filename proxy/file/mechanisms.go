@@ -72,7 +72,7 @@ func (f *File) openMechanisms(
 	case len(names) == 0:
 		return nil, errors.New("settings-file is only for the mechanisms OAUTHBEARER and GSSAPI: add one of them")
 	case file == "":
-		return nil, fmt.Errorf("%v needs settings-file, a file with the settings of a Kafka listener", names)
+		return nil, fmt.Errorf("%v needs settings-file, a file with the configuration of a Kafka listener", names)
 	}
 	get, err := f.readSettings(file)
 	if err != nil {
@@ -136,7 +136,7 @@ func (f *File) openTokenCheck(get security.Setting, names oauth.Names) (saslserv
 	}
 	return func(token string) (*saslserver.Identity, error) {
 		if len(keys.Find("")) == 0 {
-			return nil, fmt.Errorf("%w: the token issuer has not given its keys", saslserver.ErrUnavailable)
+			return nil, fmt.Errorf("%w: cannot fetch the token issuer's keys", saslserver.ErrUnavailable)
 		}
 		who, err := v.Check(token)
 		if err == nil {

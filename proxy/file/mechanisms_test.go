@@ -109,7 +109,7 @@ func TestBearerTokens(t *testing.T) {
 		t.Errorf("a token of another issuer: error %v", err)
 	}
 	p.Close()
-	if !strings.Contains(log.String(), "refused the bearer token") || strings.Contains(log.String(), "hush") {
+	if !strings.Contains(log.String(), "rejected a client's bearer token") || strings.Contains(log.String(), "hush") {
 		t.Errorf("log:\n%s", log)
 	}
 }

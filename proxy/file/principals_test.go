@@ -58,8 +58,8 @@ func TestUserHints(t *testing.T) {
 		"name: a":                                "",
 		"filters: [{read-only: {clients: [x]}}]": "",
 		"filters: [{read-only: {users: ['*']}}]": "",
-		"name: a" + rule:                         "log in at the brokers with GSSAPI",
-		"mode: single" + rule:                    "all clients are unknown",
+		"name: a" + rule:                         "authenticate to the brokers with GSSAPI",
+		"mode: single" + rule:                    "all clients are unauthenticated",
 		"sasl: {users: [{name: ann, password: secret}]}" + rule:                                                                  "",
 		"sasl: {mechanisms: [PLAIN, OAUTHBEARER], settings-file: " + tokens + ", users: [{name: ann, password: secret}]}" + rule: `user "ann" has a password here`,
 	} {

@@ -16,7 +16,7 @@ func TestRouteProblems(t *testing.T) {
 		"\n  - {topics: [x]" + up + "}\n  - {topics: [x]" + up + "}":          `7: route 2: the topic "x" is listed twice`,
 		"[{topics: ['x*y']" + up + "}]":                                       `5: route 1: invalid topic "x*y"`,
 		"[{topics: [ä]" + up + "}]":                                           `5: route 1: invalid topic "ä"`,
-		"[{topics: ['']" + up + "}]":                                          `5: route 1: "" is not the name of a topic`,
+		"[{topics: ['']" + up + "}]":                                          `5: route 1: "" is not a valid topic name`,
 		"[{topics: [__consumer_offsets]" + up + "}]":                          "5: route 1: __consumer_offsets belongs to each cluster",
 		"[{topic: x" + up + "}]":                                              `5: unknown key "topic": want one of topics, renamed`,
 		"[{renamed: [{topic: 'a*', upstream-topic: b}]" + up + "}]":           `5: route 1: "a*" and "b" must both end with *, or neither`,

@@ -143,7 +143,8 @@ func newPasswordCheck(users *security.Users, directory saslserver.PasswordCheck)
 		}
 		user, err := directory(name, password)
 		if err == nil && users.Knows(user) {
-			return "", fmt.Errorf("the directory calls %q %q, but that is a user of the proxy's file", name, user)
+			return "", fmt.Errorf("LDAP resolves %q to %q, but that user is defined in the proxy's configuration",
+				name, user)
 		}
 		return user, err
 	}

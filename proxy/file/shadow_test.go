@@ -102,7 +102,7 @@ func TestShadowProblems(t *testing.T) {
 		"topics: ['[']\n      upstream: [b:1]":                   "5: filter shadow: topics:",
 		"topics: [a, b]\n      name: c\n      upstream: [b:1]":   `5: filter shadow: name: all topics would become "c"`,
 		"topics: [a]\n      buffer: -1\n      upstream: [b:1]":   "5: filter shadow: buffer: -1 is negative",
-		"topics: [a]\n      buffer: 1 MB\n      upstream: [b:1]": `7: invalid value "1 MB": want a whole number`,
+		"topics: [a]\n      buffer: 1 MB\n      upstream: [b:1]": `7: invalid value "1 MB": want an integer`,
 		"topics: [a]\n      upstream: [b:1]\n      upstream-sasl:\n        mechanism: X\n        user: u": "8: filter shadow: upstream",
 		"topics: [a]\n      upstream: [b:1]\n      upstream-proxy: x":                                     "8: upstream-proxy: want socks5",
 		"topics: [a]\n      upstream: [b:1]\n      upstream-tls: {cert: /none}":                           "8: a certificate and its key",

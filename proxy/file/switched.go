@@ -80,8 +80,8 @@ func (f *File) applySwitches(d *decoder, nodes []*yaml.Node) {
 		switch {
 		case f.Clusters[i].Standby == nil:
 		case f.State == "":
-			d.addProblem(lineOf(nodes[i], "standby"), "standby needs the key state at the top of the file: "+
-				"a directory in which the proxy remembers a switch")
+			d.addProblem(lineOf(nodes[i], "standby"), "standby needs the top-level key state: a directory in "+
+				"which the proxy persists a switch")
 		case f.Clusters[i].Name == "":
 			d.addProblem(lineOf(nodes[i], "standby"), "standby needs the name of the cluster")
 		}
@@ -102,8 +102,8 @@ func (f *File) applySwitches(d *decoder, nodes []*yaml.Node) {
 		case c.Standby != nil && sharesAddress(inUse, c.Standby.Upstream):
 			*c = c.Switched()
 		default:
-			d.addProblem(lineOf(nodes[i], "upstream"), "clients of cluster %q were moved to %s, which is no "+
-				"longer here: add it, or remove the cluster from %s", c.Name, strings.Join(inUse, ","),
+			d.addProblem(lineOf(nodes[i], "upstream"), "clients of cluster %q were switched to %s, which is "+
+				"no longer configured: add it, or remove the cluster from %s", c.Name, strings.Join(inUse, ","),
 				filepath.Join(f.State, switchedName))
 		}
 	}

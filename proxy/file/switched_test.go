@@ -19,8 +19,8 @@ func TestSwitched(t *testing.T) {
 		{"shop", "upstream: [old:1], standby: {upstream: ['new-2:1', 'new-3:1']}", "new-2:1,new-3:1", "old:1", ""},
 		{"shop", "upstream: ['new-1:1'], standby: {upstream: [old:1]}", "new-1:1", "old:1", ""},
 		{"shop", "upstream: ['new-1:1']", "new-1:1", "", ""},
-		{"shop", "upstream: [old:1]", "", "", `clients of cluster "shop" were moved to new-1:1,new-2:1`},
-		{"shop", "upstream: [old:1], standby: {upstream: [other:1]}", "", "", `clients of cluster "shop" were moved to`},
+		{"shop", "upstream: [old:1]", "", "", `clients of cluster "shop" were switched to new-1:1,new-2:1`},
+		{"shop", "upstream: [old:1], standby: {upstream: [other:1]}", "", "", `clients of cluster "shop" were switched to`},
 		{"bills", "upstream: [old:1], standby: {upstream: ['new-1:1']}", "old:1", "new-1:1", ""},
 		{"''", "upstream: [old:1], standby: {upstream: ['new-1:1']}", "", "", "standby needs the name"},
 		{"bills", "upstream: [old:1], standby: {upstream: ['old:1']}", "", "", "old:1 is already in upstream"},
@@ -45,7 +45,7 @@ func TestSwitched(t *testing.T) {
 		}
 	}
 	name := write(t, "clusters:\n- {name: a, listen: ':1', upstream: [a:1], standby: {upstream: [b:1]}}\n")
-	if err := Check(name); err == nil || !strings.Contains(err.Error(), "standby needs the key state") {
+	if err := Check(name); err == nil || !strings.Contains(err.Error(), "standby needs the top-level key state") {
 		t.Errorf("a standby without a state directory: %v", err)
 	}
 	if _, err := ReadStateDirectory(name); err == nil || !strings.Contains(err.Error(), "has no key state") {

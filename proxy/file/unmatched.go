@@ -58,11 +58,11 @@ func (p *possibleClients) whyNobody(users filter.Users, grants bool) string {
 	case p.hasAnyName || slices.Contains(users, "*"):
 	case p.hasCertificates:
 		if p.mapper == nil && !slices.ContainsFunc(users, canBeSubject) {
-			return `clients are named by the subjects of their certificates, such as "CN=bob,O=Shop"`
+			return `clients are identified by their certificate subjects, such as "CN=bob,O=Shop"`
 		}
 	case p.mayBeUnknown:
 		if grants {
-			return "all clients are unknown: add sasl to the cluster"
+			return "all clients are unauthenticated: add sasl to the cluster"
 		}
 	default:
 		has := filter.RestrictsUser
@@ -88,12 +88,12 @@ func (d *decoder) checkUser(key string, l listedName, grants bool, line int) {
 	p := &d.clients
 	switch why := p.whyNobody(users, grants); {
 	case why != "":
-		d.addWarning(line, "%s: %q matches nobody: %s%s", key, l.text, why, advice)
+		d.addWarning(line, "%s: %q matches no user: %s%s", key, l.text, why, advice)
 	case advice != "":
 		d.addHint(line, "%s: %q is a user%s", key, l.text, advice)
 	case !p.hasCertificates:
 	case p.mapper == nil && !slices.ContainsFunc(users, canBeSubject):
-		d.addHint(line, "%s: %q matches no certificate: their users are subjects, such as \"CN=bob,O=Shop\"",
+		d.addHint(line, "%s: %q matches no certificate: their user names are subjects, such as \"CN=bob,O=Shop\"",
 			key, l.text)
 	case p.mapper != nil && strings.Contains(l.text, "="):
 		d.addHint(line, "%s: %q matches a certificate only if ssl.principal.mapping.rules keep its subject",

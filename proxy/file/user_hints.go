@@ -28,18 +28,19 @@ func (d *decoder) addUserHints(c *cluster, v *proxy.Cluster) {
 		d.addSameNames(v)
 	case d.clients.hasAnyName: // logins pass through
 		if v.PassingLogins.Ticket == nil {
-			d.addHint(line, "this rule names users: those that log in at the brokers with GSSAPI count as unknown. "+
-				"Set principals-file to a file with the keytab of the brokers")
+			d.addHint(line, "this rule lists users: those that authenticate to the brokers with GSSAPI count as "+
+				"unknown. Set principals-file to a file with the brokers' keytab")
 		}
 		if v.TokensMechanism == nil {
-			d.addHint(line, "this rule names users: those that log in at the brokers with delegation tokens count as "+
-				"unknown. Set tokens-sasl")
+			d.addHint(line, "this rule lists users: those that authenticate to the brokers with delegation tokens "+
+				"count as unknown. Set tokens-sasl")
 		}
 		if hasCertificates {
-			d.addHint(line, "clients have a certificate, and can log in at the brokers: rules hold for both names")
+			d.addHint(line, "clients have a certificate and can also authenticate to the brokers: rules apply "+
+				"to both names")
 		}
 	case !hasCertificates:
-		d.addHint(line, "this rule names users, but all clients are unknown: add sasl to the cluster")
+		d.addHint(line, "this rule lists users, but all clients are unauthenticated: add sasl to the cluster")
 	}
 }
 
@@ -56,8 +57,8 @@ func (d *decoder) addSameNames(v *proxy.Cluster) {
 	for _, u := range d.ruleUsers {
 		if len(others) > 0 && v.SASL.Users.Knows(u.name) && !seen[u.name] {
 			seen[u.name] = true
-			d.addHint(u.line, "user %q has a password here, and can also be the "+
-				"name of a login with %s: rules take both for the same user", u.name, strings.Join(others, " or "))
+			d.addHint(u.line, "user %q has a password here, and the same name can also authenticate with %s: "+
+				"rules treat both as the same user", u.name, strings.Join(others, " or "))
 		}
 	}
 }

@@ -32,5 +32,5 @@ func (d *decoder) checkSecret(field reflect.StructField, key, value *yaml.Node) 
 }
 
 func errVariable(key string) error {
-	return fmt.Errorf("%s: variables such as ${NAME} are not replaced: use %s-file", key, key)
+	return fmt.Errorf("%s: variables such as ${NAME} are not expanded: use %s-file", key, key)
 }

@@ -54,7 +54,7 @@ func TestVariablesInSecretsOfFilters(t *testing.T) {
 		"filters: [{schemas: {registry: ['http://127.0.0.1:1'], topics: [a], user: u, ",
 		"filters: [{mask: {registry: ['http://127.0.0.1:1'], rules: [{topics: [a], remove: [b]}], user: u, ",
 	} {
-		checkWarning(t, begin+"password: '${NAME}'}}]", "password: variables such as ${NAME} are not replaced: use password-file")
+		checkWarning(t, begin+"password: '${NAME}'}}]", "password: variables such as ${NAME} are not expanded: use password-file")
 		checkWarning(t, begin+"password: 'a$b'}}]", "")
 		checkWarning(t, begin+"password-file: "+write(t, "${NAME}\n")+"}}]", "")
 		if err := Check(write(t, "clusters:\n- upstream: [a:1]\n  listen: :1\n  "+begin+"password-file: /none}}]\n")); err == nil {

@@ -227,7 +227,7 @@ func Key(name string) (int16, error) {
 			return a.Key, nil
 		}
 	}
-	return 0, fmt.Errorf("unknown API %q; use a name of Kafka's protocol such as Produce", name)
+	return 0, fmt.Errorf("unknown API %q; use a Kafka API name such as Produce", name)
 }
 
 // Keys returns the API keys with these names, or EveryKey if there are no names.

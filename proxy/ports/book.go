@@ -148,10 +148,10 @@ type Collision struct {
 
 func (c *Collision) Error() string {
 	if c.Broker < 0 {
-		return fmt.Sprintf("port %d is that of broker %d of cluster %q: listen on another port",
+		return fmt.Sprintf("port %d is assigned to broker %d of cluster %q: listen on another port",
 			c.Port, c.Other.Broker, c.Other.Cluster)
 	}
-	return fmt.Sprintf("broker %d would get port %d, which is that of broker %d of cluster %q",
+	return fmt.Sprintf("broker %d would get port %d, which is assigned to broker %d of cluster %q",
 		c.Broker, c.Port, c.Other.Broker, c.Other.Cluster)
 }
 

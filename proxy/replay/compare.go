@@ -17,7 +17,7 @@ var Rules = map[string]string{
 	"addresses": "each cluster has its own hosts, ports and racks",
 	"ids":       "each cluster chooses its own ids; requests were translated",
 	"moment":    "log ends and metadata depend on timing; records are compared by offset over the whole run",
-	"text":      "error messages are texts for people",
+	"text":      "error messages are free-form text",
 	"throttle":  "throttle times depend on other load",
 	"times":     "timestamps depend on when a request is sent",
 }

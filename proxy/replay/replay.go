@@ -201,7 +201,7 @@ func (p *player) compareResponse(ctx context.Context, c *replayedConn, r *record
 	api, _ := protocol.Lookup(sent.req.Key())
 	if frame == nil {
 		p.outcome.Unanswered++
-		p.addDifference(c, r, api.Name, "", "an answer", "none")
+		p.addDifference(c, r, api.Name, "", "a response", "none")
 		c.close()
 		return
 	}
@@ -211,7 +211,7 @@ func (p *player) compareResponse(ctx context.Context, c *replayedConn, r *record
 	}
 	now, err := decodeResponse(sent.req, frame)
 	if err != nil {
-		p.addDifference(c, r, api.Name, "", "an answer", err.Error())
+		p.addDifference(c, r, api.Name, "", "a response", err.Error())
 		return
 	}
 	p.outcome.Compared++

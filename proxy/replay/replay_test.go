@@ -249,7 +249,7 @@ func TestReplay(t *testing.T) {
 	// A cluster that closes the connection instead of answering.
 	silent := newFake(t, 4)
 	silent.run(t, func(nc net.Conn) net.Conn { nc.Close(); return nc })
-	if r, out = run(t, file, silent); r.Compared != 0 || !strings.Contains(out, "an answer, now none") {
+	if r, out = run(t, file, silent); r.Compared != 0 || !strings.Contains(out, "a response, now none") {
 		t.Errorf("%s", out)
 	}
 }
@@ -288,7 +288,7 @@ func TestLost(t *testing.T) {
 	p.replayRecord(t.Context(), &recording.Record{Kind: recording.Answer, Conn: 3})
 	var out strings.Builder
 	p.outcome.Print(&out)
-	if !strings.HasPrefix(out.String(), "0 requests sent, 1 not, ") || !strings.Contains(out.String(), "8 requests, responses or connections are missing") {
+	if !strings.HasPrefix(out.String(), "0 requests sent, 1 skipped, ") || !strings.Contains(out.String(), "8 requests, responses or connections are missing") {
 		t.Error(out.String())
 	}
 }

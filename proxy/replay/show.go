@@ -48,7 +48,7 @@ type requestID struct {
 // missingParts says why the frame of a record is not whole.
 var missingParts = map[recording.Part]string{
 	recording.Secret: "has credentials",
-	recording.NoRoom: "was left out, the recorder was out of memory",
+	recording.NoRoom: "was omitted, the recorder was out of memory",
 }
 
 func (p *printer) formatRecord(r *recording.Record) string {
@@ -114,8 +114,8 @@ func (p *printer) formatResponse(r *recording.Record) string {
 
 // Print writes a report of the result.
 func (r *Result) Print(to io.Writer) {
-	fmt.Fprintf(to, "%d requests sent, %d not, %d answers compared, %d missing; "+
-		"records of %d offsets compared\n", r.Requests, r.Skipped, r.Compared, r.Unanswered, r.Offsets)
+	fmt.Fprintf(to, "%d requests sent, %d skipped, %d responses compared, %d missing; records of %d "+
+		"offsets compared\n", r.Requests, r.Skipped, r.Compared, r.Unanswered, r.Offsets)
 	if r.Lost > 0 {
 		fmt.Fprintf(to, "the recording has gaps: %d requests, responses or connections are missing, "+
 			"which can explain differences\n", r.Lost)

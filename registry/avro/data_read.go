@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	errShort = errors.New("it ends too early")
+	errShort = errors.New("it is truncated")
 	errDeep  = errors.New("values are nested too deeply")
 )
 
@@ -141,7 +141,7 @@ func (v *dataValue) writeValue(t *Type, depth int) {
 func (v *dataValue) writeBranch(t *Type, depth int, isNamed bool) {
 	i := v.readLong()
 	if v.err == nil && (i < 0 || i >= int64(len(t.Items))) {
-		v.fail(errors.New("it names a type that the union lacks"))
+		v.fail(errors.New("it refers to a type that is not in the union"))
 	}
 	if v.err != nil {
 		return
@@ -208,7 +208,7 @@ func (v *dataValue) writeScalar(t *Type) {
 	case Enum:
 		i := v.readLong()
 		if i < 0 || i >= int64(len(t.Symbols)) {
-			v.fail(errors.New("it names a symbol that the enum lacks"))
+			v.fail(errors.New("it refers to a symbol that is not in the enum"))
 			return
 		}
 		v.writeText(t.Symbols[i])

@@ -38,7 +38,7 @@ func (w *dataWriter) writeZero(t *Type, around []*Definition) error {
 		return w.writeZeroBranch(t, around)
 	case Record:
 		if slices.Contains(around, t.Definition) {
-			return refuse("%s contains itself without an end", t.Name)
+			return refuse("%s is infinitely recursive", t.Name)
 		}
 		around = append(around, t.Definition)
 		for i := range t.Fields {

@@ -311,7 +311,7 @@ func readByteText(v *Value) ([]byte, error) {
 	b := make([]byte, 0, len(v.text))
 	for _, c := range v.text {
 		if c > 0xFF {
-			return nil, refuse("%q stands for no byte: bytes are characters from \\u0000 to \\u00ff", c)
+			return nil, refuse("%q does not represent a byte: bytes are characters from \\u0000 to \\u00ff", c)
 		}
 		b = append(b, byte(c))
 	}

@@ -35,10 +35,10 @@ func (r *jsonReader) fail(format string, args ...any) error {
 // expected returns the error for a text that has something else than what should be there.
 func (r *jsonReader) expected(what string) error {
 	if r.at >= len(r.text) {
-		return r.fail("it ends, but %s should follow", what)
+		return r.fail("it ends where %s is expected", what)
 	}
 	found, _ := utf8.DecodeRuneInString(r.text[r.at:])
-	return r.fail("%q is there instead of %s", found, what)
+	return r.fail("found %q instead of %s", found, what)
 }
 
 // skipSpace skips white space and comments, and returns the next byte, or 0 at the end.

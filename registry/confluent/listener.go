@@ -37,8 +37,8 @@ func ParseListeners(setting string, items []string) ([]Listener, error) {
 		_, port, err := net.SplitHostPort(l.Address)
 		_, invalid := strconv.ParseUint(port, 10, 16)
 		if err != nil || invalid != nil || !l.Secured && !strings.EqualFold(scheme, "http") {
-			return nil, fmt.Errorf("%s: %s is not supported: allowed is http://host:port or "+
-				"https://host:port", setting, item)
+			return nil, fmt.Errorf("%s: %s is not supported: use http://host:port "+
+				"or https://host:port", setting, item)
 		}
 		all = append(all, l)
 	}

@@ -106,7 +106,7 @@ func (r *Registry) readListeners(s Settings) (err error) {
 	r.Scheme = strings.ToLower(s.text("http", "schema.registry.inter.instance.protocol",
 		"inter.instance.protocol"))
 	if r.Scheme != "http" && r.Scheme != "https" {
-		return fmt.Errorf("inter.instance.protocol=%s: allowed is http or https", r.Scheme)
+		return fmt.Errorf("inter.instance.protocol=%s: must be http or https", r.Scheme)
 	}
 	r.Listeners, err = ParseListeners("listeners", items)
 	return err

@@ -38,7 +38,7 @@ func ParseSets(sets []string) (Settings, error) {
 	for _, set := range sets {
 		name, value, found := strings.Cut(set, "=")
 		if name = strings.TrimSpace(name); !found || name == "" {
-			return nil, fmt.Errorf("--set %s: allowed is name=value", set)
+			return nil, fmt.Errorf("--set %s: must be name=value", set)
 		}
 		s[name] = strings.TrimSpace(value)
 	}
@@ -119,7 +119,7 @@ func (s Settings) flag(otherwise bool, names ...string) (bool, error) {
 	case "false":
 		return false, nil
 	}
-	return false, fmt.Errorf("%s=%s: allowed is true or false", name, value)
+	return false, fmt.Errorf("%s=%s: must be true or false", name, value)
 }
 
 // number returns a setting that is a whole number from 0 on.
@@ -130,7 +130,7 @@ func (s Settings) number(name string, otherwise, highest int) (int, error) {
 	}
 	n, err := strconv.Atoi(value)
 	if err != nil || n < 0 || n > highest {
-		return 0, fmt.Errorf("%s=%s: allowed is a whole number from 0 to %d", name, value, highest)
+		return 0, fmt.Errorf("%s=%s: must be an integer from 0 to %d", name, value, highest)
 	}
 	return n, nil
 }

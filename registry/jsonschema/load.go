@@ -405,7 +405,7 @@ func (k *keywords) limit(word string, group kind) *float64 {
 	}
 	size, _ := strconv.ParseFloat(v.text, 64) // the only possible error is infinity, as in Java
 	if isCount && (size > math.MaxInt32 || size < math.MinInt32) {
-		k.fail(at, "%s does not fit into 32 bits", v.text)
+		k.fail(at, "%s does not fit in 32 bits", v.text)
 	}
 	return &size
 }

@@ -104,7 +104,7 @@ func (c *patternCheck) skipCounts() error {
 	if isRange && high != "" {
 		most, err := strconv.ParseUint(high, 10, 31)
 		if err != nil || most < least {
-			return fmt.Errorf("{%s} is no range", counts)
+			return fmt.Errorf("{%s} is not a valid range", counts)
 		}
 	}
 	c.rest = rest
@@ -154,7 +154,7 @@ func (c *patternCheck) skipClass() error {
 		}
 		if (first != ']' || isFirst) && isRange(c.rest) {
 			if c.rest[2] < first {
-				return fmt.Errorf("%q is no range", c.rest[:3])
+				return fmt.Errorf("%q is not a valid range", c.rest[:3])
 			}
 			c.rest = c.rest[3:] // another hyphen begins no range
 			continue

@@ -179,7 +179,7 @@ func (l *loader) findImport(name string, d draft) (*document, error) {
 	}
 	v, err := readJSON(text)
 	if err != nil {
-		return nil, fmt.Errorf("the reference %s is wrong: %w", name, err)
+		return nil, fmt.Errorf("the reference %s is invalid: %w", name, err)
 	}
 	imported := &document{root: &v, draft: d}
 	l.documents[name] = imported

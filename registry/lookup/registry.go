@@ -126,8 +126,8 @@ func (r *Registry) CheckRecords(
 }
 
 var (
-	errBusy = errors.New("the schema registry is being asked for too many other ids")
-	errSlow = errors.New("the schema registry has not answered yet")
+	errBusy = errors.New("too many lookups in the schema registry are pending")
+	errSlow = errors.New("the schema registry has not responded yet")
 )
 
 // requestSchemas asks the registry for ids, and returns when FindSchema has the answers. The error
@@ -217,9 +217,9 @@ func (r *Registry) getSchema(ctx context.Context, id int32) (*validate.Schema, e
 func (r *Registry) noteFailure(err error) {
 	switch {
 	case err != nil && r.failure == nil:
-		r.config.Log.Warn("records with new schema ids are refused", "error", err.Error())
+		r.config.Log.Warn("rejecting records with new schema ids", "error", err.Error())
 	case err == nil && r.failure != nil:
-		r.config.Log.Info("the schema registry answers again")
+		r.config.Log.Info("the schema registry is responding again")
 	}
 	r.failure = err
 	r.known.SetOutage(err, retryAfter)

@@ -158,7 +158,7 @@ func TestRegistryIsDown(t *testing.T) {
 		time.Sleep(answerWithin)
 		before := time.Now()
 		for range 10 {
-			if err := r.requestSchemas(patience(), []int32{1}); err == nil || !strings.Contains(err.Error(), "http://a does not answer") {
+			if err := r.requestSchemas(patience(), []int32{1}); err == nil || !strings.Contains(err.Error(), "http://a does not respond") {
 				t.Fatal(err)
 			}
 		}
@@ -198,11 +198,11 @@ func TestSecondAddress(t *testing.T) {
 // Errors name the address of the registry, and no password.
 func TestBadAnswers(t *testing.T) {
 	for answer, want := range map[string]string{
-		"200 <html>":                          "http://b:2 does not answer like a schema registry",
-		"404 <html>":                          "http://b:2 answers with status 404",
-		`404 {"error_code":404}`:              "http://b:2 answers with status 404",
-		"401 {}":                              "http://b:2 answers with status 401",
-		"302 {}":                              "http://b:2 answers with status 302",
+		"200 <html>":                          "http://b:2 does not respond like a schema registry",
+		"404 <html>":                          "http://b:2 responded with status 404",
+		`404 {"error_code":404}`:              "http://b:2 responded with status 404",
+		"401 {}":                              "http://b:2 responded with status 401",
+		"302 {}":                              "http://b:2 responded with status 302",
 		"200 " + longAnswer(remote.MaxSchema): "larger than 4 MiB",
 	} {
 		f, r := newFake("http://user:hush@b:2")
@@ -214,7 +214,7 @@ func TestBadAnswers(t *testing.T) {
 	}
 	f, r := newFake("http://user:hush@b:2")
 	f.err = errors.New("connection refused")
-	if err := r.requestSchemas(t.Context(), []int32{1}); err == nil || err.Error() != "the schema registry at http://b:2 does not answer: connection refused" {
+	if err := r.requestSchemas(t.Context(), []int32{1}); err == nil || err.Error() != "the schema registry at http://b:2 does not respond: connection refused" {
 		t.Error(err)
 	}
 }

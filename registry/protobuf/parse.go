@@ -135,7 +135,7 @@ func (p *parser) enter(name string) {
 	p.depth += strings.Count(name, ".") + 1
 	p.length += len(name) + 1
 	if p.depth > maxDepth {
-		p.fail(p.at, "more than %d levels of names or values inside each other", maxDepth)
+		p.fail(p.at, "more than %d levels of nested names or values", maxDepth)
 	}
 	if p.length > maxName {
 		p.fail(p.at, "a full name has more than %d bytes", maxName)

@@ -139,13 +139,13 @@ func (c *Client) sendTo(ctx context.Context, base string, q request) error {
 		return describeSilence(base, err)
 	}
 	if int64(len(text)) > q.limit {
-		return fmt.Errorf("the answer of the schema registry is larger than %d MiB", q.limit>>20)
+		return fmt.Errorf("the schema registry's response is larger than %d MiB", q.limit>>20)
 	}
 	if resp.StatusCode != http.StatusOK {
 		return c.readRefusal(base, resp.StatusCode, text)
 	}
 	if json.Unmarshal(text, q.result) != nil {
-		return &Unreachable{fmt.Sprintf("%s does not answer like a schema registry", base)}
+		return &Unreachable{fmt.Sprintf("%s does not respond like a schema registry", base)}
 	}
 	return nil
 }
@@ -156,9 +156,9 @@ func describeSilence(base string, err error) error {
 		err = e.Err
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = errors.New("no response in time")
+		err = errors.New("timed out")
 	}
-	return &Unreachable{fmt.Sprintf("the schema registry at %s does not answer: %v", base, err)}
+	return &Unreachable{fmt.Sprintf("the schema registry at %s does not respond: %v", base, err)}
 }
 
 // readRefusal returns the error for a response with another status than 200.
@@ -167,20 +167,20 @@ func (c *Client) readRefusal(base string, status int, text []byte) error {
 	isKnown := json.Unmarshal(text, refusal) == nil && refusal.Message != ""
 	refusal.Status = status
 	if !isKnown {
-		refusal.Message = fmt.Sprintf("the schema registry at %s answers with status %d", base, status)
+		refusal.Message = fmt.Sprintf("the schema registry at %s responded with status %d", base, status)
 	}
 	switch {
 	case c.config.Setting != "" && (status == http.StatusUnauthorized ||
 		status == http.StatusForbidden && !isKnown):
-		return &Unreachable{fmt.Sprintf("the schema registry at %s refuses the user of %s (status %d)",
+		return &Unreachable{fmt.Sprintf("the schema registry at %s rejected the credentials in %s (status %d)",
 			base, c.config.Setting, status)}
 	case status == http.StatusNotFound:
 		return refusal
 	case isKnown && status < http.StatusInternalServerError:
 		return refusal
 	case isKnown:
-		return &Unreachable{fmt.Sprintf("the schema registry at %s answers with status %d: %.300s", base,
+		return &Unreachable{fmt.Sprintf("the schema registry at %s responded with status %d: %.300s", base,
 			status, refusal.Message)}
 	}
-	return &Unreachable{fmt.Sprintf("the schema registry at %s answers with status %d", base, status)}
+	return &Unreachable{fmt.Sprintf("the schema registry at %s responded with status %d", base, status)}
 }

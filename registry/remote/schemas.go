@@ -86,7 +86,7 @@ func (i *importer) addReferences(ctx context.Context, references []Reference) er
 		path := fmt.Sprintf("%s/versions/%d?deleted=true", subjectPath(r.Subject), r.Version)
 		err := i.client.send(ctx, request{http.MethodGet, path, nil, MaxSchema, &found})
 		if IsNotFound(err) {
-			err = fmt.Errorf("the schema registry lacks version %d of %.200s, to which the schema refers: %w",
+			err = fmt.Errorf("the schema registry does not have version %d of %.200s, which the schema references: %w",
 				r.Version, r.Subject, err)
 		}
 		if err != nil {

@@ -77,7 +77,7 @@ func (c *Codec) EncodeLike(original, json []byte) ([]byte, error) {
 	return c.encode(original[:headerSize:headerSize], original[headerSize:], json)
 }
 
-var errNoSchema = errors.New("the data names no schema")
+var errNoSchema = errors.New("the data has no schema id")
 
 func (c *Codec) encode(header, example, json []byte) (data []byte, err error) {
 	defer recoverTo(&err)

@@ -44,7 +44,7 @@ func (p *protobufFormat) readMessageType(data []byte) (found protoreflect.Messag
 	}
 	depth := readNumber()
 	if depth < 0 || depth > maxNesting {
-		return nil, nil, errors.New("it does not say which message it has")
+		return nil, nil, errors.New("it has no message index")
 	}
 	isShort := depth == 0 // the first message of the file
 	messages := p.file.Messages()
@@ -55,7 +55,7 @@ func (p *protobufFormat) readMessageType(data []byte) (found protoreflect.Messag
 		}
 		i := findMessage(messages, position)
 		if i < 0 {
-			return nil, nil, errors.New("it names a message that the schema lacks")
+			return nil, nil, errors.New("it refers to a message that is not in the schema")
 		}
 		found = messages.Get(i)
 		messages = found.Messages()

@@ -100,7 +100,7 @@ func (s *sizer) addAny(data []byte, depth int) error {
 	}
 	inner, err := s.types.FindMessageByURL(url)
 	if err != nil {
-		return fmt.Errorf("it has a message of the type %.200q, which the schema lacks", url)
+		return fmt.Errorf("it has a message of type %.200q, which is not in the schema", url)
 	}
 	s.any++
 	defer func() { s.any-- }()

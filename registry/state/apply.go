@@ -62,7 +62,7 @@ type modeValue struct {
 func (s *State) Apply(r Record) error {
 	var k key
 	if err := json.Unmarshal(r.Key, &k); err != nil {
-		return fmt.Errorf("the key is no JSON object of a registry: %w", err)
+		return fmt.Errorf("the key is not a schema registry JSON object: %w", err)
 	}
 	subject := ""
 	if k.Subject != nil {
@@ -96,7 +96,7 @@ func (s *State) applySchema(subject string, number int32, value []byte) error {
 	}
 	v := &Version{}
 	if err := json.Unmarshal(value, v); err != nil {
-		return fmt.Errorf("the value is no schema: %w", err)
+		return fmt.Errorf("the value is not a schema: %w", err)
 	}
 	v.Subject = subject
 	v.Number = number
@@ -128,7 +128,7 @@ func applySetting[Value, Setting any](
 	}
 	v := new(Value)
 	if err := json.Unmarshal(value, v); err != nil {
-		return fmt.Errorf("the value is no setting: %w", err)
+		return fmt.Errorf("the value is not a config: %w", err)
 	}
 	all[subject] = convert(v)
 	return nil
@@ -140,7 +140,7 @@ func (s *State) applyDeletion(kind string, value []byte) error {
 	}
 	var d deletion
 	if err := json.Unmarshal(value, &d); err != nil {
-		return fmt.Errorf("the value deletes no subject: %w", err)
+		return fmt.Errorf("the value is not a subject deletion: %w", err)
 	}
 	if kind == kindClearSubject {
 		s.removeDeleted(d.Subject)

@@ -41,7 +41,7 @@ func (s *State) applyCheckpoint(r Record) error {
 	}
 	var c checkpoint
 	if err := json.Unmarshal(r.Value, &c); err != nil {
-		return fmt.Errorf("the value is no checkpoint: %w", err)
+		return fmt.Errorf("the value is not a checkpoint: %w", err)
 	}
 	// A copy of the topic has the records of another producer, such as MirrorMaker.
 	if c.ProducerID == r.ProducerID && c.Epoch == r.ProducerEpoch {

@@ -55,7 +55,7 @@ type contextValue struct {
 func (t *topicKeys) applyContext(r Record) error {
 	var k contextKey
 	if err := json.Unmarshal(r.Key, &k); err != nil {
-		return fmt.Errorf("the key names no context: %w", err)
+		return fmt.Errorf("the key has no context: %w", err)
 	}
 	t.contexts[k.Context] = r.Value != nil
 	return nil

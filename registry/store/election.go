@@ -55,8 +55,7 @@ type assignment struct {
 	Identity *identity `json:"master_identity,omitempty"`
 }
 
-var errDuplicateAddress = errors.New("two registries have the same address: set host.name of each " +
-	"to a name of its own")
+var errDuplicateAddress = errors.New("two registries have the same address: give each a unique host.name")
 
 // duplicateAddress is the error of an assignment if two registries have the same address.
 const duplicateAddress = 1
@@ -121,7 +120,7 @@ func joinElection(c *Config) (*election, error) {
 func (e *election) leave(group string) {
 	ctx, cancel := context.WithTimeout(context.Background(), leaveWithin)
 	defer cancel()
-	request := kadm.LeaveGroup(group).Reason("the registry stops").InstanceIDs(e.own.address())
+	request := kadm.LeaveGroup(group).Reason("the registry is shutting down").InstanceIDs(e.own.address())
 	// After an error, the group notices the end of the session.
 	_, _ = kadm.NewClient(e.client).LeaveGroup(ctx, request)
 	e.client.Close()
@@ -216,7 +215,7 @@ func (e *election) ParseSyncAssignment(text []byte) (map[string][]int32, error) 
 	case a.Error == duplicateAddress:
 		e.setLeader("", errDuplicateAddress)
 	case a.Identity == nil:
-		e.setLeader("", errors.New("no registry may become the leader"))
+		e.setLeader("", errors.New("no registry is eligible to be the leader"))
 	default:
 		e.setLeader(a.Identity.address(), nil)
 	}
@@ -231,7 +230,7 @@ func (e *election) MemberBalancer(
 	for _, m := range members {
 		c := candidate{member: m.MemberID}
 		if err := json.Unmarshal(m.ProtocolMetadata, &c.identity); err != nil {
-			return nil, nil, fmt.Errorf("member %s of the group is no schema registry: %w",
+			return nil, nil, fmt.Errorf("member %s of the group is not a schema registry: %w",
 				m.MemberID, err)
 		}
 		*b = append(*b, c)

@@ -121,7 +121,7 @@ func (s *Store) readTopic(ctx context.Context) {
 			text := "the schema registry cannot read its topic"
 			if lost := (*kgo.ErrDataLoss)(nil); errors.As(err, &lost) {
 				hasLost = true
-				text = "the topic of the schema registry has lost records, and is read again"
+				text = "the schema registry's topic has lost records; reloading it"
 			}
 			s.Log.Warn(text, "topic", s.Topic, "error", err.Error())
 		})
@@ -162,7 +162,7 @@ func (s *Store) apply(fetches kgo.Fetches) {
 			ProducerID:    r.ProducerID,
 			ProducerEpoch: r.ProducerEpoch,
 		}); err != nil {
-			s.Log.Warn("the schema registry skips a record of its topic", "topic", s.Topic,
+			s.Log.Warn("the schema registry skipped a record of its topic", "topic", s.Topic,
 				"offset", r.Offset, "error", err.Error())
 		}
 	}

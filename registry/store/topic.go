@@ -38,8 +38,8 @@ func prepareTopic(ctx context.Context, c *Config) (clusterID string, err error) 
 	case topic.Err != nil:
 		return "", fmt.Errorf("topic %s: %w", c.Topic, topic.Err)
 	case len(topic.Partitions) != 1:
-		return "", fmt.Errorf("topic %s has %d partitions, but a schema registry needs a topic "+
-			"with one: name another topic",
+		return "", fmt.Errorf("topic %s has %d partitions, but a schema registry needs a topic with one: "+
+			"specify another topic",
 			c.Topic, len(topic.Partitions))
 	}
 	return metadata.Cluster, checkPolicy(ctx, admin, c.Topic)
@@ -62,7 +62,7 @@ func createTopic(ctx context.Context, admin *kadm.Client, name string, replicas 
 func checkPolicy(ctx context.Context, admin *kadm.Client, name string) error {
 	configs, err := admin.DescribeTopicConfigs(ctx, name)
 	if err != nil {
-		return fmt.Errorf("read the settings of topic %s: %w", name, err)
+		return fmt.Errorf("read the configs of topic %s: %w", name, err)
 	}
 	topic, err := configs.On(name, nil)
 	if err != nil || topic.Err != nil {

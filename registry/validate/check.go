@@ -153,7 +153,7 @@ func (s *side) explainMissingID(rec *record.Record) string {
 // explainRefusal returns why the schema of a record breaks the rule, or "". data follows the id.
 func (s *side) explainRefusal(id int32, schema *Schema, data []byte) string {
 	if len(schema.Subjects) == 0 {
-		return fmt.Sprintf("The %s has the schema id %d, which no subject of the schema registry has",
+		return fmt.Sprintf("The %s has the schema id %d, which is not registered under any subject",
 			s.name, id)
 	}
 	subject := s.subject

@@ -43,7 +43,7 @@ func TestCheck(t *testing.T) {
 		"4 bytes":               {Unchecked, TopicName, one(nil, framed(1)[:4]), "The value does not begin with a schema id", nil},
 		"text as key":           {TopicName, TopicName, one([]byte("hello"), framed(1)), "The key does not begin with a schema id", nil},
 		"key under value":       {TopicName, Unchecked, one(framed(1), nil), "The key has the schema id 1, which is not registered under the subject shop-key", nil},
-		"missing id":            {Unchecked, TopicName, one(nil, framed(5)), "The value has the schema id 5, which no subject of the schema registry has", nil},
+		"missing id":            {Unchecked, TopicName, one(nil, framed(5)), "The value has the schema id 5, which is not registered under any subject", nil},
 		"unknown id":            {Unchecked, TopicName, one(nil, framed(9)), "", []int32{9}},
 		"old refusal":           {Unchecked, TopicName, one(nil, framed(6)), "", []int32{6}},
 		"record name":           {Unchecked, RecordName, one(nil, framed(3)), "", nil},

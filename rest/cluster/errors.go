@@ -118,7 +118,7 @@ func explainSilence(err error) string {
 	case errors.As(err, &failed):
 		return "The Kafka cluster cannot be reached: " + failed.Error()
 	case errors.Is(err, context.DeadlineExceeded):
-		return "The Kafka cluster has not answered within " + Within.String()
+		return "The Kafka cluster did not respond within " + Within.String()
 	}
 	return err.Error()
 }

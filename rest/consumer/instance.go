@@ -11,8 +11,8 @@ import (
 
 // Errors of an instance that the client can mend.
 var (
-	ErrExclusive = errors.New("an instance subscribes to topics, or to a pattern, or reads chosen " +
-		"partitions: end the old subscription first")
+	ErrExclusive = errors.New("an instance can have either a topic subscription, a pattern or assigned " +
+		"partitions: unsubscribe first")
 	ErrNoTopics = errors.New("the instance has no topics and no partitions to read")
 )
 
@@ -20,7 +20,7 @@ var (
 type NotAssignedError struct{ Partition }
 
 func (e *NotAssignedError) Error() string {
-	return "the instance does not read partition " + e.Partition.String()
+	return "the instance is not assigned partition " + e.Partition.String()
 }
 
 // NoOffsetError says that auto.offset.reset is none, and that the group has committed no offset.

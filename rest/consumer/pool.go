@@ -129,7 +129,7 @@ func (p *Pool) expire(key Key, e *entry) {
 	p.remove(key, e)
 	p.mu.Unlock()
 	defer p.closing.Done()
-	p.Log.Info("a consumer instance of the REST proxy was closed, because it was not used",
+	p.Log.Info("closed an idle consumer instance of the REST proxy",
 		"group", key.Group, "instance", key.Name, "after", p.Idle.String())
 	e.close()
 }

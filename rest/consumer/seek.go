@@ -103,7 +103,7 @@ func (s *session) seek(ctx context.Context, to map[Partition]int64) error {
 			return ctx.Err()
 		}
 	}
-	return errors.New("the group is rebalancing: move the position again later")
+	return errors.New("the group is rebalancing: seek again later")
 }
 
 // seekTries and seekPause bound how long a seek waits for the Kafka client, which ignores a new

@@ -48,8 +48,8 @@ func explainConsumer(err error) *cluster.Error {
 			"Consumer with specified consumer ID already exists in the specified consumer group.")
 	case errors.Is(err, consumer.ErrTooMany):
 		return &cluster.Error{Status: http.StatusTooManyRequests, Code: 42901,
-			Message: fmt.Sprintf("This server has %d consumer instances, and cannot have more. "+
-				"Delete those that you no longer use", maxInstances)}
+			Message: fmt.Sprintf("This server has reached its limit of %d consumer instances. Delete those "+
+				"that you no longer use", maxInstances)}
 	case errors.Is(err, consumer.ErrExclusive):
 		return illegalState("Subscription to topics, partitions and pattern are mutually exclusive")
 	case errors.Is(err, consumer.ErrNoTopics):

@@ -42,8 +42,8 @@ func TestNoCluster(t *testing.T) {
 	for request, want := range map[string]string{
 		"GET /topics":  "500 v2 50003 The Kafka cluster cannot be reached",
 		"GET /brokers": "500 v2 50003 The Kafka cluster cannot be reached",
-		`POST /topics/t type=json.v2 {"records":[{"value":1}]}`:                "200 v2 50003 The Kafka cluster has not answered",
-		"POST /topics/t type=json.v2 \ufeff{\"records\":[{\"value\":\"ü\"}]}":  "200 v2 50003 The Kafka cluster has not answered",
+		`POST /topics/t type=json.v2 {"records":[{"value":1}]}`:                "200 v2 50003 The Kafka cluster did not respond",
+		"POST /topics/t type=json.v2 \ufeff{\"records\":[{\"value\":\"ü\"}]}":  "200 v2 50003 The Kafka cluster did not respond",
 		"POST /topics/t type=json.v2 {\"records\":[{\"value\":\"\xfc\"}]}":     "400 v2 400 Bad Request",
 		"POST /topics/t type=avro.v2 {\"records\":[{\"value\":\"\xfc\"}]}":     "400 v2 400 Bad Request",
 		`POST /topics/t type=avro.v2 {"value_schema":"1","records":[{}]}`:      "422 v2 42206 Payload error. Schema Registry must be configured",

@@ -145,7 +145,7 @@ type number int64
 func (n *number) UnmarshalJSON(text []byte) error {
 	value, err := strconv.ParseInt(strings.Trim(string(text), `"`), 10, 64)
 	if err != nil {
-		return fmt.Errorf("%.100s is not a whole number", text)
+		return fmt.Errorf("%.100s is not an integer", text)
 	}
 	*n = number(value)
 	return nil

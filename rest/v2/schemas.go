@@ -81,7 +81,7 @@ func (a *API) findSchema(
 	kind := schemaTypes[q.sends]
 	switch {
 	case id != nil && text != nil:
-		return nil, unprocessable("a request has the id of a schema or its text, not both")
+		return nil, unprocessable("a request must have either a schema id or a schema, not both")
 	case id != nil:
 		found, err := a.Schemas.Get(ctx, int32(*id))
 		if err != nil {
@@ -155,7 +155,7 @@ func (a *API) decodeWithSchema(ctx context.Context, data []byte) (any, error) {
 	}
 	id, ok := serde.SchemaID(data)
 	if !ok {
-		return nil, errors.New("it does not begin with the id of a schema")
+		return nil, errors.New("it does not begin with a schema id")
 	}
 	s, err := a.Schemas.Get(ctx, id)
 	if err != nil {

@@ -314,7 +314,7 @@ func (n *newACL) check() (*aclFields, error) {
 		case isUnknown, p.value == "ANY", p.value == "MATCH":
 			return nil, badRequest("%s cannot be %s", p.name, p.value)
 		case err != nil || p.value != strings.ToUpper(p.value):
-			return nil, badRequest("%s does not know the value %q", p.name, p.value)
+			return nil, badRequest("%s does not accept the value %q", p.name, p.value)
 		}
 	}
 	return f, nil

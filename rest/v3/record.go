@@ -225,8 +225,8 @@ func (d *dataBody) check() error {
 		return badRequest("The type %.100q is not BINARY, JSON, STRING, AVRO, PROTOBUF or "+
 			"JSONSCHEMA", d.Type)
 	case encoders[d.Type] != nil && hasSchema:
-		return badRequest("A %s value has no schema: leave out subject, schema_id and the other "+
-			"fields for schemas", d.Type)
+		return badRequest("A %s value has no schema: omit subject, schema_id and the other "+
+			"schema fields", d.Type)
 	}
 	return nil
 }

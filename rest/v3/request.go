@@ -114,7 +114,7 @@ func (q *request) readBody(into any, missing error) error {
 		return err
 	}
 	if body, err = textfile.DecodeBody(body); err != nil {
-		return badRequest("The text is no JSON: %s", err)
+		return badRequest("The text is not valid JSON: %s", err)
 	}
 	text := bytes.TrimSpace(body)
 	if len(text) == 0 || string(text) == "null" {
@@ -150,5 +150,5 @@ func explainJSON(err error) (e *apiError, isJSON bool) {
 		return &apiError{http.StatusUnprocessableEntity, http.StatusUnprocessableEntity,
 			"Unrecognized field: " + strings.Trim(field, `"`)}, true
 	}
-	return badRequest("The text is no JSON: %s", err), false
+	return badRequest("The text is not valid JSON: %s", err), false
 }

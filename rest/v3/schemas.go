@@ -71,8 +71,7 @@ func (d *dataBody) checkSchema() error {
 	case d.Subject != "" && d.Strategy != "":
 		return badRequest("Use only one of subject and subject_name_strategy")
 	case d.Type != "" && d.Schema == nil:
-		return badRequest("The type %s needs a schema. Leave out the type if the registry has the "+
-			"schema", d.Type)
+		return badRequest("The type %s needs a schema. Omit the type if the registry has the schema", d.Type)
 	case d.Type == "" && d.Schema != nil:
 		return badRequest("A schema needs a type: AVRO, PROTOBUF or JSONSCHEMA")
 	}

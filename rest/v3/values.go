@@ -34,7 +34,7 @@ type count int32
 func (c *count) UnmarshalJSON(raw []byte) error {
 	n, err := strconv.ParseInt(string(bytes.Trim(raw, `"`)), 10, 32)
 	if err != nil {
-		return badRequest("%s is not a whole number of at most 32 bits", raw)
+		return badRequest("%s is not a 32-bit integer", raw)
 	}
 	*c = count(n)
 	return nil
@@ -69,7 +69,7 @@ func canStore(t time.Time) bool { return t.Year() > 1677 && t.Year() < 2262 }
 // errTimestamp refuses times so far away as Kafka refuses them. They come from clients that send
 // milliseconds.
 var errTimestamp = &apiError{http.StatusInternalServerError, cluster.CodeKafka,
-	"The timestamp is out of range. As a number, it has the unit seconds"}
+	"The timestamp is out of range. A numeric timestamp is in seconds"}
 
 // formatTime writes a time as Java does, which leaves out milliseconds that are 0.
 func formatTime(t time.Time) string {

@@ -49,15 +49,15 @@ func New(m jaas.Module) (*Client, error) {
 			options = append(options, config.WithSharedConfigProfile(value))
 		case "awsDebugCreds", "awsMaxRetries", "awsMaxBackOffTimeMs":
 		default:
-			return nil, fmt.Errorf("the option %s of IAMLoginModule is not supported: put the role into a "+
-				"profile of AWS, and name that in awsProfileName", name)
+			return nil, fmt.Errorf("the option %s of IAMLoginModule is not supported: put the role in an AWS "+
+				"profile, and set awsProfileName to it", name)
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), maxRequest)
 	defer cancel()
 	settings, err := config.LoadDefaultConfig(ctx, options...)
 	if err != nil {
-		return nil, fmt.Errorf("the settings of AWS: %w", err)
+		return nil, fmt.Errorf("AWS configuration: %w", err)
 	}
 	return &Client{settings, time.Now}, nil
 }
@@ -78,7 +78,7 @@ func (c *Client) credentials(ctx context.Context) (aws.Credentials, error) {
 	defer cancel()
 	found, err := c.settings.Credentials.Retrieve(ctx)
 	if err != nil {
-		return found, errors.New("no credentials of AWS: " + strings.ReplaceAll(err.Error(), "\n", " "))
+		return found, errors.New("no AWS credentials: " + strings.ReplaceAll(err.Error(), "\n", " "))
 	}
 	return found, nil
 }
@@ -94,7 +94,7 @@ func (c *Client) Authenticate(ctx context.Context, address string) (security.Con
 		region = c.settings.Region
 	}
 	if region == "" {
-		return nil, nil, fmt.Errorf("%s does not name a region of AWS: set AWS_REGION", host)
+		return nil, nil, fmt.Errorf("%s does not contain an AWS region: set AWS_REGION", host)
 	}
 	found, err := c.credentials(ctx)
 	if err != nil {
@@ -141,7 +141,7 @@ type conversation struct{}
 // Challenge implements security.Conversation. The broker answers with the id of the request.
 func (conversation) Challenge(answer []byte) (done bool, token []byte, err error) {
 	if len(answer) == 0 {
-		return false, nil, errors.New("the broker has not confirmed the login")
+		return false, nil, errors.New("the broker did not confirm the authentication")
 	}
 	return true, nil, nil
 }

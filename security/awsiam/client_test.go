@@ -136,7 +136,7 @@ func TestMistakes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := c.Prepare(t.Context()); err == nil || !strings.Contains(err.Error(), "no credentials") {
+	if err := c.Prepare(t.Context()); err == nil || !strings.Contains(err.Error(), "no AWS credentials") {
 		t.Error(err)
 	}
 	for want, m := range map[string]jaas.Module{

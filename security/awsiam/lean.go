@@ -11,6 +11,6 @@ import (
 
 // New returns an error, because this build leaves out the library of AWS.
 func New(jaas.Module) (security.Mechanism, error) {
-	return nil, errors.New("the build tag weir_lean leaves out the mechanism AWS_MSK_IAM: build " +
-		"without the tag, or use another mechanism")
+	return nil, errors.New("the build tag weir_lean excludes the mechanism AWS_MSK_IAM: build without the " +
+		"tag, or use another mechanism")
 }

@@ -79,7 +79,7 @@ func (c *Client) secure(ctx context.Context, nc net.Conn, address string) (net.C
 	}
 	lifetime, err := c.logIn(ctx, nc, address)
 	if err != nil {
-		return nil, fmt.Errorf("login to %s with %s: %w", address, c.Mechanism.Name(), err)
+		return nil, fmt.Errorf("cannot authenticate to %s with %s: %w", address, c.Mechanism.Name(), err)
 	}
 	if lifetime == 0 {
 		return nc, nil

@@ -108,7 +108,7 @@ func Handshake(mechanism string, send Send) error {
 const maxTokens = 8
 
 // errEndless reports a broker that always asks for another token.
-var errEndless = errors.New("the broker does not finish the login")
+var errEndless = errors.New("the broker did not complete the authentication")
 
 // Converse exchanges the tokens of a login, beginning with the client's first one. If the broker
 // refuses the credentials, the error is a *RefusedError.

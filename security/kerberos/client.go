@@ -70,7 +70,7 @@ func NewClient(c Config) (*Client, error) {
 	}
 	if !c.isOn("useTicketCache") {
 		return nil, errors.New("the login module has neither useKeyTab=true nor useTicketCache=true, and " +
-			"there is nobody to ask for a password")
+			"prompting for a password is not supported")
 	}
 	out.cache = ticketCache(&c)
 	return out, out.readCache()
@@ -79,7 +79,7 @@ func NewClient(c Config) (*Client, error) {
 func (c *Client) openKeytab(from *Config) error {
 	user, realm := splitPrincipal(from.option("principal"), c.realms)
 	if user == "" || user == "*" {
-		return errors.New("the login module has no principal: set it to one of the keytab")
+		return errors.New("the login module has no principal: set it to a principal in the keytab")
 	}
 	keys, err := keytab.Load(from.keytabPath())
 	if err != nil {
@@ -113,7 +113,7 @@ func ticketCache(c *Config) string {
 func (c *Client) readCache() error {
 	info, err := os.Stat(c.cache)
 	if err != nil {
-		return fmt.Errorf("the ticket cache: %w; kinit makes it", err)
+		return fmt.Errorf("the ticket cache: %w; create it with kinit", err)
 	}
 	if c.tickets != nil && info.ModTime().Equal(c.read) {
 		return nil
@@ -220,7 +220,7 @@ func (c *Client) requestTicket(ctx context.Context, f func() error) error {
 	case err := <-result:
 		return c.shorten(err)
 	case <-ctx.Done():
-		return fmt.Errorf("no Kerberos ticket in time: %w", context.Cause(ctx))
+		return fmt.Errorf("timed out waiting for a Kerberos ticket: %w", context.Cause(ctx))
 	}
 }
 
@@ -233,12 +233,12 @@ func (c *Client) shorten(err error) error {
 	if strings.Contains(text, krberror.NetworkingError) {
 		realm := c.tickets.Credentials.Realm()
 		if _, all, lookup := c.realms.GetKDCs(realm, true); lookup == nil {
-			return fmt.Errorf("login with Kerberos: no KDC of %s answers at %s", realm,
+			return fmt.Errorf("Kerberos authentication: no KDC of %s responds at %s", realm,
 				strings.Join(slices.Sorted(maps.Values(all)), ", "))
 		}
 	}
 	if _, refusal, ok := strings.Cut(text, "KRB Error: "); ok {
-		text = "the KDC answers " + refusal
+		text = "the KDC returned " + refusal
 	}
 	return errors.New("Kerberos: " + text)
 }

@@ -160,7 +160,7 @@ func TestNoKDC(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := client.Authenticate(t.Context(), "localhost:9092"); err == nil || !strings.Contains(err.Error(), "no KDC of WEIR.TEST answers at 127.0.0.1:1") {
+	if _, _, err := client.Authenticate(t.Context(), "localhost:9092"); err == nil || !strings.Contains(err.Error(), "no KDC of WEIR.TEST responds at 127.0.0.1:1") {
 		t.Error(err)
 	}
 }

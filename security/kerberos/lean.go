@@ -9,8 +9,8 @@ import (
 	"weir/security/sasl"
 )
 
-var errLeftOut = errors.New("the build tag weir_lean leaves out the mechanism GSSAPI (Kerberos): " +
-	"build without the tag, or use another mechanism")
+var errLeftOut = errors.New("the build tag weir_lean excludes the mechanism GSSAPI (Kerberos): build without " +
+	"the tag, or use another mechanism")
 
 // Server has the methods that other packages use. This build never has a value of the type.
 type Server interface {

@@ -26,7 +26,7 @@ const (
 
 const generalString = asn1.Tag(27)
 
-var errDamaged = errors.New("the message is damaged")
+var errDamaged = errors.New("the message is malformed")
 
 // reader decodes elements. Each of its methods sets damaged if the element is not as expected.
 type reader struct{ damaged bool }

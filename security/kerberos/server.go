@@ -124,7 +124,7 @@ func (e *exchange) Step(token []byte) (answer []byte, who *sasl.Identity, err er
 		if p := recover(); p != nil {
 			answer = nil
 			who = nil
-			err = &sasl.Refusal{Reason: "the Kerberos message is damaged"}
+			err = &sasl.Refusal{Reason: "the Kerberos message is malformed"}
 		}
 	}()
 	e.step++
@@ -175,7 +175,7 @@ func (e *exchange) accept(token []byte) ([]byte, error) {
 		return nil, fmt.Errorf("the ticket is not valid: %w", err)
 	}
 	if e.server.replays.isKnown(q.EncryptedAuthenticator.Cipher) {
-		return nil, errors.New("the request is a copy of an earlier one")
+		return nil, errors.New("the request is a replay of an earlier one")
 	}
 	principal := q.Authenticator.CName.PrincipalNameString() + "@" + q.Ticket.DecryptedEncPart.CRealm
 	if e.user, err = e.server.names.Name(principal); err != nil {

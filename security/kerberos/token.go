@@ -43,10 +43,10 @@ func unframe(token, id []byte) ([]byte, error) {
 	}
 	var oid asn1.ObjectIdentifier
 	if !message.ReadASN1ObjectIdentifier(&oid) || !oid.Equal(oidKerberos) {
-		return nil, errors.New("the GSS-API token is not of Kerberos 5")
+		return nil, errors.New("the GSS-API token is not a Kerberos 5 token")
 	}
 	if !bytes.HasPrefix(message, id) {
-		return nil, fmt.Errorf("the GSS-API token has the kind %x, want %x", message[:min(2, len(message))], id)
+		return nil, fmt.Errorf("the GSS-API token has type %x, want %x", message[:min(2, len(message))], id)
 	}
 	return message[len(id):], nil
 }
@@ -100,7 +100,7 @@ func wrapUsage(byAcceptor bool) uint32 {
 // unwrap checks the signature of a message.
 func unwrap(token []byte, key types.EncryptionKey, byAcceptor bool) ([]byte, error) {
 	if len(token) < gssapi.HdrLen || token[2]&sealed != 0 {
-		return nil, errors.New("the message is not a signed token of GSS-API")
+		return nil, errors.New("the message is not a signed GSS-API token")
 	}
 	token = bytes.Clone(token)
 	body := token[gssapi.HdrLen:]
@@ -130,5 +130,5 @@ func checkKey(key types.EncryptionKey) error {
 		etypeID.AES128_CTS_HMAC_SHA256_128, etypeID.AES256_CTS_HMAC_SHA384_192:
 		return nil
 	}
-	return fmt.Errorf("the ticket has a key of the old kind %d: let the KDC use AES", key.KeyType)
+	return fmt.Errorf("the ticket uses the obsolete encryption type %d: configure the KDC to use AES", key.KeyType)
 }

@@ -53,10 +53,10 @@ func verifyTicket(t *messages.Ticket, keys *keytab.Keytab, service *types.Princi
 		return err
 	}
 	if ok, err := t.Valid(maxSkew); err != nil || !ok {
-		return fmt.Errorf("its time: %w", err)
+		return fmt.Errorf("its validity period: %w", err)
 	}
 	if len(t.DecryptedEncPart.CAddr) > 0 {
-		return errors.New("it is only for some addresses, which the server does not check")
+		return errors.New("it is restricted to certain addresses, which the server does not check")
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func verifyAuthenticator(q *messages.APReq) error {
 	}
 	made := a.CTime.Add(time.Duration(a.Cusec) * time.Microsecond)
 	if skew := time.Since(made).Abs(); skew > maxSkew {
-		return fmt.Errorf("the clocks of client and server differ by %v", skew.Round(time.Second))
+		return fmt.Errorf("the clock skew between client and server is %v", skew.Round(time.Second))
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 // levels.
 const maxDepth = 40
 
-var errBER = errors.New("the encoding is damaged")
+var errBER = errors.New("the encoding is malformed")
 
 // parse decodes exactly one value. Some programs, such as Bouncy Castle and Firefox, write stores
 // in BER, which encoding/asn1 does not read. So parse converts them to DER.

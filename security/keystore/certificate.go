@@ -35,7 +35,7 @@ func (c *certificate) name() string {
 	return names.String()
 }
 
-var errCertificate = errors.New("the certificate is damaged")
+var errCertificate = errors.New("the certificate is malformed")
 
 // restrictions are the extensions that limit what a certificate may be used for, as the last number
 // of 2.5.29.n: key usage, basic constraints, names, policies, and extended key usage.
@@ -156,13 +156,13 @@ func selectAuthorities(all []certificate) (trusted []*x509.Certificate, notes []
 		switch {
 		case c.parsed == nil:
 			notes = append(notes,
-				fmt.Sprintf("the authority %q is not trusted, because Go cannot use its "+
+				fmt.Sprintf("the CA %q is not trusted, because Go cannot use its "+
 					"certificate: %v", c.name(), c.fault))
 			continue
 		case c.fault != nil:
 			notes = append(notes,
-				fmt.Sprintf("the certificate of the authority %q is not valid (%v): a client "+
-					"or server that sends it is refused", c.name(), c.fault))
+				fmt.Sprintf("the certificate of the CA %q is invalid (%v): a client or server that sends it "+
+					"is rejected", c.name(), c.fault))
 		}
 		trusted = append(trusted, c.parsed)
 	}
@@ -183,12 +183,12 @@ func pairWithChain(
 			leaf.fault)
 	}
 	if !isFor(key, &leaf) {
-		return pair, "", fmt.Errorf("the private key does not belong to the certificate of %q",
+		return pair, "", fmt.Errorf("the private key does not match the certificate of %q",
 			leaf.name())
 	}
 	if leaf.fault != nil {
-		note = fmt.Sprintf("the certificate of %q is not valid (%v): programs written in Go "+
-			"refuse it", leaf.name(), leaf.fault)
+		note = fmt.Sprintf("the certificate of %q is invalid (%v): programs written in Go "+
+			"reject it", leaf.name(), leaf.fault)
 	}
 	pair = tls.Certificate{PrivateKey: key, Leaf: leaf.parsed}
 	for _, c := range chain {

@@ -99,7 +99,7 @@ func decrypt(
 	}
 	var p pbeParams
 	if !parse(algorithm.Parameters.FullBytes, &p) {
-		return nil, errors.New("the parameters of the encryption are damaged")
+		return nil, errors.New("the encryption parameters are malformed")
 	}
 	if err := work.spend(p.Rounds); err != nil {
 		return nil, err
@@ -148,7 +148,7 @@ func decryptPBES2(
 ) ([]byte, error) {
 	var p pbes2Params
 	if !parse(algorithm.Parameters.FullBytes, &p) {
-		return nil, errors.New("the parameters of the encryption are damaged")
+		return nil, errors.New("the encryption parameters are malformed")
 	}
 	if p.Cipher.Algorithm.String() == oidRC2 {
 		return decryptPBES2WithRC2(p, data, password, work)
@@ -159,7 +159,7 @@ func decryptPBES2(
 	}
 	var iv []byte
 	if !parse(p.Cipher.Parameters.FullBytes, &iv) {
-		return nil, errors.New("the parameters of the encryption are damaged")
+		return nil, errors.New("the encryption parameters are malformed")
 	}
 	key, err := deriveKey(p.Derivation, password, with.size, work)
 	if err != nil {
@@ -177,7 +177,7 @@ func decryptPBES2WithRC2(
 		IV      []byte
 	}
 	if !parse(p.Cipher.Parameters.FullBytes, &params) {
-		return nil, errors.New("the parameters of the encryption are damaged")
+		return nil, errors.New("the encryption parameters are malformed")
 	}
 	size, ok := map[int]int{160: 40, 120: 64, 58: 128}[params.Version] // RFC 8018, appendix B.2.3
 	if !ok {
@@ -198,7 +198,7 @@ func decryptBlocks(with newCipher, key, iv, data []byte) ([]byte, error) {
 	}
 	size := block.BlockSize()
 	if len(iv) != size || len(data) == 0 || len(data)%size != 0 {
-		return nil, errors.New("the encrypted data is damaged")
+		return nil, errors.New("the encrypted data is corrupt")
 	}
 	plain := make([]byte, len(data))
 	cipher.NewCBCDecrypter(block, iv).CryptBlocks(plain, data)

@@ -35,11 +35,11 @@ func newBudget() *budget { return &budget{maxRounds} }
 
 func (b *budget) spend(rounds int) error {
 	if rounds < 1 {
-		return fmt.Errorf("the key derivation has %d rounds: the store is damaged", rounds)
+		return fmt.Errorf("the key derivation has %d rounds: the store is corrupt", rounds)
 	}
 	if rounds > b.left {
-		return fmt.Errorf("the key derivation of the store takes more than %d rounds: make a "+
-			"store with fewer iterations", maxRounds)
+		return fmt.Errorf("the key derivation of the store takes more than %d rounds: create a store with "+
+			"fewer iterations", maxRounds)
 	}
 	b.left -= rounds
 	return nil
@@ -208,7 +208,7 @@ func deriveKey(
 	case "1.2.840.113549.1.5.12":
 		var p pbkdf2Params
 		if !parse(kdf.Parameters.FullBytes, &p) || p.Salt.Tag != asn1.TagOctetString {
-			return nil, errors.New("the parameters of PBKDF2 are damaged")
+			return nil, errors.New("the PBKDF2 parameters are malformed")
 		}
 		newHash := sha1.New
 		if len(p.PRF.Algorithm) > 0 {
@@ -224,7 +224,7 @@ func deriveKey(
 	case "1.3.6.1.4.1.11591.4.11":
 		var p scryptParams
 		if !parse(kdf.Parameters.FullBytes, &p) {
-			return nil, errors.New("the parameters of scrypt are damaged")
+			return nil, errors.New("the scrypt parameters are malformed")
 		}
 		if p.N < 2 || p.R < 1 || p.P < 1 || p.N > maxScrypt/128/p.R || p.P > maxRounds/p.N/p.R {
 			return nil, fmt.Errorf("scrypt with N=%d, r=%d, p=%d takes too much time or "+

@@ -26,7 +26,7 @@ const (
 	oidJCEKSKey = "1.3.6.1.4.1.42.2.19.1"
 )
 
-var errJKS = errors.New("the JKS store is damaged")
+var errJKS = errors.New("the JKS store is corrupt")
 
 func isJKS(data []byte) bool {
 	if len(data) < 4 {

@@ -60,7 +60,7 @@ func (k *storedKey) label() string {
 	return fmt.Sprintf("the private key %q", k.name)
 }
 
-var errStorePassword = errors.New("the password of the store is wrong, or the store is damaged")
+var errStorePassword = errors.New("the store password is wrong, or the store is corrupt")
 
 // Keys returns the private keys of a key store, each with its certificate chain. The key's own
 // certificate comes first. storePassword decrypts the store. keyPassword decrypts the keys. If it
@@ -117,8 +117,8 @@ func (k *storedKey) load(
 		der, err = k.encrypted.decrypt(passwords, work)
 		switch {
 		case errors.Is(err, errPassword):
-			return c, "", errors.New("it cannot be decrypted with the password of the store or " +
-				"of the key: set ssl.key.password to the password of the key")
+			return c, "", errors.New("it cannot be decrypted with the store password or the key password: " +
+				"set ssl.key.password to the key's password")
 		case err != nil:
 			return c, "", fmt.Errorf("it cannot be decrypted: %w", err)
 		}
@@ -215,14 +215,14 @@ func checkFormat(kind string, data []byte, setting string) error {
 	case len(data) == 0:
 		return errors.New("the store is empty")
 	case text && !wantPEM:
-		return fmt.Errorf("this is a PEM text, not a %s store: set %s=PEM", strings.ToUpper(kind),
+		return fmt.Errorf("this is PEM, not a %s store: set %s=PEM", strings.ToUpper(kind),
 			setting)
 	case wantPEM && isJKS(data):
-		return fmt.Errorf("this is a JKS store, not a PEM text: set %s=JKS", setting)
+		return fmt.Errorf("this is a JKS store, not PEM: set %s=JKS", setting)
 	case !text && wantPEM && isSequence(data):
-		return fmt.Errorf("this is a PKCS12 store, not a PEM text: set %s=PKCS12", setting)
+		return fmt.Errorf("this is a PKCS12 store, not PEM: set %s=PKCS12", setting)
 	case !text && !wantPEM && !isJKS(data) && !isSequence(data):
-		return errors.New("this is neither a PKCS12 nor a JKS store, or it is damaged")
+		return errors.New("this is neither a PKCS12 nor a JKS store, or it is corrupt")
 	}
 	return Check(kind)
 }

@@ -133,7 +133,7 @@ func TestPEMOnOneLine(t *testing.T) {
 	if err != nil || chains(keys) != "one<ca" {
 		t.Errorf("%q, %v", chains(keys), err)
 	}
-	if _, _, err := PEMKeys([]byte(key), read(t, "ca.pem"), ""); err == nil || !strings.Contains(err.Error(), "does not belong") {
+	if _, _, err := PEMKeys([]byte(key), read(t, "ca.pem"), ""); err == nil || !strings.Contains(err.Error(), "does not match") {
 		t.Errorf("a key with the certificate of another: %v", err)
 	}
 }

@@ -91,7 +91,7 @@ func pemCertificates(text []byte) (certs []certificate, damage []string, err err
 
 // missingError returns the error for a PEM text without a certificate or key.
 func missingError(what string, damage []string) error {
-	return errors.New(strings.Join(append([]string{"the PEM text has no " + what}, damage...),
+	return errors.New(strings.Join(append([]string{"the PEM data has no " + what}, damage...),
 		"; "))
 }
 
@@ -103,7 +103,7 @@ func pemKey(text []byte, password string) (crypto.PrivateKey, error) {
 			continue
 		}
 		if found != nil {
-			return nil, errors.New("the PEM text has more than one private key")
+			return nil, errors.New("the PEM data has more than one private key")
 		}
 		found = b
 	}
@@ -142,7 +142,7 @@ func decryptPEM(b *pem.Block, older bool, password string) ([]byte, error) {
 	}
 	var k encryptedKey
 	if !parse(b.Bytes, &k) {
-		return nil, errors.New("its encoding is damaged")
+		return nil, errors.New("its encoding is malformed")
 	}
 	return k.decrypt([]string{password}, newBudget())
 }
@@ -168,7 +168,7 @@ func pemBlocks(data []byte) (blocks []*pem.Block, damage []string) {
 			blocks = append(blocks, b)
 		} else if len(damage) < maxDamage {
 			damage = append(damage,
-				fmt.Sprintf("block %d of the PEM text is damaged: %v", i+1, err))
+				fmt.Sprintf("PEM block %d is malformed: %v", i+1, err))
 		}
 	}
 	return blocks, damage

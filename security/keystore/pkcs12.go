@@ -25,7 +25,7 @@ var (
 	oidPBMAC1        = asn1.ObjectIdentifier{1, 2, 840, 113549, 1, 5, 14}
 )
 
-var errPKCS12 = errors.New("the PKCS12 store is damaged")
+var errPKCS12 = errors.New("the PKCS12 store is corrupt")
 
 type pfx struct {
 	Version int
@@ -118,8 +118,7 @@ func (c *content) decrypt(password *string, work *budget) ([]byte, error) {
 		}
 		return plain, nil
 	case !c.Type.Equal(oidEncryptedData):
-		return nil, fmt.Errorf("the PKCS12 store has a content of the type %s, which is not "+
-			"supported", c.Type)
+		return nil, fmt.Errorf("the PKCS12 store has the content type %s, which is not supported", c.Type)
 	case password == nil:
 		return nil, nil
 	}

@@ -14,8 +14,8 @@ import (
 type unusableKey struct{ kind string }
 
 func (e *unusableKey) Error() string {
-	return fmt.Sprintf("TLS in Go does not support private keys of the kind %s: use RSA, EC "+
-		"with the curve P-256, P-384 or P-521, or Ed25519", e.kind)
+	return fmt.Sprintf("TLS in Go does not support private keys of type %s: use RSA, EC with the curve "+
+		"P-256, P-384 or P-521, or Ed25519", e.kind)
 }
 
 var keyKinds = map[string]string{
@@ -48,7 +48,7 @@ func privateKey(der []byte) (crypto.PrivateKey, error) {
 	if kind := keyKind(der); kind != "" {
 		return nil, &unusableKey{kind}
 	}
-	return nil, fmt.Errorf("the private key is damaged: %w", err)
+	return nil, fmt.Errorf("the private key is malformed: %w", err)
 }
 
 // keyKind names the kind of a key that crypto/x509 does not support, or returns "".

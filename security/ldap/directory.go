@@ -13,7 +13,7 @@ import (
 )
 
 // ErrPassword reports a wrong name or password.
-var ErrPassword = errors.New("the name or the password is wrong")
+var ErrPassword = errors.New("invalid username or password")
 
 // timeout is how long the directory may take to accept a connection, and for each answer.
 const timeout = 5 * time.Second
@@ -54,10 +54,10 @@ func Open(c Config) (*Directory, error) {
 	case c.Base != "" && c.UserDN != "":
 		return nil, errors.New("user-dn and base are both set: remove one")
 	case c.Base == "" && strings.Count(c.UserDN, "%s") != 1:
-		return nil, errors.New("user-dn must have %s once, for the name that a client sends: " +
-			"uid=%s,ou=people,dc=example,dc=com")
+		return nil, errors.New("user-dn must contain %s once, as a placeholder for the " +
+			"username: uid=%s,ou=people,dc=example,dc=com")
 	case c.Base != "" && !strings.Contains(c.Filter, "%s"):
-		return nil, errors.New("filter must have %s, for the name that a client sends: (uid=%s)")
+		return nil, errors.New("filter must contain %s as a placeholder for the username: (uid=%s)")
 	}
 	if c.GroupAttribute != "" && c.Base == "" && !strings.Contains(c.UserDN, "=") {
 		return nil, errors.New("group-attribute needs base and filter: user-dn is not the name of an entry")
@@ -89,7 +89,7 @@ func (d *Directory) CheckGroups(name, password string) (user string, groups []st
 	}
 	l, err := d.connect()
 	if err != nil {
-		return "", nil, fmt.Errorf("the directory %s: %w", d.config.URL, err)
+		return "", nil, fmt.Errorf("LDAP server %s: %w", d.config.URL, err)
 	}
 	defer l.Close()
 	dn, entry, err := d.find(l, name)
@@ -107,7 +107,7 @@ func (d *Directory) CheckGroups(name, password string) (user string, groups []st
 		ldap.LDAPResultInvalidDNSyntax):
 		return "", nil, ErrPassword
 	case err != nil && !errors.Is(err, ErrPassword):
-		return "", nil, fmt.Errorf("the directory %s: %w", d.config.URL, err)
+		return "", nil, fmt.Errorf("LDAP server %s: %w", d.config.URL, err)
 	}
 	return user, groups, err
 }
@@ -156,7 +156,7 @@ func (d *Directory) find(l *ldap.Conn, name string) (dn string, entry *ldap.Entr
 	}
 	if d.config.BindDN != "" {
 		if err := l.Bind(d.config.BindDN, d.config.BindPassword); err != nil {
-			return "", nil, fmt.Errorf("the login for the search (bind-dn) failed: %v", err)
+			return "", nil, fmt.Errorf("the bind for the search (bind-dn) failed: %v", err)
 		}
 	}
 	filter := strings.ReplaceAll(d.config.Filter, "%s", ldap.EscapeFilter(name))

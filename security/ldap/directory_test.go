@@ -228,8 +228,8 @@ func TestOneNamePerUser(t *testing.T) {
 func TestOpenRefuses(t *testing.T) {
 	for want, c := range map[string]Config{
 		"url must have":           {URL: "http://localhost", UserDN: "uid=%s"},
-		"user-dn must have":       {URL: "ldaps://localhost", UserDN: "uid=alice"},
-		"filter must have":        {URL: "ldaps://localhost", Base: "dc=x", Filter: "(uid=alice)"},
+		"user-dn must contain":    {URL: "ldaps://localhost", UserDN: "uid=alice"},
+		"filter must contain":     {URL: "ldaps://localhost", Base: "dc=x", Filter: "(uid=alice)"},
 		"filter:":                 {URL: "ldaps://localhost", Base: "dc=x", Filter: "uid=%s)"},
 		"user-dn and base are bo": {URL: "ldaps://localhost", Base: "dc=x", UserDN: "uid=%s"},
 	} {

@@ -17,8 +17,8 @@ import (
 
 // errSpelling reports that the login is correct, but that the directory does not tell the user's
 // name.
-var errSpelling = errors.New("the directory does not show the name of the user, " +
-	"and the client sent unusual characters or spaces")
+var errSpelling = errors.New("the LDAP server does not return the username, and the client sent unusual " +
+	"characters or spaces")
 
 // nameField is the attribute that has the names of users, and the text around a name in its values:
 // for (mail=%s@example.com) the attribute mail and the text @example.com.

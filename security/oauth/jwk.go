@@ -31,7 +31,7 @@ type webKey struct {
 // keys, because an issuer may create its keys later.
 func parseKeys(data []byte) (keys []jose.JSONWebKey, unusual []string, err error) {
 	if len(data) > maxKeySet {
-		return nil, nil, fmt.Errorf("the set of keys has more than %d bytes", maxKeySet)
+		return nil, nil, fmt.Errorf("the key set has more than %d bytes", maxKeySet)
 	}
 	var set struct {
 		Keys *[]json.RawMessage `json:"keys"`
@@ -56,8 +56,8 @@ func parseKeys(data []byte) (keys []jose.JSONWebKey, unusual []string, err error
 		}
 		if k.D != "" {
 			unusual = append(unusual,
-				fmt.Sprintf("the key %q is published with its private part, so every reader of "+
-					"the keys can make tokens", k.Kid))
+				fmt.Sprintf("the key %q is published with its private part, so anyone who can read the key "+
+					"set can forge tokens", k.Kid))
 		}
 		if keys = append(keys, jose.JSONWebKey{
 			Key:   public,
@@ -69,7 +69,7 @@ func parseKeys(data []byte) (keys []jose.JSONWebKey, unusual []string, err error
 	}
 	if len(keys) == 0 {
 		unusual = append(unusual,
-			"there is no key for signatures, so no client can log in with a token")
+			"there is no signing key, so no client can authenticate with a token")
 	}
 	return keys, unusual, nil
 }
@@ -94,7 +94,7 @@ func (k *webKey) public() (any, error) {
 			return nil, fmt.Errorf("the curve %q is not supported", k.Crv)
 		}
 		if err != nil || len(x) != ed25519.PublicKeySize {
-			return nil, errors.New("its number x is malformed")
+			return nil, errors.New("its parameter x is malformed")
 		}
 		return ed25519.PublicKey(x), nil
 	}
@@ -106,11 +106,11 @@ func (k *webKey) rsa() (*rsa.PublicKey, error) {
 	e, errE := decode(k.E)
 	exponent := new(big.Int).SetBytes(e)
 	if errN != nil || errE != nil || exponent.BitLen() < 2 || exponent.BitLen() > 31 {
-		return nil, errors.New("its numbers n and e are malformed")
+		return nil, errors.New("its parameters n and e are malformed")
 	}
 	out := &rsa.PublicKey{N: new(big.Int).SetBytes(n), E: int(exponent.Int64())}
 	if out.Size() < minRSABytes {
-		return nil, fmt.Errorf("it has %d bits, but safe signatures need %d", out.N.BitLen(),
+		return nil, fmt.Errorf("it has %d bits, but secure signatures need %d", out.N.BitLen(),
 			minRSABytes*8)
 	}
 	return out, nil
@@ -133,13 +133,13 @@ func (k *webKey) ec() (*ecdsa.PublicKey, error) {
 		b, err := decode(text)
 		number := new(big.Int).SetBytes(b)
 		if err != nil || number.BitLen() > size*8 {
-			return nil, errors.New("its numbers x and y are malformed")
+			return nil, errors.New("its parameters x and y are malformed")
 		}
 		point = append(point, number.FillBytes(make([]byte, size))...)
 	}
 	out, err := ecdsa.ParseUncompressedPublicKey(curve, point)
 	if err != nil {
-		return nil, errors.New("its numbers x and y are not a point of the curve")
+		return nil, errors.New("its parameters x and y are not a point on the curve")
 	}
 	return out, nil
 }

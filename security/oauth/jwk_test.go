@@ -71,7 +71,7 @@ func TestKeysThatCannotBeUsed(t *testing.T) {
 	weak := rsa.PublicKey{N: new(big.Int).SetBit(big.NewInt(1), 1023, 1), E: 65537}
 	us := newIssuer(t, "k")
 	point := string(keySetJSON(t, us.public()))
-	none := "there is no key for signatures"
+	none := "there is no signing key"
 	for what, test := range map[string]struct {
 		data string
 		want []string
@@ -82,7 +82,7 @@ func TestKeysThatCannotBeUsed(t *testing.T) {
 		"for encryption":       {strings.Replace(point, `"sig"`, `"enc"`, 1), []string{none}},
 		"operations":           {strings.Replace(point, `"use":"sig"`, `"key_ops":["encrypt"]`, 1), []string{none}},
 		"an unknown curve":     {strings.Replace(point, "P-256", "P-1", 1), []string{`the curve "P-1" is not supported`, none}},
-		"not on the curve":     {`{"keys":[{"kty":"EC","kid":"k","crv":"P-256","x":"AQ","y":"AQ"}]}`, []string{"not a point of the curve", none}},
+		"not on the curve":     {`{"keys":[{"kty":"EC","kid":"k","crv":"P-256","x":"AQ","y":"AQ"}]}`, []string{"not a point on the curve", none}},
 		"no number":            {`{"keys":[{"kty":"RSA","kid":"k","e":"AQAB"}]}`, []string{"n and e are malformed", none}},
 		"a member of a type":   {`{"keys":[{"kty":"RSA","kid":"k","n":5}]}`, []string{"wrong type", none}},
 		"no keys, as in Kafka": {`{"keys":[]}`, []string{none}},

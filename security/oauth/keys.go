@@ -212,7 +212,7 @@ func (s *keySet) readChanged() {
 	}
 }
 
-const notUpdated = "cannot update the keys of the token issuer; the old ones stay in use"
+const notUpdated = "cannot refresh the token issuer's keys; the previous ones stay in use"
 
 // readFirst requests the keys for the first time. If the issuer does not answer, readFirst tries
 // again, because the issuer may start at the same time as the broker. A wrong answer is final.
@@ -230,7 +230,7 @@ func (s *keySet) readFirst(ctx context.Context, every intervals) error {
 			return err
 		}
 		if requests == 1 {
-			s.log.Warn("the token issuer does not give its keys; asking it again", "url",
+			s.log.Warn("cannot fetch the token issuer's keys; retrying", "url",
 				s.shownURL(), "error", err.Error())
 		}
 		timer := time.NewTimer(min(wait, max(left, every.retry)))
@@ -257,7 +257,7 @@ func (s *keySet) readSoon(ctx context.Context, known Keys) {
 		s.keys = known.Find("")
 	}
 	if len(s.keys) == 0 {
-		s.log.Error("the token issuer does not give its keys, so clients cannot log in with its tokens yet",
+		s.log.Error("cannot fetch the token issuer's keys, so clients cannot authenticate with its tokens yet",
 			"url", s.shownURL(), "error", err.Error())
 	}
 	s.wake <- struct{}{}
@@ -359,7 +359,7 @@ func (s *keySet) fetch(ctx context.Context) ([]byte, error) {
 	}
 	defer r.Body.Close()
 	if r.StatusCode != http.StatusOK {
-		return nil, &unavailableError{fmt.Errorf("the server answered with status %s", r.Status)}
+		return nil, &unavailableError{fmt.Errorf("the server responded with status %s", r.Status)}
 	}
 	data, err := io.ReadAll(io.LimitReader(r.Body, maxKeySet+1))
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 // parseLocation parses the URL of a set of keys. The scheme of the result is file, http or https.
 func parseLocation(text string) (*url.URL, error) {
 	if text == "" {
-		return nil, errors.New("there is no URL of the token issuer's keys")
+		return nil, errors.New("no URL is set for the token issuer's keys (JWKS)")
 	}
 	u, err := url.Parse(text)
 	if err == nil && u.Scheme != "file" && u.Scheme != "http" && u.Scheme != "https" {

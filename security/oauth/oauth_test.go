@@ -125,7 +125,7 @@ func TestValidator(t *testing.T) {
 		"expired":                  with("1000000100", "999999970"),
 		"no expiry":                with(`,"exp":1000000100`, ""),
 		"expiry is a text":         with("1000000100", `"1000000100"`),
-		"no time of issue":         with(`"iat":999999990,`, ""),
+		"no issued-at time":        with(`"iat":999999990,`, ""),
 		"not valid yet":            with(`"sub"`, `"nbf":1000000031,"sub"`),
 		"nbf is a text":            with(`"sub"`, `"nbf":"1000000031","sub"`),
 		"no name":                  with(`"sub":"alice",`, ""),

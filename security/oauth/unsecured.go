@@ -67,9 +67,9 @@ func (u *Unsecured) Check(token string) (*sasl.Identity, error) {
 	case strings.TrimSpace(name) == "":
 		reason = "the token has no name in its claim " + u.nameClaim
 	case !hasExpiry:
-		reason = "the token has no time of expiry"
+		reason = "the token has no expiration time"
 	case c["iat"] != nil && !hasIssue:
-		reason = "the time of issue is not a number"
+		reason = "the issued-at time is not a number"
 	case hasIssue && issued > now+u.skewMs:
 		reason = "the token is not issued yet"
 	case now-u.skewMs >= expires:
@@ -86,7 +86,7 @@ func (u *Unsecured) Check(token string) (*sasl.Identity, error) {
 			return nil, &sasl.TokenError{
 				Status: "insufficient_scope",
 				Scope:  "[" + strings.Join(u.scopes, ", ") + "]",
-				Reason: "the token lacks the scope " + s,
+				Reason: "the token is missing the scope " + s,
 			}
 		}
 	}
@@ -110,8 +110,8 @@ func unsecuredClaims(token string) (claims, error) {
 		}
 	}
 	if read[0]["alg"] != any("none") || parts[2] != "" {
-		return nil, errors.New("the token is signed, but the broker has no keys to check it: " +
-			"set sasl.server.callback.handler.class to OAuthBearerValidatorCallbackHandler")
+		return nil, errors.New("the token is signed, but the broker has no keys to verify it: set " +
+			"sasl.server.callback.handler.class to OAuthBearerValidatorCallbackHandler")
 	}
 	return read[1], nil
 }

@@ -61,9 +61,8 @@ func NewValidator(get Setting, keys Keys, nowMs func() int64) (*Validator, error
 	}
 	switch {
 	case len(v.audiences) == 0 && !allowed("sasl.oauthbearer.allow.unverified.audience"):
-		return nil, errors.New("set sasl.oauthbearer.expected.audience to the audience of this " +
-			"cluster's tokens, or sasl.oauthbearer.allow.unverified.audience=true to accept " +
-			"tokens made for others")
+		return nil, errors.New("set sasl.oauthbearer.expected.audience to the audience of this cluster's " +
+			"tokens, or sasl.oauthbearer.allow.unverified.audience=true to accept tokens for any audience")
 	case v.issuer == "" && !allowed("sasl.oauthbearer.allow.unverified.issuer"):
 		return nil, errors.New("set sasl.oauthbearer.expected.issuer to the issuer of this " +
 			"cluster's tokens, or sasl.oauthbearer.allow.unverified.issuer=true to accept " +
@@ -102,8 +101,7 @@ func (v *Validator) Check(token string) (*sasl.Identity, error) {
 func (v *Validator) check(token string) (*sasl.Identity, error) {
 	signed, err := jose.ParseSignedCompact(token, algorithms)
 	if err != nil {
-		return nil, errors.New("the token is malformed, or its signature is of a kind that is " +
-			"not accepted")
+		return nil, errors.New("the token is malformed, or its signature algorithm is not accepted")
 	}
 	payload, err := v.verify(signed)
 	if err != nil {
@@ -126,22 +124,22 @@ func (v *Validator) verify(signed *jose.JSONWebSignature) ([]byte, error) {
 		}
 	}
 	if len(keys) == 0 {
-		return nil, errors.New("no key of sasl.oauthbearer.jwks.endpoint.url fits the token")
+		return nil, errors.New("no key of sasl.oauthbearer.jwks.endpoint.url matches the token")
 	}
-	return nil, errors.New("the signature of the token is wrong")
+	return nil, errors.New("the token's signature is invalid")
 }
 
 func (v *Validator) identity(c claims) (*sasl.Identity, error) {
 	now := v.nowMs()
 	expires, ok := c.timeMs("exp")
 	if !ok {
-		return nil, errors.New("the token has no time of expiry")
+		return nil, errors.New("the token has no expiration time")
 	}
 	issued, ok := c.timeMs("iat")
 	notBefore, hasNotBefore := c.timeMs("nbf")
 	switch {
 	case !ok || issued < 0:
-		return nil, errors.New("the token has no time of issue")
+		return nil, errors.New("the token has no issued-at time")
 	case now-v.skewMs >= expires:
 		return nil, errors.New("the token has expired")
 	case hasNotBefore && now+v.skewMs < notBefore:
@@ -149,14 +147,12 @@ func (v *Validator) identity(c claims) (*sasl.Identity, error) {
 	case !hasNotBefore && c["nbf"] != nil:
 		return nil, errors.New("the claim nbf is not a time")
 	case v.issuer != "" && c["iss"] != any(v.issuer):
-		return nil, errors.New("the token is of another issuer than " +
-			"sasl.oauthbearer.expected.issuer")
+		return nil, errors.New("the token's issuer does not match sasl.oauthbearer.expected.issuer")
 	case len(v.audiences) > 0 &&
 		!slices.ContainsFunc(c.strings("aud"), func(a string) bool {
 			return slices.Contains(v.audiences, a)
 		}):
-		return nil, errors.New("the token is for another audience than " +
-			"sasl.oauthbearer.expected.audience")
+		return nil, errors.New("the token's audience does not match sasl.oauthbearer.expected.audience")
 	}
 	if err := c.checkScopes(v.scopeClaim); err != nil {
 		return nil, err
@@ -174,7 +170,7 @@ type claims map[string]any
 func parseClaims(payload []byte) (claims, error) {
 	var c claims
 	if err := json.Unmarshal(payload, &c); err != nil || c == nil {
-		return nil, errors.New("the content of the token is not a JSON object")
+		return nil, errors.New("the token's payload is not a JSON object")
 	}
 	return c, nil
 }

@@ -14,7 +14,7 @@ type TokenCheck func(token string) (*Identity, error)
 
 // ErrUnavailable is the error of a check that cannot be made now. The client gets no response, and
 // its connection must be closed: clients try again then, but give up after a refusal.
-var ErrUnavailable = errors.New("the login cannot be checked now")
+var ErrUnavailable = errors.New("authentication is temporarily unavailable")
 
 // TokenError is the reason why a token was refused, with the status of RFC 7628 for the client.
 type TokenError struct {

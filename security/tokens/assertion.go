@@ -122,7 +122,7 @@ func (s signer) sign() (string, error) {
 	}
 	by, err := jose.NewSigner(jose.SigningKey{Algorithm: s.algorithm, Key: key}, options)
 	if err != nil {
-		return "", fmt.Errorf("%s %s does not fit the algorithm %s", privateKeyFile, s.keyFile, s.algorithm)
+		return "", fmt.Errorf("%s %s does not match the algorithm %s", privateKeyFile, s.keyFile, s.algorithm)
 	}
 	text, err := json.Marshal(all)
 	if err != nil {
@@ -130,7 +130,7 @@ func (s signer) sign() (string, error) {
 	}
 	signed, err := by.Sign(text)
 	if err != nil {
-		return "", fmt.Errorf("%s %s does not fit the algorithm %s", privateKeyFile, s.keyFile, s.algorithm)
+		return "", fmt.Errorf("%s %s does not match the algorithm %s", privateKeyFile, s.keyFile, s.algorithm)
 	}
 	return signed.CompactSerialize()
 }

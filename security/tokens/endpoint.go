@@ -184,7 +184,7 @@ func (e *endpoint) fetch(ctx context.Context) (string, error) {
 		var final *finalError
 		left := time.Until(end)
 		if errors.As(err, &final) || left <= 0 || wait <= 0 || ctx.Err() != nil {
-			return "", fmt.Errorf("no bearer token from %s: %v", redacted(e.url), first)
+			return "", fmt.Errorf("cannot get a bearer token from %s: %v", redacted(e.url), first)
 		}
 		timer := time.NewTimer(min(wait, left))
 		select {
@@ -235,7 +235,7 @@ func (e *endpoint) try(ctx context.Context) (string, error) {
 	if r.StatusCode == http.StatusOK || r.StatusCode == http.StatusCreated {
 		return readToken(body)
 	}
-	err = fmt.Errorf("the server answered with status %s%s", r.Status, explanation(body))
+	err = fmt.Errorf("the server responded with status %s%s", r.Status, explanation(body))
 	if isFinal(r.StatusCode) {
 		return "", &finalError{err}
 	}
@@ -283,12 +283,12 @@ func explanation(body []byte) string {
 func readToken(body []byte) (string, error) {
 	var all map[string]any
 	if err := json.Unmarshal(body, &all); err != nil {
-		return "", &finalError{errors.New("the server's answer is not a JSON object")}
+		return "", &finalError{errors.New("the server's response is not a JSON object")}
 	}
 	for _, name := range []string{"access_token", "id_token"} {
 		if token, _ := all[name].(string); strings.TrimSpace(token) != "" {
 			return strings.TrimSpace(token), nil
 		}
 	}
-	return "", &finalError{errors.New("the server's answer has no access_token")}
+	return "", &finalError{errors.New("the server's response has no access_token")}
 }

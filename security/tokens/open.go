@@ -126,7 +126,7 @@ func (r reader) class(name string, known ...string) (string, error) {
 	full := r.text(name, known[0])
 	class := full[strings.LastIndexByte(full, '.')+1:]
 	if !slices.Contains(known, class) {
-		return "", fmt.Errorf("%s=%s: Java classes cannot be loaded; built in are %s", name, full,
+		return "", fmt.Errorf("%s=%s: Java classes cannot be loaded; the built-in ones are %s", name, full,
 			strings.Join(known, ", "))
 	}
 	return class, nil

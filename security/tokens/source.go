@@ -94,7 +94,7 @@ func (s *Source) Token(ctx context.Context) (string, error) {
 	case <-late:
 	case <-ctx.Done():
 		if !isValid {
-			return "", fmt.Errorf("no bearer token in time: %w", context.Cause(ctx))
+			return "", fmt.Errorf("timed out waiting for a bearer token: %w", context.Cause(ctx))
 		}
 	}
 	return old.text, nil
@@ -140,7 +140,7 @@ func (s *Source) read(text string) (*token, error) {
 	}
 	t := &token{text: text, expires: c.time("exp")}
 	if t.expires.IsZero() {
-		return nil, errors.New("the bearer token has no time of expiry")
+		return nil, errors.New("the bearer token has no expiration time")
 	}
 	t.refreshAt = s.rules.refreshTime(s.now(), c.time("iat"), t.expires)
 	return t, nil

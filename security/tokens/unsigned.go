@@ -15,9 +15,9 @@ import (
 )
 
 // ErrUnsigned reports a login module without the options of an unsigned token.
-var ErrUnsigned = errors.New("the login module names no user for an unsigned token " +
-	"(unsecuredLoginStringClaim_sub). To get tokens from an OAuth server or a file, set " +
-	"sasl.login.callback.handler.class=org.apache.kafka.common.security.oauthbearer." + loginHandler)
+var ErrUnsigned = errors.New("the login module specifies no user for an unsigned token " +
+	"(unsecuredLoginStringClaim_sub). To get tokens from an OAuth server or a file, " +
+	"set sasl.login.callback.handler.class=org.apache.kafka.common.security.oauthbearer." + loginHandler)
 
 // unsigned returns a function that makes unsigned tokens by the options unsecuredLogin* of the
 // login module. A broker accepts such tokens only if its settings allow every client to be any

@@ -31,17 +31,17 @@ func (m *Metadata) configForKafka(rec *controller.ConfigRecord) controller.Recor
 	case s == nil && !isTopic:
 		return rec // of a listener or a plug-in
 	case s == nil || s.Weir:
-		report("Kafka has no such setting")
+		report("Kafka has no such config")
 		return nil
 	case isTopic && (strings.HasPrefix(s.Name, "remote.") || strings.HasPrefix(s.Name, "local.retention.")):
-		report("the topic has all its records in the export, and needs no tiered storage")
+		report("the export contains all records of the topic, so it needs no tiered storage")
 		return nil
 	case s.Name == config.CordonedLogDirs:
-		report("the export has other directories")
+		report("the export uses different directories")
 		return nil
 	}
 	if value, changed := nearestValid(s, *rec.Value); changed {
-		report("Kafka does not start with this value, and gets " + value)
+		report("Kafka does not start with this value, so it is changed to " + value)
 		out := *rec
 		out.Value = &value
 		return &out

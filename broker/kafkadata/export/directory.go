@@ -39,8 +39,8 @@ func Create(fsys vfs.FS, path string) (*Directory, error) {
 	case err != nil:
 		return nil, err
 	case len(entries) > 0:
-		return nil, fmt.Errorf("%s is not empty, it has %s: name another directory, or remove the files of an "+
-			"export that did not finish", path, entries[0].Name())
+		return nil, fmt.Errorf("%s is not empty (it contains %s): specify another directory, or remove the "+
+			"files of an incomplete export", path, entries[0].Name())
 	}
 	return &Directory{fs: fsys, path: path}, nil
 }

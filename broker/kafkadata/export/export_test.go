@@ -140,7 +140,7 @@ func TestRefusedBatches(t *testing.T) {
 		batches []byte
 		want    string
 	}{
-		"damaged": {damaged, "the batch at offset 5 is damaged: delete the records up to offset 6"},
+		"damaged": {damaged, "the batch at offset 5 is corrupt: delete the records up to offset 6"},
 		"cut":     {batch(5, 1)[:70], "batch of length"},
 		"overlap": {append(batch(5, 3), batch(7, 1)...), "a batch at offset 7 follows one that ends at 8"},
 	} {
@@ -164,7 +164,7 @@ func TestDiscard(t *testing.T) {
 	if _, err := d.Partition(topic, 0, segmentsOf(1<<20)); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Create(vfs.OS, path); err == nil || !strings.Contains(err.Error(), "is not empty, it has orders-2-0") {
+	if _, err := Create(vfs.OS, path); err == nil || !strings.Contains(err.Error(), "is not empty (it contains orders-2-0") {
 		t.Errorf("error %v for a directory with files", err)
 	}
 	if err := d.Discard(); err != nil {

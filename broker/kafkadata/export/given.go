@@ -22,8 +22,8 @@ func ReadGiven(fsys vfs.FS, dir, clusterID string, own *controller.Image) (*cont
 	// The cluster id is in the parent directory, which need not have been copied.
 	parent, err := directory.Read(fsys, filepath.Join(dir, ".."))
 	if err == nil && parent != nil && parent.Owner.ClusterID != clusterID {
-		return nil, fmt.Errorf("%s belongs to cluster %s, but this node to cluster %s: use the export of a node "+
-			"of this cluster", dir, parent.Owner.ClusterID, clusterID)
+		return nil, fmt.Errorf("%s belongs to cluster %s, but this node belongs to cluster %s: use the export "+
+			"of a node of this cluster", dir, parent.Owner.ClusterID, clusterID)
 	}
 	if err := checkNewer(given, own); err != nil {
 		return nil, fmt.Errorf("%s %w", dir, err)
@@ -35,8 +35,8 @@ func ReadGiven(fsys vfs.FS, dir, clusterID string, own *controller.Image) (*cont
 func checkNewer(given, own *controller.Image) error {
 	switch {
 	case given.Epoch < own.Epoch, given.Epoch == own.Epoch && given.Offset < own.Offset:
-		return errors.New("is older than the metadata of this node: export this node first, and give its " +
-			"metadata to the others")
+		return errors.New("is older than this node's metadata: export this node first, and pass its metadata " +
+			"to the others")
 	case given.NextProducerID() < own.NextProducerID():
 		// Kafka's metadata from before the migration has offsets and epochs of its own.
 		return errors.New("is not from an export of this cluster: use the directory that weir export has " +
@@ -49,7 +49,7 @@ func checkNewer(given, own *controller.Image) error {
 func MissingTopics(given, own *controller.Image) (lines []string) {
 	for t := range own.Topics() {
 		if given.TopicByID(t.ID) == nil {
-			lines = append(lines, "topic "+t.Name+": it is not in the metadata of the other node")
+			lines = append(lines, "topic "+t.Name+": it is not in the other node's metadata")
 		}
 	}
 	slices.Sort(lines)

@@ -79,8 +79,8 @@ func (m *Metadata) forKafka(rec controller.Record) controller.Record {
 			return nil
 		}
 		if rec.Name == controller.ELRVersion && m.isCluster {
-			m.LeftOut = append(m.LeftOut, fmt.Sprintf("feature %s=%d: at the first start of a cluster, Kafka could "+
-				"not elect leaders with it. Turn it on later: kafka-features.sh upgrade --feature %s=%d", rec.Name,
+			m.LeftOut = append(m.LeftOut, fmt.Sprintf("feature %s=%d: Kafka cannot elect leaders with it at a "+
+				"cluster's first start. Enable it later: kafka-features.sh upgrade --feature %s=%d", rec.Name,
 				rec.Level, rec.Name, rec.Level))
 			return nil
 		}

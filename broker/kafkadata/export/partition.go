@@ -62,8 +62,8 @@ func (p *Partition) Append(batches []byte) error {
 			return fmt.Errorf("%s: a batch at offset %d follows one that ends at %d", p.name, b.BaseOffset(), p.next)
 		case !b.CheckCRC():
 			// Kafka would cut the log here, and say nothing.
-			return fmt.Errorf("%s: the batch at offset %d is damaged: delete the records up to offset %d with "+
-				"kafka-delete-records, or the topic", p.name, b.BaseOffset(), b.NextOffset())
+			return fmt.Errorf("%s: the batch at offset %d is corrupt: delete the records up to offset %d "+
+				"with kafka-delete-records, or delete the topic", p.name, b.BaseOffset(), b.NextOffset())
 		case p.file == nil || p.size+int64(pos-done+len(b)) > p.segmentBytes && p.size+int64(pos-done) > 0 ||
 			b.NextOffset()-p.base > math.MaxInt32 || !p.index.add(p.size+int64(pos-done)):
 			if err := p.write(batches[done:pos]); err != nil {

@@ -133,11 +133,11 @@ func TestRefusedMetadata(t *testing.T) {
 	}{
 		"empty": {func(string) {}, "no checkpoint and no log", fs.ErrNotExist},
 		"newer version": {func(dir string) { writeCheckpoint(t, dir, 10, newer) },
-			"metadata.version 34: a release of Kafka after 4.4", errTooNew},
+			"metadata.version 34: it was written by a Kafka release after 4.4", errTooNew},
 		"unknown type": {func(dir string) { writeFile(t, dir, logName(0), batch(0, kafkaRecord(99, 0))) },
-			"record of type 99, version 0: a release of Kafka after 4.4", errTooNew},
+			"record of type 99, version 0: it was written by a Kafka release after 4.4", errTooNew},
 		"missing checkpoint": {func(dir string) { writeFile(t, dir, logName(7), batch(7, topic)) },
-			"the log begins at offset 7, and no whole checkpoint leads there", nil},
+			"the log starts at offset 7, and no complete checkpoint reaches that offset", nil},
 		"damaged record": {func(dir string) { writeFile(t, dir, logName(0), batch(0, []byte{1, 2, 0, 200})) },
 			"offset 0: ", protocol.ErrMalformed},
 	} {

@@ -28,7 +28,7 @@ const DirName = "__cluster_metadata-0"
 func ReadDir(fsys vfs.FS, dir string) (*controller.Image, error) {
 	image, err := readDir(fsys, dir)
 	if err != nil {
-		return nil, fmt.Errorf("the metadata of Kafka in %s: %w", dir, err)
+		return nil, fmt.Errorf("Kafka's metadata in %s: %w", dir, err)
 	}
 	return image, nil
 }
@@ -119,7 +119,7 @@ func (r *replay) readLog(fsys vfs.FS, segments []metadataFile) error {
 	for i, f := range segments[first:] {
 		if f.offset > r.next {
 			if i == 0 {
-				return fmt.Errorf("the log begins at offset %d, and no whole checkpoint leads there",
+				return fmt.Errorf("the log starts at offset %d, and no complete checkpoint reaches that offset",
 					f.offset)
 			}
 			return nil // the segment before ends early
@@ -131,7 +131,8 @@ func (r *replay) readLog(fsys vfs.FS, segments []metadataFile) error {
 	return nil
 }
 
-var errTooNew = errors.New("a release of Kafka after " + controller.Release + " has written it, " +
-	"which this version of Weir does not know: start Kafka, lower the version of its metadata " +
-	"with kafka-features.sh downgrade --release-version " + controller.Release +
+var errTooNew = errors.New("it was written by a Kafka " +
+	"release after " + controller.Release + ", which this version of Weir " +
+	"does not support: start Kafka, downgrade its metadata version with kafka-features.sh " +
+	"downgrade --release-version " + controller.Release +
 	", and stop Kafka, or use a newer version of Weir")

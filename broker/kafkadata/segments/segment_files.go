@@ -100,7 +100,7 @@ func (p *Part) listFolder() (hasEpochs bool, err error) {
 func (p *Part) newSegment(name, swap string) (*segment, error) {
 	base, err := parseOffset(name)
 	if err != nil {
-		return nil, fmt.Errorf("%s: the name has no offset, so this is no log of Kafka", p.path(name))
+		return nil, fmt.Errorf("%s: the name contains no offset, so this is not a Kafka segment", p.path(name))
 	}
 	s := &segment{base: base, swap: swap}
 	s.size.Store(-1)

@@ -146,7 +146,7 @@ func (w *walk) step() (u unit, err error) {
 }
 
 func (w *walk) damaged(format string, values ...any) error {
-	return fmt.Errorf("%s is damaged at %d: %s: %w", w.name, w.position,
+	return fmt.Errorf("%s is corrupt at byte %d: %s: %w", w.name, w.position,
 		fmt.Sprintf(format, values...), protocol.ErrMalformed)
 }
 

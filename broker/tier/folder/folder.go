@@ -48,7 +48,7 @@ func Open(dir string) (*Bucket, error) {
 		}
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the folder for the objects cannot be used: %w", err)
+		return nil, fmt.Errorf("cannot use the tiered storage directory: %w", err)
 	}
 	b.removeAbandoned()
 	return b, nil
@@ -146,7 +146,7 @@ func (b *Bucket) write(ctx context.Context, name string, o tier.Upload) error {
 	case err != nil:
 		return err
 	case n != o.Size || sum.Sum32() != o.Sum:
-		return errors.New("the records have changed during the upload")
+		return errors.New("the records changed during the upload")
 	}
 	if err := f.Sync(); err != nil {
 		return err

@@ -134,7 +134,7 @@ func ParseIndex(b []byte, size int64) (*Index, error) {
 	}
 	x.State = r.next(r.count(1))
 	if r.short || len(r.rest) != 0 || x.Size != size-n || !x.isOrdered() {
-		return nil, damaged("the index contradicts itself")
+		return nil, damaged("the index is inconsistent")
 	}
 	return x, nil
 }

@@ -15,16 +15,16 @@ import (
 
 // advice explains errors of the protocol that an operator can put right.
 var advice = map[string]string{
-	"NoSuchBucket":       "there is no such bucket: create it",
-	"InvalidAccessKeyId": "the store does not know the access key",
-	"SignatureDoesNotMatch": "the secret access key is wrong, or a proxy between this machine and the store " +
-		"changes requests",
+	"NoSuchBucket":       "the bucket does not exist: create it",
+	"InvalidAccessKeyId": "the object store does not recognize the access key",
+	"SignatureDoesNotMatch": "the secret access key is wrong, or a proxy between this host and the object " +
+		"store modifies requests",
 	"ExpiredToken": "the credentials have expired",
 	"InvalidToken": "the session token is wrong",
-	"AccessDenied": "the credentials do not permit this: they need s3:GetObject, s3:PutObject, " +
-		"s3:DeleteObject and s3:ListBucket",
-	"RequestTimeTooSkewed": "the clocks of this machine and of the store differ by more than 15 minutes: " +
-		"set the clock",
+	"AccessDenied": "access denied: the credentials need s3:GetObject, s3:PutObject, s3:DeleteObject " +
+		"and s3:ListBucket",
+	"RequestTimeTooSkewed": "the clocks of this host and the object store differ by more than 15 minutes: " +
+		"correct the clock",
 	"PermanentRedirect":            "the bucket is in another region: correct s3.region",
 	"AuthorizationHeaderMalformed": "the bucket is in another region: correct s3.region",
 }
@@ -48,7 +48,7 @@ func (b *Bucket) explain(what string, err error) error {
 		return fmt.Errorf("%s cannot be reached: %w", b.where, op)
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("%s: cannot %s: no answer in time", b.where, what)
+		return fmt.Errorf("%s: cannot %s: timed out", b.where, what)
 	}
 	return fmt.Errorf("%s: cannot %s: %w", b.where, what, err)
 }

@@ -11,6 +11,6 @@ import (
 
 // Open returns an error, because this build leaves out the library of AWS.
 func Open(context.Context, map[string]string, string) (tier.Bucket, error) {
-	return nil, errors.New("the build tag weir_lean leaves out S3: build without the tag, or keep " +
-		"the objects in a folder with LocalTieredStorage")
+	return nil, errors.New("the build tag weir_lean excludes S3: build without the tag, or store the objects " +
+		"in a directory with LocalTieredStorage")
 }

@@ -18,7 +18,7 @@ type progress struct {
 	cancel context.CancelCauseFunc
 }
 
-var errNoProgress = errors.New("the store has accepted or sent nothing")
+var errNoProgress = errors.New("the object store has transferred no data")
 
 // watchProgress returns a context that is cancelled with errNoProgress if note is not called for
 // the given time. The caller must call end.

@@ -59,7 +59,7 @@ func Open(ctx context.Context, values map[string]string, prefix string) (*Bucket
 	}
 	c, err := awsconfig.LoadDefaultConfig(ctx, options...)
 	if err != nil {
-		return nil, fmt.Errorf("the settings of AWS cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot load the AWS configuration: %w", err)
 	}
 	if c.Region == "" && s.endpoint != "" {
 		c.Region = "us-east-1" // most other stores have no regions, but the signature contains one

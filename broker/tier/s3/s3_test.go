@@ -33,8 +33,8 @@ func TestMistakesInSettings(t *testing.T) {
 	for _, x := range []struct{ name, value, want string }{
 		{"s3.bucket.name", "", "needs the name of a bucket"},
 		{"s3.endpoint.url", "localhost:9000", "is not a URL"},
-		{"aws.secret.access.key", "", "set aws.secret.access.key, too"},
-		{"aws.credentials.file", "/x", "remove one of both"},
+		{"aws.secret.access.key", "", "set aws.secret.access.key too"},
+		{"aws.credentials.file", "/x", "remove one of the two"},
 		{"s3.path.style.access.enabled", "yes", "neither true nor false"},
 		{"s3.api.call.timeout", "1s", "not a number"},
 	} {

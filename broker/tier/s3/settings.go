@@ -62,9 +62,9 @@ func parseSettings(values map[string]string, prefix string) (*settings, error) {
 	case s.bucket == "":
 		return nil, wrong("s3.bucket.name", "tiered storage needs the name of a bucket")
 	case (s.accessKey == "") != (s.secretKey == ""):
-		return nil, wrong("aws.access.key.id", "set aws.secret.access.key, too, or neither of both")
+		return nil, wrong("aws.access.key.id", "set aws.secret.access.key too, or set neither")
 	case s.accessKey != "" && s.credentialsFile != "":
-		return nil, wrong("aws.credentials.file", "there is already aws.access.key.id: remove one of both")
+		return nil, wrong("aws.credentials.file", "aws.access.key.id is also set: remove one of the two")
 	case s.endpoint != "" && !strings.Contains(s.endpoint, "://"):
 		return nil, wrong("s3.endpoint.url", "%q is not a URL such as https://s3.example.com", s.endpoint)
 	}

@@ -108,7 +108,7 @@ func findCode(name string) (protocol.Code, error) {
 	if c, ok := protocol.FindCode(name); ok {
 		return c, nil
 	}
-	return 0, fmt.Errorf("unknown error code %q; use a name of Kafka's protocol such as REQUEST_TIMED_OUT", name)
+	return 0, fmt.Errorf("unknown error code %q; use a Kafka error name such as REQUEST_TIMED_OUT", name)
 }
 
 // Hooks implements filter.Filter.

@@ -49,7 +49,7 @@ func (f *Filter) Hooks() []filter.Hook {
 // refuseOldVersions closes the connection after a version that the release no longer has.
 func (f *Filter) refuseOldVersions(x *filter.Exchange) error {
 	if least, _, ok := f.release.Versions(x.Key); ok && x.Version < least {
-		return fmt.Errorf("%w: Kafka %s does not serve version %d of API key %d",
+		return fmt.Errorf("%w: Kafka %s does not support version %d of API key %d",
 			protocol.ErrMalformed, f.release.Name, x.Version, x.Key)
 	}
 	return nil

@@ -15,8 +15,8 @@ func TestCheckedMistakes(t *testing.T) {
 	t.Setenv("AZURE_CLIENT_CERTIFICATE_PATH", "client.pem")
 	const azure = "azure: {key: 'http://127.0.0.1:1/keys/k', authority: 'http://127.0.0.1:1', tenant: t, client-id: c"
 	for source, want := range map[string]string{
-		"vault: {url: 'http://127.0.0.1:1', token: '${NAME}'}": "are not replaced: use token-file",
-		azure + ", client-secret: '${NAME}'}":                  "are not replaced: use client-secret-file",
+		"vault: {url: 'http://127.0.0.1:1', token: '${NAME}'}": "are not expanded: use token-file",
+		azure + ", client-secret: '${NAME}'}":                  "are not expanded: use client-secret-file",
 		azure + "}":                                            "AZURE_CLIENT_CERTIFICATE_PATH",
 	} {
 		name := filepath.Join(t.TempDir(), "proxy.yaml")

@@ -474,7 +474,7 @@ func TestCloudConfig(t *testing.T) {
 		{Config{Google: &GoogleConfig{Key: "orders"}}, "the name of a key"},
 		{Config{Google: &GoogleConfig{Key: "projects/p/locations/l/keyRings/r/cryptoKeys/k", Endpoint: "kms"}}, "invalid endpoint"},
 		{file("{}"), "want service_account or external_account"},
-		{file("key"), "is not a file with credentials"},
+		{file("key"), "is not a Google credentials file"},
 		{file(`{"type": "service_account"}`), "client_email"},
 		{file(`{"type": "service_account", "client_email": "a"}`), "private_key"},
 		{file(external + `"credential_source": {"executable": {}}}`), "others are not supported"},

@@ -56,10 +56,10 @@ type Filter struct {
 // before a client needs them.
 func New(c Config, readFile func(name string) ([]byte, error), log *slog.Logger) (*Filter, error) {
 	if len(c.Topics) == 0 {
-		return nil, errors.New(`no topics are configured: "*" stands for all`)
+		return nil, errors.New(`no topics are configured: use "*" for all`)
 	}
 	if len(c.Readers) == 0 {
-		return nil, errors.New(`no readers are configured: name the users that may decrypt, or "*" for all`)
+		return nil, errors.New(`no readers are configured: list the users that may decrypt, or "*" for all`)
 	}
 	for _, p := range append(append([]string{}, c.Topics...), c.Readers...) {
 		if err := filter.CheckPattern(p); err != nil {

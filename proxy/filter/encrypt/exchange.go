@@ -63,7 +63,7 @@ type response struct {
 
 // noToken returns the error for a response to an authentication that has no token.
 func (r response) noToken(server, why string) *retryLater {
-	err := fmt.Errorf("no token: %s responds with status %d: %s", server, r.status, firstLine(why))
+	err := fmt.Errorf("cannot get a token: %s responded with status %d: %s", server, r.status, firstLine(why))
 	return &retryLater{err, r.retryAfter}
 }
 

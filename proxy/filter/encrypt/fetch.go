@@ -114,7 +114,8 @@ func (f *Filter) checkShareFetch(x *filter.Exchange, q *kmsg.ShareFetchRequest) 
 		return nil, err
 	}
 	if !f.mayRead(x.Client) && f.namesEncrypted(q) {
-		return nil, filter.Refuse(protocol.TopicAuthorizationFailed, "the client may not decrypt this topic")
+		return nil, filter.Refuse(protocol.TopicAuthorizationFailed, "the client is not authorized to "+
+			"decrypt this topic")
 	}
 	return nil, nil
 }

@@ -27,7 +27,7 @@ const (
 	boundHeader = 2
 )
 
-var errDamaged = errors.New("the value is damaged, or was encrypted for another topic or record key")
+var errDamaged = errors.New("the value is corrupt, or was encrypted for another topic or record key")
 
 // isEncrypted reports whether a value begins as an encrypted one does.
 func isEncrypted(value []byte) bool {
@@ -47,7 +47,7 @@ func parseEnvelope(value []byte) (e envelope, err error) {
 		return e, errDamaged
 	}
 	if v := value[len(magic)]; v != version {
-		return e, fmt.Errorf("the value has version %d of the format, which this proxy does not know", v)
+		return e, fmt.Errorf("the value has format version %d, which this proxy does not support", v)
 	}
 	size := int(binary.BigEndian.Uint16(value[wrappedAt-2:]))
 	if size > maxWrapped || len(value) < wrappedAt+size+counterSize+tagSize {

@@ -146,7 +146,7 @@ func askSource(source keySource, name keyName) (*dataKey, string, error) {
 		}
 		c, err := newCipher(key)
 		if err != nil {
-			return nil, "", &unusable{"the data key has a wrong length"}
+			return nil, "", &unusable{"the data key has the wrong length"}
 		}
 		return &dataKey{cipher: c}, name.wrapped, nil
 	}
@@ -195,7 +195,7 @@ func (r *keyring) report(name keyName, err error) {
 	if err != nil && !isOfKey {
 		if len(r.outage) < maxCauses && !slices.Contains(r.outage, err.Error()) {
 			r.outage = append(r.outage, err.Error())
-			r.log.Warn("encrypt: cannot get data keys; those in memory stay in use", "err", err)
+			r.log.Warn("encrypt: cannot get data keys; the cached keys stay in use", "err", err)
 		}
 		return
 	}

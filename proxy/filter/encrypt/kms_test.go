@@ -166,8 +166,8 @@ func TestKMSConfig(t *testing.T) {
 	setCredentials(t, "AKIDEXAMPLE")
 	for want, c := range map[string]KMSConfig{
 		"set key": {Region: "eu-west-1"}, "set region": {Key: "k"}, "invalid endpoint": {Key: "k", Region: "r", Endpoint: "kms:80"},
-		"must not have a user": {Key: "k", Region: "r", Endpoint: "http://a:b@kms"},
-		"the settings of AWS":  {Key: "k", Region: "r", Profile: "missing"},
+		"must not contain a username": {Key: "k", Region: "r", Endpoint: "http://a:b@kms"},
+		"AWS configuration":           {Key: "k", Region: "r", Profile: "missing"},
 	} {
 		if _, err := newKMSSource(c); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error %v, want %q", err, want)

@@ -49,7 +49,7 @@ func configureGoogleLogin(s *service, name string, readFile func(string) ([]byte
 		Type string `json:"type"`
 	}
 	if json.Unmarshal(content, &kind) != nil {
-		return fmt.Errorf("%s is not a file with credentials of Google", name)
+		return fmt.Errorf("%s is not a Google credentials file", name)
 	}
 	switch kind.Type {
 	case "service_account":
@@ -98,7 +98,7 @@ func parseServiceAccount(s *service, content []byte) (obtainFunc, error) {
 	}
 	var isRSA bool
 	if a.key, isRSA = key.(*rsa.PrivateKey); !isRSA {
-		return nil, errors.New("private_key is no RSA key")
+		return nil, errors.New("private_key is not an RSA key")
 	}
 	if _, err := weburl.Parse(a.TokenURL); err != nil {
 		return nil, fmt.Errorf("token_uri: %w", err)
@@ -260,7 +260,7 @@ func (a *externalAccount) impersonate(ctx context.Context, t *token) (*token, er
 	}
 	r, err := exchangeJSON(a.client, q)
 	if err != nil {
-		return nil, fmt.Errorf("no token: %w", err)
+		return nil, fmt.Errorf("cannot get a token: %w", err)
 	}
 	var answer struct {
 		Token string    `json:"accessToken"`

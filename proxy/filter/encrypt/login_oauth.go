@@ -25,11 +25,11 @@ type tokenAnswer struct {
 func requestToken(client *http.Client, q *http.Request) (*token, error) {
 	r, err := exchangeJSON(client, q)
 	if err != nil {
-		return nil, fmt.Errorf("no token: %w", err)
+		return nil, fmt.Errorf("cannot get a token: %w", err)
 	}
 	var a tokenAnswer
 	if err := json.Unmarshal(r.body, &a); err != nil && r.status == http.StatusOK {
-		return nil, fmt.Errorf("no token: %s responds with something else", q.URL.Host)
+		return nil, fmt.Errorf("cannot get a token: unexpected response from %s", q.URL.Host)
 	}
 	if r.status != http.StatusOK || a.Token == "" {
 		return nil, r.noToken(q.URL.Host, fmt.Sprint(cmp.Or(a.Error, any("")), " ", a.Description))
@@ -42,7 +42,7 @@ func requestToken(client *http.Client, q *http.Request) (*token, error) {
 func newForm(ctx context.Context, to string, form url.Values) (*http.Request, error) {
 	q, err := http.NewRequestWithContext(ctx, http.MethodPost, to, strings.NewReader(form.Encode()))
 	if err != nil {
-		return nil, errors.New("the URL of the login is invalid")
+		return nil, errors.New("the authentication URL is invalid")
 	}
 	q.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	return q, nil

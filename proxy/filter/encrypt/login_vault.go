@@ -84,7 +84,7 @@ func (s *vaultSource) logIn(ctx context.Context, mount string, body map[string]s
 	}
 	r, err := exchangeJSON(s.client, q)
 	if err != nil {
-		return nil, fmt.Errorf("no token: %w", err)
+		return nil, fmt.Errorf("cannot get a token: %w", err)
 	}
 	var a struct {
 		Auth struct {

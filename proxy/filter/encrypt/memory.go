@@ -8,7 +8,7 @@ import (
 )
 
 // errNoRoom reports that the proxy has no memory for more encrypted records now.
-var errNoRoom = errors.New("there is no memory for the encrypted records")
+var errNoRoom = errors.New("not enough memory for the encrypted records")
 
 // leastStep is the least memory that a partition adds to its room.
 const leastStep = 64 << 10

@@ -94,11 +94,11 @@ func (f *Filter) encryptRecords(
 ) ([]byte, error) {
 	if version < 3 && messageset.IsSet(records) {
 		return nil, filter.Refuse(protocol.UnsupportedVersion,
-			"the topic is encrypted, which needs a client of Kafka 0.11 or later")
+			"the topic is encrypted, which requires a client for Kafka 0.11 or later")
 	}
 	key, err := f.keys.sealingKey(ctx, topic)
 	if err != nil {
-		return nil, fmt.Errorf("no key to encrypt with: %w", err)
+		return nil, fmt.Errorf("no encryption key: %w", err)
 	}
 	w := workers.Get().(*worker)
 	defer w.release()

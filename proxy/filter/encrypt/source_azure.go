@@ -98,7 +98,7 @@ func (s *azureSource) create(topic string) (key, wrapped []byte, err error) {
 	}
 	used := path.Base(a.KeyID)
 	if !azureKeyVersion().MatchString(used) || len(a.Value) == 0 {
-		return nil, nil, errors.New("azure: the answer is not what Key Vault sends")
+		return nil, nil, errors.New("azure: the response is not from Key Vault")
 	}
 	wrapped = append([]byte{byte(len(used))}, used...)
 	return key, append(wrapped, a.Value...), nil

@@ -41,7 +41,8 @@ func newGoogleSource(c GoogleConfig, readFile func(string) ([]byte, error)) (*go
 	}
 	endpoint := cmp.Or(c.Endpoint, "https://cloudkms.googleapis.com")
 	if u, err := weburl.Parse(endpoint); err != nil || u.User != nil {
-		return nil, fmt.Errorf("google: invalid endpoint: %w", cmp.Or(err, errors.New("it must not have a user")))
+		return nil, fmt.Errorf("google: invalid endpoint: %w", cmp.Or(err, errors.New("it must not contain "+
+			"a username")))
 	}
 	endpoint = strings.TrimRight(endpoint, "/")
 	s := &googleSource{service: newService("google", classifyGoogleError), key: c.Key, endpoint: endpoint}
@@ -89,7 +90,7 @@ func sumOf(data []byte) *checksum {
 	return &c
 }
 
-var errGoogleSum = errors.New("google: the data was damaged on its way: a checksum is wrong or missing")
+var errGoogleSum = errors.New("google: the data was corrupted in transit: a checksum is wrong or missing")
 
 func (s *googleSource) create(topic string) (key, wrapped []byte, err error) {
 	key = make([]byte, fileKeySize)

@@ -58,7 +58,7 @@ func newKMSSource(c KMSConfig) (*kmsSource, error) {
 		config.WithHTTPClient(awshttp.NewBuildableClient().WithTimeout(loginTimeout)),
 	)
 	if err != nil {
-		return nil, fmt.Errorf("kms: the settings of AWS: %w", err)
+		return nil, fmt.Errorf("kms: AWS configuration: %w", err)
 	}
 	if settings.Region == "" {
 		return nil, errors.New("kms: no region is configured: set region")
@@ -71,7 +71,8 @@ func newKMSSource(c KMSConfig) (*kmsSource, error) {
 		return nil, fmt.Errorf("kms: invalid endpoint: %w", err)
 	}
 	if u.User != nil {
-		return nil, errors.New("kms: the endpoint must not have a user: credentials are found as AWS tools find them")
+		return nil, errors.New("kms: the endpoint must not contain a username: credentials come from the default " +
+			"AWS credential chain")
 	}
 	s := &kmsSource{service: newService("kms", classifyKMSError), config: c, settings: settings, signer: v4.NewSigner()}
 	// An alias is a name within an account, which the profile selects.
@@ -261,5 +262,5 @@ func credentialsError(err error) error {
 	if rejected, ok := errors.AsType[smithy.APIError](err); ok {
 		err = rejected // the whole text has the id of a request, so the keyring would log it repeatedly
 	}
-	return &retryLater{fmt.Errorf("no credentials of AWS: %w", err), after}
+	return &retryLater{fmt.Errorf("no AWS credentials: %w", err), after}
 }

@@ -40,10 +40,10 @@ type vaultSource struct {
 func newVaultSource(c VaultConfig, readFile func(string) ([]byte, error)) (*vaultSource, error) {
 	u, err := weburl.Parse(c.URL)
 	if err != nil {
-		return nil, fmt.Errorf("invalid URL of vault: %w", err)
+		return nil, fmt.Errorf("invalid vault URL: %w", err)
 	}
 	if u.User != nil {
-		return nil, errors.New("the URL of vault must not have a user: set token or token-file")
+		return nil, errors.New("the vault URL must not contain a username: set token or token-file")
 	}
 	if c.Mount == "" {
 		c.Mount = "transit"

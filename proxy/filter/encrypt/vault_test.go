@@ -118,8 +118,8 @@ func TestVault(t *testing.T) {
 func TestVaultConfig(t *testing.T) {
 	missing := func(string) ([]byte, error) { return nil, errors.New("no such file") }
 	for want, c := range map[string]VaultConfig{
-		"invalid URL": {URL: "vault:8200", Token: "x"}, "set one of token": {URL: "http://vault:8200"},
-		"must not have a user": {URL: "http://a:b@vault:8200", Token: "x"}, "no such file": {URL: "https://vault:8200", Token: "x", CA: "ca"},
+		"invalid vault URL": {URL: "vault:8200", Token: "x"}, "set one of token": {URL: "http://vault:8200"},
+		"must not contain a username": {URL: "http://a:b@vault:8200", Token: "x"}, "no such file": {URL: "https://vault:8200", Token: "x", CA: "ca"},
 	} {
 		if _, err := newVaultSource(c, missing); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("error %v, want %q", err, want)

@@ -12,7 +12,7 @@ import (
 // avroFormat is Avro's binary encoding of a type.
 type avroFormat struct{ root *avro.Type }
 
-var errNotAvro = errors.New("not valid Avro of its schema")
+var errNotAvro = errors.New("not valid Avro for its schema")
 
 func (f *avroFormat) mask(m *editor, paths []path, data []byte) ([]byte, bool, error) {
 	if f.root.Kind == avro.Bytes { // it has no fields, and Confluent's serializers omit its length

@@ -93,7 +93,7 @@ func New(c Config) (*Filter, error) {
 	}
 	for _, u := range c.Registry {
 		if _, err := weburl.Parse(u); err != nil {
-			return nil, fmt.Errorf("invalid URL of the registry: %w", err)
+			return nil, fmt.Errorf("invalid registry URL: %w", err)
 		}
 	}
 	if len(c.Registry) > 0 {
@@ -110,7 +110,7 @@ func parseRule(r Rule) (rule, error) {
 		return parsed, fmt.Errorf("invalid part %q: want key or value", r.Part)
 	}
 	if len(r.Topics) == 0 {
-		return parsed, errors.New(`no topics are configured: "*" stands for all`)
+		return parsed, errors.New(`no topics are configured: use "*" for all`)
 	}
 	for _, p := range r.Topics {
 		if err := filter.CheckPattern(p); err != nil {

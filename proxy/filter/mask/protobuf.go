@@ -14,7 +14,7 @@ import (
 // protobufFormat is the binary encoding of the messages of a schema.
 type protobufFormat struct{ codec *serde.Codec }
 
-var errNotProtobuf = errors.New("not valid Protobuf of its schema")
+var errNotProtobuf = errors.New("not valid Protobuf for its schema")
 
 func (f *protobufFormat) mask(m *editor, paths []path, data []byte) ([]byte, bool, error) {
 	kind, content, err := f.codec.ReadMessageType(data)

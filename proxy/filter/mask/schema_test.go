@@ -153,7 +153,7 @@ func TestRegistry(t *testing.T) {
 	if got, code := read(good); got != "\x00\x00\x00\x00\x01\x00" || code != 0 {
 		t.Errorf("%q, %v", got, code)
 	}
-	if got, code := read(unknown); got != "the value is of the schema 2, which the registry lacks" || code != 0 {
+	if got, code := read(unknown); got != "the value is encoded with schema 2, which is not in the registry" || code != 0 {
 		t.Errorf("%q, %v", got, code)
 	}
 	isDown = true

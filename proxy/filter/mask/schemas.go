@@ -48,7 +48,7 @@ func newSchemas(c Config) *schemas {
 type missingSchema struct{ id int32 }
 
 func (m *missingSchema) Error() string {
-	return fmt.Sprintf("of the schema %d, which is missing", m.id)
+	return fmt.Sprintf("encoded with schema %d, which is missing", m.id)
 }
 
 // find returns the format of a schema, without waiting.
@@ -72,7 +72,7 @@ func (s *schemas) load(ctx context.Context, id int32) bool {
 		f, err = s.fetch(ctx, id)
 	}
 	if isMissing(err) {
-		f = unreadable{fmt.Errorf("of the schema %d, which the registry lacks", id)}
+		f = unreadable{fmt.Errorf("encoded with schema %d, which is not in the registry", id)}
 	} else if err != nil {
 		s.known.SetOutage(err, retryAfter)
 		return false
@@ -126,5 +126,5 @@ func newFormat(id int32, kind schema.Type, text string, imports []schema.Import)
 	default:
 		err = fmt.Errorf("the type %.50q is unknown", kind)
 	}
-	return unreadable{fmt.Errorf("of the schema %d, which cannot be used: %w", id, err)}
+	return unreadable{fmt.Errorf("encoded with schema %d, which cannot be used: %w", id, err)}
 }

@@ -18,7 +18,7 @@ func (f *Filter) ruleForTopic(t *kmsg.CreateTopicsRequestTopic) string {
 	}
 	c := &f.cfg
 	if f.names != nil && !f.names.MatchString(t.Topic) {
-		return fmt.Sprintf("A topic's name must fit %s.", c.Names)
+		return fmt.Sprintf("A topic's name must match %s.", c.Names)
 	}
 	rule := ruleForCount("partitions", partitions, int64(c.MinPartitions), int64(c.MaxPartitions))
 	if rule != "" {

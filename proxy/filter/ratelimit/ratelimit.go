@@ -48,7 +48,7 @@ type bucket struct {
 // New returns a filter; now defaults to time.Now.
 func New(c Config, now func() time.Time) (*Filter, error) {
 	if c.Requests < 0 || c.Bytes < 0 || c.Burst < 0 || c.Requests == 0 && c.Bytes == 0 {
-		return nil, errors.New("set requests-per-second or bytes-per-second, and no negative values")
+		return nil, errors.New("set requests-per-second or bytes-per-second; neither may be negative")
 	}
 	limited, err := filter.NewClients(c.Users, c.ExceptUsers, c.Clients)
 	if err != nil {

@@ -53,11 +53,11 @@ func New(c Config) (*Filter, error) {
 	}
 	for _, u := range c.Registry {
 		if _, err := weburl.Parse(u); err != nil {
-			return nil, fmt.Errorf("invalid URL of the registry: %w", err)
+			return nil, fmt.Errorf("invalid registry URL: %w", err)
 		}
 	}
 	if len(c.Topics) == 0 {
-		return nil, errors.New(`no topics are configured: "*" stands for all`)
+		return nil, errors.New(`no topics are configured: use "*" for all`)
 	}
 	for _, p := range c.Topics {
 		if err := filter.CheckPattern(p); err != nil {

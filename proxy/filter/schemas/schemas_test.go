@@ -82,7 +82,7 @@ func TestRefusals(t *testing.T) {
 	if len(resp.Topics) != 3 || len(resp.Topics[0].Partitions) != 3 || resp.Topics[2].Topic != "shop2" {
 		t.Fatalf("the client gets %+v", resp.Topics)
 	}
-	for i, want := range []string{"", "does not begin with a schema id", "the schema id 2, which no subject"} {
+	for i, want := range []string{"", "does not begin with a schema id", "the schema id 2, which is not registered under any subject"} {
 		p := resp.Topics[0].Partitions[i]
 		if p.Partition != int32(i) || want != "" && (p.ErrorCode != int16(protocol.InvalidRecord) ||
 			!strings.Contains(*p.ErrorMessage, want) || !strings.Contains(*p.ErrorRecords[0].ErrorMessage, want)) {
@@ -144,7 +144,7 @@ func TestNoAnswer(t *testing.T) {
 		t.Fatal(resp, err)
 	}
 	p := resp.(*kmsg.ProduceResponse).Topics[0].Partitions[0]
-	if protocol.Code(p.ErrorCode) != protocol.NotEnoughReplicas || !strings.Contains(*p.ErrorMessage, "answers with status 401") || !flushed {
+	if protocol.Code(p.ErrorCode) != protocol.NotEnoughReplicas || !strings.Contains(*p.ErrorMessage, "responded with status 401") || !flushed {
 		t.Errorf("%+v, flushed: %t", p, flushed)
 	}
 }

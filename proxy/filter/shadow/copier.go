@@ -255,6 +255,6 @@ func (c *copier) close(patience time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.waiting > 0 {
-		c.log.Warn("the filter shadow ends before the second cluster has all records", "batches", c.waiting)
+		c.log.Warn("the shadow filter is stopping before the second cluster has all records", "batches", c.waiting)
 	}
 }

@@ -22,10 +22,10 @@ var outcomeNames = [outcomes]string{"copied", "too-slow", "missing", "refused", 
 
 // whyDropped has a sentence for the log about each reason to drop records.
 var whyDropped = [outcomes]string{
-	tooSlow: "records are not copied, because the second cluster does not take them fast enough",
+	tooSlow: "records are not copied, because the second cluster cannot keep up",
 	missing: "records are not copied, because the second cluster does not have the partition",
-	refused: "records are not copied, because the second cluster refuses them",
-	unended: "records are not copied, because the end of their transaction did not pass this proxy",
+	refused: "records are not copied, because the second cluster rejects them",
+	unended: "records are not copied, because their transaction did not end through this proxy",
 }
 
 // dropRecords counts records that are not copied, and logs the reason once. The caller holds c.mu.
@@ -45,7 +45,7 @@ func (c *copier) dropRecords(why outcome, topic string, n int64, args ...any) {
 // noteFailure notes that a broker of the second cluster does not work.
 func (c *copier) noteFailure(addr string, err error) {
 	c.trouble = err.Error()
-	c.warnOnce("unreachable", "the second cluster does not answer", "broker", addr, "error", c.trouble)
+	c.warnOnce("unreachable", "the second cluster does not respond", "broker", addr, "error", c.trouble)
 }
 
 // quietTime is how long a reason must not have occurred before it is logged again.
@@ -77,12 +77,12 @@ func (f *Filter) Metrics(add func(filter.Metric)) {
 	defer c.mu.Unlock()
 	for i, n := range c.tally {
 		add(filter.Metric{
-			Name: "shadow_records_total", Help: "Records for the second cluster, by what has become of them.",
+			Name: "shadow_records_total", Help: "Records for the second cluster, by outcome.",
 			Label: "outcome", LabelValue: outcomeNames[i], Value: float64(n),
 		})
 	}
 	add(filter.Metric{
-		Name: "shadow_buffered_bytes", Help: "Memory of records that wait for the second cluster.",
+		Name: "shadow_buffered_bytes", Help: "Memory used by records queued for the second cluster.",
 		Value: float64(c.used), IsGauge: true,
 	})
 }

@@ -44,7 +44,7 @@ type Filter struct {
 // New returns a filter. It does not connect to the second cluster before there are records to copy.
 func New(c Config, log *slog.Logger) (*Filter, error) {
 	if len(c.Topics) == 0 {
-		return nil, errors.New(`no topics are configured: "*" stands for all`)
+		return nil, errors.New(`no topics are configured: use "*" for all`)
 	}
 	for _, p := range c.Topics {
 		if err := filter.CheckPattern(p); err != nil {
@@ -55,7 +55,7 @@ func New(c Config, log *slog.Logger) (*Filter, error) {
 	isOneTopic := len(c.Topics) == 1 && !strings.ContainsAny(c.Topics[0], `*?[\`)
 	switch {
 	case !strings.Contains(name, "*") && !isOneTopic:
-		return nil, fmt.Errorf("name: all topics would become %q: let * stand for the name of a topic", name)
+		return nil, fmt.Errorf("name: all topics would become %q: use * as a placeholder for the topic name", name)
 	case c.Buffer < 0:
 		return nil, fmt.Errorf("buffer: %d is negative", c.Buffer)
 	case len(c.Upstream) == 0:

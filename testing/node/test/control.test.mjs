@@ -141,7 +141,7 @@ test("a fault that never fires", async (t) => {
     await assert.rejects(end, never);
     assert.equal(await fault.hits(), 0);
   }
-  await assert.rejects(own.brokers(), /does not answer/);
+  await assert.rejects(own.brokers(), /does not respond/);
 });
 
 test("a fault that nobody removes fails the process", () => {
