@@ -13,8 +13,9 @@ import (
 	compat "weir-compat"
 )
 
-// runnable finds examples: settings, followed by commands.
-var runnable = regexp.MustCompile("```yaml\n((?:[^`].*\n)*)```\n\n```console\n((?:[^`].*\n)*)```")
+// runnable finds examples: a filter or a complete configuration file, followed by commands. Text
+// may come between them.
+var runnable = regexp.MustCompile("```yaml\n((?:[^`].*\n)*)```\n(?:\n|[^`#\n].*\n)+```console\n((?:[^`].*\n)*)```")
 
 // The test runs the examples on the page of each filter: it starts a proxy with the settings, and
 // the commands must print what the page shows. A line with three dots stands for any number of
@@ -58,6 +59,9 @@ func runPage(t *testing.T, settings, session string) {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "proxy.yaml")
 	config := "clusters:\n- upstream: ['" + b.Addr + "']\n  listen: 127.0.0.1:0\n  filters:\n  " + strings.ReplaceAll(settings, "\n", "\n  ")
+	if strings.HasPrefix(settings, "clusters:") {
+		config = strings.NewReplacer("localhost:9092", "'"+b.Addr+"'", "localhost:19092", "127.0.0.1:0").Replace(settings)
+	}
 	config = strings.ReplaceAll(config, "file: ", "file: "+dir+"/")
 	second := ""
 	if strings.Contains(config, "kafka-new:9092") {
@@ -81,7 +85,8 @@ func runPage(t *testing.T, settings, session string) {
 			t.Fatal(err)
 		}
 	}
-	addrs := strings.NewReplacer("kafka:9092", b.Addr, "kafka-new:9092", second, "proxy:19092", address)
+	addrs := strings.NewReplacer("kafka:9092", b.Addr, "kafka-new:9092", second, "proxy:19092", address,
+		"localhost:9092", b.Addr, "localhost:19092", address)
 	for _, step := range strings.Split("\n"+session, "\n$ ")[1:] {
 		line, want, _ := strings.Cut(strings.TrimRight(step, "\n"), "\n")
 		cmd := exec.Command("timeout", "60", "sh", "-c", addrs.Replace(line))

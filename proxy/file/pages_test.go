@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// The page of each filter says where the lines of its example go, and shows the files that they
-// name.
+// The page of each filter starts with a complete configuration file, or says where the lines of its
+// example go. It explains the files that they name.
 func TestFilterPages(t *testing.T) {
 	pages, err := filepath.Glob("../../docs/filters/*.md")
 	if err != nil || len(pages) != len(filterFactories) {
@@ -20,11 +20,12 @@ func TestFilterPages(t *testing.T) {
 			t.Fatal(err)
 		}
 		before, example, _ := strings.Cut(string(text), "```yaml")
-		if !strings.Contains(before, "below `filters` of a cluster") {
+		complete := strings.HasPrefix(example, "\nclusters:")
+		if !complete && !strings.Contains(before, "below `filters` of a cluster") {
 			t.Errorf("%s does not say where the lines of its example go", page)
 		}
 		for _, file := range []string{"keys.txt", "alice.conf"} {
-			if strings.Contains(example, file) && !strings.Contains(example, "`"+file+"`") {
+			if strings.Contains(example, file) && !strings.Contains(string(text), "`"+file+"`") {
 				t.Errorf("%s does not show the file %s", page, file)
 			}
 		}
