@@ -35,7 +35,7 @@ func TestBrokerAddressPatterns(t *testing.T) {
 		`invalid address "kafka"`:     {Advertised: "kafka", ConnectTo: "b:1"},
 		`invalid address "b"`:         {Advertised: "a:1", ConnectTo: "b"},
 		"more than one *":             {Advertised: "*.*:1", ConnectTo: "b:1"},
-		`"a:1" contains no *`:              {Advertised: "a:1", ConnectTo: "*:1"},
+		`"a:1" contains no *`:         {Advertised: "a:1", ConnectTo: "*:1"},
 		"server-name needs upstream-": {Advertised: "a:1", ConnectTo: "b:1", ServerName: "c"},
 	} {
 		v.BrokerAddresses = []BrokerAddress{b}
