@@ -31,8 +31,8 @@ func newACLFlags() *aclFlags {
 	f.token = o.Value("delegation-token", "delegation-token",
 		"The delegation token that the ACLs are for. '*' means all tokens.")
 	f.pattern = o.Value("resource-pattern-type", "",
-		"Whether the names of the resources are whole names (literal) or beginnings (prefixed). "+
-			"With --list and --remove, 'any' finds both, and 'match' finds all that apply to a name.").
+		"Whether the names of the resources are whole names (literal) or prefixes (prefixed). With --list and "+
+			"--remove, 'any' finds both, and 'match' finds all that apply to a name.").
 		Among("ANY|MATCH|LITERAL|PREFIXED", "ANY", "MATCH", "LITERAL", "PREFIXED").Default("LITERAL")
 	f.add = o.Flag("add", "Add ACLs.")
 	f.remove = o.Flag("remove", "Remove ACLs.")

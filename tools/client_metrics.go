@@ -33,7 +33,7 @@ func newMetricsFlags() *metricsFlags {
 		"A properties file for the admin client.")
 	f.alter = o.Flag("alter", "Create or change a subscription to the metrics of clients.")
 	f.delete = o.Flag("delete", "Delete a subscription.")
-	f.describe = o.Flag("describe", "Show the settings of subscriptions.")
+	f.describe = o.Flag("describe", "Show the configs of subscriptions.")
 	f.list = o.Flag("list", "List the subscriptions.")
 	f.name = o.Value("name", "name", "The name of the subscription.")
 	f.generate = o.Flag("generate-name", "Use a new UUID as the name.")

@@ -43,7 +43,7 @@ func runCluster(ctx context.Context, args []string, s Streams) int {
 		(*clusterTool).unregisterController)
 	unregister.id = c.Option("--id", "-i").Integer().Required().Help("The id of the controller.")
 	c, list := add("list-endpoints", "List the addresses of the nodes.", (*clusterTool).listEndpoints)
-	list.fenced = c.Option("--include-fenced-brokers").Switch().Help("Also list brokers that do not run.")
+	list.fenced = c.Option("--include-fenced-brokers").Switch().Help("Also list fenced brokers.")
 	add("api-versions", "Show which versions of Kafka's APIs the nodes support.", (*clusterTool).printVersions)
 	if code, done := p.Run(args, s.Out, s.Err); done {
 		return code

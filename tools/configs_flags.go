@@ -51,9 +51,9 @@ func newConfigFlags() *configFlags {
 	f.server = o.Value("bootstrap-server", "server to connect to", "The brokers to connect to first.")
 	f.controller = o.Value("bootstrap-controller", "controller to connect to", "The controllers to connect to first.")
 	f.config = o.Value("command-config", "command config property file", "A properties file for the admin client.")
-	f.alter = o.Flag("alter", "Change settings of an entity.")
-	f.describe = o.Flag("describe", "Show the settings of entities that were changed.")
-	f.all = o.Flag("all", "With --describe, show all settings.")
+	f.alter = o.Flag("alter", "Change the configs of an entity.")
+	f.describe = o.Flag("describe", "Show the configs that override the defaults.")
+	f.all = o.Flag("all", "With --describe, show all configs.")
 	f.kind = o.Value("entity-type", "", "The type of the entity: "+strings.Join(entityTypes, ", "))
 	f.name = o.Value("entity-name", "", "The name of the entity: topic, client id, user, broker id, IP address, "+
 		"subscription or group.")
@@ -71,10 +71,10 @@ func newConfigFlags() *configFlags {
 			}
 		}
 	}
-	f.add = o.Value("add-config", "", "The new settings: k1=v1,k2=[v1,v2],k3=v3. Brackets group values that contain "+
-		"commas."+b.String())
-	f.addFile = o.Value("add-config-file", "", "A properties file with the new settings.")
-	f.remove = o.Value("delete-config", "", "The settings to remove: k1,k2").SeparatedBy(",")
+	f.add = o.Value("add-config", "", "The new configs: k1=v1,k2=[v1,v2],k3=v3. Brackets group values that "+
+		"contain commas."+b.String())
+	f.addFile = o.Value("add-config-file", "", "A properties file with the new configs.")
+	f.remove = o.Value("delete-config", "", "The configs to remove: k1,k2").SeparatedBy(",")
 	for _, e := range []struct{ name, entity, help string }{
 		{"topic", topicEntity, "The name of a topic."}, {"client", clientEntity, "A client id."},
 		{"user", userEntity, "The name of a user."},

@@ -31,7 +31,7 @@ func TestPasswordOfTheBrokers(t *testing.T) {
 		if code != 0 {
 			t.Fatalf("%s: exit code %d\n%s", user, code, errs.String())
 		}
-		if told := strings.Contains(errs.String(), "the brokers log in to each other as the user admin"); told != (user == "admin") {
+		if told := strings.Contains(errs.String(), "the brokers authenticate to each other as user admin"); told != (user == "admin") {
 			t.Errorf("a new password for %s: the command says %q", user, errs.String())
 		}
 	}

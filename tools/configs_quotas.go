@@ -174,8 +174,8 @@ func (t *configTool) alterCredentials(ctx context.Context, added client.Properti
 		return client.Execution(err)
 	}
 	if len(passwords) > 0 && slices.Contains(t.kafka.NodeUsers(ctx), t.names[0]) {
-		fmt.Fprintf(t.Err, "Note: the brokers log in to each other as the user %s. Running brokers are not "+
-			"disturbed. Before you start a broker again, change the password in its sasl.jaas.config too.\n",
+		fmt.Fprintf(t.Err, "Note: the brokers authenticate to each other as user %s. Running brokers are not "+
+			"affected. Before you restart a broker, change the password in its sasl.jaas.config too.\n",
 			t.names[0])
 	}
 	return nil

@@ -40,30 +40,28 @@ func newConsumerFlags() *consumerFlags {
 	f.offset = o.Value("offset", "consume offset", "The first offset to read: a number, 'earliest' or 'latest'.").
 		Default("latest")
 	f.property = renamed{o.Value("command-property", "consumer_prop",
-		"A setting of the consumer in the form key=value."),
+		"A config of the consumer in the form key=value."),
 		o.Value("consumer-property", "consumer_prop", "(DEPRECATED) The old name of --command-property.")}
 	f.config = renamed{o.Value("command-config", "config file",
-		"A properties file for the consumer. --command-property wins over it."),
+		"A properties file for the consumer. --command-property takes precedence over it."),
 		o.Value("consumer.config", "config file", "(DEPRECATED) The old name of --command-config.")}
 	f.formatter = o.Value("formatter", "class", "The class name of the formatter of records.").Default(defaultFormatter)
 	f.formatterProperty = renamed{o.Value("formatter-property", "prop",
-		"A setting of the formatter in the form key=value. The default "+
-			"formatter has:\n print.timestamp=true|false\n print.key=true|false\n print.offset=true|false\n"+
-			" print.epoch=true|false\n"+
-			" print.partition=true|false\n print.headers=true|false\n print.value=true|false\n"+
-			" key.separator=<key.separator>\n"+
-			" line.separator=<line.separator>\n headers.separator=<headers.separator>\n null.literal=<null.literal>\n"+
-			" key.deserializer=<key.deserializer>\n value.deserializer=<value.deserializer>\n"+
-			" headers.deserializer=<headers.deserializer>"),
+		"A config of the formatter in the form key=value. The default formatter has:\n print.timestamp=true|false\n "+
+			"print.key=true|false\n print.offset=true|false\n print.epoch=true|false\n print.partition=true|false\n "+
+			"print.headers=true|false\n print.value=true|false\n key.separator=<key.separator>\n "+
+			"line.separator=<line.separator>\n headers.separator=<headers.separator>\n null.literal=<null.literal>\n "+
+			"key.deserializer=<key.deserializer>\n value.deserializer=<value.deserializer>\n "+
+			"headers.deserializer=<headers.deserializer>"),
 		o.Value("property", "prop", "(DEPRECATED) The old name of --formatter-property.")}
 	f.formatterConfig = o.Value("formatter-config", "config file",
-		"A properties file for the formatter. --formatter-property wins over it.")
-	f.fromBeginning = o.Flag("from-beginning", "Without a committed offset, start with the first record instead of "+
-		"the next one.")
+		"A properties file for the formatter. --formatter-property takes precedence over it.")
+	f.fromBeginning = o.Flag("from-beginning", "Without a committed offset, start at the earliest offset instead "+
+		"of the latest.")
 	f.maxMessages = o.Value("max-messages", "num_messages",
-		"End after this number of records. Without it, reading never ends.").Integer()
-	f.timeout = o.Value("timeout-ms", "timeout_ms", "End when no record has come for this time.").Long()
-	f.skipErrors = o.Flag("skip-message-on-error", "Skip a record that cannot be printed, instead of ending.")
+		"Exit after this number of records. By default, there is no limit.").Integer()
+	f.timeout = o.Value("timeout-ms", "timeout_ms", "Exit when no record has arrived for this time.").Long()
+	f.skipErrors = o.Flag("skip-message-on-error", "Skip a record that cannot be printed, instead of exiting.")
 	f.server = o.Value("bootstrap-server", "server to connect to", "REQUIRED: The brokers to connect to first.")
 	f.keyDeserializer = o.Value("key-deserializer", "deserializer for keys",
 		"The class name of the deserializer of keys.")

@@ -43,12 +43,12 @@ func newProducerFlags() *producerFlags {
 	f.linger = o.Value("timeout", "timeout_ms", "How long a record may wait for others in milliseconds (linger.ms).").
 		Long().Default("1000")
 	f.acks = o.Value("request-required-acks", "request required acks",
-		"How many replicas have to have a record (acks).").Default("-1")
+		"The acknowledgements that a record requires (acks).").Default("-1")
 	f.requestTimeout = o.Value("request-timeout-ms", "request timeout ms",
-		"How long the producer waits for an answer (request.timeout.ms).").
+		"How long the producer waits for a response (request.timeout.ms).").
 		Integer().Default("1500")
 	expiry := o.Value("metadata-expiry-ms", "metadata expiration interval",
-		"When to ask for the leaders again (metadata.max.age.ms).").
+		"How often metadata is refreshed (metadata.max.age.ms).").
 		Long().Default("300000")
 	f.maxBlock = o.Value("max-block-ms", "max block on send", "How long to wait for the topic (max.block.ms).").Long().
 		Default("60000")
@@ -62,22 +62,19 @@ func newProducerFlags() *producerFlags {
 		"The class name of the reader. By default each line is a record.").Default(lineReaderClass)
 	buffer := o.Value("socket-buffer-size", "size", "The size of the send buffer (send.buffer.bytes).").Integer().
 		Default("102400")
-	const about = "A setting of the reader in the form key=value. The default reader has:\n parse.key=false\n" +
-		" parse.headers=false\n" +
-		" ignore.error=false\n key.separator=\\t\n headers.delimiter=\\t\n headers.separator=,\n" +
-		" headers.key.separator=:\n" +
-		" null.marker=   A key, value or header that equals it becomes null\n" +
-		"With parse.headers and parse.key a line is:\n" +
-		"  \"h1:v1,h2:v2...\\tkey\\tvalue\""
+	const about = "A config of the reader in the form key=value. The default reader has:\n parse.key=false\n " +
+		"parse.headers=false\n ignore.error=false\n key.separator=\\t\n headers.delimiter=\\t\n " +
+		"headers.separator=,\n headers.key.separator=:\n null.marker=   A key, value or header that equals it " +
+		"becomes null\nWith parse.headers and parse.key a line is:\n  \"h1:v1,h2:v2...\\tkey\\tvalue\""
 	f.readerProperty = renamed{o.Value("reader-property", "prop", about),
 		o.Value("property", "prop", "(DEPRECATED) The old name of --reader-property.")}
 	f.readerConfig = o.Value("reader-config", "config file",
-		"A properties file for the reader. --reader-property wins over it.")
+		"A properties file for the reader. --reader-property takes precedence over it.")
 	f.property = renamed{o.Value("command-property", "producer_prop",
-		"A setting of the producer in the form key=value."),
+		"A config of the producer in the form key=value."),
 		o.Value("producer-property", "producer_prop", "(DEPRECATED) The old name of --command-property.")}
 	f.config = renamed{o.Value("command-config", "config file",
-		"A properties file for the producer. --command-property wins over it."),
+		"A properties file for the producer. --command-property takes precedence over it."),
 		o.Value("producer.config", "config file", "(DEPRECATED) The old name of --command-config.")}
 	f.merged = map[string]*flags.Option{
 		"linger.ms": f.linger, "acks": f.acks, "request.timeout.ms": f.requestTimeout, "retries": f.retries,

@@ -21,24 +21,24 @@ func newShareConsumerFlags() *shareConsumerFlags {
 	f := &shareConsumerFlags{consumerFlags: c}
 	c.topic = o.Value("topic", "topic", "The topic to read.")
 	c.property = renamed{o.Value("command-property", "consumer_prop",
-		"A setting of the consumer in the form key=value."),
+		"A config of the consumer in the form key=value."),
 		o.Value("consumer-property", "consumer_prop", "(DEPRECATED) The old name of --command-property.")}
 	c.config = renamed{o.Value("command-config", "config file",
-		"A properties file for the consumer. --command-property wins over it."),
+		"A properties file for the consumer. --command-property takes precedence over it."),
 		o.Value("consumer-config", "config file", "(DEPRECATED) The old name of --command-config.")}
 	c.formatter = o.Value("formatter", "class", "The class name of the formatter of records.").Default(defaultFormatter)
 	c.formatterProperty = renamed{o.Value("formatter-property", "prop",
-		"A setting of the formatter in the form key=value, such as "+
-			"print.key=true. kafka-console-consumer --help lists them."),
+		"A config of the formatter in the form key=value, such as print.key=true. kafka-console-consumer "+
+			"--help lists them."),
 		o.Value("property", "prop", "(DEPRECATED) The old name of --formatter-property.")}
 	c.formatterConfig = o.Value("formatter-config", "config file",
-		"A properties file for the formatter. --formatter-property wins over it.")
+		"A properties file for the formatter. --formatter-property takes precedence over it.")
 	c.maxMessages = o.Value("max-messages", "num_messages",
-		"End after this number of records. Without it, reading never ends.").Integer()
-	c.timeout = o.Value("timeout-ms", "timeout_ms", "End when no record has come for this time.").Integer()
+		"Exit after this number of records. By default, there is no limit.").Integer()
+	c.timeout = o.Value("timeout-ms", "timeout_ms", "Exit when no record has arrived for this time.").Integer()
 	f.reject = o.Flag("reject", "Reject the records: the group does not deliver them again.")
 	f.release = o.Flag("release", "Release the records: the group delivers them again.")
-	c.skipErrors = o.Flag("reject-message-on-error", "Reject a record that cannot be printed, instead of ending.")
+	c.skipErrors = o.Flag("reject-message-on-error", "Reject a record that cannot be printed, instead of exiting.")
 	c.server = o.Value("bootstrap-server", "server to connect to", "REQUIRED: The brokers to connect to first.")
 	c.keyDeserializer = o.Value("key-deserializer", "deserializer for keys",
 		"The class name of the deserializer of keys.")

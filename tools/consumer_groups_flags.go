@@ -27,7 +27,7 @@ func newGroupFlags() *groupFlags {
 		"these partitions.")
 	f.allTopics = o.Flag("all-topics", "All topics.")
 	f.list = o.Flag("list", "List the consumer groups.")
-	f.describe = o.Flag("describe", "Show the offsets of groups, and how far they lag behind.")
+	f.describe = o.Flag("describe", "Show the offsets and the lag of groups.")
 	f.allGroups = o.Flag("all-groups", "All consumer groups.")
 	f.delete = o.Flag("delete", "Delete groups with their offsets.")
 	f.timeout = o.Value("timeout", "timeout (ms)", "How long to wait, for example for a group that is rebalancing.").
@@ -48,8 +48,8 @@ func newGroupFlags() *groupFlags {
 	f.fromFile = o.Value("from-file", "path to CSV file", "Reset to the offsets in a CSV file.")
 	f.toDatetime = o.Value("to-datetime", "datetime", "Reset to a time. Format: 'YYYY-MM-DDThh:mm:ss.sss'")
 	f.byDuration = o.Value("by-duration", "duration", "Reset to a time before now. Format: 'PnDTnHnMnS'")
-	f.toEarliest = o.Flag("to-earliest", "Reset to the first offset.")
-	f.toLatest = o.Flag("to-latest", "Reset to the end.")
+	f.toEarliest = o.Flag("to-earliest", "Reset to the earliest offset.")
+	f.toLatest = o.Flag("to-latest", "Reset to the latest offset.")
 	f.toCurrent = o.Flag("to-current", "Reset to the committed offset.")
 	f.shiftBy = o.Value("shift-by", "number-of-offsets", "Move the committed offset by 'n', which can be negative.").
 		Long()

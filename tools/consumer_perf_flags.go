@@ -28,7 +28,7 @@ type consumerPerfFlags struct {
 func newConsumerPerfFlags() *consumerPerfFlags {
 	f := commonPerfFlags("perf-consumer-" + strconv.Itoa(rand.IntN(100000)))
 	f.include = f.Value("include", "Java regex (String)", "The topics to read, as a regular expression.")
-	f.latest = f.Flag("from-latest", "Without a committed offset, start with the next record instead of the first one.")
+	f.latest = f.Flag("from-latest", "Without a committed offset, start at the latest offset instead of the earliest.")
 	return f
 }
 
@@ -41,14 +41,15 @@ func commonPerfFlags(group string) *consumerPerfFlags {
 	f.group = o.Value("group", "gid", "The group of the consumer.").Default(group)
 	f.fetchSize = o.Value("fetch-size", "size", "The most bytes that a request reads from a partition.").Integer().
 		Default("1048576")
-	f.pairs = o.Value("command-property", "prop1=val1", "A setting of the consumer. It wins over --command-config.")
+	f.pairs = o.Value("command-property", "prop1=val1", "A config of the consumer. It takes precedence over "+
+		"--command-config.")
 	f.buffer = o.Value("socket-buffer-size", "size",
 		"Accepted for scripts. The operating system chooses the size of its buffers.").Integer().Default("2097152")
 	f.config.old = o.Value("consumer.config", "config file", "(DEPRECATED) The old name of --command-config.")
 	f.config.now = o.Value("command-config", "config file", "A properties file for the consumer.")
 	f.metrics = o.Flag("print-metrics", "Print metrics at the end.")
 	f.detailed = o.Flag("show-detailed-stats", "Print a line for each --reporting-interval.")
-	f.timeout = o.Value("timeout", "milliseconds", "End when no record has come for this time.").Long().Optional().
+	f.timeout = o.Value("timeout", "milliseconds", "Exit when no record has arrived for this time.").Long().Optional().
 		Default("10000")
 	f.records.old = o.Value("messages", "count", "(DEPRECATED) The old name of --num-records.").Long()
 	f.records.now = o.Value("num-records", "count", "REQUIRED: The number of records to read.").Long()

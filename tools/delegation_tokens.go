@@ -25,12 +25,11 @@ func newTokenFlags() *tokenFlags {
 	o := flags.NewOptions(false)
 	f := &tokenFlags{Options: o}
 	f.cluster.server = o.Value("bootstrap-server", "", "REQUIRED: The brokers to connect to first.")
-	f.cluster.config = o.Value("command-config", "", "REQUIRED: A properties file for the admin client. Tokens need a "+
-		"connection that is "+
-		"encrypted or logged in.")
+	f.cluster.config = o.Value("command-config", "", "REQUIRED: A properties file for the admin client. Tokens need "+
+		"a connection that is encrypted or authenticated.")
 	f.create = o.Flag("create", "Create a token. --renewer-principal says which others may renew it.")
 	f.renew = o.Flag("renew", "Renew a token for --renew-time-period.")
-	f.expire = o.Flag("expire", "End a token after --expiry-time-period.")
+	f.expire = o.Flag("expire", "Expire a token after --expiry-time-period.")
 	f.describe = o.Flag("describe", "Show the tokens of --owner-principal.")
 	f.owners = o.Value("owner-principal", "", "The owner, as type:name.").Optional()
 	f.renewers = o.Value("renewer-principal", "", "A principal that may renew the token, as type:name.").Optional()
@@ -38,7 +37,7 @@ func newTokenFlags() *tokenFlags {
 		"How many milliseconds the token can live. -1 means delegation.token.max.lifetime.ms.").Long().Optional()
 	f.renewPeriod = o.Value("renew-time-period", "",
 		"How many milliseconds the token is renewed for. -1 means delegation.token.expiry.time.ms.").Long().Optional()
-	f.expiryPeriod = o.Value("expiry-time-period", "", "After how many milliseconds the token ends. -1 means now.").
+	f.expiryPeriod = o.Value("expiry-time-period", "", "After how many milliseconds the token expires. -1 means now.").
 		Long().Optional()
 	f.hmac = o.Value("hmac", "", "The HMAC of the token.").Optional()
 	return f

@@ -39,8 +39,8 @@ func newDumpTool(s Streams) *dumpTool {
 	t.verify = o.Flag("verify-index-only", "Check an index, but do not print it.")
 	t.sanity = o.Flag("index-sanity-check", "Only check that an index is readable.")
 	t.files = o.Value("files", "file1, file2, ...",
-		"REQUIRED: The files to print: data files of Weir (PARTITION/wal/NNN), their indexes (.idx) and lists "+
-			"of aborted transactions (.aborted), segments of Kafka (.log), or the directory of a partition.")
+		"REQUIRED: The files to print: Weir's segments (PARTITION/wal/NNN), their indexes (.idx) and lists of "+
+			"aborted transactions (.aborted), Kafka's segments (.log), or the directory of a partition.")
 	t.maxSize = o.Value("max-message-size", "size", "Accepted for scripts. Batches of any size are read.").Integer().
 		Default("5242880")
 	t.maxLen = o.Value("max-bytes", "size", "Read this much of a file at most.").Integer().Default("2147483647")
@@ -53,7 +53,7 @@ func newDumpTool(s Streams) *dumpTool {
 	t.txns = o.Flag("transaction-log-decoder", "The records are those of the topic __transaction_state.")
 	t.shares = o.Flag("share-group-state-decoder", "The records are those of the topic __share_group_state.")
 	for _, name := range []string{"cluster-metadata-decoder", "remote-log-metadata-decoder"} {
-		t.foreign = append(t.foreign, o.Flag(name, "Refused: Weir has no such records."))
+		t.foreign = append(t.foreign, o.Flag(name, "Not supported: Weir has no such records."))
 	}
 	t.bare = o.Flag("skip-record-metadata", "Print keys and values without offsets and sizes. Control records are "+
 		"left out.")
@@ -85,7 +85,7 @@ func runDumpLog(ctx context.Context, args []string, s Streams) int {
 	}
 	for _, d := range t.foreign {
 		if d.Given() {
-			return s.ended(fmt.Errorf("%s: the files of Weir have no such records", dashed(d)))
+			return s.ended(fmt.Errorf("%s: Weir's segments have no such records", dashed(d)))
 		}
 	}
 	for name := range strings.SplitSeq(t.files.Text(), ",") {
@@ -155,7 +155,7 @@ func dataFiles(dir string) ([]string, error) {
 			return all, nil
 		}
 	}
-	return nil, fmt.Errorf("%s is not the directory of a partition: it has no data files", dir)
+	return nil, fmt.Errorf("%s is not a partition directory: it has no segments", dir)
 }
 
 func (t *dumpTool) dumpBatches(ctx context.Context, name string, entries bool) error {

@@ -54,7 +54,7 @@ func newFeaturesTool(s Streams) *featuresTool {
 			f.features = c.Option("--feature").Append().Help("The feature to disable.")
 		}
 		if name != "upgrade" {
-			f.unsafe = c.Option("--unsafe").Switch().Help("Do it even if metadata is lost for good.")
+			f.unsafe = c.Option("--unsafe").Switch().Help("Do it even if metadata is permanently lost.")
 		}
 		f.dryRun = c.Option("--dry-run").Switch().Help("Check the change, but do not make it.")
 		return f

@@ -27,17 +27,17 @@ type quorumTool struct {
 }
 
 func newQuorumTool(s Streams) *quorumTool {
-	p := flags.NewParser("kafka-metadata-quorum", "This tool shows and changes the quorum of the metadata.").
+	p := flags.NewParser("kafka-metadata-quorum", "This tool shows and changes the metadata quorum.").
 		ShowDefaults()
 	t := &quorumTool{Streams: s, parser: p, target: newTarget(p, true)}
 	d := p.Command("describe", "Show the quorum.")
 	t.status = d.Option("--status").Switch().Help("Show a summary.")
-	t.replication = d.Option("--replication").Switch().Help("Show how far each node is.")
+	t.replication = d.Option("--replication").Switch().Help("Show each node's replication progress and lag.")
 	t.human = d.Option("--human-readable").Switch().Help("With --replication: show how long ago things were.")
 	const dry = "Print what would be done, but do not do it."
 	t.addDry = p.Command("add-controller", "Make the controller of --command-config a voter.").Option("--dry-run").
 		Switch().Help(dry)
-	r := p.Command("remove-controller", "Take the vote from a controller.")
+	r := p.Command("remove-controller", "Remove a controller from the voters.")
 	t.id = r.Option("--controller-id", "-i").Integer().Required().Help("The id of the controller.")
 	t.directory = r.Option("--controller-directory-id", "-d").Required().Help("The id of its metadata directory.")
 	t.removeDry = r.Option("--dry-run").Switch().Help(dry)

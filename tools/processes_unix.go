@@ -29,7 +29,7 @@ func processes() ([]process, error) {
 	}
 	text, err := exec.Command("ps", "-A", "-o", "pid=,args=").Output()
 	if err != nil {
-		return nil, fmt.Errorf("the processes of this machine cannot be listed: %w", err)
+		return nil, fmt.Errorf("cannot list the processes of this machine: %w", err)
 	}
 	for line := range strings.Lines(string(text)) {
 		f := strings.Fields(line)

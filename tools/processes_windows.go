@@ -13,7 +13,7 @@ import (
 func processes() ([]process, error) {
 	snapshot, err := windows.CreateToolhelp32Snapshot(windows.TH32CS_SNAPPROCESS, 0)
 	if err != nil {
-		return nil, fmt.Errorf("the processes of this machine cannot be listed: %w", err)
+		return nil, fmt.Errorf("cannot list the processes of this machine: %w", err)
 	}
 	defer windows.CloseHandle(snapshot)
 	var all []process

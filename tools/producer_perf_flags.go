@@ -45,11 +45,12 @@ func newProducerPerfFlags() *producerPerfFlags {
 	f.delimiter = p.Option("--payload-delimiter").Default("\\n").Named("PAYLOAD-DELIMITER").
 		Help("What separates the records in --payload-file.")
 	f.throughput = p.Option("--throughput").Double().Required().Named("THROUGHPUT").
-		Help("Send about this number of records a second. -1 means as many as possible.")
+		Help("Send about this number of records per second. -1 means as many as possible.")
 	f.oldPairs = p.Option("--producer-props").Many().Named("PROP-NAME=PROP-VALUE").
 		Help("(DEPRECATED) The same as --command-property.")
 	f.pairs = p.Option("--command-property").Many().Named("PROP-NAME=PROP-VALUE").
-		Help("Settings of the producer, such as linger.ms=10 batch.size=32768. They win over --command-config.")
+		Help("Configs of the producer, such as linger.ms=10 batch.size=32768. They take precedence over " +
+			"--command-config.")
 	f.oldConfig = p.Option("--producer.config").Named("CONFIG-FILE").Help("(DEPRECATED) The same as --command-config.")
 	f.config = p.Option("--command-config").Named("CONFIG-FILE").Help("A properties file for the producer.")
 	f.metrics = p.Option("--print-metrics").Switch().Help("Print metrics at the end.")
@@ -207,7 +208,7 @@ func (f *producerPerfFlags) connect(ctx context.Context, s Streams) (*client.Cli
 	// A producer without a broker would wait for the delivery timeout of each record.
 	if _, err := c.Brokers(ctx); err != nil {
 		c.Close()
-		return nil, fmt.Errorf("no broker answers: %w", err)
+		return nil, fmt.Errorf("cannot connect to any broker: %w", err)
 	}
 	limits.readTopicLimits(ctx, c, f.topic.Text())
 	limits.setBatch(min(int64(limits.batch.Load()), max(int64(size), f.largest())))

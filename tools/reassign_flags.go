@@ -41,18 +41,16 @@ func newReassignFlags() *reassignFlags {
 	f.controller = o.Value("bootstrap-controller", "bootstrap controller to connect to",
 		"The controllers to connect to first, for --cancel and --list.").Optional()
 	f.noRacks = o.Flag("disable-rack-aware", "With --generate, ignore the racks of the brokers.")
-	f.throttle = o.Value("throttle", "throttle", "How many bytes a second the brokers may move between them. With "+
-		"--additional, it changes "+
-		"the throttle of a reassignment that runs.").Long().Default("-1")
+	f.throttle = o.Value("throttle", "throttle", "The replication throttle between brokers, in bytes per second. "+
+		"With --additional, it changes the throttle of a running reassignment.").Long().Default("-1")
 	f.dirThrottle = o.Value("replica-alter-log-dirs-throttle", "replicaAlterLogDirsThrottle",
-		"How many bytes a second a broker may move between its log "+
-			"directories.").Long().Default("-1")
+		"The throttle for moves between a broker's log directories, in bytes per second.").Long().Default("-1")
 	f.timeout = o.Value("timeout", "timeout", "How many milliseconds to wait until replicas begin to move between "+
 		"log directories.").Long().Default("10000")
-	f.additional = o.Flag("additional", "Start the reassignment although others run.")
+	f.additional = o.Flag("additional", "Start the reassignment even if others are in progress.")
 	f.preserveThrottles = o.Flag("preserve-throttles", "Leave the throttles of brokers and topics as they are.")
 	f.fixedReplicas = o.Flag("disallow-replication-factor-change",
-		"Refuse a reassignment that changes how many replicas a partition has.")
+		"Reject a reassignment that changes a partition's replication factor.")
 	return f
 }
 

@@ -27,7 +27,7 @@ func runServerStart(_ context.Context, args []string, s Streams) int {
 		return 1
 	}
 	o := flags.NewOptions(false)
-	override := o.Value("override", "property=value", "A setting that replaces the one in the file. Can be repeated.")
+	override := o.Value("override", "property=value", "A config that replaces the one in the file. Can be repeated.")
 	file := ""
 	if !strings.HasPrefix(args[0], "--") {
 		file, args = args[0], args[1:]

@@ -165,7 +165,7 @@ func (p process) settings() (client.Properties, error) {
 	}
 	settings, err := client.Load(file)
 	if err != nil {
-		return nil, fmt.Errorf("its settings cannot be read: %w", err)
+		return nil, fmt.Errorf("cannot read its configuration: %w", err)
 	}
 	settings.Merge(client.ParsePairs(pairs))
 	return settings, nil

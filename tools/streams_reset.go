@@ -33,14 +33,15 @@ func newResetFlags() *resetFlags {
 		"them again from the "+
 		"beginning, or from where the other options say.").SeparatedBy(",")
 	f.intermediate = o.Value("intermediate-topics", "list",
-		"[deprecated] Topics that the application both writes and reads. It goes on at their ends.").SeparatedBy(",")
+		"[deprecated] Topics that the application both writes and reads. It resumes at their "+
+			"end offsets.").SeparatedBy(",")
 	f.internal = o.Value("internal-topics", "list",
 		"The internal topics to delete. All by default; --dry-run lists them.").SeparatedBy(",")
 	f.toOffset = o.Value("to-offset", "", "Reset to this offset.").Long()
 	f.toDatetime = o.Value("to-datetime", "", "Reset to a time. Format: 'YYYY-MM-DDThh:mm:ss.sss'")
 	f.byDuration = o.Value("by-duration", "", "Reset to a time before now. Format: 'PnDTnHnMnS'")
-	f.toEarliest = o.Flag("to-earliest", "Reset to the first offset.")
-	f.toLatest = o.Flag("to-latest", "Reset to the end.")
+	f.toEarliest = o.Flag("to-earliest", "Reset to the earliest offset.")
+	f.toLatest = o.Flag("to-latest", "Reset to the latest offset.")
 	f.fromFile = o.Value("from-file", "", "Reset to the offsets in a CSV file.")
 	f.shiftBy = o.Value("shift-by", "number-of-offsets", "Move the committed offset by 'n', which can be negative.").
 		Long()

@@ -32,27 +32,26 @@ func newTopicFlags() *topicFlags {
 	f.create = o.Flag("create", "Create a topic.")
 	f.delete = o.Flag("delete", "Delete topics.")
 	f.alter = o.Flag("alter", "Add partitions to topics."+useConfigs)
-	f.describe = o.Flag("describe", "Show the partitions and settings of topics.")
+	f.describe = o.Flag("describe", "Show the partitions and configs of topics.")
 	f.topic = o.Value("topic", "topic", "The topic. All actions but --create accept a regular expression.")
 	f.topicID = o.Value("topic-id", "topic-id", "The id of the topic to describe.")
-	f.settings = o.Value("config", "name=value", "A setting of the new topic, with --create only:\n"+settingNames()+
+	f.settings = o.Value("config", "name=value", "A config of the new topic, with --create only:\n"+settingNames()+
 		"\n"+useConfigs)
 	f.deleteConfig = o.Value("delete-config", "name", "No longer supported since Kafka 4.0.")
 	f.partitions = o.Value("partitions", "# of partitions", "How many partitions the topic gets. New topics have the "+
 		"cluster's default without it. (WARNING: with more partitions, keys move to other partitions.)").Integer()
 	f.replication = o.Value("replication-factor", "replication factor",
-		"How many replicas each partition of the new topic gets. "+
-			"The default is the cluster's.").Integer()
+		"The replication factor of the new topic. The default is the cluster's.").Integer()
 	f.assignment = o.Value("replica-assignment", "broker_id_for_part1_replica1 : broker_id_for_part1_replica2 , "+
 		"broker_id_for_part2_replica1 : broker_id_for_part2_replica2 , ...", "The brokers of each partition.")
 	f.underReplicated = o.Flag("under-replicated-partitions",
-		"With --describe, show only partitions with a replica that is not in sync.")
+		"With --describe, show only under-replicated partitions.")
 	f.unavailable = o.Flag("unavailable-partitions", "With --describe, show only partitions without a leader.")
 	f.underMinISR = o.Flag("under-min-isr-partitions",
 		"With --describe, show only partitions with fewer in-sync replicas than min.insync.replicas.")
 	f.atMinISR = o.Flag("at-min-isr-partitions",
 		"With --describe, show only partitions with exactly min.insync.replicas in-sync replicas.")
-	f.overrides = o.Flag("topics-with-overrides", "With --describe, show only topics with settings of their own.")
+	f.overrides = o.Flag("topics-with-overrides", "With --describe, show only topics with overridden configs.")
 	f.ifExists = o.Flag("if-exists", "With --alter, --delete and --describe, do nothing if the topic does not exist.")
 	f.ifNotExists = o.Flag("if-not-exists", "With --create, succeed if the topic exists already.")
 	f.excludeInternal = o.Flag("exclude-internal", "With --list and --describe, leave out internal topics.")

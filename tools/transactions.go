@@ -28,7 +28,7 @@ var txnCommands = map[string]func(*txnTool, context.Context) error{
 
 func runTransactions(ctx context.Context, args []string, s Streams) int {
 	p := flags.NewParser("kafka-transactions.sh",
-		"Shows the transactions of the cluster, and finds and ends those that hang.").FailAfterHelp()
+		"Shows the transactions of the cluster, and finds and aborts those that hang.").FailAfterHelp()
 	p.Option("-v", "--version").Prints(release + "\n").Help("Print the version.")
 	config := p.Option("--command-config").Named("FILE").Help("A properties file for the admin client.")
 	server := p.Option("--bootstrap-server").Named("host:port").Required().
@@ -71,7 +71,7 @@ func txnOptions(p *flags.Parser) map[string]map[string]*flags.Argument {
 	o = command("describe", "describe the state of an active transactional-id")
 	o("--transactional-id", "The transactional id.").Required()
 	o = command("describe-producers", "describe the states of active producers for a topic partition")
-	o("--broker-id", "Ask this broker. Without it, the leader answers.").Integer()
+	o("--broker-id", "Query this broker instead of the leader.").Integer()
 	o("--topic", "The topic.").Required()
 	o("--partition", "The partition.").Integer().Required()
 	o = command("abort", "abort a hanging transaction (requires administrative privileges)")
