@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"time"
 
@@ -102,4 +103,30 @@ func (c conversation) Challenge(answer []byte) (bool, []byte, error) {
 		return false, nil, fmt.Errorf("%w: %w", errLogin, err)
 	}
 	return done, token, nil
+}
+
+// Principal returns the principal that brokers give a client with these properties by default. It
+// returns "" if that depends on a certificate, a token or a ticket.
+func (p Properties) Principal() string {
+	if strings.EqualFold(p.text("security.protocol", "PLAINTEXT"), "PLAINTEXT") {
+		return "User:ANONYMOUS"
+	}
+	if !p.usesSASL() || !slices.Contains(secure.Mechanisms, connect.MechanismName(p.setting)) {
+		return ""
+	}
+	module, err := connect.ReadModule(p.setting)
+	if err != nil || module.Options["username"] == "" || strings.EqualFold(module.Options["tokenauth"], "true") {
+		return ""
+	}
+	return "User:" + module.Options["username"]
+}
+
+func (p Properties) usesSASL() bool {
+	return strings.HasPrefix(strings.ToUpper(p["security.protocol"]), "SASL")
+}
+
+// LacksCredentials reports whether the properties enable SASL without a JAAS login module.
+func (p Properties) LacksCredentials() bool {
+	_, err := connect.ReadModule(p.setting)
+	return p.usesSASL() && errors.Is(err, connect.ErrNoModule)
 }

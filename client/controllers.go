@@ -111,7 +111,7 @@ func (c *caller) describeCluster(ctx context.Context, fenced bool) (kmsg.Respons
 	return nil, failed
 }
 
-var errNoNode = errors.New("the node does not run")
+var errNoNode = errors.New("the node is offline")
 
 // CallNode is like CallBroker, but also works for a client that talks to controllers.
 func (c *caller) CallNode(ctx context.Context, id int32, call string, req kmsg.Request) (kmsg.Response, error) {

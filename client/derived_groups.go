@@ -21,7 +21,8 @@ import (
 func (x *deriver) groupFindings(ctx context.Context, brokers []Node) []findings.Finding {
 	allowed, err := inStep(ctx, x.Timeout, x.c.ClusterOperations)
 	if err == nil && allowed.Lacks(kmsg.ACLOperationDescribe) {
-		err = errors.New("the user lacks Describe on the cluster, and sees only the groups that it may describe")
+		err = errors.New("the user lacks Describe on the cluster, and sees only the groups that it is " +
+			"authorized to describe")
 	}
 	x.gap("groups may be hidden", err)
 	first := x.lookAtGroups(ctx, brokers, func(string) bool { return true })

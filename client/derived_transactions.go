@@ -73,14 +73,14 @@ func (x *deriver) oldTransactionsAt(ctx context.Context, id int32) (all []Transa
 	for _, d := range resp.(*kmsg.DescribeTransactionsResponse).TransactionStates {
 		switch {
 		case d.ErrorCode == kerr.TransactionalIDAuthorizationFailed.Code:
-			err = errors.New("the user may not describe all transactional ids")
+			err = errors.New("the user is not authorized to describe all transactional ids")
 		case d.TransactionalID == describe.TransactionalIDs[0]:
 		case d.ErrorCode != 0:
 			err = fmt.Errorf("transactional id %q: %w", d.TransactionalID, kerr.ErrorForCode(d.ErrorCode))
 		case d.State == "Ongoing" && d.StartTimestamp >= 0 && time.Since(time.UnixMilli(d.StartTimestamp)) >= x.Stall:
 			t := Transaction{ID: d.TransactionalID, Producer: d.ProducerID, Started: d.StartTimestamp}
 			if len(d.Topics) == 0 {
-				err = fmt.Errorf("the user may not describe the topics of the open transaction %q", t.ID)
+				err = fmt.Errorf("the user is not authorized to describe the topics of the open transaction %q", t.ID)
 			}
 			for _, topic := range d.Topics {
 				if topic.Topic != offsetsTopic && (x.Topic == "" || topic.Topic == x.Topic) {
@@ -99,7 +99,7 @@ func (x *deriver) oldTransactionsAt(ctx context.Context, id int32) (all []Transa
 
 // producers is DescribeProducers that continues after errors.
 func (x *deriver) producers(ctx context.Context, partitions []TopicPartition) map[TopicPartition][]Producer {
-	const what = "the partitions of open transactions, which need the permission Read"
+	const what = "the partitions of open transactions, which need the Read permission"
 	if partitions = x.limitPartitions(what, partitions); len(partitions) == 0 {
 		return nil
 	}

@@ -51,17 +51,17 @@ func (l *GroupLag) Sum() (sum int64) {
 func (l *GroupLag) Doubt() string {
 	var reasons []string
 	if l.Unknown > 0 {
-		reasons = append(reasons, "the end of "+plural(l.Unknown, "partition")+" is not known")
+		reasons = append(reasons, "the end offset of "+plural(l.Unknown, "partition")+" is unknown")
 	}
 	if l.Uncommitted > 0 {
 		reasons = append(reasons, "no offset is committed for "+plural(l.Uncommitted, "partition")+" with "+
 			plural(l.UncommittedRecords, "record"))
 	}
 	if len(l.Hidden) > 0 {
-		reasons = append(reasons, "the user needs the permission Describe on topic "+strings.Join(l.Hidden, ", "))
+		reasons = append(reasons, "the user lacks Describe on topic "+strings.Join(l.Hidden, ", "))
 	}
 	if l.MembersErr != nil {
-		reasons = append(reasons, "the members are not known: "+l.MembersErr.Error())
+		reasons = append(reasons, "the members are unknown: "+l.MembersErr.Error())
 	}
 	return strings.Join(reasons, "; ")
 }

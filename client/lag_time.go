@@ -73,7 +73,7 @@ func (c *Client) FindOldestUnread(ctx context.Context, l *GroupLag) (oldest time
 func (c *Client) batchReader(ctx context.Context, topic string) (*Reader, error) {
 	allowed, err := c.TopicOperations(ctx, topic)
 	if err == nil && allowed.Lacks(kmsg.ACLOperationRead) {
-		err = errors.New("the user needs the permission Read on it")
+		err = errors.New("the user lacks Read on it")
 	}
 	if err != nil {
 		return nil, err

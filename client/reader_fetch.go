@@ -66,7 +66,7 @@ const (
 )
 
 // errNoRecords means that a broker sends no records although the partition has more.
-var errNoRecords = errors.New("the broker sends no records: it cannot read them from remote storage or from the " +
+var errNoRecords = errors.New("the broker returned no records: it cannot read them from remote storage or from the " +
 	"source cluster now")
 
 // Fetch reads the first records of a span that is not empty and is within the partition's bounds.

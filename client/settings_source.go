@@ -23,10 +23,14 @@ type Source struct {
 func (s Source) Load() (Properties, error) {
 	p, err := Load(s.File)
 	if failed, ok := errors.AsType[*Exception](err); ok && strings.HasSuffix(failed.Class, "NoSuchFileException") {
-		return nil, fmt.Errorf("there is no file %s", s.File)
+		return nil, fmt.Errorf("file %s does not exist", s.File)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s cannot be read: %w", s.File, err)
+		return nil, fmt.Errorf("cannot read %s: %w", s.File, err)
+	}
+	if p["sasl.username"] != "" && p.LacksCredentials() {
+		return nil, fmt.Errorf("%s: sasl.username is a librdkafka config; set sasl.mechanism and sasl.jaas.config "+
+			"as for Kafka's Java client", s.File)
 	}
 	if s.Warnings != nil && s.Server == "" && p["bootstrap.servers"] == "" {
 		if keys := slices.DeleteFunc(slices.Sorted(maps.Keys(p)), isOtherKey); len(keys) > 0 {

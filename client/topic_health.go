@@ -4,23 +4,37 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 )
 
-// Problem describes the partitions that lack a leader or replicas in sync. It returns "" if there
-// are none.
+// Problem describes the partitions that lack a leader or replicas in sync, for the tables and the
+// JSON that scripts read. It returns "" if there are none.
 func Problem(partitions kadm.PartitionDetails) string {
-	leaderless, lagging := 0, 0
+	switch offline, underReplicated := countUnhealthy(partitions); {
+	case offline > 0:
+		return plural(offline, "partition") + " without a leader"
+	case underReplicated > 0:
+		return plural(underReplicated, "partition") + " with too few replicas in sync"
+	}
+	return ""
+}
+
+// Unhealthy is Problem in Kafka's terms, for messages and the console.
+func Unhealthy(partitions kadm.PartitionDetails) string {
+	switch offline, underReplicated := countUnhealthy(partitions); {
+	case offline > 0:
+		return plural(offline, "offline partition")
+	case underReplicated > 0:
+		return plural(underReplicated, "under-replicated partition")
+	}
+	return ""
+}
+
+func countUnhealthy(partitions kadm.PartitionDetails) (offline, underReplicated int) {
 	for _, p := range partitions {
 		switch {
 		case p.Leader < 0:
-			leaderless++
+			offline++
 		case len(p.ISR) < len(p.Replicas):
-			lagging++
+			underReplicated++
 		}
 	}
-	switch {
-	case leaderless > 0:
-		return plural(leaderless, "partition") + " without a leader"
-	case lagging > 0:
-		return plural(lagging, "partition") + " with too few replicas in sync"
-	}
-	return ""
+	return offline, underReplicated
 }

@@ -53,8 +53,8 @@ func (d *Detacher) Detach(ctx context.Context) error {
 		if err := d.noTopics(ctx); err != nil {
 			return err
 		}
-		return fmt.Errorf("%s follows another cluster, but has none of its topics yet. To end the following "+
-			"all the same, use --now", d.Server)
+		return fmt.Errorf("%s follows another cluster, but has none of its topics yet. To detach "+
+			"anyway, use --now", d.Server)
 	}
 	if d.DryRun {
 		if err := d.setStates(ctx, states, ""); err != nil {
@@ -132,7 +132,7 @@ func (d *Detacher) detachAtOnce(ctx context.Context) error {
 // noTopics returns an error for a cluster without topics that follow, unless new topics would.
 func (d *Detacher) noTopics(ctx context.Context) error {
 	if d.Pattern != nil {
-		return fmt.Errorf("no topic with such a name follows another cluster at %s", d.Server)
+		return fmt.Errorf("no matching topic follows another cluster at %s", d.Server)
 	}
 	if f, err := d.newFollower(ctx); f != nil || err != nil {
 		return err
@@ -191,7 +191,7 @@ func (d *Detacher) alter(
 // namePermission adds the missing permission to a denial.
 func namePermission(err error, permission string) error {
 	if client.IsDenied(err) {
-		return fmt.Errorf("the user needs the permission %s: %w", permission, err)
+		return fmt.Errorf("the user lacks %s: %w", permission, err)
 	}
 	return err
 }
@@ -201,7 +201,7 @@ func (d *Detacher) ignoreNewTopics(ctx context.Context) error {
 	err := d.alter(ctx, client.BrokerResource, "", client.Properties{config.Follow: ""}, nil)
 	if err != nil {
 		return fmt.Errorf("new topics of the source will still be followed, until you remove %s from the "+
-			"settings of all brokers: %w", config.Follow, err)
+			"configuration of all brokers: %w", config.Follow, err)
 	}
 	return nil
 }
@@ -239,7 +239,7 @@ func (d *Detacher) states(ctx context.Context) (map[string]string, error) {
 			continue
 		}
 		if described.Err != nil {
-			return nil, fmt.Errorf("the settings of topic %s: %w", described.Name,
+			return nil, fmt.Errorf("cannot read the configs of topic %s: %w", described.Name,
 				namePermission(described.Err, "DescribeConfigs on it"))
 		}
 		for _, e := range described.Entries {
@@ -285,7 +285,7 @@ func (d *Detacher) restore(states map[string]string) error {
 		err = d.setStates(ctx, now, config.Following)
 	}
 	if err != nil {
-		return fmt.Errorf("the topics will still be detached when all records are here: %w", err)
+		return fmt.Errorf("the topics will still be detached when all records have been copied: %w", err)
 	}
 	if len(now) > 0 {
 		d.say("not detached: %s", topicCount(len(now)))
@@ -305,7 +305,7 @@ func (d *Detacher) showProgress(ctx context.Context, states map[string]string) e
 		records += max(m.Records, 0)
 		if m.Reason != "" && !reasons[m.Topic+m.Reason] {
 			reasons[m.Topic+m.Reason] = true
-			d.say("topic %s waits: %s%s", m.Topic, m.Reason, d.adviceFor(m))
+			d.say("topic %s is waiting: %s%s", m.Topic, m.Reason, d.adviceFor(m))
 		}
 	}
 	switch {
@@ -314,7 +314,7 @@ func (d *Detacher) showProgress(ctx context.Context, states map[string]string) e
 	case len(reasons) > 0:
 		d.say("waiting for %s", topicCount(len(states)))
 	default:
-		d.say("waiting for %s: producers still write to the source, or transactions are open there",
+		d.say("waiting for %s: producers are still writing to the source, or transactions are open there",
 			topicCount(len(states)))
 	}
 	return nil

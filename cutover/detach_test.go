@@ -75,7 +75,7 @@ func TestDetachSomeTopics(t *testing.T) {
 
 			d = p.detacher()
 			d.Pattern = regexp.MustCompile("^b$")
-			p.wantError(detach(d, p.deadline()), "no topic with such a name follows")
+			p.wantError(detach(d, p.deadline()), "no matching topic follows")
 		})
 	}
 }

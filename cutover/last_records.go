@@ -58,7 +58,7 @@ func (d *Detacher) checkMissing(all []missing) error {
 		records += m.Records
 	}
 	if records > maxBehind {
-		return fmt.Errorf("the standby still lacks %d records: try again when it has almost all", records)
+		return fmt.Errorf("the standby still has a lag of %d records: try again when it has almost caught up", records)
 	}
 	return nil
 }
@@ -85,7 +85,7 @@ func (d *Detacher) awaitRecords(
 		case ctx.Err() != nil && len(lacking) > 0 && unwritten > 2*quietPolls:
 			return fmt.Errorf("the standby did not get the last records in time: %s", lacking[0])
 		case ctx.Err() != nil:
-			return errors.New("a producer still writes to the cluster without this proxy, or through another " +
+			return errors.New("a producer is still writing to the cluster without this proxy, or through another " +
 				"cluster of the proxy: stop it, or switch both clusters together")
 		case err != nil:
 			return err

@@ -45,8 +45,8 @@ func (d *Detacher) adviceFor(m missing) string {
 	if m.code != protocol.InconsistentTopicID && m.code != protocol.OffsetOutOfRange {
 		return ""
 	}
-	return fmt.Sprintf(". To copy the topic of the source, delete the one here: weir topics delete %s -b %s. "+
-		"To keep the records here instead: weir branch detach --now --topics '%s' -b %[2]s",
+	return fmt.Sprintf(". To copy the source's topic, delete the one here: weir topics delete %s -b %s. To keep the "+
+		"records here instead: weir branch detach --now --topics '%s' -b %[2]s",
 		m.Topic, d.Server, regexp.QuoteMeta(m.Topic))
 }
 

@@ -49,7 +49,7 @@ const (
 // Run moves the clients of the named clusters. After an error, they go on where they were.
 func (s *Switch) Run(ctx context.Context, names []string) error {
 	if len(names) == 0 {
-		return errors.New("no cluster was named")
+		return errors.New("no cluster was specified")
 	}
 	all, err := s.begin(ctx, names)
 	defer func() {
@@ -68,8 +68,8 @@ func (s *Switch) Run(ctx context.Context, names []string) error {
 	d := &Detacher{Client: c, Server: strings.Join(all[0].Upstream(), ","), Out: s.Out}
 	following, err := d.states(ctx)
 	if err != nil {
-		return fmt.Errorf("the standby does not say whether it follows another cluster: %w. The proxy needs "+
-			"a login with the permission to read the settings of topics: see switch-sasl", err)
+		return fmt.Errorf("cannot determine whether the standby follows another cluster: %w. The proxy needs "+
+			"credentials with DescribeConfigs on the topics: see switch-sasl", err)
 	}
 	var empty *newFollower
 	if len(following) == 0 {
@@ -209,8 +209,8 @@ func checkGroups(ctx context.Context, present, standby *client.Client) error {
 	for _, g := range there {
 		isActive := g.State != "Empty" && g.State != "Dead"
 		if isActive && slices.ContainsFunc(here, func(h client.Group) bool { return h.ID == g.ID }) {
-			return fmt.Errorf("the group %s has members in the standby, so its offsets are not copied: "+
-				"stop them, or try again when their sessions have ended", g.ID)
+			return fmt.Errorf("the group %s has members in the standby, so its offsets are not copied: stop them, or "+
+				"try again when their sessions have expired", g.ID)
 		}
 	}
 	return nil
@@ -235,13 +235,13 @@ func checkEnds(ctx context.Context, present, standby *client.Client, shared []cl
 		switch missing := here[p].Offset - there[p].Offset; {
 		case client.Is(here[p].Err, protocol.UnknownTopicOrPartition): // deleted meanwhile
 		case here[p].Err != nil:
-			return unknownEnd(p, "the present cluster", here[p].Err)
+			return unknownEnd(p, "the current cluster", here[p].Err)
 		case here[p].Offset == 0: // nothing can be missing, even if the standby lacks the partition
 		case there[p].Err != nil:
 			return unknownEnd(p, "the standby", there[p].Err)
 		case missing > 0:
-			return fmt.Errorf("the standby lacks %d records of %s, and does not follow any more. "+
-				"To switch without them, use --now", missing, p)
+			return fmt.Errorf("the standby lacks %d records of %s, and no longer follows the cluster. To switch "+
+				"without them, use --now", missing, p)
 		}
 	}
 	return nil
@@ -292,7 +292,7 @@ func (s *Switch) complete(
 	}
 	for i, x := range all {
 		x.Finish()
-		fmt.Fprintf(s.Out, "%s: clients go on at %s\n", names[i], strings.Join(x.Upstream(), ","))
+		fmt.Fprintf(s.Out, "%s: clients now use %s\n", names[i], strings.Join(x.Upstream(), ","))
 	}
 	return nil
 }

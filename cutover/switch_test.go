@@ -183,7 +183,7 @@ func TestSwitchWaitsForMissingRecords(t *testing.T) {
 		b.wantClientsAt(b.standby)
 		b.wantStates("", "")
 		b.wantFollows(false)
-		b.wantOutput("standby:9092: 2 topics detached\nshop: clients go on at standby:9092\n")
+		b.wantOutput("standby:9092: 2 topics detached\nshop: clients now use standby:9092\n")
 	})
 }
 
@@ -214,7 +214,7 @@ var rejectedSwitches = []struct {
 	holds   bool
 }{
 	{"the configs of a topic are hidden", func(b *switchBed) { b.standby.topics["b"].hidden = true },
-		"does not say whether it follows", false},
+		"cannot determine whether the standby follows", false},
 	{"the source is unreachable", func(b *switchBed) { b.standby.topics["b"].sourceCode = protocol.NetworkException },
 		"topic b cannot get its last records", false},
 	{"the logs have diverged", func(b *switchBed) { b.standby.topics["b"].sourceCode = protocol.OffsetOutOfRange },
@@ -222,7 +222,7 @@ var rejectedSwitches = []struct {
 	{"the standby is far behind", func(b *switchBed) {
 		b.source.topics["a"].end += maxBehind / 2
 		b.source.topics["b"].end += maxBehind/2 + 1
-	}, "still lacks 1000001 records", false},
+	}, "still has a lag of 1000001 records", false},
 	{"a group is active in the standby", func(b *switchBed) {
 		b.source.groups["g"], b.standby.groups["g"] = "Stable", "PreparingRebalance"
 	}, "the group g has members in the standby", false},
@@ -235,7 +235,7 @@ var rejectedSwitches = []struct {
 				b.standby.topics["b"].end++
 			})
 		}
-	}, "a producer still writes", true},
+	}, "a producer is still writing", true},
 	{"one topic was detached earlier", func(b *switchBed) {
 		b.standby.topics["b"].state = ""
 		b.source.topics["b"].end++
@@ -255,7 +255,7 @@ var rejectedSwitches = []struct {
 	{"the end in the source is unknown", func(b *switchBed) {
 		b.stopFollowing()
 		b.source.topics["b"].endCode = protocol.KafkaStorageError
-	}, "cannot read the end offset of b-0 in the present cluster", false},
+	}, "cannot read the end offset of b-0 in the current cluster", false},
 	{"a new standby does not get its topics", func(b *switchBed) { clear(b.standby.topics) },
 		"does not have the topic a yet", false},
 	{"the first topic is created at the last moment", func(b *switchBed) {

@@ -29,7 +29,7 @@ func (f *Facts) advertised() []Problem {
 	}
 	for i := range out {
 		for _, c := range others[out[i].Cause] {
-			out[i].What += fmt.Sprintf(" The same holds for broker %d, %s.", c.Node, c.Address)
+			out[i].What += fmt.Sprintf(" The same applies to broker %d, %s.", c.Node, c.Address)
 		}
 	}
 	return out
@@ -37,7 +37,7 @@ func (f *Facts) advertised() []Problem {
 
 // broker explains what is wrong with the advertised address of a broker, if anything.
 func (f *Facts) broker(c *Contact) (p Problem, bad bool) {
-	led := fmt.Sprintf("%s answers, and sends the client on to broker %d at %s.",
+	led := fmt.Sprintf("%s responds, and advertises broker %d at %s.",
 		f.Bootstrap.Address, c.Node, c.Address)
 	problem := func(cause Cause, what, change string) (Problem, bool) {
 		return Problem{cause, led + " " + what, change}, true
@@ -57,7 +57,7 @@ func (f *Facts) broker(c *Contact) (p Problem, bad bool) {
 		return problem(AdvertisedName, what, f.advertise(c))
 	case c.Failed == Done && f.Bootstrap.ClusterID != "" && c.ClusterID != f.Bootstrap.ClusterID:
 		return problem(AdvertisedElsewhere,
-			fmt.Sprintf("From this machine, that is a broker of another cluster: %s, not %s.",
+			fmt.Sprintf("From this machine, that address belongs to a broker of another cluster: %s, not %s.",
 				c.ClusterID, f.Bootstrap.ClusterID), f.advertise(c))
 	case c.Failed == Done:
 		return Problem{}, false
@@ -66,11 +66,10 @@ func (f *Facts) broker(c *Contact) (p Problem, bad bool) {
 			"To the client, that is its own machine, not the broker's.", f.advertise(c))
 	case c.Failed == Connect && f.sameHost(c):
 		return problem(AdvertisedPort,
-			fmt.Sprintf("Port %d is not reachable there, port %d is. A container's port may be "+
-				"published under "+
+			fmt.Sprintf("Port %d is not reachable there, but port %d is. A container's port may be published under "+
 				"another number.", c.Port, f.Bootstrap.Port), f.advertise(c))
 	case c.Failed == Connect && syserr.IsRefused(c.Err):
-		return problem(AdvertisedPort, "Nothing listens there: the connection is refused.",
+		return problem(AdvertisedPort, "Nothing is listening there: connection refused.",
 			f.advertise(c))
 	case c.Failed == Connect:
 		what := fmt.Sprintf("This machine cannot reach that address (%v).", reason(c.Err))
@@ -101,8 +100,7 @@ func (f *Facts) advertise(c *Contact) string {
 		"(KAFKA_ADVERTISED_LISTENERS in a container).",
 		c.Node, f.Client.protocol(), address)
 	if ip := net.ParseIP(c.Host); ip == nil || !ip.IsUnspecified() {
-		s += fmt.Sprintf(" If other clients need %s, give the broker a second listener with a "+
-			"port of its own: each "+
+		s += fmt.Sprintf(" If other clients need %s, give the broker a second listener with its own port: each "+
 			"listener advertises its own address.", c.Address)
 	}
 	return s

@@ -61,13 +61,11 @@ var protocols = map[string]struct{ tls, login bool }{
 func ParseAddress(s string) (Address, error) {
 	host, text, err := net.SplitHostPort(s)
 	if err != nil {
-		return Address{}, fmt.Errorf("%q is not an address: use host:port, for example "+
-			"localhost:9092", s)
+		return Address{}, fmt.Errorf("%q is not a valid address: use host:port, for example localhost:9092", s)
 	}
 	port, err := strconv.ParseUint(text, 10, 16)
 	if err != nil || port == 0 || host == "" {
-		return Address{}, fmt.Errorf("%q is not an address: use host:port, with a port from 1 "+
-			"to 65535", s)
+		return Address{}, fmt.Errorf("%q is not a valid address: use host:port, with a port from 1 to 65535", s)
 	}
 	return Address{host, int32(port)}, nil
 }

@@ -30,27 +30,27 @@ const (
 	AdvertisedHost      Cause = "a broker advertises an address that is not reachable"
 	AdvertisedElsewhere Cause = "an advertised address belongs to another cluster"
 	ClosedAtOnce        Cause = "the port closes every connection"
-	NoAnswer            Cause = "the port does not answer"
-	NotKafka            Cause = "the port does not belong to Kafka"
+	NoAnswer            Cause = "the port does not respond"
+	NotKafka            Cause = "the port is not a Kafka listener"
 	ControllerPort      Cause = "the port belongs to a controller"
 	TLSOnPlainPort      Cause = "the client uses TLS and the port does not"
 	PlainOnTLSPort      Cause = "the port uses TLS and the client does not"
 	Untrusted           Cause = "the client does not trust the certificate"
 	CertificateName     Cause = "the certificate is for another host name"
-	CertificateDates    Cause = "the certificate is not valid today"
-	ClientCertificate   Cause = "the broker refuses the client's certificate"
+	CertificateDates    Cause = "the certificate has expired or is not valid yet"
+	ClientCertificate   Cause = "the broker rejects the client's certificate"
 	TLSVersions         Cause = "client and broker have no TLS version or cipher in common"
-	LoginMissing        Cause = "the broker requires a login"
-	LoginRefused        Cause = "the broker refuses the login"
+	LoginMissing        Cause = "the broker requires authentication"
+	LoginRefused        Cause = "authentication failed"
 	LoginMechanism      Cause = "the broker does not enable the SASL mechanism"
-	LoginUnprepared     Cause = "the client has no credentials to log in with"
-	LoginUnexpected     Cause = "the client logs in and the port takes no logins"
+	LoginUnprepared     Cause = "the client has no credentials to authenticate with"
+	LoginUnexpected     Cause = "the client uses SASL and the port does not"
 	ClientTooOld        Cause = "the client is too old for the broker"
 	BrokerTooOld        Cause = "the broker is too old for the client"
-	NoBrokers           Cause = "the metadata names no broker"
+	NoBrokers           Cause = "the metadata lists no broker"
 	TopicMissing        Cause = "the topic does not exist"
-	TopicDenied         Cause = "the client may not use the topic"
-	TopicLeaderless     Cause = "a topic has partitions without a leader"
+	TopicDenied         Cause = "the client is not authorized to access the topic"
+	TopicLeaderless     Cause = "a topic has offline partitions"
 	TopicError          Cause = "the broker returns an error for a topic"
 	Unclear             Cause = "the connection fails"
 )
@@ -67,7 +67,7 @@ func Diagnose(f *Facts) []Problem {
 	}
 	if len(f.Brokers) == 0 {
 		out = append(out, Problem{NoBrokers,
-			fmt.Sprintf("%s answers, but its metadata names no broker that clients can use.",
+			fmt.Sprintf("%s responds, but its metadata lists no broker that clients can use.",
 				f.Bootstrap.Address),
 			"Wait until the brokers have registered with the controller. If that does not " +
 				"help, look for errors in " +
@@ -98,12 +98,11 @@ func (f *Facts) bootstrap() Problem {
 			"runs in a container, " +
 			"publish its port (docker run -p)."
 		if !loopback(c.Host) {
-			advice += " If it runs, look at its setting listeners: with localhost there, it " +
-				"accepts only connections " +
-				"from its own machine."
+			advice += " If it is running, check its listeners config: with localhost there, it accepts only " +
+				"connections from its own machine."
 		}
 		return Problem{BootstrapPort,
-			fmt.Sprintf("Nothing listens at %s: the connection is refused.", c.Address),
+			fmt.Sprintf("Nothing is listening at %s: connection refused.", c.Address),
 			advice}
 	case c.Failed == Connect:
 		return Problem{BootstrapPort,
@@ -130,8 +129,8 @@ func (f *Facts) topics() []Problem {
 					"only with auto.create.topics.enable=true."})
 		case t.Err == protocol.TopicAuthorizationFailed:
 			out = append(out, Problem{TopicDenied,
-				fmt.Sprintf("The client may not use the topic %q.", t.Name),
-				"Let its user read or write the topic with kafka-acls --add."})
+				fmt.Sprintf("The client lacks Describe on topic %q.", t.Name),
+				"Grant its user Read or Write on the topic, with weir acls allow or kafka-acls --add."})
 		case len(t.Leaderless) > 0:
 			for _, p := range t.Leaderless {
 				leaderless = append(leaderless, fmt.Sprintf("%s-%d", t.Name, p.ID))
@@ -142,7 +141,7 @@ func (f *Facts) topics() []Problem {
 		default:
 			out = append(out, Problem{TopicError,
 				fmt.Sprintf("The broker returns an error for the topic %q: %v.",
-					t.Name, t.Err), "Look for the topic in the logs of the brokers."})
+					t.Name, t.Err), "Look for the topic in the brokers' logs."})
 		}
 	}
 	if len(leaderless) > 0 {
@@ -158,7 +157,8 @@ func (f *Facts) leaderless(partitions []string, replicas []int32) Problem {
 		names += fmt.Sprintf(" and %d more", more)
 	}
 	p := Problem{TopicLeaderless,
-		"These partitions have no leader, so that clients can neither write nor read them: " +
+		"These partitions are offline (they have no leader), so clients can neither produce to them nor " +
+			"consume from them: " +
 			names + ".",
 		"Wait a moment if the topic is new."}
 	slices.Sort(replicas)
@@ -166,9 +166,8 @@ func (f *Facts) leaderless(partitions []string, replicas []int32) Problem {
 		return slices.ContainsFunc(f.Brokers, func(c Contact) bool { return c.Node == id })
 	})
 	if len(replicas) > 0 {
-		p.Change = fmt.Sprintf("Start %s again: the replicas are there. If that is impossible, "+
-			"and records may be "+
-			"lost, elect another replica with kafka-leader-election --election-type unclean.",
+		p.Change = fmt.Sprintf("Restart %s: the replicas are there. If that is impossible, and records may be lost, "+
+			"elect another replica with kafka-leader-election --election-type unclean.",
 			nodes(replicas))
 	}
 	return p

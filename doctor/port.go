@@ -29,9 +29,8 @@ func (f *Facts) port(c *Contact, led string) Problem {
 	}
 	if led != "" {
 		p.What = led + p.What
-		p.Change += fmt.Sprintf(" The same settings work for %s. So advertised.listeners of "+
-			"broker %d may name the "+
-			"port of a listener for others.", f.Bootstrap.Address, c.Node)
+		p.Change += fmt.Sprintf(" The same configuration works for %s. So advertised.listeners of broker %d may "+
+			"specify the port of a listener meant for other clients.", f.Bootstrap.Address, c.Node)
 	}
 	return p
 }
@@ -44,9 +43,8 @@ func (f *Facts) listens(c *Contact) Problem {
 	switch {
 	case c.Seen.Kind == HTTP:
 		return Problem{NotKafka,
-			fmt.Sprintf("A web server answers at %s, not a Kafka broker.", c.Address),
-			"Correct the port in bootstrap.servers: it must be the port of the broker's " +
-				"setting listeners."}
+			fmt.Sprintf("A web server responds at %s, not a Kafka broker.", c.Address),
+			"Correct the port in bootstrap.servers: it must be a port in the broker's listeners config."}
 	case c.Seen.Kind == Plain && f.Client.TLS != nil:
 		return Problem{TLSOnPlainPort,
 			fmt.Sprintf("The client uses TLS (security.protocol=%s), and the listener at %s "+
@@ -64,16 +62,14 @@ func (f *Facts) listens(c *Contact) Problem {
 			fmt.Sprintf("The listener at %s uses TLS, and the client does not "+
 				"(security.protocol=%s).",
 				c.Address, uses),
-			fmt.Sprintf("In the client's properties, set security.protocol=%s, and "+
-				"ssl.truststore.location unless a "+
-				"public authority signed the certificate.", right)}
+			fmt.Sprintf("In the client's properties, set security.protocol=%s, and ssl.truststore.location unless a "+
+				"public CA signed the certificate.", right)}
 	case errors.Is(c.Err, errNoMetadata):
 		return Problem{ControllerPort,
 			fmt.Sprintf("%s is the port of a controller, which serves no clients.",
 				c.Address),
-			"Connect to a port of the broker's setting listeners that " +
-				"controller.listener.names does not name. Tools " +
-				"that ask controllers take --bootstrap-controller."}
+			"Connect to one of the broker's listeners that is not in controller.listener.names. Tools that connect " +
+				"to controllers take --bootstrap-controller."}
 	}
 	return Problem{}
 }
@@ -92,24 +88,20 @@ func (f *Facts) tls(c *Contact) Problem {
 		}
 		return Problem{Untrusted,
 			fmt.Sprintf("The client does not trust the certificate of %s.%s", c.Address, signer),
-			"In the client's properties, set ssl.truststore.location to a store that has the " +
-				"certificate of that " +
-				"authority."}
+			"In the client's properties, set ssl.truststore.location to a truststore that has that CA's certificate."}
 	case errors.As(c.Err, &name):
 		return Problem{CertificateName,
 			fmt.Sprintf("The certificate of %s is not for %q, but for %s.",
 				c.Address, c.Host, certified(c.Seen.Shown)),
 			"Connect by a name that the certificate has, in bootstrap.servers and in the broker's " +
 				"advertised.listeners. Or give the broker a certificate with this name. An empty " +
-				"ssl.endpoint.identification.algorithm in the client's properties turns the " +
-				"check off, and with it " +
-				"the proof that this is the right server."}
+				"ssl.endpoint.identification.algorithm in the client's properties disables hostname verification, " +
+				"and with it the proof that this is the right server."}
 	case errors.As(c.Err, &invalid) && invalid.Reason == x509.Expired:
 		return Problem{CertificateDates, fmt.Sprintf("The certificate of %s is not valid now: %s.",
 			c.Address, invalid.Detail),
-			"Give the broker a new certificate (ssl.keystore.location). If the dates look " +
-				"right, set the clock of " +
-				"this machine."}
+			"Give the broker a new certificate (ssl.keystore.location). If the dates look right, correct this " +
+				"machine's clock."}
 	case refusedByTLS(c.Err) && (strings.Contains(c.Err.Error(), "protocol version") ||
 		strings.Contains(c.Err.Error(), "handshake failure")):
 		return Problem{TLSVersions,
@@ -118,13 +110,10 @@ func (f *Facts) tls(c *Contact) Problem {
 				"with those of the broker."}
 	case refusedByTLS(c.Err):
 		return Problem{ClientCertificate,
-			fmt.Sprintf("%s wants a certificate from the client, and does not accept what it "+
-				"got (%v).",
+			fmt.Sprintf("%s requires a client certificate, and rejected what it received (%v).",
 				c.Address, reason(c.Err)),
-			"In the client's properties, set ssl.keystore.location to a store with a " +
-				"certificate that the broker's " +
-				"ssl.truststore.location trusts. The broker asks for one because of " +
-				"ssl.client.auth=required."}
+			"In the client's properties, set ssl.keystore.location to a keystore with a certificate that the " +
+				"broker's ssl.truststore.location trusts. The broker asks for one because of ssl.client.auth=required."}
 	}
 	return Problem{}
 }
@@ -150,30 +139,28 @@ func (f *Facts) login(contact *Contact) Problem {
 	offers := strings.Join(contact.Seen.Mechanisms, ", ")
 	if unprepared, ok := errors.AsType[*connect.UnpreparedError](contact.Err); ok {
 		return Problem{LoginUnprepared,
-			fmt.Sprintf("The client cannot begin its login with %s: %v.", mechanism, unprepared),
-			"Correct the settings sasl.* in the client's properties, or start the server that has the " +
-				"credentials."}
+			fmt.Sprintf("The client cannot start authenticating with %s: %v.", mechanism, unprepared),
+			"Correct the sasl.* configs in the client's properties, or start the server that provides the credentials."}
 	}
 	switch {
 	case mechanism == "" && len(contact.Seen.Mechanisms) > 0:
 		return Problem{LoginMissing,
-			fmt.Sprintf("The listener at %s requires a login, and the client does not log "+
-				"in (security.protocol=%s).", contact.Address, f.Client.protocol()),
+			fmt.Sprintf("The listener at %s requires SASL authentication, and the client does not use it "+
+				"(security.protocol=%s).", contact.Address, f.Client.protocol()),
 			fmt.Sprintf("In the client's properties, set security.protocol=%s, sasl.mechanism "+
 				"to one of %s, and "+
 				"sasl.jaas.config with the user name and the password.",
 				protocolOf(f.Client.TLS != nil, true), offers)}
 	case errors.Is(contact.Err, errNoLogin):
 		return Problem{LoginUnexpected,
-			fmt.Sprintf("The client logs in (security.protocol=%s), and the listener at %s "+
-				"takes no logins.",
+			fmt.Sprintf("The client uses SASL authentication (security.protocol=%s), and the listener at %s does not.",
 				f.Client.protocol(), contact.Address),
 			fmt.Sprintf("In the client's properties, set security.protocol=%s. Or connect to "+
 				"the port of a listener "+
 				"with SASL.", protocolOf(f.Client.TLS != nil, false))}
 	case errors.Is(contact.Err, errMechanism):
 		return Problem{LoginMechanism,
-			fmt.Sprintf("The client logs in with %s, and the listener at %s accepts only %s.",
+			fmt.Sprintf("The client authenticates with %s, and the listener at %s accepts only %s.",
 				mechanism, contact.Address, offers),
 			"In the client's properties, set sasl.mechanism to one of these. Or add the " +
 				"mechanism to " +
@@ -183,13 +170,13 @@ func (f *Facts) login(contact *Contact) Problem {
 		if credentials, ok := f.Client.Login.(*security.Credentials); ok {
 			who = fmt.Sprintf(" of %q", credentials.User)
 		}
-		return Problem{LoginRefused, fmt.Sprintf("%s refuses the login%s with %s (%v).",
+		return Problem{LoginRefused, fmt.Sprintf("%s rejected the credentials%s for %s (%v).",
 			contact.Address, who, mechanism, reason(contact.Err)),
 			f.Client.correctUser()}
 	case errors.Is(contact.Err, errUntested):
 		return Problem{Unclear,
-			fmt.Sprintf("The listener at %s accepts logins with %s. weir doctor cannot log in "+
-				"with this mechanism, so it cannot look further.", contact.Address, mechanism),
+			fmt.Sprintf("The listener at %s accepts authentication with %s. weir doctor does not support this "+
+				"mechanism, so it cannot check further.", contact.Address, mechanism),
 			"Try again with a user of another mechanism, if there is one."}
 	}
 	return Problem{}
@@ -198,9 +185,8 @@ func (f *Facts) login(contact *Contact) Problem {
 // correctUser returns the advice for a client whose credentials are refused.
 func (c *Client) correctUser() string {
 	if c.Mechanism == "OAUTHBEARER" {
-		return "Compare the claims of the client's token with the broker's settings " +
-			"sasl.oauthbearer.expected.audience and sasl.oauthbearer.expected.issuer. The broker logs why " +
-			"it refuses a token."
+		return "Compare the claims of the client's token with the broker's sasl.oauthbearer.expected.audience and " +
+			"sasl.oauthbearer.expected.issuer. The broker logs why it rejects a token."
 	}
 	return "Correct the user name and the password in sasl.jaas.config of the client. Or " +
 		"create the user: for SCRAM with kafka-configs --entity-type users, for PLAIN in " +
@@ -212,13 +198,13 @@ func unclear(c *Contact) Problem {
 	switch {
 	case c.Failed == Versions && c.Seen.Kind == Silent, late(c.Err):
 		return Problem{NoAnswer,
-			fmt.Sprintf("%s accepts connections and does not answer.", c.Address),
+			fmt.Sprintf("%s accepts connections but does not respond.", c.Address),
 			"If the broker has just started, try again. If not, look for errors in its log, " +
 				"and check that the port " +
 				"is that of a Kafka listener."}
 	case c.Failed <= Versions && closed(c.Err):
 		return Problem{ClosedAtOnce,
-			fmt.Sprintf("%s accepts connections and closes them at once.", c.Address),
+			fmt.Sprintf("%s accepts connections and closes them immediately.", c.Address),
 			"If the broker runs in a container, the published port leads to nothing: let the " +
 				"broker listen on all " +
 				"addresses of the container (listeners=PLAINTEXT://0.0.0.0:9092), and publish " +
@@ -226,7 +212,7 @@ func unclear(c *Contact) Problem {
 				"listens on. Otherwise check that the port is that of a Kafka listener."}
 	}
 	return Problem{Unclear, fmt.Sprintf("%s: %s: %v.", c.Address, steps[c.Failed], reason(c.Err)),
-		"Look for this connection in the log of the broker."}
+		"Look for this connection in the broker's log."}
 }
 
 // late reports whether a time limit has passed.
@@ -240,9 +226,9 @@ var steps = [...]string{
 	Resolve:   "the name does not resolve",
 	Connect:   "cannot connect",
 	Handshake: "the TLS handshake failed",
-	Versions:  "no answer to the first request",
-	Login:     "the login failed",
-	Metadata:  "no answer to the question for brokers",
+	Versions:  "no response to the first request",
+	Login:     "authentication failed",
+	Metadata:  "no response to the Metadata request",
 	Done:      "",
 }
 
@@ -262,7 +248,7 @@ func reason(err error) error {
 	case errors.As(err, &number):
 		return number
 	case late(err):
-		return errors.New("no answer in time")
+		return errors.New("timed out")
 	}
 	return err
 }

@@ -20,7 +20,7 @@ var needed = []kmsg.Key{kmsg.Produce, kmsg.Fetch, kmsg.ListOffsets, kmsg.Metadat
 func CheckRelease(release string) error {
 	if release != "" && kversion.FromString(release) == nil {
 		all := kversion.VersionStrings()
-		return fmt.Errorf("unknown Kafka release %q: want a release from %s to %s", release,
+		return fmt.Errorf("unknown Kafka release %q: use a release from %s to %s", release,
 			all[len(all)-1], all[0])
 	}
 	return nil
@@ -36,8 +36,7 @@ func (f *Facts) release() (p Problem, bad bool) {
 	if !serves(apis, f.Client.Release) {
 		return Problem{ClientTooOld,
 			fmt.Sprintf("The broker no longer serves clients of Kafka %s.", f.Client.Release),
-			fmt.Sprintf("Update the client library to one that has the protocol of Kafka %s or "+
-				"newer.",
+			fmt.Sprintf("Update the client library to one that supports the protocol of Kafka %s or newer.",
 				strings.TrimPrefix(oldest, "v"))}, true
 	}
 	// Clients since Kafka 4.0 have dropped the same old versions as the brokers (KIP-896).

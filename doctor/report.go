@@ -30,7 +30,7 @@ func PrintContact(out io.Writer, c *Contact) {
 func PrintProblems(out io.Writer, all []Problem) {
 	if len(all) == 0 {
 		fmt.Fprintln(out,
-			"\nNo problem found: a client with these settings can connect to every broker.")
+			"\nNo problem found: a client with this configuration can connect to every broker.")
 		return
 	}
 	for _, p := range all {

@@ -69,8 +69,8 @@ func TestTopics(t *testing.T) {
 		t.Fatal(err)
 	}
 	awaitNoLeader(t, first, "orders")
-	setup{view: v, server: server, topic: "orders", want: TopicLeaderless, change: "Start broker 2 again"}.check(t)
-	setup{view: v, server: server, want: TopicLeaderless, change: "Start broker 2 again"}.check(t)
+	setup{view: v, server: server, topic: "orders", want: TopicLeaderless, change: "Restart broker 2"}.check(t)
+	setup{view: v, server: server, want: TopicLeaderless, change: "Restart broker 2"}.check(t)
 }
 
 func TestReleases(t *testing.T) {

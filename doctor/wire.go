@@ -78,9 +78,9 @@ func (w *wire) versions() (map[int16]Range, error) {
 // The failures of a login that need different remedies.
 var (
 	errMechanism = errors.New("the broker does not enable the SASL mechanism")
-	errNoLogin   = errors.New("the listener takes no logins")
-	errRefused   = errors.New("the broker refused the login")
-	errUntested  = errors.New("weir doctor cannot log in with this mechanism")
+	errNoLogin   = errors.New("the listener does not use SASL")
+	errRefused   = errors.New("the broker rejected the credentials")
+	errUntested  = errors.New("weir doctor cannot authenticate with this mechanism")
 )
 
 // handshake announces a SASL mechanism and returns those that the broker offers.

@@ -95,6 +95,18 @@ func (o *Outcome) Blame() string {
 	return lines.format(o.Unit)
 }
 
+// Verdict is Blame with what became of the lines, such as "line 2 was rejected".
+func (o *Outcome) Verdict() string {
+	switch lines := o.Blame(); {
+	case !isRejection(o.failure):
+		return lines + " failed"
+	case strings.HasPrefix(lines, o.Unit+"s"):
+		return lines + " were rejected"
+	default:
+		return lines + " was rejected"
+	}
+}
+
 // Report returns three sentences: which lines were acknowledged, which were not written, and which
 // are unknown. before means that the lines before the first one were acknowledged earlier; more,
 // that the input continues after the last line that was sent.

@@ -84,7 +84,7 @@ func (im *Imbalance) Notes(flags string) (notes []string) {
 		add("The cluster is not balanced. Partitions to move: %s. To move them now: weir cluster balance%s",
 			strings.Join(reasons, ", "), flags)
 		if im.Waiting != "" {
-			add("Automatic moves (cluster.balance=%s) wait: %s.", im.Mode, im.Waiting)
+			add("Automatic moves (cluster.balance=%s) are waiting: %s.", im.Mode, im.Waiting)
 		}
 	}
 	if n := len(im.Stuck); n > 0 {
@@ -98,7 +98,8 @@ func (im *Imbalance) Notes(flags string) (notes []string) {
 		} else if n > maxNamed {
 			named = "--all"
 		}
-		add("Topics with one replica, which are lost with one disk: %d. To add replicas%s: weir topics set-replicas %d %s%s",
+		add("Topics with replication factor 1, which one disk failure can destroy: %d. To add replicas%s: weir "+
+			"topics set-replicas %d %s%s",
 			n, which, im.replicas, named, flags)
 	}
 	return notes

@@ -49,7 +49,7 @@ func Read(ctx context.Context, c *client.Client) (*Layout, error) {
 		return nil, l.Denied
 	}
 	if l.Status, err = balance.Attached[balance.Status](&resp.UnknownTags); err != nil {
-		return nil, fmt.Errorf("cannot decode the controller's state of balancing: %w", err)
+		return nil, fmt.Errorf("cannot decode the controller's balancing state: %w", err)
 	}
 	var state *client.ClusterState
 	if l.Metadata, state, err = c.ReadCluster(ctx); err != nil {
@@ -57,8 +57,8 @@ func Read(ctx context.Context, c *client.Client) (*Layout, error) {
 	}
 	for _, t := range l.Metadata.Topics {
 		if l.Status != nil && len(l.Status.Placed) > 0 && t.ID == (kadm.TopicID{}) && t.Err == nil {
-			return nil, errors.New("the cluster reports no topic ids, so it is unknown which partitions " +
-				"clients have placed; connect without the emulation of a Kafka before 2.8")
+			return nil, errors.New("the cluster reports no topic ids, so it is unknown which partitions were " +
+				"assigned manually; connect without emulating a Kafka release before 2.8")
 		}
 	}
 	for _, known := range state.Brokers {

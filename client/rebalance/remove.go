@@ -33,7 +33,8 @@ func (l *Layout) PlanRemoval(id int32) (*Plan, error) {
 	case l.Replicas()[id] > 0: // unregistered without a drain
 		c.Brokers = append(c.Brokers, balance.Broker{ID: id, State: balance.Leaving})
 	default:
-		return nil, fmt.Errorf("there is no broker %d, so it may be removed already; weir brokers lists the brokers", id)
+		return nil, fmt.Errorf("broker %d does not exist, so it may have been removed already; weir brokers "+
+			"lists the brokers", id)
 	}
 	if !slices.ContainsFunc(c.Brokers, func(b balance.Broker) bool { return b.State <= balance.Closed }) {
 		return nil, fmt.Errorf("without broker %d, no broker would be in service; start another one first", id)
@@ -84,7 +85,8 @@ func (l *Layout) DrainProgress(id int32) (p Progress, isCopying bool, err error)
 	}
 	// Why such replicas do not move is unknown, and without an entry the wait would never end.
 	if len(p.Stuck)+len(plan.Moves) == 0 && p.Left > 0 && l.IsLeaving(id) && l.HiddenReplicas() > 0 {
-		p.Stuck = append(p.Stuck, Stuck{"?", -1, "the remaining replicas belong to topics that the user may not describe"})
+		p.Stuck = append(p.Stuck, Stuck{"?", -1, "the remaining replicas belong to topics that the user is not " +
+			"authorized to describe"})
 	}
 	return p, isCopying, nil
 }
@@ -105,7 +107,7 @@ func (w *Watcher) AwaitDrain(ctx context.Context, id int32) ([]Stuck, error) {
 			return nil, err
 		}
 		if !l.IsLeaving(id) {
-			return nil, fmt.Errorf("somebody has cancelled the removal of broker %d", id)
+			return nil, fmt.Errorf("the removal of broker %d was cancelled by another client", id)
 		}
 		most = max(most, p.Left)
 		p.Done = most - p.Left

@@ -255,7 +255,7 @@ func (r *run) noteEnded() error {
 		case time.Since(m.seen) < metadataLag:
 			continue
 		case m.isOurs && len(without(now, m.From))+len(without(m.From, now)) == 0:
-			return fmt.Errorf("somebody has cancelled the move of %s, so no more moves were started", p)
+			return fmt.Errorf("the move of %s was cancelled by another client, so no more moves were started", p)
 		case m.isOurs && !r.goal.OnlyLeaders: // it has got another target
 			m.To = now
 			r.Moved = append(r.Moved, m.Move)
@@ -352,7 +352,7 @@ func (r *run) setThrottles(ctx context.Context) error {
 func (r *run) removeThrottles(ctx context.Context) error {
 	running, err := r.Client.ListReassignments(ctx)
 	if err == nil && len(running) > 0 {
-		err = fmt.Errorf("%d reassignments still run", len(running))
+		err = fmt.Errorf("%d reassignments are still running", len(running))
 	}
 	if err == nil {
 		err = r.Client.RemoveCopyLimit(ctx)
@@ -362,7 +362,7 @@ func (r *run) removeThrottles(ctx context.Context) error {
 	}
 	for _, id := range r.throttled {
 		if !r.layout.up[id] && r.layout.IsRegistered(id) {
-			return fmt.Errorf("broker %d is down and keeps its throttles; when it is back, run the command again "+
+			return fmt.Errorf("broker %d is offline and keeps its throttles; when it is back, run the command again "+
 				"with --throttle", id)
 		}
 	}

@@ -74,8 +74,8 @@ func Uneven(g *Group) (all []Finding) {
 	case g.Partitions == 0:
 		fix = "Check the names of the subscribed topics, which do not exist."
 	case g.Partitions >= len(g.Members) && all == nil:
-		fix = "The assignor leaves members out although there are enough partitions. Add partitions to each " +
-			"topic, or use a round-robin or sticky assignor."
+		fix = "The assignor leaves members idle although there are enough partitions. Add partitions to each topic, " +
+			"or use a round-robin or sticky assignor."
 	}
 	return append(all, Finding{
 		Name: UnevenMembers, Severity: Notice, Group: g.ID, Instance: "idle", Fix: fix,
