@@ -15,7 +15,7 @@ import (
 )
 
 func kafkaDataCommand(p process) *cobra.Command {
-	return group("kafka-data", "Manage the files of Apache Kafka that a broker has started on",
+	return group("kafka-data", "Manage the Apache Kafka files that a broker was started on",
 		removeKafkaDataCommand(p))
 }
 
@@ -31,21 +31,21 @@ func removeKafkaDataCommand(p process) *cobra.Command {
 	var yes, dryRun bool
 	c := &cobra.Command{
 		Use:   "remove",
-		Short: "Remove the files of Apache Kafka that a broker has copied",
-		Long: `A broker that starts on the data of Apache Kafka leaves Kafka's files as they are, and copies their
-records in the background. When weir topics shows 100% for all topics, stop the broker and run this
-command. It removes the files that the broker has copied, and lists everything that it leaves. After
-that, the only way back to Apache Kafka is weir export.
+		Short: "Remove the Apache Kafka files that a broker has copied",
+		Long: `A broker that starts on Apache Kafka's data leaves Kafka's files unchanged, and copies their records
+in the background. When weir topics shows 100% for all topics, stop the broker and run this command.
+It removes the files that the broker has copied, and lists everything that it keeps. After that, the
+only way back to Apache Kafka is weir export.
 
-The settings are those of weir broker.`,
+The command takes the same configuration as weir broker.`,
 		Example: `  weir kafka-data remove --set log.dirs=/var/lib/kafka/data --dry-run
   weir kafka-data remove --config server.properties --yes`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error { return removeKafkaData(flags, yes, dryRun, p) },
 	}
 	flags.add(c)
-	c.Flags().BoolVar(&yes, "yes", false, "remove the files without a question")
-	c.Flags().BoolVar(&dryRun, "dry-run", false, "say what would be removed and kept, and remove nothing")
+	c.Flags().BoolVar(&yes, "yes", false, "remove the files without asking for confirmation")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "show what would be removed and kept, and remove nothing")
 	return c
 }
 
@@ -67,7 +67,7 @@ func removeKafkaData(flags settingFlags, yes, dryRun bool, p process) error {
 			fmt.Fprintln(p.out, "records that only Kafka's files still have, because retention or clients "+
 				"have deleted them in Weir:", files.Deleted)
 		}
-		what := fmt.Sprintf("the files of Apache Kafka that Weir has copied from %s (%s)",
+		what := fmt.Sprintf("the Apache Kafka files that Weir has copied from %s (%s)",
 			strings.Join(files.Dirs, ", "), commands.BytesText(&files.Bytes))
 		if dryRun {
 			fmt.Fprintln(p.out, "would remove", what)
@@ -83,7 +83,7 @@ func removeKafkaData(flags settingFlags, yes, dryRun bool, p process) error {
 		return err
 	}
 	if !agreed {
-		return errors.New("nothing was removed: to remove the files without a question, add --yes")
+		return errors.New("nothing was removed: to skip the confirmation, add --yes")
 	}
 	fmt.Fprintf(p.out, "removed %s of Apache Kafka's files\n", commands.BytesText(&removed))
 	return nil

@@ -10,18 +10,18 @@ func branchCommand(p process) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "branch host:port",
 		Short: "Run a broker that starts with the topics of another cluster",
-		Long: `Run a broker that starts with the topics, records and consumer groups of another Kafka cluster,
-the source. Records have the same offsets as in the source, and groups go on where they stand
-there.
+		Long: `Run a broker that starts with the topics, records and consumer groups of another Kafka cluster, the
+source. Records have the same offsets as in the source, and groups resume at their committed
+offsets.
 
-Nothing is copied at the start. The broker reads older records from the source when a client asks
-for them. New records stay in the branch: the source never changes.
+Nothing is copied at startup: the broker fetches the source's records when a client requests them.
+New records stay in the branch, and the source never changes.
 
-A restart continues the same branch. A branch of another time or another source needs an empty
+A restart continues the same branch. A branch from another time or another source needs an empty
 data directory.
 
-With --follow, the broker copies all records, also new ones, until weir branch detach. Use it to
-move a cluster.`,
+With --follow, the broker copies all records, including new ones, until you run weir branch detach.
+Use it to migrate a cluster.`,
 		Example: `  weir branch staging:9092
   weir branch staging:9092 --command-config staging.properties --topics 'orders.*'
   weir branch staging:9092 --at 2026-12-01T08:00
@@ -52,16 +52,16 @@ type branchFlags struct {
 func addBranchFlags(c *cobra.Command) *branchFlags {
 	f := &branchFlags{}
 	c.Flags().StringVar(&f.clientConfig, "command-config", "",
-		"read the client settings for the source, such as its login, from this properties `file`")
+		"read the client configuration for the source, such as its credentials, from this properties `file`")
 	c.Flags().StringVar(&f.topics, "topics", "",
-		"take only topics whose whole name matches this regular `expression`, such as 'orders.*'")
+		"include only topics whose whole name matches this regular `expression`, such as 'orders.*'")
 	c.Flags().StringVar(&f.at, "at", "",
-		"leave out records from this `time` on, such as 2026-01-31T12:00, or of the last 7d; without a zone, it is "+
-			"local time")
+		"exclude records from this `time` on, such as 2026-01-31T12:00, or of the last 7d; the default zone "+
+			"is local time")
 	c.Flags().BoolVar(&f.copies, "copy", false,
 		"copy all records in the background, until the branch no longer needs the source")
 	c.Flags().BoolVar(&f.follows, "follow", false,
-		"move the source to this broker: copy its records, also new ones, until weir branch detach")
+		"migrate the source to this broker: copy its records, including new ones, until weir branch detach")
 	c.MarkFlagsMutuallyExclusive("follow", "at")
 	c.MarkFlagsMutuallyExclusive("follow", "copy")
 	return f

@@ -18,10 +18,10 @@ func detachCommand(p process) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "detach",
 		Short: "Let producers write to topics that follow another cluster",
-		Long: `End the following of another cluster, the source. Stop the producers of the source first. The
-command waits until all records of a topic are here. Then producers can write to the topic.
+		Long: `Stop following another cluster, the source. Stop the source's producers first. The command waits
+until all records of a topic have been copied, and then lets producers write to the topic.
 
-Ctrl-C ends the command; topics that were not detached until then go on following.`,
+Ctrl-C stops the command; topics that are not detached yet continue to follow the source.`,
 		Example: `  weir branch detach
   weir branch detach --topics 'orders.*'
   weir branch detach --now --dry-run

@@ -24,11 +24,11 @@ func brokerCommand(p process) *cobra.Command {
 		Short: "Run a broker",
 		Long: `Run a broker until it is stopped by Ctrl-C or SIGTERM.
 
-Settings have the names of Apache Kafka's. They come from a properties file, from environment
-variables (KAFKA_LOG_DIRS sets log.dirs) and from --set; the later of these wins. Without any, the
-broker listens on localhost:9092 and keeps its data in ./data.
+Configs have the same names as in Apache Kafka. They come from a properties file, environment
+variables (KAFKA_LOG_DIRS sets log.dirs) and --set, in increasing order of precedence. By default,
+the broker listens on localhost:9092 and stores its data in ./data.
 
-On Windows, closing the window and the service manager stop the broker too.`,
+On Windows, closing the window or stopping the service also stops the broker.`,
 		Example: `  weir broker
   weir broker server.properties
   weir broker --ephemeral --fixtures ./fixtures
@@ -74,9 +74,8 @@ func runBroker(flags settingFlags, p process) error {
 	variable, topics := container.Topics(p.environ)
 	wanted := wantedTopics{variable: variable, topics: topics, server: plaintextAddress(static), log: log}
 	if runtime.GOOS == "windows" {
-		log.Warn("the broker was tried with Wine and with the rules of Windows for files. Not tried on Windows " +
-			"itself: a power failure, sleep, and virus scanners that hold its files. Keep a copy of records that " +
-			"you need")
+		log.Warn("the broker was tested with Wine and with Windows file semantics. Not tested on Windows itself: " +
+			"power failure, sleep, and virus scanners that lock its files. Keep a backup of records that you need")
 	}
 	ctx, cancel := context.WithCancelCause(context.Background())
 	defer cancel(nil)

@@ -13,7 +13,7 @@ import (
 )
 
 // errLoginNeeded says that a part of this process cannot be a client of its broker.
-var errLoginNeeded = errors.New("clients of this broker must log in")
+var errLoginNeeded = errors.New("clients of this broker must authenticate")
 
 // ownClient returns the options of a Kafka client without a login for the broker of this process.
 func ownClient(s *config.Static, all []broker.ClientListener) ([]kgo.Opt, error) {

@@ -56,7 +56,7 @@ func (b *running) console(s *config.Static, log *slog.Logger) http.Handler {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		case pages == nil:
 			w.Header().Set("Refresh", "1")
-			http.Error(w, "The broker is starting. This page opens when the broker is ready.",
+			http.Error(w, "The broker is starting. This page loads when the broker is ready.",
 				http.StatusServiceUnavailable)
 		default:
 			pages.ServeHTTP(w, r)
@@ -120,7 +120,7 @@ func consoleListener(
 	authorizer := s.String("authorizer.class.name") != ""
 	switch {
 	case len(all) == 0:
-		return nil, false, errors.New("this node has no listener for clients: open the console of a broker")
+		return nil, false, errors.New("this node has no client listener: open a broker's console")
 	case first(is(config.SASLPlaintext)), first(is(config.SASLSSL)):
 		return l, false, nil
 	case !authorizer && (first(is(config.Plaintext)) || first(is(config.SSL, "", "none", "requested"))):
@@ -128,8 +128,8 @@ func consoleListener(
 	case first(is(config.SSL, "required", "requested")):
 		return l, true, nil
 	}
-	return nil, false, errors.New("the console needs a listener with a login, because this broker has an authorizer: " +
-		"add a listener with the protocol SASL_PLAINTEXT or SASL_SSL")
+	return nil, false, errors.New("the console needs a listener with authentication, because this broker has an " +
+		"authorizer: add a SASL_PLAINTEXT or SASL_SSL listener")
 }
 
 // reachable returns an address for connections to a socket that listens on all interfaces. Such a

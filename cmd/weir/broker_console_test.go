@@ -75,7 +75,7 @@ func TestConsoleHosts(t *testing.T) {
 		body, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
 		if err != nil || resp.StatusCode != want ||
-			(want != 200) != strings.Contains(string(body), "the flag --hosts") {
+			(want != 200) != strings.Contains(string(body), "the --hosts flag") {
 			t.Errorf("host %s: status %d, %v, want %d", host, resp.StatusCode, err, want)
 		}
 	}
@@ -101,10 +101,10 @@ func TestConsoleSetup(t *testing.T) {
 		{"a login wins", nil, []broker.ClientListener{open, secret}, "SASL_PLAINTEXT 127.0.0.1:93"},
 		{"read only", []string{"console.read.only=true"}, []broker.ClientListener{open},
 			"PLAINTEXT 127.0.0.1:92, read only"},
-		{"authorizer", []string{authorizer}, []broker.ClientListener{open}, "needs a listener with a login"},
+		{"authorizer", []string{authorizer}, []broker.ClientListener{open}, "needs a listener with authentication"},
 		{"authorizer and login", []string{authorizer}, []broker.ClientListener{open, secret},
 			"SASL_PLAINTEXT 127.0.0.1:93"},
-		{"controller", nil, nil, "no listener for clients"},
+		{"controller", nil, nil, "no client listener"},
 		{"encrypted", nil, []broker.ClientListener{secure}, "SSL 127.0.0.1:94"},
 		{"certificates", []string{"ssl.client.auth=required"}, []broker.ClientListener{secure},
 			"SSL 127.0.0.1:94, as a user"},
@@ -115,7 +115,7 @@ func TestConsoleSetup(t *testing.T) {
 		{"authorizer and certificates", []string{authorizer, "ssl.client.auth=requested"},
 			[]broker.ClientListener{open, secure}, "SSL 127.0.0.1:94, as a user"},
 		{"authorizer without certificates", []string{authorizer}, []broker.ClientListener{secure},
-			"needs a listener with a login"},
+			"needs a listener with authentication"},
 	} {
 		x.settings = append(x.settings, "schema.registry.url=http://registry:8081")
 		c, err := consoleSetup(static(t, x.settings...), x.all)
@@ -177,10 +177,10 @@ func TestConsoleLogin(t *testing.T) {
 		want                 string
 	}{
 		{"/", "", "", "Log in"},
-		{"/login", "ada", "wrong", "The name or the password is wrong."},
+		{"/login", "ada", "wrong", "Authentication failed: wrong user name or password."},
 		{"/", "", "", "Log in"},
-		{"/login", "ada", "b", "No topics that you may see"},
-		{"/groups", "", "", "No groups that you may see"},
+		{"/login", "ada", "b", "No visible topics"},
+		{"/groups", "", "", "No visible groups"},
 		{"/logout", "x", "", "Log in"},
 		{"/groups", "", "", "Log in"},
 	} {
@@ -261,7 +261,7 @@ func TestConsolePasswordAndCertificate(t *testing.T) {
 		`listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule `+
 			`required username="admin" password="a" user_admin="a";`)
 	server := serveConsole(t, settings...)
-	for password, want := range map[string]string{"a": "No topics yet", "b": "The name or the password is wrong."} {
+	for password, want := range map[string]string{"a": "No topics yet", "b": "Authentication failed: wrong user name or password."} {
 		jar, _ := cookiejar.New(nil)
 		resp, err := (&http.Client{Jar: jar}).PostForm(server.URL+"/login",
 			url.Values{"user": {"admin"}, "password": {password}, "to": {"/"}})
@@ -289,7 +289,7 @@ func TestConsoleCertificate(t *testing.T) {
 	foreignCert, foreignKey := other.Issue(t, "admin")
 	for _, x := range []struct{ name, file, want string }{
 		{"super user", string(pem(adminCert, adminKey)), "No ACLs yet"},
-		{"user", string(pem(adaKey, adaCert)), "Your user lacks the permission Describe on the cluster."},
+		{"user", string(pem(adaKey, adaCert)), "Your user lacks Describe on the cluster."},
 		{"of another authority", string(pem(foreignCert, foreignKey)), "The broker does not accept this certificate."},
 		{"without a key", string(pem(adminCert)), "Choose PEM files"},
 		{"nothing", "", "Choose PEM files"},

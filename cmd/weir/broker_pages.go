@@ -120,7 +120,7 @@ func (b *running) check(health func(*broker.Broker) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		now := b.Load()
 		if now == nil {
-			http.Error(w, "the broker starts", http.StatusServiceUnavailable)
+			http.Error(w, "the broker is starting", http.StatusServiceUnavailable)
 			return
 		}
 		if err := health(now); err != nil {
@@ -156,7 +156,7 @@ func (b *running) metrics() http.Handler {
 // user has set.
 func serveBroker(s *config.Static, b *running, log *slog.Logger) (*web.Server, error) {
 	c := web.Config{Addresses: s.HTTPListeners(), AnyPort: !s.IsSet("http.listeners"), Hosts: s.List("http.hosts"),
-		HostsAre: "the setting http.hosts", Log: log}
+		HostsAre: "the config http.hosts", Name: "the console and metrics", Log: log}
 	listeners, _ := config.Listeners(s) // broker.Start reports the error
 	for _, l := range listeners {
 		c.Hosts = append(c.Hosts, l.Host, l.AdvertisedHost)
@@ -166,7 +166,7 @@ func serveBroker(s *config.Static, b *running, log *slog.Logger) (*web.Server, e
 	}
 	for _, address := range c.Addresses {
 		if host, _, _ := net.SplitHostPort(address); host != "localhost" && !net.ParseIP(host).IsLoopback() {
-			log.Warn("every machine that can reach the HTTP listener can open all pages that need no login",
+			log.Warn("every machine that can reach the HTTP listener can use all endpoints that need no authentication",
 				"http.listeners", address)
 		}
 	}

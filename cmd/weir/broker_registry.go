@@ -44,16 +44,16 @@ func listenForBroker(
 	isDefault := isDefault(s, registryListeners)
 	access, err := chooseAccess(s, settings)
 	if isDefault && (err != nil || access.exposes) {
-		log.Info("this broker has no schema registry, because its clients log in over TLS, and the " +
-			"registry has no certificate: to have a registry, set " + registryListeners)
+		log.Info("this broker has no schema registry, because its clients authenticate over TLS and the registry has " +
+			"no certificate: to enable the registry, set " + registryListeners)
 		return none, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", registryListeners, err)
 	}
 	if access.exposes {
-		log.Warn("the schema registry has no TLS, so others in the network can read the passwords "+
-			"of its clients: use an address that begins with https", registryListeners,
+		log.Warn("the schema registry does not use TLS, so its clients' passwords can be read on the network: use an "+
+			"https address", registryListeners,
 			s.String(registryListeners))
 	}
 	server, err := schemas.Listen(schemas.Config{
@@ -76,7 +76,7 @@ func listenForBroker(
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", registryListeners, err)
 	}
-	log.Info("the schema registry listens", "address", strings.Join(server.URLs(), ","))
+	log.Info("the schema registry is listening", "address", strings.Join(server.URLs(), ","))
 	for _, url := range server.URLs() {
 		if strings.HasPrefix(url, "http://") && now.registry.url == "" {
 			now.registry = ownRegistry{url: url, passwords: access.passwords, reader: access.reader}
@@ -98,7 +98,7 @@ func readRegistry(s *config.Static) (*confluent.Registry, error) {
 	}
 	settings, err := confluent.ReadRegistry(values)
 	if err != nil {
-		return nil, fmt.Errorf("the settings that begin with %s: %w", registryPrefix, err)
+		return nil, fmt.Errorf("configs with the prefix %s: %w", registryPrefix, err)
 	}
 	return settings, nil
 }

@@ -61,8 +61,8 @@ func chooseAccess(s *config.Static, r *confluent.Registry) (*registryAccess, err
 	case a.listener != "":
 		return a, nil
 	case r.Login.Method == "BASIC":
-		return nil, errors.New("clients of this broker have no passwords: add a listener with the " +
-			"protocol SASL_PLAINTEXT or SASL_SSL, or remove schema.registry.authentication.method")
+		return nil, errors.New("clients of this broker have no passwords: add a SASL_PLAINTEXT or SASL_SSL listener, " +
+			"or remove schema.registry.authentication.method")
 	case anonymous != "" || r.Login.Method == "NONE":
 		a.listener = anonymous
 		return a, nil
@@ -70,8 +70,8 @@ func chooseAccess(s *config.Static, r *confluent.Registry) (*registryAccess, err
 		a.listener = certified
 		return a, nil
 	}
-	return nil, errors.New("clients of this broker log in with certificates: use addresses that " +
-		"begin with https, and set schema.registry.ssl.client.authentication=REQUIRED")
+	return nil, errors.New("clients of this broker authenticate with certificates: use https addresses, and set " +
+		"schema.registry.ssl.client.authentication=REQUIRED")
 }
 
 // processUser is the broker itself. It reads schemas to check records.

@@ -28,7 +28,7 @@ func TestChooseAccess(t *testing.T) {
 		{sasl + "SASL_SSL", "B passwords exposed"},
 		{sasl + "SASL_SSL" + secured, "B passwords"},
 		{"listeners=PLAINTEXT://:1 schema.registry.authentication.method=BASIC", "have no passwords"},
-		{certified, "use addresses that begin with https"},
+		{certified, "use https addresses"},
 		{certified + secured, "schema.registry.ssl.client.authentication=REQUIRED"},
 		{certified + secured + " schema.registry.ssl.client.authentication=REQUIRED", "SSL"},
 		{certified + " schema.registry.authentication.method=NONE", ""},

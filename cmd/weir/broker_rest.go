@@ -41,13 +41,13 @@ func (r *brokerREST) start(
 	}
 	clients, err := ownClient(s, b.ClientListeners())
 	if errors.Is(err, errLoginNeeded) && isDefault(s, restListeners) {
-		log.Info("this broker has no REST proxy, because its clients must log in")
+		log.Info("this broker has no REST proxy, because its clients must authenticate")
 		r.close()
 		return nil
 	}
 	if errors.Is(err, errLoginNeeded) {
-		return errors.New(restListeners + ": clients of this broker must log in, and its REST " +
-			"proxy cannot: run weir rest with --command-config instead")
+		return errors.New(restListeners + ": clients of this broker must authenticate, and its REST proxy cannot: " +
+			"run weir rest with --command-config instead")
 	}
 	if err != nil {
 		return err

@@ -16,19 +16,19 @@ func certificateCommand(p process) *cobra.Command {
 	var users []string
 	c := &cobra.Command{
 		Use:   "certificate [HOST]...",
-		Short: "Make certificates for tests, and the settings that use them",
-		Long: `Certificate makes a key store for a broker that clients reach at HOST, and properties files for the
-broker and its clients. Without HOST, it is a broker on localhost.
+		Short: "Generate TLS certificates for tests, and configs that use them",
+		Long: `Generate a keystore for a broker that clients reach at HOST, and properties files for the broker and
+its clients. HOST defaults to localhost.
 
-All files are in one folder, with the authority that signs the certificates. Call the command again
-for the next broker or user: the authority stays the same. Everyone who can read ca.key can make
-certificates, so do not use it in production.`,
+All files are written to one directory, together with the certificate authority (CA) that signs the
+certificates. Run the command again for each further broker or user: it reuses the CA. Anyone who
+can read ca.key can issue certificates, so do not use it in production.`,
 		Example: `  weir certificate
   weir broker certs/localhost.properties
   weir topics -b localhost:9093 --command-config certs/client.properties
 
   weir certificate kafka-1.example.com 10.0.0.7    a broker with a name and an address
-  weir certificate --user alice                    a client that logs in with a certificate`,
+  weir certificate --user alice                    a client that authenticates with a certificate`,
 		RunE: func(_ *cobra.Command, hosts []string) error {
 			if len(hosts) == 0 && len(users) == 0 {
 				hosts = localHosts()
@@ -44,8 +44,8 @@ certificates, so do not use it in production.`,
 			return table.Flush()
 		},
 	}
-	c.Flags().StringVar(&dir, "dir", "certs", "the `folder` for the files")
-	c.Flags().StringSliceVar(&users, "user", nil, "make a certificate for this `user` of a broker")
+	c.Flags().StringVar(&dir, "dir", "certs", "the output `directory`")
+	c.Flags().StringSliceVar(&users, "user", nil, "generate a client certificate for this `user`")
 	return c
 }
 

@@ -87,7 +87,7 @@ func TestCertificateKeepsFiles(t *testing.T) {
 	}
 	for _, name := range []string{"", "../kafka", "a b", "-x"} {
 		code, _, errs := output(nil, "certificate", "--dir", dir, "--", name)
-		if code != 1 || !strings.Contains(errs, "is not the name") {
+		if code != 1 || !strings.Contains(errs, "is not a valid host name or user name") {
 			t.Errorf("host %q: exit %d, %q", name, code, errs)
 		}
 	}

@@ -19,14 +19,15 @@ func checkCommand(p process) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "check DIRECTORY...",
 		Short: "Verify the data directories of a stopped broker",
-		Long: `Check reads the partitions and the metadata in directories of log.dirs or metadata.log.dir, and
-verifies their checksums. It lists damaged offsets, what the next start repairs by itself, and stray
-data. It does not read tiered storage. The broker must be stopped. Specify all its directories.
+		Long: `Read the partitions and the metadata in directories of log.dirs or metadata.log.dir, and verify
+their checksums. The command lists damaged offsets, what the next start repairs automatically, and
+stray data. It does not read tiered storage. The broker must be stopped. Specify all its
+directories.
 
 The exit code is 1 if something is damaged or could not be read.
 
 Nothing is changed without --give-up-damaged. That flag replaces the damaged offsets with empty
-batches, so that consumers pass them without an error. Use it only if no other replica and no backup
+batches, so that consumers skip them without an error. Use it only if no other replica and no backup
 has the records. It gives up a replicated or tiered partition only if --partition specifies it.`,
 		Example: `  weir check data
   weir check --json /disk1/weir /disk2/weir
@@ -39,7 +40,7 @@ has the records. It gives up a replicated or tiered partition only if --partitio
 		"permanently give up the records in the damaged ranges")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "show what --give-up-damaged would give up, and change nothing")
 	c.Flags().StringSliceVar(&f.partitions, "partition", nil,
-		"give up only these `partitions`, such as orders-0, even if they are replicated or tiered")
+		"give up records only in these `partitions`, such as orders-0, even if they are replicated or tiered")
 	return c
 }
 

@@ -69,7 +69,7 @@ func printVerdict(w io.Writer, r *dircheck.Report, giveUp bool) {
 	case len(r.GivenUp) > 0:
 		verdict = "the damage was given up"
 	case len(r.Repairs) > 0:
-		verdict = "nothing that the next start does not repair"
+		verdict = "only damage that the next start repairs"
 	}
 	fmt.Fprintf(w, "%s: %s (logs: %d, %s verified)\n", r.Directory, verdict, r.Logs,
 		commands.BytesText(&r.Bytes))

@@ -26,11 +26,12 @@ func clusterCommand(p process) *cobra.Command {
 	status := &cobra.Command{
 		Use:   "status",
 		Short: "Print the nodes of a cluster and its under-replicated partitions",
-		Long: `Print the nodes of a cluster: whether the broker is alive, whether the node votes in the metadata
-quorum, how many entries it lags behind, and how many partitions it leads. Then follow the nodes'
-problems and versions, and how many partitions lack a broker, because its replica is not in sync. A
-few partitions are listed; --json lists all of them. Without an active controller, the output says
-which nodes to start. At the end, it reports imbalance and topics with one replica.`,
+		Long: `Print the nodes of a cluster: whether the broker is alive, whether the node is a voter in the
+metadata quorum, its lag in metadata entries, and how many partitions it leads. The output continues
+with the nodes' problems and versions, and the number of under-replicated partitions for each
+broker. A few such partitions are listed; --json lists all of them. Without an active controller,
+the output says which nodes to start. Finally, it reports imbalance and topics with replication
+factor 1.`,
 		Example: `  weir cluster status --bootstrap-server localhost:9092
   weir cluster status --bootstrap-server kafka:9093 --command-config client.properties`,
 		Args: cobra.NoArgs,
@@ -67,7 +68,7 @@ which nodes to start. At the end, it reports imbalance and topics with one repli
 	}
 	f.add(status.Flags(), defaultServer, usualServer)
 	status.Flags().BoolVar(&asJSON, "json", false, "print JSON instead of tables")
-	status.Flags().Var(&limit, "timeout", "give up after this `duration`")
+	status.Flags().Var(&limit, "timeout", "fail after this `duration`")
 	return group("cluster", "Inspect or repair a cluster", status, clusterBalanceCommand(p), clusterScrubCommand(p), recoverCommand(p))
 }
 
@@ -130,7 +131,7 @@ func printStatus(out io.Writer, s *broker.ClusterStatus, server string) error {
 	if s.Stale {
 		troubled = "at least " + troubled
 		if len(s.Troubled) == 0 {
-			troubled = "unknown how many are under-replicated"
+			troubled = "number of under-replicated partitions unknown"
 		}
 	}
 	fmt.Fprintf(out, "cluster %s: %s, %d partitions, %s\n\n", s.ClusterID, leader, s.Partitions, troubled)
@@ -162,7 +163,7 @@ func printStatus(out io.Writer, s *broker.ClusterStatus, server string) error {
 	if lines := append(s.Problems(false), s.Notes()...); len(lines) > 0 {
 		fmt.Fprintf(t, "\n%s\n", strings.Join(lines, "\n"))
 	}
-	printLacks(t, s.Troubled)
+	printLacks(t, s)
 	if len(s.Troubled) > 0 && len(s.Troubled) <= maxTroubledRows {
 		fmt.Fprintln(t, "\nTOPIC\tPARTITION\tLEADER\tREPLICAS\tIN SYNC")
 		for _, p := range s.Troubled {
@@ -174,17 +175,18 @@ func printStatus(out io.Writer, s *broker.ClusterStatus, server string) error {
 		fmt.Fprintf(out, leaderless, n, server)
 	}
 	if len(s.Unused) > 0 {
-		fmt.Fprintf(out, "\nThe cluster still has the features of an older version. When all nodes run the new version, run this\n"+
-			"command once to use %s:\n  weir kafka-features --bootstrap-server %s upgrade --release-version %s\n", strings.Join(s.Unused, ", "), server, tools.LatestRelease)
+		fmt.Fprintf(out, "\nThe cluster still has the feature levels of an older version. When all nodes run the new "+
+			"version, run this\ncommand once to use %s:\n  weir kafka-features --bootstrap-server %s upgrade "+
+			"--release-version %s\n", strings.Join(s.Unused, ", "), server, tools.LatestRelease)
 	}
 	return err
 }
 
 // leaderless explains partitions without a leader. Its arguments are their number and a server.
 const leaderless = `
-%d partitions have no leader, so clients cannot use them. Start all brokers that have replicas of
-them. If that does not help, or if a disk is lost for ever, run this command. Records that only the
-lost replicas had are then gone:
+%d partitions are offline: they have no leader, so clients cannot use them. Start all brokers that
+have replicas of them. If that does not help, or if a disk is permanently lost, run this command.
+It loses the records that only the lost replicas had:
   weir kafka-leader-election --bootstrap-server %s --election-type unclean --all-topic-partitions
 `
 

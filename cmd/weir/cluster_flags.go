@@ -40,11 +40,11 @@ func (f *clusterFlags) add(flags flagSet, server, usage string) {
 	f.otherwise = server
 	f.isGiven = flags.Changed
 	flags.StringVarP(&f.server, "bootstrap-server", "b", server, usage)
-	flags.StringVar(&f.file, "command-config", "", "read the client's settings from this properties `file`")
+	flags.StringVar(&f.file, "command-config", "", "read the client configuration from this properties `file`")
 }
 
 // usualServer describes the flag for the address of a cluster.
-const usualServer = "`host:port` of any broker of the cluster, or of several, separated by commas"
+const usualServer = "`host:port` of any broker in the cluster, or a comma-separated list"
 
 // source returns where the command finds the client's settings. The flags take precedence over the
 // variables, and an address over a file.

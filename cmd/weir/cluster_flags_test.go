@@ -71,7 +71,7 @@ func TestWhereTheRegistryIsNamed(t *testing.T) {
 		{"--decode", "variable", file, `"variable"`},
 		{"--decode", "", file, `"file"`},
 		{"--decode -b " + server, "variable", "", `"variable"`},
-		{"--decode -b " + server, "", "", "no schema registry is known"},
+		{"--decode -b " + server, "", "", "no schema registry is configured"},
 		{"-b " + server, "variable", "", "0 records of topic t"},
 	} {
 		var out, errs bytes.Buffer

@@ -17,16 +17,16 @@ func recoverCommand(p process) *cobra.Command {
 	var yes bool
 	c := &cobra.Command{
 		Use:   "recover",
-		Short: "Rebuild the metadata quorum after most voters are lost for good",
+		Short: "Rebuild the metadata quorum after most voters are permanently lost",
 		Long: `Rebuild the metadata quorum from the surviving nodes. Recent metadata and records can be lost, so
 use it only if most voters will never return.
 
 1. Wipe the lost nodes, or make sure that they never start again. Old voters that reach only each
    other would continue as a second cluster, and nothing can detect that.
 2. Start all surviving nodes but one, which must have the controller role.
-3. Run this command on that one, with its settings and as its user. The command connects to the
-   others with the node's credentials, says what can be lost, and asks.
-4. Start the node. The others follow it by themselves.
+3. Run this command on that one, with its configuration and as its user. The command connects to the
+   others with the node's credentials, shows what can be lost, and asks for confirmation.
+4. Start the node. The others follow it automatically.
 
 The command fails while a controller or a majority of the voters responds. If it is interrupted, run
 it again.`,
@@ -36,7 +36,7 @@ it again.`,
 		RunE: func(*cobra.Command, []string) error { return runRecover(p, flags, yes) },
 	}
 	flags.add(c)
-	c.Flags().BoolVar(&yes, "yes", false, "recover without asking")
+	c.Flags().BoolVar(&yes, "yes", false, "recover without asking for confirmation")
 	return c
 }
 
@@ -55,7 +55,7 @@ func runRecover(p process, flags settingFlags, yes bool) error {
 			question = "Are the lost nodes wiped, and do you accept these losses?"
 		}
 		if !yes && !askUser(p, question) {
-			return errors.New("nothing was changed: to recover without a question, add --yes")
+			return errors.New("nothing was changed: to skip the confirmation, add --yes")
 		}
 		return nil
 	})

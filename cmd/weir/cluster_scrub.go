@@ -67,7 +67,7 @@ run the command again to wait for it. The user needs Alter on the cluster.`,
 	}
 	f.add(c.Flags(), defaultServer, usualServer)
 	c.Flags().BoolVar(&asJSON, "json", false, "print JSON instead of text")
-	c.Flags().Var(&limit, "timeout", "give up on a broker that does not respond for this `duration`")
+	c.Flags().Var(&limit, "timeout", "skip a broker that does not respond for this `duration`")
 	return c
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"weir/broker"
+	"weir/broker/status"
 )
 
 // maxTroubledRows limits the list of under-replicated partitions. Without a limit, thousands of
@@ -14,10 +15,10 @@ import (
 const maxTroubledRows = 20
 
 // printLacks prints a line for each broker with replicas that are out of sync, such as "672
-// partitions lack broker 3".
-func printLacks(out io.Writer, troubled []broker.PartitionStatus) {
+// under-replicated partitions: broker 3 is offline".
+func printLacks(out io.Writer, s *broker.ClusterStatus) {
 	lacking := map[int32]int{}
-	for _, p := range troubled {
+	for _, p := range s.Troubled {
 		for _, id := range p.Replicas {
 			if !slices.Contains(p.ISR, id) {
 				lacking[id]++
@@ -28,10 +29,13 @@ func printLacks(out io.Writer, troubled []broker.PartitionStatus) {
 		fmt.Fprintln(out)
 	}
 	for _, id := range slices.Sorted(maps.Keys(lacking)) {
+		partitions, state := "partitions", "out of sync"
 		if lacking[id] == 1 {
-			fmt.Fprintf(out, "1 partition lacks broker %d\n", id)
-		} else {
-			fmt.Fprintf(out, "%d partitions lack broker %d\n", lacking[id], id)
+			partitions = "partition"
 		}
+		if b := s.Member(id).Broker; b == status.Fenced || b == status.Unreachable {
+			state = "offline"
+		}
+		fmt.Fprintf(out, "%d under-replicated %s: broker %d is %s\n", lacking[id], partitions, id, state)
 	}
 }

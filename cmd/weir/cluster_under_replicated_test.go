@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"weir/broker"
+	"weir/broker/status"
 )
 
 // If a broker with many replicas is down, a single line says so.
@@ -14,7 +15,7 @@ func TestStatusWithoutABroker(t *testing.T) {
 	for partitions, isListed := range map[int]bool{2: true, 672: false} {
 		rows := strings.Repeat(`{"topic":"orders","leader":1,"replicas":[1,2,3],"isr":[2,1]},`, partitions-1)
 		text := fmt.Sprintf(`{"underReplicated":[%s{"topic":"orders","leader":2,"replicas":[3,2,4],"isr":[2]}]}`, rows)
-		s := &broker.ClusterStatus{}
+		s := &broker.ClusterStatus{Members: []status.Member{{ID: 3, Broker: status.Fenced}, {ID: 4, Broker: status.Alive}}}
 		if err := json.Unmarshal([]byte(text), s); err != nil {
 			t.Fatal(err)
 		}
@@ -22,7 +23,8 @@ func TestStatusWithoutABroker(t *testing.T) {
 		if err := printStatus(&out, s, "host:9092"); err != nil {
 			t.Fatal(err)
 		}
-		want := fmt.Sprintf("\n\n%d partitions lack broker 3\n1 partition lacks broker 4\n", partitions)
+		want := fmt.Sprintf("\n\n%d under-replicated partitions: broker 3 is offline\n"+
+			"1 under-replicated partition: broker 4 is out of sync\n", partitions)
 		if !strings.Contains(out.String(), want) || strings.Contains(out.String(), "orders") != isListed {
 			t.Errorf("%d partitions lack a broker, and the status is\n%s", partitions, out.String())
 		}

@@ -16,9 +16,9 @@ import (
 	"weir/cmd/weir/commands"
 )
 
-var shortGroup = &cobra.Group{ID: "short", Title: "Commands for people, for any Kafka cluster:"}
+var shortGroup = &cobra.Group{ID: "short", Title: "Everyday commands, for any Kafka cluster:"}
 
-// shortCommands are the commands for people. Kafka's commands do the same for scripts.
+// shortCommands are the everyday commands. Kafka's commands do the same for scripts.
 func shortCommands(p process) []*cobra.Command {
 	all := []*cobra.Command{topicsCommand(p), groupsCommand(p), configsCommand(p), produceCommand(p), consumeCommand(p),
 		usersCommand(p), aclsCommand(p), brokersCommand(p)}
@@ -156,7 +156,7 @@ func groupsCommand(p process) *cobra.Command {
 	f := &shortFlags{process: p}
 	c := &cobra.Command{
 		Use:   "groups [group]",
-		Short: "List groups with their lag, and change them",
+		Short: "List consumer groups with their lag, and reset or delete them",
 		Example: `  weir groups
   weir groups billing
   weir groups reset billing --to start
@@ -169,7 +169,7 @@ func groupsCommand(p process) *cobra.Command {
 	}
 	f.add(c)
 	c.AddCommand(withDryRun(f, resetGroupCommand(f)), withDryRun(f, &cobra.Command{
-		Use: "delete group...", Short: "Delete groups without members, with their offsets", Args: cobra.MinimumNArgs(1),
+		Use: "delete group...", Short: "Delete empty groups and their offsets", Args: cobra.MinimumNArgs(1),
 		ValidArgsFunction: f.complete(0, (*commands.Session).GroupNames),
 		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
 			return s.DeleteGroups(ctx, args)
@@ -184,11 +184,11 @@ func resetGroupCommand(f *shortFlags) *cobra.Command {
 	var by int64
 	c := &cobra.Command{
 		Use:   "reset group [topic...]",
-		Short: "Change where a group goes on reading",
-		Long: `Change the offsets at which a group goes on reading, in all partitions of the topics. Without
-topics, the command changes those that the group has read. The group must have no running members.
+		Short: "Reset the offsets of a consumer group",
+		Long: `Reset a group's committed offsets in all partitions of the topics. Without topics, the command
+resets those for which the group has offsets. The group must have no active members.
 
-The command first shows the old and the new offsets, and asks before it changes them.`,
+The command shows the old and the new offsets, and asks for confirmation.`,
 		Example: `  weir groups reset billing --to start
   weir groups reset billing orders --partition 2 --to 1200
   weir groups reset billing --since 2h --yes
@@ -210,11 +210,11 @@ The command first shows the old and the new offsets, and asks before it changes 
 		}
 		return s.ResetGroup(ctx, r)
 	})
-	c.Flags().StringVar(&r.To, "to", "", "go on at this `offset`, or at start or end")
-	c.Flags().Var(&from, "since", "go on with the records of the last `duration`, such as 10m or 2d, or since a time "+
-		"such as 14:30 or 2026-01-31T12:00")
-	c.Flags().Int64Var(&by, "by", 0, "go on this `number` of records later, or earlier if the number is negative")
-	c.Flags().BoolVarP(&r.Yes, "yes", "y", false, "change the group without a question")
+	c.Flags().StringVar(&r.To, "to", "", "reset to this `offset`, or to start or end")
+	c.Flags().Var(&from, "since", "reset to this `duration` ago, such as 10m or 2d, or to a time such as 14:30 or "+
+		"2026-01-31T12:00")
+	c.Flags().Int64Var(&by, "by", 0, "shift the offsets by this `number` of records; a negative number moves them back")
+	c.Flags().BoolVarP(&r.Yes, "yes", "y", false, "reset the offsets without asking for confirmation")
 	c.MarkFlagsOneRequired("to", "since", "by")
 	c.MarkFlagsMutuallyExclusive("to", "since", "by")
 	_ = c.RegisterFlagCompletionFunc("to", offsets)
@@ -227,9 +227,9 @@ func configsCommand(p process) *cobra.Command {
 	var all bool
 	c := &cobra.Command{
 		Use:   "configs [topic [name=value...]]",
-		Short: "Show and change settings of topics",
-		Long: `Show the settings of topics that differ from the defaults, or change settings of a topic. The change
-name= brings the default back.`,
+		Short: "Show and change topic configs",
+		Long: `Show the topic configs that override the defaults, or change the configs of a topic. An empty value,
+as in name=, restores the default.`,
 		Example: `  weir configs
   weir configs orders --all
   weir configs orders retention.ms=7d cleanup.policy=`,
@@ -251,14 +251,20 @@ func produceCommand(p process) *cobra.Command {
 	var what commands.Writing
 	c := &cobra.Command{
 		Use:   "produce topic",
-		Short: "Write lines to a topic",
-		Long: `Write each line of the standard input to a topic. With --json, the lines are records as weir consume
+		Short: "Produce lines from standard input to a topic",
+		Long: `Produce each line of standard input as a record. With --json, the lines are records as weir consume
 --json or kcat -J prints them; their topic, partition and offset are ignored.
 
 If the topic does not exist, the broker creates it, unless auto.create.topics.enable is false.`,
 		Example: `  weir produce orders < orders.txt
   weir consume orders --json | weir produce copy --json`,
-		Args:              cobra.ExactArgs(1),
+		Args: func(c *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return fmt.Errorf("records come from standard input, not from arguments: echo hello | weir produce %s",
+					args[0])
+			}
+			return cobra.ExactArgs(1)(c, args)
+		},
 		ValidArgsFunction: f.complete(1, (*commands.Session).TopicNames),
 		RunE: func(_ *cobra.Command, args []string) error {
 			what.Topic = args[0]
@@ -272,8 +278,8 @@ If the topic does not exist, the broker creates it, unless auto.create.topics.en
 	c.Flags().BoolVar(&what.Keys, "keys", false, "each line is a key, a tab and a value")
 	c.Flags().BoolVar(&what.KeepPartitions, "keep-partitions", false,
 		"with --json, write each record to the partition that its line specifies")
-	c.PersistentFlags().Lookup("json").Usage = "each line is a record as JSON"
-	f.addRegistry(c, &what.Schemas, "encode", "encode values that are JSON")
+	c.PersistentFlags().Lookup("json").Usage = "each line is a record in JSON"
+	f.addRegistry(c, &what.Schemas, "encode", "encode JSON values")
 	return c
 }
 
@@ -285,9 +291,9 @@ func consumeCommand(p process) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "consume topic",
 		Short: "Print the records of a topic",
-		Long: `Print the records of a topic, up to its present end. No group is used, so nothing changes for other
-consumers. Aborted records are left out, and an open transaction holds back the records after it,
-unless the file of --command-config has isolation.level=read_uncommitted.
+		Long: `Print the records of a topic, up to its current end offsets. No consumer group is used, so other
+consumers are not affected. Aborted records are skipped, and an open transaction holds back the
+records after it, unless the --command-config file sets isolation.level=read_uncommitted.
 
 The flags can be combined: --last 10 --since 1h prints at most 10 records, none older than an hour.`,
 		Example: `  weir consume orders
@@ -303,7 +309,7 @@ The flags can be combined: --last 10 --since 1h prints at most 10 records, none 
 				wants **int
 			}{"count": {count, &what.Count}, "last": {last, &what.Last}} {
 				if limit.given < 0 {
-					return fmt.Errorf("--%s %d: allowed is 0 or more", name, limit.given)
+					return fmt.Errorf("--%s %d: must be at least 0", name, limit.given)
 				}
 				if c.Flags().Changed(name) {
 					*limit.wants = &limit.given
@@ -325,8 +331,8 @@ The flags can be combined: --last 10 --since 1h prints at most 10 records, none 
 			"2026-01-31T12:00")
 	c.Flags().IntVarP(&count, "count", "n", 0, "stop after this `number` of records")
 	c.Flags().IntVar(&last, "last", 0, "print only this `number` of records, the newest of all partitions")
-	c.Flags().StringVar(&what.Offset, "offset", "", "begin at this `offset` of each partition, or at start or end")
-	c.Flags().Bool("from-beginning", false, "begin at the start of each partition, which is the default")
+	c.Flags().StringVar(&what.Offset, "offset", "", "start at this `offset` in each partition, or at start or end")
+	c.Flags().Bool("from-beginning", false, "start at the beginning of each partition, which is the default")
 	f.choosePartitions(c, &what.Partitions, 0, "read")
 	_ = c.RegisterFlagCompletionFunc("offset", offsets)
 	f.addRegistry(c, &what.Schemas, "decode", "print keys and values as JSON")
@@ -335,8 +341,8 @@ The flags can be combined: --last 10 --since 1h prints at most 10 records, none 
 
 // addRegistry adds the flags with which a command converts records by their schemas.
 func (f *shortFlags) addRegistry(c *cobra.Command, s *commands.Schemas, name, usage string) {
-	c.Flags().BoolVar(&s.UseSchemas, name, false, usage+", by the schemas in the registry that schema.registry.url "+
-		"names in the file of --command-config")
+	c.Flags().BoolVar(&s.UseSchemas, name, false, usage+", with the schema registry at schema.registry.url in the "+
+		"--command-config file")
 	c.Flags().StringVar(&s.URLs, "schema-registry", "", "like --"+name+", with the registry at this `URL`")
 }
 

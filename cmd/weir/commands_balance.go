@@ -19,10 +19,10 @@ func clusterBalanceCommand(p process) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "balance",
 		Short: "Spread replicas and leaders evenly over the brokers",
-		Long: `Move replicas until each partition is spread over the racks, no disk is over 80% full while
-another has space, and each topic's replicas and leaders are even. Replicas of brokers that have
-been down for cluster.balance.dead.broker.ms are rebuilt. Partitions that a client has placed are
-only listed.
+		Long: `Move replicas until each partition is spread over the racks, no disk is over 80% full while another
+has space, and each topic's replicas and leaders are even. Replicas of brokers that have been
+offline for cluster.balance.dead.broker.ms are rebuilt. Manually assigned partitions are only
+listed.
 
 The command waits for the moves. After an interruption, run it again. It also works with Apache
 Kafka.`,
@@ -35,7 +35,7 @@ Kafka.`,
 		}),
 	}
 	f.add(c)
-	c.Flags().BoolVar(&placed, "include-placed", false, "also move partitions whose replicas a client has chosen")
+	c.Flags().BoolVar(&placed, "include-placed", false, "also move partitions whose replicas were assigned manually")
 	throttle.add(c)
 	return withDryRun(f, c)
 }
@@ -55,10 +55,11 @@ Kafka.`,
   weir topics set-replicas 3 --all --dry-run`,
 		Args: func(_ *cobra.Command, args []string) (err error) {
 			if len(args) == 0 || all == (len(args) > 1) {
-				return errors.New("give the number of replicas, and then either topics or --all")
+				return errors.New("specify the replication factor, and then either topics or --all")
 			}
 			if replicas, err = strconv.ParseInt(args[0], 10, 16); err != nil || replicas < 1 {
-				return fmt.Errorf("the number of replicas comes first and is 1 or more, not %q", args[0])
+				return fmt.Errorf("the first argument is the replication factor, which must be at "+
+					"least 1, not %q", args[0])
 			}
 			return nil
 		},
@@ -82,8 +83,9 @@ func removeBrokerCommand(f *shortFlags) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "remove id",
 		Short: "Drain a broker, and unregister it",
-		Long: `Move all replicas off a broker, whether it runs or not. Then hand over its vote, unless the voters
-are static, and unregister it. If a replica cannot move, the command names it and changes nothing.
+		Long: `Move all replicas off a broker, whether it is online or offline. Then replace it as a voter, unless
+the quorum is static, and unregister it. If a replica cannot move, the command reports it and
+changes nothing.
 
 The controller continues to drain after an interruption; run the command again to unregister the
 broker.`,
@@ -107,15 +109,15 @@ broker.`,
 type byteRate int64
 
 func (r *byteRate) add(c *cobra.Command) {
-	c.Flags().Var(r, "throttle", "set Kafka's replication throttles to this `amount` per second for each broker, "+
-		"such as 50MB, and remove them afterwards")
+	c.Flags().Var(r, "throttle", "set Kafka's replication throttles to this `rate` in bytes per second for each "+
+		"broker, such as 50MB, and remove them afterwards")
 	_ = c.RegisterFlagCompletionFunc("throttle", cobra.NoFileCompletions)
 }
 
 func (r *byteRate) Set(text string) error {
 	n, err := strconv.ParseInt(config.ParseAmount("throttle.bytes", text), 10, 64)
 	if err != nil || n <= 0 {
-		return errors.New("allowed is a number of bytes above 0, such as 1000000 or 50MB")
+		return errors.New("must be a positive number of bytes, such as 1000000 or 50MB")
 	}
 	*r = byteRate(n)
 	return nil

@@ -40,14 +40,14 @@ type everydayCommand struct {
 
 var (
 	unaffected  = outcome{0, ""}
-	failOffline = outcome{1, "it is offline: it has no leader"}
+	failOffline = outcome{1, "it is offline: broker 3, which has its only replica, is down"}
 	unreachable = outcome{1, "unreachable"}
 )
 
-func needs(permission string) outcome { return outcome{1, "needs the permission " + permission} }
+func needs(permission string) outcome { return outcome{1, "lacks " + permission} }
 
 var everydayCommands = []everydayCommand{
-	{"topics", kmsg.ListOffsets, outcome{0, "without a leader"}, outcome{0, "has the permission Describe are listed"}},
+	{"topics", kmsg.ListOffsets, outcome{0, "without a leader"}, outcome{0, "has the Describe permission are listed"}},
 	{"topics X", kmsg.ListOffsets, outcome{0, "it is offline"}, needs("Describe on topic X")},
 	{"topics create X-new", kmsg.CreateTopics, unaffected, needs("Create on topic X-new")},
 	{"topics create X-new --dry-run", kmsg.CreateTopics, unaffected, needs("Create on topic X-new")},
@@ -64,8 +64,8 @@ var everydayCommands = []everydayCommand{
 	{"produce X", kmsg.Produce, failOffline, needs("Write on topic X")},
 	{"consume X", kmsg.Fetch, failOffline, needs("Read on topic X")},
 	{"consume X --last 1 --json", kmsg.Fetch, failOffline, needs("Read on topic X")},
-	{"groups", kmsg.OffsetFetch, outcome{0, "is not known"}, outcome{0, "has the permission Describe are listed"}},
-	{"groups X", kmsg.OffsetFetch, outcome{0, "the end of 1 partition is not known"}, needs("Describe on group X")},
+	{"groups", kmsg.OffsetFetch, outcome{0, "is unknown"}, outcome{0, "has the Describe permission are listed"}},
+	{"groups X", kmsg.OffsetFetch, outcome{0, "the end offset of 1 partition is unknown"}, needs("Describe on group X")},
 	{"groups reset X --to end --yes", kmsg.OffsetCommit, failOffline, needs("Read on group X and on topic X")},
 	{"groups reset X --to end --dry-run", kmsg.ListOffsets, failOffline, needs("Read on group X and on topic X")},
 	{"groups delete X", kmsg.DeleteGroups, unaffected, needs("Delete on group X")},
@@ -79,7 +79,7 @@ var everydayCommands = []everydayCommand{
 	{"acls deny X write --topic X", kmsg.CreateACLs, unaffected, needs("Alter on the cluster")},
 	{"acls delete X", kmsg.DeleteACLs, unaffected, needs("Describe on the cluster")},
 	{"acls delete X --dry-run", kmsg.DescribeACLs, unaffected, needs("Alter on the cluster")},
-	{"brokers", kmsg.DescribeLogDirs, outcome{0, "1 down"}, outcome{0, "needs the permission Describe on the cluster"}},
+	{"brokers", kmsg.DescribeLogDirs, outcome{0, "1 offline"}, outcome{0, "lacks Describe on the cluster"}},
 	{"brokers remove 1 --cancel", kmsg.ListPartitionReassignments, unaffected, needs("Alter on the cluster")},
 }
 
@@ -92,7 +92,7 @@ func TestEverydayFailures(t *testing.T) {
 	t.Run("broker down", func(t *testing.T) {
 		t.Parallel()
 		server := refusingAddress(t)
-		checkColumn(t, func(everydayCommand) (string, outcome) { return server, outcome{1, "Nothing listens"} }, nil)
+		checkColumn(t, func(everydayCommand) (string, outcome) { return server, outcome{1, "Nothing is listening"} }, nil)
 	})
 	t.Run("broker dies midway", func(t *testing.T) {
 		t.Parallel()

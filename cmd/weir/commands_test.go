@@ -56,37 +56,37 @@ func TestShortCommands(t *testing.T) {
 `, "", 0},
 		{"topics delete list --dry-run", "SERVER: topic list would be deleted with 0 records\n", "", 0},
 		{"topics delete list", "SERVER: topic list deleted with 0 records\n", "", 0},
-		{"topics delete list", "", "weir: there is no topic list at SERVER: weir topics lists them, and weir topics create " +
+		{"topics delete list", "", "weir: topic list does not exist at SERVER: weir topics lists the topics, and weir topics create " +
 			"list creates it\n", 1},
 		{"consume orders -n 0", "", "SERVER: 0 records of topic orders\n", 0},
 		{"groups list", "SERVER: 0 groups\n", "", 0},
 		{"groups", "SERVER: 0 groups\n", "", 0},
 		{"consume orders", "", "SERVER: 0 records of topic orders\n", 0},
-		{"users", "SERVER: 0 users with a password\n\nTo add a user, type: weir users add alice\n", "", 0},
-		{"users delete alice", "", "weir: there is no user alice at SERVER: weir users lists them, and weir users add alice " +
+		{"users", "SERVER: 0 users with a password\n\nTo add a user, run: weir users add alice\n", "", 0},
+		{"users delete alice", "", "weir: user alice does not exist at SERVER: weir users lists the users, and weir users add alice " +
 			"adds it\n", 1},
-		{"acls", "", "weir: the brokers check no permissions, because authorizer.class.name is not set, so everybody may " +
-			"do everything\n", 1},
-		{"brokers 2", "", "weir: there is no broker 2 at SERVER: weir brokers lists them\n", 1},
-		{"topics nope", "", "weir: there is no topic nope at SERVER: weir topics lists them, and weir topics create " +
+		{"acls", "", "weir: authorization is disabled, because the brokers have no authorizer.class.name, so all " +
+			"operations are allowed\n", 1},
+		{"brokers 2", "", "weir: broker 2 does not exist at SERVER: weir brokers lists the brokers\n", 1},
+		{"topics nope", "", "weir: topic nope does not exist at SERVER: weir topics lists the topics, and weir topics create " +
 			"nope creates it\n", 1},
-		{"configs order", "", "weir: there is no topic order at SERVER: did you mean orders? weir topics lists " +
-			"them, and weir topics create order creates it\n", 1},
-		{"configs order retention.ms=1", "", "weir: there is no topic order at SERVER: did you mean orders? weir topics " +
-			"lists them, and weir topics create order creates it\n", 1},
+		{"configs order", "", "weir: topic order does not exist at SERVER: did you mean orders? weir topics lists " +
+			"the topics, and weir topics create order creates it\n", 1},
+		{"configs order retention.ms=1", "", "weir: topic order does not exist at SERVER: did you mean orders? weir topics " +
+			"lists the topics, and weir topics create order creates it\n", 1},
 		{"topics create habit -p 3 --replication-factor 1 --dry-run", "SERVER: topic habit would be created with 3 partitions\n", "", 0},
 		{"topics create habit --set retention.bytes=10MB", "SERVER: topic habit created with 1 partition\n", "", 0},
-		{"configs habit retention.bytes= --dry-run", "SERVER: 1 setting of topic habit would be changed\n\n" +
+		{"configs habit retention.bytes= --dry-run", "SERVER: 1 config of topic habit would be changed\n\n" +
 			"TOPIC  SETTING          NEW VALUE\nhabit  retention.bytes  the default\n", "", 0},
-		{"configs habit segment.bytes=64MiB", "SERVER: 2 settings of 1 topic\n\nTOPIC  SETTING          VALUE     FROM\n" +
+		{"configs habit segment.bytes=64MiB", "SERVER: 2 configs of 1 topic\n\nTOPIC  SETTING          VALUE     FROM\n" +
 			"habit  retention.bytes  10000000  topic\nhabit  segment.bytes    67108864  topic\n", "", 0},
 		{"consume habit --from-beginning --since 00:00", "", "SERVER: 0 records of topic habit\n", 0},
 		{"groups reset g habit --to end --yes --dry-run", "SERVER: new group g, 1 offset would be changed\n\n" +
 			"TOPIC  PARTITION  OLD OFFSET  NEW OFFSET  NEW LAG\nhabit  0          none        0           0\n", "", 0},
 		{"groups", "SERVER: 0 groups\n", "", 0},
-		{"config orders", "", "weir: unknown command \"orders\" for \"weir config\": for the settings of a topic, type " +
+		{"config orders", "", "weir: unknown command \"orders\" for \"weir config\": for the configs of a topic, use " +
 			"weir configs orders\n", 1},
-		{"topics create bad --set x", "", "weir: --set x: write name=value\n", 1},
+		{"topics create bad --set x", "", "weir: --set x: use name=value\n", 1},
 		{"__complete topics o", "orders\n:4\n", "Completion ended with directive: ShellCompDirectiveNoFileComp\n", 0},
 		{"topics delete orders", "SERVER: topic orders deleted with 0 records\n", "", 0},
 	} {

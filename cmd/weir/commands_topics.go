@@ -33,7 +33,7 @@ func topicsCommand(p process) *cobra.Command {
 
 // withDryRun adds the flag with which a command only says what it would change.
 func withDryRun(f *shortFlags, c *cobra.Command) *cobra.Command {
-	c.Flags().BoolVar(&f.DryRun, "dry-run", false, "check and show the change, but do not make it")
+	c.Flags().BoolVar(&f.DryRun, "dry-run", false, "validate and show the change without applying it")
 	return c
 }
 
@@ -69,7 +69,7 @@ func createTopicCommand(f *shortFlags) *cobra.Command {
 			for _, text := range settings {
 				name, value, ok := strings.Cut(text, "=")
 				if !ok {
-					return fmt.Errorf("--set %s: write name=value", text)
+					return fmt.Errorf("--set %s: use name=value", text)
 				}
 				t.Settings[name] = value
 			}
@@ -81,10 +81,10 @@ func createTopicCommand(f *shortFlags) *cobra.Command {
 	c.Flags().Int32VarP(&t.Partitions, "partition", "p", -1, "the same as --partitions")
 	c.Flags().Lookup("partition").Hidden = true
 	c.Flags().Int16Var(&t.Replicas, "replication-factor", -1, "the same as --replicas")
-	c.Flags().Int16Var(&t.Replicas, "replicas", -1, "the number of replicas; -1 for the cluster's default")
-	c.Flags().StringArrayVar(&settings, "set", nil, "a `name=value` setting of the topic; can be repeated")
-	c.Flags().StringVar(&t.Like, "like", "", "take the settings, partitions and replicas that no flag sets from this "+
-		"`topic`")
+	c.Flags().Int16Var(&t.Replicas, "replicas", -1, "the replication factor; -1 for the cluster's default")
+	c.Flags().StringArrayVar(&settings, "set", nil, "a topic config as `name=value`; can be repeated")
+	c.Flags().StringVar(&t.Like, "like", "", "copy the configs, partition count and replication factor from this "+
+		"`topic`, unless flags set them")
 	_ = c.RegisterFlagCompletionFunc("like", f.complete(0, (*commands.Session).TopicNames))
 	return c
 }
@@ -93,10 +93,10 @@ func addPartitionsCommand(f *shortFlags) *cobra.Command {
 	var total int
 	c := &cobra.Command{
 		Use: "add-partitions topic --total number", Short: "Add partitions to a topic", Args: cobra.ExactArgs(1),
-		Long: `Add partitions to a topic until it has the given number of them.
+		Long: `Add partitions to a topic until it has the given total.
 
-Producers choose the partition by the key and the number of partitions. So new records can be in
-another partition than older records with the same key.`,
+Producers choose a partition from the key and the partition count, so new records can go to a
+different partition than earlier records with the same key.`,
 		Example:               `  weir topics add-partitions orders --total 12`,
 		DisableFlagsInUseLine: true,
 		ValidArgsFunction:     f.complete(1, (*commands.Session).TopicNames),
@@ -104,7 +104,7 @@ another partition than older records with the same key.`,
 			return s.AddPartitions(ctx, args[0], total)
 		}),
 	}
-	c.Flags().IntVar(&total, "total", 0, "the `number` of partitions that the topic has afterwards")
+	c.Flags().IntVar(&total, "total", 0, "the new total `number` of partitions")
 	_ = c.MarkFlagRequired("total")
 	return c
 }
@@ -113,7 +113,7 @@ func trimTopicCommand(f *shortFlags) *cobra.Command {
 	var before string
 	var partitions []int32
 	c := &cobra.Command{
-		Use: "trim topic --before offset", Short: "Delete the first records of a topic", Args: cobra.ExactArgs(1),
+		Use: "trim topic --before offset", Short: "Delete the oldest records of a topic", Args: cobra.ExactArgs(1),
 		Long:                  `Delete the records of a topic before an offset, in each partition.`,
 		Example:               `  weir topics trim orders --before 1200 --partition 0`,
 		DisableFlagsInUseLine: true,

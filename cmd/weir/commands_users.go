@@ -18,8 +18,8 @@ func usersCommand(p process) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "users [user]",
 		Short: "List, add and delete users, and set their passwords",
-		Long: `List the users whose passwords the brokers keep, for logins with SCRAM-SHA-256 and SCRAM-SHA-512.
-With the name of a user, the command shows what the user may do.`,
+		Long: `List the users that have SCRAM-SHA-256 or SCRAM-SHA-512 credentials for SASL authentication. With a
+user name, the command shows that user's ACLs.`,
 		Example: `  weir users
   weir users add alice
   weir users add alice --password-file alice.txt
@@ -32,19 +32,19 @@ With the name of a user, the command shows what the user may do.`,
 	}
 	f.add(c)
 	deleted := &cobra.Command{
-		Use: "delete user...", Short: "Delete the passwords of users, so that they can no longer log in",
-		Long: `Delete the passwords of users, so that they can no longer log in. Their ACLs stay until weir acls
-delete deletes them.`,
+		Use: "delete user...", Short: "Delete users' credentials, so that they can no longer authenticate",
+		Long: `Delete users' SCRAM credentials, so that they can no longer authenticate. Their ACLs remain until
+you run weir acls delete.`,
 		Args: cobra.MinimumNArgs(1), ValidArgsFunction: f.complete(0, names),
 		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
 			return s.DeleteUsers(ctx, args)
 		}),
 	}
-	deleted.Flags().BoolVar(&f.DryRun, "dry-run", false, "say which users would go, and delete nothing")
+	deleted.Flags().BoolVar(&f.DryRun, "dry-run", false, "show which users would be deleted, and delete nothing")
 	add := passwordCommand(f, false, &cobra.Command{Use: "add user", Short: "Add a user",
 		ValidArgsFunction: cobra.NoFileCompletions})
 	replace := passwordCommand(f, true, &cobra.Command{Use: "set-password user",
-		Short: "Replace the password of a user", ValidArgsFunction: f.complete(1, names)})
+		Short: "Change a user's password", ValidArgsFunction: f.complete(1, names)})
 	c.AddCommand(add, withDryRun(f, replace), deleted)
 	return c
 }
@@ -54,15 +54,15 @@ func passwordCommand(f *shortFlags, replace bool, c *cobra.Command) *cobra.Comma
 	var from commands.Secret
 	c.Long = c.Short + `.
 
-The command asks for the password. In a script, write the password to the standard input, or name a
-file.`
+The command prompts for the password. In a script, pass it on standard input or with
+--password-file.`
 	c.Args = cobra.ExactArgs(1)
 	c.RunE = f.session(func(ctx context.Context, s *commands.Session, args []string) error {
 		return s.SetPassword(ctx, args[0], replace, from)
 	})
 	c.Flags().StringVar(&from.File, "password-file", "", "read the password from this `file`")
-	c.Flags().StringVar(&from.Text, "password", "", "the `password`. The list of processes shows it to other users of "+
-		"this machine")
+	c.Flags().StringVar(&from.Text, "password", "", "the `password`; other users of this machine can see it in the "+
+		"process list")
 	c.MarkFlagsMutuallyExclusive("password", "password-file")
 	return c
 }
@@ -72,9 +72,9 @@ func aclsCommand(p process) *cobra.Command {
 	var about commands.Resources
 	c := &cobra.Command{
 		Use:   "acls [user]",
-		Short: "List permissions, and change them",
-		Long: `List the access control entries (ACLs) of a cluster, or those of a user. With --topic, --group,
---transactional-id or --cluster, the list has all entries that decide about this resource.`,
+		Short: "List and change ACLs",
+		Long: `List the access control lists (ACLs) of a cluster, or those of a user. With --topic, --group,
+--transactional-id or --cluster, list all ACLs that apply to that resource.`,
 		Example: `  weir acls
   weir acls alice
   weir acls --topic orders
@@ -88,21 +88,21 @@ func aclsCommand(p process) *cobra.Command {
 	}
 	f.add(c)
 	flags := c.PersistentFlags()
-	flags.StringSliceVar(&about.Topics, "topic", nil, "a `topic`, or several separated by commas; * stands for all")
+	flags.StringSliceVar(&about.Topics, "topic", nil, "a `topic`, or a comma-separated list; * matches all")
 	// Other names can have commas.
-	flags.StringArrayVar(&about.Groups, "group", nil, "a `group`; * stands for all")
-	flags.StringArrayVar(&about.TransactionalIDs, "transactional-id", nil, "the `id` of a transactional producer; * "+
-		"stands for all")
+	flags.StringArrayVar(&about.Groups, "group", nil, "a `group`; * matches all")
+	flags.StringArrayVar(&about.TransactionalIDs, "transactional-id", nil, "the `id` of a transactional producer; "+
+		"* matches all")
 	flags.BoolVar(&about.Cluster, "cluster", false, "the cluster itself")
-	flags.BoolVar(&about.Prefixed, "prefixed", false, "each name stands for all names that begin with it")
+	flags.BoolVar(&about.Prefixed, "prefixed", false, "treat each name as a prefix")
 	_ = c.RegisterFlagCompletionFunc("topic", f.complete(0, (*commands.Session).TopicNames))
 	_ = c.RegisterFlagCompletionFunc("group", f.complete(0, (*commands.Session).GroupNames))
 	_ = c.RegisterFlagCompletionFunc("transactional-id", cobra.NoFileCompletions)
 	c.AddCommand(
 		addACLsCommand(f, &about, &cobra.Command{Use: "allow user operation...", Aliases: []string{"add"},
-			Short: "Allow operations to a user"}),
+			Short: "Allow a user to perform operations"}),
 		addACLsCommand(f, &about, &cobra.Command{Use: "deny user operation...",
-			Short: "Deny operations to a user, whatever other ACLs allow"}),
+			Short: "Deny operations to a user, even if other ACLs allow them"}),
 		deleteACLsCommand(f, &about))
 	return c
 }
@@ -132,8 +132,8 @@ func addACLsCommand(f *shortFlags, about *commands.Resources, c *cobra.Command) 
 	p := commands.Permission{Deny: strings.HasPrefix(c.Use, "deny")}
 	c.Long = c.Short + `.
 
-A user that may read or write may also describe. A consumer needs read for its topics and for its
-group, and a producer needs write for its topics.`
+Read and write imply describe. A consumer needs read on its topics and its group, and a producer
+needs write on its topics.`
 	c.Example = `  weir acls allow alice read --topic orders --group billing
   weir acls allow bob read write --topic bob- --prefixed
   weir acls deny '*' delete --topic orders`
@@ -154,8 +154,8 @@ func deleteACLsCommand(f *shortFlags, about *commands.Resources) *cobra.Command 
 	var p commands.Permission
 	c := &cobra.Command{
 		Use: "delete user [operation...]", Short: "Delete ACLs of a user", Aliases: []string{"remove"},
-		Long: `Delete the ACLs of a user, also those that deny something. Operations and resources limit which of
-them go.`,
+		Long: `Delete a user's ACLs, including deny ACLs. Specify operations or resources to delete only the
+matching ones.`,
 		Example: `  weir acls delete alice --dry-run
   weir acls delete alice write --topic orders`,
 		Args:              cobra.MinimumNArgs(1),
@@ -167,7 +167,7 @@ them go.`,
 			return s.DeleteACLs(ctx, p)
 		}),
 	}
-	c.Flags().BoolVar(&f.DryRun, "dry-run", false, "say which ACLs would go, and delete nothing")
+	c.Flags().BoolVar(&f.DryRun, "dry-run", false, "show which ACLs would be deleted, and delete nothing")
 	c.Flags().StringVar(&p.Host, "host", "", "only ACLs for clients with this IP `address`")
 	_ = c.RegisterFlagCompletionFunc("host", cobra.NoFileCompletions)
 	return c
@@ -178,9 +178,9 @@ func brokersCommand(p process) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "brokers [id]",
 		Short: "List brokers, and show what they store",
-		Long: `List the brokers of a cluster: where they are, the release of Kafka whose protocol they have, what
-they lead and store, and which of them are down. With an id, the command shows the log directories
-of a broker.`,
+		Long: `List the brokers of a cluster: their addresses, the Kafka release whose protocol they implement,
+what they lead and store, and which of them are offline. With an id, the command shows that broker's
+log directories.`,
 		Example: `  weir brokers
   weir brokers 3
   weir brokers remove 3`,

@@ -23,14 +23,14 @@ func consoleCommand(p process) *cobra.Command {
 	var readOnly bool
 	c := &cobra.Command{
 		Use:   "console",
-		Short: "Show a cluster in a web browser",
-		Long: `Serve web pages that show any Kafka cluster: topics, their records, and groups. Open the address
-that the command prints.
+		Short: "Serve the web console for a cluster",
+		Long: `Serve a web console for any Kafka cluster, with its topics, records and consumer groups. Open the
+address that the command prints.
 
-A broker serves the same pages itself. If the cluster asks for a login, so do the pages, unless
---command-config has a user.
+A Weir broker serves the same console itself. If the cluster requires authentication, the console
+asks you to log in, unless --command-config has credentials.
 
-With --clusters, the pages show several clusters. The file names them with the flags for one:
+With --clusters, the console shows several clusters. The file's keys are the names of the flags:
 
   clusters:
     - name: production
@@ -48,19 +48,19 @@ With --clusters, the pages show several clusters. The file names them with the f
 	}
 	flags := c.Flags()
 	f.add(flags, defaultServer, usualServer)
-	flags.StringVar(&listen, "listen", "127.0.0.1:8093", "serve the pages at `host:port`")
+	flags.StringVar(&listen, "listen", "127.0.0.1:8093", "serve the console at `host:port`")
 	flags.StringSliceVar(&hosts, "hosts", nil, "`names` that browsers may use for this machine, in addition to its "+
 		"host name")
 	flags.StringVar(&registry, "schema-registry", "", "decode records with the schema registry at this `URL`")
-	flags.StringVar(&clusters, "clusters", "", "show the clusters that this YAML `file` names")
-	flags.BoolVar(&readOnly, "read-only", false, "refuse to change anything")
+	flags.StringVar(&clusters, "clusters", "", "show the clusters listed in this YAML `file`")
+	flags.BoolVar(&readOnly, "read-only", false, "reject all changes")
 	c.RunE = func(c *cobra.Command, _ []string) error {
 		var all []console.Config
 		var err error
 		if clusters != "" {
 			for _, flag := range []string{"bootstrap-server", "command-config", "schema-registry"} {
 				if c.Flags().Changed(flag) {
-					return fmt.Errorf("--%s is for a single cluster: write %s into %s", flag, flag, clusters)
+					return fmt.Errorf("--%s applies to a single cluster: set %s in %s", flag, flag, clusters)
 				}
 			}
 			all, err = readClusters(clusters, readOnly)
@@ -77,7 +77,7 @@ With --clusters, the pages show several clusters. The file names them with the f
 		}
 		return interruptible(func(ctx context.Context) error {
 			pageConfig := web.Config{Addresses: []string{listen}, AnyPort: !c.Flags().Changed("listen"), Hosts: hosts,
-				HostsAre: "the flag --hosts"}
+				HostsAre: "the --hosts flag", Name: "the console"}
 			return runConsole(ctx, p, all, pageConfig)
 		})
 	}

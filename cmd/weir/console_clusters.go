@@ -30,7 +30,7 @@ func readClusters(name string, readOnly bool) ([]console.Config, error) {
 		return nil, err
 	}
 	if len(list.Clusters) == 0 {
-		return nil, fmt.Errorf("%s: no cluster is configured: add one below the key clusters", name)
+		return nil, fmt.Errorf("%s: no cluster is configured: add one under the key clusters", name)
 	}
 	var all []console.Config
 	var problems []error

@@ -46,7 +46,7 @@ func TestClustersOfFile(t *testing.T) {
 	server := httptest.NewServer(pages)
 	t.Cleanup(server.Close)
 	for path, want := range map[string]string{"/clusters/staging/create": "New topic",
-		"/clusters/production/brokers": secured.Addr(), "/clusters/production/create": "changes nothing"} {
+		"/clusters/production/brokers": secured.Addr(), "/clusters/production/create": "This console is read-only"} {
 		resp, err := http.Get(server.URL + path)
 		if err != nil {
 			t.Fatal(err)
@@ -65,7 +65,7 @@ func TestWrongListsOfClusters(t *testing.T) {
 		"clusters:\n  - name: a\n    server: x:1\n":                                        `clusters.yaml:3: unknown key "server"`,
 		"clusters:\n  - bootstrap-server: x:1\n":                                           `cluster 1 (""): add its name`,
 		"clusters:\n  - name: a\n":                                                         `cluster 1 ("a"): add bootstrap-server`,
-		"clusters:\n  - name: a\n    bootstrap-server: x:1\n    command-config: nowhere\n": "there is no file nowhere",
+		"clusters:\n  - name: a\n    bootstrap-server: x:1\n    command-config: nowhere\n": "file nowhere does not exist",
 	} {
 		if _, err := readClusters(writeFile(t, "clusters.yaml", text), false); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s\ngot %v, want %s", text, err, want)

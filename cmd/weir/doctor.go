@@ -26,13 +26,13 @@ func doctorCommand(p process) *cobra.Command {
 		Short: "Find out why a client cannot connect to a Kafka cluster",
 		Long: `Find out why a client cannot connect to a Kafka cluster.
 
-The doctor takes the steps of a client, with the client's properties file: it connects to a broker,
-logs in, asks for the cluster's brokers, and connects to each address that they advertise. Then it
-says what is wrong and which setting to change. It works with any Kafka cluster and changes nothing.
-Run it where the client runs. The exit code is 0 if there is no problem, and 1 otherwise.
+The command follows the steps of a client, using the client's properties file: it connects to a
+broker, authenticates, requests metadata, and connects to each advertised listener. Then it reports
+what is wrong and which config to change. It works with any Kafka cluster and changes nothing. Run
+it where the client runs. The exit code is 0 if there is no problem, and 1 otherwise.
 
-Last, it prints findings: mistakes of the cluster's clients, such as a consumer that skips records.
-They never change the exit code.`,
+Finally, it prints findings: client mistakes, such as a consumer that skips records. They never
+affect the exit code.`,
 		Example: `  weir doctor localhost:9092
   weir doctor kafka.example.com:9093 --command-config client.properties --topic orders`,
 		Args: cobra.MaximumNArgs(1),
@@ -47,7 +47,7 @@ They never change the exit code.`,
 			}
 			servers := settings["bootstrap.servers"]
 			if servers == "" {
-				return errors.New("name the client's bootstrap server: weir doctor host:port")
+				return errors.New("specify the client's bootstrap server: weir doctor host:port")
 			}
 			var addresses []doctor.Address
 			for text := range strings.SplitSeq(servers, ",") {
@@ -73,11 +73,11 @@ They never change the exit code.`,
 		},
 	}
 	f.add(c.Flags(), "",
-		"`host:port` of the client's bootstrap server, or of several, separated by commas; the same as the argument")
+		"`host:port` of the client's bootstrap server, or a comma-separated list; the same as the argument")
 	c.Flags().StringVar(&topic, "topic", "", "check only this `topic`")
 	c.Flags().StringVar(&release, "client-release", "",
 		"check that the broker serves clients of this Kafka `release`, for example 2.0")
-	c.Flags().Var(&limit, "timeout", "give up a step after this `duration`")
+	c.Flags().Var(&limit, "timeout", "fail a step after this `duration`")
 	return c
 }
 

@@ -54,7 +54,7 @@ func readFindings(
 
 // print writes the findings about a topic, or all for "".
 func (r findingsReport) print(out io.Writer, topic string) {
-	scope, aboutGroups := "the groups and topics that this client may describe", 0
+	scope, aboutGroups := "the groups and topics that this client is authorized to describe", 0
 	if topic != "" {
 		scope = fmt.Sprintf("topic %q and its clients", topic)
 		r.all = slices.DeleteFunc(r.all, func(f findings.Finding) bool {

@@ -32,7 +32,7 @@ type since struct{ time.Time }
 func (s *since) Set(text string) error {
 	t, ok := client.ParseTime(text, time.Now())
 	if !ok {
-		return errors.New("want a duration such as 10m or 2d, or a time such as 14:30 or 2026-01-31T12:00")
+		return errors.New("must be a duration such as 10m or 2d, or a time such as 14:30 or 2026-01-31T12:00")
 	}
 	s.Time = t
 	return nil

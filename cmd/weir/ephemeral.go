@@ -40,8 +40,8 @@ type ephemeralBroker struct {
 func (e *ephemeralBroker) addFlag(c *cobra.Command) {
 	c.Flags().BoolVar(&e.on, "ephemeral", false, "for tests in any language: use free ports and a temporary "+
 		"directory, print the addresses as JSON, and stop when standard input is closed")
-	c.Flags().StringVar(&e.secure, "secure", "", "with --ephemeral: make clients use `sasl`, tls or both, and "+
-		"print their settings")
+	c.Flags().StringVar(&e.secure, "secure", "", "with --ephemeral: make clients use `sasl`, tls or both, and print "+
+		"their configuration")
 	e.nodes = 1
 }
 
@@ -59,7 +59,7 @@ func (e *ephemeralBroker) watch() {
 // addDefaults puts the settings of an ephemeral broker before those that the user has given.
 func (e *ephemeralBroker) addDefaults(given []config.Source) (_ []config.Source, err error) {
 	if !e.on && e.secure != "" {
-		return nil, errors.New("--secure needs --ephemeral: docs/security.md says how to secure other brokers")
+		return nil, errors.New("--secure requires --ephemeral: docs/security.md explains how to secure other brokers")
 	}
 	if !e.on {
 		return given, nil
@@ -132,7 +132,7 @@ func (e *ephemeralBroker) clean(log *slog.Logger) func() {
 	return func() {
 		if e.directory != nil {
 			if err := e.directory.Remove(); err != nil {
-				log.Warn("the temporary directory is not removed", "error", err.Error())
+				log.Warn("cannot remove the temporary directory", "error", err.Error())
 			}
 		}
 		<-cleaned
@@ -192,6 +192,6 @@ func (e *ephemeralBroker) announce(out io.Writer, a addresses, ready string, log
 		log.Info("standard input is neither a pipe nor a socket, so the broker runs until a signal stops it")
 	}
 	if err := json.NewEncoder(out).Encode(a); err != nil {
-		log.Warn("the addresses cannot be written to standard output", "error", err.Error())
+		log.Warn("cannot write the addresses to standard output", "error", err.Error())
 	}
 }

@@ -24,17 +24,17 @@ func exportCommand(p process) *cobra.Command {
 	var to broker.Export
 	c := &cobra.Command{
 		Use:   "export directory...",
-		Short: "Write the data of a stopped broker for Apache Kafka",
-		Long: `Write the data of a stopped broker into a new directory, on which Apache Kafka 4.4 starts:
-topics with their records and offsets, settings, users, ACLs, quotas, groups and transactions.
-The data of the broker stays as it is.
+		Short: "Export a stopped broker's data for Apache Kafka",
+		Long: `Export a stopped broker's data to a new directory that Apache Kafka 4.4 can start on: topics with
+their records and offsets, configs, users, ACLs, quotas, groups and transactions. The broker's data
+is not changed.
 
-The settings are those of weir broker. Pass the server.properties that Kafka will use, because
-the export depends on its quorum and its index sizes. To keep several directories, specify one
-for each of log.dirs, and then one for a separate metadata.log.dir.
+The command takes the same configuration as weir broker. Pass the server.properties that Kafka will
+use, because the export depends on its quorum and its index sizes. To keep several directories,
+specify one for each of log.dirs, and then one for a separate metadata.log.dir.
 
-Each node of a cluster exports its own data. The node that was stopped last comes first, and
-the others get its metadata with --metadata.`,
+Each node of a cluster exports its own data. Export the node that was stopped last first, and pass
+its metadata to the others with --metadata.`,
 		Example: `  weir export /var/lib/kafka
   weir export /var/lib/kafka --config server.properties
   weir export /disk1/export /disk2/export --config server.properties
@@ -47,7 +47,7 @@ the others get its metadata with --metadata.`,
 	}
 	flags.add(c)
 	c.Flags().StringVar(&to.Metadata, "metadata", "",
-		"in a cluster: take the metadata from this `directory`, __cluster_metadata-0 in the export of another node")
+		"in a cluster: take the metadata from this `directory`, __cluster_metadata-0 in another node's export")
 	return c
 }
 
@@ -65,26 +65,27 @@ func runExport(flags settingFlags, to broker.Export, p process) error {
 	cfg := broker.Config{Settings: static, Logger: log, LoginFile: loginFile(p.environ)}
 	done, err := cfg.Export(ctx, to)
 	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("stopped before the end: %s has no export", to.Directory)
+		return fmt.Errorf("interrupted: %s has no export", to.Directory)
 	}
 	if err != nil {
 		return err
 	}
 	for _, line := range done.LeftOut {
-		fmt.Fprintln(p.out, "left out:", line)
+		fmt.Fprintln(p.out, "not exported:", line)
 	}
 	fmt.Fprintf(p.out, "topics: %d, partitions: %d, copied: %s in %.1f s\n", done.Topics, done.Partitions,
 		commands.BytesText(&done.Bytes), time.Since(progress.since).Seconds())
 	for _, dir := range append([]string{to.Directory}, to.MoreDirectories...) {
 		user, err := export.HandOver(dir, static.LogDirs()[0])
 		if err != nil {
-			return fmt.Errorf("the export is complete, but cannot be given to Kafka's user: %w; use chown -R", err)
+			return fmt.Errorf("the export is complete, but its owner cannot be changed to Kafka's user: %w; "+
+				"use chown -R", err)
 		}
 		if user != 0 {
 			fmt.Fprintf(p.out, "%s belongs to user %d\n", dir, user)
 		}
 	}
-	fmt.Fprintf(p.out, "Apache Kafka %s starts there with %s\n", tools.LatestRelease,
+	fmt.Fprintf(p.out, "Apache Kafka %s can start on it with %s\n", tools.LatestRelease,
 		strings.Join(done.Configs, " and "))
 	if done.NeedsVoters {
 		fmt.Fprintln(p.out, "Kafka also needs controller.quorum.voters. If its configuration has "+

@@ -16,13 +16,13 @@ import (
 func installCommand(p process) *cobra.Command {
 	return &cobra.Command{
 		Use:   "install-commands DIR",
-		Short: "Make links to Kafka's commands in a directory",
-		Long: `Install-commands makes a link for each of Kafka's commands in a directory, such as kafka-topics and
-kafka-topics.sh. The links lead to this program. It replaces links, but no files. It makes the
-directory if there is none.
+		Short: "Create links for Kafka's commands in a directory",
+		Long: `Create a link to this program for each of Kafka's commands, such as kafka-topics and
+kafka-topics.sh. Existing links are replaced, but regular files are not. The directory is created if
+it does not exist.
 
-On Windows, it writes scripts such as kafka-topics.bat, which have the names of those in Kafka's
-folder bin\windows.`,
+On Windows, the command writes scripts such as kafka-topics.bat, named like those in Kafka's
+bin\windows directory.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			program, err := os.Executable()

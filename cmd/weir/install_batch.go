@@ -26,7 +26,7 @@ func installBatches(program, dir string) (int, error) {
 		path := filepath.Join(dir, c.Name+".bat")
 		old, err := os.ReadFile(path)
 		if err == nil && !bytes.HasPrefix(old, []byte(batchMark)) || err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return 0, fmt.Errorf("%s is another file: remove it, or choose another directory", path)
+			return 0, fmt.Errorf("%s is not a script that Weir wrote: remove it, or choose another directory", path)
 		}
 	}
 	for _, c := range tools.All {
@@ -53,8 +53,8 @@ func batchPath(program, dir string) (string, error) {
 	if path, err := filepath.Rel(full, program); err == nil && isASCII(path) {
 		return "%~dp0" + quote(path), nil // %~dp0 is the directory of the script
 	}
-	return "", fmt.Errorf("a script cannot name %s, because of letters outside ASCII: move the program to "+
-		"another directory, or choose one next to it for the commands", program)
+	return "", fmt.Errorf("a script cannot refer to %s, because the path has non-ASCII characters: move the program "+
+		"to another directory, or choose one next to it for the commands", program)
 }
 
 func isASCII(text string) bool {

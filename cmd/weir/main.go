@@ -59,13 +59,13 @@ func rootCommand(p process) *cobra.Command {
 	root := &cobra.Command{
 		Use:   "weir",
 		Short: "Run a broker or a proxy for Kafka clients",
-		Long: `Weir is a broker for the clients and tools of Apache Kafka, and a proxy for Kafka clusters.
+		Long: `Weir is a broker for Apache Kafka's clients and tools, and a proxy for Kafka clusters.
 
-Without a command, weir runs a broker on localhost:9092 that keeps its data in ./data.`,
+Without a command, weir runs a broker on localhost:9092 that stores its data in ./data.`,
 		Example: `  weir                                    run a broker
-  weir broker server.properties           run a broker with the settings of a file
+  weir broker server.properties           run a broker with a configuration file
   weir proxy --upstream kafka:9092        run a proxy in front of a cluster
-  weir config print --origin              print all settings and where they come from`,
+  weir config print --origin              print all configs and where they come from`,
 		Args:          unknownCommand,
 		Version:       versionLine(),
 		SilenceErrors: true,

@@ -116,7 +116,7 @@ func TestFileArgument(t *testing.T) {
 	if code, _, errs := output(nil, "broker", file); code != 1 || errs != want {
 		t.Errorf("exit %d, %q", code, errs)
 	}
-	want = "weir: unknown command \"" + file + "\" for \"weir\": for a broker with this file, type weir broker " +
+	want = "weir: unknown command \"" + file + "\" for \"weir\": to run a broker with this file, use weir broker " +
 		file + "\n"
 	if code, _, errs := output(nil, file); code != 1 || errs != want {
 		t.Errorf("exit %d, %q", code, errs)
@@ -193,8 +193,8 @@ func TestErrorsAreOneLine(t *testing.T) {
 		{"unknown sub-command", []string{"config", "show"}, "weir: unknown command \"show\" for \"weir config\"\n"},
 		{"no such file, without --config", []string{"broker", "/none"},
 			"weir: open /none: no such file or directory\n"},
-		{"two files", []string{"broker", "a", "--config", "b"},
-			"weir: there are two files, a and --config b: name one\n"},
+		{"two configuration files", []string{"broker", "a", "--config", "b"},
+			"weir: two configuration files were given, a and --config b: specify only one\n"},
 	}
 	for _, test := range tests {
 		code, out, errs := output(nil, test.args...)

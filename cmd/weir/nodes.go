@@ -26,7 +26,7 @@ type nodes struct {
 }
 
 func (e *ephemeralBroker) addNodesFlag(c *cobra.Command) {
-	c.Flags().IntVar(&e.nodes, "nodes", 1, "with --ephemeral: run a cluster of so many brokers in this process")
+	c.Flags().IntVar(&e.nodes, "nodes", 1, "with --ephemeral: run a cluster of this many brokers in this process")
 }
 
 // startNodes starts the broker, or with --nodes the brokers of a cluster.
@@ -36,9 +36,9 @@ func (e *ephemeralBroker) startNodes(ctx context.Context, cfg broker.Config) (*n
 		b, err := broker.Start(ctx, cfg)
 		return &nodes{first: b}, err
 	case e.nodes < 1:
-		return nil, fmt.Errorf("--nodes %d: allowed is at least 1", e.nodes)
+		return nil, fmt.Errorf("--nodes %d: must be at least 1", e.nodes)
 	case !e.on:
-		return nil, errors.New("--nodes needs --ephemeral: docs/cluster.md says how to run a cluster without it")
+		return nil, errors.New("--nodes requires --ephemeral: docs/cluster.md explains how to run a cluster without it")
 	}
 	static := cfg.Settings
 	for _, name := range clusterSettings {
@@ -47,7 +47,7 @@ func (e *ephemeralBroker) startNodes(ctx context.Context, cfg broker.Config) (*n
 		}
 	}
 	if dirs := static.LogDirs(); len(dirs) > 1 {
-		return nil, fmt.Errorf("log.dirs=%s: with --nodes, name a single directory", strings.Join(dirs, ","))
+		return nil, fmt.Errorf("log.dirs=%s: with --nodes, specify a single directory", strings.Join(dirs, ","))
 	}
 	cluster := broker.ClusterConfig{Config: cfg, Dir: static.LogDirs()[0], Sources: e.sources}
 	if static.Origin("listeners") != ephemeralFlag {

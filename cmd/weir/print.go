@@ -16,8 +16,8 @@ func configCommand(p process) *cobra.Command {
 	var origin bool
 	show := &cobra.Command{
 		Use:   "print [server.properties]",
-		Short: "Print the settings that a broker would start with",
-		Long: `Print every setting that a broker would start with, in the format of a properties file. Settings
+		Short: "Print the configuration that a broker would start with",
+		Long: `Print every config that a broker would start with, in the format of a properties file. Configs
 without a value are commented out, and passwords are hidden. No broker is started.`,
 		Example: `  weir config print
   weir config print server.properties --origin`,
@@ -39,7 +39,7 @@ without a value are commented out, and passwords are hidden. No broker is starte
 	flags.add(show)
 	show.Flags().BoolVar(&origin, "origin", false,
 		"print where each value comes from, after a tab: the file, the variable, the flag or the default")
-	return group("config", "Print a broker's settings", show)
+	return group("config", "Print a broker's configuration", show)
 }
 
 func printSettings(w io.Writer, static *config.Static, origin bool) error {

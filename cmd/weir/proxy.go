@@ -29,9 +29,8 @@ func proxyCommand(p process) *cobra.Command {
 		Short: "Run a proxy in front of Kafka clusters",
 		Long: `Run a proxy in front of a Kafka cluster. Clients connect to the proxy and see only its addresses.
 
-Each broker gets a port of its own: --base-port plus the id of the broker. For several clusters,
-TLS, SASL or filters, write a YAML file. The proxy reads the file again when it changes and on
-SIGHUP.`,
+Each broker gets its own port: --base-port plus the broker id. For several clusters, TLS, SASL or
+filters, write a YAML file. The proxy reloads the file when it changes and on SIGHUP.`,
 		Example: `  weir proxy --upstream kafka-1:9092,kafka-2:9092 --listen 127.0.0.1:19092
   weir proxy proxy.yaml
   weir proxy proxy.yaml --replace
@@ -40,19 +39,21 @@ SIGHUP.`,
 	}
 	f := c.Flags()
 	f.StringSliceVar(&v.Upstream, "upstream", nil, "`host:port` of one or more brokers of the cluster")
-	f.StringVar(&v.Listen, "listen", "127.0.0.1:19092", "`host:port` that clients connect to first")
+	f.StringVar(&v.Listen, "listen", "127.0.0.1:19092", "the bootstrap `host:port` for clients")
 	f.IntVar(&v.BasePort, "base-port", 0, "`port` of the broker with id 0; 0 means one above the port of --listen, "+
 		"and -1 any free ports")
-	f.BoolVar(&v.Single, "single", false, "offer all brokers at the address of --listen")
+	f.BoolVar(&v.Single, "single", false, "serve all brokers at the address of --listen")
 	f.StringVar(&v.Advertise, "advertise", "", "`host` or host:port that the proxy advertises to clients "+
 		"(default: the address at which a client has reached the proxy)")
 	f.BoolVar(&v.PassUnknown, "pass-unknown", false,
-		"forward requests that the proxy does not know; their responses can contain addresses of brokers")
-	f.StringVar(&status, "status", "", "`host:port` for the pages /metrics, /healthz and /readyz (default: not served)")
+		"forward requests that the proxy does not know; their responses can contain broker addresses")
+	f.StringVar(&status, "status", "", "`host:port` for the endpoints /metrics, /healthz and /readyz "+
+		"(default: not served)")
 	f.StringVar(&p.logFormat, "log-format", "text", "`format` of log lines: text or json")
 	f.StringVar(&record, "record", "", "write all requests and responses to this new `file`, for weir replay")
 	f.StringVar(&config, "config", "", "read the configuration from this YAML `file`, instead of the other flags")
-	f.BoolVar(&replace, "replace", false, "take over the ports and clients of the proxy that runs with the same file")
+	f.BoolVar(&replace, "replace", false, "take over the ports and clients of the proxy that is running with "+
+		"the same file")
 	c.RunE = func(_ *cobra.Command, args []string) error {
 		if err := fileArgument(&config, args); err != nil {
 			return err
@@ -66,7 +67,7 @@ SIGHUP.`,
 			case replace:
 				return errReplaceNeedsFile
 			case len(v.Upstream) == 0:
-				return errors.New("proxy needs --upstream host:port or a YAML file")
+				return errors.New("proxy requires --upstream host:port or a YAML file")
 			}
 			if status != "" {
 				v.Reserved = []string{status}
@@ -96,7 +97,7 @@ func runProxyFile(p process, config, record string, replace bool) error {
 			return err
 		}
 		if before == nil {
-			log.Info("no proxy runs with this file, so there is none to replace")
+			log.Info("no proxy is running with this file, so there is none to replace")
 		}
 		defer before.close()
 	}
@@ -189,7 +190,7 @@ func (r *runningProxy) open(x *proxy.Proxy, before *predecessor) error {
 		return err
 	}
 	if err := r.ports.moveTo(r.now.State); err != nil {
-		r.log.Error("the ports of brokers cannot be remembered", "error", err.Error())
+		r.log.Error("cannot save the brokers' ports", "error", err.Error())
 	}
 	if err := notifyServiceManager(); err != nil {
 		r.log.Warn(err.Error())

@@ -21,18 +21,19 @@ func proxyCheckCommand(p process) *cobra.Command {
 	var from string
 	c := &cobra.Command{
 		Use:   "check proxy.yaml",
-		Short: "Check a configuration file and report every mistake with its line",
-		Long: `Check a configuration file and report every mistake with its line.
+		Short: "Validate a configuration file and report every error with its line",
+		Long: `Validate a configuration file and report every error with its line.
 
-If the file has several clusters, the command asks them for their brokers, to find out whether two
-clusters need the same port. It ignores clusters that do not answer.
+If the file has several clusters, the command requests their metadata to find out whether two
+clusters need the same port. It ignores clusters that do not respond.
 
-With --from, the command also prints the addresses that clients are told, and connects to them.`,
+With --from, the command also prints the advertised addresses, and connects to them.`,
 		Example: `  weir proxy check proxy.yaml
   weir proxy check proxy.yaml --from proxy.example`,
 		Args: cobra.ExactArgs(1),
 	}
-	c.Flags().StringVar(&from, "from", "", "also show what clients are told that reach the proxy at this `host`")
+	c.Flags().StringVar(&from, "from", "", "also show the addresses advertised to clients that reach the proxy "+
+		"at this `host`")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		hints, err := file.CheckPorts(c.Context(), args[0])
 		for _, hint := range hints {
@@ -56,7 +57,7 @@ With --from, the command also prints the addresses that clients are told, and co
 // nowhere.
 func showClientAddresses(ctx context.Context, p process, config, from string) error {
 	if strings.ContainsAny(from, "/, ") || strings.Contains(from, ":") && net.ParseIP(from) == nil {
-		return fmt.Errorf("--from %s: want the host at which clients reach the proxy, without a port", from)
+		return fmt.Errorf("--from %s: specify the host at which clients reach the proxy, without a port", from)
 	}
 	clusters, err := file.ListClientAddresses(ctx, config, from)
 	if err != nil {
@@ -78,7 +79,7 @@ func showClientAddresses(ctx context.Context, p process, config, from string) er
 			return err
 		}
 		if c.Unknown != nil {
-			fmt.Fprintf(p.err, "%sthe ids of the brokers are examples, because the cluster did not tell them: %v\n",
+			fmt.Fprintf(p.err, "%sthe broker ids are examples, because the cluster did not return them: %v\n",
 				clusterPrefix(c.Cluster), c.Unknown)
 		}
 		reportUnreachable(ctx, p, c)
@@ -109,8 +110,8 @@ func reportUnreachable(ctx context.Context, p process, c proxy.ClientAddresses) 
 		failures = append(failures, err.Error())
 	}
 	if len(failures) > 0 {
-		fmt.Fprintf(p.err, "%sno answer from %s. If the proxy is running, clients must be able to reach these "+
-			"addresses, but this machine need not: a load balancer or a port forward can lie between them.\n",
+		fmt.Fprintf(p.err, "%sno response from %s. If the proxy is running, clients must be able to reach these "+
+			"addresses, but this machine need not: a load balancer or a port forward can be between them.\n",
 			clusterPrefix(c.Cluster), strings.Join(failures, ", "))
 	}
 }

@@ -36,7 +36,7 @@ func TestCheckOfClientAddresses(t *testing.T) {
 	if code != 0 || out != want {
 		t.Errorf("exit %d, got\n%s\nwant\n%s", code, out, want)
 	}
-	for _, expected := range []string{fmt.Sprintf("cluster shop: no answer from 127.0.0.1:%d (", base+7), "cluster bills: no answer from " + down} {
+	for _, expected := range []string{fmt.Sprintf("cluster shop: no response from 127.0.0.1:%d (", base+7), "cluster bills: no response from " + down} {
 		if !strings.Contains(errs, expected) || strings.Contains(errs, forwarded.Addr().String()) {
 			t.Errorf("%q misses %q", errs, expected)
 		}

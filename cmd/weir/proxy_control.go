@@ -143,11 +143,11 @@ func listenForControl(directory string) (net.Listener, error) {
 	}
 	name := filepath.Join(directory, controlName)
 	if len(name) > maxSocketPath {
-		return nil, fmt.Errorf("%s is too long for the path of a socket: %d bytes are allowed", name, maxSocketPath)
+		return nil, fmt.Errorf("%s is too long for a socket path: the limit is %d bytes", name, maxSocketPath)
 	}
 	if nc, err := net.Dial("unix", name); err == nil {
 		nc.Close()
-		return nil, fmt.Errorf("another proxy uses the directory %s", directory)
+		return nil, fmt.Errorf("another proxy is using the directory %s", directory)
 	}
 	// The proxy that has used the socket was killed.
 	if err := os.Remove(name); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -171,7 +171,7 @@ func listenForControl(directory string) (net.Listener, error) {
 func (p *proxyControl) switchClusters(w http.ResponseWriter, r *http.Request) {
 	query := r.URL.Query()
 	var report strings.Builder
-	err := errors.New("a switch or a reload of the configuration is in progress: try again")
+	err := errors.New("a switch or a configuration reload is in progress: try again")
 	if p.changing.TryLock() {
 		s := &cutover.Switch{
 			Proxy:     p.proxy,
@@ -212,12 +212,12 @@ func requestSwitch(ctx context.Context, directory string, clusters []string, now
 		if cause := errors.Unwrap(err); cause != nil && ctx.Err() == nil {
 			err = cause // without the URL
 		}
-		return "", fmt.Errorf("the proxy cannot be reached: %w", err)
+		return "", fmt.Errorf("the proxy is unreachable: %w", err)
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
 	if err != nil {
-		return "", fmt.Errorf("the proxy has ended, look at its log: %w", err)
+		return "", fmt.Errorf("the proxy has exited; check its log: %w", err)
 	}
 	if resp.StatusCode != http.StatusOK {
 		return "", errors.New(strings.TrimSpace(string(text)))

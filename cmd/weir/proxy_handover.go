@@ -28,7 +28,7 @@ func (p *proxyControl) handOver(w http.ResponseWriter, _ *http.Request) {
 	// A changed file and the command often come together, and then the reload is first.
 	for end := time.Now().Add(changeLimit); !p.changing.TryLock(); time.Sleep(changeLimit / 1000) {
 		if time.Now().After(end) || p.running.Err() != nil {
-			http.Error(w, "a switch or a reload of the configuration is in progress: try again", http.StatusConflict)
+			http.Error(w, "a switch or a configuration reload is in progress: try again", http.StatusConflict)
 			return
 		}
 	}
@@ -49,7 +49,7 @@ func (p *proxyControl) handOver(w http.ResponseWriter, _ *http.Request) {
 
 // goOn ends a failed handover.
 func (p *proxyControl) goOn(why error) {
-	p.log.Error("another process could not replace this proxy, which goes on", "error", why.Error())
+	p.log.Error("another process could not replace this proxy, which continues to run", "error", why.Error())
 	p.proxy.KeepSockets()
 	p.changing.Unlock()
 }
@@ -89,7 +89,7 @@ func (p *proxyControl) sendSockets(w http.ResponseWriter) (net.Conn, error) {
 		}
 	}
 	if _, err := buffered.ReadByte(); err != nil {
-		return to, errors.New("the other process has ended before it was ready")
+		return to, errors.New("the other process exited before it was ready")
 	}
 	return to, nil
 }
@@ -115,7 +115,7 @@ func (r *runningProxy) giveWay(to net.Conn, signals <-chan os.Signal) bool {
 		l.Close()
 	}
 	r.control.closeSocket(false)
-	r.log.Info("another process has replaced this proxy, which ends after its last connection")
+	r.log.Info("another process has replaced this proxy, which exits when its last connection closes")
 	go func() { os.Exit(128 + int((<-signals).(syscall.Signal))) }()
 	// The other process first tells the service manager that it belongs to the service.
 	_, _ = io.Copy(io.Discard, to) // its end is all that counts

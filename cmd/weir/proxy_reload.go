@@ -55,10 +55,10 @@ func (r *runningProxy) reload(asked bool) {
 	r.now = next
 	r.seen = next.ReadState()
 	if err := r.pages.serveAt(next.Status); err != nil {
-		r.log.Error("cannot serve the status pages at their new address", "error", err.Error())
+		r.log.Error("cannot serve the status endpoints at their new address", "error", err.Error())
 	}
 	if err := r.ports.moveTo(next.State); err != nil {
-		r.log.Error("the ports of brokers cannot be remembered", "error", err.Error())
+		r.log.Error("cannot save the brokers' ports", "error", err.Error())
 	}
 	if err := r.control.serveIn(next.State); err != nil {
 		r.log.Error("clusters cannot be switched through the new directory", "error", err.Error())
@@ -70,14 +70,14 @@ func (r *runningProxy) reload(asked bool) {
 func (r *runningProxy) apply() *file.File {
 	next, err := r.now.ReadAgain()
 	if err != nil {
-		r.noteFailure("the configuration stays as it is", err)
+		r.noteFailure("the configuration was not reloaded", err)
 		return nil
 	}
 	err = r.proxy.Reload(next.Clusters)
 	switch {
 	case err == nil:
 		r.failure = ""
-		r.log.Info("the configuration was read again", "now", r.proxy.Ready())
+		r.log.Info("the configuration was reloaded", "now", r.proxy.Ready())
 	case onlyPortProblems(err): // another attempt would not help
 		r.failure = ""
 		r.log.Error(partlyApplied, "error", err.Error())
@@ -87,7 +87,7 @@ func (r *runningProxy) apply() *file.File {
 	return next
 }
 
-const partlyApplied = "the configuration was read again, but parts of it could not be applied"
+const partlyApplied = "the configuration was reloaded, but parts of it could not be applied"
 
 // noteFailure lets the reload be tried again. It logs the reason once.
 func (r *runningProxy) noteFailure(text string, err error) {

@@ -32,8 +32,8 @@ type inheritance struct {
 	Brokers []proxy.KnownBroker
 }
 
-var errReplaceNeedsFile = errors.New("--replace needs a YAML file with the key state: through this directory, " +
-	"it finds the running proxy")
+var errReplaceNeedsFile = errors.New("--replace requires a YAML file with the key state: it finds the running proxy " +
+	"through that directory")
 
 // predecessor is the running proxy that this process replaces. A nil predecessor stands for none.
 //
@@ -69,7 +69,7 @@ func findPredecessor(config string) (*predecessor, error) {
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the running proxy cannot be reached: %w", err)
+		return nil, fmt.Errorf("the running proxy is unreachable: %w", err)
 	}
 	b := &predecessor{conn: conn, gone: make(chan struct{})}
 	if err := b.receive(); err != nil {
@@ -103,7 +103,7 @@ func (b *predecessor) receive() error {
 	switch resp.StatusCode {
 	case http.StatusOK:
 	case http.StatusNotFound:
-		return errors.New("its version cannot do that yet: stop it and start this one")
+		return errors.New("its version does not support that: stop it and start this one")
 	default:
 		return errors.New(strings.TrimSpace(string(text)))
 	}
@@ -139,7 +139,7 @@ func (b *predecessor) receiveSockets(count int) error {
 func (b *predecessor) checkPorts(clusters []proxy.Cluster) error {
 	for _, c := range clusters {
 		if b != nil && strings.HasSuffix(c.Listen, ":0") {
-			return fmt.Errorf("--replace needs a fixed port for clients: cluster %q listens on %s", c.Name, c.Listen)
+			return fmt.Errorf("--replace requires a fixed port for clients: cluster %q listens on %s", c.Name, c.Listen)
 		}
 	}
 	return nil
@@ -207,7 +207,7 @@ func (b *predecessor) takeOver() error {
 		_, err = io.ReadFull(b.conn, make([]byte, 1))
 	}
 	if errors.Is(err, os.ErrDeadlineExceeded) {
-		return errors.New("the running proxy does not give way: it goes on")
+		return errors.New("the running proxy did not complete the handover, and continues to run")
 	}
 	close(b.gone) // after any other error, the running proxy has ended
 	return nil

@@ -133,9 +133,9 @@ func TestReplacementFails(t *testing.T) {
 	}
 	defer busy.Close()
 	for want, more := range map[string]string{
-		"address already in use":       "- {name: second, mode: single, listen: '" + busy.Addr().String() + "', upstream: ['" + b.Addr() + "']}\n",
-		"--replace needs a fixed port": "- {name: second, mode: single, listen: '127.0.0.1:0', upstream: ['" + b.Addr() + "']}\n",
-		"unknown key \"clusterz\"":     "clusterz: []\n",
+		"address already in use":          "- {name: second, mode: single, listen: '" + busy.Addr().String() + "', upstream: ['" + b.Addr() + "']}\n",
+		"--replace requires a fixed port": "- {name: second, mode: single, listen: '127.0.0.1:0', upstream: ['" + b.Addr() + "']}\n",
+		"unknown key \"clusterz\"":        "clusterz: []\n",
 	} {
 		r.save(more)
 		c := command(t, "proxy", r.file, "--replace")
@@ -181,7 +181,7 @@ func TestReplaceNeedsState(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, args := range map[string][]string{
-		"needs a YAML file":              {"proxy", "--replace", "--upstream", "127.0.0.1:1"},
+		"requires a YAML file":           {"proxy", "--replace", "--upstream", "127.0.0.1:1"},
 		"has no key state: without this": {"proxy", "--replace", config},
 	} {
 		if code, _, errs := output(nil, args...); code != 1 || !strings.Contains(errs, want) {

@@ -17,7 +17,7 @@ const canReplace = true
 func sendSocket(to *net.UnixConn, l net.Listener) error {
 	c, ok := l.(syscall.Conn)
 	if !ok {
-		return fmt.Errorf("%s is no socket", l.Addr())
+		return fmt.Errorf("%s is not a socket", l.Addr())
 	}
 	raw, err := c.SyscallConn()
 	if err != nil {

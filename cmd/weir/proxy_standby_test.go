@@ -118,7 +118,7 @@ func TestSwitchWithoutTopics(t *testing.T) {
 		t.Errorf("weir branch detach: exit code %d:\n%s", code, &out)
 	}
 	g := startGateway(t, cluster("shop", old.Addr(), standby.Addr(), ""))
-	want := fmt.Sprintf("%s: 0 topics detached\nshop: clients go on at %[1]s\n", standby.Addr())
+	want := fmt.Sprintf("%s: 0 topics detached\nshop: clients now use %[1]s\n", standby.Addr())
 	if out, code := g.switchTo("shop"); code != 0 || out != want {
 		t.Errorf("exit code %d:\n%s\nwant\n%s", code, out, want)
 	}
@@ -168,7 +168,7 @@ func TestSwitchWithFewPermissions(t *testing.T) {
 		", switch-sasl: {mechanism: PLAIN, user: gateway, password: quiet}"))
 	out, code := g.switchTo("shop")
 	if code != 0 || !strings.Contains(out, "until you remove branch.follow") ||
-		!strings.HasSuffix(out, "clients go on at "+standby.Addr()+"\n") {
+		!strings.HasSuffix(out, "clients now use "+standby.Addr()+"\n") {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 	writer, err := kgo.NewClient(kgo.SeedBrokers(g.proxy.Addr()), login, kgo.DefaultProduceTopic("orders"),

@@ -14,12 +14,12 @@ func proxySwitchCommand(p process) *cobra.Command {
 	var now bool
 	c := &cobra.Command{
 		Use:   "switch cluster...",
-		Short: "Move the clients of a running proxy to the standby of their cluster",
-		Long: `Move the clients of a running proxy to the standby of their cluster, or back. Clients wait for some
-seconds, and go on at their offsets.
+		Short: "Switch a running proxy's clients to their cluster's standby",
+		Long: `Switch a running proxy's clients to their cluster's standby, or back. Clients pause for a few
+seconds, and then resume at their offsets.
 
 If the standby follows the cluster, the command first detaches it, as weir branch detach does. If
-anything fails, clients go on where they were.
+anything fails, clients stay on their current cluster.
 
 Clusters of the proxy that have the same brokers must be switched together.`,
 		Example: `  weir proxy switch orders
@@ -41,6 +41,6 @@ Clusters of the proxy that have the same brokers must be switched together.`,
 	}
 	c.Flags().StringVar(&config, "config", "proxy.yaml", "the configuration `file` of the proxy")
 	c.Flags().BoolVar(&now, "now", false,
-		"the cluster does not answer: do not wait for its last records, and print what is missing")
+		"for a cluster that does not respond: do not wait for its last records, and print what is missing")
 	return c
 }

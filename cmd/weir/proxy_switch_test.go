@@ -146,7 +146,7 @@ func TestSwitchUnderLoad(t *testing.T) {
 			x := startTraffic(t, g.proxy.Addr(), "orders", seed)
 			x.await(500 + int(seed%500))
 			if out, code := g.switchTo("shop"); code != 0 ||
-				!strings.HasSuffix(out, "1 topic detached\nshop: clients go on at "+follower.Addr()+"\n") {
+				!strings.HasSuffix(out, "1 topic detached\nshop: clients now use "+follower.Addr()+"\n") {
 				t.Fatalf("exit code %d:\n%s", code, out)
 			}
 			x.await(500)
@@ -290,7 +290,7 @@ func TestSwitchFails(t *testing.T) {
 	refuses("SASL_AUTHENTICATION_FAILED", "refused")
 	refuses("different standbys", "shop", "accepted")
 
-	if out, code := g.switchTo("accepted"); code != 0 || out != "accepted: clients go on at "+secured.Addr()+"\n" {
+	if out, code := g.switchTo("accepted"); code != 0 || out != "accepted: clients now use "+secured.Addr()+"\n" {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 
@@ -333,7 +333,7 @@ func TestSwitchFails(t *testing.T) {
 	g.control.changing.Lock()
 	g.control.copyLimit = 3 * time.Second
 	g.control.changing.Unlock()
-	refuses("a producer still writes", "shop")
+	refuses("a producer is still writing", "shop")
 	stop()
 	writing.Wait()
 
@@ -432,7 +432,7 @@ func TestSwitchTogether(t *testing.T) {
 	}
 	g.control.copyLimit = time.Minute
 	x.await(100)
-	want := fmt.Sprintf("shop: clients go on at %s\noffice: clients go on at %[1]s\n", follower.Addr())
+	want := fmt.Sprintf("shop: clients now use %s\noffice: clients now use %[1]s\n", follower.Addr())
 	if out, code := g.switchTo("shop", "office"); code != 0 || !strings.HasSuffix(out, want) {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}

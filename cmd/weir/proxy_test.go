@@ -22,14 +22,14 @@ func TestProxyErrors(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"proxy"}, "weir: proxy needs --upstream host:port or a YAML file\n"},
+		{[]string{"proxy"}, "weir: proxy requires --upstream host:port or a YAML file\n"},
 		{[]string{"proxy", "--upstream", "x"}, `weir: cluster "": invalid upstream "x": want host:port` + "\n"},
 		{[]string{"proxy", "--config", "/none"}, "weir: open /none: no such file or directory\n"},
 		{[]string{"proxy", "--config", bad, "--single"},
 			"weir: --single cannot be combined with a YAML file: set it in " + bad + "\n"},
 		{[]string{"proxy", "/none"}, "weir: open /none: no such file or directory\n"},
 		{[]string{"proxy", "a.yaml", "--config", "b.yaml"},
-			"weir: there are two files, a.yaml and --config b.yaml: name one\n"},
+			"weir: two configuration files were given, a.yaml and --config b.yaml: specify only one\n"},
 		{[]string{"proxy", "chek", bad}, "weir: accepts at most 1 arg(s), received 2\n"},
 		{[]string{"proxy", "check", bad}, "weir: " + bad +
 			`:4: unknown key "listn": want one of name, upstream, listen, mode, base-port, advertise, pass-unknown, ` +
@@ -99,18 +99,18 @@ func TestProxyProcess(t *testing.T) {
 			}
 		}
 	}
-	address := regexp.MustCompile(`http://\S+/`).FindString(says("status pages"))
+	address := regexp.MustCompile(`http://\S+/`).FindString(says("serving the status endpoints"))
 	if resp, err := http.Get(address + "healthz"); err != nil || resp.StatusCode != http.StatusOK {
 		t.Error(resp, err)
 	}
 	if err := c.Process.Signal(syscall.SIGHUP); err != nil {
 		t.Fatal(err)
 	}
-	says("the configuration was read again")
+	says("the configuration was reloaded")
 	save("  filters: [read-only]\n")
-	says("the configuration was read again")
+	says("the configuration was reloaded")
 	save("  filters: [nope]\n")
-	says("the configuration stays as it is")
+	says("the configuration was not reloaded")
 	nc, err := net.Dial("tcp", m[1])
 	if err != nil {
 		t.Fatal(err)

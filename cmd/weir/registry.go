@@ -31,15 +31,15 @@ func registryCommand(p process) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "registry [schema-registry.properties]",
 		Short: "Run a schema registry for a cluster",
-		Long: `Run a schema registry for any Kafka cluster, with the API of Confluent's schema registry. Its state
-is the topic _schemas, in Confluent's format, so either registry can take the place of the other.
+		Long: `Run a schema registry for any Kafka cluster, with the API of Confluent Schema Registry. Its state is
+the topic _schemas, in Confluent's format, so either registry can replace the other.
 
 Several registries can run at the same time. One of them writes, and the others forward changes to
 it.
 
-Settings have the names of Confluent's. They come from a properties file, from environment variables
-(SCHEMA_REGISTRY_HOST_NAME sets host.name), from --set and from the other flags; the later of these
-wins.`,
+Configs have the same names as Confluent's. They come from a properties file, environment variables
+(SCHEMA_REGISTRY_HOST_NAME sets host.name), --set and the other flags, in increasing order of
+precedence.`,
 		Example: `  weir registry --bootstrap-server kafka:9092
   weir registry -b kafka:9093 --command-config client.properties --listen 0.0.0.0:8081
   weir registry schema-registry.properties --set listeners=http://0.0.0.0:8081`,
@@ -61,18 +61,17 @@ wins.`,
 
 func (f *registryFlags) add(c *cobra.Command) {
 	flags := c.Flags()
-	flags.StringVar(&f.file, "config", "", "read settings from this properties `file`")
+	flags.StringVar(&f.file, "config", "", "read the configuration from this properties `file`")
 	flags.StringArrayVar(&f.sets, "set", nil,
 		"set `name=value`; can be repeated, and takes precedence over the file and the environment")
 	flags.StringVarP(&f.server, "bootstrap-server", "b", "localhost:9092",
-		"`host:port` of any broker of the cluster, or of several, separated by commas")
+		"`host:port` of any broker in the cluster, or a comma-separated list")
 	flags.StringVar(&f.clientFile, "command-config", "",
-		"read the client's settings from this properties `file`")
+		"read the client configuration from this properties `file`")
 	flags.StringVar(&f.listen, "listen", "127.0.0.1:8081", "serve the API at `host:port`")
 	flags.StringVar(&f.advertise, "advertise", "",
-		"`host` at which other registries reach this one (default: the "+
-			"host name of the machine)")
-	flags.StringVar(&f.topic, "topic", confluent.DefaultTopic, "keep the schemas in this `topic`")
+		"`host` at which other registries reach this one (default: the machine's host name)")
+	flags.StringVar(&f.topic, "topic", confluent.DefaultTopic, "store the schemas in this `topic`")
 	flags.StringVar(&f.group, "group", confluent.DefaultGroup,
 		"elect one writer among the registries of this `group`")
 }
@@ -100,7 +99,7 @@ func (f *registryFlags) settings(c *cobra.Command, environ []string) (confluent.
 	values.Merge(confluent.FromEnv(environ, registryVariables), sets)
 	settings, err := client.Load(f.clientFile)
 	if err != nil {
-		return nil, fmt.Errorf("%s cannot be read: %w", f.clientFile, err)
+		return nil, fmt.Errorf("cannot read %s: %w", f.clientFile, err)
 	}
 	for name, value := range settings {
 		values["kafkastore."+name] = value
@@ -167,11 +166,11 @@ func runRegistry(values confluent.Settings, p process) error {
 // warnOfIgnored logs which settings have no effect.
 func warnOfIgnored(log *slog.Logger, r *confluent.Registry) {
 	if len(r.Ignored) > 0 {
-		log.Warn("Weir's schema registry does not support these settings, and ignores them",
+		log.Warn("Weir's schema registry does not support these configs, and ignores them",
 			"settings", strings.Join(r.Ignored, ","))
 	}
 	if len(r.Needless) > 0 {
-		log.Info("Weir's schema registry does not need these settings",
+		log.Info("Weir's schema registry does not need these configs",
 			"settings", strings.Join(r.Needless, ","))
 	}
 }

@@ -73,7 +73,7 @@ func startBrokerWithRegistry(t *testing.T, settings ...string) (url, broker stri
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}
-	listens := regexp.MustCompile(`the schema registry listens" address=(https?://\S+)`)
+	listens := regexp.MustCompile(`the schema registry is listening" address=(https?://\S+)`)
 	lines := bufio.NewScanner(log)
 	all := ""
 	for url == "" && lines.Scan() {

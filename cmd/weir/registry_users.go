@@ -64,8 +64,8 @@ func openRegistryUsers(
 		u.byTopic = true
 	case kafkaAuthorizer:
 	default:
-		return nil, fmt.Errorf("confluent.schema.registry.authorizer.class=%s is not supported: use %s, "+
-			"which checks permissions by the ACLs of the cluster", r.Authorizer, kafkaAuthorizer)
+		return nil, fmt.Errorf("confluent.schema.registry.authorizer.class=%s is not supported: use %s, which checks "+
+			"permissions against the cluster's ACLs", r.Authorizer, kafkaAuthorizer)
 	}
 	rules, err := acl.NewRules(r.SuperUsers, r.AllowEveryone)
 	if err != nil {
@@ -114,7 +114,7 @@ func (u *registryUsers) logIn(q *http.Request) (registry.User, error) {
 	case u.permissions == nil:
 		return nil, nil
 	case !u.permissions.IsLoaded():
-		return nil, errors.New("the ACLs of the cluster are not known yet")
+		return nil, errors.New("the cluster's ACLs have not been loaded yet")
 	}
 	principal := "User:" + name
 	if !needsPassword {

@@ -17,7 +17,7 @@ func replayCommand(p process) *cobra.Command {
 	var server string
 	c := &cobra.Command{
 		Use:   "replay recording",
-		Short: "Send recorded requests to another cluster, and compare",
+		Short: "Replay recorded requests on another cluster, and compare responses",
 		Long: `Send the requests of a recording to another cluster, and report where its responses differ from the
 recorded ones. The requests keep their connections, order and timing. Ids that the first cluster
 assigned, such as producer ids, are replaced by those of the other cluster.
@@ -29,7 +29,7 @@ weir proxy --record.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if server == "" {
-				return errors.New("replay needs --to host:port")
+				return errors.New("replay requires --to host:port")
 			}
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()

@@ -26,24 +26,24 @@ func restCommand(p process) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "rest [kafka-rest.properties]",
 		Short: "Run a REST proxy for a cluster",
-		Long: `Run a REST proxy for any Kafka cluster, with the API of Confluent's REST proxy: clients produce
-and consume records over HTTP.
+		Long: `Run a REST proxy for any Kafka cluster, with the API of Confluent REST Proxy: clients produce and
+consume records over HTTP.
 
-Settings have the names of Confluent's, such as consumer.request.timeout.ms. They come from a
-properties file, from environment variables (KAFKA_REST_HOST_NAME sets host.name), from --set and
-from the other flags; the later of these wins.`,
+Configs have the same names as Confluent's, such as consumer.request.timeout.ms. They come from a
+properties file, environment variables (KAFKA_REST_HOST_NAME sets host.name), --set and the other
+flags, in increasing order of precedence.`,
 		Example: `  weir rest --bootstrap-server kafka:9092
   weir rest -b kafka:9093 --command-config client.properties --listen 0.0.0.0:8082
   weir rest kafka-rest.properties`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	flags := c.Flags()
-	flags.StringVar(&f.file, "config", "", "read settings from this properties `file`")
+	flags.StringVar(&f.file, "config", "", "read the configuration from this properties `file`")
 	flags.StringArrayVar(&f.sets, "set", nil, "set `key=value`; can be repeated")
 	flags.StringVarP(&f.server, "bootstrap-server", "b", "localhost:9092",
-		"`host:port` of any broker of the cluster, or of several, separated by commas")
+		"`host:port` of any broker in the cluster, or a comma-separated list")
 	flags.StringVar(&f.clientFile, "command-config", "",
-		"read the settings of the Kafka clients from this properties `file`")
+		"read the Kafka clients' configuration from this properties `file`")
 	flags.StringVar(&f.listen, "listen", "127.0.0.1:8082", "serve the API at `host:port`")
 	flags.StringVar(&f.registry, "schema-registry", "http://localhost:8081",
 		"use the schema registry at this `URL`")

@@ -35,6 +35,7 @@ func listenForREST(settings *config.Static, log *slog.Logger) (*restServer, erro
 	s := &restServer{}
 	var err error
 	s.http, err = web.Start(web.Config{
+		Name:           "the REST proxy",
 		Addresses:      settings.HTTPAddresses(restListeners),
 		AnyHost:        true,
 		Origins:        settings.List("rest.access.control.allow.origin"),

@@ -40,7 +40,7 @@ type restSetup struct {
 func (f *restFlags) resolve(log *slog.Logger, isGiven func(flag string) bool) (*restSetup, error) {
 	all, err := client.Load(f.file)
 	if err != nil {
-		return nil, fmt.Errorf("%s cannot be read: %w", f.file, err)
+		return nil, fmt.Errorf("cannot read %s: %w", f.file, err)
 	}
 	if _, err := config.FromSets(f.sets); err != nil {
 		return nil, err
@@ -57,7 +57,7 @@ func (f *restFlags) resolve(log *slog.Logger, isGiven func(flag string) bool) (*
 	}
 	shared, err := client.Load(f.clientFile)
 	if err != nil {
-		return nil, fmt.Errorf("%s cannot be read: %w", f.clientFile, err)
+		return nil, fmt.Errorf("cannot read %s: %w", f.clientFile, err)
 	}
 	if server, ok := shared["bootstrap.servers"]; ok {
 		all.Default("bootstrap.servers", server)
@@ -113,13 +113,13 @@ func (s *restSetup) resolveOwn(all client.Properties, origin string) error {
 		delete(all, user)
 	}
 	if method := all["authentication.method"]; method != "" && method != "NONE" {
-		return errors.New("authentication.method=" + method + ": the REST proxy of Weir asks for " +
-			"no passwords. Put a server in front of it that does")
+		return errors.New("authentication.method=" + method + ": Weir's REST proxy does not authenticate clients. " +
+			"Put a reverse proxy that does in front of it")
 	}
 	for _, list := range []string{"api.endpoints.allowlist", "api.endpoints.blocklist"} {
 		if all[list] != "" {
-			return errors.New(list + "=" + all[list] + ": the REST proxy of Weir serves all " +
-				"endpoints. Put a server in front of it that refuses requests")
+			return errors.New(list + "=" + all[list] + ": Weir's REST proxy serves all endpoints. Put a reverse " +
+				"proxy in front of it to restrict them")
 		}
 	}
 	settings, _, err := config.Resolve(config.FromMap(origin, own))
@@ -146,7 +146,7 @@ func (s *restSetup) resolveClients(all, shared client.Properties) error {
 		case kind == "consumer" && isConsumerSetting(rest):
 			consumer[rest] = all[name]
 		default:
-			s.log.Warn("this setting has no effect in Weir's REST proxy", "name", name)
+			s.log.Warn("this config has no effect in Weir's REST proxy", "name", name)
 		}
 	}
 	var err error

@@ -162,7 +162,7 @@ func TestRESTSettings(t *testing.T) {
 		t.Errorf("the flag does not take precedence: %v", err)
 	}
 	for set, want := range map[string]string{
-		"authentication.method=BASIC":       "asks for no passwords",
+		"authentication.method=BASIC":       "does not authenticate clients",
 		"api.endpoints.blocklist=api.v3.*":  "serves all endpoints",
 		"listeners=https://127.0.0.1:1":     "listeners=https://127.0.0.1:1: allowed is",
 		"consumer.request.timeout.ms=x":     "consumer.request.timeout.ms=x: allowed is",

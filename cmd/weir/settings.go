@@ -26,19 +26,20 @@ type settingFlags struct {
 }
 
 func (f *settingFlags) add(c *cobra.Command) {
-	c.Flags().StringVar(&f.file, "config", "", "read settings from this properties `file`")
+	c.Flags().StringVar(&f.file, "config", "", "read the configuration from this properties `file`")
 	c.Flags().StringArrayVar(&f.sets, "set", nil,
 		"set `key=value`; can be repeated, and takes precedence over the file and the environment")
 	c.Flags().StringSliceVar(&f.join, "join", nil,
 		"join the cluster of the broker at `host:port`; the same as --set cluster.join=host:port")
 	c.Flags().StringVar(&f.fixtures, "fixtures", "",
-		"for tests: start with the topics, users, ACLs and records in this `folder`; the same as --set fixtures=folder")
+		"for tests: start with the topics, users, ACLs and records in this `directory`; the same as --set "+
+			"fixtures=directory")
 	c.Flags().StringVar(&f.emulate, "emulate", "",
-		"show clients the API versions and settings of this `release` of Kafka, such as 2.8; "+
-			"the same as --set emulate.version=release")
+		"emulate the API versions and configs of this Kafka `release`, such as 2.8; the same as --set "+
+			"emulate.version=release")
 	c.Flags().StringVar(&f.kafkaData, "kafka-data", "",
-		"after Apache Kafka has run on the same directories: continue its data `again`, or keep that of "+
-			"Weir (keep); the same as --set kafka.data=again")
+		"after Apache Kafka has run on the same directories: continue with its data `again`, or keep Weir's (keep); the same "+
+			"as --set kafka.data=again")
 	c.Flags().StringArrayVar(&f.overrides, "override", nil, "the same as --set")
 	if err := c.Flags().MarkHidden("override"); err != nil {
 		panic(err) // there is no such flag
@@ -56,7 +57,7 @@ func fileArgument(config *string, args []string) error {
 		return nil
 	}
 	if *config != "" {
-		return fmt.Errorf("there are two files, %s and --config %s: name one", args[0], *config)
+		return fmt.Errorf("two configuration files were given, %s and --config %s: specify only one", args[0], *config)
 	}
 	*config = args[0]
 	return nil

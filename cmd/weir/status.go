@@ -27,11 +27,12 @@ func (p *statusPages) serveAt(addr string) error {
 	var server *web.Server
 	if addr != "" {
 		var err error
-		c := web.Config{Addresses: []string{addr}, AnyHost: true, Listen: p.listen, Log: p.log}
+		c := web.Config{Name: "the status endpoints", Addresses: []string{addr}, AnyHost: true, Listen: p.listen,
+			Log: p.log}
 		if server, err = web.Start(c, []web.Page{{Pattern: "/", Handler: p.handler, Always: true}}); err != nil {
 			return err
 		}
-		p.log.Info("status pages", "at", server.URLs()[0]+"/metrics")
+		p.log.Info("serving the status endpoints", "at", server.URLs()[0]+"/metrics")
 	}
 	p.close()
 	p.addr, p.server = addr, server

@@ -15,7 +15,7 @@ func notifyServiceManager() error {
 	}
 	conn, err := net.Dial("unixgram", name)
 	if err != nil {
-		return fmt.Errorf("the service manager cannot be told that the proxy is ready: %w", err)
+		return fmt.Errorf("cannot notify the service manager that the proxy is ready: %w", err)
 	}
 	defer conn.Close()
 	_, err = fmt.Fprintf(conn, "READY=1\nMAINPID=%d", os.Getpid())

@@ -29,9 +29,9 @@ func traceCommand(p process) *cobra.Command {
 	var id, addresses string
 	c := &cobra.Command{
 		Use:   "trace",
-		Short: "Show the requests of a client as they happen",
-		Long: `Show what a client asks of a Weir broker, and what the broker answers, until Ctrl-C. Records and
-passwords are left out.`,
+		Short: "Show a client's requests live",
+		Long: `Show a client's requests to a Weir broker and the broker's responses, until Ctrl-C. Records and
+passwords are omitted.`,
 		Example: `  weir trace --client-id billing
   weir trace --at 127.0.0.1:8092
   weir trace --bootstrap-server kafka:9092`,
@@ -53,11 +53,11 @@ passwords are left out.`,
 			})
 		},
 	}
-	f.add(c.Flags(), "", "watch all brokers of the cluster to which the broker at `host:port` belongs, at port 8092 "+
+	f.add(c.Flags(), "", "trace all brokers in the cluster of the broker at `host:port`, using port 8092 "+
 		"of their hosts")
 	c.Flags().StringVar(&id, "client-id", "", "show only clients with this `client.id`")
 	c.Flags().StringVar(&addresses, "at", "http://127.0.0.1:8092",
-		"the `address` of the broker's console, which the broker prints when it is ready; commas separate several")
+		"the `address` of the broker's console, which the broker prints when it is ready; or a comma-separated list")
 	return c
 }
 
@@ -76,7 +76,7 @@ func findConsoles(ctx context.Context, from client.Source) ([]string, error) {
 	defer c.Close()
 	brokers, err := c.Brokers(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("no broker answers at %s: %w", settings["bootstrap.servers"], err)
+		return nil, fmt.Errorf("cannot connect to %s: %w", settings["bootstrap.servers"], err)
 	}
 	var consoles []string
 	for _, b := range brokers {
@@ -169,7 +169,7 @@ func runTrace(ctx context.Context, out io.Writer, address, id, file string) erro
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return errors.Join(lines.Err(), errors.New("the broker has ended the connection"))
+	return errors.Join(lines.Err(), errors.New("the broker closed the connection"))
 }
 
 // webLogout ends the login, because the broker keeps only some at a time.
@@ -197,7 +197,7 @@ func webLogin(ctx context.Context, web *http.Client, address, file string) error
 	}
 	form := ""
 	kind := "application/x-www-form-urlencoded"
-	wrong := "the name or the password"
+	wrong := "the user name or password"
 	if p["sasl.jaas.config"] == "" && (p["ssl.keystore.location"] != "" || p["ssl.keystore.key"] != "") {
 		wrong = "the certificate"
 		if form, kind, err = certificateForm(p); err != nil {
@@ -221,11 +221,11 @@ func webLogin(ctx context.Context, web *http.Client, address, file string) error
 	}
 	resp.Body.Close()
 	if resp.StatusCode == http.StatusUnauthorized {
-		return fmt.Errorf("%s: %s in %s is wrong", address, wrong, file)
+		return fmt.Errorf("%s: authentication failed: %s in %s is wrong", address, wrong, file)
 	}
 	// After a login, the console redirects to a page that may fail by itself.
 	if resp.StatusCode >= http.StatusBadRequest && resp.Request.Method == http.MethodPost {
-		return fmt.Errorf("%s: the login failed with status %s", address, resp.Status)
+		return fmt.Errorf("%s: authentication failed with status %s", address, resp.Status)
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func TestTraceFindsTheCluster(t *testing.T) {
 	if err := os.WriteFile(silent, []byte("bootstrap.servers="+closedPort+"\ndefault.api.timeout.ms=300\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if code, _, errs := output(nil, "trace", "--command-config", silent); code != 1 || !strings.Contains(errs, "no broker answers at "+closedPort) {
+	if code, _, errs := output(nil, "trace", "--command-config", silent); code != 1 || !strings.Contains(errs, "cannot connect to "+closedPort) {
 		t.Errorf("weir trace uses another cluster than that of the file: exit code %d, %s", code, errs)
 	}
 	if err := webLogin(t.Context(), nil, "", file); err != nil {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,10 +19,13 @@ func unknownCommand(c *cobra.Command, args []string) error {
 	}
 	err := fmt.Errorf("unknown command %q for %q", args[0], c.CommandPath())
 	if near := similarCommand(c, args[0]); near != "" {
+		if c.HasParent() && len(args) > 1 {
+			near = c.Name() + " " + near + " " + strings.Join(args[1:], " ")
+		}
 		return fmt.Errorf("%w: did you mean %s?", err, near)
 	}
 	if _, missing := os.Stat(args[0]); missing == nil && !c.HasParent() {
-		return fmt.Errorf("%w: for a broker with this file, type weir broker %s", err, args[0])
+		return fmt.Errorf("%w: to run a broker with this file, use weir broker %s", err, args[0])
 	}
 	return err
 }
@@ -33,10 +37,23 @@ var otherNames = map[string]string{
 	"run": "broker", "serve": "broker", "server": "broker", "start": "broker",
 }
 
+// synonyms are groups of verbs that users try in place of each other.
+var synonyms = [][]string{
+	{"add", "create", "new"}, {"delete", "remove", "rm", "drop"}, {"allow", "grant"},
+}
+
 // similarCommand returns the sub-command that a user may have meant, or "".
 func similarCommand(c *cobra.Command, name string) string {
 	if same, ok := otherNames[name]; ok && !c.HasParent() {
 		return same
+	}
+	for _, sub := range c.Commands() {
+		if slices.ContainsFunc(synonyms, func(verbs []string) bool {
+			return slices.Contains(verbs, name) && (slices.Contains(verbs, sub.Name()) ||
+				slices.ContainsFunc(verbs, sub.HasAlias))
+		}) {
+			return sub.Name()
+		}
 	}
 	c.SuggestionsMinimumDistance = 2
 	if near := c.SuggestionsFor(name); len(near) > 0 {
@@ -58,7 +75,7 @@ func nameOrCommand(c *cobra.Command, args []string) error {
 // all its flags are unknown, so the error is about the command.
 func explainFlag(c *cobra.Command, err error) error {
 	if number, ok := errors.AsType[*strconv.NumError](err); ok {
-		reason := "want a whole number"
+		reason := "must be an integer"
 		if errors.Is(err, strconv.ErrRange) {
 			reason = "the number is too large"
 		}
@@ -69,7 +86,7 @@ func explainFlag(c *cobra.Command, err error) error {
 		return err
 	}
 	if c.Name() == "config" && similarCommand(c, args[0]) == "" {
-		return fmt.Errorf("%w: for the settings of a topic, type weir configs %s", unknownCommand(c, args), args[0])
+		return fmt.Errorf("%w: for the configs of a topic, use weir configs %s", unknownCommand(c, args), args[0])
 	}
 	if c.HasParent() && similarCommand(c, args[0]) == "" { // a topic or a group
 		return err
@@ -83,7 +100,7 @@ func explainArguments(c *cobra.Command) {
 		c.Args = func(c *cobra.Command, args []string) error {
 			err := check(c, args)
 			if err != nil && strings.HasSuffix(err.Error(), " arg(s), received 0") {
-				return fmt.Errorf("%w: type %s", err, c.UseLine())
+				return fmt.Errorf("%w: the usage is %s", err, c.UseLine())
 			}
 			return err
 		}

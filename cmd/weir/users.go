@@ -31,7 +31,8 @@ func formatWithUsers(ctx context.Context, environ []string, file string, s *conf
 	}
 	id, _ := runStorage(ctx, "random-uuid")
 	if text, code := runStorage(ctx, "format", "--ignore-formatted", "--cluster-id", id, "--config", file); code != 0 {
-		log.Warn("SCRAM does not know the users that environment variables define: kafka-storage cannot format the log directories", "error", text)
+		log.Warn("the users that environment variables define have no SCRAM credentials: kafka-storage cannot format "+
+			"the log directories", "error", text)
 	}
 	return nil
 }

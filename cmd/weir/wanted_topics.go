@@ -27,7 +27,7 @@ type wantedTopics struct {
 // because other brokers may still be starting.
 func (w *wantedTopics) create(ctx context.Context) {
 	if len(w.topics) > 0 && w.server == "" {
-		w.log.Warn(w.variable + " has no effect: it needs a listener with the protocol PLAINTEXT")
+		w.log.Warn(w.variable + " has no effect: it needs a PLAINTEXT listener")
 		return
 	}
 	for _, t := range w.topics {

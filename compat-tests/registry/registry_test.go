@@ -45,7 +45,7 @@ func eachRegistry(t *testing.T, client string, run func(t *testing.T, c cluster)
 		if b.IsKafka() {
 			t.Skip("Apache Kafka has no schema registry")
 		}
-		address := regexp.MustCompile(`the schema registry listens" address=(\S+)`).FindStringSubmatch(b.Log())
+		address := regexp.MustCompile(`the schema registry is listening" address=(\S+)`).FindStringSubmatch(b.Log())
 		if address == nil {
 			t.Fatal("the log does not name the address of the registry")
 		}

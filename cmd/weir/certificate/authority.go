@@ -43,7 +43,7 @@ func openAuthority(dir string) (*authority, error) {
 	}
 	key, err := readPEM(filepath.Join(dir, authorityKey), "PRIVATE KEY")
 	if err != nil {
-		return nil, fmt.Errorf("the authority in %s cannot sign: %w", filepath.Join(dir, authorityFile), err)
+		return nil, fmt.Errorf("the CA in %s cannot sign certificates: %w", filepath.Join(dir, authorityFile), err)
 	}
 	a := &authority{}
 	if a.certificate, err = x509.ParseCertificate(certificate); err != nil {
@@ -55,7 +55,7 @@ func openAuthority(dir string) (*authority, error) {
 	}
 	signer, ok := parsed.(crypto.Signer)
 	if !ok {
-		return nil, fmt.Errorf("%s: this kind of key cannot sign", filepath.Join(dir, authorityKey))
+		return nil, fmt.Errorf("%s: this key type cannot sign certificates", filepath.Join(dir, authorityKey))
 	}
 	a.key = signer
 	return a, nil
@@ -146,7 +146,7 @@ func readPEM(file, kind string) ([]byte, error) {
 	}
 	block, _ := pem.Decode(text)
 	if block == nil || block.Type != kind {
-		return nil, fmt.Errorf("%s does not begin with a PEM block of the type %q", file, kind)
+		return nil, fmt.Errorf("%s does not begin with a PEM block of type %q", file, kind)
 	}
 	return block.Bytes, nil
 }

@@ -27,7 +27,7 @@ var goodName = lazyregexp.New(`^[A-Za-z0-9_:][A-Za-z0-9_.:@-]*$`)
 func Write(dir string, hosts, users []string) ([]File, error) {
 	for _, name := range append(append([]string{}, hosts...), users...) {
 		if !goodName().MatchString(name) {
-			return nil, fmt.Errorf("%q is not the name of a host or a user", name)
+			return nil, fmt.Errorf("%q is not a valid host name or user name", name)
 		}
 	}
 	// The files contain this path, and clients read them from other folders.
@@ -46,7 +46,8 @@ func Write(dir string, hosts, users []string) ([]File, error) {
 		return nil, err
 	}
 	w := &writer{dir: dir, authority: a}
-	w.files = append(w.files, File{filepath.Join(dir, authorityFile), "the authority, which brokers and clients trust"})
+	w.files = append(w.files, File{filepath.Join(dir, authorityFile), "the CA certificate, which brokers and " +
+		"clients trust"})
 	if len(hosts) > 0 {
 		w.writeBroker(hosts)
 	}
@@ -62,7 +63,7 @@ func checkFree(dir string, names []string) error {
 	for _, name := range names {
 		file := filepath.Join(dir, fileName(name)+".pem")
 		if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("%s exists: remove it, or choose another folder with --dir", file)
+			return fmt.Errorf("%s exists: remove it, or choose another directory with --dir", file)
 		}
 	}
 	return nil
@@ -80,14 +81,14 @@ type writer struct {
 func (w *writer) writeBroker(hosts []string) {
 	store := w.writeStore(hosts[0], hosts, "key and certificate of the broker at "+strings.Join(hosts, ", "))
 	address := net.JoinHostPort(hosts[0], "9093")
-	w.write(hosts[0]+".properties", "settings of that broker", fmt.Sprintf(`listeners=SSL://:9093
+	w.write(hosts[0]+".properties", "configuration of that broker", fmt.Sprintf(`listeners=SSL://:9093
 advertised.listeners=SSL://%s
 security.inter.broker.protocol=SSL
 ssl.keystore.type=PEM
 ssl.keystore.location=%s
 ssl.truststore.type=PEM
 ssl.truststore.location=%s
-# To let in only clients with a certificate, write "required" here.
+# To accept only clients with a certificate, set this to "required".
 ssl.client.auth=requested
 `, address, escape(store), escape(filepath.Join(w.dir, authorityFile))))
 }
@@ -95,7 +96,7 @@ ssl.client.auth=requested
 // writeUser writes the key store of a user, and a properties file for the user's clients.
 func (w *writer) writeUser(user string) {
 	store := w.writeStore(user, nil, "key and certificate of the user CN="+user)
-	w.write(user+".properties", "settings of that user's clients", w.trust()+
+	w.write(user+".properties", "configuration of that user's clients", w.trust()+
 		"ssl.keystore.type=PEM\nssl.keystore.location="+escape(store)+"\n")
 }
 
@@ -103,7 +104,7 @@ func (w *writer) writeUser(user string) {
 func (w *writer) writeClient() {
 	const name = "client.properties"
 	if _, err := os.Lstat(filepath.Join(w.dir, name)); errors.Is(err, fs.ErrNotExist) {
-		w.write(name, "settings of clients without a certificate", w.trust())
+		w.write(name, "configuration of clients without a certificate", w.trust())
 	}
 }
 
@@ -147,7 +148,7 @@ func escape(path string) string { return strings.ReplaceAll(path, `\`, `\\`) }
 func writeNew(file string, mode fs.FileMode, text string) error {
 	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s exists: remove it, or choose another folder with --dir", file)
+		return fmt.Errorf("%s exists: remove it, or choose another directory with --dir", file)
 	}
 	if err != nil {
 		return err

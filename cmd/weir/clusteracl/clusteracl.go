@@ -75,12 +75,11 @@ func convert(a client.ACL) acl.Binding {
 func explain(err error) error {
 	switch {
 	case client.Is(err, protocol.ClusterAuthorizationFailed):
-		return errors.New("the cluster does not show its ACLs to this user: give the user the " +
-			"permission Describe on the cluster")
+		return errors.New("this user is not authorized to read the cluster's ACLs: grant it Describe on the cluster")
 	case client.Is(err, protocol.SecurityDisabled):
-		return errors.New("the cluster has no ACLs: set authorizer.class.name for its brokers")
+		return errors.New("the cluster has no ACLs: set authorizer.class.name on its brokers")
 	}
-	return fmt.Errorf("cannot read the ACLs of the cluster: %w", err)
+	return fmt.Errorf("cannot read the cluster's ACLs: %w", err)
 }
 
 // Watch reads the ACLs again and again until ctx ends. While the cluster does not answer, the last

@@ -77,7 +77,7 @@ func (s *Session) ShowACLs(ctx context.Context, args []string, about Resources) 
 		title = fmt.Sprintf("%s: %s of %s", s.Server, count(len(all), "ACL"), principal(name))
 	}
 	t := aclTable(title, all)
-	t.empty = fmt.Sprintf("To allow something, type: weir acls allow %s read --topic orders", cmp.Or(name, "alice"))
+	t.empty = fmt.Sprintf("To add an ACL, run: weir acls allow %s read --topic orders", cmp.Or(name, "alice"))
 	return s.print(t)
 }
 
@@ -116,8 +116,8 @@ func sortACLs(rows []aclRow) {
 }
 
 // errUnchecked means that the brokers do not know ACLs.
-var errUnchecked = errors.New("the brokers check no permissions, because authorizer.class.name is not set, so " +
-	"everybody may do everything")
+var errUnchecked = errors.New("authorization is disabled, because the brokers have no authorizer.class.name, so all " +
+	"operations are allowed")
 
 // explainRefusal says which permission on the cluster a user lacks for a request. Other errors stay
 // as they are.

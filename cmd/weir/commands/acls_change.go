@@ -38,7 +38,8 @@ func (r Resources) list(pattern kmsg.ACLResourcePatternType) ([]client.ACLResour
 	} {
 		for _, name := range some.names {
 			if start, ok := strings.CutSuffix(name, "*"); ok && start != "" {
-				return nil, fmt.Errorf("%q: for all names that begin with %s, write %s and add --prefixed", name, start,
+				return nil, fmt.Errorf("%q: to match all names that start with %s, specify %s and "+
+					"add --prefixed", name, start,
 					start)
 			}
 			all = append(all, client.ACLResource{Type: some.kind, Name: &name, Pattern: pattern})
@@ -84,7 +85,7 @@ func (p *Permission) operations() ([]kmsg.ACLOperation, error) {
 			o = client.ParseOperation(word)
 		}
 		if o == 0 || o == kmsg.ACLOperationAny {
-			return nil, fmt.Errorf("there is no operation %s: topics have %s", word,
+			return nil, fmt.Errorf("unknown operation %s: topics support %s", word,
 				strings.Join(client.ACLOperations(kmsg.ACLResourceTypeTopic), ", "))
 		}
 		all = append(all, o)
@@ -104,11 +105,11 @@ func (s *Session) AddACLs(ctx context.Context, p Permission) error {
 		return err
 	}
 	if len(resources) == 0 {
-		return errors.New("say for which resource: add --topic, --group, --transactional-id or --cluster")
+		return errors.New("specify a resource: add --topic, --group, --transactional-id or --cluster")
 	}
 	for _, operation := range operations {
 		if !slices.ContainsFunc(resources, func(r client.ACLResource) bool { return applies(operation, r) }) {
-			return fmt.Errorf("%s does not apply to a resource of type %s, which has %s",
+			return fmt.Errorf("%s does not apply to a resource of type %s, which supports %s",
 				client.OperationName(operation), resources[0].Type,
 				strings.Join(client.ACLOperations(resources[0].Type), ", "))
 		}

@@ -19,7 +19,7 @@ func TestACLs(t *testing.T) {
 		return sh.try("", func(ctx context.Context, s *Session) error { return s.DeleteACLs(ctx, p) })
 	}
 	const columns = "PRINCIPAL   PERMISSION  OPERATION  RESOURCE  NAME"
-	sh.want(show(Resources{}), "SERVER: 0 ACLs\n\nTo allow something, type: weir acls allow alice read --topic orders\n")
+	sh.want(show(Resources{}), "SERVER: 0 ACLs\n\nTo add an ACL, run: weir acls allow alice read --topic orders\n")
 	sh.want(add(Permission{User: "alice", Operations: []string{"read,write"},
 		Resources: Resources{Topics: []string{"orders"}, Groups: []string{"billing"}}}), "SERVER: 3 ACLs added\n\n"+
 		columns+"     PATTERN  HOST\nUser:alice  ALLOW       READ       TOPIC     orders   LITERAL  *\n"+
@@ -34,9 +34,9 @@ func TestACLs(t *testing.T) {
 		p    Permission
 		want string
 	}{
-		{Permission{User: "a", Operations: []string{"frob"}, Resources: Resources{Cluster: true}}, "there is no operation frob"},
-		{Permission{User: "a", Operations: []string{"any"}, Resources: Resources{Cluster: true}}, "there is no operation any"},
-		{Permission{User: "a", Operations: []string{"read"}}, "say for which resource"},
+		{Permission{User: "a", Operations: []string{"frob"}, Resources: Resources{Cluster: true}}, "unknown operation frob"},
+		{Permission{User: "a", Operations: []string{"any"}, Resources: Resources{Cluster: true}}, "unknown operation any"},
+		{Permission{User: "a", Operations: []string{"read"}}, "specify a resource"},
 		{Permission{User: "a", Operations: []string{"read"}, Resources: Resources{Cluster: true}}, "READ does not apply"},
 		{Permission{User: "a", Operations: []string{"read"}, Resources: Resources{Topics: []string{"o-*"}}}, "add --prefixed"},
 	} {

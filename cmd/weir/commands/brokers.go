@@ -73,7 +73,7 @@ func (s *Session) ShowBrokers(ctx context.Context, args []string) error {
 	}
 	t.title = s.Server + ": " + count(len(all), "broker")
 	if down > 0 {
-		t.title += fmt.Sprintf(", %d down", down)
+		t.title += fmt.Sprintf(", %d offline", down)
 	}
 	last := &t
 	for _, line := range append(state.Problems(true), state.Notes()...) {
@@ -87,7 +87,7 @@ func (s *Session) ShowBrokers(ctx context.Context, args []string) error {
 func (s *Session) showBroker(all []brokerRow, name string) error {
 	i := slices.IndexFunc(all, func(b brokerRow) bool { return strconv.Itoa(int(b.ID)) == name })
 	if i < 0 {
-		return fmt.Errorf("there is no broker %s at %s: weir brokers lists them", name, s.Server)
+		return fmt.Errorf("broker %s does not exist at %s: weir brokers lists the brokers", name, s.Server)
 	}
 	b := &all[i]
 	t := table{columns: []string{"LOG DIRECTORY", "SIZE", "FREE", "PROBLEM"},

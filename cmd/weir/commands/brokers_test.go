@@ -38,14 +38,14 @@ func TestBrokers(t *testing.T) {
 	if err := c.Stop(3); err != nil {
 		t.Fatal(err)
 	}
-	sh.await("broker 3 is down", func() bool { return strings.HasPrefix(show(), "SERVER: 3 brokers, 1 down\n") })
+	sh.await("broker 3 is down", func() bool { return strings.HasPrefix(show(), "SERVER: 3 brokers, 1 offline\n") })
 	if text := show(); !strings.HasSuffix(text, "\n3 ADDRESS b 0 3 unknown unknown down\n") {
 		t.Errorf("the row of the broker that is down is wrong:\n%s", text)
 	}
 	if text := show("1"); !strings.HasPrefix(text, "SERVER: broker 1 at SERVER leads ") || !strings.Contains(text, " SIZE SIZE\n") {
 		t.Errorf("broker 1:\n%s", text)
 	}
-	sh.want(show("7"), "error: there is no broker 7 at SERVER: weir brokers lists them\n")
+	sh.want(show("7"), "error: broker 7 does not exist at SERVER: weir brokers lists the brokers\n")
 }
 
 func TestBytesText(t *testing.T) {

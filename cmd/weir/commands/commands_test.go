@@ -106,15 +106,15 @@ func TestCommands(t *testing.T) {
 	sh.want(sh.session(func(ctx context.Context, s *Session) error { return s.Topics(ctx) }),
 		"SERVER: 1 topic\n\nTOPIC   PARTITIONS  REPLICAS  RECORDS  PROBLEM\norders  1           1         8\n")
 	sh.want(sh.session(func(ctx context.Context, s *Session) error { return s.Configs(ctx, nil, false) }),
-		"SERVER: 1 setting of 1 topic\n\nTOPIC   SETTING       VALUE     FROM\norders  retention.ms  86400000  topic\n")
+		"SERVER: 1 config of 1 topic\n\nTOPIC   SETTING       VALUE     FROM\norders  retention.ms  86400000  topic\n")
 	sh.want(sh.session(func(ctx context.Context, s *Session) error {
 		return s.ChangeConfigs(ctx, "orders", []string{"retention.ms=7d", "segment.ms=1d12h", "retention.bytes=-1"})
-	}), "SERVER: 3 settings of 1 topic\n\nTOPIC   SETTING          VALUE      FROM\n"+
+	}), "SERVER: 3 configs of 1 topic\n\nTOPIC   SETTING          VALUE      FROM\n"+
 		"orders  retention.bytes  -1         topic\norders  retention.ms     604800000  topic\n"+
 		"orders  segment.ms       129600000  topic\n")
 	sh.want(sh.session(func(ctx context.Context, s *Session) error {
 		return s.ChangeConfigs(ctx, "orders", []string{"retention.ms=", "segment.ms=", "retention.bytes=", "cleanup.policy=compact"})
-	}), "SERVER: 1 setting of 1 topic\n\nTOPIC   SETTING         VALUE    FROM\n"+
+	}), "SERVER: 1 config of 1 topic\n\nTOPIC   SETTING         VALUE    FROM\n"+
 		"orders  cleanup.policy  compact  topic\n")
 }
 
@@ -181,16 +181,16 @@ func TestMistakes(t *testing.T) {
 		server, want string
 		run          func(context.Context, *Session) error // nil if no broker answers
 	}{
-		{server, "there is no topic nope at " + server, func(ctx context.Context, s *Session) error {
+		{server, "topic nope does not exist at " + server, func(ctx context.Context, s *Session) error {
 			return s.Topic(ctx, "nope")
 		}},
-		{server, "there is no group nope at " + server, func(ctx context.Context, s *Session) error {
+		{server, "group nope does not exist at " + server, func(ctx context.Context, s *Session) error {
 			return s.Group(ctx, "nope")
 		}},
-		{server, "write name=value", func(ctx context.Context, s *Session) error {
+		{server, "use name=value", func(ctx context.Context, s *Session) error {
 			return s.ChangeConfigs(ctx, "nope", []string{"x"})
 		}},
-		{deaf, "no broker answers at " + deaf, nil},
+		{deaf, "cannot connect to " + deaf, nil},
 	} {
 		o := Options{Server: c.server}
 		if c.run == nil {

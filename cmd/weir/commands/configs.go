@@ -65,7 +65,7 @@ func (s *Session) Configs(ctx context.Context, topics []string, all bool) error 
 		return strings.Compare(a.Topic+"\x00"+a.Name, b.Topic+"\x00"+b.Name)
 	})
 	t := table{columns: []string{"TOPIC", "SETTING", "VALUE", "FROM"}, values: settings,
-		title: fmt.Sprintf("%s: %s of %s", s.Server, count(len(settings), "setting"), count(len(topics), "topic"))}
+		title: fmt.Sprintf("%s: %s of %s", s.Server, count(len(settings), "config"), count(len(topics), "topic"))}
 	for _, c := range settings {
 		value, source := "", "topic"
 		if c.Value != nil {
@@ -85,7 +85,7 @@ func (s *Session) ChangeConfigs(ctx context.Context, topic string, changes []str
 	for _, text := range changes {
 		name, value, ok := strings.Cut(text, "=")
 		if !ok || name == "" {
-			return fmt.Errorf("%q is not a change: write name=value, or name= to restore the default", text)
+			return fmt.Errorf("invalid config change %q: use name=value, or name= to restore the default", text)
 		}
 		value = config.ParseAmount(name, value)
 		c := kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: &value}
@@ -116,7 +116,7 @@ func (s *Session) ChangeConfigs(ctx context.Context, topic string, changes []str
 		return s.showChanges(topic, alter)
 	}
 	if err := s.Configs(ctx, []string{topic}, false); err != nil {
-		return fmt.Errorf("topic %s was changed, but its settings cannot be shown: %w", topic, err)
+		return fmt.Errorf("topic %s was changed, but its configs cannot be shown: %w", topic, err)
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func (s *Session) ChangeConfigs(ctx context.Context, topic string, changes []str
 // showChanges prints the changes of a dry run.
 func (s *Session) showChanges(topic string, changes []kadm.AlterConfig) error {
 	t := table{columns: []string{"TOPIC", "SETTING", "NEW VALUE"},
-		title: fmt.Sprintf("%s: %s of topic %s would be changed", s.Server, count(len(changes), "setting"), topic)}
+		title: fmt.Sprintf("%s: %s of topic %s would be changed", s.Server, count(len(changes), "config"), topic)}
 	var settings []setting
 	for _, c := range changes {
 		settings = append(settings, setting{Topic: topic, Name: c.Name, Value: c.Value, Default: c.Value == nil})

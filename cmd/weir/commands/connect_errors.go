@@ -38,7 +38,7 @@ func waitForBroker(ctx context.Context, c *client.Client, o Options, p client.Pr
 		_, err := c.Brokers(limited)
 		answered <- err
 	}()
-	found := make(chan string, 1)
+	found := make(chan error, 1)
 	usual := time.AfterFunc(usualWait, func() { found <- findReason(limited, p) })
 	defer usual.Stop()
 	for {
@@ -48,18 +48,18 @@ func waitForBroker(ctx context.Context, c *client.Client, o Options, p client.Pr
 				return nil
 			}
 		case reason := <-found:
-			if reason == "" {
+			if reason == nil {
 				continue
 			}
-			return fmt.Errorf("no broker answers at %s: %s", o.Server, reason)
+			return reason
 		case <-limited.Done(): // the client may wait longer for a connection that it has opened
-			err = fmt.Errorf("no answer within %v", limit)
+			err = fmt.Errorf("no response within %v", limit)
 		}
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if reason := explainOutdated(ctx, c); reason != nil {
-			return fmt.Errorf("no broker answers at %s: %w", o.Server, reason)
+			return fmt.Errorf("cannot connect to %s: %w", o.Server, reason)
 		}
 		return withReason(ctx, o, p, plain(err))
 	}
@@ -74,40 +74,44 @@ func explainOutdated(ctx context.Context, c *client.Client) error {
 // withReason returns an error that says why no broker answers. If the doctor does not know it
 // either, the error has the command with which the user can look further.
 func withReason(ctx context.Context, o Options, p client.Properties, err error) error {
-	if reason := findReason(ctx, p); reason != "" {
-		return fmt.Errorf("no broker answers at %s: %s", o.Server, reason)
+	if reason := findReason(ctx, p); reason != nil {
+		return reason
 	}
 	command := "weir doctor " + o.Server
 	if o.Config != "" {
 		command += " --command-config " + o.Config
 	}
-	return fmt.Errorf("no broker answers at %s: %w\nTo find out why, type: %s", o.Server, err, command)
+	return fmt.Errorf("cannot connect to %s: %w\nTo find out why, run: %s", o.Server, err, command)
 }
 
 // findReason returns why a client with these settings cannot connect to the first of its bootstrap
-// servers, and what to change. It returns "" if the client can connect to one of the servers, or if
+// servers, and what to change. It returns nil if the client can connect to one of the servers, or if
 // the reason may be that a broker is slow.
-func findReason(ctx context.Context, p client.Properties) string {
+func findReason(ctx context.Context, p client.Properties) error {
 	settings, err := doctor.NewClient(func(name string) (string, bool) {
 		value, ok := p[name]
 		return value, ok
 	})
 	if err != nil {
-		return ""
+		return nil
 	}
-	reason := ""
+	var reason error
 	for server := range strings.SplitSeq(p["bootstrap.servers"], ",") {
 		address, err := doctor.ParseAddress(strings.TrimSpace(server))
 		if err != nil {
-			return ""
+			return nil
 		}
 		facts := doctor.Examine(ctx, doctor.Network{}, settings, address, stepLimit, func(*doctor.Contact) {})
 		problems := doctor.Diagnose(&facts)
 		if facts.Bootstrap.Failed == doctor.Done || len(problems) == 0 || isSlow(&facts.Bootstrap, problems[0].Cause) {
-			return ""
+			return nil
 		}
-		if reason == "" {
-			reason = fmt.Sprintf("%s\n%s\nWhat to change: %s", problems[0].Cause, problems[0].What, problems[0].Change)
+		if reason == nil {
+			summary := fmt.Sprintf("cannot connect to %s: %s", p["bootstrap.servers"], problems[0].Cause)
+			if problems[0].Cause == doctor.LoginRefused {
+				summary = "authentication failed at " + strings.TrimSpace(server)
+			}
+			reason = fmt.Errorf("%s\n%s\nWhat to change: %s", summary, problems[0].What, problems[0].Change)
 		}
 	}
 	return reason

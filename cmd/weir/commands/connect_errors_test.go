@@ -57,10 +57,10 @@ func TestReasons(t *testing.T) {
 		brokertest.Set("listener.name.sasl_plaintext.plain.sasl.jaas.config",
 			`org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="a" user_a="a";`))
 	for server, want := range map[string]string{
-		"127.0.0.1:1":                "the connection is refused",
-		web.Listener.Addr().String(): "A web server answers",
+		"127.0.0.1:1":                "connection refused",
+		web.Listener.Addr().String(): "A web server responds",
 		secured:                      "uses TLS, and the client does not",
-		login.Addr():                 "requires a login",
+		login.Addr():                 "requires SASL authentication",
 	} {
 		_, err := Connect(t.Context(), Options{Server: server}, Streams{})
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "What to change: ") {
@@ -82,7 +82,7 @@ func TestHint(t *testing.T) {
 	}
 	server := silent.Addr().String()
 	_, err = Connect(t.Context(), Options{Server: server, Config: file}, Streams{})
-	want := "type: weir doctor " + server + " --command-config " + file
+	want := "run: weir doctor " + server + " --command-config " + file
 	if err == nil || !strings.HasSuffix(err.Error(), want) {
 		t.Errorf("got the error %v, want %q at its end", err, want)
 	}

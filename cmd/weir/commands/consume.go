@@ -77,7 +77,7 @@ func Consume(ctx context.Context, o Options, s Streams, what Reading) error {
 	if err == nil || errors.Is(err, context.Canceled) {
 		aborted := ""
 		if r.aborted > 0 {
-			aborted = ", " + count(r.aborted, "aborted record") + " left out"
+			aborted = ", " + count(r.aborted, "aborted record") + " skipped"
 		}
 		fmt.Fprintf(s.Err, "%s: %s of topic %s%s%s\n", c.Server, count(read, "record"), what.Topic, aborted,
 			r.notDecoded())
@@ -153,7 +153,7 @@ func (r *reader) plan(ctx context.Context) (map[int32]client.Range, error) {
 		ranges[p] = client.Range{From: first, To: max(first, end)}
 		if held := max(first, end); held < b.End {
 			r.held = append(r.held, fmt.Sprintf("partition %d of topic %s: an open transaction at offset %d holds "+
-				"back up to %s; isolation.level=read_uncommitted in the file of --command-config reads them",
+				"back up to %s; isolation.level=read_uncommitted in the --command-config file reads them",
 				p, topic.Topic, b.Stable, count(b.End-held, "record")))
 		}
 	}

@@ -81,7 +81,7 @@ func TestReadings(t *testing.T) {
 	}
 	for want, what := range map[string]Reading{
 		"topic t has no partition 3: it has 3 partitions": {Partitions: []int32{3}},
-		`"-10" is not an offset`:                          {Offset: "-10"},
+		`invalid offset "-10"`:                            {Offset: "-10"},
 	} {
 		what.Topic = "t"
 		err := Consume(t.Context(), sh.Options, Streams{Out: io.Discard, Err: io.Discard}, what)

@@ -70,14 +70,13 @@ func connectRegistry(s Schemas, p client.Properties) (*schemas.Client, error) {
 			continue
 		}
 		if !strings.HasPrefix(url, "http://") && !strings.HasPrefix(url, "https://") {
-			return nil, fmt.Errorf("%q is not the address of a schema registry: want a URL such as "+
-				"http://registry:8081", url)
+			return nil, fmt.Errorf("invalid schema registry address %q: use a URL such as http://registry:8081", url)
 		}
 		config.URLs = append(config.URLs, url)
 	}
 	if len(config.URLs) == 0 {
-		return nil, errors.New("no schema registry is known: add --schema-registry http://registry:8081, or write " +
-			"schema.registry.url into the file of --command-config")
+		return nil, errors.New("no schema registry is configured: add --schema-registry http://registry:8081, or set " +
+			"schema.registry.url in the --command-config file")
 	}
 	return schemas.New(config), nil
 }
@@ -100,7 +99,7 @@ func (d *decoder) decode(r *kgo.Record, data []byte) (decoded jsonline.Decoded) 
 		}
 		if !d.told[id] {
 			d.told[id] = true
-			d.tell(fmt.Sprintf("offset %d of partition %d is not decoded by schema %d: %v", r.Offset, r.Partition,
+			d.tell(fmt.Sprintf("cannot decode offset %d of partition %d with schema %d: %v", r.Offset, r.Partition,
 				id, err))
 		}
 	}
@@ -120,11 +119,11 @@ func (d *decoder) find(id int32) *schemas.Schema {
 	}
 	if _, ok := errors.AsType[*remote.Unreachable](err); !ok {
 		d.failed[id] = true
-		d.tell(fmt.Sprintf("records with schema %d are not decoded: %v", id, err))
+		d.tell(fmt.Sprintf("cannot decode records with schema %d: %v", id, err))
 		return nil
 	}
 	if !d.silent && d.ctx.Err() == nil {
-		d.tell(fmt.Sprintf("records are not decoded: %v", err))
+		d.tell(fmt.Sprintf("cannot decode records: %v", err))
 	}
 	d.silent = true
 	d.retryAt = time.Now().Add(retryTime)

@@ -58,7 +58,7 @@ func TestDryRunAgreesWithRealRun(t *testing.T) {
 		want    string
 		command func(context.Context, *Session) error
 	}{
-		{"needs the permission read on group denied", reset("denied")},
+		{"lacks read on group denied", reset("denied")},
 		{"delet", func(ctx context.Context, s *Session) error { return s.DeleteTopics(ctx, []string{"t"}) }},
 		{"it is internal", func(ctx context.Context, s *Session) error { return s.Trim(ctx, "__consumer_offsets", nil, "end") }},
 		{"missing", func(ctx context.Context, s *Session) error { return s.SetPassword(ctx, "alice", true, missing) }},
@@ -99,5 +99,5 @@ func TestGroupWithHiddenTopic(t *testing.T) {
 	deny(kadm.NewACLs().Topics("secret").Operations(kadm.OpAll))
 	sh.contains(sh.session(func(ctx context.Context, s *Session) error { return s.Groups(ctx) }), "g      Stable  unknown")
 	sh.contains(sh.session(func(ctx context.Context, s *Session) error { return s.Group(ctx, "g") }),
-		"1 partition;", "needs the permission Describe on topic secret")
+		"1 partition;", "lacks Describe on topic secret")
 }

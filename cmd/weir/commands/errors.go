@@ -1,6 +1,7 @@
 package commands
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -24,14 +25,14 @@ func (s *Session) warn(format string, a ...any) {
 // reason prefers the message of a broker to the text of the error code.
 func reason(err error, message string) error {
 	if message != "" && !client.IsDenied(err) {
-		return errors.New(message)
+		return errors.New(client.ExplainNumber(message))
 	}
 	return err
 }
 
 // lacks returns the error for a missing permission, such as "Read on topic orders".
 func (s *Session) lacks(permission string) error {
-	return fmt.Errorf("the user that logs in at %s needs the permission %s", s.Server, permission)
+	return fmt.Errorf("%s lacks %s at %s", cmp.Or(s.settings.Principal(), "the user"), permission, s.Server)
 }
 
 // denied names the permission if err is a denial. Other errors stay as they are.
@@ -112,7 +113,7 @@ func (s *Session) diagnose(ctx context.Context, topic string) error {
 	if err != nil {
 		return err
 	}
-	if problem := client.Problem(t.Partitions); problem != "" {
+	if problem := client.Unhealthy(t.Partitions); problem != "" {
 		return fmt.Errorf("topic %s has %s", topic, problem)
 	}
 	return errors.New("the brokers respond, but do not complete the writes; their logs may say why")

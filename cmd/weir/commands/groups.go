@@ -48,7 +48,7 @@ func (s *Session) Groups(ctx context.Context) error {
 	if err != nil {
 		return plain(err)
 	}
-	s.warnIfHidden(ctx, "only groups on which the user has the permission Describe are listed")
+	s.warnIfHidden(ctx, "only groups on which the user has the Describe permission are listed")
 	slices.SortFunc(groups, func(a, b client.Group) int { return strings.Compare(a.ID, b.ID) })
 	lags, err := s.Client.GroupLags(ctx, groups)
 	if err != nil {
@@ -98,7 +98,7 @@ type memberRow struct {
 func (s *Session) findGroup(ctx context.Context, name string) (client.Group, error) {
 	group, ok, err := s.Client.FindGroup(ctx, name)
 	if err == nil && !ok {
-		err = fmt.Errorf("there is no group %s at %s: weir groups lists them", name, s.Server)
+		err = fmt.Errorf("group %s does not exist at %s: weir groups lists the groups", name, s.Server)
 	}
 	return group, s.denied(err, "Describe on group "+name)
 }

@@ -32,7 +32,7 @@ func parseOffset(text string) (int64, error) {
 	}
 	n, err := strconv.ParseInt(text, 10, 64)
 	if err != nil || n < 0 {
-		return 0, fmt.Errorf("%q is not an offset: write a number, start or end", text)
+		return 0, fmt.Errorf("invalid offset %q: use a number, start or end", text)
 	}
 	return n, nil
 }
@@ -49,7 +49,7 @@ func (s *Session) partitionsOf(
 	var missing []error
 	for _, p := range chosen {
 		if _, ok := t.Partitions[p]; !ok {
-			missing = append(missing, fmt.Errorf("topic %s has no partition %d: it has %s, counted from 0", topic, p,
+			missing = append(missing, fmt.Errorf("topic %s has no partition %d: it has %s, numbered from 0", topic, p,
 				count(len(t.Partitions), "partition")))
 		}
 	}

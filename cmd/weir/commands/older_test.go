@@ -27,7 +27,7 @@ orders  1           1         4                 from SOURCE, 0% here
 	branch.want(branch.run("", func(ctx context.Context, o Options, s Streams) error {
 		return Consume(ctx, o, s, Reading{Topic: "orders"})
 	}), "1\n2\n3\n4\n5\n")
-	branch.want(show("orders"), `SERVER: topic orders, 1 partition, older records from SOURCE, 100% here
+	branch.want(show("orders"), `SERVER: topic orders, 1 partition, remote records from SOURCE, 100% here
 
 PARTITION  LEADER  REPLICAS  IN SYNC  FIRST OFFSET  NEXT OFFSET
 0          1       1         1        0             5

@@ -91,7 +91,7 @@ func TestConsumeTransactions(t *testing.T) {
 	for _, what := range []Reading{{Topic: "t"}, {Topic: "t", Last: new(5)}} {
 		records, warnings := sh.consume(what)
 		sh.want(records, "before committed")
-		sh.contains(warnings, "an open transaction at offset 5 holds back up to 2 records", "1 aborted record left out")
+		sh.contains(warnings, "an open transaction at offset 5 holds back up to 2 records", "1 aborted record skipped")
 	}
 	records, warnings := sh.with("isolation.level=read_uncommitted").consume(Reading{Topic: "t"})
 	sh.want(records, "before aborted committed open later")
@@ -112,14 +112,14 @@ func TestProduceJSON(t *testing.T) {
 		{`[{"value":"a"},{"value":"b"}]`, "a b", []string{"error: <nil>"}},
 		{`{"value":"a","x":1}` + "\n" + `{"value":"b","x":1}`, "a b", []string{`line 1: unknown field "x" ignored`, "<nil>"}},
 		{`{"value":"a","ts":1769857200}`, "a", []string{"not seconds", "older than the topic's retention.ms"}},
-		{`{"id":1,"item":"tea"}`, "", []string{"leave out --json: weir produce t4", "acknowledged: none"}},
+		{`{"id":1,"item":"tea"}`, "", []string{"omit --json: weir produce t4", "acknowledged: none"}},
 		{`{"key":"anna","vaule":"tea"}`, "", []string{`line 1: unknown field "vaule"`}},
 		{"{\"value\":\"Z\xfcrich\"}", "", []string{"line 1: the text is not UTF-8"}},
 		{`{"value":{"n":1},"valueSchema":1}`, "", []string{"add --encode"}},
 		{"{\"value\":1}\n{\"value\":2}\n{\n{\"value\":4}", "1 2",
 			[]string{"line 3: ", "acknowledged: lines 1-2\n", "not written: lines 3 to the end", "written): none"}},
 		{`[{"value":1},{"value":]`, "1", []string{"element 2: ", "acknowledged: element 1\n"}},
-		{`{"value":1}` + "\n" + large, "1", []string{"line 2 failed: ", "acknowledged: line 1\n", "not written: line"}},
+		{`{"value":1}` + "\n" + large, "1", []string{"line 2 was rejected: too large", "acknowledged: line 1\n", "not written: line"}},
 	} {
 		topic := fmt.Sprint("t", i)
 		sh.create(topic, 1)

@@ -55,7 +55,7 @@ func TestWithoutLeader(t *testing.T) {
 	sh.want(sh.session(func(ctx context.Context, s *Session) error { return s.Groups(ctx) }),
 		"SERVER: 1 group\n\nGROUP    STATE  LAG\nbilling  Empty  unknown\n")
 	got = sh.session(func(ctx context.Context, s *Session) error { return s.Group(ctx, "billing") })
-	if !strings.Contains(got, "the end of 1 partition is not known") {
+	if !strings.Contains(got, "the end offset of 1 partition is unknown") {
 		t.Errorf("group:\n%s", got)
 	}
 }

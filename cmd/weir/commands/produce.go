@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
@@ -42,7 +43,7 @@ func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error
 		kgo.ProducerBatchCompression(kgo.Lz4Compression(), kgo.NoCompression())}
 	if what.KeepPartitions {
 		if !o.JSON {
-			return errors.New("--keep-partitions needs --json: only records in JSON specify a partition")
+			return errors.New("--keep-partitions requires --json: only records in JSON specify a partition")
 		}
 		opts = append(opts, kgo.RecordPartitioner(keepPartitions{}))
 	}
@@ -145,8 +146,12 @@ func (p *producer) result(err error) error {
 	p.stopped = true
 	written := count(p.outcome.Acknowledged, "record") + " written to topic " + p.what.Topic
 	if _, cause := p.outcome.Failure(); cause != nil {
-		cause = p.denied(p.ProduceError(p.rejected, cause), "Write on topic "+p.what.Topic)
-		err = errors.Join(fmt.Errorf("%s failed: %w", p.outcome.Blame(), cause), err)
+		if errors.Is(cause, kerr.MessageTooLarge) {
+			cause = errors.New("too large for the topic's max.message.bytes or the producer's limit of 1 MB")
+		} else {
+			cause = p.denied(p.ProduceError(p.rejected, cause), "Write on topic "+p.what.Topic)
+		}
+		err = errors.Join(fmt.Errorf("%s: %w", p.outcome.Verdict(), cause), err)
 	} else if err == nil || errors.Is(err, context.Canceled) && p.inFlight == 0 {
 		fmt.Fprintf(p.Err, "%s: %s\n", p.Server, written)
 		return err
@@ -201,7 +206,7 @@ func (p *producer) read(ctx context.Context) error {
 			}
 		}
 		if id := n.record.Partition; n.placed && (id < 0 || int(id) >= p.partitions) {
-			return fmt.Errorf("%s: topic %s has no partition %d: it has %s; add partitions, or leave out "+
+			return fmt.Errorf("%s: topic %s has no partition %d: it has %s; add partitions, or omit "+
 				"--keep-partitions", in.position(), p.what.Topic, id, count(p.partitions, "partition"))
 		}
 		if !p.admit(n, in.splitter.At.Element) {

@@ -35,7 +35,7 @@ func (p *producer) newInput() *input {
 	} else {
 		lines, isWide := readLines(p.In)
 		if isWide {
-			p.warnf("the input is UTF-16, as PowerShell writes files. The records are UTF-8.")
+			p.warnf("the input is UTF-16, as PowerShell writes it; the records are converted to UTF-8")
 		}
 		in.Scanner = bufio.NewScanner(lines)
 	}
@@ -67,7 +67,7 @@ func (in *input) parse(n *numbered) error {
 	if in.what.Keys {
 		ok := false
 		if r.Key, r.Value, ok = bytes.Cut(r.Value, []byte("\t")); !ok {
-			return errors.New("there is no tab between a key and a value")
+			return errors.New("no tab separates the key from the value")
 		}
 		if err := in.parser.Encode.Replace(&r.Key, true, 0, r.Key); err != nil {
 			return err
@@ -93,7 +93,7 @@ func (in *input) clone(line []byte) []byte {
 func (in *input) advise(err error) error {
 	switch {
 	case errors.Is(err, recordjson.ErrNotRecord), errors.Is(err, recordjson.ErrNoValue):
-		return fmt.Errorf("%w. To write each line as a value, leave out --json: weir produce %s", err, in.what.Topic)
+		return fmt.Errorf("%w. To produce each line as a value, omit --json: weir produce %s", err, in.what.Topic)
 	case errors.Is(err, jsonline.ErrNoEncoder):
 		return fmt.Errorf("%w: add --encode, or --schema-registry with the registry's URL", err)
 	}
@@ -110,7 +110,7 @@ func (in *input) failure() error {
 	case err == nil:
 		return nil
 	case errors.Is(err, bufio.ErrTooLong):
-		return fmt.Errorf("line %d: the record is too large: it has more than %d MiB", at.Line, maxLine>>20)
+		return fmt.Errorf("line %d: the record is too large: it exceeds %d MiB", at.Line, maxLine>>20)
 	}
 	at.Line = max(at.Line, 1)
 	return fmt.Errorf("%s: %w", at, err)

@@ -41,7 +41,7 @@ func (p *progress) add(bytes int) {
 	if now.Sub(p.began) > time.Second && now.Sub(p.shown) > 200*time.Millisecond {
 		p.shown = now
 		p.printed = true
-		fmt.Fprintf(p.out, "\r%s, %.0f records a second \x1b[K",
+		fmt.Fprintf(p.out, "\r%s, %.0f records/s \x1b[K",
 			p.text(), float64(p.records)/now.Sub(p.began).Seconds())
 	}
 }

@@ -18,7 +18,7 @@ func (s *Session) Balance(ctx context.Context, placed bool, throttle int64) erro
 	}
 	reached := "the cluster is balanced"
 	for _, id := range layout.Down() {
-		s.warn("broker %d is down and keeps its replicas; run the command again when it is back, or remove it", id)
+		s.warn("broker %d is offline and keeps its replicas; run the command again when it is back, or remove it", id)
 		reached = "the brokers in service are balanced"
 	}
 	return s.reachGoal(ctx, layout, rebalance.Goal{Placed: placed}, throttle, reached)
@@ -41,7 +41,7 @@ func (s *Session) SetReplicas(ctx context.Context, replicas int, names []string,
 	}
 	for _, t := range layout.Metadata.Topics.Sorted() {
 		if names == nil && layout.WouldGrowAgain(t.Topic, replicas) && t.Partitions.NumReplicas() > replicas {
-			s.warn("topic %s keeps its replicas, because it grows with the cluster", t.Topic)
+			s.warn("topic %s keeps its replicas, because its replication factor grows with the cluster", t.Topic)
 		}
 	}
 	return s.reachGoal(ctx, layout, goal, throttle, "the topics have "+count(replicas, "replica"))
@@ -63,7 +63,7 @@ func (s *Session) readLayout(ctx context.Context) (*rebalance.Layout, error) {
 		s.warn("broker %d does not report its disks, so it gets no replicas", id)
 	}
 	if n := layout.HiddenReplicas(); n > 0 {
-		s.warn("the plan leaves out %s of topics that the user may not describe", count(n, "replica"))
+		s.warn("the plan omits %s of topics that the user is not authorized to describe", count(n, "replica"))
 	}
 	return layout, nil
 }
@@ -94,7 +94,7 @@ func (s *Session) reachGoal(
 		s.warn("the moves that have started continue; run the command again to %s", rest)
 	}
 	if up := layout.Metadata.Brokers.NodeIDs(); err == nil && throttle == 0 && s.FindCopyLimit(ctx, up) > 0 {
-		s.warn("the brokers have replication throttles; with --throttle, the command removes them at its end")
+		s.warn("the brokers have replication throttles; with --throttle, the command removes them when it finishes")
 	}
 	return errors.Join(s.printMoves(&r, reached), adviseOnStuck(err))
 }
@@ -105,7 +105,7 @@ func (s *Session) watcher(progress *moveProgress) *rebalance.Watcher {
 
 func adviseOnStuck(err error) error {
 	if errors.Is(err, rebalance.ErrStuck) {
-		return fmt.Errorf("%w; remove the cause, and run the command again", err)
+		return fmt.Errorf("%w; fix the cause, and run the command again", err)
 	}
 	return err
 }
@@ -128,7 +128,7 @@ func (s *Session) RemoveBroker(ctx context.Context, name string) error {
 			s.warn("the controller continues to drain broker %d; --cancel stops that", id)
 		}
 		return errors.Join(s.printMoves(&r, reached), fmt.Errorf("cannot remove broker %d, and nothing was changed; "+
-			"start the brokers that are down or another one, or lower the replication factor with weir topics set-replicas", id))
+			"start the offline brokers or add one, or lower the replication factor with weir topics set-replicas", id))
 	}
 	if s.DryRun {
 		r.add(plan.Moves, nil, nil)
@@ -170,7 +170,7 @@ func (s *Session) KeepBroker(ctx context.Context, name string) error {
 	}
 	if !layout.IsLeaving(id) {
 		if !layout.IsRegistered(id) {
-			return fmt.Errorf("there is no broker %d at %s; weir brokers lists them", id, s.Server)
+			return fmt.Errorf("broker %d does not exist at %s; weir brokers lists the brokers", id, s.Server)
 		}
 		return s.done(s.markDryRun(map[string]any{"broker": id, "cancelled": false}),
 			"%s: broker %d is not being removed", s.Server, id)
@@ -187,7 +187,7 @@ func (s *Session) KeepBroker(ctx context.Context, name string) error {
 func (s *Session) findRemoved(ctx context.Context, name string) (int32, *rebalance.Layout, error) {
 	id, err := strconv.ParseInt(name, 10, 32)
 	if err != nil || id < 0 {
-		return 0, nil, fmt.Errorf("%q is not the id of a broker; weir brokers lists them", name)
+		return 0, nil, fmt.Errorf("invalid broker id %q; weir brokers lists the brokers", name)
 	}
 	layout, err := s.readLayout(ctx)
 	return int32(id), layout, err

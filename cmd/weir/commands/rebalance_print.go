@@ -77,7 +77,7 @@ func (r *moveReport) summary(reached string) string {
 		parts = append(parts, count(r.Elections, "preferred leader")+" "+elected)
 	}
 	if r.Running > 0 {
-		parts = append(parts, count(r.Running, "running reassignment")+" left out")
+		parts = append(parts, count(r.Running, "running reassignment")+" skipped")
 	}
 	switch {
 	case len(parts) == 0 && r.Complete && r.Broker == nil:
@@ -113,7 +113,7 @@ func (s *Session) printMoves(r *moveReport, reached string) error {
 		}
 	}
 	if len(r.Placed) > 0 {
-		last.below = &table{title: "A client has placed these partitions, so they are not balanced; " +
+		last.below = &table{title: "These partitions were assigned manually, so they are not balanced; " +
 			"--include-placed moves them too:", columns: []string{"TOPIC", "PARTITIONS"}}
 		for _, p := range r.Placed {
 			last.below.rows = append(last.below.rows, []string{p.Topic, numbers(p.Partitions)})
@@ -121,10 +121,11 @@ func (s *Session) printMoves(r *moveReport, reached string) error {
 	}
 	if r.Voter {
 		last.below = &table{title: "Do not stop it while weir cluster status lists it as a voter. A node in " +
-			"controller.quorum.voters keeps its vote until you run weir kafka-metadata-quorum remove-controller, " +
+			"controller.quorum.voters remains a voter until you run weir kafka-metadata-quorum remove-controller, " +
 			"and so does the only controller."}
 	} else if r.Broker != nil && r.Complete && !r.DryRun {
-		last.below = &table{title: "If its process still runs, stop it. It joins again when it is started."}
+		last.below = &table{title: "If its process is still running, stop it. It rejoins the cluster if it " +
+			"is restarted."}
 	}
 	return s.print(t)
 }
@@ -162,7 +163,8 @@ func (m *moveProgress) show(p rebalance.Progress) {
 		m.warnOnce(stuck.Cause, "%s-%d is stuck: %s", stuck.Topic, stuck.Partition, stuck.Cause)
 	}
 	if p.Outrun {
-		m.warnOnce("outrun", "the copy does not gain on the producers; raise cluster.balance.rate or --throttle")
+		m.warnOnce("outrun", "replication is not catching up with the producers; raise cluster.balance.rate "+
+			"or --throttle")
 	}
 	line := fmt.Sprintf("%d of %s moved, %s left", p.Done, count(p.Done+p.Left, "partition"), BytesText(&p.BytesLeft))
 	if p.Rate > 0 {

@@ -154,7 +154,7 @@ func TestSetReplicasAndRemoveBrokers(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.says(removeBroker("2"), "no broker in service has a complete replica", "nothing was changed")
-	l.says(balanceAll(false, 0), "broker 2 is down", "the brokers in service are balanced")
+	l.says(balanceAll(false, 0), "broker 2 is offline", "the brokers in service are balanced")
 	if err := l.cluster.Restart(t.Context(), 2); err != nil {
 		t.Fatal(err)
 	}
@@ -166,7 +166,7 @@ func TestSetReplicasAndRemoveBrokers(t *testing.T) {
 		}
 	}
 	l.wantSpread("1:6", "1:6")
-	l.says(removeBroker("2"), "error: there is no broker 2")
+	l.says(removeBroker("2"), "error: broker 2 does not exist")
 	l.says(removeBroker("1"), "error: without broker 1")
 }
 
@@ -221,7 +221,7 @@ func TestBalanceStopsAfterCancel(t *testing.T) {
 		_, err := s.Reassign(ctx, cancelled, false)
 		return err
 	})
-	if text := <-ended; !strings.Contains(text, "incomplete") || !strings.Contains(text, "has cancelled the move") {
+	if text := <-ended; !strings.Contains(text, "incomplete") || !strings.Contains(text, "was cancelled by another client, so no more moves") {
 		t.Errorf("after a cancel:\n%s", text)
 	}
 }

@@ -30,11 +30,11 @@ func TestForbiddenTopic(t *testing.T) {
 		brokertest.Set("super.users", "User:admin")).Addr()
 	var out strings.Builder
 	err := Produce(t.Context(), Options{Server: server}, Streams{strings.NewReader("x\n"), &out, &out}, "t", false)
-	if err == nil || !strings.Contains(err.Error(), "the user may not use topic t") {
+	if err == nil || !strings.Contains(err.Error(), "User:ANONYMOUS lacks Describe on topic t") {
 		t.Errorf("got the error %v", err)
 	}
 	sh := shell{t, Options{Server: server}}
-	const refusal = "error: the user that logs in at SERVER needs the permission Describe on the cluster\n"
+	const refusal = "error: User:ANONYMOUS lacks Describe on the cluster at SERVER\n"
 	sh.want(sh.try("", func(ctx context.Context, s *Session) error { return s.ShowUsers(ctx, nil) }), refusal)
 	sh.want(sh.try("", func(ctx context.Context, s *Session) error { return s.ShowACLs(ctx, nil, Resources{}) }),
 		refusal)

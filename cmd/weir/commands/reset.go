@@ -43,7 +43,8 @@ func (s *Session) ResetGroup(ctx context.Context, r Reset) error {
 		return s.denied(err, "Describe on group "+r.Group)
 	}
 	if exists && hasMembers(group) {
-		return fmt.Errorf("group %s at %s has members: stop them first, because they would go on where they are",
+		return fmt.Errorf("group %s at %s has active members: stop them first, because they would overwrite "+
+			"the new offsets",
 			r.Group, s.Server)
 	}
 	var committed map[client.TopicPartition]int64
@@ -59,7 +60,8 @@ func (s *Session) ResetGroup(ctx context.Context, r Reset) error {
 		r.Topics = slices.Compact(r.Topics)
 	}
 	if len(r.Topics) == 0 {
-		return fmt.Errorf("group %s at %s has no offsets: name the topics that it will read", r.Group, s.Server)
+		return fmt.Errorf("group %s at %s has no committed offsets: specify the topics that it "+
+			"will consume", r.Group, s.Server)
 	}
 	var changes []offsetChange
 	for _, topic := range r.Topics {
@@ -104,7 +106,7 @@ func (s *Session) offsetChanges(
 	wanted := int64(startOffset)
 	if r.To != "" {
 		if wanted, err = parseOffset(r.To); err != nil {
-			return nil, fmt.Errorf("--to: %w; to move by a number of records, use --by", err)
+			return nil, fmt.Errorf("--to: %w; to shift by a number of records, use --by", err)
 		}
 	}
 	bounds, err := s.allBounds(ctx, detail, partitions, r.Since, s.timeout)
@@ -169,11 +171,11 @@ func (s *Session) changeOffsets(ctx context.Context, group client.Group, r Reset
 			return err
 		}
 	}
-	agreed := len(offsets) > 0 && (r.Yes || s.askUser(ctx, "Change the group?"))
+	agreed := len(offsets) > 0 && (r.Yes || s.askUser(ctx, "Reset the offsets?"))
 	if agreed {
 		if err := s.commitOffsets(ctx, group, r.Group, offsets); err != nil {
 			// Each partition is committed or rejected by itself.
-			return fmt.Errorf("cannot change all offsets of group %s at %s (weir groups %s shows them): %w", r.Group,
+			return fmt.Errorf("cannot reset all offsets of group %s at %s (weir groups %s shows them): %w", r.Group,
 				s.Server, r.Group, s.deniedReset(err, r))
 		}
 	}
@@ -184,7 +186,7 @@ func (s *Session) changeOffsets(ctx context.Context, group client.Group, r Reset
 		}
 	}
 	if len(offsets) > 0 && !agreed {
-		return errors.New("nothing was changed: to change the group without a question, add --yes")
+		return errors.New("nothing was changed: to skip the confirmation, add --yes")
 	}
 	return nil
 }

@@ -82,7 +82,7 @@ func TestResetGroup(t *testing.T) {
 }
 `)
 	err = s.ResetGroup(t.Context(), Reset{Group: "other", To: "start"})
-	if err == nil || !strings.Contains(err.Error(), "name the topics") {
+	if err == nil || !strings.Contains(err.Error(), "specify the topics") {
 		t.Errorf("for an unknown group, the error is %v", err)
 	}
 }
@@ -134,7 +134,7 @@ func TestResetRunningGroup(t *testing.T) {
 	}
 	defer s.Close()
 	err = s.ResetGroup(t.Context(), Reset{Group: "billing", Topics: []string{"t"}, To: "start", Yes: true})
-	if err == nil || !strings.Contains(err.Error(), "has members") {
+	if err == nil || !strings.Contains(err.Error(), "has active members") {
 		t.Errorf("got the error %v", err)
 	}
 }

@@ -22,8 +22,8 @@ type Secret struct {
 func (p Secret) read(ctx context.Context, s Streams, user string) (string, error) {
 	switch {
 	case p.Text != "":
-		fmt.Fprintln(s.Err, "Warning: the list of processes and the history of the shell show a password after "+
-			"--password. Without this flag, you can type the password.")
+		fmt.Fprintln(s.Err, "Warning: a password after --password is visible in the process list and the shell "+
+			"history. Omit the flag to be prompted for it.")
 		return p.Text, nil
 	case p.File != "":
 		data, err := os.ReadFile(p.File)
@@ -36,7 +36,7 @@ func (p Secret) read(ctx context.Context, s Streams, user string) (string, error
 		if err != nil {
 			return "", err
 		}
-		return onlyLine(string(data), "the standard input")
+		return onlyLine(string(data), "standard input")
 	}
 	first, err := askSecret(ctx, s, fmt.Sprintf("Password for %s: ", user))
 	if err != nil {
@@ -45,8 +45,8 @@ func (p Secret) read(ctx context.Context, s Streams, user string) (string, error
 	if first == "" {
 		return "", errors.New("the password is empty")
 	}
-	if again, err := askSecret(ctx, s, "Again: "); err != nil || again != first {
-		return "", errors.Join(err, errors.New("the two passwords differ"))
+	if again, err := askSecret(ctx, s, "Retype the password: "); err != nil || again != first {
+		return "", errors.Join(err, errors.New("the passwords do not match"))
 	}
 	return first, nil
 }
@@ -58,7 +58,7 @@ func onlyLine(text, source string) (string, error) {
 	case line == "":
 		return "", fmt.Errorf("the password in %s is empty", source)
 	case strings.Contains(line, "\n"):
-		return "", fmt.Errorf("%s has several lines: want only the password", source)
+		return "", fmt.Errorf("%s has several lines: it must contain only the password", source)
 	}
 	return line, nil
 }

@@ -73,10 +73,10 @@ func TestTypedPassword(t *testing.T) {
 		}
 		expect("\n")
 	}
-	for again, want := range map[string]result{"secret": {"secret", nil}, "secrte": {"", errors.New("the two passwords differ")}} {
+	for again, want := range map[string]result{"secret": {"secret", nil}, "secrte": {"", errors.New("the passwords do not match")}} {
 		done := ask(t.Context())
 		answer("Password for alice: ", "secret")
-		answer("Again: ", again)
+		answer("Retype the password: ", again)
 		if got := <-done; got.password != want.password || (got.err == nil) != (want.err == nil) {
 			t.Errorf("secret and %s: got %v, want %v", again, got, want)
 		}

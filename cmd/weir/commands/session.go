@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"time"
@@ -55,6 +56,10 @@ func Connect(ctx context.Context, o Options, s Streams, more ...kgo.Opt) (*Sessi
 		return nil, err
 	}
 	o.Server = p["bootstrap.servers"]
+	if p.LacksCredentials() {
+		return nil, fmt.Errorf("%s: security.protocol=%s requires credentials; set sasl.jaas.config", o.Config,
+			p["security.protocol"])
+	}
 	p.Default("client.id", "weir")
 	timeout, retry := patience, silence
 	if ms, err := p.Int("default.api.timeout.ms", -1, 0); err == nil && ms >= 0 { // client.New reports the error

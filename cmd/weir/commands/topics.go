@@ -55,14 +55,14 @@ func pickName(args []string, exists func(string) bool) (string, error) {
 	case len(args) == 2 && args[0] == "describe":
 		return args[1], nil
 	case len(args) > 1:
-		return "", fmt.Errorf("%q: give one name", args)
+		return "", fmt.Errorf("expected a command or one name, not %q", strings.Join(args, " "))
 	case (args[0] == "list" || args[0] == "ls") && !exists(args[0]):
 		return "", nil
 	}
 	return args[0], nil
 }
 
-const hiddenTopics = "only topics on which the user has the permission Describe are listed"
+const hiddenTopics = "only topics on which the user has the Describe permission are listed"
 
 // Topics prints all topics but the internal ones.
 func (s *Session) Topics(ctx context.Context) error {
@@ -90,7 +90,7 @@ func (s *Session) Topics(ctx context.Context) error {
 		}
 		if unknown > 0 {
 			r.Problem = cmp.Or(r.Problem, count(unknown, "partition")+" with unknown offsets")
-			s.warn("RECORDS of topic %s leaves out %s whose leader is offline or unreachable", t.Topic,
+			s.warn("RECORDS of topic %s omits %s whose leader is offline or unreachable", t.Topic,
 				count(unknown, "partition"))
 		}
 		if o, ok := older[t.Topic]; ok {
@@ -183,7 +183,7 @@ func (s *Session) Topic(ctx context.Context, name string) error {
 	values := map[string]any{"name": name, "partitions": rows}
 	if o, ok := s.Client.OlderRecords(ctx, []string{name})[name]; ok {
 		values["older"] = o
-		t.title += fmt.Sprintf(", older records %s", o)
+		t.title += fmt.Sprintf(", remote records %s", o)
 	}
 	s.addFindings(ctx, &t, values, func(f findings.Finding) bool { return f.Topic == name })
 	if t.footer == "" {
@@ -217,8 +217,7 @@ func (s *Session) find(ctx context.Context, name string) (kadm.TopicDetail, erro
 	topics, err := s.TopicMetadata(ctx, name)
 	t := topics[name]
 	if errors.Is(cmp.Or(err, t.Err), kerr.TopicAuthorizationFailed) {
-		return t, fmt.Errorf("the user may not use topic %s at %s: it needs the permission Describe on topic %s",
-			name, s.Server, name)
+		return t, s.lacks("Describe on topic " + name)
 	}
 	if err != nil {
 		return t, err

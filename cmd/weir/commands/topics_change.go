@@ -64,7 +64,7 @@ func (s *Session) copyTopic(ctx context.Context, t *NewTopic, configs map[string
 	}
 	for _, r := range resources {
 		if r.Err != nil {
-			return fmt.Errorf("the settings of topic %s at %s: %w", r.Name, s.Server,
+			return fmt.Errorf("cannot read the configs of topic %s at %s: %w", r.Name, s.Server,
 				s.denied(reason(r.Err, r.ErrMessage), "DescribeConfigs on topic "+t.Like))
 		}
 		for _, c := range r.Configs {
@@ -93,7 +93,7 @@ func (s *Session) AddPartitions(ctx context.Context, name string, total int) err
 			return s.denied(err, "Alter on topic "+name)
 		}
 		if r := results[name]; r.Err != nil {
-			return fmt.Errorf("topic %s at %s got no partitions: %w", name, s.Server,
+			return fmt.Errorf("cannot add partitions to topic %s at %s: %w", name, s.Server,
 				s.denied(reason(r.Err, r.ErrMessage), "Alter on topic "+name))
 		}
 	}

@@ -26,7 +26,7 @@ func TestChangeTopics(t *testing.T) {
 				Settings: map[string]string{"max.message.bytes": "3000"}})
 		}, "SERVER: topic copy created with 2 partitions\n"},
 		{func(ctx context.Context, s *Session) error { return s.Configs(ctx, []string{"copy"}, false) },
-			"SERVER: 2 settings of 1 topic\n\nTOPIC  SETTING            VALUE       FROM\n" +
+			"SERVER: 2 configs of 1 topic\n\nTOPIC  SETTING            VALUE       FROM\n" +
 				"copy   max.message.bytes  3000        topic\ncopy   retention.ms       1000000000  topic\n"},
 		{func(ctx context.Context, s *Session) error { return s.AddPartitions(ctx, "orders", 3) },
 			"SERVER: topic orders has 3 partitions, 1 of them new\n"},
@@ -62,7 +62,7 @@ func TestChangeTopics(t *testing.T) {
 				return err
 			}
 			return s.EmptyTopics(ctx, []string{"table"})
-		}, "type: weir configs table cleanup.policy=compact,delete"},
+		}, "run: weir configs table cleanup.policy=compact,delete"},
 	} {
 		s, err := Connect(t.Context(), sh.Options, Streams{Out: io.Discard})
 		if err != nil {
@@ -136,7 +136,7 @@ func TestDryRun(t *testing.T) {
 	}
 	defer s.Close()
 	err = s.EmptyTopics(t.Context(), []string{"table"})
-	if err == nil || !strings.Contains(err.Error(), "keeps its records") {
+	if err == nil || !strings.Contains(err.Error(), "cannot delete records of topic") {
 		t.Errorf("the dry run of a refused deletion returns the error %v", err)
 	}
 }

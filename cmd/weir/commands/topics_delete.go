@@ -192,7 +192,7 @@ func (s *Session) Trim(ctx context.Context, topic string, chosen []int32, before
 		return err
 	}
 	if detail.IsInternal {
-		return fmt.Errorf("topic %s at %s keeps its records, because it is internal", topic, s.Server)
+		return fmt.Errorf("cannot delete records of topic %s at %s, because it is internal", topic, s.Server)
 	}
 	bounds, err := s.allBounds(ctx, detail, ids, time.Time{}, s.timeout)
 	if err != nil {
@@ -219,7 +219,7 @@ func (s *Session) Trim(ctx context.Context, topic string, chosen []int32, before
 			return s.explainPolicy(ctx, topic)
 		}
 		if r.Err != nil {
-			failed = append(failed, fmt.Errorf("partition %d of topic %s at %s keeps its records: %w",
+			failed = append(failed, fmt.Errorf("cannot delete records of partition %d of topic %s at %s: %w",
 				r.Partition, topic, s.Server, s.denied(r.Err, "Delete on topic "+topic)))
 			continue
 		}
@@ -292,9 +292,9 @@ func (s *Session) keepsRecords(ctx context.Context, topic string) (refused, err 
 func (s *Session) explainPolicy(ctx context.Context, topic string) error {
 	resources, _ := s.admin.DescribeTopicConfigs(ctx, topic) // without them, the usual cause is named
 	if configOf(resources, config.FollowState) != "" {
-		return fmt.Errorf("topic %s at %s keeps its records, because it follows another cluster until weir branch "+
-			"detach", topic, s.Server)
+		return fmt.Errorf("cannot delete records of topic %s at %s, because it follows another cluster until weir "+
+			"branch detach", topic, s.Server)
 	}
-	return fmt.Errorf("topic %s at %s keeps its records, because its cleanup.policy is compact.\n"+
-		"To allow the deletion, type: weir configs %s cleanup.policy=compact,delete", topic, s.Server, topic)
+	return fmt.Errorf("cannot delete records of topic %s at %s, because its cleanup.policy is compact.\nTo allow the "+
+		"deletion, run: weir configs %s cleanup.policy=compact,delete", topic, s.Server, topic)
 }

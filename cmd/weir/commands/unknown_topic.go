@@ -19,11 +19,11 @@ type unknownTopic struct {
 
 // Error implements error.
 func (u *unknownTopic) Error() string {
-	text := fmt.Sprintf("there is no topic %s at %s: ", u.name, u.server)
+	text := fmt.Sprintf("topic %s does not exist at %s: ", u.name, u.server)
 	if u.similar != "" {
 		text += fmt.Sprintf("did you mean %s? ", u.similar)
 	}
-	return text + fmt.Sprintf("weir topics lists them, and weir topics create %s creates it", u.name)
+	return text + fmt.Sprintf("weir topics lists the topics, and weir topics create %s creates it", u.name)
 }
 
 // noTopic returns the error for a topic that does not exist, with the name that the user may have
@@ -74,12 +74,12 @@ func (s *Session) letBrokerCreate(ctx context.Context, topic string) (int, error
 			return len(resp.Topics[0].Partitions), nil
 		}
 		if !kerr.IsRetriable(err) {
-			return 0, fmt.Errorf("topic %s at %s cannot be created: %w", topic, s.Server,
+			return 0, fmt.Errorf("cannot create topic %s at %s: %w", topic, s.Server,
 				s.denied(err, "Create on topic "+topic+" or on the cluster"))
 		}
 		if time.Now().After(until) {
-			return 0, fmt.Errorf("there is no topic %s at %s, and the broker does not create topics for producers: "+
-				"weir topics create %s creates it", topic, s.Server, topic)
+			return 0, fmt.Errorf("topic %s does not exist at %s, and automatic topic creation is disabled: weir "+
+				"topics create %s creates it", topic, s.Server, topic)
 		}
 		select {
 		case <-time.After(creation / 50):
@@ -91,7 +91,7 @@ func (s *Session) letBrokerCreate(ctx context.Context, topic string) (int, error
 
 // announceNewTopic tells the user that a topic does not exist yet. The name may be a mistake.
 func (s *Session) announceNewTopic(u *unknownTopic) {
-	text := fmt.Sprintf("%s: there is no topic %s yet, so the first record creates it", s.Server, u.name)
+	text := fmt.Sprintf("%s: topic %s does not exist yet, so the first record creates it", s.Server, u.name)
 	if u.similar != "" {
 		text += fmt.Sprintf(". Did you mean %s?", u.similar)
 	}

@@ -27,7 +27,7 @@ func TestProduceToNewTopic(t *testing.T) {
 	produce("", "orders")
 	sh.want(sh.session(func(ctx context.Context, s *Session) error { return s.Topics(ctx) }), "SERVER: 0 topics\n")
 	produce("one\n", "orders")
-	sh.want(errs.String(), sh.Server+": there is no topic orders yet, so the first record creates it\n"+
+	sh.want(errs.String(), sh.Server+": topic orders does not exist yet, so the first record creates it\n"+
 		sh.Server+": 1 record written to topic orders\n")
 	produce("two\n", "ordres")
 	if !strings.Contains(errs.String(), "Did you mean orders?") {

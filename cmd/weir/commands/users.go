@@ -31,7 +31,7 @@ func (s *Session) ShowUsers(ctx context.Context, args []string) error {
 		return s.showUser(ctx, all, name)
 	}
 	t := table{title: s.Server + ": " + count(len(all), "user") + " with a password", values: all,
-		columns: []string{"USER", "LOGS IN WITH"}, empty: "To add a user, type: weir users add alice"}
+		columns: []string{"USER", "LOGS IN WITH"}, empty: "To add a user, run: weir users add alice"}
 	if slices.ContainsFunc(all, func(u userRow) bool { return u.Brokers }) {
 		t.columns = append(t.columns, "NOTE")
 	}
@@ -89,12 +89,12 @@ func (s *Session) showUser(ctx context.Context, all []userRow, name string) erro
 	login := "no password"
 	values := map[string]any{"name": name, "mechanisms": []string{}, "acls": acls}
 	if found != nil {
-		login = "logs in with " + strings.Join(found.Mechanisms, ", ")
+		login = "authenticates with " + strings.Join(found.Mechanisms, ", ")
 		values["mechanisms"] = found.Mechanisms
 	}
 	t := aclTable(fmt.Sprintf("%s: user %s, %s, %s", s.Server, name, login, count(len(acls), "ACL")), acls)
 	t.values = values
-	t.empty = fmt.Sprintf("To allow the user something, type: weir acls allow %s read --topic orders", name)
+	t.empty = fmt.Sprintf("To grant the user a permission, run: weir acls allow %s read --topic orders", name)
 	if unchecked {
 		t.empty = "Note: " + errUnchecked.Error()
 	}
@@ -102,7 +102,8 @@ func (s *Session) showUser(ctx context.Context, all []userRow, name string) erro
 }
 
 func (s *Session) noUser(name string) error {
-	return fmt.Errorf("there is no user %s at %s: weir users lists them, and weir users add %s adds it", name, s.Server,
+	return fmt.Errorf("user %s does not exist at %s: weir users lists the users, and weir users "+
+		"add %s adds it", name, s.Server,
 		name)
 }
 
@@ -119,11 +120,11 @@ func (s *Session) SetPassword(ctx context.Context, name string, replace bool, fr
 	found, isNode := findUser(all, name), slices.Contains(s.Client.NodeUsers(ctx), name)
 	switch {
 	case name == "":
-		return errors.New("the name of a user must not be empty")
+		return errors.New("the user name must not be empty")
 	case found == nil && replace && !isNode:
 		return s.noUser(name)
 	case found != nil && !replace:
-		return fmt.Errorf("there is a user %s at %s already: weir users set-password %s replaces the password", name,
+		return fmt.Errorf("user %s already exists at %s: weir users set-password %s changes the password", name,
 			s.Server, name)
 	}
 	if s.DryRun {
@@ -153,8 +154,8 @@ func (s *Session) SetPassword(ctx context.Context, name string, replace bool, fr
 		}
 	}
 	if isNode {
-		fmt.Fprintf(s.Err, "Note: the brokers log in to each other as the user %s. Running brokers are not disturbed. "+
-			"Before you start a broker again, change the password in its sasl.jaas.config too.\n", name)
+		fmt.Fprintf(s.Err, "Note: the brokers authenticate to each other as user %s. Running brokers are not "+
+			"affected. Before you restart a broker, change the password in its sasl.jaas.config too.\n", name)
 	}
 	if !replace {
 		return s.done(map[string]any{"added": name, "mechanisms": mechanisms}, "%s: user %s added", s.Server, name)
@@ -182,8 +183,8 @@ func (s *Session) DeleteUsers(ctx context.Context, names []string) error {
 			failed = append(failed, s.noUser(name))
 			continue
 		case found.Brokers:
-			failed = append(failed, fmt.Errorf("user %s was not deleted, because the brokers at %s log in to each "+
-				"other as this user", name, s.Server))
+			failed = append(failed, fmt.Errorf("user %s was not deleted, because the brokers at %s authenticate to "+
+				"each other as this user", name, s.Server))
 			continue
 		}
 		if !s.DryRun {
@@ -195,7 +196,7 @@ func (s *Session) DeleteUsers(ctx context.Context, names []string) error {
 			before := len(failed)
 			for _, m := range found.Mechanisms[1:] {
 				if err := s.AlterCredentials(ctx, name, nil, []string{m}); err != nil {
-					failed = append(failed, fmt.Errorf("user %s can still log in with %s: %w", name, m, err))
+					failed = append(failed, fmt.Errorf("user %s can still authenticate with %s: %w", name, m, err))
 				}
 			}
 			if len(failed) > before {

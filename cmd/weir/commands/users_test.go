@@ -47,36 +47,36 @@ func TestUsers(t *testing.T) {
 	remove := func(names ...string) string {
 		return sh.try("", func(ctx context.Context, s *Session) error { return s.DeleteUsers(ctx, names) })
 	}
-	sh.want(show(), "SERVER: 0 users with a password\n\nTo add a user, type: weir users add alice\n")
+	sh.want(show(), "SERVER: 0 users with a password\n\nTo add a user, run: weir users add alice\n")
 	sh.want(set("secret\n", "alice", false, Secret{}), "SERVER: user alice added\n")
-	sh.want(set("other\n", "alice", false, Secret{}), "error: there is a user alice at SERVER already: weir users "+
-		"set-password alice replaces the password\n")
+	sh.want(set("other\n", "alice", false, Secret{}), "error: user alice already exists at SERVER: weir users "+
+		"set-password alice changes the password\n")
 	sh.want(set("other\n", "alice", true, Secret{}), "SERVER: password of user alice changed\n")
-	sh.want(set("secret\n", "bob", true, Secret{}), "error: there is no user bob at SERVER: weir users lists them, and "+
+	sh.want(set("secret\n", "bob", true, Secret{}), "error: user bob does not exist at SERVER: weir users lists the users, and "+
 		"weir users add bob adds it\n")
-	sh.want(set("\n", "bob", false, Secret{}), "error: the password in the standard input is empty\n")
-	sh.want(set("a\nb\n", "bob", false, Secret{}), "error: the standard input has several lines: want only the password\n")
+	sh.want(set("\n", "bob", false, Secret{}), "error: the password in standard input is empty\n")
+	sh.want(set("a\nb\n", "bob", false, Secret{}), "error: standard input has several lines: it must contain only the password\n")
 	file := filepath.Join(t.TempDir(), "password")
 	if err := os.WriteFile(file, []byte("secret\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	sh.want(set("", "bob\x1b[2J", false, Secret{File: file}), "SERVER: user bob\x1b[2J added\n")
-	if text := set("", "carl", false, Secret{Text: "x"}); !strings.Contains(text, "Warning: the list of processes") {
+	if text := set("", "carl", false, Secret{Text: "x"}); !strings.Contains(text, "Warning: a password after --password is visible") {
 		t.Errorf("no warning about a password in the command line:\n%s", text)
 	}
 	sh.want(show("list"), "SERVER: 3 users with a password\n\nUSER     LOGS IN WITH\n"+
 		"alice    SCRAM-SHA-256, SCRAM-SHA-512\nbob\x1b[2J  SCRAM-SHA-256, SCRAM-SHA-512\n"+
 		"carl     SCRAM-SHA-256, SCRAM-SHA-512\n")
-	sh.want(show("alice"), "SERVER: user alice, logs in with SCRAM-SHA-256, SCRAM-SHA-512, 0 ACLs\n\n"+
-		"To allow the user something, type: weir acls allow alice read --topic orders\n")
-	sh.want(show("dora"), "error: there is no user dora at SERVER: weir users lists them, and weir users add dora adds it\n")
+	sh.want(show("alice"), "SERVER: user alice, authenticates with SCRAM-SHA-256, SCRAM-SHA-512, 0 ACLs\n\n"+
+		"To grant the user a permission, run: weir acls allow alice read --topic orders\n")
+	sh.want(show("dora"), "error: user dora does not exist at SERVER: weir users lists the users, and weir users add dora adds it\n")
 	dry := sh
 	dry.DryRun = true
 	sh.want(dry.try("", func(ctx context.Context, s *Session) error {
 		return s.DeleteUsers(ctx, []string{"carl"})
 	}), "SERVER: user carl would be deleted\n")
-	sh.want(remove("carl", "dora"), "SERVER: user carl deleted\nerror: there is no user dora at SERVER: weir users lists "+
-		"them, and weir users add dora adds it\n")
+	sh.want(remove("carl", "dora"), "SERVER: user carl deleted\nerror: user dora does not exist at SERVER: weir users lists "+
+		"the users, and weir users add dora adds it\n")
 	asJSON := sh
 	asJSON.JSON = true
 	sh.want(strings.Join(strings.Fields(asJSON.try("", func(ctx context.Context, s *Session) error {
@@ -113,14 +113,14 @@ func TestUsersLogIn(t *testing.T) {
 		"SERVER: password of user admin would be changed\n")
 	if text := sh.try("hush\n", func(ctx context.Context, s *Session) error {
 		return s.SetPassword(ctx, "admin", false, Secret{})
-	}); !strings.Contains(text, "the brokers log in to each other as the user admin") {
+	}); !strings.Contains(text, "the brokers authenticate to each other as user admin") {
 		t.Errorf("no note about the user of the brokers:\n%s", text)
 	}
 	sh.want(as("ada").try("", func(ctx context.Context, s *Session) error { return s.ShowUsers(ctx, nil) }),
 		"SERVER: 2 users with a password\n\nUSER   LOGS IN WITH                  NOTE\nada    SCRAM-SHA-256, SCRAM-SHA-512\n"+
 			"admin  SCRAM-SHA-256, SCRAM-SHA-512  the brokers log in to each other as this user\n")
 	sh.want(sh.try("", func(ctx context.Context, s *Session) error { return s.DeleteUsers(ctx, []string{"admin"}) }),
-		"error: user admin was not deleted, because the brokers at SERVER log in to each other as this user\n")
+		"error: user admin was not deleted, because the brokers at SERVER authenticate to each other as this user\n")
 	sh.want(sh.try("", func(ctx context.Context, s *Session) error { return s.ShowACLs(ctx, nil, Resources{}) }),
-		"error: the brokers check no permissions, because authorizer.class.name is not set, so everybody may do everything\n")
+		"error: authorization is disabled, because the brokers have no authorizer.class.name, so all operations are allowed\n")
 }

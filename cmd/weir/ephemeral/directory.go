@@ -36,7 +36,7 @@ type Directory struct {
 func NewDirectory() (*Directory, error) {
 	path, err := os.MkdirTemp("", prefix)
 	if err != nil {
-		return nil, fmt.Errorf("no temporary directory for the data: %w", err)
+		return nil, fmt.Errorf("cannot create a temporary data directory: %w", err)
 	}
 	d := &Directory{path: path}
 	if d.lock, err = vfs.OS.Lock(filepath.Join(path, lockName)); err == nil {
@@ -46,7 +46,7 @@ func NewDirectory() (*Directory, error) {
 		err = errors.New("the path must not contain a comma, because log.dirs is a list")
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("the temporary directory %s: %w", path, err), d.Remove())
+		return nil, errors.Join(fmt.Errorf("temporary directory %s: %w", path, err), d.Remove())
 	}
 	return d, nil
 }

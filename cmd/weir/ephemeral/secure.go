@@ -75,7 +75,7 @@ func (s Secured) Check(settings *config.Static) error {
 	}
 	all, err := config.Listeners(settings)
 	if err == nil && all[0].Name != want {
-		return fmt.Errorf("with --secure, the first of the listeners must be %s, and it is %s (from %s)", want,
+		return fmt.Errorf("with --secure, the first listener must be %s, but it is %s (from %s)", want,
 			all[0].Name, settings.Origin("listeners"))
 	}
 	return err

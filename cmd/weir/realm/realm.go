@@ -34,12 +34,12 @@ type Realm struct {
 // the realm, and this section names the file with the users.
 func Open(loginFile, name string, roles []string, log *slog.Logger) (*Realm, error) {
 	if name == "" {
-		return nil, fmt.Errorf("authentication.realm is not set: name the section of the login " +
-			"configuration file that has the users")
+		return nil, fmt.Errorf("authentication.realm is not set: specify the section of the JAAS configuration file " +
+			"that has the users")
 	}
 	if loginFile == "" {
-		return nil, fmt.Errorf("authentication.method=BASIC needs a login configuration file: name it " +
-			"with -Djava.security.auth.login.config=FILE in the variable SCHEMA_REGISTRY_OPTS")
+		return nil, fmt.Errorf("authentication.method=BASIC requires a JAAS configuration file: specify it with " +
+			"-Djava.security.auth.login.config=FILE in the variable SCHEMA_REGISTRY_OPTS")
 	}
 	text, err := os.ReadFile(loginFile)
 	if err != nil {
@@ -59,8 +59,8 @@ func Open(loginFile, name string, roles []string, log *slog.Logger) (*Realm, err
 	}
 	r := &Realm{path: modules[0].Options["file"], roles: roles, log: log}
 	if r.path == "" {
-		return nil, fmt.Errorf("%s: the login module of %s needs the option file, which names the "+
-			"file with the users", loginFile, name)
+		return nil, fmt.Errorf("%s: the login module of %s needs the option file, which specifies the "+
+			"password file", loginFile, name)
 	}
 	return r, r.reload()
 }
@@ -92,7 +92,7 @@ func (r *Realm) reload() error {
 func (r *Realm) Allows(name, password string) bool {
 	r.mu.Lock()
 	if err := r.reload(); err != nil {
-		r.log.Warn("cannot read the file with the users; the old users stay valid", "error",
+		r.log.Warn("cannot read the password file; the previous users remain valid", "error",
 			err.Error())
 	}
 	user, known := r.users[name]

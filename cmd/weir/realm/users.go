@@ -72,7 +72,7 @@ func parseSecret(text string) (secret, error) {
 	switch {
 	case found && kind == "MD5":
 		if len(rest) != 2*md5.Size {
-			return secret{}, fmt.Errorf("the text after MD5: has %d characters, and not %d", len(rest),
+			return secret{}, fmt.Errorf("the text after MD5: has %d characters, instead of %d", len(rest),
 				2*md5.Size)
 		}
 		return secret{md5: true, hash: strings.ToLower(rest)}, nil

@@ -50,8 +50,8 @@ type Server struct {
 func Listen(c Config) (*Server, error) {
 	s := &Server{Config: c}
 	if _, valid := schema.ParseLevel(c.Settings.Level); !valid && c.Settings.Level != "" {
-		return nil, fmt.Errorf("schema.compatibility.level=%s: allowed is none, backward, forward, "+
-			"full, backward_transitive, forward_transitive or full_transitive", c.Settings.Level)
+		return nil, fmt.Errorf("schema.compatibility.level=%s: must be none, backward, forward, full, "+
+			"backward_transitive, forward_transitive or full_transitive", c.Settings.Level)
 	}
 	listeners, err := s.listeners()
 	if err != nil {
@@ -77,7 +77,7 @@ var startPages = web.Start
 
 // listeners reads the addresses, and the certificates for those with TLS.
 func (s *Server) listeners() (c web.Config, err error) {
-	c = web.Config{AnyHost: true, MaxConnections: maxConnections, Log: s.Log}
+	c = web.Config{Name: "the schema registry", AnyHost: true, MaxConnections: maxConnections, Log: s.Log}
 	c.Origins = s.Settings.Origins
 	c.OriginMethods = s.Settings.Methods
 	for _, l := range s.Settings.Listeners {
@@ -95,8 +95,8 @@ func (s *Server) listeners() (c web.Config, err error) {
 	}
 	s.tls.Reloaded = func(err error) {
 		if err != nil {
-			s.Log.Warn("cannot use the changed key store or trust store of the schema registry; the "+
-				"old one stays in use", "error", err.Error())
+			s.Log.Warn("cannot load the schema registry's changed keystore or truststore; the previous one "+
+				"stays in use", "error", err.Error())
 		}
 	}
 	for _, note := range s.tls.Notes() {
@@ -195,7 +195,7 @@ func (s *Server) ownAddress() (string, error) {
 	if s.Settings.HostName == "" && bound.IP.IsUnspecified() {
 		name, err := os.Hostname()
 		if err != nil {
-			return "", fmt.Errorf("this machine has no name: %w", err)
+			return "", fmt.Errorf("cannot determine the host name: %w", err)
 		}
 		host = name
 	}

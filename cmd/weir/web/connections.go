@@ -116,7 +116,7 @@ func whenRoom(page http.Handler) http.Handler {
 		}
 		w.Header().Set("Connection", "close")
 		w.Header().Set("Retry-After", "1")
-		http.Error(w, "Too many clients use this server now. Try again later.",
+		http.Error(w, "This server has too many clients. Try again later.",
 			http.StatusServiceUnavailable)
 	})
 }

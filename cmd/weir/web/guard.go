@@ -20,7 +20,7 @@ func guard(names []string, option string, anyHost bool, next http.Handler) http.
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		host := hostOf(r.Host)
 		if !anyHost && !ours[host] && !isAddress(host) {
-			message := "This server does not know the host name " + host + ". "
+			message := "This server does not accept the host name " + host + ". "
 			if option != "" {
 				message += "Add it to " + option + ", or use the IP address."
 			} else {
@@ -30,7 +30,7 @@ func guard(names []string, option string, anyHost bool, next http.Handler) http.
 			return
 		}
 		if origin := r.Header.Get("Origin"); origin != "" && !sameOrigin(origin, r.Host, ours) {
-			http.Error(w, "A web page of "+origin+" must not use this server.", http.StatusForbidden)
+			http.Error(w, "A web page from "+origin+" is not allowed to use this server.", http.StatusForbidden)
 			return
 		}
 		w.Header().Set("X-Content-Type-Options", "nosniff")

@@ -38,6 +38,7 @@ type Page struct {
 
 // Config has the addresses of a Server, and the host names that it accepts.
 type Config struct {
+	Name      string   // of the server in error messages, such as "the schema registry"
 	Addresses []string // host:port
 	// SecuredAddresses are served with TLS.
 	SecuredAddresses []string
@@ -90,6 +91,7 @@ func openMemory(log *slog.Logger) *httpmemory.Budget {
 func Start(c Config, pages []Page) (*Server, error) {
 	handler := route(pages)
 	s := &Server{}
+	name := cmp.Or(c.Name, "HTTP")
 	addresses := slices.Concat(c.Addresses, c.SecuredAddresses)
 	for i, address := range addresses {
 		host, port, _ := net.SplitHostPort(address) // listening reports the error
@@ -99,13 +101,13 @@ func Start(c Config, pages []Page) (*Server, error) {
 		l, err := socket.ListenJoined(c.Listen, address)
 		if err != nil && c.AnyPort {
 			if l, err = socket.ListenJoined(nil, net.JoinHostPort(host, "0")); err != nil {
-				c.Log.Warn("cannot serve pages over HTTP", "error", err.Error())
+				c.Log.Warn("cannot serve "+name, "error", err.Error())
 				continue
 			}
 		}
 		if err != nil {
 			s.Close()
-			return nil, fmt.Errorf("pages over HTTP: %w", err)
+			return nil, fmt.Errorf("cannot serve %s: %w", name, err)
 		}
 		s.serve(c, l, handler, i >= len(c.Addresses))
 	}

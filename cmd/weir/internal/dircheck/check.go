@@ -83,7 +83,7 @@ func findData(dir string) (string, error) {
 		return dir, nil
 	}
 	if kafka, _ := directory.Read(vfs.ReadOnly, dir); kafka != nil {
-		return "", fmt.Errorf("%s has only data of Apache Kafka: verify it with kafka-dump-log", dir)
+		return "", fmt.Errorf("%s has only Apache Kafka's data: verify it with kafka-dump-log", dir)
 	}
 	if _, found, err := datadir.CheckOwner(vfs.ReadOnly, dir); found || err != nil {
 		return dir, nil
