@@ -29,10 +29,10 @@ type aclsPage struct {
 }
 
 var aclColumns = []column[aclRow]{
-	textColumn("name", "User", func(a *aclRow) string { return a.Principal }),
-	textColumn("rule", "Rule", func(a *aclRow) string { return a.Permission + " " + a.Operation }),
+	textColumn("name", "Principal", func(a *aclRow) string { return a.Principal }),
+	textColumn("rule", "Permission", func(a *aclRow) string { return a.Permission + " " + a.Operation }),
 	textColumn("resource", "Resource", func(a *aclRow) string { return a.Resource + " " + a.Name }),
-	textColumn("host", "From host", func(a *aclRow) string { return a.Host }),
+	textColumn("host", "Host", func(a *aclRow) string { return a.Host }),
 }
 
 var (
@@ -74,11 +74,11 @@ func (s *Console) acls(k *cluster, r *http.Request, f form) (*page, error) {
 func (s *Console) changeACL(k *cluster, r *http.Request) (string, error) {
 	kind, err := kmsg.ParseACLResourceType(r.PostFormValue("resource"))
 	if err != nil {
-		return "", invalid("Choose a kind of resource.")
+		return "", invalid("Choose a resource type.")
 	}
 	pattern, err := kmsg.ParseACLResourcePatternType(r.PostFormValue("pattern"))
 	if err != nil {
-		return "", invalid("Choose how the name of the resource is compared.")
+		return "", invalid("Choose a pattern type.")
 	}
 	permission, err := kmsg.ParseACLPermissionType(r.PostFormValue("permission"))
 	if err != nil {
@@ -91,7 +91,7 @@ func (s *Console) changeACL(k *cluster, r *http.Request) (string, error) {
 		name = "kafka-cluster"
 	}
 	if name == "" || principal == "" {
-		return "", invalid("Type a user and the name of a resource. The name * stands for all.")
+		return "", invalid("Enter a principal and a resource name. The name * matches all.")
 	}
 	if !strings.Contains(principal, ":") {
 		principal = "User:" + principal

@@ -129,7 +129,7 @@ var heldColumns = []column[heldPartition]{
 func showHeld(k *cluster, r *http.Request) (*page, error) {
 	id, err := strconv.ParseInt(r.PathValue("broker"), 10, 32)
 	if err != nil {
-		return nil, notFound("There is no such page.")
+		return nil, notFound("Page not found.")
 	}
 	metadata, err := k.admin.Metadata(r.Context())
 	if err != nil {
@@ -154,7 +154,7 @@ func showHeld(k *cluster, r *http.Request) (*page, error) {
 		}
 	}
 	if p.Share.Replicas == 0 && !slices.Contains(metadata.Brokers.NodeIDs(), p.ID) {
-		return nil, notFound("There is no broker %d.", id)
+		return nil, notFound("Broker %d does not exist.", id)
 	}
 	slices.SortStableFunc(p.Rows, func(one, other heldPartition) int { return cmp.Compare(other.Size, one.Size) })
 	p.Headings = sortRows(r, "sort", p.Rows, heldColumns)

@@ -43,20 +43,20 @@ func TestMoveOnePartition(t *testing.T) {
 	s.createOn("orders", 1, 5)
 	testwait.For(t, all.Wait)
 	s.contains(s.get("/brokers", 200), "Broker 1 leads 5 partitions, and broker 2 only 0. See its partitions")
-	s.contains(s.get("/brokers/1/partitions?sort=-leads", 200), "The broker leads 5 partitions", "orders 0 leader", "Move…")
+	s.contains(s.get("/brokers/1/partitions?sort=-leads", 200), "The broker leads 5 partitions", "orders 0 leader", "Reassign…")
 	s.contains(s.get("/brokers/2/partitions", 200), "The broker leads 0 partitions")
 	s.get("/brokers/7/partitions", 404)
 	s.contains(s.source("/topics/orders/partitions", 200), `href="/move?topic=orders&amp;partition=3"`)
 
 	for query, want := range map[string]string{
-		"partition=3":                                "Type the topic of partition 3.",
+		"partition=3":                                "Enter the topic of partition 3.",
 		"topic=orders&partition=9":                   "Topic orders has no partition 9.",
-		"topic=orders&partition=x":                   "x is not the number of a partition.",
-		"topic=orders&partition=3&broker=1&leader=2": "The partition does not go to broker 2",
+		"topic=orders&partition=x":                   "x is not a partition number.",
+		"topic=orders&partition=3&broker=1&leader=2": "The partition is not assigned to broker 2",
 	} {
-		s.contains(s.get("/move?"+query, 422), want, "What each broker has", "1 5 5")
+		s.contains(s.get("/move?"+query, 422), want, "Load per broker", "1 5 5")
 	}
-	s.contains(s.get("/move?topic=orders&partition=3&broker=1", 200), "the partition is already in its place")
+	s.contains(s.get("/move?topic=orders&partition=3&broker=1", 200), "the partition already has this assignment")
 	const address = "/move?topic=orders&partition=3"
 	s.contains(s.get(address, 200), "1 partition will move", "orders 3 1 2", "1 5 → 4 5 → 4", "2 0 → 1 0 → 1")
 	fields := regexp.MustCompile(`name="move" value="([^"]*)"`).FindAllStringSubmatch(s.source(address, 200), -1)
@@ -80,11 +80,11 @@ func TestBalanceAndRemoveBroker(t *testing.T) {
 		t.Helper()
 		s.post(address, 200, "all", "1", "balance", "1")
 		testwait.Condition(t, "the partitions have moved", func() bool {
-			return !strings.Contains(s.get("/brokers", 200), "Moving now")
+			return !strings.Contains(s.get("/brokers", 200), "Reassignments in progress")
 		})
 		testwait.For(t, all.Wait)
 	}
-	s.contains(s.get("/move", 200), "a client has placed them: 4 partitions", "Nothing has to move: the other")
+	s.contains(s.get("/move", 200), "they were assigned manually: 4 partitions", "Nothing has to move: the other")
 	s.contains(s.get("/move?placed=on", 200), "2 partitions will move")
 	carryOut("/move?placed=on")
 	carryOut("/move?replicas=2")
@@ -92,11 +92,11 @@ func TestBalanceAndRemoveBroker(t *testing.T) {
 	// The planner may have chosen either broker as the leader.
 	toOther := s.source("/move?topic=orders&partition=0&leader=1", 200)
 	toLeader := s.source("/move?topic=orders&partition=0&leader=2", 200)
-	if strings.Contains(toOther, "already in its place") {
+	if strings.Contains(toOther, "already has this assignment") {
 		toOther, toLeader = toLeader, toOther
 	}
 	s.contains(toOther, `name="move" value="orders/0/`)
-	s.contains(toLeader, "already in its place")
+	s.contains(toLeader, "already has this assignment")
 
 	const removal = "/brokers/2/remove"
 	s.contains(s.post(removal, 422, "action", "drain"), "nothing was changed", "orders 3", "no other broker")

@@ -80,7 +80,7 @@ type brokersPage struct {
 var brokerColumns = []column[brokerRow]{
 	idColumn("id", "Broker", func(b *brokerRow) int32 { return b.ID }),
 	textColumn("address", "Address", func(b *brokerRow) string { return b.Address }),
-	numberColumn("leads", "Leads", func(b *brokerRow) int { return b.Leads }),
+	numberColumn("leads", "Leaders", func(b *brokerRow) int { return b.Leads }),
 	numberColumn("replicas", "Replicas", func(b *brokerRow) int { return b.Replicas }),
 	numberColumn("size", "Size", func(b *brokerRow) int64 { return b.Size }),
 	numberColumn("free", "Free disk space", func(b *brokerRow) int64 { return b.Free }),
@@ -90,7 +90,7 @@ var troubledColumns = []column[troubled]{
 	textColumn("topic", "Topic", func(t *troubled) string { return t.Topic }),
 	numberColumn("partition", "Partition", func(t *troubled) int32 { return t.Partition }),
 	textColumn("problem", "Problem", func(t *troubled) string { return t.Problem }),
-	textColumn("behind", "Brokers that are behind", func(t *troubled) string { return ids(t.Behind) }),
+	textColumn("behind", "Out-of-sync replicas", func(t *troubled) string { return ids(t.Behind) }),
 }
 
 func showBrokers(k *cluster, r *http.Request, f form) (*page, error) {
@@ -193,7 +193,7 @@ func (p *brokersPage) countPartitions(metadata kadm.Metadata) {
 			}
 			d = p.State.Settled(d)
 			t := troubled{TopicPartition: client.TopicPartition{Topic: d.Topic, Partition: d.Partition},
-				Problem: client.Problem(kadm.PartitionDetails{d.Partition: d})}
+				Problem: partitionProblem(d)}
 			for _, id := range d.Replicas {
 				if !slices.Contains(d.ISR, id) {
 					t.Behind = append(t.Behind, id)
@@ -290,7 +290,7 @@ type brokerPage struct {
 func showBroker(k *cluster, r *http.Request, f form) (*page, error) {
 	id, err := strconv.ParseInt(r.PathValue("broker"), 10, 32)
 	if err != nil {
-		return nil, notFound("There is no such page.")
+		return nil, notFound("Page not found.")
 	}
 	m, err := k.admin.BrokerMetadata(r.Context())
 	if err != nil {
@@ -303,11 +303,11 @@ func showBroker(k *cluster, r *http.Request, f form) (*page, error) {
 		}
 	}
 	if p.Address == "" {
-		return nil, notFound("There is no broker %d.", id)
+		return nil, notFound("Broker %d does not exist.", id)
 	}
 	if !p.Up {
-		return nil, &failure{http.StatusBadGateway, "Broker " + r.PathValue("broker") + " does not run. Only " +
-			"the broker itself knows its settings."}
+		return nil, &failure{http.StatusBadGateway, "Broker " + r.PathValue("broker") + " is offline. Its configs " +
+			"can be read only from the broker itself."}
 	}
 	if p.Table, err = k.listSettings(r, f, client.BrokerResource, r.PathValue("broker")); err != nil {
 		return nil, err

@@ -17,31 +17,31 @@ import (
 func TestBrokerPages(t *testing.T) {
 	s := start(t)
 	s.create("orders", 3)
-	s.contains(s.get("/brokers", 200), "Running 1 of 1", "Active controller 1", "Partitions with a problem 0", "controller",
+	s.contains(s.get("/brokers", 200), "Online 1 of 1", "Active controller 1", "Offline or under-replicated partitions 0", "controller",
 		"3 3 0 B")
-	s.lacks(s.get("/brokers", 200), "Free disk space –", "Moving now", "does not run")
+	s.lacks(s.get("/brokers", 200), "Free disk space –", "Reassignments in progress", "offline")
 	s.get("/brokers/7", 404)
 	s.get("/brokers/x", 404)
-	s.contains(s.get("/brokers/1", 200), "1 setting changed", "log.retention.hours 168")
-	s.contains(s.get("/brokers/1?edit=broker.id", 200), "This setting cannot change while the broker runs.")
-	s.contains(s.get("/brokers/1?edit=log.retention.ms", 200), "Allowed:", "this broker all brokers")
+	s.contains(s.get("/brokers/1", 200), "1 dynamic config", "log.retention.hours 168")
+	s.contains(s.get("/brokers/1?edit=broker.id", 200), "This config is read-only.")
+	s.contains(s.get("/brokers/1?edit=log.retention.ms", 200), "Valid values:", "this broker all brokers")
 	s.contains(s.post("/brokers/1", 200, "name", "log.retention.ms", "value", "2d", "broker", ""),
-		"The setting was changed.", "2 settings changed", "log.retention.ms 172800000 2 days all brokers, changed while they ran")
+		"The config was changed.", "2 dynamic configs", "log.retention.ms 172800000 2 days dynamic cluster default")
 	s.contains(s.post("/brokers/1", 200, "name", "log.retention.ms", "value", "1d", "broker", "1"),
-		"86400000 1 day a broker, changed while it ran")
+		"86400000 1 day dynamic broker config")
 	s.contains(s.source("/brokers/1?edit=log.retention.ms", 200), `<option value="">all brokers`)
 	s.contains(s.post("/brokers/1?edit=log.retention.ms", 422, "name", "log.retention.ms", "value", "soon", "broker", "1"),
-		"soon", "Back to the default")
+		"soon", "Reset to default")
 	s.contains(s.post("/brokers/1", 200, "name", "log.retention.ms", "default", "1", "broker", "1"), "172800000")
 	s.contains(s.get("/move", 200), "Nothing has to move")
 	s.contains(s.get("/move?replicas=2", 422), "needs 2 brokers")
-	s.contains(s.get("/move?replicas=x", 422), "must be 1 or more")
-	s.contains(s.get("/move?topic=other", 422), "There is no topic other.")
+	s.contains(s.get("/move?replicas=x", 422), "must be at least 1")
+	s.contains(s.get("/move?topic=other", 422), "Topic other does not exist.")
 	s.contains(s.post("/move", 422), "There are no partitions to move.")
 	s.contains(s.post("/move", 422, "move", "orders/0"), "orders/0 is not a topic, a partition and brokers.")
-	s.contains(s.post("/move", 422, "move", "orders/0/x"), "x is not the id of a broker.")
-	s.contains(s.post("/brokers", 200, "action", "elect"), "The preferred replicas lead again.")
-	s.contains(s.post("/brokers", 200), "The partitions stay where they were.")
+	s.contains(s.post("/move", 422, "move", "orders/0/x"), "x is not a broker ID.")
+	s.contains(s.post("/brokers", 200, "action", "elect"), "The preferred leaders were elected.")
+	s.contains(s.post("/brokers", 200), "The reassignment was cancelled.")
 }
 
 // Partitions move as the page says, and a broker that has stopped is still listed.
@@ -68,16 +68,17 @@ func TestMovePartitions(t *testing.T) {
 	s.contains(s.get(address, 200), "1 partition will move")
 	fields := regexp.MustCompile(`name="move" value="([^"]*)"`).FindStringSubmatch(s.source(address, 200))
 	s.contains(s.source("/move?"+strings.SplitN(address, "?", 2)[1], 200), `name="limit"`)
-	s.contains(s.post(address, 422, "move", fields[1], "limit", "fast"), "Type how much each broker may copy in a second", "1 partition will move")
-	s.contains(s.post("/move", 200, "move", fields[1], "limit", "20MB"), "The partitions are being moved.", "at most 20 MB a second")
+	s.contains(s.post(address, 422, "move", fields[1], "limit", "fast"), "Enter the replication throttle in bytes per second", "1 partition will move")
+	s.contains(s.post("/move", 200, "move", fields[1], "limit", "20MB"), "The partitions are being reassigned.",
+		"throttle", "20 MB per second")
 	testwait.Condition(t, "the partition has moved", func() bool {
-		return !strings.Contains(s.get("/brokers", 200), "Moving now")
+		return !strings.Contains(s.get("/brokers", 200), "Reassignments in progress")
 	})
 	testwait.For(t, all.Wait)
-	s.contains(s.get("/brokers", 200), "The partitions have moved, and their replicas still get at most 20 MB a second")
-	s.contains(s.get("/topics/orders/settings", 200), "2 settings of this topic", "follower.replication.throttled.replicas 0:")
+	s.contains(s.get("/brokers", 200), "The reassignments are complete, but their replicas are still throttled to 20 MB per second")
+	s.contains(s.get("/topics/orders/settings", 200), "This topic overrides 2 configs", "follower.replication.throttled.replicas 0:")
 	s.lacks(s.post("/brokers", 200, "action", "unlimit"), "20 MB")
-	s.awaitText("/topics/orders/settings", "no settings of its own")
+	s.awaitText("/topics/orders/settings", "overrides no configs")
 	s.contains(s.get(address, 200), "Nothing has to move")
 	s.contains(s.get("/topics/orders", 200), "tea")
 
@@ -88,18 +89,18 @@ func TestMovePartitions(t *testing.T) {
 	if err := all.Stop(3); err != nil {
 		t.Fatal(err)
 	}
-	s.awaitText("/brokers", "does not run")
-	s.contains(s.get("/brokers", 200), "Running 2 of 3", "does not run")
-	s.contains(s.get("/brokers/3", 502), "Broker 3 does not run.")
+	s.awaitText("/brokers", "Online 2 of 3")
+	s.contains(s.get("/brokers", 200), "Online 2 of 3", "offline")
+	s.contains(s.get("/brokers/3", 502), "Broker 3 is offline.")
 	s.contains(s.get("/brokers/3/partitions", 200), "wide 0 follower –")
 
 	// One line says what the stopped broker causes, and the other partitions can still move.
 	for _, path := range []string{"/", "/brokers"} {
-		s.awaitText(path, "partitions lack broker 3")
-		s.lacks(s.get(path, 200), "too few replicas", "without a leader")
+		s.awaitText(path, "partitions: broker 3 is offline")
+		s.marksNoPartition(path)
 	}
 	s.contains(s.get("/", 200), "Brokers 2 of 3")
-	s.contains(s.get("/move", 200), "more replicas than brokers run")
+	s.contains(s.get("/move", 200), "more replicas than there are online brokers")
 }
 
 // A replica that a move still copies is not in sync, but that is no problem.
@@ -124,10 +125,21 @@ func TestMovingPartitionIsNoProblem(t *testing.T) {
 	if _, err := s.admin.AlterPartitionAssignments(t.Context(), move); err != nil {
 		t.Fatal(err)
 	}
-	s.awaitText("/brokers", "does not run 0 1")
-	s.contains(s.get("/brokers", 200), "Partitions with a problem 0", "Moving now")
+	s.awaitText("/brokers", "offline 0 1")
+	s.contains(s.get("/brokers", 200), "Offline or under-replicated partitions 0", "Reassignments in progress")
 	for _, path := range []string{"/", "/brokers", "/topics/orders/partitions"} {
-		s.lacks(s.get(path, 200), "too few replicas", "lacks broker")
+		s.marksNoPartition(path)
+		s.lacks(s.get(path, 200), "under-replicated partition: ", "offline partition: ")
+	}
+}
+
+// marksNoPartition checks that no row of a page marks a topic or a partition as offline or
+// under-replicated.
+func (s *setup) marksNoPartition(path string) {
+	s.Helper()
+	mark := regexp.MustCompile(`(</a> <span|<td) class="bad">(\d+ )?(offline|under-replicated)[^<]*`)
+	if found := mark.FindString(s.source(path, 200)); found != "" {
+		s.Errorf("%s marks a partition: %s", path, found)
 	}
 }
 
@@ -151,6 +163,6 @@ func TestBrokerClosesConnections(t *testing.T) {
 	}()
 	s := show(t, Config{}, closing.Addr().String(), brokertest.Start(t).Addr())
 	for range 4 { // the client asks the servers in turn
-		s.contains(s.get("/brokers", 200), "Running 1 of 1")
+		s.contains(s.get("/brokers", 200), "Online 1 of 1")
 	}
 }

@@ -31,7 +31,7 @@ func (s *Console) certified(ctx context.Context, r *http.Request) (*cluster, err
 	}
 	pair, err := tls.X509KeyPair(text.Bytes(), text.Bytes())
 	if err != nil {
-		return nil, &denial{"Choose PEM files with a certificate and its private key, which must not have a password."}
+		return nil, &denial{"Choose PEM files with a certificate and its private key, which must not be encrypted."}
 	}
 	config := s.config
 	config.Dial = s.config.DialWith(pair)

@@ -59,7 +59,7 @@ func (s *Console) offsets(k *cluster, r *http.Request) (*page, error) {
 		return nil, err
 	}
 	if !ok {
-		return nil, notFound("There is no group %s.", safe(name))
+		return nil, notFound("Group %s does not exist.", safe(name))
 	}
 	changes, err := k.planOffsets(r.Context(), group, r.URL.Query())
 	if err != nil {
@@ -107,7 +107,7 @@ func (s *Console) changeGroup(k *cluster, r *http.Request) (string, error) {
 		err = k.Commit(r.Context(), name, offsets)
 	}
 	if client.Is(err, protocol.UnknownMemberID) || client.Is(err, protocol.NonEmptyGroup) {
-		err = invalid("Clients read in this group now. Stop them first: they would overwrite the offsets.")
+		err = invalid("The group has active members. Stop them first: they would overwrite the offsets.")
 	}
 	return "/group?done=reset&id=" + url.QueryEscape(name), err
 }
@@ -150,7 +150,7 @@ func (c *cluster) planOffsets(ctx context.Context, group client.Group, typed url
 		return nil, err
 	}
 	if len(partitions) == 0 {
-		return nil, invalid("The group has no offsets of this topic.")
+		return nil, invalid("The group has no committed offsets for this topic.")
 	}
 	offsets, err := c.findOffsets(ctx, partitions, typed)
 	if err != nil {
@@ -231,7 +231,7 @@ func (c *connection) findOffsets(
 	case "offset":
 		offset, err := strconv.ParseInt(text, 10, 64)
 		if err != nil || offset < 0 {
-			return nil, invalid("Type an offset, a number such as 1200.")
+			return nil, invalid("Enter an offset, such as 1200.")
 		}
 		for _, p := range partitions {
 			wanted[p] = offset
@@ -245,7 +245,7 @@ func (c *connection) findOffsets(
 			return nil, err
 		}
 	default:
-		return nil, invalid("Choose an offset, a time, the first record or the end.")
+		return nil, invalid("Choose earliest, latest, a time or an offset.")
 	}
 	offsets := map[client.TopicPartition]int64{}
 	for _, p := range partitions {

@@ -45,36 +45,36 @@ func TestChangeTopics(t *testing.T) {
 	s.contains(s.post("/create", 422, "name", "a b"), "Topic name is invalid")
 	s.contains(s.post("/create", 422, "name", "a", "partitions", "many"), "The number of partitions must be a number.")
 	s.contains(s.post("/create", 422, "name", "a", "settings", "retention.ms"),
-		"Write = between the name and the value")
+		"Put = between the name and the value")
 	s.contains(s.post("/create", 422, "name", "a", "settings", "no.such=1"), "no.such")
 	s.contains(s.post("/create", 200, "name", "a", "partitions", "2", "settings", "retention.ms=5000\r\n"),
 		"The topic was created.", "No records yet")
 	s.contains(s.post("/create", 422, "name", "a"), "already exists")
-	s.contains(s.get("/topics/a/settings", 200), "1 setting of this topic", "retention.ms", "5000", "this topic")
+	s.contains(s.get("/topics/a/settings", 200), "This topic overrides 1 config", "retention.ms", "5000", "this topic")
 
 	s.contains(s.post("/topics/a/settings", 200, "name", "cleanup.policy", "value", "compact"),
-		"The setting was changed.", "2 settings of this topic")
+		"The config was changed.", "This topic overrides 2 configs")
 	s.contains(s.post("/topics/a/settings", 422, "name", "cleanup.policy", "value", "<b>"),
-		"2 settings of this topic", "<b>")
-	s.contains(s.post("/topics/a/settings", 200, "name", "cleanup.policy", "default", "1"), "1 setting of this topic")
+		"This topic overrides 2 configs", "<b>")
+	s.contains(s.post("/topics/a/settings", 200, "name", "cleanup.policy", "default", "1"), "This topic overrides 1 config")
 	s.contains(s.post("/topics/a/partitions", 200, "partitions", "3"), "The partitions were added.", "Partitions 3")
 	s.contains(s.post("/topics/a/partitions", 422, "partitions", "1"), "Partitions 3", "1")
 
 	s.contains(s.post("/topics/a/produce", 200, "key", "k", "value", "<script>alert(1)</script>", "headers",
 		"source: test", "partition", "2"),
-		"The record was written.", "Partition 2, offset 0", "k", "<script>alert(1)</script>", "source", "test")
-	s.contains(s.post("/topics/a/produce", 200, "key", "k", "null", "1"), "The record was written.", "null")
+		"The record was produced.", "Partition 2, offset 0", "k", "<script>alert(1)</script>", "source", "test")
+	s.contains(s.post("/topics/a/produce", 200, "key", "k", "null", "1"), "The record was produced.", "null")
 	s.contains(s.post("/topics/a/produce", 422, "value", "v", "partition", "3"), "Topic a has no partition 3.")
-	s.contains(s.post("/topics/a/produce", 422, "value", "v", "headers", "x"), "Write : between the name and the value")
+	s.contains(s.post("/topics/a/produce", 422, "value", "v", "headers", "x"), "Put : between the name and the value")
 	s.lacks(s.source("/topics/a", 200), "<script>alert")
 
 	s.contains(s.get("/topics/a/delete", 200), "Delete a with 2 records?")
 	s.contains(s.source("/create?like=a", 200), `name="partitions" type="number" min="1" value="3"`, "retention.ms=5000</textarea>")
 	s.get("/create?like=b", 404)
 	s.contains(s.post("/topics/a/delete", 200), "The topic was deleted.", "No topics yet")
-	s.contains(s.post("/topics/a/delete", 404), "There is no topic a.")
+	s.contains(s.post("/topics/a/delete", 404), "Topic a does not exist.")
 	s.post("/create", 200, "name", "a")
-	s.contains(s.post("/topics/a/produce", 200, "value", "to the new topic"), "The record was written.",
+	s.contains(s.post("/topics/a/produce", 200, "value", "to the new topic"), "The record was produced.",
 		"to the new topic")
 }
 
@@ -83,36 +83,36 @@ func TestEditSetting(t *testing.T) {
 	s := start(t)
 	s.create("a", 1)
 	s.contains(s.get("/topics/a/settings?edit=retention.ms", 200), "retention.ms", "604800000 7 days", "default",
-		"Allowed: a whole number of at least -1", "Default: 604800000", "Change")
+		"Valid values: a whole number of at least -1", "Default: 604800000", "Change")
 	s.contains(s.source("/topics/a/settings?edit=message.timestamp.type", 200), "<option selected>CreateTime</option>",
 		"<option>LogAppendTime</option>")
 	s.contains(s.post("/topics/a/settings", 200, "name", "retention.ms", "value", "2d"),
-		"The setting was changed.", "1 setting of this topic", "retention.ms 172800000 2 days this topic")
+		"The config was changed.", "This topic overrides 1 config", "retention.ms 172800000 2 days topic config")
 	s.contains(s.source("/topics/a/settings?edit=retention.ms&sort=-name&search=ret", 200),
 		`href="?edit=retention.ms&amp;search=ret&amp;sort=-name#edit"`, `value="172800000"`)
 	s.contains(s.post("/topics/a/settings?edit=retention.ms", 422, "name", "retention.ms", "value", "soon"), "soon",
 		"Change")
 	s.lacks(s.get("/topics/a/settings?search=retention", 200), "cleanup.policy")
-	s.contains(s.get("/topics/a/settings?search=<b>", 200), "No setting contains “<b>”.")
+	s.contains(s.get("/topics/a/settings?search=<b>", 200), "No config contains “<b>”.")
 }
 
 // A page shows which records a form deletes, and the button deletes these.
 func TestDeleteRecords(t *testing.T) {
 	s := start(t)
 	s.create("a", 2)
-	s.contains(s.get("/topics/a/empty", 200), "There are no such records.")
+	s.contains(s.get("/topics/a/empty", 200), "No records match.")
 	for i := range 10 {
 		s.produce(&kgo.Record{Topic: "a", Partition: int32(i % 2), Value: fmt.Appendf(nil, "r%d", i), Timestamp: timeAt(i)})
 	}
 	s.contains(s.get("/topics/a/empty", 200), "This deletes 10 records.", "0 0 5 5", "1 0 5 5")
 	s.contains(s.get("/topics/a/empty?to=offset&at=2&partition=1", 200), "This deletes 2 records.", "1 0 2 2")
 	s.contains(s.get("/topics/a/empty?to=time&at=2023-11-14T22:13:24Z", 200), "This deletes 4 records.")
-	s.contains(s.get("/topics/a/empty?to=time&at=noon", 422), "Type a time")
+	s.contains(s.get("/topics/a/empty?to=time&at=noon", 422), "Enter a time")
 	s.contains(s.get("/topics/a/empty?partition=7", 422), "Topic a has no partition 7.")
 	s.contains(s.post("/topics/a/empty", 422), "There are no records to delete.")
 	s.contains(s.post("/topics/a/empty", 200, "offset", "a/1/2"), "The records were deleted.", "0 1 1 1 0 5", "1 1 1 1 2 5")
 	s.lacks(s.get("/topics/a", 200), "r1", "r3")
-	s.contains(s.post("/topics/a/settings", 200, "name", "cleanup.policy", "value", "compact"), "The setting was changed.")
+	s.contains(s.post("/topics/a/settings", 200, "name", "cleanup.policy", "value", "compact"), "The config was changed.")
 	s.contains(s.post("/topics/a/empty", 422, "offset", "a/1/3"), "its cleanup.policy is compact")
 }
 
@@ -126,17 +126,17 @@ func TestChangeGroups(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, x := range []struct{ place, text, want string }{
-		{"end", "", "Records behind 0"},
-		{"start", "", "Records behind 5"},
-		{"offset", "3", "Records behind 2"},
-		{"offset", "300", "Records behind 0"},
-		{"time", "2023-11-14T22:13:21Z", "Records behind 4"},
+		{"end", "", "Lag 0"},
+		{"start", "", "Lag 5"},
+		{"offset", "3", "Lag 2"},
+		{"offset", "300", "Lag 0"},
+		{"time", "2023-11-14T22:13:21Z", "Lag 4"},
 	} {
-		s.contains(s.post("/group?id=g", 200, "to", x.place, "at", x.text), "The offsets were changed.", x.want)
+		s.contains(s.post("/group?id=g", 200, "to", x.place, "at", x.text), "The offsets were reset.", x.want)
 	}
-	s.contains(s.post("/group?id=g", 422, "to", "offset", "at", "x"), "Type an offset")
-	s.contains(s.post("/group?id=g", 422), "Choose an offset")
-	s.contains(s.post("/group?id=g", 422, "to", "end", "topic", "b"), "no offsets of this topic")
+	s.contains(s.post("/group?id=g", 422, "to", "offset", "at", "x"), "Enter an offset")
+	s.contains(s.post("/group?id=g", 422), "Choose earliest, latest, a time or an offset")
+	s.contains(s.post("/group?id=g", 422, "to", "end", "topic", "b"), "no committed offsets for this topic")
 	s.contains(s.post("/group?id=g", 200, "action", "delete"), "The group was deleted.", "No groups yet")
 }
 
@@ -154,14 +154,14 @@ func TestPreviewOffsets(t *testing.T) {
 	}
 	s.contains(s.get("/group/offsets?id=g&to=start", 200), "The group will read 3 records again.",
 		"a 0 none 0 is set for the first time", "a 1 3 0 reads 3 records again", "a 2 none 0")
-	s.contains(s.get("/group?id=g", 200), "Records behind 1") // nothing has changed yet
+	s.contains(s.get("/group?id=g", 200), "Lag 1") // nothing has changed yet
 	s.contains(s.get("/group/offsets?id=g&to=end", 200), "The group will skip 1 record.", "a 1 3 4 skips 1 record")
-	s.contains(s.get("/group/offsets?id=g&to=time&at=noon", 422), "Type a time", "Show the changes")
+	s.contains(s.get("/group/offsets?id=g&to=time&at=noon", 422), "Enter a time", "Preview")
 	s.get("/group/offsets?id=other&to=end", 404)
 	s.contains(s.post("/group?id=g", 422, "offset", "a/x/1"), "a/x/1 is not")
 
-	s.contains(s.post("/group?id=g", 200, "offset", "a/2/1"), "The offsets were changed.", "Records behind 4")
-	s.contains(s.post("/group?id=g", 200, "to", "end"), "The offsets were changed.", "Records behind 0")
+	s.contains(s.post("/group?id=g", 200, "offset", "a/2/1"), "The offsets were reset.", "Lag 4")
+	s.contains(s.post("/group?id=g", 200, "to", "end"), "The offsets were reset.", "Lag 0")
 	committed, err := s.admin.FetchOffsets(t.Context(), "g")
 	if err != nil || len(committed["a"]) != 3 {
 		t.Errorf("the group has the offsets %v, %v; want one for each partition", committed, err)
@@ -181,7 +181,7 @@ func TestKeepSearch(t *testing.T) {
 	s.create("orders", 1)
 	s.produce(&kgo.Record{Topic: "orders", Value: []byte("tea & milk")})
 	wrong := s.source("/topics/orders?order=time&at=noon&text=tea", 400)
-	s.contains(wrong, `value="noon"`, `value="tea"`, "Type a time")
+	s.contains(wrong, `value="noon"`, `value="tea"`, "Enter a time")
 
 	const search = "text=tea+%26+milk"
 	found := s.source("/topics/orders?"+search, 200)
@@ -195,18 +195,18 @@ func TestKeepSearch(t *testing.T) {
 
 func TestUsersAndACLs(t *testing.T) {
 	s := start(t)
-	s.contains(s.get("/acls", 200), "Every client may do everything")
-	s.contains(s.post("/users", 422, "name", "ada"), "Type a name and a password.")
+	s.contains(s.get("/acls", 200), "Authorization is disabled")
+	s.contains(s.post("/users", 422, "name", "ada"), "Enter a user name and a password.")
 	s.contains(s.source("/users", 200), `href="/users/new"`)
 	s.contains(s.get("/users/new", 200), "New user", "Add the user")
 	s.contains(s.post("/users/new", 200, "name", "ada", "password", "secret"), "The password of ada was set.",
 		"SCRAM-SHA-256, SCRAM-SHA-512")
 	s.contains(s.post("/users/new", 422, "name", "ada", "password", "other"),
-		"Replace the password of ada ?", "There is a user ada already, whose password was not changed.",
-		"can no longer log in")
+		"Change the password of ada ?", "User ada already exists. Its password was not changed.",
+		"can no longer authenticate")
 	// Scripts that were written for earlier versions use this form.
 	s.contains(s.post("/users", 200, "name", "ada", "password", "other"), "The password of ada was set.")
-	s.contains(s.get("/users/new?name=ada", 200), "Replace the password of ada ?")
+	s.contains(s.get("/users/new?name=ada", 200), "Change the password of ada ?")
 	s.contains(s.post("/users/new", 200, "name", "ada", "password", "other", "replace", "1"),
 		"The password of ada was set.")
 	s.lacks(s.get("/users?done=user&of=everybody", 200), "everybody")
@@ -218,10 +218,10 @@ func TestUsersAndACLs(t *testing.T) {
 	s.contains(s.get("/acls", 200), "No ACLs yet")
 	rule := []string{"permission", "deny", "principal", "ada", "operation", "read", "resource", "topic", "name", "pay",
 		"pattern", "prefixed"}
-	s.contains(s.post("/acls", 200, rule...), "The rule was added.", "User:ada", "deny read",
-		"topic that begins with pay")
-	s.contains(s.post("/acls", 422, "permission", "allow", "resource", "topic", "pattern", "literal"), "Type a user")
-	s.contains(s.post("/acls", 200, append(rule, "action", "delete")...), "The rule was deleted.", "No ACLs yet")
+	s.contains(s.post("/acls", 200, rule...), "The ACL was added.", "User:ada", "deny read",
+		"topic with prefix pay")
+	s.contains(s.post("/acls", 422, "permission", "allow", "resource", "topic", "pattern", "literal"), "Enter a principal")
+	s.contains(s.post("/acls", 200, append(rule, "action", "delete")...), "The ACL was deleted.", "No ACLs yet")
 }
 
 // The page says as which user the brokers log in to each other, because a broker needs the new
@@ -234,7 +234,7 @@ func TestUserOfTheBrokers(t *testing.T) {
 		brokertest.Set("sasl.enabled.mechanisms", "SCRAM-SHA-512"),
 		brokertest.Set("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-512"),
 		brokertest.Set("listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config", login))
-	s.contains(s.get("/users", 200), "The brokers log in to each other as admin")
+	s.contains(s.get("/users", 200), "The brokers authenticate to each other as admin")
 }
 
 // A foreign web page can send a form through the browser of a user.
@@ -263,12 +263,12 @@ func TestForeignForms(t *testing.T) {
 func TestGroupSettings(t *testing.T) {
 	s := start(t)
 	const path = "/group/settings?id=a%2F%3Cb%3E"
-	s.contains(s.get(path, 200), "a/<b>", "This group has no settings of its own.", "consumer.session.timeout.ms", "share.auto.offset.reset latest")
+	s.contains(s.get(path, 200), "a/<b>", "This group overrides no configs.", "consumer.session.timeout.ms", "share.auto.offset.reset latest")
 	s.contains(s.source(path+"&edit=share.auto.offset.reset", 200), `name="value"`, "latest")
-	s.contains(s.post(path, 200, "name", "share.auto.offset.reset", "value", "earliest"), "The setting was changed.", "1 setting of this group",
-		"share.auto.offset.reset earliest this group")
-	s.contains(s.post(path, 200, "name", "consumer.session.timeout.ms", "value", "50s"), "2 settings of this group", "50000 50 seconds this group")
+	s.contains(s.post(path, 200, "name", "share.auto.offset.reset", "value", "earliest"), "The config was changed.", "This group overrides 1 config",
+		"share.auto.offset.reset earliest group config")
+	s.contains(s.post(path, 200, "name", "consumer.session.timeout.ms", "value", "50s"), "This group overrides 2 configs", "50000 50 seconds group config")
 	s.contains(s.post(path, 422, "name", "share.auto.offset.reset", "value", "never"), "never")
-	s.contains(s.post(path, 200, "name", "share.auto.offset.reset", "default", "1"), "1 setting of this group")
+	s.contains(s.post(path, 200, "name", "share.auto.offset.reset", "default", "1"), "This group overrides 1 config")
 	s.get("/group/settings", 404)
 }

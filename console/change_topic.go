@@ -57,7 +57,7 @@ func (s *Console) createTopic(k *cluster, r *http.Request) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	replicas, err := whole(r, "replicas", "The number of replicas", -1)
+	replicas, err := whole(r, "replicas", "The replication factor", -1)
 	if err != nil {
 		return "", err
 	}

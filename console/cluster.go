@@ -105,7 +105,7 @@ func readSizes(
 // topic returns the metadata of a topic.
 func (c *connection) topic(ctx context.Context, name string) (kadm.TopicDetail, error) {
 	if err := client.CheckTopicName(name); err != nil {
-		return kadm.TopicDetail{}, notFound("There is no topic %s.", safe(name))
+		return kadm.TopicDetail{}, notFound("Topic %s does not exist.", safe(name))
 	}
 	// kgo remembers for a while that a topic does not exist.
 	if err := c.refresh(ctx, name); err != nil {
@@ -114,13 +114,13 @@ func (c *connection) topic(ctx context.Context, name string) (kadm.TopicDetail, 
 	topics, err := c.admin.ListTopicsWithInternal(ctx, name)
 	t := topics[name]
 	if client.IsDenied(err) || client.IsDenied(t.Err) {
-		return t, &failure{http.StatusForbidden, "Your user lacks the permission Describe on topic " + name + "."}
+		return t, &failure{http.StatusForbidden, "Your user lacks Describe on topic " + name + "."}
 	}
 	if err != nil {
 		return t, err
 	}
 	if t.Err != nil || len(t.Partitions) == 0 {
-		return t, notFound("There is no topic %s.", name)
+		return t, notFound("Topic %s does not exist.", name)
 	}
 	return t, nil
 }

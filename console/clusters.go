@@ -43,8 +43,8 @@ func NewClusters(all []Config) (*Clusters, error) {
 func (c *Clusters) add(config Config) (*Console, error) {
 	name := config.Cluster
 	if !clusterName().MatchString(name) {
-		return nil, fmt.Errorf("%q cannot be the name of a cluster: use up to 63 letters, digits, dots, hyphens and "+
-			"underscores, and begin with a letter or a digit", name)
+		return nil, fmt.Errorf("invalid cluster name %q: use up to 63 letters, digits, dots, hyphens and "+
+			"underscores, and start with a letter or a digit", name)
 	}
 	if c.find(name) != nil {
 		return nil, fmt.Errorf("two clusters have the name %s", name)

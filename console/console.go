@@ -137,7 +137,7 @@ func New(c Config) (*Console, error) {
 	s.form("/users/new", s.showPassword, s.setPassword)
 	s.form("/quotas", showQuotas, changeQuota)
 	s.form("/acls", s.acls, s.changeACL)
-	s.page("/", func(*cluster, *http.Request) (*page, error) { return nil, notFound("There is no such page.") })
+	s.page("/", func(*cluster, *http.Request) (*page, error) { return nil, notFound("Page not found.") })
 	s.serve("GET /topics/{topic}/{partition}/{offset}/{part}", s.download)
 	s.mux.HandleFunc("GET /topics/{topic}/file", s.saveRecords)
 	s.mux.HandleFunc("GET /topics/{topic}/follow", s.followRecords)
@@ -274,9 +274,9 @@ func failed(err error) *page {
 		return &page{Template: "error", Title: "The server is busy", Status: httpmemory.Status(err), Data: text}
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		text = fmt.Sprintf("No broker has answered within %s.", patience)
+		text = fmt.Sprintf("No broker responded within %s.", patience)
 	}
-	return &page{Template: "error", Title: "The cluster did not answer", Status: http.StatusBadGateway, Data: text}
+	return &page{Template: "error", Title: "The cluster did not respond", Status: http.StatusBadGateway, Data: text}
 }
 
 // layout is what the frame around a page shows.

@@ -197,16 +197,16 @@ func TestPages(t *testing.T) {
 	if v := s.source("/topics/orders/1/0/value", 200); v != `{"n":2}` {
 		t.Errorf("downloaded %q", v)
 	}
-	s.contains(s.get("/topics/orders/partitions", 200), "Next offset", "2", "1")
-	s.contains(s.get("/topics/orders/settings", 200), "no settings of its own", "retention.ms", "604800000")
+	s.contains(s.get("/topics/orders/partitions", 200), "End offset", "2", "1")
+	s.contains(s.get("/topics/orders/settings", 200), "overrides no configs", "retention.ms", "604800000")
 
 	_, err := s.admin.CommitOffsets(t.Context(), "billing/<b>", kadm.Offsets{"orders": {0: {Topic: "orders", At: 1}}})
 	if err != nil {
 		t.Fatal(err)
 	}
 	s.contains(s.get("/groups", 200), "billing/<b>", "Empty", "1", "orders")
-	s.contains(s.get("/group?id=billing%2F%3Cb%3E", 200), "billing/<b>", "Records behind 1", "orders",
-		"No client reads")
+	s.contains(s.get("/group?id=billing%2F%3Cb%3E", 200), "billing/<b>", "Lag 1", "orders",
+		"The group has no active members")
 	s.contains(s.get("/", 200), "orders", "3", "__consumer_offsets", "internal")
 	s.contains(s.get("/topics/__consumer_offsets", 200), `{"group":"billing/<b>","topic":"orders","partition":0}`,
 		"Group billing/<b> committed offset 1 of partition 0 of orders.")
@@ -227,7 +227,7 @@ func TestControlCharactersInGroup(t *testing.T) {
 		"/group/offsets?to=start&" + group} {
 		s.contains(s.get(path, 200), shown)
 	}
-	s.contains(s.get("/group?"+url.Values{"id": {id + "c"}}.Encode(), 404), "There is no group "+shown+"c.")
+	s.contains(s.get("/group?"+url.Values{"id": {id + "c"}}.Encode(), 404), "Group "+shown+"c does not exist.")
 	s.contains(s.post("/group?"+group, 200, "action", "delete"), "The group was deleted.")
 }
 
@@ -236,24 +236,24 @@ func TestMissing(t *testing.T) {
 	s.create("orders", 1)
 	s.produce(&kgo.Record{Topic: "orders", Value: []byte("x")})
 	for path, want := range map[string]string{
-		"/nothing":                           "There is no such page.",
-		"/topics/other":                      "There is no topic other.",
-		"/topics/%3Cb%3E%E2%80%AE":           `There is no topic <b>\u202e.`,
+		"/nothing":                           "Page not found.",
+		"/topics/other":                      "Topic other does not exist.",
+		"/topics/%3Cb%3E%E2%80%AE":           `Topic <b>\u202e does not exist.`,
 		"/topics/orders?partition=7":         "Topic orders has no partition 7.",
 		"/topics/orders/0/7":                 "has no record at offset 7 yet: the next one gets offset 1",
-		"/topics/orders/0/-1":                "There is no such page.",
+		"/topics/orders/0/-1":                "Page not found.",
 		"/topics/orders/7/0":                 "Topic orders has no partition 7.",
-		"/topics/orders/0/0/other":           "There is no such page.",
-		"/group?id=other":                    "There is no group other.",
-		"/topics/orders/99999999999999999/0": "There is no such page.",
+		"/topics/orders/0/0/other":           "Page not found.",
+		"/group?id=other":                    "Group other does not exist.",
+		"/topics/orders/99999999999999999/0": "Page not found.",
 	} {
 		s.contains(s.get(path, 404), want)
 	}
 	for path, want := range map[string]string{
-		"/topics/orders?partition=x":          "x is not the number of a partition",
-		"/topics/orders?order=offset&at=many": "Type an offset",
-		"/topics/orders?order=time&at=noon":   "Type a time",
-		"/topics/orders?order=random":         "random is not an order",
+		"/topics/orders?partition=x":          "x is not a partition number",
+		"/topics/orders?order=offset&at=many": "Enter an offset",
+		"/topics/orders?order=time&at=noon":   "Enter a time",
+		"/topics/orders?order=random":         "random is not a valid sort order",
 	} {
 		s.contains(s.get(path, 400), want)
 	}

@@ -27,9 +27,9 @@ func TestWriteAgain(t *testing.T) {
 	s.get("/topics/a/produce?from=0/7", 404)
 	s.get("/topics/a/produce?from=x", 404)
 	s.contains(s.post("/topics/a/produce?from=0/0", 200, "topic", "b", "key", "k", "value", "one\r\nthree", "headers",
-		`raw: \xff\x00`), "The record was written.", "one three", "raw")
-	s.contains(s.post("/topics/a/produce", 200, "value", "00 fe", "value-is", "hex"), "The record was written.")
-	s.contains(s.post("/topics/a/produce", 422, "value", "text", "value-is", "hex"), "must be hexadecimal numbers")
+		`raw: \xff\x00`), "The record was produced.", "one three", "raw")
+	s.contains(s.post("/topics/a/produce", 200, "value", "00 fe", "value-is", "hex"), "The record was produced.")
+	s.contains(s.post("/topics/a/produce", 422, "value", "text", "value-is", "hex"), "must be hexadecimal bytes")
 	if got := s.source("/topics/a/0/2/value", 200); got != "\x00\xfe" {
 		t.Errorf("wrote %q", got)
 	}
@@ -45,9 +45,9 @@ func TestWriteBrokenJSONAgain(t *testing.T) {
 	s.produce(&kgo.Record{Topic: "a", Value: []byte(`{"n":1}`)})
 	const path = "/topics/a/produce?from=0/0"
 	s.contains(s.source(path, 200), `<option value="json" selected>`)
-	s.contains(s.post(path, 422, "value", `{"n":2`, "value-is", "json"), "The value is not JSON: unexpected end of JSON input.", `{"n":2`)
-	s.contains(s.post(path, 200, "value", `{"n":2}`, "value-is", "json"), "The record was written.", "offset 1", "JSON")
-	s.contains(s.post(path, 200, "value", `{"n":2`), "The record was written.", "offset 2", "text")
+	s.contains(s.post(path, 422, "value", `{"n":2`, "value-is", "json"), "The value is not valid JSON: unexpected end of JSON input.", `{"n":2`)
+	s.contains(s.post(path, 200, "value", `{"n":2}`, "value-is", "json"), "The record was produced.", "offset 1", "JSON")
+	s.contains(s.post(path, 200, "value", `{"n":2`), "The record was produced.", "offset 2", "text")
 }
 
 // A file has all records that a search finds, in the format of weir consume --json.

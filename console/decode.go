@@ -91,8 +91,8 @@ func (c *decoder) read(ctx context.Context, data []byte, most int, indent bool) 
 	if c.schemas == nil {
 		out := raw()
 		if out.Kind != "number" {
-			out.Hint = fmt.Sprintf("This looks like data with schema %d of a schema registry. The console decodes it "+
-				"if %s is set.", id, registryURL)
+			out.Hint = fmt.Sprintf("This looks like data encoded with schema %d from a schema registry. The console "+
+				"decodes it if %s is set.", id, registryURL)
 		}
 		return out
 	}

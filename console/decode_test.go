@@ -55,6 +55,6 @@ func TestSchemaRegistry(t *testing.T) {
 	without := startWith(t, nil)
 	without.create("orders", 1)
 	without.produce(&kgo.Record{Topic: "orders", Value: []byte("\x00\x00\x00\x00\x01\x54\x06ada")})
-	without.contains(without.get("/topics/orders/0/0", 200), "This looks like data with schema 1 of a schema registry.",
+	without.contains(without.get("/topics/orders/0/0", 200), "This looks like data encoded with schema 1 from a schema registry.",
 		"schema.registry.url")
 }

@@ -68,7 +68,7 @@ func (c *decoder) nameSchemas(ctx context.Context, topic string, old *kgo.Record
 // schema.
 func (c *recordReader) encodeTyped(r *http.Request, field, text string) ([]byte, error) {
 	if c.schemas == nil {
-		return nil, notFound("This console knows no schema registry.")
+		return nil, notFound("This console has no schema registry configured.")
 	}
 	if from := r.URL.Query().Get("from"); from != "" {
 		old, err := c.findAgain(r, from)
@@ -106,5 +106,5 @@ func describeMisfit(field string, id int32, err error) error {
 	if err == nil {
 		return nil
 	}
-	return invalid("The %s does not fit schema %d: %s", field, id, sentence(err.Error()))
+	return invalid("The %s does not match schema %d: %s", field, id, sentence(err.Error()))
 }

@@ -29,7 +29,7 @@ func (s *Console) followRecords(w http.ResponseWriter, r *http.Request) {
 	case s.followed <- struct{}{}:
 		defer func() { <-s.followed }()
 	default:
-		http.Error(w, "Too many pages show new records now.", http.StatusServiceUnavailable)
+		http.Error(w, "Too many pages are following new records. Try again later.", http.StatusServiceUnavailable)
 		return
 	}
 	s.addStreams(1)
@@ -78,11 +78,11 @@ type followedNews struct {
 func (s *scan) nextNews(ctx context.Context) (news followedNews) {
 	missed, err := s.catchUp(ctx)
 	if err != nil {
-		news.Status = "The cluster did not answer: " + safeText(cause(err).Error())
+		news.Status = "The cluster did not respond: " + safeText(cause(err).Error())
 		return news
 	}
 	if missed > 0 {
-		news.Status = "The topic grows faster than this page can show it. " + plural(missed, "record") + " left out."
+		news.Status = "The topic grows faster than this page can show it. " + plural(missed, "record") + " skipped."
 	}
 	s.bytes = 0
 	p := &recordsPage{topicFrame: frame(s.topic, "records")}

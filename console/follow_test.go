@@ -70,7 +70,7 @@ func TestFollow(t *testing.T) {
 	for !strings.Contains(rows, "number 999.") {
 		news := nextEvent(t, all)
 		rows += news.Rows
-		missed = missed || strings.Contains(news.Status, "left out")
+		missed = missed || strings.Contains(news.Status, " skipped.")
 	}
 	if !missed {
 		t.Error("the page does not say that it leaves records out")

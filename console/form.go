@@ -8,6 +8,7 @@ import (
 	"net/url"
 	"strings"
 
+	"weir/client"
 	"weir/internal/httpmemory"
 )
 
@@ -26,21 +27,21 @@ func (f form) Value(name string) string { return f.Values.Get(name) }
 // notices are what a page says about the action before it, by the value of done in its address. An
 // address cannot bring text of its own.
 var notices = map[string]string{
-	"created": "The topic was created.", "deleted": "The topic was deleted.", "set": "The setting was changed.",
+	"created": "The topic was created.", "deleted": "The topic was deleted.", "set": "The config was changed.",
 	"quota": "The quota was set.", "unquota": "The quota was removed.",
-	"moving":     "The partitions are being moved.",
+	"moving":     "The partitions are being reassigned.",
 	"kept":       "The broker stays in the cluster. Replicas that have moved stay where they are.",
-	"drained":    "The broker was removed. If its process still runs, stop it.",
+	"drained":    "The broker was removed. If its process is still running, stop it.",
 	"voter":      "The broker was removed. Do not stop its node while weir cluster status lists it as a voter.",
-	"unlimited":  "The limit was removed.",
-	"cancelled":  "The partitions stay where they were.",
-	"elected":    "The preferred replicas lead again.",
+	"unlimited":  "The replication throttle was removed.",
+	"cancelled":  "The reassignment was cancelled.",
+	"elected":    "The preferred leaders were elected.",
 	"partitions": "The partitions were added.", "emptied": "The records were deleted.",
-	"reset": "The offsets were changed.", "group": "The group was deleted.", "user": "The password was set.",
+	"reset": "The offsets were reset.", "group": "The group was deleted.", "user": "The password was set.",
 	"removed":    "The user was deleted.",
 	"registered": "The schema was registered.", "unregistered": "The versions were deleted.",
 	"level": "The compatibility level was changed.",
-	"acl":   "The rule was added.", "unacl": "The rule was deleted.", "produced": "The record was written.",
+	"acl":   "The ACL was added.", "unacl": "The ACL was deleted.", "produced": "The record was produced.",
 }
 
 // form registers a page with a form. do carries out what was typed, and returns the address of the
@@ -60,10 +61,10 @@ func (s *Console) form(
 		}
 		typed := form{Values: r.PostForm}
 		if err != nil {
-			typed.Problem = safeText(cause(err).Error())
+			typed.Problem = safeText(client.ExplainNumber(cause(err).Error()))
 		}
 		if omitLong(r) {
-			typed.Problem = strings.TrimSpace(typed.Problem + " What you typed is too long to be shown again.")
+			typed.Problem = strings.TrimSpace(typed.Problem + " Your input is too long to be shown again.")
 		}
 		p, broken := show(k, r, typed)
 		if broken != nil {
@@ -132,10 +133,10 @@ func readForm(w http.ResponseWriter, r *http.Request) error {
 	large := (*http.MaxBytesError)(nil)
 	switch {
 	case errors.As(err, &large):
-		return &failure{http.StatusRequestEntityTooLarge, fmt.Sprintf("The form has more than %s.",
+		return &failure{http.StatusRequestEntityTooLarge, fmt.Sprintf("The form exceeds %s.",
 			size(int64(maxForm)))}
 	case httpmemory.IsRefusal(err):
-		return &failure{httpmemory.Status(err), "The form was not read: " + err.Error() + "."}
+		return &failure{httpmemory.Status(err), "Cannot read the form: " + err.Error() + "."}
 	case err != nil:
 		return err
 	}
@@ -159,7 +160,7 @@ func pairs(text, separator string) ([][2]string, error) {
 		}
 		name, value, ok := strings.Cut(line, separator)
 		if !ok {
-			return nil, invalid("Write %s between the name and the value in the line “%s”.", separator, line)
+			return nil, invalid("Put %s between the name and the value in the line “%s”.", separator, line)
 		}
 		all = append(all, [2]string{strings.TrimSpace(name), strings.TrimSpace(value)})
 	}

@@ -42,15 +42,15 @@ func TestShareGroupPage(t *testing.T) {
 		}
 	}
 	s.contains(s.get("/groups", 200), "g", "share", "orders")
-	s.contains(s.get("/group?id=g", 200), "Records behind 0", "Members 1", "orders", "2 0 – worker")
-	s.contains(s.get("/group?id=g", 200), "Clients read in this group now.")
+	s.contains(s.get("/group?id=g", 200), "Lag 0", "Members 1", "orders", "2 0 – worker")
+	s.contains(s.get("/group?id=g", 200), "The group has active members.")
 	c.Close()
-	s.contains(s.get("/group?id=g", 200), "No client reads", "Show the changes")
-	s.contains(s.post("/group?id=g", 200, "to", "start"), "Records behind 2", "orders 0 0 2 2")
+	s.contains(s.get("/group?id=g", 200), "The group has no active members", "Preview")
+	s.contains(s.post("/group?id=g", 200, "to", "start"), "Lag 2", "orders 0 0 2 2")
 	s.contains(s.get("/groups", 200), "g share group Empty 2")
 	s.contains(s.source("/group?id=g", 200), `href="/group/settings?id=g"`)
 	settings := s.get("/group/settings?id=g", 200)
-	s.contains(settings, "share.auto.offset.reset earliest this group", "errors.deadletterqueue.topic.name")
+	s.contains(settings, "share.auto.offset.reset earliest group config", "errors.deadletterqueue.topic.name")
 	s.lacks(settings, "consumer.session.timeout.ms")
 }
 

@@ -35,7 +35,7 @@ func isForOthers(setting, groupType string) bool {
 func showGroupSettings(k *cluster, r *http.Request, f form) (*page, error) {
 	name := r.URL.Query().Get("id")
 	if name == "" {
-		return nil, notFound("There is no such page.")
+		return nil, notFound("Page not found.")
 	}
 	group, _, err := k.FindGroup(r.Context(), name)
 	if err != nil {
@@ -47,7 +47,7 @@ func showGroupSettings(k *cluster, r *http.Request, f form) (*page, error) {
 	}
 	p.Table.Rows = slices.DeleteFunc(p.Table.Rows, func(s setting) bool { return isForOthers(s.Name, group.Type) })
 	p.Table.Group = name
-	return &page{Template: "group-settings", Title: "Settings of " + name, Section: "groups", Data: p}, nil
+	return &page{Template: "group-settings", Title: "Configs of " + name, Section: "groups", Data: p}, nil
 }
 
 func changeGroupSetting(k *cluster, r *http.Request) (string, error) {

@@ -102,7 +102,7 @@ var groupPartitionColumns = []column[groupPartition]{
 	textColumn("topic", "Topic", func(p *groupPartition) string { return p.Topic }),
 	numberColumn("partition", "Partition", func(p *groupPartition) int32 { return p.Partition }),
 	numberColumn("committed", "Committed", func(p *groupPartition) int64 { return p.Committed }),
-	numberColumn("next", "Next offset", func(p *groupPartition) int64 { return p.End }),
+	numberColumn("next", "End offset", func(p *groupPartition) int64 { return p.End }),
 	numberColumn("lag", "Lag", func(p *groupPartition) int64 { return p.Lag }),
 	numberColumn("age", "Oldest unread", func(p *groupPartition) int64 {
 		if p.OldestUnread.IsZero() {
@@ -110,7 +110,7 @@ var groupPartitionColumns = []column[groupPartition]{
 		}
 		return time.Since(p.OldestUnread).Milliseconds()
 	}),
-	textColumn("member", "Read by", func(p *groupPartition) string { return p.Member }),
+	textColumn("member", "Consumer", func(p *groupPartition) string { return p.Member }),
 }
 
 var memberColumns = []column[client.GroupMember]{
@@ -150,7 +150,7 @@ func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 		return nil, err
 	}
 	if !ok {
-		return nil, notFound("There is no group %s.", safe(name))
+		return nil, notFound("Group %s does not exist.", safe(name))
 	}
 	findings := k.requestFindings(r)
 	lags, err := k.GroupLags(r.Context(), []client.Group{group})

@@ -43,7 +43,7 @@ func (s *Console) showImport(k *cluster, r *http.Request) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &page{Template: "import", Title: "Write to " + t.Topic, Section: "topics",
+	return &page{Template: "import", Title: "Produce to " + t.Topic, Section: "topics",
 		Data: importPage{frame(t, "produce"), s.shell("produce --json " + t.Topic)}}, nil
 }
 
@@ -66,7 +66,7 @@ func (s *Console) importLines(w http.ResponseWriter, r *http.Request) {
 	if k == nil {
 		result.Mistake = "Log in first."
 	} else if body, err := httpmemory.ReadBody(w, r, maxForm, importCost); err != nil {
-		result.Mistake = "The lines were not read: " + err.Error() + "."
+		result.Mistake = "Cannot read the lines: " + err.Error() + "."
 	} else if err = k.importBody(r, body, &result); err != nil {
 		result.Mistake = safeText(cause(namePermission(r, err)).Error())
 	}
@@ -143,9 +143,9 @@ func (c *cluster) parsePart(ctx context.Context, topic string, p *importPart, bo
 		}
 		switch {
 		case errors.Is(err, recordjson.ErrNotRecord):
-			err = fmt.Errorf("%w. To write each line as a value, use weir produce %s", err, topic)
+			err = fmt.Errorf("%w. To produce each line as a value, use weir produce %s", err, topic)
 		case errors.Is(err, jsonline.ErrNoEncoder):
-			err = fmt.Errorf("%w, and this console knows no schema registry", err)
+			err = fmt.Errorf("%w, and this console has no schema registry configured", err)
 		case err == nil && policy.Compacted && record.Key == nil:
 			err = errors.New("the record has no key, which a compacted topic requires")
 		}

@@ -28,8 +28,8 @@ func (s *setup) send(action string, line int, lines string) (result importedLine
 func TestImport(t *testing.T) {
 	s := start(t)
 	s.create("orders", 3)
-	s.contains(s.get("/topics/orders/produce", 200), "write many records from a file")
-	s.contains(s.get("/topics/orders/import", 200), "Write many records")
+	s.contains(s.get("/topics/orders/produce", 200), "produce records from a file")
+	s.contains(s.get("/topics/orders/import", 200), "Produce records from a file")
 
 	lines := "\ufeff" + `{"key":"a","value":"<b>tea</b>\u202e","headers":{"x":"y"},"time":"2026-01-02T03:04:05Z"}` + "\r\n" +
 		`{"value":null,"key":"b"}` + "\n" + `{"valueBase64":"AP8="}`
@@ -79,9 +79,9 @@ func TestRefusedImport(t *testing.T) {
 	s.post("/acls", 200, "permission", "allow", "principal", "bob", "operation", "describe", "resource", "topic",
 		"name", "orders", "pattern", "literal")
 	bob := show(t, Config{Client: loginAs("bob")}, s.brokers()...)
-	if denied := bob.send("write", 1, `{"value":"x"}`); denied.Records != 0 || denied.Mistake != "Your user lacks the permission Write on the topic." {
+	if denied := bob.send("write", 1, `{"value":"x"}`); denied.Records != 0 || denied.Mistake != "Your user lacks Write on the topic." {
 		t.Errorf("without the permission: %+v", denied)
 	}
 	readOnly := show(t, Config{Client: loginAs("admin"), ReadOnly: true}, s.brokers()...)
-	readOnly.contains(readOnly.get("/topics/orders/import", 403), "changes nothing")
+	readOnly.contains(readOnly.get("/topics/orders/import", 403), "This console is read-only")
 }

@@ -54,7 +54,7 @@ func (r *internal) words(kind string, deleted bool) string {
 	switch {
 	case kind == "OffsetCommit":
 		partition := fmt.Sprintf("partition %d of %s", r.Partition, r.Topic)
-		return pick(group+" has no committed offset of "+partition+" any more.", "%s committed offset %d of %s.",
+		return pick(group+" no longer has a committed offset for "+partition+".", "%s committed offset %d of %s.",
 			group, r.Offset, partition)
 	case kind == "GroupMetadata":
 		return pick(group+" was deleted.", "%s has %s in generation %d.",
@@ -63,26 +63,26 @@ func (r *internal) words(kind string, deleted bool) string {
 		return r.transaction(deleted)
 	case kind == "ShareSnapshot" || kind == "ShareUpdate":
 		partition := fmt.Sprintf("partition %d of the topic with id %s", r.Partition, r.TopicID)
-		return pick("Share g"+group[1:]+" has no state of "+partition+" any more.",
+		return pick("Share g"+group[1:]+" no longer has state for "+partition+".",
 			"Share g%s has finished the records before offset %d of %s.", group[1:], r.StartOffset, partition)
 	case part == "Metadata":
 		return pick(group+" was deleted.", "%s is at epoch %d.", group, r.Epoch)
 	case part == "MemberMetadata":
-		return pick(member+" has left.", "%s is client %s at %s and reads %s.",
+		return pick(member+" has left.", "%s is client %s at %s and subscribes to %s.",
 			member, r.ClientID, strings.TrimPrefix(r.ClientHost, "/"), list(r.SubscribedTopicNames))
 	case part == "TargetAssignmentMetadata":
 		return pick(group+" was deleted.", "%s has a new assignment for epoch %d.", group, r.AssignmentEpoch)
 	case part == "TargetAssignmentMember":
-		return pick(member+" gets nothing any more.", "%s gets a new assignment.", member)
+		return pick(member+" no longer has a target assignment.", "%s has a new target assignment.", member)
 	case part == "CurrentMemberAssignment":
-		return pick(member+" has nothing any more.", "%s has its assignment of epoch %d.", member, r.MemberEpoch)
+		return pick(member+" no longer has an assignment.", "%s has its assignment of epoch %d.", member, r.MemberEpoch)
 	}
 	return ""
 }
 
 func (r *internal) transaction(deleted bool) string {
 	if deleted {
-		return "The transactional id " + r.TransactionalID + " was forgotten."
+		return "The transactional id " + r.TransactionalID + " has expired."
 	}
 	var partitions []string
 	for _, t := range r.TransactionPartitions {

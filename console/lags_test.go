@@ -37,7 +37,7 @@ func TestGroupsOfTopics(t *testing.T) {
 	} {
 		s.contains(s.get("/?sort="+sort, 200), want...)
 	}
-	s.contains(s.source("/", 200), `href="/topics/a/usage">2</a>`, `href="/group?id=%3ci%3eaudit" title="The group &lt;i&gt;audit is furthest behind">2</a>`,
+	s.contains(s.source("/", 200), `href="/topics/a/usage">2</a>`, `href="/group?id=%3ci%3eaudit" title="The group &lt;i&gt;audit has the highest lag">2</a>`,
 		`href="/group?id=billing"`)
 }
 

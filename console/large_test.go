@@ -94,7 +94,7 @@ func TestLargeRecords(t *testing.T) {
 	s.contains(measured("/topics/large?order=oldest"), "before", single, packed, three, "after")
 	s.contains(measured("/topics/large"), "after", three, packed, single, "before")
 	s.contains(measured("/topics/large?text=after"), "Found 1 record",
-		"A search does not look into records of more than 16 MB.", "after")
+		"A search skips records larger than 16 MB.", "after")
 	mostForFile := uint64(0)
 	for i, want := range [][]byte{value, value[:50_000_000]} {
 		path := fmt.Sprintf("/topics/large/0/%d", 1+i)
@@ -165,7 +165,7 @@ func TestLongSearch(t *testing.T) {
 			t.Errorf("without JavaScript, page %d goes on at %q, want %q", i, script, next)
 		}
 		stopped := s.source(html.UnescapeString(link[1]), 200)
-		s.contains(stopped, "Nothing found among "+plural(i+1, "record")+". ", "Search further")
+		s.contains(stopped, "Nothing found among "+plural(i+1, "record")+". ", "Continue searching")
 		s.lacks(stopped, "data-further", "http-equiv", "data-refresh")
 	}
 	found := s.get(next, 200)

@@ -19,7 +19,7 @@ func (c *cluster) limitMoves(r *http.Request, replicas map[client.TopicPartition
 	}
 	rate, err := strconv.ParseInt(config.ParseAmount("limit.bytes", typed), 10, 64)
 	if err != nil || rate <= 0 {
-		return invalid("Type how much each broker may copy in a second, such as 10MB.")
+		return invalid("Enter the replication throttle in bytes per second, such as 10MB.")
 	}
 	m, err := c.admin.Metadata(r.Context())
 	if err != nil {

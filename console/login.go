@@ -141,7 +141,7 @@ func (s *Console) logIn(w http.ResponseWriter, r *http.Request) {
 		if again, ok := errors.AsType[*denial](err); ok {
 			p = s.loginPage(next, user, again.text)
 		} else if denied(err) {
-			p = s.loginPage(next, user, "The name or the password is wrong.")
+			p = s.loginPage(next, user, "Authentication failed: wrong user name or password.")
 		}
 		s.render(w, nil, p)
 		return
@@ -200,8 +200,8 @@ func (s *Console) connect(ctx context.Context, user, password string) (k *cluste
 	if denial != nil {
 		return nil, denial
 	}
-	return nil, &failure{http.StatusBadGateway, "The brokers accept no names and passwords: the console can log in " +
-		"with SCRAM-SHA-512, SCRAM-SHA-256 and PLAIN."}
+	return nil, &failure{http.StatusBadGateway, "The brokers enable no password mechanism: the console can " +
+		"authenticate with SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN."}
 }
 
 // denied reports whether a broker has refused a name and a password.

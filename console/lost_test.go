@@ -27,5 +27,5 @@ func TestLostGroups(t *testing.T) {
 	if err := all.Stop(3); err != nil {
 		t.Fatal(err)
 	}
-	s.awaitText("/groups", "Groups are missing here: 1 partition of __consumer_offsets has no leader")
+	s.awaitText("/groups", "Some groups are missing: 1 partition of __consumer_offsets is offline")
 }

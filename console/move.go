@@ -64,7 +64,7 @@ func showPlan(k *cluster, r *http.Request, f form) (*page, error) {
 		return nil, err
 	}
 	p := &planPage{form: form{r.URL.Query(), f.Problem}, Limit: f.Value("limit"), Running: len(layout.Running)}
-	shown := &page{Template: "move", Title: "Move partitions", Section: "brokers", Data: p}
+	shown := &page{Template: "move", Title: "Reassign partitions", Section: "brokers", Data: p}
 	moves, err := p.plan(r.Context(), k, layout)
 	if err != nil {
 		if p.Problem == "" { // or the reason why the move has failed, which matters more
@@ -166,7 +166,7 @@ func chooseLeader(
 ) ([]balance.Move, error) {
 	id, err := strconv.ParseInt(typed, 10, 32)
 	if err != nil || !slices.Contains(chosen, int32(id)) {
-		return nil, invalid("The partition does not go to broker %s, so that broker cannot lead it.", safe(typed))
+		return nil, invalid("The partition is not assigned to broker %s, so that broker cannot lead it.", safe(typed))
 	}
 	p := client.TopicPartition{Topic: d.Topic, Partition: d.Partition}
 	m := balance.Move{Topic: d.Topic, Partition: d.Partition, From: layout.Target(p), To: layout.Target(p),
@@ -187,13 +187,13 @@ func choosePartitions(m kadm.Metadata, typed url.Values) (all []kadm.PartitionDe
 	if text := strings.TrimSpace(typed.Get("replicas")); text != "" {
 		replicas, err = strconv.Atoi(text)
 		if err != nil || replicas < 1 {
-			return nil, 0, invalid("The number of replicas must be 1 or more.")
+			return nil, 0, invalid("The replication factor must be at least 1.")
 		}
 	}
 	name := strings.TrimSpace(typed.Get("topic"))
 	only, err := parsePartition(strings.TrimSpace(typed.Get("partition")))
 	if err == nil && only >= 0 && name == "" {
-		err = invalid("Type the topic of partition %d.", only)
+		err = invalid("Enter the topic of partition %d.", only)
 	}
 	if err != nil {
 		return nil, 0, err
@@ -209,7 +209,7 @@ func choosePartitions(m kadm.Metadata, typed url.Values) (all []kadm.PartitionDe
 		return nil, 0, notFound("Topic %s has no partition %d.", safe(name), only)
 	}
 	if name != "" && len(all) == 0 {
-		return nil, 0, notFound("There is no topic %s.", safe(name))
+		return nil, 0, notFound("Topic %s does not exist.", safe(name))
 	}
 	return all, replicas, nil
 }
@@ -218,8 +218,8 @@ func choosePartitions(m kadm.Metadata, typed url.Values) (all []kadm.PartitionDe
 func checkBrokers(all []kadm.PartitionDetail, replicas, brokers int) error {
 	for _, p := range all {
 		if need := cmp.Or(replicas, len(p.Replicas)); need > brokers {
-			return invalid("Partition %d of topic %s needs %d brokers for its replicas. Choose more brokers, "+
-				"or fewer replicas.", p.Partition, p.Topic, need)
+			return invalid("Partition %d of topic %s needs %d brokers for its replicas. Choose more brokers, or a "+
+				"lower replication factor.", p.Partition, p.Topic, need)
 		}
 	}
 	return nil
@@ -272,7 +272,7 @@ func parseMoves(fields []string) (moves []balance.Move, err error) {
 		for text := range strings.SplitSeq(parts[2], ",") {
 			id, err := strconv.ParseInt(text, 10, 32)
 			if err != nil {
-				return nil, invalid("%s is not the id of a broker.", safe(text))
+				return nil, invalid("%s is not a broker ID.", safe(text))
 			}
 			m.To = append(m.To, int32(id))
 		}

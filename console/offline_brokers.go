@@ -16,20 +16,25 @@ type absence struct {
 
 // String describes the partitions in a line.
 func (a *absence) String() string {
-	lack := "lack"
-	switch {
-	case a.Leaderless && a.Partitions == 1:
-		lack = "has no leader without"
-	case a.Leaderless:
-		lack = "have no leader without"
-	case a.Partitions == 1:
-		lack = "lacks"
+	state, brokers := "under-replicated", "broker "+ids(a.Brokers)+" is"
+	if a.Leaderless {
+		state = "offline"
 	}
-	brokers := "broker"
 	if len(a.Brokers) > 1 {
-		brokers = "brokers"
+		brokers = "brokers " + ids(a.Brokers) + " are"
 	}
-	return plural(a.Partitions, "partition") + " " + lack + " " + brokers + " " + ids(a.Brokers)
+	return plural(a.Partitions, state+" partition") + ": " + brokers + " offline"
+}
+
+// partitionProblem returns "offline", "under-replicated" or "".
+func partitionProblem(p kadm.PartitionDetail) string {
+	switch {
+	case p.Leader < 0:
+		return "offline"
+	case len(p.ISR) < len(p.Replicas):
+		return "under-replicated"
+	}
+	return ""
 }
 
 // absences finds out which problems of partitions have this reason. Brokers list in their metadata

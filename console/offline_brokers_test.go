@@ -32,8 +32,8 @@ func TestAbsentBrokers(t *testing.T) {
 			t.Errorf("leader %d, replicas %v, in sync %v: %v", c.leader, c.replicas, c.isr, got)
 		}
 	}
-	const want = "[2 partitions lack broker 3 2 partitions have no leader without broker 3 " +
-		"1 partition has no leader without brokers 3, 4]"
+	const want = "[2 under-replicated partitions: broker 3 is offline 2 offline partitions: broker 3 is offline " +
+		"1 offline partition: brokers 3, 4 are offline]"
 	if got := fmt.Sprint(all.list()); got != want || len(all.missing) != 2 {
 		t.Errorf("%s, missing %v, want %s", got, all.missing, want)
 	}

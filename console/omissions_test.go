@@ -38,11 +38,11 @@ func TestOfflinePartition(t *testing.T) {
 	if err := all.Stop(3); err != nil {
 		t.Fatal(err)
 	}
-	s.awaitText("/topics/t?text=absent", "it is offline: it has no leader, and its only replica is on broker 3")
+	s.awaitText("/topics/t?text=absent", "it is offline: broker 3, which has its only replica, is down")
 	s.contains(s.get("/topics/t?text=absent", 200), "1 partition cannot be read", "Nothing found in the other partitions")
 	s.contains(s.get("/topics/t", 200), "1 partition cannot be read", "tea")
 	for _, order := range []string{"newest", "oldest"} {
-		s.contains(s.get("/topics/t/file?order="+order, http.StatusBadGateway), "no leader")
+		s.contains(s.get("/topics/t/file?order="+order, http.StatusBadGateway), "it is offline")
 	}
 	s.contains(s.get("/topics/t/partitions", 200), "unknown unknown")
 	s.contains(s.get("/topics/t/delete", 200), "at least 2 records")
@@ -77,7 +77,7 @@ func TestTransactionalRecords(t *testing.T) {
 			s.contains(s.get("/topics/t/0/4", 200), "This record is uncommitted")
 			for _, order := range []string{"newest", "oldest"} {
 				page := s.source("/topics/t?order="+order, 200)
-				s.contains(page, "A transaction is open in partition 0 at offset 4", "leaves out records that are marked")
+				s.contains(page, "A transaction is open in partition 0 at offset 4", "omits records that are marked")
 				if strings.Count(page, ">aborted<") != 1 || strings.Count(page, ">uncommitted<") != 1 {
 					t.Errorf("%s first: want one record with each mark:\n%s", order, page)
 				}
@@ -103,7 +103,7 @@ func TestGroupWithoutCommits(t *testing.T) {
 	if err := member.CommitRecords(t.Context(), &kgo.Record{Topic: "t", LeaderEpoch: -1}); err != nil {
 		t.Fatal(err)
 	}
-	s.contains(s.get("/group?id=g", 200), "Records behind at least 1", "No offset is committed for 1 partition with 1 record.",
+	s.contains(s.get("/group?id=g", 200), "Lag at least 1", "No offset is committed for 1 partition with 1 record.",
 		"t 1 none 1 unknown")
 	s.contains(s.get("/groups", 200), "g Stable unknown t")
 	s.contains(s.get("/topics/t/usage", 200), "g Stable 2 at least 1")
@@ -168,5 +168,5 @@ func TestImportChecks(t *testing.T) {
 		t.Errorf("the records are not in Avro:\n%s", file)
 	}
 	plain := show(t, Config{}, s.brokers()...)
-	s.contains(plain.send("check", 1, `{"key":"a","value":1,"valueSchema":1}`).Mistake, "knows no schema registry")
+	s.contains(plain.send("check", 1, `{"key":"a","value":1,"valueSchema":1}`).Mistake, "has no schema registry configured")
 }

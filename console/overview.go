@@ -144,7 +144,7 @@ func (c *monitor) overview(ctx context.Context) (*overview, error) {
 				row.Size = max(0, row.Size) + s
 			}
 		}
-		row.Problem = client.Problem(others)
+		row.Problem = client.Unhealthy(others)
 		if from, ok := older[detail.Topic]; ok {
 			row.Older = from.String()
 		}

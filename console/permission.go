@@ -58,7 +58,7 @@ func namePermission(r *http.Request, err error) error {
 	if needed == "" || !client.IsDenied(err) {
 		return err
 	}
-	return &failure{http.StatusForbidden, "Your user lacks the permission " + needed + "."}
+	return &failure{http.StatusForbidden, "Your user lacks " + needed + "."}
 }
 
 // seesAll reports whether lists have everything. For a user without the permission Describe on the

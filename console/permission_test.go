@@ -33,26 +33,26 @@ func TestOnlyWrite(t *testing.T) {
 	admin.post("/users", 200, "name", "bob", "password", "hush")
 	admin.post("/create", 200, "name", "payments")
 	bob := show(t, Config{Client: loginAs("bob")}, admin.brokers()...)
-	bob.contains(bob.get("/", 200), "No topics that you may see", "permission Describe")
-	bob.contains(bob.get("/groups", 200), "No groups that you may see", "permission Describe")
+	bob.contains(bob.get("/", 200), "No visible topics", "Describe permission")
+	bob.contains(bob.get("/groups", 200), "No visible groups", "Describe permission")
 	admin.contains(admin.get("/groups", 200), "No groups yet")
-	bob.contains(bob.get("/topics/payments", 403), "Your user lacks the permission Describe on topic payments.")
+	bob.contains(bob.get("/topics/payments", 403), "Your user lacks Describe on topic payments.")
 
 	admin.post("/acls", 200, "permission", "allow", "principal", "bob", "operation", "write", "resource", "topic",
 		"name", "payments", "pattern", "literal")
-	const lacksRead = "Your user lacks the permission Read on the topic."
+	const lacksRead = "Your user lacks Read on the topic."
 	for _, order := range []string{"newest", "oldest"} {
 		bob.get("/topics/payments?order="+order, 200) // it is empty
 	}
 	written := bob.post("/topics/payments/produce", 403, "value", "paid")
-	bob.contains(written, "The record was written.", "Partition 0, offset 0", lacksRead)
-	bob.lacks(written, "That did not work")
+	bob.contains(written, "The record was produced.", "Partition 0, offset 0", lacksRead)
+	bob.lacks(written, "The request failed")
 	for _, order := range []string{"newest", "oldest"} {
 		page := bob.source("/topics/payments?order="+order, 403)
 		bob.contains(page, `href="/topics/payments/produce"`, lacksRead)
 	}
 	bob.contains(bob.get("/brokers/1/partitions", 200), "The broker leads 1 partition, and stores 1 replica.", "payments 0 leader –")
-	bob.contains(bob.get("/move?topic=payments&partition=0", 200), "the partition is already in its place", "1 1 1 –")
+	bob.contains(bob.get("/move?topic=payments&partition=0", 200), "the partition already has this assignment", "1 1 1 –")
 	for path, want := range map[string]string{
 		"/users":                            "Describe on the cluster",
 		"/acls":                             "Describe on the cluster",
@@ -64,7 +64,7 @@ func TestOnlyWrite(t *testing.T) {
 		"/topics/payments/file?":            "Read on the topic",
 		"/topics/payments/produce?from=0/0": "Read on the topic",
 	} {
-		bob.contains(bob.get(path, 403), "Your user lacks the permission "+want+".")
+		bob.contains(bob.get(path, 403), "Your user lacks "+want+".")
 	}
 	bob.contains(bob.get("/users?done=user", 403), "The password was set.", "The result cannot be shown")
 	for path, want := range map[string]string{
@@ -72,6 +72,6 @@ func TestOnlyWrite(t *testing.T) {
 		"/topics/payments/partitions": "Alter on the topic",
 		"/create":                     "Create on the cluster or on the topic",
 	} {
-		bob.contains(bob.post(path, 422, "name", "x", "partitions", "3"), "Your user lacks the permission "+want+".")
+		bob.contains(bob.post(path, 422, "name", "x", "partitions", "3"), "Your user lacks "+want+".")
 	}
 }

@@ -41,7 +41,7 @@ func (s *Console) newRecord(k *cluster, r *http.Request, f form) (*page, error) 
 	if old != nil && f.Values == nil {
 		f.Values = k.records.typedRecord(r.Context(), old)
 	}
-	return &page{Template: "produce", Title: "Write to " + t.Topic, Section: "topics",
+	return &page{Template: "produce", Title: "Produce to " + t.Topic, Section: "topics",
 		Data: producePage{
 			form:       f,
 			topicFrame: frame(t, "produce"),
@@ -117,7 +117,7 @@ func (c *recordReader) typedBytes(r *http.Request, field string) ([]byte, error)
 	case "json":
 		var any json.RawMessage
 		if err := json.Unmarshal([]byte(text), &any); err != nil {
-			return nil, invalid("The %s is not JSON: %s. To write it as it is, choose that it is typed as text.",
+			return nil, invalid("The %s is not valid JSON: %s. To produce it unchanged, choose the format text.",
 				field, err)
 		}
 		return []byte(text), nil
@@ -128,7 +128,7 @@ func (c *recordReader) typedBytes(r *http.Request, field string) ([]byte, error)
 	}
 	data, err := hex.DecodeString(strings.Join(strings.Fields(text), ""))
 	if err != nil {
-		return nil, invalid("The %s must be hexadecimal numbers, such as 00 ff 1a.", field)
+		return nil, invalid("The %s must be hexadecimal bytes, such as 00 ff 1a.", field)
 	}
 	return data, nil
 }

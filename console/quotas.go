@@ -14,11 +14,11 @@ type quotaKind struct{ Name, Title, Unit string }
 
 // quotaKinds are all quotas of Kafka.
 var quotaKinds = []quotaKind{
-	{"producer_byte_rate", "writes", "bytes a second"},
-	{"consumer_byte_rate", "reads", "bytes a second"},
+	{"producer_byte_rate", "produce", "bytes per second"},
+	{"consumer_byte_rate", "fetch", "bytes per second"},
 	{"request_percentage", "requests", "% of a thread's time"},
-	{"controller_mutation_rate", "creates and deletes", "partitions a second"},
-	{"connection_creation_rate", "connects", "times a second"},
+	{"controller_mutation_rate", "controller mutations", "partitions per second"},
+	{"connection_creation_rate", "connection rate", "connections per second"},
 }
 
 // quotaRow is a quota of users, clients or addresses. A "*" stands for all that have no quota of
@@ -32,7 +32,7 @@ type quotaRow struct {
 // Text is the value of the quota with its unit.
 func (q quotaRow) Text() string {
 	if isSize(q.Name) {
-		return size(int64(q.Value)) + " a second"
+		return size(int64(q.Value)) + " per second"
 	}
 	text := strconv.FormatFloat(q.Value, 'f', -1, 64)
 	return text + " " + q.Unit
@@ -47,10 +47,10 @@ type quotasPage struct {
 
 var quotaColumns = []column[quotaRow]{
 	textColumn("user", "User", func(q *quotaRow) string { return q.User }),
-	textColumn("client", "Client id", func(q *quotaRow) string { return q.Client }),
+	textColumn("client", "Client ID", func(q *quotaRow) string { return q.Client }),
 	textColumn("ip", "IP address", func(q *quotaRow) string { return q.IP }),
-	textColumn("limit", "Limit", func(q *quotaRow) string { return q.Title }),
-	numberColumn("value", "At most", func(q *quotaRow) float64 { return q.Value }),
+	textColumn("limit", "Quota", func(q *quotaRow) string { return q.Title }),
+	numberColumn("value", "Limit", func(q *quotaRow) float64 { return q.Value }),
 }
 
 func showQuotas(k *cluster, r *http.Request, f form) (*page, error) {
@@ -103,8 +103,7 @@ func changeQuota(k *cluster, r *http.Request) (string, error) {
 		}
 	}
 	if len(entity) == 0 {
-		return "", invalid("Type a user, a client id or an IP address. The name * stands for all that have no " +
-			"quota of their own.")
+		return "", invalid("Enter a user, a client ID or an IP address. The name * sets the default quota.")
 	}
 	limit := r.PostFormValue("limit")
 	if r.PostFormValue("action") == "delete" {
@@ -112,7 +111,7 @@ func changeQuota(k *cluster, r *http.Request) (string, error) {
 	}
 	value, err := strconv.ParseFloat(config.ParseAmount(limit, strings.TrimSpace(r.PostFormValue("value"))), 64)
 	if err != nil || !(value > 0) {
-		return "", invalid("Type how much is allowed: a number such as 20, or 10MB for bytes.")
+		return "", invalid("Enter a limit: a number such as 20, or 10MB for bytes.")
 	}
 	return "/quotas?done=quota", k.AlterQuotas(r.Context(), entity, map[string]float64{limit: value}, nil)
 }

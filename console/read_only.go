@@ -3,8 +3,8 @@ package console
 import "net/http"
 
 // errReadOnly is the answer to every change, if Config.ReadOnly is set.
-var errReadOnly = &failure{http.StatusForbidden, "This console only shows the cluster, and changes nothing. The " +
-	"setting console.read.only of the broker, or the flag --read-only of weir console, decides this."}
+var errReadOnly = &failure{http.StatusForbidden, "This console is read-only, because of the broker config " +
+	"console.read.only or the --read-only flag of weir console."}
 
 // onlyChanges has the pages that are of no use without their form.
 var onlyChanges = map[string]bool{"create": true, "delete": true, "empty": true, "import": true, "move": true,

@@ -14,14 +14,14 @@ func TestReadOnly(t *testing.T) {
 	s.create("orders", 1)
 	s.produce(&kgo.Record{Topic: "orders", Value: []byte("tea")})
 	s.pages.config.ReadOnly = true
-	s.contains(s.get("/", 200), "(read only)", "orders")
+	s.contains(s.get("/", 200), "(read-only)", "orders")
 	s.contains(s.get("/topics/orders", 200), "tea")
 	for _, path := range []string{"/create", "/topics/orders/produce", "/topics/orders/delete"} {
-		s.contains(s.get(path, 403), "This console only shows the cluster")
+		s.contains(s.get(path, 403), "This console is read-only")
 	}
 	for _, path := range []string{"/create", "/topics/orders/produce", "/topics/orders/delete", "/topics/orders/settings",
 		"/group?id=g", "/users", "/acls", "/no-such-page"} {
-		s.contains(s.post(path, 403, "name", "other", "value", "milk"), "This console only shows the cluster")
+		s.contains(s.post(path, 403, "name", "other", "value", "milk"), "This console is read-only")
 	}
 	s.contains(s.get("/topics/orders?text=tea", 200), "Found 1 record among 1 record.")
 	s.lacks(s.get("/", 200), "other")

@@ -197,7 +197,7 @@ func position(r *http.Request) (partition int32, offset int64, err error) {
 		offset, err = strconv.ParseInt(r.PathValue("offset"), 10, 64)
 	}
 	if err != nil || p < 0 || offset < 0 {
-		return 0, 0, notFound("There is no such page.")
+		return 0, 0, notFound("Page not found.")
 	}
 	return int32(p), offset, nil
 }
@@ -223,14 +223,14 @@ func (c *recordReader) find(r *http.Request) (t kadm.TopicDetail, found *client.
 			"offset %d.", partition, t.Topic, offset, b.End)
 	}
 	if offset < b.Start {
-		return t, nil, 0, 0, notFound("The record at offset %d was deleted: partition %d of topic %s begins at "+
-			"offset %d.", offset, partition, t.Topic, b.Start)
+		return t, nil, 0, 0, notFound("The record at offset %d was deleted: partition %d of topic %s starts "+
+			"at offset %d.", offset, partition, t.Topic, b.Start)
 	}
 	records, _, err := c.fetch(r.Context(), t, partition,
 		span{begin: offset, from: offset, to: offset + 1, end: offset + 1}, maxOne)
 	if err == nil && len(records) == 0 {
-		err = notFound("There is no record at offset %d: it was removed by compaction, or the offset belongs to the "+
-			"end of a transaction.", offset)
+		err = notFound("There is no record at offset %d: it was removed by compaction, or the offset is a "+
+			"transaction marker.", offset)
 	}
 	if err != nil {
 		return t, nil, b.Start, b.End, err
@@ -242,7 +242,7 @@ func (c *recordReader) find(r *http.Request) (t kadm.TopicDetail, found *client.
 func (s *Console) download(k *cluster, w http.ResponseWriter, r *http.Request) {
 	part := r.PathValue("part")
 	if part != "key" && part != "value" {
-		s.render(w, k, failed(notFound("There is no such page.")))
+		s.render(w, k, failed(notFound("Page not found.")))
 		return
 	}
 	t, found, _, _, err := k.records.find(r)

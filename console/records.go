@@ -60,14 +60,14 @@ func parseQuery(v url.Values, now time.Time) (q query, err error) {
 	case "newest", "oldest", "live":
 	case "offset":
 		if q.offset, err = strconv.ParseInt(q.At, 10, 64); err != nil || q.offset < 0 {
-			return q, invalid("Type an offset, a number such as 1200, in the field beside “from offset”.")
+			return q, invalid("Enter an offset, such as 1200, in the field beside “from offset”.")
 		}
 	case "time":
 		if q.since, err = parseTime(q.At, q.Zone, now); err != nil {
 			return q, err
 		}
 	default:
-		return q, invalid("%s is not an order of records.", safe(q.Order))
+		return q, invalid("%s is not a valid sort order.", safe(q.Order))
 	}
 	return q, nil
 }
@@ -79,7 +79,7 @@ func parsePartition(text string) (int32, error) {
 	}
 	n, err := strconv.ParseInt(text, 10, 32)
 	if err != nil || n < 0 {
-		return -1, invalid("%s is not the number of a partition.", safe(text))
+		return -1, invalid("%s is not a partition number.", safe(text))
 	}
 	return int32(n), nil
 }
@@ -90,7 +90,7 @@ func parseTime(text, zone string, now time.Time) (time.Time, error) {
 	if t, ok := client.ParseTime(text, now.In(time.FixedZone("", -min(max(minutes, -24*60), 24*60)*60))); ok {
 		return t, nil
 	}
-	return time.Time{}, invalid("Type a time in the field beside “from time”: 10m for ten minutes ago, 14:30 for " +
+	return time.Time{}, invalid("Enter a time in the field beside “from time”: 10m for ten minutes ago, 14:30 for " +
 		"today, or 2026-01-31 14:30.")
 }
 
@@ -404,9 +404,9 @@ var partitionColumns = []column[partitionRow]{
 	idColumn("partition", "Partition", func(p *partitionRow) int32 { return p.Partition }),
 	numberColumn("leader", "Leader", func(p *partitionRow) int32 { return p.Leader }),
 	textColumn("replicas", "Replicas", func(p *partitionRow) string { return ids(p.Replicas) }),
-	numberColumn("in-sync", "In sync", func(p *partitionRow) int { return len(p.ISR) }),
-	numberColumn("first", "First offset", func(p *partitionRow) int64 { return p.First }),
-	numberColumn("next", "Next offset", func(p *partitionRow) int64 { return p.Next }),
+	numberColumn("in-sync", "In-sync replicas", func(p *partitionRow) int { return len(p.ISR) }),
+	numberColumn("first", "Start offset", func(p *partitionRow) int64 { return p.First }),
+	numberColumn("next", "End offset", func(p *partitionRow) int64 { return p.Next }),
 	numberColumn("size", "Size", func(p *partitionRow) int64 { return p.Size }),
 }
 
@@ -429,7 +429,7 @@ func (s *Console) partitions(k *cluster, r *http.Request, f form) (*page, error)
 		slices.Sort(d.ISR)
 		row := partitionRow{Partition: d.Partition, Leader: d.Leader, Replicas: d.Replicas, ISR: d.ISR,
 			First: b.Start, Next: b.End, Size: -1,
-			Problem: client.Problem(kadm.PartitionDetails{d.Partition: state.Settled(d)})}
+			Problem: partitionProblem(state.Settled(d))}
 		if size, ok := sizes[client.TopicPartition{Topic: detail.Topic, Partition: d.Partition}]; ok {
 			row.Size = size
 		}

@@ -31,7 +31,7 @@ var schemaTypes = []schemaType{{"AVRO", "Avro"}, {"PROTOBUF", "Protobuf"}, {"JSO
 // whether the schema fits, and what changes.
 func showRegistration(k *cluster, r *http.Request, f form) (*page, error) {
 	if k.schemas == nil {
-		return nil, notFound("This console knows no schema registry.")
+		return nil, notFound("This console has no schema registry configured.")
 	}
 	p := &registerPage{form: f, Name: r.URL.Query().Get("name"), Types: schemaTypes}
 	title := "New subject"
@@ -133,7 +133,7 @@ func readSchema(r *http.Request) (remote.Schema, error) {
 		Text: strings.ReplaceAll(r.PostFormValue("schema"), "\r\n", "\n"),
 	}
 	if strings.TrimSpace(s.Text) == "" {
-		return s, invalid("Type a schema.")
+		return s, invalid("Enter a schema.")
 	}
 	lines, err := pairs(r.PostFormValue("references"), "=")
 	if err != nil {
@@ -143,7 +143,7 @@ func readSchema(r *http.Request) (remote.Schema, error) {
 		i := strings.LastIndexByte(pair[1], ' ')
 		version, err := strconv.ParseInt(pair[1][i+1:], 10, 32)
 		if i < 0 || err != nil {
-			return s, invalid("Write the subject and its version after “%s =”, such as: address-value 3", pair[0])
+			return s, invalid("Enter the subject and its version after “%s =”, such as: address-value 3", pair[0])
 		}
 		s.References = append(s.References, remote.Reference{
 			Name:    pair[0],
@@ -159,7 +159,7 @@ func readSchema(r *http.Request) (remote.Schema, error) {
 func registerSchema(k *cluster, r *http.Request) (string, error) {
 	name := typedSubject(r)
 	if name == "" {
-		return "", invalid("Type the name of the subject, such as orders-value.")
+		return "", invalid("Enter a subject name, such as orders-value.")
 	}
 	if k.schemas == nil || r.PostFormValue("action") != "register" {
 		return "", nil

@@ -47,7 +47,7 @@ func (d *drainMeters) measure(broker int32, isLeaving bool, now time.Time, p *re
 func readRemoval(k *cluster, r *http.Request) (*removalPage, error) {
 	id, err := strconv.ParseInt(r.PathValue("broker"), 10, 32)
 	if err != nil {
-		return nil, notFound("There is no such page.")
+		return nil, notFound("Page not found.")
 	}
 	layout, err := rebalance.Read(r.Context(), k.Client)
 	if err == nil {

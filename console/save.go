@@ -35,8 +35,8 @@ func (s *Console) saveRecords(w http.ResponseWriter, r *http.Request) {
 	case s.saving <- struct{}{}:
 		defer func() { <-s.saving }()
 	default:
-		s.render(w, k, failed(&failure{http.StatusServiceUnavailable, "Others save records now. " +
-			"Try again in a minute."}))
+		s.render(w, k, failed(&failure{http.StatusServiceUnavailable, "Too many downloads are in progress. Try again " +
+			"in a minute."}))
 		return
 	}
 	s.addStreams(1)
@@ -62,7 +62,7 @@ func (s *Console) saveRecords(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s.jsonl"`, work.topic.Topic))
 	if err := work.writeFile(ctx, w); err != nil {
-		s.config.Log.Warn("a file with records is not complete", "topic", work.topic.Topic, "error", err)
+		s.config.Log.Warn("a download of records is incomplete", "topic", work.topic.Topic, "error", err)
 		_ = http.NewResponseController(w).Flush() // the connection is closed either way
 		panic(http.ErrAbortHandler)
 	}

@@ -27,7 +27,7 @@ var subjectColumns = []column[remote.Version]{
 	textColumn("name", "Subject", func(v *remote.Version) string { return v.Subject }),
 	textColumn("type", "Type", func(v *remote.Version) string { return v.Format() }),
 	numberColumn("version", "Latest version", func(v *remote.Version) int32 { return v.Number }),
-	numberColumn("id", "Schema id", func(v *remote.Version) int32 { return v.ID }),
+	numberColumn("id", "Schema ID", func(v *remote.Version) int32 { return v.ID }),
 }
 
 // showSubjects lists the subjects of the schema registry.

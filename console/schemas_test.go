@@ -66,9 +66,9 @@ const (
 func TestSchemas(t *testing.T) {
 	s := startWithSchemas(t)
 	s.contains(s.get("/schemas", 200), "No subjects yet")
-	s.contains(s.post("/subject/new", 422, "subject", " ", "schema", orderV1), "Type the name of the subject")
-	s.contains(s.post("/subject/new", 422, "subject", "orders-value", "schema", " "), "Type a schema.")
-	s.contains(s.post("/subject/new", 200, "subject", "orders-value", "schema", `"nothing"`), "will refuse this schema:", "Undefined name")
+	s.contains(s.post("/subject/new", 422, "subject", " ", "schema", orderV1), "Enter a subject name")
+	s.contains(s.post("/subject/new", 422, "subject", "orders-value", "schema", " "), "Enter a schema.")
+	s.contains(s.post("/subject/new", 200, "subject", "orders-value", "schema", `"nothing"`), "will reject this schema:", "Undefined name")
 	s.contains(s.post("/subject/new", 200, "subject", "orders-value", "schema", orderV1), "This schema is valid.", "Register")
 	s.contains(s.get("/schemas", 200), "No subjects yet")
 	s.contains(s.post("/subject/new", 200, "subject", "orders-value", "schema", orderV1, "action", "register"),
@@ -77,13 +77,13 @@ func TestSchemas(t *testing.T) {
 	form := s.source("/subject/new?name=orders-value", 200)
 	s.contains(form, "New version", "&#34;name&#34;: &#34;id&#34;")
 	refused := s.post("/subject/new?name=orders-value", 200, "schema", orderV2)
-	s.contains(refused, "will refuse this schema:",
-		"The field 'note' at path '/fields/1' in the new schema has no default value and is missing in the old schema. (READER_FIELD_MISSING_DEFAULT_VALUE) What changes", "from version 1", `+ "name": "note"`)
+	s.contains(refused, "will reject this schema:",
+		"The field 'note' at path '/fields/1' in the new schema has no default value and is missing in the old schema. (READER_FIELD_MISSING_DEFAULT_VALUE) Changes from version 1", `+ "name": "note"`)
 	s.lacks(refused, "Register")
 	s.contains(s.post("/subject/new?name=orders-value", 422, "schema", orderV2, "action", "register"), "incompatible")
-	s.contains(s.post("/subject/new?name=orders-value", 200, "schema", orderV3), "fits the versions before", "Register")
+	s.contains(s.post("/subject/new?name=orders-value", 200, "schema", orderV3), "is compatible with the previous versions", "Register")
 	s.contains(s.post("/subject/new?name=orders-value", 200, "schema", orderV3, "action", "register"), "Version 2", `"default": "<b>"`)
-	s.contains(s.get("/subject?name=orders-value&against=1", 200), "From version 1 to version 2", "equal lines", `+ "default": "<b>"`)
+	s.contains(s.get("/subject?name=orders-value&against=1", 200), "From version 1 to version 2", "unchanged lines", `+ "default": "<b>"`)
 	s.contains(s.get("/subject?name=orders-value&version=1", 200), "Version 1", "2 2 Avro 0", "1 1 Avro 0")
 	s.get("/subject?name=orders-value&version=7", 404)
 	s.get("/subject?name=other", 404)
@@ -104,7 +104,7 @@ func TestUnregister(t *testing.T) {
 	s.contains(s.get("/subject/delete"+query+"&version=1", 200), "Delete version 1 of "+name+" ?", "Consumers can still read")
 	s.contains(s.post("/subject/delete"+query+"&version=1", 200), "The versions were deleted.", "Version 2", "1 deleted 1 Avro")
 	s.contains(s.post("/subject/delete"+query+"&version=1", 422), "The versions have changed.")
-	s.contains(s.get("/subject/delete"+query+"&version=1", 200), "for good?", "Now consumers lose the schema")
+	s.contains(s.get("/subject/delete"+query+"&version=1", 200), "permanently?", "After this, consumers lose the schema")
 	s.lacks(s.post("/subject/delete"+query+"&version=1", 200, "permanent", "1"), "1 deleted 1 Avro")
 	s.contains(s.get("/subject/delete"+query, 200), "its 1 version.")
 	s.contains(s.post("/subject/delete"+query, 200), "The versions were deleted.", "2 deleted 2 Avro")
@@ -119,7 +119,7 @@ func TestReferencedSchema(t *testing.T) {
 	s.register("address", remote.Schema{Type: "PROTOBUF", Text: `syntax = "proto3"; message Address { string city = 1; }`})
 	const order = `syntax = "proto3"; import "address.proto"; message Order { Address to = 1; }`
 	s.contains(s.post("/subject/new", 422, "subject", "o", "type", "PROTOBUF", "schema", order, "references", "address.proto = address"),
-		"Write the subject and its version after")
+		"Enter the subject and its version after")
 	s.contains(s.post("/subject/new", 200, "subject", "o", "type", "PROTOBUF", "schema", order, "references", "address.proto = address 1", "action", "register"),
 		"Protobuf", "message Order {", "It refers to address version 1 as address.proto")
 	s.contains(s.source("/subject/new?name=o", 200), "selected>Protobuf", "address.proto = address 1</textarea>")
@@ -135,13 +135,13 @@ func TestReadOnlySchemas(t *testing.T) {
 	s.get("/subject/new", 403)
 	s.get("/subject/delete?name=a", 403)
 	for _, path := range []string{"/subject/new", "/subject/delete?name=a", "/subject?name=a"} {
-		s.contains(s.post(path, 403, "subject", "b", "schema", orderV1, "action", "register", "level", "NONE"), "This console only shows the cluster")
+		s.contains(s.post(path, 403, "subject", "b", "schema", orderV1, "action", "register", "level", "NONE"), "This console is read-only")
 	}
 }
 
 func TestNoRegistry(t *testing.T) {
 	s := start(t)
-	s.contains(s.get("/schemas", 200), "This console knows no schema registry", "schema.registry.listeners")
+	s.contains(s.get("/schemas", 200), "No schema registry is configured", "schema.registry.listeners")
 	s.lacks(s.get("/", 200), "Schemas")
 	for _, path := range []string{"/subject?name=a", "/subject/new", "/subject/delete?name=a"} {
 		s.get(path, 404)
@@ -183,20 +183,20 @@ func TestChangeWithSchema(t *testing.T) {
 		&kgo.Record{Topic: "orders", Key: []byte("\x00\x00\x00\x00\x02\x02\x02\x0a\x01x"), Value: []byte("\x00\x00\x00\x00\x01\x0a")},
 		&kgo.Record{Topic: "orders", Value: []byte("\x00\x00\x00\x00\x09\x0a\xff")},
 	)
-	s.contains(s.source("/topics/orders/produce?from=0/0", 200), "&#34;name&#34;: &#34;x&#34;", "selected>JSON, written with schema 2",
-		"{\n  &#34;id&#34;: 5\n}</textarea>", "selected>JSON, written with schema 1")
-	s.contains(s.source("/topics/orders/produce?from=0/1", 200), "00000000090aff</textarea>", "selected>hexadecimal numbers")
+	s.contains(s.source("/topics/orders/produce?from=0/0", 200), "&#34;name&#34;: &#34;x&#34;", "selected>JSON, encoded with schema 2",
+		"{\n  &#34;id&#34;: 5\n}</textarea>", "selected>JSON, encoded with schema 1")
+	s.contains(s.source("/topics/orders/produce?from=0/1", 200), "00000000090aff</textarea>", "selected>hexadecimal<")
 	copied := []string{"key", `{"name": "yz"}`, "key-is", "schema", "value", "{\r\n\"id\": 7}", "value-is", "schema"}
-	s.contains(s.post("/topics/orders/produce?from=0/0", 200, copied...), "The record was written.", "B schema 2", `"name": "yz"`, "Order schema 1", `"id": 7`)
+	s.contains(s.post("/topics/orders/produce?from=0/0", 200, copied...), "The record was produced.", "B schema 2", `"name": "yz"`, "Order schema 1", `"id": 7`)
 	for part, want := range map[string]string{"key": "\x00\x00\x00\x00\x02\x02\x02\x0a\x02yz", "value": "\x00\x00\x00\x00\x01\x0e"} {
 		if got := s.source("/topics/orders/0/2/"+part, 200); got != want {
 			t.Errorf("the copy has the %s %q, want %q", part, got, want)
 		}
 	}
 	copied[5] = `{"id": "seven"}`
-	s.contains(s.post("/topics/orders/produce?from=0/0", 422, copied...), "The value does not fit schema 1: Expected long. Got VALUE_STRING (in id).", `{"id": "seven"}`)
+	s.contains(s.post("/topics/orders/produce?from=0/0", 422, copied...), "The value does not match schema 1: Expected long. Got VALUE_STRING (in id).", `{"id": "seven"}`)
 
-	s.contains(s.get("/topics/orders/produce", 200), "JSON, written with the latest schema of orders-value")
+	s.contains(s.get("/topics/orders/produce", 200), "JSON, encoded with the latest schema of orders-value")
 	s.contains(s.post("/topics/orders/produce", 200, "value", `{"id": 8}`, "value-is", "schema"), "Order schema 1", `"id": 8`)
 	s.contains(s.post("/topics/orders/produce", 422, "key", `8`, "key-is", "schema"), "The schema registry has no subject orders-key.")
 }

@@ -58,19 +58,19 @@ type settingsPage struct {
 
 // sources says in words where the value of a setting comes from.
 var sources = map[kmsg.ConfigSource]string{
-	kmsg.ConfigSourceDynamicTopicConfig:         "this topic",
-	kmsg.ConfigSourceDynamicBrokerConfig:        "a broker, changed while it ran",
-	kmsg.ConfigSourceDynamicDefaultBrokerConfig: "all brokers, changed while they ran",
-	kmsg.ConfigSourceStaticBrokerConfig:         "the broker's configuration",
+	kmsg.ConfigSourceDynamicTopicConfig:         "topic config",
+	kmsg.ConfigSourceDynamicBrokerConfig:        "dynamic broker config",
+	kmsg.ConfigSourceDynamicDefaultBrokerConfig: "dynamic cluster default",
+	kmsg.ConfigSourceStaticBrokerConfig:         "static broker config",
 	kmsg.ConfigSourceDefaultConfig:              "default",
-	kmsg.ConfigSourceDynamicBrokerLoggerConfig:  "a logger",
-	kmsg.ConfigSourceGroupConfig:                "this group",
+	kmsg.ConfigSourceDynamicBrokerLoggerConfig:  "logger config",
+	kmsg.ConfigSourceGroupConfig:                "group config",
 }
 
 var settingColumns = []column[setting]{
-	textColumn("name", "Setting", func(s *setting) string { return s.Name }),
+	textColumn("name", "Config", func(s *setting) string { return s.Name }),
 	textColumn("value", "Value", func(s *setting) string { return s.Value }),
-	textColumn("source", "From", func(s *setting) string { return s.Source }),
+	textColumn("source", "Source", func(s *setting) string { return s.Source }),
 }
 
 func showSettings(k *cluster, r *http.Request, f form) (*page, error) {

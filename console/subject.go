@@ -11,13 +11,13 @@ import (
 
 // levels are the levels of compatibility, with what they mean.
 var levels = [][2]string{
-	{"BACKWARD", "consumers with the new schema can read the records of the version before"},
+	{"BACKWARD", "consumers with the new schema can read the records of the previous version"},
 	{"BACKWARD_TRANSITIVE", "consumers with the new schema can read the records of all versions"},
-	{"FORWARD", "consumers with the version before can read the new records"},
+	{"FORWARD", "consumers with the previous version can read the new records"},
 	{"FORWARD_TRANSITIVE", "consumers with any version can read the new records"},
-	{"FULL", "both, for the version before"},
+	{"FULL", "both, for the previous version"},
 	{"FULL_TRANSITIVE", "both, for all versions"},
-	{"NONE", "versions need not fit each other"},
+	{"NONE", "compatibility is not checked"},
 }
 
 // subjectPage shows the versions of a subject and one of their schemas.
@@ -39,7 +39,7 @@ type subjectPage struct {
 
 var versionColumns = []column[remote.Version]{
 	numberColumn("version", "Version", func(v *remote.Version) int32 { return v.Number }),
-	numberColumn("id", "Schema id", func(v *remote.Version) int32 { return v.ID }),
+	numberColumn("id", "Schema ID", func(v *remote.Version) int32 { return v.ID }),
 	textColumn("type", "Type", func(v *remote.Version) string { return v.Format() }),
 	numberColumn("references", "References", func(v *remote.Version) int { return len(v.References) }),
 }
@@ -85,14 +85,14 @@ func showSubject(k *cluster, r *http.Request, f form) (*page, error) {
 // versions returns the versions of a subject, the newest first.
 func (c *cluster) versions(r *http.Request, name string) ([]remote.Version, error) {
 	if c.schemas == nil {
-		return nil, notFound("This console knows no schema registry.")
+		return nil, notFound("This console has no schema registry configured.")
 	}
 	versions, err := c.schemas.ListVersions(r.Context(), name)
 	if err != nil {
 		return nil, registryFailure(err)
 	}
 	if len(versions) == 0 {
-		return nil, notFound("There is no subject %s.", safe(name))
+		return nil, notFound("Subject %s does not exist.", safe(name))
 	}
 	slices.SortFunc(versions, func(a, b remote.Version) int { return cmp.Compare(b.Number, a.Number) })
 	return versions, nil
@@ -130,10 +130,10 @@ func changeSubject(k *cluster, r *http.Request) (string, error) {
 // the login of the console itself. There, a user needs the right to alter the cluster.
 func (c *cluster) mayChangeSchemas(r *http.Request) error {
 	if c.schemas == nil {
-		return notFound("This console knows no schema registry.")
+		return notFound("This console has no schema registry configured.")
 	}
 	if c.known {
 		return nil
 	}
-	return c.mayAlter(r, "To change schemas, a user needs the right to alter the cluster.")
+	return c.mayAlter(r, "To change schemas, a user needs Alter on the cluster.")
 }

@@ -28,20 +28,20 @@ func tiles(history []*overview, now *overview) []tile {
 		if before != nil {
 			written.Value = perSecond(growth(before, now), before, now)
 		}
-		return []tile{written, {Name: "Response time", Value: since(now.Latency)}}
+		return []tile{written, {Name: "Request latency", Value: since(now.Latency)}}
 	}
 	written := tile{Name: "Bytes in per second"}
 	out := tile{Name: "Bytes out per second"}
 	if now.Brokers > 1 {
-		written.More = "at this broker"
-		out.More = "at this broker"
+		written.More = "on this broker"
+		out.More = "on this broker"
 	}
 	if before != nil && before.Traffic != nil {
 		written.Value = perSecond(now.Traffic.BytesIn-before.Traffic.BytesIn, before, now)
 		out.Value = perSecond(now.Traffic.BytesOut-before.Traffic.BytesOut, before, now)
 	}
 	produce := tile{Name: "Produce latency"}
-	fetch := tile{Name: "Fetch, with waiting"}
+	fetch := tile{Name: "Fetch latency, with wait"}
 	if before != nil && history[0].Traffic != nil {
 		p := now.Traffic.Produce.Subtract(history[0].Traffic.Produce)
 		f := now.Traffic.Fetch.Subtract(history[0].Traffic.Fetch)
@@ -76,5 +76,5 @@ func took(name string, t *metrics.Times) tile {
 		return tile{Name: name, Value: "–", More: "no requests"}
 	}
 	most, _ := t.Quantile(0.99)
-	return tile{name, since(half), "99% within " + since(most)}
+	return tile{name, since(half), "p99: " + since(most)}
 }

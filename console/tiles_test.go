@@ -36,16 +36,16 @@ func TestTiles(t *testing.T) {
 		}
 	}
 	check("in a broker", tiles([]*overview{first, second}, second),
-		`[{"Bytes in per second" "4.0 kB" ""} {"Bytes out per second" "1.0 MB" ""} {"Produce latency" "960 µs" "99% `+
-			`within 1.0 ms"} {"Fetch, with waiting" "–" "no requests"}]`)
+		`[{"Bytes in per second" "4.0 kB" ""} {"Bytes out per second" "1.0 MB" ""} {"Produce latency" "960 µs" "p99: `+
+			`1.0 ms"} {"Fetch latency, with wait" "–" "no requests"}]`)
 	check("at first", tiles([]*overview{first}, first),
-		`[{"Bytes in per second" "" ""} {"Bytes out per second" "" ""} {"Produce latency" "" ""} {"Fetch, with `+
-			`waiting" "" ""}]`)
+		`[{"Bytes in per second" "" ""} {"Bytes out per second" "" ""} {"Produce latency" "" ""} {"Fetch latency, with `+
+			`wait" "" ""}]`)
 	second.Brokers = 3
 	check("in a cluster", tiles([]*overview{first, second}, second)[:1],
-		`[{"Bytes in per second" "4.0 kB" "at this broker"}]`)
+		`[{"Bytes in per second" "4.0 kB" "on this broker"}]`)
 	first.Traffic = nil
 	second.Traffic = nil
 	check("from outside", tiles([]*overview{first, second}, second),
-		`[{"Bytes in per second" "6.0 kB" ""} {"Response time" "3.0 ms" ""}]`)
+		`[{"Bytes in per second" "6.0 kB" ""} {"Request latency" "3.0 ms" ""}]`)
 }

@@ -41,7 +41,7 @@ func (s *Console) traceEvents(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if s.config.Trace == nil {
-		http.Error(w, "Only the console of a Weir broker can show the requests of clients.", http.StatusNotFound)
+		http.Error(w, "Only the console of a Weir broker can show client requests.", http.StatusNotFound)
 		return
 	}
 	if err := k.mayTrace(r); err != nil {
@@ -54,7 +54,7 @@ func (s *Console) traceEvents(w http.ResponseWriter, r *http.Request) {
 	client := r.URL.Query().Get("client")
 	exchanges, ok := s.config.Trace(r.Context(), client)
 	if !ok {
-		http.Error(w, "Too many others watch clients of this broker now.", http.StatusServiceUnavailable)
+		http.Error(w, "Too many traces are running on this broker.", http.StatusServiceUnavailable)
 		return
 	}
 	w.Header().Set("Content-Type", "text/event-stream")
@@ -116,7 +116,7 @@ func (n *topicNames) load(ctx context.Context) {
 
 // mayTrace returns an error unless the user may see what others do.
 func (c *cluster) mayTrace(r *http.Request) error {
-	return c.mayAlter(r, "To watch clients, a user needs the right to alter the cluster.")
+	return c.mayAlter(r, "To trace clients, a user needs Alter on the cluster.")
 }
 
 // mayAlter returns an error with the text refusal unless the user may change the cluster.

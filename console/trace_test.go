@@ -15,7 +15,7 @@ import (
 func TestTrace(t *testing.T) {
 	s := start(t)
 	s.create("orders", 1)
-	s.contains(s.get("/trace?client=%3Cb%3E", 200), "Waiting for requests of <b>")
+	s.contains(s.get("/trace?client=%3Cb%3E", 200), "Waiting for requests from <b>")
 	s.contains(s.source("/trace?client=a%2Bb%26c", 200), "/trace/events?client=a%2Bb%26c")
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.url+"/trace/events?client=watched", nil)
 	if err != nil {

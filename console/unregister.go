@@ -60,7 +60,7 @@ func unregister(k *cluster, r *http.Request) (string, error) {
 	}
 	isPermanent := r.PostFormValue("permanent") != ""
 	if isPermanent != p.ForGood {
-		return "", invalid("The versions have changed. Look at them again.")
+		return "", invalid("The versions have changed. Review them again.")
 	}
 	number := int32(0)
 	if p.Version != "" {

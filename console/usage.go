@@ -76,8 +76,8 @@ var readerColumns = []column[topicReader]{
 }
 
 var producerColumns = []column[topicProducer]{
-	idColumn("id", "Producer id", func(p *topicProducer) int64 { return p.ID }),
-	textColumn("transaction", "Transactional id", func(p *topicProducer) string { return p.Transaction }),
+	idColumn("id", "Producer ID", func(p *topicProducer) int64 { return p.ID }),
+	textColumn("transaction", "Transactional ID", func(p *topicProducer) string { return p.Transaction }),
 	textColumn("partitions", "Partitions", func(p *topicProducer) string { return ids(p.Partitions) }),
 	numberColumn("last", "Last record", func(p *topicProducer) int64 { return p.Last.UnixMilli() }),
 }

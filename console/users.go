@@ -20,7 +20,7 @@ type usersPage struct {
 
 var userColumns = []column[userRow]{
 	textColumn("name", "User", func(u *userRow) string { return u.Name }),
-	textColumn("mechanisms", "Can log in with", func(u *userRow) string { return u.Mechanisms }),
+	textColumn("mechanisms", "SASL mechanisms", func(u *userRow) string { return u.Mechanisms }),
 }
 
 func (s *Console) users(k *cluster, r *http.Request, f form) (*page, error) {
@@ -111,12 +111,12 @@ func (s *Console) setPassword(k *cluster, r *http.Request) (string, error) {
 	name := r.PostFormValue("name")
 	password := r.PostFormValue("password")
 	if name == "" || password == "" {
-		return "", invalid("Type a name and a password.")
+		return "", invalid("Enter a user name and a password.")
 	}
 	if r.PostFormValue("replace") == "" {
 		// A user who may not see others can still set passwords.
 		if exists, err := k.hasPassword(r, name); exists {
-			return "", invalid("There is a user %s already, whose password was not changed.", safe(name))
+			return "", invalid("User %s already exists. Its password was not changed.", safe(name))
 		} else if err != nil && !client.IsDenied(err) {
 			return "", err
 		}

@@ -49,7 +49,7 @@ func parseConditions(text string) (*conditions, error) {
 			all = append(all, nil)
 		}
 		if rest = strings.TrimSpace(after[length:]); rest == "" {
-			return nil, invalid("Type another condition after “%s”, or remove it.", safe(after[:length]))
+			return nil, invalid("Enter another condition after “%s”, or remove it.", safe(after[:length]))
 		}
 	}
 }
@@ -83,7 +83,7 @@ func parseCondition(text string) (c condition, rest string, err error) {
 	if rest != "" && (rest[0] == '"' || rest[0] == '\'') {
 		value, length := unquote(rest)
 		if length == 0 {
-			return c, "", invalid("The quotation mark before “%s” has no end.", safe(rest[1:]))
+			return c, "", invalid("The quotation mark before “%s” is not closed.", safe(rest[1:]))
 		}
 		c.value = value
 		return c, strings.TrimSpace(rest[length:]), nil
@@ -98,8 +98,8 @@ func parseCondition(text string) (c condition, rest string, err error) {
 	c.value = strings.TrimSpace(rest[:end])
 	if second := operatorAt(c.value); second >= 0 {
 		whole := text[:len(text)-len(rest)+end]
-		return c, "", invalid("“%s” has a second “%s”. Write “and” or “or” between two conditions, or "+
-			"put the value in quotation marks.", safe(whole), safe(c.value[second:second+1]))
+		return c, "", invalid("“%s” has a second “%s”. Put “and” or “or” between two conditions, or put the value in "+
+			"quotation marks.", safe(whole), safe(c.value[second:second+1]))
 	}
 	return c, rest[end:], nil
 }
@@ -177,7 +177,6 @@ func unquote(text string) (value string, end int) {
 }
 
 func wrongCondition(text string) error {
-	return invalid("“%s” is not a condition. Type a field and a value, "+
-		"such as total > 100 and customer.city = Paris. "+
-		"Names and values with “and” or “or” need quotation marks.", safe(text))
+	return invalid("“%s” is not a condition. Enter a field and a value, such as total > 100 and customer.city = "+
+		"Paris. Names and values with “and” or “or” need quotation marks.", safe(text))
 }

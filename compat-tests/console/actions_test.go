@@ -73,18 +73,18 @@ func (b *browser) topicActions() {
 	b.visit("/topics/orders/settings")
 	b.fill("Search", "search", "cleanup")
 	b.click(`a[href*="edit=cleanup.policy"]`)
-	b.sees("Allowed: a list of compact, delete")
+	b.sees("Valid values: a list of compact, delete")
 	b.everyLook("setting")
 	b.fill("Change", "value", "compact")
-	b.sees("2 settings of this topic")
+	b.sees("This topic overrides 2 configs")
 	b.visit("/topics/orders/settings?edit=cleanup.policy")
-	b.fill("Back to the default")
-	b.sees("1 setting of this topic")
+	b.fill("Reset to default")
+	b.sees("This topic overrides 1 config")
 	b.click(`a[href="/create?like=orders"]`)
 	b.fill("Create", "name", "returns")
 	b.sees("The topic was created.")
 	b.visit("/topics/returns/settings")
-	b.sees("1 setting of this topic")
+	b.sees("This topic overrides 1 config")
 	b.visit("/topics/returns/delete")
 	b.fill("Delete")
 	b.sees("The topic was deleted.")
@@ -107,8 +107,8 @@ func (b *browser) recordActions() {
 	b.Helper()
 	value := `<script>document.title="bad"</script><img src=x onerror="document.title='bad'">` + "\u202e\x1b[31m"
 	b.visit("/topics/orders/produce")
-	b.fill("Write the record", "key", "<b>key</b>", "value", value, "headers", "<i>a</i>: <u>b</u>")
-	b.sees("The record was written.")
+	b.fill("Produce the record", "key", "<b>key</b>", "value", value, "headers", "<i>a</i>: <u>b</u>")
+	b.sees("The record was produced.")
 	b.sees(`\u202e\x1b[31m`)
 	b.sees("<i>a</i>")
 	if found := b.eval(`document.querySelectorAll("main :is(script, img, b, i, u)").length + document.title`); !strings.HasPrefix(found, "0orders") {
@@ -146,19 +146,19 @@ func (b *browser) downloads(link, name string, isRight func(string) bool) {
 func (b *browser) emptyActions() {
 	b.Helper()
 	b.visit("/topics/orders/produce")
-	b.fill("Write the record", "value", "another", "partition", "0")
-	b.sees("The record was written.")
+	b.fill("Produce the record", "value", "another", "partition", "0")
+	b.sees("The record was produced.")
 	b.visit("/topics/orders/produce")
-	b.fill("Write the record", "value", "the last", "partition", "0")
-	b.sees("The record was written.")
+	b.fill("Produce the record", "value", "the last", "partition", "0")
+	b.sees("The record was produced.")
 	b.visit("/topics/orders/partitions")
 	b.click(`a[href="/topics/orders/empty"]`)
-	b.fill("Show the records", "to", "offset", "at", "1")
+	b.fill("Preview", "to", "offset", "at", "1")
 	// Without a choice, the page shows all records.
 	b.until("the page shows the records before offset 1", func() bool {
 		return strings.Contains(b.eval(`document.readyState + location.search`), "complete?to=offset&at=1")
 	})
-	b.sees("Nobody can bring them back.")
+	b.sees("It cannot be undone.")
 	b.everyLook("empty")
 	b.fill("Delete the records")
 	b.sees("The records were deleted.")
@@ -166,7 +166,7 @@ func (b *browser) emptyActions() {
 	b.fill("Delete the records")
 	b.sees("The records were deleted.")
 	b.visit("/topics/orders/empty")
-	b.sees("There are no such records.")
+	b.sees("No records match.")
 }
 
 // groupActions moves a group and deletes it.
@@ -177,14 +177,14 @@ func (b *browser) groupActions(c *kgo.Client) {
 	}
 	b.visit("/groups")
 	b.do(chromedp.SendKeys(chromedp.CSS("#search"), "bill"+kb.Enter))
-	b.sees("Groups")
+	b.sees("Consumer groups")
 	b.sees("orders")
 	b.click(`a[href="/group?id=billing"]`)
-	b.sees("Show the changes")
-	b.fill("Show the changes", "to", "end")
-	b.sees("Set these offsets?")
-	b.fill("Set offsets")
-	b.sees("The offsets were changed.")
+	b.sees("Preview")
+	b.fill("Preview", "to", "end")
+	b.sees("Reset to these offsets?")
+	b.fill("Reset offsets")
+	b.sees("The offsets were reset.")
 	b.fill("Delete the group")
 	b.sees("The group was deleted.")
 }
@@ -198,8 +198,8 @@ func (b *browser) traceActions(c *kgo.Client) {
 		}
 	}
 	b.visit("/trace")
-	b.fill("Watch", "client", "billing")
-	b.sees("Waiting for requests of billing")
+	b.fill("Trace", "client", "billing")
+	b.sees("Waiting for requests from billing")
 	b.until("the page shows a request", func() bool { send(); return b.shows("Produce v") })
 	b.click("#trace summary")
 	b.sees("Request ")
@@ -216,7 +216,7 @@ func (b *browser) traceActions(c *kgo.Client) {
 	if now := b.eval(lines); now != before {
 		b.Errorf("the page has %s requests after Stop, and had %s", now, before)
 	}
-	b.fill("Go on")
+	b.fill("Resume")
 	b.until("the page shows more requests", func() bool { send(); return b.eval(lines) != before })
 }
 
@@ -230,28 +230,28 @@ func (b *browser) accessActions(authorizer bool) {
 	b.fill("Add the user", "name", "grace", "password", "secret")
 	b.sees("The password of grace was set.")
 	b.click(`a[href="/users/new?name=grace"]`)
-	b.sees("Replace the password of grace?")
-	b.fill("Replace the password", "password", "other")
+	b.sees("Change the password of grace?")
+	b.fill("Change the password", "password", "other")
 	b.sees("SCRAM-SHA-512")
 	b.fill("Delete")
 	b.sees("No users yet")
 	b.visit("/quotas")
 	b.fill("Set quota", "user", "grace", "value", "10MB")
-	b.sees("10 MB a second")
+	b.sees("10 MB per second")
 	b.everyLook("quotas")
 	b.fill("Remove")
 	b.sees("No quotas yet")
 	b.visit("/acls")
 	if !authorizer {
-		b.sees("Every client may do everything")
+		b.sees("Authorization is disabled")
 		return
 	}
 	b.fill("Add", "principal", "ada", "operation", "describe", "name", "orders")
-	b.sees("The rule was added.")
+	b.sees("The ACL was added.")
 	b.sees("User:ada")
 	b.everyLook("rules")
 	b.fill("Delete")
-	b.sees("The rule was deleted.")
+	b.sees("The ACL was deleted.")
 	b.sees("No ACLs yet")
 }
 
@@ -261,12 +261,12 @@ func TestLogin(t *testing.T) {
 	b := open(t, page)
 	b.visit("/acls")
 	b.fill("Log in", "user", "admin", "password", "wrong")
-	b.sees("The name or the password is wrong.")
+	b.sees("Authentication failed: wrong user name or password.")
 	b.everyLook("login")
 	b.fill("Log in", "user", "admin", "password", "a")
 	b.sees("No ACLs yet")
 	b.fill("Add", "principal", "ada", "operation", "describe", "name", "orders")
-	b.sees("The rule was added.")
+	b.sees("The ACL was added.")
 	b.visit("/create")
 	b.fill("Create", "name", "orders")
 	b.sees("The topic was created.")
@@ -276,12 +276,12 @@ func TestLogin(t *testing.T) {
 	b.fill("Log in", "user", "ada", "password", "b")
 	b.sees("Delete orders with")
 	b.fill("Delete")
-	b.sees("Your user lacks the permission Delete on the topic.")
+	b.sees("Your user lacks Delete on the topic.")
 	b.visit("/users?done=user") // as after an action that the user may do
 	b.sees("The result cannot be shown")
 	b.everyLook("unshown")
 	b.visit("/trace?client=billing")
-	b.sees("a user needs the right to alter the cluster")
+	b.sees("a user needs Alter on the cluster")
 }
 
 // A user chooses the file with the certificate, if the broker wants one of each client.

@@ -103,10 +103,10 @@ func TestLooks(t *testing.T) {
 		{"long names", "/", "a-topic-with"}, {"records", "/topics/orders", "customer-"}, {"record", "/topics/payments/0/1", "Records of this trace"},
 		{"partitions", "/topics/orders/partitions", "cannot be removed"}, {"usage", "/topics/orders/usage", "The newest"},
 		{"settings", "/topics/customers/settings", "retention.ms"},
-		{"produce", "/topics/orders/produce", "Write the record"}, {"groups", "/groups", "billing"}, {"group", "/group?id=billing", "billing-2"},
-		{"idle group", "/group?id=warehouse", "No client reads"}, {"group settings", "/group/settings?id=billing&edit=share.auto.offset.reset", "Allowed:"}, {"users", "/users", "No users yet"}, {"acls", "/acls", "no authorizer"},
-		{"create", "/create", "Settings"}, {"delete", "/topics/orders/delete", "Keep it"}, {"long", "/topics/" + long, "longlong"},
-		{"nothing", "/topics/orders?text=nowhere", "Nothing found"}, {"error", "/topics/other", "There is no topic other."}, {"no page", "/other", "There is no such page."},
+		{"produce", "/topics/orders/produce", "Produce the record"}, {"groups", "/groups", "billing"}, {"group", "/group?id=billing", "billing-2"},
+		{"idle group", "/group?id=warehouse", "The group has no active members"}, {"group settings", "/group/settings?id=billing&edit=share.auto.offset.reset", "Valid values:"}, {"users", "/users", "No users yet"}, {"acls", "/acls", "no authorizer"},
+		{"create", "/create", "Configs, one per line"}, {"delete", "/topics/orders/delete", "This cannot be undone."}, {"long", "/topics/" + long, "longlong"},
+		{"nothing", "/topics/orders?text=nowhere", "Nothing found"}, {"error", "/topics/other", "Topic other does not exist."}, {"no page", "/other", "Page not found."},
 	} {
 		b.visit(p.path)
 		b.sees(p.want)

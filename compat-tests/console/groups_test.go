@@ -33,7 +33,7 @@ func TestGroupsOfTopics(t *testing.T) {
 	})
 	b.everyLook("lag")
 	b.click(`a[title^="The group readers-of-orders"]`)
-	b.sees("Show the changes")
+	b.sees("Preview")
 }
 
 // Offsets are reset in the browser, and internal records and those with a schema are readable.
@@ -61,18 +61,18 @@ func TestGroupsAndSchemas(t *testing.T) {
 	}
 	b.visit("/group?id=billing")
 	behind("0")
-	b.fill("Show the changes", "to", "start")
+	b.fill("Preview", "to", "start")
 	b.sees("The group will read 4 records again.")
 	b.everyLook("offsets")
-	b.fill("Set offsets")
-	b.sees("The offsets were changed.")
+	b.fill("Reset offsets")
+	b.sees("The offsets were reset.")
 	behind("4")
-	b.fill("Show the changes", "to", "offset", "at", "many")
-	b.sees("Type an offset")
-	b.fill("Show the changes", "to", "offset", "at", "3")
+	b.fill("Preview", "to", "offset", "at", "many")
+	b.sees("Enter an offset")
+	b.fill("Preview", "to", "offset", "at", "3")
 	b.sees("The group will skip 3 records.")
-	b.fill("Set offsets")
-	b.sees("The offsets were changed.")
+	b.fill("Reset offsets")
+	b.sees("The offsets were reset.")
 	behind("1")
 
 	for _, p := range []struct{ name, path, want string }{

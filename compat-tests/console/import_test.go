@@ -36,7 +36,7 @@ func TestImport(t *testing.T) {
 	b.sees("The file has 3\u202f000 records. These are the first:")
 	b.sees("<b>tea</b>")
 	b.everyLook("import")
-	b.fill("Write the records")
+	b.fill("Produce the records")
 	b.sees("3\u202f000 records were written.")
 	b.visit("/topics/orders?order=oldest&text=tea")
 	b.sees("<i>k</i>")
@@ -70,7 +70,7 @@ func TestImportFromWindows(t *testing.T) {
 	b.sees(`Line 1, element 1: unknown field "note" ignored`)
 	b.sees("milliseconds, not seconds")
 	b.everyLook("import with warnings")
-	b.fill("Write the records")
+	b.fill("Produce the records")
 	b.sees("2\u202f000 records were written.")
 
 	b.look("light", 390, 844)

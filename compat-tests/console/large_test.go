@@ -36,7 +36,7 @@ func TestLargeRecord(t *testing.T) {
 			b.sees("small")
 			b.visit("/topics/large?text=small")
 			b.sees("Found 1 record")
-			b.sees("A search does not look into records of more than 16 MB.")
+			b.sees("A search skips records larger than 16 MB.")
 			b.everyLook("large search")
 			b.visit("/topics/large/0/1")
 			b.sees("These are the first 200 kB of 100 MB.")

@@ -51,8 +51,8 @@ func TestRecords(t *testing.T) {
 	b.click(`a[href$="/produce?from=0/1"]`)
 	b.sees("This is a copy of the record at 0/1")
 	b.everyLook("copy")
-	b.fill("Write the record", "value", `{"order":1,"total":999}`)
-	b.sees("The record was written.")
+	b.fill("Produce the record", "value", `{"order":1,"total":999}`)
+	b.sees("The record was produced.")
 	b.sees("Partition 0, offset 5")
 
 	b.visit("/topics/orders")
@@ -96,7 +96,7 @@ func TestLongSearch(t *testing.T) {
 	b.sees("Nothing found yet among")
 	b.everyLook("searching")
 	b.click("[data-further]")
-	b.sees("Search further")
+	b.sees("Continue searching")
 	b.click(`a[rel="next"]`)
 	b.sees("Nothing found yet among")
 	b.within(5*time.Minute, "the search has found the oldest record", func() bool {

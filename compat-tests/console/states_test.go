@@ -17,7 +17,7 @@ func TestBrokerIsDown(t *testing.T) {
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	b.sees("The cluster does not answer.")
+	b.sees("The cluster is not responding.")
 	if opacity := b.eval(`getComputedStyle(document.getElementById("live")).opacity`); opacity == "1" {
 		t.Error("the old numbers look like new ones")
 	}
@@ -75,7 +75,7 @@ func TestSearchWithTheMouse(t *testing.T) {
 	b.do(chromedp.Click(chromedp.CSS(".tabs a")))
 	b.sees("Found 1 record among 2 records.")
 	b.fill("Show", "order", "time", "at", "noon")
-	b.sees("Type a time")
+	b.sees("Enter a time")
 	if typed := b.eval(`document.querySelector("[name=at]").value + document.querySelector("[name=text]").value`); typed != "noontea" {
 		t.Errorf("after a mistake, the form has %q", typed)
 	}

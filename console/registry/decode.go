@@ -33,7 +33,7 @@ func SchemaID(data []byte) (id int32, ok bool) { return serde.SchemaID(data) }
 func (r *Registry) Decode(ctx context.Context, data []byte) (d *Decoded, err error) {
 	id, ok := SchemaID(data)
 	if !ok {
-		return nil, errors.New("the data names no schema")
+		return nil, errors.New("the data has no schema ID")
 	}
 	if len(data) > maxData {
 		return nil, fmt.Errorf("data of more than %d MB is not decoded", maxData>>20)

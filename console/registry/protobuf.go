@@ -43,7 +43,7 @@ func newProtobuf(text string, imports []schema.Import) (reader, error) {
 		file.Text += "message " + name + " {}"
 		imports = append(imports, file)
 	}
-	return nil, errors.New("the Protobuf schema lacks too many others")
+	return nil, errors.New("the Protobuf schema has too many missing imports")
 }
 
 func (p *protobufReader) decode(data []byte) (*Decoded, error) {

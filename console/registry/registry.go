@@ -125,7 +125,7 @@ func (r *Registry) compileSchema(ctx context.Context, id int32) (read reader, si
 	case schema.JSONSchema:
 		read = jsonReader{}
 	default:
-		err = fmt.Errorf("schemas of the type %.50q are unknown to Weir", s.Type)
+		err = fmt.Errorf("schemas of type %.50q are not supported", s.Type)
 	}
 	return read, size, err
 }
@@ -162,7 +162,7 @@ func (r *Registry) collectSchemas(
 		err = fmt.Errorf("the schema registry has no schema %d", id)
 	case err != nil:
 	case s.Text == "":
-		err = &remote.Unreachable{Text: "the schema registry answers with a schema that has no text"}
+		err = &remote.Unreachable{Text: "the schema registry returned an empty schema"}
 	case s.Type != "JSON" || forWriting: // JSON data is decoded without its schema
 		imports, err = r.GetImports(ctx, s.References)
 	}

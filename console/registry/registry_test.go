@@ -125,7 +125,7 @@ func TestDecode(t *testing.T) {
 		{framed(6, strings.Repeat("\x02", 1_000_000)), "the data does not match schema 6: "},
 		{framed(7, "x"), "the Avro schema is invalid: "},
 		{framed(8, "x"), "the Protobuf schema is invalid: "},
-		{framed(9, "x"), `schemas of the type "THRIFT" are unknown to Weir`},
+		{framed(9, "x"), `schemas of type "THRIFT" are not supported`},
 		{framed(10, "x"), "the schema registry does not have version 1 of gone, which the schema references"},
 		{framed(12, "x"), "the schema registry's response is larger than 4 MiB"},
 		{framed(13, "\x00", field(1, "x"), field(2, "y")), `Protobuf A 13 {"b":"x","(unknown fields)":1}`},
@@ -145,7 +145,7 @@ func TestDecode(t *testing.T) {
 		{framed(14, "\x02x"), `Avro  14 "x"`},
 		{framed(99, "x"), "the schema registry has no schema 99"},
 		{framed(1, strings.Repeat("x", maxData)), "data of more than 1 MB is not decoded"},
-		{[]byte("text"), "the data names no schema"},
+		{[]byte("text"), "the data has no schema ID"},
 		{framed(11, "x"), "does not respond like a schema registry"},
 	} {
 		d, err := r.Decode(t.Context(), x.data)

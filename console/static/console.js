@@ -26,7 +26,7 @@ async function refresh(area) {
   const answer = await fetch(location.href, {headers: {"X-Refresh": "1"}, signal: AbortSignal.timeout(20000)});
   const page = new DOMParser().parseFromString(await answer.text(), "text/html");
   const next = page.getElementById(area.id);
-  if (!next) throw new Error("the answer is another page");
+  if (!next) throw new Error("the response is another page");
   if (selecting(area)) return;
   const known = new Set(Array.from(area.querySelectorAll("[data-id]"), e => e.dataset.id));
   const focused = area.contains(document.activeElement) && document.activeElement.getAttribute("href");
@@ -49,7 +49,7 @@ function markStale(area, stale) {
   const now = new Date();
   area.before(Object.assign(document.createElement("p"), {
     id: "stale", className: "problem", role: "alert",
-    textContent: "The cluster does not answer. What you see is from " + two(now.getHours()) + ":" + two(now.getMinutes()) + " or earlier.",
+    textContent: "The cluster is not responding. This data is from " + two(now.getHours()) + ":" + two(now.getMinutes()) + " or earlier.",
   }));
 }
 
@@ -76,7 +76,7 @@ async function searchOn(area) {
     try {
       const answer = await fetch(further, {signal: AbortSignal.timeout(30000)});
       const next = new DOMParser().parseFromString(await answer.text(), "text/html").getElementById(area.id);
-      if (!next) throw new Error("the answer is another page");
+      if (!next) throw new Error("the response is another page");
       if (main.hasAttribute("aria-busy")) return; // the reader leaves the page
       localTimes(next);
       const focused = document.activeElement === stop;
@@ -157,7 +157,7 @@ function watch(list, stop) {
     time.dateTime = x.Time;
     head.append(time, make("strong", "", x.API), make("span", "took", x.Took), make("bdi", "who", x.Client), make("span", "data", x.Request));
     line.append(head, make("p", "note", x.User + " from " + x.Remote + (x.Missed ? ", after " + x.Missed + " requests that are not shown" : "")),
-      make("pre", "whole", "Request " + x.Request), make("pre", "whole", x.Response ? "Response " + x.Response : "The client wanted no response."));
+      make("pre", "whole", "Request " + x.Request), make("pre", "whole", x.Response ? "Response " + x.Response : "The client expected no response."));
     localTimes(line);
     list.prepend(line);
     while (list.childElementCount > 200) list.lastChild.remove();
@@ -168,7 +168,7 @@ function watch(list, stop) {
     events.onmessage = show;
     events.onerror = () => {
       if (events.readyState === EventSource.CLOSED) fetch(list.dataset.events).then(r => r.ok ? r.body.cancel() : r.text().then(t => { status.textContent = t; }), () => {});
-      else status.textContent = "The broker does not answer. This page tries again.";
+      else status.textContent = "The broker is not responding. Retrying…";
     };
     return events;
   };
@@ -182,7 +182,7 @@ function watch(list, stop) {
       events = begin();
       status.textContent = waiting;
     }
-    stop.textContent = events ? "Stop" : "Go on";
+    stop.textContent = events ? "Stop" : "Resume";
   });
 }
 // follow adds new records at the top of the list, as the server sends them.
@@ -202,7 +202,7 @@ function follow(area) {
   };
   events.onerror = () => {
     if (events.readyState === EventSource.CLOSED) fetch(area.dataset.follow).then(r => r.ok ? r.body.cancel() : r.text().then(t => { status.textContent = t; }), () => {});
-    else status.textContent = "The cluster does not answer. This page tries again.";
+    else status.textContent = "The cluster is not responding. Retrying…";
   };
 }
 // sendLines lets the server check the records of a file, or write them. It sends at most a few megabytes
@@ -217,7 +217,7 @@ async function sendLines(file, action, show) {
     records += result.Records;
     if (result.Mistake) return {records, mistake: result.Mistake, report: result.Report};
     if (!result.Records && !last && result.Used < size / 2) { // a long record
-      if (size >= 32e6) return {records, mistake: "record " + (records + 1) + " has more than 32 MB"};
+      if (size >= 32e6) return {records, mistake: "record " + (records + 1) + " exceeds 32 MB"};
       size = Math.min(2 * size, 32e6);
       continue;
     }
@@ -263,7 +263,7 @@ function importFile(form) {
         return true;
       });
     } catch {
-      end = {records: done, mistake: "The console did not answer" + (writes ? ", so the last records may or may not be written" : "")};
+      end = {records: done, mistake: "The console did not respond" + (writes ? ", so the last records may or may not be written" : "")};
     }
     if (mine !== run) return;
     stop.hidden = bar.parentNode.hidden = true;
