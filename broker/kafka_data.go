@@ -160,7 +160,7 @@ func (b *Broker) countKafkaRecords(topic string) (source string, all, here int64
 		return "", 0, 0
 	}
 	if all, here = b.kafka.CountRecords(t.ID); all > 0 {
-		source = "Apache Kafka's segments"
+		source = "the files of Apache Kafka" // clients of every version compare this value
 	}
 	return source, all, here
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
 	"weir/broker/kafkadata/kafkadatatest"
@@ -400,11 +401,15 @@ func TestClusterContinuesReassignment(t *testing.T) {
 	must(t, os.RemoveAll(filepath.Join(dirs[3], "transfers-0")))
 	x := newNodes(t)
 	x.start(dirs, "kafka.data.copy=false")
-	admin := kadm.NewClient(connect(t, x.all[1]))
-	testwait.Condition(t, "the reassignment completes", func() bool {
-		topics, err := admin.ListTopics(t.Context(), "transfers")
-		return err == nil && slices.Equal(topics["transfers"].Partitions[0].Replicas, []int32{1, 3})
-	})
+	// A broker that still lists the removed replica would make the client count its records too.
+	q := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("transfers")}}}
+	for id := range dirs {
+		seed := connect(t, x.all[id]).SeedBrokers()[0]
+		testwait.Condition(t, "each broker knows that the reassignment has completed", func() bool {
+			m, err := q.RequestWith(t.Context(), seed)
+			return err == nil && slices.Equal(m.Topics[0].Partitions[0].Replicas, []int32{1, 3})
+		})
+	}
 	_, end := rangeOf(t, x.all[1], "transfers", 0)
 	c, err := client.New(client.Properties{"bootstrap.servers": x.at[3][0]}, client.Admin, io.Discard)
 	must(t, err)
@@ -412,7 +417,7 @@ func TestClusterContinuesReassignment(t *testing.T) {
 	for range 6 { // the first request goes to any broker
 		older := c.OlderRecords(t.Context(), sampleTopics)
 		if o := older["transfers"]; o.Records == 0 || o.Records > end || older["orders-2"].Records < 3*3*395 {
-			t.Fatalf("the older records are %+v", older)
+			t.Fatalf("transfers ends at offset %d, and the counts are %#v", end, older)
 		}
 	}
 	x.stop(3)
