@@ -40,7 +40,7 @@ func (d *Data) readBatches(at place, fn func(record.Batch) error) error {
 	}
 	d.warnOfDropped(at, files)
 	if err := readFrom(files, files.Start(), fn); err != nil {
-		return fmt.Errorf("Kafka's data: %s: %w", at.folder, err)
+		return fmt.Errorf("cannot read Kafka's data in %s: %w", at.folder, err)
 	}
 	return nil
 }

@@ -44,11 +44,11 @@ func FoundTogether(d *Data, c Config, all []*Report, metadata []byte) (*Data, er
 	}
 	epoch, records, err := controller.DecodeBatch(metadata)
 	if err != nil {
-		return nil, fmt.Errorf("Kafka's metadata from another node: %w", err)
+		return nil, fmt.Errorf("cannot read Kafka's metadata from another node: %w", err)
 	}
 	image, _, err := controller.Merge(controller.NewImage(), records, 0, int32(epoch))
 	if err != nil {
-		return nil, fmt.Errorf("Kafka's metadata from another node: %w", err)
+		return nil, fmt.Errorf("cannot read Kafka's metadata from another node: %w", err)
 	}
 	f := newFounders(all)
 	founding := d.translate(image, f.place)

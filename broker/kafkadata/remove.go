@@ -93,7 +93,7 @@ func (d *Data) FindLeftover(img *controller.Image, stored *replica.Stored) (*Lef
 			continue
 		}
 		if !d.cfg.namesDir(dir.Path) { // it is not locked, and may be the original of a copy
-			return nil, fmt.Errorf("Apache Kafka also had files in %s: list all of the broker's directories in "+
+			return nil, fmt.Errorf("the Kafka broker also had files in %s: list all of its directories in "+
 				"log.dirs and metadata.log.dir", dir.Path)
 		}
 		k, err := directory.List(d.cfg.FS, dir.Path)

@@ -20,7 +20,7 @@ type place struct {
 func (p *place) open(fsys vfs.FS) (*segments.Part, error) {
 	files, err := segments.Open(fsys, p.folder, p.options)
 	if err != nil {
-		return nil, fmt.Errorf("Kafka's data: %w", err)
+		return nil, fmt.Errorf("cannot read Kafka's data: %w", err)
 	}
 	return files, nil
 }

@@ -233,7 +233,7 @@ func (c *Client) shorten(err error) error {
 	if strings.Contains(text, krberror.NetworkingError) {
 		realm := c.tickets.Credentials.Realm()
 		if _, all, lookup := c.realms.GetKDCs(realm, true); lookup == nil {
-			return fmt.Errorf("Kerberos authentication: no KDC of %s responds at %s", realm,
+			return fmt.Errorf("cannot authenticate with Kerberos: no KDC of %s responds at %s", realm,
 				strings.Join(slices.Sorted(maps.Values(all)), ", "))
 		}
 	}

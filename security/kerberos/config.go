@@ -38,7 +38,7 @@ func (c *Config) readRealms() (*config.Config, error) {
 	}
 	text, err := readRealmsFile(path)
 	if err != nil {
-		return nil, fmt.Errorf("Kerberos configuration: %w", err)
+		return nil, fmt.Errorf("cannot load the Kerberos configuration: %w", err)
 	}
 	realms, err := config.NewFromString(text)
 	var ignored config.UnsupportedDirective

@@ -28,7 +28,7 @@ const DirName = "__cluster_metadata-0"
 func ReadDir(fsys vfs.FS, dir string) (*controller.Image, error) {
 	image, err := readDir(fsys, dir)
 	if err != nil {
-		return nil, fmt.Errorf("Kafka's metadata in %s: %w", dir, err)
+		return nil, fmt.Errorf("cannot read Kafka's metadata in %s: %w", dir, err)
 	}
 	return image, nil
 }
