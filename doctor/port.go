@@ -170,8 +170,9 @@ func (f *Facts) login(contact *Contact) Problem {
 		if credentials, ok := f.Client.Login.(*security.Credentials); ok {
 			who = fmt.Sprintf(" of %q", credentials.User)
 		}
-		return Problem{LoginRefused, fmt.Sprintf("%s rejected the credentials%s for %s (%v).",
-			contact.Address, who, mechanism, reason(contact.Err)),
+		return Problem{LoginRefused, fmt.Sprintf("%s rejected the credentials%s for %s (%s).",
+			contact.Address, who, mechanism,
+			strings.TrimPrefix(reason(contact.Err).Error(), errRefused.Error()+": ")),
 			f.Client.correctUser()}
 	case errors.Is(contact.Err, errUntested):
 		return Problem{Unclear,

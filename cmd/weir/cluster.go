@@ -184,7 +184,7 @@ func printStatus(out io.Writer, s *broker.ClusterStatus, server string) error {
 
 // leaderless explains partitions without a leader. Its arguments are their number and a server.
 const leaderless = `
-%d partitions are offline: they have no leader, so clients cannot use them. Start all brokers that
+Offline partitions: %d. They have no leader, so clients cannot use them. Start all brokers that
 have replicas of them. If that does not help, or if a disk is permanently lost, run this command.
 It loses the records that only the lost replicas had:
   weir kafka-leader-election --bootstrap-server %s --election-type unclean --all-topic-partitions

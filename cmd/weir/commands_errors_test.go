@@ -32,11 +32,16 @@ func TestErrorsOfUsualMistakes(t *testing.T) {
 		code                     int
 		want                     string
 	}{
-		{wrong, "topics", "", 1, "weir: authentication failed at " + server + "\n"},
+		{wrong, "topics", "", 1, "weir: authentication failed at " + server + "\n" + server +
+			` rejected the credentials of "alice" for PLAIN (Authentication failed: Invalid username or password).`},
 		{"sasl.username=alice\nsasl.password=a", "topics", "", 1,
 			"sasl.username is a librdkafka config; set sasl.mechanism and sasl.jaas.config"},
 		{"", "topics", "", 1, "security.protocol=SASL_PLAINTEXT requires credentials; set sasl.jaas.config"},
 		{admin, "topics create orders -p 1 --replication-factor 1", "", 0, ""},
+		{admin, "topics create wide --replicas 3", "", 1, "weir: cannot create topic wide at " + server +
+			": replication factor 3 is larger than the 1 available broker; use --replicas 1\n"},
+		{admin, "topics create big --set retention.bytes=lots", "", 1, "weir: cannot create topic big at " + server +
+			": Invalid value lots for configuration retention.bytes: specify bytes"},
 		{alice, "topics orders", "", 1, "User:alice lacks Describe on topic orders at " + server},
 		{alice, "topics create new", "", 1, "User:alice lacks Create on topic new or on the cluster"},
 		{admin, "acls allow alice describe --topic orders", "", 0, ""},

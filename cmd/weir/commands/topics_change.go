@@ -3,10 +3,13 @@ package commands
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/client"
 	"weir/config"
 )
 
@@ -38,11 +41,27 @@ func (s *Session) CreateTopic(ctx context.Context, t NewTopic) error {
 	}
 	results, err := create(ctx, t.Partitions, t.Replicas, configs, t.Name)
 	r := results[t.Name]
-	if err = cmp.Or(err, r.Err); err != nil {
-		return s.denied(reason(err, r.ErrMessage), "Create on topic "+t.Name+" or on the cluster")
+	if err = cmp.Or(err, r.Err); client.IsDenied(err) {
+		return s.lacks("Create on topic " + t.Name + " or on the cluster")
+	} else if err != nil {
+		return fmt.Errorf("cannot create topic %s at %s: %w", t.Name, s.Server,
+			s.whyNotCreated(ctx, t, err, r.ErrMessage))
 	}
 	return s.done(s.markDryRun(map[string]any{"created": t.Name, "partitions": r.NumPartitions}),
 		"%s: topic %s %s with %s", s.Server, t.Name, s.did("created"), count(int(r.NumPartitions), "partition"))
+}
+
+// whyNotCreated returns the broker's reason for rejecting a topic, or advice if the cluster has too
+// few brokers for its replication factor.
+func (s *Session) whyNotCreated(ctx context.Context, t NewTopic, err error, message string) error {
+	if errors.Is(err, kerr.InvalidReplicationFactor) {
+		brokers, failed := s.admin.ListBrokers(ctx)
+		if n := len(brokers); failed == nil && n > 0 && n < int(t.Replicas) {
+			return fmt.Errorf("replication factor %d is larger than the %s; use --replicas %d", t.Replicas,
+				count(n, "available broker"), n)
+		}
+	}
+	return plain(reason(err, message))
 }
 
 // copyTopic adds to a new topic what the topic in Like has: the partitions, the replicas and the
