@@ -105,6 +105,7 @@ func TestLooks(t *testing.T) {
 		{"settings", "/topics/customers/settings", "retention.ms"},
 		{"produce", "/topics/orders/produce", "Produce the record"}, {"groups", "/groups", "billing"}, {"group", "/group?id=billing", "billing-2"},
 		{"idle group", "/group?id=warehouse", "The group has no active members"}, {"group settings", "/group/settings?id=billing&edit=share.auto.offset.reset", "Valid values:"}, {"users", "/users", "No users yet"}, {"acls", "/acls", "no authorizer"},
+		{"findings", "/findings", "Findings"},
 		{"create", "/create", "Configs, one per line"}, {"delete", "/topics/orders/delete", "This cannot be undone."}, {"long", "/topics/" + long, "longlong"},
 		{"nothing", "/topics/orders?text=nowhere", "Nothing found"}, {"error", "/topics/other", "Topic other does not exist."}, {"no page", "/other", "Page not found."},
 	} {
