@@ -231,7 +231,7 @@ func TestCompactionLags(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, warnings, err := Resolve(source)
-	if err != nil || len(warnings) != 1 || !strings.Contains(warnings[0].Text, "cannot have settings of their own") {
+	if err != nil || len(warnings) != 1 || !strings.Contains(warnings[0].Text, "cannot have configs of their own") {
 		t.Errorf("got warnings %v and error %v", warnings, err)
 	}
 }

@@ -74,7 +74,7 @@ func checkVoters(name, value string) string {
 func checkNodeIDs(name, value string) string {
 	for _, item := range SplitList(value) {
 		if _, err := strconv.ParseUint(item, 10, 31); err != nil {
-			return "Invalid value " + item + " for configuration " + name + ": it is no node id"
+			return "Invalid value " + item + " for configuration " + name + ": it is not a node id"
 		}
 	}
 	return ""

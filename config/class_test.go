@@ -32,7 +32,7 @@ func TestClasses(t *testing.T) {
 		}
 		s, _, err := Resolve(source)
 		if test.want == nil {
-			if err == nil || !strings.HasPrefix(err.Error(), test.key+"="+test.value+": allowed is ") {
+			if err == nil || !strings.HasPrefix(err.Error(), test.key+"="+test.value+": must be ") {
 				t.Errorf("%s=%s: %v", test.key, test.value, err)
 			}
 			continue

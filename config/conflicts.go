@@ -51,14 +51,14 @@ func (s *Static) checkBranch() error {
 	if len(s.List("branch")) == 0 {
 		return nil
 	}
-	const alone = "this only without branch, because a branch is a single broker"
+	const alone = "unset if branch is set, because a branch is a single broker"
 	voters, _ := ParseVoters(s.String("controller.quorum.voters"))
 	switch {
 	case len(s.List("cluster.join")) > 0:
 		return s.badValue("cluster.join", s.String("cluster.join"), alone)
 	case len(s.List(Follow)) > 0:
 		return s.badValue(Follow, s.String(Follow),
-			"this only without branch, because a branch does not follow its source")
+			"unset if branch is set, because a branch does not follow its source")
 	case len(voters) > 1:
 		return s.badValue("controller.quorum.voters", s.String("controller.quorum.voters"), alone)
 	case s.IsSet("process.roles") && len(s.List("process.roles")) < 2:
@@ -77,8 +77,8 @@ func (s *Static) contradictions() []Warning {
 	}
 	return []Warning{{Key: low,
 		Text: low + "=" + l.String(low) + " is more than " + high + "=" + l.String(high) +
-			": topics that inherit both cannot have settings of their own, so consumer groups " +
-			"and transactions do not work"}}
+			": topics that inherit both cannot have configs of their own, so consumer groups and " +
+			"transactions do not work"}}
 }
 
 // uselessSettings returns a warning if the settings are for one of several brokers with ZooKeeper.
@@ -95,9 +95,9 @@ func (s *Static) uselessSettings() []Warning {
 		return nil
 	}
 	return []Warning{{Key: key,
-		Text: key + "=" + s.Other(key) + " connects no brokers, because Weir does not use " +
-			"ZooKeeper: this broker is a cluster of its own. For a cluster of several brokers, " +
-			"set process.roles and controller.quorum.voters, or cluster.join"}}
+		Text: key + "=" + s.Other(key) + " has no effect, because Weir does not use ZooKeeper: this " +
+			"broker is a cluster of its own. For a cluster of several brokers, set process.roles and " +
+			"controller.quorum.voters, or cluster.join"}}
 }
 
 // checkEarlyListeners checks that early.start.listeners names known listeners.
@@ -105,7 +105,7 @@ func (s *Static) checkEarlyListeners(listeners []Listener) error {
 	const key = "early.start.listeners"
 	for _, name := range s.List(key) {
 		if !isBound(listeners, name) && !containsFold(s.List("controller.listener.names"), name) {
-			return s.badValue(key, name, "only names in listeners and controller.listener.names")
+			return s.badValue(key, name, "limited to names in listeners and controller.listener.names")
 		}
 	}
 	return nil
@@ -132,8 +132,8 @@ func (s *Static) checkLone() error {
 }
 
 // OtherNodes completes the error about a setting that names other nodes but needs process.roles.
-const OtherNodes = "this only together with process.roles, for example " +
-	"process.roles=broker,controller: without roles, each node forms a cluster of its own"
+const OtherNodes = "used together with process.roles, for example process.roles=broker,controller: " +
+	"without roles, each node forms a cluster of its own"
 
 // checkRoles checks that the listeners and voters fit process.roles. Files for ZooKeeper have no
 // process.roles: with them, a node is a cluster of one.
@@ -158,17 +158,17 @@ func (s *Static) checkRoles(listeners []Listener) error {
 		return s.badValue(key, s.String(key), "at least one listener that is not one of "+names)
 	case !isBroker && clients > 0:
 		return s.badValue(key, s.String(key),
-			"only listeners of "+names+", because process.roles is controller")
+			"limited to the listeners in "+names+", because process.roles is controller")
 	case !isController && controllers > 0:
 		return s.badValue(key, s.String(key),
-			"no listener of "+names+", because process.roles is broker")
+			"free of the listeners in "+names+", because process.roles is broker")
 	case !isController && !s.IsSet(names):
 		return s.badValue(names, "", "at least one name, because process.roles is broker")
 	}
 	if isController && s.IsSet(key) {
 		for _, name := range s.List(names) {
 			if !isBound(listeners, name) {
-				return s.badValue(names, name, "only names in "+key)
+				return s.badValue(names, name, "limited to names in "+key)
 			}
 		}
 	}
@@ -249,7 +249,7 @@ func (l *Layers) conflicts() *conflict {
 		}
 	case whole("max.connections.per.ip") == 0 && l.String("max.connections.per.ip.overrides") == "":
 		return &conflict{key: "max.connections.per.ip",
-			allowed: "0 only beside max.connections.per.ip.overrides",
+			allowed: "above 0 unless max.connections.per.ip.overrides is set",
 			kafka: "requirement failed: max.connections.per.ip can be set to zero only if " +
 				"max.connections.per.ip.overrides property is set."}
 	case whole("connections.max.idle.ms") >= 0 &&
@@ -409,7 +409,7 @@ func (l *Layers) groupConflicts() *conflict {
 	if items := SplitList(l.String(tags)); len(l.List(tags)) < len(items) {
 		found = append(found, &conflict{
 			key:     tags,
-			allowed: "each key once",
+			allowed: "a list without duplicates",
 			kafka:   tags + " must not contain duplicate tag keys.",
 		})
 	}

@@ -25,7 +25,7 @@ func TestOwnSettings(t *testing.T) {
 	if !found {
 		t.Fatalf("%s has no line %q", ownSettingsPage, ownSettingsMark)
 	}
-	want := head + ownSettingsMark + "\n| setting | default | |\n|---|---|---|\n"
+	want := head + ownSettingsMark + "\n| Config | Default | Meaning |\n|---|---|---|\n"
 	for _, row := range Settings(BrokerScope) {
 		if !row.Weir {
 			continue

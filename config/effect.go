@@ -15,10 +15,10 @@ type withoutEffect struct {
 func (w *withoutEffect) warningText() string {
 	var parts []string
 	if len(w.yet) > 0 {
-		parts = append(parts, "known, but without effect yet: "+strings.Join(w.yet, ", "))
+		parts = append(parts, "configs that are not supported yet and have no effect: "+strings.Join(w.yet, ", "))
 	}
 	if len(w.ever) > 0 {
-		parts = append(parts, "known, but not needed here: "+strings.Join(w.ever, ", "))
+		parts = append(parts, "configs that Weir does not need and ignores: "+strings.Join(w.ever, ", "))
 	}
 	return strings.Join(parts, "; ")
 }

@@ -15,12 +15,12 @@ func (e *InvalidRequest) Error() string { return e.Message }
 // BadValue is a value that keeps a broker from starting.
 type BadValue struct {
 	Key, Value string // Value is "[hidden]" if the setting is sensitive
-	Allowed    string // describes the valid values, for example "a whole number of at least 1"
+	Allowed    string // describes the valid values, for example "an integer of at least 1"
 	Origin     string // "default", "--set", or the name of a file or variable
 }
 
 func (e *BadValue) Error() string {
-	s := e.Key + "=" + e.Value + ": allowed is " + e.Allowed
+	s := e.Key + "=" + e.Value + ": must be " + e.Allowed
 	switch {
 	case e.Origin == "":
 		return s

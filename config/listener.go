@@ -164,9 +164,9 @@ func (s *Static) checkDuplicates(bound []Endpoint) error {
 				a.Port == b.Port) {
 				continue
 			}
-			what := "a different name for each listener"
+			what := "a list with a different name for each listener"
 			if !sameName {
-				what = "a different port for each listener"
+				what = "a list with a different port for each listener"
 			}
 			return s.badValue("listeners", s.String("listeners"),
 				what+" ("+a.String()+" and "+b.String()+")")
@@ -207,7 +207,7 @@ func (s *Static) advertised(bound []Endpoint) ([]Endpoint, error) {
 		}
 		if !found && !containsFold(controllers, a.Name) {
 			return nil, s.badValue("advertised.listeners", a.String(),
-				"only the names in listeners ("+joinNames(bound)+")")
+				"limited to the names in listeners ("+joinNames(bound)+")")
 		}
 		for _, other := range advertised[:i] {
 			if other.Name == a.Name {
@@ -231,7 +231,7 @@ func (s *Static) interBroker(bound []Endpoint) (string, error) {
 	case name == "":
 		return "", s.badValue(key, name, "the name of one of the listeners ("+joinNames(bound)+")")
 	case s.IsSet(protocolKey):
-		return "", s.badValue(key, name, "this or "+protocolKey+", not both")
+		return "", s.badValue(key, name, "unset if "+protocolKey+" is set")
 	}
 	controllers := s.List("controller.listener.names")
 	if s.IsSet(key) && containsFold(controllers, name) {
@@ -258,7 +258,7 @@ func (s *Static) interBroker(bound []Endpoint) (string, error) {
 		return candidates, nil
 	}
 	return "", s.badValue("listeners", s.String("listeners"),
-		"this only together with "+nameKey+": set it to the listener that brokers use ("+
+		"used together with "+nameKey+": set it to the listener that brokers use ("+
 			candidates+")")
 }
 
@@ -288,7 +288,7 @@ func (s *Static) protocolOf(name string, controller bool) (Protocol, error) {
 	}
 	switch {
 	case s.IsSet(key):
-		return 0, s.badValue(key, s.String(key), "an entry for each listener; "+name+" has none")
+		return 0, s.badValue(key, s.String(key), "a map with an entry for each listener; "+name+" has none")
 	case controller:
 		return Plaintext, nil
 	}
@@ -306,7 +306,7 @@ func (s *Static) checkRoutable(listeners []Listener) error {
 		address := Endpoint{l.Name, l.AdvertisedHost, l.AdvertisedPort}.String()
 		if !s.IsSet("advertised.listeners") {
 			return s.badValue("listeners", address,
-				"an address that clients can reach, or advertised.listeners beside it")
+				"an address that clients can reach, unless advertised.listeners is set")
 		}
 		return s.badValue("advertised.listeners", address, "an address that clients can reach")
 	}

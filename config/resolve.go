@@ -164,8 +164,8 @@ func (s *Static) checkValues() ([]Warning, error) {
 	}
 	if len(ignored) > 0 {
 		warnings = append(warnings, Warning{Notice: true,
-			Text: "ignored, because only ZooKeeper, the JVM, older versions or Confluent's " +
-				"additions use it: " +
+			Text: "ignored configs that only ZooKeeper, the JVM, older versions or Confluent " +
+				"Platform use: " +
 				strings.Join(ignored, ", ")})
 	}
 	if text := idle.warningText(); text != "" {

@@ -14,9 +14,9 @@ func TestOtherNodesWithoutRoles(t *testing.T) {
 		sets string
 		want string // the beginning of the error
 	}{
-		{voters, voters + ": allowed is this only together with process.roles, for example process.roles=broker,controller"},
-		{servers, servers + ": allowed is this only together with process.roles"},
-		{"node.id=2 controller.quorum.voters=1@a:9093", "controller.quorum.voters=1@a:9093: allowed is this only together with process.roles"},
+		{voters, voters + ": must be used together with process.roles, for example process.roles=broker,controller"},
+		{servers, servers + ": must be used together with process.roles"},
+		{"node.id=2 controller.quorum.voters=1@a:9093", "controller.quorum.voters=1@a:9093: must be used together with process.roles"},
 		{"controller.quorum.voters=1@a:9093", ""},
 		{"controller.quorum.bootstrap.servers=a:9093", ""}, // the broker checks it
 		{servers + " cluster.join=a:9092", ""},
@@ -111,14 +111,14 @@ func TestNodeID(t *testing.T) {
 		{"node.id=4\nbroker.id=+4", "", 4, ""},
 		{"node.id=4", "node.id=5 broker.id=5", 5, ""},
 		{"node.id=4", "node.id=5 node.id=6", 6, ""},
-		{"", "node.id=1 broker.id=2", 0, "broker.id=2: allowed is 1, as node.id says (set by --set)"},
-		{"", "node.id=1 broker.id=1 node.id=2", 0, "node.id=2: allowed is 1, as broker.id says (set by --set)"},
-		{"node.id=4\nbroker.id=x", "", 0, "broker.id=x: allowed is 4, as node.id says (set by f)"},
-		{"node.id=4\nbroker.id=5", "", 0, "broker.id=5: allowed is 4, as node.id says (set by f)"},
-		{"broker.id=5\nnode.id=4", "", 0, "node.id=4: allowed is 5, as broker.id says (set by f)"},
-		{"node.id=-1", "", 0, "node.id=-1: allowed is a whole number of at least 0 (set by f)"},
-		{"broker.id=-2", "", 0, "broker.id=-2: allowed is a whole number of at least 0 (set by f)"},
-		{"node.id=x", "", 0, "node.id=x: allowed is a whole number of at least 0 (set by f)"},
+		{"", "node.id=1 broker.id=2", 0, "broker.id=2: must be 1, as node.id says (set by --set)"},
+		{"", "node.id=1 broker.id=1 node.id=2", 0, "node.id=2: must be 1, as broker.id says (set by --set)"},
+		{"node.id=4\nbroker.id=x", "", 0, "broker.id=x: must be 4, as node.id says (set by f)"},
+		{"node.id=4\nbroker.id=5", "", 0, "broker.id=5: must be 4, as node.id says (set by f)"},
+		{"broker.id=5\nnode.id=4", "", 0, "node.id=4: must be 5, as broker.id says (set by f)"},
+		{"node.id=-1", "", 0, "node.id=-1: must be an integer of at least 0 (set by f)"},
+		{"broker.id=-2", "", 0, "broker.id=-2: must be an integer of at least 0 (set by f)"},
+		{"node.id=x", "", 0, "node.id=x: must be an integer of at least 0 (set by f)"},
 	}
 	for _, test := range tests {
 		var sets Source
@@ -142,30 +142,30 @@ func TestNodeID(t *testing.T) {
 // origin. It never contains a password.
 func TestBadValues(t *testing.T) {
 	tests := []struct{ set, want string }{
-		{"log.retention.ms=abc", "log.retention.ms=abc: allowed is a whole number (set by --set)"},
-		{"num.partitions=0", "num.partitions=0: allowed is a whole number of at least 1 (set by --set)"},
-		{"compression.lz4.level=18", "compression.lz4.level=18: allowed is a whole number from 1 to 17 (set by --set)"},
-		{"compression.gzip.level=0", "compression.gzip.level=0: allowed is -1 or a whole number from 1 to 9 (set by --set)"},
-		{"schema.registry.url=registry:8081", "schema.registry.url=registry:8081: allowed is a URL such as http://registry:8081, without a user, or several separated by commas (set by --set)"},
-		{"schema.registry.url=https://ada:secret@registry", "schema.registry.url=https://ada:secret@registry: allowed is a URL such as http://registry:8081, without a user, or several separated by commas (set by --set)"},
-		{"compression.type=brotli", "compression.type=brotli: allowed is one of uncompressed, zstd, lz4, snappy, gzip, producer (set by --set)"},
-		{"log.cleanup.policy=shred", "log.cleanup.policy=shred: allowed is a list of compact, delete, separated by commas (set by --set)"},
-		{"log.dirs=", "log.dirs=: allowed is a list, separated by commas, not empty (set by --set)"},
-		{"log.dirs=/a,,/b", "log.dirs=/a,,/b: allowed is a list, separated by commas, not empty (set by --set)"},
-		{"log.cleaner.min.cleanable.ratio=2", "log.cleaner.min.cleanable.ratio=2: allowed is a number from 0 to 1 (set by --set)"},
-		{"auto.create.topics.enable=yes", "auto.create.topics.enable=yes: allowed is true or false (set by --set)"},
-		{"offsets.topic.replication.factor=40000", "offsets.topic.replication.factor=40000: allowed is a whole number of at least 1 (set by --set)"},
-		{"remote.log.storage.manager.impl.prefix=", "remote.log.storage.manager.impl.prefix=: allowed is a text that is not empty (set by --set)"},
-		{"listener.name.x.max.connections=many", "listener.name.x.max.connections=many: allowed is a whole number of at least 0 (set by --set)"},
-		{"controller.quorum.voters=1@host", "controller.quorum.voters=1@host: allowed is a list of id@host:port, separated by commas (set by --set)"},
-		{"cluster.id=a b", "cluster.id=a b: allowed is a word in ASCII, such as the output of kafka-storage random-uuid (set by --set)"},
-		{"log.retention.hours=0", "log.retention.hours=0: allowed is -1, for no limit, or at least 1 (set by --set)"},
-		{"log.roll.ms=0", "log.roll.ms=0: allowed is at least 1 (set by --set)"},
-		{"log.cleaner.dedupe.buffer.size=1048576", "log.cleaner.dedupe.buffer.size=1048576: allowed is more than 1048576 for each of log.cleaner.threads (set by --set)"},
-		{"replica.fetch.wait.max.ms=40000", "replica.fetch.wait.max.ms=40000: allowed is at most replica.socket.timeout.ms (set by --set)"},
-		{"group.consumer.session.timeout.ms=70000", "group.consumer.session.timeout.ms=70000: allowed is at most group.consumer.max.session.timeout.ms (set by --set)"},
-		{"max.connections.per.ip=0", "max.connections.per.ip=0: allowed is 0 only beside max.connections.per.ip.overrides (set by --set)"},
-		{"cordoned.log.dirs=/nope", "cordoned.log.dirs=/nope: allowed is directories of log.dirs (set by --set)"},
+		{"log.retention.ms=abc", "log.retention.ms=abc: must be an integer (set by --set)"},
+		{"num.partitions=0", "num.partitions=0: must be an integer of at least 1 (set by --set)"},
+		{"compression.lz4.level=18", "compression.lz4.level=18: must be an integer from 1 to 17 (set by --set)"},
+		{"compression.gzip.level=0", "compression.gzip.level=0: must be -1 or an integer from 1 to 9 (set by --set)"},
+		{"schema.registry.url=registry:8081", "schema.registry.url=registry:8081: must be a URL such as http://registry:8081, without a user, or several separated by commas (set by --set)"},
+		{"schema.registry.url=https://ada:secret@registry", "schema.registry.url=https://ada:secret@registry: must be a URL such as http://registry:8081, without a user, or several separated by commas (set by --set)"},
+		{"compression.type=brotli", "compression.type=brotli: must be one of uncompressed, zstd, lz4, snappy, gzip, producer (set by --set)"},
+		{"log.cleanup.policy=shred", "log.cleanup.policy=shred: must be a list of compact, delete, separated by commas (set by --set)"},
+		{"log.dirs=", "log.dirs=: must be a list, separated by commas, not empty (set by --set)"},
+		{"log.dirs=/a,,/b", "log.dirs=/a,,/b: must be a list, separated by commas, not empty (set by --set)"},
+		{"log.cleaner.min.cleanable.ratio=2", "log.cleaner.min.cleanable.ratio=2: must be a number from 0 to 1 (set by --set)"},
+		{"auto.create.topics.enable=yes", "auto.create.topics.enable=yes: must be true or false (set by --set)"},
+		{"offsets.topic.replication.factor=40000", "offsets.topic.replication.factor=40000: must be an integer of at least 1 (set by --set)"},
+		{"remote.log.storage.manager.impl.prefix=", "remote.log.storage.manager.impl.prefix=: must be a non-empty string (set by --set)"},
+		{"listener.name.x.max.connections=many", "listener.name.x.max.connections=many: must be an integer of at least 0 (set by --set)"},
+		{"controller.quorum.voters=1@host", "controller.quorum.voters=1@host: must be a list of id@host:port, separated by commas (set by --set)"},
+		{"cluster.id=a b", "cluster.id=a b: must be printable ASCII without spaces, such as the output of kafka-storage random-uuid (set by --set)"},
+		{"log.retention.hours=0", "log.retention.hours=0: must be -1, for no limit, or at least 1 (set by --set)"},
+		{"log.roll.ms=0", "log.roll.ms=0: must be at least 1 (set by --set)"},
+		{"log.cleaner.dedupe.buffer.size=1048576", "log.cleaner.dedupe.buffer.size=1048576: must be more than 1048576 for each of log.cleaner.threads (set by --set)"},
+		{"replica.fetch.wait.max.ms=40000", "replica.fetch.wait.max.ms=40000: must be at most replica.socket.timeout.ms (set by --set)"},
+		{"group.consumer.session.timeout.ms=70000", "group.consumer.session.timeout.ms=70000: must be at most group.consumer.max.session.timeout.ms (set by --set)"},
+		{"max.connections.per.ip=0", "max.connections.per.ip=0: must be above 0 unless max.connections.per.ip.overrides is set (set by --set)"},
+		{"cordoned.log.dirs=/nope", "cordoned.log.dirs=/nope: must be directories of log.dirs (set by --set)"},
 	}
 	for _, test := range tests {
 		source, err := FromSets([]string{test.set})
@@ -176,7 +176,7 @@ func TestBadValues(t *testing.T) {
 			t.Errorf("%s:\nhave %v\nwant %s", test.set, err, test.want)
 		}
 	}
-	if _, err := FromSets([]string{"novalue"}); err == nil || err.Error() != "--set novalue: allowed is key=value" {
+	if _, err := FromSets([]string{"novalue"}); err == nil || err.Error() != "--set novalue: must be key=value" {
 		t.Error(err)
 	}
 	if _, err := FromProperties("f", []byte("a=\\u00zz")); err == nil || !strings.HasPrefix(err.Error(), "f: ") {
@@ -201,15 +201,15 @@ func TestUnknownKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := []string{
-		"unknown key KAFKA_LOG_RETENTION_HOURS (set by --set): did you mean log.retention.hours?",
-		"unknown key LOG.RETENTION.HOURS (set by --set): did you mean log.retention.hours?",
-		"unknown key Retention.ms (set by --set): it is a topic's; the broker's is log.retention.ms",
-		"unknown key listener.name.a.nope (set by --set)",
-		"unknown key log.retentoin.hours (set by --set): did you mean log.retention.hours?",
-		"unknown key num.partition (set by --set): did you mean num.partitions?",
-		"unknown key retention.ms (set by --set): it is a topic's; the broker's is log.retention.ms",
-		"unknown key zzz.qqq.xxx (set by --set)",
-		"ignored, because only ZooKeeper, the JVM, older versions or Confluent's additions use it: " +
+		"unknown config KAFKA_LOG_RETENTION_HOURS (set by --set): did you mean log.retention.hours?",
+		"unknown config LOG.RETENTION.HOURS (set by --set): did you mean log.retention.hours?",
+		"unknown config Retention.ms (set by --set): this is a topic config; the broker config is log.retention.ms",
+		"unknown config listener.name.a.nope (set by --set)",
+		"unknown config log.retentoin.hours (set by --set): did you mean log.retention.hours?",
+		"unknown config num.partition (set by --set): did you mean num.partitions?",
+		"unknown config retention.ms (set by --set): this is a topic config; the broker config is log.retention.ms",
+		"unknown config zzz.qqq.xxx (set by --set)",
+		"ignored configs that only ZooKeeper, the JVM, older versions or Confluent Platform use: " +
 			"confluent.license.topic, inter.broker.protocol.version, zookeeper.connect",
 	}
 	var got []string

@@ -36,7 +36,7 @@ func (s *Setting) Allowed() string {
 	case Boolean:
 		return "true or false"
 	case Int, Short, Long:
-		return "a whole number" + r.bounds(s.Type)
+		return "an integer" + r.bounds(s.Type)
 	case Double:
 		if r.MinF != 0 || r.MaxF != 0 {
 			return "a number from " + formatDouble(r.MinF) + " to " + formatDouble(r.MaxF)
@@ -63,7 +63,7 @@ func (s *Setting) Allowed() string {
 	case len(r.Classes) > 0:
 		return r.classNames() + ", the only class that Weir has an equivalent of"
 	case r.NonEmpty:
-		return "a text that is not empty"
+		return "a non-empty string"
 	}
 	return "a text"
 }

@@ -88,7 +88,7 @@ func FromSets(sets []string) (Source, error) {
 		key, value, ok := strings.Cut(set, "=")
 		key = strings.TrimSpace(key)
 		if !ok || key == "" {
-			return Source{}, fmt.Errorf("--set %s: allowed is key=value", set)
+			return Source{}, fmt.Errorf("--set %s: must be key=value", set)
 		}
 		s.entries = append(s.entries, entry{key: key, value: value, origin: "--set"})
 	}

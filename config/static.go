@@ -185,7 +185,7 @@ func (s *Static) All() []Value {
 func known(name string) *Setting {
 	s := Lookup(BrokerScope, name)
 	if s == nil {
-		panic("config: no broker setting is called " + name)
+		panic("config: unknown broker config " + name)
 	}
 	return s
 }
@@ -196,7 +196,7 @@ func toInt64(name, text string) int64 {
 	}
 	n, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
 	if err != nil {
-		panic("config: " + name + " is no whole number: " + text)
+		panic("config: " + name + " is not an integer: " + text)
 	}
 	return n
 }
@@ -224,7 +224,7 @@ func toFloat(name, text string) float64 {
 		ok = err == nil
 	}
 	if !ok {
-		panic("config: " + name + " is no number: " + text)
+		panic("config: " + name + " is not a number: " + text)
 	}
 	return f
 }

@@ -13,27 +13,24 @@ const BranchTopics = "branch.topics"
 // name. Kafka has none.
 var branchTable = []Setting{
 	{Name: "branch", Type: List, Honoured: true, Weir: true, Rule: &hostsAndPorts,
-		Doc: "A broker of another Kafka cluster, as host:port, or several. This broker then starts " +
-			"with the topics, records and consumer groups of that cluster, and never changes it. " +
-			"See weir branch."},
+		Doc: "Bootstrap servers of a source cluster. The broker starts with its topics, records and " +
+			"committed offsets, and never changes it. See weir branch."},
 	{Name: "branch.at", Type: String, Null: true, Honoured: true, Weir: true, Rule: &moment,
-		Doc: "Leave out records from this time on, such as 2026-12-01T08:00. Without a zone, it is " +
-			"the local time of the broker. 7d is seven days before the first start of the branch. " +
-			"Default: this start."},
+		Doc: "Omit records from this time on, such as 2026-12-01T08:00 (local time by default), or " +
+			"7d for seven days before the branch's first start. Default: that start."},
 	{Name: "branch.cache.bytes", Type: Long, Default: "10737418240", Honoured: true, Weir: true,
 		Rule: &atLeast0,
-		Doc: "Disk space for records that were read from the source of a branch. Records of " +
-			"compacted topics stay even if they need more."},
+		Doc: "Disk space for a branch's cache of source records. Compacted topics are kept even " +
+			"beyond it."},
 	{Name: "branch.command.config", Type: String, Null: true, Honoured: true, Weir: true,
-		Doc: "A properties file with the client settings for the source of a branch, such as its " +
-			"login. Kafka's commands read the same file with --command-config."},
+		Doc: "A client properties file for the source cluster, such as for TLS and authentication."},
 	{Name: "branch.copy", Type: Boolean, Default: "false", Honoured: true, Weir: true,
-		Doc: "Copy all records of the source in the background, without regard to " +
-			"branch.cache.bytes. After that, the branch no longer needs the source."},
+		Doc: "Copy all source records in the background, regardless of branch.cache.bytes. The " +
+			"branch then no longer needs the source."},
 	{Name: BranchTopics, Type: String, Null: true, Honoured: true, Weir: true,
 		Rule: &topicPattern,
-		Doc: "A regular expression for the names of the topics in a branch, such as orders.*. " +
-			"Commas separate several. Default: all topics."},
+		Doc: "Comma-separated regular expressions for the topics to branch or follow, such as " +
+			"orders.*. Default: all topics."},
 }
 
 // The settings of topics in a branch show where the older records come from. Clients cannot change
@@ -49,15 +46,14 @@ const (
 var branchTopicTable = []Setting{
 	{Name: BranchRecords, Type: Long, Default: "0", Scope: TopicScope, Honoured: true, Weir: true,
 		Internal: true, Fixed: true,
-		Doc: "How many older records of this topic clients can read. The number counts offsets: a " +
+		Doc: "How many remote records of this topic clients can read. The number counts offsets: a " +
 			"compacted topic has fewer records."},
 	{Name: BranchRecordsHere, Type: Long, Default: "0", Scope: TopicScope, Honoured: true,
 		Weir: true, Internal: true, Fixed: true,
-		Doc: "How many of the older records this broker has fetched already."},
+		Doc: "How many of the remote records this broker has fetched."},
 	{Name: BranchSource, Type: String, Scope: TopicScope, Honoured: true, Weir: true,
 		Internal: true, Fixed: true,
-		Doc: "The cluster that has the older records of this topic. The broker reads them there " +
-			"when a client asks for them."},
+		Doc: "The source cluster of this topic's remote records. The broker fetches them on demand."},
 }
 
 var (

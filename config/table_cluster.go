@@ -26,7 +26,7 @@ var clusterTable = []Setting{
 		Doc: "How long automatic moves pause after a client has cancelled a reassignment."},
 	{Name: "cluster.balance.dead.broker.ms", Type: Long, Default: "900000", Update: ClusterWide,
 		Honoured: true, Weir: true, Rule: &atLeast1,
-		Doc: "Time after which the replicas of a broker that is down are rebuilt on other brokers."},
+		Doc: "Time after which the replicas of an offline broker are rebuilt on other brokers."},
 	{Name: "cluster.balance.interval.ms", Type: Int, Default: "30000", Update: ClusterWide,
 		Honoured: true, Weir: true, Rule: &atLeast1,
 		Doc: "How often brokers report their disk usage, and the controller plans moves."},
@@ -37,9 +37,9 @@ var clusterTable = []Setting{
 		Honoured: true, Weir: true, Rule: &atLeast0,
 		Doc: "How long no broker must have started or stopped before automatic moves begin."},
 	{Name: "cluster.id", Type: String, Null: true, Honoured: true, Weir: true, Rule: &clusterID,
-		Doc: "The cluster id, usually 16 bytes in URL-safe base64. The broker refuses a data " +
-			"directory of another cluster. Default: the id in the data directory, or a random " +
-			"one for a new cluster."},
+		Doc: "The cluster id, usually 16 bytes in URL-safe base64. The broker rejects a data " +
+			"directory of another cluster. Default: the id in the data directory, or a random one " +
+			"for a new cluster."},
 	{Name: "cluster.join", Type: List, Honoured: true, Weir: true, Rule: &hostsAndPorts,
 		Doc: "Addresses (host:port) of cluster members. A node without data asks one of them " +
 			"to join the cluster; other nodes find the cluster through them."},
@@ -69,7 +69,7 @@ var clusterTable = []Setting{
 		Doc: "Addresses (host:port) of nodes through which this node finds the controllers."},
 	{Name: "controller.quorum.dead.voter.timeout.ms", Type: Long, Default: "900000", Honoured: true,
 		Weir: true, Rule: &atLeast1,
-		Doc: "Time after which another node gets the vote of a dead voter that Weir has chosen."},
+		Doc: "Time after which Weir replaces a dead voter that it has chosen."},
 	{Name: "controller.quorum.election.backoff.max.ms", Type: Int, Default: "1000", Rule: &atLeast0,
 		Doc: "Maximum random delay before a candidate starts another election."},
 	{Name: "controller.quorum.election.timeout.ms", Type: Int, Default: "1000", Rule: &atLeast0,
@@ -97,28 +97,28 @@ var clusterTable = []Setting{
 	{Name: "controller.socket.timeout.ms", Type: Int, Default: "30000", Honoured: true,
 		Doc: "Socket timeout for connections from the controller to brokers."},
 	{Name: "fixtures", Type: String, Null: true, Honoured: true, Weir: true,
-		Doc: "For tests: a folder with topics, users, access control entries and records that " +
-			"a new broker starts with."},
+		Doc: "For tests: a directory with topics, users, ACLs and records that a new broker starts " +
+			"with."},
 	{Name: "initial.broker.registration.timeout.ms", Type: Int, Default: "60000", Honoured: true,
 		Doc: "How long a starting broker waits for its registration before it exits."},
 	{Name: "internal.metadata.delete.delay.millis", Type: Long, Default: "60000", Internal: true,
 		Doc: "For Kafka's tests: how long old metadata files are kept."},
 	{Name: "internal.metadata.log.segment.bytes", Type: Int, Null: true, Internal: true,
-		Doc: "For Kafka's tests: size of a file of the metadata log."},
+		Doc: "For Kafka's tests: segment size of the metadata log."},
 	{Name: "internal.metadata.max.batch.size.in.bytes", Type: Int, Default: "8388608",
 		Internal: true,
 		Doc:      "For Kafka's tests: the largest batch of the metadata log."},
 	{Name: "kafka.data", Type: String, Null: true, Honoured: true, Weir: true,
 		Rule: &Rule{Words: []string{"again", "keep"}},
-		Doc: "What to do if Apache Kafka has run on the same directories after Weir, and has new " +
-			"records: again continues Kafka's data and removes Weir's, keep goes on with Weir's. " +
-			"Default: do not start."},
+		Doc: "What to do if Kafka has written new records to the same directories after Weir: again " +
+			"continues Kafka's data and deletes Weir's; keep continues with Weir's. Default: fail to " +
+			"start."},
 	{Name: "kafka.data.copy", Type: Boolean, Default: "true", Honoured: true, Weir: true,
-		Doc: "After a start on the data of Apache Kafka, copy its records into Weir's own logs in " +
-			"the background, if the disk has room. With false, they are read where they are."},
+		Doc: "After a start on Kafka's data, copy its records into Weir's logs in the background, if " +
+			"there is free space. With false, they are read in place."},
 	{Name: "kafka.data.lost", Type: List, Honoured: true, Weir: true, Rule: &nodeIDs,
-		Doc: "For the first start of a cluster on the data of Apache Kafka: the ids of the nodes " +
-			"whose data is lost. The others start without them."},
+		Doc: "For the first start of a cluster on Kafka's data: the ids of the nodes whose data is " +
+			"lost. The others start without them."},
 	{Name: "metadata.log.dir", Type: String, Null: true, Honoured: true,
 		Doc: "The directory for the metadata log. Default: the first of log.dirs."},
 	{Name: "metadata.log.max.record.bytes.between.snapshots", Type: Long, Default: "20971520",
@@ -129,9 +129,9 @@ var clusterTable = []Setting{
 			"limit."},
 	{Name: "metadata.log.segment.bytes", Type: Int, Default: "1073741824",
 		Rule: &Rule{Min: 8388608, Max: math.MaxInt64},
-		Doc:  "Size of a file of the metadata log."},
+		Doc:  "Segment size of the metadata log."},
 	{Name: "metadata.log.segment.ms", Type: Long, Default: "604800000",
-		Doc: "Time after which the metadata log starts a new file."},
+		Doc: "Time after which the metadata log rolls a new segment."},
 	{Name: "metadata.max.idle.interval.ms", Type: Int, Default: "500", Rule: &atLeast0,
 		Doc: "How often an idle controller writes an empty record. 0 means never."},
 	{Name: "metadata.max.retention.bytes", Type: Long, Default: "104857600",

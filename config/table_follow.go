@@ -7,9 +7,8 @@ const Follow = "branch.follow"
 var followTable = []Setting{
 	{Name: Follow, Type: List, Update: ClusterWide, Honoured: true, Weir: true,
 		Rule: &hostsAndPorts,
-		Doc: "A broker of another Kafka cluster, as host:port, or several. This cluster copies " +
-			"its topics, records and the offsets of its groups, until weir branch detach. Give " +
-			"all nodes the same value."},
+		Doc: "Bootstrap servers of a cluster to migrate from. Its topics, records and committed " +
+			"offsets are copied until weir branch detach. Give all nodes the same value."},
 }
 
 // The settings of a topic that follows the topic of another cluster. Only the broker sets them.
@@ -28,8 +27,8 @@ const (
 var followTopicTable = []Setting{
 	{Name: FollowState, Type: String, Null: true, Scope: TopicScope, Honoured: true, Weir: true,
 		Internal: true, Fixed: true, Rule: &Rule{Words: []string{Following, Detaching}},
-		Doc: "The topic follows the one of another cluster, and refuses records of producers. " +
-			"detaching means that it accepts them as soon as all records are here."},
+		Doc: "The topic follows a topic of another cluster, and rejects producers. detaching means " +
+			"that it accepts them once all records are copied."},
 	{Name: FollowedID, Type: String, Null: true, Scope: TopicScope, Honoured: true, Weir: true,
 		Internal: true, Fixed: true,
 		Doc: "The id that the topic has in the cluster that it follows."},

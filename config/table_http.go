@@ -9,20 +9,18 @@ import (
 // httpTable has the settings of the HTTP listener, sorted by name. Kafka has none.
 var httpTable = []Setting{
 	{Name: "console.read.only", Type: Boolean, Default: "false", Honoured: true, Weir: true,
-		Doc: "Let the web console only show the cluster. The console then refuses to change " +
-			"anything, whatever permissions its users have."},
+		Doc: "Make the web console reject all changes, regardless of its users' permissions."},
 	{Name: "control.enable", Type: Boolean, Default: "false", Honoured: true, Weir: true,
 		Doc: "For tests: serve the control API on the HTTP listener, at a secret address that the " +
 			"broker prints. It can read and write everything, inject faults and stop the broker."},
 	{Name: "http.hosts", Type: List, Honoured: true, Weir: true, Rule: &hostNames,
-		Doc: "Further host names by which browsers and other clients may reach the HTTP " +
-			"listener. IP addresses, localhost, the machine's name and the hosts of listeners " +
-			"are always allowed."},
+		Doc: "Additional host names of the HTTP listener. IP addresses, localhost, the machine's " +
+			"name and the hosts of listeners are always allowed."},
 	{Name: "http.listeners", Type: List, Default: "HTTP://127.0.0.1:8092", Honoured: true,
 		Weir: true, Rule: &httpListeners,
-		Doc: "Addresses for the web console and the pages /metrics, /healthz and /readyz, each " +
-			"as HTTP://host:port or host:port. If the port of the default is taken, Weir uses " +
-			"a free one. Empty turns the pages off."},
+		Doc: "Addresses of the web console, /metrics, /healthz and /readyz, as HTTP://host:port or " +
+			"host:port. If the default port is taken, Weir uses a free one. Empty disables the " +
+			"listener."},
 	{Name: "http.pprof.enable", Type: Boolean, Default: "false", Honoured: true, Weir: true,
 		Doc: "Serve the profiles of the Go runtime at /debug/pprof/ on the HTTP listener."},
 	{Name: "reset.enable", Type: Boolean, Default: "false", Honoured: true, Weir: true,
@@ -30,20 +28,18 @@ var httpTable = []Setting{
 			"have created, and load the fixtures again."},
 	{Name: "schema.registry.basic.auth.user.info", Type: Password, Null: true, Honoured: true,
 		Weir: true,
-		Doc: "The user and the password, as user:password, with which the web console logs in " +
-			"to the schema registry."},
+		Doc:  "The web console's credentials for the schema registry, as user:password."},
 	{Name: "schema.registry.host.name", Type: String, Null: true, Honoured: true, Weir: true,
 		Doc: "The host at which other schema registries reach the one of this broker. Default: " +
 			"the host name of the machine."},
 	{Name: "schema.registry.listeners", Type: List, Honoured: true, Weir: true,
 		Rule: &registryListeners,
-		Doc: "Addresses, such as http://0.0.0.0:8081 or https://0.0.0.0:8081, at which this " +
-			"broker serves a schema registry. Other settings of Confluent's registry can have " +
-			"the prefix schema.registry. too."},
+		Doc: "Addresses, such as http://0.0.0.0:8081 or https://0.0.0.0:8081, at which this broker " +
+			"serves a schema registry. Other configs of Confluent's registry can have the prefix " +
+			"schema.registry. too."},
 	{Name: "schema.registry.url", Type: List, Honoured: true, Weir: true, Rule: &registryURLs,
-		Doc: "The address of a schema registry, such as http://registry:8081. The web console " +
-			"decodes records by its schemas. Several addresses of the same registry are tried " +
-			"in turn."},
+		Doc: "The schema registry with which the web console decodes records, such as " +
+			"http://registry:8081. Several URLs are tried in turn."},
 }
 
 var (

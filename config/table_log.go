@@ -27,8 +27,8 @@ var logTable = []Setting{
 		Doc: "Time without a completed write or sync after which a disk counts as hung. Healthy " +
 			"nodes then take over its partitions."},
 	{Name: "fsync.enable", Type: Boolean, Default: "true", Honoured: true, Weir: true,
-		Doc: "For tests: with false, the broker never waits for the disk. All data may be " +
-			"damaged after a crash of the machine, but not after a crash of the broker."},
+		Doc: "For tests: with false, the broker never calls fsync. All data may be corrupt after a " +
+			"crash of the machine, but not after a crash of the broker."},
 	{Name: "log.cleaner.backoff.ms", Type: Long, Default: "15000", Update: ClusterWide,
 		Honoured: true, Rule: &atLeast0,
 		Doc: "How long the log cleaner sleeps when there is nothing to clean."},
@@ -68,7 +68,7 @@ var logTable = []Setting{
 	{Name: "log.cut.tail.retention.ms", Type: Long, Default: "604800000", Honoured: true, Weir: true,
 		Rule: &atLeastMinus1,
 		Doc: "How long the broker keeps the intact batches that recovery has cut off the end of a " +
-			"log, in a directory cut-* of the partition. -1 keeps them for ever."},
+			"log, in a directory cut-* of the partition. -1 keeps them forever."},
 	{Name: "log.dir", Type: List, Default: "./data", Honoured: true, Rule: &nonEmpty,
 		Doc: "The data directory if log.dirs is not set."},
 	{Name: "log.dir.failure.timeout.ms", Type: Long, Default: "30000", Rule: &atLeast1,
@@ -149,8 +149,7 @@ var logTable = []Setting{
 			"before a reader needs the records. 0 disables it."},
 	{Name: "log.segment.bytes", Type: Int, Default: "1073741824", Update: ClusterWide,
 		Honoured: true, Rule: &Rule{Min: 1048576, Max: math.MaxInt64},
-		Doc: "Maximum size of a segment. Weir starts a new file after 64 MiB even if this is " +
-			"larger."},
+		Doc: "Maximum size of a segment. Weir rolls a segment at 64 MiB even if this is larger."},
 	{Name: "log.segment.delete.delay.ms", Type: Long, Default: "60000", Update: ClusterWide,
 		Rule: &atLeast0, Needless: openFiles,
 		Doc: "How long the file of a deleted segment is kept."},

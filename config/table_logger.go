@@ -5,9 +5,9 @@ package config
 var loggerTable = []Setting{
 	{Name: "logger.format", Type: String, Default: "text", Honoured: true, Weir: true,
 		Rule: &Rule{Words: []string{"text", "json"}},
-		Doc:  "The format of log lines: text, as key=value, or json, one object a line."},
+		Doc:  "The format of log lines: text, as key=value, or json, one object per line."},
 	{Name: "logger.level", Type: String, Default: "INFO", Honoured: true, Weir: true,
 		Rule: &Rule{Words: []string{"DEBUG", "INFO", "WARN", "ERROR"}},
-		Doc: "Log lines below this level are left out. Clients can change the levels of single " +
+		Doc: "Log lines below this level are omitted. Clients can change the levels of single " +
 			"loggers while the broker runs."},
 }

@@ -17,9 +17,8 @@ var metricsTable = []Setting{
 	{Name: "metrics.num.samples", Type: Int, Default: "2", Rule: &atLeast1,
 		Doc: "Number of samples from which metrics are computed."},
 	{Name: "metrics.partitions.enable", Type: Boolean, Default: "true", Honoured: true, Weir: true,
-		Doc: "Include the metrics of single partitions in the page /metrics. false leaves out all " +
-			"metrics with the label partition, which make the page large on a broker with many " +
-			"partitions."},
+		Doc: "Include per-partition metrics in /metrics. They make the response large on a broker " +
+			"with many partitions."},
 	{Name: "metrics.recording.level", Type: String, Default: "INFO",
 		Doc: "The level of detail of metrics: INFO, DEBUG or TRACE."},
 	{Name: "metrics.sample.window.ms", Type: Long, Default: "30000", Rule: &atLeast1,

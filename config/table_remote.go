@@ -5,7 +5,7 @@ const (
 	noReadQueue     = "a read that has to wait takes no thread"
 	indexesInMemory = "indexes are in memory, see fetch.indexes.cache.size in docs/tiered-storage.md"
 	evenCopies      = "the limits of tiered storage apply to every moment, not to an average"
-	fixedBackoff    = "tiered storage tries again at its next task"
+	fixedBackoff    = "tiered storage retries at its next task"
 	onlyBucket      = "the bucket is the only list of the segments in tiered storage"
 	ownStore        = "tiered storage is built in"
 )
@@ -91,7 +91,7 @@ var remoteTable = []Setting{
 		Doc: "The Java class path of that class."},
 	{Name: "remote.log.metadata.manager.impl.prefix", Type: String, Needless: onlyBucket, Default: "rlmm.config.",
 		Rule: &nonEmpty,
-		Doc:  "Prefix of the settings of that class."},
+		Doc:  "Prefix of the configs of that class."},
 	{Name: "remote.log.metadata.manager.listener.name", Type: String, Needless: onlyBucket, Null: true, Rule: &nonEmpty,
 		Doc: "The listener for the metadata of tiered storage."},
 	{Name: "remote.log.reader.max.pending.tasks", Type: Int, Needless: noReadQueue, Default: "100", Rule: &atLeast1,
@@ -100,19 +100,20 @@ var remoteTable = []Setting{
 		Rule: &atLeast1,
 		Doc:  "Threads that read from tiered storage."},
 	{Name: "remote.log.storage.manager.class.name", Type: String, Honoured: true, Null: true, Rule: &nonEmpty,
-		Doc: "The Java class that stores segments in tiered storage. With Kafka's LocalTieredStorage, Weir keeps " +
-			"them in the folder rsm.config.dir. With any other class, it uses the settings of Aiven's plug-in."},
+		Doc: "The Java class that stores segments in tiered storage. With Kafka's " +
+			"LocalTieredStorage, Weir keeps them in the directory rsm.config.dir. With any other " +
+			"class, it uses the configs of Aiven's plug-in."},
 	{Name: "remote.log.storage.manager.class.path", Type: String, Needless: ownStore, Null: true,
 		Doc: "The Java class path of the storage class."},
 	{Name: "remote.log.storage.manager.impl.prefix", Type: String, Honoured: true, Default: "rsm.config.",
 		Rule: &nonEmpty,
-		Doc:  "Prefix of the settings of the storage class."},
+		Doc:  "Prefix of the configs of the storage class."},
 	{Name: "remote.log.storage.system.enable", Type: Boolean, Honoured: true, Default: "false",
 		Doc: "Topics can keep old segments in tiered storage, which is a bucket in S3."},
 	{Name: "remote.restore.cluster", Type: String, Null: true, Honoured: true, Weir: true, Rule: &nonEmpty,
-		Doc: "For the first start of a new cluster: the id of a lost cluster, whose topics in tiered " +
-			"storage the new one shows, too."},
+		Doc: "For the first start of a new cluster: the id of a lost cluster whose tiered topics it " +
+			"restores."},
 	{Name: "remote.restore.take.over", Type: Boolean, Honoured: true, Weir: true, Default: "false",
-		Doc: "The lost cluster, and those that it was restored from, are gone for good: retention, and the " +
-			"deletion of topics, also delete their objects in tiered storage."},
+		Doc: "Let retention and topic deletion also delete the remote objects of the lost cluster " +
+			"and its predecessors. They must be gone for good."},
 }

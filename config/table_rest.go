@@ -4,14 +4,12 @@ package config
 // "rest.", the names are those of Confluent's REST proxy.
 var restTable = []Setting{
 	{Name: "rest.access.control.allow.methods", Type: List, Honoured: true, Weir: true,
-		Doc: "The methods that web pages of rest.access.control.allow.origin may use. Default: " +
-			"GET, POST and HEAD."},
+		Doc: "The CORS methods that the REST proxy allows. Default: GET, POST and HEAD."},
 	{Name: "rest.access.control.allow.origin", Type: List, Honoured: true, Weir: true,
-		Doc: "Other servers, such as https://app:3000, whose web pages may use the REST proxy. " +
-			"* stands for all."},
+		Doc: "The CORS origins that the REST proxy allows, such as https://app:3000, or * for all."},
 	{Name: "rest.advertised.listeners", Type: List, Honoured: true, Weir: true,
 		Rule: &registryURLs,
-		Doc: "The address of the REST proxy in its answers, such as http://proxy:8082. Default: " +
+		Doc: "The address of the REST proxy in its responses, such as http://proxy:8082. Default: " +
 			"the address to which the client has sent its request."},
 	{Name: "rest.api.v2.enable", Type: Boolean, Default: "true", Honoured: true, Weir: true,
 		Doc: "Serve version 2 of the REST proxy's API."},
@@ -22,16 +20,16 @@ var restTable = []Setting{
 		Doc: "How long the REST proxy keeps a consumer instance that gets no request."},
 	{Name: "rest.consumer.request.max.bytes", Type: Long, Default: "67108864", Honoured: true,
 		Weir: true, Rule: &atLeast1,
-		Doc: "The number of bytes in the keys and values that the REST proxy returns at once."},
+		Doc: "Maximum bytes of keys and values in one response of the REST proxy."},
 	{Name: "rest.consumer.request.timeout.ms", Type: Int, Default: "1000", Honoured: true,
 		Weir: true, Rule: &atLeast1,
-		Doc: "How long a request to the REST proxy for records collects them."},
+		Doc: "How long the REST proxy waits for records before it responds to a consumer."},
 	{Name: "rest.fetch.min.bytes", Type: Int, Default: "-1", Honoured: true, Weir: true,
 		Rule: &Rule{Min: -1, Max: 10_000_000},
-		Doc: "A request to the REST proxy for records returns as soon as they have more bytes " +
-			"than this. With -1, it always takes its whole time."},
+		Doc: "The REST proxy responds to a consumer as soon as it has more bytes than this. With -1, " +
+			"it always waits for the timeout."},
 	{Name: "rest.host.name", Type: String, Null: true, Honoured: true, Weir: true,
-		Doc: "The host of the REST proxy in its answers, if rest.advertised.listeners is not set."},
+		Doc: "The host of the REST proxy in its responses, if rest.advertised.listeners is not set."},
 	{Name: "rest.id", Type: String, Null: true, Honoured: true, Weir: true,
 		Doc: "A part of the names that the REST proxy gives consumer instances. It tells several " +
 			"proxies apart."},

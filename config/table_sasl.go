@@ -9,7 +9,7 @@ var saslTable = []Setting{
 		Honoured: true,
 		Doc:      "The SASL mechanisms that clients may use."},
 	{Name: "sasl.jaas.config", Type: Password, Null: true, Update: PerBroker, Honoured: true,
-		Doc: "SASL login data in the format of JAAS files, usually for one listener and mechanism."},
+		Doc: "The JAAS login module configuration, usually for one listener and mechanism."},
 	{Name: "sasl.kerberos.kinit.cmd", Type: String, Default: "/usr/bin/kinit", Update: PerBroker,
 		Needless: noKerberos,
 		Doc:      "Path of the kinit command."},

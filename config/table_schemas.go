@@ -5,13 +5,10 @@ package config
 
 var schemasTable = []Setting{
 	{Name: "confluent.basic.auth.user.info", Type: Password, Null: true, Honoured: true, Weir: true,
-		Doc: "The user and the password, as user:password, with which the broker logs in to the " +
-			"schema registry of confluent.schema.registry.url."},
+		Doc: "The credentials for confluent.schema.registry.url, as user:password."},
 	{Name: "confluent.schema.registry.url", Type: List, Honoured: true, Weir: true,
-		Doc: "The address of a schema registry, such as http://registry:8081. The broker asks it " +
-			"for the schema ids in records of topics with confluent.value.schema.validation. " +
-			"Several addresses of the same registry are tried in turn. Default: the registry of " +
-			"this broker (schema.registry.listeners), or else schema.registry.url."},
+		Doc: "The schema registry for schema validation, such as http://registry:8081. Several URLs " +
+			"are tried in turn. Default: this broker's registry, or else schema.registry.url."},
 }
 
 // schemaTopicTable has settings of single topics. Brokers describe them only if they are set, as
@@ -19,16 +16,16 @@ var schemasTable = []Setting{
 var schemaTopicTable = []Setting{
 	{Name: "confluent.key.schema.validation", Type: Boolean, Default: "false", Scope: TopicScope,
 		Honoured: true, Weir: true, Internal: true,
-		Doc: "Refuse records whose key does not begin with the id of a schema that is registered " +
-			"for the topic."},
+		Doc: "Reject records whose key does not begin with the id of a schema that is registered for " +
+			"the topic."},
 	{Name: "confluent.key.subject.name.strategy", Type: String, Scope: TopicScope, Honoured: true,
 		Weir: true, Internal: true, Default: subjectStrategy.Words[0], Rule: &subjectStrategy,
 		Doc: "The subject of schemas for keys: that of the topic, of the type of the record, or " +
 			"of both."},
 	{Name: "confluent.value.schema.validation", Type: Boolean, Default: "false", Scope: TopicScope,
 		Honoured: true, Weir: true, Internal: true,
-		Doc: "Refuse records whose value does not begin with the id of a schema that is " +
-			"registered for the topic."},
+		Doc: "Reject records whose value does not begin with the id of a schema that is registered " +
+			"for the topic."},
 	{Name: "confluent.value.subject.name.strategy", Type: String, Scope: TopicScope, Honoured: true,
 		Weir: true, Internal: true, Default: subjectStrategy.Words[0], Rule: &subjectStrategy,
 		Doc: "The subject of schemas for values: that of the topic, of the type of the record, or " +

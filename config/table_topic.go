@@ -110,8 +110,7 @@ var topicTable = []Setting{
 	{Name: "min.insync.replicas", Type: Int, Default: "1", Scope: TopicScope, Honoured: true,
 		Rule:     &atLeast1,
 		Synonyms: []Synonym{{Name: "min.insync.replicas"}},
-		Doc: "Minimum number of in-sync replicas. With fewer, writes with acks=all are " +
-			"refused."},
+		Doc:      "Minimum number of in-sync replicas. With fewer, writes with acks=all are rejected."},
 	{Name: "preallocate", Type: Boolean, Default: "false", Scope: TopicScope, Needless: smallFiles,
 		Synonyms: []Synonym{{Name: "log.preallocate"}},
 		Doc:      "Allocate the disk space of a segment when it is created."},
@@ -143,8 +142,7 @@ var topicTable = []Setting{
 	{Name: "segment.bytes", Type: Int, Default: "1073741824", Scope: TopicScope, Honoured: true,
 		Rule:     &Rule{Min: 1048576, Max: math.MaxInt64},
 		Synonyms: []Synonym{{Name: "log.segment.bytes"}},
-		Doc: "Maximum size of a segment. Weir starts a new file after 64 MiB even if this " +
-			"is larger."},
+		Doc:      "Maximum size of a segment. Weir rolls a segment at 64 MiB even if this is larger."},
 	{Name: "segment.index.bytes", Type: Int, Default: "10485760", Scope: TopicScope,
 		Rule: &Rule{Min: 4, Max: math.MaxInt64}, Needless: smallIndex,
 		Synonyms: []Synonym{{Name: "log.index.size.max.bytes"}},

@@ -3,15 +3,15 @@ package config
 // topicsTable has the broker's settings for all topics, sorted by name.
 var topicsTable = []Setting{
 	{Name: "alter.config.policy.class.name", Type: Class, Null: true, Needless: noClasses,
-		Doc: "The Java class of a policy that may refuse changes of settings. Weir loads no " +
-			"Java classes and ignores this."},
+		Doc: "The Java class of a policy that may reject config changes. Weir loads no Java classes " +
+			"and ignores this."},
 	{Name: "auto.create.topics.enable", Type: Boolean, Default: "true", Honoured: true,
 		Doc: "Create a topic when a client uses one that does not exist."},
 	{Name: "auto.leader.rebalance.enable", Type: Boolean, Default: "true", Honoured: true,
 		Doc: "Regularly return the leadership of partitions to their preferred replicas."},
 	{Name: "create.topic.policy.class.name", Type: Class, Null: true, Needless: noClasses,
-		Doc: "The Java class of a policy that may refuse new topics. Weir loads no Java " +
-			"classes and ignores this."},
+		Doc: "The Java class of a policy that may reject new topics. Weir loads no Java classes and " +
+			"ignores this."},
 	{Name: "default.replication.factor", Type: Int, Default: "1", Honoured: true,
 		Doc: "Replication factor of topics that are created without one."},
 	{Name: "delete.topic.enable", Type: Boolean, Default: "true", Honoured: true,
@@ -21,7 +21,7 @@ var topicsTable = []Setting{
 		Doc:  "How often leadership is returned to preferred replicas."},
 	{Name: "min.insync.replicas", Type: Int, Default: "1", Update: ClusterWide, Honoured: true,
 		Rule: &atLeast1,
-		Doc:  "Minimum number of in-sync replicas. With fewer, writes with acks=all are refused."},
+		Doc:  "Minimum number of in-sync replicas. With fewer, writes with acks=all are rejected."},
 	{Name: "num.partitions", Type: Int, Default: "1", Honoured: true, Rule: &atLeast1,
 		Doc: "Number of partitions of topics that are created without one."},
 	{Name: "unclean.leader.election.enable", Type: Boolean, Default: "false", Update: ClusterWide,

@@ -31,7 +31,7 @@ var transactionsTable = []Setting{
 		Doc: "How often expired transactional ids are removed."},
 	{Name: "transaction.state.log.load.buffer.size", Type: Int, Default: "5242880", Honoured: true,
 		Rule: &atLeast1,
-		Doc:  "Bytes read at once while the transaction state topic is loaded."},
+		Doc:  "Bytes per read while the transaction state topic is loaded."},
 	{Name: "transaction.state.log.min.isr", Type: Int, Default: "2", Honoured: true,
 		Rule: &atLeast1,
 		Doc:  "min.insync.replicas of the transaction state topic."},

@@ -17,7 +17,7 @@ var (
 
 	gzipLevel = Rule{
 		Custom:       checkGzipLevel,
-		CustomAllows: "-1 or a whole number from 1 to 9",
+		CustomAllows: "-1 or an integer from 1 to 9",
 	}
 	throttledReplicas = Rule{
 		Custom:       checkThrottled,
@@ -49,8 +49,9 @@ var (
 	}
 	clusterKey = Rule{Custom: checkClusterKey, CustomAllows: "at least 16 characters"}
 	clusterID  = Rule{
-		Custom:       checkClusterID,
-		CustomAllows: "a word in ASCII, such as the output of kafka-storage random-uuid",
+		Custom: checkClusterID,
+		CustomAllows: "printable ASCII without spaces, such as the output of kafka-storage " +
+			"random-uuid",
 	}
 )
 
@@ -59,12 +60,12 @@ const (
 	noThreads  = "there are no thread pools: Weir starts goroutines as needed"
 	noClasses  = "Weir loads no Java classes"
 	goTLS      = "TLS is Go's, which has no providers"
-	noKerberos = "a node renews its Kerberos ticket when a login needs it, without kinit"
+	noKerberos = "a node renews its Kerberos ticket when authentication needs it, without kinit"
 	noWarmups  = "like Kafka 4.4, Weir assigns no warm-up tasks yet"
-	noPurge    = "completed requests are removed at once"
-	smallIndex = "an index has an entry about every 32 KiB, and a file has at most 64 MiB"
-	smallFiles = "a file has at most 64 MiB and grows with its records"
-	openFiles  = "readers keep a deleted file open, and its space is freed after the last read"
+	noPurge    = "completed requests are removed immediately"
+	smallIndex = "an index has an entry about every 32 KiB, and a segment has at most 64 MiB"
+	smallFiles = "a segment has at most 64 MiB and grows with its records"
+	openFiles  = "readers keep a deleted segment open, and its space is freed after the last read"
 	lazyLogs   = "a log is recovered when it is first used, not at start"
 	atOnce     = "checkpoints are written when the data is safe on disk, not periodically"
 	noQueue    = "each connection handles its own requests, at most 128 ahead of their " +

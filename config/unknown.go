@@ -51,7 +51,7 @@ func (s *Static) isPluginSetting(key string) bool {
 }
 
 func unknownKey(e entry) Warning {
-	text := "unknown key " + e.key + " (set by " + e.origin + ")"
+	text := "unknown config " + e.key + " (set by " + e.origin + ")"
 	key := strings.ToLower(e.key)
 	if name, ok := envKey(strings.ToUpper(e.key)); ok { // a variable name in a file
 		key = name
@@ -59,7 +59,7 @@ func unknownKey(e entry) Warning {
 	if topic := Lookup(TopicScope, key); topic != nil && len(topic.Synonyms) > 0 {
 		return Warning{
 			Key:  e.key,
-			Text: text + ": it is a topic's; the broker's is " + topic.Synonyms[0].Name,
+			Text: text + ": this is a topic config; the broker config is " + topic.Synonyms[0].Name,
 		}
 	}
 	if near := Nearest(BrokerScope, key); near != "" {

@@ -83,7 +83,7 @@ func TestEditSetting(t *testing.T) {
 	s := start(t)
 	s.create("a", 1)
 	s.contains(s.get("/topics/a/settings?edit=retention.ms", 200), "retention.ms", "604800000 7 days", "default",
-		"Valid values: a whole number of at least -1", "Default: 604800000", "Change")
+		"Valid values: an integer of at least -1", "Default: 604800000", "Change")
 	s.contains(s.source("/topics/a/settings?edit=message.timestamp.type", 200), "<option selected>CreateTime</option>",
 		"<option>LogAppendTime</option>")
 	s.contains(s.post("/topics/a/settings", 200, "name", "retention.ms", "value", "2d"),

@@ -21,7 +21,7 @@ import (
 //  3. The reports are not stored in the metadata. A new controller has them after one heartbeat, and
 //     an older version ignores them.
 //
-// Differs from Kafka: a broker with a full disk stays in service and steps back. Kafka takes the
+// Differs from Kafka: a broker with a full disk stays in service and gives up its leaderships. Kafka takes the
 // directory offline until a restart, and notices neither a hung disk nor damage.
 
 // Sickness is what a broker's heartbeat says about its disks. The zero value is a healthy broker.

@@ -37,12 +37,12 @@ import (
 //     that do not read, a response to a client contains at most 64 KiB of records, or one batch.
 //   - An idle follower asks for up to ten times replica.fetch.wait.max.ms. Its request waits longer
 //     than that config of the leader only while no partition of its session changes.
-//   - If records of many partitions lie elsewhere, as with tiered storage, a response has those
+//   - If records of many partitions are remote, as with tiered storage, a response has those
 //     that arrived first. The next responses have the others.
 //   - In versions 0 to 3, the size limits count the batches in the log, not the messages that the
 //     client gets. If there is a record, the response contains at least one whole message.
 //   - In versions 0 to 3, only batches that are compressed with zstd get
-//     UNSUPPORTED_COMPRESSION_TYPE. Kafka 3.9 also refuses an empty topic with
+//     UNSUPPORTED_COMPRESSION_TYPE. Kafka 3.9 also rejects an empty topic with
 //     compression.type=zstd.
 
 func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {

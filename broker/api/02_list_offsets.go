@@ -17,15 +17,15 @@ import (
 // Needs: DESCRIBE on Topic.
 // Differs from Kafka:
 //   - Version 0 returns the offset of a time, and the first offset of the log. Kafka returns the
-//     first offsets of files that were last changed before that time.
+//     first offsets of segments that were last changed before that time.
 //   - The maximum timestamp is that of an existing record. Kafka may return the timestamp of a
 //     record that DeleteRecords has deleted.
 //   - With tiered storage, the maximum timestamp is that of all records. Kafka looks at the records
 //     on local disks only.
-//   - A broker that has just started answers at once, and loads each log when a client first uses
+//   - A broker that has just started responds immediately, and loads each log when a client first uses
 //     it. If a request names so many logs that this takes more than 8 seconds, it gets
 //     OFFSET_NOT_AVAILABLE for the rest, and clients repeat it for those. Kafka loads all logs
-//     before it answers any client.
+//     before it serves any client.
 
 // Special timestamps of ListOffsets and the first version that knows each.
 const (

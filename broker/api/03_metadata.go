@@ -19,7 +19,7 @@ import (
 // Needs: DESCRIBE on Topic; CREATE on Cluster or Topic to create one; DESCRIBE on Cluster for the
 // operations on it.
 // Differs from Kafka:
-//   - If the request creates a topic, the response already describes it. Kafka answers
+//   - If the request creates a topic, the response already describes it. Kafka returns
 //     UNKNOWN_TOPIC_OR_PARTITION, and the client has to repeat the request.
 //   - In a cluster, the response waits up to 50 ms for a topic that this broker does not know yet,
 //     because it may have just been created.

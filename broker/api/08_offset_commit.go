@@ -16,7 +16,7 @@ import (
 // Needs: READ on Group, READ on each Topic.
 // Differs from Kafka:
 //   - An OffsetCommit without partitions creates no group. Kafka creates an empty one.
-//   - Version 0 also commits to the group coordinator. Kafka 3.9 refuses it without ZooKeeper.
+//   - Version 0 also commits to the group coordinator. Kafka 3.9 rejects it without ZooKeeper.
 
 func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, error) {
 	out := new(commits) // first the partitions that are answered without the coordinator

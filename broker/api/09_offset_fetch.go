@@ -19,7 +19,7 @@ import (
 // Differs from Kafka:
 //   - Groups that do not fit into one response get INVALID_REQUEST. Unless the client requires
 //     stable offsets, the response includes commits that are not replicated yet.
-//   - Version 0 also asks the group coordinator. Kafka 3.9 refuses it without ZooKeeper.
+//   - Version 0 also asks the group coordinator. Kafka 3.9 rejects it without ZooKeeper.
 
 func offsetFetch(server *Server, c *Call, q *kmsg.OffsetFetchRequest) (Response, error) {
 	groups := q.Groups

@@ -18,7 +18,7 @@ import (
 // Cluster.
 // Differs from Kafka:
 //   - The first request creates the coordinator's topic, and the response waits for it. Kafka
-//     answers COORDINATOR_NOT_AVAILABLE, and the client has to repeat the request.
+//     returns COORDINATOR_NOT_AVAILABLE, and the client has to repeat the request.
 //   - If the coordinator on this broker is still loading, the response waits for it for up to half
 //     a second.
 

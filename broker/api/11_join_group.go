@@ -20,7 +20,7 @@ import (
 // Needs: READ on Group.
 // Differs from Kafka:
 //   - If a member repeats a request that is still waiting, the earlier request gets
-//     REBALANCE_IN_PROGRESS. Kafka never answers the earlier request.
+//     REBALANCE_IN_PROGRESS. Kafka never responds to the earlier request.
 //   - Ties in the votes for the protocol and the leader are decided by the order of joining. A
 //     protocol that a member names twice counts once.
 //   - A static member that restarts while others wait for its SyncGroup causes no further

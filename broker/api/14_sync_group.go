@@ -17,10 +17,10 @@ import (
 // Needs: READ on Group.
 // Differs from Kafka:
 //   - If a member repeats a request that is still waiting, the earlier request gets
-//     REBALANCE_IN_PROGRESS. Kafka never answers the earlier request.
+//     REBALANCE_IN_PROGRESS. Kafka never responds to the earlier request.
 //   - If a member is removed while its request waits, the request gets UNKNOWN_MEMBER_ID. Kafka
-//     never answers it.
-//   - The group becomes stable at once, and the response is sent when the record is committed. In
+//     never responds to it.
+//   - The group becomes stable immediately, and the response is sent when the record is committed. In
 //     Kafka the group becomes stable when the record is appended.
 
 func syncGroup(s *Server, call *Call, q *kmsg.SyncGroupRequest) (Response, error) {

@@ -19,7 +19,7 @@ import (
 // Needs: IDEMPOTENT_WRITE on Cluster; WRITE on TransactionalId with a transactional id.
 // Differs from Kafka:
 //   - If the broker has no producer id left, the response waits up to five seconds for the
-//     controller. Kafka answers COORDINATOR_LOAD_IN_PROGRESS at once, and the client has to repeat
+//     controller. Kafka returns COORDINATOR_LOAD_IN_PROGRESS immediately, and the client has to repeat
 //     the request.
 
 // producerIDWait limits how long a response waits for a new block of producer ids.

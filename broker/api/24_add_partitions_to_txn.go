@@ -17,7 +17,7 @@ import (
 // Needs: up to version 3 WRITE on TransactionalId, WRITE on each Topic that is not internal; later
 // CLUSTER_ACTION on Cluster.
 // Differs from Kafka:
-//   - A request of version 4 or 5 without transactions gets a response. Kafka never answers it.
+//   - A request of version 4 or 5 without transactions gets a response. Kafka never responds to it.
 //   - If a request of version 4 or 5 names a transactional id again after adding partitions for it,
 //     the second entry gets INVALID_REQUEST.
 

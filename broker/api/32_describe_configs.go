@@ -16,12 +16,12 @@ import (
 // Versions: 1 sources and synonyms · 3 types and documentation (KIP-569) · 4 flexible.
 // Needs: DESCRIBE_CONFIGS on Topic, on Group, or on Cluster for the rest.
 // Differs from Kafka:
-//   - Settings are sorted by name, and their documentation is worded differently.
+//   - Configs are sorted by name, and their documentation is worded differently.
 //   - The loggers are Weir's own: root, and one for each of its larger parts.
-//   - The settings node.id and process.roles have defaults, which show among their synonyms.
+//   - The configs node.id and process.roles have defaults, which show among their synonyms.
 //   - Resources that do not fit into one response get INVALID_REQUEST. Kafka describes a resource
 //     as often as the request names it.
-//   - Version 0 tells which settings have their default. Kafka 3.9 says that none has.
+//   - Version 0 tells which configs have their default. Kafka 3.9 says that none has.
 
 func describeConfigs(s *Server, call *Call, q *kmsg.DescribeConfigsRequest) (Response, error) {
 	resp := q.ResponseKind().(*kmsg.DescribeConfigsResponse)

@@ -12,7 +12,7 @@ import (
 // Versions: 2 flexible.
 // Needs: ALTER_CONFIGS on Topic, on Group, or on Cluster for the rest.
 // Differs from Kafka:
-//   - A resource that is named twice gets INVALID_REQUEST. Kafka does not answer such a request.
+//   - A resource that is named twice gets INVALID_REQUEST. Kafka does not respond to such a request.
 //   - A pattern of a client-metrics resource that needs backtracking gets INVALID_CONFIG.
 
 func alterConfigs(server *Server, call *Call, q *kmsg.AlterConfigsRequest) (Response, error) {

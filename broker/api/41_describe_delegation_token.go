@@ -13,7 +13,7 @@ import (
 // DescribeDelegationToken (41), v1-3. Answered by any broker (KIP-48).
 //
 // Needs: a login; DESCRIBE on DelegationToken or DESCRIBE_TOKENS on User for tokens of others.
-// Differs from Kafka: tokens that have expired are left out at once, not when the controller
+// Differs from Kafka: tokens that have expired are omitted immediately, not when the controller
 // removes them.
 
 // tokenCost estimates the memory for a token in the response, without its principals.

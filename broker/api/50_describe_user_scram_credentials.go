@@ -12,7 +12,7 @@ import (
 //
 // Needs: DESCRIBE on Cluster.
 // Differs from Kafka: users come in the order of the request, or sorted. A tagged field names the
-// users as which nodes log in to each other.
+// users as which nodes authenticate to each other.
 
 // scramCost estimates the memory for a user in the response, without the name.
 const scramCost = 250

@@ -18,7 +18,7 @@ import (
 // Differs from Kafka:
 //   - The controller asks each replica for its log end offset. Kafka reports the offset of the last
 //     fetch. For a replica that does not respond, the offset is -1.
-//   - Every node follows the metadata log, so every node without a vote is an observer.
+//   - Every node follows the metadata log, so every non-voter is an observer.
 //   - A tagged field asks for the versions and the health of the nodes. Such a request is not
 //     forwarded.
 

@@ -14,7 +14,7 @@ import (
 //
 // Versions: 1 brokers or controllers (KIP-919) · 2 fenced brokers (KIP-1073).
 // Needs: DESCRIBE on Cluster for the operations on it; on a controller listener ALTER on Cluster.
-// Differs from Kafka: On a controller listener, the response lists the nodes with a vote. Each of
+// Differs from Kafka: On a controller listener, the response lists the voters. Each of
 // them accepts requests for the active controller.
 
 // The endpoint types of KIP-919.

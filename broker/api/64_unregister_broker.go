@@ -11,10 +11,10 @@ import (
 //
 // Needs: ALTER on Cluster.
 // Differs from Kafka:
-//   - A voter that is not in controller.quorum.voters first hands over its vote and the controller
-//     role. The response is INVALID_REQUEST if that would leave no live majority.
-//   - A node whose process does not answer also leaves the metadata quorum, unless it is a voter.
-//   - The request also removes such a node if it was never registered as a broker. Kafka answers
+//   - A voter that is not in controller.quorum.voters is first replaced as voter and
+//     controller. The response is INVALID_REQUEST if that would leave no live majority.
+//   - A node whose process does not respond also leaves the metadata quorum, unless it is a voter.
+//   - The request also removes such a node if it was never registered as a broker. Kafka returns
 //     BROKER_ID_NOT_REGISTERED.
 
 func unregisterBroker(s *Server, c *Call, q *kmsg.UnregisterBrokerRequest) (Response, error) {

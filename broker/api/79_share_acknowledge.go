@@ -15,7 +15,7 @@ import (
 //
 // Versions: 2 renewal of acquisition locks (KIP-1222).
 // Needs: READ on Group; READ on each Topic. share.version must be finalized at 1.
-// Differs from Kafka: If acknowledgements are refused, the response names a leader only if the
+// Differs from Kafka: If acknowledgements are rejected, the response names a leader only if the
 // leader has changed. Kafka names broker 0 otherwise, and some clients then look for the partition
 // there.
 

@@ -10,7 +10,7 @@ import (
 // RemoveRaftVoter (81), v0. Answered by the controller; every broker forwards.
 //
 // Needs: ALTER on Cluster.
-// Differs from Kafka: A node that loses its vote continues to follow the metadata. The response is
+// Differs from Kafka: A removed voter continues to follow the metadata. The response is
 // INVALID_REQUEST if the other voters have no live majority.
 
 func removeRaftVoter(s *Server, c *Call, q *kmsg.RemoveRaftVoterRequest) (Response, error) {

@@ -10,7 +10,7 @@ import (
 // UnregisterController (94), v0. Answered by the controller; every broker forwards.
 //
 // Needs: ALTER on Cluster.
-// Differs from Kafka: A node that is not a registered broker hands over its vote as with
+// Differs from Kafka: A node that is not a registered broker is replaced as a voter as with
 // UnregisterBroker, and leaves the metadata quorum when its process has ended.
 
 func unregisterController(s *Server, c *Call, q *kmsg.UnregisterControllerRequest) (Response, error) {

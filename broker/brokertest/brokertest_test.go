@@ -122,7 +122,7 @@ func TestErrorsAreOneSentence(t *testing.T) {
 		test func(t *recorder)
 	}{
 		{"did you mean auto.create.topics.enable?", func(t *recorder) { Start(t, Set("auto.create.topic.enable", "false")) }},
-		{"auto.create.topics.enable=maybe: allowed is true or false", func(t *recorder) { StartCluster(t, 3, Set("auto.create.topics.enable", "maybe")) }},
+		{"auto.create.topics.enable=maybe: must be true or false", func(t *recorder) { StartCluster(t, 3, Set("auto.create.topics.enable", "maybe")) }},
 		{"brokertest: log.dirs cannot be set for a cluster", func(t *recorder) { StartCluster(t, 3, Set("log.dirs", "x")) }},
 		{"brokertest: StartCluster needs at least 1 broker, not 0", func(t *recorder) { StartCluster(t, 0) }},
 	} {

@@ -21,8 +21,9 @@ var weirHealth = []Family{
 		"Always 1. The label is the node's version of Weir.",
 		func(p *page, s *Snapshot) { p.writeValue(labels("version", cmp.Or(s.Version, "unknown")), 1) }},
 	{"weir_scrape_part_missing", "gauge", "part",
-		"1 for a part of this page that was omitted because it did not arrive in time: the replicas " +
-			"in a log directory, groups, or tiered storage. Absent if the page is complete.",
+		"1 for a part of this scrape that was omitted because it did not arrive in time: the " +
+			"replicas in a log directory, groups, or tiered storage. Absent if the scrape is " +
+			"complete.",
 		func(p *page, s *Snapshot) {
 			for _, part := range s.missing {
 				p.writeValue(labels("part", part), 1)
@@ -36,7 +37,7 @@ var weirHealth = []Family{
 		"1 if the directory has no space for new records.",
 		perDirState(nodehealth.Full)},
 	{"weir_follower_lag", "gauge", "follower",
-		"How many offsets a follower lacks, summed over the partitions that this broker leads.",
+		"A follower's lag in offsets, summed over the partitions that this broker leads.",
 		perFollower(func(sum float64, _ *Replica, f Follower) float64 { return sum + float64(f.Lag) })},
 	{"weir_follower_lag_seconds", "gauge", "follower",
 		"The longest time since a follower had all records of a partition that this broker leads. Only " +
@@ -48,7 +49,7 @@ var weirHealth = []Family{
 			return max(longest, float64(f.LagMs)/1000)
 		})},
 	{"weir_partitions_reassigning", "gauge", "",
-		"Partitions that this broker leads and that are being moved to other brokers.",
+		"Partitions that this broker leads and that are being reassigned.",
 		singleValue(countReassigning)},
 	{"weir_voter", "gauge", "",
 		"1 if this node is a voter in the metadata quorum.",

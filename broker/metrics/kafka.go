@@ -50,7 +50,7 @@ var kafkaTopics = []Family{
 		"Bytes that consumers read.",
 		perTopicAndTotal(BytesOut)},
 	{"kafka_server_brokertopicmetrics_bytesrejected_total", "counter", "topic",
-		"Bytes that producers sent and the broker refused.",
+		"Bytes that producers sent and the broker rejected.",
 		perTopicAndTotal(BytesRejected)},
 	{"kafka_server_brokertopicmetrics_totalproducerequests_total", "counter", "topic",
 		"Partitions in Produce requests.",
@@ -65,23 +65,23 @@ var kafkaTopics = []Family{
 		"Partitions in Fetch requests that failed.",
 		perTopicAndTotal(FailedFetchRequests)},
 	{"kafka_server_brokertopicmetrics_replicationbytesin_total", "counter", "",
-		"Bytes that this broker copied from leaders.",
+		"Bytes that this broker replicated from leaders.",
 		topicTotal(ReplicationBytesIn)},
 	{"kafka_server_brokertopicmetrics_replicationbytesout_total", "counter", "",
-		"Bytes that followers copied from this broker.",
+		"Bytes that followers replicated from this broker.",
 		topicTotal(ReplicationBytesOut)},
 }
 
 var kafkaRequests = []Family{
 	{"kafka_network_requestmetrics_requests_total", "counter", "request",
-		"Answered requests.",
+		"Completed requests.",
 		func(p *page, s *Snapshot) {
 			for i := range s.sinceStart {
 				p.writeValue(labels("request", s.sinceStart[i].name), float64(s.sinceStart[i].count))
 			}
 		}},
 	{"kafka_network_requestmetrics_totaltimems", "summary", "request, quantile",
-		"Time to answer a request in milliseconds, over the last minutes.",
+		"Request latency in milliseconds, over the last minutes.",
 		func(p *page, s *Snapshot) {
 			for i := range s.lastMinutes {
 				t := &s.lastMinutes[i]
@@ -113,8 +113,7 @@ var kafkaReplicas = []Family{
 		"Partitions that this broker leads.",
 		singleValue(func(s *Snapshot) float64 { return float64(len(s.led)) })},
 	{"kafka_server_replicamanager_underreplicatedpartitions", "gauge", "",
-		"Partitions that this broker leads and that have fewer replicas in sync than they " +
-			"should have.",
+		"Under-replicated partitions that this broker leads.",
 		singleValue(func(s *Snapshot) float64 { return s.countLed((*Replica).underReplicated) })},
 	{"kafka_server_replicamanager_underminisrpartitioncount", "gauge", "",
 		"Partitions that this broker leads and that have fewer replicas in sync than " +
@@ -145,23 +144,22 @@ var kafkaReplicas = []Family{
 			return n
 		})},
 	{"kafka_server_replicamanager_reassigningpartitions", "gauge", "",
-		"Partitions that this broker leads and that are being moved to other brokers.",
+		"Partitions that this broker leads and that are being reassigned.",
 		singleValue(countReassigning)},
 	{"kafka_server_replicamanager_isrshrinks_total", "counter", "",
-		"Times that a partition that this broker leads lost replicas in sync.",
+		"ISR shrinks in partitions that this broker leads.",
 		singleValue(func(s *Snapshot) float64 { return float64(s.Changes.shrinks.Load()) })},
 	{"kafka_server_replicamanager_isrexpands_total", "counter", "",
-		"Times that a partition that this broker leads gained replicas in sync.",
+		"ISR expansions in partitions that this broker leads.",
 		singleValue(func(s *Snapshot) float64 { return float64(s.Changes.expands.Load()) })},
 	{"kafka_cluster_partition_replicascount", "gauge", "topic, partition",
 		"Replicas of a partition. Its leader reports it.",
 		perLedPartition(func(r *Replica) float64 { return float64(len(r.Meta.Replicas)) })},
 	{"kafka_cluster_partition_insyncreplicascount", "gauge", "topic, partition",
-		"Replicas of a partition that are in sync. Its leader reports it.",
+		"In-sync replicas of a partition. Its leader reports it.",
 		perLedPartition(func(r *Replica) float64 { return float64(len(r.Meta.ISR)) })},
 	{"kafka_cluster_partition_underreplicated", "gauge", "topic, partition",
-		"1 if fewer replicas are in sync than there should be. Replicas that a reassignment " +
-			"adds do not count.",
+		"1 if the partition is under-replicated. Replicas that a reassignment adds do not count.",
 		perLedPartition(func(r *Replica) float64 { return boolValue(r.underReplicated()) })},
 	{"kafka_cluster_partition_underminisr", "gauge", "topic, partition",
 		"1 if there are fewer replicas in sync than min.insync.replicas.",
@@ -181,10 +179,10 @@ var kafkaReplicas = []Family{
 			"tiered storage.",
 		perReplica(func(r *Replica) int64 { return r.RetentionPercent })},
 	{"kafka_log_log_logstartoffset", "gauge", "topic, partition",
-		"The first offset in the log.",
+		"The log start offset.",
 		perReplica(func(r *Replica) int64 { return r.Start })},
 	{"kafka_log_log_logendoffset", "gauge", "topic, partition",
-		"The offset of the next record.",
+		"The log end offset.",
 		perReplica(func(r *Replica) int64 { return r.End })},
 }
 
@@ -218,7 +216,7 @@ var kafkaController = []Family{
 		"Brokers that serve clients.",
 		onEveryController(func(s *Snapshot) float64 { n, _ := s.countBrokers(); return n })},
 	{"kafka_controller_kafkacontroller_fencedbrokercount", "gauge", "",
-		"Registered brokers that are down or starting.",
+		"Registered brokers that are offline or starting.",
 		onEveryController(func(s *Snapshot) float64 {
 			_, n := s.countBrokers()
 			return n
@@ -233,10 +231,10 @@ var kafkaController = []Family{
 		"Partitions without a leader.",
 		onEveryController((*Snapshot).countLeaderless)},
 	{"kafka_controller_kafkacontroller_preferredreplicaimbalancecount", "gauge", "",
-		"Partitions whose leader is not the first replica.",
+		"Partitions whose leader is not the preferred replica.",
 		onEveryController((*Snapshot).countImbalanced)},
 	{"kafka_controller_controllerstats_uncleanleaderelections_total", "counter", "",
-		"Partitions that got a leader that was not in sync.",
+		"Unclean leader elections.",
 		onQuorumNode(func(s *Snapshot) float64 {
 			return float64(s.Changes.uncleanLeader.Load())
 		})},
@@ -284,16 +282,16 @@ var kafkaExporter = []Family{
 			}
 		}},
 	{"kafka_topic_partition_current_offset", "gauge", "topic, partition",
-		"The offset of the next record.",
+		"The log end offset.",
 		perLedOffset(func(r *Replica) int64 { return r.High })},
 	{"kafka_topic_partition_oldest_offset", "gauge", "topic, partition",
-		"The first offset.",
+		"The log start offset.",
 		perLedOffset(func(r *Replica) int64 { return r.Start })},
 	{"kafka_topic_partition_leader", "gauge", "topic, partition",
 		"The node id of the leader.",
 		perLedPartition(func(r *Replica) float64 { return float64(r.Meta.Leader) })},
 	{"kafka_topic_partition_leader_is_preferred", "gauge", "topic, partition",
-		"1 if the leader is the first replica.",
+		"1 if the leader is the preferred replica.",
 		perLedPartition(func(r *Replica) float64 {
 			return boolValue(r.Meta.Replicas[0] == r.Meta.Leader)
 		})},
@@ -301,11 +299,10 @@ var kafkaExporter = []Family{
 		"Replicas.",
 		perLedPartition(func(r *Replica) float64 { return float64(len(r.Meta.Replicas)) })},
 	{"kafka_topic_partition_in_sync_replica", "gauge", "topic, partition",
-		"Replicas in sync.",
+		"In-sync replicas.",
 		perLedPartition(func(r *Replica) float64 { return float64(len(r.Meta.ISR)) })},
 	{"kafka_topic_partition_under_replicated_partition", "gauge", "topic, partition",
-		"1 if fewer replicas are in sync than there should be. Replicas that a reassignment " +
-			"adds do not count.",
+		"1 if the partition is under-replicated. Replicas that a reassignment adds do not count.",
 		perLedPartition(func(r *Replica) float64 { return boolValue(r.underReplicated()) })},
 	{"kafka_consumergroup_members", "gauge", "consumergroup",
 		"Members of a group.",
@@ -318,13 +315,13 @@ var kafkaExporter = []Family{
 		"The committed offset.",
 		perGroupOffset("consumergroup", func(o *Offset) int64 { return o.Committed })},
 	{"kafka_consumergroup_lag", "gauge", "consumergroup, topic, partition",
-		"How many offsets a group is behind.",
+		"Consumer lag, in offsets.",
 		perGroupOffset("consumergroup", (*Offset).lag)},
 	{"kafka_consumergroup_current_offset_sum", "gauge", "consumergroup, topic",
 		"The sum of the committed offsets of a topic.",
 		sumPerGroupTopic(func(o *Offset) int64 { return o.Committed })},
 	{"kafka_consumergroup_lag_sum", "gauge", "consumergroup, topic",
-		"How many offsets a group is behind in all partitions of a topic.",
+		"Consumer lag in all partitions of a topic.",
 		sumPerGroupTopic((*Offset).lag)},
 	{"kafka_coordinator_group_groupmetadatamanager_numgroups", "gauge", "",
 		"Groups that this broker coordinates.",

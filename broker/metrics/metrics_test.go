@@ -284,7 +284,7 @@ func TestDocs(t *testing.T) {
 		head     string
 		families []Family
 	}{{"\n## Weir's metrics\n", own}, {"\n## Metrics with Kafka's names\n", kafka}} {
-		want += part.head + "\n| metric | labels | meaning |\n|---|---|---|\n"
+		want += part.head + "\n| Metric | Labels | Meaning |\n|---|---|---|\n"
 		for _, f := range part.families {
 			want += fmt.Sprintf("| `%s` | %s | %s |\n", f.Name, f.Labels, f.Help)
 		}

@@ -133,16 +133,16 @@ var kafkaRemote = []Family{
 		perRemoteTopic(RemoteDeleteErrors)},
 	{"kafka_server_brokertopicmetrics_buildremotelogauxstaterequests_total", "counter", "topic",
 		"Times that this broker, as a follower, began to read the state of producers from tiered " +
-			"storage, because it does not copy the older records.",
+			"storage, because it does not replicate remote records.",
 		perRemoteTopic(RemoteStateRequests)},
 	{"kafka_server_brokertopicmetrics_buildremotelogauxstateerrors_total", "counter", "topic",
 		"Reads of the state of producers from tiered storage that failed.",
 		perRemoteTopic(RemoteStateErrors)},
 	{"kafka_server_brokertopicmetrics_remotecopylagbytes", "gauge", "topic",
-		"Bytes of finished segments that are not in tiered storage yet.",
+		"Bytes of rolled segments that are not in tiered storage yet.",
 		perRemoteTopic(RemoteCopyLagBytes)},
 	{"kafka_server_brokertopicmetrics_remotecopylagsegments", "gauge", "topic",
-		"Finished segments that are not in tiered storage yet.",
+		"Rolled segments that are not in tiered storage yet.",
 		perRemoteTopic(RemoteCopyLagSegments)},
 	{"kafka_server_brokertopicmetrics_remotedeletelagbytes", "gauge", "topic",
 		"Bytes in tiered storage that are to be deleted.",
@@ -174,8 +174,8 @@ var kafkaRemote = []Family{
 		"Share of remote.log.manager.copier.thread.pool.size that is idle, from 0 to 1.",
 		taskValue(func(t *RemoteTasks) float64 { return t.IdleCopiers })},
 	{"kafka_log_remote_remotelogmanager_remotelogreaderfetchrateandtimems", "summary", "quantile",
-		"Time to read the records of a partition from tiered storage in milliseconds, over the last " +
-			"minutes. It includes the wait for other reads.",
+		"Latency of reads from tiered storage in milliseconds, over the last minutes. It includes " +
+			"the wait for other reads.",
 		func(p *page, s *Snapshot) {
 			if s.Tasks != nil {
 				p.writeSummary("", s.reads.count, &s.recentReads)

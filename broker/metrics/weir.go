@@ -21,8 +21,8 @@ var weirFamilies = slices.Concat([]Family{
 		"1 if clients can produce to this broker, as /readyz reports.",
 		func(p *page, s *Snapshot) { p.writeValue("", boolValue(s.Ready)) }},
 	{"weir_request_seconds", "histogram", "request",
-		"Time from the arrival of a request to the end of its response. For Fetch and " +
-			"Produce it includes the wait for records and for followers.",
+		"Request latency, from arrival to the end of the response. For Fetch and Produce it includes " +
+			"the wait for records and for followers.",
 		writeRequests},
 	{"weir_connections", "gauge", "listener",
 		"Open connections of clients and of other brokers.",
@@ -57,8 +57,8 @@ var weirFamilies = slices.Concat([]Family{
 		"Spans of requests that the OpenTelemetry collector accepted.",
 		spanCount(func(n *Spans) int64 { return n.Exported })},
 	{"weir_spans_dropped_total", "counter", "",
-		"Spans of requests that were lost because the OpenTelemetry collector was down or " +
-			"slow, or refused them.",
+		"Spans of requests that were lost because the OpenTelemetry collector was down or slow, or " +
+			"rejected them.",
 		spanCount(func(n *Spans) int64 { return n.Dropped })},
 	{"weir_log_dir_online", "gauge", "dir",
 		"1 if the log directory works, 0 if it is offline.",
@@ -143,16 +143,16 @@ var weirTopics = []Family{
 		"Bytes of record batches that consumers read.",
 		perTopic(BytesOut)},
 	{"weir_topic_replication_in_bytes_total", "counter", "topic",
-		"Bytes that this broker copied from leaders.",
+		"Bytes that this broker replicated from leaders.",
 		perTopic(ReplicationBytesIn)},
 	{"weir_topic_replication_out_bytes_total", "counter", "topic",
-		"Bytes that followers copied from this broker.",
+		"Bytes that followers replicated from this broker.",
 		perTopic(ReplicationBytesOut)},
 	{"weir_topic_produce_failures_total", "counter", "topic",
-		"Partitions in Produce requests that were answered with an error.",
+		"Partitions in Produce requests that failed.",
 		perTopic(FailedProduceRequests)},
 	{"weir_topic_fetch_failures_total", "counter", "topic",
-		"Partitions in Fetch requests that were answered with an error.",
+		"Partitions in Fetch requests that failed.",
 		perTopic(FailedFetchRequests)},
 }
 
@@ -187,10 +187,10 @@ var weirPartitions = []Family{
 		"Size of the log on this broker.",
 		perReplica(func(r *Replica) int64 { return r.Size })},
 	{"weir_partition_start_offset", "gauge", "topic, partition",
-		"The first offset in the log on this broker.",
+		"The log start offset on this broker.",
 		perReplica(func(r *Replica) int64 { return r.Start })},
 	{"weir_partition_end_offset", "gauge", "topic, partition",
-		"The offset of the next record in the log on this broker.",
+		"The log end offset on this broker.",
 		perReplica(func(r *Replica) int64 { return r.End })},
 	{"weir_tombstones_held_back", "gauge", "topic, partition",
 		"Tombstones and transaction markers that are older than delete.retention.ms, but stay " +
@@ -207,7 +207,7 @@ var weirPartitions = []Family{
 		"Replicas of a partition. Its leader reports it.",
 		perLedPartition(func(r *Replica) float64 { return float64(len(r.Meta.Replicas)) })},
 	{"weir_partition_in_sync_replicas", "gauge", "topic, partition",
-		"Replicas of a partition that are in sync. Its leader reports it.",
+		"In-sync replicas of a partition. Its leader reports it.",
 		perLedPartition(func(r *Replica) float64 { return float64(len(r.Meta.ISR)) })},
 	{"weir_partitions", "gauge", "",
 		"Partitions with a replica on this broker.",
@@ -216,20 +216,19 @@ var weirPartitions = []Family{
 		"Partitions that this broker leads.",
 		singleValue(func(s *Snapshot) float64 { return float64(len(s.led)) })},
 	{"weir_partitions_under_replicated", "gauge", "",
-		"Partitions that this broker leads and that have fewer replicas in sync than they " +
-			"should have.",
+		"Under-replicated partitions that this broker leads.",
 		singleValue(func(s *Snapshot) float64 { return s.countLed((*Replica).underReplicated) })},
 	{"weir_partitions_under_min_isr", "gauge", "",
-		"Partitions that this broker leads and that refuse producers with acks=all, because " +
-			"too few replicas are in sync (min.insync.replicas).",
+		"Partitions that this broker leads and that reject producers with acks=all, because too few " +
+			"replicas are in sync (min.insync.replicas).",
 		singleValue(func(s *Snapshot) float64 {
 			return s.countLed(func(r *Replica) bool { return len(r.Meta.ISR) < r.minISR() })
 		})},
 	{"weir_isr_shrinks_total", "counter", "",
-		"Times that a partition that this broker leads lost replicas in sync.",
+		"ISR shrinks in partitions that this broker leads.",
 		singleValue(func(s *Snapshot) float64 { return float64(s.Changes.shrinks.Load()) })},
 	{"weir_isr_expands_total", "counter", "",
-		"Times that a partition that this broker leads gained replicas in sync.",
+		"ISR expansions in partitions that this broker leads.",
 		singleValue(func(s *Snapshot) float64 { return float64(s.Changes.expands.Load()) })},
 }
 
@@ -257,7 +256,7 @@ var weirCluster = []Family{
 			return n
 		})},
 	{"weir_cluster_brokers_fenced", "gauge", "",
-		"Registered brokers that are down or just starting. The active controller reports it.",
+		"Registered brokers that are offline or starting. The active controller reports it.",
 		onActiveController(func(s *Snapshot) float64 {
 			_, n := s.countBrokers()
 			return n
@@ -274,11 +273,10 @@ var weirCluster = []Family{
 		"Partitions without a leader. The active controller reports it.",
 		onActiveController((*Snapshot).countLeaderless)},
 	{"weir_cluster_leader_elections_total", "counter", "",
-		"Partitions that got another leader. The active controller counts them.",
+		"Leader elections. The active controller counts them.",
 		singleValue(func(s *Snapshot) float64 { return float64(s.Changes.elections.Load()) })},
 	{"weir_cluster_unclean_elections_total", "counter", "",
-		"Partitions that got a leader that was not in sync, so that records may be lost. The " +
-			"active controller counts them.",
+		"Unclean leader elections, which can lose records. The active controller counts them.",
 		singleValue(func(s *Snapshot) float64 {
 			return float64(s.Changes.uncleanLeader.Load())
 		})},
@@ -321,6 +319,6 @@ var weirGroups = []Family{
 		"The offset that a group has committed.",
 		perGroupOffset("group", func(o *Offset) int64 { return o.Committed })},
 	{"weir_group_lag", "gauge", "group, topic, partition",
-		"How many offsets a group is behind the end of a partition.",
+		"Consumer lag of a group in a partition, in offsets.",
 		perGroupOffset("group", (*Offset).lag)},
 }

@@ -112,7 +112,7 @@ func TestFileArgument(t *testing.T) {
 	if err := os.WriteFile(file, []byte("num.partitions=0\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	want := "weir: num.partitions=0: allowed is a whole number of at least 1 (set by " + file + ")\n"
+	want := "weir: num.partitions=0: must be an integer of at least 1 (set by " + file + ")\n"
 	if code, _, errs := output(nil, "broker", file); code != 1 || errs != want {
 		t.Errorf("exit %d, %q", code, errs)
 	}
@@ -147,9 +147,9 @@ func TestConfigPrint(t *testing.T) {
 	if strings.Contains(out+errs, "hush") {
 		t.Error("a secret is printed")
 	}
-	if n := strings.Count(errs, "\n"); n != 3 || !strings.Contains(errs, "unknown key nope") ||
+	if n := strings.Count(errs, "\n"); n != 3 || !strings.Contains(errs, "unknown config nope") ||
 		!strings.Contains(errs, "zookeeper.connect") ||
-		!strings.Contains(errs, "warning: known, but not needed here: num.io.threads\n") {
+		!strings.Contains(errs, "warning: configs that Weir does not need and ignores: num.io.threads\n") {
 		t.Errorf("warnings: %q", errs)
 	}
 }
@@ -180,14 +180,14 @@ func TestErrorsAreOneLine(t *testing.T) {
 		want string
 	}{
 		{"bad value", []string{"broker", "--set", "num.partitions=0"},
-			"weir: num.partitions=0: allowed is a whole number of at least 1 (set by --set)\n"},
+			"weir: num.partitions=0: must be an integer of at least 1 (set by --set)\n"},
 		{"plain weir is a broker", []string{"--set", "num.partitions=0"},
-			"weir: num.partitions=0: allowed is a whole number of at least 1 (set by --set)\n"},
+			"weir: num.partitions=0: must be an integer of at least 1 (set by --set)\n"},
 		{"TLS", []string{"broker", "--set", "listeners=SSL://:9093"},
 			"weir: listener SSL (SSL): an SSL listener needs a certificate: set ssl.keystore.location\n"},
 		{"no such file", []string{"broker", "--config", "/no/such/file"},
 			"weir: open /no/such/file: no such file or directory\n"},
-		{"no value", []string{"config", "print", "--set", "x"}, "weir: --set x: allowed is key=value\n"},
+		{"no value", []string{"config", "print", "--set", "x"}, "weir: --set x: must be key=value\n"},
 		{"unknown command", []string{"brokr"}, "weir: unknown command \"brokr\" for \"weir\": did you mean broker?\n"},
 		{"unknown flag", []string{"broker", "--port", "1"}, "weir: unknown flag: --port\n"},
 		{"unknown sub-command", []string{"config", "show"}, "weir: unknown command \"show\" for \"weir config\"\n"},
@@ -381,7 +381,7 @@ func TestWhatKeepsItFromStarting(t *testing.T) {
 		"not a directory")
 	oneLine(t, "another node, and no roles", []string{"--set", listen, "--set", "log.dirs=" + t.TempDir(), "--set",
 		"controller.quorum.bootstrap.servers=" + listener.Addr().String()},
-		"controller.quorum.bootstrap.servers="+listener.Addr().String(), "only together with process.roles")
+		"controller.quorum.bootstrap.servers="+listener.Addr().String(), "used together with process.roles")
 	oneLine(t, "several", []string{"--set", listen, "--set",
 		"log.dirs=" + filepath.Join(file, "a") + "," + filepath.Join(file, "b")}, file, "none of the other 1")
 	if os.Getuid() != 0 {

@@ -164,13 +164,13 @@ func TestRESTSettings(t *testing.T) {
 	for set, want := range map[string]string{
 		"authentication.method=BASIC":       "does not authenticate clients",
 		"api.endpoints.blocklist=api.v3.*":  "serves all endpoints",
-		"listeners=https://127.0.0.1:1":     "listeners=https://127.0.0.1:1: allowed is",
-		"consumer.request.timeout.ms=x":     "consumer.request.timeout.ms=x: allowed is",
-		"fetch.min.bytes=10000001":          "fetch.min.bytes=10000001: allowed is",
+		"listeners=https://127.0.0.1:1":     "listeners=https://127.0.0.1:1: must be",
+		"consumer.request.timeout.ms=x":     "consumer.request.timeout.ms=x: must be",
+		"fetch.min.bytes=10000001":          "fetch.min.bytes=10000001: must be",
 		"consumer.auto.offset.reset=newest": "auto.offset.reset",
 		"producer.acks=2":                   "acks",
 		"client.security.protocol=x":        "security.protocol",
-		"nothing":                           "allowed is key=value",
+		"nothing":                           "must be key=value",
 	} {
 		f.sets = []string{set}
 		_, err := f.resolve(slog.New(slog.DiscardHandler), none)

@@ -34,7 +34,7 @@ func TestServerStartsThroughLink(t *testing.T) {
 	if err := os.WriteFile(file, []byte("num.partitions=0\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	want := "weir: num.partitions=0: allowed is a whole number of at least 1 (set by " + file + ")\n"
+	want := "weir: num.partitions=0: must be an integer of at least 1 (set by " + file + ")\n"
 	if out, err := exec.Command(link, file).CombinedOutput(); string(out) != want || err == nil {
 		t.Errorf("prints %q, error %v; want %q", out, err, want)
 	}

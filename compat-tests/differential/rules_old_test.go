@@ -20,7 +20,7 @@ var knownForOld = []struct {
 	{8, "OffsetCommit.Topics[*].Partitions[*].ErrorCode", "Version 0 also commits to the group coordinator", values("35", "0")},
 	{9, "OffsetFetch.Topics[*].Partitions[*].*", "Version 0 also asks the group coordinator", nil},
 	{32, "DescribeConfigs.Resources[*].Configs[*].IsDefault", "Kafka 3.9 says that none has", values("false", "true")},
-	{19, "CreateTopics.Topics[~message.format.version*].*", "every setting of Kafka 4.4", nil},
+	{19, "CreateTopics.Topics[~message.format.version*].*", "every config of Kafka 4.4", nil},
 }
 
 // values allows one pair of values.

@@ -6,7 +6,7 @@ const compatibilityClients = `## Clients
 
 Clients since Kafka 0.8 work, with the oldest release or protocol in this table and with later ones:
 
-| client or library | works since | compression in the oldest release |
+| Client or library | Works since | Compression in the oldest release |
 |---|---|---|
 | Java (` + "`kafka-clients`" + `), Spring Kafka, Kafka Streams, Kafka Connect | 0.8.2 | gzip, snappy, lz4 |
 | Java: ` + "`SimpleConsumer`" + ` of Kafka 0.8 | 0.8.2 | gzip, snappy, lz4 |
@@ -21,11 +21,11 @@ Clients since Kafka 0.8 work, with the oldest release or protocol in this table 
 | Node.js: KafkaJS | 2.2 | gzip |
 
 Programs that connect to ZooKeeper do not work: the consumer groups of Kafka 0.8, and tools with the
-option ` + "`--zookeeper`" + `. [The image](drop-in.md) sends the requests of such tools to its own broker.
+option ` + "`--zookeeper`" + `. [The image](image.md) sends the requests of such tools to its own broker.
 
 Old clients cannot see everything that new clients write:
 
-| written by new clients | what old clients get |
+| Written by new clients | What old clients get |
 |---|---|
 | headers | records without headers, before Kafka 0.11 |
 | timestamps | records without timestamps, before Kafka 0.10 |

@@ -26,7 +26,7 @@ const (
 const compatibilityHead = `# Compatibility with Kafka
 
 <!-- Generated from broker/api.Table, protocol.APIs, config's tables and the comments that say "%s".
-     Write it anew: go test ./internal/lint -run TestCompatibility -rewrite -->
+     Regenerate: go test ./internal/lint -run TestCompatibility -rewrite -->
 
 Weir speaks the protocol of Kafka 4.4. An API that Weir serves has the same versions as in Kafka.
 An API that Weir does not serve is missing in ApiVersions, and Weir closes a connection that uses it,
@@ -101,7 +101,7 @@ func compatibility(t *tree, apis []protocol.API, all []settings) string {
 	fmt.Fprintf(&b, compatibilityHead, differsMark)
 	b.WriteString(compatibilityClients)
 	fmt.Fprintf(&b, "## Served: %d of %d keys for clients\n\n", len(served), len(served)+len(missing))
-	b.WriteString("| key | name | versions | answered by | differs from Kafka |\n|---|---|---|---|---|\n")
+	b.WriteString("| Key | Name | Versions | Served by | Differences from Kafka |\n|---|---|---|---|---|\n")
 	for _, a := range apis {
 		if served[a.Key] {
 			fmt.Fprintf(&b, "| %d | %s | %s | %s | %s |\n", a.Key, a.Name, versions(a), answerers[a.Answers], cell(perKey[a.Key]))
@@ -117,11 +117,11 @@ func compatibility(t *tree, apis []protocol.API, all []settings) string {
 		b.WriteString("None known.\n")
 	}
 	for _, d := range elsewhere {
-		b.WriteString("* " + d + "\n")
+		b.WriteString("* " + sentence(d) + "\n")
 	}
 
-	b.WriteString("\n## Settings\n\nWeir accepts, checks and shows every setting of Kafka 4.4. All of them act as in Kafka, except these:\n\n")
-	b.WriteString("| setting | effect in Weir |\n|---|---|\n")
+	b.WriteString("\n## Configs\n\nWeir accepts, validates and describes every config of Kafka 4.4. All of them act as in Kafka, except these:\n\n")
+	b.WriteString("| Config | Effect in Weir |\n|---|---|\n")
 	for _, s := range all {
 		for _, why := range slices.Sorted(maps.Keys(s.needless)) {
 			fmt.Fprintf(&b, "| %s: %s | not needed: %s |\n", s.scope, s.names(s.needless[why]), why)
@@ -135,7 +135,7 @@ func compatibility(t *tree, apis []protocol.API, all []settings) string {
 
 	if len(missing) > 0 {
 		b.WriteString("\n## Not served yet\n\n")
-		b.WriteString("| key | name | versions in Kafka | answered by |\n|---|---|---|---|\n")
+		b.WriteString("| Key | Name | Versions in Kafka | Served by |\n|---|---|---|---|\n")
 		for _, a := range missing {
 			fmt.Fprintf(&b, "| %d | %s | %s | %s |\n", a.Key, a.Name, versions(a), answerers[a.Answers])
 		}
@@ -191,7 +191,7 @@ func gather(t *tree) (perKey map[int16][]string, elsewhere []string) {
 				if m := handlerFile.FindStringSubmatch(f.path); m != nil {
 					var key int16
 					fmt.Sscanf(m[1], "%d", &key) // Sscan would read 08 as an octal number
-					perKey[key] = append(perKey[key], d)
+					perKey[key] = append(perKey[key], sentence(d))
 				} else {
 					elsewhere = append(elsewhere, d)
 				}
@@ -210,6 +210,15 @@ func versions(a protocol.API) string {
 		return fmt.Sprint(a.Min)
 	}
 	return fmt.Sprintf("%d to %d", a.Min, a.Max)
+}
+
+// sentence capitalizes a text that continues "Differs from Kafka:", unless it begins with the name of
+// a config.
+func sentence(text string) string {
+	if first, _, _ := strings.Cut(text, " "); text == "" || strings.Contains(first, ".") {
+		return text
+	}
+	return strings.ToUpper(text[:1]) + text[1:]
 }
 
 // cell joins texts into one cell of a table.
@@ -255,9 +264,9 @@ func TestCompatibilitySays(t *testing.T) {
 	for _, line := range []string{
 		"## Served: 2 of 3 keys for clients",
 		"Weir does not serve the keys that only Kafka's own brokers and controllers send each other: Vote (52).",
-		"| 0 | Produce | 3 to 13 | partition leader | one \\| two<br>three |",
+		"| 0 | Produce | 3 to 13 | partition leader | One \\| two<br>Three |",
 		"| 3 | Metadata | 0 | any broker |  |",
-		"* files are larger.",
+		"* Files are larger.",
 		"| 12 | Heartbeat | 0 to 4 | group coordinator |",
 		"| broker: `e` | not needed: Weir has no threads |",
 		"| broker: `a.b`, `c`, `x.y.*` | none yet; the broker logs a line at start when one of them is set |",

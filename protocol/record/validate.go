@@ -87,7 +87,7 @@ func (e *Error) Unwrap() error { return e.Code }
 
 // MaxRecordErrors bounds the list of refused records in a response.
 //
-// Differs from Kafka: a Produce response lists at most 1,000 refused records. Kafka lists all.
+// Differs from Kafka: a Produce response lists at most 1,000 rejected records. Kafka lists all.
 const MaxRecordErrors = 1000
 
 // MaxDecompressed returns how many bytes a compressed batch may decompress to.
