@@ -54,7 +54,7 @@ help:
 	@echo 'make stress   the same tests four times: shuffled, on busy CPUs, in an awkward environment'
 	@echo 'make test-long  the same tests in full, with the race detector (a C compiler)'
 	@echo 'make compat   the clients that need more: kcat, a JDK with Maven, Node, Python, iproute2, Prometheus, and Docker for the image'
-	@echo 'make bench    the figures of docs/benchmarks.md, beside Kafka (Java, Maven, Docker; two hours)'
+	@echo 'make bench    the figures of docs/benchmarks.md, beside Kafka (Java, Maven; 45 minutes)'
 	@echo 'make image    a container image, for another machine with ARCH=arm64 (Docker, and Debian for bash-static and busybox-static)'
 	@echo 'make platforms  compile the program for each platform of make dist'
 	@echo 'make arm64    tests of files and codecs on an emulated arm64 processor (qemu-user)'

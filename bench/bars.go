@@ -2,7 +2,7 @@ package main
 
 import "slices"
 
-// topic is a section of the page.
+// topic is a section of the report.
 type topic struct {
 	title   string
 	figures []figure

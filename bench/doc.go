@@ -1,15 +1,16 @@
 // Command bench compares Weir with Apache Kafka on one machine, and writes docs/benchmarks.md.
 //
-// A full run stores the figures of each phase in its own file in bench/results, and generates the
-// page from these files. So one phase can be measured again alone, and the page names the commit
-// and date of each phase. Any other run only prints its figures.
+// A run at full scale stores the figures of each phase in its own file in bench/results. Any other
+// run only prints its figures. The page has a selection of the figures, as medians, and all its
+// phases must come from one commit and one machine. The flag -report prints all stored figures with
+// their targets.
 //
 // The command is a Go module of its own, because it generates load with franz-go, which the broker
 // does not need.
 //
 // Figures of different days or machines are not comparable. On a virtual machine, not even figures
 // of the same hour are. Therefore the brokers take turns with the same work, several times each
-// after a warm-up, and the page compares the best run of each.
+// after a warm-up.
 //
 // Before each load, the benchmark writes and removes a file of the same size. The first write to
 // memory that the host has not yet assigned to the virtual machine takes several times as long as
@@ -25,6 +26,6 @@
 // idle.go measures clusters without clients.
 // tiered.go and branches.go read older records, search.go uses the console, and firstbuild.go
 // compiles the broker. languages.go runs programs in other languages. plaincopy.go has the plain
-// copy that the throughput is compared with. bars.go holds the bars, results.go stores results, and
-// page.go writes the page.
+// copy that the throughput is compared with. bars.go holds the bars, results.go stores results,
+// report.go compares them, and published.go selects those for page.go and chart.go.
 package main

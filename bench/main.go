@@ -31,6 +31,8 @@ var (
 	resultsFolder = filepath.Join("bench", "results")
 	reasonsFile   = filepath.Join("bench", "misses.txt")
 	pageFile      = filepath.Join("docs", "benchmarks.md")
+	chartFile     = filepath.Join("docs", "benchmarks.svg")
+	readmeFile    = "README.md"
 )
 
 func measure() error {
@@ -42,19 +44,24 @@ func measure() error {
 	runs := flag.Int("runs", keptRuns, "runs of each broker, after the warm-up")
 	factor := flag.Float64("scale", 1, "factor for sizes, counts and times; the figures are only "+
 		"kept if it is 1")
-	only := flag.String("only", ".",
+	only := flag.String("only", "^("+strings.Join(publishedPhases, "|")+")$",
 		"run only the phases that match this regular expression: "+strings.Join(known, ", "))
 	dir := flag.String("dir", filepath.Join("bin", "bench-data"),
-		"folder for the brokers' data; needs 30 GiB")
+		"directory for the brokers' data; needs 30 GiB")
 	page := flag.Bool("page", false,
-		"measure nothing, only write "+pageFile+" from "+resultsFolder+" and "+reasonsFile)
+		"measure nothing, only write "+pageFile+" from "+resultsFolder)
+	report := flag.Bool("report", false,
+		"measure nothing, only print all of "+resultsFolder+" with the targets and "+reasonsFile)
 	flag.StringVar(&earlierBinary, "before", "", "an older binary of Weir to measure instead of "+
 		"Kafka; prints what is worse now, and stores nothing")
-	flag.StringVar(&confluentHome, "confluent", "", "a folder of Confluent Platform, with "+
+	flag.StringVar(&confluentHome, "confluent", "", "a directory of Confluent Platform, with "+
 		"bin/schema-registry-start and bin/kafka-rest-start, for the phase confluent")
 	flag.Parse()
 	if *page {
 		return writePage()
+	}
+	if *report {
+		return printReport()
 	}
 	pattern, err := regexp.Compile(*only)
 	if err != nil {
@@ -85,8 +92,22 @@ func measure() error {
 	return s.run()
 }
 
-// writePage generates the page from the stored results.
+// writePage generates the page, its chart and the README's table from the stored results.
 func writePage() error {
+	files, err := publishedFiles(".")
+	if err != nil {
+		return err
+	}
+	for name, text := range files {
+		if err := os.WriteFile(name, []byte(text), 0o644); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// printReport prints all stored results with their targets.
+func printReport() error {
 	all, err := readResults(resultsFolder)
 	if err != nil {
 		return err
@@ -95,5 +116,6 @@ func writePage() error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(pageFile, formatPage(all, why), 0o644)
+	_, err = os.Stdout.Write(formatReport(all, why))
+	return err
 }

@@ -39,7 +39,7 @@ func (o outcome) runs(work string) int {
 
 func resultFile(folder, phase string) string { return filepath.Join(folder, phase+".json") }
 
-// store writes the phase to its file, without the values that no figure of the page uses.
+// store writes the phase to its file, without the values that no figure uses.
 func (o outcome) store(folder string) error {
 	o.Works = usedValues(o.Works)
 	text, err := json.MarshalIndent(o, "", " ")
@@ -58,7 +58,7 @@ func (o outcome) store(folder string) error {
 	return os.Rename(fresh, resultFile(folder, o.Phase))
 }
 
-// usedValues returns the values of works that the page needs.
+// usedValues returns the values of works that some figure needs.
 func usedValues(works map[string]map[string][]result) map[string]map[string][]result {
 	out := map[string]map[string][]result{}
 	for _, f := range figures {
@@ -119,11 +119,11 @@ func (r result) value(name string) float64 {
 	return math.NaN()
 }
 
-// commit names the commit that bench/run built bin/weir from. Uncommitted changes outside bench/
-// and docs/ are marked.
+// commit names the commit that bench/run built bin/weir from. Uncommitted changes are marked,
+// except those in the files that a run itself writes.
 func commit() string {
 	revision := command("git", "rev-parse", "--short=7", "HEAD")
-	if command("git", "status", "--porcelain", "--", ":!bench", ":!docs") != "" {
+	if command("git", "status", "--porcelain", "--", ":!bench", ":!docs", ":!"+readmeFile) != "" {
 		revision += " with changes"
 	}
 	return revision

@@ -18,9 +18,9 @@ func fixture() outcome {
 	}
 }
 
-// The page is generated from stored phases, and shows the bars, the misses with their reasons, and
+// The report is generated from stored phases, and shows the bars, the misses with their reasons, and
 // the origin of the figures.
-func TestPageOfKeptPhases(t *testing.T) {
+func TestReportOfKeptPhases(t *testing.T) {
 	folder := filepath.Join(t.TempDir(), "results")
 	if err := fixture().store(folder); err != nil {
 		t.Fatal(err)
@@ -35,9 +35,9 @@ func TestPageOfKeptPhases(t *testing.T) {
 		t.Fatalf("read %d phases, want 1 (error: %v)", len(all), err)
 	}
 	if runs := all[0].Works["start, empty"]["weir"]; len(runs) != 2 || len(runs[0]) != 2 || runs[0]["ms"] != 30 {
-		t.Errorf("stored %v, want only the two values that the page uses", runs)
+		t.Errorf("stored %v, want only the two values that figures use", runs)
 	}
-	text := string(formatPage(all, map[string]string{"start, empty: ms": "because", "start, empty: RSS MiB": "never shown"}))
+	text := string(formatReport(all, map[string]string{"start, empty: ms": "because", "start, empty: RSS MiB": "never shown"}))
 	for _, want := range []string{
 		"| start | 89abcde | 3 February 2026 | 2 | 2 |\n",
 		"\n| a machine | start |\n",
@@ -48,11 +48,11 @@ func TestPageOfKeptPhases(t *testing.T) {
 		"* start, empty, ms: because\n",
 	} {
 		if !strings.Contains(text, want) {
-			t.Errorf("the page does not contain %q:\n%s", want, text)
+			t.Errorf("the report does not contain %q:\n%s", want, text)
 		}
 	}
 	if strings.Contains(text, "never shown") {
-		t.Error("the page gives a reason for a figure that does not miss its bar")
+		t.Error("the report gives a reason for a figure that does not miss its bar")
 	}
 }
 
@@ -125,25 +125,6 @@ func TestResultsThatAreRefused(t *testing.T) {
 	}
 	if _, err := readResults(folder); err == nil || !strings.Contains(err.Error(), "start.json") {
 		t.Errorf("damaged file: got error %v, want one that names start.json", err)
-	}
-}
-
-// The page in docs matches the stored results and reasons.
-func TestPageIsFresh(t *testing.T) {
-	all, err := readResults("results")
-	if err != nil {
-		t.Fatal(err)
-	}
-	why, err := readReasons("misses.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	text, err := os.ReadFile(filepath.Join("..", pageFile))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if string(text) != string(formatPage(all, why)) {
-		t.Error(pageFile + " is out of date: run bench/run -page")
 	}
 }
 

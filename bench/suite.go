@@ -126,14 +126,11 @@ func (s *suite) run() error {
 		if err := o.store(resultsFolder); err != nil {
 			return err
 		}
-		if err := writePage(); err != nil {
-			return err
-		}
 	}
 	if kept {
-		return failed
+		return errors.Join(failed, writePage())
 	}
-	text := formatPage(all, nil)
+	text := formatReport(all, nil)
 	if slices.Contains(s.names, earlierWeir) {
 		text = formatComparison(all)
 	}

@@ -1,0 +1,153 @@
+package main
+
+import (
+	"fmt"
+	"math"
+	"slices"
+)
+
+// publishedPhases are the phases whose figures are on the page.
+var publishedPhases = []string{
+	"throughput", "latency", "start", "partitions", "groups", "transactions", "replication", "failover",
+	"clusterstart", "uploads",
+}
+
+// row is a figure on the page. Its work and name are those of an entry in figures.
+type row struct{ label, work, name, unit string }
+
+// section is a table of the page.
+type section struct {
+	title, note string
+	rows        []row
+}
+
+const ackGap = "longest gap between acks ms"
+
+// headline is the first table of the page, which the README repeats and the chart shows.
+var headline = []row{
+	{"Start an empty broker", "start, empty", "ms", "ms"},
+	{"Memory of an empty broker", "start, empty", "RSS MiB", "MiB"},
+	{"Produce 1 KiB records", "produce 1 KiB", "MB/s", "MB/s"},
+	{"CPU time to produce 1 KiB records", "produce 1 KiB", "CPU s/GiB", "s/GiB"},
+	{"Produce latency at 1,000 records/s, p99", "1,000/s of 100 B", "ack p99 ms", "ms"},
+	{"Produce with three replicas", "three replicas, produce 1 KiB", "MB/s", "MB/s"},
+	{"Failover after a leader is killed", "kill -9 of a leader", ackGap, "ms"},
+}
+
+var sections = []section{
+	{"Throughput and CPU time", "", []row{
+		{"Produce 100 B records", "produce 100 B", "records/s", "records/s"},
+		{"CPU time to produce 100 B records", "produce 100 B", "CPU s/GiB", "s/GiB"},
+		{"Consume 1 KiB records", "consume 1 KiB", "MB/s", "MB/s"},
+		{"CPU time to serve 1 KiB records", "consume 1 KiB", "CPU s/GiB", "s/GiB"},
+		{"Consume 100 B records", "consume 100 B", "records/s", "records/s"},
+		{"CPU time to serve 100 B records", "consume 100 B", "CPU s/GiB", "s/GiB"},
+		{"Produce with tiered storage", uploadWork, "MB/s", "MB/s"},
+		{"CPU time with tiered storage", uploadWork, "CPU s/GiB", "s/GiB"},
+	}},
+	{"Latency", "At 1,000 records/s, records have 100 B and one partition; at 5,000, 1 KiB and six.", []row{
+		{"Produce at 1,000 records/s, p50", "1,000/s of 100 B", "ack p50 ms", "ms"},
+		{"End to end at 1,000 records/s, p50", "1,000/s of 100 B", "end-to-end p50 ms", "ms"},
+		{"End to end at 1,000 records/s, p99", "1,000/s of 100 B", "end-to-end p99 ms", "ms"},
+		{"Produce at 5,000 records/s, p50", "5,000/s of 1 KiB", "ack p50 ms", "ms"},
+		{"Produce at 5,000 records/s, p99", "5,000/s of 1 KiB", "ack p99 ms", "ms"},
+	}},
+	{"Partitions, groups and transactions", "The partitions are empty. Weir creates a partition's files at " +
+		"its first record, and opens its log on first use.", []row{
+		{"Create 1,000 partitions", "10,000 partitions", "1,000 created ms", "ms"},
+		{"Restart with 10,000 partitions", "10,000 partitions", "start, clean ms", "ms"},
+		{"The same after kill -9", "10,000 partitions", "start after kill -9 ms", "ms"},
+		{"1,000 members join a classic group", "1,000 members, classic", "all join ms", "ms"},
+		{"1,000 members join a KIP-848 group", "1,000 members, consumer", "all join ms", "ms"},
+		{"Consume, transform, produce", "consume-transform-produce", "transactions/s", "transactions/s"},
+	}},
+	{"Three brokers", "Failover is the longest gap between a producer's acknowledgements.", []row{
+		{"Start an empty cluster", "three brokers start, empty", "ms", "ms"},
+		{"CPU time of all three to produce", "three replicas, produce 1 KiB", "CPU s/GiB", "s/GiB"},
+		{"Replicated produce latency, p50", "three replicas, 1,000/s of 100 B", "ack p50 ms", "ms"},
+		{"Replicated produce latency, p99", "three replicas, 1,000/s of 100 B", "ack p99 ms", "ms"},
+		{"Failover after the controller is killed", "kill -9 of a leader that is the controller", ackGap, "ms"},
+		{"Failover at a clean shutdown", "SIGTERM of a leader", ackGap, "ms"},
+		{"New leader after a broker freezes", "SIGSTOP of a leader", "another leader ms", "ms"},
+	}},
+}
+
+// sample summarizes the runs of one broker.
+type sample struct{ median, lowest, highest float64 }
+
+// newSample sorts values, which must not be empty.
+func newSample(values []float64) sample {
+	slices.Sort(values)
+	n := len(values)
+	return sample{(values[(n-1)/2] + values[n/2]) / 2, values[0], values[n-1]}
+}
+
+// measured is a row with the runs of both brokers.
+type measured struct {
+	row
+	kafka, weir    sample
+	higherIsBetter bool
+}
+
+// advantage returns how many times better Weir's median is than Kafka's.
+func (m measured) advantage() float64 {
+	if m.higherIsBetter {
+		return m.weir.median / m.kafka.median
+	}
+	return m.kafka.median / m.weir.median
+}
+
+// isAhead reports whether each of Weir's runs was better than each of Kafka's.
+func (m measured) isAhead() bool {
+	if m.higherIsBetter {
+		return m.weir.lowest > m.kafka.highest
+	}
+	return m.weir.highest < m.kafka.lowest
+}
+
+// mergePublished returns the published phases as one outcome. Figures of different commits or
+// machines are not comparable, so it rejects a mixture.
+func mergePublished(all []outcome) (outcome, error) {
+	var merged outcome
+	for n, phase := range publishedPhases {
+		i := slices.IndexFunc(all, func(o outcome) bool { return o.Phase == phase })
+		if i < 0 {
+			return outcome{}, fmt.Errorf("the phase %s has no results: run make bench", phase)
+		}
+		o := all[i]
+		if n == 0 {
+			merged = o
+			merged.Works = works{}
+		}
+		if o.Commit != merged.Commit || o.Machine != merged.Machine || o.Kafka != merged.Kafka {
+			return outcome{}, fmt.Errorf("the phases %s and %s differ in commit, machine or version of "+
+				"Kafka: run make bench", merged.Phase, phase)
+		}
+		for work, runs := range o.Works {
+			merged.Works[work] = runs
+		}
+	}
+	return merged, nil
+}
+
+// measure looks up the runs of rows. A run that lacks a value is an error.
+func (o outcome) measure(rows []row) ([]measured, error) {
+	var all []measured
+	for _, r := range rows {
+		m := measured{row: r, higherIsBetter: slices.ContainsFunc(figures, func(f figure) bool {
+			return f.work == r.work && f.name == r.name && f.higherIsBetter
+		})}
+		for broker, into := range map[string]*sample{"kafka": &m.kafka, "weir": &m.weir} {
+			var values []float64
+			for _, run := range o.Works[r.work][broker] {
+				values = append(values, run.value(r.name))
+			}
+			if len(values) == 0 || slices.ContainsFunc(values, math.IsNaN) {
+				return nil, fmt.Errorf("%s has no %q for %q: run make bench", broker, r.name, r.work)
+			}
+			*into = newSample(values)
+		}
+		all = append(all, m)
+	}
+	return all, nil
+}
