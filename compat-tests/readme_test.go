@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// The test in the README passes in a new module, after each of the two ways to add Weir to it.
+// The test in docs/library.md passes in a new module, after each of the two ways to add Weir to it.
 func TestReadmeLibrary(t *testing.T) {
 	long(t)
 	if _, err := exec.LookPath("git"); err != nil {
@@ -19,13 +19,13 @@ func TestReadmeLibrary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := os.ReadFile(filepath.Join(root, "README.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", "library.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	programs, ways := fenced(string(text), "go", "package "), fenced(string(text), "sh", "-replace=weir=")
 	if len(programs) != 1 || len(ways) != 2 {
-		t.Fatalf("the README has %d programs and %d ways to add the library, want 1 and 2", len(programs), len(ways))
+		t.Fatalf("the page has %d programs and %d ways to add the library, want 1 and 2", len(programs), len(ways))
 	}
 	r := &reader{t: t, env: readerEnv(t, Publish(t, root))}
 	version := strings.TrimSpace(r.run(".", "go", "list", "-m", "-f", "{{.Version}}", "github.com/twmb/franz-go"))
@@ -38,7 +38,7 @@ func TestReadmeLibrary(t *testing.T) {
 		// The latest version of the client may not be in the module cache.
 		way = strings.ReplaceAll(way, "franz-go/pkg/kgo", "franz-go/pkg/kgo@"+version)
 		if out := r.run(dir, "sh", "-exc", way); !strings.Contains(out, "ok  \texample.com/orders") {
-			t.Errorf("the README's test did not pass:\n%s", out)
+			t.Errorf("the page's test did not pass:\n%s", out)
 		}
 	}
 }
@@ -78,7 +78,7 @@ func moduleCache(t *testing.T, shared string) string {
 	return dir
 }
 
-// readerEnv returns the environment for the README's commands.
+// readerEnv returns the environment for the page's commands.
 func readerEnv(t *testing.T, repository string) []string {
 	get := func(name string) string {
 		out, err := exec.Command("go", "env", name).Output()

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// readmeAddress is the repository in the README's commands.
+// readmeAddress is the repository in the manual's commands.
 const readmeAddress = "git.example.com/you/weir"
 
 // ReleasedCommits are the commits whose data and clusters later versions must continue, oldest first.
@@ -35,7 +35,7 @@ func Publish(t testing.TB, root string) string {
 }
 
 // InsteadOfReadme returns the environment in which git reads a local repository instead of the
-// address in the README's commands, so that a test needs no network for it.
+// address in the manual's commands, so that a test needs no network for it.
 func InsteadOfReadme(repository string) []string {
 	instead := "url.file://" + filepath.ToSlash(repository) + ".insteadOf"
 	return []string{

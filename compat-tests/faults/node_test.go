@@ -37,7 +37,7 @@ type node struct {
 	ending  bool // the test ends the broker on purpose
 }
 
-// startCluster starts three brokers. If joined is set, it does what the README shows: one broker
+// startCluster starts three brokers. If joined is set, it does what the tutorial shows: one broker
 // after the other joins the cluster of the first, and gets its id from it. Otherwise the brokers
 // have Kafka's usual settings for a quorum, and start at the same time.
 // Without tiered, the result has no store.

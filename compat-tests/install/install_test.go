@@ -101,7 +101,7 @@ func TestArchive(t *testing.T) {
 	if got := run(t, dir, nil, binary, "version"); !strings.HasPrefix(got, "weir 1.2.3-test, ") {
 		t.Errorf("weir version printed %q", got)
 	}
-	if _, err := os.Stat(filepath.Join(filepath.Dir(binary), "docs", "drop-in.md")); err != nil {
+	if _, err := os.Stat(filepath.Join(filepath.Dir(binary), "docs", "image.md")); err != nil {
 		t.Errorf("the pages of the README are not in the archive: %v", err)
 	}
 	quickStart(t, dir, binary, "broker")
@@ -166,19 +166,19 @@ func TestDebianPackage(t *testing.T) {
 	quickStart(t, dir, command[0], command[1:]...)
 }
 
-// The README's commands install Weir from a git address.
+// The manual's commands install Weir from a git address.
 func TestGitAddress(t *testing.T) {
 	root, err := compat.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	readme, err := os.ReadFile(filepath.Join(root, "README.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "install.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	commands := regexp.MustCompile("(?ms)^```sh\n(git clone [^`]*make -C weir install\n)```$").FindStringSubmatch(string(readme))
+	commands := regexp.MustCompile("(?ms)^```sh\n(git clone [^`]*make -C weir install\n)```$").FindStringSubmatch(string(page))
 	if commands == nil {
-		t.Fatal("the README does not say how to install from a git address")
+		t.Fatal("docs/install.md does not say how to install from a git address")
 	}
 	dir, prefix := t.TempDir(), t.TempDir()
 	env := append(compat.InsteadOfReadme(compat.Publish(t, root)), "PREFIX="+prefix)

@@ -159,10 +159,41 @@ func placeProblems(t *tree) []string {
 	return out
 }
 
+var (
+	heading    = regexp.MustCompile(`(?m)^#+ (.*)$`)
+	notInID    = regexp.MustCompile(`[^\pL\pN _-]`)
+	anchorLink = regexp.MustCompile(`\]\(([^)#\s]*)#([^)]+)\)`)
+)
+
+// anchorProblems checks that links to sections lead to a heading, by GitHub's rule for their ids.
+func anchorProblems(t *tree) (out []string) {
+	prose := func(doc string) string { return fence.ReplaceAllString(string(t.texts[doc]), "") }
+	for doc := range t.texts {
+		if path.Ext(doc) != ".md" {
+			continue
+		}
+		for _, m := range anchorLink.FindAllStringSubmatch(prose(doc), -1) {
+			target := doc
+			if m[1] != "" {
+				target = path.Join(path.Dir(doc), m[1])
+			}
+			hasID := func(h []string) bool {
+				return strings.ReplaceAll(notInID.ReplaceAllString(strings.ToLower(h[1]), ""), " ", "-") == m[2]
+			}
+			if !strings.Contains(m[1], "://") && !slices.ContainsFunc(heading.FindAllStringSubmatch(prose(target), -1), hasID) {
+				out = append(out, fmt.Sprintf("%s: %s has no section #%s", doc, target, m[2]))
+			}
+		}
+	}
+	sort.Strings(out)
+	return out
+}
+
 func TestDocs(t *testing.T) {
 	tr := repository(t)
 	report(t, settingProblems(tr))
 	report(t, quoteProblems(tr))
+	report(t, anchorProblems(tr))
 	report(t, decisionProblems(tr))
 	report(t, placeProblems(tr))
 }
@@ -192,6 +223,10 @@ func TestDocsCanFail(t *testing.T) {
 		"`Open` in `wal/a.go`, `wal.Open` in\n`a.go`, `Close` in `wal/a.go`, `Open` in `b.go`\n")),
 		"there is no Close in wal/a.go",
 		"there is no Open in b.go")
+	wantProblem(t, anchorProblems(tiny(t, "docs/a.md", "# Kafka's `tools`\n[a](#kafkas-tools), [b](#gone)\n",
+		"README.md", "[a](docs/a.md#kafkas-tools), [b](docs/a.md#tools), [c](https://example.com#c)\n")),
+		"README.md: docs/a.md has no section #tools",
+		"docs/a.md: docs/a.md has no section #gone")
 	wantProblem(t, decisionProblems(tr),
 		"0 lines for module example.com/b",
 		"example.com/c has a line but is not imported")
