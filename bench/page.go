@@ -40,8 +40,8 @@ tiered storage, Weir also verifies and indexes each segment before it uploads it
 * Kafka has a 1 GiB heap and its standard JVM options. Both brokers use their default configs, except
   ` + "`group.initial.rebalance.delay.ms=0`" + `, and acknowledge records without fsync. Records are uncompressed and use
   ` + "`acks=all`" + `. Tiered storage is a local directory.
-* The brokers take turns with the same work, five times after a warm-up. Failures have three to ten runs. CPU time is
-  that of the broker processes, and memory is their resident set.
+* The brokers take turns with the same work, five times; load runs after a warm-up. Failures have three to ten runs,
+  and Kafka has two with 10,000 partitions. CPU time is that of the broker processes, and memory is their resident set.
 
 ` + "`make bench`" + ` measures these figures again. ` + "`bench/run -report`" + ` prints all stored results with the project's
 targets, also for the proxy, the schema registry and failing disks.

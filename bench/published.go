@@ -53,7 +53,8 @@ var sections = []section{
 		{"Produce at 5,000 records/s, p99", "5,000/s of 1 KiB", "ack p99 ms", "ms"},
 	}},
 	{"Partitions, groups and transactions", "The partitions are empty. Weir creates a partition's files at " +
-		"its first record, and opens its log on first use.", []row{
+		"its first record, and opens its log on first use.\nThe transactions run one after another, so their " +
+		"rate shows their latency.", []row{
 		{"Create 1,000 partitions", "10,000 partitions", "1,000 created ms", "ms"},
 		{"Restart with 10,000 partitions", "10,000 partitions", "start, clean ms", "ms"},
 		{"The same after kill -9", "10,000 partitions", "start after kill -9 ms", "ms"},
@@ -61,7 +62,9 @@ var sections = []section{
 		{"1,000 members join a KIP-848 group", "1,000 members, consumer", "all join ms", "ms"},
 		{"Consume, transform, produce", "consume-transform-produce", "transactions/s", "transactions/s"},
 	}},
-	{"Three brokers", "Failover is the longest gap between a producer's acknowledgements.", []row{
+	{"Three brokers", "Topics have replication factor 3 and `min.insync.replicas=2`. Failover is the longest " +
+		"gap between a producer's\nacknowledgements. Kafka waits for the broker's session to time out, while Weir " +
+		"checks a broker\nas soon as its connections close.", []row{
 		{"Start an empty cluster", "three brokers start, empty", "ms", "ms"},
 		{"CPU time of all three to produce", "three replicas, produce 1 KiB", "CPU s/GiB", "s/GiB"},
 		{"Replicated produce latency, p50", "three replicas, 1,000/s of 100 B", "ack p50 ms", "ms"},
