@@ -61,7 +61,7 @@ func TestSeveralDirectories(t *testing.T) {
 	must(t, b.Close())
 	_, err := os.Stat(filepath.Join(second, "__cluster_metadata-10", "weir"))
 	must(t, err)
-	hasParts(t, fmt.Sprint(broker.Config{Settings: settings(t, first)}.AdoptKafka(agree)), second, "list all of the broker's directories")
+	hasParts(t, fmt.Sprint(broker.Config{Settings: settings(t, first)}.AdoptKafka(agree)), second, "list all of its directories")
 	if !maps.Equal(before, checksums(t, second)) {
 		t.Error("the files of Kafka have changed")
 	}

@@ -3,6 +3,7 @@ package kafkadata_test
 import (
 	"cmp"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker"
@@ -167,7 +169,13 @@ func checkGroups(t *testing.T, b *broker.Broker, want *kafkadatatest.Answers) {
 	t.Helper()
 	admin := kadm.NewClient(connect(t, b))
 	for _, o := range want.Offsets {
-		offsets, err := admin.FetchOffsets(t.Context(), o.Group)
+		// A broker can learn late that the coordinator was unfenced, and franz-go does not retry that.
+		var offsets kadm.OffsetResponses
+		var err error
+		testwait.Condition(t, "the group has a coordinator", func() bool {
+			offsets, err = admin.FetchOffsets(t.Context(), o.Group)
+			return !errors.Is(err, kerr.CoordinatorNotAvailable)
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
