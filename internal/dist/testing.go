@@ -41,7 +41,13 @@ func (r *release) writeNodePackages(env []string) error {
 }
 
 func (r *release) writeJars(env []string) error {
-	return run(env, filepath.Join("testing", "java", "pack"), r.out)
+	if err := run(env, filepath.Join("testing", "java", "pack"), r.out); err != nil {
+		return err
+	}
+	if jars, err := filepath.Glob(filepath.Join(r.out, "*.jar")); err != nil || len(jars) == 0 {
+		return fmt.Errorf("testing/java/pack wrote no jar to %s", r.out)
+	}
+	return nil
 }
 
 func (r *release) writeWheel(env []string) error {
