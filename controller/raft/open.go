@@ -64,6 +64,7 @@ func (n *Node) openStores() (err error) {
 		err = n.tenure.saveSince(n.stable, c.Since)
 	} else if state.isEmpty() {
 		err = n.foundCluster(n.log, n.stable, snaps)
+		config = n.raftConfig() // it depends on n.sole, which is only known now
 	}
 	if err != nil {
 		return err
