@@ -156,6 +156,7 @@ func (d *Directory) find(l *ldap.Conn, name string) (dn string, entry *ldap.Entr
 	}
 	if d.config.BindDN != "" {
 		if err := l.Bind(d.config.BindDN, d.config.BindPassword); err != nil {
+			//nolint:errorlint // a wrapped cause could be taken for the user's wrong password
 			return "", nil, fmt.Errorf("the bind for the search (bind-dn) failed: %v", err)
 		}
 	}

@@ -184,6 +184,7 @@ func (e *endpoint) fetch(ctx context.Context) (string, error) {
 		var final *finalError
 		left := time.Until(end)
 		if errors.As(err, &final) || left <= 0 || wait <= 0 || ctx.Err() != nil {
+			//nolint:errorlint // only the text: see above
 			return "", fmt.Errorf("cannot get a bearer token from %s: %v", redacted(e.url), first)
 		}
 		timer := time.NewTimer(min(wait, left))
