@@ -231,6 +231,7 @@ func (x *trip) work(name string) {
 
 func (x *trip) startProducer(name string) {
 	p := &runningProducer{name: name, client: x.connect(kgo.MetadataMinAge(100*time.Millisecond), kgo.ProducerLinger(0),
+		kgo.AlwaysRetryEOF(), // a broker that stops can close a new connection before responding
 		kgo.UnknownTopicRetries(-1), kgo.RetryBackoffFn(func(int) time.Duration { return 250 * time.Millisecond }))}
 	x.producers = append(x.producers, p)
 	t, topics := x.T, slices.Clone(x.topics)
