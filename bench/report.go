@@ -45,7 +45,7 @@ var notes = map[string]string{
 	"Records": "A plain copy is a server that only moves the client's bytes to a file, or the file to " +
 		"the client: the kernel's share of the work. 42c609d is an earlier commit of Weir.",
 	"Start and memory": "The time of a container runs from docker run to the first response. Both images " +
-		"are built here. Like that of the Kafka project, Kafka's image has archives of its classes. " +
+		"are built here. Like the official one, Kafka's image has class data archives. " +
 		"A test starts its broker with the package for its language, and Kafka in Java with " +
 		"@EmbeddedKafka. The time ends with the first response to a request for metadata.",
 	"Sick disks": "Each broker has a small ext4 file system, which is filled, or frozen with fsfreeze. " +
@@ -66,9 +66,9 @@ var notes = map[string]string{
 		"with one consumer, for which Confluent's proxy mostly waits. " +
 		"No registry of packages has these programs, so they are measured only " +
 		"with bench/run -confluent FOLDER.",
-	"Older records": "Both brokers keep 10 GiB of tiered records in a folder, Kafka with its " +
+	"Older records": "Both brokers keep 10 GiB of tiered records in a directory, Kafka with its " +
 		"LocalTieredStorage. The S3 server is versitygw, with 2 GiB, on the same machine. The " +
-		"processor time with uploads includes them up to their end. In a new branch of Weir, one " +
+		"CPU time with uploads is measured until they finish. In a new branch of Weir, one " +
 		"consumer reads a record from each of 1,000 partitions (usual), and of 10,000 (tenfold).",
 	"The console": "A search passes 3 million records in JSON, and finds one of them.",
 	"The first build": "Go compiles the package with an empty cache. The build tag weir_lean leaves " +

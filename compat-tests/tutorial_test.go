@@ -22,7 +22,7 @@ func TestTutorial(t *testing.T) {
 	long(t)
 	for _, program := range []string{"bash", "kcat", "curl"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skip(program + " is not installed")
+			t.Skip("the tutorial's commands need " + program + ", which .ci/run installs")
 		}
 	}
 	root, err := Root()
