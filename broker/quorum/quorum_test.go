@@ -16,6 +16,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/testwait"
 	"weir/protocol"
 )
 
@@ -43,6 +44,8 @@ func alone(t *testing.T) *Quorum {
 	if err := node.WaitImage(t.Context(), 0); err != nil {
 		t.Fatal(err)
 	}
+	// Raft raises its applied index only after it has passed the entries on, so the node can serve first.
+	testwait.Condition(t, "the log is applied", func() bool { return node.AppliedIndex() == node.LastIndex() })
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		var d net.Dialer
 		return d.DialContext(ctx, network, address)
