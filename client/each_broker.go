@@ -1,9 +1,12 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 // askEach calls ask for all brokers concurrently, and returns the results that have arrived when ctx is
@@ -46,10 +49,35 @@ func askInStep[T any](
 	return askEach(ctx, brokers, func(id int32) (T, error) { return ask(ctx, id) })
 }
 
+// offlineBrokers returns an error that names the fenced brokers. Metadata omits them, so nobody asks
+// them, and what they keep in memory is missing. The list comes from a broker that has just responded.
+func (c *Client) offlineBrokers(ctx context.Context, responsive Node) error {
+	q := kmsg.NewPtrDescribeClusterRequest()
+	q.IncludeFencedBrokers = true
+	lists, err := askInStep(ctx, detailTimeout, []Node{responsive},
+		func(ctx context.Context, id int32) ([]kmsg.DescribeClusterResponseBroker, error) {
+			answer, err := c.Broker(int(id)).RetriableRequest(ctx, q)
+			if err != nil {
+				return nil, err
+			}
+			resp := answer.(*kmsg.DescribeClusterResponse)
+			return resp.Brokers, Failure(resp.ErrorCode, resp.ErrorMessage)
+		})
+	if err != nil {
+		return fmt.Errorf("cannot list the offline brokers: %w", err)
+	}
+	for _, b := range lists[0] {
+		if b.IsFenced {
+			err = joinInLine(err, fmt.Errorf("broker %d: it is offline", b.NodeID))
+		}
+	}
+	return err
+}
+
 // joinInLine is errors.Join without a line break.
 func joinInLine(a, b error) error {
-	if a == nil {
-		return b
+	if a == nil || b == nil {
+		return cmp.Or(a, b)
 	}
 	return fmt.Errorf("%w; %w", a, b)
 }

@@ -52,15 +52,14 @@ func (c *Client) Findings(ctx context.Context) (all []findings.Finding, err erro
 	if len(able) == 0 && unable != nil {
 		return nil, ErrNoFindings
 	}
+	if len(able) > 0 {
+		err = joinInLine(err, c.offlineBrokers(ctx, able[0]))
+	}
 	second, failure := c.askForFindings(ctx, detailTimeout, able, func() kmsg.Request { return findings.NewTopicsRequest() })
 	if slices.ContainsFunc(second, func(r brokerFindings) bool { return r.isUnsupported }) {
 		return nil, ErrNoFindings
 	}
-	for _, e := range []error{unable, failure} {
-		if e != nil {
-			err = joinInLine(err, e)
-		}
-	}
+	err = joinInLine(joinInLine(err, unable), failure)
 	for _, r := range second {
 		if all = append(all, r.list...); r.responded && r.status == nil {
 			err = joinInLine(err, fmt.Errorf("broker %d: it does not report findings about topics", r.broker))

@@ -18,15 +18,18 @@ const detailTimeout = 5 * time.Second
 // Rebalances returns the last rebalances of a group, newest first. Apache Kafka has none. It asks all
 // brokers, because the coordinator may have moved. An error names those whose rebalances are missing.
 func (c *Client) Rebalances(ctx context.Context, group string) (all []grouphistory.Rebalance, err error) {
-	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	limited, cancel := context.WithTimeout(ctx, detailTimeout)
 	defer cancel()
-	brokers, err := c.Brokers(ctx)
+	brokers, err := c.Brokers(limited)
 	if err != nil {
 		return nil, err
 	}
-	lists, err := askEach(ctx, brokers, func(id int32) ([]grouphistory.Rebalance, error) {
-		return c.rebalancesAt(ctx, id, group)
+	lists, err := askEach(limited, brokers, func(id int32) ([]grouphistory.Rebalance, error) {
+		return c.rebalancesAt(limited, id, group)
 	})
+	if i := slices.IndexFunc(lists, func(l []grouphistory.Rebalance) bool { return l != nil }); i >= 0 {
+		err = joinInLine(err, c.offlineBrokers(ctx, brokers[i]))
+	}
 	for _, list := range lists {
 		all = appendNew(all, list)
 	}

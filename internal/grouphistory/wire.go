@@ -23,12 +23,11 @@ func IsWanted(q *kmsg.DescribeGroupsRequest) bool { return tagged.Has(&q.Unknown
 
 // Attach adds rebalances to a response.
 func Attach(g *kmsg.DescribeGroupsResponseGroup, list []Rebalance) {
-	if len(list) > 0 {
-		tagged.SetJSON(&g.UnknownTags, tag, list)
-	}
+	tagged.SetJSON(&g.UnknownTags, tag, append([]Rebalance{}, list...))
 }
 
-// Attached returns the rebalances in a response.
+// Attached returns the rebalances in a response. The list is nil, and not just empty, if the broker
+// keeps no history.
 func Attached(g *kmsg.DescribeGroupsResponseGroup) ([]Rebalance, error) {
 	list, err := tagged.JSON[[]Rebalance](&g.UnknownTags, tag)
 	if list == nil {

@@ -2,6 +2,7 @@ package commands
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -40,6 +41,26 @@ func TestFindingsOfGroupAndTopic(t *testing.T) {
 			Disconnect: true})
 		sh.contains(sh.try("", showTopic("orders")), `"findingsError": "broker 2: `, "warning: findings may be missing: broker 2")
 	}
+}
+
+// Metadata omits a fenced broker, but its findings and rebalances are missing all the same.
+func TestOfflineBrokerIsNamed(t *testing.T) {
+	t.Parallel()
+	cluster := brokertest.StartCluster(t, 3)
+	kafka := brokertest.Control(t, cluster)
+	sh := shell{t, Options{Server: cluster.Broker(1).Addr()}}
+	missing := func() (all string) {
+		sh.session(func(ctx context.Context, s *Session) error {
+			_, ofFindings := s.Client.Findings(ctx)
+			_, ofRebalances := s.Client.Rebalances(ctx, "billing")
+			all = fmt.Sprint(ofFindings, ", ", ofRebalances)
+			return nil
+		})
+		return all
+	}
+	sh.await("nothing is missing", func() bool { return missing() == "<nil>, <nil>" })
+	kafka.Stop(3)
+	sh.await("broker 3 is named", func() bool { return missing() == "broker 3: it is offline, broker 3: it is offline" })
 }
 
 func TestFindingsStayText(t *testing.T) {
