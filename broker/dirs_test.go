@@ -16,6 +16,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker"
 	"weir/internal/testenv"
 	"weir/protocol"
 	"weir/wal/vfs"
@@ -283,6 +284,18 @@ func TestMissingDirectory(t *testing.T) {
 			}
 			if codes, _ := f.logDirs(); name == "a file" && codes[1] != protocol.KafkaStorageError {
 				t.Errorf("log directories: %v", codes)
+			}
+			if name == "a file" {
+				s, err := broker.ReadClusterStatusFrom(t.Context(), f)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if got, want := s.Members[0].Problem, "log directory "+b+" has failed"; got != want {
+					t.Errorf("the status has the problem %q, want %q", got, want)
+				}
+				if err := f.b.CheckReady(); err != nil {
+					t.Errorf("the broker is not ready with its other directory: %v", err)
+				}
 			}
 			if err := f.stop(); err != nil {
 				t.Fatal(err)

@@ -131,6 +131,11 @@ func ask[R kmsg.Response](f *faulty, q kmsg.Request, version int16) R {
 	return resp.(R)
 }
 
+// Request implements broker.Requester.
+func (f *faulty) Request(_ context.Context, q kmsg.Request) (kmsg.Response, error) {
+	return ask[kmsg.Response](f, q, q.GetVersion()), nil
+}
+
 // create creates a topic and returns the error code. Settings are key=value.
 func (f *faulty) create(name string, partitions int32, settings map[string]string) protocol.Code {
 	f.t.Helper()

@@ -69,7 +69,7 @@ func (b *Broker) health() nodehealth.Report {
 	if b.replicas == nil {
 		return nodehealth.Report{}
 	}
-	return nodehealth.Report{Dirs: b.disks.Problems(), Damaged: len(b.replicas.Damaged())}
+	return nodehealth.Report{Dirs: b.disks.Problems(), Failed: b.replicas.FailedDirs(), Damaged: len(b.replicas.Damaged())}
 }
 
 // CheckReady returns nil if clients can produce to this broker, or the reason why they cannot. A

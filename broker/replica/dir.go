@@ -406,6 +406,17 @@ func (m *Manager) Dirs(withLogs bool) []partition.DirInfo {
 	return out
 }
 
+// FailedDirs returns the paths of the log directories that are offline for another reason than a
+// full disk. Unlike Dirs, it never waits for a disk.
+func (m *Manager) FailedDirs() (paths []string) {
+	for _, d := range m.dirs {
+		if d.offline.Load() && !d.full.Load() {
+			paths = append(paths, d.Path)
+		}
+	}
+	return paths
+}
+
 // spaceWait limits the wait for the free space of a directory. Heartbeats and metrics need it.
 const spaceWait = time.Second
 

@@ -22,8 +22,11 @@ type Dir struct {
 
 // Report is what a node knows about itself. The zero value is a healthy node.
 type Report struct {
-	Dirs    []Dir `json:"dirs,omitempty"`    // only those that are hung or full
-	Damaged int   `json:"damaged,omitempty"` // replicas with damage that is not repaired yet
+	Dirs []Dir `json:"dirs,omitempty"` // only those that are hung or full
+	// Failed are the log directories that are offline until a restart. They are not in Dirs, because
+	// the broker stays ready with its other directories.
+	Failed  []string `json:"failed,omitempty"`
+	Damaged int      `json:"damaged,omitempty"` // replicas with damage that is not repaired yet
 }
 
 // String lists the problems. It is empty for a healthy node.
@@ -31,6 +34,9 @@ func (r Report) String() string {
 	var problems []string
 	for _, d := range r.Dirs {
 		problems = append(problems, fmt.Sprintf("the disk of %s is %s", d.Path, d.State))
+	}
+	for _, path := range r.Failed {
+		problems = append(problems, fmt.Sprintf("log directory %s has failed", path))
 	}
 	if r.Damaged > 0 {
 		problems = append(problems, fmt.Sprintf("damaged replicas: %d", r.Damaged))
