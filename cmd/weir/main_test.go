@@ -154,6 +154,16 @@ func TestConfigPrint(t *testing.T) {
 	}
 }
 
+func TestConfigPrintChecksRelease(t *testing.T) {
+	if code, out, errs := output(nil, "config", "print", "--emulate", "2.8"); code != 0 || !strings.Contains(out, "emulate.version=2.8\n") {
+		t.Errorf("2.8: exit %d, %q", code, errs)
+	}
+	if code, out, errs := output(nil, "config", "print", "--emulate", "9.9"); code != 1 || out != "" ||
+		!strings.Contains(errs, `emulate.version: "9.9" is not a Kafka release`) {
+		t.Errorf("9.9: exit %d, %q", code, errs)
+	}
+}
+
 // The output of config print without --origin is a properties file with the same settings.
 func TestConfigPrintReadsBack(t *testing.T) {
 	_, first, _ := output(nil, "config", "print", "--set", "num.partitions=7", "--set", `broker.rack=a\b c`)

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/config"
+	kafkarelease "weir/protocol/release"
 )
 
 func configCommand(p process) *cobra.Command {
@@ -32,6 +33,11 @@ without a value are commented out, and passwords are hidden. No broker is starte
 			}
 			if err != nil {
 				return err
+			}
+			if name := static.String("emulate.version"); name != "" {
+				if _, err := kafkarelease.Find(name); err != nil {
+					return fmt.Errorf("emulate.version: %w", err)
+				}
 			}
 			return printSettings(p.out, static, origin)
 		},
