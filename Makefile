@@ -18,19 +18,10 @@ MODULES   := . compat-tests bench
 # Older versions share their cache between checkouts, and then report the files of another checkout.
 GOLANGCI  ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0
 
-# Only the race detector needs cgo. Everything else compiles like make build, and shares its
-# results. The linker drops what only debuggers read, so the compiler need not write it.
+# The binary is static, so only the race detector uses cgo. With -trimpath, the binary has no paths
+# of this machine, and the tests that build a copy of the tree share the build cache.
 export CGO_ENABLED := 0
-export GOFLAGS += -trimpath -gcflags=all=-dwarf=false
-# Without inlining, these are smaller, and they only wait for the network: see decision 0001.
-export GOFLAGS += -gcflags=github.com/aws/...=-l -gcflags=weir/tools=-l -gcflags=weir/rest/v3=-l
-export GOFLAGS += -gcflags=weir/broker/control=-l -gcflags=weir/cmd/weir=-l -gcflags=weir/doctor=-l
-export GOFLAGS += -gcflags=weir/client/rebalance=-l -gcflags=weir/cutover=-l
-export GOFLAGS += -gcflags=github.com/hashicorp/serf/...=-l -gcflags=github.com/hashicorp/memberlist=-l
-export GOFLAGS += -gcflags=github.com/spf13/...=-l -gcflags=github.com/miekg/dns=-l -gcflags=go.yaml.in/...=-l
-export GOFLAGS += -gcflags=github.com/prometheus/...=-l -gcflags=github.com/twmb/franz-go/pkg/kadm=-l
-export GOFLAGS += -gcflags=weir/internal/findings=-l -gcflags=weir/client=-l -gcflags=weir/cmd/weir/commands=-l
-export GOFLAGS += -gcflags=weir/console=-l -gcflags=weir/proxy/file=-l
+export GOFLAGS += -trimpath
 
 # Packages that start no goroutine, nor do their tests (internal/lint checks that), so that the race
 # detector would find nothing. It makes them several times slower.

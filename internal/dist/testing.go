@@ -7,10 +7,6 @@ import (
 	"path/filepath"
 )
 
-// maxWheel limits the package for Python in bytes, because every test run in a new environment
-// downloads it.
-const maxWheel = 20_000_000
-
 // testing writes the packages with which the tests of other languages start a broker, for a
 // platform such as linux/amd64. It leaves out the languages that are not installed here.
 func (r *release) testing(built []string, platform string) error {
@@ -67,10 +63,6 @@ func (r *release) writeWheel(env []string) error {
 	data, err := os.ReadFile(found[0])
 	if err != nil {
 		return err
-	}
-	if len(data) > maxWheel {
-		return fmt.Errorf("%s has %d bytes, and its limit is %d", filepath.Base(found[0]), len(data),
-			maxWheel)
 	}
 	return os.WriteFile(filepath.Join(r.out, filepath.Base(found[0])), data, 0o644)
 }

@@ -10,14 +10,12 @@ import shutil
 import subprocess
 import sys
 import tempfile
-import zipfile
 from pathlib import Path
 from typing import Any
 
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 repository = Path(__file__).parents[2]
-is_release = bool(os.environ.get("WEIR_PLATFORM"))
 
 # The program is static, so it needs neither glibc nor musl. Go 1.26 needs macOS 12.
 tags = {
@@ -32,10 +30,6 @@ tags = {
 
 class ProgramHook(BuildHookInterface):  # type: ignore[type-arg]
     """Adds the program to a wheel."""
-
-    def dependencies(self) -> list[str]:
-        """Ask for libdeflate if the wheel is for a release, which people download."""
-        return ["deflate==0.9.0"] if is_release else []
 
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         """Find or build the program before hatchling writes the wheel."""
@@ -61,31 +55,10 @@ class ProgramHook(BuildHookInterface):  # type: ignore[type-arg]
         build_data["tag"] = f"py3-none-{tags[platform]}"
 
     def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:
-        """Make the wheel of a release smaller, and remove the program that initialize has built."""
-        del version, build_data
-        if is_release:
-            compress_again(Path(artifact_path))
+        """Remove the program that initialize has built."""
+        del version, build_data, artifact_path
         if folder := getattr(self, "folder", None):
             shutil.rmtree(folder)
-
-
-def compress_again(wheel: Path) -> None:
-    """Compress a wheel with libdeflate, whose result is 4 % smaller than that of zlib."""
-    import deflate
-
-    with zipfile.ZipFile(wheel) as old:
-        files = [(entry, old.read(entry)) for entry in old.infolist()]
-    with wheel.open("wb") as out, zipfile.ZipFile(out, "w") as new:
-        for entry, data in files:
-            # zipfile takes no compressed data. So it stores the data, and the header is corrected.
-            checksum = entry.CRC
-            new.writestr(entry, bytes(deflate.deflate_compress(data, 10)), zipfile.ZIP_STORED)
-            entry.compress_type = zipfile.ZIP_DEFLATED
-            entry.CRC = checksum
-            entry.file_size = len(data)
-            out.seek(entry.header_offset)
-            out.write(entry.FileHeader())
-            out.seek(0, os.SEEK_END)
 
 
 def go(*arguments: str) -> str:
