@@ -9,7 +9,8 @@ import (
 // testVariables are prefixes of the variables that configure these tests and kafka/kafka.sh.
 var testVariables = []string{
 	"WEIR_BIN=", "WEIR_COMPAT_", "WEIR_BANK_", "WEIR_DIFF_", "WEIR_KAFKA_JARS=", "WEIR_SCREENSHOTS=",
-	"WEIR_WINE_", "KAFKA_HEAP=", "KAFKA_LOG_LEVEL=", "KAFKA_TOOL_OPTS=", "KAFKA_TOOLS_VERSION=",
+	"WEIR_SEED=", "WEIR_WINE_", "KAFKA_HEAP=", "KAFKA_LOG_LEVEL=", "KAFKA_TOOL_OPTS=",
+	"KAFKA_TOOLS_VERSION=",
 }
 
 // clearInheritedSettings removes the variables that would configure the brokers and commands that

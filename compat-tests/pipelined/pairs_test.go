@@ -2,12 +2,11 @@ package pipelined
 
 import (
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
 
 	compat "weir-compat"
+	"weir/testing/testseed"
 )
 
 var settings = []string{
@@ -43,11 +42,7 @@ func TestKafka(t *testing.T) {
 }
 
 func comparePairs(t *testing.T, b *target) {
-	seed, err := strconv.ParseUint(os.Getenv("WEIR_COMPAT_PAIRS_SEED"), 10, 64)
-	if err != nil {
-		seed = rand.Uint64()
-	}
-	t.Logf("WEIR_COMPAT_PAIRS_SEED=%d", seed)
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 0))
 	firsts := slices.Concat(controllerRequests, brokerRequests)
 	seconds := slices.Concat(firsts, lastRequests)

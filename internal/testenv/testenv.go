@@ -10,11 +10,11 @@ import (
 var prefixes = []string{"KAFKA_", "WEIR_", "SCHEMA_REGISTRY_", "CLUSTER_ID="}
 
 // Clear removes the variables that configure Kafka or Weir from this process, and so from all
-// processes that it starts. Call it in TestMain.
+// processes that it starts. Call it in TestMain. WEIR_SEED stays, because it configures the tests.
 func Clear() {
 	for _, variable := range os.Environ() {
 		for _, prefix := range prefixes {
-			if strings.HasPrefix(variable, prefix) {
+			if strings.HasPrefix(variable, prefix) && !strings.HasPrefix(variable, "WEIR_SEED=") {
 				name, _, _ := strings.Cut(variable, "=")
 				os.Unsetenv(name)
 			}
