@@ -9,10 +9,12 @@ PREFIX    ?= /usr/local
 # In make test-long, RACE=insist fails without a C compiler, and RACE=off goes without the race
 # detector.
 RACE      ?= auto
-# Kills in a row under load: a few in make test-long, WEIR_COMPAT_KILLS=20 in make compat.
+# Kills in a row under load: a few in make test-long, and this many in make soak.
 KILLS     ?= 20
 # GOMAXPROCS in each round of make stress.
 ROUNDS    ?= 1 16 1 16
+# The suites of make soak. The default is all of them, which SUITES=list prints.
+SUITES    ?=
 MODULES   := . compat-tests bench
 
 # Older versions share their cache between checkouts, and then report the files of another checkout.
@@ -35,7 +37,7 @@ UNRACED_FILES := grep -rlE --include='*_test.go' 'if .*raceEnabled' .
 UNRACED    := $(UNRACED_FILES) | xargs awk '/^func /{split($$2, name, "(")} /if .*raceEnabled/{print "^" name[1] "$$"}' | sort -u
 UNRACED_IN := $(UNRACED_FILES) | xargs dirname | sort -u
 
-.PHONY: help build install run test stress test-long test-race test-serial test-clients compat bench image arm64 platforms dist fuzz vet lint alerts kubernetes clean
+.PHONY: help build install run test stress test-long test-race test-serial test-clients test-differential test-faults soak compat bench image arm64 platforms dist fuzz vet lint alerts kubernetes clean
 
 help:
 	@echo 'make build    bin/weir, a static binary'
@@ -44,7 +46,8 @@ help:
 	@echo 'make test     all tests that need only Go, the long ones shortened'
 	@echo 'make stress   the same tests four times: shuffled, on busy CPUs, in an awkward environment'
 	@echo 'make test-long  the same tests in full, with the race detector (a C compiler)'
-	@echo 'make compat   the clients that need more: kcat, a JDK with Maven, Node, Python, iproute2, Prometheus, and Docker for the image'
+	@echo 'make soak     random seeds, fuzzing and all compatibility suites, or SUITES="faults tools"; installs what they need'
+	@echo 'make compat   only the compatibility suites of make soak'
 	@echo 'make bench    the figures of docs/benchmarks.md, beside Kafka (Java, Maven; 45 minutes)'
 	@echo 'make image    a container image, for another machine with ARCH=arm64 (Docker, and Debian for bash-static and busybox-static)'
 	@echo 'make platforms  compile the program for each platform of make dist'
@@ -76,33 +79,29 @@ run:
 BEGAN := $(shell date +%s)
 say    = printf '\n== %s (%d s)\n' '$(1)' $$(($$(date +%s) - $(BEGAN)))
 
-# Packages come after the packages that they import. So go test, which prints results in the order
-# of its arguments, has the first ones soon. make lint runs internal/lint.
-PACKAGES = $(GO) list -deps -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... | \
-  grep '^weir/' | grep -vx weir/internal/lint
+PACKAGES = $(GO) list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...
+COMPAT_TEST = WEIR_BIN="$(CURDIR)/bin/weir" $(GO) test -C compat-tests -vet=off -count=1
 
-# The tests of these packages each link the whole broker, and some compile it again. make test runs
-# their code through the tests of cmd/weir and broker/brokertest instead.
-LONG_ONLY := broker/branch broker/mirror broker/source client cmd/weir/clusteracl cmd/weir/schemas \
-  registry/store security/connect
+# A cached result would draw no new seed.
+ifeq ($(WEIR_SEED),random)
+export GOFLAGS += -count=1
+endif
 
-# Tests that take long do less if testing.Short() is true. The tag short leaves out test files that
-# would link the whole broker into the tests of a small package. Many tests wait for timers, so
-# twice as many packages run concurrently as there are CPUs, and in each of them four tests.
+# Tests that take long do less if testing.Short() is true. Many tests wait for timers, so twice as
+# many packages run concurrently as there are CPUs, and in each of them four tests. make lint runs vet.
 test:
 	@$(call say,compile bin/weir)
 	@$(MAKE) --no-print-directory build
 	@$(call say,compile and test each package)
-	@set -- $$($(PACKAGES) | grep -vxF $(LONG_ONLY:%=-e weir/%)); { \
-	  $(GO) test -vet=off -short -tags short -p $$(($$(getconf _NPROCESSORS_ONLN) * 2)) -parallel 4 -timeout 15m "$$@"; \
-	  cd compat-tests && WEIR_BIN="$(CURDIR)/bin/weir" $(GO) test -vet=off -count=1 ./smoke; \
-	} 2>&1 | .ci/summarize $$(($$# + 1))
+	@{ \
+	  $(GO) test -short -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) * 2)) -parallel 4 -timeout 15m ./...; \
+	  $(COMPAT_TEST) ./smoke; \
+	} 2>&1 | .ci/summarize $$(($$($(PACKAGES) | wc -l) + 1))
 	@$(call say,all passed)
 
 stress:
 	@GO='$(GO)' ROUNDS='$(ROUNDS)' .ci/stress $$($(PACKAGES))
 
-# .ci/run runs these three parts concurrently.
 test-long: test-race test-serial test-clients
 	@$(call say,all passed)
 
@@ -116,7 +115,7 @@ test-race:
 	  if echo 'int main(void) { return 0; }' | $${cc:-cc} -x c -o /dev/null - 2>/dev/null; then race=-race; \
 	  elif [ "$(RACE)" = insist ]; then echo "make: no working C compiler ($${cc:-cc}), and the race detector needs one" >&2; exit 1; fi; \
 	fi; \
-	set -e -- $$($(PACKAGES) | grep -vxF $(SERIAL:%=-e weir/%)); \
+	set -e -- $$($(PACKAGES) | grep -vxF -e weir/internal/lint $(SERIAL:%=-e weir/%)); \
 	if [ -n "$$race" ]; then \
 	  $(call say,packages with goroutines under the race detector); \
 	  CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO) test -vet=off -race -timeout 30m "$$@"; \
@@ -133,19 +132,21 @@ test-serial:
 
 test-clients: build
 	@$(call say,Go clients)
-	cd compat-tests && WEIR_BIN="$(CURDIR)/bin/weir" $(GO) test -vet=off -count=1 -timeout 60m .
-	cd compat-tests && WEIR_BIN="$(CURDIR)/bin/weir" $(GO) test -vet=off -count=1 -skip Kafka ./pipelined
+	$(COMPAT_TEST) -timeout 60m .
+	$(COMPAT_TEST) -skip Kafka ./pipelined
 	cd bench && $(GO) test -vet=off .
 
-compat: build
-	@missing=; for tool in kcat:kcat javac:default-jdk-headless mvn:maven node:nodejs npm:npm python3:python3 \
-	  unshare:util-linux ip:iproute2 prometheus:prometheus; do \
-	  command -v $${tool%:*} >/dev/null || missing="$$missing $${tool%:*} (Debian package $${tool#*:})"; \
-	done; \
-	python3 -m pip --version >/dev/null 2>&1 || missing="$$missing pip (Debian package python3-pip)"; \
-	[ -z "$$missing" ] || { echo "make compat needs programs that are not installed:$$missing" >&2; exit 1; }
-	cd compat-tests && WEIR_BIN="$(CURDIR)/bin/weir" WEIR_COMPAT_KILLS=$(KILLS) $(GO) test -count=1 -timeout 90m \
-	  -p $$(($$(getconf _NPROCESSORS_ONLN) * 2)) ./...
+test-differential: build
+	$(COMPAT_TEST) -timeout 20m ./differential
+
+test-faults: build
+	WEIR_COMPAT_FAULTS=2m $(COMPAT_TEST) -timeout 20m -run '^TestFaults$$' ./faults
+
+soak:
+	@WEIR_COMPAT_KILLS=$(KILLS) .ci/soak $(SUITES)
+
+compat:
+	@$(MAKE) --no-print-directory soak SUITES=compat
 
 bench: build
 	bench/run
@@ -182,12 +183,12 @@ dist:
 
 # go test fuzzes one target at a time.
 fuzz:
-	@set -e; for package in $$(grep -rl --include='*_test.go' '^func Fuzz' . | xargs dirname | sort -u); do \
+	@status=0; for package in $$(grep -rl --include='*_test.go' '^func Fuzz' . | xargs dirname | sort -u); do \
 	  for target in $$(grep -h '^func Fuzz' $$package/*_test.go | sed 's/^func \(Fuzz[A-Za-z0-9_]*\).*/\1/'); do \
 	    echo "$$package $$target"; \
-	    $(GO) test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) $$package; \
+	    $(GO) test -vet=off -run '^$$' -fuzz "^$$target\$$" -fuzztime $(FUZZTIME) $$package || status=1; \
 	  done; \
-	done
+	done; exit $$status
 
 # gofmt also sees the files for other systems, which golangci-lint does not load. Code older than
 # a1cfec24 was written without errcheck and errorlint, so they check only later changes. For macOS,
