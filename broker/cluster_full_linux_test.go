@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
+	"weir/testing/testseed"
 )
 
 // mountSmall creates a directory with a disk of its own that is easy to fill.
@@ -140,6 +141,7 @@ func (x *clusterClient) move(t testing.TB, id int32, topic, dir string) {
 // and says why. It answers again when there is space.
 func TestFullDiskHidesOldMetadata(t *testing.T) {
 	t.Parallel()
+	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	dir := t.TempDir()
 	disk := filepath.Join(dir, "3")
 	mountSmall(t, disk)
@@ -149,7 +151,7 @@ func TestFullDiskHidesOldMetadata(t *testing.T) {
 	eventually(t, "node 3 knows the topic", func() bool { return x.knows(3, "old") })
 	filler := fillDisk(t, disk)
 	eventually(t, "node 3 gets no new metadata", func() bool {
-		x.create(t, "new-"+strconv.Itoa(rand.IntN(1e9)), 1, 2)
+		x.create(t, "new-"+strconv.Itoa(random.IntN(1e9)), 1, 2)
 		return c.Broker(3).CheckReady() != nil
 	})
 	x.create(t, "last", 1, 2)

@@ -21,6 +21,7 @@ import (
 	"weir/broker"
 	"weir/config"
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 // startCluster runs n brokers until the test ends.
@@ -370,7 +371,7 @@ func TestRefusedJoins(t *testing.T) {
 func TestRubbishOnTheClustersPort(t *testing.T) {
 	t.Parallel()
 	c, log := startCluster(t, 3)
-	random := rand.New(rand.NewPCG(3, 4))
+	random := rand.New(rand.NewPCG(testseed.Get(t), 4))
 	rubbish := func(first ...byte) []byte {
 		b := make([]byte, 1+random.IntN(300))
 		for i := range b {

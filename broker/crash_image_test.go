@@ -8,33 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"weir/protocol"
+	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
-
-// seedEnv names the environment variable that repeats a failed test with the seed that it printed.
-const seedEnv = "WEIR_CRASH_SEED"
-
-func crashSeed(t *testing.T) uint64 {
-	seed := uint64(time.Now().UnixNano())
-	if text := os.Getenv(seedEnv); text != "" {
-		var err error
-		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Cleanup(func() {
-		if t.Failed() {
-			t.Logf("%s=%d", seedEnv, seed)
-		}
-	})
-	return seed
-}
 
 // story is what a broker was sent and what it has promised.
 type story struct {
@@ -214,7 +194,7 @@ func (s *story) check(t *testing.T, root string) {
 // and the broker continues.
 func TestCrashImages(t *testing.T) {
 	t.Parallel()
-	rnd := rand.New(rand.NewPCG(crashSeed(t), 1))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 1))
 	rounds, images := 3, 2
 	if testing.Short() {
 		rounds, images = 1, 1

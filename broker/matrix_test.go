@@ -22,6 +22,7 @@ import (
 	"weir/internal/testwait"
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 )
 
 // matrixExceptions are the cells in which a single node may lose the end of its data without an
@@ -85,8 +86,7 @@ func TestCorruptionMatrix(t *testing.T) {
 	}
 	// make test-long runs this test a second time, without the race detector.
 	if testing.Short() || raceEnabled {
-		seed := crashSeed(t)
-		t.Logf("a sample of the cells; %s=%d repeats it", seedEnv, seed)
+		seed := testseed.Get(t)
 		for i, count := range []int{8, 2, 1, 1} {
 			roles[i] = sampleCells(roles[i], count, seed)
 		}

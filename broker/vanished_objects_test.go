@@ -14,6 +14,7 @@ import (
 	"weir/broker"
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 )
 
 // vandal deletes, hides and renames objects of a bucket, and the bucket itself.
@@ -145,11 +146,11 @@ func (x *clusterClient) readOrFail(t *testing.T, topic string) (refused []int64)
 }
 
 // Whatever happens to the objects in a bucket, and whichever broker restarts, a client reads each
-// record or gets an error, and the log says why. WEIR_CRASH_SEED repeats a run.
+// record or gets an error, and the log says why.
 func TestVanishedObjects(t *testing.T) {
 	long(t)
 	t.Parallel()
-	rnd := rand.New(rand.NewPCG(crashSeed(t), 0))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	v := &vandal{bucketServer: startBucket(t, map[string]string{}), rnd: rnd, hidden: map[string]string{}}
 	c, log := startCluster(t, 3, append(v.settings(), "broker.session.timeout.ms=1000", "broker.heartbeat.interval.ms=100",
 		"remote.log.manager.task.retry.backoff.ms=10")...)

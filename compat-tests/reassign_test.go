@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/testing/testseed"
 )
 
 // A partition moves from one broker to two others, with the same requests as Kafka's tool sends. It
@@ -17,6 +19,7 @@ import (
 // lost.
 func TestReassignWithThrottle(t *testing.T) {
 	long(t)
+	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	c := StartCluster(t, ClusterConfig{Brokers: 3})
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
@@ -36,7 +39,7 @@ func TestReassignWithThrottle(t *testing.T) {
 	for range n {
 		value := make([]byte, 100_000)
 		for i := range value {
-			value[i] = byte(rand.Uint32())
+			value[i] = byte(random.Uint32())
 		}
 		if err := client.ProduceSync(ctx, &kgo.Record{Value: value}).FirstErr(); err != nil {
 			t.Fatal(err)

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"weir/testing/testseed"
 )
 
 // TestKilledRegistries registers schemas at two registries, of which one is killed every few
@@ -27,12 +29,13 @@ func TestKilledRegistries(t *testing.T) {
 	var next atomic.Int64
 	ids := make([]int, schemas)
 	var wait sync.WaitGroup
-	for range clients {
+	for client := range uint64(clients) {
+		random := rand.New(rand.NewPCG(testseed.Get(t), 1+client))
 		wait.Go(func() {
 			for i := next.Add(1) - 1; i < schemas; i = next.Add(1) - 1 {
-				ids[i] = registerUntilAnswered(t, registries, int(i))
-				again := rand.IntN(int(i) + 1)
-				if id := registerUntilAnswered(t, registries, again); ids[again] != 0 &&
+				ids[i] = registerUntilAnswered(t, random, registries, int(i))
+				again := random.IntN(int(i) + 1)
+				if id := registerUntilAnswered(t, random, registries, again); ids[again] != 0 &&
 					id != ids[again] {
 					t.Errorf("schema %d has the ids %d and %d", again, ids[again], id)
 				}
@@ -50,14 +53,15 @@ func TestKilledRegistries(t *testing.T) {
 
 // killInTurns kills and restarts a registry every few seconds, until all schemas are registered.
 func killInTurns(t *testing.T, registries []*Registry, done <-chan struct{}) {
+	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	for kills := 0; ; kills++ {
 		select {
 		case <-done:
 			t.Logf("%d kills", kills)
 			return
-		case <-time.After(time.Duration(2+rand.IntN(4)) * time.Second):
+		case <-time.After(time.Duration(2+random.IntN(4)) * time.Second):
 		}
-		r := registries[rand.IntN(len(registries))]
+		r := registries[random.IntN(len(registries))]
 		r.Kill()
 		r.Start(t)
 	}
@@ -69,14 +73,14 @@ func schemaText(i int) string {
 
 // registerUntilAnswered registers a schema at any registry, and repeats the request until a
 // registry returns the id.
-func registerUntilAnswered(t *testing.T, registries []*Registry, i int) int {
+func registerUntilAnswered(t *testing.T, random *rand.Rand, registries []*Registry, i int) int {
 	body, err := json.Marshal(map[string]string{"schema": schemaText(i)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	last := ""
 	for range 600 {
-		r := registries[rand.IntN(len(registries))]
+		r := registries[random.IntN(len(registries))]
 		status, answer, err := postSchema(fmt.Sprintf("%s/subjects/s%d/versions", r.URL, i), body)
 		switch {
 		case err != nil:

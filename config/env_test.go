@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 // env resolves variables. It returns the settings as key=value pairs, sorted by key.
@@ -105,9 +107,10 @@ func TestEnvControllerOnly(t *testing.T) {
 
 // KAFKA_ wins over KAFKA_CFG_, in any order.
 func TestEnvOrder(t *testing.T) {
+	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	for range 8 {
 		variables := []string{"KAFKA_CFG_AUTO_CREATE_TOPICS_ENABLE=true", "KAFKA_AUTO_CREATE_TOPICS_ENABLE=false", "CLUSTER_ID=4L6g3nShT-eMCtK--X86sw", "PATH=/bin"}
-		rand.Shuffle(len(variables), func(i, j int) { variables[i], variables[j] = variables[j], variables[i] })
+		random.Shuffle(len(variables), func(i, j int) { variables[i], variables[j] = variables[j], variables[i] })
 		if got, _ := env(t, variables...); got != "auto.create.topics.enable=false cluster.id=4L6g3nShT-eMCtK--X86sw" {
 			t.Errorf("%v: %s", variables, got)
 		}
@@ -157,7 +160,7 @@ func TestEnvReachesEverySetting(t *testing.T) {
 
 // Random keys are the same after a conversion to a variable name and back.
 func TestEnvRandomKeys(t *testing.T) {
-	seed := rand.Uint64()
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 1))
 	escape := strings.NewReplacer("-", "___", "_", "__", ".", "_")
 	for range 2000 {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 // text formats a listener as name(protocol)host:port>advertised, followed by C for a controller
@@ -113,7 +115,7 @@ func TestBracketsInHosts(t *testing.T) {
 
 // The parser never panics, and parsing a formatted endpoint returns the same endpoint.
 func TestEndpointsRandom(t *testing.T) {
-	seed := rand.Uint64()
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 2))
 	pieces := []string{"PLAINTEXT", "a-b", "://", ":", "/", "[", "]", "::1", "h", "9092", ",", " ", "0", "-", "65535", "", "@"}
 	taken := 0

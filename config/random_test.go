@@ -3,6 +3,8 @@ package config
 import (
 	"math/rand/v2"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 var junk = []string{
@@ -26,7 +28,7 @@ func randomSet(random *rand.Rand, scope Scope, most int) map[string]string {
 
 // Values that pass the checks can be read, compiled and described without a panic.
 func TestWhatIsAcceptedCanBeRead(t *testing.T) {
-	seed := rand.Uint64()
+	seed := testseed.Get(t)
 	random := rand.New(rand.NewPCG(seed, 3))
 	defer func() {
 		if r := recover(); r != nil {

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/testing/testseed"
 )
 
 func TestAppendLower(t *testing.T) {
@@ -62,7 +64,7 @@ func TestConditionsOnDamagedJSON(t *testing.T) {
 		t.Fatal(err)
 	}
 	const signs = `{}[]",:\ x1`
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	matches := 0
 	for range 20_000 {
 		data := []byte(`{"a": ["}\"", {"c": 1}], "b": {"d": [[], {}], "c": "x]"}, "e": -1.5}`)

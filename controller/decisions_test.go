@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 // soleBroker returns a cluster with only broker 1, like the Kafka that gave the answers below.
@@ -419,8 +420,7 @@ func TestPlacement(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	p := newPlacerOf(m.brokers, rand.New(rand.NewPCG(seed, 0)))
 	leaders := map[int32]int{}
 	for range 600 {

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/testing/testseed"
 )
 
 type batch struct {
@@ -377,8 +379,7 @@ func sameImage(t *testing.T, a, b *Image) {
 func TestRandomOperations(t *testing.T) {
 	for _, elr := range []bool{false, true} {
 		t.Run(fmt.Sprint("elr=", elr), func(t *testing.T) {
-			seed := rand.Uint64()
-			t.Logf("seed %d", seed)
+			seed := testseed.Get(t)
 			w := newWorld(t, seed, elr)
 			// The last steps may have deleted all topics or quotas, which the replay needs.
 			didEnough := func() bool {

@@ -10,11 +10,12 @@ import (
 	"strings"
 	"testing"
 	"weak"
+
+	"weir/testing/testseed"
 )
 
 func TestSortedMapAgainstMap(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	m := sortedMap[string, int]{compare: strings.Compare}
 	model := map[string]int{}

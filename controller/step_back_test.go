@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 // sicknessAt returns the report of a broker whose replica of t-0 has a severity.
@@ -132,7 +133,7 @@ func TestMalformedSickness(t *testing.T) {
 // Whatever the brokers report, the partition keeps a clean leader and enough in-sync replicas, and
 // comes to rest with the healthiest leader while replicas keep trying to join and to lead.
 func TestSteppingBackSettles(t *testing.T) {
-	for seed := range uint64(100) {
+	for seed := range testseed.Range(t, 100) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		w := elrCluster(t)
 		for range 5 {

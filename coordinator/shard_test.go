@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"weir/testing/testseed"
 )
 
 func wantWords(t *testing.T, got []string, want ...string) {
@@ -556,7 +558,7 @@ func TestConcurrent(t *testing.T) {
 		defer mu.Unlock()
 		return len(acknowledged) == 0
 	}
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	epoch := int32(2)
 	for ; epoch < 60 || hasNone(); epoch++ {
 		switch random.IntN(3) {

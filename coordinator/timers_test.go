@@ -5,11 +5,13 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 // Random timers fire in the same order as those of a simple map.
 func TestTimersAgainstModel(t *testing.T) {
-	random := rand.New(rand.NewPCG(3, 4))
+	random := rand.New(rand.NewPCG(testseed.Get(t), 4))
 	for round := range 50 {
 		var x timers
 		model := map[TimerKey]int64{}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/testing/testseed"
 )
 
 // everyResponse calls fn with a random response of each key and version, and its encoded body.
@@ -20,8 +22,7 @@ func everyResponse(g *rand.Rand, fn func(a API, version int16, resp kmsg.Respons
 }
 
 func TestResponseRoundTrip(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	g := rand.New(rand.NewPCG(seed, 2))
 	everyResponse(g, func(a API, version int16, _ kmsg.Response, body []byte) {
 		again := NewResponse(a.Key, version)
@@ -45,8 +46,7 @@ func TestResponseRoundTrip(t *testing.T) {
 // A truncated or modified response is refused or decoded. It never takes much memory or causes a
 // panic.
 func TestResponseHostile(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	g := rand.New(rand.NewPCG(seed, 3))
 	everyResponse(g, func(a API, version int16, _ kmsg.Response, body []byte) {
 		for range 20 {

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/testheap"
+	"weir/testing/testseed"
 )
 
 // everyVersion calls fn for each key and version, including those below the lowest supported
@@ -118,8 +119,7 @@ func TestLookup(t *testing.T) {
 // TestRoundTrip passes a request of each key and version through ParseHeader and Decode and encodes
 // it again, with default values and with random ones.
 func TestRoundTrip(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	g := rand.New(rand.NewPCG(seed, 3))
 	id := "a client"
 	everyVersion(func(a API, version int16) {
@@ -155,7 +155,7 @@ func TestRoundTrip(t *testing.T) {
 // TestTruncated truncates requests of each key and version at every position. The result must be an
 // error, never a panic.
 func TestTruncated(t *testing.T) {
-	g := rand.New(rand.NewPCG(1, 4))
+	g := rand.New(rand.NewPCG(testseed.Get(t), 4))
 	id := "x"
 	everyVersion(func(a API, version int16) {
 		for range 2 {
@@ -177,7 +177,7 @@ func TestTruncated(t *testing.T) {
 
 // TestMutated overwrites each byte in requests of each key and version with invalid lengths.
 func TestMutated(t *testing.T) {
-	g := rand.New(rand.NewPCG(1, 5))
+	g := rand.New(rand.NewPCG(testseed.Get(t), 5))
 	lies := [][]byte{{0xff}, {0x80}, {0x7f}, {0, 0}, {0xff, 0xff}, {0x7f, 0xff, 0xff, 0xff}, {0xff, 0xff, 0xff, 0xff, 0x0f}, {0x80, 0, 0, 0}}
 	everyVersion(func(a API, version int16) {
 		req := requestOf(a, version)

@@ -5,12 +5,13 @@ import (
 	"errors"
 	"math/rand/v2"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 // TestReadFetchResponse decodes random responses that kmsg has encoded, and all their prefixes.
 func TestReadFetchResponse(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	g := gen{rand.New(rand.NewPCG(seed, 3))}
 	var e FetchEncoder
 	for i := range 1000 {

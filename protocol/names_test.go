@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/testing/testseed"
 )
 
 // ReadProduceStart returns the same fields as decoding the whole request, and AppendTo restores the
@@ -64,8 +66,7 @@ func (c *cutter) Drop(n int) error {
 // A Fetch response without its topic prefixes decodes to the same values otherwise. Invalid data
 // causes no panic.
 func TestCutTopics(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	g := rand.New(rand.NewPCG(seed, 5))
 	for v := int16(4); v <= 12; v++ {
 		r := kmsg.NewPtrFetchResponse()

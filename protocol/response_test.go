@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/testing/testseed"
 )
 
 // frameOf returns a response as kmsg encodes it.
@@ -47,8 +49,7 @@ func nullable(s string) *string {
 
 // TestFetchEncoder compares random responses of all versions with kmsg's encoding, byte for byte.
 func TestFetchEncoder(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	g := gen{rand.New(rand.NewPCG(seed, 1))}
 	var e FetchEncoder
 	for i := range 4000 {
@@ -138,8 +139,7 @@ func (g gen) fetchPartition(e *FetchEncoder) (kmsg.FetchResponseTopicPartition, 
 
 // TestProduceEncoder compares random responses of all versions with kmsg's encoding, byte for byte.
 func TestProduceEncoder(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	g := gen{rand.New(rand.NewPCG(seed, 2))}
 	var e ProduceEncoder
 	for i := range 4000 {

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/testing/testseed"
 )
 
 // trickle is a Stream that never has more bytes than requested.
@@ -33,8 +35,7 @@ func (s *trickle) Pass(n int) error {
 
 // ScanResponse and ResponseTags find the same position and refuse the same data.
 func TestScanResponse(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	g := rand.New(rand.NewPCG(seed, 4))
 	everyResponse(g, func(a API, version int16, _ kmsg.Response, body []byte) {
 		if !Flexible(a.Key, version) {

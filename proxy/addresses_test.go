@@ -14,6 +14,7 @@ import (
 
 	"weir/protocol"
 	"weir/proxy/apis"
+	"weir/testing/testseed"
 )
 
 // places lists all response fields whose name suggests an address, and what the proxy does with
@@ -379,8 +380,7 @@ func fetchAnswer(g *rand.Rand, records int, hints bool) *kmsg.FetchResponse {
 // Leader hints are rewritten in short responses and hidden in long ones, which the proxy does not
 // hold in memory. Nothing else changes.
 func TestLeaderHints(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	g := rand.New(rand.NewPCG(seed, 6))
 	var sent *kmsg.FetchResponse
 	f := newFake(t)

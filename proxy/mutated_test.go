@@ -11,6 +11,7 @@ import (
 
 	"weir/protocol"
 	"weir/proxy/filter"
+	"weir/testing/testseed"
 )
 
 // everything returns a filter that makes the proxy decode and encode every message.
@@ -40,8 +41,7 @@ func mutate(g *rand.Rand, b []byte, from int) []byte {
 // Requests and responses with random changes are forwarded or close their connection. Nothing
 // panics, no memory stays reserved, and other clients are served.
 func TestMutated(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	all := trio(t)
 	wild := newFake(t) // an upstream that sends invalid messages in valid frames
 	serve := func(nc net.Conn) {

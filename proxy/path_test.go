@@ -20,6 +20,7 @@ import (
 
 	"weir/protocol"
 	"weir/proxy/filter"
+	"weir/testing/testseed"
 )
 
 // echo answers Produce with the size of its records as base offset, InitProducerId with its timeout
@@ -62,8 +63,7 @@ func TestPipelined(t *testing.T) {
 	f.run(t)
 	p, _ := start(t, Cluster{}, f.addr())
 	c := dial(t, p.Addr())
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	g := rand.New(rand.NewPCG(seed, 5))
 	type sent struct {
 		req kmsg.Request

@@ -18,6 +18,7 @@ import (
 
 	"weir/internal/testport"
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 // portCluster is an upstream cluster with some brokers, which all listen at the address of a fake.
@@ -120,8 +121,7 @@ func (c *portCluster) writeTo(ctx context.Context, t testing.TB, bootstrap strin
 // A proxy is restarted with several clusters on neighbouring ports, while producers write and
 // clusters are down. No record reaches another cluster.
 func TestRecordsReachTheirCluster(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	r := rand.New(rand.NewPCG(seed, 2))
 	files := 12
 	if testing.Short() {

@@ -13,6 +13,7 @@ import (
 	"weir/protocol"
 	"weir/proxy/apis"
 	"weir/proxy/filter"
+	"weir/testing/testseed"
 )
 
 // randomName returns a short name, so that names and prefixes often overlap.
@@ -26,7 +27,7 @@ func randomName(r *rand.Rand) string {
 
 // Whatever the routes are, clients see each topic under one name, and each name leads to one topic.
 func TestNamesAreUnique(t *testing.T) {
-	r := rand.New(rand.NewPCG(35, 1))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 1))
 	accepted := 0
 	for range 1000 {
 		routes := make([]Route, 1+r.IntN(3))

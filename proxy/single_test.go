@@ -16,6 +16,7 @@ import (
 
 	"weir/protocol"
 	"weir/proxy/filter"
+	"weir/testing/testseed"
 )
 
 // trio starts three brokers. Partition p of topic t is led by broker p%3+1. The last digit of a
@@ -316,8 +317,7 @@ func TestSingleOrder(t *testing.T) {
 	all := trio(t)
 	p, _ := start(t, Cluster{Single: true}, all[1].addr())
 	c := dial(t, p.Addr())
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	g := rand.New(rand.NewPCG(seed, 7))
 	var sent []*kmsg.ProduceRequest
 	var want []string

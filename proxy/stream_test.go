@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 // long returns a Produce request that does not arrive in one piece.
@@ -110,8 +111,7 @@ func TestSingleStreamBroken(t *testing.T) {
 // A streamed request with random changes is forwarded or closes its connection. Nothing panics and
 // no memory stays reserved.
 func TestSingleStreamMutated(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	g := rand.New(rand.NewPCG(seed, 9))
 	all := trio(t)
 	p, l := start(t, Cluster{Single: true}, all[0].addr())

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strconv"
@@ -9,6 +8,7 @@ import (
 	"testing"
 
 	"weir/internal/balance"
+	"weir/testing/testseed"
 )
 
 // run runs a seed. If the seed fails, run repeats it with a trace.
@@ -38,20 +38,22 @@ func run(t *testing.T, o Options) *World {
 	return nil
 }
 
-// TestSeeds runs WEIR_SIM_SEEDS seeds, 200 by default, beginning with WEIR_SIM_SEED or a random
-// seed. If only WEIR_SIM_SEED is set, the test runs this seed alone and logs all events.
+// TestSeeds runs WEIR_SIM_SEEDS consecutive seeds, 200 by default, and those that have found bugs.
+// With WEIR_SIM_SEEDS=1, it runs only one seed and logs all events.
 func TestSeeds(t *testing.T) {
-	first, seeds := rand.Uint64(), 200
-	one, err := strconv.ParseUint(os.Getenv("WEIR_SIM_SEED"), 10, 64)
-	if err == nil {
-		first, seeds = one, 1
-	}
+	seeds := 200
 	if n, err := strconv.Atoi(os.Getenv("WEIR_SIM_SEEDS")); err == nil {
 		seeds = n
 	}
-	t.Logf("the first seed is %d", first)
-	for i := range seeds {
-		o := optionsOf(first + uint64(i))
+	regressions := []uint64{
+		7012307,             // compaction removes the first batch of a leader epoch
+		1821593208674841437, // two stalls of a coordinator overlap
+	}
+	if seeds == 1 {
+		regressions = nil
+	}
+	for seed := range testseed.Range(t, seeds, regressions...) {
+		o := optionsOf(seed)
 		o.Trace = seeds == 1
 		run(t, o)
 	}
@@ -82,7 +84,7 @@ func TestBalancingMovesReplicas(t *testing.T) {
 // TestSameSeed checks that a seed always gives the same run, which fails if anything depends on the
 // order of a map or on another clock.
 func TestSameSeed(t *testing.T) {
-	o := optionsOf(rand.Uint64())
+	o := optionsOf(testseed.Get(t))
 	o.Trace = true
 	first, _ := runWorld(o)
 	second, _ := runWorld(o)

@@ -3,9 +3,6 @@ package tools
 import (
 	"bytes"
 	"context"
-	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +12,7 @@ import (
 	"time"
 
 	"weir/broker/brokertest"
+	"weir/internal/testport"
 )
 
 // secured lets everybody do everything, but with ACLs and delegation tokens.
@@ -41,23 +39,8 @@ func TestScenarios(t *testing.T) {
 	}
 }
 
-// freeAddress returns an address that was free when it looked. Other programs take their ports from
-// 32768 on.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	for range 1000 {
-		l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", 20000+rand.IntN(12000)))
-		if err == nil {
-			l.Close()
-			return l.Addr().String()
-		}
-	}
-	t.Fatal("there is no free port")
-	return ""
-}
-
 func TestSingle(t *testing.T) {
-	controller := freeAddress(t)
+	controller := testport.FreeAddress(t)
 	b := brokertest.Start(t, brokertest.Set("node.id", "1"), brokertest.Set("process.roles", "broker,controller"),
 		brokertest.Set("auto.create.topics.enable", "false"),
 		brokertest.Set("group.share.min.heartbeat.interval.ms", "100"),
@@ -190,7 +173,7 @@ func TestSignalPrintsNothing(t *testing.T) {
 			t.Fatal(name)
 		}
 		var out, failure bytes.Buffer
-		c.Run(ctx, []string{"--bootstrap-server", freeAddress(t), option}, Streams{In: strings.NewReader(""), Out: &out, Err: &failure})
+		c.Run(ctx, []string{"--bootstrap-server", testport.FreeAddress(t), option}, Streams{In: strings.NewReader(""), Out: &out, Err: &failure})
 		if out.Len() > 0 {
 			t.Errorf("%s prints %q", line, out.String())
 		}

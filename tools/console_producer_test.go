@@ -7,11 +7,12 @@ import (
 	"testing"
 
 	"weir/broker/brokertest"
+	"weir/testing/testseed"
 )
 
 // TestLines writes more lines than fit in the producer's buffers, and reads them again.
 func TestLines(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	var input, want bytes.Buffer
 	for range 40_000 {
 		line := strings.Repeat(string(rune('a'+random.IntN(26))), 1+random.IntN(200))

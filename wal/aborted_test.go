@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 
@@ -57,7 +58,7 @@ func TestAborted(t *testing.T) {
 	if raceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
-	rnd := rand.New(rand.NewPCG(newSeed(t), 21))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 21))
 	path := t.TempDir()
 	d := open(t, path, Options{})
 	l := logOf(t, d, "t-0")
@@ -131,7 +132,7 @@ func TestAborted(t *testing.T) {
 func TestAbortedIsCut(t *testing.T) {
 	long(t)
 	t.Parallel()
-	rnd := rand.New(rand.NewPCG(newSeed(t), 22))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 22))
 	for _, end := range []func(all []record.AbortedTxn) int64{
 		// In the newest file.
 		func(all []record.AbortedTxn) int64 { return all[len(all)-1].LastOffset },
@@ -198,7 +199,7 @@ func TestAbortedDamage(t *testing.T) {
 	if raceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
-	rnd := rand.New(rand.NewPCG(newSeed(t), 23))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 23))
 	path := t.TempDir()
 	d := open(t, path, Options{})
 	l := logOf(t, d, "t-0")
@@ -256,7 +257,7 @@ func TestAbortedDamage(t *testing.T) {
 // TestLoadAbortedAgain loads a log whose index has a transaction above the end. The first attempt
 // cannot remove the transaction. The second must keep all others.
 func TestLoadAbortedAgain(t *testing.T) {
-	rnd := rand.New(rand.NewPCG(newSeed(t), 25))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 25))
 	path := t.TempDir()
 	d := open(t, path, Options{})
 	l := logOf(t, d, "t-0")
@@ -292,7 +293,7 @@ func TestLoadAbortedAgain(t *testing.T) {
 // about it. They must not be used, and must not reappear when the log has grown again.
 func TestLostEnd(t *testing.T) {
 	t.Parallel()
-	rnd := rand.New(rand.NewPCG(newSeed(t), 24))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 24))
 	for range 20 {
 		path := t.TempDir()
 		d := open(t, path, Options{})
@@ -346,7 +347,7 @@ func TestLostEnd(t *testing.T) {
 
 // TestScanGivesMarkers checks that Scan returns markers as a whole, wherever they are in the file.
 func TestScanGivesMarkers(t *testing.T) {
-	rnd := rand.New(rand.NewPCG(newSeed(t), 25))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 25))
 	l := logOf(t, open(t, t.TempDir(), Options{}), "t-0")
 	for range 300 {
 		abort(t, l, rnd, 3)

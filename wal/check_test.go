@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 
@@ -156,7 +157,7 @@ func TestGiveUpFlippedBits(t *testing.T) {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
 	t.Parallel()
-	rnd := rand.New(rand.NewPCG(newSeed(t), 16))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 16))
 	x := newSample(t, stopCleanly)
 	for _, b := range x.batches {
 		for _, at := range []int{-1, 0, 7, 8, 11, 16, 17, 26, 70} {
@@ -187,7 +188,7 @@ func TestGiveUpMissingDirectory(t *testing.T) {
 // TestGiveUpIsInterrupted stops GiveUp at each operation, with a crash or with a full disk.
 func TestGiveUpIsInterrupted(t *testing.T) {
 	t.Parallel()
-	rnd := rand.New(rand.NewPCG(newSeed(t), 17))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 17))
 	x := newSample(t, stopCleanly)
 	for _, states := range [][]string{
 		{"missing", "one page", "torn"}, {"zeroed", "zeroed", "one page"}, {"whole", "empty", "one page"},

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 
@@ -279,7 +280,7 @@ func TestCompactionModel(t *testing.T) {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
 	ways(t, func(t *testing.T, o Options) {
-		seed := newSeed(t)
+		seed := testseed.Get(t)
 		rnd := rand.New(rand.NewPCG(seed, 7))
 		x := &tableBed{table: &table{clock: newTestClock()}, t: t, rnd: rnd, opts: o, path: t.TempDir()}
 		x.files = []int64{3000, 30000}[rnd.IntN(2)]
@@ -392,7 +393,7 @@ func TestCompactionCrashes(t *testing.T) {
 	if raceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
-	seed := newSeed(t)
+	seed := testseed.Get(t)
 	rnd := rand.New(rand.NewPCG(seed, 2))
 	points := vfs.Only(vfs.Sync, vfs.SyncDir, vfs.Rename, vfs.Remove, vfs.Create, vfs.Truncate, vfs.Write)
 	images := 3
@@ -435,7 +436,7 @@ func TestCompactionIOFails(t *testing.T) {
 	if raceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
-	rnd := rand.New(rand.NewPCG(newSeed(t), 3))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 3))
 	writes := vfs.Only(vfs.Write, vfs.Create, vfs.Truncate, vfs.Rename, vfs.Mkdir)
 	for cause, match := range map[error]func(vfs.Op) bool{syscall.EIO: vfs.Any, syscall.ENOSPC: writes} {
 		for n, step := turns(rnd); ; n += step {

@@ -16,6 +16,7 @@ import (
 	tidwall "github.com/tidwall/wal"
 
 	"weir/protocol/record"
+	"weir/testing/testseed"
 )
 
 // kv is a record. An empty value is a tombstone.
@@ -548,7 +549,7 @@ func TestCleanConcurrently(t *testing.T) {
 			}
 		}
 	})
-	for seed := range uint64(2) {
+	for seed := range testseed.Range(t, 2) {
 		wg.Go(func() {
 			rnd := rand.New(rand.NewPCG(seed, 1))
 			for l.End() < n && !t.Failed() {

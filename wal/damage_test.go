@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 
@@ -186,7 +187,7 @@ func (x *sample) editSegment(t *testing.T, path string, k int, edit func(*sample
 // eachState calls check with a copy of the sample for each combination of states of its segments.
 // Short tests use a random part of them.
 func (x *sample) eachState(t *testing.T, check func(t *testing.T, path string, states []string)) {
-	rnd := rand.New(rand.NewPCG(newSeed(t), 13))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 13))
 	names := slices.Sorted(maps.Keys(segmentStates))
 	n := len(names)
 	for i := range n * n * n {
@@ -261,7 +262,7 @@ func TestFlippedBits(t *testing.T) {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
 	t.Parallel()
-	rnd := rand.New(rand.NewPCG(newSeed(t), 14))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 14))
 	x := newSample(t, stopCleanly)
 	for _, b := range x.batches {
 		for _, at := range []int{-1, 0, 4, 6, 7, 8, 10, 11, 16, 17, 22, 23, 25, 26, 60, 70} {
@@ -411,7 +412,7 @@ func TestMissingDirectory(t *testing.T) {
 // is then an empty log, not a damaged one.
 func TestRemovedLogIsNotMissing(t *testing.T) {
 	t.Parallel()
-	rnd := rand.New(rand.NewPCG(newSeed(t), 15))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 15))
 	for name, change := range map[string]func(d *Dir) error{
 		"remove": func(d *Dir) error { return d.Remove("t-0") },
 		"rename": func(d *Dir) error { return d.Rename("t-0", "t-1") },

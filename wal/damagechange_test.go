@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 
@@ -138,7 +139,7 @@ func TestTruncateDamageAtStart(t *testing.T) {
 // finds the change in the page cache, and must not take it for durable.
 func TestPowerFailureAfterKill(t *testing.T) {
 	t.Parallel()
-	rnd := rand.New(rand.NewPCG(newSeed(t), 16))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 16))
 	truncate := func(d *Dir) error { return logOf(t, d, "t-0").TruncateTo(1) }
 	remove := func(d *Dir) error { return d.Remove("t-0") }
 	for name, change := range map[string]func(*Dir) error{"truncate": truncate, "remove": remove} {

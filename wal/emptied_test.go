@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"weir/protocol/record"
+	"weir/testing/testseed"
 )
 
 // The timestamps in writeEmptied. Remaining records are old, and records that compaction removes
@@ -140,7 +141,7 @@ func TestReadRecordsLeavesOutEmptied(t *testing.T) {
 		if empty != 60 || len(want) != 179 {
 			t.Fatalf("log has %d batches without records and %d with records", empty, len(want))
 		}
-		rnd := rand.New(rand.NewPCG(newSeed(t), 1))
+		rnd := rand.New(rand.NewPCG(testseed.Get(t), 1))
 		for range 300 {
 			from, limit := rnd.Int64N(242), rnd.Int64N(243)
 			if from > limit {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 
@@ -166,7 +167,7 @@ func turns(rnd *rand.Rand) (first, step int) {
 // about free space. No acknowledged record may be lost.
 func TestEveryIOFails(t *testing.T) {
 	t.Parallel()
-	rnd := rand.New(rand.NewPCG(newSeed(t), 5))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 5))
 	for _, what := range []error{syscall.EIO, syscall.ENOSPC, syscall.EMFILE} {
 		t.Run(what.Error(), func(t *testing.T) {
 			for n, step := turns(rnd); ; n += step {
@@ -237,7 +238,7 @@ func TestTransientErrorsAreOver(t *testing.T) {
 // changes a name. Unsynced changes are kept or lost at random.
 func TestCrashAtEveryPoint(t *testing.T) {
 	t.Parallel()
-	seed := newSeed(t)
+	seed := testseed.Get(t)
 	rnd := rand.New(rand.NewPCG(seed, 2))
 	points := vfs.Only(vfs.Sync, vfs.SyncDir, vfs.Rename, vfs.Remove, vfs.Create, vfs.Truncate, vfs.Write)
 	images := 4

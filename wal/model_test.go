@@ -3,7 +3,6 @@ package wal
 import (
 	"bytes"
 	"errors"
-	"flag"
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
@@ -18,19 +17,9 @@ import (
 	"time"
 
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
-
-var seedFlag = flag.Uint64("seed", 0, "seed of the random tests; 0: a new one")
-
-func newSeed(t testing.TB) uint64 {
-	seed := *seedFlag
-	if seed == 0 {
-		seed = uint64(time.Now().UnixNano())
-	}
-	t.Logf("-seed %d", seed)
-	return seed
-}
 
 // model models a log as a slice of batches. Batches that retention has removed stay in the slice,
 // because a crash may restore them.
@@ -536,7 +525,7 @@ func (x *machine) adoptAborted() {
 func TestModel(t *testing.T) {
 	t.Parallel()
 	ways(t, func(t *testing.T, o Options) {
-		seed := newSeed(t)
+		seed := testseed.Get(t)
 		o.tailBudget = 1 << 20
 		x := &machine{t: t, rnd: rand.New(rand.NewPCG(seed, 1)), opts: o, path: t.TempDir(), ts: 1000}
 		x.open()

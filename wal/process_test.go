@@ -11,8 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
+	"weir/testing/testseed"
 	"weir/wal/vfs"
 	"weir/wal/vfs/vfstest"
 )
@@ -60,7 +60,7 @@ func childWriter(path string) {
 	must(l.Load())
 	l.SetPolicy(Policy{SegmentBytes: 8 << 20})
 	fmt.Println(l.End())
-	rnd := rand.New(rand.NewPCG(uint64(time.Now().UnixNano()), 3))
+	rnd := rand.New(rand.NewPCG(uint64(l.End()), 3))
 	for {
 		b := testBatch(l.End(), 1, 100+rnd.IntN(2<<20), 1)
 		must(l.Append(b, setOf(b)))
@@ -72,7 +72,7 @@ func childWriter(path string) {
 // opened although the last write may be incomplete.
 func TestSIGKILL(t *testing.T) {
 	path := t.TempDir()
-	rnd := rand.New(rand.NewPCG(newSeed(t), 4))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 4))
 	kills := 25
 	if testing.Short() {
 		kills = 2

@@ -15,6 +15,7 @@ import (
 	tidwall "github.com/tidwall/wal"
 
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 
@@ -91,7 +92,7 @@ func isOutsideOfCRC(at int) bool {
 // zeros at the end, which it takes for entries.
 func TestTornTail(t *testing.T) {
 	t.Parallel()
-	rnd := rand.New(rand.NewPCG(newSeed(t), 5))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 5))
 	path, batches, last := tornLog(t)
 	data, err := os.ReadFile(last)
 	if err != nil {
@@ -201,7 +202,7 @@ func TestTornMiddle(t *testing.T) {
 // keep all records.
 func TestDamagedSideFiles(t *testing.T) {
 	t.Parallel()
-	rnd := rand.New(rand.NewPCG(newSeed(t), 6))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 6))
 	path := t.TempDir()
 	d := open(t, path, Options{})
 	l := logOf(t, d, "t-0")
@@ -350,7 +351,7 @@ func TestJournalCompaction(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rnd := rand.New(rand.NewPCG(newSeed(t), 7))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 7))
 	want := map[string]state{}
 	for i := range 60000 {
 		name := fmt.Sprintf("t-%d", rnd.IntN(50))

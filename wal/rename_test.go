@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 
@@ -76,7 +77,7 @@ func TestRename(t *testing.T) {
 func TestRenameCrashes(t *testing.T) {
 	long(t)
 	t.Parallel()
-	seed := newSeed(t)
+	seed := testseed.Get(t)
 	rnd := rand.New(rand.NewPCG(seed, 3))
 	for n, moved, again := 1, 0, 0; ; n++ {
 		h, path := newHistory(), t.TempDir()

@@ -17,6 +17,7 @@ import (
 
 	"weir/internal/testwait"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 
@@ -88,7 +89,7 @@ func TestRepair(t *testing.T) {
 	}
 	t.Parallel()
 	x := newSample(t, stopCleanly)
-	rnd := rand.New(rand.NewPCG(newSeed(t), 15))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 15))
 	x.eachState(t, func(t *testing.T, path string, _ []string) {
 		have := map[int64]bool{}
 		for _, b := range x.intact(path) {
@@ -188,7 +189,7 @@ func TestRepairCrashes(t *testing.T) {
 	}
 	t.Parallel()
 	x := newSample(t, stopCleanly)
-	rnd := rand.New(rand.NewPCG(newSeed(t), 16))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 16))
 	points := vfs.Only(vfs.Sync, vfs.SyncDir, vfs.Rename, vfs.Remove, vfs.Create, vfs.Truncate, vfs.Write)
 	for _, states := range [][]string{{"one page", "torn", "one page"}, {"missing", "whole", "missing"}} {
 		for n := 1 + rnd.IntN(rounds(8, 1)); ; n += rounds(8, 1) {

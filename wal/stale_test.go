@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 
@@ -118,7 +119,7 @@ func TestStaleSeal(t *testing.T) {
 // TestStaleRemoval checks that a new log does not get the log start of a removed log with the same
 // name, even if the removal was not durable when the new log was created.
 func TestStaleRemoval(t *testing.T) {
-	rnd := rand.New(rand.NewPCG(newSeed(t), 9))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 9))
 	path := t.TempDir()
 	f := vfs.NewFault(vfs.OS, t.TempDir())
 	d := open(t, path, Options{FS: f})
@@ -358,7 +359,7 @@ func TestReaderIsOvertaken(t *testing.T) {
 func TestFirstFileIsLost(t *testing.T) {
 	long(t)
 	t.Parallel()
-	rnd := rand.New(rand.NewPCG(newSeed(t), 11))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 11))
 	for n := 1; ; n++ {
 		path := t.TempDir()
 		f := vfs.NewFault(vfs.OS, t.TempDir())
@@ -392,7 +393,7 @@ func TestFirstFileIsLost(t *testing.T) {
 // if a crash has left the checkpoint from before the reset.
 func TestStaleStartWithoutMarker(t *testing.T) {
 	t.Parallel()
-	rnd := rand.New(rand.NewPCG(newSeed(t), 12))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 12))
 	path := t.TempDir()
 	f := vfs.NewFault(vfs.OS, t.TempDir())
 	d := open(t, path, Options{FS: f})

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 
@@ -53,7 +54,7 @@ func TestTruncationLowersCheckpoint(t *testing.T) {
 // TestTruncationDropsSnapshots checks that a snapshot that was removed by a truncation does not
 // reappear. It would be taken for the state of later records.
 func TestTruncationDropsSnapshots(t *testing.T) {
-	rnd := rand.New(rand.NewPCG(newSeed(t), 8))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 8))
 	path := t.TempDir()
 	f := vfs.NewFault(vfs.OS, t.TempDir())
 	d := open(t, path, Options{FS: f})

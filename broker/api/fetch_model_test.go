@@ -18,17 +18,18 @@ import (
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/security/acl"
+	"weir/testing/testseed"
 )
 
 // Two brokers get the same random events and requests. One reads only the partitions that have
 // changed, and the other always reads the whole session. Their responses must be the same bytes at the
 // same time, and they must propose the same changes of the ISR.
 func TestSessionsMatchFullScan(t *testing.T) {
-	seeds := uint64(40)
+	seeds := 40
 	if testing.Short() {
 		seeds = 4
 	}
-	for seed := range seeds {
+	for seed := range testseed.Range(t, seeds) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				m := newSessionModel(t, seed)

@@ -22,6 +22,7 @@ import (
 	"weir/internal/testwait"
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal"
 )
 
@@ -292,7 +293,7 @@ func TestReadAnywhere(t *testing.T) {
 	var wg sync.WaitGroup
 	for i := range 6 {
 		wg.Go(func() {
-			r := rand.New(rand.NewPCG(1, uint64(i)))
+			r := rand.New(rand.NewPCG(testseed.Get(t), uint64(i)))
 			for range 10 {
 				from := r.Int64N(12000)
 				run, _, next, err := readOnce(t.Context(), p, from, false)
@@ -319,7 +320,7 @@ func TestTransactions(t *testing.T) {
 	t.Parallel()
 	b := newBed(t)
 	b.createTopic("t", nil)
-	r := rand.New(rand.NewPCG(3, 4))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 4))
 	producers := make([]*kgo.Client, 4)
 	open := make([]bool, len(producers))
 	for i := range producers {

@@ -20,6 +20,7 @@ import (
 	"weir/broker/kafkadata/kafkadatatest"
 	"weir/broker/kafkadata/segments"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 
@@ -115,7 +116,7 @@ func TestLargeGroupState(t *testing.T) {
 	files, err := segments.Open(vfs.OS, filepath.Dir(path), segments.Options{Flushed: -1})
 	must(t, err)
 	next := files.End()
-	random := rand.New(rand.NewSource(1))
+	random := rand.New(rand.NewSource(int64(testseed.Get(t))))
 	noise := func(n int) []byte {
 		b := make([]byte, n)
 		random.Read(b)

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"weir/controller"
+	"weir/testing/testseed"
 )
 
 var rewrite = flag.Bool("rewrite", false, "write the tables of docs/metrics.md instead of checking them")
@@ -158,7 +159,7 @@ func TestOmitPartitions(t *testing.T) {
 }
 
 func TestLatencies(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	var all []float64
 	r := new(Requests)
 	for range 20_000 {

@@ -3,11 +3,11 @@ package partition
 import (
 	"bytes"
 	"testing"
-	"time"
 
 	"weir/broker/partition/memlog"
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 )
 
 // tier is tiered storage in memory, which all replicas use.
@@ -52,8 +52,7 @@ func (t *tier) below(offset int64) (found []record.Batch) {
 // replicas delete uploaded records from their logs. It also checks that a consumer gets every
 // committed record from the log start offset on, and that no epoch of such a record ends before it.
 func TestRandomWalkWithTier(t *testing.T) {
-	seed := time.Now().UnixNano()
-	t.Logf("seed %d", seed)
+	seed := int64(testseed.Get(t))
 	older := 0
 	for i := range 40 {
 		w := newWalk(t, seed+int64(i), &tier{})

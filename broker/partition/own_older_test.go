@@ -9,6 +9,7 @@ import (
 	"weir/broker/partition/memlog"
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 )
 
 // ownTier is an older part that only one replica has.
@@ -85,7 +86,7 @@ func clientBatches(t *testing.T, p *Partition, log *memlog.Log, o *ownTier) (all
 // and followers without one get the same records as the leader.
 func TestOwnOlderParts(t *testing.T) {
 	cuts := 0
-	for seed := range uint64(500) {
+	for seed := range testseed.Range(t, 500) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		var ahead, behind ownTier
 		for epoch := range int32(1 + r.IntN(4)) {

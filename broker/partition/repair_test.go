@@ -12,6 +12,7 @@ import (
 	"weir/broker/partition/memlog"
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 )
 
 // copyOf is a replica with its log.
@@ -180,7 +181,7 @@ func compactedCopy(t *testing.T, history []record.Batch, upto, expired, byAll in
 // out. A repair may then be rejected, but it never changes what is visible, and leaves no transaction
 // open.
 func TestRepairOfCompactedLogs(t *testing.T) {
-	for seed := range uint64(1500) {
+	for seed := range testseed.Range(t, 1500) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
 		history, stable := randomHistory(rnd)
 		want := loadCopy(t, history, true).visible(t)
@@ -225,7 +226,7 @@ func TestRepairOfCompactedLogs(t *testing.T) {
 // A source shares a prefix with the damaged replica, and then has records of other epochs. Only the
 // prefix is accepted, whether or not the damage has destroyed the replica's epochs.
 func TestRepairRejectsOtherHistory(t *testing.T) {
-	for seed := range uint64(500) {
+	for seed := range testseed.Range(t, 500) {
 		rnd := rand.New(rand.NewPCG(seed, 2))
 		fork := rnd.IntN(20)
 		var own, other []record.Batch
@@ -261,7 +262,7 @@ func TestRepairRejectsOtherHistory(t *testing.T) {
 
 // Records that a source has given up are taken from another one, or stay lost.
 func TestRepairSkipsGivenUpRecords(t *testing.T) {
-	history, _ := randomHistory(rand.New(rand.NewPCG(1, 3)))
+	history, _ := randomHistory(rand.New(rand.NewPCG(testseed.Get(t), 3)))
 	givenUp := slices.Clone(history)
 	givenUp[5] = (&record.Builder{BaseOffset: 5, LeaderEpoch: history[5].LeaderEpoch()}).Bytes()
 	c := loadCopy(t, history, false)

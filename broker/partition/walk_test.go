@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"math/rand"
 	"testing"
-	"time"
 
 	"weir/broker/partition/memlog"
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 )
 
 // TestRandomWalk runs three replicas of one partition with min.insync.replicas=2 and acks=all
@@ -22,8 +22,7 @@ import (
 //   - every acknowledged batch is in the log exactly once
 //   - the hard state can be rebuilt from the log
 func TestRandomWalk(t *testing.T) {
-	seed := time.Now().UnixNano()
-	t.Logf("seed %d", seed)
+	seed := int64(testseed.Get(t))
 	acked := 0
 	for i := range 40 {
 		w := newWalk(t, seed+int64(i), nil)

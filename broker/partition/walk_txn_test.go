@@ -6,11 +6,11 @@ import (
 	"math/rand"
 	"slices"
 	"testing"
-	"time"
 
 	"weir/broker/partition/memlog"
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 )
 
 // TestTransactionWalk runs transactional producers and their coordinator against a partition with
@@ -20,8 +20,7 @@ import (
 // ends (KIP-890). It also compares the last stable offset, the aborted transactions and the records
 // that a reader gets with a scan of the whole log.
 func TestTransactionWalk(t *testing.T) {
-	seed := time.Now().UnixNano()
-	t.Logf("seed %d", seed)
+	seed := int64(testseed.Get(t))
 	ended := 0
 	for i := range 30 {
 		w := newTxnWalk(t, seed+int64(i))

@@ -4,12 +4,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 // TestWatchers compares the polls after random changes with a map. Their number passes the limit
 // for a search in both directions.
 func TestWatchers(t *testing.T) {
-	rnd := rand.New(rand.NewPCG(1, 2))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	var x watchers
 	all := make([]*name, 4*fewWatchers)
 	for i := range all {

@@ -8,6 +8,7 @@ import (
 
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/testing/testseed"
 )
 
 func votersOf(v view) (ids []int32) {
@@ -117,7 +118,7 @@ func TestPlans(t *testing.T) {
 // Nodes join, fail, return and leave, operators interfere, and the leader changes between any two
 // steps.
 func TestRandomPlans(t *testing.T) {
-	for seed := range uint64(400) {
+	for seed := range testseed.Range(t, 400) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		operators, racks := seed%2 == 0, []string{"a", "b", "c", ""}[:1+r.IntN(4)]
 		v := grown(t, "a")

@@ -19,6 +19,7 @@ import (
 	"weir/controller"
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
 
@@ -324,7 +325,7 @@ func TestMergeSurvivesCrash(t *testing.T) {
 		t.Skip("make test-long runs this test, which crashes at every step")
 	}
 	t.Parallel()
-	rnd := rand.New(rand.NewPCG(1, 2))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	changes := vfs.Only(vfs.Create, vfs.Write, vfs.Sync, vfs.Truncate, vfs.Rename, vfs.Remove, vfs.SyncDir)
 	merged := 0
 	for n := 1; ; n++ {

@@ -5,20 +5,19 @@ import (
 	"math/rand"
 	"slices"
 	"testing"
-	"time"
 
 	"weir/broker/partition"
 	"weir/broker/remotelog/remotelogtest"
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 )
 
 // TestOlderWalk appends, deletes and expires records of a partition with an older part, in random
 // order and with restarts. After every step, a consumer must get exactly the records that exist,
 // and ListOffsets the first of them from a time on.
 func TestOlderWalk(t *testing.T) {
-	seed := time.Now().UnixNano()
-	t.Logf("seed %d", seed)
+	seed := int64(testseed.Get(t))
 	for i := range int64(20) {
 		w := newOlderWalk(t, rand.New(rand.NewSource(seed+i)))
 		for range 60 {

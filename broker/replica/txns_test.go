@@ -6,11 +6,11 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
 
 	"weir/broker/partition"
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 )
 
 func txnBatch(pid int64, epoch int16, seq int32, n int) []byte {
@@ -297,8 +297,7 @@ func (x *txnModel) restart(dir string) {
 
 // TestTransactionsRandom runs transactions of several producers with random restarts of the broker.
 func TestTransactionsRandom(t *testing.T) {
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	rnd := rand.New(rand.NewPCG(seed, 1))
 	for range 4 {
 		dir := t.TempDir()

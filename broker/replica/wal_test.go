@@ -17,6 +17,7 @@ import (
 	"weir/controller"
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal"
 )
 
@@ -263,12 +264,13 @@ func TestConcurrent(t *testing.T) {
 	var wg, load sync.WaitGroup
 	stop := make(chan struct{})
 	for pid := range producers {
+		random := rand.New(rand.NewPCG(testseed.Get(t), uint64(pid)))
 		load.Go(func() {
 			var next [partitions]int32
 			for range each * partitions {
-				n := rand.IntN(partitions)
+				n := random.IntN(partitions)
 				id := partition.ID{Topic: topic, Partition: int32(n)}
-				acks := int16(rand.IntN(3) - 1)
+				acks := int16(random.IntN(3) - 1)
 				res := b.append(id, acks, sequenced(int64(pid), next[n], 2, 500))
 				if res.Code != protocol.None {
 					t.Errorf("append: %+v", res)
@@ -284,7 +286,8 @@ func TestConcurrent(t *testing.T) {
 			}
 		})
 	}
-	for range 2 {
+	for reader := range uint64(2) {
+		random := rand.New(rand.NewPCG(testseed.Get(t), producers+reader))
 		wg.Go(func() {
 			w := newWaiter()
 			for {
@@ -294,7 +297,7 @@ func TestConcurrent(t *testing.T) {
 				default:
 					runtime.Gosched() // the producers would otherwise wait for preemption
 				}
-				id := partition.ID{Topic: topic, Partition: int32(rand.IntN(partitions))}
+				id := partition.ID{Topic: topic, Partition: int32(random.IntN(partitions))}
 				end := b.m.ListOffset(id, latest, 0, -1, true).Offset
 				// With flush.messages=1 a new leader's high watermark waits for the disk.
 				if end < 0 {
@@ -302,14 +305,14 @@ func TestConcurrent(t *testing.T) {
 				}
 				b.m.Watch(id, end, partition.ReadUncommitted, w)
 				var res partition.ReadResult
-				b.m.Read(id, &partition.ReadRequest{Offset: rand.Int64N(end + 1), MaxBytes: 10_000, LeaderEpoch: -1,
+				b.m.Read(id, &partition.ReadRequest{Offset: random.Int64N(end + 1), MaxBytes: 10_000, LeaderEpoch: -1,
 					LastFetchedEpoch: -1, ReplicaID: -1}, &res)
 				if res.Code != protocol.None {
 					t.Errorf("read: %+v", res)
 				}
 				res.Records.Release()
 				b.m.Available(id, 0, partition.ReadUncommitted, -1, false)
-				b.m.ListOffset(id, rand.Int64N(2000), 0, -1, true)
+				b.m.ListOffset(id, random.Int64N(2000), 0, -1, true)
 				b.m.Dirs(true)
 				b.m.Unwatch(id, w)
 				w.count()

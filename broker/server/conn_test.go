@@ -20,6 +20,7 @@ import (
 	"weir/broker/metrics"
 	"weir/config"
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 // served is a server with handlers that the test brings.
@@ -171,7 +172,7 @@ func TestFramesOfAllSizes(t *testing.T) {
 		r.SASLAuthBytes = append([]byte(nil), c.Body.(*kmsg.SASLAuthenticateRequest).SASLAuthBytes...)
 		return r, nil
 	}})
-	rng := rand.New(rand.NewSource(1))
+	rng := rand.New(rand.NewSource(int64(testseed.Get(t))))
 	for _, split := range []bool{false, true} {
 		nc := s.dial(t)
 		sizes := []int{0, 1, 1000, 1024, uncountedBytes - 20, uncountedBytes, uncountedBytes + 1, 100_000, 1_000_000, 5, 1_048_600, 4_200_000, 7}

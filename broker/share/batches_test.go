@@ -2,22 +2,17 @@ package share
 
 import (
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"testing"
 
 	"weir/broker/share/inflight"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 )
 
 // Whatever records a member acquires, and wherever the pieces of the log begin, the response has
 // each of them once and in order.
 func TestPick(t *testing.T) {
-	seed := rand.Uint64()
-	if v := os.Getenv("WEIR_SHARE_SEED"); v != "" {
-		seed, _ = strconv.ParseUint(v, 10, 64)
-	}
-	t.Logf("WEIR_SHARE_SEED=%d", seed)
+	seed := testseed.Get(t)
 	rng := rand.New(rand.NewPCG(seed, 0))
 	for range 300 {
 		var run []byte

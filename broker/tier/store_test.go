@@ -18,6 +18,7 @@ import (
 	"weir/controller"
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal"
 )
 
@@ -190,7 +191,7 @@ func TestDeleteRecords(t *testing.T) {
 
 // Whatever fails, and whenever the broker crashes, no record is lost, and no object stays for ever.
 func TestFaults(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range testseed.Range(t, 12) {
 		if seed >= 3 && testing.Short() {
 			break
 		}

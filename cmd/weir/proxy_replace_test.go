@@ -19,6 +19,7 @@ import (
 	"weir/broker/brokertest"
 	"weir/internal/steady"
 	"weir/internal/testport"
+	"weir/testing/testseed"
 )
 
 // replaceable is the configuration of a proxy that runs in processes of its own.
@@ -83,8 +84,7 @@ func TestProxyReplaced(t *testing.T) {
 	if testing.Short() {
 		times = 3
 	}
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	b := brokertest.Start(t)
 	prepare(t, b, "orders")
 	r := newReplaceable(t, b.Addr())

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
@@ -25,6 +24,7 @@ import (
 	"weir/internal/testport"
 	"weir/proxy"
 	"weir/proxy/file"
+	"weir/testing/testseed"
 )
 
 // gateway is a proxy in this process, with a configuration file and a state directory.
@@ -135,8 +135,7 @@ func TestSwitchUnderLoad(t *testing.T) {
 	for _, mode := range []string{"ports", "single"} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
-			seed := rand.Uint64()
-			t.Log("seed", seed)
+			seed := testseed.Get(t)
 			old := brokertest.Start(t)
 			prepare(t, old, "orders")
 			// Clients know the old broker by its id, which no broker of the other cluster has.

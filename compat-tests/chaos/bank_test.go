@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	compat "weir-compat"
+	"weir/testing/testseed"
 )
 
 const (
@@ -36,9 +37,8 @@ func TestBank(t *testing.T) {
 	b := startKillable(t)
 	topics := []string{compat.CreateTopic(t, b, bankPartitions), compat.CreateTopic(t, b, bankPartitions)}
 	openAccounts(t, b, topics)
-	seed := time.Now().UnixNano()
+	seed := int64(testseed.Get(t))
 	random := rand.New(rand.NewSource(seed))
-	t.Logf("seed %d", seed)
 
 	outcomes := &outcomes{done: map[string]bool{}, messages: map[string]int{}}
 	var process atomic.Int64

@@ -14,6 +14,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	compat "weir-compat"
+	"weir/testing/testseed"
 )
 
 const (
@@ -38,9 +39,8 @@ func TestChurn(t *testing.T) {
 		"group.consumer.heartbeat.interval.ms=1000", "group.consumer.min.heartbeat.interval.ms=1000",
 		"group.consumer.session.timeout.ms=6000", "group.consumer.min.session.timeout.ms=6000")
 	topic := compat.CreateTopic(t, b, churnPartitions)
-	seed := time.Now().UnixNano()
+	seed := int64(testseed.Get(t))
 	random := rand.New(rand.NewSource(seed))
-	t.Logf("seed %d", seed)
 	var groups []*crew
 	for g := range churnGroups {
 		c := &crew{addr: b.Addr, group: fmt.Sprintf("crew-%d", g), topic: topic, next: g%2 == 1}

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -20,11 +19,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	compat "weir-compat"
+	"weir/testing/testseed"
 )
 
 const (
 	envLasts = "WEIR_COMPAT_FAULTS"      // duration of the faults; the default is 10m
-	envSeed  = "WEIR_COMPAT_FAULTS_SEED" // random seed of the faults, as printed by an earlier run
 	envOnly  = "WEIR_COMPAT_FAULTS_ONLY" // the kinds of fault to use, separated by commas
 	// flags of a proxy in front of the cluster: "--base-port -1" or "--single"
 	envProxy = "WEIR_COMPAT_FAULTS_PROXY"
@@ -63,19 +62,17 @@ func TestFaults(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	seed := uint64(time.Now().UnixNano())
-	if text := os.Getenv(envSeed); text != "" {
-		var err error
-		if seed, err = strconv.ParseUint(text, 10, 64); err != nil {
-			t.Fatal(err)
-		}
-	}
-	t.Logf("%s=%d %s=%v", envSeed, seed, envLasts, lasts)
+	seed := testseed.Get(t)
 	binary, err := compat.Binary()
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := newRun(t, seed, binary, true)
+	r := newRun(t, binary, seed%2 == 0, true)
+	for faults, possible := range map[string]bool{"links": r.network.real, "disks": r.nodes[0].image != ""} {
+		if !possible { // A skipped subtest appears in the soak's table.
+			t.Run(faults, func(t *testing.T) { t.Skip("these faults need root, ip, nft and loop devices") })
+		}
+	}
 	// The final checks need a request for each tiered segment, so a long run has longer segments.
 	r.rollMs = max(2*time.Second, lasts/300).Milliseconds()
 	r.underLoad(func(j *journal) {
@@ -171,11 +168,11 @@ func (r *run) underLoad(disturb func(*journal)) {
 	checkReplicas(t, r.admin)
 }
 
-func newRun(t *testing.T, seed uint64, binary string, tiered bool) *run {
+func newRun(t *testing.T, binary string, joined, tiered bool) *run {
 	dir := t.TempDir()
-	r := &run{t: t, factor: brokers, random: rand.New(rand.NewPCG(seed, 0))}
+	r := &run{t: t, factor: brokers, random: rand.New(rand.NewPCG(testseed.Get(t), 0))}
 	t.Cleanup(func() { keep(t, dir) })
-	r.network, r.store, r.nodes = startCluster(t, dir, binary, seed%2 == 0, tiered)
+	r.network, r.store, r.nodes = startCluster(t, dir, binary, joined, tiered)
 	t.Cleanup(func() { keepData(t, dir) })
 	client, err := kgo.NewClient(common(r.seeds())...)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -21,9 +22,9 @@ func TestRollingUpgrade(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, commit := range compat.ReleasedCommits {
-		for seed, quorum := range []string{"joined", "static"} { // as in newRun
+		for _, quorum := range []string{"joined", "static"} {
 			t.Run(commit+"/"+quorum, func(t *testing.T) {
-				r := newRun(t, uint64(seed), buildCommit(t, commit), false)
+				r := newRun(t, buildCommit(t, commit), quorum == "joined", false)
 				r.underLoad(func(j *journal) {
 					r.healed("the start", j)
 					for done, i := range r.random.Perm(brokers) {
@@ -33,7 +34,11 @@ func TestRollingUpgrade(t *testing.T) {
 						b.begin()
 						b.awaitReady()
 						r.healed(fmt.Sprint("the upgrade of broker ", b.id), j)
-						r.checkVersions(current, b, done+1)
+						reporting := done + 1
+						if slices.Index(compat.ReleasedCommits, commit) >= slices.Index(compat.ReleasedCommits, "f1b4504") {
+							reporting = brokers // these releases report their version and health too
+						}
+						r.checkVersions(current, b, reporting)
 						r.some(time.Second, 2*time.Second)
 					}
 				})
@@ -43,8 +48,8 @@ func TestRollingUpgrade(t *testing.T) {
 }
 
 // checkVersions checks that weir cluster status shows all nodes as alive, and knows the version and
-// the health of exactly the upgraded ones.
-func (r *run) checkVersions(binary string, asked *node, upgraded int) {
+// the health of exactly the given number.
+func (r *run) checkVersions(binary string, asked *node, reporting int) {
 	r.t.Helper()
 	// On a busy machine, a node can miss the second that it has to respond.
 	for limit := time.Now().Add(healWithin); ; time.Sleep(200 * time.Millisecond) {
@@ -65,11 +70,11 @@ func (r *run) checkVersions(binary string, asked *node, upgraded int) {
 				unknown++
 			}
 		}
-		if healthy == upgraded && unknown == brokers-upgraded {
+		if healthy == reporting && unknown == brokers-reporting {
 			return
 		}
 		if time.Now().After(limit) {
-			r.t.Fatalf("status with %d upgraded nodes: %v\n%s", upgraded, err, out)
+			r.t.Fatalf("status with %d reporting nodes: %v\n%s", reporting, err, out)
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	compat "weir-compat"
+	"weir/testing/testseed"
 )
 
 const (
@@ -44,8 +45,7 @@ func TestLoad(t *testing.T) {
 	}
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // the other processors are for the broker
 	target := startLimited(t)
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 
 	target.fill(t)
 	records := startRecords(t, target.broker.Addr)

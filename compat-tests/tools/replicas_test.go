@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	compat "weir-compat"
+	"weir/testing/testseed"
 )
 
 // Classes of Kafka's tools for replicas.
@@ -111,6 +112,7 @@ func (x *replicaBed) plan(parts ...replicasOf) string {
 // fill produces the given number of megabytes of random data, which cannot be compressed.
 func (x *replicaBed) fill(topic string, megabytes int) {
 	x.t.Helper()
+	random := rand.New(rand.NewPCG(testseed.Get(x.t), 0))
 	c, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(x.brokers.Seeds(), ",")...), kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	if err != nil {
 		x.t.Fatal(err)
@@ -119,7 +121,7 @@ func (x *replicaBed) fill(topic string, megabytes int) {
 	for range megabytes * 10 {
 		value := make([]byte, 100_000)
 		for i := range value {
-			value[i] = byte(rand.Uint32())
+			value[i] = byte(random.Uint32())
 		}
 		c.Produce(context.Background(), &kgo.Record{Value: value}, func(_ *kgo.Record, err error) {
 			if err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	compat "weir-compat"
+	"weir/testing/testseed"
 )
 
 // Java, kcat and franz-go write at the same time, while the broker is killed every few seconds.
@@ -42,7 +43,7 @@ func TestWritersOverKills(t *testing.T) {
 		all[topic] = &acks{numbers: map[int]bool{}}
 		running.Go(func() { write(t, b.Addr, all[topic], stop) })
 	}
-	random := rand.New(rand.NewPCG(48, 0))
+	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	kills := 0
 	for end := time.Now().Add(time.Duration(minutes) * time.Minute); time.Now().Before(end); kills++ {
 		// The clients write until the next kill.

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/avro"
 
 	schemas "weir/registry/schema"
+	"weir/testing/testseed"
 )
 
 type namedSchema = schemas.Import
@@ -33,7 +34,7 @@ func TestAvroAsLibrary(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := rand.New(rand.NewPCG(1, 2))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	var node func(depth int) map[string]any
 	node = func(depth int) map[string]any {
 		v := map[string]any{"l": int64(r.Uint64()), "i": int32(r.Uint32()), "d": r.NormFloat64(), "f": float32(r.IntN(1000)) / 8, "o": r.IntN(2) == 0, "n": nil,

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"weir/controller"
+	"weir/testing/testseed"
 )
 
 func readFile(t testing.TB, path string) []byte {
@@ -116,7 +117,7 @@ func faults(whole, older string) map[string][]byte {
 // start and changes nothing. Check predicts which.
 func TestDamageMatrix(t *testing.T) {
 	h := newHistory(t)
-	sample := rand.New(rand.NewPCG(59, 0))
+	sample := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	for _, stop := range slices.Sorted(maps.Keys(h.stopped)) {
 		whole := h.stopped[stop]
 		if damage, err := Check(dirWith(t, whole)); err != nil || len(damage) > 0 {

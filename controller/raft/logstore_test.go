@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"weir/testing/testseed"
 )
 
 func testLog(t testing.TB, dir string) *logStore {
@@ -76,8 +78,7 @@ func sameLog(t *testing.T, s *logStore, want map[uint64]*raft.Log) {
 // Random operations are compared with a map. Files roll and the store is reopened from time to
 // time.
 func TestLogStoreAgainstMap(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	dir := filepath.Join(t.TempDir(), "log")
 	s := testLog(t, dir)

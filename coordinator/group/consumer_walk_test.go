@@ -13,6 +13,7 @@ import (
 	"weir/coordinator"
 	"weir/coordinator/group/assignor"
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 // TestConsumerWalk runs random operations on one group. Clients join, leave, lose responses, change
@@ -24,16 +25,12 @@ import (
 //
 // WEIR_CONSUMER_WALK is the number of operations of each walk.
 func TestConsumerWalk(t *testing.T) {
-	ops, seed := 5000, rand.Uint64()
+	ops, seed := 5000, testseed.Get(t)
 	if v := os.Getenv("WEIR_CONSUMER_WALK"); v != "" {
 		ops, _ = strconv.Atoi(v)
 	}
-	if v := os.Getenv("WEIR_CONSUMER_SEED"); v != "" {
-		seed, _ = strconv.ParseUint(v, 10, 64)
-	}
 	for i, mode := range []string{"consumers", "cooperative", "migration"} {
 		t.Run(mode, func(t *testing.T) {
-			t.Logf("WEIR_CONSUMER_SEED=%d", seed)
 			newConsumerWalk(t, mode, seed+uint64(i)).run(ops)
 		})
 	}

@@ -3,9 +3,7 @@ package group
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -13,6 +11,7 @@ import (
 
 	"weir/coordinator"
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 func hardShare(c *shareGroup) string {
@@ -249,11 +248,7 @@ func TestShareOffsets(t *testing.T) {
 // and compaction. From time to time all members only send heartbeats. Then every partition must
 // have a member, and every member its share.
 func TestShareWalk(t *testing.T) {
-	seed := rand.Uint64()
-	if v := os.Getenv("WEIR_SHARE_SEED"); v != "" {
-		seed, _ = strconv.ParseUint(v, 10, 64)
-	}
-	t.Logf("WEIR_SHARE_SEED=%d", seed)
+	seed := testseed.Get(t)
 	w := &shareWalk{shareBed: newShareBed(t), rng: rand.New(rand.NewPCG(seed, 1)), epochs: map[string]int32{}, topics: map[string][]string{}}
 	w.every = 23
 	for n := range 2000 {

@@ -14,6 +14,7 @@ import (
 	"weir/coordinator"
 	"weir/coordinator/group/assignor"
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 func hardStreams(c *streamsGroup) string {
@@ -68,14 +69,10 @@ func walkTopology() *kmsg.StreamsGroupHeartbeatRequestTopology {
 // groups. Meanwhile time passes, the coordinator moves, and topics and groups come and go. No task
 // may ever have two members. At the end, all members agree, and every task has one.
 func TestStreamsWalk(t *testing.T) {
-	seed, ops := uint64(1), 6000
+	seed, ops := testseed.Get(t), 6000
 	if v, err := strconv.Atoi(os.Getenv("WEIR_GROUP_WALK")); err == nil {
 		ops = v
 	}
-	if v, err := strconv.ParseUint(os.Getenv("WEIR_GROUP_SEED"), 10, 64); err == nil {
-		seed = v
-	}
-	t.Logf("WEIR_GROUP_SEED=%d", seed)
 	cfg := testConfig()
 	common := cfg.Group("").Streams
 	common.Standbys = 1

@@ -7,13 +7,13 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/coordinator"
 	"weir/coordinator/machinetest"
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 // All clients of the walk have the same settings. No request waits longer than walkRebalanceMs,
@@ -30,14 +30,10 @@ const (
 // groups and offsets are deleted. walker.check and walker.answer check the results, and the harness
 // checks the operations and the log.
 func TestClassicWalk(t *testing.T) {
-	seed, ops := time.Now().UnixNano(), 20_000
+	seed, ops := int64(testseed.Get(t)), 20_000
 	if v, err := strconv.Atoi(os.Getenv("WEIR_GROUP_WALK")); err == nil {
 		ops = v
 	}
-	if v, err := strconv.ParseInt(os.Getenv("WEIR_GROUP_SEED"), 10, 64); err == nil {
-		seed = v
-	}
-	t.Logf("WEIR_GROUP_SEED=%d", seed)
 	w := newWalker(t, seed)
 	for range ops {
 		w.step()

@@ -3,15 +3,14 @@ package share
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
 	"weir/coordinator"
 	"weir/coordinator/machinetest"
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 func testConfig() *Config {
@@ -121,11 +120,7 @@ func TestRefusals(t *testing.T) {
 // TestWalk compares the machine with a map from offsets to states. Offsets are far apart or close,
 // so that ranges overlap in every way.
 func TestWalk(t *testing.T) {
-	seed := rand.Uint64()
-	if v := os.Getenv("WEIR_SHARE_SEED"); v != "" {
-		seed, _ = strconv.ParseUint(v, 10, 64)
-	}
-	t.Logf("WEIR_SHARE_SEED=%d", seed)
+	seed := testseed.Get(t)
 	rng := rand.New(rand.NewPCG(seed, 1))
 	b := newBed(t)
 	type model struct {

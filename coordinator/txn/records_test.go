@@ -12,6 +12,7 @@ import (
 	"weir/coordinator/machinetest"
 	"weir/coordinator/wire"
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 // readGolden reads the output of compat-tests/kafka/TransactionRecords.java.
@@ -75,7 +76,7 @@ func TestGoldenFields(t *testing.T) {
 
 // TestBadRecords checks that each damaged record is an error and leaves the state unchanged.
 func TestBadRecords(t *testing.T) {
-	r := rand.New(rand.NewSource(1))
+	r := rand.New(rand.NewSource(int64(testseed.Get(t))))
 	for _, g := range readGolden(t) {
 		m := New(testConfig(), defaultMetadata, 1)
 		at := coordinator.Position{ProducerID: -1}

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/coordinator"
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 // TestWalk runs random operations, WEIR_TXN_WALK of them. Several producers for each transactional
@@ -22,16 +22,12 @@ import (
 // transaction, and no two producers have the same epoch. In the end, all transactions must be
 // complete.
 func TestWalk(t *testing.T) {
-	seed, ops := time.Now().UnixNano(), 20_000
+	seed, ops := int64(testseed.Get(t)), 20_000
 	if v, err := strconv.Atoi(os.Getenv("WEIR_TXN_WALK")); err == nil {
 		ops = v
 	}
-	if v, err := strconv.ParseInt(os.Getenv("WEIR_TXN_SEED"), 10, 64); err == nil {
-		seed = v
-	}
 	for _, kind := range []string{"first", "second", "both"} {
 		t.Run(kind, func(t *testing.T) {
-			t.Logf("WEIR_TXN_SEED=%d", seed)
 			w := newWalker(t, seed, kind)
 			want := []string{"init NONE", "init CONCURRENT_TRANSACTIONS", "end NONE", "reload", "late produce refused", "marker lost", "marked commit", "marked abort", "timed out", "fenced"}
 			if kind == "second" {

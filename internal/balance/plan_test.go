@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 const gib = 1 << 30
@@ -147,7 +149,7 @@ func checkMove(t *testing.T, c Cluster, m Move) {
 // A plan ends, respects the restrictions, never gives up a higher goal for a lower one, and leaves
 // nothing for the next plan.
 func TestProperties(t *testing.T) {
-	for seed := range uint64(1500) {
+	for seed := range testseed.Range(t, 1500) {
 		c := anyCluster(rand.New(rand.NewPCG(seed, 0)))
 		var previous []float64
 		for goals := Drain; goals <= All; goals++ {
@@ -227,7 +229,7 @@ func someTopics(r *rand.Rand, n int) (topics []Topic) {
 }
 
 func TestResultIsEven(t *testing.T) {
-	for seed := range uint64(500) {
+	for seed := range testseed.Range(t, 500) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		n, racks := 3+r.IntN(10), 1+r.IntN(3)
 		c := Cluster{brokers(n, racks), someTopics(r, 1+r.IntN(n))}
@@ -236,7 +238,7 @@ func TestResultIsEven(t *testing.T) {
 }
 
 func TestAddingABrokerMovesItsShare(t *testing.T) {
-	for seed := range uint64(1000) {
+	for seed := range testseed.Range(t, 1000) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		n := 1 + r.IntN(12)
 		c := balanced(Cluster{brokers(n, 1), someTopics(r, n)})
@@ -320,7 +322,7 @@ func TestDisks(t *testing.T) {
 
 // After a cluster has grown, the partitions of any broker go to many others when it dies.
 func TestReplicaSetsVary(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 3))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 3))
 	c := balanced(Cluster{brokers(12, 1), []Topic{onFirst(r, 3, "t", 660, 3)}})
 	successions := map[[2]int32]int{}
 	for _, p := range c.Topics[0].Partitions {
@@ -351,7 +353,7 @@ func TestUndoneMovesKeepTheOrder(t *testing.T) {
 func TestLeadershipsSpreadAfterGrowth(t *testing.T) {
 	for _, steps := range [][]int{{3, 0, 6}, {3, 6, 0}, {3, 0, 4, 5, 6}} { // brokers; 0 sets three replicas
 		for _, racks := range []int{1, 3} {
-			c := Cluster{Topics: []Topic{onFirst(rand.New(rand.NewPCG(1, 5)), 1, "t", 600, 1)}}
+			c := Cluster{Topics: []Topic{onFirst(rand.New(rand.NewPCG(testseed.Get(t), 5)), 1, "t", 600, 1)}}
 			for _, n := range steps {
 				if n == 0 {
 					c.Topics[0].Replicas = 3

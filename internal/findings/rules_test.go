@@ -12,6 +12,7 @@ import (
 
 	"weir/config"
 	"weir/internal/partitioner"
+	"weir/testing/testseed"
 )
 
 var (
@@ -103,7 +104,7 @@ func (s *scene) writeKeys(c Client, partitions int32, from, to int, place func([
 }
 
 func TestKeys(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	anywhere := func(_ []byte, n int32) int32 { return random.Int32N(n) }
 	for name, write := range map[string]func(s *scene){
 		"the same partitioner":    func(s *scene) { s.writeKeys(rdClient, 6, 0, 500, partitioner.Murmur2) },

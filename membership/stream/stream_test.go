@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"weir/testing/testseed"
 )
 
 const patience = time.Minute
@@ -145,7 +147,7 @@ func TestStreamsWaitForWhoJoins(t *testing.T) {
 // Data that is not a valid hello ends the stream with an error.
 func TestRubbish(t *testing.T) {
 	e := newEnd(t, "", Identity{Cluster: "AAAAAAAAAAAAAAAAAAAAAA"}, nil)
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	for range 200 {
 		b := make([]byte, random.IntN(100))
 		for i := range b {

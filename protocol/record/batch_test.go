@@ -12,11 +12,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 // TestAccessors compares random headers with kmsg's RecordBatch.
 func TestAccessors(t *testing.T) {
-	g := rand.New(rand.NewPCG(1, 1))
+	g := rand.New(rand.NewPCG(testseed.Get(t), 1))
 	for range 200 {
 		k := kmsg.RecordBatch{
 			FirstOffset: g.Int64(), Length: 49 + 5, PartitionLeaderEpoch: int32(g.Uint32()), Magic: 2, Attributes: int16(g.Uint32()),

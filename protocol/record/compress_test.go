@@ -17,6 +17,7 @@ import (
 
 	"weir/internal/testheap"
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 // texts contains data that codecs compress in different ways.
@@ -114,7 +115,7 @@ func TestSnappyConcatenatedStreams(t *testing.T) {
 
 // TestSnappyNotS2 checks that blocks with S2's extensions are refused.
 func TestSnappyNotS2(t *testing.T) {
-	g := rand.New(rand.NewPCG(2, 2))
+	g := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	record := []byte("0123456789abcdefghijklmnopqrstuvwxyz")
 	var text []byte
 	for range 300 {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 func filterBatch(codec Codec, appendTime bool) Batch {
@@ -165,7 +166,7 @@ func TestFilterEmpty(t *testing.T) {
 // Damaged data causes an error, never a panic, and leaves dst unchanged.
 func TestFilterDamage(t *testing.T) {
 	var f Filter
-	rnd := rand.New(rand.NewPCG(1, 2))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	for _, codec := range []Codec{Uncompressed, Gzip, Snappy, LZ4, Zstd} {
 		good := filterBatch(codec, false)
 		for range 2000 {

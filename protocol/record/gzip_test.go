@@ -10,6 +10,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 // deflateTexts returns data for which encoders write all kinds of blocks, codes and matches.
@@ -124,7 +126,7 @@ func FuzzInflate(f *testing.F) {
 // TestDamagedBlocks changes bytes at random.
 func TestDamagedBlocks(t *testing.T) {
 	t.Parallel()
-	g := rand.New(rand.NewPCG(36, 2))
+	g := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	for _, text := range deflateTexts() {
 		for _, level := range []int{flate.HuffmanOnly, 0, 1, 9} {
 			packed := deflate(t, text[:min(len(text), 3000)], level)

@@ -10,11 +10,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 // TestBuilder decodes batches of Builder with kmsg, and batches of kmsg with Records.
 func TestBuilder(t *testing.T) {
-	g := rand.New(rand.NewPCG(3, 3))
+	g := rand.New(rand.NewPCG(testseed.Get(t), 3))
 	for range 200 {
 		b := Builder{BaseOffset: 10, LeaderEpoch: 3}
 		var records []kmsg.Record

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 // made returns a batch of n records with keys. Their timestamps are one second apart, starting at
@@ -227,7 +228,7 @@ func TestConvertHook(t *testing.T) {
 
 // TestSkim compares the inner loop with the full parser on randomly modified records.
 func TestSkim(t *testing.T) {
-	g := rand.New(rand.NewPCG(7, 7))
+	g := rand.New(rand.NewPCG(testseed.Get(t), 7))
 	good, plain := 0, 0
 	for range 200_000 {
 		var b Builder

@@ -29,6 +29,7 @@ import (
 	"weir/security"
 	"weir/security/connect"
 	"weir/security/securitytest"
+	"weir/testing/testseed"
 )
 
 // No client receives a record or a field that the current rules hide from it, whichever session it
@@ -39,7 +40,7 @@ func TestRulesAgainstModel(t *testing.T) {
 	if testing.Short() {
 		reloads = 50
 	}
-	const seed = 1
+	seed := testseed.Get(t)
 	r := rand.New(rand.NewPCG(seed, 0))
 	w := newWorld(t)
 	received := map[string]int{}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 func cluster(name string, listen, base int) Cluster {
@@ -133,7 +135,7 @@ func TestFreeBase(t *testing.T) {
 // earlier runs this is so even if brokers join or are down. Without them, the brokers must stay the
 // same, and clusters may be down.
 func TestPortsStay(t *testing.T) {
-	for seed := range uint64(3000) {
+	for seed := range testseed.Range(t, 3000) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		remembers := r.IntN(2) == 0
 		var clusters []Cluster

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"weir/testing/testseed"
 )
 
 // file is an in-memory file that may be slow or fail.
@@ -91,8 +93,7 @@ func records(t *testing.T, f *file) []*Record {
 // Frames are recorded unchanged and in order, however the stream is split. Credentials are not
 // recorded.
 func TestRecorder(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
+	seed := testseed.Get(t)
 	g := rand.New(rand.NewPCG(seed, 1))
 	var in, out, want []string
 	for i := range int32(300) {

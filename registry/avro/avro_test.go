@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"weir/registry/schema"
+	"weir/testing/testseed"
 )
 
 func mustParse(t testing.TB, text string) *Schema {
@@ -159,7 +160,7 @@ func FuzzParse(f *testing.F) {
 
 // TestRandomSchemas is FuzzParse for schemas that no change of single bytes finds.
 func TestRandomSchemas(t *testing.T) {
-	for seed := range uint64(2000) {
+	for seed := range testseed.Range(t, 2000) {
 		g := &generator{Rand: rand.New(rand.NewPCG(1, seed))}
 		old := g.newNamed(5)
 		g.defined = nil

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 // generator writes random schemas with few names, so that two of them have much in common.
@@ -97,7 +99,7 @@ func TestRandomAsConfluent(t *testing.T) {
 		t.Skip("it needs -registry")
 	}
 	c := newConfluent(t)
-	seed := rand.Uint64()
+	seed := testseed.Get(t)
 	compared := 0
 	for i := range uint64(*randomPairs) {
 		g := &generator{Rand: rand.New(rand.NewPCG(seed, i))}

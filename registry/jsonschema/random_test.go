@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 // generator writes random schemas. Two generators with the same numbers write the same schema,
@@ -174,7 +176,7 @@ func TestRandomAsConfluent(t *testing.T) {
 		t.Skip("it needs -registry")
 	}
 	c := newConfluent(t)
-	seed := rand.Uint64()
+	seed := testseed.Get(t)
 	for i := range uint64(*randomPairs) {
 		texts := make([]string, 2)
 		for j := range texts {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"weir/registry/schema"
+	"weir/testing/testseed"
 )
 
 // words is a format for tests. A schema is a list of words, and can read records whose words it
@@ -152,7 +153,7 @@ func TestApplyRefusesForeignRecords(t *testing.T) {
 // TestRandomRequests sends random requests, and checks after each of them that every schema has one
 // id, and every id one schema. At the end, the records lead to the same state again.
 func TestRandomRequests(t *testing.T) {
-	for seed := range uint64(50) {
+	for seed := range testseed.Range(t, 50) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		s := newWords()
 		var log []Record

@@ -13,6 +13,7 @@ import (
 
 	"weir/internal/httpmemory"
 	"weir/rest/schemas"
+	"weir/testing/testseed"
 )
 
 func TestEncodeWithoutSchema(t *testing.T) {
@@ -35,7 +36,7 @@ func TestEncodeWithoutSchema(t *testing.T) {
 
 // TestEncodeJSON compares the bytes of random values with those of package json.
 func TestEncodeJSON(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	const letters = `a "\{,:`
 	text := func() string {
 		var out strings.Builder

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 // naive decides by looking at every binding.
@@ -38,7 +40,7 @@ func naive(all []Binding, c Client, op Operation, r Resource, name string) (allo
 }
 
 func TestIndexAgainstNaiveModel(t *testing.T) {
-	rng := rand.New(rand.NewPCG(16, 0))
+	rng := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	name := func() string {
 		b := make([]byte, 1+rng.IntN(5))
 		for i := range b {

@@ -4,10 +4,13 @@ package kerberos
 
 import (
 	"bytes"
+	"encoding/binary"
 	"encoding/hex"
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"weir/testing/testseed"
 
 	"github.com/oiweiwei/gokrb5.fork/v9/crypto"
 	"github.com/oiweiwei/gokrb5.fork/v9/iana/etypeID"
@@ -66,7 +69,9 @@ func TestDeriveKeySize(t *testing.T) {
 
 // With our keys, the library decrypts what it has encrypted with its own.
 func TestKindsAgree(t *testing.T) {
-	random := rand.NewChaCha8([32]byte{1})
+	var seed [32]byte
+	binary.LittleEndian.PutUint64(seed[:], testseed.Get(t))
+	random := rand.NewChaCha8(seed)
 	for _, id := range kinds {
 		theirs, err := crypto.GetEtype(id)
 		if err != nil {

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 func TestFail(t *testing.T) {
@@ -101,7 +103,7 @@ func TestCrashImage(t *testing.T) {
 	if err := errors.Join(f.Rename(root+"/new", root+"/old"), f.Remove(root+"/d/synced")); err != nil {
 		t.Fatal(err)
 	}
-	rnd := rand.New(rand.NewPCG(1, 1))
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 1))
 	seen := map[string]map[string]bool{}
 	for range 200 {
 		image := t.TempDir()

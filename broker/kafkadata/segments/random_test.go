@@ -10,6 +10,7 @@ import (
 
 	"weir/broker/remotelog"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 	"weir/wal"
 	"weir/wal/vfs"
 )
@@ -114,8 +115,8 @@ func countLines(s string) (n int) {
 
 // A Part returns the same as a plain list of all records, for random ranges.
 func TestRandomRanges(t *testing.T) {
-	for seed := range int64(30) {
-		random := rand.New(rand.NewSource(seed))
+	for seed := range testseed.Range(t, 30) {
+		random := rand.New(rand.NewSource(int64(seed)))
 		x := newKafkaLog(t, random)
 		for range 1 + random.Intn(4) {
 			for range random.Intn(60) {
@@ -138,7 +139,7 @@ func TestRandomRanges(t *testing.T) {
 }
 
 // checkRange reads a random range.
-func (x *kafkaLog) checkRange(p *Part, seed int64) {
+func (x *kafkaLog) checkRange(p *Part, seed uint64) {
 	x.t.Helper()
 	from := p.Start() + x.random.Int63n(p.End()-p.Start()+1)
 	limit := p.End()
@@ -186,7 +187,7 @@ func (x *kafkaLog) checkRange(p *Part, seed int64) {
 }
 
 // checkTime searches a random timestamp, and the largest.
-func (x *kafkaLog) checkTime(p *Part, seed int64) {
+func (x *kafkaLog) checkTime(p *Part, seed uint64) {
 	x.t.Helper()
 	ms := int64(x.random.Intn(1100))
 	from := p.Start() + x.random.Int63n(p.End()-p.Start()+1)
@@ -214,8 +215,8 @@ func (x *kafkaLog) checkTime(p *Part, seed int64) {
 
 // After a kill, the log ends before the first batch that is cut or damaged.
 func TestDamagedEnd(t *testing.T) {
-	for seed := range int64(40) {
-		random := rand.New(rand.NewSource(seed))
+	for seed := range testseed.Range(t, 40) {
+		random := rand.New(rand.NewSource(int64(seed)))
 		x := newKafkaLog(t, random)
 		for range random.Intn(3) {
 			x.addBatch()
@@ -260,7 +261,7 @@ func TestDamagedEnd(t *testing.T) {
 
 // The end that was found after a kill can be given to Open. What comes after it does not count.
 func TestKnownEnd(t *testing.T) {
-	x := newKafkaLog(t, rand.New(rand.NewSource(1)))
+	x := newKafkaLog(t, rand.New(rand.NewSource(int64(testseed.Get(t)))))
 	for range 20 {
 		x.addBatch()
 	}
@@ -284,7 +285,7 @@ func TestKnownEnd(t *testing.T) {
 // A search by time sees nothing behind a known end: neither damage nor newer records.
 func TestTimesStopAtKnownEnd(t *testing.T) {
 	for _, cut := range []int{0, 5} {
-		x := newKafkaLog(t, rand.New(rand.NewSource(1)))
+		x := newKafkaLog(t, rand.New(rand.NewSource(int64(testseed.Get(t)))))
 		x.addBatch()
 		b := record.Builder{BaseOffset: x.next}
 		b.Add(5000, nil, nil)
@@ -310,7 +311,7 @@ func TestEndAfterCleanStop(t *testing.T) {
 	}{
 		{"", -1, 0, 0}, {"", 7, 0, 0}, {"cut", 7, 7, 0}, {"cut", -1, 0, 3}, {"\x00\x00\x00", 0, 0, 0},
 	} {
-		x := newKafkaLog(t, rand.New(rand.NewSource(1)))
+		x := newKafkaLog(t, rand.New(rand.NewSource(int64(testseed.Get(t)))))
 		x.addBatch()
 		x.file = append(x.file, test.tail...)
 		x.finishSegment()

@@ -2,13 +2,13 @@ package inflight
 
 import (
 	"math/rand/v2"
-	"os"
 	"reflect"
 	"strconv"
 	"strings"
 	"testing"
 
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 func testConfig() *Config {
@@ -170,11 +170,7 @@ func TestManyAcknowledgements(t *testing.T) {
 // beginning, and the leader changes. Each record must be delivered until a member accepts or
 // rejects it, to one member at a time, and at most MaxDeliveries times.
 func TestWalk(t *testing.T) {
-	seed := rand.Uint64()
-	if v := os.Getenv("WEIR_SHARE_SEED"); v != "" {
-		seed, _ = strconv.ParseUint(v, 10, 64)
-	}
-	t.Logf("WEIR_SHARE_SEED=%d", seed)
+	seed := testseed.Get(t)
 	for i := range uint64(20) {
 		w := &walk{t: t, rng: rand.New(rand.NewPCG(seed, i)), held: map[string][]AcquiredRange{}, log: batches(0, 60, 1+int64(i%7))}
 		w.end = w.log[len(w.log)-1].Last + 1

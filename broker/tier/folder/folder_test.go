@@ -13,6 +13,7 @@ import (
 
 	"weir/broker/tier"
 	"weir/protocol"
+	"weir/testing/testseed"
 )
 
 func open(t *testing.T, dir string, ids ...protocol.UUID) *Bucket {
@@ -42,6 +43,7 @@ func put(t *testing.T, b *Bucket, key, contents string) {
 
 // A list has the same order and pages as in S3, whatever the keys are.
 func TestList(t *testing.T) {
+	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	b := open(t, t.TempDir())
 	for _, prefix := range []string{"", "kafka/", "/kafka/", "../../x", "a//b/./%c/%2F"} {
 		var all []string
@@ -55,8 +57,8 @@ func TestList(t *testing.T) {
 		}
 		slices.Sort(all)
 		for range 50 {
-			q := tier.Query{Prefix: prefix + "weir/", After: all[rand.IntN(len(all))]}
-			if rand.IntN(2) == 0 {
+			q := tier.Query{Prefix: prefix + "weir/", After: all[random.IntN(len(all))]}
+			if random.IntN(2) == 0 {
 				q.Prefix += "c-1/t"
 			}
 			want := slices.DeleteFunc(slices.Clone(all), func(key string) bool {

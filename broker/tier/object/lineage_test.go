@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"weir/broker/partition"
+	"weir/testing/testseed"
 )
 
 func object(start, end int64, epoch, leader int32) Object {
@@ -38,7 +39,7 @@ func TestNewest(t *testing.T) {
 // different lists. Every record must stay.
 func TestSpareIsSafe(t *testing.T) {
 	epochs := []partition.EpochStart{{Epoch: 0, Start: 0}}
-	for seed := range uint64(300) {
+	for seed := range testseed.Range(t, 300) {
 		random := rand.New(rand.NewPCG(seed, 1))
 		var all []Object
 		for leader := range int32(3) {

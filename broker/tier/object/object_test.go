@@ -10,6 +10,7 @@ import (
 	"weir/broker/partition"
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 )
 
 // batches returns n batches of three records each, with the timestamps 1000, 1001 and so on.
@@ -80,7 +81,7 @@ func TestIndexReadsBack(t *testing.T) {
 func TestDamageIsFound(t *testing.T) {
 	recs := batches(300, 0, 200)
 	contents, x := build(t, recs)
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	for range 2000 {
 		at := random.IntN(len(contents))
 		bit := byte(1) << random.IntN(8)

@@ -3,10 +3,10 @@ package assignor
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
-	"strconv"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 // world is a group that changes at random.
@@ -128,15 +128,7 @@ func owners(t *testing.T, s Spec, out []Assignment) map[partition]int {
 }
 
 func walk(t *testing.T, same bool, f Func, check func(t *testing.T, s Spec, out []Assignment, owner map[partition]int)) {
-	seed := rand.Uint64()
-	if v := os.Getenv("WEIR_ASSIGNOR_SEED"); v != "" {
-		seed, _ = strconv.ParseUint(v, 10, 64)
-	}
-	defer func() {
-		if t.Failed() {
-			t.Logf("seed: WEIR_ASSIGNOR_SEED=%d", seed)
-		}
-	}()
+	seed := testseed.Get(t)
 	w := &world{rng: rand.New(rand.NewPCG(seed, 0)), partitions: map[TopicID]int{}, same: same}
 	for range 1500 {
 		w.step()

@@ -3,13 +3,14 @@ package assignor
 import (
 	"math/rand/v2"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 // TestSimple changes groups at random. Each partition must have as many members as the others, each
 // member with the same subscription as many partitions, and an unchanged group the same assignment.
 func TestSimple(t *testing.T) {
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
+	seed := testseed.Get(t)
 	for _, same := range []bool{true, false} {
 		w := &world{rng: rand.New(rand.NewPCG(seed, 2)), partitions: map[TopicID]int{}, same: same}
 		all := func(topic TopicID) (list []int32) {

@@ -5,12 +5,14 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 // TestStickyWalk changes members and topologies at random, and checks each assignment: every task
 // runs once, no process has a task twice, and the load is even.
 func TestStickyWalk(t *testing.T) {
-	r := rand.New(rand.NewPCG(7, 7))
+	r := rand.New(rand.NewPCG(testseed.Get(t), 7))
 	for range 300 {
 		spec := StreamsSpec{Standbys: r.IntN(3)}
 		for i := range 1 + r.IntN(3) {

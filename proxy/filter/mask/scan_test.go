@@ -4,11 +4,13 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 // findSpecial finds the same bytes as the table.
 func TestFindSpecial(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	likely := []byte("\x00\x01\x1f !\"#[\\\\]\x7f\x80\x9f\xa0\xa2\xdc\xff")
 	for range 200_000 {
 		var b [8]byte

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+
+	"weir/testing/testseed"
 )
 
 // appendValue appends a random value. A percent sign stands for a value without fields or elements.
@@ -63,7 +65,7 @@ func TestShapes(t *testing.T) {
 		{Remove: []string{"*"}}, {Replace: []Replacement{{"**.b", "12"}, {"a", "text"}}}, {Hash: []string{"*"}, Remove: []string{"c.a"}},
 	}
 	hits := 0
-	for seed := range uint64(2000) {
+	for seed := range testseed.Range(t, 2000) {
 		g := rand.New(rand.NewPCG(seed, 7))
 		rule := g.IntN(len(rules))
 		paths := newTestRule(t, rules[rule])

@@ -12,6 +12,7 @@ import (
 
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/testing/testseed"
 )
 
 // model is a partition of the second cluster. It checks sequence numbers as Kafka does.
@@ -53,7 +54,7 @@ func (m *model) handle(b record.Batch) protocol.Code {
 // Whatever requests, responses and connections are lost, the second cluster gets all records that
 // it does not refuse, once and in order.
 func TestOrder(t *testing.T) {
-	for seed := range uint64(300) {
+	for seed := range testseed.Range(t, 300) {
 		g := rand.New(rand.NewPCG(seed, 1))
 		c := newCopier(target{}, 1<<20, slog.New(slog.DiscardHandler))
 		c.isSearching = true // the test is the search
