@@ -122,8 +122,8 @@ func goTool(t testing.TB, args ...string) string {
 }
 
 // SuiteTests returns the tests of franz-go's client that pass, in the order of their names. Tests
-// that log in are among them only if login is set: the run then has to set KGO_TEST_SCRAM and
-// KGO_TEST_SCRAM_SEEDS.
+// that log in are among them only if login is set: the run then has to set the variables of
+// Secured.SuiteLogin.
 func SuiteTests(t testing.TB, login bool) []string {
 	t.Helper()
 	list := SuiteList(t)

@@ -154,7 +154,7 @@ func (s *Secured) AddSCRAM(t testing.TB, user, password string) {
 
 // SuiteLogin returns the variables with which franz-go's suite logs in.
 func (s *Secured) SuiteLogin() []string {
-	return []string{"KGO_TEST_SCRAM_SEEDS=" + s.SASL,
+	return []string{"KGO_TEST_SCRAM_SEEDS=" + s.SASL, "KGO_TEST_OAUTH_SEEDS=" + s.SASL,
 		"KGO_TEST_SCRAM=" + SecuredUser + ":" + SecuredPassword}
 }
 

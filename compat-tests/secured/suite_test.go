@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	compat "weir-compat"
@@ -37,7 +38,9 @@ func TestSuiteThroughProxy(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := compat.StartProxy(t, "--config", file)
-	compat.SuiteRun{Seeds: at["open"], Replicas: 3, Tests: compat.SuiteTests(t, true), Env: []string{
+	// The proxy's users have passwords, not tokens.
+	tests := slices.DeleteFunc(compat.SuiteTests(t, true), func(name string) bool { return name == "TestOAuthAuth" })
+	compat.SuiteRun{Seeds: at["open"], Replicas: 3, Tests: tests, Env: []string{
 		"KGO_TEST_SCRAM_SEEDS=" + at["closed"], "KGO_TEST_SCRAM=alice:wonderland"}}.MustPass(t)
 }
 
