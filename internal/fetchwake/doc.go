@@ -1,4 +1,4 @@
-// Package fetchwake works around a lost wake-up in franz-go 1.22.2, after which a consumer never
+// Package fetchwake works around a lost wake-up in franz-go 1.22.4, after which a consumer never
 // fetches again.
 //
 // SetOffsets, RemoveConsumePartitions and the PurgeTopics methods replace the client's consumer
