@@ -49,9 +49,8 @@ func (s *session) dropUnread() {
 	}
 	s.client.PauseFetchTopics(topics...)
 	for p, at := range back {
-		if s.moveClient(map[Partition]int64{p: at}) {
-			s.forgetUnread(p)
-		}
+		s.moveClient(map[Partition]int64{p: at})
+		s.forgetUnread(p)
 	}
 	var atOnce context.Context // without a context, the call does not wait
 	s.client.PollRecords(atOnce, pollRecords)

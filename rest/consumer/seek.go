@@ -2,7 +2,6 @@ package consumer
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"slices"
 	"time"
@@ -21,7 +20,8 @@ func (i *Instance) Seek(ctx context.Context, to map[Partition]int64) error {
 	if err := i.mustRead(slices.Collect(maps.Keys(to))); err != nil {
 		return err
 	}
-	return i.seek(ctx, to)
+	i.seek(to)
+	return nil
 }
 
 // SeekStart moves to the first record of these partitions, or of all if there are none.
@@ -62,7 +62,8 @@ func (i *Instance) seekListed(
 	if err != nil {
 		return err
 	}
-	return i.seek(ctx, to)
+	i.seek(to)
+	return nil
 }
 
 // mustRead returns an error if the instance does not read one of these partitions.
@@ -76,15 +77,12 @@ func (i *Instance) mustRead(partitions []Partition) error {
 	return nil
 }
 
-func (i *Instance) seek(ctx context.Context, to map[Partition]int64) error {
-	if i.session != nil {
-		return i.session.seek(ctx, to)
+func (i *Instance) seek(to map[Partition]int64) {
+	s := i.session
+	if s == nil {
+		maps.Copy(i.seeks, to)
+		return
 	}
-	maps.Copy(i.seeks, to)
-	return nil
-}
-
-func (s *session) seek(ctx context.Context, to map[Partition]int64) error {
 	s.mu.Lock()
 	maps.Copy(s.next, to)
 	s.dirty = true
@@ -93,29 +91,11 @@ func (s *session) seek(ctx context.Context, to map[Partition]int64) error {
 		return moved
 	})
 	s.mu.Unlock()
-	for range seekTries {
-		if s.moveClient(to) {
-			return nil
-		}
-		select {
-		case <-time.After(seekPause):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return errors.New("the group is rebalancing: seek again later")
+	s.moveClient(to)
 }
 
-// seekTries and seekPause bound how long a seek waits for the Kafka client, which ignores a new
-// position for a moment after a rebalance.
-const (
-	seekTries = 100
-	seekPause = 20 * time.Millisecond
-)
-
-// moveClient makes the Kafka client fetch from these positions. It reports false if the client
-// ignores one of them.
-func (s *session) moveClient(to map[Partition]int64) bool {
+// moveClient makes the Kafka client fetch from these positions.
+func (s *session) moveClient(to map[Partition]int64) {
 	if s.chosen == nil {
 		offsets := map[string]map[int32]kgo.EpochOffset{}
 		for p, at := range to {
@@ -125,7 +105,7 @@ func (s *session) moveClient(to map[Partition]int64) bool {
 			offsets[p.Topic][p.Number] = kgo.EpochOffset{Epoch: -1, Offset: at}
 		}
 		s.client.SetOffsets(offsets)
-		return s.isAt(to)
+		return
 	}
 	old := map[string][]int32{}
 	starts := map[string]map[int32]kgo.Offset{}
@@ -138,18 +118,6 @@ func (s *session) moveClient(to map[Partition]int64) bool {
 	}
 	s.client.RemoveConsumePartitions(old)
 	s.client.AddConsumePartitions(starts)
-	return true
-}
-
-// isAt reports whether the Kafka client has these positions.
-func (s *session) isAt(positions map[Partition]int64) bool {
-	now := s.client.CommittedOffsets()
-	for p, at := range positions {
-		if o, ok := now[p.Topic][p.Number]; !ok || o.Offset != at {
-			return false
-		}
-	}
-	return true
 }
 
 func sortedNames(set map[string]bool) []string { return slices.Sorted(maps.Keys(set)) }

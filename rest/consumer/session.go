@@ -139,7 +139,7 @@ func (s *session) gain(
 	for p, at := range known {
 		s.next[p] = at
 	}
-	// The Kafka client can change the position of a partition only if it began at a known offset.
+	// The Kafka client must begin at s.next, even if the partition has grown in the meantime.
 	for p, at := range found {
 		s.next[p] = at
 		fetched[p.Topic][p.Number] = kgo.NewOffset().At(at)
