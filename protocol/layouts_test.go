@@ -124,7 +124,7 @@ func layoutTags(s ast.Stmt, typ reflect.Type) (tags []string) {
 func layoutField(stmts []ast.Stmt, typ reflect.Type, versions string) []string {
 	name := ""
 	var reads []string
-	var loop *ast.ForStmt
+	var loop *ast.RangeStmt
 	var inner *ast.IfStmt
 	null := ""
 	for _, s := range stmts {
@@ -136,7 +136,7 @@ func layoutField(stmts []ast.Stmt, typ reflect.Type, versions string) []string {
 			if r := source(s.Rhs[0]); strings.HasPrefix(r, "&s.") {
 				return []string{"{ " + layoutFields(stmts[1:], fieldType(typ, r[3:])) + " }" + versions}
 			}
-		case *ast.ForStmt:
+		case *ast.RangeStmt:
 			loop = s
 		case *ast.IfStmt:
 			inner = s
@@ -171,7 +171,7 @@ func layoutPresent(stmts []ast.Stmt, typ reflect.Type) string {
 	panic("nullable struct without a type")
 }
 
-func layoutArray(loop *ast.ForStmt, typ reflect.Type, null string) string {
+func layoutArray(loop *ast.RangeStmt, typ reflect.Type, null string) string {
 	elem := typ.Elem()
 	open := fmt.Sprintf("%s[%d ", null, elem.Size())
 	if first, ok := loop.Body.List[0].(*ast.AssignStmt); ok && source(first.Rhs[0]) == "&a[i]" {
@@ -181,12 +181,14 @@ func layoutArray(loop *ast.ForStmt, typ reflect.Type, null string) string {
 	return open + "= " + layoutField(loop.Body.List, typ, "")[0] + " ]"
 }
 
-// readers returns the names of the reader methods that a statement calls.
+// readers returns the types that a statement reads, as in readInt32(&b) or b.Float64().
 func readers(s ast.Stmt) (names []string) {
 	ast.Inspect(s, func(n ast.Node) bool {
 		if c, ok := n.(*ast.CallExpr); ok {
 			if f, ok := c.Fun.(*ast.SelectorExpr); ok && source(f.X) == "b" {
-				names = append(names, strings.ReplaceAll(strings.ReplaceAll(f.Sel.Name, "Unsafe", ""), "Compact", ""))
+				names = append(names, f.Sel.Name)
+			} else if name, ok := strings.CutPrefix(source(c.Fun), "read"); ok {
+				names = append(names, name)
 			}
 		}
 		return true

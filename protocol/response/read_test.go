@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -22,23 +23,25 @@ func answer(correlation int32, resp kmsg.Response) []byte {
 	return b
 }
 
-func listOf(name string) *kmsg.ListGroupsResponse {
+func listOf(names ...string) *kmsg.ListGroupsResponse {
 	r := kmsg.NewPtrListGroupsResponse()
 	r.Version = 4
-	r.Groups = []kmsg.ListGroupsResponseGroup{{Group: name}}
+	for _, name := range names {
+		r.Groups = append(r.Groups, kmsg.ListGroupsResponseGroup{Group: name})
+	}
 	return r
 }
 
 func TestRead(t *testing.T) {
 	q := kmsg.NewPtrListGroupsRequest()
 	q.Version = 4
-	long := strings.Repeat("x", 3*firstBytes)
-	whole := answer(7, listOf(long))
+	long := listOf(slices.Repeat([]string{strings.Repeat("x", 1024)}, 3*firstBytes/1024)...)
+	whole := answer(7, long)
 	for name, from := range map[string]io.Reader{
 		"at once": bytes.NewReader(whole), "by byte": iotest.OneByteReader(bytes.NewReader(whole)),
 	} {
 		r, err := Read(from, q, 7, MaxSize)
-		if err != nil || r.(*kmsg.ListGroupsResponse).Groups[0].Group != long {
+		if err != nil || !bytes.Equal(answer(7, r), whole) {
 			t.Errorf("%s: wrong response, %v", name, err)
 		}
 	}
