@@ -239,6 +239,10 @@ func (w *bodyCheck) checkField(f *wireField) {
 		w.skip(uint64(f.width))
 	case wireString:
 		n := w.readLength(f, 2)
+		if n > MaxString {
+			w.fail()
+			return
+		}
 		w.skip(uint64(n))
 		w.addCost(n + 24) // the string, and a header if it is nullable
 	case wireBytes:

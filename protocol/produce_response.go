@@ -86,12 +86,12 @@ func (e *ProduceEncoder) Partition(p *ProducePartition) (place int) {
 		b = appendCount(b, len(p.RecordErrors), e.flexible)
 		for i := range p.RecordErrors {
 			b = append32(b, p.RecordErrors[i].Index)
-			b = appendNullable(b, p.RecordErrors[i].Message, e.flexible)
+			b = appendNullable(b, shorten(p.RecordErrors[i].Message), e.flexible)
 			if e.flexible {
 				b = append(b, 0)
 			}
 		}
-		b = appendNullable(b, p.Message, e.flexible)
+		b = appendNullable(b, shorten(p.Message), e.flexible)
 	}
 	if e.flexible {
 		if e.version >= 10 && (p.LeaderID != -1 || p.LeaderEpoch != -1) {

@@ -46,7 +46,7 @@ func ReadProduceStart(version int16, body []byte) (s ProduceStart, n int, err er
 	return s, len(body) - len(r.b), nil
 }
 
-// AppendTo appends the encoding of s.
+// AppendTo appends the encoding of s, whose strings must not exceed MaxString.
 func (s *ProduceStart) AppendTo(dst []byte, version int16) []byte {
 	flexible := Flexible(0, version)
 	if version >= 3 {
