@@ -3,12 +3,10 @@ package controller
 import (
 	"fmt"
 	"maps"
-	"math"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf16"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -464,12 +462,12 @@ func (in *Input) checkExists(r Resource) outcome {
 	return outcome{}
 }
 
-// maxValue is the length of the longest value of a setting, in UTF-16 code units as in Kafka. Old
-// versions of DescribeConfigs cannot express a longer one.
-const maxValue = math.MaxInt16
+// maxValue is the length of the longest config value in bytes. APPEND can build a longer one, which
+// DescribeConfigs could not return.
+const maxValue = protocol.MaxString
 
 func checkLength(value *string) outcome {
-	if value == nil || len(*value) <= maxValue || len(utf16.Encode([]rune(*value))) <= maxValue {
+	if value == nil || len(*value) <= maxValue {
 		return outcome{}
 	}
 	return outcome{
