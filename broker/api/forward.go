@@ -190,6 +190,9 @@ func text(s string) *string {
 func copyRequest[Q kmsg.Request](q Q) (Q, error) {
 	c := kmsg.RequestForKey(q.Key())
 	c.SetVersion(q.GetVersion())
-	err := c.ReadFrom(q.AppendTo(nil))
+	body, err := protocol.Append(nil, q)
+	if err == nil {
+		err = c.ReadFrom(body)
+	}
 	return c.(Q), err
 }

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/protocol"
 )
 
 // growing is a response that builds the elements of its list while it is encoded, because all
@@ -25,7 +27,7 @@ func Decoded(r kmsg.Response) kmsg.Response {
 // appendOneByOne appends an encoded response to dst. The response is whole, with a list of n
 // elements that whole lacks. Before each call of add, elements stores the next element in single,
 // which is a response like empty, but with a list of a single zero element. Only the bytes of the
-// element remain in memory.
+// element remain in memory. Like AppendTo, it returns nil if a field is too long.
 func appendOneByOne(
 	dst []byte, whole, empty, single kmsg.Response, n int, elements func(add func()),
 ) []byte {
@@ -37,7 +39,10 @@ func appendOneByOne(
 	}
 	after := len(without) - before
 
-	dst = whole.AppendTo(dst)
+	dst, err := protocol.Append(dst, whole)
+	if err != nil {
+		return nil
+	}
 	end := append([]byte(nil), dst[len(dst)-after:]...)
 	dst = dst[:len(dst)-after]
 	if whole.IsFlexible() {
@@ -46,9 +51,16 @@ func appendOneByOne(
 		binary.BigEndian.PutUint32(dst[len(dst)-4:], uint32(n))
 	}
 	elements(func() {
+		if err != nil {
+			return
+		}
 		at := len(dst)
-		dst = single.AppendTo(dst)
-		dst = append(dst[:at], dst[at+before:len(dst)-after]...)
+		if dst, err = protocol.Append(dst, single); err == nil {
+			dst = append(dst[:at], dst[at+before:len(dst)-after]...)
+		}
 	})
+	if err != nil {
+		return nil
+	}
 	return append(dst, end...)
 }

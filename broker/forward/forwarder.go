@@ -94,7 +94,12 @@ func (f *Forwarder) sendToLeader(ctx context.Context, req kmsg.Request) (kmsg.Re
 	if err != nil {
 		return nil, protocol.NotController
 	}
-	body, err := f.cfg.Calls.Exchange(leads, nc, question(ctx, req))
+	call, err := question(ctx, req)
+	if err != nil {
+		f.keepStream(address, nc)
+		return nil, err
+	}
+	body, err := f.cfg.Calls.Exchange(leads, nc, call)
 	if err != nil {
 		nc.Close()
 		return nil, protocol.RequestTimedOut
@@ -208,7 +213,7 @@ func (f *Forwarder) Close() {
 
 // question encodes a request as a call: int16 key, int16 version, int32 milliseconds to decide in,
 // and the request. A request for a client is preceded by the client.
-func question(ctx context.Context, req kmsg.Request) []byte {
+func question(ctx context.Context, req kmsg.Request) ([]byte, error) {
 	limit := int32(30_000)
 	if d, ok := ctx.Deadline(); ok {
 		limit = int32(max(1, min(time.Until(d).Milliseconds(), int64(limit))))
@@ -220,5 +225,5 @@ func question(ctx context.Context, req kmsg.Request) []byte {
 	q = binary.BigEndian.AppendUint16(q, uint16(req.Key()))
 	q = binary.BigEndian.AppendUint16(q, uint16(req.GetVersion()))
 	q = binary.BigEndian.AppendUint32(q, uint32(limit))
-	return req.AppendTo(q)
+	return protocol.Append(q, req)
 }

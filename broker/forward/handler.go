@@ -64,11 +64,16 @@ func (f *Forwarder) answer(
 	if err != nil && !errors.As(err, &code) {
 		return nil, err
 	}
+	start := len(dst)
 	dst = binary.BigEndian.AppendUint16(dst, uint16(code))
 	dst = binary.BigEndian.AppendUint64(dst, uint64(offset))
 	if code == protocol.None {
 		resp.SetVersion(h.Version)
-		dst = resp.AppendTo(dst)
+		if dst, err = protocol.Append(dst, resp); err != nil {
+			// Without a response, the broker would repeat the request until it times out.
+			code = protocol.UnknownServerError
+			binary.BigEndian.PutUint16(dst[start:], uint16(code))
+		}
 	}
 	return dst, nil
 }

@@ -50,7 +50,10 @@ func (c *Conn) Exchange(q kmsg.Request, timeout time.Duration) ([]byte, error) {
 		return nil, err
 	}
 	c.next++
-	c.out = c.format.AppendRequest(c.out[:0], q, c.next)
+	var err error
+	if c.out, err = protocol.AppendRequest(c.out[:0], c.format, q, c.next); err != nil {
+		return nil, err
+	}
 	if _, err := c.nc.Write(c.out); err != nil {
 		return nil, err
 	}

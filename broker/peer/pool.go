@@ -199,7 +199,10 @@ func (l *link) send(p *Pool, broker int32, c *call) error {
 	s := l.conn
 	s.next++
 	c.correlation = s.next
-	l.out = p.format.AppendRequest(l.out[:0], c.q, c.correlation)
+	var err error
+	if l.out, err = protocol.AppendRequest(l.out[:0], p.format, c.q, c.correlation); err != nil {
+		return err
+	}
 	// Later requests on a connection without responses would wait in vain too.
 	c.timeout = time.AfterFunc(p.cfg.Timeout, func() {
 		s.end(fmt.Errorf("no response within %v", p.cfg.Timeout))

@@ -373,8 +373,12 @@ func (c *conn) handleRequest(frame []byte) error {
 		c.releaseDecoded()
 		return nil
 	}
-	c.measureResponse(&q, entry)
+	err = c.measureResponse(&q, entry)
 	c.releaseDecoded()
+	if err != nil {
+		q.release()
+		return err
+	}
 	if err := c.respond(q); err != nil {
 		return err
 	}
@@ -383,19 +387,20 @@ func (c *conn) handleRequest(frame []byte) error {
 
 // measureResponse sets how many bytes a response holds while it is queued. It encodes the response
 // if that takes no further data.
-func (c *conn) measureResponse(q *queuedResponse, entry *api.Entry) {
+func (c *conn) measureResponse(q *queuedResponse, entry *api.Entry) (err error) {
 	switch r := q.resp.(type) {
 	case *api.Pending:
 		q.heldBytes = queuedCost + max(c.decodedBytes, r.Held)
 		c.muting.hasQuota = c.muting.hasQuota || entry.API.Answers == protocol.Controller
 	case kmsg.Response:
 		// It may alias the frame and the request, which must not stay in memory for a slow reader.
-		q.encode(r)
+		err = q.encode(r)
 		q.heldBytes = queuedCost + len(q.encoded)
 	case api.Streamed:
 		q.countStreamed(r)
 		q.heldBytes = queuedCost + r.Held() + q.recordBytes
 	}
+	return err
 }
 
 // Reserve implements protocol.Memory.

@@ -241,8 +241,8 @@ func (c *conn) refuseOutOfOrder(h protocol.Header, reason error) error {
 		key:         h.Key,
 		version:     h.Version,
 		correlation: h.CorrelationID,
+		resp:        resp,
 		memory:      c.srv.memory,
 	}
-	q.encode(resp)
 	return errors.Join(reason, c.respond(q))
 }

@@ -321,7 +321,9 @@ func (c *conn) writeParts(q *queuedResponse) error {
 		}
 	default:
 		if q.encoded == nil {
-			q.encode(q.resp.(kmsg.Response))
+			if err := q.encode(q.resp.(kmsg.Response)); err != nil {
+				return err
+			}
 		}
 		c.sender.progress.holding.Store(q.takenBytes > 0)
 		if err := c.sender.write(q.encoded); err != nil {
@@ -336,18 +338,22 @@ func (c *conn) writeParts(q *queuedResponse) error {
 }
 
 // encode makes the frame of a response.
-func (q *queuedResponse) encode(r kmsg.Response) {
+func (q *queuedResponse) encode(r kmsg.Response) error {
 	q.trace.addResponse(r)
 	// start with half of the reserved memory, which is about the encoded size, because a growing
 	// buffer is copied often
 	q.pooled = buffer.Get(max(1, q.takenBytes/2))
 	dst := append(q.pooled.B[:0], 0, 0, 0, 0)
 	dst = protocol.AppendResponseHeader(dst, q.key, r.GetVersion(), q.correlation)
-	dst = r.AppendTo(dst)
+	dst, err := protocol.Append(dst, r)
+	if err != nil {
+		return err
+	}
 	binary.BigEndian.PutUint32(dst, uint32(len(dst)-4))
 	q.encoded = dst
 	q.resp = nil
 	q.countMemory(len(dst))
+	return nil
 }
 
 // countMemory changes the memory that is counted for the response to n bytes, or to 0 if n is

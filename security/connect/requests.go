@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/protocol"
 	"weir/protocol/response"
 )
 
@@ -16,7 +17,11 @@ func Requests(nc net.Conn, clientID string) Send {
 	correlation := int32(0)
 	return func(q kmsg.Request) (kmsg.Response, error) {
 		correlation++
-		if _, err := nc.Write(format.AppendRequest(nil, q, correlation)); err != nil {
+		frame, err := protocol.AppendRequest(nil, format, q, correlation)
+		if err != nil {
+			return nil, err
+		}
+		if _, err := nc.Write(frame); err != nil {
 			return nil, err
 		}
 		resp, err := response.Read(nc, q, correlation, response.MaxEarlySize)
