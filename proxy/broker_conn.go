@@ -219,8 +219,12 @@ func (b *brokerConn) reauthenticate() error {
 
 // roundTrip sends a request of the proxy itself and waits for the response.
 func (b *brokerConn) roundTrip(req kmsg.Request) (kmsg.Response, error) {
+	frame, err := encodeOwnRequest(req, 0)
+	if err != nil {
+		return nil, err
+	}
 	call := newBrokerCall(b.client, part{brokerID: b.brokerID, request: req})
-	if err := b.send(call, encodeOwnRequest(req, 0), 0); err != nil {
+	if err := b.send(call, frame, 0); err != nil {
 		return nil, err
 	}
 	<-call.done

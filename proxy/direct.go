@@ -193,7 +193,10 @@ func (d *directForwarder) respond(request pendingRequest, resp kmsg.Response) er
 	if d.conn.ctx.Err() != nil {
 		return errClosing
 	}
-	b := encodeResponse(make([]byte, 0, 256), &request, resp)
+	b, err := encodeResponse(make([]byte, 0, 256), &request, resp)
+	if err != nil {
+		return err
+	}
 	if err := d.conn.toClient.write(b); err != nil {
 		return err
 	}
@@ -209,6 +212,10 @@ func (d *directForwarder) askBroker(req kmsg.Request) (kmsg.Response, error) {
 		return nil, err
 	}
 	const correlation = -2 // matches no client request; responses come in order anyway
+	frame, err := d.conn.encodeAskedRequest(req, correlation)
+	if err != nil {
+		return nil, err
+	}
 	own := pendingRequest{
 		key: req.Key(), version: req.GetVersion(), correlation: correlation,
 		ownResponse: make(chan kmsg.Response, 1),
@@ -216,7 +223,7 @@ func (d *directForwarder) askBroker(req kmsg.Request) (kmsg.Response, error) {
 	if !d.queue.push(own) {
 		return nil, errClosing
 	}
-	if err := d.toBroker.write(d.conn.encodeAskedRequest(req, correlation)); err != nil {
+	if err := d.toBroker.write(frame); err != nil {
 		return nil, err
 	}
 	select {

@@ -122,8 +122,10 @@ type message interface{ AppendTo([]byte) []byte }
 func (h *heldFrame) writeMessage(to *sink, header []byte, m message) (int, error) {
 	out := buffer.Get(max(len(h.withLength)+256, estimateSize(m)))
 	defer out.Release()
-	b := append(out.B[:4], header...)
-	b = m.AppendTo(b)
+	b, err := protocol.Append(append(out.B[:4], header...), m)
+	if err != nil {
+		return 0, err
+	}
 	if len(b)-4 > math.MaxInt32 {
 		return 0, fmt.Errorf("%w: the rewritten frame has %d bytes",
 			protocol.ErrMalformed, len(b)-4)

@@ -3,6 +3,7 @@ package proxy
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 
 	"weir/internal/buffer"
 	"weir/protocol"
@@ -58,6 +59,9 @@ func (d *directForwarder) forwardFilteredProduce(request pendingRequest, size in
 	enough, err := request.exchange.Start(&start.ProduceStart)
 	if !enough || err != nil {
 		return false, filterError(err)
+	}
+	if max(len(start.TransactionalID), len(start.Topic)) > protocol.MaxString {
+		return false, fmt.Errorf("cannot encode the Produce request: %w", protocol.ErrTooLong)
 	}
 	if err := d.connect(); err != nil {
 		return false, err

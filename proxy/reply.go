@@ -102,7 +102,11 @@ func (r *router) writeReply(rep *reply) error {
 	}
 	out := buffer.Get(estimateSize(resp))
 	defer out.Release()
-	return r.writeFrame(rep, encodeResponse(out.B[:0], &rep.request, resp))
+	b, err := encodeResponse(out.B[:0], &rep.request, resp)
+	if err != nil {
+		return err
+	}
+	return r.writeFrame(rep, b)
 }
 
 // awaitCalls waits until all calls are complete, and remembers what later requests depend on.

@@ -17,12 +17,15 @@ const maxResponseBytes = 1<<31 - 1
 
 // encodeResponse encodes a response to a client as a frame. It uses the empty slice b if that has
 // room.
-func encodeResponse(b []byte, request *pendingRequest, resp kmsg.Response) []byte {
+func encodeResponse(b []byte, request *pendingRequest, resp kmsg.Response) ([]byte, error) {
 	b = append(b, 0, 0, 0, 0) // the length
 	b = protocol.AppendResponseHeader(b, request.key, resp.GetVersion(), request.correlation)
-	b = resp.AppendTo(b)
+	b, err := protocol.Append(b, resp)
+	if err != nil {
+		return nil, err
+	}
 	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
-	return b
+	return b, nil
 }
 
 // decodeResponse decodes a response frame. The returned header is the part of the frame before the

@@ -11,6 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/buffer"
+	"weir/protocol"
+	"weir/proxy/filter"
 )
 
 // router is the forwarder of a client connection if all brokers share one address. It sends each
@@ -147,21 +149,31 @@ func (r *router) finishForward(rep *reply, frame *heldFrame) error {
 func (r *router) encodeAndSend(p part, frame *heldFrame) *brokerCall {
 	out := buffer.Get(estimateSize(p.request))
 	defer out.Release()
-	b := p.request.AppendTo(append(out.B[:4], frame.header...))
+	b, err := protocol.Append(append(out.B[:4], frame.header...), p.request)
+	if err != nil {
+		// A failed call would become a retriable error, and no retry can succeed.
+		return r.completeUnsent(p, filter.Refusal(p.request, protocol.InvalidRequest, err.Error()))
+	}
 	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
 	return r.send(p, b, frame.stallTimeout())
+}
+
+// completeUnsent returns a completed call for a part that no broker receives.
+func (r *router) completeUnsent(p part, resp kmsg.Response) *brokerCall {
+	call := newBrokerCall(r.conn, p)
+	call.response = resp
+	r.produceOrder.addSent(p.partitions, noBroker, nil)
+	close(call.done)
+	return call
 }
 
 // send sends a part of a request, which is encoded in b, to its broker. An error becomes the result
 // of the call.
 func (r *router) send(p part, b []byte, stallTimeout time.Duration) *brokerCall {
-	call := newBrokerCall(r.conn, p)
 	if p.brokerID == noBroker {
-		call.response = noLeaderResponse(p.request, "The partition has no leader.")
-		r.produceOrder.addSent(p.partitions, noBroker, nil)
-		close(call.done)
-		return call
+		return r.completeUnsent(p, noLeaderResponse(p.request, "The partition has no leader."))
 	}
+	call := newBrokerCall(r.conn, p)
 	broker, err := r.brokerConn(p.brokerID)
 	if err == nil && r.produceOrder.isBroken(p.partitions, broker) {
 		broker = nil
@@ -191,7 +203,11 @@ func (r *router) askBroker(req kmsg.Request) (kmsg.Response, error) {
 	if isHeartbeat(req.Key()) || req.Key() == int16(kmsg.OffsetFetch) {
 		return r.askCluster(req)
 	}
-	call := r.send(part{brokerID: -1, request: req}, encodeOwnRequest(req, 0), 0)
+	frame, err := encodeOwnRequest(req, 0)
+	if err != nil {
+		return nil, err
+	}
+	call := r.send(part{brokerID: -1, request: req}, frame, 0)
 	return r.awaitCall(call).takeResponse()
 }
 

@@ -110,8 +110,10 @@ func (r *router) askCluster(req kmsg.Request) (kmsg.Response, error) {
 
 // ownFrame returns a frame for a request of the proxy itself, which has only a header.
 func (c *conn) ownFrame(req kmsg.Request) *heldFrame {
-	b := c.encodeAskedRequest(req, 0)
-	return &heldFrame{header: b[4 : len(b)-len(req.AppendTo(nil))], outdated: true}
+	empty := kmsg.RequestForKey(req.Key())
+	empty.SetVersion(req.GetVersion())
+	b, _ := c.encodeAskedRequest(empty, 0) // the only string is a client id, which came from a header
+	return &heldFrame{header: b[4 : len(b)-len(empty.AppendTo(nil))], outdated: true}
 }
 
 // sendToSite sends a request, or a part of one, to a cluster.

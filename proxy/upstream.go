@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/socket"
+	"weir/protocol"
 	"weir/protocol/response"
 	"weir/security"
 	"weir/security/connect"
@@ -99,7 +100,11 @@ type roundTripper = connect.Send
 
 // roundTrip is the roundTripper for a connection that no other goroutine reads.
 func (u *upstreamConn) roundTrip(req kmsg.Request) (kmsg.Response, error) {
-	if _, err := u.Write(encodeOwnRequest(req, 0)); err != nil {
+	frame, err := encodeOwnRequest(req, 0)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := u.Write(frame); err != nil {
 		return nil, err
 	}
 	resp, err := response.Read(u, req, 0, response.MaxEarlySize)
@@ -107,17 +112,19 @@ func (u *upstreamConn) roundTrip(req kmsg.Request) (kmsg.Response, error) {
 }
 
 // encodeOwnRequest encodes a request of the proxy itself as a frame.
-func encodeOwnRequest(req kmsg.Request, correlation int32) []byte {
-	return kmsg.NewRequestFormatter(kmsg.FormatterClientID("weir-proxy")).AppendRequest(nil, req, correlation)
+func encodeOwnRequest(req kmsg.Request, correlation int32) ([]byte, error) {
+	format := kmsg.NewRequestFormatter(kmsg.FormatterClientID("weir-proxy"))
+	return protocol.AppendRequest(nil, format, req, correlation)
 }
 
 // encodeAskedRequest is like encodeOwnRequest. A heartbeat is sent on behalf of the client, and keeps
 // its client id, which the group shows. Only the request goroutine may send one.
-func (c *conn) encodeAskedRequest(req kmsg.Request, correlation int32) []byte {
+func (c *conn) encodeAskedRequest(req kmsg.Request, correlation int32) ([]byte, error) {
 	if !isHeartbeat(req.Key()) {
 		return encodeOwnRequest(req, correlation)
 	}
-	return kmsg.NewRequestFormatter(kmsg.FormatterClientID(c.clientID)).AppendRequest(nil, req, correlation)
+	format := kmsg.NewRequestFormatter(kmsg.FormatterClientID(c.clientID))
+	return protocol.AppendRequest(nil, format, req, correlation)
 }
 
 // isHeartbeat reports whether responses with an API key assign topics by their ids.

@@ -95,7 +95,10 @@ func (p *player) repeatUntil(
 	defer nc.Close()
 	defer context.AfterFunc(ctx, func() { nc.Close() })()
 	formatter := kmsg.NewRequestFormatter(kmsg.FormatterClientID("weir-replay"))
-	frame := formatter.AppendRequest(nil, req, 0)
+	frame, err := protocol.AppendRequest(nil, formatter, req, 0)
+	if err != nil {
+		return nil
+	}
 	for {
 		if _, err := nc.Write(frame); err != nil {
 			return nil

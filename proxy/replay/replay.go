@@ -173,7 +173,11 @@ func (p *player) sendRequest(ctx context.Context, c *replayedConn, r *recording.
 	}
 	p.comparison.ids.translate(req, "")
 	shortenWait(req, p.delay)
-	if err := c.send(req.AppendTo(r.Frame[:len(r.Frame)-len(body)])); err != nil {
+	frame, err := protocol.Append(r.Frame[:len(r.Frame)-len(body)], req)
+	if err != nil {
+		return false
+	}
+	if err := c.send(frame); err != nil {
 		c.close()
 		return false
 	}

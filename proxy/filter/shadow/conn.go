@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/buffer"
+	"weir/protocol"
 	"weir/protocol/response"
 )
 
@@ -70,7 +71,11 @@ func (c *conn) write(q kmsg.Request, size int) error {
 	c.sent++
 	out := buffer.Get(size)
 	defer out.Release()
-	_, err := c.Write(format.AppendRequest(out.B[:0], q, c.sent))
+	frame, err := protocol.AppendRequest(out.B[:0], format, q, c.sent)
+	if err != nil {
+		return err
+	}
+	_, err = c.Write(frame)
 	return err
 }
 
