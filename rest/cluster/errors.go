@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -91,6 +92,7 @@ func Explain(err error) *Error {
 		status := httpmemory.Status(err)
 		return &Error{status, status, err.Error()}
 	}
+	err = withCode(err)
 	var code *kerr.Error
 	if !errors.As(err, &code) {
 		return &Error{http.StatusInternalServerError, CodeRetriable, explainSilence(err)}
@@ -109,6 +111,19 @@ func Explain(err error) *Error {
 		e.Message = detailed.message
 	}
 	return &e
+}
+
+// withCode gives a Kafka error code to the errors with which the Kafka client itself rejects long
+// names. Errors without a code count as retriable. The client exports no values for these errors.
+func withCode(err error) error {
+	switch {
+	case err == nil || errors.As(err, new(*kerr.Error)):
+	case strings.Contains(err.Error(), "invalid long topic name"):
+		return &kafkaError{kerr.InvalidTopicException, err.Error()}
+	case strings.Contains(err.Error(), "field too long to encode"):
+		return &kafkaError{kerr.InvalidRequest, err.Error()}
+	}
+	return err
 }
 
 // explainSilence says why the cluster has not answered.

@@ -60,7 +60,7 @@ func (d *Delivery) Done() <-chan struct{} { return d.done }
 func (p *Producer) Send(r *kgo.Record) *Delivery {
 	d := &Delivery{topic: r.Topic, wanted: r.Partition, record: r, done: make(chan struct{})}
 	p.Client.Produce(p.patience.context(p.Within), r, func(_ *kgo.Record, err error) {
-		d.finish(err)
+		d.finish(withCode(err))
 		close(d.done)
 	})
 	return d
