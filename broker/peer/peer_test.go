@@ -1,11 +1,13 @@
 package peer
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -20,7 +22,7 @@ import (
 // patience is the time for a response that arrives at once, except on a busy machine.
 const patience = time.Minute
 
-// far is a broker that responds to ListGroups with a group whose name has 1,000 bytes times the
+// far is a broker that responds to ListGroups with groups whose names have 1,000 bytes times the
 // correlation id. Tests can replace the response.
 type far struct {
 	t      *testing.T
@@ -81,9 +83,9 @@ func ask() *kmsg.ListGroupsRequest {
 func groups(name string) []byte {
 	r := kmsg.NewListGroupsResponse()
 	r.Version = 4
-	g := kmsg.NewListGroupsResponseGroup()
-	g.Group = name
-	r.Groups = append(r.Groups, g)
+	for part := range slices.Chunk([]byte(name), 30_000) { // a string has at most 32,767 bytes
+		r.Groups = append(r.Groups, kmsg.ListGroupsResponseGroup{Group: string(part)})
+	}
 	return r.AppendTo([]byte{0})
 }
 
@@ -107,7 +109,7 @@ func TestConn(t *testing.T) {
 			t.Fatal(err)
 		}
 		r, err := Read(q, body)
-		if err != nil || len(r.(*kmsg.ListGroupsResponse).Groups[0].Group) != i*1000 {
+		if err != nil || !bytes.Equal(r.AppendTo([]byte{0}), groups(strings.Repeat("x", i*1000))) {
 			t.Fatalf("request %d: wrong response: %v", i, err)
 		}
 	}

@@ -5,10 +5,11 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"weir/internal/lazyregexp"
 )
 
 // unknownCommand returns an error if a command that only has sub-commands gets another argument.
@@ -71,15 +72,14 @@ func nameOrCommand(c *cobra.Command, args []string) error {
 	return cobra.MaximumNArgs(2)(c, args)
 }
 
+var outOfRange = lazyregexp.New(`^(invalid argument "[1-9][0-9]*" for .* flag: )must be .*integer$`)
+
 // explainFlag returns a clear error for a flag that could not be read. After a mistyped command,
 // all its flags are unknown, so the error is about the command.
 func explainFlag(c *cobra.Command, err error) error {
-	if number, ok := errors.AsType[*strconv.NumError](err); ok {
-		reason := "must be an integer"
-		if errors.Is(err, strconv.ErrRange) {
-			reason = "the number is too large"
-		}
-		return errors.New(strings.ReplaceAll(err.Error(), number.Error(), reason))
+	// pflag gives the same reason for an integer that is out of range.
+	if m := outOfRange().FindStringSubmatch(err.Error()); m != nil {
+		return errors.New(m[1] + "the number is too large")
 	}
 	args := c.Flags().Args() // those before the flag
 	if !c.HasAvailableSubCommands() || len(args) == 0 || !strings.HasPrefix(err.Error(), "unknown ") {
