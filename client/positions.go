@@ -15,9 +15,10 @@ func CommitPositions(readCommitted bool, reset kgo.Offset) []kgo.Opt {
 	var c atomic.Pointer[kgo.Client]
 	return []kgo.Opt{
 		kgo.OnPartitionsAssigned(func(_ context.Context, member *kgo.Client, _ map[string][]int32) { c.Store(member) }),
-		// The client calls it after OnPartitionsAssigned.
+		// The client calls it after OnPartitionsAssigned. It ignores marks for partitions that it has not
+		// read, but commits offsets that were set.
 		kgo.AdjustFetchOffsetsFn(func(ctx context.Context, offsets startOffsets) (startOffsets, error) {
-			c.Load().MarkCommitOffsets(starts(ctx, c.Load(), readCommitted, reset, offsets))
+			c.Load().SetOffsets(starts(ctx, c.Load(), readCommitted, reset, offsets))
 			return offsets, nil
 		}),
 	}
