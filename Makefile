@@ -93,10 +93,10 @@ test:
 	@$(call say,compile bin/weir)
 	@$(MAKE) --no-print-directory build
 	@$(call say,compile and test each package)
-	@{ \
+	@packages=$$($(PACKAGES)) && set -- $$packages && { \
 	  $(GO) test -short -vet=off -p $$(($$(getconf _NPROCESSORS_ONLN) * 2)) -parallel 4 -timeout 15m ./...; \
 	  $(COMPAT_TEST) ./smoke; \
-	} 2>&1 | .ci/summarize $$(($$($(PACKAGES) | wc -l) + 1))
+	} 2>&1 | .ci/summarize $$(($$# + 1))
 	@$(call say,all passed)
 
 stress:
@@ -140,7 +140,7 @@ test-differential: build
 	$(COMPAT_TEST) -timeout 20m ./differential
 
 test-faults: build
-	WEIR_COMPAT_FAULTS=2m $(COMPAT_TEST) -timeout 20m -run '^TestFaults$$' ./faults
+	WEIR_COMPAT_FAULTS=2m $(COMPAT_TEST) -v -timeout 20m -run '^TestFaults$$' ./faults
 
 soak:
 	@WEIR_COMPAT_KILLS=$(KILLS) .ci/soak $(SUITES)
