@@ -139,8 +139,7 @@ func sharePartitions(q *kmsg.ShareFetchRequest) (want, forget []partition.ID, ac
 	return want, forget, acks
 }
 
-// plan prepares the reads. Each request of a session begins with a different partition, so that one
-// partition with many records does not delay the others.
+// plan prepares the reads, in the session's order.
 func (o *shareFetchOp) plan(call *Call, q *kmsg.ShareFetchRequest, session *share.Session, fresh []partition.ID) {
 	s := o.s
 	o.fetch = share.Fetch{
@@ -167,8 +166,8 @@ func (o *shareFetchOp) plan(call *Call, q *kmsg.ShareFetchRequest, session *shar
 	scope := share.Scope{MetadataOffset: img.Offset, Principal: call.Session.Principal, Host: call.Session.RemoteHost}
 	ids := o.fetch.Begin(session, scope, call.injection != nil) // faults select among all partitions
 	o.fetch.Parts = make([]share.Part, 0, len(ids))
-	for i := range ids {
-		p := share.Part{ID: ids[(i+int(q.ShareSessionEpoch))%len(ids)]}
+	for _, id := range ids {
+		p := share.Part{ID: id}
 		switch topic := img.TopicByID(p.ID.Topic); {
 		case topic == nil:
 			p.Code = protocol.UnknownTopicID

@@ -34,6 +34,7 @@ type Fetch struct {
 	wake        chan struct{}
 	size        int   // of the records of the partitions that were read
 	recordsLeft int64 // records that may still be acquired
+	passesOlder bool  // Read no longer stops at a partition with remote records
 
 	session *Session // nil without Begin
 	arrival uint64   // orders the requests
@@ -54,12 +55,14 @@ type Part struct {
 	// error.
 	Omit bool
 
-	partition *sharePartition
-	older     *olderRead // of records that lie elsewhere; nil if there was none
+	partition  *sharePartition
+	older      *olderRead // of records that lie elsewhere; nil if there was none
+	wasAwaited bool       // the request has waited for its remote records, so it has had its turn
 }
 
 // Read acquires records. It reports whether the response can be sent, because it has records or an
-// error.
+// error. If it is the turn of a partition with remote records, Read stops there, and Wait continues.
+// Partitions with local records would otherwise fill every response.
 func (f *Fetch) Read() bool {
 	f.size = 0
 	f.recordsLeft = f.MaxRecords
@@ -75,6 +78,10 @@ func (f *Fetch) Read() bool {
 		p := &f.Parts[i]
 		if left := int(f.MaxBytes) - f.size; p.Code == protocol.None && f.recordsLeft > 0 && left > 0 {
 			f.readPartition(p, min(each, left))
+			if f.size == 0 && !f.passesOlder && p.older.isPending() {
+				f.passesOlder, p.wasAwaited = true, true
+				return false
+			}
 		}
 		answer = answer || p.Code != protocol.None || len(p.Acquired) > 0
 	}
@@ -324,6 +331,7 @@ func (f *Fetch) Wait(ctx context.Context, d time.Duration) {
 			f.enqueue()
 		case <-timer.C:
 			f.addUnparked(true)
+			f.passesOlder = true
 			f.Read()
 			return
 		case <-f.Refetch:

@@ -34,6 +34,8 @@ func (x *olderRead) takeRecords(offset int64, res *partition.ReadResult) bool {
 	return true
 }
 
+func (x *olderRead) isPending() bool { return x != nil && x.result.OlderTo > 0 }
+
 func (x *olderRead) release() {
 	if x != nil {
 		x.result.Records.Release()
@@ -44,7 +46,7 @@ func (x *olderRead) release() {
 // olderReads returns the reads that Read has found to be necessary.
 func (f *Fetch) olderReads() (reads []partition.OlderRead) {
 	for i := range f.Parts {
-		if x := f.Parts[i].older; x != nil && x.result.OlderTo > 0 {
+		if x := f.Parts[i].older; x.isPending() {
 			reads = append(reads, partition.OlderRead{
 				ID:      f.Parts[i].ID,
 				Request: &x.request,
@@ -71,9 +73,9 @@ func (f *Fetch) readOlder(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.OlderWait())
 	defer cancel()
-	for range maxOlderReads {
+	for try := range maxOlderReads {
 		reads := f.olderReads()
-		if len(reads) == 0 || ctx.Err() != nil {
+		if len(reads) == 0 || try > 0 && ctx.Err() != nil { // the first try completes a Read that has stopped
 			return false
 		}
 		f.Manager.cfg.Replicas.ReadOlder(ctx, reads, func() int32 { return f.MaxBytes })

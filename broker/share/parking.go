@@ -48,7 +48,7 @@ func (s *Session) unparkAll() {
 }
 
 // updateActive applies the parking since its last call to s.active. A partition that was unparked
-// again keeps its place, because requests begin with each place in turn. The caller holds Manager.mu.
+// again keeps its place, because it still waits for its turn. The caller holds Manager.mu.
 func (s *Session) updateActive() {
 	if len(s.parked) == 0 {
 		return
@@ -124,7 +124,8 @@ func (f *Fetch) addUnparked(isWaiting bool) {
 	f.unparked, f.isWaiting = nil, isWaiting
 }
 
-// End parks the session at the partitions in which the request has found nothing.
+// End parks the session at the partitions in which the request has found nothing, and moves those
+// that have had their turn behind the others.
 func (f *Fetch) End() {
 	if f.session == nil {
 		return
@@ -138,6 +139,7 @@ func (f *Fetch) End() {
 	defer f.Manager.mu.Unlock()
 	if f.session.current == f {
 		f.session.current = nil
+		f.session.passTurns(f.Parts)
 	}
 }
 

@@ -169,8 +169,8 @@ func TestFullRequestsStarveNoPartition(t *testing.T) {
 		f := w.fetch("a", 10)
 		f.Parts, f.MayWait, f.MinBytes = nil, true, 2
 		ids := f.Begin(session, Scope{}, false)
-		for i := range ids { // the order of the ShareFetch handler
-			f.Parts = append(f.Parts, Part{ID: ids[(i+epoch)%len(ids)]})
+		for _, id := range ids {
+			f.Parts = append(f.Parts, Part{ID: id})
 		}
 		if !f.HasEnough() || !f.Read() {
 			t.Fatalf("request %d finds no records", epoch)

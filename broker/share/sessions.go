@@ -152,6 +152,31 @@ func (s *Session) removePartitions(list []partition.ID) {
 	}))
 }
 
+// passTurns moves the partitions that have had their turn to the end. So of n partitions, one with
+// records waits for at most n-1 responses with records, whatever else the client sends. The first
+// becomes the last, because it has had the largest share of the response.
+func (s *Session) passTurns(parts []Part) {
+	var served []partition.ID
+	isServed := map[partition.ID]bool{}
+	for i := range parts {
+		// One that was unparked during the request joins the end in updateActive.
+		if p := &parts[i]; len(p.Acquired) > 0 || p.wasAwaited {
+			isServed[p.ID] = true
+		}
+	}
+	waiting := s.active[:0]
+	for _, id := range s.active {
+		if isServed[id] {
+			served = append(served, id)
+		} else {
+			waiting = append(waiting, id)
+		}
+	}
+	if len(served) > 0 {
+		s.active = append(append(waiting, served[1:]...), served[0])
+	}
+}
+
 func (s *Session) advanceEpoch() {
 	s.epoch++
 	if s.epoch <= 0 {

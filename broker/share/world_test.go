@@ -31,6 +31,7 @@ type log struct {
 	olderTo   int64
 	olderCode protocol.Code
 	onOlder   func()
+	isLocal   map[partition.ID]bool // partitions to which olderTo does not apply
 }
 
 // produce appends batches.
@@ -53,14 +54,14 @@ func (l *log) produce(n int) {
 func (l *log) end() int64 { return int64(10 * len(l.batches)) }
 
 // Read implements Replicas.
-func (l *log) Read(_ partition.ID, q *partition.ReadRequest, r *partition.ReadResult) {
+func (l *log) Read(id partition.ID, q *partition.ReadRequest, r *partition.ReadResult) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if q.Offset < 0 || q.Offset > l.end() {
 		r.Code = protocol.OffsetOutOfRange
 		return
 	}
-	if q.Offset < l.olderTo {
+	if q.Offset < l.olderTo && !l.isLocal[id] {
 		r.OlderTo = l.olderTo
 		return
 	}
