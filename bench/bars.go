@@ -119,6 +119,7 @@ var topics = []topic{
 		{work: "three replicas, 1,000/s of 100 B", name: "ack p99 ms", limit: 1.5},
 		{work: "three replicas, 1,000/s of 100 B", name: "end-to-end p99 ms", ratio: 0.3},
 		{work: "three replicas, 1,000/s of 100 B", name: "CPU us/record", ratio: 0.6},
+		{work: "consumer at a follower, 1/s", name: "end-to-end p50 ms", limit: 20},
 		{work: "kill -9 of a leader", name: "longest gap between acks ms", quantile: 0.5, ratio: 0.02},
 		{work: "kill -9 of a leader that is the controller", name: "longest gap between acks ms",
 			quantile: 1, ratio: 0.125},

@@ -75,6 +75,7 @@ var phases = []phase{
 	{"txnoverhead", (*suite).overhead},
 	{"txnids", (*suite).transactionalIDs},
 	{"replication", (*suite).replication},
+	{"followers", (*suite).followerReads},
 	{"failover", (*suite).failover},
 	{"disks", (*suite).disks},
 	{"repair", (*suite).repair},

@@ -37,6 +37,10 @@ import (
 //     that do not read, a response to a client contains at most 64 KiB of records, or one batch.
 //   - An idle follower asks for up to ten times replica.fetch.wait.max.ms. Its request waits longer
 //     than that config of the leader only while no partition of its session changes.
+//   - A request does not wait for min_bytes if a partition has more records than its size limit
+//     admits. Kafka ends the wait only if the offset is before the active segment.
+//   - With replica.selector.class, a follower's wait ends 2 ms after the high watermark has moved. In
+//     Kafka, its consumers get each record up to replica.fetch.wait.max.ms late.
 //   - If records of many partitions are remote, as with tiered storage, a response has those
 //     that arrived first. The next responses have the others.
 //   - In versions 0 to 3, the size limits count the batches in the log, not the messages that the

@@ -53,7 +53,7 @@ func newFetchBed(t *testing.T, settings ...string) *fetchBed {
 	t.Helper()
 	isolateFetchOps(t)
 	b := &fetchBed{t: t, toFollower: make(chan func(map[partition.ID]replica.FetchWant) *protocol.FetchedPartition)}
-	source, err := config.FromSets(append(settings, "replica.selector.class="+rackAware, "allow.everyone.if.no.acl.found=true",
+	source, err := config.FromSets(append(settings, "allow.everyone.if.no.acl.found=true",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
 	b.must(err)
 	static, _, err := config.Resolve(source)

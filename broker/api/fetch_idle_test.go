@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -21,6 +22,8 @@ type tailer struct {
 	bed     *fetchBed
 	request kmsg.FetchRequest
 	moved   map[int32]int64 // the offsets that the next request reports
+
+	partitionBytes int32 // 1 MiB if 0
 }
 
 // newTailer returns a consumer, or a follower if replica is not -1, whose partitions are idle.
@@ -41,7 +44,7 @@ func (x *tailer) send(wait time.Duration) *sentFetch {
 	q.MaxWaitMillis = int32(wait.Milliseconds())
 	for n, offset := range x.moved {
 		p := kmsg.NewFetchRequestTopicPartition()
-		p.Partition, p.FetchOffset, p.PartitionMaxBytes = n, offset, 1<<20
+		p.Partition, p.FetchOffset, p.PartitionMaxBytes = n, offset, cmp.Or(x.partitionBytes, 1<<20)
 		q.Topics = append(q.Topics, kmsg.FetchRequestTopic{TopicID: idleTopic, Partitions: []kmsg.FetchRequestTopicPartition{p}})
 	}
 	clear(x.moved)

@@ -14,6 +14,7 @@ import (
 
 	"weir/broker/partition"
 	"weir/broker/replica"
+	"weir/config"
 	"weir/controller"
 	"weir/protocol"
 	"weir/protocol/record"
@@ -62,6 +63,9 @@ type sessionModel struct {
 	sleep         func(time.Duration)
 	step          int
 	hasDeleted    bool // the step has deleted records
+	// configs has the handler's config for followers (true) and for consumers. Only consumers have a
+	// replica selector: a follower would get new high watermarks early, which needs subscriptions.
+	configs map[bool]*config.Static
 }
 
 // modelClient is a consumer or a follower with a fetch session.
@@ -88,6 +92,9 @@ func newSessionModel(t *testing.T, seed uint64) *sessionModel {
 		denied: map[protocol.UUID]bool{}, open: map[partition.ID]int64{},
 	}
 	m.full.fullScan = true
+	withSelector, _, err := config.Resolve(config.FromMap("test", map[string]string{"replica.selector.class": rackAware}))
+	m.full.must(err)
+	m.configs = map[bool]*config.Static{false: withSelector, true: m.full.s.Config}
 	for i := range modelTopics {
 		m.createTopic(i)
 	}
@@ -313,6 +320,7 @@ func (m *sessionModel) request(c *modelClient) {
 		quota = exceededQuota{}
 	}
 	m.both(func(b *fetchBed) {
+		b.s.Config = m.configs[q.ReplicaState.ID >= 0]
 		if sent := b.send(&c.who, &q, quota); b == m.full {
 			c.full = sent
 		} else {

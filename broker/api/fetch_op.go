@@ -58,6 +58,8 @@ type fetchOp struct {
 	check      fetchCheck
 	// idleDeadline replaces the deadline until a partition changes, unless it is zero.
 	idleDeadline time.Time
+	// awaitsWatermark is set while a new high watermark would shorten the wait: see watermarkLinger.
+	awaitsWatermark bool
 
 	quota      Quota // nil if there is no quota, as for followers
 	throttleMs int32
@@ -236,14 +238,15 @@ func (o *fetchOp) releaseRecords() {
 // partitions.
 func (o *fetchOp) watch() {
 	var checks *fetchChecks
-	if o.minBytes > 1 {
+	o.awaitsWatermark = o.follower && o.fetch.Incremental && o.s.selectsReplicas()
+	if o.minBytes > 1 && !o.awaitsWatermark {
 		checks = &o.s.fetchChecks
 	}
 	o.check.mu.Lock()
 	defer o.check.mu.Unlock()
 	o.check.by.Store(checks)
 	o.releaseRecords()
-	o.fetch.Await(o, !o.idleDeadline.IsZero())
+	o.fetch.Await(o, !o.idleDeadline.IsZero() || o.awaitsWatermark)
 	o.watchParts()
 }
 
@@ -300,6 +303,10 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 		o.timer.Reset(d)
 	}
 	for waiting := true; waiting; {
+		if o.awaitsWatermark && o.hasNewWatermark() {
+			o.awaitsWatermark = false
+			o.timer.Reset(min(watermarkLinger, deadline.Sub(o.s.Now())))
+		}
 		select {
 		case <-o.wake:
 			waiting = o.check.by.Load() == nil && !o.isReady()
@@ -333,6 +340,23 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 	o.finish()
 }
 
+// watermarkLinger is how long a follower's request waits after the high watermark has moved, if
+// consumers may read from followers. They see a record only when the follower knows that it is
+// committed. On a busy partition, the next records arrive sooner, so this costs no additional request.
+const watermarkLinger = 2 * time.Millisecond
+
+// hasNewWatermark reports whether a high watermark is above the last one that the session has sent.
+func (o *fetchOp) hasNewWatermark() bool {
+	for i := range o.parts {
+		p, w := &o.parts[i], &o.fetch.Parts[i]
+		if w.SentWatermark < w.Offset && // otherwise, the follower has no record that waits for it
+			o.s.Replicas.Available(p.id, max(w.SentWatermark, 0), partition.ReadUncommitted, p.req.LeaderEpoch, true) != 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // growStack gives the goroutine the stack that reading and sending records need. A waiting request may
 // have a new goroutine, whose stack would otherwise be copied several times, each time with more frames.
 //
@@ -343,7 +367,8 @@ func growStack(i int) byte {
 	return frame[len(frame)-1-i]
 }
 
-// hasEnough reports whether minBytes of records are available, without reading them.
+// hasEnough reports whether minBytes of records are available, without reading them. It also
+// returns true if a partition has more than its limit admits: waiting would only increase the lag.
 func (o *fetchOp) hasEnough() bool {
 	total := 0
 	for i := range o.parts {
@@ -353,10 +378,10 @@ func (o *fetchOp) hasEnough() bool {
 		}
 		n := o.s.Replicas.Available(p.id, p.nextOffset(), p.req.Isolation, p.req.LeaderEpoch,
 			p.req.OnlyLeader)
-		if n < 0 {
+		if n < 0 || n > max(int64(o.fetch.Parts[i].MaxBytes), 0) {
 			return true
 		}
-		total += int(min(n, int64(o.fetch.Parts[i].MaxBytes)))
+		total += int(n)
 	}
 	return total >= max(o.minBytes, 1)
 }

@@ -33,11 +33,15 @@ func nodes(img *controller.Image, listener string, fenced bool) []node {
 // rackAware is the only replica.selector.class that this broker supports.
 const rackAware = "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 
+// selectsReplicas reports whether consumers may be sent to followers.
+func (s *Server) selectsReplicas() bool {
+	return s.Config.String("replica.selector.class") == rackAware
+}
+
 // nearbyBrokers returns the brokers in a consumer's rack that the consumer can reach. It returns
 // nil if the consumer has to read from the leader (KIP-392).
 func (s *Server) nearbyBrokers(o *fetchOp, rack string) []int32 {
-	if rack == "" || o.version < 11 || o.follower ||
-		s.Config.String("replica.selector.class") != rackAware {
+	if rack == "" || o.version < 11 || o.follower || !s.selectsReplicas() {
 		return nil
 	}
 	out := []int32{}

@@ -1,8 +1,12 @@
 package api
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"math"
+	"slices"
+	"sync"
 	"time"
 
 	"weir/broker/partition"
@@ -73,33 +77,26 @@ func (o *fetchOp) readOlder(ctx context.Context) bool {
 		reads[k] = partition.OlderRead{ID: p.id, Request: &p.req, Result: &p.res}
 	}
 	o.s.Replicas.ReadOlder(ctx, reads, func() int32 { return min(o.recordLimit(), int32(limit)) })
-	read := 0
-	for _, i := range parts {
+	turns, found := &o.session.olderTurns, false
+	for k, i := range parts {
 		p := &o.parts[i]
 		p.isOlder = p.res.Records.Size > 0 || p.res.Code != protocol.None
 		o.olderBytes += p.res.Records.Size
-		if p.isOlder {
-			read++
+		if found = found || p.isOlder; p.isOlder && k > 0 {
+			turns.pass(p.id)
 		}
 	}
-	o.passTurn(max(read, 1))
-	return read > 0
-}
-
-// passTurn lets the next request begin n partitions later. When all have had their turn, the next
-// round begins with the second one, so that each partition is the first at some time.
-func (o *fetchOp) passTurn(n int) {
-	turn := o.s.olderTurn.Load()
-	next := turn + uint32(n)
-	if all := uint32(o.elsewhere); turn/all != next/all {
-		next++
+	// The first partition becomes the last. If its records have not arrived, it stays the first until a
+	// request has waited for them in vain.
+	if first := &o.parts[parts[0]]; first.isOlder || !found && ctx != remotelog.Ended {
+		turns.pass(first.id)
 	}
-	o.s.olderTurn.Store(next)
+	return found
 }
 
-// olderParts returns the indexes of partitions whose next records lie elsewhere. Each request
-// begins where the last one has ended, because the first partitions use up the size of a response,
-// and only the first of all gets a batch of any size.
+// olderParts returns the indexes of partitions whose next records are remote. Those that have waited
+// longest come first, because the first partitions use up the size of a response, and only the first
+// of all gets a batch of any size.
 func (o *fetchOp) olderParts() []int {
 	all := make([]int, 0, o.elsewhere)
 	for i := range o.parts {
@@ -107,15 +104,38 @@ func (o *fetchOp) olderParts() []int {
 			all = append(all, i)
 		}
 	}
-	if len(all) == 0 {
-		return nil
+	turns := &o.session.olderTurns
+	turns.mu.Lock()
+	defer turns.mu.Unlock()
+	if len(turns.last) >= turns.pruneAt {
+		maps.DeleteFunc(turns.last, func(id partition.ID, _ uint64) bool { return o.image.TopicByID(id.Topic) == nil })
+		turns.pruneAt = 2*len(turns.last) + 16
 	}
-	first := int(o.s.olderTurn.Load() % uint32(len(all)))
-	out := make([]int, min(len(all), o.maxOlderParts()))
-	for k := range out {
-		out[k] = all[(first+k)%len(all)]
+	last := make([]uint64, len(o.parts))
+	for _, i := range all {
+		last[i] = turns.last[o.parts[i].id]
 	}
-	return out
+	slices.SortStableFunc(all, func(a, b int) int { return cmp.Compare(last[a], last[b]) })
+	return all[:min(len(all), o.maxOlderParts())]
+}
+
+// olderTurns records when a connection last got remote records of each partition. Unlike a rotating
+// index, that is fair whatever other clients do, and however the client orders its partitions.
+type olderTurns struct {
+	mu      sync.Mutex
+	last    map[partition.ID]uint64
+	count   uint64
+	pruneAt int // the size of last at which deleted topics are removed
+}
+
+func (t *olderTurns) pass(id partition.ID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.last == nil {
+		t.last = map[partition.ID]uint64{}
+	}
+	t.count++
+	t.last[id] = t.count
 }
 
 // recordLimit returns the size that the records of the response may have in memory.

@@ -110,7 +110,6 @@ type Server struct {
 
 	streamsTopics streamsTopics
 	fetchChecks   fetchChecks
-	olderTurn     atomic.Uint32 // which partition olderParts begins with
 	// unchangedBelow is nil until the first reset, see BeginReset.
 	unchangedBelow atomic.Pointer[func(topic string, partition int32) int64]
 	resets         atomic.Int64 // calls of BeginReset
@@ -170,6 +169,7 @@ type Session struct {
 	// because waiting Produce requests run concurrently
 	waitedInVain atomic.Int64
 	staleOffsets staleOffsets
+	olderTurns   olderTurns
 	members      connectionMembers
 	observed     observer.Conn
 }

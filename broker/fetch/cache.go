@@ -109,7 +109,7 @@ func (f *Fetch) appendParts(list []*cachedPartition) {
 	for _, c := range list {
 		f.Parts = append(f.Parts, c.want)
 		p := &f.Parts[len(f.Parts)-1]
-		p.entry, p.turn = c, c.turn
+		p.entry, p.turn, p.SentWatermark = c, c.turn, c.highWatermark
 	}
 }
 

@@ -23,6 +23,9 @@ type Partition struct {
 	LeaderEpoch int32  // -1 if the client does not know it
 	LastEpoch   int32  // epoch of the last fetched record; -1 without one
 	LastName    string // last known topic name of ID
+	// SentWatermark is the last high watermark that the session has sent, or -1. Only incremental
+	// requests have it.
+	SentWatermark int64
 	// Subscribed must be set if the last read of the partition has subscribed.
 	Subscribed bool
 	entry      *cachedPartition
