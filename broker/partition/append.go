@@ -65,7 +65,7 @@ func (p *Partition) AppendAsLeader(nowMs int64, a *Append, r *Appended, e *Effec
 	if a.Coordinator {
 		code = p.producers.checkCoordinator(record.Batch(a.Records), a.Guard, a.TxnVersion)
 	} else {
-		dup, code = p.producers.checkBatches(a.Records, a.Guard, p.log.End())
+		dup, code = p.producers.checkBatches(a.Records, a.Guard, Range{p.log.Start(), p.log.End()})
 	}
 	if code != protocol.None {
 		r.Code = code

@@ -39,7 +39,10 @@ type producer struct {
 	txnFirst         int64 // first offset of the ongoing transaction; -1 without one
 	batchCount       uint8
 	first            uint8
-	batches          [retainedBatches]seqBatch
+	// onlyMarkers is set if the replica knows the producer only from markers of this epoch. Its batches
+	// may then have been deleted, so the next sequence number is unknown, not 0.
+	onlyMarkers bool
+	batches     [retainedBatches]seqBatch
 
 	// Neighbours in the list of producers with an ongoing transaction, sorted by txnFirst.
 	older, newer *producer
@@ -60,6 +63,7 @@ func (p *producer) setEpoch(epoch int16) {
 		p.epoch = epoch
 		p.batchCount = 0
 		p.first = 0
+		p.onlyMarkers = false
 	}
 }
 
@@ -69,6 +73,7 @@ func (p *producer) addBatch(b seqBatch) {
 		p.batchCount--
 	}
 	p.batchCount++
+	p.onlyMarkers = false
 	*p.batchAt(int(p.batchCount) - 1) = b
 }
 
@@ -131,7 +136,7 @@ func (t *producers) replayBatch(b record.Batch) (txn record.AbortedTxn, aborted 
 	}
 	p := t.byID[id]
 	if p == nil {
-		p = &producer{id: id, epoch: -1, coordinatorEpoch: -1, timestampMs: -1, txnFirst: -1}
+		p = &producer{id: id, epoch: b.ProducerEpoch(), coordinatorEpoch: -1, txnFirst: -1, onlyMarkers: true}
 		if t.byID == nil {
 			t.byID = make(map[int64]*producer)
 		}
@@ -164,8 +169,13 @@ func (t *producers) replayBatch(b record.Batch) (txn record.AbortedTxn, aborted 
 
 // checkBatch decides whether the leader may append a client's batch, like Kafka's
 // ProducerAppendInfo. If the batch is a duplicate, checkBatch returns the retained batch, and
-// nothing must be appended. logEnd is the log end offset.
-func (t *producers) checkBatch(b record.Batch, g Guard, logEnd int64) (dup *seqBatch, code protocol.Code) {
+// nothing must be appended. log has the offsets of the local log.
+//
+// Differs from Kafka:
+//   - if a replica knows a producer only from a transaction marker, because the earlier records are
+//     deleted, the producer may continue with any sequence number. Kafka demands 0, which is fatal for
+//     librdkafka after the partition has moved.
+func (t *producers) checkBatch(b record.Batch, g Guard, log Range) (dup *seqBatch, code protocol.Code) {
 	id := b.ProducerID()
 	if id < 0 {
 		return nil, protocol.None
@@ -197,12 +207,13 @@ func (t *producers) checkBatch(b record.Batch, g Guard, logEnd int64) (dup *seqB
 		}
 		return nil, protocol.OutOfOrderSequenceNumber
 	}
-	if p == nil || p.epoch < 0 {
+	lacksRecords := log.From > 0 || len(t.holes) > 0
+	if p == nil || p.epoch < 0 || p.onlyMarkers && epoch == p.epoch && lacksRecords {
 		// Epoch -1 is valid for an unknown producer.
 		if epoch < -1 {
 			return nil, protocol.InvalidProducerEpoch
 		}
-		if !t.mayStart(b, logEnd) {
+		if !t.mayStart(b, log.To) {
 			return nil, protocol.NotLeaderOrFollower
 		}
 		return nil, protocol.None
@@ -266,13 +277,13 @@ func (t *producers) expectRetry(b record.Batch) {
 
 // checkBatches calls checkBatch for a record set. A set with a producer id contains only one batch,
 // as record.Validate ensures.
-func (t *producers) checkBatches(recs []byte, g Guard, logEnd int64) (*seqBatch, protocol.Code) {
+func (t *producers) checkBatches(recs []byte, g Guard, log Range) (*seqBatch, protocol.Code) {
 	first := record.Batch(recs)
 	if len(first) < record.HeaderSize {
 		return nil, protocol.CorruptMessage
 	}
 	if first.Size() == len(recs) {
-		return t.checkBatch(first, g, logEnd)
+		return t.checkBatch(first, g, log)
 	}
 	for len(recs) > 0 {
 		b, rest, err := record.Next(recs)

@@ -290,7 +290,7 @@ func TestLeaderWithHole(t *testing.T) {
 	for awaits, want := range map[bool]protocol.Code{true: protocol.NotLeaderOrFollower, false: protocol.None} {
 		p, _ := damagedLeader(t)
 		p.AwaitRepair(awaits)
-		if _, code := p.producers.checkBatch(retry.Bytes(), Guard{}, 6); code != want {
+		if _, code := p.producers.checkBatch(retry.Bytes(), Guard{}, Range{0, 6}); code != want {
 			t.Errorf("awaits a repair: %v: a forgotten producer gets %v, want %v", awaits, code, want)
 		}
 	}

@@ -23,6 +23,10 @@ import (
 // The log adds a checksum. If the version is unknown, the state is rebuilt from the log.
 const snapshotVersion = 2
 
+// onlyMarkersOffset, as the first offset of the ongoing transaction, stands for producer.onlyMarkers.
+// Releases without that field take any negative offset for "none", so they can read the snapshot.
+const onlyMarkersOffset = -2
+
 const (
 	epochBytes    = 12
 	producerBytes = 31
@@ -46,7 +50,11 @@ func encodeState(dst []byte, c *epochCache, t *producers) []byte {
 		dst = be.AppendUint16(dst, uint16(p.epoch))
 		dst = be.AppendUint32(dst, uint32(p.coordinatorEpoch))
 		dst = be.AppendUint64(dst, uint64(p.timestampMs))
-		dst = be.AppendUint64(dst, uint64(p.txnFirst))
+		txnFirst := p.txnFirst
+		if p.onlyMarkers {
+			txnFirst = onlyMarkersOffset
+		}
+		dst = be.AppendUint64(dst, uint64(txnFirst))
 		dst = append(dst, p.batchCount)
 		for i := range int(p.batchCount) {
 			b := p.batchAt(i)
@@ -132,6 +140,9 @@ func decodeState(state []byte, cache *epochCache, t *producers) error {
 			coordinatorEpoch: r.i32(),
 			timestampMs:      r.i64(),
 			txnFirst:         r.i64(),
+		}
+		if p.txnFirst == onlyMarkersOffset {
+			p.txnFirst, p.onlyMarkers = -1, true
 		}
 		n := r.i8()
 		ok = ok && p.id >= 0 && n >= 0 && n <= retainedBatches
