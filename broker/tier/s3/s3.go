@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
-	"github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	awshttp "github.com/aws/aws-sdk-go-v2/aws/transport/http"
 	awsconfig "github.com/aws/aws-sdk-go-v2/config"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -181,8 +181,6 @@ func (b *Bucket) Get(ctx context.Context, key string, dst []byte, at int64) erro
 
 // List implements tier.Bucket.
 func (b *Bucket) List(ctx context.Context, q tier.Query) (tier.Page, error) {
-	ctx, cancel := context.WithTimeout(ctx, min(b.settings.timeout, time.Minute))
-	defer cancel()
 	if strings.HasPrefix(q.Prefix, "/") {
 		return b.listBelowSlash(ctx, q)
 	}
@@ -197,7 +195,7 @@ func (b *Bucket) list(ctx context.Context, q tier.Query) (tier.Page, error) {
 	if q.Folders {
 		in.Delimiter = aws.String("/")
 	}
-	r, err := b.client.ListObjectsV2(ctx, in)
+	r, err := b.skipEmptyPages(ctx, in)
 	if err != nil {
 		return tier.Page{}, b.explain("list "+q.Prefix, err)
 	}
@@ -220,9 +218,26 @@ func (b *Bucket) list(ctx context.Context, q tier.Query) (tier.Page, error) {
 		page.Last = max(page.Last, strings.TrimSuffix(folder, "/")+"0")
 	}
 	if page.More && page.Last == "" {
-		return page, fmt.Errorf("%s returned an incomplete list without objects", b.where)
+		return page, fmt.Errorf("%s returned an incomplete list with neither objects nor a new continuation token", b.where)
 	}
 	return page, nil
+}
+
+// skipEmptyPages returns the first page with entries, or else the last one. S3 returns empty pages
+// while it passes over delete markers. Each page has its own timeout, because a retry would start at
+// the first one again.
+func (b *Bucket) skipEmptyPages(ctx context.Context, in *s3.ListObjectsV2Input) (*s3.ListObjectsV2Output, error) {
+	pages := s3.NewListObjectsV2Paginator(b.client, in, func(o *s3.ListObjectsV2PaginatorOptions) {
+		o.StopOnDuplicateToken = true
+	})
+	for {
+		limited, cancel := context.WithTimeout(ctx, min(b.settings.timeout, time.Minute))
+		r, err := pages.NextPage(limited)
+		cancel()
+		if err != nil || len(r.Contents)+len(r.CommonPrefixes) > 0 || !pages.HasMorePages() {
+			return r, err
+		}
+	}
 }
 
 // deleteAtOnce is how many objects the protocol deletes in one request.

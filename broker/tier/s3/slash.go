@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 
@@ -57,6 +58,8 @@ func (b *Bucket) findDroppedSlash(ctx context.Context, prefix string) error {
 		return err
 	}
 	key := "/" + page.Objects[0].Key
+	ctx, cancel := context.WithTimeout(ctx, min(b.settings.timeout, time.Minute))
+	defer cancel()
 	_, err = b.client.HeadObject(ctx, &s3.HeadObjectInput{Bucket: &b.settings.bucket, Key: &key})
 	err = b.explain("read "+key, err)
 	switch {
