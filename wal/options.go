@@ -86,4 +86,7 @@ type Retention struct {
 	Bytes int64 // keep at least this many of the newest bytes
 	Ms    int64 // delete segments whose newest record is older
 	Upto  int64 // keep all offsets at or above this one, the high watermark
+	// HasCopy tells that the records below Upto are also in tiered storage. Ms then counts from the
+	// last write of a segment whose newest timestamp is in the future.
+	HasCopy bool
 }

@@ -130,7 +130,7 @@ func (r Retention) expiredSegments(segs []*segment, start, total, now int64) (n 
 			return n
 		}
 		bySize := r.Bytes >= 0 && total-size >= r.Bytes
-		byTime := r.Ms >= 0 && now-s.newestMs() > r.Ms
+		byTime := r.Ms >= 0 && (now-s.newestMs() > r.Ms || r.HasCopy && now-s.agesFromMs() > r.Ms)
 		byStart := !last && upper <= start
 		switch {
 		case bySize || byTime || byStart:
@@ -149,6 +149,24 @@ func (s *segment) newestMs() int64 {
 	if ts := s.newestRecordMs(); ts >= 0 {
 		return ts
 	}
+	return s.writtenMs()
+}
+
+// agesFromMs is like newestMs, but returns the time of the last write instead of a future timestamp.
+// Otherwise, one producer with a wrong clock would keep all later segments on the local disk.
+//
+// Differs from Kafka:
+//   - with tiered storage, local retention and the delay of uploads count from a segment's last write
+//     if its newest timestamp is in the future (KAFKA-20609).
+func (s *segment) agesFromMs() int64 {
+	if ts := s.newestMs(); ts <= s.dir.nowMs() {
+		return ts
+	}
+	return s.writtenMs()
+}
+
+// writtenMs returns the time of the last write, or the current time if that is unknown.
+func (s *segment) writtenMs() int64 {
 	info, err := s.dir.fs.Stat(s.path())
 	if err != nil {
 		return s.dir.nowMs()

@@ -5,6 +5,7 @@ type Segment struct {
 	Start, End int64 // the first offset, and the offset after the last
 	Size       int64 // in bytes
 	NewestMs   int64 // the largest timestamp, or the time of the last write if there is none
+	AgesFromMs int64 // NewestMs, or the time of the last write if NewestMs is in the future
 }
 
 // FinishedSegments returns the data files of a log that no longer grow, from the one that contains
@@ -19,10 +20,11 @@ func FinishedSegments(l *Log, from int64) ([]Segment, error) {
 		s := segs[i]
 		if end := segs[i+1].base; end > from && s.size.Load() > 0 {
 			out = append(out, Segment{
-				Start:    max(s.base, l.start.Load()),
-				End:      end,
-				Size:     s.size.Load(),
-				NewestMs: s.newestMs(),
+				Start:      max(s.base, l.start.Load()),
+				End:        end,
+				Size:       s.size.Load(),
+				NewestMs:   s.newestMs(),
+				AgesFromMs: s.agesFromMs(),
 			})
 		}
 	}
@@ -36,10 +38,11 @@ func LastSegment(l *Log) (Segment, error) {
 	}
 	s := l.tail()
 	return Segment{
-		Start:    max(s.base, l.start.Load()),
-		End:      s.next.Load(),
-		Size:     s.size.Load(),
-		NewestMs: s.newestMs(),
+		Start:      max(s.base, l.start.Load()),
+		End:        s.next.Load(),
+		Size:       s.size.Load(),
+		NewestMs:   s.newestMs(),
+		AgesFromMs: s.agesFromMs(),
 	}, nil
 }
 

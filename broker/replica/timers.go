@@ -218,6 +218,7 @@ func (r *replica) deleteOldSegments() {
 		}
 		bounds.Bytes, bounds.Ms = cfg.LocalRetention()
 		bounds.Upto = min(hw, tier.Highest()+1) // the rest is not uploaded yet
+		bounds.HasCopy = true
 		noteOlder(log, tier, topic)
 	}
 	if bounds.Bytes < 0 && bounds.Ms < 0 && start != end {

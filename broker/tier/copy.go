@@ -115,7 +115,7 @@ func (p *part) finishQuietSegment(c *replica.Copyable) error {
 		return err
 	}
 	bytes, ms := c.Config.LocalRetention()
-	isOld := ms >= 0 && now.UnixMilli()-last.NewestMs > ms
+	isOld := ms >= 0 && now.UnixMilli()-last.AgesFromMs > ms
 	if last.Size == 0 || last.End > c.Stable || !isOld && bytes != 0 {
 		return nil
 	}
@@ -129,7 +129,7 @@ func (s *Store) dueSegments(c *replica.Copyable, segments []wal.Segment) []wal.S
 	now := s.cfg.Now().UnixMilli()
 	lagMs, lagBytes := c.Config.RemoteCopyLag()
 	isDue := func(segment wal.Segment) bool {
-		return lagMs == 0 || lagMs > 0 && now-segment.NewestMs >= lagMs ||
+		return lagMs == 0 || lagMs > 0 && now-segment.AgesFromMs >= lagMs ||
 			lagBytes > 0 && c.BytesFrom(segment.End) >= lagBytes
 	}
 	var due []wal.Segment
