@@ -13,6 +13,7 @@ import (
 
 	"weir/client"
 	"weir/config"
+	"weir/internal/recreated"
 )
 
 // consumerHint is the message of Kafka's console consumer about the classic protocol.
@@ -57,6 +58,7 @@ func runConsoleConsumer(ctx context.Context, args []string, s Streams) int {
 	defer stop()
 	go f.included.follow(following, c)
 	r := &reader{consumer: c.Client, consumerFlags: f, Streams: s, format: format, limit: f.most()}
+	r.topicIDs.Follow(c.Client)
 	return f.consume(ctx, s, r.run, r.finish, &r.count)
 }
 
@@ -170,6 +172,7 @@ type reader struct {
 	*consumerFlags
 	Streams
 	consumer *kgo.Client
+	topicIDs recreated.Tracker
 	format   formatter
 	limit    int // -1 for none
 	count    int
@@ -230,7 +233,7 @@ func (r *reader) poll(ctx context.Context) (kgo.Fetches, bool) {
 		defer cancel()
 	}
 	for {
-		fetches := r.consumer.PollRecords(ctx, max(0, r.limit-r.count))
+		fetches := r.topicIDs.Observe(r.consumer.PollRecords(ctx, max(0, r.limit-r.count)))
 		if ctx.Err() != nil && fetches.Empty() {
 			if outer.Err() == nil {
 				r.failed("Error processing message, terminating consumer process: ",

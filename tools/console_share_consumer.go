@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/internal/recreated"
 )
 
 func runConsoleShareConsumer(ctx context.Context, args []string, s Streams) int {
@@ -35,6 +36,7 @@ func runConsoleShareConsumer(ctx context.Context, args []string, s Streams) int 
 		return s.misuse(err)
 	}
 	r := &shareReader{consumer: c.Client, shareConsumerFlags: f, Streams: s, format: format, limit: f.most()}
+	r.topicIDs.Follow(c.Client)
 	return f.consume(ctx, s, r.run, r.finish, &r.count)
 }
 
@@ -43,6 +45,7 @@ type shareReader struct {
 	*shareConsumerFlags
 	Streams
 	consumer *kgo.Client
+	topicIDs recreated.Tracker
 	format   formatter
 	limit    int // -1 for none
 	count    int
@@ -94,7 +97,7 @@ func (r *shareReader) next(ctx context.Context) *kgo.Record {
 		defer cancel()
 	}
 	for {
-		fetches := r.consumer.PollRecords(wait, 1)
+		fetches := r.topicIDs.Observe(r.consumer.PollRecords(wait, 1))
 		if records := fetches.Records(); len(records) > 0 {
 			return records[0]
 		}

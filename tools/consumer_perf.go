@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/internal/recreated"
 )
 
 // consumerPerf is a run of kafka-consumer-perf-test.
@@ -146,9 +147,11 @@ func (t *consumerPerf) consume(ctx context.Context, c *client.Client) {
 	limit := time.Duration(t.timeout.Int()) * time.Millisecond
 	interval := time.Duration(t.interval.Int()) * time.Millisecond
 	last := t.began
+	var topicIDs recreated.Tracker
+	topicIDs.Follow(c.Client)
 	for t.now.records < wanted && t.now.began.Sub(last) <= limit && ctx.Err() == nil {
 		limited, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
-		fetches := c.Client.PollFetches(limited)
+		fetches := topicIDs.Observe(c.Client.PollFetches(limited))
 		cancel()
 		t.now.began = time.Now()
 		if fetches.NumRecords() > 0 {

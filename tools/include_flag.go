@@ -9,7 +9,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
-	"weir/internal/fetchwake"
 )
 
 // topicsEvery is how often a consumer looks for new topics, as in Kafka (metadata.max.age.ms).
@@ -32,12 +31,11 @@ func (i *inclusion) options(expr string) ([]kgo.Opt, error) {
 }
 
 // follow adds topics to the consumer until ctx ends. It is needed for expressions that Go does not
-// have, such as ^(?!test).*.
+// have, such as ^(?!test).*. The client needs fetchwake.Start, which Tracker.Follow calls.
 func (i *inclusion) follow(ctx context.Context, c *client.Client) {
 	if i.matches == nil {
 		return
 	}
-	fetchwake.Start(c.Client) // for PurgeTopicsFromConsuming
 	for wait := time.Duration(0); ; {
 		select {
 		case <-time.After(wait):

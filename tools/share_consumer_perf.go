@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/internal/recreated"
 	"weir/tools/flags"
 )
 
@@ -134,9 +135,11 @@ func (t *shareConsumerPerf) consume(ctx context.Context, c *perfSharer) {
 	c.now.began = time.Now()
 	c.reported = c.now
 	last := c.now.began
+	var topicIDs recreated.Tracker
+	topicIDs.Follow(c.client)
 	for t.read.Load() < t.wanted() && c.now.began.Sub(last) <= limit && ctx.Err() == nil {
 		limited, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
-		fetches := c.client.PollFetches(limited)
+		fetches := topicIDs.Observe(c.client.PollFetches(limited))
 		cancel()
 		c.now.began = time.Now()
 		n := int64(fetches.NumRecords())

@@ -17,12 +17,7 @@ import (
 func (s *Store) Reset(ctx context.Context) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	s.writer = nil
-	s.client.PurgeTopicsFromClient(s.Topic)
-	s.mu.Lock()
-	s.forget()
-	s.state.ShowRetired()
-	s.mu.Unlock()
+	s.dropTopic()
 	// The other client would remember for some time that the topic is missing.
 	client, err := kgo.NewClient(s.Client...)
 	if err != nil {
@@ -33,11 +28,21 @@ func (s *Store) Reset(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.isTopicGone = errors.Is(metadata.Topics[s.Topic].Err, kerr.UnknownTopicOrPartition)
-	if s.isTopicGone {
+	if errors.Is(metadata.Topics[s.Topic].Err, kerr.UnknownTopicOrPartition) {
 		return nil
 	}
 	return s.beginTopic(ctx)
+}
+
+// dropTopic stops reading the topic, and empties the state. The caller holds s.writing.
+func (s *Store) dropTopic() {
+	s.isTopicGone = true
+	s.writer = nil
+	s.client.PurgeTopicsFromClient(s.Topic)
+	s.mu.Lock()
+	s.forget()
+	s.state.ShowRetired()
+	s.mu.Unlock()
 }
 
 // beginTopic reads a new topic, and creates it if it does not exist.
@@ -45,6 +50,7 @@ func (s *Store) beginTopic(ctx context.Context) error {
 	if _, err := prepareTopic(ctx, &s.Config); err != nil {
 		return err
 	}
+	s.topicID.Check(ctx, s.client, s.Topic) // notes the new id
 	s.isTopicGone = false
 	s.client.AddConsumePartitions(map[string]map[int32]kgo.Offset{
 		s.Topic: {0: kgo.NewOffset().AtStart()},

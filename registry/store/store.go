@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/fetchwake"
+	"weir/internal/recreated"
 	"weir/registry"
 	"weir/registry/schema"
 	"weir/registry/state"
@@ -47,8 +48,10 @@ type Store struct {
 	writer  *writer    // nil until this registry has taken over from the last leader
 	term    int        // of the writer
 
-	isTopicGone bool        // since a reset; guarded by writing
+	isTopicGone bool        // since a reset or its deletion; guarded by writing
 	hasLost     atomic.Bool // the topic has lost records since the last change
+	topicID     recreated.Tracker
+	suspicion   chan struct{} // wakes watchTopic
 
 	mu     sync.RWMutex // guards the fields below
 	state  *state.State
@@ -68,7 +71,8 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{
 			c.Topic: {0: kgo.NewOffset().AtStart()},
 		}),
-		kgo.KeepControlRecords(), // a copy of the topic can end with them
+		kgo.KeepControlRecords(),       // a copy of the topic can end with them
+		kgo.KeepRetryableFetchErrors(), // they are the first sign that the topic was deleted
 	)...)
 	if err != nil {
 		return nil, err
@@ -81,6 +85,7 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 		client:    client,
 		cancel:    cancel,
 		state:     state.New(c.Formats),
+		suspicion: make(chan struct{}, 1),
 		change:    make(chan struct{}),
 	}
 	s.state.Identities = &sync.Map{}
@@ -92,6 +97,7 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 		s.Close()
 		return nil, err
 	}
+	s.done.Go(func() { s.watchTopic(running) })
 	if s.election, err = joinElection(&s.Config); err != nil {
 		s.Close()
 		return nil, err
@@ -111,8 +117,9 @@ func (s *Store) Close() {
 
 // readTopic applies all records of the topic, until the context ends.
 func (s *Store) readTopic(ctx context.Context) {
+	logged := "" // since the last records
 	for {
-		fetches := s.client.PollFetches(ctx)
+		fetches := s.topicID.Observe(s.client.PollFetches(ctx))
 		if ctx.Err() != nil {
 			return
 		}
@@ -123,12 +130,18 @@ func (s *Store) readTopic(ctx context.Context) {
 				hasLost = true
 				text = "the schema registry's topic has lost records; reloading it"
 			}
-			s.Log.Warn(text, "topic", s.Topic, "error", err.Error())
+			if isUnknownTopic(err) {
+				s.suspectTopic()
+			} else if !kerr.IsRetriable(err) && (hasLost || err.Error() != logged) {
+				logged = err.Error()
+				s.Log.Warn(text, "topic", s.Topic, "error", logged)
+			}
 		})
 		switch {
 		case hasLost:
 			s.readAgain()
 		case fetches.NumRecords() > 0:
+			logged = ""
 			s.apply(fetches)
 		}
 	}
@@ -272,6 +285,9 @@ func (s *Store) decide(
 // takeOver writes a checkpoint, after which no earlier leader can write. It returns when the state
 // has all records of the topic.
 func (s *Store) takeOver(ctx context.Context, term int) error {
+	if replaced, missing := s.topicID.Check(ctx, s.client, s.Topic); len(replaced)+len(missing) > 0 {
+		s.dropDeletedTopic()
+	}
 	if s.isTopicGone {
 		if err := s.beginTopic(ctx); err != nil {
 			return err

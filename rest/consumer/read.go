@@ -31,6 +31,7 @@ func (i *Instance) Read(ctx context.Context, l Limits, visit func(*kgo.Record) e
 	}
 	s := i.session
 	s.resume()
+	s.resumeRecreated(ctx)
 	s.commitOften()
 	var taken []*kgo.Record
 	size := int64(0)

@@ -13,6 +13,7 @@ import (
 
 	"weir/internal/fetchwake"
 	"weir/internal/httpmemory"
+	"weir/internal/recreated"
 )
 
 const (
@@ -29,6 +30,8 @@ type session struct {
 	*Instance
 	client    *kgo.Client
 	connected chan struct{} // closed when client is set
+	topicIDs  recreated.Tracker
+	checkedAt time.Time // by resumeRecreated
 
 	// The Kafka client changes these when the group rebalances.
 	mu     sync.Mutex
@@ -79,7 +82,7 @@ func (i *Instance) open(ctx context.Context) (err error) {
 	if s.client, err = kgo.NewClient(options...); err != nil {
 		return err
 	}
-	fetchwake.Start(s.client) // for moveClient
+	fetchwake.Start(s.client) // for moveClient and resumeRecreated
 	close(s.connected)
 	i.session = s
 	return nil
@@ -179,7 +182,7 @@ func (s *session) assignment() []Partition {
 
 // poll waits for records. It returns only errors that waiting does not solve.
 func (s *session) poll(ctx context.Context) error {
-	fetches := s.client.PollRecords(ctx, pollRecords)
+	fetches := s.topicIDs.Observe(s.client.PollRecords(ctx, pollRecords))
 	records := fetches.Records()
 	s.mu.Lock()
 	for _, r := range records {
