@@ -33,7 +33,7 @@ linters:
         internal:
           list-mode: lax
           files: ["${config-path}/internal/**", "!$test"]
-          allow: [weir/internal]
+          allow: [weir/internal, weir/protocol$]
           deny:
             - {pkg: weir/, desc: every package may import those in internal}
         wal:

@@ -15,6 +15,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/protocol"
 	"weir/wal"
 )
 
@@ -160,7 +161,7 @@ func (b *Broker) countKafkaRecords(topic string) (source string, all, here int64
 		return "", 0, 0
 	}
 	if all, here = b.kafka.CountRecords(t.ID); all > 0 {
-		source = "the files of Apache Kafka" // clients of every version compare this value
+		source = protocol.KafkaFilesSource
 	}
 	return source, all, here
 }

@@ -14,10 +14,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/config"
+	"weir/protocol"
 )
 
 // Older says where the older records of a topic lie. Only topics in a branch have it, and those of
-// a broker that has started on the data of Apache Kafka.
+// a broker that has started on the data of Apache Kafka. Each broker has its own such files, so
+// Records and Here count their records once for each replica.
 type Older struct {
 	Source  string `json:"source"`  // the addresses of the other cluster, or the files of Kafka
 	Records int64  `json:"records"` // how many older records clients can read
@@ -26,10 +28,6 @@ type Older struct {
 	// respond, separated by commas.
 	Unknown string `json:"unknownBrokers,omitempty"`
 }
-
-// kafkaFiles is the Source of records that were in Kafka's files. Each broker has its own, so
-// Records and Here count them once for each replica.
-const kafkaFiles = "the files of Apache Kafka"
 
 // olderTimeout limits the wait for the counts of one broker.
 const olderTimeout = 5 * time.Second
@@ -57,7 +55,7 @@ func (c *Client) OlderRecords(ctx context.Context, topics []string) map[string]O
 	}
 	q := kmsg.NewPtrMetadataRequest()
 	for _, name := range topics {
-		if o, ok := found[name]; !ok || o.Source == kafkaFiles {
+		if o, ok := found[name]; !ok || o.Source == protocol.KafkaFilesSource {
 			q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 		}
 	}

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"weir/internal/tagged"
+	"weir/protocol"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -16,19 +17,15 @@ type DiskUsage struct {
 	Sizes map[string]map[int32]int64 `json:",omitempty"`
 }
 
-// diskUsageTag is the tagged field of BrokerHeartbeat with a DiskUsage: see logReportTag. In the
-// response, it is empty and asks for reports.
-const diskUsageTag = 10_002
-
 // AddTo adds the report to a heartbeat, unless it is nil.
 func (u *DiskUsage) AddTo(q *kmsg.BrokerHeartbeatRequest) {
 	if u != nil {
-		tagged.SetJSON(&q.UnknownTags, diskUsageTag, u)
+		tagged.SetJSON(&q.UnknownTags, protocol.DiskUsageTag, u)
 	}
 }
 
 // AsksForDiskUsage reports whether the controller wants reports. A broker cannot always tell by itself,
 // because cluster.balance may be set only on the controller's node.
 func AsksForDiskUsage(r *kmsg.BrokerHeartbeatResponse) bool {
-	return tagged.Has(&r.UnknownTags, diskUsageTag)
+	return tagged.Has(&r.UnknownTags, protocol.DiskUsageTag)
 }

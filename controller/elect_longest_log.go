@@ -82,10 +82,6 @@ type LogReport struct {
 	Lengths []LogLength
 }
 
-// logReportTag is the tagged field of BrokerHeartbeat with a LogReport. It is far above Kafka's
-// tags. A controller that does not know it ignores it.
-const logReportTag = 10_000
-
 // AddTo adds the report to a heartbeat, unless it is empty.
 func (r LogReport) AddTo(q *kmsg.BrokerHeartbeatRequest) {
 	if len(r.Incomplete)+len(r.Lengths) == 0 {
@@ -96,14 +92,14 @@ func (r LogReport) AddTo(q *kmsg.BrokerHeartbeatRequest) {
 	_ = binary.Write(&b, binary.BigEndian, [2]uint32{uint32(len(r.Incomplete)), uint32(len(r.Lengths))})
 	_ = binary.Write(&b, binary.BigEndian, r.Incomplete)
 	_ = binary.Write(&b, binary.BigEndian, r.Lengths)
-	q.UnknownTags.Set(logReportTag, b.Bytes())
+	q.UnknownTags.Set(protocol.LogReportTag, b.Bytes())
 }
 
 // logReportOf returns the report in a heartbeat. ok is false if it is malformed.
 func logReportOf(q *kmsg.BrokerHeartbeatRequest) (r LogReport, ok bool) {
 	ok = true
 	q.UnknownTags.Each(func(tag uint32, b []byte) {
-		if tag != logReportTag {
+		if tag != protocol.LogReportTag {
 			return
 		}
 		in := bytes.NewReader(b)

@@ -176,7 +176,7 @@ func TestReplicaThatCannotReport(t *testing.T) {
 func TestMalformedLogReport(t *testing.T) {
 	w := three(t)
 	for _, b := range [][]byte{{1}, {255, 255, 255, 255, 0, 0, 0, 0}, make([]byte, 9)} {
-		r := w.beat(0, func(q *kmsg.BrokerHeartbeatRequest) { q.UnknownTags.Set(logReportTag, b) })
+		r := w.beat(0, func(q *kmsg.BrokerHeartbeatRequest) { q.UnknownTags.Set(protocol.LogReportTag, b) })
 		if code := protocol.Code(r.ErrorCode); code != protocol.InvalidRequest {
 			t.Errorf("% x: %v", b, code)
 		}

@@ -24,7 +24,7 @@ func (c *Controller) handleHeartbeat(
 	}
 	report, ok := logReportOf(q)
 	sickness, valid := sicknessOf(q)
-	usage, err := tagged.JSON[DiskUsage](&q.UnknownTags, diskUsageTag)
+	usage, err := tagged.JSON[DiskUsage](&q.UnknownTags, protocol.DiskUsageTag)
 	if !ok || !valid || err != nil {
 		r.ErrorCode = int16(protocol.InvalidRequest)
 		return r, nil
@@ -40,7 +40,7 @@ func (c *Controller) handleHeartbeat(
 	}
 	if len(in.Image.brokers) > 1 &&
 		(c.balancer.planMs != 0 || in.Image.BalanceMode(c.cfg.Static, c.cfg.NodeID) != balance.Off) {
-		r.UnknownTags.Set(diskUsageTag, nil)
+		r.UnknownTags.Set(protocol.DiskUsageTag, nil)
 	}
 	next := c.nextState(in.Image, b, s, q)
 	var records []Record

@@ -35,9 +35,6 @@ type Sickness struct {
 	Damaged []PartitionID `json:",omitempty"`
 }
 
-// sicknessTag is the tagged field of BrokerHeartbeat with a Sickness: see logReportTag.
-const sicknessTag = 10_001
-
 func (s *Sickness) any() bool { return len(s.Hung)+len(s.Full)+len(s.Damaged) > 0 }
 
 // hasBadDisk reports whether a disk is hung or full. It accepts nil.
@@ -46,13 +43,13 @@ func (s *Sickness) hasBadDisk() bool { return s != nil && len(s.Hung)+len(s.Full
 // AddTo adds the report to a heartbeat, unless it is empty.
 func (s *Sickness) AddTo(q *kmsg.BrokerHeartbeatRequest) {
 	if s.any() || s.Slow {
-		tagged.SetJSON(&q.UnknownTags, sicknessTag, s)
+		tagged.SetJSON(&q.UnknownTags, protocol.SicknessTag, s)
 	}
 }
 
 // sicknessOf returns the report in a heartbeat, or nil. ok is false if it is malformed.
 func sicknessOf(q *kmsg.BrokerHeartbeatRequest) (s *Sickness, ok bool) {
-	s, err := tagged.JSON[Sickness](&q.UnknownTags, sicknessTag)
+	s, err := tagged.JSON[Sickness](&q.UnknownTags, protocol.SicknessTag)
 	if s != nil {
 		slices.SortFunc(s.Damaged, comparePartitionIDs)
 	}

@@ -124,7 +124,7 @@ func TestSickBrokerGetsNoNewReplicas(t *testing.T) {
 
 func TestMalformedSickness(t *testing.T) {
 	w := three(t)
-	r := w.beat(0, func(q *kmsg.BrokerHeartbeatRequest) { q.UnknownTags.Set(sicknessTag, []byte("{")) })
+	r := w.beat(0, func(q *kmsg.BrokerHeartbeatRequest) { q.UnknownTags.Set(protocol.SicknessTag, []byte("{")) })
 	if code := protocol.Code(r.ErrorCode); code != protocol.InvalidRequest {
 		t.Errorf("got %v", code)
 	}

@@ -6,16 +6,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// compactedTag is a tagged field that Weir adds to the partitions of a follower's Fetch. In the
+// CompactedTag is a tagged field that Weir adds to the partitions of a follower's Fetch. In the
 // request it has the offset up to which the follower has compacted its log, and in the response the
 // offset up to which all replicas have. Both are an int64, and are omitted if they are 0. Brokers
 // that do not know the field skip it.
-const compactedTag = 10_000
 
 // SetCompacted adds the offset up to which a follower has compacted its log to its request.
 func SetCompacted(p *kmsg.FetchRequestTopicPartition, offset int64) {
 	if offset > 0 {
-		p.UnknownTags.Set(compactedTag, append64(nil, offset))
+		p.UnknownTags.Set(CompactedTag, append64(nil, offset))
 	}
 }
 
@@ -25,7 +24,7 @@ func Compacted(p *kmsg.FetchRequestTopicPartition) (offset int64) {
 		return 0
 	}
 	p.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == compactedTag && len(value) == 8 {
+		if tag == CompactedTag && len(value) == 8 {
 			offset = int64(binary.BigEndian.Uint64(value))
 		}
 	})

@@ -72,7 +72,7 @@ func (r *reader) fetchedPartition(p *FetchedPartition) {
 			p.DivergingEnd = b.int64()
 		case 1:
 			p.LeaderID, p.LeaderEpoch = b.int32(), b.int32()
-		case compactedTag:
+		case CompactedTag:
 			p.CompactedByAll = b.int64()
 		}
 	})

@@ -170,7 +170,7 @@ func (p *FetchPartition) appendTags(b []byte) []byte {
 	}
 	if p.CompactedByAll > 0 {
 		b[at]++
-		b = append(binary.AppendUvarint(b, compactedTag), 8)
+		b = append(binary.AppendUvarint(b, CompactedTag), 8)
 		b = append64(b, p.CompactedByAll)
 	}
 	return b

@@ -6,15 +6,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// nodeUsersTag is a tagged field that Weir adds to the DescribeUserScramCredentials response. It
+// NodeUsersTag is a tagged field that Weir adds to the DescribeUserScramCredentials response. It
 // has the users as which the nodes log in to each other, separated by zero bytes. Clients skip
 // tagged fields that they do not know.
-const nodeUsersTag = 5000
 
 // SetNodeUsers adds the users as which the nodes of the cluster log in to each other to a response.
 func SetNodeUsers(r *kmsg.DescribeUserSCRAMCredentialsResponse, users []string) {
 	if len(users) > 0 {
-		r.UnknownTags.Set(nodeUsersTag, []byte(strings.Join(users, "\x00")))
+		r.UnknownTags.Set(NodeUsersTag, []byte(strings.Join(users, "\x00")))
 	}
 }
 
@@ -22,7 +21,7 @@ func SetNodeUsers(r *kmsg.DescribeUserSCRAMCredentialsResponse, users []string) 
 // name these users.
 func NodeUsers(r *kmsg.DescribeUserSCRAMCredentialsResponse) (users []string) {
 	r.UnknownTags.Each(func(tag uint32, value []byte) {
-		if tag == nodeUsersTag {
+		if tag == NodeUsersTag {
 			users = strings.Split(string(value), "\x00")
 		}
 	})

@@ -6,6 +6,8 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/protocol"
 )
 
 // Proxies that are each other's upstream would open connections without end. To prevent this, each
@@ -15,7 +17,6 @@ import (
 
 const (
 	loopMarkSince = 3 // the first version of ApiVersions with tagged fields
-	loopMarkTag   = 0x77656972
 	loopMarkSize  = 8
 	maxLoopMarks  = 16 // the longest chain of proxies
 )
@@ -30,7 +31,7 @@ func newLoopMark() []byte {
 func (p *Proxy) markRequest(req *kmsg.ApiVersionsRequest) error {
 	var before []byte
 	req.UnknownTags.Each(func(tag uint32, b []byte) {
-		if tag == loopMarkTag {
+		if tag == protocol.LoopMarkTag {
 			before = b
 		}
 	})
@@ -43,6 +44,6 @@ func (p *Proxy) markRequest(req *kmsg.ApiVersionsRequest) error {
 		return fmt.Errorf("%w: the request has already passed through %d proxies, the maximum",
 			errDial, maxLoopMarks)
 	}
-	req.UnknownTags.Set(loopMarkTag, append(bytes.Clone(before), p.loopMark...))
+	req.UnknownTags.Set(protocol.LoopMarkTag, append(bytes.Clone(before), p.loopMark...))
 	return nil
 }

@@ -29,7 +29,7 @@ func (s *Cluster) ReadQuorum(ctx context.Context, b Requester) error {
 		Topic:      "__cluster_metadata",
 		Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}},
 	}}
-	q.UnknownTags.Set(surveyTag, nil)
+	q.UnknownTags.Set(protocol.SurveyTag, nil)
 	ctx, cancel := context.WithTimeout(ctx, quorumTimeout)
 	defer cancel()
 	r, err := call[*kmsg.DescribeQuorumResponse](ctx, b, q)

@@ -5,12 +5,12 @@ import (
 
 	"weir/internal/nodehealth"
 	"weir/internal/tagged"
+	"weir/protocol"
 )
 
-// surveyTag is a tagged field that Weir adds to DescribeQuorum. In the request it is empty, and
+// protocol.SurveyTag is a tagged field that Weir adds to DescribeQuorum. In the request it is empty, and
 // asks the broker to question all nodes itself, which needs no active controller. In the response it
 // is a Survey as JSON. Other brokers and clients skip it.
-const surveyTag = 10_000
 
 // Survey is what the nodes have just told a broker about themselves. It has no addresses, which a
 // proxy would have to rewrite.
@@ -29,13 +29,17 @@ type NodeReport struct {
 }
 
 // WantsSurvey reports whether a request asks for a Survey.
-func WantsSurvey(q *kmsg.DescribeQuorumRequest) bool { return tagged.Has(&q.UnknownTags, surveyTag) }
+func WantsSurvey(q *kmsg.DescribeQuorumRequest) bool {
+	return tagged.Has(&q.UnknownTags, protocol.SurveyTag)
+}
 
 // AddTo adds the survey to a response.
-func (s *Survey) AddTo(r *kmsg.DescribeQuorumResponse) { tagged.SetJSON(&r.UnknownTags, surveyTag, s) }
+func (s *Survey) AddTo(r *kmsg.DescribeQuorumResponse) {
+	tagged.SetJSON(&r.UnknownTags, protocol.SurveyTag, s)
+}
 
 // surveyOf returns the survey in a response, or nil if there is none that can be read.
 func surveyOf(r *kmsg.DescribeQuorumResponse) *Survey {
-	s, _ := tagged.JSON[Survey](&r.UnknownTags, surveyTag) // without it, the health is unknown
+	s, _ := tagged.JSON[Survey](&r.UnknownTags, protocol.SurveyTag) // without it, the health is unknown
 	return s
 }

@@ -118,9 +118,6 @@ type consumerTargetValue struct {
 	emptySince int64
 }
 
-// emptySinceTag is a tagged field that Weir adds. Kafka and earlier versions skip it.
-const emptySinceTag = 10_000
-
 func (v *consumerTargetValue) append(b []byte) []byte {
 	b = wire.Append32(wire.Append16(b, 0), v.epoch)
 	count := len(b)
@@ -131,7 +128,7 @@ func (v *consumerTargetValue) append(b []byte) []byte {
 	}
 	if v.emptySince != 0 {
 		b[count]++
-		b = wire.Append64(append(wire.AppendUvarint(b, emptySinceTag), 8), v.emptySince)
+		b = wire.Append64(append(wire.AppendUvarint(b, protocol.EmptySinceTag), 8), v.emptySince)
 	}
 	return b
 }
@@ -146,7 +143,7 @@ func (v *consumerTargetValue) decode(b []byte) error {
 		switch tag {
 		case 0:
 			v.timestamp = f.Int64()
-		case emptySinceTag:
+		case protocol.EmptySinceTag:
 			v.emptySince = f.Int64()
 		}
 	})

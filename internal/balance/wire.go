@@ -4,13 +4,13 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/tagged"
+	"weir/protocol"
 )
 
 // Clients reach the controller's part of balancing through Kafka's reassignment APIs, with their
 // ACLs. A tagged field carries JSON in the request and in the response. Stock clients never see it.
 // Apache Kafka and earlier versions of Weir ignore it, so a response without it means that the
 // cluster has no such part.
-const tag = 10_000
 
 // Mode is the value of cluster.balance.
 type Mode string
@@ -53,10 +53,14 @@ type Command struct {
 }
 
 // Attach sets the tagged field of a request or response.
-func Attach[T Status | Command | struct{}](tags *kmsg.Tags, v T) { tagged.SetJSON(tags, tag, v) }
+func Attach[T Status | Command | struct{}](tags *kmsg.Tags, v T) {
+	tagged.SetJSON(tags, protocol.BalanceTag, v)
+}
 
 // Attached returns the tagged field of a request or response, or nil if it has none.
-func Attached[T Status | Command](tags *kmsg.Tags) (*T, error) { return tagged.JSON[T](tags, tag) }
+func Attached[T Status | Command](tags *kmsg.Tags) (*T, error) {
+	return tagged.JSON[T](tags, protocol.BalanceTag)
+}
 
 // IsAttached reports whether a request or response has the tagged field.
-func IsAttached(tags *kmsg.Tags) bool { return tagged.Has(tags, tag) }
+func IsAttached(tags *kmsg.Tags) bool { return tagged.Has(tags, protocol.BalanceTag) }

@@ -8,12 +8,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/tagged"
+	"weir/protocol"
 )
 
-// A ListGroups request with this tagged field makes a broker evaluate its rules, and gets the
+// A ListGroups request with protocol.FindingsTag makes a broker evaluate its rules, and gets the
 // findings about groups. A DescribeTopicPartitions request with it gets the other findings. Each
 // finding is attached to the entry of its group or topic, so that proxies filter and rename it.
-const tag = 10_001
 
 // Status says what may be missing from the findings of a broker.
 type Status struct {
@@ -23,7 +23,7 @@ type Status struct {
 // NewGroupsRequest returns the first of the two requests. Apache Kafka responds with no groups.
 func NewGroupsRequest() *kmsg.ListGroupsRequest {
 	q := &kmsg.ListGroupsRequest{StatesFilter: []string{"Dead"}}
-	q.UnknownTags.Set(tag, nil)
+	q.UnknownTags.Set(protocol.FindingsTag, nil)
 	return q
 }
 
@@ -31,21 +31,21 @@ func NewGroupsRequest() *kmsg.ListGroupsRequest {
 // first, which makes them exchange their facts.
 func NewTopicsRequest() *kmsg.DescribeTopicPartitionsRequest {
 	q := &kmsg.DescribeTopicPartitionsRequest{ResponsePartitionLimit: 1}
-	q.UnknownTags.Set(tag, nil)
+	q.UnknownTags.Set(protocol.FindingsTag, nil)
 	return q
 }
 
 // AreWanted reports whether a request with these tagged fields asks for findings.
-func AreWanted(tags *kmsg.Tags) bool { return tagged.Has(tags, tag) }
+func AreWanted(tags *kmsg.Tags) bool { return tagged.Has(tags, protocol.FindingsTag) }
 
 // NewGroupsResponse returns a response with the findings that concern a group.
 func NewGroupsResponse(version int16, all []Finding, s Status) *kmsg.ListGroupsResponse {
 	resp := &kmsg.ListGroupsResponse{Version: version}
-	tagged.SetJSON(&resp.UnknownTags, tag, s)
+	tagged.SetJSON(&resp.UnknownTags, protocol.FindingsTag, s)
 	byGroup := groupBy(all, func(f *Finding) string { return f.Group })
 	for _, name := range slices.Sorted(maps.Keys(byGroup)) {
 		g := kmsg.ListGroupsResponseGroup{Group: name}
-		tagged.SetJSON(&g.UnknownTags, tag, byGroup[name])
+		tagged.SetJSON(&g.UnknownTags, protocol.FindingsTag, byGroup[name])
 		resp.Groups = append(resp.Groups, g)
 	}
 	return resp
@@ -54,7 +54,7 @@ func NewGroupsResponse(version int16, all []Finding, s Status) *kmsg.ListGroupsR
 // NewTopicsResponse returns a response with the findings that concern no group.
 func NewTopicsResponse(version int16, all []Finding, s Status) *kmsg.DescribeTopicPartitionsResponse {
 	resp := &kmsg.DescribeTopicPartitionsResponse{Version: version}
-	tagged.SetJSON(&resp.UnknownTags, tag, s)
+	tagged.SetJSON(&resp.UnknownTags, protocol.FindingsTag, s)
 	byTopic := groupBy(all, func(f *Finding) string {
 		if f.Group != "" {
 			return ""
@@ -64,7 +64,7 @@ func NewTopicsResponse(version int16, all []Finding, s Status) *kmsg.DescribeTop
 	for _, name := range slices.Sorted(maps.Keys(byTopic)) {
 		t := kmsg.NewDescribeTopicPartitionsResponseTopic()
 		t.Topic = &name
-		tagged.SetJSON(&t.UnknownTags, tag, byTopic[name])
+		tagged.SetJSON(&t.UnknownTags, protocol.FindingsTag, byTopic[name])
 		resp.Topics = append(resp.Topics, t)
 	}
 	return resp
@@ -85,7 +85,7 @@ func groupBy(all []Finding, name func(*Finding) string) map[string][]Finding {
 // does not know findings.
 func Attached(resp kmsg.Response) (all []Finding, s *Status, err error) {
 	add := func(tags *kmsg.Tags, rename func(*Finding)) {
-		list, failure := tagged.JSON[[]Finding](tags, tag)
+		list, failure := tagged.JSON[[]Finding](tags, protocol.FindingsTag)
 		if failure != nil {
 			err = failure
 		} else if list != nil {
@@ -97,12 +97,12 @@ func Attached(resp kmsg.Response) (all []Finding, s *Status, err error) {
 	}
 	switch r := resp.(type) {
 	case *kmsg.ListGroupsResponse:
-		s, err = tagged.JSON[Status](&r.UnknownTags, tag)
+		s, err = tagged.JSON[Status](&r.UnknownTags, protocol.FindingsTag)
 		for _, g := range r.Groups {
 			add(&g.UnknownTags, func(f *Finding) { f.rename(&f.Group, g.Group) })
 		}
 	case *kmsg.DescribeTopicPartitionsResponse:
-		s, err = tagged.JSON[Status](&r.UnknownTags, tag)
+		s, err = tagged.JSON[Status](&r.UnknownTags, protocol.FindingsTag)
 		for _, t := range r.Topics {
 			if t.Topic != nil {
 				add(&t.UnknownTags, func(f *Finding) { f.rename(&f.Topic, *t.Topic) })

@@ -2,13 +2,13 @@ package scrub
 
 import (
 	"weir/internal/tagged"
+	"weir/protocol"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// tag is far above Kafka's own tags. In a request its value is one byte, 1 to start a scrub and 0 to
+// In a request, the value of protocol.ScrubTag is one byte, 1 to start a scrub and 0 to
 // get its state. In a response it is a Report as JSON.
-const tag = 10_001
 
 // Report is the state of a broker's last requested scrub.
 type Report struct {
@@ -46,20 +46,22 @@ func NewRequest(start bool) *kmsg.DescribeLogDirsRequest {
 	if start {
 		value[0] = 1
 	}
-	q.UnknownTags.Set(tag, value)
+	q.UnknownTags.Set(protocol.ScrubTag, value)
 	return q
 }
 
 // ParseRequest reports whether q comes from NewRequest.
 func ParseRequest(q *kmsg.DescribeLogDirsRequest) (start, ok bool) {
-	value, _ := tagged.Get(&q.UnknownTags, tag)
+	value, _ := tagged.Get(&q.UnknownTags, protocol.ScrubTag)
 	return len(value) == 1 && value[0] == 1, len(value) == 1
 }
 
 // AddTo adds the report to a response.
-func (r *Report) AddTo(resp *kmsg.DescribeLogDirsResponse) { tagged.SetJSON(&resp.UnknownTags, tag, r) }
+func (r *Report) AddTo(resp *kmsg.DescribeLogDirsResponse) {
+	tagged.SetJSON(&resp.UnknownTags, protocol.ScrubTag, r)
+}
 
 // ParseResponse returns the report in a response, or nil if the broker cannot scrub.
 func ParseResponse(resp *kmsg.DescribeLogDirsResponse) (*Report, error) {
-	return tagged.JSON[Report](&resp.UnknownTags, tag)
+	return tagged.JSON[Report](&resp.UnknownTags, protocol.ScrubTag)
 }
