@@ -142,6 +142,7 @@ func (c *conn) awaitLoginAnswer() error {
 				OtherNames: append([]string{login.certificate.User}, login.certificate.OtherNames...),
 
 				HasUnknownGroups: who.HasUnknownGroups,
+				PossibleGroups:   who.PossibleGroups,
 			})
 		}
 	}

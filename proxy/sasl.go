@@ -162,7 +162,7 @@ func (c *conn) continueLogin(r *kmsg.SASLAuthenticateRequest) (kmsg.Response, er
 	}
 	c.client.Identify(filter.Identity{
 		User: user, LoginName: login.ongoing.LoginName(), Groups: login.ongoing.Groups(),
-		HasUnknownGroups: login.ongoing.HasUnknownGroups(),
+		HasUnknownGroups: login.ongoing.HasUnknownGroups(), PossibleGroups: login.ongoing.PossibleGroups(),
 	})
 	login.user = user
 	c.isAuthenticating.Store(false)

@@ -20,6 +20,8 @@ type login interface {
 	LoginName() string
 	// Groups returns the groups of the user that the credential names.
 	Groups() []string
+	// PossibleGroups returns those that count only for rules that restrict.
+	PossibleGroups() []string
 	// HasUnknownGroups reports whether the user may belong to other groups too.
 	HasUnknownGroups() bool
 	// Expires returns when the client's credential expires. The zero time means never.
@@ -60,6 +62,8 @@ func (passwordLogin) LoginName() string { return "" } // it is the same as the u
 
 func (passwordLogin) Groups() []string { return nil }
 
+func (passwordLogin) PossibleGroups() []string { return nil }
+
 // HasUnknownGroups is false, because the configuration says all about its own users.
 func (passwordLogin) HasUnknownGroups() bool { return false }
 
@@ -85,6 +89,8 @@ func (e *exchange) User() string { return e.who.Name }
 func (e *exchange) LoginName() string { return e.who.LoginName }
 
 func (e *exchange) Groups() []string { return e.who.Groups }
+
+func (e *exchange) PossibleGroups() []string { return e.who.PossibleGroups }
 
 func (e *exchange) HasUnknownGroups() bool { return e.who.HasUnknownGroups }
 

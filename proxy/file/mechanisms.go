@@ -141,6 +141,7 @@ func (f *File) openTokenCheck(get security.Setting, names oauth.Names) (saslserv
 		who, err := v.Check(token)
 		if err == nil {
 			who.Groups = names.ReadGroups(token)
+			who.PossibleGroups = names.ReadPossibleGroups(token)
 			who.HasUnknownGroups = !names.ListsGroups(token)
 		}
 		return who, err

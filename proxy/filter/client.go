@@ -33,6 +33,8 @@ type Identity struct {
 	// HasUnknownGroups is true if the client may belong to groups that Groups does not list. Rules
 	// that take something away from any group then hold for the client.
 	HasUnknownGroups bool
+	// PossibleGroups are groups to which the client may belong. They restrict it, but grant nothing.
+	PossibleGroups []string
 }
 
 // provenNames has all names of a client, so that no request needs memory for them.
@@ -55,6 +57,7 @@ func (c *Client) Identify(who Identity) {
 	c.Principal = "User:" + who.User
 	c.LoginName = who.LoginName
 	c.proven = c.collectNames(who.OtherNames, who.Groups)
+	c.proven.foldedGroups = append(c.proven.foldedGroups, foldAll(who.PossibleGroups)...)
 	c.proven.hasUnknownLogin = who.HasUnknownLogin
 	c.proven.hasUnknownGroups = who.HasUnknownGroups
 }

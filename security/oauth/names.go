@@ -2,6 +2,7 @@ package oauth
 
 import (
 	"encoding/base64"
+	"slices"
 	"strings"
 
 	"weir/security/sasl"
@@ -24,7 +25,21 @@ func (n Names) Read(token string) *sasl.Identity {
 	if name = strings.TrimSpace(name); name == "" {
 		return nil
 	}
-	return &sasl.Identity{Name: name, Groups: n.groups(c), HasUnknownGroups: !n.listsGroups(c)}
+	return &sasl.Identity{
+		Name: name, Groups: n.groups(c), HasUnknownGroups: !n.listsGroups(c), PossibleGroups: n.possibleGroups(c),
+	}
+}
+
+// ReadPossibleGroups returns the parts of a groups claim that is a string. "staff contractors" may
+// list two groups, but "Domain Admins" is one, so the parts must not grant anything.
+func (n Names) ReadPossibleGroups(token string) []string { return n.possibleGroups(readClaims(token)) }
+
+func (n Names) possibleGroups(c claims) (parts []string) {
+	text, _ := c[n.Groups].(string)
+	for part := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == ';' }) {
+		parts = append(append(parts, strings.TrimSpace(part)), strings.Fields(part)...)
+	}
+	return slices.Compact(parts)
 }
 
 // ReadGroups returns the groups of the user of a token.

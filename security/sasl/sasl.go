@@ -27,6 +27,8 @@ type Identity struct {
 	Groups []string
 	// HasUnknownGroups is true if the credential does not say to which groups the user belongs.
 	HasUnknownGroups bool
+	// PossibleGroups are the parts of a text that is either one group or a list of groups.
+	PossibleGroups []string
 }
 
 // Refusal is the reason why a login failed.
