@@ -149,7 +149,7 @@ func (b *brokerScrub) run(broker *kgo.Broker, limit time.Duration) error {
 		report, err := scrub.ParseResponse(response)
 		switch code := protocol.Code(response.ErrorCode); {
 		case code == protocol.ClusterAuthorizationFailed:
-			return errors.New("the user lacks Alter on the cluster")
+			return errors.New("the user lacks Alter on the cluster, or a proxy's filter denies scrubs")
 		case code != protocol.None:
 			return code
 		case err != nil:

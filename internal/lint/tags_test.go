@@ -18,7 +18,7 @@ func tagProblems(t *tree) (out []string) {
 	rows := map[string]bool{}
 	var tags []ast.Expr
 	for _, f := range t.files {
-		if f.test() || f.dir() == "internal/tagged" {
+		if f.test() || f.path == "proxy/filter/tags.go" { // it takes its numbers from the rows
 			continue
 		}
 		ast.Inspect(f.ast, func(n ast.Node) bool {

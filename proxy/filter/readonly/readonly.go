@@ -50,9 +50,11 @@ func (f *Filter) Hooks() []filter.Hook {
 			hooks = append(hooks, filter.Hook{Key: int16(a.Key), Before: refuse})
 		}
 	}
-	return f.clients.Limit(hooks)
+	return f.clients.Limit(append(hooks, filter.DenyChangingTags(why)...))
 }
 
+const why = "The proxy is read-only."
+
 func refuse(*filter.Exchange) error {
-	return filter.Refuse(protocol.ClusterAuthorizationFailed, "The proxy is read-only.")
+	return filter.Refuse(protocol.ClusterAuthorizationFailed, why)
 }

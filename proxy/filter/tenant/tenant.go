@@ -81,7 +81,8 @@ func (f *Filter) Hooks() []filter.Hook {
 			hooks = append(hooks, h)
 		}
 	}
-	return hooks
+	// These come last, because cutNames expects the prefix in a refusal too.
+	return append(hooks, filter.DenyClusterWideTags(nil)...)
 }
 
 // prefixNames adds the prefix to all names.
