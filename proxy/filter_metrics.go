@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -39,6 +40,10 @@ func newFilterMetric(cluster string, m filter.Metric, value float64) prometheus.
 	if m.Label != "" {
 		labels = append(labels, m.Label)
 		values = append(values, m.LabelValue)
+	}
+	if m.Rule > 0 {
+		labels = append(labels, "filter", "rule")
+		values = append(values, strconv.Itoa(m.Filter), strconv.Itoa(m.Rule))
 	}
 	kind := prometheus.CounterValue
 	if m.IsGauge {

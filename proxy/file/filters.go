@@ -113,6 +113,7 @@ func newEncryptFilter(f *File, c encrypt.Config) (*encrypt.Filter, error) {
 
 // createFilters creates the filters of a cluster.
 func (d *decoder) createFilters(f *File, entries []filterEntry) (created []filter.Filter) {
+	var chain []chainLink
 	for _, entry := range entries {
 		if entry.name == "" {
 			continue // decodeFilter has reported it
@@ -128,14 +129,11 @@ func (d *decoder) createFilters(f *File, entries []filterEntry) (created []filte
 			continue
 		}
 		created = append(created, x)
-		if entry.settings != nil {
-			d.checkTopics(entry.settings)
-		}
-		if w, ok := x.(filter.Warner); ok {
-			for _, text := range w.Warnings() {
-				d.addWarning(entry.line, "filter %s: %s", entry.name, text)
-			}
-		}
+		chain = append(chain, chainLink{filterEntry: entry, filter: x})
+	}
+	linkChain(chain)
+	for i := range chain {
+		d.checkFilter(&chain[i])
 	}
 	return created
 }

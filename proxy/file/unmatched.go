@@ -5,9 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
-	"weir/internal/lazyregexp"
 	"weir/proxy"
 	"weir/proxy/filter"
 	"weir/security"
@@ -121,23 +118,5 @@ func (d *decoder) checkGroup(key, name string, grants bool, line int) {
 	}
 	if why := d.clients.whyNobody(g.patterns(grants), grants); why != "" && len(g.users) > 0 {
 		d.addWarning(line, "%s: no user of group %q matches anybody: %s", key, name, why)
-	}
-}
-
-// topicPattern matches the patterns that can match the name of a topic.
-var topicPattern = lazyregexp.New(`^(?:\\?[a-zA-Z0-9._-]|[*?]|\[.*\])+$`)
-
-// checkTopics reports the topics of a filter that cannot exist.
-func (d *decoder) checkTopics(settings *yaml.Node) {
-	for _, n := range settings.Content {
-		d.checkTopics(n)
-	}
-	if _, list := lookup(settings, "topics"); list != nil {
-		for _, n := range list.Content {
-			if !topicPattern().MatchString(n.Value) {
-				d.addWarning(n.Line, "topics: %q matches no topic: want letters, digits, dots, dashes, "+
-					"underscores, and * for any of them", n.Value)
-			}
-		}
 	}
 }

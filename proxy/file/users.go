@@ -125,16 +125,16 @@ func (d *decoder) decodeRuleUsers(n *yaml.Node, rule reflect.Value) {
 	for _, field := range yamlFields(rule.Type()) {
 		key := field.Tag.Get("yaml")
 		_, list := lookup(n, key)
+		isEmpty := list != nil && list.Kind == yaml.SequenceNode && len(list.Content) == 0
+		if allows && isEmpty && field.Type.Kind() == reflect.Slice {
+			rule.FieldByIndex(field.Index).Set(reflect.MakeSlice(field.Type, 0, 0)) // nil would allow all
+			continue
+		}
 		if field.Type != reflect.TypeFor[filter.Users]() || list == nil {
 			continue
 		}
 		grants := key == "readers" || key == "users" && allows || key == "except-users" && !allows
 		users := d.decodeUsers(key, list, grants)
-		if len(list.Content) == 0 && key == "users" && allows {
-			users = filter.Users{nobody}
-			d.addWarning(list.Line, "users: the list is empty, so this rule allows nobody: add users, "+
-				"or remove the key to allow all")
-		}
 		lists[key] = users
 		rule.FieldByIndex(field.Index).Set(reflect.ValueOf(users))
 	}

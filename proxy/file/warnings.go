@@ -16,10 +16,10 @@ func (d *decoder) addWarning(line int, format string, args ...any) {
 	d.warnings = append(d.warnings, Problem{line, fmt.Sprintf(format, args...)})
 }
 
-// logWarnings logs the warnings of the configuration file name.
+// logWarnings logs the warnings of the configuration file name as errors, which they are in Check.
 func (f *File) logWarnings(name string) {
 	for _, w := range f.warnings {
-		f.log.Warn(w.Text, "file", name, "line", w.Line)
+		f.log.Error(w.Text, "file", name, "line", w.Line)
 	}
 }
 

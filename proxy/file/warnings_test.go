@@ -21,7 +21,7 @@ func checkWarning(t *testing.T, lines, want string) {
 	}
 	f.Close()
 	logged := strings.ReplaceAll(log.String(), `\"`, `"`)
-	if !strings.Contains(logged, want) || (want != "") != strings.Contains(logged, "level=WARN") {
+	if !strings.Contains(logged, want) || (want != "") != strings.Contains(logged, "level=ERROR") {
 		t.Errorf("%s: logged %q, want %q", lines, logged, want)
 	}
 	_, withPorts := CheckPorts(t.Context(), name)

@@ -1,6 +1,7 @@
 package filter
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"runtime/debug"
@@ -13,7 +14,8 @@ import (
 // Chain runs several filters. Requests pass the filters in order, and responses in reverse order. A
 // Chain is immutable.
 type Chain struct {
-	filters []Filter
+	filters  []Filter
+	prefixes []string // the Hook.Prefix of each filter
 	// The hooks of each API key that any filter names, in the order of the filters. before and
 	// after include the hooks for EveryKey.
 	before, request, response, after map[int16][]filterHook
@@ -29,8 +31,8 @@ type filterHook struct {
 // NewChain returns a chain of filters.
 func NewChain(filters ...Filter) *Chain {
 	c := &Chain{
-		filters: filters,
-		before:  map[int16][]filterHook{}, request: map[int16][]filterHook{},
+		filters: filters, prefixes: make([]string, len(filters)),
+		before: map[int16][]filterHook{}, request: map[int16][]filterHook{},
 		response: map[int16][]filterHook{}, after: map[int16][]filterHook{},
 	}
 	var all []filterHook
@@ -39,6 +41,7 @@ func NewChain(filters ...Filter) *Chain {
 		for _, h := range f.Hooks() {
 			all = append(all, filterHook{i, h})
 			keys[h.Key] = true
+			c.prefixes[i] = cmp.Or(c.prefixes[i], h.Prefix)
 		}
 	}
 	for _, h := range all {

@@ -28,8 +28,8 @@ type Limiter interface {
 }
 
 // Warner is a Filter that can run although its configuration has mistakes, such as a setting that
-// it does not support. Each warning is an error in weir proxy check, and is logged when the proxy
-// starts or reloads.
+// it does not support. Each warning is an error in weir proxy check, and is logged as one when the
+// proxy starts or reloads.
 type Warner interface {
 	// Warnings returns one message for each mistake: what is wrong, and what to do.
 	Warnings() []string

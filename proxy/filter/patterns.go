@@ -18,6 +18,26 @@ func MatchesAny(patterns []string, name string) bool {
 	return len(patterns) == 0 || slices.ContainsFunc(patterns, func(p string) bool { return matches(p, name) })
 }
 
+// MatchTopic is MatchesAny for the topics of a rule that restricts, masks or encrypts. It also tries
+// the name without the prefixes of earlier filters (see Hook.Prefix), as clients know it. It
+// returns the form of the name that matches.
+func (x *Exchange) MatchTopic(patterns []string, topic string) (name string, ok bool) {
+	if MatchesAny(patterns, topic) {
+		return topic, true
+	}
+	for i := x.running - 1; i >= 0; i-- {
+		if prefix := x.chain.prefixes[i]; prefix != "" {
+			if topic, ok = strings.CutPrefix(topic, prefix); !ok {
+				break
+			}
+			if MatchesAny(patterns, topic) {
+				return topic, true
+			}
+		}
+	}
+	return "", false
+}
+
 func matches(pattern, name string) bool {
 	ok, _ := path.Match(replaceSlashes(pattern), replaceSlashes(name))
 	return ok

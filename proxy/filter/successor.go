@@ -69,13 +69,29 @@ type Metric struct {
 	Label, LabelValue string // optional
 	Value             float64
 	IsGauge           bool
+	// Rule is the position of a rule in its filter, from 1, or 0 for a metric of the whole filter.
+	// For a rule, the chain sets Filter to the position of the filter, from 1.
+	Rule, Filter int
+}
+
+// RuleMatches returns the metric that counts the matches of a rule. kind is the name of its filter.
+func RuleMatches(kind string, rule int, count int64) Metric {
+	return Metric{
+		Name: "rule_matches_total", Help: "Times that a rule has matched.",
+		Label: "type", LabelValue: kind, Rule: rule, Value: float64(count),
+	}
 }
 
 // Metrics calls add with the metrics of all filters.
 func (c *Chain) Metrics(add func(Metric)) {
-	for _, f := range c.filters {
+	for i, f := range c.filters {
 		if m, ok := f.(Metered); ok {
-			m.Metrics(add)
+			m.Metrics(func(one Metric) {
+				if one.Rule > 0 {
+					one.Filter = i + 1
+				}
+				add(one)
+			})
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -16,7 +17,8 @@ type Config struct {
 	Rules []Rule `yaml:"rules"`
 }
 
-// Rule allows or denies requests. A field that is not set matches everything.
+// Rule allows or denies requests. A field that is not set matches everything. So does an empty list
+// that is not nil, unless the rule allows: it then matches nothing.
 type Rule struct {
 	Allow   bool     `yaml:"allow"`   // false denies
 	Keys    []string `yaml:"keys"`    // Kafka's names of API keys
@@ -29,6 +31,16 @@ type Rule struct {
 	Topics []string `yaml:"topics"`
 }
 
+// findEmptyList returns the key of an empty list in a rule that allows, or "".
+func (r *Rule) findEmptyList() string {
+	for i, list := range [][]string{r.Keys, r.Clients, r.Users, r.Topics} {
+		if r.Allow && list != nil && len(list) == 0 {
+			return []string{"keys", "clients", "users", "topics"}[i]
+		}
+	}
+	return ""
+}
+
 // Filter allows and denies requests.
 type Filter struct {
 	rules []rule
@@ -36,10 +48,12 @@ type Filter struct {
 }
 
 type rule struct {
-	allow   bool
-	keys    []int16
-	clients *filter.Clients
-	topics  []string
+	allow     bool
+	keys      []int16
+	clients   *filter.Clients
+	topics    []string
+	emptyList string // the key of a list because of which the rule matches nothing
+	matches   *atomic.Int64
 }
 
 // New returns a filter with the rules of c.
@@ -62,38 +76,33 @@ func New(c Config) (*Filter, error) {
 				return nil, fmt.Errorf("rule %d: %q: %w", i+1, p, err)
 			}
 		}
-		f.rules = append(f.rules, rule{allow: r.Allow, keys: keys, clients: clients, topics: r.Topics})
+		f.rules = append(f.rules, rule{
+			allow: r.Allow, keys: keys, clients: clients, topics: r.Topics,
+			emptyList: r.findEmptyList(), matches: new(atomic.Int64),
+		})
 	}
 	return f, nil
 }
 
-// Warnings implements filter.Warner. It reports the rules that no request can reach.
-func (f *Filter) Warnings() (all []string) {
-	decided := map[int16]bool{} // the keys whose requests all match an earlier rule
-	for i := range f.rules {
-		r := &f.rules[i]
-		why := "ApiVersions and SASL requests are never denied, and only some requests have topics"
-		for _, api := range protocol.APIs {
-			if !r.hasKey(api.Key) || filter.Begins(api.Key) || len(r.topics) > 0 && !filter.HasTopics(api.Key) {
-				continue
-			}
-			if !decided[api.Key] {
-				why = ""
-				decided[api.Key] = r.clients.IsAll() && len(r.topics) == 0
-			} else if why != "" {
-				why = "earlier rules match all its requests, and the first match decides"
-			}
-		}
-		if why != "" {
-			all = append(all, fmt.Sprintf("rule %d cannot match: %s", i+1, why))
-		}
+// Metrics implements filter.Metered.
+func (f *Filter) Metrics(add func(filter.Metric)) {
+	for i, r := range f.rules {
+		add(filter.RuleMatches("access", i+1, r.matches.Load()))
 	}
-	return all
 }
 
 // hasKey reports whether the rule is for an API key.
 func (r *rule) hasKey(key int16) bool {
-	return r.keys[0] == filter.EveryKey || slices.Contains(r.keys, key)
+	return r.emptyList == "" && (r.keys[0] == filter.EveryKey || slices.Contains(r.keys, key))
+}
+
+// hasTopic reports whether the rule is for a topic.
+func (r *rule) hasTopic(x *filter.Exchange, topic string) bool {
+	if r.allow {
+		return filter.MatchesAny(r.topics, topic)
+	}
+	_, ok := x.MatchTopic(r.topics, topic)
+	return ok
 }
 
 // isFor reports whether the rule is for the sender of a request.
@@ -136,10 +145,11 @@ func (f *Filter) decideFor(key int16, x *filter.Exchange, topic *string) verdict
 			if topic == nil {
 				return dependsOnTopic
 			}
-			if !filter.MatchesAny(r.topics, *topic) {
+			if !r.hasTopic(x, *topic) {
 				continue
 			}
 		}
+		r.matches.Add(1)
 		if r.allow {
 			return allowed
 		}
@@ -181,7 +191,20 @@ func (f *Filter) Hooks() []filter.Hook {
 			hooks = append(hooks, f.topicHook(api.Key))
 		}
 	}
+	if slices.ContainsFunc(f.rules, func(r rule) bool { return len(r.topics) > 0 }) {
+		hooks = append(hooks, filter.DenyClusterWideTags(f.mayDenyTopics)...)
+	}
 	return hooks
+}
+
+// mayDenyTopics reports whether the rules may deny the request for some topic.
+func (f *Filter) mayDenyTopics(x *filter.Exchange) bool {
+	for _, r := range f.rules {
+		if r.hasKey(x.Key) && r.isFor(x) && (!r.allow || len(r.topics) == 0 || slices.Contains(r.topics, "*")) {
+			return !r.allow
+		}
+	}
+	return false
 }
 
 // checkHeader refuses requests that are denied whatever topics they name.

@@ -45,10 +45,15 @@ func (*missingKey) Error() string { return "the data key is not in memory" }
 // incomplete batch at the end. With an error, which is a *batchError, it returns the batches before
 // that one.
 func (f *Filter) decryptRecords(ctx context.Context, out []byte, topic string, records []byte) ([]byte, error) {
+	f.matches.Add(1)
+	if f.leavesToEarlier(topic) {
+		return append(out, records...), nil
+	}
 	w := workers.Get().(*worker)
 	defer w.release()
 	w.filter = f
-	w.topic = topic
+	w.topic = f.boundName(topic)
+	w.passUnencrypted = f.passesUnencrypted(topic)
 	for len(records) >= record.HeaderSize {
 		size := 12 + int64(int32(binary.BigEndian.Uint32(records[8:])))
 		if size > int64(len(records)) {
@@ -61,7 +66,7 @@ func (f *Filter) decryptRecords(ctx context.Context, out []byte, topic string, r
 		entry := records[:size]
 		records = records[size:]
 		if entry[16] < 2 { // a message of a cluster before Kafka 0.11
-			if !f.passUnencrypted {
+			if !w.passUnencrypted {
 				return out, &batchError{first, first + 1, fmt.Errorf("%w: %w", errUnreadable, errUnencrypted)}
 			}
 			out = append(out, entry...)
@@ -134,7 +139,7 @@ func (w *worker) openRecord(r *record.Record) (changed bool, err error) {
 // openValue returns the decrypted form of a value, in the buffer. bind was called for the value.
 func (w *worker) openValue(buffer *[]byte, value []byte) ([]byte, error) {
 	if !isEncrypted(value) {
-		if w.filter.passUnencrypted {
+		if w.passUnencrypted {
 			return value, nil
 		}
 		return nil, errUnencrypted

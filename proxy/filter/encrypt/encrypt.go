@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,7 +21,8 @@ type Config struct {
 	Headers []string `yaml:"headers"`
 	// The users that get decrypted records, where * matches any characters.
 	Readers filter.Users `yaml:"readers"`
-	// What consumers get for values that are not encrypted: "refuse" (default) or "pass".
+	// What consumers get for values that are not encrypted: "refuse" or "pass". The default is
+	// "refuse", except for topics that match only without a tenant's prefix.
 	Unencrypted string        `yaml:"unencrypted"`
 	Copies      []Copy        `yaml:"copies"`
 	KeyFile     string        `yaml:"key-file"`
@@ -43,7 +46,9 @@ const patience = 2 * time.Second
 type Filter struct {
 	topics, headers, readers []string
 	copies                   map[string]string // the name of the original topic by that of the copy
-	passUnencrypted          bool
+	unencrypted              string            // see Config.Unencrypted
+	encryptedEarlier         []string          // see SetEncryptedEarlier
+	matches                  atomic.Int64
 	keys                     *keyring
 	ids                      filter.TopicIDs
 	sessions                 sessions
@@ -70,9 +75,8 @@ func New(c Config, readFile func(name string) ([]byte, error), log *slog.Logger)
 		topics: c.Topics, headers: c.Headers, readers: c.Readers, copies: map[string]string{}, log: log,
 	}
 	switch c.Unencrypted {
-	case "", "refuse":
-	case "pass":
-		f.passUnencrypted = true
+	case "", "refuse", "pass":
+		f.unencrypted = c.Unencrypted
 	default:
 		return nil, fmt.Errorf("invalid value %q of unencrypted: want refuse or pass", c.Unencrypted)
 	}
@@ -96,6 +100,11 @@ func New(c Config, readFile func(name string) ([]byte, error), log *slog.Logger)
 // Warnings implements filter.Warner.
 func (f *Filter) Warnings() []string { return f.warnings }
 
+// Metrics implements filter.Metered.
+func (f *Filter) Metrics(add func(filter.Metric)) {
+	add(filter.RuleMatches("encrypt", 1, f.matches.Load()))
+}
+
 // Succeed implements filter.Successor. Data keys survive a reload if the key service and the name of
 // the key are unchanged.
 func (f *Filter) Succeed(old filter.Filter) { f.SucceedAll([]filter.Filter{old}) }
@@ -113,14 +122,22 @@ func (f *Filter) SucceedAll(old []filter.Filter) {
 	}
 }
 
-// usesKeysOf reports whether the filter needs the data keys that are bound to a topic.
+// usesKeysOf reports whether the filter may need the data keys that are bound to a topic.
 func (f *Filter) usesKeysOf(topic string) bool {
 	for _, original := range f.copies {
 		if original == topic {
 			return true
 		}
 	}
-	return f.encrypts(topic)
+	// The filter does not know its chain here, so any separator may end a tenant's prefix.
+	for !filter.MatchesAny(f.topics, topic) {
+		end := strings.IndexAny(topic, "._-")
+		if end < 0 {
+			return false
+		}
+		topic = topic[end+1:]
+	}
+	return true
 }
 
 // newSource returns the configured source of keys.
@@ -164,8 +181,9 @@ func (f *Filter) Hooks() []filter.Hook {
 }
 
 // encrypts reports whether the filter encrypts a topic. It cannot encrypt what brokers write.
-func (f *Filter) encrypts(topic string) bool {
-	return topic != "" && !filter.IsInternal(topic) && filter.MatchesAny(f.topics, topic)
+func (f *Filter) encrypts(x *filter.Exchange, topic string) bool {
+	_, matches := x.MatchTopic(f.topics, topic)
+	return topic != "" && !filter.IsInternal(topic) && matches
 }
 
 // topicName returns the name of a topic in a message that has either its name or its id. The result
@@ -191,17 +209,17 @@ func (f *Filter) mayRead(c filter.Client) bool {
 }
 
 // namesEncrypted reports whether a request names a topic that the filter encrypts.
-func (f *Filter) namesEncrypted(r kmsg.Request) bool {
+func (f *Filter) namesEncrypted(x *filter.Exchange, r kmsg.Request) bool {
 	switch q := r.(type) {
 	case *kmsg.FetchRequest:
 		for _, topic := range q.Topics {
-			if f.encrypts(f.topicName(topic.Topic, topic.TopicID)) {
+			if f.encrypts(x, f.topicName(topic.Topic, topic.TopicID)) {
 				return true
 			}
 		}
 	case *kmsg.ShareFetchRequest:
 		for _, requestTopic := range q.Topics {
-			if f.encrypts(f.ids.Name(requestTopic.TopicID)) {
+			if f.encrypts(x, f.ids.Name(requestTopic.TopicID)) {
 				return true
 			}
 		}

@@ -25,7 +25,7 @@ func (f *Filter) checkFetch(x *filter.Exchange, q *kmsg.FetchRequest) (kmsg.Resp
 		return nil, err
 	}
 	var needs fetchNeeds
-	if f.namesEncrypted(q) {
+	if f.namesEncrypted(x, q) {
 		needs = decryptsRecords
 	}
 	switch session := (sessionKey{x.Broker, q.SessionID}); {
@@ -69,7 +69,7 @@ func (f *Filter) decryptFetch(exchange *filter.Exchange, r *kmsg.FetchResponse) 
 				r.Topics = nil
 				return filter.Refuse(protocol.FetchSessionIDNotFound, "the topic id is unknown")
 			}
-			if !f.encrypts(name) || p.ErrorCode != 0 {
+			if !f.encrypts(exchange, name) || p.ErrorCode != 0 {
 				continue
 			}
 			if code := f.decryptPartition(ctx, exchange, name, p); code != protocol.None {
@@ -99,7 +99,7 @@ func (f *Filter) decryptPartition(
 		return protocol.None
 	}
 	out := x.ResponseBuffer(len(p.RecordBatches))
-	records, err := f.decryptRecords(ctx, out[:0], f.boundName(topic), p.RecordBatches)
+	records, err := f.decryptRecords(ctx, out[:0], topic, p.RecordBatches)
 	if err != nil && len(records) == 0 {
 		return f.reportFailure(topic, p.Partition, err)
 	}
@@ -113,7 +113,7 @@ func (f *Filter) checkShareFetch(x *filter.Exchange, q *kmsg.ShareFetchRequest) 
 	if err := f.ids.Resolve(x, q); err != nil {
 		return nil, err
 	}
-	if !f.mayRead(x.Client) && f.namesEncrypted(q) {
+	if !f.mayRead(x.Client) && f.namesEncrypted(x, q) {
 		return nil, filter.Refuse(protocol.TopicAuthorizationFailed, "the client is not authorized to "+
 			"decrypt this topic")
 	}
@@ -129,7 +129,7 @@ func (f *Filter) decryptShareFetch(exchange *filter.Exchange, r *kmsg.ShareFetch
 		name := f.ids.Name(r.Topics[i].TopicID)
 		for j := range r.Topics[i].Partitions {
 			p := &r.Topics[i].Partitions[j]
-			if len(p.Records) == 0 || name != "" && !f.encrypts(name) {
+			if len(p.Records) == 0 || name != "" && !f.encrypts(exchange, name) {
 				continue
 			}
 			if name == "" { // the session is older than the filter
@@ -139,7 +139,7 @@ func (f *Filter) decryptShareFetch(exchange *filter.Exchange, r *kmsg.ShareFetch
 			code := protocol.TopicAuthorizationFailed
 			if f.mayRead(exchange.Client) {
 				out := exchange.ResponseBuffer(len(p.Records))
-				records, err := f.decryptRecords(ctx, out[:0], f.boundName(name), p.Records)
+				records, err := f.decryptRecords(ctx, out[:0], name, p.Records)
 				if err == nil {
 					p.Records = records
 					continue

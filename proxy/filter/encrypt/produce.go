@@ -18,12 +18,12 @@ import (
 const maxProduced = 64 << 20
 
 // ignores reports whether a Produce request with one topic can pass without being decoded.
-func (f *Filter) ignores(_ *filter.Exchange, s *protocol.ProduceStart) bool {
+func (f *Filter) ignores(x *filter.Exchange, s *protocol.ProduceStart) bool {
 	if s.Topics == 0 {
 		return true
 	}
 	name := f.topicName(string(s.Topic), s.TopicID)
-	return name != "" && !f.encrypts(name)
+	return name != "" && !f.encrypts(x, name)
 }
 
 // encryptProduce encrypts the records of a request. The partitions whose records cannot be
@@ -41,9 +41,10 @@ func (f *Filter) encryptProduce(x *filter.Exchange, q *kmsg.ProduceRequest) (kms
 		if name == "" && t.TopicID != [16]byte{} { // the leader may know the id already
 			return refuseRecords(filter.Refuse(protocol.UnknownTopicID, "the topic id is unknown")), nil
 		}
-		if !f.encrypts(name) || len(p.Records) == 0 {
+		if !f.encrypts(x, name) || f.leavesToEarlier(name) || len(p.Records) == 0 {
 			return nil, nil // the cluster refuses a topic without a name
 		}
+		f.matches.Add(1)
 		if err := f.prepareKey(x, f.boundName(name)); err != nil {
 			return nil, err
 		}
@@ -149,6 +150,8 @@ type worker struct {
 	value   []byte // of the current record
 	headers []byte
 	header  []byte // the value of the current header
+
+	passUnencrypted bool
 }
 
 var workers = sync.Pool{New: func() any { return new(worker) }}

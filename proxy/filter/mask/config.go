@@ -4,8 +4,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
+	"sync/atomic"
 
+	"weir/internal/fieldpath"
 	"weir/internal/weburl"
 	"weir/proxy/filter"
 )
@@ -66,6 +69,10 @@ type rule struct {
 	clients *filter.Clients
 	isKey   bool
 	paths   []path
+
+	warnings    []string
+	matches     *atomic.Int64
+	pathMatches map[string]*atomic.Int64 // by the text of the path
 }
 
 // New returns a filter with the rules of c. The caller has read c.SecretFile into c.Secret.
@@ -105,7 +112,7 @@ func New(c Config) (*Filter, error) {
 }
 
 func parseRule(r Rule) (rule, error) {
-	parsed := rule{Rule: r, isKey: r.Part == "key"}
+	parsed := rule{Rule: r, isKey: r.Part == "key", matches: new(atomic.Int64), pathMatches: map[string]*atomic.Int64{}}
 	if r.Part != "" && r.Part != "key" && r.Part != "value" {
 		return parsed, fmt.Errorf("invalid part %q: want key or value", r.Part)
 	}
@@ -135,16 +142,39 @@ func parseRule(r Rule) (rule, error) {
 	return parsed, err
 }
 
+// addPaths adds each valid reading of the texts: $.a is the field a, but also a in the field "$".
 func (r *rule) addPaths(texts []string, a action) error {
 	for _, text := range texts {
-		p, err := parsePath(text)
-		if err != nil {
-			return fmt.Errorf("path %q: %w", text, err)
+		if r.pathMatches[text] == nil {
+			r.pathMatches[text] = new(atomic.Int64)
 		}
-		p.action = a
-		r.paths = append(r.paths, p)
+		add := func(steps []fieldpath.Step) {
+			r.paths = append(r.paths, path{segments: steps, action: a, total: r.pathMatches[text]})
+		}
+		dotted, dottedErr := fieldpath.ParseDotted(text)
+		if dottedErr == nil {
+			add(dotted)
+		}
+		switch steps, err := fieldpath.Parse(text); {
+		case err != nil && dottedErr != nil:
+			return fmt.Errorf("path %q: %w", text, err)
+		case err != nil:
+			r.warnings = append(r.warnings, fmt.Sprintf("path %q: %v", text, err))
+		case !slices.Equal(steps, dotted):
+			add(steps)
+		}
 	}
 	return nil
+}
+
+// Warnings implements filter.Warner. It reports paths with unsupported parts of JSONPath.
+func (f *Filter) Warnings() (all []string) {
+	for i := range f.rules {
+		for _, text := range f.rules[i].warnings {
+			all = append(all, fmt.Sprintf("rule %d: %s", i+1, text))
+		}
+	}
+	return all
 }
 
 type actionKind uint8

@@ -15,7 +15,7 @@ func (f *Filter) Hooks() []filter.Hook {
 	fetch.Response = filter.OnResponse(f.maskFetch).Response
 	share := filter.OnRequest(f.checkShareFetch)
 	share.Response = filter.OnResponse(f.maskShareFetch).Response
-	return []filter.Hook{fetch, share}
+	return []filter.Hook{fetch, share, filter.OnRequest(f.checkAlterConfigs), filter.OnRequest(f.checkIncrementalAlter)}
 }
 
 // rulesFor returns the rules that apply to a client.
@@ -29,13 +29,15 @@ func (f *Filter) rulesFor(x *filter.Exchange) (found []*rule) {
 }
 
 // masksFor returns what is masked in the records of a topic.
-func masksFor(rules []*rule, topic string) (all masks) {
+func masksFor(x *filter.Exchange, rules []*rule, topic string) (all masks) {
 	for _, r := range rules {
-		switch {
-		case !filter.MatchesAny(r.Topics, topic):
-		case r.isKey:
+		if _, ok := x.MatchTopic(r.Topics, topic); !ok {
+			continue
+		}
+		all.rules = append(all.rules, r)
+		if r.isKey {
 			all.key = append(all.key, r.paths...)
-		default:
+		} else {
 			all.value = append(all.value, r.paths...)
 		}
 	}
@@ -63,7 +65,7 @@ func (f *Filter) checkFetch(x *filter.Exchange, q *kmsg.FetchRequest) (kmsg.Resp
 	}
 	for _, t := range q.Topics {
 		name := f.nameOf(t.Topic, t.TopicID)
-		all := masksFor(rules, name)
+		all := masksFor(x, rules, name)
 		if name == "" || !all.isEmpty() {
 			return nil, nil
 		}
@@ -88,7 +90,7 @@ func (f *Filter) maskFetch(exchange *filter.Exchange, response *kmsg.FetchRespon
 	for i := range response.Topics {
 		t := &response.Topics[i]
 		name := f.nameOf(t.Topic, t.TopicID)
-		all := masksFor(rules, name)
+		all := masksFor(exchange, rules, name)
 		if name != "" && all.isEmpty() {
 			continue
 		}
@@ -132,6 +134,7 @@ func (f *Filter) maskPartition(
 	default:
 		out := x.ResponseBuffer(len(batches) + len(batches)/8)
 		batches, code = f.maskBatches(x.Context, out[:0], batches, all, room)
+		all.countMatches()
 	}
 	if code != protocol.None {
 		x.Code = code
@@ -166,7 +169,7 @@ func (f *Filter) maskShareFetch(exchange *filter.Exchange, r *kmsg.ShareFetchRes
 			exchange.Code = protocol.ShareSessionNotFound
 			return nil
 		}
-		all := masksFor(rules, name)
+		all := masksFor(exchange, rules, name)
 		if all.isEmpty() {
 			continue
 		}

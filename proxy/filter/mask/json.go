@@ -14,13 +14,14 @@ var errNotJSON = errors.New("not valid JSON")
 func (m *editor) maskJSON(paths []path, text []byte) (masked []byte, changed bool, err error) {
 	m.reset(text)
 	s := m.shapeFor(paths)
-	if !m.maskShaped(s) {
+	if !m.maskShaped(s, paths) {
 		end := m.maskValue(0, 0, m.begin(paths))
 		if end < 0 || scanSpace(text, end) != len(text) {
 			return nil, false, errNotJSON
 		}
 		if s.isOutdated() && !m.hasLargeChange && len(text) <= maxKept {
 			s.learn(text, m.edits)
+			s.ends = append(s.ends[:0], m.ends...)
 		}
 	}
 	masked, changed = m.close()

@@ -1,77 +1,20 @@
 package mask
 
 import (
-	"errors"
-	"strings"
+	"sync/atomic"
+
+	"weir/internal/fieldpath"
 )
 
 // path selects fields of a record. Lists are transparent: a.b is also the field b of each element
 // of the list a.
 type path struct {
-	segments []segment
+	segments []fieldpath.Step
 	action   action
-}
-
-// segment is a step of a path.
-type segment struct {
-	kind segmentKind
-	name string // of a field
-}
-
-type segmentKind uint8
-
-const (
-	oneName segmentKind = iota
-	anyName             // *, which is also any element of a list
-	anyPath             // **, for any number of steps
-)
-
-// maxSteps limits the segments of a path.
-const maxSteps = 100
-
-// parsePath parses a path such as customer.*.email. A backslash makes the next character a part of
-// the name.
-func parsePath(text string) (p path, err error) {
-	var name strings.Builder
-	isPlain := false // the name has an escaped character
-	end := func() {
-		s := segment{name: name.String()}
-		switch {
-		case isPlain:
-		case s.name == "*":
-			s.kind = anyName
-		case s.name == "**":
-			s.kind = anyPath
-		case s.name == "":
-			err = errors.New("a field has no name")
-		}
-		p.segments = append(p.segments, s)
-		name.Reset()
-		isPlain = false
-	}
-	for i := 0; i < len(text); i++ {
-		switch {
-		case text[i] == '\\' && i+1 < len(text):
-			i++
-			isPlain = true
-			name.WriteByte(text[i])
-		case text[i] == '.':
-			end()
-		default:
-			name.WriteByte(text[i])
-		}
-	}
-	end()
-	last := len(p.segments) - 1
-	for i, s := range p.segments {
-		if s.kind == anyPath && (i == last || p.segments[i+1].kind == anyPath) {
-			err = errors.New("the name of a field must follow **")
-		}
-	}
-	if last >= maxSteps {
-		err = errors.New("it is too long")
-	}
-	return p, err
+	// Each response has its own copy of a path. It counts fields in matches, and adds them to total
+	// once for each partition, so that connections do not contend for each record.
+	matches int
+	total   *atomic.Int64
 }
 
 // position is a path whose first steps lead to the current value.
@@ -82,6 +25,7 @@ type tracker struct {
 	paths []path
 	// The positions of the current value, after those of the values around it.
 	positions []position
+	ends      []int // how often each path has matched in the record
 }
 
 // level is the part of tracker.positions for a value.
@@ -99,7 +43,9 @@ func (l level) mayEnter(n int) bool { return l.lengths&(1<<(n%64)) != 0 }
 func (t *tracker) begin(paths []path) level {
 	t.paths = paths
 	t.positions = t.positions[:0]
+	t.ends = t.ends[:0]
 	for i := range paths {
+		t.ends = append(t.ends, 0)
 		t.add(0, position{i, 0})
 	}
 	return t.levelFrom(0)
@@ -110,10 +56,10 @@ func (t *tracker) levelFrom(start int) level {
 	l := level{start: start, end: len(t.positions)}
 	for _, p := range t.positions[start:] {
 		s := &t.paths[p.path].segments[p.step]
-		if s.kind != oneName {
+		if s.Kind != fieldpath.Field {
 			l.lengths = ^uint64(0)
 		}
-		l.lengths |= 1 << (len(s.name) % 64)
+		l.lengths |= 1 << (len(s.Name) % 64)
 	}
 	return l
 }
@@ -129,7 +75,7 @@ func (t *tracker) add(start int, p position) {
 		}
 	}
 	t.positions = append(t.positions, p)
-	if t.paths[p.path].segments[p.step].kind == anyPath { // it may stand for no step
+	if t.paths[p.path].segments[p.step].Kind == fieldpath.AnyPath { // it may stand for no step
 		t.add(start, position{p.path, p.step + 1})
 	}
 }
@@ -148,23 +94,32 @@ func (t *tracker) enterAliased(around level, name, alias []byte) (level, *action
 		p := t.positions[i]
 		s := &t.paths[p.path].segments[p.step]
 		switch {
-		case s.kind == anyPath:
+		case s.Kind == fieldpath.AnyPath:
 			t.add(start, p)
-		case s.kind == anyName, s.name == string(name), alias != nil && s.name == string(alias):
+		case s.Kind == fieldpath.AnyName, s.Kind == fieldpath.AnyMember,
+			s.Name == string(name), alias != nil && s.Name == string(alias):
 			found = t.step(start, p, found)
 		}
 	}
 	return t.finish(start, found)
 }
 
-// enterElement is enterField for an element of a list.
-func (t *tracker) enterElement(around level) (level, *action) {
+// enterElement is enterField for an element of a list. An index selects all elements, because a
+// producer may change their order.
+func (t *tracker) enterElement(around level) (level, *action) { return t.enterUnnamed(around, false) }
+
+// enterUnnamed is enterElement for a value that may only wrap the list or object that a path means.
+func (t *tracker) enterUnnamed(around level, mayWrap bool) (level, *action) {
 	start := len(t.positions)
 	found := len(t.paths)
 	for i := around.start; i < around.end; i++ {
 		p := t.positions[i]
-		t.add(start, p)
-		if t.paths[p.path].segments[p.step].kind == anyName {
+		kind := t.paths[p.path].segments[p.step].Kind
+		isElement := kind == fieldpath.AnyMember || kind == fieldpath.Index
+		if !isElement || mayWrap {
+			t.add(start, p)
+		}
+		if isElement || kind == fieldpath.AnyName {
 			found = t.step(start, p, found)
 		}
 	}
@@ -175,6 +130,8 @@ func (t *tracker) enterElement(around level) (level, *action) {
 // is an earlier path.
 func (t *tracker) step(start int, p position, found int) int {
 	if p.step+1 == len(t.paths[p.path].segments) {
+		t.ends[p.path]++
+		t.paths[p.path].matches++
 		return min(found, p.path)
 	}
 	t.add(start, position{p.path, p.step + 1})

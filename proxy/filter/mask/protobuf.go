@@ -126,7 +126,7 @@ func (m *editor) enterMessageField(
 ) (level, *action) {
 	switch t.FullName() {
 	case "google.protobuf.Struct", "google.protobuf.Value", "google.protobuf.ListValue":
-		return m.enterElement(around) // JSON does not show the fields of these types
+		return m.enterUnnamed(around, true) // JSON does not show the fields of these types
 	}
 	if f.FieldDescriptor == nil {
 		return m.enterField(around, nil)

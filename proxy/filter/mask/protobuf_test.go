@@ -51,6 +51,8 @@ func TestProtobuf(t *testing.T) {
 		{Rule{Remove: []string{"named.home"}}, []string{`"home":{"number":"557","code":43}`, ""}},
 		{Rule{Replace: []Replacement{{"named.*", "9"}}}, []string{`"557","code":43`, `"9","code":9`}},
 		{Rule{Replace: []Replacement{{"more.x.y", "gone"}}}, []string{"hidden", "gone"}},
+		{Rule{Remove: []string{"$.phones[*].number", "/named/*/number"}}, []string{`"555"`, `""`, `"556"`, `""`, `"557"`, `""`}},
+		{Rule{Replace: []Replacement{{"more[*].y", "gone"}}}, []string{"hidden", "gone"}},
 		{Rule{Remove: []string{"other", "phones.other"}}, nil},
 	} {
 		f := testFilter(t, unusedRegistry, c.rule)

@@ -16,7 +16,10 @@ const maxBatch = 1 << 30
 const header = "weir-mask"
 
 // masks has the paths for the records of a topic. Both are empty if nothing is masked.
-type masks struct{ key, value []path }
+type masks struct {
+	key, value []path
+	rules      []*rule // that have the paths
+}
 
 func (m *masks) isEmpty() bool { return len(m.key)+len(m.value) == 0 }
 

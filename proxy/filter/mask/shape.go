@@ -16,6 +16,7 @@ type shape struct {
 	text  []byte
 	seams [][]byte // the parts of text before, between and behind the values
 	edits []edit
+	ends  []int // see tracker.ends
 	// Where the seams begin in the current text.
 	places []int
 	misses int // texts with another shape since the last one with this shape
@@ -155,12 +156,15 @@ func (m *editor) shapeFor(paths []path) *shape {
 }
 
 // maskShaped masks a text that has a known shape. Otherwise it does nothing and returns false.
-func (m *editor) maskShaped(s *shape) bool {
+func (m *editor) maskShaped(s *shape, paths []path) bool {
 	if !s.mayMatch() || !s.matches(m.in) {
 		s.misses++
 		return false
 	}
 	s.misses = 0
+	for i, n := range s.ends {
+		paths[i].matches += n
+	}
 	for i := range s.edits {
 		e := &s.edits[i]
 		if e.action == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -44,6 +45,7 @@ type Filter struct {
 	rule     validate.Rule // without a topic
 	registry *lookup.Registry
 	ids      filter.TopicIDs
+	matches  atomic.Int64
 }
 
 // New returns a filter that asks the registry of c.
@@ -88,6 +90,11 @@ func parseStrategy(name string) (validate.Strategy, error) {
 	return s, nil
 }
 
+// Metrics implements filter.Metered.
+func (f *Filter) Metrics(add func(filter.Metric)) {
+	add(filter.RuleMatches("schemas", 1, f.matches.Load()))
+}
+
 // Hooks implements filter.Filter.
 func (f *Filter) Hooks() []filter.Hook {
 	h := filter.OnRequest(f.checkProduce)
@@ -98,7 +105,7 @@ func (f *Filter) Hooks() []filter.Hook {
 }
 
 // ignores reports whether a Produce request with one topic can pass without being decoded.
-func (f *Filter) ignores(_ *filter.Exchange, s *protocol.ProduceStart) bool {
+func (f *Filter) ignores(x *filter.Exchange, s *protocol.ProduceStart) bool {
 	if s.Topics == 0 {
 		return true
 	}
@@ -106,7 +113,8 @@ func (f *Filter) ignores(_ *filter.Exchange, s *protocol.ProduceStart) bool {
 	if s.TopicID != [16]byte{} {
 		name = f.ids.Name(s.TopicID)
 	}
-	return name != "" && !filter.MatchesAny(f.topics, name)
+	_, matches := x.MatchTopic(f.topics, name)
+	return name != "" && !matches
 }
 
 // checkProduce removes the partitions with refused records from a request. If no other partition is
@@ -125,9 +133,11 @@ func (f *Filter) checkProduce(x *filter.Exchange, q *kmsg.ProduceRequest) (kmsg.
 		if rule.Topic == "" {
 			rule.Topic = f.ids.Name(t.TopicID)
 		}
-		if rule.Topic == "" || !filter.MatchesAny(f.topics, rule.Topic) {
+		// Subjects are named after the topic as the rule spells it, with or without a tenant's prefix.
+		if rule.Topic, _ = x.MatchTopic(f.topics, rule.Topic); rule.Topic == "" {
 			return nil, nil // the cluster refuses a topic without a name
 		}
+		f.matches.Add(1)
 		return f.checkRecords(ctx, x, q.Version, p.Records, rule)
 	})
 }

@@ -14,6 +14,7 @@ import (
 	"weir/protocol/messageset"
 	"weir/protocol/record"
 	"weir/proxy/filter"
+	"weir/proxy/filter/tenant"
 )
 
 // startRegistry starts a schema registry that has only schema 1, under one subject.
@@ -87,6 +88,25 @@ func TestRefusals(t *testing.T) {
 		if p.Partition != int32(i) || want != "" && (p.ErrorCode != int16(protocol.InvalidRecord) ||
 			!strings.Contains(*p.ErrorMessage, want) || !strings.Contains(*p.ErrorRecords[0].ErrorMessage, want)) {
 			t.Errorf("partition %d: %+v", i, p)
+		}
+	}
+}
+
+func TestAfterTenant(t *testing.T) {
+	f, err := New(Config{Registry: []string{startRegistry(t, "shop-value")}, User: "ann", Password: "hush", Topics: []string{"shop"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	first, err := tenant.New(tenant.Config{Prefix: "t."})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for value, want := range map[string]protocol.Code{good: protocol.None, "text": protocol.InvalidRecord} {
+		x := &filter.Exchange{Context: t.Context(), Version: 12}
+		filter.NewChain(first, f).Begin(x)
+		_, err := x.Request(&kmsg.ProduceRequest{Acks: -1, Topics: []kmsg.ProduceRequestTopic{produce("shop", value)}})
+		if err != nil || x.Code != want {
+			t.Errorf("%q: %v, %v, want %v", value, x.Code, err, want)
 		}
 	}
 }

@@ -1,0 +1,134 @@
+package file
+
+import (
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"weir/internal/lazyregexp"
+	"weir/proxy/filter"
+	"weir/proxy/filter/access"
+	"weir/proxy/filter/encrypt"
+	"weir/proxy/filter/tenant"
+	"weir/proxy/internal/glob"
+)
+
+// chainLink is a filter, with what the other filters of its cluster do to topics.
+type chainLink struct {
+	filterEntry
+	filter      filter.Filter
+	prefix      string   // that earlier filters have added
+	laterPrefix string   // that later filters add
+	encrypted   []string // the patterns of the topics that earlier filters encrypt, with prefix
+}
+
+// linkChain sets the fields of each link that depend on the others.
+func linkChain(chain []chainLink) {
+	prefix := ""
+	var encrypted []string
+	for i := range chain {
+		l := &chain[i]
+		l.prefix, l.encrypted = prefix, slices.Clone(encrypted)
+		switch f := l.filter.(type) {
+		case *tenant.Filter:
+			prefix = f.Prefix() + prefix
+			for j := range encrypted {
+				encrypted[j] = f.Prefix() + encrypted[j]
+			}
+		case *encrypt.Filter:
+			f.SetEncryptedEarlier(l.encrypted)
+			_, topics := lookup(l.settings, "topics")
+			for _, n := range topics.Content {
+				encrypted = append(encrypted, glob.Behind(prefix, true, n.Value)...)
+			}
+		}
+	}
+	for i := range chain {
+		chain[i].laterPrefix = strings.TrimSuffix(prefix, chain[i].prefix)
+	}
+}
+
+// checkFilter reports the rules of a filter that cannot match at its place in the chain.
+func (d *decoder) checkFilter(l *chainLink) {
+	if l.settings != nil {
+		d.checkTopics(l, l.settings)
+	}
+	var warnings, hints []string
+	switch f := l.filter.(type) {
+	case *access.Filter:
+		warnings, hints = f.Check(l.prefix)
+	case filter.Warner:
+		warnings = f.Warnings()
+	}
+	for _, text := range warnings {
+		d.addWarning(l.line, "filter %s: %s", l.name, text)
+	}
+	for _, text := range hints {
+		d.addHint(l.line, "filter %s: %s", l.name, text)
+	}
+}
+
+// checkTopics reports the topics in a rule, and in all rules below it, that the filter never sees.
+func (d *decoder) checkTopics(l *chainLink, rule *yaml.Node) {
+	for _, n := range rule.Content {
+		d.checkTopics(l, n)
+	}
+	check := func(key string, n *yaml.Node, restricts bool) {
+		if why := l.whyNoTopic(n.Value, restricts); why != "" {
+			d.addWarning(n.Line, "%s: %q matches no topic: %s", key, n.Value, why)
+		}
+	}
+	if _, n := lookup(rule, "topic"); n != nil { // of encrypt's copies
+		check("topic", n, false)
+	}
+	if _, n := lookup(rule, "names"); n != nil { // of policy
+		if re, err := regexp.Compile(n.Value); err == nil {
+			if start, _ := re.LiteralPrefix(); glob.Behind(l.prefix, false, start+"*") == nil {
+				d.addWarning(n.Line, "names: %q matches no topic: %s", n.Value, l.explainPrefix())
+			}
+		}
+	}
+	_, list := lookup(rule, "topics")
+	if list == nil {
+		return
+	}
+	allows := false
+	if _, n := lookup(rule, "allow"); n != nil {
+		d.decode(n, reflect.ValueOf(&allows).Elem())
+	}
+	_, part := lookup(rule, "part")
+	masksValues := l.name == "mask" && (part == nil || part.Value != "key")
+	for _, n := range list.Content {
+		check("topics", n, !allows && l.name != "shadow")
+		if masksValues && glob.Covers(l.encrypted, glob.Behind(l.prefix, true, n.Value)) {
+			d.addWarning(n.Line, "topics: no path can match in %q, because its values are encrypted here: "+
+				"move mask before encrypt", n.Value)
+		}
+	}
+}
+
+// topicPattern matches the patterns that can match the name of a topic.
+var topicPattern = lazyregexp.New(`^(?:\\?[a-zA-Z0-9._-]|[*?]|\[.*\])+$`)
+
+// whyNoTopic returns why the filter sees no topic that a pattern is meant for, or "".
+func (l *chainLink) whyNoTopic(pattern string, restricts bool) string {
+	const escape = ", or put a backslash before the name if clients use it as it is"
+	switch {
+	case !topicPattern().MatchString(pattern):
+		return "want letters, digits, dots, dashes, underscores, and * for any of them"
+	case strings.HasPrefix(pattern, ".*"):
+		return "it is not a regular expression: write * for any characters" + escape
+	case glob.Behind(l.prefix, restricts, pattern) == nil:
+		return l.explainPrefix()
+	case l.laterPrefix != "" && strings.HasPrefix(pattern, l.laterPrefix):
+		return "the tenant filter adds its prefix only after this filter: remove the prefix" + escape
+	}
+	return ""
+}
+
+func (l *chainLink) explainPrefix() string {
+	return `after the tenant filter, all names begin with "` + l.prefix + `": add this prefix`
+}

@@ -1,0 +1,60 @@
+package file
+
+import (
+	"encoding/base64"
+	"strings"
+	"testing"
+)
+
+const tenantT = "{tenant: {prefix: t.}}"
+
+// encryptEntry returns an encrypt filter with a fixed key and these settings.
+func encryptEntry(t *testing.T, settings string) string {
+	keys := write(t, "k "+base64.StdEncoding.EncodeToString(make([]byte, 32)))
+	return "{encrypt: {readers: ['*'], key-file: '" + keys + "', " + settings + "}}"
+}
+
+func accessEntry(rules string) string { return "{access: {rules: [" + rules + "]}}" }
+
+func maskEntry(topic, paths string) string {
+	return "{mask: {rules: [{topics: ['" + topic + "'], remove: [" + paths + "]}]}}"
+}
+
+func TestCheckExaminesTheChain(t *testing.T) {
+	const add, remove, covered = `begin with "t.": add this prefix`, "remove the prefix", "rule 2 cannot match"
+	for _, c := range [][]string{ // the message, and the filters
+		{"", tenantT, maskEntry("a", "x"), encryptEntry(t, "topics: [a]"), accessEntry("{topics: [b]}")},
+		{"", tenantT, accessEntry("{allow: true, topics: [t.a, '*b']}, {topics: ['*']}"), `{policy: {names: 't\..+'}}`},
+		{add, tenantT, accessEntry("{allow: true, topics: [a*]}")},
+		{add, tenantT, "{shadow: {topics: [a], upstream: ['127.0.0.1:2']}}"},
+		{add, tenantT, "{policy: {names: 'a.+'}}"},
+		{add, tenantT, encryptEntry(t, "topics: [a], copies: [{topic: a, from: b}]")},
+		{remove, encryptEntry(t, "topics: [t.a]"), tenantT},
+		{"", maskEntry(`\t.a`, "x"), tenantT},
+		{"move mask before encrypt", encryptEntry(t, "topics: [a*]"), tenantT, maskEntry("ab", "x")},
+		{"", encryptEntry(t, "topics: [a]"), "{mask: {rules: [{topics: [a], part: key, remove: [x]}]}}"},
+		{"not a regular expression", maskEntry(".*", "x")},
+		{"is not supported", maskEntry("a", "'x[1:2]'")},
+		{"topics: the list is empty", accessEntry("{allow: true, topics: []}")},
+		{covered, accessEntry("{allow: true, topics: [a*]}, {topics: [ab*, ac]}")},
+		{covered, tenantT, accessEntry("{allow: true, topics: [t.*]}, {topics: [a]}")},
+		{"", accessEntry("{allow: true, topics: ['a?']}, {topics: [a*]}")},
+		{"", accessEntry("{allow: true, clients: [c], topics: [a]}, {topics: [a]}")},
+	} {
+		checkWarning(t, "filters: ["+strings.Join(c[1:], ", ")+"]", c[0])
+	}
+}
+
+func TestHintForShareFetch(t *testing.T) {
+	for rules, want := range map[string]bool{
+		"{keys: [Fetch], topics: [a]}":                           true,
+		"{keys: [Fetch, ShareFetch], clients: [c], topics: [a]}": false,
+		"{keys: [Fetch], topics: [a]}, {keys: [ShareFetch]}":     false,
+	} {
+		hints := must(CheckPorts(t.Context(), write(t,
+			"clusters: [{upstream: ['127.0.0.1:1'], listen: '127.0.0.1:0', filters: ["+accessEntry(rules)+"]}]")))
+		if strings.Contains(strings.Join(hints, "\n"), "add ShareFetch") != want {
+			t.Errorf("%s: %q", rules, hints)
+		}
+	}
+}

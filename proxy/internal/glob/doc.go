@@ -1,0 +1,3 @@
+// Package glob compares the topic patterns of the proxy's rules with each other, to find rules that
+// cannot match.
+package glob
