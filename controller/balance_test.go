@@ -258,7 +258,7 @@ func TestClientsPauseBalancing(t *testing.T) {
 	b.stalled = true
 	b.reassignAsClient("t", 0, 2)
 	b.run(10 * time.Minute)
-	b.wantWaiting("a client's reassignment of t-0")
+	b.wantWaiting("a client's reassignment is in progress")
 	b.reassignAsClient("t", 0)
 	b.c, b.stalled = New(b.c.cfg), false
 	b.run(59 * time.Minute)

@@ -36,7 +36,8 @@ func (b *balancer) observe(m *Image, nowMs int64) {
 	}
 }
 
-// whyWaiting returns why no automatic move may start now, or "".
+// whyWaiting returns why no automatic move may start now, or "". It names no topic, because all
+// tenants of a proxy can read it.
 func (c *Controller) whyWaiting(in Input, brokers []balance.Broker) string {
 	m, l := in.Image, c.topicLayers(in.Image, nil)
 	left := func(setting string, passedMs int64) time.Duration {
@@ -55,7 +56,7 @@ func (c *Controller) whyWaiting(in Input, brokers []balance.Broker) string {
 	for t := range m.Topics() {
 		for n, p := range t.Partitions {
 			if p.isReassigning() && isForeignMove(m, t, int32(n)) {
-				return fmt.Sprintf("a client's reassignment of %s-%d is in progress", t.Name, n)
+				return "a client's reassignment is in progress"
 			}
 		}
 	}
@@ -68,7 +69,8 @@ func (c *Controller) whyWaiting(in Input, brokers []balance.Broker) string {
 	return c.whyUnplannable(m)
 }
 
-// whyUnplannable returns why no move at all may start now, or "".
+// whyUnplannable returns why no move at all may start now, or "". It names no topic, because all
+// tenants of a proxy can read it.
 func (c *Controller) whyUnplannable(m *Image) string {
 	if why := olderBroker(m); why != "" {
 		return why
