@@ -32,22 +32,19 @@ func (t *Tracker) Observe(fetches kgo.Fetches) kgo.Fetches {
 }
 
 // Check returns the topics that have another id than in the last call that found them, and those that
-// do not exist. If no broker responds, it returns none, and a later call finds the changes.
+// do not exist. If no broker responds, or one still has the old id, a later call finds the change.
 func (t *Tracker) Check(ctx context.Context, client *kgo.Client, topics ...string) (replaced, missing []string) {
 	if len(topics) == 0 {
 		return nil, nil
 	}
-	q := kmsg.NewPtrMetadataRequest() // kadm would use cached metadata
-	for _, name := range topics {
-		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
-	}
-	r, err := q.RequestWith(ctx, client)
+	r, err := requestMetadata(ctx, client, topics)
 	if err != nil {
 		return nil, nil
 	}
+	disputed := t.findDisputed(ctx, client, r)
 	for _, topic := range r.Topics {
 		switch {
-		case topic.Topic == nil:
+		case topic.Topic == nil || disputed[*topic.Topic]:
 		case topic.ErrorCode == kerr.UnknownTopicOrPartition.Code:
 			missing = append(missing, *topic.Topic)
 		case topic.ErrorCode == 0 && topic.TopicID != [16]byte{}:
@@ -57,6 +54,57 @@ func (t *Tracker) Check(ctx context.Context, client *kgo.Client, topics ...strin
 		}
 	}
 	return replaced, missing
+}
+
+// findDisputed returns the topics that have lost their known id in r, but still have it at another
+// broker. Either broker may be behind, and each false change would make a consumer reread the topic.
+func (t *Tracker) findDisputed(ctx context.Context, client *kgo.Client, r *kmsg.MetadataResponse) map[string]bool {
+	_, changed := t.compare(r)
+	if len(changed) == 0 || len(r.Brokers) < 2 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, Interval)
+	defer cancel()
+	results := make(chan []string)
+	for _, b := range r.Brokers {
+		go func() {
+			var same []string
+			if other, err := requestMetadata(ctx, client.Broker(int(b.NodeID)), changed); err == nil {
+				same, _ = t.compare(other)
+			}
+			results <- same
+		}()
+	}
+	disputed := map[string]bool{}
+	for range r.Brokers {
+		for _, name := range <-results {
+			disputed[name] = true
+		}
+	}
+	return disputed
+}
+
+// compare divides the known topics in r by whether they have their known id.
+func (t *Tracker) compare(r *kmsg.MetadataResponse) (same, changed []string) {
+	for _, topic := range r.Topics {
+		if topic.Topic == nil {
+			continue
+		}
+		if id, ok := t.ids.Load(*topic.Topic); id == topic.TopicID {
+			same = append(same, *topic.Topic)
+		} else if ok {
+			changed = append(changed, *topic.Topic)
+		}
+	}
+	return same, changed
+}
+
+func requestMetadata(ctx context.Context, to kmsg.Requestor, topics []string) (*kmsg.MetadataResponse, error) {
+	q := kmsg.NewPtrMetadataRequest() // kadm would use cached metadata
+	for _, name := range topics {
+		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &name})
+	}
+	return q.RequestWith(ctx, to)
 }
 
 // Resume makes a consumer read a new topic of the same name: the given partitions, or else all of them,
