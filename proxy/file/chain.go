@@ -55,6 +55,9 @@ func linkChain(chain []chainLink) {
 func (d *decoder) checkFilter(l *chainLink) {
 	if l.settings != nil {
 		d.checkTopics(l, l.settings)
+		if _, n := lookup(l.settings, "compression"); l.name == "policy" && n != nil && len(n.Content) == 0 {
+			d.addWarning(n.Line, "compression: the list is empty, so no codec is enforced: add codecs, or remove the key")
+		}
 	}
 	var warnings, hints []string
 	switch f := l.filter.(type) {
@@ -101,13 +104,27 @@ func (d *decoder) checkTopics(l *chainLink, rule *yaml.Node) {
 	}
 	_, part := lookup(rule, "part")
 	masksValues := l.name == "mask" && (part == nil || part.Value != "key")
+	_, headers := lookup(rule, "headers")
+	encryptsHeaders := l.name == "encrypt" && headers != nil && len(headers.Content) > 0
 	for _, n := range list.Content {
+		if encryptsHeaders && l.leavesToEarlier(n.Value) {
+			d.addWarning(headers.Line, "headers: they have no effect on topics of %q that an earlier filter "+
+				"encrypts: move them to that filter, with unencrypted: pass for stored records", n.Value)
+		}
 		check("topics", n, !allows && l.name != "shadow")
 		if masksValues && glob.Covers(l.encrypted, glob.Behind(l.prefix, true, n.Value)) {
 			d.addWarning(n.Line, "topics: no path can match in %q, because its values are encrypted here: "+
 				"move mask before encrypt", n.Value)
 		}
 	}
+}
+
+// leavesToEarlier reports whether an encrypt filter skips topics of a pattern, because they match only
+// without the prefix, and an earlier filter encrypts them.
+func (l *chainLink) leavesToEarlier(pattern string) bool {
+	own := []string{l.prefix + pattern}
+	return glob.Behind(l.prefix, false, pattern) == nil && (glob.Covers(l.encrypted, own) ||
+		slices.ContainsFunc(l.encrypted, func(earlier string) bool { return glob.Covers(own, []string{earlier}) }))
 }
 
 // topicPattern matches the patterns that can match the name of a topic.
