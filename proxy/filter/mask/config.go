@@ -148,12 +148,12 @@ func (r *rule) addPaths(texts []string, a action) error {
 		if r.pathMatches[text] == nil {
 			r.pathMatches[text] = new(atomic.Int64)
 		}
-		add := func(steps []fieldpath.Step) {
-			r.paths = append(r.paths, path{segments: steps, action: a, total: r.pathMatches[text]})
+		add := func(steps []fieldpath.Step, yields bool) {
+			r.paths = append(r.paths, path{segments: steps, action: a, yields: yields, total: r.pathMatches[text]})
 		}
 		dotted, dottedErr := fieldpath.ParseDotted(text)
 		if dottedErr == nil {
-			add(dotted)
+			add(dotted, false)
 		}
 		switch steps, err := fieldpath.Parse(text); {
 		case err != nil && dottedErr != nil:
@@ -161,7 +161,7 @@ func (r *rule) addPaths(texts []string, a action) error {
 		case err != nil:
 			r.warnings = append(r.warnings, fmt.Sprintf("path %q: %v", text, err))
 		case !slices.Equal(steps, dotted):
-			add(steps)
+			add(steps, true)
 		}
 	}
 	return nil

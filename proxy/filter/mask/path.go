@@ -11,6 +11,9 @@ import (
 type path struct {
 	segments []fieldpath.Step
 	action   action
+	// yields is set for JSONPath and JSON Pointer. Earlier releases ignored them, so they must not
+	// replace the action of a path with dots, which may hide more.
+	yields bool
 	// Each response has its own copy of a path. It counts fields in matches, and adds them to total
 	// once for each partition, so that connections do not contend for each record.
 	matches int
@@ -127,11 +130,17 @@ func (t *tracker) enterUnnamed(around level, mayWrap bool) (level, *action) {
 }
 
 // step takes the next step of the path at p. If the path ends here, step returns it, unless found
-// is an earlier path.
+// takes precedence.
 func (t *tracker) step(start int, p position, found int) int {
 	if p.step+1 == len(t.paths[p.path].segments) {
 		t.ends[p.path]++
 		t.paths[p.path].matches++
+		if found < len(t.paths) && t.paths[found].yields != t.paths[p.path].yields {
+			if t.paths[found].yields {
+				return p.path
+			}
+			return found
+		}
 		return min(found, p.path)
 	}
 	t.add(start, position{p.path, p.step + 1})
