@@ -8,12 +8,15 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"weir/config"
 )
 
 // TopicPolicy has the configs of a topic that decide which records it keeps.
 type TopicPolicy struct {
 	Compacted bool          // records need a key
 	Retention time.Duration // after which records are deleted by their own timestamps; 0 for never
+	Follows   bool          // its records come from another cluster
 }
 
 // PolicyOf returns the policy of a topic, for early warnings. It is zero if the configs cannot be
@@ -24,9 +27,10 @@ func (c *Client) PolicyOf(ctx context.Context, topic string) (p TopicPolicy) {
 		return p
 	}
 	values := map[string]string{}
-	for _, config := range resources[0].Configs {
-		values[config.Key] = config.MaybeValue()
+	for _, entry := range resources[0].Configs {
+		values[entry.Key] = entry.MaybeValue()
 	}
+	p.Follows = values[config.FollowState] != ""
 	p.Compacted = strings.Contains(values["cleanup.policy"], "compact")
 	ms, err := strconv.ParseInt(values["retention.ms"], 10, 64)
 	if err == nil && ms > 0 && ms < math.MaxInt64/int64(time.Millisecond) &&

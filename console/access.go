@@ -84,9 +84,9 @@ func (s *Console) changeACL(k *cluster, r *http.Request) (string, error) {
 	if err != nil {
 		return "", invalid("Choose allow or deny.")
 	}
-	name := strings.TrimSpace(r.PostFormValue("name"))
-	principal := strings.TrimSpace(r.PostFormValue("principal"))
-	host := strings.TrimSpace(r.PostFormValue("host"))
+	name := nameField(r, "name")
+	principal := nameField(r, "principal")
+	host := nameField(r, "host")
 	if kind == kmsg.ACLResourceTypeCluster {
 		name = "kafka-cluster"
 	}

@@ -88,7 +88,7 @@ func (s *Console) changeGroup(k *cluster, r *http.Request) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	offsets, err := parseOffsets(r.PostForm["offset"])
+	offsets, err := k.previewedOffsets(r.Context(), r.PostForm["offset"])
 	if err != nil {
 		return "", err
 	}
@@ -112,8 +112,9 @@ func (s *Console) changeGroup(k *cluster, r *http.Request) (string, error) {
 	return "/group?done=reset&id=" + url.QueryEscape(name), err
 }
 
-// parseOffsets reads fields as offsetChange.Field writes them.
-func parseOffsets(fields []string) (map[client.TopicPartition]int64, error) {
+// previewedOffsets reads fields as offsetChange.Field writes them. It checks all of them against the
+// end offsets, because a topic may have been recreated since the preview.
+func (c *connection) previewedOffsets(ctx context.Context, fields []string) (map[client.TopicPartition]int64, error) {
 	offsets := map[client.TopicPartition]int64{}
 	for _, field := range fields {
 		parts := strings.Split(field, "/")
@@ -126,6 +127,20 @@ func parseOffsets(fields []string) (map[client.TopicPartition]int64, error) {
 			return nil, invalid("%s is not a topic, a partition and an offset.", safe(field))
 		}
 		offsets[client.TopicPartition{Topic: parts[0], Partition: int32(partition)}] = offset
+	}
+	if len(offsets) == 0 {
+		return offsets, nil
+	}
+	partitions := client.SortedPartitions(offsets)
+	ends, err := c.listOffsets(ctx, partitions, latestOffset)
+	if err != nil {
+		return nil, err
+	}
+	for _, p := range partitions {
+		if offsets[p] > ends[p] {
+			return nil, invalid("Offset %d is beyond the end of partition %d of topic %s, so nothing was changed. "+
+				"Preview the change again.", offsets[p], p.Partition, safe(p.Topic))
+		}
 	}
 	return offsets, nil
 }
@@ -152,7 +167,7 @@ func (c *cluster) planOffsets(ctx context.Context, group client.Group, typed url
 	if len(partitions) == 0 {
 		return nil, invalid("The group has no committed offsets for this topic.")
 	}
-	offsets, err := c.findOffsets(ctx, partitions, typed)
+	offsets, err := c.findOffsets(ctx, partitions, typed, forReset)
 	if err != nil {
 		return nil, err
 	}
@@ -209,9 +224,20 @@ func (c *connection) partitionsOf(ctx context.Context, topics []string) ([]clien
 	return partitions, nil
 }
 
+// limitUse is what a form does with the records before an offset or a time.
+type limitUse struct {
+	explicit string // how to select all records on purpose
+	clamps   bool   // an offset beyond all partitions means their ends, as in weir groups reset --to
+}
+
+var (
+	forReset    = limitUse{explicit: "To skip all unread records, choose “latest”.", clamps: true}
+	forDeletion = limitUse{explicit: "To delete everything, choose “all records”."}
+)
+
 // findOffsets returns the offsets that a form asks for, within those that the partitions have.
 func (c *connection) findOffsets(
-	ctx context.Context, partitions []client.TopicPartition, typed url.Values,
+	ctx context.Context, partitions []client.TopicPartition, typed url.Values, use limitUse,
 ) (map[client.TopicPartition]int64, error) {
 	starts, err := c.listOffsets(ctx, partitions, earliestOffset)
 	if err != nil {
@@ -233,15 +259,24 @@ func (c *connection) findOffsets(
 		if err != nil || offset < 0 {
 			return nil, invalid("Enter an offset, such as 1200.")
 		}
+		highestEnd := int64(0)
 		for _, p := range partitions {
-			wanted[p] = offset
+			wanted[p], highestEnd = offset, max(highestEnd, ends[p])
+		}
+		if err := client.CheckOffsetLimit(offset, highestEnd); err != nil && !use.clamps {
+			return nil, invalid("The %v. %s", err, use.explicit)
 		}
 	case "time":
-		since, err := parseTime(text, typed.Get("zone"), time.Now())
+		now := time.Now()
+		since, err := parseTime(text, typed.Get("zone"), now)
 		if err != nil {
 			return nil, err
 		}
-		if wanted, err = c.listOffsets(ctx, partitions, since.UnixMilli()); err != nil {
+		if err := client.CheckTimeLimit(since, now); err != nil {
+			return nil, invalid("%v. Enter an earlier date and time. %s", err, use.explicit)
+		}
+		// Negative timestamps have special meanings, such as the end.
+		if wanted, err = c.listOffsets(ctx, partitions, max(since.UnixMilli(), 0)); err != nil {
 			return nil, err
 		}
 	default:

@@ -108,12 +108,18 @@ func TestDeleteRecords(t *testing.T) {
 	s.contains(s.get("/topics/a/empty?to=offset&at=2&partition=1", 200), "This deletes 2 records.", "1 0 2 2")
 	s.contains(s.get("/topics/a/empty?to=time&at=2023-11-14T22:13:24Z", 200), "This deletes 4 records.")
 	s.contains(s.get("/topics/a/empty?to=time&at=noon", 422), "Enter a time")
+	s.contains(s.get("/topics/a/empty?to=time&at=2200-01-01", 422), "is in the future", "choose “all records”")
+	s.contains(s.get("/topics/a/empty?to=time&at=1969-12-31T23:59:59.999Z", 200), "No records match.")
+	s.contains(s.get("/topics/a/empty?to=offset&at=6", 422), "beyond the end", "choose “all records”")
+	s.get("/topics/a/empty?at=2", 422)
+	s.contains(s.post("/topics/a/empty", 422, "offset", "a/1/6"), "nothing was changed")
 	s.contains(s.get("/topics/a/empty?partition=7", 422), "Topic a has no partition 7.")
 	s.contains(s.post("/topics/a/empty", 422), "There are no records to delete.")
 	s.contains(s.post("/topics/a/empty", 200, "offset", "a/1/2"), "The records were deleted.", "0 1 1 1 0 5", "1 1 1 1 2 5")
 	s.lacks(s.get("/topics/a", 200), "r1", "r3")
 	s.contains(s.post("/topics/a/settings", 200, "name", "cleanup.policy", "value", "compact"), "The config was changed.")
-	s.contains(s.post("/topics/a/empty", 422, "offset", "a/1/3"), "its cleanup.policy is compact")
+	s.contains(s.post("/topics/a/empty", 422, "offset", "a/1/3"), "its cleanup.policy is compact",
+		"First set retention.ms and retention.bytes to -1", "back to compact")
 }
 
 func TestChangeGroups(t *testing.T) {
@@ -135,6 +141,8 @@ func TestChangeGroups(t *testing.T) {
 		s.contains(s.post("/group?id=g", 200, "to", x.place, "at", x.text), "The offsets were reset.", x.want)
 	}
 	s.contains(s.post("/group?id=g", 422, "to", "offset", "at", "x"), "Enter an offset")
+	s.contains(s.post("/group?id=g", 422, "to", "time", "at", "2200-01-01"), "Lag 4", "is in the future")
+	s.contains(s.post("/group?id=g", 422, "offset", "a/0/6"), "Lag 4", "nothing was changed")
 	s.contains(s.post("/group?id=g", 422), "Choose earliest, latest, a time or an offset")
 	s.contains(s.post("/group?id=g", 422, "to", "end", "topic", "b"), "no committed offsets for this topic")
 	s.contains(s.post("/group?id=g", 200, "action", "delete"), "The group was deleted.", "No groups yet")

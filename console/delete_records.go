@@ -39,7 +39,7 @@ func showDeletions(k *cluster, r *http.Request, f form) (*page, error) {
 		return nil, err
 	}
 	typed := r.URL.Query()
-	if typed.Get("to") == "" {
+	if typed.Get("to") == "" && typed.Get("at") == "" {
 		typed.Set("to", "end")
 	}
 	p := &emptyPage{form: form{typed, f.Problem}, topicFrame: frame(t, "partitions"), Numbers: t.Partitions.Numbers()}
@@ -75,7 +75,7 @@ func (c *cluster) planDeletions(
 	if err != nil {
 		return nil, err
 	}
-	after, err := c.findOffsets(ctx, partitions, typed)
+	after, err := c.findOffsets(ctx, partitions, typed, forDeletion)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (c *cluster) planDeletions(
 
 // deleteRecords deletes the records that showDeletions has listed.
 func deleteRecords(k *cluster, r *http.Request) (string, error) {
-	before, err := parseOffsets(r.PostForm["offset"])
+	before, err := k.previewedOffsets(r.Context(), r.PostForm["offset"])
 	if err != nil {
 		return "", err
 	}
@@ -104,8 +104,13 @@ func deleteRecords(k *cluster, r *http.Request) (string, error) {
 	for _, p := range client.SortedPartitions(done) {
 		err := done[p].Err
 		if client.Is(err, protocol.PolicyViolation) {
+			if k.PolicyOf(r.Context(), p.Topic).Follows {
+				return "", invalid("Records of topic %s cannot be deleted while it follows another cluster.", p.Topic)
+			}
 			return "", invalid("Kafka does not delete the oldest records of topic %s, because its cleanup.policy is "+
-				"compact. Add delete to the policy first, as in compact,delete.", p.Topic)
+				"compact. First set retention.ms and retention.bytes to -1, or retention will delete old keys in all "+
+				"partitions. Then set the policy to compact,delete and delete the records. Afterwards, set the "+
+				"policy back to compact before you restore the retention.", p.Topic)
 		}
 		if err != nil {
 			return "", err

@@ -166,3 +166,12 @@ func pairs(text, separator string) ([][2]string, error) {
 	}
 	return all, nil
 }
+
+// nameField returns a name in a form. A typed name is trimmed. The name in a deletion comes from a
+// list, and would select something else without its spaces.
+func nameField(r *http.Request, field string) string {
+	if r.PostFormValue("action") == "delete" {
+		return r.PostFormValue(field)
+	}
+	return strings.TrimSpace(r.PostFormValue(field))
+}

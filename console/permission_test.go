@@ -75,3 +75,10 @@ func TestOnlyWrite(t *testing.T) {
 		bob.contains(bob.post(path, 422, "name", "x", "partitions", "3"), "Your user lacks "+want+".")
 	}
 }
+
+func TestDeleteACLByExactName(t *testing.T) {
+	s := secured(t)
+	acl := []string{"permission", "deny", "principal", "bob", "operation", "read", "resource", "topic", "pattern", "literal"}
+	s.post("/acls", 200, append(acl, "name", "salaries")...)
+	s.contains(s.post("/acls", 200, append(acl, "name", " salaries", "action", "delete")...), "salaries")
+}

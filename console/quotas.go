@@ -94,7 +94,7 @@ func showQuotas(k *cluster, r *http.Request, f form) (*page, error) {
 func changeQuota(k *cluster, r *http.Request) (string, error) {
 	entity := client.QuotaEntity{}
 	for kind, field := range map[string]string{"user": "user", "client-id": "client", "ip": "ip"} {
-		switch name := strings.TrimSpace(r.PostFormValue(field)); name {
+		switch name := nameField(r, field); name {
 		case "":
 		case "*":
 			entity[kind] = nil

@@ -106,6 +106,7 @@ func TestUnregister(t *testing.T) {
 	s.contains(s.post("/subject/delete"+query+"&version=1", 422), "The versions have changed.")
 	s.contains(s.get("/subject/delete"+query+"&version=1", 200), "permanently?", "After this, consumers lose the schema")
 	s.lacks(s.post("/subject/delete"+query+"&version=1", 200, "permanent", "1"), "1 deleted 1 Avro")
+	s.contains(s.post("/subject/delete"+query+"&version=", 400), "The version is empty.")
 	s.contains(s.get("/subject/delete"+query, 200), "its 1 version.")
 	s.contains(s.post("/subject/delete"+query, 200), "The versions were deleted.", "2 deleted 2 Avro")
 	s.contains(s.get("/schemas", 200), "No subjects yet")

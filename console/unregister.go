@@ -20,6 +20,9 @@ type unregisterPage struct {
 func (c *cluster) selectVersions(r *http.Request) (p *unregisterPage, err error) {
 	query := r.URL.Query()
 	p = &unregisterPage{Name: query.Get("name"), Version: query.Get("version")}
+	if query.Has("version") && p.Version == "" {
+		return nil, invalid("The version is empty. To delete all versions, choose “Delete the subject”.")
+	}
 	if p.Versions, err = c.versions(r, p.Name); err != nil {
 		return nil, err
 	}

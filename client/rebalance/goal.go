@@ -146,7 +146,8 @@ func checkMinISR(ctx context.Context, c *client.Client, topics []string, replica
 			}
 			if least, _ := strconv.Atoi(*e.Value); least > replicas {
 				return fmt.Errorf("topic %s has min.insync.replicas=%d, so it needs at least as many replicas; "+
-					"lower the config first: weir configs %s min.insync.replicas=%d", d.Name, least, d.Name, replicas)
+					"lower the config first: weir configs %s min.insync.replicas=%d\nWrites with acks=all are then "+
+					"acknowledged with fewer copies", d.Name, least, d.Name, replicas)
 			}
 		}
 	}

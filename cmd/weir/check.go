@@ -67,6 +67,10 @@ func runCheck(p process, dirs []string, f checkFlags) (result error) {
 			reports = append(reports, r)
 		}
 	}
+	if f.giveUp && result != nil {
+		fmt.Fprintln(p.err, "weir: nothing is given up, because a directory cannot be checked: correct or omit it")
+		f.giveUp = false
+	}
 	dircheck.Relate(reports)
 	for _, r := range reports {
 		if err := finishCheck(p, r, f); err != nil {

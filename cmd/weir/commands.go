@@ -13,6 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/client"
 	"weir/cmd/weir/commands"
 )
 
@@ -202,6 +203,10 @@ The command shows the old and the new offsets, and asks for confirmation.`,
 		},
 	}
 	c.RunE = f.session(func(ctx context.Context, s *commands.Session, args []string) error {
+		if err := client.CheckTimeLimit(from.Time, time.Now()); err != nil {
+			return fmt.Errorf("--since: %w, so nothing was changed: specify an earlier date and time, or use --to end "+
+				"to skip all unread records", err)
+		}
 		r.Group = args[0]
 		r.Topics = args[1:]
 		r.Since = from.Time

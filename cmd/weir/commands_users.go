@@ -138,6 +138,7 @@ needs write on its topics.`
   weir acls allow bob read write --topic bob- --prefixed
   weir acls deny '*' delete --topic orders`
 	c.Args = cobra.MinimumNArgs(2)
+	c.PreRunE = rejectEmpty
 	c.ValidArgsFunction = f.completeOperations
 	c.RunE = f.session(func(ctx context.Context, s *commands.Session, args []string) error {
 		p.User = args[0]

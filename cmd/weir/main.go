@@ -86,6 +86,7 @@ Without a command, weir runs a broker on localhost:9092 that stores its data in 
 	root.AddCommand(kafkaCommands(p)...)
 	root.SetFlagErrorFunc(explainFlag)
 	explainArguments(root)
+	guardChanges(root)
 	return root
 }
 

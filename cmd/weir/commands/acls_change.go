@@ -39,8 +39,7 @@ func (r Resources) list(pattern kmsg.ACLResourcePatternType) ([]client.ACLResour
 		for _, name := range some.names {
 			if start, ok := strings.CutSuffix(name, "*"); ok && start != "" {
 				return nil, fmt.Errorf("%q: to match all names that start with %s, specify %s and "+
-					"add --prefixed", name, start,
-					start)
+					"add --prefixed, which applies to every name in the command", name, start, start)
 			}
 			all = append(all, client.ACLResource{Type: some.kind, Name: &name, Pattern: pattern})
 		}
@@ -89,6 +88,9 @@ func (p *Permission) operations() ([]kmsg.ACLOperation, error) {
 				strings.Join(client.ACLOperations(kmsg.ACLResourceTypeTopic), ", "))
 		}
 		all = append(all, o)
+	}
+	if len(all) == 0 && len(p.Operations) > 0 {
+		return nil, errors.New("the list of operations is empty: specify one, such as read")
 	}
 	return all, nil
 }
@@ -156,6 +158,10 @@ func applies(o kmsg.ACLOperation, r client.ACLResource) bool {
 // DeleteACLs deletes the ACLs of a user. Operations, resources and a host limit them. With DryRun,
 // it only prints them.
 func (s *Session) DeleteACLs(ctx context.Context, p Permission) error {
+	if p.Prefixed && len(p.Topics)+len(p.Groups)+len(p.TransactionalIDs) == 0 {
+		return fmt.Errorf("--prefixed needs a name, so nothing was changed: add --topic, --group or "+
+			"--transactional-id; weir acls delete %q deletes all ACLs of the user, including deny ACLs", p.User)
+	}
 	operations, err := p.operations()
 	if err != nil {
 		return err

@@ -185,8 +185,12 @@ func memberTable(members []client.GroupMember) (table, []memberRow) {
 // DeleteGroups deletes groups without members, with their offsets. With DryRun, it only checks that
 // it could.
 func (s *Session) DeleteGroups(ctx context.Context, names []string) error {
+	return s.checkFirst(ctx, names, (*Session).deleteGroups)
+}
+
+func (s *Session) deleteGroups(ctx context.Context, names []string) error {
 	var failed []error
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+	for _, name := range slices.Sorted(slices.Values(names)) {
 		if err := s.deleteGroup(ctx, name); err != nil {
 			failed = append(failed, fmt.Errorf("cannot delete group %s: %w", name,
 				s.denied(err, "Delete on group "+name)))

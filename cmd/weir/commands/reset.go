@@ -123,7 +123,7 @@ func (s *Session) offsetChanges(
 		next := wanted
 		switch {
 		case r.By != nil:
-			next = old + *r.By
+			next = old + min(*r.By, bounds[p].End) // an overflow would mean the start
 		case wanted == endOffset:
 			next = bounds[p].End
 		}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,7 +22,10 @@ import (
 // DeleteTopics deletes topics, and prints the number of records in each topic. With DryRun, it only
 // prints the numbers.
 func (s *Session) DeleteTopics(ctx context.Context, names []string) error {
-	names = distinct(names)
+	return s.checkFirst(ctx, names, (*Session).deleteTopics)
+}
+
+func (s *Session) deleteTopics(ctx context.Context, names []string) error {
 	records := s.countRecords(ctx, names)
 	var failed []error
 	if s.DryRun {
@@ -29,7 +33,8 @@ func (s *Session) DeleteTopics(ctx context.Context, names []string) error {
 			return fmt.Errorf("no topic would be deleted: the brokers at %s have delete.topic.enable=false", s.Server)
 		}
 		for _, name := range names {
-			if _, err := s.find(ctx, name); err != nil {
+			// A user with All on the cluster may delete a topic without the permission to describe it.
+			if _, err := s.find(ctx, name); errors.As(err, new(*unknownTopic)) {
 				failed = append(failed, err)
 			} else if err := s.checkDeletion(ctx, name); err != nil {
 				failed = append(failed, fmt.Errorf("topic %s would not be deleted: %w", name,
@@ -172,6 +177,10 @@ type trimRow struct {
 
 // EmptyTopics deletes all records of topics.
 func (s *Session) EmptyTopics(ctx context.Context, names []string) error {
+	return s.checkFirst(ctx, names, (*Session).emptyTopics)
+}
+
+func (s *Session) emptyTopics(ctx context.Context, names []string) error {
 	var failed []error
 	for _, name := range names {
 		failed = append(failed, s.Trim(ctx, name, nil, "end"))
@@ -198,13 +207,21 @@ func (s *Session) Trim(ctx context.Context, topic string, chosen []int32, before
 	if err != nil {
 		return err
 	}
-	limits := kadm.Offsets{}
+	limits, highestEnd := kadm.Offsets{}, int64(0)
 	for _, p := range ids {
+		highestEnd = max(highestEnd, bounds[p].End)
 		next := min(max(bounds[p].Start, limit), bounds[p].End)
 		if limit == endOffset {
 			next = bounds[p].End
 		}
 		limits.AddOffset(topic, p, next, -1)
+	}
+	if err := client.CheckOffsetLimit(limit, highestEnd); err != nil {
+		explicit := "run weir topics empty " + topic
+		if len(chosen) > 0 {
+			explicit = "use --before end"
+		}
+		return fmt.Errorf("cannot trim topic %s at %s: %w; to delete all their records, %s", topic, s.Server, err, explicit)
 	}
 	results, err := s.deleteRecords(ctx, limits)
 	if err != nil {
@@ -293,8 +310,20 @@ func (s *Session) explainPolicy(ctx context.Context, topic string) error {
 	resources, _ := s.admin.DescribeTopicConfigs(ctx, topic) // without them, the usual cause is named
 	if configOf(resources, config.FollowState) != "" {
 		return fmt.Errorf("cannot delete records of topic %s at %s, because it follows another cluster until weir "+
-			"branch detach", topic, s.Server)
+			"branch detach --topics '%s', which permanently stops the copying", topic, s.Server, regexp.QuoteMeta(topic))
 	}
-	return fmt.Errorf("cannot delete records of topic %s at %s, because its cleanup.policy is compact.\nTo allow the "+
-		"deletion, run: weir configs %s cleanup.policy=compact,delete", topic, s.Server, topic)
+	overrides := map[string]string{}
+	for _, r := range resources {
+		for _, c := range r.Configs {
+			if c.Source == kmsg.ConfigSourceDynamicTopicConfig {
+				overrides[c.Key] = c.MaybeValue()
+			}
+		}
+	}
+	return fmt.Errorf("cannot delete records of topic %[1]s at %[2]s, because its cleanup.policy is compact. Adding "+
+		"delete to the policy also enables retention, which deletes old keys in all partitions.\n"+
+		"To allow the deletion without retention, run: weir configs %[1]s cleanup.policy=compact,delete "+
+		"retention.ms=-1 retention.bytes=-1\n"+
+		"To restore the policy afterwards, run: weir configs %[1]s cleanup.policy=compact retention.ms=%[3]s "+
+		"retention.bytes=%[4]s", topic, s.Server, overrides["retention.ms"], overrides["retention.bytes"])
 }

@@ -166,6 +166,10 @@ func (s *Session) SetPassword(ctx context.Context, name string, replace bool, fr
 
 // DeleteUsers deletes the passwords of users. With DryRun, it only says which ones exist.
 func (s *Session) DeleteUsers(ctx context.Context, names []string) error {
+	return s.checkFirst(ctx, names, (*Session).deleteUsers)
+}
+
+func (s *Session) deleteUsers(ctx context.Context, names []string) error {
 	all, err := s.listUsers(ctx)
 	if err != nil {
 		return err
@@ -176,7 +180,7 @@ func (s *Session) DeleteUsers(ctx context.Context, names []string) error {
 		}
 	}
 	var failed []error
-	for _, name := range distinct(names) {
+	for _, name := range names {
 		found := findUser(all, name)
 		switch {
 		case found == nil:

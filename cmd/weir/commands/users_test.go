@@ -75,8 +75,9 @@ func TestUsers(t *testing.T) {
 	sh.want(dry.try("", func(ctx context.Context, s *Session) error {
 		return s.DeleteUsers(ctx, []string{"carl"})
 	}), "SERVER: user carl would be deleted\n")
-	sh.want(remove("carl", "dora"), "SERVER: user carl deleted\nerror: user dora does not exist at SERVER: weir users lists "+
+	sh.want(remove("carl", "dora"), "error: nothing was changed: user dora does not exist at SERVER: weir users lists "+
 		"the users, and weir users add dora adds it\n")
+	sh.want(remove("carl"), "SERVER: user carl deleted\n")
 	asJSON := sh
 	asJSON.JSON = true
 	sh.want(strings.Join(strings.Fields(asJSON.try("", func(ctx context.Context, s *Session) error {
