@@ -15,6 +15,9 @@ type MemberStatus = status.Member
 // PartitionStatus is a partition with fewer replicas in sync than it has.
 type PartitionStatus = status.Partition
 
+// PartitionTotals counts the partitions of all topics, including those that the user may not describe.
+type PartitionTotals = status.Totals
+
 // ReadClusterStatus reads the state of a cluster from the broker at an address (host:port), without
 // TLS or a login.
 func ReadClusterStatus(ctx context.Context, address string) (*ClusterStatus, error) {

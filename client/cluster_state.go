@@ -19,10 +19,11 @@ import (
 
 // ClusterState is the nodes of a cluster with their health, as weir cluster status shows them.
 type ClusterState struct {
-	status.Cluster               // without its partitions
+	status.Cluster               // without Troubled; CompleteView sets Partial
 	Brokers        []KnownBroker // a broker that is unreachable is not up
 
 	c     *Client
+	from  status.Requester // the broker that has reported the nodes, or any
 	moves func() map[TopicPartition]Reassignment
 }
 
@@ -50,7 +51,10 @@ func (c *Client) ReadCluster(ctx context.Context) (metadata kadm.Metadata, s *Cl
 }
 
 func (c *Client) newClusterState(ctx context.Context, nodes nodeReport, metadata *kadm.Metadata) *ClusterState {
-	s := &ClusterState{c: c, Cluster: nodes.Cluster}
+	s := &ClusterState{c: c, Cluster: nodes.Cluster, from: c.Client}
+	if nodes.from != nil {
+		s.from = nodes.from
+	}
 	if !nodes.hasQuorum {
 		s.Leader = metadata.Controller
 	}
@@ -72,6 +76,7 @@ func (c *Client) newClusterState(ctx context.Context, nodes nodeReport, metadata
 		for n, p := range t.Partitions {
 			p.Leader, p.ISR = s.Correct(p.Leader, p.ISR)
 			t.Partitions[n] = p
+			status.CountVisible(&s.Cluster, p.Leader, p.Replicas)
 		}
 	}
 	s.moves = sync.OnceValue(func() map[TopicPartition]Reassignment {
@@ -138,6 +143,15 @@ func readMetadata(ctx context.Context, b *kgo.Broker) (kadm.Metadata, error) {
 		m.Topics[topic.Topic] = topic
 	}
 	return m, nil
+}
+
+// CompleteView applies status.CompleteView to a state that was read with the metadata of all
+// topics, and returns Partial.
+func (s *ClusterState) CompleteView(ctx context.Context) (partial bool) {
+	if !s.Partial {
+		status.CompleteView(ctx, s.from, &s.Cluster)
+	}
+	return s.Partial
 }
 
 // Moves returns the running reassignments, which it reads on first use. They are missing without an

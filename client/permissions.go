@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker/status"
 	"weir/protocol"
 )
 
@@ -32,7 +33,7 @@ func (o Operations) Lacks(operation kmsg.ACLOperation) bool {
 }
 
 // ClusterOperations returns what the user may do with the cluster. Without Describe on it, lists
-// have only the topics and groups that the user may describe.
+// have only the groups that the user may describe. For topics, see SeesAllTopics.
 func (c *Client) ClusterOperations(ctx context.Context) (Operations, error) {
 	req := kmsg.NewPtrDescribeClusterRequest()
 	req.IncludeClusterAuthorizedOperations = true
@@ -45,6 +46,9 @@ func (c *Client) ClusterOperations(ctx context.Context) (Operations, error) {
 	}
 	return Operations(resp.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations), nil
 }
+
+// SeesAllTopics reports whether lists of topics are known to be complete.
+func (c *Client) SeesAllTopics(ctx context.Context) bool { return status.SeesAllTopics(ctx, c.Client) }
 
 // TopicOperations returns what the user may do with an existing topic.
 func (c *Client) TopicOperations(ctx context.Context, name string) (Operations, error) {

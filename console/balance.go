@@ -116,6 +116,7 @@ type heldPage struct {
 	Rows     []heldPartition
 	Headings []heading
 	Hidden   int
+	Partial  bool // the user may not see all topics
 }
 
 var heldColumns = []column[heldPartition]{
@@ -135,8 +136,9 @@ func showHeld(k *cluster, r *http.Request) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	_, sizes := readDisks(r.Context(), k.ReadClusterState(r.Context(), &metadata))
-	p := &heldPage{ID: int32(id)}
+	state := k.ReadClusterState(r.Context(), &metadata)
+	_, sizes := readDisks(r.Context(), state)
+	p := &heldPage{ID: int32(id), Partial: state.CompleteView(r.Context())}
 	for _, t := range metadata.Topics.Sorted() {
 		for _, detail := range t.Partitions.Sorted() {
 			if !slices.Contains(detail.Replicas, p.ID) {
@@ -153,7 +155,7 @@ func showHeld(k *cluster, r *http.Request) (*page, error) {
 			p.Rows = append(p.Rows, row)
 		}
 	}
-	if p.Share.Replicas == 0 && !slices.Contains(metadata.Brokers.NodeIDs(), p.ID) {
+	if p.Share.Replicas == 0 && state.Member(p.ID).Replicas == 0 && !slices.Contains(metadata.Brokers.NodeIDs(), p.ID) {
 		return nil, notFound("Broker %d does not exist.", id)
 	}
 	slices.SortStableFunc(p.Rows, func(one, other heldPartition) int { return cmp.Compare(other.Size, one.Size) })

@@ -98,10 +98,12 @@ func showBrokers(k *cluster, r *http.Request, f form) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
+	state.CompleteView(r.Context())
 	p := &brokersPage{form: f, Controller: state.Leader, State: state, Rows: listBrokers(state)}
 	stored, sizes := readDisks(r.Context(), state)
 	for i := range p.Rows {
 		row := &p.Rows[i]
+		row.Leads, row.Replicas = row.Node.Leads, row.Node.Replicas
 		row.Controller = row.ID == p.Controller
 		if row.Up && row.Node.Broker != status.Unknown {
 			p.Up++
@@ -111,8 +113,10 @@ func showBrokers(k *cluster, r *http.Request, f form) (*page, error) {
 			row.disk = d
 		}
 	}
-	p.countPartitions(metadata)
-	p.Uneven = findUnevenness(weighBrokers(metadata.Brokers.NodeIDs(), metadata, sizes, nil))
+	p.listTrouble(metadata)
+	if !state.Partial {
+		p.Uneven = findUnevenness(weighBrokers(metadata.Brokers.NodeIDs(), metadata, sizes, nil))
+	}
 	p.Headings = sortRows(r, "sort", p.Rows, brokerColumns)
 	p.TroubleHeadings = sortRows(r, "troubled", p.Troubled, troubledColumns)
 	p.Troubled, p.TroubledHidden = firstRows(p.Troubled)
@@ -127,7 +131,7 @@ func (p *brokersPage) Trouble() int {
 	for _, a := range p.Absent {
 		n += a.Partitions
 	}
-	return n
+	return max(n, status.Trouble(&p.State.Cluster).UnderReplicated)
 }
 
 // listBrokers returns the brokers, also those that are registered and do not run. Old clusters list
@@ -173,24 +177,11 @@ func readDisks(ctx context.Context, state *client.ClusterState) (map[int32]disk,
 	return disks, sizes
 }
 
-// countPartitions counts what each broker leads and stores, and lists the partitions that need
-// attention.
-func (p *brokersPage) countPartitions(metadata kadm.Metadata) {
-	index := map[int32]*brokerRow{}
-	for i := range p.Rows {
-		index[p.Rows[i].ID] = &p.Rows[i]
-	}
+// listTrouble lists the partitions that need attention.
+func (p *brokersPage) listTrouble(metadata kadm.Metadata) {
 	reasons := newAbsences(metadata)
 	for _, t := range metadata.Topics.Sorted() {
 		for _, d := range t.Partitions.Sorted() {
-			if b := index[d.Leader]; b != nil {
-				b.Leads++
-			}
-			for _, id := range d.Replicas {
-				if b := index[id]; b != nil {
-					b.Replicas++
-				}
-			}
 			d = p.State.Settled(d)
 			t := troubled{TopicPartition: client.TopicPartition{Topic: d.Topic, Partition: d.Partition},
 				Problem: partitionProblem(d)}

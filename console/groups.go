@@ -49,7 +49,7 @@ func showGroups(k *cluster, r *http.Request) (*page, error) {
 			p.Rows = append(p.Rows, groupRow{Group: group, Name: group.ID})
 		}
 	}
-	p.Partial = p.All == 0 && !k.seesAll(r.Context())
+	p.Partial = !k.seesAllGroups(r.Context())
 	lost, _ := k.OfflineCoordinators(r.Context())
 	p.Lost = len(lost)
 	// How far the groups have read takes the brokers long to say. The page needs it for the groups

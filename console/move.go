@@ -40,8 +40,9 @@ type planPage struct {
 	Size    int64 // bytes to copy
 	Stay    int   // partitions that need more brokers than run
 	Stuck   []rebalance.Stuck
-	Placed  int // partitions that stay because a client has placed them
-	Running int // reassignments, which the plan leaves alone
+	Placed  int  // partitions that stay because a client has placed them
+	Running int  // reassignments, which the plan leaves alone
+	Partial bool // the user may not see all topics
 	Limit   string
 	Single  bool // the plan is for a single partition
 	// IsChoice means that the user has chosen the brokers. The moves then count as placed by a client,
@@ -64,6 +65,7 @@ func showPlan(k *cluster, r *http.Request, f form) (*page, error) {
 		return nil, err
 	}
 	p := &planPage{form: form{r.URL.Query(), f.Problem}, Limit: f.Value("limit"), Running: len(layout.Running)}
+	p.Partial = layout.State.CompleteView(r.Context())
 	shown := &page{Template: "move", Title: "Reassign partitions", Section: "brokers", Data: p}
 	moves, err := p.plan(r.Context(), k, layout)
 	if err != nil {

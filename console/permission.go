@@ -61,9 +61,9 @@ func namePermission(r *http.Request, err error) error {
 	return &failure{http.StatusForbidden, "Your user lacks " + needed + "."}
 }
 
-// seesAll reports whether lists have everything. For a user without the permission Describe on the
-// cluster, brokers leave out what the user may not describe.
-func (c *cluster) seesAll(ctx context.Context) bool {
+// seesAllGroups reports whether the list of groups is complete. For a user without Describe on the
+// cluster, brokers leave out the groups that the user may not describe.
+func (c *cluster) seesAllGroups(ctx context.Context) bool {
 	allowed, err := c.ClusterOperations(ctx)
 	return err != nil || !allowed.Lacks(kmsg.ACLOperationDescribe)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"weir/broker/brokertest"
+	"weir/broker/status"
 	"weir/client"
 )
 
@@ -81,4 +82,28 @@ func TestDeleteACLByExactName(t *testing.T) {
 	acl := []string{"permission", "deny", "principal", "bob", "operation", "read", "resource", "topic", "pattern", "literal"}
 	s.post("/acls", 200, append(acl, "name", "salaries")...)
 	s.contains(s.post("/acls", 200, append(acl, "name", " salaries", "action", "delete")...), "salaries")
+}
+
+// Describe on the cluster does not reveal topics.
+func TestHiddenTopics(t *testing.T) {
+	admin := secured(t)
+	admin.post("/users", 200, "name", "bob", "password", "hush")
+	admin.post("/create", 200, "name", "payments", "partitions", "7")
+	allow := []string{"permission", "allow", "principal", "bob", "operation", "describe", "pattern", "literal"}
+	bob := show(t, Config{Client: loginAs("bob")}, admin.brokers()...)
+	bob.contains(bob.get("/brokers", 200), "under-replicated partitions unknown")
+	admin.post("/acls", 200, append(allow, "resource", "cluster")...)
+	bob.contains(bob.get("/", 200), "No visible topics")
+	bob.contains(bob.get("/brokers", 200), "voter 7 7", "counted, but not listed")
+	admin.post("/create", 200, "name", "orders")
+	admin.post("/acls", 200, append(allow, "resource", "topic", "name", "orders")...)
+	for _, path := range []string{"/", "/brokers/1/partitions", "/move"} {
+		bob.contains(bob.get(path, 200), "omits any topics")
+		admin.lacks(admin.get(path, 200), "omits any topics")
+	}
+	p := &brokersPage{State: &client.ClusterState{}}
+	p.State.Partial, p.State.Totals = true, &status.Totals{UnderReplicated: 8}
+	if n := p.Trouble(); n != 8 {
+		t.Errorf("the page counts %d of 8 hidden under-replicated partitions", n)
+	}
 }

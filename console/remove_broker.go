@@ -20,7 +20,8 @@ type removalPage struct {
 	Rate      int64 // bytes per second; 0 if unknown
 	TimeLeft  time.Duration
 	Stuck     []rebalance.Stuck
-	Hidden    int // further stuck partitions
+	Hidden    int  // further stuck partitions
+	Partial   bool // the user may not see all topics
 }
 
 // drainMeters derives the rate of each drain from the reloads of its page.
@@ -56,7 +57,7 @@ func readRemoval(k *cluster, r *http.Request) (*removalPage, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &removalPage{ID: int32(id), IsLeaving: layout.IsLeaving(int32(id))}
+	p := &removalPage{ID: int32(id), IsLeaving: layout.IsLeaving(int32(id)), Partial: layout.State.CompleteView(r.Context())}
 	progress, _, err := layout.DrainProgress(p.ID)
 	if err != nil {
 		return nil, invalid("Broker %d cannot be removed: %s.", id, safe(err.Error()))

@@ -44,7 +44,7 @@ func showSubjects(k *cluster, r *http.Request) (*page, error) {
 		return nil, registryFailure(err)
 	}
 	p.All = len(all)
-	p.Partial = p.All == 0 && k.known && !k.seesAll(r.Context())
+	p.Partial = k.known && !k.SeesAllTopics(r.Context())
 	wanted := strings.ToLower(strings.TrimSpace(p.Search))
 	for _, version := range all {
 		if strings.Contains(strings.ToLower(version.Subject), wanted) {

@@ -66,7 +66,11 @@ func (s *Console) topics(k *cluster, r *http.Request) (*page, error) {
 	p.Sort = r.URL.Query().Get("sort")
 	p.Headings = sortRows(r, "sort", p.Rows, topicColumns)
 	p.Rows, p.Hidden = firstRows(p.Rows)
-	p.Partial = p.All == 0 && !k.seesAll(r.Context())
+	if totals := now.Nodes.Totals; totals != nil {
+		p.Partial = now.Nodes.Partitions < totals.Partitions
+	} else if p.All == 0 || !refreshes(r) { // a refresh keeps the note below a list
+		p.Partial = !k.SeesAllTopics(r.Context())
+	}
 	p.chart(history)
 	p.Tiles = tiles(history, now)
 	return &page{Template: "topics", Title: "Topics", Section: "topics", Data: p}, nil

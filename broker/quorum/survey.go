@@ -114,5 +114,11 @@ func (q *Quorum) surveyOf(ctx context.Context, known map[int32]nodeStatus) *stat
 	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
 	survey.Outdated = q.cfg.Node.WaitImage(ctx, newest) != nil
+	survey.Totals = &status.Totals{}
+	for t := range q.cfg.Node.Image().Topics() {
+		for _, p := range t.Partitions {
+			status.Count(survey.Totals, status.Partition{Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR}, len(p.Adding))
+		}
+	}
 	return survey
 }

@@ -44,6 +44,9 @@ func (s *Cluster) ReadQuorum(ctx context.Context, b Requester) error {
 	case !isTimeout(err) && !errors.Is(err, protocol.NotController):
 		return err
 	}
+	if survey != nil {
+		s.Totals = survey.Totals
+	}
 	s.Stale = s.Leader < 0 || survey != nil && survey.Outdated
 	for i := range s.Members {
 		s.Members[i].addHealth(survey, s.Stale)
@@ -104,6 +107,7 @@ func (m *Member) addHealth(survey *Survey, stale bool) {
 	default:
 		m.Version = cmp.Or(report.Version, Unknown)
 		m.Problem = report.Health.String()
+		m.notReady = report.NotReady != ""
 		if len(report.Health.Dirs) == 0 && report.NotReady != "" { // otherwise /readyz has the same text
 			if m.Problem != "" {
 				m.Problem += "; "

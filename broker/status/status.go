@@ -31,6 +31,11 @@ type Cluster struct {
 	// Stale is set if there is no active controller, or if the broker lacks its latest metadata. More
 	// partitions than those in Troubled may then be under-replicated.
 	Stale bool `json:"stale"`
+	// Partial is set if Troubled may omit topics, because the user may not describe them. Without
+	// Totals, the counts omit them too.
+	Partial bool `json:"partial"`
+	// Totals is nil for Kafka and for earlier versions of Weir.
+	Totals *Totals `json:"totals"`
 }
 
 // The values of Member.Broker and Member.Health.
@@ -54,14 +59,16 @@ type Member struct {
 	Broker  string `json:"broker"` // Alive, Fenced, Unreachable, Unknown or NoBroker
 	Voter   bool   `json:"voter"`
 	// entries of the metadata log that the node lacks; -1 where it does not answer
-	Lag   int64 `json:"lag"`
-	Leads int   `json:"leads"` // how many partitions it leads
+	Lag      int64 `json:"lag"`
+	Leads    int   `json:"leads"` // how many partitions it leads
+	Replicas int   `json:"replicas"`
 
 	Responds *bool  `json:"responds"`          // to the broker that was asked; nil if that is unknown
 	Version  string `json:"version"`           // of Weir
 	Health   string `json:"health"`            // Healthy, Unhealthy or Unknown
 	Problem  string `json:"problem,omitempty"` // why it is unhealthy; includes why its /readyz fails
 	Hung     bool   `json:"-"`                 // a disk is hung, so requests about its logs may not return
+	notReady bool   // its /readyz fails
 }
 
 // Partition is a partition with fewer replicas in sync than it has.
@@ -117,7 +124,15 @@ func ReadFrom(ctx context.Context, b Requester) (*Cluster, error) {
 	if err := s.ReadQuorum(ctx, b); err != nil {
 		return nil, err
 	}
+	// Only metadata that is read now is known to be current. The first response serves if there is no
+	// controller, when the connection may be unusable.
+	if !s.Stale {
+		if meta, err = call[*kmsg.MetadataResponse](ctx, b, mq); err != nil {
+			return nil, err
+		}
+	}
 	s.addPartitions(meta)
+	CompleteView(ctx, b, s)
 	if err := s.readReassignments(ctx, b); err != nil && !isTimeout(err) {
 		return nil, err
 	}
@@ -192,20 +207,27 @@ func (s *Cluster) AddBroker(id int32, address, rack string, fenced bool) {
 func (s *Cluster) addPartitions(r *kmsg.MetadataResponse) {
 	for _, t := range r.Topics {
 		for _, p := range t.Partitions {
-			s.Partitions++
 			p.Leader, p.ISR = s.Correct(p.Leader, p.ISR)
 			if p.Leader >= 0 {
-				s.findOrAddMember(p.Leader).Leads++
+				s.findOrAddMember(p.Leader)
 			}
-			if len(p.ISR) < len(p.Replicas) && t.Topic != nil {
-				s.Troubled = append(s.Troubled,
-					Partition{
-						Topic:     *t.Topic,
-						Partition: p.Partition,
-						Leader:    p.Leader,
-						Replicas:  p.Replicas,
-						ISR:       p.ISR,
-					})
+			CountVisible(s, p.Leader, p.Replicas)
+			row := Partition{*cmp.Or(t.Topic, new("")), p.Partition, p.Leader, p.Replicas, p.ISR}
+			if row.isTroubled(0) {
+				s.Troubled = append(s.Troubled, row)
+			}
+		}
+	}
+}
+
+// CountVisible adds a partition to the counts of s and its members.
+func CountVisible(s *Cluster, leader int32, replicas []int32) {
+	s.Partitions++
+	for i := range s.Members {
+		if m := &s.Members[i]; slices.Contains(replicas, m.ID) {
+			m.Replicas++
+			if m.ID == leader {
+				m.Leads++
 			}
 		}
 	}
@@ -236,7 +258,7 @@ func (s *Cluster) removeReassigned(r *kmsg.ListPartitionReassignmentsResponse) {
 		}
 	}
 	s.Troubled = slices.DeleteFunc(s.Troubled, func(p Partition) bool {
-		return len(p.ISR) >= len(p.Replicas)-adding[p.Topic][p.Partition]
+		return !p.isTroubled(adding[p.Topic][p.Partition])
 	})
 }
 

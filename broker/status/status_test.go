@@ -69,6 +69,33 @@ func (f fakeBroker) Request(_ context.Context, q kmsg.Request) (kmsg.Response, e
 	}
 }
 
+// The ISR of fakeBroker's partition is complete, which alone proves nothing.
+func TestCheckInSync(t *testing.T) {
+	type reports = map[int32]*NodeReport
+	well := reports{1: {}, 2: {}, 3: {}}
+	offline := &Totals{Partitions: 1}
+	Count(offline, Partition{Leader: -1, Replicas: []int32{4}, ISR: []int32{4}}, 0)
+	for want, b := range map[string]fakeBroker{
+		"<nil>":                 {1, nil},
+		"no active controller":  {-1, nil},
+		"stale metadata":        {1, &Survey{Nodes: well, Outdated: true}},
+		"broker 3 is offline":   {1, &Survey{Nodes: reports{1: {}, 2: {}}}},
+		"broker 3 is not ready": {1, &Survey{Nodes: reports{1: {}, 2: {}, 3: {NotReady: "starting"}}}},
+		"1, of which 1 offline": {1, &Survey{Nodes: well, Totals: offline}},
+	} {
+		s, err := ReadFrom(t.Context(), b)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := CheckInSync(s); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("got %v, want %s", err, want)
+		}
+	}
+	if CheckInSync(&Cluster{Members: []Member{{Broker: Alive, Health: Unknown, Replicas: 1, Lag: 3}}}) == nil {
+		t.Error("a Kafka broker that has stopped fetching metadata counts as in sync")
+	}
+}
+
 func TestHealth(t *testing.T) {
 	type reports = map[int32]*NodeReport
 	well := &NodeReport{Version: "1.0"}

@@ -19,6 +19,8 @@ type Survey struct {
 	Nodes map[int32]*NodeReport `json:"nodes"`
 	// Outdated is set if another node has newer metadata than the broker.
 	Outdated bool `json:"outdated,omitempty"`
+	// Totals is nil from a broker of an earlier version.
+	Totals *Totals `json:"totals,omitempty"`
 }
 
 // NodeReport is what a node knows about itself.

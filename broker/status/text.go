@@ -36,7 +36,7 @@ func (s *Cluster) Warning() string {
 	}
 }
 
-// Notes returns sentences about the nodes' versions, and about nodes whose health is unknown.
+// Notes returns sentences about the nodes' versions, nodes whose health is unknown, and hidden topics.
 func (s *Cluster) Notes() (notes []string) {
 	var versions, parts []string
 	for _, m := range s.Members {
@@ -52,6 +52,11 @@ func (s *Cluster) Notes() (notes []string) {
 	if unknown := s.ids(func(m *Member) bool { return m.Health == Unknown }); len(unknown) > 0 {
 		notes = append(notes, "Health unknown for "+nodeList(unknown)+
 			": only recent versions of Weir report it, to users with Describe on the cluster.")
+	}
+	if s.Partial && s.Totals != nil {
+		notes = append(notes, "Topics on which the user lacks Describe are counted, but not listed.")
+	} else if s.Partial {
+		notes = append(notes, "The counts and lists omit any topics on which the user lacks Describe.")
 	}
 	return notes
 }

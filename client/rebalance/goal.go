@@ -37,6 +37,9 @@ type Stuck struct {
 	Cause     string `json:"cause"`
 }
 
+// IsHidden reports whether s stands for partitions that the user may not describe.
+func (s Stuck) IsHidden() bool { return s.Partition < 0 }
+
 // Bytes returns how much the brokers copy for the moves.
 func (p *Plan) Bytes() (n int64) {
 	for _, m := range p.Moves {

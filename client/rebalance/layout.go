@@ -18,6 +18,7 @@ import (
 // Layout is where the replicas of a cluster are, and how large they are.
 type Layout struct {
 	Metadata kadm.Metadata
+	State    *client.ClusterState
 	Running  map[client.TopicPartition]client.Reassignment
 	Sizes    map[client.Replica]int64
 	Brokers  []balance.Broker
@@ -51,8 +52,7 @@ func Read(ctx context.Context, c *client.Client) (*Layout, error) {
 	if l.Status, err = balance.Attached[balance.Status](&resp.UnknownTags); err != nil {
 		return nil, fmt.Errorf("cannot decode the controller's balancing state: %w", err)
 	}
-	var state *client.ClusterState
-	if l.Metadata, state, err = c.ReadCluster(ctx); err != nil {
+	if l.Metadata, l.State, err = c.ReadCluster(ctx); err != nil {
 		return nil, err
 	}
 	for _, t := range l.Metadata.Topics {
@@ -61,7 +61,7 @@ func Read(ctx context.Context, c *client.Client) (*Layout, error) {
 				"assigned manually; connect without emulating a Kafka release before 2.8")
 		}
 	}
-	for _, known := range state.Brokers {
+	for _, known := range l.State.Brokers {
 		l.up[known.ID] = known.Up
 		b := balance.Broker{ID: known.ID, Rack: known.Rack}
 		if !known.Up {
@@ -75,7 +75,7 @@ func Read(ctx context.Context, c *client.Client) (*Layout, error) {
 	if l.Denied != nil {
 		return l, nil
 	}
-	dirs, _ := state.LogDirs(ctx, nil) // the brokers that are missing become Unsized
+	dirs, _ := l.State.LogDirs(ctx, nil) // the brokers that are missing become Unsized
 	for i := range l.Brokers {
 		l.addDisks(&l.Brokers[i], dirs[l.Brokers[i].ID])
 	}

@@ -35,6 +35,7 @@ Ctrl-C stops the command; topics that are not detached yet continue to follow th
 					return fmt.Errorf("--topics: %w", err)
 				}
 			}
+			s.WarnIfTopicsHidden(ctx, "detached")
 			if now {
 				return d.DetachNow(ctx)
 			}

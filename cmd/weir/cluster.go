@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/broker"
+	"weir/broker/status"
 	"weir/client"
 	"weir/client/rebalance"
 	"weir/tools"
@@ -22,8 +24,9 @@ import (
 func clusterCommand(p process) *cobra.Command {
 	var f clusterFlags
 	var asJSON bool
+	var wait period
 	limit := period(40 * time.Second)
-	status := &cobra.Command{
+	show := &cobra.Command{
 		Use:   "status",
 		Short: "Print the nodes of a cluster and its under-replicated partitions",
 		Long: `Print the nodes of a cluster: whether the broker is alive, whether the node is a voter in the
@@ -31,23 +34,40 @@ metadata quorum, its lag in metadata entries, and how many partitions it leads. 
 with the nodes' problems and versions, and the number of under-replicated partitions for each
 broker. A few such partitions are listed; --json lists all of them. Without an active controller,
 the output says which nodes to start. Finally, it reports imbalance and topics with replication
-factor 1.`,
+factor 1.
+
+With --wait, the command exits with 0 as soon as there is an active controller and all replicas are
+in sync, and otherwise with 1 and the reason.`,
 		Example: `  weir cluster status --bootstrap-server localhost:9092
+  weir cluster status --wait 10m
   weir cluster status --bootstrap-server kafka:9093 --command-config client.properties`,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error {
-			ctx, cancel := context.WithTimeout(context.Background(), time.Duration(limit))
-			defer cancel()
+		RunE: func(c *cobra.Command, _ []string) error {
 			settings, err := f.sourceFor(p).Load()
 			if err != nil {
 				return err
 			}
 			server := settings["bootstrap.servers"]
-			s, err := readStatus(ctx, settings)
-			if err != nil {
-				return fmt.Errorf("cannot read the cluster status from %s: %w", server, err)
+			read := func(ctx context.Context) (*broker.ClusterStatus, error) {
+				ctx, cancel := context.WithTimeout(ctx, time.Duration(limit))
+				defer cancel()
+				s, err := readStatus(ctx, maps.Clone(settings))
+				if err != nil {
+					return nil, fmt.Errorf("cannot read the cluster status from %s: %w", server, err)
+				}
+				return s, nil
 			}
-			settings["bootstrap.servers"] = server
+			ctx, cancel := context.WithTimeout(context.Background(), time.Duration(max(wait, 0)+limit))
+			defer cancel()
+			var s *broker.ClusterStatus
+			if c.Flags().Changed("wait") {
+				s, err = awaitInSync(ctx, time.Duration(wait), read)
+			} else {
+				s, err = read(ctx)
+			}
+			if err != nil {
+				return err
+			}
 			imbalance := &rebalance.Imbalance{Error: "the state of the cluster is stale"}
 			if !s.Stale {
 				imbalance = readImbalance(ctx, settings)
@@ -66,14 +86,15 @@ factor 1.`,
 			return printImbalance(p.out, imbalance, server)
 		},
 	}
-	f.add(status.Flags(), defaultServer, usualServer)
-	status.Flags().BoolVar(&asJSON, "json", false, "print JSON instead of tables")
-	status.Flags().Var(&limit, "timeout", "fail after this `duration`")
-	return group("cluster", "Inspect or repair a cluster", status, clusterBalanceCommand(p), clusterScrubCommand(p), recoverCommand(p))
+	f.add(show.Flags(), defaultServer, usualServer)
+	show.Flags().BoolVar(&asJSON, "json", false, "print JSON instead of tables")
+	show.Flags().Var(&limit, "timeout", "fail after this `duration`; with --wait, it limits each attempt")
+	show.Flags().Var(&wait, "wait", "wait up to this `duration` until all replicas are in sync; 0 checks once")
+	return group("cluster", "Inspect or repair a cluster", show, clusterBalanceCommand(p), clusterScrubCommand(p), recoverCommand(p))
 }
 
-// readStatus reads the status of a cluster from the first of the bootstrap servers that responds and
-// does not lag behind the active controller. Each of them gets an equal part of the time.
+// readStatus reads the status of a cluster from the first of the bootstrap servers that responds with
+// current and complete counts. Each of them gets an equal part of the time.
 func readStatus(ctx context.Context, settings client.Properties) (last *broker.ClusterStatus, err error) {
 	all := strings.Split(settings["bootstrap.servers"], ",")
 	for i, server := range all {
@@ -88,7 +109,10 @@ func readStatus(ctx context.Context, settings client.Properties) (last *broker.C
 		if s, err = readStatusFrom(limited, settings); err != nil {
 			continue
 		}
-		if last = s; !s.Stale || s.Leader < 0 {
+		if last == nil || last.Stale || !s.Stale {
+			last = s
+		}
+		if !s.Uncertain() || s.Leader < 0 {
 			break
 		}
 	}
@@ -127,10 +151,11 @@ func printStatus(out io.Writer, s *broker.ClusterStatus, server string) error {
 	if s.Leader < 0 {
 		leader = "no controller"
 	}
-	troubled := fmt.Sprintf("%d under-replicated", len(s.Troubled))
-	if s.Stale {
+	trouble := status.Trouble(s)
+	troubled := fmt.Sprintf("%d under-replicated", trouble.UnderReplicated)
+	if s.Uncertain() {
 		troubled = "at least " + troubled
-		if len(s.Troubled) == 0 {
+		if trouble.UnderReplicated == 0 {
 			troubled = "number of under-replicated partitions unknown"
 		}
 	}
@@ -171,7 +196,7 @@ func printStatus(out io.Writer, s *broker.ClusterStatus, server string) error {
 		}
 	}
 	err := t.Flush()
-	if n := countLeaderless(s); n > 0 && !s.Stale { // an election needs the controller
+	if n := trouble.Offline; n > 0 && !s.Stale { // an election needs the controller
 		fmt.Fprintf(out, leaderless, n, server)
 	}
 	if len(s.Unused) > 0 {
@@ -189,16 +214,6 @@ have replicas of them. If that does not help, or if a disk is permanently lost, 
 It loses the records that only the lost replicas had:
   weir kafka-leader-election --bootstrap-server %s --election-type unclean --all-topic-partitions
 `
-
-// countLeaderless returns the number of partitions without a leader.
-func countLeaderless(s *broker.ClusterStatus) (n int) {
-	for _, p := range s.Troubled {
-		if p.Leader < 0 {
-			n++
-		}
-	}
-	return n
-}
 
 func ids(list []int32) string {
 	return strings.Trim(strings.Join(strings.Fields(fmt.Sprint(list)), ","), "[]")

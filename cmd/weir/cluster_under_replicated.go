@@ -17,14 +17,7 @@ const maxTroubledRows = 20
 // printLacks prints a line for each broker with replicas that are out of sync, such as "672
 // under-replicated partitions: broker 3 is offline".
 func printLacks(out io.Writer, s *broker.ClusterStatus) {
-	lacking := map[int32]int{}
-	for _, p := range s.Troubled {
-		for _, id := range p.Replicas {
-			if !slices.Contains(p.ISR, id) {
-				lacking[id]++
-			}
-		}
-	}
+	lacking := status.Trouble(s).OutOfSync
 	if len(lacking) > 0 {
 		fmt.Fprintln(out)
 	}

@@ -29,9 +29,10 @@ type brokerRow struct {
 	Size     *int64 `json:"size"` // of the logs in bytes
 	Free     *int64 `json:"free"` // on the volumes of the log directories
 	Problem  string `json:"problem,omitempty"`
-	Version  string `json:"version"` // of Weir, or unknown
-	Health   string `json:"health"`  // ok, unhealthy or unknown
-	Stale    bool   `json:"stale"`   // up and leads are only the last known state
+	Version  string `json:"version"`           // of Weir, or unknown
+	Health   string `json:"health"`            // ok, unhealthy or unknown
+	Stale    bool   `json:"stale"`             // up and leads are only the last known state
+	Partial  bool   `json:"partial,omitempty"` // leads and replicas may omit hidden topics
 
 	Dirs []dirRow `json:"-"`
 }
@@ -94,6 +95,9 @@ func (s *Session) showBroker(all []brokerRow, name string) error {
 		bad: func(row []string) bool { return row[3] != "" },
 		title: fmt.Sprintf("%s: broker %d at %s leads %s and has %s", s.Server, b.ID, b.Address,
 			count(b.Leads, "partition"), count(b.Replicas, "replica"))}
+	if b.Partial {
+		t.title += ", not counting hidden topics"
+	}
 	if b.Problem != "" {
 		t.title += ": " + b.Problem
 	}
@@ -126,6 +130,12 @@ func (s *Session) listBrokers(ctx context.Context) ([]brokerRow, *client.Cluster
 					row.Leads++
 				}
 			}
+		}
+	}
+	if state.CompleteView(ctx) && state.Totals != nil {
+		for id, replicas := range state.Totals.Replicas {
+			row := findBroker(&all, id)
+			row.Leads, row.Replicas = state.Member(id).Leads, replicas
 		}
 	}
 	slices.SortFunc(all, func(a, b brokerRow) int { return cmp.Compare(a.ID, b.ID) })
@@ -170,6 +180,7 @@ func (s *Session) addBrokerDetails(ctx context.Context, all []brokerRow, state *
 		b := &all[i]
 		m := state.Member(b.ID)
 		b.Version, b.Health, b.Stale = m.Version, m.Health, state.Stale
+		b.Partial = state.Partial && state.Totals == nil
 		b.addDirs(dirs[b.ID])
 		switch responds := m.Responds != nil && *m.Responds; {
 		case m.Broker == status.Unreachable && !state.Stale: // the controller may still hear from it

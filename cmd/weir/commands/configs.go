@@ -32,7 +32,7 @@ func (s *Session) Configs(ctx context.Context, topics []string, all bool) error 
 			return err
 		}
 		topics = listed.Names()
-		s.warnIfHidden(ctx, hiddenTopics)
+		s.WarnIfTopicsHidden(ctx, "listed")
 	}
 	settings := []setting{}
 	for some := range slices.Chunk(topics, 1000) { // responses have a limited size

@@ -70,8 +70,16 @@ func (s *Session) checkAlterCluster(ctx context.Context) error {
 	return err
 }
 
-// warnIfHidden warns that a list can be incomplete: brokers silently leave out what a user may not
-// describe.
+// WarnIfTopicsHidden warns that a command omits topics, unless the user may describe all. done says
+// what happens to the others, such as "listed".
+func (s *Session) WarnIfTopicsHidden(ctx context.Context, done string) {
+	if !s.SeesAllTopics(ctx) {
+		s.warn("only topics on which the user has the Describe permission are %s", done)
+	}
+}
+
+// warnIfHidden warns if the user lacks Describe on the cluster, which reveals all groups and sizes,
+// but not all topics.
 func (s *Session) warnIfHidden(ctx context.Context, what string) {
 	if allowed, err := s.ClusterOperations(ctx); err == nil && allowed.Lacks(kmsg.ACLOperationDescribe) {
 		s.warn("%s", what)

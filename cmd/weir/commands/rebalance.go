@@ -35,6 +35,11 @@ func (s *Session) SetReplicas(ctx context.Context, replicas int, names []string,
 	if err != nil {
 		return err
 	}
+	// Partial alone can also come from a topic that was just deleted.
+	if names == nil && layout.State.Partial && !s.SeesAllTopics(ctx) {
+		return fmt.Errorf("cannot change all topics, so nothing was changed: %w; grant it, or specify topics "+
+			"instead of --all", s.lacks("Describe on some topics"))
+	}
 	goal := rebalance.Goal{Topics: names, Replicas: replicas}
 	if err := layout.CheckReplicas(ctx, s.Client, goal); err != nil {
 		return err
@@ -62,8 +67,11 @@ func (s *Session) readLayout(ctx context.Context) (*rebalance.Layout, error) {
 	for _, id := range layout.Unsized {
 		s.warn("broker %d does not report its disks, so it gets no replicas", id)
 	}
+	partial := layout.State.CompleteView(ctx)
 	if n := layout.HiddenReplicas(); n > 0 {
 		s.warn("the plan omits %s of topics that the user is not authorized to describe", count(n, "replica"))
+	} else if partial {
+		s.warn("the plan omits any topics that the user is not authorized to describe")
 	}
 	return layout, nil
 }
@@ -72,9 +80,10 @@ func (s *Session) readLayout(ctx context.Context) (*rebalance.Layout, error) {
 func (s *Session) reachGoal(
 	ctx context.Context, layout *rebalance.Layout, goal rebalance.Goal, throttle int64, reached string,
 ) error {
+	partial := layout.State.Partial && goal.Topics == nil
 	if s.DryRun {
 		plan := layout.Plan(goal)
-		r := moveReport{DryRun: true, Elections: len(layout.Unpreferred(goal)), Running: len(layout.Running)}
+		r := moveReport{DryRun: true, Partial: partial, Elections: len(layout.Unpreferred(goal)), Running: len(layout.Running)}
 		r.add(plan.Moves, plan.Stuck, plan.Placed)
 		if r.Complete = len(plan.Stuck) == 0; !r.Complete {
 			return errors.Join(s.printMoves(&r, reached), rebalance.ErrStuck)
@@ -84,7 +93,7 @@ func (s *Session) reachGoal(
 	progress := newMoveProgress(s)
 	outcome, err := s.watcher(progress).Run(ctx, goal, throttle)
 	progress.clear()
-	r := moveReport{Complete: err == nil, Elections: outcome.Elected}
+	r := moveReport{Complete: err == nil, Partial: partial, Elections: outcome.Elected}
 	r.add(outcome.Moved, outcome.Stuck, outcome.Placed)
 	if ctx.Err() != nil {
 		rest := "start the others"
@@ -120,7 +129,7 @@ func (s *Session) RemoveBroker(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	r := moveReport{DryRun: s.DryRun, Broker: &id}
+	r := moveReport{DryRun: s.DryRun, Partial: s.DryRun && layout.State.Partial, Broker: &id}
 	reached := fmt.Sprintf("broker %d is removed", id)
 	if len(plan.Stuck) > 0 {
 		r.add(nil, plan.Stuck, nil)

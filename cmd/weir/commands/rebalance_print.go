@@ -13,7 +13,8 @@ import (
 
 // moveReport is the result of a command that moves replicas.
 type moveReport struct {
-	Complete  bool              `json:"complete"` // the goal is reached, or would be
+	Complete  bool              `json:"complete"`          // the goal is reached, or would be
+	Partial   bool              `json:"partial,omitempty"` // the plan omits topics that the user may not describe
 	DryRun    bool              `json:"dryRun,omitempty"`
 	Broker    *int32            `json:"broker,omitempty"`  // that is removed
 	Drained   *int              `json:"drained,omitempty"` // replicas that have left it
@@ -66,6 +67,9 @@ func (r *moveReport) summary(reached string) string {
 	if len(r.Placed) > 0 {
 		reached += " except for placed partitions"
 	}
+	if r.Partial && r.Broker == nil {
+		reached += ", not counting hidden topics"
+	}
 	var parts []string
 	if r.Drained != nil {
 		parts = append(parts, count(*r.Drained, "replica")+" moved")
@@ -109,7 +113,11 @@ func (s *Session) printMoves(r *moveReport, reached string) error {
 		last.below = &table{title: "Stuck:", columns: []string{"TOPIC", "PARTITION", "CAUSE"}}
 		last = last.below
 		for _, p := range r.Stuck {
-			last.rows = append(last.rows, []string{p.Topic, strconv.Itoa(int(p.Partition)), p.Cause})
+			row := []string{p.Topic, strconv.Itoa(int(p.Partition)), p.Cause}
+			if p.IsHidden() {
+				row[0], row[1] = "(hidden)", "-"
+			}
+			last.rows = append(last.rows, row)
 		}
 	}
 	if len(r.Placed) > 0 {
@@ -160,6 +168,10 @@ func (m *moveProgress) show(p rebalance.Progress) {
 	m.shown = time.Now()
 	m.clear()
 	for _, stuck := range p.Stuck {
+		if stuck.IsHidden() {
+			m.warnOnce(stuck.Cause, "%s", stuck.Cause)
+			continue
+		}
 		m.warnOnce(stuck.Cause, "%s-%d is stuck: %s", stuck.Topic, stuck.Partition, stuck.Cause)
 	}
 	if p.Outrun {

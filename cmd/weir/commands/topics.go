@@ -62,15 +62,13 @@ func pickName(args []string, exists func(string) bool) (string, error) {
 	return args[0], nil
 }
 
-const hiddenTopics = "only topics on which the user has the Describe permission are listed"
-
 // Topics prints all topics but the internal ones.
 func (s *Session) Topics(ctx context.Context) error {
 	topics, err := s.listTopics(ctx)
 	if err != nil {
 		return err
 	}
-	s.warnIfHidden(ctx, hiddenTopics)
+	s.WarnIfTopicsHidden(ctx, "listed")
 	starts, ends, err := s.Client.FirstAndNext(ctx, topics)
 	if err != nil {
 		return err
