@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -77,7 +78,14 @@ var outOfRange = lazyregexp.New(`^(invalid argument "[1-9][0-9]*" for .* flag: )
 // explainFlag returns a clear error for a flag that could not be read. After a mistyped command,
 // all its flags are unknown, so the error is about the command.
 func explainFlag(c *cobra.Command, err error) error {
-	// pflag gives the same reason for an integer that is out of range.
+	if number, ok := errors.AsType[*strconv.NumError](err); ok {
+		reason := "must be an integer"
+		if errors.Is(err, strconv.ErrRange) {
+			reason = "the number is too large"
+		}
+		return errors.New(strings.ReplaceAll(err.Error(), number.Error(), reason))
+	}
+	// Outside of lists, pflag hides the cause, and gives the same reason for an integer that is out of range.
 	if m := outOfRange().FindStringSubmatch(err.Error()); m != nil {
 		return errors.New(m[1] + "the number is too large")
 	}
