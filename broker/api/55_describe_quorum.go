@@ -19,8 +19,8 @@ import (
 //   - The controller asks each replica for its log end offset. Kafka reports the offset of the last
 //     fetch. For a replica that does not respond, the offset is -1.
 //   - Every node follows the metadata log, so every non-voter is an observer.
-//   - A tagged field asks for the versions and the health of the nodes. Such a request is not
-//     forwarded.
+//   - A tagged field asks for the versions and the health of the nodes, and for the number of
+//     offline and under-replicated partitions. Such a request is not forwarded.
 
 // unknownPartitionCost estimates the memory for an unknown partition in the response.
 const unknownPartitionCost = 250
