@@ -96,6 +96,23 @@ func TestCheckInSync(t *testing.T) {
 	}
 }
 
+func TestCheckInSyncNeedsMajority(t *testing.T) {
+	up, down := Member{Voter: true, Responds: new(true)}, Member{Voter: true, Responds: new(false)}
+	observer := Member{Responds: new(true)}
+	for i, c := range []struct {
+		members []Member // without replicas, like dedicated controllers
+		ok      bool
+	}{
+		{[]Member{up, up, down}, true},
+		{[]Member{up, down}, false},
+		{[]Member{up, down, down, observer, observer}, false},
+	} {
+		if err := CheckInSync(&Cluster{Members: c.members}); (err == nil) != c.ok {
+			t.Errorf("case %d: got the error %v, want success: %v", i, err, c.ok)
+		}
+	}
+}
+
 func TestHealth(t *testing.T) {
 	type reports = map[int32]*NodeReport
 	well := &NodeReport{Version: "1.0"}
