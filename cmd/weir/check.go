@@ -68,7 +68,8 @@ func runCheck(p process, dirs []string, f checkFlags) (result error) {
 		}
 	}
 	if f.giveUp && result != nil {
-		fmt.Fprintln(p.err, "weir: nothing is given up, because a directory cannot be checked: correct or omit it")
+		fmt.Fprintln(p.err, "weir: nothing is given up, because a directory cannot be checked and may have the "+
+			"records: correct its path or mount its disk, and omit it only if it is permanently lost")
 		f.giveUp = false
 	}
 	dircheck.Relate(reports)

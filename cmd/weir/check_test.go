@@ -70,7 +70,8 @@ func TestCheckAndGiveUp(t *testing.T) {
 	}
 	wantCheck(t, []string{"--give-up-damaged", "--dry-run", dir}, 1, "Would give up:\n  topic t, partition 0: offsets 0 to")
 	wantCheck(t, []string{"--give-up-damaged", "--partition", "", dir}, 1, "--partition has an empty value")
-	wantCheck(t, []string{"--give-up-damaged", dir, filepath.Join(dir, "missing")}, 1, "nothing is given up")
+	wantCheck(t, []string{"--give-up-damaged", dir, filepath.Join(dir, "missing")}, 1, "nothing is given up",
+		"only if it is permanently lost")
 	wantCheck(t, []string{"--give-up-damaged", dir}, 0, "Giving up:\n  topic t, partition 0: offsets 0 to")
 	wantCheck(t, []string{dir}, 0, "no damage", "cut tail")
 	if code := run([]string{"check", dir}, process{out: fullDisk{}, err: io.Discard}); code != 1 {

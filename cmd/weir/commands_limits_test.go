@@ -1,6 +1,8 @@
 package main
 
 import (
+	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -71,6 +73,37 @@ func TestMistakenLimits(t *testing.T) {
 	weir("groups reset billing --by 9223372036854775807 --dry-run --json", 0, `"new": 3`)
 	weir("topics trim orders --before 3", 0, "3 records") // beyond the end of only one partition
 	weir("acls delete alice", 0, "1 ACL deleted")
+}
+
+func TestEmptyAddressIsNotTheDefault(t *testing.T) {
+	server := brokertest.Start(t).Addr()
+	commandsAt(t, server)("topics create orders", 0)
+	code, out, errs := output([]string{serversVariable + "=" + server}, "topics", "delete", "orders", "-b", "")
+	if code != 1 || !strings.Contains(errs, "--bootstrap-server has an empty value") {
+		t.Errorf("exit code %d:\n%s%s", code, out, errs)
+	}
+}
+
+func TestAdviceSpecifiesCluster(t *testing.T) {
+	server := brokertest.Start(t).Addr()
+	weir := commandsAt(t, server)
+	file := filepath.Join(t.TempDir(), "client.properties")
+	if err := os.WriteFile(file, nil, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	weir("topics create t --set cleanup.policy=compact", 0)
+	weir("topics trim t --before 9 --command-config "+file, 1, "topics empty t -b "+server+" --command-config ", file)
+	weir("topics empty t", 1, "retention.bytes=-1 -b "+server, "retention.bytes= -b "+server)
+	weir("acls delete * --prefixed", 1, "acls delete '*' -b "+server)
+}
+
+func TestNoAdviceWithoutConfigs(t *testing.T) {
+	weir := commandsAt(t, brokertest.Start(t, withAuthorizer...).Addr())
+	weir("topics create t --set cleanup.policy=compact --set retention.ms=-1", 0)
+	weir("acls allow ANONYMOUS delete --topic t", 0)
+	if text := weir("topics empty t", 1, "lacks DescribeConfigs"); strings.Contains(text, "retention.ms=") {
+		t.Errorf("the advice would remove the topic's retention.ms:\n%s", text)
+	}
 }
 
 func TestAdviceForCompactedTopic(t *testing.T) {

@@ -160,7 +160,8 @@ func applies(o kmsg.ACLOperation, r client.ACLResource) bool {
 func (s *Session) DeleteACLs(ctx context.Context, p Permission) error {
 	if p.Prefixed && len(p.Topics)+len(p.Groups)+len(p.TransactionalIDs) == 0 {
 		return fmt.Errorf("--prefixed needs a name, so nothing was changed: add --topic, --group or "+
-			"--transactional-id; weir acls delete %q deletes all ACLs of the user, including deny ACLs", p.User)
+			"--transactional-id; %s deletes all ACLs of the user, including deny ACLs",
+			s.commandLine("acls", "delete", p.User))
 	}
 	operations, err := p.operations()
 	if err != nil {

@@ -217,7 +217,7 @@ func (s *Session) Trim(ctx context.Context, topic string, chosen []int32, before
 		limits.AddOffset(topic, p, next, -1)
 	}
 	if err := client.CheckOffsetLimit(limit, highestEnd); err != nil {
-		explicit := "run weir topics empty " + topic
+		explicit := "run " + s.commandLine("topics", "empty", topic)
 		if len(chosen) > 0 {
 			explicit = "use --before end"
 		}
@@ -307,10 +307,18 @@ func (s *Session) keepsRecords(ctx context.Context, topic string) (refused, err 
 // explainPolicy returns why brokers respond to DeleteRecords with POLICY_VIOLATION, which has no
 // message.
 func (s *Session) explainPolicy(ctx context.Context, topic string) error {
-	resources, _ := s.admin.DescribeTopicConfigs(ctx, topic) // without them, the usual cause is named
+	resources, err := s.admin.DescribeTopicConfigs(ctx, topic)
+	for _, r := range resources {
+		err = cmp.Or(err, r.Err)
+	}
+	if err != nil { // advice would overwrite configs that it cannot restore
+		return fmt.Errorf("cannot delete records of topic %s at %s, probably because its cleanup.policy is compact; "+
+			"cannot read its configs: %w", topic, s.Server, s.denied(err, "DescribeConfigs on topic "+topic))
+	}
 	if configOf(resources, config.FollowState) != "" {
-		return fmt.Errorf("cannot delete records of topic %s at %s, because it follows another cluster until weir "+
-			"branch detach --topics '%s', which permanently stops the copying", topic, s.Server, regexp.QuoteMeta(topic))
+		return fmt.Errorf("cannot delete records of topic %s at %s, because it follows another cluster until it is "+
+			"detached.\nTo permanently stop the copying, run: %s", topic, s.Server,
+			s.commandLine("branch", "detach", "--topics", regexp.QuoteMeta(topic)))
 	}
 	overrides := map[string]string{}
 	for _, r := range resources {
@@ -320,10 +328,10 @@ func (s *Session) explainPolicy(ctx context.Context, topic string) error {
 			}
 		}
 	}
-	return fmt.Errorf("cannot delete records of topic %[1]s at %[2]s, because its cleanup.policy is compact. Adding "+
+	return fmt.Errorf("cannot delete records of topic %s at %s, because its cleanup.policy is compact. Adding "+
 		"delete to the policy also enables retention, which deletes old keys in all partitions.\n"+
-		"To allow the deletion without retention, run: weir configs %[1]s cleanup.policy=compact,delete "+
-		"retention.ms=-1 retention.bytes=-1\n"+
-		"To restore the policy afterwards, run: weir configs %[1]s cleanup.policy=compact retention.ms=%[3]s "+
-		"retention.bytes=%[4]s", topic, s.Server, overrides["retention.ms"], overrides["retention.bytes"])
+		"To allow the deletion without retention, run: %s\nTo restore the policy afterwards, run: %s", topic, s.Server,
+		s.commandLine("configs", topic, "cleanup.policy=compact,delete", "retention.ms=-1", "retention.bytes=-1"),
+		s.commandLine("configs", topic, "cleanup.policy=compact", "retention.ms="+overrides["retention.ms"],
+			"retention.bytes="+overrides["retention.bytes"]))
 }
