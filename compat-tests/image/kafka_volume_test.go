@@ -107,7 +107,7 @@ func fillVolume(t *testing.T, folder, user string) string {
 	failed := make(chan error, 1)
 	go func() { failed <- errors.Join(copySample(in), in.Close()) }()
 	if out, err := c.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("%v: %s", errors.Join(err, <-failed), out)
 	}
 	if err := <-failed; err != nil {
 		t.Fatal(err)
@@ -121,7 +121,7 @@ func copySample(to io.Writer) error {
 	if err != nil {
 		return err
 	}
-	f, err := os.Open(filepath.Join(root, "kafkadata", "kafkadatatest", "testdata", "samples.tar.zst"))
+	f, err := os.Open(filepath.Join(root, "broker", "kafkadata", "kafkadatatest", "testdata", "samples.tar.zst"))
 	if err != nil {
 		return err
 	}
