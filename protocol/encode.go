@@ -22,6 +22,10 @@ var ErrTooLong = fmt.Errorf("%w: a field is too long; use strings of at most %d 
 //
 // An error message can exceed MaxString by quoting a name from the request. Append shortens it in
 // m, and sets its code to UNKNOWN_SERVER_ERROR, which Kafka returns in this case.
+//
+// Differs from Kafka:
+//   - if an error message exceeds 32,767 bytes, only its entry gets UNKNOWN_SERVER_ERROR, with a shortened
+//     message. Produce keeps its error code. Kafka fails the whole request.
 func Append(dst []byte, m interface{ AppendTo([]byte) []byte }) ([]byte, error) {
 	if dst == nil {
 		dst = []byte{} // or a message without fields would look like a failure
