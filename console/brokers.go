@@ -247,6 +247,9 @@ func changeBrokers(k *cluster, r *http.Request) (string, error) {
 		}
 		return "/brokers?done=elected", nil
 	}
+	if action := r.PostFormValue("action"); action != "" && action != "cancel" {
+		return "", invalid("The action %q is unknown. Reload the page.", action)
+	}
 	running, err := k.ListReassignments(r.Context())
 	if err != nil {
 		return "", err

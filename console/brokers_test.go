@@ -41,6 +41,7 @@ func TestBrokerPages(t *testing.T) {
 	s.contains(s.post("/move", 422, "move", "orders/0"), "orders/0 is not a topic, a partition and brokers.")
 	s.contains(s.post("/move", 422, "move", "orders/0/x"), "x is not a broker ID.")
 	s.contains(s.post("/brokers", 200, "action", "elect"), "The preferred leaders were elected.")
+	s.contains(s.post("/brokers", 422, "action", "elekt"), "is unknown")
 	s.contains(s.post("/brokers", 200), "The reassignment was cancelled.")
 }
 

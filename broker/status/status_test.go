@@ -96,14 +96,15 @@ func TestCheckInSync(t *testing.T) {
 	}
 }
 
-func TestCheckInSyncNeedsMajority(t *testing.T) {
+func TestCheckInSyncNeedsAllVoters(t *testing.T) {
 	up, down := Member{Voter: true, Responds: new(true)}, Member{Voter: true, Responds: new(false)}
 	observer := Member{Responds: new(true)}
 	for i, c := range []struct {
 		members []Member // without replicas, like dedicated controllers
 		ok      bool
 	}{
-		{[]Member{up, up, down}, true},
+		{[]Member{up, up, up, {Responds: new(false)}}, true},
+		{[]Member{up, up, down}, false},
 		{[]Member{up, down}, false},
 		{[]Member{up, down, down, observer, observer}, false},
 	} {

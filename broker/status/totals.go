@@ -89,11 +89,11 @@ func CheckInSync(s *Cluster) error {
 			reasons = append(reasons, fmt.Sprintf("broker %d lacks the latest metadata", m.ID))
 		}
 	}
-	// A controller that has lost its majority stays active until it notices.
-	voters := s.ids(func(m *Member) bool { return m.Voter })
+	// A controller that has lost its majority stays active until it notices. And with one voter down,
+	// the next restart of a rolling upgrade could cost the majority.
 	silent := s.ids(func(m *Member) bool { return m.Voter && m.Responds != nil && !*m.Responds })
-	if len(silent) > 0 && 2*len(silent) >= len(voters) {
-		reasons = append(reasons, "the metadata quorum has no majority without "+nodeList(silent))
+	if len(silent) > 0 {
+		reasons = append(reasons, "the metadata quorum gets no response from "+nodeList(silent))
 	}
 	if s.Uncertain() {
 		reasons = append(reasons, "topics may be hidden from the user, and this broker does not count them: grant "+

@@ -9,7 +9,8 @@ import (
 
 // selectingFlags select what a command changes. Without them, it changes everything or a default.
 var selectingFlags = []string{
-	"bootstrap-server", "config", "group", "host", "partition", "to", "topic", "topics", "transactional-id",
+	"bootstrap-server", "command-config", "config", "group", "host", "partition", "to", "topic", "topics",
+	"transactional-id",
 }
 
 // guardChanges applies rejectEmpty to the destructive commands, which all have --dry-run or --yes.

@@ -35,10 +35,19 @@ func (s *Session) SetReplicas(ctx context.Context, replicas int, names []string,
 	if err != nil {
 		return err
 	}
-	// Partial alone can also come from a topic that was just deleted.
-	if names == nil && layout.State.Partial && !s.SeesAllTopics(ctx) {
-		return fmt.Errorf("cannot change all topics, so nothing was changed: %w; grant it, or specify topics "+
-			"instead of --all", s.lacks("Describe on some topics"))
+	if names == nil && layout.State.Partial {
+		if !s.SeesAllTopics(ctx) {
+			return fmt.Errorf("cannot change all topics, so nothing was changed: %w; grant it, or specify topics "+
+				"instead of --all", s.lacks("Describe on some topics"))
+		}
+		// A topic may have been deleted during the first read.
+		if layout, err = s.readLayout(ctx); err != nil {
+			return err
+		}
+		if layout.State.Partial {
+			return errors.New("cannot change all topics, so nothing was changed: some are not listed, probably " +
+				"because a proxy hides them; connect to a broker, or specify topics instead of --all")
+		}
 	}
 	goal := rebalance.Goal{Topics: names, Replicas: replicas}
 	if err := layout.CheckReplicas(ctx, s.Client, goal); err != nil {
