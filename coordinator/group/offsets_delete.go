@@ -149,6 +149,7 @@ func (s *step) forgetTopics(g *group, topics []DeletedTopic) bool {
 			}
 			for _, producer := range g.offsets.open[key] {
 				if t.ownsOffset(s.machine.pending[producer][pendingKey{g.id, key}].topicID) {
+					s.keepGroup(g)
 					s.removeOffset(g.id, t.Name, key.partition)
 					break
 				}

@@ -137,7 +137,8 @@ func (x pendingOffsets) remove(producer int64, key pendingKey) {
 }
 
 // ReplayMarker ends a producer's transaction. If it commits, its offsets replace those with earlier
-// records.
+// records. As in Kafka, a group that an abort leaves without offsets exists until it expires or is
+// deleted.
 func (m *Machine) ReplayMarker(at coordinator.Position, commit bool) {
 	pending := m.pending[at.ProducerID]
 	delete(m.pending, at.ProducerID)
@@ -154,7 +155,6 @@ func (m *Machine) ReplayMarker(at coordinator.Position, commit bool) {
 				*c = pending[p]
 			}
 		}
-		m.removeIfEmpty(g)
 	}
 }
 
