@@ -70,7 +70,7 @@ func (o *outcome) putOffset(
 	from := len(o.buf)
 	o.buf = appendOffsetKey(o.buf, group, topic, partition)
 	mid := len(o.buf)
-	o.buf = appendOffsetValue(o.buf, offset, max(epoch, -1), metadata, o.now, expires, id)
+	o.buf = appendOffsetValue(o.buf, offset, epoch, metadata, o.now, expires, id)
 	o.addRecord(from, mid)
 }
 
