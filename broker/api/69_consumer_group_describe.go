@@ -11,7 +11,7 @@ import (
 // ConsumerGroupDescribe (69), v0-1. Answered by the group coordinator (KIP-848).
 //
 // Versions: 1 member type.
-// Needs: DESCRIBE on Group, DESCRIBE on each Topic that a member is subscribed to or has.
+// Needs: DESCRIBE on Group, DESCRIBE on each Topic in an assignment or a target assignment.
 // group.version must be finalized at 1.
 // Differs from Kafka: Groups that do not fit into one response get INVALID_REQUEST. A description
 // includes changes that are not replicated yet.
@@ -38,7 +38,7 @@ func consumerGroupDescribe(s *Server, c *Call, q *kmsg.ConsumerGroupDescribeRequ
 	})
 }
 
-// describedGroup returns the description of a group, or an error if the group uses a topic that the
+// describedGroup returns the description of a group, or an error if it is assigned a topic that the
 // client may not describe.
 func (s *Server) describedGroup(
 	who *Session, g *kmsg.ConsumerGroupDescribeResponseGroup, operations bool,
@@ -59,11 +59,7 @@ func (s *Server) describedGroup(
 	}
 	for i := range g.Members {
 		m := &g.Members[i]
-		ok := visible(m.Assignment.TopicPartitions) && visible(m.TargetAssignment.TopicPartitions)
-		for _, topic := range m.SubscribedTopics {
-			ok = ok && s.mayTopic(who, acl.Describe, topic)
-		}
-		if !ok {
+		if !visible(m.Assignment.TopicPartitions) || !visible(m.TargetAssignment.TopicPartitions) {
 			// The response must not tell the group's state.
 			refused := kmsg.NewConsumerGroupDescribeResponseGroup()
 			refused.Group = g.Group

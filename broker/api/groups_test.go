@@ -190,9 +190,8 @@ func TestConsumerGroupHeartbeat(t *testing.T) {
 // A group with a topic that the client may not describe is refused, and its state stays unknown.
 func TestConsumerGroupDescribeHidesTheState(t *testing.T) {
 	for what, member := range map[string]kmsg.ConsumerGroupDescribeResponseGroupMember{
-		"subscribed": {SubscribedTopics: []string{"t", "secret"}},
-		"assigned":   {Assignment: kmsg.Assignment{TopicPartitions: []kmsg.AssignmentTopicPartition{{Topic: "secret"}}}},
-		"target":     {TargetAssignment: kmsg.Assignment{TopicPartitions: []kmsg.AssignmentTopicPartition{{Topic: "secret"}}}},
+		"assigned": {Assignment: kmsg.Assignment{TopicPartitions: []kmsg.AssignmentTopicPartition{{Topic: "secret"}}}},
+		"target":   {TargetAssignment: kmsg.Assignment{TopicPartitions: []kmsg.AssignmentTopicPartition{{Topic: "secret"}}}},
 	} {
 		w, g := groupWorld(t)
 		w.auth.deny(acl.Describe, acl.Topic, "secret")
@@ -206,6 +205,20 @@ func TestConsumerGroupDescribeHidesTheState(t *testing.T) {
 		if !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v, want only the error", what, got)
 		}
+	}
+}
+
+// As in Kafka, only assigned topics need the permission.
+func TestConsumerGroupDescribeIgnoresUnassignedTopics(t *testing.T) {
+	w, g := groupWorld(t)
+	w.auth.deny(acl.Describe, acl.Topic, "secret")
+	g.answer = func(int) (any, error) {
+		return &kmsg.ConsumerGroupDescribeResponseGroup{Group: "g", State: "Stable",
+			Members: []kmsg.ConsumerGroupDescribeResponseGroupMember{{SubscribedTopics: []string{"secret"}}}}, nil
+	}
+	got := call[*kmsg.ConsumerGroupDescribeResponse](w, 1, &kmsg.ConsumerGroupDescribeRequest{Groups: []string{"g"}}).Groups[0]
+	if got.ErrorCode != 0 || len(got.Members) != 1 {
+		t.Errorf("got %+v, want the group with its member", got)
 	}
 }
 
