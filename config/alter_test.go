@@ -191,6 +191,14 @@ func BenchmarkLongLists(b *testing.B) {
 	}
 }
 
+func TestGroupAndClientMetricsListsCannotBeEdited(t *testing.T) {
+	for text, resource := range map[string]string{"metrics+=a": "16", "match-=client_id=a": "16", "streams.rack.aware.assignment.tags+=a": "32"} {
+		if code, message := alter(resource, text); code != "40" {
+			t.Errorf("%s: got error code %s (%s), want INVALID_CONFIG", text, code, message)
+		}
+	}
+}
+
 func TestISODuration(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		"PT1H": time.Hour, "p1dt2h3m4.5s": 26*time.Hour + 3*time.Minute + 4500*time.Millisecond, "P2D": 48 * time.Hour, "P99999999D": MaxDuration,

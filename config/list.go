@@ -4,7 +4,7 @@ import "strings"
 
 // Append implements APPEND of IncrementalAlterConfigs: it adds the items that current does not have
 // yet. If isSet is false, the default counts as current. The error is a *InvalidConfig if the
-// setting is unknown or not a List.
+// setting is unknown, not a List, or a group or client-metrics config.
 func Append(scope Scope, name, current string, isSet bool, value string) (string, error) {
 	items, err := listParts(scope, name, current, isSet, "APPEND")
 	if err != nil {
@@ -56,7 +56,8 @@ func listParts(scope Scope, name, current string, isSet bool, operation string) 
 	case scope == BrokerScope && s.Type != List:
 		return nil, &InvalidConfig{"Config value " + strings.ToLower(operation) +
 			" is not allowed for config key: " + name}
-	case s == nil || s.Type != List:
+	// Kafka's controller does not know the types of group and client-metrics configs.
+	case s == nil || s.Type != List || scope == ClientMetricsScope || scope == GroupScope:
 		return nil, &InvalidConfig{"Can't " + operation + " to key " + name +
 			" because its type is not LIST."}
 	}
