@@ -116,11 +116,15 @@ func (s *Setting) topicSource() ValueSource {
 
 // DescribeNewTopic describes all settings as the response to CreateTopics does. In that response,
 // any synonym determines the source: log.retention.hours in the file makes retention.ms a static
-// value, while DescribeTopic reports the default of log.retention.ms.
+// value, while DescribeTopic reports the default of log.retention.ms. The topic's own values are
+// not normalized.
 func (l *Layers) DescribeNewTopic() []Described {
 	all := l.DescribeTopic(nil, false, false)
 	for i := range all {
-		if d := &all[i]; d.Source == FromDefault {
+		d := &all[i]
+		if sent, ok := l.Topic[d.Name]; ok {
+			d.Value = sent
+		} else if d.Source == FromDefault {
 			d.Source = l.sourceOf(Lookup(TopicScope, d.Name))
 			d.IsDefault = d.Source == FromDefault
 		}

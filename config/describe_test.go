@@ -182,6 +182,16 @@ func TestDescribeNewTopic(t *testing.T) {
 	}
 }
 
+func TestDescribeNewTopicKeepsValuesAsSent(t *testing.T) {
+	sent := map[string]string{"min.cleanable.dirty.ratio": ".01", "cleanup.policy": "delete, compact", "preallocate": "TRUE"}
+	l := Layers{Topic: sent}
+	for _, d := range l.DescribeNewTopic() {
+		if want, ok := sent[d.Name]; ok && d.Value != want {
+			t.Errorf("%s is %q, want %q", d.Name, d.Value, want)
+		}
+	}
+}
+
 func TestDescribeWhatIsAskedFor(t *testing.T) {
 	l := Layers{Topic: map[string]string{"retention.ms": "5"}}
 	got := l.DescribeTopic([]string{"nope", "retention.ms"}, false, false)
