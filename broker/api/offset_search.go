@@ -46,7 +46,7 @@ func newOffsetSearch(
 		most:       p.MaxNumOffsets,
 		result:     result,
 	}
-	if q.ReplicaID >= 0 {
+	if q.ReplicaID >= 0 || q.ReplicaID == debuggingReplica {
 		x.isolation = partition.ReadToEnd
 	}
 	if q.Version == 0 {
