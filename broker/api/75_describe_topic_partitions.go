@@ -28,9 +28,9 @@ func describeTopicPartitions(
 	case !cursorValid(q):
 		return nothingDescribed(q, resp, protocol.InvalidRequest), nil
 	case slices.ContainsFunc(q.Topics, func(t kmsg.DescribeTopicPartitionsRequestTopic) bool {
-		return t.Topic == ""
+		return t.Topic == "" && (q.Cursor == nil || q.Cursor.Topic == "")
 	}):
-		// for an empty name Kafka throws an exception without a code
+		// for an empty name Kafka throws an exception without a code, unless the cursor skips it
 		return nothingDescribed(q, resp, protocol.UnknownServerError), nil
 	}
 	d := describePage{s: s, who: c.Session, img: s.Image(), resp: resp}
