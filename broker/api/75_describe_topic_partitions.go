@@ -64,8 +64,9 @@ func describeTopicPartitions(
 			denied = append(denied, t)
 			continue
 		}
-		if !d.add(name) {
-			break
+		// As in Kafka, denied topics are also reported beyond the end of the page.
+		if resp.NextCursor == nil {
+			d.add(name)
 		}
 	}
 	resp.Topics = append(resp.Topics, denied...)

@@ -92,6 +92,9 @@ func TestDescribeTopicPartitionsPages(t *testing.T) {
 	if got := show(call[*kmsg.DescribeTopicPartitionsResponse](w, 0, partitionsOf(9, "t1", 0))); got != "t1[0,1,2] t3[0,1,2]" {
 		t.Errorf("all topics, one without permission: got %s", got)
 	}
+	if got := show(call[*kmsg.DescribeTopicPartitionsResponse](w, 0, partitionsOf(1, "", 0, "t1", "t2", "t3"))); got != "t1[0] t2:TOPIC_AUTHORIZATION_FAILED[] > t1 1" {
+		t.Errorf("a topic without permission beyond the page: got %s", got)
+	}
 	w.s.Config = settings(t, "max.request.partition.size.limit=2")
 	if got := show(call[*kmsg.DescribeTopicPartitionsResponse](w, 0, partitionsOf(9, "", 0, "t1"))); got != "t1[0,1] > t1 2" {
 		t.Errorf("the broker's limit of 2 partitions: got %s", got)
