@@ -23,6 +23,9 @@ import (
 //     leader. The client then asks for metadata.
 //   - Records of version 0 to 2 without a whole message get INVALID_RECORD. Kafka 3.9 reports
 //     success, but appends nothing.
+//   - If the transactional batches of a request have different producer ids or epochs, unknown and
+//     unauthorized partitions keep their own error. Kafka returns INVALID_PRODUCER_ID_MAPPING for
+//     these, too.
 
 func produce(s *Server, c *Call, q *kmsg.ProduceRequest) (Response, error) {
 	mergeProducedPartitions(q)

@@ -48,6 +48,12 @@ import (
 //   - In versions 0 to 3, only batches that are compressed with zstd get
 //     UNSUPPORTED_COMPRESSION_TYPE. Kafka 3.9 also rejects an empty topic with
 //     compression.type=zstd.
+//   - Aborted transactions that begin after the returned batches can be listed or omitted
+//     differently. Without batches, the list is empty where Kafka's is null.
+//   - After a topic is recreated, a fetch session gets INCONSISTENT_TOPIC_ID also for the
+//     partitions that the new topic lacks. Kafka returns UNKNOWN_TOPIC_OR_PARTITION for them.
+//   - A request that names a partition, but also forgets all partitions of its session, gets an
+//     empty response. Kafka reads the partition.
 
 func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
 	o := newFetchOp(s, c, q)

@@ -15,7 +15,8 @@ import (
 // flexible · 9 consumer groups (KIP-848) · 10 topic ids (KIP-848).
 // Needs: READ on Group, READ on each Topic.
 // Differs from Kafka:
-//   - An OffsetCommit without partitions creates no group. Kafka creates an empty one.
+//   - An OffsetCommit that stores no offset, such as one without partitions, creates no group.
+//     Kafka creates an empty one.
 //   - Version 0 also commits to the group coordinator. Kafka 3.9 rejects it without ZooKeeper.
 
 func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, error) {

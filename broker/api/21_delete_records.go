@@ -15,7 +15,9 @@ import (
 //
 // Versions: 2 flexible.
 // Needs: DELETE on Topic.
-// Differs from Kafka: nothing known.
+// Differs from Kafka:
+//   - After a deletion within an open transaction, the last stable offset is the log start offset.
+//     Kafka's can be lower.
 
 func deleteRecords(s *Server, call *Call, q *kmsg.DeleteRecordsRequest) (Response, error) {
 	resp := q.ResponseKind().(*kmsg.DeleteRecordsResponse)

@@ -24,6 +24,8 @@ import (
 //     clients (KAFKA-20785).
 //   - If the next transaction needs a new producer id and the broker has none left, the response
 //     waits up to 5 seconds for one.
+//   - In version 5, a commit with the epoch of a transaction that the producer itself has aborted
+//     also gets PRODUCER_FENCED instead of INVALID_TXN_STATE.
 
 func endTxn(s *Server, c *Call, q *kmsg.EndTxnRequest) (Response, error) {
 	failed := func(code protocol.Code) Response {

@@ -17,7 +17,7 @@ import (
 // Versions: 2 leader epochs · 3 flexible, members (KIP-447) · 4 TRANSACTION_ABORTABLE · 5 implicit
 // AddOffsetsToTxn (KIP-890) · 6 topic ids.
 // Needs: WRITE on TransactionalId, READ on Group, READ on each Topic.
-// Differs from Kafka: nothing known.
+// Differs from Kafka: A request that stores no offset creates no group. Kafka creates an empty one.
 
 func txnOffsetCommit(s *Server, c *Call, q *kmsg.TxnOffsetCommitRequest) (Response, error) {
 	out := new(commits)

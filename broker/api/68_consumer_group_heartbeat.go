@@ -27,6 +27,8 @@ import (
 //   - If several assignors have the same number of votes, the first one in the configuration wins.
 //   - In the coordinator's records, the hash of the topics' metadata is FNV-1a instead of XXH3.
 //   - Member ids that the broker creates have another form.
+//   - If a member has an empty subscription, the range assignor gives all partitions to the
+//     subscribers. Kafka's gives some to that member, or assigns none.
 
 func consumerGroupHeartbeat(
 	s *Server, c *Call, q *kmsg.ConsumerGroupHeartbeatRequest,

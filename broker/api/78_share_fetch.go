@@ -16,11 +16,20 @@ import (
 //
 // Versions: 2 strict record limit (KIP-1206), renewal of acquisition locks (KIP-1222).
 // Needs: READ on Group; READ on each Topic. share.version must be finalized at 1.
-// Differs from Kafka: A member over its quota for fetched bytes still gets this response; its next
-// request is delayed. Kafka drops the records of the response, and the member gets them only after
-// their locks have run out. If a member has acquired few records of a large, uncompressed batch,
-// the response has only these records. An error of a partition names a leader only if the leader
-// has changed. Kafka names broker 0 otherwise, and some clients then look for the partition there.
+// Differs from Kafka:
+//   - A member over its quota for fetched bytes still gets this response; its next request is
+//     delayed. Kafka drops the records of the response, and the member gets them only after their
+//     locks have run out.
+//   - If a member has acquired few records of a large, uncompressed batch, the response has only
+//     these records.
+//   - An error of a partition names a leader only if the leader has changed. Kafka names broker 0
+//     otherwise, and some clients then look for the partition there.
+//   - After deleted or aborted records, the same response continues with the next records. Kafka
+//     first returns an empty response.
+//   - Records that were acquired together can be redelivered in smaller groups than in Kafka, if
+//     they exceed the record limit or are close to the delivery limit.
+//   - The response lists each partition that the request names. Within a session, Kafka omits those
+//     without records or errors.
 
 func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error) {
 	o := &shareFetchOp{s: s, listener: c.Session.ListenerName}

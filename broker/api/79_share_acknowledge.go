@@ -15,9 +15,10 @@ import (
 //
 // Versions: 2 renewal of acquisition locks (KIP-1222).
 // Needs: READ on Group; READ on each Topic. share.version must be finalized at 1.
-// Differs from Kafka: If acknowledgements are rejected, the response names a leader only if the
-// leader has changed. Kafka names broker 0 otherwise, and some clients then look for the partition
-// there.
+// Differs from Kafka:
+//   - If acknowledgements are rejected, the response names a leader only if the leader has changed.
+//     Kafka names broker 0 otherwise, and some clients then look for the partition there.
+//   - The response also lists partitions without acknowledgements. Kafka omits them.
 
 func shareAcknowledge(server *Server, c *Call, request *kmsg.ShareAcknowledgeRequest) (Response, error) {
 	resp := request.ResponseKind().(*kmsg.ShareAcknowledgeResponse)

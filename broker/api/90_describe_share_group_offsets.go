@@ -15,7 +15,10 @@ import (
 //
 // Versions: 1 lag (KIP-1226).
 // Needs: DESCRIBE on Group; DESCRIBE on each Topic. share.version must be finalized at 1.
-// Differs from Kafka: The partitions include changes that are not replicated yet.
+// Differs from Kafka:
+//   - The partitions include changes that are not replicated yet.
+//   - The start offset can already be past transaction markers and deleted or aborted records
+//     while Kafka's is still before them.
 
 func describeShareGroupOffsets(
 	server *Server, call *Call, q *kmsg.DescribeShareGroupOffsetsRequest,
