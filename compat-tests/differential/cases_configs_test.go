@@ -1,8 +1,6 @@
 package differential
 
 import (
-	"time"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -55,26 +53,10 @@ func replace(kind kmsg.ConfigResourceType, name string, changes ...change) *kmsg
 	return request
 }
 
-// describeSet compares the settings of a resource after the last change has taken effect. Responses
-// come from metadata that lags behind. Once a topic that was created after the change exists, the
-// metadata includes the change, but other parts of the broker may still have old settings for a
-// moment.
+// describeSet compares the settings of a resource after the last change has taken effect.
 func (s *session) describeSet(what string, kind kmsg.ConfigResourceType, name string, keys ...string) {
 	s.t.Helper()
-	s.create("fence"+itoa(len(s.answers)), 1) // the same name on both brokers
-	before := ""
-	// Wait for three equal responses in a row.
-	for same := 0; same < 3; time.Sleep(5 * time.Millisecond) {
-		now := ""
-		for _, r := range s.quiet(4, describe(kind, name, keys...)).(*kmsg.DescribeConfigsResponse).Resources {
-			for _, c := range r.Configs {
-				now += c.Name + "=" + or(c.Value, "null") + c.Source.String() + "\n"
-			}
-		}
-		if same++; now != before {
-			same, before = 0, now
-		}
-	}
+	s.awaitMetadata()
 	s.ask(what, 4, describe(kind, name, keys...))
 }
 

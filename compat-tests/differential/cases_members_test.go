@@ -3,7 +3,6 @@ package differential
 import (
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -240,9 +239,8 @@ var memberScripts = []script{
 			s.quiet(1, &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: 32, ResourceName: s.topic(name),
 				Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "consumer.session.timeout.ms", Value: &value}}}}})
 		}
+		s.awaitMetadata()
 		for _, types := range [][]int8{{32}, {32, 4}, {32, 32}, {32, 99}, nil} {
-			// Kafka responds before it has updated its own metadata.
-			time.Sleep(50 * time.Millisecond)
 			r, ok := s.ask("of types "+strings.Repeat("x", len(types)), v, &kmsg.ListConfigResourcesRequest{ResourceTypes: types}).(*kmsg.ListConfigResourcesResponse)
 			if ok {
 				r.ConfigResources = slices.DeleteFunc(r.ConfigResources, func(c kmsg.ListConfigResourcesResponseConfigResource) bool {

@@ -12,12 +12,13 @@ import (
 // limit sets a quota for the client id of this case only.
 func (s *session) limit(key string, value float64) {
 	s.t.Helper()
-	s.client = s.prefix
+	client := s.prefix
 	s.quiet(1, &kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{{
-		Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "client-id", Name: &s.client}},
+		Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "client-id", Name: &client}},
 		Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: key, Value: value}},
 	}}})
-	time.Sleep(200 * time.Millisecond) // Kafka responds before the quota takes effect
+	s.awaitMetadata()
+	s.client = client
 	s.close()
 }
 
@@ -43,12 +44,14 @@ func (s *session) change(what string, version int16, request kmsg.Request) {
 	s.throttled(what, 100*time.Second, version, request)
 }
 
-// muted sends a request on the same connection, and compares the time until the response.
-func (s *session) muted() {
+// muted is like ask, for a request that exceeds a quota. It also compares whether the broker delays
+// the next request on the connection. Only a lower bound of the delay is independent of load.
+func (s *session) muted(what string, atLeast time.Duration, version int16, request kmsg.Request) {
 	s.t.Helper()
 	began := time.Now()
+	s.ask(what, version, request)
 	s.quiet(2, kmsg.NewPtrApiVersionsRequest())
-	s.took("the next request", time.Since(began), time.Second)
+	s.took("the next request", min(time.Since(began), atLeast), time.Millisecond)
 	s.close()
 }
 
@@ -133,8 +136,7 @@ var quotaScripts = []script{
 	{"bytes with a quota", 0, 9, 9, func(s *session, v int16) {
 		s.create("a", 1)
 		s.limit("producer_byte_rate", 1000) // allows a burst of 10 kB
-		s.ask("too much", v, s.produce(v, "a", 0, s.wide(12_900)))
-		s.muted()
+		s.muted("too much", 2500*time.Millisecond, v, s.produce(v, "a", 0, s.wide(12_900)))
 		s.throttled("much more", 10*time.Second, v, s.produce(v, "a", 0, s.wide(100_000)))
 	}},
 	{"bytes with a quota and acks=0", 0, 9, 9, func(s *session, v int16) {
@@ -142,8 +144,7 @@ var quotaScripts = []script{
 		s.limit("producer_byte_rate", 1000)
 		request := s.produce(v, "a", 0, s.wide(12_900))
 		request.Acks = 0
-		s.ask("too much", v, request)
-		s.muted()
+		s.muted("too much", 2500*time.Millisecond, v, request)
 	}},
 	{"bytes with a quota", 1, 12, 12, func(s *session, v int16) {
 		s.create("a", 1)
@@ -154,7 +155,8 @@ var quotaScripts = []script{
 		for _, offset := range []int64{0, 1, 1} {
 			request := s.fetch(v, "a", 0, offset)
 			request.Topics[0].Partitions[0].PartitionMaxBytes = 1 // the response contains one batch
-			s.throttled("from "+itoa(int(offset)), time.Second, v, request)
+			// The throttle is between 1 and 3 seconds, depending on the time between the requests.
+			s.throttled("from "+itoa(int(offset)), 2*time.Second, v, request)
 		}
 	}},
 	{"request time with a quota", 3, 9, 9, func(s *session, v int16) {
@@ -172,8 +174,7 @@ var quotaScripts = []script{
 		hello := kmsg.NewPtrApiVersionsRequest()
 		hello.ClientSoftwareName, hello.ClientSoftwareVersion = "differential", "1"
 		s.limit("request_percentage", 1e-6) // every request exceeds the quota
-		s.ask("metadata", v, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}})
-		s.muted()
+		s.muted("metadata", 500*time.Millisecond, v, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: &name}}})
 		for _, c := range []struct {
 			version int16
 			request kmsg.Request

@@ -26,6 +26,9 @@ var settings = []string{"node.id=1", "process.roles=broker,controller", "offsets
 	"group.streams.initial.rebalance.delay.ms=0", "group.streams.assignment.interval.ms=0", "group.streams.assignor.offload.enable=false",
 	"group.streams.topology.description.plugin.class=org.apache.kafka.server.streams.InMemoryTopologyDescriptionPlugin"}
 
+// briefJVM turns off the optimizing compiler, which costs Kafka more CPU time than it saves here.
+const briefJVM = "KAFKA_OPTS=-XX:TieredStopAtLevel=1"
+
 // script is a case: the requests to send to a broker, for one version of the API key that the case
 // is about.
 type script struct {
@@ -44,7 +47,7 @@ var brokers struct {
 func pair(t *testing.T) (kafka, ours *compat.Broker) {
 	t.Helper()
 	brokers.Do(func() {
-		brokers.kafka = compat.SharedKafka(t, peerVersion, settings...)
+		brokers.kafka = compat.SharedKafka(t, peerVersion, append(slices.Clone(settings), briefJVM)...)
 		brokers.ours = compat.Shared(t, settings...)
 	})
 	if brokers.kafka == nil || brokers.ours == nil {

@@ -20,7 +20,7 @@ var oldPeerSettings = []string{"log.message.timestamp.after.max.ms=3600000"}
 // TestOldRequests compares the versions that Kafka 4 has removed with Kafka 3.9. It runs the cases
 // of TestRequests for these versions, and those of oldOnlyScripts.
 func TestOldRequests(t *testing.T) {
-	kafka := compat.SharedKafka(t, oldPeerVersion, append(oldPeerSettings, settings...)...)
+	kafka := compat.SharedKafka(t, oldPeerVersion, slices.Concat(oldPeerSettings, settings, []string{briefJVM})...)
 	ours := compat.Shared(t, settings...)
 	run := strconv.FormatInt(time.Now().UnixMilli(), 36)
 	start := time.Now().Add(-time.Hour).Truncate(time.Second).UnixMilli()

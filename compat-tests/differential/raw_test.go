@@ -46,9 +46,23 @@ func metadata() []byte {
 // as waiting.
 const rawWithin = 5 * time.Second
 
+// outcomes returns the reactions of both brokers. A broker that seems to wait may only be slow, so
+// it gets more time if the reactions differ.
+func outcomes(t *testing.T, kafkaAddr, ourAddr string, bytes []byte, closeAfter bool) (kafka, ours string) {
+	t.Helper()
+	kafka, ours = outcome(t, kafkaAddr, bytes, closeAfter, rawWithin), outcome(t, ourAddr, bytes, closeAfter, rawWithin)
+	if kafka != ours && strings.HasSuffix(kafka, "waits") {
+		kafka = outcome(t, kafkaAddr, bytes, closeAfter, answerWithin)
+	}
+	if kafka != ours && strings.HasSuffix(ours, "waits") {
+		ours = outcome(t, ourAddr, bytes, closeAfter, answerWithin)
+	}
+	return kafka, ours
+}
+
 // outcome sends bytes and describes the reaction: the number of responses, and whether the broker
 // then closes the connection or waits for more.
-func outcome(t *testing.T, addr string, bytes []byte, closeAfter bool) string {
+func outcome(t *testing.T, addr string, bytes []byte, closeAfter bool, limit time.Duration) string {
 	t.Helper()
 	conn, err := net.DialTimeout("tcp", addr, answerWithin)
 	if err != nil {
@@ -64,7 +78,7 @@ func outcome(t *testing.T, addr string, bytes []byte, closeAfter bool) string {
 		}
 	}
 	for answers := 0; ; answers++ {
-		if err := conn.SetReadDeadline(time.Now().Add(rawWithin)); err != nil {
+		if err := conn.SetReadDeadline(time.Now().Add(limit)); err != nil {
 			t.Fatal(err)
 		}
 		body, err := readFrame(conn)
@@ -169,8 +183,7 @@ func TestRawBytes(t *testing.T) {
 	for _, c := range rawCases() {
 		t.Run(strings.ReplaceAll(c.what, " ", "-"), func(t *testing.T) {
 			t.Parallel()
-			want := outcome(t, kafka.Addr, c.bytes, c.closeAfter)
-			if got := outcome(t, ours.Addr, c.bytes, c.closeAfter); got != want {
+			if want, got := outcomes(t, kafka.Addr, ours.Addr, c.bytes, c.closeAfter); got != want {
 				t.Errorf("Kafka: %s; ours: %s", want, got)
 			}
 		})
@@ -211,8 +224,7 @@ func TestCutRequests(t *testing.T) {
 				t.Parallel()
 				for n := 4; n < len(whole); n++ {
 					cut := resized(whole[:n])
-					want := outcome(t, kafka.Addr, cut, false)
-					if got := outcome(t, ours.Addr, cut, false); got != want {
+					if want, got := outcomes(t, kafka.Addr, ours.Addr, cut, false); got != want {
 						t.Errorf("truncated to %d of %d bytes: Kafka: %s; ours: %s", n-4, len(whole)-4, want, got)
 						return // one length is enough to show the difference
 					}

@@ -13,9 +13,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+	compat "weir-compat"
 )
 
-const answerWithin = 30 * time.Second
+const answerWithin = compat.WaitLimit
 
 // session is a run of a case against one broker. It stores the responses, which are then compared
 // with those of the other broker.
@@ -250,11 +251,38 @@ func (s *session) settle(name string, partitions int32) {
 // until polls until done returns true, for changes that a broker makes in the background.
 func (s *session) until(done func() bool) {
 	s.t.Helper()
-	for limit := time.Now().Add(answerWithin); !done(); {
+	if !poll(done) {
+		s.t.Fatalf("%s: the awaited change did not happen in time", s.name)
+	}
+}
+
+// poll calls done until it returns true. It reports whether that happened within answerWithin.
+func poll(done func() bool) bool {
+	limit := time.Now().Add(answerWithin)
+	for pause := time.Millisecond; !done(); pause = min(2*pause, 20*time.Millisecond) {
 		if time.Now().After(limit) {
-			s.t.Fatalf("%s: the awaited change did not happen in time", s.name)
+			return false
 		}
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(pause)
+	}
+	return true
+}
+
+// awaitMetadata waits until all parts of the broker have applied the earlier metadata changes.
+// Kafka publishes one batch of changes at a time, first to the cache that responses come from. Of
+// two later changes, the first may share their batch, but the second is visible only after it.
+func (s *session) awaitMetadata() {
+	s.t.Helper()
+	user := s.prefix + "barrier"
+	query := &kmsg.DescribeClientQuotasRequest{Components: []kmsg.DescribeClientQuotasRequestComponent{{EntityType: "user", Match: &user}}}
+	for _, isRemoved := range []bool{false, true} {
+		s.quiet(1, &kmsg.AlterClientQuotasRequest{Entries: []kmsg.AlterClientQuotasRequestEntry{{
+			Entity: []kmsg.AlterClientQuotasRequestEntryEntity{{Type: "user", Name: &user}},
+			Ops:    []kmsg.AlterClientQuotasRequestEntryOp{{Key: "producer_byte_rate", Value: 1, Remove: isRemoved}},
+		}}})
+		s.until(func() bool {
+			return (len(s.quiet(1, query).(*kmsg.DescribeClientQuotasResponse).Entries) == 0) == isRemoved
+		})
 	}
 }
 

@@ -149,6 +149,9 @@ func startSecured(t *testing.T, name, version string) *secured {
 	t.Helper()
 	more := append(slices.Clone(settings), "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
 		"delegation.token.secret.key=secret", "group.share.enable=true")
+	if version != "" {
+		more = append(more, briefJVM)
+	}
 	var logins []string
 	for _, user := range users {
 		if user != anonymous {
