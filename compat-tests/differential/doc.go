@@ -8,6 +8,11 @@
 // every API key as users with different permissions. old_test.go compares the versions that Kafka 4
 // has removed with Kafka 3.9. Start reading at differential_test.go.
 //
+// random_test.go sends seeded random sequences of requests, called episodes, to both brokers in
+// lockstep. random_episode_test.go states their invariants, and rules_random_test.go lists the
+// differences that they allow. WEIR_SEED selects the first seed, and WEIR_DIFF_EPISODES the number
+// of seeds per profile.
+//
 // If WEIR_COMPAT_KAFKA is set, both brokers are Kafka, and every difference is an error in a case
 // or in the rules.
 package differential

@@ -16,17 +16,24 @@ const accepted = "compat-tests/differential/rules_test.go"
 // acceptedForOld is the file whose variable knownForOld does so for old versions.
 const acceptedForOld = "compat-tests/differential/rules_old_test.go"
 
+// acceptedForRandom is the file whose variable knownForRandom does so for random requests.
+const acceptedForRandom = "compat-tests/differential/rules_random_test.go"
+
+// acceptedLists has the variable of each of these files.
+var acceptedLists = map[string]string{accepted: "known", acceptedForOld: "knownForOld", acceptedForRandom: "knownForRandom"}
+
 // acceptedProblems checks that docs/compatibility.md contains the sentence that each of these
 // differences quotes. The differential test needs Kafka, so it would find a reworded page too late.
 func acceptedProblems(t *tree) []string {
 	var out []string
-	found := 0
+	found := map[string]bool{}
 	for _, f := range t.files {
-		if f.path != accepted && f.path != acceptedForOld {
+		variable, ok := acceptedLists[f.path]
+		if !ok {
 			continue
 		}
-		for _, row := range append(rowsOf(f.ast, "known"), rowsOf(f.ast, "knownForOld")...) {
-			found++
+		for _, row := range rowsOf(f.ast, variable) {
+			found[f.path] = true
 			says := ""
 			if len(row.Elts) > 2 {
 				if lit, ok := row.Elts[2].(*ast.BasicLit); ok && lit.Kind == token.STRING {
@@ -38,8 +45,10 @@ func acceptedProblems(t *tree) []string {
 			}
 		}
 	}
-	if found == 0 {
-		out = append(out, accepted+" has no variable known with differences")
+	for path, variable := range acceptedLists {
+		if !found[path] {
+			out = append(out, path+" has no variable "+variable+" with differences")
+		}
 	}
 	return out
 }
@@ -66,13 +75,18 @@ func rowsOf(f *ast.File, variable string) []*ast.CompositeLit {
 
 func TestAcceptedDifferencesAreDocumented(t *testing.T) {
 	report(t, acceptedProblems(repository(t)))
-	source := "package differential\nvar known = []struct{ key int; path, says string }{{1, \"a\", \"It waits.\"}, {2, \"b\", \"\"}}\n"
+	source := "package differential\nvar %s = []struct{ key int; path, says string }{{1, \"a\", \"It waits.\"}, {2, \"b\", \"\"}}\n"
 	for page, want := range map[string]int{"It waits.": 1, "It does not wait.": 2} {
-		if got := acceptedProblems(tiny(t, accepted, source, compatibilityPage, page)); len(got) != want {
+		files := []string{compatibilityPage, page}
+		for path, variable := range acceptedLists {
+			files = append(files, path, fmt.Sprintf(source, variable))
+		}
+		want *= len(acceptedLists)
+		if got := acceptedProblems(tiny(t, files...)); len(got) != want {
 			t.Errorf("the page %q has %d problems, want %d: %q", page, len(got), want, got)
 		}
 	}
-	if got := acceptedProblems(tiny(t, "a.go", "package a\n")); len(got) != 1 {
-		t.Errorf("a repository without the list has the problems %q", got)
+	if got := acceptedProblems(tiny(t, "a.go", "package a\n")); len(got) != len(acceptedLists) {
+		t.Errorf("a repository without the lists has the problems %q", got)
 	}
 }
