@@ -19,6 +19,8 @@ import (
 //   - If acknowledgements are rejected, the response names a leader only if the leader has changed.
 //     Kafka names broker 0 otherwise, and some clients then look for the partition there.
 //   - The response also lists partitions without acknowledgements. Kafka omits them.
+//   - A repeated acknowledgement succeeds if all records up to its last offset are done. After
+//     acquired records were deleted, Kafka can instead return INVALID_RECORD_STATE.
 
 func shareAcknowledge(server *Server, c *Call, request *kmsg.ShareAcknowledgeRequest) (Response, error) {
 	resp := request.ResponseKind().(*kmsg.ShareAcknowledgeResponse)

@@ -28,6 +28,7 @@ var knownForRandom = []struct {
 	{kmsg.ShareFetch, "ShareFetch.Topics[*]", "lists each partition that the request names", (*comparison).reportsNothing},
 	{kmsg.ShareAcknowledge, "*.CurrentLeader.*", "the response names a leader only if the leader has changed", exactly("0", "-1")},
 	{kmsg.ShareAcknowledge, "ShareAcknowledge.Topics[*]", "also lists partitions without acknowledgements", (*comparison).reportsNothing},
+	{kmsg.ShareAcknowledge, "*.Partitions[0].ErrorCode", "Kafka can instead return INVALID_RECORD_STATE", (*comparison).repeatsFinished},
 	{kmsg.DescribeShareGroupOffsets, "*.Groups[~s].Topics[~t0].Partitions[0].StartOffset", "The start offset can already be past", (*comparison).skipsNoRecord},
 }
 
@@ -96,6 +97,22 @@ func (c *comparison) skipsNoRecord(d difference) bool {
 		}
 	}
 	return 0 <= kafka && kafka < ours
+}
+
+// repeatsFinished reports whether records were deleted, and all others up to the acknowledged ones are
+// done.
+func (c *comparison) repeatsFinished(d difference) bool {
+	start := c.episode.topics[0].starts[0]
+	acks := c.request["Topics"].([]fields)[0]["Partitions"].([]fields)[0]["AcknowledgementBatches"].([]fields)
+	if start == 0 || len(acks) == 0 {
+		return false
+	}
+	for offset := range c.episode.inFlight {
+		if start <= offset && offset <= acks[len(acks)-1]["LastOffset"].(int64) {
+			return false
+		}
+	}
+	return exactly(itoa(kerr.InvalidRecordState.Code), "0")(c, d)
 }
 
 // hasErrors reports whether the struct with a difference has the given error in Kafka's response, and
