@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// The segment is rolled, uploaded and deleted locally by the time of its write. Without tiered storage,
+// A rolled segment is uploaded and deleted locally by the time of its write. Without tiered storage,
 // the local copy is the only one, so its timestamp counts.
 func TestFutureTimestampDoesNotStopLocalRetention(t *testing.T) {
 	t.Parallel()
@@ -19,16 +19,19 @@ func TestFutureTimestampDoesNotStopLocalRetention(t *testing.T) {
 		}
 	}
 	c, _ := startCluster(t, 1, quickStart(t.TempDir())...)
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.Broker(1).Addr()), kgo.MetadataMinAge(10*time.Millisecond))
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Broker(1).Addr()), kgo.MetadataMinAge(10*time.Millisecond),
+		kgo.ProducerBatchCompression(kgo.NoCompression()))
 	must(client, err)
 	defer client.Close()
 	admin := kadm.NewClient(client)
 	must(admin.CreateTopic(t.Context(), 1, 1, map[string]*string{"retention.ms": new("1")}, "local"))
 	must(admin.CreateTopic(t.Context(), 1, 1, map[string]*string{
 		"remote.storage.enable": new("true"), "local.retention.ms": new("200"), "remote.copy.lag.ms": new("100"),
+		"segment.bytes": new("1048576"),
 	}, "tiered"))
-	for _, topic := range []string{"local", "tiered"} {
-		must(client.ProduceSync(t.Context(), &kgo.Record{Topic: topic, Timestamp: time.Now().Add(50 * time.Minute)}).First())
+	for _, topic := range []string{"local", "tiered", "tiered"} {
+		r := &kgo.Record{Topic: topic, Value: make([]byte, 600<<10), Timestamp: time.Now().Add(50 * time.Minute)}
+		must(client.ProduceSync(t.Context(), r).First())
 	}
 	eventually(t, "the local segment is deleted", func() bool {
 		starts, err := admin.ListLocalLogStartOffsets(t.Context(), "tiered")

@@ -115,7 +115,8 @@ func (p *part) finishQuietSegment(c *replica.Copyable) error {
 		return err
 	}
 	bytes, ms := c.Config.LocalRetention()
-	isOld := ms >= 0 && now.UnixMilli()-last.AgesFromMs > ms
+	// As in Kafka, a future timestamp keeps the active segment, which segment.bytes still limits.
+	isOld := ms >= 0 && now.UnixMilli()-last.NewestMs > ms
 	if last.Size == 0 || last.End > c.Stable || !isOld && bytes != 0 {
 		return nil
 	}
