@@ -1,6 +1,7 @@
 package segments
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand"
 	"os"
@@ -215,7 +216,7 @@ func (x *kafkaLog) checkTime(p *Part, seed uint64) {
 
 // After a kill, the log ends before the first batch that is cut or damaged.
 func TestDamagedEnd(t *testing.T) {
-	for seed := range testseed.Range(t, 40) {
+	for seed := range testseed.Range(t, 40, 2299351515) {
 		random := rand.New(rand.NewSource(int64(seed)))
 		x := newKafkaLog(t, random)
 		for range random.Intn(3) {
@@ -238,7 +239,8 @@ func TestDamagedEnd(t *testing.T) {
 		case 0: // cut
 			x.file = x.file[:from+random.Intn(to-from)]
 		case 1: // blocks that were not written
-			clear(x.file[from+random.Intn(to-from):])
+			// Clearing only the zeros at the end of a batch would not damage it.
+			clear(x.file[from+random.Intn(len(bytes.TrimRight(x.file[from:to], "\x00"))):])
 		case 2:
 			x.file[from+record.HeaderSize+random.Intn(to-from-record.HeaderSize)] ^= 1
 		}
