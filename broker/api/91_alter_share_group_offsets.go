@@ -12,7 +12,7 @@ import (
 // AlterShareGroupOffsets (91), v0. Answered by the group coordinator (KIP-932).
 //
 // Needs: READ on Group; READ on each Topic. share.version must be finalized at 1.
-// Differs from Kafka: nothing known.
+// Differs from Kafka: A request that changes no offset creates no share group. Kafka creates an empty one.
 
 func alterShareGroupOffsets(
 	server *Server, c *Call, q *kmsg.AlterShareGroupOffsetsRequest,

@@ -29,6 +29,7 @@ var knownForRandom = []struct {
 	{kmsg.ShareAcknowledge, "*.CurrentLeader.*", "the response names a leader only if the leader has changed", exactly("0", "-1")},
 	{kmsg.ShareAcknowledge, "ShareAcknowledge.Topics[*]", "also lists partitions without acknowledgements", (*comparison).reportsNothing},
 	{kmsg.ShareAcknowledge, "*.Partitions[0].ErrorCode", "Kafka can instead return INVALID_RECORD_STATE", (*comparison).repeatsFinished},
+	{kmsg.DeleteShareGroupOffsets, "*", "A request that changes no offset creates no share group", (*comparison).lacksEmptyShareGroup},
 	{kmsg.DescribeShareGroupOffsets, "*.Groups[~s].Topics[~t0].Partitions[0].StartOffset", "The start offset can already be past", (*comparison).skipsNoRecord},
 }
 
@@ -113,6 +114,15 @@ func (c *comparison) repeatsFinished(d difference) bool {
 		}
 	}
 	return exactly(itoa(kerr.InvalidRecordState.Code), "0")(c, d)
+}
+
+// lacksEmptyShareGroup reports whether only Kafka has the group without members, and found no offsets
+// to delete in it.
+func (c *comparison) lacksEmptyShareGroup(difference) bool {
+	kafka := c.responses[atKafka].(*kmsg.DeleteShareGroupOffsetsResponse)
+	return c.request["GroupID"] != c.episode.shareGroup() &&
+		len(kafka.Topics) == 1 && kafka.Topics[0].ErrorCode == kerr.UnknownTopicOrPartition.Code &&
+		c.responses[atOurs].(*kmsg.DeleteShareGroupOffsetsResponse).ErrorCode == kerr.GroupIDNotFound.Code
 }
 
 // hasErrors reports whether the struct with a difference has the given error in Kafka's response, and
