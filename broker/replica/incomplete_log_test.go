@@ -139,10 +139,10 @@ func TestMissingUnsyncedLog(t *testing.T) {
 	b.m.noteHints()
 	b.m.checkpoint()
 	b.lead(-1, nil, []int32{1})
-	b.must(os.RemoveAll(filepath.Join(b.cfg.Dirs[0].Path, logName("t", b.id))))
 	next := t.TempDir()
 	copyTree(t, b.cfg.Dirs[0].Path, next)
-	_ = b.m.Close() // it cannot sync the log
+	b.must(os.RemoveAll(filepath.Join(next, logName("t", b.id)))) // Windows cannot remove the open original
+	b.must(b.m.Close())
 	b.cfg.Dirs[0].Path = next
 	b.open()
 	b.wantIncomplete("after the start", true)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"weir/broker/brokertest"
+	"weir/internal/testenv"
 )
 
 var withAuthorizer = []brokertest.Option{
@@ -21,7 +22,10 @@ func commandsAt(t *testing.T, server string) func(line string, code int, wants .
 	return func(line string, code int, wants ...string) string {
 		t.Helper()
 		var out, errs strings.Builder
-		args := strings.Split(strings.ReplaceAll(line, "$UNSET", "")+" -b "+server, " ")
+		args := testenv.Fields(line + " -b " + server)
+		for i := range args {
+			args[i] = strings.ReplaceAll(args[i], "$UNSET", "")
+		}
 		got := run(args, process{in: strings.NewReader("a\t1\nb\t2\nc\t3\n"), out: &out, err: &errs})
 		text := out.String() + errs.String()
 		if got != code {
