@@ -146,7 +146,11 @@ func (t *task) produce(q produceRequest, tries int) protocol.Code {
 		to := t.leaderOf(dataTopic, q.n)
 		t.isImpatient = tries == 1
 		q.records = append(record.Batch(nil), q.records...) // the leader changes the batch
+		epoch := int32(-1)                                  // the leader epoch that the broker knows
 		switch code, ok := t.call(to, func(b *broker, reply func(any)) {
+			if p := b.img.Topic(dataTopic).Partition(q.n); p != nil {
+				epoch = p.LeaderEpoch
+			}
 			b.produce(q, reply)
 		}).(protocol.Code); {
 		case !ok:
@@ -156,7 +160,14 @@ func (t *task) produce(q produceRequest, tries int) protocol.Code {
 			code == protocol.NotEnoughReplicasAfterAppend, code == protocol.KafkaStorageError,
 			code == protocol.ConcurrentTransactions:
 			t.wait(10)
+		case code == protocol.OutOfOrderSequenceNumber && epoch < t.ackedIn[q.n]:
+			// Produce has no leader epoch, so old metadata can lead to a former leader that does not know
+			// of its successor. It rightly rejects the batch, because it lacks the previous one.
+			t.wait(10)
 		default:
+			if code == protocol.None {
+				t.ackedIn[q.n] = epoch
+			}
 			t.w.note("record %v to broker %d, partition %d: %v", q.lastValue(), to, q.n, code)
 			return code
 		}

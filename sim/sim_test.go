@@ -48,6 +48,7 @@ func TestSeeds(t *testing.T) {
 	regressions := []uint64{
 		7012307,             // compaction removes the first batch of a leader epoch
 		1821593208674841437, // two stalls of a coordinator overlap
+		1181312033,          // a producer returns to a former leader
 	}
 	if seeds == 1 {
 		regressions = nil

@@ -10,6 +10,7 @@ type task struct {
 	mayArriveLate bool                     // its requests may arrive after it has given up on them
 	isImpatient   bool                     // it soon gives up on its next request
 	epochs        map[topicPartition]int32 // newest leader epochs that it has seen
+	ackedIn       map[int32]int32          // by partition, the leader epoch of its last acknowledged batch
 	next          func() (struct{}, bool)
 	yield         func(struct{}) bool
 }
@@ -33,6 +34,7 @@ func (w *World) startTask(do func(t *task)) {
 		self:          100 + w.tasks.started,
 		mayArriveLate: w.Version >= 2,
 		epochs:        map[topicPartition]int32{},
+		ackedIn:       map[int32]int32{},
 	}
 	next, stop := iter.Pull(func(yield func(struct{}) bool) {
 		defer func() {
