@@ -97,6 +97,9 @@ func TestHiddenTopics(t *testing.T) {
 	bob.contains(bob.get("/brokers", 200), "voter 7 7", "counted, but not listed")
 	admin.post("/create", 200, "name", "orders")
 	admin.post("/acls", 200, append(allow, "resource", "topic", "name", "orders")...)
+	// Each console's client caches metadata for a moment.
+	bob.awaitText("/", "orders")
+	admin.awaitText("/", "orders")
 	for _, path := range []string{"/", "/brokers/1/partitions", "/move"} {
 		bob.contains(bob.get(path, 200), "omits any topics")
 		admin.lacks(admin.get(path, 200), "omits any topics")
