@@ -263,7 +263,7 @@ func poll(done func() bool) bool {
 		if time.Now().After(limit) {
 			return false
 		}
-		time.Sleep(pause)
+		time.Sleep(pause) // Kafka does not signal when a change takes effect
 	}
 	return true
 }
