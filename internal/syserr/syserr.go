@@ -34,6 +34,14 @@ var (
 	locked       = class{syscall.EWOULDBLOCK, syscall.EACCES}
 )
 
+// The errors of a simulated network.
+var (
+	ErrRefused             error = syscall.ECONNREFUSED
+	ErrReset               error = syscall.ECONNRESET
+	ErrTimedOut            error = syscall.ETIMEDOUT
+	ErrAddressNotAvailable error = syscall.EADDRNOTAVAIL
+)
+
 // IsRefused reports whether a connection was refused, because nothing listens on the address.
 func IsRefused(err error) bool { return refused.matches(err) }
 
