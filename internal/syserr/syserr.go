@@ -11,6 +11,11 @@ const (
 	ErrNoSpace      = syscall.ENOSPC
 	ErrAddressInUse = syscall.EADDRINUSE
 	ErrInUse        = syscall.EACCES // as a Linux container sees an open file of Windows
+
+	ErrRefused             = syscall.ECONNREFUSED
+	ErrReset               = syscall.ECONNRESET
+	ErrTimedOut            = syscall.ETIMEDOUT
+	ErrAddressNotAvailable = syscall.EADDRNOTAVAIL
 )
 
 // class is a list of errors with the same meaning. syserr_windows.go adds the errors of that system.
@@ -32,14 +37,6 @@ var (
 	readOnly     = class{syscall.EROFS}
 	inUse        = class{syscall.EACCES, syscall.EBUSY}
 	locked       = class{syscall.EWOULDBLOCK, syscall.EACCES}
-)
-
-// The errors of a simulated network.
-var (
-	ErrRefused             error = syscall.ECONNREFUSED
-	ErrReset               error = syscall.ECONNRESET
-	ErrTimedOut            error = syscall.ETIMEDOUT
-	ErrAddressNotAvailable error = syscall.EADDRNOTAVAIL
 )
 
 // IsRefused reports whether a connection was refused, because nothing listens on the address.
