@@ -23,14 +23,6 @@ import (
 	"weir/protocol/record"
 )
 
-// isolateFetchOps empties the pool of operations now and after the test. They have channels, which
-// cannot enter or leave a bubble of synctest.
-func isolateFetchOps(t *testing.T) {
-	empty := func() { fetchOps = sync.Pool{New: fetchOps.New} }
-	empty()
-	t.Cleanup(empty)
-}
-
 // fetchBed is broker 1 with its Fetch handler and real logs. The test plays the controller, and the
 // leader of the partitions that the broker follows.
 type fetchBed struct {
@@ -51,7 +43,6 @@ type fetchBed struct {
 
 func newFetchBed(t *testing.T, settings ...string) *fetchBed {
 	t.Helper()
-	isolateFetchOps(t)
 	b := &fetchBed{t: t, toFollower: make(chan func(map[partition.ID]replica.FetchWant) *protocol.FetchedPartition)}
 	source, err := config.FromSets(append(settings, "allow.everyone.if.no.acl.found=true",
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"))

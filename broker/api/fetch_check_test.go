@@ -7,8 +7,7 @@ import "testing"
 func TestFetchIsWokenAfterItsResponse(t *testing.T) {
 	for range 10 {
 		s := new(Server)
-		o := fetchOps.Get().(*fetchOp)
-		o.s = s
+		o := s.takeFetchOp()
 		o.check.by.Store(&s.fetchChecks)
 		woken := make(chan struct{})
 		go func() {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 	"sort"
-	"sync"
 	"time"
 	"unsafe"
 
@@ -98,11 +97,17 @@ func (p *fetchPart) reset() {
 	p.res.Records.Release()
 }
 
-var fetchOps = sync.Pool{New: func() any { return &fetchOp{wake: make(chan struct{}, 1)} }}
+func (s *Server) takeFetchOp() *fetchOp {
+	o, ok := s.fetchOps.Get().(*fetchOp)
+	if !ok {
+		o = &fetchOp{wake: make(chan struct{}, 1)}
+	}
+	o.s = s
+	return o
+}
 
 func newFetchOp(s *Server, c *Call, q *kmsg.FetchRequest) *fetchOp {
-	o := fetchOps.Get().(*fetchOp)
-	o.s = s
+	o := s.takeFetchOp()
 	o.session = c.Session
 	o.image = s.Image()
 	o.isUnsorted = false
@@ -518,10 +523,11 @@ func (o *readOrder) Swap(i, j int) {
 // Release releases the buffers of the log, and returns the operation to the pool.
 func (o *fetchOp) Release() {
 	o.releaseRecords()
+	pool := &o.s.fetchOps
 	o.s = nil
 	o.session = nil
 	o.image = nil
 	o.room = nil
 	o.quota = nil
-	fetchOps.Put(o)
+	pool.Put(o)
 }

@@ -110,6 +110,7 @@ type Server struct {
 
 	streamsTopics streamsTopics
 	fetchChecks   fetchChecks
+	fetchOps      sync.Pool // not global: channels and timers cannot leave a synctest bubble
 	// unchangedBelow is nil until the first reset, see BeginReset.
 	unchangedBelow atomic.Pointer[func(topic string, partition int32) int64]
 	resets         atomic.Int64 // calls of BeginReset
