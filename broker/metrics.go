@@ -30,6 +30,7 @@ func (b *Broker) WriteMetrics(ctx context.Context, w io.Writer) error {
 		Recent:  &b.earlierScrapes,
 		System:  metrics.ReadSystem(),
 
+		FetchSessions:  b.api.Sessions.Len(),
 		OmitPartitions: !b.settings.Bool("metrics.partitions.enable"),
 	}
 	id, epoch, ok := b.node.Leader()

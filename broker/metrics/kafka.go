@@ -95,6 +95,9 @@ var kafkaRequests = []Family{
 				p.writeValue(labels("listener", l.Name, "networkProcessor", "0"), float64(l.Open))
 			}
 		}},
+	{"kafka_server_fetchsessioncache_numincrementalfetchsessions", "gauge", "",
+		"Fetch sessions of consumers and followers.",
+		singleValue(func(s *Snapshot) float64 { return float64(s.FetchSessions) })},
 	{"kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", "gauge", "",
 		"Share of CPU time that the broker has not used since the last scrape, from 0 to 1. " +
 			"Weir has no thread pool.",

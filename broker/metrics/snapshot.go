@@ -38,10 +38,11 @@ type Snapshot struct {
 	Spans     *Spans // nil if the broker exports no spans
 	System    System
 
-	Version      string // of Weir, or ""
-	Health       nodehealth.Report
-	Voters       []int32
-	Certificates []Certificate
+	Version       string // of Weir, or ""
+	Health        nodehealth.Report
+	Voters        []int32
+	Certificates  []Certificate
+	FetchSessions int
 	// OmitPartitions leaves out all metrics with the label partition.
 	OmitPartitions bool
 
