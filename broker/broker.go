@@ -36,6 +36,7 @@ import (
 	"weir/controller"
 	"weir/controller/raft"
 	"weir/internal/nodehealth"
+	"weir/internal/slowlock"
 	"weir/membership/stream"
 	"weir/protocol"
 	"weir/protocol/release"
@@ -98,7 +99,7 @@ type Broker struct {
 	cancel      context.CancelFunc
 	abortStart  context.CancelCauseFunc // ends a start that is in progress
 
-	closeOnce sync.Once
+	closeOnce slowlock.Once
 	closed    chan struct{}
 	closeErr  error
 	failed    context.Context         // done after a fatal fault, which is the cause of the context

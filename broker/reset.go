@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -19,6 +18,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/slowlock"
 	"weir/protocol"
 )
 
@@ -27,8 +27,8 @@ const controllerPause = time.Millisecond
 
 // initialState is the state that a reset restores.
 type initialState struct {
-	mu       sync.Mutex // held during a reset
-	dir      string     // the folder of the fixtures, or ""
+	mu       slowlock.Mutex // held during a reset
+	dir      string         // the folder of the fixtures, or ""
 	fixtures *fixtures.Set
 }
 

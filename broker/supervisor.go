@@ -13,6 +13,7 @@ import (
 	"weir/broker/api"
 	"weir/broker/control"
 	"weir/broker/fault"
+	"weir/internal/slowlock"
 	"weir/internal/socket"
 	"weir/internal/steady"
 )
@@ -26,8 +27,8 @@ type supervisor struct {
 	cluster *Cluster // nil for a single broker
 
 	// The locks are taken in this order.
-	resetting sync.Mutex // held during a reset, which a stop must not interrupt
-	changing  sync.Mutex // held while brokers are stopped or their starts are begun
+	resetting slowlock.Mutex // held during a reset, which a stop must not interrupt
+	changing  slowlock.Mutex // held while brokers are stopped or their starts are begun
 
 	mu       sync.Mutex // guards the fields below, and those of the nodes
 	changed  sync.Cond  // a node has a new broker, or isClosed is set

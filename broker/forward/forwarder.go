@@ -148,8 +148,11 @@ func sentByBrokers(req kmsg.Request) bool {
 // stream returns a stream to the controller. It reuses an idle stream if the other end is still
 // open.
 func (f *Forwarder) stream(ctx context.Context, address string) (net.Conn, error) {
-	if nc := f.takeIdle(address); nc != nil {
-		return nc, nil
+	for nc := f.takeIdle(address); nc != nil; nc = f.takeIdle(address) {
+		if isOpen(nc) {
+			return nc, nil
+		}
+		nc.Close()
 	}
 	return f.cfg.Calls.Open(ctx, address)
 }
@@ -161,19 +164,17 @@ func (f *Forwarder) takeIdle(address string) net.Conn {
 		f.drop()
 		f.leader = address
 	}
-	for n := len(f.idle); n > 0; n = len(f.idle) {
-		nc := f.idle[n-1]
-		f.idle = f.idle[:n-1]
-		if isOpen(nc) {
-			return nc
-		}
-		nc.Close()
+	n := len(f.idle)
+	if n == 0 {
+		return nil
 	}
-	return nil
+	nc := f.idle[n-1]
+	f.idle = f.idle[:n-1]
+	return nc
 }
 
 // isOpen reports whether the other end of an idle stream is still open. If it is, there is nothing
-// to read.
+// to read. It waits, so the caller must not hold the lock.
 func isOpen(nc net.Conn) bool {
 	var one [1]byte
 	nc.SetReadDeadline(time.Now().Add(50 * time.Microsecond))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/slowlock"
 	"weir/protocol"
 	"weir/protocol/response"
 )
@@ -61,7 +62,7 @@ const (
 type link struct {
 	inFlight chan struct{} // has an element for each request in flight
 
-	mu sync.Mutex // held while connecting and writing
+	mu slowlock.Mutex // held while connecting and writing
 	// conn is nil before the first connection. It is changed with both mu and Pool.mu held, and may
 	// be read with either.
 	conn     *shared

@@ -18,6 +18,7 @@ import (
 	"weir/controller"
 	"weir/controller/raft"
 	"weir/internal/nodehealth"
+	"weir/internal/slowlock"
 	"weir/internal/syserr"
 	"weir/membership/stream"
 	"weir/protocol"
@@ -78,9 +79,9 @@ type Quorum struct {
 
 	// changing is held from the probes for a change of the voters until the change is done. Lock it
 	// before mu.
-	changing        sync.Mutex
-	mu              sync.Mutex // held while the membership or the votes change
-	removalsChecked [2]int     // the term and the number of voters when recordOldRemovals last ran
+	changing        slowlock.Mutex
+	mu              slowlock.Mutex // held while the membership or the votes change
+	removalsChecked [2]int         // the term and the number of voters when recordOldRemovals last ran
 }
 
 // New returns a Quorum that ends with ctx.

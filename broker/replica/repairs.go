@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/broker/partition"
+	"weir/internal/slowlock"
 )
 
 // After a repair that leaves damage, the pause doubles from the first to the longest.
@@ -27,7 +28,7 @@ type repairs struct {
 	files, bytes atomic.Int64 // that were repaired
 
 	// working is held during the repair of a replica, by the goroutine or by a requested scrub.
-	working sync.Mutex
+	working slowlock.Mutex
 
 	mu       sync.Mutex
 	jobs     map[partition.ID]*repairJob

@@ -2,9 +2,9 @@ package server
 
 import (
 	"net"
-	"sync"
 
 	"weir/internal/buffer"
+	"weir/internal/slowlock"
 )
 
 // wireBytes is how much of a response goes to the socket at a time.
@@ -16,7 +16,7 @@ const wireBytes = 128 << 10
 type tlsSocket struct {
 	net.Conn
 
-	mu        sync.Mutex
+	mu        slowlock.Mutex
 	collects  bool
 	buf       *buffer.Buffer // nil: nothing is held
 	collected int            // how many bytes of buf are held

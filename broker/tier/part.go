@@ -10,6 +10,7 @@ import (
 	"weir/broker/metrics"
 	"weir/broker/partition"
 	"weir/broker/tier/object"
+	"weir/internal/slowlock"
 )
 
 // part is the remote log of one partition. It implements remotelog.Part.
@@ -36,7 +37,7 @@ type part struct {
 	dropped  []garbage // the objects with these records
 
 	// working is held by the periodic work, which alone uses the fields below.
-	working sync.Mutex
+	working slowlock.Mutex
 	chores
 	failed garbage // an upload that failed, but may have arrived
 	// uploaded is the last object that this broker has uploaded.
