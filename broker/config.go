@@ -40,9 +40,12 @@ type Config struct {
 	Listen func(network, address string) (net.Listener, error)
 	// ListenPacket is for gossip, on the port of the listener that other nodes connect to.
 	ListenPacket func(network, address string) (net.PacketConn, error)
-	// FS is for the logs of partitions. It must show the files of the operating system, which the
-	// metadata uses directly: FS can make operations fail or slow, but not move files elsewhere.
+	// FS is for the logs of partitions. It must show the files of the operating system, which
+	// libraries use directly: FS can make operations fail or slow, but not move files elsewhere.
 	FS vfs.FS
+	// MetadataFS changes and syncs the files of the metadata, with the same restriction. Nil stands
+	// for the operating system, whatever FS is.
+	MetadataFS vfs.FS
 
 	peers      *peers        // the other brokers of a Cluster
 	supervisor *supervisor   // nil without control.enable
@@ -76,6 +79,9 @@ func (c *Config) setDefaults() {
 	}
 	if c.FS == nil {
 		c.FS = datadir.Files(c.Settings)
+	}
+	if c.MetadataFS == nil {
+		c.MetadataFS = vfs.OS
 	}
 	if c.catchUp == 0 {
 		c.catchUp = maxCatchUp

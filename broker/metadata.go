@@ -92,7 +92,7 @@ func (b *Broker) startNode(founding *bootstrap.Founding) (*raft.Node, error) {
 		return nil, err
 	}
 	if !b.dirs.HasMetadata() {
-		if err := b.recovery.Save(b.dirs.MetadataPath()); err != nil {
+		if err := b.recovery.SaveFS(b.cfg.MetadataFS, b.dirs.MetadataPath()); err != nil {
 			return nil, err
 		}
 	}
@@ -111,6 +111,7 @@ func (b *Broker) startNode(founding *bootstrap.Founding) (*raft.Node, error) {
 		NewID:     b.cfg.newUUID().String(),
 		Unsynced:  !b.settings.Bool("fsync.enable"),
 		Disk:      b.disks.Of(dir),
+		FS:        b.cfg.MetadataFS,
 		AddressOf: b.watcher.HeardAt,
 		OnServing: b.watcher.FenceGone,
 		Logger:    b.loggers.Logger(logging.Controller),
@@ -215,6 +216,7 @@ func (b *Broker) connectMetadata() {
 			b.fail(err)
 		},
 		Recovery:     b.recovery,
+		MetadataFS:   b.cfg.MetadataFS,
 		MetadataPath: b.dirs.MetadataPath(),
 		Outdated:     func(outdated bool) { b.setOutdated(outdated) },
 	})

@@ -67,10 +67,10 @@ func (c Config) Recover(ctx context.Context, confirm func(Recovery) error) (err 
 		return errors.New("nodes started or stopped in the meantime, so nothing was changed: run the command again")
 	}
 	// The generation comes first: with the new metadata but without it, this node would lead old nodes.
-	if err := plan.next.Save(b.dirs.MetadataPath()); err != nil {
+	if err := plan.next.SaveFS(b.cfg.MetadataFS, b.dirs.MetadataPath()); err != nil {
 		return err
 	}
-	return raft.Rebuild(b.dirs.MetadataPath(), plan.image, plan.servers, b.log, b.cfg.Now())
+	return raft.RebuildFS(b.cfg.MetadataFS, b.dirs.MetadataPath(), plan.image, plan.servers, b.log, b.cfg.Now())
 }
 
 // openForRecovery locks the directories, and returns the node's own metadata. It also opens the

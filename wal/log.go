@@ -10,6 +10,7 @@ import (
 
 	"weir/internal/nodehealth"
 	"weir/protocol/record"
+	"weir/wal/vfs"
 )
 
 const (
@@ -197,7 +198,7 @@ func (l *Log) appendLocked(recs []byte, maxTimestamp int64) error {
 	pos := tail.size.Load()
 	size := int64(prefixLen(len(recs)) + len(recs))
 	l.handle.ahead.prepareWrite(l.dir, pos, size)
-	if err := l.handle.append(l.next, recs); err != nil {
+	if err := l.writeEntry(tail, recs); err != nil {
 		l.dropHandle()
 		return l.fail("append to", err)
 	}
@@ -216,6 +217,15 @@ func (l *Log) appendLocked(recs []byte, maxTimestamp int64) error {
 		l.limitTails(size)
 	}
 	return nil
+}
+
+// writeEntry lets the library write the next entry, which bypasses the file system.
+func (l *Log) writeEntry(tail *segment, recs []byte) error {
+	op := vfs.Op{Kind: vfs.Write}
+	if _, ok := l.dir.fs.(vfs.Gate); ok { // the path costs an allocation
+		op.Path = tail.path()
+	}
+	return vfs.Direct(l.dir.fs, op, func() error { return l.handle.append(l.next, recs) })
 }
 
 // isFull reports whether the next n bytes belong into a new file. Like Kafka, it limits the size of

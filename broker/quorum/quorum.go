@@ -22,6 +22,7 @@ import (
 	"weir/internal/syserr"
 	"weir/membership/stream"
 	"weir/protocol"
+	"weir/wal/vfs"
 )
 
 // Nodes knows where the nodes of the cluster are. *liveness.Watcher implements it.
@@ -56,6 +57,7 @@ type Config struct {
 	Now      func() time.Time
 
 	MetadataPath string
+	MetadataFS   vfs.FS   // nil means vfs.OS
 	Recovery     Recovery // as stored in MetadataPath
 }
 

@@ -59,20 +59,26 @@ func LoadRecovery(dir string) (r Recovery, err error) {
 }
 
 // Save stores the recovery in a metadata directory.
-func (r Recovery) Save(dir string) error {
+func (r Recovery) Save(dir string) error { return r.SaveFS(nil, dir) }
+
+// SaveFS is Save on a file system. Nil means vfs.OS.
+func (r Recovery) SaveFS(fsys vfs.FS, dir string) error {
+	if fsys == nil {
+		fsys = vfs.OS
+	}
 	path := filepath.Join(dir, recoveryName)
 	if r.Generation == 0 {
-		return os.RemoveAll(path)
+		return fsys.RemoveAll(path)
 	}
 	text, err := json.Marshal(r)
 	if err == nil {
-		err = os.MkdirAll(dir, 0o755)
+		err = fsys.MkdirAll(dir, 0o755)
 	}
 	if err == nil {
-		err = vfs.ReplaceFile(vfs.OS, path, text, 0o644)
+		err = vfs.ReplaceFile(fsys, path, text, 0o644)
 	}
 	if err == nil {
-		err = vfs.OS.SyncDir(filepath.Dir(dir))
+		err = fsys.SyncDir(filepath.Dir(dir))
 	}
 	return err
 }
@@ -110,7 +116,7 @@ func (q *Quorum) sendPresence(ctx context.Context, address string, p Presence) (
 	q.adopting.Lock()
 	defer q.adopting.Unlock()
 	if a.Recovery.Generation.IsAfter(q.cfg.Calls.Generation()) {
-		if err := a.Recovery.Save(q.cfg.MetadataPath); err != nil {
+		if err := a.Recovery.SaveFS(q.cfg.MetadataFS, q.cfg.MetadataPath); err != nil {
 			q.cfg.Log.Warn("cannot save the cluster's recovery state", "error", err.Error())
 			return a, err
 		}

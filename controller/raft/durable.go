@@ -9,8 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-
-	"weir/wal/vfs"
 )
 
 // The durable file consists of the magic, the version, the fields of position in big-endian order,
@@ -74,7 +72,8 @@ func allZero(b []byte) bool { return !slices.ContainsFunc(b, func(c byte) bool {
 //
 // A nil durableFile records nothing.
 type durableFile struct {
-	dir string
+	disk disk
+	dir  string
 
 	mu       sync.Mutex
 	position position
@@ -83,12 +82,12 @@ type durableFile struct {
 // openDurable starts the file at p. Without syncs nothing is known to be durable, so it then
 // removes the file and returns nil.
 func openDurable(dir string, disk disk, p position) (*durableFile, error) {
-	d := &durableFile{dir: dir, position: p}
+	d := &durableFile{disk: disk, dir: dir, position: p}
 	if disk.unsynced {
-		return nil, removePosition(dir)
+		return nil, disk.removePosition(dir)
 	}
 	if d.write(false) != nil {
-		return d, removePosition(dir)
+		return d, disk.removePosition(dir)
 	}
 	return d, nil
 }
@@ -123,7 +122,7 @@ func (d *durableFile) lower(index uint64) error {
 	defer d.mu.Unlock()
 	d.position.Index, d.position.IndexTerm = min(d.position.Index, index), 0
 	if d.write(true) != nil {
-		return removePosition(d.dir)
+		return d.disk.removePosition(d.dir)
 	}
 	return nil
 }
@@ -140,7 +139,7 @@ func (d *durableFile) sync() {
 }
 
 func (d *durableFile) write(sync bool) error {
-	f, err := os.OpenFile(filepath.Join(d.dir, durableName), os.O_CREATE|os.O_WRONLY, 0o644)
+	f, err := d.disk.files().OpenFile(filepath.Join(d.dir, durableName), os.O_CREATE|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
@@ -151,13 +150,13 @@ func (d *durableFile) write(sync bool) error {
 }
 
 // removePosition makes the position unknown, which also works on a full disk.
-func removePosition(dir string) error {
-	err := vfs.OS.Remove(filepath.Join(dir, durableName))
+func (d disk) removePosition(dir string) error {
+	err := d.files().Remove(filepath.Join(dir, durableName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	return disk{}.syncDir(dir)
+	return d.synced().syncDir(dir)
 }

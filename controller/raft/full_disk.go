@@ -2,13 +2,10 @@ package raft
 
 import (
 	"context"
-	"os"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"weir/wal/vfs"
 
 	"github.com/hashicorp/raft"
 )
@@ -98,8 +95,8 @@ func (n *Node) checkSpace() error {
 	n.full.probing.Lock()
 	defer n.full.probing.Unlock()
 	path := filepath.Join(n.cfg.Dir, probeName)
-	err := os.WriteFile(path, make([]byte, probeSize), 0o644)
-	vfs.OS.Remove(path)
+	err := n.stable.disk.writeZeros(path, probeSize)
+	n.stable.disk.files().Remove(path)
 	if err == nil {
 		n.full.failed.Store(false)
 		n.stable.keepSpare()

@@ -62,14 +62,16 @@ type logStore struct {
 	// be read. Instead, the store ends the goroutine.
 	running atomic.Bool
 
-	mu     sync.Mutex
-	log    *wal.Log
-	first  uint64 // 0 if the log is empty
-	last   uint64
-	tail   int // size of the last file
-	broken error
-	buf    []byte
-	batch  wal.Batch
+	mu       sync.Mutex
+	log      *wal.Log
+	first    uint64 // 0 if the log is empty
+	last     uint64
+	tail     int // size of the last file
+	tailPath string
+	tailFile vfs.File // for syncs; nil until the first one
+	broken   error
+	buf      []byte
+	batch    wal.Batch
 }
 
 var errCorrupt = errors.New("the entry is corrupt")
@@ -77,10 +79,10 @@ var errCorrupt = errors.New("the entry is corrupt")
 // openLog opens a log that recovery has verified and repaired.
 func openLog(dir string, disk disk, failed, full func(error)) (*logStore, error) {
 	s := &logStore{disk: disk, dir: dir, failed: failed, full: full}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := disk.files().MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	err := finishTruncation(dir)
+	err := disk.finishTruncation(dir)
 	if err == nil {
 		err = s.openLibrary()
 	}
@@ -103,17 +105,22 @@ func (s *logStore) openLibrary() error {
 		return err
 	}
 	// The library modifies the options, so each call needs its own.
-	log, err := wal.Open(s.dir, &wal.Options{
-		SegmentSize:      1 << 40,
-		SegmentCacheSize: 1,
-		NoCopy:           true,
-		AllowEmpty:       true,
-		NoSync:           s.disk.unsynced,
+	err = s.disk.direct(vfs.Rename, s.dir, func() error {
+		log, err := wal.Open(s.dir, &wal.Options{
+			SegmentSize:      1 << 40,
+			SegmentCacheSize: 1,
+			NoCopy:           true,
+			AllowEmpty:       true,
+			NoSync:           true, // see syncTail
+		})
+		if err == nil {
+			s.log = log
+		}
+		return err
 	})
 	if err != nil {
 		return err
 	}
-	s.log = log
 	return s.readBounds()
 }
 
@@ -139,8 +146,29 @@ func (s *logStore) readBounds() error {
 	if err != nil {
 		return err
 	}
-	s.tail = int(info.Size())
+	s.tail, s.tailPath = int(info.Size()), path
 	return nil
+}
+
+// syncTail makes what the library has written to the last file durable.
+func (s *logStore) syncTail() (err error) {
+	if s.disk.unsynced {
+		return nil
+	}
+	if s.tailFile == nil {
+		if s.tailFile, err = s.disk.files().OpenFile(s.tailPath, os.O_WRONLY, 0); err != nil {
+			return err
+		}
+	}
+	return s.tailFile.Sync()
+}
+
+// closeTail must be called before the last file is replaced or removed, or another one follows it.
+func (s *logStore) closeTail() {
+	if s.tailFile != nil {
+		s.tailFile.Close()
+		s.tailFile = nil
+	}
 }
 
 // fail records the first error and reports it.
@@ -249,6 +277,7 @@ func (s *logStore) undoWrite() error {
 	first := s.first
 	last := s.last
 	tail := int64(s.tail)
+	s.closeTail()
 	if err := s.log.Close(); err != nil && !errors.Is(err, wal.ErrClosed) {
 		return err
 	}
@@ -259,7 +288,7 @@ func (s *logStore) undoWrite() error {
 	if index > last && last > 0 {
 		tail = 0 // the file is new, so nothing was stored in it
 	}
-	if err := cutFile(path, tail); err != nil {
+	if err := s.disk.cutFile(path, tail); err != nil {
 		return err
 	}
 	if err := s.openLibrary(); err != nil {
@@ -290,7 +319,10 @@ func (s *logStore) writeEntries(logs []*raft.Log) error {
 		s.batch.Write(l.Index, b[start:len(b):len(b)])
 		stored += binary.PutUvarint(prefix[:], uint64(len(b)-start)) + len(b) - start
 	}
-	err := s.log.WriteBatch(&s.batch)
+	err := s.disk.direct(vfs.Write, s.tailPath, func() error { return s.log.WriteBatch(&s.batch) })
+	if err == nil {
+		err = s.syncTail()
+	}
 	s.batch.Clear()
 	if cap(s.buf) > segmentBytes/4 {
 		s.buf, s.batch = nil, wal.Batch{}
@@ -359,6 +391,7 @@ func decodeEntry(index uint64, b []byte, l *raft.Log) (first uint64, err error) 
 
 // startSegment continues the log in a new file. The old one is already on disk.
 func (s *logStore) startSegment() error {
+	s.closeTail()
 	if err := s.log.Close(); err != nil {
 		return err
 	}
@@ -370,6 +403,7 @@ func (s *logStore) startSegment() error {
 
 // restartAt removes all entries, and continues the log at index.
 func (s *logStore) restartAt(index uint64) error {
+	s.closeTail()
 	if err := s.log.Close(); err != nil {
 		return err
 	}
@@ -379,7 +413,7 @@ func (s *logStore) restartAt(index uint64) error {
 	}
 	// The newest goes first, so that a crash leaves no gap, which would count as damage.
 	for _, segment := range slices.Backward(segments) {
-		if err := vfs.OS.Remove(segment.path); err != nil {
+		if err := s.disk.files().Remove(segment.path); err != nil {
 			return err
 		}
 		if err := s.disk.syncDir(s.dir); err != nil {
@@ -394,7 +428,7 @@ func (s *logStore) restartAt(index uint64) error {
 
 // createSegment creates the empty file of a log that continues at index.
 func (s *logStore) createSegment(index uint64) error {
-	f, err := vfs.OS.OpenFile(filepath.Join(s.dir, fmt.Sprintf("%020d", index)),
+	f, err := s.disk.files().OpenFile(filepath.Join(s.dir, fmt.Sprintf("%020d", index)),
 		os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
@@ -435,14 +469,15 @@ func (s *logStore) DeleteRange(min, max uint64) error {
 			return s.fail(err)
 		}
 	}
+	s.closeTail()
 	var err error
 	switch {
 	case min <= s.first && max >= s.last:
 		err = s.restartAt(s.last + 1)
 	case min <= s.first:
-		err = s.log.TruncateFront(max + 1)
+		err = s.disk.direct(vfs.Create, s.dir, func() error { return s.log.TruncateFront(max + 1) })
 	case max >= s.last:
-		err = s.log.TruncateBack(min - 1)
+		err = s.disk.direct(vfs.Create, s.dir, func() error { return s.log.TruncateBack(min - 1) })
 	default:
 		return fmt.Errorf("cannot delete entries %d to %d from the middle of %d to %d", min, max,
 			s.first, s.last)
@@ -471,6 +506,7 @@ func (s *logStore) close() error {
 	if s.broken == nil {
 		s.broken = wal.ErrClosed
 	}
+	s.closeTail()
 	if s.disk.unsynced && runtime.GOOS != "windows" { // where an open file cannot be removed
 		return nil // the library would sync the file; the garbage collector closes it
 	}

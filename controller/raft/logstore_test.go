@@ -36,7 +36,7 @@ func recoverLog(t testing.TB, dir string) (cut int, err error) {
 	if len(scan.gaps) > 0 {
 		return 0, errCorrupt
 	}
-	return len(scan.tail), cutFile(scan.end.path, int64(scan.end.offset))
+	return len(scan.tail), disk{}.cutFile(scan.end.path, int64(scan.end.offset))
 }
 
 func entry(i uint64, size int) *raft.Log {

@@ -20,6 +20,7 @@ import (
 	"weir/controller"
 	"weir/internal/nodehealth"
 	"weir/protocol"
+	"weir/wal/vfs"
 )
 
 // Config configures a Node.
@@ -42,6 +43,9 @@ type Config struct {
 	// Unsynced leaves it to the operating system when data is written to the disk.
 	Unsynced bool
 	Disk     *nodehealth.Disk // times the writes to the log; may be nil
+	// FS changes and syncs the files in Dir; nil means vfs.OS. It must show the files of the operating
+	// system, which are read directly. Libraries also write directly: see vfs.Gate.
+	FS vfs.FS
 	// AddressOf returns the current address of a node if it is known better than from the log.
 	// It may be nil.
 	AddressOf func(id int32) (string, bool)

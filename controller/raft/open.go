@@ -3,7 +3,6 @@ package raft
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -16,7 +15,7 @@ import (
 // is none, and starts Raft.
 func (n *Node) openStores() (err error) {
 	c := &n.cfg
-	disk := disk{unsynced: c.Unsynced, health: c.Disk}
+	disk := disk{fs: c.FS, unsynced: c.Unsynced, health: c.Disk}
 	if n.transport, err = n.newTransport(); err != nil {
 		return err
 	}
@@ -51,7 +50,7 @@ func (n *Node) openStores() (err error) {
 	if err := n.log.removeBefore(state.snapshot.Index); err != nil {
 		return err
 	}
-	files, err := raft.NewFileSnapshotStoreWithLogger(c.Dir, 2, newRaftLogger(c.Logger, false))
+	files, err := disk.openSnapshots(c.Dir, 2, c.Logger)
 	if err != nil {
 		return err
 	}
@@ -100,7 +99,7 @@ func (n *Node) recoverDir(disk disk) (*state, error) {
 	if !n.sole {
 		n.knownImage = newKnownImage(s.knownRecords, max(s.log.last, s.snapshot.Index))
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := disk.files().MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
 	if err := disk.syncDir(filepath.Dir(dir)); err != nil {
@@ -117,8 +116,8 @@ func (n *Node) recoverDir(disk disk) (*state, error) {
 // maintain it.
 func (n *Node) startRecording(s *state, disk disk) (err error) {
 	// A killed process may have left entries that are only in the page cache.
-	if s.log.last > s.durable.Index && !disk.unsynced {
-		if err := n.log.log.Sync(); err != nil {
+	if s.log.last > s.durable.Index {
+		if err := n.log.syncTail(); err != nil {
 			return err
 		}
 	}

@@ -6,13 +6,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"log/slog"
-	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/hashicorp/raft"
 
 	"weir/controller"
+	"weir/wal/vfs"
 )
 
 // Copy describes the metadata of one node, including entries that may not be committed. Nodes send it
@@ -57,12 +57,17 @@ func (c Copy) Image() (*controller.Image, error) { return readSnapshot(bytes.New
 // configuration. The image's offset and epoch must be above those in the directory. A crash leaves
 // the old or the new metadata. The old log and snapshots are moved to the stray directory.
 func Rebuild(dir string, img *controller.Image, servers []Server, logger *slog.Logger, now time.Time) error {
-	r := &repair{state: &state{dir: dir}, logger: logger, now: now}
+	return RebuildFS(vfs.OS, dir, img, servers, logger, now)
+}
+
+// RebuildFS is Rebuild with a file system like Config.FS.
+func RebuildFS(fsys vfs.FS, dir string, img *controller.Image, servers []Server, logger *slog.Logger, now time.Time) error {
+	r := &repair{state: &state{dir: dir}, disk: disk{fs: fsys}, logger: logger, now: now}
 	old, err := listSnapshots(dir)
 	if err != nil {
 		return err
 	}
-	files, err := raft.NewFileSnapshotStoreWithLogger(dir, len(old)+1, newRaftLogger(logger, false))
+	files, err := r.disk.openSnapshots(dir, len(old)+1, logger)
 	if err != nil {
 		return err
 	}
@@ -89,7 +94,7 @@ func Rebuild(dir string, img *controller.Image, servers []Server, logger *slog.L
 	if err != nil {
 		return err
 	}
-	if err := os.RemoveAll(rejoinPath(dir)); err != nil {
+	if err := r.disk.files().RemoveAll(rejoinPath(dir)); err != nil {
 		return err
 	}
 	for _, s := range old {

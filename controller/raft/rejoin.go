@@ -3,14 +3,11 @@ package raft
 import (
 	"errors"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
-
-	"weir/wal/vfs"
 )
 
 // A node that has lost entries may have acknowledged them. Its vote could elect a leader that lacks
@@ -28,7 +25,7 @@ func rejoinPath(dir string) string { return filepath.Join(dir, snapshotsName, re
 
 func markRejoining(dir string, disk disk) error {
 	snapshots := filepath.Dir(rejoinPath(dir))
-	if err := os.MkdirAll(snapshots, 0o755); err != nil {
+	if err := disk.files().MkdirAll(snapshots, 0o755); err != nil {
 		return err
 	}
 	if err := disk.replaceFile(snapshots, rejoinName, []byte(rejoinReason+"\n")); err != nil {
@@ -147,7 +144,7 @@ func (r *rejoin) finish(n *Node, term uint64) {
 		}
 	}
 	path := rejoinPath(n.cfg.Dir)
-	if err := vfs.OS.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := n.stable.disk.files().Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return
 	}
 	c := n.raft.ReloadableConfig()

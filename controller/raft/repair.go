@@ -44,7 +44,7 @@ func (r *repair) keepMetadata() error {
 		return err
 	}
 	if !r.durableKnown { // a corrupt file may be too long to be overwritten
-		if err := removePosition(r.dir); err != nil {
+		if err := r.disk.removePosition(r.dir); err != nil {
 			return err
 		}
 	}
@@ -128,7 +128,7 @@ func (r *repair) cutTail() error {
 		}
 	}
 	r.logger.Warn("metadata log: removed an incomplete write", attrs...)
-	return cutFile(end.path, int64(end.offset))
+	return r.disk.cutFile(end.path, int64(end.offset))
 }
 
 // startLogAt drops the entries before a place, all of which the snapshot has. It begins a
@@ -139,7 +139,7 @@ func (r *repair) startLogAt(at place) error {
 		return err
 	}
 	dir := filepath.Dir(at.path)
-	if err := finishTruncation(dir); err != nil {
+	if err := r.disk.finishTruncation(dir); err != nil {
 		return err
 	}
 	return r.disk.replaceFile(dir, fmt.Sprintf("%020d%s", at.index, startSuffix), b[at.offset:])
@@ -150,7 +150,7 @@ func (r *repair) moveAside(path string) error {
 	if err := r.makeStray(); err != nil {
 		return err
 	}
-	err := vfs.OS.Rename(path, filepath.Join(r.stray, filepath.Base(path)))
+	err := r.disk.files().Rename(path, filepath.Join(r.stray, filepath.Base(path)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -165,18 +165,21 @@ func (r *repair) makeStray() (err error) {
 		return nil
 	}
 	parent := filepath.Join(r.dir, strayName)
-	if err := os.MkdirAll(parent, 0o755); err != nil {
+	if err := r.disk.files().MkdirAll(parent, 0o755); err != nil {
 		return err
 	}
-	if r.stray, err = os.MkdirTemp(parent, r.now.UTC().Format("20060102T150405Z-")); err != nil {
+	if err := r.disk.direct(vfs.Create, parent, func() error {
+		r.stray, err = os.MkdirTemp(parent, r.now.UTC().Format("20060102T150405Z-"))
+		return err
+	}); err != nil {
 		return err
 	}
 	return errors.Join(r.disk.syncDir(parent), r.disk.syncDir(r.dir))
 }
 
 // cutFile truncates a file durably.
-func cutFile(path string, size int64) error {
-	f, err := vfs.OS.OpenFile(path, os.O_WRONLY, 0)
+func (d disk) cutFile(path string, size int64) error {
+	f, err := d.synced().files().OpenFile(path, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}
@@ -200,7 +203,7 @@ func noSpace(err error) bool {
 
 // finishTruncation lets the library complete a truncation that a crash interrupted. All remaining
 // entries were on disk before the truncation began.
-func finishTruncation(dir string) error {
+func (d disk) finishTruncation(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return err
@@ -211,7 +214,7 @@ func finishTruncation(dir string) error {
 		case strings.HasSuffix(name, startSuffix) || strings.HasSuffix(name, endSuffix):
 			interrupted = true
 		case strings.HasPrefix(name, "TEMP") || strings.HasSuffix(name, ".TEMP"):
-			if err := vfs.OS.Remove(filepath.Join(dir, name)); err != nil {
+			if err := d.files().Remove(filepath.Join(dir, name)); err != nil {
 				return err
 			}
 		}
@@ -219,16 +222,19 @@ func finishTruncation(dir string) error {
 	if !interrupted {
 		return nil
 	}
-	log, err := wal.Open(dir, &wal.Options{
-		SegmentSize:      1 << 40,
-		SegmentCacheSize: 1,
-		AllowEmpty:       true,
+	err = d.direct(vfs.Rename, dir, func() error {
+		log, err := wal.Open(dir, &wal.Options{
+			SegmentSize:      1 << 40,
+			SegmentCacheSize: 1,
+			AllowEmpty:       true,
+		})
+		if err != nil {
+			return err
+		}
+		return log.Close()
 	})
 	if err != nil {
 		return err
 	}
-	if err := log.Close(); err != nil {
-		return err
-	}
-	return disk{}.syncDir(dir)
+	return d.synced().syncDir(dir)
 }

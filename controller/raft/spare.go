@@ -22,7 +22,7 @@ func (s *stableStore) keepSpare() {
 	defer s.mu.Unlock()
 	path := filepath.Join(s.dir, spareName)
 	if info, err := os.Stat(path); err != nil || info.Size() == 0 {
-		s.spare = os.WriteFile(path, make([]byte, spareSize), 0o644) == nil
+		s.spare = s.disk.writeZeros(path, spareSize) == nil
 		return
 	}
 	s.spare = true
@@ -49,14 +49,14 @@ func (s *stableStore) write(values map[string][]byte) error {
 func (d disk) swapSpare(dir string, b []byte) error {
 	stable, spare := filepath.Join(dir, stableName), filepath.Join(dir, spareName)
 	prior := filepath.Join(dir, priorName)
-	f, err := os.OpenFile(spare, os.O_WRONLY, 0)
+	f, err := d.files().OpenFile(spare, os.O_WRONLY, 0)
 	if err != nil {
 		return err
 	}
-	if _, err = f.WriteAt(b, 0); err == nil {
+	if _, err = f.Write(b); err == nil {
 		err = f.Truncate(int64(len(b)))
 	}
-	if err == nil && !d.unsynced {
+	if err == nil {
 		err = f.Sync()
 	}
 	closing := f.Close()
@@ -66,14 +66,14 @@ func (d disk) swapSpare(dir string, b []byte) error {
 	if err != nil {
 		return err
 	}
-	vfs.OS.Remove(prior) // a crash may have left it
-	if err := os.Link(stable, prior); err != nil {
+	d.files().Remove(prior) // a crash may have left it
+	if err := d.direct(vfs.Rename, dir, func() error { return os.Link(stable, prior) }); err != nil {
 		return err
 	}
-	if err := vfs.OS.Rename(spare, stable); err != nil {
+	if err := d.files().Rename(spare, stable); err != nil {
 		return err
 	}
-	if err := vfs.OS.Rename(prior, spare); err != nil {
+	if err := d.files().Rename(prior, spare); err != nil {
 		return err
 	}
 	return d.syncDir(dir)

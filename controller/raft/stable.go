@@ -14,9 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"weir/internal/nodehealth"
 	"weir/protocol"
-	"weir/wal/vfs"
 )
 
 // The stable file consists of the magic, the version, and the number of keys as uvarint. For each
@@ -51,6 +49,8 @@ type stableStore struct {
 	// Closed when the store has ended a goroutine that waited for disk space.
 	gaveUp chan struct{}
 	giveUp sync.Once
+	// setting has an element during Set. It keeps the order of writes while one waits for space.
+	setting chan struct{}
 
 	mu     sync.Mutex
 	spare  bool // there is a spare file, see spare.go
@@ -67,11 +67,12 @@ var errNotFound = errors.New("not found")
 // openStable reads the stable file. exists is false if there is none.
 func openStable(dir string, failed, full func(error)) (s *stableStore, exists bool, err error) {
 	s = &stableStore{
-		dir:    dir,
-		failed: failed,
-		full:   full,
-		values: map[string][]byte{},
-		gaveUp: make(chan struct{}),
+		dir:     dir,
+		failed:  failed,
+		full:    full,
+		values:  map[string][]byte{},
+		setting: make(chan struct{}, 1),
+		gaveUp:  make(chan struct{}),
 	}
 	b, err := os.ReadFile(filepath.Join(dir, stableName))
 	if errors.Is(err, os.ErrNotExist) {
@@ -170,6 +171,8 @@ const keySince = "Since"
 // Set writes a value and returns when it is on disk. Only the term of a vote is not written by
 // itself, but together with the vote.
 func (s *stableStore) Set(key, value []byte) error {
+	s.setting <- struct{}{}
+	defer func() { <-s.setting }()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.broken != nil {
@@ -219,12 +222,22 @@ func (s *stableStore) Set(key, value []byte) error {
 		}
 		// Raft would panic if its term is not saved. Until there is space, this node
 		// neither votes nor follows a leader.
-		select {
-		case <-time.After(spacePause):
-		case <-s.closing:
+		if !s.pause() {
 			s.giveUp.Do(func() { close(s.gaveUp) })
 			return s.errorOrExit(err)
 		}
+	}
+}
+
+// pause releases s.mu for spacePause. It returns false if the node stops.
+func (s *stableStore) pause() bool {
+	s.mu.Unlock()
+	defer s.mu.Lock()
+	select {
+	case <-time.After(spacePause):
+		return true
+	case <-s.closing:
+		return false
 	}
 }
 
@@ -274,24 +287,3 @@ func (s *stableStore) clearValues() {
 	defer s.mu.Unlock()
 	s.values = map[string][]byte{}
 }
-
-// disk writes files and directories durably, unless it is unsynced.
-type disk struct {
-	unsynced bool
-	health   *nodehealth.Disk
-}
-
-func (d disk) files() vfs.FS {
-	if d.unsynced {
-		return vfs.Unsynced
-	}
-	return vfs.OS
-}
-
-// replaceFile replaces a file atomically: a crash leaves either the old or the new one.
-func (d disk) replaceFile(dir, name string, b []byte) error {
-	return vfs.ReplaceFile(d.files(), filepath.Join(dir, name), b, 0o644)
-}
-
-// syncDir makes the file names in a directory durable.
-func (d disk) syncDir(dir string) error { return d.files().SyncDir(dir) }

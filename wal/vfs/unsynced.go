@@ -19,6 +19,9 @@ func UseSystemRules() {
 	Unsynced = unsyncedFS{OS}
 }
 
+// WithoutSync returns a file system like inner whose Sync and SyncDir do nothing.
+func WithoutSync(inner FS) FS { return unsyncedFS{inner} }
+
 type unsyncedFS struct{ FS }
 
 func (u unsyncedFS) OpenFile(name string, flag int, perm fs.FileMode) (File, error) {

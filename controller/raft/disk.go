@@ -1,0 +1,100 @@
+package raft
+
+import (
+	"errors"
+	"log/slog"
+	"path/filepath"
+
+	"github.com/hashicorp/raft"
+
+	"weir/internal/nodehealth"
+	"weir/wal/vfs"
+)
+
+// disk writes files and directories durably, unless it is unsynced. Every change to the directory
+// goes through it. Reads use the operating system directly.
+type disk struct {
+	fs       vfs.FS // nil means vfs.OS
+	unsynced bool
+	health   *nodehealth.Disk
+}
+
+func (d disk) files() vfs.FS {
+	files := d.fs
+	if files == nil {
+		files = vfs.OS
+	}
+	if d.unsynced {
+		return vfs.WithoutSync(files)
+	}
+	return files
+}
+
+// synced returns the disk for repairs, which are always durable.
+func (d disk) synced() disk {
+	d.unsynced = false
+	return d
+}
+
+// direct runs a change that cannot use vfs.FS. See vfs.Gate for the kinds.
+func (d disk) direct(kind vfs.Kind, path string, change func() error) error {
+	return vfs.Direct(d.fs, vfs.Op{Kind: kind, Path: path}, change)
+}
+
+// replaceFile replaces a file atomically: a crash leaves either the old or the new one.
+func (d disk) replaceFile(dir, name string, b []byte) error {
+	return vfs.ReplaceFile(d.files(), filepath.Join(dir, name), b, 0o644)
+}
+
+// writeZeros creates a file that only takes space, without a sync.
+func (d disk) writeZeros(path string, size int) error {
+	f, err := d.files().Create(path)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(make([]byte, size))
+	return errors.Join(err, f.Close())
+}
+
+// syncDir makes the file names in a directory durable.
+func (d disk) syncDir(dir string) error { return d.files().SyncDir(dir) }
+
+// snapshotStore is Raft's store, which writes and syncs its files itself, behind disk.direct.
+type snapshotStore struct {
+	raft.SnapshotStore
+	disk disk
+	dir  string
+}
+
+func (d disk) openSnapshots(dir string, retain int, logger *slog.Logger) (raft.SnapshotStore, error) {
+	s := &snapshotStore{disk: d, dir: filepath.Join(dir, snapshotsName)}
+	return s, d.direct(vfs.Rename, dir, func() (err error) {
+		s.SnapshotStore, err = raft.NewFileSnapshotStoreWithLogger(dir, retain, newRaftLogger(logger, false))
+		return err
+	})
+}
+
+// Create implements raft.SnapshotStore.
+func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration,
+	configurationIndex uint64, t raft.Transport,
+) (raft.SnapshotSink, error) {
+	sink := &snapshotSink{store: s}
+	return sink, s.disk.direct(vfs.Create, s.dir, func() (err error) {
+		sink.SnapshotSink, err = s.SnapshotStore.Create(version, index, term, c, configurationIndex, t)
+		return err
+	})
+}
+
+type snapshotSink struct {
+	raft.SnapshotSink
+	store *snapshotStore
+}
+
+// Close implements raft.SnapshotSink.
+func (s *snapshotSink) Close() error {
+	err := s.store.disk.direct(vfs.Rename, s.store.dir, s.SnapshotSink.Close)
+	if err != nil {
+		_ = s.Cancel() // releases the file if Close was prevented, and does nothing otherwise
+	}
+	return err
+}
