@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -15,9 +14,9 @@ import (
 )
 
 // CompareFiles takes one look at the segments of all replicas, and returns nil if they are intact and
-// have the same records. dirs has each broker's log directory. It fetches no records, so brokers must
+// have the same records. dirs has each broker's log directories. It fetches no records, so brokers must
 // find damage by themselves. No client may write. Brokers may be changing files, so callers retry.
-func CompareFiles(ctx context.Context, client *kgo.Client, dirs map[int32]string) error {
+func CompareFiles(ctx context.Context, client *kgo.Client, dirs map[int32][]string) error {
 	return compareAll(ctx, client, func(topic kmsg.MetadataResponseTopic, p kmsg.MetadataResponseTopicPartition, tiered bool) ([]replica, error) {
 		of, leader := partition{*topic.Topic, p.Partition}, client.Broker(int(p.Leader))
 		start, startErr := listOffset(ctx, leader, of, earliest)
@@ -39,20 +38,25 @@ func CompareFiles(ctx context.Context, client *kgo.Client, dirs map[int32]string
 
 // readFiles reads the replica's batches, which must reach its end. Brokers delete tiered segments
 // independently, so a tiered replica starts with its first local batch.
-func (r *replica) readFiles(dir string, of partition, tiered bool) error {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return err
+func (r *replica) readFiles(dirs []string, of partition, tiered bool) (err error) {
+	var logs []string
+	for _, dir := range dirs {
+		entries, err := os.ReadDir(dir)
+		if err != nil {
+			return err
+		}
+		for _, e := range entries {
+			// Removed and stray logs have a second dot.
+			if id, ok := strings.CutPrefix(e.Name(), of.String()+"."); ok && !strings.Contains(id, ".") && !strings.HasSuffix(id, "-future") {
+				logs = append(logs, filepath.Join(dir, e.Name()))
+			}
+		}
 	}
-	entries = slices.DeleteFunc(entries, func(e os.DirEntry) bool {
-		id, ok := strings.CutPrefix(e.Name(), of.String()+".")
-		return !ok || strings.Contains(id, ".") || strings.HasSuffix(id, "-future") // removed and stray logs have a second dot
-	})
-	if len(entries) > 1 {
-		return fmt.Errorf("the partition has the logs %s and %s", entries[0].Name(), entries[1].Name())
+	if len(logs) > 1 {
+		return fmt.Errorf("the partition has several logs: %q", logs)
 	}
-	if len(entries) == 1 {
-		if r.batches, err = ReadLog(filepath.Join(dir, entries[0].Name())); err != nil {
+	if len(logs) == 1 {
+		if r.batches, err = ReadLog(logs[0]); err != nil {
 			return err
 		}
 	}
