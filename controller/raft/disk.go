@@ -2,6 +2,7 @@ package raft
 
 import (
 	"errors"
+	"io/fs"
 	"log/slog"
 	"path/filepath"
 
@@ -58,6 +59,17 @@ func (d disk) writeZeros(path string, size int) error {
 
 // syncDir makes the file names in a directory durable.
 func (d disk) syncDir(dir string) error { return d.files().SyncDir(dir) }
+
+// syncInherited makes the names in a metadata directory durable. A killed process may have left a
+// new segment, snapshot or vote under a name that only the page cache has.
+func (d disk) syncInherited(dir string) error {
+	for _, path := range []string{filepath.Join(dir, snapshotsName), filepath.Join(dir, logName), dir} {
+		if err := d.syncDir(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
 
 // snapshotStore is Raft's store, which writes and syncs its files itself, behind disk.direct.
 type snapshotStore struct {

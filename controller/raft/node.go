@@ -458,8 +458,7 @@ func (n *Node) Close() error {
 		// At shutdown Raft drops the batches in its queue, so wait for batches in flight. If they
 		// can no longer land, the goroutine of awaitFlights is left behind.
 		select {
-		case <-n.led:
-		case <-n.stopped:
+		case <-n.led: // also after a failed write, when Raft still rejects what it has queued
 		case <-n.stable.gaveUp:
 		case <-time.After(landLimit):
 		}

@@ -99,6 +99,9 @@ func (n *Node) recoverDir(disk disk) (*state, error) {
 	if !n.sole {
 		n.knownImage = newKnownImage(s.knownRecords, max(s.log.last, s.snapshot.Index))
 	}
+	if err := disk.syncInherited(dir); err != nil {
+		return nil, err
+	}
 	if err := disk.files().MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
