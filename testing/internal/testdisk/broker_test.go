@@ -12,7 +12,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -42,39 +41,46 @@ type single struct {
 	values  map[string]map[int]string // by topic and key
 }
 
+func newSingle(t *testing.T, seed uint64) *single {
+	d, err := New(t.TempDir(), seed)
+	must(t, err)
+	s := &single{t: t, disk: d, values: map[string]map[int]string{}}
+	t.Cleanup(func() {
+		s.crash(false)
+		if time.Sleep(time.Hour); t.Failed() { // the last timeouts have expired
+			t.Logf("seed %d:\n%s", seed, &s.log)
+		}
+	})
+	return s
+}
+
+func (s *single) crash(powerLoss bool) {
+	s.process.Kill()
+	must(s.t, s.disk.Crash(powerLoss))
+	if s.broker != nil {
+		_ = s.broker.Close() // its disk is gone
+		s.broker = nil
+	}
+	synctest.Wait()
+}
+
 func TestBrokerKeepsWhatItAcknowledged(t *testing.T) {
-	dir := t.TempDir()
-	synctest.Test(t, func(t *testing.T) {
-		for seed := range testseed.Range(t, 3) {
-			d, err := New(dir, seed)
-			must(t, err)
-			s := &single{t: t, disk: d, values: map[string]map[int]string{}}
-			rnd := rand.New(rand.NewPCG(seed, 1))
-			for range 25 {
+	for seed := range testseed.Range(t, 2) {
+		synctest.Test(t, func(t *testing.T) {
+			s, rnd := newSingle(t, seed), rand.New(rand.NewPCG(seed, 1))
+			for range 30 {
 				s.liveAndCrash(rnd)
 			}
-			must(t, os.RemoveAll(d.base))
-		}
-		time.Sleep(time.Hour) // for the last timeouts
-	})
+		})
+	}
 }
 
 func (s *single) liveAndCrash(rnd *rand.Rand) {
-	s.process = memnet.New(0).Process("127.0.0.1")
 	powerLoss, cut := rnd.IntN(4) > 0, make(chan struct{})
 	arm := func(ops int) {
 		s.disk.CrashAfter(1+rnd.IntN(ops), powerLoss, func() { close(cut); s.process.Kill() })
 	}
-	defer func() {
-		s.process.Kill()
-		must(s.t, s.disk.Crash(powerLoss))
-		if s.broker != nil {
-			_ = s.broker.Close() // its disk is gone
-		}
-		if synctest.Wait(); s.t.Failed() {
-			s.t.Log(s.log.String())
-		}
-	}()
+	defer s.crash(powerLoss)
 	if rnd.IntN(4) == 0 {
 		arm(60)
 		if err := s.start(); err != nil {
@@ -95,6 +101,7 @@ func (s *single) liveAndCrash(rnd *rand.Rand) {
 }
 
 func (s *single) start() error {
+	s.process = memnet.New(0).Process("127.0.0.1")
 	source, err := config.FromSets([]string{
 		"log.dirs=" + s.disk.Dir() + "/data", "listeners=PLAINTEXT://" + address, "http.listeners=",
 	})
@@ -216,4 +223,37 @@ func (s *single) verify() {
 			}
 		}
 	}
+}
+
+// A kill leaves names that only the page cache has. The next run must not build on them.
+func TestPowerLossAfterKilledFirstStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSingle(t, testseed.Get(t))
+		for i, killed := 0, true; killed; i++ {
+			must(t, s.disk.Wipe())
+			clear(s.values)
+			s.disk.CrashAfter(1+i/2, false, func() {})
+			killed = s.start() != nil
+			s.crash(false)
+			must(t, s.start())
+			must(t, s.create("t", "delete"), s.produce("t", 0, "value"))
+			s.crash(true)
+			must(t, s.start())
+			s.verify()
+			s.crash(false)
+		}
+	})
+}
+
+func TestFlipBit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSingle(t, testseed.Get(t))
+		must(t, s.start())
+		must(t, s.create("t", "delete"), s.produce("t", 0, "value"))
+		for i, prefix := range []string{"other", "t-0", "t-0"} { // at last, no batch is intact
+			if what, err := s.disk.FlipBit(prefix); err != nil || (what != "") != (i == 1) {
+				t.Errorf("flip %d: %q, %v", i, what, err)
+			}
+		}
+	})
 }
