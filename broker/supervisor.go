@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"weir/broker/api"
@@ -237,7 +238,9 @@ func (s *supervisor) stopBroker(b *Broker, crash bool) (err error) {
 	defer s.mu.Unlock()
 	n := s.nodes[b.nodeID]
 	for _, l := range b.listeners {
-		n.release = append(n.release, socket.Reserve(l.Addr().String()))
+		if _, isSocket := l.Listener.(syscall.Conn); isSocket { // Config.Listen may simulate a network
+			n.release = append(n.release, socket.Reserve(l.Addr().String()))
+		}
 	}
 	return err
 }
