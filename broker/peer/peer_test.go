@@ -399,3 +399,24 @@ func TestPoolRenewsLogins(t *testing.T) {
 		}
 	})
 }
+
+// Requests that wait for another request's dial must not stop the clock.
+func TestPoolSharesSlowDial(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		errSlow := errors.New("no response")
+		p := NewPool(Config{Dial: func(_ int32, timeout time.Duration) (net.Conn, error) {
+			time.Sleep(timeout)
+			return nil, errSlow
+		}})
+		defer p.Close()
+		var all sync.WaitGroup
+		for range 2 {
+			all.Go(func() {
+				if _, err := p.Request(t.Context(), 1, ask()); !errors.Is(err, errSlow) {
+					t.Errorf("got %v, want %v", err, errSlow)
+				}
+			})
+		}
+		all.Wait()
+	})
+}
