@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// The test in docs/library.md passes in a new module, after each of the two ways to add Weir to it.
+// The tests in docs/library.md pass in a new module, after each of the two ways to add Weir to it.
 func TestReadmeLibrary(t *testing.T) {
 	long(t)
 	if _, err := exec.LookPath("git"); err != nil {
@@ -24,16 +24,18 @@ func TestReadmeLibrary(t *testing.T) {
 		t.Fatal(err)
 	}
 	programs, ways := fenced(string(text), "go", "package "), fenced(string(text), "sh", "-replace=weir=")
-	if len(programs) != 1 || len(ways) != 2 {
-		t.Fatalf("the page has %d programs and %d ways to add the library, want 1 and 2", len(programs), len(ways))
+	if len(programs) != 2 || len(ways) != 2 {
+		t.Fatalf("the page has %d programs and %d ways to add the library, want 2 and 2", len(programs), len(ways))
 	}
 	r := &reader{t: t, env: readerEnv(t, Publish(t, root))}
 	version := strings.TrimSpace(r.run(".", "go", "list", "-m", "-f", "{{.Version}}", "github.com/twmb/franz-go"))
 	for _, way := range ways {
 		dir := t.TempDir()
 		r.run(dir, "go", "mod", "init", "example.com/orders")
-		if err := os.WriteFile(filepath.Join(dir, "orders_test.go"), []byte(programs[0]), 0o644); err != nil {
-			t.Fatal(err)
+		for i, name := range []string{"orders_test.go", "expiry_test.go"} {
+			if err := os.WriteFile(filepath.Join(dir, name), []byte(programs[i]), 0o644); err != nil {
+				t.Fatal(err)
+			}
 		}
 		// The latest version of the client may not be in the module cache.
 		way = strings.ReplaceAll(way, "franz-go/pkg/kgo", "franz-go/pkg/kgo@"+version)

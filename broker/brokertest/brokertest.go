@@ -16,11 +16,14 @@ import (
 // machine can take much longer.
 const startTimeout = 2 * time.Minute
 
+const defaultListeners = "listeners=PLAINTEXT://127.0.0.1:0"
+
 // Option changes how Start and StartCluster run brokers.
 type Option func(*options)
 
 type options struct {
-	set []string // key=value
+	set     []string // key=value
+	network *Network // nil for real sockets
 }
 
 // Set gives a broker setting, as in Kafka's server.properties, a value. If a setting is given more
@@ -34,17 +37,20 @@ func Set(name, value string) Option {
 func Start(t testing.TB, opts ...Option) *broker.Broker {
 	t.Helper()
 	o := gather(opts)
-	settings := []string{"listeners=PLAINTEXT://127.0.0.1:0", "log.dirs=" + directory(t)}
+	settings := []string{defaultListeners, "log.dirs=" + directory(t)}
 	logger := logOnFailure(t)
 	static := resolve(t, logger, append(settings, o.set...))
+	cfg := o.network.brokerConfig(t, logger, static)
+	cfg.Settings = static
 	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
 	defer cancel()
-	b, err := broker.Start(ctx, broker.Config{Settings: static, Logger: logger})
+	b, err := broker.Start(ctx, cfg)
 	if err != nil {
 		t.Fatalf("brokertest: the broker did not start: %v", err)
 	}
 	logger.Info("started", "broker", b.Ready())
 	closeWith(t, b.Close)
+	o.network.register(t, b.Control())
 	findingsOnFailure(t, b.Control())
 	return b
 }
@@ -70,11 +76,12 @@ func StartCluster(t testing.TB, n int, opts ...Option) *broker.Cluster {
 	}
 	dir := directory(t)
 	logger := logOnFailure(t)
-	resolve(t, logger, o.set) // for its errors: the cluster resolves the settings of each broker
+	// Only for validation: the cluster resolves the settings of each broker.
+	static := resolve(t, logger, append([]string{defaultListeners}, o.set...))
 	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
 	defer cancel()
 	c, err := broker.StartCluster(ctx, n, broker.ClusterConfig{
-		Config: broker.Config{Logger: logger},
+		Config: o.network.brokerConfig(t, logger, static),
 		Dir:    dir,
 		Set:    o.set,
 	})
@@ -83,6 +90,7 @@ func StartCluster(t testing.TB, n int, opts ...Option) *broker.Cluster {
 	}
 	logger.Info("started", "brokers", c.Addrs())
 	closeWith(t, c.Close)
+	o.network.register(t, c.Control())
 	findingsOnFailure(t, c.Control())
 	return c
 }

@@ -2,6 +2,7 @@ package brokertest
 
 import (
 	"context"
+	"net/http"
 	"net/http/httptest"
 	"testing"
 
@@ -59,9 +60,16 @@ func (c *Controller) do(operation func(context.Context) error) {
 	}
 }
 
-// URL serves the API over HTTP until the test ends, and returns its control_url.
+// URL serves the API over HTTP until the test ends, and returns its control_url. If the brokers run
+// on a [Network], the server does too.
 func (c *Controller) URL() string {
-	server := httptest.NewServer(c.API)
+	c.t.Helper()
+	l, err := listenBeside(c.API)
+	if err != nil {
+		c.t.Fatalf("brokertest: cannot serve the control API: %v", err)
+	}
+	server := &httptest.Server{Listener: l, Config: &http.Server{Handler: c.API}}
+	server.Start()
 	c.t.Cleanup(func() {
 		server.CloseClientConnections()
 		server.Close()

@@ -17,7 +17,8 @@
 // members. fsync.enable is false, so that brokers do not wait for the disk. Use [Set] to change
 // them.
 //
-// [Control] writes and reads records, waits for groups, injects faults and stops brokers.
+// [Control] writes and reads records, waits for groups, injects faults and stops brokers. On a
+// [Network], brokers run in the virtual time of testing/synctest.
 //
 // Start reading at brokertest.go.
 package brokertest
