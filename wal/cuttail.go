@@ -56,7 +56,7 @@ func (r *recovery) cutTail() error {
 		err = r.removeFiles(r.aside)
 	}
 	if err == nil && r.torn != nil {
-		err = l.dir.fs.Truncate(tail.path(), tail.size.Load())
+		err = l.shortenFile(tail.index, tail.size.Load())
 	}
 	if err == nil {
 		l.dir.log.Warn("truncated the incomplete end of a log, which was not synced", attrs...)

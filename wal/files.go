@@ -114,6 +114,20 @@ func (l *Log) cutFiles(segs []*segment, first vfs.File, pos int64) error {
 	return syncOrNil(first.Sync())
 }
 
+// shortenFile truncates a data file durably. Later syncs skip a segment without new entries, and
+// invalid bytes that a crash brought back would cost all segments after it.
+func (l *Log) shortenFile(index uint64, size int64) error {
+	f, err := l.openFile(index, 0)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	if err := f.Truncate(size); err != nil {
+		return err
+	}
+	return syncOrNil(f.Sync())
+}
+
 func (l *Log) removeDataFile(index uint64) error {
 	l.names.Lock()
 	defer l.names.Unlock()

@@ -387,7 +387,7 @@ func (l *Log) repairFiles() error {
 			}
 			l.dirDirty.Store(true)
 		}
-		if err := l.dir.fs.Truncate(tail.path(), tail.size.Load()); err != nil {
+		if err := l.shortenFile(tail.index, tail.size.Load()); err != nil {
 			return err
 		}
 	}

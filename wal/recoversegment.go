@@ -118,6 +118,7 @@ func (r *recovery) scanSegment(s *segment, size int64, later []uint64) error {
 	defer func() {
 		s.setFromScan(sc)
 		s.syncedTo.Store(min(durable, sc.good))
+		s.unsureEnd.Store(s.index >= r.pos.segment)
 	}()
 	if len(later) > 0 {
 		sc.nextFile.entries = later[0] - s.index

@@ -42,6 +42,9 @@ type segment struct {
 	// firstMs is the largest timestamp of the first batch, for compaction. 0 means that it is not
 	// known yet.
 	firstMs atomic.Int64
+	// unsureEnd is set from recovery until a sync: a kill may have interrupted shortenFile. That
+	// matters only once another segment follows.
+	unsureEnd atomic.Bool
 	// syncedTo is the number of bytes that are durable, due to a sync or according to the
 	// checkpoint.
 	syncedTo   atomic.Int64

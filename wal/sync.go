@@ -109,7 +109,7 @@ func (f *flusher) allowSyncs() {
 func (l *Log) syncBelow(end int64) error {
 	segs := l.view.Load().segs
 	first := len(segs)
-	for first > 0 && !segs[first-1].isDurable() {
+	for first > 0 && (!segs[first-1].isDurable() || first < len(segs) && segs[first-1].unsureEnd.Load()) {
 		first--
 	}
 	for _, s := range segs[first:] {
@@ -158,6 +158,7 @@ func (s *segment) syncFile() error {
 		return syncError(err)
 	}
 	s.syncedTo.Store(size)
+	s.unsureEnd.Store(false)
 	return nil
 }
 

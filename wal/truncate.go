@@ -315,10 +315,10 @@ func (p pendingCut) truncateFile(l *Log) error {
 		return nil
 	}
 	info, err := l.dir.fs.Stat(l.segmentPath(p.segment))
-	if err != nil || info.Size() <= p.pos {
+	if err != nil || info.Size() < p.pos { // at p.pos, a kill may have prevented the sync
 		return err
 	}
-	return l.dir.fs.Truncate(l.segmentPath(p.segment), p.pos)
+	return l.shortenFile(p.segment, p.pos)
 }
 
 // finishCut performs step 4 of a truncation.

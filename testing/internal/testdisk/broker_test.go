@@ -12,6 +12,8 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -25,6 +27,7 @@ import (
 	"weir/internal/memnet"
 	"weir/protocol/record"
 	"weir/testing/testseed"
+	"weir/wal/vfs"
 )
 
 const address = "127.0.0.1:9092"
@@ -241,6 +244,35 @@ func TestPowerLossAfterKilledFirstStart(t *testing.T) {
 			must(t, s.start())
 			s.verify()
 			s.crash(false)
+		}
+	})
+}
+
+// Recovery cuts a torn write from a segment that gets no further records. If the write came back,
+// the next recovery would end the log there.
+func TestTornTailStaysCut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSingle(t, testseed.Get(t))
+		must(t, s.start())
+		must(t, s.create("t", "delete"))
+		for i := range 12 {
+			must(t, s.produce("t", 0, "before"), s.broker.Close())
+			segments, err := filepath.Glob(s.disk.Dir() + "/data/t-0*/wal/*")
+			must(t, err)
+			tail := segments[len(segments)-1]
+			info, err := os.Stat(tail)
+			must(t, err, write(vfs.OS, tail, os.O_APPEND, "torn"))
+			f, err := s.disk.FS().OpenFile(tail, os.O_WRONLY, 0)
+			if must(t, err, f.Sync()); i%2 == 0 { // as if a recovery was killed before its sync
+				must(t, f.Truncate(info.Size()))
+			}
+			must(t, f.Close())
+			time.Sleep(time.Minute) // the next record rolls the log
+			must(t, s.start())
+			must(t, s.produce("t", 1, fmt.Sprint("after", i)))
+			s.crash(true)
+			must(t, s.start())
+			s.verify()
 		}
 	})
 }
