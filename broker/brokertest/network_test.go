@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
 	"weir/internal/memnet"
@@ -237,14 +238,26 @@ func TestVirtualConcurrentCallers(t *testing.T) {
 	})
 }
 
-// With latency, the controller admits one node while others wait for their turn.
-func TestVirtualJoinsWithLatency(t *testing.T) {
+// With latency, a change of the quorum waits for the network, and other changes wait for it.
+func TestVirtualQuorumChangesWithLatency(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		slow := memnet.New(0)
 		slow.SetLink("127.0.0.1", "127.0.0.1", memnet.Link{Delay: 20 * time.Millisecond})
 		network := NewNetwork(t)
 		network.process = slow.Process("127.0.0.1")
-		StartCluster(t, 5, WithNetwork(network))
+		c := StartCluster(t, 4, WithNetwork(network))
+		m := &inMemory{Control(t, c), network, c.Broker(1)}
+		m.Stop(4)
+		var all sync.WaitGroup
+		for range 2 {
+			client := m.client()
+			all.Go(func() {
+				if _, err := client.Broker(1).Request(t.Context(), &kmsg.UnregisterBrokerRequest{BrokerID: 4}); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		all.Wait()
 	})
 }
 
