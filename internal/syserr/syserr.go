@@ -9,6 +9,7 @@ import (
 // Errors that Weir returns in place of the system.
 const (
 	ErrNoSpace      = syscall.ENOSPC
+	ErrDevice       = syscall.EIO
 	ErrAddressInUse = syscall.EADDRINUSE
 	ErrInUse        = syscall.EACCES // as a Linux container sees an open file of Windows
 

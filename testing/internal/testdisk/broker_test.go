@@ -40,21 +40,25 @@ type single struct {
 	broker  *broker.Broker
 	conn    net.Conn
 	log     bytes.Buffer
+	advance func(time.Duration) // the virtual clock
 	serial  int
 	values  map[string]map[int]string // by topic and key
 }
 
-func newSingle(t *testing.T, seed uint64) *single {
-	d, err := New(t.TempDir(), seed)
-	must(t, err)
-	s := &single{t: t, disk: d, values: map[string]map[int]string{}}
-	t.Cleanup(func() {
-		s.crash(false)
-		if time.Sleep(time.Hour); t.Failed() { // the last timeouts have expired
-			t.Logf("seed %d:\n%s", seed, &s.log)
-		}
+// withSingle runs a test in virtual time.
+func withSingle(t *testing.T, seed uint64, test func(*testing.T, *single)) {
+	synctest.Test(t, func(t *testing.T) {
+		d, err := New(t.TempDir(), seed)
+		must(t, err)
+		s := &single{t: t, disk: d, advance: time.Sleep, values: map[string]map[int]string{}}
+		t.Cleanup(func() {
+			s.crash(false)
+			if time.Sleep(time.Hour); t.Failed() { // the last timeouts have expired
+				t.Logf("seed %d:\n%s", seed, &s.log)
+			}
+		})
+		test(t, s)
 	})
-	return s
 }
 
 func (s *single) crash(powerLoss bool) {
@@ -69,8 +73,8 @@ func (s *single) crash(powerLoss bool) {
 
 func TestBrokerKeepsWhatItAcknowledged(t *testing.T) {
 	for seed := range testseed.Range(t, 2) {
-		synctest.Test(t, func(t *testing.T) {
-			s, rnd := newSingle(t, seed), rand.New(rand.NewPCG(seed, 1))
+		withSingle(t, seed, func(_ *testing.T, s *single) {
+			rnd := rand.New(rand.NewPCG(seed, 1))
 			for range 30 {
 				s.liveAndCrash(rnd)
 			}
@@ -99,7 +103,7 @@ func (s *single) liveAndCrash(rnd *rand.Rand) {
 	s.verify()
 	arm(300)
 	for i := 0; i < 300 && s.work(rnd) == nil; i++ {
-		time.Sleep(time.Duration(rnd.IntN(2)) * time.Second)
+		s.advance(time.Duration(rnd.IntN(2)) * time.Second)
 	}
 }
 
@@ -230,8 +234,7 @@ func (s *single) verify() {
 
 // A kill leaves names that only the page cache has. The next run must not build on them.
 func TestPowerLossAfterKilledFirstStart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSingle(t, testseed.Get(t))
+	withSingle(t, testseed.Get(t), func(t *testing.T, s *single) {
 		for i, killed := 0, true; killed; i++ {
 			must(t, s.disk.Wipe())
 			clear(s.values)
@@ -251,8 +254,7 @@ func TestPowerLossAfterKilledFirstStart(t *testing.T) {
 // Recovery cuts a torn write from a segment that gets no further records. If the write came back,
 // the next recovery would end the log there.
 func TestTornTailStaysCut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSingle(t, testseed.Get(t))
+	withSingle(t, testseed.Get(t), func(t *testing.T, s *single) {
 		must(t, s.start())
 		must(t, s.create("t", "delete"))
 		for i := range 12 {
@@ -267,7 +269,7 @@ func TestTornTailStaysCut(t *testing.T) {
 				must(t, f.Truncate(info.Size()))
 			}
 			must(t, f.Close())
-			time.Sleep(time.Minute) // the next record rolls the log
+			s.advance(time.Minute) // the next record rolls the log
 			must(t, s.start())
 			must(t, s.produce("t", 1, fmt.Sprint("after", i)))
 			s.crash(true)
@@ -278,8 +280,7 @@ func TestTornTailStaysCut(t *testing.T) {
 }
 
 func TestFlipBit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s := newSingle(t, testseed.Get(t))
+	withSingle(t, testseed.Get(t), func(t *testing.T, s *single) {
 		must(t, s.start())
 		must(t, s.create("t", "delete"), s.produce("t", 0, "value"))
 		for i, prefix := range []string{"other", "t-0", "t-0"} { // at last, no batch is intact

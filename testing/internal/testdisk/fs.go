@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 	"time"
 
 	"weir/internal/syserr"
@@ -49,7 +48,7 @@ func (r *run) admit(op vfs.Op) error {
 	const slash = string(filepath.Separator)
 	for subdir := range r.disk.failed {
 		if strings.HasPrefix(filepath.Clean(op.Path)+slash, filepath.Join(r.disk.tree.path, subdir)+slash) {
-			return pathError(op.Kind, op.Path, syscall.EIO)
+			return pathError(op.Kind, op.Path, syserr.ErrDevice)
 		}
 	}
 	return nil
