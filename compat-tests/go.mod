@@ -111,5 +111,5 @@ require (
 	weir v0.0.0
 )
 
-// For weir/testing/testseed only. The tests reach the broker through its binary.
+// For weir/testing/testseed and workload only. The tests reach the broker through its binary.
 replace weir => ../

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	compat "weir-compat"
+	"weir/testing/workload"
 )
 
 const (
@@ -51,7 +52,7 @@ func TestBalancing(t *testing.T) {
 	}
 	t.Cleanup(e.admin.Close)
 	e.createBallast()
-	e.underLoad(func(*journal) {
+	e.underLoad(func(w *workload.Workload) {
 		e.start(2, 3)
 		e.killControllerInMove()
 		e.awaitBalance("the growth to three brokers", 1)
@@ -78,12 +79,11 @@ func TestBalancing(t *testing.T) {
 			e.take(id).stop()
 			e.awaitBalance(fmt.Sprint("the removal of broker ", id), 3)
 		}
-		e.await("three voters", func() string { return missingVotes(e.admin) })
+		e.await("three voters", func() string { return e.missingVotes() })
+		if n := w.Count(topicBallast); n != ballastRecords {
+			t.Errorf("topic %s has %d records, want %d", topicBallast, n, ballastRecords)
+		}
 	})
-	records := map[place]string{}
-	if readAll(t, e.seeds(), records, kgo.ReadUncommitted(), topicBallast); len(records) != ballastRecords {
-		t.Errorf("topic %s has %d records, want %d", topicBallast, len(records), ballastRecords)
-	}
 }
 
 // start starts new brokers. Leaders do not return by themselves within the test: the interval for that

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 	"time"
+
+	"weir/testing/workload"
 )
 
 // corruptPartition damages the files of a random partition while the brokers run. Each batch keeps
@@ -26,7 +28,7 @@ func (r *run) corruptPartition() {
 		victims := 1 + r.random.IntN(brokers)
 		sealed := len(logs[0])
 		for _, batches := range logs {
-			if i := slices.IndexFunc(batches, func(b storedBatch) bool { return !b.sealed }); i >= 0 {
+			if i := slices.IndexFunc(batches, func(b workload.Batch) bool { return !b.Sealed }); i >= 0 {
 				sealed = min(sealed, i)
 			}
 		}
@@ -46,36 +48,36 @@ func (r *run) corruptPartition() {
 
 // commonBatches returns, for each broker, its copies of the batches that all brokers have. It
 // returns none if a replica is damaged.
-func (r *run) commonBatches(name string) (logs [brokers][]storedBatch) {
-	copies := map[batchID]int{}
+func (r *run) commonBatches(name string) (logs [brokers][]workload.Batch) {
+	copies := map[workload.BatchID]int{}
 	for i, b := range r.nodes {
 		var err error
-		if logs[i], err = b.readLog(name); err != nil {
-			return [brokers][]storedBatch{}
+		if logs[i], err = workload.ReadLog(filepath.Join(b.dir, "data", name)); err != nil {
+			return [brokers][]workload.Batch{}
 		}
 		for _, batch := range logs[i] {
-			copies[batch.id()]++
+			copies[batch.ID()]++
 		}
 	}
 	for i := range logs {
-		logs[i] = slices.DeleteFunc(logs[i], func(b storedBatch) bool { return copies[b.id()] != brokers })
+		logs[i] = slices.DeleteFunc(logs[i], func(b workload.Batch) bool { return copies[b.ID()] != brokers })
 	}
 	return logs
 }
 
 // damage flips a bit in the first of some batches. With zero, it overwrites up to 4 KiB from there
 // instead, but nothing outside these batches.
-func (r *run) damage(b *node, name string, batches []storedBatch, zero bool) {
+func (r *run) damage(b *node, name string, batches []workload.Batch, zero bool) {
 	first := batches[0]
-	from, end := first.position+crcFrom, first.position+first.size()
-	for i := 1; zero && i < len(batches) && batches[i].file == first.file && batches[i].FirstOffset == batches[i-1].next(); i++ {
-		end = batches[i].position + batches[i].size()
+	from, end := first.Position+workload.CRCFrom, first.Position+first.Size()
+	for i := 1; zero && i < len(batches) && batches[i].File == first.File && batches[i].FirstOffset == batches[i-1].Next(); i++ {
+		end = batches[i].Position + batches[i].Size()
 	}
 	var err error
 	if zero {
-		err = overwrite(first.file, from, min(end-from, 4096), func(old []byte) { clear(old) })
+		err = overwrite(first.File, from, min(end-from, 4096), func(old []byte) { clear(old) })
 	} else {
-		err = r.flipBit(first.file, from+r.random.Int64N(end-from))
+		err = r.flipBit(first.File, from+r.random.Int64N(end-from))
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist): // retention has deleted the file
@@ -83,7 +85,7 @@ func (r *run) damage(b *node, name string, batches []storedBatch, zero bool) {
 		r.t.Fatal(err)
 	default:
 		r.damaged++
-		r.logf("offset %d of %s on broker %d is damaged; zeroed: %v, sealed: %v", first.FirstOffset, name, b.id, zero, first.sealed)
+		r.logf("offset %d of %s on broker %d is damaged; zeroed: %v, sealed: %v", first.FirstOffset, name, b.id, zero, first.Sealed)
 	}
 }
 
@@ -111,9 +113,9 @@ func overwrite(file string, at, size int64, change func([]byte)) error {
 // their votes and intact copies.
 func (r *run) corruptMetadata(b *node) {
 	// The voters can only be polled.
-	for limit := time.Now().Add(healWithin); missingVotes(r.admin) != ""; time.Sleep(50 * time.Millisecond) {
+	for limit := time.Now().Add(healWithin); r.missingVotes() != ""; time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(limit) {
-			r.t.Fatalf("the quorum has not recovered: %s", missingVotes(r.admin))
+			r.t.Fatalf("the quorum has not recovered: %s", r.missingVotes())
 		}
 	}
 	b.kill()

@@ -15,11 +15,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	compat "weir-compat"
 	"weir/testing/testseed"
+	"weir/testing/workload"
 )
 
 const (
@@ -29,6 +29,8 @@ const (
 	envProxy = "WEIR_COMPAT_FAULTS_PROXY"
 	// folder for the brokers' logs, and for their data if the test fails
 	envKeep = "WEIR_COMPAT_FAULTS_KEEP"
+
+	partitions = 6
 
 	// limit after a fault until all replicas are in sync and all preferred leaders lead
 	healWithin = time.Minute
@@ -45,9 +47,9 @@ type run struct {
 	factor  int16 // replication factor of new topics
 	random  *rand.Rand
 	began   time.Time
-	rollMs  int64       // segment.ms of the tiered topics
-	damaged int         // batches
-	admin   *kgo.Client // connects to the brokers directly, never through the proxy
+	roll    time.Duration // segment.ms of the tiered topics
+	damaged int           // batches
+	admin   *kgo.Client   // connects to the brokers directly, never through the proxy
 }
 
 // Faults of all kinds happen to three brokers while producers, transactions and groups of both
@@ -74,16 +76,16 @@ func TestFaults(t *testing.T) {
 		}
 	}
 	// The final checks need a request for each tiered segment, so a long run has longer segments.
-	r.rollMs = max(2*time.Second, lasts/300).Milliseconds()
-	r.underLoad(func(j *journal) {
+	r.roll = lasts / 300
+	r.underLoad(func(w *workload.Workload) {
 		for time.Since(r.began) < lasts && !t.Failed() {
 			what := r.fault()
 			// Without all votes, the next fault could cost the majority for good.
 			if r.random.IntN(3) > 0 || what == "metadata" {
-				r.healed(what, j)
+				r.healed(what, w)
 			}
 		}
-		r.healed("the last fault", j)
+		r.healed("the last fault", w)
 	})
 	if n := len(r.store.Objects("/weir/")); n < partitions {
 		t.Errorf("tiered storage has only %d objects", n)
@@ -92,7 +94,7 @@ func TestFaults(t *testing.T) {
 
 // underLoad calls disturb while clients of all kinds are active. Then it checks all records, and
 // the files of all replicas.
-func (r *run) underLoad(disturb func(*journal)) {
+func (r *run) underLoad(disturb func(*workload.Workload)) {
 	t := r.t
 	seeds := r.seeds()
 	if flags := strings.Fields(os.Getenv(envProxy)); len(flags) > 0 {
@@ -100,72 +102,42 @@ func (r *run) underLoad(disturb func(*journal)) {
 		flags = append([]string{"--upstream", strings.Join(seeds, ","), "--listen", "127.0.0.1:0"}, flags...)
 		seeds = []string{compat.StartProxy(t, flags...)[""]}
 	}
-	journal, local := newJournal(topicIn, sendPause), newJournal(topicLocal, 5*sendPause)
-	crews := []*crew{newCrew("classic", false), newCrew("next", true)}
-	movers := []*mover{newMover("classic-movers", false), newMover("next-movers", true)}
-	configs := localTopic
+	pause := 10 * time.Millisecond
 	if r.store != nil {
-		// Soon only the newest records are on the local disks.
-		configs = map[string]string{
-			"remote.storage.enable": "true", "local.retention.bytes": "1", "segment.ms": fmt.Sprint(r.rollMs),
-		}
+		pause *= 2 // the tiered topic has as many producers again
 	}
-	r.createTopics(configs, topicIn, movers[0].topic, movers[1].topic)
-	r.createTopics(localTopic, topicLocal)
+	w := workload.Start(t, workload.Config{
+		Client: func() []kgo.Opt {
+			// With the client's default of four retries, a broker that forgets a topic fails records.
+			return common(seeds, kgo.UnknownTopicRetries(4), kgo.TransactionTimeout(20*time.Second),
+				kgo.SessionTimeout(6*time.Second), kgo.HeartbeatInterval(time.Second), kgo.RebalanceTimeout(10*time.Second))
+		},
+		Seed: testseed.Get(t), Partitions: partitions, Replicas: r.factor, Producers: 4, Members: 3,
+		Pause: pause, Roll: max(r.roll, 2*time.Second), Timeout: settleWithin,
+		Groups: true, Transactions: true, Tiered: r.store != nil,
+	})
+	defer w.Close()
 
-	var sending, reading sync.WaitGroup
-	stopped, stop := context.WithCancel(context.Background())
-	finished, finish := context.WithCancel(context.Background())
-	defer reading.Wait()
-	defer sending.Wait()
-	defer finish()
+	var changing sync.WaitGroup
+	ctx, stop := context.WithCancel(context.Background())
+	defer changing.Wait()
 	defer stop()
-	for i := range producers {
-		sending.Go(func() { journal.produce(stopped, t, seeds, fmt.Sprintf("p%d", i)) })
-	}
-	sending.Go(func() { local.produce(stopped, t, seeds, "local") })
-	for i := range members {
-		for _, c := range crews {
-			reading.Go(func() { c.consume(finished, t, seeds) })
-		}
-		for _, m := range movers {
-			reading.Go(func() { m.move(finished, t, seeds, fmt.Sprintf("%s-%d", m.group, i)) })
-		}
-	}
 	changes := &changes{}
-	reading.Go(func() { changes.make(finished, t, seeds) })
+	changing.Go(func() { changes.make(ctx, t, seeds) })
 	for _, b := range r.nodes {
-		reading.Go(func() { changes.read(finished, t, b) })
+		changing.Go(func() { changes.read(ctx, t, b) })
 	}
-	r.working(journal, crews, movers)
-	disturb(journal)
+	r.logf("all clients make progress")
+	disturb(w)
+	w.Stop()
 	stop()
-	sending.Wait()
-
-	ends := r.ends()
-	admin := kadm.NewClient(r.admin)
-	for _, c := range crews {
-		c.caughtUp(t, admin, ends)
-	}
-	for _, m := range movers {
-		m.caughtUp(t, admin, ends)
-	}
-	finish()
-	reading.Wait()
-	r.intact()
-	records := map[place]string{}
-	readAll(t, r.seeds(), records, kgo.ReadUncommitted(), topicIn, topicLocal)
-	readAll(t, r.seeds(), records, kgo.ReadCommitted(), movers[0].topic, movers[1].topic)
-	journal.check(t, records)
-	local.check(t, records)
-	for _, c := range crews {
-		c.check(t, records)
-	}
-	for _, m := range movers {
-		m.check(t, records)
-	}
+	changing.Wait()
+	r.intact() // before a read can lead a broker to the damage
+	w.Finish()
 	compat.CheckCommits(t, r.seeds()...)
-	checkReplicas(t, r.admin)
+	if err := workload.CompareReplicas(t.Context(), r.admin); err != nil {
+		t.Error(err)
+	}
 }
 
 func newRun(t *testing.T, binary string, joined, tiered bool) *run {
@@ -222,37 +194,13 @@ func (r *run) seeds() (seeds []string) {
 	return seeds
 }
 
-var localTopic = map[string]string{"segment.ms": "10000"}
-
-func (r *run) createTopics(values map[string]string, names ...string) {
-	r.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-	defer cancel()
-	configs := map[string]*string{}
-	for key, value := range values {
-		configs[key] = &value
-	}
-	made, err := kadm.NewClient(r.admin).CreateTopics(ctx, partitions, r.factor, configs, names...)
-	if err == nil {
-		err = made.Error()
-	}
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	compat.AwaitTopics(r.t, r.admin, names...)
-}
-
-func (r *run) ends() map[int32]int64 {
-	r.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-	defer cancel()
-	listed, err := kadm.NewClient(r.admin).ListEndOffsets(ctx, topicIn)
-	if err != nil || listed.Error() != nil {
-		r.t.Fatal(err, listed.Error())
-	}
-	ends := map[int32]int64{}
-	listed.Each(func(o kadm.ListedOffset) { ends[o.Partition] = o.Offset })
-	return ends
+// common returns the options of all clients. When a broker dies, its connections, or those of a
+// proxy in front of it, may close before the first response. Without AlwaysRetryEOF, the client
+// takes that for a listener with TLS and gives up.
+func common(seeds []string, more ...kgo.Opt) []kgo.Opt {
+	return append([]kgo.Opt{kgo.SeedBrokers(seeds...), kgo.AlwaysRetryEOF(), kgo.DisableClientMetrics(), kgo.MetadataMinAge(100 * time.Millisecond), kgo.MetadataMaxAge(10 * time.Second),
+		kgo.RetryBackoffFn(func(n int) time.Duration { return min(time.Duration(n)*50*time.Millisecond, 500*time.Millisecond) }),
+		kgo.DialTimeout(3 * time.Second), kgo.RequestTimeoutOverhead(5 * time.Second), kgo.FetchMaxWait(500 * time.Millisecond)}, more...)
 }
 
 func (r *run) logf(format string, args ...any) {
@@ -260,7 +208,7 @@ func (r *run) logf(format string, args ...any) {
 }
 
 // healed waits until the cluster has recovered from a fault.
-func (r *run) healed(after string, j *journal) {
+func (r *run) healed(after string, w *workload.Workload) {
 	r.t.Helper()
 	start := time.Now()
 	for {
@@ -269,9 +217,9 @@ func (r *run) healed(after string, j *journal) {
 				r.t.Fatalf("broker %d ended unexpectedly: %v\n%s", b.id, b.cmd.ProcessState, b.readErrors())
 			}
 		}
-		why := sick(r.admin)
+		why := r.sick()
 		if why == "" {
-			why = missingVotes(r.admin)
+			why = r.missingVotes()
 		}
 		if why == "" {
 			break
@@ -284,34 +232,7 @@ func (r *run) healed(after string, j *journal) {
 		}
 		time.Sleep(50 * time.Millisecond) // clients can only poll
 	}
-	r.logf("recovered after %.1fs; the longest time without an acknowledgement was %.1fs", time.Since(start).Seconds(), j.longest().Seconds())
-}
-
-// working waits until all producers, groups and transactions have made progress.
-func (r *run) working(j *journal, crews []*crew, movers []*mover) {
-	r.t.Helper()
-	for limit := time.Now().Add(healWithin); ; time.Sleep(50 * time.Millisecond) {
-		j.mu.Lock()
-		all := len(j.acked) > 0
-		j.mu.Unlock()
-		for _, c := range crews {
-			c.mu.Lock()
-			all = all && len(c.floors) > 0
-			c.mu.Unlock()
-		}
-		for _, m := range movers {
-			m.count.Lock()
-			all = all && len(m.done) > 0
-			m.count.Unlock()
-		}
-		if all {
-			r.logf("all clients make progress")
-			return
-		}
-		if time.Now().After(limit) {
-			r.t.Fatal("some clients made no progress before the first fault")
-		}
-	}
+	r.logf("recovered after %.1fs; the longest time without an acknowledgement was %.1fs", time.Since(start).Seconds(), w.LongestGap().Seconds())
 }
 
 // some waits for a random time, which varies the length of a fault.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	compat "weir-compat"
+	"weir/testing/workload"
 )
 
 // A cluster of each released commit is upgraded one broker after the other, under load. It recovers
@@ -25,15 +26,15 @@ func TestRollingUpgrade(t *testing.T) {
 		for _, quorum := range []string{"joined", "static"} {
 			t.Run(commit+"/"+quorum, func(t *testing.T) {
 				r := newRun(t, buildCommit(t, commit), quorum == "joined", false)
-				r.underLoad(func(j *journal) {
-					r.healed("the start", j)
+				r.underLoad(func(w *workload.Workload) {
+					r.healed("the start", w)
 					for done, i := range r.random.Perm(brokers) {
 						b := r.nodes[i]
 						b.stop()
 						b.args[0] = current
 						b.begin()
 						b.awaitReady()
-						r.healed(fmt.Sprint("the upgrade of broker ", b.id), j)
+						r.healed(fmt.Sprint("the upgrade of broker ", b.id), w)
 						reporting := done + 1
 						if slices.Index(compat.ReleasedCommits, commit) >= slices.Index(compat.ReleasedCommits, "f1b4504") {
 							reporting = brokers // these releases report their version and health too
