@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -52,6 +53,8 @@ func (r *replica) readFiles(dirs []string, of partition, tiered bool) (err error
 			}
 		}
 	}
+	// After a crash, the directory of a deleted topic may remain without segments.
+	logs = slices.DeleteFunc(logs, func(log string) bool { return len(segments(log)) == 0 })
 	if len(logs) > 1 {
 		return fmt.Errorf("the partition has several logs: %q", logs)
 	}
@@ -73,13 +76,16 @@ func (r *replica) readFiles(dirs []string, of partition, tiered bool) (err error
 	return errorIf(end != r.end, "the segments end at offset %d, and the leader's log at %d", end, r.end)
 }
 
+// segments returns the sorted paths of a log's segments.
+func segments(dir string) []string {
+	files, _ := filepath.Glob(filepath.Join(dir, "wal", "[0-9]*")) // the pattern is valid
+	return files
+}
+
 // ReadLog returns the batches in a partition's directory, or the first damage. It follows
 // docs/formats/segment.md. It can also fail because the broker is changing the files.
 func ReadLog(dir string) (batches []Batch, err error) {
-	files, err := filepath.Glob(filepath.Join(dir, "wal", "[0-9]*")) // sorted
-	if err != nil {
-		return nil, err
-	}
+	files := segments(dir)
 	for i, file := range files {
 		data, err := os.ReadFile(file)
 		if err != nil {

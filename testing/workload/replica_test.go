@@ -84,7 +84,8 @@ func TestReadFiles(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		wal := filepath.Join(dir, "stream-0.id", "wal")
-		if err := errors.Join(os.MkdirAll(wal, 0o755), os.WriteFile(filepath.Join(wal, "1"), segment, 0o644)); err != nil {
+		if err := errors.Join(os.Mkdir(filepath.Join(dir, "stream-0.old"), 0o755),
+			os.MkdirAll(wal, 0o755), os.WriteFile(filepath.Join(wal, "1"), segment, 0o644)); err != nil {
 			t.Fatal(err)
 		}
 		r := replica{end: 1}

@@ -24,7 +24,7 @@ const (
 
 // Config describes a workload. Only Client is required.
 type Config struct {
-	Client     func() []kgo.Opt // seeds, dialer, TLS, SASL and timeouts of each new client
+	Client     func() []kgo.Opt // seeds, dialer, TLS, SASL and timeouts of each new client; called concurrently
 	Seed       uint64
 	Partitions int32         // per topic; default 3
 	Replicas   int16         // default 3; from 3 on, min.insync.replicas is 2
@@ -194,6 +194,7 @@ func (w *Workload) options(own ...kgo.Opt) []kgo.Opt {
 	return slices.Concat([]kgo.Opt{
 		kgo.WithContext(w.alive), kgo.AlwaysRetryEOF(), kgo.DisableClientMetrics(), kgo.UnknownTopicRetries(-1),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()),
+		kgo.WithHooks(&reseeder{options: w.cfg.Client}),
 	}, w.cfg.Client(), own)
 }
 
