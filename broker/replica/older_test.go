@@ -262,6 +262,34 @@ func TestRetentionWaitsForUploadedRecords(t *testing.T) {
 	})
 }
 
+// Local retention may delete the first uploaded segment between the plan of a read and the read.
+func TestReadDuringFirstLocalRetention(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		part := &tiered{&remotelogtest.Part{}}
+		b := newOlderBed(t, part)
+		defer b.close()
+		id := partition.ID{Topic: b.topic("t", one, 0)}
+		b.set("t", "remote.storage.enable", "true")
+		b.set("t", "local.retention.ms", "1000")
+		b.ok(id, 5)
+		time.Sleep(time.Minute)
+		useReplica(t, b.m, id, func(r *replica) {
+			log := r.log
+			r.log = misreading{log, func(dst *record.Data, from int64) error {
+				part.Add(olderBatch(0, 0, 5))
+				b.m.deleteAllOldSegments()
+				if log.Start() != 5 {
+					t.Errorf("the local log starts at %d, want 5", log.Start())
+				}
+				return log.Read(dst, from, 5, 1<<20, true)
+			}}
+		})
+		if got := b.consume(id, 0); !slices.Equal(got, offsetRange(0, 5)) {
+			t.Errorf("a consumer got %v", got)
+		}
+	})
+}
+
 // A log with older records is not compacted, because a deleted key could come back.
 func TestCompactionWithOlderPart(t *testing.T) {
 	part := &remotelogtest.Part{}

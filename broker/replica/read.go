@@ -193,11 +193,11 @@ func readEmpty(log Log, plan *partition.ReadPlan, res *partition.ReadResult) err
 }
 
 // hasMoved reports whether a read has failed because the log has moved to another directory, or
-// because retention has left a gap after the older part. The read is then repeated.
+// because retention has deleted local records since the plan. The read is then repeated: only a new
+// plan can tell whether the offset is in the remote log, in a gap after it, or out of range.
 func (r *replica) hasMoved(err error, log Log, plan *partition.ReadPlan) bool {
 	return errors.Is(err, wal.ErrClosed) && r.wasRelocated(log) ||
-		errors.Is(err, wal.ErrOffsetOutOfRange) && plan.LogStart < plan.LocalStart &&
-			plan.From < log.Start()
+		errors.Is(err, wal.ErrOffsetOutOfRange) && plan.From < log.Start()
 }
 
 // wasRelocated reports whether the log has moved to another directory since it was looked up.
