@@ -80,10 +80,10 @@ func (n *Node) runController() {
 	leading := false
 	for {
 		if leading && n.raft.State() == raft.Leader {
-			if leading = n.serveRequests(); leading {
-				// The error did not cost the leadership. Start again from the
-				// committed state, but not in a tight loop.
-				n.refuseFor(commitTimeout)
+			// If the error did not cost the leadership, start again from the committed state, but not
+			// in a tight loop.
+			if leading = n.serveRequests(); leading && !n.refuseFor(commitTimeout) {
+				return
 			}
 			continue
 		}
@@ -97,16 +97,16 @@ func (n *Node) runController() {
 	}
 }
 
-// refuseFor waits for d, and refuses requests meanwhile.
-func (n *Node) refuseFor(d time.Duration) {
+// refuseFor waits for d, and refuses requests meanwhile. It returns false if the node is closing.
+func (n *Node) refuseFor(d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	for {
 		select {
 		case <-t.C:
-			return
+			return true
 		case <-n.closing:
-			return
+			return false
 		case s := <-n.submits:
 			s.answer(protocol.NotController)
 		}
