@@ -65,7 +65,12 @@ func (h *Hub) Address() string { return h.cfg.Address }
 func (h *Hub) Open(ctx context.Context, kind Kind, address string) (net.Conn, Identity, error) {
 	ctx, cancel := context.WithTimeout(ctx, h.limit)
 	defer cancel()
-	for nc := h.reverse.takeStream(address); nc != nil; nc = h.reverse.takeStream(address) {
+	// Two nodes that invite each other would otherwise nest their Reverse streams without end.
+	for kind != Reverse {
+		nc := h.reverse.takeStream(address)
+		if nc == nil {
+			break
+		}
 		stream, who, err := h.openOn(ctx, nc, kind, address)
 		var refused *Refused
 		if err == nil || errors.As(err, &refused) {

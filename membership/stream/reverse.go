@@ -113,7 +113,7 @@ func (r *reverse) removeStream(address string, k *readyStream) bool {
 // takeStream returns a stream to the node at an address, or nil if none is ready.
 func (r *reverse) takeStream(address string) net.Conn {
 	r.mu.Lock()
-	all := r.ready[address]
+	all := slices.Clone(r.ready[address]) // removeStream changes the original
 	r.mu.Unlock()
 	for _, k := range all {
 		if r.removeStream(address, k) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testwait"
 	"weir/testing/testseed"
 )
 
@@ -229,6 +230,19 @@ func TestReverse(t *testing.T) {
 	}
 	if _, _, err := controller.hub.Open(t.Context(), Raft, broker.addr); !errors.Is(err, errNoLogin) {
 		t.Error(err)
+	}
+}
+
+// An invitation does not use up the other node's, which would make that node invite again.
+func TestMutualInvitations(t *testing.T) {
+	const cluster = "AAAAAAAAAAAAAAAAAAAAAA"
+	a, b := newEnd(t, "", Identity{Cluster: cluster, Node: 1}, nil), newEnd(t, "", Identity{Cluster: cluster, Node: 2}, nil)
+	go func() { _ = a.hub.Invite(t.Context(), b.addr) }()
+	testwait.Condition(t, "b is invited", func() bool { return b.hub.reverse.count(a.addr) == 1 })
+	go func() { _ = b.hub.Invite(t.Context(), a.addr) }()
+	testwait.Condition(t, "a is invited", func() bool { return a.hub.reverse.count(b.addr) == 1 })
+	if n := b.hub.reverse.count(a.addr); n != 1 {
+		t.Errorf("b has %d Reverse streams, want 1", n)
 	}
 }
 
