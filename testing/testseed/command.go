@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -33,9 +32,15 @@ func command(test string, seed uint64) string {
 	if testing.Short() {
 		words = append(words, "-short")
 	}
-	if info, ok := debug.ReadBuildInfo(); ok &&
-		slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
-		words = append(words, "-race")
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, s := range info.Settings {
+			switch {
+			case s.Key == "-race" && s.Value == "true":
+				words = append(words, s.Key)
+			case s.Key == "-tags":
+				words = append(words, s.Key, quote(s.Value))
+			}
+		}
 	}
 	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(test), "/", "$/^") + "$"
 	words = append(words, "-timeout", flag.Lookup("test.timeout").Value.String(), "-run", quote(pattern))
