@@ -4,6 +4,7 @@ version: "2"
 
 run:
   relative-path-mode: cfg
+  build-tags: [synctests]
 
 issues:
   max-issues-per-linter: 0

@@ -37,7 +37,7 @@ UNRACED_FILES := grep -rlE --include='*_test.go' 'if .*raceEnabled' .
 UNRACED    := $(UNRACED_FILES) | xargs awk '/^func /{split($$2, name, "(")} /if .*raceEnabled/{print "^" name[1] "$$"}' | sort -u
 UNRACED_IN := $(UNRACED_FILES) | xargs dirname | sort -u
 
-.PHONY: help build install run test stress test-long test-race test-serial test-clients test-differential test-faults soak compat bench image arm64 platforms dist fuzz vet lint alerts kubernetes clean
+.PHONY: help build install run test stress test-long test-race test-serial test-virtual test-clients test-differential test-faults soak compat bench image arm64 platforms dist fuzz vet lint alerts kubernetes clean
 
 help:
 	@echo 'make build    bin/weir, a static binary'
@@ -46,6 +46,7 @@ help:
 	@echo 'make test     all tests that need only Go, the long ones shortened'
 	@echo 'make stress   the same tests four times: shuffled, on busy CPUs, in an awkward environment'
 	@echo 'make test-long  the same tests in full, with the race detector (a C compiler)'
+	@echo 'make test-virtual  only the clusters in virtual time, or those that match RUN=pattern'
 	@echo 'make soak     random seeds, fuzzing and all compatibility suites, or SUITES="faults tools"; installs what they need'
 	@echo 'make compat   only the compatibility suites of make soak'
 	@echo 'make bench    the figures of docs/benchmarks.md, beside Kafka (Java, Maven; 45 minutes)'
@@ -102,7 +103,7 @@ test:
 stress:
 	@GO='$(GO)' ROUNDS='$(ROUNDS)' .ci/stress $$($(PACKAGES))
 
-test-long: test-race test-serial test-clients
+test-long: test-race test-serial test-virtual test-clients
 	@$(call say,all passed)
 
 # The race detector needs a C compiler that can link, so that is what is tried. By default, each
@@ -129,6 +130,11 @@ test-race:
 test-serial:
 	@$(call say,packages without goroutines)
 	$(GO) test -vet=off -timeout 30m $(SERIAL:%=./%)
+
+# The tag makes franz-go's locks work in virtual time.
+test-virtual:
+	@$(call say,clusters in virtual time)
+	$(GO) test -vet=off -tags synctests -count=1 -timeout 0 $(if $(RUN),-v -run '$(RUN)') ./testing/internal/virtual
 
 test-clients: build
 	@$(call say,Go clients)

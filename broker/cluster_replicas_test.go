@@ -1,7 +1,6 @@
 package broker_test
 
 import (
-	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -118,22 +117,4 @@ func logDirectoryFails(t *testing.T, kind vfs.Kind) {
 			return gone == lost(topic) && (p.Leader != 1) == gone && slices.Contains(p.OfflineReplicas, 1) == gone
 		})
 	}
-}
-
-// A broker that was away leads again the partitions whose first replica it is.
-func TestPreferredLeaderComesBack(t *testing.T) {
-	t.Parallel()
-	c := startRestartable(t, "leader.imbalance.check.interval.seconds=1")
-	x := newClusterClient(t, c)
-	x.create(t, "t", 2, 3, 1)
-	if err := c.Stop(2); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "another one leads", func() bool { p, _ := x.partition("t", 0); return p.Leader == 3 })
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
-	if err := c.Restart(ctx, 2); err != nil {
-		t.Fatal(err)
-	}
-	eventually(t, "it leads again", func() bool { p, _ := x.partition("t", 0); return p.Leader == 2 && len(p.ISR) == 3 })
 }

@@ -75,22 +75,6 @@ func TestUnregisteringRemovedVoterLeavesOne(t *testing.T) {
 	}
 }
 
-func TestDeadVoterIsReplaced(t *testing.T) {
-	long(t)
-	t.Parallel()
-	c, log := startCluster(t, 4, "controller.quorum.dead.voter.timeout.ms=500")
-	dead := awaitVoters(t, c.Broker(1), func(voters []int32) bool { return len(voters) == 3 })[1]
-	if err := c.Kill(dead); err != nil {
-		t.Fatal(err)
-	}
-	awaitVoters(t, c.Broker(1), func(voters []int32) bool { return len(voters) == 3 && !slices.Contains(voters, dead) })
-	log.mu.Lock()
-	defer log.mu.Unlock()
-	if !strings.Contains(log.text.String(), "it has been offline for longer than") {
-		t.Error("the log lacks the reason")
-	}
-}
-
 // The nodes without the broker role have racks too.
 func TestVotersSpreadOverRacks(t *testing.T) {
 	long(t)

@@ -21,21 +21,28 @@ type CA struct {
 	cert *x509.Certificate
 	key  *ecdsa.PrivateKey
 	next int64
+	life time.Duration // of each certificate
 }
 
-// NewCA creates a CA that stores its files in dir.
+// NewCA creates a CA that stores its files in dir. Its certificates are valid for an hour.
 func NewCA(t testing.TB, dir, name string) *CA {
+	t.Helper()
+	return NewCAValidFor(t, dir, name, time.Hour)
+}
+
+// NewCAValidFor is like NewCA, with another lifetime of the certificates.
+func NewCAValidFor(t testing.TB, dir, name string, life time.Duration) *CA {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &CA{File: filepath.Join(dir, name+".pem"), dir: dir, key: key, next: 1}
+	c := &CA{File: filepath.Join(dir, name+".pem"), dir: dir, key: key, next: 1, life: life}
 	c.cert = &x509.Certificate{
 		SerialNumber:          big.NewInt(1),
 		Subject:               pkix.Name{CommonName: name},
 		NotBefore:             time.Now().Add(-time.Hour),
-		NotAfter:              time.Now().Add(time.Hour),
+		NotAfter:              time.Now().Add(c.life),
 		IsCA:                  true,
 		BasicConstraintsValid: true,
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
@@ -91,7 +98,7 @@ func (c *CA) Issue(t testing.TB, name string, hosts ...string) (cert, key string
 		SerialNumber: big.NewInt(c.next),
 		Subject:      pkix.Name{CommonName: name},
 		NotBefore:    time.Now().Add(-time.Hour),
-		NotAfter:     time.Now().Add(time.Hour),
+		NotAfter:     time.Now().Add(c.life),
 		DNSNames:     hosts,
 		KeyUsage:     x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{

@@ -1,0 +1,194 @@
+package virtual
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"weir/config"
+	"weir/internal/memnet"
+	"weir/security/securitytest"
+	"weir/testing/internal/testdisk"
+)
+
+// Options describe a cluster.
+type Options struct {
+	Nodes   int      // with the ids 1 to Nodes; 0 for three
+	Secure  bool     // SASL_SSL with SCRAM, for nodes and clients
+	TwoDirs bool     // each node has the log directories data and data2; the metadata is in the first
+	Tiered  bool     // the nodes share a directory as their object store
+	Set     []string // more configs of all nodes, as key=value
+	Seed    uint64   // 0 for that of testseed.Get
+}
+
+// Cluster is what a story controls. It is also the story's testing.TB. Only the story's goroutine
+// may change its nodes and links.
+type Cluster struct {
+	*record
+	options Options
+	common  []string    // configs of all nodes
+	tls     *tls.Config // of clients, or nil
+
+	network *memnet.Network
+	clients *memnet.Process
+	hosts   int // addresses that have been assigned
+
+	nodes     map[int32]*node // without those that were removed
+	lastID    int32
+	processes []*process // all that were ever started
+	closers   []func()   // of clients
+	load      *load      // nil before StartWorkload
+	seeds     atomic.Pointer[[]string]
+}
+
+const (
+	user     = "admin"
+	password = "admin-secret"
+)
+
+func newCluster(r *record, o Options) *Cluster {
+	o.Nodes = cmp.Or(o.Nodes, 3)
+	r.Logf("cluster %+v", o)
+	c := &Cluster{record: r, options: o, network: memnet.New(o.Seed), nodes: map[int32]*node{}}
+	c.clients = c.network.Process(clientsIP)
+	// The workload would use few of the 50 partitions of each internal topic.
+	c.common = []string{
+		"offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=3", "share.coordinator.state.topic.num.partitions=3",
+	}
+	if o.Nodes >= 3 { // as in docs/cluster.md
+		c.common = append(c.common, "default.replication.factor=3", "min.insync.replicas=2")
+	}
+	if o.Secure {
+		c.secure()
+	}
+	if o.Tiered {
+		c.common = append(c.common, "remote.log.storage.system.enable=true", "rsm.config.dir="+filepath.Join(r.dir, "store"),
+			"remote.log.storage.manager.class.name=org.apache.kafka.server.log.remote.storage.LocalTieredStorage")
+	}
+	return c
+}
+
+func (c *Cluster) secure() {
+	ca := securitytest.NewCAValidFor(c, c.dir, "ca", 365*24*time.Hour)
+	c.common = append(c.common,
+		"security.inter.broker.protocol=SASL_SSL", "ssl.endpoint.identification.algorithm=",
+		"ssl.keystore.type=PEM", "ssl.keystore.location="+ca.KeyStore(c),
+		"ssl.truststore.type=PEM", "ssl.truststore.location="+ca.File,
+		"sasl.enabled.mechanisms=SCRAM-SHA-256", "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256",
+		fmt.Sprintf("listener.name.sasl_ssl.scram-sha-256.sasl.jaas.config="+
+			"org.apache.kafka.common.security.scram.ScramLoginModule required username=%q password=%q;", user, password))
+	text, err := os.ReadFile(ca.File)
+	c.Must(err)
+	c.tls = &tls.Config{RootCAs: x509.NewCertPool(), ServerName: "localhost"}
+	c.tls.RootCAs.AppendCertsFromPEM(text)
+}
+
+func (c *Cluster) bootstrap() {
+	for range c.options.Nodes {
+		c.AwaitReady(c.Add())
+	}
+	c.AwaitInSync()
+}
+
+// Add starts a new node with an empty disk, and returns its id.
+func (c *Cluster) Add() int32 {
+	c.lastID++
+	id := c.lastID
+	disk, err := testdisk.New(filepath.Join(c.dir, fmt.Sprint("node", id)), c.options.Seed<<8+uint64(id))
+	c.Must(err)
+	c.nodes[id] = &node{disk: disk}
+	c.ChangeAddress(id)
+	c.Start(id)
+	return id
+}
+
+// Nodes returns the ids of all nodes in order, with some exceptions.
+func (c *Cluster) Nodes(except ...int32) []int32 {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.nodes)), func(id int32) bool { return slices.Contains(except, id) })
+}
+
+func (c *Cluster) node(id int32) *node {
+	if c.nodes[id] == nil {
+		c.Fatalf("there is no node %d, only %v", id, c.Nodes())
+	}
+	return c.nodes[id]
+}
+
+func (c *Cluster) addresses(ids ...int32) (all []string) {
+	for _, id := range ids {
+		all = append(all, c.node(id).ip+":9092")
+	}
+	return all
+}
+
+func (c *Cluster) logDirs(id int32) []string {
+	first := filepath.Join(c.node(id).disk.Dir(), "data")
+	if c.options.TwoDirs {
+		return []string{first, first + "2"}
+	}
+	return []string{first}
+}
+
+func (c *Cluster) settings(id int32) *config.Static {
+	protocol := "PLAINTEXT"
+	if c.options.Secure {
+		protocol = "SASL_SSL"
+	}
+	source, err := config.FromSets(slices.Concat(c.common, c.options.Set, []string{
+		fmt.Sprint("node.id=", id),
+		"listeners=" + protocol + "://" + c.addresses(id)[0],
+		"log.dirs=" + strings.Join(c.logDirs(id), ","),
+		"cluster.join=" + strings.Join(c.addresses(c.Nodes(id)...), ","),
+	}))
+	c.Must(err)
+	settings, _, err := config.Resolve(source)
+	c.Must(err)
+	return settings
+}
+
+// Sleep lets virtual time pass.
+func (c *Cluster) Sleep(d time.Duration) { time.Sleep(d) }
+
+// Await polls until check returns nil, and ends the story if that takes longer than limit. what
+// states the condition.
+func (c *Cluster) Await(limit time.Duration, what string, check func(context.Context) error) {
+	deadline := time.Now().Add(limit)
+	for pause := 50 * time.Millisecond; ; pause = min(2*pause, limit/30) {
+		ctx, cancel := context.WithTimeout(c.Context(), min(limit, 15*time.Second))
+		err := check(ctx)
+		cancel()
+		if err == nil {
+			return
+		}
+		if !time.Now().Before(deadline) {
+			c.Fatalf("expected within %v that %s, but: %v", limit, what, err)
+		}
+		time.Sleep(min(pause, time.Until(deadline)))
+	}
+}
+
+// shutDown ends all goroutines of the story, in whichever state it has left the cluster.
+func (c *Cluster) shutDown() {
+	c.Logf("shutting down")
+	c.closeClients()
+	c.clients.Kill()
+	for _, p := range c.processes {
+		p.stop()
+	}
+	for _, p := range c.processes {
+		c.awaitExit(p)
+	}
+	time.Sleep(time.Hour) // Serf and Raft leave goroutines that wait for a timeout
+	if left := goroutines(); len(left) > 0 {
+		c.Errorf("goroutines outlive their brokers: %v", left)
+	}
+}

@@ -1,0 +1,311 @@
+//go:build synctests
+
+package virtual
+
+import (
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"weir/internal/memnet"
+	"weir/testing/workload"
+)
+
+// episode is a part of a random schedule. Afterwards, all links are healed and all nodes started.
+//
+// Episodes stay within the fault model: with min.insync.replicas=2, at most one node loses
+// acknowledged records until all are in sync again. They also leave out the triggers of the known
+// failures: round trips above 60 ms, a controller that can connect but not be connected to, and a
+// lost or restored disk together with another fault.
+type episode struct {
+	*Cluster
+	*rand.Rand
+}
+
+var episodes = []struct {
+	name string
+	run  func(episode)
+}{
+	{"a node is down", episode.outage},
+	{"a node is isolated", episode.isolation},
+	{"a link is cut", episode.cutLink},
+	{"slow links", episode.slowLinks},
+	{"crash loop", episode.crashLoop},
+	{"overlapping faults", episode.storm},
+	{"overlapping faults", episode.storm},
+	{"overlapping faults during moves", episode.stormDuringMoves},
+	{"nodes fail in turn", episode.lastStanding},
+	{"all nodes crash", episode.blackout},
+	{"crash while logs move", episode.crashDuringLogMoves},
+	{"lost disk", episode.lostDisk},
+	{"full disk", episode.fullDisk},
+	{"failed directory", episode.failedDir},
+	{"flipped bit", episode.flippedBit},
+	{"new address", episode.newAddress},
+	{"older copy", episode.olderCopy},
+	{"rolling restart", episode.Roll},
+	{"a broker is replaced", episode.replace},
+}
+
+func pick[T any](e episode, choices ...T) T { return choices[e.Uint64()%uint64(len(choices))] }
+
+// upTo returns a duration of which each order of magnitude is equally likely, down to a thousandth.
+func (e episode) upTo(limit time.Duration) time.Duration {
+	return time.Duration(float64(limit) * math.Pow(1000, -e.Float64())).Round(100 * time.Microsecond)
+}
+
+// length is the duration of a fault. Some outlast the 15 minutes after which a node counts as dead.
+func (e episode) length() time.Duration {
+	if e.IntN(15) == 0 {
+		return 17 * time.Minute
+	}
+	return e.upTo(3 * time.Minute)
+}
+
+// victim returns a node, and prefers the controller.
+func (e episode) victim() int32 {
+	if e.IntN(3) == 0 {
+		return e.Controller()
+	}
+	return pick(e, e.Nodes()...)
+}
+
+// anyCrash returns a kind of crash that loses no acknowledged record, however many nodes have it.
+func (e episode) anyCrash() Crash {
+	if slices.Contains(e.options.Set, flushEach) {
+		return pick(e, Kill, PowerFailure, PowerFailure)
+	}
+	return Kill
+}
+
+// end stops or crashes a node.
+func (e episode) end(id int32, how Crash) {
+	switch e.IntN(4) {
+	case 0:
+		e.Stop(id)
+	case 1:
+		e.CrashMidway(how, id, 1+e.IntN(40))
+	default:
+		e.Crash(how, id)
+	}
+}
+
+// without lets the cluster work without a node. Half of the short faults have no check, because it
+// would prolong them until the failover has ended.
+func (e episode) without(id int32) {
+	if d := e.length(); d < 10*time.Second && e.IntN(2) == 0 {
+		e.Sleep(d)
+	} else {
+		e.ExpectWrites(d, 2, e.Nodes(id)...)
+	}
+}
+
+func (e episode) outage() {
+	id := e.victim()
+	e.end(id, pick(e, Kill, PowerFailure))
+	e.without(id)
+}
+
+func (e episode) isolation() {
+	id := e.victim()
+	switch e.IntN(4) {
+	case 0:
+		e.Block(id, e.Nodes(id)...)
+	case 1:
+		for _, other := range e.Nodes(id) {
+			e.Block(other, id)
+		}
+	case 2:
+		e.Cut(id, append(e.Nodes(id), Clients)...)
+	default:
+		e.Isolate(id)
+	}
+	e.without(id)
+}
+
+func (e episode) cutLink() {
+	from := e.victim()
+	to := pick(e, append(e.Nodes(from), Clients)...)
+	pick(e, e.Cut, e.Block, e.BlockDials)(from, to)
+	e.ExpectWrites(e.length(), 3, e.Nodes(from, to)...)
+}
+
+func (e episode) degradeLinks() {
+	for _, id := range e.Nodes() {
+		e.SetLinks([]int32{id}, append(e.Nodes(), Clients), memnet.Link{
+			Delay:     pick[time.Duration](e, 1, 5, 30) * time.Millisecond,
+			Bandwidth: pick(e, 200_000, 10_000_000),
+			Loss:      pick(e, 0, 0.05, 0.3, 1),
+		})
+	}
+}
+
+func (e episode) slowLinks() {
+	e.degradeLinks()
+	e.ExpectWrites(e.length(), 3, e.Nodes()...)
+	e.Burst()
+	e.outage()
+	e.Start(e.Nodes()...)
+	e.AwaitInSync()
+}
+
+func (e episode) crashLoop() {
+	id := e.victim()
+	for range 2 + e.IntN(5) {
+		e.CrashMidway(pick(e, Kill, PowerFailure), id, 1+e.IntN(60))
+		e.Sleep(e.upTo(10 * time.Second))
+		e.Start(id)
+	}
+}
+
+func (e episode) crashDuringLogMoves() {
+	if e.options.TwoDirs {
+		id := e.victim()
+		e.CrashMidway(pick(e, Kill, PowerFailure), id, 1+e.IntN(300), func() { e.Logf("result: %v", e.MoveLogs(id)) })
+	}
+}
+
+// storm injects faults without waiting for the cluster, which may lose its quorum.
+func (e episode) storm() {
+	if e.IntN(2) == 0 {
+		e.degradeLinks()
+	}
+	lossy := pick(e, e.Nodes()...)
+	for range 4 + e.IntN(16) {
+		id := pick(e, e.Nodes()...)
+		switch e.IntN(8) {
+		case 0:
+			e.end(lossy, PowerFailure)
+		case 1:
+			e.end(id, e.anyCrash())
+		case 2:
+			e.Isolate(id)
+		case 3:
+			pick(e, e.Cut, e.Block)(id, pick(e, append(e.Nodes(id), Clients)...))
+		case 4:
+			e.Heal()
+		case 5:
+			e.Start(id)
+		default:
+			e.Start(e.Nodes()...)
+		}
+		e.Sleep(e.upTo(time.Minute))
+		e.Burst()
+	}
+}
+
+// stormDuringMoves reassigns all partitions. With three nodes, that only changes the preferred leaders.
+func (e episode) stormDuringMoves() {
+	e.degradeLinks()
+	r := rand.New(rand.NewPCG(e.Uint64(), 0))
+	e.Reassign(func() []int32 {
+		ids := e.Nodes()
+		r.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
+		return ids[:3]
+	})
+	e.Sleep(e.upTo(time.Second))
+	e.storm()
+}
+
+// lastStanding shrinks the ISRs until the last node loses power. The nodes return in any order.
+func (e episode) lastStanding() {
+	ids := e.Nodes()
+	for i, at := range e.Perm(len(ids)) {
+		if i == len(ids)-1 {
+			e.Crash(PowerFailure, ids[at])
+		} else {
+			e.end(ids[at], e.anyCrash())
+		}
+		e.Sleep(e.upTo(time.Minute))
+		e.Burst()
+	}
+	e.startInTurn()
+}
+
+func (e episode) blackout() {
+	e.Crash(e.anyCrash(), e.Nodes()...)
+	e.startInTurn()
+}
+
+func (e episode) startInTurn() {
+	for _, at := range e.Perm(len(e.Nodes())) {
+		e.Sleep(e.upTo(2 * time.Minute))
+		e.Start(e.Nodes()[at])
+	}
+}
+
+func (e episode) lostDisk() {
+	id := e.victim()
+	e.end(id, PowerFailure)
+	e.Wipe(id)
+	e.without(id)
+}
+
+func (e episode) fullDisk() {
+	id := e.victim()
+	free := e.FillDisk(id)
+	e.without(id)
+	if e.IntN(3) == 0 {
+		e.end(id, Kill)
+		e.Start(id)
+		e.without(id)
+	}
+	free()
+}
+
+// failedDir ends with a restart, which an offline directory needs.
+func (e episode) failedDir() {
+	id, dir := e.victim(), "data"
+	if e.options.TwoDirs {
+		dir = pick(e, "data", "data2", "data2")
+	}
+	repair := e.FailDir(id, dir)
+	e.without(id)
+	e.Stop(id)
+	repair()
+}
+
+func (e episode) flippedBit() {
+	id := e.victim()
+	e.end(id, Kill)
+	e.FlipBit(id, pick(e, workload.Topic, workload.CompactedTopic, workload.TieredTopic, probeTopic, "__consumer_offsets", "__transaction_state"))
+	e.Start(id)
+	e.AwaitReady(id)
+	e.Scrub(id) // instead of waiting a week for it
+}
+
+func (e episode) newAddress() {
+	id := e.victim()
+	e.end(id, pick(e, Kill, PowerFailure))
+	e.ChangeAddress(id)
+	e.without(id)
+}
+
+func (e episode) olderCopy() {
+	id := e.victim()
+	e.Stop(id)
+	restore := e.Backup(id)
+	e.Start(id)
+	e.AwaitInSync()
+	e.Sleep(e.length())
+	e.Burst()
+	e.end(id, Kill)
+	restore()
+	e.without(id)
+}
+
+func (e episode) replace() {
+	old := e.victim()
+	if e.IntN(2) == 0 {
+		e.end(old, PowerFailure)
+		e.ExpectWrites(30*time.Second, 2, e.Nodes(old)...)
+		e.AwaitReady(e.Add())
+	} else {
+		e.AwaitReady(e.Add())
+		e.Balance()
+		e.SetReplicas(4, workload.Topic)
+		e.SetReplicas(3, workload.Topic)
+	}
+	e.Remove(old)
+}

@@ -1,0 +1,178 @@
+//go:build synctests
+
+package virtual
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/internal/memnet"
+)
+
+// The scenarios in this file state what Weir should do, and does not yet. Random schedules leave out
+// their triggers.
+
+// knownFailure is Run for a story whose first failure must contain a text.
+func knownFailure(t *testing.T, text string, o Options, story func(*Cluster)) {
+	t.Helper()
+	if os.Getenv("WEIR_VIRTUAL_SOAK") == "" {
+		t.Skip("known failures run only with WEIR_VIRTUAL_SOAK")
+	}
+	for range 3 { // some depend on the order of goroutines
+		switch r := play(t, o, story); {
+		case len(r.failures) == 0:
+		case strings.Contains(r.failures[0], text):
+			t.Skip("known failure:", r.failures[0]) // the soak's table lists skipped tests
+		default:
+			r.report(t)
+			return
+		}
+	}
+	t.Error("this no longer fails: use Run, and add its trigger to the random schedules")
+}
+
+// A follower reconnects for each new partition, and so never finishes a large response.
+func TestKnownNewTopicsOnSlowLink(t *testing.T) {
+	knownFailure(t, "during-0 has not acknowledged", Options{Secure: true, Set: []string{"message.max.bytes=5000000"}}, func(c *Cluster) {
+		c.CreateTopic("before", []int32{1, 2, 3})
+		c.CreateTopic("during", []int32{1, 2, 3})
+		c.SetLinks(c.Nodes(), c.Nodes(), memnet.Link{Delay: 40 * time.Millisecond, Bandwidth: 6_000_000})
+		c.Produce(&kgo.Record{Topic: "before", Value: make([]byte, 4_000_000)})
+
+		admin := kadm.NewClient(c.Client())
+		go func() {
+			tick := time.Tick(time.Second)
+			for i := 0; ; i++ {
+				if _, err := admin.CreateTopic(c.Context(), 3, 3, nil, fmt.Sprint("new-", i)); err != nil {
+					c.Logf("%d topics were created: %v", i, err)
+					return
+				}
+				<-tick
+			}
+		}()
+		c.Sleep(5 * time.Second)
+		c.Produce(&kgo.Record{Topic: "during", Value: make([]byte, 4_000_000)})
+	})
+}
+
+// Those reconnections also leave fetch sessions behind.
+func TestKnownFetchSessionsReturnToBaseline(t *testing.T) {
+	knownFailure(t, "fetch sessions", Options{}, func(c *Cluster) {
+		c.StartWorkload(everything)
+		admin := kadm.NewClient(c.Client())
+		for range 30 {
+			_, err := admin.CreateTopic(c.Context(), 3, 3, nil, "brief")
+			c.Must(err)
+			_, err = admin.DeleteTopic(c.Context(), "brief")
+			c.Must(err)
+		}
+		c.Check()
+		c.AwaitSessionBaseline()
+	})
+}
+
+// TCP, TLS and SASL must finish within a second together.
+func TestKnownElectionOnSlowLink(t *testing.T) {
+	knownFailure(t, "a controller is elected", Options{Secure: true}, func(c *Cluster) {
+		controller := c.Controller()
+		c.SetLinks(c.Nodes(), c.Nodes(), memnet.Link{Delay: 100 * time.Millisecond})
+		c.Sleep(time.Minute)
+		c.Crash(Kill, controller)
+		c.Controller()
+		c.Start(controller)
+		c.Check()
+	})
+}
+
+// The controller fences the healthy brokers, whose heartbeats do not reach it.
+func TestKnownInboundFirewallOnController(t *testing.T) {
+	knownFailure(t, "t-0 has not acknowledged", Options{}, func(c *Cluster) {
+		controller := c.Controller()
+		healthy := c.Nodes(controller)
+		c.CreateTopic("t", []int32{healthy[0], healthy[1], controller})
+		for _, id := range healthy {
+			c.BlockDials(id, controller)
+		}
+		c.Sleep(time.Minute)
+		c.Write("t", 1)
+		c.Heal()
+		c.Check()
+	})
+}
+
+// The partition stays offline, and the recommended election chooses the shorter log.
+func TestKnownPowerFailureWithLostDisk(t *testing.T) {
+	knownFailure(t, "40 of 100 records", Options{}, func(c *Cluster) {
+		c.CreateTopic("t", []int32{1, 2, 3})
+		c.Write("t", 40)
+		keep40 := c.Backup(1) // a snapshot is what a power failure can leave
+		c.Write("t", 60)
+		keep100 := c.Backup(2)
+		c.Crash(PowerFailure, 1, 2, 3)
+		keep40()
+		keep100()
+		c.Wipe(3)
+		c.Start(1, 2)
+		c.AwaitReady(1, 2)
+		c.Start(3)
+		c.Sleep(InSyncWithin)
+		if c.Partitions(1, "t")[0].Leader < 0 {
+			c.ElectUnclean()
+		}
+		if n := len(c.Read("t")); n != 100 {
+			c.Fatalf("%d of 100 records are left, although node 2 had all", n)
+		}
+		c.Check()
+	})
+}
+
+// The restored voter reuses a term, so the other node takes the new entries for those that it has.
+func TestKnownRestoreOfOnlyVoter(t *testing.T) {
+	knownFailure(t, "the metadata has forked", Options{Nodes: 2}, func(c *Cluster) {
+		c.Stop(1)
+		restore := c.Backup(1)
+		for _, topic := range []string{"abandoned", "new"} {
+			c.Stop(1)
+			restore()
+			c.Start(1)
+			c.AwaitReady(1)
+			for i := range 10 {
+				c.CreateTopic(fmt.Sprint(topic, i), []int32{1})
+			}
+		}
+		c.Sleep(time.Minute)
+		if first, second := c.Topics(1), c.Topics(2); !slices.Equal(first, second) {
+			c.Fatalf("the metadata has forked: node 1 has %v, and node 2 %v", first, second)
+		}
+		c.Check()
+	})
+}
+
+// The nodes with the older backups reuse a term that the newest backup has too.
+func TestKnownRestoreOfBackupsTakenInTurn(t *testing.T) {
+	knownFailure(t, "the cluster is in sync", Options{}, func(c *Cluster) {
+		var restores []func()
+		for _, id := range c.Nodes() {
+			c.CreateTopic(fmt.Sprint("before-", id), []int32{1, 2, 3}, []int32{2, 3, 1}, []int32{3, 1, 2})
+			c.Stop(id)
+			restores = append(restores, c.Backup(id))
+			c.Start(id)
+			c.AwaitInSync()
+		}
+		c.Stop(1, 2, 3)
+		for _, restore := range restores {
+			restore()
+		}
+		c.Start(1, 2)
+		c.Sleep(10 * time.Second)
+		c.Start(3)
+		c.Check()
+	})
+}

@@ -1,0 +1,71 @@
+//go:build synctests
+
+package virtual
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"testing"
+	"time"
+
+	"weir/internal/cputime"
+	"weir/testing/testseed"
+	"weir/testing/workload"
+)
+
+// TestRandomSchedules runs the schedules of consecutive seeds, until they have used the CPU time in
+// WEIR_VIRTUAL_SOAK.
+func TestRandomSchedules(t *testing.T) {
+	text := os.Getenv("WEIR_VIRTUAL_SOAK")
+	if text == "" {
+		t.Skip("random schedules run only with WEIR_VIRTUAL_SOAK")
+	}
+	budget, err := time.ParseDuration(text)
+	if err != nil {
+		t.Fatalf("WEIR_VIRTUAL_SOAK must be a duration, such as 10m, or 0 for one schedule: %v", err)
+	}
+	var virtual time.Duration
+	began, runs, failed := cputime.Used(), 0, 0
+	for seed := testseed.Get(t); runs == 0 || cputime.Used()-began < budget && failed < 10; seed++ {
+		runs++
+		if !t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			t.Logf("to repeat only this schedule: WEIR_SEED=%d WEIR_VIRTUAL_SOAK=0 make test-virtual RUN=TestRandom", seed)
+			virtual += runSchedule(t, seed)
+		}) {
+			failed++
+		}
+	}
+	t.Logf("%d schedules, %d failed: %.1f virtual hours in %v of CPU time", runs, failed, virtual.Hours(),
+		(cputime.Used() - began).Round(time.Second))
+}
+
+// flushEach makes acknowledged records survive a power failure of all nodes.
+const flushEach = "log.flush.interval.messages=1"
+
+// runSchedule runs a cluster and a series of episodes, all chosen by a seed. Each episode begins
+// with a cluster in sync, and has its own random numbers, so that an outcome changes no later choice.
+func runSchedule(t *testing.T, seed uint64) time.Duration {
+	r := rand.New(rand.NewPCG(seed, 0))
+	half := func() bool { return r.IntN(2) == 0 }
+	o := Options{Seed: seed, Nodes: []int{3, 3, 4, 5}[r.IntN(4)], Secure: r.IntN(5) == 0, TwoDirs: half(), Tiered: half()}
+	if half() {
+		o.Set = []string{flushEach}
+	}
+	load := workload.Config{Pause: 3 * time.Second, Groups: half(), Transactions: half(), Shares: half(), Compacted: half(), Churn: half(), Tiered: o.Tiered}
+	return Run(t, o, func(c *Cluster) {
+		c.StartWorkload(load)
+		for i := uint64(1); i <= 20 && !c.Failed(); i++ {
+			e := episode{c, rand.New(rand.NewPCG(seed, i))}
+			kind := episodes[e.IntN(len(episodes))]
+			c.Logf("EPISODE %d: %s", i, kind.name)
+			c.Burst()
+			kind.run(e)
+			c.Heal()
+			c.Start(c.Nodes()...)
+			c.AwaitInSync()
+			c.ExpectWrites(e.upTo(time.Minute), 3, c.Nodes()...)
+		}
+		c.Check()
+	})
+}
