@@ -1,10 +1,12 @@
 package workload
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -18,9 +20,28 @@ const fetchStall = 2 * time.Minute
 // CompareReplicas fetches all replicas of all topics from their brokers, and returns an error if they
 // differ. The cluster must be in sync. Producers may be active, but no topic may be deleted meanwhile.
 func CompareReplicas(ctx context.Context, client *kgo.Client) error {
-	return compareAll(ctx, client, func(topic kmsg.MetadataResponseTopic, p kmsg.MetadataResponseTopicPartition, _ bool) ([]replica, error) {
-		return fetchReplicas(ctx, client, topic, p)
+	return compareAll(ctx, client, func(topic kmsg.MetadataResponseTopic, p kmsg.MetadataResponseTopicPartition, configs map[string]string) ([]replica, error) {
+		replicas, err := fetchReplicas(ctx, client, topic, p)
+		if err != nil {
+			return nil, err
+		}
+		// The leader is asked last, because DeleteRecords reaches it first.
+		start, err := listOffset(ctx, client.Broker(int(p.Leader)), partition{*topic.Topic, p.Partition}, earliest)
+		return replicas, cmp.Or(err, checkStarts(replicas, start, configs))
 	})
+}
+
+// checkStarts checks that no replica starts after the leader, unless retention can explain that.
+func checkStarts(replicas []replica, start int64, configs map[string]string) error {
+	if strings.Contains(configs["cleanup.policy"], "delete") && (configs["retention.ms"] != "-1" || configs["retention.bytes"] != "-1") {
+		return nil
+	}
+	for _, r := range replicas {
+		if r.start > start {
+			return fmt.Errorf("the log starts at offset %d on broker %d, and at %d on the leader", r.start, r.broker, start)
+		}
+	}
+	return nil
 }
 
 // fetchReplicas reads the leader, and then each follower at least as far.

@@ -18,7 +18,7 @@ import (
 // have the same records. dirs has each broker's log directories. It fetches no records, so brokers must
 // find damage by themselves. No client may write. Brokers may be changing files, so callers retry.
 func CompareFiles(ctx context.Context, client *kgo.Client, dirs map[int32][]string) error {
-	return compareAll(ctx, client, func(topic kmsg.MetadataResponseTopic, p kmsg.MetadataResponseTopicPartition, tiered bool) ([]replica, error) {
+	return compareAll(ctx, client, func(topic kmsg.MetadataResponseTopic, p kmsg.MetadataResponseTopicPartition, configs map[string]string) ([]replica, error) {
 		of, leader := partition{*topic.Topic, p.Partition}, client.Broker(int(p.Leader))
 		start, startErr := listOffset(ctx, leader, of, earliest)
 		end, endErr := listOffset(ctx, leader, of, latest)
@@ -28,7 +28,7 @@ func CompareFiles(ctx context.Context, client *kgo.Client, dirs map[int32][]stri
 		var replicas []replica
 		for _, id := range p.Replicas {
 			r := replica{broker: id, start: start, end: end}
-			if err := r.readFiles(dirs[id], of, tiered); err != nil {
+			if err := r.readFiles(dirs[id], of, configs["remote.storage.enable"] == "true"); err != nil {
 				return nil, fmt.Errorf("broker %d: %w", id, err)
 			}
 			replicas = append(replicas, r)

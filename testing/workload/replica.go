@@ -117,7 +117,7 @@ func difference[K cmp.Ordered](a, b map[K]string) error {
 }
 
 // compareAll compares the replicas that read returns for each partition of the cluster.
-func compareAll(ctx context.Context, client *kgo.Client, read func(topic kmsg.MetadataResponseTopic, p kmsg.MetadataResponseTopicPartition, tiered bool) ([]replica, error)) error {
+func compareAll(ctx context.Context, client *kgo.Client, read func(topic kmsg.MetadataResponseTopic, p kmsg.MetadataResponseTopicPartition, configs map[string]string) ([]replica, error)) error {
 	metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, client)
 	if err != nil {
 		return fmt.Errorf("list the topics: %w", err)
@@ -129,7 +129,7 @@ func compareAll(ctx context.Context, client *kgo.Client, read func(topic kmsg.Me
 			return fmt.Errorf("describe topic %s: %w", *topic.Topic, err)
 		}
 		for _, p := range topic.Partitions {
-			replicas, err := read(topic, p, configs["remote.storage.enable"] == "true")
+			replicas, err := read(topic, p, configs)
 			if err == nil {
 				err = compare(replicas, strings.Contains(configs["cleanup.policy"], "compact"))
 			}

@@ -47,6 +47,15 @@ func TestCompare(t *testing.T) {
 	}
 }
 
+func TestCheckStarts(t *testing.T) {
+	replicas := []replica{{start: 1}, {start: 2}}
+	configs := map[string]string{"cleanup.policy": "delete", "retention.ms": "-1", "retention.bytes": "-1"}
+	wantError(t, "", checkStarts(replicas, 2, configs))
+	wantError(t, "starts at offset 2", checkStarts(replicas, 1, configs))
+	configs["retention.ms"] = "1"
+	wantError(t, "", checkStarts(replicas, 1, configs))
+}
+
 func TestCompareMetadata(t *testing.T) {
 	type view = kmsg.MetadataResponse
 	healthy := func() *view {
