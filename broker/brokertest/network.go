@@ -2,9 +2,11 @@ package brokertest
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -26,24 +28,59 @@ const drainTime = time.Minute
 //	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.Dialer(network.Dial))
 //
 // It also works in real time. docs/library.md has a complete example and the limits.
-type Network struct{ process *memnet.Process }
+type Network struct {
+	process *memnet.Process
+	virtual bool        // created in a bubble
+	crossed atomic.Bool // a caller got errCrossed
+}
 
 // NewNetwork returns a network that is closed when the test ends. Call it inside the bubble that
 // uses it. Several brokers and clusters can share it.
 func NewNetwork(t testing.TB) *Network {
-	n := &Network{memnet.New(0).Process("127.0.0.1")}
+	n := &Network{process: memnet.New(0).Process("127.0.0.1"), virtual: inBubble()}
 	t.Cleanup(func() {
+		if n.crossed.Load() {
+			t.Logf("%v", errCrossed) // clients retry a dial, and report only their timeout
+		}
 		n.process.Kill()
-		if inBubble() {
+		if n.virtual {
 			time.Sleep(drainTime)
 		}
 	})
 	return n
 }
 
+var errCrossed = errors.New("brokertest: a Network cannot be used both inside and outside synctest.Test: " +
+	"create it, its brokers and their clients inside the same one")
+
+// checkCaller rejects the use of a network both in a bubble and in real time, for which the runtime
+// would end the process. It cannot tell two bubbles apart.
+func (n *Network) checkCaller() error {
+	switch {
+	case n == nil || n.process == nil:
+		return errors.New("brokertest: a Network must come from NewNetwork")
+	case n.virtual != inBubble():
+		n.crossed.Store(true)
+		return errCrossed
+	}
+	return nil
+}
+
 // Dial connects to an address on the network. It has the signature of [net.Dialer.DialContext].
 func (n *Network) Dial(ctx context.Context, network, address string) (net.Conn, error) {
+	if err := n.checkCaller(); err != nil {
+		return nil, err
+	}
 	return n.process.Dial(ctx, network, address)
+}
+
+// Listen opens a port on the network, for a proxy or another server of the test. It has the signature
+// of [net.Listen].
+func (n *Network) Listen(network, address string) (net.Listener, error) {
+	if err := n.checkCaller(); err != nil {
+		return nil, err
+	}
+	return n.process.Listen(network, address)
 }
 
 // WithNetwork runs brokers on n instead of real sockets. Clients must connect with [Network.Dial].
@@ -67,6 +104,9 @@ func (n *Network) brokerConfig(t testing.TB, logger *slog.Logger, settings *conf
 				"brokertest.NewNetwork, pass brokertest.WithNetwork, and connect clients with its Dial")
 		}
 		return broker.Config{Logger: logger}
+	}
+	if err := n.checkCaller(); err != nil {
+		t.Fatalf("%v", err)
 	}
 	// A broker resolves host names with the real resolver, whose state cannot be shared by bubbles.
 	listeners, _ := settings.Listeners() // the start reports the error
@@ -95,7 +135,7 @@ func (n *Network) register(t testing.TB, api *control.Control) {
 func listenBeside(api *control.Control) (net.Listener, error) {
 	listen := net.Listen
 	if n, ok := networks.Load(api); ok {
-		listen = n.(*Network).process.Listen
+		listen = n.(*Network).Listen
 	}
 	return listen("tcp", "127.0.0.1:0")
 }

@@ -16,6 +16,7 @@ import (
 
 	"weir/broker"
 	"weir/internal/memnet"
+	"weir/proxy"
 )
 
 // inMemory is one broker or a cluster on a Network, with the topic "orders", which keeps records for
@@ -213,6 +214,24 @@ func TestVirtualBranch(t *testing.T) {
 	})
 }
 
+func TestVirtualProxy(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := startInMemory(t, 1)
+		p, err := proxy.Start(proxy.Config{Dial: m.network.Dial, Listen: m.network.Listen,
+			Clusters: []proxy.Cluster{{Name: "a", Upstream: []string{m.first.Addr()}, Listen: "127.0.0.1:9192"}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		closeWith(t, p.Close)
+		client := m.client(kgo.SeedBrokers(p.Addr()), kgo.ConsumeTopics("orders"))
+		m.roundTrip(client, "before")
+		m.Stop(1)
+		time.Sleep(time.Minute)
+		m.Start(1)
+		m.roundTrip(client, "after")
+	})
+}
+
 // Each of these operations waits for time, and excludes other callers meanwhile. If they waited for a
 // sync.Mutex, the clock would stop and the test would hang.
 func TestVirtualConcurrentCallers(t *testing.T) {
@@ -281,11 +300,20 @@ func TestVirtualAndRealTimeAlternate(t *testing.T) {
 }
 
 func TestVirtualMistakes(t *testing.T) {
+	outside := NewNetwork(t)
 	synctest.Test(t, func(t *testing.T) {
 		wantFailure := func(want string, test func(t *recorder)) {
 			t.Helper()
 			if got := record(test); !strings.Contains(got, want) {
 				t.Errorf("got %q, want %q in it", got, want)
+			}
+		}
+		for want, n := range map[string]*Network{"inside and outside": outside, "from NewNetwork": {}} {
+			wantFailure(want, func(t *recorder) { Start(t, WithNetwork(n)) })
+			_, dialErr := n.Dial(t.Context(), "tcp", "127.0.0.1:9092")
+			_, listenErr := n.Listen("tcp", "127.0.0.1:9092")
+			if got := fmt.Sprint(dialErr, listenErr); strings.Count(got, want) != 2 {
+				t.Errorf("Dial and Listen: got %q, want %q from both", got, want)
 			}
 		}
 		wantFailure("needs 127.0.0.1", func(t *recorder) {
