@@ -134,7 +134,8 @@ test-serial:
 # The tag makes franz-go's locks work in virtual time.
 test-virtual:
 	@$(call say,clusters in virtual time)
-	$(GO) test -vet=off -tags synctests -count=1 -timeout 0 $(if $(RUN),-v -run '$(RUN)') ./testing/internal/virtual
+	$(GO) test -vet=off -tags synctests -count=1 -timeout $(if $(WEIR_VIRTUAL_SOAK),0,20m) \
+	  $(if $(RUN),-v -run '$(value RUN)') ./testing/internal/virtual
 
 test-clients: build
 	@$(call say,Go clients)

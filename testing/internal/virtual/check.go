@@ -108,6 +108,13 @@ func (c *Cluster) Voters(id int32) (voters []int32) {
 // ExpectWrites lets time pass after StartWorkload, while partitions with at least a number of their
 // three replicas on healthy nodes must keep accepting writes.
 func (c *Cluster) ExpectWrites(d time.Duration, replicas int, healthy ...int32) {
+	if c.probe(d, replicas, healthy) == 0 {
+		c.Fatalf("no partition has %d replicas on %v, so nothing was checked", replicas, healthy)
+	}
+}
+
+// probe is ExpectWrites if no partition may qualify. It returns the number of writes.
+func (c *Cluster) probe(d time.Duration, replicas int, healthy []int32) (writes int) {
 	c.Logf("expect writes for %v to partitions with %d replicas on %v", d, replicas, healthy)
 	for end := time.Now().Add(d); time.Now().Before(end); c.Sleep(min(30*time.Second, time.Until(end))) {
 		if len(healthy) < replicas {
@@ -120,16 +127,20 @@ func (c *Cluster) ExpectWrites(d time.Duration, replicas int, healthy ...int32) 
 			}
 		}
 		c.Produce(records...)
+		writes += len(records)
 	}
+	return writes
 }
 
-// Check ends a story whose faults have stopped. It checks that the cluster recovers and that the
-// replicas are equal. After StartWorkload, it also checks the clients' histories and the bounds.
+// Check ends a story whose faults have stopped. It checks that the cluster recovers, has the records of
+// Produce, and has equal replicas. After StartWorkload, it also checks the clients' histories and the
+// bounds.
 func (c *Cluster) Check() {
 	c.AwaitInSync()
 	if c.load != nil {
 		c.load.Finish()
 	}
+	c.checkWritten()
 	client := c.Client()
 	c.Await(time.Minute, "the replicas are equal", func(ctx context.Context) error {
 		dirs := map[int32][]string{}
@@ -141,5 +152,20 @@ func (c *Cluster) Check() {
 	c.closeClients()
 	if c.load != nil {
 		c.awaitBaseline(c.load.baseline)
+	}
+}
+
+func (c *Cluster) checkWritten() {
+	identity := func(r *kgo.Record) string {
+		return fmt.Sprint(r.Partition, r.Offset, r.ProducerID, r.Timestamp.UnixMilli(), " ", string(r.Value))
+	}
+	for topic, records := range c.written {
+		stored := map[string]bool{}
+		for _, r := range c.Read(topic) {
+			stored[identity(r)] = true
+		}
+		if lost := slices.DeleteFunc(slices.Clone(records), func(r *kgo.Record) bool { return stored[identity(r)] }); len(lost) > 0 {
+			c.Errorf("%d acknowledged records are lost, the first at offset %d of %s-%d", len(lost), lost[0].Offset, topic, lost[0].Partition)
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -111,7 +112,7 @@ func (c *Cluster) Partitions(id int32, topic string) []kmsg.MetadataResponseTopi
 }
 
 // Produce writes records with acks=all, and ends the story unless all are acknowledged within
-// WritesWithin.
+// WritesWithin. Check expects to find those without a key, which compaction cannot remove.
 func (c *Cluster) Produce(records ...*kgo.Record) {
 	client := c.newClient(kgo.ProducerBatchMaxBytes(16 << 20))
 	closeClient := sync.OnceFunc(client.Close)
@@ -122,6 +123,9 @@ func (c *Cluster) Produce(records ...*kgo.Record) {
 	for _, r := range client.ProduceSync(c.Context(), records...) {
 		if r.Err != nil {
 			c.Fatalf("%s-%d has not acknowledged a write within %v: %v", r.Record.Topic, r.Record.Partition, WritesWithin, r.Err)
+		}
+		if r.Record.Key == nil {
+			c.written[r.Record.Topic] = append(c.written[r.Record.Topic], r.Record)
 		}
 	}
 }
@@ -147,5 +151,27 @@ func (c *Cluster) Read(topic string) (all []*kgo.Record) {
 		}
 		c.Must(fetches.Err())
 		all = append(all, fetches.Records()...)
+	}
+}
+
+// GrowMetadata changes a topic's config until the nodes take a snapshot and shorten their metadata
+// logs. A node that is absent meanwhile then needs the snapshot.
+func (c *Cluster) GrowMetadata(via int32, topic string) {
+	c.Logf("grow the metadata")
+	client := c.newClient(kgo.SeedBrokers(c.addresses(via)...))
+	defer client.Close()
+	for i := range 1200 {
+		value := fmt.Sprintf("0:%d%s", 1000+i, strings.Repeat(",1000000000:1000000000", 170))
+		request := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic,
+			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "leader.replication.throttled.replicas", Value: &value}},
+		}}}
+		c.Await(WritesWithin, "the config is changed", func(ctx context.Context) error {
+			response, err := request.RequestWith(ctx, client.SeedBrokers()[0])
+			if err != nil {
+				return err
+			}
+			return kerr.ErrorForCode(response.Resources[0].ErrorCode)
+		})
 	}
 }

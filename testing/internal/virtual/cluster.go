@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"weir/config"
 	"weir/internal/memnet"
 	"weir/security/securitytest"
@@ -44,9 +46,10 @@ type Cluster struct {
 
 	nodes     map[int32]*node // without those that were removed
 	lastID    int32
-	processes []*process // all that were ever started
-	closers   []func()   // of clients
-	load      *load      // nil before StartWorkload
+	processes []*process               // all that were ever started
+	closers   []func()                 // of clients
+	load      *load                    // nil before StartWorkload
+	written   map[string][]*kgo.Record // by Produce
 	seeds     atomic.Pointer[[]string]
 }
 
@@ -59,6 +62,7 @@ func newCluster(r *record, o Options) *Cluster {
 	o.Nodes = cmp.Or(o.Nodes, 3)
 	r.Logf("cluster %+v", o)
 	c := &Cluster{record: r, options: o, network: memnet.New(o.Seed), nodes: map[int32]*node{}}
+	c.written = map[string][]*kgo.Record{}
 	c.clients = c.network.Process(clientsIP)
 	// The workload would use few of the 50 partitions of each internal topic.
 	c.common = []string{
@@ -150,8 +154,13 @@ func (c *Cluster) settings(id int32) *config.Static {
 		"cluster.join=" + strings.Join(c.addresses(c.Nodes(id)...), ","),
 	}))
 	c.Must(err)
-	settings, _, err := config.Resolve(source)
+	settings, warnings, err := config.Resolve(source)
 	c.Must(err)
+	for _, w := range warnings {
+		if w.Key != "" {
+			c.Fatal(w.Text)
+		}
+	}
 	return settings
 }
 

@@ -35,6 +35,10 @@ var episodes = []struct {
 	{"overlapping faults", episode.storm},
 	{"overlapping faults", episode.storm},
 	{"overlapping faults during moves", episode.stormDuringMoves},
+	{"overlapping faults with a bad disk", episode.stormWithBadDisk},
+	{"overlapping faults with a bad disk", episode.stormWithBadDisk},
+	{"overlapping faults while a node joins", episode.stormWhileJoining},
+	{"a node needs a snapshot", episode.farBehind},
 	{"nodes fail in turn", episode.lastStanding},
 	{"all nodes crash", episode.blackout},
 	{"crash while logs move", episode.crashDuringLogMoves},
@@ -57,7 +61,7 @@ func (e episode) upTo(limit time.Duration) time.Duration {
 
 // length is the duration of a fault. Some outlast the 15 minutes after which a node counts as dead.
 func (e episode) length() time.Duration {
-	if e.IntN(15) == 0 {
+	if e.IntN(25) == 0 {
 		return 17 * time.Minute
 	}
 	return e.upTo(3 * time.Minute)
@@ -122,13 +126,16 @@ func (e episode) isolation() {
 		e.Isolate(id)
 	}
 	e.without(id)
+	if e.IntN(2) == 0 { // while it truncates its logs
+		e.CrashMidway(pick(e, Kill, PowerFailure), id, 1+e.IntN(60), e.Heal)
+	}
 }
 
 func (e episode) cutLink() {
 	from := e.victim()
 	to := pick(e, append(e.Nodes(from), Clients)...)
 	pick(e, e.Cut, e.Block, e.BlockDials)(from, to)
-	e.ExpectWrites(e.length(), 3, e.Nodes(from, to)...)
+	e.probe(e.length(), 3, e.Nodes(from, to))
 }
 
 func (e episode) degradeLinks() {
@@ -160,21 +167,73 @@ func (e episode) crashLoop() {
 }
 
 func (e episode) crashDuringLogMoves() {
+	id := e.victim()
+	e.CrashMidway(pick(e, Kill, PowerFailure), id, 1+e.IntN(300), func() { e.moveLogs(id) })
+}
+
+// moveLogs does nothing with one log directory. The request may fail because of a fault.
+func (e episode) moveLogs(id int32) {
 	if e.options.TwoDirs {
-		id := e.victim()
-		e.CrashMidway(pick(e, Kill, PowerFailure), id, 1+e.IntN(300), func() { e.Logf("result: %v", e.MoveLogs(id)) })
+		e.Logf("result: %v", e.MoveLogs(id))
 	}
 }
 
-// storm injects faults without waiting for the cluster, which may lose its quorum.
-func (e episode) storm() {
+func (e episode) farBehind() {
+	id := e.victim()
+	e.end(id, pick(e, Kill, PowerFailure))
+	e.GrowMetadata(e.Nodes(id)[0], probeTopic)
+	e.Start(id)
+	e.CrashMidway(pick(e, Kill, PowerFailure), id, 1+e.IntN(80))
+	e.stormAround(id)
+}
+
+func (e episode) storm() { e.stormAround(e.victim()) }
+
+func (e episode) stormWithBadDisk() {
+	id := e.victim()
+	switch e.IntN(3) {
+	case 0:
+		defer e.FillDisk(id)()
+		e.stormAround(id)
+	case 1:
+		defer e.FailDir(id, e.anyDir())()
+		e.stormAround(id)
+		e.Stop(id)
+	default:
+		e.flipBit(id)
+		e.stormAround(id)
+		e.Heal()
+		e.Start(e.Nodes()...)
+		e.AwaitReady(e.Nodes()...)
+		e.Scrub(id)
+	}
+}
+
+func (e episode) stormWhileJoining() {
+	lossy := e.victim()
+	e.Add()
+	e.Sleep(e.upTo(time.Second))
+	e.stormAround(lossy)
+	e.calm()
+	e.Remove(e.victim())
+}
+
+// calm ends the faults of nodes and links, and waits for the cluster.
+func (e episode) calm() {
+	e.Heal()
+	e.Start(e.Nodes()...)
+	e.AwaitInSync()
+}
+
+// stormAround injects faults without waiting for the cluster, which may lose its quorum. Only one node
+// loses acknowledged records.
+func (e episode) stormAround(lossy int32) {
 	if e.IntN(2) == 0 {
 		e.degradeLinks()
 	}
-	lossy := pick(e, e.Nodes()...)
 	for range 4 + e.IntN(16) {
 		id := pick(e, e.Nodes()...)
-		switch e.IntN(8) {
+		switch e.IntN(11) {
 		case 0:
 			e.end(lossy, PowerFailure)
 		case 1:
@@ -187,6 +246,14 @@ func (e episode) storm() {
 			e.Heal()
 		case 5:
 			e.Start(id)
+		case 6:
+			e.moveLogs(id)
+		case 7:
+			e.end(id, e.anyCrash())
+			if e.IntN(3) == 0 {
+				e.ChangeAddress(id)
+			}
+			e.Start(id)
 		default:
 			e.Start(e.Nodes()...)
 		}
@@ -197,6 +264,7 @@ func (e episode) storm() {
 
 // stormDuringMoves reassigns all partitions. With three nodes, that only changes the preferred leaders.
 func (e episode) stormDuringMoves() {
+	lossy := e.victim()
 	e.degradeLinks()
 	r := rand.New(rand.NewPCG(e.Uint64(), 0))
 	e.Reassign(func() []int32 {
@@ -205,7 +273,7 @@ func (e episode) stormDuringMoves() {
 		return ids[:3]
 	})
 	e.Sleep(e.upTo(time.Second))
-	e.storm()
+	e.stormAround(lossy)
 }
 
 // lastStanding shrinks the ISRs until the last node loses power. The nodes return in any order.
@@ -256,21 +324,32 @@ func (e episode) fullDisk() {
 
 // failedDir ends with a restart, which an offline directory needs.
 func (e episode) failedDir() {
-	id, dir := e.victim(), "data"
-	if e.options.TwoDirs {
-		dir = pick(e, "data", "data2", "data2")
-	}
-	repair := e.FailDir(id, dir)
+	id := e.victim()
+	repair := e.FailDir(id, e.anyDir())
 	e.without(id)
 	e.Stop(id)
 	repair()
 }
 
+func (e episode) anyDir() string {
+	if e.options.TwoDirs {
+		return pick(e, "data", "data2", "data2")
+	}
+	return "data"
+}
+
+// flipBit restarts a node with a damaged batch.
+func (e episode) flipBit(id int32) {
+	e.end(id, Kill)
+	if !e.FlipBit(id, pick(e, workload.Topic, workload.CompactedTopic, workload.TieredTopic, "__consumer_offsets", "__transaction_state")) {
+		e.FlipBit(id, probeTopic)
+	}
+	e.Start(id)
+}
+
 func (e episode) flippedBit() {
 	id := e.victim()
-	e.end(id, Kill)
-	e.FlipBit(id, pick(e, workload.Topic, workload.CompactedTopic, workload.TieredTopic, probeTopic, "__consumer_offsets", "__transaction_state"))
-	e.Start(id)
+	e.flipBit(id)
 	e.AwaitReady(id)
 	e.Scrub(id) // instead of waiting a week for it
 }

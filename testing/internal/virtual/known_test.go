@@ -157,7 +157,7 @@ func TestKnownRestoreOfOnlyVoter(t *testing.T) {
 
 // The nodes with the older backups reuse a term that the newest backup has too.
 func TestKnownRestoreOfBackupsTakenInTurn(t *testing.T) {
-	knownFailure(t, "the cluster is in sync", Options{}, func(c *Cluster) {
+	knownFailure(t, "in sync, but: node 3: broker 3 is", Options{}, func(c *Cluster) {
 		var restores []func()
 		for _, id := range c.Nodes() {
 			c.CreateTopic(fmt.Sprint("before-", id), []int32{1, 2, 3}, []int32{2, 3, 1}, []int32{3, 1, 2})

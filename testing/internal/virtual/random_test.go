@@ -53,6 +53,9 @@ func runSchedule(t *testing.T, seed uint64) time.Duration {
 		o.Set = []string{flushEach}
 	}
 	load := workload.Config{Pause: 3 * time.Second, Groups: half(), Transactions: half(), Shares: half(), Compacted: half(), Churn: half(), Tiered: o.Tiered}
+	if half() {
+		load.Roll = 10 * time.Second
+	}
 	return Run(t, o, func(c *Cluster) {
 		c.StartWorkload(load)
 		for i := uint64(1); i <= 20 && !c.Failed(); i++ {
@@ -61,9 +64,7 @@ func runSchedule(t *testing.T, seed uint64) time.Duration {
 			c.Logf("EPISODE %d: %s", i, kind.name)
 			c.Burst()
 			kind.run(e)
-			c.Heal()
-			c.Start(c.Nodes()...)
-			c.AwaitInSync()
+			e.calm()
 			c.ExpectWrites(e.upTo(time.Minute), 3, c.Nodes()...)
 		}
 		c.Check()

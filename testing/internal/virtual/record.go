@@ -1,11 +1,13 @@
 package virtual
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"sync"
@@ -28,10 +30,15 @@ type record struct {
 
 func newRecord(t *testing.T) *record {
 	t.Helper()
-	dir, err := os.MkdirTemp(os.Getenv("WEIR_VIRTUAL_DIR"), strings.ReplaceAll(t.Name(), "/", "-")+"-")
+	parent := cmp.Or(os.Getenv("WEIR_VIRTUAL_DIR"), os.TempDir())
+	if err := os.MkdirAll(parent, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	dir, err := os.MkdirTemp(parent, regexp.MustCompile(`\W`).ReplaceAllString(t.Name(), "-")+"-")
 	if err != nil {
 		t.Fatal(err)
 	}
+	t.Log("after a failure, the schedule, the merged logs and the nodes' files are in", dir)
 	schedule, err1 := os.Create(filepath.Join(dir, "schedule.txt"))
 	log, err2 := os.Create(filepath.Join(dir, "log.txt"))
 	if err := errors.Join(err1, err2); err != nil {
@@ -53,7 +60,7 @@ func newRecord(t *testing.T) *record {
 func (r *record) report(t *testing.T) {
 	t.Helper()
 	if len(r.failures) > 0 {
-		t.Errorf("%s\nthe schedule, the merged logs and the nodes' files are in %s", strings.Join(r.failures, "\n"), r.dir)
+		t.Error(strings.Join(r.failures, "\n"))
 	}
 	if len(r.failures) > 0 || testing.Verbose() {
 		t.Logf("schedule:\n%s", r.read(r.schedule))
@@ -130,7 +137,7 @@ func (r *record) Logged(text string) int { return strings.Count(r.read(r.log), t
 // logger returns a logger that writes to the merged log, except while isMuted returns true.
 func (r *record) logger(name string, isMuted func() bool) *slog.Logger {
 	level := slog.LevelInfo
-	if os.Getenv("WEIR_VIRTUAL_DEBUG") != "" {
+	if os.Getenv("WEIR_VIRTUAL_DEBUG") == "1" {
 		level = slog.LevelDebug
 	}
 	return slog.New(slog.NewTextHandler(logWriter{r, name, isMuted}, &slog.HandlerOptions{

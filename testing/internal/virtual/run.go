@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"runtime"
+	"runtime/debug"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -22,6 +23,9 @@ func Run(t *testing.T, o Options, story func(*Cluster)) time.Duration {
 	r.report(t)
 	return r.elapsed
 }
+
+// maxStory ends a story that is blocked while the clock runs.
+const maxStory = 24 * time.Hour
 
 // play returns the record of a story, without failing the test for what the story has found.
 func play(t *testing.T, o Options, story func(*Cluster)) (r *record) {
@@ -47,13 +51,22 @@ func play(t *testing.T, o Options, story func(*Cluster)) (r *record) {
 			defer close(done)
 			c := newCluster(r, o)
 			defer c.shutDown()
-			defer func() { r.elapsed = time.Since(r.began) }()
+			defer func() {
+				r.elapsed = time.Since(r.began)
+				if cause := recover(); cause != nil {
+					r.Errorf("panic: %v\n%s", cause, debug.Stack())
+				}
+			}()
 			c.bootstrap()
 			story(c)
 		}()
 		for tick := time.Tick(time.Second); ; ticks.Add(1) {
 			select {
 			case <-tick:
+				if time.Since(r.began) > maxStory {
+					r.Errorf("the story has not ended within %v", maxStory)
+					return
+				}
 			case <-done:
 				return
 			}
