@@ -86,7 +86,12 @@ const (
 //
 // If another process with this broker's id still counts as alive, Start waits, because the
 // controller may soon find out that it has ended.
-func (r *Registration) Start(ctx context.Context) error {
+func (r *Registration) Start(ctx context.Context) (err error) {
+	defer func() { // a request that ctx has ended fails with only an error code
+		if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
+			err = fmt.Errorf("%w: %w", err, cause)
+		}
+	}()
 	for {
 		err := r.register(ctx)
 		if err == nil {
@@ -97,7 +102,7 @@ func (r *Registration) Start(ctx context.Context) error {
 			return err
 		}
 		if steady.Sleep(ctx, registerPause) != nil {
-			return fmt.Errorf("%w: %w", err, context.Cause(ctx))
+			return err
 		}
 	}
 	// The epoch is the offset of the registration in the metadata. Wait for that offset, because an

@@ -149,3 +149,18 @@ func TestPreferredLeaderComesBack(t *testing.T) {
 		}
 	})
 }
+
+// A broker that gets the metadata but cannot register exits with an error that names the timeout.
+func TestRegistrationTimesOut(t *testing.T) {
+	Run(t, Options{}, func(c *Cluster) {
+		c.Stop(3)
+		c.BlockDials(3, 1, 2)
+		c.Start(3)
+		c.Sleep(90 * time.Second)
+		if c.Logged("node 3 has exited: broker registration") == 0 {
+			c.Error("the registration has not timed out")
+		}
+		c.Heal()
+		c.Check()
+	})
+}
