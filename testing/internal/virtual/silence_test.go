@@ -28,6 +28,16 @@ func TestSilentController(t *testing.T) {
 	})
 }
 
+// A client's request has a longer timeout than a heartbeat. It goes to the next controller as soon as
+// there is one.
+func TestRequestToSilentController(t *testing.T) {
+	Run(t, Options{}, func(c *Cluster) {
+		controller := c.Controller()
+		c.Crash(PowerFailure, controller)
+		c.Must(createVia(c, c.Nodes(controller)[0], "t", 14*time.Second))
+	})
+}
+
 // A broker stops soon even when another one is silent and has not heard of the new leaders, or when
 // all others are, so that there is no controller.
 func TestStopAmongSilent(t *testing.T) {
@@ -50,6 +60,11 @@ func TestStopWhileItElects(t *testing.T) {
 	Run(t, Options{}, func(c *Cluster) {
 		controller := c.Controller()
 		others := c.Nodes(controller)
+		// Asking for a pre-vote leaves an idle stream, on which a request waits longer than a dial would.
+		c.BlockDials(controller, others[1])
+		c.Sleep(5 * time.Second)
+		c.Heal()
+		c.AwaitInSync()
 		c.BlockDials(others[1], others[0])
 		c.Crash(Kill, controller)
 		c.Sleep(100 * time.Millisecond)
