@@ -46,8 +46,11 @@ func (w *Workload) startMovers(group string, protocol ...kgo.Opt) {
 					w.expect("create a client", err)
 					return
 				}
+				closeSession := sync.OnceFunc(session.Close)
+				stop := context.AfterFunc(w.alive, closeSession) // only closing ends ProduceSync
 				m.countError(m.run(w, session, fmt.Sprintf("%s.%d", id, n), random))
-				session.Close()
+				stop()
+				closeSession()
 			}
 		})
 	}

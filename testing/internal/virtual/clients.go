@@ -161,17 +161,22 @@ func (c *Cluster) GrowMetadata(via int32, topic string) {
 	client := c.newClient(kgo.SeedBrokers(c.addresses(via)...))
 	defer client.Close()
 	for i := range 1200 {
-		value := fmt.Sprintf("0:%d%s", 1000+i, strings.Repeat(",1000000000:1000000000", 170))
-		request := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
-			ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic,
-			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "leader.replication.throttled.replicas", Value: &value}},
-		}}}
 		c.Await(WritesWithin, "the config is changed", func(ctx context.Context) error {
-			response, err := request.RequestWith(ctx, client.SeedBrokers()[0])
-			if err != nil {
-				return err
-			}
-			return kerr.ErrorForCode(response.Resources[0].ErrorCode)
+			return changeConfig(ctx, client.SeedBrokers()[0], topic, i)
 		})
 	}
+}
+
+// changeConfig sets a config that has no effect to the nth of many values of almost 4 KiB.
+func changeConfig(ctx context.Context, via *kgo.Broker, topic string, n int) error {
+	value := fmt.Sprintf("0:%d%s", 1000+n, strings.Repeat(",1000000000:1000000000", 170))
+	request := &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
+		ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "leader.replication.throttled.replicas", Value: &value}},
+	}}}
+	response, err := request.RequestWith(ctx, via)
+	if err != nil {
+		return err
+	}
+	return kerr.ErrorForCode(response.Resources[0].ErrorCode)
 }

@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -84,16 +83,7 @@ func TestCatchUpFromMetadataSnapshot(t *testing.T) {
 		c.Write("t", 3)
 		c.Cut(behind, append(c.Nodes(behind), Clients)...)
 		c.Sleep(15 * time.Second)
-
-		// A snapshot follows 4 MiB of changes, and the log then keeps 1,024 entries.
-		admin := kadm.NewClient(c.Client(kgo.SeedBrokers(c.addresses(controller)...)))
-		entity := kadm.ClientQuotaEntity{{Type: "client-id", Name: new(strings.Repeat("x", 3500))}}
-		for i := range 1300 {
-			ops := []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: float64(1 + i)}}
-			results, err := admin.AlterClientQuotas(c.Context(), []kadm.AlterClientQuotaEntry{{Entity: entity, Ops: ops}})
-			c.Must(err)
-			c.Must(results[0].Err)
-		}
+		c.GrowMetadata(controller, "t")
 		c.Write("t", 3)
 		c.Heal()
 		c.Check()

@@ -3,10 +3,13 @@
 package virtual
 
 import (
+	"context"
 	"math"
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/memnet"
 	"weir/testing/workload"
@@ -125,10 +128,20 @@ func (e episode) isolation() {
 	default:
 		e.Isolate(id)
 	}
+	e.propose(id)
 	e.without(id)
 	if e.IntN(2) == 0 { // while it truncates its logs
 		e.CrashMidway(pick(e, Kill, PowerFailure), id, 1+e.IntN(60), e.Heal)
 	}
+}
+
+// propose leaves a controller that was just cut off with an entry that it cannot commit.
+func (e episode) propose(id int32) {
+	client := e.newClient(kgo.SeedBrokers(e.addresses(id)...))
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(e.Context(), 100*time.Millisecond)
+	defer cancel()
+	e.Logf("change a config through node %d: %v", id, changeConfig(ctx, client.SeedBrokers()[0], probeTopic, e.IntN(1e6)))
 }
 
 func (e episode) cutLink() {
@@ -240,6 +253,7 @@ func (e episode) stormAround(lossy int32) {
 			e.end(id, e.anyCrash())
 		case 2:
 			e.Isolate(id)
+			e.propose(id)
 		case 3:
 			pick(e, e.Cut, e.Block)(id, pick(e, append(e.Nodes(id), Clients)...))
 		case 4:

@@ -25,9 +25,10 @@ func TestChecksCanFail(t *testing.T) {
 			c.Check()
 		},
 		"has not acknowledged": func(c *Cluster) {
-			c.StartWorkload(workload.Config{})
-			c.Stop(2, 3)
-			c.ExpectWrites(time.Second, 1, 1)
+			c.StartWorkload(workload.Config{Transactions: true})
+			c.Burst()
+			c.Crash(Kill, 2, 3)
+			c.Write(workload.Topic, 1)
 		},
 		"the cluster is in sync": func(c *Cluster) {
 			c.Isolate(3)
