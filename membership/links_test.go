@@ -4,13 +4,15 @@ import (
 	"net"
 	"testing"
 
+	"weir/membership/stream"
+
 	"github.com/hashicorp/serf/serf"
 )
 
 // Gossip tells a restarted node about its earlier process, which had the same address.
 func TestNoLinkToOwnAddress(t *testing.T) {
 	tr := &transport{
-		cfg: &Config{IP: net.IPv4(127, 0, 0, 1), Port: 1, Links: struct{ Streams }{}},
+		cfg: &Config{IP: net.IPv4(127, 0, 0, 1), Port: 1, Links: new(stream.Listener)},
 		ctx: t.Context(), links: map[string]*link{},
 	}
 	for port, want := range map[uint16]bool{1: false, 2: true} {
