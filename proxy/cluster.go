@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/repeats"
 	"weir/protocol"
 	"weir/proxy/filter"
 )
@@ -40,7 +41,7 @@ type cluster struct {
 	sites     *sites // nil if all topics live in one cluster
 	// How often the upstream was replaced; changed with mu held.
 	generation atomic.Int32
-	lastWarned map[string]time.Time // when a message was logged last, by key
+	warned     repeats.Filter
 	closed     bool
 	unserved   error // why bootstrap is nil
 
@@ -223,17 +224,7 @@ func (c *cluster) warnLimited(key, text string, args ...any) {
 
 // logLimited is warnLimited for any level.
 func (c *cluster) logLimited(level slog.Level, key, text string, args ...any) {
-	now := c.proxy.cfg.Now()
-	c.mu.Lock()
-	if c.lastWarned == nil || len(c.lastWarned) > 1000 {
-		c.lastWarned = map[string]time.Time{}
-	}
-	quiet := now.Sub(c.lastWarned[key]) < 10*time.Second
-	if !quiet {
-		c.lastWarned[key] = now
-	}
-	c.mu.Unlock()
-	if !quiet {
+	if c.warned.IsNew(c.proxy.cfg.Now(), 10*time.Second, key) {
 		c.log.Log(context.Background(), level, text, args...)
 	}
 }

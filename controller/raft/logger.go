@@ -5,8 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync"
 	"time"
+
+	"weir/internal/repeats"
 
 	"github.com/hashicorp/go-hclog"
 )
@@ -17,38 +18,22 @@ type raftLogger struct {
 	hclog.Logger // discards everything
 	to           *slog.Logger
 	quiet        bool // the node is the only voter, so its elections are not worth a warning
-	said         *repetition
+	said         *repeats.Filter
 }
 
-// repetition suppresses repeated messages. The library logs every failed attempt to reach a peer,
-// several times a second.
-type repetition struct {
-	mu   sync.Mutex
-	last map[string]time.Time
-}
-
-// repeatAfter is how long a message about the same peer is suppressed.
+// repeatAfter is how long a message about the same peer is suppressed. The library logs every failed
+// attempt to reach a peer, several times a second.
 const repeatAfter = time.Minute
 
 // wasRecent reports whether a message was logged within repeatAfter.
-func (r *repetition) wasRecent(msg string, args []any) bool {
+func (l raftLogger) wasRecent(msg string, args []any) bool {
 	for i := 0; i+1 < len(args); i += 2 {
 		if k, ok := args[i].(string); ok &&
 			(k == "peer" || k == "target" || k == "id" || k == "node") {
 			msg += fmt.Sprint(" ", args[i+1])
 		}
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	now := time.Now()
-	if t, ok := r.last[msg]; ok && now.Sub(t) < repeatAfter {
-		return true
-	}
-	if len(r.last) > 100 {
-		clear(r.last)
-	}
-	r.last[msg] = now
-	return false
+	return !l.said.IsNew(time.Now(), repeatAfter, msg)
 }
 
 func newRaftLogger(to *slog.Logger, quiet bool) hclog.Logger {
@@ -56,7 +41,7 @@ func newRaftLogger(to *slog.Logger, quiet bool) hclog.Logger {
 		Logger: hclog.NewNullLogger(),
 		to:     to,
 		quiet:  quiet,
-		said:   &repetition{last: map[string]time.Time{}},
+		said:   new(repeats.Filter),
 	}
 }
 
@@ -72,7 +57,7 @@ var ignoredMessages = map[string]bool{
 }
 
 func (l raftLogger) Warn(msg string, args ...any) {
-	if ignoredMessages[msg] || l.said.wasRecent(msg, args) {
+	if ignoredMessages[msg] || l.wasRecent(msg, args) {
 		return
 	}
 	level := slog.LevelWarn
@@ -91,7 +76,7 @@ func (l raftLogger) Error(msg string, args ...any) {
 			return
 		}
 	}
-	if ignoredMessages[msg] || l.said.wasRecent(msg, args) {
+	if ignoredMessages[msg] || l.wasRecent(msg, args) {
 		return
 	}
 	level := slog.LevelError

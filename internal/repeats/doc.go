@@ -1,0 +1,2 @@
+// Package repeats suppresses log lines that repeat a recent one.
+package repeats
