@@ -79,7 +79,6 @@ func (p *Parser) Chosen() string { return p.chosen }
 // Group is a set of arguments of which the user may give only one.
 type Group struct {
 	parser   *Parser
-	title    string
 	required bool
 	args     []*Argument
 	used     *Argument
@@ -89,12 +88,6 @@ type Group struct {
 func (p *Parser) OneOf(required bool) *Group {
 	g := &Group{parser: p, required: required}
 	p.groups = append(p.groups, g)
-	return g
-}
-
-// Titled gives the group a part of its own in the help text.
-func (g *Group) Titled(title string) *Group {
-	g.title = title
 	return g
 }
 

@@ -30,18 +30,7 @@ func (p *Parser) Help() string {
 	}
 	b.WriteString("\noptional arguments:\n")
 	for _, a := range p.args {
-		if a.group == nil || a.group.title == "" {
-			p.argument(&b, a)
-		}
-	}
-	for _, g := range p.groups {
-		if g.title == "" {
-			continue
-		}
-		b.WriteString("\n" + g.title + ":\n")
-		for _, a := range g.args {
-			p.argument(&b, a)
-		}
+		p.argument(&b, a)
 	}
 	return b.String()
 }

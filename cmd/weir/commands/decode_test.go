@@ -102,7 +102,7 @@ func TestEncode(t *testing.T) {
 	with := Schemas{UseSchemas: true, URLs: startRegistry(t).URL, User: "ada:hush"}
 	produce := func(topic string, keys bool) func(context.Context, Options, Streams) error {
 		return func(ctx context.Context, o Options, std Streams) error {
-			return ProduceEncoded(ctx, o, std, topic, keys, with)
+			return ProduceLines(ctx, o, std, Writing{Topic: topic, Keys: keys, Schemas: with})
 		}
 	}
 	consume := func(ctx context.Context, o Options, std Streams) error {

@@ -31,11 +31,6 @@ func Produce(ctx context.Context, o Options, s Streams, topic string, keys bool)
 	return ProduceLines(ctx, o, s, Writing{Topic: topic, Keys: keys})
 }
 
-// ProduceEncoded is Produce for values that are JSON, which it encodes with schemas.
-func ProduceEncoded(ctx context.Context, o Options, s Streams, topic string, keys bool, with Schemas) error {
-	return ProduceLines(ctx, o, s, Writing{Topic: topic, Keys: keys, Schemas: with})
-}
-
 // ProduceLines is Produce with all options. After a failure, the error says which lines were
 // acknowledged, which were not written, and which are unknown.
 func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error {
