@@ -36,7 +36,7 @@ linters:
           files: ["${config-path}/internal/**", "!$test"]
           allow: [weir/internal, weir/protocol$]
           deny:
-            - {pkg: weir/, desc: every package may import those in internal}
+            - {pkg: weir/, desc: "every package may import those in internal, so put this one below a layer: see CONTRIBUTING.md"}
         wal:
           list-mode: lax
           files: ["${config-path}/wal/**", "!$test"]

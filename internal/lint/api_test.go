@@ -34,9 +34,12 @@ var growingPackages = []string{"broker", "broker/brokertest", "proxy", "proxy/fi
 // partlyStablePackages promise only the types that promised signatures contain, each with its
 // fields, methods, constants and constructors.
 var partlyStablePackages = []string{
-	"broker/metrics", "broker/otel", "broker/trace", "protocol/record", "proxy/recording",
-	"security/acl", "security/sasl",
+	"broker/control", "broker/fault", "broker/metrics", "broker/otel", "broker/trace", "protocol/record",
+	"proxy/recording", "security/acl", "security/sasl",
 }
+
+// brokersConstructor is not promised: only a broker has its arguments.
+const brokersConstructor = "broker/control: func New("
 
 var (
 	qualifiedType = regexp.MustCompile(`[a-z/]+\.[A-Z]\w*`)
@@ -374,10 +377,26 @@ func TestPromises(t *testing.T) {
 		t.Fatal(err)
 	}
 	partly := apiLines(packages[len(libraryPackages):])
+	partly = slices.DeleteFunc(partly, func(line string) bool { return strings.HasPrefix(line, brokersConstructor) })
 	reached := reachableLines(strings.Split(string(text), "\n"), partly)
 	have := slices.Concat(apiLines(packages[:len(libraryPackages)]), partly)
 	promise.Check(t, file, have, func(line string) bool {
 		name, _, _ := strings.Cut(line, ": ")
 		return slices.Contains(growingPackages, name) || reached[line]
 	})
+}
+
+// A promised signature is worthless if a type in it may change. Programs cannot name internal types.
+func TestPromisedTypesAreStable(t *testing.T) {
+	text, err := os.ReadFile("../../docs/api/library.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range qualifiedType.FindAllString(string(text), -1) {
+		pkg, typeName, _ := strings.Cut(name, ".")
+		if _, err := os.Stat("../../" + pkg + "/doc.go"); err == nil && !strings.HasPrefix(pkg, "internal/") &&
+			!bytes.Contains(text, []byte(pkg+": type "+typeName+" ")) {
+			t.Errorf("%s is in a promised signature, but is not promised: add its package to partlyStablePackages", name)
+		}
+	}
 }
