@@ -328,7 +328,6 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 		}
 	}
 	o.timer.Stop()
-	growStack(0)
 	o.check.end()
 	for i := range o.parts {
 		if p := &o.parts[i]; p.isWatched {
@@ -360,16 +359,6 @@ func (o *fetchOp) hasNewWatermark() bool {
 		}
 	}
 	return false
-}
-
-// growStack gives the goroutine the stack that reading and sending records need. A waiting request may
-// have a new goroutine, whose stack would otherwise be copied several times, each time with more frames.
-//
-//go:noinline
-func growStack(i int) byte {
-	var frame [5 << 10]byte
-	frame[i] = 1
-	return frame[len(frame)-1-i]
 }
 
 // hasEnough reports whether minBytes of records are available, without reading them. It also
