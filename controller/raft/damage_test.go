@@ -255,7 +255,7 @@ func TestTornWriteIsSetAside(t *testing.T) {
 // segment and of the stable file that are valid by themselves.
 func TestPositionFollowsTruncation(t *testing.T) {
 	dir := founded(t)
-	n := &Node{cfg: testConfig(dir), quiet: newQuiet()}
+	n := &Node{cfg: testConfig(dir)}
 	s, err := readState(dir, nil)
 	if err != nil {
 		t.Fatal(err)

@@ -49,10 +49,11 @@ const segmentBytes = 1 << 20
 // log. The directory is synced when a file is created. After a failed write nothing more is
 // written, unless the disk was full: then the write is undone and may be retried.
 type logStore struct {
-	disk   disk
-	dir    string
-	failed func(error) // called for the first write that failed and could not be undone
-	full   func(error) // called for a write that was undone because the disk was full
+	disk    disk
+	dir     string
+	failed  func(error)       // called for the first write that failed and could not be undone
+	full    func(error)       // called for a write that was undone because the disk was full
+	storing func([]*raft.Log) // called before entries are written; may be nil
 	// Called with stored entries before StoreLogs returns; may be nil.
 	stored  func([]*raft.Log)
 	durable *durableFile // lowered before entries are deleted; stored raises it
@@ -231,6 +232,9 @@ func (s *logStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{
 func (s *logStore) StoreLogs(logs []*raft.Log) error {
 	if len(logs) == 0 {
 		return nil
+	}
+	if s.storing != nil {
+		s.storing(logs)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

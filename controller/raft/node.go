@@ -198,7 +198,7 @@ func Start(c Config) (*Node, error) {
 	}
 	n.tenure.id = serverID(c.NodeID)
 	n.streams, n.hangUp = context.WithCancel(context.Background())
-	n.machine = newMachine(func(p publication) { n.quiet.release(); n.publisher.enqueue(p) }, n.fail)
+	n.machine = newMachine(n.publisher.enqueue, n.fail)
 	n.machine.restored = n.noteServers
 	if err := n.openStores(); err != nil {
 		return nil, fmt.Errorf("metadata in %s: %w", c.Dir, err)

@@ -56,7 +56,7 @@ func (n *Node) openStores() (err error) {
 	}
 	snaps := verifiedSnapshots{recordedSnapshots{files, recorder{n.durable, &n.rejoin, n.cfg.NodeID}}, n}
 	n.healer.newest.Store(state.snapshot.Index)
-	n.log.superseded = n.supersedes
+	n.log.superseded, n.log.storing = n.supersedes, n.quiet.noteEntries
 	config, transport := n.raftConfig(), n.transport
 	if state.rejoining {
 		transport = n.rejoin.begin(n, config)
@@ -137,7 +137,6 @@ func (n *Node) startRecording(s *state, disk disk) (err error) {
 	n.log.stored = func(logs []*raft.Log) {
 		recorder{n.durable, &n.rejoin, n.cfg.NodeID}.recordEntries(logs)
 		n.tenure.findVote(logs)
-		n.quiet.noteEntries(logs)
 		if slices.ContainsFunc(logs, func(l *raft.Log) bool { return l.Type == raft.LogConfiguration }) {
 			n.noteServers()
 		}

@@ -17,8 +17,7 @@ import (
 //
 //  1. Only a repetition is held: the follower has confirmed the same request, and that request said
 //     that the leader's whole log is committed.
-//  2. A new entry, a failed request or Resend releases all held repetitions. They take the new
-//     entry along, so that it does not wait for their round trip.
+//  2. A new entry, a failed request or Resend releases all held requests.
 //  3. No response is made up, so the leader's lease rests on real contacts only.
 //  4. Heartbeats to such followers are held until a common tick, so that one wake-up serves them
 //     all. A voter never waits longer for one than the library could make it wait.
@@ -37,7 +36,7 @@ type quiet struct {
 
 	mu      sync.Mutex
 	maxHold time.Duration
-	newest  uint64        // the last entry that was stored
+	newest  uint64        // the last entry that is stored or being stored
 	news    chan struct{} // closed and replaced by release
 	settled map[raft.ServerID]settledFollower
 }
@@ -55,7 +54,8 @@ func newQuiet() *quiet {
 	return &quiet{epoch: epoch, maxHold: maxHold, news: make(chan struct{}), settled: map[raft.ServerID]settledFollower{}}
 }
 
-// noteEntries is called after entries are stored, and before the library knows that.
+// noteEntries is called before entries are stored, so that the released requests travel during the
+// leader's sync and do not delay the entries.
 func (q *quiet) noteEntries(logs []*raft.Log) {
 	q.mu.Lock()
 	q.newest = logs[len(logs)-1].Index
@@ -71,7 +71,7 @@ func (q *quiet) release() {
 	clear(q.settled)
 }
 
-// holdFor returns how long a request may wait, and the channel that ends the wait early, if any.
+// holdFor returns how long a request may wait, and the channel that ends the wait early.
 func (q *quiet) holdFor(id raft.ServerID, req *raft.AppendEntriesRequest, now time.Time) (time.Duration, <-chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -87,7 +87,7 @@ func (q *quiet) holdFor(id raft.ServerID, req *raft.AppendEntriesRequest, now ti
 		sendAt := max(f.nextBeat, passed)
 		f.nextBeat = sendAt.Truncate(period) + period
 		q.settled[id] = f
-		return sendAt - passed, nil
+		return sendAt - passed, q.news
 	}
 	return 0, q.news
 }
@@ -130,10 +130,6 @@ func (t transport) sendWhenDue(
 		if n.raft.State() != raft.Leader || n.raft.CurrentTerm() != req.Term {
 			return errDeposed
 		}
-		n.attachNextEntry(req)
-	}
-	if len(req.Entries) == 0 && req.LeaderCommitIndex < req.PrevLogEntry && n.log.running.Load() {
-		n.awaitCommit(req, news)
 	}
 	err := t.NetworkTransport.AppendEntries(id, addressWithID(id, at), req, resp)
 	switch {
@@ -146,35 +142,6 @@ func (t transport) sendWhenDue(
 		n.quiet.settle(id, settledFollower{term: req.Term, index: req.PrevLogEntry, voter: server.Suffrage == raft.Voter}, news)
 	}
 	return err
-}
-
-// attachNextEntry adds the entry after PrevLogEntry to a repetition, if this leader has written one.
-// The library reads from the request which entries a response confirms.
-func (n *Node) attachNextEntry(req *raft.AppendEntriesRequest) {
-	next := new(raft.Log)
-	if isAllCommitted(req) && n.log.GetLog(req.PrevLogEntry+1, next) == nil &&
-		next.Term == req.Term && next.Type == raft.LogCommand {
-		req.Entries = append(req.Entries, next)
-	}
-}
-
-// commitWait is how long a request without entries waits for the commit that is about to happen.
-const commitWait = 2 * time.Millisecond
-
-// awaitCommit brings the commit index of a request without entries up to date. Such a request follows
-// each attached entry immediately, and would otherwise only delay the one that announces the commit.
-// Applying an entry closes news.
-func (n *Node) awaitCommit(req *raft.AppendEntriesRequest, news <-chan struct{}) {
-	if n.raft.CommitIndex() < req.PrevLogEntry {
-		select {
-		case <-news:
-		case <-time.After(commitWait):
-		}
-	}
-	// The term is read last: the commit index of a later term may cover other entries.
-	if commit := n.raft.CommitIndex(); n.raft.CurrentTerm() == req.Term {
-		req.LeaderCommitIndex = min(commit, req.PrevLogEntry)
-	}
 }
 
 // promptHeartbeats makes the library pass the next heartbeats to the transport as soon as the current

@@ -49,7 +49,7 @@ func TestOnlyRepetitionsAreHeld(t *testing.T) {
 	q.noteEntries([]*raft.Log{{Index: 8}})
 	_, news = q.holdFor("voter", repetition, q.epoch)
 	if q.settle("voter", settledFollower{term: 2, index: 7, voter: true}, news); isHeld("voter", repetition) {
-		t.Error("a request is held although the leader has a newer entry")
+		t.Error("a request is held while the leader stores an entry")
 	}
 }
 
@@ -74,27 +74,6 @@ func TestHeartbeatsShareTicks(t *testing.T) {
 		hold, _ := q.holdFor(step.id, &raft.AppendEntriesRequest{Term: 2}, q.epoch.Add(step.arrives))
 		if step.arrives+hold != step.sent {
 			t.Errorf("%+v: held for %v", step, hold)
-		}
-	}
-}
-
-func TestReleasedRequestTakesTheNextEntry(t *testing.T) {
-	n := start(t, testConfig(t.TempDir()))
-	join(t, n, 1)
-	term, last := n.raft.CurrentTerm(), n.raft.LastIndex()
-	for _, c := range []struct {
-		term, previous uint64
-		want           int
-	}{{term, last - 1, 1}, {term - 1, last - 1, 0}, {term, last + 100, 0}, {term, 0, 0}} {
-		req := &raft.AppendEntriesRequest{Term: c.term, PrevLogEntry: c.previous, LeaderCommitIndex: c.previous}
-		if n.attachNextEntry(req); len(req.Entries) != c.want || c.want > 0 && req.Entries[0].Index != last {
-			t.Errorf("%+v: entries %v", c, req.Entries)
-		}
-	}
-	for asked, want := range map[uint64]uint64{term: last - 1, term - 1: 0} {
-		req := &raft.AppendEntriesRequest{Term: asked, PrevLogEntry: last - 1}
-		if n.awaitCommit(req, nil); req.LeaderCommitIndex != want {
-			t.Errorf("term %d: commit index %d, want %d", asked, req.LeaderCommitIndex, want)
 		}
 	}
 }
