@@ -23,11 +23,12 @@ const (
 	idleSettling = 8 * time.Second // the voters are chosen, and the gossip about the start has ended
 )
 
+// The comparisons with idleBaseline have no bar: the timers of Raft and Serf determine them.
 var idleFigures = []figure{
-	idleFigure(threeIdle, idleCPU, idleCPU+ofIdleBase, 0.1),
-	idleFigure(threeIdle, idleWakeUps, idleWakeUps+ofIdleBase, 0.1),
-	idleFigure(twelveIdle, idleCPU, idleCPU+ofIdleBase, 0.1),
-	idleFigure(twelveIdle, idleWakeUps, idleWakeUps+ofIdleBase, 0.1),
+	idleFigure(threeIdle, idleCPU, idleCPU+ofIdleBase, 0),
+	idleFigure(threeIdle, idleWakeUps, idleWakeUps+ofIdleBase, 0),
+	idleFigure(twelveIdle, idleCPU, idleCPU+ofIdleBase, 0),
+	idleFigure(twelveIdle, idleWakeUps, idleWakeUps+ofIdleBase, 0),
 	idleFigure(twelveIdle, idleCPU+ofThirty, idleCPU, 2.5),
 	idleFigure(twelveIdle, idleWakeUps+ofThirty, idleWakeUps, 2.5),
 }
