@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"strings"
@@ -78,6 +79,10 @@ func (t transport) TimeoutNow(
 func retryStale(ask func() error) error {
 	err := ask()
 	for range maxPool {
+		var codec interface{ Cause() error } // the errors of the library's codec have no Unwrap
+		if errors.As(err, &codec) {
+			err = cmp.Or(codec.Cause(), err)
+		}
 		if !errors.Is(err, io.EOF) && !syserr.IsReset(err) {
 			break
 		}
