@@ -19,6 +19,7 @@ const bareTerm = 2
 type bareNode struct {
 	*raft.Raft
 	transport, peers *raft.InmemTransport
+	log              *hookedLog
 }
 
 // startBare starts node 1. Nodes 2 and 3 are voters, node 4 is a non-voter, and others are unknown.
@@ -42,12 +43,12 @@ func startBare(t *testing.T, own raft.ServerSuffrage) bareNode {
 	c := raft.DefaultConfig()
 	c.LocalID, c.LogOutput = "1", io.Discard
 	c.HeartbeatTimeout, c.ElectionTimeout = time.Hour, time.Hour
-	var n bareNode
+	n := bareNode{log: &hookedLog{LogStore: store}}
 	_, n.transport = raft.NewInmemTransportWithTimeout("1", patience)
 	_, n.peers = raft.NewInmemTransportWithTimeout("peers", patience)
 	n.peers.Connect("1", n.transport)
 	var err error
-	n.Raft, err = raft.NewRaft(c, &raft.MockFSM{}, store, store, raft.NewInmemSnapshotStore(), n.transport)
+	n.Raft, err = raft.NewRaft(c, &raft.MockFSM{}, n.log, store, raft.NewInmemSnapshotStore(), unpipelined{n.transport})
 	if err != nil {
 		t.Fatal(err)
 	}

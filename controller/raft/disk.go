@@ -99,7 +99,8 @@ func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64,
 
 type snapshotSink struct {
 	raft.SnapshotSink
-	store *snapshotStore
+	store   *snapshotStore
+	checked bool // Raft closes a sink that Persist has closed already
 }
 
 // Close implements raft.SnapshotSink.
@@ -107,6 +108,9 @@ func (s *snapshotSink) Close() error {
 	err := s.store.disk.direct(vfs.Rename, s.store.dir, s.SnapshotSink.Close)
 	if err != nil {
 		_ = s.Cancel() // releases the file if Close was prevented, and does nothing otherwise
+	} else if !s.checked {
+		err = s.store.disk.checkSnapshotLayout(filepath.Dir(s.store.dir), s.ID())
+		s.checked = err == nil
 	}
 	return err
 }

@@ -41,7 +41,7 @@ func (n *Node) leaderWithID() (raft.ServerAddress, raft.ServerID) {
 }
 
 // HasPeers reports whether the quorum has other nodes.
-func (n *Node) HasPeers() bool { return len(n.raft.GetConfiguration().Configuration().Servers) > 1 }
+func (n *Node) HasPeers() bool { return len(configuredServers(n.raft)) > 1 }
 
 // Unpublished reports whether subscribers have yet to take an image that Raft has applied.
 func (n *Node) Unpublished() bool { return n.Image().Offset < n.machine.image.Load().Offset }

@@ -45,15 +45,13 @@ func newRaftLogger(to *slog.Logger, quiet bool) hclog.Logger {
 	}
 }
 
-// ignoredMessages lists messages that the library logs in normal operation: when the address of a
-// peer is known only from the log, after a node has joined, and when another node has closed a
-// stream.
+// ignoredMessages lists messages that the library logs in normal operation: after a node has joined,
+// and when another node has closed a stream.
 var ignoredMessages = map[string]bool{
-	"unable to get address for server, using fallback address": true,
-	"failed to get previous log":                               true,
-	"no known peers, aborting election":                        true,
-	"failed to decode incoming command":                        true,
-	"failed to flush response":                                 true,
+	"failed to get previous log":        true,
+	"no known peers, aborting election": true,
+	"failed to decode incoming command": true,
+	"failed to flush response":          true,
 }
 
 func (l raftLogger) Warn(msg string, args ...any) {

@@ -352,8 +352,11 @@ func TestStableStore(t *testing.T) {
 	if err != nil || exists {
 		t.Fatal(err, exists)
 	}
-	if _, err := s.Get([]byte("k")); err == nil || err.Error() != "not found" {
-		t.Fatal(err)
+	if v, err := s.Get([]byte("k")); v != nil || err != nil {
+		t.Fatal(v, err)
+	}
+	if v, err := s.GetUint64([]byte("k")); v != 0 || err != nil {
+		t.Fatal(v, err)
 	}
 	if err := errors.Join(s.SetUint64([]byte("CurrentTerm"), 7), s.Set([]byte("LastVoteCand"), []byte("1"))); err != nil {
 		t.Fatal(err)

@@ -69,7 +69,8 @@ func (n *Node) openStores() (err error) {
 		return err
 	}
 	n.stable.electing.Store(n.sole)
-	if n.raft, err = raft.NewRaft(config, n.machine, n.log, n.stable, snaps, transport); err != nil {
+	stable := &checkedStable{store: n.stable}
+	if n.raft, err = raft.NewRaft(config, n.machine, n.log, stable, snaps, transport); err != nil {
 		return err
 	}
 	n.Retired() // called to record this node's vote

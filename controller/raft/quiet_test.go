@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"net"
+	"reflect"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -159,5 +160,39 @@ func TestIdleLeaderIsQuiet(t *testing.T) {
 	err = leader.transport.AppendEntries("8", raft.ServerAddress(address), req, &raft.AppendEntriesResponse{})
 	if !errors.Is(err, errDeposed) {
 		t.Errorf("response to an earlier term: %v", err)
+	}
+}
+
+// The follower gets what the library has sent, although the leader has committed later entries.
+func TestAppendEntriesIsPassedOnUnchanged(t *testing.T) {
+	c := testConfig(t.TempDir())
+	c.Streams = listen(t)
+	n := start(t, c)
+	join(t, n, 1)
+	follower := raft.NewNetworkTransportWithLogger(plainLayer{listen(t)}, 0, patience, newRaftLogger(c.Logger, true))
+	defer follower.Close()
+	term, previous := n.raft.CurrentTerm(), n.raft.LastIndex()-1
+	for name, want := range map[string]raft.AppendEntriesRequest{
+		"held repetition":  {Term: term, PrevLogEntry: previous, LeaderCommitIndex: previous},
+		"old commit index": {Term: term, PrevLogEntry: previous, LeaderCommitIndex: 1},
+		"heartbeat":        {Term: term},
+		"entries":          {Term: term, PrevLogEntry: 1, Entries: []*raft.Log{{Index: 2, Term: term}}},
+	} {
+		n.quiet.mu.Lock()
+		n.quiet.maxHold, n.quiet.settled["2"] = time.Nanosecond, settledFollower{term: term, index: previous}
+		n.quiet.mu.Unlock()
+		response, received := raft.AppendEntriesResponse{Term: term, LastLog: 77, Success: true}, make(chan any, 1)
+		go func() {
+			rpc := <-follower.Consumer()
+			received <- rpc.Command
+			rpc.Respond(&response, nil)
+		}()
+		req, resp := want, raft.AppendEntriesResponse{}
+		if err := n.transport.AppendEntries("2", follower.LocalAddr(), &req, &resp); err != nil {
+			t.Fatal(err)
+		}
+		if got := <-received; !reflect.DeepEqual(got, &want) || !reflect.DeepEqual(req, want) || !reflect.DeepEqual(resp, response) {
+			t.Errorf("%s: sent %+v, received %+v, want %+v; response %+v", name, req, got, want, resp)
+		}
 	}
 }

@@ -23,12 +23,14 @@ type Server struct {
 
 // Servers returns the nodes of the latest configuration that this node knows, whether committed or
 // not, ordered by id.
-func (n *Node) Servers() []Server {
-	f := n.raft.GetConfiguration()
+func (n *Node) Servers() []Server { return serversOf(configuredServers(n.raft)) }
+
+func configuredServers(r *raft.Raft) []raft.Server {
+	f := r.GetConfiguration()
 	if f.Error() != nil {
 		return nil
 	}
-	return serversOf(f.Configuration().Servers)
+	return f.Configuration().Servers
 }
 
 // ServersChanged signals a single receiver that the result of Servers may be about to change: a

@@ -130,8 +130,11 @@ func (r *rejoin) forward(n *Node, rpc raft.RPC) {
 // endsLog reports whether a request reaches the end of the leader's log. That includes whatever
 // this node has acknowledged and the leader may still count; the commit index would not. A
 // heartbeat refers to no entry.
+//
+// The library does not promise to fill its requests, so the commit index is a second condition.
 func (r *rejoin) endsLog(q *raft.AppendEntriesRequest) bool {
-	return len(q.Entries) < r.fullSize && (q.PrevLogEntry > 0 || len(q.Entries) > 0)
+	last := q.PrevLogEntry + uint64(len(q.Entries))
+	return len(q.Entries) < r.fullSize && last > 0 && last >= q.LeaderCommitIndex
 }
 
 // finish lets the node take part in the elections after term, which has a leader already. If a step

@@ -61,9 +61,6 @@ type stableStore struct {
 	broken  error
 }
 
-// errNotFound has the text that Raft expects for a missing key.
-var errNotFound = errors.New("not found")
-
 // openStable reads the stable file. exists is false if there is none.
 func openStable(dir string, failed, full func(error)) (s *stableStore, exists bool, err error) {
 	s = &stableStore{
@@ -253,15 +250,11 @@ func (s *stableStore) errorOrExit(err error) error {
 	return err
 }
 
-// Get returns the value of a key.
+// Get returns the value of a key, or nil for a missing key.
 func (s *stableStore) Get(key []byte) ([]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	v, ok := s.values[string(key)]
-	if !ok {
-		return nil, errNotFound
-	}
-	return slices.Clone(v), nil
+	return slices.Clone(s.values[string(key)]), nil
 }
 
 // SetUint64 stores a number like Set.
@@ -269,10 +262,10 @@ func (s *stableStore) SetUint64(key []byte, value uint64) error {
 	return s.Set(key, binary.BigEndian.AppendUint64(nil, value))
 }
 
-// GetUint64 returns a number.
+// GetUint64 returns a number, or 0 for a missing key.
 func (s *stableStore) GetUint64(key []byte) (uint64, error) {
 	v, err := s.Get(key)
-	if err != nil {
+	if err != nil || v == nil {
 		return 0, err
 	}
 	if len(v) != 8 {

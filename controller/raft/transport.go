@@ -110,7 +110,7 @@ func configuredAddress(r *raft.Raft, id raft.ServerID) raft.ServerAddress {
 }
 
 func configuredServer(r *raft.Raft, id raft.ServerID) raft.Server {
-	for _, s := range r.GetConfiguration().Configuration().Servers {
+	for _, s := range configuredServers(r) {
 		if s.ID == id {
 			return s
 		}
