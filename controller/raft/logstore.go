@@ -199,8 +199,17 @@ func (s *logStore) LastIndex() (uint64, error) {
 // installed a snapshot.
 func (s *logStore) IsMonotonic() bool { return true }
 
-// GetLog reads an entry. The caller owns its data.
+// GetLog is read for Raft's goroutines only: see running.
 func (s *logStore) GetLog(index uint64, l *raft.Log) error {
+	err := s.read(index, l)
+	if err != nil && !errors.Is(err, raft.ErrLogNotFound) && s.running.Load() {
+		runtime.Goexit()
+	}
+	return err
+}
+
+// read reads an entry. The caller owns its data.
+func (s *logStore) read(index uint64, l *raft.Log) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.first == 0 || index < s.first || index > s.last {
@@ -218,8 +227,7 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 		if s.superseded != nil && s.superseded(index, err) {
 			return raft.ErrLogNotFound
 		}
-		s.fail(err)
-		runtime.Goexit()
+		return s.fail(err)
 	}
 	return err
 }

@@ -84,6 +84,7 @@ type Node struct {
 	cfg        Config
 	raft       *raft.Raft
 	transport  raft.Transport
+	inbound    chan raft.RPC // the requests that Raft gets
 	log        *logStore
 	stable     *stableStore
 	durable    *durableFile
@@ -213,10 +214,11 @@ func Start(c Config) (*Node, error) {
 	n.running.Add(2)
 	go func() { defer n.running.Done(); n.publisher.run() }()
 	go func() { defer n.running.Done(); defer close(n.led); n.runController() }()
+	if t, ok := n.transport.(transport); ok {
+		n.running.Go(func() { n.filterRequests(t.NetworkTransport.Consumer()) })
+	}
 	if !n.sole {
-		if n.rejoin.active.Load() {
-			n.running.Go(func() { n.rejoin.filter(n) })
-		} else if n.Voter() {
+		if !n.rejoin.active.Load() && n.Voter() {
 			// An error means that Raft has ended.
 			time.AfterFunc(firstVoteDelay(n.Servers(), c.NodeID), func() { _ = n.requestVotes() })
 		}

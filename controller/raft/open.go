@@ -57,9 +57,9 @@ func (n *Node) openStores() (err error) {
 	snaps := verifiedSnapshots{recordedSnapshots{files, recorder{n.durable, &n.rejoin, n.cfg.NodeID}}, n}
 	n.healer.newest.Store(state.snapshot.Index)
 	n.log.superseded, n.log.storing = n.supersedes, n.quiet.noteEntries
-	config, transport := n.raftConfig(), n.transport
+	config := n.raftConfig()
 	if state.rejoining {
-		transport = n.rejoin.begin(n, config)
+		n.rejoin.begin(n, config)
 		err = n.tenure.saveSince(n.stable, c.Since)
 	} else if state.isEmpty() {
 		err = n.foundCluster(n.log, n.stable, snaps)
@@ -70,7 +70,7 @@ func (n *Node) openStores() (err error) {
 	}
 	n.stable.electing.Store(n.sole)
 	stable := &checkedStable{store: n.stable}
-	if n.raft, err = raft.NewRaft(config, n.machine, n.log, stable, snaps, transport); err != nil {
+	if n.raft, err = raft.NewRaft(config, n.machine, anchoredLog{n.log, files}, stable, snaps, n.transport); err != nil {
 		return err
 	}
 	n.Retired() // called to record this node's vote

@@ -50,8 +50,7 @@ func (n *Node) Rejoining() bool { return n.rejoin.active.Load() }
 // rejoin keeps a node out of elections until it has the metadata again.
 type rejoin struct {
 	active   atomic.Bool
-	requests chan raft.RPC // those that Raft may see
-	fullSize int           // of an AppendEntries request that more entries may follow
+	fullSize int // of an AppendEntries request that more entries may follow
 }
 
 var errRejoining = errors.New("the node does not vote until it has the metadata again")
@@ -60,71 +59,27 @@ var errRejoining = errors.New("the node does not vote until it has the metadata 
 // configuration in which it is the only voter and could elect itself without any request.
 const never = 10 * 365 * 24 * time.Hour
 
-// begin changes Raft's configuration, and returns the transport for Raft. The caller must run
-// filter.
-func (r *rejoin) begin(n *Node, c *raft.Config) raft.Transport {
-	r.active.Store(true)
-	c.HeartbeatTimeout, c.ElectionTimeout = never, never
-	t, ok := n.transport.(transport)
-	if !ok {
-		return n.transport // no request can arrive
-	}
-	r.requests, r.fullSize = make(chan raft.RPC), c.MaxAppendEntries
-	return filteredTransport{t, r.requests}
-}
-
-type filteredTransport struct {
-	transport
-	requests <-chan raft.RPC
-}
-
-// Consumer implements raft.Transport.
-func (t filteredTransport) Consumer() <-chan raft.RPC { return t.requests }
-
-// filter passes the requests of other nodes to Raft, until the node stops.
-func (r *rejoin) filter(n *Node) {
+// begin changes Raft's configuration.
+func (r *rejoin) begin(n *Node, c *raft.Config) {
 	n.cfg.Logger.Warn("metadata: waiting for the active controller to send the metadata again; " +
 		"the other voters must elect one without this node")
-	for {
-		select {
-		case rpc := <-n.transport.Consumer():
-			r.handle(n, rpc)
-		case <-n.closing:
-			return
-		}
-	}
+	r.active.Store(true)
+	c.HeartbeatTimeout, c.ElectionTimeout = never, never
+	r.fullSize = c.MaxAppendEntries
 }
 
+// handle passes only entries to Raft.
 func (r *rejoin) handle(n *Node, rpc raft.RPC) {
-	if !r.active.Load() {
-		r.forward(n, rpc)
+	q, ok := rpc.Command.(*raft.AppendEntriesRequest)
+	if !ok {
+		rpc.Respond(nil, errRejoining)
 		return
 	}
-	switch q := rpc.Command.(type) {
-	case *raft.InstallSnapshotRequest:
-		r.forward(n, rpc)
-	case *raft.AppendEntriesRequest:
-		responses := make(chan raft.RPCResponse, 1)
-		r.forward(n, raft.RPC{Command: q, RespChan: responses})
-		select {
-		case response := <-responses:
-			if a, ok := response.Response.(*raft.AppendEntriesResponse); ok && a.Success &&
-				r.endsLog(q) {
-				r.finish(n, q.Term)
-			}
-			rpc.RespChan <- response
-		case <-n.closing:
-		}
-	default:
-		rpc.Respond(nil, errRejoining)
+	response := n.askRaft(rpc)
+	if a, ok := response.Response.(*raft.AppendEntriesResponse); ok && a.Success && r.endsLog(q) {
+		r.finish(n, q.Term)
 	}
-}
-
-func (r *rejoin) forward(n *Node, rpc raft.RPC) {
-	select {
-	case r.requests <- rpc:
-	case <-n.closing:
-	}
+	rpc.RespChan <- response
 }
 
 // endsLog reports whether a request reaches the end of the leader's log. That includes whatever

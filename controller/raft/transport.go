@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -26,6 +27,7 @@ func (n *Node) newTransport() (raft.Transport, error) {
 		_, t := raft.NewInmemTransport(placeholderAddress(n.cfg.NodeID))
 		return t, nil
 	}
+	n.inbound = make(chan raft.RPC)
 	return transport{raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream:          layer{n.cfg.Streams, n},
 		MaxPool:         maxPool,
@@ -67,6 +69,9 @@ func (t transport) AppendEntries(
 	id raft.ServerID, at raft.ServerAddress, q *raft.AppendEntriesRequest,
 	r *raft.AppendEntriesResponse,
 ) error {
+	if slices.ContainsFunc(q.Entries, func(l *raft.Log) bool { return l.Type == snapshotEnd }) {
+		return errSnapshotEnd // the log was shortened just now, and the next attempt sends the snapshot
+	}
 	err := t.sendWhenDue(id, at, q, r)
 	for tries := 0; err == nil && notStored(q, r) && tries < storeTries; tries++ {
 		select {

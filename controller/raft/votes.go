@@ -17,7 +17,7 @@ func (n *Node) LostVote(id int32, since int64) bool {
 	demoted := false // an entry after since lists the node without a vote
 	for index := n.LastIndex(); index > 0 && (demoted || index > since); index-- {
 		var l raft.Log
-		if n.log.GetLog(uint64(index), &l) != nil {
+		if n.log.read(uint64(index), &l) != nil {
 			return false
 		}
 		if l.Type != raft.LogConfiguration {

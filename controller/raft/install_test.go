@@ -1,0 +1,125 @@
+package raft
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"weir/controller"
+)
+
+// scriptedLeader sends a follower the requests that a test specifies.
+type scriptedLeader struct {
+	*testing.T
+	config   Config
+	follower *Node
+}
+
+func newScriptedLeader(t *testing.T) *scriptedLeader {
+	l := &scriptedLeader{T: t, config: testConfig(t.TempDir())}
+	l.config.NodeID, l.config.Found = 2, Never
+	l.startFollower()
+	return l
+}
+
+func (l *scriptedLeader) startFollower() {
+	l.config.Streams = listen(l.T)
+	l.follower = start(l.T, l.config)
+}
+
+func (l *scriptedLeader) send(request any, data []byte) any {
+	l.Helper()
+	responses := make(chan raft.RPCResponse, 1)
+	l.follower.handleRequest(raft.RPC{Command: request, Reader: bytes.NewReader(data), RespChan: responses})
+	response := <-responses
+	if response.Error != nil {
+		l.Fatal(response.Error)
+	}
+	return response.Response
+}
+
+func (l *scriptedLeader) appendEntries(term, after, last uint64) {
+	l.Helper()
+	q := &raft.AppendEntriesRequest{RPCHeader: bareHeader("1", "1"), Term: term, PrevLogEntry: after, PrevLogTerm: term}
+	for index := after + 1; index <= last; index++ {
+		q.Entries = append(q.Entries, &raft.Log{Index: index, Term: term, Type: raft.LogNoop})
+	}
+	if !l.send(q, nil).(*raft.AppendEntriesResponse).Success {
+		l.Fatalf("the entries after %d are rejected", after)
+	}
+}
+
+func (l *scriptedLeader) install(term, index uint64) {
+	l.Helper()
+	var data bytes.Buffer
+	w := bufio.NewWriter(&data)
+	if err := errors.Join(writeSnapshot(w, &controller.Image{Offset: int64(index), Epoch: int32(term)}), w.Flush()); err != nil {
+		l.Fatal(err)
+	}
+	servers := raft.Configuration{Servers: []raft.Server{{ID: "1", Address: "1"}, {ID: "2", Address: "2", Suffrage: raft.Nonvoter}}}
+	if !l.send(&raft.InstallSnapshotRequest{
+		RPCHeader: bareHeader("1", "1"), SnapshotVersion: 1, Term: term, LastLogIndex: index, LastLogTerm: term,
+		Configuration: raft.EncodeConfiguration(servers), ConfigurationIndex: 1, Size: int64(data.Len()),
+	}, data.Bytes()).(*raft.InstallSnapshotResponse).Success {
+		l.Fatalf("the snapshot at %d is rejected", index)
+	}
+}
+
+func TestRepeatedEntriesAfterSnapshot(t *testing.T) {
+	l := newScriptedLeader(t)
+	l.install(2, 10)
+	l.appendEntries(2, 10, 15)
+	l.appendEntries(2, 10, 16)
+	l.follower.Close()
+	l.startFollower()
+	l.appendEntries(2, 10, 17)
+
+	q := &raft.AppendEntriesRequest{Entries: []*raft.Log{{Index: 10, Type: snapshotEnd}}}
+	if err := l.follower.transport.AppendEntries("1", "1", q, &raft.AppendEntriesResponse{}); !errors.Is(err, errSnapshotEnd) {
+		t.Errorf("sending the end of a snapshot: %v", err)
+	}
+}
+
+func TestLateSnapshotKeepsLaterEntries(t *testing.T) {
+	l := newScriptedLeader(t)
+	l.install(2, 10)
+	l.appendEntries(2, 10, 15)
+	for _, index := range []uint64{10, 5, 12, 15} {
+		l.install(2, index)
+		if last, _ := l.follower.log.LastIndex(); last != 15 {
+			t.Fatalf("after the snapshot at %d, the log ends at %d, want 15", index, last)
+		}
+	}
+	l.appendEntries(2, 12, 16)
+}
+
+func TestSnapshotReplacesLongerLog(t *testing.T) {
+	l := newScriptedLeader(t)
+	l.install(2, 10)
+	l.appendEntries(2, 10, 20)
+	l.install(3, 15)
+	if err := l.follower.Err(); !errors.Is(err, errReplacedTail) || l.follower.raft.LastIndex() != 20 {
+		t.Fatalf("Raft remembers entry %d, and the node's error is %v", l.follower.raft.LastIndex(), err)
+	}
+	l.follower.Close()
+	l.startFollower()
+	l.appendEntries(3, 15, 16)
+}
+
+// Only Raft's own goroutines may be ended by an unreadable entry.
+func TestLostVoteSurvivesDamage(t *testing.T) {
+	l := newScriptedLeader(t)
+	l.appendEntries(2, 0, 3)
+	log := l.follower.log
+	path := lastFile(t, log.dir)
+	if err := log.startSegment(); err != nil { // the last segment is in memory
+		t.Fatal(err)
+	}
+	writeFile(t, path, []byte("x"))
+	if l.follower.LostVote(2, 0) || l.follower.Err() == nil {
+		t.Errorf("the node continues, or has lost a vote; its error is %v", l.follower.Err())
+	}
+}
