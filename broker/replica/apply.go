@@ -206,9 +206,8 @@ func (r *replica) removeWithLog(code protocol.Code) {
 	r.mu.Lock()
 	if r.p != nil {
 		r.p.Stop(code, e)
-		r.p = nil
 	}
-	m.replicas.remove(r)
+	r.remove()
 	r.mu.Unlock()
 	completeWaiters(e)
 	putEffects(e)
@@ -244,8 +243,7 @@ func (m *Manager) dropTopic(t, again *controller.Topic) {
 // its lock is held until the old log is gone. A move of the log ends before that, because each step
 // of a move locks the move first and then the partition. No other move can begin meanwhile.
 func (m *Manager) emptyPartition(id partition.ID) {
-	m.moves.requestMu.Lock()
-	defer m.moves.requestMu.Unlock()
+	defer m.moves.lockRequests(id)()
 	for {
 		r, _, _ := m.createReplica(id)
 		if r == nil {
@@ -258,8 +256,8 @@ func (m *Manager) emptyPartition(id partition.ID) {
 		if !gone {
 			if r.p != nil {
 				r.p.Stop(protocol.NotLeaderOrFollower, e)
-				r.p = nil
 			}
+			r.setPartition(nil)
 			r.brokenMs = 0
 			r.dropHalfMerged()
 			m.removeLogFiles(r.name)

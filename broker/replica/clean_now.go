@@ -14,41 +14,34 @@ import (
 // CleanNow starts a new segment in a replica's log, and runs retention and compaction on it, whatever
 // its dirty ratio. It returns when they are done.
 func (m *Manager) CleanNow(ctx context.Context, id partition.ID) error {
-	var r *replica
-	var job cleanJob
-	for isClaimed := false; !isClaimed; {
-		code, _ := m.withReplica(id, func(x *replica) {
-			if r, isClaimed = x, !x.cleaning; isClaimed {
-				x.cleaning = true
-				job = cleanJob{p: x.p, log: x.log, topic: x.topic, upto: x.p.Decided(), keepFrom: x.p.CompactedByAll()}
-			}
-		})
-		if code != protocol.None {
-			return code
+	r, code := m.loadForTask(id)
+	if code != protocol.None {
+		return code
+	}
+	c := r.enqueue(jobCompaction)
+	defer c.release()
+	for c.blockers()&^jobMove != 0 { // a move can take hours
+		if err := steady.Sleep(ctx, time.Millisecond); err != nil {
+			return err
 		}
-		if !isClaimed { // the cleaner is at work on it
-			if err := steady.Sleep(ctx, time.Millisecond); err != nil {
-				return err
-			}
-		}
+	}
+	var job *cleanJob
+	c.renew(func(*claim) { job = m.cleaner.planJob(c) })
+	l := r.claim(jobRead, nil)
+	if l == nil {
+		return errInterrupted
 	}
 	var err error
-	if log, ok := job.log.(*wal.Log); ok {
+	if log, ok := l.log.(*wal.Log); ok {
 		err = wal.FinishLastSegment(log, log.End())
 	}
-	r.mu.Lock()
-	compacts := job.topic.cfg.CleanupCompact
-	if compacts && (r.hasOlder() || r.uncleanable || m.moves.isMoving(r.name)) { // see findCleanJob
+	if job == nil && l.topic.cfg.CleanupCompact {
 		err = errors.New("the log cannot be compacted now: it has remote records, is damaged, or is being moved")
 	}
-	compacts = compacts && err == nil
-	r.cleaning = compacts
-	r.mu.Unlock()
-	if !compacts {
-		r.deleteOldSegments()
+	if job == nil || err != nil {
+		c.handOver()
 		return err
 	}
-	s := m.cleaner.settings()
 	job.onlyExpire = true // also removes expired tombstones if nothing is dirty
-	return m.cleaner.cleanLog(wal.NewCleaner(s.mapBytes, s.loadFactor, s.ioBytes), r, job)
+	return m.cleaner.cleanLog(m.ctx, m.cleaner.settings().newMemory(), job)
 }

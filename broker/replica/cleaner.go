@@ -1,11 +1,11 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"time"
 
-	"weir/broker/partition"
 	"weir/internal/syserr"
 	"weir/wal"
 )
@@ -28,16 +28,54 @@ import (
 // one, and ends when no log is left. Logs that have not been used since the start are skipped until
 // visitIdleLogs loads them.
 type cleaner struct {
-	m    *Manager
-	stop chan struct{} // closed by Manager.Close
+	m *Manager
 
 	mu       sync.Mutex
 	workers  int
 	freeAtMs float64 // when all bytes so far fit into log.cleaner.io.max.bytes.per.second
+	delays   map[*replica]cleanDelay
 }
 
-// errCleanerStops ends a compaction because the broker stops or the partition has changed.
-var errCleanerStops = errors.New("compaction was stopped")
+// cleanDelay keeps compactions and merges away from a log on which they have had no success.
+type cleanDelay struct {
+	cleanAtMs   int64 // earliest time of the next compaction after one that cleaned nothing
+	mergeAtMs   int64 // earliest steady time of the next merge, after a merge has failed
+	uncleanable int   // the generation in which one of them has failed for good, or 0
+}
+
+func (c *cleaner) delayOf(r *replica) cleanDelay {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.delays[r]
+}
+
+func (c *cleaner) changeDelay(r *replica, change func(*cleanDelay)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.m.replicas.get(r.id) == r { // otherwise forget may have been called
+		delay := c.delays[r]
+		change(&delay)
+		c.delays[r] = delay
+	}
+}
+
+// forget drops the delays of a replica that was removed or repaired.
+func (c *cleaner) forget(r *replica) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.delays, r)
+}
+
+// exclude makes a log uncleanable, and reports whether that is new.
+func (c *cleaner) exclude(failed *claim) (isNew bool) {
+	failed.ifValid(func() {
+		isNew = !c.isExcluded(failed)
+		c.changeDelay(failed.r, func(d *cleanDelay) { d.uncleanable = failed.generation })
+	})
+	return isNew
+}
+
+func (c *cleaner) isExcluded(l *claim) bool { return c.delayOf(l.r).uncleanable == l.generation }
 
 // cleanerSettings are the broker's current settings for compaction.
 type cleanerSettings struct {
@@ -87,8 +125,8 @@ func (c *cleaner) startWorkers() {
 		if !free {
 			return
 		}
-		r, job := c.claimDirtiest()
-		if r == nil {
+		job := c.claimDirtiest()
+		if job == nil {
 			return
 		}
 		c.mu.Lock()
@@ -98,7 +136,7 @@ func (c *cleaner) startWorkers() {
 		m.busy.Add(1)
 		go func() {
 			defer m.busy.Done()
-			c.cleanLogs(s, r, job)
+			c.cleanLogs(s, job)
 			c.mu.Lock()
 			c.workers--
 			c.mu.Unlock()
@@ -106,25 +144,35 @@ func (c *cleaner) startWorkers() {
 	}
 }
 
-// cleanLogs compacts r, then other logs until none needs compaction. After a change of the
+// cleanLogs runs job, then compacts other logs until none needs compaction. After a change of the
 // settings, the next startWorkers starts workers with the new ones.
-func (c *cleaner) cleanLogs(s cleanerSettings, r *replica, job cleanJob) {
-	m := c.m
-	memory := wal.NewCleaner(s.mapBytes, s.loadFactor, s.ioBytes)
-	for r != nil && !m.closed.Load() {
-		_ = c.cleanLog(memory, r, job) // the other logs are not affected
-		if c.settings() != s {
+func (c *cleaner) cleanLogs(s cleanerSettings, job *cleanJob) {
+	memory := s.newMemory()
+	for ; job != nil; job = c.claimDirtiest() {
+		if !c.runJob(memory, job) {
+			memory = s.newMemory()
+		}
+		if c.settings() != s || c.m.closed.Load() {
 			return
 		}
-		r, job = c.claimDirtiest()
 	}
+}
+
+func (s cleanerSettings) newMemory() *wal.Cleaner {
+	return wal.NewCleaner(s.mapBytes, s.loadFactor, s.ioBytes)
+}
+
+// runJob returns false if it has left the job, with the memory, in a hung directory.
+func (c *cleaner) runJob(memory *wal.Cleaner, job *cleanJob) bool {
+	return job.dir.scheduler.start(func(ctx context.Context) {
+		_ = c.cleanLog(ctx, memory, job) // the other logs are not affected
+	})
 }
 
 // cleanJob is a log that needs compaction.
 type cleanJob struct {
-	p     *partition.Partition
-	log   Log
-	topic *topic
+	*claim
+	ratio float64 // how much of the log is dirty
 	upto  int64
 	// keepFrom is the offset from which other replicas may still need tombstones and markers.
 	keepFrom int64
@@ -134,53 +182,50 @@ type cleanJob struct {
 
 // claimDirtiest finds and claims the log with the highest dirty ratio among those that need
 // compaction.
-func (c *cleaner) claimDirtiest() (*replica, cleanJob) {
-	m := c.m
-	var best *replica
-	var bestJob cleanJob
-	most := -1.0
-	m.forEachDue(taskCompaction, func(r *replica) {
-		job, ratio, ok := r.findCleanJob()
-		if ok && ratio > most {
-			best = r
-			bestJob = job
-			most = ratio
+func (c *cleaner) claimDirtiest() *cleanJob {
+	var best *cleanJob
+	for _, d := range c.m.dirs {
+		found := best
+		if d.scheduler.visit(taskCompaction, func(_ context.Context, r *replica) {
+			if job := c.findCleanJob(r); job != nil && (found == nil || job.ratio > found.ratio) {
+				found = job
+			}
+		}) {
+			best = found
 		}
-	})
+	}
 	if best == nil {
-		return nil, cleanJob{}
+		return nil
 	}
-	best.mu.Lock()
-	defer best.mu.Unlock()
-	if best.p != bestJob.p || best.log != bestJob.log || best.cleaning {
-		// The replica has changed in the meantime; the next startWorkers checks it again.
-		return nil, cleanJob{}
+	if best.claim = best.followWith(jobCompaction); best.blockers() != 0 {
+		best.release() // another job was faster; the next startWorkers checks the log again
+		return nil
 	}
-	best.cleaning = true
-	return best, bestJob
+	return best
 }
 
-// findCleanJob reports whether the log needs compaction, and returns its dirty ratio.
-func (r *replica) findCleanJob() (job cleanJob, ratio float64, ok bool) {
-	r.mu.Lock()
-	if r.p == nil || !r.topic.cfg.CleanupCompact || r.cleaning || r.uncleanable ||
-		r.m.nowMs() < r.cleanAtMs {
-		r.mu.Unlock()
-		return job, 0, false
+// planJob returns nil if the log must not be compacted. The replica is locked.
+func (c *cleaner) planJob(l *claim) *cleanJob {
+	// With an older part, compaction would delete keys whose older values then come back.
+	if !l.topic.cfg.CleanupCompact || l.r.hasOlder() || c.isExcluded(l) {
+		return nil
 	}
-	// Compaction would delete keys whose older values then come back.
-	if r.hasOlder() {
-		r.mu.Unlock()
-		return job, 0, false
+	return &cleanJob{claim: l, upto: l.p.Decided(), keepFrom: l.p.CompactedByAll()}
+}
+
+// findCleanJob returns nil unless the log needs compaction.
+func (c *cleaner) findCleanJob(r *replica) (job *cleanJob) {
+	if !r.claims.admits(jobCompaction) || c.m.nowMs() < c.delayOf(r).cleanAtMs {
+		return nil
 	}
-	// A log that is being moved is not compacted: its copy could miss that a key was deleted.
-	if r.m.moves.isMoving(r.name) {
-		r.mu.Unlock()
-		return job, 0, false
+	var isReleased bool
+	r.claim(jobRead, func(l *claim) {
+		job = c.planJob(l)
+		isReleased = r.held.records > 0 && r.heldBackRecords() == 0
+	})
+	if job == nil {
+		return nil
 	}
-	job = cleanJob{p: r.p, log: r.log, topic: r.topic, upto: r.p.Decided(), keepFrom: r.p.CompactedByAll()}
-	isReleased := r.held.records > 0 && r.heldBackRecords() == 0
-	r.mu.Unlock()
 	cfg := job.topic.cfg
 	d, err := job.log.Dirty(wal.CleanBounds{
 		Upto:     job.upto,
@@ -188,52 +233,57 @@ func (r *replica) findCleanJob() (job cleanJob, ratio float64, ok bool) {
 		MaxLagMs: cfg.MaxCompactionLagMs,
 	})
 	if err != nil {
-		r.cleanFailed(job.p, err)
-		return job, 0, false
+		c.cleanFailed(job.claim, err)
+		return nil
 	}
 	if d.DirtyBytes > 0 && (d.Overdue || d.Ratio() > cfg.MinCleanableDirtyRatio) {
-		return job, d.Ratio(), true
+		job.ratio = d.Ratio()
+		return job
+	}
+	if !isReleased {
+		return nil
 	}
 	// This job leaves the dirty part alone. Otherwise replicas would cause each other's jobs without
 	// end, regardless of min.cleanable.dirty.ratio.
 	job.upto, job.onlyExpire = min(job.upto, d.First), true
-	return job, 0, isReleased
+	return job
 }
 
-// cleanLog compacts one log. It has logged the error that it returns.
-func (c *cleaner) cleanLog(memory *wal.Cleaner, r *replica, job cleanJob) error {
-	m := c.m
-	r.mu.Lock()
-	if r.p == job.p {
+// cleanLog compacts one log and releases its claim. It has logged the error that it returns.
+func (c *cleaner) cleanLog(ctx context.Context, memory *wal.Cleaner, job *cleanJob) error {
+	m, r := c.m, job.r
+	defer job.handOver()
+	isValid := job.ifValid(func() {
 		// Save leader epochs and producers first: compaction may remove the batches they are known
 		// from.
 		if err := job.p.SaveSnapshot(); err != nil {
 			r.logError("partition state could not be saved", err)
 		}
+	})
+	if !isValid {
+		return errInterrupted
 	}
-	r.mu.Unlock()
 	stats, err := job.log.Clean(memory, wal.Cleaning{
 		CleanBounds:       wal.CleanBounds{Upto: job.upto, MinLagMs: job.topic.cfg.MinCompactionLagMs},
 		DeleteRetentionMs: job.topic.cfg.DeleteRetentionMs,
 		KeepFrom:          &job.keepFrom,
 		Force:             job.onlyExpire,
-		Producers:         func() map[int64]wal.LastRecord { return r.lastRecords(job.p) },
-		Step:              func(n int) error { return c.limitStep(r, job.p, n) },
+		Producers:         job.lastRecords,
+		Step:              func(n int) error { return c.limitStep(ctx, job, n) },
 	})
-	r.mu.Lock()
-	r.cleaning = false
 	if err != nil || stats.To == stats.From {
-		r.cleanAtMs = m.nowMs() + c.settings().backoff.Milliseconds() // prefer other logs
+		atMs := m.nowMs() + c.settings().backoff.Milliseconds() // prefer other logs
+		c.changeDelay(r, func(d *cleanDelay) { d.cleanAtMs = atMs })
 	}
-	if r.p == job.p && err == nil && (stats.To > stats.From || job.onlyExpire) {
-		r.noteCompacted()
-		r.noteHeldBack(stats)
+	if err == nil && (stats.To > stats.From || job.onlyExpire) {
+		job.ifValid(func() {
+			r.noteCompacted()
+			r.noteHeldBack(stats)
+		})
 	}
-	r.mu.Unlock()
 	m.fetchers.refresh(r.id)
-	r.deleteOldSegments() // retention has waited
 	if err != nil {
-		r.cleanFailed(job.p, err)
+		c.cleanFailed(job.claim, err)
 		return err
 	}
 	if stats.To > stats.From {
@@ -245,15 +295,12 @@ func (c *cleaner) cleanLog(memory *wal.Cleaner, r *replica, job cleanJob) error 
 }
 
 // lastRecords returns the last record of each known producer. Compaction must keep these batches.
-func (r *replica) lastRecords(p *partition.Partition) map[int64]wal.LastRecord {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.p != p {
-		return nil
-	}
-	last := make(map[int64]wal.LastRecord, p.Producers())
-	p.EachProducer(func(id int64, epoch int16, lastOffset int64) {
-		last[id] = wal.LastRecord{Offset: lastOffset, Epoch: epoch}
+func (job *cleanJob) lastRecords() (last map[int64]wal.LastRecord) {
+	job.ifValid(func() {
+		last = make(map[int64]wal.LastRecord, job.p.Producers())
+		job.p.EachProducer(func(id int64, epoch int16, lastOffset int64) {
+			last[id] = wal.LastRecord{Offset: lastOffset, Epoch: epoch}
+		})
 	})
 	return last
 }
@@ -263,22 +310,17 @@ func isTemporary(err error) bool { return syserr.IsOverSpaceLimit(err) || syserr
 
 // cleanFailed excludes a log from compaction after an error, which it logs once. Temporary errors,
 // such as a full disk, do not exclude the log.
-func (r *replica) cleanFailed(p *partition.Partition, err error) {
+func (c *cleaner) cleanFailed(failed *claim, err error) {
+	r := failed.r
 	switch {
-	case errors.Is(err, errCleanerStops), errors.Is(err, wal.ErrClosed),
+	case errors.Is(err, errInterrupted), errors.Is(err, wal.ErrClosed),
 		errors.Is(err, wal.ErrCleanedAway), errors.Is(err, wal.ErrOffline):
 		return
 	case isTemporary(err):
 		r.logError("log could not be compacted", err)
 		return
 	}
-	r.mu.Lock()
-	news := r.p == p && !r.uncleanable
-	if news {
-		r.uncleanable = true
-	}
-	r.mu.Unlock()
-	if news {
+	if c.exclude(failed) {
 		r.m.log.Error("log could not be compacted and is skipped until the broker restarts",
 			"log", r.name, "error", err)
 	}
@@ -286,22 +328,20 @@ func (r *replica) cleanFailed(p *partition.Partition, err error) {
 
 // limitStep is called for every n bytes of compaction I/O. It stops the compaction if the partition
 // has changed, and limits all workers together to log.cleaner.io.max.bytes.per.second.
-func (c *cleaner) limitStep(r *replica, p *partition.Partition, n int) error {
-	m := c.m
-	r.mu.Lock()
-	same := r.p == p && r.topic.cfg.CleanupCompact
-	r.mu.Unlock()
-	if !same || m.closed.Load() {
-		return errCleanerStops
+func (c *cleaner) limitStep(ctx context.Context, job *cleanJob, n int) error {
+	isWanted := false
+	job.ifValid(func() { isWanted = job.r.topic.cfg.CleanupCompact })
+	if !isWanted || ctx.Err() != nil {
+		return errInterrupted
 	}
-	return c.limitIO(n)
+	return c.limitIO(ctx, n)
 }
 
 // throttleSlack is how far the workers may run ahead of the limit. Shorter waits are not worth a
 // timer.
 const throttleSlack = 300 * time.Millisecond
 
-func (c *cleaner) limitIO(n int) error {
+func (c *cleaner) limitIO(ctx context.Context, n int) error {
 	m := c.m
 	l := m.layers(m.image.Load())
 	rate := l.Float("log.cleaner.io.max.bytes.per.second")
@@ -322,8 +362,8 @@ func (c *cleaner) limitIO(n int) error {
 	select {
 	case <-done:
 		return nil
-	case <-c.stop:
+	case <-ctx.Done():
 		t.Stop()
-		return errCleanerStops
+		return errInterrupted
 	}
 }

@@ -249,7 +249,7 @@ func TestCleanerStopsWithPartition(t *testing.T) {
 			})
 			time.Sleep(16 * time.Second)
 			synctest.Wait()
-			if before != nil || !errors.Is(after, errCleanerStops) {
+			if before != nil || !errors.Is(after, errInterrupted) {
 				t.Fatalf("%s: %v, then %v", name, before, after)
 			}
 		}

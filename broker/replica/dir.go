@@ -21,6 +21,7 @@ import (
 type dir struct {
 	m *Manager
 	DirConfig
+	scheduler    *scheduler
 	store        Store // nil if the directory could not be opened
 	offline      atomic.Bool
 	full         atomic.Bool  // offline until there is free space
@@ -112,6 +113,7 @@ func (m *Manager) openDirs() error {
 	for _, c := range m.cfg.Dirs {
 		c.Path = filepath.Clean(c.Path)
 		d := &dir{m: m, DirConfig: c}
+		d.scheduler = newScheduler(d)
 		m.dirs = append(m.dirs, d)
 		o := wal.Options{
 			FS:        m.cfg.FS,

@@ -2,5 +2,9 @@
 // from leaders, retention and compaction. It also carries out the effects that broker/partition
 // returns.
 //
+// Retention, compaction, merges, moves, repair and the scrub are jobs. Each log directory has a
+// scheduler, which keeps a hung disk from stopping the jobs of the others (scheduler.go). A job claims
+// a log, works without its lock, and commits; claim.go has the table of which jobs wait for which.
+//
 // Kafka's rules are not decided here but in broker/partition. Start reading at manager.go.
 package replica

@@ -1,9 +1,7 @@
 package replica
 
 import (
-	"maps"
 	"math"
-	"slices"
 	"sync"
 )
 
@@ -90,13 +88,6 @@ func (r *replica) dueTasks() (due taskSet) {
 	return due
 }
 
-// dueReplicas has the replicas that each periodic task visits. A replica is added as soon as the task
-// is due, and removed only by the task, so that a busy partition seldom takes mu.
-type dueReplicas struct {
-	mu     sync.Mutex
-	byTask map[taskSet]map[*replica]struct{}
-}
-
 // listDueTasks adds r to the lists of its due tasks. The caller holds r.mu.
 func (r *replica) listDueTasks() {
 	if r.isRemoved {
@@ -111,40 +102,12 @@ func (r *replica) setListed(tasks taskSet) {
 	if tasks == r.listed {
 		return
 	}
-	x := &r.m.due
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	for task := taskSet(1); task != 0; task <<= 1 {
-		switch {
-		case tasks&task == 0:
-			delete(x.byTask[task], r)
-		case x.byTask[task] == nil:
-			x.byTask[task] = map[*replica]struct{}{r: {}}
-		default:
-			x.byTask[task][r] = struct{}{}
-		}
-	}
+	r.dir.Load().scheduler.setDue(r, tasks)
 	r.listed = tasks
 }
 
-// list returns the replicas for which a task may be due.
-func (x *dueReplicas) list(task taskSet) []*replica {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return slices.Collect(maps.Keys(x.byTask[task]))
-}
-
-// visit calls work, and removes r from the list of the task unless that is still due.
-func (r *replica) visit(task taskSet, work func(*replica)) {
-	work(r)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.setListed(r.listed&^task | r.dueTasks())
-}
-
-// forEachDue calls work for the replicas for which a task may be due.
-func (m *Manager) forEachDue(task taskSet, work func(*replica)) {
-	for _, r := range m.due.list(task) {
-		r.visit(task, work)
-	}
+// setDir hands r to the scheduler of d, which lists it at the next Unlock. The caller holds r.mu.
+func (r *replica) setDir(d *dir) {
+	r.setListed(0)
+	r.dir.Store(d)
 }

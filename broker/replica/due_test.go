@@ -23,7 +23,7 @@ func TestTimersVisitOnlyPartitionsWithWork(t *testing.T) {
 		expect := func(when string, want map[taskSet]int) {
 			t.Helper()
 			for task := taskHints; task != 0; task <<= 1 {
-				if got := len(b.m.due.list(task)); got != want[task] {
+				if got := len(b.m.dirs[0].scheduler.list(task)); got != want[task] {
 					t.Errorf("%s: task %06b visits %d partitions, want %d", when, task, got, want[task])
 				}
 			}

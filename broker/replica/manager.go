@@ -85,14 +85,13 @@ type Manager struct {
 	replicas    replicas
 	topics      topicCache
 	timers      timers
-	due         dueReplicas
 	fetchers    fetchers
 	moves       moves
 	olderReads  olderReads
 	throttles   throttles
 	cleaner     cleaner
 	repairs     repairs
-	backlog     backlog
+	postponed   atomic.Int64 // metadata changes in all schedulers
 	scrubs      scrubs
 	// idleLogs are the logs with data that have not been loaded since the start. timers.mu guards
 	// them.
@@ -103,6 +102,8 @@ type Manager struct {
 	started        bool // set by the first Apply
 	logDirsChecked bool // logs without a partition were removed; only used by Apply
 	closed         atomic.Bool
+	ctx            context.Context // ends when the manager is closed
+	cancel         context.CancelFunc
 	busy           sync.WaitGroup // running syncs, snapshots and timers
 	image          atomic.Pointer[controller.Image]
 }
@@ -115,16 +116,15 @@ func Open(cfg Config) (*Manager, error) {
 	m := &Manager{cfg: cfg, log: cfg.Log}
 	m.timers.afterFunc, m.timers.busy = cfg.AfterFunc, &m.busy
 	m.replicas.init()
-	m.due.byTask = map[taskSet]map[*replica]struct{}{}
+	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.cleaner.m = m
-	m.cleaner.stop = make(chan struct{})
+	m.cleaner.delays = map[*replica]cleanDelay{}
 	m.fetchers.init(m)
 	for _, t := range []*throttle{&m.throttles.leader, &m.throttles.follower} {
 		t.init(cfg.Static.Int("replication.quota.window.num"),
 			cfg.Static.Int64("replication.quota.window.size.seconds")*1000)
 	}
 	m.repairs.init(m)
-	m.scrubs.m = m
 	m.moves.init(m)
 	m.olderReads.init(m)
 	m.image.Store(controller.NewImage())
@@ -134,6 +134,7 @@ func Open(cfg Config) (*Manager, error) {
 	if err := m.openDirs(); err != nil {
 		return nil, err
 	}
+	m.scrubs.init(m)
 	return m, nil
 }
 
@@ -162,10 +163,10 @@ func (m *Manager) Close() error {
 	if m.closed.Swap(true) {
 		return nil
 	}
+	m.cancel()
 	m.fetchers.close()
 	m.timers.stop()
 	m.repairs.stop()
-	close(m.cleaner.stop)
 	m.moves.close()
 	m.olderReads.stop()
 	// A goroutine that saw closed unset holds r.mu until it has called busy.Add. Locking every
@@ -209,7 +210,7 @@ var noHint = leaderHint{-1, -1}
 // withReplica locks the partition, which is loaded if necessary, and calls use. It returns the
 // reason if the partition cannot be used.
 func (m *Manager) withReplica(id partition.ID, use func(*replica)) (protocol.Code, leaderHint) {
-	if m.backlog.queueOf(id) != nil {
+	if m.postponedIn(id) != nil {
 		return m.unresponsive(id)
 	}
 	for {

@@ -30,13 +30,12 @@ import (
 //   - <name>-merged is complete, and replaces <name>.
 type merge struct {
 	r     *replica
-	p     *partition.Partition // the partition's state when the merge began
-	from  Log                  // the partition's log
+	ctx   context.Context
+	claim *claim
+	from  Log // the partition's log
 	store Store
-	topic *topic
 	older remotelog.Part
 	start int64 // of the older part
-	cuts  int   // of the replica when the merge began
 	// isCopy is set for a remotelog.Copied. Its transactions end in the log.
 	isCopy bool
 
@@ -63,19 +62,19 @@ const (
 
 // mergeOlderParts merges the older parts of partitions into their logs, one after the other.
 func (m *Manager) mergeOlderParts() {
-	hasSpace := m.findSpaceForCopies()
-	m.forEachDue(taskMerge, func(r *replica) {
-		g := &merge{r: r}
-		g.forgetCopied()
-		if !g.begin(hasSpace[r.dir.Load()]) {
-			return
-		}
-		err := g.run()
-		g.end(err)
-		if syserr.IsNoSpace(err) {
-			delete(hasSpace, r.dir.Load())
-		}
-	})
+	for _, d := range m.dirs {
+		hasSpace := d.hasSpaceForCopies()
+		d.scheduler.visit(taskMerge, func(ctx context.Context, r *replica) {
+			g := &merge{r: r, ctx: ctx}
+			g.forgetCopied()
+			if !g.begin(hasSpace) {
+				return
+			}
+			err := g.run()
+			g.end(err)
+			hasSpace = hasSpace && !syserr.IsNoSpace(err)
+		})
+	}
 }
 
 // isNeeded reports whether the older part is to be merged, and whether it is then no longer
@@ -92,45 +91,43 @@ func (g *merge) isNeeded() (isNeeded, isCopy bool) {
 		r.log.Start() < r.log.End() && part.IsComplete(), false
 }
 
-// begin reports whether the partition needs a merge. If so, it prevents compaction until the end.
+// begin reports whether the partition needs a merge. If so, it claims the log until the end.
 // A remotelog.Copied is merged only if mayCopy is set.
 func (g *merge) begin(mayCopy bool) bool {
-	r := g.r
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.p == nil || r.m.closed.Load() || !r.hasOlder() || r.cleaning || r.uncleanable ||
-		r.m.steadyMs() < r.mergeAtMs || r.m.moves.isMoving(r.name) {
+	r, m := g.r, g.r.m
+	if g.ctx.Err() != nil || !r.claims.admits(jobMerge) || m.steadyMs() < m.cleaner.delayOf(r).mergeAtMs {
 		return false
 	}
-	isNeeded, isCopy := g.isNeeded()
-	if !isNeeded || isCopy && !mayCopy {
+	isNeeded := false
+	l := r.claim(jobRead, func(l *claim) {
+		if r.hasOlder() && !m.cleaner.isExcluded(l) {
+			isNeeded, g.isCopy = g.isNeeded()
+			g.older, g.start = r.older, r.older.Start()
+		}
+	})
+	if !isNeeded || g.isCopy && !mayCopy {
 		return false
 	}
-	r.cleaning = true
-	g.p = r.p
-	g.from = r.log
-	g.store = r.dir.Load().store
-	g.topic = r.topic
-	g.older = r.older
-	g.start = r.older.Start()
-	g.cuts = r.cuts
-	g.isCopy = isCopy
+	if g.claim = l.followWith(jobMerge); g.claim.blockers() != 0 {
+		g.claim.release()
+		return false
+	}
+	g.from, g.store = l.log, l.dir.store
 	return true
 }
 
 // forgetCopied tells a remotelog.Copied that the log has its records.
 func (g *merge) forgetCopied() {
 	r := g.r
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	part, ok := r.older.(remotelog.Copied)
-	if !ok || r.p == nil || part.Start() == part.End() || r.log.Start() > part.Start() ||
-		r.log.End() < part.End() {
-		return
-	}
-	if err := part.DeleteTo(part.End()); err != nil {
-		r.logError("could not record that the remote log was copied", err)
-	}
+	r.claim(jobRead, func(*claim) {
+		part, ok := r.older.(remotelog.Copied)
+		if !ok || part.Start() == part.End() || r.log.Start() > part.Start() || r.log.End() < part.End() {
+			return
+		}
+		if err := part.DeleteTo(part.End()); err != nil {
+			r.logError("could not record that the remote log was copied", err)
+		}
+	})
 }
 
 func isOnlyCompacted(t *topic) bool { return t.cfg.CleanupCompact && !t.cfg.CleanupDelete }
@@ -141,19 +138,17 @@ func (g *merge) end(err error) {
 	if removed := g.store.Remove(r.name + mergingSuffix); removed != nil {
 		r.logError("could not remove an incomplete log", removed)
 	}
-	r.mu.Lock()
-	r.cleaning = false
-	if err != nil && !errors.Is(err, errCleanerStops) {
-		r.mergeAtMs = r.m.steadyMs() + mergePause.Milliseconds()
+	defer g.claim.handOver()
+	if err != nil && !errors.Is(err, errInterrupted) {
+		atMs := r.m.steadyMs() + mergePause.Milliseconds()
+		r.m.cleaner.changeDelay(r, func(d *cleanDelay) { d.mergeAtMs = atMs })
 	}
-	r.mu.Unlock()
-	r.deleteOldSegments() // retention has waited
 	if err != nil && g.isCopy {
 		g.copyFailed(err)
 		return
 	}
 	if err != nil {
-		r.cleanFailed(g.p, err)
+		r.m.cleaner.cleanFailed(g.claim, err)
 		return
 	}
 	g.forgetCopied()
@@ -164,7 +159,7 @@ func (g *merge) end(err error) {
 	r.m.log.Info("remote records were copied into the local log, which can now be compacted", "log", r.name)
 }
 
-// run does the work of the merge. The error is errCleanerStops if the partition has changed.
+// run does the work of the merge. The error is errInterrupted if the partition has changed.
 func (g *merge) run() error {
 	if err := g.openLog(); err != nil {
 		return err
@@ -207,32 +202,28 @@ func (g *merge) openLog() error {
 		return err
 	}
 	g.log = log
-	g.copy, err = g.r.m.loadCopyState(g.r.id, log, g.topic)
+	g.copy, err = g.r.m.loadCopyState(g.r.id, log, g.claim.topic)
 	return err
 }
 
 // checkStep is called for every n bytes that were copied. It ends the merge if the partition has
 // changed or the disk is nearly full, and limits the speed to that of the cleaner.
 func (g *merge) checkStep(n int) error {
-	m := g.r.m
-	g.r.mu.Lock()
-	same := g.isCurrent()
-	g.r.mu.Unlock()
-	if !same || m.closed.Load() {
-		return errCleanerStops
+	isWanted := false
+	g.claim.ifValid(func() { isWanted = g.isWanted() })
+	if !isWanted {
+		return errInterrupted
 	}
 	if _, usable, err := g.store.Room(); err == nil && usable < mergeReserve {
 		return fmt.Errorf("copy remote records into the local log: %w", syserr.ErrNoSpace)
 	}
-	return m.cleaner.limitIO(n)
+	return g.r.m.cleaner.limitIO(g.ctx, n)
 }
 
-// isCurrent reports whether the partition is as it was when the merge began, apart from new
-// records. The caller holds r.mu.
-func (g *merge) isCurrent() bool {
-	r := g.r
-	return r.p == g.p && r.log == g.from && r.cuts == g.cuts && (g.isCopy || isOnlyCompacted(r.topic)) &&
-		g.older.Start() == g.start && !r.m.moves.isMoving(r.name)
+// isWanted reports whether the records that the merge copies are still to be merged. The caller holds
+// r.mu.
+func (g *merge) isWanted() bool {
+	return g.ctx.Err() == nil && (g.isCopy || isOnlyCompacted(g.r.topic)) && g.older.Start() == g.start
 }
 
 // copyOlder copies the older part, from the end of the new log on.
@@ -255,7 +246,7 @@ func (g *merge) copyOlder() error {
 		b.Records.Release()
 		switch {
 		case errors.Is(err, context.Canceled), errors.Is(err, remotelog.ErrOffsetOutOfRange):
-			return errCleanerStops // the records are no longer here
+			return errInterrupted // the records are no longer here
 		case err != nil, n == 0:
 			return err
 		}
@@ -351,25 +342,19 @@ func (g *merge) append(recs []byte) error {
 // replaceLog copies the rest, and replaces the partition's log with the new log. It returns false
 // if too much is left to copy, because requests wait meanwhile.
 func (g *merge) replaceLog() (done bool, err error) {
-	m := g.r.m
-	m.moves.requestMu.Lock() // no move can begin
-	defer m.moves.requestMu.Unlock()
-	code, _ := m.changeReplica(g.r.id, func(r *replica, e *partition.Effects) {
-		if r != g.r || !g.isCurrent() {
-			err = errCleanerStops
-			return
+	err = g.claim.commit(func(e *partition.Effects) error {
+		if !g.isWanted() {
+			return errInterrupted
 		}
 		if g.bytesLeft() > 2*maxFinalBytes {
-			return
+			return nil
 		}
-		if err = g.completeLog(); err == nil {
-			done = true
-			err = g.useLog(e)
+		if err := g.completeLog(); err != nil {
+			return err
 		}
+		done = true
+		return g.useLog(e)
 	})
-	if err == nil && code != protocol.None {
-		err = errCleanerStops
-	}
 	return done, err
 }
 
@@ -393,7 +378,7 @@ func (g *merge) completeLog() error {
 		return fmt.Errorf("the new log has the offsets %d to %d instead of %d to %d", g.log.Start(),
 			g.log.End(), g.start, g.from.End())
 	}
-	g.log.SetHint(highWatermarkHint, g.p.HighWatermark())
+	g.log.SetHint(highWatermarkHint, g.r.p.HighWatermark())
 	if err := g.copy.SaveSnapshot(); err != nil {
 		return err
 	}

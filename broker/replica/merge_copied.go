@@ -11,42 +11,41 @@ import (
 // CopyReserve is the free space that must remain when Kafka's records have been copied.
 const CopyReserve = mergeReserve
 
-// findSpaceForCopies returns the directories with space for all of their remotelog.Copied parts,
-// and logs the others. Kafka's files can be removed only when everything is copied, so the space of
-// a partial copy would never come back.
-func (m *Manager) findSpaceForCopies() map[*dir]bool {
-	type need struct {
-		parts      int64
-		largestLog int64 // each log is on the disk twice during its merge
-		stays      bool
-	}
-	needs := map[*dir]need{}
-	m.forEachDue(taskMerge, func(r *replica) {
-		r.mu.Lock()
-		part, ok := r.older.(remotelog.Copied)
-		ok = ok && r.p != nil && r.hasOlder()
-		log, d := r.log, r.dir.Load()
-		r.mu.Unlock()
-		if ok {
-			n, bytes := needs[d], part.BytesToCopy()
-			needs[d] = need{n.parts + bytes, max(n.largestLog, log.Size()), n.stays || bytes == 0}
+// hasSpaceForCopies reports whether d has space for all of its remotelog.Copied parts, and logs if
+// not. Kafka's files can be removed only when everything is copied, so the space of a partial copy
+// would never come back.
+func (d *dir) hasSpaceForCopies() bool {
+	var parts int64
+	var largestLog int64 // each log is on the disk twice during its merge
+	var stays bool
+	isCounted := d.scheduler.visit(taskMerge, func(_ context.Context, r *replica) {
+		var part remotelog.Copied
+		l := r.claim(jobRead, func(*claim) {
+			if copied, ok := r.older.(remotelog.Copied); ok && r.hasOlder() {
+				part = copied
+			}
+		})
+		if part != nil {
+			bytes := part.BytesToCopy()
+			parts, largestLog, stays = parts+bytes, max(largestLog, l.log.Size()), stays || bytes == 0
 		}
 	})
-	hasSpace := map[*dir]bool{}
-	for d, n := range needs {
-		if n.stays {
-			continue
-		}
-		needed := n.parts + n.largestLog + CopyReserve
-		_, free, err := d.store.Room()
-		hasSpace[d] = err != nil || free >= needed
-		if now := m.steadyMs(); !hasSpace[d] && now >= d.warnOfCopyAtMs.Load() {
-			d.warnOfCopyAtMs.Store(now + mergePause.Milliseconds())
-			m.log.Warn("not enough free space to copy Apache Kafka's records, so they are read from its "+
-				"segments, which cannot be removed: free some space, enlarge the volume, or "+
-				"set kafka.data.copy=false",
-				"dir", d.Path, "needed_mb", (needed+1e6-1)/1e6, "free_mb", free/1e6)
-		}
+	if !isCounted || stays || parts == 0 {
+		return false
+	}
+	var free int64
+	var err error
+	if !d.scheduler.run(func(context.Context) { _, free, err = d.store.Room() }) {
+		return false
+	}
+	needed := parts + largestLog + CopyReserve
+	hasSpace := err != nil || free >= needed
+	if now := d.m.steadyMs(); !hasSpace && now >= d.warnOfCopyAtMs.Load() {
+		d.warnOfCopyAtMs.Store(now + mergePause.Milliseconds())
+		d.m.log.Warn("not enough free space to copy Apache Kafka's records, so they are read from its "+
+			"segments, which cannot be removed: free some space, enlarge the volume, or "+
+			"set kafka.data.copy=false",
+			"dir", d.Path, "needed_mb", (needed+1e6-1)/1e6, "free_mb", free/1e6)
 	}
 	return hasSpace
 }
@@ -54,16 +53,14 @@ func (m *Manager) findSpaceForCopies() map[*dir]bool {
 // copyFailed reports why a remotelog.Copied was not copied. Only a temporary error is worth another
 // attempt, which reads the whole partition.
 func (g *merge) copyFailed(err error) {
-	if errors.Is(err, errCleanerStops) || errors.Is(err, wal.ErrClosed) || errors.Is(err, wal.ErrOffline) {
+	if errors.Is(err, errInterrupted) || errors.Is(err, wal.ErrClosed) || errors.Is(err, wal.ErrOffline) {
 		return
 	}
 	r := g.r
 	retry := "in " + mergePause.String()
 	if !isTemporary(err) {
 		retry = "after a restart"
-		r.mu.Lock()
-		r.uncleanable = r.uncleanable || r.p == g.p
-		r.mu.Unlock()
+		r.m.cleaner.exclude(g.claim)
 	}
 	r.logError("cannot copy the records of a partition, so they are read from Apache Kafka's segments, which "+
 		"cannot be removed", err, "retry", retry)

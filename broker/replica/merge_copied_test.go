@@ -74,10 +74,7 @@ func TestCopyOlderPart(t *testing.T) {
 		t.Fatal("copied, although the disk has no room")
 	}
 	disk.SetSpace(nil)
-	r := b.m.replicas.get(id)
-	r.mu.Lock()
-	r.mergeAtMs = 0 // mergePause is over
-	r.mu.Unlock()
+	b.m.cleaner.changeDelay(b.m.replicas.get(id), func(d *cleanDelay) { d.mergeAtMs = 0 }) // mergePause is over
 	b.m.mergeOlderParts()
 	if !b.isMerged(id) || part.Start() != part.End() {
 		t.Fatalf("not copied: the older part has the offsets %d to %d", part.Start(), part.End())

@@ -250,10 +250,7 @@ func TestMergeWaits(t *testing.T) {
 	}
 	wantView(t, "after an attempt on a full disk", b.view(id, partition.ReadUncommitted), want)
 	disk.SetSpace(nil)
-	r := b.m.replicas.get(id)
-	r.mu.Lock()
-	r.mergeAtMs = 0 // mergePause is over
-	r.mu.Unlock()
+	b.m.cleaner.changeDelay(b.m.replicas.get(id), func(d *cleanDelay) { d.mergeAtMs = 0 }) // mergePause is over
 	b.m.mergeOlderParts()
 	if !b.isMerged(id) {
 		t.Error("not merged when there is room again")

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,12 +19,12 @@ import (
 // follower fetches from its leader, and has its own leader epochs, producers and aborted
 // transactions.
 type move struct {
-	m           *Manager
-	id          partition.ID
-	name        string // name of the log; the copy's name ends with futureSuffix
-	to          *dir
-	truncatedTo atomic.Int64 // lowest offset that the log was truncated to since the last step
-	copied      atomic.Int64 // log end offset of the copy
+	m    *Manager
+	id   partition.ID
+	name string // name of the log; the copy's name ends with futureSuffix
+	route
+	claim  *claim       // held until the move ends, and renewed for each step
+	copied atomic.Int64 // log end offset of the copy
 
 	mu               sync.Mutex // held during each step
 	ended            bool
@@ -33,30 +34,24 @@ type move struct {
 	hasLoggedFailure bool  // a failure was logged, and nothing has been copied since
 }
 
-func newMove(m *Manager, id partition.ID, name string, to *dir) *move {
-	v := &move{m: m, id: id, name: name, to: to}
-	v.truncatedTo.Store(math.MaxInt64)
-	return v
-}
+// route is the directories of a move. Each route has its own goroutine, so that a hung directory stops
+// only the moves from and to it.
+type route struct{ from, to *dir }
 
 // lag returns how many offsets the copy is behind the log, or -1 if that is unknown.
 func (v *move) lag() int64 {
-	r := v.m.replicas.get(v.id)
-	if r == nil {
+	l := v.claim.r.claim(jobRead, nil)
+	if l == nil {
 		return -1
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.p == nil {
-		return -1
-	}
-	return max(r.log.End()-v.copied.Load(), 0)
+	return max(l.log.End()-v.copied.Load(), 0)
 }
 
 // end removes the move from moves. The caller holds v.mu.
 func (v *move) end() {
 	x := &v.m.moves
 	v.ended = true
+	v.claim.release()
 	v.p = nil
 	v.log = nil
 	x.mu.Lock()
@@ -66,12 +61,12 @@ func (v *move) end() {
 	}
 }
 
-// cancel ends the move and deletes the copy. It returns false if the move has already ended.
-func (v *move) cancel() bool {
+// cancel ends the move and deletes the copy, unless the move has already ended.
+func (v *move) cancel() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.ended {
-		return false
+		return
 	}
 	v.end()
 	err := errors.Join(v.to.store.Remove(v.name+futureSuffix), v.to.store.Remove(v.name))
@@ -85,7 +80,6 @@ func (v *move) cancel() bool {
 	if from := v.m.moves.dirOfLog(v.name, false); told && from != nil {
 		v.m.moves.reportDir(v.id, from)
 	}
-	return true
 }
 
 // maxFinalBytes limits how many bytes may be left to copy and to sync when the copy replaces the
@@ -95,14 +89,14 @@ const maxFinalBytes = 1 << 20
 // copyPause is the pause of a goroutine whose moves have nothing to copy.
 const copyPause = 100 * time.Millisecond
 
-// copyLogsTo copies the logs that are moving to a directory, in turn, until none is left.
-func (x *moves) copyLogsTo(to *dir) {
+// copyLogs copies the logs that are moving on a route, in turn, until none is left.
+func (x *moves) copyLogs(on route) {
 	defer x.m.busy.Done()
 	for {
 		x.mu.Lock()
-		todo := x.movesTo(to)
+		todo := slices.DeleteFunc(x.movesTo(on.to), func(v *move) bool { return v.route != on })
 		if len(todo) == 0 || x.m.closed.Load() {
-			delete(x.working, to)
+			delete(x.working, on)
 			x.mu.Unlock()
 			return
 		}
@@ -136,59 +130,66 @@ func (v *move) copyStep() (more bool) {
 	m := v.m
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.ended || v.to.offline.Load() || m.moves.limit.isExceeded(m.nowMs()) {
+	if v.ended || !v.to.isUsable() || m.moves.limit.isExceeded(m.nowMs()) {
 		return false
 	}
-	var (
-		topic *topic
-		log   Log
-		plan  partition.ReadPlan
-		old   *dir // the directory that the log has left
-		near  bool // the copy has nearly reached the end of the log
-		err   error
-	)
-	loaded := v.p != nil
-	code, _ := m.changeReplica(v.id, func(r *replica, effects *partition.Effects) {
-		topic, log = r.topic, r.log
-		if !loaded {
+	if _, code := m.loadForTask(v.id); code != protocol.None {
+		return false
+	}
+	var plan partition.ReadPlan
+	var near bool // the copy has nearly reached the end of the log
+	isClaimed := v.claim.renew(func(c *claim) {
+		if v.p == nil {
 			return
 		}
-		v.planCopy(r, &plan)
+		v.planCopy(c.r, &plan)
 		atOnce := min(maxFinalBytes, int64(m.fetchers.fetchSettings.partBytes))
-		few := log.Bytes(plan.From, plan.Limit) <= atOnce
-		near = few && plan.Code == protocol.None && plan.Diverging.Epoch < 0 && !r.cleaning &&
-			v.isNewDirAssigned()
-		if near && v.log.Bytes(v.log.Synced(), v.log.End()) <= maxFinalBytes {
-			old, err = v.replaceLog(r, effects)
-		}
+		few := c.log.Bytes(plan.From, plan.Limit) <= atOnce
+		near = few && plan.Code == protocol.None && plan.Diverging.Epoch < 0 && v.isNewDirAssigned()
 	})
+	var err error
 	switch {
-	case code != protocol.None:
-		return false
-	case !loaded:
-		err = v.loadCopy(topic)
-	case old != nil && err == nil:
-		v.removeOldLog(old)
-	// The copy cannot be read now. The next start or move removes the old log.
-	case old != nil:
-	case near && err == nil:
-		err = v.log.Sync(v.log.End())
+	case !isClaimed:
+	case v.p == nil:
+		more, err = true, v.loadCopy(v.claim.topic)
+	case !near:
+		more, err = v.copyPlanned(&plan)
+	case v.log.Bytes(v.log.Synced(), v.log.End()) > maxFinalBytes:
+		more, err = true, v.log.Sync(v.log.End())
+	default:
+		err = v.switchLogs()
 	}
 	if err != nil {
 		v.unloadCopy(err)
 		return false
 	}
-	if !loaded || near {
-		return old == nil
-	}
-	n, err := v.applyPlan(log, &plan)
+	return more
+}
+
+// copyPlanned applies a plan, and reports whether that has changed the copy.
+func (v *move) copyPlanned(plan *partition.ReadPlan) (bool, error) {
+	n, err := v.applyPlan(v.claim.log, plan)
 	if err != nil {
-		v.unloadCopy(err)
-		return false
+		return false, err
 	}
-	m.moves.limit.countBytes(m.nowMs(), n)
+	v.m.moves.limit.countBytes(v.m.nowMs(), n)
 	v.hasLoggedFailure = v.hasLoggedFailure && n == 0
-	return n > 0
+	return n > 0, nil
+}
+
+// switchLogs completes the move, unless the log is busy or has changed since the plan. If the copy has
+// replaced the log but cannot be read, the next start or move removes the old log.
+func (v *move) switchLogs() error {
+	c := v.claim.followWith(jobSwitch)
+	err := c.commit(func(e *partition.Effects) error { return v.replaceLog(c.r, e) })
+	c.release()
+	if errors.Is(err, errInterrupted) {
+		return nil
+	}
+	if err == nil {
+		v.removeOldLog(c.dir)
+	}
+	return err
 }
 
 // unloadCopy discards the state of the copy, which the next step loads again. It does not log
@@ -264,7 +265,7 @@ func (v *move) applyPlan(log Log, plan *partition.ReadPlan) (n int, err error) {
 		putEffects(e)
 		v.copied.Store(v.log.End())
 	}()
-	if cut := v.truncatedTo.Swap(math.MaxInt64); cut < v.log.End() {
+	if cut := v.claim.truncatedTo.Swap(math.MaxInt64); cut < v.log.End() {
 		return 1, v.p.TruncateTo(cut, e)
 	}
 	switch {
@@ -331,43 +332,42 @@ func (v *move) copyRest(r *replica) error {
 			return err
 		}
 		if v.log.End() == r.log.End() && v.log.Start() == r.log.Start() &&
-			v.truncatedTo.Load() == math.MaxInt64 {
+			v.claim.truncatedTo.Load() == math.MaxInt64 {
 			return nil
 		}
 	}
 	return fmt.Errorf("copy ends at offset %d, but the log at %d", v.log.End(), r.log.End())
 }
 
-// replaceLog replaces the log with the copy, and returns the directory that the log has left, or
-// nil if the log stays there. The caller holds r.mu.
-func (v *move) replaceLog(r *replica, e *partition.Effects) (old *dir, err error) {
+// replaceLog replaces the log with the copy. The caller holds r.mu.
+func (v *move) replaceLog(r *replica, e *partition.Effects) error {
 	m := v.m
 	if err := v.copyRest(r); err != nil {
-		return nil, err
+		return err
 	}
 	v.log.SetHint(highWatermarkHint, r.p.HighWatermark())
 	noteOlder(v.log, r.older, r.topic)
 	if err := v.p.SaveSnapshot(); err != nil {
-		return nil, err
+		return err
 	}
 	if err := v.to.store.Rename(v.name+futureSuffix, v.name); err != nil {
-		return nil, err
+		return err
 	}
 	m.moves.mu.Lock()
 	m.moves.currentDirs[v.name] = v.to
 	m.moves.mu.Unlock()
+	r.setDir(v.to)
 	v.end()
 	log, err := v.to.store.Log(v.name)
 	if err == nil {
 		err = log.Load()
 	}
-	old = r.dir.Swap(v.to)
 	if err == nil {
 		r.useCopy(log, e)
 	} else {
 		r.unload(e) // the next request loads it again
 	}
-	return old, err
+	return err
 }
 
 // useCopy continues the partition with another log, which has the same records and is synced. The
@@ -375,9 +375,9 @@ func (v *move) replaceLog(r *replica, e *partition.Effects) (old *dir, err error
 func (r *replica) useCopy(log Log, e *partition.Effects) {
 	log.SetPolicy(r.topic.policy)
 	r.log = log
+	r.generation++
 	r.syncing = false
 	r.syncUpTo = 0
-	r.uncleanable = false
 	r.savedHW = -1
 	r.p.Relocate(log)
 	r.p.Synced(r.m.nowMs(), e)

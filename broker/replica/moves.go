@@ -15,19 +15,19 @@ import (
 // the log when it is complete and the controller knows the new directory. Moves continue after a
 // restart.
 //
-// Lock order: requestMu, move.mu, replica.mu, moves.mu.
+// Lock order: lockRequests, move.mu, replica.mu, moves.mu.
 type moves struct {
-	m         *Manager
-	limit     throttle   // replica.alter.log.dirs.io.max.bytes.per.second
-	requestMu sync.Mutex // held while a request starts or cancels moves
-	stop      chan struct{}
+	m     *Manager
+	limit throttle // replica.alter.log.dirs.io.max.bytes.per.second
+	stop  chan struct{}
 
 	mu          sync.Mutex
 	byLog       map[string]*move // by the name of the log
 	currentDirs map[string]*dir  // current directory of logs that the metadata may have elsewhere
 	// Requested directory of logs whose partition this broker does not have yet.
 	requestedDirs map[string]*dir
-	working       map[*dir]bool // directories that a goroutine is copying to
+	working       map[route]bool                 // routes that have a goroutine
+	requests      map[partition.ID]chan struct{} // see lockRequests
 }
 
 func (x *moves) init(m *Manager) {
@@ -37,7 +37,8 @@ func (x *moves) init(m *Manager) {
 	x.byLog = map[string]*move{}
 	x.currentDirs = map[string]*dir{}
 	x.requestedDirs = map[string]*dir{}
-	x.working = map[*dir]bool{}
+	x.working = map[route]bool{}
+	x.requests = map[partition.ID]chan struct{}{}
 	x.limit.init(s.Int("alter.log.dirs.replication.quota.window.num"),
 		s.Int64("alter.log.dirs.replication.quota.window.size.seconds")*1000)
 }
@@ -76,20 +77,22 @@ func (x *moves) movesTo(d *dir) (all []*move) {
 	return all
 }
 
-func (x *moves) isMoving(name string) bool { return x.find(name) != nil }
-
-// noteTruncation records that a log was truncated, because its copy may contain the removed
-// records.
-func (x *moves) noteTruncation(name string, end int64) {
-	v := x.find(name)
-	if v == nil {
-		return
+// lockRequests keeps others from starting or canceling a move of a partition. The holder may wait for a
+// hung disk, so each partition has its own lock.
+func (x *moves) lockRequests(id partition.ID) (unlock func()) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	for held := x.requests[id]; held != nil; held = x.requests[id] {
+		x.mu.Unlock()
+		<-held
+		x.mu.Lock()
 	}
-	for {
-		old := v.truncatedTo.Load()
-		if end >= old || v.truncatedTo.CompareAndSwap(old, end) {
-			return
-		}
+	x.requests[id] = make(chan struct{})
+	return func() {
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		close(x.requests[id])
+		delete(x.requests, id)
 	}
 }
 
@@ -138,22 +141,14 @@ func (m *Manager) MoveLog(id partition.ID, path string) protocol.Code {
 		return protocol.LogDirNotFound
 	}
 	to := m.dirs[i]
-	if to.offline.Load() {
+	if !to.isUsable() {
 		return protocol.KafkaStorageError
 	}
 	if to.cordoned.Load() {
 		return protocol.InvalidReplicaAssignment
 	}
-	m.moves.requestMu.Lock()
-	defer m.moves.requestMu.Unlock()
-	var r *replica
-	var from *dir
-	var start int64
-	code, _ := m.withReplica(id, func(found *replica) {
-		r = found
-		from = found.dir.Load()
-		start = found.log.Start()
-	})
+	defer m.moves.lockRequests(id)()
+	r, code := m.loadForTask(id)
 	switch code {
 	case protocol.None:
 	case protocol.NotLeaderOrFollower:
@@ -171,14 +166,16 @@ func (m *Manager) MoveLog(id partition.ID, path string) protocol.Code {
 		if move.to == to {
 			return protocol.None
 		}
-		if !move.cancel() { // the move has just ended
-			from = move.to
-		}
+		move.cancel()
 	}
-	if from == to {
+	if r.dir.Load() == to {
 		return protocol.None
 	}
-	return m.moves.startMove(r, from, to, start)
+	c := r.enqueue(jobMove)
+	if code = m.moves.startMove(c, to); code != protocol.None {
+		c.release()
+	}
+	return code
 }
 
 // hasPath reports whether path is the path of d.
@@ -188,14 +185,20 @@ func (d *dir) hasPath(path string) bool {
 }
 
 // startMove creates the new log, so that the move continues after a restart, and starts to copy.
-func (x *moves) startMove(r *replica, from, to *dir, start int64) protocol.Code {
+func (x *moves) startMove(c *claim, to *dir) protocol.Code {
+	r := c.r
+	l := r.claim(jobRead, nil) // c may have to wait, but no merge can replace the log any more
+	if l == nil {
+		return protocol.KafkaStorageError
+	}
+	from, start := l.dir, l.log.Start()
 	for _, d := range x.m.dirs {
 		if d.offline.Load() { // the directory may contain an older copy of the log
 			return protocol.KafkaStorageError
 		}
 	}
 	var err error
-	// A move from there has failed at its end, see move.copyStep.
+	// A move from there has failed at its end, see move.switchLogs.
 	if stale, _ := to.findLog(r.name); stale {
 		to.forgetLog(r.name)
 		err = to.store.Remove(r.name)
@@ -214,24 +217,35 @@ func (x *moves) startMove(r *replica, from, to *dir, start int64) protocol.Code 
 		r.logError("log could not be moved to another directory", err, "dir", to.Path)
 		return protocol.KafkaStorageError
 	}
-	x.addMove(r.id, r.name, from, to)
+	x.addMove(c, route{from, to})
 	if x.m.image.Load().Partition(r.id.Topic, r.id.Partition) == nil {
 		x.m.removeLog(r.name) // the topic was deleted in the meantime
+	} else if x.m.replicas.get(r.id) != r {
+		x.forgetLog(r.name) // the replica was reassigned, so the claim can never be renewed
 	}
 	x.m.log.Info("moving log to another directory", "log", r.name, "from", from.Path, "to", to.Path)
 	return protocol.None
 }
 
-func (x *moves) addMove(id partition.ID, name string, from, to *dir) {
-	v := newMove(x.m, id, name, to)
+func (x *moves) addMove(c *claim, on route) {
+	v := &move{m: x.m, id: c.r.id, name: c.r.name, route: on, claim: c}
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.byLog[name] = v
-	x.currentDirs[name] = from
-	if !x.working[to] && !x.m.closed.Load() {
-		x.working[to] = true
+	if other := x.byLog[v.name]; other != nil { // a start has found two copies
+		other.claim.release()
+	}
+	x.byLog[v.name] = v
+	x.currentDirs[v.name] = on.from
+	if !x.working[on] && !x.m.closed.Load() {
+		x.working[on] = true
 		x.m.busy.Add(1)
-		go x.copyLogsTo(to)
+		go x.copyLogs(on)
+	}
+}
+
+func (x *moves) resumeMove(f interruptedMove, from *dir) {
+	if r, _, _ := x.m.createReplica(f.id); r != nil {
+		x.addMove(r.enqueue(jobMove), route{from, f.to})
 	}
 }
 
@@ -278,11 +292,11 @@ func (x *moves) resumeMoves(img *controller.Image, futures []interruptedMove) {
 		}
 		switch {
 		case from != nil && from != f.to:
-			x.addMove(f.id, f.name, from, f.to)
+			x.resumeMove(f, from)
 		// The log is in the directory that could not be opened. The metadata must name that
 		// directory, so that the replica counts as offline.
 		case x.unopenedDir() != nil:
-			x.addMove(f.id, f.name, x.unopenedDir(), f.to)
+			x.resumeMove(f, x.unopenedDir())
 			x.reportDir(f.id, x.unopenedDir())
 		default: // the old directory no longer exists: Kafka's recoverAbandonedFutureLogs
 			if err := f.to.store.Rename(f.name+futureSuffix, f.name); err != nil {

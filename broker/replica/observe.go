@@ -51,9 +51,7 @@ func (m *Manager) Peek(id partition.ID, offset int64, maxBytes int32, i partitio
 // EachOpenTransaction calls fn with the oldest open transaction of each loaded partition that this
 // broker leads.
 func (m *Manager) EachOpenTransaction(fn func(id partition.ID, producer, first int64)) {
-	m.forEachResponsive(taskTransactions, func(r *replica) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
+	m.visitLocked(taskTransactions, func(r *replica, _ *partition.Effects) {
 		if r.p == nil {
 			return
 		}

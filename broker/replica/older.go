@@ -142,20 +142,18 @@ func (r *replica) hasOlder() bool {
 
 // forgetMerged deletes the records of the older part that are in the log, too. Otherwise clients
 // would see them again when retention has deleted them from the log. It returns false if retention
-// must wait.
-func (r *replica) forgetMerged(p *partition.Partition, log Log) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+// must wait. The caller holds r.mu.
+func (r *replica) forgetMerged() bool {
 	if _, isTiered := r.older.(remotelog.Tiered); r.older == nil || isTiered {
 		return true
 	}
 	end := r.older.End()
-	if log.Start() >= end || r.older.Start() >= end {
+	if r.log.Start() >= end || r.older.Start() >= end {
 		return true
 	}
 	// A partition that is not loaded can have got an empty log from a reset. Then the older part is
 	// needed again.
-	if p == nil || r.p != p || r.log != log {
+	if r.p == nil {
 		return false
 	}
 	if err := r.older.DeleteTo(end); err != nil {

@@ -301,11 +301,11 @@ func TestCompactionWithOlderPart(t *testing.T) {
 	b.ok(id, 5)
 	r := b.m.replicas.get(id)
 	r.log.(*memLog).dirty = wal.Dirty{DirtyBytes: 1, Upto: 15}
-	if _, _, ok := r.findCleanJob(); ok {
+	if ok := b.m.cleaner.findCleanJob(r) != nil; ok {
 		t.Error("the log is compacted although there are older records")
 	}
 	part.DeleteTo(10)
-	if _, _, ok := r.findCleanJob(); !ok {
+	if ok := b.m.cleaner.findCleanJob(r) != nil; !ok {
 		t.Error("the log is not compacted")
 	}
 }

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -22,11 +23,13 @@ type repairRun struct {
 	m    *Manager
 	id   partition.ID
 	name string
+	job  *repairJob
 
 	sources    []*repairSource
 	reasons    []string // why damage remains
 	progressed bool
 	mustRetry  bool // the log has changed, so the failure says nothing about the damage
+	isWaiting  bool // for a compaction
 }
 
 // repairResult is the state of a replica after an attempt.
@@ -37,38 +40,34 @@ type repairResult struct {
 	isUnknown    bool // the log is not loaded
 }
 
-// loadedLog is the state of a replica at one moment.
+// loadedLog is a claim on a log on a disk.
 type loadedLog struct {
-	r    *replica
-	p    *partition.Partition
-	log  *wal.Log
-	cuts int
+	*claim
+	log *wal.Log
 }
 
-// loadLog loads a replica, and calls use with its lock held unless use is nil. The code is
+// loadLog loads and claims a replica, and calls use with its lock held unless use is nil. The code is
 // KAFKA_STORAGE_ERROR if this broker has the replica, but cannot use it now. The log of the result is
 // nil if there is none on a disk.
-func (m *Manager) loadLog(id partition.ID, use func(loadedLog)) (l loadedLog, code protocol.Code) {
+func (m *Manager) loadLog(id partition.ID, kind jobKind, use func(loadedLog)) (l loadedLog, code protocol.Code) {
 	if r := m.replicas.get(id); r != nil && r.dir.Load().isHung() {
 		return l, protocol.KafkaStorageError
 	}
-	code, _ = m.withReplica(id, func(r *replica) {
-		l = loadedLog{r: r, p: r.p, cuts: r.cuts}
-		if l.log, _ = r.log.(*wal.Log); l.log != nil && use != nil {
+	plan := func(c *claim) {
+		l.claim = c
+		if l.log, _ = c.log.(*wal.Log); l.log != nil && use != nil {
 			use(l)
 		}
-	})
+	}
+	r, code := m.loadForTask(id)
+	if r != nil && r.claim(kind, plan) == nil {
+		code = protocol.NotLeaderOrFollower
+	}
 	meta := m.image.Load().Partition(id.Topic, id.Partition)
 	if code != protocol.None && meta != nil && slices.Contains(meta.Replicas, m.cfg.NodeID) {
 		code = protocol.KafkaStorageError
 	}
 	return l, code
-}
-
-// isCurrent reports whether the replica still has the log, and has not truncated it. The caller
-// holds l.r.mu.
-func (l loadedLog) isCurrent() bool {
-	return l.r.p == l.p && l.r.log == Log(l.log) && l.r.cuts == l.cuts
 }
 
 func (run *repairRun) addReason(format string, args ...any) {
@@ -85,29 +84,33 @@ func (run *repairRun) checkSuspects(suspects []suspect) {
 			m.brokerSource(s.broker).ask(&partition.RepairRequest{
 				ID: run.id, Range: partition.Range{From: s.offset, To: math.MaxInt64}, MaxBytes: 1 << 20,
 			})
-			continue
-		}
-		l, _ := m.loadLog(run.id, nil)
-		if l.log == nil {
-			continue
-		}
-		err := l.log.Verify(s.offset)
-		if err == nil {
-			err = l.scrubState(&wal.Scrubber{
-				Step: func(int) error { return nil }, Rebuilt: m.noteRebuilt,
-			})
-		}
-		if err != nil {
-			l.r.logError("log could not be verified", err)
+		} else {
+			run.verify(s.offset)
 		}
 	}
 }
 
+// verify scrubs the segment with an offset, and the derived state.
+func (run *repairRun) verify(offset int64) {
+	l, _ := run.m.loadLog(run.id, jobScrub, nil)
+	defer l.release()
+	if l.log == nil {
+		return
+	}
+	err := l.log.Verify(offset)
+	if err == nil {
+		err = l.scrubState(&wal.Scrubber{Step: func(int) error { return nil }, Rebuilt: run.m.noteRebuilt})
+	}
+	if err != nil {
+		l.r.logError("log could not be verified", err)
+	}
+}
+
 // repairAll repairs the damaged segments, oldest first.
-func (run *repairRun) repairAll() {
+func (run *repairRun) repairAll(ctx context.Context) {
 	m := run.m
-	for from := int64(0); m.repairs.ctx.Err() == nil; {
-		l, _ := m.loadLog(run.id, nil)
+	for from := int64(0); ctx.Err() == nil && !run.isWaiting; {
+		l, _ := m.loadLog(run.id, jobRead, nil)
 		if l.log == nil {
 			break
 		}
@@ -120,7 +123,7 @@ func (run *repairRun) repairAll() {
 			run.sources = m.sourcesOf(l.r)
 		}
 		repaired, err := run.repairSegment(l, patches[i])
-		if errors.Is(err, wal.ErrChanged) {
+		if errors.Is(err, errInterrupted) || errors.Is(err, wal.ErrChanged) {
 			run.mustRetry = true
 		} else if err != nil {
 			run.addReason("%v", err)
@@ -130,6 +133,10 @@ func (run *repairRun) repairAll() {
 			from = last.To + 1
 		}
 		run.progressed = run.progressed || repaired
+	}
+	run.mustRetry = run.mustRetry || ctx.Err() != nil
+	if !run.isWaiting {
+		run.job.setClaim(nil)
 	}
 	if run.progressed {
 		m.repairs.notifyWatchers(run.id)
@@ -144,7 +151,11 @@ func (run *repairRun) repairSegment(l loadedLog, patch *wal.Patch) (repaired boo
 			lost = append(lost, partition.Range{From: d.From, To: d.To})
 		}
 	}
-	repair, err := l.newRepair(lost)
+	var repair *partition.Repair
+	err = l.commit(func(*partition.Effects) (err error) {
+		repair, err = l.newRepair(lost)
+		return err
+	})
 	if err != nil {
 		return false, err
 	}
@@ -153,6 +164,12 @@ func (run *repairRun) repairSegment(l loadedLog, patch *wal.Patch) (repaired boo
 	if len(lost) > 0 && len(repair.Fills) == 0 {
 		run.explain(repair)
 		return false, nil
+	}
+	// Compaction is excluded only from here on, so that damage without a source does not stop it.
+	l.claim = l.followWith(jobRepair)
+	run.job.setClaim(l.claim)
+	if run.isWaiting = l.blockers() != 0; run.isWaiting {
+		return false, errInterrupted
 	}
 	defer patch.Close()
 	if err := patch.Begin(); err != nil {
@@ -178,12 +195,8 @@ func (run *repairRun) repairSegment(l loadedLog, patch *wal.Patch) (repaired boo
 	return true, nil
 }
 
+// newRepair plans the repair of the lost offsets. The caller holds l.r.mu.
 func (l loadedLog) newRepair(lost []partition.Range) (*partition.Repair, error) {
-	l.r.mu.Lock()
-	defer l.r.mu.Unlock()
-	if !l.isCurrent() {
-		return nil, wal.ErrChanged
-	}
 	if len(lost) == 0 {
 		return l.p.NewRepair(nil, nil), nil
 	}
@@ -201,9 +214,10 @@ func (l loadedLog) newRepair(lost []partition.Range) (*partition.Repair, error) 
 // withhold waits until the leader knows how far the repaired log will be compacted.
 func (l loadedLog) withhold(repair *partition.Repair) error {
 	m := l.r.m
-	l.r.mu.Lock()
-	leader := l.p.Withhold(repair)
-	l.r.mu.Unlock()
+	var leader int32
+	if !l.ifValid(func() { leader = l.p.Withhold(repair) }) {
+		return errInterrupted
+	}
 	if leader < 0 {
 		return nil
 	}
@@ -237,17 +251,13 @@ func (l loadedLog) commitRepair(repair *partition.Repair, patch *wal.Patch) erro
 	})
 }
 
-// change calls fn with the replica's lock held, and carries out the effects.
+// change commits the removal of damage, which may have stopped compaction and retention.
 func (l loadedLog) change(fn func(*partition.Effects) error) error {
-	e := takeEffects()
-	defer putEffects(e)
-	l.r.mu.Lock()
-	defer l.r.unlockAndFinish(e)
-	if !l.isCurrent() {
-		return wal.ErrChanged
-	}
-	l.r.uncleanable, l.r.retainAtMs = false, math.MinInt64
-	return fn(e)
+	return l.commit(func(e *partition.Effects) error {
+		l.r.m.cleaner.forget(l.r)
+		l.r.retainAtMs = math.MinInt64
+		return fn(e)
+	})
 }
 
 // rebuildState removes the derived state from an offset on, calls change, and derives the state from
@@ -306,7 +316,7 @@ func (run *repairRun) explain(repair *partition.Repair) {
 
 // result looks at what remains.
 func (run *repairRun) result() repairResult {
-	l, code := run.m.loadLog(run.id, func(l loadedLog) {
+	l, code := run.m.loadLog(run.id, jobRead, func(l loadedLog) {
 		if len(l.r.damage()) == 0 {
 			l.p.EndRepairs()
 		} else if run.m.steadyMs() >= l.r.awaitsRepairUntilMs {

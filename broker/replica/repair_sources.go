@@ -76,11 +76,11 @@ func (m *Manager) sourcesOf(r *replica) []*repairSource {
 			sources = append(sources, m.brokerSource(id))
 		}
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if tier, ok := r.older.(remotelog.Tiered); ok && r.topic.cfg.Tiered {
-		sources = append(sources, &repairSource{name: "tiered storage", ctx: x.ctx, offer: tierOffers(tier)})
-	}
+	r.claim(jobRead, func(*claim) {
+		if tier, ok := r.older.(remotelog.Tiered); ok && r.topic.cfg.Tiered {
+			sources = append(sources, &repairSource{name: "tiered storage", ctx: x.ctx, offer: tierOffers(tier)})
+		}
+	})
 	return sources
 }
 
@@ -157,7 +157,7 @@ func copyData(d *record.Data) ([]byte, error) {
 // Offer returns intact batches for the repair of another replica. It serves them whether or not this
 // replica leads, is in sync or is damaged elsewhere.
 func (m *Manager) Offer(q *partition.RepairRequest) (o *partition.RepairOffer, err error) {
-	l, code := m.loadLog(q.ID, func(l loadedLog) { o = l.p.NewOffer(q) })
+	l, code := m.loadLog(q.ID, jobRead, func(l loadedLog) { o = l.p.NewOffer(q) })
 	if l.log == nil {
 		return nil, cmp.Or(code, protocol.KafkaStorageError)
 	}
@@ -171,12 +171,9 @@ func (m *Manager) Offer(q *partition.RepairRequest) (o *partition.RepairOffer, e
 			return nil, err
 		}
 	}
-	l.r.mu.Lock()
-	defer l.r.mu.Unlock()
-	if !l.isCurrent() {
+	if !l.ifValid(func() { l.p.ConfirmOffer(o) }) {
 		return nil, wal.ErrChanged
 	}
-	l.p.ConfirmOffer(o)
 	return o, nil
 }
 

@@ -49,6 +49,14 @@ type repairJob struct {
 	suspects     []suspect
 	isLogged     bool // that the damage cannot be repaired
 	isRunning    bool // an attempt has not returned; it may wait for a hung disk
+	// claim belongs to the running attempt. It outlasts one that had to wait for a compaction, so that
+	// the next compaction cannot begin first.
+	claim *claim
+}
+
+func (job *repairJob) setClaim(c *claim) {
+	job.claim.release()
+	job.claim = c
 }
 
 // suspect is an offset at which a reader has got invalid data from a broker.
@@ -238,27 +246,26 @@ func (x *repairs) attempt(id partition.ID) repairResult {
 	isStuck := job.isRunning
 	job.isRunning, job.dueMs = true, x.m.steadyMs()+longestRepairPause.Milliseconds()
 	x.mu.Unlock()
-	var d *dir
-	if r := x.m.replicas.get(id); r != nil {
-		d = r.dir.Load()
-	}
 	var result repairResult
-	if isStuck || d.awaitUnlessHung(func() { result = x.run(id, job) }) != nil {
+	work := func(ctx context.Context) { result = x.run(ctx, id, job) }
+	if d := x.m.dirWithPartition(id); d == nil && !isStuck {
+		work(x.ctx) // there is no log, so this ends the job
+	} else if isStuck || !d.scheduler.start(work) {
 		return repairResult{reason: errDirUnusable.Error(), isUnknown: true}
 	}
 	return result
 }
 
 // run is the work of an attempt.
-func (x *repairs) run(id partition.ID, job *repairJob) repairResult {
+func (x *repairs) run(ctx context.Context, id partition.ID, job *repairJob) repairResult {
 	x.mu.Lock()
 	suspects := job.suspects
 	job.suspects = nil
 	x.mu.Unlock()
 
-	run := repairRun{m: x.m, id: id}
+	run := repairRun{m: x.m, id: id, job: job}
 	run.checkSuspects(suspects)
-	run.repairAll()
+	run.repairAll(ctx)
 	x.mu.Lock()
 	notes := job.notes
 	x.mu.Unlock()
@@ -279,6 +286,7 @@ func (x *repairs) run(id partition.ID, job *repairJob) repairResult {
 	job.dueMs = x.m.steadyMs() + job.pause.Milliseconds()
 	// A job with suspects stays for one more pause, which limits the scans that readers can cause.
 	if result.reason == "" && job.notes == notes && len(suspects)+len(job.suspects) == 0 {
+		job.setClaim(nil)
 		delete(x.jobs, id)
 	}
 	wasLogged := job.isLogged

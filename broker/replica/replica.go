@@ -29,7 +29,7 @@ type replica struct {
 	quietUntilMs atomic.Int64 // logAndConvert logs no error before this time
 
 	mu        replicaLock
-	listed    taskSet              // the lists of m.due that contain r
+	listed    taskSet              // the lists of its scheduler that contain r
 	p         *partition.Partition // nil if not loaded
 	log       Log
 	older     remotelog.Part      // nil if all records are in the log
@@ -37,20 +37,19 @@ type replica struct {
 	topic     *topic
 	isRemoved bool // the replica was deleted or moved to another broker; look it up again
 
-	syncing     bool  // a goroutine is syncing the log
-	syncUpTo    int64 // the offset up to which the log must be synced
-	flushTimer  Timer // of flush.ms; nil if it is not set
-	saving      bool  // a goroutine is saving a snapshot
-	brokenMs    int64 // time of the last failure to load the log
-	offlineHW   int64 // high watermark when the log directory went offline
-	savedHW     int64 // high watermark of the last checkpoint
-	cleaning    bool  // a worker is compacting the log
-	cleanAtMs   int64 // earliest time of the next compaction after one that cleaned nothing
-	uncleanable bool  // compaction failed, so the log is not compacted again
-	retainAtMs  int64 // earliest time at which retention may have something to delete
-	mergeAtMs   int64 // earliest time of the next merge, after a merge has failed
-	cuts        int   // how often the log was truncated
-	halfMerged  bool  // the merged log is complete, but does not have the name of the log yet
+	generation int // changes whenever p or log is replaced, or the log is deleted
+	cuts       int // how often the log was truncated
+	claims     claims
+
+	syncing    bool  // a goroutine is syncing the log
+	syncUpTo   int64 // the offset up to which the log must be synced
+	flushTimer Timer // of flush.ms; nil if it is not set
+	saving     bool  // a goroutine is saving a snapshot
+	brokenMs   int64 // time of the last failure to load the log
+	offlineHW  int64 // high watermark when the log directory went offline
+	savedHW    int64 // high watermark of the last checkpoint
+	retainAtMs int64 // earliest time at which retention may have something to delete
+	halfMerged bool  // the merged log is complete, but does not have the name of the log yet
 
 	expiredBelow int64 // the start of the log when retention last deleted segments
 
@@ -74,12 +73,12 @@ func (r *replica) load() protocol.Code {
 	topicMeta := img.TopicByID(r.id.Topic)
 	meta := topicMeta.Partition(r.id.Partition)
 	if meta == nil || m.closed.Load() {
-		m.replicas.remove(r)
+		r.remove()
 		return protocol.UnknownTopicOrPartition
 	}
 	i := slices.Index(meta.Replicas, m.cfg.NodeID)
 	if i < 0 {
-		m.replicas.remove(r)
+		r.remove()
 		return protocol.NotLeaderOrFollower
 	}
 	d := m.dirOf(r.name, meta, i)
@@ -90,7 +89,7 @@ func (r *replica) load() protocol.Code {
 		return protocol.NotLeaderOrFollower // loading may write
 	}
 	if r.dir.Load() == nil {
-		r.dir.Store(d) // for lockUnlessHung, should the disk hang now
+		r.setDir(d) // for lockUnlessHung, should the disk hang now
 	}
 	if now := m.steadyMs(); r.brokenMs != 0 && now-r.brokenMs < reloadPause.Milliseconds() {
 		return protocol.KafkaStorageError
@@ -121,16 +120,15 @@ func (r *replica) load() protocol.Code {
 	if err != nil {
 		return r.failLoading(err)
 	}
-	r.p = p
+	r.setPartition(p)
 	r.log = log
 	r.older = part
 	r.topic = topic
-	r.dir.Store(d)
+	r.setDir(d)
 	r.syncing = false
 	r.syncUpTo = 0
 	r.flushTimer = nil
 	r.saving = false
-	r.uncleanable = false
 	r.restoreCompaction()
 	r.savedHW = max(hw, 0)
 	effects := takeEffects()
@@ -142,7 +140,7 @@ func (r *replica) load() protocol.Code {
 		r.noteCut()
 	}
 	if err != nil {
-		r.p = nil
+		r.setPartition(nil)
 		return r.failLoading(err)
 	}
 	// A partition that was not loaded has no waiters, so only effects on its own log are possible.
@@ -151,6 +149,19 @@ func (r *replica) load() protocol.Code {
 	}
 	r.startSync(effects.SyncUpTo)
 	return protocol.None
+}
+
+// setPartition begins a new generation, with the state p or unloaded. The caller holds r.mu.
+func (r *replica) setPartition(p *partition.Partition) {
+	r.p = p
+	r.generation++
+}
+
+// remove ends the use of r for good. The caller holds r.mu.
+func (r *replica) remove() {
+	r.setPartition(nil)
+	r.m.replicas.remove(r)
+	r.m.cleaner.forget(r)
 }
 
 // reloadPause is how long to wait before loading a log again after a failure. Loading may read the
@@ -193,7 +204,7 @@ func (r *replica) applyLeader(meta *controller.Partition, e *partition.Effects) 
 func (r *replica) unload(e *partition.Effects) {
 	r.offlineHW = r.p.HighWatermark()
 	r.p.Fail(protocol.KafkaStorageError, e)
-	r.p = nil
+	r.setPartition(nil)
 }
 
 // unloadTruncated forgets the partition's state after an error during or after a truncation. The
@@ -253,7 +264,7 @@ func (r *replica) finishLocked(e *partition.Effects) {
 func (r *replica) noteCut() {
 	r.cuts++
 	r.m.repairs.retry(r.id)
-	r.m.moves.noteTruncation(r.name, r.log.End())
+	r.claims.noteTruncation(r.log.End())
 }
 
 // finishUnlocked carries out the effects that must not delay others that need the lock.

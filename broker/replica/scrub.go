@@ -35,13 +35,25 @@ type scrubs struct {
 	bytes atomic.Int64 // that were verified
 	// dueMs is the time of the next check of the directories, or math.MaxInt64 during a check.
 	dueMs atomic.Int64
-	// oldestMs is the lowest wal.ScrubState.CompleteMs of the directories, or 0.
-	oldestMs atomic.Int64
-
-	saving sync.Mutex // held while a directory's state is changed
+	dirs  map[*dir]*dirScrub // constant after init
 
 	mu        sync.Mutex
 	requested scrub.Report // the current or last requested scrub
+}
+
+// dirScrub is the state of the scrub in one directory.
+type dirScrub struct {
+	saving sync.Mutex // held while the saved state is changed
+	// verifiedMs is wal.ScrubState.CompleteMs, or 0 if that was not read yet. Until its first pass
+	// completes, a directory counts from that pass's start.
+	verifiedMs atomic.Int64
+}
+
+func (s *scrubs) init(m *Manager) {
+	s.m, s.dirs = m, map[*dir]*dirScrub{}
+	for _, d := range m.dirs {
+		s.dirs[d] = &dirScrub{}
+	}
 }
 
 var errDirUnusable = errors.New("the log directory is offline or does not respond")
@@ -67,22 +79,34 @@ func (s *scrubs) startIfDue() {
 		return
 	}
 	m.busy.Go(func() {
-		s.updateAge()
+		for _, d := range m.dirs {
+			d.scheduler.run(func(context.Context) { s.updateAge(d) })
+		}
 		next := int64(math.MaxInt64 - 1)
 		for _, d := range m.dirs {
-			next = min(next, s.continuePass(d, interval))
+			var dueMs int64
+			if d.scheduler.run(func(ctx context.Context) { dueMs = s.continuePass(ctx, d, interval) }) {
+				next = min(next, dueMs)
+			} else {
+				next = min(next, s.retryAtMs())
+			}
 		}
 		s.dueMs.Store(next)
 	})
 }
 
+// retryAtMs returns when to continue a pass that cannot continue now.
+func (s *scrubs) retryAtMs() int64 {
+	return s.m.nowMs() + min(time.Hour.Milliseconds(), s.intervalMs())
+}
+
 // continuePass scrubs a directory if that is due, and returns when it is due next.
-func (s *scrubs) continuePass(d *dir, intervalMs int64) (dueMs int64) {
+func (s *scrubs) continuePass(ctx context.Context, d *dir, intervalMs int64) (dueMs int64) {
 	m := s.m
 	store, ok := d.store.(scrubStore)
 	now := m.nowMs()
 	if !ok || !d.isUsable() {
-		return now + min(time.Hour.Milliseconds(), intervalMs)
+		return s.retryAtMs()
 	}
 	state := store.ScrubState()
 	if state.BeganMs == 0 {
@@ -92,7 +116,7 @@ func (s *scrubs) continuePass(d *dir, intervalMs int64) (dueMs int64) {
 		state = wal.ScrubState{CompleteMs: state.CompleteMs, BeganMs: now}
 	}
 	savedMs := m.steadyMs()
-	pass := s.newPass(m.repairs.ctx, s.limitTo(m.cfg.Static.Int64("log.scrub.bytes.per.second")))
+	pass := s.newPass(ctx, s.limitTo(m.cfg.Static.Int64("log.scrub.bytes.per.second")))
 	pass.reached = func(log string, offset int64) {
 		state.Log, state.Offset = log, offset
 		if now := m.steadyMs(); now-savedMs >= saveScrubEvery.Milliseconds() {
@@ -107,7 +131,7 @@ func (s *scrubs) continuePass(d *dir, intervalMs int64) (dueMs int64) {
 	}
 	if pass.scrubDir(d, state.Log, state.Offset) != nil {
 		s.save(d, state)
-		return m.nowMs() + min(time.Hour.Milliseconds(), intervalMs)
+		return s.retryAtMs()
 	}
 	s.save(d, wal.ScrubState{CompleteMs: state.BeganMs})
 	return state.BeganMs + min(intervalMs, math.MaxInt64/2)
@@ -119,27 +143,33 @@ func (s *scrubs) save(d *dir, state wal.ScrubState) {
 	if !ok || !d.isUsable() {
 		return
 	}
-	s.saving.Lock()
-	defer s.saving.Unlock()
+	s.dirs[d].saving.Lock()
+	defer s.dirs[d].saving.Unlock()
 	if done := store.ScrubState().CompleteMs; done > max(state.CompleteMs, state.BeganMs) && done <= s.m.nowMs() {
 		return
 	}
 	if err := store.SaveScrubState(state); err != nil {
 		s.m.log.Warn("could not save the position of the scrub", "dir", d.Path, "error", err)
 	}
-	s.updateAge()
+	s.updateAge(d)
 }
 
-// updateAge sets oldestMs. Until its first pass completes, a directory counts from that pass's start.
-func (s *scrubs) updateAge() {
-	oldest := s.m.nowMs()
-	for _, d := range s.m.dirs {
-		if store, ok := d.store.(scrubStore); ok && d.isUsable() {
-			state := store.ScrubState()
-			oldest = min(oldest, cmp.Or(state.CompleteMs, state.BeganMs, oldest))
+// updateAge sets verifiedMs.
+func (s *scrubs) updateAge(d *dir) {
+	if store, ok := d.store.(scrubStore); ok && d.isUsable() {
+		state, now := store.ScrubState(), s.m.nowMs()
+		s.dirs[d].verifiedMs.Store(min(now, cmp.Or(state.CompleteMs, state.BeganMs, now)))
+	}
+}
+
+// oldestMs returns the lowest known verifiedMs of the directories that are online, or 0.
+func (s *scrubs) oldestMs() (oldest int64) {
+	for d, state := range s.dirs {
+		if ms := state.verifiedMs.Load(); ms != 0 && !d.offline.Load() {
+			oldest = min(cmp.Or(oldest, ms), ms)
 		}
 	}
-	s.oldestMs.Store(oldest)
+	return oldest
 }
 
 // limitTo returns the afterRead of a pass that reads at most rate bytes per second.
@@ -213,7 +243,8 @@ func (x *scrubPass) scrubDir(d *dir, fromLog string, fromOffset int64) error {
 }
 
 func (x *scrubPass) scrubLog(id partition.ID, from int64) error {
-	l, code := x.m.loadLog(id, nil)
+	l, code := x.m.loadLog(id, jobScrub, nil)
+	defer l.release()
 	if code == protocol.KafkaStorageError {
 		return errors.New("the log cannot be loaded")
 	}
@@ -229,8 +260,8 @@ func (x *scrubPass) scrubLog(id partition.ID, from int64) error {
 	if err == nil {
 		err = l.scrubState(&x.scrubber)
 	}
-	if errors.Is(err, wal.ErrClosed) {
-		if l.r.wasRelocated(l.log) {
+	if errors.Is(err, wal.ErrClosed) || errors.Is(err, errInterrupted) {
+		if !l.ifValid(func() {}) { // verify what has replaced the log
 			return x.scrubLog(id, 0)
 		}
 		return nil
@@ -247,9 +278,6 @@ func (l loadedLog) scrubState(c *wal.Scrubber) error {
 	if err != nil || from == math.MaxInt64 && !needsSnapshot {
 		return err
 	}
-	l.r.mu.Lock()
-	l.cuts = l.r.cuts // a truncation during the scrub does not matter
-	l.r.mu.Unlock()
 	return l.change(func(e *partition.Effects) error {
 		if from == math.MaxInt64 {
 			return l.p.ReplaceSnapshot()
@@ -274,7 +302,7 @@ func (m *Manager) Repairs() metrics.Repairs {
 		Segments: m.repairs.files.Load(), Bytes: m.repairs.bytes.Load(),
 		Damaged: len(m.Damaged()), ScrubbedBytes: m.scrubs.bytes.Load(),
 	}
-	if ms := m.scrubs.oldestMs.Load(); ms != 0 && m.scrubs.intervalMs() > 0 {
+	if ms := m.scrubs.oldestMs(); ms != 0 && m.scrubs.intervalMs() > 0 {
 		counts.ScrubbedAt = time.UnixMilli(ms)
 	}
 	return counts

@@ -75,11 +75,9 @@ func (s *scrubs) addError(what string, err error) {
 func (s *scrubs) runRequested() {
 	var damaged []partition.ID
 	for _, d := range s.m.dirs {
-		ctx, abandon := context.WithCancel(s.m.repairs.ctx)
 		var found []partition.ID
 		var err error
-		isHung := d.awaitUnlessHung(func() { found, err = s.verifyRequested(ctx, d) }) != nil
-		if abandon(); isHung {
+		if !d.scheduler.run(func(ctx context.Context) { found, err = s.verifyRequested(ctx, d) }) {
 			s.addError(d.Path, errDirUnusable)
 			continue
 		}
@@ -126,7 +124,7 @@ func (s *scrubs) repairOrReport(id partition.ID) {
 			break
 		}
 	}
-	l, code := m.loadLog(id, nil)
+	l, code := m.loadLog(id, jobRead, nil)
 	if l.log == nil {
 		if code == protocol.KafkaStorageError {
 			entry := s.describe(id, wal.Damage{})

@@ -1,14 +1,14 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
 	"weir/broker/partition"
-	"weir/broker/remotelog"
-	"weir/config"
 	"weir/wal"
 )
 
@@ -145,14 +145,24 @@ func (m *Manager) visitNextIdleLog(i int, duration time.Duration) {
 		m.idleLogs = m.idleLogs[:n]
 		t.busy.Add(1)
 		t.mu.Unlock()
-		var loaded *replica
-		_, _ = m.withReplica(id, func(r *replica) { loaded = r })
-		if loaded != nil {
-			loaded.deleteOldSegments()
-		}
+		m.visitIdleLog(id)
 		t.busy.Done()
 		m.visitNextIdleLog(i, visitEvery)
 	})
+}
+
+// visitIdleLog loads a log and applies retention. A log in a hung directory is put back, behind the others.
+func (m *Manager) visitIdleLog(id partition.ID) {
+	visit := func(context.Context) {
+		if r, _ := m.loadForTask(id); r != nil {
+			r.deleteOldSegments()
+		}
+	}
+	if d := m.dirWithPartition(id); d != nil && !d.scheduler.run(visit) {
+		m.timers.mu.Lock()
+		defer m.timers.mu.Unlock()
+		m.idleLogs = slices.Insert(m.idleLogs, 0, id)
+	}
 }
 
 // idlePartitions returns the partitions of idleLogs. Others without a replica in memory are empty.
@@ -167,168 +177,26 @@ func (m *Manager) idlePartitions() map[partition.ID]bool {
 	return all
 }
 
-// deleteAllOldSegments applies retention to all loaded logs, except those that are known to have
-// nothing to delete.
-func (m *Manager) deleteAllOldSegments() {
-	now := m.nowMs()
-	m.forEachResponsive(taskRetention, func(r *replica) {
-		r.mu.Lock()
-		due := now >= r.retainAtMs && r.log != nil
-		r.mu.Unlock()
-		if due {
-			r.deleteOldSegments()
-		}
-	})
-}
-
-// deleteOldSegments deletes whole segments of one log, below its high watermark.
-func (r *replica) deleteOldSegments() {
-	r.mu.Lock()
-	// Deleting a segment would end a running compaction, and its work so far would be lost. The
-	// cleaner calls deleteOldSegments afterwards.
-	if r.log == nil || r.isRemoved || r.cleaning {
-		r.mu.Unlock()
-		return
-	}
-	p := r.p
-	log := r.log
-	topic := r.topic
-	cfg := topic.cfg
-	// Retention runs in offline directories too: it may free the space that a full one needs.
-	hw := r.offlineHW
-	part := r.older
-	start := log.Start()
-	end := log.End()
-	if p != nil {
-		hw = p.HighWatermark()
-	}
-	r.mu.Unlock()
-	if log.Size() == 0 {
-		r.setNextRetention(p, end, math.MaxInt64)
-		return
-	}
-	bounds := wal.Retention{Bytes: -1, Ms: -1, Upto: hw}
-	if cfg.CleanupDelete {
-		bounds.Bytes, bounds.Ms = cfg.RetentionBytes, r.retentionMs(cfg, start)
-	}
-	if tier, isTiered := part.(remotelog.Tiered); isTiered && cfg.Tiered {
-		if err := r.deleteExpired(log, tier, bounds); err != nil {
-			r.logError("retention failed", err)
-			return
-		}
-		bounds.Bytes, bounds.Ms = cfg.LocalRetention()
-		bounds.Upto = min(hw, tier.Highest()+1) // the rest is not uploaded yet
-		bounds.HasCopy = true
-		noteOlder(log, tier, topic)
-	}
-	if bounds.Bytes < 0 && bounds.Ms < 0 && start != end {
-		r.setNextRetention(p, end, math.MaxInt64)
-		return
-	}
-	if part, ok := part.(remotelog.Copied); ok {
-		if expired, err := r.expireUncopied(part, log, bounds); !expired {
-			if err != nil {
-				r.logError("retention failed", err)
-			}
-			return
-		}
-	}
-	if !r.forgetMerged(p, log) {
-		return
-	}
-	removed, err := log.Retain(bounds)
-	if err != nil {
-		r.logError("retention failed", err)
-		return
-	}
-	if p != nil && log.Start() != start {
-		e := takeEffects()
-		r.mu.Lock()
-		if r.p == p {
-			if removed {
-				r.expiredBelow = log.Start()
-			}
-			p.Retained(e)
-			r.unlockAndFinish(e)
-		} else {
-			r.mu.Unlock()
-		}
-		putEffects(e)
-	}
-	// Retention by size has nothing more to delete until the next append, unless it had to keep
-	// segments because the high watermark, or the upload, was below their end.
-	next := int64(math.MaxInt64)
-	if bounds.Ms >= 0 || bounds.Upto < end {
-		// A loaded log knows the newest timestamp of each segment, so checking it again is cheap.
-		next = math.MinInt64
-	}
-	r.setNextRetention(p, end, next)
-}
-
-// deleteExpired deletes the segments of a log in tiered storage that need no upload, because
-// consumers may no longer read them.
-func (r *replica) deleteExpired(log Log, tier remotelog.Tiered, bounds wal.Retention) error {
-	removed, err := log.Retain(r.boundsWithoutUpload(bounds, tier))
-	if err != nil || !removed {
-		return err
-	}
-	return forgetExpired(tier, log.Start())
-}
-
-// retentionMs returns the age at which retention deletes the records of a log that begins at start,
-// or -1 if they have no such age.
-func (r *replica) retentionMs(cfg *config.Topic, start int64) int64 {
-	if r.m.beginsWithFixtures(r.id, start) {
-		return -1
-	}
-	return cfg.RetentionMs
-}
-
-// boundsWithoutUpload returns the bounds for segments that are not in tiered storage. Consumers may
-// no longer read those that have expired, so they need no upload. But retention deletes the first
-// records first, and timestamps are in any order. So these segments stay until the uploaded ones
-// have expired.
-func (r *replica) boundsWithoutUpload(bounds wal.Retention, tier remotelog.Tiered) wal.Retention {
-	if r.m.nowMs()-tier.NewestMs() <= bounds.Ms {
-		bounds.Ms = -1
-	}
-	return bounds
-}
-
-// setNextRetention records that retention has nothing to delete before atMs, unless something was
-// appended in the meantime.
-func (r *replica) setNextRetention(p *partition.Partition, end, atMs int64) {
-	r.mu.Lock()
-	if r.p == p {
-		if r.log.End() == end {
-			r.retainAtMs = atMs
-		} else {
-			r.retainAtMs = math.MinInt64
-		}
-	}
-	r.mu.Unlock()
-}
-
 // checkpoint saves the hints of all logs. Its timer also starts the scrub.
 func (m *Manager) checkpoint() {
 	m.scrubs.startIfDue()
 	m.noteHints()
-	m.forEachDir(func(d *dir) {
+	for _, d := range m.dirs {
 		if d.offline.Load() {
-			return
+			continue
 		}
-		if err := d.store.Checkpoint(); err != nil && !errors.Is(err, wal.ErrOffline) {
-			m.log.Error("checkpoint failed", "dir", d.Path, "error", err)
-		}
-	})
+		d.scheduler.run(func(context.Context) {
+			if err := d.store.Checkpoint(); err != nil && !errors.Is(err, wal.ErrOffline) {
+				m.log.Error("checkpoint failed", "dir", d.Path, "error", err)
+			}
+		})
+	}
 }
 
 // noteHints sets the hints that say which records lie in tiered storage, and the high watermarks of
 // partitions with several replicas. With a single replica, that is the log end offset.
 func (m *Manager) noteHints() {
-	m.forEachResponsive(taskHints, func(r *replica) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
+	m.visitLocked(taskHints, func(r *replica, _ *partition.Effects) {
 		if r.shared = nil; r.p == nil {
 			return
 		}
@@ -348,23 +216,15 @@ func (r *replica) hasUnsavedHighWatermark() bool {
 
 // findLaggards makes leaders remove followers that lag from the in-sync replicas.
 func (m *Manager) findLaggards() {
-	m.forEachResponsive(taskLaggards, func(r *replica) {
-		e := takeEffects()
-		r.mu.Lock()
+	m.visitLocked(taskLaggards, func(r *replica, e *partition.Effects) {
 		if r.p != nil && r.p.Replicas() > 1 {
 			r.p.Tick(m.nowMs(), e)
-			r.unlockAndFinish(e)
-		} else {
-			r.mu.Unlock()
 		}
-		putEffects(e)
 	})
 }
 
 func (m *Manager) expireProducers() {
-	m.forEachResponsive(taskProducers, func(r *replica) {
-		r.mu.Lock()
-		defer r.mu.Unlock()
+	m.visitLocked(taskProducers, func(r *replica, _ *partition.Effects) {
 		if r.p != nil && r.p.Producers() > 0 {
 			r.p.ExpireProducers(m.nowMs(), m.settings.Load().ProducerExpireMs)
 		}

@@ -1,0 +1,140 @@
+package replica
+
+import (
+	"context"
+	"math"
+
+	"weir/broker/partition"
+	"weir/broker/remotelog"
+	"weir/config"
+	"weir/wal"
+)
+
+// deleteAllOldSegments applies retention to all loaded logs, except those that are known to have
+// nothing to delete.
+func (m *Manager) deleteAllOldSegments() {
+	now := m.nowMs()
+	for _, d := range m.dirs {
+		d.scheduler.visit(taskRetention, func(_ context.Context, r *replica) { r.retainIfDue(now) })
+	}
+}
+
+// deleteOldSegments deletes whole segments of one log, below its high watermark.
+func (r *replica) deleteOldSegments() { r.retainIfDue(math.MaxInt64) }
+
+// retainIfDue is deleteOldSegments, unless the log is known to have nothing to delete by a time.
+func (r *replica) retainIfDue(byMs int64) {
+	var isDue bool
+	var hw, start, end int64
+	var part remotelog.Part
+	c := r.claim(jobRetention, func(*claim) {
+		isDue = byMs >= r.retainAtMs
+		hw, start, end, part = r.offlineHW, r.log.Start(), r.log.End(), r.older
+		if r.p != nil {
+			hw = r.p.HighWatermark()
+		}
+	})
+	defer c.release()
+	if !isDue {
+		return
+	}
+	log, cfg := c.log, c.topic.cfg
+	if log.Size() == 0 {
+		r.setNextRetention(c, end, math.MaxInt64)
+		return
+	}
+	bounds := wal.Retention{Bytes: -1, Ms: -1, Upto: hw}
+	if cfg.CleanupDelete {
+		bounds.Bytes, bounds.Ms = cfg.RetentionBytes, r.retentionMs(cfg, start)
+	}
+	if tier, isTiered := part.(remotelog.Tiered); isTiered && cfg.Tiered {
+		if err := r.deleteExpired(log, tier, bounds); err != nil {
+			r.logError("retention failed", err)
+			return
+		}
+		bounds.Bytes, bounds.Ms = cfg.LocalRetention()
+		bounds.Upto = min(hw, tier.Highest()+1) // the rest is not uploaded yet
+		bounds.HasCopy = true
+		noteOlder(log, tier, c.topic)
+	}
+	if bounds.Bytes < 0 && bounds.Ms < 0 && start != end {
+		r.setNextRetention(c, end, math.MaxInt64)
+		return
+	}
+	if part, ok := part.(remotelog.Copied); ok {
+		if expired, err := r.expireUncopied(part, log, bounds); !expired {
+			if err != nil {
+				r.logError("retention failed", err)
+			}
+			return
+		}
+	}
+	mayDelete := false
+	if c.ifValid(func() { mayDelete = r.forgetMerged() }); !mayDelete {
+		return
+	}
+	removed, err := log.Retain(bounds)
+	if err != nil {
+		r.logError("retention failed", err)
+		return
+	}
+	if c.p != nil && log.Start() != start {
+		_ = c.commit(func(e *partition.Effects) error { // a later generation reads the start from the log
+			if removed {
+				r.expiredBelow = log.Start()
+			}
+			r.p.Retained(e)
+			return nil
+		})
+	}
+	// Retention by size has nothing more to delete until the next append, unless it had to keep
+	// segments because the high watermark, or the upload, was below their end.
+	next := int64(math.MaxInt64)
+	if bounds.Ms >= 0 || bounds.Upto < end {
+		// A loaded log knows the newest timestamp of each segment, so checking it again is cheap.
+		next = math.MinInt64
+	}
+	r.setNextRetention(c, end, next)
+}
+
+// deleteExpired deletes the segments of a log in tiered storage that need no upload, because
+// consumers may no longer read them.
+func (r *replica) deleteExpired(log Log, tier remotelog.Tiered, bounds wal.Retention) error {
+	removed, err := log.Retain(r.boundsWithoutUpload(bounds, tier))
+	if err != nil || !removed {
+		return err
+	}
+	return forgetExpired(tier, log.Start())
+}
+
+// retentionMs returns the age at which retention deletes the records of a log that begins at start,
+// or -1 if they have no such age.
+func (r *replica) retentionMs(cfg *config.Topic, start int64) int64 {
+	if r.m.beginsWithFixtures(r.id, start) {
+		return -1
+	}
+	return cfg.RetentionMs
+}
+
+// boundsWithoutUpload returns the bounds for segments that are not in tiered storage. Consumers may
+// no longer read those that have expired, so they need no upload. But retention deletes the first
+// records first, and timestamps are in any order. So these segments stay until the uploaded ones
+// have expired.
+func (r *replica) boundsWithoutUpload(bounds wal.Retention, tier remotelog.Tiered) wal.Retention {
+	if r.m.nowMs()-tier.NewestMs() <= bounds.Ms {
+		bounds.Ms = -1
+	}
+	return bounds
+}
+
+// setNextRetention records that retention has nothing to delete before atMs, unless something was
+// appended in the meantime.
+func (r *replica) setNextRetention(c *claim, end, atMs int64) {
+	c.ifValid(func() {
+		if r.log.End() == end {
+			r.retainAtMs = atMs
+		} else {
+			r.retainAtMs = math.MinInt64
+		}
+	})
+}
