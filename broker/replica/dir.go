@@ -13,6 +13,7 @@ import (
 	"weir/broker/partition"
 	"weir/controller"
 	"weir/internal/nodehealth"
+	"weir/internal/repeats"
 	"weir/protocol"
 	"weir/wal"
 )
@@ -21,13 +22,11 @@ import (
 type dir struct {
 	m *Manager
 	DirConfig
-	scheduler    *scheduler
-	store        Store // nil if the directory could not be opened
-	offline      atomic.Bool
-	full         atomic.Bool  // offline until there is free space
-	fullLoggedMs atomic.Int64 // when a full disk was last logged
-	// warnOfCopyAtMs is the steady time before which a copy without space is not logged again.
-	warnOfCopyAtMs atomic.Int64
+	scheduler *scheduler
+	store     Store // nil if the directory could not be opened
+	offline   atomic.Bool
+	full      atomic.Bool // offline until there is free space
+	repeats   repeats.Filter
 	// cordoned means that new partitions get other directories, if there are any (KIP-1066).
 	cordoned    atomic.Bool
 	spaceIsLate atomic.Int32 // calls of store.Room that space has given up on, and that still wait

@@ -40,8 +40,7 @@ func (d *dir) hasSpaceForCopies() bool {
 	}
 	needed := parts + largestLog + CopyReserve
 	hasSpace := err != nil || free >= needed
-	if now := d.m.steadyMs(); !hasSpace && now >= d.warnOfCopyAtMs.Load() {
-		d.warnOfCopyAtMs.Store(now + mergePause.Milliseconds())
+	if !hasSpace && d.repeats.IsNew(d.m.cfg.Now(), mergePause, "no space for copies") {
 		d.m.log.Warn("not enough free space to copy Apache Kafka's records, so they are read from its "+
 			"segments, which cannot be removed: free some space, enlarge the volume, or "+
 			"set kafka.data.copy=false",

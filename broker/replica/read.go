@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"weir/broker/metrics"
 	"weir/broker/partition"
@@ -229,8 +228,7 @@ func emptyResult(code protocol.Code, recs record.Data) partition.ReadResult {
 }
 
 // logAndConvert returns the client's error code for an error of the log. It logs unexpected errors,
-// except for damage, which the log has reported. Clients retry, so it logs only the first of a
-// series.
+// except for damage, which the log has reported. Clients retry, so it logs only once a minute.
 func (r *replica) logAndConvert(what string, err error, attrs ...any) protocol.Code {
 	switch {
 	case errors.Is(err, wal.ErrOffsetOutOfRange): // removed by retention or truncation
@@ -238,20 +236,14 @@ func (r *replica) logAndConvert(what string, err error, attrs ...any) protocol.C
 	case errors.Is(err, wal.ErrClosed): // the log was removed in the meantime
 		return protocol.NotLeaderOrFollower
 	}
-	if _, isLogged := errors.AsType[*wal.Damage](err); !isLogged {
-		now := r.m.steadyMs()
-		if r.quietUntilMs.Swap(now+errorSeriesGap.Milliseconds()) <= now {
-			r.logError(what, err, attrs...)
-		}
+	if _, isLogged := errors.AsType[*wal.Damage](err); !isLogged && r.repeats.IsNew(r.m.cfg.Now(), errorLogPause, what) {
+		r.logError(what, err, attrs...)
 	}
 	if errors.Is(err, wal.ErrCorrupt) || errors.Is(err, protocol.ErrMalformed) {
 		return protocol.CorruptMessage
 	}
 	return protocol.KafkaStorageError
 }
-
-// errorSeriesGap is the time without errors after which a partition's next error is logged again.
-const errorSeriesGap = time.Minute
 
 // Available estimates the number of bytes from offset to the end of what the isolation level may
 // read. It returns -1 if Read would return an error: for example if this broker no longer leads the

@@ -9,6 +9,7 @@ import (
 	"weir/broker/partition"
 	"weir/broker/remotelog"
 	"weir/controller"
+	"weir/internal/repeats"
 	"weir/internal/syserr"
 	"weir/protocol"
 	"weir/wal"
@@ -26,7 +27,7 @@ type replica struct {
 	id   partition.ID
 	name string // name of the log in the log directory
 
-	quietUntilMs atomic.Int64 // logAndConvert logs no error before this time
+	repeats repeats.Filter // of logAndConvert
 
 	mu        replicaLock
 	listed    taskSet              // the lists of its scheduler that contain r
@@ -370,18 +371,17 @@ func (r *replica) proposeISR(q *partition.Proposal) {
 // log it.
 const fullDiskLogPause = 10 * time.Second
 
+// errorLogPause limits how often logAndConvert logs the same failure of a partition.
+const errorLogPause = time.Minute
+
 // logError logs an error of one partition. It does not log that the directory is offline, which was
 // logged when it happened, and it logs a full directory only once every fullDiskLogPause.
 func (r *replica) logError(message string, err error, attrs ...any) {
 	if errors.Is(err, wal.ErrOffline) || errors.Is(err, wal.ErrClosed) {
 		return
 	}
-	if d := r.dir.Load(); d != nil && syserr.IsNoSpace(err) {
-		now := r.m.nowMs()
-		last := d.fullLoggedMs.Load()
-		if now-last < fullDiskLogPause.Milliseconds() || !d.fullLoggedMs.CompareAndSwap(last, now) {
-			return
-		}
+	if d := r.dir.Load(); d != nil && syserr.IsNoSpace(err) && !d.repeats.IsNew(r.m.cfg.Now(), fullDiskLogPause, "full") {
+		return
 	}
 	r.m.log.Error(message, append([]any{"partition", r.name, "error", err}, attrs...)...)
 }
