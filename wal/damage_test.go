@@ -531,3 +531,22 @@ func TestKillAfterBaseMarker(t *testing.T) {
 		t.Errorf("the log starts at %d, and has the damage %+v", l.Start(), l.Damage())
 	}
 }
+
+// A power failure must not bring the name of a log back without some of its files.
+func TestRemoveSyncsTheNameBeforeUnlinking(t *testing.T) {
+	path := build(t, 3, 100, Policy{})
+	f := vfs.NewFault(vfs.OS, "")
+	d := open(t, path, Options{FS: f})
+	var steps []vfs.Kind
+	f.Fail(1, nil, func(op vfs.Op) bool {
+		if op.Kind == vfs.SyncDir && op.Path == d.path || strings.Contains(op.Path, "/t-0") && vfs.Only(vfs.Rename, vfs.Remove)(op) {
+			steps = append(steps, op.Kind)
+		}
+		return false
+	})
+	noError(t, d.Remove("t-0"))
+	d.background.wait()
+	if want := []vfs.Kind{vfs.Rename, vfs.SyncDir, vfs.Remove}; !slices.Equal(slices.Compact(steps), want) {
+		t.Errorf("the steps are %v, want %v", steps, want)
+	}
+}

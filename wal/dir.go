@@ -61,8 +61,8 @@ type Dir struct {
 
 	background workQueue
 
-	// createdDirs is the number of directories that were created for logs, and 1 for those that
-	// existed.
+	// createdDirs is the number of directories that were created or renamed for deletion, and 1 for
+	// those that existed.
 	createdDirs atomic.Int64
 	rootSync    sync.Mutex // held while the directory is synced
 	syncedDirs  int64      // createdDirs at the last sync
@@ -236,11 +236,13 @@ func (d *Dir) statesOfDeleted(deleted []string, entries []fs.DirEntry) (names []
 
 // unlinkLater removes the directory of a deleted log in the background. Its name goes last, when
 // the removal of its state is durable: a state without any directory means that the log was lost.
+// The renaming is synced first, or a power failure could bring a part of the log back.
 func (d *Dir) unlinkLater(path string) {
+	d.createdDirs.Add(1)
 	d.background.add(func() {
-		err := d.journal.syncRemovals()
-		if isSpace(err) { // the checkpoint needs the space of the segments
-			if err = d.fs.SyncDir(d.path); err == nil {
+		err := syncOrNil(d.syncRoot())
+		if err == nil {
+			if err = d.journal.syncRemovals(); isSpace(err) { // the checkpoint needs the space of the segments
 				err = errors.Join(d.fs.RemoveAll(path+"/"+dataDir), d.journal.syncRemovals())
 			}
 		}

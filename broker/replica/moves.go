@@ -197,12 +197,10 @@ func (x *moves) startMove(c *claim, to *dir) protocol.Code {
 			return protocol.KafkaStorageError
 		}
 	}
-	var err error
-	// A move from there has failed at its end, see move.switchLogs.
-	if stale, _ := to.findLog(r.name); stale {
-		to.forgetLog(r.name)
-		err = to.store.Remove(r.name)
-	}
+	// A move from there may have failed at its end (see move.switchLogs), and a power failure may have
+	// left a directory without segments, which is not listed as a log.
+	to.forgetLog(r.name)
+	err := to.store.Remove(r.name)
 	var log Log
 	if err == nil {
 		log, err = to.store.Log(r.name + futureSuffix)
