@@ -16,9 +16,10 @@ import (
 
 	"weir/broker/control"
 	"weir/broker/datadir"
+	"weir/broker/internal/node"
+	"weir/broker/internal/supervisor"
+	"weir/broker/trace"
 	"weir/config"
-	"weir/controller"
-	"weir/controller/raft"
 	"weir/internal/syserr"
 	"weir/wal/vfs"
 )
@@ -36,11 +37,14 @@ type ClusterConfig struct {
 
 // Cluster is several brokers in one process.
 type Cluster struct {
-	cfg     ClusterConfig
+	cfg        ClusterConfig
+	handles    []*Broker // by node id, from 1; without a node before the first start
+	supervisor *supervisor.Supervisor
+	peers      node.Peers
+	tap        trace.Tap // the requests to all brokers
+
 	mu      sync.Mutex
-	brokers []*Broker     // nil: stopped
-	ports   []string      // for clients, by broker; "" before its first start
-	pinned  []pinnedPorts // by broker, for the listeners that settings name
+	brokers []*Broker // like handles, but nil while stopped
 }
 
 // StartCluster runs brokers 1 to n as one cluster in this process, on free ports of 127.0.0.1. It
@@ -50,9 +54,11 @@ func StartCluster(ctx context.Context, n int, cfg ClusterConfig) (*Cluster, erro
 	if n < 1 {
 		return nil, fmt.Errorf("a cluster needs at least 1 broker, not %d", n)
 	}
-	c := &Cluster{cfg: cfg, brokers: make([]*Broker, n), ports: make([]string, n)}
-	c.cfg.peers = &peers{running: c.running}
-	c.cfg.supervisor, c.pinned = newSupervisor(c), make([]pinnedPorts, n)
+	c := &Cluster{cfg: cfg, brokers: make([]*Broker, n)}
+	c.peers.Running, c.supervisor = c.running, supervisor.New(c.Wait)
+	for range n {
+		c.handles = append(c.handles, &Broker{cluster: c, supervisor: c.supervisor, tap: trace.Tap{Shared: &c.tap}})
+	}
 	// Brokers that had been a cluster need each other to start. If no broker has metadata, the
 	// first founds a cluster. The others join.
 	var old, more []int32
@@ -101,26 +107,25 @@ func (c *Cluster) Restart(ctx context.Context, id int32) error {
 	if id < 1 || int(id) > len(c.brokers) {
 		return fmt.Errorf("the cluster has brokers 1 to %d, and no broker %d", len(c.brokers), id)
 	}
-	c.mu.Lock()
-	port := c.ports[id-1]
-	c.mu.Unlock()
-	b, err := c.startOnPort(ctx, id, cmp.Or(port, "0"))
-	if port != "" && syserr.IsAddressInUse(err) {
-		b, err = c.startOnPort(ctx, id, "0")
+	b, port := c.handles[id-1], "0"
+	if node.Of(b) != nil && b.Addr() != "" {
+		_, port, _ = net.SplitHostPort(b.Addr())
+	}
+	err := c.startOnPort(ctx, id, port)
+	if port != "0" && syserr.IsAddressInUse(err) {
+		err = c.startOnPort(ctx, id, "0")
 	}
 	if err != nil {
 		return fmt.Errorf("broker %d: %w", id, err)
 	}
-	_, port, _ = net.SplitHostPort(b.Addr())
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.brokers[id-1] = b
-	c.ports[id-1] = port
 	return nil
 }
 
 // startOnPort starts a broker on a port of 127.0.0.1, or on any free port if port is "0".
-func (c *Cluster) startOnPort(ctx context.Context, id int32, port string) (*Broker, error) {
+func (c *Cluster) startOnPort(ctx context.Context, id int32, port string) error {
 	set := append([]string{
 		"node.id=" + strconv.Itoa(int(id)), "listeners=PLAINTEXT://127.0.0.1:" + port,
 		"log.dirs=" + c.dirOf(id),
@@ -133,16 +138,15 @@ func (c *Cluster) startOnPort(ctx context.Context, id int32, port string) (*Brok
 	}
 	source, err := config.FromSets(set)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	cfg := c.cfg.Config
-	cfg.ports = &c.pinned[id-1]
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default()).With("node.id", id)
 	sources := append(slices.Clip(c.cfg.Sources), source)
 	if cfg.Settings, _, err = config.Resolve(sources...); err != nil {
-		return nil, err
+		return err
 	}
-	return Start(ctx, cfg)
+	return c.handles[id-1].start(ctx, cfg)
 }
 
 // seeds returns the addresses at which other nodes reach the running brokers.
@@ -152,7 +156,7 @@ func (c *Cluster) seeds() string {
 	var out []string
 	for _, b := range c.brokers {
 		if b != nil {
-			out = append(out, b.calls.Address())
+			out = append(out, node.Of(b).Calls().Address())
 		}
 	}
 	return strings.Join(out, ",")
@@ -169,17 +173,17 @@ func (c *Cluster) Wait(ctx context.Context) error {
 	running := c.running()
 	var newest int64
 	for _, b := range running {
-		newest = max(newest, b.node.Image().Offset)
+		newest = max(newest, b.Raft().Image().Offset)
 	}
 	for _, b := range running {
-		if err := b.node.WaitImage(ctx, newest); err != nil {
-			return fmt.Errorf("broker %d does not have the latest metadata yet: %w", b.NodeID(), err)
+		if err := b.Raft().WaitImage(ctx, newest); err != nil {
+			return fmt.Errorf("broker %d does not have the latest metadata yet: %w", b.ID(), err)
 		}
-		for !b.knowsAll(running) {
+		for !b.KnowsAll(running) {
 			select {
 			case <-t.C:
 			case <-ctx.Done():
-				return fmt.Errorf("broker %d has not discovered all %d brokers yet: %w", b.NodeID(),
+				return fmt.Errorf("broker %d has not discovered all %d brokers yet: %w", b.ID(),
 					len(running), ctx.Err())
 			}
 		}
@@ -188,33 +192,16 @@ func (c *Cluster) Wait(ctx context.Context) error {
 }
 
 // running returns the brokers that have started, by node id.
-func (c *Cluster) running() []*Broker {
+func (c *Cluster) running() []*node.Node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var out []*Broker
+	var out []*node.Node
 	for _, b := range c.brokers {
 		if b != nil {
-			out = append(out, b)
+			out = append(out, node.Of(b))
 		}
 	}
 	return out
-}
-
-// knowsAll reports whether b knows that these brokers are in service. Earlier processes of the same
-// brokers do not count.
-func (b *Broker) knowsAll(all []*Broker) bool {
-	img := b.node.Image()
-	eligible := 0
-	for _, other := range all {
-		if r := img.Broker(other.nodeID); r == nil || r.Fenced || r.Incarnation != other.incarnation {
-			return false
-		}
-		if other.settings.HasRole("controller") && img.Vote(other.nodeID).State != controller.VoteRemoved {
-			eligible++
-		}
-	}
-	eligible = min(eligible, raft.MaxVoters)
-	return len(b.quorum.Voters()) >= eligible-1+eligible%2 // an even number gets one vote less
 }
 
 // Broker returns the broker with an id, or nil if it is not running.
@@ -229,8 +216,8 @@ func (c *Cluster) Broker(id int32) *Broker {
 
 // Control returns the control API of the brokers, or nil without control.enable.
 func (c *Cluster) Control() *control.Control {
-	if s := c.cfg.supervisor; len(s.Brokers()) > 0 {
-		return s.control
+	if s := c.supervisor; len(s.Brokers()) > 0 {
+		return s.Control
 	}
 	return nil
 }
@@ -250,35 +237,39 @@ func (c *Cluster) Addrs() []string {
 
 // Stop closes one broker. The others continue.
 func (c *Cluster) Stop(id int32) error {
+	if b := c.markStopped(id); b != nil {
+		return b.Close()
+	}
+	return nil
+}
+
+// markStopped returns the broker if it was running.
+func (c *Cluster) markStopped(id int32) (b *Broker) {
 	c.mu.Lock()
-	var b *Broker
+	defer c.mu.Unlock()
 	if id >= 1 && int(id) <= len(c.brokers) {
-		b = c.brokers[id-1]
-		c.brokers[id-1] = nil
+		b, c.brokers[id-1] = c.brokers[id-1], nil
 	}
-	c.mu.Unlock()
-	if b == nil {
-		return nil
-	}
-	return b.Close()
+	return b
 }
 
 // Close closes all brokers at once. They skip the controlled shutdown, as no broker is left to take
 // their partitions.
 func (c *Cluster) Close() error {
-	c.cfg.supervisor.close()
-	c.mu.Lock()
-	for _, b := range c.brokers {
-		if b != nil {
-			b.registration.Abandon()
-		}
+	c.supervisor.Close()
+	for _, n := range c.running() {
+		n.Abandon()
 	}
-	c.mu.Unlock()
 	errs := make([]error, len(c.brokers))
 	var all sync.WaitGroup
 	for i := range c.brokers {
 		all.Go(func() { errs[i] = c.Stop(int32(i + 1)) })
 	}
 	all.Wait()
+	for _, b := range c.handles { // ends Wait for those that the control API has stopped
+		if node.Of(b) != nil {
+			_ = b.Close() // the stop has returned the error
+		}
+	}
 	return errors.Join(errs...)
 }

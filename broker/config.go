@@ -3,16 +3,14 @@ package broker
 import (
 	"context"
 	"crypto/rand"
-	"encoding/binary"
 	"log/slog"
 	"net"
-	"strings"
 	"time"
 
 	"weir/broker/datadir"
+	"weir/broker/internal/node"
 	"weir/broker/otel"
 	"weir/config"
-	"weir/protocol"
 	"weir/wal/vfs"
 )
 
@@ -47,10 +45,7 @@ type Config struct {
 	// for the operating system, whatever FS is.
 	MetadataFS vfs.FS
 
-	peers      *peers        // the other brokers of a Cluster
-	supervisor *supervisor   // nil without control.enable
-	ports      *pinnedPorts  // of the node, with a supervisor
-	catchUp    time.Duration // how long requests wait for newer metadata
+	catchUp time.Duration // how long requests wait for newer metadata
 }
 
 // setDefaults replaces nil fields with their defaults.
@@ -83,36 +78,14 @@ func (c *Config) setDefaults() {
 	if c.MetadataFS == nil {
 		c.MetadataFS = vfs.OS
 	}
-	if c.catchUp == 0 {
-		c.catchUp = maxCatchUp
-	}
-	if !c.Settings.Bool("control.enable") {
-		c.supervisor, c.ports = nil, nil
-	} else if c.supervisor == nil {
-		c.supervisor, c.ports = newSupervisor(nil), &pinnedPorts{}
-	}
 }
 
-// randomSource implements controller.Rand.
-type randomSource struct{ fill func([]byte) }
-
-// Uint64 implements controller.Rand.
-func (r randomSource) Uint64() uint64 {
-	var b [8]byte
-	r.fill(b[:])
-	return binary.LittleEndian.Uint64(b[:])
-}
-
-// newUUID returns a random UUID. Like that of Kafka's Uuid.randomUuid, its text form does not begin
-// with a hyphen, so that it can be an argument on a command line.
-func (c *Config) newUUID() protocol.UUID {
-	for {
-		var u protocol.UUID
-		c.Rand(u[:])
-		u[6] = u[6]&0x0f | 0x40 // version 4
-		u[8] = u[8]&0x3f | 0x80 // variant 2
-		if !strings.HasPrefix(u.String(), "-") {
-			return u
-		}
+func (c Config) forNode() node.Config {
+	c.setDefaults()
+	return node.Config{
+		Settings: c.Settings, Logger: c.Logger, Version: c.Version, LoginFile: c.LoginFile, Spans: c.Spans,
+		SchemaRegistry: c.SchemaRegistry, SchemaRegistryUser: c.SchemaRegistryUser, Now: c.Now, Rand: c.Rand,
+		Dial: c.Dial, Listen: c.Listen, ListenPacket: c.ListenPacket, FS: c.FS, MetadataFS: c.MetadataFS,
+		CatchUp: c.catchUp,
 	}
 }

@@ -1,11 +1,7 @@
 package broker
 
 import (
-	"context"
-	"errors"
-	"fmt"
-
-	"weir/broker/kafkadata"
+	"weir/broker/internal/node"
 )
 
 // KafkaFiles describes what RemoveKafkaData removes, and what it leaves.
@@ -21,27 +17,8 @@ type KafkaFiles struct {
 // RemoveKafkaData removes the files of Apache Kafka whose content the broker has copied. It returns
 // an error while clients still read records from them. The broker must not run. confirm returns
 // false to keep all files.
-func (c Config) RemoveKafkaData(confirm func(KafkaFiles) bool) (err error) {
-	c.setDefaults()
-	b := newBroker(c)
-	defer func() { err = errors.Join(err, b.stop()) }()
-	img, err := b.openStored(context.Background(), (*kafkadata.Data).Load, false)
-	if err != nil {
-		return err
-	}
-	if b.kafka == nil {
-		return fmt.Errorf("%s contains no Apache Kafka data that Weir has taken over: specify the data "+
-			"directory with --set log.dirs=", b.settings.LogDirs()[0])
-	}
-	logs, err := b.replicas.Stored(img)
-	if err != nil {
-		return err
-	}
-	left, err := b.kafka.FindLeftover(img, logs)
-	if err != nil || !confirm(KafkaFiles{Dirs: left.Dirs, Bytes: left.Bytes, Deleted: left.Deleted, Kept: left.Kept}) {
-		return err
-	}
-	return left.Remove()
+func (c Config) RemoveKafkaData(confirm func(KafkaFiles) bool) error {
+	return c.forNode().RemoveKafkaData(func(f node.KafkaFiles) bool { return confirm(KafkaFiles(f)) })
 }
 
 // AdoptKafka is like RemoveKafkaData, but logs what stays instead of passing it to confirm.

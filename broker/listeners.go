@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 
+	"weir/broker/internal/node"
 	"weir/broker/trace"
 	"weir/config"
 )
@@ -17,7 +18,7 @@ type ClientListener struct {
 // ClientListeners returns the listeners for clients, in the order of the setting listeners.
 func (b *Broker) ClientListeners() []ClientListener {
 	var all []ClientListener
-	for _, l := range b.listeners {
+	for _, l := range node.Of(b).Listeners() {
 		if !l.Endpoint.Controller {
 			all = append(all, ClientListener{l.Endpoint, l.Addr().String()})
 		}
@@ -30,16 +31,15 @@ func (b *Broker) ClientListeners() []ClientListener {
 func (b *Broker) Trace(
 	ctx context.Context, client string,
 ) (exchanges iter.Seq[trace.Exchange], ok bool) {
-	return b.server.Tap.Watch(ctx, client)
+	return b.tap.Watch(ctx, client)
 }
 
-// TraceProcess is like [Broker.Trace] for all brokers of the [Cluster] that b belongs to, including
-// those that restart later.
+// TraceProcess is like [Broker.Trace] for all brokers of the [Cluster] that b belongs to.
 func (b *Broker) TraceProcess(
 	ctx context.Context, client string,
 ) (exchanges iter.Seq[trace.Exchange], ok bool) {
-	if b.cfg.peers == nil {
+	if b.cluster == nil {
 		return b.Trace(ctx, client)
 	}
-	return b.cfg.peers.tap.Watch(ctx, client)
+	return b.cluster.tap.Watch(ctx, client)
 }

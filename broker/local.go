@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"weir/broker/api"
+	"weir/broker/internal/node"
 	"weir/broker/login"
 	"weir/broker/server"
 	"weir/config"
@@ -24,8 +25,8 @@ func NewLocal(b *Broker) *Local { return &Local{b} }
 // User is a user of another protocol than Kafka's, such as HTTP. The authorizer of the broker
 // decides what the user may do.
 type User struct {
-	session    *api.Session
-	authorizer api.Authorizer
+	session *api.Session
+	broker  *Broker
 }
 
 // ErrPassword is the error of LogIn for a wrong name or password.
@@ -34,7 +35,7 @@ var ErrPassword = login.ErrPassword
 // LogIn checks a name and a password by the rules of a listener, and returns the user. host is the
 // user's IP address.
 func (l *Local) LogIn(listener, name, password, host string) (*User, error) {
-	rules := l.broker.logins.Listener(listener)
+	rules := node.Of(l.broker).Logins().Listener(listener)
 	if rules == nil || !rules.HasSASL() {
 		return nil, fmt.Errorf("listener %s does not use password authentication", listener)
 	}
@@ -51,7 +52,7 @@ func (l *Local) LogIn(listener, name, password, host string) (*User, error) {
 func (l *Local) CertifiedUser(
 	listener string, shown []*x509.Certificate, host string,
 ) (*User, error) {
-	rules := l.broker.logins.Listener(listener)
+	rules := node.Of(l.broker).Logins().Listener(listener)
 	if rules == nil || rules.Protocol() != config.SSL || len(shown) == 0 {
 		return l.user(listener, login.Anonymous, host), nil
 	}
@@ -65,19 +66,19 @@ func (l *Local) CertifiedUser(
 func (l *Local) user(listener, principal, host string) *User {
 	return &User{
 		&api.Session{ListenerName: listener, Principal: principal, RemoteHost: host},
-		l.broker.authorizer,
+		l.broker,
 	}
 }
 
 // May reports whether the user may do an operation on a resource.
 func (u *User) May(op acl.Operation, kind acl.Resource, name string) bool {
-	return u.authorizer.Authorize(u.session, op, kind, name)
+	return node.Of(u.broker).Authorizer().Authorize(u.session, op, kind, name)
 }
 
 // interBroker returns the listener that other brokers connect to, or nil if this node is not a
 // broker.
 func (l *Local) interBroker() *server.Listener {
-	for _, own := range l.broker.listeners {
+	for _, own := range node.Of(l.broker).Listeners() {
 		if own.Endpoint.InterBroker {
 			return own
 		}
@@ -104,9 +105,9 @@ func (l *Local) Dial(ctx context.Context, network, address string) (net.Conn, er
 		if to == l.Address() {
 			to = reachable(l.interBroker().Addr())
 		}
-		return l.broker.cfg.Dial(ctx, network, to)
+		return node.Of(l.broker).Config().Dial(ctx, network, to)
 	}
-	return l.broker.logins.Brokers(dial)(ctx, network, address)
+	return node.Of(l.broker).Logins().Brokers(dial)(ctx, network, address)
 }
 
 // reachable returns an address for connections to a socket that may listen on all interfaces. Such

@@ -13,9 +13,6 @@ type pinnedPorts struct{ ports []string }
 // listen returns a function for one start, which replaces port 0 with the port of the previous start
 // if that is still free. next may be nil.
 func (p *pinnedPorts) listen(next socket.ListenFunc) socket.ListenFunc {
-	if p == nil {
-		return next
-	}
 	if next == nil {
 		next = socket.Listen
 	}

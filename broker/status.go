@@ -32,17 +32,3 @@ type Requester = status.Requester
 func ReadClusterStatusFrom(ctx context.Context, b Requester) (*ClusterStatus, error) {
 	return status.ReadFrom(ctx, b)
 }
-
-// nodeReport returns what this node tells others about itself. It waits for no disk.
-func (b *Broker) nodeReport() status.NodeReport {
-	r := status.NodeReport{Version: b.cfg.Version}
-	if !b.started.Load() {
-		r.NotReady = "the broker is starting"
-		return r
-	}
-	r.Health = b.health()
-	if err := b.CheckReady(); err != nil {
-		r.NotReady = err.Error()
-	}
-	return r
-}

@@ -287,14 +287,15 @@ func TestRestartOfASingleBroker(t *testing.T) {
 	go func() { ended <- b.Wait() }()
 	c := brokertest.Control(t, b)
 	wantError(t, c.API.Stop(t.Context(), new(int32(1)), false), "its brokers are [5]")
+	addr := b.Addr()
 	c.Stop(5)
 	brokertest.Reset(t, b)
 	c.Produce("orders", order("tea"))
-	if len(ended) > 0 || b.Current() == b || b.Current().Addr() != b.Addr() {
-		t.Fatalf("%d waits have ended; the broker is at %s, and was at %s", len(ended), b.Current().Addr(), b.Addr())
+	if len(ended) > 0 || b.Current() != b || b.Addr() != addr {
+		t.Fatalf("%d waits have ended; the broker is at %s, and was at %s", len(ended), b.Addr(), addr)
 	}
-	if err := errors.Join(b.Close(), <-ended); err != nil || b.Current().CheckReady() == nil {
-		t.Errorf("Close has not closed the successor: %v", err)
+	if err := errors.Join(b.Close(), <-ended); err != nil || b.CheckReady() == nil {
+		t.Errorf("Close has not closed the restarted broker: %v", err)
 	}
 	wantError(t, c.API.Start(t.Context(), nil), "closed")
 }

@@ -36,14 +36,8 @@ func (b *running) store(now *broker.Broker) {
 	close(b.started)
 }
 
-// Load returns the broker, or nil until it has started. The control API can replace it, and leave it
-// stopped.
-func (b *running) Load() *broker.Broker {
-	if first := b.first.Load(); first != nil {
-		return first.Current()
-	}
-	return nil
-}
+// Load returns the broker, or nil until it has started. The control API can leave it stopped.
+func (b *running) Load() *broker.Broker { return b.first.Load() }
 
 // await returns the broker when it has started.
 func (b *running) await(ctx context.Context) (*broker.Broker, error) {

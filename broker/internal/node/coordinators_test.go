@@ -1,4 +1,4 @@
-package broker
+package node_test
 
 import (
 	"bytes"
@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker"
+	"weir/broker/internal/node"
 	"weir/config"
 )
 
@@ -23,16 +25,16 @@ func TestLoadOnceAfterRestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	start := func(log *slog.Logger) *Broker {
-		b, err := Start(t.Context(), Config{Settings: settings, Logger: log})
+	start := func(log *slog.Logger) *broker.Broker {
+		b, err := broker.Start(t.Context(), broker.Config{Settings: settings, Logger: log})
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { b.Close() })
 		return b
 	}
-	loaded := func(b *Broker) {
-		if err := errors.Join(b.groups.Wait(t.Context(), 0), b.groups.Wait(t.Context(), 1)); err != nil {
+	loaded := func(b *broker.Broker) {
+		if err := errors.Join(node.Of(b).Groups().Wait(t.Context(), 0), node.Of(b).Groups().Wait(t.Context(), 1)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -41,7 +43,7 @@ func TestLoadOnceAfterRestart(t *testing.T) {
 	topic := kmsg.NewCreateTopicsRequestTopic()
 	topic.Topic, topic.NumPartitions, topic.ReplicationFactor = "__consumer_offsets", 2, 1
 	q.Topics = append(q.Topics, topic)
-	if _, err := b.node.Submit(t.Context(), q); err != nil {
+	if _, err := node.Of(b).Raft().Submit(t.Context(), q); err != nil {
 		t.Fatal(err)
 	}
 	loaded(b)

@@ -1,4 +1,4 @@
-package broker
+package node
 
 import (
 	"context"
@@ -13,48 +13,47 @@ import (
 	"weir/broker/tier/folder"
 	"weir/broker/tier/s3"
 	"weir/controller"
-	"weir/protocol"
 )
 
 // openTieredStorage opens the store of older records if the settings ask for it. It sends no
 // request: a store that is down does not keep a broker from starting.
-func (b *Broker) openTieredStorage() error {
-	if !b.settings.Bool("remote.log.storage.system.enable") {
+func (st *storage) openTieredStorage(hooks storageHooks) error {
+	if !st.settings.Bool("remote.log.storage.system.enable") {
 		return nil
 	}
 	// As in Kafka, a controller only needs to know that topics may use tiered storage.
-	prefix := b.settings.String("remote.log.storage.manager.impl.prefix")
-	if !b.settings.HasRole("broker") && len(b.settings.Below(prefix)) == 0 {
+	prefix := st.settings.String("remote.log.storage.manager.impl.prefix")
+	if !st.settings.HasRole("broker") && len(st.settings.Below(prefix)) == 0 {
 		return nil
 	}
-	o, err := tier.ReadOptions(b.settings)
+	o, err := tier.ReadOptions(st.settings)
 	if err != nil {
 		return fmt.Errorf("tiered storage: %w", err)
 	}
 	o.LimitCaches()
 	for _, text := range o.Warnings {
-		b.log.Warn(text)
+		st.log.Warn(text)
 	}
 	var bucket tier.Bucket
 	if o.Folder != "" {
-		b.tierFolder, err = folder.Open(o.Folder)
-		bucket = b.tierFolder
+		st.tierFolder, err = folder.Open(o.Folder)
+		bucket = st.tierFolder
 	} else {
-		bucket, err = s3.Open(b.ctx, o.Storage, o.StoragePrefix)
+		bucket, err = s3.Open(st.ctx, o.Storage, o.StoragePrefix)
 	}
 	if err != nil {
 		return fmt.Errorf("tiered storage: %w", err)
 	}
-	b.tiered = tier.New(tier.Config{
-		Settings:   b.settings,
+	st.tiered = tier.New(tier.Config{
+		Settings:   st.settings,
 		Options:    o,
 		Bucket:     bucket,
-		ClusterID:  func() string { return b.clusterID },
-		NodeID:     b.nodeID,
-		Newest:     func(ctx context.Context) (*controller.Image, error) { return b.newestMetadata(ctx) },
-		WasDeleted: func(topic protocol.UUID) bool { return b.node.WasDeleted(topic) },
-		Log:        b.loggers.Logger(logging.Replicas),
-		Now:        b.cfg.Now,
+		ClusterID:  func() string { return st.clusterID },
+		NodeID:     st.nodeID,
+		Newest:     hooks.newestMetadata,
+		WasDeleted: hooks.replicas.WasDeleted,
+		Log:        st.loggers.Logger(logging.Replicas),
+		Now:        st.cfg.Now,
 	})
 	return nil
 }
@@ -71,49 +70,49 @@ func reportTieredTopics(log *slog.Logger, img *controller.Image) {
 }
 
 // newestMetadata waits until this node has all metadata of the active controller, and returns it.
-func (b *Broker) newestMetadata(ctx context.Context) (*controller.Image, error) {
+func (cl *cluster) newestMetadata(ctx context.Context) (*controller.Image, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	// The response to any request comes when this node has the metadata that was used for it. This
 	// request changes nothing.
 	q := kmsg.NewPtrListPartitionReassignmentsRequest()
 	q.Topics = []kmsg.ListPartitionReassignmentsRequestTopic{}
-	if _, err := b.controller.Submit(ctx, q); err != nil {
+	if _, err := cl.controller.Submit(ctx, q); err != nil {
 		return nil, fmt.Errorf("the active controller does not respond: %w", err)
 	}
-	return b.node.Image(), nil
+	return cl.raft.Image(), nil
 }
 
 // planRestore reads the topics of a lost cluster from the bucket, if the settings name one and this
 // is the first start. The other cluster may still live: nothing of it is changed.
-func (b *Broker) planRestore() error {
+func (st *storage) planRestore() error {
 	const key = "remote.restore.cluster"
-	cluster := b.settings.String(key)
+	cluster := st.settings.String(key)
 	if cluster == "" {
 		return nil
 	}
-	unfinished, err := b.dirs.ResetUnfinished()
-	if err != nil || b.dirs.HasMetadata() && !unfinished {
+	unfinished, err := st.dirs.ResetUnfinished()
+	if err != nil || st.dirs.HasMetadata() && !unfinished {
 		return err
 	}
-	if b.tiered == nil {
+	if st.tiered == nil {
 		return fmt.Errorf("%s=%s: set remote.log.storage.system.enable=true, and specify the bucket", key, cluster)
 	}
-	if b.restored, err = b.tiered.Restore(cluster); err != nil {
+	if st.restored, err = st.tiered.Restore(cluster); err != nil {
 		return fmt.Errorf("%s: %w", key, err)
 	}
-	b.log.Info("restoring the topics of another cluster from tiered storage", "cluster", cluster,
-		"topics", len(b.restored.Branched))
+	st.log.Info("restoring the topics of another cluster from tiered storage", "cluster", cluster,
+		"topics", len(st.restored.Branched))
 	return nil
 }
 
 // saveRestored tells the bucket which topics this cluster shows of a lost one. That must happen
 // before clients can delete a topic. A store that only allows reads is enough to show the records.
-func (b *Broker) saveRestored() {
-	if b.restored == nil {
+func (st *storage) saveRestored(img *controller.Image) {
+	if st.restored == nil {
 		return
 	}
-	if err := b.tiered.SaveRestored(b.node.Image()); err != nil {
-		b.log.Error("the manifests of the restored topics are not in tiered storage yet", "error", err)
+	if err := st.tiered.SaveRestored(img); err != nil {
+		st.log.Error("the manifests of the restored topics are not in tiered storage yet", "error", err)
 	}
 }

@@ -1,4 +1,4 @@
-package broker
+package node
 
 import (
 	"context"
@@ -39,16 +39,16 @@ func (x *brokerReports) listReports() []*kafkadata.Report {
 const reportPause = 2 * time.Second
 
 // findClusterWithKafka is findCluster for a node that may be about to continue Kafka's data.
-func (b *Broker) findClusterWithKafka(ctx context.Context) (*bootstrap.Founding, error) {
-	if b.kafka == nil || b.dirs.HasMetadata() {
-		return b.findCluster(ctx)
+func (cl *cluster) findClusterWithKafka(ctx context.Context) (*bootstrap.Founding, error) {
+	if cl.storage.kafka == nil || cl.storage.dirs.HasMetadata() {
+		return cl.findCluster(ctx)
 	}
-	if b.kafka.HasOthers() {
-		b.log.Info("looking for the other nodes", "hint", allNodesHint)
+	if cl.storage.kafka.HasOthers() {
+		cl.log.Info("looking for the other nodes", "hint", allNodesHint)
 	}
-	defer b.reportKafkaData(ctx)()
-	founding, err := b.findCluster(ctx)
-	if err != nil && b.kafka.HasOthers() {
+	defer cl.reportKafkaData(ctx)()
+	founding, err := cl.findCluster(ctx)
+	if err != nil && cl.storage.kafka.HasOthers() {
 		err = fmt.Errorf("%w; %s", err, allNodesHint)
 	}
 	return founding, err
@@ -56,19 +56,19 @@ func (b *Broker) findClusterWithKafka(ctx context.Context) (*bootstrap.Founding,
 
 // reportKafkaData tells the controllers what this broker has of Kafka's data, until stop is called.
 // They found the cluster only with the reports of all brokers that have replicas.
-func (b *Broker) reportKafkaData(ctx context.Context) (stop func()) {
-	if b.settings.HasRole("controller") {
+func (cl *cluster) reportKafkaData(ctx context.Context) (stop func()) {
+	if cl.settings.HasRole("controller") {
 		return func() {}
 	}
-	config := b.kafkaConfig()
-	q := kafkaQuestion{Own: kafkadata.ReportOf(b.kafka, &config)}
+	config := cl.storage.kafkaConfig()
+	q := kafkaQuestion{Own: kafkadata.ReportOf(cl.storage.kafka, &config)}
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
-	for _, address := range b.seeds() {
+	for _, address := range cl.seeds() {
 		running.Go(func() {
 			for ctx.Err() == nil {
 				pause := reportPause
-				if b.calls.Call(ctx, address, rpc.KafkaData, q, &kafkadata.Report{}) != nil {
+				if cl.calls.Call(ctx, address, rpc.KafkaData, q, &kafkadata.Report{}) != nil {
 					pause = agreementPause // findCluster says why the controller does not answer
 				}
 				select {

@@ -1,4 +1,4 @@
-package broker
+package node
 
 import (
 	"context"
@@ -33,31 +33,31 @@ type branched struct {
 
 // openBranch opens the branch whose topics this broker shows, if there is one. At the first start
 // it reads them from the source, and saves what it has read. Later starts need no source.
-func (b *Broker) openBranch(ctx context.Context) error {
-	dir := b.dirs.MetadataDir()
+func (st *storage) openBranch(ctx context.Context) error {
+	dir := st.dirs.MetadataDir()
 	point, err := branch.LoadPoint(dir)
 	isNew := errors.Is(err, fs.ErrNotExist)
 	switch {
 	case err != nil && !isNew:
 		return fmt.Errorf("branch data: %w", err)
-	case isNew && len(b.settings.List("branch")) == 0:
+	case isNew && len(st.settings.List("branch")) == 0:
 		return nil
-	case b.settings.String(config.Follow) != "":
+	case st.settings.String(config.Follow) != "":
 		// The topics of the branch would look as if they followed, and miss all new records.
 		return fmt.Errorf("%s=%s: %s contains a branch, which cannot follow a cluster: set log.dirs to an "+
 			"empty directory, such as --set log.dirs=follow", config.Follow,
-			b.settings.String(config.Follow), dir)
-	case isNew && b.dirs.HasMetadata():
+			st.settings.String(config.Follow), dir)
+	case isNew && st.dirs.HasMetadata():
 		return fmt.Errorf("branch=%s: %s contains the data of a broker that is not a branch: set log.dirs to "+
 			"an empty directory, such as --set log.dirs=branch",
-			b.settings.String("branch"), dir)
+			st.settings.String("branch"), dir)
 	}
-	s, err := b.connectToSource(point)
+	s, err := st.connectToSource(point)
 	if err != nil {
 		return err
 	}
 	// The last start may have ended before it created the topics.
-	if isNew || !b.dirs.HasMetadata() {
+	if isNew || !st.dirs.HasMetadata() {
 		point, err = s.replacePoint(ctx, dir)
 	} else {
 		err = s.checkPoint(ctx, point, dir)
@@ -72,16 +72,16 @@ func (b *Broker) openBranch(ctx context.Context) error {
 		Dir:        dir,
 		Source:     s.client,
 		Point:      point,
-		CacheBytes: b.settings.Int64("branch.cache.bytes"),
-		Copy:       b.settings.Bool("branch.copy"),
-		Logger:     b.log,
-		Files:      b.cfg.FS,
+		CacheBytes: st.settings.Int64("branch.cache.bytes"),
+		Copy:       st.settings.Bool("branch.copy"),
+		Logger:     st.log,
+		Files:      st.cfg.FS,
 	})
 	if err != nil {
 		s.client.Close()
 		return fmt.Errorf("branch data in %s: %w", dir, err)
 	}
-	b.branched = x
+	st.branched = x
 	return nil
 }
 

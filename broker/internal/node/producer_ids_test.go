@@ -1,10 +1,12 @@
-package broker
+package node_test
 
 import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker"
 )
 
 // TestFirstProducerID checks that the first producer of a cluster gets the id 0 from every broker,
@@ -12,7 +14,7 @@ import (
 func TestFirstProducerID(t *testing.T) {
 	t.Parallel()
 	for id := int32(1); id <= 3; id++ {
-		c, ctx := ownCluster(t, 3, Config{})
+		c, ctx := ownCluster(t, 3, broker.Config{})
 		client, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...))
 		if err != nil {
 			t.Fatal(err)

@@ -1,4 +1,4 @@
-package broker
+package node
 
 import (
 	"context"
@@ -20,21 +20,21 @@ type branchSource struct {
 	settings *config.Static
 	name     string // the addresses
 	client   *source.Client
-	broker   *Broker
+	run      *run
 }
 
 // connectToSource returns the source of a branch. It opens no connection yet. point is nil if the
 // branch is new. Without the setting, the branch keeps its source.
-func (b *Broker) connectToSource(point *branch.Point) (*branchSource, error) {
-	s := &branchSource{settings: b.settings, name: b.settings.String("branch"), broker: b}
+func (st *storage) connectToSource(point *branch.Point) (*branchSource, error) {
+	s := &branchSource{settings: st.settings, name: st.settings.String("branch"), run: st.run}
 	if s.name == "" {
 		s.name = strings.Join(point.Source, ",")
 	}
 	var err error
-	s.client, err = newSourceClient(b.settings, source.Config{
+	s.client, err = newSourceClient(st.settings, source.Config{
 		Seeds:    config.SplitList(s.name),
 		ClientID: "weir-branch",
-		Dial:     b.cfg.Dial,
+		Dial:     st.cfg.Dial,
 	})
 	return s, err
 }
@@ -87,7 +87,7 @@ func (s *branchSource) replacePoint(ctx context.Context, dir string) (*branch.Po
 
 // readPoint reads from the source what the branch shows.
 func (s *branchSource) readPoint(ctx context.Context) (*branch.Point, error) {
-	o := branch.Options{Logger: s.broker.log}
+	o := branch.Options{Logger: s.run.log}
 	if text := s.settings.String(config.BranchTopics); text != "" {
 		pattern, err := config.TopicPattern(text)
 		if err != nil {
@@ -100,7 +100,7 @@ func (s *branchSource) readPoint(ctx context.Context) (*branch.Point, error) {
 		return nil, err
 	}
 	o.At = at
-	s.broker.log.Info("reading the topics of the source cluster", "source", s.name)
+	s.run.log.Info("reading the topics of the source cluster", "source", s.name)
 	p, err := branch.ReadPoint(ctx, s.client, o)
 	if err != nil {
 		return nil, s.explain(err)
@@ -132,11 +132,11 @@ func (s *branchSource) moment() (time.Time, error) {
 	}
 	at, err := config.ParseTime(text, time.Local)
 	if ago, wrong := config.ParsePeriod(text); wrong == nil {
-		at = s.broker.cfg.Now().Add(-ago)
+		at = s.run.cfg.Now().Add(-ago)
 	} else if err != nil {
 		return at, fmt.Errorf("branch.at=%s: %w", text, err)
 	}
-	if at.After(s.broker.cfg.Now()) {
+	if at.After(s.run.cfg.Now()) {
 		return at, fmt.Errorf("branch.at=%s: %s is in the future", text, at.Format(momentLayout))
 	}
 	return at, nil

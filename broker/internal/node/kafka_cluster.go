@@ -1,4 +1,4 @@
-package broker
+package node
 
 import (
 	"context"
@@ -25,10 +25,10 @@ type kafkaQuestion struct {
 
 // kafkaHandlers answers other nodes that found a cluster, and need to know whether this node has
 // data of Kafka. The answer is that of the start: the nodes must decide about the same data.
-func (b *Broker) kafkaHandlers() map[rpc.Kind]rpc.Handler {
-	config := b.kafkaConfig()
-	report := kafkadata.ReportOf(b.kafka, &config)
-	metadata := b.kafka.EncodedMetadata()
+func (cl *cluster) kafkaHandlers() map[rpc.Kind]rpc.Handler {
+	config := cl.storage.kafkaConfig()
+	report := kafkadata.ReportOf(cl.storage.kafka, &config)
+	metadata := cl.storage.kafka.EncodedMetadata()
 	return map[rpc.Kind]rpc.Handler{
 		rpc.KafkaData: func(dst, question []byte, _ stream.Identity) ([]byte, error) {
 			var q kafkaQuestion
@@ -38,7 +38,7 @@ func (b *Broker) kafkaHandlers() map[rpc.Kind]rpc.Handler {
 			answer := *report
 			switch {
 			case q.Own != nil:
-				b.kafkaReports.addReport(q.Own)
+				cl.kafkaReports.addReport(q.Own)
 				answer = kafkadata.Report{Node: report.Node}
 			case q.Metadata:
 				answer = kafkadata.Report{Node: report.Node, Metadata: metadata}
@@ -51,7 +51,7 @@ func (b *Broker) kafkaHandlers() map[rpc.Kind]rpc.Handler {
 
 // agreement finds out, with the other founders of a cluster, whether it continues data of Kafka.
 type agreement struct {
-	b       *Broker
+	cluster *cluster
 	config  kafkadata.Config
 	own     *kafkadata.Report
 	answers map[string]*kafkadata.Report // by address
@@ -69,24 +69,24 @@ const (
 
 // agreeOnKafka prepares the founding of a cluster of several nodes. If one of them has data of
 // Kafka, it returns when all of them have told what they have. Otherwise, most of them are enough.
-func (b *Broker) agreeOnKafka(ctx context.Context) error {
+func (cl *cluster) agreeOnKafka(ctx context.Context) error {
 	x := agreement{
-		b:       b,
-		config:  b.kafkaConfig(),
+		cluster: cl,
+		config:  cl.storage.kafkaConfig(),
 		answers: map[string]*kafkadata.Report{},
 	}
-	x.own = kafkadata.ReportOf(b.kafka, &x.config)
-	noted := b.cfg.Now()
+	x.own = kafkadata.ReportOf(cl.storage.kafka, &x.config)
+	noted := cl.cfg.Now()
 	for {
-		seeds := b.seeds()
+		seeds := cl.seeds()
 		x.askNodes(ctx, seeds)
 		done, err := x.decide(ctx, seeds)
 		if done || err != nil {
 			return err
 		}
-		if now := b.cfg.Now(); now.Sub(noted) > agreementNote {
+		if now := cl.cfg.Now(); now.Sub(noted) > agreementNote {
 			noted = now
-			b.log.Info("waiting for the other nodes before bootstrapping the cluster", "missing", x.missing(),
+			cl.log.Info("waiting for the other nodes before bootstrapping the cluster", "missing", x.missing(),
 				"hint", x.hint())
 		}
 		select {
@@ -117,7 +117,7 @@ func (x *agreement) askNodes(ctx context.Context, seeds []string) {
 			continue
 		}
 		var r kafkadata.Report
-		if err := x.b.calls.Call(ctx, address, rpc.KafkaData, kafkaQuestion{}, &r); err != nil {
+		if err := x.cluster.calls.Call(ctx, address, rpc.KafkaData, kafkaQuestion{}, &r); err != nil {
 			x.errs[address] = err
 			continue
 		}
@@ -174,7 +174,7 @@ func (x *agreement) decide(ctx context.Context, seeds []string) (done bool, err 
 
 // found prepares the founding, and returns true unless a broker with replicas has not reported yet.
 func (x *agreement) found(ctx context.Context, controllers []*kafkadata.Report) (done bool, err error) {
-	all := slices.Concat(controllers, x.b.kafkaReports.listReports())
+	all := slices.Concat(controllers, x.cluster.kafkaReports.listReports())
 	if x.absent != nil && len(all) == x.reports {
 		return false, nil
 	}
@@ -187,16 +187,16 @@ func (x *agreement) found(ctx context.Context, controllers []*kafkadata.Report) 
 	if err != nil {
 		return false, err
 	}
-	data, err := kafkadata.FoundTogether(x.b.kafka, x.config, all, metadata)
+	data, err := kafkadata.FoundTogether(x.cluster.storage.kafka, x.config, all, metadata)
 	if errors.As(err, &x.absent) {
 		return false, nil
 	}
 	if err != nil {
 		return false, err
 	}
-	x.b.kafka = data
-	if x.b.clusterID != cluster {
-		err = x.b.useCluster(cluster)
+	x.cluster.storage.continueKafka(data)
+	if x.cluster.clusterID != cluster {
+		err = x.cluster.useCluster(cluster)
 	}
 	return true, err
 }
@@ -217,14 +217,14 @@ func (x *agreement) joinMembers(members []int32, seeds []string) (done bool, err
 }
 
 // useCluster gives a node without data of Kafka the cluster id of the others.
-func (b *Broker) useCluster(id string) error {
-	if b.clusterID != "" {
+func (cl *cluster) useCluster(id string) error {
+	if cl.clusterID != "" {
 		return fmt.Errorf("this node has no Apache Kafka data and would bootstrap cluster %s, but the others "+
-			"have data of cluster %s: list the controllers in controller.quorum.voters", b.clusterID, id)
+			"have data of cluster %s: list the controllers in controller.quorum.voters", cl.clusterID, id)
 	}
-	b.clusterID = id
-	b.calls.SetCluster(id, b.nodeID)
-	b.dirs.SetOwner(id, b.nodeID)
+	cl.clusterID = id
+	cl.calls.SetCluster(id, cl.nodeID)
+	cl.storage.dirs.SetOwner(id, cl.nodeID)
 	return nil
 }
 
@@ -243,7 +243,7 @@ func (x *agreement) isWaiting(seeds []string, lost map[int32]bool) bool {
 // voterIDs returns the node ids in controller.quorum.voters by address.
 func (x *agreement) voterIDs() map[string]int32 {
 	ids := map[string]int32{}
-	for _, v := range x.b.settings.Voters() {
+	for _, v := range x.cluster.settings.Voters() {
 		ids[net.JoinHostPort(v.Host, strconv.Itoa(int(v.Port)))] = v.ID
 	}
 	return ids
@@ -286,14 +286,14 @@ func checkReports(all []*kafkadata.Report) (cluster string, err error) {
 // readMetadata returns Kafka's metadata of the node that has the newest.
 func (x *agreement) readMetadata(ctx context.Context, latest *kafkadata.Report) ([]byte, error) {
 	if latest == x.own {
-		return x.b.kafka.EncodedMetadata(), nil
+		return x.cluster.storage.kafka.EncodedMetadata(), nil
 	}
 	for address, r := range x.answers {
 		if r != latest {
 			continue
 		}
 		var answer kafkadata.Report
-		err := x.b.calls.Call(ctx, address, rpc.KafkaData, kafkaQuestion{Metadata: true}, &answer)
+		err := x.cluster.calls.Call(ctx, address, rpc.KafkaData, kafkaQuestion{Metadata: true}, &answer)
 		return answer.Metadata, err
 	}
 	return nil, errors.New("no node has Apache Kafka's metadata")

@@ -1,4 +1,4 @@
-package broker
+package node
 
 import (
 	"context"
@@ -14,48 +14,46 @@ import (
 // Prometheus waits ten seconds by default.
 const scrapeWait = time.Second
 
-// WriteMetrics writes the metrics of the broker in Prometheus' text format. docs/metrics.md lists
-// them. They do not include metrics of the Go runtime, which belong to the whole process. While a disk
-// hangs, the values that depend on it are omitted.
-func (b *Broker) WriteMetrics(ctx context.Context, w io.Writer) error {
+// WriteMetrics implements broker.Broker.WriteMetrics.
+func (n *Node) WriteMetrics(ctx context.Context, w io.Writer) error {
 	s := metrics.Snapshot{
-		Now:     b.cfg.Now(),
-		NodeID:  b.nodeID,
-		Ready:   b.CheckReady() == nil,
-		Version: b.cfg.Version,
-		Health:  b.health(),
+		Now:     n.cfg.Now(),
+		NodeID:  n.nodeID,
+		Ready:   n.CheckReady() == nil,
+		Version: n.cfg.Version,
+		Health:  n.storage.health(),
 		Leader:  -1,
-		Image:   b.node.Image(),
-		Changes: b.changes,
-		Recent:  &b.earlierScrapes,
+		Image:   n.cluster.raft.Image(),
+		Changes: n.serving.changes,
+		Recent:  &n.earlierScrapes,
 		System:  metrics.ReadSystem(),
 
-		FetchSessions:  b.api.Sessions.Len(),
-		OmitPartitions: !b.settings.Bool("metrics.partitions.enable"),
+		FetchSessions:  n.serving.api.Sessions.Len(),
+		OmitPartitions: !n.settings.Bool("metrics.partitions.enable"),
 	}
-	id, epoch, ok := b.node.Leader()
+	id, epoch, ok := n.cluster.raft.Leader()
 	if ok {
 		s.Leader = id
 	}
-	if b.settings.HasRole("controller") {
+	if n.settings.HasRole("controller") {
 		s.Quorum = &metrics.Quorum{
 			Epoch: epoch,
-			End:   b.node.LastIndex() + 1,
-			High:  b.node.CommitIndex() + 1,
+			End:   n.cluster.raft.LastIndex() + 1,
+			High:  n.cluster.raft.CommitIndex() + 1,
 		}
 	}
-	for _, server := range b.node.Servers() {
+	for _, server := range n.cluster.raft.Servers() {
 		if server.Voter {
 			s.Voters = append(s.Voters, server.ID)
 		}
 	}
-	s.Findings, _ = b.api.Observer.Findings()
-	b.server.Measure(&s)
-	b.logins.Measure(&s)
-	b.replicas.Measure(&s)
-	if b.tiered != nil {
+	s.Findings, _ = n.serving.api.Observer.Findings()
+	n.serving.server.Measure(&s)
+	n.serving.logins.Measure(&s)
+	n.storage.replicas.Measure(&s)
+	if n.storage.tiered != nil {
 		tiered, _ := metrics.Collect(&s, "tiered storage", func() (part metrics.Snapshot) {
-			b.tiered.Measure(&part)
+			n.storage.tiered.Measure(&part)
 			return part
 		})
 		s.Tasks, s.Tiered, s.Remote = tiered.Tasks, tiered.Tiered, tiered.Remote
@@ -65,19 +63,19 @@ func (b *Broker) WriteMetrics(ctx context.Context, w io.Writer) error {
 	s.Groups, _ = metrics.Collect(&s, "groups", func() []metrics.Group {
 		ctx, cancel := context.WithTimeout(ctx, scrapeWait)
 		defer cancel()
-		b.groups.Measure(ctx, &groups, b.endOffsets)
+		n.serving.groups.Measure(ctx, &groups, n.serving.endOffsets)
 		return groups.Groups
 	})
-	b.api.Telemetry.Latest(func(id protocol.UUID, who telemetry.ClientInfo, m *telemetry.Metrics) {
+	n.serving.api.Telemetry.Latest(func(id protocol.UUID, who telemetry.ClientInfo, m *telemetry.Metrics) {
 		s.Clients = append(s.Clients, clientMetrics(id, &who, m))
 	})
 	return metrics.Write(w, &s)
 }
 
-// Traffic returns counts of the broker's work for clients since it started.
-func (b *Broker) Traffic() metrics.Traffic {
-	topics := b.replicas.Totals()
-	return b.server.Traffic(&topics)
+// Traffic implements broker.Broker.Traffic.
+func (n *Node) Traffic() metrics.Traffic {
+	topics := n.storage.replicas.Totals()
+	return n.serving.server.Traffic(&topics)
 }
 
 // clientMetrics converts the metrics that a client has pushed.

@@ -1,19 +1,20 @@
-package broker
+package node_test
 
 import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/broker"
+	"weir/broker/internal/node"
 	"weir/broker/status"
 )
 
 // A broker with outdated metadata closes the connections of clients, but still reports its health.
 func TestHealthOfOutdatedBroker(t *testing.T) {
-	c, ctx := ownCluster(t, 1, Config{})
+	c, ctx := ownCluster(t, 1, broker.Config{})
 	b := c.Broker(1)
-	b.outdated.Store(true)
-	b.server.SetOutdated(true)
+	node.Of(b).MarkOutdated()
 	if _, err := status.Read(ctx, b.Addr()); err == nil {
 		t.Error("the broker has responded with outdated metadata")
 	}

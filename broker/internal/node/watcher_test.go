@@ -1,4 +1,4 @@
-package broker
+package node_test
 
 import (
 	"context"
@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"weir/broker"
+	"weir/broker/internal/node"
 	"weir/membership/stream"
 )
 
@@ -16,8 +18,8 @@ import (
 // fenced again by each new controller, and its end is noticed when it comes.
 func TestUnreachableIsNotGone(t *testing.T) {
 	t.Parallel()
-	c, ctx := ownCluster(t, 2, Config{})
-	watcher, other := c.Broker(1).watcher, c.Broker(2).incarnation
+	c, ctx := ownCluster(t, 2, broker.Config{})
+	watcher, other := node.Of(c.Broker(1)).Watcher(), node.Of(c.Broker(2)).Incarnation()
 	// Gossip may not have started yet, and on a busy machine it loses a process for a moment.
 	waitUntil(ctx, t, "a process that gossip hears counts as gone", func() bool {
 		if !watcher.Hears(2, other) {
@@ -52,7 +54,7 @@ func suspectSlowProcess(t *testing.T) (fenced, tooLate bool) {
 	var dials atomic.Int32
 	var address atomic.Value // string, of the slow process
 	third := make(chan context.Context, 100)
-	c, _ := ownCluster(t, 2, Config{
+	c, _ := ownCluster(t, 2, broker.Config{
 		Dial: func(ctx context.Context, network, target string) (net.Conn, error) {
 			var d net.Dialer
 			if target != slow {
@@ -67,14 +69,14 @@ func suspectSlowProcess(t *testing.T) (fenced, tooLate bool) {
 		},
 	})
 	defer c.Close()
-	controller := c.Broker(1)
-	other := c.Broker(2)
-	if !controller.node.Serving() {
+	controller := node.Of(c.Broker(1))
+	other := node.Of(c.Broker(2))
+	if !controller.Raft().Serving() {
 		controller, other = other, controller
 	}
-	address.Store(other.calls.Address())
-	controller.watcher.Suspect(other.nodeID, other.incarnation, slow)
-	fenced = controller.node.Image().Broker(other.nodeID).Fenced
+	address.Store(other.Calls().Address())
+	controller.Watcher().Suspect(other.ID(), other.Incarnation(), slow)
+	fenced = controller.Raft().Image().Broker(other.ID()).Fenced
 	select {
 	case ctx := <-third:
 		return fenced, ctx.Err() == context.DeadlineExceeded
@@ -131,10 +133,10 @@ func (a *absence) dial(ctx context.Context, network, address string) (net.Conn, 
 func TestDisappearedNodeIsSeldomDialed(t *testing.T) {
 	t.Parallel()
 	var a absence
-	c, ctx := ownCluster(t, 2, Config{Dial: a.dial})
+	c, ctx := ownCluster(t, 2, broker.Config{Dial: a.dial})
 	waitUntil(ctx, t, "each broker watches the other", func() bool { return a.watching.Load() >= 2 })
 	<-time.After(100 * time.Millisecond) // for the answers
-	a.of.Store(c.Broker(1).calls.Address())
+	a.of.Store(node.Of(c.Broker(1)).Calls().Address())
 	if err := c.Stop(1); err != nil {
 		t.Fatal(err)
 	}
@@ -154,7 +156,7 @@ func TestSlowConnectionsAreNoCutOff(t *testing.T) {
 	t.Parallel()
 	var slow atomic.Bool
 	var timedOut atomic.Int32
-	c, ctx := ownCluster(t, 3, Config{Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+	c, ctx := ownCluster(t, 3, broker.Config{Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
 		if !slow.Load() {
 			return new(net.Dialer).DialContext(ctx, network, address)
 		}
@@ -164,11 +166,11 @@ func TestSlowConnectionsAreNoCutOff(t *testing.T) {
 	}})
 	slow.Store(true)
 	defer slow.Store(false)
-	end := time.Now().Add(c.Broker(1).settings.Duration("broker.session.timeout.ms"))
+	end := time.Now().Add(node.Of(c.Broker(1)).Config().Settings.Duration("broker.session.timeout.ms"))
 	waitUntil(ctx, t, "a session has passed", func() bool {
-		for _, b := range c.running() {
-			if b.outdated.Load() {
-				t.Fatalf("broker %d drops its clients", b.nodeID)
+		for id := int32(1); id <= 3; id++ {
+			if b := node.Of(c.Broker(id)); b.IsOutdated() {
+				t.Fatalf("broker %d drops its clients", b.ID())
 			}
 		}
 		return time.Now().After(end) && timedOut.Load() > 0

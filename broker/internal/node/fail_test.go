@@ -1,4 +1,4 @@
-package broker
+package node_test
 
 import (
 	"context"
@@ -6,15 +6,18 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"weir/broker"
+	"weir/broker/internal/node"
 )
 
 // ownCluster starts n brokers for a test of their inside. They and the context end with the test,
 // or after three minutes.
-func ownCluster(t *testing.T, n int, c Config) (*Cluster, context.Context) {
+func ownCluster(t *testing.T, n int, c broker.Config) (*broker.Cluster, context.Context) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
 	t.Cleanup(cancel)
-	started, err := StartCluster(ctx, n, ClusterConfig{Dir: t.TempDir(), Config: c})
+	started, err := broker.StartCluster(ctx, n, broker.ClusterConfig{Dir: t.TempDir(), Config: c})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,18 +40,18 @@ func waitUntil(ctx context.Context, t *testing.T, what string, ok func() bool) {
 // A broker that ends because of a fault returns the first one from Wait, however many there are and
 // whoever waits.
 func TestEndsForTheFirstReason(t *testing.T) {
-	c, ctx := ownCluster(t, 1, Config{})
+	c, ctx := ownCluster(t, 1, broker.Config{})
 	b, first := c.Broker(1), errors.New("the first")
 	ended := make(chan error, 2)
 	for range 2 {
 		go func() { ended <- b.Wait() }()
 	}
-	b.fail(first)
+	node.Of(b).Fail(first)
 	var others sync.WaitGroup
 	for range 4 {
 		others.Go(func() {
 			for range 10_000 {
-				b.fail(errors.New("another"))
+				node.Of(b).Fail(errors.New("another"))
 			}
 		})
 	}

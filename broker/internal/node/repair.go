@@ -1,4 +1,4 @@
-package broker
+package node
 
 import (
 	"context"
@@ -17,12 +17,12 @@ import (
 // length of a partition.RepairOffer as JSON, that JSON, and the batches.
 
 // offerBatches handles an rpc.Repair.
-func (b *Broker) offerBatches(dst, request []byte, _ stream.Identity) ([]byte, error) {
+func (st *storage) offerBatches(dst, request []byte, _ stream.Identity) ([]byte, error) {
 	var q partition.RepairRequest
 	if err := json.Unmarshal(request, &q); err != nil {
 		return nil, err
 	}
-	offer, err := b.replicas.Offer(&q)
+	offer, err := st.replicas.Offer(&q)
 	if err != nil {
 		return nil, err
 	}
@@ -32,10 +32,10 @@ func (b *Broker) offerBatches(dst, request []byte, _ stream.Identity) ([]byte, e
 }
 
 // askReplica sends an rpc.Repair to another broker.
-func (b *Broker) askReplica(
+func (cl *cluster) askReplica(
 	ctx context.Context, broker int32, q *partition.RepairRequest,
 ) (*partition.RepairOffer, error) {
-	address := b.watcher.Address(broker)
+	address := cl.watcher.Address(broker)
 	if address == "" {
 		return nil, errors.New("its address is unknown")
 	}
@@ -43,12 +43,12 @@ func (b *Broker) askReplica(
 	if err != nil {
 		return nil, err
 	}
-	nc, err := b.calls.OpenTo(ctx, broker, address)
+	nc, err := cl.calls.OpenTo(ctx, broker, address)
 	if err != nil {
 		return nil, err
 	}
 	defer nc.Close()
-	body, err := b.calls.Exchange(ctx, nc, append(rpc.NewCall(rpc.Repair), request...))
+	body, err := cl.calls.Exchange(ctx, nc, append(rpc.NewCall(rpc.Repair), request...))
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,112 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"strings"
+	"sync/atomic"
+
+	"weir/broker/api"
+	"weir/broker/login"
+	"weir/broker/quorum"
+	"weir/broker/registration"
+	"weir/broker/rpc"
+	"weir/broker/server"
+	"weir/controller/raft"
+)
+
+// Slot has the latest run of a broker. A handle embeds it, so that packages below broker reach the
+// node without an exported method of the handle.
+type Slot struct{ latest atomic.Pointer[Node] }
+
+func (s *Slot) self() *Slot { return s }
+
+// Handle is a type that embeds a Slot.
+type Handle interface{ self() *Slot }
+
+// Of returns the latest node of a handle, which may have stopped.
+func Of(h Handle) *Node { return h.self().latest.Load() }
+
+// Store makes n the latest node of a handle.
+func Store(h Handle, n *Node) { h.self().latest.Store(n) }
+
+// ID returns node.id.
+func (n *Node) ID() int32 { return n.nodeID }
+
+// ClusterID returns the id of the node's cluster.
+func (n *Node) ClusterID() string { return n.clusterID }
+
+// Config returns what the node was started with.
+func (n *Node) Config() Config { return n.cfg }
+
+// Log returns the node's logger.
+func (n *Node) Log() *slog.Logger { return n.log }
+
+// Context ends when the node stops serving.
+func (n *Node) Context() context.Context { return n.ctx }
+
+// Listeners returns all listeners, in the order of their config.
+func (n *Node) Listeners() []*server.Listener { return n.serving.listeners }
+
+// Logins returns the rules of authentication.
+func (n *Node) Logins() *login.Logins { return n.serving.logins }
+
+// Authorizer returns what checks the ACLs.
+func (n *Node) Authorizer() api.Authorizer { return n.serving.authorizer }
+
+// Raft returns the node's part of the metadata quorum.
+func (n *Node) Raft() *raft.Node { return n.cluster.raft }
+
+// Quorum returns what manages the voters.
+func (n *Node) Quorum() *quorum.Quorum { return n.cluster.quorum }
+
+// Calls returns the streams to other nodes.
+func (n *Node) Calls() *rpc.Calls { return n.cluster.calls }
+
+// Registration returns the broker's registration at the controller.
+func (n *Node) Registration() *registration.Registration { return n.cluster.registration }
+
+// Use calls f with the request handlers, and keeps the node from stopping until f has returned. ok is
+// false if the node is stopping already.
+func (n *Node) Use(ctx context.Context, f func(context.Context, *api.Server) error) (ok bool, err error) {
+	if !n.tasks.enter() {
+		return false, nil
+	}
+	defer n.tasks.running.Done()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(n.ctx, cancel)()
+	return true, f(ctx, n.serving.api)
+}
+
+// Addr implements broker.Broker.Addr.
+func (n *Node) Addr() string {
+	for _, l := range n.serving.listeners {
+		if !l.Endpoint.Controller {
+			return l.Addr().String()
+		}
+	}
+	return ""
+}
+
+// Ready implements broker.Broker.Ready.
+func (n *Node) Ready() string {
+	var on []string
+	kind := "broker"
+	if !n.settings.HasRole(kind) {
+		kind = "controller"
+	}
+	for _, e := range n.endpoints {
+		if e.Controller == (kind == "broker") {
+			continue
+		}
+		u := e.Name + "://" + net.JoinHostPort(e.AdvertisedHost, fmt.Sprint(e.AdvertisedPort))
+		if len(on) == 0 || on[len(on)-1] != u {
+			on = append(on, u)
+		}
+	}
+	return fmt.Sprintf("%s %d on %s, cluster %s, data %s", kind, n.nodeID, strings.Join(on, ","),
+		n.clusterID, strings.Join(n.settings.LogDirs(), ","))
+}

@@ -1,0 +1,218 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"weir/broker/bootstrap"
+	"weir/broker/forward"
+	"weir/broker/interbroker"
+	"weir/broker/liveness"
+	"weir/broker/login"
+	"weir/broker/quorum"
+	"weir/broker/registration"
+	"weir/broker/replica"
+	"weir/broker/rpc"
+	"weir/broker/status"
+	"weir/controller"
+	"weir/controller/raft"
+	"weir/protocol"
+)
+
+// cluster owns a node's place in its cluster: the streams to other nodes, the metadata quorum, failure
+// detection and the broker's registration. A field is nil until it is started.
+type cluster struct {
+	*run
+	storage *storage
+	logins  *login.Logins // of the serving part, to authenticate at other nodes
+	hooks   clusterHooks
+
+	recovery     quorum.Recovery // the last one of the cluster when this node started
+	calls        *rpc.Calls
+	isr          *registration.ISRChanges
+	placements   *registration.Placements
+	watcher      *liveness.Watcher
+	raft         *raft.Node
+	quorum       *quorum.Quorum
+	controller   *forward.Forwarder
+	registration *registration.Registration
+
+	kafkaReports brokerReports
+	othersOnce   sync.Once               // see startClusterParts
+	outdated     atomic.Bool             // see setOutdated
+	abortStart   context.CancelCauseFunc // ends a start that is in progress
+}
+
+// clusterHooks are what the cluster part needs from the serving part.
+type clusterHooks struct {
+	addresses   []net.Addr // on which the node listens for other nodes
+	setOutdated func(bool)
+	report      func() status.NodeReport
+	findings    rpc.Handler
+}
+
+func newCluster(st *storage) *cluster {
+	return &cluster{
+		run:        st.run,
+		storage:    st,
+		isr:        registration.NewISRChanges(st.log, st.settings.Duration("controller.socket.timeout.ms")),
+		placements: registration.NewPlacements(),
+	}
+}
+
+// openCalls prepares the streams to other nodes. The storage has read its directories.
+func (cl *cluster) openCalls(logins *login.Logins) (err error) {
+	cl.logins = logins
+	if cl.storage.dirs.HasMetadata() {
+		if cl.recovery, err = quorum.LoadRecovery(cl.storage.dirs.MetadataPath()); err != nil {
+			return err
+		}
+	}
+	cl.calls = rpc.New(rpc.Config{
+		Settings:    cl.settings,
+		Endpoints:   cl.endpoints,
+		NodeID:      cl.nodeID,
+		Incarnation: cl.incarnation,
+		Dial:        cl.logins.Nodes(cl.cfg.Dial),
+		Met:         cl.logins.Remember,
+		Log:         cl.log,
+		Authorizes: cl.settings.String("authorizer.class.name") != "" &&
+			!cl.settings.IsSet("cluster.key"),
+	})
+	cl.calls.SetGeneration(cl.recovery.Generation)
+	if cl.clusterID != "" && cl.storage.dirs.HasMetadata() {
+		// other nodes may already ask whether there is a cluster
+		cl.calls.SetCluster(cl.clusterID, cl.nodeID)
+	}
+	cl.calls.SetEarlyHandlers(cl.kafkaHandlers())
+	return nil
+}
+
+// storageHooks connects the storage to the cluster. steppedBack is called when a failing disk has cost
+// leaderships.
+func (cl *cluster) storageHooks(steppedBack func()) storageHooks {
+	return storageHooks{newestMetadata: cl.newestMetadata, replicas: replica.Config{
+		OnSteppedBack: steppedBack,
+		HealthChanged: cl.placements.Wake,
+		OnPlaced:      cl.placements.Add,
+		AlterISR:      cl.isr.Propose,
+		AskReplica:    cl.askReplica,
+		Dial:          cl.otherBrokers().Leader,
+		WasDeleted:    func(topic protocol.UUID) bool { return cl.raft.WasDeleted(topic) },
+	}}
+}
+
+// limitRegistration limits the time in which a broker registers with its cluster. As in Kafka, a
+// controller waits for the others without a limit.
+func (cl *cluster) limitRegistration(ctx context.Context) (context.Context, context.CancelFunc) {
+	end := func() {}
+	if cl.settings.HasRole("broker") {
+		ms := cl.settings.Int64("initial.broker.registration.timeout.ms")
+		limit := time.Duration(ms) * time.Millisecond
+		ctx, end = context.WithTimeoutCause(ctx, limit,
+			fmt.Errorf("could not join a cluster within %v (initial.broker.registration.timeout.ms)", limit))
+	}
+	ctx, cl.abortStart = context.WithCancelCause(ctx)
+	abort := cl.abortStart
+	return ctx, func() {
+		abort(nil)
+		end()
+	}
+}
+
+// findCluster decides whether this node founds a cluster or belongs to one.
+func (cl *cluster) findCluster(ctx context.Context) (*bootstrap.Founding, error) {
+	f, err := bootstrap.Find(ctx, bootstrap.Config{
+		Settings:    cl.settings,
+		Endpoints:   cl.endpoints,
+		ClusterID:   cl.clusterID,
+		Incarnation: cl.incarnation,
+		HasMetadata: cl.storage.dirs.HasMetadata(),
+		LostDisk:    cl.storage.dirs.LostDisk(),
+		Calls:       cl.calls,
+		NewID:       cl.cfg.newUUID,
+		Log:         cl.log,
+		Now:         cl.cfg.Now,
+	})
+	if err != nil {
+		return nil, err
+	}
+	cl.settings = f.Settings
+	cl.clusterID = f.ClusterID
+	cl.nodeID = f.Settings.NodeID()
+	if f.Recovery != nil {
+		cl.recovery = *f.Recovery
+		cl.calls.SetGeneration(cl.recovery.Generation)
+	}
+	cl.calls.SetCluster(cl.clusterID, cl.nodeID)
+	cl.storage.dirs.SetOwner(cl.clusterID, cl.nodeID)
+	return f, nil
+}
+
+// otherBrokers connects to the other brokers.
+func (cl *cluster) otherBrokers() *interbroker.Brokers {
+	out := &interbroker.Brokers{
+		Settings: cl.settings,
+		NodeID:   cl.nodeID,
+		Image: func() *controller.Image {
+			return cl.raft.Image()
+		},
+		Connect: cl.logins.Brokers(cl.cfg.Dial),
+		Stop:    cl.ctx,
+	}
+	for _, e := range cl.endpoints {
+		if e.InterBroker {
+			out.Listener = e.Name
+		}
+	}
+	return out
+}
+
+// maxCatchUp is the maximum time that a request waits for newer metadata. Nodes get new metadata a
+// few milliseconds after the controller has answered.
+const maxCatchUp = 50 * time.Millisecond
+
+// catchUp waits until enough returns true for the newest image, and reports whether that has
+// happened. In a cluster of one node, it does not wait, because there is no newer image.
+func (cl *cluster) catchUp(enough func(img *controller.Image) bool) bool {
+	if len(cl.raft.Servers()) == 1 {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(cl.ctx, cmp.Or(cl.cfg.CatchUp, maxCatchUp))
+	defer cancel()
+	for {
+		img := cl.raft.Image()
+		if enough(img) {
+			return true
+		}
+		if cl.raft.WaitImage(ctx, img.Offset+1) != nil {
+			return false
+		}
+	}
+}
+
+// close leaves the cluster, and fails the requests to the controller that are in progress.
+func (cl *cluster) close() (err error) {
+	cl.isr.Close()
+	if cl.controller != nil {
+		cl.controller.Close()
+	}
+	if cl.raft != nil {
+		err = cl.raft.Close()
+	}
+	if cl.calls != nil {
+		cl.calls.CloseListeners() // gossip can still say goodbye with packets
+	}
+	if cl.watcher != nil {
+		cl.watcher.Close()
+	}
+	if cl.calls != nil {
+		cl.calls.Close()
+	}
+	return err
+}

@@ -1,0 +1,12 @@
+// Package node is one run of a broker. It starts the packages below broker in order, in three parts
+// that own their state:
+//
+//   - storage has the directories and logs. It knows no other part.
+//   - cluster has the metadata quorum and the registration. It uses the storage.
+//   - serving has the listeners, handlers and coordinators. It uses both.
+//
+// Only a part's methods set its fields. Calls against this order go through storageHooks and
+// clusterHooks. Node itself does what spans the parts: start, stop, reset, health and metrics.
+//
+// Start reading at Start in node.go.
+package node

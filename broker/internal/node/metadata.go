@@ -1,0 +1,311 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker/bootstrap"
+	"weir/broker/datadir"
+	"weir/broker/forward"
+	"weir/broker/liveness"
+	"weir/broker/logging"
+	"weir/broker/quorum"
+	"weir/broker/registration"
+	"weir/broker/rpc"
+	"weir/broker/server"
+	"weir/config"
+	"weir/controller"
+	"weir/controller/raft"
+	"weir/internal/nodehealth"
+)
+
+// startMetadata starts this node's part of the metadata quorum, and waits until it has the metadata
+// of the cluster. It also creates the parts that depend on the metadata.
+func (cl *cluster) startMetadata(ctx context.Context, founding *bootstrap.Founding, hooks clusterHooks) error {
+	cl.hooks = hooks
+	cl.watcher = liveness.New(cl.ctx, liveness.Config{
+		Settings:      cl.settings,
+		NodeID:        cl.nodeID,
+		Incarnation:   cl.incarnation,
+		Calls:         cl.calls,
+		Seeds:         cl.seeds,
+		Addresses:     hooks.addresses,
+		Secured:       cl.logins.Listener(cl.calls.Listener()) != nil,
+		ListenPacket:  cl.cfg.ListenPacket,
+		Go:            cl.tasks.start,
+		Log:           cl.log,
+		MembershipLog: cl.loggers.Logger(logging.Membership),
+	})
+	node, err := cl.startNode(founding)
+	if err != nil {
+		return err
+	}
+	cl.raft = node
+	cl.logins.SetMetadata(node.LastKnown)
+	cl.connectMetadata()
+	if cl.storage.branched != nil { // before the replica manager, which asks it for older parts
+		cl.raft.Subscribe(cl.storage.branched.apply)
+	}
+	if cl.storage.kafka != nil {
+		cl.raft.Subscribe(cl.storage.kafka.Apply)
+	}
+	if cl.storage.tiered != nil {
+		cl.raft.Subscribe(cl.storage.tiered.Apply)
+	}
+	if founding.How != raft.Alone || node.Rejoining() || len(node.Servers()) > 1 {
+		cl.startClusterParts()
+	}
+	if err := cl.waitForMetadata(ctx); err != nil {
+		return err
+	}
+	cl.registration = registration.New(registration.Config{
+		Settings:    cl.settings,
+		NodeID:      cl.nodeID,
+		ClusterID:   cl.clusterID,
+		Incarnation: cl.incarnation,
+		Endpoints:   cl.endpoints,
+		Controller:  cl.controller,
+		Node:        node,
+		Replicas:    cl.storage.replicas,
+		Dirs:        cl.storage.dirs,
+		ISRChanges:  cl.isr,
+		Placements:  cl.placements,
+		Outdated:    cl.outdated.Load,
+		Sickness:    cl.storage.sickness,
+		Log:         cl.log,
+	})
+	return nil
+}
+
+// startNode starts this node's part of the metadata quorum.
+func (cl *cluster) startNode(founding *bootstrap.Founding) (*raft.Node, error) {
+	dir := cl.storage.dirs.MetadataDir()
+	formatted, err := foundingRecords(founding, cl.storage.dirs, cl.storage.kafka)
+	if err != nil {
+		return nil, err
+	}
+	if !cl.storage.dirs.HasMetadata() {
+		if err := cl.recovery.SaveFS(cl.cfg.MetadataFS, cl.storage.dirs.MetadataPath()); err != nil {
+			return nil, err
+		}
+	}
+	settings := controller.ConfigOf(cl.settings)
+	settings.ContinuesKafka = cl.storage.kafka != nil
+	node, err := raft.Start(raft.Config{
+		Dir:       cl.storage.dirs.MetadataPath(),
+		NodeID:    cl.nodeID,
+		ClusterID: cl.clusterID,
+		Settings:  settings,
+		Streams:   cl.calls.Raft,
+		Found:     founding.How,
+		Formatted: formatted,
+		Voters:    founding.Voters,
+		Since:     founding.Since,
+		NewID:     cl.cfg.newUUID().String(),
+		Unsynced:  !cl.settings.Bool("fsync.enable"),
+		Disk:      cl.storage.disks.Of(dir),
+		FS:        cl.cfg.MetadataFS,
+		AddressOf: cl.watcher.HeardAt,
+		OnServing: cl.watcher.FenceGone,
+		Logger:    cl.loggers.Logger(logging.Controller),
+		Now:       cl.cfg.Now,
+		Rand:      randomSource{cl.cfg.Rand},
+	})
+	if errors.Is(err, raft.ErrTooNew) {
+		return nil, fmt.Errorf("the data in %s was written by a newer version of Weir; this version cannot "+
+			"read it and has not changed it: start the newer version again, or use an empty directory or "+
+			"volume (%w)", dir, err)
+	}
+	if err != nil {
+		return nil, err // it names the directory
+	}
+	return node, nil
+}
+
+// waitForMetadata waits until this node has the metadata of the cluster. It returns an error if the
+// metadata belongs to another cluster, or if this version of Weir cannot serve its features.
+func (cl *cluster) waitForMetadata(ctx context.Context) error {
+	dir := cl.storage.dirs.MetadataDir()
+	if err := cl.raft.WaitImage(ctx, 0); err != nil {
+		if cause := context.Cause(ctx); cause != nil {
+			err = cause
+		}
+		if errors.Is(err, quorum.ErrEnds) {
+			return err
+		}
+		return fmt.Errorf("metadata in %s: no leader of the cluster was found%s: %w", dir,
+			describeSearched(cl.watcher.Seeds()), err)
+	}
+	img := cl.raft.Image()
+	if cl.clusterID != "" && img.ClusterID != cl.clusterID {
+		return fmt.Errorf("metadata in %s belongs to cluster %s, but this broker belongs to %s", dir,
+			img.ClusterID, cl.clusterID)
+	}
+	cl.clusterID = img.ClusterID
+	cl.calls.SetCluster(cl.clusterID, cl.nodeID)
+	cl.storage.dirs.SetOwner(cl.clusterID, cl.nodeID)
+	if err := cl.storage.dirs.Claim(); err != nil {
+		return err
+	}
+	if f, level, bad := img.TooNew(); bad {
+		return fmt.Errorf("metadata in %s is from a newer version: feature %s is at level %d, but this "+
+			"version supports %d to %d", dir, f.Name, level, f.Min, f.Max)
+	}
+	warnMinISR(cl.log, cl.settings, img)
+	if cl.storage.tiered == nil && cl.settings.HasRole("broker") {
+		reportTieredTopics(cl.log, img)
+	}
+	return cl.storage.noteFolder()
+}
+
+// readFormatRecords returns the records that kafka-storage has written, or nil.
+func readFormatRecords(dirs *datadir.Dirs) ([]controller.Record, error) {
+	batch, err := dirs.Bootstrap()
+	if err != nil || batch == nil {
+		return nil, err
+	}
+	_, records, err := controller.DecodeBatch(batch)
+	return records, err
+}
+
+// connectMetadata creates the parts that work with the quorum, and starts to answer the calls of
+// other nodes.
+func (cl *cluster) connectMetadata() {
+	cl.watcher.Follow(cl.raft)
+	cl.quorum = quorum.New(cl.ctx, quorum.Config{
+		Settings:    cl.settings,
+		Endpoints:   cl.endpoints,
+		NodeID:      cl.nodeID,
+		Incarnation: cl.incarnation,
+		Directory:   cl.storage.dirs.MetadataID(),
+		Disks:       cl.storage.disks,
+		Node:        cl.raft,
+		Calls:       cl.calls,
+		Nodes:       cl.watcher,
+		Report:      cl.hooks.report,
+		Log:         cl.log,
+		Now:         cl.cfg.Now,
+		Closed: func() bool { // a reset restores a single broker
+			unfinished, err := cl.storage.dirs.ResetUnfinished()
+			return unfinished || err != nil
+		},
+		Single: func() string {
+			if cl.storage.branched == nil {
+				return ""
+			}
+			return "this broker is a branch of another cluster, and a branch can have only one broker"
+		},
+		Sick: func() bool {
+			return slices.ContainsFunc(cl.storage.health().Dirs, func(d nodehealth.Dir) bool {
+				return d.Path == cl.storage.dirs.MetadataDir() || d.Path == cl.storage.dirs.MetadataPath()
+			})
+		},
+		Admitted: func() {
+			cl.startClusterParts()
+			cl.watcher.Added()
+		},
+		End: func(err error) {
+			cl.abortStart(err)
+			cl.fail(err)
+		},
+		Recovery:     cl.recovery,
+		MetadataFS:   cl.cfg.MetadataFS,
+		MetadataPath: cl.storage.dirs.MetadataPath(),
+		Outdated:     func(outdated bool) { cl.setOutdated(outdated) },
+	})
+	cl.controller = forward.New(cl.ctx, forward.Config{
+		NodeID:  cl.nodeID,
+		Node:    cl.raft,
+		Calls:   cl.calls,
+		Decide:  cl.decideRequest,
+		Decides: func(key int16) bool { return controller.Handles(key) || quorum.Decides(key) },
+	})
+	handlers := cl.controller.Handlers()
+	maps.Copy(handlers, cl.quorum.Handlers())
+	maps.Copy(handlers, cl.kafkaHandlers())
+	handlers[rpc.Repair] = cl.storage.offerBatches
+	handlers[rpc.Findings] = cl.hooks.findings
+	cl.calls.SetHandlers(handlers)
+}
+
+// startClusterParts starts the parts that only a cluster of several nodes needs.
+func (cl *cluster) startClusterParts() {
+	cl.othersOnce.Do(func() {
+		for _, d := range cl.storage.disks {
+			d.ProbeWhileIdle()
+		}
+		cl.watcher.Start()
+		cl.tasks.start(cl.quorum.Attend)
+		cl.tasks.start(cl.quorum.KeepVoters)
+		cl.tasks.start(cl.quorum.WatchMetadata)
+	})
+}
+
+// setOutdated ends or resumes the service for clients, because the metadata of this node is too old
+// or current again. Meanwhile the broker is fenced, so that others lead its partitions.
+func (cl *cluster) setOutdated(outdated bool) {
+	if outdated {
+		cl.log.Warn("this node is not receiving the cluster metadata; closing client connections so that " +
+			"clients use other brokers")
+	} else {
+		cl.log.Info("this node is receiving the cluster metadata again and serving clients")
+	}
+	cl.outdated.Store(outdated)
+	cl.hooks.setOutdated(outdated)
+	cl.placements.Wake()
+}
+
+// decideRequest passes a request to this node's controller. It returns the response, and the
+// metadata offset at which the effects are visible.
+func (cl *cluster) decideRequest(ctx context.Context, req kmsg.Request) (kmsg.Response, int64, error) {
+	if request, ok := req.(*kmsg.BrokerRegistrationRequest); ok {
+		cl.watcher.CheckPredecessor(ctx, request)
+	}
+	if quorum.Decides(req.Key()) {
+		resp, err := cl.quorum.Decide(ctx, req)
+		return resp, cl.raft.Image().Offset, err
+	}
+	if request, ok := req.(*kmsg.UnregisterBrokerRequest); ok {
+		return cl.quorum.UnregisterBroker(ctx, request)
+	}
+	return cl.raft.Decide(ctx, req)
+}
+
+// boundAddresses returns the addresses that the listeners with a name were bound to.
+func boundAddresses(listeners []*server.Listener, name string) []net.Addr {
+	var out []net.Addr
+	for _, l := range listeners {
+		if l.Endpoint.Name == name {
+			out = append(out, l.Addr())
+		}
+	}
+	return out
+}
+
+// describeSearched lists the addresses where this node has looked for other nodes, for an error
+// message.
+func describeSearched(addresses []string) string {
+	if len(addresses) == 0 {
+		return ""
+	}
+	slices.Sort(addresses)
+	return fmt.Sprintf(" at %s (if a node has moved, add its new address to cluster.join)",
+		strings.Join(slices.Compact(addresses), ", "))
+}
+
+// warnMinISR logs that the cluster's min.insync.replicas overrides the broker's own setting.
+func warnMinISR(log *slog.Logger, own *config.Static, img *controller.Image) {
+	const name = "min.insync.replicas"
+	if set, ok := img.Config(controller.BrokerConfig, "")[name]; ok && own.IsSet(name) &&
+		own.String(name) != set {
+		log.Warn("the cluster's "+name+" overrides the broker's", "cluster", set, "broker", own.String(name))
+	}
+}

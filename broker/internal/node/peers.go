@@ -1,0 +1,68 @@
+package node
+
+import (
+	"sync"
+
+	"weir/controller"
+	"weir/controller/raft"
+)
+
+// Peers has the addresses at which the brokers of a Cluster listen for each other. A broker adds
+// its address before it is ready, because brokers that start again need a majority to become ready.
+type Peers struct {
+	mu        sync.Mutex
+	addresses map[string]string // the latest address for each node id
+	Running   func() []*Node    // the brokers that have started, by node id
+}
+
+// with returns all running brokers of the Cluster that n belongs to, or only n.
+func (p *Peers) with(n *Node) []*Node {
+	if p == nil {
+		return []*Node{n}
+	}
+	return p.Running()
+}
+
+func (p *Peers) addAddress(r *run, address string) {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.addresses == nil {
+		p.addresses = map[string]string{}
+	}
+	p.addresses[r.settings.String("node.id")] = address
+}
+
+// otherAddresses returns the addresses of the other brokers.
+func (p *Peers) otherAddresses(r *run) (others []string) {
+	if p == nil {
+		return nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for id, address := range p.addresses {
+		if id != r.settings.String("node.id") {
+			others = append(others, address)
+		}
+	}
+	return others
+}
+
+// KnowsAll reports whether n knows that these brokers are in service. Earlier processes of the same
+// brokers do not count.
+func (n *Node) KnowsAll(all []*Node) bool {
+	img := n.cluster.raft.Image()
+	eligible := 0
+	for _, other := range all {
+		if r := img.Broker(other.nodeID); r == nil || r.Fenced || r.Incarnation != other.incarnation {
+			return false
+		}
+		if other.settings.HasRole("controller") && img.Vote(other.nodeID).State != controller.VoteRemoved {
+			eligible++
+		}
+	}
+	eligible = min(eligible, raft.MaxVoters)
+	return len(n.cluster.quorum.Voters()) >= eligible-1+eligible%2 // an even number gets one vote less
+}

@@ -1,0 +1,319 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker/api"
+	"weir/broker/bootstrap"
+	"weir/broker/fixtures"
+	"weir/broker/partition"
+	"weir/broker/replica"
+	"weir/config"
+	"weir/controller"
+	"weir/controller/raft"
+	"weir/protocol"
+)
+
+// controllerPause is the pause between checks, while a reset waits for a new controller.
+const controllerPause = time.Millisecond
+
+// initialState is the state that a reset restores.
+type initialState struct {
+	dir      string // the folder of the fixtures, or ""
+	fixtures *fixtures.Set
+}
+
+// readFixtures reads the folder of fixtures, so that a mistake in it is found before anything else
+// happens.
+func (s *initialState) readFixtures(settings *config.Static, now time.Time, log *slog.Logger) error {
+	s.fixtures = &fixtures.Set{}
+	if s.dir = settings.String("fixtures"); s.dir == "" {
+		return nil
+	}
+	set, err := fixtures.Read(os.DirFS(s.dir), fixtures.Defaults{
+		Partitions: int32(settings.Int("num.partitions")),
+		NowMs:      now.UnixMilli(),
+	})
+	if err != nil {
+		return fmt.Errorf("fixtures in %s: %w", s.dir, err)
+	}
+	s.fixtures = set
+	if set.ACLs && settings.String("authorizer.class.name") == "" {
+		log.Warn("the fixtures contain ACLs, but they are not enforced: authorizer.class.name is "+
+			"not set", "fixtures", s.dir)
+	}
+	return nil
+}
+
+// refused returns the error for a line of the fixtures that the broker has refused.
+func (s *initialState) refused(place string, code protocol.Code, message string) error {
+	if message == "" {
+		message = code.Error()
+	}
+	return fmt.Errorf("fixtures in %s: %s: %s", s.dir, place, message)
+}
+
+// Reset implements broker.Broker.ResetWith for the running nodes. Only one reset may run at a time.
+func (n *Node) Reset(ctx context.Context, allMembers bool) error {
+	all := n.cfg.Peers.with(n)
+	if err := n.requireAllNodes(all); err != nil {
+		return fmt.Errorf("reset: %w", err)
+	}
+	if n.storage.kafka != nil {
+		return errors.New("reset: this broker has taken over Apache Kafka's data and is not a test broker")
+	}
+	if err := n.storage.dirs.BeginReset(); err != nil {
+		return fmt.Errorf("reset: %w", err)
+	}
+	for _, x := range all {
+		if err := x.serving.txns.Reset(ctx); err != nil {
+			return fmt.Errorf("reset: transactions: %w", err)
+		}
+	}
+	if err := n.resetGroups(ctx, all, allMembers); err != nil {
+		return fmt.Errorf("reset: %w", err)
+	}
+	if err := n.initial.appendRecords(ctx, n.cluster.raft.Image(), all); err != nil {
+		return fmt.Errorf("reset: %w", err)
+	}
+	if err := n.completeGroups(ctx); err != nil {
+		return fmt.Errorf("reset: %w", err)
+	}
+	return nil
+}
+
+// resetGroups restores the metadata, and removes the offsets and groups in all brokers.
+func (n *Node) resetGroups(ctx context.Context, all []*Node, allMembers bool) error {
+	var resume []func()
+	resumeAll := func() {
+		for _, f := range resume {
+			f()
+		}
+		resume = nil
+	}
+	defer resumeAll()
+	for _, x := range all {
+		x.serving.api.BeginReset(x.storage.branched.unchangedBelow)
+		defer x.serving.shareGroups.Pause()()
+		resume = append(resume, x.serving.groups.KeepOffsets())
+	}
+	if err := n.restoreMetadata(ctx, all, false); err != nil {
+		return err
+	}
+	resumeAll()
+	var connected func(group, member string) bool
+	if !allMembers {
+		var servers []*api.Server
+		for _, x := range all {
+			servers = append(servers, x.serving.api)
+		}
+		connected = api.ConnectedMembers(servers)
+	}
+	shareGroups := map[string]bool{}
+	for _, x := range all {
+		if err := x.serving.groups.DropMembers(ctx, connected); err != nil {
+			return err
+		}
+		if err := x.serving.groups.Reset(ctx, shareGroups); err != nil {
+			return err
+		}
+	}
+	for _, x := range all {
+		if err := x.serving.shares.Reset(ctx, shareGroups); err != nil {
+			return fmt.Errorf("share groups: %w", err)
+		}
+		x.serving.api.Observer.Reset()
+	}
+	return nil
+}
+
+// requireAllNodes returns an error if the cluster of the broker has other nodes than these.
+func (n *Node) requireAllNodes(all []*Node) error {
+	count := len(n.cluster.raft.Servers())
+	if count > len(all) && n.cfg.Peers != nil {
+		return fmt.Errorf("only %d of the %d brokers are running, and the others would keep their "+
+			"records", len(all), count)
+	}
+	if count > len(all) {
+		return fmt.Errorf("this broker belongs to a cluster of %d nodes, and only a single "+
+			"broker can do this", count)
+	}
+	if !n.settings.HasRole("broker") {
+		return errors.New("this node is only a controller (process.roles)")
+	}
+	return nil
+}
+
+// planInitialState records that the first start has to load the fixtures, or to create the topics
+// of the branch, before there is any metadata. If the process is killed meanwhile, the next start
+// begins again.
+func (n *Node) planInitialState(founding *bootstrap.Founding) error {
+	if n.initial.dir == "" && n.storage.branched == nil && n.storage.restored == nil ||
+		n.storage.dirs.HasMetadata() {
+		return nil
+	}
+	if founding.How == raft.Alone {
+		return n.storage.dirs.BeginReset()
+	}
+	if n.storage.restored != nil {
+		return errors.New("remote.restore.cluster: the first broker must start alone; others can join it later")
+	}
+	if n.storage.branched != nil {
+		return errors.New("branch: a branch can have only one broker, but the configuration lists other nodes")
+	}
+	if n.cfg.Peers == nil { // otherwise the first broker has loaded them
+		n.log.Warn("not loading the fixtures: only a broker that bootstraps a new cluster alone loads them")
+	}
+	return nil
+}
+
+// completeMetadata completes the first start, or a reset that was interrupted. It creates all
+// topics with their records. If unfinished is true, completeGroups has to do the rest.
+func (n *Node) completeMetadata(ctx context.Context) (unfinished bool, err error) {
+	unfinished, err = n.storage.dirs.ResetUnfinished()
+	if err != nil {
+		return false, err
+	}
+	if !unfinished {
+		// other clusters have loaded no fixtures
+		if n.cfg.Peers != nil || n.requireAllNodes([]*Node{n}) == nil {
+			n.storage.replicas.KeepInitialRecords(n.initial.recordEnds(n.cluster.raft.Image()))
+		}
+		return false, nil
+	}
+	// the first start of an earlier version can leave this state
+	if err := n.requireAllNodes([]*Node{n}); err != nil {
+		n.log.Warn("the fixtures were not loaded, or a reset was not completed", "reason", err.Error())
+		return false, n.storage.dirs.EndReset()
+	}
+	alone := []*Node{n}
+	if err := n.restoreMetadata(ctx, alone, true); err != nil {
+		return true, err
+	}
+	return true, n.initial.appendRecords(ctx, n.cluster.raft.Image(), alone)
+}
+
+// completeGroups stores the offsets of the groups in a branch, which completes the first start or a
+// reset. The coordinators must be running.
+func (n *Node) completeGroups(ctx context.Context) error {
+	if n.storage.branched != nil {
+		if err := n.serving.api.RestoreOffsets(ctx, n.storage.branched.offsets(n.cluster.raft.Image())); err != nil {
+			return err
+		}
+	}
+	return n.storage.dirs.EndReset()
+}
+
+// restoreMetadata removes all metadata, and creates the topics of the branch, and the topics, users
+// and access control entries of the fixtures. It returns when all brokers have the new metadata. If
+// the coordinators are running, they remove their own state.
+func (n *Node) restoreMetadata(ctx context.Context, all []*Node, coordinators bool) error {
+	formatted, err := readFormatRecords(n.storage.dirs)
+	if err != nil {
+		return err
+	}
+	set := n.initial.fixtures
+	requests := set.Requests
+	if n.storage.branched != nil {
+		end, err := n.storage.branched.beginReset()
+		if err != nil {
+			return err
+		}
+		defer end()
+		requests = append(requests[:len(requests):len(requests)], n.storage.branched.request())
+	}
+	if n.storage.restored != nil {
+		requests = append(requests[:len(requests):len(requests)], n.storage.restored)
+	}
+	resp, offset, err := decide(ctx, all, &controller.ResetRequest{
+		Then:         requests,
+		Formatted:    formatted,
+		Coordinators: coordinators,
+	})
+	if err != nil {
+		return err
+	}
+	r := resp.(*controller.ResetResponse)
+	if r.Code != protocol.None {
+		return n.initial.refused(set.Places[r.Failed], r.Code, r.Message)
+	}
+	for _, x := range all {
+		if err := x.cluster.raft.WaitImage(ctx, offset); err != nil {
+			return err
+		}
+	}
+	if r.Branch != nil && coordinators { // the first start
+		logLeftOut(n.log, r.Branch)
+	}
+	return nil
+}
+
+// decide submits a request to the active controller, which is one of the nodes.
+func decide(ctx context.Context, all []*Node, req kmsg.Request) (kmsg.Response, int64, error) {
+	for {
+		for _, x := range all {
+			resp, offset, err := x.cluster.raft.Decide(ctx, req)
+			if !errors.Is(err, protocol.NotController) {
+				return resp, offset, err
+			}
+		}
+		select { // until there is a new controller
+		case <-time.After(controllerPause):
+		case <-ctx.Done():
+			return nil, 0, context.Cause(ctx)
+		}
+	}
+}
+
+// recordEnds returns the offset after the records of the fixtures for each partition that has some.
+func (s *initialState) recordEnds(img *controller.Image) map[partition.ID]int64 {
+	ends := map[partition.ID]int64{}
+	for i := range s.fixtures.Batches {
+		batch := &s.fixtures.Batches[i]
+		if topic := img.Topic(batch.Topic); topic != nil {
+			ends[partition.ID{Topic: topic.ID, Partition: batch.Partition}] += batch.Count()
+		}
+	}
+	return ends
+}
+
+// appendRecords appends the records of the fixtures to the partitions of these brokers.
+func (s *initialState) appendRecords(
+	ctx context.Context, img *controller.Image, all []*Node,
+) error {
+	var buf []byte // a copy, because the log changes the records
+	leaders := map[int32]*replica.Manager{}
+	ends := s.recordEnds(img)
+	for _, b := range all {
+		leaders[b.nodeID] = b.storage.replicas
+		b.storage.replicas.KeepInitialRecords(ends)
+	}
+	for i := range s.fixtures.Batches {
+		batch := &s.fixtures.Batches[i]
+		buf = append(buf[:0], batch.Records...)
+		topic := img.Topic(batch.Topic)
+		var res partition.AppendResult
+		leaders[topic.Partitions[batch.Partition].Leader].Append(
+			partition.ID{Topic: topic.ID, Partition: batch.Partition},
+			&partition.AppendRequest{Version: 12, Acks: 1, Records: buf}, &res)
+		if res.Ack != nil {
+			select {
+			case <-res.Ack.Done():
+				res.Code = res.Ack.Code()
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+		}
+		if res.Code != protocol.None {
+			return s.refused(batch.Place, res.Code, res.Message)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,88 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+
+	"weir/broker/bootstrap"
+	"weir/broker/logging"
+	"weir/config"
+	"weir/protocol"
+	"weir/protocol/release"
+)
+
+// run is what the parts of a node share: its identity, its log and its lifetime. The identity is
+// final once the node has the cluster's metadata.
+type run struct {
+	cfg         Config
+	loggers     *logging.Loggers
+	log         *slog.Logger
+	settings    *config.Static // with the node id from the data directories or the cluster
+	nodeID      int32
+	release     *release.Release // which the broker emulates, or nil
+	clusterID   string
+	incarnation protocol.UUID     // of this run
+	endpoints   []config.Listener // nil if the node does not listen
+
+	tasks  tasks
+	ctx    context.Context // until stop
+	cancel context.CancelFunc
+	failed context.Context         // done after a fatal fault, which is the cause of the context
+	fail   context.CancelCauseFunc // only the first fault counts
+}
+
+func newRun(cfg Config) *run {
+	r := &run{cfg: cfg, loggers: logging.New(cfg.Logger.Handler()), settings: cfg.Settings}
+	r.log = r.loggers.Logger(logging.Broker)
+	r.ctx, r.cancel = context.WithCancel(context.Background())
+	r.failed, r.fail = context.WithCancelCause(context.Background())
+	return r
+}
+
+// end returns when all tasks have ended.
+func (r *run) end() {
+	r.cancel()
+	r.tasks.stop()
+}
+
+// seeds returns the addresses of other nodes in the settings.
+func (r *run) seeds() []string {
+	return append(bootstrap.SeedsOf(r.ctx, r.settings, r.endpoints).Others,
+		r.cfg.Peers.otherAddresses(r)...)
+}
+
+// tasks are goroutines that run until the broker stops.
+type tasks struct {
+	mu      sync.Mutex
+	closed  bool
+	running sync.WaitGroup
+}
+
+// start runs f in a goroutine, unless the broker stops.
+func (t *tasks) start(f func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.closed {
+		t.running.Go(f)
+	}
+}
+
+// enter counts the caller's goroutine as a task, unless the broker stops. The caller must then call
+// running.Done.
+func (t *tasks) enter() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.closed {
+		t.running.Add(1)
+	}
+	return !t.closed
+}
+
+// stop prevents new goroutines, and returns when all running ones have ended.
+func (t *tasks) stop() {
+	t.mu.Lock()
+	t.closed = true
+	t.mu.Unlock()
+	t.running.Wait()
+}

@@ -1,0 +1,147 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"weir/broker/datadir"
+	"weir/broker/kafkadata"
+	"weir/broker/logging"
+	"weir/broker/partition"
+	"weir/broker/remotelog"
+	"weir/broker/replica"
+	"weir/broker/tier"
+	"weir/broker/tier/folder"
+	"weir/controller"
+	"weir/internal/nodehealth"
+	"weir/protocol"
+	"weir/protocol/release"
+)
+
+// storage owns a node's directories and logs, and the sources of its remote logs. It needs no other
+// part. A field is nil until it is opened.
+type storage struct {
+	*run
+	dirs       *datadir.Dirs
+	disks      nodehealth.Disks
+	replicas   *replica.Manager
+	tiered     *tier.Store
+	tierFolder *folder.Bucket            // has the objects of tiered, or nil
+	restored   *controller.BranchRequest // creates the topics of a lost cluster, or nil
+	branched   *branched                 // nil unless this broker is a branch
+	kafka      *kafkadata.Data           // nil unless this broker continues data of Kafka
+}
+
+// storageHooks are the calls from the storage to the other parts.
+type storageHooks struct {
+	// replicas has the functions that need a cluster, and those that report changes.
+	replicas       replica.Config
+	newestMetadata func(context.Context) (*controller.Image, error)
+}
+
+// withoutCluster are the hooks of a command on a stopped node.
+var withoutCluster = storageHooks{
+	replicas:       replica.Config{HealthChanged: func() {}, WasDeleted: func(protocol.UUID) bool { return false }},
+	newestMetadata: func(context.Context) (*controller.Image, error) { return nil, errors.New("the node is not running") },
+}
+
+// readDirs reads to which node and cluster the data directories belong.
+func (st *storage) readDirs() error {
+	err := st.inspectDirs()
+	if err == nil {
+		err = st.findKafka()
+	}
+	if err != nil {
+		return err
+	}
+	st.settings = st.dirs.Settings()
+	if name := st.settings.String("emulate.version"); name != "" {
+		if st.release, err = release.Find(name); err != nil {
+			return fmt.Errorf("emulate.version: %w", err)
+		}
+	}
+	st.clusterID = st.dirs.ClusterID()
+	st.nodeID = st.settings.NodeID()
+	return nil
+}
+
+func (st *storage) inspectDirs() (err error) {
+	st.dirs, err = datadir.Inspect(datadir.Config{
+		Settings: st.settings,
+		FS:       st.cfg.FS,
+		NewID:    st.cfg.newUUID,
+		HasSeeds: func() bool {
+			return len(st.seeds()) > 0
+		},
+		Log:    st.log,
+		WALLog: st.loggers.Logger(logging.WAL),
+	})
+	return err
+}
+
+// openReplicas opens the data directories and the logs in them.
+func (st *storage) openReplicas(hooks storageHooks) error {
+	if err := st.dirs.OpenMetadata(); err != nil {
+		return err
+	}
+	err := st.openTieredStorage(hooks)
+	if err != nil {
+		return err
+	}
+	c := hooks.replicas
+	c.NodeID, c.Static, c.FS, c.Now = st.nodeID, st.settings, st.cfg.FS, st.cfg.Now
+	c.Log = st.loggers.Logger(logging.Replicas)
+	c.Dirs, c.OpenStore, c.Older = st.watchDisks(c.HealthChanged), st.dirs.OpenStore, st.olderPart
+	c.OnDirs = func() { // a log directory has gone offline or come back
+		if err := st.dirs.CheckFailed(st.replicas.Dirs(false)); err != nil {
+			st.fail(err)
+		}
+		c.HealthChanged()
+	}
+	if st.replicas, err = replica.Open(c); err != nil {
+		return err
+	}
+	if st.tiered != nil {
+		st.tiered.Connect(st.replicas)
+	}
+	return st.dirs.CheckMetadata()
+}
+
+// olderPart returns the remote log of a partition, or nil.
+func (st *storage) olderPart(topic string, id partition.ID) remotelog.Part {
+	if part := st.kafka.Part(id); part != nil {
+		return part
+	}
+	if part := st.branched.olderPart(topic, id); part != nil || st.tiered == nil {
+		return part
+	}
+	return st.tiered.Part(topic, id)
+}
+
+// closeLogs returns nil if all logs are synced.
+func (st *storage) closeLogs() error {
+	if st.tiered != nil {
+		st.tiered.Close()
+	}
+	if st.replicas == nil {
+		return nil
+	}
+	return st.replicas.Close()
+}
+
+// closeDirs follows closeLogs.
+func (st *storage) closeDirs() error {
+	var errs []error
+	if st.tierFolder != nil {
+		errs = append(errs, st.tierFolder.Close())
+	}
+	for _, d := range st.disks {
+		d.Close()
+	}
+	errs = append(errs, st.branched.end(), st.kafka.Close())
+	if st.dirs != nil {
+		errs = append(errs, st.dirs.Close())
+	}
+	return errors.Join(errs...)
+}
