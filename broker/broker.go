@@ -20,9 +20,16 @@ type Broker struct {
 	ports      pinnedPorts
 	tap        trace.Tap
 
-	mu     sync.Mutex    // held while the node is replaced, and for the fields below
-	closed chan struct{} // ends Wait; nil after that, until the next start
-	err    error         // for Wait
+	mu  sync.Mutex // held while the node is replaced, and for end
+	end *ending
+}
+
+// ending is the result of Wait. Runs share it until one of them is closed or fails.
+type ending struct {
+	hasBegun bool // guarded by Broker.mu
+	once     sync.Once
+	done     chan struct{}
+	err      error // valid after done
 }
 
 type slot = node.Slot
@@ -30,6 +37,7 @@ type slot = node.Slot
 // Start starts a broker and returns when it serves clients. The error is one line that says what is
 // wrong and where. ctx only limits the start. To stop the broker, call Close.
 func Start(ctx context.Context, cfg Config) (*Broker, error) {
+	cfg.setDefaults() // once, for all runs
 	b := &Broker{supervisor: supervisor.New(nil)}
 	if err := b.start(ctx, cfg); err != nil {
 		return nil, err
@@ -53,8 +61,8 @@ func (b *Broker) start(ctx context.Context, cfg Config) error {
 	}
 	b.mu.Lock()
 	node.Store(b, n)
-	if b.closed == nil {
-		b.closed = make(chan struct{})
+	if b.end == nil || b.end.hasBegun {
+		b.end = &ending{done: make(chan struct{})}
 	}
 	b.mu.Unlock()
 	if b.isSupervised() {
@@ -70,44 +78,46 @@ func (b *Broker) closeAfterFault(n *node.Node) {
 		return
 	}
 	n.Log().Error("stopping the broker", "error", fault.Error())
-	if node.Of(b) != n { // it was stopping anyway, and has been restarted
-		return
-	}
-	if err := b.Close(); err != nil {
+	if err := b.close(n); err != nil {
 		n.Log().Warn("error during shutdown", "error", err.Error())
 	}
 }
 
 // Close stops the broker. It disconnects the clients, and returns when all logs are synced. It may
 // be called more than once.
-func (b *Broker) Close() error {
+func (b *Broker) Close() error { return b.close(nil) }
+
+// close ends Wait, with the fault of failed unless that is nil. A restart may have replaced that node
+// already. A single broker ends all the same, but in a Cluster the new run continues.
+func (b *Broker) close(failed *node.Node) error {
 	if b.cluster == nil {
 		b.supervisor.Close()
 	}
-	n := node.Of(b)
-	err := n.Close()
 	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.closed != nil && node.Of(b) == n {
-		close(b.closed)
-		b.closed, b.err = nil, cmp.Or(n.Fault(), err)
+	n, end := node.Of(b), b.end
+	if b.cluster != nil && failed != nil && failed != n {
+		b.mu.Unlock()
+		return nil
 	}
+	end.hasBegun = true
+	b.mu.Unlock()
+	err := n.Close()
+	end.once.Do(func() {
+		end.err = cmp.Or(cmp.Or(failed, n).Fault(), err)
+		close(end.done)
+	})
 	return err
 }
 
 // Wait returns when the broker has stopped: after Close, or because a data directory that it needs
 // has failed. In the second case, the error is one line with the reason. A stop by the control API
-// does not count.
+// does not count. After Cluster.Restart, a new call waits for the new run.
 func (b *Broker) Wait() error {
 	b.mu.Lock()
-	closed := b.closed
+	end := b.end
 	b.mu.Unlock()
-	if closed != nil {
-		<-closed
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.err
+	<-end.done
+	return end.err
 }
 
 // Current returns b, which always describes the current run.

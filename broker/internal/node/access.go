@@ -26,7 +26,7 @@ func (s *Slot) self() *Slot { return s }
 // Handle is a type that embeds a Slot.
 type Handle interface{ self() *Slot }
 
-// Of returns the latest node of a handle, which may have stopped.
+// Of returns the latest node of a handle, which may have stopped. It is nil before the first start.
 func Of(h Handle) *Node { return h.self().latest.Load() }
 
 // Store makes n the latest node of a handle.

@@ -5,8 +5,10 @@
 //   - cluster has the metadata quorum and the registration. It uses the storage.
 //   - serving has the listeners, handlers and coordinators. It uses both.
 //
-// Only a part's methods set its fields. Calls against this order go through storageHooks and
-// clusterHooks. Node itself does what spans the parts: start, stop, reset, health and metrics.
+// Only a part's methods set its fields. All parts share a run, whose identity they fill in during the
+// start. Calls against this order go through storageHooks and clusterHooks, except that the cluster
+// authenticates with the logins of serving. Node itself does what spans the parts: start, stop, reset,
+// recovery, health and metrics.
 //
 // Start reading at Start in node.go.
 package node

@@ -3,12 +3,15 @@ package node_test
 import (
 	"context"
 	"errors"
+	"io"
+	"log/slog"
 	"sync"
 	"testing"
 	"time"
 
 	"weir/broker"
 	"weir/broker/internal/node"
+	"weir/config"
 )
 
 // ownCluster starts n brokers for a test of their inside. They and the context end with the test,
@@ -66,4 +69,53 @@ func TestEndsForTheFirstReason(t *testing.T) {
 		}
 	}
 	others.Wait()
+}
+
+// A fatal fault ends a single broker and is returned by Wait, even if a restart overtakes it.
+func TestRestartDoesNotHideAFault(t *testing.T) {
+	source, err := config.FromSets([]string{
+		"log.dirs=" + t.TempDir(), "listeners=PLAINTEXT://127.0.0.1:0", "control.enable=true",
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	settings, _, err := config.Resolve(source)
+	if err != nil {
+		t.Fatal(err)
+	}
+	fault, restarted := errors.New("the fault"), make(chan struct{})
+	holdFault := func(_ []string, a slog.Attr) slog.Attr {
+		if a.Value.String() == fault.Error() {
+			<-restarted
+		}
+		return a
+	}
+	log := slog.New(slog.NewTextHandler(io.Discard, &slog.HandlerOptions{ReplaceAttr: holdFault}))
+	b, err := broker.Start(t.Context(), broker.Config{Settings: settings, Logger: log})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer b.Close()
+	node.Of(b).Fail(fault)
+	err = errors.Join(b.Control().Stop(t.Context(), nil, false), b.Control().Start(t.Context(), nil))
+	close(restarted)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := b.Wait(); !errors.Is(err, fault) || b.CheckReady() == nil {
+		t.Errorf("Wait returns %v, and CheckReady %v", err, b.CheckReady())
+	}
+}
+
+// After Cluster.Restart, Wait is about the new run.
+func TestRestartForgetsAnEarlierFault(t *testing.T) {
+	c, ctx := ownCluster(t, 1, broker.Config{})
+	b, fault := c.Broker(1), errors.New("the fault")
+	node.Of(b).Fail(fault)
+	if err := b.Wait(); !errors.Is(err, fault) {
+		t.Errorf("Wait returns %v", err)
+	}
+	if err := errors.Join(c.Stop(1), c.Restart(ctx, 1), b.CheckReady(), c.Close(), b.Wait()); err != nil {
+		t.Error(err)
+	}
 }
