@@ -60,7 +60,7 @@ func (b *Broker) start(ctx context.Context, cfg Config) error {
 		return err
 	}
 	b.mu.Lock()
-	node.Store(b, n)
+	node.Store(&b.slot, n)
 	if b.end == nil || b.end.hasBegun {
 		b.end = &ending{done: make(chan struct{})}
 	}

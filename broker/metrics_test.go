@@ -1,10 +1,8 @@
 package broker_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -14,30 +12,14 @@ import (
 	otlp "go.opentelemetry.io/proto/otlp/metrics/v1"
 	"google.golang.org/protobuf/proto"
 
-	"weir/broker"
+	"weir/broker/internal/testbed"
 )
-
-// scrape returns the metrics of a broker by name and labels.
-func scrape(t *testing.T, b *broker.Broker) map[string]float64 {
-	t.Helper()
-	var page bytes.Buffer
-	if err := b.WriteMetrics(t.Context(), &page); err != nil {
-		t.Fatal(err)
-	}
-	out := map[string]float64{}
-	for line := range strings.Lines(page.String()) {
-		if name, value, ok := strings.Cut(strings.TrimSuffix(line, "\n"), " "); ok && name != "#" {
-			out[name], _ = strconv.ParseFloat(value, 64)
-		}
-	}
-	return out
-}
 
 // A client writes to a topic that is spread over two brokers, a group reads a part of it, and the
 // metrics of both brokers add up to what they did.
 func TestMetrics(t *testing.T) {
-	c, _ := startCluster(t, 2)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	c, _ := testbed.StartCluster(t, 2)
+	ctx, cancel := context.WithTimeout(t.Context(), testbed.Patience)
 	defer cancel()
 	cl, err := kgo.NewClient(kgo.SeedBrokers(c.Addrs()...), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ConsumeTopics("t"), kgo.ConsumerGroup("g"),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.DisableAutoCommit())
@@ -92,8 +74,8 @@ func TestMetrics(t *testing.T) {
 		all[fmt.Sprintf(`weir_group_lag{group="other",topic="t",partition="%d"}`, p)] = float64(each - p)
 	}
 	var wrong []string
-	await(t, "wrong metrics", func() string { return strings.Join(wrong, "\n") }, func() bool {
-		pages = []map[string]float64{scrape(t, c.Broker(1)), scrape(t, c.Broker(2))}
+	testbed.Await(t, "wrong metrics", func() string { return strings.Join(wrong, "\n") }, func() bool {
+		pages = []map[string]float64{testbed.Scrape(t, c.Broker(1)), testbed.Scrape(t, c.Broker(2))}
 		wrong = nil
 		for name, want := range all {
 			// the other broker may have been asked in vain for the end of a partition
@@ -122,17 +104,17 @@ func TestMetrics(t *testing.T) {
 
 // What clients push through telemetry is among the metrics (KIP-714).
 func TestClientMetrics(t *testing.T) {
-	b, err := startNode(t, t.TempDir())
+	b, err := testbed.StartNode(t, t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testbed.Patience)
 	defer cancel()
 	q := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	q.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeClientMetrics, ResourceName: "all", Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
 		{Name: "metrics", Value: kmsg.StringPtr("*")}, {Name: "interval.ms", Value: kmsg.StringPtr("100")},
 	}}}
-	if r := askBroker[*kmsg.IncrementalAlterConfigsResponse](t, b, q); r.Resources[0].ErrorCode != 0 {
+	if r := testbed.AskBroker[*kmsg.IncrementalAlterConfigsResponse](t, b, q); r.Resources[0].ErrorCode != 0 {
 		t.Fatal(r.Resources[0])
 	}
 	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.ClientID("shop"), kgo.DisableClientMetrics())
@@ -156,7 +138,7 @@ func TestClientMetrics(t *testing.T) {
 	if r, err := push.RequestWith(ctx, cl); err != nil || r.ErrorCode != 0 {
 		t.Fatal(r, err)
 	}
-	for name, value := range scrape(t, b) {
+	for name, value := range testbed.Scrape(t, b) {
 		if strings.HasPrefix(name, `weir_client_metric{client_id="shop",`) && strings.HasSuffix(name, `metric="org.a"}`) && value == 2.5 {
 			return
 		}

@@ -14,6 +14,7 @@ import (
 
 	"weir/broker"
 	"weir/broker/brokertest"
+	"weir/broker/internal/testbed"
 	"weir/broker/trace"
 	"weir/security/acl"
 )
@@ -50,7 +51,7 @@ func TestHandleSurvivesRestart(t *testing.T) {
 }
 
 func checkHandle(t *testing.T, b *broker.Broker, stop, start func()) {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testbed.Patience)
 	defer cancel()
 	local := broker.NewLocal(b)
 	user, err := local.CertifiedUser("PLAINTEXT", nil, "127.0.0.1")
@@ -67,7 +68,7 @@ func checkHandle(t *testing.T, b *broker.Broker, stop, start func()) {
 	start()
 	traces["Trace"], _ = b.Trace(ctx, "traced")
 	traces["TraceProcess"], _ = b.TraceProcess(ctx, "traced")
-	eventually(t, "the broker is ready", func() bool { return b.CheckReady() == nil && b.CheckInSync() == nil })
+	testbed.Eventually(t, "the broker is ready", func() bool { return b.CheckReady() == nil && b.CheckInSync() == nil })
 
 	client, err := kgo.NewClient(kgo.SeedBrokers(local.Address()), kgo.Dialer(local.Dial), kgo.ClientID("traced"),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()))
@@ -101,7 +102,7 @@ func checkHandle(t *testing.T, b *broker.Broker, stop, start func()) {
 	_, err = admin.CreateACLs(ctx, kadm.NewACLs().Topics("orders").ResourcePatternType(kadm.ACLPatternLiteral).
 		Deny("User:ANONYMOUS").DenyHosts("*").Operations(kadm.OpRead))
 	must(t, err)
-	eventually(t, "the new ACL applies to the user", func() bool { return !user.May(acl.Read, acl.Topic, "orders") })
+	testbed.Eventually(t, "the new ACL applies to the user", func() bool { return !user.May(acl.Read, acl.Topic, "orders") })
 }
 
 // useHandle calls the methods that work in every state of a broker.

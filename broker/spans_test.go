@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"weir/broker"
+	"weir/broker/internal/testbed"
 	"weir/broker/otel"
 	"weir/config"
 )
@@ -57,7 +58,7 @@ func TestSpans(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer b.Close()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testbed.Patience)
 	defer cancel()
 	cl, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.ClientID("shop"), kgo.AllowAutoTopicCreation(), kgo.ConsumeTopics("orders"),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
@@ -102,5 +103,5 @@ func TestSpans(t *testing.T) {
 		}
 	}
 	// The exporter counts spans when the collector has answered.
-	await(t, "weir_spans_exported_total is less than 3", func() string { return "" }, func() bool { return scrape(t, b)["weir_spans_exported_total"] >= 3 })
+	testbed.Await(t, "weir_spans_exported_total is less than 3", func() string { return "" }, func() bool { return testbed.Scrape(t, b)["weir_spans_exported_total"] >= 3 })
 }

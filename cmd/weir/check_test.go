@@ -38,7 +38,7 @@ func wantCheck(t *testing.T, args []string, wantCode int, want ...string) string
 func stoppedBroker(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := os.CopyFS(dir, os.DirFS("../../broker/testdata/alone")); err != nil {
+	if err := os.CopyFS(dir, os.DirFS("../../broker/internal/tests/cluster/testdata/alone")); err != nil {
 		t.Fatal(err)
 	}
 	return dir

@@ -61,7 +61,7 @@ func TestEndsForTheFirstReason(t *testing.T) {
 	for range 2 {
 		select {
 		case err := <-ended:
-			if err != first {
+			if !errors.Is(err, first) || err.Error() != first.Error() {
 				t.Errorf("it ended with: %v", err)
 			}
 		case <-ctx.Done():

@@ -1,0 +1,10 @@
+package cluster_test
+
+import (
+	"os"
+	"testing"
+
+	"weir/wal/vfs/vfstest"
+)
+
+func TestMain(m *testing.M) { os.Exit(vfstest.Main(m)) }

@@ -1,0 +1,3 @@
+// Package hostile tests whole brokers with malformed, oversized and abandoned requests.
+// Start reading at hostile_test.go.
+package hostile

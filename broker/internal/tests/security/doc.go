@@ -1,0 +1,3 @@
+// Package security tests authentication, certificates and secrets in whole brokers and clusters.
+// Start reading at secured_cluster_test.go.
+package security
