@@ -33,8 +33,8 @@ SERIAL := broker/partition broker/share/inflight config controller coordinator/g
 # Tests that measure memory, and long tests with a single goroutine, skip under the race detector,
 # which multiplies memory and time. These commands list them, each between ^ and $$, and their
 # packages, so that make test-long can run them a second time.
-UNRACED_FILES := grep -rlE --include='*_test.go' 'if .*raceEnabled' .
-UNRACED    := $(UNRACED_FILES) | xargs awk '/^func /{split($$2, name, "(")} /if .*raceEnabled/{print "^" name[1] "$$"}' | sort -u
+UNRACED_FILES := grep -rlE --include='*_test.go' 'if .*RaceEnabled' .
+UNRACED    := $(UNRACED_FILES) | xargs awk '/^func /{split($$2, name, "(")} /if .*RaceEnabled/{print "^" name[1] "$$"}' | sort -u
 UNRACED_IN := $(UNRACED_FILES) | xargs dirname | sort -u
 
 .PHONY: help build install run test stress test-long test-race test-serial test-virtual test-clients test-differential test-faults soak compat bench image arm64 platforms dist fuzz vet lint alerts kubernetes clean

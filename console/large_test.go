@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
+	"weir/internal/testenv"
 	"weir/internal/testheap"
 )
 
@@ -84,7 +85,7 @@ func TestLargeRecords(t *testing.T) {
 
 	measured := func(path string) (page string) {
 		t.Helper()
-		if n := testheap.Allocated(func() { page = s.get(path, 200) }).Bytes; n > most && !raceEnabled {
+		if n := testheap.Allocated(func() { page = s.get(path, 200) }).Bytes; n > most && !testenv.RaceEnabled {
 			t.Errorf("%s allocated %d MB", path, n>>20)
 		}
 		return page
@@ -105,7 +106,7 @@ func TestLargeRecords(t *testing.T) {
 	}
 	s.contains(measured("/topics/large/0/4"), "2023-11-14 22:13:21", "key-1", "small", "type", "video")
 	mostForFile = max(mostForFile, s.same("/topics/large/0/5/value", value[:maxResponse]))
-	if mostForFile > 50<<20 && !raceEnabled {
+	if mostForFile > 50<<20 && !testenv.RaceEnabled {
 		t.Errorf("a download allocated %d MB", mostForFile>>20)
 	}
 }

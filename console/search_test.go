@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/testenv"
 	"weir/testing/testseed"
 )
 
@@ -88,7 +89,7 @@ func TestConditionsOnDamagedJSON(t *testing.T) {
 
 // A search passes millions of records that it does not show.
 func TestSearchAllocatesNothingForOtherRecords(t *testing.T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("with the race detector, a pool drops buffers")
 	}
 	r := &kgo.Record{Key: []byte("Key"), Headers: []kgo.RecordHeader{{Key: "From", Value: []byte("Shop")}},

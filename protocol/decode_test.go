@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/testenv"
 	"weir/internal/testheap"
 	"weir/testing/testseed"
 )
@@ -203,7 +204,7 @@ func TestMutated(t *testing.T) {
 // many of the smallest elements as fit, either present or only claimed. Decoding must not allocate
 // more than was reserved, and not much less.
 func TestDecodeAllocates(t *testing.T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the race detector allocates")
 	}
 	testheap.Pin(t)

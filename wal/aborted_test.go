@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 
+	"weir/internal/testenv"
 	"weir/protocol/record"
 	"weir/testing/testseed"
 	"weir/wal/vfs"
@@ -55,7 +56,7 @@ func below(all []record.AbortedTxn, from, end int64) (out []record.AbortedTxn) {
 // TestAborted checks that a reader gets all aborted transactions that overlap the range it reads,
 // and few others. The index has several files, and the log is also opened again.
 func TestAborted(t *testing.T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
 	rnd := rand.New(rand.NewPCG(testseed.Get(t), 21))
@@ -196,7 +197,7 @@ func TestAbortedIsCut(t *testing.T) {
 // correct up to the offset that it claims to reach.
 func TestAbortedDamage(t *testing.T) {
 	long(t)
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
 	rnd := rand.New(rand.NewPCG(testseed.Get(t), 23))

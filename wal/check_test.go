@@ -14,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"weir/internal/testenv"
 	"weir/protocol/record"
 	"weir/testing/testseed"
 	"weir/wal/vfs"
@@ -131,7 +132,7 @@ func (x *sample) checkGiveUp(t *testing.T, path string, start int64, intact []st
 }
 
 func TestGiveUpSegments(t *testing.T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
 	t.Parallel()
@@ -153,7 +154,7 @@ func TestGiveUpSegments(t *testing.T) {
 }
 
 func TestGiveUpFlippedBits(t *testing.T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
 	t.Parallel()
@@ -200,7 +201,7 @@ func TestGiveUpIsInterrupted(t *testing.T) {
 		intact := x.intact(damaged)
 		for n, fired := 1, true; fired; n++ {
 			// make test-long runs this test a second time, without the race detector.
-			if testing.Short() || raceEnabled {
+			if testing.Short() || testenv.RaceEnabled {
 				n += rnd.IntN(40)
 			}
 			path := copyTree(t, damaged)

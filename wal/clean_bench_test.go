@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"testing"
 
+	"weir/internal/testenv"
 	"weir/protocol/record"
 )
 
@@ -39,7 +40,7 @@ func fillTable(t testing.TB, l *Log, n, keys, size int, codec record.Codec) map[
 // number of records.
 func TestCompactionOfMany(t *testing.T) {
 	n := 1_000_000
-	if testing.Short() || raceEnabled {
+	if testing.Short() || testenv.RaceEnabled {
 		n = 100_000
 	}
 	if s := os.Getenv("WEIR_COMPACTION_RECORDS"); s != "" {

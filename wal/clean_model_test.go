@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testenv"
 	"weir/protocol/record"
 	"weir/testing/testseed"
 	"weir/wal/vfs"
@@ -276,7 +277,7 @@ func (x *tableBed) step() (what string, err error) {
 // TestCompactionModel runs random operations on a compacted log, and compares the log with the list
 // of all records.
 func TestCompactionModel(t *testing.T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
 	ways(t, func(t *testing.T, o Options) {
@@ -390,7 +391,7 @@ func (m *table) checkDir(t *testing.T, path string, crashed bool) {
 // TestCompactionCrashes lets the machine crash at every operation of a compaction that makes
 // something durable or changes a name. Unsynced changes are kept or lost at random.
 func TestCompactionCrashes(t *testing.T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
 	seed := testseed.Get(t)
@@ -433,7 +434,7 @@ func TestCompactionCrashes(t *testing.T) {
 // TestCompactionIOFails lets every operation fail once. No acknowledged record may be lost, and
 // operations that can be repeated must succeed.
 func TestCompactionIOFails(t *testing.T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
 	rnd := rand.New(rand.NewPCG(testseed.Get(t), 3))

@@ -15,6 +15,7 @@ import (
 
 	tidwall "github.com/tidwall/wal"
 
+	"weir/internal/testenv"
 	"weir/protocol/record"
 	"weir/testing/testseed"
 )
@@ -232,7 +233,7 @@ func TestCleanBounds(t *testing.T) {
 // the log must be valid after each.
 func TestSmallMap(t *testing.T) {
 	long(t)
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
 	d := open(t, t.TempDir(), Options{})
@@ -531,7 +532,7 @@ func TestCleanConcurrently(t *testing.T) {
 	l := logOf(t, d, "t-0")
 	l.SetPolicy(Policy{SegmentBytes: 20 << 10})
 	n := int64(6000)
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		n = 2000
 	}
 	var wg sync.WaitGroup

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testenv"
 	"weir/protocol/record"
 	"weir/testing/testseed"
 	"weir/wal/vfs"
@@ -206,7 +207,7 @@ func (x *sample) eachState(t *testing.T, check func(t *testing.T, path string, s
 }
 
 func TestDurableSegmentsAreNeverCut(t *testing.T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
 	t.Parallel()
@@ -221,7 +222,7 @@ func TestDurableSegmentsAreNeverCut(t *testing.T) {
 // TestUnsyncedSegmentsAreSetAside has the states that a power failure can leave if only the first
 // entries of a log were synced. Those stay, and no intact batch is deleted.
 func TestUnsyncedSegmentsAreSetAside(t *testing.T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
 	t.Parallel()
@@ -258,7 +259,7 @@ func TestUnsyncedSegmentsAreSetAside(t *testing.T) {
 // TestFlippedBits flips bits in the lengths of entries and in the headers of batches, except in the
 // leader epoch, which nothing covers.
 func TestFlippedBits(t *testing.T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the test has a single goroutine, and takes minutes with the race detector")
 	}
 	t.Parallel()

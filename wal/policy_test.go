@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testenv"
 	"weir/protocol/record"
 	"weir/wal/vfs"
 )
@@ -300,7 +301,7 @@ func TestAppendRefusesInvalidBatches(t *testing.T) {
 
 // TestAllocations checks that appends and reads do not allocate.
 func TestAllocations(t *testing.T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the race detector empties pools")
 	}
 	defer debug.SetGCPercent(debug.SetGCPercent(-1))

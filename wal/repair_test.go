@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"weir/internal/testenv"
 	"weir/internal/testwait"
 	"weir/protocol/record"
 	"weir/testing/testseed"
@@ -84,7 +85,7 @@ func (x *sample) checkRepaired(t *testing.T, path string) {
 // TestRepair repairs every combination of damaged segments in steps. After each step, and after a
 // restart, the log has exactly the batches that were intact or filled, and reports the others.
 func TestRepair(t *testing.T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the test takes minutes with the race detector")
 	}
 	t.Parallel()
@@ -184,7 +185,7 @@ func TestRepairOpenLog(t *testing.T) {
 // TestRepairCrashes crashes at every operation of a repair. No intact batch may be lost, no lost one
 // may become a gap, and the repair can be repeated.
 func TestRepairCrashes(t *testing.T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the test takes minutes with the race detector")
 	}
 	t.Parallel()

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"weir/internal/testenv"
 )
 
 // largeInitializations are libraries that fill large tables before main runs, and why Weir accepts
@@ -45,7 +47,7 @@ func TestInitialization(t *testing.T) {
 			limit = ownLimit
 		}
 		isMain := m[1] == "weir/cmd/weir" // it contains the variables of the tests
-		if size > limit && largeInitializations[m[1]] == "" && !isMain && !raceEnabled {
+		if size > limit && largeInitializations[m[1]] == "" && !isMain && !testenv.RaceEnabled {
 			t.Errorf("package %s allocates %d bytes before main runs, more than %d", m[1], size, limit)
 		}
 	}

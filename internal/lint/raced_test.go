@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// racedProblems finds uses of raceEnabled outside of test functions. The Makefile finds the tests
+// racedProblems finds uses of RaceEnabled outside of test functions. The Makefile finds the tests
 // that skip under the race detector by the text of such an if, and runs them a second time. It
 // would not find the tests that call a helper function with that if.
 func racedProblems(t *tree) []string {
@@ -21,8 +21,8 @@ func racedProblems(t *tree) []string {
 				continue
 			}
 			ast.Inspect(fn, func(n ast.Node) bool {
-				if id, ok := n.(*ast.Ident); ok && id.Name == "raceEnabled" {
-					out = append(out, t.at(id.Pos())+": raceEnabled in func "+fn.Name.Name+": test it in the test itself")
+				if id, ok := n.(*ast.Ident); ok && id.Name == "RaceEnabled" {
+					out = append(out, t.at(id.Pos())+": RaceEnabled in func "+fn.Name.Name+": test it in the test itself")
 				}
 				return true
 			})
@@ -36,18 +36,16 @@ func TestRaced(t *testing.T) { report(t, racedProblems(repository(t))) }
 func TestRacedCanFail(t *testing.T) {
 	wantProblem(t, racedProblems(tiny(t, "wal/a_test.go", `package wal
 
-const raceEnabled = false
-
 func TestMemory(t *T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip()
 	}
 }
 
 func skipRaced(t *T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip()
 	}
 }
-`)), "wal/a_test.go:12: raceEnabled in func skipRaced")
+`)), "wal/a_test.go:10: RaceEnabled in func skipRaced")
 }

@@ -6,6 +6,7 @@ import (
 	"runtime/debug"
 	"testing"
 
+	"weir/internal/testenv"
 	"weir/internal/testheap"
 )
 
@@ -62,7 +63,7 @@ func TestAppendRewritten(t *testing.T) {
 // Large batches are unpacked and changed in the same memory, one after the other. Otherwise a few
 // consumers of records that compress well would end a proxy.
 func TestLargeBatchesShareMemory(t *testing.T) {
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("with the race detector, pools drop some of what they get")
 	}
 	testheap.Pin(t)

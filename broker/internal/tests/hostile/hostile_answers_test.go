@@ -13,6 +13,7 @@ import (
 
 	"weir/broker/api"
 	"weir/broker/internal/testbed"
+	"weir/internal/testenv"
 )
 
 // many makes n elements with set.
@@ -249,7 +250,7 @@ var multiplying = map[int16]func() []kmsg.Request{
 // is.
 func TestHostileAnswers(t *testing.T) {
 	testbed.Long(t)
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the race detector multiplies memory")
 	}
 	const bound = 150_000_000

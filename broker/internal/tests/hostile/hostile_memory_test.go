@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/internal/testbed"
+	"weir/internal/testenv"
 	"weir/protocol/record"
 )
 
@@ -142,7 +143,7 @@ func (c *child) crowd(t *testing.T, n int, bytes []byte) []*net.TCPConn {
 // cost the broker much, cost 150 MB at most together.
 func TestHostileMemory(t *testing.T) {
 	testbed.Long(t)
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the race detector multiplies memory")
 	}
 	enoughFiles(t)
@@ -195,7 +196,7 @@ func TestHostileMemory(t *testing.T) {
 // TestHostileAmplification sends requests that grow when they are decoded.
 func TestHostileAmplification(t *testing.T) {
 	testbed.Long(t)
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the race detector multiplies memory")
 	}
 	zeros := bytes.Repeat([]byte{0}, 32<<20)
@@ -270,7 +271,7 @@ func TestHostileAmplification(t *testing.T) {
 // Large batches that wait for them stay in the log. Small ones are copied, but not for all clients.
 func TestHostileSlowReaders(t *testing.T) {
 	testbed.Long(t)
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the race detector multiplies memory")
 	}
 	t.Run("large batches", func(t *testing.T) { slowReaders(t, 8, 500_000) })

@@ -7,6 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/internal/testbed"
+	"weir/internal/testenv"
 	"weir/internal/testheap"
 )
 
@@ -94,7 +95,7 @@ func allocsPerRun(runs int, f func()) float64 {
 // TestAllocations checks that the allocations for a request do not depend on its number of records.
 func TestAllocations(t *testing.T) {
 	testbed.Long(t) // it writes 400 MB
-	if raceEnabled {
+	if testenv.RaceEnabled {
 		t.Skip("the race detector allocates")
 	}
 	const produceMost, fetchMost = 15, 15

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/internal/testbed"
+	"weir/internal/testenv"
 	"weir/internal/testwait"
 	"weir/protocol"
 	"weir/protocol/record"
@@ -86,7 +87,7 @@ func TestCorruptionMatrix(t *testing.T) {
 		matrixCells(t, three, "voter", matrixVoter),
 	}
 	// make test-long runs this test a second time, without the race detector.
-	if testing.Short() || raceEnabled {
+	if testing.Short() || testenv.RaceEnabled {
 		seed := testseed.Get(t)
 		for i, count := range []int{8, 2, 1, 1} {
 			roles[i] = sampleCells(roles[i], count, seed)

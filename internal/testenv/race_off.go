@@ -1,6 +1,6 @@
 //go:build !race
 
-package testbed
+package testenv
 
 // RaceEnabled reports whether the race detector is on.
 const RaceEnabled = false

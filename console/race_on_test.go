@@ -1,6 +1,0 @@
-//go:build race
-
-package console
-
-// raceEnabled reports whether the race detector is on.
-const raceEnabled = true
