@@ -35,7 +35,7 @@ type Config struct {
 	Log       *slog.Logger
 	Now       func() time.Time
 	Spans     *otel.Exporter // nil if requests have no spans
-	SharedTap *trace.Tap     // of all brokers in the process; may be nil
+	SharedTap *trace.Tap     // also gets the requests, and outlasts the server; may be nil
 }
 
 // Streams tells how to recognize connections from other nodes of the cluster, which share a
