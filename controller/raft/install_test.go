@@ -4,11 +4,16 @@ import (
 	"bufio"
 	"bytes"
 	"errors"
+	"io"
+	"net"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/hashicorp/raft"
 
 	"weir/controller"
+	"weir/wal/vfs"
 )
 
 // scriptedLeader sends a follower the requests that a test specifies.
@@ -122,4 +127,60 @@ func TestLostVoteSurvivesDamage(t *testing.T) {
 	if l.follower.LostVote(2, 0) || l.follower.Err() == nil {
 		t.Errorf("the node continues, or has lost a vote; its error is %v", l.follower.Err())
 	}
+}
+
+// The node stops after it has stored a snapshot, and before it has deleted the log that conflicts with it.
+func TestCrashWhileSnapshotReplacesLongerLog(t *testing.T) {
+	for _, index := range []uint64{15, 20} {
+		l := newScriptedLeader(t)
+		l.install(2, 10)
+		l.appendEntries(2, 10, 20)
+		log := l.follower.log
+		log.mu.Lock()
+		log.broken = vfs.ErrCrashed
+		log.mu.Unlock()
+		l.install(3, index)
+		l.follower.Close()
+		l.startFollower()
+		l.install(3, index)
+		l.appendEntries(3, index, index+1)
+	}
+}
+
+// pipes is a raft.StreamLayer that connects to itself.
+type pipes chan net.Conn
+
+func (pipes) Addr() net.Addr { return &net.TCPAddr{} }
+func (p pipes) Close() error { close(p); return nil }
+
+func (p pipes) Accept() (net.Conn, error) {
+	if c, ok := <-p; ok {
+		return c, nil
+	}
+	return nil, net.ErrClosed
+}
+
+func (p pipes) Dial(raft.ServerAddress, time.Duration) (net.Conn, error) {
+	client, server := net.Pipe()
+	p <- server
+	return client, nil
+}
+
+func TestFullFollowerDoesNotRewindLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		leader := startBareLeader(t, func(*raft.AppendEntriesRequest) bool { return true })
+		network := raft.NewNetworkTransport(make(pipes), 0, 0, io.Discard)
+		defer network.Close()
+		q := &raft.AppendEntriesRequest{Term: leader.CurrentTerm(), PrevLogEntry: 10, Entries: []*raft.Log{{Index: 11}}}
+		go func() {
+			for range 1 + storeTries {
+				rpc := <-network.Consumer()
+				rpc.Respond(&raft.AppendEntriesResponse{Term: q.Term, LastLog: 10}, nil)
+			}
+		}()
+		n := &Node{raft: leader.Raft, log: &logStore{}, quiet: newQuiet()}
+		if (transport{network, n}).AppendEntries("3", "3", q, &raft.AppendEntriesResponse{}) == nil {
+			t.Error("Raft gets a rejection, and will send earlier entries")
+		}
+	})
 }

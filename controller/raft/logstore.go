@@ -451,12 +451,14 @@ func (s *logStore) createSegment(index uint64) error {
 	return s.disk.syncDir(s.dir)
 }
 
-// removeBefore removes the log if it ends before the newest snapshot does. That happens after a
-// crash during the installation of a snapshot. No entry could follow the old ones.
-func (s *logStore) removeBefore(snapshot uint64) error {
+// removeReplaced removes the log if it ends before the newest snapshot's last entry, or conflicts with
+// it. That happens after a crash during the installation of a snapshot. No entry could follow the old ones.
+func (s *logStore) removeReplaced(index, term uint64) error {
 	first, _ := s.FirstIndex()
 	last, _ := s.LastIndex()
-	if first == 0 || last >= snapshot {
+	var own raft.Log
+	conflicts := s.read(index, &own) == nil && own.Term != term
+	if first == 0 || last >= index && !conflicts {
 		return nil
 	}
 	return s.DeleteRange(first, last)

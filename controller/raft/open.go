@@ -47,7 +47,7 @@ func (n *Node) openStores() (err error) {
 	if err := n.startRecording(state, disk); err != nil {
 		return err
 	}
-	if err := n.log.removeBefore(state.snapshot.Index); err != nil {
+	if err := n.log.removeReplaced(state.snapshot.Index, state.snapshot.Term); err != nil {
 		return err
 	}
 	files, err := disk.openSnapshots(c.Dir, 2, c.Logger)

@@ -73,7 +73,10 @@ func (t transport) AppendEntries(
 		return errSnapshotEnd // the log was shortened just now, and the next attempt sends the snapshot
 	}
 	err := t.sendWhenDue(id, at, q, r)
-	for tries := 0; err == nil && notStored(q, r) && tries < storeTries; tries++ {
+	for tries := 0; err == nil && notStored(q, r); tries++ {
+		if tries == storeTries {
+			return errNotStored
+		}
 		select {
 		case <-time.After(storePause):
 		case <-t.node.closing:
@@ -105,6 +108,10 @@ const (
 func notStored(q *raft.AppendEntriesRequest, r *raft.AppendEntriesResponse) bool {
 	return len(q.Entries) > 0 && !r.Success && !r.NoRetryBackoff && r.Term == q.Term
 }
+
+// errNotStored replaces a rejection, after which the library would send earlier entries. The node may
+// have those only in a snapshot that is newer than the leader's, and would then reject all requests.
+var errNotStored = errors.New("the node cannot store the entries; its disk may be full")
 
 var errMoved = errors.New("the address of the node has changed")
 
