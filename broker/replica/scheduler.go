@@ -123,6 +123,31 @@ func (d *dir) awaitUnlessHung(work func()) <-chan struct{} {
 	}
 }
 
+// stuckMoveWait is how long work may take before it counts as blocked by a move to a hung directory.
+// Most work needs no lock that the move holds, and its partition must stay in service.
+const stuckMoveWait = time.Second
+
+// awaitUnlessHung is dir.awaitUnlessHung for both directories of a move. It also returns the hung one.
+func (v *move) awaitUnlessHung(work func()) (*dir, <-chan struct{}) {
+	done := make(chan struct{})
+	v.m.busy.Go(func() {
+		defer close(done)
+		work()
+	})
+	for {
+		select {
+		case <-done:
+			return nil, nil
+		case <-v.from.Disk.Hanging():
+			return v.from, done
+		case <-time.After(stuckMoveWait):
+			if v.to.isHung() {
+				return v.to, done
+			}
+		}
+	}
+}
+
 // start runs work, and reports whether it has returned. Otherwise the directory is hung and work is
 // left behind, so the caller must not touch what work uses. The context ends then, or when the manager
 // is closed. Long work must stop with it, because it no longer counts for any limit.
@@ -242,8 +267,14 @@ func (s *scheduler) drain(change postponedChange) {
 func (m *Manager) applyOrPostpone(id partition.ID, name string, apply func()) {
 	d := m.postponedIn(id)
 	if d == nil {
+		v := m.moves.find(name) // first, because a move changes the directory before it ends
 		if d = m.dirWithLog(id, name); !d.isHung() {
-			done := d.awaitUnlessHung(apply)
+			var done <-chan struct{}
+			if v != nil && v.to.Disk.Probed() {
+				d, done = v.awaitUnlessHung(apply)
+			} else {
+				done = d.awaitUnlessHung(apply)
+			}
 			if done == nil {
 				return
 			}

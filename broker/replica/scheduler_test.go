@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/broker/partition"
+	"weir/controller"
 	"weir/internal/nodehealth"
 	"weir/protocol"
 	"weir/wal"
@@ -143,6 +144,53 @@ func TestJobsBesideMoveToHungDirectory(t *testing.T) {
 			x.resume()
 			x.settle()
 			x.wantDone("after the recovery", moveJob, moving, true)
+		})
+	}
+}
+
+// A change of a partition whose move hangs in the new directory does not block later metadata, and is
+// applied after the recovery. It waits for a mutex, which would stop virtual time.
+func TestMetadataBesideMoveToHungDirectory(t *testing.T) {
+	for name, test := range map[string]struct {
+		change func(*bed, partition.ID)
+		logs   string
+	}{
+		"deletion": {func(b *bed, id partition.ID) { b.change(&controller.RemoveTopicRecord{TopicID: id.Topic}) }, "[0:u-0]"},
+		"config":   {func(b *bed, _ partition.ID) { b.set("t", "retention.ms", "-1") }, "[0:u-0 1:t-0]"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			x := &movers{bed: newBed(t, 2), told: make(chan placement, 1)}
+			x.close()
+			for i := range x.cfg.Dirs {
+				x.cfg.Dirs[i].Disk = newProbedDisk(t, 250*time.Millisecond)
+			}
+			stuck, recovered := make(chan struct{}), make(chan struct{})
+			open := x.cfg.OpenStore
+			x.cfg.OpenStore = func(d DirConfig, o wal.Options) (Store, error) {
+				s, err := open(d, o)
+				return stuckRename{s, func() {
+					defer d.Disk.Begin(nodehealth.Sync).End()
+					close(stuck)
+					select {
+					case <-recovered:
+					case <-time.After(20 * time.Second):
+						t.Error("the metadata waits for the hung directory")
+					}
+				}}, err
+			}
+			x.open()
+			id := partition.ID{Topic: x.topic("t", one, 0)}
+			x.ok(id, 1)
+			wantCode(t, "move", x.m.MoveLog(id, "/d1"), protocol.None)
+			x.told <- placement{id, dirID(1)}
+			x.agree()
+			<-stuck
+			test.change(x.bed, id)
+			x.ok(partition.ID{Topic: x.topic("u", one, 0)}, 1)
+			close(recovered)
+			x.close()
+			x.wantLogs(test.logs)
 		})
 	}
 }
