@@ -49,7 +49,7 @@ func (t *transport) updateLink(event serf.EventType, to string, s serf.Member) {
 		old.close()
 		delete(t.links, to)
 	}
-	if s.Addr.Equal(t.cfg.IP) && int(s.Port) == t.cfg.Port {
+	if to == packetAddress(serf.Member{Addr: t.cfg.IP, Port: uint16(t.cfg.Port)}) {
 		return // an earlier process of this node
 	}
 	// A failed member must still get gossip, to refute it. It gets a new link, because TCP may pause
