@@ -551,3 +551,26 @@ func TestRemoveSyncsTheNameBeforeUnlinking(t *testing.T) {
 		t.Errorf("the steps are %v, want %v", steps, want)
 	}
 }
+
+// Newer snapshots are not synced, so they must not displace the one with the deleted batches' state.
+func TestOldestSnapshotOfTrimmedLogSurvives(t *testing.T) {
+	rnd := rand.New(rand.NewPCG(testseed.Get(t), 16))
+	path := build(t, 8, 100, Policy{})
+	f := vfs.NewFault(vfs.OS, t.TempDir())
+	noError(t, f.Settle(path))
+	l := logOf(t, open(t, path, Options{FS: f}), "t-0")
+	noError(t, l.SetStart(2))
+	for at := range int64(7) {
+		noError(t, l.SaveSnapshot(at, []byte("state")))
+	}
+	if all, err := l.snapshotOffsets(); err != nil || !slices.Equal(all, []int64{2, 5, 6}) {
+		t.Errorf("the snapshots are %v: %v", all, err)
+	}
+	for range 10 {
+		image := t.TempDir()
+		noError(t, f.CrashImage(path, image, rnd))
+		if at, _, ok, err := logOf(t, open(t, image, Options{FS: vfs.Unsynced}), "t-0").Snapshot(2); !ok || at != 2 {
+			t.Fatalf("the snapshot at offset 2 is lost: %v", err)
+		}
+	}
+}

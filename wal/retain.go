@@ -107,6 +107,15 @@ func (l *Log) Retain(r Retention) (removed bool, err error) {
 	return l.start.Load() > before, l.fail("retention of", l.unlinkSegments(gone))
 }
 
+// Expired returns the offset below which Retain would now delete the segments of a loaded log.
+func (l *Log) Expired(r Retention) int64 {
+	segs := l.view.Load().segs
+	if n := r.expiredSegments(segs, l.start.Load(), l.size.Load(), l.dir.nowMs()); n < len(segs) {
+		return segs[n].base
+	}
+	return segs[len(segs)-1].next.Load()
+}
+
 // ensureRetainable is like ensureLoaded, but accepts a directory that is offline because it is full,
 // since retention frees its space.
 func (l *Log) ensureRetainable() error {

@@ -2,15 +2,19 @@ package wal
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash/crc32"
+	"os"
 	"slices"
 	"strings"
 )
 
 // A snapshot is stored in a file NNN.snapshot, where NNN is its offset. The file contains the
-// CRC-32C of the state (4 bytes, little-endian) and the state. It is not synced. If a crash has
-// damaged a snapshot, the previous one is used.
+// CRC-32C of the state (4 bytes, little-endian) and the state. If a crash has damaged a snapshot, the
+// previous one is used, or the state is rebuilt from the log. So snapshots are not synced, with one
+// exception: in a log that starts above 0, the oldest one from the start on is synced and kept. It
+// has the state of the deleted batches.
 const (
 	snapshotSuffix = ".snapshot"
 	keptSnapshots  = 2
@@ -20,7 +24,7 @@ func (l *Log) snapshotPath(at int64) string {
 	return fmt.Sprintf("%s/%020d%s", l.path, at, snapshotSuffix)
 }
 
-// SaveSnapshot saves the state at the offset at. It deletes all but the two newest snapshots.
+// SaveSnapshot saves the state at the offset at. It deletes the snapshots that are no longer needed.
 func (l *Log) SaveSnapshot(at int64, state []byte) error {
 	if err := l.ensureLoaded(); err != nil {
 		return err
@@ -45,14 +49,63 @@ func (l *Log) SaveSnapshot(at int64, state []byte) error {
 	l.noSnapshot = false
 	data := append(binary.LittleEndian.AppendUint32(nil, crc32.Checksum(state, castagnoli)),
 		state...)
-	if err := writeWhole(l.dir.fs, l.snapshotPath(at), data, false); err != nil {
-		return l.fail("snapshot of", err)
-	}
 	all, err := l.snapshotOffsets()
 	if err != nil {
 		return l.fail("snapshot of", err)
 	}
-	return l.removeSnapshots(all[:max(0, len(all)-keptSnapshots)])
+	if i, found := slices.BinarySearch(all, at); !found {
+		all = slices.Insert(all, i, at)
+	}
+	oldest, start := int64(-1), l.start.Load()
+	if i, _ := slices.BinarySearch(all, start); start > 0 && i < len(all) {
+		oldest = all[i]
+	}
+	err = writeWhole(l.dir.fs, l.snapshotPath(at), data, at == oldest)
+	if err == nil && at == oldest {
+		err = syncOrNil(l.dir.fs.SyncDir(l.path))
+	}
+	if err != nil {
+		return l.fail("snapshot of", err)
+	}
+	return l.removeSnapshots(slices.DeleteFunc(all[:max(0, len(all)-keptSnapshots)], func(at int64) bool { return at == oldest }))
+}
+
+// SyncSnapshots makes the snapshots from an offset on durable, with the batches before them. Call it
+// before the log starts there.
+func (l *Log) SyncSnapshots(from int64) error {
+	l.mu.Lock()
+	err := l.checkUsable()
+	var all []int64
+	if err == nil {
+		all, err = l.snapshotOffsets()
+		err = l.fail("list snapshots of", err)
+	}
+	l.mu.Unlock()
+	if err != nil || len(all) == 0 {
+		return err
+	}
+	if err := l.Sync(min(slices.Max(all), l.End())); err != nil {
+		return err
+	}
+	for _, at := range slices.DeleteFunc(all, func(at int64) bool { return at < from }) {
+		if err := l.syncSnapshot(at); err != nil {
+			return l.fail("sync a snapshot of", err)
+		}
+	}
+	return nil
+}
+
+func (l *Log) syncSnapshot(at int64) error {
+	l.mu.Lock() // Windows cannot replace or remove an open file
+	defer l.mu.Unlock()
+	f, err := l.dir.fs.OpenFile(l.snapshotPath(at), os.O_WRONLY, 0)
+	if notExist(err) { // removed in the meantime
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer f.Close()
+	return syncOrNil(errors.Join(f.Sync(), l.dir.fs.SyncDir(l.path)))
 }
 
 // Snapshot returns the newest valid snapshot at or below max. ok is false if there is none.

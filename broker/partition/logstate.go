@@ -205,6 +205,14 @@ func (h *hardState) SaveSnapshot() error {
 	return nil
 }
 
+// SnapshotFor saves the hard state unless Load could use the last snapshot in a log that has a new start.
+func (h *hardState) SnapshotFor(start int64) error {
+	if h.savedAt >= start {
+		return nil
+	}
+	return h.ReplaceSnapshot()
+}
+
 // ReplaceSnapshot saves the hard state even if it has not changed, because a snapshot was lost.
 func (h *hardState) ReplaceSnapshot() error {
 	h.hasChanged = true

@@ -188,7 +188,7 @@ func (d *dir) hasPath(path string) bool {
 func (x *moves) startMove(c *claim, to *dir) protocol.Code {
 	r := c.r
 	l := r.claim(jobRead, nil) // c may have to wait, but no merge can replace the log any more
-	if l == nil {
+	if l == nil || l.dir == to {
 		return protocol.KafkaStorageError
 	}
 	from, start := l.dir, l.log.Start()

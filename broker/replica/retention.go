@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"math"
 
 	"weir/broker/partition"
@@ -48,7 +49,7 @@ func (r *replica) retainIfDue(byMs int64) {
 		bounds.Bytes, bounds.Ms = cfg.RetentionBytes, r.retentionMs(cfg, start)
 	}
 	if tier, isTiered := part.(remotelog.Tiered); isTiered && cfg.Tiered {
-		if err := r.deleteExpired(log, tier, bounds); err != nil {
+		if err := r.deleteExpired(c, tier, bounds); err != nil {
 			r.logError("retention failed", err)
 			return
 		}
@@ -73,7 +74,7 @@ func (r *replica) retainIfDue(byMs int64) {
 	if c.ifValid(func() { mayDelete = r.forgetMerged() }); !mayDelete {
 		return
 	}
-	removed, err := log.Retain(bounds)
+	removed, err := c.retain(bounds)
 	if err != nil {
 		r.logError("retention failed", err)
 		return
@@ -97,14 +98,43 @@ func (r *replica) retainIfDue(byMs int64) {
 	r.setNextRetention(c, end, next)
 }
 
+// retain deletes segments after their producers are in a durable snapshot. Otherwise a retry after a
+// crash would be written twice. It also deletes them if the snapshot fails, as on a full disk.
+func (c *claim) retain(bounds wal.Retention) (removed bool, err error) {
+	if log, ok := c.log.(*wal.Log); ok && c.p != nil {
+		bounds.Upto = min(bounds.Upto, log.Expired(bounds))
+		if err := c.secureProducers(log, bounds.Upto); err != nil && !errors.Is(err, errInterrupted) && !errors.Is(err, wal.ErrClosed) {
+			c.r.logError("partition state could not be saved", err)
+		}
+	}
+	return c.log.Retain(bounds)
+}
+
+func (c *claim) secureProducers(log *wal.Log, start int64) error {
+	if start <= log.Start() {
+		return nil
+	}
+	hasProducers := false
+	err := c.commit(func(*partition.Effects) error {
+		if hasProducers = c.p.Producers() > 0; !hasProducers {
+			return nil
+		}
+		return c.p.SnapshotFor(start)
+	})
+	if err != nil || !hasProducers {
+		return err
+	}
+	return log.SyncSnapshots(start)
+}
+
 // deleteExpired deletes the segments of a log in tiered storage that need no upload, because
 // consumers may no longer read them.
-func (r *replica) deleteExpired(log Log, tier remotelog.Tiered, bounds wal.Retention) error {
-	removed, err := log.Retain(r.boundsWithoutUpload(bounds, tier))
+func (r *replica) deleteExpired(c *claim, tier remotelog.Tiered, bounds wal.Retention) error {
+	removed, err := c.retain(r.boundsWithoutUpload(bounds, tier))
 	if err != nil || !removed {
 		return err
 	}
-	return forgetExpired(tier, log.Start())
+	return forgetExpired(tier, c.log.Start())
 }
 
 // retentionMs returns the age at which retention deletes the records of a log that begins at start,

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/testing/testseed"
 	"weir/testing/workload"
 )
 
@@ -158,4 +159,23 @@ func createVia(c *Cluster, id int32, topic string, limit time.Duration) error {
 		return err
 	}
 	return kerr.ErrorForCode(response.Topics[0].ErrorCode)
+}
+
+// Once retention has deleted a producer's batches, only a snapshot can recognize its retry.
+func TestProducersOutliveRetentionAndPowerFailure(t *testing.T) {
+	for seed := range testseed.Range(t, 5) {
+		Run(t, Options{Nodes: 1, Seed: seed, Set: []string{"log.retention.ms=60000"}}, func(c *Cluster) {
+			c.CreateTopic("t", []int32{1})
+			c.Write("t", 3) // each by a new producer
+			c.Sleep(6 * time.Minute)
+			c.Crash(PowerFailure, 1)
+			c.Start(1)
+			c.AwaitInSync()
+			described, err := kadm.NewClient(c.Client()).DescribeProducers(c.Context(), kadm.TopicsSet{"t": {0: {}}})
+			c.Must(err)
+			if records, producers := len(c.Read("t")), len(described.SortedProducers()); records != 0 || producers != 3 {
+				c.Errorf("the partition has %d records and %d producers, want 0 and 3", records, producers)
+			}
+		})
+	}
 }
