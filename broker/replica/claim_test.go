@@ -63,8 +63,8 @@ func TestJobsAndTruncation(t *testing.T) {
 			recs := keyed(record.Builder{BaseOffset: jobLogEnd - 1, LeaderEpoch: 6}, x.nowMs(), "k", "new")
 			set, err := record.Check(recs)
 			x.must(err)
-			x.m.changeReplica(l.id, func(r *replica, e *partition.Effects) { x.must(r.p.TruncateTo(jobLogEnd-1, e)) })
-			x.m.changeReplica(l.id, func(r *replica, e *partition.Effects) {
+			_, _ = x.m.changeReplica(l.id, func(r *replica, e *partition.Effects) { x.must(r.p.TruncateTo(jobLogEnd-1, e)) })
+			_, _ = x.m.changeReplica(l.id, func(r *replica, e *partition.Effects) {
 				code, err := r.p.AppendAsFollower(&partition.Fetched{Records: recs, LeaderEpoch: 7, Offset: jobLogEnd - 1, HighWatermark: jobLogEnd}, set, e)
 				wantCode(x.t, "append", code, protocol.None)
 				x.must(err)

@@ -96,7 +96,7 @@ func (n *Node) checkSpace() error {
 	defer n.full.probing.Unlock()
 	path := filepath.Join(n.cfg.Dir, probeName)
 	err := n.stable.disk.writeZeros(path, probeSize)
-	n.stable.disk.files().Remove(path)
+	_ = n.stable.disk.files().Remove(path) // the next probe overwrites it
 	if err == nil {
 		n.full.failed.Store(false)
 		n.stable.keepSpare()

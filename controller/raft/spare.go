@@ -66,7 +66,7 @@ func (d disk) swapSpare(dir string, b []byte) error {
 	if err != nil {
 		return err
 	}
-	d.files().Remove(prior) // a crash may have left it
+	_ = d.files().Remove(prior) // a crash may have left it
 	if err := d.direct(vfs.Rename, dir, func() error { return os.Link(stable, prior) }); err != nil {
 		return err
 	}
