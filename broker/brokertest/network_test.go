@@ -16,6 +16,7 @@ import (
 
 	"weir/broker"
 	"weir/internal/memnet"
+	"weir/internal/testenv"
 	"weir/proxy"
 )
 
@@ -77,7 +78,7 @@ func forBrokerAndCluster(t *testing.T, test func(t *testing.T, brokers int)) {
 
 func TestVirtualRetention(t *testing.T) {
 	forBrokerAndCluster(t, func(t *testing.T, brokers int) {
-		if brokers > 1 && testing.Short() {
+		if brokers > 1 && (testing.Short() || testenv.RaceEnabled) {
 			t.Skip("an hour of a cluster's heartbeats takes seconds")
 		}
 		synctest.Test(t, func(t *testing.T) {
