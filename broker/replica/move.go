@@ -357,6 +357,7 @@ func (v *move) replaceLog(r *replica, e *partition.Effects) error {
 	m.moves.currentDirs[v.name] = v.to
 	m.moves.mu.Unlock()
 	r.setDir(v.to)
+	v.to.addLog(v.name) // before the move ends, or a deletion could miss the log
 	v.end()
 	log, err := v.to.store.Log(v.name)
 	if err == nil {
@@ -386,7 +387,6 @@ func (r *replica) useCopy(log Log, e *partition.Effects) {
 
 // removeOldLog removes the log from the directory that it has left.
 func (v *move) removeOldLog(old *dir) {
-	v.to.addLog(v.name)
 	old.forgetLog(v.name)
 	if removed := old.store.Remove(v.name); removed != nil {
 		v.m.log.Error("could not remove the old log after a move to another directory",
