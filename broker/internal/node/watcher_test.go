@@ -147,8 +147,27 @@ func TestDisappearedNodeIsSeldomDialed(t *testing.T) {
 	}
 }
 
+// slowCallConn loses what is written to a stream for calls while slow is set.
+type slowCallConn struct {
+	net.Conn
+	slow   *atomic.Bool
+	lost   *atomic.Int32
+	hello  sync.Once
+	isCall bool
+}
+
+func (c *slowCallConn) Write(b []byte) (int, error) {
+	c.hello.Do(func() { c.isCall = len(b) > 6 && stream.Kind(b[6]) == stream.Call })
+	if c.isCall && c.slow.Load() {
+		c.lost.Add(1)
+		return len(b), nil
+	}
+	return c.Conn.Write(b)
+}
+
 // On an overloaded cluster, new connections time out first. A node that still hears the active
-// controller is not cut off, so it keeps its clients and does not ask the other nodes.
+// controller is not cut off, so it keeps its clients and does not ask the other nodes. Raft's streams
+// stay fast, because a heartbeat needs a new one whenever entries are in flight on the only one.
 func TestSlowConnectionsAreNoCutOff(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it waits for most of a session")
@@ -157,12 +176,11 @@ func TestSlowConnectionsAreNoCutOff(t *testing.T) {
 	var slow atomic.Bool
 	var timedOut atomic.Int32
 	c, ctx := ownCluster(t, 3, broker.Config{Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
-		if !slow.Load() {
-			return new(net.Dialer).DialContext(ctx, network, address)
+		nc, err := new(net.Dialer).DialContext(ctx, network, address)
+		if err != nil {
+			return nil, err
 		}
-		<-ctx.Done()
-		timedOut.Add(1)
-		return nil, ctx.Err()
+		return &slowCallConn{Conn: nc, slow: &slow, lost: &timedOut}, nil
 	}})
 	slow.Store(true)
 	defer slow.Store(false)
