@@ -559,8 +559,9 @@ func TestOldestSnapshotOfTrimmedLogSurvives(t *testing.T) {
 	f := vfs.NewFault(vfs.OS, t.TempDir())
 	noError(t, f.Settle(path))
 	l := logOf(t, open(t, path, Options{FS: f}), "t-0")
-	noError(t, l.SetStart(2))
-	for at := range int64(7) {
+	noError(t, l.SetStart(1))
+	noError(t, os.WriteFile(l.snapshotPath(1), nil, 0o644)) // torn by an earlier power failure
+	for _, at := range []int64{0, 2, 3, 4, 5, 6} {
 		noError(t, l.SaveSnapshot(at, []byte("state")))
 	}
 	if all, err := l.snapshotOffsets(); err != nil || !slices.Equal(all, []int64{2, 5, 6}) {

@@ -13,8 +13,8 @@ import (
 // A snapshot is stored in a file NNN.snapshot, where NNN is its offset. The file contains the
 // CRC-32C of the state (4 bytes, little-endian) and the state. If a crash has damaged a snapshot, the
 // previous one is used, or the state is rebuilt from the log. So snapshots are not synced, with one
-// exception: in a log that starts above 0, the oldest one from the start on is synced and kept. It
-// has the state of the deleted batches.
+// exception. In a log that starts above 0, the oldest valid one from the start on has the state of the
+// deleted batches. It is kept, and is synced when it is written or by SyncSnapshots.
 const (
 	snapshotSuffix = ".snapshot"
 	keptSnapshots  = 2
@@ -56,10 +56,7 @@ func (l *Log) SaveSnapshot(at int64, state []byte) error {
 	if i, found := slices.BinarySearch(all, at); !found {
 		all = slices.Insert(all, i, at)
 	}
-	oldest, start := int64(-1), l.start.Load()
-	if i, _ := slices.BinarySearch(all, start); start > 0 && i < len(all) {
-		oldest = all[i]
-	}
+	oldest := l.oldestUsable(all, at)
 	err = writeWhole(l.dir.fs, l.snapshotPath(at), data, at == oldest)
 	if err == nil && at == oldest {
 		err = syncOrNil(l.dir.fs.SyncDir(l.path))
@@ -70,42 +67,55 @@ func (l *Log) SaveSnapshot(at int64, state []byte) error {
 	return l.removeSnapshots(slices.DeleteFunc(all[:max(0, len(all)-keptSnapshots)], func(at int64) bool { return at == oldest }))
 }
 
+// oldestUsable returns the oldest valid snapshot from the log start on, or -1 if there is none or the log
+// starts at 0. The one at writing is not on the disk yet.
+func (l *Log) oldestUsable(all []int64, writing int64) int64 {
+	start := l.start.Load()
+	for _, at := range all {
+		if start == 0 || at < start {
+			continue
+		}
+		if at == writing {
+			return at
+		}
+		// A failed read does not prove damage.
+		if data, err := readAll(l.dir.fs, l.snapshotPath(at)); err != nil || isValidSnapshot(data) {
+			return at
+		}
+	}
+	return -1
+}
+
 // SyncSnapshots makes the snapshots from an offset on durable, with the batches before them. Call it
 // before the log starts there.
 func (l *Log) SyncSnapshots(from int64) error {
-	l.mu.Lock()
-	err := l.checkUsable()
-	var all []int64
-	if err == nil {
-		all, err = l.snapshotOffsets()
-		err = l.fail("list snapshots of", err)
-	}
-	l.mu.Unlock()
-	if err != nil || len(all) == 0 {
+	newest, err := l.syncSnapshotFiles(from)
+	if err != nil {
 		return err
 	}
-	if err := l.Sync(min(slices.Max(all), l.End())); err != nil {
-		return err
-	}
-	for _, at := range slices.DeleteFunc(all, func(at int64) bool { return at < from }) {
-		if err := l.syncSnapshot(at); err != nil {
-			return l.fail("sync a snapshot of", err)
-		}
-	}
-	return nil
+	return l.Sync(min(newest, l.End()))
 }
 
-func (l *Log) syncSnapshot(at int64) error {
+func (l *Log) syncSnapshotFiles(from int64) (newest int64, err error) {
 	l.mu.Lock() // Windows cannot replace or remove an open file
 	defer l.mu.Unlock()
-	f, err := l.dir.fs.OpenFile(l.snapshotPath(at), os.O_WRONLY, 0)
-	if notExist(err) { // removed in the meantime
-		return nil
-	} else if err != nil {
-		return err
+	if err := l.checkUsable(); err != nil {
+		return 0, err
 	}
-	defer f.Close()
-	return syncOrNil(errors.Join(f.Sync(), l.dir.fs.SyncDir(l.path)))
+	all, err := l.snapshotOffsets()
+	if all = slices.DeleteFunc(all, func(at int64) bool { return at < from }); len(all) == 0 {
+		return 0, l.fail("list snapshots of", err)
+	}
+	for _, at := range all {
+		f, err := l.dir.fs.OpenFile(l.snapshotPath(at), os.O_WRONLY, 0)
+		if err == nil {
+			err = errors.Join(syncOrNil(f.Sync()), f.Close())
+		}
+		if err != nil {
+			return 0, l.fail("sync a snapshot of", err)
+		}
+	}
+	return slices.Max(all), l.fail("sync the snapshots of", syncOrNil(l.dir.fs.SyncDir(l.path)))
 }
 
 // Snapshot returns the newest valid snapshot at or below max. ok is false if there is none.
