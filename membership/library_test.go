@@ -72,7 +72,8 @@ func TestLibraryQueuesLoggedSuspicion(t *testing.T) {
 		}
 		synctest.Wait() // the gossip of this tick is lost
 		cut.Store(false)
-		if time.Sleep(2 * queuePause); len(news[2]) == 0 {
+		time.Sleep(2 * queuePause) // virtual; too short for the next gossip, so only a ping can arrive
+		if len(news[2]) == 0 {
 			t.Error("node 2 has not refuted the suspicion")
 		}
 	})
@@ -92,7 +93,8 @@ func TestLibrarySkipsProbesWhileOpening(t *testing.T) {
 		}
 		t.Cleanup(failHandshakes)
 		m := startPair(t, func(c *Config) { c.Links = links })
-		if time.Sleep(time.Minute); !m.Alive(2, "") {
+		time.Sleep(time.Minute) // virtual; failed probes would have ended a suspicion by now
+		if !m.Alive(2, "") {
 			t.Error("node 2 has failed during its first handshake")
 		}
 		if failHandshakes(); m.Alive(2, "") {

@@ -63,12 +63,14 @@ func TestJobsAndTruncation(t *testing.T) {
 			recs := keyed(record.Builder{BaseOffset: jobLogEnd - 1, LeaderEpoch: 6}, x.nowMs(), "k", "new")
 			set, err := record.Check(recs)
 			x.must(err)
-			_, _ = x.m.changeReplica(l.id, func(r *replica, e *partition.Effects) { x.must(r.p.TruncateTo(jobLogEnd-1, e)) })
-			_, _ = x.m.changeReplica(l.id, func(r *replica, e *partition.Effects) {
+			code, _ := x.m.changeReplica(l.id, func(r *replica, e *partition.Effects) { x.must(r.p.TruncateTo(jobLogEnd-1, e)) })
+			wantCode(x.t, "truncation", code, protocol.None)
+			code, _ = x.m.changeReplica(l.id, func(r *replica, e *partition.Effects) {
 				code, err := r.p.AppendAsFollower(&partition.Fetched{Records: recs, LeaderEpoch: 7, Offset: jobLogEnd - 1, HighWatermark: jobLogEnd}, set, e)
 				wantCode(x.t, "append", code, protocol.None)
 				x.must(err)
 			})
+			wantCode(x.t, "replacement", code, protocol.None)
 			reads := l.part.firstReads.Load()
 			x.resume()
 			x.settle()

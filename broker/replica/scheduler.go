@@ -89,7 +89,7 @@ func (r *replica) awaitSwitch() bool {
 		if v.from.isHung() || v.to.isHung() {
 			return false
 		}
-		time.Sleep(lockPause)
+		time.Sleep(lockPause) // a wait for r.mu could not end when a directory hangs
 	}
 	return true
 }

@@ -121,7 +121,8 @@ func TestLibraryFillsRequests(t *testing.T) {
 			}
 			return true
 		})
-		if time.Sleep(time.Minute); last.Load() != n.LastIndex() {
+		time.Sleep(time.Minute) // virtual; outlasts the leader's backoff
+		if last.Load() != n.LastIndex() {
 			t.Errorf("the follower has %d entries", last.Load())
 		}
 	})
@@ -236,8 +237,10 @@ func TestLibraryReportsEndedStreams(t *testing.T) {
 
 func TestLibraryMessages(t *testing.T) {
 	dir, err := exec.Command("go", "list", "-f", "{{.Dir}}", "-find", "github.com/hashicorp/raft").Output()
-	if err != nil {
-		t.Skip("the library's source is not available:", err)
+	if errors.Is(err, exec.ErrNotFound) {
+		t.Skip("the go command is needed to find the library's source") // cross-compiled tests run without it
+	} else if err != nil {
+		t.Fatal(err)
 	}
 	var source []byte
 	for _, name := range []string{"raft.go", "net_transport.go"} {

@@ -158,10 +158,12 @@ func (x *ClusterClient) Read(t testing.TB, id int32, topic string, topicID proto
 			if b, rest, err = record.Next(rest); err != nil {
 				t.Fatal(err)
 			}
-			_ = record.Records(b, func(r *record.Record) bool {
+			if err := record.Records(b, func(r *record.Record) bool {
 				values = append(values, string(r.Value))
 				return true
-			})
+			}); err != nil {
+				t.Fatal(err)
+			}
 			offset = b.NextOffset()
 		}
 	}
