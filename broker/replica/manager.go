@@ -14,6 +14,7 @@ import (
 	"weir/broker/remotelog"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/budget"
 	"weir/internal/nodehealth"
 	"weir/internal/steady"
 	"weir/protocol"
@@ -32,6 +33,7 @@ type Config struct {
 	Dirs   []DirConfig    // log.dirs; at least one directory
 	FS     vfs.FS         // nil uses the file system of the operating system
 	Log    *slog.Logger   // nil discards messages
+	Budget *budget.Budget // nil uses a part of the process's budget
 	Now    func() time.Time
 	// AfterFunc starts a timer. nil uses time.AfterFunc.
 	AfterFunc func(d time.Duration, f func()) Timer
@@ -139,6 +141,9 @@ func Open(cfg Config) (*Manager, error) {
 }
 
 func setDefaults(cfg *Config) {
+	if cfg.Budget == nil {
+		cfg.Budget = budget.ForNode()
+	}
 	if cfg.Log == nil {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}

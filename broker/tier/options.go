@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"weir/config"
-	"weir/internal/httpmemory"
+	"weir/internal/budget"
 )
 
 // Options are the settings of the store that Kafka leaves to its plug-ins. They have the names of
@@ -98,7 +98,7 @@ func ReadOptions(s *config.Static) (*Options, error) {
 
 // LimitCaches lets the caches use a quarter of the memory that the process has. A file for Aiven's
 // plug-in may come from a machine that has more.
-func (o *Options) LimitCaches() { o.limitCaches(httpmemory.FindLimit()) }
+func (o *Options) LimitCaches() { o.limitCaches(budget.FindLimits().Available()) }
 
 func (o *Options) limitCaches(memory int64) {
 	highest := memory / 4

@@ -4,11 +4,8 @@ import (
 	"os"
 	"runtime/debug"
 
-	"weir/internal/httpmemory"
+	"weir/internal/budget"
 )
-
-// limitedPercent leaves room for memory that the garbage collector does not manage, such as stacks.
-const limitedPercent = 80
 
 // obeyMemoryLimit makes the garbage collector work harder before the process reaches the limit of
 // its container, because the kernel ends a process that exceeds it. A user's GOMEMLIMIT has
@@ -17,7 +14,7 @@ func obeyMemoryLimit() {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
-	if limit := httpmemory.FindSystemLimit(); limit > 0 {
-		debug.SetMemoryLimit(limit / 100 * limitedPercent)
+	if limit := budget.FindLimits().Heap(); limit > 0 {
+		debug.SetMemoryLimit(limit)
 	}
 }

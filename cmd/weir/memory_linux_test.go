@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"testing"
 
-	"weir/internal/httpmemory"
+	"weir/internal/budget"
 )
 
 func TestObeyMemoryLimit(t *testing.T) {
@@ -27,12 +27,12 @@ func TestObeyMemoryLimit(t *testing.T) {
 		t.Errorf("with GOMEMLIMIT, the limit changes to %d", got)
 	}
 	t.Setenv("GOMEMLIMIT", "")
-	allowed := httpmemory.FindLimit()
+	allowed := budget.FindLimits().Available()
 	obeyMemoryLimit()
 	if got := debug.SetMemoryLimit(-1); got > most/10*8 || got < allowed/10*7 {
 		t.Errorf("the limit is %d, but the process may use %d", got, allowed)
 	}
-	if got := httpmemory.FindLimit(); got != allowed {
+	if got := budget.FindLimits().Available(); got != allowed {
 		t.Errorf("HTTP requests share %d instead of %d", got, allowed)
 	}
 }

@@ -114,9 +114,6 @@ func TestLimits(t *testing.T) {
 			t.Errorf("a process with %d bytes: %d, want %d", limit, got, want)
 		}
 	}
-	if FindLimit() <= 0 {
-		t.Error("the memory of this machine is unknown")
-	}
 }
 
 // TestBodies reads bodies of a known and of an unknown length.

@@ -6,5 +6,5 @@
 // Start with Budget in budget.go. Serve in serve.go gives each request a Lease of a budget, and
 // ReadBody in body.go reads the body of a request within it. WriteJSON in json.go writes lists
 // piece by piece, and Expected in expected.go reserves memory for answers whose size is unknown
-// before. FindLimit in limit.go finds out how much memory the process may use.
+// before.
 package httpmemory

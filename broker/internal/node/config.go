@@ -12,6 +12,7 @@ import (
 	"weir/broker/otel"
 	"weir/broker/trace"
 	"weir/config"
+	"weir/internal/budget"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -32,10 +33,11 @@ type Config struct {
 	ListenPacket       func(network, address string) (net.PacketConn, error)
 	FS, MetadataFS     vfs.FS
 
-	CatchUp time.Duration // how long requests wait for newer metadata; 0 for maxCatchUp
-	Peers   *Peers        // nil outside a broker.Cluster
-	Faults  *fault.Set    // nil without control.enable
-	Tap     *trace.Tap    // gets the requests; may be nil
+	Budget  *budget.Budget // nil for a part of the process's budget
+	CatchUp time.Duration  // how long requests wait for newer metadata; 0 for maxCatchUp
+	Peers   *Peers         // nil outside a broker.Cluster
+	Faults  *fault.Set     // nil without control.enable
+	Tap     *trace.Tap     // gets the requests; may be nil
 }
 
 // randomSource implements controller.Rand.

@@ -8,6 +8,7 @@ import (
 	"weir/broker/bootstrap"
 	"weir/broker/logging"
 	"weir/config"
+	"weir/internal/budget"
 	"weir/protocol"
 	"weir/protocol/release"
 )
@@ -16,6 +17,7 @@ import (
 // final once the node has the cluster's metadata.
 type run struct {
 	cfg         Config
+	budget      *budget.Budget
 	loggers     *logging.Loggers
 	log         *slog.Logger
 	settings    *config.Static // with the node id from the data directories or the cluster
@@ -34,6 +36,10 @@ type run struct {
 
 func newRun(cfg Config) *run {
 	r := &run{cfg: cfg, loggers: logging.New(cfg.Logger.Handler()), settings: cfg.Settings}
+	r.budget = cfg.Budget
+	if r.budget == nil {
+		r.budget = budget.ForNode()
+	}
 	r.log = r.loggers.Logger(logging.Broker)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.failed, r.fail = context.WithCancelCause(context.Background())

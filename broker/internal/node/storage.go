@@ -99,6 +99,7 @@ func (st *storage) openReplicas(hooks storageHooks) error {
 		}
 		c.HealthChanged()
 	}
+	c.Budget = st.budget
 	if st.replicas, err = replica.Open(c); err != nil {
 		return err
 	}

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/net/netutil"
 
+	"weir/internal/budget"
 	"weir/internal/httpmemory"
 	"weir/internal/socket"
 )
@@ -81,7 +82,7 @@ var memory struct {
 
 func openMemory(log *slog.Logger) *httpmemory.Budget {
 	memory.once.Do(func() {
-		memory.budget = httpmemory.New(httpmemory.FindLimit())
+		memory.budget = httpmemory.New(budget.FindLimits().Available())
 		memory.budget.Log = log
 	})
 	return memory.budget

@@ -1,9 +1,8 @@
-package httpmemory
+package budget
 
 import (
 	"bufio"
 	"bytes"
-	"math"
 	"os"
 	"path"
 	"strconv"
@@ -11,13 +10,17 @@ import (
 	"syscall"
 )
 
-// FindSystemLimit returns the limit of the process' control groups or of its resources (ulimit -d),
-// whichever is less, and 0 if there is none. A container has its own control group.
-func FindSystemLimit() int64 {
-	least := int64(math.MaxInt64)
+// findSystemMemory returns the lowest limit of the process's cgroups and of ulimit -d.
+func findSystemMemory() (l Limits) {
+	apply := func(n uint64, source string) {
+		// A cgroup of version 1 without a limit has a very large one.
+		if n > 0 && n <= 1<<50 && (l.Memory == 0 || int64(n) < l.Memory) {
+			l = Limits{Memory: int64(n), Source: source}
+		}
+	}
 	var data syscall.Rlimit
-	if syscall.Getrlimit(syscall.RLIMIT_DATA, &data) == nil && data.Cur < math.MaxInt64 {
-		least = int64(data.Cur)
+	if syscall.Getrlimit(syscall.RLIMIT_DATA, &data) == nil {
+		apply(data.Cur, "ulimit -d")
 	}
 	groups, _ := os.ReadFile("/proc/self/cgroup")
 	for _, name := range limitFiles(string(groups)) {
@@ -25,14 +28,11 @@ func FindSystemLimit() int64 {
 		if err != nil {
 			continue
 		}
-		if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil {
-			least = min(least, n) // a group of version 1 without a limit has a very large one
+		if n, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64); err == nil {
+			apply(n, "cgroup "+path.Base(name))
 		}
 	}
-	if least > 1<<50 {
-		return 0
-	}
-	return least
+	return l
 }
 
 // limitFiles returns the files with the limits of control groups. The limits of all parents apply.
@@ -42,14 +42,17 @@ func limitFiles(groups string) (names []string) {
 		if len(parts) != 3 {
 			continue
 		}
-		root, file := "/sys/fs/cgroup", "memory.max"
+		// Above memory.high, the kernel throttles the process until it hardly runs.
+		root, files := "/sys/fs/cgroup", []string{"memory.max", "memory.high"}
 		if parts[1] == "memory" { // version 1
-			root, file = "/sys/fs/cgroup/memory", "memory.limit_in_bytes"
+			root, files = "/sys/fs/cgroup/memory", []string{"memory.limit_in_bytes"}
 		} else if parts[1] != "" {
 			continue
 		}
 		for group := path.Clean("/" + parts[2]); ; group = path.Dir(group) {
-			names = append(names, path.Join(root, group, file))
+			for _, file := range files {
+				names = append(names, path.Join(root, group, file))
+			}
 			if group == "/" {
 				break
 			}
