@@ -169,6 +169,7 @@ var topics = []topic{
 	{"The console", searchFigures()},
 	{"The first build", buildFigures},
 	{"Ten times the usual work", largeFigures},
+	{"Limits of memory and descriptors", limitFigures},
 }
 
 // figures has the figures of all topics.

@@ -36,6 +36,8 @@ type broker struct {
 	settings []string         // settings: key=value
 	cmd      *exec.Cmd
 	exited   chan struct{}
+	pid      int // of the program, which cmd may run in a container
+	limits   limits
 }
 
 // kafkaVersion is the version of Apache Kafka that Weir is compared with.
@@ -139,6 +141,9 @@ func (b *broker) start() error {
 		}
 		b.cmd = exec.Command(program, args...)
 	}
+	if err := b.applyLimits(); err != nil {
+		return err
+	}
 	log, err := os.OpenFile(filepath.Join(b.dir, "log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
@@ -153,6 +158,7 @@ func (b *broker) start() error {
 	if err := b.cmd.Start(); err != nil {
 		return err
 	}
+	b.pid = b.cmd.Process.Pid
 	b.exited = make(chan struct{})
 	go func(cmd *exec.Cmd, exited chan struct{}) {
 		// Keep the pipe empty, or the broker would block.
@@ -236,7 +242,7 @@ func (b *broker) cpu() (usage, error) {
 		return usage{}, err
 	}
 	// The clock of the process is more precise than ticks, which matters for small loads.
-	all, err := processorTime(b.cmd.Process.Pid)
+	all, err := processorTime(b.pid)
 	user := ticks / ticksASecond
 	return usage{user, all.Seconds() - user}, err
 }
@@ -264,12 +270,12 @@ func (b *broker) memory(kind string) (float64, error) {
 
 // files returns the number of open file descriptors.
 func (b *broker) files() (float64, error) {
-	list, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", b.cmd.Process.Pid))
+	list, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", b.pid))
 	return float64(len(list)), err
 }
 
 func (b *broker) proc(name string) (string, error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", b.cmd.Process.Pid, name))
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", b.pid, name))
 	if ended := b.checkRunning(); ended != nil {
 		return "", ended
 	}

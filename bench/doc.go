@@ -23,7 +23,8 @@
 // with an earlier commit, and confluent.go the registry and the REST proxy with Confluent's.
 // disks.go fills and freezes a leader's disk, and repair.go damages a replica and measures the scrub.
 // moves.go measures producers while a replica moves, and steady.go small batches among idle partitions.
-// idle.go measures clusters without clients.
+// idle.go measures clusters without clients. limits.go has the loads for a small container,
+// limited.go sets its limits, and cheapclients.go has their clients.
 // tiered.go and branches.go read older records, search.go uses the console, and firstbuild.go
 // compiles the broker. languages.go runs programs in other languages. plaincopy.go has the plain
 // copy that the throughput is compared with. bars.go holds the bars, results.go stores results,

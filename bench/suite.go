@@ -95,6 +95,12 @@ var phases = []phase{
 	{"proxy", (*suite).proxied},
 	{"proxylatency", (*suite).proxiedLatency},
 	{"proxymemory", (*suite).proxiedIdle},
+	{"limitscatchup", (*suite).catchUp},
+	{"limitsclients", (*suite).crowded},
+	{"limitspaused", (*suite).besidePaused},
+	{"limitsrecords", (*suite).hugeRecords},
+	{"limitscompaction", (*suite).compactKeys},
+	{"limitsfiles", (*suite).fewFiles},
 }
 
 func (s *suite) run() error {
