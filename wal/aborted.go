@@ -362,7 +362,9 @@ func (l *Log) loadAborted(firsts []int64) error {
 		var txns []record.AbortedTxn
 		if !broken {
 			var err error
-			if before, txns, err = l.readAborted(first); err != nil {
+			if before, txns, err = l.readAborted(first); isTransient(err) {
+				return err
+			} else if err != nil {
 				l.dir.log.Warn("index of aborted transactions is damaged and will be rebuilt",
 					"log", l.name, "error", err)
 				broken = true
@@ -427,6 +429,8 @@ func (l *Log) cutAborted(end int64, stale []int64) error {
 				kept = txns[:sort.Search(len(txns), func(i int) bool {
 					return txns[i].LastOffset >= end
 				})]
+			} else if isTransient(err) {
+				return err
 			}
 		}
 	}

@@ -248,6 +248,7 @@ func (j *journal) closeFile() {
 
 // readAll returns the contents of a file.
 func readAll(fsys vfs.FS, name string) ([]byte, error) {
+	defer takeBrief(fsys).release()
 	f, err := fsys.OpenFile(name, os.O_RDONLY, 0)
 	if err != nil {
 		return nil, err
@@ -268,6 +269,7 @@ func readAll(fsys vfs.FS, name string) ([]byte, error) {
 // writeWhole replaces a file through a temporary file. If sync is set, the contents are durable.
 // The name is durable only after the directory is synced.
 func writeWhole(fsys vfs.FS, name string, data []byte, sync bool) error {
+	defer takeBrief(fsys).release()
 	tmp := name + tmpSuffix
 	f, err := fsys.Create(tmp)
 	if err != nil {

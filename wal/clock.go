@@ -3,6 +3,8 @@ package wal
 import (
 	"sync"
 	"sync/atomic"
+
+	"weir/internal/budget"
 )
 
 // clockCache limits the total cost of open items, such as files, with the second-chance algorithm.
@@ -15,12 +17,18 @@ type clockCache[T comparable] struct {
 	hot   func(T) *atomic.Bool
 	evict func(T) bool // frees the item unless it is busy, and reports whether it did
 	max   int64
+	share *cacheShare // a further limit (share.go); may be nil
+
+	trimming  atomic.Bool
+	admitting sync.Mutex // held by the first caller of admit that waits
 
 	mu        sync.Mutex
 	items     []cacheItem[T]
 	positions map[T]int
 	hand      int
 	total     int64
+	lease     budget.Lease // holds total
+	stuck     bool         // admit has timed out, and the pool is still exceeded
 }
 
 type cacheItem[T comparable] struct {
@@ -33,8 +41,12 @@ type cacheItem[T comparable] struct {
 func (c *clockCache[T]) add(item T, cost int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.insert(item, cost)
+}
+
+func (c *clockCache[T]) insert(item T, cost int64) {
 	if i, ok := c.positions[item]; ok {
-		c.total += cost - c.items[i].cost
+		c.setTotal(c.total + cost - c.items[i].cost)
 		c.items[i].cost = cost
 	} else {
 		if c.positions == nil {
@@ -42,9 +54,15 @@ func (c *clockCache[T]) add(item T, cost int64) {
 		}
 		c.positions[item] = len(c.items)
 		c.items = append(c.items, cacheItem[T]{item, cost})
-		c.total += cost
+		c.setTotal(c.total + cost)
 	}
-	c.sweep(item)
+	s := c.share
+	c.sweep(item, func() bool {
+		return c.total > c.max || s != nil && (s.isExceededBy(c.total) || s.isOverdrawn())
+	})
+	if s != nil && s.pool.Used() > s.nearlyFull() {
+		s.trimAll(0)
+	}
 }
 
 // remove removes an item, if it is present.
@@ -68,15 +86,12 @@ func (c *clockCache[T]) evictOne(spare T) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	before := len(c.items)
-	limit := c.max
-	c.max = c.total - 1
-	c.sweep(spare)
-	c.max = limit
+	c.sweep(spare, func() bool { return len(c.items) == before })
 	return len(c.items) < before
 }
 
-func (c *clockCache[T]) sweep(spare T) {
-	for steps := 2 * len(c.items); c.total > c.max && steps > 0; steps-- {
+func (c *clockCache[T]) sweep(spare T, isFull func() bool) {
+	for steps := 2 * len(c.items); steps > 0 && len(c.items) > 0 && isFull(); steps-- {
 		if c.hand >= len(c.items) {
 			c.hand = 0
 		}
@@ -91,7 +106,7 @@ func (c *clockCache[T]) sweep(spare T) {
 
 func (c *clockCache[T]) removeAt(i int) {
 	last := len(c.items) - 1
-	c.total -= c.items[i].cost
+	c.setTotal(c.total - c.items[i].cost)
 	delete(c.positions, c.items[i].item)
 	if i != last {
 		c.items[i] = c.items[last]

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/budget"
 	"weir/wal/vfs"
 )
 
@@ -60,6 +61,7 @@ type Dir struct {
 	tailBytes atomic.Int64         // with publicOnly: memory that tidwall/wal has for tails
 
 	background workQueue
+	loads      *slots // a load needs a buffer and several files
 
 	// createdDirs is the number of directories that were created or renamed for deletion, and 1 for
 	// those that existed.
@@ -102,6 +104,9 @@ func OpenDir(path string, opts Options) (*Dir, error) {
 		d.opts.publicOnly = true
 	}
 	d.initClocks()
+	if opts.Budget != nil {
+		d.applyBudget(opts.Budget)
+	}
 	if err := d.lockAndOpen(); err != nil {
 		if d.lock != nil {
 			d.lock.Close()
@@ -283,6 +288,19 @@ func (d *Dir) initClocks() {
 	}
 }
 
+func (d *Dir) applyBudget(b *budget.Budget) {
+	s := sharesOf(b)
+	d.writers.share, d.readers.share, d.indexes.share = &s.files, &s.files, &s.indexes
+	memory := b.Limits.Shared() / 32
+	d.opts.tailBudget = min(d.opts.tailBudget, int64(memory))
+	loads := memory / scanWindow
+	if files := b.Limits.Files; files > 0 {
+		d.fs = briefFS{d.fs, newSlots(min(files/32, 512), &s.files)}
+		loads = min(loads, files/64, 256)
+	}
+	d.loads = newSlots(loads, &s.files)
+}
+
 // Path returns the absolute path of the directory.
 func (d *Dir) Path() string { return d.path }
 
@@ -373,7 +391,7 @@ func (d *Dir) Remove(name string) error {
 	suffix := fmt.Sprintf(".%010x%s", rand.Uint64()&(1<<40-1), deleteSuffix)
 	to := d.path + "/" + name[:min(len(name), maxNameLen-len(suffix))] + suffix
 	l.closeForMove()
-	err = vfs.TryRename(d.fs, l.path, to)
+	err = vfs.TryRename(d.opts.FS, l.path, to)
 	if vfs.IsInUse(err) {
 		l.closeForGood()
 		synced := d.journal.syncRemovals()

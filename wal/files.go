@@ -59,6 +59,7 @@ func (l *Log) makeEmptyDirs() error {
 
 // createFile creates an empty data file. It does nothing if the file exists.
 func (l *Log) createFile(index uint64) error {
+	defer takeBrief(l.dir.fs).release()
 	f, err := l.openFile(index, os.O_CREATE)
 	if err != nil {
 		return err
@@ -117,6 +118,7 @@ func (l *Log) cutFiles(segs []*segment, first vfs.File, pos int64) error {
 // shortenFile truncates a data file durably. Later syncs skip a segment without new entries, and
 // invalid bytes that a crash brought back would cost all segments after it.
 func (l *Log) shortenFile(index uint64, size int64) error {
+	defer takeBrief(l.dir.fs).release()
 	f, err := l.openFile(index, 0)
 	if err != nil {
 		return err

@@ -50,7 +50,7 @@ func (l *Log) removeInPlace() error {
 func (l *Log) replaceDataFile(compacted string, index uint64) error {
 	fsys := l.dir.fs
 	name := l.segmentPath(index)
-	err := vfs.TryRename(fsys, compacted, name)
+	err := vfs.TryRename(l.dir.opts.FS, compacted, name)
 	if !vfs.IsInUse(err) {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weir/internal/descriptor"
 	"weir/internal/nodehealth"
 	"weir/protocol/record"
 	"weir/wal/vfs"
@@ -222,10 +223,10 @@ func (l *Log) appendLocked(recs []byte, maxTimestamp int64) error {
 // writeEntry lets the library write the next entry, which bypasses the file system.
 func (l *Log) writeEntry(tail *segment, recs []byte) error {
 	op := vfs.Op{Kind: vfs.Write}
-	if _, ok := l.dir.fs.(vfs.Gate); ok { // the path costs an allocation
+	if _, ok := l.dir.opts.FS.(vfs.Gate); ok { // the path costs an allocation
 		op.Path = tail.path()
 	}
-	return vfs.Direct(l.dir.fs, op, func() error { return l.handle.append(l.next, recs) })
+	return vfs.Direct(l.dir.opts.FS, op, func() error { return l.handle.append(l.next, recs) })
 }
 
 // isFull reports whether the next n bytes belong into a new file. Like Kafka, it limits the size of
@@ -262,13 +263,13 @@ func (l *Log) openForAppend() error {
 			return nil
 		}
 		tail := l.tail()
+		l.dir.writers.admit(l)
 		f, err := l.openEnd(tail.index, tail.size.Load(), 0)
 		if err != nil {
 			l.dropHandle()
 			return err
 		}
 		l.handle.reopen(l.next, f)
-		l.dir.writers.add(l, 1)
 		return nil
 	}
 	l.dropHandle()
@@ -296,12 +297,21 @@ func (l *Log) openHandle() error {
 		return err
 	}
 	l.exists.Store(true)
-	l.setHandle(h)
+	l.handle = h
 	return nil
 }
 
 // newHandle opens the last file, which has the given name and size. create is as in openFile.
-func (l *Log) newHandle(index uint64, size int64, create int) (*handle, error) {
+func (l *Log) newHandle(index uint64, size int64, create int) (_ *handle, err error) {
+	if l.handle != nil {
+		l.closeHandle() // a log counts as one file
+	}
+	l.dir.writers.admit(l)
+	defer func() {
+		if err != nil {
+			l.dir.writers.remove(l)
+		}
+	}()
 	f, err := l.openEnd(index, size, create)
 	if err != nil {
 		return nil, err
@@ -312,12 +322,7 @@ func (l *Log) newHandle(index uint64, size int64, create int) (*handle, error) {
 	f.Close()
 	l.names.Lock()
 	defer l.names.Unlock()
-	return openHandle(l.walPath(), l.next)
-}
-
-func (l *Log) setHandle(h *handle) {
-	l.handle = h
-	l.dir.writers.add(l, 1)
+	return descriptor.Await(func() (*handle, error) { return openHandle(l.walPath(), l.next) })
 }
 
 // startFile starts a new file after the tail. The old file is synced in the background.
@@ -332,14 +337,10 @@ func (l *Log) startFile() error {
 	}
 	h, err := l.newHandle(l.next, 0, os.O_CREATE)
 	if err != nil {
-		l.dropHandle() // the old handle would write to a file that is no longer the last
 		l.repair = true
 		return err
 	}
-	if l.handle != nil {
-		l.closeHandle()
-	}
-	l.setHandle(h)
+	l.handle = h
 	s := newSegment(l, l.next, tail.next.Load())
 	s.cum.Store(tail.cum.Load() + tail.size.Load())
 	l.view.Store(&view{segs: append(old.segs[:len(old.segs):len(old.segs)], s)})

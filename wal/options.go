@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"weir/internal/budget"
 	"weir/internal/nodehealth"
 	"weir/wal/vfs"
 )
@@ -39,6 +40,9 @@ type Options struct {
 	// MaxOpen limits the number of files that are kept open for writing and for reading. 0 uses
 	// DefaultMaxOpen.
 	MaxOpen int
+	// Budget also limits the open files and the caches, together with those of other directories.
+	// It may be nil.
+	Budget *budget.Budget
 	// OnOffline is called when the directory goes offline, and again when a full directory
 	// (ErrNoSpace) fails for good. OnOnline is called when a full directory is online again. Both
 	// are called without locks.

@@ -47,6 +47,7 @@ func (l *Log) Load() error {
 	if err := l.dir.Offline(); err != nil {
 		return err
 	}
+	defer l.dir.loads.take().release()
 	for r := (recovery{log: l}); ; r = (recovery{log: l, badSectors: r.badSectors}) {
 		err := r.loadLog()
 		if err == nil {

@@ -3,6 +3,8 @@ package wal
 import (
 	"encoding/binary"
 	"hash/crc32"
+
+	"weir/wal/vfs"
 )
 
 // scrubName is the file with a directory's ScrubState. It has the CRC-32C of the rest (4 bytes),
@@ -25,7 +27,7 @@ type ScrubState struct {
 // ScrubState returns the saved state, or the zero value if there is no valid one.
 func (d *Dir) ScrubState() ScrubState {
 	le := binary.LittleEndian
-	b, err := readAll(d.fs, d.path+"/"+scrubName)
+	b, err := vfs.ReadFile(d.fs, d.path+"/"+scrubName)
 	if err != nil || len(b) < scrubHead || le.Uint32(b) != crc32.Checksum(b[4:], castagnoli) {
 		return ScrubState{}
 	}

@@ -197,13 +197,14 @@ func (s *segment) acquire() (*readFile, error) {
 		return nil, errGone
 	}
 	if s.fd == nil {
+		s.dir.readers.admit(s)
 		f, err := s.dir.fs.OpenFile(s.path(), os.O_RDONLY, 0)
 		if err != nil {
+			s.dir.readers.remove(s)
 			return nil, err
 		}
 		s.fd = &readFile{File: f, segment: s}
 		s.fd.refs.Store(1)
-		s.dir.readers.add(s, 1)
 	}
 	s.fd.refs.Add(1)
 	return s.fd, nil
@@ -265,6 +266,9 @@ func (s *segment) evictFD() bool {
 	}
 	defer s.fdMu.Unlock()
 	if s.fd != nil {
+		if s.dir.readers.share != nil && s.fd.refs.Load() > 1 {
+			return false // the file would stay open without being counted
+		}
 		s.fd.release()
 		s.fd = nil
 	}

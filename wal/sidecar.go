@@ -6,6 +6,9 @@ import (
 	"hash/crc32"
 	"os"
 	"slices"
+
+	"weir/internal/descriptor"
+	"weir/wal/vfs"
 )
 
 // A sidecar describes a sealed segment, so that a start reads 72 bytes instead of up to 64 MiB of
@@ -127,7 +130,9 @@ func decodePoints(b []byte, info sidecarInfo) ([]point, bool) {
 
 // readSidecarHead reads the fixed fields of a sidecar. ok is false if there is no valid sidecar.
 func (l *Log) readSidecarHead(index uint64) (info sidecarInfo, ok bool) {
-	f, err := l.dir.fs.OpenFile(l.sidecarPath(index), os.O_RDONLY, 0)
+	f, err := descriptor.Await(func() (vfs.File, error) {
+		return l.dir.fs.OpenFile(l.sidecarPath(index), os.O_RDONLY, 0)
+	})
 	if err != nil {
 		return info, false
 	}
@@ -142,10 +147,14 @@ func (l *Log) readSidecarHead(index uint64) (info sidecarInfo, ok bool) {
 
 // readSidecar reads a sidecar, including its points.
 func (l *Log) readSidecar(index uint64) (info sidecarInfo, pts []point, ok bool) {
-	data, err := readAll(l.dir.fs, l.sidecarPath(index))
+	data, err := descriptor.Await(func() ([]byte, error) { return readAll(l.dir.fs, l.sidecarPath(index)) })
 	if err != nil {
 		return info, nil, false
 	}
+	return decodeSidecar(data, index)
+}
+
+func decodeSidecar(data []byte, index uint64) (info sidecarInfo, pts []point, ok bool) {
 	if info, ok = decodeSidecarHead(data); !ok || info.index != index {
 		return info, nil, false
 	}
@@ -235,13 +244,16 @@ func (s *segment) loadPoints() ([]point, error) {
 	if p := s.pts.Load(); p != nil && !s.isOutdated() {
 		return p.published(), nil
 	}
-	info, pts, ok := s.log.readSidecar(s.index)
+	data, err := readAll(s.dir.fs, s.log.sidecarPath(s.index))
+	if isTransient(err) {
+		return nil, err
+	}
+	info, pts, ok := decodeSidecar(data, s.index)
 	s.oldSidecar.Store(ok && info.old)
 	outdated := s.isOutdated()
 	if ok && info.size == s.size.Load() && !outdated {
 		s.pts.Store(newPoints(pts))
 	} else {
-		var err error
 		if pts, err = s.rescan(); err != nil {
 			return nil, fmt.Errorf("rebuild index: %w", err)
 		}

@@ -107,10 +107,12 @@ func (l *Log) syncSnapshotFiles(from int64) (newest int64, err error) {
 		return 0, l.fail("list snapshots of", err)
 	}
 	for _, at := range all {
+		slot := takeBrief(l.dir.fs)
 		f, err := l.dir.fs.OpenFile(l.snapshotPath(at), os.O_WRONLY, 0)
 		if err == nil {
 			err = errors.Join(syncOrNil(f.Sync()), f.Close())
 		}
+		slot.release()
 		if err != nil {
 			return 0, l.fail("sync a snapshot of", err)
 		}

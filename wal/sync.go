@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weir/internal/descriptor"
 	"weir/internal/nodehealth"
 )
 
@@ -141,7 +142,7 @@ func (s *segment) syncFile() error {
 	if size == 0 {
 		return nil
 	}
-	f, err := s.acquire()
+	f, err := descriptor.Await(s.acquire) // a sync may be part of a change
 	if errors.Is(err, errGone) || notExist(err) && s.isDamaged() {
 		return nil
 	}

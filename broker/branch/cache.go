@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"weir/internal/budget"
 	"weir/wal"
 )
 
@@ -41,7 +42,7 @@ const (
 	maxRunBytes = 60 << 20 // a larger log would have a second file
 	minRunBytes = 1 << 20
 	runsInCache = 64 // so many full runs fit into a small cache
-	// cacheFiles limits the open files of the cache. The logs of the broker have their own limit.
+	// cacheFiles limits the open files of the cache. They also count as the process's segments.
 	cacheFiles = 256
 )
 
@@ -50,6 +51,7 @@ func openCache(c Config) (*cache, error) {
 		FS:      c.Files,
 		Logger:  c.Logger,
 		MaxOpen: cacheFiles,
+		Budget:  budget.Process(),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("branch cache: %w", err)

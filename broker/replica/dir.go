@@ -98,13 +98,9 @@ func (d *dir) cameBack(string) {
 	}
 }
 
-// maxOpenSegments returns how many segment files each log directory keeps open, if the process may have
-// limit files open. Opening a file costs more than appending a small batch to it, and a busy partition
-// needs two. Most of the limit remains for connections, and for other brokers in the same process.
-func maxOpenSegments(limit uint64, dirs int) int {
-	const most = 16_384 // for all directories
-	return max(int(min(limit/8, most))/dirs, wal.DefaultMaxOpen)
-}
+// maxOpenSegments is how many segments a broker keeps open if its budget allows. Opening a file costs
+// more than appending a small batch to it, and a busy partition needs two.
+const maxOpenSegments = 16_384
 
 func (m *Manager) openDirs() error {
 	var failed []error
@@ -122,7 +118,8 @@ func (m *Manager) openDirs() error {
 			OnOnline:  d.cameBack,
 			Disk:      c.Disk,
 			OnDamage:  m.repairs.noteDamage,
-			MaxOpen:   maxOpenSegments(openFileLimit(), len(m.cfg.Dirs)),
+			MaxOpen:   max(maxOpenSegments/len(m.cfg.Dirs), wal.DefaultMaxOpen),
+			Budget:    m.cfg.Budget,
 			// For wal, 0 is the default.
 			CutTailRetention: cmp.Or(m.cfg.Static.Duration("log.cut.tail.retention.ms"), 1),
 		}

@@ -59,14 +59,3 @@ func TestIdleWait(t *testing.T) {
 		}
 	}
 }
-
-func TestMaxOpenSegments(t *testing.T) {
-	for _, x := range []struct {
-		limit      uint64
-		dirs, want int
-	}{{0, 1, 800}, {1024, 1, 800}, {20_000, 1, 2500}, {1 << 63, 4, 4096}} {
-		if got := maxOpenSegments(x.limit, x.dirs); got != x.want {
-			t.Errorf("limit %d, %d directories: got %d, want %d", x.limit, x.dirs, got, x.want)
-		}
-	}
-}

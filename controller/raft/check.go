@@ -123,7 +123,7 @@ func (s *state) checkLog() {
 // checkStable reads the stable file, and compares it with what the other files know about terms.
 func (s *state) checkStable() error {
 	path := filepath.Join(s.dir, stableName)
-	b, err := os.ReadFile(path)
+	b, err := awaitFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		// A single node writes the entry that bootstraps its cluster before this file.
 		bootstraps := len(s.servers) == 1 && s.lastTerm() == 1

@@ -74,12 +74,13 @@ func (d disk) syncInherited(dir string) error {
 // snapshotStore is Raft's store, which writes and syncs its files itself, behind disk.direct.
 type snapshotStore struct {
 	raft.SnapshotStore
-	disk disk
-	dir  string
+	disk   disk
+	dir    string
+	retain int
 }
 
 func (d disk) openSnapshots(dir string, retain int, logger *slog.Logger) (raft.SnapshotStore, error) {
-	s := &snapshotStore{disk: d, dir: filepath.Join(dir, snapshotsName)}
+	s := &snapshotStore{disk: d, dir: filepath.Join(dir, snapshotsName), retain: retain}
 	return s, d.direct(vfs.Rename, dir, func() (err error) {
 		s.SnapshotStore, err = raft.NewFileSnapshotStoreWithLogger(dir, retain, newRaftLogger(logger, false))
 		return err
@@ -90,6 +91,10 @@ func (d disk) openSnapshots(dir string, retain int, logger *slog.Logger) (raft.S
 func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64, c raft.Configuration,
 	configurationIndex uint64, t raft.Transport,
 ) (raft.SnapshotSink, error) {
+	// Wait for a descriptor first, because each failure of the library leaves a directory behind.
+	if _, err := listSnapshots(filepath.Dir(s.dir)); err != nil {
+		return nil, err
+	}
 	sink := &snapshotSink{store: s}
 	return sink, s.disk.direct(vfs.Create, s.dir, func() (err error) {
 		sink.SnapshotSink, err = s.SnapshotStore.Create(version, index, term, c, configurationIndex, t)

@@ -41,7 +41,7 @@ func encodePosition(p position) []byte {
 // readPosition returns nil if the position is unknown. Earlier versions did not write the file, and
 // a power failure can leave a new one empty or full of zeros.
 func readPosition(dir string) (*position, error) {
-	b, err := os.ReadFile(filepath.Join(dir, durableName))
+	b, err := awaitFile(filepath.Join(dir, durableName))
 	if errors.Is(err, fs.ErrNotExist) || err == nil && allZero(b) {
 		return nil, nil
 	}

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/descriptor"
 	"weir/internal/nodehealth"
 	"weir/wal/vfs"
 
@@ -107,7 +108,7 @@ func (s *logStore) openLibrary() error {
 	}
 	// The library modifies the options, so each call needs its own.
 	err = s.disk.direct(vfs.Rename, s.dir, func() error {
-		log, err := wal.Open(s.dir, &wal.Options{
+		log, err := openWAL(s.dir, &wal.Options{
 			SegmentSize:      1 << 40,
 			SegmentCacheSize: 1,
 			NoCopy:           true,
@@ -215,7 +216,7 @@ func (s *logStore) read(index uint64, l *raft.Log) error {
 	if s.first == 0 || index < s.first || index > s.last {
 		return raft.ErrLogNotFound
 	}
-	b, err := s.log.Read(index)
+	b, err := descriptor.Await(func() ([]byte, error) { return s.log.Read(index) })
 	if err == nil {
 		_, err = decodeEntry(index, b, l)
 	}
@@ -489,9 +490,9 @@ func (s *logStore) DeleteRange(min, max uint64) error {
 	case min <= s.first && max >= s.last:
 		err = s.restartAt(s.last + 1)
 	case min <= s.first:
-		err = s.disk.direct(vfs.Create, s.dir, func() error { return s.log.TruncateFront(max + 1) })
+		err = s.truncate((*wal.Log).TruncateFront, max+1)
 	case max >= s.last:
-		err = s.disk.direct(vfs.Create, s.dir, func() error { return s.log.TruncateBack(min - 1) })
+		err = s.truncate((*wal.Log).TruncateBack, min-1)
 	default:
 		return fmt.Errorf("cannot delete entries %d to %d from the middle of %d to %d", min, max,
 			s.first, s.last)

@@ -134,7 +134,7 @@ func (r *repair) cutTail() error {
 // startLogAt drops the entries before a place, all of which the snapshot has. It begins a
 // truncation, which the library completes when it opens the log.
 func (r *repair) startLogAt(at place) error {
-	b, err := os.ReadFile(at.path)
+	b, err := awaitFile(at.path)
 	if err != nil {
 		return err
 	}
@@ -204,7 +204,7 @@ func noSpace(err error) bool {
 // finishTruncation lets the library complete a truncation that a crash interrupted. All remaining
 // entries were on disk before the truncation began.
 func (d disk) finishTruncation(dir string) error {
-	entries, err := os.ReadDir(dir)
+	entries, err := awaitDir(dir)
 	if err != nil {
 		return err
 	}
@@ -223,7 +223,7 @@ func (d disk) finishTruncation(dir string) error {
 		return nil
 	}
 	err = d.direct(vfs.Rename, dir, func() error {
-		log, err := wal.Open(dir, &wal.Options{
+		log, err := openWAL(dir, &wal.Options{
 			SegmentSize:      1 << 40,
 			SegmentCacheSize: 1,
 			AllowEmpty:       true,

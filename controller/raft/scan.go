@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strconv"
 
@@ -61,7 +60,7 @@ func scanLog(dir string, visit func(*raft.Log) error) (*logScan, error) {
 }
 
 func (s *logScan) scanSegment(at place, visit func(*raft.Log) error) error {
-	b, err := os.ReadFile(at.path)
+	b, err := awaitFile(at.path)
 	if err != nil {
 		return err
 	}
@@ -132,7 +131,7 @@ func findLaterWrite(b []byte, damaged place, term uint64) (place, bool) {
 // listSegments returns the segments that the log has once the library has completed an interrupted
 // truncation.
 func listSegments(dir string) (segments []place, err error) {
-	entries, err := os.ReadDir(dir)
+	entries, err := awaitDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}

@@ -10,7 +10,6 @@ import (
 	"hash/crc32"
 	"hash/crc64"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -34,7 +33,7 @@ type storedSnapshot struct {
 
 // listSnapshots returns the complete snapshots of a node, the newest first.
 func listSnapshots(dir string) ([]storedSnapshot, error) {
-	entries, err := os.ReadDir(filepath.Join(dir, snapshotsName))
+	entries, err := awaitDir(filepath.Join(dir, snapshotsName))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
@@ -65,9 +64,9 @@ func (s storedSnapshot) read(durable position) (*snapshotContent, *Damage, error
 	metaPath := filepath.Join(s.path, snapshotMetaName)
 	dataPath := filepath.Join(s.path, snapshotDataName)
 	c := new(snapshotContent)
-	meta, err := os.ReadFile(metaPath)
+	meta, err := awaitFile(metaPath)
 	if err == nil {
-		c.data, err = os.ReadFile(dataPath)
+		c.data, err = awaitFile(dataPath)
 	}
 	var missing *fs.PathError
 	if errors.Is(err, fs.ErrNotExist) && errors.As(err, &missing) {

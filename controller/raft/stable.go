@@ -71,7 +71,7 @@ func openStable(dir string, failed, full func(error)) (s *stableStore, exists bo
 		setting: make(chan struct{}, 1),
 		gaveUp:  make(chan struct{}),
 	}
-	b, err := os.ReadFile(filepath.Join(dir, stableName))
+	b, err := awaitFile(filepath.Join(dir, stableName))
 	if errors.Is(err, os.ErrNotExist) {
 		return s, false, nil
 	}

@@ -34,6 +34,7 @@ var (
 	noSpace      = class{syscall.ENOSPC, syscall.EDQUOT}
 	fileTooLarge = class{syscall.EFBIG}
 	exhausted    = class{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM}
+	descriptors  = class{syscall.EMFILE, syscall.ENFILE}
 	device       = class{syscall.EIO}
 	readOnly     = class{syscall.EROFS}
 	inUse        = class{syscall.EACCES, syscall.EBUSY}
@@ -60,6 +61,9 @@ func IsOverSpaceLimit(err error) bool { return noSpace.matches(err) || fileTooLa
 
 // IsExhausted reports whether the process or the system is out of descriptors or memory.
 func IsExhausted(err error) bool { return exhausted.matches(err) }
+
+// IsOutOfDescriptors is like IsExhausted, but only for the limits of open files on Unix.
+func IsOutOfDescriptors(err error) bool { return descriptors.matches(err) }
 
 // IsDevice reports whether the disk itself has failed.
 func IsDevice(err error) bool { return device.matches(err) }

@@ -5,15 +5,26 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
+
+	"weir/internal/descriptor"
 )
 
-// OS is the file system of the operating system.
+// OS is the file system of the operating system. While the process is out of descriptors, its
+// operations wait. Only opening a file for reading gives up, after two seconds, because a reader may
+// itself hold the files that it waits for.
 var OS FS = osFS{}
+
+const readOpenTimeout = 2 * time.Second
 
 type osFS struct{}
 
 func (osFS) OpenFile(name string, flag int, perm fs.FileMode) (File, error) {
-	f, err := open(systemPath(name), flag, perm)
+	timeout := descriptor.Forever
+	if flag&(os.O_WRONLY|os.O_RDWR) == 0 {
+		timeout = readOpenTimeout
+	}
+	f, err := descriptor.AwaitFor(timeout, func() (*os.File, error) { return open(systemPath(name), flag, perm) })
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +46,9 @@ func (osFS) Remove(name string) error {
 }
 
 func (osFS) RemoveAll(name string) error {
-	return retryInUse(func() error { return os.RemoveAll(systemPath(name)) })
+	return descriptor.Retry(func() error {
+		return retryInUse(func() error { return os.RemoveAll(systemPath(name)) })
+	})
 }
 
 func (osFS) Stat(name string) (fs.FileInfo, error) { return os.Stat(systemPath(name)) }
@@ -54,7 +67,7 @@ func (osFS) MkdirAll(name string, perm fs.FileMode) error {
 }
 
 func (osFS) ReadDir(name string) ([]fs.DirEntry, error) {
-	f, err := open(systemPath(name), os.O_RDONLY, 0)
+	f, err := descriptor.Await(func() (*os.File, error) { return open(systemPath(name), os.O_RDONLY, 0) })
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"syscall"
 
+	"weir/internal/descriptor"
 	"weir/internal/syserr"
 )
 
@@ -17,7 +18,7 @@ import (
 func systemPath(name string) string { return name }
 
 func (osFS) SyncDir(name string) error {
-	f, err := os.Open(name)
+	f, err := descriptor.Await(func() (*os.File, error) { return os.Open(name) })
 	if err != nil {
 		return err
 	}
@@ -35,7 +36,7 @@ func (osFS) Statfs(name string) (Space, error) {
 }
 
 func (osFS) Lock(name string) (io.Closer, error) {
-	f, err := os.OpenFile(name, os.O_CREATE|os.O_RDWR, 0o644)
+	f, err := descriptor.Await(func() (*os.File, error) { return os.OpenFile(name, os.O_CREATE|os.O_RDWR, 0o644) })
 	if err != nil {
 		return nil, err
 	}

@@ -1,10 +1,14 @@
 package vfs
 
-import "os"
+import (
+	"os"
 
-// ReadFile returns the contents of a file.
+	"weir/internal/descriptor"
+)
+
+// ReadFile returns the contents of a file. It waits while the process is out of descriptors.
 func ReadFile(fsys FS, name string) ([]byte, error) {
-	file, err := fsys.OpenFile(name, os.O_RDONLY, 0)
+	file, err := descriptor.Await(func() (File, error) { return fsys.OpenFile(name, os.O_RDONLY, 0) })
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,0 @@
-//go:build !unix
-
-package replica
-
-// openFileLimit returns 0, because the system reports no limit of open files.
-func openFileLimit() uint64 { return 0 }
