@@ -361,6 +361,7 @@ func (r *cleanRound) swapSegments(group []*segment, s *segment, w *cleanWriter) 
 		return errGone
 	}
 	first := group[0]
+	retireSegments(group...)
 	first.fdMu.Lock() // nobody may open the file until the view has changed
 	first.releaseFD()
 	err := l.replaceDataFile(w.path, first.index)

@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"errors"
 	"io"
 
 	"weir/protocol/record"
@@ -22,18 +23,31 @@ func ReadData(d *record.Data, buf *[]byte) ([]byte, error) {
 			out = append(out, p.Bytes...)
 			continue
 		}
-		for pos, left := p.Pos, p.N; left > 0; {
-			n, err := vfs.ReadAt(p.FD, out[len(out):len(out)+left], pos)
-			if err != nil {
-				return nil, d.Fail(err)
+		out = out[:len(out)+p.N]
+		if b := out[len(out)-p.N:]; p.Source != nil {
+			if err := record.ReadFull(p.Source, b, p.Pos); err != nil {
+				return nil, err
 			}
-			if n <= 0 {
-				return nil, io.ErrUnexpectedEOF
-			}
-			out = out[:len(out)+n]
-			pos += int64(n)
-			left -= n
+		} else if err := readDescriptor(p.FD, b, p.Pos); errors.Is(err, io.ErrUnexpectedEOF) {
+			return nil, err
+		} else if err != nil {
+			return nil, d.Fail(err)
 		}
 	}
 	return out, nil
+}
+
+// readDescriptor fills b from a file. The error is io.ErrUnexpectedEOF if that is too short.
+func readDescriptor(fd int, b []byte, pos int64) error {
+	for len(b) > 0 {
+		n, err := vfs.ReadAt(fd, b, pos)
+		if err != nil {
+			return err
+		}
+		if n <= 0 {
+			return io.ErrUnexpectedEOF
+		}
+		b, pos = b[n:], pos+int64(n)
+	}
+	return nil
 }

@@ -57,6 +57,7 @@ type Dir struct {
 
 	writers   clockCache[*Log]     // files that are open for writing
 	readers   clockCache[*segment] // files that are open for reading
+	retired   clockCache[*segment] // removed files that are open for planned reads (pin.go)
 	indexes   clockCache[*segment] // indexes of sealed segments in memory; the cost is in bytes
 	tailBytes atomic.Int64         // with publicOnly: memory that tidwall/wal has for tails
 
@@ -276,6 +277,7 @@ func (d *Dir) initClocks() {
 		hot:   func(s *segment) *atomic.Bool { return &s.hot },
 		evict: (*segment).evictFD,
 	}
+	d.retired = clockCache[*segment]{max: max(half/8, 16), hot: d.readers.hot, evict: (*segment).evictRetired}
 	d.indexes = clockCache[*segment]{
 		max:   indexCacheBytes,
 		hot:   func(s *segment) *atomic.Bool { return &s.hot },
@@ -291,6 +293,7 @@ func (d *Dir) initClocks() {
 func (d *Dir) applyBudget(b *budget.Budget) {
 	s := sharesOf(b)
 	d.writers.share, d.readers.share, d.indexes.share = &s.files, &s.files, &s.indexes
+	d.retired.share, d.retired.max = &s.files, min(d.retired.max, int64(b.Segments.Size()/4))
 	memory := b.Limits.Shared() / 32
 	d.opts.tailBudget = min(d.opts.tailBudget, int64(memory))
 	loads := memory / scanWindow
@@ -390,6 +393,7 @@ func (d *Dir) Remove(name string) error {
 	}
 	suffix := fmt.Sprintf(".%010x%s", rand.Uint64()&(1<<40-1), deleteSuffix)
 	to := d.path + "/" + name[:min(len(name), maxNameLen-len(suffix))] + suffix
+	l.retire()
 	l.closeForMove()
 	err = vfs.TryRename(d.opts.FS, l.path, to)
 	if vfs.IsInUse(err) {

@@ -16,13 +16,13 @@
 //  3. Log.side and Log.mu. Only a goroutine that has 2 may hold both, and so in either order:
 //     compaction takes side first, saveAll takes mu first.
 //  4. A slot of Dir.loads, then segment.load.
-//  5. segment.fdMu, then clockCache.admitting.
+//  5. pins.mu, then segment.fdMu, then clockCache.admitting.
 //  6. Log.syncing, then Dir.rootSync.
 //  7. flusher.mu.
 //  8. journal.syncMu, then journal.mu, then journal.inUse.
 //  9. The rest, under which no goroutine waits for another lock: Log.names, Dir.mu, and the mutexes
 //     of abortedIndex, hints, health, cutTails, workQueue and clockCache. A slot of briefFS comes last.
 //
-// A clockCache evicts against this order, so it only tries Log.mu and segment.fdMu. The callbacks
+// A clockCache evicts against this order, so it only tries Log.mu, pins.mu and segment.fdMu. The callbacks
 // OnOffline and OnOnline run on a goroutine of their own, without locks.
 package wal

@@ -55,6 +55,7 @@ func (l *Log) cutFront(n int) []*segment {
 	raiseTo(&l.start, segs[n].base)
 	l.size.Add(segs[0].cum.Load() - segs[n].cum.Load())
 	l.view.Store(&view{segs: segs[n:]})
+	retireSegments(segs[:n]...)
 	closeSegments(segs[:n])
 	return segs[:n]
 }

@@ -95,6 +95,7 @@ func (l *Log) filesAfter(index uint64) ([]uint64, error) {
 // cutFiles truncates the file of the first segment to pos, and removes the files of the others.
 func (l *Log) cutFiles(segs []*segment, first vfs.File, pos int64) error {
 	l.dirDirty.Store(true)
+	segs[0].pins.isCut.Store(true)
 	closeSegments(segs)
 	if err := l.dropSidecars(segs); err != nil {
 		return err

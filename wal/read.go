@@ -26,7 +26,7 @@ const mergeBelow = 8 << 10
 // to the file, without reading it. The caller must release dst. A read ends before damage, and
 // returns a *Damage if there is no batch before it.
 func (l *Log) Read(dst *record.Data, from, limit int64, maxBytes int, atLeastOne bool) error {
-	_, err := l.readInto(dst, from, limit, maxBytes, atLeastOne, false)
+	_, err := l.Plan(dst, from, limit, maxBytes, atLeastOne, false, nil)
 	return err
 }
 
@@ -36,11 +36,15 @@ func (l *Log) Read(dst *record.Data, from, limit int64, maxBytes int, atLeastOne
 func (l *Log) ReadRecords(
 	dst *record.Data, from, limit int64, maxBytes int, atLeastOne bool,
 ) (skipped int, err error) {
-	return l.readInto(dst, from, limit, maxBytes, atLeastOne, true)
+	return l.Plan(dst, from, limit, maxBytes, atLeastOne, true, nil)
 }
 
-func (l *Log) readInto(
-	dst *record.Data, from, limit int64, maxBytes int, atLeastOne, records bool,
+// Plan is like Read, or like ReadRecords if records is set. Unless memory is nil, dst keeps no file
+// open, and only as many small entries in memory as that allows. The other batches are checked, and
+// become one record.Source for each segment. They stay readable after retention, compaction and the
+// removal of the log, but not after a truncation of their segment.
+func (l *Log) Plan(
+	dst *record.Data, from, limit int64, maxBytes int, atLeastOne, records bool, memory record.Allowance,
 ) (skipped int, err error) {
 	dst.Pieces = dst.Pieces[:0]
 	dst.Size = 0
@@ -62,10 +66,11 @@ func (l *Log) readInto(
 		r.force = atLeastOne
 		r.records = records
 		r.skipped = 0
+		r.memory = memory
 		v := l.view.Load()
 		err := r.readSegments(v.segs)
 		skipped = r.skipped
-		r.dst = nil
+		r.dst, r.memory, r.growing, r.found = nil, nil, nil, nil
 		r.window.Release()
 		r.window = nil
 		if r.holdsData() {
@@ -98,29 +103,39 @@ var readerPool = sync.Pool{New: func() any { return new(reader) }}
 type reader struct {
 	dst         *record.Data
 	from, limit int64
-	left        int64 // remaining number of bytes
-	force       bool  // return the next batch even if it is larger than left
-	records     bool  // omit batches without records
-	skipped     int   // size of the omitted batches
+	left        int64            // remaining number of bytes
+	force       bool             // return the next batch even if it is larger than left
+	records     bool             // omit batches without records
+	skipped     int              // size of the omitted batches
+	memory      record.Allowance // nil: there are no excerpts
+	found       *findings        // of the current segment
 
-	buffers []*buffer.Buffer
-	files   []*readFile
+	excerpts []*excerpt // those beyond the length are reused
+	growing  *excerpt   // the last piece, if the next batches can join it
+	buffers  []*buffer.Buffer
+	files    []*readFile
 	// pieceBuffer is the buffer of the last piece, and pieceEnd the end of the piece in it.
 	pieceBuffer *buffer.Buffer
 	pieceEnd    int
 	seq         sequence
-	// window has headers of large entries: the bytes of the file from windowPos on.
+	// window has headers of batches that stay in the file: the bytes of the file from windowPos on.
 	window               *buffer.Buffer
 	windowPos, windowEnd int64
 	log                  *Log
 }
 
-func (r *reader) holdsData() bool { return len(r.buffers)+len(r.files) > 0 }
+func (r *reader) holdsData() bool { return len(r.buffers)+len(r.files)+len(r.excerpts) > 0 }
 
 // Fail implements record.Failer.
 func (r *reader) Fail(err error) error {
+	var segs []*segment
 	for _, f := range r.files {
-		s := f.segment
+		segs = append(segs, f.segment)
+	}
+	for _, e := range r.excerpts {
+		segs = append(segs, e.segment)
+	}
+	for _, s := range segs {
 		if syserr.IsDevice(err) && s.verifyLive() == nil && s.badSectors.Load() != nil {
 			return fmt.Errorf("%s: %s: %w", s.path(), unreadable, ErrCorrupt)
 		}
@@ -138,6 +153,11 @@ func (r *reader) Release() {
 		f.release()
 		r.files[i] = nil
 	}
+	for _, e := range r.excerpts {
+		e.segment.unpin()
+		*e = excerpt{}
+	}
+	r.excerpts = r.excerpts[:0]
 	r.buffers = r.buffers[:0]
 	r.files = r.files[:0]
 	r.pieceBuffer = nil
@@ -159,7 +179,7 @@ func (r *reader) readSegments(segs []*segment) error {
 			r.limit = damage.From
 		}
 		if s.base < r.limit && r.from < min(r.limit, s.next.Load()) {
-			r.seq.gaps = found.gaps
+			r.found, r.seq.gaps = found, found.gaps
 			more, err := r.readSegment(s, size)
 			if err != nil {
 				return s.readFailed(found, err)
@@ -196,7 +216,7 @@ func (r *reader) readSegment(s *segment, size int64) (more bool, err error) {
 		return false, err
 	}
 	defer f.release()
-	r.windowEnd = 0
+	r.windowEnd, r.growing = 0, nil
 	for k := findOffset(pts, r.from); k < len(pts) && pts[k].pos < size; {
 		r.seq.next = pts[k].offset
 		if r.left <= 0 && !r.force || pts[k].offset >= r.limit {
@@ -209,7 +229,7 @@ func (r *reader) readSegment(s *segment, size int64) (more bool, err error) {
 			more, err = r.readSmall(s, f, pts[k:end], posAt(pts, end, size))
 		case damagedPoint:
 			more, err = true, checkSkipped(pts[k].offset, r.seq.bound, r.from)
-			r.seq.next = r.seq.bound
+			r.seq.next, r.growing = r.seq.bound, nil
 		default:
 			if more = r.addFresh(s, f, pts[k:end], posAt(pts, end, size)); !more {
 				more, err = r.addLarge(f, pts[k], posAt(pts, end, size))
@@ -273,6 +293,9 @@ func (r *reader) readSmall(s *segment, f *readFile, pts []point, end int64) (mor
 	for {
 		before := r.dst.Size
 		r.seq.next = first
+		if r.memory != nil && (r.growing != nil || !r.memory.Take(max(int(want), minBuffer))) {
+			return r.planSmall(f, pos, end)
+		}
 		more, err = r.readSmallAt(f, pos, want, end)
 		if err != nil || !more || want == end-pos {
 			return more, err
@@ -284,6 +307,31 @@ func (r *reader) readSmall(s *segment, f *readFile, pts []point, end int64) (mor
 		// always enough.
 		want = min(end-pos, max(2*want, indexInterval+largeEntry+maxPrefix))
 	}
+}
+
+// minBuffer is about the size of the smallest pooled buffer.
+const minBuffer = 1 << 10
+
+// planSmall adds the batches of the small entries between two positions to an excerpt.
+func (r *reader) planSmall(f *readFile, pos, end int64) (more bool, err error) {
+	for pos < end {
+		if r.seq.next >= r.limit {
+			return false, nil // damage may follow
+		}
+		b, err := r.readHeader(f, pos, end, true)
+		if err != nil {
+			return false, fmt.Errorf("at %d: %w", pos, err)
+		}
+		length, n := binary.Uvarint(b)
+		if pos += int64(n); n <= 0 || length == 0 || length > uint64(end-pos) {
+			return false, fmt.Errorf("entry of %d bytes in %d: %w", length, end-pos, ErrCorrupt)
+		}
+		if more, err := r.addUnread(f, pos, pos+int64(length), end); err != nil || !more {
+			return false, err
+		}
+		pos += int64(length)
+	}
+	return true, nil
 }
 
 // readSmallAt reads n bytes at pos and adds the batches in them. more is true if it has processed
@@ -446,7 +494,7 @@ func (r *reader) addFresh(s *segment, f *readFile, pts []point, end int64) bool 
 		!r.records && s != s.log.tail() {
 		return false
 	}
-	r.addFileRange(f, pos, end)
+	r.addFileRange(f, pos, end, end)
 	r.left -= end - pos
 	r.force, r.seq.next = false, r.seq.bound
 	return true
@@ -459,13 +507,19 @@ func (r *reader) addLarge(f *readFile, pt point, end int64) (more bool, err erro
 	if pt.kind == largePoint {
 		pos += int64(prefixOf(end - pos))
 	}
+	return r.addUnread(f, pos, end, end)
+}
+
+// addUnread adds the batches from pos to the end of their entry, and leaves them in the file. The
+// headers up to the position ahead are needed next.
+func (r *reader) addUnread(f *readFile, pos, end, ahead int64) (more bool, err error) {
 	first := pos // of the batches that are not in dst yet
-	defer func() { r.addFileRange(f, first, pos) }()
+	defer func() { r.addFileRange(f, first, pos, end) }()
 	for size := int64(largeEntry); pos < end; pos += size {
 		if r.seq.next >= r.limit {
 			return false, nil
 		}
-		h, err := r.readHeader(f, pos, end, size < smallBatch)
+		h, err := r.readHeader(f, pos, ahead, size < smallBatch || ahead > end)
 		if err == nil {
 			err = r.seq.check(h, end-pos)
 		}
@@ -479,7 +533,7 @@ func (r *reader) addLarge(f *readFile, pt point, end int64) (more bool, err erro
 			if err := checkEmpty(h); err != nil {
 				return false, err
 			}
-			r.addFileRange(f, first, pos)
+			r.addFileRange(f, first, pos, end)
 			r.skipped += int(size)
 			first = pos + size
 		case h.NextOffset() > r.limit || size > r.left && !r.force:
@@ -496,7 +550,7 @@ func (r *reader) addLarge(f *readFile, pt point, end int64) (more bool, err erro
 // smallBatch is the size below which it is cheaper to read batches than each of their headers.
 const smallBatch = 4 << 10
 
-// readHeader returns the header at the position pos of an entry that ends at end. With ahead, it
+// readHeader returns the header at the position pos of entries that end at end. With ahead, it
 // also reads the bytes after it, for the next calls.
 func (r *reader) readHeader(f *readFile, pos, end int64, ahead bool) (record.Batch, error) {
 	if end-pos < record.HeaderSize {
@@ -519,9 +573,21 @@ func (r *reader) readHeader(f *readFile, pos, end int64, ahead bool) (record.Bat
 	return r.window.B[pos-r.windowPos:][:record.HeaderSize], nil
 }
 
-// addFileRange adds the batches between two positions of a file, as a reference to the file.
-func (r *reader) addFileRange(f *readFile, from, to int64) {
+// addFileRange adds the batches between two positions of a file, as a reference to the file. Their
+// entry ends at entryEnd.
+func (r *reader) addFileRange(f *readFile, from, to, entryEnd int64) {
 	if from >= to {
+		return
+	}
+	r.dst.Size += int(to - from)
+	r.pieceBuffer = nil
+	if r.memory != nil {
+		if r.growing == nil {
+			r.beginExcerpt(f, place{pos: from, runEnd: to, entryEnd: entryEnd})
+		}
+		e := r.growing
+		e.end, e.size, e.omits = to, e.size+to-from, r.skipped > e.skipped
+		r.dst.Pieces[len(r.dst.Pieces)-1].N = int(e.size)
 		return
 	}
 	if n := len(r.files); n == 0 || r.files[n-1] != f {
@@ -529,8 +595,18 @@ func (r *reader) addFileRange(f *readFile, from, to int64) {
 		r.files = append(r.files, f)
 	}
 	r.dst.Pieces = append(r.dst.Pieces, record.Piece{FD: int(f.Fd()), Pos: from, N: int(to - from)})
-	r.dst.Size += int(to - from)
-	r.pieceBuffer = nil
+}
+
+// beginExcerpt adds an empty excerpt to dst.
+func (r *reader) beginExcerpt(f *readFile, first place) {
+	n := len(r.excerpts)
+	if r.excerpts = slices.Grow(r.excerpts, 1)[:n+1]; r.excerpts[n] == nil {
+		r.excerpts[n] = new(excerpt)
+	}
+	f.segment.pin(f)
+	r.growing = r.excerpts[n]
+	*r.growing = excerpt{segment: f.segment, found: r.found, first: first, place: first, skipped: r.skipped}
+	r.dst.Pieces = append(r.dst.Pieces, record.Piece{Source: r.growing})
 }
 
 // prefixOf returns the length of the prefix of an entry that has total bytes, including the prefix.

@@ -189,6 +189,7 @@ func (p *Patch) swap() error {
 			}
 		}
 		defer l.dir.indexes.remove(old)
+		retireSegments(old)
 		old.fdMu.Lock() // nobody may open the file until the view has changed
 		defer old.fdMu.Unlock()
 		old.releaseFD()

@@ -61,6 +61,8 @@ type segment struct {
 	hot  atomic.Bool
 	load sync.Mutex // held while the points are loaded or rebuilt
 
+	pins pins
+
 	fdMu sync.Mutex
 	fd   *readFile // nil if closed
 	dead bool      // the file was removed and must not be opened again

@@ -33,8 +33,6 @@ import (
 //     response.
 //   - A client gets a batch that is larger than its consumer_byte_rate allows in all quota windows,
 //     and is throttled afterwards. Kafka never returns such a batch.
-//   - The broker copies small batches into memory. While more than 16 MiB of them wait for clients
-//     that do not read, a response to a client contains at most 64 KiB of records, or one batch.
 //   - An idle follower asks for up to ten times replica.fetch.wait.max.ms. Its request waits longer
 //     than that config of the leader only while no partition of its session changes.
 //   - A request does not wait for min_bytes if a partition has more records than its size limit
@@ -266,6 +264,7 @@ func (o *fetchOp) planRead(i int, topic *controller.Topic) {
 		ReplicaLogStart:  w.LogStart,
 		ReplicaCompacted: w.Compacted,
 		Subscriber:       w.Subscriber(),
+		Memory:           o.memory.allowance(),
 	}
 }
 

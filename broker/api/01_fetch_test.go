@@ -8,6 +8,7 @@ import (
 
 	"weir/broker/fetch"
 	"weir/broker/partition"
+	"weir/internal/budget"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/security/acl"
@@ -74,14 +75,17 @@ func (r *sized) Read(_ partition.ID, q *partition.ReadRequest, res *partition.Re
 	res.Records = record.Data{Pieces: []record.Piece{{Bytes: make([]byte, 10), N: 10}, {N: 20}}, Size: 30}
 }
 
-// While memory is short, a response to a client has few records. Followers get as many as they ask
-// for, because they would otherwise fall behind.
+// Consumers and followers get as many records as they ask for, even while memory is short.
 func TestFetchWhileMemoryIsShort(t *testing.T) {
 	w := newWorld(t)
 	replicas := &sized{}
 	w.s.Replicas, w.s.Sessions, w.s.FetchMaxBytes = replicas, fetch.NewCache(10, func() int32 { return 1 }), 1<<20
 	id := w.topic("t", []int32{1, 2})
-	for replica, want := range map[int32]int32{-1: 100, 2: 1 << 20} {
+	w.s.Budget = budget.New(budget.Limits{Memory: 128 << 20, Source: "test"})
+	all := w.s.Budget.Records.Hold(w.s.Budget.Records.Size())
+	defer all.Release()
+	const want = 1 << 20
+	for _, replica := range []int32{-1, 2} {
 		q := kmsg.NewPtrFetchRequest()
 		q.Version, q.ReplicaState.ID, q.MaxBytes, q.SessionEpoch = 16, replica, 1<<20, -1
 		p := kmsg.NewFetchRequestTopicPartition()

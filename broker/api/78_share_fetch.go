@@ -162,10 +162,8 @@ func (o *shareFetchOp) plan(call *Call, q *kmsg.ShareFetchRequest, session *shar
 		MaxBytes:   min(q.MaxBytes, s.FetchMaxBytes),
 		Refetch:    call.Faults.Refetch(),
 	}
-	if call.Room != nil {
-		o.fetch.MaxBytes = min(o.fetch.MaxBytes, call.Room.BeginRead())
-		call.Room.EndRead() // the records may have to be awaited
-	}
+	o.memory = s.newRecordMemory(maxKeptByShareFetch)
+	o.fetch.Memory = o.memory.allowance()
 	o.fetch.OlderWait = s.olderWait
 	if call.Quota != nil {
 		o.fetch.MaxBytes = min(o.fetch.MaxBytes, call.Quota.MaxFetch())

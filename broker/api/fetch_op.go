@@ -36,7 +36,7 @@ type fetchOp struct {
 	replicaEpoch int64
 	maxBytes     int32
 	minBytes     int
-	room         Room // limits the records for clients; nil for followers, which must keep up
+	memory       recordMemory
 
 	request fetch.Request
 	fetch   fetch.Fetch
@@ -126,12 +126,11 @@ func newFetchOp(s *Server, c *Call, q *kmsg.FetchRequest) *fetchOp {
 	o.follower = o.replicaID >= 0
 	// Only the first batch may exceed the limit.
 	o.maxBytes = min(q.MaxBytes, s.FetchMaxBytes)
-	o.room = nil
+	o.memory = s.newRecordMemory(maxKeptByFetch)
 	o.quota = nil
 	o.throttleMs = 0
 	o.refetch = nil
 	if !o.follower {
-		o.room = c.Room
 		o.refetch = c.Faults.Refetch()
 	}
 	if c.Quota != nil && !o.follower {
@@ -175,10 +174,6 @@ func (o *fetchOp) read(fromWait bool) {
 		left = max(left-int32(o.olderBytes), 0)
 	}
 	first := true
-	if o.room != nil {
-		left = min(left, o.room.BeginRead())
-		defer o.room.EndRead()
-	}
 	o.size = 0
 	o.copied = 0
 	o.urgent = false
@@ -206,6 +201,7 @@ func (o *fetchOp) read(fromWait bool) {
 		p.req.MaxBytes = min(w.MaxBytes, left)
 		p.req.AtLeastOne = first
 		p.req.FromWait = fromWait
+		p.res.Records.Release() // of an earlier read
 		o.s.Replicas.Read(p.id, &p.req, &p.res)
 		w.Subscribed = p.res.Subscribed
 		o.copied += p.res.Records.InMemory()
@@ -237,6 +233,7 @@ func (o *fetchOp) releaseRecords() {
 	for i := range o.parts {
 		o.parts[i].res.Records.Release()
 	}
+	o.memory.Reset()
 }
 
 // watch releases the records that were read, and registers the operation with its session and its
@@ -516,7 +513,6 @@ func (o *fetchOp) Release() {
 	o.s = nil
 	o.session = nil
 	o.image = nil
-	o.room = nil
 	o.quota = nil
 	pool.Put(o)
 }

@@ -78,6 +78,13 @@ func (f *frameBuffer) Data(d *record.Data) error {
 			continue
 		}
 		b := make([]byte, p.N)
+		if p.Source != nil {
+			if err := record.ReadFull(p.Source, b, p.Pos); err != nil {
+				return err
+			}
+			f.Bytes(b)
+			continue
+		}
 		for done := 0; done < p.N; {
 			n, err := f.readAt(p.FD, b[done:], p.Pos+int64(done))
 			if err != nil {

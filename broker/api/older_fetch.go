@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"maps"
-	"math"
 	"slices"
 	"sync"
 	"time"
@@ -76,7 +75,7 @@ func (o *fetchOp) readOlder(ctx context.Context) bool {
 		p.req.AtLeastOne = k == 0
 		reads[k] = partition.OlderRead{ID: p.id, Request: &p.req, Result: &p.res}
 	}
-	o.s.Replicas.ReadOlder(ctx, reads, func() int32 { return min(o.recordLimit(), int32(limit)) })
+	o.s.Replicas.ReadOlder(ctx, reads, func() int32 { return int32(limit) })
 	turns, found := &o.session.olderTurns, false
 	for k, i := range parts {
 		p := &o.parts[i]
@@ -136,13 +135,4 @@ func (t *olderTurns) pass(id partition.ID) {
 	}
 	t.count++
 	t.last[id] = t.count
-}
-
-// recordLimit returns the size that the records of the response may have in memory.
-func (o *fetchOp) recordLimit() int32 {
-	if o.room == nil {
-		return math.MaxInt32
-	}
-	defer o.room.EndRead()
-	return o.room.BeginRead()
 }

@@ -85,7 +85,7 @@ func bytesOf(n int) record.Data {
 
 // fetchSizes sends a Fetch for partitions of a topic with a limit of 1,000 bytes, and returns the
 // size of the records of each.
-func fetchSizes(w *world, topic protocol.UUID, partitions int, waitMs int32, room ...Room) (sizes []int) {
+func fetchSizes(w *world, topic protocol.UUID, partitions int, waitMs int32) (sizes []int) {
 	w.t.Helper()
 	q := kmsg.NewPtrFetchRequest()
 	q.Version, q.ReplicaID, q.MaxBytes, q.MinBytes, q.MaxWaitMillis, q.SessionEpoch = 16, -1, 1000, 1, waitMs, -1
@@ -98,9 +98,6 @@ func fetchSizes(w *world, topic protocol.UUID, partitions int, waitMs int32, roo
 	q.Topics = append(q.Topics, t)
 	c := &Call{Session: w.who, Received: w.s.Now()}
 	c.Header.Version = 16
-	if len(room) > 0 {
-		c.Room = room[0]
-	}
 	r, err := fetchRecords(w.s, c, q)
 	if p, ok := r.(*Pending); ok {
 		r, err = p.Wait(w.t.Context())
@@ -180,14 +177,6 @@ func TestFetchOfManyPartitionsElsewhere(t *testing.T) {
 	}
 	if len(turns) != partitions {
 		t.Errorf("only %d partitions were the first", len(turns))
-	}
-}
-
-// While clients are slow to read, records that lie elsewhere are limited like those of logs.
-func TestFetchElsewhereWhileMemoryIsShort(t *testing.T) {
-	w, id := newSplitWorld(t, &split{local: 2, slow: 2}, 2)
-	if got := fetchSizes(w, id, 2, 0, noRoom(100)); !slices.Equal(got, []int{50, 50}) {
-		t.Errorf("the response has records of %v bytes", got)
 	}
 }
 

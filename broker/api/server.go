@@ -18,6 +18,7 @@ import (
 	"weir/broker/telemetry"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/budget"
 	"weir/internal/grouphistory"
 	"weir/internal/scrub"
 	"weir/internal/steady"
@@ -59,6 +60,9 @@ type Server struct {
 	Telemetry   *telemetry.Clients
 
 	FetchMaxBytes int32 // fetch.max.bytes
+	// Budget limits the memory of responses. With it, a Sink also gets pieces with a record.Source.
+	// Nil means no limit.
+	Budget *budget.Budget
 
 	// TxnVerifier verifies a transaction before its first batch is appended. Nil means that there
 	// are no transactions.

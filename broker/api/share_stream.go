@@ -17,6 +17,7 @@ type shareFetchOp struct {
 	throttleMs int32
 	lockMs     int32
 	fetch      share.Fetch
+	memory     recordMemory
 	all        bool                  // the response lists partitions without records, too
 	fresh      map[partition.ID]bool // partitions that are listed even without records
 	acks       map[partition.ID]*operationResult

@@ -101,6 +101,9 @@ type ReadRequest struct {
 	FromWait bool // the read continues a long poll, so the follower's state is not updated again
 	// Subscriber, if not nil, is subscribed to the partition if there is nothing to read.
 	Subscriber Subscriber
+	// Memory, if not nil, limits the batches that the result keeps in memory. The others may then be
+	// pieces with a record.Source.
+	Memory record.Allowance
 }
 
 // ReadResult is the result of a ReadRequest. The caller must release Records.

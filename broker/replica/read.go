@@ -137,6 +137,9 @@ func readBatches(
 	log Log, plan *partition.ReadPlan, q *partition.ReadRequest, res *partition.ReadResult,
 ) (skipped int, err error) {
 	maxBytes := int(q.MaxBytes)
+	if l, ok := log.(*wal.Log); ok {
+		return l.Plan(&res.Records, plan.From, plan.Limit, maxBytes, q.AtLeastOne, q.ReplicaID < 0, q.Memory)
+	}
 	if q.ReplicaID >= 0 {
 		return 0, log.Read(&res.Records, plan.From, plan.Limit, maxBytes, q.AtLeastOne)
 	}

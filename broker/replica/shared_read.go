@@ -44,7 +44,8 @@ func (r *replica) beginSharing(plan *partition.ReadPlan) sharing {
 func (r *replica) readShared(
 	x sharing, log Log, plan *partition.ReadPlan, q *partition.ReadRequest, res *partition.ReadResult,
 ) (skipped int, err error) {
-	if b := x.last.slice(plan); len(b) > 0 && len(b) <= int(q.MaxBytes) && r.m.steadyMs() < x.last.untilMs {
+	if b := x.last.slice(plan); len(b) > 0 && len(b) <= int(q.MaxBytes) && r.m.steadyMs() < x.last.untilMs &&
+		(q.Memory == nil || q.Memory.Take(len(b))) {
 		res.Records = record.Data{Pieces: append(res.Records.Pieces, record.Piece{Bytes: b, N: len(b)}), Size: len(b)}
 		return 0, nil
 	}

@@ -129,16 +129,17 @@ func consume(bufs [][]byte, n int) [][]byte {
 	return bufs
 }
 
-// sendFile makes the kernel send a piece of a segment file from the page cache.
+// sendFile makes the kernel send a piece of a segment file from the page cache. p.Pos is a position
+// in the file, even if p has a Source.
 func sendFile(raw syscall.RawConn, p *record.Piece, progress *progress) error {
 	s := fileSends.Get().(*fileSend)
-	s.file = p.FD
+	s.file, s.source = p.FD, p.Source
 	s.pos = p.Pos
 	s.left = p.N
 	s.progress = progress
 	s.err = nil
 	err := cmp.Or(raw.Write(s.call), s.err)
-	s.progress = nil
+	s.progress, s.source = nil, nil
 	fileSends.Put(s)
 	return err
 }
@@ -146,6 +147,7 @@ func sendFile(raw syscall.RawConn, p *record.Piece, progress *progress) error {
 // fileSend is the state of sendFile.
 type fileSend struct {
 	file     int
+	source   record.Source // opens file, unless it is nil
 	pos      int64
 	left     int
 	progress *progress
@@ -159,8 +161,21 @@ var fileSends = sync.Pool{New: func() any {
 	return s
 }}
 
-// sendAll returns false if the socket's buffer is full.
+// sendAll returns false if the socket's buffer is full. The file of a source is closed by then, so
+// that a client that does not read holds no descriptor.
 func (s *fileSend) sendAll(fd uintptr) bool {
+	if s.source == nil {
+		return s.sendOpen(fd)
+	}
+	if s.file, s.err = s.source.Open(); s.err != nil {
+		return true
+	}
+	done := s.sendOpen(fd)
+	s.err = cmp.Or(s.source.Close(), s.err)
+	return done || s.err != nil
+}
+
+func (s *fileSend) sendOpen(fd uintptr) bool {
 	for s.left > 0 {
 		n, err := unix.Sendfile(int(fd), s.file, &s.pos, s.left)
 		if syserr.IsInterrupted(err) {

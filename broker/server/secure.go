@@ -28,7 +28,7 @@ const loginTimeout = 30 * time.Second
 // setUpSecurity prepares a connection to a secured listener.
 func (c *conn) setUpSecurity() {
 	if config := c.security.TLS(); config != nil {
-		socket := &tlsSocket{Conn: c.nc}
+		socket := &tlsSocket{Conn: c.nc, records: c.sender.records}
 		c.tls = tls.Server(socket, config)
 		c.reader.transport = c.tls
 		c.reader.raw = nil

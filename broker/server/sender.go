@@ -5,6 +5,7 @@ import (
 	"net"
 	"syscall"
 
+	"weir/internal/budget"
 	"weir/internal/buffer"
 	"weir/internal/socket"
 	"weir/internal/syserr"
@@ -23,7 +24,22 @@ type sender struct {
 	progress  progress
 
 	shortWriter socket.Writer // for most responses
+
+	// Records that cannot go from their file to the socket pass through buf. It is held until the
+	// end of the response.
+	records *budget.Pool // may be nil
+	buf     *buffer.Buffer
+	lease   budget.Lease
+	filled  int // the bytes of buf that are in vec
 }
+
+const (
+	// The sizes of sender.buf. The smallest counts as part of the connection.
+	minStreamBytes = 16 << 10
+	maxStreamBytes = 128 << 10
+	// minSendfile is the size from which sendfile costs less than a copy.
+	minSendfile = 8000
+)
 
 // pieceBytes is how much is written at a time from memory. It is small enough to see that a slow
 // client makes progress.
@@ -55,13 +71,16 @@ func (s *sender) Bytes(b []byte) {
 // flush writes the bytes that were added. more is set if other bytes of the same response follow at
 // once.
 func (s *sender) flush(more bool) error {
+	if !more {
+		defer s.releaseBuffer()
+	}
 	if len(s.vec) == 0 {
 		return nil
 	}
 	vec := s.vec
 	defer func() {
 		clear(s.vec)
-		s.vec = s.vec[:0]
+		s.vec, s.filled = s.vec[:0], 0
 	}()
 	if s.raw != nil {
 		if size := sizeOf(vec); size <= joinBytes && !more {
@@ -102,55 +121,82 @@ func sizeOf(vec [][]byte) (n int) {
 	return n
 }
 
-// Data implements api.Sink: it adds the pieces of d that are in memory, and sends those that are in
-// files.
+// Data implements api.Sink. The next flush writes what it has not sent.
 func (s *sender) Data(d *record.Data) error {
-	for i := range d.Pieces {
-		p := &d.Pieces[i]
+	for _, p := range d.Pieces {
 		if p.Bytes != nil {
 			s.Bytes(p.Bytes)
 			continue
 		}
-		if s.raw == nil {
-			if err := s.copyPiece(d, p); err != nil {
+		for p.N > 0 {
+			n, err := s.sendSome(d, p)
+			if err != nil {
+				s.vec = nil
+				s.releaseBuffer()
 				return err
 			}
-			continue
-		}
-		if err := s.flush(true); err != nil {
-			return err
-		}
-		if err := sendFile(s.raw, p, &s.progress); syserr.IsDevice(err) {
-			// sockets do not return EIO: the file failed
-			return d.Fail(err)
-		} else if err != nil {
-			return err
+			p.Pos += int64(n)
+			p.N -= n
 		}
 	}
 	return nil
 }
 
-// copyPiece reads a piece of a file and writes it, for transports without sendfile.
-func (s *sender) copyPiece(data *record.Data, piece *record.Piece) error {
-	if err := s.flush(true); err != nil {
-		return err
+// sendSome sends or adds the first bytes of a piece that is in a file.
+func (s *sender) sendSome(d *record.Data, p record.Piece) (int, error) {
+	if s.raw == nil {
+		return s.copySome(d, p)
 	}
-	b := buffer.Get(256 << 10)
-	defer b.Release()
-	for done := 0; done < piece.N; {
-		n, err := vfs.ReadAt(piece.FD, b.B[:min(len(b.B), piece.N-done)], piece.Pos+int64(done))
-		if err == nil && n == 0 {
-			return io.ErrUnexpectedEOF
-		}
+	if p.Source != nil {
+		pos, n, err := p.Source.Locate(p.Pos)
 		if err != nil {
-			return data.Fail(err)
+			return 0, err
 		}
-		if err := s.write(b.B[:n]); err != nil {
-			return err
+		if n = min(n, p.N); n < minSendfile {
+			return s.copySome(d, p)
 		}
-		done += n
+		p.Pos, p.N = pos, n
 	}
-	return nil
+	if err := s.flush(true); err != nil {
+		return 0, err
+	}
+	err := sendFile(s.raw, &p, &s.progress)
+	if syserr.IsDevice(err) { // sockets do not return EIO: the file failed
+		err = d.Fail(err)
+	}
+	return p.N, err
+}
+
+// copySome adds the first bytes of a piece through the buffer.
+func (s *sender) copySome(d *record.Data, p record.Piece) (n int, err error) {
+	if s.buf == nil {
+		n, s.lease = s.records.ReserveBuffer(minStreamBytes, maxStreamBytes)
+		s.buf = buffer.Get(n)
+	}
+	if len(s.buf.B)-s.filled < min(p.N, len(s.buf.B)/8) {
+		if err := s.flush(true); err != nil {
+			return 0, err
+		}
+	}
+	b := s.buf.B[s.filled:]
+	if p.Source != nil {
+		// The file has a few more bytes than the piece: the prefixes of its entries.
+		n, err = p.Source.Fill(b[:min(len(b), p.N+p.N/32)], p.Pos)
+	} else if n, err = vfs.ReadAt(p.FD, b[:min(len(b), p.N)], p.Pos); err != nil {
+		err = d.Fail(err)
+	} else if n == 0 {
+		err = io.ErrUnexpectedEOF
+	}
+	n = min(n, p.N)
+	s.Bytes(b[:n])
+	s.filled += n
+	return n, err
+}
+
+func (s *sender) releaseBuffer() {
+	s.buf.Release()
+	s.buf, s.filled = nil, 0
+	s.lease.Release()
 }
 
 // descriptorOf gives access to the descriptor that writev, sendfile and waiting for readability

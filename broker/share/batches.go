@@ -17,6 +17,7 @@ type batches struct {
 	ranges  []inflight.Range
 	ends    []int // where each batch ends, in bytes from the start
 	aborted []inflight.Range
+	memory  record.Allowance // for excerpts; nil means no limit
 }
 
 // readHeaders reads the headers of the batches, up to the batch that contains the offset until.
@@ -30,12 +31,13 @@ func (b *batches) readHeaders(d *record.Data, until int64, aborted []record.Abor
 			return cmp.Compare(x.FirstOffset, y.FirstOffset)
 		})
 	}
-	var head [record.HeaderSize]byte
+	headers := headerReader{data: d, buf: buffer.Get(headerWindow), inFile: d.InMemory() < d.Size}
+	defer headers.buf.Release()
 	for at := 0; at+record.HeaderSize <= d.Size; {
-		if err := readAt(d, head[:], at); err != nil {
+		h, err := headers.read(at)
+		if err != nil {
 			return err
 		}
-		h := record.Batch(head[:])
 		if at += h.Size(); at > d.Size || h.Size() < record.HeaderSize {
 			break // the log returns whole batches only
 		}
@@ -60,6 +62,33 @@ func (b *batches) readHeaders(d *record.Data, until int64, aborted []record.Abor
 	return nil
 }
 
+// headerWindow is how much is read from a file at a time for the headers of small batches.
+const headerWindow = 32 << 10
+
+// headerReader reads headers at ascending positions, and no byte twice.
+type headerReader struct {
+	data     *record.Data
+	inFile   bool
+	buf      *buffer.Buffer
+	from, to int // the part of data that is in buf
+	last     int // position of the previous header
+}
+
+func (r *headerReader) read(at int) (record.Batch, error) {
+	if n := record.HeaderSize; at+n > r.to {
+		if r.inFile && at > 0 && at-r.last < headerWindow/8 {
+			n = min(headerWindow, r.data.Size-at)
+		}
+		kept := copy(r.buf.B, r.buf.B[min(at, r.to)-r.from:r.to-r.from])
+		if err := readAt(r.data, r.buf.B[kept:n], at+kept); err != nil {
+			return nil, err
+		}
+		r.from, r.to = at, at+n
+	}
+	r.last = at
+	return r.buf.B[at-r.from:][:record.HeaderSize], nil
+}
+
 // readAt reads the bytes at a position of data.
 func readAt(data *record.Data, to []byte, at int) error {
 	for i := range data.Pieces {
@@ -71,6 +100,10 @@ func readAt(data *record.Data, to []byte, at int) error {
 		n := min(len(to), p.N-at)
 		if p.Bytes != nil {
 			copy(to, p.Bytes[at:at+n])
+		} else if p.Source != nil {
+			if err := record.ReadFull(p.Source, to[:n], p.Pos+int64(at)); err != nil {
+				return err
+			}
 		} else {
 			for done := 0; done < n; {
 				k, err := vfs.ReadAt(p.FD, to[done:n], p.Pos+int64(at+done))
@@ -94,6 +127,7 @@ func readAt(data *record.Data, to []byte, at int) error {
 type part struct {
 	from, to  int  // in bytes
 	isExcerpt bool // it is one batch, and a member has acquired few of its records
+	wanted    int  // estimated size of those records
 }
 
 const (
@@ -118,7 +152,7 @@ func (b *batches) keepAcquired(d *record.Data, acquired []inflight.AcquiredRange
 	for _, p := range parts {
 		n := len(d.Pieces)
 		d.Pieces = cutter.appendRange(d.Pieces, p.from, p.to)
-		if p.isExcerpt {
+		if p.isExcerpt && (b.memory == nil || b.memory.Take(p.wanted)) {
 			batch := record.Data{Pieces: d.Pieces[n:], Owner: d.Owner}
 			if data := copyAcquired(&batch, p.to-p.from, acquired); data != nil {
 				d.Pieces = append(d.Pieces[:n], record.Piece{Bytes: data, N: len(data)})
@@ -151,6 +185,7 @@ func (b *batches) partsToSend(acquired []inflight.AcquiredRange) (out []part) {
 		}
 		size := next.to - next.from
 		all := x.Last - x.First + 1
+		next.wanted = int(int64(size) * wanted / all)
 		next.isExcerpt = size <= maxExcerpt &&
 			float64(size)*float64(all-wanted) >= minSaving*float64(all)
 		if k := len(out) - 1; k >= 0 && !next.isExcerpt && !out[k].isExcerpt &&
@@ -194,7 +229,7 @@ func (c *pieceCutter) appendRange(out []record.Piece, from, to int) []record.Pie
 		lo := max(from-c.pos, 0)
 		hi := min(to-c.pos, p.N)
 		if lo < hi {
-			x := record.Piece{FD: p.FD, Pos: p.Pos + int64(lo), N: hi - lo}
+			x := record.Piece{Source: p.Source, FD: p.FD, Pos: p.Pos + int64(lo), N: hi - lo}
 			if p.Bytes != nil {
 				x.Bytes = p.Bytes[lo:hi]
 			}

@@ -30,6 +30,8 @@ type Fetch struct {
 	Parts     []Part // in the order in which they are read
 	// Refetch is closed when the request must acquire no more records, and stop waiting. It may be nil.
 	Refetch <-chan struct{}
+	// Memory limits the records that are kept in memory. It may be nil.
+	Memory record.Allowance
 
 	wake        chan struct{}
 	size        int   // of the records of the partitions that were read
@@ -72,6 +74,11 @@ func (f *Fetch) Read() bool {
 		}
 		return true
 	}
+	defer func() {
+		if f.size == 0 {
+			f.resetMemory() // the request may wait
+		}
+	}()
 	answer := false
 	each := max(int(f.MaxBytes)/max(f.Size(), 1), 1)
 	for i := range f.Parts {
@@ -223,7 +230,7 @@ func (f *Fetch) acquireRange(
 		res.Records.Release()
 		return 0, false, true
 	}
-	var b batches
+	b := batches{memory: f.Memory}
 	if err := b.readHeaders(&res.Records, x.Last, res.Aborted); err != nil {
 		res.Records.Release()
 		p.Code = protocol.CorruptMessage
@@ -275,6 +282,7 @@ func (f *Fetch) readLog(
 		LastFetchedEpoch: -1,
 		ReplicaID:        -1,
 		ReplicaEpoch:     -1,
+		Memory:           f.Memory,
 	}
 	if p.older != nil && offset >= p.older.request.Offset {
 		q.SkipTo = p.older.request.SkipTo
@@ -431,5 +439,12 @@ func (f *Fetch) Release() {
 	for i := range f.Parts {
 		f.Parts[i].Records.Release()
 		f.Parts[i].older.release()
+	}
+	f.resetMemory()
+}
+
+func (f *Fetch) resetMemory() {
+	if f.Memory != nil {
+		f.Memory.Reset()
 	}
 }

@@ -109,6 +109,7 @@ func (sv *serving) newAPI() *api.Server {
 		Controller: sv.cluster.controller,
 		Replicas:   sv.storage.replicas,
 		Scrub:      sv.storage.replicas.Scrub,
+		Budget:     sv.budget,
 		ReadAt:     vfs.ReadAt,
 		Clean:      sv.storage.replicas.CleanNow,
 		Sessions: fetch.NewCache(sv.settings.Int("max.incremental.fetch.session.cache.slots"),
