@@ -9,6 +9,7 @@ import (
 
 	tidwall "github.com/tidwall/wal"
 
+	"weir/internal/budget"
 	"weir/internal/buffer"
 	"weir/wal/vfs"
 )
@@ -64,8 +65,15 @@ type loan struct {
 
 var loans = sync.Pool{New: func() any { return new(loan) }}
 
+// unreservedCopy is the size up to which the library's copy of an entry needs no reservation.
+const unreservedCopy = 64 << 10
+
 // append writes data as the entry index, normally with a single write(2).
 func (h *handle) append(index uint64, data []byte) error {
+	if len(data) > unreservedCopy {
+		lease := budget.Process().Work.Hold(len(data))
+		defer lease.Release()
+	}
 	ln := loans.Get().(*loan)
 	defer loans.Put(ln)
 	if !h.lend {

@@ -49,7 +49,7 @@ func originsOf(q *kmsg.ProduceRequest) (found []origin) {
 				}
 				rest = after
 				if batch.Codec() == record.Uncompressed || len(batch) <= maxCompressed {
-					_ = record.RecordsWithin(batch, maxPlain, look) // likewise
+					_ = record.RecordsFromClient(batch, maxPlain, look) // likewise
 				}
 			}
 		}

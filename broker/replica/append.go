@@ -84,6 +84,9 @@ func (r *replica) validateAndAppend(t *topic, q *partition.AppendRequest, res *p
 	now := r.m.nowMs()
 	var a partition.Append
 	if early, ok := validateRecords(t, r.id.Partition, now, q, &a, res); !ok {
+		if res.Code == protocol.MessageTooLarge && res.Message != "" && r.repeats.IsNew(r.m.cfg.Now(), errorLogPause, "too large") {
+			r.m.log.Warn("batch rejected", "topic", t.name, "partition", r.id.Partition, "error", res.Message)
+		}
 		if !early && returnsLogStart(res.Code) {
 			res.LogStart = r.logStart()
 		}

@@ -5,13 +5,16 @@ import (
 	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
+
+	"weir/internal/budget"
 )
 
 // ballast returns unused memory that makes the garbage collector run less often. The heap of a
 // broker has only a few megabytes. Without the ballast, the garbage collector would run many times
 // a second under load, and empty the buffer pools each time. Nothing writes to the ballast, so it
-// takes address space, but no memory. GOGC and GOMEMLIMIT work as usual.
-func ballast() []byte { return make([]byte, 16<<20) }
+// takes address space, but no memory. It counts against the runtime's memory limit, so it is smaller
+// if that is low.
+func ballast() []byte { return make([]byte, min(16<<20, budget.Process().Limits.Shared()/32)) }
 
 const (
 	usualPercent = 100 // Go's default: the garbage is as large as what is in use

@@ -2,7 +2,11 @@ package buffer
 
 import (
 	"math/bits"
+	"runtime"
+	"runtime/metrics"
 	"sync"
+
+	"weir/internal/budget"
 )
 
 // Buffers come in size classes, four for each power of two, so that at most a fifth of a buffer is
@@ -34,6 +38,9 @@ const smallSize = 32 << 10
 func Get(n int) *Buffer {
 	class, size := classOf(n)
 	switch {
+	case n > smallSize && n > budget.Process().Limits.Shared()/16:
+		collectFor(n)
+		fallthrough
 	case class < 0:
 		return &Buffer{B: make([]byte, n), class: -1}
 	case size <= smallSize:
@@ -46,6 +53,16 @@ func Get(n int) *Buffer {
 		}
 	}
 	return &Buffer{B: make([]byte, size), class: class}
+}
+
+// collectFor runs the garbage collector if n more bytes would approach the memory limit. The runtime
+// would only start to collect after the allocation, which is too late for a large one.
+func collectFor(n int) {
+	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+	metrics.Read(heap)
+	if heap[0].Value.Uint64()+uint64(n) > uint64(budget.Process().Limits.Shared()/4*3) {
+		runtime.GC()
+	}
 }
 
 // Wrap returns a buffer that is not recycled.

@@ -3,9 +3,12 @@ package buffer
 import (
 	"runtime"
 	"sync"
+
+	"weir/internal/budget"
 )
 
-// maxLarge limits the total size of the large buffers that are kept for reuse, in bytes.
+// maxLarge limits the total size of the large buffers that are kept for reuse, in bytes. A
+// process with little memory keeps less.
 const maxLarge = 32 << 20
 
 // largeBuffers keeps free buffers of more than smallSize bytes. It drops the buffers that were not
@@ -46,7 +49,7 @@ func (l *largeBuffers) get(class int) *Buffer {
 func (l *largeBuffers) putBuffer(b *Buffer) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.bytes+len(b.B) > maxLarge {
+	if l.bytes+len(b.B) > min(maxLarge, budget.Process().Limits.Shared()/12) {
 		return
 	}
 	s := &l.kept[b.class]

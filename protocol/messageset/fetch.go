@@ -61,7 +61,7 @@ type writer struct {
 
 // appendRecords appends each record from an offset on as a message.
 func (w *writer) appendRecords(from int64) error {
-	return record.Records(w.batch, func(r *record.Record) bool {
+	return record.RecordsFromClient(w.batch, 1<<30, func(r *record.Record) bool {
 		if r.Offset < from {
 			return true
 		}

@@ -1,14 +1,19 @@
 package record
 
 import (
+	"errors"
 	"runtime"
 	"sync"
 	"weak"
+
+	"weir/internal/budget"
+	"weir/internal/buffer"
 )
 
 // While decompressed records are examined, they are held in memory as a whole. This memory is
 // bounded for the process: bodies of up to smallBody bytes are limited to one for each processor
-// (more would not be faster, as the work is only CPU), and larger ones to a single one.
+// (more would not be faster, as the work is only CPU), and larger ones to a single one. A
+// process with a memory limit reserves them from its budget instead.
 const smallBody = 4 << 20
 
 // body is a buffer with decompressed records. It is nil for uncompressed batches.
@@ -17,10 +22,15 @@ type body struct {
 	rewritten []byte // the changed records, before they are compressed: see AppendRewritten
 	gated     bool
 	large     bool
+
+	// Set by decompressWithin.
+	pooled *buffer.Buffer
+	lease  budget.Lease
 }
 
 var (
-	smallBodies = sync.Pool{New: func() any { return new(body) }}
+	smallBodies    = sync.Pool{New: func() any { return new(body) }}
+	reservedBodies = sync.Pool{New: func() any { return new(body) }}
 
 	gate      = make(chan struct{}, max(2, runtime.GOMAXPROCS(0)))
 	largeGate = make(chan struct{}, 1)
@@ -57,6 +67,9 @@ func Decompress(c Codec, src []byte, limit int) (data []byte, release func(), er
 }
 
 func decompressGated(c Codec, src []byte, limit int) ([]byte, *body, error) {
+	if b := budget.Process(); b.Limits.Memory > 0 {
+		return decompressWithin(b.Work, c, src, limit)
+	}
 	gate <- struct{}{}
 	buf := smallBodies.Get().(*body)
 	buf.gated = true
@@ -71,6 +84,23 @@ func decompressGated(c Codec, src []byte, limit int) ([]byte, *body, error) {
 	}
 	buf.gated = true
 	return buf.decompress(c, src, limit)
+}
+
+// decompressWithin reserves a buffer before it decompresses into it. The size is unknown, so it
+// starts again with twice as much until the records fit.
+func decompressWithin(pool *budget.Pool, c Codec, src []byte, limit int) ([]byte, *body, error) {
+	const slack = 64 << 10 // decoders write a block before they check the limit
+	for size := max(min(32*len(src), smallBody, pool.Size()/4), len(src)+len(src)/8, slack); ; size *= 2 {
+		size = min(size, limit)
+		d := reservedBodies.Get().(*body)
+		d.lease = pool.Hold(size + slack)
+		d.pooled = buffer.Get(size + slack)
+		d.b = d.pooled.B
+		out, d, err := d.decompress(c, src, size)
+		if !errors.Is(err, ErrTooLarge) || size == limit {
+			return out, d, err
+		}
+	}
 }
 
 func (d *body) decompress(c Codec, src []byte, limit int) ([]byte, *body, error) {
@@ -91,6 +121,14 @@ func (d *body) close() {
 	gated := d.gated
 	d.gated = false
 	switch {
+	case d.pooled != nil:
+		d.pooled.Release()
+		d.lease.Release()
+		d.b, d.pooled = nil, nil
+		if cap(d.rewritten) > smallBody/4 {
+			d.rewritten = nil
+		}
+		reservedBodies.Put(d)
 	case d.large:
 		<-largeGate
 	default:

@@ -9,7 +9,7 @@ import (
 // Its compression, producer and timestamps stay as they are. b must be a whole batch with a base
 // offset below end. The error is ErrTooLarge or wraps ErrMalformed.
 func Head(dst []byte, b Batch, end int64) ([]byte, error) {
-	body, buf, err := openBody(b, maxIterate)
+	body, buf, err := openBodyGated(b, maxIterate)
 	if err != nil {
 		return dst, err
 	}

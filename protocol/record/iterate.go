@@ -101,7 +101,7 @@ func FindTimestamp(b Batch, ms, from int64) (offset, timestamp int64, ok bool, e
 		return -1, -1, false, nil
 	}
 	offset, timestamp = -1, -1
-	err = Records(b, func(r *Record) bool {
+	err = RecordsFromClient(b, maxIterate, func(r *Record) bool {
 		if r.Timestamp < ms || r.Offset < from {
 			return true
 		}

@@ -6,6 +6,7 @@ import (
 	"math"
 	"strings"
 
+	"weir/internal/budget"
 	"weir/protocol"
 )
 
@@ -91,7 +92,11 @@ func (e *Error) Unwrap() error { return e.Code }
 const MaxRecordErrors = 1000
 
 // MaxDecompressed returns how many bytes a compressed batch may decompress to.
-func (o *Options) MaxDecompressed() int { return max(64<<20, 16*int(o.MaxMessageBytes)) }
+func (o *Options) MaxDecompressed() int {
+	return min(o.configuredDecompressed(), budget.Process().Limits.Shared()/100*27) // about the largest request
+}
+
+func (o *Options) configuredDecompressed() int { return max(64<<20, 16*int(o.MaxMessageBytes)) }
 
 // NewError returns an error for a whole record set, with details for the log.
 func NewError(c protocol.Code, detail string) *Error { return &Error{Code: c, detail: detail} }
@@ -99,6 +104,9 @@ func NewError(c protocol.Code, detail string) *Error { return &Error{Code: c, de
 func refuse(c protocol.Code, format string, args ...any) *Error {
 	return &Error{Code: c, detail: fmt.Sprintf(format, args...)}
 }
+
+// encoderBytes is about the memory of a compressor.
+const encoderBytes = 1 << 20
 
 // minLength is the smallest valid length of any message format, that of v0.
 const minLength = 14
@@ -117,7 +125,7 @@ const minLength = 14
 //
 // Differs from Kafka:
 //   - A compressed batch may decompress to at most 64 MiB or 16 times max.message.bytes, whichever
-//     is larger. Kafka has no such limit.
+//     is larger, and to less under a memory limit. Kafka has no such limit.
 //   - Wrong offset deltas in uncompressed batches are corrected. Kafka keeps them.
 //   - A wrong length of a compressed record, or excess bits in a varint, is INVALID_RECORD. Kafka
 //     ignores both.
@@ -133,8 +141,12 @@ func Validate(recs []byte, o Options) (out []byte, set Set, verr *Error) {
 	limit := o.MaxDecompressed()
 	data, buf, err := openBodyGated(b, limit)
 	if err == ErrTooLarge {
-		return nil, Set{}, refuse(protocol.MessageTooLarge,
-			"a batch of %d bytes decompresses to more than %d", len(b), limit)
+		verr = refuse(protocol.MessageTooLarge, "a batch of %d bytes decompresses to more than %d", len(b), limit)
+		if limit < o.configuredDecompressed() {
+			verr.Message = fmt.Sprintf("%s, the most that the broker's memory limit of %s allows", verr.detail,
+				budget.Process().Limits.DescribeMemory())
+		}
+		return nil, Set{}, verr
 	}
 	if err != nil {
 		// Kafka's decoders throw a plain KafkaException here, which has no error code of
@@ -151,6 +163,10 @@ func Validate(recs []byte, o Options) (out []byte, set Set, verr *Error) {
 		target = o.Target.Codec
 	}
 	if s.renumber || target != b.Codec() {
+		if buf == nil { // otherwise, its reservation limits how many encoders run
+			lease := budget.Process().Work.Hold(len(data) + encoderBytes)
+			defer lease.Release()
+		}
 		if b, verr = s.rebuildBatch(&o, data, target); verr != nil {
 			return nil, Set{}, verr
 		}
