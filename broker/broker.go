@@ -8,6 +8,7 @@ import (
 	"weir/broker/internal/node"
 	"weir/broker/internal/supervisor"
 	"weir/broker/trace"
+	"weir/internal/budget"
 )
 
 // Broker is a handle for a broker. It stays valid when the control API or Cluster.Restart restarts the
@@ -37,6 +38,7 @@ type slot = node.Slot
 // Start starts a broker and returns when it serves clients. The error is one line that says what is
 // wrong and where. ctx only limits the start. To stop the broker, call Close.
 func Start(ctx context.Context, cfg Config) (*Broker, error) {
+	cfg.budget = budget.FromContext(ctx)
 	cfg.setDefaults() // once, for all runs
 	b := &Broker{supervisor: supervisor.New(nil)}
 	if err := b.start(ctx, cfg); err != nil {

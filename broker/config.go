@@ -11,6 +11,7 @@ import (
 	"weir/broker/internal/node"
 	"weir/broker/otel"
 	"weir/config"
+	"weir/internal/budget"
 	"weir/wal/vfs"
 )
 
@@ -45,6 +46,7 @@ type Config struct {
 	// for the operating system, whatever FS is.
 	MetadataFS vfs.FS
 
+	budget  *budget.Budget
 	catchUp time.Duration // how long requests wait for newer metadata
 }
 
@@ -62,6 +64,14 @@ func (c *Config) setDefaults() {
 	if c.Rand == nil {
 		// never fails: crypto/rand ends the process instead
 		c.Rand = func(b []byte) { rand.Read(b) }
+	}
+	if c.budget == nil {
+		c.budget = budget.ForNode()
+		if c.Dial != nil {
+			// A broker on its own network may run in a synctest bubble, whose goroutines must not be
+			// woken by those of another.
+			c.budget = budget.New(c.budget.Limits)
+		}
 	}
 	if c.Dial == nil {
 		c.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -86,6 +96,6 @@ func (c Config) forNode() node.Config {
 		Settings: c.Settings, Logger: c.Logger, Version: c.Version, LoginFile: c.LoginFile, Spans: c.Spans,
 		SchemaRegistry: c.SchemaRegistry, SchemaRegistryUser: c.SchemaRegistryUser, Now: c.Now, Rand: c.Rand,
 		Dial: c.Dial, Listen: c.Listen, ListenPacket: c.ListenPacket, FS: c.FS, MetadataFS: c.MetadataFS,
-		CatchUp: c.catchUp,
+		CatchUp: c.catchUp, Budget: c.budget,
 	}
 }

@@ -65,6 +65,7 @@ func (o *produceOp) appendAll(call *Call, q *kmsg.ProduceRequest) {
 			}
 		}
 	}
+	o.request.Records = nil // the frame must not stay in memory while the response waits
 	o.frame = o.encoder.Finish(0, o.leaderEndpoints(o.s.Image(), call.Session.ListenerName))
 }
 

@@ -18,12 +18,12 @@ import (
 func describeProducers(s *Server, call *Call, q *kmsg.DescribeProducersRequest) (Response, error) {
 	resp := q.ResponseKind().(*kmsg.DescribeProducersResponse)
 	img := s.Image()
-	left := MaxAnswer
+	left := call.maxResponse()
 	n := 0
 	for i := range q.Topics {
 		n += len(q.Topics[i].Partitions)
 	}
-	if err := call.reserveAnswer(min(n*10*producerCost, MaxAnswer)); err != nil {
+	if err := call.reserveAnswer(min(n*10*producerCost, call.maxResponse())); err != nil {
 		return nil, err
 	}
 	for i := range q.Topics {

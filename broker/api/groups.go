@@ -93,9 +93,10 @@ type coordinatorCall struct {
 	outcomes []operationResult
 
 	// These fields are for responses much larger than their requests: the estimated memory for each
-	// result, and the total so far. Above MaxAnswer, further operations are not run.
+	// result, and the total so far. Above limit, further operations are not run.
 	weigh func(response any) int
 	spent atomic.Int64
+	limit int
 }
 
 // groupCost is the memory that is reserved in advance for each group in a request. Only the
@@ -105,8 +106,8 @@ const groupCost = 256 << 10
 // newWeighedCall returns a coordinatorCall for n groups with large responses.
 func newWeighedCall(c *Call, n int, weigh func(response any) int) (*coordinatorCall, error) {
 	a := newCoordinatorCall(n)
-	a.weigh = weigh
-	return a, c.reserveAnswer(min(n*groupCost, MaxAnswer))
+	a.weigh, a.limit = weigh, c.maxResponse()
+	return a, c.reserveAnswer(min(n*groupCost, a.limit))
 }
 
 // operationResult is the result of one operation, or a code if the coordinator could not run it.
@@ -134,7 +135,7 @@ func limitResults[M coordinator.Machine](
 		return op
 	}
 	return func(m M, now int64, t coordinator.Token) coordinator.Effects {
-		if a.spent.Load() > MaxAnswer {
+		if a.spent.Load() > int64(a.limit) {
 			return coordinator.Effects{
 				Replies: []coordinator.Reply{{To: t, Response: protocol.InvalidRequest}},
 			}

@@ -250,11 +250,11 @@ type waitingProduces struct {
 	isAppending bool
 }
 
-// waitingProduce is one of these requests. It has a copy of the request, because the frame is
-// reused.
+// waitingProduce is one of these requests.
 type waitingProduce struct {
-	call *Call
-	req  *kmsg.ProduceRequest
+	call    *Call
+	req     *kmsg.ProduceRequest
+	release func() // ends the use of req
 	// prepared is nil if the request was not authorized yet, because earlier requests were waiting.
 	prepared *produceOp
 	op       *produceOp // set when the records are appended
@@ -273,14 +273,14 @@ func (l *waitingProduces) isBusy() bool {
 // verified and its schema ids are known. The connection can read further requests meanwhile.
 // prepared is nil, or the operation whose verification has started.
 func (s *Server) produceLater(c *Call, q *kmsg.ProduceRequest, prepared *produceOp) (Response, error) {
-	req, err := copyRequest(q)
+	req, release, err := retainRequest(c, q)
 	if err != nil {
 		return nil, err
 	}
 	call := *c
 	call.Header.ClientID = slices.Clone(c.Header.ClientID)
 	call.Body = req
-	x := &waitingProduce{call: &call, req: req, prepared: prepared, done: make(chan struct{})}
+	x := &waitingProduce{call: &call, req: req, release: release, prepared: prepared, done: make(chan struct{})}
 	held := x.heldBytes()
 	acks := req.Acks
 	timeout := time.Duration(req.TimeoutMillis) * time.Millisecond
@@ -310,7 +310,19 @@ func (s *Server) produceLater(c *Call, q *kmsg.ProduceRequest, prepared *produce
 	}}, nil
 }
 
-// heldBytes estimates the memory of the copied request.
+// retainRequest returns a request that stays valid after the handler returns, until release is
+// called. A large one keeps its frame, so that it still counts against the budget.
+func retainRequest(c *Call, q *kmsg.ProduceRequest) (_ *kmsg.ProduceRequest, release func(), err error) {
+	if room, ok := c.Room.(connRoom); ok {
+		if release := room.RetainFrame(); release != nil {
+			return q, release, nil
+		}
+	}
+	q, err = copyRequest(q)
+	return q, func() {}, err
+}
+
+// heldBytes estimates the memory of the request.
 func (x *waitingProduce) heldBytes() int {
 	n := 0
 	for i := range x.req.Topics {
@@ -330,6 +342,8 @@ func (l *waitingProduces) appendAll(s *Server) {
 		l.queue = l.queue[1:]
 		l.mu.Unlock()
 		x.verifyAndAppend(s)
+		x.release()
+		x.release = nil // it refers to the frame
 		l.mu.Lock()
 		if more = len(l.queue) > 0; !more {
 			// before the client gets the response, so that its next request is not queued

@@ -8,6 +8,7 @@ import (
 
 	"weir/config"
 	"weir/controller"
+	"weir/internal/budget"
 	"weir/protocol"
 )
 
@@ -16,11 +17,16 @@ type Room interface {
 	// Reserve reserves bytes until the response is written, in addition to earlier reservations. It
 	// may block. A handler returns its error.
 	Reserve(bytes int) error
-	// BeginRead returns the limit for the records in the response, in bytes. If clients are slow to
-	// read, many records stay in memory, and the limit is low. The handler calls EndRead after it
-	// has read the records.
+	// BeginRead and EndRead have no effect: responses reserve the memory for their records.
 	BeginRead() int32
 	EndRead()
+}
+
+// connRoom is the Room of a request that has arrived on a connection.
+type connRoom interface {
+	Limits() budget.Limits
+	// RetainFrame keeps the request valid until release is called, or returns nil if it cannot.
+	RetainFrame() (release func())
 }
 
 // MaxAnswer limits the memory that one response may take while it is built and encoded, by the
@@ -28,11 +34,25 @@ type Room interface {
 // 15,000 topics. All responses together may take twice as much.
 const MaxAnswer = 64 << 20
 
+func (c *Call) limits() budget.Limits {
+	if room, ok := c.Room.(connRoom); ok {
+		return room.Limits()
+	}
+	return budget.Limits{}
+}
+
+// maxResponse returns MaxAnswer, or less if the process has little memory.
+func (c *Call) maxResponse() int { return min(MaxAnswer, c.limits().Shared()/8) }
+
 // reserveAnswer reserves memory for a response that can be much larger than its request.
 func (c *Call) reserveAnswer(bytes int) error {
 	if bytes > MaxAnswer {
 		return fmt.Errorf("%w: the response to %s would take %d bytes, and the limit is %d",
 			protocol.ErrMalformed, kmsg.NameForKey(c.Header.Key), bytes, MaxAnswer)
+	}
+	if bytes > c.maxResponse() {
+		return fmt.Errorf("%w: the response to %s would take %d bytes, but the memory limit of %s allows %d",
+			budget.ErrTooLarge, kmsg.NameForKey(c.Header.Key), bytes, c.limits().DescribeMemory(), c.maxResponse())
 	}
 	if c.Room == nil {
 		return nil
@@ -112,7 +132,7 @@ func (d *describer) reserve(call *Call, q *kmsg.DescribeConfigsRequest) (fit int
 		for _, value := range set {
 			n += times * len(value)
 		}
-		if cost+n > MaxAnswer {
+		if cost+n > call.maxResponse() {
 			break
 		}
 		cost += n

@@ -1,8 +1,10 @@
 package interbroker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"net"
 	"strconv"
 	"time"
@@ -11,6 +13,7 @@ import (
 	"weir/broker/replica"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/budget"
 	"weir/protocol/response"
 )
 
@@ -22,6 +25,7 @@ type Brokers struct {
 	Image    func() *controller.Image // the newest metadata
 	Connect  func(ctx context.Context, network, address string) (net.Conn, error)
 	Stop     context.Context // done when this broker stops
+	Memory   *budget.Pool    // for fetched records; nil for that of the process
 }
 
 // connectTimeout limits an attempt to connect to a broker that does not answer.
@@ -71,6 +75,10 @@ func (b *Brokers) Leader(id int32) (replica.Leader, error) {
 		return nil, err
 	}
 	l := &leaderConn{Conn: peer.NewConn(nc, b.clientID("fetcher"), b.maxResponse()), timeout: timeout}
+	l.memory, l.maxBytes = cmp.Or(b.Memory, budget.Process().Replication), math.MaxInt32
+	if !b.Settings.IsSet("replica.fetch.response.max.bytes") {
+		l.maxBytes = l.memory.Largest() / 3 // one slow leader must not hold back the others
+	}
 	l.fetch.Version = fetchVersion
 	return l, nil
 }

@@ -9,6 +9,7 @@ import (
 	"weir/broker/partition"
 	"weir/broker/peer"
 	"weir/broker/replica"
+	"weir/internal/budget"
 	"weir/protocol"
 )
 
@@ -25,9 +26,11 @@ const (
 // leaderConn implements replica.Leader on a connection to the broker that leads partitions.
 type leaderConn struct {
 	*peer.Conn
-	timeout time.Duration
-	fetch   kmsg.FetchRequest // its memory is used for each request
-	self    int32
+	timeout  time.Duration
+	memory   *budget.Pool
+	maxBytes int               // of the records in a response
+	fetch    kmsg.FetchRequest // its memory is used for each request
+	self     int32
 }
 
 // Fetch implements replica.Leader.
@@ -39,8 +42,8 @@ func (l *leaderConn) Fetch(
 	k.ReplicaState.ID = q.ReplicaID
 	k.ReplicaState.Epoch = q.BrokerEpoch
 	k.MaxWaitMillis = int32(q.MaxWait / time.Millisecond)
-	k.MinBytes = q.MinBytes
-	k.MaxBytes = q.MaxBytes
+	k.MinBytes = int32(min(int(q.MinBytes), l.maxBytes))
+	k.MaxBytes = int32(min(int(q.MaxBytes), l.maxBytes))
 	k.SessionID = q.SessionID
 	k.SessionEpoch = q.SessionEpoch
 	k.Topics = k.Topics[:0]
@@ -64,11 +67,12 @@ func (l *leaderConn) Fetch(
 		forgottenTopic.Partitions = []int32{id.Partition}
 		k.ForgottenTopics = append(k.ForgottenTopics, forgottenTopic)
 	}
-	body, err := l.Exchange(k, q.MaxWait+l.timeout)
-	if err != nil {
-		return protocol.FetchedHead{}, err
-	}
-	return protocol.ReadFetchResponse(body, each)
+	var head protocol.FetchedHead
+	err := l.ExchangeWithin(l.memory, k, q.MaxWait+l.timeout, func(body []byte) (err error) {
+		head, err = protocol.ReadFetchResponse(body, each)
+		return err
+	})
+	return head, err
 }
 
 // topicOf returns the last topic of a request if it has this id, otherwise a new topic. It reuses

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"weir/controller"
+	"weir/internal/budget"
 	"weir/internal/findings"
 	"weir/internal/nodehealth"
 )
@@ -30,6 +31,7 @@ type Snapshot struct {
 	Repairs   Repairs
 	Findings  []findings.Finding
 	Requests  *Requests
+	Budget    *budget.Budget
 	Recent    *Recent
 	Listeners []Listener
 	Throttled []Throttle

@@ -2,12 +2,16 @@ package peer
 
 import (
 	"bufio"
+	"context"
+	"encoding/binary"
 	"fmt"
 	"net"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/budget"
+	"weir/internal/buffer"
 	"weir/protocol"
 	"weir/protocol/response"
 )
@@ -27,12 +31,19 @@ type Conn struct {
 	out      []byte
 	in       []byte
 	small    int // consecutive responses that needed only a small part of the buffer
+
+	// For ExchangeWithin.
+	closed context.Context
+	cancel context.CancelFunc
 }
 
 // NewConn returns a Conn that uses nc. clientID appears in the other broker's logs. A response of
 // more than maxFrame bytes is an error.
 func NewConn(nc net.Conn, clientID string, maxFrame int) *Conn {
+	closed, cancel := context.WithCancel(context.Background())
 	return &Conn{
+		closed:   closed,
+		cancel:   cancel,
 		nc:       nc,
 		reader:   bufio.NewReaderSize(nc, readBytes),
 		format:   kmsg.NewRequestFormatter(kmsg.FormatterClientID(clientID)),
@@ -41,34 +52,85 @@ func NewConn(nc net.Conn, clientID string, maxFrame int) *Conn {
 }
 
 // Close closes the connection. A concurrent Exchange fails.
-func (c *Conn) Close() error { return c.nc.Close() }
+func (c *Conn) Close() error {
+	c.cancel()
+	return c.nc.Close()
+}
 
 // Exchange sends a request and returns the body of the response, which is valid until the next
 // call. The connection cannot be used after an error.
 func (c *Conn) Exchange(q kmsg.Request, timeout time.Duration) ([]byte, error) {
-	if err := c.nc.SetDeadline(time.Now().Add(timeout)); err != nil {
-		return nil, err
-	}
-	c.next++
-	var err error
-	if c.out, err = protocol.AppendRequest(c.out[:0], c.format, q, c.next); err != nil {
-		return nil, err
-	}
-	if _, err := c.nc.Write(c.out); err != nil {
+	if err := c.send(q, timeout); err != nil {
 		return nil, err
 	}
 	if c.in == nil {
 		c.in = make([]byte, firstBytes)
 	}
-	frame, err := response.ReadFrame(c.reader, c.in, c.maxFrame)
+	frame, err := c.receive(c.in)
 	if err != nil {
 		return nil, err
 	}
-	if extra := c.reader.Buffered(); extra > 0 {
-		return nil, fmt.Errorf("%w: %d extra bytes after a response", protocol.ErrMalformed, extra)
-	}
 	c.keepBuffer(frame)
 	return response.Body(q, c.next, frame)
+}
+
+// ExchangeWithin is like Exchange, but calls use with the body, and holds memory of the pool only
+// while the response arrives and use runs. It accepts a response that exceeds the pool, because a
+// stored batch must be replicated whatever its size.
+func (c *Conn) ExchangeWithin(pool *budget.Pool, q kmsg.Request, timeout time.Duration, use func([]byte) error) error {
+	if err := c.send(q, timeout); err != nil {
+		return err
+	}
+	head, err := c.reader.Peek(4)
+	if err != nil {
+		return err
+	}
+	size := int(int32(binary.BigEndian.Uint32(head)))
+	if size < 4 || size > c.maxFrame {
+		return protocol.ResponseSizeError(uint32(size))
+	}
+	if size > firstBytes {
+		lease, err := pool.ReserveAny(c.closed, size)
+		if err != nil {
+			return net.ErrClosed
+		}
+		defer lease.Release()
+		if err := c.nc.SetDeadline(time.Now().Add(timeout)); err != nil { // the wait was not the broker's
+			return err
+		}
+	}
+	buf := buffer.Get(size)
+	defer buf.Release()
+	frame, err := c.receive(buf.B)
+	if err != nil {
+		return err
+	}
+	body, err := response.Body(q, c.next, frame)
+	if err != nil {
+		return err
+	}
+	return use(body)
+}
+
+func (c *Conn) send(q kmsg.Request, timeout time.Duration) (err error) {
+	if err := c.nc.SetDeadline(time.Now().Add(timeout)); err != nil {
+		return err
+	}
+	c.next++
+	if c.out, err = protocol.AppendRequest(c.out[:0], c.format, q, c.next); err != nil {
+		return err
+	}
+	_, err = c.nc.Write(c.out)
+	return err
+}
+
+// receive reads a frame, into b if it fits.
+func (c *Conn) receive(b []byte) ([]byte, error) {
+	frame, err := response.ReadFrame(c.reader, b, c.maxFrame)
+	if extra := c.reader.Buffered(); err == nil && extra > 0 {
+		return nil, fmt.Errorf("%w: %d extra bytes after a response", protocol.ErrMalformed, extra)
+	}
+	return frame, err
 }
 
 const (

@@ -15,6 +15,7 @@ import (
 
 	"weir/broker/api"
 	"weir/broker/login"
+	"weir/internal/budget"
 	"weir/internal/socket"
 	"weir/internal/steady"
 	"weir/protocol"
@@ -41,10 +42,10 @@ type conn struct {
 	passedBytes     int64        // bytes in both directions when closeIdle last looked
 	removed         bool         // Server.removeConn was called; used by serve's goroutine only
 	hasValidRequest bool         // the client has sent a request that Kafka's protocol knows
-	decodedBytes    int          // bytes that the current request decodes to
-	answerBytes     int          // bytes taken for its response
-	trace           *traced      // nil unless the request is traced
-	lastPending     kmsg.Key     // of the last request that returned an api.Pending
+	request         requestMemory
+	admission       admission
+	trace           *traced  // nil unless the request is traced
+	lastPending     kmsg.Key // of the last request that returned an api.Pending
 	muting          muting
 	queue           responseQueue
 }
@@ -57,12 +58,13 @@ func newConn(s *Server, nc net.Conn, l *Listener) *conn {
 	raw := descriptorOf(nc)
 	socket.Plain(nc)
 	c.reader = frameReader{
-		transport: nc,
-		raw:       raw,
-		max:       s.maxFrame,
-		limit:     requestLimit,
-		memory:    s.memory,
-		closed:    c.ctx.Done(),
+		transport:   nc,
+		raw:         raw,
+		max:         s.maxFrame,
+		limit:       requestLimit,
+		memory:      s.memory,
+		ctx:         c.ctx,
+		usesReserve: c.usesReserve,
 	}
 	c.sender = sender{conn: nc, raw: raw}
 	c.session = api.Session{
@@ -133,13 +135,16 @@ func answersBefore(err error) bool {
 	var refusal *loginError
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
 		errors.Is(err, protocol.ErrMalformed) || errors.Is(err, api.ErrInjected) ||
-		errors.Is(err, errExpired) || errors.Is(err, errMemory) || errors.As(err, &refusal)
+		errors.Is(err, errExpired) || errors.Is(err, budget.ErrTooLarge) || errors.As(err, &refusal)
 }
 
 // prepare runs before the first request. On a secured listener, it authenticates the client. If the
 // connection is a stream of another node, it passes the stream to Config.Streams. Clients wait
 // until the broker is ready to answer. prepare returns false if there will be no request.
 func (c *conn) prepare() bool {
+	if k := c.admission.candidate; k != nil {
+		k.awaitFirstByte()
+	}
 	if c.security != nil && !c.authenticate() {
 		return false
 	}
@@ -187,6 +192,7 @@ func (c *conn) passStream() bool {
 		c.denyStream(remote)
 		return true
 	}
+	c.endCandidacy()
 	c.srv.removeConn(c) // the limits on clients do not apply
 	if err := streams.Accept(c.transport(), c.reader.takeRest()); err != nil && c.ctx.Err() == nil {
 		c.srv.warnRefused(remote, c.session.ListenerName, err)
@@ -210,7 +216,7 @@ func (c *conn) denyStream(remote string) {
 // keep-alive.
 func (c *conn) finishAnswers() {
 	c.reader.releaseAll()
-	c.releaseRequest()
+	c.request.release()
 	c.queue.end()
 	c.waitForQueue()
 }
@@ -237,7 +243,8 @@ func (c *conn) stop() {
 		c.api.Disconnected(&c.session)
 	}
 	c.reader.releaseAll()
-	c.releaseRequest()
+	c.request.release()
+	c.releaseConnection()
 }
 
 // logEnd logs why the connection ends: nothing for an orderly end, one line for a client's fault. A
@@ -253,7 +260,14 @@ func (c *conn) logEnd(err error) {
 		return
 	}
 	remote := c.nc.RemoteAddr().String()
-	if errors.Is(err, protocol.ErrMalformed) || errors.Is(err, errMemory) {
+	if errors.Is(err, budget.ErrTooLarge) { // clients retry such a request until it expires
+		if c.srv.refusals.IsNew(c.srv.now(), remote, "too large") {
+			c.srv.log.Warn("request rejected: send smaller requests, or raise the limit", "remote", remote,
+				"listener", c.session.ListenerName, "error", err.Error())
+		}
+		return
+	}
+	if errors.Is(err, protocol.ErrMalformed) {
 		if c.hasValidRequest || c.srv.refusals.IsNew(c.srv.now(), remote, "no request") {
 			c.srv.log.Warn("connection closed", "remote", remote,
 				"listener", c.session.ListenerName, "error", err.Error())
@@ -319,6 +333,11 @@ func (c *conn) handleRequest(frame []byte) error {
 	if err != nil {
 		return err
 	}
+	if c.admission.candidate != nil {
+		if err := c.judgeCandidate(h); err != nil {
+			return err
+		}
+	}
 	entry := c.srv.entryOf(h.Key)
 	if entry == nil || !entry.Served(c.session.OnController) {
 		return fmt.Errorf("%w: API key %d is not supported on this listener", protocol.ErrMalformed, h.Key)
@@ -330,16 +349,15 @@ func (c *conn) handleRequest(frame []byte) error {
 			return c.refuseOutOfOrder(h, err)
 		}
 	}
+	c.beginRequest(h)
 	if call.Body, err = c.decodeBody(entry, h, body); err != nil {
 		return err
 	}
 	if c.srv.outdated.Load() && needsMetadata(h.Key) && !isSurvey(call.Body) {
 		return errOutdated
 	}
-	if c.decodedBytes > uncountedBytes { // most responses are as long as their requests
-		if err := call.Room.Reserve(c.decodedBytes); err != nil {
-			return err
-		}
+	if err := c.reserveLikelyResponse(h); err != nil {
+		return err
 	}
 	charge := c.beginCharge(&call)
 	resp, err := c.callHandler(entry, &call)
@@ -356,8 +374,7 @@ func (c *conn) handleRequest(frame []byte) error {
 		version:     h.Version,
 		correlation: h.CorrelationID,
 		resp:        resp,
-		memory:      c.srv.memory,
-		takenBytes:  c.answerBytes,
+		lease:       c.request.takeResponse(),
 		received:    call.Received,
 		multiplexed: isMultiplexed(h),
 		follower:    fromFollower(call.Body),
@@ -367,14 +384,13 @@ func (c *conn) handleRequest(frame []byte) error {
 		q.throttleMs = charge.countRequest(&call, len(frame))
 		c.muting.setThrottle(resp, q.throttleMs)
 	}
-	c.answerBytes = 0
 	if resp == nil {
 		c.endWithoutResponse(&q)
-		c.releaseDecoded()
+		c.request.release()
 		return nil
 	}
 	err = c.measureResponse(&q, entry)
-	c.releaseDecoded()
+	c.request.release()
 	if err != nil {
 		q.release()
 		return err
@@ -390,63 +406,17 @@ func (c *conn) handleRequest(frame []byte) error {
 func (c *conn) measureResponse(q *queuedResponse, entry *api.Entry) (err error) {
 	switch r := q.resp.(type) {
 	case *api.Pending:
-		q.heldBytes = queuedCost + max(c.decodedBytes, r.Held)
+		q.heldBytes = queuedCost + max(c.request.decodedBytes, r.Held)
 		c.muting.hasQuota = c.muting.hasQuota || entry.API.Answers == protocol.Controller
 	case kmsg.Response:
 		// It may alias the frame and the request, which must not stay in memory for a slow reader.
 		err = q.encode(r)
 		q.heldBytes = queuedCost + len(q.encoded)
 	case api.Streamed:
-		q.countStreamed(r)
-		q.heldBytes = queuedCost + r.Held() + q.recordBytes
+		q.countMemory(r.Held())
+		q.heldBytes = queuedCost + r.Held() + r.Records()
 	}
 	return err
-}
-
-// Reserve implements protocol.Memory.
-func (c *conn) Reserve(bytes int) error {
-	if bytes > uncountedBytes {
-		if err := c.srv.memory.takeDecoded(bytes, c.ctx.Done()); err != nil {
-			return err
-		}
-	}
-	c.decodedBytes = bytes
-	return nil
-}
-
-// answerRoom is a conn that implements api.Room, for the response of the current request.
-type answerRoom conn
-
-// Reserve implements api.Room.
-func (a *answerRoom) Reserve(bytes int) error {
-	if err := a.srv.memory.takeAnswer(bytes, a.ctx.Done()); err != nil {
-		return err
-	}
-	a.answerBytes += bytes
-	return nil
-}
-
-// BeginRead implements api.Room.
-func (a *answerRoom) BeginRead() int32 { return a.srv.memory.beginRead() }
-
-// EndRead implements api.Room.
-func (a *answerRoom) EndRead() { a.srv.memory.countRecords(-readReservation) }
-
-// releaseDecoded releases the memory that conn.Reserve has reserved.
-func (c *conn) releaseDecoded() {
-	if c.decodedBytes > uncountedBytes {
-		c.srv.memory.giveDecoded(c.decodedBytes)
-	}
-	c.decodedBytes = 0
-}
-
-// releaseRequest releases the memory of an unanswered request.
-func (c *conn) releaseRequest() {
-	c.releaseDecoded()
-	if c.answerBytes > 0 {
-		c.srv.memory.forceReserveResponse(-c.answerBytes)
-		c.answerBytes = 0
-	}
 }
 
 // addressOf returns the host and the port of the client.

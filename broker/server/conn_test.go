@@ -26,7 +26,8 @@ import (
 // served is a server with handlers that the test brings.
 type served struct {
 	*Server
-	l net.Listener
+	l    net.Listener
+	stop func()
 }
 
 // serveRows serves rows on a loopback port until the test ends.
@@ -102,22 +103,24 @@ func (l *oneConn) Addr() net.Addr { return &net.TCPAddr{} }
 func serveOn(t *testing.T, l net.Listener, rows map[int16]api.Handler, set ...func(*Server)) *served {
 	t.Helper()
 	s := newServer(Config{Log: slog.New(slog.DiscardHandler), Now: time.Now})
-	s.memory, s.maxFrame = newMemory(64<<20), 8<<20
-	s.memory.onShortage = s.startWatchingStalls
+	s.memory, s.maxFrame = testMemory(), 8<<20
 	s.entries = make([]*api.Entry, 100)
 	for key, h := range rows {
 		a, _ := protocol.Lookup(key)
 		s.entries[key] = &api.Entry{Row: api.Row{Key: key, Handle: h}, API: a}
 	}
 	s.api = &api.Server{}
+	s.streams.Keyed = true // there is no authorizer to ask who is a node
 	for _, f := range set {
 		f(s)
 	}
+	s.watchPools()
 	close(s.ready)
 	s.wg.Add(1)
 	go s.acceptFrom(&Listener{l, config.Listener{Name: "PLAINTEXT"}})
-	t.Cleanup(func() { l.Close(); s.Close() })
-	return &served{s, l}
+	stop := sync.OnceFunc(func() { _ = l.Close(); s.Close() })
+	t.Cleanup(stop)
+	return &served{s, l, stop}
 }
 
 func (s *served) dial(t *testing.T) net.Conn {
@@ -207,11 +210,8 @@ func TestFramesOfAllSizes(t *testing.T) {
 			}
 		}
 	}
-	s.memory.mu.Lock()
-	defer s.memory.mu.Unlock()
-	if s.memory.total != 64<<20 || s.memory.ahead != maxAheadBytes {
-		t.Fatalf("memory was not given back: total %d, ahead %d", s.memory.total, s.memory.ahead)
-	}
+	s.stop()
+	checkReturned(t, s.memory)
 }
 
 // TestSmallAfterLarge sends a part of a large frame, so that the connection waits for a good part
@@ -309,10 +309,8 @@ func TestNoResponseAfterWait(t *testing.T) {
 		if all := s.requests.Traffic(&metrics.Totals{}).Produce; !counted(&all) {
 			t.Error("the request is not counted")
 		}
-		s.memory.mu.Lock()
-		defer s.memory.mu.Unlock()
-		if s.memory.answers != maxAnswerBytes {
-			t.Errorf("%d bytes were not given back", maxAnswerBytes-s.memory.answers)
+		if n := s.memory.Responses.Used(); n != 0 {
+			t.Errorf("%d bytes were not given back", n)
 		}
 	})
 }
@@ -412,24 +410,10 @@ func isTimeout(err error) bool {
 	return ok && ne.Timeout()
 }
 
-// TestMemoryIsBounded checks that lengths alone take little memory, and that a frame waits for
-// memory and then gets it.
-func TestMemoryIsBounded(t *testing.T) {
-	m := newMemory(1 << 20)
-	if err := m.takeFrame(1<<20, false, nil, nil); err != nil {
-		t.Fatal(err)
-	}
-	closed := make(chan struct{})
-	close(closed)
-	if err := m.takeFrame(1, false, nil, closed); err != errMemory {
-		t.Fatalf("err %v", err)
-	}
-	got := make(chan error)
-	go func() { got <- m.takeFrame(10, false, nil, nil) }()
-	m.giveBack(&m.total, 1<<20)
-	if err := <-got; err != nil {
-		t.Fatal(err)
-	}
+// Lengths alone take little memory.
+func TestAnnouncedBytesAreBounded(t *testing.T) {
+	const newcomerBytes = 4 << 20
+	m := testMemory()
 	if !m.reserveAhead(newcomerBytes, false) || m.reserveAhead(1, false) {
 		t.Fatal("what newcomers get ahead is not bounded")
 	}
@@ -446,9 +430,9 @@ func TestDecodedIsBounded(t *testing.T) {
 		r.Version = c.Header.Version
 		return r, nil
 	}})
-	if err := s.memory.takeDecoded(maxDecodedBytes, nil); err != nil {
-		t.Fatal(err)
-	}
+	all := s.memory.Decoded.Empty()
+	all.Resize(s.memory.Decoded.Size())
+	lane := s.memory.Decoded.Hold(s.memory.Decoded.Size() / 8)
 	nc, q := s.dial(t), kmsg.NewPtrMetadataRequest()
 	q.Version = 4
 	q.Topics = make([]kmsg.MetadataRequestTopic, 1000)
@@ -461,19 +445,16 @@ func TestDecodedIsBounded(t *testing.T) {
 	if id, _ := readFrame(t, other); id != 2 {
 		t.Fatal("another connection noticed")
 	}
-	for waiting := false; !waiting; { // the first one does
-		s.memory.mu.Lock()
-		waiting = s.memory.waiting > 0
-		s.memory.mu.Unlock()
+	for s.memory.Decoded.Waiting() == 0 { // the first one does
+		runtime.Gosched()
 	}
-	s.memory.giveDecoded(maxDecodedBytes)
+	all.Release()
+	lane.Release()
 	if id, _ := readFrame(t, nc); id != 1 {
 		t.Fatal("it was not answered")
 	}
-	s.memory.mu.Lock()
-	defer s.memory.mu.Unlock()
-	if s.memory.decoded != maxDecodedBytes {
-		t.Fatalf("%d bytes were not given back", maxDecodedBytes-s.memory.decoded)
+	if n := s.memory.Decoded.Used(); n != 0 {
+		t.Fatalf("%d bytes were not given back", n)
 	}
 }
 
@@ -482,14 +463,15 @@ func TestDecodedIsBounded(t *testing.T) {
 func TestSlowFramesAreSmall(t *testing.T) {
 	for _, have := range []int{0, 1, 3, 4, 100, 1023, 1024, 1025, 4096, 5000, 10_000, 20_000, 60_000, 300_000} {
 		for _, size := range []int{2000, 16 << 10, 32 << 10, 1 << 20} {
-			m := newMemory(64 << 20)
-			m.ahead = 0
+			m := testMemory()
+			m.maxAhead = 0
 			all := append(binary.BigEndian.AppendUint32(nil, uint32(size-4)), make([]byte, size-4)...)
 			if have >= size {
 				continue
 			}
 			small := frame(handshake("x"), 1)
-			f := &frameReader{transport: bytes.NewReader(append(small, all[:have]...)), max: 8 << 20, memory: m, lastSize: uncountedBytes}
+			f := &frameReader{transport: bytes.NewReader(append(small, all[:have]...)), max: 8 << 20, memory: m, lastSize: uncountedBytes,
+				usesReserve: func(protocol.Header) bool { return false }}
 			if _, err := f.nextFrame(); err != nil {
 				t.Fatal(err)
 			}
@@ -508,9 +490,7 @@ func TestSlowFramesAreSmall(t *testing.T) {
 				t.Errorf("%d of %d bytes have arrived, %d are held", have, size, held)
 			}
 			f.releaseAll()
-			if m.total != 64<<20 || m.ahead != 0 {
-				t.Errorf("memory was not given back: %+v", m)
-			}
+			checkReturned(t, m)
 		}
 	}
 }

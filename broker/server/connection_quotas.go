@@ -189,6 +189,14 @@ func (q *connQuotas) removeConnection(listener, ip string) {
 	q.wakeWaiting()
 }
 
+// isConfigured reports whether max.connections is set, for the broker or for a listener.
+func (q *connQuotas) isConfigured(listener string) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	own, ok := q.limits.listeners[listener]
+	return q.limits.total < math.MaxInt32 || ok && own.max < math.MaxInt32
+}
+
 // setLimits applies other limits.
 func (q *connQuotas) setLimits(l *connLimits) {
 	q.mu.Lock()

@@ -1,13 +1,16 @@
 package server
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"sync/atomic"
 	"syscall"
 
+	"weir/internal/budget"
 	"weir/internal/buffer"
 	"weir/internal/socket"
 	"weir/internal/syserr"
@@ -19,19 +22,20 @@ import (
 // takes a buffer. So ten thousand idle connections need little more memory than their goroutines. A
 // single read usually returns the length and the frame together.
 type frameReader struct {
-	transport io.Reader
-	raw       syscall.RawConn // nil: from has no descriptor to wait on
-	max       int             // the largest frame
-	limit     string          // the setting that max comes from
-	memory    *memory
-	closed    <-chan struct{}
+	transport   io.Reader
+	raw         syscall.RawConn // nil: from has no descriptor to wait on
+	max         int             // the largest frame
+	limit       string          // the setting that max comes from
+	memory      *memory
+	ctx         context.Context // done when the connection is closed
+	usesReserve func(protocol.Header) bool
 
-	buf       *buffer.Buffer // nil: nothing has arrived
-	r, w      int            // buf.B[r:w] has arrived and was not consumed
-	frameEnd  int            // where the current frame ends in buf
-	reserved  int            // bytes taken from mem.total
-	overLimit bool           // memory has lent this frame more than was left
-	lastSize  int            // what the last frame needed
+	buf             *buffer.Buffer // nil: nothing has arrived
+	r, w            int            // buf.B[r:w] has arrived and was not consumed
+	frameEnd        int            // where the current frame ends in buf
+	lease           budget.Lease   // for a frame of more than uncountedBytes
+	releaseRetained func()         // set while a handler shares the frame
+	lastSize        int            // what the last frame needed
 
 	progress progress
 
@@ -76,7 +80,7 @@ func (f *frameReader) nextFrame() ([]byte, error) {
 		return nil, fmt.Errorf("%w: a request of %d bytes; the size must be 0 to %d (%s)",
 			protocol.ErrMalformed, size, f.max, f.limit)
 	}
-	if err := f.fill(4 + size); err != nil {
+	if err := f.fillFrame(4 + size); err != nil {
 		if err == io.EOF {
 			err = io.ErrUnexpectedEOF
 		}
@@ -90,6 +94,44 @@ func (f *frameReader) nextFrame() ([]byte, error) {
 		}
 	}
 	return f.buf.B[f.r+4 : f.frameEnd : f.frameEnd], nil
+}
+
+// headBytes is enough for the length of a frame and the header of a node's request.
+const headBytes = 128
+
+// fillFrame reads a frame of n bytes. The header of a large one decides which pool it waits for.
+func (f *frameReader) fillFrame(n int) (err error) {
+	if n > uncountedBytes {
+		if f.lease, err = f.memory.expectFrame(n); err != nil {
+			return err
+		}
+		if err := f.fill(headBytes); err != nil {
+			return err
+		}
+		if h, _, err := protocol.ParseHeader(f.buf.B[f.r+4 : f.w]); err == nil &&
+			n <= f.memory.Nodes.Largest() && f.usesReserve(h) {
+			f.lease = f.memory.Nodes.ExpectAny(n)
+		}
+	}
+	return f.fill(n)
+}
+
+// retainFrame keeps the buffer and the reservation of a large frame until both release and
+// releaseFrame have been called. It returns nil for a small frame, whose buffer may contain the next.
+func (f *frameReader) retainFrame() (release func()) {
+	if f.lease.Held() == 0 || f.w != f.frameEnd {
+		return nil
+	}
+	buf, lease := f.buf, f.lease
+	f.buf, f.lease = nil, budget.Lease{}
+	var released atomic.Bool
+	f.releaseRetained = func() {
+		if released.Swap(true) {
+			buf.Release()
+			lease.Release()
+		}
+	}
+	return f.releaseRetained
 }
 
 // peekByte waits for the first byte of the next frame and returns it without consuming it.
@@ -122,10 +164,10 @@ func (f *frameReader) takeRest() []byte {
 // holds bytes of the next frame.
 func (f *frameReader) releaseFrame() {
 	f.r = f.frameEnd
-	f.releaseReserved()
 	if f.r == f.w {
 		f.dropBuffer()
 	}
+	f.lease.Release() // last, so that a waiter can reuse the buffer
 }
 
 // keepOnlyKey gives the buffer back if it holds no more of the next frame than its length and API
@@ -137,14 +179,11 @@ func (f *frameReader) keepOnlyKey() {
 	}
 }
 
-func (f *frameReader) releaseReserved() {
-	if f.reserved > 0 {
-		f.memory.giveFrame(f.reserved, &f.overLimit)
-		f.reserved = 0
-	}
-}
-
 func (f *frameReader) dropBuffer() {
+	if f.releaseRetained != nil {
+		f.releaseRetained()
+		f.releaseRetained = nil
+	}
 	if f.buf != nil {
 		f.buf.Release()
 		f.buf = nil
@@ -156,7 +195,7 @@ func (f *frameReader) dropBuffer() {
 
 // releaseAll gives everything back.
 func (f *frameReader) releaseAll() {
-	f.releaseReserved()
+	f.lease.Release()
 	f.dropBuffer()
 }
 
@@ -246,9 +285,9 @@ func (f *frameReader) fill(n int) error {
 
 // readFrame waits for bytes of the current frame.
 func (f *frameReader) readFrame(b []byte) (int, error) {
-	f.progress.holding.Store(f.reserved > 0)
+	f.progress.hold(&f.lease, false)
 	n, err := f.readRest(b)
-	f.progress.holding.Store(false)
+	f.progress.holdNothing()
 	f.progress.passedBytes.Add(int64(n))
 	return n, err
 }
@@ -402,19 +441,20 @@ func (f *frameReader) makeRoom(n int) (ahead int, err error) {
 		ahead = n - have
 	} else {
 		want = min(n, slowBufferSize(have))
+		if half := (n + 1) / 2; have < half && half > uncountedBytes {
+			want = min(want, half) // so that the last copy needs only half the frame's size again
+		}
 		if f.w < len(f.buf.B) && len(f.buf.B) <= 2*want {
 			return 0, nil
 		}
 	}
-	if want > uncountedBytes && want > f.reserved {
-		if err := f.memory.takeFrame(want-f.reserved, f.reserved > 0, &f.overLimit,
-			f.closed); err != nil {
+	if want > uncountedBytes {
+		if err := f.lease.Grow(f.ctx, want); err != nil {
 			if ahead > 0 {
 				f.memory.releaseAhead(ahead)
 			}
 			return 0, err
 		}
-		f.reserved = want
 	}
 	f.fitBuffer(want)
 	return ahead, nil

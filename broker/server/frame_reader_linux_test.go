@@ -37,7 +37,7 @@ func TestKernelKeepsSmallPieces(t *testing.T) {
 	}
 	var f progress
 	begin := time.Unix(0, 0)
-	f.holding.Store(true)
+	f.records.Store(true)
 	if f.stuck(begin, true, 0) || f.stuck(begin.Add(stallTime), false, stallBytes) || !f.stuck(begin.Add(2*stallTime), false, stallBytes) {
 		t.Error("what the kernel keeps is not progress, or counts twice")
 	}

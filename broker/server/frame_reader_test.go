@@ -9,7 +9,7 @@ import (
 // The next request stays in the socket.
 func TestNextFrameStaysUnreadWhileQueuesAreFull(t *testing.T) {
 	client, nc := connectPair(t)
-	m := newMemory(64 << 20)
+	m := testMemory()
 	m.queued.Store(0)
 	request := frame(handshake("x"), 1)
 	for name, f := range map[string]*frameReader{

@@ -237,5 +237,5 @@ func TestRoomWhileFull(t *testing.T) {
 		})
 	}
 	t.Run("all connections have queued too much", func(t *testing.T) { tooMuch(t, func(m *memory) { m.queued.Store(0) }) })
-	t.Run("all connections have too large answers", func(t *testing.T) { tooMuch(t, func(m *memory) { m.forceReserveResponse(maxAnswerBytes) }) })
+	t.Run("all connections have too large answers", func(t *testing.T) { tooMuch(t, func(m *memory) { m.Responses.Hold(m.Responses.Size()) }) })
 }

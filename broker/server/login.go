@@ -159,7 +159,7 @@ func (l *saslLogin) answerToken(frame []byte) error {
 	}
 	return l.conn.respond(queuedResponse{
 		encoded: append(binary.BigEndian.AppendUint32(nil, uint32(len(answer))), answer...),
-		memory:  l.conn.srv.memory,
+		lease:   l.conn.srv.memory.Responses.Empty(),
 	})
 }
 
@@ -242,7 +242,7 @@ func (c *conn) refuseOutOfOrder(h protocol.Header, reason error) error {
 		version:     h.Version,
 		correlation: h.CorrelationID,
 		resp:        resp,
-		memory:      c.srv.memory,
+		lease:       c.srv.memory.Responses.Empty(),
 	}
 	return errors.Join(reason, c.respond(q))
 }

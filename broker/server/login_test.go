@@ -26,9 +26,9 @@ func TestLoginsHaveATimeLimit(t *testing.T) {
 				defer client.Close()
 				var log bytes.Buffer
 				s := newServer(Config{Log: slog.New(slog.NewTextHandler(&log, nil)), Now: time.Now})
-				s.memory = newMemory(1 << 20)
+				s.memory = testMemory()
 				c := &conn{srv: s, nc: nc, ctx: t.Context(), session: api.Session{ListenerName: name}}
-				c.reader = frameReader{transport: nc, max: 1000, limit: requestLimit, memory: s.memory, closed: t.Context().Done()}
+				c.reader = frameReader{transport: nc, max: 1000, limit: requestLimit, memory: s.memory, ctx: t.Context()}
 				open(c)
 				if drips {
 					go func() {
@@ -64,9 +64,9 @@ func TestTLSOnPlaintextListener(t *testing.T) {
 		Log: slog.New(slog.DiscardHandler), Now: time.Now,
 		Streams: Streams{Prefix: 0xC7, Accept: func(net.Conn, []byte) error { return nil }},
 	})
-	s.memory = newMemory(1 << 20)
+	s.memory = testMemory()
 	c := &conn{srv: s, nc: nc, ctx: t.Context()}
-	c.reader = frameReader{transport: nc, max: 1000, limit: requestLimit, memory: s.memory, closed: t.Context().Done()}
+	c.reader = frameReader{transport: nc, max: 1000, limit: requestLimit, memory: s.memory, ctx: t.Context()}
 	go client.Write([]byte{0x16, 3, 1, 1, 0})
 	if !c.prepare() {
 		t.Fatal("the connection has ended without a reason")

@@ -1,6 +1,9 @@
 package server
 
 import (
+	"math"
+	"strconv"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/metrics"
@@ -16,6 +19,7 @@ var quotaNames = [quotaKinds]string{
 
 // Measure adds the data for the metrics of requests, connections and quotas to a snapshot.
 func (s *Server) Measure(snapshot *metrics.Snapshot) {
+	snapshot.Budget = s.memory.Budget
 	snapshot.Requests = &s.requests
 	if s.spans != nil {
 		exported, dropped := s.spans.Counts()
@@ -35,6 +39,28 @@ func (s *Server) Measure(snapshot *metrics.Snapshot) {
 			Quota:   name,
 			Seconds: float64(s.clientQuotas.waited[i].Load()) / 1000,
 		})
+	}
+}
+
+// LogLimits logs the limits of the process, and what they allow.
+func (s *Server) LogLimits() {
+	m := s.memory
+	text := func(n int) string {
+		if n == 0 || n > math.MaxInt32/2 {
+			return "unlimited"
+		}
+		return strconv.Itoa(n)
+	}
+	accepted := min(s.maxFrame, m.Requests.Largest())
+	if m.anySize {
+		accepted = s.maxFrame
+	}
+	s.log.Info("resource limits", "memory", m.Limits.DescribeMemory(), "open_files", text(m.Limits.Files),
+		"connections", text(min(m.ClientSockets.Size(), m.Connections.Size()/plainConnBytes)),
+		"request_bytes", accepted)
+	if accepted > m.Limits.Shared()/3 {
+		s.log.Warn("the configs allow requests that can exceed the memory limit: remove " + requestLimit +
+			" and queued.max.request.bytes, or raise the limit")
 	}
 }
 

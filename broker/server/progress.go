@@ -1,13 +1,17 @@
 package server
 
 import (
+	"context"
+	"slices"
 	"sync/atomic"
 	"time"
+
+	"weir/internal/budget"
 )
 
 // While requests wait for memory, each client that holds memory must make progress: at least
 // stallBytes of its request or response in every stallTime. The server disconnects a client that
-// makes less progress, early enough for the waiting requests to continue (waitForMemory).
+// makes less progress.
 const (
 	stallTime  = 5 * time.Second
 	stallBytes = 16 << 10
@@ -17,19 +21,34 @@ const (
 // progress measures one direction of a connection.
 type progress struct {
 	passedBytes atomic.Int64 // bytes
-	holding     atomic.Bool  // memory is held until the client takes or sends more bytes
+	// What is held until the client takes or sends more bytes: a part of a pool, and records.
+	pool     atomic.Pointer[budget.Pool]
+	records  atomic.Bool
+	released atomic.Bool // a whole response was written since the last check
 
 	// Used by watchStalls only: the value of passed when progress was last found, and the time.
 	lastPassed int64
 	progressAt time.Time
 }
 
-// stuck reports whether the client holds memory and has made no progress for stallTime. first is
-// set if no request was waiting for memory at the previous check. unread is the number of bytes
-// that have arrived but were not read.
+func (f *progress) hold(l *budget.Lease, records bool) {
+	if l.Held() > 0 {
+		f.pool.Store(l.Pool())
+	} else {
+		f.pool.Store(nil)
+	}
+	f.records.Store(records)
+}
+
+func (f *progress) holdNothing() { f.hold(&budget.Lease{}, false) }
+
+// stuck reports whether the client has made no progress for stallTime, while it held memory. unread
+// is the number of bytes that have arrived but were not read. first is set if the time of the last
+// progress is unknown.
 func (f *progress) stuck(now time.Time, first bool, unread int) bool {
 	passed := f.passedBytes.Load() + int64(unread)
-	if first || !f.holding.Load() || f.progressAt.IsZero() || passed-f.lastPassed >= stallBytes {
+	holds := f.pool.Load() != nil || f.records.Load()
+	if f.released.Swap(false) || first || !holds || f.progressAt.IsZero() || passed-f.lastPassed >= stallBytes {
 		f.lastPassed = passed
 		f.progressAt = now
 		return false
@@ -37,10 +56,30 @@ func (f *progress) stuck(now time.Time, first bool, unread int) bool {
 	return now.Sub(f.progressAt) >= stallTime
 }
 
+// blocksOthers reports whether the client holds memory that is short.
+func (f *progress) blocksOthers(m *memory) bool {
+	pool := f.pool.Load()
+	return pool != nil && pool.IsShort() || f.records.Load() && m.Records.Waiting()+m.Remote.Waiting() > 0
+}
+
+// heldByClients returns the pools whose leases last as long as a client takes.
+func (m *memory) heldByClients() []*budget.Pool {
+	return []*budget.Pool{m.Nodes, m.Requests, m.Responses, m.Records, m.Remote}
+}
+
+// watchPools looks for stalled clients whenever memory is short, until the server is closed. The
+// request that waits may be one of another broker in this process.
+func (s *Server) watchPools() {
+	for _, p := range s.memory.heldByClients() {
+		context.AfterFunc(s.ctx, p.Watch(s.startWatchingStalls))
+	}
+}
+
 // startWatchingStalls starts watchStalls if it is not running.
 func (s *Server) startWatchingStalls() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.wasShort = true
 	if s.closed || s.watchingStalls {
 		return
 	}
@@ -50,15 +89,18 @@ func (s *Server) startWatchingStalls() {
 }
 
 // watchStalls disconnects clients that hold memory but make no progress, while other requests wait
-// for memory. It ends when no request waits.
+// for memory. It ends when none has waited for stallTime.
 func (s *Server) watchStalls() {
 	defer s.wg.Done()
 	t := time.NewTicker(stallTick)
 	defer t.Stop()
+	var shortAt time.Time
 	for first := true; ; first = false {
-		requests, responses := s.memory.waitingFor()
 		s.mu.Lock()
-		if !requests && !responses || s.ctx.Err() != nil {
+		if s.wasShort || slices.ContainsFunc(s.memory.heldByClients(), (*budget.Pool).IsShort) {
+			s.wasShort, shortAt = false, time.Now()
+		}
+		if time.Since(shortAt) > stallTime || s.ctx.Err() != nil {
 			s.watchingStalls = false
 			s.mu.Unlock()
 			return
@@ -68,10 +110,10 @@ func (s *Server) watchStalls() {
 			out := c.sender.progress.stuck(s.now(), first, 0)
 			var reason string
 			switch {
-			case requests && in:
+			case in && c.reader.progress.blocksOthers(s.memory):
 				reason = "the client is not sending the rest of its request"
-			case responses && out:
-				reason = "the client is not reading its response"
+			case out && c.sender.progress.blocksOthers(s.memory):
+				reason = "the client is not reading its response, or waits long in a large Fetch"
 			default:
 				continue
 			}

@@ -2,8 +2,6 @@ package server
 
 import (
 	"encoding/binary"
-	"io"
-	"math"
 	"net"
 	"testing"
 	"testing/synctest"
@@ -12,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/api"
+	"weir/internal/budget"
 )
 
 // pipe adds a connection in memory to a server that has one.
@@ -78,8 +77,9 @@ func TestStalledFrame(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s, nc := servePipe(t, map[int16]api.Handler{36: swallow})
-				s.memory.total = 1 << 20
+				s, nc := servePipe(t, map[int16]api.Handler{36: swallow}, func(s *Server) {
+					s.memory.Requests = budget.NewPool("requests", budget.SizeFor(1<<20), "the test")
+				})
 				large := authenticate(1<<20-1000, 4, 1)
 				nc.Write(large[:500_000])
 				synctest.Wait()
@@ -93,7 +93,7 @@ func TestStalledFrame(t *testing.T) {
 				other, answered := s.pipe(t), make(chan int32, 1)
 				if c.others {
 					go func() {
-						if _, err := other.Write(authenticate(100_000, 4, 7)); err != nil {
+						if _, err := other.Write(authenticate(200_000, 4, 7)); err != nil {
 							return
 						}
 						b := make([]byte, 8)
@@ -102,7 +102,7 @@ func TestStalledFrame(t *testing.T) {
 						}
 					}()
 				}
-				time.Sleep(waitForMemory - time.Second/2)
+				time.Sleep(2*stallTime - time.Second/2)
 				if got := len(answered) == 1; got != c.closed {
 					t.Errorf("the other client: answered %v, want %v", got, c.closed)
 				}
@@ -130,8 +130,9 @@ func TestUnreadAnswer(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s, nc := servePipe(t, map[int16]api.Handler{36: swallow})
-				s.memory.answers = 2 << 20
+				s, nc := servePipe(t, map[int16]api.Handler{36: swallow}, func(s *Server) {
+					s.memory.Responses = budget.NewPool("responses", 2<<20, "the test")
+				})
 				nc.Write(authenticate(10, 3<<19, 1))
 				synctest.Wait() // the response holds memory before the other client asks
 				go func() {
@@ -151,7 +152,7 @@ func TestUnreadAnswer(t *testing.T) {
 						answered <- n
 					}()
 				}
-				time.Sleep(waitForMemory - time.Second/2)
+				time.Sleep(2*stallTime - time.Second/2)
 				if got := len(answered) == 1; got != c.closed {
 					t.Errorf("the other client: answered %v, want %v", got, c.closed)
 				}
@@ -164,11 +165,7 @@ func TestUnreadAnswer(t *testing.T) {
 				nc.Close()
 				other.Close()
 				synctest.Wait()
-				s.memory.mu.Lock()
-				defer s.memory.mu.Unlock()
-				if s.memory.answers != 2<<20 {
-					t.Errorf("%d bytes were not given back", 2<<20-s.memory.answers)
-				}
+				checkReturned(t, s.memory)
 			})
 		})
 	}
@@ -183,67 +180,24 @@ func (inMemory) Held() int                          { return 0 }
 func (r inMemory) Records() int                     { return len(r) }
 func (inMemory) SetThrottle(int32)                  {}
 
-// TestUnreadRecords checks that responses are small while too many records wait for clients that do
-// not read.
+// A client that does not read records in memory is disconnected when a Fetch waits for that memory,
+// and only then.
 func TestUnreadRecords(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		limits := make(chan int32, 1)
-		s, nc := servePipe(t, map[int16]api.Handler{17: func(_ *api.Server, c *api.Call) (api.Response, error) {
-			limits <- c.Room.BeginRead()
-			c.Room.EndRead()
+		s, nc := servePipe(t, map[int16]api.Handler{17: func(*api.Server, *api.Call) (api.Response, error) {
 			return inMemory(make([]byte, 1<<20)), nil
 		}})
-		s.memory.records.Store(1<<20 - 1)
-		reader := s.pipe(t)
-		go io.Copy(io.Discard, reader)
-		ask := func(nc net.Conn, want int32, when string) {
-			nc.Write(frame(handshake("x"), 1))
-			if got := <-limits; got != want {
-				t.Errorf("%s, a response may contain %d bytes of records, want %d", when, got, want)
-			}
-			synctest.Wait()
+		pool := s.memory.Records
+		pool.Hold(pool.Largest())
+		send(t, nc, frame(handshake("x"), 1))
+		time.Sleep(2 * stallTime)
+		if s.open.Load() != 1 {
+			t.Fatal("the client was disconnected although nobody waits")
 		}
-		ask(nc, math.MaxInt32, "at first")
-		ask(reader, fewRecordBytes, "while another client does not read")
-		nc.Close()
-		synctest.Wait()
-		ask(reader, math.MaxInt32, "after that client has disconnected")
-		if left := s.memory.records.Load(); left != 1<<20-1 {
-			t.Errorf("%d bytes were not given back", 1<<20-1-left)
-		}
-	})
-}
-
-// Frames that have all memory and need more do not wait for each other forever: one of them may
-// exceed the limit.
-func TestLargeFramesShareMemory(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		m := newMemory(100)
-		beyond := make([]bool, 3)
-		more := func(i int, holds bool) error { return m.takeFrame(30, holds, &beyond[i], nil) }
-		for i := range beyond {
-			if err := more(i, false); err != nil {
-				t.Fatal(err)
-			}
-		}
-		if err := more(0, true); err != nil || !beyond[0] {
-			t.Fatalf("the first frame gets no more memory: %v", err)
-		}
-		ended := make(chan error, 1)
-		go func() { ended <- more(1, true) }()
-		synctest.Wait()
-		if len(ended) > 0 {
-			t.Fatal("a second frame exceeds the limit")
-		}
-		m.giveFrame(20, &beyond[0]) // a part of what the second frame needs
-		if err := <-ended; err != nil || !beyond[1] {
-			t.Errorf("after the first frame has ended: %v, beyond the limit: %t", err, beyond[1])
-		}
-		m.giveBack(&m.total, 40)
-		m.giveFrame(60, &beyond[1])
-		m.giveFrame(30, &beyond[2])
-		if m.total != 100 || m.exceeded {
-			t.Errorf("%d bytes are left, want 100", m.total)
+		go func() { _, _ = pool.Reserve(t.Context(), pool.Largest()) }()
+		time.Sleep(2 * stallTime)
+		if s.open.Load() != 0 {
+			t.Error("the client still holds the memory")
 		}
 	})
 }

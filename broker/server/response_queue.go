@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/api"
+	"weir/internal/budget"
 	"weir/internal/buffer"
 	"weir/internal/steady"
 	"weir/protocol"
@@ -55,11 +57,9 @@ type queuedResponse struct {
 	encoded      []byte         // the frame of the response, instead of resp
 	pooled       *buffer.Buffer // the buffer of encoded, unless encoded outgrew it
 	heldBytes    int            // approximate bytes that it holds
-	takenBytes   int            // how many of them were taken from memory.answers
-	recordBytes  int            // the bytes that countRecords has counted in memory
-	memory       *memory
-	throttleMs   int32 // the throttle time that a pending response has to carry
-	load         load  // of a Produce request
+	lease        budget.Lease   // for those bytes, unless they are few
+	throttleMs   int32          // the throttle time that a pending response has to carry
+	load         load           // of a Produce request
 	received     time.Time
 	multiplexed  bool // later requests do not wait for it
 	follower     bool // the client is another broker that copies records
@@ -264,6 +264,9 @@ func (c *conn) writeQueue() {
 			c.queue.keepPace(c.srv.now)
 		}
 		if p, ok := q.resp.(*api.Pending); ok {
+			if kmsg.Key(q.key) == kmsg.Fetch && !q.follower { // the client chooses how long it waits
+				c.sender.progress.hold(&q.lease, false)
+			}
 			q.resp, err = p.Wait(c.ctx)
 			c.muting.setThrottle(q.resp, q.throttleMs)
 			if err == nil && !q.multiplexed { // after an error, no later request may start
@@ -288,7 +291,7 @@ func (c *conn) writeQueue() {
 // writerFailed closes the connection after the writer could not write q. The reader then ends too.
 func (c *conn) writerFailed(q *queuedResponse) {
 	q.release()
-	c.nc.Close()
+	c.abort()
 	c.queue.fail()
 }
 
@@ -311,8 +314,11 @@ func (c *conn) writeResponse(q *queuedResponse) error {
 func (c *conn) writeParts(q *queuedResponse) error {
 	switch r := q.resp.(type) {
 	case api.Streamed:
-		q.countStreamed(r)
-		c.sender.progress.holding.Store(q.takenBytes > 0)
+		q.countMemory(r.Held())
+		if kmsg.Key(q.key) == kmsg.Fetch {
+			c.request.lastFetch.Store(int64(q.lease.Held()))
+		}
+		c.sender.progress.hold(&q.lease, r.Records() > uncountedBytes)
 		if err := q.streamBody(r, &c.sender); err != nil {
 			return err
 		}
@@ -325,12 +331,13 @@ func (c *conn) writeParts(q *queuedResponse) error {
 				return err
 			}
 		}
-		c.sender.progress.holding.Store(q.takenBytes > 0)
+		c.sender.progress.hold(&q.lease, false)
 		if err := c.sender.write(q.encoded); err != nil {
 			return err
 		}
 	}
-	c.sender.progress.holding.Store(false)
+	c.sender.progress.holdNothing()
+	c.sender.progress.released.Store(true)
 	now := c.srv.now()
 	c.usedMs.Store(steady.Ms(now))
 	c.srv.requests.CountAnswered(q.key, q.follower, now.Sub(q.received))
@@ -342,7 +349,7 @@ func (q *queuedResponse) encode(r kmsg.Response) error {
 	q.trace.addResponse(r)
 	// start with half of the reserved memory, which is about the encoded size, because a growing
 	// buffer is copied often
-	q.pooled = buffer.Get(max(1, q.takenBytes/2))
+	q.pooled = buffer.Get(max(1, q.lease.Held()/2))
 	dst := append(q.pooled.B[:0], 0, 0, 0, 0)
 	dst = protocol.AppendResponseHeader(dst, q.key, r.GetVersion(), q.correlation)
 	dst, err := protocol.Append(dst, r)
@@ -352,6 +359,11 @@ func (q *queuedResponse) encode(r kmsg.Response) error {
 	binary.BigEndian.PutUint32(dst, uint32(len(dst)-4))
 	q.encoded = dst
 	q.resp = nil
+	if len(q.pooled.B) > 2*max(len(dst), uncountedBytes) { // the estimate was too high
+		q.encoded = slices.Clone(dst)
+		q.pooled.Release()
+		q.pooled = nil
+	}
 	q.countMemory(len(dst))
 	return nil
 }
@@ -362,39 +374,13 @@ func (q *queuedResponse) countMemory(n int) {
 	if n <= uncountedBytes {
 		n = 0
 	}
-	if n != q.takenBytes {
-		q.memory.forceReserveResponse(n - q.takenBytes)
-		q.takenBytes = n
-	}
-}
-
-// countStreamed counts the memory of a response that encodes itself.
-func (q *queuedResponse) countStreamed(r api.Streamed) {
-	q.countMemory(r.Held())
-	q.countRecords(r.Records())
-}
-
-// countRecords changes the number of bytes that are counted for records to n, or to 0 if n is
-// small.
-func (q *queuedResponse) countRecords(n int) {
-	if n <= uncountedBytes {
-		n = 0
-	}
-	if n != q.recordBytes {
-		q.memory.countRecords(n - q.recordBytes)
-		q.recordBytes = n
-	}
+	q.lease.Resize(n)
 }
 
 func (q *queuedResponse) release() {
 	q.trace.finish()
 	q.trace = nil
-	if q.takenBytes > 0 {
-		q.countMemory(0)
-	}
-	if q.recordBytes > 0 {
-		q.countRecords(0)
-	}
+	q.lease.Release()
 	q.pooled.Release()
 	q.pooled, q.encoded = nil, nil
 	if r, ok := q.resp.(api.Streamed); ok {

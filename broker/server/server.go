@@ -22,6 +22,7 @@ import (
 	"weir/broker/trace"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/budget"
 	"weir/internal/socket"
 	"weir/internal/steady"
 )
@@ -32,6 +33,7 @@ type Config struct {
 	Listeners []*Listener // from Listen
 	Logins    *login.Logins
 	Streams   Streams
+	Budget    *budget.Budget // nil for a part of the process's budget
 	Log       *slog.Logger
 	Now       func() time.Time
 	Spans     *otel.Exporter // nil if requests have no spans
@@ -67,7 +69,9 @@ type Server struct {
 	log           *slog.Logger
 	now           func() time.Time
 	memory        *memory
-	maxFrame      int // socket.request.max.bytes
+	maxFrame      int  // socket.request.max.bytes
+	sizesSockets  bool // the budget limits socket buffers, because no config does
+	candidates    candidates
 	connQuotas    *connQuotas
 	clientQuotas  *clientQuotas
 	listenerNames []string      // of the listeners
@@ -90,6 +94,7 @@ type Server struct {
 	open           atomic.Int32 // the size of conns
 	closed         bool
 	watchingStalls bool
+	wasShort       bool // a reservation has waited since watchStalls last looked
 	wg             sync.WaitGroup
 }
 
@@ -97,6 +102,7 @@ type Server struct {
 // Clients wait until Serve is called. The caller must close the listeners before it calls Close.
 func Start(c Config) *Server {
 	s := newServer(c)
+	s.watchPools()
 	s.wg.Add(1 + len(c.Listeners))
 	go s.closeIdle()
 	for _, l := range c.Listeners {
@@ -106,6 +112,9 @@ func Start(c Config) *Server {
 }
 
 func newServer(c Config) *Server {
+	if c.Budget == nil {
+		c.Budget = budget.ForNode()
+	}
 	maxFrame := c.Settings.Int("socket.request.max.bytes")
 	slots, names := newConnQuotas(c)
 	s := &Server{
@@ -115,7 +124,8 @@ func newServer(c Config) *Server {
 		log:           c.Log,
 		now:           c.Now,
 		spans:         c.Spans,
-		memory:        newMemory(requestMemory(c.Settings, maxFrame)),
+		memory:        newMemory(c.Budget, c.Settings),
+		sizesSockets:  !c.Settings.IsSet("socket.receive.buffer.bytes"),
 		maxFrame:      maxFrame,
 		connQuotas:    slots,
 		clientQuotas:  newClientQuotas(c.Settings),
@@ -129,7 +139,6 @@ func newServer(c Config) *Server {
 	}
 	s.Tap.Shared = c.SharedTap
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.memory.onShortage = s.startWatchingStalls
 	return s
 }
 
@@ -267,11 +276,14 @@ func (s *Server) admit(socket net.Conn, l *Listener) {
 	c := newConn(s, socket, l)
 	c.session.RemoteHost = host
 	c.session.RemotePort = port
-	if !s.addConn(c) {
+	if !c.reserveConnection() || !s.addConn(c) {
 		s.connQuotas.removeConnection(l.Endpoint.Name, host)
-		c.cancel()
-		socket.Close()
+		c.abort()
+		c.releaseConnection()
 		return
+	}
+	if s.sizesSockets {
+		s.memory.LimitSocket(socket)
 	}
 	if s.connQuotas.protected[l.Endpoint.Name] {
 		s.closeExcess()
@@ -282,9 +294,15 @@ func (s *Server) admit(socket net.Conn, l *Listener) {
 // closeLater closes a connection from an address that connects too often. It first waits, because
 // the client would otherwise reconnect at once.
 func (s *Server) closeLater(nc net.Conn, wait time.Duration) {
+	descriptor, ok := s.memory.ClientSockets.TryReserve(1)
+	if !ok {
+		nc.Close()
+		return
+	}
 	s.wg.Add(1)
 	go func() {
 		defer s.wg.Done()
+		defer descriptor.Release()
 		defer nc.Close()
 		t := time.NewTimer(wait)
 		defer t.Stop()

@@ -1,6 +1,7 @@
 package budget
 
 import (
+	"context"
 	"math"
 	"sync"
 )
@@ -20,7 +21,7 @@ type Budget struct {
 	HTTP        *Pool // the HTTP services and the control API
 	Compaction  *Pool // key maps and buffers of the cleaner
 	Replication *Pool // records that are copied from other brokers
-	Nodes       *Pool // large requests of other nodes, and heartbeats
+	Nodes       *Pool // large requests of other nodes, and the responses to them
 	Requests    *Pool // large requests as they arrive
 	Decoded     *Pool // their decoded form
 	Responses   *Pool // large responses, without records
@@ -65,12 +66,12 @@ func (l Limits) Share(name string, percent, ceiling int) *Pool {
 func New(l Limits) *Budget {
 	b := &Budget{
 		Limits:      l,
-		Connections: l.Share("connections", 27, Unlimited),
+		Connections: l.Share("connections", 24, Unlimited),
 		Sessions:    l.Share("sessions", 3, Unlimited),
 		HTTP:        l.Share("http", 9, int(min(max(l.Available()/4, 128<<20), 1<<30))),
 		Compaction:  l.Share("compaction", 6, Unlimited),
 		Replication: l.Share("replication", 4, Unlimited),
-		Nodes:       l.Share("nodes", 1, 64<<20),
+		Nodes:       l.Share("nodes", 4, 64<<20),
 		Requests:    l.Share("requests", 30, 512<<20),
 		Decoded:     l.Share("decoded", 3, 64<<20),
 		Responses:   l.Share("responses", 4, 128<<20),
@@ -81,7 +82,7 @@ func New(l Limits) *Budget {
 	segments, nodes, clients := Unlimited, Unlimited, Unlimited
 	if l.Files > 0 {
 		segments = min(l.Files/4, max(l.Files/8, 800))
-		nodes = min(l.Files/16, 256)
+		nodes = min(l.Files/10, 256)
 		clients = l.Files - segments - nodes - min(l.Files/8, 1024)
 	}
 	const source = "the limit of open files (ulimit -n)"
@@ -106,6 +107,19 @@ func ForNode() *Budget {
 	b.HTTP, b.Work = process.HTTP, process.Work
 	b.ClientSockets, b.NodeSockets = process.ClientSockets, process.NodeSockets
 	b.Segments = process.Segments
+	return b
+}
+
+type contextKey struct{}
+
+// NewContext returns a context for broker.Start, which gives a simulated process its own budget.
+func NewContext(ctx context.Context, b *Budget) context.Context {
+	return context.WithValue(ctx, contextKey{}, b)
+}
+
+// FromContext returns the budget of NewContext, or nil.
+func FromContext(ctx context.Context) *Budget {
+	b, _ := ctx.Value(contextKey{}).(*Budget)
 	return b
 }
 

@@ -24,7 +24,7 @@ func (p *Pool) Reserve(ctx context.Context, n int) (Lease, error) {
 // ReserveAny is like Reserve, for work that must not be rejected, such as reading a stored batch.
 // For more than Largest, it waits until it is the only large lease.
 func (p *Pool) ReserveAny(ctx context.Context, n int) (Lease, error) {
-	l := Lease{pool: p, whole: n}
+	l := p.ExpectAny(n)
 	err := l.Grow(ctx, n)
 	return l, err
 }
@@ -57,8 +57,14 @@ func (p *Pool) Expect(whole int) (Lease, error) {
 	if err := p.Check(whole); err != nil {
 		return Lease{}, err
 	}
-	return Lease{pool: p, whole: whole}, nil
+	return p.ExpectAny(whole), nil
 }
+
+// ExpectAny is like Expect, but accepts any size, as ReserveAny does.
+func (p *Pool) ExpectAny(whole int) Lease { return Lease{pool: p, whole: whole} }
+
+// Pool returns the lease's pool, or nil for the zero value.
+func (l *Lease) Pool() *Pool { return l.pool }
 
 // Held returns how much the lease holds.
 func (l *Lease) Held() int { return l.held }

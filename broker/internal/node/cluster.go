@@ -157,6 +157,7 @@ func (cl *cluster) findCluster(ctx context.Context) (*bootstrap.Founding, error)
 // otherBrokers connects to the other brokers.
 func (cl *cluster) otherBrokers() *interbroker.Brokers {
 	out := &interbroker.Brokers{
+		Memory:   cl.budget.Replication,
 		Settings: cl.settings,
 		NodeID:   cl.nodeID,
 		Image: func() *controller.Image {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -36,10 +37,7 @@ type run struct {
 
 func newRun(cfg Config) *run {
 	r := &run{cfg: cfg, loggers: logging.New(cfg.Logger.Handler()), settings: cfg.Settings}
-	r.budget = cfg.Budget
-	if r.budget == nil {
-		r.budget = budget.ForNode()
-	}
+	r.budget = new(*cmp.Or(cfg.Budget, budget.ForNode())) // a copy, because configs replace pools
 	r.log = r.loggers.Logger(logging.Broker)
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.failed, r.fail = context.WithCancelCause(context.Background())

@@ -80,6 +80,7 @@ func (sv *serving) openSecurity() error {
 // until serveClients is called.
 func (sv *serving) acceptConnections() {
 	sv.server = server.Start(server.Config{
+		Budget:    sv.budget,
 		SharedTap: sv.cfg.Tap,
 		Settings:  sv.settings,
 		Listeners: sv.listeners,
@@ -97,6 +98,7 @@ func (sv *serving) acceptConnections() {
 			Deny:   sv.cluster.calls.Deny,
 		},
 	})
+	sv.server.LogLimits()
 }
 
 func (sv *serving) closeListeners() {

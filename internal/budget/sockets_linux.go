@@ -1,0 +1,30 @@
+package budget
+
+import (
+	"net"
+
+	"golang.org/x/sys/unix"
+)
+
+// autotunedBytes is how large Linux lets the buffers of a busy socket grow.
+const autotunedBytes = 8 << 20
+
+// LimitSocket bounds the kernel's buffers of a new connection that counts in ClientSockets. A cgroup
+// of version 2 charges them to the process, and they fill up when a request waits for memory or a
+// client does not read. The first connections keep the kernel's sizes, which fill a long link.
+func (b *Budget) LimitSocket(nc net.Conn) {
+	tcp, ok := nc.(*net.TCPConn)
+	if !ok || b.Limits.Memory == 0 ||
+		int64(b.ClientSockets.Used())*autotunedBytes <= b.Limits.Memory/8 {
+		return
+	}
+	// Errors are ignored, because the connection works without these options.
+	size := int(min(max(b.Limits.Memory/2048, 64<<10), autotunedBytes))
+	_ = tcp.SetReadBuffer(size)
+	if raw, err := tcp.SyscallConn(); err == nil {
+		// Unlike a smaller send buffer, this does not limit the bytes in flight.
+		_ = raw.Control(func(fd uintptr) {
+			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, size/2)
+		})
+	}
+}

@@ -1,0 +1,8 @@
+//go:build !linux
+
+package budget
+
+import "net"
+
+// LimitSocket does nothing, because this system does not charge socket buffers to the process.
+func (b *Budget) LimitSocket(net.Conn) {}
