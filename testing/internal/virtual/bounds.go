@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing/synctest"
 	"time"
+
+	"weir/internal/budget"
 )
 
 // BaselineWithin is how long an idle cluster may keep what it no longer needs. Brokers close idle
@@ -132,4 +134,14 @@ func (c *Cluster) AwaitSessionBaseline() {
 		}
 		return nil
 	})
+}
+
+// checkReturned returns an error if a pool has reservations.
+func checkReturned(pools ...*budget.Pool) (err error) {
+	for _, p := range pools {
+		if p.Used() != 0 {
+			err = errors.Join(err, fmt.Errorf("%d of the %s budget are still reserved", p.Used(), p.Name()))
+		}
+	}
+	return err
 }

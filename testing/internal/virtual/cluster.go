@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/config"
+	"weir/internal/budget"
 	"weir/internal/memnet"
 	"weir/security/securitytest"
 	"weir/testing/internal/testdisk"
@@ -24,12 +25,13 @@ import (
 
 // Options describe a cluster.
 type Options struct {
-	Nodes   int      // with the ids 1 to Nodes; 0 for three
-	Secure  bool     // SASL_SSL with SCRAM, for nodes and clients
-	TwoDirs bool     // each node has the log directories data and data2; the metadata is in the first
-	Tiered  bool     // the nodes share a directory as their object store
-	Set     []string // more configs of all nodes, as key=value
-	Seed    uint64   // 0 for that of testseed.Get
+	Nodes   int           // with the ids 1 to Nodes; 0 for three
+	Secure  bool          // SASL_SSL with SCRAM, for nodes and clients
+	TwoDirs bool          // each node has the log directories data and data2; the metadata is in the first
+	Tiered  bool          // the nodes share a directory as their object store
+	Set     []string      // more configs of all nodes, as key=value
+	Limits  budget.Limits // of each process
+	Seed    uint64        // 0 for that of testseed.Get
 }
 
 // Cluster is what a story controls. It is also the story's testing.TB. Only the story's goroutine
@@ -197,6 +199,11 @@ func (c *Cluster) shutDown() {
 		c.awaitExit(p)
 	}
 	time.Sleep(time.Hour) // Serf and Raft leave goroutines that wait for a timeout
+	for _, p := range c.processes {
+		if err := checkReturned(append(p.budget.Memory(), p.budget.Descriptors()...)...); err != nil {
+			c.Errorf("node %d has stopped, but %v", p.id, err)
+		}
+	}
 	if left := goroutines(); len(left) > 0 {
 		c.Errorf("goroutines outlive their brokers: %v", left)
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/broker"
+	"weir/internal/budget"
 	"weir/internal/memnet"
 	"weir/testing/internal/testdisk"
 )
@@ -27,6 +28,7 @@ type node struct {
 type process struct {
 	id      int32
 	sockets *memnet.Process
+	budget  *budget.Budget
 	broker  atomic.Pointer[broker.Broker] // nil while it starts
 	crashed atomic.Bool
 	stop    context.CancelFunc
@@ -55,6 +57,7 @@ func (c *Cluster) Start(ids ...int32) {
 func (c *Cluster) newProcess(id int32) (*process, broker.Config) {
 	n := c.node(id)
 	p := &process{id: id, sockets: c.network.Process(n.ip), exited: make(chan struct{})}
+	p.budget = budget.New(c.options.Limits)
 	files := n.disk.FS()
 	return p, broker.Config{
 		Settings: c.settings(id), Logger: c.logger(fmt.Sprint("node", id), p.crashed.Load),
@@ -87,7 +90,7 @@ func (c *Cluster) supervise(ctx context.Context, n *node, p *process, cfg broker
 }
 
 func (p *process) serve(ctx context.Context, cfg broker.Config) error {
-	b, err := broker.Start(ctx, cfg)
+	b, err := broker.Start(budget.NewContext(ctx, p.budget), cfg)
 	if err != nil {
 		return err
 	}

@@ -56,6 +56,9 @@ func runSchedule(t *testing.T, seed uint64) time.Duration {
 	if half() {
 		load.Roll = 10 * time.Second
 	}
+	if half() {
+		o.Limits = tinyContainer
+	}
 	return Run(t, o, func(c *Cluster) {
 		c.StartWorkload(load)
 		for i := uint64(1); i <= 20 && !c.Failed(); i++ {
