@@ -183,7 +183,7 @@ func (t *dumpTool) dumpBatches(ctx context.Context, name string, entries bool) e
 	if err != nil {
 		return err
 	}
-	batches := wal.NewBatches(io.LimitReader(f, limit), entries)
+	batches := wal.NewBatches(io.NewSectionReader(f, 0, max(limit, 0)), entries)
 	last := int64(-1)
 	for first := true; ctx.Err() == nil; first = false {
 		pos, b, err := batches.Next()

@@ -53,7 +53,8 @@ func findBadSectors(f io.ReaderAt, size int64) (bad []int64) {
 		}
 		return nil
 	}
-	for from := int64(0); from < size; from += scanWindow {
+	for from := int64(0); from < size; from = skipHole(f, from+scanWindow, size) {
+		from -= from % sectorBytes
 		if read(from, scanWindow) == nil {
 			continue
 		}

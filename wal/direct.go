@@ -36,11 +36,18 @@ func (c *Scrubber) readFile(d *Dir, path string, use func(f io.ReaderAt, size in
 		return err
 	}
 	if c.buf == nil {
-		b := make([]byte, directBytes+sectorBytes)
-		c.buf = b[-uintptr(unsafe.Pointer(&b[0]))%sectorBytes:][:directBytes]
+		n := directBytes
+		if b := d.opts.Budget; b != nil {
+			n = min(n, max(b.Limits.Shared()/256/scanWindow, 1)*scanWindow)
+		}
+		b := make([]byte, n+sectorBytes)
+		c.buf = b[-uintptr(unsafe.Pointer(&b[0]))%sectorBytes:][:n]
 	}
 	return use(&directReader{file: f, size: info.Size(), step: c.Step, buf: c.buf}, info.Size())
 }
+
+// Fd returns the descriptor, for skipHole.
+func (r *directReader) Fd() uintptr { return r.file.Fd() }
 
 // ReadAt implements io.ReaderAt.
 func (r *directReader) ReadAt(b []byte, pos int64) (n int, err error) {
@@ -60,7 +67,7 @@ func (r *directReader) ReadAt(b []byte, pos int64) (n int, err error) {
 }
 
 func (r *directReader) fill(pos int64) error {
-	want := min(directBytes, r.size-pos)
+	want := min(int64(len(r.buf)), r.size-pos)
 	got, err := r.file.ReadAt(r.buf[:(want+sectorBytes-1)/sectorBytes*sectorBytes], pos)
 	if r.have = 0; int64(got) < want { // otherwise an error concerns the bytes after the end
 		if errors.Is(err, io.EOF) {

@@ -14,6 +14,7 @@ import (
 // Another process may write to the file at the same time.
 type Batches struct {
 	r        *bufio.Reader
+	section  *io.SectionReader // the source of r; may be nil
 	entries  bool
 	pos      int64 // position in the file
 	entryEnd int64 // of the entry
@@ -21,9 +22,10 @@ type Batches struct {
 }
 
 // NewBatches returns the batches of a data file. Without entries, the file has nothing but batches,
-// as Kafka's segments do.
+// as Kafka's segments do. If r is an io.SectionReader of a file, holes are skipped.
 func NewBatches(r io.Reader, entries bool) *Batches {
-	return &Batches{r: bufio.NewReaderSize(r, scanWindow), entries: entries}
+	section, _ := r.(*io.SectionReader)
+	return &Batches{section: section, r: bufio.NewReaderSize(r, scanWindow), entries: entries}
 }
 
 // Next returns the next batch and its position. The batch is valid until the next call. The error
@@ -66,6 +68,11 @@ const maxBatch = 1 << 30
 // between entries stand for entries that compaction has removed.
 func (d *Batches) readEntryLength() error {
 	for d.entries && d.pos >= d.entryEnd {
+		if d.section != nil && d.pos%scanWindow == 0 {
+			if err := d.skipPadding(); err != nil {
+				return err
+			}
+		}
 		head, err := d.r.Peek(maxPrefix)
 		if len(head) == 0 {
 			return err
@@ -81,6 +88,23 @@ func (d *Batches) readEntryLength() error {
 		d.entryEnd = d.pos + int64(min(length, maxBatch))
 	}
 	return nil
+}
+
+// skipPadding moves past the zeros at the current position.
+func (d *Batches) skipPadding() error {
+	read, err := d.section.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return err
+	}
+	file, start, size := d.section.Outer()
+	from := start + read - int64(d.r.Buffered())
+	to, err := skipZeros(file, from, start+size)
+	if err == nil && to > from {
+		_, err = d.section.Seek(to-start, io.SeekStart)
+		d.r.Reset(d.section)
+		d.pos += to - from
+	}
+	return err
 }
 
 // truncatedError returns the error of a batch that the file does not contain completely.

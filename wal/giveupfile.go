@@ -157,7 +157,7 @@ func (p *entryPacker) finish() error {
 	if p.writeEntry(); p.err != nil {
 		return p.err
 	}
-	return p.out.Truncate(p.size + int64(p.left))
+	return padFile(p.out, p.size+int64(p.left))
 }
 
 // keepOriginal durably copies the file of s if it has invalid bytes, into the directory dir. s
@@ -180,8 +180,7 @@ func (s *segment) keepOriginal(dir string) error {
 		return err
 	}
 	err = writeSynced(fsys, dir+"/"+segmentName(s.index)+originalSuffix, func(out vfs.File) error {
-		_, err := io.Copy(out, io.NewSectionReader(in, 0, math.MaxInt64))
-		return err
+		return copyPadded(out, in)
 	})
 	if err != nil {
 		return err

@@ -5,7 +5,6 @@ import (
 	"os"
 	"slices"
 
-	"weir/internal/buffer"
 	"weir/wal/vfs"
 )
 
@@ -234,13 +233,8 @@ func (r *recovery) padding(after uint64, sc *scanner, size int64, later []uint64
 			return 0, err
 		}
 	}
-	buf := buffer.Get(scanWindow)
-	defer buf.Release()
-	for at := sc.good; at < size; at += scanWindow {
-		b := buf.B[:min(scanWindow, size-at)]
-		if _, err := sc.file.ReadAt(b, at); err != nil || !isZero(b) {
-			return 0, err
-		}
+	if at, err := skipZeros(sc.file, sc.good, size); err != nil || at < size {
+		return 0, err
 	}
 	r.covered = later[i]
 	return pad, nil

@@ -76,6 +76,13 @@ func (sc *scanner) damageIn(file string) []Damage {
 // end of the scan.
 func (sc *scanner) skipDamage() error {
 	for at := sc.good + 1; at+record.HeaderSize <= sc.end; at++ {
+		if at%scanWindow == 0 { // a header may begin with zeros, but has other bytes too
+			data, err := skipZeros(sc.file, at, sc.end)
+			if err != nil {
+				return err
+			}
+			at = max(at, data-record.HeaderSize)
+		}
 		end, batches, err := sc.walkHeaders(at)
 		if err != nil {
 			return err

@@ -64,8 +64,7 @@ func (c *Scrubber) verifySegment(s *segment, size, next int64) error {
 		if err := sc.scanUpTo(size); err != nil || s.pad == 0 {
 			return err
 		}
-		_, err := io.Copy(zeroChecker{}, io.NewSectionReader(f, size, s.pad))
-		return err
+		return checkPadding(f, size, s.pad)
 	})
 	if !isDamage(bad) && !errors.Is(bad, errNotZero) {
 		return bad

@@ -2,7 +2,6 @@ package wal
 
 import (
 	"errors"
-	"io"
 )
 
 // verifySegments reads every byte of the segments, and returns their damage in order. Damage below
@@ -33,7 +32,7 @@ func (s *segment) verify() error {
 		return err
 	}
 	defer f.release()
-	_, err = io.Copy(zeroChecker{}, io.NewSectionReader(f, s.size.Load(), s.pad))
+	err = checkPadding(f, s.size.Load(), s.pad)
 	if !errors.Is(err, errNotZero) {
 		return err
 	}
@@ -42,17 +41,6 @@ func (s *segment) verify() error {
 		From: next, To: next, File: s.path(), Position: s.size.Load(), Reason: err.Error(),
 	})
 	return nil
-}
-
-var errNotZero = errors.New("the padding after the batches is not zero")
-
-type zeroChecker struct{}
-
-func (zeroChecker) Write(b []byte) (int, error) {
-	if !isZero(b) {
-		return 0, errNotZero
-	}
-	return len(b), nil
 }
 
 // damageFrom returns the known damage of the segment, without the offsets below start.

@@ -85,3 +85,6 @@ func WouldBlock(err error) bool { return errors.Is(err, syscall.EAGAIN) }
 
 // IsInterrupted reports whether a signal has interrupted a system call, which must be repeated.
 func IsInterrupted(err error) bool { return errors.Is(err, syscall.EINTR) }
+
+// IsBeyondData reports whether a seek for data has found only a hole up to the end of the file.
+func IsBeyondData(err error) bool { return errors.Is(err, syscall.ENXIO) }

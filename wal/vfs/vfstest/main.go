@@ -1,4 +1,5 @@
 // Package vfstest runs tests under the rules that Windows has for open files. Start with Main.
+// On Linux, Shortage makes a test run out of descriptors.
 package vfstest
 
 import (
