@@ -158,7 +158,7 @@ func (l *Layers) DescribeBroker(names []string, synonyms, docs bool) []Described
 	var all []Described
 	for _, s := range Settings(BrokerScope) {
 		if s.Weir && len(names) == 0 || !isWanted(names, s.Name) ||
-			(s.Weir || s.Internal) && !l.isSet(s.Name) {
+			(s.Weir || s.Internal) && !l.IsSet(s.Name) {
 			continue
 		}
 		described := Described{
@@ -242,7 +242,7 @@ func (l *Layers) DescribeGroup(names []string, synonyms, docs bool) []Described 
 	var all []Described
 	for _, s := range Settings(GroupScope) {
 		own, ok := l.Group[s.Name]
-		set := ok || len(s.Synonyms) > 0 && l.isSet(s.Synonyms[0].Name)
+		set := ok || len(s.Synonyms) > 0 && l.IsSet(s.Synonyms[0].Name)
 		if s.Internal && !set || !isWanted(names, s.Name) {
 			continue
 		}
@@ -289,7 +289,8 @@ func (d Described) finish(places []DescribedSynonym, s *Setting, synonyms, docs 
 	return d
 }
 
-func (l *Layers) isSet(name string) bool {
+// IsSet reports whether a broker config has a static or dynamic value, and not only its default.
+func (l *Layers) IsSet(name string) bool {
 	_, broker := l.Broker[name]
 	_, cluster := l.Cluster[name]
 	return broker || cluster || l.Static.IsSet(name)

@@ -20,8 +20,10 @@ import (
 //	offset of the last marker before this file, or -1 8
 //	transactions: producer id 8, first offset 8, offset of the marker 8
 //
-// Files are split by markers, not like the data files, so neither a new segment nor compaction
-// changes them. A file is deleted when the log start has passed its last marker. The newest file is
+// Files are split by markers, not like the data files, so a new segment does not change them.
+// Compaction prunes them (abortedprune.go).
+//
+// A file is deleted when the log start has passed its last marker. The newest file is
 // rewritten until it is full. The files are not synced. If a crash damages or loses one, the chain
 // is broken there, and the partition restores the rest from the log.
 const (
@@ -32,7 +34,7 @@ const (
 	fullAborted   = 2048 // transactions in a full file
 
 	// voidProducer replaces the producer id of a transaction that compaction has removed from the
-	// log. The entry itself stays, because the offsets of markers link the files of the chain.
+	// log. Some such entries stay, because the offsets of markers link the files of the chain.
 	voidProducer = -1
 )
 
@@ -134,6 +136,7 @@ func (l *Log) findAborted(
 		return dst, nil
 	}
 	limit = l.readEnd(from, limit, bytes)
+	given := len(dst)
 	for i := sort.Search(len(full), func(i int) bool {
 		return full[i].last >= from
 	}); i < len(full); i++ {
@@ -146,14 +149,17 @@ func (l *Log) findAborted(
 		}
 		if notExist(err) {
 			if now, _, _ := l.aborted.lists(); !slices.Contains(now, full[i]) {
-				continue // retention or truncation has removed the file, with its records
+				// The file was removed with its records, or an earlier one has absorbed it.
+				return l.findAborted(dst[:given], from, limit, bytes)
 			}
 			err = fmt.Errorf("%w: %w", err, ErrCorrupt)
 		}
 		if err != nil {
 			return dst, l.fail("read aborted transactions of", err)
 		}
-		dst = appendOverlapping(dst, txns, from, limit)
+		// The file may have absorbed the next ones since they were listed.
+		listed := sort.Search(len(txns), func(k int) bool { return txns[k].LastOffset > full[i].last })
+		dst = appendOverlapping(dst, txns[:listed], from, limit)
 	}
 	return appendOverlapping(dst, open, from, limit), nil
 }
@@ -306,7 +312,7 @@ func (l *Log) voidAborted(markers []int64) error {
 	open := slices.Clone(x.open) // readers may be using the old slice
 	changed := voidTxns(open, markers)
 	if changed {
-		x.open = open
+		x.open = withoutVoid(open)
 		x.saved = 0
 	}
 	x.mu.Unlock()
@@ -372,8 +378,8 @@ func (l *Log) loadAborted(firsts []int64) error {
 		}
 		switch {
 		case broken:
-		case txns[len(txns)-1].LastOffset < start:
-			stale = append(stale, first) // a crash has restored a deleted file
+		case txns[len(txns)-1].LastOffset < max(start, x.lastMarker()+1):
+			stale = append(stale, first) // a crash has restored a deleted or absorbed file
 			continue
 		case x.lastMarker() < 0 && before < start, x.lastMarker() >= 0 && before == x.lastMarker():
 		default:

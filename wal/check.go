@@ -208,6 +208,8 @@ func (c *CheckedLog) checkAborted(r *recovery, start int64) error {
 			return nil
 		case err != nil:
 			return err
+		case txns[len(txns)-1].LastOffset <= last:
+			continue // the file before it has absorbed it
 		case before != last && before >= start:
 			c.addRepair(r.log.abortedPath(first), "the file before it is missing"+rebuilt)
 			return nil

@@ -96,6 +96,8 @@ type CleanStats struct {
 	// Held is the number of expired tombstones and markers that stay because of KeepFrom. All are
 	// below the offset HeldTo.
 	Held, HeldTo int64
+	// Left is the number of offsets from To on that remain dirty because the offset map was full.
+	Left int64
 }
 
 // Cleaner contains the memory for compaction: an offset map and buffers. It can be used for any
@@ -116,6 +118,10 @@ func NewCleaner(mapBytes int64, load float64, ioBytes int) *Cleaner {
 		io:   min(max(ioBytes, minCleanerIO), maxCleanerIO),
 	}
 }
+
+// LimitGrowth limits the memory that the offset map needs beyond its maximum size while it grows.
+// The map then reaches that size earlier.
+func (c *Cleaner) LimitGrowth(bytes int64) { c.keys.maxOld = int(bytes / offsetSlotBytes) }
 
 // cleanableSegments returns the number of segments that may be compacted, and the first dirty
 // offset.
@@ -311,12 +317,12 @@ func (r *cleanRound) compact() error {
 	if !l.flush.storeCleanEnd(r.generation, end) {
 		return errGone
 	}
-	r.stats.To = end
+	r.stats.To, r.stats.Left = end, max(upto-end, 0)
 	// Other replicas rely on the end, and a repair must know what the log no longer has.
 	if err := l.saveState(); err != nil {
 		return l.failUnlessRebuildable("checkpoint", err)
 	}
-	return nil
+	return l.pruneAborted(end)
 }
 
 // groupSize returns the number of segments from at on that fit into one file.

@@ -55,14 +55,14 @@ func (r *cleanRound) cleanGroup(at, upper int, upto int64) error {
 			if drop {
 				changed = true
 			} else {
-				kept, err := w.appendBatch(&r.cleaner.filter, b, rw)
+				kept, err := w.appendBatch(&r.cleaner.filter, b, rw, entry)
 				if err != nil {
 					return fmt.Errorf("batch at offset %d: %v: %w", b.BaseOffset(), err, ErrCorrupt)
 				}
 				changed = changed || kept.Changed
 				r.stats.Kept += int64(kept.Records)
 			}
-			if entry && len(w.out) >= packBytes {
+			if entry && len(w.out)+len(w.large) >= packBytes {
 				return w.writeEntry()
 			}
 			return nil
@@ -184,6 +184,7 @@ type cleanWriter struct {
 	done  bool     // the file has replaced the group
 
 	out     []byte // the current entry, after free space for its length
+	large   []byte // the entry's last batch, if it is still in the reader's buffer
 	starts  []int  // positions of its batches in out
 	indexer indexer
 	points  []point
@@ -210,14 +211,18 @@ func (r *cleanRound) newWriter(first *segment) (*cleanWriter, error) {
 	return w, nil
 }
 
-// appendBatch appends the remaining records of b to the current entry.
+// appendBatch appends the remaining records of b to the current entry. A large batch that ends an
+// entry is rewritten in place, so that it is in memory only once; writeEntry must follow.
 func (w *cleanWriter) appendBatch(
-	f *record.Filter, b record.Batch, rw *record.Rewrite,
-) (record.Kept, error) {
+	f *record.Filter, b record.Batch, rw *record.Rewrite, endsEntry bool,
+) (kept record.Kept, err error) {
 	at := len(w.out)
-	out, kept, err := f.Append(w.out, b, rw)
-	w.out = out
-	if err == nil && len(out) > at {
+	if !endsEntry || len(b) < packBytes {
+		w.out, kept, err = f.Append(w.out, b, rw)
+	} else if w.large, kept, err = f.Append(b[:0], b, rw); len(w.large) < packBytes {
+		w.out, w.large = append(w.out, w.large...), nil
+	}
+	if err == nil && len(w.out)+len(w.large) > at {
 		w.starts = append(w.starts, at)
 		w.next = b.NextOffset()
 	}
@@ -229,23 +234,31 @@ func (w *cleanWriter) writeEntry() error {
 	if len(w.starts) == 0 {
 		return nil
 	}
-	payload := w.out[maxPrefix:]
-	prefix := prefixLen(len(payload))
+	payload := len(w.out) - maxPrefix + len(w.large)
+	prefix := prefixLen(payload)
 	entry := w.out[maxPrefix-prefix:]
-	binary.PutUvarint(entry, uint64(len(payload)))
-	if err := w.round.log.dir.space.allocate(w.round.log.dir, int64(len(entry))); err != nil {
+	binary.PutUvarint(entry, uint64(payload))
+	if err := w.round.log.dir.space.allocate(w.round.log.dir, int64(prefix+payload)); err != nil {
 		return err
 	}
-	if err := w.round.beforeIO(len(entry)); err != nil {
+	if err := w.round.beforeIO(prefix + payload); err != nil {
 		return err
 	}
 	if _, err := w.file.Write(entry); err != nil {
 		return err
 	}
+	if w.large != nil {
+		if _, err := w.file.Write(w.large); err != nil {
+			return err
+		}
+	}
 	for i, at := range w.starts {
 		h := record.Batch(w.out[at:])
+		if len(h) == 0 {
+			h = w.large
+		}
 		if i == 0 {
-			if pt, ok := w.indexer.addEntry(w.size, int64(len(entry)), h.BaseOffset()); ok {
+			if pt, ok := w.indexer.addEntry(w.size, int64(prefix+payload), h.BaseOffset()); ok {
 				w.points = append(w.points, pt)
 			}
 		}
@@ -254,9 +267,9 @@ func (w *cleanWriter) writeEntry() error {
 			w.points = append(w.points, pt)
 		}
 	}
-	w.size += int64(len(entry))
+	w.size += int64(prefix + payload)
 	w.entries++
-	w.out = w.out[:maxPrefix]
+	w.out, w.large = w.out[:maxPrefix], nil
 	w.starts = w.starts[:0]
 	return nil
 }
@@ -274,7 +287,7 @@ func (w *cleanWriter) finishFile(group []*segment) (*segment, error) {
 		return nil, fmt.Errorf("%s: %d entries of %d: %w", w.path, w.entries, s.after-s.index,
 			ErrCorrupt)
 	}
-	if err := w.file.Truncate(w.size + s.pad); err != nil {
+	if err := padFile(w.file, w.size+s.pad); err != nil {
 		return nil, err
 	}
 	if err := w.file.Sync(); err != nil {

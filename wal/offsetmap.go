@@ -8,14 +8,18 @@ import (
 // offsetMap contains the newest offset of each key, like Kafka's SkimpyOffsetMap. Instead of the
 // key, it stores a hash of 128 bits. Two keys with the same hash would lose a record. The hash
 // therefore has two halves with secret seeds, so that a collision is neither likely by chance nor
-// possible to construct. The table starts small and doubles up to its maximum. The last step
-// briefly needs up to twice the maximum.
+// possible to construct. The table starts small and doubles up to its maximum. Each step briefly
+// needs the old table too.
+//
+// Invariant: a search passes only slots with greater hashes (an ordered hash table). So a missing
+// key costs no more than a present one. Most keys of a large log are missing from a full map.
 type offsetMap struct {
-	slots []offsetSlot
-	max   int // maximum number of slots
-	load  float64
-	used  int
-	seeds [2]maphash.Seed
+	slots  []offsetSlot
+	max    int // maximum number of slots
+	maxOld int // the most slots of a table that is replaced by a larger one
+	load   float64
+	used   int
+	seeds  [2]maphash.Seed
 	// latest is the last offset that was processed. The map does not know whether a later record is
 	// the newest of its key.
 	latest int64
@@ -38,6 +42,7 @@ func newOffsetMap(bytes int64, load float64) *offsetMap {
 		load:   min(max(load, 0.01), 1),
 		latest: -1,
 	}
+	m.maxOld = m.max
 	m.seeds = [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}
 	return m
 }
@@ -66,17 +71,15 @@ func (m *offsetMap) setOffset(key []byte, offset int64) bool {
 	if len(m.slots) == 0 {
 		m.slots = make([]offsetSlot, firstSlots)
 	}
-	s := m.findSlot(h)
-	if s.offsetPlus1 == 0 {
-		if m.used >= m.capacity(len(m.slots)) {
-			if !m.grow() {
-				return false
-			}
-			s = m.findSlot(h)
+	if s := m.findSlot(h); s != nil {
+		s.offsetPlus1 = offset + 1
+	} else {
+		if m.used >= m.capacity(len(m.slots)) && !m.grow() {
+			return false
 		}
+		m.insert(offsetSlot{h, offset + 1})
 		m.used++
 	}
-	*s = offsetSlot{h, offset + 1}
 	m.latest = offset
 	return true
 }
@@ -86,26 +89,51 @@ func (m *offsetMap) newestOffset(key []byte) int64 {
 	if m.used == 0 {
 		return -1
 	}
-	return m.findSlot(m.hash(key)).offsetPlus1 - 1
+	if s := m.findSlot(m.hash(key)); s != nil {
+		return s.offsetPlus1 - 1
+	}
+	return -1
 }
 
-// findSlot returns the slot of a hash, or the empty slot for it.
+// findSlot returns the slot of a hash, or nil.
 func (m *offsetMap) findSlot(h [2]uint64) *offsetSlot {
-	i, _ := bits.Mul64(h[0], uint64(len(m.slots)))
-	for {
+	for i := m.home(h); ; i = m.after(i) {
 		s := &m.slots[i]
-		if s.offsetPlus1 == 0 || s.hash == h {
-			return s
+		if s.offsetPlus1 == 0 || s.hash[1] < h[1] {
+			return nil
 		}
-		i++
-		if i == uint64(len(m.slots)) {
-			i = 0
+		if s.hash == h {
+			return s
 		}
 	}
 }
 
+// insert adds a new hash, and moves smaller ones out of its way.
+func (m *offsetMap) insert(x offsetSlot) {
+	for i := m.home(x.hash); x.offsetPlus1 != 0; i = m.after(i) {
+		if s := &m.slots[i]; s.offsetPlus1 == 0 || s.hash[1] < x.hash[1] {
+			*s, x = x, *s
+		}
+	}
+}
+
+func (m *offsetMap) home(h [2]uint64) int {
+	i, _ := bits.Mul64(h[0], uint64(len(m.slots)))
+	return int(i)
+}
+
+func (m *offsetMap) after(i int) int {
+	if i+1 == len(m.slots) {
+		return 0
+	}
+	return i + 1
+}
+
 func (m *offsetMap) grow() bool {
 	n := min(2*len(m.slots), m.max)
+	if n > m.maxOld {
+		n = m.max
+	}
 	if m.capacity(n) <= m.used {
 		return false
 	}
@@ -113,7 +141,7 @@ func (m *offsetMap) grow() bool {
 	m.slots = make([]offsetSlot, n)
 	for i := range old {
 		if old[i].offsetPlus1 != 0 {
-			*m.findSlot(old[i].hash) = old[i]
+			m.insert(old[i])
 		}
 	}
 	return true

@@ -68,7 +68,7 @@ func NewGroups(c Config) *Groups {
 			log: &topicLog{
 				replicas:  c.Replicas,
 				codec:     codec,
-				loadBytes: int32(min(c.Settings.Int("offsets.load.buffer.size"), maxLoadBytes)),
+				loadBytes: c.loadBytes("offsets.load.buffer.size"),
 			},
 		},
 		errorCode: c.API.CoordinatorCode,

@@ -37,7 +37,7 @@ func NewShares(c Config, others *peer.Pool) *Shares {
 			settings: s,
 			log: &topicLog{
 				replicas:  c.Replicas,
-				loadBytes: int32(min(s.Int("share.coordinator.load.buffer.size"), maxLoadBytes)),
+				loadBytes: c.loadBytes("share.coordinator.load.buffer.size"),
 			},
 		},
 		api:     c.API,

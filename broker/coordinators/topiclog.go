@@ -263,3 +263,12 @@ func (x *replayRun) replayBatch(b record.Batch, from int64) {
 		x.machine.Skipped(position.Offset, err)
 	}
 }
+
+// loadBytes returns the size of reads during a load. The config's default shrinks to fit the memory.
+func (c Config) loadBytes(name string) int32 {
+	n := min(c.Settings.Int(name), maxLoadBytes)
+	if !c.Settings.IsSet(name) {
+		n = c.Replicas.BufferBytes(n)
+	}
+	return int32(n)
+}

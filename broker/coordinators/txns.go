@@ -48,9 +48,8 @@ func NewTxns(c Config, markers, verifications *peer.Pool) *Txns {
 			nodeID:   c.NodeID,
 			settings: c.Settings,
 			log: &topicLog{
-				replicas: c.Replicas,
-				loadBytes: int32(min(c.Settings.Int("transaction.state.log.load.buffer.size"),
-					maxLoadBytes)),
+				replicas:  c.Replicas,
+				loadBytes: c.loadBytes("transaction.state.log.load.buffer.size"),
 			},
 		},
 		api:           c.API,

@@ -43,5 +43,8 @@ func (m *Manager) CleanNow(ctx context.Context, id partition.ID) error {
 		return err
 	}
 	job.onlyExpire = true // also removes expired tombstones if nothing is dirty
-	return m.cleaner.cleanLog(m.ctx, m.cleaner.settings().newMemory(), job)
+	job.untilDone = true
+	return m.cleaner.withMemory(ctx, job, func(memory *wal.Cleaner) error {
+		return m.cleaner.cleanLog(m.ctx, memory, job)
+	})
 }

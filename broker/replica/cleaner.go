@@ -21,7 +21,7 @@ import (
 //     assigned replicas have compacted their logs that far. In Kafka, deleted keys and aborted
 //     records come back if a replica that was absent for that long becomes the leader.
 //   - log compaction can briefly use twice log.cleaner.dedupe.buffer.size, while its table of keys
-//     grows to that size. A log with few keys takes less.
+//     grows to that size. A log with few keys takes less. Under a memory limit, the default shrinks to fit.
 //
 // Every log.cleaner.backoff.ms, it starts one worker for each log that needs compaction, up to
 // log.cleaner.threads. Each worker compacts the log with the highest dirty ratio, then the next
@@ -40,6 +40,7 @@ type cleaner struct {
 type cleanDelay struct {
 	cleanAtMs   int64 // earliest time of the next compaction after one that cleaned nothing
 	mergeAtMs   int64 // earliest steady time of the next merge, after a merge has failed
+	finishTo    int64 // the log needs compaction below this offset, whatever its dirty ratio
 	uncleanable int   // the generation in which one of them has failed for good, or 0
 }
 
@@ -79,11 +80,13 @@ func (c *cleaner) isExcluded(l *claim) bool { return c.delayOf(l.r).uncleanable 
 
 // cleanerSettings are the broker's current settings for compaction.
 type cleanerSettings struct {
-	threads    int
-	backoff    time.Duration
-	mapBytes   int64
-	loadFactor float64
-	ioBytes    int
+	threads     int
+	backoff     time.Duration
+	mapBytes    int64
+	loadFactor  float64
+	ioBytes     int
+	growthBytes int64 // what the map may need in addition while it grows
+	isReduced   bool  // mapBytes is below its default, because memory is limited
 }
 
 func (c *cleaner) settings() cleanerSettings {
@@ -96,6 +99,7 @@ func (c *cleaner) settings() cleanerSettings {
 	n := int64(max(1, s.threads))
 	s.mapBytes = l.Int64("log.cleaner.dedupe.buffer.size") / n
 	s.ioBytes = int(l.Int64("log.cleaner.io.buffer.size") / n / 2)
+	s.fitInto(c.m.cfg.Budget.Compaction, &l)
 	return s
 }
 
@@ -147,25 +151,22 @@ func (c *cleaner) startWorkers() {
 // cleanLogs runs job, then compacts other logs until none needs compaction. After a change of the
 // settings, the next startWorkers starts workers with the new ones.
 func (c *cleaner) cleanLogs(s cleanerSettings, job *cleanJob) {
-	memory := s.newMemory()
 	for ; job != nil; job = c.claimDirtiest() {
-		if !c.runJob(memory, job) {
-			memory = s.newMemory()
-		}
+		c.runJob(job)
 		if c.settings() != s || c.m.closed.Load() {
 			return
 		}
 	}
 }
 
-func (s cleanerSettings) newMemory() *wal.Cleaner {
-	return wal.NewCleaner(s.mapBytes, s.loadFactor, s.ioBytes)
-}
-
-// runJob returns false if it has left the job, with the memory, in a hung directory.
-func (c *cleaner) runJob(memory *wal.Cleaner, job *cleanJob) bool {
-	return job.dir.scheduler.start(func(ctx context.Context) {
-		_ = c.cleanLog(ctx, memory, job) // the other logs are not affected
+// runJob may leave the job in a hung directory. Its memory then no longer counts, so that the logs
+// of other directories are still compacted.
+func (c *cleaner) runJob(job *cleanJob) {
+	_ = c.withMemory(c.m.ctx, job, func(memory *wal.Cleaner) error { // fails only when the broker stops
+		job.dir.scheduler.start(func(ctx context.Context) {
+			_ = c.cleanLog(ctx, memory, job) // the other logs are not affected
+		})
+		return nil
 	})
 }
 
@@ -178,6 +179,8 @@ type cleanJob struct {
 	keepFrom int64
 	// onlyExpire is set if the job only removes what an earlier one kept for other replicas.
 	onlyExpire bool
+	// untilDone repeats the compaction until no keys are left that the map could not hold.
+	untilDone bool
 }
 
 // claimDirtiest finds and claims the log with the highest dirty ratio among those that need
@@ -236,7 +239,7 @@ func (c *cleaner) findCleanJob(r *replica) (job *cleanJob) {
 		c.cleanFailed(job.claim, err)
 		return nil
 	}
-	if d.DirtyBytes > 0 && (d.Overdue || d.Ratio() > cfg.MinCleanableDirtyRatio) {
+	if d.DirtyBytes > 0 && (d.Overdue || d.Ratio() > cfg.MinCleanableDirtyRatio || d.First < c.delayOf(r).finishTo) {
 		job.ratio = d.Ratio()
 		return job
 	}
@@ -263,14 +266,28 @@ func (c *cleaner) cleanLog(ctx context.Context, memory *wal.Cleaner, job *cleanJ
 	if !isValid {
 		return errInterrupted
 	}
-	stats, err := job.log.Clean(memory, wal.Cleaning{
+	// A stored batch must be compacted whatever its size, so it is counted but not waited for.
+	s, large := c.settings(), m.cfg.Budget.Compaction.Empty()
+	defer large.Release()
+	cleaning := wal.Cleaning{
 		CleanBounds:       wal.CleanBounds{Upto: job.upto, MinLagMs: job.topic.cfg.MinCompactionLagMs},
 		DeleteRetentionMs: job.topic.cfg.DeleteRetentionMs,
 		KeepFrom:          &job.keepFrom,
 		Force:             job.onlyExpire,
 		Producers:         job.lastRecords,
-		Step:              func(n int) error { return c.limitStep(ctx, job, n) },
-	})
+		Step: func(n int) error {
+			large.Resize(max(n-2*s.ioBytes, 0))
+			return c.limitStep(ctx, job, n)
+		},
+	}
+	stats, err := job.log.Clean(memory, cleaning)
+	for err == nil && stats.Left > 0 && job.untilDone {
+		stats, err = job.log.Clean(memory, cleaning)
+	}
+	if stats.Left > 0 && s.isReduced && stats.From >= c.delayOf(r).finishTo {
+		// A memory limit must not leave more dirty records. Other logs get their turns in between.
+		c.changeDelay(r, func(d *cleanDelay) { d.finishTo = stats.To + stats.Left })
+	}
 	if err != nil || stats.To == stats.From {
 		atMs := m.nowMs() + c.settings().backoff.Milliseconds() // prefer other logs
 		c.changeDelay(r, func(d *cleanDelay) { d.cleanAtMs = atMs })

@@ -123,6 +123,7 @@ type memLog struct {
 	reset    bool   // the log has a directory, even if it is empty
 	onLookup func() // called once, at the next lookup of a timestamp
 	cleaned  []wal.Cleaning
+	mapKeys  int64 // how many offsets a round compacts; 0 means all
 	onClean  func(o wal.Cleaning) error
 }
 
@@ -267,13 +268,18 @@ func (l *memLog) Clean(c *wal.Cleaner, o wal.Cleaning) (wal.CleanStats, error) {
 	l.cleaned = append(l.cleaned, o)
 	d, f := l.dirty, l.onClean
 	l.dirty = wal.Dirty{}
+	to := d.Upto
+	if l.mapKeys > 0 && d.First+l.mapKeys < to {
+		to = d.First + l.mapKeys
+		l.dirty = wal.Dirty{First: to, Upto: d.Upto, CleanBytes: to, DirtyBytes: d.Upto - to}
+	}
 	l.mu.Unlock()
 	if f != nil {
 		if err := f(o); err != nil {
 			return wal.CleanStats{}, err
 		}
 	}
-	return wal.CleanStats{From: d.First, To: d.Upto}, nil
+	return wal.CleanStats{From: d.First, To: to, Left: d.Upto - to}, nil
 }
 
 func (l *memLog) Retain(r wal.Retention) (bool, error) {

@@ -279,7 +279,7 @@ func (v *move) applyPlan(log Log, plan *partition.ReadPlan) (n int, err error) {
 	var data record.Data
 	defer func() { data.Release() }()
 	if plan.From < plan.Limit {
-		err := log.Read(&data, plan.From, plan.Limit, int(v.m.fetchers.fetchSettings.partBytes), true)
+		err := log.Read(&data, plan.From, plan.Limit, v.m.BufferBytes(int(v.m.fetchers.fetchSettings.partBytes)), true)
 		if errors.Is(err, wal.ErrOffsetOutOfRange) {
 			return 1, nil // deleted by retention in the meantime
 		}

@@ -15,7 +15,7 @@ import (
 	"weir/wal"
 )
 
-// patchBytes is how much a repair fetches, and holds in memory, before it writes a segment.
+// patchBytes is the most that a repair fetches, and holds in memory, before it writes a segment.
 const patchBytes = 32 << 20
 
 // repairRun is one attempt to repair a replica. broker/partition/repair.go has the steps.
@@ -159,7 +159,12 @@ func (run *repairRun) repairSegment(l loadedLog, patch *wal.Patch) (repaired boo
 	if err != nil {
 		return false, err
 	}
-	repair.Fetch(len(run.sources), run.m.repairChunkBytes(), patchBytes,
+	// A repair is urgent. It does not wait for a compaction, but the next one waits for it.
+	pool := run.m.cfg.Budget.Compaction
+	memory := pool.Empty()
+	memory.Resize(min(patchBytes, pool.Largest()))
+	defer memory.Release()
+	repair.Fetch(len(run.sources), run.m.repairChunkBytes(), memory.Held(),
 		func(i int, q *partition.RepairRequest) *partition.RepairOffer { return run.sources[i].ask(q) })
 	if len(lost) > 0 && len(repair.Fills) == 0 {
 		run.explain(repair)

@@ -42,7 +42,7 @@ func (s *repairSource) ask(q *partition.RepairRequest) (o *partition.RepairOffer
 
 // repairChunkBytes is the size of a request to a source.
 func (m *Manager) repairChunkBytes() int {
-	return min(4<<20, m.cfg.Static.Int("socket.request.max.bytes")/2)
+	return min(4*m.BufferBytes(1<<20), m.cfg.Static.Int("socket.request.max.bytes")/2)
 }
 
 // sourcesOf returns the sources for a replica. Those that are likely to respond come first, and

@@ -42,7 +42,7 @@ type Kept struct {
 
 // Append appends the remaining records of a whole batch to dst, which may be none. The base offset,
 // last offset, leader epoch, producer, sequence number and codec stay the same. Errors wrap
-// ErrMalformed, and dst is then returned unchanged.
+// ErrMalformed, and dst is then returned unchanged. dst may be b[:0] if b has records.
 func (f *Filter) Append(dst []byte, b Batch, w *Rewrite) ([]byte, Kept, error) {
 	body, buf, err := openBody(b, maxIterate)
 	if err != nil {
