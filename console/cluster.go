@@ -13,6 +13,7 @@ import (
 
 	"weir/client"
 	"weir/console/registry"
+	"weir/internal/httpmemory"
 )
 
 // cluster is a cluster with the rights of one user.
@@ -39,6 +40,9 @@ type connection struct {
 // be larger: then the console says so instead of showing it.
 const maxResponse = 16_000_000
 
+// responseLimit returns maxResponse, or less under a memory limit.
+func responseLimit() int { return max(httpmemory.Scale(maxResponse), maxResponse/4) }
+
 // clientID is the client.id of the console.
 const clientID = "weir-console"
 
@@ -46,7 +50,7 @@ func newCluster(config Config, user string, more ...kgo.Opt) (*cluster, error) {
 	p := maps.Clone(config.Client)
 	p.Default("client.id", clientID)
 	p.Default("default.api.timeout.ms", "10000")
-	more = append(more, kgo.BrokerMaxReadBytes(maxResponse), kgo.FetchMaxBytes(client.FetchBytes),
+	more = append(more, kgo.BrokerMaxReadBytes(int32(responseLimit())), kgo.FetchMaxBytes(client.FetchBytes),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableIdempotentWrite(),
 		kgo.ProducerBatchMaxBytes(maxForm))
 	// A broker with outdated metadata closes new connections, and another broker can respond.

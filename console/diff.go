@@ -2,6 +2,8 @@ package console
 
 import (
 	"strings"
+
+	"weir/internal/httpmemory"
 )
 
 // line is a line of a text, or a note about lines that are left out.
@@ -43,7 +45,7 @@ func compareLines(before, after string) []line {
 // lines count as different.
 func compareMiddle(old, latest []string) (all []line) {
 	width := len(latest) + 1
-	isLarge := (len(old)+1)*width > maxTable
+	isLarge := (len(old)+1)*width > httpmemory.Scale(maxTable)
 	var common []int32 // for each pair of positions, the length of the sequence from there on
 	if !isLarge {
 		common = make([]int32, (len(old)+1)*width)

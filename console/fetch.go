@@ -39,11 +39,13 @@ func (c *recordReader) fetch(
 		return nil, wanted.from, ctx.Err()
 	}
 	reader := c.NewReader(t, client.ReadMarked)
-	reader.Decompressor = unpacker{ctx, most, httpmemory.FromContext(ctx).Unpacked()}
+	memory := httpmemory.FromContext(ctx).Unpacked()
+	most = min(most, memory.TotalBytes())
+	reader.Decompressor = unpacker{ctx, most, memory}
 	chunk := reader.Fetch(ctx,
 		client.Span{Partition: partition, Begin: wanted.begin, From: wanted.from, To: wanted.to, End: wanted.end})
 	if errors.Is(chunk.Err, client.ErrResponseTooLarge) {
-		chunk.Err = &tooLarge{error: chunk.Err, most: maxResponse}
+		chunk.Err = &tooLarge{error: chunk.Err, most: responseLimit()}
 	} else if _, ok := errors.AsType[*kgo.ErrDecompressTooLarge](chunk.Err); ok {
 		chunk.Err = &tooLarge{error: chunk.Err, most: most}
 	}

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"sync"
 	"time"
+
+	"weir/internal/httpmemory"
 )
 
 // turns bounds what open pages cost. Each asks for itself again every few seconds, and there can be
@@ -69,7 +71,7 @@ func (t *turns) refresh(ctx context.Context, v view, draw func() answer) (a answ
 	t.lock.Lock()
 	defer t.lock.Unlock()
 	maps.DeleteFunc(t.drawn, func(_ view, a answer) bool { return begun.Sub(a.begun) >= freshness })
-	if len(t.drawn) < maxDrawn && len(a.body) <= maxShared && ctx.Err() == nil {
+	if len(t.drawn) < maxDrawn && len(a.body) <= httpmemory.Scale(maxShared) && ctx.Err() == nil {
 		t.drawn[v] = a
 	}
 	return a, true

@@ -13,6 +13,7 @@ import (
 
 	"weir/client/jsonline"
 	"weir/console/registry"
+	"weir/internal/httpmemory"
 )
 
 const (
@@ -52,7 +53,7 @@ func (s *Console) saveRecords(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	work.time = savingTime
-	work.budget = savingBytes
+	work.budget = int64(httpmemory.Scale(savingBytes))
 	if work.newest {
 		if err := work.turnRound(ctx); err != nil {
 			s.render(w, k, failed(namePermission(r, err)))

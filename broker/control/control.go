@@ -15,6 +15,7 @@ import (
 	"weir/broker/api"
 	"weir/broker/fault"
 	"weir/controller"
+	"weir/internal/httpmemory"
 	"weir/internal/steady"
 	"weir/protocol"
 )
@@ -93,6 +94,9 @@ func notYet(format string, args ...any) error {
 func statusOf(err error) int {
 	if e, ok := errors.AsType[*statusError](err); ok {
 		return e.status
+	}
+	if httpmemory.IsRefusal(err) {
+		return httpmemory.Status(err)
 	}
 	return http.StatusConflict
 }

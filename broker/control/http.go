@@ -1,31 +1,38 @@
 package control
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"crypto/subtle"
 	"encoding/json"
-	"io"
+	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"weir/broker/fault"
+	"weir/internal/httpmemory"
 	"weir/internal/recordjson"
 )
 
 // Prefix is the beginning of the API's path, which the secret follows.
 const Prefix = "/control/"
 
-const maxRequestBytes = 64 << 20
+const (
+	maxRequestBytes = 64 << 20
+	bodyCost        = 5   // bytes of memory for each byte of a request
+	elementCost     = 256 // and for each record in it
+)
 
 // Path returns the path at which ServeHTTP serves the API. It contains the secret.
 func (c *Control) Path() string { return Prefix + c.secret }
 
 // ServeHTTP serves the operations below Path.
 func (c *Control) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	result, err := c.serve(w, r)
+	result, err := c.serve(w, httpmemory.Trust(r))
 	w.Header().Set("Content-Type", "application/json")
 	if err != nil {
 		w.WriteHeader(statusOf(err))
@@ -33,7 +40,16 @@ func (c *Control) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	} else if result == nil {
 		result = struct{}{}
 	}
-	_ = json.NewEncoder(w).Encode(result) // fails only if the client has disconnected
+	// Writing fails only if the client has disconnected.
+	if records, ok := result.([]Record); ok { // their text is not held as a whole
+		out := bufio.NewWriterSize(w, 32<<10)
+		_, _ = out.WriteString(`{"records":`)
+		_ = httpmemory.WriteList(out, slices.Values(records))
+		_, _ = out.WriteString("}\n")
+		_ = out.Flush()
+		return
+	}
+	_ = json.NewEncoder(w).Encode(result)
 }
 
 func (c *Control) serve(w http.ResponseWriter, r *http.Request) (any, error) {
@@ -56,7 +72,13 @@ func (c *Control) serve(w http.ResponseWriter, r *http.Request) (any, error) {
 		}
 		timeout = time.Duration(ms) * time.Millisecond
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxRequestBytes))
+	body, err := httpmemory.ReadBody(w, r, maxRequestBytes, bodyCost)
+	if err == nil {
+		err = httpmemory.FromContext(r.Context()).Reserve(r.Context(), elementCost*httpmemory.CountElements(body, 2))
+	}
+	if httpmemory.IsRefusal(err) {
+		return nil, fmt.Errorf("cannot accept the request: %w; send fewer records at a time", err)
+	}
 	if err != nil {
 		return nil, invalid("cannot read the request (the limit is %d MiB): %v", maxRequestBytes>>20, err)
 	}
@@ -119,10 +141,7 @@ func (c *Control) operations() []httpOperation {
 		{"topics/create", &newTopic, func(ctx context.Context) (any, error) { return nil, c.CreateTopic(ctx, newTopic) }},
 		{"topics/clean", &topic, func(ctx context.Context) (any, error) { return nil, c.Clean(ctx, topic.Topic) }},
 		{"records/write", &write, func(ctx context.Context) (any, error) { return write.run(ctx, c) }},
-		{"records/read", &query, func(ctx context.Context) (any, error) {
-			records, err := c.Read(ctx, query)
-			return map[string]any{"records": records}, err
-		}},
+		{"records/read", &query, func(ctx context.Context) (any, error) { return c.Read(ctx, query) }},
 		{"groups/describe", &group, func(ctx context.Context) (any, error) { return c.Describe(ctx, group.Group) }},
 		{"groups/wait", &wait, func(ctx context.Context) (any, error) { return wait.run(ctx, c) }},
 		{"groups/rebalance", &group, func(ctx context.Context) (any, error) { return nil, c.Rebalance(ctx, group.Group) }},

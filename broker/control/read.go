@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/api"
+	"weir/internal/httpmemory"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -45,6 +46,7 @@ type reading struct {
 	topic      protocol.UUID
 	partitions map[int32]*partitionRead
 	bytes      int
+	unreserved int // memory that the last response's records need
 }
 
 type partitionRead struct {
@@ -107,10 +109,20 @@ func (c *Control) readMore(ctx context.Context, v view, q Query, r *reading) ([]
 				"offset %d",
 				p, b.stable)
 		}
-		err = c.scan(ctx, v, &s, 1<<20, func(found *record.Record) bool {
-			r.bytes += recordCost + len(found.Key) + len(found.Value) + len(found.Headers)
+		memory := httpmemory.FromContext(ctx)
+		s.afterResponse = func() error {
+			if err := memory.Reserve(ctx, r.unreserved); err != nil {
+				return fmt.Errorf("cannot hold the records of topic %q: %w; read it with a consumer", q.Topic, err)
+			}
+			r.unreserved = 0
+			return nil
+		}
+		err = c.scan(ctx, v, &s, int32(httpmemory.Scale(1<<20)), func(found *record.Record) bool {
+			size := recordCost + len(found.Key) + len(found.Value) + len(found.Headers)
+			r.bytes += size
+			r.unreserved += size + recordCost // the result has a second Record
 			x.records = append(x.records, copyRecord(q.Topic, p, found))
-			return r.bytes <= maxReadBytes
+			return r.bytes <= maxReadBytes && r.unreserved <= memory.Largest()
 		})
 		if x.next = s.next; r.bytes > maxReadBytes {
 			return nil, fmt.Errorf("topic %q has more than %d MiB of records: read it with a consumer", q.Topic, maxReadBytes>>20)
@@ -123,7 +135,10 @@ func (c *Control) readMore(ctx context.Context, v view, q Query, r *reading) ([]
 	if count < q.Count {
 		return nil, notYet("it has %d of %d records%s", count, q.Count, held)
 	}
-	return append([]Record{}, slices.Concat(parts...)...), nil
+	if count == 0 {
+		return []Record{}, nil
+	}
+	return slices.Concat(parts...), nil
 }
 
 func copyRecord(topic string, partition int32, from *record.Record) Record {
@@ -205,6 +220,8 @@ type scan struct {
 	partition int32
 	next, end int64
 	committed bool
+	// afterResponse may be nil. Unlike a visit, it may wait, because no batch is decompressed.
+	afterResponse func() error
 }
 
 // scan calls visit for the records that a consumer would get, until it returns false.
@@ -224,6 +241,11 @@ func (c *Control) scan(ctx context.Context, v view, s *scan, fetchBytes int32, v
 		from := s.next
 		if more, err = s.visitBatches(&resp.(*kmsg.FetchResponse).Topics[0].Partitions[0], visit); err != nil {
 			return fmt.Errorf("cannot read offset %d of %s-%d: %s", s.next, s.topic, s.partition, err.Error())
+		}
+		if s.afterResponse != nil {
+			if err := s.afterResponse(); err != nil {
+				return err
+			}
 		}
 		if more && s.next == from {
 			return notYet("%s-%d returned nothing at offset %d, before its end at %d", s.topic, s.partition, from, s.end)

@@ -14,6 +14,7 @@ import (
 	"weir/client"
 	"weir/cmd/weir/web"
 	"weir/console"
+	"weir/internal/httpmemory"
 )
 
 func consoleCommand(p process) *cobra.Command {
@@ -55,6 +56,8 @@ With --clusters, the console shows several clusters. The file's keys are the nam
 	flags.StringVar(&clusters, "clusters", "", "show the clusters listed in this YAML `file`")
 	flags.BoolVar(&readOnly, "read-only", false, "reject all changes")
 	c.RunE = func(c *cobra.Command, _ []string) error {
+		obeyMemoryLimit()
+		httpmemory.SetStandalone()
 		var all []console.Config
 		var err error
 		if clusters != "" {

@@ -12,6 +12,7 @@ import (
 	"weir/client"
 	"weir/cmd/weir/schemas"
 	"weir/container"
+	"weir/internal/httpmemory"
 	"weir/registry/confluent"
 	"weir/security/jaas"
 )
@@ -47,6 +48,8 @@ precedence.`,
 	}
 	f.add(c)
 	c.RunE = func(_ *cobra.Command, args []string) error {
+		obeyMemoryLimit()
+		httpmemory.SetStandalone()
 		if err := fileArgument(&f.file, args); err != nil {
 			return err
 		}

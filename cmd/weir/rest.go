@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/container"
+	"weir/internal/httpmemory"
 )
 
 // restFlags are the flags of weir rest.
@@ -48,6 +49,8 @@ flags, in increasing order of precedence.`,
 	flags.StringVar(&f.registry, "schema-registry", "http://localhost:8081",
 		"use the schema registry at this `URL`")
 	c.RunE = func(c *cobra.Command, args []string) error {
+		obeyMemoryLimit()
+		httpmemory.SetStandalone()
 		if err := fileArgument(&f.file, args); err != nil {
 			return err
 		}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/httpmemory"
 	"weir/registry/avro"
 	"weir/registry/remote"
 	"weir/registry/schema"
@@ -38,7 +39,7 @@ type Registry struct {
 // New returns a client. It connects when the first schema is needed.
 func New(c Config) *Registry {
 	return &Registry{
-		readers:  remote.NewCache[int32, reader](maxCached),
+		readers:  remote.NewCache[int32, reader](httpmemory.Scale(maxCached)),
 		failures: remote.NewCache[int32, error](maxMissing),
 		Client: remote.New(remote.Config{
 			URLs:    c.URLs,

@@ -1,13 +1,12 @@
 package httpmemory
 
 import (
-	"context"
 	"errors"
 	"log/slog"
 	"net/http"
-	"slices"
-	"sync"
 	"time"
+
+	"weir/internal/budget"
 )
 
 // Errors of a reservation.
@@ -15,7 +14,7 @@ var (
 	// ErrBusy says that other requests hold the memory. A later attempt can succeed.
 	ErrBusy = errors.New("the memory for HTTP requests is exhausted: try again later")
 	// ErrTooLarge says that a request needs more memory than all requests may have together.
-	ErrTooLarge = errors.New("the request needs more memory than this server allows for HTTP")
+	ErrTooLarge = budget.ErrTooLarge
 )
 
 // IsRefusal reports whether a request failed because it got no memory.
@@ -30,123 +29,38 @@ func Status(err error) int {
 }
 
 const (
-	// minTotal lets the largest request of each API through, also in a small process.
-	minTotal = 128 << 20
-	maxTotal = 1 << 30
 	// patience is how long all reservations of a request together may wait for memory.
 	patience = 20 * time.Second
-	// smallLease is how much a request holds before it has to leave room for small requests.
+	// smallLease is how much a request may hold without deadlines for its client.
 	smallLease = 256 << 10
 )
 
-// Budget is the memory that HTTP requests may hold together. An eighth of it is only for small
-// requests, so that they need not wait for large ones.
+// Budget is the memory that HTTP requests may hold together.
+//
+// A request learns only gradually how much it needs, so all holders could wait for each other, or
+// for records that only a later request would consume. Therefore one such request at a time has the
+// overdraft: it continues without waiting, even beyond the pool.
 type Budget struct {
-	// Log gets at most one line a minute about refused requests. It may be nil.
+	// Log gets at most one line a minute about rejected requests. It may be nil.
 	Log *slog.Logger
 
-	total    int64
-	large    int64 // how much large requests may hold together
-	unpacked *Unpacked
-	refusals refusals
-
-	mu      sync.Mutex
-	used    int64
-	waiting []*waiter // the first has waited longest
+	pool      *budget.Pool
+	isLimited bool          // the process has a memory limit
+	overdraft chan struct{} // full while a request has it
+	unpacked  *Unpacked
+	refusals  refusals
 }
 
-// waiter is a reservation that waits for memory.
-type waiter struct {
-	bytes   int64
-	isSmall bool
-	granted chan struct{} // closed when the bytes are reserved
-}
-
-// New returns the budget for a process that may use limit bytes.
+// New returns a separate budget for a broker that may use limit bytes. For 0, it is the smallest
+// budget of a process without a limit.
 func New(limit int64) *Budget {
-	total := min(max(limit/4, minTotal), maxTotal)
-	return &Budget{
-		total:    total,
-		large:    total - total/8,
-		unpacked: newUnpacked(total / 2),
+	if limit == 0 {
+		return newBudget(budget.Limits{}.Share("http", 100, fullSize), false)
 	}
+	return newBudget(budget.New(budget.Limits{Memory: limit, Source: "configured"}).HTTP, true)
 }
 
-// reserve reserves bytes. It waits at most that long until there is room.
-func (b *Budget) reserve(
-	ctx context.Context, bytes int64, isSmall bool, patience time.Duration,
-) error {
-	if bytes > b.largest(isSmall) {
-		return ErrTooLarge
-	}
-	b.mu.Lock()
-	if b.fits(bytes, isSmall) && (isSmall || !b.hasLargeWaiter()) {
-		b.used += bytes
-		b.mu.Unlock()
-		return nil
-	}
-	if patience <= 0 {
-		b.mu.Unlock()
-		return ErrBusy
-	}
-	w := &waiter{bytes, isSmall, make(chan struct{})}
-	b.waiting = append(b.waiting, w)
-	b.mu.Unlock()
-
-	timer := time.NewTimer(patience)
-	defer timer.Stop()
-	select {
-	case <-w.granted:
-		return nil
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	at := slices.Index(b.waiting, w)
-	if at < 0 { // granted at the last moment
-		return nil
-	}
-	b.waiting = slices.Delete(b.waiting, at, at+1)
-	b.grant() // the reservations behind this one may fit
-	return ErrBusy
-}
-
-// largest returns how much requests may hold together.
-func (b *Budget) largest(isSmall bool) int64 {
-	if isSmall {
-		return b.total
-	}
-	return b.large
-}
-
-func (b *Budget) fits(bytes int64, isSmall bool) bool { return b.used+bytes <= b.largest(isSmall) }
-
-func (b *Budget) hasLargeWaiter() bool {
-	return slices.ContainsFunc(b.waiting, func(w *waiter) bool { return !w.isSmall })
-}
-
-// release gives bytes back.
-func (b *Budget) release(bytes int64) {
-	if bytes == 0 {
-		return
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.used -= bytes
-	b.grant()
-}
-
-// grant reserves memory for the requests that wait, in their order. Only small requests overtake.
-func (b *Budget) grant() {
-	isBlocked := false
-	b.waiting = slices.DeleteFunc(b.waiting, func(w *waiter) bool {
-		if !b.fits(w.bytes, w.isSmall) || isBlocked && !w.isSmall {
-			isBlocked = isBlocked || !w.isSmall
-			return false
-		}
-		b.used += w.bytes
-		close(w.granted)
-		return true
-	})
+func newBudget(pool *budget.Pool, isLimited bool) *Budget {
+	return &Budget{pool: pool, isLimited: isLimited, overdraft: make(chan struct{}, 1),
+		unpacked: &Unpacked{pool: pool, memory: pool.Empty()}}
 }

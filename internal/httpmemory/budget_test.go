@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"testing/iotest"
 	"testing/synctest"
@@ -53,8 +54,8 @@ func TestRequestsWaitForMemory(t *testing.T) {
 		if len(done) != 2 || <-done != http.StatusOK || <-done != http.StatusOK {
 			t.Error("a request does not get the memory that another one has released")
 		}
-		if b.used != 0 || len(b.waiting) != 0 {
-			t.Errorf("%d bytes are still in use, %d requests wait", b.used, len(b.waiting))
+		if b.pool.Used() != 0 || b.pool.Waiting() != 0 {
+			t.Errorf("%d bytes are still in use, %d requests wait", b.pool.Used(), b.pool.Waiting())
 		}
 	})
 }
@@ -108,11 +109,47 @@ func TestRequestsWaitOnce(t *testing.T) {
 	})
 }
 
-func TestLimits(t *testing.T) {
-	for limit, want := range map[int64]int64{0: minTotal, 512 * mib: 128 * mib, 2048 * mib: 512 * mib, 1 << 40: maxTotal} {
-		if got := New(limit).total; got != want {
-			t.Errorf("a process with %d bytes: %d, want %d", limit, got, want)
+func TestTooLargeNamesTheLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := New(128 * mib)
+		var lines strings.Builder
+		b.Log = slog.New(slog.NewTextHandler(&lines, nil))
+		got := ask(b, 5*mib, nil)
+		if got.Code != http.StatusRequestEntityTooLarge || b.pool.Waits() > 0 ||
+			!strings.Contains(got.Body.String(), "128 MiB") || !strings.Contains(lines.String(), "128 MiB") {
+			t.Errorf("status %d, response %s, log %s", got.Code, got.Body, &lines)
 		}
+	})
+}
+
+// Requests that fill the pool and then need more all complete, also beside prefetched records.
+func TestGrowingRequestsDoNotDeadlock(t *testing.T) {
+	for _, x := range []struct{ prefetched, first int }{{0, 2 * mib}, {4 * mib, 5 * mib}} {
+		synctest.Test(t, func(t *testing.T) {
+			b := New(128 * mib)
+			if err := b.unpacked.Reserve(x.prefetched); err != nil {
+				t.Fatal(err)
+			}
+			handler := b.Serve(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+				for _, n := range []int{x.first, mib, mib} {
+					if err := FromContext(r.Context()).Reserve(r.Context(), n); err != nil {
+						t.Error(err)
+					}
+					time.Sleep(time.Millisecond)
+					if used := b.pool.Used(); used > 2*b.pool.Size() {
+						t.Errorf("%d bytes are in use", used)
+					}
+				}
+			}))
+			var all sync.WaitGroup
+			for range 30 {
+				all.Go(func() { handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil)) })
+			}
+			all.Wait()
+			if b.pool.Used() != x.prefetched || len(b.overdraft) > 0 {
+				t.Errorf("%d bytes and %d overdrafts remain", b.pool.Used(), len(b.overdraft))
+			}
+		})
 	}
 }
 

@@ -32,7 +32,7 @@ func (e *Expected) Reserve(ctx context.Context) error {
 		size = firstAnswer
 	}
 	// Some answers are written piece by piece, and need less. They must not become impossible.
-	return l.Reserve(ctx, int(min(expectedCost*size, l.budget.large/4)))
+	return l.Reserve(ctx, int(min(expectedCost*size, int64(l.Largest()/4))))
 }
 
 // Learn notes how large the answer to a request was. Larger answers count at once, and smaller ones

@@ -1,7 +1,6 @@
 package httpmemory
 
 import (
-	"log/slog"
 	"sync"
 	"time"
 )
@@ -14,25 +13,27 @@ const reportEvery = time.Minute
 type refusals struct {
 	mu        sync.Mutex
 	count     int // since the last line
+	last      error
 	isWaiting bool
 }
 
 // add counts a request. The first one is logged at once.
-func (r *refusals) add(log *slog.Logger) {
-	if log == nil {
+func (r *refusals) add(b *Budget, why error) {
+	if b.Log == nil {
 		return
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.count++
+	r.last = why
 	if !r.isWaiting {
-		r.report(log)
+		r.report(b)
 	}
 }
 
-func (r *refusals) report(log *slog.Logger) {
-	log.Warn("rejected HTTP requests because the memory for HTTP is exhausted",
-		"requests", r.count)
+func (r *refusals) report(b *Budget) {
+	b.Log.Warn("rejected HTTP requests because the memory for HTTP is exhausted",
+		"requests", r.count, "budget_bytes", b.pool.Size(), "limit", b.pool.Source(), "error", r.last.Error())
 	r.count = 0
 	r.isWaiting = true
 	time.AfterFunc(reportEvery, func() {
@@ -40,7 +41,7 @@ func (r *refusals) report(log *slog.Logger) {
 		defer r.mu.Unlock()
 		r.isWaiting = false
 		if r.count > 0 {
-			r.report(log)
+			r.report(b)
 		}
 	})
 }

@@ -2,91 +2,16 @@ package httpmemory
 
 import (
 	"context"
-	"errors"
 	"net/http"
-	"sync/atomic"
 	"time"
 )
-
-// Lease is the memory that one request holds until it has been answered. A nil Lease has no limits,
-// so a handler also works without a Budget.
-type Lease struct {
-	budget    *Budget
-	held      atomic.Int64
-	waited    atomic.Int64 // nanoseconds
-	written   atomic.Int64 // bytes of the answer
-	isRefused atomic.Bool
-}
-
-type leaseKey struct{}
-
-// FromContext returns the lease of a request, or nil.
-func FromContext(ctx context.Context) *Lease {
-	l, _ := ctx.Value(leaseKey{}).(*Lease)
-	return l
-}
-
-// Reserve reserves memory before the request uses it. It waits until there is room. When the
-// request has waited for long enough, Reserve returns ErrBusy.
-func (l *Lease) Reserve(ctx context.Context, bytes int) error {
-	if l == nil || bytes <= 0 {
-		return nil
-	}
-	n := int64(bytes)
-	all := l.held.Load() + n
-	if all > l.budget.large {
-		return ErrTooLarge // waiting for other requests would not help
-	}
-	begun := time.Now()
-	err := l.budget.reserve(ctx, n, all <= smallLease, patience-time.Duration(l.waited.Load()))
-	l.waited.Add(int64(time.Since(begun)))
-	if err != nil {
-		if !errors.Is(ctx.Err(), context.Canceled) && !l.isRefused.Swap(true) {
-			l.budget.refusals.add(l.budget.Log)
-		}
-		return err
-	}
-	l.held.Add(n)
-	return nil
-}
-
-// TryReserve is like Reserve, but does not wait.
-func (l *Lease) TryReserve(bytes int) bool {
-	if l == nil || bytes <= 0 {
-		return true
-	}
-	n := int64(bytes)
-	isSmall := l.held.Load()+n <= smallLease
-	if l.budget.reserve(context.Background(), n, isSmall, 0) != nil {
-		return false
-	}
-	l.held.Add(n)
-	return true
-}
-
-// Release gives memory back before the request has been answered.
-func (l *Lease) Release(bytes int) {
-	if l == nil || bytes <= 0 {
-		return
-	}
-	l.held.Add(int64(-bytes))
-	l.budget.release(int64(bytes))
-}
-
-// forgetWaiting lets the request wait for memory again.
-func (l *Lease) forgetWaiting() {
-	if l != nil {
-		l.waited.Store(0)
-	}
-}
-
-func (l *Lease) isLarge() bool { return l != nil && l.held.Load() > smallLease }
 
 // Serve returns a handler that gives each request a lease. The lease ends with the request.
 func (b *Budget) Serve(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		l := &Lease{budget: b}
-		defer func() { b.release(l.held.Swap(0)) }()
+		l := &Lease{budget: b, memory: b.pool.Empty()}
+		l.shrunk.L = &l.mu
+		defer func() { l.Release(l.held()) }()
 		r = r.WithContext(context.WithValue(r.Context(), leaseKey{}, l))
 		out := &writer{ResponseWriter: w, lease: l, unread: watchBody(w, r)}
 		defer out.clearDeadline()
@@ -137,7 +62,7 @@ func (w *writer) Write(data []byte) (written int, err error) {
 		}
 		data = data[pieceBytes:]
 	}
-	if w.limited {
+	if w.limited || w.lease.isLarge() {
 		w.extendDeadline()
 	}
 	n, err := w.ResponseWriter.Write(data)

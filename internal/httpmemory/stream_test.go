@@ -39,20 +39,20 @@ func TestStream(t *testing.T) {
 				}
 			}
 			read(1000)
-			if b.used != 0 || !w.read.IsZero() || s.Next() {
-				t.Errorf("a small part holds %d bytes until %s", b.used, w.read)
+			if b.pool.Used() != 0 || !w.read.IsZero() || s.Next() {
+				t.Errorf("a small part holds %d bytes until %s", b.pool.Used(), w.read)
 			}
 			read(2 * mib)
-			if b.used < 4*mib || time.Until(w.read) != stallTime {
-				t.Errorf("a large part holds %d bytes, with the deadline %s", b.used, w.read)
+			if b.pool.Used() < 4*mib || time.Until(w.read) != stallTime {
+				t.Errorf("a large part holds %d bytes, with the deadline %s", b.pool.Used(), w.read)
 			}
 			time.Sleep(bodyTime - time.Second)
 			read(mib)
 			if time.Until(w.read) != time.Second {
 				t.Errorf("a slow client gets more time until %s", w.read)
 			}
-			if !s.Next() || b.used != 0 || !w.read.IsZero() {
-				t.Errorf("after a large part, %d bytes are held until %s", b.used, w.read)
+			if !s.Next() || b.pool.Used() != 0 || !w.read.IsZero() {
+				t.Errorf("after a large part, %d bytes are held until %s", b.pool.Used(), w.read)
 			}
 		})).ServeHTTP(w, httptest.NewRequest("POST", "/", strings.NewReader(strings.Repeat("x", 4*mib))))
 	})

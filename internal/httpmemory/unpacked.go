@@ -1,29 +1,33 @@
 package httpmemory
 
 import (
-	"context"
 	"errors"
 	"runtime"
-	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
+
+	"weir/internal/budget"
 )
 
 // Unpacked is the memory for compressed data that consumers unpack. It outlives the request of a
 // consumer, because the next request gets the rest of the data. A nil Unpacked has no limits.
+//
+// It counts in the pool, and takes at most half of it. It does not queue behind requests, because
+// those wait for its data while they hold memory.
 type Unpacked struct {
-	budget    Budget
+	pool      *budget.Pool
 	collected atomic.Int64 // when the garbage collector last ran for a waiting consumer
+
+	mu     sync.Mutex
+	memory budget.Lease
 }
 
 const (
 	unpackPatience = time.Second
-	collectEvery   = time.Second
+	unpackRetry    = 10 * time.Millisecond
+	collectEvery   = time.Second // more often for a small pool, which fills sooner
 )
-
-func newUnpacked(total int64) *Unpacked {
-	return &Unpacked{budget: Budget{total: total, large: total}}
-}
 
 // Unpacked returns the memory for data that outlives the request.
 func (l *Lease) Unpacked() *Unpacked {
@@ -38,7 +42,7 @@ func (u *Unpacked) TotalBytes() int {
 	if u == nil {
 		return 1 << 30
 	}
-	return int(u.budget.total)
+	return u.pool.Size() / 2
 }
 
 // Reserve reserves memory, or returns ErrBusy if there is none for a second.
@@ -46,15 +50,14 @@ func (u *Unpacked) Reserve(bytes int) error {
 	if u == nil {
 		return nil
 	}
-	if !u.hasRoom(int64(bytes)) {
+	for begun := time.Now(); !u.add(bytes); time.Sleep(unpackRetry) {
+		if time.Since(begun) >= unpackPatience {
+			return ErrBusy
+		}
 		u.collect()
 	}
-	return u.budget.reserve(context.Background(), int64(bytes), false, unpackPatience)
+	return nil
 }
-
-// unpackSteps are the sizes for which memory is reserved at first. The size of unpacked data is not
-// known before. Most batches are small, and need not wait for room for a large one.
-var unpackSteps = []int{1 << 20, 8 << 20}
 
 // Unpack returns what a function has unpacked, which may have at most limit bytes. The function
 // gets the size for which there is room, and returns tooLarge if the data has more. measure returns
@@ -62,7 +65,10 @@ var unpackSteps = []int{1 << 20, 8 << 20}
 func (u *Unpacked) Unpack(
 	limit int, tooLarge error, measure func([]byte) int, unpack func(most int) ([]byte, error),
 ) ([]byte, error) {
-	for _, step := range append(slices.Clone(unpackSteps), limit) {
+	// The size of the data is unknown. Most batches are small, and need not wait for much memory.
+	total := u.TotalBytes()
+	limit = min(limit, total)
+	for _, step := range [...]int{min(1<<20, total/16), min(8<<20, total/3), limit} {
 		most := min(step, limit)
 		if err := u.Reserve(most); err != nil {
 			return nil, err
@@ -95,16 +101,28 @@ func (u *Unpacked) Unpack(
 	return nil, tooLarge
 }
 
-func (u *Unpacked) hasRoom(bytes int64) bool {
-	u.budget.mu.Lock()
-	defer u.budget.mu.Unlock()
-	return u.budget.fits(bytes, false)
+// add changes the reserved bytes, unless they would exceed TotalBytes.
+func (u *Unpacked) add(bytes int) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	all := u.memory.Held() + bytes
+	if all > u.TotalBytes() {
+		return false
+	}
+	u.memory.Resize(all)
+	return true
+}
+
+func (u *Unpacked) held() int {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.memory.Held()
 }
 
 // collect lets the garbage collector find out which data is not used any more.
 func (u *Unpacked) collect() {
 	last, now := u.collected.Load(), time.Now().UnixNano()
-	if time.Duration(now-last) >= collectEvery && u.collected.CompareAndSwap(last, now) {
+	if now-last >= scale(int64(collectEvery), u.pool) && u.collected.CompareAndSwap(last, now) {
 		runtime.GC()
 	}
 }
@@ -112,7 +130,7 @@ func (u *Unpacked) collect() {
 // Release gives memory back.
 func (u *Unpacked) Release(bytes int) {
 	if u != nil {
-		u.budget.release(int64(bytes))
+		u.add(-bytes)
 	}
 }
 

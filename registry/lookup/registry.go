@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/httpmemory"
 	"weir/registry/remote"
 	"weir/registry/schema"
 	"weir/registry/validate"
@@ -67,7 +68,7 @@ func New(c Config) *Registry {
 			Timeout:        addressWithin,
 			MaxConnections: maxConnections,
 		}),
-		known:   remote.NewCache[int32, *answer](maxKnown),
+		known:   remote.NewCache[int32, *answer](httpmemory.Scale(maxKnown)),
 		missing: remote.NewCache[int32, time.Time](maxMissing),
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 
+	"weir/internal/httpmemory"
 	"weir/registry/schema"
 )
 
@@ -104,7 +105,7 @@ func (p *protobufFormat) decode(data []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := sizer{types: p.types, left: maxMemory}
+	s := sizer{types: p.types, left: httpmemory.Scale(maxMemory)}
 	if err := s.addMessage(kind, data, 0); err != nil {
 		return nil, err
 	}

@@ -6,6 +6,8 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"weir/internal/httpmemory"
 )
 
 const (
@@ -17,8 +19,6 @@ const (
 	// maxAny limits messages of the type Any in each other: each has a copy of those inside.
 	maxAny = 10
 )
-
-var errLarge = fmt.Errorf("its messages would need more than %d MB", maxMemory>>20)
 
 // sizer estimates what a message takes in memory before it is decoded.
 type sizer struct {
@@ -38,7 +38,7 @@ func (s *sizer) addMessage(m protoreflect.MessageDescriptor, data []byte, depth 
 		s.left -= len(fields.Get(i).JSONName()) + len(`"":"",`)
 	}
 	if s.left < 0 {
-		return errLarge
+		return fmt.Errorf("its messages would need more than %d MB", httpmemory.Scale(maxMemory)>>20)
 	}
 	if m.FullName() == googlePackage+".Any" {
 		return s.addAny(data, depth)

@@ -56,11 +56,12 @@ func (i *Instance) open(ctx context.Context) (err error) {
 		last:      time.Now(),
 	}
 	memory := httpmemory.FromContext(ctx).Unpacked()
+	prefetch := int32(httpmemory.Scale(fetchBytes))
 	options := append(slices.Clone(i.pool.Client),
 		kgo.ClientID(i.key.Name),
 		kgo.AllowAutoTopicCreation(), // as in Kafka's consumer
-		kgo.FetchMaxBytes(fetchBytes),
-		kgo.FetchMaxPartitionBytes(fetchBytes),
+		kgo.FetchMaxBytes(prefetch),
+		kgo.FetchMaxPartitionBytes(prefetch),
 		kgo.WithDecompressor(unpacker{memory}),
 		kgo.ConsumeResetOffset(resetOffsets[i.settings.Reset]),
 	)

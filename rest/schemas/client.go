@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"weir/internal/httpmemory"
 	"weir/registry/remote"
 	"weir/registry/schema"
 	"weir/registry/serde"
@@ -41,7 +42,7 @@ func New(c Config) *Client {
 		Setting:     "schema.registry.basic.auth.user.info",
 		Timeout:     requestTime,
 		MaxResponse: maxResponse,
-	}), cache: remote.NewCache[string, *Schema](maxCached)}
+	}), cache: remote.NewCache[string, *Schema](httpmemory.Scale(maxCached))}
 }
 
 // load returns the schema that is cached under a key, or finds and caches it. An age of 0 stands

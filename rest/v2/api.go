@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/httpmemory"
 	"weir/rest/cluster"
 	"weir/rest/consumer"
 	"weir/rest/schemas"
@@ -65,7 +66,7 @@ func New(c Config) (*API, error) {
 		Dial:   dial,
 		Admin:  a.admin,
 		Idle:   c.Idle,
-		Limit:  maxInstances,
+		Limit:  httpmemory.Scale(maxInstances),
 		Log:    c.Log,
 	})
 	a.routes = a.newRoutes()

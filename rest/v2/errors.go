@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"weir/internal/httpmemory"
 	"weir/rest/cluster"
 	"weir/rest/consumer"
 )
@@ -49,7 +50,7 @@ func explainConsumer(err error) *cluster.Error {
 	case errors.Is(err, consumer.ErrTooMany):
 		return &cluster.Error{Status: http.StatusTooManyRequests, Code: 42901,
 			Message: fmt.Sprintf("This server has reached its limit of %d consumer instances. Delete those "+
-				"that you no longer use", maxInstances)}
+				"that you no longer use", httpmemory.Scale(maxInstances))}
 	case errors.Is(err, consumer.ErrExclusive):
 		return illegalState("Subscription to topics, partitions and pattern are mutually exclusive")
 	case errors.Is(err, consumer.ErrNoTopics):

@@ -71,6 +71,7 @@ func (a *API) readStream(q *request, parts *httpmemory.Stream, out chan<- *pendi
 		if parts.Next() { // the decoder would keep its large buffer
 			in = newDecoder(io.MultiReader(in.Buffered(), body))
 		}
+		httpmemory.FromContext(q.Context()).AwaitReleases()
 		body.left = maxRecord
 		record := &recordBody{}
 		err := in.Decode(&record)

@@ -9,6 +9,9 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"weir/internal/budget"
+	"weir/internal/testwait"
 )
 
 // TestProbesBehindOpenPages asks for a probe while requests for pages use all connections.
@@ -55,7 +58,7 @@ func TestProbesBehindOpenPages(t *testing.T) {
 // TestQuietConnectionsMakeRoom opens a connection while others only wait for their next request.
 func TestQuietConnectionsMakeRoom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		all := newConnections(2)
+		all := newConnections(2, budget.New(budget.Limits{}))
 		open := func() (client, server net.Conn, known *connection) {
 			client, server = net.Pipe()
 			t.Cleanup(func() { client.Close() })
@@ -79,5 +82,49 @@ func TestQuietConnectionsMakeRoom(t *testing.T) {
 		if _, err := busyClient.Read(make([]byte, 1)); err == io.EOF {
 			t.Error("a connection with a request is closed")
 		}
+	})
+}
+
+// Probes work although Kafka's clients have all descriptors, and idle connections the extra ones.
+func TestProbesWithoutBudget(t *testing.T) {
+	b := budget.New(budget.Limits{Memory: 128 << 20, Source: "test", Files: 256})
+	kafka := b.ClientSockets.Empty()
+	for kafka.TryResize(kafka.Held() + 1) {
+	}
+	for ok := true; ok; {
+		_, ok = b.ClientSockets.TryReserve(1)
+	}
+	empty := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
+	s, err := Start(Config{Addresses: []string{"127.0.0.1:0"}, Budget: b, Log: slog.New(slog.DiscardHandler)},
+		[]Page{{Pattern: "/", Handler: empty}, {Pattern: "/healthz", Handler: empty, Always: true}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	expect := func(path string, status int) {
+		t.Helper()
+		own := &http.Transport{} // leaves an idle connection
+		t.Cleanup(own.CloseIdleConnections)
+		resp, err := (&http.Client{Transport: own, Timeout: idleTimeout / 2}).Get(s.URLs()[0] + path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if resp.Body.Close(); resp.StatusCode != status {
+			t.Fatalf("%s has status %d, want %d", path, resp.StatusCode, status)
+		}
+	}
+	for range 10 {
+		expect("/healthz", http.StatusOK)
+	}
+	expect("/", http.StatusServiceUnavailable)
+	kafka.Release()
+	before := b.ClientSockets.Used()
+	expect("/", http.StatusOK)
+	if b.ClientSockets.Used() == before || b.Connections.Used() == 0 {
+		t.Error("a connection is not counted")
+	}
+	s.Close()
+	testwait.Condition(t, "all leases are returned", func() bool {
+		return b.ClientSockets.Used() == before && b.Connections.Used() == 0
 	})
 }

@@ -12,8 +12,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/net/netutil"
-
 	"weir/internal/budget"
 	"weir/internal/httpmemory"
 	"weir/internal/socket"
@@ -63,6 +61,7 @@ type Config struct {
 	// MaxConnections limits the connections to each address. 0 stands for 256.
 	MaxConnections int
 	Listen         func(network, addr string) (net.Listener, error) // nil stands for net.Listen
+	Budget         *budget.Budget                                   // counts the connections; nil stands for the process's
 	Log            *slog.Logger
 }
 
@@ -82,7 +81,7 @@ var memory struct {
 
 func openMemory(log *slog.Logger) *httpmemory.Budget {
 	memory.once.Do(func() {
-		memory.budget = httpmemory.New(budget.FindLimits().Available())
+		memory.budget = httpmemory.ForProcess()
 		memory.budget.Log = log
 	})
 	return memory.budget
@@ -134,8 +133,7 @@ func route(pages []Page) http.Handler {
 func (s *Server) serve(c Config, l net.Listener, pages http.Handler, secured bool) {
 	address := l.Addr().(*net.TCPAddr)
 	guarded := guard(c.Hosts, c.HostsAre, c.AnyHost && !address.IP.IsLoopback(), pages)
-	limit := cmp.Or(c.MaxConnections, maxConnections)
-	all := newConnections(limit)
+	all := newConnections(cmp.Or(c.MaxConnections, maxConnections), cmp.Or(c.Budget, budget.Process()))
 	server := &http.Server{
 		Handler:     openMemory(c.Log).Serve(allowOrigins(c, guarded)),
 		ConnContext: all.add, ConnState: all.follow,
@@ -149,7 +147,7 @@ func (s *Server) serve(c Config, l net.Listener, pages http.Handler, secured boo
 	if address.IP.IsUnspecified() {
 		host = "localhost"
 	}
-	limited := netutil.LimitListener(l, limit+reserved)
+	var limited net.Listener = &listener{Listener: l, all: all}
 	scheme := "http://"
 	if secured {
 		scheme = "https://"
