@@ -170,10 +170,7 @@ func describeRegex(err error) string {
 // consumerMetadataChanged handles new metadata. A group applies it with its next heartbeat,
 // and each topic is hashed once for each version.
 func (s *step) consumerMetadataChanged(old Metadata) {
-	for _, g := range s.machine.groups {
-		if g.consumer != nil && len(g.consumer.regexes) > 0 {
-			s.machine.noteNewTopics(old)
-			return
-		}
+	if len(s.machine.index.regexGroups) > 0 {
+		s.machine.noteNewTopics(old)
 	}
 }

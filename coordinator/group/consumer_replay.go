@@ -36,6 +36,7 @@ func (m *Machine) replayConsumer(k *recordKey, value []byte) error {
 		if g == nil || g.consumer == nil {
 			return nil
 		}
+		defer m.index.updateRegexes(g)
 		return m.replayConsumerTombstone(g, k)
 	}
 	apply, err := decodeConsumer(k, value)
@@ -50,6 +51,7 @@ func (m *Machine) replayConsumer(k *recordKey, value []byte) error {
 		g.classic = nil
 	}
 	apply(g.consumer)
+	m.index.updateRegexes(g)
 	return nil
 }
 

@@ -17,10 +17,11 @@ type Machine struct {
 	cfg    *Config
 	groups map[string]*group
 	names  topicNames
+	index  topicIndex
 	// pending has the offsets of open transactions by producer id. It is hard state.
 	pending pendingOffsets
 
-	// deleted and expireFrom are the progress of scans over all groups. They are soft state.
+	// deleted and expireFrom are the progress of scans over groups. They are soft state.
 	deleted    []deletedTopics
 	expireFrom string
 
@@ -63,6 +64,7 @@ func New(cfg *Config, md Metadata) *Machine {
 		cfg:                 cfg,
 		groups:              map[string]*group{},
 		names:               topicNames{},
+		index:               newTopicIndex(),
 		pending:             pendingOffsets{},
 		resolving:           map[string]func(string) bool{},
 		initializeSent:      map[string]map[protocol.UUID]int64{},

@@ -24,8 +24,8 @@ type topicOffsets struct {
 
 // topicName is the name of a topic, shared by all groups that have offsets for it.
 type topicName struct {
-	name string
-	used int
+	name   string
+	groups map[*group]struct{}
 }
 
 // committedOffset is a committed offset.
@@ -89,14 +89,15 @@ func (o *offsets) get(topic string, partition int32) *committedOffset {
 	return nil
 }
 
-// findOrAdd returns the committed offset of a partition. It creates an entry if there is
+// findOrAddOffset returns the committed offset of a partition. It creates an entry if there is
 // none.
-func (o *offsets) findOrAdd(
+func (g *group) findOrAddOffset(
 	topic []byte, partition int32, names topicNames,
 ) (offset *committedOffset, isNew bool) {
+	o := &g.offsets
 	i, ok := o.findTopic(topic)
 	if !ok {
-		o.topics = slices.Insert(o.topics, i, topicOffsets{name: names.share(topic)})
+		o.topics = slices.Insert(o.topics, i, topicOffsets{name: names.share(topic, g)})
 	}
 	t := &o.topics[i]
 	j, ok := t.findPartition(partition)
@@ -109,8 +110,9 @@ func (o *offsets) findOrAdd(
 	return &t.partitions[j], !ok
 }
 
-// remove deletes the committed offset of a partition.
-func (o *offsets) remove(topic []byte, partition int32, names topicNames) {
+// dropOffset deletes the committed offset of a partition.
+func (g *group) dropOffset(topic []byte, partition int32, names topicNames) {
+	o := &g.offsets
 	i, ok := o.findTopic(topic)
 	if !ok {
 		return
@@ -123,7 +125,7 @@ func (o *offsets) remove(topic []byte, partition int32, names topicNames) {
 	if t.partitions = removeAt(t.partitions, j); len(t.partitions) > 0 {
 		return
 	}
-	names.release(t.name)
+	names.release(t.name, g)
 	if o.topics = removeAt(o.topics, i); len(o.topics) == 0 {
 		o.topics = nil
 	}
@@ -142,21 +144,21 @@ func removeAt[T any](list []T, i int) []T {
 // topicNames has the topics with committed offsets, so that all groups share the strings.
 type topicNames map[string]*topicName
 
-// share returns the name of a topic for one more user.
-func (x topicNames) share(topic []byte) *topicName {
+// share returns the name of a topic for one more group.
+func (x topicNames) share(topic []byte, g *group) *topicName {
 	n := x[string(topic)]
 	if n == nil {
-		n = &topicName{name: string(topic)}
+		n = &topicName{name: string(topic), groups: map[*group]struct{}{}}
 		x[n.name] = n
 	}
-	n.used++
+	n.groups[g] = struct{}{}
 	return n
 }
 
-// release takes the name back from one user.
-func (x topicNames) release(n *topicName) {
-	n.used--
-	if n.used == 0 {
+// release takes the name back from one group.
+func (x topicNames) release(n *topicName, g *group) {
+	delete(n.groups, g)
+	if len(n.groups) == 0 {
 		delete(x, n.name)
 	}
 }

@@ -106,7 +106,7 @@ type deletedTopics struct {
 func (s *step) sweepDeleted() {
 	for len(s.machine.deleted) > 0 {
 		d := &s.machine.deleted[0]
-		for _, id := range s.machine.groupIDs() {
+		for _, id := range s.machine.groupsWith(d.topics) {
 			if id < d.from || d.onlyShare && s.machine.groups[id].share == nil {
 				continue
 			}

@@ -66,6 +66,7 @@ func (m *Machine) replayGroupMetadata(k *recordKey, value []byte) error {
 	g := m.findOrAddGroup(k.group)
 	g.metadata = bytes.Clone(value)
 	g.consumer = nil
+	m.index.updateRegexes(g)
 	return nil
 }
 
@@ -80,7 +81,7 @@ func (m *Machine) replayOffset(at coordinator.Position, k *recordKey, value []by
 	}
 	g := m.findOrAddGroup(k.group)
 	if at.ProducerID == -1 {
-		c, _ := g.offsets.findOrAdd(k.topic, k.partition, m.names)
+		c, _ := g.findOrAddOffset(k.topic, k.partition, m.names)
 		c.setValue(at.Offset, &v)
 		return nil
 	}
@@ -110,7 +111,7 @@ func (m *Machine) replayOffsetTombstone(k *recordKey) {
 	if g == nil {
 		return
 	}
-	g.offsets.remove(k.topic, k.partition, m.names)
+	g.dropOffset(k.topic, k.partition, m.names)
 	key := openKey{string(k.topic), k.partition}
 	for _, producer := range slices.Clone(g.offsets.open[key]) {
 		g.offsets.removeOpen(key, producer)
@@ -150,7 +151,7 @@ func (m *Machine) ReplayMarker(at coordinator.Position, commit bool) {
 		}
 		g.offsets.removeOpen(p.openKey, at.ProducerID)
 		if commit {
-			if c, isNew := g.offsets.findOrAdd([]byte(p.topic), p.partition, m.names); isNew ||
+			if c, isNew := g.findOrAddOffset([]byte(p.topic), p.partition, m.names); isNew ||
 				pending[p].recordOffset > c.recordOffset {
 				*c = pending[p]
 			}

@@ -29,7 +29,11 @@ func (m *Machine) replayShare(k *recordKey, value []byte) error {
 	if g.share == nil {
 		g.share = newShareGroup(g.id)
 	}
+	old := g.share.state
 	apply(g.share)
+	if k.kind == typeShareState {
+		m.index.updateShare(g.id, old, g.share.state)
+	}
 	g.share.allAssigned = false
 	g.share.completeVersion = -1
 	return nil
@@ -94,6 +98,7 @@ func (m *Machine) replayShareTombstone(g *group, k *recordKey) error {
 			return fmt.Errorf("%w: share group %s is deleted, but has %d members and %d targets",
 				protocol.ErrMalformed, g.id, len(c.members), len(c.targets))
 		}
+		m.index.updateShare(g.id, c.state, shareStateValue{})
 		g.share = nil
 		m.removeIfEmpty(g)
 	case typeShareMember:
@@ -115,6 +120,7 @@ func (m *Machine) replayShareTombstone(g *group, k *recordKey) error {
 			})
 		}
 	case typeShareState:
+		m.index.updateShare(g.id, c.state, shareStateValue{})
 		c.state, c.hasState = shareStateValue{}, false
 	}
 	c.allAssigned = false

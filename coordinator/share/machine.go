@@ -57,7 +57,8 @@ type Machine struct {
 	cfg            *Config
 	partitionCount Metadata
 	partition      int32
-	states         map[string]*state // by the record key without its type
+	states         map[string]*state                     // by the record key without its type
+	byTopic        map[protocol.UUID]map[string]struct{} // the keys of states
 
 	pruned     int64 // soft state: the newest Prune
 	effects    coordinator.Effects
@@ -70,7 +71,8 @@ var _ coordinator.Machine = (*Machine)(nil)
 
 // New returns a machine without state.
 func New(cfg *Config, md Metadata, partition int32) *Machine {
-	return &Machine{cfg: cfg, partitionCount: md, partition: partition, states: map[string]*state{}}
+	return &Machine{cfg: cfg, partitionCount: md, partition: partition, states: map[string]*state{},
+		byTopic: map[protocol.UUID]map[string]struct{}{}}
 }
 
 // SetConfig applies changed settings. It does not change timers that are already set.
@@ -159,15 +161,36 @@ func (m *Machine) TopicsDeleted(now int64) coordinator.Effects {
 }
 
 func (m *Machine) removeDeletedTopics(now int64) {
-	for _, id := range m.sortedIDs() {
+	var gone []string
+	for topic, ids := range m.byTopic {
+		if m.partitionCount(topic) == 0 {
+			gone = slices.AppendSeq(gone, maps.Keys(ids))
+		}
+	}
+	slices.Sort(gone)
+	for _, id := range gone {
 		if len(m.buf) > maxSweep {
 			m.setTimer(timerDeleted, now)
 			return
 		}
-		if topic, _ := topicOf(id); m.partitionCount(topic) == 0 {
-			m.deleteState(id)
-		}
+		m.deleteState(id)
 	}
+}
+
+// setState stores the state of a share partition, or removes it if s is nil.
+func (m *Machine) setState(id string, s *state) {
+	topic, _ := topicOf(id)
+	if s == nil {
+		delete(m.states, id)
+		if delete(m.byTopic[topic], id); len(m.byTopic[topic]) == 0 {
+			delete(m.byTopic, topic)
+		}
+		return
+	}
+	if m.byTopic[topic] == nil {
+		m.byTopic[topic] = map[string]struct{}{}
+	}
+	m.states[id], m.byTopic[topic][id] = s, struct{}{}
 }
 
 // sortedIDs returns the sorted keys of all states, because the order of records in the log must not
@@ -225,7 +248,7 @@ func (m *Machine) Replay(at coordinator.Position, r coordinator.Record) error {
 	switch {
 	case r.Value == nil:
 		if kind == typeSnapshot {
-			delete(m.states, string(id))
+			m.setState(string(id), nil)
 		}
 		return nil
 	case kind == typeSnapshot:
@@ -233,7 +256,7 @@ func (m *Machine) Replay(at coordinator.Position, r coordinator.Record) error {
 		if err := next.decodeSnapshot(r.Value); err != nil {
 			return err
 		}
-		m.states[string(id)] = next
+		m.setState(string(id), next)
 		return nil
 	}
 	var u update
@@ -242,7 +265,7 @@ func (m *Machine) Replay(at coordinator.Position, r coordinator.Record) error {
 	}
 	if s == nil { // the snapshot was lost with the beginning of the log
 		s = &state{startOffset: -1, snapshotOffset: at.Offset}
-		m.states[string(id)] = s
+		m.setState(string(id), s)
 	}
 	if u.startOffset != -1 {
 		s.startOffset = u.startOffset

@@ -198,3 +198,14 @@ func TestManyOverlaps(t *testing.T) {
 		t.Errorf("%d ranges, the last is %+v", len(out), out[len(out)-1])
 	}
 }
+
+func TestDeletionLooksUpEachTopicOnce(t *testing.T) {
+	lookups := 0
+	m := New(&Config{}, func(protocol.UUID) int32 { lookups++; return 1 }, 0)
+	for group := range 100 {
+		m.setState(fmt.Sprint(group)+string(make([]byte, 20)), &state{})
+	}
+	if m.TopicsDeleted(0); lookups != 1 {
+		t.Errorf("%d lookups for one topic", lookups)
+	}
+}
