@@ -2,11 +2,10 @@ package proxy
 
 import (
 	"context"
-	"errors"
-	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/budget"
 	"weir/internal/buffer"
 	"weir/protocol"
 	"weir/proxy/apis"
@@ -29,9 +28,8 @@ type brokerCall struct {
 	frame    []byte        // without the length prefix
 	pooled   *buffer.Buffer
 
-	memory       *memoryBudgets
-	frameBytes   int // bytes taken from memory.frames
-	decodedBytes int // bytes taken from memory.decoded
+	memory                   *memoryBudgets
+	frameLease, decodedLease budget.Lease
 
 	// If streamLarge is set, a large response is not read into memory. The writer of the client
 	// connection takes the response, of largeSize bytes, from the source large. It then reports
@@ -74,14 +72,10 @@ func (call *brokerCall) abandon() {
 
 // reserveMemory reserves memory for a response. It gives up after the stall timeout: other
 // connections may wait for the memory that earlier responses of this connection hold.
-func (call *brokerCall) reserveMemory(budget *memoryBudget, n int) error {
+func (call *brokerCall) reserveMemory(pool *budget.Pool, lease *budget.Lease, n int) error {
 	ctx, cancel := context.WithTimeout(call.ctx, call.memory.stallTimeout)
 	defer cancel()
-	err := budget.reserve(n, ctx.Done())
-	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return fmt.Errorf("%w: %d bytes did not become free in time", errBudget, n)
-	}
-	return err
+	return call.memory.grow(ctx, pool, lease, n)
 }
 
 // Reserve implements protocol.Memory.
@@ -89,22 +83,22 @@ func (call *brokerCall) Reserve(n int) error {
 	if n <= freeBytes {
 		return nil
 	}
-	if err := call.reserveMemory(&call.memory.decoded, n); err != nil {
-		return err
-	}
-	call.decodedBytes += n
-	return nil
+	return call.reserveMemory(call.memory.decoded, &call.decodedLease, n)
 }
 
 // readFrame reads the response, of size bytes, into memory.
 func (call *brokerCall) readFrame(from *source, size int) error {
 	// Small responses need no budget, because their number is bounded.
 	if size > freeBytes {
-		if err := call.reserveMemory(&call.memory.frames, size); err != nil {
+		if err := call.reserveMemory(call.memory.frames, &call.frameLease, call.memory.copies*size); err != nil {
 			return err
 		}
-		call.frameBytes = size
 	}
+	return call.readReserved(from, size)
+}
+
+// readReserved is readFrame after the reservation.
+func (call *brokerCall) readReserved(from *source, size int) error {
 	call.pooled = buffer.Get(4 + size)
 	if err := from.readFullWithin(call.pooled.B[:4+size], call.memory.stallTimeout); err != nil {
 		call.release()
@@ -127,10 +121,8 @@ func (call *brokerCall) release() {
 	call.pooled.Release()
 	call.pooled = nil
 	call.frame = nil
-	call.memory.frames.release(call.frameBytes)
-	call.memory.decoded.release(call.decodedBytes)
-	call.frameBytes = 0
-	call.decodedBytes = 0
+	call.frameLease.Release()
+	call.decodedLease.Release()
 }
 
 // decodeResponse returns the decoded response.

@@ -40,13 +40,13 @@ type brokerConn struct {
 
 // dialBrokerConn connects to a broker of a cluster, or to any of its brokers if id is -1.
 func dialBrokerConn(c *conn, to *cluster, id int32) (*brokerConn, error) {
-	upstream, err := to.dialBroker(c.ctx, id)
+	upstream, err := c.dialUpstream(to, id)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errDial, err)
 	}
 	b := &brokerConn{
 		client: c, cluster: to, brokerID: id, upstream: upstream, ended: make(chan struct{}),
-		toBroker: newSink(upstream.Conn), fromBroker: newSource(upstream.Conn, c.toClient),
+		toBroker: c.proxy.connections.newSink(upstream.Conn), fromBroker: newSource(upstream.Conn, c.toClient),
 	}
 	b.stopWatching = context.AfterFunc(c.ctx, func() { upstream.Close() })
 	go b.readResponses()
@@ -117,7 +117,7 @@ func (b *brokerConn) readResponse() error {
 	if err := b.fromBroker.checkCorrelation(size, call.correlation); err != nil {
 		return err
 	}
-	if call.streamLarge && size > peekBytes-4 {
+	if call.streamLarge && size > peekBytes-4 || call.readTogether && size > freeBytes {
 		return b.leaveToWriter(call, size)
 	}
 	if err := call.readFrame(b.fromBroker, size); err != nil {

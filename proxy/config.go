@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"time"
 
+	"weir/internal/budget"
 	"weir/internal/socket"
 	"weir/proxy/filter"
 	"weir/proxy/recording"
@@ -28,8 +29,8 @@ type Config struct {
 	MaxRequestBytes int
 	// Memory bounds the memory for large frames that the proxy has to read as a whole, and
 	// separately the memory for their decoded form, and for what filters add to records. The
-	// bounds apply to requests and to responses, each on its own; 0 means 256 MiB. Frames that
-	// are forwarded unread need no memory.
+	// bounds apply to requests and to responses, each on its own; 0 means 256 MiB, or shares of
+	// the process's memory limit. Frames that are forwarded unread need no memory.
 	Memory int
 	// DialTimeout bounds the time to open an upstream connection, with TLS and SASL; 0 means 10
 	// s.
@@ -55,6 +56,8 @@ type Config struct {
 	// KnownBrokers are those that HandOver of another proxy has returned. Clients can connect to
 	// them from the start on.
 	KnownBrokers []KnownBroker
+
+	limits budget.Limits // zero means those of the process
 
 	Logger *slog.Logger
 	Now    func() time.Time // nil means time.Now
@@ -200,7 +203,7 @@ func checkListenAddresses(clusters []Cluster) error {
 
 func (c *Config) setDefaults() {
 	c.MaxRequestBytes = cmp.Or(c.MaxRequestBytes, 100<<20)
-	c.Memory = cmp.Or(c.Memory, 256<<20)
+	c.Memory = cmp.Or(c.Memory, defaultMemory)
 	c.DialTimeout = cmp.Or(c.DialTimeout, 10*time.Second)
 	c.StallTimeout = cmp.Or(c.StallTimeout, 30*time.Second)
 	c.DrainTimeout = cmp.Or(c.DrainTimeout, 10*time.Minute)

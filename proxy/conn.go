@@ -87,7 +87,7 @@ func newConn(l *listener, nc net.Conn) *conn {
 	socket.Plain(nc)
 	c := &conn{
 		proxy: l.cluster.proxy, cluster: l.cluster, brokerID: l.brokerID,
-		clientConn: nc, fromClient: newSource(nc, nil), toClient: newSink(nc),
+		clientConn: nc, fromClient: newSource(nc, nil), toClient: l.cluster.proxy.connections.newSink(nc),
 		client: filter.Client{Remote: nc.RemoteAddr().String()},
 		view:   clientView{cluster: l.cluster, generation: l.cluster.generation.Load(), host: localHost(nc)},
 	}
@@ -111,7 +111,7 @@ func (c *conn) serve() {
 		c.recorded = r.Tape(c.clientConn, about)
 		c.fromClient = newSource(c.recorded, nil)
 		c.fromClient.gate = &c.gate
-		c.toClient = newSink(c.recorded)
+		c.toClient = c.proxy.connections.newSink(c.recorded)
 	}
 	switch s := c.cluster.topicSites(); {
 	case s != nil:

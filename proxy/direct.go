@@ -47,12 +47,12 @@ func (d *directForwarder) connect() error {
 		}
 		return nil
 	}
-	upstream, err := c.cluster.dialBroker(c.ctx, c.brokerID)
+	upstream, err := c.dialUpstream(c.cluster, c.brokerID)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errDial, err)
 	}
 	d.upstream = upstream
-	d.toBroker = newSink(upstream.Conn)
+	d.toBroker = c.proxy.connections.newSink(upstream.Conn)
 	d.fromBroker = newSource(upstream.Conn, c.toClient)
 	c.fromClient.sink = d.toBroker
 	// If the client connection has ended in the meantime, this closes the new one at once.

@@ -124,7 +124,7 @@ func (d *directForwarder) deliverOwnResponse(request *pendingRequest, size int) 
 func (d *directForwarder) readResponse(
 	request *pendingRequest, size int,
 ) (frame *heldFrame, resp kmsg.Response, header []byte, err error) {
-	frame, err = d.fromBroker.readFrame(size, &d.conn.proxy.responseMemory, d.conn.ctx.Done())
+	frame, err = d.fromBroker.readFrame(d.conn.ctx, size, &d.conn.proxy.responseMemory)
 	if err != nil {
 		return nil, nil, nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"math"
 	"time"
 
+	"weir/internal/budget"
 	"weir/internal/buffer"
 	"weir/protocol"
 	"weir/proxy/filter"
@@ -26,17 +27,15 @@ type heldFrame struct {
 	source *source
 	pooled *buffer.Buffer // nil if the frame is in the source's buffer
 
-	memory       *memoryBudgets
-	frameBytes   int // bytes taken from memory.frames
-	decodedBytes int // bytes taken from memory.decoded
-	addedBytes   int // bytes taken from memory.added
-	done         <-chan struct{}
+	memory                               *memoryBudgets
+	frameLease, decodedLease, addedLease budget.Lease
+	ctx                                  context.Context
 }
 
 // readFrame reads a whole frame of size bytes, whose length has been peeked at. Until release, the
 // caller may only call flush on the source.
-func (s *source) readFrame(size int, memory *memoryBudgets, done <-chan struct{}) (*heldFrame, error) {
-	h := &heldFrame{source: s, memory: memory, done: done}
+func (s *source) readFrame(ctx context.Context, size int, memory *memoryBudgets) (*heldFrame, error) {
+	h := &heldFrame{source: s, memory: memory, ctx: ctx}
 	if 4+size <= peekBytes {
 		b, err := s.peek(4 + size)
 		if err != nil {
@@ -50,10 +49,9 @@ func (s *source) readFrame(size int, memory *memoryBudgets, done <-chan struct{}
 	if err := s.flush(); err != nil {
 		return nil, err
 	}
-	if err := memory.frames.reserve(4+size, done); err != nil {
+	if err := memory.grow(ctx, memory.frames, &h.frameLease, memory.copies*(4+size)); err != nil {
 		return nil, err
 	}
-	h.frameBytes = 4 + size
 	h.pooled = buffer.Get(4 + size)
 	h.withLength = h.pooled.B[:4+size]
 	h.content = h.withLength[4:]
@@ -69,33 +67,27 @@ func (h *heldFrame) Reserve(bytes int) error {
 	if bytes <= freeBytes {
 		return nil
 	}
-	if err := h.memory.decoded.reserve(bytes, h.done); err != nil {
-		return err
-	}
-	h.decodedBytes += bytes
-	return nil
+	return h.memory.grow(h.ctx, h.memory.decoded, &h.decodedLease, bytes)
 }
 
 // Add implements filter.Memory.
 func (h *heldFrame) Add(ctx context.Context, bytes int) error {
-	err := h.memory.added.reserve(bytes, ctx.Done())
+	err := h.memory.grow(ctx, h.memory.added, &h.addedLease, bytes)
 	switch {
-	case errors.Is(err, errBudget):
+	case errors.Is(err, budget.ErrTooLarge) && ctx.Err() == nil:
 		return filter.Refuse(protocol.MessageTooLarge, err.Error())
 	case err != nil:
 		return fmt.Errorf("%w: %d bytes did not become free in time", errBudget, bytes)
 	}
-	h.addedBytes += bytes
 	return nil
 }
 
 // TryAdd implements filter.Memory.
 func (h *heldFrame) TryAdd(bytes int) bool {
-	if !h.memory.added.tryReserve(bytes) {
-		return false
+	if h.addedLease.Held() == 0 {
+		h.addedLease = h.memory.added.Empty()
 	}
-	h.addedBytes += bytes
-	return true
+	return h.addedLease.TryResize(h.addedLease.Held() + bytes)
 }
 
 // release removes the frame from its source and gives its memory back. Further calls do nothing.
@@ -109,9 +101,9 @@ func (h *heldFrame) release() {
 	}
 	h.pooled.Release()
 	h.pooled = nil
-	h.memory.frames.release(h.frameBytes)
-	h.memory.decoded.release(h.decodedBytes)
-	h.memory.added.release(h.addedBytes)
+	h.frameLease.Release()
+	h.decodedLease.Release()
+	h.addedLease.Release()
 	*h = heldFrame{}
 }
 
@@ -145,7 +137,7 @@ func (h *heldFrame) write(to *sink, b []byte) error {
 // stallTimeout returns the timeout for writes while the frame holds memory of a budget; 0 means no
 // timeout.
 func (h *heldFrame) stallTimeout() time.Duration {
-	if h.frameBytes+h.decodedBytes+h.addedBytes == 0 {
+	if h.frameLease.Held()+h.decodedLease.Held()+h.addedLease.Held() == 0 {
 		return 0
 	}
 	return h.memory.stallTimeout

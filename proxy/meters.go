@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"weir/internal/budget"
 	"weir/protocol"
 )
 
@@ -56,6 +57,36 @@ func newMeters(held func() float64) *meters {
 	m.registry.MustRegister(m.requests, m.received, m.sent, m.duration, m.open, m.opened, m.failed, heldBytes,
 		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return m
+}
+
+// addPools adds the metrics of the budgets. They have the same names as a broker's.
+func (m *meters) addPools(memory, descriptors []*budget.Pool) {
+	options := func(p *budget.Pool, name, help string) prometheus.Opts {
+		return prometheus.Opts{Name: "weir_" + name, Help: help, ConstLabels: prometheus.Labels{"budget": p.Name()}}
+	}
+	gauge := func(p *budget.Pool, name, help string, value func() int) {
+		m.registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts(options(p, name, help)),
+			func() float64 { return float64(value()) }))
+	}
+	counter := func(p *budget.Pool, name, help string, value func() int64) {
+		m.registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts(options(p, name, help)),
+			func() float64 { return float64(value()) }))
+	}
+	for _, p := range memory {
+		if p.Size() < budget.Unlimited {
+			gauge(p, "memory_budget_limit_bytes", "Size of a memory budget.", p.Size)
+		}
+		gauge(p, "memory_budget_used_bytes", "Reserved memory.", p.Used)
+		counter(p, "memory_budget_waits_total", "Reservations that had to wait.", p.Waits)
+		counter(p, "memory_budget_rejections_total", "Reservations that did not fit.", p.Denials)
+	}
+	for _, p := range descriptors {
+		if p.Size() < budget.Unlimited {
+			gauge(p, "descriptor_budget_limit", "Size of a budget of file descriptors.", p.Size)
+		}
+		gauge(p, "descriptor_budget_used", "Reserved file descriptors.", p.Used)
+		counter(p, "descriptor_budget_rejections_total", "Reservations that did not fit.", p.Denials)
+	}
 }
 
 // forgetCluster removes the metrics of a cluster that was removed.

@@ -107,7 +107,7 @@ func TestMutated(t *testing.T) {
 			if s := l.String(); strings.Contains(s, "panic") {
 				t.Errorf("%s: %s", name, s[strings.Index(s, "panic"):])
 			}
-			for _, b := range []*memoryBudget{&p.requestMemory.frames, &p.requestMemory.decoded, &p.responseMemory.frames, &p.responseMemory.decoded} {
+			for _, b := range []*memoryBudgets{&p.requestMemory, &p.responseMemory} {
 				if n := b.usedBytes(); n != 0 {
 					t.Errorf("%s: %d bytes are still reserved", name, n)
 				}

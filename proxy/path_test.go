@@ -413,7 +413,7 @@ func TestNothingLeaks(t *testing.T) {
 		t.Errorf("goroutines %d, then %d; files %d, then %d", g0, g1, f0, f1)
 	}
 	for _, p := range all {
-		for _, b := range []*memoryBudget{&p.requestMemory.frames, &p.requestMemory.decoded, &p.responseMemory.frames, &p.responseMemory.decoded} {
+		for _, b := range []*memoryBudgets{&p.requestMemory, &p.responseMemory} {
 			if n := b.usedBytes(); n != 0 {
 				t.Errorf("%d bytes are still reserved", n)
 			}

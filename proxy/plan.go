@@ -26,9 +26,10 @@ type routePlan struct {
 type part struct {
 	brokerID int32 // -1 means any broker
 	// Its byte slices are valid only until the client's request is released.
-	request     kmsg.Request
-	noResponse  bool
-	streamLarge bool // a large response is forwarded without being held in memory
+	request      kmsg.Request
+	noResponse   bool
+	streamLarge  bool // a large response is forwarded without being held in memory
+	readTogether bool // see reply.readTogether
 	// It is a Produce to the broker that the client named. If that broker is lost, the client
 	// connection is closed.
 	namedByClient bool

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -12,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/budget"
 	"weir/internal/socket"
 	"weir/proxy/filter"
 	"weir/security"
@@ -24,6 +26,8 @@ type Proxy struct {
 	cancel         context.CancelFunc
 	requestMemory  memoryBudgets
 	responseMemory memoryBudgets
+	fetchBytes     int // see shortenFetch; 0 for no limit
+	connections    *connectionBudgets
 	meters         *meters
 	loopMark       []byte // detects proxy loops, see markRequest
 
@@ -70,6 +74,7 @@ func Start(cfg Config) (*Proxy, error) {
 		p.Close()
 		return nil, err
 	}
+	p.logLimits()
 	p.logNotes(p.cfg.Clusters)
 	p.watchLifetimes(p.cfg.Clusters)
 	return p, nil
@@ -77,24 +82,25 @@ func Start(cfg Config) (*Proxy, error) {
 
 // newProxy returns a proxy without clusters.
 func newProxy(cfg Config) (*Proxy, error) {
+	cfg.limits = cmp.Or(cfg.limits, budget.Process().Limits)
+	explicit, limits := cfg.Memory, cfg.limits
 	cfg, err := cfg.complete()
 	if err != nil {
 		return nil, err
 	}
 	p := &Proxy{
-		cfg: cfg, loopMark: newLoopMark(), ports: newPortBook(cfg),
+		cfg: cfg, loopMark: newLoopMark(), ports: newPortBook(cfg), connections: newConnectionBudgets(limits),
 		listeners: map[*listener]struct{}{}, conns: map[*conn]struct{}{},
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
-	for _, memory := range []*memoryBudgets{&p.requestMemory, &p.responseMemory} {
-		memory.frames.total = cfg.Memory
-		memory.decoded.total = cfg.Memory
-		memory.added.total = cfg.Memory
-		memory.stallTimeout = cfg.StallTimeout
-	}
+	p.divideMemory(limits, explicit)
 	p.meters = newMeters(func() float64 {
 		return float64(p.requestMemory.usedBytes() + p.responseMemory.usedBytes())
 	})
+	p.meters.addPools(
+		slices.Concat(p.requestMemory.pools(), p.responseMemory.pools(),
+			[]*budget.Pool{p.connections.memory, budget.Process().Work}),
+		[]*budget.Pool{p.connections.clients, p.connections.upstream, p.connections.pipes})
 	p.meters.registry.MustRegister(uncheckedCollector(p.collectFilterMetrics))
 	return p, nil
 }
@@ -114,6 +120,17 @@ func (p *Proxy) openAll() error {
 	}
 	p.cfg.KnownBrokers = nil // clusters that are added later have others
 	return nil
+}
+
+// logLimits logs the limits of the process, and what follows from them.
+func (p *Proxy) logLimits() {
+	l, c := p.cfg.limits, p.connections
+	args := []any{"memory", l.DescribeMemory()}
+	if l.Files > 0 {
+		args = append(args, "open_files", l.Files, "connections", min(c.clients.Size(), c.memory.Size()/(2*socketBytes)))
+	}
+	held := min(p.requestMemory.frames.Largest()/p.requestMemory.copies, p.cfg.MaxRequestBytes)
+	p.cfg.Logger.Info("resource limits", append(args, "decoded_request_bytes", held)...)
 }
 
 // logNotes logs the certificates that cannot be used.
@@ -327,10 +344,17 @@ func (p *Proxy) serveConn(l *listener, nc net.Conn) {
 		}
 		nc = tls.Server(nc, server)
 	}
+	release, err := p.connections.admit(nc)
+	if err != nil {
+		l.cluster.warnLimited("admit", "client rejected", "client", nc.RemoteAddr().String(), "reason", err.Error())
+		nc.Close()
+		return
+	}
 	c := newConn(l, nc)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
+		release()
 		nc.Close()
 		return
 	}
@@ -345,6 +369,7 @@ func (p *Proxy) serveConn(l *listener, nc net.Conn) {
 	go func() {
 		defer p.wg.Done()
 		c.serve()
+		release()
 		open.Dec()
 		p.mu.Lock()
 		delete(p.conns, c)

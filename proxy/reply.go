@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/proxy/apis"
-
+	"weir/internal/budget"
 	"weir/internal/buffer"
+	"weir/proxy/apis"
 )
 
 // reply is the future response to one request of a client.
@@ -21,6 +21,7 @@ type reply struct {
 	calls   []*brokerCall // for the parts of the plan
 	// Calls of the first copy of a duplicated request; their responses are discarded.
 	duplicates []*brokerCall
+	memory     budget.Lease // see readTogether
 
 	// If several clusters answer the request, legs are their replies, and merge combines their
 	// responses. The other fields are empty then.
@@ -57,6 +58,7 @@ func (rep *reply) release() {
 	for _, leg := range rep.legs {
 		leg.release()
 	}
+	rep.memory.Release()
 }
 
 // writeReplies writes the responses to the client, in the order of the requests.
@@ -74,6 +76,9 @@ func (r *router) writeReplies() {
 
 // writeReply waits for the responses of the brokers, and writes the response to the client.
 func (r *router) writeReply(rep *reply) error {
+	if err := rep.readTogether(); err != nil {
+		return err
+	}
 	if err := rep.awaitCalls(); err != nil {
 		return err
 	}
@@ -270,7 +275,7 @@ func (r *router) streamReply(rep *reply) error {
 func (r *router) writeFrame(rep *reply, b []byte) error {
 	stallTimeout := time.Duration(0)
 	for _, call := range rep.allCalls() {
-		if call.frameBytes+call.decodedBytes > 0 {
+		if rep.memory.Held()+call.frameLease.Held()+call.decodedLease.Held() > 0 {
 			stallTimeout = call.memory.stallTimeout
 		}
 	}

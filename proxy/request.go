@@ -146,6 +146,8 @@ func (c *conn) mustDecode(request *pendingRequest) bool {
 	switch kmsg.Key(request.key) {
 	case kmsg.ApiVersions:
 		return request.version >= loopMarkSince
+	case kmsg.Fetch:
+		return c.proxy.fetchBytes > 0 && request.isResponseFiltered() // see shortenFetch
 	case kmsg.SASLHandshake:
 		return true
 	case kmsg.SASLAuthenticate:
@@ -202,7 +204,7 @@ func (c *conn) newExchange(
 
 // readRequest reads and decodes a whole request. The caller must release the frame.
 func (c *conn) readRequest(size int) (*heldFrame, kmsg.Request, error) {
-	frame, err := c.fromClient.readFrame(size, &c.proxy.requestMemory, c.ctx.Done())
+	frame, err := c.fromClient.readFrame(c.ctx, size, &c.proxy.requestMemory)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -250,6 +252,9 @@ func (c *conn) handleDecoded(chain *filter.Chain, request pendingRequest, size i
 		if err := c.proxy.markRequest(v); err != nil {
 			return err
 		}
+		frame.outdated = true
+	}
+	if request.isResponseFiltered() && c.proxy.shortenFetch(decoded, 1) {
 		frame.outdated = true
 	}
 	return c.forwarder.forwardDecoded(request, decoded, frame)

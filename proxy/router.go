@@ -113,6 +113,10 @@ func (r *router) sendRequest(
 		p.noResponse = request.noResponse
 		p.streamLarge = request.key == int16(kmsg.Fetch) && !plan.mustDecode &&
 			(x == nil || !x.Answers() || x.Prefix() != "")
+		if proxy := r.conn.proxy; proxy.fetchBytes > 0 && !p.streamLarge {
+			p.readTogether = request.key == int16(kmsg.Fetch)
+			unchanged = !proxy.shortenFetch(p.request, len(plan.parts)) && unchanged
+		}
 		if request.key == int16(kmsg.Produce) && !request.noResponse {
 			p.partitions = p.producedPartitions()
 		}

@@ -376,7 +376,7 @@ func TestSingleBrokerGone(t *testing.T) {
 			}
 			c.Close()
 			p.Close()
-			for _, b := range []*memoryBudget{&p.requestMemory.frames, &p.requestMemory.decoded, &p.responseMemory.frames, &p.responseMemory.decoded} {
+			for _, b := range []*memoryBudgets{&p.requestMemory, &p.responseMemory} {
 				if n := b.usedBytes(); n != 0 {
 					t.Errorf("%d bytes are still reserved", n)
 				}

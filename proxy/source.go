@@ -48,6 +48,7 @@ type source struct {
 type sink struct {
 	netSocket
 	shortWriter socket.Writer
+	budgets     *connectionBudgets
 }
 
 // netSocket is a connection with what the kernel needs to read, write and splice it directly.
@@ -71,8 +72,6 @@ func newNetSocket(nc net.Conn) netSocket {
 func newSource(nc net.Conn, to *sink) *source {
 	return &source{netSocket: newNetSocket(nc), sink: to}
 }
-
-func newSink(nc net.Conn) *sink { return &sink{netSocket: newNetSocket(nc)} }
 
 func (s *sink) write(b []byte) error {
 	if s.raw == nil || len(b) > socket.Short {
@@ -337,14 +336,15 @@ func (s *source) markUnread(n int) int {
 // forwardBulk forwards n bytes, with splice if possible. Nothing may be buffered.
 func (s *source) forwardBulk(n int) error {
 	s.releaseBuffer()
-	if s.tcp != nil && s.sink.tcp != nil {
+	if pipe := s.sink.budgets.pipes.Empty(); s.tcp != nil && s.sink.tcp != nil && pipe.TryResize(2) {
+		defer pipe.Release()
 		k, err := s.sink.tcp.ReadFrom(&io.LimitedReader{R: s.tcp, N: int64(n)})
 		if err == nil && k < int64(n) {
 			err = io.ErrUnexpectedEOF
 		}
 		return err
 	}
-	b := buffer.Get(copyBytes)
+	b := buffer.Get(s.sink.budgets.copyBytes)
 	defer b.Release()
 	for n > 0 {
 		k, err := s.conn.Read(b.B[:min(n, len(b.B))])

@@ -127,7 +127,7 @@ func TestFetchesWaitForEachOther(t *testing.T) {
 		}
 	}
 	testwait.Condition(t, "the proxy holds both responses of broker 2", func() bool {
-		return p.responseMemory.frames.usedBytes() >= 140_000
+		return p.responseMemory.frames.Used() >= 140_000
 	})
 	close(arrived)
 	for i := range int32(2) {

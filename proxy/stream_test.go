@@ -135,7 +135,7 @@ func TestSingleStreamMutated(t *testing.T) {
 	if s := l.String(); strings.Contains(s, "panic") {
 		t.Error(s)
 	}
-	for _, b := range []*memoryBudget{&p.requestMemory.frames, &p.requestMemory.decoded, &p.responseMemory.frames, &p.responseMemory.decoded} {
+	for _, b := range []*memoryBudgets{&p.requestMemory, &p.responseMemory} {
 		if n := b.usedBytes(); n != 0 {
 			t.Errorf("%d bytes are still reserved", n)
 		}

@@ -29,6 +29,16 @@ type upstreamConn struct {
 
 	versionKnown bool  // authVersion is set
 	authVersion  int16 // of SaslAuthenticate
+
+	release func() // returns the leases; nil for a connection of the proxy itself
+}
+
+// Close implements net.Conn.
+func (u *upstreamConn) Close() error {
+	if u.release != nil {
+		defer u.release()
+	}
+	return u.Conn.Close()
 }
 
 // dialAddr connects to an address: through another proxy, with TLS and with SASL, as configured.

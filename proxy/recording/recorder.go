@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"weir/internal/budget"
 )
 
 // DefaultRoom is the default limit for frames that wait to be written, in bytes.
@@ -41,11 +43,11 @@ type queuedRecord struct {
 	buffer *countedBuffer // nil if the record has no pooled buffer
 }
 
-// Start starts a recording. At most room bytes wait to be written; 0 means DefaultRoom.
-// Recorder.Close also closes to.
+// Start starts a recording. At most room bytes wait to be written; 0 means DefaultRoom, or less
+// under a memory limit. Recorder.Close also closes to.
 func Start(to io.WriteCloser, log *slog.Logger, room int) (*Recorder, error) {
 	if room == 0 {
-		room = DefaultRoom
+		room = budget.Process().Limits.Share("recording", 8, DefaultRoom).Size()
 	}
 	r := &Recorder{
 		file: to, log: log, room: int64(room), began: time.Now(),

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/budget"
 	"weir/proxy/filter"
 )
 
@@ -20,7 +21,8 @@ type Config struct {
 	// Name is the name of a topic in the second cluster, where * stands for its name in the first.
 	// An empty Name means "*".
 	Name string
-	// Buffer limits the bytes of the records that wait for the second cluster; 0 means 64 MiB.
+	// Buffer limits the bytes of the records that wait for the second cluster; 0 means 64 MiB, or
+	// less under a memory limit.
 	Buffer int
 	// Upstream lists brokers of the second cluster, as host:port.
 	Upstream []string
@@ -29,8 +31,8 @@ type Config struct {
 	Dial Dial
 }
 
-// defaultBuffer is the default of Config.Buffer.
-const defaultBuffer = 64 << 20
+// defaultBuffer returns the default of Config.Buffer.
+func defaultBuffer() int { return budget.Process().Limits.Share("shadow", 8, 64<<20).Size() }
 
 // Filter copies produced records to a second cluster.
 type Filter struct {
@@ -63,7 +65,7 @@ func New(c Config, log *slog.Logger) (*Filter, error) {
 	}
 	goal := target{addrs: c.Upstream, dial: c.Dial, keepsNames: name == "*"}
 	return &Filter{
-		topics: c.Topics, name: name, copier: newCopier(goal, cmp.Or(c.Buffer, defaultBuffer), log),
+		topics: c.Topics, name: name, copier: newCopier(goal, cmp.Or(c.Buffer, defaultBuffer()), log),
 	}, nil
 }
 
