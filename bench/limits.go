@@ -30,7 +30,9 @@ var limitFigures = slices.Concat(
 	figuresWithin(pausedWork, 0),
 	[]figure{{work: pausedWork, name: "MB/s", divisor: "MB/s alone", ratio: 0.9, higherIsBetter: true,
 		quantile: 0.5, weirOnly: true}},
-	figuresWithin(hugeWork, 256), figuresWithin(compactionWork, 128), figuresWithin(filesWork, 0))
+	figuresWithin(hugeWork, 256), figuresWithin(compactionWork, 128), figuresWithin(filesWork, 0),
+	figuresWithin(proxyWork("proxy"), 128), figuresWithin(proxyWork("--single"), 128),
+	figuresWithin(proxyWork("encrypt"), 128))
 
 func figuresWithin(work string, mib float64) []figure {
 	all := []figure{
@@ -142,6 +144,37 @@ func (s *suite) crowd(work string) limitedLoad {
 			})
 			return result{leastProgress: slices.Min(append(produced, <-consumed...))}
 		}}
+}
+
+func proxyWork(gate string) string { return gate + ", " + crowdWork }
+
+// crowdedProxy measures the same clients through a proxy with limits. Its broker has none.
+func (s *suite) crowdedProxy() error {
+	return s.repeatForEach(s.runs, func(name string) error {
+		if name == "kafka" {
+			return nil
+		}
+		return errors.Join(s.crowdGate(name, "proxy"), s.crowdGate(name, "--single"), s.crowdGate(name, "encrypt"))
+	})
+}
+
+func (s *suite) crowdGate(name, gate string) error {
+	u := &upstream{proxies: map[string]*broker{}}
+	defer s.discard(u)
+	if err := u.start(name, s.dir, []string{"forwarder", gate}); err != nil {
+		return err
+	}
+	g, load := u.proxies[gate], s.crowd(proxyWork(gate))
+	for _, topic := range load.backlogs {
+		if err := topic.create(g); err != nil {
+			return err
+		}
+	}
+	r, err := g.runLimited(load.limits, func(t *tally) result { return load.run(g, t) })
+	if err == nil {
+		s.addResult(load.work, name, r)
+	}
+	return err
 }
 
 // besidePaused measures a consumer with a round trip of 2 ms, alone and beside consumers that do not

@@ -124,10 +124,18 @@ func (u *upstream) command(g *broker) ([]string, error) {
 	case "forwarder":
 		self, err := os.Executable()
 		return []string{self, forwardCommand, g.addr(), fmt.Sprintf("127.0.0.1:%d", u.second)}, err
-	case "tenant":
+	case "tenant", "encrypt":
+		filter := "prefix: " + tenantPrefix
+		if g.name == "encrypt" {
+			keys := filepath.Join(g.dir, "keys.txt")
+			if err := os.WriteFile(keys, []byte("1 "+strings.Repeat("A", 43)+"=\n"), 0o600); err != nil {
+				return nil, err
+			}
+			filter = fmt.Sprintf("topics: [small, large], readers: ['*'], key-file: %q", keys)
+		}
 		config := filepath.Join(g.dir, "proxy.yaml")
 		text := fmt.Sprintf("clusters:\n- upstream: [%q]\n  listen: %s\n  base-port: -1\n  "+
-			"filters:\n  - tenant: {prefix: %s}\n", u.addr(), g.addr(), tenantPrefix)
+			"filters:\n  - %s: {%s}\n", u.addr(), g.addr(), g.name, filter)
 		return []string{program, "proxy", "--config", config}, os.WriteFile(config, []byte(text),
 			0o644)
 	case otherProxy:

@@ -101,6 +101,7 @@ var phases = []phase{
 	{"limitsrecords", (*suite).hugeRecords},
 	{"limitscompaction", (*suite).compactKeys},
 	{"limitsfiles", (*suite).fewFiles},
+	{"limitsproxy", (*suite).crowdedProxy},
 }
 
 func (s *suite) run() error {
