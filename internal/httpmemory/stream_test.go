@@ -103,3 +103,19 @@ func TestLargeAnswers(t *testing.T) {
 		}
 	}
 }
+
+// A stream whose parts are released slowly waits for them, and never becomes too large.
+func TestStreamWaitsForItsOwnParts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		New(128*mib).Serve(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+			l := FromContext(r.Context())
+			for range 20 {
+				if err := l.Reserve(r.Context(), mib); err != nil {
+					t.Fatal(err)
+				}
+				time.AfterFunc(time.Second, func() { l.Release(mib) })
+				l.AwaitReleases()
+			}
+		})).ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/", nil))
+	})
+}

@@ -46,12 +46,14 @@ func (u *Unpacked) TotalBytes() int {
 }
 
 // Reserve reserves memory, or returns ErrBusy if there is none for a second.
-func (u *Unpacked) Reserve(bytes int) error {
+func (u *Unpacked) Reserve(bytes int) error { return u.reserve(bytes, unpackPatience) }
+
+func (u *Unpacked) reserve(bytes int, patience time.Duration) error {
 	if u == nil {
 		return nil
 	}
 	for begun := time.Now(); !u.add(bytes); time.Sleep(unpackRetry) {
-		if time.Since(begun) >= unpackPatience {
+		if time.Since(begun) >= patience {
 			return ErrBusy
 		}
 		u.collect()
@@ -65,12 +67,17 @@ func (u *Unpacked) Reserve(bytes int) error {
 func (u *Unpacked) Unpack(
 	limit int, tooLarge error, measure func([]byte) int, unpack func(most int) ([]byte, error),
 ) ([]byte, error) {
+	// The caller may hold the memory itself, in earlier batches, so it waits for about one collection.
+	patience := unpackPatience
+	if u != nil {
+		patience = min(patience, 2*u.collectInterval())
+	}
 	// The size of the data is unknown. Most batches are small, and need not wait for much memory.
 	total := u.TotalBytes()
 	limit = min(limit, total)
 	for _, step := range [...]int{min(1<<20, total/16), min(8<<20, total/3), limit} {
 		most := min(step, limit)
-		if err := u.Reserve(most); err != nil {
+		if err := u.reserve(most, patience); err != nil {
 			return nil, err
 		}
 		out, err := unpack(most)
@@ -89,7 +96,7 @@ func (u *Unpacked) Unpack(
 		}
 		if need > most {
 			u.Release(most)
-			if err := u.Reserve(need); err != nil {
+			if err := u.reserve(need, patience); err != nil {
 				return nil, err
 			}
 		} else {
@@ -119,10 +126,17 @@ func (u *Unpacked) held() int {
 	return u.memory.Held()
 }
 
+// IsShort reports whether holders should pass their data on, instead of waiting for more.
+func (u *Unpacked) IsShort() bool { return u != nil && u.held() > u.TotalBytes()/2 }
+
+func (u *Unpacked) collectInterval() time.Duration {
+	return time.Duration(scale(int64(collectEvery), u.pool))
+}
+
 // collect lets the garbage collector find out which data is not used any more.
 func (u *Unpacked) collect() {
 	last, now := u.collected.Load(), time.Now().UnixNano()
-	if now-last >= scale(int64(collectEvery), u.pool) && u.collected.CompareAndSwap(last, now) {
+	if time.Duration(now-last) >= u.collectInterval() && u.collected.CompareAndSwap(last, now) {
 		runtime.GC()
 	}
 }

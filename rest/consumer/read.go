@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/internal/httpmemory"
 )
 
 // Limits end a read.
@@ -34,11 +36,11 @@ func (i *Instance) Read(ctx context.Context, l Limits, visit func(*kgo.Record) e
 	s.resumeRecreated(ctx)
 	s.commitOften()
 	var taken []*kgo.Record
-	size := int64(0)
+	size, memory := int64(0), httpmemory.FromContext(ctx).Unpacked()
 	for {
 		r := s.nextUnread()
 		if r == nil {
-			if waiting.Err() != nil || l.MinBytes >= 0 && size > l.MinBytes {
+			if waiting.Err() != nil || l.MinBytes >= 0 && size > l.MinBytes || len(taken) > 0 && memory.IsShort() {
 				break
 			}
 			if err := s.poll(waiting); err != nil && len(taken) == 0 {
