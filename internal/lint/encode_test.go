@@ -19,7 +19,9 @@ var safeEncoders = map[string][]string{
 	"protocol/record/build.go":        {"b"},
 	"proxy/produce.go":                {"start"},
 	// No strings other than constants and the names of existing objects:
+	"bench/cheapclients.go":                 {"r", "b", "formatter"},
 	"bench/clients.go":                      {"formatter"},
+	"bench/limits.go":                       {"formatter"},
 	"bench/members.go":                      {"metadata", "plan"},
 	"broker/api/18_api_versions.go":         {"resp"},
 	"broker/api/growing_response.go":        {"empty", "single"},
