@@ -17,7 +17,7 @@ import (
 // Invariants:
 //
 //  1. The segment is pinned (pin.go), so its bytes are those that were planned, or reading fails.
-//  2. A header that the index does not vouch for is checked again, and the last batch must end
+//  2. All headers but those of large entries are checked, and the last batch must end
 //     where it was planned to. So damage since the plan cannot shift the bytes of a response.
 type excerpt struct {
 	segment *segment
@@ -25,6 +25,7 @@ type excerpt struct {
 	first   place
 	end     int64 // position after the last batch
 	size    int64 // of the batches
+	records bool  // the reader wants only batches with records
 	omits   bool  // there are empty batches to leave out
 	skipped int   // reader.skipped at the first batch
 
@@ -42,6 +43,7 @@ type place struct {
 	pos      int64
 	runEnd   int64 // the bytes from pos up to here are sent as they are
 	entryEnd int64
+	next     int64 // offset of the batch after the run; 0 if unknown
 }
 
 func (p *place) advance(n int64) {
@@ -162,7 +164,7 @@ func (e *excerpt) findLargeRun() error {
 	if k == len(pts) || pts[k].pos != e.pos || pts[k].kind != largePoint {
 		return nil
 	}
-	e.entryEnd = posAt(pts, spanEnd(pts, k), size)
+	e.entryEnd, e.next = posAt(pts, spanEnd(pts, k), size), 0
 	e.pos += int64(prefixOf(e.entryEnd - e.pos))
 	return e.beginRun(min(e.entryEnd, e.end))
 }
@@ -191,8 +193,14 @@ func (e *excerpt) parseRun(b []byte) error {
 	if len(h) < record.HeaderSize || h.Magic() != 2 || h.Size() < record.HeaderSize {
 		return fmt.Errorf("no batch at %d: %w", e.pos, ErrCorrupt)
 	}
+	if e.next != 0 && h.BaseOffset() != e.next && !e.found.gaps ||
+		e.records && h.Count() == 0 && h.Size() != record.HeaderSize {
+		return fmt.Errorf("batch at offset %d with %d records, but the next offset is %d: %w", h.BaseOffset(),
+			h.Count(), e.next, ErrCorrupt)
+	}
+	e.next = h.NextOffset()
 	end := e.pos + int64(h.Size())
-	if e.omits && h.Count() == 0 && h.Size() == record.HeaderSize {
+	if e.omits && h.Count() == 0 {
 		e.pos = end
 	}
 	return e.beginRun(end)

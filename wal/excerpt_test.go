@@ -72,10 +72,10 @@ func TestPlanHasTheBytesOfRead(t *testing.T) {
 	rng := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	l := logOf(t, open(t, t.TempDir(), Options{}), "t-0")
 	l.SetPolicy(Policy{SegmentBytes: 400 << 10})
-	for range 400 {
+	for n := range 1200 {
 		var entry []byte
 		for i := range 1 + rng.Int64N(3) {
-			entry = append(entry, testBatch(l.End()+2*i, 2, rng.IntN(1<<rng.IntN(16)), 1)...)
+			entry = append(entry, testBatch(l.End()+2*i, 2, rng.IntN(1<<rng.IntN(16-4*min(n/300, 1))), 1)...)
 		}
 		if err := l.Append(entry, setOf(entry)); err != nil {
 			t.Fatal(err)
@@ -151,5 +151,27 @@ func TestPlanAcrossChanges(t *testing.T) {
 				t.Error("the next plan does not end before the damage")
 			}
 		})
+	}
+}
+
+// No CRC covers the base offset, so it must be checked even if the plan has not read it.
+func TestPlanFromIndexDetectsWrongOffset(t *testing.T) {
+	l := logOf(t, open(t, t.TempDir(), Options{}), "t-0")
+	for range 200 {
+		appendBatch(t, l, 1, 998, 1)
+	}
+	f, err := os.OpenFile(tailFile(t, l), os.O_WRONLY, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = f.WriteAt([]byte{1}, 110*1000+2+6)
+	if err := errors.Join(err, f.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := ReadData(planAll(t, l), new([]byte)); !errors.Is(err, ErrCorrupt) {
+		t.Errorf("got error %v", err)
+	}
+	if got, err := ReadData(planAll(t, l), new([]byte)); err != nil || len(got) != 110*998 {
+		t.Errorf("the next read has %d bytes and error %v", len(got), err)
 	}
 }

@@ -39,6 +39,9 @@ type point struct {
 	pos       int64
 	entry     uint32 // how many entries of the segment begin before pos
 	kind      pointKind
+	// prefixes is the size of the length prefixes since the previous point, if this process has
+	// appended those entries, they are small, and all their batches have records. Otherwise it is 0.
+	prefixes uint16
 }
 
 type pointKind uint8

@@ -40,7 +40,7 @@ func (l *Log) ReadRecords(
 }
 
 // Plan is like Read, or like ReadRecords if records is set. Unless memory is nil, dst keeps no file
-// open, and only as many small entries in memory as that allows. The other batches are checked, and
+// open, and only as many small entries in memory as that allows. The other batches
 // become one record.Source for each segment. They stay readable after retention, compaction and the
 // removal of the log, but not after a truncation of their segment.
 func (l *Log) Plan(
@@ -294,7 +294,7 @@ func (r *reader) readSmall(s *segment, f *readFile, pts []point, end int64) (mor
 		before := r.dst.Size
 		r.seq.next = first
 		if r.memory != nil && (r.growing != nil || !r.memory.Take(max(int(want), minBuffer))) {
-			return r.planSmall(f, pos, end)
+			return r.planSmall(f, pts, pos, end)
 		}
 		more, err = r.readSmallAt(f, pos, want, end)
 		if err != nil || !more || want == end-pos {
@@ -313,8 +313,15 @@ func (r *reader) readSmall(s *segment, f *readFile, pts []point, end int64) (mor
 const minBuffer = 1 << 10
 
 // planSmall adds the batches of the small entries between two positions to an excerpt.
-func (r *reader) planSmall(f *readFile, pos, end int64) (more bool, err error) {
+func (r *reader) planSmall(f *readFile, pts []point, pos, end int64) (more bool, err error) {
 	for pos < end {
+		for len(pts) > 1 && pts[0].pos < pos {
+			pts = pts[1:]
+		}
+		if len(pts) > 1 && pts[0].pos == pos && pts[1].pos <= end && r.addInterval(pts[0], pts[1]) {
+			pos = pts[1].pos
+			continue
+		}
 		if r.seq.next >= r.limit {
 			return false, nil // damage may follow
 		}
@@ -332,6 +339,20 @@ func (r *reader) planSmall(f *readFile, pos, end int64) (more bool, err error) {
 		pos += int64(length)
 	}
 	return true, nil
+}
+
+// addInterval adds the small entries between two points without reading them, if the index knows
+// their size and the reader wants all of them. The excerpt checks their headers when it is read.
+func (r *reader) addInterval(from, to point) bool {
+	size := to.pos - from.pos - int64(to.prefixes)
+	if r.growing == nil || to.prefixes == 0 || size > r.left || to.offset > r.limit ||
+		from.offset != r.seq.next || r.seq.gaps || len(r.found.damage) > 0 {
+		return false
+	}
+	r.growExcerpt(to.pos, size)
+	r.left -= size
+	r.seq.next = to.offset
+	return true
 }
 
 // readSmallAt reads n bytes at pos and adds the batches in them. more is true if it has processed
@@ -579,15 +600,12 @@ func (r *reader) addFileRange(f *readFile, from, to, entryEnd int64) {
 	if from >= to {
 		return
 	}
-	r.dst.Size += int(to - from)
 	r.pieceBuffer = nil
 	if r.memory != nil {
 		if r.growing == nil {
 			r.beginExcerpt(f, place{pos: from, runEnd: to, entryEnd: entryEnd})
 		}
-		e := r.growing
-		e.end, e.size, e.omits = to, e.size+to-from, r.skipped > e.skipped
-		r.dst.Pieces[len(r.dst.Pieces)-1].N = int(e.size)
+		r.growExcerpt(to, to-from)
 		return
 	}
 	if n := len(r.files); n == 0 || r.files[n-1] != f {
@@ -595,6 +613,15 @@ func (r *reader) addFileRange(f *readFile, from, to, entryEnd int64) {
 		r.files = append(r.files, f)
 	}
 	r.dst.Pieces = append(r.dst.Pieces, record.Piece{FD: int(f.Fd()), Pos: from, N: int(to - from)})
+	r.dst.Size += int(to - from)
+}
+
+// growExcerpt adds batches of the given size, which end at the position end, to the last piece.
+func (r *reader) growExcerpt(end, size int64) {
+	e := r.growing
+	e.end, e.size, e.omits = end, e.size+size, r.skipped > e.skipped
+	r.dst.Pieces[len(r.dst.Pieces)-1].N = int(e.size)
+	r.dst.Size += int(size)
 }
 
 // beginExcerpt adds an empty excerpt to dst.
@@ -605,7 +632,8 @@ func (r *reader) beginExcerpt(f *readFile, first place) {
 	}
 	f.segment.pin(f)
 	r.growing = r.excerpts[n]
-	*r.growing = excerpt{segment: f.segment, found: r.found, first: first, place: first, skipped: r.skipped}
+	*r.growing = excerpt{segment: f.segment, found: r.found, first: first, place: first,
+		records: r.records, skipped: r.skipped}
 	r.dst.Pieces = append(r.dst.Pieces, record.Piece{Source: r.growing})
 }
 
