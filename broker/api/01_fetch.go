@@ -86,6 +86,14 @@ func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
 	if o.elsewhere > 0 {
 		return o.respondWithOlder(deadline), nil
 	}
+	if o.lacksMemory() {
+		o.releaseRecords()
+		return &Pending{Held: o.Held(), Wait: func(ctx context.Context) (Response, error) {
+			o.readWithMemory(ctx)
+			o.finish()
+			return o, nil
+		}}, nil
+	}
 	if q.MaxWaitMillis <= 0 || o.fetch.Size == 0 || o.urgent || o.size >= o.minBytes {
 		o.finish()
 		return o, nil
@@ -265,6 +273,7 @@ func (o *fetchOp) planRead(i int, topic *controller.Topic) {
 		ReplicaCompacted: w.Compacted,
 		Subscriber:       w.Subscriber(),
 		Memory:           o.memory.allowance(),
+		Converted:        &o.memory,
 	}
 }
 

@@ -331,7 +331,7 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 			o.s.Replicas.Unwatch(p.id, o)
 		}
 	}
-	o.read(true)
+	o.readWithMemory(ctx)
 	select {
 	case <-o.refetch: // also if records have ended the wait: they may be newer than the fault
 		o.releaseRecords()
@@ -380,7 +380,13 @@ func (o *fetchOp) hasEnough() bool {
 // Held implements Streamed.
 func (o *fetchOp) Held() int {
 	const each = int(unsafe.Sizeof(fetchPart{}) + unsafe.Sizeof(fetch.Partition{}))
-	return int(unsafe.Sizeof(*o)) + len(o.parts)*each + len(o.request.Want)*int(unsafe.Sizeof(fetch.Partition{}))
+	const eachRead = 512 // what a log keeps about records that it has returned
+	reads := 0
+	for i := range o.parts {
+		reads += min(o.parts[i].res.Records.Size, 1)
+	}
+	return reads*eachRead + int(unsafe.Sizeof(*o)) + len(o.parts)*each +
+		len(o.request.Want)*int(unsafe.Sizeof(fetch.Partition{}))
 }
 
 // Records implements Streamed.
@@ -389,6 +395,7 @@ func (o *fetchOp) Records() int { return o.copied }
 // finish updates the fetch session, and omits the partitions that have not changed since the last
 // response of the session. A client over its quota gets no partitions.
 func (o *fetchOp) finish() {
+	o.memory.trim()
 	n := len(o.parts)
 	o.told = resizeSlice(o.told, n)
 	o.send = resizeSlice(o.send, n)

@@ -1,6 +1,10 @@
 package api
 
-import "weir/broker/partition"
+import (
+	"context"
+
+	"weir/broker/partition"
+)
 
 // Limits for the records of a response to a client before Kafka 0.11. The broker converts these
 // records in memory.
@@ -27,9 +31,26 @@ func (o *fetchOp) limitConverted() {
 	if formatFor(o.version) == partition.Batches {
 		return
 	}
-	share := int32(max(maxConverted/max(len(o.fetch.Parts), 1), minConvertedShare))
+	all := maxConverted
+	if pool := o.memory.pool; pool != nil {
+		all = min(all, pool.Size()/8)
+	}
+	share := int32(max(all/max(len(o.fetch.Parts), 1), minConvertedShare))
 	for i := range o.fetch.Parts {
 		p := &o.fetch.Parts[i]
 		p.MaxBytes = min(p.MaxBytes, share)
+	}
+}
+
+// lacksMemory reports whether the response is empty only because no records could be converted.
+func (o *fetchOp) lacksMemory() bool { return o.size == 0 && o.memory.denied > 0 }
+
+// readWithMemory is read after a wait. It also waits for the memory to convert records.
+func (o *fetchOp) readWithMemory(ctx context.Context) {
+	if o.read(true); o.lacksMemory() {
+		n := o.memory.denied
+		if o.releaseRecords(); o.memory.await(ctx, n) {
+			o.read(true)
+		}
 	}
 }

@@ -41,7 +41,7 @@ func (o *fetchOp) waitForOlder(ctx context.Context, deadline time.Time) {
 	limited, cancel := context.WithTimeout(ctx, o.s.olderWait())
 	defer cancel()
 	o.readOlder(limited)
-	o.read(true)
+	o.readWithMemory(ctx)
 	if o.size > 0 || o.urgent || o.elsewhere > 0 || !o.s.Now().Before(deadline) {
 		o.finish()
 		return

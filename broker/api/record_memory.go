@@ -1,6 +1,8 @@
 package api
 
 import (
+	"context"
+
 	"weir/internal/budget"
 	"weir/protocol/record"
 )
@@ -20,6 +22,8 @@ type recordMemory struct {
 	pool       *budget.Pool // nil without a budget
 	lease      budget.Lease
 	used, most int
+	denied     int  // bytes that Reserve has denied
+	hasTurn    bool // await has returned, and no records were converted since
 }
 
 func (s *Server) newRecordMemory(most int) recordMemory {
@@ -52,6 +56,44 @@ func (m *recordMemory) Take(n int) bool {
 
 // Reset implements record.Allowance.
 func (m *recordMemory) Reset() {
-	m.used = 0
+	m.used, m.denied, m.hasTurn = 0, 0, false
 	m.lease.Release()
+}
+
+// Reserve implements partition.Reservation. After await, it accepts one read of any size, so that
+// every stored batch can be converted.
+func (m *recordMemory) Reserve(n int) bool {
+	switch all := m.used + n; {
+	case m.pool == nil || all <= max(unreservedRecords, m.lease.Held()):
+	case m.hasTurn:
+		m.lease.Resize(all)
+	case all > m.pool.BesideSpare() || !m.lease.TryResize(all):
+		m.denied += n
+		return false
+	}
+	m.used += n
+	return true
+}
+
+// Settle implements partition.Reservation.
+func (m *recordMemory) Settle(reserved, kept int) {
+	m.used += kept - reserved
+	m.hasTurn = m.hasTurn && kept == 0
+}
+
+// await waits for n bytes, and reports whether it got them. m must hold nothing.
+func (m *recordMemory) await(ctx context.Context, n int) bool {
+	var err error
+	m.lease, err = m.pool.ReserveAny(ctx, min(n, m.pool.BesideSpare()))
+	m.hasTurn = err == nil
+	return m.hasTurn
+}
+
+// trim makes the lease hold what the complete response uses.
+func (m *recordMemory) trim() {
+	if m.pool == nil || m.used <= unreservedRecords {
+		m.lease.Release()
+		return
+	}
+	m.lease.Resize(m.used)
 }

@@ -13,6 +13,7 @@ import (
 	"weir/broker/remotelog"
 	"weir/broker/remotelog/deletions"
 	"weir/broker/source"
+	"weir/internal/budget"
 	"weir/internal/steady"
 	"weir/protocol"
 	"weir/wal/vfs"
@@ -32,6 +33,8 @@ type Config struct {
 	Logger *slog.Logger // nil discards messages
 	// Files is the file system for the cache. nil uses that of the operating system.
 	Files vfs.FS
+	// Memory limits the responses of the source. It may be nil.
+	Memory *budget.Pool
 
 	patience time.Duration // for tests; 0 means defaultPatience
 }
@@ -81,7 +84,6 @@ func Open(c Config) (*Branch, error) {
 		c.patience = defaultPatience
 	}
 	b := &Branch{cfg: c, log: c.Logger, topics: make(map[string]*topic, len(c.Point.Topics))}
-	b.fetchers.init(c.Source)
 	b.outages.log = b.log
 	for i := range c.Point.Topics {
 		t, err := b.newTopic(i, &c.Point.Topics[i])
@@ -105,6 +107,7 @@ func Open(c Config) (*Branch, error) {
 		deleted.Close()
 		return nil, errors.Join(err, b.cache.close())
 	}
+	b.fetchers.init(c.Source, c.Memory)
 	b.ctx, b.stop = context.WithCancel(context.Background())
 	b.start(b.loadRuns)
 	b.start(b.watchStarts)

@@ -8,18 +8,21 @@ import (
 	"sync"
 
 	"weir/broker/source"
+	"weir/internal/budget"
 )
 
 // fetchers limit the memory for responses of the source. Each Fetcher keeps that of its last
 // response.
 type fetchers struct {
-	source *source.Client
-	slots  chan struct{} // has an element for each Fetcher in use
-	near   chan struct{} // has an element for each Fetcher in use whose source is near
+	source  *source.Client
+	slots   chan struct{} // has an element for each Fetcher in use
+	near    chan struct{} // has an element for each Fetcher in use whose source is near
+	largest int32         // limits the records of a request
 
 	mu     sync.Mutex
 	idle   []brokerFetcher // the most recently used one is the last
 	closed bool
+	memory budget.Lease
 }
 
 // brokerFetcher is a Fetcher for a broker of the source.
@@ -44,7 +47,12 @@ const (
 // same time would take processor time from the clients.
 func maxNearFetchers() int { return min(max(2, runtime.GOMAXPROCS(0)), maxFetchers) }
 
-func (x *fetchers) init(s *source.Client) {
+func (x *fetchers) init(s *source.Client, pool *budget.Pool) {
+	x.largest = maxFetch
+	if pool != nil {
+		x.memory = pool.SetAside(2 * maxFetchers * maxFetch)
+		x.largest = int32(max(x.memory.Held()/(2*maxFetchers), sharedBytes))
+	}
 	x.source = s
 	x.slots = make(chan struct{}, maxFetchers)
 	x.near = make(chan struct{}, maxNearFetchers())
@@ -135,6 +143,7 @@ func (x *fetchers) release(l lease) {
 func (x *fetchers) close() {
 	x.mu.Lock()
 	x.closed = true
+	x.memory.Release()
 	x.mu.Unlock()
 	x.closeIdle()
 }

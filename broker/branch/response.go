@@ -28,6 +28,7 @@ func (p *part) request(
 	ctx context.Context, from int64, size int32, isNear, wait bool,
 ) *response {
 	b := p.branch
+	size = min(size, b.fetchers.largest)
 	r, leader := p.prepareRequest(ctx, from, size)
 	if r.err != nil {
 		return r

@@ -49,7 +49,7 @@ func (s *stream) shareFirstRequest(ctx context.Context) *response {
 		return r
 	}
 	b := s.p.branch
-	q, isNew := b.shared.join(broker, r)
+	q, isNew := b.shared.join(broker, r, int(b.fetchers.largest/sharedBytes))
 	switch {
 	case q == nil:
 		return nil
@@ -61,8 +61,8 @@ func (s *stream) shareFirstRequest(ctx context.Context) *response {
 }
 
 // join adds a partition to the open request for a broker. It returns nil if another stream of the
-// partition is in that request.
-func (x *sharedRequests) join(broker int32, r *response) (q *sharedRequest, isNew bool) {
+// partition is in that request. A request is full with most partitions.
+func (x *sharedRequests) join(broker int32, r *response, most int) (q *sharedRequest, isNew bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	q = x.open[broker]
@@ -83,7 +83,7 @@ func (x *sharedRequests) join(broker int32, r *response) (q *sharedRequest, isNe
 	}
 	r.err = errNothing
 	q.responses[r.want.TopicPartition] = r
-	if len(q.responses) == maxSharers {
+	if len(q.responses) == most {
 		delete(x.open, broker)
 		close(q.full)
 	}
@@ -109,7 +109,7 @@ func (b *Branch) sendShared(ctx context.Context, broker int32, q *sharedRequest)
 	l, err := b.fetchers.acquire(ctx, broker, false, true)
 	b.shared.closeRequest(broker, q)
 	if err == nil {
-		err = l.fetcher.Fetch(ctx, newFetchRequest(maxFetch, q.listWants()...), q.accept)
+		err = l.fetcher.Fetch(ctx, newFetchRequest(b.fetchers.largest, q.listWants()...), q.accept)
 		b.fetchers.release(l)
 	}
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"weir/controller"
 	"weir/coordinator"
 	"weir/coordinator/group"
+	"weir/internal/budget"
 	"weir/internal/grouphistory"
 	"weir/protocol"
 	"weir/protocol/record"
@@ -31,7 +32,8 @@ type Config struct {
 	NodeID   int32
 	Replicas *replica.Manager
 	API      *api.Server
-	Observer Observer // may be nil
+	Sessions *budget.Pool // the memory for share sessions; may be nil
+	Observer Observer     // may be nil
 	Log      *slog.Logger
 	Now      func() time.Time
 }

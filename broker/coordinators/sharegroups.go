@@ -42,6 +42,7 @@ func NewShareGroups(c Config, shares *Shares, letters *peer.Pool) *ShareGroups {
 		DeadLetters: g.deadLetters,
 		LeaderEpoch: g.leaderEpoch,
 		Group:       g.groupConfig,
+		Memory:      c.Sessions,
 		MaxSessions: c.Settings.Int("group.share.max.share.sessions"),
 		Log:         c.Log,
 		Now:         c.Now,

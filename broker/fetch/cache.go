@@ -6,18 +6,21 @@ import (
 	"slices"
 	"sync"
 
+	"weir/internal/budget"
 	"weir/protocol"
 )
 
-// Cache contains the fetch sessions of a broker, up to max.incremental.fetch.session.cache.slots.
-// When the cache is full, a new session can replace one that has not been used for evictMs, or a
-// less valuable one.
+// Cache contains the fetch sessions of a broker, up to max.incremental.fetch.session.cache.slots
+// and its share of memory. When the cache is full, a new session can replace those that have not
+// been used for evictMs, or less valuable ones.
 type Cache struct {
 	mu       sync.Mutex
 	slots    int
 	sessions map[int32]*Session
 	byUse    *list.List // of *Session, least recently used first
 	newID    func() int32
+	pool     *budget.Pool
+	memory   budget.Lease // of all sessions
 }
 
 const evictMs = 120_000 // min.incremental.fetch.session.eviction.ms
@@ -25,7 +28,23 @@ const evictMs = 120_000 // min.incremental.fetch.session.eviction.ms
 // NewCache returns an empty cache. newID must return random numbers. The cache calls it again if it
 // returns zero or an id in use.
 func NewCache(slots int, newID func() int32) *Cache {
-	return &Cache{slots: slots, sessions: map[int32]*Session{}, byUse: list.New(), newID: newID}
+	return NewCacheWithin(budget.NewPool("sessions", budget.Unlimited, ""), slots, newID)
+}
+
+// NewCacheWithin is like NewCache, for sessions that take their memory from a pool until Close.
+func NewCacheWithin(pool *budget.Pool, slots int, newID func() int32) *Cache {
+	return &Cache{slots: slots, sessions: map[int32]*Session{}, byUse: list.New(), newID: newID,
+		pool: pool, memory: pool.Empty()}
+}
+
+// Close removes all sessions, and allows no new ones.
+func (c *Cache) Close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.slots = 0
+	for _, s := range c.sessions {
+		c.removeLocked(s)
+	}
 }
 
 // Request contains the fields of a Fetch request that concern sessions.
@@ -96,7 +115,10 @@ func (c *Cache) Begin(f *Fetch, r *Request, nowMs int64) protocol.Code {
 		return protocol.None
 	}
 	s.epoch = nextEpoch(s.epoch)
-	c.markUsed(s, nowMs)
+	if !c.markUsed(s, nowMs) {
+		f.Parts = f.Parts[:0]
+		return protocol.FetchSessionIDNotFound // the client sends a full request
+	}
 	f.session = s
 	f.epoch = r.Epoch
 	f.Incremental = true
@@ -233,8 +255,12 @@ func (c *Cache) addSession(f *Fetch, responses []Response, nowMs int64) int32 {
 		createdMs: nowMs,
 		size:      len(f.Parts),
 	}
+	bytes := sessionBytes
+	for i := range f.Parts {
+		bytes += f.Parts[i].cachedBytes()
+	}
 	c.mu.Lock()
-	hasRoom := c.makeRoom(s, nowMs)
+	hasRoom := c.makeRoom(s, bytes, nowMs)
 	c.mu.Unlock()
 	if !hasRoom {
 		return 0
@@ -248,23 +274,41 @@ func (c *Cache) addSession(f *Fetch, responses []Response, nowMs int64) int32 {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.makeRoom(s, nowMs) {
+	if !c.makeRoom(s, bytes, nowMs) {
 		return 0
 	}
 	for s.id == 0 || c.sessions[s.id] != nil {
 		s.id = c.newID() & (1<<31 - 1)
 	}
 	c.sessions[s.id] = s
+	c.reserve(s, bytes)
 	s.useElement = c.byUse.PushBack(s)
 	return s.id
 }
 
-// makeRoom reports whether there is room for s. If the cache is full, it tries to evict another
-// session. The caller holds c.mu.
-func (c *Cache) makeRoom(s *Session, nowMs int64) bool {
-	if len(c.sessions) < c.slots {
-		return true
+// makeRoom reports whether there is room for s with a size in bytes. If the cache is full, it tries
+// to evict other sessions. The caller holds c.mu.
+func (c *Cache) makeRoom(s *Session, bytes int, nowMs int64) bool {
+	most := c.pool.Size() / 4 * 3 // the rest is for share sessions, whose members cannot do without
+	if bytes > most {
+		return false
 	}
+	for s.useElement == nil && len(c.sessions) >= c.slots || c.pool.Used()+bytes-s.reserved > most {
+		if !c.evictFor(s, nowMs) {
+			return false
+		}
+	}
+	return true
+}
+
+// reserve changes the memory that s holds. The caller holds c.mu.
+func (c *Cache) reserve(s *Session, bytes int) {
+	c.memory.Resize(c.memory.Held() + bytes - s.reserved)
+	s.reserved = bytes
+}
+
+// evictFor removes a session in favor of s, if there is one that may be. The caller holds c.mu.
+func (c *Cache) evictFor(s *Session, nowMs int64) bool {
 	oldest := c.byUse.Front()
 	if oldest == nil {
 		return false
@@ -280,7 +324,7 @@ func (c *Cache) makeRoom(s *Session, nowMs int64) bool {
 	for e := oldest; e != nil; e = e.Next() {
 		o := e.Value.(*Session)
 		mayEvict := nowMs-o.createdMs > evictMs || s.follower && !o.follower
-		if mayEvict && (victim == nil || o.isLessValuable(victim)) {
+		if mayEvict && o != s && (victim == nil || o.isLessValuable(victim)) {
 			victim = o
 		}
 	}
@@ -299,15 +343,24 @@ func (s *Session) isLessValuable(o *Session) bool {
 	return s.size < o.size
 }
 
-func (c *Cache) markUsed(s *Session, nowMs int64) {
+// markUsed removes s and returns false if it has outgrown the memory. The caller holds s.mu.
+func (c *Cache) markUsed(s *Session, nowMs int64) bool {
 	size := len(s.partitions)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s.usedMs = nowMs
 	s.size = size
-	if s.useElement != nil {
-		c.byUse.MoveToBack(s.useElement)
+	if s.useElement == nil {
+		return true
 	}
+	c.byUse.MoveToBack(s.useElement)
+	bytes := sessionBytes + s.partitionBytes
+	if bytes > s.reserved && !c.makeRoom(s, bytes, nowMs) {
+		c.removeLocked(s)
+		return false
+	}
+	c.reserve(s, bytes)
+	return true
 }
 
 func (c *Cache) remove(id int32) {
@@ -322,6 +375,7 @@ func (c *Cache) removeLocked(s *Session) {
 	delete(c.sessions, s.id)
 	c.byUse.Remove(s.useElement)
 	s.useElement = nil
+	c.reserve(s, 0)
 	s.changes.close()
 }
 

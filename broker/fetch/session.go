@@ -78,22 +78,30 @@ type cachedPartition struct {
 	tracking
 }
 
+// sessionBytes is about the memory of a session without partitions.
+const sessionBytes = 1 << 10
+
+// cachedBytes returns about the memory of p in a session, with its entries in maps and lists.
+func (p *Partition) cachedBytes() int { return 320 + len(p.Name) }
+
 // Session is an incremental fetch session (KIP-227).
 type Session struct {
-	mu         sync.Mutex
-	id         int32
-	epoch      int32 // the expected epoch of the next request
-	byID       bool  // topics are named by id, as in version 13 and later
-	follower   bool
-	partitions map[partitionKey]*cachedPartition
-	lastTurn   uint64
-	scope      Scope // of the last request
-	changes    *changes
+	mu             sync.Mutex
+	id             int32
+	epoch          int32 // the expected epoch of the next request
+	byID           bool  // topics are named by id, as in version 13 and later
+	follower       bool
+	partitions     map[partitionKey]*cachedPartition
+	partitionBytes int // their memory
+	lastTurn       uint64
+	scope          Scope // of the last request
+	changes        *changes
 
 	// The fields below are guarded by Cache.mu.
 	usedMs     int64
 	createdMs  int64
 	size       int
+	reserved   int // bytes
 	useElement *list.Element
 }
 
@@ -129,10 +137,12 @@ func (s *Session) update(want []Partition, forget []Partition) {
 		s.moveToEnd(c)
 		s.changes.queue(c)
 		s.partitions[w.key()] = c
+		s.partitionBytes += w.cachedBytes()
 	}
 	for i := range forget {
 		if c := s.partitions[forget[i].key()]; c != nil {
 			c.isForgotten = true
+			s.partitionBytes -= c.want.cachedBytes()
 			s.changes.queue(c) // only ends its idle time
 			delete(s.partitions, forget[i].key())
 		}

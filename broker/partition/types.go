@@ -104,6 +104,16 @@ type ReadRequest struct {
 	// Memory, if not nil, limits the batches that the result keeps in memory. The others may then be
 	// pieces with a record.Source.
 	Memory record.Allowance
+	// Converted, if not nil, limits the memory for a Format other than Batches.
+	Converted Reservation
+}
+
+// Reservation is the memory for the converted records of a response.
+type Reservation interface {
+	// Reserve reports whether n more bytes may be allocated. Otherwise the read returns no records.
+	Reserve(n int) bool
+	// Settle replaces bytes that were reserved with those that the response keeps.
+	Settle(reserved, kept int)
 }
 
 // ReadResult is the result of a ReadRequest. The caller must release Records.

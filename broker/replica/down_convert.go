@@ -18,7 +18,17 @@ func (m *Manager) convertRecords(
 ) {
 	next := *q
 	for res.Code == protocol.None && res.Records.Size > 0 {
+		reserved := 2*res.Records.Size + res.Records.Size/8 // the batches and their messages
+		if q.Converted != nil && !q.Converted.Reserve(reserved) {
+			break
+		}
 		set, end, err := convertBatches(&res.Records, q)
+		if len(set) == 0 {
+			set = nil
+		}
+		if q.Converted != nil {
+			q.Converted.Settle(reserved, cap(set))
+		}
 		if err != nil {
 			refuseRead(conversionCode(err), res)
 			return

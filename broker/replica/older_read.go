@@ -5,37 +5,33 @@ import (
 	"errors"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"weir/broker/partition"
 	"weir/broker/remotelog"
+	"weir/internal/budget"
 	"weir/protocol"
 	"weir/protocol/record"
 )
 
-// Limits for reads in older parts. Such a read holds its records in memory until a response is
-// ready. From then on, the server counts them among the records that wait for clients.
-const (
-	// maxOlderBytes limits the records of all reads together. A read that must return at least one
-	// batch can exceed its share by the rest of that batch.
-	maxOlderBytes = 64 << 20
-	// maxOlderRead limits the records of one Fetch.
-	maxOlderRead = 8 << 20
-)
+// maxOlderRead limits the remote records of one Fetch. A read that must return at least one batch
+// can exceed it by the rest of that batch.
+const maxOlderRead = 8 << 20
 
 // olderReads reads the older parts of partitions.
 type olderReads struct {
 	m       *Manager
 	ctx     context.Context // ends when the broker stops
 	stop    context.CancelFunc
-	memory  *semaphore.Weighted // maxOlderBytes, granted in the order of the requests
+	memory  *budget.Pool // for records, from before their read until they are released
+	files   *budget.Pool // the files that records keep open
 	outages remotelog.Outages
 }
 
 func (x *olderReads) init(m *Manager) {
 	x.m = m
 	x.ctx, x.stop = context.WithCancel(context.Background())
-	x.memory = semaphore.NewWeighted(maxOlderBytes)
+	x.memory = m.cfg.Budget.Remote
+	segments := m.cfg.Budget.Segments
+	x.files = budget.NewPool("remote", segments.Size()/16, segments.Source())
 	x.outages.Pause = time.Minute
 }
 
@@ -65,14 +61,26 @@ func (m *Manager) ReadOlder(
 	for i := range runs {
 		bytes += int(runs[i].Request.MaxBytes)
 	}
-	bytes = min(bytes, maxOlderRead)
-	reserved := int64(max(bytes, 0)) // a client can send negative limits
-	// Acquire fails if ctx has ended, but a caller that does not wait still gets free memory.
-	if !x.memory.TryAcquire(reserved) && x.memory.Acquire(ctx, reserved) != nil {
-		return
+	bytes = min(bytes, maxOlderRead, x.memory.Size()/8)
+	needed := max(bytes, 0) // a client can send negative limits
+	if runs[0].Request.Format != partition.Batches {
+		needed *= 2
 	}
-	defer x.memory.Release(reserved)
+	reserved, ok := x.memory.TryReserve(needed)
+	if !ok {
+		err := ctx.Err()
+		if err == nil {
+			reserved, err = x.memory.ReserveAny(ctx, needed)
+		}
+		if err != nil {
+			return
+		}
+	}
+	defer reserved.Release()
 	newOlderResponse(x, len(runs), int32(min(bytes, int(limit())))).fill(ctx, runs)
+	for i := range reads {
+		x.countMemory(&reads[i].Result.Records, &reserved)
+	}
 }
 
 // prepareRuns finds the older parts. A partition that is no longer here gets an error.
@@ -112,8 +120,11 @@ func (run *olderRun) readBatches(ctx context.Context) error {
 		run.batches = remotelog.Batches{}
 		d := &run.batches.Records
 		err := run.part.Read(ctx, &r, &run.batches)
-		if err != nil || q.Format == partition.Batches || d.Size == 0 {
+		if err != nil || d.Size == 0 {
 			return err
+		}
+		if q.Format == partition.Batches {
+			return run.replica.m.olderReads.limitFiles(d)
 		}
 		set, end, err := convertBatches(d, q)
 		d.Release()

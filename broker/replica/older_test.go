@@ -17,6 +17,7 @@ import (
 	"weir/broker/remotelog"
 	"weir/broker/remotelog/remotelogtest"
 	"weir/controller"
+	"weir/internal/budget"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal"
@@ -390,9 +391,15 @@ func TestSlowOlderPart(t *testing.T) {
 		}
 		if res := b.readAny(t.Context(), id, request(0)); res.Records.Size == 0 || time.Since(start) != 10*time.Second {
 			t.Errorf("got %+v after %v", res, time.Since(start))
+		} else {
+			res.Records.Release()
 		}
 		if res := b.readAny(remotelog.Ended, id, request(0)); res.Records.Size == 0 {
 			t.Errorf("got %+v although the records are here", res)
+		} else if used := b.m.olderReads.memory.Used(); used != res.Records.Size {
+			t.Errorf("%d bytes are reserved for %d bytes of records", used, res.Records.Size)
+		} else {
+			res.Records.Release()
 		}
 		// A negative limit reserves no memory.
 		q := request(0)
@@ -403,7 +410,7 @@ func TestSlowOlderPart(t *testing.T) {
 		if res.Code != protocol.None {
 			t.Errorf("a negative limit got %+v", res)
 		}
-		if !b.m.olderReads.memory.TryAcquire(maxOlderBytes) {
+		if b.m.olderReads.memory.Used() != 0 {
 			t.Error("memory is still reserved after all reads")
 		}
 	})
@@ -465,13 +472,15 @@ func TestMemoryOfOlderReads(t *testing.T) {
 		b := newOlderBed(t, part)
 		defer b.close()
 		id := partition.ID{Topic: b.topic("t", one, 0)}
-		const clients = 100
+		const clients, maxOlderBytes = 100, 64 << 20
+		b.m.olderReads.memory = budget.NewPool("remote", maxOlderBytes, "test")
 		got := make(chan int, clients)
 		for range clients {
 			go func() {
 				q := request(0)
 				q.MaxBytes = 50 << 20
 				res := b.readAny(t.Context(), id, q)
+				defer res.Records.Release()
 				got <- res.Records.Size
 			}()
 		}

@@ -10,6 +10,7 @@ import (
 	"weir/broker/partition"
 	"weir/broker/share/inflight"
 	coordinator "weir/coordinator/share"
+	"weir/internal/budget"
 	"weir/internal/steady"
 	"weir/protocol"
 )
@@ -68,7 +69,8 @@ type Config struct {
 	// LeaderEpoch returns the leader epoch of a partition that this broker leads, or an error code.
 	LeaderEpoch func(id partition.ID) (int32, protocol.Code)
 	Group       func(id string) *GroupConfig
-	MaxSessions int // group.share.max.share.sessions
+	MaxSessions int          // group.share.max.share.sessions
+	Memory      *budget.Pool // for sessions; may be nil
 	Log         *slog.Logger
 	Now         func() time.Time
 }
@@ -92,13 +94,18 @@ type Manager struct {
 	sessionCounts map[string]int // number of sessions by group
 	// remembered is the number of partitions in all sessions, and rememberedLimit is its limit.
 	remembered, rememberedLimit int
+	memory                      budget.Lease // of all sessions
 	closed                      bool
 	sessionRoom                 chan struct{} // has an element if there may be room for a session
 }
 
 // New returns a manager without partitions and sessions.
 func New(cfg Config) *Manager {
+	if cfg.Memory == nil {
+		cfg.Memory = budget.NewPool("sessions", budget.Unlimited, "")
+	}
 	m := &Manager{
+		memory:          cfg.Memory.Empty(),
 		cfg:             cfg,
 		partitions:      map[partitionKey]*sharePartition{},
 		sessions:        map[sessionKey]*Session{},

@@ -19,6 +19,40 @@ const (
 // can name partitions that do not exist.
 const maxRemembered = 4 << 20
 
+// About the memory of a session, and of each of its partitions.
+const sessionBytes, partitionBytes = 512, 96
+
+// hasMemory reports whether s, which is nil if it is new, may name more partitions. Share sessions
+// leave half of the pool to fetch sessions. The caller holds m.mu.
+func (m *Manager) hasMemory(s *Session, want []partition.ID) bool {
+	fits := func(n int) bool {
+		pool := m.cfg.Memory
+		return m.memory.Held()+n <= pool.Size()/2 && pool.Used()+n <= pool.Size()
+	}
+	if s == nil {
+		return fits(sessionBytes + len(want)*partitionBytes)
+	}
+	if len(want) == 0 || fits(len(want)*partitionBytes) {
+		return true
+	}
+	// Acknowledgements name partitions that the session has.
+	added := make(map[partition.ID]bool, len(want))
+	for _, id := range want {
+		if s.parked[id] == nil {
+			added[id] = true
+		}
+	}
+	for _, id := range slices.Concat(s.active, s.unparked) {
+		delete(added, id)
+	}
+	return len(added) == 0 || fits(len(added)*partitionBytes)
+}
+
+// countMemory updates the lease. The caller holds m.mu.
+func (m *Manager) countMemory() {
+	m.memory.Resize(len(m.sessions)*sessionBytes + m.remembered*partitionBytes)
+}
+
 type sessionKey struct{ group, member string }
 
 // Session is a share session: the partitions that a member reads. Manager.mu guards it.
@@ -51,7 +85,7 @@ func (m *Manager) OpenSession(
 		return nil, protocol.None
 	case epoch == epochOpen && acks:
 		return nil, protocol.InvalidRequest
-	case m.remembered+len(want) > m.rememberedLimit:
+	case m.remembered+len(want) > m.rememberedLimit || !m.hasMemory(s, want):
 		return nil, protocol.ShareSessionLimitReached
 	case epoch == epochOpen:
 		if s == nil {
@@ -77,12 +111,14 @@ func (m *Manager) OpenSession(
 	m.remembered -= s.size
 	s.update(want, forget)
 	m.remembered += s.size
+	m.countMemory()
 	return s, protocol.None
 }
 
 // closeSession releases the partitions of a session that has ended. The caller holds m.mu.
 func (m *Manager) closeSession(s *Session) {
 	m.remembered -= s.size
+	m.countMemory()
 	s.unparkAll()
 	*s = Session{parked: map[partition.ID]*parking{}}
 }

@@ -23,6 +23,8 @@ type Options struct {
 	Storage       map[string]string
 	StoragePrefix string
 	Warnings      []string // settings without effect that a user may rely on
+
+	isSet map[string]bool // the sizes that are configured
 }
 
 // Defaults of settings that Aiven's plug-in either requires or leaves out.
@@ -41,6 +43,7 @@ func ReadOptions(s *config.Static) (*Options, error) {
 		Prefix:        values["key.prefix"],
 		Storage:       s.Below(prefix + "storage."),
 		StoragePrefix: prefix + "storage.",
+		isSet:         map[string]bool{},
 	}
 	wrong := func(name, why string) error { return fmt.Errorf("%s%s=%s: %s", prefix, name, values[name], why) }
 	backend := values["storage.backend.class"]
@@ -89,11 +92,28 @@ func ReadOptions(s *config.Static) (*Options, error) {
 			return nil, wrong(x.name, fmt.Sprintf("must be a number from %d to %d", x.lowest, x.highest))
 		}
 		if n >= 0 { // Aiven's plug-in takes -1 for no limit, but the memory of a broker has one
-			*x.field = n
+			*x.field, o.isSet[x.name] = n, true
 		}
 	}
 	o.ChunkBytes = max(o.ChunkBytes, 64<<10)
 	return o, nil
+}
+
+// Reserve sets memory aside for the caches, and lowers the sizes that are not configured to fit it.
+// The result is for Config.Memory.
+func (o *Options) Reserve(pool *budget.Pool) budget.Lease {
+	const whole = defaultCache + defaultIndexCache
+	l := pool.SetAside(whole)
+	for name, size := range map[string]*int64{
+		"chunk.size":               &o.ChunkBytes,
+		"fetch.chunk.cache.size":   &o.CacheBytes,
+		"fetch.indexes.cache.size": &o.IndexCacheBytes,
+	} {
+		if !o.isSet[name] {
+			*size = max(*size*int64(l.Held())/whole, 128<<10)
+		}
+	}
+	return l
 }
 
 // LimitCaches lets the caches use a quarter of the memory that the process has. A file for Aiven's

@@ -186,8 +186,8 @@ func (r *reads) readIndex(ctx context.Context, p *part, o object.Object) (*objec
 }
 
 func (r *reads) loadIndex(key string, o object.Object) (*object.Index, error) {
-	b := make([]byte, min(o.Size, firstIndexRead))
-	if err := r.get(key, b, o.Size-int64(len(b))); err != nil {
+	b, err := r.get(key, max(o.Size-firstIndexRead, 0), o.Size)
+	if err != nil {
 		return nil, err
 	}
 	n, err := object.IndexSize(b)
@@ -198,8 +198,7 @@ func (r *reads) loadIndex(key string, o object.Object) (*object.Index, error) {
 		return nil, fmt.Errorf("object %s is corrupt: %w", key, err)
 	}
 	if n > int64(len(b)) {
-		b = make([]byte, n)
-		if err := r.get(key, b, o.Size-n); err != nil {
+		if b, err = r.get(key, o.Size-n, o.Size); err != nil {
 			return nil, err
 		}
 	}
@@ -240,9 +239,8 @@ func (r *reads) readChunk(
 // chunkLoader returns a function that reads the blocks from first to end.
 func (r *reads) chunkLoader(key cacheKey, x *object.Index, first, end int) func() (any, error) {
 	return func() (any, error) {
-		at := x.Points[first].Position
-		data := make([]byte, x.BlockEnd(end-1)-at)
-		if err := r.get(key.object, data, at); err != nil {
+		data, err := r.get(key.object, x.Points[first].Position, x.BlockEnd(end-1))
+		if err != nil {
 			return nil, err
 		}
 		if err := x.CheckBlocks(first, end, data); err != nil {
@@ -254,20 +252,21 @@ func (r *reads) chunkLoader(key cacheKey, x *object.Index, first, end int) func(
 
 // get reads a part of an object. At most remote.log.reader.threads reads run at the same time,
 // which also limits the memory for them.
-func (r *reads) get(key string, dst []byte, at int64) error {
+func (r *reads) get(key string, from, to int64) ([]byte, error) {
 	leave, err := r.readers.enter(r.ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer leave()
-	if err := r.fetchRate.wait(r.ctx, int64(len(dst))); err != nil {
-		return err
+	if err := r.fetchRate.wait(r.ctx, to-from); err != nil {
+		return nil, err
 	}
-	err = r.cfg.Bucket.Get(r.ctx, key, dst, at)
+	data := make([]byte, to-from)
+	err = r.cfg.Bucket.Get(r.ctx, key, data, from)
 	if errors.Is(err, ErrNotFound) {
-		return fmt.Errorf("object %s is missing: %w", key, err)
+		return nil, fmt.Errorf("object %s is missing: %w", key, err)
 	}
-	return err
+	return data, err
 }
 
 // readAhead starts to load what a consumer probably reads next: the chunk after the offset next, if

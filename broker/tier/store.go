@@ -15,6 +15,7 @@ import (
 	"weir/broker/replica"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/budget"
 	"weir/protocol"
 	"weir/wal"
 )
@@ -23,6 +24,7 @@ import (
 type Config struct {
 	Settings  *config.Static
 	Options   *Options
+	Memory    budget.Lease // for the caches; Close releases it
 	Bucket    Bucket
 	ClusterID func() string
 	NodeID    int32
@@ -166,6 +168,7 @@ func (s *Store) Close() {
 	s.cancel()
 	s.runMu.Lock()
 	s.closed = true
+	s.cfg.Memory.Release()
 	s.runMu.Unlock()
 	s.running.Wait()
 }

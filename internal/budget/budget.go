@@ -76,7 +76,7 @@ func New(l Limits) *Budget {
 		Decoded:     l.Share("decoded", 3, 64<<20),
 		Responses:   l.Share("responses", 4, 128<<20),
 		Records:     l.Share("records", 4, 64<<20),
-		Remote:      l.Share("remote", 4, Unlimited),
+		Remote:      l.Share("remote", 4, 256<<20),
 		Work:        l.Share("work", 5, Unlimited),
 	}
 	segments, nodes, clients := Unlimited, Unlimited, Unlimited

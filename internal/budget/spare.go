@@ -26,3 +26,15 @@ func (p *Pool) ReserveBuffer(least, most int) (int, Lease) {
 	}
 	return least, Lease{}
 }
+
+// BesideSpare returns the most that a lease can wait for without depending on the holders of spare
+// memory. Two leases of that size exclude each other.
+func (p *Pool) BesideSpare() int { return p.size / 32 * 15 }
+
+// SetAside reserves up to n for a cache, without waiting. The first cache gets at most half of the
+// pool, and all together five eighths.
+func (p *Pool) SetAside(n int) Lease {
+	l := p.Empty()
+	l.Resize(min(n, max(p.size/8*5-p.Used(), 0)/5*4))
+	return l
+}

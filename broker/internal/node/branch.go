@@ -75,6 +75,7 @@ func (st *storage) openBranch(ctx context.Context) error {
 		CacheBytes: st.settings.Int64("branch.cache.bytes"),
 		Copy:       st.settings.Bool("branch.copy"),
 		Logger:     st.log,
+		Memory:     st.budget.Remote,
 		Files:      st.cfg.FS,
 	})
 	if err != nil {

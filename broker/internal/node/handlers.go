@@ -26,6 +26,7 @@ func (sv *serving) startCoordinators(isBroker bool) {
 		NodeID:   sv.nodeID,
 		Replicas: sv.storage.replicas,
 		API:      sv.api,
+		Sessions: sv.budget.Sessions,
 		Observer: sv.api.Observer,
 		Log:      sv.log,
 		Now:      sv.cfg.Now,
@@ -62,6 +63,7 @@ func (sv *serving) stopCoordinators() {
 		sv.txns.Stop()
 		sv.groups.Stop()
 		sv.shareGroups.Close()
+		sv.api.Sessions.Close()
 		sv.shares.Stop()
 	}
 }
@@ -112,7 +114,8 @@ func (sv *serving) newAPI() *api.Server {
 		Budget:     sv.budget,
 		ReadAt:     vfs.ReadAt,
 		Clean:      sv.storage.replicas.CleanNow,
-		Sessions: fetch.NewCache(sv.settings.Int("max.incremental.fetch.session.cache.slots"),
+		Sessions: fetch.NewCacheWithin(sv.budget.Sessions,
+			sv.settings.Int("max.incremental.fetch.session.cache.slots"),
 			newID),
 		FetchMaxBytes: int32(sv.settings.Int("fetch.max.bytes")),
 		Telemetry: telemetry.New(telemetry.Config{

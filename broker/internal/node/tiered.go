@@ -30,10 +30,6 @@ func (st *storage) openTieredStorage(hooks storageHooks) error {
 	if err != nil {
 		return fmt.Errorf("tiered storage: %w", err)
 	}
-	o.LimitCaches()
-	for _, text := range o.Warnings {
-		st.log.Warn(text)
-	}
 	var bucket tier.Bucket
 	if o.Folder != "" {
 		st.tierFolder, err = folder.Open(o.Folder)
@@ -44,9 +40,15 @@ func (st *storage) openTieredStorage(hooks storageHooks) error {
 	if err != nil {
 		return fmt.Errorf("tiered storage: %w", err)
 	}
+	memory := o.Reserve(st.budget.Remote)
+	o.LimitCaches()
+	for _, text := range o.Warnings {
+		st.log.Warn(text)
+	}
 	st.tiered = tier.New(tier.Config{
 		Settings:   st.settings,
 		Options:    o,
+		Memory:     memory,
 		Bucket:     bucket,
 		ClusterID:  func() string { return st.clusterID },
 		NodeID:     st.nodeID,
