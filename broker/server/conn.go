@@ -66,7 +66,7 @@ func newConn(s *Server, nc net.Conn, l *Listener) *conn {
 		ctx:         c.ctx,
 		usesReserve: c.usesReserve,
 	}
-	c.sender = sender{conn: nc, raw: raw}
+	c.sender = sender{conn: nc, raw: raw, records: s.memory.Records}
 	c.session = api.Session{
 		ListenerName:     l.Endpoint.Name,
 		SecurityProtocol: l.Endpoint.SecurityProtocol(),

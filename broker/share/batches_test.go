@@ -1,6 +1,7 @@
 package share
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"testing"
 
@@ -67,5 +68,35 @@ func TestPick(t *testing.T) {
 		if d.Size > size {
 			t.Fatalf("%d bytes became %d", size, d.Size)
 		}
+	}
+}
+
+// byteSource is a record.Source that can only be read.
+type byteSource struct {
+	record.Source
+	b []byte
+}
+
+func (s byteSource) Fill(b []byte, at int64) (int, error) {
+	return copy(b[:(len(b)+1)/2], s.b[at:]), nil
+}
+
+func TestBatchesOfASource(t *testing.T) {
+	var all [][]byte
+	for i := range int64(3000) {
+		b := record.Builder{BaseOffset: i}
+		b.Add(1, nil, make([]byte, i%50+i%700/699*40_000))
+		all = append(all, b.Bytes())
+	}
+	s := byteSource{b: bytes.Join(all, nil)}
+	d := record.Data{Pieces: []record.Piece{{Source: s, N: len(s.b)}}, Size: len(s.b)}
+	var b batches
+	if err := b.readHeaders(&d, 3000, nil); err != nil || len(b.ranges) != len(all) {
+		t.Fatalf("found %d batches: %v", len(b.ranges), err)
+	}
+	b.keepAcquired(&d, []inflight.AcquiredRange{{Range: inflight.Range{First: 100, Last: 1999}}})
+	got := make([]byte, d.Size)
+	if err := readAt(&d, got, 0); err != nil || !bytes.Equal(got, bytes.Join(all[100:2000], nil)) {
+		t.Errorf("the acquired batches differ: %v", err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"weir/broker/partition"
 	"weir/broker/share/inflight"
 	coordinator "weir/coordinator/share"
+	"weir/internal/budget"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -447,5 +448,18 @@ func TestOffsetBeyondTheLog(t *testing.T) {
 	w.log.produce(1)
 	if f := w.queued("a"); len(f.wake) != 0 {
 		t.Error("the request was woken, although there are no records")
+	}
+}
+
+// A full pool admits no new session, but members can still name the partitions that they have.
+func TestSessionsWithinMemory(t *testing.T) {
+	pool := budget.NewPool("sessions", 2*(sessionBytes+partitionBytes), "the test")
+	m, one := New(Config{MaxSessions: 10, Memory: pool}), []partition.ID{{}}
+	_, first := m.OpenSession(1, "g", "a", 0, one, nil, false)
+	_, second := m.OpenSession(2, "g", "b", 0, one, nil, false)
+	_, again := m.OpenSession(1, "g", "a", 1, one, nil, true)
+	m.Disconnected(1)
+	if first != protocol.None || second != protocol.ShareSessionLimitReached || again != protocol.None || pool.Used() != 0 {
+		t.Errorf("got %v, %v and %v; %d bytes are still reserved", first, second, again, pool.Used())
 	}
 }

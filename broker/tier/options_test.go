@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"weir/config"
+	"weir/internal/budget"
 )
 
 // With Aiven's DiskChunkCache, the size of the cache is space on a disk, and no memory.
@@ -87,5 +88,19 @@ func TestFolderOption(t *testing.T) {
 		case err != nil || o.Folder != x.folder:
 			t.Errorf("%q: %+v, %v", x.settings, o, err)
 		}
+	}
+}
+
+func TestDefaultCachesFitTheBudget(t *testing.T) {
+	defaults := Options{ChunkBytes: defaultChunk, CacheBytes: defaultCache, IndexCacheBytes: defaultIndexCache,
+		isSet: map[string]bool{"chunk.size": true}}
+	o := defaults
+	if o.Reserve(budget.New(budget.Limits{}).Remote); o.CacheBytes != defaultCache {
+		t.Errorf("without a limit: %+v", o)
+	}
+	o = defaults
+	o.Reserve(budget.NewPool("remote", 4<<20, "the test"))
+	if o.CacheBytes+o.IndexCacheBytes > 2<<20 || o.ChunkBytes != defaultChunk {
+		t.Errorf("in 4 MiB: %+v", o)
 	}
 }
