@@ -114,4 +114,13 @@ func TestSnapshotsOutOfDescriptors(t *testing.T) {
 		t.Fatal(err)
 	}
 	data.Close()
+
+	if sink, err = store.Create(raft.SnapshotVersionMax, 6, 1, raft.Configuration{}, 1, nil); err != nil {
+		t.Fatal(err)
+	}
+	shortage.Begin()
+	err = sink.Close()
+	if entries, _ := awaitDir(s.dir); !errors.Is(err, syscall.EMFILE) || len(entries) != 1 {
+		t.Errorf("got %v and the snapshots %v, want EMFILE and only the first one", err, entries)
+	}
 }

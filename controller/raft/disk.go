@@ -113,6 +113,8 @@ func (s *snapshotSink) Close() error {
 	err := s.store.disk.direct(vfs.Rename, s.store.dir, s.SnapshotSink.Close)
 	if err != nil {
 		_ = s.Cancel() // releases the file if Close was prevented, and does nothing otherwise
+		// The library leaves an incomplete snapshot behind. If it stays, it only takes space.
+		_ = s.store.disk.files().RemoveAll(filepath.Join(s.store.dir, s.ID()+".tmp"))
 	} else if !s.checked {
 		err = s.store.disk.checkSnapshotLayout(filepath.Dir(s.store.dir), s.ID())
 		s.checked = err == nil
