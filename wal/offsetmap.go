@@ -10,9 +10,6 @@ import (
 // therefore has two halves with secret seeds, so that a collision is neither likely by chance nor
 // possible to construct. The table starts small and doubles up to its maximum. Each step briefly
 // needs the old table too.
-//
-// Invariant: a search passes only slots with greater hashes (an ordered hash table). So a missing
-// key costs no more than a present one. Most keys of a large log are missing from a full map.
 type offsetMap struct {
 	slots  []offsetSlot
 	max    int // maximum number of slots
@@ -71,15 +68,17 @@ func (m *offsetMap) setOffset(key []byte, offset int64) bool {
 	if len(m.slots) == 0 {
 		m.slots = make([]offsetSlot, firstSlots)
 	}
-	if s := m.findSlot(h); s != nil {
-		s.offsetPlus1 = offset + 1
-	} else {
-		if m.used >= m.capacity(len(m.slots)) && !m.grow() {
-			return false
+	s := m.findSlot(h)
+	if s.offsetPlus1 == 0 {
+		if m.used >= m.capacity(len(m.slots)) {
+			if !m.grow() {
+				return false
+			}
+			s = m.findSlot(h)
 		}
-		m.insert(offsetSlot{h, offset + 1})
 		m.used++
 	}
+	*s = offsetSlot{h, offset + 1}
 	m.latest = offset
 	return true
 }
@@ -89,44 +88,22 @@ func (m *offsetMap) newestOffset(key []byte) int64 {
 	if m.used == 0 {
 		return -1
 	}
-	if s := m.findSlot(m.hash(key)); s != nil {
-		return s.offsetPlus1 - 1
-	}
-	return -1
+	return m.findSlot(m.hash(key)).offsetPlus1 - 1
 }
 
-// findSlot returns the slot of a hash, or nil.
+// findSlot returns the slot of a hash, or the empty slot for it.
 func (m *offsetMap) findSlot(h [2]uint64) *offsetSlot {
-	for i := m.home(h); ; i = m.after(i) {
+	i, _ := bits.Mul64(h[0], uint64(len(m.slots)))
+	for {
 		s := &m.slots[i]
-		if s.offsetPlus1 == 0 || s.hash[1] < h[1] {
-			return nil
-		}
-		if s.hash == h {
+		if s.offsetPlus1 == 0 || s.hash == h {
 			return s
 		}
-	}
-}
-
-// insert adds a new hash, and moves smaller ones out of its way.
-func (m *offsetMap) insert(x offsetSlot) {
-	for i := m.home(x.hash); x.offsetPlus1 != 0; i = m.after(i) {
-		if s := &m.slots[i]; s.offsetPlus1 == 0 || s.hash[1] < x.hash[1] {
-			*s, x = x, *s
+		i++
+		if i == uint64(len(m.slots)) {
+			i = 0
 		}
 	}
-}
-
-func (m *offsetMap) home(h [2]uint64) int {
-	i, _ := bits.Mul64(h[0], uint64(len(m.slots)))
-	return int(i)
-}
-
-func (m *offsetMap) after(i int) int {
-	if i+1 == len(m.slots) {
-		return 0
-	}
-	return i + 1
 }
 
 func (m *offsetMap) grow() bool {
@@ -141,7 +118,7 @@ func (m *offsetMap) grow() bool {
 	m.slots = make([]offsetSlot, n)
 	for i := range old {
 		if old[i].offsetPlus1 != 0 {
-			m.insert(old[i])
+			*m.findSlot(old[i].hash) = old[i]
 		}
 	}
 	return true
