@@ -24,6 +24,7 @@ type recordMemory struct {
 	used, most int
 	denied     int  // bytes that Reserve has denied
 	hasTurn    bool // await has returned, and no records were converted since
+	hasRecords bool // the response has converted records
 }
 
 func (s *Server) newRecordMemory(most int) recordMemory {
@@ -56,14 +57,18 @@ func (m *recordMemory) Take(n int) bool {
 
 // Reset implements record.Allowance.
 func (m *recordMemory) Reset() {
-	m.used, m.denied, m.hasTurn = 0, 0, false
+	m.used, m.denied, m.hasTurn, m.hasRecords = 0, 0, false, false
 	m.lease.Release()
 }
 
 // Reserve implements partition.Reservation. After await, it accepts one read of any size, so that
-// every stored batch can be converted.
+// every stored batch can be converted. If it denies the first read, it denies all: only an empty
+// response waits for memory, so a busy partition would otherwise starve the first one.
 func (m *recordMemory) Reserve(n int) bool {
 	switch all := m.used + n; {
+	case m.denied > 0 && !m.hasRecords:
+		m.denied += n
+		return false
 	case m.pool == nil || all <= max(unreservedRecords, m.lease.Held()):
 	case m.hasTurn:
 		m.lease.Resize(all)
@@ -79,6 +84,7 @@ func (m *recordMemory) Reserve(n int) bool {
 func (m *recordMemory) Settle(reserved, kept int) {
 	m.used += kept - reserved
 	m.hasTurn = m.hasTurn && kept == 0
+	m.hasRecords = m.hasRecords || kept > 0
 }
 
 // await waits for n bytes, and reports whether it got them. m must hold nothing.
