@@ -26,7 +26,7 @@ type cacheKey struct {
 // entry is a part of an object. value and err are valid when ready is closed.
 type entry struct {
 	key   cacheKey
-	at    *list.Element
+	at    *list.Element // nil until the value is loaded
 	size  int64
 	ready chan struct{}
 	value any
@@ -58,7 +58,9 @@ func (c *cache) entry(key cacheKey, size int64, run func(func()) bool, load func
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if e := c.entries[key]; e != nil {
-		c.order.MoveToFront(e.at)
+		if e.at != nil {
+			c.order.MoveToFront(e.at)
+		}
 		return e
 	}
 	e := &entry{key: key, size: size, ready: make(chan struct{})}
@@ -66,16 +68,11 @@ func (c *cache) entry(key cacheKey, size int64, run func(func()) bool, load func
 		c.entries = map[cacheKey]*entry{}
 	}
 	c.entries[key] = e
-	e.at = c.order.PushFront(e)
 	c.size += size
-	for c.size > c.limit && c.order.Len() > 1 {
-		c.removeLocked(c.order.Back().Value.(*entry))
-	}
+	c.evict()
 	started := run(func() {
 		e.value, e.err = load()
-		if e.err != nil {
-			c.remove(e) // the next reader tries again
-		}
+		c.finishLoad(e)
 		close(e.ready)
 	})
 	if !started {
@@ -103,16 +100,29 @@ func (c *cache) peek(key cacheKey) (value any, ok bool) {
 	}
 }
 
-func (c *cache) remove(e *entry) {
+func (c *cache) finishLoad(e *entry) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.removeLocked(e)
+	if e.err != nil {
+		c.removeLocked(e) // the next reader tries again
+		return
+	}
+	c.evict()
+	e.at = c.order.PushFront(e)
+}
+
+// evict removes loaded entries while the cache is too large. Removing one that is still loading
+// would free nothing, and each retry of its reader would start another load. The caller holds c.mu.
+func (c *cache) evict() {
+	for c.size > c.limit && c.order.Len() > 0 {
+		c.removeLocked(c.order.Back().Value.(*entry))
+	}
 }
 
 func (c *cache) removeLocked(e *entry) {
-	if c.entries[e.key] == e {
-		delete(c.entries, e.key)
+	delete(c.entries, e.key)
+	c.size -= e.size
+	if e.at != nil {
 		c.order.Remove(e.at)
-		c.size -= e.size
 	}
 }

@@ -99,20 +99,28 @@ func ReadOptions(s *config.Static) (*Options, error) {
 	return o, nil
 }
 
+// The smallest caches still hold the indexes and chunks of the 8 partitions that a Fetch reads in
+// turn, and what is read ahead for them.
+const (
+	minIndexCache = 12 * firstIndexRead
+	minCache      = 1 << 20
+)
+
 // Reserve sets memory aside for the caches, and lowers the sizes that are not configured to fit it.
 // The result is for Config.Memory.
 func (o *Options) Reserve(pool *budget.Pool) budget.Lease {
 	const whole = defaultCache + defaultIndexCache
 	l := pool.SetAside(whole)
-	for name, size := range map[string]*int64{
-		"chunk.size":               &o.ChunkBytes,
-		"fetch.chunk.cache.size":   &o.CacheBytes,
-		"fetch.indexes.cache.size": &o.IndexCacheBytes,
-	} {
+	lower := func(name string, size *int64, to int64) {
 		if !o.isSet[name] {
-			*size = max(*size*int64(l.Held())/whole, 128<<10)
+			*size = min(*size, to)
 		}
 	}
+	indexes := max(int64(l.Held())*defaultIndexCache/whole, minIndexCache)
+	chunks := max(int64(l.Held())-indexes, minCache)
+	lower("fetch.indexes.cache.size", &o.IndexCacheBytes, indexes)
+	lower("fetch.chunk.cache.size", &o.CacheBytes, chunks)
+	lower("chunk.size", &o.ChunkBytes, chunks/(defaultCache/defaultChunk))
 	return l
 }
 

@@ -293,5 +293,7 @@ func (r *reads) readAhead(p *part, v *view, at int, x *object.Index, next int64)
 	first, end := x.Chunk(end, r.cfg.Options.ChunkBytes)
 	key := cacheKey{p.key(o), first}
 	size := x.BlockEnd(end-1) - x.Points[first].Position
-	r.chunks.entry(key, size, r.spawn, r.chunkLoader(key, x, first, end))
+	if size <= r.chunks.limit/2 { // otherwise it would evict the chunk that is being read
+		r.chunks.entry(key, size, r.spawn, r.chunkLoader(key, x, first, end))
+	}
 }
