@@ -9,7 +9,6 @@ import (
 
 	tidwall "github.com/tidwall/wal"
 
-	"weir/internal/budget"
 	"weir/internal/buffer"
 	"weir/wal/vfs"
 )
@@ -70,10 +69,6 @@ const unreservedCopy = 64 << 10
 
 // append writes data as the entry index, normally with a single write(2).
 func (h *handle) append(index uint64, data []byte) error {
-	if len(data) > unreservedCopy {
-		lease := budget.Process().Work.Hold(len(data))
-		defer lease.Release()
-	}
 	ln := loans.Get().(*loan)
 	defer loans.Put(ln)
 	if !h.lend {

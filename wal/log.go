@@ -226,7 +226,13 @@ func (l *Log) writeEntry(tail *segment, recs []byte) error {
 	if _, ok := l.dir.opts.FS.(vfs.Gate); ok { // the path costs an allocation
 		op.Path = tail.path()
 	}
-	return vfs.Direct(l.dir.opts.FS, op, func() error { return l.handle.append(l.next, recs) })
+	return vfs.Direct(l.dir.opts.FS, op, func() error {
+		if b := l.dir.opts.Budget; b != nil && len(recs) > unreservedCopy {
+			lease := b.Work.Hold(len(recs))
+			defer lease.Release()
+		}
+		return l.handle.append(l.next, recs)
+	})
 }
 
 // isFull reports whether the next n bytes belong into a new file. Like Kafka, it limits the size of

@@ -12,6 +12,7 @@ import (
 
 	"weir/broker/partition"
 	"weir/controller"
+	"weir/internal/budget"
 	"weir/internal/nodehealth"
 	"weir/internal/repeats"
 	"weir/protocol"
@@ -102,6 +103,15 @@ func (d *dir) cameBack(string) {
 // more than appending a small batch to it, and a busy partition needs two.
 const maxOpenSegments = 16_384
 
+// dirBudget returns the budget for one of several log directories. An append holds its memory during
+// the write, so a hung disk would exhaust a pool that it shared with the others.
+func dirBudget(b budget.Budget, dirs int) *budget.Budget {
+	if dirs > 1 {
+		b.Work = budget.NewPool(b.Work.Name(), b.Work.Size()/dirs, b.Work.Source())
+	}
+	return &b
+}
+
 func (m *Manager) openDirs() error {
 	var failed []error
 	open := 0
@@ -119,7 +129,7 @@ func (m *Manager) openDirs() error {
 			Disk:      c.Disk,
 			OnDamage:  m.repairs.noteDamage,
 			MaxOpen:   max(maxOpenSegments/len(m.cfg.Dirs), wal.DefaultMaxOpen),
-			Budget:    m.cfg.Budget,
+			Budget:    dirBudget(*m.cfg.Budget, len(m.cfg.Dirs)),
 			// For wal, 0 is the default.
 			CutTailRetention: cmp.Or(m.cfg.Static.Duration("log.cut.tail.retention.ms"), 1),
 		}
