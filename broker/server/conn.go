@@ -356,7 +356,7 @@ func (c *conn) handleRequest(frame []byte) error {
 	if c.srv.outdated.Load() && needsMetadata(h.Key) && !isSurvey(call.Body) {
 		return errOutdated
 	}
-	if err := c.reserveLikelyResponse(h); err != nil {
+	if err := c.reserveLikelyResponse(call.Body); err != nil {
 		return err
 	}
 	charge := c.beginCharge(&call)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"weir/internal/budget"
 	"weir/internal/buffer"
@@ -449,7 +450,7 @@ func (f *frameReader) makeRoom(n int) (ahead int, err error) {
 		}
 	}
 	if want > uncountedBytes {
-		if err := f.lease.Grow(f.ctx, want); err != nil {
+		if err := f.reserve(want); err != nil {
 			if ahead > 0 {
 				f.memory.releaseAhead(ahead)
 			}
@@ -458,6 +459,17 @@ func (f *frameReader) makeRoom(n int) (ahead int, err error) {
 	}
 	f.fitBuffer(want)
 	return ahead, nil
+}
+
+// reserve waits until n bytes of the frame are reserved. The kernel may drop packets meanwhile, and
+// TCP's back-off then delays the sender for up to as long again, which is not the client's fault.
+func (f *frameReader) reserve(n int) error {
+	began := time.Now()
+	err := f.lease.Grow(f.ctx, n)
+	if waited := time.Since(began); waited > stallTick {
+		f.progress.excusedUntil.Store(new(time.Now().Add(min(waited, maxExcused))))
+	}
+	return err
 }
 
 // slowBufferSize returns the buffer size for a frame if have bytes have arrived and no memory is

@@ -145,10 +145,16 @@ func (c *conn) Reserve(bytes int) (err error) {
 
 // reserveLikelyResponse reserves memory before a handler runs. Most responses are as large as their
 // decoded requests.
-func (c *conn) reserveLikelyResponse(h protocol.Header) error {
+func (c *conn) reserveLikelyResponse(q kmsg.Request) error {
 	n := c.request.decodedBytes
-	if kmsg.Key(h.Key) == kmsg.Fetch {
-		n = max(n, int(c.request.lastFetch.Load()))
+	// Without a memory limit, this would only make idle consumers of many partitions take turns.
+	if fetch, ok := q.(*kmsg.FetchRequest); ok && !c.request.forNode && c.srv.memory.Limits.Memory > 0 {
+		const partitionBytes = 1100 // of a partition with records
+		partitions := 0
+		for i := range fetch.Topics {
+			partitions += len(fetch.Topics[i].Partitions)
+		}
+		n = max(n, partitions*partitionBytes, int(c.request.lastFetch.Load()))
 	}
 	if n <= uncountedBytes {
 		return nil

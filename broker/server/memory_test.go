@@ -137,6 +137,19 @@ func TestExhaustedMemoryLeavesAReserve(t *testing.T) {
 	})
 }
 
+func TestFetchReservesBeforeItsHandler(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reserved := 0
+		_, nc := servePipe(t, map[int16]api.Handler{1: func(_ *api.Server, c *api.Call) (api.Response, error) {
+			reserved = c.Room.(*answerRoom).srv.memory.Responses.Used()
+			return c.Body.ResponseKind(), nil
+		}}, within(t, smallContainer, nil))
+		if !responds(nc, frame(largeFetch(), 1)) || reserved < 2000<<10 {
+			t.Errorf("%d bytes are reserved for 2,000 partitions", reserved)
+		}
+	})
+}
+
 // The memory of a waiting Fetch is not lost for as long as its client likes.
 func TestEndlessFetchYieldsItsMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

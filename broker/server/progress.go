@@ -16,15 +16,17 @@ const (
 	stallTime  = 5 * time.Second
 	stallBytes = 16 << 10
 	stallTick  = time.Second
+	maxExcused = 20 * time.Second // see frameReader.reserve
 )
 
 // progress measures one direction of a connection.
 type progress struct {
 	passedBytes atomic.Int64 // bytes
 	// What is held until the client takes or sends more bytes: a part of a pool, and records.
-	pool     atomic.Pointer[budget.Pool]
-	records  atomic.Bool
-	released atomic.Bool // a whole response was written since the last check
+	pool         atomic.Pointer[budget.Pool]
+	records      atomic.Bool
+	released     atomic.Bool // a whole response was written since the last check
+	excusedUntil atomic.Pointer[time.Time]
 
 	// Used by watchStalls only: the value of passed when progress was last found, and the time.
 	lastPassed int64
@@ -48,12 +50,21 @@ func (f *progress) holdNothing() { f.hold(&budget.Lease{}, false) }
 func (f *progress) stuck(now time.Time, first bool, unread int) bool {
 	passed := f.passedBytes.Load() + int64(unread)
 	holds := f.pool.Load() != nil || f.records.Load()
+	if until := f.excusedUntil.Load(); until != nil && time.Now().Before(*until) {
+		holds = false
+	}
 	if f.released.Swap(false) || first || !holds || f.progressAt.IsZero() || passed-f.lastPassed >= stallBytes {
 		f.lastPassed = passed
 		f.progressAt = now
 		return false
 	}
 	return now.Sub(f.progressAt) >= stallTime
+}
+
+// hasUnreadTLS reports whether encrypted bytes wait for the broker, which is then the slow side.
+func (c *conn) hasUnreadTLS() bool {
+	return c.tls != nil && c.reader.progress.pool.Load() != nil &&
+		(&frameReader{raw: descriptorOf(c.nc)}).unreadBytes() >= stallBytes
 }
 
 // blocksOthers reports whether the client holds memory that is short.
@@ -106,7 +117,7 @@ func (s *Server) watchStalls() {
 			return
 		}
 		for c := range s.conns {
-			in := c.reader.progress.stuck(s.now(), first, c.reader.unreadBytes())
+			in := c.reader.progress.stuck(s.now(), first || c.hasUnreadTLS(), c.reader.unreadBytes())
 			out := c.sender.progress.stuck(s.now(), first, 0)
 			var reason string
 			switch {

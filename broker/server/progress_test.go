@@ -201,3 +201,19 @@ func TestUnreadRecords(t *testing.T) {
 		}
 	})
 }
+
+// TCP resumes late after a request has waited long for memory. That is no stall.
+func TestSenderMayResumeLate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, nc := servePipe(t, map[int16]api.Handler{36: swallow}, within(t, smallContainer, nil))
+		pool, request := s.memory.Requests, authenticate(5<<20, 4, 1)
+		all := pool.Hold(pool.Largest())
+		time.AfterFunc(15*time.Second, all.Release)
+		send(t, nc, request[:100_000])
+		go func() { _, _ = pool.Reserve(t.Context(), pool.Largest()) }()
+		time.Sleep(15 * time.Second)
+		if !responds(nc, request[100_000:]) {
+			t.Error("the client was disconnected")
+		}
+	})
+}

@@ -14,7 +14,11 @@ func obeyMemoryLimit() {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
-	if limit := budget.FindLimits().Heap(); limit > 0 {
-		debug.SetMemoryLimit(limit)
+	if l := budget.FindLimits(); l.Memory > 0 {
+		debug.SetMemoryLimit(min(l.Heap(), max(l.Memory-outsideHeap, l.Memory/2)))
 	}
 }
+
+// outsideHeap is what a container needs for the program's code and the socket buffers of some hundred
+// clients. In a small one, garbage must not take that memory.
+const outsideHeap = 52 << 20

@@ -66,15 +66,15 @@ func (l Limits) Share(name string, percent, ceiling int) *Pool {
 func New(l Limits) *Budget {
 	b := &Budget{
 		Limits:      l,
-		Connections: l.Share("connections", 24, Unlimited),
+		Connections: l.Share("connections", 22, Unlimited),
 		Sessions:    l.Share("sessions", 3, Unlimited),
 		HTTP:        l.Share("http", 9, int(min(max(l.Available()/4, 128<<20), 1<<30))),
 		Compaction:  l.Share("compaction", 6, Unlimited),
 		Replication: l.Share("replication", 4, Unlimited),
-		Nodes:       l.Share("nodes", 4, 64<<20),
+		Nodes:       l.Share("nodes", 3, 64<<20),
 		Requests:    l.Share("requests", 30, 512<<20),
 		Decoded:     l.Share("decoded", 3, 64<<20),
-		Responses:   l.Share("responses", 4, 128<<20),
+		Responses:   l.Share("responses", 7, 128<<20),
 		Records:     l.Share("records", 4, 64<<20),
 		Remote:      l.Share("remote", 4, 256<<20),
 		Work:        l.Share("work", 5, Unlimited),

@@ -19,7 +19,8 @@ func (b *Budget) LimitSocket(nc net.Conn) {
 		return
 	}
 	// Errors are ignored, because the connection works without these options.
-	size := int(min(max(b.Limits.Memory/2048, 64<<10), autotunedBytes))
+	// The kernel doubles the size. With less, it would drop packets that the handshake has allowed.
+	size := int(min(max(b.Limits.Memory/32/int64(max(b.ClientSockets.Used(), 64)), 64<<10), autotunedBytes))
 	_ = tcp.SetReadBuffer(size)
 	if raw, err := tcp.SyscallConn(); err == nil {
 		// Unlike a smaller send buffer, this does not limit the bytes in flight.

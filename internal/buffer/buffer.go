@@ -60,7 +60,7 @@ func Get(n int) *Buffer {
 func collectFor(n int) {
 	heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 	metrics.Read(heap)
-	if heap[0].Value.Uint64()+uint64(n) > uint64(budget.Process().Limits.Shared()/4*3) {
+	if heap[0].Value.Uint64()+uint64(n) > uint64(budget.Process().Limits.Shared()/3*2) {
 		runtime.GC()
 	}
 }

@@ -49,7 +49,7 @@ func (l *largeBuffers) get(class int) *Buffer {
 func (l *largeBuffers) putBuffer(b *Buffer) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.bytes+len(b.B) > min(maxLarge, budget.Process().Limits.Shared()/12) {
+	if l.bytes+len(b.B) > min(maxLarge, budget.Process().Limits.Shared()/16) {
 		return
 	}
 	s := &l.kept[b.class]
