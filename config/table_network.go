@@ -48,7 +48,7 @@ var networkTable = []Setting{
 			"ignores this."},
 	{Name: "queued.max.request.bytes", Type: Long, Default: "-1", Honoured: true,
 		Doc: "Total size of requests in memory above which the broker reads no more requests. " +
-			"-1 means 512 MiB, or three times socket.request.max.bytes if that is more."},
+			"-1 means 512 MiB, or less under a memory limit."},
 	{Name: "queued.max.requests", Type: Int, Default: "500", Rule: &atLeast1, Needless: noQueue,
 		Doc: "Number of waiting requests above which the broker reads no more requests."},
 	{Name: "request.timeout.ms", Type: Int, Default: "30000", Honoured: true,
