@@ -56,7 +56,8 @@ func (p *Proxy) divideMemory(l budget.Limits, explicit int) {
 		copies: copies, stallTimeout: p.cfg.StallTimeout,
 	}
 	if isDerived {
-		p.responseMemory.oversize = l.Shared() / 4 * 3 // a client cannot ask for less than a batch
+		// A client cannot ask for less than a batch. A broker with the same limit accepts none above 27%.
+		p.responseMemory.oversize = l.Shared() / 100 * 27 * copies
 		p.fetchBytes = p.responseMemory.frames.Size() / copies / concurrentFetches
 	}
 }

@@ -57,7 +57,7 @@ func TestFilteredFetchWithinLimit(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer expectReleased(t, p)
-	for _, batch := range []int{1, 10 << 20} {
+	for _, batch := range []int{1, 10 << 20, budget.New(smallLimits).Requests.Largest()} {
 		r := dial(t, p.Addr()).ask(defaultFetch(int32(batch))).(*kmsg.FetchResponse)
 		if got, want := len(r.Topics[0].Partitions[0].RecordBatches), max(batch, p.fetchBytes); got != want {
 			t.Errorf("the response has %d bytes, want %d", got, want)
