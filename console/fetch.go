@@ -41,7 +41,7 @@ func (c *recordReader) fetch(
 	reader := c.NewReader(t, client.ReadMarked)
 	memory := httpmemory.FromContext(ctx).Unpacked()
 	most = min(most, memory.TotalBytes())
-	reader.Decompressor = unpacker{ctx, most, memory}
+	reader.Decompressor = &unpacker{ctx: ctx, most: most, memory: memory}
 	chunk := reader.Fetch(ctx,
 		client.Span{Partition: partition, Begin: wanted.begin, From: wanted.from, To: wanted.to, End: wanted.end})
 	if errors.Is(chunk.Err, client.ErrResponseTooLarge) {
@@ -58,10 +58,11 @@ type unpacker struct {
 	ctx    context.Context
 	most   int
 	memory *httpmemory.Unpacked
+	held   int // bytes of the earlier batches
 }
 
 // Decompress implements kgo.Decompressor.
-func (u unpacker) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
+func (u *unpacker) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte, error) {
 	if codec == kgo.CodecNone {
 		return src, nil
 	}
@@ -69,14 +70,16 @@ func (u unpacker) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte
 	if codec == kgo.CodecSnappy {
 		most = maxUnpacked // a stream can read only what Java has compressed with it
 	}
-	unpack := func(most int) ([]byte, error) { return record.Codec(codec).Decompress(nil, src, most) }
+	unpack := func(dst []byte, most int) ([]byte, error) { return record.Codec(codec).Decompress(dst, src, most) }
 	measure := func(out []byte) int { return len(out) }
 	out, err := u.memory.Unpack(most, record.ErrTooLarge, measure, unpack)
-	for errors.Is(err, httpmemory.ErrBusy) && u.ctx.Err() == nil {
+	// With much in earlier batches, it would wait for itself. The reader returns those, and fetches again.
+	for errors.Is(err, httpmemory.ErrBusy) && u.held <= u.memory.TotalBytes()/4 && u.ctx.Err() == nil {
 		out, err = u.memory.Unpack(most, record.ErrTooLarge, measure, unpack)
 	}
 	if errors.Is(err, record.ErrTooLarge) {
 		return nil, kgo.ErrMaxDecompress
 	}
+	u.held += len(out)
 	return out, err
 }

@@ -55,12 +55,17 @@ type Budget struct {
 // budget of a process without a limit.
 func New(limit int64) *Budget {
 	if limit == 0 {
-		return newBudget(budget.Limits{}.Share("http", 100, fullSize), false)
+		return newBudget(budget.Limits{}.Share("http", 100, fullSize), budget.Limits{})
 	}
-	return newBudget(budget.New(budget.Limits{Memory: limit, Source: "configured"}).HTTP, true)
+	l := budget.Limits{Memory: limit, Source: "configured"}
+	return newBudget(budget.New(l).HTTP, l)
 }
 
-func newBudget(pool *budget.Pool, isLimited bool) *Budget {
-	return &Budget{pool: pool, isLimited: isLimited, overdraft: make(chan struct{}, 1),
+func newBudget(pool *budget.Pool, l budget.Limits) *Budget {
+	b := &Budget{pool: pool, isLimited: l.Memory > 0, overdraft: make(chan struct{}, 1),
 		unpacked: &Unpacked{pool: pool, memory: pool.Empty()}}
+	if b.isLimited { // the largest batch that a broker accepts, and a third more for decoded records
+		b.unpacked.largest = min(l.Shared()/100*36, fullSize)
+	}
+	return b
 }

@@ -32,7 +32,7 @@ func processPool() *budget.Pool {
 }
 
 // ForProcess returns a budget with the process's share for HTTP.
-func ForProcess() *Budget { return newBudget(processPool(), budget.Process().Limits.Memory > 0) }
+func ForProcess() *Budget { return newBudget(processPool(), budget.Process().Limits) }
 
 // Scale returns the size of a cache or a buffer that has n without a memory limit. It shrinks in
 // proportion to the process's share for HTTP.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/internal/budget"
+	"weir/internal/buffer"
 )
 
 // Unpacked is the memory for compressed data that consumers unpack. It outlives the request of a
@@ -15,7 +16,12 @@ import (
 //
 // It counts in the pool, and takes at most half of it. It does not queue behind requests, because
 // those wait for its data while they hold memory.
+//
+// One batch at a time may be outside the pool. Otherwise, a consumer could never get past a batch that
+// does not fit beside its own compressed form.
 type Unpacked struct {
+	largest   int         // of that batch, if it may exceed TotalBytes
+	hasExtra  atomic.Bool // that batch is in use
 	pool      *budget.Pool
 	collected atomic.Int64 // when the garbage collector last ran for a waiting consumer
 
@@ -52,7 +58,11 @@ func (u *Unpacked) reserve(bytes int, patience time.Duration) error {
 	if u == nil {
 		return nil
 	}
-	for begun := time.Now(); !u.add(bytes); time.Sleep(unpackRetry) {
+	return u.await(patience, func() bool { return u.add(bytes) })
+}
+
+func (u *Unpacked) await(patience time.Duration, try func() bool) error {
+	for begun := time.Now(); !try(); time.Sleep(unpackRetry) {
 		if time.Since(begun) >= patience {
 			return ErrBusy
 		}
@@ -61,51 +71,80 @@ func (u *Unpacked) reserve(bytes int, patience time.Duration) error {
 	return nil
 }
 
+// Largest returns the most memory that the result of Unpack can have.
+func (u *Unpacked) Largest() int {
+	if u == nil {
+		return u.TotalBytes()
+	}
+	return max(u.TotalBytes(), u.largest)
+}
+
+// UnpackFunc appends at most limit decompressed bytes to dst.
+type UnpackFunc func(dst []byte, limit int) ([]byte, error)
+
 // Unpack returns what a function has unpacked, which may have at most limit bytes. The function
 // gets the size for which there is room, and returns tooLarge if the data has more. measure returns
 // how much memory the data needs.
-func (u *Unpacked) Unpack(
-	limit int, tooLarge error, measure func([]byte) int, unpack func(most int) ([]byte, error),
-) ([]byte, error) {
-	// The caller may hold the memory itself, in earlier batches, so it waits for about one collection.
-	patience := unpackPatience
-	if u != nil {
-		patience = min(patience, 2*u.collectInterval())
+func (u *Unpacked) Unpack(limit int, tooLarge error, measure func([]byte) int, unpack UnpackFunc) ([]byte, error) {
+	if limit = min(limit, u.Largest()); u == nil {
+		return unpack(nil, limit)
 	}
 	// The size of the data is unknown. Most batches are small, and need not wait for much memory.
-	total := u.TotalBytes()
-	limit = min(limit, total)
+	total, size := u.TotalBytes(), 0
 	for _, step := range [...]int{min(1<<20, total/16), min(8<<20, total/3), limit} {
 		most := min(step, limit)
-		if err := u.reserve(most, patience); err != nil {
-			return nil, err
+		if most >= total || u.reserve(most, u.batchPatience()) != nil {
+			break
 		}
-		out, err := unpack(most)
-		if errors.Is(err, tooLarge) && most < limit {
-			u.Release(most)
-			continue
-		}
+		size = most
+		out, err := unpack(nil, most)
 		if err != nil {
 			u.Release(most)
+			if errors.Is(err, tooLarge) && most < limit {
+				continue
+			}
 			return nil, err
 		}
 		need := measure(out)
-		if need > u.TotalBytes() {
-			u.Release(most)
-			return nil, tooLarge
-		}
-		if need > most {
-			u.Release(most)
-			if err := u.reserve(need, patience); err != nil {
-				return nil, err
-			}
-		} else {
+		if need <= most {
 			u.Release(most - need)
+		} else if u.Release(most); need > total || u.reserve(need, u.batchPatience()) != nil {
+			break
 		}
 		u.ReleaseWith(out, need)
 		return out, nil
 	}
-	return nil, tooLarge
+	return u.unpackExtra(size, limit, tooLarge, measure, unpack)
+}
+
+// batchPatience is about one collection, because the caller may hold the memory in earlier batches.
+func (u *Unpacked) batchPatience() time.Duration { return min(unpackPatience, 2*u.collectInterval()) }
+
+// unpackExtra unpacks the one batch that is outside the pool. It starts with twice the size.
+func (u *Unpacked) unpackExtra(
+	size, limit int, tooLarge error, measure func([]byte) int, unpack UnpackFunc,
+) (out []byte, err error) {
+	if err := u.await(u.batchPatience(), func() bool { return !u.hasExtra.Swap(true) }); err != nil {
+		return nil, err
+	}
+	const slack = 64 << 10 // decoders write a block before they check the limit
+	for {
+		size = min(max(2*size, slack), limit)
+		// Unlike a growing slice, this frees the previous attempt before memory runs out.
+		out, err = unpack(buffer.Get(size + slack).B[:0], size)
+		if !errors.Is(err, tooLarge) || size == limit {
+			break
+		}
+	}
+	if err == nil && measure(out) > u.Largest() {
+		err = tooLarge
+	}
+	if err != nil || len(out) == 0 {
+		u.hasExtra.Store(false)
+		return nil, err
+	}
+	runtime.AddCleanup(&out[0], u.hasExtra.Store, false)
+	return out, nil
 }
 
 // add changes the reserved bytes, unless they would exceed TotalBytes.

@@ -24,8 +24,8 @@ func (u unpacker) Decompress(src []byte, codec kgo.CompressionCodecType) ([]byte
 		return src, nil
 	}
 	measure := func(out []byte) int { return len(out) + recordSize*countRecords(out) }
-	out, err := u.memory.Unpack(u.memory.TotalBytes(), record.ErrTooLarge, measure,
-		func(most int) ([]byte, error) { return record.Codec(codec).Decompress(nil, src, most) })
+	out, err := u.memory.Unpack(u.memory.Largest(), record.ErrTooLarge, measure,
+		func(dst []byte, most int) ([]byte, error) { return record.Codec(codec).Decompress(dst, src, most) })
 	if errors.Is(err, record.ErrTooLarge) {
 		err = kgo.ErrMaxDecompress
 	}

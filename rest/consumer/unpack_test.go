@@ -25,11 +25,29 @@ func pack(records, size int) []byte {
 }
 
 // newMemory returns the memory for unpacked data in a small process.
-func newMemory() (memory *httpmemory.Unpacked) {
-	httpmemory.New(0).Serve(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+func newMemory() *httpmemory.Unpacked { return newMemoryWithin(0) }
+
+func newMemoryWithin(limit int64) (memory *httpmemory.Unpacked) {
+	httpmemory.New(limit).Serve(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		memory = httpmemory.FromContext(r.Context()).Unpacked()
 	})).ServeHTTP(nil, httptest.NewRequest("GET", "/", nil))
 	return memory
+}
+
+// A batch that the broker accepts is readable, although its response holds memory too.
+func TestUnpackBesideResponse(t *testing.T) {
+	for _, c := range []struct{ response, records, size int }{
+		{300 << 10, 2000, 1000}, {1 << 20, 20_000, 10}, {4 << 20, 1, 4 << 20}, {0, 25_000, 1040},
+	} {
+		u := unpacker{newMemoryWithin(128 << 20)}
+		if err := u.memory.Reserve(c.response); err != nil {
+			t.Fatal(err)
+		}
+		out, err := u.Decompress(pack(c.records, c.size), kgo.CodecGzip)
+		if err != nil || countRecords(out) != c.records {
+			t.Errorf("%+v: %d records, %v", c, countRecords(out), err)
+		}
+	}
 }
 
 // TestUnpackWithinMemory unpacks batches that need much more memory than their packed size.

@@ -92,6 +92,9 @@ func (m *answerMemory) reserve(r *kgo.Record, format string) error {
 	lease := httpmemory.FromContext(m.ctx)
 	if !m.hasAny {
 		m.hasAny = true
+		if format == binaryType && size > lease.Largest() { // it is already in memory, and is not copied
+			size = lease.Largest() / 2
+		}
 		return lease.Reserve(m.ctx, size)
 	}
 	if !lease.TryReserve(size) {
