@@ -19,13 +19,14 @@ const (
 // connectionBudgets are the pools of connections. Nothing waits for them. The remaining descriptors
 // are for listeners, status pages, and the connections of the proxy itself and of its filters.
 type connectionBudgets struct {
+	limits                   budget.Limits
 	memory                   *budget.Pool
 	clients, upstream, pipes *budget.Pool // descriptors
 	copyBytes                int          // the buffer that replaces a pipe
 }
 
 func newConnectionBudgets(l budget.Limits) *connectionBudgets {
-	b := &connectionBudgets{memory: l.Share("connections", 40, budget.Unlimited), copyBytes: copyBytes}
+	b := &connectionBudgets{limits: l, memory: l.Share("connections", 40, budget.Unlimited), copyBytes: copyBytes}
 	pipes := budget.Unlimited
 	if l.Memory > 0 {
 		b.copyBytes, pipes = readBytes, 2*int(l.Memory/memoryPerPipe)
@@ -67,6 +68,7 @@ func (b *connectionBudgets) admit(nc net.Conn) (release func(), err error) {
 		socket.Release()
 		return nil, errExhausted(b.memory)
 	}
+	b.limits.LimitSocket(nc, b.clients.Used()+b.upstream.Used())
 	return func() { socket.Release(); memory.Release() }, nil
 }
 
@@ -82,6 +84,7 @@ func (c *conn) dialUpstream(to *cluster, id int32) (*upstreamConn, error) {
 		socket.Release()
 		return nil, err
 	}
+	b.limits.LimitSocket(upstream.Conn, b.clients.Used()+b.upstream.Used())
 	memory := b.memory.Empty()
 	memory.Resize(connectionBytes(upstream.Conn)) // at the expense of new clients
 	upstream.release = sync.OnceFunc(func() { socket.Release(); memory.Release() })

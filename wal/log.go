@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -168,6 +169,11 @@ func (l *Log) Append(recs []byte, set record.Set) error {
 		l.dir.opts.Disk.NoSpace(int64(len(recs) + maxPrefix))
 		return err
 	}
+	if b := l.dir.opts.Budget; b != nil && len(recs) > unreservedCopy {
+		// Before the write is timed, so that the wait does not look like a hung disk.
+		lease, _ := b.Work.ReserveAny(context.Background(), len(recs)) // only a context can make it fail
+		defer lease.Release()
+	}
 	defer l.dir.opts.Disk.Begin(nodehealth.Write).End()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -226,13 +232,7 @@ func (l *Log) writeEntry(tail *segment, recs []byte) error {
 	if _, ok := l.dir.opts.FS.(vfs.Gate); ok { // the path costs an allocation
 		op.Path = tail.path()
 	}
-	return vfs.Direct(l.dir.opts.FS, op, func() error {
-		if b := l.dir.opts.Budget; b != nil && len(recs) > unreservedCopy {
-			lease := b.Work.Hold(len(recs))
-			defer lease.Release()
-		}
-		return l.handle.append(l.next, recs)
-	})
+	return vfs.Direct(l.dir.opts.FS, op, func() error { return l.handle.append(l.next, recs) })
 }
 
 // isFull reports whether the next n bytes belong into a new file. Like Kafka, it limits the size of

@@ -4,8 +4,11 @@ import (
 	"bufio"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"io"
 	"net"
+	"os"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -66,7 +69,7 @@ func (c *Conn) Exchange(q kmsg.Request, timeout time.Duration) ([]byte, error) {
 	if c.in == nil {
 		c.in = make([]byte, firstBytes)
 	}
-	frame, err := c.receive(c.in)
+	frame, err := c.receive(c.reader, c.in)
 	if err != nil {
 		return nil, err
 	}
@@ -89,19 +92,18 @@ func (c *Conn) ExchangeWithin(pool *budget.Pool, q kmsg.Request, timeout time.Du
 	if size < 4 || size > c.maxFrame {
 		return protocol.ResponseSizeError(uint32(size))
 	}
+	var from io.Reader = c.reader
 	if size > firstBytes {
 		lease, err := pool.ReserveAny(c.closed, size)
 		if err != nil {
 			return net.ErrClosed
 		}
 		defer lease.Release()
-		if err := c.nc.SetDeadline(time.Now().Add(timeout)); err != nil { // the wait was not the broker's
-			return err
-		}
+		from = &yieldingReader{c, pool, time.Now().Add(timeout)}
 	}
 	buf := buffer.Get(size)
 	defer buf.Release()
-	frame, err := c.receive(buf.B)
+	frame, err := c.receive(from, buf.B)
 	if err != nil {
 		return err
 	}
@@ -110,6 +112,30 @@ func (c *Conn) ExchangeWithin(pool *budget.Pool, q kmsg.Request, timeout time.Du
 		return err
 	}
 	return use(body)
+}
+
+// stallTime is how long a response may pause while others wait for its memory. It is far below
+// replica.lag.time.max.ms, so that one cut link does not cost the replicas of other leaders their ISR.
+const stallTime = 5 * time.Second
+
+// yieldingReader reads a response that holds memory of a pool.
+type yieldingReader struct {
+	conn     *Conn
+	pool     *budget.Pool
+	deadline time.Time
+}
+
+func (r *yieldingReader) Read(b []byte) (int, error) {
+	for {
+		left := time.Until(r.deadline)
+		if err := r.conn.nc.SetReadDeadline(time.Now().Add(min(left, stallTime))); err != nil {
+			return 0, err
+		}
+		n, err := r.conn.reader.Read(b)
+		if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) || left <= stallTime || r.pool.Waiting() > 0 {
+			return n, err
+		}
+	}
 }
 
 func (c *Conn) send(q kmsg.Request, timeout time.Duration) (err error) {
@@ -125,8 +151,8 @@ func (c *Conn) send(q kmsg.Request, timeout time.Duration) (err error) {
 }
 
 // receive reads a frame, into b if it fits.
-func (c *Conn) receive(b []byte) ([]byte, error) {
-	frame, err := response.ReadFrame(c.reader, b, c.maxFrame)
+func (c *Conn) receive(from io.Reader, b []byte) ([]byte, error) {
+	frame, err := response.ReadFrame(from, b, c.maxFrame)
 	if extra := c.reader.Buffered(); err == nil && extra > 0 {
 		return nil, fmt.Errorf("%w: %d extra bytes after a response", protocol.ErrMalformed, extra)
 	}

@@ -37,8 +37,7 @@ var errRejected = errors.New("too many connections")
 type admission struct {
 	socket, memory budget.Lease
 	candidate      *candidate // nil once the connection may stay
-	// isNode caches the result of mayJoin, if isChecked is set.
-	isChecked, isNode bool
+	isNode         bool       // mayJoin has returned true
 }
 
 type candidate struct {
@@ -179,9 +178,7 @@ func (c *conn) isFromNode(h protocol.Header) bool {
 	if !isNode(h.ClientID) || c.login != nil && c.login.state != loggedIn {
 		return false
 	}
-	if a := &c.admission; !a.isChecked {
-		a.isChecked, a.isNode = true, c.mayJoin()
-	}
+	c.admission.isNode = c.admission.isNode || c.mayJoin()
 	return c.admission.isNode
 }
 

@@ -66,3 +66,18 @@ func TestMaxConnectionsOverridesTheMemoryBudget(t *testing.T) {
 		}
 	})
 }
+
+// A restarted cluster needs its quorum before it can serve the clients that wait.
+func TestNodesConnectBeforeTheBrokerIsReady(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, _ := servePipe(t, nil, within(t, budget.Limits{Files: 256}, nil),
+			func(s *Server) { s.ready = make(chan struct{}) })
+		for range 200 {
+			_, _ = s.pipe(t).Write([]byte{0}) // fails if the client is rejected
+			synctest.Wait()
+		}
+		if !responds(s.pipe(t), []byte{s.streams.Prefix, 'x'}) {
+			t.Error("a node is not served")
+		}
+	})
+}

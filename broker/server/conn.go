@@ -163,6 +163,10 @@ func (c *conn) waitForBroker() bool {
 	select {
 	case <-c.srv.ready:
 	default:
+		if k := c.admission.candidate; k != nil { // it would keep its place from the nodes that readiness needs
+			c.reject(k.reason)
+			return false
+		}
 		if c.security == nil && c.reader.beginsTLS() {
 			return true
 		}

@@ -111,11 +111,11 @@ func serveOn(t *testing.T, l net.Listener, rows map[int16]api.Handler, set ...fu
 	}
 	s.api = &api.Server{}
 	s.streams.Keyed = true // there is no authorizer to ask who is a node
+	close(s.ready)
 	for _, f := range set {
 		f(s)
 	}
 	s.watchPools()
-	close(s.ready)
 	s.wg.Add(1)
 	go s.acceptFrom(&Listener{l, config.Listener{Name: "PLAINTEXT"}})
 	stop := sync.OnceFunc(func() { _ = l.Close(); s.Close() })

@@ -103,9 +103,8 @@ func (m *memory) expectFrame(size int) (budget.Lease, error) {
 
 // usesReserve reports whether a request is a node's, and producers may be waiting for it.
 func (c *conn) usesReserve(h protocol.Header) bool {
-	key, nodes := kmsg.Key(h.Key), c.srv.memory.Nodes
-	return (key == kmsg.Fetch || key == kmsg.ListOffsets || isMultiplexed(h)) &&
-		c.isFromNode(h) && nodes.Used() <= nodes.Size()
+	key := kmsg.Key(h.Key)
+	return (key == kmsg.Fetch || key == kmsg.ListOffsets || isMultiplexed(h)) && c.isFromNode(h)
 }
 
 // requestMemory holds the reservations of a connection's current request, except for its frame.

@@ -283,7 +283,7 @@ func (s *Server) admit(socket net.Conn, l *Listener) {
 		return
 	}
 	if s.sizesSockets {
-		s.memory.LimitSocket(socket)
+		s.memory.Limits.LimitSocket(socket, s.memory.ClientSockets.Used())
 	}
 	if s.connQuotas.protected[l.Endpoint.Name] {
 		s.closeExcess()

@@ -233,7 +233,8 @@ func (f *Fetch) acquireRange(
 	b := batches{memory: f.Memory}
 	if err := b.readHeaders(&res.Records, x.Last, res.Aborted); err != nil {
 		res.Records.Release()
-		p.Code = protocol.CorruptMessage
+		// Retriable: a truncation or a lack of descriptors passes, and the next read reports damage.
+		p.Code = protocol.KafkaStorageError
 		return 0, false, true
 	}
 	n := len(b.ranges)

@@ -19,7 +19,7 @@ const goSource = "GOMEMLIMIT"
 // FindLimits returns the limits of this process. Of several memory limits, the strictest applies.
 func FindLimits() Limits {
 	l := findSystemMemory()
-	if n := debug.SetMemoryLimit(-1); os.Getenv(goSource) != "" && n != math.MaxInt64 &&
+	if n := debug.SetMemoryLimit(-1); os.Getenv(goSource) != "" && n > 0 && n != math.MaxInt64 &&
 		(l.Memory == 0 || n < l.Heap()) {
 		l.Memory, l.Source = n, goSource
 	}

@@ -20,7 +20,8 @@ func findSystemMemory() (l Limits) {
 	}
 	var data syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_DATA, &data) == nil {
-		apply(data.Cur, "ulimit -d")
+		// It counts address space, which the runtime never returns.
+		apply(data.Cur/2, "half of ulimit -d")
 	}
 	groups, _ := os.ReadFile("/proc/self/cgroup")
 	for _, name := range limitFiles(string(groups)) {

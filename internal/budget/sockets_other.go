@@ -5,4 +5,4 @@ package budget
 import "net"
 
 // LimitSocket does nothing, because this system does not charge socket buffers to the process.
-func (b *Budget) LimitSocket(net.Conn) {}
+func (Limits) LimitSocket(net.Conn, int) {}

@@ -90,7 +90,7 @@ func decompressGated(c Codec, src []byte, limit int) ([]byte, *body, error) {
 // starts again with twice as much until the records fit.
 func decompressWithin(pool *budget.Pool, c Codec, src []byte, limit int) ([]byte, *body, error) {
 	const slack = 64 << 10 // decoders write a block before they check the limit
-	for size := max(min(32*len(src), smallBody, pool.Size()/4), len(src)+len(src)/8, slack); ; size *= 2 {
+	for size := max(min(32*len(src), smallBody, pool.Size()/4), len(src)+len(src)/8, slack); ; size = nextSize(size) {
 		size = min(size, limit)
 		d := reservedBodies.Get().(*body)
 		d.lease = pool.Hold(size + slack)
@@ -101,6 +101,17 @@ func decompressWithin(pool *budget.Pool, c Codec, src []byte, limit int) ([]byte
 			return out, d, err
 		}
 	}
+}
+
+// mostDecompressed is what the memory limit lets a new batch decompress to: about the largest request.
+func mostDecompressed() int { return budget.Process().Limits.Shared() / 100 * 27 }
+
+// nextSize doubles a size, but first tries the one that fits all batches that this process accepts.
+func nextSize(size int) int {
+	if most := mostDecompressed(); size < most {
+		return min(2*size, most)
+	}
+	return 2 * size
 }
 
 func (d *body) decompress(c Codec, src []byte, limit int) ([]byte, *body, error) {

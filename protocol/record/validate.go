@@ -93,7 +93,7 @@ const MaxRecordErrors = 1000
 
 // MaxDecompressed returns how many bytes a compressed batch may decompress to.
 func (o *Options) MaxDecompressed() int {
-	return min(o.configuredDecompressed(), budget.Process().Limits.Shared()/100*27) // about the largest request
+	return min(o.configuredDecompressed(), mostDecompressed())
 }
 
 func (o *Options) configuredDecompressed() int { return max(64<<20, 16*int(o.MaxMessageBytes)) }

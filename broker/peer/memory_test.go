@@ -1,0 +1,34 @@
+package peer
+
+import (
+	"io"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/budget"
+)
+
+// A response may exceed the pool. If it stops midway, it keeps the memory only while nobody waits.
+func TestStalledResponseYieldsItsMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		here, there := net.Pipe()
+		c, pool := NewConn(here, "test", 2<<20), budget.NewPool("test", 100_000, "the test")
+		defer c.Close()
+		go func() { _, _ = io.Copy(io.Discard, there) }()
+		go func() { _, _ = there.Write([]byte{0, 0x10, 0, 0}) }()
+		failed := make(chan error, 1)
+		go func() { failed <- c.ExchangeWithin(pool, kmsg.NewPtrFetchRequest(), time.Hour, nil) }()
+		time.Sleep(time.Minute)
+		if pool.Used() != 1<<20 {
+			t.Fatalf("%d bytes are reserved", pool.Used())
+		}
+		began := time.Now()
+		if _, err := pool.Reserve(t.Context(), 50_000); err != nil || <-failed == nil || time.Since(began) > stallTime {
+			t.Errorf("after %v of virtual time: %v", time.Since(began), err)
+		}
+	})
+}
