@@ -55,6 +55,7 @@ func Start(ctx context.Context, cfg Config) (_ *Node, err error) {
 	if n.storage.tiered != nil {
 		n.storage.tiered.Start()
 	}
+	n.serving.server.LogLimits()
 	return n, nil
 }
 

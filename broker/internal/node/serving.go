@@ -98,7 +98,6 @@ func (sv *serving) acceptConnections() {
 			Deny:   sv.cluster.calls.Deny,
 		},
 	})
-	sv.server.LogLimits()
 }
 
 func (sv *serving) closeListeners() {
