@@ -55,7 +55,8 @@ func (w *Workload) startProducer(j *journal, codec kgo.CompressionCodec, record 
 		for n := int32(0); w.pacer.pause(w.writing, random); n++ {
 			j.sent.Add(1)
 			client.Produce(w.reading, record(n, random), func(r *kgo.Record, err error) {
-				if w.reading.Err() == nil {
+				// Close cancels the clients before it reaches w.reading.
+				if w.alive.Err() == nil && w.reading.Err() == nil {
 					j.acknowledge(r, err)
 				}
 			})
