@@ -56,7 +56,7 @@ func TestCopy(t *testing.T) {
 			}
 			b = start(t, dir)
 			checkGroups(t, b, want)
-			checkRecords(t, b, want, "first", "second", "second")
+			checkRecords(t, b, want, "first", "second", "third")
 		})
 	}
 }
