@@ -187,7 +187,7 @@ func (s *suite) besidePaused() error {
 			read := func() float64 {
 				more := s.during(seconds)
 				return t.runClients(b, 1, func(c *cheapClient) error {
-					return c.consume(other, func() bool { time.Sleep(2 * time.Millisecond); return more() })
+					return c.consume(other, func() bool { time.Sleep(2 * time.Millisecond); return more() }) // the round trip
 				})[0]
 			}
 			alone := read()
@@ -263,7 +263,7 @@ func awaitCompaction(b *broker, topic string) error {
 	q := newFetch(topic, []int{0})
 	q.MaxBytes = 1
 	return poll(b, func(w *wire) (bool, error) {
-		time.Sleep(200 * time.Millisecond)
+		time.Sleep(200 * time.Millisecond) // polling must not add to the measured CPU time
 		r, err := w.call(q, q.Version)
 		if err != nil {
 			return false, err

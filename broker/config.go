@@ -69,7 +69,7 @@ func (c *Config) setDefaults() {
 		c.budget = budget.ForNode()
 		if c.Dial != nil {
 			// A broker on its own network may run in a synctest bubble, whose goroutines must not be
-			// woken by those of another.
+			// woken from another bubble.
 			c.budget = budget.New(c.budget.Limits)
 		}
 	}

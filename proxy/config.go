@@ -57,7 +57,7 @@ type Config struct {
 	// them from the start on.
 	KnownBrokers []KnownBroker
 
-	limits budget.Limits // zero means those of the process
+	limits budget.Limits // zero means the process's limits
 
 	Logger *slog.Logger
 	Now    func() time.Time // nil means time.Now

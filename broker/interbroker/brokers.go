@@ -25,7 +25,7 @@ type Brokers struct {
 	Image    func() *controller.Image // the newest metadata
 	Connect  func(ctx context.Context, network, address string) (net.Conn, error)
 	Stop     context.Context // done when this broker stops
-	Memory   *budget.Pool    // for fetched records; nil for that of the process
+	Memory   *budget.Pool    // for fetched records; nil for the process's pool
 }
 
 // connectTimeout limits an attempt to connect to a broker that does not answer.

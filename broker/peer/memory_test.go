@@ -22,7 +22,7 @@ func TestStalledResponseYieldsItsMemory(t *testing.T) {
 		go func() { _, _ = there.Write([]byte{0, 0x10, 0, 0}) }()
 		failed := make(chan error, 1)
 		go func() { failed <- c.ExchangeWithin(pool, kmsg.NewPtrFetchRequest(), time.Hour, nil) }()
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // virtual; outlasts stallTime
 		if pool.Used() != 1<<20 {
 			t.Fatalf("%d bytes are reserved", pool.Used())
 		}

@@ -29,7 +29,7 @@ func TestCleanerReservesMemory(t *testing.T) {
 			_, l := b.dirtyLog("t", wal.Dirty{Upto: 1, DirtyBytes: 1})
 			used := 0
 			l.on(func(wal.Cleaning) error { used = pool.Used(); return nil })
-			time.Sleep(time.Minute)
+			time.Sleep(time.Minute) // virtual; outlasts the cleaner's backoff
 			synctest.Wait()
 			if used < want.least || used > want.most || pool.Used() != 0 {
 				t.Errorf("%s: %d bytes were reserved, and %d still are", setting, used, pool.Used())
@@ -47,7 +47,7 @@ func TestCleanerFinishesWithSmallMap(t *testing.T) {
 		l.mu.Lock()
 		l.mapKeys = 1
 		l.mu.Unlock()
-		time.Sleep(time.Minute)
+		time.Sleep(time.Minute) // virtual; outlasts the cleaner's backoff
 		synctest.Wait()
 		if n := len(l.rounds()); n != 10 {
 			t.Errorf("got %d rounds, want 10", n)

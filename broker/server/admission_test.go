@@ -35,7 +35,7 @@ func TestNodesConnectWhenClientsCannot(t *testing.T) {
 				if !responds(follower, node) || !responds(stream, []byte("x")) {
 					t.Error("a node is not served")
 				}
-				time.Sleep(2 * candidateTimeout)
+				time.Sleep(2 * candidateTimeout) // virtual; a candidate would be evicted
 			}
 			if n := s.memory.NodeSockets.Used(); n != 2 {
 				t.Errorf("%d connections use the nodes' descriptors, want 2", n)

@@ -21,5 +21,5 @@
 // frame_reader.go reads requests into pooled buffers, sender.go writes responses, and memory.go
 // counts the bytes that requests and responses hold. quota_charge.go counts requests towards the
 // client quotas in client_quotas.go. connection_quotas.go applies Kafka's limits on connections,
-// and admission.go those of the process.
+// and admission.go the process's limits.
 package server

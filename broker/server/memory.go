@@ -115,7 +115,7 @@ type requestMemory struct {
 	decodedBytes, responseBytes int
 	decoded, response           budget.Lease
 	// lastFetch is what the last Fetch response held. With a fetch session, the size of the request
-	// says nothing about that of the response.
+	// says nothing about the response's size.
 	lastFetch atomic.Int64
 }
 

@@ -102,7 +102,7 @@ func TestStalledFrame(t *testing.T) {
 						}
 					}()
 				}
-				time.Sleep(2*stallTime - time.Second/2)
+				time.Sleep(2*stallTime - time.Second/2) // virtual; a stall is detected
 				if got := len(answered) == 1; got != c.closed {
 					t.Errorf("the other client: answered %v, want %v", got, c.closed)
 				}
@@ -152,7 +152,7 @@ func TestUnreadAnswer(t *testing.T) {
 						answered <- n
 					}()
 				}
-				time.Sleep(2*stallTime - time.Second/2)
+				time.Sleep(2*stallTime - time.Second/2) // virtual; a stall is detected
 				if got := len(answered) == 1; got != c.closed {
 					t.Errorf("the other client: answered %v, want %v", got, c.closed)
 				}
@@ -190,12 +190,12 @@ func TestUnreadRecords(t *testing.T) {
 		pool := s.memory.Records
 		pool.Hold(pool.Largest())
 		send(t, nc, frame(handshake("x"), 1))
-		time.Sleep(2 * stallTime)
+		time.Sleep(2 * stallTime) // virtual; a stall is detected
 		if s.open.Load() != 1 {
 			t.Fatal("the client was disconnected although nobody waits")
 		}
 		go func() { _, _ = pool.Reserve(t.Context(), pool.Largest()) }()
-		time.Sleep(2 * stallTime)
+		time.Sleep(2 * stallTime) // virtual; a stall is detected
 		if s.open.Load() != 0 {
 			t.Error("the client still holds the memory")
 		}
@@ -211,7 +211,7 @@ func TestSenderMayResumeLate(t *testing.T) {
 		time.AfterFunc(15*time.Second, all.Release)
 		send(t, nc, request[:100_000])
 		go func() { _, _ = pool.Reserve(t.Context(), pool.Largest()) }()
-		time.Sleep(15 * time.Second)
+		time.Sleep(15 * time.Second) // virtual; TCP's back-off
 		if !responds(nc, request[100_000:]) {
 			t.Error("the client was disconnected")
 		}

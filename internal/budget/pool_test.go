@@ -35,7 +35,7 @@ func TestGrowingLeases(t *testing.T) {
 						if p.Used() > p.Size() {
 							t.Errorf("%d of %d are reserved", p.Used(), p.Size())
 						}
-						time.Sleep(time.Duration(r.IntN(10)))
+						time.Sleep(time.Duration(r.IntN(10))) // virtual; interleaves the leases
 					}
 					l.Release()
 					cancel()

@@ -135,7 +135,7 @@ func TestGrowingRequestsDoNotDeadlock(t *testing.T) {
 					if err := FromContext(r.Context()).Reserve(r.Context(), n); err != nil {
 						t.Error(err)
 					}
-					time.Sleep(time.Millisecond)
+					time.Sleep(time.Millisecond) // interleaves the requests
 					if used := b.pool.Used(); used > 2*b.pool.Size() {
 						t.Errorf("%d bytes are in use", used)
 					}

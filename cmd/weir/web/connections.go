@@ -135,7 +135,7 @@ func (l *listener) Accept() (net.Conn, error) {
 			conn.Close()
 			return nil, net.ErrClosed
 		}
-		time.Sleep(10 * time.Millisecond)
+		time.Sleep(10 * time.Millisecond) // until there is capacity; later clients wait in the backlog
 	}
 	return conn, err
 }
