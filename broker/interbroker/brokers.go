@@ -3,11 +3,9 @@ package interbroker
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"math"
 	"net"
 	"strconv"
-	"time"
 
 	"weir/broker/peer"
 	"weir/broker/replica"
@@ -28,9 +26,6 @@ type Brokers struct {
 	Memory   *budget.Pool    // for fetched records; nil for the process's pool
 }
 
-// connectTimeout limits an attempt to connect to a broker that does not answer.
-const connectTimeout = 3 * time.Second
-
 // maxResponse limits the response of another broker, in bytes. Records in a response were once in a
 // request. If the settings allow very large requests, their records must fit into a response, too.
 func (b *Brokers) maxResponse() int {
@@ -40,21 +35,6 @@ func (b *Brokers) maxResponse() int {
 
 func (b *Brokers) clientID(purpose string) string {
 	return "broker-" + strconv.Itoa(int(b.NodeID)) + "-" + purpose
-}
-
-// dialBroker connects to the inter-broker listener of a broker.
-func (b *Brokers) dialBroker(id int32, timeout time.Duration) (net.Conn, error) {
-	other := b.Image().Broker(id)
-	if other == nil {
-		return nil, fmt.Errorf("broker %d is not registered", id)
-	}
-	e, ok := other.Endpoint(b.Listener)
-	if !ok {
-		return nil, fmt.Errorf("broker %d has no listener %s", id, b.Listener)
-	}
-	ctx, cancel := context.WithTimeout(b.Stop, min(timeout, connectTimeout))
-	defer cancel()
-	return b.Connect(ctx, "tcp", net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
 }
 
 // Pool returns connections that several goroutines share. The purpose is a part of their client id.
