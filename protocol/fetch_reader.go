@@ -3,6 +3,7 @@ package protocol
 import (
 	"encoding/binary"
 	"fmt"
+	"time"
 )
 
 // FetchedPartition is a partition in a Fetch response that a follower receives. Records refers to
@@ -18,6 +19,9 @@ type FetchedHead struct {
 	ThrottleMs int32
 	Code       Code
 	SessionID  int32
+	// HasOptions is set if the leader supports FollowerOptions. Only then is Held known.
+	HasOptions bool
+	Held       time.Duration // from the arrival of the request to the start of the response
 }
 
 // ReadFetchResponse decodes the body of a Fetch response of version 13 to 18 and calls each for its
@@ -40,7 +44,11 @@ func ReadFetchResponse(body []byte, each func(p *FetchedPartition)) (FetchedHead
 		}
 		r.readTags(nil)
 	}
-	r.readTags(nil)
+	r.readTags(func(tag uint32, b *reader) {
+		if tag == FollowerTag {
+			h.HasOptions, h.Held = true, time.Duration(b.int64())
+		}
+	})
 	if r.bad || len(r.b) > 0 {
 		return h, fmt.Errorf("%w: Fetch response of %d bytes", ErrMalformed, len(body))
 	}

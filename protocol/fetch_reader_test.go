@@ -53,7 +53,7 @@ func TestReadFetchResponseFields(t *testing.T) {
 			t.Errorf("%+v", p)
 		}
 	})
-	if err != nil || h != (FetchedHead{21, FetchSessionIDNotFound, 22}) {
+	if err != nil || h != (FetchedHead{ThrottleMs: 21, Code: FetchSessionIDNotFound, SessionID: 22}) {
 		t.Errorf("%+v %v", h, err)
 	}
 }

@@ -195,6 +195,10 @@ func (e *FetchEncoder) Finish(endpoints []NodeEndpoint) int {
 			e.buf = append(e.buf, 0)
 		}
 	}
+	return e.setSize()
+}
+
+func (e *FetchEncoder) setSize() int {
 	size := len(e.buf) + e.records
 	binary.BigEndian.PutUint32(e.buf, uint32(size-4))
 	return size

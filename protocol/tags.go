@@ -11,6 +11,7 @@ const (
 	DiskUsageTag    = 10_002     // a controller.DiskUsage; empty in a response, where it asks for one
 	EmptySinceTag   = 10_000     // when a consumer group became empty
 	FindingsTag     = 10_001     // findings about groups and topics: see internal/findings
+	FollowerTag     = 10_001     // adapts replication to the link: see FollowerOptions
 	GroupHistoryTag = 10_000     // a group's rebalances: see internal/grouphistory
 	LogReportTag    = 10_000     // a controller.LogReport
 	LoopMarkTag     = 0x77656972 // the proxies that a request has passed
@@ -59,6 +60,7 @@ var PrivateTags = []PrivateTag{
 	{Number: EmptySinceTag, Key: -1, Reads: ReachesNothing, Changes: ReachesNamed, NodesOnly: true},
 	{Number: FindingsTag, Key: kmsg.DescribeTopicPartitions, Reads: ReachesNamed, Changes: ReachesNothing},
 	{Number: FindingsTag, Key: kmsg.ListGroups, Reads: ReachesNamed, Changes: ReachesNothing},
+	{Number: FollowerTag, Key: kmsg.Fetch, Reads: ReachesNothing, Changes: ReachesNothing, NodesOnly: true},
 	{Number: GroupHistoryTag, Key: kmsg.DescribeGroups, Reads: ReachesNamed, Changes: ReachesNothing},
 	{Number: LogReportTag, Key: kmsg.BrokerHeartbeat, Reads: ReachesNothing, Changes: ReachesAllTopics, NodesOnly: true},
 	{Number: LoopMarkTag, Key: kmsg.ApiVersions, Reads: ReachesNothing, Changes: ReachesNothing},

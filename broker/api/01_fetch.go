@@ -35,6 +35,8 @@ import (
 //     and is throttled afterwards. Kafka never returns such a batch.
 //   - An idle follower asks for up to ten times replica.fetch.wait.max.ms. Its request waits longer
 //     than that config of the leader only while no partition of its session changes.
+//   - A fetch session expires after five to six minutes without a request, and a follower's session
+//     ends with its connection. Kafka keeps both until it needs their slots.
 //   - A request does not wait for min_bytes if a partition has more records than its size limit
 //     admits. Kafka ends the wait only if the offset is before the active segment.
 //   - With replica.selector.class, a follower's wait ends 2 ms after the high watermark has moved. In
@@ -74,6 +76,7 @@ func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
 		}
 	}
 	o.moveErrorsToEnd()
+	o.sortByBacklog()
 	o.read(false)
 	if c.injection != nil {
 		if o.notePositions(c.injection); c.injection.code() != protocol.None {

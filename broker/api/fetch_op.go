@@ -37,6 +37,8 @@ type fetchOp struct {
 	maxBytes     int32
 	minBytes     int
 	memory       recordMemory
+	received     time.Time
+	options      protocol.FollowerOptions
 
 	request fetch.Request
 	fetch   fetch.Fetch
@@ -53,6 +55,7 @@ type fetchOp struct {
 	olderBytes int // size of the records that lay elsewhere, and were read
 	wake       chan struct{}
 	refetch    <-chan struct{} // see fault.State.Refetch
+	interrupt  <-chan struct{} // see Session.Interrupt
 	timer      *time.Timer
 	check      fetchCheck
 	// idleDeadline replaces the deadline until a partition changes, unless it is zero.
@@ -80,7 +83,8 @@ type fetchPart struct {
 	// read again.
 	isOlder    bool
 	isWatched  bool
-	isInjected bool // code comes from a fault of the control API
+	isInjected bool  // code comes from a fault of the control API
+	backlog    int64 // in bytes; 0 without sortByBacklog
 }
 
 // nextOffset returns the first offset at which the partition may have records for the client.
@@ -90,6 +94,7 @@ func (p *fetchPart) reset() {
 	p.name = ""
 	p.code = protocol.None
 	p.isOlder = false
+	p.backlog = 0
 	p.isInjected = false
 	p.isWatched = false
 	p.res.Throttled = false
@@ -124,6 +129,8 @@ func newFetchOp(s *Server, c *Call, q *kmsg.FetchRequest) *fetchOp {
 		o.replicaID, o.replicaEpoch = q.ReplicaState.ID, q.ReplicaState.Epoch
 	}
 	o.follower = o.replicaID >= 0
+	o.received = c.Received
+	o.readOptions(q)
 	// Only the first batch may exceed the limit.
 	o.maxBytes = min(q.MaxBytes, s.FetchMaxBytes)
 	o.memory = s.newRecordMemory(maxKeptByFetch)
@@ -320,6 +327,8 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 			waiting = false
 		case <-o.refetch:
 			waiting = false
+		case <-o.interrupt:
+			waiting = false
 		case <-ctx.Done():
 			waiting = false
 		}
@@ -339,6 +348,20 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 	default:
 	}
 	o.finish()
+	// The first write to a closed connection succeeds, so the server would not revoke the response.
+	if o.hasNewSession() && o.session.Peer != nil && o.session.Peer.HasClosed() {
+		o.Revoke()
+	}
+}
+
+func (o *fetchOp) hasNewSession() bool { return o.sessionID != 0 && !o.fetch.Incremental }
+
+// Revoke implements Revocable. It removes a session whose id the client will not learn.
+func (o *fetchOp) Revoke() {
+	if o.hasNewSession() {
+		o.s.Sessions.Remove(o.sessionID)
+		o.sessionID = 0
+	}
 }
 
 // watermarkLinger is how long a follower's request waits after the high watermark has moved, if
@@ -454,6 +477,9 @@ func (o *fetchOp) finish() {
 		o.code = code
 		clear(o.send)
 	}
+	if o.follower && o.hasNewSession() {
+		o.session.follower.fetchSession.Store(o.sessionID)
+	}
 }
 
 // postpone drops all records: the client is throttled, and repeats the request later.
@@ -497,6 +523,7 @@ func (o *fetchOp) moveErrorsToEnd() {
 }
 
 // readOrder sorts the partitions of an incremental request as its session and moveErrorsToEnd do.
+// A backlog takes precedence over the turn in the session.
 type readOrder fetchOp
 
 func (o *readOrder) Len() int { return len(o.parts) }
@@ -504,6 +531,9 @@ func (o *readOrder) Len() int { return len(o.parts) }
 func (o *readOrder) Less(i, j int) bool {
 	if a, b := o.parts[i].code != protocol.None, o.parts[j].code != protocol.None; a != b {
 		return b
+	}
+	if a, b := o.parts[i].backlog, o.parts[j].backlog; a != b {
+		return a < b
 	}
 	return o.fetch.Parts[i].Before(&o.fetch.Parts[j])
 }

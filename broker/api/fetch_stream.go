@@ -15,7 +15,11 @@ func (o *fetchOp) Stream(correlationID int32, w Sink) error {
 	for i := 0; i < len(o.parts); {
 		i = o.encodeTopic(i)
 	}
-	e.Finish(o.leaderEndpoints())
+	if o.options != 0 {
+		e.FinishForFollower(o.s.Now().Sub(o.received))
+	} else {
+		e.Finish(o.leaderEndpoints())
+	}
 	envelope := e.Envelope()
 	at := 0
 	for _, c := range e.Cuts() {

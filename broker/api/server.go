@@ -175,6 +175,7 @@ type Session struct {
 	waitedInVain atomic.Int64
 	staleOffsets staleOffsets
 	olderTurns   olderTurns
+	follower     followerState
 	members      connectionMembers
 	observed     observer.Conn
 }
@@ -186,8 +187,11 @@ func (s *Session) User() string {
 }
 
 // Disconnected removes the data that belongs to a connection: share sessions, group members' use of
-// it, and the client's metrics.
+// it, the client's metrics, and the fetch session of a follower, which never continues it elsewhere.
 func (s *Server) Disconnected(who *Session) {
+	if id := who.follower.fetchSession.Load(); id != 0 {
+		s.Sessions.Remove(id)
+	}
 	if who.members.keys != nil {
 		s.memberSessions.Delete(who)
 	}
@@ -255,6 +259,12 @@ type Streamed interface {
 type Sink interface {
 	Bytes(b []byte)
 	Data(d *record.Data) error
+}
+
+// Revocable is a response with an effect that is useless unless the client learns of it.
+type Revocable interface {
+	// Revoke is called before Release if the response was not sent.
+	Revoke()
 }
 
 // Pending is a response that is not ready yet. Wait is called once, after all earlier responses are

@@ -5,6 +5,7 @@ import (
 	"container/list"
 	"slices"
 	"sync"
+	"time"
 
 	"weir/internal/budget"
 	"weir/protocol"
@@ -21,6 +22,7 @@ type Cache struct {
 	newID    func() int32
 	pool     *budget.Pool
 	memory   budget.Lease // of all sessions
+	sweeper  *time.Timer  // runs sweep; nil once that has found no session
 }
 
 const evictMs = 120_000 // min.incremental.fetch.session.eviction.ms
@@ -42,6 +44,9 @@ func (c *Cache) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.slots = 0
+	if c.sweeper != nil {
+		c.sweeper.Stop()
+	}
 	for _, s := range c.sessions {
 		c.removeLocked(s)
 	}
@@ -88,7 +93,7 @@ func (c *Cache) Begin(f *Fetch, r *Request, nowMs int64) protocol.Code {
 	f.Size = 0
 	if r.Epoch == initialEpoch || r.Epoch == finalEpoch {
 		if r.SessionID != 0 {
-			c.remove(r.SessionID)
+			c.Remove(r.SessionID)
 		}
 		f.create = r.Epoch == initialEpoch
 		f.Parts = appendDistinct(f.Parts, r.Want)
@@ -111,7 +116,7 @@ func (c *Cache) Begin(f *Fetch, r *Request, nowMs int64) protocol.Code {
 	}
 	s.beginRequest(f, r)
 	if len(s.partitions) == 0 {
-		c.remove(r.SessionID)
+		c.Remove(r.SessionID)
 		return protocol.None
 	}
 	s.epoch = nextEpoch(s.epoch)
@@ -283,6 +288,7 @@ func (c *Cache) addSession(f *Fetch, responses []Response, nowMs int64) int32 {
 	c.sessions[s.id] = s
 	c.reserve(s, bytes)
 	s.useElement = c.byUse.PushBack(s)
+	c.scheduleSweep()
 	return s.id
 }
 
@@ -348,7 +354,7 @@ func (c *Cache) markUsed(s *Session, nowMs int64) bool {
 	size := len(s.partitions)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	s.usedMs = nowMs
+	s.usedMs, s.idleSweeps = nowMs, 0
 	s.size = size
 	if s.useElement == nil {
 		return true
@@ -363,7 +369,8 @@ func (c *Cache) markUsed(s *Session, nowMs int64) bool {
 	return true
 }
 
-func (c *Cache) remove(id int32) {
+// Remove removes a session, if it exists.
+func (c *Cache) Remove(id int32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s := c.sessions[id]; s != nil {

@@ -100,6 +100,7 @@ type Session struct {
 	// The fields below are guarded by Cache.mu.
 	usedMs     int64
 	createdMs  int64
+	idleSweeps int
 	size       int
 	reserved   int // bytes
 	useElement *list.Element
@@ -129,6 +130,9 @@ func (s *Session) update(want []Partition, forget []Partition) {
 		w.entry, w.Subscribed = nil, false
 		if c := s.partitions[w.key()]; c != nil {
 			w.LastName = c.want.LastName
+			if s.follower && w.LeaderEpoch != c.want.LeaderEpoch {
+				c.highWatermark = -1 // the follower may have discarded the last response of the old epoch
+			}
 			c.want = w
 			s.changes.queue(c)
 			continue

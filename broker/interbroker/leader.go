@@ -31,7 +31,12 @@ type leaderConn struct {
 	maxBytes int               // of the records in a response
 	fetch    kmsg.FetchRequest // its memory is used for each request
 	self     int32
+	meter    linkMeter
+	// Both are known from the first response on.
+	hasResponded, hasOptions bool
 }
+
+var _ replica.LinkedLeader = (*leaderConn)(nil)
 
 // Fetch implements replica.Leader.
 func (l *leaderConn) Fetch(
@@ -67,12 +72,39 @@ func (l *leaderConn) Fetch(
 		forgottenTopic.Partitions = []int32{id.Partition}
 		k.ForgottenTopics = append(k.ForgottenTopics, forgottenTopic)
 	}
+	options := protocol.Interruptible
+	if q.SmallestFirst {
+		options |= protocol.SmallestFirst
+	}
+	protocol.SetFollowerOptions(k, options)
+	poll := peer.Poll{Request: k, Memory: l.memory, Timeout: q.MaxWait + l.timeout}
+	switch {
+	case !l.hasResponded || k.MaxWaitMillis == 0:
+		// The first request does not wait, so that every connection makes progress and learns its session.
+		k.MaxWaitMillis = 0
+	case l.hasOptions:
+		poll.IsOutdated, poll.Interrupter = q.IsOutdated, &emptyFetch
+	default: // until then, a response may be on its way
+		poll.IsOutdated, poll.Grace = q.IsOutdated, 2*l.meter.roundTrip()
+	}
 	var head protocol.FetchedHead
-	err := l.ExchangeWithin(l.memory, k, q.MaxWait+l.timeout, func(body []byte) (err error) {
+	timing, err := l.Poll(&poll, func(body []byte) (err error) {
 		head, err = protocol.ReadFetchResponse(body, each)
 		return err
 	})
+	if err == nil {
+		l.hasResponded, l.hasOptions = true, head.HasOptions
+		l.meter.add(timing, head.Held, head.HasOptions || k.MaxWaitMillis == 0)
+	}
 	return head, err
+}
+
+// emptyFetch interrupts the preceding Fetch, and has no other effect.
+var emptyFetch = kmsg.FetchRequest{Version: fetchVersion, SessionEpoch: -1}
+
+// Link implements replica.LinkedLeader.
+func (l *leaderConn) Link() replica.Link {
+	return replica.Link{RoundTrip: l.meter.roundTrip(), Rate: l.meter.rate, MaxBytes: l.maxBytes}
 }
 
 // topicOf returns the last topic of a request if it has this id, otherwise a new topic. It reuses

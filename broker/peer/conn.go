@@ -3,18 +3,14 @@ package peer
 import (
 	"bufio"
 	"context"
-	"encoding/binary"
-	"errors"
 	"fmt"
 	"io"
 	"net"
-	"os"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/internal/budget"
-	"weir/internal/buffer"
 	"weir/protocol"
 	"weir/protocol/response"
 )
@@ -24,7 +20,7 @@ import (
 type Dialer = func(broker int32, timeout time.Duration) (net.Conn, error)
 
 // Conn is a connection to a broker with at most one request in flight. It is not safe for
-// concurrent use, except for Close.
+// concurrent use, except for Close and Wake.
 type Conn struct {
 	nc       net.Conn
 	reader   *bufio.Reader
@@ -35,9 +31,12 @@ type Conn struct {
 	in       []byte
 	small    int // consecutive responses that needed only a small part of the buffer
 
-	// For ExchangeWithin.
-	closed context.Context
-	cancel context.CancelFunc
+	// For Poll.
+	closed     context.Context
+	cancel     context.CancelFunc
+	unread     bool // the response to a Poll.Interrupter precedes that of the next request
+	mu         sync.Mutex
+	isWakeable bool // Wake may change the read deadline; guarded by mu
 }
 
 // NewConn returns a Conn that uses nc. clientID appears in the other broker's logs. A response of
@@ -77,67 +76,7 @@ func (c *Conn) Exchange(q kmsg.Request, timeout time.Duration) ([]byte, error) {
 	return response.Body(q, c.next, frame)
 }
 
-// ExchangeWithin is like Exchange, but calls use with the body, and holds memory of the pool only
-// while the response arrives and use runs. It accepts a response that exceeds the pool, because a
-// stored batch must be replicated whatever its size.
-func (c *Conn) ExchangeWithin(pool *budget.Pool, q kmsg.Request, timeout time.Duration, use func([]byte) error) error {
-	if err := c.send(q, timeout); err != nil {
-		return err
-	}
-	head, err := c.reader.Peek(4)
-	if err != nil {
-		return err
-	}
-	size := int(int32(binary.BigEndian.Uint32(head)))
-	if size < 4 || size > c.maxFrame {
-		return protocol.ResponseSizeError(uint32(size))
-	}
-	var from io.Reader = c.reader
-	if size > firstBytes {
-		lease, err := pool.ReserveAny(c.closed, size)
-		if err != nil {
-			return net.ErrClosed
-		}
-		defer lease.Release()
-		from = &yieldingReader{c, pool, time.Now().Add(timeout)}
-	}
-	buf := buffer.Get(size)
-	defer buf.Release()
-	frame, err := c.receive(from, buf.B)
-	if err != nil {
-		return err
-	}
-	body, err := response.Body(q, c.next, frame)
-	if err != nil {
-		return err
-	}
-	return use(body)
-}
-
-// stallTime is how long a response may pause while others wait for its memory. It is far below
-// replica.lag.time.max.ms, so that one cut link does not cost the replicas of other leaders their ISR.
-const stallTime = 5 * time.Second
-
-// yieldingReader reads a response that holds memory of a pool.
-type yieldingReader struct {
-	conn     *Conn
-	pool     *budget.Pool
-	deadline time.Time
-}
-
-func (r *yieldingReader) Read(b []byte) (int, error) {
-	for {
-		left := time.Until(r.deadline)
-		if err := r.conn.nc.SetReadDeadline(time.Now().Add(min(left, stallTime))); err != nil {
-			return 0, err
-		}
-		n, err := r.conn.reader.Read(b)
-		if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) || left <= stallTime || r.pool.Waiting() > 0 {
-			return n, err
-		}
-	}
-}
-
+// send writes a request, and discards the response to a preceding Poll.Interrupter.
 func (c *Conn) send(q kmsg.Request, timeout time.Duration) (err error) {
 	if err := c.nc.SetDeadline(time.Now().Add(timeout)); err != nil {
 		return err
@@ -146,14 +85,17 @@ func (c *Conn) send(q kmsg.Request, timeout time.Duration) (err error) {
 	if c.out, err = protocol.AppendRequest(c.out[:0], c.format, q, c.next); err != nil {
 		return err
 	}
-	_, err = c.nc.Write(c.out)
+	if _, err = c.nc.Write(c.out); err == nil && c.unread {
+		c.unread = false
+		_, err = response.ReadFrame(c.reader, nil, firstBytes)
+	}
 	return err
 }
 
 // receive reads a frame, into b if it fits.
 func (c *Conn) receive(from io.Reader, b []byte) ([]byte, error) {
 	frame, err := response.ReadFrame(from, b, c.maxFrame)
-	if extra := c.reader.Buffered(); err == nil && extra > 0 {
+	if extra := c.reader.Buffered(); err == nil && extra > 0 && !c.unread {
 		return nil, fmt.Errorf("%w: %d extra bytes after a response", protocol.ErrMalformed, extra)
 	}
 	return frame, err

@@ -22,7 +22,8 @@ type fetchSettings struct {
 	backoffMs int64 // replica.fetch.backoff.ms
 	// idleWaitMs replaces waitMs after an empty response. The leader still responds within its own
 	// waitMs if a partition changes.
-	idleWaitMs int64
+	idleWaitMs  int64
+	sizesToLink bool // neither maxBytes nor partBytes is configured
 }
 
 // fetchOnce sends one Fetch request and processes the response.
@@ -30,9 +31,10 @@ func (f *fetcher) fetchOnce() {
 	if f.syncRecords(); f.active == 0 {
 		return
 	}
+	conn := f.conn // only this goroutine changes it
+	f.sizeRequest(conn)
 	f.buildRequest()
 	f.mu.Lock()
-	conn := f.conn
 	// Do not wait at the leader if partitions have changed: they need another request at once.
 	f.isWaitingAtLeader = len(f.changed) == 0
 	if !f.isWaitingAtLeader {
@@ -40,12 +42,11 @@ func (f *fetcher) fetchOnce() {
 	}
 	f.isSleeping = f.req.MaxWait.Milliseconds() > f.m.fetchers.fetchSettings.waitMs
 	f.mu.Unlock()
-	f.isIdle = true
+	f.isIdle, f.requestedMs = true, f.m.steadyMs()
 	head, err := conn.Fetch(&f.req, f.handlePartition)
 	f.mu.Lock()
 	f.isWaitingAtLeader, f.isSleeping = false, false
-	interrupted := f.interrupted
-	f.interrupted = false
+	interrupted := f.interrupted.Swap(false)
 	f.mu.Unlock()
 	switch {
 	case err != nil:
@@ -114,7 +115,6 @@ func (f *fetcher) buildRequest() {
 	}
 	q.MaxWait = time.Duration(wait) * time.Millisecond
 	q.MinBytes = s.minBytes
-	q.MaxBytes = s.maxBytes
 	q.SessionID, q.SessionEpoch = f.sessionID, f.sessionEpoch
 	q.Want, q.Forget = q.Want[:0], q.Forget[:0]
 	for _, id := range f.forget {
@@ -151,7 +151,7 @@ func (f *fetcher) addToRequest(p *followedPartition) {
 		Compacted:   p.compacted,
 		LeaderEpoch: p.epoch,
 		LastEpoch:   p.lastEpoch,
-		MaxBytes:    f.m.fetchers.fetchSettings.partBytes,
+		MaxBytes:    f.partitionLimit(p),
 	})
 }
 
@@ -223,8 +223,9 @@ func (f *fetcher) handleRecords(p *followedPartition, a *protocol.FetchedPartiti
 		return
 	}
 	code = refusal
+	f.sizer.count(len(a.Records), p.lag > 0)
 	if f.key.paced {
-		f.m.fetchers.pacer.count(f.m.steadyMs(), len(a.Records))
+		f.countPaced(len(a.Records))
 		f.syncCopy(p, log, len(a.Records))
 	}
 	if limited {
@@ -316,6 +317,7 @@ func (f *fetcher) pauseIfThrottled(p *followedPartition) bool {
 
 // updateOffset records the offset of the next fetch. The caller holds r.mu.
 func (f *fetcher) updateOffset(p *followedPartition, r *replica, e *partition.Effects) {
+	p.hasThrottles = r.topic.hasThrottles
 	offset, epoch := r.p.FetchFrom(e)
 	if e.SyncUpTo > 0 {
 		f.unsynced = append(f.unsynced, unsynced{p, r.log, e.SyncUpTo})

@@ -21,11 +21,12 @@ type fetcher struct {
 	wanted            map[partition.ID]int32 // partitions to fetch, and their leader epochs
 	changed           []partition.ID         // added to wanted, changed or removed
 	conn              Leader                 // nil if not connected
+	connEpoch         int64                  // leaderBrokerEpoch when conn was dialed
 	isWaitingAtLeader bool                   // a Fetch request is waiting at the leader
 	isSleeping        bool                   // for longer than replica.fetch.wait.max.ms
 	isInterrupting    bool                   // a timer is set to interrupt that request
 	interruptedMs     int64
-	interrupted       bool // the connection was closed to fetch new partitions at once
+	interrupted       atomic.Bool // that request is outdated, or its connection is
 	stopped           bool
 
 	// The fields below belong to the fetcher's goroutine.
@@ -44,24 +45,27 @@ type fetcher struct {
 	failures        int   // consecutive failures of the connection
 	isIdle          bool  // the last response had no partitions
 	req             FetchRequest
+	requestedMs     int64 // when req was sent
+	sizer           fetchSizer
 }
 
 // followedPartition is a partition that a fetcher fetches.
 type followedPartition struct {
-	id          partition.ID
-	epoch       int32 // the leader epoch in which it is fetched
-	offset      int64
-	lastEpoch   int32
-	logStart    int64
-	compacted   int64
-	lag         int64 // behind the leader's high watermark, as of the last response
-	state       fetchState
-	inSession   bool
-	isToInclude bool // the partition is in fetcher.toInclude
-	isAtDamage  bool // the next batch is corrupt, which was logged
-	failures    int
-	retryMs     int64
-	copied      int // bytes since syncCopy last started a sync
+	id           partition.ID
+	epoch        int32 // the leader epoch in which it is fetched
+	offset       int64
+	lastEpoch    int32
+	logStart     int64
+	compacted    int64
+	lag          int64 // behind the leader's high watermark, as of the last response
+	state        fetchState
+	inSession    bool
+	isToInclude  bool // the partition is in fetcher.toInclude
+	isAtDamage   bool // the next batch is corrupt, which was logged
+	hasThrottles bool // its topic has
+	failures     int
+	retryMs      int64
+	copied       int // bytes since syncCopy last started a sync
 
 	// Set by the goroutines that sync the log: see syncRecords.
 	syncs      atomic.Int32 // in progress
@@ -77,7 +81,7 @@ const (
 )
 
 func newFetcher(m *Manager, k fetcherKey) *fetcher {
-	return &fetcher{
+	f := &fetcher{
 		m:          m,
 		key:        k,
 		wake:       make(chan struct{}, 1),
@@ -86,6 +90,8 @@ func newFetcher(m *Manager, k fetcherKey) *fetcher {
 		partitions: map[partition.ID]*followedPartition{},
 		paused:     map[*followedPartition]struct{}{},
 	}
+	f.req.IsOutdated = f.interrupted.Load
+	return f
 }
 
 // run fetches until no partition is left to fetch from this leader.
@@ -94,6 +100,7 @@ func (f *fetcher) run() {
 	for f.applyChanges() {
 		f.resumePartitions()
 		switch {
+		case len(f.partitions) == 0 && f.linger():
 		case len(f.partitions) == 0 && f.m.fetchers.removeIfUnused(f):
 			return
 		case f.active == 0:
@@ -106,6 +113,19 @@ func (f *fetcher) run() {
 			f.fetchOnce()
 		}
 	}
+}
+
+// lingerMs is how long a fetcher without partitions keeps its connection and session for new ones.
+const lingerMs = 60_000
+
+// linger waits for a partition if the connection is worth keeping, and reports whether it is.
+func (f *fetcher) linger() bool {
+	left := f.requestedMs + lingerMs - f.m.steadyMs()
+	if _, ok := f.conn.(LinkedLeader); !ok || left <= 0 {
+		return false
+	}
+	f.waitForChange(left)
+	return true
 }
 
 // applyChanges applies the partitions that were added or removed. It returns false if the fetcher
@@ -261,6 +281,7 @@ func (f *fetcher) connect() bool {
 	if have {
 		return true
 	}
+	epoch := f.leaderBrokerEpoch()
 	c, err := f.m.cfg.Dial(f.key.leader)
 	if err != nil {
 		f.m.log.Debug("leader is unreachable", "leader", f.key.leader, "error", err)
@@ -272,8 +293,27 @@ func (f *fetcher) connect() bool {
 		c.Close()
 		return false
 	}
-	f.conn = c
+	f.conn, f.connEpoch = c, epoch
 	return true
+}
+
+// leaderBrokerEpoch returns the broker epoch of the leader, or -1 if it is offline.
+func (f *fetcher) leaderBrokerEpoch() int64 {
+	if b := f.m.image.Load().Broker(f.key.leader); b != nil && !b.Fenced {
+		return b.Epoch
+	}
+	return -1
+}
+
+// closeIfStale closes the connection to a leader that was fenced or has restarted. If its host is
+// gone, a request would only end after replica.socket.timeout.ms.
+func (f *fetcher) closeIfStale() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.conn != nil && f.connEpoch != f.leaderBrokerEpoch() {
+		f.interrupted.Store(true)
+		f.conn.Close()
+	}
 }
 
 // disconnect closes the connection and ends the fetch session.

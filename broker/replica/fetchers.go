@@ -40,11 +40,12 @@ type fetcherKey struct {
 func (x *fetchers) init(m *Manager) {
 	s := m.cfg.Static
 	x.fetchSettings = fetchSettings{
-		waitMs:    s.Int64("replica.fetch.wait.max.ms"),
-		minBytes:  int32(s.Int("replica.fetch.min.bytes")),
-		maxBytes:  int32(s.Int("replica.fetch.response.max.bytes")),
-		partBytes: int32(s.Int("replica.fetch.max.bytes")),
-		backoffMs: max(s.Int64("replica.fetch.backoff.ms"), 1),
+		waitMs:      s.Int64("replica.fetch.wait.max.ms"),
+		minBytes:    int32(s.Int("replica.fetch.min.bytes")),
+		maxBytes:    int32(s.Int("replica.fetch.response.max.bytes")),
+		partBytes:   int32(s.Int("replica.fetch.max.bytes")),
+		backoffMs:   max(s.Int64("replica.fetch.backoff.ms"), 1),
+		sizesToLink: !s.IsSet("replica.fetch.max.bytes") && !s.IsSet("replica.fetch.response.max.bytes"),
 	}
 	x.fetchSettings.setIdleWait(s.Int64("replica.lag.time.max.ms"))
 	x.m = m
@@ -199,12 +200,13 @@ func (x *fetchers) removeFetcher(f *fetcher) {
 }
 
 // wakeFetchersOf ends the pauses of the fetchers of the given brokers. A broker whose metadata has
-// changed may be reachable again.
+// changed may be reachable again, or gone.
 func (x *fetchers) wakeFetchersOf(brokers []int32) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for k, f := range x.byKey {
 		if slices.Contains(brokers, k.leader) {
+			f.closeIfStale()
 			f.wakeUp()
 		}
 	}
@@ -250,7 +252,7 @@ func (f *fetcher) removePartition(id partition.ID) {
 }
 
 // interruptRequest wakes the fetcher. If its request is waiting at the leader, interruptRequest
-// closes the connection. Otherwise the leader of a new partition would have to wait for the end of
+// ends that wait. Otherwise the leader of a new partition would have to wait for the end of
 // that request before all replicas can acknowledge a record. The caller holds f.mu.
 func (f *fetcher) interruptRequest() {
 	f.wakeUp()
@@ -266,8 +268,12 @@ func (f *fetcher) interruptRequest() {
 		f.isInterrupting = false
 		if f.isWaitingAtLeader && len(f.changed) > 0 {
 			f.interruptedMs = f.m.steadyMs()
-			f.interrupted = true
-			f.conn.Close()
+			f.interrupted.Store(true)
+			if l, ok := f.conn.(LinkedLeader); ok {
+				l.Wake()
+			} else {
+				f.conn.Close()
+			}
 		}
 	})
 }

@@ -20,17 +20,36 @@ type Leader interface {
 	Close() error
 }
 
+// LinkedLeader is a Leader on a network. Other Leaders get requests of the configured sizes, and are
+// closed when a request is outdated.
+type LinkedLeader interface {
+	Leader
+	// Wake makes a concurrent Fetch call IsOutdated again. Any goroutine may call it. It does not block.
+	Wake()
+	Link() Link
+}
+
+// Link is what the responses so far have shown about the connection to a leader.
+type Link struct {
+	RoundTrip time.Duration
+	Rate      float64 // bytes per second of consecutive requests, including their round trips
+	MaxBytes  int     // of a response, to stay within the memory budget
+}
+
 // FetchRequest is a follower's request to a leader.
 type FetchRequest struct {
-	ReplicaID    int32
-	BrokerEpoch  int64
-	MaxWait      time.Duration
-	MinBytes     int32
-	MaxBytes     int32
-	SessionID    int32 // of the fetch session (KIP-227); 0 without one
-	SessionEpoch int32
-	Want         []FetchWant
-	Forget       []partition.ID
+	ReplicaID     int32
+	BrokerEpoch   int64
+	MaxWait       time.Duration
+	MinBytes      int32
+	MaxBytes      int32
+	SessionID     int32 // of the fetch session (KIP-227); 0 without one
+	SessionEpoch  int32
+	Want          []FetchWant
+	Forget        []partition.ID
+	SmallestFirst bool // see protocol.SmallestFirst
+	// IsOutdated, if set, reports whether the request should stop waiting at the leader.
+	IsOutdated func() bool
 }
 
 // FetchWant is one partition of a FetchRequest.

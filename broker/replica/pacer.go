@@ -25,6 +25,13 @@ func (p *pacer) setRate(rate int64) {
 	}
 }
 
+// limit returns the lower of a rate and the pacer's.
+func (p *pacer) limit(rate float64) float64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return min(rate, float64(p.rate))
+}
+
 // count counts n bytes that have arrived.
 func (p *pacer) count(nowMs int64, n int) {
 	p.mu.Lock()
@@ -37,6 +44,12 @@ func (p *pacer) pauseMs(nowMs int64) int64 {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return int64(p.nextMs) - nowMs
+}
+
+// countPaced counts n bytes from when they were requested, because that exceeds the credit on a long link.
+func (f *fetcher) countPaced(n int) {
+	earliest := f.m.steadyMs() - catchUpRoundTrips*f.sizer.link.RoundTrip.Milliseconds() // the request may have waited
+	f.m.fetchers.pacer.count(max(f.requestedMs, earliest), n)
 }
 
 // awaitTurn pauses a paced fetcher that is ahead of the rate, and reports whether it did.

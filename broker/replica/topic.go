@@ -23,6 +23,7 @@ type topic struct {
 	policy      wal.Policy
 	// The partitions whose replication is throttled, where this broker is the leader or a follower.
 	throttledAsLeader, throttledAsFollower throttled
+	hasThrottles                           bool // on any broker
 	meter                                  *metrics.Topic
 }
 
@@ -84,6 +85,8 @@ func (m *Manager) compileTopic(img *controller.Image, name string) *topic {
 	x := &topic{name: name, internal: isInternalTopic(name), cfg: l.TopicConfig()}
 	x.throttledAsLeader = throttledOn(l.Topic["leader.replication.throttled.replicas"], m.cfg.NodeID)
 	x.throttledAsFollower = throttledOn(l.Topic["follower.replication.throttled.replicas"], m.cfg.NodeID)
+	x.hasThrottles = l.Topic["leader.replication.throttled.replicas"] != "" ||
+		l.Topic["follower.replication.throttled.replicas"] != ""
 	x.policy = wal.Policy{
 		SegmentBytes: x.cfg.SegmentBytes,
 		SegmentMs:    x.cfg.SegmentMs,

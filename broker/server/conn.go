@@ -105,6 +105,10 @@ func (c *conn) serve(begin func() bool) (again bool) {
 		if handled && isCrowd && (c.reader.r == c.reader.w || c.mustWait()) {
 			return true // the connection has to wait
 		}
+		// When memory is short, waitForQueue would not notice the request that interrupts a Fetch.
+		if c.session.IsInterruptible() && !c.waitForTurn() {
+			return false
+		}
 		if !c.waitForQueue() || !c.waitForTurn() || !c.waitUntilUnmuted() {
 			return false
 		}

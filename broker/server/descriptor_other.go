@@ -5,6 +5,7 @@ package server
 import (
 	"errors"
 	"syscall"
+	"time"
 
 	"weir/protocol/record"
 )
@@ -18,6 +19,7 @@ var errNoDescriptors = errors.New("not supported on this system")
 func hungUp(uintptr) bool                                      { return true }
 func stoppedSending(uintptr) bool                              { return true }
 func setLowWaterMark(uintptr, int) error                       { return errNoDescriptors }
+func roundTrip(uintptr) time.Duration                          { return 0 }
 func readArrived(uintptr, []byte) (int, error)                 { return 0, errNoDescriptors }
 func isReadable(uintptr) bool                                  { return true }
 func readableBytes(uintptr) int                                { return 0 }

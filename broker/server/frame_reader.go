@@ -50,6 +50,7 @@ type frameReader struct {
 	tryRestBytes      int                   // bytes that tryRest read
 	err               error                 // error of a callback
 	lowWaterMark      int                   // SO_RCVLOWAT of the socket; 0: any byte wakes
+	isNear            bool                  // a round trip has taken less than nearRoundTrip
 	wasWoken          bool                  // checkReadable was called before
 }
 
@@ -58,6 +59,9 @@ const (
 	slowStepBytes  = 4 << 10   // the buffer of a frame that arrives slowly without a promise
 	wakeForBytes   = 256 << 10 // how much of a large frame has to arrive to wake its goroutine
 )
+
+// nearRoundTrip is the longest round trip at which a connection uses SO_RCVLOWAT.
+const nearRoundTrip = 3 * time.Millisecond
 
 // requestLimit is the setting that bounds requests.
 const requestLimit = "socket.request.max.bytes"
@@ -322,6 +326,11 @@ func (f *frameReader) tryRest(fd uintptr) bool {
 	f.tryRestBytes, f.err = readArrived(fd, f.tryRestInto)
 	if !syserr.WouldBlock(f.err) {
 		return true
+	}
+	// The kernel enlarges the receive window as the application reads. On a long link, delayed reads
+	// therefore cost a new connection many round trips.
+	if f.isNear = f.isNear || roundTrip(fd) < nearRoundTrip; !f.isNear {
+		return false
 	}
 	if least := min(len(f.tryRestInto), wakeForBytes); least != f.lowWaterMark {
 		if f.err = setLowWaterMark(fd, least); f.err != nil {

@@ -54,6 +54,7 @@ func (c *conn) waitForTurn() bool {
 // waitForPending waits until no response is pending. It returns false if there will be no further
 // request.
 func (c *conn) waitForPending() bool {
+	c.session.Interrupt()
 	c.queue.setDraining(true)
 	ok := c.waitForQueue()
 	c.queue.setDraining(false)

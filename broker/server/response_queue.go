@@ -244,6 +244,7 @@ func (c *conn) dropResponse(q *queuedResponse) {
 	if p, ok := q.resp.(*api.Pending); ok {
 		q.resp, _ = p.Wait(c.ctx)
 	}
+	q.revoke()
 	q.release()
 }
 
@@ -302,13 +303,24 @@ func (c *conn) endWithoutResponse(q *queuedResponse) {
 }
 
 // writeResponse sends one response and releases it.
-func (c *conn) writeResponse(q *queuedResponse) error {
+func (c *conn) writeResponse(q *queuedResponse) (err error) {
 	defer q.release()
 	if c.sender.tlsSocket == nil {
-		return c.writeParts(q)
+		err = c.writeParts(q)
+	} else {
+		c.sender.tlsSocket.collect()
+		err = errors.Join(c.writeParts(q), c.sender.tlsSocket.flush())
 	}
-	c.sender.tlsSocket.collect()
-	return errors.Join(c.writeParts(q), c.sender.tlsSocket.flush())
+	if err != nil {
+		q.revoke()
+	}
+	return err
+}
+
+func (q *queuedResponse) revoke() {
+	if r, ok := q.resp.(api.Revocable); ok {
+		r.Revoke()
+	}
 }
 
 func (c *conn) writeParts(q *queuedResponse) error {

@@ -123,12 +123,12 @@ func (c *Cluster) awaitBaseline(baseline usage) {
 	c.Logf("back at the baseline")
 }
 
-// AwaitSessionBaseline waits, after Check, until each node has at most a fetch session for each other.
-func (c *Cluster) AwaitSessionBaseline() {
+// awaitSessionBaseline waits until only followers have fetch sessions.
+func (c *Cluster) awaitSessionBaseline() {
 	c.Await(BaselineWithin, "fetch sessions return to their baseline", func(context.Context) error {
 		for _, id := range c.Nodes() {
 			n, err := c.Metric(id, "kafka_server_fetchsessioncache_numincrementalfetchsessions")
-			if c.Must(err); int(n) >= len(c.nodes) {
+			if c.Must(err); int(n) > c.pools()[fetcher].limit/len(c.nodes) {
 				return fmt.Errorf("node %d has %v", id, n)
 			}
 		}

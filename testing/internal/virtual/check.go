@@ -152,6 +152,7 @@ func (c *Cluster) Check() {
 	c.closeClients()
 	if c.load != nil {
 		c.awaitBaseline(c.load.baseline)
+		c.awaitSessionBaseline()
 	}
 }
 

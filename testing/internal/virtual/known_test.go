@@ -10,9 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"weir/internal/memnet"
 )
 
@@ -36,46 +33,6 @@ func knownFailure(t *testing.T, text string, o Options, story func(*Cluster)) {
 		}
 	}
 	t.Error("this no longer fails: use Run, and add its trigger to the random schedules")
-}
-
-// A follower reconnects for each new partition, and so never finishes a large response.
-func TestKnownNewTopicsOnSlowLink(t *testing.T) {
-	knownFailure(t, "during-0 has not acknowledged", Options{Secure: true, Set: []string{"message.max.bytes=5000000"}}, func(c *Cluster) {
-		c.CreateTopic("before", []int32{1, 2, 3})
-		c.CreateTopic("during", []int32{1, 2, 3})
-		c.SetLinks(c.Nodes(), c.Nodes(), memnet.Link{Delay: 40 * time.Millisecond, Bandwidth: 6_000_000})
-		c.Produce(&kgo.Record{Topic: "before", Value: make([]byte, 4_000_000)})
-
-		admin := kadm.NewClient(c.Client())
-		go func() {
-			tick := time.Tick(time.Second)
-			for i := 0; ; i++ {
-				if _, err := admin.CreateTopic(c.Context(), 3, 3, nil, fmt.Sprint("new-", i)); err != nil {
-					c.Logf("%d topics were created: %v", i, err)
-					return
-				}
-				<-tick
-			}
-		}()
-		c.Sleep(5 * time.Second)
-		c.Produce(&kgo.Record{Topic: "during", Value: make([]byte, 4_000_000)})
-	})
-}
-
-// Those reconnections also leave fetch sessions behind.
-func TestKnownFetchSessionsReturnToBaseline(t *testing.T) {
-	knownFailure(t, "fetch sessions", Options{}, func(c *Cluster) {
-		c.StartWorkload(everything)
-		admin := kadm.NewClient(c.Client())
-		for range 30 {
-			_, err := admin.CreateTopic(c.Context(), 3, 3, nil, "brief")
-			c.Must(err)
-			_, err = admin.DeleteTopic(c.Context(), "brief")
-			c.Must(err)
-		}
-		c.Check()
-		c.AwaitSessionBaseline()
-	})
 }
 
 // TCP, TLS and SASL must finish within a second together.
