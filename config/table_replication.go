@@ -30,12 +30,13 @@ var replicationTable = []Setting{
 	{Name: "replica.fetch.max.bytes", Type: Int, Default: "1048576", Honoured: true,
 		Rule: &atLeast0,
 		Doc: "Bytes that a follower requests for each partition. A larger batch is still " +
-			"returned whole."},
+			"returned whole. Unless this config or replica.fetch.response.max.bytes is set, both adapt to the link."},
 	{Name: "replica.fetch.min.bytes", Type: Int, Default: "1", Honoured: true,
 		Doc: "Minimum size of the response that a follower waits for."},
 	{Name: "replica.fetch.response.max.bytes", Type: Int, Default: "10485760", Honoured: true,
 		Rule: &atLeast0,
-		Doc:  "Maximum size of a fetch response to a follower."},
+		Doc: "Maximum size of a fetch response to a follower. Unless this config or " +
+			"replica.fetch.max.bytes is set, both adapt to the link."},
 	{Name: "replica.fetch.wait.max.ms", Type: Int, Default: "500", Honoured: true,
 		Doc: "Maximum time that the leader waits for new records before it responds to a follower. " +
 			"While none of the follower's partitions changes, it waits up to ten times as long."},

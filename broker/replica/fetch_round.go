@@ -212,7 +212,7 @@ func (f *fetcher) handleRecords(p *followedPartition, a *protocol.FetchedPartiti
 	var r *replica
 	var log Log
 	var refusal protocol.Code
-	limited := false
+	limited, wasBehind := false, p.lag > 0
 	code, _ := f.m.changeReplica(p.id, func(found *replica, effects *partition.Effects) {
 		r, log = found, found.log
 		refusal, err = f.storeRecords(p, a, set, r, effects)
@@ -223,7 +223,7 @@ func (f *fetcher) handleRecords(p *followedPartition, a *protocol.FetchedPartiti
 		return
 	}
 	code = refusal
-	f.sizer.count(len(a.Records), p.lag > 0)
+	f.sizer.count(len(a.Records), wasBehind || p.lag > 0)
 	if f.key.paced {
 		f.countPaced(len(a.Records))
 		f.syncCopy(p, log, len(a.Records))

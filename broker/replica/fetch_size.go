@@ -26,7 +26,7 @@ type fetchSizer struct {
 	maxBytes, partBytes int32
 	smallestFirst       int // consecutive requests with that option
 
-	// Of the last response.
+	// Since the last request.
 	bytes        int
 	isCatchingUp bool
 }
@@ -76,11 +76,13 @@ func (f *fetcher) sizeRequest(conn Leader) {
 // partitionLimit returns the size limit of a partition. A throttle is checked only between reads, so
 // a replica that may be throttled keeps the configured size.
 func (f *fetcher) partitionLimit(p *followedPartition) int32 {
-	if p.hasThrottles {
-		meta := f.m.image.Load().TopicByID(p.id.Topic).Partition(p.id.Partition)
-		if meta == nil || !slices.Contains(meta.ISR, f.m.cfg.NodeID) {
-			return f.m.fetchers.fetchSettings.partBytes
-		}
+	if p.hasThrottles && !f.isInISR(p) {
+		return f.m.fetchers.fetchSettings.partBytes
 	}
 	return f.sizer.partBytes
+}
+
+func (f *fetcher) isInISR(p *followedPartition) bool {
+	meta := f.m.image.Load().TopicByID(p.id.Topic).Partition(p.id.Partition)
+	return meta != nil && slices.Contains(meta.ISR, f.m.cfg.NodeID)
 }

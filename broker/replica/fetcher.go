@@ -180,6 +180,7 @@ func (f *fetcher) beginPartition(p *followedPartition) {
 	if p.state != fetchActive {
 		p.state = fetchActive
 		f.active++
+		f.sizer.isCatchingUp = f.sizer.isCatchingUp || !f.isInISR(p)
 	}
 	f.includeInNext(p)
 }

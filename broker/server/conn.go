@@ -42,6 +42,7 @@ type conn struct {
 	passedBytes     int64        // bytes in both directions when closeIdle last looked
 	removed         bool         // Server.removeConn was called; used by serve's goroutine only
 	hasValidRequest bool         // the client has sent a request that Kafka's protocol knows
+	hasFollowed     bool         // it has sent the Fetch of a follower
 	request         requestMemory
 	admission       admission
 	trace           *traced  // nil unless the request is traced
@@ -387,6 +388,9 @@ func (c *conn) handleRequest(frame []byte) error {
 		multiplexed: isMultiplexed(h),
 		follower:    fromFollower(call.Body),
 		load:        loadOf(call.Body, len(frame)),
+	}
+	if q.follower {
+		c.enlargeSendBuffer(h)
 	}
 	if charge != nil {
 		q.throttleMs = charge.countRequest(&call, len(frame))

@@ -71,6 +71,7 @@ type Server struct {
 	memory        *memory
 	maxFrame      int  // socket.request.max.bytes
 	sizesSockets  bool // the budget limits socket buffers, because no config does
+	sizesSends    bool // socket.send.buffer.bytes is not set
 	candidates    candidates
 	connQuotas    *connQuotas
 	clientQuotas  *clientQuotas
@@ -125,6 +126,7 @@ func newServer(c Config) *Server {
 		now:           c.Now,
 		spans:         c.Spans,
 		memory:        newMemory(c.Budget, c.Settings),
+		sizesSends:    !c.Settings.IsSet("socket.send.buffer.bytes"),
 		sizesSockets:  !c.Settings.IsSet("socket.receive.buffer.bytes"),
 		maxFrame:      maxFrame,
 		connQuotas:    slots,
