@@ -81,10 +81,10 @@ func (c longLink) setBandwidth(n int) {
 	c.SetLinks(c.Nodes(), c.Nodes(), memnet.Link{Delay: longRoundTrip / 2, Bandwidth: n})
 }
 
-// latency returns the round trips of a small write with acks=all.
-func (c longLink) latency(topic string) float64 {
+// latency returns the round trips of a write with acks=all.
+func (c longLink) latency(topic string, value ...byte) float64 {
 	began := time.Now()
-	c.Must(c.client.ProduceSync(c.Context(), &kgo.Record{Topic: topic}).FirstErr())
+	c.Must(c.client.ProduceSync(c.Context(), &kgo.Record{Topic: topic, Value: value}).FirstErr())
 	return float64(time.Since(began)) / float64(longRoundTrip)
 }
 
@@ -186,8 +186,9 @@ func TestCatchUpDoesNotHoldBackOtherPartitions(t *testing.T) {
 		c.CreateTopic("large", []int32{1}, []int32{1}, []int32{1}, []int32{1}, []int32{1}, []int32{1})
 		c.fill("large", 6, 10)
 		c.assign("large", 6, 1, 2)
+		value := make([]byte, 500_000) // does not fit into what a large partition leaves of a response
 		for began := time.Now(); c.copied() < 60e6; {
-			if n := c.latency("light"); n > 13 || time.Since(began) > 9*time.Second {
+			if n := c.latency("light", value...); n > 13 || time.Since(began) > 9*time.Second {
 				c.Fatalf("a write took %.1f round trips, %v after the start", n, time.Since(began))
 			}
 		}
@@ -200,7 +201,10 @@ func TestMovesKeepTheirRateOnLongLink(t *testing.T) {
 			runOnLongLink(t, Options{Set: []string{"cluster.balance.rate=7000000"}}, func(c longLink) {
 				c.CreateTopic("large", []int32{1})
 				c.fill("large", 1, 30)
-				least, most := 2e6, 5e6
+				c.fill("light", 1, 10) // the follower learns that the link is fast
+				c.latency("light")
+				before := c.copied()
+				least, most := 1e6, 2.5e6
 				if side == "paced" {
 					least, most = 16e6, 23e6
 					done := make(chan struct{})
@@ -208,17 +212,17 @@ func TestMovesKeepTheirRateOnLongLink(t *testing.T) {
 					go func() { defer close(done); c.SetReplicas(2, "large") }()
 				} else {
 					admin, prefix := kadm.NewClient(c.client), side+".replication.throttled."
-					_, err := admin.AlterBrokerConfigs(c.Context(), []kadm.AlterConfig{{Name: prefix + "rate", Value: new("1000000")}}, 1, 2)
+					_, err := admin.AlterBrokerConfigs(c.Context(), []kadm.AlterConfig{{Name: prefix + "rate", Value: new("500000")}}, 1, 2)
 					c.Must(err)
 					_, err = admin.AlterTopicConfigs(c.Context(), []kadm.AlterConfig{{Name: prefix + "replicas", Value: new("*")}}, "large")
 					c.Must(err)
 					c.assign("large", 1, 1, 2)
 				}
-				for i := 0; i < 200 && c.copied() < 1e5; i++ {
+				for i := 0; i < 200 && c.copied() == before; i++ {
 					c.Sleep(50 * time.Millisecond) // until the move starts
 				}
 				c.Sleep(3 * time.Second) // the measurement
-				if n := c.copied(); n < least || n > most {
+				if n := c.copied() - before; n < least || n > most {
 					c.Errorf("%v bytes were copied, want %v to %v", n, least, most)
 				}
 			})
