@@ -80,6 +80,11 @@ func (e elections) alterISR(
 	}
 	change.recovering = want.LeaderRecoveryState == 1
 	rec := change.buildRecord()
+	if rec != nil && rec.Leader >= 0 && rec.Leader != old.Leader && len(isr) > len(old.ISR) &&
+		e.links.isIsolated(rec.Leader) && m.IsOwnMove(topic, want.Partition) {
+		answer.ErrorCode = int16(protocol.IneligibleReplica) // the move would end with an unreachable leader
+		return nil
+	}
 	now := old
 	if rec != nil {
 		now = old.withChange(rec)

@@ -87,6 +87,9 @@ func (c *Controller) balanceStep(in Input) []Record {
 	b, m := &c.balancer, in.Image
 	b.woken, b.stepMs = false, in.SteadyMs
 	b.observe(m, in.SteadyMs)
+	if b.woken = c.isVerifying(m, in.SteadyMs); b.woken {
+		return nil
+	}
 	mode := m.BalanceMode(c.cfg.Static, c.cfg.NodeID)
 	brokers := c.brokerStates(m, in.SteadyMs)
 	if in.SteadyMs >= b.planMs {
@@ -188,16 +191,18 @@ func (c *Controller) startMoves(m *Image) (records []Record) {
 	if len(b.queue) == 0 {
 		return nil
 	}
-	copying := map[int32]int{}
+	e, copying := c.elections(m), map[int32]int{}
 	for t, n := range m.markedPartitions(ownKey) {
-		// A move without a leader is not copying, and must not hold up the others.
+		// A move without a reachable leader is not copying, and must not hold up the others.
 		if p := t.Partitions[n]; p.Leader != noLeader {
 			for _, id := range exclude(p.Adding, p.ISR...) {
-				copying[id]++
+				if !e.links.isCut(id, p.Leader) {
+					copying[id]++
+				}
 			}
 		}
 	}
-	base, k := c.topicDefaults(m), marks{image: m}
+	k := marks{image: m}
 	var reason balance.Reason
 	var shrunk []string
 	b.queue = slices.DeleteFunc(b.queue, func(move balance.Move) (done bool) {
@@ -210,7 +215,7 @@ func (c *Controller) startMoves(m *Image) (records []Record) {
 		if !isStillValid(m, t, move) {
 			return true
 		}
-		if rec := startReassignment(m, base, t, move.Partition, move.To, true); rec != nil {
+		if rec := e.startReassignment(t, move.Partition, move.To, true); rec != nil {
 			records, reason = append(records, rec), move.Reason
 			k.startOwn(t, move.Partition)
 			for _, id := range adding {

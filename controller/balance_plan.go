@@ -9,6 +9,7 @@ import (
 // brokerStates returns the registered brokers, and those that are being removed, without sizes.
 func (c *Controller) brokerStates(m *Image, nowMs int64) []balance.Broker {
 	deadMs := c.topicLayers(m, nil).Int64("cluster.balance.dead.broker.ms")
+	links := c.links(m)
 	var all []balance.Broker
 	for _, b := range m.brokers {
 		state := balance.Open
@@ -19,7 +20,7 @@ func (c *Controller) brokerStates(m *Image, nowMs int64) []balance.Broker {
 			state = balance.Lost
 		case !m.Active(b.ID):
 			state = balance.Down
-		case !b.acceptsReplicas() || c.sick.rejectsReplicas(b):
+		case !b.acceptsReplicas() || c.sick.rejectsReplicas(b) || links.isIsolated(b.ID):
 			state = balance.Closed
 		}
 		all = append(all, balance.Broker{ID: b.ID, Rack: b.Rack, State: state})
@@ -32,15 +33,16 @@ func (c *Controller) brokerStates(m *Image, nowMs int64) []balance.Broker {
 	return all
 }
 
-// abandonedReplicas returns the replicas that own moves are adding on lost or unregistered brokers,
-// or in a directory that is offline or full. Giving up such a replica also frees its space.
+// abandonedReplicas returns the replicas that own moves are adding on lost, isolated or unregistered
+// brokers, or in a directory that is offline or full. Giving up such a replica also frees its space.
 func (c *Controller) abandonedReplicas(m *Image, brokers []balance.Broker) map[*Partition][]int32 {
-	abandoned := map[*Partition][]int32{}
+	abandoned, links := map[*Partition][]int32{}, c.links(m)
 	for t, n := range m.markedPartitions(ownKey) {
 		p := t.Partitions[n]
 		for _, id := range p.Adding {
 			isLeft := func(b balance.Broker) bool { return b.ID == id && b.State != balance.Lost }
-			if !slices.ContainsFunc(brokers, isLeft) || c.cannotCopy(m, p, id) {
+			if !slices.ContainsFunc(brokers, isLeft) || c.cannotCopy(m, p, id) ||
+				links.isIsolated(id) && !slices.Contains(p.ISR, id) {
 				abandoned[p] = append(abandoned[p], id)
 			}
 		}

@@ -199,6 +199,8 @@ func (c *Controller) balanceStatus(in Input) balance.Status {
 		Brokers:  c.brokerStates(m, in.SteadyMs),
 		Placed:   map[string][]int32{},
 		Replicas: m.replicasByBroker(),
+
+		Unreachable: in.links.failures,
 	}
 	if s.Mode != balance.Off {
 		s.Waiting = c.whyWaiting(in, s.Brokers)

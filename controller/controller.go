@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/config"
+	"weir/internal/reach"
 	"weir/protocol"
 )
 
@@ -49,6 +50,7 @@ type Controller struct {
 	cfg           Config
 	sessions      map[int32]*session
 	sick          reports
+	handovers     map[PartitionID]reach.Backoff
 	upkeep        upkeep
 	balancer      balancer
 	mutations     mutations
@@ -64,6 +66,7 @@ func New(cfg Config) *Controller {
 		cfg:       cfg,
 		sessions:  map[int32]*session{},
 		sick:      reports{},
+		handovers: map[PartitionID]reach.Backoff{},
 		mutations: newMutations(cfg.Static),
 	}
 }
@@ -84,6 +87,7 @@ type Input struct {
 	IsNode func(id int32) bool
 
 	sick      reports
+	links     links
 	allowance *allowance // of the client that sent the request
 	user      string     // the principal that sent the request; "" if not known
 	ofClient  bool       // the request is not from a broker itself
@@ -105,7 +109,7 @@ func Handles(key int16) bool {
 // The caller checks authorization, and that only a broker itself changes its settings.
 func (c *Controller) Handle(in Input) (resp kmsg.Response, records []Record) {
 	c.trackSessions(in.Image, in.SteadyMs)
-	in.sick = c.sick
+	in.sick, in.links = c.sick, c.links(in.Image)
 	switch q := in.Request.(type) {
 	case *ClientRequest:
 		in.Request = q.Request

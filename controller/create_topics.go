@@ -277,7 +277,7 @@ func placeNew(
 		if len(isr) == 0 {
 			return nil, unable("All brokers are currently fenced or in controlled shutdown.")
 		}
-		isr = in.sick.healthyFirst(in.Image, isr)
+		isr = in.sick.healthyFirst(in.Image, in.links.reachableFirst(isr, replicas))
 		records = append(records, in.Image.newPartition(topic, int32(first+i), replicas, isr))
 	}
 	return records, outcome{}

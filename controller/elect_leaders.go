@@ -97,6 +97,8 @@ func (e elections) electLeader(
 	code := protocol.PreferredLeaderNotAvailable
 	if kind == electUnclean {
 		code = protocol.EligibleLeadersNotAvailable
+	} else if f := e.links.objection(p.Replicas, p.Leader, p.Replicas[0]); f != nil {
+		return nil, outcome{code, "The preferred leader was not elected, because " + f.String()}
 	}
 	return nil, outcome{code, code.Message()}
 }
@@ -201,20 +203,24 @@ func (c *Controller) runUpkeep(in Input) []Record {
 		u.uncleanMs = in.SteadyMs + c.topicLayers(in.Image,
 			nil).Duration("unclean.leader.election.interval.ms").Milliseconds()
 		c.because("unclean.leader.election.enable is set")
-		records := c.elections(in.Image).electEverywhere(electUnclean, isLeaderless)
+		records := c.elections(in.Image).electEverywhere(electUnclean, isLeaderless, nil)
 		if len(records) >= maxElections {
 			u.uncleanMs = in.SteadyMs
 		}
 		return records
 	case u.balanceMs != 0 && in.SteadyMs >= u.balanceMs:
+		if c.isVerifying(in.Image, in.SteadyMs) {
+			u.balanceMs = in.SteadyMs + verifyPauseMs
+			return nil
+		}
 		u.balanceMs = in.SteadyMs + c.balanceEveryMs(in.Image)
 		if !c.topicLayers(in.Image, nil).Bool("auto.leader.rebalance.enable") {
 			return nil
 		}
 		c.because("the preferred leader is in sync (auto.leader.rebalance.enable)")
-		records := c.elections(in.Image).electEverywhere(electPreferred, func(p *Partition) bool {
-			return !p.hasPreferredLeader()
-		})
+		records := c.elections(in.Image).electEverywhere(electPreferred,
+			func(p *Partition) bool { return !p.hasPreferredLeader() },
+			func(id PartitionID) bool { return !c.handovers[id].Allows(in.SteadyMs) })
 		if len(records) >= maxElections {
 			u.balanceMs = in.SteadyMs
 		}
@@ -226,9 +232,9 @@ func (c *Controller) runUpkeep(in Input) []Record {
 }
 
 // electEverywhere elects leaders for the partitions that which selects, at most maxElections of
-// them.
+// them. waits may be nil.
 func (e elections) electEverywhere(
-	kind election, which func(*Partition) bool,
+	kind election, which func(*Partition) bool, waits func(PartitionID) bool,
 ) []Record {
 	var records []Record
 	for t := range e.image.Topics() {
@@ -237,7 +243,7 @@ func (e elections) electEverywhere(
 			continue
 		}
 		for id, p := range t.Partitions {
-			if !which(p) {
+			if !which(p) || waits != nil && waits(PartitionID{t.ID, int32(id)}) {
 				continue
 			}
 			change := e.changeOf(t, int32(id))

@@ -18,16 +18,17 @@ type elections struct {
 	image    *Image
 	defaults *config.Topic // the configuration of a topic without settings of its own
 	sick     reports
+	links    links
 }
 
 func (c *Controller) elections(m *Image) elections {
-	return elections{m, c.topicDefaults(m), c.sick}
+	return elections{m, c.topicDefaults(m), c.sick, c.links(m)}
 }
 
-// changeOf starts a change whose election avoids sick replicas.
+// changeOf starts a change whose election avoids sick and unreachable replicas.
 func (e elections) changeOf(topic *Topic, id int32) *partitionChange {
 	change := newPartitionChange(e.image, topic, id)
-	change.sick = e.sick
+	change.sick, change.links = e.sick, e.links
 	return change
 }
 

@@ -1,11 +1,13 @@
 package controller
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/balance"
+	"weir/internal/reach"
 	"weir/internal/tagged"
 	"weir/protocol"
 )
@@ -25,11 +27,13 @@ func (c *Controller) handleHeartbeat(
 	report, ok := logReportOf(q)
 	sickness, valid := sicknessOf(q)
 	usage, err := tagged.JSON[DiskUsage](&q.UnknownTags, protocol.DiskUsageTag)
-	if !ok || !valid || err != nil {
+	reached, reachErr := tagged.JSON[reach.Report](&q.UnknownTags, protocol.ReachTag)
+	if !ok || !valid || err != nil || reachErr != nil {
 		r.ErrorCode = int16(protocol.InvalidRequest)
 		return r, nil
 	}
 	s := c.sessions[b.ID]
+	s.reach = *cmp.Or(reached, new(reach.Report))
 	s.setLengths(report.Lengths)
 	s.lostDir = s.lostDir || len(q.OfflineLogDirs) > 0
 	s.allDirsOnline = !s.lostDir
@@ -78,6 +82,10 @@ func (c *Controller) handleHeartbeat(
 	if len(records) == 0 {
 		records = c.stepBack(in.Image, b)
 	}
+	if len(records) == 0 {
+		records = c.handOverTo(in, b.ID)
+	}
+	c.links(in.Image).askToConfirm(r)
 	if cordoned, changed := cordonedDirs(in.Image, b, q.CordonedLogDirs); changed {
 		records = append(records, &BrokerRegistrationChangeRecord{
 			BrokerID:    b.ID,

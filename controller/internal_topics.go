@@ -133,7 +133,7 @@ func (c *Controller) growTopic(m *Image, name string) []Record {
 	kind := InternalTopics[name]
 	factor := t.smallestFactor()
 	last := factor+1 == c.cfg.Static.Int(kind.Replicas)
-	base := c.topicDefaults(m)
+	e := c.elections(m)
 	var records []Record
 	// With the mark of an own move, the new preferred leader is elected when the move ends.
 	k, elects := marks{image: m}, m.BalanceMode(c.cfg.Static, c.cfg.NodeID) == balance.Auto
@@ -149,7 +149,7 @@ func (c *Controller) growTopic(m *Image, name string) []Record {
 		want := append(have, more[id%len(more)])
 		first := id % len(want)
 		want = slices.Concat(want[first:], want[:first])
-		if rec, _ := changeReassignment(m, base, t, int32(id), want, false); rec != nil {
+		if rec, _ := e.changeReassignment(t, int32(id), want, false); rec != nil {
 			records = append(records, rec)
 			if elects {
 				k.set(t.ID, ownKey, int32(id), true)

@@ -28,11 +28,13 @@ type partitionChange struct {
 	old        *Partition
 	acceptable func(broker int32) bool // the broker is active and the replica's directory online
 	sick       reports
+	links      links
 	election   election
 	minISR     int
 	elr        bool    // eligible leader replicas (KIP-966) are enabled
 	unclean    []int32 // brokers that restarted after an unclean shutdown
 	longest    int32   // the replica that leads if none is complete, or noLeader
+	successor  int32   // the replica to which the leader hands over, or noLeader
 	// mayEmptyISR lets the last member leave the ISR even without eligible leader replicas.
 	mayEmptyISR bool
 
@@ -58,6 +60,7 @@ func newPartitionChange(m *Image, topic *Topic, id int32) *partitionChange {
 		targetELR:  p.ELR,
 		recovering: p.Recovering,
 		longest:    noLeader,
+		successor:  noLeader,
 		elr:        m.Feature(ELRVersion) > 0,
 	}
 	c.acceptable = c.acceptableIf(m.Active)
@@ -170,8 +173,12 @@ func (c *partitionChange) isSafeLeader(r int32) bool {
 
 // chooseLeader returns the new leader, and whether electing it can lose records.
 func (c *partitionChange) chooseLeader() (chooseLeader int32, unclean bool) {
+	if c.isSafeLeader(c.successor) {
+		return c.successor, false
+	}
 	if c.election == electPreferred && len(c.replicas) > 0 && c.isSafeLeader(c.replicas[0]) &&
-		c.severityOf(c.replicas[0]) <= c.severityOf(c.old.Leader) {
+		c.severityOf(c.replicas[0]) <= c.severityOf(c.old.Leader) &&
+		c.links.objection(c.replicas, c.old.Leader, c.replicas[0]) == nil {
 		return c.replicas[0], false
 	}
 	if c.isSafeLeader(c.old.Leader) {
@@ -180,7 +187,7 @@ func (c *partitionChange) chooseLeader() (chooseLeader int32, unclean bool) {
 		}
 		return c.old.Leader, false
 	}
-	for _, r := range c.replicas {
+	for _, r := range c.links.reachableFirst(c.replicas, c.replicas) {
 		if c.isSafeLeader(r) {
 			return c.healthiestLeader(r), false
 		}

@@ -39,7 +39,7 @@ type ring struct {
 func newPlacer(in Input) *placer {
 	p := newPlacerOf(in.Image.brokers, in.Rand)
 	avoided := func(b *Broker) bool {
-		return in.sick.rejectsReplicas(b) || in.Image.isLeaving(b.ID) || in.Image.isLost(b)
+		return in.sick.rejectsReplicas(b) || in.links.isIsolated(b.ID) || in.Image.isLeaving(b.ID) || in.Image.isLost(b)
 	}
 	if slices.ContainsFunc(in.Image.brokers, avoided) {
 		p.healthy = newPlacerOf(slices.DeleteFunc(slices.Clone(in.Image.brokers), avoided), in.Rand)

@@ -22,7 +22,7 @@ func (c *Controller) alterReassignments(
 ) (*kmsg.AlterPartitionAssignmentsResponse, []Record) {
 	response := request.ResponseKind().(*kmsg.AlterPartitionAssignmentsResponse)
 	response.AllowReplicationFactorChange = request.AllowReplicationFactorChange
-	base := c.topicDefaults(in.Image)
+	e := c.elections(in.Image)
 	sameFactor := request.Version >= 1 && !request.AllowReplicationFactorChange
 	var records []Record
 	seen := map[*Partition]bool{}
@@ -52,13 +52,13 @@ func (c *Controller) alterReassignments(
 					"Partition " + a.Topic + ":" + decimal(want.Partition) + " is listed twice.",
 				}
 			case want.Replicas == nil:
-				rec, o = cancelReassignment(in.Image, base, topic, want.Partition)
+				rec, o = cancelReassignment(in.Image, e.defaults, topic, want.Partition)
 			case own:
 				if o = checkOwnMove(in.Image, topic, want.Partition, want.Replicas, sameFactor); !o.failed() {
-					rec = startReassignment(in.Image, base, topic, want.Partition, want.Replicas, true)
+					rec = e.startReassignment(topic, want.Partition, want.Replicas, true)
 				}
 			default:
-				rec, o = changeReassignment(in.Image, base, topic, want.Partition, want.Replicas,
+				rec, o = e.changeReassignment(topic, want.Partition, want.Replicas,
 					sameFactor)
 			}
 			seen[partition] = partition != nil
@@ -107,11 +107,9 @@ func checkOwnMove(m *Image, t *Topic, id int32, want []int32, sameFactor bool) o
 }
 
 // changeReassignment validates the wanted replicas, and starts the reassignment.
-func changeReassignment(
-	m *Image, base *config.Topic, t *Topic, id int32, want []int32, sameFactor bool,
-) (*PartitionChangeRecord, outcome) {
+func (e elections) changeReassignment(t *Topic, id int32, want []int32, sameFactor bool) (*PartitionChangeRecord, outcome) {
 	p := t.Partitions[id]
-	if o := m.checkAssignment(want, 0); o.failed() {
+	if o := e.image.checkAssignment(want, 0); o.failed() {
 		return nil, o
 	}
 	if have := len(p.target()); sameFactor && have != len(want) {
@@ -121,14 +119,12 @@ func changeReassignment(
 				strconv.Itoa(len(want)),
 		}
 	}
-	return startReassignment(m, base, t, id, want, false), outcome{}
+	return e.startReassignment(t, id, want, false), outcome{}
 }
 
 // startReassignment starts a reassignment to the wanted replicas, or returns nil if nothing changes.
 // Replicas that are to be removed stay at the end of the list until the new ones are in sync.
-func startReassignment(
-	m *Image, base *config.Topic, t *Topic, id int32, want []int32, own bool,
-) *PartitionChangeRecord {
+func (e elections) startReassignment(t *Topic, id int32, want []int32, own bool) *PartitionChangeRecord {
 	p := t.Partitions[id]
 	// Replicas that an earlier reassignment is still adding count as new. If the later reassignment
 	// adds or removes none, Kafka keeps the lists of the earlier one, and then removes replicas
@@ -142,8 +138,8 @@ func startReassignment(
 	}
 	slices.Sort(removing)
 	slices.Sort(adding)
-	change := newPartitionChange(m, t, id)
-	change.minISR = minISROf(m, t, base)
+	change := e.changeOf(t, id)
+	change.minISR = minISROf(e.image, t, e.defaults)
 	change.replicas = append(slices.Clone(want), removing...)
 	change.removing, change.adding = removing, adding
 	return change.buildRecord()

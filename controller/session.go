@@ -1,6 +1,10 @@
 package controller
 
-import "math"
+import (
+	"math"
+
+	"weir/internal/reach"
+)
 
 // session has the data that the leader got from a broker's heartbeats. A new leader starts with new
 // sessions.
@@ -12,6 +16,7 @@ type session struct {
 	ended          bool                      // its process has ended
 	lengths        map[PartitionID]LogLength // in the last heartbeat
 	usage          *DiskUsage                // the last one that it has reported, or nil
+	reach          reach.Report              // in the last heartbeat
 	// A directory that has space again is online only after the next registration, so lostDir lasts until
 	// then. allDirsOnline is its opposite as of the last heartbeat, and false without one.
 	lostDir, allDirsOnline bool

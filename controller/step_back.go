@@ -140,7 +140,7 @@ func (c *partitionChange) isHealthier(broker, than int32) bool {
 	if s := c.sick[broker]; s != nil && s.Slow && worse == hung {
 		return false
 	}
-	return c.severityOf(broker) < worse && c.acceptable(broker)
+	return c.severityOf(broker) < worse && c.acceptable(broker) && !c.isCutOff(broker)
 }
 
 // isDispensable reports whether the ISR has enough members that are healthier than a replica.

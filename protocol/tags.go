@@ -16,6 +16,7 @@ const (
 	LogReportTag    = 10_000     // a controller.LogReport
 	LoopMarkTag     = 0x77656972 // the proxies that a request has passed
 	NodeUsersTag    = 5000       // the users of the nodes: see SetNodeUsers
+	ReachTag        = 10_003     // a reach.Report; in a response, the ids of the brokers to confirm
 	ScrubTag        = 10_001     // starts a scrub, and reports damaged logs: see internal/scrub
 	SicknessTag     = 10_001     // a controller.Sickness
 	SurveyTag       = 10_000     // the health of all nodes: see broker/status
@@ -65,6 +66,7 @@ var PrivateTags = []PrivateTag{
 	{Number: LogReportTag, Key: kmsg.BrokerHeartbeat, Reads: ReachesNothing, Changes: ReachesAllTopics, NodesOnly: true},
 	{Number: LoopMarkTag, Key: kmsg.ApiVersions, Reads: ReachesNothing, Changes: ReachesNothing},
 	{Number: NodeUsersTag, Key: kmsg.DescribeUserSCRAMCredentials, Reads: ReachesNodes, Changes: ReachesNothing},
+	{Number: ReachTag, Key: kmsg.BrokerHeartbeat, Reads: ReachesNodes, Changes: ReachesAllTopics, NodesOnly: true},
 	{Number: ScrubTag, Key: kmsg.DescribeLogDirs, Reads: ReachesAllTopics, Changes: ReachesAllTopics},
 	{Number: SicknessTag, Key: kmsg.BrokerHeartbeat, Reads: ReachesNothing, Changes: ReachesAllTopics, NodesOnly: true},
 	{Number: SurveyTag, Key: kmsg.DescribeQuorum, Reads: ReachesNodes, Changes: ReachesNothing},

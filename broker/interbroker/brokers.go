@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"weir/broker/peer"
+	"weir/broker/probe"
 	"weir/broker/replica"
 	"weir/config"
 	"weir/controller"
@@ -24,6 +25,7 @@ type Brokers struct {
 	Connect  func(ctx context.Context, network, address string) (net.Conn, error)
 	Stop     context.Context // done when this broker stops
 	Memory   *budget.Pool    // for fetched records; nil for the process's pool
+	Prober   *probe.Prober   // learns from the connections to leaders; may be nil
 }
 
 // maxResponse limits the response of another broker, in bytes. Records in a response were once in a
@@ -50,7 +52,7 @@ func (b *Brokers) Pool(purpose string) *peer.Pool {
 // Leader connects to a broker to fetch from it. It is the function for replica.Config.Dial.
 func (b *Brokers) Leader(id int32) (replica.Leader, error) {
 	timeout := b.Settings.Duration("replica.socket.timeout.ms")
-	nc, err := b.dialBroker(id, timeout)
+	nc, err := b.dialLeader(id, timeout)
 	if err != nil {
 		return nil, err
 	}

@@ -51,6 +51,13 @@ var weirHealth = []Family{
 	{"weir_partitions_reassigning", "gauge", "",
 		"Partitions that this broker leads and that are being reassigned.",
 		singleValue(countReassigning)},
+	{"weir_peer_unreachable", "gauge", "peer, address, error",
+		"1 for each address of a running node that this node cannot connect to.",
+		func(p *page, s *Snapshot) {
+			for _, f := range s.Unreachable {
+				p.writeValue(labels("peer", strconv.Itoa(int(f.To)), "address", f.Address, "error", f.Cause()), 1)
+			}
+		}},
 	{"weir_voter", "gauge", "",
 		"1 if this node is a voter in the metadata quorum.",
 		singleValue(func(s *Snapshot) float64 { return boolValue(slices.Contains(s.Voters, s.NodeID)) })},

@@ -10,6 +10,7 @@ import (
 	"weir/internal/budget"
 	"weir/internal/findings"
 	"weir/internal/nodehealth"
+	"weir/internal/reach"
 )
 
 // Snapshot is the state of a broker during a scrape.
@@ -42,6 +43,7 @@ type Snapshot struct {
 
 	Version       string // of Weir, or ""
 	Health        nodehealth.Report
+	Unreachable   []reach.Failure
 	Voters        []int32
 	Certificates  []Certificate
 	FetchSessions int

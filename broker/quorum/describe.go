@@ -33,6 +33,9 @@ type nodeStatus struct {
 	// Controllers are the node's controller listeners, with their advertised addresses. A node of
 	// an earlier version does not send them.
 	Controllers []controller.Endpoint `json:",omitempty"`
+	// Reached has the results of the probes that the question asks for. A node of an earlier version
+	// does not send it.
+	Reached map[int32]bool `json:",omitempty"`
 	// Details is set if the question asks for it. A node of an earlier version does not send it.
 	Details *nodeDetails `json:",omitempty"`
 }

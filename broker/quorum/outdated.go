@@ -29,6 +29,7 @@ func (q *Quorum) WatchMetadata() {
 	a := newAge(session, q.cfg.Now())
 	q.repeatUntilStop(func() time.Duration {
 		q.stepBack(session / 9)
+		q.resignIfUnreachable(session)
 		began := q.cfg.Now()
 		current, urgent := q.hasAllMetadata(session / 9)
 		a.urgent = urgent
@@ -190,5 +191,8 @@ func (q *Quorum) askStatuses(
 func (q *Quorum) askStatus(ctx context.Context, call caller, s raft.Server) report {
 	var st statusResponse
 	err := call(ctx, q.cfg.Nodes.Address(s.ID), rpc.Status, struct{}{}, &st)
+	if err != nil {
+		q.prober.Doubt(s.ID)
+	}
 	return report{Server: s, nodeStatus: st.nodeStatus, isOld: st.Self == nil, err: err}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"weir/broker/logging"
+	"weir/broker/probe"
 	"weir/broker/rpc"
 	"weir/broker/status"
 	"weir/config"
@@ -72,6 +73,10 @@ type Quorum struct {
 
 	toLeader *rpc.Line // for the periodic calls
 
+	prober      *probe.Prober
+	called      sync.Map // the time of each node's last status call
+	resignation resignation
+
 	recovery atomic.Pointer[Recovery]
 	adopting sync.Mutex // held while recovery changes
 
@@ -90,6 +95,7 @@ type Quorum struct {
 func New(ctx context.Context, c Config) *Quorum {
 	removed := sync.OnceValue(func() bool { return c.Node.LostVote(c.NodeID, 0) })
 	q := &Quorum{cfg: c, ctx: ctx, removed: removed, wake: make(chan struct{}, 1), toLeader: c.Calls.NewLine(ctx)}
+	q.prober = q.newProber()
 	q.recovery.Store(&c.Recovery)
 	return q
 }

@@ -20,9 +20,10 @@ const surveyTimeout = time.Second
 
 // statusQuestion is the question of rpc.Status. Nodes of an earlier version ignore it.
 type statusQuestion struct {
-	Details bool `json:",omitempty"`
-	Remains bool `json:",omitempty"` // for a recovery
-	Image   bool `json:",omitempty"` // the remains include the image
+	Details bool    `json:",omitempty"`
+	Remains bool    `json:",omitempty"` // for a recovery
+	Image   bool    `json:",omitempty"` // the remains include the image
+	Probe   []int32 `json:",omitempty"` // nodes to connect to before the response
 }
 
 // nodeDetails is the part of a node's status that only a survey needs.
@@ -45,10 +46,16 @@ func (q *Quorum) Survey(ctx context.Context, r *kmsg.DescribeQuorumRequest) kmsg
 	return q.describeQuorum(ctx, r)
 }
 
-func (q *Quorum) handleStatus(dst, question []byte, _ stream.Identity) ([]byte, error) {
+func (q *Quorum) handleStatus(dst, question []byte, from stream.Identity) ([]byte, error) {
+	q.called.Store(from.Node, time.Now())
 	var asked statusQuestion
 	if json.Unmarshal(question, &asked) == nil && asked.Details {
 		return appendJSON(dst, q.detailedStatus())
+	}
+	if len(asked.Probe) > 0 {
+		st := q.localStatus()
+		st.Reached = q.probeNow(asked.Probe)
+		return appendJSON(dst, st)
 	}
 	return q.answerStatus(dst, asked)
 }

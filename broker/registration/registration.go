@@ -14,6 +14,7 @@ import (
 
 	"weir/broker/api"
 	"weir/broker/partition"
+	"weir/broker/probe"
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
@@ -54,6 +55,7 @@ type Config struct {
 	Placements  *Placements
 	Outdated    func() bool // reports whether the metadata of this node is too old for clients
 	Sickness    func() controller.Sickness
+	Prober      *probe.Prober // of the other brokers; may be nil
 	Log         *slog.Logger
 }
 
@@ -210,7 +212,7 @@ func (r *Registration) register(ctx context.Context) error {
 		l.SecurityProtocol = e.SecurityProtocol()
 		q.Listeners = append(q.Listeners, l)
 	}
-	for _, featureRange := range append(slices.Clip(controller.SupportedFeatures), controller.LogReports) {
+	for _, featureRange := range append(slices.Clip(controller.SupportedFeatures), controller.LogReports, controller.ReachReports) {
 		kf := kmsg.NewBrokerRegistrationRequestFeature()
 		kf.Name = featureRange.Name
 		kf.MinSupportedVersion = featureRange.Min
@@ -261,6 +263,7 @@ func (r *Registration) sendHeartbeat(
 	report.AddTo(q)
 	sickness := r.cfg.Sickness()
 	sickness.AddTo(q)
+	r.addReach(q)
 	usage := r.nextUsage()
 	usage.AddTo(q)
 	dirs := r.cfg.Replicas.Dirs(false)
@@ -282,6 +285,7 @@ func (r *Registration) sendHeartbeat(
 		return nil, protocol.Code(beat.ErrorCode)
 	}
 	r.usage.asked.Store(controller.AsksForDiskUsage(beat))
+	r.confirmReach(beat)
 	return beat, nil
 }
 

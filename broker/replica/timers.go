@@ -107,7 +107,8 @@ func (m *Manager) startTimers() {
 	}
 	m.timers.runPeriodically(ms("log.retention.check.interval.ms", 1), m.deleteAllOldSegments)
 	m.timers.runPeriodically(ms("replica.high.watermark.checkpoint.interval.ms", 1), m.checkpoint)
-	m.timers.runPeriodically(ms("replica.lag.time.max.ms", 2), m.findLaggards)
+	// Kafka checks twice per period, so a cut link would hold up acks=all for up to 1.5 periods.
+	m.timers.runPeriodically(ms("replica.lag.time.max.ms", 10), m.findLaggards)
 	m.timers.runPeriodically(ms("producer.id.expiration.check.interval.ms", 1), m.expireProducers)
 	m.cleaner.start()
 	m.repairs.start()

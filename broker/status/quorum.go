@@ -45,7 +45,7 @@ func (s *Cluster) ReadQuorum(ctx context.Context, b Requester) error {
 		return err
 	}
 	if survey != nil {
-		s.Totals = survey.Totals
+		s.Totals, s.Unreachable = survey.Totals, survey.unreachable()
 	}
 	s.Stale = s.Leader < 0 || survey != nil && survey.Outdated
 	for i := range s.Members {

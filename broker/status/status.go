@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/peer"
+	"weir/internal/reach"
 	"weir/protocol"
 	"weir/protocol/response"
 )
@@ -36,6 +37,8 @@ type Cluster struct {
 	Partial bool `json:"partial"`
 	// Totals is nil for Kafka and for earlier versions of Weir.
 	Totals *Totals `json:"totals"`
+	// Unreachable are the failed connections that the responding nodes report.
+	Unreachable []reach.Failure `json:"unreachable,omitempty"`
 }
 
 // The values of Member.Broker and Member.Health.

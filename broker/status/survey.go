@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/nodehealth"
+	"weir/internal/reach"
 	"weir/internal/tagged"
 	"weir/protocol"
 )
@@ -12,8 +13,8 @@ import (
 // asks the broker to question all nodes itself, which needs no active controller. In the response it
 // is a Survey as JSON. Other brokers and clients skip it.
 
-// Survey is what the nodes have just told a broker about themselves. It has no addresses, which a
-// proxy would have to rewrite.
+// Survey is what the nodes have just told a broker about themselves. It has no addresses that a client
+// connects to, which a proxy would have to rewrite.
 type Survey struct {
 	// Nodes has the nodes that responded. Those of an earlier version have no report.
 	Nodes map[int32]*NodeReport `json:"nodes"`
@@ -28,6 +29,8 @@ type NodeReport struct {
 	Version  string            `json:"version,omitempty"`
 	Health   nodehealth.Report `json:"health"`
 	NotReady string            `json:"notReady,omitempty"` // why /readyz fails
+	// Unreachable are the nodes that this one cannot connect to.
+	Unreachable []reach.Failure `json:"unreachable,omitempty"`
 }
 
 // WantsSurvey reports whether a request asks for a Survey.
@@ -44,4 +47,13 @@ func (s *Survey) AddTo(r *kmsg.DescribeQuorumResponse) {
 func surveyOf(r *kmsg.DescribeQuorumResponse) *Survey {
 	s, _ := tagged.JSON[Survey](&r.UnknownTags, protocol.SurveyTag) // without it, the health is unknown
 	return s
+}
+
+func (s *Survey) unreachable() (all []reach.Failure) {
+	for _, r := range s.Nodes {
+		if r != nil {
+			all = append(all, r.Unreachable...)
+		}
+	}
+	return reach.Sorted(all)
 }

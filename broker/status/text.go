@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"weir/internal/reach"
 )
 
 // Warning says why the state is stale, and what to do. It is empty if the state is current.
@@ -61,12 +63,30 @@ func (s *Cluster) Notes() (notes []string) {
 	return notes
 }
 
-// Problems returns a line for each node with a problem. With onlyControllers it omits brokers.
+// Problems returns a line for each node with a problem, and for each address that nodes cannot reach.
+// With onlyControllers it omits the brokers' own problems.
 func (s *Cluster) Problems(onlyControllers bool) (lines []string) {
 	for _, m := range s.Members {
 		if m.Problem != "" && (!onlyControllers || m.Broker == NoBroker) {
 			lines = append(lines, fmt.Sprintf("node %d: %s", m.ID, m.Problem))
 		}
+	}
+	return append(lines, s.describeUnreachable()...)
+}
+
+// describeUnreachable quotes one error for each address, because errors differ by their local ports.
+func (s *Cluster) describeUnreachable() (lines []string) {
+	for rest := slices.Clone(s.Unreachable); len(rest) > 0; {
+		first := rest[0]
+		var from []int32
+		rest = slices.DeleteFunc(rest, func(f reach.Failure) bool {
+			same := f.To == first.To && f.Address == first.Address
+			if same {
+				from = append(from, f.From)
+			}
+			return same
+		})
+		lines = append(lines, fmt.Sprintf("%s cannot reach node %d at %s: %s", nodeList(from), first.To, first.Address, first.Error))
 	}
 	return lines
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"weir/client"
 	"weir/internal/balance"
 )
 
@@ -16,6 +17,8 @@ type Imbalance struct {
 	Mode    balance.Mode `json:"mode,omitempty"`    // cluster.balance; Kafka has none
 	Waiting string       `json:"waiting,omitempty"` // why no automatic move starts
 	Running int          `json:"running"`           // reassignments
+	// StuckMoves are the running reassignments that cannot make progress.
+	StuckMoves []Stuck `json:"stuckMoves,omitempty"`
 	// Moves counts the partitions that weir cluster balance would move, by reason.
 	Moves   map[string]int `json:"moves,omitempty"`
 	Stuck   []Stuck        `json:"stuck,omitempty"`
@@ -41,6 +44,11 @@ func (l *Layout) Imbalance() *Imbalance {
 		im.Moves[m.Reason.String()]++
 	}
 	im.Stuck = slices.DeleteFunc(plan.Stuck, func(s Stuck) bool { return l.FollowsCluster(s.Topic) })
+	for _, p := range client.SortedPartitions(l.Running) {
+		if why := l.whyStuck(p); why != "" {
+			im.StuckMoves = append(im.StuckMoves, Stuck{p.Topic, p.Partition, why})
+		}
+	}
 	for _, b := range l.Brokers {
 		if b.State == balance.Leaving {
 			im.Leaving = append(im.Leaving, b.ID)
@@ -73,6 +81,10 @@ func (im *Imbalance) Notes(flags string) (notes []string) {
 	}
 	if im.Running > 0 {
 		add("Running reassignments: %d.", im.Running)
+	}
+	if n := len(im.StuckMoves); n > 0 {
+		first := im.StuckMoves[0]
+		add("Stuck reassignments: %d, such as %s-%d: %s.", n, first.Topic, first.Partition, first.Cause)
 	}
 	var reasons []string
 	for reason := balance.BrokerLeaves; reason <= balance.Leaders; reason++ {

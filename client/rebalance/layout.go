@@ -12,6 +12,7 @@ import (
 
 	"weir/client"
 	"weir/internal/balance"
+	"weir/internal/reach"
 	"weir/protocol"
 )
 
@@ -228,9 +229,24 @@ func (l *Layout) whyStuck(p client.TopicPartition) string {
 		if slices.Contains(d.OfflineReplicas, id) && slices.Contains(l.Metadata.Brokers.NodeIDs(), id) {
 			return fmt.Sprintf("its log directory on broker %d is offline", id)
 		}
+		if f := l.failureOf(id, d.Leader); f != nil {
+			return f.String()
+		}
 		if l.hasState(id, balance.Closed) {
 			return fmt.Sprintf("broker %d accepts no replicas", id)
 		}
 	}
 	return ""
+}
+
+// failureOf returns the failed connection that keeps a new replica out of the ISR, or nil.
+func (l *Layout) failureOf(replica, leader int32) *reach.Failure {
+	if l.Status == nil {
+		return nil
+	}
+	f := reach.Find(l.Status.Unreachable, replica, leader)
+	if f == nil && l.hasState(replica, balance.Closed) {
+		f = reach.Find(l.Status.Unreachable, leader, replica)
+	}
+	return f
 }

@@ -159,8 +159,10 @@ func (r *run) startMoves(ctx context.Context) (started int, err error) {
 	moves, bytes := map[int32]int{}, map[int32]int64{}
 	for p := range r.active {
 		for _, id := range r.layout.Running[p].Adding {
-			moves[id]++
-			bytes[id] += r.layout.Size(p)
+			if r.layout.failureOf(id, r.layout.detail(p).Leader) == nil { // a stuck move must not hold up the others
+				moves[id]++
+				bytes[id] += r.layout.Size(p)
+			}
 		}
 	}
 	var batch []balance.Move

@@ -254,6 +254,10 @@ func (l *leader) decideSubmission(s *submission) {
 		l.proposeBatch(l.newFlight(in, s, s.records), s.ended == nil)
 		return
 	}
+	if l.controller.Postpones(in) {
+		s.answer(protocol.NotController) // nothing has happened, and the sender's broker repeats the request
+		return
+	}
 	resp, records := l.controller.Handle(in)
 	if resp == nil {
 		s.answer(protocol.UnsupportedVersion)
@@ -391,7 +395,7 @@ func (l *leader) handleLanding(d landing) bool {
 // runUpkeep runs the controller's periodic work. The controller considers the result done, so tick
 // does not run while the limit of batches in flight is reached.
 func (l *leader) runUpkeep() {
-	if l.inFlight == maxInFlight {
+	if l.inFlight == maxInFlight || l.node.upkeepPaused.Load() {
 		return
 	}
 	in := l.newInput(nil)
@@ -400,11 +404,18 @@ func (l *leader) runUpkeep() {
 	}
 }
 
+// PauseUpkeep stops or resumes the controller's periodic work, which includes fencing the brokers
+// whose sessions have expired.
+func (n *Node) PauseUpkeep(paused bool) { n.upkeepPaused.Store(paused) }
+
 // setTimer sets the timer to the next time at which tick has work to do.
 func (l *leader) setTimer(t *time.Timer) {
 	wait := time.Hour
 	if next := l.controller.NextDeadlineMs(l.image); next < 1<<62 {
 		wait = min(wait, time.Duration(next-steady.Ms(l.node.cfg.Now()))*time.Millisecond)
+	}
+	if l.node.upkeepPaused.Load() {
+		wait = max(wait, steady.Tick)
 	}
 	t.Reset(max(wait, time.Millisecond))
 }

@@ -113,6 +113,8 @@ type Node struct {
 	hint       featureHint
 	stranded   strandedHint
 
+	upkeepPaused atomic.Bool
+
 	full  fullDisk
 	heard heardLeader
 	quiet *quiet

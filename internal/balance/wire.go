@@ -3,6 +3,7 @@ package balance
 import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/reach"
 	"weir/internal/tagged"
 	"weir/protocol"
 )
@@ -38,6 +39,8 @@ type Status struct {
 	// hide or change names.
 	Placed  map[string][]int32 `json:",omitempty"`
 	Shrinks []string           `json:",omitempty"` // the topics with Topic.Shrinks
+	// Unreachable are the failed connections between brokers in service.
+	Unreachable []reach.Failure `json:",omitempty"`
 }
 
 // Command is the tagged field of an AlterPartitionReassignments request. The reassignments in such a

@@ -31,8 +31,9 @@ const (
 type conn struct {
 	endpoint
 	peer   *conn
-	out    *link // to the peer
-	dialed *link // from the end that has dialed
+	out    *link  // to the peer
+	dialed *link  // from the end that has dialed
+	port   uint16 // that was dialed
 
 	// written has the bytes that the peer has not read: first peer.readable bytes that have arrived,
 	// then those in flight, then the unsent ones.
@@ -143,7 +144,7 @@ func (c *conn) reset() {
 
 // cutOff reports whether this end's packets cannot reach the peer.
 func (c *conn) cutOff() bool {
-	return c.out.Blocked || c.dialed.DialsBlocked || c.process.host.off || c.peer.process.host.off
+	return c.out.Blocked || c.dialed.blocksDials(c.port) || c.process.host.off || c.peer.process.host.off
 }
 
 func (c *conn) canSend() bool { return (c.unsent > 0 || c.signal != none) && !c.cutOff() }

@@ -30,11 +30,11 @@ func (p *Process) dial(ctx context.Context, to netip.AddrPort) (*conn, error) {
 	p.net.mu.Lock()
 	defer p.net.mu.Unlock()
 	for attempt := range dialAttempts {
-		_, roundTrip := p.reach(to.Addr())
+		_, roundTrip := p.reach(to)
 		if err := p.sleep(ctx, roundTrip); err != nil {
 			return nil, err
 		}
-		if h, _ := p.reach(to.Addr()); h != nil {
+		if h, _ := p.reach(to); h != nil {
 			l := h.listeners.find(to)
 			if l == nil {
 				return nil, syserr.ErrRefused
@@ -51,13 +51,13 @@ func (p *Process) dial(ctx context.Context, to netip.AddrPort) (*conn, error) {
 }
 
 // reach returns the host that would respond to a dial, or nil, and the round-trip time.
-func (p *Process) reach(ip netip.Addr) (*host, time.Duration) {
-	h := p.net.route(p.host, ip)
+func (p *Process) reach(to netip.AddrPort) (*host, time.Duration) {
+	h := p.net.route(p.host, to.Addr())
 	if h == nil || h.off {
 		return nil, 0
 	}
 	out, back := p.net.link(p.host.ip, h.ip), p.net.link(h.ip, p.host.ip)
-	if out.Blocked || out.DialsBlocked || back.Blocked {
+	if out.Blocked || out.blocksDials(to.Port()) || back.Blocked {
 		return nil, 0
 	}
 	return h, out.Delay + back.Delay
@@ -86,6 +86,7 @@ func (p *Process) connect(l *listener, to netip.AddrPort) *conn {
 	server := l.process.newConn(to, p.host)
 	client.peer, server.peer = server, client
 	client.dialed, server.dialed = client.out, client.out
+	client.port, server.port = to.Port(), to.Port()
 	l.backlog.push(server)
 	l.acceptors.changed.Broadcast()
 	return client

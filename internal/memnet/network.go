@@ -40,6 +40,12 @@ type Link struct {
 	// DialsBlocked stops both directions of the connections that the link's source opens or has opened.
 	// Connections that its destination opens, and datagrams, are not affected.
 	DialsBlocked bool
+	// BlockedPort, unless it is 0, is like DialsBlocked for one port of the destination.
+	BlockedPort uint16
+}
+
+func (l *Link) blocksDials(port uint16) bool {
+	return l.DialsBlocked || port != 0 && port == l.BlockedPort
 }
 
 // SetLink changes one direction between two IP addresses, for open connections too. Packets that

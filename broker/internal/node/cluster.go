@@ -14,6 +14,7 @@ import (
 	"weir/broker/interbroker"
 	"weir/broker/liveness"
 	"weir/broker/login"
+	"weir/broker/probe"
 	"weir/broker/quorum"
 	"weir/broker/registration"
 	"weir/broker/replica"
@@ -36,6 +37,7 @@ type cluster struct {
 	calls        *rpc.Calls
 	isr          *registration.ISRChanges
 	placements   *registration.Placements
+	prober       *probe.Prober // of the inter-broker addresses
 	watcher      *liveness.Watcher
 	raft         *raft.Node
 	quorum       *quorum.Quorum
@@ -151,6 +153,7 @@ func (cl *cluster) findCluster(ctx context.Context) (*bootstrap.Founding, error)
 	}
 	cl.calls.SetCluster(cl.clusterID, cl.nodeID)
 	cl.storage.dirs.SetOwner(cl.clusterID, cl.nodeID)
+	cl.prober = cl.otherBrokers().NewProber(cl.log, cl.placements.Wake)
 	return f, nil
 }
 
@@ -165,6 +168,7 @@ func (cl *cluster) otherBrokers() *interbroker.Brokers {
 		},
 		Connect: cl.logins.Brokers(cl.cfg.Dial),
 		Stop:    cl.ctx,
+		Prober:  cl.prober,
 	}
 	for _, e := range cl.endpoints {
 		if e.InterBroker {

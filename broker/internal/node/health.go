@@ -10,6 +10,7 @@ import (
 	"weir/broker/status"
 	"weir/controller"
 	"weir/internal/nodehealth"
+	"weir/internal/reach"
 	"weir/wal/vfs"
 )
 
@@ -71,6 +72,11 @@ func (st *storage) health() nodehealth.Report {
 		return nodehealth.Report{}
 	}
 	return nodehealth.Report{Dirs: st.disks.Problems(), Failed: st.replicas.FailedDirs(), Damaged: len(st.replicas.Damaged())}
+}
+
+// unreachable returns the addresses of running nodes that this node cannot connect to.
+func (cl *cluster) unreachable() []reach.Failure {
+	return reach.Sorted(append(cl.prober.Report().Failures, cl.quorum.Unreachable()...))
 }
 
 // CheckReady implements broker.Broker.CheckReady.
@@ -140,7 +146,7 @@ func (n *Node) nodeReport() status.NodeReport {
 		r.NotReady = "the broker is starting"
 		return r
 	}
-	r.Health = n.storage.health()
+	r.Health, r.Unreachable = n.storage.health(), n.cluster.unreachable()
 	if err := n.CheckReady(); err != nil {
 		r.NotReady = err.Error()
 	}

@@ -51,6 +51,7 @@ func (cl *cluster) startMetadata(ctx context.Context, founding *bootstrap.Foundi
 	cl.raft = node
 	cl.logins.SetMetadata(node.LastKnown)
 	cl.connectMetadata()
+	cl.raft.Subscribe(cl.probeNewBrokers)
 	if cl.storage.branched != nil { // before the replica manager, which asks it for older parts
 		cl.raft.Subscribe(cl.storage.branched.apply)
 	}
@@ -79,6 +80,7 @@ func (cl *cluster) startMetadata(ctx context.Context, founding *bootstrap.Foundi
 		ISRChanges:  cl.isr,
 		Placements:  cl.placements,
 		Outdated:    cl.outdated.Load,
+		Prober:      cl.prober,
 		Sickness:    cl.storage.sickness,
 		Log:         cl.log,
 	})
@@ -246,7 +248,21 @@ func (cl *cluster) startClusterParts() {
 		cl.tasks.start(cl.quorum.Attend)
 		cl.tasks.start(cl.quorum.KeepVoters)
 		cl.tasks.start(cl.quorum.WatchMetadata)
+		cl.tasks.start(cl.quorum.ProbeNodes)
+		cl.tasks.start(func() { cl.prober.Run(cl.ctx) })
 	})
+}
+
+// probeNewBrokers wakes the prober once an image with changed brokers is published. Elections wait for
+// its results.
+func (cl *cluster) probeNewBrokers(_, img *controller.Image, d *controller.Delta) {
+	if len(d.Brokers) > 0 && len(img.Brokers()) > 1 {
+		cl.tasks.start(func() {
+			if cl.raft.WaitImage(cl.ctx, img.Offset) == nil {
+				cl.prober.Wake()
+			}
+		})
+	}
 }
 
 // setOutdated ends or resumes the service for clients, because the metadata of this node is too old

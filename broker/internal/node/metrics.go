@@ -28,6 +28,7 @@ func (n *Node) WriteMetrics(ctx context.Context, w io.Writer) error {
 		Recent:  &n.earlierScrapes,
 		System:  metrics.ReadSystem(),
 
+		Unreachable:    n.cluster.unreachable(),
 		FetchSessions:  n.serving.api.Sessions.Len(),
 		OmitPartitions: !n.settings.Bool("metrics.partitions.enable"),
 	}

@@ -32,6 +32,8 @@ type Options struct {
 	Set     []string      // more configs of all nodes, as key=value
 	Limits  budget.Limits // of each process
 	Seed    uint64        // 0 for that of testseed.Get
+
+	ControllerListener bool // the metadata quorum uses port 9093, without authentication
 }
 
 // Cluster is what a story controls. It is also the story's testing.TB. Only the story's goroutine
@@ -149,11 +151,19 @@ func (c *Cluster) settings(id int32) *config.Static {
 	if c.options.Secure {
 		protocol = "SASL_SSL"
 	}
-	source, err := config.FromSets(slices.Concat(c.common, c.options.Set, []string{
+	listeners, join := protocol+"://"+c.addresses(id)[0], strings.Join(c.addresses(c.Nodes(id)...), ",")
+	var quorum []string
+	if c.options.ControllerListener {
+		listeners += ",CONTROLLER://" + c.ip(id) + ":9093"
+		join = strings.ReplaceAll(join, ":9092", ":9093")
+		quorum = []string{"process.roles=broker,controller", "controller.listener.names=CONTROLLER",
+			"listener.security.protocol.map=CONTROLLER:PLAINTEXT," + protocol + ":" + protocol}
+	}
+	source, err := config.FromSets(slices.Concat(c.common, quorum, c.options.Set, []string{
 		fmt.Sprint("node.id=", id),
-		"listeners=" + protocol + "://" + c.addresses(id)[0],
+		"listeners=" + listeners,
 		"log.dirs=" + strings.Join(c.logDirs(id), ","),
-		"cluster.join=" + strings.Join(c.addresses(c.Nodes(id)...), ","),
+		"cluster.join=" + join,
 	}))
 	c.Must(err)
 	settings, warnings, err := config.Resolve(source)

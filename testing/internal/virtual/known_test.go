@@ -48,22 +48,6 @@ func TestKnownElectionOnSlowLink(t *testing.T) {
 	})
 }
 
-// The controller fences the healthy brokers, whose heartbeats do not reach it.
-func TestKnownInboundFirewallOnController(t *testing.T) {
-	knownFailure(t, "t-0 has not acknowledged", Options{}, func(c *Cluster) {
-		controller := c.Controller()
-		healthy := c.Nodes(controller)
-		c.CreateTopic("t", []int32{healthy[0], healthy[1], controller})
-		for _, id := range healthy {
-			c.BlockDials(id, controller)
-		}
-		c.Sleep(time.Minute)
-		c.Write("t", 1)
-		c.Heal()
-		c.Check()
-	})
-}
-
 // The partition stays offline, and the recommended election chooses the shorter log.
 func TestKnownPowerFailureWithLostDisk(t *testing.T) {
 	knownFailure(t, "40 of 100 records", Options{}, func(c *Cluster) {

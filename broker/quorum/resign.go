@@ -1,0 +1,110 @@
+package quorum
+
+import (
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"weir/broker/rpc"
+	"weir/controller"
+	"weir/internal/reach"
+	"weir/internal/steady"
+)
+
+// Raft uses the connections that its leader opens, and brokers' heartbeats use those that it accepts. So
+// a controller that accepts none would stay the leader, and fence every healthy broker.
+
+// resignation is the state of resignIfUnreachable.
+type resignation struct {
+	since   time.Time // when this node was first seen to be the active controller, or zero
+	backoff reach.Backoff
+}
+
+// resignIfUnreachable hands the role of the active controller to another voter if most voters cannot
+// connect to this node. It must run five times per session, as each node's status call does. It then
+// pauses fencing before the first session expires.
+func (q *Quorum) resignIfUnreachable(session time.Duration) {
+	r, node := &q.resignation, q.cfg.Node
+	switch {
+	case !node.Serving():
+		r.since = time.Time{}
+		return
+	case r.since.IsZero():
+		r.since = time.Now()
+	}
+	voters := slices.Sorted(maps.Keys(q.Voters()))
+	silent := func() []int32 {
+		return slices.DeleteFunc(slices.Clone(voters), func(id int32) bool {
+			return id == q.cfg.NodeID || time.Since(r.since) < session/2 || q.calledWithin(id, session/2)
+		})
+	}
+	if len(silent()) <= len(voters)/2 || !r.backoff.Allows(steady.Ms(time.Now())) {
+		return
+	}
+	node.PauseUpkeep(true)
+	defer node.PauseUpkeep(false)
+	defer func() { r.backoff = r.backoff.Next(steady.Ms(time.Now())) }()
+	views := q.askToProbe(voters)
+	cut := slices.DeleteFunc(silent(), func(id int32) bool {
+		reached, tried := views[id].Reached[q.cfg.NodeID]
+		return reached || !tried
+	})
+	if len(cut) <= len(voters)/2 {
+		return
+	}
+	why := "no other healthy voter is reachable from a third one"
+	successors := chooseSuccessors(views)
+	if controller.New(controller.ConfigOf(q.cfg.Settings)).IsIndispensable(node.Image()) {
+		successors, why = nil, "partitions have no other in-sync replica"
+	}
+	for _, id := range successors {
+		err := node.TransferTo(id)
+		if err == nil || !node.Serving() {
+			q.cfg.Log.Warn("this node resigned as the active controller because most voters cannot reach it; "+
+				"check its listeners and the firewalls", "address", q.cfg.Calls.Address(), "voters", cut, "successor", id)
+			return
+		}
+		why = err.Error()
+	}
+	q.cfg.Log.Warn("most voters cannot reach the active controller, but it cannot resign; check its listeners "+
+		"and the firewalls", "address", q.cfg.Calls.Address(), "voters", cut, "reason", why)
+}
+
+// probeCallTimeout limits a call that makes a node probe others.
+const probeCallTimeout = 15 * time.Second
+
+// askToProbe returns the status of the other voters, each with the voters that it reaches.
+func (q *Quorum) askToProbe(voters []int32) map[int32]nodeStatus {
+	views := map[int32]nodeStatus{}
+	var mu sync.Mutex
+	var all sync.WaitGroup
+	for _, id := range voters {
+		all.Go(func() {
+			var st nodeStatus
+			if id != q.cfg.NodeID &&
+				q.cfg.Calls.CallWithin(q.ctx, probeCallTimeout, q.cfg.Nodes.Address(id), rpc.Status, statusQuestion{Probe: voters}, &st) == nil {
+				mu.Lock()
+				defer mu.Unlock()
+				views[id] = st
+			}
+		})
+	}
+	all.Wait()
+	return views
+}
+
+// chooseSuccessors returns the healthy voters that another one reaches, the most reachable first.
+func chooseSuccessors(views map[int32]nodeStatus) []int32 {
+	reachedBy := map[int32]int{}
+	for _, view := range views {
+		for id, reached := range view.Reached {
+			if st, responds := views[id]; reached && responds && !st.Sick {
+				reachedBy[id]++
+			}
+		}
+	}
+	ids := slices.Sorted(maps.Keys(reachedBy))
+	slices.SortStableFunc(ids, func(a, b int32) int { return reachedBy[b] - reachedBy[a] })
+	return ids
+}

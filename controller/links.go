@@ -1,0 +1,148 @@
+package controller
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/balance"
+	"weir/internal/reach"
+	"weir/internal/tagged"
+	"weir/protocol"
+)
+
+// ReachReports is the feature with which a broker registers if its heartbeats contain a reach.Report.
+// It is never finalized, because the reports are not stored. A broker without it blocks no election,
+// and causes no handover.
+var ReachReports = FeatureRange{Name: "weir.reach.reports", Min: 0, Max: 1}
+
+// links says which brokers in service reach each other's inter-broker addresses, according to their
+// last heartbeats. In the zero value, all do.
+type links struct {
+	failures []reach.Failure
+	// isolated are the brokers that most of the reporting brokers cannot reach.
+	isolated []int32
+}
+
+func (b *Broker) reportsReach() bool {
+	_, ok := b.feature(ReachReports.Name)
+	return ok
+}
+
+func (c *Controller) links(m *Image) (l links) {
+	for id, s := range c.sessions {
+		for _, f := range s.reach.Failures {
+			if f.From == id && m.Active(id) && m.Active(f.To) && s.metadataOffset >= m.Broker(f.To).Epoch {
+				l.failures = append(l.failures, f)
+			}
+		}
+	}
+	l.failures = reach.Sorted(l.failures)
+	for i, f := range l.failures {
+		if i > 0 && l.failures[i-1].To == f.To {
+			continue
+		}
+		var peers []int32
+		for _, b := range m.brokers {
+			if b.ID != f.To && m.Active(b.ID) && b.reportsReach() {
+				peers = append(peers, b.ID)
+			}
+		}
+		if 2*l.countCut(peers, f.To) > len(peers) {
+			l.isolated = append(l.isolated, f.To)
+		}
+	}
+	return l
+}
+
+func (l links) isCut(from, to int32) bool { return reach.Find(l.failures, from, to) != nil }
+
+func (l links) isIsolated(id int32) bool { return slices.Contains(l.isolated, id) }
+
+// countCut returns how many of some brokers cannot reach another one.
+func (l links) countCut(from []int32, to int32) (n int) {
+	for _, f := range l.failures {
+		if f.To == to && slices.Contains(from, f.From) {
+			n++
+		}
+	}
+	return n
+}
+
+// objection returns why a broker should not replace a working leader, or nil. A follower that cannot
+// reach that leader either has nothing to lose.
+func (l links) objection(replicas []int32, leader, successor int32) *reach.Failure {
+	for i, f := range l.failures {
+		if f.To == successor && (l.isIsolated(successor) || slices.Contains(replicas, f.From) && !l.isCut(f.From, leader)) {
+			return &l.failures[i]
+		}
+	}
+	return nil
+}
+
+// reachableFirst orders brokers by how many of a partition's replicas cannot reach them. It does not
+// change its arguments.
+func (l links) reachableFirst(brokers, replicas []int32) []int32 {
+	if len(l.failures) == 0 {
+		return brokers
+	}
+	return slices.SortedStableFunc(slices.Values(brokers), func(a, b int32) int {
+		return l.countCut(replicas, a) - l.countCut(replicas, b)
+	})
+}
+
+// askToConfirm makes the sender of a heartbeat probe both ends of each failure. That shows whether the
+// one is isolated, and whether the other can take over.
+func (l links) askToConfirm(r *kmsg.BrokerHeartbeatResponse) {
+	var ids []int32
+	for _, f := range l.failures {
+		ids = append(ids, f.From, f.To)
+	}
+	if slices.Sort(ids); len(ids) > 0 {
+		tagged.SetJSON(&r.UnknownTags, protocol.ReachTag, slices.Compact(ids))
+	}
+}
+
+// Elections that nothing forces wait for up to maxVerifyMs after a broker or the controller has entered
+// service, until its peers have tried its address.
+const (
+	maxVerifyMs   = 20_000
+	verifyPauseMs = 100
+)
+
+func (c *Controller) isVerifying(m *Image, nowMs int64) bool {
+	if nowMs-c.balancer.changedMs >= maxVerifyMs {
+		return false
+	}
+	for _, from := range m.brokers {
+		if !m.Active(from.ID) || !from.reportsReach() {
+			continue
+		}
+		s := c.sessions[from.ID]
+		for _, to := range m.brokers {
+			if to != from && m.Active(to.ID) && (s.metadataOffset < to.Epoch || slices.Contains(s.reach.Unverified, to.ID)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// Postpones reports whether a request has to be repeated shortly, because it could make a broker the
+// leader whose address is still being verified.
+func (c *Controller) Postpones(in Input) bool {
+	elects := false
+	switch q := in.Request.(type) {
+	case *ClientRequest:
+		in.Request = q.Request
+		return c.Postpones(in)
+	case *kmsg.ElectLeadersRequest:
+		elects = q.ElectionType == preferredElection
+	case *kmsg.AlterPartitionAssignmentsRequest:
+		elects = len(q.Topics) > 0 && balance.IsAttached(&q.UnknownTags)
+	}
+	if elects {
+		c.trackSessions(in.Image, in.SteadyMs)
+	}
+	return elects && c.isVerifying(in.Image, in.SteadyMs)
+}
