@@ -86,6 +86,11 @@ func (m *Machine) Elected(now int64) coordinator.Effects {
 		t.startMarks(m, t.value.partitions)
 		s.retryMarkersAt(t, now)
 	}
+	for _, t := range m.txns {
+		if t.startedAt > now {
+			t.futureStart, t.aheadMs = t.startedAt, t.startedAt-now
+		}
+	}
 	s.setTimer(timerAbort, now+m.cfg.AbortCheckMs)
 	s.setTimer(timerExpire, now+m.cfg.ExpirationCheckMs)
 	return s.effects

@@ -73,9 +73,12 @@ const lastEpoch = math.MaxInt16 - 1
 
 // timedOut reports whether the coordinator must abort the transaction. As in Kafka, the
 // largest time-out means none.
-func (v *value) timedOut(now int64) bool {
-	return v.state == ongoing && v.timeoutMs != math.MaxInt32 &&
-		v.startedAt+int64(v.timeoutMs) < now
+func (t *txn) timedOut(now int64) bool {
+	started := t.startedAt
+	if started == t.futureStart {
+		started -= t.aheadMs
+	}
+	return t.state == ongoing && t.timeoutMs != math.MaxInt32 && started+int64(t.timeoutMs) < now
 }
 
 // isExpired reports whether the transactional id has not been used for too long.
@@ -100,6 +103,9 @@ type txn struct {
 	round    uint64 // number of the round of markers, new for each transaction
 	marks    []mark // in the order of parts
 	unmarked int    // number of marks that are not done
+	// futureStart is a startedAt that was aheadMs in the future at the election, because the previous
+	// coordinator's clock was ahead.
+	futureStart, aheadMs int64
 }
 
 // mark is the state of the marker for one partition.
