@@ -21,6 +21,7 @@ type caller struct {
 
 	apiTimeout time.Duration // default.api.timeout.ms
 	endpoints  int8          // ControllerEndpoints after ToControllers
+	handshakes *handshakes   // may be nil
 }
 
 // Close ends the connections.

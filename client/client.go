@@ -54,8 +54,8 @@ func newClient(
 		return nil, err
 	}
 	c := &Client{log: &log{w: warnings, client: name}, refusals: &refusals{}}
-	c.apiTimeout = api
-	opts = append(append(opts, kgo.WithHooks(c.log)), more...)
+	c.apiTimeout, c.handshakes = api, new(handshakes)
+	opts = append(append(opts, kgo.WithHooks(c.log, c.handshakes)), more...)
 	for i, opt := range opts {
 		if d, ok := opt.(dialerOption); ok {
 			opts[i] = kgo.Dialer(c.refusals.watch(d.dial))

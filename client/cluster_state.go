@@ -105,7 +105,7 @@ type nodeReport struct {
 func (c *Client) readNodes(ctx context.Context) (nodes nodeReport) {
 	for _, b := range append(c.Client.SeedBrokers(), c.Client.DiscoveredBrokers()...) {
 		read := nodeReport{Cluster: status.Cluster{Leader: -1}, from: b}
-		limited, cancel := context.WithTimeout(ctx, silentAfter)
+		limited, cancel := c.WithTimeout(ctx, silentAfter)
 		err := read.ReadBrokers(limited, b)
 		if err != nil { // the connection may have ended since its last use
 			err = read.ReadBrokers(limited, b)

@@ -43,7 +43,7 @@ func (x *deriver) groupFindings(ctx context.Context, brokers []Node) []findings.
 }
 
 func (x *deriver) lookAtGroups(ctx context.Context, brokers []Node, wanted func(string) bool) (all []findings.Finding) {
-	lists, err := askInStep(ctx, x.Timeout, brokers, func(ctx context.Context, id int32) ([]findings.Group, error) {
+	lists, err := askInStep(ctx, x.c, x.Timeout, brokers, func(ctx context.Context, id int32) ([]findings.Group, error) {
 		return x.c.consumersAt(ctx, id, wanted)
 	})
 	x.gap("groups", err)

@@ -18,7 +18,7 @@ import (
 
 // transactionFindings returns a finding for each topic in which an old transaction has records.
 func (x *deriver) transactionFindings(ctx context.Context, brokers []Node) (all []findings.Finding) {
-	lists, err := askInStep(ctx, x.Timeout, brokers, x.oldTransactionsAt)
+	lists, err := askInStep(ctx, x.c, x.Timeout, brokers, x.oldTransactionsAt)
 	x.gap("transactions", err)
 	open := slices.Concat(lists...)
 	var partitions []TopicPartition

@@ -42,9 +42,9 @@ func askEach[T any](ctx context.Context, brokers []Node, ask func(id int32) (T, 
 
 // askInStep is askEach with a timeout.
 func askInStep[T any](
-	ctx context.Context, timeout time.Duration, brokers []Node, ask func(context.Context, int32) (T, error),
+	ctx context.Context, c *Client, timeout time.Duration, brokers []Node, ask func(context.Context, int32) (T, error),
 ) ([]T, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := c.WithTimeout(ctx, timeout)
 	defer cancel()
 	return askEach(ctx, brokers, func(id int32) (T, error) { return ask(ctx, id) })
 }
@@ -54,7 +54,7 @@ func askInStep[T any](
 func (c *Client) offlineBrokers(ctx context.Context, responsive Node) error {
 	q := kmsg.NewPtrDescribeClusterRequest()
 	q.IncludeFencedBrokers = true
-	lists, err := askInStep(ctx, detailTimeout, []Node{responsive},
+	lists, err := askInStep(ctx, c, detailTimeout, []Node{responsive},
 		func(ctx context.Context, id int32) ([]kmsg.DescribeClusterResponseBroker, error) {
 			answer, err := c.Broker(int(id)).RetriableRequest(ctx, q)
 			if err != nil {

@@ -29,7 +29,7 @@ type brokerFindings struct {
 // Findings returns the findings of all brokers about resources that the user may describe, with warnings
 // first. An error other than ErrNoFindings names the brokers whose findings may be missing.
 func (c *Client) Findings(ctx context.Context) (all []findings.Finding, err error) {
-	limited, cancel := context.WithTimeout(ctx, detailTimeout)
+	limited, cancel := c.WithTimeout(ctx, detailTimeout)
 	defer cancel()
 	brokers, err := firstResult(limited, func() ([]Node, error) { return c.Brokers(limited) })
 	if err != nil {
@@ -73,7 +73,7 @@ func (c *Client) Findings(ctx context.Context) (all []findings.Finding, err erro
 func (c *Client) askForFindings(
 	ctx context.Context, timeout time.Duration, brokers []Node, request func() kmsg.Request,
 ) ([]brokerFindings, error) {
-	return askInStep(ctx, timeout, brokers, func(ctx context.Context, id int32) (r brokerFindings, err error) {
+	return askInStep(ctx, c, timeout, brokers, func(ctx context.Context, id int32) (r brokerFindings, err error) {
 		resp, err := c.Broker(int(id)).RetriableRequest(ctx, request())
 		if err != nil {
 			r.isUnsupported = Is(permanent(err), protocol.UnsupportedVersion)

@@ -24,7 +24,7 @@ const (
 // times, or zero. It fetches one batch of each, which needs the permission Read. An error says why an
 // older record may exist, as does l.Doubt.
 func (c *Client) FindOldestUnread(ctx context.Context, l *GroupLag) (oldest time.Time, err error) {
-	ctx, cancel := context.WithTimeout(ctx, detailTimeout)
+	ctx, cancel := c.WithTimeout(ctx, detailTimeout)
 	defer cancel()
 	var behind []*GroupPartition
 	for i := range l.Partitions {

@@ -83,7 +83,7 @@ func (c *Client) sumKafkaFiles(ctx context.Context, m *kmsg.MetadataResponse, fo
 	if len(m.Brokers) == 1 && len(hosted) == 1 && hosted[m.Brokers[0].NodeID] != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, olderTimeout)
+	ctx, cancel := c.WithTimeout(ctx, olderTimeout)
 	defer cancel()
 	ids := slices.Sorted(maps.Keys(hosted))
 	shares := make([]map[string]Older, len(ids)) // nil without a response

@@ -68,7 +68,7 @@ func (r *Reader) metadata() kadm.PartitionDetails {
 
 // refresh updates the leaders. If that fails, requests keep failing with their own errors.
 func (r *Reader) refresh(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, 2*askAnother)
+	ctx, cancel := r.client.WithTimeout(ctx, 2*askAnother)
 	defer cancel()
 	topics, err := r.client.TopicMetadata(ctx, r.name)
 	if t := topics[r.name]; err == nil && t.Err == nil && len(t.Partitions) > 0 {

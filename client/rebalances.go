@@ -18,7 +18,7 @@ const detailTimeout = 5 * time.Second
 // Rebalances returns the last rebalances of a group, newest first. Apache Kafka has none. It asks all
 // brokers, because the coordinator may have moved. An error names those whose rebalances are missing.
 func (c *Client) Rebalances(ctx context.Context, group string) (all []grouphistory.Rebalance, err error) {
-	limited, cancel := context.WithTimeout(ctx, detailTimeout)
+	limited, cancel := c.WithTimeout(ctx, detailTimeout)
 	defer cancel()
 	brokers, err := c.Brokers(limited)
 	if err != nil {

@@ -23,7 +23,7 @@ func (c *Client) DropSilentSeeds(ctx context.Context, limit time.Duration) error
 	if len(seeds) < 2 || len(addresses) != len(seeds) {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := c.WithTimeout(ctx, limit)
 	defer cancel()
 	errs := make([]error, len(seeds))
 	var asked sync.WaitGroup

@@ -63,6 +63,8 @@ type Config struct {
 	Failed func(Member)
 	Joined func(Member) // called like Failed when a member appears or returns; may be nil
 	Logger *slog.Logger
+	// RoundTrip measures the round trip to an address for streams. If it is nil, no member counts as distant.
+	RoundTrip func(ctx context.Context, address string) (time.Duration, error)
 
 	interval time.Duration // replaces probeInterval in tests
 }
@@ -97,6 +99,7 @@ const (
 	probeInterval = 250 * time.Millisecond
 	probeTimeout  = 100 * time.Millisecond
 	suspicionMult = 3
+	streamTimeout = 2 * time.Second // for anything but a probe
 )
 
 // Intervals for contacting seeds: until another member is found, and afterwards.
@@ -131,6 +134,7 @@ func Start(c Config) (*Membership, error) {
 	conf.ValidateNodeNames = false
 	conf.ReconnectInterval = joinLater
 	conf.ReconnectTimeout = 24 * time.Hour
+	conf.ReconnectTimeoutOverride = replacedMembers{m}
 	conf.TombstoneTimeout = time.Hour
 	conf.Merge = mergeGuard{c.Cluster}
 	events := make(chan serf.Event, 1024)
@@ -153,7 +157,7 @@ func Start(c Config) (*Membership, error) {
 	ml.RetransmitMult = retransmitMult
 	ml.EnableCompression = false // it allocates 64 KiB for each probe; receivers accept both forms
 	ml.SuspicionMult = suspicionMult
-	ml.TCPTimeout, ml.DeadNodeReclaimTime = 2*time.Second, 100*time.Millisecond
+	ml.TCPTimeout, ml.DeadNodeReclaimTime = streamTimeout, 100*time.Millisecond
 	if len(c.Key) > 0 {
 		key := sha256.Sum256(append([]byte("gossip"), c.Key...))
 		ml.SecretKey = key[:]
@@ -398,6 +402,20 @@ func (m *Membership) Close() error {
 		err = shutdownErr
 	}
 	return err
+}
+
+// replacedMembers implements serf.ReconnectTimeoutOverrider.
+type replacedMembers struct{ m *Membership }
+
+// ReconnectTimeout makes Serf forget a failed process once another one runs as its node.
+func (r replacedMembers) ReconnectTimeout(s *serf.Member, timeout time.Duration) time.Duration {
+	old, _ := memberOf(*s)
+	r.m.mu.RLock()
+	defer r.m.mu.RUnlock()
+	if now, ok := r.m.alive[old.Node]; ok && now.Incarnation != old.Incarnation && old.Status == Failed {
+		return 0
+	}
+	return timeout
 }
 
 // mergeGuard implements serf.MergeDelegate. It refuses members of other clusters.

@@ -29,6 +29,7 @@ type transport struct {
 	cancel  context.CancelFunc
 	once    sync.Once
 	readers sync.WaitGroup
+	distant sync.Map // by IP address and port, whether a member that is being measured is distant
 
 	mu      sync.Mutex
 	refused time.Time        // when a packet of another cluster was logged last
@@ -67,6 +68,14 @@ var errNoPackets = errors.New("no socket for packets to this address")
 
 // WriteTo sends a packet.
 func (t *transport) WriteTo(b []byte, to string) (time.Time, error) {
+	sent, err := t.send(b, to)
+	if err == nil && t.isDistant(to) {
+		err = errDistant
+	}
+	return sent, err
+}
+
+func (t *transport) send(b []byte, to string) (time.Time, error) {
 	if linked, err := t.sendOnLink(b, to); linked {
 		return time.Now(), err
 	}
@@ -143,6 +152,9 @@ func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
 
 // DialTimeout opens a stream to a member, which Serf knows by its IP address.
 func (t *transport) DialTimeout(to string, timeout time.Duration) (net.Conn, error) {
+	if timeout < streamTimeout { // the library repeats a late probe on a stream
+		t.noteLate(to)
+	}
 	return t.cfg.Streams.Dial(t.name(to), timeout)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/handshake"
 	"weir/protocol"
 )
 
@@ -207,7 +208,7 @@ func (b *brokerConn) reauthenticate() error {
 	if credentials == nil {
 		return nil // the configuration has changed; the broker will close the connection
 	}
-	ctx, cancel := context.WithTimeout(b.client.ctx, b.client.proxy.cfg.DialTimeout)
+	ctx, cancel := handshake.WithTimeout(b.client.ctx, b.client.proxy.cfg.DialTimeout)
 	defer cancel()
 	err := b.upstream.authenticate(ctx, credentials, b.client.proxy.cfg.Now, b.roundTrip)
 	if err != nil {

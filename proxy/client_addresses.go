@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"weir/internal/handshake"
 	"weir/internal/socket"
 )
 
@@ -40,7 +41,7 @@ func ListClientAddresses(ctx context.Context, cfg Config, host string) ([]Client
 	}
 	defer p.Close()
 	defer context.AfterFunc(ctx, p.cancel)()
-	ctx, cancel := context.WithTimeout(ctx, listLimit)
+	ctx, cancel := handshake.WithTimeout(ctx, listLimit)
 	defer cancel()
 	all := make([]ClientAddresses, len(p.cfg.Clusters))
 	var asked sync.WaitGroup

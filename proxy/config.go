@@ -32,7 +32,7 @@ type Config struct {
 	// bounds apply to requests and to responses, each on its own; 0 means 256 MiB, or shares of
 	// the process's memory limit. Frames that are forwarded unread need no memory.
 	Memory int
-	// DialTimeout bounds the time to open an upstream connection, with TLS and SASL; 0 means 10
+	// DialTimeout bounds the time to open an upstream connection, beyond its completed steps; 0 means 10
 	// s.
 	DialTimeout time.Duration
 	// StallTimeout bounds how long a peer may stop reading or sending while a frame of its

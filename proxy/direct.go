@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/handshake"
 	"weir/protocol"
 )
 
@@ -80,7 +81,7 @@ func (d *directForwarder) reauthenticate() error {
 	if credentials == nil {
 		return nil // the configuration has changed; the broker will close the connection
 	}
-	ctx, cancel := context.WithTimeout(d.conn.ctx, d.conn.proxy.cfg.DialTimeout)
+	ctx, cancel := handshake.WithTimeout(d.conn.ctx, d.conn.proxy.cfg.DialTimeout)
 	defer cancel()
 	err := d.upstream.authenticate(ctx, credentials, d.conn.proxy.cfg.Now, d.askBroker)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/handshake"
 	"weir/internal/syserr"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -79,7 +80,7 @@ func (c *cluster) reportHiddenBroker(id int32, err error) {
 
 // listBrokers asks a broker for all brokers, and notes which ports they need.
 func (c *cluster) listBrokers(ctx context.Context) ([]kmsg.MetadataResponseBroker, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.proxy.cfg.DialTimeout)
+	ctx, cancel := handshake.WithTimeout(ctx, c.proxy.cfg.DialTimeout)
 	defer cancel()
 	upstream, err := c.dialBroker(ctx, -1)
 	if err != nil {

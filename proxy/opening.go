@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/handshake"
 	"weir/internal/socket"
 )
 
@@ -68,7 +69,7 @@ func (p *Proxy) openClusters(all []*cluster) (errs []error) {
 // listBrokers asks clusters for their brokers. The brokers of a cluster that does not answer in
 // time stay unknown.
 func listBrokers(ctx context.Context, all []*cluster) {
-	ctx, cancel := context.WithTimeout(ctx, listLimit)
+	ctx, cancel := handshake.WithTimeout(ctx, listLimit)
 	defer cancel()
 	var asked sync.WaitGroup
 	for _, c := range all {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/handshake"
 	"weir/internal/steady"
 	"weir/protocol"
 	"weir/proxy/apis"
@@ -174,7 +175,7 @@ func (s *site) reportFailure() {
 // visit asks the cluster for its versions and brokers. It reports whether the cluster supports
 // fewer versions than at the latest visit, or than clients could assume before the first one.
 func (s *site) visit(ctx context.Context) (fewerVersions bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, s.cluster.proxy.cfg.DialTimeout)
+	ctx, cancel := handshake.WithTimeout(ctx, s.cluster.proxy.cfg.DialTimeout)
 	defer cancel()
 	generation := s.cluster.generation.Load()
 	upstream, err := s.cluster.dialBroker(ctx, -1)

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/handshake"
+
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
@@ -88,7 +90,7 @@ func (c *cluster) checkReachable(ctx context.Context) error {
 		return latest.err
 	}
 	timeout := c.proxy.cfg.DialTimeout * time.Duration(len(c.config().Upstream))
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := handshake.WithTimeout(ctx, timeout)
 	defer cancel()
 	upstream, err := c.dialNow(ctx, -1)
 	if err == nil {

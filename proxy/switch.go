@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"weir/internal/handshake"
 )
 
 // Switching moves the clients of a cluster to its Standby. The steps are up to the caller:
@@ -115,7 +117,7 @@ func (s *Switching) check(ctx context.Context) error {
 }
 
 func (s *Switching) checkBroker(ctx context.Context, addr string) error {
-	ctx, cancel := context.WithTimeout(ctx, s.cluster.proxy.cfg.DialTimeout)
+	ctx, cancel := handshake.WithTimeout(ctx, s.cluster.proxy.cfg.DialTimeout)
 	defer cancel()
 	broker, err := s.cluster.dialWith(ctx, s.ownTo, addr)
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/handshake"
 	"weir/internal/socket"
 	"weir/protocol"
 	"weir/protocol/response"
@@ -48,13 +49,14 @@ func (c *cluster) dialAddr(ctx context.Context, addr string) (*upstreamConn, err
 
 // dialWith is dialAddr with another configuration.
 func (c *cluster) dialWith(ctx context.Context, config *Cluster, addr string) (*upstreamConn, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.proxy.cfg.DialTimeout)
+	ctx, cancel := handshake.WithTimeout(ctx, c.proxy.cfg.DialTimeout)
 	defer cancel()
 	first, _ := config.dialAddress(addr)
 	if config.Via != nil {
 		first = config.Via.Host
 	}
-	nc, err := c.proxy.cfg.Dial(ctx, "tcp", first)
+	var nc net.Conn
+	err := handshake.Step(ctx, func() (err error) { nc, err = c.proxy.cfg.Dial(ctx, "tcp", first); return err })
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +93,7 @@ func (c *cluster) prepareUpstream(
 			return nil, err
 		}
 		tc := tls.Client(nc, secured)
-		if err := tc.HandshakeContext(ctx); err != nil {
+		if err := handshake.Step(ctx, func() error { return tc.HandshakeContext(ctx) }); err != nil {
 			return nil, fmt.Errorf("TLS with %s: %w", addr, err)
 		}
 		upstream.Conn = tc

@@ -90,7 +90,7 @@ func (f *Forwarder) sendToLeader(ctx context.Context, req kmsg.Request) (kmsg.Re
 		resp, _, err := f.cfg.Decide(leads, req)
 		return resp, err
 	}
-	nc, err := f.stream(ctx, address)
+	nc, err := f.stream(leads, address)
 	if err != nil {
 		return nil, protocol.NotController
 	}
@@ -102,6 +102,7 @@ func (f *Forwarder) sendToLeader(ctx context.Context, req kmsg.Request) (kmsg.Re
 	body, err := f.cfg.Calls.Exchange(leads, nc, call)
 	if err != nil {
 		nc.Close()
+		f.takeIdle("") // drops the idle streams: after a silent cut, each would cost another timeout
 		return nil, protocol.RequestTimedOut
 	}
 	f.keepStream(address, nc)

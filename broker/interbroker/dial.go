@@ -1,11 +1,12 @@
 package interbroker
 
 import (
-	"context"
 	"fmt"
 	"net"
 	"strconv"
 	"time"
+
+	"weir/internal/handshake"
 )
 
 // connectTimeout limits an attempt to connect to a broker that does not answer.
@@ -21,7 +22,7 @@ func (b *Brokers) dialBroker(id int32, timeout time.Duration) (net.Conn, error) 
 	if !ok {
 		return nil, fmt.Errorf("broker %d has no listener %s", id, b.Listener)
 	}
-	ctx, cancel := context.WithTimeout(b.Stop, min(timeout, connectTimeout))
+	ctx, cancel := handshake.WithTimeout(b.Stop, min(timeout, connectTimeout))
 	defer cancel()
 	return b.Connect(ctx, "tcp", net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))))
 }

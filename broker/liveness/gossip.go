@@ -1,10 +1,13 @@
 package liveness
 
 import (
+	"context"
 	"net"
 	"strconv"
 	"sync"
+	"time"
 
+	"weir/internal/handshake"
 	"weir/internal/socket"
 	"weir/membership"
 	"weir/protocol"
@@ -52,6 +55,8 @@ func (w *Watcher) startGossip() {
 		Failed:  w.memberFailed,
 		Joined:  w.memberAlive,
 		Logger:  w.cfg.MembershipLog,
+
+		RoundTrip: w.roundTrip,
 	})
 	if err != nil {
 		w.cfg.Log.Warn("cannot start gossip: host failures will take longer to detect",
@@ -68,6 +73,15 @@ func (w *Watcher) startGossip() {
 	if closed {
 		m.Close()
 	}
+}
+
+// roundTrip measures the last step of a new stream's handshake, which needs no computation.
+func (w *Watcher) roundTrip(ctx context.Context, address string) (time.Duration, error) {
+	ctx, cancel := handshake.WithTimeout(ctx, time.Second)
+	defer cancel()
+	_, err := w.cfg.Calls.WhoIs(ctx, address)
+	_, took := handshake.State(ctx)
+	return took, err
 }
 
 // listenPackets opens the sockets for gossip packets, and returns the first address.

@@ -1,12 +1,12 @@
 package liveness
 
 import (
-	"context"
 	"errors"
 	"net"
 	"sync"
 	"time"
 
+	"weir/internal/handshake"
 	"weir/internal/syserr"
 	"weir/protocol"
 )
@@ -79,13 +79,14 @@ func (w *Watcher) Suspect(id int32, incarnation protocol.UUID, address string) {
 func (w *Watcher) isSilent(incarnation protocol.UUID, address string) bool {
 	silent := 0
 	for range 2 * confirmAttempts {
-		timeout := w.timeouts.timeout(time.Now())
-		ctx, cancel := context.WithTimeout(w.ctx, timeout)
+		// The attempts grow, so that the last one exceeds the longest supported round trip.
+		timeout := w.timeouts.timeout(time.Now()) * time.Duration(2+silent) / 3
+		ctx, cancel := handshake.WithTimeout(w.ctx, timeout)
 		nc, who, err := w.cfg.Calls.Watch(ctx, address)
 		if err != nil && isTransient(err) {
 			<-ctx.Done()
 		}
-		deadline, _ := ctx.Deadline()
+		deadline, _ := handshake.State(ctx)
 		cancel()
 		switch late := time.Since(deadline); {
 		case err == nil:

@@ -18,6 +18,7 @@ import (
 	"weir/broker/rpc"
 	"weir/config"
 	"weir/controller/raft"
+	"weir/internal/handshake"
 	"weir/internal/syserr"
 	"weir/membership/stream"
 	"weir/protocol"
@@ -393,7 +394,7 @@ func (w *Watcher) CheckPredecessor(ctx context.Context, q *kmsg.BrokerRegistrati
 	address := w.Address(q.BrokerID)
 	gone := w.IsGone(old.ID, old.Incarnation)
 	if !gone && address != "" {
-		dctx, cancel := context.WithTimeout(ctx, confirmTimeout)
+		dctx, cancel := handshake.WithTimeout(ctx, 2*confirmTimeout)
 		who, err := w.cfg.Calls.WhoIs(dctx, address)
 		cancel()
 		gone = err == nil && protocol.UUID(who.Incarnation) != old.Incarnation ||

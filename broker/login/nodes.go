@@ -11,6 +11,7 @@ import (
 
 	"weir/config"
 	"weir/controller"
+	"weir/internal/handshake"
 	"weir/security/acl"
 )
 
@@ -232,7 +233,8 @@ func joinHostPort(e controller.Endpoint) string {
 func (c *client) secured() bool { return c.TLS != nil || c.Mechanism != nil }
 
 func (c *client) dial(ctx context.Context, dial Dial, network, address string) (net.Conn, error) {
-	nc, err := dial(ctx, network, address)
+	var nc net.Conn
+	err := handshake.Step(ctx, func() (err error) { nc, err = dial(ctx, network, address); return err })
 	if err != nil || !c.secured() {
 		return nc, err
 	}

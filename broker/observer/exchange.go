@@ -11,6 +11,7 @@ import (
 	"weir/broker/partition"
 	"weir/controller"
 	"weir/internal/findings"
+	"weir/internal/handshake"
 	"weir/protocol/record"
 )
 
@@ -92,7 +93,7 @@ func (x *exchange) tell(keys []findings.KeySample, uses []findings.ProducerUse) 
 // run sends the requests, and waits for their responses.
 func (x *exchange) run(ctx context.Context) {
 	o := x.o
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := handshake.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	x.answers, x.transactionalIDs = map[findings.Question]findings.Answer{}, map[int64]string{}
 	if !x.img.AllSupport(controller.FindingsVersion) {
@@ -141,7 +142,7 @@ func (x *exchange) run(ctx context.Context) {
 
 // Respond handles the request of another broker.
 func (o *Observer) Respond(ctx context.Context, q *Request) Response {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := handshake.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	resp := o.respond(ctx, q)
 	if len(q.Keys)+len(q.Uses) > 0 {

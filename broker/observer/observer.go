@@ -12,6 +12,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/internal/findings"
+	"weir/internal/handshake"
 	"weir/protocol/record"
 )
 
@@ -166,7 +167,7 @@ const refreshTimeout = 2*callTimeout + time.Second
 
 // Refresh evaluates the rules now, and reports whether that has ended in time.
 func (o *Observer) Refresh(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, refreshTimeout)
+	ctx, cancel := handshake.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	done := make(chan struct{})
 	select {

@@ -9,6 +9,7 @@ import (
 	"weir/broker/rpc"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/handshake"
 )
 
 // deadVoterTimeout is the config for how long a voter is dead before it is replaced.
@@ -72,7 +73,7 @@ type statusResponse struct {
 // probe updates the reports of the voters and of the nodes that could become voters. A report can be
 // seconds old, and a vote for a node that has died since could cost the majority.
 func (q *Quorum) probe(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := handshake.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	servers := q.cfg.Node.Servers()
 	r := q.lockReports()

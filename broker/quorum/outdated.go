@@ -11,6 +11,8 @@ import (
 	"weir/broker/rpc"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/handshake"
+	"weir/internal/steady"
 	"weir/internal/syserr"
 )
 
@@ -98,7 +100,7 @@ func (q *Quorum) hasAllMetadata(timeout time.Duration) (current, urgent bool) {
 	for _, s := range node.Servers() {
 		if s.ID == id {
 			asked := time.Now()
-			ctx, cancel := context.WithTimeout(q.ctx, timeout)
+			ctx, cancel := handshake.WithTimeout(q.ctx, timeout)
 			r := q.askStatus(ctx, q.toLeader.Call, s)
 			cancel()
 			if r.err != nil && node.HeardLeaderSince(asked) && !q.cfg.Disks.Sick() {
@@ -106,6 +108,11 @@ func (q *Quorum) hasAllMetadata(timeout time.Duration) (current, urgent bool) {
 				return true, false
 			}
 			if r.err == nil && r.Led {
+				if node.AppliedIndex() < r.Applied && !q.cfg.Disks.Sick() {
+					// A commit arrives up to two round trips later, so a distant node would never keep up with
+					// steady changes. The caller checks q.ctx.
+					_ = steady.Sleep(q.ctx, min(2*time.Since(asked), timeout))
+				}
 				return compareWithLeader(r.nodeStatus, node.AppliedIndex(), q.cfg.Disks.Hung(), node.Unpublished())
 			}
 		}
@@ -177,7 +184,7 @@ func hasEnded(err error) bool {
 func (q *Quorum) askStatuses(
 	ctx context.Context, timeout time.Duration, servers []raft.Server,
 ) []report {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := handshake.WithTimeout(ctx, timeout)
 	defer cancel()
 	out := make([]report, len(servers))
 	var all sync.WaitGroup

@@ -9,6 +9,7 @@ import (
 
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/handshake"
 	"weir/internal/steady"
 	"weir/membership/stream"
 )
@@ -113,7 +114,7 @@ func (q *Quorum) AttendOnce(ctx context.Context) time.Duration {
 // moment. The next node may be stopped as soon as this one is ready, and an even number of voters
 // tolerates fewer failures.
 func (q *Quorum) AwaitVote(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	ctx, cancel := handshake.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	for !q.cfg.Node.Voter() && len(q.Voters())%2 == 0 {
 		if s := q.cfg.Node.Image().Vote(q.cfg.NodeID).State; s != controller.VoteReleased && s != controller.VoteAdded {

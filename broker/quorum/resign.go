@@ -15,6 +15,9 @@ import (
 // Raft uses the connections that its leader opens, and brokers' heartbeats use those that it accepts. So
 // a controller that accepts none would stay the leader, and fence every healthy broker.
 
+// abstention lasts for several elections on the longest supported link.
+const abstention = 15 * time.Second
+
 // resignation is the state of resignIfUnreachable.
 type resignation struct {
 	since   time.Time // when this node was first seen to be the active controller, or zero
@@ -59,6 +62,7 @@ func (q *Quorum) resignIfUnreachable(session time.Duration) {
 		successors, why = nil, "partitions have no other in-sync replica"
 	}
 	for _, id := range successors {
+		node.Abstain(abstention)
 		err := node.TransferTo(id)
 		if err == nil || !node.Serving() {
 			q.cfg.Log.Warn("this node resigned as the active controller because most voters cannot reach it; "+

@@ -2,11 +2,11 @@ package quorum
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"time"
 
 	"weir/controller/raft"
+	"weir/internal/handshake"
 )
 
 // electTurn is how long a voter has to become the leader before the next one is asked.
@@ -52,7 +52,7 @@ func healthyVoters(others []report, canVote bool) []report {
 
 // elect asks a voter to campaign, and reports whether another node has become the leader.
 func (q *Quorum) elect(voter int32) bool {
-	turn, cancel := context.WithTimeout(q.ctx, electTurn)
+	turn, cancel := handshake.WithTimeout(q.ctx, electTurn)
 	defer cancel()
 	return q.cfg.Node.Elect(turn, voter) == nil && q.cfg.Node.AwaitOtherLeader(turn)
 }

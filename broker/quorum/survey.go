@@ -11,6 +11,7 @@ import (
 	"weir/broker/rpc"
 	"weir/broker/status"
 	"weir/controller/raft"
+	"weir/internal/handshake"
 	"weir/membership/stream"
 )
 
@@ -70,7 +71,7 @@ func (q *Quorum) detailedStatus() nodeStatus {
 
 // readDetails is like readStatuses, with the details.
 func (q *Quorum) readDetails(ctx context.Context, servers []raft.Server) map[int32]nodeStatus {
-	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	ctx, cancel := handshake.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
 	known := map[int32]nodeStatus{q.cfg.NodeID: q.detailedStatus()}
 	var mu sync.Mutex
@@ -118,7 +119,7 @@ func (q *Quorum) surveyOf(ctx context.Context, known map[int32]nodeStatus) *stat
 			newest = max(newest, st.Details.Published)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	ctx, cancel := handshake.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
 	survey.Outdated = q.cfg.Node.WaitImage(ctx, newest) != nil
 	survey.Totals = &status.Totals{}

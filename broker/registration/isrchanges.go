@@ -12,6 +12,7 @@ import (
 
 	"weir/broker/api"
 	"weir/broker/partition"
+	"weir/internal/handshake"
 	"weir/protocol"
 )
 
@@ -129,7 +130,7 @@ func (x *ISRChanges) sendQueued() {
 // sendProposals sends one request, and passes the results to the proposals. It returns the
 // proposals that have to be sent again.
 func (x *ISRChanges) sendProposals(proposals []isrChange) []isrChange {
-	ctx, cancel := context.WithTimeout(x.ctx, x.timeout)
+	ctx, cancel := handshake.WithTimeout(x.ctx, x.timeout)
 	defer cancel()
 	x.mu.Lock()
 	controller := x.controller

@@ -18,6 +18,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/handshake"
 	"weir/internal/steady"
 	"weir/protocol"
 )
@@ -69,8 +70,9 @@ type Registration struct {
 	wantedOffset atomic.Int64
 	abandoned    atomic.Bool // the broker stops without a controlled shutdown
 	// the partitions whose election waits for the length of their log here, or nil
-	awaiting atomic.Pointer[[]controller.PartitionID]
-	usage    usageReports
+	awaiting  atomic.Pointer[[]controller.PartitionID]
+	usage     usageReports
+	roundTrip atomic.Int64 // the duration of the last successful heartbeat
 }
 
 // New returns a Registration that does nothing until Start.
@@ -275,6 +277,7 @@ func (r *Registration) sendHeartbeat(
 		q.OfflineLogDirs = append(q.OfflineLogDirs, r.cfg.Dirs.FullIDs(dirs)...)
 	}
 	q.CordonedLogDirs = r.cordonedDirs(dirs)
+	began := time.Now()
 	resp, err := r.cfg.Controller.Submit(ctx, q)
 	if err != nil {
 		r.usage.ready.CompareAndSwap(nil, usage)
@@ -285,6 +288,7 @@ func (r *Registration) sendHeartbeat(
 		return nil, protocol.Code(beat.ErrorCode)
 	}
 	r.usage.asked.Store(controller.AsksForDiskUsage(beat))
+	r.roundTrip.Store(int64(time.Since(began)))
 	r.confirmReach(beat)
 	return beat, nil
 }
@@ -335,7 +339,7 @@ func (r *Registration) runHeartbeats(ctx context.Context) {
 		case <-ctx.Done():
 			// A directory may be missing at the next start. Only this broker knows now which
 			// partitions are in it.
-			last, cancel := context.WithTimeout(context.Background(), lastReportTimeout)
+			last, cancel := handshake.WithTimeout(context.Background(), lastReportTimeout)
 			defer cancel()
 			r.sendPlacements(last)
 			if !r.abandoned.Load() {
@@ -354,7 +358,7 @@ func (r *Registration) runHeartbeats(ctx context.Context) {
 // Beat sends a heartbeat and returns whether this broker is still registered. As in Kafka, it waits
 // for the response no longer than half a session.
 func (r *Registration) Beat(ctx context.Context) (registered bool) {
-	limit, cancel := context.WithTimeout(ctx, r.cfg.Settings.Duration("broker.session.timeout.ms")/2)
+	limit, cancel := handshake.WithTimeout(ctx, r.cfg.Settings.Duration("broker.session.timeout.ms")/2)
 	defer cancel()
 	r.sendPlacements(limit)
 	_, err := r.sendHeartbeat(limit, false, controller.LogReport{Lengths: r.logLengths(limit)})
@@ -406,10 +410,11 @@ func (r *Registration) moveLeaders() {
 	if !r.othersServe() || !r.cfg.Settings.Bool("controlled.shutdown.enable") {
 		return
 	}
-	limit, cancel := context.WithTimeout(context.Background(), leaveTimeout)
+	limit, cancel := handshake.WithTimeout(context.Background(), leaveTimeout)
 	defer cancel()
 	for {
-		ctx, cancel := context.WithTimeout(limit, leaveHeartbeatTimeout)
+		// The controller responds after a commit, which takes further round trips.
+		ctx, cancel := handshake.WithTimeout(limit, leaveHeartbeatTimeout+4*time.Duration(r.roundTrip.Load()))
 		resp, err := r.sendHeartbeat(ctx, true, controller.LogReport{})
 		cancel()
 		switch {

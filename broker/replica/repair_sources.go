@@ -11,6 +11,7 @@ import (
 
 	"weir/broker/partition"
 	"weir/broker/remotelog"
+	"weir/internal/handshake"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal"
@@ -32,7 +33,7 @@ func (s *repairSource) ask(q *partition.RepairRequest) (o *partition.RepairOffer
 	if s.err != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, offerTimeout)
+	ctx, cancel := handshake.WithTimeout(s.ctx, offerTimeout)
 	defer cancel()
 	if o, s.err = s.offer(ctx, q); s.err != nil {
 		return nil

@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync/atomic"
 
+	"weir/internal/handshake"
 	"weir/membership/stream"
 )
 
@@ -33,7 +34,7 @@ func (x *Calls) NewLine(ctx context.Context) *Line {
 
 // Call is like Calls.Call.
 func (l *Line) Call(ctx context.Context, address string, kind Kind, question, answer any) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := handshake.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	generation := l.calls.Generation()
 	call := func(s *keptStream) error {

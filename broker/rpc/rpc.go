@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"weir/config"
+	"weir/internal/handshake"
 	"weir/membership/stream"
 	"weir/protocol"
 )
@@ -189,7 +190,7 @@ func (x *Calls) Call(ctx context.Context, address string, kind Kind, question, a
 
 // CallWithin is Call with another timeout. The handshake keeps its own.
 func (x *Calls) CallWithin(ctx context.Context, timeout time.Duration, address string, kind Kind, question, answer any) error {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := handshake.WithTimeout(ctx, timeout)
 	defer cancel()
 	nc, err := x.Open(ctx, address)
 	if err != nil {
@@ -213,7 +214,7 @@ func (x *Calls) exchangeJSON(ctx context.Context, nc net.Conn, address string, k
 
 // WhoIs returns the identity of the node at an address.
 func (x *Calls) WhoIs(ctx context.Context, address string) (stream.Identity, error) {
-	ctx, cancel := context.WithTimeout(ctx, whoIsTimeout)
+	ctx, cancel := handshake.WithTimeout(ctx, whoIsTimeout)
 	defer cancel()
 	nc, who, err := x.openStream(ctx, stream.Call, address)
 	if err == nil {

@@ -17,13 +17,13 @@ const imbalanceTimeout = 5 * time.Second
 
 // readImbalance returns the part of weir cluster status that is about balancing.
 func readImbalance(ctx context.Context, settings client.Properties) *rebalance.Imbalance {
-	ctx, cancel := context.WithTimeout(ctx, imbalanceTimeout)
-	defer cancel()
 	c, err := client.New(settings, "weir", io.Discard)
 	if err != nil {
 		return &rebalance.Imbalance{Error: err.Error()}
 	}
 	defer c.Close()
+	ctx, cancel := c.WithTimeout(ctx, imbalanceTimeout)
+	defer cancel()
 	layout, err := rebalance.Read(ctx, c)
 	if err != nil {
 		return &rebalance.Imbalance{Error: err.Error()}

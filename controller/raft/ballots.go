@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"time"
 
 	"weir/internal/syserr"
 
@@ -28,7 +29,7 @@ func (t transport) RequestVote(
 	id raft.ServerID, at raft.ServerAddress, q *raft.RequestVoteRequest,
 	r *raft.RequestVoteResponse,
 ) error {
-	if err := t.node.checkSpace(); err != nil {
+	if err := t.node.checkCandidacy(); err != nil {
 		return err
 	}
 	anonymous := *q
@@ -37,6 +38,17 @@ func (t transport) RequestVote(
 	return retryStale(func() error {
 		return t.NetworkTransport.RequestVote(id, addressWithID(id, at), &anonymous, r)
 	})
+}
+
+// Abstain keeps this node from campaigning for a time. A leader that has resigned has open streams to all
+// voters, so on a long link it would win before its successor has connected to them.
+func (n *Node) Abstain(d time.Duration) { n.abstainsUntil.Store(new(time.Now().Add(d))) }
+
+func (n *Node) checkCandidacy() error {
+	if until := n.abstainsUntil.Load(); until != nil && time.Now().Before(*until) {
+		return errors.New("this node has just resigned, and leaves the election to the other voters")
+	}
+	return n.checkSpace()
 }
 
 // DecodePeer decodes the address of another node, without the id that RequestVote adds.
@@ -50,7 +62,7 @@ func (t transport) RequestPreVote(
 	id raft.ServerID, at raft.ServerAddress, q *raft.RequestPreVoteRequest,
 	r *raft.RequestPreVoteResponse,
 ) error {
-	if err := t.node.checkSpace(); err != nil {
+	if err := t.node.checkCandidacy(); err != nil {
 		return err
 	}
 	err := retryStale(func() error {

@@ -113,7 +113,8 @@ type Node struct {
 	hint       featureHint
 	stranded   strandedHint
 
-	upkeepPaused atomic.Bool
+	upkeepPaused  atomic.Bool
+	abstainsUntil atomic.Pointer[time.Time]
 
 	full  fullDisk
 	heard heardLeader

@@ -39,6 +39,7 @@ type quiet struct {
 	newest  uint64        // the last entry that is stored or being stored
 	news    chan struct{} // closed and replaced by release
 	settled map[raft.ServerID]settledFollower
+	dialing map[raft.ServerID]int // streams that are being opened
 }
 
 // settledFollower is a follower that has confirmed that the log is committed up to index.
@@ -51,7 +52,8 @@ type settledFollower struct {
 func newQuiet() *quiet {
 	now := time.Now()
 	epoch := now.Add(-steady.SinceTick(now)) // voterBeat equals steady.Tick
-	return &quiet{epoch: epoch, maxHold: maxHold, news: make(chan struct{}), settled: map[raft.ServerID]settledFollower{}}
+	return &quiet{epoch: epoch, maxHold: maxHold, news: make(chan struct{}), settled: map[raft.ServerID]settledFollower{},
+		dialing: map[raft.ServerID]int{}}
 }
 
 // noteEntries is called before entries are stored, so that the released requests travel during the
@@ -71,12 +73,22 @@ func (q *quiet) release() {
 	clear(q.settled)
 }
 
+// countDials adds n to the streams that are being opened to a node.
+func (q *quiet) countDials(id raft.ServerID, n int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.dialing[id] += n; q.dialing[id] == 0 {
+		delete(q.dialing, id)
+	}
+}
+
 // holdFor returns how long a request may wait, and the channel that ends the wait early.
 func (q *quiet) holdFor(id raft.ServerID, req *raft.AppendEntriesRequest, now time.Time) (time.Duration, <-chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	switch f, ok := q.settled[id]; {
 	case !ok || f.term != req.Term:
+	case q.dialing[id] > 0: // the heartbeat may be waiting for a handshake that outlasts the lease
 	case isAllCommitted(req) && req.PrevLogEntry == f.index:
 		return q.maxHold, q.news
 	case isHeartbeat(req):

@@ -156,6 +156,8 @@ func (l layer) Dial(whom raft.ServerAddress, timeout time.Duration) (net.Conn, e
 	if err != nil {
 		return nil, fmt.Errorf("invalid node address %q: want ID@host:port", whom)
 	}
+	l.node.quiet.countDials(raft.ServerID(name), 1)
+	defer l.node.quiet.countDials(raft.ServerID(name), -1)
 	for pause := openPause; ; {
 		nc, err := l.dialOnce(int32(id), address, min(timeout, openTimeout))
 		if err == nil {

@@ -10,6 +10,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"weir/internal/handshake"
 )
 
 // Config configures a Hub.
@@ -63,7 +65,7 @@ func (h *Hub) Address() string { return h.cfg.Address }
 // Open opens a stream to the node at an address and returns the identity of that node. The error
 // wraps a *Refused if the other end refuses the stream, and ErrVersion if it uses another version.
 func (h *Hub) Open(ctx context.Context, kind Kind, address string) (net.Conn, Identity, error) {
-	ctx, cancel := context.WithTimeout(ctx, h.limit)
+	ctx, cancel := handshake.WithTimeout(ctx, h.limit)
 	defer cancel()
 	// Two nodes that invite each other would otherwise nest their Reverse streams without end.
 	for kind != Reverse {
@@ -89,7 +91,8 @@ func (h *Hub) openOn(
 	ctx context.Context, nc net.Conn, kind Kind, address string,
 ) (net.Conn, Identity, error) {
 	stop := context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })
-	who, err := h.openHandshake(nc, kind)
+	var who Identity
+	err := handshake.Step(ctx, func() (err error) { who, err = h.openHandshake(nc, kind); return err })
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}

@@ -6,6 +6,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"weir/internal/handshake"
 )
 
 // Listener passes the accepted streams of one kind to a library that needs a net.Listener.
@@ -101,7 +103,7 @@ func (l *Listener) Dial(to string, timeout time.Duration) (net.Conn, error) {
 // DialNode opens a stream to a certain node. It returns an error if another node answers; -1
 // accepts any node.
 func (l *Listener) DialNode(node int32, to string, timeout time.Duration) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(l.ctx, timeout)
+	ctx, cancel := handshake.WithTimeout(l.ctx, timeout)
 	defer cancel()
 	nc, who, err := l.hub.Open(ctx, l.kind, to)
 	if err == nil && node >= 0 && who.Node != node {

@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"weir/internal/handshake"
 	"weir/security"
 )
 
@@ -69,7 +70,7 @@ func (c *Client) secure(ctx context.Context, nc net.Conn, address string) (net.C
 	if c.TLS != nil {
 		host, _, _ := net.SplitHostPort(address)
 		secured := tls.Client(nc, c.TLS(host))
-		if err := secured.HandshakeContext(ctx); err != nil {
+		if err := handshake.Step(ctx, func() error { return secured.HandshakeContext(ctx) }); err != nil {
 			return nil, fmt.Errorf("TLS to %s: %w", address, err)
 		}
 		nc = secured
@@ -96,7 +97,7 @@ func (c *Client) logIn(ctx context.Context, nc net.Conn, address string) (time.D
 	version := c.Version
 	if version == 0 {
 		var err error
-		if version, err = AskVersion(send); err != nil {
+		if version, err = AskVersion(inSteps(ctx, send)); err != nil {
 			return 0, err
 		}
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/handshake"
 	"weir/protocol"
 	"weir/security"
 )
@@ -81,10 +82,19 @@ func LogIn(
 	if err != nil {
 		return 0, &UnpreparedError{err}
 	}
+	send = inSteps(ctx, send)
 	if err := Handshake(m.Name(), send); err != nil {
 		return 0, err
 	}
 	return Converse(c, token, version, send)
+}
+
+// inSteps makes each request a step of a handshake.
+func inSteps(ctx context.Context, send Send) Send {
+	return func(q kmsg.Request) (r kmsg.Response, err error) {
+		err = handshake.Step(ctx, func() (err error) { r, err = send(q); return err })
+		return r, err
+	}
 }
 
 // Handshake tells a broker the mechanism of the login that follows. If the broker does not accept

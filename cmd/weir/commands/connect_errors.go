@@ -66,7 +66,7 @@ func waitForBroker(ctx context.Context, c *client.Client, o Options, p client.Pr
 }
 
 func explainOutdated(ctx context.Context, c *client.Client) error {
-	ctx, cancel := context.WithTimeout(ctx, 3*stepLimit) // the broker waits for other nodes
+	ctx, cancel := c.WithTimeout(ctx, 3*stepLimit) // the broker waits for other nodes
 	defer cancel()
 	return c.ExplainOutdated(ctx)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/buffer"
+	"weir/internal/handshake"
 	"weir/protocol"
 	"weir/protocol/response"
 )
@@ -34,7 +35,7 @@ func (c *copier) connect(addr string) (*conn, error) {
 	c.mu.Lock()
 	dial := c.target.dial
 	c.mu.Unlock()
-	ctx, cancel := context.WithTimeout(c.ctx, dialTimeout)
+	ctx, cancel := handshake.WithTimeout(c.ctx, dialTimeout)
 	defer cancel()
 	nc, err := dial(ctx, "tcp", addr)
 	if err != nil {

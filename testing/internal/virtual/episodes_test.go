@@ -154,7 +154,7 @@ func (e episode) cutLink() {
 func (e episode) degradeLinks() {
 	for _, id := range e.Nodes() {
 		e.SetLinks([]int32{id}, append(e.Nodes(), Clients), memnet.Link{
-			Delay:     pick[time.Duration](e, 1, 5, 30) * time.Millisecond,
+			Delay:     pick[time.Duration](e, 1, 5, 30, 90, 150) * time.Millisecond,
 			Bandwidth: pick(e, 200_000, 10_000_000),
 			Loss:      pick(e, 0, 0.05, 0.3, 1),
 		})

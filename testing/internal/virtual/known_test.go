@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"weir/internal/memnet"
 )
 
 // The scenarios in this file state what Weir should do, and does not yet. Random schedules leave out
@@ -33,19 +31,6 @@ func knownFailure(t *testing.T, text string, o Options, story func(*Cluster)) {
 		}
 	}
 	t.Error("this no longer fails: use Run, and add its trigger to the random schedules")
-}
-
-// TCP, TLS and SASL must finish within a second together.
-func TestKnownElectionOnSlowLink(t *testing.T) {
-	knownFailure(t, "a controller is elected", Options{Secure: true}, func(c *Cluster) {
-		controller := c.Controller()
-		c.SetLinks(c.Nodes(), c.Nodes(), memnet.Link{Delay: 100 * time.Millisecond})
-		c.Sleep(time.Minute)
-		c.Crash(Kill, controller)
-		c.Controller()
-		c.Start(controller)
-		c.Check()
-	})
 }
 
 // The partition stays offline, and the recommended election chooses the shorter log.

@@ -33,7 +33,7 @@ func expectProblem(c *Cluster, id int32, texts ...string) {
 }
 
 func TestUnreachableControllerResigns(t *testing.T) {
-	for _, delay := range []time.Duration{lan.Delay} {
+	for _, delay := range []time.Duration{lan.Delay, farthest.Delay} {
 		Run(t, Options{Secure: true}, func(c *Cluster) {
 			c.CreateTopic("t", []int32{2, 3, 1})
 			c.SetLinks(c.Nodes(), c.Nodes(), memnet.Link{Delay: delay})
@@ -53,7 +53,7 @@ func TestUnreachableControllerResigns(t *testing.T) {
 }
 
 func TestUnreachableLeaderHandsOver(t *testing.T) {
-	for _, delay := range []time.Duration{lan.Delay, 150 * time.Millisecond} {
+	for _, delay := range []time.Duration{lan.Delay, farthest.Delay} {
 		Run(t, Options{ControllerListener: true, Secure: true}, func(c *Cluster) {
 			c.CreateTopic("t", []int32{3, 1, 2})
 			c.CreateTopic("pair", []int32{3, 2})

@@ -95,11 +95,11 @@ func (c *silentConn) Close() error {
 }
 
 // A broker does not wait for a heartbeat whose response was lost, although the controller is the
-// same.
+// same. With a third node, the controller would resign.
 func TestLostHeartbeat(t *testing.T) {
 	t.Parallel()
 	var s silence
-	c, _ := testbed.StartClusterOf(t, 3, broker.ClusterConfig{Dir: t.TempDir(), Config: broker.Config{Dial: s.dial},
+	c, _ := testbed.StartClusterOf(t, 2, broker.ClusterConfig{Dir: t.TempDir(), Config: broker.Config{Dial: s.dial},
 		Set: []string{"broker.session.timeout.ms=1000", "broker.heartbeat.interval.ms=100"}})
 	var leader int32
 	testbed.AwaitQuorum(t, c.Broker(1), "leader", func(p *kmsg.DescribeQuorumResponseTopicPartition) bool { leader = p.LeaderID; return true })
@@ -112,11 +112,7 @@ func TestLostHeartbeat(t *testing.T) {
 		q := kmsg.NewPtrMetadataRequest()
 		q.SetVersion(12)
 		r := testbed.AskBroker[*kmsg.MetadataResponse](t, c.Broker(leader), q)
-		fenced = len(r.Brokers) < 3
-		if r.ControllerID != leader { // on a busy machine, the voters may elect another one
-			leader = r.ControllerID
-			s.of.Store([]string{c.Broker(leader).Addr()})
-		}
+		fenced = len(r.Brokers) < 2
 		if ctx.Err() != nil {
 			t.Fatal("nobody was fenced")
 		}
