@@ -3,6 +3,7 @@ package probe
 import (
 	"errors"
 	"net"
+	"os"
 	"sync/atomic"
 )
 
@@ -60,7 +61,8 @@ func (c observedConn) Write(b []byte) (int, error) {
 
 func (t *traffic) endWait(err error) {
 	t.waiting.Add(-1)
-	if err != nil && !errors.Is(err, net.ErrClosed) {
+	// Followers interrupt their reads with deadlines. A real timeout counts as silence.
+	if err != nil && !errors.Is(err, net.ErrClosed) && !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.failed.Store(true)
 	}
 }
