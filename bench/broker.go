@@ -28,6 +28,9 @@ type broker struct {
 	dir  string
 	port int
 
+	id              int    // in a cluster
+	namespace, host string // its network namespace and its address there, or empty for loopback
+
 	mounted bool // see mountDisk
 
 	program  string           // another binary of Weir
@@ -105,7 +108,9 @@ func (b *broker) format() error {
 	return nil
 }
 
-func (b *broker) addr() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(b.port)) }
+func (b *broker) addr() string {
+	return net.JoinHostPort(cmp.Or(b.host, "127.0.0.1"), strconv.Itoa(b.port))
+}
 
 func (b *broker) options() []kgo.Opt {
 	if b.secured != nil {
@@ -140,6 +145,9 @@ func (b *broker) start() error {
 			program = earlierBinary
 		}
 		b.cmd = exec.Command(program, args...)
+	}
+	if b.namespace != "" {
+		b.cmd = exec.Command("ip", append([]string{"netns", "exec", b.namespace}, b.cmd.Args...)...)
 	}
 	if err := b.applyLimits(); err != nil {
 		return err

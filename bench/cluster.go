@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -36,11 +35,12 @@ func newClusterOn(name, parent string, prepare func(*broker) error) (*cluster, e
 		if err != nil {
 			return nil, err
 		}
+		b.id = id
 		c.nodes = append(c.nodes, b)
 		voters = append(voters, fmt.Sprintf("%d@127.0.0.1:%d", id, b.control))
 	}
 	return c, c.forEachNode(func(b *broker) error {
-		b.settings = append(b.settings, fmt.Sprintf("node.id=%d", slices.Index(c.nodes, b)+1),
+		b.settings = append(b.settings, fmt.Sprintf("node.id=%d", b.id),
 			"process.roles=broker,controller", "controller.listener.names=CONTROLLER",
 			fmt.Sprintf("listeners=PLAINTEXT://127.0.0.1:%d,CONTROLLER://127.0.0.1:%d", b.port,
 				b.control), "controller.quorum.voters="+strings.Join(voters, ","),

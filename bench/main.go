@@ -21,6 +21,9 @@ func main() {
 	if len(os.Args) == 3 && os.Args[1] == stormCommand {
 		do = func() error { return failToLogIn(os.Args[2]) }
 	}
+	if len(os.Args) > 1 && os.Args[1] == "network" {
+		do = func() error { return measureNetwork(os.Args[2:]) }
+	}
 	if err := do(); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
