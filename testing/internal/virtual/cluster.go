@@ -159,12 +159,12 @@ func (c *Cluster) settings(id int32) *config.Static {
 		quorum = []string{"process.roles=broker,controller", "controller.listener.names=CONTROLLER",
 			"listener.security.protocol.map=CONTROLLER:PLAINTEXT," + protocol + ":" + protocol}
 	}
-	source, err := config.FromSets(slices.Concat(c.common, quorum, c.options.Set, []string{
+	source, err := config.FromSets(slices.Concat(c.common, quorum, []string{
 		fmt.Sprint("node.id=", id),
 		"listeners=" + listeners,
 		"log.dirs=" + strings.Join(c.logDirs(id), ","),
 		"cluster.join=" + join,
-	}))
+	}, c.options.Set))
 	c.Must(err)
 	settings, warnings, err := config.Resolve(source)
 	c.Must(err)
