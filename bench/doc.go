@@ -25,6 +25,7 @@
 // moves.go measures producers while a replica moves, and steady.go small batches among idle partitions.
 // idle.go measures clusters without clients. limits.go has the loads for a small container,
 // limited.go sets its limits, and cheapclients.go has their clients.
+// network_linux.go measures clusters whose packets links_linux.go delays.
 // tiered.go and branches.go read older records, search.go uses the console, and firstbuild.go
 // compiles the broker. languages.go runs programs in other languages. plaincopy.go has the plain
 // copy that the throughput is compared with. bars.go holds the bars, results.go stores results,

@@ -28,7 +28,7 @@ type Derivation struct {
 // uneven-members, retention-loss and open-transaction. An error says what could not be examined.
 func (c *Client) DeriveFindings(ctx context.Context, d Derivation) ([]findings.Finding, error) {
 	x := &deriver{c: c, Derivation: d}
-	brokers, err := inStep(ctx, d.Timeout, c.Brokers)
+	brokers, err := inStep(ctx, c, d.Timeout, c.Brokers)
 	if err != nil {
 		return nil, err
 	}
@@ -63,8 +63,8 @@ func (x *deriver) gap(what string, why error) {
 
 // inStep returns the result of ask, or an error after the timeout. kgo ignores the context until a new
 // connection has responded.
-func inStep[T any](ctx context.Context, timeout time.Duration, ask func(context.Context) (T, error)) (T, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+func inStep[T any](ctx context.Context, c *Client, timeout time.Duration, ask func(context.Context) (T, error)) (T, error) {
+	ctx, cancel := c.WithTimeout(ctx, timeout)
 	defer cancel()
 	var value T
 	done := make(chan error, 1)

@@ -19,7 +19,7 @@ import (
 
 // groupFindings returns the findings that two looks at the groups agree on.
 func (x *deriver) groupFindings(ctx context.Context, brokers []Node) []findings.Finding {
-	allowed, err := inStep(ctx, x.Timeout, x.c.ClusterOperations)
+	allowed, err := inStep(ctx, x.c, x.Timeout, x.c.ClusterOperations)
 	if err == nil && allowed.Lacks(kmsg.ACLOperationDescribe) {
 		err = errors.New("the user lacks Describe on the cluster, and sees only the groups that it is " +
 			"authorized to describe")
@@ -212,7 +212,7 @@ func (x *deriver) partitionCounts(ctx context.Context, names []string) map[strin
 		x.gap(what, fmt.Errorf("only %d of %d topics were examined", maxDerivedPartitions, len(names)))
 		names = names[:maxDerivedPartitions]
 	}
-	resp, err := inStep(ctx, x.Timeout, func(ctx context.Context) (*kmsg.MetadataResponse, error) {
+	resp, err := inStep(ctx, x.c, x.Timeout, func(ctx context.Context) (*kmsg.MetadataResponse, error) {
 		req := kmsg.NewPtrMetadataRequest()
 		for _, name := range names {
 			req.Topics = append(req.Topics, kmsg.MetadataRequestTopic{Topic: &name})
@@ -249,7 +249,7 @@ func (x *deriver) losses(ctx context.Context, groups []findings.Group) (all []fi
 		return nil
 	}
 	const what = "committed offsets"
-	fetched, err := inStep(ctx, x.Timeout, func(ctx context.Context) (kadm.FetchOffsetsResponses, error) {
+	fetched, err := inStep(ctx, x.c, x.Timeout, func(ctx context.Context) (kadm.FetchOffsetsResponses, error) {
 		return kadm.NewClient(x.c.Client).FetchManyOffsets(ctx, names...), nil
 	})
 	x.gap(what, err)
@@ -310,7 +310,7 @@ func (x *deriver) logStarts(ctx context.Context, groups []findings.Group) map[To
 	}
 	partitions = x.limitPartitions(what, partitions)
 	// The request ends before the step, so that a silent leader does not hide the others.
-	listed, err := inStep(ctx, x.Timeout, func(ctx context.Context) (map[TopicPartition]Offset, error) {
+	listed, err := inStep(ctx, x.c, x.Timeout, func(ctx context.Context) (map[TopicPartition]Offset, error) {
 		hurried := *x.c
 		hurried.caller = *x.c.within(x.Timeout * 3 / 4)
 		return hurried.listOffsets(ctx, partitions, firstTimestamp)

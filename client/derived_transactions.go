@@ -103,7 +103,7 @@ func (x *deriver) producers(ctx context.Context, partitions []TopicPartition) ma
 	if partitions = x.limitPartitions(what, partitions); len(partitions) == 0 {
 		return nil
 	}
-	shards, err := inStep(ctx, x.Timeout, func(ctx context.Context) ([]kgo.ResponseShard, error) {
+	shards, err := inStep(ctx, x.c, x.Timeout, func(ctx context.Context) ([]kgo.ResponseShard, error) {
 		req := kmsg.NewPtrDescribeProducersRequest()
 		for topic, ids := range byTopic(partitions) {
 			req.Topics = append(req.Topics, kmsg.DescribeProducersRequestTopic{Topic: topic, Partitions: ids})

@@ -131,6 +131,12 @@ func (c *Controller) balanceStep(in Input) []Record {
 		!c.cfg.Static.IsSet("leader.imbalance.check.interval.seconds") {
 		c.upkeep.balanceMs = in.SteadyMs
 	}
+	for _, move := range b.queue {
+		b.woken = c.awaitsProbes(in, m.Topic(move.Topic).Partition(move.Partition), move.To) || b.woken
+	}
+	if b.woken {
+		return nil
+	}
 	return c.startMoves(m)
 }
 

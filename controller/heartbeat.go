@@ -85,7 +85,7 @@ func (c *Controller) handleHeartbeat(
 	if len(records) == 0 {
 		records = c.handOverTo(in, b.ID)
 	}
-	c.links(in.Image).askToConfirm(r)
+	c.askToConfirm(in, r)
 	if cordoned, changed := cordonedDirs(in.Image, b, q.CordonedLogDirs); changed {
 		records = append(records, &BrokerRegistrationChangeRecord{
 			BrokerID:    b.ID,

@@ -3,12 +3,7 @@ package controller
 import (
 	"slices"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"weir/internal/balance"
 	"weir/internal/reach"
-	"weir/internal/tagged"
-	"weir/protocol"
 )
 
 // ReachReports is the feature with which a broker registers if its heartbeats contain a reach.Report.
@@ -20,7 +15,7 @@ var ReachReports = FeatureRange{Name: "weir.reach.reports", Min: 0, Max: 1}
 // last heartbeats. In the zero value, all do.
 type links struct {
 	failures []reach.Failure
-	// isolated are the brokers that most of the reporting brokers cannot reach.
+	// isolated are the brokers that most of the others cannot reach.
 	isolated []int32
 }
 
@@ -44,7 +39,7 @@ func (c *Controller) links(m *Image) (l links) {
 		}
 		var peers []int32
 		for _, b := range m.brokers {
-			if b.ID != f.To && m.Active(b.ID) && b.reportsReach() {
+			if b.ID != f.To && m.Active(b.ID) {
 				peers = append(peers, b.ID)
 			}
 		}
@@ -89,60 +84,4 @@ func (l links) reachableFirst(brokers, replicas []int32) []int32 {
 	return slices.SortedStableFunc(slices.Values(brokers), func(a, b int32) int {
 		return l.countCut(replicas, a) - l.countCut(replicas, b)
 	})
-}
-
-// askToConfirm makes the sender of a heartbeat probe both ends of each failure. That shows whether the
-// one is isolated, and whether the other can take over.
-func (l links) askToConfirm(r *kmsg.BrokerHeartbeatResponse) {
-	var ids []int32
-	for _, f := range l.failures {
-		ids = append(ids, f.From, f.To)
-	}
-	if slices.Sort(ids); len(ids) > 0 {
-		tagged.SetJSON(&r.UnknownTags, protocol.ReachTag, slices.Compact(ids))
-	}
-}
-
-// Elections that nothing forces wait for up to maxVerifyMs after a broker or the controller has entered
-// service, until its peers have tried its address.
-const (
-	maxVerifyMs   = 20_000
-	verifyPauseMs = 100
-)
-
-func (c *Controller) isVerifying(m *Image, nowMs int64) bool {
-	if nowMs-c.balancer.changedMs >= maxVerifyMs {
-		return false
-	}
-	for _, from := range m.brokers {
-		if !m.Active(from.ID) || !from.reportsReach() {
-			continue
-		}
-		s := c.sessions[from.ID]
-		for _, to := range m.brokers {
-			if to != from && m.Active(to.ID) && (s.metadataOffset < to.Epoch || slices.Contains(s.reach.Unverified, to.ID)) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// Postpones reports whether a request has to be repeated shortly, because it could make a broker the
-// leader whose address is still being verified.
-func (c *Controller) Postpones(in Input) bool {
-	elects := false
-	switch q := in.Request.(type) {
-	case *ClientRequest:
-		in.Request = q.Request
-		return c.Postpones(in)
-	case *kmsg.ElectLeadersRequest:
-		elects = q.ElectionType == preferredElection
-	case *kmsg.AlterPartitionAssignmentsRequest:
-		elects = len(q.Topics) > 0 && balance.IsAttached(&q.UnknownTags)
-	}
-	if elects {
-		c.trackSessions(in.Image, in.SteadyMs)
-	}
-	return elects && c.isVerifying(in.Image, in.SteadyMs)
 }

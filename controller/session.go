@@ -20,6 +20,8 @@ type session struct {
 	// A directory that has space again is online only after the next registration, so lostDir lasts until
 	// then. allDirsOnline is its opposite as of the last heartbeat, and false without one.
 	lostDir, allDirsOnline bool
+	// When the other brokers are asked to probe this one: see awaitsProbes.
+	probedSinceMs, probedUntilMs int64
 }
 
 func (s *session) setLengths(reported []LogLength) {

@@ -13,6 +13,7 @@ import (
 	"weir/broker/rpc"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/handshake"
 	"weir/protocol"
 )
 
@@ -47,7 +48,7 @@ func New(ctx context.Context, c Config) *Forwarder { return &Forwarder{cfg: c, c
 // maxIdleStreams is how many streams to the controller are kept for later requests.
 const maxIdleStreams = 8
 
-// leaderPause is how long a request waits before it looks for the controller again.
+// leaderPause is the least time that a request waits before it looks for the controller again.
 const leaderPause = 5 * time.Millisecond
 
 // Submit sends a request to the active controller. It returns when this node's metadata image
@@ -58,7 +59,7 @@ func (f *Forwarder) Submit(ctx context.Context, req kmsg.Request) (kmsg.Response
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(f.ctx, cancel)()
-	for {
+	for began := time.Now(); ; {
 		resp, err := f.sendToLeader(ctx, req)
 		if ctx.Err() != nil ||
 			!errors.Is(err, protocol.NotController) && !errors.Is(err, protocol.RequestTimedOut) {
@@ -69,7 +70,7 @@ func (f *Forwarder) Submit(ctx context.Context, req kmsg.Request) (kmsg.Response
 			return nil, protocol.RequestTimedOut
 		case <-f.cfg.Node.Done():
 			return nil, protocol.UnknownServerError
-		case <-time.After(leaderPause):
+		case <-time.After(min(max(leaderPause, time.Since(began)/50), leaderCheck)):
 		}
 	}
 }
@@ -217,7 +218,7 @@ func (f *Forwarder) Close() {
 // and the request. A request for a client is preceded by the client.
 func question(ctx context.Context, req kmsg.Request) ([]byte, error) {
 	limit := int32(30_000)
-	if d, ok := ctx.Deadline(); ok {
+	if d, ok := handshake.Deadline(ctx); ok {
 		limit = int32(max(1, min(time.Until(d).Milliseconds(), int64(limit))))
 	}
 	q := rpc.NewCall(rpc.Request)

@@ -59,7 +59,9 @@ func (b *Brokers) Leader(id int32) (replica.Leader, error) {
 	l := &leaderConn{Conn: peer.NewConn(nc, b.clientID("fetcher"), b.maxResponse()), timeout: timeout}
 	l.memory, l.maxBytes = cmp.Or(b.Memory, budget.Process().Replication), math.MaxInt32
 	if !b.Settings.IsSet("replica.fetch.response.max.bytes") {
-		l.maxBytes = l.memory.Largest() / 3 // one slow leader must not hold back the others
+		layers := b.Image().Layers(b.Settings, b.NodeID)
+		fetchers := max(int(layers.Int64("num.replica.fetchers")), 1)
+		l.maxBytes = l.memory.Largest() / 3 / fetchers // one slow leader must not hold back the others
 	}
 	l.fetch.Version = fetchVersion
 	return l, nil

@@ -30,6 +30,7 @@ type leaderConn struct {
 	memory   *budget.Pool
 	maxBytes int               // of the records in a response
 	fetch    kmsg.FetchRequest // its memory is used for each request
+	empty    kmsg.FetchRequest // interrupts the preceding Fetch, and has no other effect
 	self     int32
 	meter    linkMeter
 	// Both are known from the first response on.
@@ -78,12 +79,16 @@ func (l *leaderConn) Fetch(
 	}
 	protocol.SetFollowerOptions(k, options)
 	poll := peer.Poll{Request: k, Memory: l.memory, Timeout: q.MaxWait + l.timeout}
+	if q.IsResumed {
+		poll.Timeout = q.MaxWait + min(l.timeout, 2*time.Second+8*l.meter.roundTrip())
+	}
 	switch {
 	case !l.hasResponded || k.MaxWaitMillis == 0:
 		// The first request does not wait, so that every connection makes progress and learns its session.
 		k.MaxWaitMillis = 0
 	case l.hasOptions:
-		poll.IsOutdated, poll.Interrupter = q.IsOutdated, &emptyFetch
+		l.empty = kmsg.FetchRequest{Version: fetchVersion, ReplicaState: k.ReplicaState, SessionEpoch: -1}
+		poll.IsOutdated, poll.Interrupter = q.IsOutdated, &l.empty
 	default: // until then, a response may be on its way
 		poll.IsOutdated, poll.Grace = q.IsOutdated, 2*l.meter.roundTrip()
 	}
@@ -98,9 +103,6 @@ func (l *leaderConn) Fetch(
 	}
 	return head, err
 }
-
-// emptyFetch interrupts the preceding Fetch, and has no other effect.
-var emptyFetch = kmsg.FetchRequest{Version: fetchVersion, SessionEpoch: -1}
 
 // Link implements replica.LinkedLeader.
 func (l *leaderConn) Link() replica.Link {

@@ -37,7 +37,7 @@ func (b *Brokers) NewProber(log *slog.Logger, changed func()) *probe.Prober {
 		},
 		Probe:   b.probe,
 		Changed: changed,
-		Warning: "cannot reach a broker for replication; check its advertised.listeners and the firewalls",
+		Warning: "cannot reach a broker for replication; check that it is running, its advertised.listeners, and the firewalls",
 		Log:     log,
 	})
 }

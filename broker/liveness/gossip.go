@@ -80,8 +80,7 @@ func (w *Watcher) roundTrip(ctx context.Context, address string) (time.Duration,
 	ctx, cancel := handshake.WithTimeout(ctx, time.Second)
 	defer cancel()
 	_, err := w.cfg.Calls.WhoIs(ctx, address)
-	_, took := handshake.State(ctx)
-	return took, err
+	return handshake.LastStep(ctx), err
 }
 
 // listenPackets opens the sockets for gossip packets, and returns the first address.

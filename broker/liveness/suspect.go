@@ -79,14 +79,14 @@ func (w *Watcher) Suspect(id int32, incarnation protocol.UUID, address string) {
 func (w *Watcher) isSilent(incarnation protocol.UUID, address string) bool {
 	silent := 0
 	for range 2 * confirmAttempts {
-		// The attempts grow, so that the last one exceeds the longest supported round trip.
-		timeout := w.timeouts.timeout(time.Now()) * time.Duration(2+silent) / 3
-		ctx, cancel := handshake.WithTimeout(w.ctx, timeout)
+		timeout := w.timeouts.timeout(time.Now())
+		// The last attempt gets most of the time. Behind a relay, its first response takes two round trips.
+		ctx, cancel := handshake.WithTimeout(w.ctx, timeout*[confirmAttempts]time.Duration{1, 1, 7}[silent]/3)
 		nc, who, err := w.cfg.Calls.Watch(ctx, address)
 		if err != nil && isTransient(err) {
 			<-ctx.Done()
 		}
-		deadline, _ := handshake.State(ctx)
+		deadline, _ := handshake.Deadline(ctx)
 		cancel()
 		switch late := time.Since(deadline); {
 		case err == nil:

@@ -22,7 +22,8 @@ type Poll struct {
 	// Memory is held only while the response arrives and is used. A response may exceed the pool,
 	// because a stored batch must be replicated whatever its size.
 	Memory *budget.Pool
-	// Timeout limits each silence. A response that progresses may take any time.
+	// Timeout limits each silence. A response that progresses may take any time, unless others wait
+	// for its memory.
 	Timeout time.Duration
 
 	// IsOutdated, if set, tells whether to end the wait. Call Conn.Wake when it becomes true. It has
@@ -69,7 +70,7 @@ func (c *Conn) Poll(p *Poll, use func([]byte) error) (t Timing, err error) {
 			return t, net.ErrClosed
 		}
 		defer lease.Release()
-		from.pool = p.Memory
+		from.pool, from.began = p.Memory, time.Now()
 	}
 	began = time.Now()
 	buf := buffer.Get(t.Bytes)
@@ -145,11 +146,15 @@ type yieldingReader struct {
 	conn    *Conn
 	pool    *budget.Pool // nil if the response holds none of its memory
 	timeout time.Duration
+	began   time.Time // to hold memory
 }
 
 func (r *yieldingReader) Read(b []byte) (int, error) {
 	if r.conn.reader.Buffered() > 0 {
 		return r.conn.reader.Read(b)
+	}
+	if r.pool != nil && time.Since(r.began) > r.timeout && r.pool.Waiting() > 0 {
+		return 0, os.ErrDeadlineExceeded
 	}
 	for left := r.timeout; ; left -= stallTime {
 		if err := r.conn.nc.SetReadDeadline(time.Now().Add(min(left, stallTime))); err != nil {

@@ -17,7 +17,7 @@ func (q *Quorum) newProber() *probe.Prober {
 		NodeID:  q.cfg.NodeID,
 		Targets: q.probeTargets,
 		Probe:   q.probeNode,
-		Warning: "cannot reach a node for the metadata quorum; check its listeners and the firewalls",
+		Warning: "cannot reach a node for the metadata quorum; check that it is running, its listeners, and the firewalls",
 		Log:     q.cfg.Log,
 	})
 }

@@ -20,7 +20,7 @@ const abstention = 15 * time.Second
 
 // resignation is the state of resignIfUnreachable.
 type resignation struct {
-	since   time.Time // when this node was first seen to be the active controller, or zero
+	since   time.Time // from when silence counts; zero unless this node is the active controller
 	backoff reach.Backoff
 }
 
@@ -47,7 +47,7 @@ func (q *Quorum) resignIfUnreachable(session time.Duration) {
 	}
 	node.PauseUpkeep(true)
 	defer node.PauseUpkeep(false)
-	defer func() { r.backoff = r.backoff.Next(steady.Ms(time.Now())) }()
+	defer func() { r.since = time.Now() }() // lets the upkeep run before the next attempt
 	views := q.askToProbe(voters)
 	cut := slices.DeleteFunc(silent(), func(id int32) bool {
 		reached, tried := views[id].Reached[q.cfg.NodeID]
@@ -65,14 +65,17 @@ func (q *Quorum) resignIfUnreachable(session time.Duration) {
 		node.Abstain(abstention)
 		err := node.TransferTo(id)
 		if err == nil || !node.Serving() {
+			r.backoff = r.backoff.Next(steady.Ms(time.Now()))
 			q.cfg.Log.Warn("this node resigned as the active controller because most voters cannot reach it; "+
 				"check its listeners and the firewalls", "address", q.cfg.Calls.Address(), "voters", cut, "successor", id)
 			return
 		}
 		why = err.Error()
 	}
-	q.cfg.Log.Warn("most voters cannot reach the active controller, but it cannot resign; check its listeners "+
-		"and the firewalls", "address", q.cfg.Calls.Address(), "voters", cut, "reason", why)
+	if q.refused.IsNew(q.cfg.Now(), q.cfg.Calls.Address(), why) {
+		q.cfg.Log.Warn("most voters cannot reach the active controller, but it cannot resign; check its listeners "+
+			"and the firewalls", "address", q.cfg.Calls.Address(), "voters", cut, "reason", why)
+	}
 }
 
 // probeCallTimeout limits a call that makes a node probe others.

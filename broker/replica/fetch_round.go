@@ -44,6 +44,7 @@ func (f *fetcher) fetchOnce() {
 	f.mu.Unlock()
 	f.isIdle, f.requestedMs = true, f.m.steadyMs()
 	head, err := conn.Fetch(&f.req, f.handlePartition)
+	f.req.IsResumed = false
 	f.mu.Lock()
 	f.isWaitingAtLeader, f.isSleeping = false, false
 	interrupted := f.interrupted.Swap(false)

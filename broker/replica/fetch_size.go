@@ -55,6 +55,8 @@ func (z *fetchSizer) next(s *fetchSettings, link Link) {
 		d := max(roundTrips*min(link.RoundTrip, maxRoundTrip), 3*link.RoundTrip)
 		z.partBytes = max(s.partBytes, bytesIn(d))
 		z.maxBytes = max(z.partBytes, min(s.maxBytes, max(s.minBytes, bytesIn(narrowLinkTime))))
+	}
+	if link.MaxBytes > 0 {
 		z.maxBytes = int32(min(int(z.maxBytes), link.MaxBytes))
 	}
 	z.bytes, z.isCatchingUp = 0, false

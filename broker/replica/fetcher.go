@@ -124,6 +124,7 @@ func (f *fetcher) linger() bool {
 	if _, ok := f.conn.(LinkedLeader); !ok || left <= 0 {
 		return false
 	}
+	f.req.IsResumed = true
 	f.waitForChange(left)
 	return true
 }

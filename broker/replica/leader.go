@@ -50,6 +50,8 @@ type FetchRequest struct {
 	SmallestFirst bool // see protocol.SmallestFirst
 	// IsOutdated, if set, reports whether the request should stop waiting at the leader.
 	IsOutdated func() bool
+	// IsResumed says that the connection was unused, so a firewall may have forgotten it.
+	IsResumed bool
 }
 
 // FetchWant is one partition of a FetchRequest.

@@ -109,6 +109,10 @@ func readStatus(ctx context.Context, settings client.Properties) (last *broker.C
 		if s, err = readStatusFrom(limited, settings); err != nil {
 			continue
 		}
+		if s.Leader < 0 && limited.Err() != nil { // that does not prove that there is no controller
+			err = fmt.Errorf("no response about the active controller; raise --timeout: %w", limited.Err())
+			continue
+		}
 		if last == nil || last.Stale || !s.Stale {
 			last = s
 		}

@@ -11,9 +11,9 @@ import (
 
 const (
 	statusPause = 250 * time.Millisecond
-	// statusGrace lets the last attempt finish after the wait, so that it finds the reason. A broker can
-	// take five seconds to reveal that there is no controller.
-	statusGrace = 10 * time.Second
+	// statusGrace lets the last attempt finish after the wait, so that it finds the reason. The bootstrap
+	// servers share it, and each can take a handshake and five seconds to reveal that there is no controller.
+	statusGrace = 30 * time.Second
 )
 
 // awaitInSync reads the status until it proves that all replicas are in sync. It also retries after

@@ -95,10 +95,23 @@ func Step(ctx context.Context, step func() error) error {
 	return err
 }
 
-// State returns when a context of WithTimeout expires, and the duration of its latest step.
-func State(ctx context.Context) (expiry time.Time, lastStep time.Duration) {
+// Deadline is like ctx.Deadline, but includes the current expiry of its timeouts.
+func Deadline(ctx context.Context) (deadline time.Time, ok bool) {
+	deadline, ok = ctx.Deadline()
+	for t := timeoutOf(ctx); t != nil; t = timeoutOf(t.Context) {
+		t.mu.Lock()
+		if !ok || t.expiry.Before(deadline) {
+			deadline, ok = t.expiry, true
+		}
+		t.mu.Unlock()
+	}
+	return deadline, ok
+}
+
+// LastStep returns the duration of the latest step under a context of WithTimeout.
+func LastStep(ctx context.Context) time.Duration {
 	t := timeoutOf(ctx)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.expiry, t.lastStep
+	return t.lastStep
 }

@@ -109,7 +109,7 @@ func isConnectionError(err error) bool {
 
 // diagnose returns why a topic may be unavailable.
 func (s *Session) diagnose(ctx context.Context, topic string) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
+	ctx, cancel := s.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 	defer cancel()
 	t, err := s.find(ctx, topic)
 	if isConnectionError(err) {

@@ -133,3 +133,29 @@ func TestStuckMoveNamesTheLink(t *testing.T) {
 		c.Check()
 	})
 }
+
+// Nothing fetches from a broker without replicas, so only the moves can cause a probe.
+func TestBalancingAvoidsBrokerThatWasCutLater(t *testing.T) {
+	for _, mode := range []string{"auto", "off"} {
+		Run(t, Options{ControllerListener: true, Set: []string{"cluster.balance=" + mode, "cluster.balance.stable.ms=40000"}}, func(c *Cluster) {
+			_, err := kadm.NewClient(c.Client()).CreateTopic(c.Context(), 9, 1, nil, "t")
+			c.Must(err)
+			c.AwaitReady(c.Add())
+			c.Sleep(5 * time.Second)
+			c.SetLinks(c.Nodes(), []int32{4}, brokerPortBlocked)
+			if c.Sleep(90 * time.Second); mode == "off" {
+				c.operate("cluster balance", func(ctx context.Context, w *rebalance.Watcher) error {
+					outcome, err := w.Run(ctx, rebalance.Goal{}, 0)
+					c.Logf("%+v, %v", outcome, err) // it may find other targets, or give up
+					return nil
+				})
+			}
+			for _, p := range c.Partitions(1, "t") {
+				if p.Leader == 4 {
+					c.Errorf("the unreachable broker leads: %+v", p)
+				}
+			}
+			expectProblem(c, 1, "cannot reach node 4")
+		})
+	}
+}
