@@ -90,20 +90,20 @@ func TestFetchVisitsOnlyChangedPartitions(t *testing.T) {
 // The requests of a session count as fetches of its idle partitions, and only those requests.
 func TestIdleFollowerStaysInSyncUntilItDies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := newFetchBed(t) // followers may lag for 30 s, which is checked every 15 s
+		b := newFetchBed(t) // followers may lag for 30 s, which is checked every 3 s
 		b.createTopic("t", idleTopic, 1, 1, 2)
 		follower := newTailer(b, 2, 1)
 		for range 20 { // the last request is at 95 s
 			follower.receive(follower.send(5 * time.Second))
 		}
 		b.produce(partition.ID{Topic: idleTopic})
-		time.Sleep(34 * time.Second) // synctest's clock
+		time.Sleep(25 * time.Second) // synctest's clock
 		if list := b.takeProposals(); len(list) > 0 {
-			t.Fatalf("the follower was removed although it had fetched 25 s before the check: %+v", list)
+			t.Fatalf("the follower was removed although it had fetched 28 s before the check: %+v", list)
 		}
 		time.Sleep(2 * time.Second) // synctest's clock
 		if list := b.takeProposals(); len(list) != 1 || len(list[0].ISR) != 1 {
-			t.Fatalf("the follower was not removed 40 s after its last request: %+v", list)
+			t.Fatalf("the follower was not removed 32 s after its last request: %+v", list)
 		}
 	})
 }
