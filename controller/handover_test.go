@@ -34,7 +34,9 @@ func TestHandoverNeedsAllFollowersAndAThirdBroker(t *testing.T) {
 	w.reportCut(1, 0)
 	w.want("t", 1, []int32{1, 2}, nil)
 
-	w.alterISR(0, 1, 2, 0)
+	if code := w.alterISR(0, 1, 2, 0); code != protocol.None {
+		t.Fatal(code)
+	}
 	if got := w.elect(preferredElection, 0)[0]; got != protocol.PreferredLeaderNotAvailable {
 		t.Errorf("election of an unreachable preferred leader: %v", got)
 	}
@@ -53,7 +55,9 @@ func TestHandoverIsNeverUnclean(t *testing.T) {
 	if w.c.IsIndispensable(w.m) {
 		t.Error("broker 0 is indispensable although all replicas are in sync")
 	}
-	w.alterISR(0, 0)
+	if code := w.alterISR(0, 0); code != protocol.None {
+		t.Fatal(code)
+	}
 	w.reportCut(2, 0, 1)
 	w.reportCut(1, 0, 2)
 	w.want("t", 0, []int32{0}, nil)

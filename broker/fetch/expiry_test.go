@@ -4,11 +4,20 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"weir/protocol"
 )
 
 type sleeper struct{}
 
 func (sleeper) Wake() {}
+
+func wantNoError(t *testing.T, code protocol.Code) {
+	t.Helper()
+	if code != protocol.None {
+		t.Fatal(code)
+	}
+}
 
 func TestIdleSessionsExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -18,13 +27,14 @@ func TestIdleSessionsExpire(t *testing.T) {
 		defer c.Close()
 		var f Fetch
 		for range 3 {
-			c.Begin(&f, &Request{Want: []Partition{{Name: "t"}}}, 0)
-			f.End(make([]Response, 1), make([]bool, 1), 0)
+			wantNoError(t, c.Begin(&f, &Request{Want: []Partition{{Name: "t"}}}, 0))
+			_, code := f.End(make([]Response, 1), make([]bool, 1), 0)
+			wantNoError(t, code)
 		}
-		c.Begin(&f, &Request{SessionID: waiting, Epoch: 1}, 0)
+		wantNoError(t, c.Begin(&f, &Request{SessionID: waiting, Epoch: 1}, 0))
 		f.Await(sleeper{}, false)
 		time.Sleep(330 * time.Second) // virtual; just before the expiry
-		if c.Begin(new(Fetch), &Request{SessionID: used, Epoch: 1}, 0); c.Len() != 3 {
+		if wantNoError(t, c.Begin(new(Fetch), &Request{SessionID: used, Epoch: 1}, 0)); c.Len() != 3 {
 			t.Fatalf("only %d sessions are left", c.Len())
 		}
 		time.Sleep(time.Minute) // virtual; just after it
@@ -39,9 +49,10 @@ func TestFollowerGetsWatermarkAgainInNewEpoch(t *testing.T) {
 	defer c.Close()
 	for i, want := range []bool{true, false, true} {
 		var f Fetch
-		c.Begin(&f, &Request{SessionID: 1, Epoch: int32(i), Follower: true, Want: []Partition{{LeaderEpoch: int32(i / 2)}}}, 0)
+		wantNoError(t, c.Begin(&f, &Request{SessionID: 1, Epoch: int32(i), Follower: true, Want: []Partition{{LeaderEpoch: int32(i / 2)}}}, 0))
 		send := []bool{false}
-		if f.End([]Response{{HighWatermark: 5}}, send, 0); send[0] != want {
+		_, code := f.End([]Response{{HighWatermark: 5}}, send, 0)
+		if wantNoError(t, code); send[0] != want {
 			t.Errorf("response %d has the partition: %v", i, send[0])
 		}
 	}
