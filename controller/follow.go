@@ -234,3 +234,32 @@ func mayAlterFollowing(r Resource, name, old string, value *string) bool {
 	return r.Type == TopicConfig && name == config.FollowState && old != "" &&
 		(value == nil || *value == config.Following || *value == config.Detaching)
 }
+
+// pausedName is the resource of type HistoryConfig that remembers what PauseFollowing has replaced.
+const pausedName = "paused"
+
+// PauseFollowing returns the records that keep a copy of a cluster from contacting the cluster that its
+// original follows. An empty cluster-wide value also overrides the brokers' static configs.
+func PauseFollowing(m *Image) []Record {
+	was, _ := m.PausedSource()
+	var records []Record
+	for r, set := range m.Configs() {
+		if r.Type != BrokerConfig || set[config.Follow] == "" {
+			continue
+		}
+		was = set[config.Follow]
+		if r.Name != "" {
+			records = append(records, &ConfigRecord{ResourceType: BrokerConfig, ResourceName: r.Name, Name: config.Follow})
+		}
+	}
+	return append(records,
+		&ConfigRecord{ResourceType: BrokerConfig, Name: config.Follow, Value: new(string)},
+		&ConfigRecord{ResourceType: HistoryConfig, ResourceName: pausedName, Name: config.Follow, Value: &was})
+}
+
+// PausedSource returns the dynamic config that PauseFollowing has replaced, if any. ok is false if this
+// cluster is not a copy, or if all followed topics are detached.
+func (m *Image) PausedSource() (source string, ok bool) {
+	source, ok = m.Config(HistoryConfig, pausedName)[config.Follow]
+	return source, ok && (m.Feature(FollowVersion) == 0 || m.hasFollowers())
+}

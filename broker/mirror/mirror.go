@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -89,6 +90,7 @@ func (f *Follower) Run(ctx context.Context) {
 	for ctx.Err() == nil {
 		sources := f.sources()
 		if len(sources) == 0 {
+			f.reportPause()
 			select {
 			case <-f.changed:
 			case <-ctx.Done():
@@ -97,6 +99,16 @@ func (f *Follower) Run(ctx context.Context) {
 		}
 		f.follow(ctx, sources)
 		pause(ctx, idlePause, f.changed)
+	}
+}
+
+// reportPause logs how to resume if this cluster is a copy of one that followed a source.
+func (f *Follower) reportPause() {
+	was, ok := f.image.Load().PausedSource()
+	if was = cmp.Or(was, f.cfg.Settings.String(config.Follow)); ok && was != "" {
+		f.cfg.Log.Warn("mirroring is paused, because this cluster was restored as a copy", "resume",
+			"weir kafka-configs --bootstrap-server BROKER --alter --entity-type brokers --entity-default "+
+				"--add-config '"+config.Follow+"=["+was+"]'")
 	}
 }
 

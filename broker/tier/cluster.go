@@ -66,7 +66,7 @@ const maxDescription = 16 << 20
 // readCluster reads what the bucket knows of the cluster with a prefix. It ignores damaged objects,
 // because the next one will have the same contents.
 func (s *Store) readCluster(prefix string) (*savedCluster, error) {
-	entries, err := s.listEntries(prefix + object.ClusterPrefix)
+	entries, err := s.listEntries(s.ctx, prefix+object.ClusterPrefix)
 	if err != nil {
 		return nil, err
 	}
@@ -236,7 +236,7 @@ func (s *Store) provenDeleted(topics []object.LostTopic) (deleted []object.LostT
 		prefix := lostPrefix(s.cfg.Options.Prefix, t)
 		var descriptions []Entry
 		if id, _ := protocol.ParseUUID(t.ID); !s.cfg.WasDeleted(id) {
-			if descriptions, err = s.listEntries(prefix + object.TopicPrefix); err != nil {
+			if descriptions, err = s.listEntries(s.ctx, prefix+object.TopicPrefix); err != nil {
 				return nil, err
 			}
 		}

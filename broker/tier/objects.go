@@ -58,10 +58,10 @@ func (s *Store) listObjects(ctx context.Context, prefix string) (*contents, erro
 }
 
 // listEntries returns all objects with a prefix, sorted by key.
-func (s *Store) listEntries(prefix string) ([]Entry, error) {
+func (s *Store) listEntries(ctx context.Context, prefix string) ([]Entry, error) {
 	var all []Entry
 	for q := (Query{Prefix: prefix}); ; {
-		page, err := s.cfg.Bucket.List(s.ctx, q)
+		page, err := s.cfg.Bucket.List(ctx, q)
 		if err != nil {
 			return nil, err
 		}
@@ -102,7 +102,7 @@ func (s *Store) putBytes(key string, contents []byte) error {
 
 // readTopic reads the newest description of a topic. The result is nil if there is none.
 func (s *Store) readTopic(prefix string) (t *object.Topic, version string, err error) {
-	found, err := s.listEntries(prefix + object.TopicPrefix)
+	found, err := s.listEntries(s.ctx, prefix+object.TopicPrefix)
 	if err != nil || len(found) == 0 {
 		return nil, "", err
 	}

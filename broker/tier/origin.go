@@ -17,6 +17,9 @@ import (
 type origin struct {
 	prefix string // begins the keys of the objects
 	end    int64  // the offset after the last record
+	// isOriginal is set if the next cluster began as a copy of this one's logs. end is then the end of the
+	// copied log, which the objects need not reach.
+	isOriginal bool
 }
 
 // source says which topics of lost clusters a topic continues. The first is the topic of the
@@ -26,7 +29,39 @@ type source []sourceTopic
 
 type sourceTopic struct {
 	object.LostTopic
-	ends []int64 // the offset after the last record of each partition
+	ends       []int64 // the offset after the last record of each partition
+	isOriginal bool    // see origin
+}
+
+// originalSuffix follows the ends of an original. Earlier versions cannot parse it, so they never
+// delete its objects.
+const originalSuffix = "/original"
+
+// CopyRecords returns the records with which a separate cluster that is restored from backups reads the
+// objects of its original. img has the original's cluster id, and end returns the end of a restored log.
+func CopyRecords(img *controller.Image, end func(controller.PartitionID) int64) []controller.Record {
+	var records []controller.Record
+	for t := range img.Topics() {
+		earlier, isTiered := sourceOf(img, t), IsTiered(img, t)
+		if earlier == nil && (!isTiered || img.Config(controller.TopicConfig, t.Name)[config.BranchSource] != "") {
+			continue // it has no objects
+		}
+		original := sourceTopic{
+			LostTopic:  object.LostTopic{Cluster: img.ClusterID, ID: t.ID.String()},
+			ends:       make([]int64, len(t.Partitions)),
+			isOriginal: true,
+		}
+		if isTiered {
+			for n := range original.ends {
+				original.ends[n] = max(0, end(controller.PartitionID{Topic: t.ID, Partition: int32(n)}))
+			}
+		}
+		value := append(source{original}, earlier...).String()
+		records = append(records, &controller.ConfigRecord{
+			ResourceType: controller.TopicConfig, ResourceName: t.Name, Name: config.BranchSource, Value: &value,
+		})
+	}
+	return records
 }
 
 // sourcePrefix begins the value of branch.source for a restored topic.
@@ -42,6 +77,9 @@ func (s source) String() string {
 			ends[n] = strconv.FormatInt(end, 10)
 		}
 		texts[i] = url.PathEscape(t.Cluster) + "/" + t.ID + "/" + strings.Join(ends, ",")
+		if t.isOriginal {
+			texts[i] += originalSuffix
+		}
 	}
 	return sourcePrefix + strings.Join(texts, ";")
 }
@@ -55,11 +93,12 @@ func parseSource(text string) source {
 	}
 	var s source
 	for text := range strings.SplitSeq(rest, ";") {
+		text, isOriginal := strings.CutSuffix(text, originalSuffix)
 		parts := strings.Split(text, "/")
 		if len(parts) != 3 || parts[0] == "" || parts[1] == "" {
 			return nil
 		}
-		t := sourceTopic{LostTopic: object.LostTopic{Cluster: parts[0], ID: parts[1]}}
+		t := sourceTopic{LostTopic: object.LostTopic{Cluster: parts[0], ID: parts[1]}, isOriginal: isOriginal}
 		if name, err := url.PathUnescape(parts[0]); err == nil {
 			t.Cluster = name
 		}
@@ -84,8 +123,9 @@ func (s source) origins(prefix string, n int32) []origin {
 			break
 		}
 		all = append(all, origin{
-			prefix: lostPrefix(prefix, t.LostTopic) + strconv.Itoa(int(n)) + "/",
-			end:    t.ends[n],
+			prefix:     lostPrefix(prefix, t.LostTopic) + strconv.Itoa(int(n)) + "/",
+			end:        t.ends[n],
+			isOriginal: t.isOriginal,
 		})
 	}
 	return all

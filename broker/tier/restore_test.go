@@ -272,8 +272,8 @@ func TestListDuringUpload(t *testing.T) {
 
 func TestSources(t *testing.T) {
 	s := source{
-		{object.LostTopic{Cluster: "a/b;c", ID: "x"}, []int64{5, 0, 7}},
-		{object.LostTopic{Cluster: "d", ID: "y"}, []int64{3}},
+		{object.LostTopic{Cluster: "a/b;c", ID: "x"}, []int64{5, 0, 7}, false},
+		{object.LostTopic{Cluster: "d", ID: "y"}, []int64{3}, false},
 	}
 	got := parseSource(s.String())
 	if got.String() != s.String() || got[0].Cluster != "a/b;c" {
@@ -290,7 +290,7 @@ func TestSources(t *testing.T) {
 	}
 	// the form of the first version
 	old := parseSource("tiered storage/7j125sPvQna8AXMseJjmdQ/AQAAAAAAAAAAAAAAAAAAAA/12,34")
-	want := origin{"weir/7j125sPvQna8AXMseJjmdQ/AQAAAAAAAAAAAAAAAAAAAA/1/", 34}
+	want := origin{"weir/7j125sPvQna8AXMseJjmdQ/AQAAAAAAAAAAAAAAAAAAAA/1/", 34, false}
 	if all := old.origins("", 1); len(all) != 1 || all[0] != want {
 		t.Errorf("got %+v", all)
 	}

@@ -34,7 +34,7 @@ func (s *Store) describeTopic(img *controller.Image, t *controller.Topic, n int3
 		return nil
 	}
 	prefix := s.topicPrefix(t.ID)
-	found, err := s.listEntries(prefix + object.TopicPrefix)
+	found, err := s.listEntries(s.ctx, prefix+object.TopicPrefix)
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (s *Store) saveTopic(img *controller.Image, t *controller.Topic) error {
 		return nil
 	}
 	prefix := s.topicPrefix(t.ID)
-	found, err := s.listEntries(prefix + object.TopicPrefix)
+	found, err := s.listEntries(s.ctx, prefix+object.TopicPrefix)
 	if err != nil {
 		return err
 	}
@@ -242,7 +242,7 @@ func (s *Store) deletePartition(id partition.ID, origins []origin) error {
 	// The objects of the lost cluster stay. If the topic uses tiered storage again, consumers must
 	// not see their records again.
 	cut := prefix + object.CutName(origins[0].end)
-	found, err := s.listEntries(prefix)
+	found, err := s.listEntries(s.ctx, prefix)
 	if err != nil {
 		return err
 	}
