@@ -67,8 +67,8 @@ var logTable = []Setting{
 			"record of each key. Both can be combined; empty keeps everything."},
 	{Name: "log.cut.tail.retention.ms", Type: Long, Default: "604800000", Honoured: true, Weir: true,
 		Rule: &atLeastMinus1,
-		Doc: "How long the broker keeps the intact batches that recovery has cut off the end of a " +
-			"log, in a directory cut-* of the partition. -1 keeps them forever."},
+		Doc: "How long the broker keeps the intact batches that recovery or a follower has cut off " +
+			"the end of a log, in a directory cut-* of the partition. -1 keeps them forever."},
 	{Name: "log.dir", Type: List, Default: "./data", Honoured: true, Rule: &nonEmpty,
 		Doc: "The data directory if log.dirs is not set."},
 	{Name: "log.dir.failure.timeout.ms", Type: Long, Default: "30000", Rule: &atLeast1,

@@ -180,7 +180,7 @@ func (r *replica) handleAnswer(q *partition.ReadRequest, a *fetchAnswer) {
 	switch {
 	case a.Code == protocol.OffsetOutOfRange && epoch == q.LeaderEpoch:
 		if a.end < r.log.End() {
-			err = r.partition.TruncateTo(a.end, &effects)
+			err = r.partition.TruncateToLeader(a.end, &effects)
 		} else if a.logHead > r.log.End() {
 			err = r.partition.TruncateFullyAt(a.logHead, &effects)
 		}

@@ -22,7 +22,7 @@ import (
 //	OFFSET.log  the intact batches in the rest of the segment, in the format of Kafka's segments
 //	NNN         the later segments, unchanged
 //
-// GiveUp keeps the originals of damaged segments in such a directory too.
+// SetAsideFrom uses the same layout. GiveUp keeps the originals of damaged segments there too.
 const (
 	cutTailPrefix           = "cut-"
 	defaultCutTailRetention = 7 * 24 * time.Hour
@@ -90,7 +90,7 @@ func (r *recovery) keepCutTail(tail *segment, dir string) (kept bool, err error)
 		}
 	}
 	if r.torn != nil {
-		err = tail.copyIntact(r.torn.size, dir, makeDir)
+		err = tail.copyIntact(tail.size.Load(), r.torn.size, 0, dir, makeDir)
 	}
 	if kept && err == nil {
 		err = syncOrNil(errors.Join(fsys.SyncDir(dir), fsys.SyncDir(r.log.path)))
@@ -98,9 +98,9 @@ func (r *recovery) keepCutTail(tail *segment, dir string) (kept bool, err error)
 	return kept, err
 }
 
-// copyIntact copies the intact batches between the end of s and the position end to a durable file
-// in dir. If there are any, it calls makeDir first.
-func (s *segment) copyIntact(end int64, dir string, makeDir func() error) error {
+// copyIntact copies the intact batches between two positions that end above offset to a durable
+// file in dir. If there are any, it calls makeDir first.
+func (s *segment) copyIntact(from, end, offset int64, dir string, makeDir func() error) error {
 	f, err := s.acquire()
 	if err != nil {
 		return err
@@ -109,10 +109,10 @@ func (s *segment) copyIntact(end int64, dir string, makeDir func() error) error 
 	var batches []io.Reader
 	last := int64(-1)
 	sc := newScanner(f, 0)
-	sc.good, sc.torn = s.size.Load(), true
+	sc.good, sc.torn = from, true
 	sc.onBatch = func(at int64, b batchInfo) {
 		size := b.size
-		if at > last { // the first batches of an invalid entry are scanned twice
+		if at > last && b.next > offset { // the first batches of an invalid entry are scanned twice
 			batches, last = append(batches, io.NewSectionReader(f, at, size)), at
 		}
 	}

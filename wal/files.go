@@ -18,7 +18,7 @@ import (
 //	NAME/OFFSET.aborted      aborted transactions (aborted.go)
 //	NAME/NNN-OFFSET.base     base markers (truncate.go)
 //	NAME/OFFSET.start        a copy of the log start (startfile.go)
-//	NAME/cut-MS/             batches that recovery has cut off (cuttail.go)
+//	NAME/cut-MS/             batches that recovery or SetAsideFrom has cut off (cuttail.go)
 //	NAME/truncate            an unfinished truncation (truncate.go)
 
 func (l *Log) walPath() string { return l.path + "/" + dataDir }

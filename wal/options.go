@@ -58,8 +58,8 @@ type Options struct {
 	// Disk is told of writes, syncs and appends that do not fit. It may be nil.
 	Disk *nodehealth.Disk
 
-	// CutTailRetention is how long the batches that recovery cuts off a log are kept. 0 uses a
-	// week, and a negative value keeps them for ever.
+	// CutTailRetention is how long the batches that recovery or SetAsideFrom cuts off a log are
+	// kept. 0 uses a week, and a negative value keeps them for ever.
 	CutTailRetention time.Duration
 
 	publicOnly    bool          // for tests: avoid the internals of tidwall/wal (library.go)

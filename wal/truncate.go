@@ -29,7 +29,9 @@ const cutName = "truncate"
 // the batch that contains it. Start() never rises: if only a gap would remain, the log ends at its
 // start. The truncation is durable when TruncateTo returns, so removed records cannot reappear
 // between later ones. A log never ends in damage afterwards: that is removed too.
-func (l *Log) TruncateTo(offset int64) error {
+func (l *Log) TruncateTo(offset int64) error { return l.truncate(offset, false) }
+
+func (l *Log) truncate(offset int64, keep bool) error {
 	if err := l.ensureLoaded(); err != nil {
 		return err
 	}
@@ -42,11 +44,13 @@ func (l *Log) TruncateTo(offset int64) error {
 	if offset >= l.end.Load() {
 		return nil
 	}
-	err := l.truncateAt(offset)
+	err := l.truncateAt(offset, keep)
 	if suspect, ok := errors.AsType[*suspectError](err); ok && suspect.investigateLocked() == nil {
-		err = l.truncateAt(offset)
+		err = l.truncateAt(offset, keep)
 	}
-	if err != nil {
+	if errors.Is(err, errTailTooLarge) {
+		return err
+	} else if err != nil {
 		return l.fail("truncate", err)
 	}
 	l.noteDamage()
@@ -75,7 +79,7 @@ func (c cutPoint) position(s *segment) position {
 	return position{segment: s.index, bytes: c.pos, index: s.index + uint64(c.entries), next: next}
 }
 
-func (l *Log) truncateAt(offset int64) error {
+func (l *Log) truncateAt(offset int64, keep bool) (err error) {
 	if err := l.repairFiles(); err != nil {
 		return err
 	}
@@ -86,16 +90,32 @@ func (l *Log) truncateAt(offset int64) error {
 	}
 	segs := l.view.Load().segs
 	// Damage may begin below the log start, where no cut at offset would remove it.
-	if offset <= segs[0].base || offset <= l.start.Load() && segs[findSegment(segs, offset-1)].isDamaged() {
-		return l.resetTo(offset)
+	resets := offset <= segs[0].base || offset <= l.start.Load() && segs[findSegment(segs, offset-1)].isDamaged()
+	c := cutPoint{end: segs[0].base}
+	if !resets {
+		if c, err = findCut(segs, offset); err != nil {
+			return err
+		}
+		if c.segIndex == 0 && c.pos == 0 && len(c.kept) == 0 { // no file would determine the start of the log
+			resets, offset = true, min(c.end, l.start.Load())
+		}
 	}
-	c, err := findCut(segs, offset)
-	if err != nil {
-		return err
+	moved := false
+	if keep {
+		moved, err = l.keepTail(segs, c)
 	}
-	if c.segIndex == 0 && c.pos == 0 && len(c.kept) == 0 {
-		return l.resetTo(min(c.end, l.start.Load())) // no file would determine the start of the log
+	if err == nil && resets {
+		err = l.resetTo(offset)
+	} else if err == nil {
+		err = l.cutAt(segs, c)
 	}
+	if err != nil && moved {
+		return markLasting(err)
+	}
+	return err
+}
+
+func (l *Log) cutAt(segs []*segment, c cutPoint) error {
 	s := segs[c.segIndex]
 	if err := l.flush.lowerCheckpoint(c.position(s), s.base); err != nil {
 		return err

@@ -22,6 +22,7 @@ type role struct {
 	leaderEpoch      int32 // -1 before the first metadata
 	partitionEpoch   int32
 	isLeader         bool
+	followsInSync    bool  // the last metadata that made it a follower had it in the ISR
 	epochStartOffset int64 // the leader's log end at the start of its epoch; -1 on a follower
 
 	failure protocol.Code // if not None, every request fails with this error
@@ -89,6 +90,7 @@ func (p *Partition) BecomeFollower(m *Metadata, e *Effects) (newEpoch bool) {
 	newEpoch = m.LeaderEpoch > p.leaderEpoch
 	changed := newEpoch || p.isLeader || p.leaderID != m.Leader
 	p.isLeader = false
+	p.followsInSync = slices.Contains(m.ISR, p.self)
 	p.leaderID = m.Leader
 	p.epochStartOffset = -1
 	p.leaderEpoch, p.partitionEpoch = m.LeaderEpoch, m.PartitionEpoch

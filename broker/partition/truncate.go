@@ -9,7 +9,7 @@ func (p *Partition) Diverged(d EpochEnd, e *Effects) error {
 	if p.isLeader || p.failure != protocol.None {
 		return nil
 	}
-	return p.TruncateTo(p.divergesAt(d), e)
+	return p.TruncateToLeader(p.divergesAt(d), e)
 }
 
 // divergesAt returns the offset to which Diverged truncates.
@@ -34,7 +34,36 @@ func (p *Partition) divergesAt(d EpochEnd) int64 {
 	return to
 }
 
-// TruncateTo removes all records at and above offset.
+// tailKeeper is a Log that can keep the records that it truncates.
+type tailKeeper interface{ SetAsideFrom(offset int64) error }
+
+// TruncateToLeader removes the records at and above offset, which the leader does not have. It sets
+// them aside unless they were provably never committed. The high watermark alone is no proof, because
+// it lags. But every election that can lose records removes all followers from the ISR, and they
+// truncate before they rejoin it. So the replicas for which a failover waits copy nothing.
+//
+// Differs from Kafka: a follower that is out of sync keeps the records that it truncates for
+// log.cut.tail.retention.ms. Kafka deletes them.
+func (p *Partition) TruncateToLeader(offset int64, e *Effects) error {
+	keeper, ok := p.log.(tailKeeper)
+	start, end := p.log.Start(), p.log.End()
+	isUncommitted := p.followsInSync && offset >= p.highWatermark
+	if !ok || isUncommitted || offset >= end || p.isLeader || p.failure != protocol.None {
+		return p.TruncateTo(offset, e)
+	}
+	err := keeper.SetAsideFrom(max(offset, start))
+	e.Cut = e.Cut || p.log.End() < end
+	switch {
+	case err != nil:
+		return err
+	case offset < start:
+		return p.TruncateFullyAt(offset, e)
+	}
+	return p.truncated(e)
+}
+
+// TruncateTo deletes all records at and above offset. If they may be the only copy, use
+// TruncateToLeader.
 func (p *Partition) TruncateTo(offset int64, e *Effects) error {
 	switch end := p.log.End(); {
 	case p.isLeader || p.failure != protocol.None:
@@ -49,6 +78,11 @@ func (p *Partition) TruncateTo(offset int64, e *Effects) error {
 	if err := p.log.TruncateTo(offset); err != nil {
 		return err
 	}
+	return p.truncated(e)
+}
+
+// truncated updates the state after the end of the log was removed.
+func (p *Partition) truncated(e *Effects) error {
 	p.compacted = min(p.compacted, p.log.End())
 	if err := p.rebuildAfterTruncation(); err != nil {
 		return err
@@ -62,7 +96,8 @@ func (p *Partition) TruncateTo(offset int64, e *Effects) error {
 }
 
 // TruncateFullyAt removes all records and continues with an empty log at offset. It is needed if
-// the leader's log starts after the end of this one.
+// the leader's log starts after the end of this one. Nothing is set aside: those offsets were deleted
+// on purpose, or they are in tiered storage and the leader has found no divergence.
 func (p *Partition) TruncateFullyAt(offset int64, e *Effects) error {
 	if p.isLeader || p.failure != protocol.None {
 		return nil

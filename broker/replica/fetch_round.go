@@ -423,7 +423,7 @@ func (f *fetcher) findOffset(conn Leader, p *followedPartition) (protocol.Code, 
 		from = r.log.End()
 		switch {
 		case end.Offset < from:
-			err = r.p.TruncateTo(end.Offset, e)
+			err = r.p.TruncateToLeader(end.Offset, e)
 		case start.Offset > from:
 			err = r.p.TruncateFullyAt(start.Offset, e)
 			if err == nil && state != nil && r.p.AdoptProducers(state) != nil {
