@@ -35,6 +35,7 @@ type bed struct {
 	now     time.Time
 	// deletedIDs are the topics whose deletion the metadata log has.
 	deletedIDs []protocol.UUID
+	hints      known // of a backup
 	*Store
 }
 
@@ -91,7 +92,7 @@ func (b *bed) merge(records ...controller.Record) {
 	if old == nil {
 		old = controller.NewImage()
 	}
-	img, _, err := controller.Merge(old, records, old.Offset+1, 1)
+	img, _, err := controller.Merge(old, records, old.Offset+1, max(old.Epoch, 1))
 	if err != nil {
 		b.t.Fatal(err)
 	}

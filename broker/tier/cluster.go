@@ -20,6 +20,9 @@ type lostTopics map[object.LostTopic]bool
 
 func (l lostTopics) add(s source) {
 	for _, t := range s {
+		if t.isOriginal {
+			return // see takenOver
+		}
 		l[t.LostTopic] = true
 	}
 }
@@ -284,7 +287,7 @@ func (c *savedCluster) deleteTopics(topics []object.LostTopic) (first error) {
 }
 
 // deleteTopic deletes all objects of a topic. With the last topic of a lost cluster, it deletes the
-// description of the cluster.
+// description and the marks of the cluster.
 func (c *savedCluster) deleteTopic(t object.LostTopic) error {
 	s := c.s
 	// First the description of the topic, because a topic without one is not restored.
@@ -303,5 +306,6 @@ func (c *savedCluster) deleteTopic(t object.LostTopic) error {
 	if t.Cluster == s.cfg.ClusterID() {
 		return nil
 	}
-	return s.deleteAll(clusterPrefix(s.cfg.Options.Prefix, t.Cluster) + object.ClusterPrefix)
+	prefix = clusterPrefix(s.cfg.Options.Prefix, t.Cluster)
+	return cmp.Or(s.deleteAll(prefix+markPrefix), s.deleteAll(prefix+object.ClusterPrefix))
 }

@@ -74,7 +74,7 @@ func (s *Store) copySegments(p *part, c *replica.Copyable) error {
 func (p *part) stateBefore(c *replica.Copyable, from int64) (*partition.PastState, error) {
 	objects := p.view.Load().objects
 	// The producer ids of a restored object belong to another cluster.
-	if last := len(objects) - 1; last >= 0 && objects[last].End == from && objects[last].Generation == 0 {
+	if last := len(objects) - 1; last >= 0 && objects[last].End == from && p.isOfThisLog(objects[last]) {
 		var state *partition.PastState
 		encoded, err := p.stateOf(objects[last])
 		if err == nil {

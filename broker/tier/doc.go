@@ -5,5 +5,6 @@
 // The bucket is the only list of the objects, so a broker has nothing to lose. It only remembers
 // which offsets the objects had, to notice when some are missing (known.go). Start reading at
 // store.go, which runs the periodic work, then copy.go for uploads, and read.go for reads. Package
-// object has the format, and package s3 the client.
+// object has the format, and package s3 the client. rollback.go detects restored metadata, and fence.go
+// sets the objects aside that a recovery has abandoned.
 package tier

@@ -16,11 +16,13 @@ const keepForeign = 7 * 24 * time.Hour
 
 // chores is what the leader has to clean up in the bucket.
 type chores struct {
-	spare       []garbage
-	foreign     []object.Object // objects of replicas that lost their records
-	cuts        []string        // keys of objects that say where the partition starts
-	savedCut    int64           // the highest of these offsets
-	listedStart int64           // where the partition started when its objects were listed
+	spare                []garbage
+	foreign              []object.Object // objects of replicas that lost their records
+	cuts                 []string        // keys of objects that say where the partition starts
+	savedCut             int64           // the highest of these offsets
+	listedStart          int64           // where the partition started when its objects were listed
+	abandoned            int             // the number of objects that are set aside
+	needsCut, needsFence bool            // see settle
 }
 
 // garbage is an object that no broker reads any more.
@@ -131,6 +133,7 @@ func (s *Store) saveCut(p *part, start int64) error {
 		return err
 	}
 	p.savedCut = start
+	p.spare = slices.DeleteFunc(p.spare, func(g garbage) bool { return g.key == key })
 	for _, k := range old {
 		if k != key {
 			p.spare = append(p.spare, garbage{key: k})

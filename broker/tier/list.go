@@ -15,6 +15,10 @@ type contents struct {
 	cuts    []string        // names of objects that say where the partition starts
 	cut     int64           // the highest of these offsets
 	deleted []object.Object // damaged objects below cut, which are no longer in objects
+	// The highest cuts of lost clusters, and of the originals of a copy.
+	lostCut, originalCut int64
+	fences               []fence
+	abandoned            int // the number of objects that applyFence has removed
 }
 
 // maxLists limits the requests that list one partition at the same time. A store returns at most
@@ -104,6 +108,8 @@ func (x *lister) addObjects(entries []Entry) {
 		} else if cut, ok := object.ParseCut(name); ok {
 			x.found.cut = max(x.found.cut, cut)
 			x.found.cuts = append(x.found.cuts, name)
+		} else if f, ok := parseFence(name); ok {
+			x.found.fences = append(x.found.fences, f)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -156,27 +157,29 @@ func (p *part) readList(ctx context.Context, c *replica.Copyable) (todo chores, 
 	p.mu.Lock()
 	uploads := p.uploads
 	p.mu.Unlock()
-	found, err := p.s.listObjects(ctx, p.s.partitionPrefix(p.id))
+	found, err := p.listAll(ctx)
 	if err != nil {
 		return todo, err
 	}
-	newest, ok, err := p.findNewest(ctx, found, c)
+	needsFence := found.lacksFence(p.s.image.Load())
+	cut := p.validCut(found, c, needsFence)
+	needsCut := cut != found.cut
+	var lost []object.Object
+	found.objects = slices.DeleteFunc(found.objects, func(o object.Object) bool {
+		if !p.isOfThisLog(o) {
+			lost = append(lost, o)
+		}
+		return !p.isOfThisLog(o)
+	})
+	newest, ok, err := p.findNewest(ctx, found, c, cut)
 	if err != nil {
 		return todo, err
 	}
-	cut := found.cut
+	if !ok {
+		newest, ok = object.Last(lost)
+	}
 	foreign := found.objects
-	if len(p.origins) > 0 {
-		others, otherCut, err := p.listOrigins(ctx)
-		if err != nil {
-			return todo, err
-		}
-		if !ok {
-			newest, ok = object.Last(others)
-		}
-		found.objects = append(others, found.objects...)
-		cut = max(cut, otherCut)
-	}
+	found.objects = append(lost, found.objects...)
 	next := view{listed: true, highest: -1}
 	var kept, spare []object.Object
 	if ok {
@@ -198,7 +201,7 @@ func (p *part) readList(ctx context.Context, c *replica.Copyable) (todo chores, 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.listedAt = p.s.cfg.Now()
-	p.cut = max(p.cut, cut)
+	p.cut = max(p.cut, cut, found.lostCut)
 	if c.Start > p.known.end { // the records before the log were deleted
 		p.known = nothing
 	}
@@ -210,16 +213,38 @@ func (p *part) readList(ctx context.Context, c *replica.Copyable) (todo chores, 
 	}
 	// A deletion was interrupted, or two leaders have uploaded the same records.
 	spare = append(append(spare, found.deleted...), kept[:len(kept)-len(listed.objects)]...)
-	todo = p.findChores(found, spare, foreign)
+	todo = p.findChores(found, spare, foreign, needsFence)
+	todo.needsCut = needsCut
 	todo.listedStart = listed.start
 	return todo, nil
 }
 
+// validCut returns the offset below which this history has deleted the records.
+func (p *part) validCut(found *contents, c *replica.Copyable, needsFence bool) int64 {
+	cut := found.cut
+	if needsFence {
+		// A copy still expects the records that its original has deleted since the backup.
+		inherited := found.originalCut
+		p.mu.Lock()
+		if p.known.start >= 0 && c.Start <= p.known.end {
+			inherited = min(inherited, p.known.start)
+		}
+		p.mu.Unlock()
+		cut = max(cut, inherited)
+	}
+	if needsFence || p.isBeyondLog(cut, c) {
+		return min(cut, c.Start)
+	}
+	return cut
+}
+
 // findChores returns what the leader has to clean up. No reader needs the spare objects.
-func (p *part) findChores(found *contents, spare, foreign []object.Object) chores {
+func (p *part) findChores(found *contents, spare, foreign []object.Object, needsFence bool) chores {
 	todo := chores{
-		savedCut: found.cut,
-		spare:    p.appendGarbage(nil, spare),
+		savedCut:   found.cut,
+		needsFence: needsFence,
+		abandoned:  found.abandoned,
+		spare:      p.appendGarbage(nil, spare),
 	}
 	for _, name := range found.cuts {
 		key := p.s.partitionPrefix(p.id) + name
@@ -230,7 +255,11 @@ func (p *part) findChores(found *contents, spare, foreign []object.Object) chore
 		}
 	}
 	for _, o := range foreign {
-		if p.mayDelete(o) {
+		switch {
+		case !p.mayDelete(o):
+		case needsFence || found.predatesFence(o):
+			todo.abandoned++
+		default:
 			todo.foreign = append(todo.foreign, o)
 		}
 	}
@@ -242,11 +271,11 @@ func (p *part) findChores(found *contents, spare, foreign []object.Object) chore
 // list. The leader then uploads the records again. An object whose records are deleted is not
 // needed either.
 func (p *part) findNewest(
-	ctx context.Context, found *contents, c *replica.Copyable,
+	ctx context.Context, found *contents, c *replica.Copyable, cut int64,
 ) (newest object.Object, ok bool, err error) {
 	log := object.Log{Start: c.Start, End: c.End, Epochs: c.Epochs}
 	p.mu.Lock()
-	cut := max(p.cut, found.cut)
+	cut = max(p.cut, cut)
 	p.mu.Unlock()
 	for {
 		newest, ok = object.Newest(found.objects, log)
@@ -265,23 +294,50 @@ func (p *part) findNewest(
 	}
 }
 
-// listOrigins lists the objects of lost clusters with which the partition begins. Records below cut
-// are deleted.
-func (p *part) listOrigins(ctx context.Context) (objects []object.Object, cut int64, err error) {
+// listAll lists the objects of the partition and of its origins, without those that are fenced off.
+func (p *part) listAll(ctx context.Context) (*contents, error) {
+	if err := p.s.verifyHistory(ctx); err != nil {
+		return nil, err
+	}
+	all, err := p.s.listObjects(ctx, p.s.partitionPrefix(p.id))
+	if err != nil {
+		return nil, err
+	}
+	img := p.s.image.Load()
+	var inherited []fence
+	end := int64(math.MaxInt64)
 	for i, from := range p.origins {
 		found, err := p.s.listObjects(ctx, from.prefix)
 		if err != nil {
-			return nil, 0, err
+			return nil, err
 		}
-		// The other cluster may live, and may have deleted records that this cluster never had.
-		cut = max(cut, min(found.cut, from.end))
+		if end = min(end, from.end); from.isOriginal {
+			from.end = end
+			all.originalCut = max(all.originalCut, min(found.cut, end))
+			inherited = append(inherited, slices.DeleteFunc(found.fences, func(f fence) bool { return !f.isIn(img) })...)
+		} else {
+			// The other cluster may live, and may have deleted records that this cluster never had.
+			all.lostCut = max(all.lostCut, min(found.cut, from.end))
+		}
 		for _, o := range from.withoutLater(found.objects) {
 			o.Generation = i + 1
-			objects = append(objects, o)
+			all.objects = append(all.objects, o)
 		}
 	}
-	return objects, cut, nil
+	for _, f := range all.fences {
+		if f.term >= img.RecoveryTerm() || f.isIn(img) {
+			all.applyFence(f)
+		}
+	}
+	for _, f := range inherited {
+		all.applyFence(f)
+	}
+	return all, nil
 }
+
+// isOfThisLog reports whether an object was uploaded from this partition's log, or from the log of which
+// it is a copy. A lost cluster had other logs and producer ids.
+func (p *part) isOfThisLog(o object.Object) bool { return o.Generation <= countOriginals(p.origins) }
 
 // withoutLater removes the objects that the other cluster has uploaded after the restore.
 func (o *origin) withoutLater(objects []object.Object) []object.Object {
@@ -289,7 +345,9 @@ func (o *origin) withoutLater(objects []object.Object) []object.Object {
 }
 
 // mayDelete reports whether this cluster may delete an object.
-func (p *part) mayDelete(o object.Object) bool { return o.Generation == 0 || p.s.takesOver }
+func (p *part) mayDelete(o object.Object) bool {
+	return o.Generation <= len(p.s.takenOver(p.origins))
+}
 
 // appendGarbage appends the objects that this cluster may delete.
 func (p *part) appendGarbage(all []garbage, objects []object.Object) []garbage {

@@ -22,6 +22,24 @@ type origin struct {
 	isOriginal bool
 }
 
+// countOriginals returns how many of the first origins are originals.
+func countOriginals(origins []origin) (n int) {
+	for n < len(origins) && origins[n].isOriginal {
+		n++
+	}
+	return n
+}
+
+// takenOver returns the first origins, whose objects this cluster may delete. An original still uses its
+// own objects and those of its origins.
+func (s *Store) takenOver(origins []origin) []origin {
+	n := 0
+	for s.takesOver && n < len(origins) && !origins[n].isOriginal {
+		n++
+	}
+	return origins[:n]
+}
+
 // source says which topics of lost clusters a topic continues. The first is the topic of the
 // cluster from which this cluster was restored. If that topic was restored itself, the topic that
 // it continues is the next, and so on.

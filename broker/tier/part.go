@@ -27,6 +27,7 @@ type part struct {
 	measuredFor      atomic.Int32
 	retentionPercent atomic.Int64 // of retention.bytes
 	localPercent     atomic.Int64 // of local.retention.bytes
+	cutIn            atomic.Int32 // the last leader epoch in which this broker may have written cuts
 
 	mu       sync.Mutex
 	listing  *listing // the list in progress, or the last one if it has failed
@@ -71,8 +72,8 @@ func newPart(s *Store, id partition.ID, tiered bool, origins []origin) *part {
 	p.measuredFor.Store(-1)
 	// An empty log begins after the records of lost clusters, also while the store is down.
 	end := int64(0)
-	if len(origins) > 0 {
-		end = origins[0].end
+	if n := countOriginals(origins); n < len(origins) {
+		end = origins[n].end
 	}
 	switch {
 	case tiered:
@@ -135,12 +136,12 @@ func (p *part) StateAt(ctx context.Context, offset int64) ([]byte, error) {
 }
 
 func (p *part) readState(ctx context.Context, offset int64) ([]byte, error) {
-	found, err := p.s.listObjects(ctx, p.s.partitionPrefix(p.id))
+	found, err := p.listAll(ctx)
 	if err != nil {
 		return nil, err
 	}
 	newest, ok := object.Last(slices.DeleteFunc(found.objects, func(o object.Object) bool {
-		return o.End != offset
+		return o.End != offset || !p.isOfThisLog(o)
 	}))
 	if !ok {
 		return nil, nil

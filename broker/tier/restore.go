@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -126,16 +127,23 @@ func (s *Store) findEnds(topics []*restored) error {
 // lost cluster may have been restored itself, and may have uploaded nothing of its own. Then the
 // objects of the cluster before it count.
 func (s *Store) findEnd(origins []origin) (end int64, epoch int32, err error) {
+	var newest fence // of the lost cluster; the zero value excludes nothing
 	for i, from := range origins {
 		found, err := s.listObjects(s.ctx, from.prefix)
 		if err != nil {
 			return 0, 0, err
 		}
+		if i == 0 && len(found.fences) > 0 {
+			newest = slices.MaxFunc(found.fences, func(a, b fence) int { return cmp.Compare(a.term, b.term) })
+		}
+		found.applyFence(newest)
 		objects := found.objects
 		if i == 0 {
 			end = found.cut
 		} else {
-			end = max(end, from.end)
+			if !from.isOriginal {
+				end = max(end, from.end)
+			}
 			objects = from.withoutLater(objects)
 		}
 		if last, ok := object.Last(objects); ok {

@@ -2,6 +2,7 @@ package tier
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -80,6 +81,10 @@ type Store struct {
 	deleted chan struct{}
 	// isDescribed is set if the bucket has a description of this cluster.
 	isDescribed atomic.Bool
+
+	check     atomic.Pointer[historyCheck]
+	marked    *markedBucket // is cfg.Bucket
+	abandoned sync.Map      // the prefixes that reportAbandoned has logged
 }
 
 // New returns a Store. Connect must be called next.
@@ -93,6 +98,8 @@ func New(cfg Config) *Store {
 		takesOver: cfg.Settings.Bool("remote.restore.take.over"),
 		openedAt:  cfg.Now(),
 	}
+	s.marked = &markedBucket{Bucket: cfg.Bucket, s: s}
+	s.cfg.Bucket = s.marked
 	s.image.Store(controller.NewImage())
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.reads.cfg, s.reads.ctx = &s.cfg, s.ctx
@@ -198,6 +205,7 @@ func (s *Store) run() {
 	interval := taskInterval(s.cfg.Settings)
 	for {
 		s.startTasks() // a partition with much to upload must not delay the others
+		s.refreshMark()
 		s.sweep()
 		next := time.NewTimer(interval)
 		for isDue := false; !isDue; {
@@ -297,6 +305,14 @@ func (s *Store) maintain(img *controller.Image, t *controller.Topic, p *part) {
 		s.logError("cannot upload the configs of a topic", t.Name, p.id.Partition, err)
 		return
 	}
+	s.reportAbandoned(s.partitionPrefix(p.id), p.abandoned)
+	if err := s.settle(p, &c); err != nil {
+		if !errors.Is(err, errDeposed) {
+			s.logError("cannot set abandoned objects aside", t.Name, p.id.Partition, err)
+		}
+		return
+	}
+	p.cutIn.Store(c.LeaderEpoch)
 	if err := s.copySegments(p, &c); err != nil {
 		s.logError("cannot upload a segment", t.Name, p.id.Partition, err)
 	}

@@ -178,6 +178,9 @@ func sweepsCluster(nodeID int32, img *controller.Image) bool {
 // comes before the metadata: a topic in the list existed before, so that newer metadata without it
 // does not just lag behind.
 func (s *Store) sweepTopics() error {
+	if err := s.verifyHistory(s.ctx); err != nil {
+		return err
+	}
 	ids, err := s.listFolders(s.clusterPrefix())
 	if err != nil {
 		return err
@@ -202,7 +205,7 @@ func (s *Store) sweepTopics() error {
 	if newestErr != nil {
 		return cmp.Or(err, newestErr)
 	}
-	return cmp.Or(err, s.sweepCluster(img, found))
+	return cmp.Or(err, s.sweepCluster(img, found), s.sweepMarks(img))
 }
 
 // deleteDisabled deletes the objects of a topic that no longer uses tiered storage, as far as this
@@ -218,7 +221,7 @@ func (s *Store) deleteDisabled(img *controller.Image, t *controller.Topic) error
 			}
 		}
 		id := partition.ID{Topic: t.ID, Partition: int32(n)}
-		if err := s.deletePartition(id, originsOf(img, t, s.cfg.Options.Prefix, id)); err != nil {
+		if err := s.deletePartition(img, t, id); err != nil {
 			return err
 		}
 	}
@@ -226,22 +229,33 @@ func (s *Store) deleteDisabled(img *controller.Image, t *controller.Topic) error
 }
 
 // deletePartition deletes the objects of a partition that no longer uses tiered storage.
-func (s *Store) deletePartition(id partition.ID, origins []origin) error {
-	prefix := s.partitionPrefix(id)
-	if len(origins) == 0 {
-		return s.deleteAll(prefix)
-	}
-	if s.takesOver {
-		for _, from := range origins {
-			if err := s.deleteAll(from.prefix); err != nil {
-				return err
-			}
+func (s *Store) deletePartition(img *controller.Image, t *controller.Topic, id partition.ID) error {
+	prefix, origins := s.partitionPrefix(id), originsOf(img, t, s.cfg.Options.Prefix, id)
+	if img.RecoveryTerm() > 0 {
+		found, err := s.listObjects(s.ctx, prefix)
+		if err != nil {
+			return err
 		}
+		if found.lacksFence(img) && len(found.objects) > 0 { // the abandoned history may have enabled tiered storage
+			s.reportAbandoned(prefix, len(found.objects))
+			return nil
+		}
+	}
+	owned := s.takenOver(origins)
+	for _, from := range owned {
+		if err := s.deleteAll(from.prefix); err != nil {
+			return err
+		}
+	}
+	if len(owned) == len(origins) {
 		return s.deleteAll(prefix)
 	}
 	// The objects of the lost cluster stay. If the topic uses tiered storage again, consumers must
 	// not see their records again.
 	cut := prefix + object.CutName(origins[0].end)
+	if origins[0].isOriginal { // the local log may still have records below its end
+		cut = prefix + newFence(img, t.Partition(id.Partition).LeaderEpoch, 0).name()
+	}
 	found, err := s.listEntries(s.ctx, prefix)
 	if err != nil {
 		return err

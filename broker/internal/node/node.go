@@ -86,6 +86,7 @@ func (n *Node) startInCluster(unlimited context.Context) error {
 	if err := n.storage.openReplicas(n.cluster.storageHooks(n.serving.server.CloseConnections)); err != nil {
 		return err
 	}
+	n.storage.beginBucketCheck()
 	if err := n.cluster.openKafka(ctx, founding); err != nil {
 		return err
 	}
@@ -113,6 +114,9 @@ func (n *Node) startInCluster(unlimited context.Context) error {
 	}
 	isBroker := n.settings.HasRole("broker")
 	if isBroker {
+		if err := n.storage.awaitBucketCheck(ctx); err != nil {
+			return err
+		}
 		if err := n.cluster.registration.Start(ctx); err != nil {
 			return err
 		}

@@ -85,6 +85,24 @@ func (cl *cluster) newestMetadata(ctx context.Context) (*controller.Image, error
 	return cl.raft.Image(), nil
 }
 
+// beginBucketCheck begins to look for a rollback of the metadata in tiered storage, as soon as the cluster
+// id is known. It reports whether there is such a check.
+func (st *storage) beginBucketCheck() bool {
+	if st.tiered == nil || st.clusterID == "" || !st.settings.HasRole("broker") {
+		return false
+	}
+	st.tiered.BeginCheck(st.incarnation, st.fail)
+	return true
+}
+
+// awaitBucketCheck returns an error if tiered storage was written with newer metadata.
+func (st *storage) awaitBucketCheck(ctx context.Context) error {
+	if !st.beginBucketCheck() {
+		return nil
+	}
+	return st.tiered.AwaitCheck(ctx)
+}
+
 // planRestore reads the topics of a lost cluster from the bucket, if the settings name one and this
 // is the first start. The other cluster may still live: nothing of it is changed.
 func (st *storage) planRestore() error {

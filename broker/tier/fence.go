@@ -1,0 +1,122 @@
+package tier
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"weir/broker/replica"
+	"weir/broker/tier/object"
+	"weir/controller"
+)
+
+// A fence is an empty object that says where a recovery has left a partition's remote log. A log cannot
+// tell abandoned objects from its own once its local records are deleted, so the first leader after a
+// recovery writes one before it changes anything else.
+type fence struct {
+	term   int32 // of the metadata with which it was written
+	termID uint64
+	// Objects that leaders before epoch have uploaded are abandoned if they reach beyond end.
+	epoch int32
+	end   int64
+}
+
+// A fence sorts before the cuts, so a list that has it lacks the cuts that were deleted before it.
+const fenceFormat = "recovery-%d-%x-%d-%d"
+
+func newFence(img *controller.Image, epoch int32, end int64) fence {
+	m := img.Mark()
+	return fence{m.Term, m.ID, epoch, end}
+}
+
+func (f fence) name() string { return fmt.Sprintf(fenceFormat, f.term, f.termID, f.epoch, f.end) }
+
+func parseFence(name string) (f fence, ok bool) {
+	_, err := fmt.Sscanf(name, fenceFormat, &f.term, &f.termID, &f.epoch, &f.end)
+	return f, err == nil
+}
+
+func (f fence) excludes(o object.Object) bool { return o.Leader < f.epoch && o.End > f.end }
+
+// isIn reports whether the fence is provably of img's history. That of another history may exclude the
+// very objects that a later recovery has returned to.
+func (f fence) isIn(img *controller.Image) bool {
+	return slices.ContainsFunc(img.History(), func(t controller.Term) bool { return t.Number == f.term && t.ID == f.termID })
+}
+
+// lacksFence reports whether the cluster was recovered, and no leader has fenced the partition since.
+func (c *contents) lacksFence(img *controller.Image) bool {
+	term := img.RecoveryTerm()
+	return term > 0 && !slices.ContainsFunc(c.fences, func(f fence) bool { return f.term >= term })
+}
+
+// applyFence removes the objects that a fence excludes.
+func (c *contents) applyFence(f fence) {
+	c.objects = slices.DeleteFunc(c.objects, func(o object.Object) bool {
+		if f.excludes(o) && o.Generation == 0 {
+			c.abandoned++
+		}
+		return f.excludes(o)
+	})
+}
+
+// predatesFence reports whether an object was uploaded before a recovery.
+func (c *contents) predatesFence(o object.Object) bool {
+	return slices.ContainsFunc(c.fences, func(f fence) bool { return o.Leader < f.epoch })
+}
+
+// isBeyondLog reports whether a cut was written for records that the leader's log has lost, as after a
+// restored snapshot or an unclean election. It would delete the new records at these offsets.
+func (p *part) isBeyondLog(cut int64, c *replica.Copyable) bool {
+	inherited := c.End
+	if n := len(c.Epochs); n > 0 && c.Epochs[n-1].Epoch == c.LeaderEpoch {
+		inherited = c.Epochs[n-1].Start
+	}
+	return c.IsLeader && cut > inherited && c.LeaderEpoch > p.cutIn.Load()
+}
+
+// settle replaces the cuts of an abandoned history, and then writes the fence. The caller holds p.working.
+func (s *Store) settle(p *part, c *replica.Copyable) error {
+	if !p.needsFence && !p.needsCut {
+		return nil
+	}
+	// A deposed leader would take its successor's objects for abandoned ones.
+	img, err := s.cfg.Newest(s.ctx)
+	if err != nil {
+		return err
+	}
+	if t := img.TopicByID(p.id.Topic); t == nil || t.Partition(p.id.Partition).LeaderEpoch > c.LeaderEpoch {
+		return errDeposed
+	}
+	if p.needsCut {
+		p.mu.Lock()
+		cut := p.cut
+		p.mu.Unlock()
+		if err := s.saveCut(p, cut); err != nil {
+			return err
+		}
+		if err := s.deleteSpare(p); err != nil {
+			return err
+		}
+	}
+	if p.needsFence {
+		if err := s.putBytes(s.partitionPrefix(p.id)+newFence(img, c.LeaderEpoch, p.End()).name(), nil); err != nil {
+			return err
+		}
+	}
+	p.needsFence, p.needsCut = false, false
+	return nil
+}
+
+var errDeposed = errors.New("the partition has a new leader")
+
+// reportAbandoned logs once that objects below a prefix are set aside.
+func (s *Store) reportAbandoned(prefix string, objects int) {
+	if objects == 0 {
+		return
+	}
+	if _, isLogged := s.abandoned.LoadOrStore(prefix, true); !isLogged {
+		s.log.Warn("tiered storage keeps objects whose records a recovery has abandoned; they are not served, "+
+			"and are deleted with their topic", "prefix", prefix, "objects", objects)
+	}
+}
