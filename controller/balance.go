@@ -180,7 +180,7 @@ func (c *Controller) finishMoves(m *Image) (records []Record) {
 			continue
 		}
 		k.set(t.ID, ownKey, n, false)
-		if rec, _ := e.electLeader(t, t.Name, n, electPreferred); rec != nil {
+		if rec, _ := e.electLeader(t, t.Name, n, electPreferred, noLeader); rec != nil {
 			c.because("a reassignment changed the preferred leader")
 			if records = append(records, rec); len(records) == maxElections {
 				break

@@ -51,6 +51,7 @@ type Controller struct {
 	sessions      map[int32]*session
 	sick          reports
 	handovers     map[PartitionID]reach.Backoff
+	reportWaits   reportWaits
 	upkeep        upkeep
 	balancer      balancer
 	mutations     mutations

@@ -30,7 +30,11 @@ func (c *Controller) electLeaders(in Input, q *kmsg.ElectLeadersRequest) (kmsg.R
 	var records []Record
 	e := c.elections(in.Image)
 	elect := func(a *kmsg.ElectLeadersResponseTopic, topic *Topic, id int32, all bool) {
-		rec, outcome := e.electLeader(topic, a.Topic, id, kind)
+		longest := noLeader
+		if kind == electUnclean {
+			longest, _ = c.longestLive(in, topic, id) // Postpones has waited
+		}
+		rec, outcome := e.electLeader(topic, a.Topic, id, kind, longest)
 		if outcome.code == protocol.EligibleLeadersNotAvailable {
 			if rec = c.electOnNewDisk(e, topic, id); rec != nil {
 				outcome.code, outcome.message = protocol.None, ""
@@ -73,7 +77,7 @@ func (c *Controller) electLeaders(in Input, q *kmsg.ElectLeadersRequest) (kmsg.R
 }
 
 func (e elections) electLeader(
-	t *Topic, name string, id int32, kind election,
+	t *Topic, name string, id int32, kind election, longest int32,
 ) (*PartitionChangeRecord, outcome) {
 	p := t.Partition(id)
 	switch {
@@ -88,7 +92,7 @@ func (e elections) electLeader(
 		return nil, outcome{protocol.ElectionNotNeeded, protocol.ElectionNotNeeded.Message()}
 	}
 	change := e.changeOf(t, id)
-	change.election = kind
+	change.election, change.longest = kind, longest
 	change.minISR = minISROf(e.image, t, e.defaults)
 	rec := change.buildRecord()
 	if rec != nil {

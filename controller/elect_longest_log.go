@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"iter"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,8 +19,8 @@ import (
 // leads. So no replica has to truncate records that the leader has merely lost.
 //
 // Differs from Kafka: a partition without in-sync or eligible replicas waits until all of its
-// replicas are back, and elects the one with the longest log. Kafka elects the last leader, even if
-// that has lost records.
+// replicas are back, and elects the one with the longest log. It does not wait for a follower's
+// replaced disk. Kafka elects the last leader, even if that has lost records.
 
 // LogReports is the feature with which a broker registers if its heartbeats contain a LogReport. It
 // is never finalized, because it needs no new records. If a broker without it has a replica of a
@@ -39,7 +40,7 @@ type LogLength struct {
 	LastEpoch   int32         // of the last intact batch; -1 without one
 	End         int64         // the offset after that batch
 	Damaged     int64         // the number of offsets that are known to be unreadable
-	Epochs      [4]epochStart // of the intact batches, newest first
+	Epochs      [4]epochStart // that start in intact, possibly uncommitted batches; newest first
 }
 
 type epochStart struct {
@@ -57,9 +58,9 @@ func (l *LogLength) AddEpoch(epoch int32, start int64) {
 
 // divergesFrom reports whether the log has records of a newer epoch where the last leader has older
 // ones. Those were never committed, and the last leader's may have been, in an epoch in which it
-// wrote nothing.
+// wrote nothing. But if the log has records of that final epoch, the last leader's is an old copy.
 func (l LogLength) divergesFrom(last LogLength) bool {
-	return last.LastEpoch >= 0 && slices.ContainsFunc(l.Epochs[:], func(e epochStart) bool {
+	return last.LastEpoch >= 0 && l.LastEpoch != l.LeaderEpoch-1 && slices.ContainsFunc(l.Epochs[:], func(e epochStart) bool {
 		return e.Epoch > last.LastEpoch && e.Start < last.End
 	})
 }
@@ -136,26 +137,40 @@ func (m *brokerTable) comparesLogs(p *Partition) bool {
 // awaitsLongest reports whether p has no complete replica, and all of its replicas are back. It
 // does not wait for a broker that was unregistered, unless that was the last leader: only an
 // unclean election gives up its records.
-func (m *brokerTable) awaitsLongest(p *Partition) bool {
+//
+// The same holds for a missing directory if isReplaced is true for its broker and the last leader is
+// known. That replica is created anew only under a leader, so waiting for it would never end.
+func (m *brokerTable) awaitsLongest(p *Partition, isReplaced func(broker int32) bool) bool {
 	if p.Leader != noLeader || len(p.ISR)+len(p.ELR) > 0 || !m.comparesLogs(p) {
 		return false
 	}
+	maySkipDisks := p.isRecovered() || slices.Contains(m.liveReplicas(p), p.lastServing())
 	return !slices.ContainsFunc(p.Replicas, func(r int32) bool {
-		b := m.Broker(r)
-		if b == nil {
-			return slices.Contains(p.LastELR, r)
+		if m.Broker(r) == nil {
+			return r == p.lastServing()
 		}
-		return !m.Active(r) || !b.hasOnlineDir(p.directoryOf(r))
+		isSkipped := maySkipDisks && m.Active(r) && isReplaced(r)
+		return !m.isLive(p, r) && !isSkipped
 	})
 }
 
-// AwaitingLongest returns the partitions whose election waits for the LogLength of a broker.
+// isLive reports whether the broker of a replica is active and has its directory.
+func (m *brokerTable) isLive(p *Partition, replica int32) bool {
+	return m.Active(replica) && m.Broker(replica).hasOnlineDir(p.directoryOf(replica))
+}
+
+func (m *brokerTable) liveReplicas(p *Partition) []int32 {
+	return slices.DeleteFunc(slices.Clone(p.Replicas), func(r int32) bool { return !m.isLive(p, r) })
+}
+
+// AwaitingLongest returns the partitions whose election may need the LogLength of a broker. An
+// unclean one can be requested at any time.
 func (m *Image) AwaitingLongest(broker int32) iter.Seq[PartitionID] {
 	return func(yield func(PartitionID) bool) {
 		for t := range m.Topics() {
 			for n, p := range t.Partitions {
-				if m.awaitsLongest(p) && slices.Contains(p.Replicas, broker) &&
-					!yield(PartitionID{t.ID, int32(n)}) {
+				if p.Leader == noLeader && len(p.Replicas) > 1 && slices.Contains(p.Replicas, broker) &&
+					m.isLive(p, broker) && !yield(PartitionID{t.ID, int32(n)}) {
 					return
 				}
 			}
@@ -183,53 +198,70 @@ func (e elections) dropIncomplete(b *Broker, ids []PartitionID) (records []Recor
 	return records
 }
 
-// electLongest elects leaders for the partitions in a report whose other replicas have
-// reported too. Among equal replicas it prefers the last leader, as Kafka does, and then the first.
-func (c *Controller) electLongest(m *Image, reported []LogLength) (records []Record) {
+// electLongest elects leaders for the partitions in a report whose other replicas have reported too,
+// or whose topic allows unclean elections.
+func (c *Controller) electLongest(in Input, reported []LogLength) (records []Record) {
 	if len(reported) == 0 {
 		return nil
 	}
-	e := c.elections(m)
-	seen := map[PartitionID]bool{}
+	m, e := in.Image, c.elections(in.Image)
+	seen, leftOut := map[PartitionID]bool{}, map[int32]bool{}
 	for _, l := range reported {
 		p := m.Partition(l.Topic, l.Partition)
-		if p == nil || !m.awaitsLongest(p) || seen[l.PartitionID] {
+		if p == nil || p.Leader != noLeader || seen[l.PartitionID] {
 			continue
 		}
 		seen[l.PartitionID] = true
-		change := e.newChange(l.PartitionID)
-		if change.longest = c.longestReplica(l.PartitionID, p); change.longest == noLeader {
+		change, live := e.newChange(l.PartitionID), m.liveReplicas(p)
+		allBack := m.awaitsLongest(p, func(r int32) bool { return c.sessions[r].allDirsOnline })
+		leader, silent := c.longestReplica(l.PartitionID, p, live)
+		waits := !allBack || len(silent) > 0
+		// After a recovery, the order in which the survivors start must not decide.
+		if waits && change.election == electUnclean && (allBack || !p.isRecovered()) {
+			leader, waits = c.longestLive(in, m.TopicByID(l.Topic), l.Partition)
+		}
+		if waits || leader == noLeader {
 			continue
 		}
+		change.longest = leader
 		if rec := change.buildRecord(); rec != nil {
 			records = append(records, rec)
+			for _, r := range exclude(p.Replicas, exclude(live, silent...)...) {
+				leftOut[r] = true
+			}
 		}
+	}
+	if len(leftOut) > 0 {
+		c.because("the longest available log leads; those of brokers %v are lost or offline, and may have had "+
+			"more records", slices.Sorted(maps.Keys(leftOut)))
 	}
 	return records
 }
 
-// longestReplica returns noLeader if a registered broker has not reported its length.
-func (c *Controller) longestReplica(id PartitionID, p *Partition) int32 {
-	longest := noLeader
-	var most, last LogLength
-	if len(p.LastELR) == 1 && c.sessions[p.LastELR[0]] != nil {
-		last = c.sessions[p.LastELR[0]].lengths[id]
+// longestReplica returns the longest of the live replicas that have reported, or noLeader, and those
+// that have not. Among equal replicas it prefers the last leader, as Kafka does, and then the first.
+func (c *Controller) longestReplica(id PartitionID, p *Partition, live []int32) (longest int32, silent []int32) {
+	lengthOf := func(r int32) (LogLength, bool) {
+		l, ok := c.sessions[r].lengths[id]
+		return l, ok && l.LeaderEpoch == p.LeaderEpoch
 	}
-	for _, r := range p.Replicas {
-		s := c.sessions[r]
-		if s == nil {
-			continue
+	var most, last LogLength
+	if i := slices.IndexFunc(p.LastELR, func(r int32) bool { return slices.Contains(live, r) }); i >= 0 {
+		if l, ok := lengthOf(p.LastELR[i]); ok {
+			last = l
 		}
-		l, ok := s.lengths[id]
-		if !ok || l.LeaderEpoch != p.LeaderEpoch {
-			return noLeader
-		}
-		if !l.divergesFrom(last) && (longest == noLeader || l.isLonger(most) ||
-			slices.Contains(p.LastELR, r) && !most.isLonger(l)) {
+	}
+	longest = noLeader
+	for _, r := range live {
+		switch l, ok := lengthOf(r); {
+		case !ok:
+			silent = append(silent, r)
+		case l.divergesFrom(last):
+		case longest == noLeader, l.isLonger(most), r == p.lastElected() && !most.isLonger(l):
 			longest, most = r, l
 		}
 	}
-	return longest
+	return longest, silent
 }
 
 // newChange starts a change of an existing partition, with the configuration of its topic.

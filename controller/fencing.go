@@ -19,10 +19,11 @@ type elections struct {
 	defaults *config.Topic // the configuration of a topic without settings of its own
 	sick     reports
 	links    links
+	sessions map[int32]*session
 }
 
 func (c *Controller) elections(m *Image) elections {
-	return elections{m, c.topicDefaults(m), c.sick, c.links(m)}
+	return elections{m, c.topicDefaults(m), c.sick, c.links(m), c.sessions}
 }
 
 // changeOf starts a change whose election avoids sick and unreachable replicas.
@@ -61,6 +62,7 @@ func (e elections) changePartitions(
 			}
 			change.isr = exclude(p.ISR, a.remove, a.unclean)
 			if rec := change.buildRecord(); rec != nil {
+				e.trackServing(p, rec)
 				records = append(records, rec)
 			}
 		}

@@ -34,7 +34,8 @@ func (c *Controller) handleHeartbeat(
 	}
 	s := c.sessions[b.ID]
 	s.reach = *cmp.Or(reached, new(reach.Report))
-	s.setLengths(report.Lengths)
+	s.setLengths(report.Lengths, in.SteadyMs)
+	s.inherited = nil
 	s.lostDir = s.lostDir || len(q.OfflineLogDirs) > 0
 	s.allDirsOnline = !s.lostDir
 	c.sick.set(b.ID, sickness)
@@ -72,12 +73,14 @@ func (c *Controller) handleHeartbeat(
 	fenced := next == stateFenced || next == stateShutDown
 	if fenced {
 		s.shutdownOffset = -1
+	} else {
+		s.startsUntilMs = 0
 	}
 	if len(q.OfflineLogDirs) > 0 {
 		records = c.elections(in.Image).offlineDirs(b, records, q.OfflineLogDirs)
 	}
 	if len(records) == 0 { // otherwise the image is out of date
-		records = c.electLongest(in.Image, report.Lengths)
+		records = c.electLongest(in, report.Lengths)
 	}
 	if len(records) == 0 {
 		records = c.stepBack(in.Image, b)

@@ -195,12 +195,15 @@ func (c *partitionChange) chooseLeader() (chooseLeader int32, unclean bool) {
 	if c.longest != noLeader {
 		return c.longest, true
 	}
+	if c.election == electUnclean && c.defersUnclean() {
+		return noLeader, false
+	}
 	// This is the balanced recovery of KIP-966. Kafka 3.9 elects the last leader even if it is
 	// down, which leaves the partition unavailable. The last leader may have lost records that
 	// another replica has, so the partition waits for the longest one where it can.
-	if len(c.isr) == 0 && len(c.targetELR) == 0 && len(c.old.LastELR) == 1 &&
+	if len(c.isr) == 0 && len(c.targetELR) == 0 &&
 		(c.election == electUnclean || !c.image.comparesLogs(c.old)) {
-		last := c.old.LastELR[0]
+		last := c.old.lastElected()
 		// A reassignment may have removed the replica of the last leader.
 		if slices.Contains(c.replicas, last) && c.acceptable(last) {
 			return last, true
@@ -246,8 +249,7 @@ func (c *partitionChange) recordELR(rec *PartitionChangeRecord) {
 	}
 }
 
-// recordLastLeader records the last leader in LastELR, as its only member, while no replica can
-// lead.
+// recordLastLeader records the last leader in LastELR while no replica can lead.
 func (c *partitionChange) recordLastLeader(rec *PartitionChangeRecord) {
 	last, leader := c.old.LastELR, c.old.Leader
 	if leader == noLeader && len(c.old.ISR) == 1 {

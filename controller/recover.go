@@ -62,9 +62,7 @@ func recoverPartition(p *PartitionRecord, survives func(int32) bool) {
 	if !slices.ContainsFunc(p.Replicas, survives) {
 		return // it waits for its last leader, or for an unclean election
 	}
-	if !survives(last[0]) {
-		p.LastELR = nil
-	}
+	p.LastELR = []int32{noLeader} // see isRecovered
 	// A replacement with a new disk may register before the election, and must not block it.
 	p.Directories = slices.Clone(p.Directories)
 	for i, id := range p.Replicas {

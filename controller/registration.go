@@ -68,7 +68,7 @@ func (c *Controller) registerBroker(
 		delete(c.sessions, q.BrokerID)
 	}
 	if c.sessions[q.BrokerID] == nil {
-		c.sessions[q.BrokerID] = &session{metadataOffset: -1, shutdownOffset: -1}
+		c.sessions[q.BrokerID] = &session{metadataOffset: -1, shutdownOffset: -1, startsUntilMs: in.SteadyMs + startTimeoutMs}
 	}
 	c.sessions[q.BrokerID].lastMs = in.SteadyMs
 	c.sessions[q.BrokerID].ended = false

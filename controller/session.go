@@ -22,15 +22,24 @@ type session struct {
 	lostDir, allDirsOnline bool
 	// When the other brokers are asked to probe this one: see awaitsProbes.
 	probedSinceMs, probedUntilMs int64
+
+	newLengthMs   int64 // when lengths last got a new entry
+	startsUntilMs int64 // until when it counts as starting; 0 once it is unfenced
+	// The partitions that it was elected to lead since its last heartbeat, and who served them before.
+	inherited map[PartitionID]int32
 }
 
-func (s *session) setLengths(reported []LogLength) {
+func (s *session) setLengths(reported []LogLength, nowMs int64) {
+	old := s.lengths
 	s.lengths = nil
 	if len(reported) > 0 {
 		s.lengths = make(map[PartitionID]LogLength, len(reported))
 	}
 	for _, l := range reported {
 		s.lengths[l.PartitionID] = l
+		if _, ok := old[l.PartitionID]; !ok {
+			s.newLengthMs = nowMs
+		}
 	}
 }
 

@@ -7,7 +7,7 @@ func (m *Image) Stranded() (partitions int, topic string) {
 	for t := range m.Topics() {
 		for _, p := range t.Partitions {
 			if p.Leader == noLeader && len(p.Replicas) > 0 && m.allActive(p.Replicas) &&
-				!m.awaitsLongest(p) {
+				!m.awaitsLongest(p, func(int32) bool { return false }) {
 				partitions++
 				topic = t.Name
 			}

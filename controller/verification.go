@@ -78,7 +78,7 @@ func (c *Controller) awaitsProbes(in Input, p *Partition, target []int32) (waits
 }
 
 // Postpones reports whether a request has to be repeated shortly, because it could make a broker the
-// leader whose address is still being verified.
+// leader whose address is still being verified, or whose log may not be the longest.
 func (c *Controller) Postpones(in Input) (waits bool) {
 	switch q := in.Request.(type) {
 	case *ClientRequest:
@@ -86,6 +86,9 @@ func (c *Controller) Postpones(in Input) (waits bool) {
 		return c.Postpones(in)
 	case *kmsg.ElectLeadersRequest:
 		c.trackSessions(in.Image, in.SteadyMs)
+		if q.ElectionType == uncleanElection {
+			return c.awaitsLengths(in, q)
+		}
 		return q.ElectionType == preferredElection && c.isVerifying(in.Image, in.SteadyMs)
 	case *kmsg.AlterPartitionAssignmentsRequest:
 		if !balance.IsAttached(&q.UnknownTags) {

@@ -300,7 +300,7 @@ func (b *broker) register() {
 	q.Rack = b.rack()
 	q.IncarnationID = [16]byte{byte(b.id), byte(b.incarnation >> 8), byte(b.incarnation)}
 	q.Listeners = []kmsg.BrokerRegistrationRequestListener{{Name: "P", Host: "h", Port: uint16(b.id)}}
-	for _, f := range append(slices.Clip(controller.SupportedFeatures), controller.LogReports) {
+	for _, f := range append(slices.Clip(controller.SupportedFeatures), controller.LogReports, controller.LeaderlessReports) {
 		q.Features = append(q.Features, kmsg.BrokerRegistrationRequestFeature{
 			Name:                f.Name,
 			MinSupportedVersion: f.Min,

@@ -95,7 +95,9 @@ func (b *broker) logReport() (report controller.LogReport) {
 			length.Damaged += d.To - d.From
 		}
 		for _, start := range r.partition.Epochs() {
-			length.AddEpoch(start.Epoch, start.Start)
+			if start.Start >= r.partition.HighWatermark() {
+				length.AddEpoch(start.Epoch, start.Start)
+			}
 		}
 		report.Lengths = append(report.Lengths, length)
 	}

@@ -180,7 +180,7 @@ func (d *describePage) partition(
 	rp.ISR = p.ISR
 	rp.OfflineReplicas = offlineReplicas(d.img, d.who.ListenerName, p)
 	rp.EligibleLeaderReplicas = notNull(p.ELR)
-	rp.LastKnownELR = notNull(p.LastELR)
+	rp.LastKnownELR = notNull(p.LastKnownELR())
 	if leader := d.img.Broker(p.Leader); leader != nil {
 		if _, ok := leader.Endpoint(d.who.ListenerName); ok {
 			rp.LeaderID = p.Leader

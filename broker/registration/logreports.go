@@ -3,6 +3,7 @@ package registration
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"weir/controller"
@@ -29,17 +30,53 @@ func (r *Registration) findIncomplete(ctx context.Context) []controller.Partitio
 	return ids
 }
 
+// lengthReports is the state of logLengths.
+type lengthReports struct {
+	measuring atomic.Bool
+	latest    atomic.Pointer[[]controller.LogLength]
+}
+
 // logLengths returns the lengths that elections wait for. Every heartbeat has them, because a new
 // controller needs them again. Loading logs must not cost the broker its session, so it may take
-// several heartbeats.
+// several heartbeats, and none waits for a hung disk. The controller recognizes outdated lengths.
 func (r *Registration) logLengths(ctx context.Context) []controller.LogLength {
 	ids := r.awaiting.Load()
 	if ids == nil {
+		r.lengths.latest.Store(nil)
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.Settings.Duration("broker.session.timeout.ms")/8)
-	defer cancel()
-	return r.cfg.Replicas.Lengths(ctx, *ids)
+	if !r.lengths.measuring.Swap(true) {
+		limit := r.cfg.Settings.Duration("broker.session.timeout.ms") / 8
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			defer r.lengths.measuring.Store(false)
+			ctx, cancel := context.WithTimeout(ctx, limit)
+			defer cancel()
+			r.lengths.latest.Store(new(r.cfg.Replicas.Lengths(ctx, *ids)))
+		}()
+		select {
+		case <-done:
+		case <-time.After(2 * limit):
+		}
+	}
+	if latest := r.lengths.latest.Load(); latest != nil {
+		return *latest
+	}
+	return nil
+}
+
+// takesOver reports whether a change makes a broker the successor of another leader.
+func takesOver(broker int32, delta *controller.Delta) bool {
+	for _, t := range delta.Topics {
+		for _, n := range t.Partitions {
+			was := t.Old.Partition(n)
+			if was != nil && was.Leader >= 0 && was.Leader != broker && t.Topic.Partition(n).Leader == broker {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // findAwaiting updates r.awaiting, and reports whether an election waits for this broker.

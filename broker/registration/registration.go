@@ -71,6 +71,7 @@ type Registration struct {
 	abandoned    atomic.Bool // the broker stops without a controlled shutdown
 	// the partitions whose election waits for the length of their log here, or nil
 	awaiting  atomic.Pointer[[]controller.PartitionID]
+	lengths   lengthReports
 	usage     usageReports
 	roundTrip atomic.Int64 // the duration of the last successful heartbeat
 }
@@ -170,12 +171,12 @@ func cause(ctx context.Context, err error) error {
 }
 
 // heartbeatOnNews sends the next heartbeat at once if it has news for the controller. There are
-// four cases. While another broker shuts down, the controller waits until this broker has the
+// five cases. While another broker shuts down, the controller waits until this broker has the
 // metadata in which the other broker leads no partition. After a change of this broker's settings,
 // the heartbeat reports the cordoned log directories. An election may wait for the length of a log.
-// And the removal of a broker waits for the disk usage.
+// A new leader shows that it serves. And the removal of a broker waits for the disk usage.
 func (r *Registration) heartbeatOnNews(_, img *controller.Image, delta *controller.Delta) {
-	if r.findAwaiting(img, delta) {
+	if r.findAwaiting(img, delta) || takesOver(r.cfg.NodeID, delta) {
 		r.cfg.Placements.Wake()
 	}
 	for _, c := range delta.Configs {
@@ -214,7 +215,8 @@ func (r *Registration) register(ctx context.Context) error {
 		l.SecurityProtocol = e.SecurityProtocol()
 		q.Listeners = append(q.Listeners, l)
 	}
-	for _, featureRange := range append(slices.Clip(controller.SupportedFeatures), controller.LogReports, controller.ReachReports) {
+	for _, featureRange := range append(slices.Clip(controller.SupportedFeatures),
+		controller.LogReports, controller.LeaderlessReports, controller.ReachReports) {
 		kf := kmsg.NewBrokerRegistrationRequestFeature()
 		kf.Name = featureRange.Name
 		kf.MinSupportedVersion = featureRange.Min

@@ -131,7 +131,10 @@ func (m *Manager) Lengths(ctx context.Context, ids []controller.PartitionID) []c
 			length.Damaged += d.To - d.From
 		}
 		for _, start := range r.p.Epochs() {
-			length.AddEpoch(start.Epoch, start.Start)
+			// If the last leader lacks a committed epoch, its log is an old copy and this one has not diverged.
+			if start.Start >= r.p.HighWatermark() {
+				length.AddEpoch(start.Epoch, start.Start)
+			}
 		}
 		mu.Lock()
 		defer mu.Unlock()

@@ -101,7 +101,8 @@ func (m *Metadata) forKafka(rec controller.Record) controller.Record {
 func (m *Metadata) partitionForKafka(p *controller.PartitionRecord) *controller.PartitionRecord {
 	out := *p
 	out.ELR, out.LastELR = nil, nil
-	for _, isr := range [][]int32{p.ISR, p.ELR, p.LastELR, p.Replicas} {
+	last := (&controller.Partition{LastELR: p.LastELR}).LastKnownELR()
+	for _, isr := range [][]int32{p.ISR, p.ELR, last, p.Replicas} {
 		out.ISR = isr
 		if len(isr) > 0 {
 			break

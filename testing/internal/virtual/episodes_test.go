@@ -20,7 +20,7 @@ import (
 // Episodes stay within the fault model: with min.insync.replicas=2, at most one node loses
 // acknowledged records until all are in sync again. They also leave out the triggers of the known
 // failures: round trips above 60 ms, a controller that can connect but not be connected to, and a
-// lost or restored disk together with another fault.
+// restored disk together with another fault.
 type episode struct {
 	*Cluster
 	*rand.Rand
@@ -46,6 +46,7 @@ var episodes = []struct {
 	{"all nodes crash", episode.blackout},
 	{"crash while logs move", episode.crashDuringLogMoves},
 	{"lost disk", episode.lostDisk},
+	{"all nodes crash, and one loses its disk", episode.blackoutWithLostDisk},
 	{"full disk", episode.fullDisk},
 	{"failed directory", episode.failedDir},
 	{"flipped bit", episode.flippedBit},
@@ -308,6 +309,18 @@ func (e episode) lastStanding() {
 func (e episode) blackout() {
 	e.Crash(e.anyCrash(), e.Nodes()...)
 	e.startInTurn()
+}
+
+// The partitions that the victim led need an unclean election. That loses nothing, because the other
+// replicas were in sync.
+func (e episode) blackoutWithLostDisk() {
+	id := e.victim()
+	e.Crash(e.anyCrash(), e.Nodes()...)
+	e.Wipe(id)
+	e.startInTurn()
+	e.awaitStarted(e.Nodes()...)
+	e.Sleep(e.upTo(time.Minute))
+	e.ElectUnclean()
 }
 
 func (e episode) startInTurn() {

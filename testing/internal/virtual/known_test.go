@@ -33,32 +33,6 @@ func knownFailure(t *testing.T, text string, o Options, story func(*Cluster)) {
 	t.Error("this no longer fails: use Run, and add its trigger to the random schedules")
 }
 
-// The partition stays offline, and the recommended election chooses the shorter log.
-func TestKnownPowerFailureWithLostDisk(t *testing.T) {
-	knownFailure(t, "40 of 100 records", Options{}, func(c *Cluster) {
-		c.CreateTopic("t", []int32{1, 2, 3})
-		c.Write("t", 40)
-		keep40 := c.Backup(1) // a snapshot is what a power failure can leave
-		c.Write("t", 60)
-		keep100 := c.Backup(2)
-		c.Crash(PowerFailure, 1, 2, 3)
-		keep40()
-		keep100()
-		c.Wipe(3)
-		c.Start(1, 2)
-		c.AwaitReady(1, 2)
-		c.Start(3)
-		c.Sleep(InSyncWithin)
-		if c.Partitions(1, "t")[0].Leader < 0 {
-			c.ElectUnclean()
-		}
-		if n := len(c.Read("t")); n != 100 {
-			c.Fatalf("%d of 100 records are left, although node 2 had all", n)
-		}
-		c.Check()
-	})
-}
-
 // The restored voter reuses a term, so the other node takes the new entries for those that it has.
 func TestKnownRestoreOfOnlyVoter(t *testing.T) {
 	knownFailure(t, "the metadata has forked", Options{Nodes: 2}, func(c *Cluster) {
