@@ -4,7 +4,7 @@ import "weir/controller"
 
 // LastKnown returns the newest image of a node, like Image. A node that has just started has no
 // image until it hears from a leader, but may need to log in to the leader first. Until then
-// LastKnown returns an image of the brokers, the SCRAM credentials and the ACLs in the node's
+// LastKnown returns an image of the cluster id, brokers, SCRAM credentials and ACLs in the node's
 // directory. The last of them may never have been committed, so the image is only good for finding
 // and recognizing other nodes.
 func (n *Node) LastKnown() *controller.Image {

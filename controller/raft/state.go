@@ -145,6 +145,7 @@ func (s *state) readBatch(b []byte) error {
 		switch rec := rec.(type) {
 		case *controller.BootstrapRecord:
 			s.clusters = append(s.clusters, rec.ClusterID)
+			s.knownRecords = append(s.knownRecords, rec)
 		case *controller.FeatureLevelRecord:
 			s.features[rec.Name] = rec.Level
 		default:

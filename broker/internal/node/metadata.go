@@ -49,6 +49,11 @@ func (cl *cluster) startMetadata(ctx context.Context, founding *bootstrap.Foundi
 		return err
 	}
 	cl.raft = node
+	if known := node.LastKnown(); cl.clusterID == "" && len(known.Brokers()) > 0 {
+		// meta.properties is lost. Without a cluster id, the other nodes would reject this one's streams.
+		// The id is committed, because brokers register only after that.
+		cl.calls.SetCluster(known.ClusterID, cl.nodeID)
+	}
 	cl.logins.SetMetadata(node.LastKnown)
 	cl.connectMetadata()
 	cl.raft.Subscribe(cl.probeNewBrokers)
