@@ -82,6 +82,7 @@ func TestPowerFailureWithLostDisk(t *testing.T) {
 func TestUnregisteredFollowerIsNotAwaited(t *testing.T) {
 	Run(t, Options{}, func(c *Cluster) {
 		c.losePowerUnevenly(1, 2, 3)
+		c.seeds.Store(new(c.addresses(1, 2))) // Read gives up sooner than a dial to a silent host
 		c.Start(1, 2)
 		c.expectLeader(1, -1)
 		c.operate("kafka-cluster unregister", func(ctx context.Context, w *rebalance.Watcher) error {
