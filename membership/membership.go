@@ -65,6 +65,8 @@ type Config struct {
 	Logger *slog.Logger
 	// RoundTrip measures the round trip to an address for streams. If it is nil, no member counts as distant.
 	RoundTrip func(ctx context.Context, address string) (time.Duration, error)
+	// MayBeCopy reports whether a member may not stand for its node. It must not block, and may be nil.
+	MayBeCopy func(Member) bool
 
 	interval time.Duration // replaces probeInterval in tests
 }
@@ -87,7 +89,7 @@ type Membership struct {
 	news   chan string // see announce
 
 	mu    sync.RWMutex
-	alive map[int32]Member
+	alive map[int32][]Member // the processes that claim each id, the newest first; slices are never changed
 	// names has the addresses for streams of seeds and members by the IP address and port that Serf
 	// uses. Certificates are for host names.
 	names map[string]string
@@ -111,7 +113,7 @@ const (
 // Start starts membership. It does not wait for other members.
 func Start(c Config) (*Membership, error) {
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
-	m := &Membership{cfg: c, alive: map[int32]Member{}, news: make(chan string, 16)}
+	m := &Membership{cfg: c, alive: map[int32][]Member{}, news: make(chan string, 16)}
 	m.net = newTransport(&m.cfg, m.nameOf)
 	conf := serf.DefaultConfig()
 	conf.Init()
@@ -230,13 +232,15 @@ func (m *Membership) handleEvent(e serf.MemberEvent) {
 			continue
 		}
 		m.mu.Lock()
-		known := m.alive[member.Node]
+		others := slices.DeleteFunc(slices.Clone(m.alive[member.Node]), func(o Member) bool {
+			return o.Incarnation == member.Incarnation
+		})
 		switch e.Type {
 		case serf.EventMemberJoin, serf.EventMemberUpdate:
-			m.alive[member.Node] = member
+			m.alive[member.Node] = append([]Member{member}, others...)
 			m.setName(packetAddress(sm), member.Address)
 		case serf.EventMemberFailed, serf.EventMemberLeave, serf.EventMemberReap:
-			if known.Incarnation == member.Incarnation {
+			if m.alive[member.Node] = others; len(others) == 0 {
 				delete(m.alive, member.Node)
 			}
 		}
@@ -364,19 +368,28 @@ func (m *Membership) hasOthers() bool {
 	return len(m.alive) > 1
 }
 
+// current returns the newest live process of a node that is not a copy.
+func (m *Membership) current(node int32) (Member, bool) {
+	m.mu.RLock()
+	all := m.alive[node]
+	m.mu.RUnlock()
+	for _, member := range all {
+		if m.cfg.MayBeCopy == nil || !m.cfg.MayBeCopy(member) {
+			return member, true
+		}
+	}
+	return Member{}, false
+}
+
 // Address returns the address for streams of a live node.
 func (m *Membership) Address(node int32) (string, bool) {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	member, ok := m.alive[node]
+	member, ok := m.current(node)
 	return member.Address, ok && member.Address != ""
 }
 
 // Alive reports whether a process of a node responds.
 func (m *Membership) Alive(node int32, incarnation string) bool {
-	m.mu.RLock()
-	defer m.mu.RUnlock()
-	member, ok := m.alive[node]
+	member, ok := m.current(node)
 	return ok && member.Incarnation == incarnation
 }
 
@@ -410,9 +423,7 @@ type replacedMembers struct{ m *Membership }
 // ReconnectTimeout makes Serf forget a failed process once another one runs as its node.
 func (r replacedMembers) ReconnectTimeout(s *serf.Member, timeout time.Duration) time.Duration {
 	old, _ := memberOf(*s)
-	r.m.mu.RLock()
-	defer r.m.mu.RUnlock()
-	if now, ok := r.m.alive[old.Node]; ok && now.Incarnation != old.Incarnation && old.Status == Failed {
+	if now, ok := r.m.current(old.Node); ok && now.Incarnation != old.Incarnation && old.Status == Failed {
 		return 0
 	}
 	return timeout

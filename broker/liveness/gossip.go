@@ -57,6 +57,7 @@ func (w *Watcher) startGossip() {
 		Logger:  w.cfg.MembershipLog,
 
 		RoundTrip: w.roundTrip,
+		MayBeCopy: w.mayBeCopy,
 	})
 	if err != nil {
 		w.cfg.Log.Warn("cannot start gossip: host failures will take longer to detect",
@@ -167,6 +168,13 @@ func (w *Watcher) memberAlive(m membership.Member) {
 	if incarnation, err := protocol.ParseUUID(m.Incarnation); err == nil {
 		w.setAlive(m.Node, incarnation)
 	}
+}
+
+// mayBeCopy keeps gossip from redirecting traffic while a node responds at its committed address. Nodes of
+// earlier versions pass on the gossip of copies.
+func (w *Watcher) mayBeCopy(m membership.Member) bool {
+	incarnation, err := protocol.ParseUUID(m.Incarnation)
+	return err == nil && m.Address != w.committedAddress(m.Node) && w.cfg.Calls.MayBeCopy(m.Node, incarnation)
 }
 
 // HeardAt returns the address at which a node answers Serf.

@@ -73,7 +73,10 @@ func New(ctx context.Context, c Config) *Watcher {
 }
 
 // Follow sets the quorum whose nodes the Watcher watches.
-func (w *Watcher) Follow(node *raft.Node) { w.node.Store(node) }
+func (w *Watcher) Follow(node *raft.Node) {
+	w.node.Store(node)
+	w.cfg.Calls.RejectCopies(w.committedAddress)
+}
 
 // Start starts to watch the other nodes. A cluster of one node calls it only when another node
 // joins. Further calls do nothing.
@@ -192,11 +195,16 @@ func (w *Watcher) IsGone(id int32, incarnation protocol.UUID) bool {
 
 // Address returns the current address of a node, or "" if the node does not belong to the quorum.
 func (w *Watcher) Address(id int32) string {
+	committed := w.committedAddress(id)
+	if now, ok := w.HeardAt(id); ok && committed != "" {
+		return now
+	}
+	return committed
+}
+
+func (w *Watcher) committedAddress(id int32) string {
 	for _, s := range w.node.Load().Servers() {
 		if s.ID == id {
-			if now, ok := w.HeardAt(id); ok {
-				return now
-			}
 			return s.Address
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -44,4 +45,58 @@ func TestFollowAtOnce(t *testing.T) {
 			t.Errorf("the broker connected to %q", asked)
 		}
 	})
+}
+
+func TestCopyStartsPaused(t *testing.T) {
+	for _, where := range []string{"static", "", "1"} {
+		synctest.Test(t, func(t *testing.T) {
+			address, static := "source:9092", map[string]string{}
+			if where == "static" {
+				static[config.Follow] = address
+			}
+			settings, _, err := config.Resolve(config.FromMap("test", static))
+			if err != nil {
+				t.Fatal(err)
+			}
+			var log strings.Builder
+			connects := 0
+			f := New(Config{
+				NodeID: 1, Settings: settings, Brokers: peer.NewPool(peer.Config{}),
+				Connect: func([]string) (*source.Client, error) {
+					connects++
+					return nil, errors.New("no source")
+				},
+				Log: slog.New(slog.NewTextHandler(&log, nil)),
+			})
+			apply := func(records ...controller.Record) {
+				old := f.image.Load()
+				img, delta, err := controller.Merge(old, records, old.Offset+1, 1)
+				if err != nil {
+					t.Fatal(err)
+				}
+				f.Apply(old, img, delta)
+			}
+			follow := func(broker string) {
+				apply(&controller.ConfigRecord{
+					ResourceType: controller.BrokerConfig, ResourceName: broker, Name: config.Follow, Value: &address,
+				})
+			}
+			if where != "static" {
+				follow(where)
+			}
+			for range 2 { // a copy of a copy
+				apply(controller.PauseFollowing(f.image.Load())...)
+			}
+			go f.Run(t.Context())
+			synctest.Wait()
+			if connects > 0 || strings.Count(log.String(), address) != 1 {
+				t.Errorf("%q: %d connections, and the log %q", where, connects, &log)
+			}
+			follow("")
+			synctest.Wait()
+			if connects == 0 {
+				t.Errorf("%q: mirroring does not resume", where)
+			}
+		})
+	}
 }

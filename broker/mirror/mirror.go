@@ -55,11 +55,12 @@ type Replicas interface {
 // Follower lets this broker follow the source that the setting branch.follow names. The setting can
 // change while the broker runs.
 type Follower struct {
-	cfg     Config
-	image   atomic.Pointer[controller.Image]
-	changed chan struct{} // the metadata has changed
-	now     atomic.Pointer[session]
-	failed  string // the last error of Connect
+	cfg           Config
+	image         atomic.Pointer[controller.Image]
+	changed       chan struct{} // the metadata has changed
+	now           atomic.Pointer[session]
+	failed        string // the last error of Connect
+	isPauseLogged bool
 }
 
 // session is the time in which the setting names the same source.
@@ -105,7 +106,8 @@ func (f *Follower) Run(ctx context.Context) {
 // reportPause logs how to resume if this cluster is a copy of one that followed a source.
 func (f *Follower) reportPause() {
 	was, ok := f.image.Load().PausedSource()
-	if was = cmp.Or(was, f.cfg.Settings.String(config.Follow)); ok && was != "" {
+	if was = cmp.Or(was, f.cfg.Settings.String(config.Follow)); ok && was != "" && !f.isPauseLogged {
+		f.isPauseLogged = true
 		f.cfg.Log.Warn("mirroring is paused, because this cluster was restored as a copy", "resume",
 			"weir kafka-configs --bootstrap-server BROKER --alter --entity-type brokers --entity-default "+
 				"--add-config '"+config.Follow+"=["+was+"]'")

@@ -288,7 +288,9 @@ func (q *Quorum) addressOf(node int32) string {
 // checkNodeID returns the reason why a node cannot have the id that it asks for: another process
 // with this id answers at the address holder. It returns "" if the node can have the id.
 func (q *Quorum) checkNodeID(p Presence, holder string) string {
-	if holder == "" || holder == p.Address {
+	incarnation, _ := protocol.ParseUUID(p.Incarnation)
+	// A copy on another host may advertise its original's address.
+	if holder == "" || holder == p.Address && (p.Empty || !q.cfg.Calls.IsCopy(p.Node, incarnation)) {
 		return ""
 	}
 	if p.Node == q.cfg.NodeID {

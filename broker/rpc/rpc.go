@@ -78,6 +78,7 @@ type Calls struct {
 	reverse          *reverseStreams
 	met              func(int32, protocol.UUID)
 
+	copies       copies
 	generations  generations
 	voters       string // see votersHash
 	incarnation  protocol.UUID
@@ -115,6 +116,7 @@ func New(c Config) *Calls {
 		Dial:     c.Dial,
 		Address:  address,
 		Joining:  x.clusterKnown,
+		Admit:    x.admitStream,
 		Handle: map[stream.Kind]func(net.Conn, stream.Identity){
 			stream.Raft:    x.Raft.Deliver,
 			stream.Gossip:  x.Gossip.Deliver,
@@ -229,6 +231,7 @@ func (x *Calls) openStream(
 	ctx context.Context, kind stream.Kind, address string,
 ) (net.Conn, stream.Identity, error) {
 	nc, who, err := x.hub.Open(ctx, kind, address)
+	x.copies.noteResident(address, who, err)
 	if cluster, _, _ := x.Cluster(); cluster != "" && who.Cluster == cluster && who.Generation != x.Generation() &&
 		kind == stream.Watch {
 		x.NoteOtherGeneration(address)
@@ -359,6 +362,9 @@ func (x *Calls) handleCall(kind Kind, question []byte, from stream.Identity) ([]
 	}
 	if from.Generation != x.Generation() && kind != Presence && kind != Status {
 		return nil, errors.New("the cluster was recovered, and only one of the two nodes belongs to the new quorum")
+	}
+	if err := x.admitCall(kind, from); err != nil {
+		return nil, err
 	}
 	handle := (*handlers)[kind]
 	if handle == nil {

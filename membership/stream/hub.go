@@ -23,6 +23,8 @@ type Config struct {
 	// Joining is closed when a node that asks to join knows its cluster. Streams that arrive
 	// earlier wait for it. If it is nil, streams do not wait.
 	Joining <-chan struct{}
+	// Admit may reject a stream after its handshake. The other end only sees it close. It may be nil.
+	Admit func(Kind, Identity) error
 	// Handle contains a handler for each kind of accepted stream. The stream is closed when the
 	// handler returns.
 	Handle map[Kind]func(net.Conn, Identity)
@@ -168,6 +170,9 @@ func (h *Hub) Accept(nc net.Conn, rest []byte) error {
 	opened, err := h.acceptHandshake(nc)
 	if err == nil { // only now, so that the other end learns this node's generation
 		err = checkGeneration(h.cfg.Identity(), opened.identity, opened.kind)
+	}
+	if err == nil && h.cfg.Admit != nil {
+		err = h.cfg.Admit(opened.kind, opened.identity)
 	}
 	if err != nil {
 		return err
