@@ -42,18 +42,27 @@ func (p *Partition) AppendAsFollower(f *Fetched, set record.Set, e *Effects) (pr
 		if p.missesMarker(f, set.Next) {
 			return protocol.None, p.refetchOpenTxns(f.HighWatermark, e)
 		}
+		// Freeing space must not depend on the append, which fails on a full disk.
+		if err := p.adoptBounds(f, e); err != nil {
+			return protocol.None, err
+		}
 		if code, err := p.appendFetched(f.Records, set, e); code != protocol.None || err != nil {
 			return code, err
 		}
 	}
+	return protocol.None, p.adoptBounds(f, e)
+}
+
+// adoptBounds adopts the leader's log start, and its high watermark, which limits retention.
+func (p *Partition) adoptBounds(f *Fetched, e *Effects) error {
 	if f.LogStart > p.log.Start() && f.LogStart <= p.log.End() {
 		if err := p.log.SetStart(f.LogStart); err != nil {
-			return protocol.None, err
+			return err
 		}
 		p.Retained(e)
 	}
 	p.setHighWatermark(min(max(f.HighWatermark, p.highWatermark, p.log.Start()), p.log.End()), e)
-	return protocol.None, nil
+	return nil
 }
 
 func (p *Partition) appendFetched(recs []byte, set record.Set, e *Effects) (protocol.Code, error) {

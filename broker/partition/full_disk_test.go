@@ -42,3 +42,25 @@ func TestBatchBehindOneThatWasNotWritten(t *testing.T) {
 		}
 	}
 }
+
+func TestFullFollowerAdoptsBounds(t *testing.T) {
+	log := &memlog.Log{}
+	p := leaderOfLog(t, log)
+	p.BecomeFollower(&Metadata{Leader: 2, LeaderEpoch: 4}, &Effects{})
+	for offset := range int64(4) {
+		b := record.Builder{BaseOffset: offset, LeaderEpoch: 4}
+		b.Add(1, nil, nil)
+		f := Fetched{Records: b.Bytes(), Offset: offset, LeaderEpoch: 4}
+		isFull := offset == 3
+		if isFull {
+			log.FailAppends, f.LogStart, f.HighWatermark = 1, 2, 4
+		}
+		set := record.Set{Base: offset, Next: offset + 1}
+		if _, err := p.AppendAsFollower(&f, set, &Effects{}); (err != nil) != isFull {
+			t.Fatalf("offset %d: error %v", offset, err)
+		}
+	}
+	if log.Start() != 2 || p.HighWatermark() != 3 {
+		t.Errorf("got %v, want the log start 2 and the high watermark 3", p)
+	}
+}
