@@ -123,6 +123,12 @@ func NewCleaner(mapBytes int64, load float64, ioBytes int) *Cleaner {
 // The map then reaches that size earlier.
 func (c *Cleaner) LimitGrowth(bytes int64) { c.keys.maxOld = int(bytes / offsetSlotBytes) }
 
+// WasCompacted reports whether a compaction has covered offsets that the loaded log still has.
+func (l *Log) WasCompacted() bool {
+	end, _ := l.hints.get(cleanHint)
+	return end > l.start.Load()
+}
+
 // cleanableSegments returns the number of segments that may be compacted, and the first dirty
 // offset.
 func (l *Log) cleanableSegments(segs []*segment, b CleanBounds) (n int, first int64) {

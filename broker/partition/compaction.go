@@ -51,6 +51,11 @@ func (c *compaction) CleanBelow() int64 { return min(c.Clean(), c.compactedByAll
 // RestoreCleanBelow sets the value that CleanBelow had before a restart.
 func (c *compaction) RestoreCleanBelow(offset int64) { c.cleanBelow = offset }
 
+// MayBeCompacted reports whether the topic is compacted, or is known to have been.
+func (p *Partition) MayBeCompacted() bool {
+	return p.topic.CleanupCompact || p.Clean() > 0 || p.compactedByAll > 0
+}
+
 // learnCompactedByAll adopts the leader's value. An empty log gets all its records from replicas that
 // are clean that far.
 func (p *Partition) learnCompactedByAll(offset int64) {
@@ -128,7 +133,7 @@ func (p *Partition) missesMarker(f *Fetched, next int64) bool {
 			delete(open, x.id)
 		}
 	}
-	if next < f.HighWatermark || !p.topic.CleanupCompact {
+	if next < f.HighWatermark || !p.MayBeCompacted() {
 		return false
 	}
 	// The follower has caught up, so it has every marker that the last stable offset counts.

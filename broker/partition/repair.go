@@ -90,8 +90,7 @@ func (p *Partition) NewRepair(damage []Range, aborted []record.AbortedTxn) *Repa
 		epochs: slices.Clone(p.epochs.entries), holes: slices.Clone(p.producers.holes),
 		aborted: aborted, ongoing: map[int64]int64{},
 		clean: p.Clean(), byAll: p.compactedByAll,
-		mayLack: p.topic.CleanupCompact || p.Clean() > 0 || p.compactedByAll > 0 ||
-			p.topic.Follows || protocol.FirstEpochWith(p.leaderEpoch) > 0,
+		mayLack: p.MayBeCompacted() || p.topic.Follows || protocol.FirstEpochWith(p.leaderEpoch) > 0,
 		unclean: p.topic.UncleanLeaderElection,
 	}
 	for x := p.producers.oldest; x != nil; x = x.newer {

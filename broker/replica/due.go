@@ -69,11 +69,9 @@ func (r *replica) dueTasks() (due taskSet) {
 		return due
 	}
 	if r.topic.cfg.CleanupCompact {
-		if due |= taskCompaction; r.compactionHints() != r.hinted {
-			due |= taskHints
-		}
+		due |= taskCompaction
 	}
-	if r.hasUnsavedHighWatermark() {
+	if r.hasUnsavedHighWatermark() || r.hasUnhintedCompaction() {
 		due |= taskHints
 	}
 	if r.p.NeedsTick() {

@@ -25,7 +25,7 @@ const (
 // restoreCompaction is called when the partition is loaded. The caller holds r.mu.
 func (r *replica) restoreCompaction() {
 	hint := func(key string) int64 { value, _ := r.log.Hint(key); return value }
-	r.hinted = compactionHints{}
+	r.hinted = compactionHints{compactedByAll: hint(compactedByAllHint)}
 	r.held = heldBack{records: hint(heldHint), to: hint(heldToHint)}
 	r.p.RestoreCompactedByAll(hint(compactedByAllHint))
 	clean, ok := r.log.Hint(cleanBelowHint)
@@ -47,9 +47,15 @@ func (r *replica) compactionHints() compactionHints {
 	return compactionHints{r.log, r.p.CompactedByAll(), r.p.CleanBelow(), r.held.records, r.held.to}
 }
 
+// hasUnhintedCompaction reports whether hintCompaction has work. The hints describe the log's history,
+// so they outlast cleanup.policy=compact. The caller holds r.mu.
+func (r *replica) hasUnhintedCompaction() bool {
+	return (r.p.MayBeCompacted() || r.hinted.compactedByAll > 0) && r.compactionHints() != r.hinted
+}
+
 // hintCompaction prepares the next checkpoint. The caller holds r.mu.
 func (r *replica) hintCompaction() {
-	if r.topic.cfg.CleanupCompact {
+	if r.hasUnhintedCompaction() {
 		r.hinted = r.compactionHints()
 		r.log.SetHint(compactedByAllHint, r.hinted.compactedByAll)
 		r.log.SetHint(cleanBelowHint, r.hinted.cleanBelow)
@@ -60,8 +66,10 @@ func (r *replica) hintCompaction() {
 
 // noteCompacted tells the partition how far its log is compacted. The caller holds r.mu.
 func (r *replica) noteCompacted() {
+	log, ok := r.log.(*wal.Log)
+	isCompacted := r.topic.cfg.CleanupCompact || ok && log.WasCompacted()
 	// Records in a remote log are not compacted.
-	if !r.topic.cfg.CleanupCompact || r.hasOlder() {
+	if !isCompacted || r.hasOlder() {
 		return
 	}
 	// After an error the offset stays lower, which is safe. findCleanJob reports the error.
@@ -102,7 +110,7 @@ func (r *replica) noteHeldBack(stats wal.CleanStats) {
 // restart could not find that out again, and repairs depend on it. The caller holds r.mu.
 func (r *replica) saveCopiedClean() error {
 	clean := r.p.CleanBelow()
-	if clean <= r.p.Compacted() || !r.topic.cfg.CleanupCompact || r.log.Start() == r.log.End() {
+	if clean <= r.p.Compacted() || r.log.Start() == r.log.End() {
 		return nil
 	}
 	if saved, _ := r.log.Hint(cleanBelowHint); saved >= clean {
