@@ -30,9 +30,9 @@ func (b *idBlock) left() int64 { return b.end - b.first }
 // one goes on with the ids of a new range, because ids of the old one can be in these records.
 const producerIDRange = 1 << 32
 
-// dropBefore empties the block if it is in an earlier range than the id that is allocated next.
-func (b *idBlock) dropBefore(next int64) {
-	if b.left() > 0 && b.first/producerIDRange < next/producerIDRange {
+// dropBefore empties the block if it begins below an id.
+func (b *idBlock) dropBefore(id int64) {
+	if b.first < id {
 		*b = idBlock{}
 	}
 }
@@ -48,8 +48,10 @@ type blockFetch struct {
 func (p *producerIDs) takeBlock(s *Server, n int64) (ids idBlock, coming *blockFetch) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.use.dropBefore(s.Image().NextProducerID())
-	p.next.dropBefore(s.Image().NextProducerID())
+	img := s.Image()
+	lowest := max(img.NextProducerID()/producerIDRange*producerIDRange, img.RecoveredProducerID())
+	p.use.dropBefore(lowest)
+	p.next.dropBefore(lowest)
 	if p.use.left() == 0 && p.next.left() > 0 {
 		p.use = p.next
 		p.size = p.next.left()

@@ -113,6 +113,9 @@ func (x *Txns) Apply(_, img *controller.Image, d *controller.Delta) {
 		}
 	}
 	settings := x.leadership.applyImage(img, d) || d.Features
+	if c := x.config.Load(); c != nil && c.RecoveredProducerID != img.RecoveredProducerID() {
+		settings = true
+	}
 	if settings {
 		x.config.Store(x.machineConfig(img))
 	}
@@ -130,6 +133,8 @@ func (x *Txns) machineConfig(img *controller.Image) *txn.Config {
 		ExpirationMs:      s.Int64("transactional.id.expiration.ms"),
 		ExpirationCheckMs: s.Int64("transaction.remove.expired.transaction.cleanup.interval.ms"),
 		Version:           img.Feature(controller.TransactionVersion),
+
+		RecoveredProducerID: img.RecoveredProducerID(),
 	}
 	if t := x.leadership.log.topic.Load(); t != nil {
 		c.MaxRecordBytes = max(1, t.maxBytes-batchAndRecordBytes)

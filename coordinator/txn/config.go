@@ -13,6 +13,9 @@ type Config struct {
 	MaxRecordBytes int
 	// Version is the finalized level of the feature transaction.version.
 	Version int16
+	// RecoveredProducerID is the first producer id after the last recovery of the cluster. Partitions
+	// may have seen higher epochs of the ids below it than the log of the coordinator has.
+	RecoveredProducerID int64
 }
 
 // Metadata gives the machine access to the metadata of the cluster. It must contain every topic

@@ -1,6 +1,10 @@
 package txn
 
-import "weir/coordinator"
+import (
+	"slices"
+
+	"weir/coordinator"
+)
 
 // AllocateIDs is the Request of a Send that asks the cluster for producer ids. It names no broker,
 // and its response is an IDs.
@@ -34,6 +38,7 @@ const idWaitMs = 5000
 // takeID returns a producer id. It asks for another block before the current one is used up.
 func (s *step) takeID() (id int64, ok bool) {
 	p := &s.machine.ids
+	p.blocks = slices.DeleteFunc(p.blocks, func(b IDs) bool { return b.First < s.machine.cfg.RecoveredProducerID })
 	left := int64(0)
 	for i := range p.blocks {
 		left += p.blocks[i].Count

@@ -70,13 +70,13 @@ func (s *step) waitAndInit(q *initRequest) {
 
 func (s *step) initProducerID(q *initRequest) {
 	id := *q.request.TransactionalID
-	t := s.machine.txns[id]
+	t, recovered := s.machine.txns[id], s.machine.cfg.RecoveredProducerID
 	switch {
 	case t == nil:
 		s.initNewID(q, id)
 	case t.state.isPreparing():
 		s.failInit(q, protocol.ConcurrentTransactions)
-	case q.keepsID() && !t.isProducerOf(q.request):
+	case q.keepsID() && !t.isProducerOf(q.request, recovered):
 		s.failInit(q, protocol.ProducerFenced)
 	case t.state == ongoing:
 		// No client gets the epoch of this fence. The client repeats its request, and gets the next
@@ -86,7 +86,9 @@ func (s *step) initProducerID(q *initRequest) {
 			return
 		}
 		s.failInit(q, protocol.ConcurrentTransactions)
-	case t.epochsExhausted() && (!q.keepsID() || q.request.ProducerEpoch == t.epoch):
+	case t.epochsExhausted() && (!q.keepsID() || q.request.ProducerEpoch == t.epoch),
+		t.producerID < recovered && (!q.keepsID() || q.request.ProducerEpoch == t.epoch ||
+			q.request.ProducerEpoch == t.lastEpoch):
 		s.replaceProducerID(q, t)
 	default:
 		s.bumpEpoch(q, t)
@@ -94,10 +96,11 @@ func (s *step) initProducerID(q *initRequest) {
 }
 
 // isProducerOf reports whether the producer id in the request is that of t, or was that of t before
-// its epochs were used up. In the second case the client repeats a request whose response was lost.
-func (t *txn) isProducerOf(r *kmsg.InitProducerIDRequest) bool {
+// replaceProducerID. In the second case the client repeats a request whose response was lost.
+func (t *txn) isProducerOf(r *kmsg.InitProducerIDRequest, recovered int64) bool {
 	return t.epoch == -1 || r.ProducerID == t.producerID ||
-		r.ProducerID == t.previousID && r.ProducerEpoch >= lastEpoch
+		r.ProducerID == t.previousID && r.ProducerEpoch >= lastEpoch ||
+		r.ProducerID == t.previousID && r.ProducerID < recovered && r.ProducerEpoch == t.lastEpoch
 }
 
 func (s *step) initNewID(q *initRequest, id string) {
@@ -118,7 +121,7 @@ func (s *step) initNewID(q *initRequest, id string) {
 	s.answerInit(q, protocol.None, producerID, 0)
 }
 
-// replaceProducerID replaces a producer id whose epochs are used up.
+// replaceProducerID replaces a producer id whose epochs are used up, or unknown since a recovery.
 func (s *step) replaceProducerID(q *initRequest, t *txn) {
 	producerID, ok := s.takeID()
 	if !ok {
@@ -130,7 +133,7 @@ func (s *step) replaceProducerID(q *initRequest, t *txn) {
 	c.epoch = 0
 	c.lastEpoch = -1
 	if q.keepsID() {
-		c.lastEpoch = t.epoch
+		c.lastEpoch = q.request.ProducerEpoch
 	}
 	s.writeChange(t, &c)
 	s.answerInit(q, protocol.None, c.producerID, c.epoch)
