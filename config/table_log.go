@@ -145,7 +145,7 @@ var logTable = []Setting{
 		Doc:  "The rate at which the background scrub reads. The default verifies 5 TB in a week."},
 	{Name: "log.scrub.interval.ms", Type: Long, Default: "604800000", Honoured: true, Weir: true,
 		Rule: &atLeast0,
-		Doc: "How often the background scrub verifies all logs, so that damage is repaired " +
+		Doc: "How often the background scrub verifies all logs and the metadata, so that damage is repaired " +
 			"before a reader needs the records. 0 disables it."},
 	{Name: "log.segment.bytes", Type: Int, Default: "1073741824", Update: ClusterWide,
 		Honoured: true, Rule: &Rule{Min: 1048576, Max: math.MaxInt64},

@@ -60,6 +60,9 @@ type Config struct {
 	// OnSteppedBack is called when a hung directory has lost leaderships. Requests that have waited
 	// since before the hang was noticed cannot be interrupted, so their clients must reconnect.
 	OnSteppedBack func()
+	// ScrubMetadata verifies the node's metadata for a requested scrub, and returns the files that it
+	// has replaced. It may be nil.
+	ScrubMetadata func() ([]string, error)
 	// AskReplica asks another broker for intact batches, which its Manager.Offer returns. It may be
 	// nil if there are no other brokers.
 	AskReplica func(ctx context.Context, broker int32, q *partition.RepairRequest) (*partition.RepairOffer, error)

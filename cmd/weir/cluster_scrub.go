@@ -31,8 +31,9 @@ func clusterScrubCommand(p process) *cobra.Command {
 		Use:   "scrub",
 		Short: "Verify all logs of a cluster now, and repair them",
 		Long: `Make every broker read all its logs from its disks, and repair damage from other replicas and from
-tiered storage. The command waits, and prints what was repaired and what remains damaged. It exits
-with 1 if damage remains, or if not everything could be verified.
+tiered storage. Brokers also verify their metadata files, and replace damaged ones from memory. The
+command waits, and prints what was repaired and what remains damaged. It exits with 1 if damage
+remains, or if not everything could be verified. Dedicated controllers scrub only in the background.
 
 Unlike the background scrub, this one has no rate limit. It continues if the command is interrupted;
 run the command again to wait for it. The user needs Alter on the cluster.`,

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"weir/internal/slowlock"
 )
 
 // A leader reads old entries and snapshots only for nodes that lag, and can find damage then. Its
@@ -20,6 +22,8 @@ const healPause = time.Second
 type healer struct {
 	active atomic.Bool
 	newest atomic.Uint64 // the last entry of the newest snapshot that the node has had
+
+	scrubbing, replacing slowlock.Mutex // held during Scrub and replaceLog, in this order
 }
 
 // supersedes reports whether a snapshot can replace an unreadable entry, and starts one. Raft sends
@@ -39,18 +43,9 @@ func (n *Node) heal(damage error) {
 	}
 	n.cfg.Logger.Error("metadata: a file is damaged; replacing it with a snapshot of the metadata in memory",
 		"damage", damage.Error())
-	setTrailing := func(entries uint64) error {
-		c := n.raft.ReloadableConfig()
-		c.TrailingLogs = entries
-		return n.raft.ReloadConfig(c)
-	}
 	go func() { // ends at the latest with Close
 		defer n.healer.active.Store(false)
-		err := n.barrier() // Raft takes no snapshot right after a change of the configuration
-		if err == nil {
-			err = errors.Join(setTrailing(0), n.TakeSnapshot(), setTrailing(trailingEntries))
-		}
-		if err != nil && !errors.Is(err, raft.ErrRaftShutdown) {
+		if err := n.replaceLog(); err != nil && !errors.Is(err, raft.ErrRaftShutdown) {
 			n.cfg.Logger.Warn("metadata: taking a snapshot failed", "error", err)
 		}
 		select {
@@ -58,6 +53,24 @@ func (n *Node) heal(damage error) {
 		case <-n.closing:
 		}
 	}()
+}
+
+// replaceLog takes a snapshot, and deletes the entries before it.
+func (n *Node) replaceLog() error {
+	n.healer.replacing.Lock()
+	defer n.healer.replacing.Unlock()
+	// Raft takes no snapshot right after a change of the configuration.
+	if n.raft.State() == raft.Leader {
+		if err := n.barrier(); err != nil {
+			return err
+		}
+	}
+	setTrailing := func(entries uint64) error {
+		c := n.raft.ReloadableConfig()
+		c.TrailingLogs = entries
+		return n.raft.ReloadConfig(c)
+	}
+	return errors.Join(setTrailing(0), n.TakeSnapshot(), setTrailing(trailingEntries))
 }
 
 // verifiedSnapshots is a snapshot store that does not let a running node send a damaged snapshot.

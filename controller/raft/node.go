@@ -46,6 +46,8 @@ type Config struct {
 	// FS changes and syncs the files in Dir; nil means vfs.OS. It must show the files of the operating
 	// system, which are read directly. Libraries also write directly: see vfs.Gate.
 	FS vfs.FS
+	// ScrubInterval is the time between calls of Scrub in the background, if it is positive.
+	ScrubInterval time.Duration
 	// AddressOf returns the current address of a node if it is known better than from the log.
 	// It may be nil.
 	AddressOf func(id int32) (string, bool)
@@ -214,6 +216,9 @@ func Start(c Config) (*Node, error) {
 			n.stranded.look(n, img)
 		}
 	})
+	if c.ScrubInterval > 0 {
+		n.running.Go(n.scrubPeriodically)
+	}
 	n.running.Add(2)
 	go func() { defer n.running.Done(); n.publisher.run() }()
 	go func() { defer n.running.Done(); defer close(n.led); n.runController() }()

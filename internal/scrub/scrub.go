@@ -18,7 +18,7 @@ type Report struct {
 	Bytes int64 `json:"bytes"`
 
 	Repaired []Range  `json:"repaired,omitempty"`
-	Rebuilt  []string `json:"rebuilt,omitempty"` // paths of indexes and snapshots
+	Rebuilt  []string `json:"rebuilt,omitempty"` // paths of indexes, snapshots and metadata files
 	Damaged  []Range  `json:"damaged,omitempty"` // the damage that remains
 	Errors   []string `json:"errors,omitempty"`  // what could not be verified
 	// Omitted is the number of entries that did not fit into these lists.

@@ -104,6 +104,7 @@ func (cl *cluster) storageHooks(steppedBack func()) storageHooks {
 		OnPlaced:      cl.placements.Add,
 		AlterISR:      cl.isr.Propose,
 		AskReplica:    cl.askReplica,
+		ScrubMetadata: cl.scrubMetadata,
 		Dial:          cl.otherBrokers().Leader,
 		WasDeleted:    func(topic protocol.UUID) bool { return cl.raft.WasDeleted(topic) },
 	}}

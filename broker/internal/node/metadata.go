@@ -107,6 +107,8 @@ func (cl *cluster) startNode(founding *bootstrap.Founding) (*raft.Node, error) {
 	settings := controller.ConfigOf(cl.settings)
 	settings.ContinuesKafka = cl.storage.kafka != nil
 	node, err := raft.Start(raft.Config{
+		ScrubInterval: cl.settings.Duration("log.scrub.interval.ms"),
+
 		Dir:       cl.storage.dirs.MetadataPath(),
 		NodeID:    cl.nodeID,
 		ClusterID: cl.clusterID,

@@ -9,6 +9,7 @@ import (
 
 	"weir/broker/partition"
 	"weir/broker/rpc"
+	"weir/internal/nodehealth"
 	"weir/membership/stream"
 	"weir/protocol"
 )
@@ -58,4 +59,12 @@ func (cl *cluster) askReplica(
 	end := 4 + binary.BigEndian.Uint32(body)
 	offer := &partition.RepairOffer{Batches: body[end:]}
 	return offer, json.Unmarshal(body[4:end], offer)
+}
+
+// scrubMetadata is raft.Node.Scrub, unless the disk is known to hang.
+func (cl *cluster) scrubMetadata() ([]string, error) {
+	if st := cl.storage; st.disks.Of(st.dirs.MetadataDir()).State() == nodehealth.Hung {
+		return nil, errors.New("its disk does not respond")
+	}
+	return cl.raft.Scrub()
 }

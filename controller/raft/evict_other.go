@@ -1,0 +1,5 @@
+//go:build !linux
+
+package raft
+
+func evictPages(string) {}
