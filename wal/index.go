@@ -151,6 +151,7 @@ func (x *indexer) addEntry(pos, size, offset int64) (pt point, ok bool) {
 type batchInfo struct {
 	size, offset, next, maxTimestamp int64
 	empty                            bool // compaction has removed all records
+	leaderEpoch                      int32
 }
 
 func newBatchInfo(h record.Batch) batchInfo {
@@ -160,6 +161,7 @@ func newBatchInfo(h record.Batch) batchInfo {
 		next:         h.NextOffset(),
 		maxTimestamp: h.MaxTimestamp(),
 		empty:        h.Count() == 0,
+		leaderEpoch:  h.LeaderEpoch(),
 	}
 }
 

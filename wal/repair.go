@@ -42,8 +42,9 @@ type Patch struct {
 	log     *Log
 	old     *segment
 	found   *findings
-	start   int64 // of the log
-	leading bool  // the files before old are missing
+	start   int64           // of the log
+	leading bool            // the files before old are missing
+	epochs  map[int64]int32 // the leader epochs to correct, by base offset
 
 	isCleaning bool // the patch holds log.cleaning
 	generation int64
@@ -84,8 +85,22 @@ func (l *Log) Patches() (patches []*Patch) {
 	return patches
 }
 
+// EpochPatch returns a Patch that sets the leader epoch of the batch at a base offset of a loaded log.
+// It needs no fills, and fails with ErrChanged while the segment has other damage.
+func (l *Log) EpochPatch(base int64, epoch int32, reason string) *Patch {
+	segs := l.view.Load().segs
+	s := segs[findSegment(segs, base)]
+	return &Patch{
+		Damage: []Damage{{From: base, To: base, File: s.path(), Reason: reason}},
+		log:    l, old: s, found: s.findings(), start: l.start.Load(), epochs: map[int64]int32{base: epoch},
+	}
+}
+
 // Begin prepares the log. Appends and reads continue, but compaction does not run until Close.
 func (p *Patch) Begin() error {
+	if p.epochs != nil && p.found.firstDamage(p.start, openEnd) != nil { // it would become a gap
+		return ErrChanged
+	}
 	if p.isCleaning = p.log.cleaning.TryLock(); !p.isCleaning {
 		return ErrChanged
 	}

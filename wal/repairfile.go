@@ -216,6 +216,9 @@ func (p *Patch) writePieces(out vfs.File, pieces []piece) error {
 			if _, err = old.ReadAt(batch, x.pos); err != nil {
 				return readError(err)
 			}
+			if epoch, ok := p.epochs[x.from]; ok {
+				batch.SetLeaderEpoch(epoch)
+			}
 			w.add(batch)
 		}
 	}

@@ -15,6 +15,8 @@ type Scrubber struct {
 	Step func(n int) error
 	// Rebuilt is called with the path of each invalid file that was rebuilt or is no longer needed.
 	Rebuilt func(path string)
+	// Batch is called for each batch with a valid CRC, which does not cover the leader epoch. It may be nil.
+	Batch func(lastOffset int64, leaderEpoch int32)
 
 	buf []byte
 }
@@ -61,6 +63,9 @@ func (c *Scrubber) verifySegment(s *segment, size, next int64) error {
 		}
 		sc := newScanner(f, s.base)
 		sc.following = next
+		if c.Batch != nil {
+			sc.onBatch = func(_ int64, b batchInfo) { c.Batch(b.next-1, b.leaderEpoch) }
+		}
 		if err := sc.scanUpTo(size); err != nil || s.pad == 0 {
 			return err
 		}

@@ -11,6 +11,7 @@ type hardState struct {
 	log       Log
 	epochs    epochCache
 	producers producers
+	epochGuard
 
 	unsaved    int64 // bytes appended since the newest snapshot
 	hasChanged bool  // something was appended, truncated or deleted since then
@@ -110,7 +111,7 @@ func (h *hardState) clear() {
 
 // replayBatch applies a batch of the log to the state.
 func (h *hardState) replayBatch(b record.Batch) {
-	h.epochs.assign(b.LeaderEpoch(), b.BaseOffset())
+	h.epochs.assign(h.checkEpoch(b, &h.epochs), b.BaseOffset())
 	if txn, aborted := h.producers.replayBatch(b); aborted {
 		h.log.AddAborted(txn)
 		if h.olderAborted != nil && txn.FirstOffset < h.log.Start() {

@@ -61,6 +61,7 @@ func (p *Partition) Load(hw int64) error {
 	if err := p.rebuild(); err != nil {
 		return err
 	}
+	p.expected = EpochEnd{} // a truncation would outdate it
 	p.highWatermark = min(max(hw, p.log.Start()), p.log.End())
 	p.producers.ended.dropReplicated(p.highWatermark)
 	return nil

@@ -259,6 +259,10 @@ func (f *fetcher) storeRecords(
 	if a.DivergingEpoch >= 0 {
 		if _, epoch := r.p.Leader(); epoch == p.epoch {
 			diverging := partition.EpochEnd{Epoch: a.DivergingEpoch, End: a.DivergingEnd}
+			if p.divergedAt == before { // the leader rejects what it has sent
+				f.doubtCopied(p, before-1)
+			}
+			p.divergedAt = before
 			if r.mustRepairBefore(diverging) {
 				return protocol.CorruptMessage, nil
 			}
@@ -294,6 +298,7 @@ func (f *fetcher) storeRecords(
 		r.retainAtMs = math.MinInt64
 		r.startFlushTimer()
 	}
+	f.doubtCopied(p, r.p.TakeDoubts()...)
 	f.updateOffset(p, r, effects)
 	p.lag = a.HighWatermark - p.offset
 	if err != nil && effects.Cut {
@@ -430,8 +435,9 @@ func (f *fetcher) findOffset(conn Leader, p *followedPartition) (protocol.Code, 
 				f.m.log.Warn("the producer state of the remote log was written by a newer version", "partition", r.name)
 			}
 			e.Snapshot = r.p.Incomplete()
-		// The leader does have the offset now. Try again after a pause.
+		// The leader does have the offset now, or does not know the last epoch. Try again after a pause.
 		default:
+			f.doubtCopied(p, from-1)
 			code = protocol.OffsetOutOfRange
 		}
 		to = r.log.End()

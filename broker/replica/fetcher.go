@@ -65,7 +65,8 @@ type followedPartition struct {
 	hasThrottles bool // its topic has
 	failures     int
 	retryMs      int64
-	copied       int // bytes since syncCopy last started a sync
+	divergedAt   int64 // the offset of the last Fetch that diverged
+	copied       int   // bytes since syncCopy last started a sync
 
 	// Set by the goroutines that sync the log: see syncRecords.
 	syncs      atomic.Int32 // in progress

@@ -131,6 +131,10 @@ func (m *Manager) Lengths(ctx context.Context, ids []controller.PartitionID) []c
 			length.Damaged += d.To - d.From
 		}
 		for _, start := range r.p.Epochs() {
+			if start.Epoch > epoch { // no leader has had it, so it is damage
+				length.LastEpoch = min(length.LastEpoch, r.p.EpochOf(start.Start-1))
+				break
+			}
 			// If the last leader lacks a committed epoch, its log is an old copy and this one has not diverged.
 			if start.Start >= r.p.HighWatermark() {
 				length.AddEpoch(start.Epoch, start.Start)

@@ -30,6 +30,7 @@ type repairRun struct {
 	progressed bool
 	mustRetry  bool // the log has changed, so the failure says nothing about the damage
 	isWaiting  bool // for a compaction
+	hasDoubts  bool // leader epochs remain to be repaired
 }
 
 // repairResult is the state of a replica after an attempt.
@@ -38,6 +39,7 @@ type repairResult struct {
 	lacksRecords bool
 	mustRetry    bool
 	isUnknown    bool // the log is not loaded
+	hasDoubts    bool // see repairRun
 }
 
 // loadedLog is a claim on a log on a disk.
@@ -135,9 +137,6 @@ func (run *repairRun) repairAll(ctx context.Context) {
 		run.progressed = run.progressed || repaired
 	}
 	run.mustRetry = run.mustRetry || ctx.Err() != nil
-	if !run.isWaiting {
-		run.job.setClaim(nil)
-	}
 	if run.progressed {
 		m.repairs.notifyWatchers(run.id)
 	}
@@ -164,20 +163,14 @@ func (run *repairRun) repairSegment(l loadedLog, patch *wal.Patch) (repaired boo
 	memory := pool.Empty()
 	memory.Resize(min(patchBytes, pool.Largest()))
 	defer memory.Release()
-	repair.Fetch(len(run.sources), run.m.repairChunkBytes(), memory.Held(),
-		func(i int, q *partition.RepairRequest) *partition.RepairOffer { return run.sources[i].ask(q) })
+	repair.Fetch(len(run.sources), run.m.repairChunkBytes(), memory.Held(), run.ask)
 	if len(lost) > 0 && len(repair.Fills) == 0 {
 		run.explain(repair)
 		return false, nil
 	}
 	// Compaction is excluded only from here on, so that damage without a source does not stop it.
-	l.claim = l.followWith(jobRepair)
-	run.job.setClaim(l.claim)
-	if run.isWaiting = l.blockers() != 0; run.isWaiting {
-		return false, errInterrupted
-	}
 	defer patch.Close()
-	if err := patch.Begin(); err != nil {
+	if err := run.beginPatch(&l, patch); err != nil {
 		return false, err
 	}
 	if err := l.withhold(repair); err != nil {
@@ -198,6 +191,20 @@ func (run *repairRun) repairSegment(l loadedLog, patch *wal.Patch) (repaired boo
 	}
 	run.logRepair(l.r, repair, patch.Damage)
 	return true, nil
+}
+
+func (run *repairRun) ask(source int, q *partition.RepairRequest) *partition.RepairOffer {
+	return run.sources[source].ask(q)
+}
+
+// beginPatch gives l a claim that excludes compaction, and begins a patch.
+func (run *repairRun) beginPatch(l *loadedLog, patch *wal.Patch) error {
+	l.claim = l.followWith(jobRepair)
+	run.job.setClaim(l.claim)
+	if run.isWaiting = l.blockers() != 0; run.isWaiting {
+		return errInterrupted
+	}
+	return patch.Begin()
 }
 
 // newRepair plans the repair of the lost offsets. The caller holds l.r.mu.
@@ -283,7 +290,6 @@ func (l loadedLog) rebuildState(from int64, e *partition.Effects, change func() 
 }
 
 func (run *repairRun) logRepair(r *replica, repair *partition.Repair, damage []wal.Damage) {
-	m := run.m
 	from, to := damage[0].From, damage[0].To
 	var sources []string
 	size := 0
@@ -297,12 +303,15 @@ func (run *repairRun) logRepair(r *replica, repair *partition.Repair, damage []w
 	if sources == nil {
 		sources = []string{"its own intact batches"}
 	}
+	run.m.noteRepaired(r, wal.Damage{From: from, To: to, File: damage[0].File, Reason: damage[0].Reason}, size, sources)
+}
+
+func (m *Manager) noteRepaired(r *replica, d wal.Damage, size int, sources []string) {
 	m.repairs.files.Add(1)
 	m.repairs.bytes.Add(int64(size))
-	m.log.Info("repaired a damaged segment", "partition", r.name, "from", from, "to", to,
-		"bytes", size, "source", strings.Join(sources, ", "), "file", damage[0].File,
-		"reason", damage[0].Reason)
-	m.scrubs.noteRepair(r.id, wal.Damage{From: from, To: to, File: damage[0].File, Reason: damage[0].Reason}, sources)
+	m.log.Info("repaired a damaged segment", "partition", r.name, "from", d.From, "to", d.To,
+		"bytes", size, "source", strings.Join(sources, ", "), "file", d.File, "reason", d.Reason)
+	m.scrubs.noteRepair(r.id, d, sources)
 }
 
 // explain records why no source has helped.
@@ -339,11 +348,12 @@ func (run *repairRun) result() repairResult {
 		return repairResult{}
 	}
 	damage := l.log.Damage()
-	if len(damage) == 0 {
+	if len(damage) == 0 && !run.hasDoubts {
 		return repairResult{}
 	}
 	return repairResult{
 		reason:       cmp.Or(strings.Join(run.reasons, "; "), wal.ErrChanged.Error()),
 		lacksRecords: slices.ContainsFunc(damage, func(d wal.Damage) bool { return d.From < d.To }),
+		hasDoubts:    run.hasDoubts,
 	}
 }

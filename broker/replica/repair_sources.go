@@ -158,7 +158,8 @@ func copyData(d *record.Data) ([]byte, error) {
 // Offer returns intact batches for the repair of another replica. It serves them whether or not this
 // replica leads, is in sync or is damaged elsewhere.
 func (m *Manager) Offer(q *partition.RepairRequest) (o *partition.RepairOffer, err error) {
-	l, code := m.loadLog(q.ID, jobRead, func(l loadedLog) { o = l.p.NewOffer(q) })
+	var epochs *partition.EpochCheck
+	l, code := m.loadLog(q.ID, jobRead, func(l loadedLog) { o, epochs = l.p.NewOffer(q), l.p.NewEpochCheck() })
 	if l.log == nil {
 		return nil, cmp.Or(code, protocol.KafkaStorageError)
 	}
@@ -168,6 +169,7 @@ func (m *Manager) Offer(q *partition.RepairRequest) (o *partition.RepairOffer, e
 		return nil, err
 	}
 	if o.From < o.To {
+		m.repairs.verifyOffered(q.ID, epochs, o.Batches)
 		if o.Aborted, err = l.log.Aborted(nil, o.From, o.To, math.MaxInt); err != nil {
 			return nil, err
 		}

@@ -47,8 +47,9 @@ type repairJob struct {
 	dueMs        int64 // steady time of the next attempt
 	pause        time.Duration
 	suspects     []suspect
-	isLogged     bool // that the damage cannot be repaired
-	isRunning    bool // an attempt has not returned; it may wait for a hung disk
+	doubts       []int64 // see doubtEpochs
+	isLogged     bool    // that the damage cannot be repaired
+	isRunning    bool    // an attempt has not returned; it may wait for a hung disk
 	// claim belongs to the running attempt. It outlasts one that had to wait for a compaction, so that
 	// the next compaction cannot begin first.
 	claim *claim
@@ -259,13 +260,17 @@ func (x *repairs) attempt(id partition.ID) repairResult {
 // run is the work of an attempt.
 func (x *repairs) run(ctx context.Context, id partition.ID, job *repairJob) repairResult {
 	x.mu.Lock()
-	suspects := job.suspects
-	job.suspects = nil
+	suspects, doubts := job.suspects, job.doubts
+	job.suspects, job.doubts = nil, nil
 	x.mu.Unlock()
 
 	run := repairRun{m: x.m, id: id, job: job}
 	run.checkSuspects(suspects)
 	run.repairAll(ctx)
+	run.repairEpochs(doubts)
+	if !run.isWaiting {
+		job.setClaim(nil)
+	}
 	x.mu.Lock()
 	notes := job.notes
 	x.mu.Unlock()
@@ -285,7 +290,7 @@ func (x *repairs) run(ctx context.Context, id partition.ID, job *repairJob) repa
 	job.pause = min(max(2*job.pause, firstRepairPause), longestRepairPause)
 	job.dueMs = x.m.steadyMs() + job.pause.Milliseconds()
 	// A job with suspects stays for one more pause, which limits the scans that readers can cause.
-	if result.reason == "" && job.notes == notes && len(suspects)+len(job.suspects) == 0 {
+	if result.reason == "" && job.notes == notes && len(suspects)+len(job.suspects)+len(doubts)+len(job.doubts) == 0 {
 		job.setClaim(nil)
 		delete(x.jobs, id)
 	}

@@ -116,6 +116,7 @@ func (r *replica) load() protocol.Code {
 		hw = -1
 	}
 	if err == nil {
+		p.ExpectEpoch(savedEpoch(log, hw))
 		err = p.Load(hw)
 	}
 	if err != nil {
@@ -149,6 +150,7 @@ func (r *replica) load() protocol.Code {
 		r.endMirroredTxns(effects)
 	}
 	r.startSync(effects.SyncUpTo)
+	m.repairs.doubtEpochs(r.id, p.TakeDoubts()...)
 	return protocol.None
 }
 
@@ -264,6 +266,9 @@ func (r *replica) finishLocked(e *partition.Effects) {
 // noteCut tells those that copy the log that it was truncated. The caller holds r.mu.
 func (r *replica) noteCut() {
 	r.cuts++
+	if r.log.End() < r.savedHW {
+		r.log.SetHint(epochHint, -1)
+	}
 	r.m.repairs.retry(r.id)
 	r.claims.noteTruncation(r.log.End())
 }

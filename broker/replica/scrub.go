@@ -243,13 +243,19 @@ func (x *scrubPass) scrubDir(d *dir, fromLog string, fromOffset int64) error {
 }
 
 func (x *scrubPass) scrubLog(id partition.ID, from int64) error {
-	l, code := x.m.loadLog(id, jobScrub, nil)
+	var epochs *partition.EpochCheck
+	l, code := x.m.loadLog(id, jobScrub, func(l loadedLog) { epochs = l.p.NewEpochCheck() })
 	defer l.release()
 	if code == protocol.KafkaStorageError {
 		return errors.New("the log cannot be loaded")
 	}
 	if l.log == nil {
 		return nil // the replica was removed
+	}
+	x.scrubber.Batch = func(last int64, epoch int32) {
+		if epochs.IsDoubtful(last, epoch) {
+			x.m.repairs.doubtEpochs(id, last)
+		}
 	}
 	var err error
 	// Records that are appended during the pass are left to the next one, so that it ends.

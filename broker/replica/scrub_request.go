@@ -89,7 +89,21 @@ func (s *scrubs) runRequested() {
 	for _, id := range slices.Compact(damaged) { // a log may have moved to another directory
 		s.repairOrReport(id)
 	}
+	s.verifyMetadata()
 	s.update(func(report *scrub.Report) { report.Done = true })
+}
+
+func (s *scrubs) verifyMetadata() {
+	if s.m.cfg.ScrubMetadata == nil {
+		return
+	}
+	replaced, err := s.m.cfg.ScrubMetadata()
+	if err != nil {
+		s.addError("metadata", err)
+	}
+	for _, path := range replaced {
+		s.update(func(report *scrub.Report) { report.Rebuilt = appendLimited(report, report.Rebuilt, path) })
+	}
 }
 
 // verifyRequested verifies a directory, and returns the replicas that need a repair.
@@ -133,7 +147,11 @@ func (s *scrubs) repairOrReport(id partition.ID) {
 		}
 		return
 	}
-	for _, d := range l.log.Damage() {
+	damage := l.log.Damage()
+	if result.hasDoubts {
+		damage = append(damage, wal.Damage{File: l.r.dir.Load().Path + "/" + l.r.name, Reason: "a batch has a wrong leader epoch"})
+	}
+	for _, d := range damage {
 		entry := s.describe(id, d)
 		entry.Obstacle = result.reason
 		s.update(func(report *scrub.Report) { report.Damaged = appendLimited(report, report.Damaged, entry) })

@@ -206,6 +206,7 @@ func (m *Manager) noteHints() {
 		if r.hasUnsavedHighWatermark() {
 			r.savedHW = r.p.HighWatermark()
 			r.log.SetHint(highWatermarkHint, r.savedHW)
+			r.hintEpoch()
 		}
 	})
 }
