@@ -52,6 +52,7 @@ const (
 	TopicDenied         Cause = "the client is not authorized to access the topic"
 	TopicLeaderless     Cause = "a topic has offline partitions"
 	TopicError          Cause = "the broker returns an error for a topic"
+	ReplicaDamaged      Cause = "a broker has damaged replicas"
 	Unclear             Cause = "the connection fails"
 )
 

@@ -23,16 +23,9 @@ const quorumTimeout = 5 * time.Second
 // which must already have the registered brokers. After an error s is unchanged. A missing
 // controller is no error: it sets Stale.
 func (s *Cluster) ReadQuorum(ctx context.Context, b Requester) error {
-	q := kmsg.NewPtrDescribeQuorumRequest()
-	q.Version = 2
-	q.Topics = []kmsg.DescribeQuorumRequestTopic{{
-		Topic:      "__cluster_metadata",
-		Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}},
-	}}
-	q.UnknownTags.Set(protocol.SurveyTag, nil)
 	ctx, cancel := context.WithTimeout(ctx, quorumTimeout)
 	defer cancel()
-	r, err := call[*kmsg.DescribeQuorumResponse](ctx, b, q)
+	r, err := call[*kmsg.DescribeQuorumResponse](ctx, b, newSurveyRequest())
 	if err == nil && r.ErrorCode != 0 {
 		err = protocol.Code(r.ErrorCode)
 	}

@@ -1,6 +1,8 @@
 package status
 
 import (
+	"context"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/nodehealth"
@@ -31,6 +33,29 @@ type NodeReport struct {
 	NotReady string            `json:"notReady,omitempty"` // why /readyz fails
 	// Unreachable are the nodes that this one cannot connect to.
 	Unreachable []reach.Failure `json:"unreachable,omitempty"`
+}
+
+func newSurveyRequest() *kmsg.DescribeQuorumRequest {
+	q := kmsg.NewPtrDescribeQuorumRequest()
+	q.Version = 2
+	q.Topics = []kmsg.DescribeQuorumRequestTopic{{
+		Topic:      "__cluster_metadata",
+		Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}},
+	}}
+	q.UnknownTags.Set(protocol.SurveyTag, nil)
+	return q
+}
+
+// ReadSurvey asks a broker for a Survey. It returns nil if the broker makes none.
+func ReadSurvey(ctx context.Context, b Requester) (*Survey, error) {
+	r, err := call[*kmsg.DescribeQuorumResponse](ctx, b, newSurveyRequest())
+	if err != nil {
+		return nil, err
+	}
+	if s := surveyOf(r); s != nil || r.ErrorCode == 0 {
+		return s, nil
+	}
+	return nil, protocol.Code(r.ErrorCode)
 }
 
 // WantsSurvey reports whether a request asks for a Survey.

@@ -29,7 +29,8 @@ func doctorCommand(p process) *cobra.Command {
 The command follows the steps of a client, using the client's properties file: it connects to a
 broker, authenticates, requests metadata, and connects to each advertised listener. Then it reports
 what is wrong and which config to change. It works with any Kafka cluster and changes nothing. Run
-it where the client runs. The exit code is 0 if there is no problem, and 1 otherwise.
+it where the client runs. With Describe on a Weir cluster, it also reports damaged replicas. The
+exit code is 0 if there is no problem, and 1 otherwise.
 
 Finally, it prints findings: client mistakes, such as a consumer that skips records. They never
 affect the exit code.`,
@@ -111,9 +112,14 @@ func examine(
 		}
 		problems = append(problems, found...)
 	}
-	doctor.PrintProblems(out, problems)
+	var report findingsReport
 	if reached != "" && out.Flush() == nil {
-		readFindings(ctx, settings, reached, client.Topic, limit).print(out, client.Topic)
+		report = readFindings(ctx, settings, reached, client.Topic, limit)
+		problems = append(problems, report.damage...)
+	}
+	doctor.PrintProblems(out, problems)
+	if reached != "" {
+		report.print(out, client.Topic)
 	}
 	if err := out.Flush(); err != nil {
 		return fmt.Errorf("cannot write the report (problems found: %d): %w", len(problems), err)

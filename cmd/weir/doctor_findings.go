@@ -14,6 +14,7 @@ import (
 
 	"weir/client"
 	"weir/cmd/weir/commands"
+	"weir/doctor"
 	"weir/internal/findings"
 )
 
@@ -22,6 +23,9 @@ type findingsReport struct {
 	all       []findings.Finding
 	missing   error // why findings may be missing
 	isDerived bool  // the brokers report no findings
+
+	damage        []doctor.Problem
+	damageUnknown error
 }
 
 // readFindings asks a cluster for its findings, or else derives them from admin requests.
@@ -48,6 +52,10 @@ func readFindings(
 		r.isDerived = true
 		r.all, r.missing = c.DeriveFindings(ctx,
 			client.Derivation{Topic: topic, Timeout: limit, Pause: min(times.Interval(), limit), Stall: times.Stall})
+	} else {
+		limited, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		r.damage, r.damageUnknown = readDamage(limited, c.Client.SeedBrokers()[0], topic)
 	}
 	return r
 }
@@ -77,6 +85,9 @@ func (r findingsReport) print(out io.Writer, topic string) {
 	}
 	if r.missing != nil {
 		fmt.Fprintf(out, "Findings may be missing: %s\n", commands.EscapeHidden(r.missing.Error()))
+	}
+	if r.damageUnknown != nil {
+		fmt.Fprintf(out, "Damaged replicas were not checked: %s\n", commands.EscapeHidden(r.damageUnknown.Error()))
 	}
 	if aboutGroups > 0 {
 		fmt.Fprintf(out, "Findings about whole groups: %d. Run the doctor without --topic to see them.\n", aboutGroups)

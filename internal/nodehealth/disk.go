@@ -263,15 +263,15 @@ func (d *Disk) logChange(old, now *verdict) {
 	log := d.cfg.Log.With("dir", d.cfg.Path)
 	switch {
 	case now.hung && !old.hung:
-		log.Error("the disk is hung: writes or syncs do not return. Healthy nodes take over this "+
-			"node's work until the disk recovers", "timeout", d.cfg.Timeout.String())
+		log.Error("the disk is hung: writes or syncs do not return. Until it recovers, writes wait "+
+			"unless another broker can take over", "timeout", d.cfg.Timeout.String())
 	case old.hung && !now.hung:
 		log.Info("the disk is responding again")
 	}
 	switch {
 	case now.full && !old.full:
-		log.Error("the disk is full. Healthy nodes take over this node's work until there is " +
-			"space: delete records or enlarge the disk")
+		log.Error("the disk is full. Until there is space, writes fail unless another broker can " +
+			"take over: delete records or enlarge the disk")
 	case old.full && !now.full:
 		log.Info("the disk has free space again")
 	}

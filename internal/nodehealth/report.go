@@ -27,6 +27,8 @@ type Report struct {
 	// the broker stays ready with its other directories.
 	Failed  []string `json:"failed,omitempty"`
 	Damaged int      `json:"damaged,omitempty"` // replicas with damage that is not repaired yet
+	// FirstDamaged names some of them, as TOPIC-PARTITION.
+	FirstDamaged []string `json:"firstDamaged,omitempty"`
 }
 
 // String lists the problems. It is empty for a healthy node.

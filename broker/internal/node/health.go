@@ -147,6 +147,12 @@ func (n *Node) nodeReport() status.NodeReport {
 		return r
 	}
 	r.Health, r.Unreachable = n.storage.health(), n.cluster.unreachable()
+	const maxNamed = 10
+	for _, id := range n.storage.replicas.Damaged() {
+		if t := n.cluster.raft.Image().TopicByID(id.Topic); t != nil && len(r.Health.FirstDamaged) < maxNamed {
+			r.Health.FirstDamaged = append(r.Health.FirstDamaged, fmt.Sprintf("%s-%d", t.Name, id.Partition))
+		}
+	}
 	if err := n.CheckReady(); err != nil {
 		r.NotReady = err.Error()
 	}

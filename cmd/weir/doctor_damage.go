@@ -1,0 +1,52 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"weir/broker/status"
+	"weir/cmd/weir/commands"
+	"weir/doctor"
+	"weir/protocol"
+)
+
+// readDamage returns a problem for each broker with damage that may affect the clients of a topic, or
+// any client for "".
+func readDamage(ctx context.Context, b status.Requester, topic string) (problems []doctor.Problem, err error) {
+	survey, err := status.ReadSurvey(ctx, b)
+	if errors.Is(err, protocol.ClusterAuthorizationFailed) {
+		err = errors.New("the user lacks Describe on the cluster")
+	}
+	if survey == nil {
+		return nil, err
+	}
+	affects := func(partition string) bool {
+		name := partition[:max(strings.LastIndexByte(partition, '-'), 0)]
+		return topic == "" || name == topic || strings.HasPrefix(name, "__")
+	}
+	for _, id := range slices.Sorted(maps.Keys(survey.Nodes)) {
+		if survey.Nodes[id] == nil {
+			continue
+		}
+		health := survey.Nodes[id].Health
+		names := health.FirstDamaged
+		if more := health.Damaged - len(names); more > 0 {
+			names = append(names, fmt.Sprintf("%d that the broker's log names", more))
+		} else if !slices.ContainsFunc(names, affects) {
+			continue
+		}
+		problems = append(problems, doctor.Problem{
+			Cause: doctor.ReplicaDamaged,
+			What: fmt.Sprintf("Broker %d cannot read some records of these partitions: %s. While it leads them, consumers "+
+				"stop at the damage, and the groups and transactions that are stored there wait.",
+				id, commands.EscapeHidden(strings.Join(names, ", "))),
+			Change: "Start all brokers, and run weir cluster scrub. If no replica has the records, stop the broker, " +
+				"and restore a backup or run weir check --give-up-damaged on its data directories.",
+		})
+	}
+	return problems, nil
+}
