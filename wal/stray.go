@@ -31,6 +31,10 @@ type Stray struct {
 // directory is closed restores the log, without its hints and with the log start offset of its
 // first segment. The log must not be in use.
 func (d *Dir) SetAside(name string) (path string, err error) {
+	return d.setAside(name, d.journal.removeLog)
+}
+
+func (d *Dir) setAside(name string, dropState func(name string) error) (path string, err error) {
 	l, err := d.Log(name)
 	if err == nil {
 		err = d.offlineForGood()
@@ -46,7 +50,7 @@ func (d *Dir) SetAside(name string) (path string, err error) {
 	// The state goes first, for the same reason as in Remove. The rename needs no sync: if a crash
 	// undoes it, the log is found again.
 	l.flush.forgetLog()
-	if err = d.journal.removeLog(name); err == nil {
+	if err = dropState(name); err == nil {
 		err = d.moveLog(l, path)
 	}
 	if err != nil {

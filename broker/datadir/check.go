@@ -1,10 +1,12 @@
 package datadir
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
 
+	"weir/protocol"
 	"weir/wal/vfs"
 )
 
@@ -37,4 +39,14 @@ func SameOwner(files vfs.FS, a, b string) bool {
 	x, foundX, errX := readOwner(files, a)
 	y, foundY, errY := readOwner(files, b)
 	return foundX && foundY && errX == nil && errY == nil && x.NodeID == y.NodeID && x.ClusterID == y.ClusterID
+}
+
+// SetDirectoryID replaces the directory.id of a locked directory, and returns the previous one.
+func SetDirectoryID(files vfs.FS, dir string, id protocol.UUID) (previous protocol.UUID, err error) {
+	o, found, err := readOwner(files, dir)
+	if err != nil || !found {
+		return previous, cmp.Or(err, fmt.Errorf("%s is missing: start and stop the broker, which creates it", ownerName))
+	}
+	previous, o.DirectoryID = o.DirectoryID, id
+	return previous, writeOwner(files, dir, o)
 }

@@ -362,7 +362,7 @@ func (d *dir) reportChangedID(img *controller.Image) {
 			if size, _ := d.store.Size(name); size > 0 {
 				d.m.log.Error(fmt.Sprintf("logs are offline because the metadata expects them in a log "+
 					"directory with a different id. If meta.properties was lost or corrupted, stop the "+
-					"broker and set directory.id=%s in it", id), "dir", d.Path, "id", d.ID, "log", name)
+					"broker and run weir check --set-directory-id=%s %s", id, d.Path), "dir", d.Path, "id", d.ID, "log", name)
 				return
 			}
 		}

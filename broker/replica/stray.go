@@ -65,8 +65,8 @@ func (d *dir) setAside(name string) {
 			"dir", d.Path, "error", err)
 		return
 	}
-	d.m.log.Warn("set aside a stray log that is not in the metadata; remove the directory if its topic "+
-		"was deleted", "path", path)
+	d.m.log.Warn("set aside a stray log that is not in the metadata; if its topic was deleted, "+
+		"remove it with weir check --remove-strays", "path", path)
 }
 
 // straySize returns the size of the stray logs, or -1 if it is unknown. It lists a directory with

@@ -26,33 +26,65 @@ directories.
 
 The exit code is 1 if something is damaged or could not be read.
 
-Nothing is changed without --give-up-damaged. That flag replaces the damaged offsets with empty
-batches, so that consumers skip them without an error. Use it only if no other replica and no backup
-has the records. It gives up a replicated or tiered partition only if --partition specifies it.`,
+Nothing is changed without one of the following flags.
+
+--give-up-damaged replaces the damaged offsets with empty batches, so that consumers skip them
+without an error. Use it only if no other replica and no backup has the records. It gives up a
+replicated or tiered partition only if --partition specifies it.
+
+--resync sets a replica's log aside as a stray log. After its start, the broker copies the partition
+from the leader. Use it only if another replica has the records.
+
+--remove-strays permanently deletes stray logs and stray metadata.
+
+--set-directory-id restores the id of a directory that has lost its meta.properties. Use it only if
+the broker's log advises it, and the directory is not an outdated copy.`,
 		Example: `  weir check data
   weir check --json /disk1/weir /disk2/weir
-  weir check --give-up-damaged data`,
+  weir check --give-up-damaged data
+  weir check --resync orders-0 data
+  weir check --remove-strays --dry-run data`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(_ *cobra.Command, dirs []string) error { return runCheck(p, dirs, f) },
 	}
 	c.Flags().BoolVar(&f.json, "json", false, "print a line of JSON for each directory")
 	c.Flags().BoolVar(&f.giveUp, "give-up-damaged", false,
 		"permanently give up the records in the damaged ranges")
-	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "show what --give-up-damaged would give up, and change nothing")
+	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "show what would be changed, and change nothing")
 	c.Flags().StringSliceVar(&f.partitions, "partition", nil,
-		"give up records only in these `partitions`, such as orders-0, even if they are replicated or tiered")
+		"give up records or remove stray logs only of these `partitions`, such as orders-0")
+	c.Flags().StringSliceVar(&f.resync, "resync", nil, "copy these `partitions` again from other replicas")
+	c.Flags().BoolVar(&f.removeStrays, "remove-strays", false, "permanently delete stray logs and stray metadata")
+	c.Flags().StringVar(&f.directoryID, "set-directory-id", "", "write this `id` into the directory's meta.properties")
+	c.MarkFlagsMutuallyExclusive("give-up-damaged", "resync", "remove-strays", "set-directory-id")
 	return c
 }
 
 // checkFlags are the flags of weir check.
 type checkFlags struct {
-	json, giveUp, dryRun bool
-	partitions           []string
+	json, giveUp, dryRun, removeStrays bool
+	partitions, resync                 []string
+	directoryID                        string
+}
+
+// change makes the requested change other than giving up, if all directories could be checked.
+func (f checkFlags) change(reports []*dircheck.Report, isComplete bool) error {
+	switch {
+	case len(f.resync) == 0 && !f.removeStrays && f.directoryID == "":
+		return nil
+	case !isComplete:
+		return errors.New("nothing is changed, because a directory cannot be checked")
+	case f.removeStrays:
+		return dircheck.RemoveStrays(reports, f.partitions, f.dryRun)
+	case f.directoryID != "":
+		return dircheck.SetDirectoryID(reports, f.directoryID, f.dryRun)
+	}
+	return dircheck.Resync(reports, f.resync, f.dryRun)
 }
 
 func runCheck(p process, dirs []string, f checkFlags) (result error) {
-	if len(f.partitions) > 0 && !f.giveUp {
-		return errors.New("--partition selects what is given up: add --give-up-damaged")
+	if len(f.partitions) > 0 && !f.giveUp && !f.removeStrays {
+		return errors.New("--partition selects what is given up: add --give-up-damaged or --remove-strays")
 	}
 	var reports []*dircheck.Report
 	for _, dir := range dirs {
@@ -73,6 +105,10 @@ func runCheck(p process, dirs []string, f checkFlags) (result error) {
 		f.giveUp = false
 	}
 	dircheck.Relate(reports)
+	if err := f.change(reports, result == nil); err != nil {
+		fmt.Fprintln(p.err, "weir:", err)
+		result = exitCode(1)
+	}
 	for _, r := range reports {
 		if err := finishCheck(p, r, f); err != nil {
 			return err

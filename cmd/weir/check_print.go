@@ -25,6 +25,7 @@ func printFindings(w io.Writer, r *dircheck.Report) {
 		return fmt.Sprintf("%s: %s, %s", s.Path, s.Kind, commands.BytesText(&s.Bytes))
 	})
 	printSection(w, "Not verified", r.NotVerified, noteText)
+	printSection(w, "Changes", r.Changes, noteText)
 }
 
 func printSection[T any](w io.Writer, title string, items []T, text func(T) string) {

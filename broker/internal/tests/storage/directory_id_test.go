@@ -7,10 +7,12 @@ import (
 	"strings"
 	"testing"
 
+	"weir/broker/datadir"
+	"weir/protocol"
 	"weir/wal/vfs"
 )
 
-var directoryIDLine = regexp.MustCompile(`directory\.id=[\w-]+`)
+var directoryIDAdvice = regexp.MustCompile(`weir check --set-directory-id=([\w-]+)`)
 
 // A broker that has lost meta.properties says which id its logs need, and serves them with that id.
 func TestLostMetaProperties(t *testing.T) {
@@ -31,13 +33,14 @@ func TestLostMetaProperties(t *testing.T) {
 
 	f = startFaulty(t, vfs.OS, "log.dirs="+dir)
 	must(f.stop())
-	advice := directoryIDLine.FindString(strings.Join(f.log.Troubles(0), ""))
-	if advice == "" {
+	advice := directoryIDAdvice.FindStringSubmatch(strings.Join(f.log.Troubles(0), ""))
+	if advice == nil {
 		t.Fatalf("the log has no directory id: %q", f.log.Troubles(0))
 	}
-	text, err := os.ReadFile(file)
+	id, err := protocol.ParseUUID(advice[1])
 	must(err)
-	must(os.WriteFile(file, directoryIDLine.ReplaceAll(text, []byte(advice)), 0o644))
+	_, err = datadir.SetDirectoryID(vfs.OS, dir, id)
+	must(err)
 
 	f = startFaulty(t, vfs.OS, "log.dirs="+dir)
 	if got := f.all("t", 0, 0); got[0] != "kept" {

@@ -258,8 +258,9 @@ func (r cellRun) checkClients() {
 // checkChangedID checks a node that has started with another directory id. Its logs stay offline,
 // and it says which id they need.
 func (r cellRun) checkChangedID() {
-	advice := directoryIDLine.Find(r.trees[r.node][r.target.name])
-	if !strings.Contains(r.log.String(), string(advice)) {
+	line := regexp.MustCompile(`directory\.id=[\w-]+`).Find(r.trees[r.node][r.target.name])
+	advice := "--set-directory-" + strings.TrimPrefix(string(line), "directory.")
+	if !strings.Contains(r.log.String(), advice) {
 		r.t.Fatalf("the node does not ask for %s", advice)
 	}
 	for _, id := range r.replicas() {

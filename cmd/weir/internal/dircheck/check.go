@@ -146,6 +146,7 @@ func (r *Report) checkLogs(progress func(done, total int64)) {
 	r.Logs = len(checked.Logs)
 	for _, l := range checked.Logs {
 		r.Bytes += l.Size
+		r.names = append(r.names, l.Name)
 		r.Damaged = append(r.Damaged, rangesOf(l.Name, l.Damage)...)
 		repairs = append(repairs, l.Repairs...)
 		for _, cut := range l.CutTails {

@@ -86,7 +86,8 @@ func (d Range) checkGiveUp(isNamed bool) error {
 	case d.Replicas == 0:
 		reason = "no metadata shows whether other replicas have the records: specify metadata.log.dir too"
 	case d.Replicas > 1:
-		reason = fmt.Sprintf("the partition has %d replicas: resync this one from another", d.Replicas)
+		reason = fmt.Sprintf("the partition has %d replicas: resync this one from another with --resync %s",
+			d.Replicas, d.partitionName())
 	case d.Tiered:
 		reason = "tiered storage may have the records: let local retention delete the segment"
 	default:

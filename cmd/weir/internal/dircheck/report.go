@@ -26,9 +26,12 @@ type Report struct {
 	NotVerified []Note `json:"notVerified"`
 	// GivenUp is what GiveUp has given up.
 	GivenUp []Loss `json:"givenUp"`
+	// Changes are those of Resync, RemoveStrays and SetDirectoryID.
+	Changes []Note `json:"changes,omitempty"`
 
 	path  string            // has Weir's data: Directory, or a directory below Kafka's
 	image *controller.Image // nil unless the directory has intact metadata
+	names []string          // of the logs
 }
 
 // Intact reports whether everything that Check verifies could be read, and needs no operator.
