@@ -34,6 +34,10 @@ func (r Remains) survivor() Survivor { return Survivor{r.Node, r.Directory, r.In
 func (q *Quorum) answerStatus(dst []byte, asked statusQuestion) ([]byte, error) {
 	self := q.currentPresence()
 	resp := statusResponse{nodeStatus: q.localStatus(), Self: &self}
+	if asked.Marks {
+		leader, _ := q.cfg.Node.LeaderAddress()
+		resp.Peer = &raft.Peer{ID: self.Node, Leader: leader, Marks: q.cfg.Node.Marks()}
+	}
 	if asked.Remains && !resp.Led {
 		stored, err := q.cfg.Node.ReadCopy(asked.Image)
 		if err != nil {

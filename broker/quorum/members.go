@@ -66,8 +66,9 @@ func (q *Quorum) notePresence(id int32, p Presence) {
 // statusResponse is the response to rpc.Status.
 type statusResponse struct {
 	nodeStatus
-	Self    *Presence `json:",omitempty"` // nil from a node of an earlier version
-	Remains *Remains  `json:",omitempty"`
+	Self    *Presence  `json:",omitempty"` // nil from a node of an earlier version
+	Peer    *raft.Peer `json:",omitempty"`
+	Remains *Remains   `json:",omitempty"`
 }
 
 // probe updates the reports of the voters and of the nodes that could become voters. A report can be

@@ -1,6 +1,7 @@
 package quorum
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -60,6 +61,7 @@ type Config struct {
 	MetadataPath string
 	MetadataFS   vfs.FS   // nil means vfs.OS
 	Recovery     Recovery // as stored in MetadataPath
+	Marks        *Marks   // may be nil
 }
 
 // Quorum decides which nodes belong to the metadata quorum. On the leader it makes the decisions,
@@ -93,6 +95,7 @@ type Quorum struct {
 
 // New returns a Quorum that ends with ctx.
 func New(ctx context.Context, c Config) *Quorum {
+	c.Marks = cmp.Or(c.Marks, new(Marks))
 	removed := sync.OnceValue(func() bool { return c.Node.LostVote(c.NodeID, 0) })
 	q := &Quorum{cfg: c, ctx: ctx, removed: removed, wake: make(chan struct{}, 1), toLeader: c.Calls.NewLine(ctx)}
 	q.prober = q.newProber()

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"weir/controller"
 	"weir/membership/stream"
 	"weir/wal/vfs"
 )
@@ -23,6 +24,8 @@ import (
 type Recovery struct {
 	Generation stream.Generation
 	Survivors  []Survivor
+	// Marks are those of the running survivors. Their logs may be newer than the recovered metadata.
+	Marks map[int32][]controller.Mark `json:",omitempty"`
 }
 
 // Survivor is a node whose metadata a recovery has compared with the other nodes'.
@@ -121,6 +124,7 @@ func (q *Quorum) sendPresence(ctx context.Context, address string, p Presence) (
 			return a, err
 		}
 		q.recovery.Store(a.Recovery)
+		q.cfg.Marks.Settle(*a.Recovery, p.Node)
 		q.cfg.Calls.SetGeneration(a.Recovery.Generation)
 		q.cfg.Log.Warn("the cluster was recovered; this node continues with the recovered metadata", "by", address)
 	}

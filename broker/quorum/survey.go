@@ -24,6 +24,7 @@ type statusQuestion struct {
 	Details bool    `json:",omitempty"`
 	Remains bool    `json:",omitempty"` // for a recovery
 	Image   bool    `json:",omitempty"` // the remains include the image
+	Marks   bool    `json:",omitempty"` // for AskPeers
 	Probe   []int32 `json:",omitempty"` // nodes to connect to before the response
 }
 

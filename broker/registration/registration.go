@@ -57,7 +57,9 @@ type Config struct {
 	Outdated    func() bool // reports whether the metadata of this node is too old for clients
 	Sickness    func() controller.Sickness
 	Prober      *probe.Prober // of the other brokers; may be nil
-	Log         *slog.Logger
+	// CheckImage may reject the first image before the replicas get it. It may be nil.
+	CheckImage func(*controller.Image) error
+	Log        *slog.Logger
 }
 
 // Registration is this broker's registration with the controller.
@@ -117,6 +119,11 @@ func (r *Registration) Start(ctx context.Context) (err error) {
 	if err := r.cfg.Node.WaitImage(ctx, r.epoch); err != nil {
 		return fmt.Errorf("broker %d has not received the metadata up to its registration: %w",
 			r.cfg.NodeID, cause(ctx, err))
+	}
+	if r.cfg.CheckImage != nil {
+		if err := r.cfg.CheckImage(r.cfg.Node.Image()); err != nil {
+			return err
+		}
 	}
 	r.cfg.Node.Subscribe(r.cfg.Replicas.Apply)
 	// A fenced broker joins no ISR, so the image has every replica that could be elected.

@@ -51,6 +51,9 @@ type Config struct {
 	// WasDeleted reports whether the metadata proves that a topic was deleted. The first Apply
 	// removes the logs of such topics, and sets other unknown logs aside. nil proves nothing.
 	WasDeleted func(topic protocol.UUID) bool
+	// WasMoved reports whether the metadata proves that a log is obsolete, which the first image assigns to
+	// other brokers. If it is nil, that image is proof enough.
+	WasMoved func(controller.PartitionID) bool
 	// OnDirs is called when a log directory goes offline or comes back. The call may come from any
 	// goroutine and is made without locks.
 	OnDirs func()

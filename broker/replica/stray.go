@@ -10,8 +10,8 @@ import (
 
 // sortLogs compares the logs in a directory with the first complete metadata image, and adds those
 // of this broker's partitions to found. It deletes a log only if the metadata proves that it is
-// obsolete. A log that the metadata merely does not know may be the last copy of a topic whose
-// metadata was lost, so it is set aside.
+// obsolete. A log that the metadata merely does not know, or expects elsewhere, may be the last
+// copy, so it is set aside.
 func (d *dir) sortLogs(img *controller.Image, found *foundLogs) {
 	if d.store == nil {
 		return
@@ -35,12 +35,16 @@ func (d *dir) sortLogs(img *controller.Image, found *foundLogs) {
 		case mine:
 			d.addLog(name)
 			found.idle = append(found.idle, id)
-		case p != nil || d.wasDeleted(id):
+		case p != nil && d.wasMoved(id) || d.wasDeleted(id):
 			d.removeObsolete(name)
 		default:
 			d.setAside(name)
 		}
 	}
+}
+
+func (d *dir) wasMoved(id partition.ID) bool {
+	return d.m.cfg.WasMoved == nil || d.m.cfg.WasMoved(controller.PartitionID(id))
 }
 
 func (d *dir) wasDeleted(id partition.ID) bool {

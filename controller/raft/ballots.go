@@ -29,7 +29,7 @@ func (t transport) RequestVote(
 	id raft.ServerID, at raft.ServerAddress, q *raft.RequestVoteRequest,
 	r *raft.RequestVoteResponse,
 ) error {
-	if err := t.node.checkCandidacy(); err != nil {
+	if err := t.node.checkCandidacy(q.LastLogIndex); err != nil {
 		return err
 	}
 	anonymous := *q
@@ -44,11 +44,11 @@ func (t transport) RequestVote(
 // voters, so on a long link it would win before its successor has connected to them.
 func (n *Node) Abstain(d time.Duration) { n.abstainsUntil.Store(new(time.Now().Add(d))) }
 
-func (n *Node) checkCandidacy() error {
+func (n *Node) checkCandidacy(last uint64) error {
 	if until := n.abstainsUntil.Load(); until != nil && time.Now().Before(*until) {
 		return errors.New("this node has just resigned, and leaves the election to the other voters")
 	}
-	return n.checkSpace()
+	return cmp.Or(n.checkCandidate(last), n.checkSpace())
 }
 
 // DecodePeer decodes the address of another node, without the id that RequestVote adds.
@@ -62,7 +62,7 @@ func (t transport) RequestPreVote(
 	id raft.ServerID, at raft.ServerAddress, q *raft.RequestPreVoteRequest,
 	r *raft.RequestPreVoteResponse,
 ) error {
-	if err := t.node.checkCandidacy(); err != nil {
+	if err := t.node.checkCandidacy(q.LastLogIndex); err != nil {
 		return err
 	}
 	err := retryStale(func() error {

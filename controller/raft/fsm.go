@@ -21,6 +21,7 @@ type machine struct {
 	broken   error
 	bytes    atomic.Int64 // bytes applied since the latest snapshot
 	deleted  deletedTopics
+	moved    movedReplicas
 }
 
 func newMachine(publish func(publication), failed func(error)) *machine {
@@ -49,6 +50,7 @@ func (m *machine) Apply(l *raft.Log) any {
 		return m.fail(l.Index, err)
 	}
 	m.bytes.Add(int64(len(l.Data)))
+	m.moved.apply(img, delta)
 	m.deleted.add(delta.Deleted)
 	m.image.Store(img)
 	m.publish(publication{old, img, delta})
@@ -76,6 +78,7 @@ func (m *machine) Restore(r io.ReadCloser) error {
 	}
 	old := m.image.Load()
 	delta := controller.Diff(old, img)
+	m.moved.forget()
 	m.deleted.add(delta.Deleted)
 	m.image.Store(img)
 	m.publish(publication{old, img, delta})

@@ -1,6 +1,10 @@
 package raft
 
-import "github.com/hashicorp/raft"
+import (
+	"errors"
+
+	"github.com/hashicorp/raft"
+)
 
 // Consumer implements raft.Transport. Raft gets only the requests that filterRequests passes on.
 func (t transport) Consumer() <-chan raft.RPC { return t.node.inbound }
@@ -20,7 +24,11 @@ func (n *Node) filterRequests(requests <-chan raft.RPC) {
 
 func (n *Node) handleRequest(rpc raft.RPC) {
 	snapshot, isSnapshot := rpc.Command.(*raft.InstallSnapshotRequest)
-	switch err := n.Err(); {
+	err := n.Err()
+	if err == nil {
+		err = errors.Join(n.checkHistory(rpc.Command), n.checkBallot(rpc.Command))
+	}
+	switch {
 	case err != nil:
 		rpc.Respond(nil, err)
 	case isSnapshot:

@@ -170,15 +170,21 @@ func (n *Node) serveRequests() bool {
 	}
 }
 
-// prepareToServe waits until the image contains everything that earlier leaders committed. It then
+// prepareToServe records the term, after which the image has all that earlier leaders committed. It then
 // writes the first batch of a new cluster. If this node is the only one, it also raises features to
 // the levels that this version of the program adds.
 func (l *leader) prepareToServe() error {
 	n := l.node
+	term, err := n.ownTerm(l.term)
+	if err != nil {
+		return err
+	}
+	var first []controller.Record
 	if n.sole && n.machine.image.Load().ClusterID == "" && n.raft.LastIndex() <= 2 {
 		// The log contains only the configuration and this term's entry, so there is
 		// nothing to wait for.
-	} else if err := n.barrier(); err != nil {
+		first = []controller.Record{term.Record()}
+	} else if err := l.commit(term.Record()); err != nil {
 		return err
 	}
 	if err := n.updateAddress(); err != nil {
@@ -201,17 +207,16 @@ func (l *leader) prepareToServe() error {
 		n.cfg.Logger.Info("metadata: raised the feature levels of this single-node cluster",
 			"features", featureLevels(records))
 	}
-	if len(records) > 0 {
-		l.proposeBatch(flight{records: records}, true)
-	}
+	return l.commit(append(first, records...)...)
+}
+
+// commit returns when a batch, and so all entries before it, are published.
+func (l *leader) commit(records ...controller.Record) error {
+	l.proposeBatch(flight{records: records}, true)
 	for l.inFlight > 0 {
 		if !l.handleLanding(l.nextLanding()) {
 			return errors.New("the first batch of the new leader failed")
 		}
-	}
-	l.image = n.machine.image.Load()
-	if !n.publisher.waitOffset(l.image.Offset) {
-		return errors.New("the node is closed")
 	}
 	return nil
 }

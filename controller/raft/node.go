@@ -51,6 +51,10 @@ type Config struct {
 	// AddressOf returns the current address of a node if it is known better than from the log.
 	// It may be nil.
 	AddressOf func(id int32) (string, bool)
+	// Marks returns metadata that was committed before this start, by evidence outside Dir. It may be nil.
+	Marks func() []controller.Mark
+	// AskPeers asks the other nodes, which include servers, and gives up after a moment. It may be nil.
+	AskPeers func(ctx context.Context, servers []Server) []Peer
 	// Called in a goroutine of its own when this node becomes the active controller; may be nil.
 	OnServing func()
 	Settings  controller.Config // settings of the controller
@@ -121,6 +125,10 @@ type Node struct {
 	full  fullDisk
 	heard heardLeader
 	quiet *quiet
+
+	history        leaderHistory
+	checkedHistory []byte // the header of the last leader's history that fits this node's
+	survey         survey
 
 	reconfigured chan struct{} // see ServersChanged
 
@@ -206,6 +214,8 @@ func Start(c Config) (*Node, error) {
 	n.streams, n.hangUp = context.WithCancel(context.Background())
 	n.machine = newMachine(n.publisher.enqueue, n.fail)
 	n.machine.restored = n.noteServers
+	n.machine.moved.broker = c.NodeID
+	n.survey.done = make(chan struct{})
 	if err := n.openStores(); err != nil {
 		return nil, fmt.Errorf("metadata in %s: %w", c.Dir, err)
 	}
@@ -224,6 +234,11 @@ func Start(c Config) (*Node, error) {
 	go func() { defer n.running.Done(); defer close(n.led); n.runController() }()
 	if t, ok := n.transport.(transport); ok {
 		n.running.Go(func() { n.filterRequests(t.NetworkTransport.Consumer()) })
+	}
+	if surveyed := sync.OnceFunc(func() { close(n.survey.done) }); n.sole || n.bootstrap || c.AskPeers == nil {
+		surveyed()
+	} else {
+		n.running.Go(func() { n.surveyPeers(surveyed) })
 	}
 	if !n.sole {
 		if !n.rejoin.active.Load() && n.Voter() {
@@ -302,6 +317,9 @@ func (n *Node) electSelf() error {
 	case <-timeout.C:
 		if err := n.checkSpace(); err != nil {
 			return fmt.Errorf("the disk is full: %w", err)
+		}
+		if n.countVoters() > 1 {
+			return errors.New("the directory was from before the cluster had other voters, and has caught up: start the node again")
 		}
 		return fmt.Errorf("the node did not become the leader within %v", startTimeout)
 	}

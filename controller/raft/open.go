@@ -91,6 +91,15 @@ func (n *Node) recoverDir(disk disk) (*state, error) {
 	if err := n.checkState(s, loss == nil && !s.rejoining); err != nil {
 		return nil, err
 	}
+	if n.sole {
+		follows, err := n.checkSoleVoter(s)
+		if follows {
+			n.sole, s.rejoining, err = false, true, markRejoining(dir, disk)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
 	if loss == nil && !n.sole {
 		loss = s.stableDamage // the votes of a sole voter concern only itself
 	}

@@ -143,7 +143,7 @@ func (t transport) sendWhenDue(
 			return errDeposed
 		}
 	}
-	err := t.NetworkTransport.AppendEntries(id, addressWithID(id, at), req, resp)
+	err := t.sendEntries(id, at, req, resp)
 	switch {
 	case n.log.running.Load() && n.raft.CurrentTerm() != req.Term:
 		return errDeposed // a rejection would fail a VerifyLeader of that term, and so depose the next leader

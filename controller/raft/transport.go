@@ -86,7 +86,7 @@ func (t transport) AppendEntries(
 			return nil
 		}
 		*r = raft.AppendEntriesResponse{}
-		err = t.NetworkTransport.AppendEntries(id, addressWithID(id, at), q, r)
+		err = t.sendEntries(id, at, q, r)
 	}
 	if err != nil || len(q.Entries) == 0 || !t.node.log.running.Load() {
 		return err
@@ -95,6 +95,19 @@ func (t transport) AppendEntries(
 		return errMoved
 	}
 	return nil
+}
+
+// sendEntries sends one request, with the history unless it is a heartbeat.
+func (t transport) sendEntries(
+	id raft.ServerID, at raft.ServerAddress, q *raft.AppendEntriesRequest, r *raft.AppendEntriesResponse,
+) error {
+	if isHeartbeat(q) {
+		return t.NetworkTransport.AppendEntries(id, addressWithID(id, at), q, r)
+	}
+	return t.node.sendHistory(id, q.Term, func(history []byte) error {
+		q.Leader = history //nolint:staticcheck // see history.go
+		return t.NetworkTransport.AppendEntries(id, addressWithID(id, at), q, r)
+	})
 }
 
 // A node with a full disk gets the same entries again after a short pause. The library would double
@@ -135,7 +148,10 @@ func (t transport) InstallSnapshot(
 	id raft.ServerID, at raft.ServerAddress, q *raft.InstallSnapshotRequest,
 	r *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
-	return t.NetworkTransport.InstallSnapshot(id, addressWithID(id, at), q, r, data)
+	return t.node.sendHistory(id, q.Term, func(history []byte) error {
+		q.Leader = history
+		return t.NetworkTransport.InstallSnapshot(id, addressWithID(id, at), q, r, data)
+	})
 }
 
 // layer adapts Streams to raft.StreamLayer.

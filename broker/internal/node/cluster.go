@@ -34,6 +34,7 @@ type cluster struct {
 	hooks   clusterHooks
 
 	recovery     quorum.Recovery // the last one of the cluster when this node started
+	marks        quorum.Marks
 	calls        *rpc.Calls
 	isr          *registration.ISRChanges
 	placements   *registration.Placements
@@ -75,6 +76,7 @@ func (cl *cluster) openCalls(logins *login.Logins) (err error) {
 			return err
 		}
 	}
+	cl.marks.Set(cl.storage.dirs.Marks())
 	cl.calls = rpc.New(rpc.Config{
 		Settings:    cl.settings,
 		Endpoints:   cl.endpoints,
@@ -106,6 +108,7 @@ func (cl *cluster) storageHooks(steppedBack func()) storageHooks {
 		AskReplica:    cl.askReplica,
 		ScrubMetadata: cl.scrubMetadata,
 		Dial:          cl.otherBrokers().Leader,
+		WasMoved:      func(id controller.PartitionID) bool { return cl.raft.WasMoved(id) },
 		WasDeleted:    func(topic protocol.UUID) bool { return cl.raft.WasDeleted(topic) },
 	}}
 }
@@ -154,6 +157,7 @@ func (cl *cluster) findCluster(ctx context.Context) (*bootstrap.Founding, error)
 	}
 	cl.calls.SetCluster(cl.clusterID, cl.nodeID)
 	cl.storage.dirs.SetOwner(cl.clusterID, cl.nodeID)
+	cl.marks.Settle(cl.recovery, cl.nodeID)
 	cl.prober = cl.otherBrokers().NewProber(cl.log, cl.placements.Wake)
 	return f, nil
 }

@@ -54,6 +54,7 @@ func (cl *cluster) startMetadata(ctx context.Context, founding *bootstrap.Foundi
 		// The id is committed, because brokers register only after that.
 		cl.calls.SetCluster(known.ClusterID, cl.nodeID)
 	}
+	cl.tasks.start(func() { cl.abortWithMetadata(ctx) })
 	cl.logins.SetMetadata(node.LastKnown)
 	cl.connectMetadata()
 	cl.raft.Subscribe(cl.probeNewBrokers)
@@ -86,6 +87,7 @@ func (cl *cluster) startMetadata(ctx context.Context, founding *bootstrap.Foundi
 		Placements:  cl.placements,
 		Outdated:    cl.outdated.Load,
 		Prober:      cl.prober,
+		CheckImage:  cl.checkMarks,
 		Sickness:    cl.storage.sickness,
 		Log:         cl.log,
 	})
@@ -123,6 +125,8 @@ func (cl *cluster) startNode(founding *bootstrap.Founding) (*raft.Node, error) {
 		Disk:      cl.storage.disks.Of(dir),
 		FS:        cl.cfg.MetadataFS,
 		AddressOf: cl.watcher.HeardAt,
+		Marks:     cl.marks.Get,
+		AskPeers:  cl.askPeers,
 		OnServing: cl.watcher.FenceGone,
 		Logger:    cl.loggers.Logger(logging.Controller),
 		Now:       cl.cfg.Now,
@@ -225,6 +229,7 @@ func (cl *cluster) connectMetadata() {
 			cl.abortStart(err)
 			cl.fail(err)
 		},
+		Marks:        &cl.marks,
 		Recovery:     cl.recovery,
 		MetadataFS:   cl.cfg.MetadataFS,
 		MetadataPath: cl.storage.dirs.MetadataPath(),

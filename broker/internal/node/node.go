@@ -50,7 +50,7 @@ func Start(ctx context.Context, cfg Config) (_ *Node, err error) {
 	}
 	n.cfg.Peers.addAddress(n.run, n.cluster.calls.Address())
 	if err := n.startInCluster(ctx); err != nil {
-		return nil, err
+		return nil, n.cluster.explain(err)
 	}
 	if n.storage.tiered != nil {
 		n.storage.tiered.Start()
@@ -122,6 +122,7 @@ func (n *Node) startInCluster(unlimited context.Context) error {
 		}
 		n.cluster.reportOtherFolders(ctx)
 	}
+	n.cluster.keepMarks()
 	unfinished, err := n.completeMetadata(ctx)
 	if err != nil {
 		return err

@@ -1,0 +1,87 @@
+package datadir
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"weir/controller"
+	"weir/wal/vfs"
+)
+
+// markName is the file with the newest metadata that a data directory has been used with: a checksum (CRC-32C)
+// and a controller.Mark, big-endian. It is overwritten in place, so that a full disk accepts it, and is synced
+// only once per term: an older or unreadable mark proves less, but nothing wrong.
+const markName = ".weir_history"
+
+// Marks returns the distinct marks of the directories.
+func (d *Dirs) Marks() (marks []controller.Mark) {
+	if !d.HasMetadata() && !d.lostDisk {
+		return nil // there are no logs either
+	}
+	for _, x := range d.all {
+		b, err := vfs.ReadFile(d.cfg.FS, filepath.Join(x.path, markName))
+		if err != nil || x.isUnclaimed || len(b) < 4 || binary.BigEndian.Uint32(b) != crc32.Checksum(b[4:], castagnoli) {
+			continue
+		}
+		var m controller.Mark
+		if _, err := binary.Decode(b[4:], binary.BigEndian, &m); err == nil && !slices.Contains(marks, m) {
+			marks = append(marks, m)
+		}
+	}
+	return marks
+}
+
+// KeepMarks returns a function that saves an image's mark without waiting for a disk. Its calls must be
+// sequential. start runs a goroutine for each directory, which ends with ctx.
+func (d *Dirs) KeepMarks(ctx context.Context, start func(func())) (save func(*controller.Image)) {
+	var queues []chan *controller.Image
+	for _, x := range d.all {
+		if x.err == nil {
+			queue := make(chan *controller.Image, 1)
+			queues = append(queues, queue)
+			start(func() { d.writeMarks(ctx, x.path, queue) })
+		}
+	}
+	return func(img *controller.Image) {
+		for _, queue := range queues {
+			select {
+			case <-queue:
+			default:
+			}
+			queue <- img
+		}
+	}
+}
+
+func (d *Dirs) writeMarks(ctx context.Context, dir string, queue <-chan *controller.Image) {
+	var synced int32
+	for ctx.Err() == nil || len(queue) > 0 {
+		select {
+		case img := <-queue:
+			if err := d.writeMark(dir, img.Mark(), img.Epoch != synced); err != nil {
+				d.cfg.Log.Debug("cannot record the metadata offset", "dir", dir, "error", err.Error())
+			} else {
+				synced = img.Epoch
+			}
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (d *Dirs) writeMark(dir string, m controller.Mark, sync bool) error {
+	b, _ := binary.Append(make([]byte, 4), binary.BigEndian, m) // a Mark has a fixed size
+	binary.BigEndian.PutUint32(b, crc32.Checksum(b[4:], castagnoli))
+	f, err := d.cfg.FS.OpenFile(filepath.Join(dir, markName), os.O_WRONLY|os.O_CREATE, 0o644)
+	if err != nil {
+		return err
+	}
+	if _, err = f.Write(b); err == nil && sync {
+		err = errors.Join(f.Sync(), d.cfg.FS.SyncDir(dir))
+	}
+	return errors.Join(err, f.Close())
+}

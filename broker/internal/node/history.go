@@ -1,0 +1,73 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"weir/broker/quorum"
+	"weir/controller"
+	"weir/controller/raft"
+)
+
+// checkMarks returns an error if the logs were written with metadata that img lacks. img must have everything
+// that was committed before this start.
+func (cl *cluster) checkMarks(img *controller.Image) error {
+	if slices.ContainsFunc(cl.marks.Get(), img.Lacks) {
+		return &controller.RollbackError{Evidence: "this node's logs were written with metadata that the cluster does not have"}
+	}
+	// A snapshot of another history can have the offset of the registration.
+	if b := img.Broker(cl.nodeID); b != nil && b.Incarnation != cl.incarnation {
+		return fmt.Errorf("the metadata has another process as broker %d: check that no other node has this node.id, "+
+			"and start this one again", cl.nodeID)
+	}
+	return nil
+}
+
+// keepMarks records the metadata in the data directories from now on. That replaces the evidence for
+// checkMarks, so it must come after it.
+func (cl *cluster) keepMarks() {
+	save := cl.storage.dirs.KeepMarks(cl.ctx, cl.tasks.start)
+	cl.raft.Subscribe(func(_, img *controller.Image, _ *controller.Delta) {
+		// A node that is only a controller may still be applying its old log.
+		if !slices.ContainsFunc(cl.marks.Get(), img.Lacks) {
+			cl.marks.Set(nil)
+			save(img)
+		}
+	})
+}
+
+// askPeers implements raft.Config.AskPeers.
+func (cl *cluster) askPeers(ctx context.Context, servers []raft.Server) []raft.Peer {
+	addresses := cl.seeds()
+	for _, s := range servers {
+		if s.ID != cl.nodeID {
+			addresses = append(addresses, s.Address)
+		}
+	}
+	return quorum.AskPeers(ctx, cl.calls, addresses)
+}
+
+// abortWithMetadata ends a start that is in progress as soon as the metadata fails.
+func (cl *cluster) abortWithMetadata(start context.Context) {
+	select {
+	case <-cl.raft.Done():
+		cl.abortStart(cl.raft.Err())
+	case <-start.Done():
+	case <-cl.ctx.Done():
+	}
+}
+
+// explain returns the error of a failed start, with the cause that the metadata knows.
+func (cl *cluster) explain(err error) error {
+	if cl.raft == nil {
+		return err
+	}
+	if cause := cl.raft.Err(); cause != nil {
+		return fmt.Errorf("metadata in %s: %w", cl.storage.dirs.MetadataDir(), cause)
+	}
+	if hint := cl.raft.WhyNoLeader(); hint != "" {
+		return fmt.Errorf("%w. %s", err, hint)
+	}
+	return err
+}
