@@ -3,7 +3,7 @@ package broker
 import (
 	"context"
 
-	"weir/broker/internal/node"
+	"weir/broker/recovery"
 )
 
 // Recovery describes how Config.Recover rebuilds a quorum.
@@ -17,6 +17,29 @@ type Recovery struct {
 	// AtRisk are the partitions whose surviving replicas were all out of sync, and Offline those without
 	// a surviving replica, each as topic-partition.
 	AtRisk, Offline []string
+
+	// Stopped are NodeID and the survivors in Standby, and Abandoned those whose history does not continue.
+	Stopped, Abandoned []int32
+	LostEntries        int64    // of the metadata, as far as logs, damaged files and tiered storage prove
+	Empty              []string // the partitions of which no survivor has records, without internal topics
+	// These are logs, as topic-partition@node. Moved are longer than all assigned replicas, and replace one. SetAside
+	// are from an abandoned history. Borrowed are too, but continue, because the chosen history has no records.
+	Moved, SetAside, Borrowed []string
+	// Unknown are the topics with stray logs, as name(id), and Adopted the new topics for RecoveryOptions.Adopt.
+	// Unreadable describes what could not be compared.
+	Unknown, Adopted, Unreadable []string
+	NewClusterID                 string // with RecoveryOptions.NewCluster
+}
+
+// RecoveryOptions are the flags of weir cluster recover; see docs/backup.md.
+type RecoveryOptions struct {
+	// Restore recovers even if most voters are intact, and requires all nodes but Without. NewCluster does the
+	// same for copies, which become a separate cluster.
+	Restore, NewCluster bool
+	Nodes               []string // addresses of other nodes; with NewCluster, no others are contacted
+	Without             []int32
+	Prefer              *int32   // the node whose history continues if there are several
+	Adopt               []string // names or ids of topics whose stray logs become a topic
 }
 
 // Recover rebuilds the metadata quorum after most voters are lost for good. c is the configuration
@@ -26,5 +49,16 @@ type Recovery struct {
 // Nothing is changed unless confirm returns nil. Recover fails if a controller or a majority of the
 // voters responds. After an interruption, it can be called again.
 func (c Config) Recover(ctx context.Context, confirm func(Recovery) error) error {
-	return c.forNode().Recover(ctx, func(r node.Recovery) error { return confirm(Recovery(r)) })
+	return c.RecoverWith(ctx, RecoveryOptions{}, confirm)
+}
+
+// RecoverWith is Recover with options, for restored backups. The other nodes should run Standby.
+func (c Config) RecoverWith(ctx context.Context, o RecoveryOptions, confirm func(Recovery) error) error {
+	return c.forNode().Recover(ctx, recovery.Options(o), func(s recovery.Summary) error { return confirm(Recovery(s)) })
+}
+
+// Standby lets a stopped node take part in a recovery that another node runs, and returns nil when that is complete.
+// It uses only the options NewCluster and Nodes, and calls ready when it accepts connections.
+func (c Config) Standby(ctx context.Context, o RecoveryOptions, ready func(address string)) error {
+	return c.forNode().Standby(ctx, recovery.Options(o), ready)
 }

@@ -13,10 +13,11 @@ const HistoryConfig int8 = 102
 // A term's record replaces the one that is a multiple of keptTerms older, so a controller can write it
 // before it has applied its log.
 const (
-	keptTerms    = 256
-	termKey      = "term"
-	termFormat   = "%d %x %d %d"
-	recoveryName = "recovery"
+	keptTerms     = 256
+	termKey       = "term"
+	termFormat    = "%d %x %d %d"
+	recoveryName  = "recovery"
+	producerIDKey = "producer.id"
 )
 
 // Mark identifies committed metadata. The zero value is in every history.
@@ -75,6 +76,17 @@ func (h History) Reuses(m Mark) bool {
 	return slices.ContainsFunc(h, func(t Term) bool { return t.Number == m.Term && t.ID != m.ID })
 }
 
+// UpTo returns the terms that one of the marks proves to be committed.
+func (h History) UpTo(marks []Mark) History {
+	var newest int32
+	for _, m := range marks {
+		if !h.Refutes(m) {
+			newest = max(newest, m.Term)
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(h), func(t Term) bool { return t.Number > newest })
+}
+
 // History returns the terms that the image has recorded.
 func (m *configTable) History() (h History) {
 	for r, c := range m.configs.entriesFrom(Resource{Type: HistoryConfig}) {
@@ -113,7 +125,7 @@ func (m *configTable) RecoveryTerm() int32 {
 // RecoveredProducerID returns the first producer id after the last recovery, or 0. Logs may have seen
 // higher epochs of the ids below it than the transaction coordinators remember.
 func (m *configTable) RecoveredProducerID() int64 {
-	id, _ := strconv.ParseInt(m.Config(HistoryConfig, recoveryName)["producer.id"], 10, 64)
+	id, _ := strconv.ParseInt(m.Config(HistoryConfig, recoveryName)[producerIDKey], 10, 64)
 	return id
 }
 

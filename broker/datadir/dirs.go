@@ -29,8 +29,10 @@ type Config struct {
 	// HasSeeds reports whether the settings name other nodes, from which this node can get lost
 	// metadata.
 	HasSeeds func() bool
-	Log      *slog.Logger
-	WALLog   *slog.Logger
+	// ChangesCluster accepts directories with any cluster ids, as an interrupted Recovered leaves them.
+	ChangesCluster bool
+	Log            *slog.Logger
+	WALLog         *slog.Logger
 }
 
 // Dirs are the directories of one broker.
@@ -119,6 +121,12 @@ func (d *Dirs) checkOwner(x *dir) error {
 	if !d.cfg.Settings.IsSet("node.id") { // the cluster gave the node its id
 		d.cfg.Settings = d.cfg.Settings.WithNodeID(o.NodeID, ownerName)
 		d.nodeID = o.NodeID
+	}
+	if d.cfg.ChangesCluster {
+		if x.kafka != nil {
+			return fmt.Errorf("%s has Kafka's files, whose cluster id cannot change: remove them first (docs/kafka-data.md)", x.top)
+		}
+		d.clusterID = ""
 	}
 	if err := o.check(x.top, d.clusterID, d.nodeID); err != nil {
 		return err

@@ -14,12 +14,16 @@ import (
 )
 
 // markName is the file with the newest metadata that a data directory has been used with: a checksum (CRC-32C)
-// and a controller.Mark, big-endian. It is overwritten in place, so that a full disk accepts it, and is synced
+// and a storedMark, big-endian. It is overwritten in place, so that a full disk accepts it, and is synced
 // only once per term: an older or unreadable mark proves less, but nothing wrong.
 const markName = ".weir_history"
 
-// Marks returns the distinct marks of the directories.
-func (d *Dirs) Marks() (marks []controller.Mark) {
+type storedMark struct {
+	controller.Mark
+	Brokers int32 // how many were registered
+}
+
+func (d *Dirs) readMarks() (marks []storedMark) {
 	if !d.HasMetadata() && !d.lostDisk {
 		return nil // there are no logs either
 	}
@@ -28,12 +32,45 @@ func (d *Dirs) Marks() (marks []controller.Mark) {
 		if err != nil || x.isUnclaimed || len(b) < 4 || binary.BigEndian.Uint32(b) != crc32.Checksum(b[4:], castagnoli) {
 			continue
 		}
-		var m controller.Mark
-		if _, err := binary.Decode(b[4:], binary.BigEndian, &m); err == nil && !slices.Contains(marks, m) {
+		var m storedMark
+		if _, err := binary.Decode(b[4:], binary.BigEndian, &m); err == nil {
 			marks = append(marks, m)
 		}
 	}
 	return marks
+}
+
+// Marks returns the marks of the directories that have one.
+func (d *Dirs) Marks() (marks []controller.Mark) {
+	for _, m := range d.readMarks() {
+		marks = append(marks, m.Mark)
+	}
+	return slices.Compact(marks)
+}
+
+// WereAlone reports whether the directories were last used by the only broker of its cluster.
+func (d *Dirs) WereAlone() bool {
+	marks := d.readMarks()
+	return len(marks) > 0 && !slices.ContainsFunc(marks, func(m storedMark) bool { return m.Brokers != 1 })
+}
+
+// Recovered assigns the open directories to a recovered cluster, and removes their marks.
+func (d *Dirs) Recovered(clusterID string) error {
+	for _, x := range d.all {
+		if x.err != nil {
+			continue
+		}
+		if d.cfg.ChangesCluster {
+			if err := writeOwner(d.cfg.FS, x.path, owner{clusterID, d.nodeID, x.id}); err != nil {
+				return err
+			}
+		}
+		if err := errors.Join(d.cfg.FS.RemoveAll(filepath.Join(x.path, markName)), d.cfg.FS.SyncDir(x.path)); err != nil {
+			return err
+		}
+	}
+	d.clusterID = clusterID
+	return nil
 }
 
 // KeepMarks returns a function that saves an image's mark without waiting for a disk. Its calls must be
@@ -63,7 +100,7 @@ func (d *Dirs) writeMarks(ctx context.Context, dir string, queue <-chan *control
 	for ctx.Err() == nil || len(queue) > 0 {
 		select {
 		case img := <-queue:
-			if err := d.writeMark(dir, img.Mark(), img.Epoch != synced); err != nil {
+			if err := d.writeMark(dir, storedMark{img.Mark(), int32(len(img.Brokers()))}, img.Epoch != synced); err != nil {
 				d.cfg.Log.Debug("cannot record the metadata offset", "dir", dir, "error", err.Error())
 			} else {
 				synced = img.Epoch
@@ -73,8 +110,8 @@ func (d *Dirs) writeMarks(ctx context.Context, dir string, queue <-chan *control
 	}
 }
 
-func (d *Dirs) writeMark(dir string, m controller.Mark, sync bool) error {
-	b, _ := binary.Append(make([]byte, 4), binary.BigEndian, m) // a Mark has a fixed size
+func (d *Dirs) writeMark(dir string, m storedMark, sync bool) error {
+	b, _ := binary.Append(make([]byte, 4), binary.BigEndian, m) // it has a fixed size
 	binary.BigEndian.PutUint32(b, crc32.Checksum(b[4:], castagnoli))
 	f, err := d.cfg.FS.OpenFile(filepath.Join(dir, markName), os.O_WRONLY|os.O_CREATE, 0o644)
 	if err != nil {

@@ -29,10 +29,11 @@ func (m *Marks) Get() []controller.Mark {
 // Set replaces the marks.
 func (m *Marks) Set(list []controller.Mark) { m.list.Store(&list) }
 
-// Settle drops the marks of a node whose logs a recovery has taken into account.
+// Settle drops the marks of a running survivor, whose logs the recovery has taken into account. A stopped one
+// has marks only if the command was interrupted.
 func (m *Marks) Settle(r Recovery, node int32) {
 	m.Set(slices.DeleteFunc(slices.Clone(m.Get()), func(mark controller.Mark) bool {
-		return slices.Contains(r.Marks[node], mark)
+		return slices.Contains(r.Marks[node], mark) && !slices.Contains(r.Stopped, node)
 	}))
 }
 

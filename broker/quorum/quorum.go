@@ -61,7 +61,8 @@ type Config struct {
 	MetadataPath string
 	MetadataFS   vfs.FS   // nil means vfs.OS
 	Recovery     Recovery // as stored in MetadataPath
-	Marks        *Marks   // may be nil
+	Remains      func(ctx context.Context, image bool) (Remains, error)
+	Marks        *Marks // may be nil
 }
 
 // Quorum decides which nodes belong to the metadata quorum. On the leader it makes the decisions,

@@ -24,8 +24,10 @@ import (
 type Recovery struct {
 	Generation stream.Generation
 	Survivors  []Survivor
-	// Marks are those of the running survivors. Their logs may be newer than the recovered metadata.
-	Marks map[int32][]controller.Mark `json:",omitempty"`
+	// Marks are those of the survivors whose logs stay. The recovered metadata may lack them.
+	Marks    map[int32][]controller.Mark `json:",omitempty"`
+	Stopped  []int32                     `json:",omitempty"` // the survivors whose directories the command changes
+	Clusters []string                    `json:",omitempty"` // the ids of a new cluster and its originals
 }
 
 // Survivor is a node whose metadata a recovery has compared with the other nodes'.
@@ -35,9 +37,9 @@ type Survivor struct {
 	End       int64  // the last entry of its log
 }
 
-// includes reports whether a node took part in the recovery, and has got no metadata since. The
+// Includes reports whether a node took part in the recovery, and has got no metadata since. The
 // recovered metadata then has everything that the node has acted on.
-func (r Recovery) includes(node Survivor) bool {
+func (r Recovery) Includes(node Survivor) bool {
 	return slices.ContainsFunc(r.Survivors, func(s Survivor) bool {
 		return s.Node == node.Node && s.Directory == node.Directory && node.End <= s.End
 	})
@@ -87,7 +89,8 @@ func (r Recovery) SaveFS(fsys vfs.FS, dir string) error {
 }
 
 const oldNode = "the cluster was recovered without this node, so its metadata is obsolete: move its data " +
-	"directories elsewhere, and start it with cluster.join"
+	"directories elsewhere, and start it with cluster.join. To use its records, recover the cluster again " +
+	"with it (docs/backup.md)"
 
 // answerPresence responds to the Presence of a node of any generation.
 func (q *Quorum) answerPresence(p Presence, from stream.Generation) (Admission, error) {
@@ -99,7 +102,7 @@ func (q *Quorum) answerPresence(p Presence, from stream.Generation) (Admission, 
 	case !own.Generation.IsAfter(from):
 		q.cfg.Calls.NoteOtherGeneration(p.Address)
 		return a, errors.New("the two nodes are not from the same recovery of the cluster")
-	case own.includes(Survivor{p.Node, p.Directory, p.End}):
+	case own.Includes(Survivor{p.Node, p.Directory, p.End}):
 		a.Leader = q.cfg.Calls.Address() // it asks again, in the new generation
 	default:
 		a = q.refuse(p, oldNode, true)
@@ -113,7 +116,7 @@ func (q *Quorum) answerPresence(p Presence, from stream.Generation) (Admission, 
 // sendPresence is SendPresence for a node with metadata. It adopts a recovery that includes this node.
 func (q *Quorum) sendPresence(ctx context.Context, address string, p Presence) (Admission, error) {
 	a, err := sendPresenceBy(ctx, q.toLeader.Call, q.cfg.Calls, address, p)
-	if a.Recovery == nil || !a.Recovery.includes(Survivor{p.Node, p.Directory, p.End}) {
+	if a.Recovery == nil || !a.Recovery.Includes(Survivor{p.Node, p.Directory, p.End}) {
 		return a, err
 	}
 	q.adopting.Lock()

@@ -30,6 +30,9 @@ func (m *Manager) Apply(old, img *controller.Image, delta *controller.Delta) {
 	for _, topic := range delta.Deleted {
 		m.dropTopic(topic, img.TopicByID(topic.ID))
 	}
+	if old.RecoveryTerm() != img.RecoveryTerm() {
+		m.keepReplaced(delta)
+	}
 	refetch := configsChanged(delta) && m.reconfigure(img, delta)
 	steppedBack := false
 	for i := range delta.Topics {
@@ -271,8 +274,19 @@ func (m *Manager) emptyPartition(id partition.ID) {
 	}
 }
 
-// removeLog deletes the log from all log directories.
+// removeLog deletes the log from all log directories, unless keepReplaced has marked it.
 func (m *Manager) removeLog(name string) {
 	m.moves.forgetLog(name)
-	m.removeLogFiles(name)
+	if _, keep := m.replaced.LoadAndDelete(name); !keep {
+		m.removeLogFiles(name)
+		return
+	}
+	for _, d := range m.dirs {
+		if has, _ := d.findLog(name); d.store != nil && (has || len(m.dirs) == 1) {
+			d.forgetLog(name)
+			if size, err := d.store.Size(name); size > 0 || err != nil {
+				d.setAside(name)
+			}
+		}
+	}
 }

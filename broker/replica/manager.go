@@ -107,8 +107,9 @@ type Manager struct {
 	// fixtureEnds has the offset after the records of the fixtures, for each partition.
 	fixtureEnds atomic.Pointer[map[partition.ID]int64]
 
-	started        bool // set by the first Apply
-	logDirsChecked bool // logs without a partition were removed; only used by Apply
+	started        bool     // set by the first Apply
+	logDirsChecked bool     // logs without a partition were removed; only used by Apply
+	replaced       sync.Map // the names of logs, see keepReplaced
 	closed         atomic.Bool
 	ctx            context.Context // ends when the manager is closed
 	cancel         context.CancelFunc

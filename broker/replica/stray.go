@@ -43,6 +43,21 @@ func (d *dir) sortLogs(img *controller.Image, found *foundLogs) {
 	}
 }
 
+// keepReplaced marks the replicas that a recovery takes from this running broker, so that they are set aside. No
+// reassignment has copied them.
+func (m *Manager) keepReplaced(delta *controller.Delta) {
+	for _, t := range delta.Topics {
+		if t.Old == nil {
+			continue
+		}
+		m.logNames(t.Old, func(id partition.ID, name string) {
+			if p := t.Topic.Partition(id.Partition); p == nil || !slices.Contains(p.Replicas, m.cfg.NodeID) {
+				m.replaced.Store(name, true)
+			}
+		})
+	}
+}
+
 func (d *dir) wasMoved(id partition.ID) bool {
 	return d.m.cfg.WasMoved == nil || d.m.cfg.WasMoved(controller.PartitionID(id))
 }

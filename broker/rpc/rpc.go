@@ -22,8 +22,8 @@ import (
 // must not change.
 type Kind byte
 
-// The kinds of calls. Package forward handles requests, package broker handles KafkaData, Repair
-// and Findings, and package quorum handles the others.
+// The kinds of calls. Package forward handles requests, package broker handles KafkaData, Repair,
+// Findings and Recover, and package quorum handles the others.
 const (
 	Request       Kind = 1 // a Kafka request that the active controller has to decide
 	Presence      Kind = 2 // a node reports that it is running, or asks to join the cluster
@@ -32,6 +32,7 @@ const (
 	KafkaData     Kind = 5 // what a node has of a cluster of Apache Kafka, before its first start
 	Repair        Kind = 6 // intact batches for a damaged replica
 	Findings      Kind = 7 // facts about clients
+	Recover       Kind = 8 // the changes for a stopped node that has offered to take part in a recovery
 )
 
 // A call is sent as its uint32 length, the kind, and the request. The response is its uint32
@@ -360,7 +361,7 @@ func (x *Calls) handleCall(kind Kind, question []byte, from stream.Identity) ([]
 	if isStarting && (handlers == nil || (*handlers)[kind] == nil) {
 		return nil, errors.New("the node is starting")
 	}
-	if from.Generation != x.Generation() && kind != Presence && kind != Status {
+	if from.Generation != x.Generation() && kind != Presence && kind != Status && kind != Recover {
 		return nil, errors.New("the cluster was recovered, and only one of the two nodes belongs to the new quorum")
 	}
 	if err := x.admitCall(kind, from); err != nil {

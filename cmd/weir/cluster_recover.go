@@ -12,49 +12,90 @@ import (
 	"weir/broker"
 )
 
+type recoverFlags struct {
+	settings     settingFlags
+	options      broker.RecoveryOptions
+	yes, standby bool
+}
+
 func recoverCommand(p process) *cobra.Command {
-	var flags settingFlags
-	var yes bool
+	var f recoverFlags
+	var prefer int32
 	c := &cobra.Command{
 		Use:   "recover",
-		Short: "Rebuild the metadata quorum after most voters are permanently lost",
-		Long: `Rebuild the metadata quorum from the surviving nodes. Recent metadata and records can be lost, so
-use it only if most voters will never return.
+		Short: "Continue after a restore, a lost quorum or damaged metadata",
+		Long: `Continue with the newest metadata and the most complete copy of each partition that the nodes
+have. Run the command on a stopped node with the controller role, with its configuration and as its
+user. It shows what will be lost, and asks for confirmation. If it is interrupted, run it again.
+
+After a restore, or when a node asks for it:
+
+1. Stop all nodes.
+2. Run the command with --standby on all nodes but one, and with --restore on that one.
+3. When the commands have exited, start all nodes.
+
+To rehearse beside the live cluster, add --new-cluster to every command, and --nodes to the last.
+
+After most voters are permanently lost:
 
 1. Wipe the lost nodes, or make sure that they never start again. Old voters that reach only each
    other would continue as a second cluster, and nothing can detect that.
-2. Start all surviving nodes but one, which must have the controller role.
-3. Run this command on that one, with its configuration and as its user. The command connects to the
-   others with the node's credentials, shows what can be lost, and asks for confirmation.
-4. Start the node. The others follow it automatically.
-
-The command fails while a controller or a majority of the voters responds. If it is interrupted, run
-it again.`,
-		Example: `  weir cluster recover --config server.properties
+2. Start all surviving nodes but one, and run the command on that one.
+3. Start the node. The others follow it automatically.`,
+		Example: `  weir cluster recover --config server.properties --standby
+  weir cluster recover --config server.properties --restore
   weir cluster recover --config server.properties --yes`,
 		Args: cobra.NoArgs,
-		RunE: func(*cobra.Command, []string) error { return runRecover(p, flags, yes) },
+		RunE: func(c *cobra.Command, _ []string) error {
+			if c.Flags().Changed("prefer") {
+				f.options.Prefer = &prefer
+			}
+			return runRecover(p, f)
+		},
 	}
-	flags.add(c)
-	c.Flags().BoolVar(&yes, "yes", false, "recover without asking for confirmation")
+	f.settings.add(c)
+	set := c.Flags()
+	set.BoolVar(&f.yes, "yes", false, "recover without asking for confirmation")
+	set.BoolVar(&f.options.Restore, "restore", false, "recover even if most voters are intact, and require all nodes")
+	set.BoolVar(&f.standby, "standby", false, "take part in the recovery that another node runs")
+	set.BoolVar(&f.options.NewCluster, "new-cluster", false, "restore copies as a separate cluster with a new id")
+	set.StringSliceVar(&f.options.Nodes, "nodes", nil, "new `addresses` of the other nodes, as --standby prints them")
+	set.Int32SliceVar(&f.options.Without, "without", nil, "`ids` of lost nodes that a restore gives up")
+	set.Int32Var(&prefer, "prefer", 0, "`id` of the node whose history continues, if there are several")
+	set.StringSliceVar(&f.options.Adopt, "adopt", nil, "create topics from the stray logs of these `topics`")
+	for _, name := range []string{"restore", "without", "prefer", "adopt"} {
+		c.MarkFlagsMutuallyExclusive("standby", name)
+	}
 	return c
 }
 
-func runRecover(p process, flags settingFlags, yes bool) error {
-	static, warnings, err := flags.resolve(p.environ)
+func runRecover(p process, f recoverFlags) error {
+	static, warnings, err := f.settings.resolve(p.environ)
 	log := brokerLog(p.err, static)
 	warn(log, warnings)
 	if err != nil {
 		return err
 	}
 	cfg := broker.Config{Settings: static, Logger: log, LoginFile: loginFile(p.environ)}
-	err = cfg.Recover(context.Background(), func(r broker.Recovery) error {
+	if f.standby {
+		err := cfg.Standby(context.Background(), f.options, func(address string) {
+			fmt.Fprintf(p.out, "Waiting at %s for the node that runs the command without --standby.\n", address)
+		})
+		if err == nil {
+			fmt.Fprintln(p.out, "The cluster is recovered. Start this node.")
+		}
+		return err
+	}
+	var done broker.Recovery
+	err = cfg.RecoverWith(context.Background(), f.options, func(r broker.Recovery) error {
+		done = r
 		printRecovery(p.out, r)
 		question := "Do you accept these losses?"
-		if len(r.Lost) > 0 {
+		if len(r.Lost) > 0 && r.NewClusterID == "" {
+			fmt.Fprint(p.out, "\nWipe the lost nodes first: old voters that reach only each other continue as a second cluster.\n")
 			question = "Are the lost nodes wiped, and do you accept these losses?"
 		}
-		if !yes && !askUser(p, question) {
+		if !f.yes && !askUser(p, question) {
 			return errors.New("nothing was changed: to skip the confirmation, add --yes")
 		}
 		return nil
@@ -62,8 +103,11 @@ func runRecover(p process, flags settingFlags, yes bool) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(p.out, "The quorum is rebuilt. Start this node, and then replace any lost nodes with empty ones.\n"+
-		"Do not run this command on the other survivors.")
+	fmt.Fprintf(p.out, "The quorum is rebuilt. Start the stopped nodes (%s), and then replace any lost nodes with empty ones.\n"+
+		"Do not repeat this command on the other nodes.\n", ids(done.Stopped))
+	if done.NewClusterID != "" {
+		fmt.Fprintf(p.out, "If the copies' configurations set cluster.id, first change it to %s.\n", done.NewClusterID)
+	}
 	return nil
 }
 
@@ -71,23 +115,40 @@ func printRecovery(out io.Writer, r broker.Recovery) {
 	fmt.Fprintf(out, `Cluster %s
 Surviving nodes: %s. Node %d has the most complete metadata (%d entries). Node %d becomes the voter.
 `, r.ClusterID, ids(r.Survivors), r.Source, r.Entries, r.NodeID)
+	if r.NewClusterID != "" {
+		fmt.Fprintf(out, "These nodes become the separate cluster %s, and can never rejoin the original.\n", r.NewClusterID)
+	}
 	if len(r.Lost) > 0 {
 		fmt.Fprintf(out, `Lost nodes: %s. They are unregistered and cannot return with their data. If one of them has
-survived, start it and run the command again.
+survived, let it take part and run the command again.
 `, ids(r.Lost))
 	}
 	fmt.Fprint(out, `
 What can be lost:
-  - Metadata changes that no survivor has received: topics, configs, users and ACLs can have an older
-    state, and deleted ones can return.
-  - Records, committed offsets and transaction outcomes that only the lost nodes had. Each partition
-    continues with its longest surviving replica.
+  - Metadata changes that no survivor has: topics, configs, users and ACLs can have an older state,
+    and deleted ones can return.
+  - Records, committed offsets and transaction outcomes that no survivor has. Each partition
+    continues with its most complete copy.
 `)
+	if len(r.Abandoned) > 0 {
+		fmt.Fprintf(out, "  - The history of nodes %s, from where it differs.\n", ids(r.Abandoned))
+	} else if r.LostEntries > 0 {
+		fmt.Fprintf(out, "  - Metadata entries that are known to have existed: at least %d.\n", r.LostEntries)
+	}
+	for _, what := range r.Unreadable {
+		fmt.Fprintf(out, "  - Unreadable on %s\n", what)
+	}
 	printPartitions(out, "Partitions whose surviving replicas were all out of sync", r.AtRisk)
 	printPartitions(out, "Partitions without a surviving replica, which stay offline", r.Offline)
-	if len(r.Lost) > 0 {
-		fmt.Fprint(out, "\nWipe the lost nodes first: old voters that reach only each other continue as a second cluster.\n")
+	printPartitions(out, "Partitions of which no survivor has records", r.Empty)
+	printPartitions(out, "Logs of an abandoned history, which are set aside", r.SetAside)
+	printPartitions(out, "Topics with logs that the metadata does not know, which are set aside unless you add --adopt", r.Unknown)
+	if len(r.Moved)+len(r.Borrowed)+len(r.Adopted) > 0 {
+		fmt.Fprintln(out, "\nWhat is rescued:")
 	}
+	printPartitions(out, "Logs that replace a shorter replica", r.Moved)
+	printPartitions(out, "Logs of an abandoned history that continue, because the chosen one has no records", r.Borrowed)
+	printPartitions(out, "New topics from stray logs, with one replica and unlimited retention", r.Adopted)
 }
 
 func printPartitions(out io.Writer, what string, names []string) {

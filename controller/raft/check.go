@@ -150,9 +150,7 @@ func (s *state) checkStable() error {
 }
 
 // corruptError returns the error for damage that this node cannot repair.
-func corruptError(dir string, d *Damage) error {
-	return fmt.Errorf("%w: %s. Nothing was changed. Restore the node's data from a backup. If other nodes of "+
-		"the cluster have an active controller, move %s elsewhere instead, and start the node "+
-		`with cluster.join. To give up the damaged part, see "Damaged metadata" in docs/damage.md`,
-		ErrCorrupt, d, dir)
+func corruptError(d *Damage) error {
+	return fmt.Errorf(`%w: %s. Nothing was changed. Run "weir cluster recover" with this node's configuration: it `+
+		`shows what would be lost without a backup (docs/backup.md)`, ErrCorrupt, d)
 }

@@ -86,15 +86,14 @@ func (n *Node) storedHistory() (h controller.History, unapplied []controller.Mar
 	last, _ := n.log.LastIndex()
 	for index, seen := max(first, uint64(img.Offset)+1), uint64(img.Epoch); index <= last; index++ {
 		var l raft.Log
-		if n.log.read(index, &l) != nil || l.Type != raft.LogCommand || l.Term == seen {
+		if n.log.read(index, &l) != nil || l.Term == seen {
 			continue
 		}
-		term, records, err := controller.DecodeBatch(l.Data)
-		if err != nil || term != l.Term || len(records) == 0 {
-			continue // see machine.Apply
+		t, isBatch := termIn(&l)
+		if !isBatch {
+			continue
 		}
-		t, ok := controller.TermOf(records[0])
-		if ok {
+		if t.ID != 0 {
 			h = append(h, t)
 		}
 		seen, unapplied = l.Term, append(unapplied, controller.Mark{Offset: int64(index), Term: int32(l.Term), ID: t.ID})
@@ -104,9 +103,6 @@ func (n *Node) storedHistory() (h controller.History, unapplied []controller.Mar
 
 // sendHistory calls send with the value for the Leader field of a request.
 func (n *Node) sendHistory(to raft.ServerID, number uint64, send func([]byte) error) error {
-	if !n.log.running.Load() {
-		return errors.New("the node is starting")
-	}
 	term, err := n.ownTerm(number)
 	if err != nil {
 		return err

@@ -23,31 +23,35 @@ func ReadImage(dir string) (*controller.Image, error) {
 
 // readStored returns the state of a directory, and the image after its last entry.
 func readStored(dir string) (*state, *controller.Image, error) {
-	var batches []*raft.Log
-	s, err := readState(dir, func(l *raft.Log) {
-		if l.Type == raft.LogCommand {
-			batches = append(batches, l)
-		}
-	})
+	var entries []*raft.Log
+	s, err := readState(dir, func(l *raft.Log) { entries = append(entries, l) })
 	if err != nil {
 		return nil, nil, err
 	}
 	if loss := s.firstLoss(); loss != nil {
-		return nil, nil, corruptError(dir, loss)
+		return nil, nil, corruptError(loss)
 	}
-	m := newMachine(func(publication) {}, func(error) {})
-	if s.snapshot.Index > 0 {
-		if err := m.Restore(io.NopCloser(bytes.NewReader(s.snapshot.data))); err != nil {
-			return nil, nil, tooNew(fmt.Errorf("snapshot %s: %w", s.snapshot.ID, err))
-		}
-	}
-	for _, l := range batches {
-		m.Apply(l) // also returns an error for a batch that all nodes skip
-		if m.broken != nil {
-			return nil, nil, tooNew(m.broken)
-		}
+	m, err := replay(s.snapshot.data, entries)
+	if err != nil {
+		return nil, nil, err
 	}
 	return s, m.image.Load(), nil
+}
+
+// replay applies entries to a snapshot, which may be empty.
+func replay(snapshot []byte, entries []*raft.Log) (*machine, error) {
+	m := newMachine(func(publication) {}, func(error) {})
+	if len(snapshot) > 0 {
+		if err := m.Restore(io.NopCloser(bytes.NewReader(snapshot))); err != nil {
+			return nil, tooNew(err)
+		}
+	}
+	for _, l := range entries {
+		if l.Type == raft.LogCommand {
+			m.Apply(l) // also returns an error for a batch that all nodes skip
+		}
+	}
+	return m, tooNew(m.broken)
 }
 
 // ReadServers returns the nodes of the last configuration in the directory of a node that does not

@@ -16,6 +16,10 @@ import (
 func (n *Node) openStores() (err error) {
 	c := &n.cfg
 	disk := disk{fs: c.FS, unsynced: c.Unsynced, health: c.Disk}
+	state, err := n.recoverDir(disk)
+	if err != nil {
+		return err
+	}
 	if n.transport, err = n.newTransport(); err != nil {
 		return err
 	}
@@ -25,10 +29,6 @@ func (n *Node) openStores() (err error) {
 			t.Close()
 		}
 	}()
-	state, err := n.recoverDir(disk)
-	if err != nil {
-		return err
-	}
 	if n.stable, _, err = openStable(c.Dir, n.fail, n.noSpace); err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func (n *Node) recoverDir(disk disk) (*state, error) {
 		loss = s.stableDamage // the votes of a sole voter concern only itself
 	}
 	if loss != nil && !canRejoin(s, n.cfg.NodeID) {
-		return nil, corruptError(dir, loss)
+		return nil, corruptError(loss)
 	}
 	if !n.sole {
 		n.knownImage = newKnownImage(s.knownRecords, max(s.log.last, s.snapshot.Index))

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"log/slog"
 	"path/filepath"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"weir/controller"
+	"weir/protocol"
 	"weir/wal/vfs"
 )
 
@@ -23,27 +25,56 @@ type Copy struct {
 	Servers     []Server
 	Rejoining   bool   // it may lack entries that the node has acknowledged
 	Snapshot    []byte `json:",omitempty"` // of the image, if it was asked for
+
+	History controller.History
+	Mark    controller.Mark        // of the image
+	Changed time.Time              // when the last entry was written; zero if it is in a snapshot
+	Deleted map[protocol.UUID]bool `json:"-"` // see Node.WasDeleted
+
+	Damage    string      `json:",omitempty"` // that has cost the entry after Index
+	Synced    int64       // the last entry that the node has had
+	Fragments []*raft.Log `json:",omitempty"` // the intact entries after the damage
 }
 
 // ReadCopy reads the metadata in the directory of a node that is stopped or has no leader.
 func ReadCopy(dir string, withImage bool) (Copy, error) {
-	s, img, err := readStored(dir)
+	c, err := salvage(dir, snapshotsName, withImage)
+	if err == nil && c.Damage != "" {
+		return Copy{}, fmt.Errorf("%w: %s", ErrCorrupt, c.Damage)
+	}
+	return c, err
+}
+
+// CopyOf returns a copy with only an image and a configuration.
+func CopyOf(img *controller.Image, servers []Server) (Copy, error) {
+	var b bytes.Buffer
+	w := bufio.NewWriter(&b)
+	err := errors.Join(writeSnapshot(w, img), w.Flush())
+	return Copy{Servers: servers, Snapshot: b.Bytes()}, err
+}
+
+// withEntries returns the copy after more entries. c has its image, unless it is empty.
+func (c Copy) withEntries(entries []*raft.Log, withImage bool) (Copy, error) {
+	m, err := replay(c.Snapshot, entries)
 	if err != nil {
-		return Copy{}, err
+		return c, err
 	}
-	c := Copy{
-		Index:       int64(max(s.log.last, s.snapshot.Index)),
-		Term:        int64(s.lastTerm()),
-		HighestTerm: int64(s.highestTerm()),
-		Servers:     serversOf(s.servers),
-		Rejoining:   s.rejoining,
+	for _, l := range entries {
+		c.Index, c.Term, c.Changed = int64(l.Index), int64(l.Term), l.AppendedAt
+		if l.Type == raft.LogConfiguration {
+			servers, err := decodeServers(l.Data)
+			if err != nil {
+				return c, err
+			}
+			c.Servers = serversOf(servers)
+		}
 	}
+	img := m.image.Load()
+	var whole Copy
 	if withImage {
-		var b bytes.Buffer
-		w := bufio.NewWriter(&b)
-		err = errors.Join(writeSnapshot(w, img), w.Flush())
-		c.Snapshot = b.Bytes()
+		whole, err = CopyOf(img, nil)
 	}
+	c.History, c.Mark, c.Deleted, c.Snapshot = img.History(), img.Mark(), m.deleted.ids, whole.Snapshot
 	return c, err
 }
 

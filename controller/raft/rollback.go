@@ -35,7 +35,7 @@ type newerPeer struct {
 }
 
 func (p *newerPeer) rollback() error {
-	return &controller.RollbackError{Evidence: fmt.Sprintf("the data of node %d has newer metadata than the voters", p.ID)}
+	return &controller.RollbackError{Evidence: fmt.Sprintf("the data of node %d was written with newer metadata than the voters have", p.ID)}
 }
 
 // survey is the latest result of surveyPeers.
@@ -118,9 +118,7 @@ func (n *Node) surveyPeers(surveyed func()) {
 // isOutvoted reports whether most voters have committed another history. This node could still win their
 // votes with a higher term, and they would all stop.
 func (n *Node) isOutvoted(peers []Peer, h controller.History) bool {
-	committed := slices.DeleteFunc(slices.Clone(h), func(t controller.Term) bool {
-		return !slices.ContainsFunc(peers[0].Marks, func(m controller.Mark) bool { return m.Term >= t.Number && !h.Refutes(m) })
-	})
+	committed := h.UpTo(peers[0].Marks)
 	others := 0
 	for _, s := range n.Servers() {
 		if s.Voter && slices.ContainsFunc(peers[1:], func(p Peer) bool {

@@ -33,13 +33,17 @@ type storedSnapshot struct {
 
 // listSnapshots returns the complete snapshots of a node, the newest first.
 func listSnapshots(dir string) ([]storedSnapshot, error) {
-	entries, err := awaitDir(filepath.Join(dir, snapshotsName))
+	return listSnapshotsIn(filepath.Join(dir, snapshotsName))
+}
+
+func listSnapshotsIn(dir string) ([]storedSnapshot, error) {
+	entries, err := awaitDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
 	var list []storedSnapshot
 	for _, e := range entries {
-		s := storedSnapshot{path: filepath.Join(dir, snapshotsName, e.Name())}
+		s := storedSnapshot{path: filepath.Join(dir, e.Name())}
 		_, err := fmt.Sscanf(e.Name(), "%d-%d-", &s.term, &s.index)
 		if err == nil && e.IsDir() && filepath.Ext(e.Name()) == "" {
 			list = append(list, s)

@@ -52,11 +52,16 @@ func (s *state) highestTerm() uint64 {
 // the result; an error means that a file cannot be read or has a newer format. visit is called for
 // the entries after the snapshot, and may be nil.
 func readState(dir string, visit func(*raft.Log)) (*state, error) {
+	return readStateIn(dir, filepath.Join(dir, snapshotsName), visit)
+}
+
+// readStateIn is readState with the directory of the snapshots.
+func readStateIn(dir, snapshots string, visit func(*raft.Log)) (*state, error) {
 	s := &state{dir: dir, features: map[string]int16{}}
 	if err := s.readDurable(); err != nil {
 		return nil, tooNew(err)
 	}
-	if err := s.readSnapshots(); err != nil {
+	if err := s.readSnapshots(snapshots); err != nil {
 		return nil, tooNew(err)
 	}
 	var err error
@@ -102,8 +107,8 @@ func (s *state) readDurable() error {
 }
 
 // readSnapshots verifies all snapshots, and reads the newest intact one.
-func (s *state) readSnapshots() error {
-	list, err := listSnapshots(s.dir)
+func (s *state) readSnapshots(dir string) error {
+	list, err := listSnapshotsIn(dir)
 	if err != nil {
 		return err
 	}

@@ -45,6 +45,8 @@ type cluster struct {
 	controller   *forward.Forwarder
 	registration *registration.Registration
 
+	deletedEarlier map[protocol.UUID]bool // topics in the log that recoverAlone has replaced
+
 	kafkaReports brokerReports
 	othersOnce   sync.Once               // see startClusterParts
 	outdated     atomic.Bool             // see setOutdated
@@ -109,7 +111,7 @@ func (cl *cluster) storageHooks(steppedBack func()) storageHooks {
 		ScrubMetadata: cl.scrubMetadata,
 		Dial:          cl.otherBrokers().Leader,
 		WasMoved:      func(id controller.PartitionID) bool { return cl.raft.WasMoved(id) },
-		WasDeleted:    func(topic protocol.UUID) bool { return cl.raft.WasDeleted(topic) },
+		WasDeleted:    cl.wasDeleted,
 	}}
 }
 

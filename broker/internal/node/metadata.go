@@ -45,6 +45,13 @@ func (cl *cluster) startMetadata(ctx context.Context, founding *bootstrap.Foundi
 		MembershipLog: cl.loggers.Logger(logging.Membership),
 	})
 	node, err := cl.startNode(founding)
+	if _, wentBack := errors.AsType[*controller.RollbackError](err); wentBack {
+		if recovered, failure := cl.recoverAlone(ctx); failure != nil {
+			return fmt.Errorf("%w; the automatic recovery failed: %w", err, failure)
+		} else if recovered {
+			node, err = cl.startNode(founding)
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -230,6 +237,7 @@ func (cl *cluster) connectMetadata() {
 			cl.fail(err)
 		},
 		Marks:        &cl.marks,
+		Remains:      cl.readRemains,
 		Recovery:     cl.recovery,
 		MetadataFS:   cl.cfg.MetadataFS,
 		MetadataPath: cl.storage.dirs.MetadataPath(),

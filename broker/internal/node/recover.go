@@ -2,157 +2,164 @@ package node
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"reflect"
-	"slices"
+	"time"
 
 	"weir/broker/quorum"
+	"weir/broker/recovery"
 	"weir/broker/replica"
+	"weir/broker/rpc"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/slowlock"
+	"weir/internal/steady"
 	"weir/internal/syserr"
+	"weir/membership/stream"
 )
 
-// Recovery has the fields of broker.Recovery.
-type Recovery struct {
-	ClusterID       string
-	NodeID          int32
-	Survivors       []int32
-	Lost            []int32
-	Source          int32
-	Entries         int64
-	AtRisk, Offline []string
-}
+// The commands in this file open the storage and the streams to other nodes, but start neither the metadata
+// quorum nor gossip nor the request handlers.
 
-// What a recovery adds to the end of the metadata log and to the highest term. The lost voters may
-// have gone further than any survivor knows.
-const (
-	recoveryEntries = 100_000_000
-	recoveryTerms   = 100_000
-)
+// awaitNodes is how long a restore waits for the other nodes, whose commands may start at the same time.
+const awaitNodes = 15 * time.Second
 
-// Recover implements broker.Config.Recover. It opens the storage and the streams to other nodes,
-// but starts neither the metadata quorum nor the request handlers.
-func (c Config) Recover(ctx context.Context, confirm func(Recovery) error) (err error) {
+// Recover implements broker.Config.RecoverWith.
+func (c Config) Recover(ctx context.Context, o recovery.Options, confirm func(recovery.Summary) error) (err error) {
 	n := newNode(c)
 	defer func() { err = errors.Join(err, n.stop()) }()
-	self, err := n.openForRecovery(ctx)
-	if errors.Is(err, replica.ErrLocked) || syserr.IsAddressInUse(err) {
-		return fmt.Errorf("%w: stop this node first", err)
+	if !n.settings.HasRole("controller") {
+		return errors.New("this node cannot be a voter: run the command on a node with controller in process.roles, " +
+			"and add --standby here")
 	}
+	if _, err := n.openForRecovery(ctx, o); err != nil {
+		return err
+	}
+	cl := n.cluster
+	request, err := cl.recoveryRequest(ctx, o)
 	if err != nil {
 		return err
 	}
-	asked, err := n.cluster.planRecovery(ctx, self)
+	asked, err := recovery.NewPlan(ctx, request)
+	for began := time.Now(); errors.Is(err, recovery.ErrMissing) && time.Since(began) < awaitNodes && steady.Sleep(ctx, time.Second) == nil; {
+		asked, err = recovery.NewPlan(ctx, request)
+	}
 	if err == nil {
-		err = confirm(asked.Recovery)
+		err = confirm(asked.Summary)
 	}
 	if err != nil {
 		return err
 	}
-	plan, err := n.cluster.planRecovery(ctx, self) // the question may have been open for long
+	plan, err := recovery.NewPlan(ctx, request) // the question may have been open for long
 	if err != nil {
 		return err
 	}
-	if !reflect.DeepEqual(plan.Recovery, asked.Recovery) {
-		return errors.New("nodes started or stopped in the meantime, so nothing was changed: run the command again")
+	if !reflect.DeepEqual(plan.Summary, asked.Summary) {
+		return errors.New("nodes started, stopped or changed in the meantime, so nothing was changed: run the command again")
 	}
-	// The generation comes first: with the new metadata but without it, this node would lead old nodes.
-	if err := plan.next.SaveFS(n.cfg.MetadataFS, n.storage.dirs.MetadataPath()); err != nil {
-		return err
-	}
-	return raft.RebuildFS(n.cfg.MetadataFS, n.storage.dirs.MetadataPath(), plan.image, plan.servers, n.log, n.cfg.Now())
+	return cl.carryOut(ctx, plan.Orders)
 }
+
+func (cl *cluster) carryOut(ctx context.Context, orders []recovery.Order) (err error) {
+	for _, o := range orders {
+		if o.Address == "" {
+			err = cl.obey(o)
+		} else {
+			err = cl.calls.CallWithin(ctx, quorum.RecoveryTimeout, o.Address, rpc.Recover, o, new(struct{}))
+		}
+		if err != nil {
+			return fmt.Errorf("cannot recover node %d: %w. The recovery is incomplete: start no node, and run the commands again",
+				o.Node.Node, err)
+		}
+	}
+	for _, o := range orders[:len(orders)-1] {
+		// The node may exit before it responds. If it misses the call, it can simply be interrupted.
+		_ = cl.calls.Call(ctx, o.Address, rpc.Recover, nil, new(struct{}))
+	}
+	return nil
+}
+
+// Standby implements broker.Config.Standby.
+func (c Config) Standby(ctx context.Context, o recovery.Options, ready func(address string)) (err error) {
+	n := newNode(c)
+	defer func() { err = errors.Join(err, n.stop()) }()
+	stored, err := n.openForRecovery(ctx, o)
+	if err != nil {
+		return err
+	}
+	cl := n.cluster
+	waiting, release := context.WithCancel(ctx)
+	defer release()
+	var files slowlock.Mutex
+	cl.calls.SetHandlers(map[rpc.Kind]rpc.Handler{
+		rpc.Status: quorum.ServeRemains(func(image bool) (quorum.Remains, error) {
+			files.Lock()
+			defer files.Unlock()
+			return cl.readRemains(ctx, image)
+		}),
+		rpc.Recover: func(dst, question []byte, _ stream.Identity) ([]byte, error) {
+			files.Lock()
+			defer files.Unlock()
+			var order *recovery.Order // nil ends the standby
+			err := json.Unmarshal(question, &order)
+			if err == nil && order != nil {
+				err = cl.obey(*order)
+			} else if err == nil {
+				release()
+			}
+			return append(dst, "{}"...), err
+		},
+	})
+	ready(cl.calls.Address())
+	others := o.Nodes
+	if !o.NewCluster {
+		others = append(quorum.Remains{Copy: stored, Node: n.nodeID, Seeds: n.seeds()}.Known(), others...)
+	}
+	// A node that cannot authenticate here needs streams that this node has opened.
+	for _, address := range others {
+		n.tasks.start(func() {
+			for steady.Sleep(waiting, time.Second/2) == nil {
+				_, _ = cl.calls.WhoIs(waiting, address)
+			}
+		})
+	}
+	<-waiting.Done()
+	return ctx.Err()
+}
+
+// newClusterName is the cluster id in the handshakes of a recovery that creates a new cluster. So its nodes accept
+// only each other, even if an interruption has changed the ids of some.
+const newClusterName = "--new-cluster"
 
 // openForRecovery locks the directories, and returns the node's own metadata. It also opens the
 // listeners, because a node that is only a controller may depend on brokers connecting to it.
-func (n *Node) openForRecovery(ctx context.Context) (self quorum.Remains, err error) {
-	if !n.settings.HasRole("controller") {
-		return self, errors.New("this node cannot be a voter: run the command on a node with controller in process.roles")
-	}
+func (n *Node) openForRecovery(ctx context.Context, o recovery.Options) (stored raft.Copy, err error) {
+	defer func() {
+		if errors.Is(err, replica.ErrLocked) || syserr.IsAddressInUse(err) {
+			err = fmt.Errorf("%w: stop this node first", err)
+		}
+	}()
+	n.storage.changesCluster = o.NewCluster
 	if err := n.openPorts(ctx); err != nil {
-		return self, err
+		return stored, err
 	}
 	if !n.storage.dirs.HasMetadata() && (n.clusterID == "" || !n.settings.IsSet("node.id")) {
-		return self, fmt.Errorf("%s has no metadata: specify the node's configuration with --config, or for a new "+
+		return stored, fmt.Errorf("%s has no metadata: specify the node's configuration with --config, or for a new "+
 			"node set cluster.id, node.id and cluster.join", n.storage.dirs.MetadataDir())
 	}
 	n.cluster.calls.SetCluster(n.clusterID, n.nodeID)
+	if o.NewCluster {
+		n.cluster.calls.SetCluster(newClusterName, n.nodeID)
+	}
 	if err := n.storage.openReplicas(withoutCluster); err != nil {
-		return self, err
+		return stored, err
 	}
-	self = quorum.Remains{
-		Node:      n.nodeID,
-		Address:   n.cluster.calls.Address(),
-		Directory: n.storage.dirs.MetadataID().String(),
-		Recovery:  n.cluster.recovery,
-		Seeds:     n.seeds(),
+	if stored, err = raft.Salvage(n.storage.dirs.MetadataPath(), true); err != nil {
+		return stored, fmt.Errorf("metadata in %s: %w", n.storage.dirs.MetadataDir(), err)
 	}
-	if self.Copy, err = raft.ReadCopy(n.storage.dirs.MetadataPath(), true); err != nil {
-		return self, fmt.Errorf("metadata in %s: %w", n.storage.dirs.MetadataDir(), err)
-	}
-	for _, s := range self.Servers {
-		if s.ID != n.nodeID {
-			self.Seeds = append(self.Seeds, s.Address)
-		}
-	}
-	img, err := self.Image()
+	img, err := stored.Image()
 	n.serving.logins.SetMetadata(func() *controller.Image { return img })
-	return self, err
-}
-
-type recoveryPlan struct {
-	Recovery
-	next    quorum.Recovery
-	image   *controller.Image
-	servers []raft.Server
-}
-
-func (cl *cluster) planRecovery(ctx context.Context, self quorum.Remains) (*recoveryPlan, error) {
-	inventory, err := quorum.TakeInventory(ctx, cl.calls, cl.incarnation, self)
-	if err != nil {
-		return nil, err
-	}
-	img, err := inventory.Best.Image()
-	if err != nil {
-		return nil, fmt.Errorf("metadata of node %d: %w", inventory.Best.Node, err)
-	}
-	if img.ClusterID != cl.clusterID {
-		return nil, fmt.Errorf("the metadata of node %d does not belong to cluster %s",
-			inventory.Best.Node, cl.clusterID)
-	}
-	if old := img.Broker(cl.nodeID); old != nil && cl.settings.HasRole("broker") &&
-		!slices.ContainsFunc(cl.storage.dirs.Logs(), func(d replica.DirConfig) bool { return slices.Contains(old.LogDirs, d.ID) }) {
-		return nil, fmt.Errorf("this node has none of the log directories of broker %d: run the command on a "+
-			"surviving node, or use a new node.id", cl.nodeID)
-	}
-	p := &recoveryPlan{next: inventory.NextRecovery(rand.Uint32())}
-	p.Recovery = Recovery{ClusterID: cl.clusterID, NodeID: cl.nodeID, Source: inventory.Best.Node, Entries: inventory.Best.Index}
-	var end, term int64
-	for _, r := range inventory.Survivors {
-		p.Survivors = append(p.Survivors, r.Node)
-		p.servers = append(p.servers, raft.Server{ID: r.Node, Address: r.Address, Voter: r.Node == cl.nodeID})
-		end, term = max(end, r.Index), max(term, r.HighestTerm)
-	}
-	for _, s := range inventory.Best.Servers {
-		p.Lost = append(p.Lost, s.ID)
-	}
-	for _, registered := range img.Brokers() {
-		p.Lost = append(p.Lost, registered.ID)
-	}
-	slices.Sort(p.Survivors)
-	slices.Sort(p.Lost)
-	p.Lost = slices.DeleteFunc(slices.Compact(p.Lost), func(id int32) bool { return slices.Contains(p.Survivors, id) })
-	if img.Vote(cl.nodeID).State != controller.VoteAdded && len(cl.settings.Voters()) == 0 {
-		chosen := controller.Vote{State: controller.VoteChosen}.Records(cl.nodeID)
-		if img, _, err = controller.Merge(img, chosen, img.Offset, img.Epoch); err != nil {
-			return nil, err
-		}
-	}
-	var loss controller.RecoveryLoss
-	p.image, loss, err = controller.Recover(img, p.Survivors, end+recoveryEntries, int32(term+recoveryTerms), rand.Uint64())
-	p.AtRisk, p.Offline = loss.AtRisk, loss.Offline
-	return p, err
+	return stored, err
 }

@@ -31,6 +31,8 @@ type storage struct {
 	restored   *controller.BranchRequest // creates the topics of a lost cluster, or nil
 	branched   *branched                 // nil unless this broker is a branch
 	kafka      *kafkadata.Data           // nil unless this broker continues data of Kafka
+
+	changesCluster bool // a recovery gives the directories a new cluster id
 }
 
 // storageHooks are the calls from the storage to the other parts.
@@ -68,9 +70,10 @@ func (st *storage) readDirs() error {
 
 func (st *storage) inspectDirs() (err error) {
 	st.dirs, err = datadir.Inspect(datadir.Config{
-		Settings: st.settings,
-		FS:       st.cfg.FS,
-		NewID:    st.cfg.newUUID,
+		Settings:       st.settings,
+		FS:             st.cfg.FS,
+		ChangesCluster: st.changesCluster,
+		NewID:          st.cfg.newUUID,
 		HasSeeds: func() bool {
 			return len(st.seeds()) > 0
 		},

@@ -54,6 +54,7 @@ type Cluster struct {
 	closers   []func()                 // of clients
 	load      *load                    // nil before StartWorkload
 	written   map[string][]*kgo.Record // by Produce
+	mayAdvise atomic.Bool              // see AllowRecoveryAdvice
 	seeds     atomic.Pointer[[]string]
 }
 

@@ -31,6 +31,7 @@ type process struct {
 	budget  *budget.Budget
 	broker  atomic.Pointer[broker.Broker] // nil while it starts
 	crashed atomic.Bool
+	advises atomic.Bool // its last exit has named weir cluster recover
 	stop    context.CancelFunc
 	exited  chan struct{}
 }
@@ -73,10 +74,12 @@ func (c *Cluster) supervise(ctx context.Context, n *node, p *process, cfg broker
 	for ctx.Err() == nil {
 		badDisk := n.badDisk.Load()
 		err := p.serve(ctx, cfg)
+		p.advises.Store(strings.Contains(fmt.Sprint(err), "recover"))
 		switch {
 		case p.crashed.Load() || ctx.Err() != nil:
 			return
-		case badDisk || n.badDisk.Load() || strings.Contains(fmt.Sprint(err), "initial.broker.registration.timeout.ms"):
+		case badDisk || n.badDisk.Load() || strings.Contains(fmt.Sprint(err), "initial.broker.registration.timeout.ms"),
+			p.advises.Load() && c.mayAdvise.Load():
 			c.Logf("node %d has exited: %v", p.id, err)
 		default:
 			c.Errorf("node %d has exited: %v", p.id, err)
