@@ -181,7 +181,7 @@ func (d *Dir) checkWritable() error {
 }
 
 // finishDeletes removes temporary files. It also removes deleted logs that a crash has left, in the
-// background.
+// background, and lets detached cut tails expire.
 func (d *Dir) finishDeletes() error {
 	entries, err := d.fs.ReadDir(d.path)
 	if err != nil {
@@ -190,7 +190,11 @@ func (d *Dir) finishDeletes() error {
 	var deleted []string
 	for _, e := range entries {
 		name := d.path + "/" + e.Name()
-		switch {
+		switch ms, isDetached := parseDetached(e.Name()); {
+		case e.IsDir() && isDetached:
+			if _, err := d.fs.Stat(name + "/" + dataDir); notExist(err) { // a log may have such a name
+				d.cutTails.add(name, ms)
+			}
 		case e.IsDir() && strings.HasSuffix(e.Name(), deleteSuffix):
 			deleted = append(deleted, e.Name())
 		case !e.IsDir() && strings.HasSuffix(e.Name(), tmpSuffix):

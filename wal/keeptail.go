@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"weir/internal/syserr"
@@ -106,4 +108,48 @@ func (l *Log) moveSegments(segs []*segment, dir string) error {
 	}
 	l.dirDirty.Store(true)
 	return l.syncNames()
+}
+
+// A cut tail whose log is gone is called NAME.MS-cut.
+const detachedSuffix = "-cut"
+
+// DetachCutTails durably moves the cut tails of a log to the top of the directory, so that they outlive
+// Remove until they expire.
+func (d *Dir) DetachCutTails(name string) error {
+	if err := checkName(name); err != nil {
+		return err
+	}
+	entries, err := d.fs.ReadDir(d.path + "/" + name)
+	if err != nil && !notExist(err) {
+		return fmt.Errorf("list the cut tails: %w", err)
+	}
+	for _, e := range entries {
+		ms, ok := parseCutTail(e)
+		if !ok {
+			continue
+		}
+		detached := fmt.Sprintf("%s.%d%s", name, ms, detachedSuffix)
+		from, to := d.path+"/"+name+"/"+e.Name(), d.path+"/"+detached[max(len(detached)-maxNameLen, 0):]
+		if err := d.fs.Rename(from, to); notExist(err) {
+			continue // it has just expired
+		} else if err != nil {
+			return fmt.Errorf("keep a cut tail: %w", err)
+		}
+		d.cutTails.add(to, ms)
+		if err := d.fs.SyncDir(d.path); err != nil {
+			return d.fail("keep "+from, syncError(err))
+		}
+		d.log.Info("moved a cut tail out of a log that is being removed", "from", from, "path", to)
+	}
+	return nil
+}
+
+func parseDetached(name string) (ms int64, ok bool) {
+	name, ok = strings.CutSuffix(name, detachedSuffix)
+	dot := strings.LastIndexByte(name, '.')
+	if !ok || dot < 0 {
+		return 0, false
+	}
+	ms, err := strconv.ParseInt(name[dot+1:], 10, 64)
+	return ms, err == nil
 }

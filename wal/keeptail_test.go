@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"weir/internal/syserr"
 	"weir/wal/vfs"
@@ -98,5 +99,23 @@ func TestSetAsideFromOnFullDisk(t *testing.T) {
 	noError(t, l.SetAsideFrom(3))
 	if got := cutOffsets(t, x.path); len(got) != len(x.batches)-1 {
 		t.Errorf("kept %v", got)
+	}
+}
+
+func TestDetachedCutTailExpires(t *testing.T) {
+	x, now := newSample(t, stopCleanly), time.Now()
+	o := Options{FS: vfs.Unsynced, Now: func() time.Time { return now }}
+	d := open(t, x.path, o)
+	noError(t, errors.Join(logOf(t, d, "t-0").SetAsideFrom(3), d.DetachCutTails("t-0"), d.Remove("t-0"), d.Close()))
+	d = open(t, x.path, o)
+	if names, err := d.Names(); len(names) > 0 || err != nil {
+		t.Errorf("logs %v, %v", names, err)
+	}
+	for _, want := range []int{3, 0} {
+		noError(t, d.Checkpoint())
+		if files := glob(t, x.path+"/t-0.*-cut/*"); len(files) != want {
+			t.Errorf("got %v, want %d files", files, want)
+		}
+		now = now.Add(defaultCutTailRetention)
 	}
 }

@@ -204,8 +204,20 @@ func (m *Manager) removeLogFiles(name string) {
 	}
 }
 
+// removeReplica deletes a log. If its partition still exists, its cut tails stay: no other replica
+// has those records.
+func (d *dir) removeReplica(name string) error {
+	id, ok := parseLogName(name)
+	if s, isWAL := d.store.(walStore); ok && isWAL && d.m.image.Load().Partition(id.Topic, id.Partition) != nil {
+		if err := s.DetachCutTails(name); err != nil {
+			return err
+		}
+	}
+	return d.store.Remove(name)
+}
+
 func (d *dir) removeLogFiles(name string) {
-	err := d.store.Remove(name)
+	err := d.removeReplica(name)
 	if len(d.m.dirs) > 1 {
 		err = errors.Join(err, d.store.Remove(name+futureSuffix))
 	}

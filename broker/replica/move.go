@@ -388,7 +388,7 @@ func (r *replica) useCopy(log Log, e *partition.Effects) {
 // removeOldLog removes the log from the directory that it has left.
 func (v *move) removeOldLog(old *dir) {
 	old.forgetLog(v.name)
-	if removed := old.store.Remove(v.name); removed != nil {
+	if removed := old.removeReplica(v.name); removed != nil {
 		v.m.log.Error("could not remove the old log after a move to another directory",
 			"log", v.name, "dir", old.Path, "error", removed)
 	}

@@ -67,7 +67,7 @@ func (d *dir) wasDeleted(id partition.ID) bool {
 }
 
 func (d *dir) removeObsolete(name string) {
-	if err := d.store.Remove(name); err != nil {
+	if err := d.removeReplica(name); err != nil {
 		d.m.log.Error("could not remove a stray log", "log", name, "error", err)
 		return
 	}

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -145,6 +146,16 @@ func TestOldDiskReturnsAfterUncleanElection(t *testing.T) {
 			if warnings := c.Logged("first=5 last=14 path="); kept != 10 || warnings != 1 {
 				c.Errorf("%d records were set aside with %d warnings, want 10 with one", kept, warnings)
 			}
+
+			if twoDirs {
+				c.Must(c.MoveLogs(3))
+			} else {
+				c.Reassign(func() []int32 { return []int32{1, 2} })
+			}
+			c.Sleep(20 * time.Second)
+			if left := c.filesOfT(3, "*.log"); len(left) != 1 {
+				c.Errorf("after the replica has moved, the detached cut tails are %v", left)
+			}
 		})
 	}
 }
@@ -188,10 +199,11 @@ func TestLostMetaProperties(t *testing.T) {
 		c.Start(3)
 		c.expectLeader(3, -1)
 		c.Stop(3)
-		id := regexp.MustCompile(`directory\.id=\S+`)
+		_, advice, _ := strings.Cut(c.read(c.log), "--set-directory-id=")
+		id, _, _ := strings.Cut(advice, " ")
 		text, err := os.ReadFile(name)
 		c.Must(err)
-		c.Must(os.WriteFile(name, id.ReplaceAllLiteral(text, []byte(id.FindString(c.read(c.log)))), 0o644))
+		c.Must(os.WriteFile(name, regexp.MustCompile(`directory\.id=\S+`).ReplaceAll(text, []byte("directory.id="+id)), 0o644))
 		c.Start(3)
 		c.Check()
 	})
@@ -225,5 +237,29 @@ func TestDeletedReplicaIsResynced(t *testing.T) {
 			c.Start(2)
 			c.Check()
 		}
+	})
+}
+
+// Node 3's backup has a tail that it later truncated. It leads last, but writes nothing in that epoch.
+func TestRestoredLastLeaderDoesNotWin(t *testing.T) {
+	Run(t, Options{Set: []string{"min.insync.replicas=1", flushEach}}, func(c *Cluster) {
+		c.CreateTopic("t", []int32{3, 2})
+		c.Write("t", 2)
+		c.Stop(2)
+		c.Write("t", 5)
+		c.written["t"] = c.written["t"][:2]
+		c.Crash(Kill, 3)
+		restore := c.Backup(3)
+		c.Start(2)
+		c.expectLeader(2, -1)
+		c.ElectUnclean()
+		c.Write("t", 2)
+		c.Start(3)
+		c.AwaitInSync()
+		c.Stop(2)
+		c.Crash(PowerFailure, 3)
+		restore()
+		c.Start(2, 3)
+		c.Check()
 	})
 }
