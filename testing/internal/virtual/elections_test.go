@@ -10,15 +10,17 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker/datadir"
 	"weir/client/rebalance"
+	"weir/protocol"
 	"weir/wal"
+	"weir/wal/vfs"
 )
 
 // These are the stories of "When a node fails" and "Incomplete replicas" in docs/cluster.md.
@@ -200,10 +202,11 @@ func TestLostMetaProperties(t *testing.T) {
 		c.expectLeader(3, -1)
 		c.Stop(3)
 		_, advice, _ := strings.Cut(c.read(c.log), "--set-directory-id=")
-		id, _, _ := strings.Cut(advice, " ")
-		text, err := os.ReadFile(name)
+		text, _, _ := strings.Cut(advice, " ")
+		id, err := protocol.ParseUUID(text)
 		c.Must(err)
-		c.Must(os.WriteFile(name, regexp.MustCompile(`directory\.id=\S+`).ReplaceAll(text, []byte("directory.id="+id)), 0o644))
+		_, err = datadir.SetDirectoryID(vfs.OS, filepath.Dir(name), id)
+		c.Must(err)
 		c.Start(3)
 		c.Check()
 	})
