@@ -189,7 +189,7 @@ func (r Recovery) assignLongest(p *PartitionRecord, copies []LogCopy) (changed b
 func (m *topicTable) UnusedTopicName(name string) string {
 	for n, next := 1, name; ; n++ {
 		_, internal := InternalTopics[next]
-		if _, used := m.folded.get(foldName(next)); !used && !internal {
+		if _, used := m.folded.get(foldName(next)); !used && !internal && m.Topic(next) == nil {
 			return next
 		}
 		next = fmt.Sprintf("%s-recovered-%d", name, n)

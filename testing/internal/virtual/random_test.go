@@ -14,9 +14,11 @@ import (
 	"weir/testing/workload"
 )
 
-// TestRandomSchedules runs the schedules of consecutive seeds, until they have used the CPU time in
-// WEIR_VIRTUAL_SOAK.
-func TestRandomSchedules(t *testing.T) {
+func TestRandomSchedules(t *testing.T) { runSeeds(t, runSchedule) }
+
+// runSeeds runs the schedules of consecutive seeds, until they have used the CPU time in WEIR_VIRTUAL_SOAK.
+func runSeeds(t *testing.T, schedule func(*testing.T, uint64) time.Duration) {
+	name := t.Name()
 	text := os.Getenv("WEIR_VIRTUAL_SOAK")
 	if text == "" {
 		t.Skip("random schedules run only with WEIR_VIRTUAL_SOAK")
@@ -30,8 +32,8 @@ func TestRandomSchedules(t *testing.T) {
 	for seed := testseed.Get(t); runs == 0 || cputime.Used()-began < budget && failed < 10; seed++ {
 		runs++
 		if !t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Logf("to repeat only this schedule: WEIR_SEED=%d WEIR_VIRTUAL_SOAK=0 make test-virtual RUN=TestRandom", seed)
-			virtual += runSchedule(t, seed)
+			t.Logf("to repeat only this schedule: WEIR_SEED=%d WEIR_VIRTUAL_SOAK=0 make test-virtual RUN=%s", seed, name)
+			virtual += schedule(t, seed)
 		}) {
 			failed++
 		}
