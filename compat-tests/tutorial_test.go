@@ -17,8 +17,12 @@ import (
 // tutorialStep matches a block of commands, and the output that the page shows after it, if any.
 var tutorialStep = regexp.MustCompile("(?s)```sh\n(.*?)```\n(?:\n```text\n(.*?)```\n)?")
 
-// The tutorial's commands run in one shell, with free ports, and print what the page shows.
-func TestTutorial(t *testing.T) {
+func TestTutorial(t *testing.T) { runPage(t, "tutorial.md") }
+
+func TestBackupPage(t *testing.T) { runPage(t, "backup.md") }
+
+// runPage checks that a page's commands run in one shell, with free ports, and print what the page shows.
+func runPage(t *testing.T, name string) {
 	long(t)
 	for _, program := range []string{"bash", "kcat", "curl"} {
 		if _, err := exec.LookPath(program); err != nil {
@@ -29,12 +33,12 @@ func TestTutorial(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text, err := os.ReadFile(filepath.Join(root, "docs", "tutorial.md"))
+	text, err := os.ReadFile(filepath.Join(root, "docs", name))
 	if err != nil {
 		t.Fatal(err)
 	}
 	page := string(text)
-	for _, port := range []string{"9092", "9093", "9094"} {
+	for _, port := range []string{"9092", "9093", "9094", "9192", "9193", "9194"} {
 		page = strings.ReplaceAll(page, "127.0.0.1:"+port, FreeAddress(t))
 	}
 	steps := tutorialStep.FindAllStringSubmatch(page, -1)

@@ -54,7 +54,7 @@ func (d *Dirs) WereAlone() bool {
 	return len(marks) > 0 && !slices.ContainsFunc(marks, func(m storedMark) bool { return m.Brokers != 1 })
 }
 
-// Recovered assigns the open directories to a recovered cluster, and removes their marks.
+// Recovered assigns the open directories to a recovered cluster, and removes the evidence of the rollback.
 func (d *Dirs) Recovered(clusterID string) error {
 	for _, x := range d.all {
 		if x.err != nil {
@@ -70,7 +70,7 @@ func (d *Dirs) Recovered(clusterID string) error {
 		}
 	}
 	d.clusterID = clusterID
-	return nil
+	return errors.Join(d.cfg.FS.RemoveAll(filepath.Join(d.MetadataPath(), rollbackName)), d.cfg.FS.SyncDir(d.MetadataPath()))
 }
 
 // KeepMarks returns a function that saves an image's mark without waiting for a disk. Its calls must be

@@ -79,7 +79,9 @@ func (l *FoundLog) measure(store Store, buf *[]byte) error {
 			end = min(end, d.From)
 		}
 	}
-	if end > log.Start() {
+	if saved := savedEpoch(log, end); saved.End > log.Start() {
+		epoch = saved.Epoch // unlike the batch's, it has a checksum
+	} else if end > log.Start() {
 		var data record.Data
 		defer data.Release()
 		if err := log.Read(&data, end-1, end, 1, true); err != nil {

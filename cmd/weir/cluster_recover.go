@@ -104,7 +104,7 @@ func runRecover(p process, f recoverFlags) error {
 		return err
 	}
 	fmt.Fprintf(p.out, "The quorum is rebuilt. Start the stopped nodes (%s), and then replace any lost nodes with empty ones.\n"+
-		"Do not repeat this command on the other nodes.\n", ids(done.Stopped))
+		"Do not repeat this command on the other nodes. Check for hanging transactions (docs/backup.md).\n", ids(done.Stopped))
 	if done.NewClusterID != "" {
 		fmt.Fprintf(p.out, "If the copies' configurations set cluster.id, first change it to %s.\n", done.NewClusterID)
 	}

@@ -20,8 +20,8 @@ import (
 //  1. A leader's first batch is its controller.Term.
 //  2. Raft gets no entries, commit index or snapshot from a leader whose history refutes this node's.
 //
-// The history travels in the requests' deprecated Leader field, which the library ignores. So the check
-// needs no round trip, and earlier versions are unaffected.
+// On the wire, the history replaces the requests' deprecated Leader field, which repeats Addr. So the check needs
+// no round trip. Earlier versions ignore the field, and checkHistory restores it.
 
 // leaderHistory is the history of this node's latest term as the leader.
 type leaderHistory struct {
@@ -144,9 +144,9 @@ func (n *Node) checkHistory(command any) error {
 	var term uint64
 	switch q := command.(type) {
 	case *raft.AppendEntriesRequest:
-		encoded, leader, term = q.Leader, q.ID, q.Term //nolint:staticcheck // see above
+		encoded, leader, term, q.Leader = q.Leader, q.ID, q.Term, q.Addr //nolint:staticcheck // see above
 	case *raft.InstallSnapshotRequest:
-		encoded, leader, term = q.Leader, q.ID, q.Term
+		encoded, leader, term, q.Leader = q.Leader, q.ID, q.Term, q.Addr
 	}
 	// A deposed leader may lack committed entries, and Raft rejects it.
 	if len(encoded) < historyHeader || !bytes.HasPrefix(encoded, []byte(historyMagic)) ||

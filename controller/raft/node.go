@@ -441,15 +441,16 @@ func (n *Node) handOver() {
 	if n.raft.State() != raft.Leader || n.countVoters() < 2 {
 		return
 	}
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		_ = n.raft.LeadershipTransfer().Error()
-	}()
-	select {
-	case <-done:
-	case <-n.stopped: // Raft may not answer any more
-	case <-time.After(handOverLimit):
+	// Its result is not awaited, because Raft never responds to a transfer that is still queued at the shutdown.
+	n.raft.LeadershipTransfer()
+	for limit := time.After(handOverLimit); n.raft.State() == raft.Leader; {
+		select {
+		case <-time.After(time.Millisecond):
+		case <-n.stopped:
+			return
+		case <-limit:
+			return
+		}
 	}
 }
 

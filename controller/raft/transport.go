@@ -105,8 +105,9 @@ func (t transport) sendEntries(
 		return t.NetworkTransport.AppendEntries(id, addressWithID(id, at), q, r)
 	}
 	return t.node.sendHistory(id, q.Term, func(history []byte) error {
-		q.Leader = history //nolint:staticcheck // see history.go
-		return t.NetworkTransport.AppendEntries(id, addressWithID(id, at), q, r)
+		sent := *q
+		sent.Leader = history //nolint:staticcheck // see history.go
+		return t.NetworkTransport.AppendEntries(id, addressWithID(id, at), &sent, r)
 	})
 }
 
@@ -149,8 +150,9 @@ func (t transport) InstallSnapshot(
 	r *raft.InstallSnapshotResponse, data io.Reader,
 ) error {
 	return t.node.sendHistory(id, q.Term, func(history []byte) error {
-		q.Leader = history
-		return t.NetworkTransport.InstallSnapshot(id, addressWithID(id, at), q, r, data)
+		sent := *q
+		sent.Leader = history
+		return t.NetworkTransport.InstallSnapshot(id, addressWithID(id, at), &sent, r, data)
 	})
 }
 

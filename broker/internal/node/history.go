@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -70,4 +71,12 @@ func (cl *cluster) explain(err error) error {
 		return fmt.Errorf("%w. %s", err, hint)
 	}
 	return err
+}
+
+// rememberRollback saves a fault that the node has found after it could vote. Raft finds its own before that.
+func (cl *cluster) rememberRollback(fault error) error {
+	if e, ok := errors.AsType[*controller.RollbackError](fault); ok && cl.raft != nil && cl.raft.Err() == nil && cl.raft.Voter() {
+		return cl.storage.dirs.SaveRollback(e)
+	}
+	return nil
 }

@@ -39,6 +39,7 @@ func Start(ctx context.Context, cfg Config) (_ *Node, err error) {
 	n := newNode(cfg)
 	defer func() {
 		if err != nil {
+			n.fail(err)
 			_ = n.stop() // the start's error says more
 		}
 	}()
@@ -46,6 +47,9 @@ func Start(ctx context.Context, cfg Config) (_ *Node, err error) {
 		return nil, err
 	}
 	if err := n.openPorts(ctx); err != nil {
+		return nil, err
+	}
+	if err := n.storage.dirs.CheckRollback(); err != nil {
 		return nil, err
 	}
 	n.cfg.Peers.addAddress(n.run, n.cluster.calls.Address())
@@ -194,7 +198,7 @@ func (n *Node) stop() error {
 	n.serving.closeListeners()
 	n.end()
 	n.serving.disconnect()
-	metadataErr := n.cluster.close()
+	metadataErr := errors.Join(n.cluster.rememberRollback(n.Fault()), n.cluster.close())
 	n.serving.stopCoordinators()
 	logsErr := n.storage.closeLogs()
 	if logsErr == nil && registration != nil && !n.hasCrashed.Load() {

@@ -18,9 +18,7 @@ import (
 // episode is a part of a random schedule. Afterwards, all links are healed and all nodes started.
 //
 // Episodes stay within the fault model: with min.insync.replicas=2, at most one node loses
-// acknowledged records until all are in sync again. They also leave out the triggers of the known
-// failures: round trips above 60 ms, a controller that can connect but not be connected to, and a
-// restored disk together with another fault.
+// acknowledged records until all are in sync again. TestRandomRestores goes beyond that.
 type episode struct {
 	*Cluster
 	*rand.Rand

@@ -172,13 +172,14 @@ func (x *timeTravel) goBack() {
 	x.write()
 	if recovers { // an undetected rollback can leave a coordinator behind its partitions
 		x.runTransaction(true, false)
+		x.abortHanging()
 		x.awaitStableEnds()
 	}
 	x.Sleep(x.upTo(time.Minute))
 	if x.IntN(3) == 0 {
 		x.Roll()
 	}
-	served, aside := x.served(), x.stored(`-stray|cut-\d|\bstore\b`)
+	served, aside := x.served(), x.stored(`-stray|cut-\d|\d-cut|\bstore\b`)
 	for value, path := range survivors {
 		if !served[value] && aside[value] == "" {
 			x.Fatalf("%s was in %s, and is neither served nor set aside", value, path)
@@ -219,6 +220,26 @@ func (x *timeTravel) recoverAll() {
 	x.Must(err)
 	x.AllowRecoveryAdvice(false)
 	x.startShuffled()
+}
+
+// abortHanging is weir kafka-transactions find-hanging and abort, while no transaction is in progress.
+func (x *timeTravel) abortHanging() {
+	x.Sleep(5 * time.Second) // the markers of the last one are written
+	admin, partitions := kadm.NewClient(x.Client()), kadm.TopicsSet{}
+	for _, topic := range travelTopics {
+		partitions.Add(topic, 0, 1)
+	}
+	producers, err := admin.DescribeProducers(x.Context(), partitions)
+	x.Must(err)
+	producers.EachProducer(func(p kadm.DescribedProducer) {
+		if p.CurrentTxnStartOffset >= 0 {
+			_, err := admin.WriteTxnMarkers(x.Context(), kadm.TxnMarkers{
+				ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, CoordinatorEpoch: max(p.CoordinatorEpoch, 0),
+				Topics: kadm.TopicsSet{p.Topic: {p.Partition: {}}},
+			})
+			x.Must(err)
+		}
+	})
 }
 
 // awaitStableEnds fails if a transaction from before the restore blocks read_committed consumers.
