@@ -14,6 +14,7 @@ import (
 
 	"weir/config"
 	"weir/internal/handshake"
+	"weir/internal/repeats"
 	"weir/membership/stream"
 	"weir/protocol"
 )
@@ -86,6 +87,8 @@ type Calls struct {
 	place        atomic.Pointer[place] // nil until this node belongs to a cluster
 	clusterKnown chan struct{}         // closed when the cluster's id is known
 
+	otherClusters repeats.Filter
+
 	handlers atomic.Pointer[map[Kind]Handler] // nil while the node is starting
 	early    atomic.Pointer[map[Kind]Handler] // used until then
 }
@@ -112,12 +115,13 @@ func New(c Config) *Calls {
 		reverse:          newReverseStreams(),
 	}
 	x.hub = stream.New(stream.Config{
-		Key:      []byte(c.Settings.String("cluster.key")),
-		Identity: x.identity,
-		Dial:     c.Dial,
-		Address:  address,
-		Joining:  x.clusterKnown,
-		Admit:    x.admitStream,
+		Key:          []byte(c.Settings.String("cluster.key")),
+		Identity:     x.identity,
+		Dial:         c.Dial,
+		Address:      address,
+		Joining:      x.clusterKnown,
+		OtherCluster: x.reportOtherCluster,
+		Admit:        x.admitStream,
 		Handle: map[stream.Kind]func(net.Conn, stream.Identity){
 			stream.Raft:    x.Raft.Deliver,
 			stream.Gossip:  x.Gossip.Deliver,

@@ -238,14 +238,16 @@ func keyProof(key []byte, side string, parts ...[]byte) []byte {
 	return m.Sum(nil)
 }
 
+// otherCluster begins the reason of a refusal in every version. Only the text is transmitted.
+const otherCluster = "this node belongs to cluster "
+
 // identityMismatch returns why two nodes do not belong together, or "". mine is the node that
 // reports the reason.
 func identityMismatch(mine, other Identity, kind Kind) string {
 	switch {
 	case mine.Cluster != "" && other.Cluster != "":
 		if mine.Cluster != other.Cluster {
-			return fmt.Sprintf("this node belongs to cluster %s, not %s", mine.Cluster,
-				other.Cluster)
+			return fmt.Sprintf(otherCluster+"%s, not %s", mine.Cluster, other.Cluster)
 		}
 		return ""
 	case kind == Call: // a node that asks to join does not know the cluster yet

@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
@@ -25,6 +26,8 @@ type Config struct {
 	Joining <-chan struct{}
 	// Admit may reject a stream after its handshake. The other end only sees it close. It may be nil.
 	Admit func(Kind, Identity) error
+	// OtherCluster is called at both ends if a stream that only members open leads to another cluster. It may be nil.
+	OtherCluster func(address, reason string, isOutbound bool)
 	// Handle contains a handler for each kind of accepted stream. The stream is closed when the
 	// handler returns.
 	Handle map[Kind]func(net.Conn, Identity)
@@ -100,6 +103,9 @@ func (h *Hub) openOn(
 	}
 	if err != nil {
 		nc.Close()
+		if refused, ok := errors.AsType[*Refused](err); ok {
+			h.noteRefusal(kind, address, refused.Reason, true)
+		}
 		return nil, who, fmt.Errorf("%s stream to %s: %w", kind, address, err)
 	}
 	nc.SetDeadline(time.Time{})
@@ -208,7 +214,9 @@ func (h *Hub) acceptHandshake(nc net.Conn) (*hello, error) {
 	}
 	if err == nil {
 		h.awaitCluster(opened)
-		err = h.checkHello(opened)
+		if err = h.checkHello(opened); err != nil {
+			h.noteRefusal(opened.kind, nc.RemoteAddr().String(), err.Error(), false)
+		}
 	}
 	if err != nil {
 		nc.Write(encodeRefusal(statusRefused, err.Error()))
@@ -235,6 +243,12 @@ func (h *Hub) acceptHandshake(nc net.Conn) (*hello, error) {
 		return nil, errors.New("the other node has a different cluster.key")
 	}
 	return opened, nil
+}
+
+func (h *Hub) noteRefusal(kind Kind, address, reason string, isOutbound bool) {
+	if kind != Call && h.cfg.OtherCluster != nil && strings.HasPrefix(reason, otherCluster) {
+		h.cfg.OtherCluster(address, reason, isOutbound)
+	}
 }
 
 // awaitCluster gives a node that is joining time to learn its cluster. Streams of kind Call do not
