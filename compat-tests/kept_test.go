@@ -5,7 +5,9 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -282,5 +284,44 @@ func (d *description) others() {
 	d.must(err)
 	for _, txn := range txns.Sorted() {
 		d.line("transactional id %s: producer %d, %s", txn.TxnID, txn.ProducerID, txn.State)
+	}
+}
+
+// The data of earlier commits can be restored, also as a separate cluster.
+func TestKeptBackups(t *testing.T) {
+	long(t)
+	if os.Getenv(envExternal) != "" || os.Getenv(envKafka) != "" || os.Getenv(envProxy) != "" || *writeKept != "" {
+		t.Skip("the data belongs to Weir only, and earlier commits cannot restore it")
+	}
+	binary, err := Binary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	// A recovery changes the cluster id only with the flag.
+	clusterID := regexp.MustCompile(`(?m)^cluster \S+`)
+	for _, commit := range ReleasedCommits {
+		for _, flag := range []string{"--restore", "--new-cluster"} {
+			dir := t.TempDir()
+			unpack(t, keptFile(commit, ".tar.gz"), dir)
+			if out, err := exec.Command(binary, "cluster", "recover", flag, "--yes", "--set", "listeners=PLAINTEXT://127.0.0.1:0",
+				"--set", "log.dirs="+filepath.Join(dir, "data")).CombinedOutput(); err != nil {
+				t.Fatalf("%s %s: %v: %s", commit, flag, err, out)
+			}
+			b, err := launch(dir, "", keptSettings)
+			if err != nil {
+				t.Fatal(err)
+			}
+			b.stopAtEndOf(t)
+			want, err := os.ReadFile(keptFile(commit, ".txt"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := describe(t, b.Addr)
+			if flag == "--new-cluster" {
+				got = clusterID.ReplaceAllString(got, string(clusterID.Find(want)))
+				got = strings.Replace(got, "brokers: branch.follow=\n", "", 1) // mirroring is paused
+			}
+			sameText(t, commit+" "+flag, got, string(want))
+		}
 	}
 }

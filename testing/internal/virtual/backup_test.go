@@ -5,6 +5,7 @@ package virtual
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker"
 )
@@ -349,5 +351,90 @@ func TestBackupOfSecuredCluster(t *testing.T) {
 		c.mustRestore(2, broker.RecoveryOptions{})
 		c.Start(1, 2, 3)
 		c.expectRecords(map[string]int{"t": 9, "moved": 4})
+	})
+}
+
+func TestBackupIsRehearsed(t *testing.T) {
+	forStartOrders(t, Options{}, func(c *Cluster, order []int32) {
+		c.CreateTopic("t", []int32{1, 2, 3})
+		c.Write("t", 3)
+		twin := cloneHosts(c, 1, 2, 3)
+		twin.clients, twin.written, twin.forbidden = c.clients, map[string][]*kgo.Record{}, c.addresses(1, 2, 3)
+		twin.seeds.Store(new(twin.addresses(1, 2, 3)))
+		defer twin.Stop(1, 2, 3)
+		o := broker.RecoveryOptions{NewCluster: true, Nodes: twin.addresses(2, 3)}
+		twin.options.Set = []string{"cluster.join=" + c.addresses(1)[0]}
+		twin.expectRejection(1, o, "may be a node of the original")
+		twin.options.Set = nil
+		twin.mustRestore(1, o)
+		c.Write("t", 1)
+		twin.startApart(order...)
+		twin.expectRecords(map[string]int{"t": 3})
+		c.expectRecords(map[string]int{"t": 4})
+	})
+}
+
+// Raft alone would elect the abandoned node, whose term is higher, and the other two would stop.
+func TestAbandonedNodeDoesNotLead(t *testing.T) {
+	Run(t, Options{}, func(c *Cluster) {
+		c.CreateTopic("t", []int32{1, 2, 3})
+		backups := []func(){c.Backup(1), c.Backup(2)}
+		for range 6 {
+			c.Roll()
+		}
+		c.putBack(backups...)
+		c.startApart(1, 2)
+		c.AllowRecoveryAdvice(true)
+		c.startApart(3)
+		c.AwaitAdvice(3)
+		c.Stop(3)
+		c.Wipe(3)
+		c.Start(3)
+		c.expectRecords(map[string]int{"t": 0})
+	})
+}
+
+// Only the volumes with the metadata are restored, so only the other log directories show it.
+func TestLogsAreNewerThanAllMetadata(t *testing.T) {
+	Run(t, Options{TwoDirs: true}, func(c *Cluster) {
+		c.CreateTopic("t", []int32{1, 2, 3}, []int32{1, 2, 3})
+		c.Write("t", 3)
+		backups := []func(){c.Backup(1), c.Backup(2), c.Backup(3)}
+		c.Roll()
+		c.putBack()
+		kept := filepath.Join(c.dir, "kept")
+		c.Must(os.CopyFS(kept, os.DirFS(c.logDirs(3)[1])))
+		c.putBack(backups...)
+		c.Must(errors.Join(os.RemoveAll(c.logDirs(3)[1]), os.CopyFS(c.logDirs(3)[1], os.DirFS(kept))))
+		c.AllowRecoveryAdvice(true)
+		c.startApart(1, 2, 3)
+		c.AwaitAdvice(3)
+		c.Stop(3, 2, 1)
+		c.Start(3) // the evidence is saved, so it needs no quorum
+		c.Sleep(time.Second)
+		if !slices.Equal(c.AdviseRecovery(), []int32{3}) {
+			c.Error("node 3 has forgotten the rollback")
+		}
+	})
+}
+
+// A log is deleted after an ordinary move, and kept if an unclean election has left its records behind.
+func TestMovedLogsOfAbsentBroker(t *testing.T) {
+	Run(t, Options{Nodes: 4, Set: []string{"min.insync.replicas=1"}}, func(c *Cluster) {
+		c.CreateTopic("t", []int32{4, 1})
+		c.CreateTopic("ordinary", []int32{4, 2})
+		c.Write("ordinary", 1)
+		c.Stop(1)
+		c.Write("t", 1)
+		c.Stop(4)
+		c.startApart(1)
+		c.ElectUnclean()
+		c.movePartition("t", 0, 1, 2)
+		c.movePartition("ordinary", 0, 1, 2)
+		c.startApart(4)
+		c.expectStrays(4, "t", 1)
+		if left, _ := filepath.Glob(filepath.Join(c.logDirs(4)[0], "ordinary-*")); len(left) > 0 {
+			c.Errorf("node 4 still has %v", left)
+		}
 	})
 }

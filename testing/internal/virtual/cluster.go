@@ -54,6 +54,7 @@ type Cluster struct {
 	closers   []func()                 // of clients
 	load      *load                    // nil before StartWorkload
 	written   map[string][]*kgo.Record // by Produce
+	forbidden []string                 // addresses that the nodes must not connect to
 	mayAdvise atomic.Bool              // see AllowRecoveryAdvice
 	seeds     atomic.Pointer[[]string]
 }

@@ -3,6 +3,8 @@ package virtual
 import (
 	"context"
 	"fmt"
+	"net"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -60,9 +62,15 @@ func (c *Cluster) newProcess(id int32) (*process, broker.Config) {
 	p := &process{id: id, sockets: c.network.Process(n.ip), exited: make(chan struct{})}
 	p.budget = budget.New(c.options.Limits)
 	files := n.disk.FS()
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		if slices.Contains(c.forbidden, address) {
+			c.Errorf("node %d connects to %s", id, address)
+		}
+		return p.sockets.Dial(ctx, network, address)
+	}
 	return p, broker.Config{
 		Settings: c.settings(id), Logger: c.logger(fmt.Sprint("node", id), p.crashed.Load),
-		Dial: p.sockets.Dial, Listen: p.sockets.Listen, ListenPacket: p.sockets.ListenPacket,
+		Dial: dial, Listen: p.sockets.Listen, ListenPacket: p.sockets.ListenPacket,
 		FS: files, MetadataFS: files,
 	}
 }

@@ -3,6 +3,7 @@
 package virtual
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -161,6 +162,54 @@ func TestRegistrationTimesOut(t *testing.T) {
 			c.Error("the registration has not timed out")
 		}
 		c.Heal()
+		c.Check()
+	})
+}
+
+// The procedures that change or restart nodes do not depend on who bootstrapped the cluster or who leads it.
+func TestProceduresInEachOrder(t *testing.T) {
+	forStartOrders(t, Options{}, func(c *Cluster, order []int32) {
+		c.CreateTopic("t", []int32{1, 2})
+		c.Write("t", 3)
+		c.Stop(order...)
+		c.startApart(order...)
+		c.SetReplicas(3, "t")
+		for _, id := range order {
+			c.Stop(id)
+			c.Start(id)
+			c.AwaitInSync()
+		}
+		c.Stop(order...)
+		c.Wipe(order[0])
+		c.ChangeAddress(order[1])
+		c.startApart(order...)
+		c.AwaitInSync()
+		c.Crash(Kill, order[2])
+		c.AwaitReady(c.Add())
+		c.Remove(order[2])
+		c.Balance()
+		c.expectRecords(map[string]int{"t": 3})
+	})
+}
+
+// Without cluster.join, a first node whose disk is not mounted bootstraps a second cluster.
+func TestFirstNodeOnEmptyDirectory(t *testing.T) {
+	Run(t, Options{}, func(c *Cluster) {
+		c.Stop(1)
+		mount := c.Backup(1)
+		c.Wipe(1)
+		c.options.Set = []string{"cluster.join="}
+		c.Start(1)
+		c.Sleep(50 * time.Second)
+		c.AwaitReady(1, 2, 3)
+		for _, id := range c.Nodes() {
+			if n := c.Logged(fmt.Sprintf(`node%d level=ERROR msg="a node of another cluster`, id)); n != 1 {
+				c.Errorf("node %d has logged the second cluster %d times", id, n)
+			}
+		}
+		c.Stop(1)
+		mount()
+		c.Start(1)
 		c.Check()
 	})
 }
