@@ -30,6 +30,10 @@ var clusterTable = []Setting{
 	{Name: "cluster.balance.interval.ms", Type: Int, Default: "30000", Update: ClusterWide,
 		Honoured: true, Weir: true, Rule: &atLeast1,
 		Doc: "How often brokers report their disk usage, and the controller plans moves."},
+	{Name: "cluster.balance.max.disk.percent", Type: Int, Default: "80", Update: ClusterWide,
+		Honoured: true, Weir: true, Rule: &Rule{Min: 80, Max: 100},
+		Doc: "How full automatic moves may make the disk of a log directory, from 80 to 100. To restore " +
+			"min.insync.replicas or a second copy, they may use half of the rest."},
 	{Name: "cluster.balance.rate", Type: Long, Default: "67108864", Update: ClusterWide,
 		Honoured: true, Weir: true, Rule: &atLeast1,
 		Doc: "Maximum bytes per second that a broker copies for Weir's own moves of replicas."},

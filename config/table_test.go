@@ -113,7 +113,8 @@ func TestUpdateModesAsKafka(t *testing.T) {
 		want[row[0]] = map[string]Update{"per-broker": PerBroker, "cluster-wide": ClusterWide}[row[1]]
 	}
 	for _, own := range []string{Follow, "cluster.balance", "cluster.balance.cancel.pause.ms", "cluster.balance.dead.broker.ms",
-		"cluster.balance.interval.ms", "cluster.balance.rate", "cluster.balance.stable.ms", "findings.muted"} {
+		"cluster.balance.interval.ms", "cluster.balance.max.disk.percent", "cluster.balance.rate",
+		"cluster.balance.stable.ms", "findings.muted"} {
 		want[own] = ClusterWide // Kafka has no such setting
 	}
 	for _, s := range Settings(BrokerScope) {

@@ -5,6 +5,7 @@ package config
 func ForTests() map[string]string {
 	return map[string]string{
 		"cluster.balance":                  "off",
+		"cluster.balance.max.disk.percent": "100",
 		"group.initial.rebalance.delay.ms": "0",
 		"log.scrub.interval.ms":            "0",
 		"fsync.enable":                     "false",

@@ -34,17 +34,18 @@ func (m placement) Field() string {
 // planPage shows which partitions move to which brokers, before the user moves them.
 type planPage struct {
 	form
-	Brokers []brokerChoice
-	Rows    []placement // the first moves
-	Moves   int
-	Size    int64 // bytes to copy
-	Stay    int   // partitions that need more brokers than run
-	Stuck   []rebalance.Stuck
-	Placed  int  // partitions that stay because a client has placed them
-	Running int  // reassignments, which the plan leaves alone
-	Partial bool // the user may not see all topics
-	Limit   string
-	Single  bool // the plan is for a single partition
+	Brokers  []brokerChoice
+	Rows     []placement // the first moves
+	Moves    int
+	Size     int64 // bytes to copy
+	Stay     int   // partitions that need more brokers than run
+	Stuck    []rebalance.Stuck
+	Warnings []string
+	Placed   int  // partitions that stay because a client has placed them
+	Running  int  // reassignments, which the plan leaves alone
+	Partial  bool // the user may not see all topics
+	Limit    string
+	Single   bool // the plan is for a single partition
 	// IsChoice means that the user has chosen the brokers. The moves then count as placed by a client,
 	// so that balancing does not undo them.
 	IsChoice bool
@@ -134,6 +135,10 @@ func (p *planPage) plan(ctx context.Context, k *cluster, layout *rebalance.Layou
 		}
 	}
 	plan := layout.Plan(goal)
+	if p.Warnings, err = layout.WriteWarnings(ctx, k.Client, plan); err != nil {
+		return nil, err
+	}
+	p.Warnings = append(p.Warnings, layout.SpaceWarnings(plan)...)
 	p.Placed = len(plan.Placed)
 	p.Stuck = slices.DeleteFunc(plan.Stuck, func(s rebalance.Stuck) bool {
 		return replicas == 0 && tooFew(kadm.PartitionDetail{Topic: s.Topic, Partition: s.Partition})

@@ -20,6 +20,7 @@ type removalPage struct {
 	Rate      int64 // bytes per second; 0 if unknown
 	TimeLeft  time.Duration
 	Stuck     []rebalance.Stuck
+	Warnings  []string
 	Hidden    int  // further stuck partitions
 	Partial   bool // the user may not see all topics
 }
@@ -65,6 +66,9 @@ func readRemoval(k *cluster, r *http.Request) (*removalPage, error) {
 	k.drains.measure(p.ID, p.IsLeaving, time.Now(), &progress)
 	p.Replicas, p.Size, p.Rate, p.TimeLeft = progress.Left, progress.BytesLeft, progress.Rate, progress.TimeLeft()
 	p.Stuck, p.Hidden = firstRows(progress.Stuck)
+	if plan, err := layout.PlanRemoval(p.ID); err == nil {
+		p.Warnings = layout.SpaceWarnings(plan)
+	}
 	return p, nil
 }
 

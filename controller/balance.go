@@ -2,11 +2,13 @@ package controller
 
 import (
 	"math"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 
 	"weir/internal/balance"
+	"weir/protocol"
 )
 
 // The controller drains the brokers that are being removed, and repairs and balances the cluster as
@@ -32,6 +34,10 @@ type balancer struct {
 	observed  bool  // no record has changed a broker since members was updated
 	changedMs int64 // when the membership last changed
 	commandMs int64 // when a command last started moves; 0 for never
+
+	unrepaired   int   // see countUnrepaired
+	unrepairedMs int64 // since when there are any
+	waiting      WaitingRepairs
 
 	woken  bool  // something has happened that the next step has to look at
 	stepMs int64 // of the last step
@@ -102,14 +108,29 @@ func (c *Controller) balanceStep(in Input) []Record {
 	abandoned := c.abandonedReplicas(m, brokers)
 	isUrgent := len(m.Leaving())+len(abandoned) > 0
 	if !isUrgent && (mode == balance.Off || len(brokers) < 2) {
+		b.unrepaired, b.waiting = 0, WaitingRepairs{}
 		if b.queue = nil; !m.hasOwnMoves() {
 			b.planMs = 0
 		}
 		return nil
 	}
+	if b.unrepaired == 0 {
+		b.unrepairedMs = in.SteadyMs
+	}
+	b.unrepaired, b.waiting.Paused = c.countUnrepaired(m, brokers), 0
+	runs := mode != balance.Off && c.whyWaiting(in, brokers) == ""
+	if mode != balance.Off && !runs {
+		b.waiting.Paused = b.unrepaired
+	}
 	goals := balance.Repair
-	switch {
-	case mode != balance.Off && c.whyWaiting(in, brokers) == "":
+	switch stableMs := c.topicLayers(m, nil).Int64("cluster.balance.stable.ms"); {
+	case runs && in.SteadyMs-b.changedMs < stableMs: // a repair is overdue
+		for i, state := range brokers {
+			if is := b.members[state.ID]; state.State == balance.Open && is.isLooping() && in.SteadyMs-is.sinceMs < stableMs {
+				brokers[i].State = balance.Closed
+			}
+		}
+	case runs:
 		// What is even without a broker that is expected back would be uneven with it.
 		if mode == balance.Auto && !slices.ContainsFunc(brokers, isDown) {
 			goals = balance.All
@@ -119,11 +140,18 @@ func (c *Controller) balanceStep(in Input) []Record {
 		c.expectRestarts(m, brokers, in.SteadyMs)
 	default:
 		b.brokers = nil
+		b.waiting.setStuck(nil)
 		return nil
 	}
-	if goals != b.goals || !slices.Equal(brokers, b.brokers) {
+	if goals != b.goals || !reflect.DeepEqual(brokers, b.brokers) {
 		b.goals, b.brokers = goals, brokers
-		b.queue = balance.Plan(c.plannedCluster(m, brokers, abandoned), goals).Moves
+		plan := balance.Plan(c.plannedCluster(m, brokers, abandoned), goals)
+		b.queue = plan.Moves
+		b.waiting.setStuck(plan.Stuck)
+		if records := c.cancelHopeless(m, plan.Stuck); len(records) > 0 {
+			b.brokers = nil
+			return records
+		}
 	}
 	// The plan has spread the preferred leaders, but a restart may have left others in their place. An
 	// interval that the user has set decides alone when they return.
@@ -211,10 +239,14 @@ func (c *Controller) startMoves(m *Image) (records []Record) {
 	k := marks{image: m}
 	var reason balance.Reason
 	var shrunk []string
+	isComplete := false
 	b.queue = slices.DeleteFunc(b.queue, func(move balance.Move) (done bool) {
 		adding := exclude(move.To, move.From...)
-		if reason != 0 && move.Reason != reason || len(records) == maxElections ||
+		if isComplete || len(records) == maxElections ||
 			slices.ContainsFunc(adding, func(id int32) bool { return copying[id] >= movesPerBroker || !m.Active(id) }) {
+			return false
+		}
+		if isComplete = reason != 0 && move.Reason != reason; isComplete { // no later move may take its turn
 			return false
 		}
 		t := m.Topic(move.Topic)
@@ -222,6 +254,7 @@ func (c *Controller) startMoves(m *Image) (records []Record) {
 			return true
 		}
 		if rec := e.startReassignment(t, move.Partition, move.To, true); rec != nil {
+			assignPlannedDirs(rec, t.Partitions[move.Partition], move)
 			records, reason = append(records, rec), move.Reason
 			k.startOwn(t, move.Partition)
 			for _, id := range adding {
@@ -239,10 +272,22 @@ func (c *Controller) startMoves(m *Image) (records []Record) {
 	return slices.Concat(k.records(), c.lowerMinISR(m, shrunk), records)
 }
 
+// assignPlannedDirs puts the replicas that rec adds to p into the directories that have space for them.
+func assignPlannedDirs(rec *PartitionChangeRecord, p *Partition, move balance.Move) {
+	for i, id := range rec.Replicas {
+		if dir, err := protocol.ParseUUID(move.Dirs[id]); err == nil && !slices.Contains(p.Replicas, id) {
+			if rec.Directories == nil {
+				rec.Directories = slices.Clone(p.Directories)
+			}
+			rec.Directories[i] = dir
+		}
+	}
+}
+
 // isStillValid reports whether a planned move fits its partition. t is nil if the topic was deleted.
 func isStillValid(m *Image, t *Topic, move balance.Move) bool {
 	p := t.Partition(move.Partition)
 	return p != nil && p.Leader != noLeader && slices.Equal(p.target(), move.From) &&
 		(!p.isReassigning() || !isForeignMove(m, t, move.Partition)) &&
-		(move.Reason <= balance.BrokerLost || !m.partitionsOf(t, placedKey).has(move.Partition))
+		(move.Reason <= balance.DirUnusable || !m.partitionsOf(t, placedKey).has(move.Partition))
 }

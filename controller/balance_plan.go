@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"weir/internal/balance"
+	"weir/protocol"
 )
 
 // brokerStates returns the registered brokers, and those that are being removed, without sizes.
@@ -23,7 +24,8 @@ func (c *Controller) brokerStates(m *Image, nowMs int64) []balance.Broker {
 		case !b.acceptsReplicas() || c.sick.rejectsReplicas(b) || links.isIsolated(b.ID):
 			state = balance.Closed
 		}
-		all = append(all, balance.Broker{ID: b.ID, Rack: b.Rack, State: state})
+		all = append(all, balance.Broker{ID: b.ID, Rack: b.Rack, State: state,
+			Unmeasured: state == balance.Open && !c.usageOf(b.ID).measures(b)})
 	}
 	for _, id := range m.Leaving() {
 		if m.Broker(id) == nil {
@@ -52,41 +54,95 @@ func (c *Controller) abandonedReplicas(m *Image, brokers []balance.Broker) map[*
 
 // cannotCopy reports whether the directory of a replica that is not in sync is offline or full.
 func (c *Controller) cannotCopy(m *Image, p *Partition, id int32) bool {
-	b, s, dir := m.Broker(id), c.sick[id], p.directoryOf(id)
-	return b != nil && !slices.Contains(p.ISR, id) && (!b.hasOnlineDir(dir) || s != nil && s.ofDir(b, dir) == full)
+	return !slices.Contains(p.ISR, id) && c.isInBadDir(m.Broker(id), p)
+}
+
+// isInBadDir reports whether the directory of b's replica is offline or full. It accepts a nil b.
+func (c *Controller) isInBadDir(b *Broker, p *Partition) bool {
+	if b == nil {
+		return false
+	}
+	s, dir := c.sick[b.ID], p.directoryOf(b.ID)
+	return !b.hasOnlineDir(dir) || s != nil && s.ofDir(b, dir) == full
+}
+
+func (c *Controller) healthOf(m *Image, p *Partition, id int32) balance.Health {
+	switch {
+	case !m.Active(id):
+		return balance.Stopped
+	case c.isInBadDir(m.Broker(id), p):
+		return balance.BadDir
+	case !slices.Contains(p.ISR, id):
+		return balance.Lagging
+	}
+	return balance.InSync
+}
+
+// usageOf returns the last report of a broker, or nil.
+func (c *Controller) usageOf(id int32) *DiskUsage {
+	if s := c.sessions[id]; s != nil {
+		return s.usage
+	}
+	return nil
+}
+
+// measures reports whether u, which may be nil, has the space of a directory of b. The totals of several
+// directories say nothing about the one that gets a replica.
+func (u *DiskUsage) measures(b *Broker) bool {
+	return u != nil && u.Capacity > 0 && (len(u.Dirs) > 0 || len(b.LogDirs) <= 1)
+}
+
+// reported is a broker's DiskUsage with the ids of its Dirs.
+type reported struct {
+	*DiskUsage
+	dirs []protocol.UUID
+}
+
+// addSpace adds the reported space to the brokers, and returns the reports.
+func (c *Controller) addSpace(m *Image, brokers []balance.Broker) map[int32]reported {
+	all := map[int32]reported{}
+	for i := range brokers {
+		planned := &brokers[i]
+		b, s, r := m.Broker(planned.ID), c.sick[planned.ID], reported{DiskUsage: c.usageOf(planned.ID)}
+		if b == nil || r.DiskUsage == nil {
+			continue
+		}
+		planned.Capacity, planned.Used = r.Capacity, r.Used
+		for _, d := range r.Dirs {
+			id, _ := protocol.ParseUUID(d.Name) // an invalid one is not registered
+			d.Closed = !slices.Contains(b.LogDirs, id) || slices.Contains(b.Cordoned, id) || s != nil && s.ofDir(b, id) >= full
+			planned.Dirs, r.dirs = append(planned.Dirs, d), append(r.dirs, id)
+		}
+		all[b.ID] = r
+	}
+	return all
 }
 
 // plannedCluster returns the planner's input. A running move counts as done.
 func (c *Controller) plannedCluster(
 	m *Image, brokers []balance.Broker, abandoned map[*Partition][]int32,
 ) balance.Cluster {
-	cluster := balance.Cluster{Brokers: slices.Clone(brokers)}
-	byID := map[int32]*balance.Broker{}
-	usage := map[int32]*DiskUsage{}
-	for i := range cluster.Brokers {
-		b := &cluster.Brokers[i]
-		byID[b.ID] = b
-		if s := c.sessions[b.ID]; s != nil && s.usage != nil {
-			usage[b.ID], b.Capacity, b.Used = s.usage, s.usage.Capacity, s.usage.Used
-		}
+	cluster := balance.Cluster{Brokers: slices.Clone(brokers), Automatic: true, DiskPercent: c.diskPercent(m)}
+	usage, defaults := c.addSpace(m, cluster.Brokers), c.topicDefaults(m)
+	isGone := func(id int32) bool {
+		return !slices.ContainsFunc(brokers, func(b balance.Broker) bool { return b.ID == id && b.State < balance.Lost })
 	}
-	isGone := func(id int32) bool { return byID[id] == nil || byID[id].State >= balance.Lost }
 	for t := range m.Topics() {
-		topicID := t.ID.String()
-		sizeOn := func(broker, partition int32) int64 {
-			if u := usage[broker]; u != nil {
-				return u.Sizes[topicID][partition]
-			}
-			return 0
-		}
-		placed := m.partitionsOf(t, placedKey)
+		topicID, placed := t.ID.String(), m.partitionsOf(t, placedKey)
 		partitions := make([]balance.Partition, len(t.Partitions))
 		for i, p := range t.Partitions {
 			n, planned := int32(i), &partitions[i]
 			*planned = balance.Partition{Replicas: p.target(), Placed: placed.has(n), Offline: p.Leader == noLeader,
-				Abandoned: abandoned[p]}
+				Abandoned: abandoned[p], Requested: isRequested(m, p), Unsized: true,
+				Copies: make([]balance.Copy, 0, len(p.Replicas))}
 			for _, id := range p.Replicas {
-				planned.Size = max(planned.Size, sizeOn(id, n))
+				held := balance.Copy{Broker: id, Dir: -1, Health: c.healthOf(m, p, id)}
+				if u, ok := usage[id]; ok {
+					held.Size, held.Dir = u.Sizes[topicID][n], int16(slices.Index(u.dirs, p.directoryOf(id)))
+					isListed := held.Size > 0 || held.Dir < 0 || u.Dirs[held.Dir].Capacity > 0 // unlike an offline directory's logs
+					planned.Unsized = planned.Unsized && (!isListed || !slices.Contains(p.ISR, id))
+				}
+				planned.Size, planned.Copies = max(planned.Size, held.Size), append(planned.Copies, held)
 			}
 			// An own move to a broker that is gone may never end, so it gets another target.
 			planned.Moving = p.isReassigning() && planned.Abandoned == nil &&
@@ -95,25 +151,30 @@ func (c *Controller) plannedCluster(
 		// A report may be older than the end of a move. If the moved replica still counted on its old
 		// broker, more replicas would leave a full disk than need to.
 		for id, u := range usage {
+			if !m.Active(id) { // its report is never renewed
+				continue
+			}
 			for n, size := range u.Sizes[topicID] {
-				if t.Partition(n) != nil && !slices.Contains(partitions[n].Replicas, id) {
-					byID[id].Used -= size
-					partitions[n].Size = max(partitions[n].Size, size)
+				if p := t.Partition(n); p != nil && !slices.Contains(p.Replicas, id) {
+					planned := &partitions[n]
+					planned.Size = max(planned.Size, size)
+					planned.Copies = append(planned.Copies, balance.Copy{Broker: id, Dir: -1, Health: balance.Lagging, Size: size})
 				}
 			}
 		}
-		for i, planned := range partitions {
-			for _, id := range planned.Replicas {
-				size := sizeOn(id, int32(i))
-				if b := byID[id]; b != nil && (size == 0 || slices.Contains(t.Partitions[i].Adding, id)) {
-					b.Used += planned.Size - size
-				}
-			}
-		}
-		cluster.Topics = append(cluster.Topics,
-			balance.Topic{Name: t.Name, Partitions: partitions, Shrinks: c.followsCluster(t.Name)})
+		cluster.Topics = append(cluster.Topics, balance.Topic{Name: t.Name, Partitions: partitions,
+			MinISR: minISROf(m, t, defaults), Shrinks: c.followsCluster(t.Name)})
 	}
 	return cluster
+}
+
+func (c *Controller) diskPercent(m *Image) int {
+	return int(c.topicLayers(m, nil).Int64("cluster.balance.max.disk.percent"))
+}
+
+// isRequested reports whether a partition's move drains a broker or raises the replication factor.
+func isRequested(m *Image, p *Partition) bool {
+	return len(p.Adding) > len(p.Removing) || slices.ContainsFunc(p.Removing, m.isLeaving)
 }
 
 // target returns the replicas that the partition has when its reassignment, if any, has ended.

@@ -200,6 +200,7 @@ func (c *Controller) balanceStatus(in Input) balance.Status {
 		Placed:   map[string][]int32{},
 		Replicas: m.replicasByBroker(),
 
+		DiskPercent: c.diskPercent(m),
 		Unreachable: in.links.failures,
 	}
 	if s.Mode != balance.Off {

@@ -69,7 +69,7 @@ func (b *balancing) run(d time.Duration) {
 		for _, broker := range b.m.Brokers() {
 			if !b.down[broker.ID] {
 				b.beat(broker.ID, func(q *kmsg.BrokerHeartbeatRequest) {
-					cmp.Or(b.usage[broker.ID], new(DiskUsage)).AddTo(q)
+					cmp.Or(b.usage[broker.ID], &DiskUsage{Capacity: 1 << 40}).AddTo(q)
 					cmp.Or(b.sickness[broker.ID], new(Sickness)).AddTo(q)
 				})
 			}

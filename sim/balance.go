@@ -62,7 +62,7 @@ func (b *broker) diskUsage() *controller.DiskUsage {
 	if b.w.Balance == "" || !b.asksForUsage && len(b.img.Leaving()) == 0 || b.disk.hung {
 		return nil
 	}
-	u := &controller.DiskUsage{Sizes: map[string]map[int32]int64{}}
+	u := &controller.DiskUsage{Capacity: 1 << 50, Sizes: map[string]map[int32]int64{}}
 	for id, l := range b.logs {
 		topic := id.Topic.String()
 		if u.Sizes[topic] == nil {

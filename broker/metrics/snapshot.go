@@ -41,9 +41,12 @@ type Snapshot struct {
 	Spans     *Spans // nil if the broker exports no spans
 	System    System
 
-	Version       string // of Weir, or ""
-	Health        nodehealth.Report
-	Unreachable   []reach.Failure
+	Version     string // of Weir, or ""
+	Health      nodehealth.Report
+	Unreachable []reach.Failure
+
+	WaitingRepairs controller.WaitingRepairs
+
 	Voters        []int32
 	Certificates  []Certificate
 	FetchSessions int

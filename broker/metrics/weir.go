@@ -272,6 +272,17 @@ var weirCluster = []Family{
 	{"weir_cluster_partitions_offline", "gauge", "",
 		"Partitions without a leader. The active controller reports it.",
 		onActiveController((*Snapshot).countLeaderless)},
+	{"weir_cluster_repairs_waiting", "gauge", "reason",
+		"Partitions whose replicas should be rebuilt or moved, but wait: paused, disk_space, no_broker or no_leader. " +
+			"The active controller reports it.",
+		func(p *page, s *Snapshot) {
+			if w := s.WaitingRepairs; s.Leader == s.NodeID {
+				p.writeValue(labels("reason", "paused"), float64(w.Paused))
+				p.writeValue(labels("reason", "disk_space"), float64(w.DiskSpace))
+				p.writeValue(labels("reason", "no_broker"), float64(w.NoBroker))
+				p.writeValue(labels("reason", "no_leader"), float64(w.NoLeader))
+			}
+		}},
 	{"weir_cluster_leader_elections_total", "counter", "",
 		"Leader elections. The active controller counts them.",
 		singleValue(func(s *Snapshot) float64 { return float64(s.Changes.elections.Load()) })},

@@ -209,6 +209,7 @@ type DeleteResult struct {
 
 // DirInfo describes a log directory, for DescribeLogDirs.
 type DirInfo struct {
+	ID          protocol.UUID
 	Path        string
 	Code        protocol.Code // KAFKA_STORAGE_ERROR if offline
 	Full        bool          // offline until there is free space

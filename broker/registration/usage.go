@@ -6,6 +6,7 @@ import (
 
 	"weir/broker/partition"
 	"weir/controller"
+	"weir/internal/balance"
 	"weir/protocol"
 )
 
@@ -44,6 +45,8 @@ func (r *Registration) nextUsage() *controller.DiskUsage {
 func usageOf(dirs []partition.DirInfo) *controller.DiskUsage {
 	u := &controller.DiskUsage{Sizes: map[string]map[int32]int64{}}
 	for _, d := range dirs {
+		u.Dirs = append(u.Dirs,
+			balance.Dir{Name: d.ID.String(), Capacity: max(d.TotalBytes, 0), Used: d.TotalBytes - d.UsableBytes})
 		if d.Code == protocol.None && !d.Cordoned && d.TotalBytes > 0 {
 			u.Capacity += d.TotalBytes
 			u.Used += d.TotalBytes - d.UsableBytes

@@ -12,6 +12,7 @@ import (
 
 	"weir/broker/partition"
 	"weir/controller"
+	"weir/internal/balance"
 	"weir/internal/budget"
 	"weir/internal/nodehealth"
 	"weir/internal/repeats"
@@ -31,6 +32,8 @@ type dir struct {
 	// cordoned means that new partitions get other directories, if there are any (KIP-1066).
 	cordoned    atomic.Bool
 	spaceIsLate atomic.Int32 // calls of store.Room that space has given up on, and that still wait
+	// lastSpace is the last result of space, or nil. Choosing a directory must not wait for a disk.
+	lastSpace atomic.Pointer[balance.Dir]
 
 	mu sync.Mutex
 	// The logs that belong in this directory. It is only used with several directories.
@@ -242,7 +245,7 @@ func (m *Manager) unreadSize(name string) (size int64) {
 //     or a client has asked for it before the partition existed
 //   - the directory that the metadata names
 //   - the directory that already contains the log
-//   - the directory with the fewest logs. One that is cordoned, hung or full is used only if all are
+//   - the best directory for a new log: see isBetter
 //
 // dirOf returns nil if the metadata names a directory that is missing but may come back.
 func (m *Manager) dirOf(name string, p *controller.Partition, i int) *dir {
@@ -266,18 +269,12 @@ func (m *Manager) dirOf(name string, p *controller.Partition, i int) *dir {
 	defer m.choosingDir.Unlock()
 	var best *dir
 	fewest := 0
-	better := func(d *dir, n int) bool {
-		if avoided := d.isAvoided(); best == nil || avoided != best.isAvoided() {
-			return best == nil || !avoided
-		}
-		return n < fewest
-	}
 	for _, d := range m.dirs {
 		has, n := d.findLog(name)
 		if has {
 			return d
 		}
-		if !d.offline.Load() && better(d, n) {
+		if !d.offline.Load() && (best == nil || d.isBetter(n, best, fewest)) {
 			best = d
 			fewest = n
 		}
@@ -286,6 +283,26 @@ func (m *Manager) dirOf(name string, p *controller.Partition, i int) *dir {
 		best.addLog(name)
 	}
 	return best
+}
+
+// isBetter reports whether a new log belongs in d, which has n logs, rather than in another directory. One
+// that is cordoned, hung or full comes last, and before it one that is over 80 % full. Otherwise the free
+// space per log decides, or on one file system the number of logs.
+//
+// Differs from Kafka, which only counts logs, and so fills the smallest disk first.
+func (d *dir) isBetter(n int, other *dir, otherN int) bool {
+	if avoided := d.isAvoided(); avoided != other.isAvoided() {
+		return !avoided
+	}
+	a, b := d.lastSpace.Load(), other.lastSpace.Load()
+	if a == nil || b == nil || a.SharesDisk(*b) {
+		return n < otherN
+	}
+	isTight := func(s *balance.Dir) bool { return s.Used > s.Capacity/100*balance.DefaultDiskPercent }
+	if isTight(a) != isTight(b) {
+		return isTight(b)
+	}
+	return (a.Capacity-a.Used)/int64(n+1) > (b.Capacity-b.Used)/int64(otherN+1)
 }
 
 func (d *dir) isAvoided() bool { return d.cordoned.Load() || d.Disk.State() != "" }
@@ -407,6 +424,7 @@ func (m *Manager) Dirs(withLogs bool) []partition.DirInfo {
 	out := make([]partition.DirInfo, len(m.dirs))
 	for i, d := range m.dirs {
 		out[i] = partition.DirInfo{
+			ID:          d.ID,
 			Path:        d.Path,
 			TotalBytes:  -1,
 			UsableBytes: -1,
@@ -418,9 +436,14 @@ func (m *Manager) Dirs(withLogs bool) []partition.DirInfo {
 			out[i].Full = d.full.Load()
 			continue
 		}
-		out[i].TotalBytes, out[i].UsableBytes = d.space()
 		if withLogs {
 			out[i].Logs = m.logsOf(d)
+		}
+	}
+	// The space comes last, so that it includes the sizes above, and is equal on a shared file system.
+	for i, d := range m.dirs {
+		if out[i].Code == protocol.None {
+			out[i].TotalBytes, out[i].UsableBytes = d.space()
 		}
 	}
 	return out
@@ -449,6 +472,7 @@ func (d *dir) space() (total, usable int64) {
 	result := make(chan [2]int64, 1)
 	go func() {
 		if total, usable, err := d.store.Room(); err == nil {
+			d.lastSpace.Store(&balance.Dir{Capacity: total, Used: total - usable})
 			result <- [2]int64{total, usable}
 		} else {
 			result <- unknown

@@ -20,6 +20,7 @@ var elsewhere = map[string]string{
 	"cluster.balance.cancel.pause.ms":                  "controller.TestBalanceSettingsApplyAtOnce",
 	"cluster.balance.dead.broker.ms":                   "controller.TestBalanceSettingsApplyAtOnce",
 	"cluster.balance.interval.ms":                      "controller.TestBalanceSettingsApplyAtOnce",
+	"cluster.balance.max.disk.percent":                 "controller.TestRepairStopsAtTheDiskLimit",
 	"cluster.balance.stable.ms":                        "controller.TestBalanceSettingsApplyAtOnce",
 	"cluster.balance.rate":                             "commands.TestInterruptedRemoval",
 	"branch.follow":                                    "broker/mirror TestMoveUnderLoad",

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 
 	"weir/client"
 	"weir/internal/balance"
@@ -28,6 +27,8 @@ type Plan struct {
 	Stuck []Stuck
 	// Placed are the partitions that a client has placed, and that stay for this reason.
 	Placed []client.TopicPartition
+	// Overfilled are the log directories that the moves may fill beyond cluster.balance.max.disk.percent.
+	Overfilled []balance.Fill
 }
 
 // Stuck is a partition that cannot get its replicas.
@@ -88,17 +89,21 @@ func (l *Layout) Plan(g Goal) *Plan {
 		goals = balance.Drain
 	}
 	result := balance.Plan(c, goals)
-	plan.Moves, plan.Stuck = result.Moves, stuckOf(slices.DeleteFunc(result.Stuck, func(s balance.Stuck) bool {
+	plan.Overfilled = result.Overfilled
+	plan.Moves, plan.Stuck = result.Moves, l.stuckOf(slices.DeleteFunc(result.Stuck, func(s balance.Stuck) bool {
 		return s.Cause == balance.NoBroker && l.FollowsCluster(s.Topic) && l.IsLeaving(s.Broker) // the drain shrinks it
 	}))
 	return plan
 }
 
-func stuckOf(all []balance.Stuck) (stuck []Stuck) {
+func (l *Layout) stuckOf(all []balance.Stuck) (stuck []Stuck) {
 	for _, s := range all {
 		cause := fmt.Sprintf("a replica cannot be added or dropped: %s", s.Cause)
 		if s.Broker >= 0 {
 			cause = fmt.Sprintf("its replica cannot leave broker %d: %s", s.Broker, s.Cause)
+			if l.healthOf(keyOf(s.Topic, s.Partition), s.Broker) == balance.BadDir {
+				cause = fmt.Sprintf("its replica cannot leave a full or failed log directory of broker %d: %s", s.Broker, s.Cause)
+			}
 		}
 		stuck = append(stuck, Stuck{s.Topic, s.Partition, cause})
 	}
@@ -135,24 +140,4 @@ func (l *Layout) CheckReplicas(ctx context.Context, c *client.Client, g Goal) er
 		}
 	}
 	return checkMinISR(ctx, c, changed, g.Replicas)
-}
-
-func checkMinISR(ctx context.Context, c *client.Client, topics []string, replicas int) error {
-	for d := range c.DescribeEach(ctx, client.TopicResource, topics) {
-		if d.Err != nil {
-			return fmt.Errorf("cannot read min.insync.replicas of topic %s, which needs DescribeConfigs on it: %w",
-				d.Name, d.Err)
-		}
-		for _, e := range d.Entries {
-			if e.Name != "min.insync.replicas" || e.Value == nil {
-				continue
-			}
-			if least, _ := strconv.Atoi(*e.Value); least > replicas {
-				return fmt.Errorf("topic %s has min.insync.replicas=%d, so it needs at least as many replicas; "+
-					"lower the config first: weir configs %s min.insync.replicas=%d\nWrites with acks=all are then "+
-					"acknowledged with fewer copies", d.Name, least, d.Name, replicas)
-			}
-		}
-	}
-	return nil
 }

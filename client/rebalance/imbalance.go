@@ -25,7 +25,14 @@ type Imbalance struct {
 	Leaving []int32        `json:"leaving,omitempty"` // brokers that are being removed
 	// OneReplica are the topics that could have more replicas than the one that they have.
 	OneReplica []string `json:"oneReplica,omitempty"`
+	BadDirs    []string `json:"badDirs,omitempty"` // see Layout.BadDirs
+	NoRack     []int32  `json:"noRack,omitempty"`  // brokers without a rack, if others have one
+	// While partitions should move, these get no replicas from automatic moves: the log directories beyond
+	// cluster.balance.max.disk.percent, and the brokers whose disk space the controller does not know.
+	OverLimit  []balance.Fill `json:"overLimit,omitempty"`
+	Unmeasured []int32        `json:"unmeasured,omitempty"`
 
+	percent  int  // cluster.balance.max.disk.percent
 	replicas int  // that the cluster can give these topics
 	lowers   bool // giving all topics that many would take replicas from some
 }
@@ -36,20 +43,30 @@ func (l *Layout) Imbalance() *Imbalance {
 		return &Imbalance{Error: "the user lacks Describe on the cluster"}
 	}
 	plan := l.Plan(Goal{})
-	im := &Imbalance{Running: len(l.Running), Moves: map[string]int{}}
+	im := &Imbalance{Running: len(l.Running), Moves: map[string]int{}, BadDirs: l.BadDirs(), percent: l.diskPercent()}
 	if l.Status != nil {
 		im.Mode, im.Waiting = l.Status.Mode, l.Status.Waiting
 	}
 	for _, m := range plan.Moves {
 		im.Moves[m.Reason.String()]++
 	}
-	im.Stuck = slices.DeleteFunc(plan.Stuck, func(s Stuck) bool { return l.FollowsCluster(s.Topic) })
+	// An internal topic that lacks brokers shrinks when the missing ones are removed.
+	im.Stuck = slices.DeleteFunc(plan.Stuck, func(s Stuck) bool {
+		return l.FollowsCluster(s.Topic) && strings.HasSuffix(s.Cause, string(balance.NoBroker))
+	})
+	if l.Status != nil && l.Status.DiskPercent > 0 && im.Mode != balance.Off {
+		im.addSpace(l.Brokers, l.Replicas())
+	}
+	hasRacks := slices.ContainsFunc(l.Brokers, func(b balance.Broker) bool { return b.Rack != "" })
 	for _, p := range client.SortedPartitions(l.Running) {
 		if why := l.whyStuck(p); why != "" {
 			im.StuckMoves = append(im.StuckMoves, Stuck{p.Topic, p.Partition, why})
 		}
 	}
 	for _, b := range l.Brokers {
+		if hasRacks && b.Rack == "" && l.up[b.ID] {
+			im.NoRack = append(im.NoRack, b.ID)
+		}
 		if b.State == balance.Leaving {
 			im.Leaving = append(im.Leaving, b.ID)
 		} else if b.State == balance.Open {
@@ -65,6 +82,27 @@ func (l *Layout) Imbalance() *Imbalance {
 		}
 	}
 	return im
+}
+
+func (im *Imbalance) addSpace(brokers []balance.Broker, replicas map[int32]int) {
+	most := 0
+	for _, n := range replicas {
+		most = max(most, n)
+	}
+	for _, b := range brokers {
+		// The plan has no moves to a broker that is too full for its share.
+		if len(im.Moves)+len(im.Stuck) == 0 && (im.Mode != balance.Auto || replicas[b.ID] >= most/2) {
+			continue
+		}
+		if b.Unmeasured && im.Waiting == "" {
+			im.Unmeasured = append(im.Unmeasured, b.ID)
+		}
+		for _, d := range b.Dirs {
+			if d.Capacity > 0 && d.Fill(b.ID).Percent > im.percent {
+				im.OverLimit = append(im.OverLimit, d.Fill(b.ID))
+			}
+		}
+	}
 }
 
 // maxNamed limits the topics that a note names.
@@ -102,6 +140,22 @@ func (im *Imbalance) Notes(flags string) (notes []string) {
 	if n := len(im.Stuck); n > 0 {
 		add("Partitions that cannot get their replicas: %d, such as %s-%d: %s.", n, im.Stuck[0].Topic,
 			im.Stuck[0].Partition, im.Stuck[0].Cause)
+	}
+	if n := len(im.OverLimit); n > 0 {
+		add("Log directories whose disks are over %d%% full, counting other programs' files: %d, such as %s. Automatic "+
+			"moves to them are waiting. Free some space, add a broker, or raise cluster.balance.max.disk.percent.",
+			im.percent, n, im.OverLimit[0])
+	}
+	for _, id := range im.Unmeasured {
+		add("Automatic moves to broker %d are waiting: it has not reported the space of each log directory. If it runs "+
+			"an earlier version, upgrade it.", id)
+	}
+	for _, dir := range im.BadDirs {
+		add("Log directory %s. Free some space, or replace the disk and restart the broker.", dir)
+	}
+	for _, id := range im.NoRack {
+		add("Broker %d has no rack, so balancing assumes that it shares one with every other broker. Set broker.rack, "+
+			"and restart it.", id)
 	}
 	if n := len(im.OneReplica); n > 0 {
 		which, named := "", strings.Join(im.OneReplica[:min(n, maxNamed)], " ")

@@ -31,7 +31,10 @@ type Layout struct {
 	// Denied is set if the user lacks Describe on the cluster. Only Metadata and Brokers are known then.
 	Denied error
 
-	up map[int32]bool
+	up      map[int32]bool
+	dirs    map[client.Replica]int16 // indexes of Broker.Dirs
+	badDirs map[int32][]badDir
+	minISR  map[string]int // of the topics for which it matters and is readable
 }
 
 // Read reads the layout of a cluster. It needs an active controller.
@@ -46,7 +49,8 @@ func Read(ctx context.Context, c *client.Client) (*Layout, error) {
 		return nil, err
 	}
 	resp := answer.(*kmsg.ListPartitionReassignmentsResponse)
-	l := &Layout{Running: client.ReassignmentsOf(resp), Sizes: map[client.Replica]int64{}, up: map[int32]bool{}}
+	l := &Layout{Running: client.ReassignmentsOf(resp), Sizes: map[client.Replica]int64{}, up: map[int32]bool{},
+		dirs: map[client.Replica]int16{}, badDirs: map[int32][]badDir{}}
 	if l.Denied = client.Failure(resp.ErrorCode, resp.ErrorMessage); l.Denied != nil && !client.IsDenied(l.Denied) {
 		return nil, l.Denied
 	}
@@ -80,32 +84,8 @@ func Read(ctx context.Context, c *client.Client) (*Layout, error) {
 	for i := range l.Brokers {
 		l.addDisks(&l.Brokers[i], dirs[l.Brokers[i].ID])
 	}
+	l.readMinISR(ctx, c)
 	return l, ctx.Err()
-}
-
-func (l *Layout) addDisks(b *balance.Broker, dirs kadm.DescribedLogDirs) {
-	if l.up[b.ID] && len(dirs) == 0 {
-		l.Unsized = append(l.Unsized, b.ID)
-	}
-	accepts := false
-	for _, d := range dirs {
-		if d.Err != nil {
-			continue
-		}
-		accepts = accepts || !d.IsCordoned
-		if !d.IsCordoned && d.TotalBytes > 0 {
-			b.Capacity += d.TotalBytes
-			b.Used += d.TotalBytes - d.UsableBytes
-		}
-		d.Topics.Each(func(p kadm.DescribedLogDirPartition) {
-			if !p.IsFuture {
-				l.Sizes[client.Replica{TopicPartition: keyOf(p.Topic, p.Partition), Broker: b.ID}] = p.Size
-			}
-		})
-	}
-	if b.State == balance.Open && !accepts { // an unknown disk may be a full one
-		b.State = balance.Closed
-	}
 }
 
 func (l *Layout) hasState(id int32, state balance.State) bool {
@@ -185,18 +165,19 @@ func (l *Layout) Down() []int32 {
 
 // cluster returns the planner's input, with the topics in the order of their names.
 func (l *Layout) cluster() balance.Cluster {
-	c := balance.Cluster{Brokers: slices.Clone(l.Brokers)}
+	c := balance.Cluster{Brokers: slices.Clone(l.Brokers), DiskPercent: l.diskPercent()}
 	if l.Status == nil { // Kafka before 4.0 lists no fenced brokers, and they may return
 		c.Brokers = balance.OnlyLeaving(c.Brokers, l.Replicas())
 	}
 	for _, t := range l.Metadata.Topics.Sorted() {
-		topic := balance.Topic{Name: t.Topic, Shrinks: l.FollowsCluster(t.Topic),
+		topic := balance.Topic{Name: t.Topic, Shrinks: l.FollowsCluster(t.Topic), MinISR: l.minISR[t.Topic],
 			Partitions: make([]balance.Partition, len(t.Partitions))}
 		for n := range topic.Partitions {
 			p := keyOf(t.Topic, int32(n))
 			_, running := l.Running[p]
 			topic.Partitions[n] = balance.Partition{Replicas: l.Target(p), Size: l.Size(p), Moving: running,
 				Offline: l.detail(p).Leader < 0}
+			l.addCopies(&topic.Partitions[n], p)
 			topic.Frozen = topic.Frozen || len(l.detail(p).Replicas) == 0 // it is being created
 		}
 		if l.Status != nil {
@@ -228,6 +209,9 @@ func (l *Layout) whyStuck(p client.TopicPartition) string {
 		// The replicas of a broker that the same response does not list are offline too.
 		if slices.Contains(d.OfflineReplicas, id) && slices.Contains(l.Metadata.Brokers.NodeIDs(), id) {
 			return fmt.Sprintf("its log directory on broker %d is offline", id)
+		}
+		if l.healthOf(p, id) == balance.BadDir {
+			return fmt.Sprintf("its log directory on broker %d is full or has failed", id)
 		}
 		if f := l.failureOf(id, d.Leader); f != nil {
 			return f.String()

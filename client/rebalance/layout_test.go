@@ -87,3 +87,15 @@ func TestMoveWithAnotherTargetCounts(t *testing.T) {
 		t.Errorf("moved: %+v, %v", r.Moved, err)
 	}
 }
+
+// The two disks of broker 2 may be one, and then the replicas do not fit.
+func TestRemovalWarnsAndContinues(t *testing.T) {
+	l := layoutOf(2, map[string][]int32{"a": {1}, "b": {1}})
+	l.Sizes = map[client.Replica]int64{{TopicPartition: keyOf("a", 0), Broker: 1}: 85, {TopicPartition: keyOf("b", 0), Broker: 1}: 85}
+	l.addDisks(&l.Brokers[1], kadm.DescribedLogDirs{
+		"/x": {Dir: "/x", TotalBytes: 100, UsableBytes: 100}, "/y": {Dir: "/y", TotalBytes: 100, UsableBytes: 100}})
+	plan, err := l.PlanRemoval(1)
+	if err != nil || len(plan.Moves) != 2 || !strings.Contains(fmt.Sprint(l.SpaceWarnings(plan)), "/x on broker 2 to 85%") {
+		t.Errorf("%+v, %v", plan, err)
+	}
+}

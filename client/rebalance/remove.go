@@ -46,9 +46,15 @@ func (l *Layout) PlanRemoval(id int32) (*Plan, error) {
 		}
 	}
 	result := balance.Plan(c, balance.Drain)
+	overfilled := result.Overfilled
+	if len(result.Stuck) > 0 { // the equal, empty disks of a new broker look like one
+		c.SeparateDisks = true
+		result = balance.Plan(c, balance.Drain)
+	}
 	return &Plan{
-		Moves: slices.DeleteFunc(result.Moves, func(m balance.Move) bool { return !slices.Contains(m.From, id) }),
-		Stuck: stuckOf(slices.DeleteFunc(result.Stuck, func(s balance.Stuck) bool { return s.Broker != id })),
+		Overfilled: overfilled,
+		Moves:      slices.DeleteFunc(result.Moves, func(m balance.Move) bool { return !slices.Contains(m.From, id) }),
+		Stuck:      l.stuckOf(slices.DeleteFunc(result.Stuck, func(s balance.Stuck) bool { return s.Broker != id })),
 	}, nil
 }
 

@@ -218,6 +218,9 @@ func Start(
 	ctx context.Context, c *client.Client, moves []balance.Move, own bool,
 ) (map[client.TopicPartition]error, error) {
 	all := map[client.TopicPartition]error{}
+	if err := requestDirs(ctx, c, moves); err != nil {
+		return all, err
+	}
 	for first := true; first || len(moves) > 0; first = false {
 		// The controller checks that the replication factor stays, in case the plan has seen a
 		// reassignment in the metadata that had already ended.
@@ -282,7 +285,8 @@ func (r *run) electPreferred(ctx context.Context) error {
 			key := keyOf(p.Topic, p.Partition)
 			_, running := r.layout.Running[key]
 			waits = waits || covers(p.Topic) && !running && !failed[key] && p.Leader >= 0 && len(p.Replicas) > 0 &&
-				p.Leader != p.Replicas[0] && r.layout.hasState(p.Replicas[0], balance.Open)
+				p.Leader != p.Replicas[0] && r.layout.hasState(p.Replicas[0], balance.Open) &&
+				r.layout.healthOf(key, p.Replicas[0]) != balance.BadDir
 		})
 		if !waits || time.Since(began) >= r.Patience {
 			return nil

@@ -93,7 +93,8 @@ func (e *elastic) start(ids ...int) {
 		b := &node{t: e.t, id: id, addr: compat.FreeAddress(e.t), dir: filepath.Join(e.dir, fmt.Sprint(id)), network: e.network,
 			args: []string{e.binary, "broker"}}
 		own := []string{fmt.Sprint("node.id=", id), fmt.Sprint("broker.rack=", id%racks), "listeners=PLAINTEXT://" + b.addr,
-			"log.dirs=" + filepath.Join(b.dir, "data"), balanceRate, "cluster.balance.stable.ms=3000", "cluster.balance.interval.ms=1000"}
+			"log.dirs=" + filepath.Join(b.dir, "data"), balanceRate, "cluster.balance.stable.ms=3000", "cluster.balance.interval.ms=1000",
+			"cluster.balance.max.disk.percent=100"}
 		if id > 1 {
 			own = append(own, "cluster.join="+e.nodes[0].addr)
 		}

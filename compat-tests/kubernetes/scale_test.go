@@ -17,7 +17,8 @@ import (
 // withBrokers renders the chart with a number of brokers, and shortens the waits of balancing.
 func withBrokers(t testing.TB, n int) *manifest {
 	t.Helper()
-	return render(t, fmt.Sprintf("{replicaCount: %d, config: {cluster.balance.stable.ms: 1000, cluster.balance.interval.ms: 500}}", n))
+	return render(t, fmt.Sprintf("{replicaCount: %d, config: {cluster.balance.stable.ms: 1000, cluster.balance.interval.ms: 500, "+
+		"cluster.balance.max.disk.percent: 100}}", n))
 }
 
 // awaitMetadata returns the first metadata that passes a check.

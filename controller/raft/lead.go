@@ -136,6 +136,7 @@ func (n *Node) serveRequests() bool {
 	n.stable.electing.Store(false)
 	n.serving.Store(true)
 	defer n.serving.Store(false)
+	defer n.waitingRepairs.Store(nil)
 	n.hint.look(n, l.image)
 	if n.cfg.OnServing != nil {
 		go n.cfg.OnServing()
@@ -407,6 +408,12 @@ func (l *leader) runUpkeep() {
 	if f := l.newFlight(in, nil, l.controller.Tick(in)); len(f.records) > 0 {
 		l.proposeBatch(f, false)
 	}
+	l.node.waitingRepairs.Store(new(l.controller.WaitingRepairs()))
+}
+
+// WaitingRepairs returns the counts of the active controller, and zeros on other nodes.
+func (n *Node) WaitingRepairs() controller.WaitingRepairs {
+	return *cmp.Or(n.waitingRepairs.Load(), new(controller.WaitingRepairs))
 }
 
 // PauseUpkeep stops or resumes the controller's periodic work, which includes fencing the brokers

@@ -119,7 +119,11 @@ type Node struct {
 	hint       featureHint
 	stranded   strandedHint
 
-	upkeepPaused  atomic.Bool
+	upkeepPaused atomic.Bool
+
+	// waitingRepairs is nil unless this node is the active controller.
+	waitingRepairs atomic.Pointer[controller.WaitingRepairs]
+
 	abstainsUntil atomic.Pointer[time.Time]
 
 	full  fullDisk

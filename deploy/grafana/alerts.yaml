@@ -110,3 +110,10 @@ groups:
         annotations:
           summary: "{{ $value }} partitions are under-replicated"
           description: A broker is offline or cannot keep up. Another failure can make these partitions unavailable.
+      - alert: WeirRepairWaiting
+        expr: max by (job, reason) (weir_cluster_repairs_waiting) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "the repair of {{ $value }} partitions is waiting: {{ $labels.reason }}"
+          description: Their replicas are not being rebuilt or moved. weir cluster status says what does not fit, or why automatic moves are paused.

@@ -235,3 +235,18 @@ tests:
               summary: a has not verified all its files for three weeks
               description: Corruption in segments that are not read goes undetected. Raise the scrub's rate limit, or run weir cluster scrub.
       - {eval_time: 80m, alertname: WeirScrubOverdue, exp_alerts: []}
+  - name: a repair pauses briefly, and then waits for disk space
+    interval: 1m
+    input_series:
+      - {series: 'weir_cluster_repairs_waiting{job="weir",instance="a",reason="paused"}', values: 9x4 0x30}
+      - {series: 'weir_cluster_repairs_waiting{job="weir",instance="a",reason="disk_space"}', values: 0x4 6x20 0x9}
+    alert_rule_test:
+      - {eval_time: 16m, alertname: WeirRepairWaiting, exp_alerts: []}
+      - eval_time: 22m
+        alertname: WeirRepairWaiting
+        exp_alerts:
+          - exp_labels: {job: weir, reason: disk_space, severity: warning}
+            exp_annotations:
+              summary: "the repair of 6 partitions is waiting: disk_space"
+              description: Their replicas are not being rebuilt or moved. weir cluster status says what does not fit, or why automatic moves are paused.
+      - {eval_time: 28m, alertname: WeirRepairWaiting, exp_alerts: []}

@@ -85,8 +85,9 @@ func (m *model) exchange(from, to int32, large, small []*partition) {
 					break
 				}
 				if (q.topic == p.topic || q.keepsTopicEven(to, from)) && m.mayEven(q, to, from) {
+					checked := m.diskFor(q, from) // the first move may change the choice
 					m.move(p, from, to, Bytes)
-					m.move(q, to, from, Bytes)
+					m.moveOnto(q, to, from, checked, Bytes)
 					return list, true
 				}
 			}

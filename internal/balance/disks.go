@@ -12,33 +12,32 @@ const (
 	fillShare = 0.75
 )
 
-// shareWith returns the share of the disks that is in use after size more bytes.
-func (b *broker) shareWith(size int64) float64 {
-	if b.Capacity <= 0 {
+// shareWith returns the share of a disk that is in use after size more bytes. It accepts nil.
+func (d *disk) shareWith(size int64) float64 {
+	if d == nil || d.capacity <= 0 {
 		return 0
 	}
-	return float64(b.Used+size) / float64(b.Capacity)
+	return float64(d.used+size) / float64(d.capacity)
 }
 
-// excessWith returns the bytes above fullShare after size more bytes.
-func (b *broker) excessWith(size int64) int64 {
-	if b.Capacity <= 0 {
+// excessWith returns the bytes above fullShare after size more bytes. It accepts nil.
+func (d *disk) excessWith(size int64) int64 {
+	if d == nil || d.capacity <= 0 {
 		return 0
 	}
-	return max(0, b.Used+size-int64(fullShare*float64(b.Capacity)))
+	return max(0, d.used+size-int64(fullShare*float64(d.capacity)))
 }
 
-// fits reports whether a replica fits at all, with a margin for the writes during its move.
-func (b *broker) fits(size int64) bool {
-	return b.Capacity <= 0 || b.Capacity-b.Used-size >= min(b.Capacity/20, 1<<30)
-}
+func (d *disk) isTooFull() bool { return d.excessWith(0) > 0 }
 
-// takesOver reports whether a replica may move to b without harm to goal 3. Brokers whose disks are
-// equally full still balance, such as those on one laptop.
-func (b *broker) takesOver(size int64, from *broker) bool {
-	return b.shareWith(size) <= fillShare ||
-		b.fits(size) && b.shareWith(size) <= from.shareWith(0)+0.01 &&
-			b.excessWith(size)-b.excessWith(0) <= from.excessWith(0)-from.excessWith(-size)
+// takesOver reports whether a replica may move within the limits, and without harm to goal 3.
+func (m *model) takesOver(p *partition, from, to int32) bool {
+	if !m.admits(p, from, to) {
+		return false
+	}
+	old, d := m.diskOf(p, from), m.diskFor(p, to)
+	return d.shareWith(p.Size) <= fillShare || d.shareWith(p.Size) <= old.shareWith(0)+0.01 &&
+		d.excessWith(p.Size)-d.excessWith(0) <= old.excessWith(0)-old.excessWith(-p.Size)
 }
 
 // relieveDisks moves the largest replicas away from disks that are too full (goal 3).
@@ -46,19 +45,19 @@ func (m *model) relieveDisks() {
 	var lists [][]*partition // no replica moves to a full disk, so its list stays complete
 	for i := range m.brokers {
 		from, b := int32(i), &m.brokers[i]
-		if b.State > Closed || b.excessWith(0) == 0 {
+		if b.State > Closed || !slices.ContainsFunc(b.disks, (*disk).isTooFull) {
 			continue
 		}
 		if lists == nil {
 			lists = m.bySize()
 		}
 		for _, p := range lists[from] {
-			if b.excessWith(0) == 0 || p.Size == 0 {
-				break
+			if p.Size == 0 || !m.diskOf(p, from).isTooFull() {
+				continue
 			}
 			to := m.bestTarget(p, from, func(to int32) bool {
-				return m.brokers[to].shareWith(p.Size) <= fillShare && m.mayMove(p, from, to, Repair) &&
-					m.keepsRacks(p, from, to)
+				return m.diskFor(p, to).shareWith(p.Size) <= fillShare && m.mayMove(p, from, to, Repair) &&
+					m.keepsRacks(p, from, to) && m.fits(p, to, m.limit)
 			})
 			if to != none {
 				m.move(p, from, to, DiskSpace)

@@ -54,7 +54,8 @@ func (l *leaders) evening(
 }
 
 func (l *leaders) mayLead(p *partition, from, to int32) bool {
-	return p.now[0] == from && p.has(to) && !p.fixed && !p.Placed && (l.goals == All || p.reason != 0)
+	return p.now[0] == from && p.has(to) && !p.fixed && !p.Placed && (l.goals == All || p.reason != 0) &&
+		!l.hasFailed(p, to)
 }
 
 func (l *leaders) lead(p *partition, from, to int32) {

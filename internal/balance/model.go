@@ -1,10 +1,15 @@
 package balance
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // model is the cluster while it is planned. Brokers and racks are indexes here, not ids and names.
 type model struct {
 	goals      Goals
+	automatic  bool
+	limit      float64 // the share of a disk that moves may fill
 	brokers    []broker
 	open       []int32 // the brokers that take replicas
 	topics     []topic
@@ -22,6 +27,8 @@ type broker struct {
 	Broker
 	rack  int
 	bytes int64 // of its replicas
+	disks []*disk
+	byDir []*disk
 }
 
 type topic struct {
@@ -34,16 +41,18 @@ type topic struct {
 
 // partition has the fields that the searches read side by side, because cache misses dominate their time.
 type partition struct {
-	now              []int32
-	inline           [6]int32 // holds now and was, unless they are longer
-	ofTopic          []int32  // topic.replicas
-	topic            *topic
-	Size             int64
-	id               int32
-	fixed            bool // it is never changed
-	Placed, abandons bool
-	was              []int32
-	reason           Reason
+	now      []int32
+	inline   [6]int32 // holds now and was, unless they are longer
+	ofTopic  []int32  // topic.replicas
+	topic    *topic
+	Size     int64
+	id       int32
+	fixed    bool // it is never changed
+	Placed   bool
+	abandons bool // it has abandoned replicas, or some in bad directories
+	was      []int32
+	reason   Reason
+	added    map[int32]*disk // of new replicas on brokers with several disks
 	*Partition
 }
 
@@ -51,7 +60,8 @@ type partition struct {
 const none int32 = -1
 
 func newModel(c Cluster, goals Goals) *model {
-	m := &model{goals: goals, topics: make([]topic, len(c.Topics))}
+	m := &model{goals: goals, topics: make([]topic, len(c.Topics)), automatic: c.Automatic,
+		limit: float64(cmp.Or(c.DiskPercent, DefaultDiskPercent)) / 100}
 	index := map[int32]int32{}
 	racks := map[string]int{}
 	add := func(b Broker) int32 {
@@ -63,6 +73,7 @@ func newModel(c Cluster, goals Goals) *model {
 			m.open = append(m.open, index[b.ID])
 		}
 		m.brokers = append(m.brokers, broker{Broker: b, rack: racks[b.Rack]})
+		m.brokers[index[b.ID]].findDisks(c.SeparateDisks)
 		return index[b.ID]
 	}
 	for _, b := range c.Brokers {
@@ -80,7 +91,7 @@ func newModel(c Cluster, goals Goals) *model {
 			p := &t.Partitions[n]
 			m.partitions = append(m.partitions, partition{
 				Partition: p, topic: t, id: int32(n), fixed: t.Frozen || p.Moving || p.Offline,
-				Size: p.Size, Placed: p.Placed, abandons: p.Abandoned != nil,
+				Size: p.Size, Placed: p.Placed || p.Unsized, abandons: p.Abandoned != nil,
 			})
 			added := &m.partitions[len(m.partitions)-1]
 			all := added.inline[:0]
@@ -90,6 +101,12 @@ func newModel(c Cluster, goals Goals) *model {
 					b = add(Broker{ID: id, State: Lost})
 				}
 				all = append(all, b)
+			}
+			for _, held := range p.Copies {
+				added.abandons = added.abandons || held.Health == BadDir
+				if b, known := index[held.Broker]; known {
+					m.brokers[b].expect(p, held)
+				}
 			}
 			all = append(all, all...)
 			added.now, added.was = slices.Clip(all[:len(p.Replicas)]), slices.Clip(all[len(p.Replicas):])
@@ -138,6 +155,14 @@ func (m *model) account(p *partition, b int32, others []int32, sign int32) {
 
 // move moves a replica. It adds one if from is none, and drops one if to is none.
 func (m *model) move(p *partition, from, to int32, why Reason) {
+	var on *disk
+	if to != none {
+		on = m.diskFor(p, to)
+	}
+	m.moveOnto(p, from, to, on, why)
+}
+
+func (m *model) moveOnto(p *partition, from, to int32, on *disk, why Reason) {
 	m.changes++
 	p.noteReason(why)
 	at := slices.Index(p.now, from)
@@ -146,7 +171,7 @@ func (m *model) move(p *partition, from, to int32, why Reason) {
 		p.now = append(p.now, to)
 	} else {
 		m.account(p, from, p.now, -1)
-		m.brokers[from].Used -= p.Size
+		m.store(p, from, m.diskOf(p, from), -p.Size)
 	}
 	if to == none {
 		p.now = slices.Delete(p.now, at, at+1)
@@ -154,7 +179,13 @@ func (m *model) move(p *partition, from, to int32, why Reason) {
 	}
 	p.now[at] = to
 	m.account(p, to, p.now, 1)
-	m.brokers[to].Used += p.Size
+	m.store(p, to, on, p.Size)
+	if len(m.brokers[to].disks) > 1 && !m.holds(p, to) {
+		if p.added == nil {
+			p.added = map[int32]*disk{}
+		}
+		p.added[to] = on
+	}
 }
 
 func (p *partition) noteReason(why Reason) {
@@ -171,21 +202,53 @@ func (p *partition) isFree(from, to int32) bool {
 }
 
 // mayMove reports whether the plan may move a replica for one of the given goals, or has to move the
-// partition anyway. It does not look at racks and disks.
+// partition anyway. It does not look at racks and disks. A lagging replica that was dropped does not return.
 func (m *model) mayMove(p *partition, from, to int32, goals Goals) bool {
 	return !p.fixed && !p.has(to) && p.has(from) && (m.goals >= goals && !p.Placed || p.isFree(from, to)) &&
-		!m.hasFailed(p, to)
+		!m.hasFailed(p, to) && (p.reason == 0 || !slices.Contains(p.was, to) || m.healthOf(p, to) == InSync)
 }
 
 func (m *model) hasFailed(p *partition, b int32) bool {
-	return p.abandons && slices.Contains(p.Abandoned, m.brokers[b].ID)
+	return p.abandons && (slices.Contains(p.Abandoned, m.brokers[b].ID) || m.healthOf(p, b) == BadDir)
+}
+
+// copyOn returns what b has reported of p, or nil.
+func (m *model) copyOn(p *partition, b int32) *Copy {
+	for i := range p.Copies {
+		if p.Copies[i].Broker == m.brokers[b].ID {
+			return &p.Copies[i]
+		}
+	}
+	return nil
+}
+
+// healthOf returns the state of a replica. One that the plan adds counts as in sync.
+func (m *model) healthOf(p *partition, b int32) Health {
+	if state := m.brokers[b].State; state == Down || state == Lost {
+		return Stopped
+	}
+	if held := m.copyOn(p, b); held != nil {
+		return held.Health
+	}
+	return InSync
+}
+
+// live counts those of some replicas of p that are in sync or can catch up.
+func (m *model) live(p *partition, replicas []int32) (n int) {
+	for _, b := range replicas {
+		if m.healthOf(p, b) <= Lagging && !m.hasFailed(p, b) {
+			n++
+		}
+	}
+	return n
 }
 
 // inRack counts the replicas of p in the rack of b, without the one on except, and without those
-// that are about to be replaced.
+// that are about to be replaced. A broker without a rack may be in any, so it shares one with all others.
 func (m *model) inRack(p *partition, b, except int32) (n int) {
 	for _, other := range p.now {
-		if o := &m.brokers[other]; other != except && o.rack == m.brokers[b].rack && o.State < Lost {
+		if o := &m.brokers[other]; other != except && o.State < Lost &&
+			(o.rack == m.brokers[b].rack || o.Rack == "" || m.brokers[b].Rack == "") {
 			n++
 		}
 	}
@@ -198,8 +261,7 @@ func (m *model) keepsRacks(p *partition, from, to int32) bool {
 
 // mayEven reports whether goal 4 may move a replica without harm to the higher goals.
 func (m *model) mayEven(p *partition, from, to int32) bool {
-	return m.mayMove(p, from, to, All) && m.keepsRacks(p, from, to) &&
-		m.brokers[to].takesOver(p.Size, &m.brokers[from])
+	return m.mayMove(p, from, to, All) && m.keepsRacks(p, from, to) && m.takesOver(p, from, to)
 }
 
 // shared returns how many partitions b shares with the replicas of p, without the one on except.
@@ -212,32 +274,40 @@ func (m *model) shared(p *partition, b, except int32) (n int32) {
 	return n
 }
 
-// moves returns the difference between the model and the cluster, sorted by reason.
-func (m *model) moves() []Move {
-	var next [Leaders + 2]int // the place of the next move of each reason
+// moves returns the difference between the model and the cluster, in the order of Result.
+func (m *model) moves() (moves []Move) {
+	const manyLive = 4 // more live replicas make no difference
+	var byRank [manyLive + 1][Leaders + 1][]*partition
+	total := 0
 	for i := range m.partitions {
 		if p := &m.partitions[i]; !slices.Equal(p.was, p.now) {
-			next[p.reason+1]++
+			live := manyLive
+			if p.reason <= ReplicationFactor {
+				live = min(live, m.live(p, p.was))
+			}
+			byRank[live][p.reason] = append(byRank[live][p.reason], p)
+			total++
 		}
 	}
-	for r := range Leaders + 1 {
-		next[r+1] += next[r]
-	}
-	if next[Leaders+1] == 0 {
-		return nil
-	}
-	moves := make([]Move, next[Leaders+1])
-	for i := range m.partitions {
-		p := &m.partitions[i]
-		if slices.Equal(p.was, p.now) {
-			continue
+	moves = slices.Grow(moves, total)
+	for _, byReason := range byRank {
+		for _, p := range slices.Concat(byReason[:]...) {
+			moves = append(moves, m.moveOf(p))
 		}
-		to := make([]int32, len(p.now))
-		for at, b := range p.now {
-			to[at] = m.brokers[b].ID
-		}
-		moves[next[p.reason]] = Move{p.topic.Name, p.id, p.Replicas, to, p.Size, p.reason}
-		next[p.reason]++
 	}
 	return moves
+}
+
+func (m *model) moveOf(p *partition) Move {
+	move := Move{p.topic.Name, p.id, p.Replicas, make([]int32, len(p.now)), p.Size, p.reason, nil}
+	for at, b := range p.now {
+		move.To[at] = m.brokers[b].ID
+		if d := p.added[b]; d != nil {
+			if move.Dirs == nil {
+				move.Dirs = map[int32]string{}
+			}
+			move.Dirs[move.To[at]] = d.open[int(p.id)%len(d.open)]
+		}
+	}
+	return move
 }

@@ -1,6 +1,7 @@
 package balance
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -25,6 +26,36 @@ type Broker struct {
 	// The size of its disks and the bytes in use, also by other programs. Without a Capacity, the
 	// disks limit nothing.
 	Capacity, Used int64
+	// Dirs, if known, take the place of these totals.
+	Dirs []Dir `json:"-"`
+	// Unmeasured means that the controller does not know the space of its directories.
+	Unmeasured bool `json:",omitempty"`
+}
+
+// Dir is a log directory, with the space of its file system. Capacity is 0 if that is unknown.
+type Dir struct {
+	Name           string
+	Capacity, Used int64
+	Closed         bool `json:",omitempty"` // it takes no replicas: cordoned, hung, full or failed
+}
+
+// Health is the state of a replica. Higher values are worse.
+type Health int8
+
+// The states of a replica.
+const (
+	InSync Health = iota
+	Lagging
+	Stopped // its broker is not in service
+	BadDir  // its directory is full or has failed
+)
+
+// Copy is a replica as its broker has last reported it.
+type Copy struct {
+	Broker int32
+	Dir    int16 // an index of Broker.Dirs, or -1 if unknown
+	Health Health
+	Size   int64
 }
 
 // Topic is a topic with its partitions in order.
@@ -32,6 +63,7 @@ type Topic struct {
 	Name       string
 	Partitions []Partition
 	Replicas   int  // the wanted replication factor; 0 keeps that of each partition
+	MinISR     int  // min.insync.replicas, if known
 	Shrinks    bool // a Leaving broker's replica is dropped if every other broker has one
 	Frozen     bool // the topic counts as load, but is not changed
 }
@@ -46,12 +78,24 @@ type Partition struct {
 	// Abandoned are replicas that a running move cannot complete. They are replaced like those of a Lost
 	// broker, whatever the state of their brokers, and these brokers get no replica of the partition.
 	Abandoned []int32
+	// Requested means that the running move removes a broker or adds replicas for an operator.
+	Requested bool
+	// Unsized means that no replica in sync has reported its size, so it is copied only on request.
+	Unsized bool
+	// Copies include those that a move is removing. A replica without one is complete and in sync.
+	Copies []Copy
 }
 
 // Cluster is the input of Plan, which does not modify it.
 type Cluster struct {
 	Brokers []Broker
 	Topics  []Topic
+	// Automatic is set for the controller's plans, in which only removals are requested.
+	Automatic bool
+	// DiskPercent is cluster.balance.max.disk.percent, or 0 for DefaultDiskPercent.
+	DiskPercent int
+	// SeparateDisks assumes that no directories share a file system, to find what cannot fit in any case.
+	SeparateDisks bool
 }
 
 // Goals says for which goals a plan may move data. The others still decide where it goes.
@@ -59,7 +103,7 @@ type Goals int
 
 // The sets of goals.
 const (
-	Drain  Goals = iota // goal 1
+	Drain  Goals = iota // goal 1, without full and failed directories
 	Repair              // goals 1 to 3
 	All
 )
@@ -72,6 +116,7 @@ const (
 	BrokerLeaves Reason = iota + 1
 	TargetFailed
 	BrokerLost
+	DirUnusable
 	ReplicationFactor
 	Racks
 	DiskSpace
@@ -84,6 +129,7 @@ const (
 func (r Reason) String() string {
 	return [...]string{
 		"", "a broker is being removed", "the target of a move has failed", "a broker is lost",
+		"a log directory is full or has failed",
 		"the replication factor changes", "replicas share a rack", "a disk is over 80% full",
 		"the topic's replicas are uneven",
 		"the brokers have uneven numbers of replicas", "the brokers store uneven amounts of data",
@@ -98,6 +144,8 @@ type Move struct {
 	From, To  []int32
 	Size      int64 // of one replica
 	Reason    Reason
+	// Dirs has the directories of the new replicas on brokers with several disks.
+	Dirs map[int32]string
 }
 
 // Adding returns the brokers that have to copy the partition.
@@ -105,17 +153,20 @@ func (m Move) Adding() []int32 {
 	return slices.DeleteFunc(slices.Clone(m.To), func(id int32) bool { return slices.Contains(m.From, id) })
 }
 
-// Cause is why a partition cannot reach goal 1.
+// Cause is why a partition is Stuck.
 type Cause string
 
 // The causes of a Stuck partition.
 const (
-	NoBroker Cause = "no other broker is in service and accepts replicas"
-	NoSpace  Cause = "no broker has enough disk space"
-	NoLeader Cause = "no broker in service has a complete replica"
+	NoBroker    Cause = "no other broker is in service and accepts replicas"
+	NoSpace     Cause = "no broker has enough disk space"
+	OverLimit   Cause = "no other broker is known to have disk space for it within cluster.balance.max.disk.percent"
+	NoRackSpace Cause = "no broker in another rack is known to have disk space for it within cluster.balance.max.disk.percent"
+	NoSize      Cause = "no broker has reported its size"
+	NoLeader    Cause = "no broker in service has a complete replica"
 )
 
-// Stuck is a partition that cannot reach goal 1.
+// Stuck is a partition that cannot reach goal 1, or lacks the disk space for goal 2.
 type Stuck struct {
 	Topic     string
 	Partition int32
@@ -123,10 +174,13 @@ type Stuck struct {
 	Cause     Cause
 }
 
-// Result is a plan. Moves are sorted by their reasons, and each partition has at most one.
+// Result is a plan. Each partition has at most one move. Those of goal 1 come first, beginning with the
+// fewest live replicas, and the others are sorted by their reasons.
 type Result struct {
 	Moves []Move
 	Stuck []Stuck
+	// Overfilled are the disks that the moves take beyond the limit.
+	Overfilled []Fill
 }
 
 // Plan returns the moves that bring a cluster as close to the goals as possible. The same input
@@ -141,7 +195,10 @@ func Plan(c Cluster, goals Goals) Result {
 	}
 	m.evenLeaders()
 	m.varySuccessors()
-	return Result{m.moves(), m.stuck}
+	slices.SortStableFunc(m.stuck, func(a, b Stuck) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	return Result{m.moves(), m.stuck, m.overfilled()}
 }
 
 func placeReplicas(c Cluster, goals Goals, attempt uint64) *model {

@@ -35,7 +35,7 @@ func onFirst(r *rand.Rand, n int, name string, partitions, factor int) Topic {
 
 // apply returns the cluster after the moves.
 func apply(c Cluster, moves []Move) Cluster {
-	c = Cluster{slices.Clone(c.Brokers), slices.Clone(c.Topics)}
+	c.Brokers, c.Topics = slices.Clone(c.Brokers), slices.Clone(c.Topics)
 	byName := map[string]*Topic{}
 	for i := range c.Topics {
 		c.Topics[i].Partitions = slices.Clone(c.Topics[i].Partitions)
@@ -146,6 +146,14 @@ func checkMove(t *testing.T, c Cluster, m Move) {
 	}
 }
 
+func freesSpace(c Cluster, moves []Move) bool {
+	return slices.ContainsFunc(moves, func(m Move) bool {
+		return m.Size > 0 && slices.ContainsFunc(c.Brokers, func(b Broker) bool {
+			return b.Capacity > 0 && slices.Contains(m.From, b.ID) && !slices.Contains(m.To, b.ID)
+		})
+	})
+}
+
 // A plan ends, respects the restrictions, never gives up a higher goal for a lower one, and leaves
 // nothing for the next plan.
 func TestProperties(t *testing.T) {
@@ -161,10 +169,19 @@ func TestProperties(t *testing.T) {
 				checkMove(t, c, m)
 			}
 			after := apply(c, plan.Moves)
+			// A plan does not count on the space that its own moves free.
+			for round, moves := 0, plan.Moves; round < 20 && freesSpace(c, moves); round++ {
+				moves = Plan(after, goals).Moves
+				next := apply(after, moves)
+				if slices.Compare(scores(next), scores(after)) > 0 {
+					t.Fatalf("seed %d, goals %d: the scores rose from %v to %v", seed, goals, scores(after), scores(next))
+				}
+				after = next
+			}
 			if again := Plan(after, goals).Moves; len(again) > 0 {
 				t.Fatalf("seed %d, goals %d: the result needs more moves: %+v", seed, goals, again)
 			}
-			if before := scores(c); slices.Compare(scores(after), before) > 0 {
+			if before := scores(c); slices.Compare(scores(apply(c, plan.Moves)), before) > 0 {
 				t.Fatalf("seed %d, goals %d: the scores rose from %v to %v", seed, goals, before, scores(after))
 			}
 			// Each set of goals starts from the result of the smaller one.
@@ -232,7 +249,7 @@ func TestResultIsEven(t *testing.T) {
 	for seed := range testseed.Range(t, 500) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		n, racks := 3+r.IntN(10), 1+r.IntN(3)
-		c := Cluster{brokers(n, racks), someTopics(r, 1+r.IntN(n))}
+		c := Cluster{Brokers: brokers(n, racks), Topics: someTopics(r, 1+r.IntN(n))}
 		checkEven(t, fmt.Sprint("seed ", seed), balanced(c), racks)
 	}
 }
@@ -241,7 +258,7 @@ func TestAddingABrokerMovesItsShare(t *testing.T) {
 	for seed := range testseed.Range(t, 1000) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		n := 1 + r.IntN(12)
-		c := balanced(Cluster{brokers(n, 1), someTopics(r, n)})
+		c := balanced(Cluster{Brokers: brokers(n, 1), Topics: someTopics(r, n)})
 		c.Brokers = brokers(n+1, 1)
 		moved := map[string]int{}
 		for _, m := range Plan(c, All).Moves {
@@ -266,15 +283,16 @@ func topicOf(name string, size int64, replicas ...[]int32) Topic {
 }
 
 func TestStuckPartitions(t *testing.T) {
-	c := Cluster{brokers(3, 1), []Topic{
+	c := Cluster{Brokers: brokers(3, 1), Topics: []Topic{
 		topicOf("everywhere", 0, []int32{1, 2, 3}), topicOf("large", 50*gib, []int32{3}),
 		topicOf("offline", 0, []int32{3, 1}), topicOf("internal", 0, []int32{3, 2, 1}),
 	}}
 	c.Brokers[0].Capacity, c.Brokers[1].Capacity, c.Brokers[2].State = 10*gib, 10*gib, Leaving
 	c.Topics[2].Partitions[0].Offline, c.Topics[3].Shrinks = true, true
 	want := Result{
-		[]Move{{"internal", 0, []int32{3, 2, 1}, []int32{2, 1}, 0, BrokerLeaves}},
+		[]Move{{"internal", 0, []int32{3, 2, 1}, []int32{2, 1}, 0, BrokerLeaves, nil}},
 		[]Stuck{{"everywhere", 0, 3, NoBroker}, {"large", 0, 3, NoSpace}, {"offline", 0, 3, NoLeader}},
+		nil,
 	}
 	if got := Plan(c, Drain); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
@@ -285,7 +303,7 @@ func TestStuckPartitions(t *testing.T) {
 func TestAbandonedReplicaDoesNotReturn(t *testing.T) {
 	topic := topicOf("t", 1, []int32{1}, []int32{2}, []int32{2})
 	topic.Partitions[0].Abandoned = []int32{1}
-	moves := Plan(Cluster{brokers(2, 1), []Topic{topic}}, Drain).Moves
+	moves := Plan(Cluster{Brokers: brokers(2, 1), Topics: []Topic{topic}}, Drain).Moves
 	if len(moves) != 1 || moves[0].To[0] != 2 || moves[0].Reason != TargetFailed {
 		t.Errorf("moves: %+v", moves)
 	}
@@ -296,7 +314,7 @@ func TestBytes(t *testing.T) {
 		large, small int64
 		moves        int
 	}{{10 * gib, gib, 2}, {10 * gib, 9 * gib, 0}, {gib / 2, 0, 0}} {
-		c := Cluster{brokers(2, 1), []Topic{
+		c := Cluster{Brokers: brokers(2, 1), Topics: []Topic{
 			topicOf("a", x.large, []int32{1}), topicOf("b", x.large, []int32{1}),
 			topicOf("c", x.small, []int32{2}), topicOf("d", x.small, []int32{2}),
 		}}
@@ -307,7 +325,7 @@ func TestBytes(t *testing.T) {
 }
 
 func TestDisks(t *testing.T) {
-	c := Cluster{brokers(2, 1), []Topic{topicOf("t", 10*gib, []int32{1}, []int32{1}, []int32{2}, []int32{2})}}
+	c := Cluster{Brokers: brokers(2, 1), Topics: []Topic{topicOf("t", 10*gib, []int32{1}, []int32{1}, []int32{2}, []int32{2})}}
 	c.Brokers[0].Capacity, c.Brokers[0].Used = 100*gib, 85*gib
 	c.Brokers[1].Capacity, c.Brokers[1].Used = 100*gib, 20*gib
 	if got := Plan(c, All).Moves; len(got) != 1 || got[0].Reason != DiskSpace {
@@ -323,7 +341,7 @@ func TestDisks(t *testing.T) {
 // After a cluster has grown, the partitions of any broker go to many others when it dies.
 func TestReplicaSetsVary(t *testing.T) {
 	r := rand.New(rand.NewPCG(testseed.Get(t), 3))
-	c := balanced(Cluster{brokers(12, 1), []Topic{onFirst(r, 3, "t", 660, 3)}})
+	c := balanced(Cluster{Brokers: brokers(12, 1), Topics: []Topic{onFirst(r, 3, "t", 660, 3)}})
 	successions := map[[2]int32]int{}
 	for _, p := range c.Topics[0].Partitions {
 		successions[[2]int32(p.Replicas[:2])]++
@@ -337,7 +355,7 @@ func TestReplicaSetsVary(t *testing.T) {
 
 // Replicas that the search has moved away and back would otherwise change the leader in each plan.
 func TestUndoneMovesKeepTheOrder(t *testing.T) {
-	c := Cluster{brokers(5, 1), []Topic{
+	c := Cluster{Brokers: brokers(5, 1), Topics: []Topic{
 		topicOf("a", 90<<24, []int32{1, 4, 5}), topicOf("b", 190<<24, []int32{4, 1, 2}),
 		topicOf("c", 68<<24, []int32{3, 1, 2}, []int32{5, 2, 1}),
 	}}

@@ -5,9 +5,17 @@ import (
 	"slices"
 )
 
-// drain reaches the wanted replication factors, and empties brokers that leave or are lost (goal 1).
+// drain pursues goal 1. The space goes to the partitions with the fewest live replicas, one replica at a
+// time, so that none gets a third before all have a second.
 func (m *model) drain() {
 	m.stuck = nil
+	var byLive [][]*partition
+	enqueue := func(p *partition, live int) {
+		for len(byLive) <= live {
+			byLive = append(byLive, nil)
+		}
+		byLive[live] = append(byLive[live], p)
+	}
 	for i := range m.partitions {
 		p := &m.partitions[i]
 		if p.topic.Frozen || p.Moving {
@@ -17,22 +25,48 @@ func (m *model) drain() {
 		for len(p.now) > want && !p.Offline {
 			m.move(p, m.leastNeeded(p, func(int32) bool { return true }), none, ReplicationFactor)
 		}
-		for at := len(p.now) - 1; at >= 0; at-- { // backward, because a replica may be dropped
-			switch from := p.now[at]; {
-			case m.brokers[from].State == Leaving:
-				m.replace(p, from, BrokerLeaves)
-			case m.brokers[from].State == Lost:
-				m.replace(p, from, BrokerLost)
-			case m.hasFailed(p, from):
-				m.replace(p, from, TargetFailed)
-			}
-		}
-		for p.topic.Replicas > len(p.now) && m.replace(p, none, ReplicationFactor) {
-		}
-		if p.Offline && len(p.now) > want {
+		if len(p.now) > want {
 			m.stuck = append(m.stuck, Stuck{p.topic.Name, p.id, -1, NoLeader})
 		}
+		if len(p.now) < want || slices.ContainsFunc(p.now, func(b int32) bool { return m.whyReplace(p, b) != 0 }) {
+			enqueue(p, m.live(p, p.now))
+		}
 	}
+	for live := 0; live < len(byLive); live++ {
+		for i := 0; i < len(byLive[live]); i++ {
+			p, before := byLive[live][i], len(m.stuck)
+			if m.repairOne(p) {
+				m.stuck = m.stuck[:before] // its last turn records them
+				enqueue(p, max(live, m.live(p, p.now)))
+			}
+		}
+	}
+}
+
+// whyReplace returns why goal 1 replaces a replica, or 0.
+func (m *model) whyReplace(p *partition, b int32) Reason {
+	switch {
+	case m.brokers[b].State == Leaving:
+		return BrokerLeaves
+	case m.brokers[b].State == Lost:
+		return BrokerLost
+	case !m.hasFailed(p, b):
+	case slices.Contains(p.Abandoned, m.brokers[b].ID):
+		return TargetFailed
+	case m.goals >= Repair:
+		return DirUnusable
+	}
+	return 0
+}
+
+// repairOne replaces or adds one replica, and reports whether it could.
+func (m *model) repairOne(p *partition) bool {
+	for _, from := range slices.Backward(p.now) {
+		if why := m.whyReplace(p, from); why != 0 && m.replace(p, from, why) {
+			return true
+		}
+	}
+	return p.topic.Replicas > len(p.now) && m.replace(p, none, ReplicationFactor)
 }
 
 // replace moves a replica to the best broker, or adds one if from is none. If that is impossible,
@@ -42,15 +76,29 @@ func (m *model) replace(p *partition, from int32, why Reason) bool {
 	if from != none {
 		stuck.Broker = m.brokers[from].ID
 	}
+	limits, noSpace := []float64{m.limit, (m.limit + 1) / 2, anySpace}, OverLimit
+	switch {
+	case why == BrokerLeaves || why == ReplicationFactor || p.Requested && slices.Contains(p.Abandoned, stuck.Broker):
+		noSpace = NoSpace
+	case p.Unsized:
+		limits = nil
+	case m.live(p, p.now) < max(2, p.topic.MinISR):
+		limits = limits[:2]
+	default:
+		limits = limits[:1]
+	}
 	if !p.Offline {
-		stuck.Cause = NoBroker
-		to := m.bestTarget(p, from, func(to int32) bool {
-			if m.hasFailed(p, to) {
-				return false
-			}
-			stuck.Cause = NoSpace
-			return m.brokers[to].fits(p.Size)
-		})
+		to := none
+		for stuck.Cause = NoSize; to == none && len(limits) > 0; limits = limits[1:] {
+			stuck.Cause = NoBroker
+			to = m.bestTarget(p, from, func(to int32) bool {
+				if m.hasFailed(p, to) {
+					return false
+				}
+				stuck.Cause = noSpace
+				return m.fits(p, to, limits[0])
+			})
+		}
 		if to != none || why == BrokerLeaves && m.mayShrink(p) {
 			m.move(p, from, to, why)
 			return true
@@ -85,7 +133,7 @@ func (m *model) bestTarget(p *partition, from int32, allowed func(to int32) bool
 			continue
 		}
 		cost := [...]int32{int32(m.inRack(p, to, from)), 0, p.topic.replicas[to], m.replicas[to], 0}
-		if m.brokers[to].shareWith(p.Size) > fillShare {
+		if m.diskFor(p, to).shareWith(p.Size) > fillShare {
 			cost[1] = 1
 		}
 		if best != none && slices.Compare(cost[:4], lowest[:4]) > 0 {
@@ -102,13 +150,13 @@ func (m *model) bestTarget(p *partition, from int32, allowed func(to int32) bool
 // accepts, or none. Among equal ones, it keeps the preferred leader.
 func (m *model) leastNeeded(p *partition, allowed func(from int32) bool) int32 {
 	worst := none
-	var highest [5]int32
+	var highest [6]int32
 	for _, from := range slices.Backward(p.now) {
 		b := &m.brokers[from]
-		cost := [...]int32{int32(max(b.State, Closed)), int32(m.inRack(p, from, from)), 0,
+		cost := [...]int32{int32(m.healthOf(p, from)), int32(max(b.State, Closed)), int32(m.inRack(p, from, from)), 0,
 			p.topic.replicas[from], m.replicas[from]}
-		if b.excessWith(0) > 0 {
-			cost[2] = 1
+		if m.diskOf(p, from).isTooFull() {
+			cost[3] = 1
 		}
 		if allowed(from) && (worst == none || slices.Compare(cost[:], highest[:]) > 0) {
 			worst, highest = from, cost
@@ -137,18 +185,25 @@ func (m *model) leaveCrowdedRack(p *partition) bool {
 			crowded = append(crowded, b)
 		}
 	}
+	blocked := none
 	for len(crowded) > 0 {
 		from := m.leastNeeded(p, func(b int32) bool { return slices.Contains(crowded, b) })
 		crowd := m.inRack(p, from, from)
 		to := m.bestTarget(p, from, func(to int32) bool {
-			return m.inRack(p, to, from) < crowd && m.brokers[to].fits(p.Size) &&
-				m.mayMove(p, from, to, Repair)
+			if m.inRack(p, to, from) >= crowd || !m.mayMove(p, from, to, Repair) {
+				return false
+			}
+			blocked = from
+			return m.admits(p, from, to)
 		})
 		if to != none {
 			m.move(p, from, to, Racks)
 			return true
 		}
 		crowded = slices.DeleteFunc(crowded, func(b int32) bool { return b == from })
+	}
+	if blocked != none && m.goals >= Repair {
+		m.stuck = append(m.stuck, Stuck{p.topic.Name, p.id, m.brokers[blocked].ID, NoRackSpace})
 	}
 	return false
 }

@@ -31,6 +31,8 @@ type Status struct {
 	Waiting string `json:",omitempty"`
 	// DrainWaiting says why not even a drain can start moves, or is empty.
 	DrainWaiting string `json:",omitempty"`
+	// DiskPercent is cluster.balance.max.disk.percent. Earlier versions have no limit, and omit it.
+	DiskPercent int `json:",omitempty"`
 	// Brokers have no sizes: DescribeLogDirs has current ones.
 	Brokers []Broker
 	// Replicas counts the replicas by broker, also those of topics that the client may not see.

@@ -29,6 +29,7 @@ func (n *Node) WriteMetrics(ctx context.Context, w io.Writer) error {
 		System:  metrics.ReadSystem(),
 
 		Unreachable:    n.cluster.unreachable(),
+		WaitingRepairs: n.cluster.raft.WaitingRepairs(),
 		FetchSessions:  n.serving.api.Sessions.Len(),
 		OmitPartitions: !n.settings.Bool("metrics.partitions.enable"),
 	}

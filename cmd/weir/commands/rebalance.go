@@ -21,6 +21,10 @@ func (s *Session) Balance(ctx context.Context, placed bool, throttle int64) erro
 		s.warn("broker %d is offline and keeps its replicas; run the command again when it is back, or remove it", id)
 		reached = "the brokers in service are balanced"
 	}
+	for _, dir := range layout.BadDirs() {
+		s.warn("log directory %s; free some space or replace the disk, and run the command again", dir)
+		reached = "no replica is left in a full or failed log directory"
+	}
 	return s.reachGoal(ctx, layout, rebalance.Goal{Placed: placed}, throttle, reached)
 }
 
@@ -90,8 +94,13 @@ func (s *Session) reachGoal(
 	ctx context.Context, layout *rebalance.Layout, goal rebalance.Goal, throttle int64, reached string,
 ) error {
 	partial := layout.State.Partial && goal.Topics == nil
+	plan := layout.Plan(goal)
+	warnings, err := layout.WriteWarnings(ctx, s.Client, plan)
+	if err != nil {
+		return err
+	}
+	s.warnAll(append(warnings, layout.SpaceWarnings(plan)...))
 	if s.DryRun {
-		plan := layout.Plan(goal)
 		r := moveReport{DryRun: true, Partial: partial, Elections: len(layout.Unpreferred(goal)), Running: len(layout.Running)}
 		r.add(plan.Moves, plan.Stuck, plan.Placed)
 		if r.Complete = len(plan.Stuck) == 0; !r.Complete {
@@ -115,6 +124,12 @@ func (s *Session) reachGoal(
 		s.warn("the brokers have replication throttles; with --throttle, the command removes them when it finishes")
 	}
 	return errors.Join(s.printMoves(&r, reached), adviseOnStuck(err))
+}
+
+func (s *Session) warnAll(warnings []string) {
+	for _, warning := range warnings {
+		s.warn("%s", warning)
+	}
 }
 
 func (s *Session) watcher(progress *moveProgress) *rebalance.Watcher {
@@ -148,6 +163,7 @@ func (s *Session) RemoveBroker(ctx context.Context, name string) error {
 		return errors.Join(s.printMoves(&r, reached), fmt.Errorf("cannot remove broker %d, and nothing was changed; "+
 			"start the offline brokers or add one, or lower the replication factor with weir topics set-replicas", id))
 	}
+	s.warnAll(layout.SpaceWarnings(plan))
 	if s.DryRun {
 		r.add(plan.Moves, nil, nil)
 		r.Complete = true

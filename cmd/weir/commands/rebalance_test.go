@@ -300,3 +300,14 @@ func TestRemovedVoterMustKeepRunning(t *testing.T) {
 		brokertest.Set("node.id", "2"), brokertest.Set("cluster.join", first.Addr()))
 	lopsided{shell: shell{t, Options{Server: first.Addr()}}}.says(removeBroker("1"), "broker 1 is removed", "Do not stop it")
 }
+
+func TestSetReplicasWarnsOfRejectedWrites(t *testing.T) {
+	l := newLopsided(t, 3, brokertest.Set("min.insync.replicas", "2"))
+	for _, l.DryRun = range []bool{true, false} {
+		l.says(setReplicas(2, "orders"), "will reject writes with acks=all", "weir configs orders min.insync.replicas=1")
+	}
+	testwait.For(t, l.cluster.Wait)
+	if text := l.try("", setReplicas(3, "orders")); strings.Contains(text, "acks=all") {
+		t.Errorf("a warning although two replicas stay in sync:\n%s", text)
+	}
+}

@@ -24,6 +24,7 @@ type Disk struct {
 	run        *run
 	full       bool
 	failed     map[string]bool
+	sizes      map[string]size
 	trap       trap
 }
 
@@ -47,7 +48,7 @@ func New(dir string, seed uint64) (*Disk, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Disk{base: dir, rnd: rand.New(rand.NewPCG(seed, 0)), failed: map[string]bool{}}
+	d := &Disk{base: dir, rnd: rand.New(rand.NewPCG(seed, 0)), failed: map[string]bool{}, sizes: map[string]size{}}
 	d.beginRun()
 	return d, d.install(nil)
 }

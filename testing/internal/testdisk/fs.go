@@ -13,9 +13,6 @@ import (
 	"weir/wal/vfs"
 )
 
-// capacity is the size that Statfs reports, so that the host's free space does not matter.
-const capacity = 1 << 40
-
 // run is the file system between two crashes. It implements vfs.FS and vfs.Gate.
 type run struct {
 	disk  *Disk
@@ -241,10 +238,7 @@ func (r *run) SyncDir(name string) error {
 func (r *run) Statfs(name string) (vfs.Space, error) {
 	return get(r, vfs.Statfs, name, func(*tree) (vfs.Space, error) {
 		_, err := os.Stat(name)
-		if r.disk.full {
-			return vfs.Space{Total: capacity}, err
-		}
-		return vfs.Space{Total: capacity, Usable: capacity / 4 * 3}, err
+		return r.disk.spaceOf(name), err
 	})
 }
 

@@ -1,6 +1,7 @@
 package virtual
 
 import (
+	"path/filepath"
 	"testing/synctest"
 
 	"weir/testing/internal/testdisk"
@@ -28,6 +29,21 @@ func (c *Cluster) Backup(id int32) (restore func()) {
 // FillDisk leaves a node no free space until the result is called.
 func (c *Cluster) FillDisk(id int32) (free func()) {
 	return c.breakDisk(id, "full disk", (*testdisk.Disk).SetFull)
+}
+
+// SizeDir gives a log directory a disk of its own, or undoes that if mib is 0. Other programs' files fill it
+// up to a percentage. The node needs a restart after the disk has shrunk.
+func (c *Cluster) SizeDir(id int32, dir string, mib, percent int64) {
+	c.Logf("node %d: %s has %d MiB, and is %d%% full", id, dir, mib, percent)
+	c.node(id).disk.SetSize(dir, mib<<20, mib<<20*percent/100)
+}
+
+// DirPercent returns how full the disk of a log directory is.
+func (c *Cluster) DirPercent(id int32, dir string) int64 {
+	disk := c.node(id).disk
+	space, err := disk.FS().Statfs(filepath.Join(disk.Dir(), dir))
+	c.Must(err)
+	return 100 * (space.Total - space.Usable) / space.Total
 }
 
 // FailDir makes all I/O in a log directory, data or data2, fail until the result is called.

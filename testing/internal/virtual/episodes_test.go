@@ -6,9 +6,11 @@ import (
 	"context"
 	"math"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/memnet"
@@ -46,6 +48,7 @@ var episodes = []struct {
 	{"lost disk", episode.lostDisk},
 	{"all nodes crash, and one loses its disk", episode.blackoutWithLostDisk},
 	{"full disk", episode.fullDisk},
+	{"a node is lost while the disks are small", episode.smallDisks},
 	{"failed directory", episode.failedDir},
 	{"flipped bit", episode.flippedBit},
 	{"new address", episode.newAddress},
@@ -345,6 +348,35 @@ func (e episode) fullDisk() {
 		e.without(id)
 	}
 	free()
+}
+
+// smallDisks leaves too little space to rebuild all replicas of a lost node.
+func (e episode) smallDisks() {
+	each := func(do func(id int32, dir string)) {
+		for _, id := range e.Nodes() {
+			for _, path := range e.logDirs(id) {
+				do(id, filepath.Base(path))
+			}
+		}
+	}
+	createBulk(e.Cluster, 6, 3, 3<<10)
+	e.Stop(e.Nodes()...)
+	each(func(id int32, dir string) { e.SizeDir(id, dir, pick[int64](e, 64, 96), pick[int64](e, 73, 79, 79)) })
+	e.calm()
+	id := e.victim()
+	e.end(id, Kill)
+	e.ExpectWrites(17*time.Minute, 2, e.Nodes(id)...)
+	each(func(id int32, dir string) {
+		if percent := e.DirPercent(id, dir); percent > 82 { // the workload writes too
+			e.Errorf("%s of node %d is %d%% full", dir, id, percent)
+		}
+		e.SizeDir(id, dir, 0, 0)
+	})
+	e.calm()
+	admin := kadm.NewClient(e.newClient())
+	defer admin.Close()
+	_, err := admin.DeleteTopic(e.Context(), bulkTopic)
+	e.Must(err)
 }
 
 // failedDir ends with a restart, which an offline directory needs.
