@@ -28,7 +28,9 @@ type Recovery struct {
 	// Unknown are the topics with stray logs, as name(id), and Adopted the new topics for RecoveryOptions.Adopt.
 	// Unreadable describes what could not be compared.
 	Unknown, Adopted, Unreadable []string
-	NewClusterID                 string // with RecoveryOptions.NewCluster
+	// Retained are the retention limits that become -1 because they would delete rescued records, as topic(config=value).
+	Retained     []string
+	NewClusterID string // with RecoveryOptions.NewCluster
 }
 
 // RecoveryOptions are the flags of weir cluster recover; see docs/backup.md.
@@ -36,6 +38,7 @@ type RecoveryOptions struct {
 	// Restore recovers even if most voters are intact, and requires all nodes but Without. NewCluster does the
 	// same for copies, which become a separate cluster.
 	Restore, NewCluster bool
+	SameAddresses       bool     // a new cluster may advertise the addresses of its original
 	Nodes               []string // addresses of other nodes; with NewCluster, no others are contacted
 	Without             []int32
 	Prefer              *int32   // the node whose history continues if there are several

@@ -131,6 +131,7 @@ func (r Recovery) recoverPartition(p *PartitionRecord, copies []LogCopy, name st
 		loss.Moved = append(loss.Moved, fmt.Sprintf("%s@%d", name, copies[0].Broker))
 	case !slices.ContainsFunc(p.Replicas, r.survives):
 		loss.Offline = append(loss.Offline, name)
+	case slices.Contains(p.LastELR, noLeader): // an interrupted recovery has emptied the ISR
 	case len(p.Replicas) > 1 && !slices.ContainsFunc(slices.Concat(p.ISR, p.ELR), r.survives):
 		loss.AtRisk = append(loss.AtRisk, name)
 	}

@@ -167,8 +167,8 @@ func (d *Dirs) checkTogether() error {
 			return nil
 		}
 		return fmt.Errorf("metadata.log.dir %s contains no metadata, but log directory %s contains a "+
-			"cluster's logs: restore the metadata, set cluster.join to another node of the cluster, or "+
-			"remove the logs",
+			"cluster's logs: restore the metadata, set cluster.join to another node of the cluster, run "+
+			`"weir cluster recover", or remove the logs`,
 			d.metadata.path, x.path)
 	}
 	return nil

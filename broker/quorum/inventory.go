@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
+	"sync"
 	"time"
 
 	"weir/broker/replica"
@@ -34,6 +36,7 @@ type Remains struct {
 	Stopped            bool // it runs only the command, and can change its files
 	Marks, BucketMarks []controller.Mark
 	Dirs               []protocol.UUID // of its logs; nil unless it is a broker
+	Advertised         []string
 	Logs               []replica.FoundLog
 	Unreadable         []string
 }
@@ -67,6 +70,33 @@ func ServeRemains(read func(image bool) (Remains, error)) rpc.Handler {
 			return nil, err
 		}
 		return appendJSON(dst, statusResponse{Remains: &r})
+	}
+}
+
+// AnnounceStandby tells the node at an address, which may run the recovery, that this node waits for it. That node
+// may not know this one, or may need streams that this one has opened.
+func AnnounceStandby(ctx context.Context, calls *rpc.Calls, address string) {
+	_ = calls.Call(ctx, address, rpc.Status, statusQuestion{Standby: calls.Address()}, new(struct{})) // it is repeated
+}
+
+// CollectStandbys returns the handler of rpc.Status for the node that runs a recovery, and a function that returns
+// the addresses from AnnounceStandby.
+func CollectStandbys() (rpc.Handler, func() []string) {
+	var mu sync.Mutex
+	addresses := map[string]bool{}
+	handle := func(_, question []byte, _ stream.Identity) ([]byte, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		var asked statusQuestion
+		if json.Unmarshal(question, &asked) == nil && asked.Standby != "" {
+			addresses[asked.Standby] = true
+		}
+		return nil, errors.New("it runs a recovery too, but all nodes except one need --standby")
+	}
+	return handle, func() []string {
+		mu.Lock()
+		defer mu.Unlock()
+		return slices.Collect(maps.Keys(addresses))
 	}
 }
 
@@ -128,7 +158,7 @@ func AskRemains(ctx context.Context, calls *rpc.Calls, process protocol.UUID, ad
 		}
 		if attempt == askAttempts || steady.Sleep(ctx, askPause) != nil {
 			return nil, fmt.Errorf("cannot read the metadata of the node at %s: %w; use this node's own "+
-				"configuration and credentials, or stop that node to exclude it", address, err)
+				"configuration and credentials, and --new-cluster on all nodes or none; or stop that node to exclude it", address, err)
 		}
 	}
 }

@@ -88,9 +88,9 @@ func (r Recovery) SaveFS(fsys vfs.FS, dir string) error {
 	return err
 }
 
-const oldNode = "the cluster was recovered without this node, so its metadata is obsolete: move its data " +
-	"directories elsewhere, and start it with cluster.join. To use its records, recover the cluster again " +
-	"with it (docs/backup.md)"
+const oldNode = "the cluster was recovered without this node, according to the node at %s. If that is a copy, stop it and " +
+	"start this node again. Otherwise start this node on empty directories with cluster.join, or recover the cluster " +
+	"again with it to use its records (docs/backup.md)"
 
 // answerPresence responds to the Presence of a node of any generation.
 func (q *Quorum) answerPresence(p Presence, from stream.Generation) (Admission, error) {
@@ -105,7 +105,7 @@ func (q *Quorum) answerPresence(p Presence, from stream.Generation) (Admission, 
 	case own.Includes(Survivor{p.Node, p.Directory, p.End}):
 		a.Leader = q.cfg.Calls.Address() // it asks again, in the new generation
 	default:
-		a = q.refuse(p, oldNode, true)
+		a = q.refuse(p, fmt.Sprintf(oldNode, q.cfg.Calls.Address()), true)
 	}
 	if own.Generation != 0 {
 		a.Recovery = &own

@@ -25,6 +25,7 @@ type statusQuestion struct {
 	Remains bool    `json:",omitempty"` // for a recovery
 	Image   bool    `json:",omitempty"` // the remains include the image
 	Marks   bool    `json:",omitempty"` // for AskPeers
+	Standby string  `json:",omitempty"` // the address of a caller that waits for a recovery
 	Probe   []int32 `json:",omitempty"` // nodes to connect to before the response
 }
 

@@ -2,8 +2,8 @@ package recovery
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
+	"net"
 	"slices"
 
 	"weir/broker/quorum"
@@ -14,9 +14,6 @@ import (
 
 // check returns an error if the members must not be recovered as they are.
 func (p *Plan) check(q Request, all members, metadata raft.Copy, img *controller.Image) error {
-	if img.ClusterID == "" {
-		return errors.New("no node has the beginning of the metadata: restore a backup")
-	}
 	last := all.lastRecovery()
 	for _, m := range all {
 		// An interrupted copy has changed the cluster id of only some nodes.
@@ -33,7 +30,7 @@ func (p *Plan) check(q Request, all members, metadata raft.Copy, img *controller
 		return fmt.Errorf("this node has none of the log directories of broker %d: run the command on a "+
 			"surviving node, or use a new node.id", p.NodeID)
 	}
-	return cmp.Or(p.checkVoters(q, all, metadata), p.checkMissing(q), all.checkSeeds(q))
+	return cmp.Or(p.checkVoters(q, all, metadata), p.checkMissing(q), all.checkAddresses(q, img))
 }
 
 func (p *Plan) checkVoters(q Request, all members, metadata raft.Copy) error {
@@ -57,6 +54,11 @@ func (p *Plan) checkVoters(q Request, all members, metadata raft.Copy) error {
 
 // checkMissing keeps a restore from giving up a node that is merely late.
 func (p *Plan) checkMissing(q Request) error {
+	for _, id := range q.Without {
+		if slices.Contains(p.Survivors, id) {
+			return fmt.Errorf("node %d takes part although --without lists it: stop it, or omit it there", id)
+		}
+	}
 	missing := slices.DeleteFunc(slices.Clone(p.Lost), func(id int32) bool { return slices.Contains(q.Without, id) })
 	if !q.Restore || len(missing) == 0 {
 		return nil
@@ -69,12 +71,20 @@ func (p *Plan) checkMissing(q Request) error {
 		ErrMissing, missing, advice)
 }
 
-// checkSeeds keeps a new cluster from contacting the nodes of its original.
-func (all members) checkSeeds(q Request) error {
+// checkAddresses keeps a new cluster and its clients from contacting the nodes of its original.
+func (all members) checkAddresses(q Request, img *controller.Image) error {
 	if !q.NewCluster {
 		return nil
 	}
 	for _, m := range all {
+		for _, b := range img.Brokers() {
+			for _, e := range b.Endpoints {
+				if address := net.JoinHostPort(e.Host, fmt.Sprint(e.Port)); slices.Contains(m.Advertised, address) && !q.SameAddresses {
+					return fmt.Errorf("node %d advertises %s like its original, where clients may then write: change "+
+						"advertised.listeners, or add --same-addresses if that address leads to the copy", m.Node, address)
+				}
+			}
+		}
 		for _, seed := range m.Seeds {
 			if !slices.ContainsFunc(all, func(m *member) bool { return m.Address == seed }) && !slices.Contains(q.Nodes, seed) {
 				return fmt.Errorf("the configuration of node %d specifies %s, which may be a node of the original cluster: change "+

@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -60,10 +59,6 @@ func (all members) chooseHistory(prefer *int32) (*member, error) {
 	best := slices.MaxFunc(kept, func(a, b *member) int {
 		return cmp.Or(slices.Compare(kept.rank(a), kept.rank(b)), a.Compare(b.Copy))
 	})
-	if best.Index == 0 {
-		return nil, errors.New("neither this node nor any running node has metadata: start the surviving nodes, " +
-			"and specify one in cluster.join, or restore a backup")
-	}
 	return best, nil
 }
 

@@ -42,15 +42,15 @@ func (all members) ids() (ids []int32) {
 	return ids
 }
 
-// takeInventory asks the nodes in the options. Unless they are for a new cluster, it also asks all nodes that
+// takeInventory asks the standbys and the nodes in the options. Except for a new cluster, it also asks all nodes that
 // any member knows.
-func takeInventory(ctx context.Context, ask Ask, self quorum.Remains, o Options) (members, error) {
-	all := members{{Remains: self}}
-	asked := []string{self.Address}
+func takeInventory(ctx context.Context, q Request) (members, error) {
+	all := members{{Remains: q.Self}}
+	asked := []string{q.Self.Address}
 	for {
-		addresses := slices.Clone(o.Nodes)
+		addresses := append(q.Standbys(), q.Nodes...)
 		for _, m := range all {
-			if !o.NewCluster {
+			if !q.NewCluster {
 				addresses = append(addresses, m.Known()...)
 			}
 		}
@@ -64,13 +64,16 @@ func takeInventory(ctx context.Context, ask Ask, self quorum.Remains, o Options)
 		found, errs := make([]*quorum.Remains, len(addresses)), make([]error, len(addresses))
 		var calls sync.WaitGroup
 		for i, address := range addresses {
-			calls.Go(func() { found[i], errs[i] = ask(ctx, address, false) })
+			calls.Go(func() { found[i], errs[i] = q.Ask(ctx, address, false) })
 		}
 		calls.Wait()
 		if err := cmp.Or(ctx.Err(), cmp.Or(errs...)); err != nil {
 			return nil, err
 		}
 		for i, r := range found {
+			if r == nil && slices.Contains(q.Nodes, addresses[i]) {
+				return nil, fmt.Errorf("%w: no other node responds at %q, which --nodes lists", ErrMissing, addresses[i])
+			}
 			if r == nil {
 				continue
 			}

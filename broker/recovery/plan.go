@@ -11,14 +11,15 @@ import (
 	"weir/broker/quorum"
 	"weir/broker/replica"
 	"weir/broker/tier"
+	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
-	"weir/protocol"
 )
 
 // Options has the fields of broker.RecoveryOptions.
 type Options struct {
 	Restore, NewCluster bool
+	SameAddresses       bool
 	Nodes               []string
 	Without             []int32
 	Prefer              *int32
@@ -40,6 +41,7 @@ type Summary struct {
 	Empty                        []string
 	Moved, SetAside, Borrowed    []string
 	Unknown, Adopted, Unreadable []string
+	Retained                     []string
 	NewClusterID                 string
 }
 
@@ -58,7 +60,8 @@ type Plan struct {
 	// Orders end with the new voter's, so that it cannot lead nodes that still have abandoned logs.
 	Orders []Order
 
-	relocations map[int32][]replica.Relocation
+	relocations  map[int32][]replica.Relocation
+	logsAreNewer bool // than the metadata
 }
 
 // Request is the input of NewPlan.
@@ -66,9 +69,10 @@ type Request struct {
 	Options
 	Self         quorum.Remains // with its image
 	Ask          Ask
-	StaticVoters bool   // the node has controller.quorum.voters
+	Standbys     func() []string // the addresses of those that have called this node
+	Settings     *config.Static
+	NowMs        int64
 	NewClusterID string // used with NewCluster
-	NewID        func() protocol.UUID
 }
 
 // ErrMissing reports that a restore lacks nodes, which may be about to start.
@@ -77,7 +81,7 @@ var ErrMissing = errors.New("not all nodes take part")
 // NewPlan asks the nodes and decides. It fails if the cluster needs no recovery, if a node runs whose data cannot be
 // compared, or if the operator has to choose.
 func NewPlan(ctx context.Context, q Request) (*Plan, error) {
-	all, err := takeInventory(ctx, q.Ask, q.Self, q.Options)
+	all, err := takeInventory(ctx, q)
 	if err != nil {
 		return nil, err
 	}
@@ -97,8 +101,19 @@ func NewPlan(ctx context.Context, q Request) (*Plan, error) {
 	if err != nil {
 		return nil, fmt.Errorf("metadata of node %d: %w", best.Node, err)
 	}
+	isNew := img.ClusterID == ""
+	if isNew {
+		if img, err = all.newMetadata(q); err != nil {
+			return nil, err
+		}
+	}
 	p := &Plan{Summary: all.summarize(metadata, img), relocations: map[int32][]replica.Relocation{}}
-	p.Source = best.Node
+	if p.Source = best.Node; isNew {
+		p.Unreadable = append(p.Unreadable, "all nodes: the whole metadata, with the configs, users and ACLs")
+	}
+	p.logsAreNewer = slices.ContainsFunc(all, func(m *member) bool {
+		return !m.abandoned && (m.Damage != "" && m.Synced > metadata.Index || slices.ContainsFunc(m.openMarks(best), img.Lacks))
+	})
 	if err := p.check(q, all, metadata, img); err != nil {
 		return nil, err
 	}
@@ -185,31 +200,36 @@ func (p *Plan) recoverImage(q Request, all members, metadata raft.Copy, img *con
 	r.Offset = end + skippedEntries
 	r.Term = controller.Term{Number: int32(term), ID: rand.Uint64() | 1, AfterOffset: metadata.Index, AfterTerm: int32(metadata.Term)}
 
-	known, unknown := all.sortLogs(img)
+	found := all.sortLogs(img)
+	var records []controller.Record
 	for t := range img.Topics() {
+		var leading []logCopy
 		for n := range t.Partitions {
 			id := controller.PartitionID{Topic: t.ID, Partition: int32(n)}
-			for _, l := range known[id] {
+			for _, l := range found.known[id] {
 				r.Epochs[id] = max(r.Epochs[id], l.LastEpoch)
 			}
-			if len(known[id]) > 0 {
-				r.Copies[id] = p.chooseCopies(known[id])
+			usable := p.chooseCopies(found.known[id])
+			for _, l := range usable {
+				r.Copies[id] = append(r.Copies[id], controller.LogCopy{Broker: l.on.Node, Dir: l.Dir, LogLength: l.length()})
 			}
-			if _, internal := controller.InternalTopics[t.Name]; len(r.Copies[id]) == 0 && !internal {
+			if _, internal := controller.InternalTopics[t.Name]; len(usable) > 0 {
+				leading = append(leading, usable[0])
+			} else if !internal {
 				p.Empty = append(p.Empty, fmt.Sprintf("%s-%d", t.Name, n))
 			}
 		}
+		records = append(records, p.liftRetention(q, img, t, leading)...)
 	}
 	for _, which := range q.Adopt {
-		if img, err = p.adopt(img, unknown, which, q.NewID()); err != nil {
+		if img, err = p.adopt(img, found, which); err != nil {
 			return nil, err
 		}
 	}
-	p.Unknown = describeUnknown(unknown)
+	p.Unknown = found.describeUnknown()
 
-	var records []controller.Record
-	if img.Vote(p.NodeID).State != controller.VoteAdded && !q.StaticVoters {
-		records = controller.Vote{State: controller.VoteChosen}.Records(p.NodeID)
+	if img.Vote(p.NodeID).State != controller.VoteAdded && len(q.Settings.Voters()) == 0 {
+		records = append(records, controller.Vote{State: controller.VoteChosen}.Records(p.NodeID)...)
 	}
 	if q.NewCluster {
 		r.ClusterID, p.NewClusterID = q.NewClusterID, q.NewClusterID

@@ -25,6 +25,8 @@ type FoundLog struct {
 	// As in controller.LogLength. They are zero for a stray or unreadable log.
 	LastEpoch    int32
 	End, Damaged int64
+	// The newest timestamps of the first batch and of the log; not positive if unknown.
+	OldestMs, NewestMs int64
 }
 
 // Inventory loads and returns all logs, and describes the logs and directories that it cannot read.
@@ -42,6 +44,7 @@ func (m *Manager) Inventory() (logs []FoundLog, unreadable []string) {
 		}
 		for _, name := range names {
 			if l, ok := d.foundLog(name); ok {
+				l.Size, _ = wal.TreeSize(m.cfg.FS, filepath.Join(d.Path, name)) // like a stray log's; measure reports errors
 				if err := l.measure(d.store, &buf); err != nil {
 					unreadable = append(unreadable, fmt.Sprintf("%s: %v", name, err))
 				}
@@ -72,7 +75,10 @@ func (l *FoundLog) measure(store Store, buf *[]byte) error {
 	if err != nil {
 		return err
 	}
-	l.Size = log.Size()
+	l.NewestMs, _ = log.MaxTimestamp()
+	if first, _ := batchAt(log, log.Start(), buf); first != nil { // it may be damaged
+		l.OldestMs = first.MaxTimestamp()
+	}
 	end, epoch := log.End(), int32(-1)
 	for _, d := range slices.Backward(log.Damage()) {
 		if l.Damaged += d.To - d.From; d.To >= end {
@@ -81,22 +87,30 @@ func (l *FoundLog) measure(store Store, buf *[]byte) error {
 	}
 	if saved := savedEpoch(log, end); saved.End > log.Start() {
 		epoch = saved.Epoch // unlike the batch's, it has a checksum
-	} else if end > log.Start() {
-		var data record.Data
-		defer data.Release()
-		if err := log.Read(&data, end-1, end, 1, true); err != nil {
-			return err
-		}
-		last, err := wal.ReadData(&data, buf)
-		if err != nil {
-			return err
-		}
-		if len(last) >= record.HeaderSize {
-			epoch = record.Batch(last).LeaderEpoch()
-		}
+	} else if last, err := batchAt(log, end-1, buf); err != nil {
+		return err
+	} else if last != nil {
+		epoch = last.LeaderEpoch()
 	}
 	l.LastEpoch, l.End = epoch, end
 	return nil
+}
+
+// batchAt returns the batch with an offset, or nil if the log has none.
+func batchAt(log Log, offset int64, buf *[]byte) (record.Batch, error) {
+	if offset < log.Start() || offset >= log.End() {
+		return nil, nil
+	}
+	var data record.Data
+	defer data.Release()
+	if err := log.Read(&data, offset, log.End(), 1, true); err != nil {
+		return nil, err
+	}
+	b, err := wal.ReadData(&data, buf)
+	if err != nil || len(b) < record.HeaderSize {
+		return nil, err
+	}
+	return b, nil
 }
 
 // Relocation sets a log aside. If Topic is set, the log then becomes the same partition of that topic.

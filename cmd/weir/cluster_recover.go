@@ -50,6 +50,9 @@ After most voters are permanently lost:
 			if c.Flags().Changed("prefer") {
 				f.options.Prefer = &prefer
 			}
+			if c.Flags().Changed("adopt") && len(f.options.Adopt) == 0 {
+				return errors.New("--adopt is empty: specify a topic")
+			}
 			return runRecover(p, f)
 		},
 	}
@@ -59,7 +62,8 @@ After most voters are permanently lost:
 	set.BoolVar(&f.options.Restore, "restore", false, "recover even if most voters are intact, and require all nodes")
 	set.BoolVar(&f.standby, "standby", false, "take part in the recovery that another node runs")
 	set.BoolVar(&f.options.NewCluster, "new-cluster", false, "restore copies as a separate cluster with a new id")
-	set.StringSliceVar(&f.options.Nodes, "nodes", nil, "new `addresses` of the other nodes, as --standby prints them")
+	set.BoolVar(&f.options.SameAddresses, "same-addresses", false, "let a new cluster on an isolated network keep its original's addresses")
+	set.StringSliceVar(&f.options.Nodes, "nodes", nil, "`addresses` of nodes that have moved or that this one does not know, as --standby prints them")
 	set.Int32SliceVar(&f.options.Without, "without", nil, "`ids` of lost nodes that a restore gives up")
 	set.Int32Var(&prefer, "prefer", 0, "`id` of the node whose history continues, if there are several")
 	set.StringSliceVar(&f.options.Adopt, "adopt", nil, "create topics from the stray logs of these `topics`")
@@ -104,7 +108,8 @@ func runRecover(p process, f recoverFlags) error {
 		return err
 	}
 	fmt.Fprintf(p.out, "The quorum is rebuilt. Start the stopped nodes (%s), and then replace any lost nodes with empty ones.\n"+
-		"Do not repeat this command on the other nodes. Check for hanging transactions (docs/backup.md).\n", ids(done.Stopped))
+		"Do not repeat this command on the other nodes.\n"+
+		"Restart consumers before producers resume, and check for hanging transactions (docs/backup.md).\n", ids(done.Stopped))
 	if done.NewClusterID != "" {
 		fmt.Fprintf(p.out, "If the copies' configurations set cluster.id, first change it to %s.\n", done.NewClusterID)
 	}
@@ -143,11 +148,12 @@ What can be lost:
 	printPartitions(out, "Partitions of which no survivor has records", r.Empty)
 	printPartitions(out, "Logs of an abandoned history, which are set aside", r.SetAside)
 	printPartitions(out, "Topics with logs that the metadata does not know, which are set aside unless you add --adopt", r.Unknown)
-	if len(r.Moved)+len(r.Borrowed)+len(r.Adopted) > 0 {
+	if len(r.Moved)+len(r.Borrowed)+len(r.Adopted)+len(r.Retained) > 0 {
 		fmt.Fprintln(out, "\nWhat is rescued:")
 	}
 	printPartitions(out, "Logs that replace a shorter replica", r.Moved)
 	printPartitions(out, "Logs of an abandoned history that continue, because the chosen one has no records", r.Borrowed)
+	printPartitions(out, "Retention limits that would delete records, and become -1 until you set them again", r.Retained)
 	printPartitions(out, "New topics from stray logs, with one replica and unlimited retention", r.Adopted)
 }
 

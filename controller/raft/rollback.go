@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -70,6 +71,9 @@ func (n *Node) askPeers(servers []Server) []Peer {
 // had other voters, and that one of them leads.
 func (n *Node) checkSoleVoter(s *state) (follows bool, err error) {
 	peers, last := n.askPeers(serversOf(s.servers)), max(s.log.last, s.snapshot.Index)
+	if slices.ContainsFunc(peers[1:], func(p Peer) bool { return p.ID == n.cfg.NodeID }) {
+		return false, errors.New(`this is a copy of a running node: make it a separate cluster with "weir cluster recover --new-cluster"`)
+	}
 	if findNewer(peers, last, nil) == nil {
 		return false, nil
 	}

@@ -42,7 +42,8 @@ func (cl *cluster) keepMarks() {
 func (cl *cluster) askPeers(ctx context.Context, servers []raft.Server) []raft.Peer {
 	addresses := cl.seeds()
 	for _, s := range servers {
-		if s.ID != cl.nodeID {
+		// A copy of a single broker is harmless unless it shares a bucket with its original.
+		if s.ID != cl.nodeID || cl.storage.tiered != nil && s.Address != cl.calls.Address() {
 			addresses = append(addresses, s.Address)
 		}
 	}

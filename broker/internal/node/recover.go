@@ -26,6 +26,9 @@ import (
 // awaitNodes is how long a restore waits for the other nodes, whose commands may start at the same time.
 const awaitNodes = 15 * time.Second
 
+// announcePause is the time between two calls of a standby to a node.
+const announcePause = 250 * time.Millisecond
+
 // Recover implements broker.Config.RecoverWith.
 func (c Config) Recover(ctx context.Context, o recovery.Options, confirm func(recovery.Summary) error) (err error) {
 	n := newNode(c)
@@ -40,6 +43,12 @@ func (c Config) Recover(ctx context.Context, o recovery.Options, confirm func(re
 	cl := n.cluster
 	request, err := cl.recoveryRequest(ctx, o)
 	if err != nil {
+		return err
+	}
+	var collect rpc.Handler
+	collect, request.Standbys = quorum.CollectStandbys()
+	cl.calls.SetHandlers(map[rpc.Kind]rpc.Handler{rpc.Status: collect})
+	if err := steady.Sleep(ctx, 4*announcePause); err != nil {
 		return err
 	}
 	asked, err := recovery.NewPlan(ctx, request)
@@ -117,11 +126,10 @@ func (c Config) Standby(ctx context.Context, o recovery.Options, ready func(addr
 	if !o.NewCluster {
 		others = append(quorum.Remains{Copy: stored, Node: n.nodeID, Seeds: n.seeds()}.Known(), others...)
 	}
-	// A node that cannot authenticate here needs streams that this node has opened.
 	for _, address := range others {
 		n.tasks.start(func() {
-			for steady.Sleep(waiting, time.Second/2) == nil {
-				_, _ = cl.calls.WhoIs(waiting, address)
+			for steady.Sleep(waiting, announcePause) == nil {
+				quorum.AnnounceStandby(waiting, cl.calls, address)
 			}
 		})
 	}
@@ -141,7 +149,7 @@ func (n *Node) openForRecovery(ctx context.Context, o recovery.Options) (stored 
 			err = fmt.Errorf("%w: stop this node first", err)
 		}
 	}()
-	n.storage.changesCluster = o.NewCluster
+	n.storage.recovers, n.storage.changesCluster = true, o.NewCluster
 	if err := n.openPorts(ctx); err != nil {
 		return stored, err
 	}
@@ -161,5 +169,13 @@ func (n *Node) openForRecovery(ctx context.Context, o recovery.Options) (stored 
 	}
 	img, err := stored.Image()
 	n.serving.logins.SetMetadata(func() *controller.Image { return img })
+	for _, s := range stored.Servers {
+		if s.ID == n.nodeID && !o.NewCluster && err == nil {
+			who, failure := n.cluster.calls.WhoIs(ctx, s.Address)
+			if failure == nil && who.Cluster == n.clusterID && who.Node == n.nodeID && who.Incarnation != n.incarnation {
+				err = fmt.Errorf("the original of this node is running at %s: add --new-cluster, or stop the original for good", s.Address)
+			}
+		}
+	}
 	return stored, err
 }

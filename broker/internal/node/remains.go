@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"net"
 	"time"
 
 	"weir/broker/quorum"
@@ -30,6 +31,9 @@ func (cl *cluster) readRemains(ctx context.Context, image bool) (r quorum.Remain
 	if !cl.settings.HasRole("broker") {
 		return r, nil
 	}
+	for _, e := range cl.endpoints {
+		r.Advertised = append(r.Advertised, net.JoinHostPort(e.AdvertisedHost, fmt.Sprint(e.AdvertisedPort)))
+	}
 	for _, d := range dirs.Logs() {
 		r.Dirs = append(r.Dirs, d.ID)
 	}
@@ -48,8 +52,8 @@ func (cl *cluster) readRemains(ctx context.Context, image bool) (r quorum.Remain
 func (cl *cluster) recoveryRequest(ctx context.Context, o recovery.Options) (recovery.Request, error) {
 	self, err := cl.readRemains(ctx, true)
 	return recovery.Request{
-		Options: o, Self: self, StaticVoters: len(cl.settings.Voters()) > 0,
-		NewClusterID: cl.cfg.newUUID().String(), NewID: cl.cfg.newUUID,
+		Options: o, Self: self, Settings: cl.settings, NowMs: cl.cfg.Now().UnixMilli(),
+		NewClusterID: cl.cfg.newUUID().String(), Standbys: func() []string { return nil },
 		Ask: func(ctx context.Context, address string, image bool) (*quorum.Remains, error) {
 			return quorum.AskRemains(ctx, cl.calls, cl.incarnation, address, image)
 		},
@@ -104,7 +108,7 @@ func (cl *cluster) recoverAlone(ctx context.Context) (recovered bool, err error)
 	cl.marks.Set(nil)
 	cl.deletedEarlier = request.Self.Deleted
 	cl.log.Warn("recovered metadata that is older than the logs: configs, users and ACLs have their older values, and "+
-		"the logs of newer topics are set aside (docs/backup.md)", "topics", plan.Unknown)
+		"the logs of newer topics are set aside (docs/backup.md)", "topics", plan.Unknown, "retention_set_to_unlimited", plan.Retained)
 	return true, nil
 }
 

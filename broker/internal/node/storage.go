@@ -32,6 +32,7 @@ type storage struct {
 	branched   *branched                 // nil unless this broker is a branch
 	kafka      *kafkadata.Data           // nil unless this broker continues data of Kafka
 
+	recovers       bool // logs without metadata are accepted
 	changesCluster bool // a recovery gives the directories a new cluster id
 }
 
@@ -75,7 +76,7 @@ func (st *storage) inspectDirs() (err error) {
 		ChangesCluster: st.changesCluster,
 		NewID:          st.cfg.newUUID,
 		HasSeeds: func() bool {
-			return len(st.seeds()) > 0
+			return st.recovers || len(st.seeds()) > 0
 		},
 		Log:    st.log,
 		WALLog: st.loggers.Logger(logging.WAL),

@@ -324,7 +324,7 @@ func TestBackupRestoreIsInterrupted(t *testing.T) {
 			c.putBack()
 			c.AllowRecoveryAdvice(false)
 			forked := []func(){c.Backup(1), c.Backup(2), c.Backup(3)}
-			o := broker.RecoveryOptions{Prefer: new(int32(3)), NewCluster: victim == 2, Nodes: c.addresses(2, 3)}
+			o := broker.RecoveryOptions{Prefer: new(int32(3)), NewCluster: victim == 2, SameAddresses: true, Nodes: c.addresses(2, 3)}
 			const step = 7 // other seeds try the other operations
 			for nth, hit := 1+int(c.options.Seed%step), true; hit; nth += step {
 				c.putBack(forked...)
@@ -436,5 +436,71 @@ func TestMovedLogsOfAbsentBroker(t *testing.T) {
 		if left, _ := filepath.Glob(filepath.Join(c.logDirs(4)[0], "ordinary-*")); len(left) > 0 {
 			c.Errorf("node 4 still has %v", left)
 		}
+	})
+}
+
+func TestBackupCopyIsKeptFromItsOriginal(t *testing.T) {
+	Run(t, Options{Nodes: 1, Tiered: true}, func(c *Cluster) {
+		twin := cloneHosts(c, 1)
+		if exits := runClones(twin, time.Second); !strings.Contains(exits, "copy of a running node") {
+			c.Errorf("the copy exits with %s", exits)
+		}
+		twin.expectRejection(1, broker.RecoveryOptions{}, "the original of this node is running")
+		twin.options.Set = []string{"advertised.listeners=PLAINTEXT://" + c.addresses(1)[0]}
+		twin.expectRejection(1, broker.RecoveryOptions{NewCluster: true}, "change advertised.listeners")
+	})
+}
+
+// Node 1 knows node 2 neither from its backup nor from its configuration.
+func TestBackupLacksStandby(t *testing.T) {
+	Run(t, Options{Nodes: 1}, func(c *Cluster) {
+		restore := c.coldBackup(1)
+		c.AwaitReady(c.Add())
+		c.CreateTopic("t", []int32{2})
+		c.Write("t", 3)
+		c.putBack(restore)
+		c.options.Set = []string{"cluster.join="}
+		c.mustRestore(1, broker.RecoveryOptions{})
+		c.Start(1, 2)
+		c.expectRecords(map[string]int{"t": 3})
+	})
+}
+
+func TestBackupOutlivesRetention(t *testing.T) {
+	for _, damaged := range []bool{false, true} {
+		Run(t, Options{Nodes: 1, Set: []string{"log.retention.ms=600000"}}, func(c *Cluster) {
+			c.CreateTopic("t", []int32{1})
+			c.CreateTopic("damage-here", []int32{1})
+			c.Write("t", 3)
+			c.Stop(1)
+			if c.Sleep(11 * time.Minute); damaged {
+				c.damageEntry(1, "damage-here")
+				c.Recover(1)
+			} else {
+				c.mustRestore(1, broker.RecoveryOptions{})
+			}
+			c.Start(1)
+			c.Sleep(6 * time.Minute) // retention has run
+			c.expectRecords(map[string]int{"t": 3})
+		})
+	}
+}
+
+// No node has any metadata left, and a full disk interrupts the first attempt.
+func TestDamagedMetadataIsReplaced(t *testing.T) {
+	Run(t, Options{}, func(c *Cluster) {
+		c.CreateTopic("t", []int32{1}, []int32{2}, []int32{3})
+		c.Produce(&kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t", Partition: 1}, &kgo.Record{Topic: "t", Partition: 2})
+		c.putBack()
+		for _, id := range c.Nodes() {
+			c.damageEntry(id, "metadata.version")
+		}
+		c.expectRejection(1, broker.RecoveryOptions{}, "add --adopt")
+		o, free := broker.RecoveryOptions{Adopt: []string{"t"}}, c.FillDisk(2)
+		c.expectRejection(1, o, "run the commands again")
+		free()
+		c.mustRestore(1, o)
+		c.Start(1, 2, 3)
+		c.expectRecords(map[string]int{"t": 3})
 	})
 }

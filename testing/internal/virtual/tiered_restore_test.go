@@ -183,7 +183,7 @@ func TestTieredCopyOfCopy(t *testing.T) {
 			s.upload("later", 4, 4)
 			putBack()
 			others = s.objects("*")
-			s.restore(broker.RecoveryOptions{NewCluster: true, Nodes: s.addresses(2, 3)})
+			s.restore(broker.RecoveryOptions{NewCluster: true, SameAddresses: true, Nodes: s.addresses(2, 3)})
 			s.expectValues(0)
 		}
 		for _, id := range s.Nodes() { // every replica is new in the end
