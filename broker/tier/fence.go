@@ -3,6 +3,7 @@ package tier
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"weir/broker/replica"
@@ -19,24 +20,33 @@ type fence struct {
 	// Objects that leaders before epoch have uploaded are abandoned if they reach beyond end.
 	epoch int32
 	end   int64
+	// If undoes is not 0, the log is from before the fence with that epoch. The fences and the records from
+	// there up to epoch are void.
+	undoes int32
 }
 
 // A fence sorts before the cuts, so a list that has it lacks the cuts that were deleted before it.
-const fenceFormat = "recovery-%d-%x-%d-%d"
+const fenceFormat = "recovery-%d-%x-%d-%d-%d"
 
-func newFence(img *controller.Image, epoch int32, end int64) fence {
+func newFence(img *controller.Image, epoch int32, end int64, undoes int32) fence {
 	m := img.Mark()
-	return fence{m.Term, m.ID, epoch, end}
+	return fence{m.Term, m.ID, epoch, end, undoes}
 }
 
-func (f fence) name() string { return fmt.Sprintf(fenceFormat, f.term, f.termID, f.epoch, f.end) }
+func (f fence) name() string {
+	return fmt.Sprintf(fenceFormat, f.term, f.termID, f.epoch, f.end, f.undoes)
+}
 
 func parseFence(name string) (f fence, ok bool) {
-	_, err := fmt.Sscanf(name, fenceFormat, &f.term, &f.termID, &f.epoch, &f.end)
+	_, err := fmt.Sscanf(name, fenceFormat, &f.term, &f.termID, &f.epoch, &f.end, &f.undoes)
 	return f, err == nil
 }
 
-func (f fence) excludes(o object.Object) bool { return o.Leader < f.epoch && o.End > f.end }
+func (f fence) excludes(o object.Object) bool {
+	return o.Leader < f.epoch && o.End > f.end || f.voids(o.Epoch)
+}
+
+func (f fence) voids(epoch int32) bool { return f.undoes != 0 && f.undoes <= epoch && epoch < f.epoch }
 
 // isIn reports whether the fence is provably of img's history. That of another history may exclude the
 // very objects that a later recovery has returned to.
@@ -58,6 +68,36 @@ func (c *contents) applyFence(f fence) {
 		}
 		return f.excludes(o)
 	})
+}
+
+// applyFences applies the fences that no later one undoes. They are ordered from the newest to the oldest.
+func (c *contents) applyFences(fences []fence) {
+	var later fence
+	for _, f := range fences {
+		if !later.voids(f.epoch) {
+			c.applyFence(f)
+			later = f
+		}
+	}
+}
+
+// undoFences returns the fences for a log that a recovery may have taken from before earlier recoveries. If they
+// leave a gap before the log, it undoes as few as will close it.
+func (c *contents) undoFences(fences []fence, log *replica.Copyable) []fence {
+	for i := range len(fences) + 1 {
+		next := fence{epoch: math.MaxInt32, end: math.MaxInt64}
+		if i > 0 {
+			next.undoes = fences[i-1].epoch
+		}
+		tried, left := append([]fence{next}, fences...), contents{objects: slices.Clone(c.objects)}
+		left.applyFences(tried)
+		newest, _ := object.Newest(left.objects, object.Log{Start: log.Start, End: log.End, Epochs: log.Epochs})
+		if max(newest.End, c.cut) >= log.Start {
+			c.undoes = next.undoes
+			return tried
+		}
+	}
+	return fences
 }
 
 // predatesFence reports whether an object was uploaded before a recovery.
@@ -100,7 +140,7 @@ func (s *Store) settle(p *part, c *replica.Copyable) error {
 		}
 	}
 	if p.needsFence {
-		if err := s.putBytes(s.partitionPrefix(p.id)+newFence(img, c.LeaderEpoch, p.End()).name(), nil); err != nil {
+		if err := s.putBytes(s.partitionPrefix(p.id)+newFence(img, c.LeaderEpoch, p.End(), p.undoes).name(), nil); err != nil {
 			return err
 		}
 	}

@@ -18,7 +18,8 @@ type contents struct {
 	// The highest cuts of lost clusters, and of the originals of a copy.
 	lostCut, originalCut int64
 	fences               []fence
-	abandoned            int // the number of objects that applyFence has removed
+	undoes               int32 // for the next fence
+	abandoned            int   // the number of objects that applyFence has removed
 }
 
 // maxLists limits the requests that list one partition at the same time. A store returns at most

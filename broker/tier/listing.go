@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -157,7 +158,7 @@ func (p *part) readList(ctx context.Context, c *replica.Copyable) (todo chores, 
 	p.mu.Lock()
 	uploads := p.uploads
 	p.mu.Unlock()
-	found, err := p.listAll(ctx)
+	found, err := p.listAll(ctx, c)
 	if err != nil {
 		return todo, err
 	}
@@ -243,6 +244,7 @@ func (p *part) findChores(found *contents, spare, foreign []object.Object, needs
 	todo := chores{
 		savedCut:   found.cut,
 		needsFence: needsFence,
+		undoes:     found.undoes,
 		abandoned:  found.abandoned,
 		spare:      p.appendGarbage(nil, spare),
 	}
@@ -294,8 +296,8 @@ func (p *part) findNewest(
 	}
 }
 
-// listAll lists the objects of the partition and of its origins, without those that are fenced off.
-func (p *part) listAll(ctx context.Context) (*contents, error) {
+// listAll lists the objects of the partition and of its origins, without those that are fenced off. c may be nil.
+func (p *part) listAll(ctx context.Context, c *replica.Copyable) (*contents, error) {
 	if err := p.s.verifyHistory(ctx); err != nil {
 		return nil, err
 	}
@@ -304,7 +306,7 @@ func (p *part) listAll(ctx context.Context) (*contents, error) {
 		return nil, err
 	}
 	img := p.s.image.Load()
-	var inherited []fence
+	var fences []fence
 	end := int64(math.MaxInt64)
 	for i, from := range p.origins {
 		found, err := p.s.listObjects(ctx, from.prefix)
@@ -314,7 +316,7 @@ func (p *part) listAll(ctx context.Context) (*contents, error) {
 		if end = min(end, from.end); from.isOriginal {
 			from.end = end
 			all.originalCut = max(all.originalCut, min(found.cut, end))
-			inherited = append(inherited, slices.DeleteFunc(found.fences, func(f fence) bool { return !f.isIn(img) })...)
+			fences = append(fences, slices.DeleteFunc(found.fences, func(f fence) bool { return !f.isIn(img) })...)
 		} else {
 			// The other cluster may live, and may have deleted records that this cluster never had.
 			all.lostCut = max(all.lostCut, min(found.cut, from.end))
@@ -326,12 +328,14 @@ func (p *part) listAll(ctx context.Context) (*contents, error) {
 	}
 	for _, f := range all.fences {
 		if f.term >= img.RecoveryTerm() || f.isIn(img) {
-			all.applyFence(f)
+			fences = append(fences, f)
 		}
 	}
-	for _, f := range inherited {
-		all.applyFence(f)
+	slices.SortFunc(fences, func(a, b fence) int { return cmp.Compare(b.epoch, a.epoch) })
+	if c != nil && all.lacksFence(img) {
+		fences = all.undoFences(fences, c)
 	}
+	all.applyFences(fences)
 	return all, nil
 }
 

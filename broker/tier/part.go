@@ -136,7 +136,7 @@ func (p *part) StateAt(ctx context.Context, offset int64) ([]byte, error) {
 }
 
 func (p *part) readState(ctx context.Context, offset int64) ([]byte, error) {
-	found, err := p.listAll(ctx)
+	found, err := p.listAll(ctx, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -254,7 +254,7 @@ func (s *Store) deletePartition(img *controller.Image, t *controller.Topic, id p
 	// not see their records again.
 	cut := prefix + object.CutName(origins[0].end)
 	if origins[0].isOriginal { // the local log may still have records below its end
-		cut = prefix + newFence(img, t.Partition(id.Partition).LeaderEpoch, 0).name()
+		cut = prefix + newFence(img, t.Partition(id.Partition).LeaderEpoch, 0, 0).name()
 	}
 	found, err := s.listEntries(s.ctx, prefix)
 	if err != nil {

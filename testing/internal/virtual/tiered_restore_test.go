@@ -204,3 +204,24 @@ func TestTieredCopyOfCopy(t *testing.T) {
 		}
 	})
 }
+
+// The second restore returns one node to the records that the first has abandoned.
+func TestTieredLogFromBeforeEarlierRecovery(t *testing.T) {
+	runTieredStory(t, 3, func(s *tieredStory) {
+		s.movePartition("t", 0, 1)
+		s.upload("first", 2)
+		early := s.Backup(1)
+		s.upload("second", 3)
+		late, want := s.Backup(1), slices.Clone(s.want)
+		s.putBack(early)
+		s.want = s.want[:2]
+		s.restore(broker.RecoveryOptions{})
+		s.upload("abandoned", 1, 4)
+		s.putBack(late)
+		s.want = want
+		s.restore(broker.RecoveryOptions{})
+		s.upload("new", 2)
+		s.restart()
+		s.expectValues(0)
+	})
+}
