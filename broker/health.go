@@ -12,6 +12,10 @@ import (
 // node that is only a controller is ready when the cluster has an active controller.
 func (b *Broker) CheckReady() error { return node.Of(b).CheckReady() }
 
+// CheckServing is like CheckReady, but does not require an active controller. Without one, brokers
+// continue to serve the partitions that they lead, so load balancers should keep them.
+func (b *Broker) CheckServing() error { return node.Of(b).CheckServing() }
+
 // CheckInSync returns nil if the broker is ready and all of its replicas are in sync, or the reason
 // why not. After a restart of this broker, the next broker of the cluster should restart only then:
 // a partition with two replicas behind may refuse producers (min.insync.replicas).

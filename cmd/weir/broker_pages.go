@@ -71,7 +71,7 @@ func brokerPages(s *config.Static, b *running, log *slog.Logger) []web.Page {
 	pages := []web.Page{
 		{Pattern: "/", Handler: b.console(s, log)},
 		{Pattern: "GET /healthz", Handler: http.HandlerFunc(healthz), Always: true},
-		{Pattern: "GET /readyz", Handler: b.check((*broker.Broker).CheckReady), Always: true},
+		{Pattern: "GET /readyz", Handler: http.HandlerFunc(b.readyz), Always: true},
 		{Pattern: "GET /readyz/in-sync", Handler: b.check((*broker.Broker).CheckInSync), Always: true},
 		{Pattern: "GET /metrics", Handler: b.metrics(), Always: true},
 		{Pattern: "POST /reset", Handler: foreign.Handler(b.reset(s))},
@@ -107,6 +107,15 @@ func controlURL(b *broker.Broker, pages *web.Server) *string {
 
 // healthz answers as long as the process runs.
 func healthz(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") }
+
+// readyz selects its check by a parameter, not a path, so that a probe also works with earlier versions.
+func (b *running) readyz(w http.ResponseWriter, r *http.Request) {
+	health := (*broker.Broker).CheckReady
+	if r.URL.Query().Get("exclude") == "controller" {
+		health = (*broker.Broker).CheckServing
+	}
+	b.check(health).ServeHTTP(w, r)
+}
 
 // check serves a page that is "ok" if a check of the broker succeeds. Otherwise the page has status
 // 503 and the reason.

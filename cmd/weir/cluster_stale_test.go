@@ -70,6 +70,7 @@ func TestStatusWithoutController(t *testing.T) {
 	}
 	const problem = "the cluster has no active controller"
 	until(t, "the controller has stepped down", func() bool { return page("/readyz") == problem+"\n" })
+	want(page("/readyz?exclude=controller"), "^ok\n$")
 	const advice = `Voters: nodes 1, 2, 3\.\sResponding: node 1\.\sStart at least 1 of nodes 2, 3\.`
 	want(command("cluster", "status"), "no controller, 3 partitions, at least 3 under-replicated", advice,
 		`\n1 .* alive +voter `, `\n2 .* unreachable +voter +\? +0\n`, "node 1: "+problem, "node 3: does not respond")

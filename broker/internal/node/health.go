@@ -80,7 +80,12 @@ func (cl *cluster) unreachable() []reach.Failure {
 }
 
 // CheckReady implements broker.Broker.CheckReady.
-func (n *Node) CheckReady() error {
+func (n *Node) CheckReady() error { return n.checkReady(true) }
+
+// CheckServing implements broker.Broker.CheckServing.
+func (n *Node) CheckServing() error { return n.checkReady(false) }
+
+func (n *Node) checkReady(needsController bool) error {
 	select {
 	case <-n.ctx.Done():
 		return errors.New("the broker is shutting down")
@@ -92,7 +97,7 @@ func (n *Node) CheckReady() error {
 	if n.cluster.outdated.Load() {
 		return errors.New("the node is not receiving the cluster metadata")
 	}
-	if _, _, ok := n.cluster.raft.Leader(); !ok {
+	if _, _, ok := n.cluster.raft.Leader(); !ok && needsController {
 		return errors.New("the cluster has no active controller")
 	}
 	if !n.settings.HasRole("broker") {
