@@ -176,6 +176,11 @@ func TestAPIServer(t *testing.T) {
 			}
 		})
 	}
+	t.Run("upgrade from the first chart", k.testUpgrade)
+	t.Run("unready pods", k.testUnready)
+	t.Run("scale-down", k.testScaleDown)
+	t.Run("pod values", k.testPodValues)
+	t.Run("external services", k.testExternalServices)
 	t.Run("growth", func(t *testing.T) {
 		run := k.namespace(t, "growth")
 		run("", "helm", "install", "weir", chartDir)
@@ -198,7 +203,7 @@ func TestAPIServer(t *testing.T) {
 		}
 		awaitPods(t, run, 2*len(releases))
 		run(strings.Replace(allFeatures, "racks: [a, b]", "rackLabel: topology.kubernetes.io/zone", 1),
-			"helm", "upgrade", "123", chartDir, "--values=-", "--set=topics[0].name=payments")
+			"helm", "upgrade", "123", chartDir, "--values=-", "--set=topics[0].name=payments,allowUnready=true")
 	})
 	t.Run("dependency", func(t *testing.T) {
 		run := k.namespace(t, "dependency")

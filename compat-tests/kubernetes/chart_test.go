@@ -16,7 +16,10 @@ import (
 
 const chartDir = "../../deploy/helm"
 
-// allFeatures are values that enable every optional object and volume.
+// firstChart is the chart's first release, as helm package wrote it.
+const firstChart = "testdata/weir-0.1.0.tgz"
+
+// allFeatures are values that enable every optional object and volume that firstChart also has.
 const allFeatures = `
 racks: [a, b]
 tls: {enabled: true, existingSecret: certificate}
@@ -37,10 +40,10 @@ func need(t testing.TB, condaPackage string, programs ...string) {
 }
 
 // template returns the output of helm template, or its error message.
-func template(t testing.TB, release, values string) ([]byte, error) {
+func template(t testing.TB, chart, values string) ([]byte, error) {
 	t.Helper()
 	need(t, "kubernetes-helm", "helm")
-	cmd := exec.Command("helm", "template", release, chartDir, "--namespace", namespace, "--values", "-")
+	cmd := exec.Command("helm", "template", "events", chart, "--namespace", namespace, "--values", "-")
 	cmd.Stdin = strings.NewReader(values)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
@@ -54,7 +57,12 @@ func template(t testing.TB, release, values string) ([]byte, error) {
 // render returns the objects of the release "events".
 func render(t testing.TB, values string) *manifest {
 	t.Helper()
-	out, err := template(t, "events", values)
+	return renderChart(t, chartDir, values)
+}
+
+func renderChart(t testing.TB, chart, values string) *manifest {
+	t.Helper()
+	out, err := template(t, chart, values)
 	if err != nil {
 		t.Fatalf("helm template: %v\n%s", err, out)
 	}
@@ -132,14 +140,33 @@ func TestJobIgnoresBrokerResources(t *testing.T) {
 	}
 }
 
+// A changed job would run again, and create the topics that have been deleted since.
+func TestJobOfFirstChart(t *testing.T) {
+	for _, values := range []string{"topics: [{name: orders}]", allFeatures} {
+		if got, want := render(t, values).job, renderChart(t, firstChart, values).job; !reflect.DeepEqual(got, want) {
+			t.Errorf("the job is %+v, want %+v", got, want)
+		}
+	}
+}
+
+func TestListenersInExtraEnv(t *testing.T) {
+	out, err := template(t, chartDir, "extraEnv: [{name: WEIR_LISTENERS, value: 'OWN://:9094'}]")
+	if err != nil || bytes.Contains(out, []byte("FORWARDED")) {
+		t.Errorf("error %v, want no additional listener:\n%s", err, out)
+	}
+}
+
 func TestUsualSpellings(t *testing.T) {
 	for values, want := range map[string]string{
 		"racks: [1, 2, 3]":                         "racks=( '1' '2' '3' )",
 		"image: {pullSecrets: [{name: registry}]}": `- name: "registry"`,
 		"topics: [{name: orders, config: }]":       "--topic='orders'",
 		"global:":                                  "StatefulSet",
+
+		"config: {schema.registry.listeners: 'https://[::1]:8443'}": "containerPort: 8443",
+		"external: {type: LoadBalancer, hosts: [a, '']}":            "events-weir-ext-1",
 	} {
-		if out, err := template(t, "events", values); err != nil || !bytes.Contains(out, []byte(want)) {
+		if out, err := template(t, chartDir, values); err != nil || !bytes.Contains(out, []byte(want)) {
 			t.Errorf("%s: error %v, want %q in:\n%.300s", values, err, want, out)
 		}
 	}
@@ -190,8 +217,20 @@ func TestBadValues(t *testing.T) {
 		"seedCount: 3":                               "seedCount",
 		"fullnameOverride: Weir":                     "fullnameOverride",
 		"{serviceName: a, headlessServiceName: a}":   "must differ",
+
+		"config: {listeners: 'A://:1'}":                 "use the value external",
+		"maintenance: [1]":                              "numbered from 0",
+		"podLabels: {app.kubernetes.io/name: a}":        "selects its pods",
+		"serviceAccount: {annotations: {a: b}}":         "needs serviceAccount.create",
+		"external: {type: Ingress}":                     "type",
+		"external: {type: NodePort, hosts: ['a:1']}":    "hosts",
+		"external: {type: NodePort, hosts: ['', a]}":    "empty entry",
+		"external: {type: NodePort, sourceRanges: [a]}": "applies only",
+
+		"{replicaCount: 2, external: {type: LoadBalancer, hosts: [a]}}":     "a different address",
+		"{extraEnv: [{name: KAFKA_LISTENERS}], external: {type: NodePort}}": "conflicts with the listeners",
 	} {
-		if out, err := template(t, "events", values); err == nil || !bytes.Contains(out, []byte(want)) {
+		if out, err := template(t, chartDir, values); err == nil || !bytes.Contains(out, []byte(want)) {
 			t.Errorf("%s: error %v, want one with %q:\n%.300s", values, err, want, out)
 		}
 	}

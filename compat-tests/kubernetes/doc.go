@@ -3,6 +3,7 @@
 // server without nodes, and runs their pods as processes in network namespaces.
 //
 // Start with TestRollingRestart in rollout_test.go. pod_test.go starts a pod as the kubelet does,
-// and dns_test.go resolves the names of services. Only root can create the namespaces. Tests skip
+// and dns_test.go resolves the names of services. release_test.go upgrades releases, and
+// access_linux_test.go connects from outside. Only root can create the namespaces. Tests skip
 // without helm, or without the programs in apiserver_test.go.
 package kubernetes

@@ -92,7 +92,7 @@ func (m *manifest) add(document []byte) error {
 // bootstrapService returns the name of the service for clients.
 func (m *manifest) bootstrapService() string {
 	for name, service := range m.services {
-		if service.Spec.ClusterIP != "None" {
+		if service.Spec.ClusterIP != "None" && service.Spec.Type == "" {
 			return name
 		}
 	}
@@ -145,7 +145,7 @@ func (m *manifest) checkReferences(t *testing.T) {
 			return claim.Name == mount.Name
 		})
 	}
-	if len(broker.VolumeMounts) != 1 || !isClaimed(broker.VolumeMounts[0]) {
-		t.Errorf("the container mounts %v, want the volume of the claim", broker.VolumeMounts)
+	if len(broker.VolumeMounts) != 2 || !isClaimed(broker.VolumeMounts[0]) {
+		t.Errorf("the container mounts %v, want the volumes of the claim and of maintenance mode", broker.VolumeMounts)
 	}
 }

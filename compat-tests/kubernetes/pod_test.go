@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -22,6 +23,7 @@ import (
 
 const (
 	namespace    = "shop"
+	nodeAddress  = "127.0.0.2"
 	readyWithin  = time.Minute
 	probeEvery   = 100 * time.Millisecond
 	nameLag      = time.Second // until DNS knows the address of a new pod
@@ -32,6 +34,7 @@ const (
 // host name and volumes of its own, and with a root file system that it cannot write.
 type pod struct {
 	name    string
+	netns   string
 	address netip.Addr
 	command *exec.Cmd
 	exited  chan struct{}
@@ -97,8 +100,7 @@ func (c *cluster) startPod(ordinal int) {
 func (c *cluster) run(name string, spec corev1.PodSpec) *pod {
 	c.t.Helper()
 	p := &pod{name: name, exited: make(chan struct{})}
-	var netns string
-	netns, p.address = c.network.addPod()
+	p.netns, p.address = c.network.addPod()
 
 	c.createVolumes(name, spec)
 	resolver := c.writeFile(name+".resolv.conf", fmt.Sprintf(resolverFile, c.network.own))
@@ -109,12 +111,13 @@ func (c *cluster) run(name string, spec corev1.PodSpec) *pod {
 	if own := spec.Containers[0].Command; own != nil {
 		command = nil
 		for _, word := range own {
+			word = strings.ReplaceAll(word, "/etc/kafka/docker/run", "weir broker")
 			command = append(command, expand(word, variables))
 		}
 	}
 	const container = `hostname "$1" && mount --bind "$2" /mnt && mount --bind "$3" /etc/resolv.conf &&
 		mount --bind "$4" /etc/hosts && mount -o remount,bind,ro / && shift 4 && exec "$@"`
-	p.command = exec.Command("ip", append([]string{"netns", "exec", netns, "unshare", "--mount", "--uts",
+	p.command = exec.Command("ip", append([]string{"netns", "exec", p.netns, "unshare", "--mount", "--uts",
 		"sh", "-c", container, "sh", name, filepath.Join(c.dir, name), resolver, hosts}, command...)...)
 	if variables["KAFKA_LOG_DIRS"] != "" {
 		variables["KAFKA_LOG_DIRS"] = "/mnt" + variables["KAFKA_LOG_DIRS"]
@@ -149,6 +152,11 @@ func (c *cluster) createVolumes(podName string, spec corev1.PodSpec) {
 	}
 	for _, mount := range spec.Containers[0].VolumeMounts {
 		dir := filepath.Join(podName, strings.TrimPrefix(mount.MountPath, "/mnt"))
+		if slices.ContainsFunc(spec.Volumes, func(v corev1.Volume) bool { return v.Name == mount.Name && v.EmptyDir != nil }) {
+			if err := os.RemoveAll(filepath.Join(c.dir, dir)); err != nil {
+				c.t.Fatal(err)
+			}
+		}
 		if err := os.MkdirAll(filepath.Join(c.dir, dir), 0o755); err != nil {
 			c.t.Fatal(err)
 		}
@@ -179,7 +187,7 @@ func (c *cluster) deleteVolumes(ordinal int) {
 
 // variables returns the environment of a pod's container.
 func (c *cluster) variables(podName string, container corev1.Container) map[string]string {
-	fields := map[string]string{"metadata.name": podName, "metadata.namespace": namespace}
+	fields := map[string]string{"metadata.name": podName, "metadata.namespace": namespace, "status.hostIP": nodeAddress}
 	for label, value := range c.podLabels {
 		fields["metadata.labels['"+label+"']"] = value
 	}
@@ -192,6 +200,7 @@ func (c *cluster) variables(podName string, container corev1.Container) map[stri
 			all[v.Name] = fields[from.FieldRef.FieldPath]
 		case from.ConfigMapKeyRef != nil && from.ConfigMapKeyRef.Name == c.configMap.Name:
 			all[v.Name] = c.configMap.Data[from.ConfigMapKeyRef.Key]
+		case from.ConfigMapKeyRef != nil && from.ConfigMapKeyRef.Optional != nil && *from.ConfigMapKeyRef.Optional:
 		default:
 			c.t.Fatalf("the test does not know the source of %s", v.Name)
 		}
@@ -217,6 +226,14 @@ func expand(text string, variables map[string]string) string {
 // exec runs a command in a pod, as kubectl exec does.
 func (c *cluster) exec(ordinal int, command ...string) string {
 	c.t.Helper()
+	out, err := c.tryExec(ordinal, command...)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return out
+}
+
+func (c *cluster) tryExec(ordinal int, command ...string) (string, error) {
 	p := c.pods[ordinal]
 	ctx, cancel := context.WithTimeout(c.t.Context(), 2*readyWithin)
 	defer cancel()
@@ -224,9 +241,9 @@ func (c *cluster) exec(ordinal int, command ...string) string {
 	cmd.Env = p.command.Env
 	out, err := cmd.CombinedOutput()
 	if err != nil {
-		c.t.Fatalf("%q in %s: %v\n%s", command, p.name, err, out)
+		err = fmt.Errorf("%q in %s: %w\n%s", command, p.name, err, out)
 	}
-	return string(out)
+	return string(out), err
 }
 
 // await repeats a check until it succeeds.

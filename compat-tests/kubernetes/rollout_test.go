@@ -17,16 +17,21 @@ import (
 // update does, from the last to the first, while a client writes. At the end, all pods stop and
 // start again, as after a power failure of the data centre. No acknowledged record may be lost.
 //
-// The cluster is created from weir.yaml, or from the last version of that file that was not generated.
+// The cluster is created from weir.yaml, or from the last version of that file that was not generated,
+// or from the first chart.
 func TestRollingRestart(t *testing.T) {
-	t.Run("current", func(t *testing.T) { testRollingRestart(t, plainFile) })
-	t.Run("before the chart", func(t *testing.T) { testRollingRestart(t, oldFile) })
+	plain := readManifest(t, plainFile)
+	t.Run("current", func(t *testing.T) { testRollingRestart(t, plain, plain) })
+	t.Run("before the chart", func(t *testing.T) { testRollingRestart(t, readManifest(t, oldFile), plain) })
+	t.Run("first chart", func(t *testing.T) {
+		testRollingRestart(t, renderChart(t, firstChart, "replicaCount: 3"), render(t, "replicaCount: 3"))
+	})
 }
 
 const oldFile = "testdata/before-chart.yaml"
 
-func testRollingRestart(t *testing.T, first string) {
-	c := newCluster(t, readManifest(t, first))
+func testRollingRestart(t *testing.T, first, second *manifest) {
+	c := newCluster(t, first)
 	c.start(0, 1, 2)
 	client := c.newClient(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
@@ -35,7 +40,7 @@ func testRollingRestart(t *testing.T, first string) {
 		t.Fatal(err)
 	}
 
-	c.manifest = readManifest(t, plainFile)
+	c.manifest = second
 	w := startWriter(ctx, client)
 	for ordinal := len(c.pods) - 1; ordinal >= 0; ordinal-- {
 		w.awaitRecords(t, 200)

@@ -14,6 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// anyDisk is a config that lets replicas move however full the test machine's disk is.
+const anyDisk = "cluster.balance.max.disk.percent: 100"
+
 // withBrokers renders the chart with a number of brokers, and shortens the waits of balancing.
 func withBrokers(t testing.TB, n int) *manifest {
 	t.Helper()

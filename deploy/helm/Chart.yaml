@@ -2,5 +2,5 @@ apiVersion: v2
 name: weir
 description: Weir, a Kafka-compatible broker
 type: application
-version: 0.1.0
+version: 0.2.0
 keywords: [kafka, streaming]

@@ -47,6 +47,33 @@ sasl:
   existingSecret: ""
   passwordKey: password
 
+# A listener on each pod's loopback interface, for kubectl port-forward. Pod N advertises localhost
+# and the port firstPort + N. It is off if extraEnv sets the listeners.
+portForward:
+  enabled: true
+  firstPort: 9094
+
+# A listener and a Service per broker, for clients outside Kubernetes. In hosts and annotations, %d
+# is the pod's number.
+external:
+  type: "" # NodePort or LoadBalancer
+  # What pods 0, 1, 2 and so on advertise; the list repeats. NodePort's default is the node's address.
+  hosts: []
+  firstNodePort: 30092 # pod N has this port + N; load balancers have 9095
+  annotations: {}
+  sourceRanges: [] # the networks that may use the load balancers
+
+schemaRegistry:
+  port: 8081 # of the bootstrap Service; 0 for none
+
+# true, or a list of pod numbers. From their next start, these pods keep their volumes but run no
+# broker: see docs/kubernetes.md.
+maintenance: false
+
+# Overrides for the checks of helm upgrade: the revision that the error specifies, or true for always.
+allowUnready: false
+allowScaleDown: false
+
 # Topics that a Job creates if they do not exist. Omitted fields use the brokers' defaults.
 #   - name: orders
 #     partitions: 6
@@ -67,7 +94,16 @@ serviceMonitor:
   interval: ""
   labels: {}
 
+serviceAccount:
+  create: false
+  name: "" # default with create: the name of the StatefulSet
+  annotations: {} # with create, such as eks.amazonaws.com/role-arn
+
+updateStrategy: {} # of the StatefulSet, such as {type: OnDelete}
+priorityClassName: ""
+podLabels: {}
 podAnnotations: {}
+openShift: false # omits the three ids of podSecurityContext, so that OpenShift assigns them
 podSecurityContext:
   runAsUser: 1000
   runAsGroup: 1000
@@ -79,7 +115,11 @@ podSecurityContext:
 nodeSelector: {}
 tolerations: []
 affinity: {}
-extraEnv: [] # of the brokers, in Kubernetes' format
+
+# Of the brokers, in Kubernetes' format.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 
 # The names and instanceLabel cannot change after the installation.
 fullnameOverride: "" # of the StatefulSet; default: RELEASE-weir

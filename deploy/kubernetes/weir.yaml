@@ -37,6 +37,9 @@ spec:
     - name: kafka
       port: 9092
       targetPort: kafka
+    - name: registry
+      port: 8081
+      targetPort: registry
 ---
 # The names of the pods. Brokers need them before they are ready, to find each other.
 apiVersion: v1
@@ -76,6 +79,10 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: weir
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate:
+      partition: 0
   template:
     metadata:
       labels:
@@ -91,6 +98,10 @@ spec:
         runAsUser: 1000
         seccompProfile:
           type: RuntimeDefault
+      volumes:
+        - name: maintenance
+          emptyDir:
+            medium: Memory
       # Two brokers on one machine would fail together.
       topologySpreadConstraints:
         - maxSkew: 1
@@ -113,6 +124,34 @@ spec:
             requests:
               cpu: 250m
               memory: 256Mi
+          command:
+            - bash
+            - -ec
+            - |
+              given=${!KAFKA_*}
+              if [[ $POD_MAINTENANCE = all || " $POD_MAINTENANCE " = *" ${POD_NAME##*-} "* ]]; then
+                trap 'exit 0' TERM
+                # Commands of kubectl exec lack this script's variables, but read this file.
+                for name in ${!KAFKA_@}; do
+                  [[ " $given " != *" $name "* ]] || continue
+                  key=${name#KAFKA_} && key=${key//___/-} && key=${key//_/.}
+                  printf '%s=%s\n' "${key,,}" "${!name}"
+                done >/mnt/shared/config/server.properties
+                echo "$POD_NAME is in maintenance mode and runs no broker"
+                while true; do sleep 1; done
+              fi
+              # A new listener inherits the client listener's configs, so that it is no easier to get in.
+              add_listener() {
+                KAFKA_LISTENERS+=,$1://$2
+                KAFKA_ADVERTISED_LISTENERS+=,$1://$3
+                KAFKA_LISTENER_SECURITY_PROTOCOL_MAP+=,$1:PLAINTEXT
+                for name in ${!KAFKA_@} ${!WEIR_@}; do
+                  own=${name/_LISTENER_NAME_${KAFKA_INTER_BROKER_LISTENER_NAME}_/_LISTENER_NAME_$1_}
+                  [[ -v $own ]] || export "$own=${!name}"
+                done
+              }
+              add_listener FORWARDED 127.0.0.1:9094 localhost:$((9094 + ${POD_NAME##*-}))
+              exec /etc/kafka/docker/run
           ports:
             - name: kafka
               containerPort: 9092
@@ -123,6 +162,8 @@ spec:
               protocol: UDP
             - name: http
               containerPort: 8092
+            - name: registry
+              containerPort: 8081
           env:
             - name: POD_NAME
               valueFrom:
@@ -132,6 +173,12 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            - name: POD_MAINTENANCE
+              valueFrom:
+                configMapKeyRef:
+                  name: weir
+                  key: maintenance
+                  optional: true
             - name: KAFKA_ADVERTISED_LISTENERS
               value: "PLAINTEXT://$(POD_NAME).weir.$(POD_NAMESPACE).svc:9092"
             - name: KAFKA_CONTROLLER_LISTENER_NAMES
@@ -154,6 +201,8 @@ spec:
               value: "2"
             - name: KAFKA_PROCESS_ROLES
               value: "broker,controller"
+            - name: KAFKA_SCHEMA_REGISTRY_HOST_NAME
+              value: "$(POD_NAME).weir.$(POD_NAMESPACE).svc"
             - name: WEIR_CLUSTER_BALANCE
               value: "off"
             # A pod that does not respond may have the cluster's data, so an empty pod 0 waits for it.
@@ -170,9 +219,10 @@ spec:
               port: http
             periodSeconds: 2
             failureThreshold: 43200
+          # Brokers serve clients without a controller. Earlier images ignore the parameter.
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: /readyz?exclude=controller
               port: http
             periodSeconds: 2
           livenessProbe:
@@ -184,8 +234,13 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
+            - name: maintenance
+              mountPath: /mnt/shared/config
   volumeClaimTemplates:
-    - metadata:
+    # The API server adds apiVersion and kind, so Argo CD would report their absence as a difference.
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
       spec:
         accessModes: [ReadWriteOnce]

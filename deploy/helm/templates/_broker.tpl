@@ -27,7 +27,11 @@
 {{- /* A pod that gave up waiting would be in a restart backoff when the others need it. */ -}}
 {{- $all := dict "initial.broker.registration.timeout.ms" "86400000" -}}
 {{- if .Values.sasl.enabled }}{{ $_ := set $all "sasl.enabled.mechanisms" "SCRAM-SHA-512,SCRAM-SHA-256" }}{{ end -}}
-{{- $instead := dict "cluster.balance" "balance" "broker.rack" "racks or rackLabel" -}}
+{{- /* Registries forward changes to their leader, whose host name alone does not resolve. */ -}}
+{{- if not (contains "SCHEMA_REGISTRY_HOST_NAME" (toJson .Values.extraEnv)) -}}
+{{- $_ := set $all "schema.registry.host.name" (print "$(POD_NAME)." $domain) -}}
+{{- end -}}
+{{- $instead := dict "cluster.balance" "balance" "broker.rack" "racks or rackLabel" "listeners" "external or portForward" "advertised.listeners" "external or portForward" -}}
 {{- range $key, $value := .Values.config -}}
 {{- if hasKey $instead $key -}}
 {{- fail (printf "config.%s is set by the chart: use the value %s" $key (get $instead $key)) -}}

@@ -23,6 +23,12 @@ StatefulSet. A hash keeps names distinct that had to be shortened or changed. */
 {{- .Values.headlessServiceName | default (printf "%s-headless" (include "weir.fullname" .)) -}}
 {{- end }}
 
+{{- define "weir.serviceAccount" -}}
+{{- with .Values.serviceAccount -}}
+{{- if .name }}{{ .name }}{{ else if .create }}{{ include "weir.fullname" $ }}{{ end -}}
+{{- end -}}
+{{- end }}
+
 {{/* The labels of all objects, and the selector of the brokers. Selectors are immutable, so the
 labels contain no version. */}}
 {{- define "weir.labels" -}}

@@ -12,8 +12,14 @@ imagePullSecrets:
   - name: {{ if kindIs "map" . }}{{ quote .name }}{{ else }}{{ quote . }}{{ end }}
   {{- end }}
 {{- end }}
+{{- with include "weir.serviceAccount" . }}
+serviceAccountName: {{ quote . }}
+{{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ quote . }}
+{{- end }}
 {{- with .Values.podSecurityContext }}
-securityContext: {{- toYaml . | nindent 2 }}
+securityContext: {{- ternary . (omit . "runAsUser" "runAsGroup" "fsGroup") (not $.Values.openShift) | toYaml | nindent 2 }}
 {{- end }}
 {{- with .Values.nodeSelector }}
 nodeSelector: {{- toYaml . | nindent 2 }}
@@ -21,8 +27,11 @@ nodeSelector: {{- toYaml . | nindent 2 }}
 {{- with .Values.tolerations }}
 tolerations: {{- toYaml . | nindent 2 }}
 {{- end }}
-{{- if or .Values.tls.enabled .Values.sasl.enabled }}
+{{- end }}
+
+{{- define "weir.clientVolumes" -}}
 volumes:
+{{- if or .Values.tls.enabled .Values.sasl.enabled }}
   - name: client
     emptyDir:
       medium: Memory

@@ -13,6 +13,12 @@ spec:
     - name: kafka
       port: 9092
       targetPort: kafka
+    {{- $port := dig "port" 8081 (.Values.schemaRegistry | default dict) | int }}
+    {{- if and $port (include "weir.registryPort" .) }}
+    - name: registry
+      port: {{ $port }}
+      targetPort: registry
+    {{- end }}
 ---
 # The names of the pods. Brokers need them before they are ready, to find each other.
 apiVersion: v1

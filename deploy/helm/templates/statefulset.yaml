@@ -1,4 +1,3 @@
-{{- $secured := or .Values.tls.enabled .Values.sasl.enabled }}
 {{- if and .Values.racks .Values.rackLabel }}
 {{- fail "racks and rackLabel are both set: remove one" }}
 {{- end }}
@@ -6,12 +5,14 @@
 {{- if or (lt . 3) (and $.Values.replicaCount (gt . (int $.Values.replicaCount))) }}
 {{- fail "seedCount must be 0, or between 3 and replicaCount" }}
 {{- end }}
-{{- end -}}
+{{- end }}
+{{- $rollout := include "weir.rollout" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ include "weir.fullname" . | toYaml }}
   labels: {{- include "weir.labels" . | nindent 4 }}
+  annotations: {{- include "weir.guards" (list . $rollout) | nindent 4 }}
 spec:
   serviceName: {{ include "weir.headless" . | toYaml }}
   replicas: {{ int .Values.replicaCount }}
@@ -19,15 +20,57 @@ spec:
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- include "weir.labels" . | nindent 6 }}
+  {{- $rollout }}
+  volumeClaimTemplates:
+    # The API server adds apiVersion and kind, so Argo CD would report their absence as a difference.
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests:
+            storage: {{ .Values.storage.size }}
+
+{{- /* The fields whose change can restart pods. */}}
+{{- define "weir.rollout" }}
+  {{- $secured := or .Values.tls.enabled .Values.sasl.enabled }}
+  {{- if eq (toString (.Values.updateStrategy).type) "OnDelete" }}
+  updateStrategy:
+    type: OnDelete
+    rollingUpdate: null # removes the API server's default, which it rejects with this type
+  {{- else }}
+  {{- /* The default is explicit, because server-side apply removes only fields that the chart has set. */}}
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate: {{- merge dict ((.Values.updateStrategy).rollingUpdate | default dict) (dict "partition" 0) | toYaml | nindent 6 }}
+  {{- end }}
   template:
     metadata:
       labels: {{- include "weir.labels" . | nindent 8 }}
+        {{- range $key, $value := .Values.podLabels }}
+        {{- if hasKey (include "weir.labels" $ | fromYaml) $key }}
+        {{- fail (printf "podLabels has %s, by which the chart selects its pods: remove it" $key) }}
+        {{- end }}
+        {{ quote $key }}: {{ quote $value }}
+        {{- end }}
       {{- with .Values.podAnnotations }}
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
       terminationGracePeriodSeconds: 60 # a broker first hands its partitions over to the others
       {{- include "weir.podSpec" . | nindent 6 }}
+      {{- include "weir.clientVolumes" . | nindent 6 }}
+        - name: maintenance
+          emptyDir:
+            medium: Memory
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       {{- with .Values.affinity }}
       affinity: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -46,14 +89,15 @@ spec:
           {{- with .Values.resources }}
           resources: {{- toYaml . | nindent 12 }}
           {{- end }}
-          {{- with include "weir.brokerScript" . | trim }}
           command:
             - bash
             - -ec
             - |
-              {{- nindent 14 . }}
-              exec weir broker
-          {{- end }}
+              given=${!KAFKA_*}
+              {{- $configure := include "weir.brokerScript" . | trim }}
+              {{- list $configure (include "weir.maintenanceScript" .) (include "weir.listenersScript" . | trim) | compact | join "\n" | nindent 14 }}
+              {{- /* Where the chart computes no config, the image's variables such as RACK_COMMAND apply. */}}
+              exec {{ if $configure }}weir broker{{ else }}/etc/kafka/docker/run{{ end }}
           ports:
             - name: kafka
               containerPort: 9092
@@ -64,6 +108,14 @@ spec:
               protocol: UDP
             - name: http
               containerPort: 8092
+            {{- with include "weir.registryPort" . }}
+            - name: registry
+              containerPort: {{ . }}
+            {{- end }}
+            {{- if (.Values.external).type }}
+            - name: external
+              containerPort: 9095
+            {{- end }}
           env:
             - name: POD_NAME
               valueFrom:
@@ -79,6 +131,18 @@ spec:
                 configMapKeyRef:
                   name: {{ include "weir.fullname" . | toYaml }}
                   key: replicaCount
+            {{- end }}
+            - name: POD_MAINTENANCE
+              valueFrom:
+                configMapKeyRef:
+                  name: {{ include "weir.fullname" . | toYaml }}
+                  key: maintenance
+                  optional: true
+            {{- if eq (toString (.Values.external).type) "NodePort" }}
+            - name: HOST_IP
+              valueFrom:
+                fieldRef:
+                  fieldPath: status.hostIP
             {{- end }}
             {{- with .Values.rackLabel }}
             - name: KAFKA_BROKER_RACK
@@ -104,9 +168,10 @@ spec:
               port: http
             periodSeconds: 2
             failureThreshold: 43200
+          # Brokers serve clients without a controller. Earlier images ignore the parameter.
           readinessProbe:
             httpGet:
-              path: /readyz
+              path: /readyz?exclude=controller
               port: http
             periodSeconds: 2
           livenessProbe:
@@ -118,17 +183,12 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
+            - name: maintenance
+              mountPath: /mnt/shared/config
             {{- if $secured }}
             {{- include "weir.clientMounts" . | nindent 12 }}
             {{- end }}
-  volumeClaimTemplates:
-    - metadata:
-        name: data
-      spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.storage.className }}
-        storageClassName: {{ quote . }}
-        {{- end }}
-        resources:
-          requests:
-            storage: {{ .Values.storage.size }}
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
+{{- end }}

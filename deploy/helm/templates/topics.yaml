@@ -9,13 +9,16 @@ template:
   spec:
     restartPolicy: Never
     {{- include "weir.podSpec" . | nindent 4 }}
+    {{- $secured := or .Values.tls.enabled .Values.sasl.enabled }}
+    {{- if $secured }}
+    {{- include "weir.clientVolumes" . | nindent 4 }}
+    {{- end }}
     containers:
       - name: topics
         {{- include "weir.container" . | nindent 8 }}
         {{- with .Values.jobResources }}
         resources: {{- toYaml . | nindent 10 }}
         {{- end }}
-        {{- $secured := or .Values.tls.enabled .Values.sasl.enabled }}
         command:
           - bash
           - -ec
