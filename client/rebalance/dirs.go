@@ -75,14 +75,17 @@ func (l *Layout) healthOf(p client.TopicPartition, id int32) balance.Health {
 
 func (l *Layout) addCopies(planned *balance.Partition, p client.TopicPartition) {
 	d := l.detail(p)
-	planned.Unsized = len(l.Unsized) > 0 && len(without(d.ISR, l.Unsized)) == 0
+	planned.Unsized = true
 	for _, id := range d.Replicas {
 		r := client.Replica{TopicPartition: p, Broker: id}
 		at, isListed := l.dirs[r]
 		if !isListed {
 			at = -1
 		}
-		planned.Copies = append(planned.Copies, balance.Copy{Broker: id, Dir: at, Health: l.healthOf(p, id), Size: l.Sizes[r]})
+		held := balance.Copy{Broker: id, Dir: at, Health: l.healthOf(p, id), Size: l.Sizes[r]}
+		isSized := isListed || held.Health != balance.BadDir && !slices.Contains(l.Unsized, id)
+		planned.Unsized = planned.Unsized && (!isSized || !slices.Contains(d.ISR, id))
+		planned.Copies = append(planned.Copies, held)
 	}
 }
 

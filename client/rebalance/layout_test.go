@@ -99,3 +99,11 @@ func TestRemovalWarnsAndContinues(t *testing.T) {
 		t.Errorf("%+v, %v", plan, err)
 	}
 }
+
+func TestOfflineDirectoryHidesSizes(t *testing.T) {
+	l := layoutOf(2, map[string][]int32{"t": {1}})
+	l.badDirs = map[int32][]badDir{1: {{offline: true}}}
+	if plan := l.Plan(Goal{}); len(plan.Moves) > 0 || !strings.Contains(fmt.Sprint(plan.Stuck), string(balance.NoSize)) {
+		t.Errorf("%+v", plan)
+	}
+}

@@ -209,7 +209,7 @@ func TestCrashLoopDoesNotPostponeRepair(t *testing.T) {
 }
 
 func TestSmallDisksEpisode(t *testing.T) {
-	Run(t, Options{Nodes: 4, TwoDirs: true}, func(c *Cluster) {
+	Run(t, Options{Nodes: 4}, func(c *Cluster) {
 		c.StartWorkload(workload.Config{Pause: 3 * time.Second})
 		episode{c, rand.New(rand.NewPCG(c.options.Seed, 0))}.smallDisks()
 		c.Check()
@@ -232,5 +232,17 @@ func TestBrokerWithoutRack(t *testing.T) {
 			c.Errorf("%d partitions have lost a rack", n)
 		}
 		wantBalanceNotes(c, "Broker 4 has no rack")
+	})
+}
+
+func TestRestartWithoutFailedDirectoryRebuildsReplicas(t *testing.T) {
+	Run(t, Options{TwoDirs: true}, func(c *Cluster) {
+		createBulk(c, 8, 3, 64)
+		c.FailDir(3, "data2")
+		writeBulk(c, 8, 64)
+		c.Stop(3)
+		c.options.TwoDirs = false
+		c.Start(3)
+		awaitBulkInSync(c, 3)
 	})
 }

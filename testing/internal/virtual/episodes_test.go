@@ -4,6 +4,7 @@ package virtual
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"path/filepath"
@@ -361,13 +362,24 @@ func (e episode) smallDisks() {
 	}
 	createBulk(e.Cluster, 6, 3, 3<<10)
 	e.Stop(e.Nodes()...)
-	each(func(id int32, dir string) { e.SizeDir(id, dir, pick[int64](e, 64, 96), pick[int64](e, 73, 79, 79)) })
+	bulkMiB := func(id int32, dir string) int64 {
+		logs, err := filepath.Glob(filepath.Join(e.node(id).disk.Dir(), dir, bulkTopic+"-*"))
+		e.Must(err)
+		return 3 * int64(len(logs))
+	}
+	fitsMiB := map[string]int64{}
+	each(func(id int32, dir string) {
+		mib, percent := pick[int64](e, 48, 64), pick[int64](e, 74, 79, 79)
+		e.SizeDir(id, dir, mib, percent)
+		fitsMiB[fmt.Sprint(id, dir)] = bulkMiB(id, dir) + mib*(82-percent)/100
+	})
 	e.calm()
 	id := e.victim()
 	e.end(id, Kill)
 	e.ExpectWrites(17*time.Minute, 2, e.Nodes(id)...)
 	each(func(id int32, dir string) {
-		if percent := e.DirPercent(id, dir); percent > 82 { // the workload writes too
+		// The workload alone may take a disk beyond the limit, and its logs may move away.
+		if percent := e.DirPercent(id, dir); percent > 82 && bulkMiB(id, dir) > fitsMiB[fmt.Sprint(id, dir)] {
 			e.Errorf("%s of node %d is %d%% full", dir, id, percent)
 		}
 		e.SizeDir(id, dir, 0, 0)
