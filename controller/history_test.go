@@ -59,5 +59,9 @@ func TestRecoveriesOfOneBackupShareNoCounters(t *testing.T) {
 			t.Errorf("%+v, producer id %d", p, img.RecoveredProducerID())
 		}
 		last = img
+		// The restored nodes hold elections before they stop.
+		if backup, _, err = Merge(backup, nil, backup.Offset, backup.Epoch+3); err != nil {
+			t.Fatal(err)
+		}
 	}
 }

@@ -11,8 +11,8 @@ import (
 )
 
 // A recovery adds RecoveryTerms to the highest known term, and recoveryEpochs to the leader and partition epochs.
-// Clients, logs and tiered storage may have epochs that only lost metadata knew. The distance between two terms
-// so also tells how many recoveries lie between them.
+// Clients, logs and tiered storage may have epochs that only lost metadata knew. A term divided by RecoveryTerms
+// so also counts the recoveries, even those of other histories.
 const (
 	RecoveryTerms  = 100_000
 	recoveryEpochs = 1_000_000
@@ -67,7 +67,7 @@ func Recover(m *Image, survivors []int32, offset int64, epoch int32, random uint
 func (r Recovery) Apply(m *Image) (*Image, RecoveryLoss, error) {
 	var records []Record
 	var loss RecoveryLoss
-	recoveries := max(int64(r.Term.Number-m.Epoch)/RecoveryTerms, 1)
+	recoveries := max(int64(r.Term.Number/RecoveryTerms-m.Epoch/RecoveryTerms), 1)
 	for rec := range m.Records() {
 		switch rec := rec.(type) {
 		case *BootstrapRecord:

@@ -96,7 +96,6 @@ func runRecover(p process, f recoverFlags) error {
 		printRecovery(p.out, r)
 		question := "Do you accept these losses?"
 		if len(r.Lost) > 0 && r.NewClusterID == "" {
-			fmt.Fprint(p.out, "\nWipe the lost nodes first: old voters that reach only each other continue as a second cluster.\n")
 			question = "Are the lost nodes wiped, and do you accept these losses?"
 		}
 		if !f.yes && !askUser(p, question) {
@@ -155,6 +154,9 @@ What can be lost:
 	printPartitions(out, "Logs of an abandoned history that continue, because the chosen one has no records", r.Borrowed)
 	printPartitions(out, "Retention limits that would delete records, and become -1 until you set them again", r.Retained)
 	printPartitions(out, "New topics from stray logs, with one replica and unlimited retention", r.Adopted)
+	if len(r.Lost) > 0 && r.NewClusterID == "" {
+		fmt.Fprint(out, "\nWipe the lost nodes first: old voters that reach only each other continue as a second cluster.\n")
+	}
 }
 
 func printPartitions(out io.Writer, what string, names []string) {

@@ -17,7 +17,7 @@ import (
 // Raft takes entries with equal index and term for equal, which a restore makes false. This file keeps two
 // invariants (decision 0035):
 //
-//  1. A leader's first batch is its controller.Term.
+//  1. A leader's first batch begins with its controller.Term.
 //  2. Raft gets no entries, commit index or snapshot from a leader whose history refutes this node's.
 //
 // On the wire, the history replaces the requests' deprecated Leader field, which repeats Addr. So the check needs
@@ -103,6 +103,9 @@ func (n *Node) storedHistory() (h controller.History, unapplied []controller.Mar
 
 // sendHistory calls send with the value for the Leader field of a request.
 func (n *Node) sendHistory(to raft.ServerID, number uint64, send func([]byte) error) error {
+	if !n.log.running.Load() {
+		return errors.New("the node is starting")
+	}
 	term, err := n.ownTerm(number)
 	if err != nil {
 		return err

@@ -3,7 +3,10 @@ package raft
 import (
 	"errors"
 	"os"
+	"reflect"
 	"testing"
+
+	"github.com/hashicorp/raft"
 
 	"weir/controller"
 )
@@ -45,4 +48,18 @@ func TestFollowerWithOtherHistoryStops(t *testing.T) {
 		t.Errorf("its log ends at %+v, want %+v (error: %v)", after.Mark, before.Mark, err)
 	}
 	q.commit()
+}
+
+func TestRaftGetsRequestsWithoutHistory(t *testing.T) {
+	n := start(t, testConfig(t.TempDir()))
+	address := []byte("host:9092")
+	want := raft.InstallSnapshotRequest{RPCHeader: raft.RPCHeader{Addr: address}, Leader: address, Term: n.raft.CurrentTerm()}
+	got := want
+	err := n.sendHistory("2", want.Term, func(history []byte) error {
+		got.Leader = history
+		return n.checkHistory(&got)
+	})
+	if err != nil || n.checkedHistory == nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("Raft gets %+v, want %+v (error: %v)", got, want, err)
+	}
 }

@@ -72,6 +72,9 @@ type leader struct {
 	flights    chan flight
 	landings   chan landing
 	changes    changeLog
+	// unrecorded is the record of the term until a batch takes it along. So a single node that fails to start
+	// leaves its history as it was.
+	unrecorded controller.Record
 }
 
 // runController runs the controller goroutine until Close. It serves requests while this node
@@ -171,7 +174,7 @@ func (n *Node) serveRequests() bool {
 	}
 }
 
-// prepareToServe records the term, after which the image has all that earlier leaders committed. It then
+// prepareToServe waits until the image contains everything that earlier leaders committed. It then
 // writes the first batch of a new cluster. If this node is the only one, it also raises features to
 // the levels that this version of the program adds.
 func (l *leader) prepareToServe() error {
@@ -180,12 +183,17 @@ func (l *leader) prepareToServe() error {
 	if err != nil {
 		return err
 	}
-	var first []controller.Record
-	if n.sole && n.machine.image.Load().ClusterID == "" && n.raft.LastIndex() <= 2 {
+	switch {
+	case !l.isSole():
+		err = l.commit(term.Record())
+	case n.sole && n.machine.image.Load().ClusterID == "" && n.raft.LastIndex() <= 2:
 		// The log contains only the configuration and this term's entry, so there is
 		// nothing to wait for.
-		first = []controller.Record{term.Record()}
-	} else if err := l.commit(term.Record()); err != nil {
+		l.unrecorded = term.Record()
+	default:
+		l.unrecorded, err = term.Record(), n.barrier()
+	}
+	if err != nil {
 		return err
 	}
 	if err := n.updateAddress(); err != nil {
@@ -208,7 +216,13 @@ func (l *leader) prepareToServe() error {
 		n.cfg.Logger.Info("metadata: raised the feature levels of this single-node cluster",
 			"features", featureLevels(records))
 	}
-	return l.commit(append(first, records...)...)
+	if err := l.commit(records...); err != nil {
+		return err
+	}
+	if !n.publisher.waitOffset(l.image.Offset) {
+		return errors.New("the node is closed")
+	}
+	return nil
 }
 
 // commit returns when a batch, and so all entries before it, are published.
@@ -333,6 +347,9 @@ func (l *leader) proposeBatch(f flight, atomic bool) {
 			f.submission.answer(protocol.None)
 		}
 		return
+	}
+	if len(f.records) > 0 && l.unrecorded != nil {
+		f.records, l.unrecorded = append([]controller.Record{l.unrecorded}, f.records...), nil
 	}
 	for rest := f.records; len(rest) > 0; {
 		part := rest

@@ -18,6 +18,9 @@ func (n *Node) openStores() (err error) {
 	disk := disk{fs: c.FS, unsynced: c.Unsynced, health: c.Disk}
 	state, err := n.recoverDir(disk)
 	if err != nil {
+		if _, wentBack := errors.AsType[*controller.RollbackError](err); !wentBack && c.Streams != nil {
+			_ = c.Streams.Close() // after a rollback, the caller may recover the directory and start again
+		}
 		return err
 	}
 	if n.transport, err = n.newTransport(); err != nil {

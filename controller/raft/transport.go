@@ -101,7 +101,7 @@ func (t transport) AppendEntries(
 func (t transport) sendEntries(
 	id raft.ServerID, at raft.ServerAddress, q *raft.AppendEntriesRequest, r *raft.AppendEntriesResponse,
 ) error {
-	if isHeartbeat(q) || !t.node.log.running.Load() { // Raft leads only after Start has set it up
+	if isHeartbeat(q) || len(q.Addr) == 0 { // without Addr, the follower needs Leader
 		return t.NetworkTransport.AppendEntries(id, addressWithID(id, at), q, r)
 	}
 	return t.node.sendHistory(id, q.Term, func(history []byte) error {

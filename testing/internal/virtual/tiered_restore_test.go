@@ -129,8 +129,12 @@ func TestBucketProvesRestore(t *testing.T) {
 					kept := s.objects("0*")
 					s.AllowRecoveryAdvice(true)
 					s.Start(s.Nodes()...)
-					s.Sleep(time.Minute) // each restart appends to the metadata
-					s.AwaitAdvice(s.Nodes()...)
+					s.Sleep(time.Minute) // the nodes are restarted several times
+					// Once a majority has stopped, the last node finds no controller.
+					if stopped := s.AdviseRecovery(); 2*len(stopped) < nodes ||
+						slices.ContainsFunc(s.Nodes(), func(id int32) bool { _, err := s.Broker(id); return err == nil }) {
+						s.Fatalf("only nodes %v have stopped", stopped)
+					}
 					s.restore(broker.RecoveryOptions{})
 					s.AllowRecoveryAdvice(false)
 					s.upload(word, 2, 4, 5)
