@@ -151,7 +151,7 @@ func TestFrozenSurvivorIsAskedOnce(t *testing.T) {
 			return frozenConn{nc}, nil
 		}})
 	defer calls.Close()
-	_, err := askRemains(t.Context(), calls, protocol.UUID{}, "frozen:1", false)
+	_, err := AskRemains(t.Context(), calls, protocol.UUID{}, "frozen:1", false)
 	if !strings.Contains(fmt.Sprint(err), "does not respond") || dials > 2 {
 		t.Errorf("after %d connections: %v", dials, err)
 	}
