@@ -72,6 +72,11 @@ func (n *Node) openStores() (err error) {
 		return err
 	}
 	n.stable.electing.Store(n.sole)
+	// NewRaft saves the current term, and would panic if that needed a write that failed.
+	term, _ := termsOf(n.stable.values)
+	if err = n.stable.SetUint64([]byte(keyCurrentTerm), term); err != nil {
+		return err
+	}
 	stable := &checkedStable{store: n.stable}
 	if n.raft, err = raft.NewRaft(config, n.machine, anchoredLog{n.log, files}, stable, snaps, n.transport); err != nil {
 		return err

@@ -1,6 +1,9 @@
 package raft
 
 import (
+	"errors"
+	"io"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -33,4 +36,23 @@ func TestWaitForSpaceHoldsNoMutex(t *testing.T) {
 			t.Errorf("term %d, error %v", term, err)
 		}
 	})
+}
+
+// A joining node has no term yet, so its start writes one.
+func TestFailedWriteAtStartIsAnError(t *testing.T) {
+	for nth := 1; ; nth++ {
+		c, files := testConfig(t.TempDir()), vfs.NewFault(vfs.Unsynced, "")
+		c.FS, c.Found = files, Never
+		files.Fail(nth, io.ErrShortWrite, func(op vfs.Op) bool { return op.Kind == vfs.Write && strings.HasSuffix(op.Path, "stable.tmp") })
+		n, err := Start(c)
+		if err == nil {
+			if err := n.Close(); err != nil || nth < 3 {
+				t.Errorf("the start has made %d writes (error: %v)", nth-1, err)
+			}
+			return
+		}
+		if !errors.Is(err, io.ErrShortWrite) {
+			t.Fatal(err)
+		}
+	}
 }
