@@ -123,8 +123,9 @@ func (c *Controller) balanceStep(in Input) []Record {
 		b.waiting.Paused = b.unrepaired
 	}
 	goals := balance.Repair
+	onlyRepairs := runs && c.isUnsettled(in) // a repair is overdue
 	switch stableMs := c.topicLayers(m, nil).Int64("cluster.balance.stable.ms"); {
-	case runs && in.SteadyMs-b.changedMs < stableMs: // a repair is overdue
+	case onlyRepairs:
 		for i, state := range brokers {
 			if is := b.members[state.ID]; state.State == balance.Open && is.isLooping() && in.SteadyMs-is.sinceMs < stableMs {
 				brokers[i].State = balance.Closed
@@ -152,6 +153,9 @@ func (c *Controller) balanceStep(in Input) []Record {
 			b.brokers = nil
 			return records
 		}
+	}
+	if onlyRepairs {
+		b.queue = slices.DeleteFunc(b.queue, func(move balance.Move) bool { return move.Reason > balance.DirUnusable })
 	}
 	// The plan has spread the preferred leaders, but a restart may have left others in their place. An
 	// interval that the user has set decides alone when they return.

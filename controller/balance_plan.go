@@ -136,13 +136,19 @@ func (c *Controller) plannedCluster(
 				Abandoned: abandoned[p], Requested: isRequested(m, p), Unsized: true,
 				Copies: make([]balance.Copy, 0, len(p.Replicas))}
 			for _, id := range p.Replicas {
-				held := balance.Copy{Broker: id, Dir: -1, Health: c.healthOf(m, p, id)}
+				held := balance.Copy{Broker: id, Dir: -1, Health: c.healthOf(m, p, id), InISR: slices.Contains(p.ISR, id)}
 				if u, ok := usage[id]; ok {
 					held.Size, held.Dir = u.Sizes[topicID][n], int16(slices.Index(u.dirs, p.directoryOf(id)))
 					isListed := held.Size > 0 || held.Dir < 0 || u.Dirs[held.Dir].Capacity > 0 // unlike an offline directory's logs
-					planned.Unsized = planned.Unsized && (!isListed || !slices.Contains(p.ISR, id))
+					planned.Unsized = planned.Unsized && (!isListed || !held.InISR)
 				}
-				planned.Size, planned.Copies = max(planned.Size, held.Size), append(planned.Copies, held)
+				planned.Copies = append(planned.Copies, held)
+			}
+			for _, held := range planned.Copies {
+				// The last report of a stopped broker does not show what retention has deleted since.
+				if held.Health != balance.Stopped || held.InISR || planned.Unsized {
+					planned.Size = max(planned.Size, held.Size)
+				}
 			}
 			// An own move to a broker that is gone may never end, so it gets another target.
 			planned.Moving = p.isReassigning() && planned.Abandoned == nil &&

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/protocol"
 )
 
@@ -73,4 +75,39 @@ func TestCrashLoopIsNoOutage(t *testing.T) {
 		b.run(2 * time.Minute)
 	}
 	b.wantRepairs(3, WaitingRepairs{})
+}
+
+// Retention has shrunk the partitions since the last report of the lost broker.
+func TestRepairIgnoresSizesOfLostBroker(t *testing.T) {
+	b := withLostBroker(t, &DiskUsage{Capacity: 100 << 30, Used: 75 << 30})
+	b.usage[4], b.down[4] = b.usage[1], false
+	b.run(time.Minute)
+	b.down[4] = true
+	b.run(20 * time.Minute)
+	b.wantRepairs(0, WaitingRepairs{DiskSpace: 3})
+	delete(b.usage, 1)
+	b.run(3 * time.Minute)
+	b.wantRepairs(3, WaitingRepairs{})
+}
+
+// A rolling restart changes the racks while a repair is impossible.
+func TestOverdueRepairDoesNotHurryOtherMoves(t *testing.T) {
+	b := newBalancing(t, "repair", 4)
+	b.create(assigned("wide", []int32{1, 2, 3, 4}),
+		kmsg.CreateTopicsRequestTopic{Topic: "t", NumPartitions: 12, ReplicationFactor: 2})
+	b.down[4] = true
+	b.run(25 * time.Minute)
+	b.started, b.racks = nil, map[int32]string{1: "a", 2: "b"}
+	for _, id := range []int32{1, 2} {
+		b.down[id] = true
+		b.run(30 * time.Second)
+		b.start(id)
+		b.run(2 * time.Minute)
+	}
+	if b.wantRepairs(0, WaitingRepairs{NoBroker: 1}); b.status().Waiting == "" {
+		t.Error("the status does not say why moves wait")
+	}
+	if b.run(5 * time.Minute); len(b.started) == 0 {
+		t.Error("no move has started after the wait")
+	}
 }

@@ -204,7 +204,9 @@ func (c *Controller) balanceStatus(in Input) balance.Status {
 		Unreachable: in.links.failures,
 	}
 	if s.Mode != balance.Off {
-		s.Waiting = c.whyWaiting(in, s.Brokers)
+		if s.Waiting = c.whyWaiting(in, s.Brokers); s.Waiting == "" && c.isUnsettled(in) {
+			s.Waiting = "only repairs start until the membership has been unchanged for cluster.balance.stable.ms"
+		}
 	}
 	if len(m.Leaving()) > 0 {
 		s.DrainWaiting = c.whyUnplannable(m)

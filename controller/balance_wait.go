@@ -89,6 +89,11 @@ func (c *Controller) whyWaiting(in Input, brokers []balance.Broker) string {
 	return c.whyUnplannable(m)
 }
 
+// isUnsettled reports whether the membership has changed too recently for any move but an overdue repair.
+func (c *Controller) isUnsettled(in Input) bool {
+	return in.SteadyMs-c.balancer.changedMs < c.topicLayers(in.Image, nil).Int64("cluster.balance.stable.ms")
+}
+
 // whyUnplannable returns why no move at all may start now, or "". It names no topic, because all
 // tenants of a proxy can read it.
 func (c *Controller) whyUnplannable(m *Image) string {

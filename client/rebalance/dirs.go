@@ -82,9 +82,9 @@ func (l *Layout) addCopies(planned *balance.Partition, p client.TopicPartition) 
 		if !isListed {
 			at = -1
 		}
-		held := balance.Copy{Broker: id, Dir: at, Health: l.healthOf(p, id), Size: l.Sizes[r]}
+		held := balance.Copy{Broker: id, Dir: at, Health: l.healthOf(p, id), InISR: slices.Contains(d.ISR, id), Size: l.Sizes[r]}
 		isSized := isListed || held.Health != balance.BadDir && !slices.Contains(l.Unsized, id)
-		planned.Unsized = planned.Unsized && (!isSized || !slices.Contains(d.ISR, id))
+		planned.Unsized = planned.Unsized && (!isSized || !held.InISR)
 		planned.Copies = append(planned.Copies, held)
 	}
 }

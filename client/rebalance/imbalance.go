@@ -98,7 +98,7 @@ func (im *Imbalance) addSpace(brokers []balance.Broker, replicas map[int32]int) 
 			im.Unmeasured = append(im.Unmeasured, b.ID)
 		}
 		for _, d := range b.Dirs {
-			if d.Capacity > 0 && d.Fill(b.ID).Percent > im.percent {
+			if !d.Closed && d.Capacity > 0 && d.Fill(b.ID).Percent > im.percent {
 				im.OverLimit = append(im.OverLimit, d.Fill(b.ID))
 			}
 		}
@@ -151,7 +151,8 @@ func (im *Imbalance) Notes(flags string) (notes []string) {
 			"an earlier version, upgrade it.", id)
 	}
 	for _, dir := range im.BadDirs {
-		add("Log directory %s. Free some space, or replace the disk and restart the broker.", dir)
+		add("Log directory %s. Free some space, or repair the disk and restart the broker. It may have the only "+
+			"complete copy of a partition, so keep its files if you replace it.", dir)
 	}
 	for _, id := range im.NoRack {
 		add("Broker %d has no rack, so balancing assumes that it shares one with every other broker. Set broker.rack, "+

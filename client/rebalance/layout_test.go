@@ -107,3 +107,34 @@ func TestOfflineDirectoryHidesSizes(t *testing.T) {
 		t.Errorf("%+v", plan)
 	}
 }
+
+// withFullDirs has one partition on two brokers, of which only broker 2 is in sync.
+func withFullDirs(full ...int32) *Layout {
+	l := layoutOf(2, map[string][]int32{"t": {1, 2}})
+	l.Metadata.Topics["t"].Partitions[0] = kadm.PartitionDetail{Topic: "t", Leader: 2, Replicas: []int32{1, 2}, ISR: []int32{2}}
+	l.Sizes, l.dirs, l.badDirs = map[client.Replica]int64{}, map[client.Replica]int16{}, map[int32][]badDir{}
+	for _, id := range full {
+		l.addDisks(&l.Brokers[id-1], kadm.DescribedLogDirs{"/x": {Dir: "/x", TotalBytes: 1 << 30,
+			Topics: kadm.DescribedLogDirTopics{"t": {0: {Topic: "t", Size: 1}}}}})
+	}
+	return l
+}
+
+func TestLoweringKeepsCompleteReplicaOnFullDisk(t *testing.T) {
+	down := withFullDirs(2)
+	down.up[1], down.Brokers[0].State = false, balance.Down
+	for other, l := range map[string]*Layout{"lagging": withFullDirs(2), "full": withFullDirs(1, 2), "down": down} {
+		if moves := l.Plan(Goal{Replicas: 1}).Moves; len(moves) != 1 || fmt.Sprint(moves[0].To) != "[2]" {
+			t.Errorf("the other replica is %s: %+v", other, moves)
+		}
+	}
+}
+
+func TestAdviceKeepsTheLastCompleteCopy(t *testing.T) {
+	l := withFullDirs(2)
+	l.Status = &balance.Status{Mode: balance.Auto, DiskPercent: 80}
+	notes := strings.Join(l.Imbalance().Notes(""), "\n")
+	if !strings.Contains(notes, "only complete copy") || strings.Contains(notes, "raise cluster.balance") {
+		t.Error(notes)
+	}
+}

@@ -14,7 +14,8 @@
 //
 // Plan changes a model of the cluster one replica at a time. Each change improves one goal and
 // worsens no higher one, so the search ends. It ends only when no such change is left, so the result
-// needs no further moves, except into the space and onto the brokers that its own moves vacate.
+// needs no further moves, except into the space and onto the brokers that its own moves vacate, or
+// after maxMisfits.
 // Goal 5 only chooses among equal changes: it moves no data by itself.
 //
 // Start reading at plan.go.

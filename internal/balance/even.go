@@ -199,7 +199,7 @@ func (m *model) evenReplicas() {
 				}
 				m.move(p, from, to, AllReplicas)
 			},
-		}) {
+		}) && m.mayRescan() {
 		}
 	}
 }

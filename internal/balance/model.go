@@ -18,6 +18,7 @@ type model struct {
 	together   []int32 // for each pair of brokers, the partitions that both have
 	changes    int
 	overShare  int    // moves that evenReplicas has taken from topics beyond their share
+	misfits    int    // moves of goal 4 that were rejected for lack of space
 	attempt    uint64 // varies the order in which partitions are considered
 	stuck      []Stuck
 	scratch    [2][]*partition // for selectFrom
@@ -261,8 +262,22 @@ func (m *model) keepsRacks(p *partition, from, to int32) bool {
 
 // mayEven reports whether goal 4 may move a replica without harm to the higher goals.
 func (m *model) mayEven(p *partition, from, to int32) bool {
-	return m.mayMove(p, from, to, All) && m.keepsRacks(p, from, to) && m.takesOver(p, from, to)
+	if !m.mayMove(p, from, to, All) || !m.keepsRacks(p, from, to) {
+		return false
+	}
+	fits := m.takesOver(p, from, to)
+	if !fits {
+		m.misfits++
+	}
+	return fits
 }
+
+// maxMisfits bounds the time for which a plan blocks the controller. Among disks at their limits, each move
+// makes room for a smaller replica, so that goal 4 would scan all replicas again for every few moves.
+const maxMisfits = 1 << 20
+
+// mayRescan reports whether goal 4 may repeat its search. Otherwise the next plan continues it.
+func (m *model) mayRescan() bool { return m.misfits < maxMisfits }
 
 // shared returns how many partitions b shares with the replicas of p, without the one on except.
 func (m *model) shared(p *partition, b, except int32) (n int32) {

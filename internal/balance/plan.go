@@ -55,6 +55,7 @@ type Copy struct {
 	Broker int32
 	Dir    int16 // an index of Broker.Dirs, or -1 if unknown
 	Health Health
+	InISR  bool // also possible in a full directory
 	Size   int64
 }
 
@@ -210,6 +211,9 @@ func placeReplicas(c Cluster, goals Goals, attempt uint64) *model {
 		m.drain()
 		m.spreadOverRacks()
 		m.relieveDisks()
+		if !m.mayRescan() {
+			continue
+		}
 		m.evenTopics()
 		m.evenReplicas()
 		if m.changes == before {

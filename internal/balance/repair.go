@@ -153,7 +153,7 @@ func (m *model) leastNeeded(p *partition, allowed func(from int32) bool) int32 {
 	var highest [6]int32
 	for _, from := range slices.Backward(p.now) {
 		b := &m.brokers[from]
-		cost := [...]int32{int32(m.healthOf(p, from)), int32(max(b.State, Closed)), int32(m.inRack(p, from, from)), 0,
+		cost := [...]int32{m.damage(p, from), int32(max(b.State, Closed)), int32(m.inRack(p, from, from)), 0,
 			p.topic.replicas[from], m.replicas[from]}
 		if m.diskOf(p, from).isTooFull() {
 			cost[3] = 1
@@ -163,6 +163,16 @@ func (m *model) leastNeeded(p *partition, allowed func(from int32) bool) int32 {
 		}
 	}
 	return worst
+}
+
+// damage orders replicas by their Health. A complete one in a full directory comes before a lagging one,
+// because it may be the last complete copy.
+func (m *model) damage(p *partition, b int32) int32 {
+	health := m.healthOf(p, b)
+	if health == BadDir && m.copyOn(p, b).InISR {
+		return 2*int32(Lagging) - 1
+	}
+	return 2 * int32(health)
 }
 
 // spreadOverRacks moves replicas out of racks that have more of a partition than they need (goal 2).

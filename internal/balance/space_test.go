@@ -44,7 +44,7 @@ func withDirs(r *rand.Rand, c Cluster) Cluster {
 				held := Copy{Broker: id, Dir: -1, Health: Stopped}
 				if int(id) <= len(c.Brokers) {
 					dirs := c.Brokers[id-1].Dirs
-					if held = (Copy{id, int16(r.IntN(len(dirs))), InSync, p.Size}); dirs[held.Dir].Closed {
+					if held = (Copy{id, int16(r.IntN(len(dirs))), InSync, false, p.Size}); dirs[held.Dir].Closed {
 						held.Health = BadDir
 					} else if p.Moving {
 						held.Health, held.Size = Lagging, p.Size/2
@@ -114,7 +114,7 @@ func runMoves(t *testing.T, seed uint64, c Cluster, moves []Move) {
 			if b.Dirs[at].Closed || b.Unmeasured && limit < 1 {
 				t.Fatalf("seed %d: %+v goes to %+v", seed, m, b)
 			}
-			held, key := Copy{id, int16(at), InSync, p.Size}, [2]int64{int64(id), b.Dirs[at].Capacity}
+			held, key := Copy{id, int16(at), InSync, true, p.Size}, [2]int64{int64(id), b.Dirs[at].Capacity}
 			p.Copies, limits[key] = append(p.Copies, held), max(limits[key], limit)
 			grow(c, held, p.Size)
 		}
@@ -229,5 +229,24 @@ func TestLoweringDropsTheWorstReplicas(t *testing.T) {
 				t.Errorf("%v stay, want %v", p.Replicas, want)
 			}
 		}
+	}
+}
+
+// The new brokers lack the space for their share, so each move makes room for a smaller replica.
+func TestSearchForSpaceIsBounded(t *testing.T) {
+	r := rand.New(rand.NewPCG(testseed.Get(t), 1))
+	c := Cluster{Automatic: true, Brokers: brokers(18, 3)}
+	for i := range c.Brokers {
+		c.Brokers[i].Capacity, c.Brokers[i].Used = 2000*gib, 1440*gib
+	}
+	for i := range 50 {
+		topic := onFirst(r, 9, fmt.Sprint("t", i), 100, 3)
+		for n := range topic.Partitions {
+			topic.Partitions[n].Size = r.Int64N(gib)
+		}
+		c.Topics = append(c.Topics, topic)
+	}
+	if m := placeReplicas(c, All, 0); m.changes == 0 || m.misfits > 2*maxMisfits {
+		t.Errorf("%d changes, and %d moves that did not fit", m.changes, m.misfits)
 	}
 }

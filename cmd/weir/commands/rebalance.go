@@ -22,7 +22,7 @@ func (s *Session) Balance(ctx context.Context, placed bool, throttle int64) erro
 		reached = "the brokers in service are balanced"
 	}
 	for _, dir := range layout.BadDirs() {
-		s.warn("log directory %s; free some space or replace the disk, and run the command again", dir)
+		s.warn("log directory %s; free some space or repair the disk, and run the command again", dir)
 		reached = "no replica is left in a full or failed log directory"
 	}
 	return s.reachGoal(ctx, layout, rebalance.Goal{Placed: placed}, throttle, reached)
