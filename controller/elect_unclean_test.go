@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"weir/protocol"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -92,7 +94,9 @@ func TestUncleanElectionComparesLogs(t *testing.T) {
 	for _, automatic := range []string{"true", "false"} {
 		for event, want := range map[string]int32{"reports": 2, "starts": 2, "is silent": 1, "never starts": 1} {
 			w := currentCluster(t, automatic)
-			w.alterISR(0, 0)
+			if code := w.alterISR(0, 0); code != protocol.None {
+				t.Fatal(code)
+			}
 			if strings.HasSuffix(event, "starts") {
 				w.boot(2, 1)
 			}
@@ -120,7 +124,9 @@ func TestUncleanElectionWithEarlierVersion(t *testing.T) {
 	w := currentCluster(t, "true")
 	w.restart(2, true)
 	w.beat(2, nil)
-	w.alterISR(0, 0)
+	if code := w.alterISR(0, 0); code != protocol.None {
+		t.Fatal(code)
+	}
 	w.fenceBroker(0)
 	w.want("t", 1, []int32{1}, nil)
 }

@@ -71,7 +71,8 @@ func takeInventory(ctx context.Context, q Request) (members, error) {
 			return nil, err
 		}
 		for i, r := range found {
-			if r == nil && slices.Contains(q.Nodes, addresses[i]) {
+			// One of its own seeds may be this node under another name.
+			if r == nil && slices.Contains(q.Nodes, addresses[i]) && !slices.Contains(q.Self.Seeds, addresses[i]) {
 				return nil, fmt.Errorf("%w: no other node responds at %q, which --nodes lists", ErrMissing, addresses[i])
 			}
 			if r == nil {
