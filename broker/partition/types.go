@@ -209,15 +209,16 @@ type DeleteResult struct {
 
 // DirInfo describes a log directory, for DescribeLogDirs.
 type DirInfo struct {
-	ID          protocol.UUID
-	Path        string
-	Code        protocol.Code // KAFKA_STORAGE_ERROR if offline
-	Full        bool          // offline until there is free space
-	Hung        bool          // writes or syncs do not return
-	Cordoned    bool          // gets no new partitions
-	TotalBytes  int64
-	UsableBytes int64
-	Logs        []LogInfo
+	ID            protocol.UUID
+	Path          string
+	Code          protocol.Code // KAFKA_STORAGE_ERROR if offline
+	Full          bool          // offline until there is free space
+	Hung          bool          // writes or syncs do not return
+	Cordoned      bool          // gets no new partitions
+	TotalBytes    int64
+	UsableBytes   int64
+	ReservedBytes int64 // neither used nor usable; set only with Logs
+	Logs          []LogInfo
 }
 
 // LogInfo describes a partition's log in a DirInfo.

@@ -45,6 +45,7 @@ func (r *Registration) nextUsage() *controller.DiskUsage {
 func usageOf(dirs []partition.DirInfo) *controller.DiskUsage {
 	u := &controller.DiskUsage{Sizes: map[string]map[int32]int64{}}
 	for _, d := range dirs {
+		d.TotalBytes -= d.ReservedBytes // so the percentages are those that df shows
 		u.Dirs = append(u.Dirs,
 			balance.Dir{Name: d.ID.String(), Capacity: max(d.TotalBytes, 0), Used: d.TotalBytes - d.UsableBytes})
 		if d.Code == protocol.None && !d.Cordoned && d.TotalBytes > 0 {

@@ -437,7 +437,7 @@ func (m *Manager) Dirs(withLogs bool) []partition.DirInfo {
 			continue
 		}
 		if withLogs {
-			out[i].Logs = m.logsOf(d)
+			out[i].Logs, out[i].ReservedBytes = m.logsOf(d), d.reserved(out[i].TotalBytes)
 		}
 	}
 	// The space comes last, so that it includes the sizes above, and is equal on a shared file system.
@@ -486,6 +486,16 @@ func (d *dir) space() (total, usable int64) {
 		go func() { <-result; d.spaceIsLate.Add(-1) }()
 		return -1, -1
 	}
+}
+
+// reserved returns the reserved bytes of the file system, whose size space has just returned, or 0.
+func (d *dir) reserved(total int64) int64 {
+	if total > 0 && d.m.cfg.FS != nil {
+		if s, err := d.m.cfg.FS.Statfs(d.Path); err == nil && s.Total == total {
+			return s.Reserved
+		}
+	}
+	return 0
 }
 
 // logsOf lists the partitions whose log is in d. This includes partitions that the metadata assigns

@@ -32,7 +32,9 @@ func (osFS) Statfs(name string) (Space, error) {
 		return Space{}, &fs.PathError{Op: "statfs", Path: name, Err: err}
 	}
 	unit := blockSize(&st)
-	return Space{Total: int64(st.Blocks) * unit, Usable: int64(st.Bavail) * unit}, nil
+	return Space{
+		Total: int64(st.Blocks) * unit, Usable: int64(st.Bavail) * unit, Reserved: max(int64(st.Bfree)-int64(st.Bavail), 0) * unit,
+	}, nil
 }
 
 func (osFS) Lock(name string) (io.Closer, error) {

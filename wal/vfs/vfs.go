@@ -67,6 +67,7 @@ type File interface {
 
 // Space is the space of a file system, in bytes.
 type Space struct {
-	Total  int64 // size of the file system
-	Usable int64 // how much this process can still write
+	Total    int64 // size of the file system
+	Usable   int64 // how much this process can still write
+	Reserved int64 // free, but only for privileged users
 }
