@@ -165,6 +165,8 @@ func TestUsualSpellings(t *testing.T) {
 
 		"config: {schema.registry.listeners: 'https://[::1]:8443'}": "containerPort: 8443",
 		"external: {type: LoadBalancer, hosts: [a, '']}":            "events-weir-ext-1",
+
+		"extraEnv: [{name: WEIR_SCHEMA_REGISTRY_LISTENERS, value: 'http://:8085'}]": "containerPort: 8085",
 	} {
 		if out, err := template(t, chartDir, values); err != nil || !bytes.Contains(out, []byte(want)) {
 			t.Errorf("%s: error %v, want %q in:\n%.300s", values, err, want, out)
@@ -229,6 +231,12 @@ func TestBadValues(t *testing.T) {
 
 		"{replicaCount: 2, external: {type: LoadBalancer, hosts: [a]}}":     "a different address",
 		"{extraEnv: [{name: KAFKA_LISTENERS}], external: {type: NodePort}}": "conflicts with the listeners",
+
+		"schemaRegistry: {port: 9092}":                                  "port for Kafka clients",
+		"config: {schema.registry.listeners: 'http://:9094'}":           "already listens",
+		"extraVolumes: [{name: data}]":                                  "the chart's volumes",
+		secured + "extraVolumes: [{name: tls}]":                         "the chart's volumes",
+		"extraVolumeMounts: [{name: a, mountPath: /mnt/shared/config}]": "maintenance mode writes",
 	} {
 		if out, err := template(t, chartDir, values); err == nil || !bytes.Contains(out, []byte(want)) {
 			t.Errorf("%s: error %v, want one with %q:\n%.300s", values, err, want, out)

@@ -125,11 +125,16 @@ func (k *controlPlane) testUnready(t *testing.T) {
 
 	r.setReady(corev1.ConditionFalse, 0)
 	r.setReady(corev1.ConditionTrue, 1, 2)
-	wantText(t, r.upgrade("--reuse-values --set=maintenance={0}"), "delete pod weir-0\n")
+	wantText(t, r.upgrade("--reuse-values --set=maintenance={1}"), "wait until the other pods", "delete pod weir-1\n")
+	wantText(t, r.upgrade("--reuse-values --set=maintenance={0}"), "delete pod weir-1\n\nTo keep the cluster", "delete pod weir-0\n")
+	r.reject("--reuse-values --set=maintenance=false,image.tag=v2", "end maintenance mode in a separate upgrade")
 	wantText(t, r.upgrade("--reuse-values --set=maintenance=false"), "delete pod weir-0\n")
+	r.reject("--reuse-values --set=image.tag=v2", "their fix, use updateStrategy.type=OnDelete")
 	r.upgrade(r.reject("--reuse-values --set=image.tag=v2", "not ready (weir-0)"))
 	r.reject("--reuse-values --set=image.tag=v3", "not ready (weir-0") // the override has expired
-	r.upgrade("--reuse-values --set=image.tag=v3,updateStrategy.type=OnDelete")
+	if notes := r.upgrade("--reuse-values --set=image.tag=v3,updateStrategy.type=OnDelete"); strings.Contains(notes, "rollout status") {
+		t.Errorf("the notes advise a command that fails with OnDelete:\n%s", notes)
+	}
 	r.reject("--reuse-values --set=updateStrategy.type=RollingUpdate", "not ready (weir-0")
 	r.upgrade("--reuse-values --set=updateStrategy.type=RollingUpdate,allowUnready=true")
 }
@@ -139,6 +144,10 @@ func (k *controlPlane) testScaleDown(t *testing.T) {
 	r.reject("--set=replicaCount=4", "replace events with the empty cluster weir")
 	r.upgrade(r.reject("--reuse-values --set=replicaCount=3", "from 4 to 3"))
 	r.reject("--reuse-values --set=replicaCount=2", "from 3 to 2") // the override has expired
+
+	// This upgrade changes the ConfigMap, but not the StatefulSet.
+	r.reject("--reuse-values --set=replicaCount=1,maintenance=true,storage.size=1Gi", "Forbidden")
+	r.reject("--reuse-values --set=replicaCount=1", "from 3 to 1")
 
 	r.upgrade("--reuse-values --set=replicaCount=1,maintenance=true")
 	r.reject("--reuse-values --set=maintenance=false", "from 3 to 1")
@@ -176,7 +185,11 @@ topics: [{name: orders}]`)
 }
 
 func (k *controlPlane) testExternalServices(t *testing.T) {
-	r := k.install(t, "external", chartDir, "{replicaCount: 2, allowUnready: true, external: {type: NodePort, firstNodePort: 30010}}")
+	r := k.install(t, "external", chartDir, `
+replicaCount: 2
+allowUnready: true
+external: {type: NodePort, firstNodePort: 30010}
+extraEnv: [{name: HOST_IP, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}]`)
 	awaitPods(t, r.run, 2)
 	second := func() string { return r.run("", "kubectl", "get", "service/weir-ext-1", "--output=yaml") }
 	wantText(t, r.notes, "NODE_IP:30011", "WARNING")
@@ -185,4 +198,10 @@ func (k *controlPlane) testExternalServices(t *testing.T) {
 	wantText(t, r.upgrade("--reuse-values --set=external.hosts={b%d.test},external.annotations.dns=b%d.test,"+
 		"external.sourceRanges={192.0.2.0/24}"), "b1.test:9095")
 	wantText(t, second(), "type: LoadBalancer", "dns: b1.test", "192.0.2.0/24")
+
+	notes := r.upgrade(`--reuse-values --set=tls.enabled=true,tls.existingSecret=a,config.listener\.name\.client\.ssl\.client\.auth=required`)
+	if strings.Contains(notes, "WARNING") {
+		t.Errorf("the notes warn although clients need certificates:\n%s", notes)
+	}
+	wantText(t, r.upgrade(`--reuse-values --set=config.ssl\.client\.auth=required,config.listener\.name\.external\.ssl\.client\.auth=none`), "WARNING")
 }

@@ -19,7 +19,8 @@ weir/rollout-checksum: {{ quote $checksum }}
   {{- $data := (lookup "v1" "ConfigMap" .Release.Namespace $name).data | default dict }}
   {{- $stopped := eq (include "weir.maintenance" .) "all" }}
 
-  {{- $brokers := get $annotations "weir/brokers" | default $data.replicaCount | default $set.spec.replicas | int }}
+  {{- /* The counts differ after kubectl scale, or an upgrade that has changed only some objects. */}}
+  {{- $brokers := max (get $annotations "weir/brokers") $data.replicaCount $set.spec.replicas | int }}
   {{- if lt $count $brokers }}
     {{- if and (or $count $set.spec.replicas) (not (or $stopped $mayShrink)) }}
       {{- fail (printf "this upgrade would scale %s down from %d to %d brokers without moving their data: pass your values or --reuse-values; to scale down, first run \"weir brokers remove\", and add --set allowScaleDown=%d (this revision)" $name $brokers $count .Release.Revision) }}
@@ -41,7 +42,11 @@ weir/brokers: {{ quote $brokers }}
       {{- if or (not $ready) ($pod.metadata).deletionTimestamp }}{{ $unready = append $unready $podName }}{{ end }}
     {{- end }}
     {{- with $unready }}
-      {{- fail (printf "this upgrade would restart brokers while pods are not ready (%s), which can stop the cluster: wait for them; if the upgrade is their fix, add --set allowUnready=%d (this revision), and then delete them" (join ", " .) $release.Revision) }}
+      {{- $advice := ternary "end maintenance mode in a separate upgrade" "wait for them" (hasKey $data "maintenance") }}
+      {{- if lt (len .) (min $count $set.spec.replicas) }}
+        {{- $advice = print $advice "; if the upgrade is their fix, use updateStrategy.type=OnDelete (see docs/kubernetes.md)" }}
+      {{- end }}
+      {{- fail (printf "this upgrade would restart brokers while pods are not ready (%s), which can stop the cluster: %s; to upgrade anyway, add --set allowUnready=%d (this revision), and then delete them" (join ", " .) $advice $release.Revision) }}
     {{- end }}
   {{- end }}
 

@@ -21,8 +21,17 @@
 
 {{/* The port on which the schema registry listens, or nothing. */}}
 {{- define "weir.registryPort" -}}
-{{- $listeners := dig "schema.registry.listeners" ":8081" (.Values.config | default dict) | toString -}}
-{{- regexFind ":[1-9][0-9]*/? *(,|$)" $listeners | trimAll ":/ ," -}}
+{{- $listeners := ":8081" -}}
+{{- range .Values.extraEnv -}}
+{{- if and (regexMatch "^(KAFKA_|KAFKA_CFG_|WEIR_)?SCHEMA_REGISTRY_LISTENERS$" .name) (not .valueFrom) }}{{ $listeners = .value }}{{ end -}}
+{{- end -}}
+{{- $listeners = dig "schema.registry.listeners" $listeners (.Values.config | default dict) | toString -}}
+{{- $port := regexFind ":[1-9][0-9]*/? *(,|$)" $listeners | trimAll ":/ ," -}}
+{{- $taken := dict "8092" true "9092" true "9093" true "9094" (include "weir.forwardedPort" .) "9095" (.Values.external).type -}}
+{{- if get $taken $port -}}
+{{- fail (printf "schema.registry.listeners has port %s, on which the broker already listens: use another, and set the Service's port with schemaRegistry.port" $port) -}}
+{{- end -}}
+{{- $port -}}
 {{- end }}
 
 {{- define "weir.listenersScript" -}}
@@ -45,7 +54,7 @@ add_listener() {
 add_listener FORWARDED 127.0.0.1:9094 localhost:$(({{ . }} + ${POD_NAME##*-}))
 {{- end }}
 {{- if and $type (or $hosts (eq $type "NodePort")) }}
-hosts=({{ range $hosts }} {{ include "weir.word" . }}{{ else }} "$HOST_IP"{{ end }} )
+hosts=({{ range $hosts }} {{ include "weir.word" . }}{{ else }} "$EXTERNAL_NODE_IP"{{ end }} )
 host=${hosts[${POD_NAME##*-} % ${#hosts[@]}]}
 host=${host//\%d/${POD_NAME##*-}}
 [[ $host != *:* ]] || host=[$host]

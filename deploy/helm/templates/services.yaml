@@ -15,6 +15,9 @@ spec:
       targetPort: kafka
     {{- $port := dig "port" 8081 (.Values.schemaRegistry | default dict) | int }}
     {{- if and $port (include "weir.registryPort" .) }}
+    {{- if eq $port 9092 }}
+    {{- fail "schemaRegistry.port is 9092, the Service's port for Kafka clients: use another" }}
+    {{- end }}
     - name: registry
       port: {{ $port }}
       targetPort: registry

@@ -6,6 +6,19 @@
 {{- fail "seedCount must be 0, or between 3 and replicaCount" }}
 {{- end }}
 {{- end }}
+{{- /* Kubernetes would silently mount the broker's claim in place of a volume called data. */}}
+{{- $volumes := dict "data" true "maintenance" true }}
+{{- range (include "weir.clientVolumes" . | fromYaml).volumes }}{{ $_ := set $volumes .name true }}{{ end }}
+{{- range .Values.extraVolumes }}
+{{- if hasKey $volumes (toString .name) }}
+{{- fail (printf "extraVolumes has %q, which is one of the chart's volumes: rename it" .name) }}
+{{- end }}
+{{- end }}
+{{- range .Values.extraVolumeMounts }}
+{{- if regexMatch `^/mnt/shared/config/?(server\.properties)?$` .mountPath }}
+{{- fail (printf "extraVolumeMounts has %s, which maintenance mode writes: set configs with config or extraEnv" .mountPath) }}
+{{- end }}
+{{- end }}
 {{- $rollout := include "weir.rollout" . -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -139,7 +152,7 @@ spec:
                   key: maintenance
                   optional: true
             {{- if eq (toString (.Values.external).type) "NodePort" }}
-            - name: HOST_IP
+            - name: EXTERNAL_NODE_IP
               valueFrom:
                 fieldRef:
                   fieldPath: status.hostIP
