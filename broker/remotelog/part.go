@@ -140,3 +140,9 @@ var Ended = func() context.Context {
 // of its consumer, so responses with few of them take time that grows with the square of their
 // number.
 const FewParts = 64
+
+// Truncator is a Part whose contents depend on the local log.
+type Truncator interface {
+	// Truncated is called with the bounds of a log that was truncated or reset. It does not wait.
+	Truncated(start, end int64)
+}

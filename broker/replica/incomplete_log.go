@@ -124,6 +124,9 @@ func (m *Manager) Lengths(ctx context.Context, ids []controller.PartitionID) []c
 		}
 		damage := r.damage()
 		end := r.p.IntactEnd(damage)
+		if end.Epoch < 0 && r.topic.cfg.Tiered { // by its offset alone, an abandoned remote log could win
+			end.Epoch = min(r.epochBefore(end.End), epoch)
+		}
 		length := controller.LogLength{
 			PartitionID: ids[i], LeaderEpoch: epoch, LastEpoch: end.Epoch, End: end.End,
 		}

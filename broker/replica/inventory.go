@@ -85,8 +85,8 @@ func (l *FoundLog) measure(store Store, buf *[]byte) error {
 			end = min(end, d.From)
 		}
 	}
-	if saved := savedEpoch(log, end); saved.End > log.Start() {
-		epoch = saved.Epoch // unlike the batch's, it has a checksum
+	if saved := savedEpoch(log, end); saved.End > 0 {
+		epoch = saved.Epoch // unlike the batch's, it has a checksum, and outlasts local retention
 	} else if last, err := batchAt(log, end-1, buf); err != nil {
 		return err
 	} else if last != nil {

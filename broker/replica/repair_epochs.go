@@ -19,7 +19,16 @@ const epochHint = "epoch"
 
 // hintEpoch sets epochHint for r.savedHW. The caller holds r.mu.
 func (r *replica) hintEpoch() {
-	r.log.SetHint(epochHint, int64(r.p.EpochOf(r.savedHW-1))<<32|r.savedHW&math.MaxUint32)
+	r.log.SetHint(epochHint, int64(r.epochBefore(r.savedHW))<<32|r.savedHW&math.MaxUint32)
+}
+
+// epochBefore returns the leader epoch of the record before an offset, or -1. The hint still has it after
+// retention has deleted the record. The caller holds r.mu.
+func (r *replica) epochBefore(offset int64) int32 {
+	if saved := savedEpoch(r.log, offset); saved.End > 0 && offset <= r.log.Start() {
+		return saved.Epoch
+	}
+	return r.p.EpochOf(offset - 1)
 }
 
 // savedEpoch returns the epoch before the saved high watermark, or the zero value.

@@ -266,6 +266,9 @@ func (r *replica) finishLocked(e *partition.Effects) {
 // noteCut tells those that copy the log that it was truncated. The caller holds r.mu.
 func (r *replica) noteCut() {
 	r.cuts++
+	if part, ok := r.older.(remotelog.Truncator); ok {
+		part.Truncated(r.log.Start(), r.log.End())
+	}
 	if r.log.End() < r.savedHW {
 		r.log.SetHint(epochHint, -1)
 	}

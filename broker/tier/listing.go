@@ -102,6 +102,7 @@ func (p *part) startListing(c *replica.Copyable) *listing {
 		l.epoch = c.LeaderEpoch
 	}
 	p.listing = l
+	changes := p.changes // from before the log is read
 	started := p.s.spawn(func() {
 		defer close(l.done)
 		if c == nil {
@@ -114,7 +115,7 @@ func (p *part) startListing(c *replica.Copyable) *listing {
 				l.epoch = c.LeaderEpoch
 			}
 		}
-		l.todo, l.err = p.readList(p.s.ctx, c)
+		l.todo, l.err = p.readList(p.s.ctx, c, changes)
 		l.retryAt = time.Now().Add(p.s.cfg.Settings.Duration("remote.log.manager.task.retry.backoff.ms"))
 	})
 	if !started {
@@ -154,10 +155,7 @@ func (p *part) relist(ctx context.Context) (isNew bool, err error) {
 
 // readList lists the objects, and decides which of them belong to the log of this broker. The
 // result is what the leader has to clean up.
-func (p *part) readList(ctx context.Context, c *replica.Copyable) (todo chores, err error) {
-	p.mu.Lock()
-	uploads := p.uploads
-	p.mu.Unlock()
+func (p *part) readList(ctx context.Context, c *replica.Copyable, changes int) (todo chores, err error) {
 	found, err := p.listAll(ctx, c)
 	if err != nil {
 		return todo, err
@@ -208,7 +206,7 @@ func (p *part) readList(ctx context.Context, c *replica.Copyable) (todo chores, 
 	}
 	// If all objects are deleted, an empty log must not begin before p.cut.
 	listed := p.bound(next)
-	if p.uploads == uploads { // otherwise the view of the leader is newer than the list
+	if p.changes == changes { // otherwise the view is newer than the list
 		p.view.Store(listed)
 		p.remember()
 	}

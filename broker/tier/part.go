@@ -32,7 +32,7 @@ type part struct {
 	mu       sync.Mutex
 	listing  *listing // the list in progress, or the last one if it has failed
 	listedAt time.Time
-	uploads  int   // objects that this broker has uploaded
+	changes  int   // uploads and truncations, which outdate a list in progress
 	cut      int64 // records below this offset are deleted
 	known    known
 	dropped  []garbage // the objects with these records
@@ -169,6 +169,18 @@ func (p *part) DeleteTo(offset int64) error {
 	return nil
 }
 
+// Truncated implements remotelog.Truncator. The objects were chosen by comparing them with the log, so
+// those that reach beyond its new end may have the records that it has just given up. So may all, if it is empty.
+func (p *part) Truncated(start, end int64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.changes++
+	if v := p.view.Load(); v.listed && (v.highest >= end || start == end) {
+		p.known.start, p.known.end, p.listedAt = min(p.known.start, end), min(p.known.end, end), time.Time{}
+		p.view.Store(p.bound(view{highest: -1}))
+	}
+}
+
 // folderAt returns the folder of a new object whose first record has the offset.
 func (p *part) folderAt(offset int64) int64 {
 	objects := p.view.Load().objects
@@ -191,7 +203,7 @@ func (p *part) folderAt(offset int64) int64 {
 func (p *part) addObject(o object.Object, epochs []partition.EpochStart) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.uploads++
+	p.changes++
 	p.view.Store(p.bound(view{
 		listed:  true,
 		highest: o.End - 1,

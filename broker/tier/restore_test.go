@@ -260,7 +260,7 @@ func TestListDuringUpload(t *testing.T) {
 		b.startTasks().Wait()
 	}
 	before := p.End()
-	if _, err := p.readList(context.Background(), &c); err != nil {
+	if _, err := p.readList(context.Background(), &c, p.changes); err != nil {
 		t.Fatal(err)
 	}
 	if p.End() <= before {

@@ -229,3 +229,23 @@ func TestTieredLogFromBeforeEarlierRecovery(t *testing.T) {
 		s.expectValues(0)
 	})
 }
+
+// Neither replica has local records. The abandoned one is longer, and lists its objects before it truncates.
+func TestTieredFollowerForgetsTruncatedObjects(t *testing.T) {
+	runTieredStory(t, 3, func(s *tieredStory) {
+		s.movePartition("t", 0, 1, 2)
+		s.upload("first", 1)
+		early := []func(){s.Backup(1), s.Backup(2)}
+		s.upload("abandoned", 3)
+		late := s.Backup(2)
+		s.putBack(early...)
+		s.want = s.want[:1]
+		s.restore(broker.RecoveryOptions{})
+		s.upload("new", 1)
+		s.putBack(late)
+		s.mustRestore(3, broker.RecoveryOptions{})
+		s.startApart(3, 2, 1)
+		s.expectValues(0)
+		s.Check()
+	})
+}
