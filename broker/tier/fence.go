@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"weir/broker/partition"
 	"weir/broker/replica"
 	"weir/broker/tier/object"
 	"weir/controller"
@@ -70,19 +71,24 @@ func (c *contents) applyFence(f fence) {
 	})
 }
 
-// applyFences applies the fences that no later one undoes. They are ordered from the newest to the oldest.
-func (c *contents) applyFences(fences []fence) {
-	var later fence
+// validFences returns the fences that no later one undoes. They are ordered from the newest to the oldest.
+func validFences(fences []fence) (valid []fence) {
 	for _, f := range fences {
-		if !later.voids(f.epoch) {
-			c.applyFence(f)
-			later = f
+		if len(valid) == 0 || !valid[len(valid)-1].voids(f.epoch) {
+			valid = append(valid, f)
 		}
+	}
+	return valid
+}
+
+func (c *contents) applyFences(fences []fence) {
+	for _, f := range validFences(fences) {
+		c.applyFence(f)
 	}
 }
 
 // undoFences returns the fences for a log that a recovery may have taken from before earlier recoveries. If they
-// leave a gap before the log, it undoes as few as will close it.
+// leave a gap before the log or void its records, it undoes as few as will avoid that.
 func (c *contents) undoFences(fences []fence, log *replica.Copyable) []fence {
 	for i := range len(fences) + 1 {
 		next := fence{epoch: math.MaxInt32, end: math.MaxInt64}
@@ -92,7 +98,10 @@ func (c *contents) undoFences(fences []fence, log *replica.Copyable) []fence {
 		tried, left := append([]fence{next}, fences...), contents{objects: slices.Clone(c.objects)}
 		left.applyFences(tried)
 		newest, _ := object.Newest(left.objects, object.Log{Start: log.Start, End: log.End, Epochs: log.Epochs})
-		if max(newest.End, c.cut) >= log.Start {
+		isVoid := slices.ContainsFunc(validFences(tried)[1:], func(f fence) bool {
+			return slices.ContainsFunc(log.Epochs, func(e partition.EpochStart) bool { return f.voids(e.Epoch) })
+		})
+		if max(newest.End, c.cut) >= log.Start && !isVoid {
 			c.undoes = next.undoes
 			return tried
 		}

@@ -37,6 +37,9 @@ type timeTravel struct {
 	backups map[int32][]func()
 	serial  int
 	places  map[string]string // of each record that was ever served
+	// unnoticed counts the restores that needed no command. Like a power failure of all replicas, they can leave a
+	// transaction coordinator behind its partitions, so the transactional id then changes.
+	unnoticed int
 }
 
 // The topics of a timeTravel have two partitions, and as many replicas as their position says.
@@ -88,7 +91,7 @@ func (x *timeTravel) write() { x.Produce(x.newRecords()...) }
 func (x *timeTravel) transact() { x.runTransaction(x.IntN(3) > 0, x.IntN(2) == 0) }
 
 func (x *timeTravel) runTransaction(commit, backUp bool) {
-	client := x.newClient(kgo.TransactionalID("transactions"))
+	client := x.newClient(kgo.TransactionalID(fmt.Sprint("transactions-", x.unnoticed)))
 	defer client.Close()
 	defer time.AfterFunc(WritesWithin, client.Close).Stop()
 	records := x.newRecords()
@@ -167,10 +170,12 @@ func (x *timeTravel) goBack() {
 	recovers := x.IntN(2) == 0 || x.asksForRecovery()
 	if recovers {
 		x.recoverAll()
+	} else {
+		x.unnoticed++
 	}
 	x.AwaitInSync()
 	x.write()
-	if recovers { // an undetected rollback can leave a coordinator behind its partitions
+	if recovers {
 		x.runTransaction(true, false)
 		x.abortHanging()
 		x.awaitStableEnds()

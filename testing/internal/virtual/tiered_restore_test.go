@@ -209,23 +209,29 @@ func TestTieredCopyOfCopy(t *testing.T) {
 	})
 }
 
-// The second restore returns one node to the records that the first has abandoned.
+// The second restore returns one node to the records that the first has abandoned, and the third undoes that.
 func TestTieredLogFromBeforeEarlierRecovery(t *testing.T) {
 	runTieredStory(t, 3, func(s *tieredStory) {
 		s.movePartition("t", 0, 1)
 		s.upload("first", 2)
 		early := s.Backup(1)
-		s.upload("second", 3)
+		s.upload("second", 3, 2, 1)
 		late, want := s.Backup(1), slices.Clone(s.want)
 		s.putBack(early)
 		s.want = s.want[:2]
 		s.restore(broker.RecoveryOptions{})
 		s.upload("abandoned", 1, 4)
+		s.write("local", 1)
+		between, wantBetween := s.Backup(1), slices.Clone(s.want)
 		s.putBack(late)
 		s.want = want
 		s.restore(broker.RecoveryOptions{})
 		s.upload("new", 2)
 		s.restart()
+		s.expectValues(0)
+		s.putBack(between)
+		s.want = wantBetween
+		s.restore(broker.RecoveryOptions{})
 		s.expectValues(0)
 	})
 }
