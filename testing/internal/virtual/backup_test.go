@@ -377,7 +377,7 @@ func TestBackupIsRehearsed(t *testing.T) {
 // Raft alone would elect the abandoned node, whose term is higher, and the other two would stop.
 func TestAbandonedNodeDoesNotLead(t *testing.T) {
 	Run(t, Options{}, func(c *Cluster) {
-		c.CreateTopic("t", []int32{1, 2, 3})
+		c.CreateTopic("t", []int32{1, 2})
 		backups := []func(){c.Backup(1), c.Backup(2)}
 		for range 6 {
 			c.Roll()

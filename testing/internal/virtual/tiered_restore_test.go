@@ -236,17 +236,27 @@ func TestTieredLogFromBeforeEarlierRecovery(t *testing.T) {
 	})
 }
 
-// Neither replica has local records. The abandoned one is longer, and lists its objects before it truncates.
+// The abandoned replica is longer, and lists its objects before it truncates.
 func TestTieredFollowerForgetsTruncatedObjects(t *testing.T) {
+	returnAbandonedReplica(t, false)
+}
+
+func TestTieredLogsWithoutLocalRecordsAreCompared(t *testing.T) { returnAbandonedReplica(t, true) }
+
+func returnAbandonedReplica(t *testing.T, isRemote bool) {
 	runTieredStory(t, 3, func(s *tieredStory) {
 		s.movePartition("t", 0, 1, 2)
 		s.upload("first", 1)
 		early := []func(){s.Backup(1), s.Backup(2)}
-		s.upload("abandoned", 3)
+		s.write("abandoned", 3)
 		late := s.Backup(2)
+		s.upload("", 0)
+		if isRemote {
+			late = s.Backup(2)
+		}
 		s.putBack(early...)
 		s.want = s.want[:1]
-		s.restore(broker.RecoveryOptions{})
+		s.restart()
 		s.upload("new", 1)
 		s.putBack(late)
 		s.mustRestore(3, broker.RecoveryOptions{})
