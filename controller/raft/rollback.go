@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -43,6 +44,7 @@ func (p *newerPeer) rollback() error {
 type survey struct {
 	done  chan struct{} // closed after the first round
 	newer atomic.Pointer[newerPeer]
+	seen  atomic.Pointer[newerPeer] // the last of those, which may have given up waiting since
 }
 
 // findNewer returns the peer that is furthest beyond a log's last entry, or nil. Peers with another history do
@@ -95,6 +97,7 @@ func (n *Node) checkSoleVoter(s *state) (follows bool, err error) {
 func (n *Node) surveyPeers(surveyed func()) {
 	defer surveyed()
 	defer n.survey.newer.Store(nil)
+	defer n.survey.seen.Store(nil)
 	for round, pause := 1, firstSurvey; ; round, pause = round+1, surveyPause {
 		select {
 		case <-time.After(pause):
@@ -111,6 +114,7 @@ func (n *Node) surveyPeers(surveyed func()) {
 			return
 		}
 		n.survey.newer.Store(findNewer(peers, n.raft.LastIndex(), h))
+		n.survey.seen.Store(cmp.Or(n.survey.newer.Load(), n.survey.seen.Load()))
 		surveyed()
 		const patientRounds = 30
 		if hint := n.WhyNoLeader(); hint != "" && round == patientRounds {
@@ -136,7 +140,7 @@ func (n *Node) isOutvoted(peers []Peer, h controller.History) bool {
 
 // WhyNoLeader returns advice if this node has had no leader yet, and a restore may be the reason.
 func (n *Node) WhyNoLeader() string {
-	if p := n.survey.newer.Load(); p != nil {
+	if p := n.survey.seen.Load(); p != nil {
 		return "If all voters are running, " + p.rollback().Error()
 	}
 	return ""

@@ -504,3 +504,15 @@ func TestDamagedMetadataIsReplaced(t *testing.T) {
 		c.expectRecords(map[string]int{"t": 3})
 	})
 }
+
+// Each node takes the other for the only voter, and the one with the evidence gives up first.
+func TestBackupsWithoutVoter(t *testing.T) {
+	Run(t, Options{Nodes: 2}, func(c *Cluster) {
+		restore := c.coldBackup(2)
+		c.mustRestore(2, broker.RecoveryOptions{})
+		c.putBack(restore)
+		c.startApart(1, 2)
+		c.Stop(1)
+		c.AwaitAdvice(2)
+	})
+}
