@@ -259,7 +259,10 @@ func (p *Plan) writeOrders(all members, old raft.Copy, img *controller.Image) er
 	var servers []raft.Server
 	for _, m := range all {
 		servers = append(servers, raft.Server{ID: m.Node, Address: m.Address, Voter: m.Node == p.NodeID})
-		next.Survivors = append(next.Survivors, m.Survivor())
+		// If an older backup of the node is put back, only another recovery can undo the fences in the bucket.
+		if !m.Stopped || len(m.BucketMarks) == 0 {
+			next.Survivors = append(next.Survivors, m.Survivor())
+		}
 		if !m.abandoned {
 			next.Marks[m.Node] = m.marks()
 		}

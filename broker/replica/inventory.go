@@ -96,7 +96,7 @@ func (l *FoundLog) measure(store Store, buf *[]byte) error {
 	return nil
 }
 
-// batchAt returns the batch with an offset, or nil if the log has none.
+// batchAt returns the header of the batch with an offset, or nil if the log has none.
 func batchAt(log Log, offset int64, buf *[]byte) (record.Batch, error) {
 	if offset < log.Start() || offset >= log.End() {
 		return nil, nil
@@ -110,7 +110,7 @@ func batchAt(log Log, offset int64, buf *[]byte) (record.Batch, error) {
 	if err != nil || len(b) < record.HeaderSize {
 		return nil, err
 	}
-	return b, nil
+	return slices.Clone(b[:record.HeaderSize]), nil // b may belong to data
 }
 
 // Relocation sets a log aside. If Topic is set, the log then becomes the same partition of that topic.

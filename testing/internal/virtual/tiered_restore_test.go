@@ -223,6 +223,10 @@ func TestTieredLogFromBeforeEarlierRecovery(t *testing.T) {
 		s.upload("abandoned", 1, 4)
 		s.write("local", 1)
 		between, wantBetween := s.Backup(1), slices.Clone(s.want)
+		s.putBack(early)
+		s.AllowRecoveryAdvice(true)
+		s.startApart(2, 3, 1)
+		s.AwaitAdvice(1)
 		s.putBack(late)
 		s.want = want
 		s.restore(broker.RecoveryOptions{})
