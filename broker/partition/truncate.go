@@ -45,6 +45,11 @@ type tailKeeper interface{ SetAsideFrom(offset int64) error }
 // Differs from Kafka: a follower that is out of sync keeps the records that it truncates for
 // log.cut.tail.retention.ms. Kafka deletes them.
 func (p *Partition) TruncateToLeader(offset int64, e *Effects) error {
+	if _, isTiered := p.older.(listedOlder); isTiered && offset < p.log.Start() {
+		// The object with the records before offset may diverge too, and the leader may not have uploaded its own.
+		// From the log start, the leader redirects this follower to its local log.
+		offset = min(offset, p.LogStart())
+	}
 	keeper, ok := p.log.(tailKeeper)
 	start, end := p.log.Start(), p.log.End()
 	isUncommitted := p.followsInSync && offset >= p.highWatermark
