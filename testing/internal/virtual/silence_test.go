@@ -57,7 +57,8 @@ func TestStopAmongSilent(t *testing.T) {
 // When the controller is gone, a broker tells another one to ask for votes. It does not wait for
 // the response when it is stopped.
 func TestStopWhileItElects(t *testing.T) {
-	Run(t, Options{}, func(c *Cluster) {
+	// If the unreachable node wins the election, a controlled shutdown takes its own five seconds.
+	Run(t, Options{Set: []string{"controlled.shutdown.enable=false"}}, func(c *Cluster) {
 		controller := c.Controller()
 		others := c.Nodes(controller)
 		// Asking for a pre-vote leaves an idle stream, on which a request waits longer than a dial would.
