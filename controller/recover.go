@@ -12,7 +12,7 @@ import (
 
 // A recovery adds RecoveryTerms to the highest known term, and recoveryEpochs to the leader and partition epochs.
 // Clients, logs and tiered storage may have epochs that only lost metadata knew. A term divided by RecoveryTerms
-// so also counts the recoveries, even those of other histories.
+// so also counts the recoveries, even in other histories.
 const (
 	RecoveryTerms  = 100_000
 	recoveryEpochs = 1_000_000

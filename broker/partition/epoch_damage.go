@@ -12,7 +12,7 @@ import (
 // from the epoch cache, or that the leader does not know. Invariants of its repair:
 //
 //  1. The batch stays readable, because its records are intact.
-//  2. A corrected epoch is between those of the adjacent batches. So a log whose epochs really fall,
+//  2. A corrected epoch is between the adjacent batches' epochs. So a log whose epochs really fall,
 //     because it was continued with older metadata, stays as it is.
 //  3. Another replica with the same batch decides, because this replica may have derived its epoch
 //     cache from the damaged batch.

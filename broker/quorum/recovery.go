@@ -24,7 +24,7 @@ import (
 type Recovery struct {
 	Generation stream.Generation
 	Survivors  []Survivor
-	// Marks are those of the survivors whose logs stay. The recovered metadata may lack them.
+	// Marks belong to the survivors whose logs stay. The recovered metadata may lack them.
 	Marks    map[int32][]controller.Mark `json:",omitempty"`
 	Stopped  []int32                     `json:",omitempty"` // the survivors whose directories the command changes
 	Clusters []string                    `json:",omitempty"` // the ids of a new cluster and its originals

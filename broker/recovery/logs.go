@@ -42,7 +42,7 @@ func (all members) sortLogs(img *controller.Image) foundLogs {
 }
 
 // chooseCopies returns the usable logs of a partition that have records, the longest first, and plans to set aside
-// those of other histories. A partition that the chosen history has no records of continues with another's.
+// other histories' logs. A partition that the chosen history has no records of continues with another's.
 func (p *Plan) chooseCopies(logs []logCopy) (usable []logCopy) {
 	if len(logs) == 0 {
 		return nil

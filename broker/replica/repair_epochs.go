@@ -14,7 +14,7 @@ import (
 // This file repairs the leader epochs of batches. broker/partition/epoch_damage.go has the rules.
 
 // epochHint has the leader epoch before the saved high watermark in its upper half. The lower half is
-// that of the high watermark, which can be saved without this hint.
+// taken from the high watermark, which can be saved without this hint.
 const epochHint = "epoch"
 
 // hintEpoch sets epochHint for r.savedHW. The caller holds r.mu.

@@ -69,7 +69,7 @@ func TestCopiesAreRejected(t *testing.T) {
 		hosts.Delete("b")
 		want("a node that has moved", start(2, "g"), Request, true)
 		for _, isGone := range []bool{false, true} {
-			time.Sleep(originalAbsence / 2)
+			time.Sleep(originalAbsence / 2) // virtual time: the verdict ages
 			server.MayBeCopy(2, twin.incarnation)
 			time.Sleep(recheckAfter / 2) // the check in the background ends
 			want("a copy whose original is silent", twin, Request, isGone)

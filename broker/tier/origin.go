@@ -31,7 +31,7 @@ func countOriginals(origins []origin) (n int) {
 }
 
 // takenOver returns the first origins, whose objects this cluster may delete. An original still uses its
-// own objects and those of its origins.
+// own objects and its origins' objects.
 func (s *Store) takenOver(origins []origin) []origin {
 	n := 0
 	for s.takesOver && n < len(origins) && !origins[n].isOriginal {

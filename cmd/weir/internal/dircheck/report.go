@@ -26,7 +26,7 @@ type Report struct {
 	NotVerified []Note `json:"notVerified"`
 	// GivenUp is what GiveUp has given up.
 	GivenUp []Loss `json:"givenUp"`
-	// Changes are those of Resync, RemoveStrays and SetDirectoryID.
+	// Changes are made by Resync, RemoveStrays and SetDirectoryID.
 	Changes []Note `json:"changes,omitempty"`
 
 	path  string            // has Weir's data: Directory, or a directory below Kafka's
