@@ -260,7 +260,7 @@ func (p *Plan) writeOrders(all members, old raft.Copy, img *controller.Image) er
 	for _, m := range all {
 		servers = append(servers, raft.Server{ID: m.Node, Address: m.Address, Voter: m.Node == p.NodeID})
 		// If an older backup of the node is put back, only another recovery can undo the fences in the bucket.
-		if !m.Stopped || len(m.BucketMarks) == 0 {
+		if !m.Stopped || len(m.BucketMarks)+len(m.Unreadable) == 0 { // an unreadable bucket may have marks
 			next.Survivors = append(next.Survivors, m.Survivor())
 		}
 		if !m.abandoned {
