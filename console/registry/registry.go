@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"sync"
 	"time"
 
@@ -25,6 +26,8 @@ const (
 type Config struct {
 	URLs []string // addresses of one registry; if one does not answer, the next is tried
 	User string   // name:password, or ""
+	// Transport sends the requests; nil connects to the addresses.
+	Transport http.RoundTripper
 }
 
 // Registry is a client of a schema registry. It caches schemas.
@@ -42,9 +45,10 @@ func New(c Config) *Registry {
 		readers:  remote.NewCache[int32, reader](httpmemory.Scale(maxCached)),
 		failures: remote.NewCache[int32, error](maxMissing),
 		Client: remote.New(remote.Config{
-			URLs:    c.URLs,
-			User:    c.User,
-			Setting: "schema.registry.basic.auth.user.info",
+			URLs:      c.URLs,
+			User:      c.User,
+			Transport: c.Transport,
+			Setting:   "schema.registry.basic.auth.user.info",
 		}),
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"sync"
 	"time"
 
@@ -36,6 +37,8 @@ type Config struct {
 	URLs []string     // addresses of one registry; if one does not answer, the next is tried
 	User string       // name:password, or ""
 	Log  *slog.Logger // nil: no log
+	// Transport sends the requests; nil connects to the addresses.
+	Transport http.RoundTripper
 }
 
 // Registry is a client of a schema registry. It is safe for concurrent use.
@@ -65,6 +68,7 @@ func New(c Config) *Registry {
 		remote: remote.New(remote.Config{
 			URLs:           c.URLs,
 			User:           c.User,
+			Transport:      c.Transport,
 			Timeout:        addressWithin,
 			MaxConnections: maxConnections,
 		}),

@@ -23,7 +23,7 @@ type Config struct {
 	// MaxConnections limits the connections to each address; 0 means no limit.
 	MaxConnections int
 	MaxResponse    int64             // in bytes; 0 means MaxSchema
-	Transport      http.RoundTripper // for tests; nil connects to the addresses
+	Transport      http.RoundTripper // sends the requests; nil connects to the addresses
 }
 
 // Client sends requests to a registry. Several goroutines may use it.

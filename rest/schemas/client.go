@@ -2,6 +2,7 @@ package schemas
 
 import (
 	"context"
+	"net/http"
 	"net/url"
 	"strconv"
 	"time"
@@ -26,6 +27,8 @@ type Error = remote.Refusal
 type Config struct {
 	URLs []string // addresses of one registry; if one does not answer, the next is tried
 	User string   // name:password, or ""
+	// Transport sends the requests; nil connects to the addresses.
+	Transport http.RoundTripper
 }
 
 // Client is a client of a schema registry. Several goroutines may use it.
@@ -39,6 +42,7 @@ func New(c Config) *Client {
 	return &Client{remote: remote.New(remote.Config{
 		URLs:        c.URLs,
 		User:        c.User,
+		Transport:   c.Transport,
 		Setting:     "schema.registry.basic.auth.user.info",
 		Timeout:     requestTime,
 		MaxResponse: maxResponse,
