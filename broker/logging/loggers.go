@@ -8,11 +8,13 @@ import (
 	"sync/atomic"
 
 	"weir/broker/api"
+	"weir/internal/audit"
 )
 
 // The names of a broker's loggers. As in Log4j, a logger without a level of its own has the level
 // of its closest ancestor: weir.broker for weir.broker.api, and root for weir.broker.
 const (
+	Audit      = audit.LoggerName
 	Broker     = "weir.broker"
 	Requests   = "weir.broker.api"
 	Replicas   = "weir.broker.replica"
@@ -57,7 +59,7 @@ func New(to slog.Handler) *Loggers {
 	root.own.Store(&lowest)
 	l := &Loggers{to: to, named: map[string]*level{api.RootLogger: root}}
 	// A parent must come before its children.
-	for _, name := range []string{Broker, Requests, Replicas, Controller, Membership, WAL} {
+	for _, name := range []string{Audit, Broker, Requests, Replicas, Controller, Membership, WAL} {
 		made := &level{parent: root}
 		for above := name; strings.Contains(above, "."); {
 			above = above[:strings.LastIndexByte(above, '.')]

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"weir/broker/metrics"
+	"weir/internal/audit"
 	"weir/internal/slowlock"
 )
 
@@ -168,6 +169,9 @@ func (n *Node) AwaitFault() error {
 // Fault returns the first fatal fault so far, or nil.
 func (n *Node) Fault() error { return context.Cause(n.failed) }
 
+// Audit returns the audit trail of this run.
+func (n *Node) Audit() *audit.Log { return n.audit }
+
 // Abandon makes Close skip the controlled shutdown.
 func (n *Node) Abandon() { n.cluster.registration.Abandon() }
 
@@ -191,6 +195,7 @@ func (n *Node) Close() error {
 // stop stops what was started, each piece before those that it uses. That is not the reverse of the
 // start: the controlled shutdown needs everything, and the coordinators outlast the metadata.
 func (n *Node) stop() error {
+	defer n.audit.Close()
 	registration := n.cluster.registration
 	if registration != nil {
 		registration.Stop()

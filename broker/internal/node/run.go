@@ -9,6 +9,7 @@ import (
 	"weir/broker/bootstrap"
 	"weir/broker/logging"
 	"weir/config"
+	"weir/internal/audit"
 	"weir/internal/budget"
 	"weir/protocol"
 	"weir/protocol/release"
@@ -21,6 +22,7 @@ type run struct {
 	budget      *budget.Budget
 	loggers     *logging.Loggers
 	log         *slog.Logger
+	audit       *audit.Log
 	settings    *config.Static // with the node id from the data directories or the cluster
 	nodeID      int32
 	release     *release.Release // which the broker emulates, or nil
@@ -39,6 +41,7 @@ func newRun(cfg Config) *run {
 	r := &run{cfg: cfg, loggers: logging.New(cfg.Logger.Handler()), settings: cfg.Settings}
 	r.budget = new(*cmp.Or(cfg.Budget, budget.ForNode())) // a copy, because configs replace pools
 	r.log = r.loggers.Logger(logging.Broker)
+	r.audit = audit.New(r.loggers.Logger(logging.Audit))
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.failed, r.fail = context.WithCancelCause(context.Background())
 	return r
