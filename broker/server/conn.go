@@ -15,9 +15,11 @@ import (
 
 	"weir/broker/api"
 	"weir/broker/login"
+	"weir/internal/audit"
 	"weir/internal/budget"
 	"weir/internal/socket"
 	"weir/internal/steady"
+	"weir/membership/stream"
 	"weir/protocol"
 )
 
@@ -204,6 +206,9 @@ func (c *conn) passStream() bool {
 	c.endCandidacy()
 	c.srv.removeConn(c) // the limits on clients do not apply
 	if err := streams.Accept(c.transport(), c.reader.takeRest()); err != nil && c.ctx.Err() == nil {
+		if stream.IsKeyError(err) {
+			c.auditFailure("AuthenticateNode", err)
+		}
 		c.srv.warnRefused(remote, c.session.ListenerName, err)
 	}
 	return true
@@ -214,6 +219,10 @@ func (c *conn) denyStream(remote string) {
 	err := fmt.Errorf("%s is not authorized to act as a node: add it to super.users, or grant it "+
 		"ClusterAction on the cluster", c.session.Principal)
 	if normal := c.srv.streams.Deny(c.transport(), c.reader.takeRest(), err.Error()); !normal {
+		c.srv.audit.Denied(audit.Event{
+			Principal: c.session.Principal, Address: remote, Listener: c.session.ListenerName,
+			Operation: "ClusterAction", Resource: "Cluster:" + api.ClusterName,
+		})
 		c.srv.warnRefused(remote, c.session.ListenerName, err)
 	}
 }
@@ -260,12 +269,12 @@ func (c *conn) stop() {
 // client that never sent a valid request is a port scanner or speaks another protocol. Such clients
 // return often and send other bytes each time, so each host is logged once a minute.
 func (c *conn) logEnd(err error) {
-	if errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || c.ctx.Err() != nil {
+	var refusal *loginError
+	if errors.As(err, &refusal) || c.login.failure() != nil {
+		c.logRefusal(err)
 		return
 	}
-	var refusal *loginError
-	if errors.As(err, &refusal) {
-		c.logRefusal(err)
+	if errors.Is(err, io.EOF) || errors.Is(err, net.ErrClosed) || c.ctx.Err() != nil {
 		return
 	}
 	remote := c.nc.RemoteAddr().String()

@@ -33,6 +33,7 @@ type saslLogin struct {
 	state    loginState
 
 	mechanism  string
+	claimed    string        // the principal that the client has named, for the audit trail
 	exchange   sasl.Exchange // nil: the client chose another mechanism to log in again
 	tokensOnly bool          // after SaslHandshake v0, tokens are sent without SaslAuthenticate
 
@@ -49,11 +50,14 @@ type loginError struct{ reason string }
 
 func (e *loginError) Error() string { return e.reason }
 
-// unconfirmedRefusal returns why the login has failed, if the client has not sent the last message
+// failure returns why the login has failed, also if the client has not sent the last message
 // of the exchange yet.
-func (l *saslLogin) unconfirmedRefusal() error {
+func (l *saslLogin) failure() error {
 	if l == nil {
 		return nil
+	}
+	if l.refusal != nil {
+		return l.refusal
 	}
 	if e, ok := l.exchange.(interface{ Refused() string }); ok && e.Refused() != "" {
 		return &loginError{l.mechanism + ": " + e.Refused()}
@@ -117,6 +121,9 @@ func (l *saslLogin) takeToken(token []byte) (answer []byte, lifetimeMs int64, er
 	if l.exchange == nil {
 		return nil, 0, fmt.Errorf("SASL mechanism '%s' requested by client is not supported for "+
 			"re-authentication of mechanism '%s'", l.mechanism, l.firstMechanism)
+	}
+	if l.claimed == "" {
+		l.claimed = sasl.ClaimedPrincipal(l.mechanism, token)
 	}
 	answer, who, err := l.exchange.Step(token)
 	if err != nil || who == nil {

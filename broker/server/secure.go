@@ -120,11 +120,11 @@ func (c *conn) answerLoginRequest() error {
 // know yet which of their listeners has an address. They try again, and log what keeps failing.
 var errNodeLogin = errors.New("a node opened a stream before authenticating")
 
-// logRefusal logs why the TLS handshake or the login of a client has failed. It logs each reason at
-// most once a minute for a host.
+// logRefusal logs why the TLS handshake or the login of a client has failed.
 func (c *conn) logRefusal(err error) {
-	if told := c.login.unconfirmedRefusal(); told != nil {
-		err = told
+	if told := c.login.failure(); told != nil { // even if the client did not wait for the response
+		c.auditFailure("", told)
+		return
 	}
 	switch {
 	case c.ctx.Err() != nil || errors.Is(err, net.ErrClosed):
@@ -141,10 +141,7 @@ func (c *conn) logRefusal(err error) {
 			"listener", c.session.ListenerName)
 		return
 	}
-	if c.srv.refusals.IsNew(c.srv.now(), c.nc.RemoteAddr().String(), err.Error()) {
-		c.srv.log.Warn("authentication failed", "remote", c.nc.RemoteAddr().String(),
-			"listener", c.session.ListenerName, "error", err.Error())
-	}
+	c.auditFailure("", err)
 }
 
 // connectionLost reports whether a connection has ended or failed. A TLS alert is no such error.

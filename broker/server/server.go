@@ -22,6 +22,7 @@ import (
 	"weir/broker/trace"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/audit"
 	"weir/internal/budget"
 	"weir/internal/socket"
 	"weir/internal/steady"
@@ -35,6 +36,7 @@ type Config struct {
 	Streams   Streams
 	Budget    *budget.Budget // nil for a part of the process's budget
 	Log       *slog.Logger
+	Audit     *audit.Log // nil means that Log gets the audit lines
 	Now       func() time.Time
 	Spans     *otel.Exporter // nil if requests have no spans
 	SharedTap *trace.Tap     // also gets the requests, and outlasts the server; may be nil
@@ -67,6 +69,7 @@ type Server struct {
 	streams       Streams
 	logins        *login.Logins
 	log           *slog.Logger
+	audit         *audit.Log
 	now           func() time.Time
 	memory        *memory
 	maxFrame      int  // socket.request.max.bytes
@@ -123,6 +126,7 @@ func newServer(c Config) *Server {
 		streams:       c.Streams,
 		logins:        c.Logins,
 		log:           c.Log,
+		audit:         cmp.Or(c.Audit, audit.New(c.Log)),
 		now:           c.Now,
 		spans:         c.Spans,
 		memory:        newMemory(c.Budget, c.Settings),

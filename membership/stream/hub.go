@@ -202,6 +202,13 @@ func (h *Hub) Deny(nc net.Conn, rest []byte, reason string) {
 	}
 }
 
+type keyError struct{ error }
+
+func (e keyError) Unwrap() error { return e.error }
+
+// IsKeyError reports whether Accept failed because the other end did not prove the same cluster.key.
+func IsKeyError(err error) bool { return errors.As(err, new(keyError)) }
+
 // acceptHandshake performs the handshake for the node that accepts the stream.
 func (h *Hub) acceptHandshake(nc net.Conn) (*hello, error) {
 	body, err := readFrame(nc)
@@ -236,11 +243,11 @@ func (h *Hub) acceptHandshake(nc net.Conn) (*hello, error) {
 	}
 	got := make([]byte, proofSize)
 	if _, err := io.ReadFull(nc, got); err != nil {
-		return nil, fmt.Errorf("the other node did not prove that it has this node's "+
-			"cluster.key: %w", err)
+		return nil, keyError{fmt.Errorf("the other node did not prove that it has this node's "+
+			"cluster.key: %w", err)}
 	}
 	if !hmac.Equal(got, keyProof(h.cfg.Key, "opened", theirs, said)) {
-		return nil, errors.New("the other node has a different cluster.key")
+		return nil, keyError{errors.New("the other node has a different cluster.key")}
 	}
 	return opened, nil
 }
@@ -275,9 +282,9 @@ func (h *Hub) checkHello(opened *hello) error {
 	}
 	switch has := len(h.cfg.Key) > 0; {
 	case has && opened.flags&keyed == 0:
-		return errors.New("this node has a cluster.key, but the other node has none")
+		return keyError{errors.New("this node has a cluster.key, but the other node has none")}
 	case !has && opened.flags&keyed != 0:
-		return errors.New("this node has no cluster.key, but the other node has one")
+		return keyError{errors.New("this node has no cluster.key, but the other node has one")}
 	}
 	if why := identityMismatch(h.cfg.Identity(), opened.identity, opened.kind); why != "" {
 		return errors.New(why)

@@ -87,6 +87,7 @@ func (sv *serving) acceptConnections() {
 		Logins:    sv.logins,
 		Log:       sv.log,
 		Now:       sv.cfg.Now,
+		Audit:     sv.audit,
 		Spans:     sv.cfg.Spans,
 		Streams: server.Streams{
 			OnControllers: slices.ContainsFunc(sv.endpoints, func(l config.Listener) bool {

@@ -104,7 +104,7 @@ func TestBadLoginsAreRefusedAndLogged(t *testing.T) {
 	e := base64.RawURLEncoding
 	for _, bad := range []struct{ name, mechanism, message, log string }{
 		{"alg: none", "OAUTHBEARER", bearer(e.EncodeToString([]byte(`{"alg":"none"}`)) + "." + e.EncodeToString([]byte(good)) + "."), "its signature algorithm is not accepted"},
-		{"another key", "OAUTHBEARER", other.login(good), "error=\"OAUTHBEARER: the token's signature is invalid\""},
+		{"another key", "OAUTHBEARER", other.login(good), "reason=\"OAUTHBEARER: the token's signature is invalid\""},
 		{"another issuer", "OAUTHBEARER", us.login(claims("https://evil.test", time.Hour)), "issuer"},
 		{"expired", "OAUTHBEARER", us.login(claims("https://id.test", -time.Minute)), "expired"},
 		{"another user", "PLAIN", "alice\x00admin\x00hush-hush", "authorization id"},
