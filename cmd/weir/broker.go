@@ -13,9 +13,9 @@ import (
 
 	"weir/broker"
 	"weir/broker/otel"
-	"weir/cmd/weir/web"
 	"weir/config"
 	"weir/container"
+	"weir/web"
 )
 
 func brokerCommand(p process) *cobra.Command {

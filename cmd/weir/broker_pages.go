@@ -19,8 +19,8 @@ import (
 
 	"weir/broker"
 	"weir/broker/control"
-	"weir/cmd/weir/web"
 	"weir/config"
+	"weir/web"
 )
 
 // running is the broker of this process. It is empty until the broker has started.

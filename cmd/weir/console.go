@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/client"
-	"weir/cmd/weir/web"
 	"weir/console"
 	"weir/internal/httpmemory"
+	"weir/web"
 )
 
 func consoleCommand(p process) *cobra.Command {

@@ -17,9 +17,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/cmd/weir/ephemeral"
-	"weir/cmd/weir/web"
 	"weir/config"
 	"weir/container"
+	"weir/web"
 )
 
 // ephemeralFlag names --ephemeral as the source of settings.

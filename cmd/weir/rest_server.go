@@ -10,11 +10,11 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/cmd/weir/web"
 	"weir/config"
 	"weir/rest/schemas"
 	v2 "weir/rest/v2"
 	v3 "weir/rest/v3"
+	"weir/web"
 )
 
 // restConnections limits the connections to a REST proxy.

@@ -5,7 +5,7 @@ import (
 	"net"
 	"net/http"
 
-	"weir/cmd/weir/web"
+	"weir/web"
 )
 
 // statusPages serves the status pages of a proxy. A new configuration can move them to another

@@ -41,6 +41,18 @@ func (b bearer) Prepare(ctx context.Context) error {
 	return err
 }
 
+// Token is the mechanism for a bearer token that somebody else has obtained.
+type Token string
+
+// Name implements security.Mechanism.
+func (Token) Name() string { return sasl.OAuthBearer }
+
+// Authenticate implements security.Mechanism.
+func (t Token) Authenticate(context.Context, string) (security.Conversation, []byte, error) {
+	// A separator in the token must invalidate it, and not begin another field.
+	return bearerConversation{}, []byte("n,,\x01auth=Bearer " + strings.ReplaceAll(string(t), "\x01", "?") + "\x01\x01"), nil
+}
+
 type bearerConversation struct{}
 
 // Challenge implements security.Conversation. A broker that refuses the token says why in its

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"slices"
 	"strings"
+	"time"
 
 	"weir/security/sasl"
 )
@@ -28,6 +29,14 @@ func (n Names) Read(token string) *sasl.Identity {
 	return &sasl.Identity{
 		Name: name, Groups: n.groups(c), HasUnknownGroups: !n.listsGroups(c), PossibleGroups: n.possibleGroups(c),
 	}
+}
+
+// ReadExpiry returns when a token expires, or the zero time if it does not say.
+func ReadExpiry(token string) time.Time {
+	if ms, ok := readClaims(token).timeMs("exp"); ok {
+		return time.UnixMilli(ms)
+	}
+	return time.Time{}
 }
 
 // ReadPossibleGroups returns the parts of a groups claim that is a string. "staff contractors" may

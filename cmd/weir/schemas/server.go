@@ -15,11 +15,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/cmd/weir/web"
 	"weir/registry"
 	"weir/registry/confluent"
 	"weir/registry/schema"
 	"weir/security"
+	"weir/web"
 )
 
 // maxConnections limits the connections to a schema registry: each producer and consumer keeps at

@@ -19,9 +19,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
-	"weir/cmd/weir/web"
 	"weir/registry/confluent"
 	"weir/security/securitytest"
+	"weir/web"
 )
 
 func startServer(t *testing.T, broker string, settings confluent.Settings) *Server {

@@ -42,6 +42,7 @@ type Config struct {
 	// SecuredAddresses are served with TLS.
 	SecuredAddresses []string
 	TLS              *tls.Config
+	Proxies          Proxies
 	// AnyPort makes the server use a free port if the port in Addresses is in use. With AnyPort,
 	// Start returns no errors: if it cannot listen, it logs the reason, and there are no pages.
 	AnyPort bool
@@ -67,6 +68,8 @@ type Config struct {
 
 // Server serves pages until it is closed. A nil Server serves no pages.
 type Server struct {
+	pages   http.Handler
+	log     *slog.Logger
 	servers []*http.Server
 	urls    []string
 	sockets []net.Listener
@@ -90,7 +93,7 @@ func openMemory(log *slog.Logger) *httpmemory.Budget {
 // Start listens and serves the pages.
 func Start(c Config, pages []Page) (*Server, error) {
 	handler := route(pages)
-	s := &Server{}
+	s := &Server{pages: handler, log: c.Log}
 	name := cmp.Or(c.Name, "HTTP")
 	addresses := slices.Concat(c.Addresses, c.SecuredAddresses)
 	for i, address := range addresses {
@@ -135,7 +138,7 @@ func (s *Server) serve(c Config, l net.Listener, pages http.Handler, secured boo
 	guarded := guard(c.Hosts, c.HostsAre, c.AnyHost && !address.IP.IsLoopback(), pages)
 	all := newConnections(cmp.Or(c.MaxConnections, maxConnections), cmp.Or(c.Budget, budget.Process()))
 	server := &http.Server{
-		Handler:     openMemory(c.Log).Serve(allowOrigins(c, guarded)),
+		Handler:     openMemory(c.Log).Serve(c.Proxies.resolve(allowOrigins(c, guarded))),
 		ConnContext: all.add, ConnState: all.follow,
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: bodyTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: maxHeaderBytes,
