@@ -2,6 +2,7 @@ package server
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -21,6 +22,7 @@ import (
 	"weir/internal/steady"
 	"weir/membership/stream"
 	"weir/protocol"
+	"weir/security/acl"
 )
 
 // conn is the connection of one client. One goroutine, serve, reads requests and runs their
@@ -126,7 +128,7 @@ func (c *conn) serve(begin func() bool) (again bool) {
 			c.reader.releaseFrame()
 		}
 		if err != nil {
-			c.logEnd(err)
+			c.logEnd(cmp.Or(c.login.failure(), err))
 			if answersBefore(err) {
 				c.finishAnswers()
 			}
@@ -221,7 +223,7 @@ func (c *conn) denyStream(remote string) {
 	if normal := c.srv.streams.Deny(c.transport(), c.reader.takeRest(), err.Error()); !normal {
 		c.srv.audit.Denied(audit.Event{
 			Principal: c.session.Principal, Address: remote, Listener: c.session.ListenerName,
-			Operation: "ClusterAction", Resource: "Cluster:" + api.ClusterName,
+			Operation: acl.ClusterAction.String(), Resource: "Cluster:" + api.ClusterName,
 		})
 		c.srv.warnRefused(remote, c.session.ListenerName, err)
 	}
@@ -270,7 +272,7 @@ func (c *conn) stop() {
 // return often and send other bytes each time, so each host is logged once a minute.
 func (c *conn) logEnd(err error) {
 	var refusal *loginError
-	if errors.As(err, &refusal) || c.login.failure() != nil {
+	if errors.As(err, &refusal) {
 		c.logRefusal(err)
 		return
 	}
