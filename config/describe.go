@@ -280,6 +280,15 @@ func (d Described) finish(places []DescribedSynonym, s *Setting, synonyms, docs 
 		d.Source = places[0].Source
 	}
 	d.IsDefault = d.Source == FromDefault
+	// The whole value is withheld, because a tool could write a redacted one back.
+	if hasURLPassword(d.Name, d.Value) {
+		d.Value, d.Null, d.Sensitive = "", true, true
+	}
+	for i, p := range places {
+		if hasURLPassword(p.Name, p.Value) {
+			places[i].Value, places[i].Null = "", true
+		}
+	}
 	if synonyms {
 		d.Synonyms = places
 	}

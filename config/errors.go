@@ -14,7 +14,7 @@ func (e *InvalidRequest) Error() string { return e.Message }
 
 // BadValue is a value that keeps a broker from starting.
 type BadValue struct {
-	Key, Value string // Value is "[hidden]" if the setting is sensitive
+	Key, Value string // Value has no secrets: see Redact
 	Allowed    string // describes the valid values, for example "an integer of at least 1"
 	Origin     string // "default", "--set", or the name of a file or variable
 }

@@ -151,7 +151,7 @@ func (s *Static) endpoints(key string) ([]Endpoint, error) {
 }
 
 func (s *Static) badValue(key, value, allowed string) error {
-	return &BadValue{Key: key, Value: value, Allowed: allowed, Origin: s.Origin(key)}
+	return &BadValue{Key: key, Value: redactURLs(key, value), Allowed: allowed, Origin: s.Origin(key)}
 }
 
 // checkDuplicates refuses listeners with the same name or port. An IPv4 and an IPv6 address may

@@ -139,10 +139,7 @@ func (s *Static) checkValues() ([]Warning, error) {
 				s.noteEffect(&idle, &e, row)
 				continue
 			}
-			bad := &BadValue{Key: e.key, Value: e.value, Allowed: row.Allowed(), Origin: e.origin}
-			if row.Sensitive() {
-				bad.Value = "[hidden]"
-			}
+			bad := &BadValue{Key: e.key, Value: Redact(e.key, e.value), Allowed: row.Allowed(), Origin: e.origin}
 			if e.written != "" {
 				bad.Key = e.written
 			}

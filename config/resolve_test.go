@@ -147,7 +147,7 @@ func TestBadValues(t *testing.T) {
 		{"compression.lz4.level=18", "compression.lz4.level=18: must be an integer from 1 to 17 (set by --set)"},
 		{"compression.gzip.level=0", "compression.gzip.level=0: must be -1 or an integer from 1 to 9 (set by --set)"},
 		{"schema.registry.url=registry:8081", "schema.registry.url=registry:8081: must be a URL such as http://registry:8081, without a user, or several separated by commas (set by --set)"},
-		{"schema.registry.url=https://ada:secret@registry", "schema.registry.url=https://ada:secret@registry: must be a URL such as http://registry:8081, without a user, or several separated by commas (set by --set)"},
+		{"schema.registry.url=https://ada:secret@registry", "schema.registry.url=https://ada:[hidden]@registry: must be a URL such as http://registry:8081, without a user, or several separated by commas (set by --set)"},
 		{"compression.type=brotli", "compression.type=brotli: must be one of uncompressed, zstd, lz4, snappy, gzip, producer (set by --set)"},
 		{"log.cleanup.policy=shred", "log.cleanup.policy=shred: must be a list of compact, delete, separated by commas (set by --set)"},
 		{"log.dirs=", "log.dirs=: must be a list, separated by commas, not empty (set by --set)"},

@@ -104,8 +104,16 @@ func limits(t Type) (lo, hi int64) {
 }
 
 // Check returns Kafka's error message for an invalid value, or "". As in Kafka, spaces around the
-// value are ignored.
+// value are ignored. The message has no password of a URL.
 func (s *Setting) Check(value string) string {
+	message := s.check(value)
+	if shown := redactURLs(s.Name, value); message != "" && shown != value {
+		return "Invalid value " + shown + " for configuration " + s.Name + ": Expected " + s.Allowed()
+	}
+	return message
+}
+
+func (s *Setting) check(value string) string {
 	if s.Type != Password {
 		value = strings.TrimSpace(value)
 	}

@@ -88,6 +88,9 @@ func FromSets(sets []string) (Source, error) {
 		key, value, ok := strings.Cut(set, "=")
 		key = strings.TrimSpace(key)
 		if !ok || key == "" {
+			if end := strings.IndexAny(set, ":= "); end >= 0 {
+				set = set[:end+1] + Redact(set[:end], set[end+1:])
+			}
 			return Source{}, fmt.Errorf("--set %s: must be key=value", set)
 		}
 		s.entries = append(s.entries, entry{key: key, value: value, origin: "--set"})

@@ -159,6 +159,7 @@ func (s *Static) All() []Value {
 		if e := s.find(row.Name); e != nil {
 			v.Value = e.value
 			v.Null = false
+			v.Sensitive = v.Sensitive || hasURLPassword(e.key, e.value)
 			v.Origin = e.origin
 		} else if row.Internal {
 			continue
@@ -172,7 +173,7 @@ func (s *Static) All() []Value {
 				all = append(all, Value{
 					Name:      e.key,
 					Value:     e.value,
-					Sensitive: base == nil || base.Sensitive(),
+					Sensitive: base == nil || base.Sensitive() || hasURLPassword(e.key, e.value),
 					Origin:    e.origin,
 				})
 			}

@@ -14,6 +14,7 @@ import (
 
 	"weir/internal/budget"
 	"weir/internal/socket"
+	"weir/internal/weburl"
 	"weir/proxy/filter"
 	"weir/proxy/recording"
 	"weir/security"
@@ -319,7 +320,7 @@ func (v *Cluster) checkUpstream() error {
 		knownScheme := v.Via.Scheme == "http" || v.Via.Scheme == "socks5"
 		if err != nil || port == 0 || !knownScheme {
 			return invalidSetting("upstream-proxy",
-				"invalid upstream proxy %s: want socks5://host:port or http://host:port", v.Via.Redacted())
+				"invalid upstream proxy %s: want socks5://host:port or http://host:port", weburl.Redact(v.Via.String()))
 		}
 	}
 	return v.checkBrokerAddresses()

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"sync/atomic"
 	"time"
+
+	"weir/internal/weburl"
 )
 
 // Exporter sends spans in the background. A nil Exporter creates no spans. It is safe for
@@ -52,7 +54,7 @@ func New(environ []string, version string, log *slog.Logger) *Exporter {
 	e.stopping, e.stop = context.WithCancel(context.Background())
 	ctx, cancel := context.WithCancel(context.Background())
 	e.abort = cancel
-	log.Info("exporting request spans", "url", s.url.Redacted())
+	log.Info("exporting request spans", "url", weburl.Redact(s.url.String()))
 	go e.sendQueued(ctx)
 	return e
 }

@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/encoding/protowire"
+
+	"weir/internal/weburl"
 )
 
 // If the collector cannot accept a message now, the message is sent again a few times. Each pause
@@ -80,10 +82,10 @@ func (e *Exporter) logChange(err error) {
 		if e.url.Port() == "4317" {
 			reason += " (collectors usually have port 4317 for gRPC, and 4318 for HTTP)"
 		}
-		e.log.Warn("cannot export spans to the OpenTelemetry collector", "url", e.url.Redacted(),
+		e.log.Warn("cannot export spans to the OpenTelemetry collector", "url", weburl.Redact(e.url.String()),
 			"error", reason)
 	case err == nil && e.failing:
-		e.log.Info("the OpenTelemetry collector accepts spans again", "url", e.url.Redacted())
+		e.log.Info("the OpenTelemetry collector accepts spans again", "url", weburl.Redact(e.url.String()))
 	}
 	e.failing = err != nil
 }

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+
+	"weir/config"
 )
 
 // Limits of the text of a message.
@@ -78,7 +80,6 @@ func (w *writer) items(v reflect.Value) {
 
 func (w *writer) fields(v reflect.Value) {
 	t := v.Type()
-	secret := secretSetting(v)
 	w.WriteByte('{')
 	first := true
 	for i := range t.NumField() {
@@ -92,8 +93,8 @@ func (w *writer) fields(v reflect.Value) {
 		}
 		first = false
 		w.WriteString(f.Name + ": ")
-		if secret && f.Name == "Value" {
-			w.WriteString("<hidden>")
+		if f.Name == "Value" {
+			w.configValue(v.FieldByName("Name"), value)
 			continue
 		}
 		w.value(value)
@@ -101,17 +102,16 @@ func (w *writer) fields(v reflect.Value) {
 	w.WriteByte('}')
 }
 
-// secretSetting reports whether a struct is a setting whose value is secret.
-func secretSetting(v reflect.Value) bool {
-	name := v.FieldByName("Name")
-	if name.Kind() != reflect.String {
-		return false
+// configValue writes the field Value of a struct without secrets. A struct that also has a name is
+// a config.
+func (w *writer) configValue(name, value reflect.Value) {
+	text := reflect.Indirect(value)
+	switch {
+	case name.Kind() != reflect.String || text.Kind() != reflect.String:
+		w.value(value)
+	case config.IsSecret(name.String()):
+		w.WriteString("<hidden>")
+	default:
+		w.value(reflect.ValueOf(config.Redact(name.String(), text.String())))
 	}
-	text := strings.ToLower(name.String())
-	for _, word := range []string{"password", "secret", "jaas", "keystore.key", "cluster.key"} {
-		if strings.Contains(text, word) {
-			return true
-		}
-	}
-	return false
 }

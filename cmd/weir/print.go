@@ -55,7 +55,7 @@ func printSettings(w io.Writer, static *config.Static, origin bool) error {
 		case v.Null:
 			fmt.Fprintf(out, "#%s=", v.Name)
 		case v.Sensitive:
-			fmt.Fprintf(out, "#%s=[hidden]", v.Name)
+			fmt.Fprintf(out, "#%s=%s", v.Name, escaper.Replace(config.Redact(v.Name, v.Value)))
 		default:
 			fmt.Fprintf(out, "%s=%s", v.Name, escaper.Replace(v.Value))
 		}

@@ -12,6 +12,8 @@ import (
 	"net/url"
 	"strings"
 	"time"
+
+	"weir/internal/weburl"
 )
 
 // Config has the addresses of a registry, and the user for it.
@@ -119,7 +121,7 @@ func (c *Client) sendTo(ctx context.Context, base string, q request) error {
 	}
 	req, err := http.NewRequestWithContext(ctx, q.method, strings.TrimRight(base, "/")+q.path, body)
 	if err != nil {
-		return &Unreachable{fmt.Sprintf("the address of the schema registry is invalid: %v", err)}
+		return &Unreachable{fmt.Sprintf("the address of the schema registry is invalid: %q", weburl.Redact(base))}
 	}
 	base = req.URL.Scheme + "://" + req.URL.Host // messages must not contain a password
 	req.Header.Set("Accept", "application/vnd.schemaregistry.v1+json, application/json")

@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"net/http"
-	"net/url"
 	"os"
 	"slices"
 	"strconv"
@@ -66,7 +65,7 @@ func OpenKeys(ctx context.Context, from Source) (Keys, error) {
 	text, _ := from.Get(setting)
 	u, err := parseLocation(strings.TrimSpace(text))
 	if err != nil {
-		return nil, fmt.Errorf("%s=%q: %w", setting, text, err)
+		return nil, fmt.Errorf("%s=%q: %w", setting, weburl.Redact(text), err)
 	}
 	every, err := readIntervals(from.Get)
 	if err != nil {
@@ -75,7 +74,7 @@ func OpenKeys(ctx context.Context, from Source) (Keys, error) {
 	s := &keySet{log: from.Log, quit: make(chan struct{}), wake: make(chan struct{}, 1)}
 	if u.Scheme == "file" {
 		if s.file, err = weburl.FilePath(u); err != nil {
-			return nil, fmt.Errorf("%s=%q: %w", setting, text, err)
+			return nil, fmt.Errorf("%s=%q: %w", setting, weburl.Redact(text), err)
 		}
 		if err := s.read(ctx); err != nil {
 			return nil, fmt.Errorf("%s: %w", setting, err)
@@ -231,7 +230,7 @@ func (s *keySet) readFirst(ctx context.Context, every intervals) error {
 		}
 		if requests == 1 {
 			s.log.Warn("cannot fetch the token issuer's keys; retrying", "url",
-				s.shownURL(), "error", err.Error())
+				weburl.Redact(s.url), "error", err.Error())
 		}
 		timer := time.NewTimer(min(wait, max(left, every.retry)))
 		select {
@@ -258,18 +257,9 @@ func (s *keySet) readSoon(ctx context.Context, known Keys) {
 	}
 	if len(s.keys) == 0 {
 		s.log.Error("cannot fetch the token issuer's keys, so clients cannot authenticate with its tokens yet",
-			"url", s.shownURL(), "error", err.Error())
+			"url", weburl.Redact(s.url), "error", err.Error())
 	}
 	s.wake <- struct{}{}
-}
-
-// shownURL returns the URL without a password.
-func (s *keySet) shownURL() string {
-	u, err := url.Parse(s.url)
-	if err != nil {
-		return ""
-	}
-	return u.Redacted()
 }
 
 // keepFresh requests the keys again and again until Close.

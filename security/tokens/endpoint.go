@@ -202,7 +202,7 @@ func redacted(text string) string {
 		return "the OAuth server"
 	}
 	u.RawQuery = ""
-	return u.Redacted()
+	return weburl.Redact(u.String())
 }
 
 func (e *endpoint) try(ctx context.Context) (string, error) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"weir/internal/weburl"
 	"weir/security"
 	"weir/security/jaas"
 )
@@ -146,5 +147,5 @@ func (r reader) checkAllowed(property, setting, value string) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("%s=%s is not in the list of the system property %s", setting, value, property)
+	return fmt.Errorf("%s=%s is not in the list of the system property %s", setting, weburl.Redact(value), property)
 }

@@ -26,6 +26,7 @@ import (
 	smithyhttp "github.com/aws/smithy-go/transport/http"
 
 	"weir/broker/tier"
+	"weir/internal/weburl"
 )
 
 // Bucket implements tier.Bucket.
@@ -69,7 +70,7 @@ func Open(ctx context.Context, values map[string]string, prefix string) (*Bucket
 	}
 	b := &Bucket{settings: s, where: "bucket " + s.bucket}
 	if s.endpoint != "" {
-		b.where += " at " + s.endpoint
+		b.where += " at " + weburl.Redact(s.endpoint)
 	}
 	b.client = s3.NewFromConfig(c, func(o *s3.Options) {
 		o.UsePathStyle = s.pathStyle

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"weir/internal/weburl"
 )
 
 // settings are the settings below storage. of Aiven's plug-in.
@@ -66,7 +68,8 @@ func parseSettings(values map[string]string, prefix string) (*settings, error) {
 	case s.accessKey != "" && s.credentialsFile != "":
 		return nil, wrong("aws.credentials.file", "aws.access.key.id is also set: remove one of the two")
 	case s.endpoint != "" && !strings.Contains(s.endpoint, "://"):
-		return nil, wrong("s3.endpoint.url", "%q is not a URL such as https://s3.example.com", s.endpoint)
+		return nil, wrong("s3.endpoint.url", "%q is not a URL such as https://s3.example.com",
+			weburl.Redact(s.endpoint))
 	}
 	if s.credentialsFile != "" {
 		if _, err := os.Stat(s.credentialsFile); err != nil {

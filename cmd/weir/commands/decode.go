@@ -14,6 +14,7 @@ import (
 
 	"weir/client"
 	"weir/client/jsonline"
+	"weir/internal/weburl"
 	"weir/registry/remote"
 	"weir/registry/serde"
 	"weir/rest/schemas"
@@ -70,7 +71,8 @@ func connectRegistry(s Schemas, p client.Properties) (*schemas.Client, error) {
 			continue
 		}
 		if !strings.HasPrefix(url, "http://") && !strings.HasPrefix(url, "https://") {
-			return nil, fmt.Errorf("invalid schema registry address %q: use a URL such as http://registry:8081", url)
+			return nil, fmt.Errorf("invalid schema registry address %q: use a URL such as http://registry:8081",
+				weburl.Redact(url))
 		}
 		config.URLs = append(config.URLs, url)
 	}

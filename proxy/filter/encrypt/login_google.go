@@ -173,7 +173,7 @@ func parseExternalAccount(s *service, content []byte) (obtainFunc, error) {
 	for _, to := range []string{a.TokenURL, a.Impersonate, a.Source.URL} {
 		if _, err := weburl.Parse(to); err != nil && to != "" || a.TokenURL == "" {
 			return nil, fmt.Errorf("token_url, service_account_impersonation_url or credential_source.url "+
-				"is invalid: %q", to)
+				"is invalid: %q", weburl.Redact(to))
 		}
 	}
 	if a.Source.Environment != "" {
