@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 	"time"
+	"unicode/utf8"
 
 	"weir/controller"
 	"weir/testing/testseed"
@@ -102,24 +103,24 @@ func TestWrite(t *testing.T) {
 	got := read(t, b.String())
 	for name, want := range map[string]float64{
 		`weir_client_metric{client_id="app",client_instance_id="id",metric="org.a",node_id="1",label_="x",label_1="z"}`: 1.5,
-		`weir_partitions`:                                                                                    2,
-		`weir_partitions_led`:                                                                                1,
-		`weir_partitions_under_min_isr`:                                                                      1,
-		`weir_partition_size_bytes{topic="a.b",partition="1"}`:                                               3,
-		`weir_partition_end_offset{topic="a.b",partition="0"}`:                                               5,
-		`weir_isr_shrinks_total`:                                                                             1,
-		`weir_isr_expands_total`:                                                                             1,
-		`weir_cluster_leader_elections_total`:                                                                2,
-		`weir_cluster_unclean_elections_total`:                                                               1,
-		`kafka_server_brokertopicmetrics_messagesin_total`:                                                   109,
-		`kafka_server_brokertopicmetrics_messagesin_total{topic="a.b"}`:                                      7,
-		`kafka_topic_partition_current_offset{topic="a.b",partition="0"}`:                                    4,
-		`weir_group_lag{group="it's \"one\"\n` + "\uFFFD" + `",topic="a.b",partition="0"}`:                   1,
-		`weir_group_lag{group="it's \"one\"\n` + "\uFFFD" + `",topic="c",partition="0"}`:                     0,
-		`kafka_consumergroup_lag_sum{consumergroup="it's \"one\"\n` + "\uFFFD" + `",topic="a.b"}`:            8,
-		`kafka_consumergroup_lag_sum{consumergroup="it's \"one\"\n` + "\uFFFD" + `",topic="c"}`:              0,
-		`kafka_consumergroup_current_offset_sum{consumergroup="it's \"one\"\n` + "\uFFFD" + `",topic="a.b"}`: 13,
-		`kafka_consumergroup_current_offset_sum{consumergroup="it's \"one\"\n` + "\uFFFD" + `",topic="d"}`:   7,
+		`weir_partitions`:                                                                                      2,
+		`weir_partitions_led`:                                                                                  1,
+		`weir_partitions_under_min_isr`:                                                                        1,
+		`weir_partition_size_bytes{topic="a.b",partition="1"}`:                                                 3,
+		`weir_partition_end_offset{topic="a.b",partition="0"}`:                                                 5,
+		`weir_isr_shrinks_total`:                                                                               1,
+		`weir_isr_expands_total`:                                                                               1,
+		`weir_cluster_leader_elections_total`:                                                                  2,
+		`weir_cluster_unclean_elections_total`:                                                                 1,
+		`kafka_server_brokertopicmetrics_messagesin_total`:                                                     109,
+		`kafka_server_brokertopicmetrics_messagesin_total{topic="a.b"}`:                                        7,
+		`kafka_topic_partition_current_offset{topic="a.b",partition="0"}`:                                      4,
+		`weir_group_lag{group="it's \"one\"\n` + "\uFFFDff" + `",topic="a.b",partition="0"}`:                   1,
+		`weir_group_lag{group="it's \"one\"\n` + "\uFFFDff" + `",topic="c",partition="0"}`:                     0,
+		`kafka_consumergroup_lag_sum{consumergroup="it's \"one\"\n` + "\uFFFDff" + `",topic="a.b"}`:            8,
+		`kafka_consumergroup_lag_sum{consumergroup="it's \"one\"\n` + "\uFFFDff" + `",topic="c"}`:              0,
+		`kafka_consumergroup_current_offset_sum{consumergroup="it's \"one\"\n` + "\uFFFDff" + `",topic="a.b"}`: 13,
+		`kafka_consumergroup_current_offset_sum{consumergroup="it's \"one\"\n` + "\uFFFDff" + `",topic="d"}`:   7,
 	} {
 		if v, ok := got[name]; !ok || v != want {
 			t.Errorf("%s: %v %v, want %v", name, v, ok, want)
@@ -128,8 +129,8 @@ func TestWrite(t *testing.T) {
 	for _, name := range []string{
 		`weir_partition_end_offset{topic="a.b",partition="1"}`, // not known
 		`weir_partition_replicas{topic="a.b",partition="1"}`,   // its leader reports it
-		`weir_group_lag{group="it's \"one\"\n` + "\uFFFD" + `",topic="a.b",partition="1"}`,
-		`kafka_consumergroup_lag_sum{consumergroup="it's \"one\"\n` + "\uFFFD" + `",topic="d"}`,
+		`weir_group_lag{group="it's \"one\"\n` + "\uFFFDff" + `",topic="a.b",partition="1"}`,
+		`kafka_consumergroup_lag_sum{consumergroup="it's \"one\"\n` + "\uFFFDff" + `",topic="d"}`,
 		`weir_cluster_topics`, // the active controller reports it
 	} {
 		if v, ok := got[name]; ok {
@@ -312,5 +313,16 @@ func BenchmarkWrite(b *testing.B) {
 		if err := Write(io.Discard, &one); err != nil {
 			b.Fatal(err)
 		}
+	}
+}
+
+func TestDifferentNamesHaveDifferentLabels(t *testing.T) {
+	seen := map[string]bool{}
+	for _, id := range []string{"g\xff", "g\xfe", "g\xff\xff", "g\uFFFD", "g\uFFFDff", "g\uFFFD\xff", `g\xff`} {
+		got := labels("group", id)
+		if seen[got] || !utf8.ValidString(got) {
+			t.Errorf("%q has the duplicate or invalid label %q", id, got)
+		}
+		seen[got] = true
 	}
 }

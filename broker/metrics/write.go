@@ -1,11 +1,13 @@
 package metrics
 
 import (
+	"fmt"
 	"io"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // Family is a metric with its name, type, labels and help text. A test copies them to
@@ -101,8 +103,26 @@ func labels(pairs ...string) string {
 		if i > 0 {
 			b.WriteByte(',')
 		}
-		value := strings.ToValidUTF8(pairs[i+1], "\uFFFD")
+		value := validLabel(pairs[i+1])
 		b.WriteString(pairs[i] + `="` + escaper.Replace(value) + `"`)
+	}
+	return b.String()
+}
+
+// validLabel returns valid UTF-8, and keeps different values different, because duplicate series are
+// invalid. An invalid byte becomes U+FFFD and two hex digits, and U+FFFD itself is doubled.
+func validLabel(value string) string {
+	if !strings.ContainsRune(value, utf8.RuneError) {
+		return value
+	}
+	var b strings.Builder
+	for i, r := range value {
+		b.WriteRune(r)
+		if strings.HasPrefix(value[i:], "\uFFFD") {
+			b.WriteRune(r)
+		} else if r == utf8.RuneError {
+			fmt.Fprintf(&b, "%02x", value[i])
+		}
 	}
 	return b.String()
 }

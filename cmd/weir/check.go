@@ -92,7 +92,7 @@ func runCheck(p process, dirs []string, f checkFlags) (result error) {
 		r, err := dircheck.Check(dir, progress.show)
 		progress.clear()
 		if err != nil {
-			fmt.Fprintln(p.err, "weir:", err)
+			p.printError(err)
 			result = exitCode(1)
 		}
 		if err == nil || f.json {
@@ -106,7 +106,7 @@ func runCheck(p process, dirs []string, f checkFlags) (result error) {
 	}
 	dircheck.Relate(reports)
 	if err := f.change(reports, result == nil); err != nil {
-		fmt.Fprintln(p.err, "weir:", err)
+		p.printError(err)
 		result = exitCode(1)
 	}
 	for _, r := range reports {

@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"weir/cmd/weir/commands"
 )
 
 // started is when the process started. The ready line reports the time since then.
@@ -49,10 +51,20 @@ func run(args []string, p process) int {
 		if code, ok := err.(exitCode); ok {
 			return int(code)
 		}
-		fmt.Fprintln(p.err, "weir:", err)
+		p.printError(err)
 		return 1
 	}
 	return 0
+}
+
+// printError prints a command's error. Errors quote names that other clients have chosen, which
+// must not control the terminal.
+func (p process) printError(err error) {
+	lines := strings.Split(strings.ReplaceAll(err.Error(), "\t", "    "), "\n")
+	for i, line := range lines {
+		lines[i] = commands.EscapeHidden(line)
+	}
+	fmt.Fprintln(p.err, "weir:", strings.Join(lines, "\n"))
 }
 
 func rootCommand(p process) *cobra.Command {

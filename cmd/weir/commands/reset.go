@@ -229,7 +229,7 @@ func (s *Session) askUser(ctx context.Context, question string) bool {
 	if s.JSON || !Terminal(s.In) {
 		return false
 	}
-	fmt.Fprintf(s.Err, "\n%s [y/N] ", question)
+	fmt.Fprintf(s.Err, "\n%s [y/N] ", escapeHidden(question))
 	answer := make(chan string, 1)
 	go func() {
 		line, _ := bufio.NewReader(s.In).ReadString('\n')
