@@ -36,7 +36,8 @@ func Format(f vfs.FS, dir, clusterID string, nodeID int32, id protocol.UUID, boo
 	}
 	if bootstrap != nil {
 		text := binary.BigEndian.AppendUint32(nil, crc32.Checksum(bootstrap, castagnoli))
-		if err := vfs.ReplaceFile(f, filepath.Join(dir, bootstrapName), append(text, bootstrap...), 0o644); err != nil {
+		text = append(text, bootstrap...)
+		if err := vfs.ReplaceFile(f, filepath.Join(dir, bootstrapName), text, vfs.PrivateFile); err != nil {
 			return err
 		}
 	}

@@ -77,7 +77,7 @@ func (r Recovery) SaveFS(fsys vfs.FS, dir string) error {
 	}
 	text, err := json.Marshal(r)
 	if err == nil {
-		err = fsys.MkdirAll(dir, 0o755)
+		err = fsys.MkdirAll(dir, vfs.PrivateDir)
 	}
 	if err == nil {
 		err = vfs.ReplaceFile(fsys, path, text, 0o644)

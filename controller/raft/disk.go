@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io/fs"
 	"log/slog"
+	"os"
 	"path/filepath"
 
 	"github.com/hashicorp/raft"
@@ -44,7 +45,7 @@ func (d disk) direct(kind vfs.Kind, path string, change func() error) error {
 
 // replaceFile replaces a file atomically: a crash leaves either the old or the new one.
 func (d disk) replaceFile(dir, name string, b []byte) error {
-	return vfs.ReplaceFile(d.files(), filepath.Join(dir, name), b, 0o644)
+	return vfs.ReplaceFile(d.files(), filepath.Join(dir, name), b, vfs.PrivateFile)
 }
 
 // writeZeros creates a file that only takes space, without a sync.
@@ -98,8 +99,19 @@ func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64,
 	sink := &snapshotSink{store: s}
 	return sink, s.disk.direct(vfs.Create, s.dir, func() (err error) {
 		sink.SnapshotSink, err = s.SnapshotStore.Create(version, index, term, c, configurationIndex, t)
+		if err == nil {
+			hideFromOthers(filepath.Join(s.dir, sink.ID()+".tmp", snapshotDataName))
+		}
 		return err
 	})
+}
+
+// hideFromOthers restricts a file that the library has just created, while it is still empty. Some
+// file systems have no modes, which must not prevent a snapshot.
+func hideFromOthers(path string) {
+	if info, err := os.Stat(path); err == nil {
+		_ = os.Chmod(path, info.Mode()&^0o007)
+	}
 }
 
 type snapshotSink struct {

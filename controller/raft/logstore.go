@@ -81,7 +81,7 @@ var errCorrupt = errors.New("the entry is corrupt")
 // openLog opens a log that recovery has verified and repaired.
 func openLog(dir string, disk disk, failed, full func(error)) (*logStore, error) {
 	s := &logStore{disk: disk, dir: dir, failed: failed, full: full}
-	if err := disk.files().MkdirAll(dir, 0o755); err != nil {
+	if err := disk.files().MkdirAll(dir, vfs.PrivateDir); err != nil {
 		return nil, err
 	}
 	err := disk.finishTruncation(dir)
@@ -442,7 +442,7 @@ func (s *logStore) restartAt(index uint64) error {
 // createSegment creates the empty file of a log that continues at index.
 func (s *logStore) createSegment(index uint64) error {
 	f, err := s.disk.files().OpenFile(filepath.Join(s.dir, fmt.Sprintf("%020d", index)),
-		os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
+		os.O_CREATE|os.O_EXCL|os.O_WRONLY, vfs.PrivateFile)
 	if err != nil {
 		return err
 	}

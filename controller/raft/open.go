@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"weir/controller"
+	"weir/wal/vfs"
 )
 
 // openStores verifies and repairs the directory, opens the stores, bootstraps the cluster if there
@@ -120,7 +121,7 @@ func (n *Node) recoverDir(disk disk) (*state, error) {
 	if err := disk.syncInherited(dir); err != nil {
 		return nil, err
 	}
-	if err := disk.files().MkdirAll(dir, 0o755); err != nil {
+	if err := disk.files().MkdirAll(dir, vfs.PrivateDir); err != nil {
 		return nil, err
 	}
 	if err := disk.syncDir(filepath.Dir(dir)); err != nil {

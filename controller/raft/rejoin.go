@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"weir/wal/vfs"
 )
 
 // A node that has lost entries may have acknowledged them. Its vote could elect a leader that lacks
@@ -25,7 +27,7 @@ func rejoinPath(dir string) string { return filepath.Join(dir, snapshotsName, re
 
 func markRejoining(dir string, disk disk) error {
 	snapshots := filepath.Dir(rejoinPath(dir))
-	if err := disk.files().MkdirAll(snapshots, 0o755); err != nil {
+	if err := disk.files().MkdirAll(snapshots, vfs.PrivateDir); err != nil {
 		return err
 	}
 	if err := disk.replaceFile(snapshots, rejoinName, []byte(rejoinReason+"\n")); err != nil {

@@ -165,7 +165,7 @@ func (r *repair) makeStray() (err error) {
 		return nil
 	}
 	parent := filepath.Join(r.dir, strayName)
-	if err := r.disk.files().MkdirAll(parent, 0o755); err != nil {
+	if err := r.disk.files().MkdirAll(parent, vfs.PrivateDir); err != nil {
 		return err
 	}
 	if err := r.disk.direct(vfs.Create, parent, func() error {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -210,10 +211,11 @@ func (d *Directory) Finish(o Owner, m *Metadata, nowMs int64) error {
 
 func (d *Directory) writeMetadata(m *Metadata, nowMs int64) error {
 	dir := filepath.Join(d.path, metadata.DirName)
-	if err := d.fs.MkdirAll(dir, 0o755); err != nil {
+	if err := d.fs.MkdirAll(dir, vfs.PrivateDir); err != nil {
 		return err
 	}
-	f, err := d.fs.Create(filepath.Join(dir, metadata.CheckpointName(m.Offset, m.Epoch)))
+	f, err := d.fs.OpenFile(filepath.Join(dir, metadata.CheckpointName(m.Offset, m.Epoch)),
+		os.O_CREATE|os.O_TRUNC|os.O_WRONLY, vfs.PrivateFile)
 	if err != nil {
 		return err
 	}
