@@ -37,6 +37,9 @@ type Client struct {
 // New returns a client. It connects for the first request.
 func New(c Config) *Client {
 	c.MaxResponse = cmp.Or(c.MaxResponse, MaxSchema)
+	if c.Setting != "" && c.User == "" && SendsToken(c.Transport) {
+		c.Setting = "bearer.auth.*"
+	}
 	if c.Transport == nil {
 		transport := http.DefaultTransport.(*http.Transport).Clone()
 		transport.MaxConnsPerHost = c.MaxConnections
