@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"weir/internal/weburl"
 )
 
 // Source says where a command finds the settings of its client, and the brokers.
@@ -41,8 +43,19 @@ func (s Source) Load() (Properties, error) {
 			fmt.Fprintln(s.Warnings, text)
 		}
 	}
+	if s.Warnings != nil {
+		p.WarnIfClearText(s.Warnings)
+	}
 	p["bootstrap.servers"] = cmp.Or(s.Server, p["bootstrap.servers"], s.Otherwise)
 	return p, nil
+}
+
+// WarnIfClearText prints a warning if the client would authenticate to its OAuth server over plain
+// HTTP.
+func (p Properties) WarnIfClearText(w io.Writer) {
+	if p.usesSASL() && p["sasl.mechanism"] == "OAUTHBEARER" {
+		weburl.WarnIfClearText(w, "the OAuth client's credentials", p.text("sasl.oauthbearer.token.endpoint.url", ""))
+	}
 }
 
 // isOtherKey reports whether a key is not a near miss of bootstrap.servers: a typo, or its name in

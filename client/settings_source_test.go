@@ -26,3 +26,18 @@ func TestNearMissOfBootstrapServers(t *testing.T) {
 		}
 	}
 }
+
+func TestTokenEndpointInClearText(t *testing.T) {
+	for scheme, want := range map[string]bool{"http": true, "https": false} {
+		file := filepath.Join(t.TempDir(), "client.properties")
+		if err := os.WriteFile(file, []byte("security.protocol=SASL_SSL\nsasl.mechanism=OAUTHBEARER\n"+
+			"sasl.oauthbearer.token.endpoint.url="+scheme+"://idp/token"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var out strings.Builder
+		_, err := Source{File: file, Warnings: &out}.Load()
+		if err != nil || strings.Contains(out.String(), "clear text") != want {
+			t.Errorf("%s: %q, %v", scheme, out.String(), err)
+		}
+	}
+}

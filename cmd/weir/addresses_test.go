@@ -34,7 +34,7 @@ func TestSeveralAddresses(t *testing.T) {
 
 // An address of a console needs no scheme.
 func TestConsoleWithoutScheme(t *testing.T) {
-	err := traceAll(t.Context(), &bytes.Buffer{}, []string{closedPort}, "", "")
+	err := traceAll(t.Context(), process{out: &bytes.Buffer{}}, []string{closedPort}, "", "")
 	if err == nil || !strings.Contains(err.Error(), "connection refused") {
 		t.Errorf("got the error %v", err)
 	}

@@ -7,21 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"mime/multipart"
 	"net"
-	"net/http"
-	"net/http/cookiejar"
 	"net/url"
-	"os"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"weir/client"
 	"weir/console"
-	"weir/security/jaas"
 )
 
 func traceCommand(p process) *cobra.Command {
@@ -31,7 +25,10 @@ func traceCommand(p process) *cobra.Command {
 		Use:   "trace",
 		Short: "Show a client's requests live",
 		Long: `Show a client's requests to a Weir broker and the broker's responses, until Ctrl-C. Records and
-passwords are omitted.`,
+passwords are omitted.
+
+An address without a scheme uses HTTPS if the port has TLS. Credentials that are configured for TLS
+are sent to another host over plain HTTP only if --at has an http:// address.`,
 		Example: `  weir trace --client-id billing
   weir trace --at 127.0.0.1:8092
   weir trace --bootstrap-server kafka:9092`,
@@ -48,15 +45,17 @@ passwords are omitted.`,
 					if len(found) > 0 {
 						consoles = found
 					}
+				} else if settings, err := client.Load(from.File); err == nil { // traceAll reports the error
+					settings.WarnIfClearText(p.err)
 				}
-				return traceAll(ctx, p.out, consoles, id, from.File)
+				return traceAll(ctx, p, consoles, id, from.File)
 			})
 		},
 	}
 	f.add(c.Flags(), "", "trace all brokers in the cluster of the broker at `host:port`, using port 8092 "+
 		"of their hosts")
 	c.Flags().StringVar(&id, "client-id", "", "show only clients with this `client.id`")
-	c.Flags().StringVar(&addresses, "at", "http://127.0.0.1:8092",
+	c.Flags().StringVar(&addresses, "at", "127.0.0.1:8092",
 		"the `address` of the broker's console, which the broker prints when it is ready; or a comma-separated list")
 	return c
 }
@@ -103,19 +102,26 @@ func (w *lockedWriter) Write(b []byte) (int, error) {
 }
 
 // traceAll shows the requests to several brokers, until one of them ends the connection.
-func traceAll(ctx context.Context, out io.Writer, consoles []string, id, file string) error {
+func traceAll(ctx context.Context, p process, consoles []string, id, file string) error {
+	user, err := loadWebUser(file)
+	if err != nil {
+		return err
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	lines := &lockedWriter{out: out}
+	lines, warnings := &lockedWriter{out: p.out}, &lockedWriter{out: p.err}
 	ended := make(chan error, len(consoles))
 	for _, address := range consoles {
-		address = strings.TrimRight(strings.TrimSpace(address), "/")
-		if !strings.Contains(address, "://") {
-			address = "http://" + address
-		}
-		go func() { ended <- runTrace(ctx, lines, address, id, file) }()
+		go func() {
+			c, err := newConsoleClient(user, address, warnings)
+			if err == nil {
+				err = runTrace(ctx, lines, c, id)
+				err = fmt.Errorf("%s: %w", c, err)
+			}
+			ended <- err
+		}()
 	}
-	err := <-ended
+	err = <-ended
 	cancel()
 	for range consoles[1:] {
 		<-ended // logs out
@@ -123,38 +129,25 @@ func traceAll(ctx context.Context, out io.Writer, consoles []string, id, file st
 	return err
 }
 
-func runTrace(ctx context.Context, out io.Writer, address, id, file string) error {
-	jar, err := cookiejar.New(nil)
+// runTrace shows the requests to one broker. It always returns an error, which says why it ended.
+func runTrace(ctx context.Context, out io.Writer, c *consoleClient, id string) error {
+	defer c.close(ctx)
+	body, err := c.open(ctx, "/trace/events?client="+url.QueryEscape(id))
 	if err != nil {
 		return err
 	}
-	web := &http.Client{Jar: jar}
-	if file != "" {
-		if err := webLogin(ctx, web, address, file); err != nil {
-			return err
-		}
-		defer webLogout(ctx, web, address)
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address+"/trace/events?client="+url.QueryEscape(id),
-		nil)
-	if err != nil {
-		return err
-	}
-	resp, err := web.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	if resp.StatusCode != http.StatusOK {
-		reason, _ := io.ReadAll(io.LimitReader(resp.Body, 500))
-		return fmt.Errorf("%s: %s", address, strings.TrimSpace(string(reason)))
-	}
-	lines := bufio.NewScanner(resp.Body)
+	defer body.Close()
+	lines := bufio.NewScanner(body)
 	lines.Buffer(nil, 1<<20)
+	isEnd := false
 	for lines.Scan() {
+		isEnd = isEnd || lines.Text() == "event: end"
 		data, ok := strings.CutPrefix(lines.Text(), "data: ")
 		if !ok {
 			continue
+		}
+		if isEnd {
+			return fmt.Errorf("the broker ended the trace: %s", data)
 		}
 		var x console.TraceLine
 		if err := json.Unmarshal([]byte(data), &x); err != nil {
@@ -169,87 +162,6 @@ func runTrace(ctx context.Context, out io.Writer, address, id, file string) erro
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	return errors.Join(lines.Err(), errors.New("the broker closed the connection"))
-}
-
-// webLogout ends the login, because the broker keeps only some at a time.
-func webLogout(ctx context.Context, web *http.Client, address string) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
-	defer cancel()
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, address+"/logout", nil)
-	if err != nil {
-		return
-	}
-	if resp, err := web.Do(req); err == nil {
-		resp.Body.Close()
-	}
-}
-
-// webLogin logs in to the console as the user of a properties file. Without a user, the console may
-// need no login.
-func webLogin(ctx context.Context, web *http.Client, address, file string) error {
-	p, err := client.Load(file)
-	if err != nil {
-		return err
-	}
-	if p["sasl.jaas.config"] == "" && p["ssl.keystore.location"] == "" && p["ssl.keystore.key"] == "" {
-		return nil
-	}
-	form := ""
-	kind := "application/x-www-form-urlencoded"
-	wrong := "the user name or password"
-	if p["sasl.jaas.config"] == "" && (p["ssl.keystore.location"] != "" || p["ssl.keystore.key"] != "") {
-		wrong = "the certificate"
-		if form, kind, err = certificateForm(p); err != nil {
-			return fmt.Errorf("%s: %w", file, err)
-		}
-	} else {
-		user, err := jaas.ParseSetting(p["sasl.jaas.config"])
-		if err != nil {
-			return fmt.Errorf("%s: sasl.jaas.config: %w", file, err)
-		}
-		form = url.Values{"user": {user.Options["username"]}, "password": {user.Options["password"]}}.Encode()
-	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, address+"/login", strings.NewReader(form))
-	if err != nil {
-		return err
-	}
-	req.Header.Set("Content-Type", kind)
-	resp, err := web.Do(req)
-	if err != nil {
-		return err
-	}
-	resp.Body.Close()
-	if resp.StatusCode == http.StatusUnauthorized {
-		return fmt.Errorf("%s: authentication failed: %s in %s is wrong", address, wrong, file)
-	}
-	// After a login, the console redirects to a page that may fail by itself.
-	if resp.StatusCode >= http.StatusBadRequest && resp.Request.Method == http.MethodPost {
-		return fmt.Errorf("%s: authentication failed with status %s", address, resp.Status)
-	}
-	return nil
-}
-
-// certificateForm returns the form that logs in with the certificate and the key of a PEM store.
-func certificateForm(p client.Properties) (body, kind string, err error) {
-	text := p["ssl.keystore.key"] + "\n" + p["ssl.keystore.certificate.chain"]
-	if store := p["ssl.keystore.location"]; store != "" {
-		b, err := os.ReadFile(store)
-		if err != nil {
-			return "", "", fmt.Errorf("ssl.keystore.location: %w", err)
-		}
-		text = string(b)
-	}
-	if !strings.Contains(text, "-----BEGIN ") {
-		return "", "", errors.New("the console accepts only certificates in PEM format: set ssl.keystore.type=PEM")
-	}
-	var out strings.Builder
-	form := multipart.NewWriter(&out)
-	part, err := form.CreateFormFile("certificate", "client.pem")
-	if err != nil {
-		return "", "", err
-	}
-	_, err = io.WriteString(part, text)
-	err = errors.Join(err, form.Close())
-	return out.String(), form.FormDataContentType(), err
+	return errors.Join(errors.New("the broker closed the connection: it has stopped, or the user's credentials or "+
+		"permissions are no longer valid"), lines.Err())
 }

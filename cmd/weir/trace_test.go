@@ -38,7 +38,7 @@ func TestTraceFindsTheCluster(t *testing.T) {
 	if code, _, errs := output(nil, "trace", "--command-config", silent); code != 1 || !strings.Contains(errs, "cannot connect to "+closedPort) {
 		t.Errorf("weir trace uses another cluster than that of the file: exit code %d, %s", code, errs)
 	}
-	if err := webLogin(t.Context(), nil, "", file); err != nil {
+	if _, err := loadWebUser(file); err != nil {
 		t.Errorf("a file without a login: %v", err)
 	}
 }

@@ -40,7 +40,7 @@ func Consume(ctx context.Context, o Options, s Streams, what Reading) error {
 	if r.toTerminal {
 		r.out = nil // the records themselves show the progress
 	}
-	r.decoder, err = newDecoder(ctx, what.Schemas, c.settings, func(problem string) {
+	r.decoder, err = newDecoder(ctx, what.Schemas, c.settings, s.Err, func(problem string) {
 		r.clear()
 		fmt.Fprintf(s.Err, "%s: %s\n", c.Server, escapeHidden(problem)) // it can quote the data
 	})

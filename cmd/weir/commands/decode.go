@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -48,9 +49,9 @@ const retryTime = 10 * time.Second
 
 // newDecoder returns a decoder, or nil if records are not decoded.
 func newDecoder(
-	ctx context.Context, s Schemas, p client.Properties, tell func(problem string),
+	ctx context.Context, s Schemas, p client.Properties, warnings io.Writer, tell func(problem string),
 ) (*decoder, error) {
-	registry, err := connectRegistry(s, p)
+	registry, err := connectRegistry(s, p, warnings)
 	if registry == nil {
 		return nil, err
 	}
@@ -59,7 +60,7 @@ func newDecoder(
 }
 
 // connectRegistry returns a client of the schema registry, or nil if records have no schemas.
-func connectRegistry(s Schemas, p client.Properties) (*schemas.Client, error) {
+func connectRegistry(s Schemas, p client.Properties, warnings io.Writer) (*schemas.Client, error) {
 	if !s.UseSchemas {
 		return nil, nil
 	}
@@ -79,6 +80,17 @@ func connectRegistry(s Schemas, p client.Properties) (*schemas.Client, error) {
 	if len(config.URLs) == 0 {
 		return nil, errors.New("no schema registry is configured: add --schema-registry http://registry:8081, or set " +
 			"schema.registry.url in the --command-config file")
+	}
+	var err error
+	if config.Transport, err = remote.NewTransport(p, "schema.registry."); err != nil {
+		return nil, err
+	}
+	const issuer = "bearer.auth.issuer.endpoint.url"
+	weburl.WarnIfClearText(warnings, "the OAuth client's credentials", cmp.Or(p["schema.registry."+issuer], p[issuer]))
+	for _, url := range config.URLs {
+		if config.User != "" || remote.SendsToken(config.Transport) || weburl.Redact(url) != url {
+			weburl.WarnIfClearText(warnings, "credentials", url)
+		}
 	}
 	return schemas.New(config), nil
 }

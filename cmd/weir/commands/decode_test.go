@@ -70,8 +70,9 @@ func TestDecode(t *testing.T) {
 	raw := "k\t\x00\x00\x00\x00\x01\nk\t\x00\x00\x00\x00\x07x\nk\t\x00\x00\x00\x00\x07y\nk\tplain\nk\t\n"
 	first := "\x00\x00\x00\x00\x01\x04\t\x00\x00\x00\x00\x01\x06\n"
 	sh.want(read(Schemas{}), first+raw+end+"\n")
+	const warning = "warning: sending credentials to REGISTRY in clear text; use HTTPS\n"
 	decode := Schemas{UseSchemas: true, URLs: registry.URL, User: "ada:hush"}
-	sh.want(read(decode), "{\"n\":2}\t{\"n\":3}\n"+raw+
+	sh.want(read(decode), "{\"n\":2}\t{\"n\":3}\n"+raw+warning+
 		"SERVER: cannot decode offset 1 of partition 0 with schema 1: the data does not match its schema: it is truncated\n"+
 		"SERVER: cannot decode records with schema 7: Schema not found\n"+end+", 3 keys or values not decoded\n")
 
@@ -87,9 +88,9 @@ func TestDecode(t *testing.T) {
 	if err := os.WriteFile(sh.Config, []byte("schema.registry.url="+registry.URL+"\nbasic.auth.user.info=ada:wrong\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	sh.want(read(Schemas{UseSchemas: true}), first+raw+"SERVER: cannot decode records: the schema registry at REGISTRY rejected the credentials in schema.registry.basic.auth.user.info (status 401)\n"+end+", 5 keys or values not decoded\n")
+	sh.want(read(Schemas{UseSchemas: true}), first+raw+warning+"SERVER: cannot decode records: the schema registry at REGISTRY rejected the credentials in schema.registry.basic.auth.user.info (status 401)\n"+end+", 5 keys or values not decoded\n")
 	registry.Close()
-	if text := read(Schemas{UseSchemas: true}); !strings.HasPrefix(text, first+raw+"SERVER: cannot decode records: the schema registry at REGISTRY does not respond: ") ||
+	if text := read(Schemas{UseSchemas: true}); !strings.HasPrefix(text, first+raw+warning+"SERVER: cannot decode records: the schema registry at REGISTRY does not respond: ") ||
 		strings.Count(text, "does not respond") != 1 {
 		t.Errorf("without a registry:\n%s", text)
 	}
@@ -133,7 +134,7 @@ func TestEncode(t *testing.T) {
 
 func TestWrongRegistry(t *testing.T) {
 	for url, want := range map[string]string{"": "no schema registry is configured", "registry:8081": "use a URL such as"} {
-		if _, err := newDecoder(t.Context(), Schemas{UseSchemas: true, URLs: url}, nil, nil); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := newDecoder(t.Context(), Schemas{UseSchemas: true, URLs: url}, nil, nil, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got the error %v, want %s", url, err, want)
 		}
 	}

@@ -3,6 +3,7 @@ package commands
 import (
 	"context"
 	"fmt"
+	"io"
 
 	"weir/client"
 	"weir/client/jsonline"
@@ -13,8 +14,10 @@ import (
 // newEncoder returns a function that encodes JSON with schemas, or nil if records have none. If a
 // line names no schema, it has the latest one of the topic. Topics whose keys have no schema are
 // usual, so the keys of such a topic stay as they are.
-func newEncoder(ctx context.Context, topic string, s Schemas, p client.Properties) (jsonline.Encoder, error) {
-	registry, err := connectRegistry(s, p)
+func newEncoder(
+	ctx context.Context, topic string, s Schemas, p client.Properties, warnings io.Writer,
+) (jsonline.Encoder, error) {
+	registry, err := connectRegistry(s, p, warnings)
 	if registry == nil {
 		return nil, err
 	}

@@ -63,7 +63,7 @@ func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error
 	if Terminal(s.In) {
 		fmt.Fprintf(s.Err, "%s: each line is a record of topic %s. End with %s.\n", c.Server, what.Topic, endOfInput)
 	}
-	if p.parser.Encode, err = newEncoder(ctx, what.Topic, what.Schemas, c.settings); err != nil {
+	if p.parser.Encode, err = newEncoder(ctx, what.Topic, what.Schemas, c.settings, s.Err); err != nil {
 		return err
 	}
 	if o.JSON {
