@@ -88,7 +88,7 @@ func (s *Console) changeACL(k *cluster, r *http.Request) (string, error) {
 	principal := nameField(r, "principal")
 	host := nameField(r, "host")
 	if kind == kmsg.ACLResourceTypeCluster {
-		name = "kafka-cluster"
+		name = clusterResource
 	}
 	if name == "" || principal == "" {
 		return "", invalid("Enter a principal and a resource name. The name * matches all.")

@@ -11,17 +11,25 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker/metrics"
 	"weir/client"
 	"weir/console/registry"
 	"weir/internal/httpmemory"
+	"weir/web"
 )
 
-// cluster is a cluster with the rights of one user.
+// cluster is a cluster with the rights of one request's sender.
 type cluster struct {
+	*clients
+	caller  *web.Caller
+	session *session // nil if the request has its own credentials, or needs none
+}
+
+// clients are the connections and caches that callers with the same ID share.
+type clients struct {
 	connection
-	user    string             // has logged in, or ""
+	config  *Config
 	schemas *registry.Registry // nil if there is none
-	known   bool               // the schema registry knows the user
 
 	records *recordReader
 	state   *monitor
@@ -46,8 +54,9 @@ func responseLimit() int { return max(httpmemory.Scale(maxResponse), maxResponse
 // clientID is the client.id of the console.
 const clientID = "weir-console"
 
-func newCluster(config Config, user string, more ...kgo.Opt) (*cluster, error) {
-	p := maps.Clone(config.Client)
+// connect returns a client without waiting for the network. dial may be nil.
+func connect(settings client.Properties, dial web.Dial, more ...kgo.Opt) (connection, error) {
+	p := maps.Clone(settings)
 	p.Default("client.id", clientID)
 	p.Default("default.api.timeout.ms", "10000")
 	more = append(more, kgo.BrokerMaxReadBytes(int32(responseLimit())), kgo.FetchMaxBytes(client.FetchBytes),
@@ -55,22 +64,46 @@ func newCluster(config Config, user string, more ...kgo.Opt) (*cluster, error) {
 		kgo.ProducerBatchMaxBytes(maxForm))
 	// A broker with outdated metadata closes new connections, and another broker can respond.
 	more = append(more, kgo.AlwaysRetryEOF())
-	if config.Dial != nil {
-		more = append(more, client.Dialer(config.Dial))
+	if dial != nil {
+		more = append(more, client.Dialer(dial))
 	}
-	c, err := client.New(p, "weir-console", io.Discard, more...)
+	c, err := client.NewService(p, clientID, io.Discard, more...)
+	if err != nil {
+		return connection{}, err
+	}
+	return connection{c, kadm.NewClient(c.Client)}, nil
+}
+
+func (s *Console) newClients(place *web.Place) (*clients, error) {
+	config := &s.config
+	settings, dial := client.Properties{}, config.Dial
+	maps.Copy(settings, config.Client)
+	if !config.isShared() {
+		settings["bootstrap.servers"], dial = place.Caller().Bootstrap, place.Dial
+	}
+	// Only with DialWith can the brokers still expect the SASL exchange that Client describes.
+	if config.Gate != nil || config.NeedsLogin() && config.DialWith == nil {
+		settings["security.protocol"] = "PLAINTEXT"
+	}
+	c, err := connect(settings, dial)
 	if err != nil {
 		return nil, err
 	}
-	shared := connection{c, kadm.NewClient(c.Client)}
-	return &cluster{
-		connection: shared,
-		user:       user,
-		schemas:    config.schemas,
-		known:      config.RegistryLogin,
-		records:    newRecordReader(shared, config.schemas),
-		state:      newMonitor(shared, config.Traffic),
-	}, nil
+	// The broker's traffic includes all topics and users.
+	traffic := func(ctx context.Context) *metrics.Traffic {
+		if config.Traffic == nil {
+			return nil
+		}
+		if !config.isUnrestricted(place.Caller()) {
+			if ok, _ := c.clusterAllows(ctx, kmsg.ACLOperationDescribe); !ok {
+				return nil
+			}
+		}
+		return new(config.Traffic())
+	}
+	schemas := config.registryFor(place)
+	return &clients{connection: c, config: config, schemas: schemas, records: newRecordReader(c, schemas),
+		state: newMonitor(c, traffic)}, nil
 }
 
 // bounds returns the offsets of all partitions of a topic. since can be zero.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"path"
 	"strings"
 
 	"weir/internal/lazyregexp"
@@ -49,6 +48,9 @@ func (c *Clusters) add(config Config) (*Console, error) {
 	if c.find(name) != nil {
 		return nil, fmt.Errorf("two clusters have the name %s", name)
 	}
+	if len(c.consoles) > 0 && config.URL != c.consoles[0].config.URL {
+		return nil, fmt.Errorf("cluster %s has another console URL than the first cluster: use the same for all", name)
+	}
 	s, err := New(config)
 	if err != nil {
 		return nil, fmt.Errorf("cluster %s: %w", name, err)
@@ -75,13 +77,18 @@ func (c *Clusters) Close() {
 
 // ServeHTTP implements http.Handler.
 func (c *Clusters) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	prefix := c.consoles[0].public.Path
+	below(prefix, prefix, c.dispatch, w, r)
+}
+
+func (c *Clusters) dispatch(w http.ResponseWriter, r *http.Request) {
 	rest, isNamed := strings.CutPrefix(r.URL.Path, clustersPath)
 	if !isNamed {
 		// From here on, the address names the cluster.
 		if first := c.consoles[0]; r.Method == http.MethodGet || r.Method == http.MethodHead {
 			http.Redirect(w, r, first.root+r.URL.RequestURI(), http.StatusFound)
 		} else {
-			first.ServeHTTP(w, r)
+			first.dispatch(w, r)
 		}
 		return
 	}
@@ -91,26 +98,7 @@ func (c *Clusters) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		c.showUnknown(w, name)
 		return
 	}
-	// The mux of a cluster would redirect //groups to /groups, which does not name the cluster.
-	page := strings.TrimPrefix(r.URL.EscapedPath(), s.root)
-	if right := cleanPath(page); right != page {
-		next := s.root + right
-		if r.URL.RawQuery != "" {
-			next += "?" + r.URL.RawQuery
-		}
-		http.Redirect(w, r, next, http.StatusTemporaryRedirect)
-		return
-	}
-	http.StripPrefix(s.root, s).ServeHTTP(w, r)
-}
-
-// cleanPath is path.Clean, but leaves a slash at the end, as http.ServeMux does.
-func cleanPath(page string) string {
-	right := path.Clean("/" + page)
-	if right != "/" && strings.HasSuffix(page, "/") {
-		right += "/"
-	}
-	return right
+	below(clustersPath+name, s.root, s.dispatch, w, r)
 }
 
 // showUnknown answers a request for a cluster that does not exist. The page lists the others.
@@ -143,21 +131,8 @@ func (c *Clusters) linkSection(section, shown string) (links []clusterLink) {
 		section = ""
 	}
 	for _, s := range c.consoles {
-		links = append(links, clusterLink{s.config.Cluster, s.root + "/" + section, s.config.Cluster == shown})
+		name := s.config.Cluster
+		links = append(links, clusterLink{name, clustersPath + name + "/" + section, name == shown})
 	}
 	return links
-}
-
-// linked has the attributes with addresses of pages.
-var linked = []string{"href", "action", "src", "data-further", "data-follow", "data-events"}
-
-// newLinker returns what adds the name of a cluster to the links of a page. It looks for quotation
-// marks, which templates escape in all data, so no text of users is taken for a link.
-func newLinker(root string) *strings.Replacer {
-	var pairs []string
-	for _, attribute := range linked {
-		begin := " " + attribute + `="`
-		pairs = append(pairs, begin+clustersPath, begin+clustersPath, begin+"/", begin+root+"/")
-	}
-	return strings.NewReplacer(pairs...)
 }

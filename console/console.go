@@ -16,6 +16,8 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -24,19 +26,32 @@ import (
 	"weir/broker/trace"
 	"weir/client"
 	"weir/console/registry"
+	"weir/internal/audit"
 	"weir/internal/httpmemory"
+	"weir/web"
 )
 
 // Config says which cluster a console shows.
 type Config struct {
 	// Client has Kafka's settings for clients, bootstrap.servers among them. If security.protocol
-	// asks for a login and sasl.jaas.config is not set, users log in with their own names and
-	// passwords. schema.registry.url names a schema registry, with which records are decoded.
+	// asks for a login and sasl.jaas.config is not set, users log in with their own passwords
+	// or tokens. schema.registry.url names a schema registry, with which records are decoded.
 	Client client.Properties
 	// Name is the address that the pages show. By default it is bootstrap.servers.
 	Name string
 	// Cluster is the name of the cluster in a console for several. All links have it.
 	Cluster string
+	// URL is where browsers reach the console through a reverse proxy, such as
+	// https://example.com/kafka, or only its path. All links begin with that path, and requests may.
+	URL string
+	// Gate authenticates users. If it is set, all connections to brokers come from its callers: Dial,
+	// DialWith, and the addresses and security configs in Client do not apply.
+	Gate *web.Gate
+	// Registry reaches the broker's own schema registry as a caller. If it is set, schema.registry.url
+	// does not apply.
+	Registry func(*web.Caller) http.RoundTripper
+	// Audit gets the decisions that the console makes itself. It may be nil.
+	Audit *audit.Log
 	// Dial replaces how brokers are connected to.
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// DialWith returns a Dial that shows the certificate of a user to brokers. If it is not nil,
@@ -60,18 +75,23 @@ type Config struct {
 // Console serves the pages of a cluster.
 type Console struct {
 	config   Config
-	shared   *sharedCluster // serves everybody; nil if users log in
+	gate     *web.Gate
+	pool     *web.Pool[*clients]
+	idle     *time.Timer // calls freeMemory
 	sessions *sessions
 	turns    *turns
-	saving   chan struct{} // limits the files that are written at a time
-	followed chan struct{} // limits the pages that show new records live
+	saving   *userLimit // files that are being written
+	followed *userLimit // pages that show new records live
+	traced   *userLimit
 
-	root   string            // how links begin: /clusters/ and its name, or ""
+	public *url.URL          // Config.URL
+	root   string            // how links begin: the prefix, then /clusters/ and the cluster's name if it has one
 	linker *strings.Replacer // adds root to the links of a page; nil likewise
 	others *Clusters         // of the same console; nil likewise
 
 	searchTime time.Duration // of a page
 	mux        *http.ServeMux
+	routes     []string
 	handler    http.Handler
 }
 
@@ -92,21 +112,39 @@ func New(c Config) (*Console, error) {
 	if c.Name == "" {
 		c.Name = c.Client["bootstrap.servers"]
 	}
-	c.schemas = newRegistry(c.Client)
-	s := &Console{config: c, turns: newTurns(), saving: make(chan struct{}, savingFiles),
-		followed: make(chan struct{}, followingPages), searchTime: searchTime, mux: http.NewServeMux(),
-		sessions: newSessions(c.Cluster + c.Client["bootstrap.servers"])}
+	public, err := ParseURL(c.URL)
+	if err != nil {
+		return nil, err
+	}
+	gate, err := newGate(c)
+	if err != nil {
+		return nil, err
+	}
+	c.schemas = newRegistry(c)
+	s := &Console{config: c, gate: gate, public: public, root: public.Path, turns: newTurns(),
+		saving: newUserLimit(savingFiles), followed: newUserLimit(followingPages), traced: newUserLimit(userTraces),
+		searchTime: searchTime, mux: http.NewServeMux(),
+		sessions: newSessions(c.Cluster+c.Name+c.Client["bootstrap.servers"]+c.URL, gate)}
 	if c.Cluster != "" {
-		s.root = clustersPath + c.Cluster
-		s.linker = newLinker(s.root)
+		s.root += clustersPath + c.Cluster
 	}
-	if !s.login() {
-		k, err := newCluster(c, "")
-		if err != nil {
-			return nil, cause(err)
+	if s.root != "" {
+		s.linker = newLinker(public.Path, s.root)
+	}
+	origins := http.NewCrossOriginProtection()
+	if public.Host != "" { // a reverse proxy may replace the Host header
+		if err := origins.AddTrustedOrigin(public.Scheme + "://" + public.Host); err != nil {
+			return nil, err
 		}
-		s.shared = &sharedCluster{now: k}
 	}
+	s.addRoutes()
+	s.handler = origins.Handler(s.mux)
+	s.pool = web.NewPool(s.newClients)
+	s.idle = time.AfterFunc(idleConsole, s.freeMemory)
+	return s, nil
+}
+
+func (s *Console) addRoutes() {
 	s.page("GET /{$}", s.topics)
 	s.page("GET /topics/{topic}", s.records)
 	s.form("/create", showNewTopic, s.createTopic)
@@ -116,7 +154,7 @@ func New(c Config) (*Console, error) {
 	s.form("/topics/{topic}/empty", showDeletions, deleteRecords)
 	s.form("/topics/{topic}/produce", s.newRecord, s.produce)
 	s.page("GET /topics/{topic}/import", s.showImport)
-	s.mux.HandleFunc("POST /topics/{topic}/import", s.importLines)
+	s.route("POST /topics/{topic}/import", s.importLines)
 	s.form("/topics/{topic}/delete", s.confirmDelete, s.deleteTopic)
 	s.page("GET /topics/{topic}/{partition}/{offset}", s.record)
 	s.form("/brokers", showBrokers, changeBrokers)
@@ -138,31 +176,37 @@ func New(c Config) (*Console, error) {
 	s.form("/quotas", showQuotas, changeQuota)
 	s.form("/acls", s.acls, s.changeACL)
 	s.page("/", func(*cluster, *http.Request) (*page, error) { return nil, notFound("Page not found.") })
-	s.serve("GET /topics/{topic}/{partition}/{offset}/{part}", s.download)
-	s.mux.HandleFunc("GET /topics/{topic}/file", s.saveRecords)
-	s.mux.HandleFunc("GET /topics/{topic}/follow", s.followRecords)
+	s.admit("GET /topics/{topic}/{partition}/{offset}/{part}", s.download)
+	s.admit("GET /topics/{topic}/file", s.saveRecords)
+	s.events("GET /topics/{topic}/follow", s.followRecords)
 	s.page("GET /trace", s.trace)
-	s.mux.HandleFunc("GET /trace/events", s.traceEvents)
-	s.mux.HandleFunc("POST /login", s.logIn)
-	s.mux.HandleFunc("POST /logout", s.logOut)
-	s.mux.Handle("GET /static/", http.HandlerFunc(serveStatic))
-	s.handler = http.NewCrossOriginProtection().Handler(s.mux)
-	return s, nil
+	s.events("GET /trace/events", s.traceEvents)
+	s.route("GET /login", s.showLogin)
+	s.route("POST /login", s.logIn)
+	s.route("POST /logout", s.logOut)
+	s.route("GET /static/", serveStatic)
 }
 
-// Close ends the connections to the cluster.
+// Routes returns the patterns of all handlers, in the syntax of http.ServeMux.
+func (s *Console) Routes() []string { return slices.Clone(s.routes) }
+
+// Close ends the sessions and the connections to the cluster.
 func (s *Console) Close() {
-	if s.shared != nil {
-		s.shared.close()
-	}
+	s.idle.Stop()
 	s.sessions.close()
+	s.pool.Close()
 }
 
 // ServeHTTP implements http.Handler.
 func (s *Console) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	below(s.public.Path, s.root, s.dispatch, w, r)
+}
+
+// dispatch serves a request whose path is relative to the root.
+func (s *Console) dispatch(w http.ResponseWriter, r *http.Request) {
 	setHeaders(w)
 	if s.config.ReadOnly && changesCluster(r) {
-		s.render(w, s.user(r), failed(errReadOnly))
+		s.rejectChange(w, r)
 		return
 	}
 	s.handler.ServeHTTP(w, r)
@@ -205,22 +249,28 @@ func invalid(format string, a ...any) error {
 	return &failure{http.StatusBadRequest, fmt.Sprintf(format, a...)}
 }
 
-// user returns the cluster connection for a request. Without a login, the result is nil.
-func (s *Console) user(r *http.Request) *cluster {
-	if s.shared != nil {
-		return s.shared.use(s.freeMemory)
-	}
-	return s.sessions.find(r)
+// route registers a handler that everybody reaches.
+func (s *Console) route(pattern string, handle http.HandlerFunc) {
+	s.routes = append(s.routes, pattern)
+	s.mux.Handle(pattern, handle)
 }
 
-// serve registers a handler that gets the connection with the rights of the user.
-func (s *Console) serve(pattern string, handle func(*cluster, http.ResponseWriter, *http.Request)) {
-	s.mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
-		k := s.user(r)
-		if k == nil {
-			s.render(w, nil, s.loginPage(r.URL.RequestURI(), "", ""))
+// admit registers a handler that gets the connection with the rights of the user.
+func (s *Console) admit(pattern string, handle func(*cluster, http.ResponseWriter, *http.Request)) {
+	s.route(pattern, func(w http.ResponseWriter, r *http.Request) {
+		k, release, err := s.enter(r)
+		if err != nil {
+			s.render(w, nil, s.loginPage(r, r.URL.RequestURI(), err))
 			return
 		}
+		defer release()
+		handle(k, w, r)
+	})
+}
+
+// serve is admit with the form of the request, and a timeout.
+func (s *Console) serve(pattern string, handle func(*cluster, http.ResponseWriter, *http.Request)) {
+	s.admit(pattern, func(k *cluster, w http.ResponseWriter, r *http.Request) {
 		if err := readForm(w, r); err != nil {
 			s.render(w, k, failed(err))
 			return
@@ -255,7 +305,7 @@ func (s *Console) page(pattern string, show func(*cluster, *http.Request) (*page
 			draw().send(w)
 			return
 		}
-		if a, ok := s.turns.refresh(r.Context(), view{k, r.URL.RequestURI()}, draw); ok {
+		if a, ok := s.turns.refresh(r.Context(), view{k.caller.ID, k.session != nil, r.URL.RequestURI()}, draw); ok {
 			a.send(w)
 		} else {
 			http.Error(w, "Too many pages are open.", http.StatusServiceUnavailable)
@@ -288,7 +338,9 @@ type layout struct {
 	Cluster  string // its name, if the console has several
 	Clusters []clusterLink
 	Further  string
-	User     string // has logged in, or ""
+	User     string // "" if anonymous
+	LogIn    bool   // the anonymous user can log in
+	LogOut   bool
 	Assets   string // changes with the files in static
 }
 
@@ -305,7 +357,12 @@ func (s *Console) draw(k *cluster, p *page) answer {
 		frame.Further = s.root + p.Further
 	}
 	if k != nil {
-		frame.User = k.user
+		frame.LogOut = k.session != nil
+		if k.caller.Principal == web.Anonymous {
+			frame.LogIn = !s.isOpen()
+		} else {
+			frame.User = strings.TrimPrefix(k.caller.Principal, "User:")
+		}
 	}
 	var out bytes.Buffer
 	t, ok := templates()[p.Template]

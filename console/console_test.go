@@ -70,6 +70,16 @@ func show(t *testing.T, config Config, brokers ...string) *setup {
 	return &setup{t, c, kadm.NewClient(c), s.URL, pages}
 }
 
+// enter returns the cluster of an anonymous request.
+func (s *setup) enter() (k *cluster, release func()) {
+	s.Helper()
+	k, release, err := s.pages.enter(httptest.NewRequest(http.MethodGet, "/", nil))
+	if err != nil {
+		s.Fatal(err)
+	}
+	return k, release
+}
+
 func (s *setup) create(topic string, partitions int32) {
 	s.Helper()
 	if _, err := s.admin.CreateTopic(s.Context(), partitions, 1, nil, topic); err != nil {

@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/client"
 	"weir/console/registry"
 	"weir/tools/stored"
 )
@@ -21,7 +20,11 @@ const (
 )
 
 // newRegistry returns the client for the registry of these settings, nil if they name none.
-func newRegistry(p client.Properties) *registry.Registry {
+func newRegistry(config Config) *registry.Registry {
+	if config.Registry != nil {
+		return registry.New(registry.Config{URLs: []string{"http://localhost"}, Location: "this broker"})
+	}
+	p := config.Client
 	c := registry.Config{User: p[registryUser]}
 	for url := range strings.SplitSeq(p[registryURL], ",") {
 		if url = strings.TrimSpace(url); url != "" {

@@ -2,16 +2,17 @@ package console
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"strings"
 	"time"
+
+	"weir/internal/steady"
 )
 
 const (
-	followingPages = 20
+	followingPages = 20 // of one user
 	followingPause = time.Second
 	followingRows  = 200    // that a page gets at once
 	followingMost  = 20_000 // new records of a partition that a search looks at
@@ -19,53 +20,41 @@ const (
 
 // followRecords sends the new records that a search finds, as server-sent events with the rows of a
 // page. A page that cannot keep up leaves records out and says so.
-func (s *Console) followRecords(w http.ResponseWriter, r *http.Request) {
-	k := s.user(r)
-	if k == nil {
-		http.Error(w, "Log in first.", http.StatusUnauthorized)
-		return
+func (s *Console) followRecords(k *cluster, w http.ResponseWriter, r *http.Request) error {
+	if !s.followed.take(k.caller.User) {
+		return &failure{http.StatusServiceUnavailable, "Too many pages are following new records. Try again later."}
 	}
-	select {
-	case s.followed <- struct{}{}:
-		defer func() { <-s.followed }()
-	default:
-		http.Error(w, "Too many pages are following new records. Try again later.", http.StatusServiceUnavailable)
-		return
-	}
-	s.addStreams(1)
-	defer s.addStreams(-1)
-	ctx := r.Context()
+	defer s.followed.release(k.caller.User)
+	allowed := k.mayRead(r)
+	ctx, stop := s.watch(k, w, r, allowed)
+	defer stop()
 	work, err := k.records.searchFor(ctx, r)
+	if err == nil {
+		err = allowed(ctx)
+	}
 	if err != nil {
-		p := failed(err)
-		http.Error(w, fmt.Sprint(p.Data), p.Status)
-		return
+		return err
 	}
 	work.encode = nil
 	work.time = s.searchTime
 	work.limit = followingRows
-	w.Header().Set("Content-Type", "text/event-stream")
-	out := http.NewResponseController(w)
-	fmt.Fprint(w, ": following\n\n")
-	for out.Flush() == nil {
+	out := beginEvents(w, "following")
+	defer out.end(ctx)
+	for out.keepAlive() {
 		begun := time.Now()
 		news := work.nextNews(ctx)
-		if news != (followedNews{}) {
-			if s.linker != nil {
-				news.Rows = s.linker.Replace(news.Rows)
-			}
-			data, _ := json.Marshal(news)
-			if _, err := fmt.Fprintf(w, "data: %s\n\n", data); err != nil {
-				return
-			}
+		if s.linker != nil {
+			news.Rows = s.linker.Replace(news.Rows)
+		}
+		if ctx.Err() != nil || news != (followedNews{}) && !out.send(news) {
+			break
 		}
 		// The processor belongs to the clients of the broker.
-		select {
-		case <-time.After(max(followingPause, rest*time.Since(begun))):
-		case <-ctx.Done():
-			return
+		if steady.Sleep(ctx, max(followingPause, rest*time.Since(begun))) != nil {
+			break
 		}
 	}
+	return nil
 }
 
 // followedNews is what a page with new records gets at once.

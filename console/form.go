@@ -56,7 +56,7 @@ func (s *Console) form(
 		next, err := do(k, r)
 		err = namePermission(r, err)
 		if next != "" && err == nil {
-			http.Redirect(w, r, s.root+next, http.StatusSeeOther)
+			s.redirect(w, r, next)
 			return
 		}
 		typed := form{Values: r.PostForm}

@@ -10,66 +10,12 @@ import (
 // idleConsole is how long a console without users keeps what it remembers of the cluster.
 const idleConsole = 2 * time.Minute
 
-// sharedCluster is the connection of a console without a login.
-type sharedCluster struct {
-	lock    sync.Mutex
-	now     *cluster
-	idle    *time.Timer
-	streams int // responses that go on for long
-	closed  bool
-}
-
-// use returns the connection. It calls free after nobody has used the connection for a while.
-func (s *sharedCluster) use(free func()) *cluster {
-	s.lock.Lock()
-	defer s.lock.Unlock()
-	if s.idle == nil {
-		s.idle = time.AfterFunc(idleConsole, free)
-	}
-	s.idle.Reset(idleConsole)
-	return s.now
-}
-
-// addStreams counts responses that begin or, with a negative number, end.
-func (s *Console) addStreams(n int) {
-	if s.shared == nil {
-		return
-	}
-	s.shared.lock.Lock()
-	defer s.shared.lock.Unlock()
-	s.shared.streams += n
-}
-
-func (s *sharedCluster) close() {
-	s.lock.Lock()
-	defer s.lock.Unlock()
-	s.closed = true
-	if s.idle != nil {
-		s.idle.Stop()
-	}
-	s.now.Close()
-}
-
-// freeMemory replaces the connection by a new one, which connects to the cluster when the next page
-// is opened. A client remembers all topics that it has seen, and a broker can have thousands.
+// freeMemory closes the clients that no response uses. A client remembers all topics that it has seen,
+// and a broker can have thousands.
 func (s *Console) freeMemory() {
-	k := s.shared
-	k.lock.Lock()
-	defer k.lock.Unlock()
-	if k.closed {
+	if inUse := s.pool.CloseUnused(); inUse > 0 {
 		return
 	}
-	if k.streams > 0 {
-		k.idle.Reset(idleConsole)
-		return
-	}
-	fresh, err := newCluster(s.config, "")
-	if err != nil {
-		s.config.Log.Error("the console keeps its old connections", "error", err)
-		return
-	}
-	k.now.Close()
-	k.now = fresh
 	s.turns.forgetPages()
 	parsed.lock.Lock()
 	defer parsed.lock.Unlock()

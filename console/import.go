@@ -62,15 +62,21 @@ type importedLines struct {
 // importLines checks the records in a request, or writes them.
 func (s *Console) importLines(w http.ResponseWriter, r *http.Request) {
 	result := importedLines{Warnings: map[string]string{}}
-	k := s.user(r)
-	if k == nil {
-		result.Mistake = "Log in first."
-	} else if body, err := httpmemory.ReadBody(w, r, maxForm, importCost); err != nil {
-		result.Mistake = "Cannot read the lines: " + err.Error() + "."
-	} else if err = k.importBody(r, body, &result); err != nil {
-		result.Mistake = safeText(cause(namePermission(r, err)).Error())
-	}
 	w.Header().Set("Content-Type", "application/json")
+	if k, release, err := s.enter(r); err != nil {
+		p := failed(err)
+		result.Mistake = fmt.Sprint(p.Data)
+		w.WriteHeader(p.Status)
+	} else {
+		defer release()
+		ctx, stop := s.watch(k, w, r, nil) // brokers authorize each write
+		defer stop()
+		if body, err := httpmemory.ReadBody(w, r, maxForm, importCost); err != nil {
+			result.Mistake = "Cannot read the lines: " + err.Error() + "."
+		} else if err = k.importBody(r.WithContext(ctx), body, &result); err != nil {
+			result.Mistake = safeText(cmp.Or(revocation(ctx), cause(namePermission(r, err))).Error())
+		}
+	}
 	_ = json.NewEncoder(w).Encode(result) // fails if the browser has gone
 }
 

@@ -186,7 +186,7 @@ func TestSearchReadsBatchesOnce(t *testing.T) {
 		}
 		s.writeBatch(kgo.SnappyCompression(), all...)
 	}
-	k := s.pages.shared.now
+	k, _ := s.enter()
 	detail, err := k.topic(t.Context(), "packed")
 	if err != nil {
 		t.Fatal(err)

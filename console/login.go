@@ -1,208 +1,222 @@
 package console
 
 import (
+	"bytes"
+	"cmp"
 	"context"
-	"crypto/rand"
-	"crypto/sha256"
-	"encoding/hex"
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
-	"maps"
+	"io"
 	"net/http"
 	"strings"
-	"sync"
-	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/sasl"
-	"github.com/twmb/franz-go/pkg/sasl/plain"
-	"github.com/twmb/franz-go/pkg/sasl/scram"
+	"weir/web"
 )
 
-// A session ends when its user has not opened a page for idleSession.
-const (
-	idleSession = time.Hour
-	maxSessions = 200
-)
+// errNoLogin is the error of a visitor who has not tried to authenticate.
+var errNoLogin = &failure{http.StatusUnauthorized, "Log in first."}
 
-// sessions are the users that have logged in. Each has a connection of its own, so that the brokers
-// check every action.
-type sessions struct {
-	cookie string // browsers send cookies to all ports of a host, so the name tells consoles apart
-
-	lock sync.Mutex
-	all  map[string]*session
-}
-
-type session struct {
-	*cluster
-	end *time.Timer
-}
-
-func newSessions(servers string) *sessions {
-	h := sha256.Sum256([]byte(servers))
-	return &sessions{cookie: "weir-" + hex.EncodeToString(h[:4]), all: map[string]*session{}}
-}
-
-// login reports whether users have to log in.
-func (s *Console) login() bool {
-	return s.config.DialWith != nil || strings.HasPrefix(strings.ToUpper(s.config.Client["security.protocol"]),
-		"SASL") && s.config.Client["sasl.jaas.config"] == ""
-}
-
-// find returns the connection of the user who sends a request, nil if there is none.
-func (s *sessions) find(r *http.Request) *cluster {
-	c, err := r.Cookie(s.cookie)
+// enter returns the cluster as the sender of a request may use it, until release is called.
+func (s *Console) enter(r *http.Request) (_ *cluster, release func(), err error) {
+	s.idle.Reset(idleConsole)
+	caller, session, err := s.identify(r)
 	if err != nil {
-		return nil
+		return nil, nil, err
 	}
-	s.lock.Lock()
-	defer s.lock.Unlock()
-	found := s.all[c.Value]
-	if found == nil {
-		return nil
+	pooled, unuse, err := s.pool.Acquire(caller)
+	if errors.Is(err, web.ErrTooManyCallers) {
+		err = &failure{http.StatusServiceUnavailable, sentence(err.Error())}
 	}
-	found.end.Reset(idleSession)
-	return found.cluster
+	if err != nil {
+		return nil, nil, err
+	}
+	return &cluster{pooled, caller, session}, func() { unuse(); s.idle.Reset(idleConsole) }, nil
 }
 
-// add returns the secret that the browser sends from now on. It closes k if there are too many
-// sessions.
-func (s *sessions) add(k *cluster) (string, error) {
-	s.lock.Lock()
-	defer s.lock.Unlock()
-	if len(s.all) >= maxSessions {
-		k.Close()
-		return "", &failure{http.StatusServiceUnavailable, "Too many users have logged in. Try again later."}
+// identify authenticates a request by its session, or else by its own credentials.
+func (s *Console) identify(r *http.Request) (*web.Caller, *session, error) {
+	var ended error
+	if secret := s.sessions.secretOf(r); secret != "" {
+		found, first, err := s.sessions.use(secret)
+		if ended = err; ended == nil {
+			caller, err := s.gate.Authenticate(r.Context(), presentedBy(r, first.Credentials))
+			if !web.IsRejection(err) {
+				return caller, found, err
+			}
+			ended = whyRejected(first)
+			found.end(ended)
+		}
 	}
-	secret := rand.Text()
-	s.all[secret] = &session{k, time.AfterFunc(idleSession, func() { s.remove(secret) })}
-	return secret, nil
+	caller, err := s.gate.Caller(r)
+	if rejection, ok := errors.AsType[*web.Rejection](err); ok {
+		if err = cmp.Or[error](ended, errNoLogin); ended == nil && rejection.Reason != "" {
+			err = s.explainRejection(rejection, web.CredentialsOf(r))
+		}
+	}
+	return caller, nil, err
 }
 
-func (s *sessions) remove(secret string) {
-	s.lock.Lock()
-	found := s.all[secret]
-	delete(s.all, secret)
-	s.lock.Unlock()
-	if found != nil {
-		found.end.Stop()
-		found.Close()
+// presentedBy returns what a user has entered, with the address and TLS certificate of a request.
+func presentedBy(r *http.Request, entered web.Credentials) web.Credentials {
+	c := web.CredentialsOf(r)
+	c.User, c.Password, c.Token = entered.User, entered.Password, entered.Token
+	if entered.Key != nil {
+		c.Certificates, c.Key, c.Verified = entered.Certificates, entered.Key, false
 	}
+	return c
 }
 
-func (s *sessions) close() {
-	s.lock.Lock()
-	all := maps.Clone(s.all)
-	s.lock.Unlock()
-	for secret := range all {
-		s.remove(secret)
+func (s *Console) explainRejection(r *web.Rejection, c web.Credentials) error {
+	text := sentence(r.Error())
+	switch m := s.gate.Methods(); {
+	case r.Public != m.Reject("").Public: // it says more than what is required
+	case c.Token == "" && !c.HasPassword() && c.Certificates != nil && m.Certificate:
+		text = "The broker does not accept this certificate."
+	case m.NeedsCertificate:
+	case c.Token != "" && m.Token:
+		text = "Authentication failed: the brokers do not accept the token."
+	case c.HasPassword() && m.Password:
+		text = "Authentication failed: wrong user name or password."
 	}
+	return &failure{http.StatusUnauthorized, text}
 }
 
 type loginForm struct {
 	To, User, Problem string
-	Certificate       bool // users log in with certificates, not with passwords
+	Password, Token   bool
+	Certificate       bool // an uploaded certificate is enough
+	WithCertificate   bool // one must be uploaded with the password or token
 }
 
-func (s *Console) loginPage(next, user, problem string) *page {
-	return &page{Template: "login", Title: "Log in",
-		Status: http.StatusUnauthorized, Data: loginForm{
-			To:          next,
-			User:        user,
-			Problem:     problem,
-			Certificate: s.config.DialWith != nil,
-		}}
+// loginPage returns the form with the reason why it appears, or an error page if logging in would not
+// help. It has no challenge, for which browsers would open a dialog of their own.
+func (s *Console) loginPage(r *http.Request, next string, why error) *page {
+	if p := failed(why); p.Status != http.StatusUnauthorized {
+		return p
+	}
+	m := s.gate.Methods()
+	// DialWith needs the private key, which a TLS handshake does not reveal.
+	uploads := len(web.CredentialsOf(r).Certificates) == 0 || s.config.Gate == nil
+	f := loginForm{To: next, User: r.PostForm.Get("user"), Password: m.Password, Token: m.Token,
+		Certificate: uploads && m.Certificate, WithCertificate: uploads && m.NeedsCertificate}
+	if !errors.Is(why, errNoLogin) {
+		f.Problem = safeText(why.Error())
+	} else if !hasLogin(m) {
+		f.Problem = sentence(m.Reject("").Public)
+	}
+	return &page{Template: "login", Title: "Log in", Status: http.StatusUnauthorized, Data: f}
+}
+
+func hasLogin(m web.Methods) bool { return m.Password || m.Token || m.Certificate }
+
+// isOpen reports whether all visitors are anonymous.
+func (s *Console) isOpen() bool {
+	m := s.gate.Methods()
+	return m.Anonymous && !hasLogin(m)
+}
+
+func (s *Console) showLogin(w http.ResponseWriter, r *http.Request) {
+	if s.isOpen() {
+		s.redirect(w, r, "/")
+		return
+	}
+	p := s.loginPage(r, "/", errNoLogin)
+	p.Status = http.StatusOK
+	s.render(w, nil, p)
 }
 
 func (s *Console) logIn(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, 64<<10)
+	next := local(r.PostFormValue("to"))
+	if !s.isOpen() {
+		entered, err := readCredentials(r)
+		if err == nil {
+			err = s.startSession(w, r, entered, s.formCookie(r))
+		}
+		if err != nil {
+			s.render(w, nil, s.loginPage(r, next, err))
+			return
+		}
+	}
+	s.redirect(w, r, next)
+}
+
+// startSession authenticates what a user has entered, and sets the cookie.
+func (s *Console) startSession(w http.ResponseWriter, r *http.Request, entered web.Credentials, cookie *http.Cookie) error {
 	ctx, cancel := context.WithTimeout(r.Context(), patience)
 	defer cancel()
-	next := local(r.PostFormValue("to"))
-	if !s.login() {
-		http.Redirect(w, r, s.root+next, http.StatusSeeOther)
-		return
+	presented := presentedBy(r, entered)
+	caller, err := s.gate.Authenticate(ctx, presented)
+	if rejection, ok := errors.AsType[*web.Rejection](err); ok {
+		return s.explainRejection(rejection, presented)
 	}
-	user := r.PostFormValue("user")
-	var k *cluster
-	var err error
-	if s.config.DialWith != nil {
-		k, err = s.certified(ctx, r)
-	} else {
-		k, err = s.connect(ctx, user, r.PostFormValue("password"))
+	if err != nil || caller.Principal == web.Anonymous {
+		return err
 	}
-	secret := ""
+	s.sessions.remove(s.sessions.secretOf(r), errEnded)
+	cookie.Value = s.sessions.add(caller)
+	http.SetCookie(w, cookie)
+	return nil
+}
+
+// readCredentials reads the login form, whose length is limited.
+func readCredentials(r *http.Request) (web.Credentials, error) {
+	c := web.Credentials{User: r.PostFormValue("user"), Password: r.PostFormValue("password"),
+		Token: strings.TrimPrefix(strings.TrimSpace(r.PostFormValue("token")), "Bearer ")}
+	if r.MultipartForm == nil || len(r.MultipartForm.File["certificate"]) == 0 {
+		return c, nil
+	}
+	var text bytes.Buffer
+	for _, head := range r.MultipartForm.File["certificate"] {
+		f, err := head.Open()
+		if err != nil {
+			return c, err
+		}
+		_, err = io.Copy(&text, f)
+		f.Close()
+		if err != nil {
+			return c, err
+		}
+		text.WriteByte('\n')
+	}
+	pair, err := tls.X509KeyPair(text.Bytes(), text.Bytes()) // checks that the key is the leaf's
 	if err == nil {
-		secret, err = s.sessions.add(k)
+		c.Key = pair.PrivateKey
+		c.Certificates, err = x509.ParseCertificates(bytes.Join(pair.Certificate, nil))
 	}
 	if err != nil {
-		p := failed(err)
-		if again, ok := errors.AsType[*denial](err); ok {
-			p = s.loginPage(next, user, again.text)
-		} else if denied(err) {
-			p = s.loginPage(next, user, "Authentication failed: wrong user name or password.")
-		}
-		s.render(w, nil, p)
-		return
+		return c, &failure{http.StatusUnauthorized,
+			"Choose PEM files with a certificate and its private key, which must not be encrypted."}
 	}
-	http.SetCookie(w, &http.Cookie{Name: s.sessions.cookie, Value: secret, Path: "/",
-		HttpOnly: true, SameSite: http.SameSiteStrictMode, Secure: r.TLS != nil})
-	http.Redirect(w, r, s.root+next, http.StatusSeeOther)
+	return c, nil
 }
 
 func (s *Console) logOut(w http.ResponseWriter, r *http.Request) {
-	if c, err := r.Cookie(s.sessions.cookie); err == nil {
-		s.sessions.remove(c.Value)
+	s.sessions.remove(s.sessions.secretOf(r), errLoggedOut)
+	cookie := s.formCookie(r)
+	cookie.MaxAge = -1
+	http.SetCookie(w, cookie)
+	s.redirect(w, r, "/")
+}
+
+// formCookie returns the session cookie for the sender of a form, without a value.
+func (s *Console) formCookie(r *http.Request) *http.Cookie {
+	origin := r.Header.Get("Origin")
+	c := &http.Cookie{Name: s.sessions.cookie, Path: "/", HttpOnly: true, SameSite: http.SameSiteStrictMode,
+		Secure: web.IsSecure(r) || strings.HasPrefix(origin, "https://")}
+	// Only browsers send an origin. Commands reach the broker's port without the prefix.
+	if origin != "" {
+		c.Path = cmp.Or(s.public.Path, "/")
 	}
-	http.SetCookie(w, &http.Cookie{Name: s.sessions.cookie, Path: "/", MaxAge: -1})
-	http.Redirect(w, r, s.root+"/", http.StatusSeeOther)
+	return c
 }
 
 // local returns the path of a page of this console, "/" for anything else.
 func local(address string) string {
-	if !strings.HasPrefix(address, "/") || strings.HasPrefix(address, "//") ||
-		strings.ContainsAny(address, "\\\r\n\t") {
+	page, _, _ := strings.Cut(address, "?")
+	if page != cleanPath(page) || strings.ContainsAny(address, "\\\r\n\t") {
 		return "/"
 	}
 	return address
 }
-
-// connect logs a user in with the first mechanism that the brokers accept.
-func (s *Console) connect(ctx context.Context, user, password string) (k *cluster, err error) {
-	config := s.config
-	config.Client = maps.Clone(config.Client)
-	config.Client["security.protocol"] = strings.TrimPrefix(strings.ToUpper(config.Client["security.protocol"]),
-		"SASL_")
-	if config.RegistryLogin {
-		config.Client[registryUser] = user + ":" + password
-		config.schemas = newRegistry(config.Client)
-	}
-	secret := scram.Auth{User: user, Pass: password}
-	var denial error
-	for _, m := range []sasl.Mechanism{secret.AsSha512Mechanism(), secret.AsSha256Mechanism(),
-		plain.Auth{User: user, Pass: password}.AsMechanism()} {
-		if k, err = newCluster(config, user, kgo.SASL(m)); err != nil {
-			return nil, err
-		}
-		if _, err = k.Brokers(ctx); err == nil {
-			return k, nil
-		}
-		k.Close()
-		switch {
-		case errors.Is(err, kerr.UnsupportedSaslMechanism):
-		case denied(err):
-			denial = err
-		default:
-			return nil, err
-		}
-	}
-	if denial != nil {
-		return nil, denial
-	}
-	return nil, &failure{http.StatusBadGateway, "The brokers enable no password mechanism: the console can " +
-		"authenticate with SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN."}
-}
-
-// denied reports whether a broker has refused a name and a password.
-func denied(err error) bool { return errors.Is(err, kerr.SaslAuthenticationFailed) }

@@ -49,16 +49,17 @@ func TestManyTopics(t *testing.T) {
 func TestFreeMemory(t *testing.T) {
 	s := start(t)
 	s.create("a", 1)
-	first := s.pages.shared.now
+	first, release := s.enter()
 	s.get("/topics/a", 200)
-	s.pages.addStreams(1)
 	s.pages.freeMemory()
-	if s.pages.shared.now != first {
+	second, releaseSecond := s.enter()
+	if second.clients != first.clients {
 		t.Error("the connection of an open page was closed")
 	}
-	s.pages.addStreams(-1)
+	release()
+	releaseSecond()
 	s.pages.freeMemory()
-	if s.pages.shared.now == first {
+	if third, _ := s.enter(); third.clients == first.clients {
 		t.Error("the connection is still the old one")
 	}
 	s.contains(s.get("/", 200), "a")
@@ -68,7 +69,7 @@ func TestFreeMemory(t *testing.T) {
 func TestHistory(t *testing.T) {
 	s := start(t)
 	s.create("a", 1)
-	k := s.pages.shared.now
+	k, _ := s.enter()
 	for range 3 {
 		if _, _, err := k.state.overviews(t.Context(), time.Now()); err != nil {
 			t.Fatal(err)

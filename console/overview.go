@@ -52,8 +52,8 @@ type overview struct {
 // monitor watches a cluster while the list of topics is open.
 type monitor struct {
 	connection
-	load     func() metrics.Traffic // Config.Traffic
-	noBranch atomic.Bool            // no topic has its older records in another cluster
+	load     func(context.Context) *metrics.Traffic // returns nil if there is none to show
+	noBranch atomic.Bool                            // no topic has its older records in another cluster
 
 	looking chan struct{} // has an element while history is read or written
 	history []*overview   // the newest is the last
@@ -61,7 +61,7 @@ type monitor struct {
 	lags lagWatch
 }
 
-func newMonitor(c connection, load func() metrics.Traffic) *monitor {
+func newMonitor(c connection, load func(context.Context) *metrics.Traffic) *monitor {
 	return &monitor{connection: c, load: load, looking: make(chan struct{}, 1),
 		lags: lagWatch{Client: c.Client}}
 }
@@ -154,10 +154,7 @@ func (c *monitor) overview(ctx context.Context) (*overview, error) {
 	o.Absent = reasons.list()
 	o.Missing = len(reasons.missing)
 	slices.SortStableFunc(o.Topics, func(a, b topicRow) int { return cmp.Compare(flag(a.Internal), flag(b.Internal)) })
-	if c.load != nil {
-		traffic := c.load()
-		o.Traffic = &traffic
-	}
+	o.Traffic = c.load(ctx)
 	o.At = time.Now()
 	return o, nil
 }

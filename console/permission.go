@@ -7,6 +7,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	"weir/internal/audit"
+	"weir/security/acl"
+	"weir/web"
 )
 
 // permissions has the permission that a user needs for each page, by the pattern of its address. If
@@ -66,4 +69,62 @@ func namePermission(r *http.Request, err error) error {
 func (c *cluster) seesAllGroups(ctx context.Context) bool {
 	allowed, err := c.ClusterOperations(ctx)
 	return err != nil || !allowed.Lacks(kmsg.ACLOperationDescribe)
+}
+
+// isUnrestricted reports whether the user is an anonymous visitor of a broker without an authorizer.
+func (c *cluster) isUnrestricted() bool { return c.config.isUnrestricted(c.caller) }
+
+func (c Config) isUnrestricted(who *web.Caller) bool {
+	return c.Gate != nil && who.Allows == nil && who.Principal == web.Anonymous
+}
+
+// clusterResource is the name of the cluster in ACLs.
+const clusterResource = "kafka-cluster"
+
+// clusterAllows asks a broker whether the user has a permission on the cluster. That logs no denial.
+func (c *connection) clusterAllows(ctx context.Context, operation kmsg.ACLOperation) (bool, error) {
+	allowed, err := c.ClusterOperations(ctx)
+	return err == nil && allowed&(1<<operation) != 0, err
+}
+
+// altersCluster reports whether the user has Alter on the cluster. In a broker it needs no request, so
+// it also works while the cluster does not respond.
+func (c *cluster) altersCluster(ctx context.Context) (bool, error) {
+	if c.caller.Allows != nil || c.isUnrestricted() {
+		return c.caller.May(acl.Alter, acl.Cluster, clusterResource), nil
+	}
+	return c.clusterAllows(ctx, kmsg.ACLOperationAlter)
+}
+
+// mayRead returns a check for watch that fails if the user is known to lack Read on a request's topic.
+// Brokers check each fetch, but an idle or blocked response sends none.
+func (c *cluster) mayRead(r *http.Request) func(context.Context) error {
+	topic := r.PathValue("topic")
+	return func(ctx context.Context) error {
+		lacks := !c.caller.May(acl.Read, acl.Topic, topic)
+		if c.caller.Allows == nil && !c.isUnrestricted() {
+			allowed, err := c.TopicOperations(ctx, topic)
+			lacks = client.IsDenied(err) || err == nil && allowed.Lacks(kmsg.ACLOperationRead)
+		}
+		if lacks {
+			return c.deny("Read", "Topic:"+topic, "Your user lacks Read on the topic.")
+		}
+		return nil
+	}
+}
+
+// service names the console in the audit log.
+const service = "console"
+
+func (c *cluster) event(operation, resource string) audit.Event {
+	return audit.Event{Principal: c.caller.Principal, Address: c.caller.Address, Listener: service,
+		Operation: operation, Resource: resource}
+}
+
+// deny logs a denial by the console itself, and returns its error.
+func (c *cluster) deny(operation, resource, why string) error {
+	e := c.event(operation, resource)
+	e.Reason = why
+	c.config.Audit.Denied(e)
+	return &failure{http.StatusForbidden, why}
 }

@@ -16,3 +16,14 @@ func changesCluster(r *http.Request) bool {
 	return r.Method != http.MethodGet && r.Method != http.MethodHead &&
 		r.URL.Path != "/login" && r.URL.Path != "/logout"
 }
+
+// rejectChange responds to a change in a read-only console.
+func (s *Console) rejectChange(w http.ResponseWriter, r *http.Request) {
+	k, release, err := s.enter(r)
+	if err != nil {
+		s.render(w, nil, failed(errReadOnly))
+		return
+	}
+	defer release()
+	s.render(w, k, failed(k.deny(r.Method, "Page:"+r.URL.Path, errReadOnly.text)))
+}

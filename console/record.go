@@ -245,6 +245,11 @@ func (s *Console) download(k *cluster, w http.ResponseWriter, r *http.Request) {
 		s.render(w, k, failed(notFound("Page not found.")))
 		return
 	}
+	watched, stop := s.watch(k, w, r, k.mayRead(r))
+	defer stop()
+	ctx, cancel := context.WithTimeout(watched, patience)
+	defer cancel()
+	r = r.WithContext(ctx)
 	t, found, _, _, err := k.records.find(r)
 	partition, offset, _ := position(r)
 	send := func(size int64, data io.Reader) {
@@ -252,7 +257,7 @@ func (s *Console) download(k *cluster, w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s-%d-%d.%s"`,
 			t.Topic, partition, offset, part))
 		w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
-		_, _ = io.Copy(w, data) // fails if the browser has gone
+		_, _ = io.Copy(revocable{watched, w}, data) // fails if the browser has gone
 	}
 	if large := (*tooLarge)(nil); errors.As(err, &large) {
 		err = k.records.visit(r.Context(), t, partition, offset, func(s *stream) error {

@@ -27,8 +27,9 @@ const (
 
 // view is a page as one user sees it.
 type view struct {
-	*cluster
-	address string
+	caller     string // its ID
+	hasSession bool
+	address    string
 }
 
 // answer is a response with a page.

@@ -41,6 +41,9 @@ func showRegistration(k *cluster, r *http.Request, f form) (*page, error) {
 	shown := &page{Template: "register", Title: title, Section: "schemas", Data: p}
 	var before *remote.Version
 	if name := typedSubject(r); name != "" {
+		if err := k.maySeeSubject(r.Context(), name); err != nil {
+			return nil, err
+		}
 		versions, err := k.schemas.ListVersions(r.Context(), name)
 		if err != nil {
 			return nil, registryFailure(err)
@@ -164,7 +167,7 @@ func registerSchema(k *cluster, r *http.Request) (string, error) {
 	if k.schemas == nil || r.PostFormValue("action") != "register" {
 		return "", nil
 	}
-	if err := k.mayChangeSchemas(r); err != nil {
+	if err := k.mayChangeSchemas(r.Context(), name); err != nil {
 		return "", err
 	}
 	s, err := readSchema(r)
@@ -172,5 +175,6 @@ func registerSchema(k *cluster, r *http.Request) (string, error) {
 		return "", err
 	}
 	_, err = k.schemas.Register(r.Context(), name, s)
+	k.auditSchemas("RegisterSchema", name, err)
 	return subjectAddress("/subject", name, "done", "registered"), registryFailure(err)
 }

@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -20,49 +21,43 @@ const (
 	savedRecords = 10_000          // in a file
 	savingTime   = 5 * time.Minute // for a search that finds little
 	savingBytes  = 32 << 20        // that are read at once
-	savingFiles  = 2               // that are written at the same time
+	savingFiles  = 2               // that are written for one user at the same time
 )
 
 // saveRecords sends the records that a page has found, and those of the next pages, as a file with
 // a line of JSON for each committed record. If the file cannot be completed, the connection ends, so
 // that the browser does not take a part for the whole.
-func (s *Console) saveRecords(w http.ResponseWriter, r *http.Request) {
-	k := s.user(r)
-	if k == nil {
-		s.render(w, nil, s.loginPage(r.URL.RequestURI(), "", ""))
-		return
-	}
-	select {
-	case s.saving <- struct{}{}:
-		defer func() { <-s.saving }()
-	default:
+func (s *Console) saveRecords(k *cluster, w http.ResponseWriter, r *http.Request) {
+	if !s.saving.take(k.caller.User) {
 		s.render(w, k, failed(&failure{http.StatusServiceUnavailable, "Too many downloads are in progress. Try again " +
 			"in a minute."}))
 		return
 	}
-	s.addStreams(1)
-	defer s.addStreams(-1)
-	ctx, cancel := context.WithTimeout(r.Context(), savingTime)
+	defer s.saving.release(k.caller.User)
+	ctx, stop := s.watch(k, w, r, k.mayRead(r))
+	defer stop()
+	ctx, cancel := context.WithTimeout(ctx, savingTime)
 	defer cancel()
 	work, err := k.records.searchFor(ctx, r)
 	if err == nil {
 		err = work.unreadable()
 	}
 	if err != nil {
-		s.render(w, k, failed(namePermission(r, err)))
+		s.render(w, k, failed(cmp.Or(revocation(ctx), namePermission(r, err))))
 		return
 	}
 	work.time = savingTime
 	work.budget = int64(httpmemory.Scale(savingBytes))
 	if work.newest {
 		if err := work.turnRound(ctx); err != nil {
-			s.render(w, k, failed(namePermission(r, err)))
+			s.render(w, k, failed(cmp.Or(revocation(ctx), namePermission(r, err))))
 			return
 		}
 	}
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s.jsonl"`, work.topic.Topic))
-	if err := work.writeFile(ctx, w); err != nil {
+	err = work.writeFile(ctx, revocable{ctx, w})
+	if err = cmp.Or(revocation(ctx), err); err != nil {
 		s.config.Log.Warn("a download of records is incomplete", "topic", work.topic.Topic, "error", err)
 		_ = http.NewResponseController(w).Flush() // the connection is closed either way
 		panic(http.ErrAbortHandler)

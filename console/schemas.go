@@ -43,8 +43,15 @@ func showSubjects(k *cluster, r *http.Request) (*page, error) {
 	if err != nil {
 		return nil, registryFailure(err)
 	}
+	sees, err := k.visibleSubjects(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	if sees != nil {
+		all = slices.DeleteFunc(all, func(v remote.Version) bool { return !sees(v.Subject) })
+	}
 	p.All = len(all)
-	p.Partial = k.known && !k.SeesAllTopics(r.Context())
+	p.Partial = sees != nil || k.config.registryKnowsUsers() && !k.isUnrestricted() && !k.SeesAllTopics(r.Context())
 	wanted := strings.ToLower(strings.TrimSpace(p.Search))
 	for _, version := range all {
 		if strings.Contains(strings.ToLower(version.Subject), wanted) {

@@ -257,16 +257,18 @@ func TestCompareLines(t *testing.T) {
 func TestWhoChangesSchemas(t *testing.T) {
 	s := start(t, brokertest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
 		brokertest.Set("super.users", "User:admin"))
-	k := &cluster{connection: s.pages.shared.now.connection, schemas: registry.New(registry.Config{URLs: []string{"http://127.0.0.1:1"}})}
-	r := httptest.NewRequest(http.MethodPost, "/subject/new", nil)
+	k, _ := s.enter()
+	k.schemas = registry.New(registry.Config{URLs: []string{"http://127.0.0.1:1"}})
 	for _, c := range []struct {
 		user    string
 		known   bool
 		allowed bool
 	}{{"", false, true}, {"ada", false, false}, {"ada", true, true}} {
-		k.user = c.user
-		k.known = c.known
-		if err := k.mayChangeSchemas(r); (err == nil) != c.allowed {
+		k.config = &Config{RegistryLogin: c.known}
+		if c.user != "" {
+			k.config.Client = client.Properties{"security.protocol": "SASL_PLAINTEXT"}
+		}
+		if err := k.mayChangeSchemas(t.Context(), "a"); (err == nil) != c.allowed {
 			t.Errorf("user %q, known to the registry: %v: %v", c.user, c.known, err)
 		}
 	}

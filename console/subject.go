@@ -87,6 +87,9 @@ func (c *cluster) versions(r *http.Request, name string) ([]remote.Version, erro
 	if c.schemas == nil {
 		return nil, notFound("This console has no schema registry configured.")
 	}
+	if err := c.maySeeSubject(r.Context(), name); err != nil {
+		return nil, err
+	}
 	versions, err := c.schemas.ListVersions(r.Context(), name)
 	if err != nil {
 		return nil, registryFailure(err)
@@ -119,21 +122,10 @@ const maxSchema = 4 << 20
 // changeSubject changes the compatibility level of a subject.
 func changeSubject(k *cluster, r *http.Request) (string, error) {
 	name := r.URL.Query().Get("name")
-	if err := k.mayChangeSchemas(r); err != nil {
+	if err := k.mayChangeSchemas(r.Context(), name); err != nil {
 		return "", err
 	}
 	err := k.schemas.SetLevel(r.Context(), name, r.PostFormValue("level"))
+	k.auditSchemas("SetCompatibility", name, err)
 	return subjectAddress("/subject", name, "done", "level"), registryFailure(err)
-}
-
-// mayChangeSchemas returns an error unless the user may change schemas. Some registries see only
-// the login of the console itself. There, a user needs the right to alter the cluster.
-func (c *cluster) mayChangeSchemas(r *http.Request) error {
-	if c.schemas == nil {
-		return notFound("This console has no schema registry configured.")
-	}
-	if c.known {
-		return nil
-	}
-	return c.mayAlter(r, "To change schemas, a user needs Alter on the cluster.")
 }

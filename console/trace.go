@@ -3,13 +3,11 @@ package console
 import (
 	"context"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
+	"weir/broker/trace"
 	"weir/internal/lazyregexp"
 )
 
@@ -33,54 +31,57 @@ func (s *Console) trace(_ *cluster, r *http.Request) (*page, error) {
 		Data: tracePage{r.URL.Query().Get("client"), s.config.Trace == nil}}, nil
 }
 
+// userTraces is how many of the broker's traces one user can have, if there are other users.
+const userTraces = 4
+
 // traceEvents sends the requests of a client as they happen, as server-sent events.
-func (s *Console) traceEvents(w http.ResponseWriter, r *http.Request) {
-	k := s.user(r)
-	if k == nil {
-		http.Error(w, "Log in first.", http.StatusUnauthorized)
-		return
-	}
+func (s *Console) traceEvents(k *cluster, w http.ResponseWriter, r *http.Request) error {
 	if s.config.Trace == nil {
-		http.Error(w, "Only the console of a Weir broker can show client requests.", http.StatusNotFound)
-		return
+		return notFound("Only the console of a Weir broker can show client requests.")
 	}
-	if err := k.mayTrace(r); err != nil {
-		page := failed(err)
-		http.Error(w, fmt.Sprint(page.Data), page.Status)
-		return
+	if err := k.mayTrace(r.Context()); err != nil {
+		return err
 	}
-	s.addStreams(1)
-	defer s.addStreams(-1)
+	if !s.isOpen() {
+		if !s.traced.take(k.caller.User) {
+			return &failure{http.StatusServiceUnavailable, "Too many traces are running for your user."}
+		}
+		defer s.traced.release(k.caller.User)
+	}
+	ctx, stop := s.watch(k, w, r, k.mayTrace)
+	defer stop()
 	client := r.URL.Query().Get("client")
-	exchanges, ok := s.config.Trace(r.Context(), client)
+	exchanges, ok := s.config.Trace(ctx, client)
 	if !ok {
-		http.Error(w, "Too many traces are running on this broker.", http.StatusServiceUnavailable)
-		return
+		return &failure{http.StatusServiceUnavailable, "Too many traces are running on this broker."}
 	}
-	w.Header().Set("Content-Type", "text/event-stream")
-	out := http.NewResponseController(w)
-	fmt.Fprint(w, ": watching\n\n")
-	_ = out.Flush()
+	next := make(chan trace.Exchange)
+	go func() {
+		defer close(next)
+		for x := range exchanges {
+			if client == "" && x.Client == clientID {
+				continue // what this page itself causes
+			}
+			select {
+			case next <- x:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}()
+	out := beginEvents(w, "watching")
+	defer out.end(ctx)
 	names := topicNames{cluster: k}
-	for x := range exchanges {
-		if client == "" && x.Client == clientID {
-			continue // what this page itself causes
-		}
-		line, _ := json.Marshal(TraceLine{
-			Time:     x.Time,
-			Client:   safe(x.Client),
-			Remote:   x.Remote,
-			User:     safe(x.Principal),
-			API:      fmt.Sprintf("%s v%d", x.API, x.Version),
-			Took:     since(x.Took),
-			Request:  names.add(r.Context(), safeText(x.Request)),
-			Response: names.add(r.Context(), safeText(x.Response)),
-			Missed:   x.Missed,
-		})
-		if _, err := fmt.Fprintf(w, "data: %s\n\n", line); err != nil || out.Flush() != nil {
-			return
+	for beat := time.Tick(heartbeat); out.keepAlive(); {
+		select {
+		case x, ok := <-next:
+			if !ok || !out.send(names.line(ctx, x)) {
+				return nil
+			}
+		case <-beat:
 		}
 	}
+	return nil
 }
 
 // topicNames writes the names of topics beside their ids. New clients send only the ids.
@@ -91,6 +92,20 @@ type topicNames struct {
 }
 
 var topicID = lazyregexp.New(`TopicID: [\w-]{22}`)
+
+func (n *topicNames) line(ctx context.Context, x trace.Exchange) TraceLine {
+	return TraceLine{
+		Time:     x.Time,
+		Client:   safe(x.Client),
+		Remote:   x.Remote,
+		User:     safe(x.Principal),
+		API:      fmt.Sprintf("%s v%d", x.API, x.Version),
+		Took:     since(x.Took),
+		Request:  n.add(ctx, safeText(x.Request)),
+		Response: n.add(ctx, safeText(x.Response)),
+		Missed:   x.Missed,
+	}
+}
 
 func (n *topicNames) add(ctx context.Context, text string) string {
 	return topicID().ReplaceAllStringFunc(text, func(found string) string {
@@ -115,23 +130,9 @@ func (n *topicNames) load(ctx context.Context) {
 }
 
 // mayTrace returns an error unless the user may see what others do.
-func (c *cluster) mayTrace(r *http.Request) error {
-	return c.mayAlter(r, "To trace clients, a user needs Alter on the cluster.")
-}
-
-// mayAlter returns an error with the text refusal unless the user may change the cluster.
-func (c *cluster) mayAlter(r *http.Request, refusal string) error {
-	if c.user == "" {
-		return nil
-	}
-	req := kmsg.NewPtrDescribeClusterRequest()
-	req.IncludeClusterAuthorizedOperations = true
-	answer, err := c.Call(r.Context(), "describeCluster", req)
-	if err != nil {
+func (c *cluster) mayTrace(ctx context.Context) error {
+	if ok, err := c.altersCluster(ctx); ok || err != nil {
 		return err
 	}
-	if answer.(*kmsg.DescribeClusterResponse).ClusterAuthorizedOperations&(1<<kmsg.ACLOperationAlter) == 0 {
-		return &failure{http.StatusForbidden, refusal}
-	}
-	return nil
+	return c.deny("Trace", "Cluster:"+clusterResource, "To trace clients, a user needs Alter on the cluster.")
 }

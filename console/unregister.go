@@ -54,7 +54,7 @@ func confirmUnregister(k *cluster, r *http.Request, f form) (*page, error) {
 // unregister deletes the versions that the page has shown. It deletes them for good only if the
 // user has seen that they were deleted before.
 func unregister(k *cluster, r *http.Request) (string, error) {
-	if err := k.mayChangeSchemas(r); err != nil {
+	if err := k.mayChangeSchemas(r.Context(), r.URL.Query().Get("name")); err != nil {
 		return "", err
 	}
 	p, err := k.selectVersions(r)
@@ -69,7 +69,9 @@ func unregister(k *cluster, r *http.Request) (string, error) {
 	if p.Version != "" {
 		number = p.Versions[0].Number
 	}
-	if err := k.schemas.Delete(r.Context(), p.Name, number, isPermanent); err != nil {
+	err = k.schemas.Delete(r.Context(), p.Name, number, isPermanent)
+	k.auditSchemas("DeleteSchemas", p.Name, err)
+	if err != nil {
 		return "", registryFailure(err)
 	}
 	remaining, err := k.schemas.ListVersions(r.Context(), p.Name)

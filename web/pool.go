@@ -147,6 +147,26 @@ func (p *Pool[T]) remove(e *pooled[T]) {
 	p.closing.Go(e.value.Close)
 }
 
+// CloseUnused closes the values that are not in use, and returns the number of the others.
+func (p *Pool[T]) CloseUnused() (inUse int) {
+	var unused []T
+	p.mu.Lock()
+	for id, e := range p.all {
+		if e.users == 0 {
+			e.idle.Stop()
+			delete(p.all, id)
+			unused = append(unused, e.value)
+			e.value = *new(T) // the runtime may keep the stopped timer, and so e, for a while
+		}
+	}
+	inUse = len(p.all)
+	p.mu.Unlock()
+	for _, value := range unused {
+		value.Close()
+	}
+	return inUse
+}
+
 // Close closes all values, also those in use.
 func (p *Pool[T]) Close() {
 	p.mu.Lock()

@@ -20,6 +20,8 @@ const (
 	retryTime  = 10 * time.Second // how long a failed lookup is cached
 	maxCached  = 32 << 20         // size of the text of all cached schemas
 	maxMissing = 100              // failed lookups within retryTime before lookups stop
+	grantTime  = 30 * time.Second // until the registry is asked again whether a user may read a schema
+	maxGrants  = 1000
 )
 
 // Config has the addresses of a registry, and the user for it.
@@ -28,29 +30,38 @@ type Config struct {
 	User string   // name:password, or ""
 	// Transport sends the requests; nil connects to the addresses.
 	Transport http.RoundTripper
+	Location  string // if set, replaces the address in errors
 }
 
 // Registry is a client of a schema registry. It caches schemas.
 type Registry struct {
 	*remote.Client
+	config remote.Config
 
-	lock     sync.Mutex                   // makes the checks and changes of both caches atomic
+	lock     sync.Mutex                   // makes the checks and changes of the caches atomic
 	readers  *remote.Cache[int32, reader] // by the size of the text of their schemas
 	failures *remote.Cache[int32, error]  // of lookups within retryTime
+	// grants has the ids in readers that this client may use, without values, and its running lookups.
+	// Without ForUser, it is readers itself.
+	grants *remote.Cache[int32, reader]
 }
 
 // New returns a client. It connects when the first schema is needed.
 func New(c Config) *Registry {
-	return &Registry{
-		readers:  remote.NewCache[int32, reader](httpmemory.Scale(maxCached)),
-		failures: remote.NewCache[int32, error](maxMissing),
-		Client: remote.New(remote.Config{
-			URLs:      c.URLs,
-			User:      c.User,
-			Transport: c.Transport,
-			Setting:   "schema.registry.basic.auth.user.info",
-		}),
-	}
+	config := remote.Config{URLs: c.URLs, User: c.User, Transport: c.Transport, Location: c.Location,
+		Setting: "schema.registry.basic.auth.user.info"}
+	readers := remote.NewCache[int32, reader](httpmemory.Scale(maxCached))
+	return &Registry{Client: remote.New(config), config: config, readers: readers, grants: readers,
+		failures: remote.NewCache[int32, error](maxMissing)}
+}
+
+// ForUser returns a client whose transport authenticates a user. It shares the memory of r's schemas,
+// but uses only those that the registry has recently returned to this user.
+func (r *Registry) ForUser(transport http.RoundTripper) *Registry {
+	config := r.config
+	config.Transport, config.Setting = transport, ""
+	return &Registry{Client: remote.New(config), config: config, readers: r.readers,
+		grants: remote.NewCache[int32, reader](maxGrants), failures: remote.NewCache[int32, error](maxMissing)}
 }
 
 // readerFor returns the reader for a schema.
@@ -69,16 +80,17 @@ func (r *Registry) startLookup(
 ) (reader, *remote.Fetch[reader], error) {
 	r.lock.Lock()
 	defer r.lock.Unlock()
-	if read, ok := r.readers.Get(id); ok {
+	_, isGranted := r.grants.Get(id)
+	if read, ok := r.readers.Get(id); ok && isGranted {
 		return read, nil, nil
 	}
-	if lookup, _ := r.readers.Running(id); lookup != nil {
+	if lookup, _ := r.grants.Running(id); lookup != nil {
 		return nil, lookup, nil
 	}
 	if err, ok := r.failures.Get(id); ok {
 		return nil, nil, err
 	}
-	if err := r.readers.Outage(); err != nil {
+	if err := r.grants.Outage(); err != nil {
 		return nil, nil, err
 	}
 	if r.failures.Len() >= maxMissing {
@@ -87,7 +99,7 @@ func (r *Registry) startLookup(
 	}
 	// Other callers may wait for the schema, so the lookup continues if this caller gives up.
 	ctx = context.WithoutCancel(ctx)
-	return nil, r.readers.Start(id, func() (reader, error) { return r.lookUpSchema(ctx, id) }), nil
+	return nil, r.grants.Start(id, func() (reader, error) { return r.lookUpSchema(ctx, id) }), nil
 }
 
 // lookUpSchema looks up a schema, and keeps the result.
@@ -97,11 +109,14 @@ func (r *Registry) lookUpSchema(ctx context.Context, id int32) (reader, error) {
 	defer r.lock.Unlock()
 	if err == nil {
 		r.readers.Store(id, read, size)
+		if r.grants != r.readers {
+			r.grants.StoreFor(grantTime, id, nil, 1)
+		}
 		return read, nil
 	}
 	r.failures.StoreFor(retryTime, id, err, 1)
 	if _, ok := errors.AsType[*remote.Unreachable](err); ok {
-		r.readers.SetOutage(err, retryTime)
+		r.grants.SetOutage(err, retryTime)
 	}
 	return nil, err
 }

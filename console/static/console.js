@@ -21,11 +21,25 @@ function selecting(area) {
   return !s.isCollapsed && area.contains(s.anchorNode);
 }
 
+// isDenied reports whether the user has lost the session or a permission. The response says why.
+const isDenied = answer => answer.status === 401 || answer.status === 403;
+
+// openEvents opens a stream. If the server ends it for good, status shows the reason.
+function openEvents(url, status) {
+  const events = new EventSource(url);
+  events.addEventListener("end", e => {
+    events.close();
+    status.textContent = "Stopped. " + e.data;
+  });
+  return events;
+}
+
 // refresh loads the page again and takes over the part that changes.
 async function refresh(area) {
   const answer = await fetch(location.href, {headers: {"X-Refresh": "1"}, signal: AbortSignal.timeout(20000)});
   const page = new DOMParser().parseFromString(await answer.text(), "text/html");
   const next = page.getElementById(area.id);
+  if (!next && isDenied(answer)) return location.replace(location.href.split("#")[0]);
   if (!next) throw new Error("the response is another page");
   if (selecting(area)) return;
   const known = new Set(Array.from(area.querySelectorAll("[data-id]"), e => e.dataset.id));
@@ -76,6 +90,7 @@ async function searchOn(area) {
     try {
       const answer = await fetch(further, {signal: AbortSignal.timeout(30000)});
       const next = new DOMParser().parseFromString(await answer.text(), "text/html").getElementById(area.id);
+      if (!next && isDenied(answer)) return location.replace(further);
       if (!next) throw new Error("the response is another page");
       if (main.hasAttribute("aria-busy")) return; // the reader leaves the page
       localTimes(next);
@@ -164,7 +179,7 @@ function watch(list, stop) {
     status.textContent = "The newest request is at the top. Open one to see all of it.";
   };
   const begin = () => {
-    const events = new EventSource(list.dataset.events);
+    const events = openEvents(list.dataset.events, status);
     events.onmessage = show;
     events.onerror = () => {
       if (events.readyState === EventSource.CLOSED) fetch(list.dataset.events).then(r => r.ok ? r.body.cancel() : r.text().then(t => { status.textContent = t; }), () => {});
@@ -188,7 +203,7 @@ function watch(list, stop) {
 // follow adds new records at the top of the list, as the server sends them.
 function follow(area) {
   const status = document.getElementById("following"), rows = area.querySelector("tbody");
-  const events = new EventSource(area.dataset.follow);
+  const events = openEvents(area.dataset.follow, status);
   events.onmessage = e => {
     const news = JSON.parse(e.data);
     const some = new DOMParser().parseFromString("<table><tbody>" + news.Rows + "</tbody></table>", "text/html").querySelectorAll("tr");

@@ -22,6 +22,8 @@ type Config struct {
 	User    string        // name:password, or ""
 	Setting string        // names the setting of the user in errors; may be ""
 	Timeout time.Duration // of a request to one address; 0 means none
+	// Location, if set, replaces the address in errors.
+	Location string
 	// MaxConnections limits the connections to each address; 0 means no limit.
 	MaxConnections int
 	MaxResponse    int64             // in bytes; 0 means MaxSchema
@@ -126,7 +128,7 @@ func (c *Client) sendTo(ctx context.Context, base string, q request) error {
 	if err != nil {
 		return &Unreachable{fmt.Sprintf("the address of the schema registry is invalid: %q", weburl.Redact(base))}
 	}
-	base = req.URL.Scheme + "://" + req.URL.Host // messages must not contain a password
+	base = cmp.Or(c.config.Location, req.URL.Scheme+"://"+req.URL.Host) // messages must not contain a password
 	req.Header.Set("Accept", "application/vnd.schemaregistry.v1+json, application/json")
 	if q.body != nil {
 		req.Header.Set("Content-Type", "application/vnd.schemaregistry.v1+json")
