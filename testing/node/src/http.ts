@@ -1,9 +1,11 @@
 import { Agent, request } from "node:http";
+import { Agent as SecureAgent } from "node:https";
 import { text } from "node:stream/consumers";
 
 // An agent of its own connects directly, also if variables such as HTTP_PROXY name a proxy, which
 // does not know the addresses of this machine.
-const agent = new Agent();
+const plain = new Agent();
+const secure = new SecureAgent();
 
 /** The broker has given up waiting. */
 export class TimedOut extends Error {}
@@ -17,6 +19,7 @@ export async function send(
 ): Promise<unknown> {
   const [status, answer] = await new Promise<[number, string]>((resolve, reject) => {
     const headers = body === undefined ? { accept } : { accept, "content-type": type };
+    const agent = url.startsWith("https:") ? secure : plain;
     const call = request(url, { method, agent, headers }, (response) => {
       text(response).then((all) => {
         resolve([response.statusCode ?? 0, all]);

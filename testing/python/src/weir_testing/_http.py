@@ -29,8 +29,9 @@ def request(
     timeout: float = TIMEOUT,
 ) -> Any:
     """Send a request whose body is JSON, and return the JSON of the response."""
-    host = urlsplit(url).netloc
-    connection = http.client.HTTPConnection(host, timeout=timeout)
+    scheme, host = urlsplit(url)[:2]
+    connect = http.client.HTTPSConnection if scheme == "https" else http.client.HTTPConnection
+    connection = connect(host, timeout=timeout)
     headers = {"Accept": accept}
     text = None
     if body is not None:
