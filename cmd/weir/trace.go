@@ -142,12 +142,12 @@ func runTrace(ctx context.Context, out io.Writer, c *consoleClient, id string) e
 	isEnd := false
 	for lines.Scan() {
 		isEnd = isEnd || lines.Text() == "event: end"
-		data, ok := strings.CutPrefix(lines.Text(), "data: ")
+		data, ok := strings.CutPrefix(lines.Text(), "data:")
 		if !ok {
 			continue
 		}
 		if isEnd {
-			return fmt.Errorf("the broker ended the trace: %s", data)
+			return fmt.Errorf("the broker ended the trace: %s", strings.TrimSpace(data))
 		}
 		var x console.TraceLine
 		if err := json.Unmarshal([]byte(data), &x); err != nil {

@@ -132,6 +132,6 @@ func fakeConsole(events io.Writer, status int) http.HandlerFunc {
 		if len(r.Cookies()) == 0 {
 			w.WriteHeader(status)
 		}
-		fmt.Fprint(w, "data: {}\n\nevent: end\ndata: Logged out.\n\n")
+		fmt.Fprint(w, "data: {}\n\nevent: end\ndata:Logged out.\n\n")
 	}
 }
