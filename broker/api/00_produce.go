@@ -76,7 +76,7 @@ func (s *Server) produceTopic(
 ) (*controller.Topic, protocol.Code) {
 	topic := producedTopic(img, c.Header.Version, t)
 	if topic == nil && (c.Header.Version >= 13 ||
-		s.Authorizer.Authorize(c.Session, acl.Write, acl.Topic, t.Topic)) {
+		s.allows(c.Session, acl.Write, acl.Topic, t.Topic)) {
 		topic = newTopic(s, c, t)
 	}
 	if topic == nil && c.Header.Version >= 13 {
@@ -87,7 +87,7 @@ func (s *Server) produceTopic(
 		name = topic.Name
 	}
 	switch {
-	case !s.Authorizer.Authorize(c.Session, acl.Write, acl.Topic, name):
+	case !s.may(c.Session, acl.Write, acl.Topic, name):
 		return nil, protocol.TopicAuthorizationFailed
 	case topic == nil:
 		return nil, protocol.UnknownTopicOrPartition

@@ -211,7 +211,7 @@ func (o *fetchOp) plan(call *Call, q *kmsg.FetchRequest) {
 	allowed := false
 	if o.follower {
 		o.isolation = partition.ReadToEnd
-		allowed = o.s.Authorizer.Authorize(call.Session, acl.ClusterAction, acl.Cluster, ClusterName)
+		allowed = o.s.may(call.Session, acl.ClusterAction, acl.Cluster, ClusterName)
 	}
 	o.near = o.s.nearbyBrokers(o, q.Rack)
 	o.limitConverted()
@@ -224,7 +224,10 @@ func (o *fetchOp) plan(call *Call, q *kmsg.FetchRequest) {
 		}
 		o.planRead(i, topic)
 		if !o.follower && (i == 0 || part.name != o.parts[i-1].name) {
-			allowed = o.s.Authorizer.Authorize(call.Session, acl.Read, acl.Topic, part.name)
+			allowed = o.s.allows(call.Session, acl.Read, acl.Topic, part.name)
+			if !allowed && part.name != "" { // an unknown id has no name
+				o.s.logDenial(call.Session, acl.Read, acl.Topic, part.name)
+			}
 		}
 		switch {
 		case topic == nil && o.request.ByID && w.LastName == "":

@@ -62,7 +62,7 @@ func listOffsets(server *Server, call *Call, q *kmsg.ListOffsetsRequest) (Respon
 		rt := kmsg.NewListOffsetsResponseTopic()
 		rt.Topic = t.Topic
 		topic := img.Topic(t.Topic)
-		allowed := server.Authorizer.Authorize(call.Session, acl.Describe, acl.Topic, t.Topic)
+		allowed := server.may(call.Session, acl.Describe, acl.Topic, t.Topic)
 		rt.Partitions = make([]kmsg.ListOffsetsResponseTopicPartition, len(t.Partitions))
 		for j := range t.Partitions {
 			p := &t.Partitions[j]

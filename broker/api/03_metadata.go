@@ -32,6 +32,7 @@ func metadata(s *Server, c *Call, q *kmsg.MetadataRequest) (Response, error) {
 		return metadataError(q, code), nil
 	}
 	w := newMetadataWork(s, c, q)
+	defer func() { w.logDenials() }() // only those of the last attempt
 	if len(w.create) == 0 && w.lacksTopics(w.img) && s.catchUp(c, func(img *controller.Image) bool {
 		return !w.lacksTopics(img)
 	}) {
@@ -50,7 +51,7 @@ func metadata(s *Server, c *Call, q *kmsg.MetadataRequest) (Response, error) {
 	w = newMetadataWork(s, c, q)
 	who := c.quotaClient(true)
 	return respondLater(s.Log, func() Response {
-		s.created.create(s, w.create, who)
+		s.created.create(s, w.create, w.who, who)
 		w.img = s.Image()
 		return w.response()
 	}), nil
@@ -84,6 +85,7 @@ type metadataWork struct {
 	all        []*controller.Topic // for a request without names: what the client may describe
 	names      []string            // requested topics that the client may describe
 	create     []string            // those of them to create first
+	denials    []topicDenial
 	unknownIDs [][16]byte
 	denied     []kmsg.MetadataResponseTopic
 	partitions []kmsg.MetadataResponseTopicPartition // of the topic that is being encoded
@@ -100,13 +102,13 @@ func newMetadataWork(s *Server, c *Call, q *kmsg.MetadataRequest) *metadataWork 
 	w.resp.AuthorizedOperations = unknownOperations
 	if q.Version >= 8 && q.Version <= 10 && q.IncludeClusterAuthorizedOperations {
 		w.resp.AuthorizedOperations = 0
-		if s.mayCluster(c.Session, acl.Describe) {
+		if s.allows(c.Session, acl.Describe, acl.Cluster, ClusterName) {
 			w.resp.AuthorizedOperations = s.authorizedOperations(c.Session, acl.Cluster, ClusterName)
 		}
 	}
 	if q.Topics == nil || q.Version == 0 && len(q.Topics) == 0 {
 		for t := range w.img.Topics() {
-			if s.mayTopic(c.Session, acl.Describe, t.Name) {
+			if s.allows(c.Session, acl.Describe, acl.Topic, t.Name) {
 				w.all = append(w.all, t)
 			}
 		}
@@ -144,7 +146,7 @@ func (w *metadataWork) addByID(q *kmsg.MetadataRequest) bool {
 		switch {
 		case t == nil:
 			w.unknownIDs = append(w.unknownIDs, id)
-		case w.s.mayTopic(w.who, acl.Describe, t.Name):
+		case w.may(acl.Describe, t.Name):
 			w.names = append(w.names, t.Name)
 		default: // ids are not secret, but names are
 			w.deny(nil, id, false)
@@ -161,7 +163,7 @@ func (w *metadataWork) addByName(q *kmsg.MetadataRequest) {
 			continue
 		}
 		seen[name] = true
-		if w.s.mayTopic(w.who, acl.Describe, name) {
+		if w.may(acl.Describe, name) {
 			w.names = append(w.names, name)
 		} else {
 			w.deny(&name, [16]byte{}, false)
@@ -172,11 +174,11 @@ func (w *metadataWork) addByName(q *kmsg.MetadataRequest) {
 // findMissing stores the topics to create in w.create. It moves topics that the client may not
 // create from w.names to w.denied.
 func (w *metadataWork) findMissing() {
-	inCluster := w.s.mayCluster(w.who, acl.Create)
+	inCluster := w.s.allows(w.who, acl.Create, acl.Cluster, ClusterName)
 	kept := w.names[:0]
 	for _, name := range w.names {
 		if w.img.Topic(name) == nil {
-			if !inCluster && !w.s.mayTopic(w.who, acl.Create, name) {
+			if !inCluster && !w.may(acl.Create, name) {
 				w.deny(&name, [16]byte{}, isInternal(name))
 				continue
 			}
@@ -196,4 +198,24 @@ func (w *metadataWork) deny(name *string, id [16]byte, internal bool) {
 	t.TopicID = id
 	t.IsInternal = internal
 	w.denied = append(w.denied, t)
+}
+
+type topicDenial struct {
+	op    acl.Operation
+	topic string
+}
+
+// may is Server.mayTopic, but leaves the log to logDenials.
+func (w *metadataWork) may(op acl.Operation, topic string) bool {
+	allowed := w.s.allows(w.who, op, acl.Topic, topic)
+	if !allowed {
+		w.denials = append(w.denials, topicDenial{op, topic})
+	}
+	return allowed
+}
+
+func (w *metadataWork) logDenials() {
+	for _, d := range w.denials {
+		w.s.logDenial(w.who, d.op, acl.Topic, d.topic)
+	}
 }

@@ -166,7 +166,7 @@ func (s *Server) visibleOffsets(
 	img := s.Image()
 	kept := topics[:0]
 	for _, t := range topics {
-		if !s.mayTopic(who, acl.Describe, t.Topic) {
+		if !s.allows(who, acl.Describe, acl.Topic, t.Topic) {
 			continue
 		}
 		if t.TopicID == (protocol.UUID{}) && version >= 10 {

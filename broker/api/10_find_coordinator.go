@@ -58,7 +58,7 @@ func findCoordinator(s *Server, c *Call, q *kmsg.FindCoordinatorRequest) (Respon
 		return answer(), nil
 	}
 	if coordinators == nil || !slices.ContainsFunc(keys, func(key string) bool {
-		return coordinators.mayFind(c.Session, key)
+		return coordinators.mayFind(s.allows, c.Session, key)
 	}) {
 		return answer(), nil
 	}
@@ -67,7 +67,7 @@ func findCoordinator(s *Server, c *Call, q *kmsg.FindCoordinatorRequest) (Respon
 	}
 	return respondLater(s.Log, func() Response {
 		if s.Image().Topic(coordinators.topic) == nil {
-			s.created.create(s, []string{coordinators.topic}, nil)
+			s.created.create(s, []string{coordinators.topic}, nil, nil)
 		}
 		coordinators.waitLoaded(keys)
 		return answer()
@@ -101,7 +101,7 @@ func (s *Server) coordinatorOf(c *Call, kind int8, key string) kmsg.FindCoordina
 	case of == nil:
 		r.ErrorCode = int16(protocol.InvalidRequest)
 		r.ErrorMessage = text(protocol.InvalidRequest.Message())
-	case !of.mayFind(c.Session, key):
+	case !of.mayFind(s.may, c.Session, key):
 		r.ErrorCode = int16(of.denied)
 	default:
 		r.ErrorCode = int16(protocol.CoordinatorNotAvailable)

@@ -20,8 +20,9 @@ import (
 // rebalances instead of a description.
 
 func describeGroups(server *Server, c *Call, q *kmsg.DescribeGroupsRequest) (Response, error) {
+	c.Session.commits.markAdmin()
 	if grouphistory.IsWanted(q) && len(q.Groups) == 1 && server.Rebalances != nil &&
-		server.mayGroup(c.Session, acl.Describe, q.Groups[0]) {
+		server.allows(c.Session, acl.Describe, acl.Group, q.Groups[0]) {
 		return describeRebalances(server, c, q)
 	}
 	call, err := newWeighedCall(c, len(q.Groups), weighGroup)

@@ -31,12 +31,12 @@ func listGroups(server *Server, c *Call, q *kmsg.ListGroupsRequest) (Response, e
 	}
 	return call.respond(func(outcomes []operationResult) Response {
 		resp := q.ResponseKind().(*kmsg.ListGroupsResponse)
-		all := server.mayCluster(c.Session, acl.Describe)
+		all := server.allows(c.Session, acl.Describe, acl.Cluster, ClusterName)
 		for i := range outcomes {
 			switch result := &outcomes[i]; result.code {
 			case protocol.None:
 				for _, g := range result.response.([]kmsg.ListGroupsResponseGroup) {
-					if all || server.mayGroup(c.Session, acl.Describe, g.Group) {
+					if all || server.allows(c.Session, acl.Describe, acl.Group, g.Group) {
 						resp.Groups = append(resp.Groups, g)
 					}
 				}

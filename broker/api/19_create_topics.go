@@ -26,7 +26,7 @@ func createTopics(s *Server, call *Call, q *kmsg.CreateTopicsRequest) (Response,
 	req.TimeoutMillis = q.TimeoutMillis
 	req.ValidateOnly = q.ValidateOnly
 
-	inCluster := s.mayCluster(call.Session, acl.Create)
+	inCluster := s.allows(call.Session, acl.Create, acl.Cluster, ClusterName)
 	shown := make(map[string]bool, len(q.Topics)) // topics whose settings the client may see
 	seen := make(map[string]int, len(q.Topics))
 	for i := range q.Topics {
@@ -49,7 +49,7 @@ func createTopics(s *Server, call *Call, q *kmsg.CreateTopicsRequest) (Response,
 			refused = append(refused,
 				notCreated(t.Topic, protocol.TopicAuthorizationFailed, "Authorization failed."))
 		default:
-			shown[t.Topic] = s.mayTopic(call.Session, acl.DescribeConfigs, t.Topic)
+			shown[t.Topic] = s.allows(call.Session, acl.DescribeConfigs, acl.Topic, t.Topic)
 			req.Topics = append(req.Topics, *t)
 		}
 	}

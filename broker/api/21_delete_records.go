@@ -29,7 +29,7 @@ func deleteRecords(s *Server, call *Call, q *kmsg.DeleteRecordsRequest) (Respons
 		rt := kmsg.NewDeleteRecordsResponseTopic()
 		rt.Topic = t.Topic
 		topic := img.Topic(t.Topic)
-		allowed := s.Authorizer.Authorize(call.Session, acl.Delete, acl.Topic, t.Topic)
+		allowed := s.may(call.Session, acl.Delete, acl.Topic, t.Topic)
 		for j := range t.Partitions {
 			part := &t.Partitions[j]
 			rp := kmsg.NewDeleteRecordsResponseTopicPartition()

@@ -17,13 +17,13 @@ import (
 func offsetForLeaderEpoch(server *Server, call *Call, q *kmsg.OffsetForLeaderEpochRequest) (Response, error) {
 	resp := q.ResponseKind().(*kmsg.OffsetForLeaderEpochResponse)
 	img := server.Image()
-	broker := server.Authorizer.Authorize(call.Session, acl.ClusterAction, acl.Cluster, ClusterName)
+	broker := server.allows(call.Session, acl.ClusterAction, acl.Cluster, ClusterName)
 	for i := range q.Topics {
 		t := &q.Topics[i]
 		rt := kmsg.NewOffsetForLeaderEpochResponseTopic()
 		rt.Topic = t.Topic
 		topic := img.Topic(t.Topic)
-		allowed := broker || server.Authorizer.Authorize(call.Session, acl.Describe, acl.Topic, t.Topic)
+		allowed := broker || server.may(call.Session, acl.Describe, acl.Topic, t.Topic)
 		for j := range t.Partitions {
 			p := &t.Partitions[j]
 			rp := kmsg.NewOffsetForLeaderEpochResponseTopicPartition()

@@ -43,7 +43,7 @@ type TxnMarker struct {
 
 func writeTxnMarkers(s *Server, c *Call, q *kmsg.WriteTxnMarkersRequest) (Response, error) {
 	code := protocol.None
-	if !s.mayCluster(c.Session, acl.Alter) && !s.mayCluster(c.Session, acl.ClusterAction) {
+	if !s.allows(c.Session, acl.Alter, acl.Cluster, ClusterName) && !s.mayCluster(c.Session, acl.ClusterAction) {
 		code = protocol.ClusterAuthorizationFailed
 	}
 	resp, waits := s.writeMarkers(q, code)

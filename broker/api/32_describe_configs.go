@@ -87,7 +87,7 @@ func (s *Server) mayConfigure(
 			return protocol.TopicAuthorizationFailed, protocol.TopicAuthorizationFailed.Message()
 		}
 	case controller.GroupConfig:
-		if !s.Authorizer.Authorize(who, op, acl.Group, name) {
+		if !s.may(who, op, acl.Group, name) {
 			return protocol.GroupAuthorizationFailed, protocol.GroupAuthorizationFailed.Message()
 		}
 	default:

@@ -32,7 +32,7 @@ func createDelegationToken(s *Server, c *Call, q *kmsg.CreateDelegationTokenRequ
 	if code := tokenProblem(c.Session); code != protocol.None {
 		return refuse(code), nil
 	}
-	if owner != c.Session.User() && !s.Authorizer.Authorize(c.Session, acl.CreateTokens, acl.User,
+	if owner != c.Session.User() && !s.may(c.Session, acl.CreateTokens, acl.User,
 		"User:"+owner) {
 		return refuse(protocol.DelegationTokenAuthorizationFailed), nil
 	}

@@ -51,7 +51,7 @@ func describeCluster(s *Server, c *Call, q *kmsg.DescribeClusterRequest) (Respon
 	}
 	if q.IncludeClusterAuthorizedOperations {
 		resp.ClusterAuthorizedOperations = 0
-		if s.mayCluster(c.Session, acl.Describe) {
+		if s.allows(c.Session, acl.Describe, acl.Cluster, ClusterName) {
 			resp.ClusterAuthorizedOperations = s.authorizedOperations(c.Session, acl.Cluster,
 				ClusterName)
 		}

@@ -46,7 +46,7 @@ func describeTransactions(s *Server, c *Call, q *kmsg.DescribeTransactionsReques
 			}
 			x.Topics = slices.DeleteFunc(x.Topics,
 				func(topic kmsg.DescribeTransactionsResponseTransactionStateTopic) bool {
-					return !s.mayTopic(c.Session, acl.Describe, topic.Topic)
+					return !s.allows(c.Session, acl.Describe, acl.Topic, topic.Topic)
 				})
 			resp.TransactionStates = append(resp.TransactionStates, x)
 		}

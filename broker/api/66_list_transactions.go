@@ -41,7 +41,7 @@ func listTransactions(s *Server, c *Call, q *kmsg.ListTransactionsRequest) (Resp
 			switch result := &outcomes[i]; result.code {
 			case protocol.None:
 				for _, state := range result.response.([]kmsg.ListTransactionsResponseTransactionState) {
-					if s.mayTxn(c.Session, acl.Describe, state.TransactionalID) {
+					if s.allows(c.Session, acl.Describe, acl.TransactionalID, state.TransactionalID) {
 						resp.TransactionStates = append(resp.TransactionStates, state)
 					}
 				}

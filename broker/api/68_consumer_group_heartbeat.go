@@ -45,7 +45,7 @@ func consumerGroupHeartbeat(
 	case !s.mayGroup(c.Session, acl.Read, q.Group):
 		return failed(protocol.GroupAuthorizationFailed), nil
 	case slices.ContainsFunc(q.SubscribedTopicNames, func(topic string) bool {
-		return !who.MayDescribe(topic)
+		return !s.mayTopic(c.Session, acl.Describe, topic)
 	}):
 		return failed(protocol.TopicAuthorizationFailed), nil
 	}

@@ -17,6 +17,7 @@ import (
 // includes changes that are not replicated yet.
 
 func consumerGroupDescribe(s *Server, c *Call, q *kmsg.ConsumerGroupDescribeRequest) (Response, error) {
+	c.Session.commits.markAdmin()
 	d := groupDescriber[kmsg.ConsumerGroupDescribeResponseGroup]{
 		served: s.servesConsumers(),
 		weigh:  weighConsumerGroup,

@@ -47,7 +47,7 @@ func describeTopicPartitions(
 	}
 	if len(q.Topics) == 0 {
 		for t := range d.img.TopicsFrom(from) {
-			if d.s.mayTopic(d.who, acl.Describe, t.Name) && !d.add(t.Name) {
+			if d.s.allows(d.who, acl.Describe, acl.Topic, t.Name) && !d.add(t.Name) {
 				break
 			}
 		}

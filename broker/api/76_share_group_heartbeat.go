@@ -33,7 +33,7 @@ func shareGroupHeartbeat(s *Server, c *Call, q *kmsg.ShareGroupHeartbeatRequest)
 	case !isMemberID(&q.MemberID):
 		return failed(protocol.InvalidRequest), nil
 	case slices.ContainsFunc(q.SubscribedTopicNames, func(topic string) bool {
-		return !who.MayDescribe(topic)
+		return !s.mayTopic(c.Session, acl.Describe, topic)
 	}):
 		return failed(protocol.TopicAuthorizationFailed), nil
 	}

@@ -178,7 +178,7 @@ func (o *shareFetchOp) plan(call *Call, q *kmsg.ShareFetchRequest, session *shar
 		switch topic := img.TopicByID(p.ID.Topic); {
 		case topic == nil:
 			p.Code = protocol.UnknownTopicID
-		case !s.Authorizer.Authorize(call.Session, acl.Read, acl.Topic, topic.Name):
+		case !s.may(call.Session, acl.Read, acl.Topic, topic.Name):
 			p.Code = protocol.TopicAuthorizationFailed
 		case topic.Partition(p.ID.Partition) == nil:
 			p.Code = protocol.UnknownTopicOrPartition

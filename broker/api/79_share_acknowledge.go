@@ -140,7 +140,7 @@ func (s *Server) acknowledge(
 			code = protocol.UnknownTopicID
 		case !x.valid(maxType, renew):
 			code = protocol.InvalidRequest
-		case !s.Authorizer.Authorize(who, acl.Read, acl.Topic, topic.Name):
+		case !s.may(who, acl.Read, acl.Topic, topic.Name):
 			code = protocol.TopicAuthorizationFailed
 		case topic.Partition(x.id.Partition) == nil:
 			code = protocol.UnknownTopicOrPartition

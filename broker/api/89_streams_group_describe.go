@@ -18,6 +18,7 @@ import (
 // includes changes that are not replicated yet.
 
 func streamsGroupDescribe(s *Server, call *Call, q *kmsg.StreamsGroupDescribeRequest) (Response, error) {
+	call.Session.commits.markAdmin()
 	topology := q.IncludeTopologyDescription && q.Version >= 1
 	d := groupDescriber[kmsg.StreamsGroupDescribeResponseGroup]{
 		served: s.servesStreams(),

@@ -57,7 +57,7 @@ func describeShareGroupOffsets(
 					}
 					var visible []kmsg.DescribeShareGroupOffsetsRequestGroupTopic
 					for _, topic := range response.([]kmsg.DescribeShareGroupOffsetsRequestGroupTopic) {
-						if server.mayTopic(who, acl.Describe, topic.Topic) {
+						if server.allows(who, acl.Describe, acl.Topic, topic.Topic) {
 							visible = append(visible, topic)
 						}
 					}

@@ -1,6 +1,11 @@
 package api
 
-import "weir/security/acl"
+import (
+	"cmp"
+
+	"weir/internal/audit"
+	"weir/security/acl"
+)
 
 // The operations that apply to each resource type, as bit fields for Metadata, DescribeCluster,
 // DescribeGroups and others (org.apache.kafka.security.authorizer.AclEntry.supportedOperations).
@@ -27,19 +32,50 @@ func (s *Server) authorizedOperations(who *Session, r acl.Resource, name string)
 	}
 	var bits int32
 	for _, op := range known {
-		if s.Authorizer.Authorize(who, op, r, name) {
+		if s.allows(who, op, r, name) {
 			bits |= 1 << op
 		}
 	}
 	return bits
 }
 
+// allows checks a permission whose lack denies nothing: it filters a list, or another check follows.
+func (s *Server) allows(who *Session, op acl.Operation, r acl.Resource, name string) bool {
+	return s.Authorizer.Authorize(who, op, r, name)
+}
+
+// may checks a permission that a request needs, and logs a denial.
+//
+// Differs from Kafka: denials go to the logger weir.audit instead of kafka.authorizer.logger, and
+// repeated ones are summarized. Allowed operations are never logged.
+func (s *Server) may(who *Session, op acl.Operation, r acl.Resource, name string) bool {
+	if s.Authorizer.Authorize(who, op, r, name) {
+		return true
+	}
+	s.logDenial(who, op, r, name)
+	return false
+}
+
+func (s *Server) logDenial(who *Session, op acl.Operation, r acl.Resource, name string) {
+	e := who.auditEvent(op.String())
+	e.Resource = audit.Resource(resourceKind(r), name)
+	s.Audit.Denied(e)
+}
+
+var resourceKinds = map[acl.Resource]string{
+	acl.Topic: "Topic", acl.Group: "Group", acl.Cluster: "Cluster", acl.User: "User",
+	acl.TransactionalID: "TransactionalId", acl.DelegationToken: "DelegationToken",
+}
+
+// resourceKind returns the name of a resource type in Kafka's authorizer log.
+func resourceKind(r acl.Resource) string { return cmp.Or(resourceKinds[r], r.String()) }
+
 // mayTopic reports whether the session may do an operation on a topic.
 func (s *Server) mayTopic(who *Session, op acl.Operation, topic string) bool {
-	return s.Authorizer.Authorize(who, op, acl.Topic, topic)
+	return s.may(who, op, acl.Topic, topic)
 }
 
 // mayCluster reports whether the session may do an operation on the cluster.
 func (s *Server) mayCluster(who *Session, op acl.Operation) bool {
-	return s.Authorizer.Authorize(who, op, acl.Cluster, ClusterName)
+	return s.may(who, op, acl.Cluster, ClusterName)
 }

@@ -26,7 +26,7 @@ type creations struct {
 // need. It returns when each topic exists or has failed, or after autoCreateWait. The image then
 // shows which topics exist: as in Kafka, a topic that could not be created is unknown. The new
 // partitions count against the quota of the client; nil means no quota.
-func (k *creations) create(s *Server, names []string, client *controller.Client) {
+func (k *creations) create(s *Server, names []string, who *Session, client *controller.Client) {
 	var mine []string
 	var wait []chan struct{}
 	k.mu.Lock()
@@ -49,7 +49,7 @@ func (k *creations) create(s *Server, names []string, client *controller.Client)
 	if len(mine) > 0 {
 		respondLater(s.Log, func() Response {
 			defer k.finish(mine)
-			k.submit(s, mine, client)
+			k.submit(s, mine, who, client)
 			return nil
 		})
 	}
@@ -75,14 +75,14 @@ func (k *creations) finish(names []string) {
 
 // submit sends one CreateTopics request for all names. It logs errors, because the client does not
 // get them.
-func (k *creations) submit(s *Server, names []string, client *controller.Client) {
+func (k *creations) submit(s *Server, names []string, who *Session, client *controller.Client) {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version = 7
 	req.TimeoutMillis = int32(s.forwardTimeout() / time.Millisecond)
 	for _, name := range names {
 		req.Topics = append(req.Topics, s.defaultTopic(name))
 	}
-	resp, err := submit[*kmsg.CreateTopicsResponse](s.Controller, s.forwardTimeout(), addClient(client, req))
+	resp, err := s.submitAutoCreation(who, client, req)
 	if err != nil {
 		s.Log.Warn("topics could not be created automatically", "topics", strings.Join(names, ","),
 			"error", s.submitErrorCode(err).String())

@@ -12,7 +12,7 @@ import (
 type coordinatorKind struct {
 	topic     string // the topic that holds their state
 	partition func(key string) int32
-	mayFind   func(who *Session, key string) bool
+	needs     Permission
 	denied    protocol.Code
 	runtime   interface {
 		Wait(ctx context.Context, partition int32) error
@@ -23,34 +23,41 @@ type coordinatorKind struct {
 func (s *Server) coordinatorsOf(kind int8) *coordinatorKind {
 	switch kind {
 	case groupCoordinator:
-		may := func(who *Session, key string) bool { return s.mayGroup(who, acl.Describe, key) }
 		return &coordinatorKind{
 			topic:     offsetsTopic,
 			partition: s.groupPartition,
-			mayFind:   may,
+			needs:     Permission{acl.Describe, acl.Group},
 			denied:    protocol.GroupAuthorizationFailed,
 			runtime:   s.Groups,
 		}
 	case transactionCoordinator:
-		may := func(who *Session, key string) bool { return s.mayTxn(who, acl.Describe, key) }
 		return &coordinatorKind{
 			topic:     txnTopic,
 			partition: s.TxnPartition,
-			mayFind:   may,
+			needs:     Permission{acl.Describe, acl.TransactionalID},
 			denied:    protocol.TransactionalIDAuthorizationFailed,
 			runtime:   s.Txns,
 		}
 	case shareCoordinator:
-		may := func(who *Session, _ string) bool { return s.mayCluster(who, acl.ClusterAction) }
 		return &coordinatorKind{
 			topic:     ShareTopic,
 			partition: s.shareKeyPartition,
-			mayFind:   may,
+			needs:     Permission{acl.ClusterAction, acl.Cluster},
 			denied:    protocol.ClusterAuthorizationFailed,
 			runtime:   s.Shares,
 		}
 	}
 	return nil
+}
+
+// mayFind checks the permission for a key with Server.may or Server.allows.
+func (k *coordinatorKind) mayFind(
+	check func(*Session, acl.Operation, acl.Resource, string) bool, who *Session, key string,
+) bool {
+	if k.needs.On == acl.Cluster {
+		key = ClusterName
+	}
+	return check(who, k.needs.Op, k.needs.On, key)
 }
 
 // loadingHere reports whether this broker coordinates one of the keys and may still be loading its

@@ -105,7 +105,7 @@ func (d *deletion) checkByID(t *kmsg.DeleteTopicsRequestTopic) {
 	case topic == nil && !d.inCluster:
 		refuseDeletion(a, protocol.UnknownTopicID, protocol.UnknownTopicID.Message())
 	case topic != nil && !d.inCluster && !d.s.mayTopic(d.who, acl.Delete, topic.Name):
-		if d.s.mayTopic(d.who, acl.Describe, topic.Name) {
+		if d.s.allows(d.who, acl.Describe, acl.Topic, topic.Name) {
 			a.Topic = &topic.Name
 		}
 		refuseDeletion(a, protocol.TopicAuthorizationFailed, protocol.TopicAuthorizationFailed.Message())

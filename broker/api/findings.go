@@ -26,7 +26,7 @@ func (s *Server) observed(c *Call) *observer.Conn {
 // observeFetch tells the Observer about the Fetch of a consumer.
 func (s *Server) observeFetch(c *Call, q *kmsg.FetchRequest) {
 	if conn := s.observed(c); conn != nil {
-		s.Observer.Fetched(conn, c.Received, q, func(topic string) bool { return s.mayTopic(c.Session, acl.Read, topic) })
+		s.Observer.Fetched(conn, c.Received, q, func(topic string) bool { return s.allows(c.Session, acl.Read, acl.Topic, topic) })
 	}
 }
 
@@ -57,11 +57,11 @@ func respondWithFindings[R kmsg.Response](
 	return &Pending{Wait: func(ctx context.Context) (Response, error) {
 		all, status := s.Findings(ctx)
 		all = slices.DeleteFunc(all, func(f findings.Finding) bool {
-			return f.Group != "" && !s.mayGroup(who, acl.Describe, f.Group) ||
-				f.Topic != "" && !s.mayTopic(who, acl.Describe, f.Topic)
+			return f.Group != "" && !s.allows(who, acl.Describe, acl.Group, f.Group) ||
+				f.Topic != "" && !s.allows(who, acl.Describe, acl.Topic, f.Topic)
 		})
 		for i := range all {
-			if f := &all[i]; f.TransactionalID != "" && !s.mayTxn(who, acl.Describe, f.TransactionalID) {
+			if f := &all[i]; f.TransactionalID != "" && !s.allows(who, acl.Describe, acl.TransactionalID, f.TransactionalID) {
 				f.HideTransactionalID()
 			}
 		}

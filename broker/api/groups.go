@@ -217,11 +217,11 @@ func (s *Server) groupClient(c *Call) group.Client {
 	return group.Client{
 		ID:          string(c.Header.ClientID),
 		Host:        "/" + session.RemoteHost,
-		MayDescribe: func(topic string) bool { return s.mayTopic(session, acl.Describe, topic) },
+		MayDescribe: func(topic string) bool { return s.allows(session, acl.Describe, acl.Topic, topic) },
 	}
 }
 
 // mayGroup reports whether the session may do an operation on a group.
 func (s *Server) mayGroup(who *Session, op acl.Operation, id string) bool {
-	return s.Authorizer.Authorize(who, op, acl.Group, id)
+	return s.may(who, op, acl.Group, id)
 }

@@ -21,7 +21,7 @@ func (s *Server) checkProduce(
 	case err != nil:
 		return transactional, err.Code, err.Detail()
 	case transactional && (q.TransactionID == nil ||
-		!s.Authorizer.Authorize(c.Session, acl.Write, acl.TransactionalID, *q.TransactionID)):
+		!s.may(c.Session, acl.Write, acl.TransactionalID, *q.TransactionID)):
 		return transactional, protocol.TransactionalIDAuthorizationFailed, ""
 	case c.Header.Version < 3: // Kafka checks the records of old clients in each partition
 		return transactional, protocol.None, ""

@@ -27,7 +27,7 @@ func (s *Server) RestoreOffsets(ctx context.Context, groups map[string][]group.R
 	}
 	for range offsetsTopicAttempts {
 		if s.Image().Topic(offsetsTopic) == nil {
-			s.created.create(s, []string{offsetsTopic}, nil)
+			s.created.create(s, []string{offsetsTopic}, nil, nil)
 		}
 	}
 	if s.Image().Topic(offsetsTopic) == nil {

@@ -18,6 +18,7 @@ import (
 	"weir/broker/telemetry"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/audit"
 	"weir/internal/budget"
 	"weir/internal/grouphistory"
 	"weir/internal/scrub"
@@ -80,6 +81,10 @@ type Server struct {
 	Now   func() time.Time
 	NewID func() protocol.UUID // returns a random id
 	Log   *slog.Logger
+
+	Audit *audit.Log // may be nil
+	// Background runs f, and the broker's stop cancels ctx and waits for f. Only Audit needs it.
+	Background func(f func(ctx context.Context))
 
 	LeaderID func() int32 // returns the active controller, or -1 if it is not known; may be nil
 	// Controllers returns the voters of the metadata quorum, with the addresses at which clients
@@ -174,6 +179,7 @@ type Session struct {
 	// because waiting Produce requests run concurrently
 	waitedInVain atomic.Int64
 	staleOffsets staleOffsets
+	commits      commitHistory
 	olderTurns   olderTurns
 	follower     followerState
 	members      connectionMembers

@@ -64,7 +64,7 @@ func cutLast(s string) (head, tail string, ok bool) {
 
 // CreateInternal creates an internal topic, unless it exists. It returns when the image has the
 // topic, or after a second.
-func (s *Server) CreateInternal(topic string) { s.created.create(s, []string{topic}, nil) }
+func (s *Server) CreateInternal(topic string) { s.created.create(s, []string{topic}, nil, nil) }
 
 // servesShares reports whether share groups are enabled.
 func (s *Server) servesShares() bool { return s.Image().Feature(controller.ShareVersion) >= 1 }

@@ -39,7 +39,7 @@ func (s *Server) createStreamsTopics(
 	who *Session, quota *controller.Client, reply *group.StreamsHeartbeat,
 ) {
 	var denied []string
-	if !s.mayCluster(who, acl.Create) {
+	if !s.allows(who, acl.Create, acl.Cluster, ClusterName) {
 		for i := range reply.Missing {
 			if name := reply.Missing[i].Topic; !s.mayTopic(who, acl.Create, name) {
 				denied = append(denied, name)
@@ -55,7 +55,7 @@ func (s *Server) createStreamsTopics(
 	fresh, failed := s.streamsTopics.beginCreating(reply.Missing, s.Now())
 	if len(fresh) > 0 {
 		respondLater(s.Log, func() Response {
-			s.streamsTopics.endCreating(fresh, s.streamsTopics.submit(s, fresh, quota), s.Now(), keep)
+			s.streamsTopics.endCreating(fresh, s.streamsTopics.submit(s, fresh, who, quota), s.Now(), keep)
 			return nil
 		})
 	}
@@ -126,13 +126,13 @@ func (k *streamsTopics) endCreating(
 
 // submit creates topics and returns the errors by topic.
 func (k *streamsTopics) submit(
-	s *Server, topics []kmsg.CreateTopicsRequestTopic, quota *controller.Client,
+	s *Server, topics []kmsg.CreateTopicsRequestTopic, who *Session, quota *controller.Client,
 ) map[string]string {
 	req := kmsg.NewPtrCreateTopicsRequest()
 	req.Version = 7
 	req.Topics = topics
 	req.TimeoutMillis = int32(s.forwardTimeout() / time.Millisecond)
-	resp, err := submit[*kmsg.CreateTopicsResponse](s.Controller, s.forwardTimeout(), addClient(quota, req))
+	resp, err := s.submitAutoCreation(who, quota, req)
 	failed := map[string]string{}
 	if err != nil {
 		for _, topic := range topics {

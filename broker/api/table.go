@@ -129,7 +129,7 @@ func Entries() []*Entry {
 	for _, a := range protocol.APIs {
 		for _, r := range Table {
 			if r.Key == a.Key {
-				out[a.Key] = &Entry{Row: r, API: a}
+				out[a.Key] = &Entry{Row: audited(r, a.Name), API: a}
 			}
 		}
 	}

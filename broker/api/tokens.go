@@ -30,8 +30,8 @@ func tokenProblem(who *Session) protocol.Code {
 // mayDescribeToken reports whether a client may see a token.
 func (s *Server) mayDescribeToken(who *Session, t *controller.DelegationToken) bool {
 	return concernsToken(t, who.Principal) ||
-		s.Authorizer.Authorize(who, acl.Describe, acl.DelegationToken, t.ID) ||
-		s.Authorizer.Authorize(who, acl.DescribeTokens, acl.User, t.Owner)
+		s.allows(who, acl.Describe, acl.DelegationToken, t.ID) ||
+		s.allows(who, acl.DescribeTokens, acl.User, t.Owner)
 }
 
 // concernsToken reports whether a principal owns a token, requested it for its owner or may renew

@@ -57,7 +57,7 @@ func (s *Server) askTxn(
 
 // mayTxn reports whether the session may do an operation on a transactional id.
 func (s *Server) mayTxn(who *Session, op acl.Operation, id string) bool {
-	return s.Authorizer.Authorize(who, op, acl.TransactionalID, id)
+	return s.may(who, op, acl.TransactionalID, id)
 }
 
 // fencedCode returns the replacement for PRODUCER_FENCED in versions that do not know this code.

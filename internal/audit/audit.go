@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"strings"
 	"time"
+
+	"weir/protocol"
 )
 
 // LoggerName is the value of the attribute "logger", which tells audit lines from all others.
@@ -32,8 +34,21 @@ type Event struct {
 	Reason    string // why the result is not OK
 }
 
-// maxField limits the bytes of a field.
-const maxField = 1024
+// MaxField limits the bytes of a field.
+const MaxField = 1024
+
+// Resource returns the text for Event.Resource. It copies only as much of a name as a line can show.
+func Resource(kind, name string) string { return kind + ":" + name[:min(len(name), MaxField)] }
+
+// IsDenial reports whether an error code means that the client lacks a permission.
+func IsDenial(code protocol.Code) bool {
+	switch code {
+	case protocol.TopicAuthorizationFailed, protocol.GroupAuthorizationFailed, protocol.ClusterAuthorizationFailed,
+		protocol.TransactionalIDAuthorizationFailed, protocol.DelegationTokenAuthorizationFailed:
+		return true
+	}
+	return false
+}
 
 // mapped returns the event with f applied to each field.
 func (e Event) mapped(f func(string) string) Event {
@@ -43,17 +58,16 @@ func (e Event) mapped(f func(string) string) Event {
 
 func truncate(s string) string {
 	const mark = "...(truncated)"
-	if len(s) <= maxField {
+	if len(s) <= MaxField {
 		return s
 	}
-	return strings.ToValidUTF8(s[:maxField-len(mark)], "") + mark
+	return strings.ToValidUTF8(s[:MaxField-len(mark)], "") + mark
 }
 
 // Log is an audit trail. It is safe for concurrent use. A nil Log discards all events.
 type Log struct {
-	changes output
 	// These have separate limits, so that clients without credentials cannot displace denials.
-	denials, failures summarizer
+	changes, denials, failures summarizer
 }
 
 // New returns a Log that writes to a logger, or nil if the logger is nil.
@@ -63,13 +77,14 @@ func New(to *slog.Logger) *Log {
 	}
 	h := to.Handler()
 	return &Log{
-		changes:  output{h, slog.LevelInfo, "administrative change"},
+		changes:  summarizer{output: output{h, slog.LevelInfo, "administrative change"}},
 		denials:  summarizer{output: output{h, slog.LevelInfo, "access denied"}},
 		failures: summarizer{output: output{h, slog.LevelWarn, "authentication failed"}},
 	}
 }
 
-// Change logs an administrative change, or an attempt at one. Changes are never summarized.
+// Change logs an administrative change, or an attempt at one. Only attempts with the result Failed
+// are summarized: they change nothing, and a client needs no permission to cause them.
 func (l *Log) Change(e Event) {
 	if record := l.BeginChange(); record != nil {
 		record(e)
@@ -84,7 +99,11 @@ func (l *Log) BeginChange() func(Event) {
 	}
 	return func(e Event) {
 		e.Result = cmp.Or(e.Result, OK)
-		l.changes.write(e.mapped(truncate), 0)
+		if e = e.mapped(truncate); e.Result == Failed {
+			l.changes.add(e, e.Principal)
+		} else {
+			l.changes.write(e, 0)
+		}
 	}
 }
 
@@ -108,6 +127,7 @@ func (l *Log) AuthenticationFailed(e Event) {
 // Close writes the pending summaries and stops their timers. Later events get a line each.
 func (l *Log) Close() {
 	if l != nil {
+		l.changes.close()
 		l.denials.close()
 		l.failures.close()
 	}

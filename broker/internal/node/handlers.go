@@ -128,6 +128,8 @@ func (sv *serving) newAPI() *api.Server {
 		Schemas:        openSchemaRegistry(sv.settings, &sv.cfg, sv.log),
 		Now:            sv.cfg.Now,
 		Log:            sv.loggers.Logger(logging.Requests),
+		Audit:          sv.audit,
+		Background:     sv.background,
 		Loggers:        sv.loggers,
 		Release:        sv.release,
 		NewID:          sv.cfg.newUUID,

@@ -41,6 +41,9 @@ func newRun(cfg Config) *run {
 	r := &run{cfg: cfg, loggers: logging.New(cfg.Logger.Handler()), settings: cfg.Settings}
 	r.budget = new(*cmp.Or(cfg.Budget, budget.ForNode())) // a copy, because configs replace pools
 	r.log = r.loggers.Logger(logging.Broker)
+	if level := new(slog.Level); level.UnmarshalText([]byte(r.settings.String("logger.audit.level"))) == nil {
+		r.loggers.SetLevel(logging.Audit, level)
+	}
 	r.audit = audit.New(r.loggers.Logger(logging.Audit))
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	r.failed, r.fail = context.WithCancelCause(context.Background())
@@ -51,6 +54,18 @@ func newRun(cfg Config) *run {
 func (r *run) end() {
 	r.cancel()
 	r.tasks.stop()
+}
+
+// background runs f as a task. If the node stops, it calls f itself, with a context that is done.
+func (r *run) background(f func(context.Context)) {
+	if !r.tasks.enter() {
+		f(r.ctx)
+		return
+	}
+	go func() {
+		defer r.tasks.running.Done()
+		f(r.ctx)
+	}()
 }
 
 // seeds returns the addresses of other nodes in the settings.

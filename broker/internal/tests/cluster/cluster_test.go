@@ -185,7 +185,7 @@ func TestRefusedJoins(t *testing.T) {
 		said string // in the cluster's log
 	}{
 		{"no key", []string{join}, "has a cluster.key", "has a cluster.key"},
-		{"another key", []string{join, "cluster.key=fedcba9876543210"}, "a different cluster.key", "cluster.key"},
+		{"another key", []string{join, "cluster.key=fedcba9876543210"}, "a different cluster.key", "operation=AuthenticateNode result=failed reason=\"the other node did not prove that it has this node's cluster.key"},
 		{"another cluster", []string{join, key, "cluster.id=MkU3OEVBNTcwNTJENDM2Qg"}, "this is cluster", "this is cluster"},
 		{"the leader's id", []string{join, key, "node.id=1"}, "node id 1 belongs to the node at", "node id 1 belongs to"},
 		{"another node's id", []string{join, key, "node.id=2"}, "node id 2 belongs to the node at", "node id 2 belongs to"},

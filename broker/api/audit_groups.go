@@ -1,0 +1,165 @@
+package api
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func groupTarget(id string) target { return target{kind: "Group", name: id} }
+
+func offsetTarget(group, topic string, partition int32) target {
+	return target{"Group", group, fmt.Sprintf("topic=%.255s partition=%d", topic, partition)}
+}
+
+// maxCommitGroups limits the groups in a commitHistory.
+const maxCommitGroups = 16
+
+// commitHistory tells offset resets from the commits of a consumer that assigns its own partitions.
+// The requests are the same, but such a consumer repeats them, and does not describe groups.
+type commitHistory struct {
+	mu      sync.Mutex
+	isAdmin bool     // the connection has described a group
+	groups  []string // those with a successful commit in the audit trail
+}
+
+func (h *commitHistory) markAdmin() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.isAdmin = true
+}
+
+func (h *commitHistory) add(group string) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if len(h.groups) < maxCommitGroups && len(group) <= 255 && !slices.Contains(h.groups, group) {
+		h.groups = append(h.groups, group)
+	}
+}
+
+func (h *commitHistory) isRoutine(group string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return !h.isAdmin && slices.Contains(h.groups, group)
+}
+
+func mayResetOffsets(_ *Server, c *Call) bool {
+	q := c.Body.(*kmsg.OffsetCommitRequest)
+	return q.Generation < 0 &&
+		(bytes.HasPrefix(c.Header.ClientID, []byte("adminclient-")) || !c.Session.commits.isRoutine(q.Group))
+}
+
+func auditOffsetCommit(x *changes, q *kmsg.OffsetCommitRequest) func(*kmsg.OffsetCommitResponse) {
+	img := x.s.Image()
+	for _, t := range q.Topics {
+		for _, p := range t.Partitions {
+			x.add(offsetTarget(q.Group, auditedTopic(img, t.Topic, t.TopicID), p.Partition), "offset=%d", p.Offset)
+		}
+	}
+	return func(r *kmsg.OffsetCommitResponse) {
+		for _, t := range r.Topics {
+			for _, p := range t.Partitions {
+				x.settle(offsetTarget(q.Group, auditedTopic(img, t.Topic, t.TopicID), p.Partition), p.ErrorCode)
+				if p.ErrorCode == 0 {
+					x.who.commits.add(q.Group)
+				}
+			}
+		}
+	}
+}
+
+// removesOthers tells the removal of members from a member that leaves. A member's id begins with
+// its instance id, or else with its client id.
+func removesOthers(_ *Server, c *Call) bool {
+	q := c.Body.(*kmsg.LeaveGroupRequest)
+	member, own := q.MemberID, string(c.Header.ClientID)
+	if q.Version >= 3 {
+		if len(q.Members) != 1 {
+			return true
+		}
+		member, own = q.Members[0].MemberID, textOr(q.Members[0].InstanceID, own)
+	}
+	rest, ok := strings.CutPrefix(member, own)
+	return !ok || !strings.HasPrefix(rest, "-")
+}
+
+func auditLeaveGroup(x *changes, q *kmsg.LeaveGroupRequest) func(*kmsg.LeaveGroupResponse) {
+	at := func(member string, instance *string) target {
+		if instance != nil {
+			return target{"Group", q.Group, "instance=" + *instance}
+		}
+		return target{"Group", q.Group, "member=" + member}
+	}
+	if q.Version < 3 {
+		x.add(at(q.MemberID, nil), "")
+	}
+	for _, m := range q.Members {
+		x.add(at(m.MemberID, m.InstanceID), "")
+	}
+	return func(r *kmsg.LeaveGroupResponse) {
+		x.code = r.ErrorCode
+		for _, m := range r.Members {
+			x.settle(at(m.MemberID, m.InstanceID), cmp.Or(m.ErrorCode, r.ErrorCode))
+		}
+	}
+}
+
+func auditDeleteGroups(x *changes, q *kmsg.DeleteGroupsRequest) func(*kmsg.DeleteGroupsResponse) {
+	for _, id := range q.Groups {
+		x.add(groupTarget(id), "")
+	}
+	return func(r *kmsg.DeleteGroupsResponse) {
+		for _, g := range r.Groups {
+			x.settle(groupTarget(g.Group), g.ErrorCode)
+		}
+	}
+}
+
+func auditOffsetDelete(x *changes, q *kmsg.OffsetDeleteRequest) func(*kmsg.OffsetDeleteResponse) {
+	for _, t := range q.Topics {
+		for _, p := range t.Partitions {
+			x.add(offsetTarget(q.Group, t.Topic, p.Partition), "")
+		}
+	}
+	return func(r *kmsg.OffsetDeleteResponse) {
+		x.code = r.ErrorCode
+		for _, t := range r.Topics {
+			for _, p := range t.Partitions {
+				x.settle(offsetTarget(q.Group, t.Topic, p.Partition), cmp.Or(p.ErrorCode, r.ErrorCode))
+			}
+		}
+	}
+}
+
+func auditAlterShareOffsets(x *changes, q *kmsg.AlterShareGroupOffsetsRequest) func(*kmsg.AlterShareGroupOffsetsResponse) {
+	for _, t := range q.Topics {
+		for _, p := range t.Partitions {
+			x.add(offsetTarget(q.GroupID, t.Topic, p.Partition), "offset=%d", p.StartOffset)
+		}
+	}
+	return func(r *kmsg.AlterShareGroupOffsetsResponse) {
+		x.code = r.ErrorCode
+		for _, t := range r.Topics {
+			for _, p := range t.Partitions {
+				x.settle(offsetTarget(q.GroupID, t.Topic, p.Partition), cmp.Or(p.ErrorCode, r.ErrorCode))
+			}
+		}
+	}
+}
+
+func auditDeleteShareOffsets(x *changes, q *kmsg.DeleteShareGroupOffsetsRequest) func(*kmsg.DeleteShareGroupOffsetsResponse) {
+	for _, t := range q.Topics {
+		x.add(target{"Group", q.GroupID, "topic=" + t.Topic}, "")
+	}
+	return func(r *kmsg.DeleteShareGroupOffsetsResponse) {
+		x.code = r.ErrorCode
+		for _, t := range r.Topics {
+			x.settle(target{"Group", q.GroupID, "topic=" + t.Topic}, cmp.Or(t.ErrorCode, r.ErrorCode))
+		}
+	}
+}
