@@ -81,11 +81,16 @@ func (s *server) checkTarget(q *request, subject string, operations []acl.Operat
 	if len(operations) == 0 || q.user == nil {
 		return nil
 	}
+	subject = state.QualifyLike(subject, q.subject())
 	var target string
 	s.Store.Read(func(all *state.State) {
-		target = all.ResolveAlias(state.QualifyLike(subject, q.subject()))
+		target = all.ResolveAlias(subject)
 	})
-	return q.check(target, operations)
+	err := q.check(target, operations)
+	if err != nil && target != subject {
+		return q.denyIndirect(operations[0], target, "the target of alias "+subject)
+	}
+	return err
 }
 
 // check returns an error if the user may do none of the operations on a subject.
@@ -102,11 +107,30 @@ func (q *request) check(subject string, operations []acl.Operation) error {
 	if state.NameInContext(subject) == "" {
 		on = "the cluster"
 	}
-	return &state.Error{
-		Code:    codeDenied,
-		Message: "User is denied operation " + operations[0].String() + " on " + on,
-	}
+	return &denial{operations[0], subject, on}
 }
+
+// denyIndirect returns the denial for a subject that the request does not name. A user who may not
+// describe the subject gets a description instead of its name.
+func (q *request) denyIndirect(op acl.Operation, subject, description string) error {
+	if q.may(acl.Describe, subject) {
+		description = "subject " + subject
+	}
+	return &denial{op, subject, description}
+}
+
+// denial is the error for a user who lacks a permission.
+type denial struct {
+	op      acl.Operation
+	subject string // for the audit trail
+	shown   string // what the client learns about the subject
+}
+
+func (d *denial) Error() string {
+	return "User is denied operation " + d.op.String() + " on " + d.shown
+}
+
+func (d *denial) Unwrap() error { return &state.Error{Code: codeDenied, Message: d.Error()} }
 
 // The codes of errors for users who have not logged in, and for users without a permission.
 const (

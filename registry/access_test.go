@@ -112,8 +112,9 @@ func TestPermissions(t *testing.T) {
 			`{"error_code":40301,"message":"User is denied operation READ on subject secret"}`},
 		{"reader", "GET", "/subjects/also/versions/1", "", 403, "READ on subject also"},
 		{"reader", "GET", "/schemas/ids/1", "", 200, "string"},
-		{"reader", "GET", "/schemas/ids/2", "", 403, "READ on subject secret"},
-		{"reader", "GET", "/schemas/ids/2/versions", "", 403, "READ on subject secret"},
+		{"reader", "GET", "/schemas/ids/2", "", 403, `READ on the subjects of this schema"`},
+		{"reader", "GET", "/schemas/ids/2/versions", "", 403, `READ on the subjects of this schema"`},
+		{"writer", "GET", "/schemas/ids/1", "", 403, "READ on subject a"},
 		{"reader", "GET", "/schemas/ids/99", "", 404, "40403"},
 		{"reader", "POST", "/subjects/a/versions", text, 403, "WRITE on subject a"},
 		{"reader", "DELETE", "/subjects/a", "", 403, "DELETE on subject a"},
@@ -150,7 +151,7 @@ func TestAliasNeedsBothPermissions(t *testing.T) {
 	s := startProtected(t)
 	for _, path := range []string{"/subjects/also/versions/latest", "/subjects/also/versions"} {
 		status, answer := sendAs(t, s, "alias", [3]string{"GET", path, ""})
-		if status != http.StatusForbidden || !strings.Contains(answer, "subject secret") {
+		if status != http.StatusForbidden || !strings.Contains(answer, `the target of alias also"`) {
 			t.Errorf("%s: got %d %s", path, status, answer)
 		}
 	}
@@ -175,7 +176,7 @@ func TestReferenceToAliasInContext(t *testing.T) {
 	defer protected.Close()
 	status, body := sendAs(t, protected, "", [3]string{"POST", "/subjects/:.c:new/versions",
 		`{"schema":"\"string\"","references":[{"name":"x","subject":"link","version":1}]}`})
-	if status != http.StatusForbidden || !strings.Contains(body, "READ on subject :.c:secret") {
+	if status != http.StatusForbidden || !strings.Contains(body, "READ on the target of alias :.c:link") {
 		t.Errorf("got %d %s", status, body)
 	}
 }

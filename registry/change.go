@@ -37,7 +37,8 @@ var ErrTooLarge error = &state.Error{
 
 // change carries out a request that changes the state. If another registry is the leader, that
 // registry answers the client. During an election, the request waits for the new leader.
-func (s *server) change(q *request, decide func(*state.State) ([]state.Record, error)) error {
+func (s *server) change(q *request, operation string, decide func(*state.State) ([]state.Record, error)) error {
+	q.operation = operation
 	ctx, cancel := context.WithTimeout(q.Context(), electWithin)
 	defer cancel()
 	for {
@@ -65,7 +66,16 @@ func (s *server) changeOnce(
 		return &state.Error{Code: 50004, Message: "Leader not known: " + err.Error()}
 	}
 	if leader == "" {
-		return s.Store.Change(ctx, decide)
+		var records []state.Record
+		err := s.Store.Change(ctx, func(all *state.State) (_ []state.Record, err error) {
+			records, err = decide(all)
+			return records, err
+		})
+		q.isUnchanged = err == nil && len(records) == 0
+		if q.isUnchanged && q.Header.Get(forwardedHeader) != "" {
+			q.w.Header().Set(unchangedHeader, "true")
+		}
+		return err
 	}
 	if q.Header.Get(forwardedHeader) != "" {
 		return ErrNotLeader // the other registry took this one for the leader
@@ -99,6 +109,7 @@ func (s *server) forward(ctx context.Context, q *request, leader string) error {
 		}
 	}
 	defer resp.Body.Close()
+	q.leaderStatus, q.isUnchanged = resp.StatusCode, resp.Header.Get(unchangedHeader) != ""
 	for _, name := range []string{"Content-Type", "WWW-Authenticate"} {
 		if value := resp.Header.Get(name); value != "" {
 			q.w.Header().Set(name, value)

@@ -42,7 +42,7 @@ func (s *server) findGUID(q *request) (versions []*state.Version, err error) {
 		return !q.may(acl.Read, v.Subject)
 	})
 	if len(versions) == 0 {
-		return nil, q.check(first.Subject, toRead.operations)
+		return nil, q.denyIndirect(acl.Read, first.Subject, "the subjects of this schema")
 	}
 	return versions, nil
 }

@@ -106,7 +106,7 @@ func (s *server) registerWith(
 	q *request, decide func(*state.State) (*state.Registration, []state.Record, error),
 ) (any, error) {
 	var got *state.Registration
-	err := s.change(q, func(all *state.State) (records []state.Record, err error) {
+	err := s.change(q, "RegisterSchema", func(all *state.State) (records []state.Record, err error) {
 		got, records, err = decide(all)
 		return records, err
 	})

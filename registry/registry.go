@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 
+	"weir/internal/audit"
 	"weir/registry/state"
 )
 
@@ -31,6 +32,9 @@ type Config struct {
 	Group     string        // schema.registry.group.id
 	Version   string        // of this program
 	Log       *slog.Logger
+	// Audit gets changes and denials, but not failed logins. It may be nil. A User is named in it if
+	// it has the method Principal() string.
+	Audit *audit.Log
 
 	// LogIn returns the user who sends a request. It returns ErrLogin if a client must log in
 	// first. Without LogIn, every client may do everything.

@@ -29,6 +29,11 @@ type request struct {
 	w    http.ResponseWriter
 	body []byte // as far as it was read
 	user User   // nil if clients need no login
+
+	// For the audit trail:
+	operation    string // the change that was attempted
+	isUnchanged  bool   // it succeeded without a record
+	leaderStatus int    // of the leader's response, if it was forwarded
 }
 
 // subject returns the full name of the subject in the path, and "" if the path has none.

@@ -34,6 +34,7 @@ func (s *server) serve(to route) http.Handler {
 		if err == nil {
 			answer, err = to.handle(s, q)
 		}
+		s.auditRequest(q, answer, err)
 		if err == nil && r.Method == http.MethodGet { // others have reserved more for their body
 			err = httpmemory.FromContext(r.Context()).Reserve(r.Context(), textCost*findLongest(answer))
 		}

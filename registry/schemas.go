@@ -31,12 +31,15 @@ func (s *server) listSchemas(q *request) (any, error) {
 	s.Store.Read(func(all *state.State) {
 		if q.flag("aliases") {
 			aliases = all.Aliases(prefix)
+			for target, names := range aliases {
+				aliases[target] = slices.DeleteFunc(names, func(name string) bool { return !q.may(acl.Describe, name) })
+			}
 		}
 		for _, name := range all.Subjects(state.WithDeleted) {
 			if len(found)-maxSchemas >= max(offset, 0) {
 				break
 			}
-			if (state.MatchSubject(name, prefix) || aliases[name] != nil) && q.may(acl.Read, name) {
+			if (state.MatchSubject(name, prefix) || len(aliases[name]) > 0) && q.may(acl.Read, name) {
 				found = append(found, filter.listVersions(all, name)...)
 			}
 		}
@@ -96,7 +99,7 @@ func (s *server) findSchema(q *request) ([]*state.Version, error) {
 		return !q.may(acl.Read, v.Subject)
 	})
 	if len(versions) == 0 {
-		return nil, q.check(first.Subject, toRead.operations)
+		return nil, q.denyIndirect(acl.Read, first.Subject, "the subjects of this schema")
 	}
 	return versions, nil
 }

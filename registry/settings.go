@@ -67,7 +67,7 @@ func (s *server) changeConfig(q *request) (any, error) {
 		change.Level = cmp.Or(*b.Level, "empty") // which is no level either, but not left out
 	}
 	var c *state.Config
-	err = s.change(q, func(all *state.State) (records []state.Record, err error) {
+	err = s.change(q, "UpdateConfig", func(all *state.State) (records []state.Record, err error) {
 		c, records, err = all.ChangeConfig(q.subject(), change, removed...)
 		return records, err
 	})
@@ -112,7 +112,7 @@ func (q *request) listNulls() ([]string, error) {
 
 func (s *server) deleteConfig(q *request) (any, error) {
 	var c *state.Config
-	err := s.change(q, func(all *state.State) (records []state.Record, err error) {
+	err := s.change(q, "DeleteConfig", func(all *state.State) (records []state.Record, err error) {
 		c, records, err = all.DeleteConfig(q.subject())
 		return records, err
 	})
@@ -154,7 +154,7 @@ func (s *server) changeMode(q *request) (any, error) {
 		return s.removeMode(q)
 	}
 	var m state.Mode
-	err = s.change(q, func(all *state.State) (records []state.Record, err error) {
+	err = s.change(q, "UpdateMode", func(all *state.State) (records []state.Record, err error) {
 		m, records, err = all.ChangeMode(q.subject(), string(b.Mode), q.flag("force"))
 		return records, err
 	})
@@ -163,7 +163,7 @@ func (s *server) changeMode(q *request) (any, error) {
 
 // removeMode removes a mode that may not exist.
 func (s *server) removeMode(q *request) (any, error) {
-	err := s.change(q, func(all *state.State) ([]state.Record, error) {
+	err := s.change(q, "DeleteMode", func(all *state.State) ([]state.Record, error) {
 		_, records, _ := all.DeleteMode(q.subject())
 		return records, nil
 	})
@@ -178,7 +178,7 @@ func (s *server) deleteMode(q *request) (any, error) {
 		return s.deleteModes(q)
 	}
 	var m state.Mode
-	err := s.change(q, func(all *state.State) (records []state.Record, err error) {
+	err := s.change(q, "DeleteMode", func(all *state.State) (records []state.Record, err error) {
 		m, records, err = all.DeleteMode(q.subject())
 		return records, err
 	})
@@ -188,7 +188,7 @@ func (s *server) deleteMode(q *request) (any, error) {
 // deleteModes removes the modes of a context and of all its subjects.
 func (s *server) deleteModes(q *request) (any, error) {
 	var m state.Mode
-	err := s.change(q, func(all *state.State) (records []state.Record, err error) {
+	err := s.change(q, "DeleteMode", func(all *state.State) (records []state.Record, err error) {
 		m, records = all.DeleteModes(q.subject())
 		return records, nil
 	})

@@ -174,7 +174,7 @@ func (s *server) findByMetadata(q *request) (any, error) {
 
 func (s *server) deleteSubject(q *request) (any, error) {
 	var numbers []int32
-	err := s.change(q, func(all *state.State) (records []state.Record, err error) {
+	err := s.change(q, "DeleteSubject", func(all *state.State) (records []state.Record, err error) {
 		numbers, records, err = all.DeleteSubject(q.subject(), q.flag("permanent"))
 		return records, err
 	})
@@ -186,7 +186,7 @@ func (s *server) deleteVersion(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = s.change(q, func(all *state.State) (records []state.Record, err error) {
+	err = s.change(q, "DeleteSchemaVersion", func(all *state.State) (records []state.Record, err error) {
 		number, records, err = all.DeleteVersion(q.subject(), number, q.flag("permanent"))
 		return records, err
 	})
