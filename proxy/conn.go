@@ -157,12 +157,14 @@ func (c *conn) readPreamble() error {
 		if errors.Is(err, io.EOF) || sentNothing || c.ctx.Err() != nil {
 			return errClosing
 		}
+		c.auditFailure(fmt.Errorf("TLS handshake: %w", err))
 		return fmt.Errorf("%w: TLS: %w", protocol.ErrMalformed, err)
 	}
 	state := tc.ConnectionState()
 	if len(state.PeerCertificates) > 0 {
 		who, err := nameCertificate(state.PeerCertificates[0], c.cluster.config().CertificateNames)
 		if err != nil {
+			c.auditFailure(err)
 			return err
 		}
 		c.passing.certificate = who

@@ -71,9 +71,7 @@ func (c *conn) logFailure(side string, err error) {
 		if !revoked.Repeated {
 			c.cluster.warnLimited(revoked.Error(), "client rejected", "client", client, "reason", revoked.Error())
 		}
-	case errors.Is(err, errLogin):
-		c.cluster.warnLimited("login "+err.Error(), "client authentication failed",
-			"client", client, "error", err.Error())
+	case errors.Is(err, errLogin): // in the audit trail
 	case errors.Is(err, protocol.ErrMalformed), errors.Is(err, errBudget), errors.Is(err, errFilter):
 		c.cluster.log.Warn("connection closed", "side", side, "client", client, "error",
 			err.Error())

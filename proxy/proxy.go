@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/internal/audit"
 	"weir/internal/budget"
 	"weir/internal/socket"
 	"weir/proxy/filter"
@@ -21,6 +22,7 @@ import (
 
 // Proxy is a running proxy.
 type Proxy struct {
+	audit          *audit.Log
 	cfg            Config
 	ctx            context.Context
 	cancel         context.CancelFunc
@@ -90,7 +92,7 @@ func newProxy(cfg Config) (*Proxy, error) {
 	}
 	p := &Proxy{
 		cfg: cfg, loopMark: newLoopMark(), ports: newPortBook(cfg), connections: newConnectionBudgets(limits),
-		listeners: map[*listener]struct{}{}, conns: map[*conn]struct{}{},
+		listeners: map[*listener]struct{}{}, conns: map[*conn]struct{}{}, audit: audit.New(cfg.Logger),
 	}
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.divideMemory(limits, explicit)
@@ -415,5 +417,6 @@ func (p *Proxy) Close() error {
 		c.end()
 	}
 	p.wg.Wait()
+	p.audit.Close()
 	return nil
 }

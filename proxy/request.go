@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/audit"
 	"weir/protocol"
 	"weir/proxy/filter"
 )
@@ -240,6 +241,9 @@ func (c *conn) handleDecoded(chain *filter.Chain, request pendingRequest, size i
 		return c.answer(&request, resp, frame)
 	}
 	if resp, loginErr := c.handleSASL(decoded); resp != nil || loginErr != nil {
+		if loginErr != nil && !c.login.isAudited {
+			c.auditFailure(loginErr)
+		}
 		if resp == nil {
 			return loginErr
 		}
@@ -323,6 +327,9 @@ func (c *conn) finishRequest(request *pendingRequest, sent int) error {
 	x := request.exchange
 	if x == nil {
 		return nil
+	}
+	if audit.IsDenial(x.Code) {
+		c.auditDenial(x)
 	}
 	x.Took = took
 	x.Answered = sent

@@ -40,6 +40,8 @@ type SASL struct {
 // request goroutine uses it.
 type clientLogin struct {
 	mechanism  string
+	claimed    string    // the principal that the client has named
+	isAudited  bool      // the failure of the ongoing login is in the audit trail
 	ongoing    login     // nil if no login is in progress
 	user       string    // empty until the client has authenticated
 	sessionEnd time.Time // the end of the session; zero means never
@@ -67,8 +69,10 @@ func (c *conn) checkLogin(h protocol.Header, size int) error {
 		return fmt.Errorf("%w: %s from a client that is not authenticated",
 			protocol.ErrMalformed, api.Name)
 	case !login.sessionEnd.IsZero() && c.proxy.cfg.Now().After(login.sessionEnd):
-		return fmt.Errorf("%w: the session of user %q has expired without re-authentication",
+		err := fmt.Errorf("%w: the session of user %q has expired without re-authentication",
 			errLogin, login.user)
+		c.auditFailure(err)
+		return err
 	}
 	return nil
 }
@@ -114,6 +118,7 @@ func (c *conn) startLogin(r *kmsg.SASLHandshakeRequest) (kmsg.Response, error) {
 		return resp, fmt.Errorf("%w: SaslHandshake v0 is not supported; use version 1", errLogin)
 	}
 	resp.SupportedMechanisms = config.names()
+	c.login.claimed, c.login.isAudited = "", false
 	c.login.mechanism = r.Mechanism
 	c.login.ongoing = config.begin(r.Mechanism)
 	if c.login.ongoing == nil {
@@ -133,15 +138,18 @@ func (c *conn) continueLogin(r *kmsg.SASLAuthenticateRequest) (kmsg.Response, er
 		resp.ErrorMessage = kmsg.StringPtr("SaslAuthenticate does not follow a SaslHandshake.")
 		return resp, nil
 	}
+	if login.claimed == "" {
+		login.claimed = sasl.ClaimedPrincipal(login.mechanism, r.SASLAuthBytes)
+	}
 	answer, err := login.ongoing.Step(r.SASLAuthBytes)
 	if errors.Is(err, sasl.ErrUnavailable) {
 		return nil, fmt.Errorf("%w: %w", errLogin, err)
 	}
 	user := login.ongoing.User() // empty until the last step
 	expires := login.ongoing.Expires()
-	if e, ok := login.ongoing.(*exchange); ok && e.refused() != "" {
-		c.cluster.warnLimited("token "+e.refused(), "rejected a client's bearer token", "client",
-			c.client.Remote, "error", e.refused())
+	if e, ok := login.ongoing.(*exchange); ok && e.refused() != "" && !login.isAudited {
+		c.auditFailure(errors.New("rejected a client's bearer token: " + e.refused()))
+		login.isAudited = true
 	}
 	if err == nil && user != "" && login.user != "" && user != login.user {
 		err = fmt.Errorf("user %q cannot re-authenticate as %q", login.user, user)

@@ -104,6 +104,8 @@ type Exchange struct {
 	Bytes    int           // the size of the request frame
 	Answered int           // the size of the response frame; set for After
 	Code     protocol.Code // the error code of a refusal; set for After
+	// DeniedTopic is a topic for which a filter has set an authorization error, for the audit trail.
+	DeniedTopic string
 	// A filter may set it to send the request twice; the client gets the second response.
 	Twice bool
 

@@ -59,6 +59,7 @@ func (f *Filter) hideTopics(x *filter.Exchange, req kmsg.Request) (kmsg.Response
 	w := filter.Walker{
 		Name: func(k filter.Kind, name *string) filter.Fate {
 			if k == filter.TopicName && f.decide(x, name) == denied {
+				x.DeniedTopic = *name
 				*name += deniedSuffix
 				hasDeniedName = true
 				x.Code = protocol.TopicAuthorizationFailed
@@ -68,6 +69,7 @@ func (f *Filter) hideTopics(x *filter.Exchange, req kmsg.Request) (kmsg.Response
 		TopicID: func(id *[16]byte, _ string) filter.Fate {
 			// The ids in a heartbeat only confirm an assignment.
 			if !assignsIDs(x.Key) && f.isDenied(x, f.ids.Name(*id)) {
+				x.DeniedTopic = f.ids.Name(*id)
 				f.ids.Hide(id)
 				x.Code = protocol.TopicAuthorizationFailed
 			}
@@ -125,7 +127,11 @@ func (f *Filter) refuseFetch(x *filter.Exchange, q *kmsg.FetchRequest) kmsg.Resp
 		if name == "" {
 			name = f.ids.Name(id)
 		}
-		return f.decide(x, &name) == denied
+		if f.decide(x, &name) != denied {
+			return false
+		}
+		x.DeniedTopic = name
+		return true
 	}, protocol.TopicAuthorizationFailed)
 	if resp != nil {
 		x.Code = protocol.TopicAuthorizationFailed
