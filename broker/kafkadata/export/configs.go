@@ -23,7 +23,8 @@ func (m *Metadata) configForKafka(rec *controller.ConfigRecord) controller.Recor
 		return rec
 	}
 	report := func(why string) {
-		m.LeftOut = append(m.LeftOut, fmt.Sprintf("%s%s=%s: %s", resourceName(rec), rec.Name, *rec.Value, why))
+		m.LeftOut = append(m.LeftOut, fmt.Sprintf("%s%s=%s: %s", resourceName(rec), rec.Name,
+			config.Redact(rec.Name, *rec.Value), why))
 	}
 	s := config.Lookup(scope, rec.Name)
 	isTopic := scope == config.TopicScope

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -94,6 +95,10 @@ func TestDirectory(t *testing.T) {
 	forKafka := MetadataOf(m, false)
 	if err := d.Finish(Owner{ClusterID: "cluster", NodeID: 1}, forKafka, 1); err != nil {
 		t.Fatal(err)
+	}
+	checkpoint, err := os.Stat(filepath.Join(d.path, metadata.DirName, metadata.CheckpointName(forKafka.Offset, forKafka.Epoch)))
+	if err != nil || runtime.GOOS != "windows" && checkpoint.Mode()&0o007 != 0 {
+		t.Errorf("the checkpoint is missing, or others can read it: %v", err)
 	}
 	if len(forKafka.LeftOut) != 2 || !strings.HasPrefix(forKafka.LeftOut[0], "topic orders-2: branch.source=kafka:9092: ") {
 		t.Errorf("left out: %q", forKafka.LeftOut)
