@@ -28,6 +28,7 @@ import (
 	"weir/console/registry"
 	"weir/internal/audit"
 	"weir/internal/httpmemory"
+	"weir/registry/remote"
 	"weir/web"
 )
 
@@ -69,7 +70,8 @@ type Config struct {
 	Traffic func() metrics.Traffic
 	Log     *slog.Logger
 
-	schemas *registry.Registry
+	schemas          *registry.Registry
+	schemasTransport http.RoundTripper // nil for the default
 }
 
 // Console serves the pages of a cluster.
@@ -118,6 +120,9 @@ func New(c Config) (*Console, error) {
 	}
 	gate, err := newGate(c)
 	if err != nil {
+		return nil, err
+	}
+	if c.schemasTransport, err = remote.NewTransport(c.Client, "schema.registry."); err != nil {
 		return nil, err
 	}
 	c.schemas = newRegistry(c)

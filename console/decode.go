@@ -25,7 +25,7 @@ func newRegistry(config Config) *registry.Registry {
 		return registry.New(registry.Config{URLs: []string{"http://localhost"}, Location: "this broker"})
 	}
 	p := config.Client
-	c := registry.Config{User: p[registryUser]}
+	c := registry.Config{User: p[registryUser], Transport: config.schemasTransport}
 	for url := range strings.SplitSeq(p[registryURL], ",") {
 		if url = strings.TrimSpace(url); url != "" {
 			c.URLs = append(c.URLs, url)

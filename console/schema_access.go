@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strings"
@@ -21,13 +22,14 @@ func (c Config) registryFor(p *web.Place) *registry.Registry {
 	if c.schemas == nil || !c.registryKnowsUsers() {
 		return c.schemas
 	}
-	return c.schemas.ForUser(&callerTransport{p, c.Registry})
+	return c.schemas.ForUser(&callerTransport{p, c.Registry, cmp.Or(c.schemasTransport, http.DefaultTransport)})
 }
 
 // callerTransport sends requests as the latest caller of a place.
 type callerTransport struct {
 	place *web.Place
 	own   func(*web.Caller) http.RoundTripper // Config.Registry
+	next  http.RoundTripper                   // to another registry
 }
 
 func (t *callerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -36,7 +38,7 @@ func (t *callerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 	r = r.Clone(r.Context())
 	t.place.Caller().Credentials.Authorize(r)
-	return http.DefaultTransport.RoundTrip(r)
+	return t.next.RoundTrip(r)
 }
 
 // guardsRegistry reports whether the console decides what the user may do with schemas.
