@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"log/slog"
 	"net"
+	"net/http"
 	"time"
 
 	"weir/broker/datadir"
@@ -31,6 +32,8 @@ type Config struct {
 	SchemaRegistry []string
 	// SchemaRegistryUser logs the broker in to that registry, as name:password. It may be empty.
 	SchemaRegistryUser string
+	// SchemaRegistryTransport sends the requests to that registry. Nil connects to its URLs.
+	SchemaRegistryTransport http.RoundTripper
 
 	// The clock, random numbers and network of the broker. Nil stands for the real ones.
 	Now    func() time.Time
@@ -96,6 +99,6 @@ func (c Config) forNode() node.Config {
 		Settings: c.Settings, Logger: c.Logger, Version: c.Version, LoginFile: c.LoginFile, Spans: c.Spans,
 		SchemaRegistry: c.SchemaRegistry, SchemaRegistryUser: c.SchemaRegistryUser, Now: c.Now, Rand: c.Rand,
 		Dial: c.Dial, Listen: c.Listen, ListenPacket: c.ListenPacket, FS: c.FS, MetadataFS: c.MetadataFS,
-		CatchUp: c.catchUp, Budget: c.budget,
+		SchemaRegistryTransport: c.SchemaRegistryTransport, CatchUp: c.catchUp, Budget: c.budget,
 	}
 }

@@ -56,6 +56,7 @@ var SupportedFeatures = []FeatureRange{
 	{Name: FindingsVersion, Min: 0, Max: 1},
 	{Name: FollowVersion, Min: 0, Max: 1},
 	{Name: HealingVersion, Min: 0, Max: 1},
+	{Name: RelayVersion, Min: 0, Max: 1},
 	{Name: SecurityVersion, Min: 0, Max: 1},
 }
 
@@ -105,10 +106,14 @@ func MissingFeatures(m *Image, s *config.Static) []Record {
 // it once AllSupport it. No record needs it, so it is never finalized.
 const FindingsVersion = "weir.findings.version"
 
+// RelayVersion is the feature of brokers that accept connections for the HTTP callers of other brokers.
+// It is never finalized.
+const RelayVersion = "weir.relay.version"
+
 // IsOnDemand reports whether the first record that needs a feature finalizes it.
 func IsOnDemand(name string) bool {
 	return name == SecurityVersion || name == FollowVersion || name == HealingVersion || name == BalanceVersion ||
-		name == FindingsVersion
+		name == FindingsVersion || name == RelayVersion
 }
 
 // unifyMinISR gives all brokers the same min.insync.replicas, which eligible leader replicas

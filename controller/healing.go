@@ -7,9 +7,15 @@ const HealingVersion = "weir.healing.version"
 // AllSupport reports whether every registered broker supports an on-demand feature.
 func (m *brokerTable) AllSupport(feature string) bool {
 	for _, b := range m.brokers {
-		if f, ok := b.feature(feature); !ok || f.Max < 1 {
+		if !b.Supports(feature) {
 			return false
 		}
 	}
 	return true
+}
+
+// Supports reports whether a broker supports an on-demand feature.
+func (b *Broker) Supports(feature string) bool {
+	f, ok := b.feature(feature)
+	return ok && f.Max >= 1
 }

@@ -247,12 +247,21 @@ func verifyServer(shown []*x509.Certificate, trusted *x509.CertPool) error {
 	if len(shown) == 0 {
 		return errors.New("the server presented no certificate")
 	}
+	return verifyChain(shown, trusted, x509.ExtKeyUsageServerAuth)
+}
+
+// VerifyClient checks a client's chain, which must not be empty, against the trust store.
+func (s *SSL) VerifyClient(shown []*x509.Certificate) error {
+	return verifyChain(shown, s.current().trusted, x509.ExtKeyUsageClientAuth)
+}
+
+func verifyChain(shown []*x509.Certificate, trusted *x509.CertPool, usage x509.ExtKeyUsage) error {
 	leaf := shown[0]
 	between := x509.NewCertPool()
 	for _, c := range shown[1:] {
 		between.AddCert(c)
 	}
-	_, err := leaf.Verify(x509.VerifyOptions{Roots: trusted, Intermediates: between})
+	_, err := leaf.Verify(x509.VerifyOptions{Roots: trusted, Intermediates: between, KeyUsages: []x509.ExtKeyUsage{usage}})
 	return err
 }
 

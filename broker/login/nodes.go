@@ -71,6 +71,9 @@ func (x *Logins) metadata() *controller.Image {
 	return nil
 }
 
+// InterBrokerListener returns the name of the listener that Brokers connects to.
+func (x *Logins) InterBrokerListener() string { return x.nodes.listener }
+
 // Brokers returns a Dial that connects to the inter-broker listeners of other brokers.
 func (x *Logins) Brokers(dial Dial) Dial {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {

@@ -82,7 +82,9 @@ func newConn(s *Server, nc net.Conn, l *Listener) *conn {
 		c.session.Peer = c
 	}
 	c.markUsed()
-	if c.security = s.logins.Listener(l.Endpoint.Name); c.security != nil {
+	if caller, ok := nc.(*callerConn); ok {
+		c.session.Principal = caller.principal
+	} else if c.security = s.logins.Listener(l.Endpoint.Name); c.security != nil {
 		c.setUpSecurity()
 	}
 	return c
@@ -157,10 +159,10 @@ func (c *conn) prepare() bool {
 	if c.security != nil && !c.authenticate() {
 		return false
 	}
-	if c.passStream() {
-		return false
+	if _, isCaller := c.nc.(*callerConn); isCaller {
+		return c.waitForBroker()
 	}
-	return c.waitForBroker()
+	return !c.passStream() && c.waitForBroker() && !c.passRelay()
 }
 
 // waitForBroker waits until the broker can answer clients. It returns false when the connection is

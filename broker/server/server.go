@@ -67,6 +67,8 @@ type Server struct {
 	api           *api.Server  // set before ready is closed
 	entries       []*api.Entry // by key
 	streams       Streams
+	listeners     []*Listener
+	services      atomic.Pointer[Services]
 	logins        *login.Logins
 	log           *slog.Logger
 	audit         *audit.Log
@@ -124,6 +126,7 @@ func newServer(c Config) *Server {
 	s := &Server{
 		entries:       api.Entries(),
 		streams:       c.Streams,
+		listeners:     c.Listeners,
 		logins:        c.Logins,
 		log:           c.Log,
 		audit:         cmp.Or(c.Audit, audit.New(c.Log)),

@@ -19,7 +19,10 @@ import (
 
 // Slot has the latest run of a broker. A handle embeds it, so that packages below broker reach the
 // node without an exported method of the handle.
-type Slot struct{ latest atomic.Pointer[Node] }
+type Slot struct {
+	latest   atomic.Pointer[Node]
+	services atomic.Pointer[server.Services]
+}
 
 func (s *Slot) self() *Slot { return s }
 
@@ -30,7 +33,23 @@ type Handle interface{ self() *Slot }
 func Of(h Handle) *Node { return h.self().latest.Load() }
 
 // Store makes n the latest node of a handle.
-func Store(h Handle, n *Node) { h.self().latest.Store(n) }
+func Store(h Handle, n *Node) {
+	h.self().latest.Store(n)
+	if services := h.self().services.Load(); services != nil {
+		n.serving.server.SetServices(*services)
+	}
+}
+
+// SetServices lets other brokers reach the HTTP services of a handle, in this run and all later ones.
+func SetServices(h Handle, services server.Services) {
+	h.self().services.Store(&services)
+	Of(h).serving.server.SetServices(services)
+}
+
+// DialCaller returns an in-memory Kafka connection with a caller's principal and address.
+func (n *Node) DialCaller(who login.Caller) (net.Conn, error) {
+	return n.serving.server.DialCaller(who)
+}
 
 // ID returns node.id.
 func (n *Node) ID() int32 { return n.nodeID }

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"log/slog"
 	"net"
+	"net/http"
 	"strings"
 	"time"
 
@@ -19,19 +20,20 @@ import (
 
 // Config is broker.Config with its defaults filled in, and what outlasts a run.
 type Config struct {
-	Settings           *config.Static
-	Logger             *slog.Logger
-	Version            string
-	LoginFile          string
-	Spans              *otel.Exporter
-	SchemaRegistry     []string
-	SchemaRegistryUser string
-	Now                func() time.Time
-	Rand               func(b []byte)
-	Dial               func(ctx context.Context, network, address string) (net.Conn, error)
-	Listen             func(network, address string) (net.Listener, error) // may be nil
-	ListenPacket       func(network, address string) (net.PacketConn, error)
-	FS, MetadataFS     vfs.FS
+	Settings                *config.Static
+	Logger                  *slog.Logger
+	Version                 string
+	LoginFile               string
+	Spans                   *otel.Exporter
+	SchemaRegistry          []string
+	SchemaRegistryUser      string
+	SchemaRegistryTransport http.RoundTripper
+	Now                     func() time.Time
+	Rand                    func(b []byte)
+	Dial                    func(ctx context.Context, network, address string) (net.Conn, error)
+	Listen                  func(network, address string) (net.Listener, error) // may be nil
+	ListenPacket            func(network, address string) (net.PacketConn, error)
+	FS, MetadataFS          vfs.FS
 
 	Budget  *budget.Budget // nil for a part of the process's budget
 	CatchUp time.Duration  // how long requests wait for newer metadata; 0 for maxCatchUp
