@@ -31,14 +31,36 @@ type Config struct {
 // Key names an instance.
 type Key struct{ Group, Name string }
 
-// Pool has the instances of a REST proxy.
+// Owner is who may use an instance.
+type Owner struct {
+	Name string
+	User string // if set, all owners with this user get at most half of the instances
+	// Hold, if set, keeps the owner's Config.Admin open until release is called.
+	Hold func() (release func())
+}
+
+// Pool has the instances of one owner.
 type Pool struct {
 	Config
+	owner Owner
 	keep      time.Duration // keepUnread
+	*table
+}
+
+// table has the instances of all owners.
+type table struct {
 	mu        sync.Mutex
-	instances map[Key]*entry
+	instances map[ownedKey]*entry
+	isClosed bool
 	closing   sync.WaitGroup // instances that leave their groups
 }
+
+type ownedKey struct {
+	owner string
+	Key
+}
+
+func (p *Pool) owned(key Key) ownedKey { return ownedKey{p.owner.Name, key} }
 
 // entry is an instance with its time-out.
 type entry struct {
@@ -46,11 +68,37 @@ type entry struct {
 	idle   *time.Timer
 	unused *time.Timer // ends before idle
 	busy   int         // requests that use the instance now
+	release func() // from Owner.Hold; may be nil
+}
+
+func (e *entry) close() {
+	e.Instance.close()
+	if e.release != nil {
+		e.release()
+	}
 }
 
 // NewPool returns a pool without instances.
 func NewPool(c Config) *Pool {
-	return &Pool{Config: c, keep: keepUnread, instances: map[Key]*entry{}}
+	return &Pool{Config: c, keep: keepUnread, table: &table{instances: map[ownedKey]*entry{}}}
+}
+
+// For returns the pool of another owner, which shares p's limit, and is closed with it.
+func (p *Pool) For(owner Owner, client []kgo.Opt, dial DialFunc, admin *kadm.Client) *Pool {
+	other := *p
+	other.owner, other.Client, other.Dial, other.Admin = owner, client, dial, admin
+	return &other
+}
+
+// isFull reports whether the owner may create no more instances.
+func (p *Pool) isFull() bool {
+	own := 0
+	for _, e := range p.instances {
+		if p.owner.User != "" && e.pool.owner.User == p.owner.User {
+			own++
+		}
+	}
+	return p.isClosed || len(p.instances) >= p.Limit || 2*own >= p.Limit
 }
 
 // Create adds an instance. It does not connect to the cluster yet.
@@ -58,15 +106,18 @@ func (p *Pool) Create(key Key, settings Settings) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
-	case p.instances[key] != nil:
+	case p.instances[p.owned(key)] != nil:
 		return ErrExists
-	case len(p.instances) >= p.Limit:
+	case p.isFull():
 		return ErrTooMany
 	}
 	e := &entry{Instance: newInstance(p, key, settings)}
+	if p.owner.Hold != nil {
+e.release = p.owner.Hold()
+}
 	e.idle = time.AfterFunc(p.Idle, func() { p.expire(key, e) })
 	e.unused = time.AfterFunc(p.keep, func() { p.freeMemory(e) })
-	p.instances[key] = e
+	p.instances[p.owned(key)] = e
 	return nil
 }
 
@@ -74,7 +125,7 @@ func (p *Pool) Create(key Key, settings Settings) error {
 // function returns.
 func (p *Pool) UseInstance(key Key, do func(*Instance) error) error {
 	p.mu.Lock()
-	e := p.instances[key]
+	e := p.instances[p.owned(key)]
 	if e == nil {
 		p.mu.Unlock()
 		return ErrNotFound
@@ -87,7 +138,7 @@ func (p *Pool) UseInstance(key Key, do func(*Instance) error) error {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		e.busy--
-		if e.busy == 0 && p.instances[key] == e {
+		if e.busy == 0 && p.instances[p.owned(key)] == e {
 			e.idle.Reset(p.Idle)
 			e.unused.Reset(p.keep)
 		}
@@ -98,12 +149,12 @@ func (p *Pool) UseInstance(key Key, do func(*Instance) error) error {
 // Delete removes an instance, and waits until it has left its group.
 func (p *Pool) Delete(key Key) error {
 	p.mu.Lock()
-	e := p.instances[key]
+	e := p.instances[p.owned(key)]
 	if e == nil {
 		p.mu.Unlock()
 		return ErrNotFound
 	}
-	p.remove(key, e)
+	p.remove(e)
 	p.mu.Unlock()
 	defer p.closing.Done()
 	e.close()
@@ -112,21 +163,21 @@ func (p *Pool) Delete(key Key) error {
 
 // remove takes an instance out of the pool. The caller has locked the pool, and closes the
 // instance.
-func (p *Pool) remove(key Key, e *entry) {
+func (p *Pool) remove(e *entry) {
 	e.idle.Stop()
 	e.unused.Stop()
-	delete(p.instances, key)
+	delete(p.instances, e.pool.owned(e.key))
 	p.closing.Add(1)
 }
 
 // expire closes an instance that had no request for a long time.
 func (p *Pool) expire(key Key, e *entry) {
 	p.mu.Lock()
-	if e.busy > 0 || p.instances[key] != e {
+	if e.busy > 0 || p.instances[p.owned(key)] != e {
 		p.mu.Unlock()
 		return
 	}
-	p.remove(key, e)
+	p.remove(e)
 	p.mu.Unlock()
 	defer p.closing.Done()
 	p.Log.Info("closed an idle consumer instance of the REST proxy",
@@ -134,17 +185,17 @@ func (p *Pool) expire(key Key, e *entry) {
 	e.close()
 }
 
-// Close closes all instances.
+// Close closes the instances of all owners.
 func (p *Pool) Close() {
 	p.mu.Lock()
-	for key, e := range p.instances {
-		p.remove(key, e)
+	for _, e := range p.instances {
+		p.remove(e)
 		go func() {
 			defer p.closing.Done()
 			e.close()
 		}()
 	}
-	p.Limit = 0
+	p.isClosed = true
 	p.mu.Unlock()
 	p.closing.Wait()
 }

@@ -32,6 +32,10 @@ type Config struct {
 	// Schemas converts keys and values that have a schema. Without it, such records are refused.
 	Schemas *schemas.Client
 
+	// Consumers, from NewConsumers, is shared with the APIs of other owners, and outlasts this one. It may be nil.
+	Consumers *consumer.Pool
+	Owner consumer.Owner
+
 	Instances  consumer.Settings // what clients do not choose for their consumer instances
 	Idle       time.Duration     // an instance without a request for so long is closed
 	FetchBytes int64             // the largest answer to a request for records
@@ -45,6 +49,11 @@ type API struct {
 	admin     *kadm.Client
 	consumers *consumer.Pool
 	routes    http.Handler
+}
+
+// NewConsumers returns an empty pool of consumer instances.
+func NewConsumers(c Config) *consumer.Pool {
+	return consumer.NewPool(consumer.Config{Idle: c.Idle, Limit: httpmemory.Scale(maxInstances), Log: c.Log})
 }
 
 // New returns the handler. It connects to the cluster with the first request.
@@ -61,21 +70,16 @@ func New(c Config) (*API, error) {
 		return nil, err
 	}
 	dial, _ := client.OptValue(kgo.Dialer).(func(context.Context, string, string) (net.Conn, error))
-	a.consumers = consumer.NewPool(consumer.Config{
-		Client: slices.Concat(c.Client, c.Consumer),
-		Dial:   dial,
-		Admin:  a.admin,
-		Idle:   c.Idle,
-		Limit:  httpmemory.Scale(maxInstances),
-		Log:    c.Log,
-	})
+	a.consumers = cmp.Or(c.Consumers, NewConsumers(c)).For(c.Owner, slices.Concat(c.Client, c.Consumer), dial, a.admin)
 	a.routes = a.newRoutes()
 	return a, nil
 }
 
 // Close closes the consumer instances, and disconnects from the cluster.
 func (a *API) Close() {
-	a.consumers.Close()
+	if a.Consumers == nil {
+a.consumers.Close()
+}
 	a.producer.Client.Close()
 	a.admin.Close()
 }

@@ -69,3 +69,8 @@ func badRequest(format string, args ...any) *apiError {
 }
 
 func missingField(name string) *apiError { return badRequest("The field %s is missing", name) }
+
+func isExplained(err error) bool {
+	_, ok := errors.AsType[*cluster.Error](err)
+	return ok
+}

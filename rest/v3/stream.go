@@ -78,7 +78,7 @@ func (a *API) readStream(q *request, parts *httpmemory.Stream, out chan<- *pendi
 		switch {
 		case errors.Is(err, io.EOF):
 			return
-		case errors.Is(err, errTooLarge), httpmemory.IsRefusal(err):
+		case errors.Is(err, errTooLarge), httpmemory.IsRefusal(err), isExplained(err):
 			isJSON = false
 		case err != nil:
 			err, isJSON = explainJSON(err)
