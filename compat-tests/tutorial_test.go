@@ -21,6 +21,8 @@ func TestTutorial(t *testing.T) { runPage(t, "tutorial.md") }
 
 func TestBackupPage(t *testing.T) { runPage(t, "backup.md") }
 
+func TestSecurityPage(t *testing.T) { runPage(t, "security.md") }
+
 // runPage checks that a page's commands run in one shell, with free ports, and print what the page shows.
 func runPage(t *testing.T, name string) {
 	long(t)
@@ -38,7 +40,7 @@ func runPage(t *testing.T, name string) {
 		t.Fatal(err)
 	}
 	page := string(text)
-	for _, port := range []string{"9092", "9093", "9094", "9192", "9193", "9194"} {
+	for _, port := range []string{"9092", "9093", "9094", "9192", "9193", "9194", "8081", "8082", "8443"} {
 		page = strings.ReplaceAll(page, "127.0.0.1:"+port, FreeAddress(t))
 	}
 	steps := tutorialStep.FindAllStringSubmatch(page, -1)

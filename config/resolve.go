@@ -152,6 +152,10 @@ func (s *Static) checkValues() ([]Warning, error) {
 			if !s.IsSet("schema.registry.listeners") {
 				idle.ever = append(idle.ever, e.key)
 			}
+		case isHTTPSConfig(e.key):
+			if !s.hasHTTPS() {
+				idle.ever = append(idle.ever, e.key)
+			}
 		case s.isPluginSetting(e.key):
 		case isForeign(e.key):
 			ignored = append(ignored, e.key)

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"slices"
 	"strings"
 
 	"weir/internal/weburl"
@@ -13,16 +14,24 @@ var httpTable = []Setting{
 	{Name: "control.enable", Type: Boolean, Default: "false", Honoured: true, Weir: true,
 		Doc: "For tests: serve the control API on the HTTP listener, at a secret address that the " +
 			"broker prints. It can read and write everything, inject faults and stop the broker."},
+	{Name: "http.authentication.listener.names", Type: List, Honoured: true, Weir: true,
+		Doc: "The Kafka listeners whose authentication applies to all HTTP ports. A caller must " +
+			"satisfy one of them. Default: the strictest client listeners."},
 	{Name: "http.hosts", Type: List, Honoured: true, Weir: true, Rule: &hostNames,
 		Doc: "Additional host names of the HTTP listener. IP addresses, localhost, the machine's " +
 			"name and the hosts of listeners are always allowed."},
 	{Name: "http.listeners", Type: List, Default: "HTTP://127.0.0.1:8092", Honoured: true,
 		Weir: true, Rule: &httpListeners,
-		Doc: "Addresses of the web console, /metrics, /healthz and /readyz, as HTTP://host:port or " +
-			"host:port. If the default port is taken, Weir uses a free one. Empty disables the " +
-			"listener."},
+		Doc: "Addresses of the web console, /metrics, /healthz and /readyz, as HTTP://host:port, " +
+			"HTTPS://host:port or host:port. If the default port is taken, Weir uses a free one. Empty disables the " +
+			"listener. HTTPS uses the Kafka listener's stores, or else ssl.* configs with the prefix http."},
+	{Name: "http.metrics.authentication.enable", Type: Boolean, Default: "false", Honoured: true, Weir: true,
+		Doc: "Require authentication and Describe on the cluster for /metrics."},
 	{Name: "http.pprof.enable", Type: Boolean, Default: "false", Honoured: true, Weir: true,
 		Doc: "Serve the profiles of the Go runtime at /debug/pprof/ on the HTTP listener."},
+	{Name: "http.trusted.proxies", Type: List, Honoured: true, Weir: true,
+		Doc: "IP addresses or CIDR ranges of the reverse proxies whose X-Forwarded-For and " +
+			"X-Forwarded-Proto all HTTP ports accept."},
 	{Name: "reset.enable", Type: Boolean, Default: "false", Honoured: true, Weir: true,
 		Doc: "For tests: let POST /reset on the HTTP listener remove everything that clients " +
 			"have created, and load the fixtures again."},
@@ -58,7 +67,7 @@ var (
 	}
 	httpListeners = Rule{
 		Custom:       checkHTTPListeners,
-		CustomAllows: "a list of HTTP://host:port, separated by commas",
+		CustomAllows: "a list of HTTP://host:port or HTTPS://host:port, separated by commas",
 	}
 )
 
@@ -74,9 +83,9 @@ func checkHostNames(name, value string) string {
 
 func checkHTTPListeners(name, value string) string {
 	for _, item := range SplitList(value) {
-		if _, ok := httpAddress(item); !ok {
+		if _, _, ok := httpAddress(item); !ok {
 			return "Invalid value " + item + " for configuration " + name +
-				": Expected HTTP://host:port"
+				": Expected HTTP://host:port or HTTPS://host:port"
 		}
 	}
 	return ""
@@ -84,11 +93,7 @@ func checkHTTPListeners(name, value string) string {
 
 func checkRegistryListeners(name, value string) string {
 	for _, item := range SplitList(value) {
-		const secured = "https://"
-		if len(item) >= len(secured) && strings.EqualFold(item[:len(secured)], secured) {
-			item = item[len(secured):]
-		}
-		if _, ok := httpAddress(item); !ok {
+		if _, _, ok := httpAddress(item); !ok {
 			return "Invalid value " + item + " for configuration " + name +
 				": Expected http://host:port or https://host:port"
 		}
@@ -113,24 +118,42 @@ func checkRegistryURLs(name, value string) string {
 
 // httpAddress returns the host:port of an item of http.listeners. Without a host, it stands for all
 // interfaces, as in listeners.
-func httpAddress(item string) (string, bool) {
-	const scheme = "HTTP://"
-	if len(item) >= len(scheme) && strings.EqualFold(item[:len(scheme)], scheme) {
-		item = item[len(scheme):]
+func httpAddress(item string) (address string, isSecured, ok bool) {
+	if scheme, rest, _ := strings.Cut(item, "://"); strings.EqualFold(scheme, "http") || strings.EqualFold(scheme, "https") {
+		item, isSecured = rest, strings.EqualFold(scheme, "https")
 	}
-	_, _, ok := splitHostPort(item)
-	return item, ok
+	_, _, ok = splitHostPort(item)
+	return item, isSecured, ok
 }
 
-// HTTPListeners returns the addresses, host:port, of http.listeners.
+// HTTPListeners returns the addresses without TLS, host:port, of http.listeners.
 func (s *Static) HTTPListeners() []string { return s.HTTPAddresses("http.listeners") }
 
-// HTTPAddresses returns the addresses, host:port, of a setting such as http.listeners.
-func (s *Static) HTTPAddresses(setting string) []string {
+// HTTPAddresses returns the addresses without TLS, host:port, of a config such as http.listeners.
+func (s *Static) HTTPAddresses(setting string) []string { return s.httpAddresses(setting, false) }
+
+// HTTPSAddresses returns the addresses with TLS.
+func (s *Static) HTTPSAddresses(setting string) []string { return s.httpAddresses(setting, true) }
+
+func (s *Static) httpAddresses(setting string, secured bool) []string {
 	var out []string
 	for _, item := range s.List(setting) {
-		address, _ := httpAddress(item)
-		out = append(out, address)
+		if address, isSecured, _ := httpAddress(item); isSecured == secured {
+			out = append(out, address)
+		}
 	}
 	return out
+}
+
+// isHTTPSConfig reports whether a key is a TLS config with the prefix of an HTTP port, which checks the
+// value when it opens.
+func isHTTPSConfig(key string) bool {
+	port, name, _ := strings.Cut(key, ".")
+	return (port == "http" || port == "rest") && strings.HasPrefix(name, "ssl.") &&
+		(name == "ssl.client.authentication" || Lookup(BrokerScope, name) != nil)
+}
+
+func (s *Static) hasHTTPS() bool {
+	return slices.ContainsFunc([]string{"http.listeners", "rest.listeners", "schema.registry.listeners"},
+		func(name string) bool { return len(s.HTTPSAddresses(name)) > 0 })
 }

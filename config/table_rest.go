@@ -15,6 +15,10 @@ var restTable = []Setting{
 		Doc: "Serve version 2 of the REST proxy's API."},
 	{Name: "rest.api.v3.enable", Type: Boolean, Default: "true", Honoured: true, Weir: true,
 		Doc: "Serve version 3 of the REST proxy's API."},
+	{Name: "rest.authentication.method", Type: String, Null: true, Honoured: true, Weir: true,
+		Rule: &Rule{Words: []string{"BASIC", "NONE"}, Fold: true},
+		Doc: "With NONE, the REST proxy admits everybody as User:ANONYMOUS. Otherwise its callers " +
+			"authenticate like Kafka clients."},
 	{Name: "rest.consumer.instance.timeout.ms", Type: Int, Default: "300000", Honoured: true,
 		Weir: true, Rule: &atLeast1,
 		Doc: "How long the REST proxy keeps a consumer instance that gets no request."},
@@ -34,8 +38,8 @@ var restTable = []Setting{
 		Doc: "A part of the names that the REST proxy gives consumer instances. It tells several " +
 			"proxies apart."},
 	{Name: "rest.listeners", Type: List, Honoured: true, Weir: true, Rule: &httpListeners,
-		Doc: "Addresses, each as HTTP://host:port or host:port, at which this broker serves a " +
-			"REST proxy."},
+		Doc: "Addresses, each as HTTP://host:port, HTTPS://host:port or host:port, at which this broker serves a " +
+			"REST proxy. Its own ssl.* configs have the prefix rest."},
 	{Name: "rest.schema.registry.url", Type: List, Honoured: true, Weir: true,
 		Rule: &registryURLs,
 		Doc: "The address of the schema registry that the REST proxy uses. Default: " +

@@ -44,7 +44,9 @@ func (s *server) admit(q *request, needs permission) error {
 	if s.LogIn != nil {
 		user, err := s.LogIn(q.Request)
 		if errors.Is(err, ErrLogin) {
-			q.w.Header().Set("WWW-Authenticate", "Basic realm="+strconv.Quote(s.Realm))
+			if q.w.Header().Get("WWW-Authenticate") == "" {
+				q.w.Header().Set("WWW-Authenticate", "Basic realm="+strconv.Quote(s.Realm))
+			}
 			return &state.Error{Code: codeNoLogin, Message: "Unauthorized: " + err.Error()}
 		}
 		if err != nil {

@@ -134,12 +134,13 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		r, stop = p.whileValid(w, r, who)
 		defer stop()
 	}
-	if p.config.Audit != nil {
-		recorded := &statusWriter{ResponseWriter: w, status: http.StatusOK}
-		defer func() { p.audit(r, who, recorded.status) }()
-		w = recorded
+	if p.config.Audit == nil {
+		handler.ServeHTTP(w, r)
+		return
 	}
-	handler.ServeHTTP(w, r)
+	e := audit.Event{Principal: who.Principal, Listener: p.config.Gate.Service, Operation: r.Method,
+		Resource: r.URL.Path, Detail: r.URL.RawQuery}
+	web.Audited(p.config.Audit, e, v3.IsAdministrative(r), handler).ServeHTTP(w, r)
 }
 
 // whileValid ends a request when its caller is revoked. A stream of records has no other time limit.

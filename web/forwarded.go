@@ -70,6 +70,10 @@ func (p Proxies) resolve(next http.Handler) http.Handler {
 		}
 		r = r.WithContext(context.WithValue(r.Context(), forwardedKey{}, true))
 		r.RemoteAddr = netip.AddrPortFrom(ip, 0).String()
+		if IsSecure(r) { // for links in responses
+			r.URL = new(*r.URL)
+			r.URL.Scheme = "https"
+		}
 		next.ServeHTTP(w, r)
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/audit"
 	"weir/internal/budget"
 	"weir/internal/httpmemory"
 	"weir/internal/socket"
@@ -43,6 +44,7 @@ type Config struct {
 	SecuredAddresses []string
 	TLS              *tls.Config
 	Proxies          Proxies
+	Audit            *audit.Log // gets rejected client certificates; may be nil
 	// AnyPort makes the server use a free port if the port in Addresses is in use. With AnyPort,
 	// Start returns no errors: if it cannot listen, it logs the reason, and there are no pages.
 	AnyPort bool
@@ -139,7 +141,13 @@ func (s *Server) serve(c Config, l net.Listener, pages http.Handler, secured boo
 	all := newConnections(cmp.Or(c.MaxConnections, maxConnections), cmp.Or(c.Budget, budget.Process()))
 	server := &http.Server{
 		Handler:     openMemory(c.Log).Serve(c.Proxies.resolve(allowOrigins(c, guarded))),
-		ConnContext: all.add, ConnState: all.follow,
+		ConnContext: all.add,
+		ConnState: func(conn net.Conn, state http.ConnState) {
+			all.follow(conn, state)
+			if state == http.StateClosed {
+				auditHandshake(c.Audit, conn)
+			}
+		},
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: bodyTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: maxHeaderBytes,
 		ErrorLog:       slog.NewLogLogger(c.Log.Handler(), slog.LevelDebug),

@@ -30,6 +30,21 @@ const (
 // Path returns the path at which ServeHTTP serves the API. It contains the secret.
 func (c *Control) Path() string { return Prefix + c.secret }
 
+// OperationOf returns the operation that a request names, if its path has the secret.
+func (c *Control) OperationOf(r *http.Request) (name string, ok bool) {
+	secret, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), "/")
+	if subtle.ConstantTimeCompare([]byte(secret), []byte(c.secret)) != 1 {
+		return "", false
+	}
+	return name, true
+}
+
+// IsAdministrative reports whether an operation changes something other than records.
+func IsAdministrative(operation string) bool {
+	_, verb, _ := strings.Cut(operation, "/")
+	return !slices.Contains([]string{"", "read", "write", "describe", "wait", "list", "get"}, verb)
+}
+
 // ServeHTTP serves the operations below Path.
 func (c *Control) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	result, err := c.serve(w, httpmemory.Trust(r))
@@ -53,8 +68,8 @@ func (c *Control) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (c *Control) serve(w http.ResponseWriter, r *http.Request) (any, error) {
-	secret, name, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), "/")
-	if subtle.ConstantTimeCompare([]byte(secret), []byte(c.secret)) != 1 {
+	name, ok := c.OperationOf(r)
+	if !ok {
 		return nil, notFound("this is not the control_url of this broker; the URL changes at each start")
 	}
 	if r.Method != http.MethodPost {

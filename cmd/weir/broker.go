@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"runtime"
@@ -91,6 +90,7 @@ func runBroker(flags settingFlags, p process) error {
 	if err != nil {
 		return err
 	}
+	defer now.entry.audit.Close()
 	defer pages.Close()
 	more, err := listenForServices(static, &now, p.environ, log)
 	if err != nil {
@@ -100,10 +100,10 @@ func runBroker(flags settingFlags, p process) error {
 	now.rest = more.rest.server
 	spans := otel.New(p.environ, versionText(nil), log)
 	defer spans.Close()
-	started, err := flags.ephemeral.startNodes(ctx, broker.Config{Settings: static, Logger: log,
-		Version:   programVersion(),
-		LoginFile: loginFile(p.environ), Spans: spans, Listen: container.Listen(static),
-		SchemaRegistry: now.registry.urls(), SchemaRegistryUser: now.registry.reader})
+	setup := broker.Config{Settings: static, Logger: log, Version: programVersion(),
+		LoginFile: loginFile(p.environ), Spans: spans, Listen: container.Listen(static)}
+	more.registry.offerTo(&setup)
+	started, err := flags.ephemeral.startNodes(ctx, setup)
 	if err != nil {
 		if ctx.Err() != nil {
 			logStop(ctx, log)
@@ -112,9 +112,7 @@ func runBroker(flags settingFlags, p process) error {
 		return err
 	}
 	now.store(started.first)
-	if err := more.start(static, started.first, log); err != nil {
-		return errors.Join(err, started.close())
-	}
+	more.start(log)
 	wanted.create(ctx)
 	if flags.ephemeral.on {
 		flags.ephemeral.announce(p.out, flags.ephemeral.addressesOf(static, started, pages, more), started.ready(), log)

@@ -2,49 +2,34 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"iter"
 	"log/slog"
-	"net"
 	"net/http"
-	"slices"
-	"strconv"
-	"strings"
 	"sync"
 
-	"weir/broker"
+	"weir/broker/callers"
 	"weir/broker/metrics"
 	"weir/broker/trace"
 	"weir/client"
 	"weir/config"
 	"weir/console"
-	"weir/security"
+	"weir/web"
 )
 
 // console returns the handler for the web console, which shows the cluster of this broker. The
-// console is a normal Kafka client, so the broker checks the permissions of its users.
+// console is a Kafka client for each caller, so the brokers check their permissions.
 func (b *running) console(s *config.Static, log *slog.Logger) http.Handler {
 	var lock sync.Mutex
 	var pages *console.Console
 	open := func() (*console.Console, error) {
 		lock.Lock()
 		defer lock.Unlock()
-		now := b.Load()
-		if pages != nil || now == nil {
+		if pages != nil || b.Load() == nil {
 			return pages, nil
 		}
-		setup, err := consoleSetup(s, now.ClientListeners())
+		setup, err := b.consoleSetup(s, log)
 		if err == nil {
-			setup.Log = log
-			setup.Traffic = func() metrics.Traffic { return b.Load().Traffic() }
-			setup.Trace = func(ctx context.Context, client string) (iter.Seq[trace.Exchange], bool) {
-				return b.Load().TraceProcess(ctx, client)
-			}
-			if s.String("schema.registry.url") == "" {
-				setup.Client["schema.registry.url"] = b.registry.url
-				setup.RegistryLogin = b.registry.passwords
-			}
 			pages, err = console.New(setup)
 		}
 		return pages, err
@@ -64,125 +49,56 @@ func (b *running) console(s *config.Static, log *slog.Logger) http.Handler {
 	})
 }
 
-// consoleSetup returns the client settings for the console. If clients of the broker must log in,
-// users of the console must log in too.
-func consoleSetup(s *config.Static, all []broker.ClientListener) (c console.Config, err error) {
-	l, certified, err := consoleListener(s, all)
-	if err != nil {
+// consoleSetup configures the console of a broker that has started.
+func (b *running) consoleSetup(s *config.Static, log *slog.Logger) (c console.Config, err error) {
+	if c.Gate, err = b.entry.consoleGate(); err != nil {
 		return c, err
 	}
-	d := &ownDialer{told: net.JoinHostPort(l.AdvertisedHost, strconv.Itoa(int(l.AdvertisedPort))),
-		bound: reachable(l.Bound)}
-	if l.Protocol == config.SSL || l.Protocol == config.SASLSSL {
-		get := (&config.Layers{Static: s}).ForListener(l.Name)
-		d.ssl, err = security.NewSSL(func(name string) (string, bool) {
-			// With SASL, users log in by name, so the console can use the broker's own certificate.
-			// Without SASL, that certificate would give every user the broker's permissions.
-			if l.Protocol == config.SSL &&
-				(strings.HasPrefix(name, "ssl.keystore.") || strings.HasPrefix(name, "ssl.key.")) {
-				return "", false
-			}
-			return get(name)
-		})
+	c.Name, c.ReadOnly, c.Log, c.Audit = b.entry.Address(), s.Bool("console.read.only"), log, b.entry.audit
+	c.Client = client.Properties{"bootstrap.servers": c.Name}
+	if s.String("schema.registry.url") != "" {
+		c.Client.Merge(registryClientConfigs(s))
+	} else if b.registry != nil {
+		c.Client["schema.registry.url"], c.Registry = ownRegistryURL, b.registry.Transport
 	}
-	c.Client = client.Properties{"bootstrap.servers": d.bound, "security.protocol": l.Protocol.String()}
-	for _, name := range []string{"schema.registry.url", "schema.registry.basic.auth.user.info"} {
-		c.Client[name] = s.String(name)
+	c.Traffic = func() metrics.Traffic { return b.Load().Traffic() }
+	c.Trace = func(ctx context.Context, client string) (iter.Seq[trace.Exchange], bool) {
+		return b.Load().TraceProcess(ctx, client)
 	}
-	c.Name = d.told
-	c.ReadOnly = s.Bool("console.read.only")
-	c.Dial = d.dial
-	if certified {
-		c.DialWith = d.dialWith
-	}
-	return c, err
+	return c, nil
 }
 
-// consoleListener chooses the listener that the console connects to. It prefers a listener with
-// SASL. Without an authorizer, the next choice is a listener without a login. The last choice is a
-// listener where users log in with certificates, for which certified is true.
-func consoleListener(
-	s *config.Static, all []broker.ClientListener,
-) (l *broker.ClientListener, certified bool, err error) {
-	first := func(ok func(l *broker.ClientListener) bool) bool {
-		i := slices.IndexFunc(all, func(x broker.ClientListener) bool { return ok(&x) })
-		if i >= 0 {
-			l = &all[i]
-		}
-		return i >= 0
+// consoleGate returns the console's gate. With an authorizer, it admits anonymous users only on request:
+// they are often super users, for the sake of a private listener, and the console is on by default.
+func (e *entry) consoleGate() (*web.Gate, error) {
+	gate := e.gate("console", "")
+	switch m := e.Methods(); {
+	case !e.settings.HasRole("broker"):
+		return nil, errors.New("this node has no client listener: open a broker's console")
+	case !m.Anonymous, !e.hasAuthorizer(), len(e.settings.List(callers.ListenerNames)) > 0:
+	case !m.Certificate:
+		return nil, errors.New("the console needs a listener with authentication, because this broker has an " +
+			"authorizer: add a SASL_PLAINTEXT or SASL_SSL listener, or admit User:ANONYMOUS with " +
+			callers.ListenerNames + "=" + e.Policy().Listeners()[0])
+	default:
+		gate.Authenticator = identified{gate.Authenticator}
 	}
-	is := func(p config.Protocol, auth ...string) func(l *broker.ClientListener) bool {
-		return func(l *broker.ClientListener) bool {
-			asks, _ := (&config.Layers{Static: s}).ForListener(l.Name)("ssl.client.auth")
-			return l.Protocol == p && (auth == nil || slices.Contains(auth, strings.ToLower(asks)))
-		}
-	}
-	authorizer := s.String("authorizer.class.name") != ""
-	switch {
-	case len(all) == 0:
-		return nil, false, errors.New("this node has no client listener: open a broker's console")
-	case first(is(config.SASLPlaintext)), first(is(config.SASLSSL)):
-		return l, false, nil
-	case !authorizer && (first(is(config.Plaintext)) || first(is(config.SSL, "", "none", "requested"))):
-		return l, false, nil
-	case first(is(config.SSL, "required", "requested")):
-		return l, true, nil
-	}
-	return nil, false, errors.New("the console needs a listener with authentication, because this broker has an " +
-		"authorizer: add a SASL_PLAINTEXT or SASL_SSL listener")
+	return gate, nil
 }
 
-// reachable returns an address for connections to a socket that listens on all interfaces. Such a
-// socket also accepts IPv4, and containers often have no IPv6.
-func reachable(bound string) string {
-	host, port, err := net.SplitHostPort(bound)
-	if ip := net.ParseIP(host); err == nil && ip.IsUnspecified() {
-		host = "127.0.0.1"
-	}
-	return net.JoinHostPort(host, port)
+// identified rejects anonymous callers.
+type identified struct{ web.Authenticator }
+
+func (i identified) Methods() web.Methods {
+	m := i.Authenticator.Methods()
+	m.Anonymous = false
+	return m
 }
 
-// ownDialer connects to this process's own broker at the address on which it listens, and to other
-// brokers at their advertised addresses. In a container, the advertised address of the own broker
-// may not be reachable.
-type ownDialer struct {
-	net.Dialer
-	told, bound string
-	ssl         *security.SSL
-	user        *tls.Certificate // nil for the certificate of ssl, if there is one
-}
-
-// dialWith returns the function to connect as a user with a certificate.
-func (d *ownDialer) dialWith(
-	user tls.Certificate,
-) func(ctx context.Context, network, address string) (net.Conn, error) {
-	dialer := *d
-	dialer.user = &user
-	return dialer.dial
-}
-
-func (d *ownDialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	isOwn := address == d.told || address == d.bound
-	target := address
-	if isOwn {
-		target = d.bound
+func (i identified) Authenticate(ctx context.Context, c web.Credentials) (*web.Caller, error) {
+	who, err := i.Authenticator.Authenticate(ctx, c)
+	if err == nil && who.Principal == web.Anonymous {
+		return nil, i.Methods().Reject("")
 	}
-	conn, err := d.DialContext(ctx, network, target)
-	if err != nil || d.ssl == nil {
-		return conn, err
-	}
-	host, _, _ := net.SplitHostPort(address)
-	setup := d.ssl.Client(host)
-	if isOwn {
-		setup.VerifyConnection = nil // the other end is this process
-	}
-	if d.user != nil {
-		setup.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return d.user, nil }
-	}
-	secured := tls.Client(conn, setup)
-	if err := secured.HandshakeContext(ctx); err != nil {
-		conn.Close()
-		return nil, err
-	}
-	return secured, nil
+	return who, err
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"io"
+	"log/slog"
 	"mime/multipart"
 	"net/http"
 	"net/http/cookiejar"
@@ -11,14 +12,15 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
-	"weir/broker"
 	"weir/broker/brokertest"
 	"weir/config"
 	"weir/console"
 	"weir/security/securitytest"
+	"weir/web"
 )
 
 func static(t *testing.T, settings ...string) *config.Static {
@@ -83,59 +85,52 @@ func TestConsoleHosts(t *testing.T) {
 
 // The console must not let anybody do what the listeners of the broker do not allow.
 func TestConsoleSetup(t *testing.T) {
-	listener := func(p config.Protocol, host, bound string) broker.ClientListener {
-		return broker.ClientListener{Listener: config.Listener{Name: p.String(), Protocol: p, AdvertisedHost: host,
-			AdvertisedPort: 1}, Bound: bound}
-	}
-	open := listener(config.Plaintext, "open", "0.0.0.0:92")
-	secret := listener(config.SASLPlaintext, "secret", "[::]:93")
-	secure := listener(config.SSL, "secure", "127.0.0.1:94")
-	authorizer := "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+	const (
+		two        = "listeners=A://:1,B://:2 inter.broker.listener.name=A sasl.enabled.mechanisms=PLAIN listener.security.protocol.map=A:PLAINTEXT,B:"
+		authorizer = " authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+	)
 	for _, x := range []struct {
-		name     string
-		settings []string
-		all      []broker.ClientListener
-		want     string // protocol and address, or a part of the error
+		settings string
+		want     web.Methods
+		problem  string
 	}{
-		{"plain", nil, []broker.ClientListener{open}, "PLAINTEXT 127.0.0.1:92"},
-		{"a login wins", nil, []broker.ClientListener{open, secret}, "SASL_PLAINTEXT 127.0.0.1:93"},
-		{"read only", []string{"console.read.only=true"}, []broker.ClientListener{open},
-			"PLAINTEXT 127.0.0.1:92, read only"},
-		{"authorizer", []string{authorizer}, []broker.ClientListener{open}, "needs a listener with authentication"},
-		{"authorizer and login", []string{authorizer}, []broker.ClientListener{open, secret},
-			"SASL_PLAINTEXT 127.0.0.1:93"},
-		{"controller", nil, nil, "no client listener"},
-		{"encrypted", nil, []broker.ClientListener{secure}, "SSL 127.0.0.1:94"},
-		{"certificates", []string{"ssl.client.auth=required"}, []broker.ClientListener{secure},
-			"SSL 127.0.0.1:94, as a user"},
-		{"certificates of a listener", []string{"listener.name.ssl.ssl.client.auth=required"},
-			[]broker.ClientListener{secure}, "SSL 127.0.0.1:94, as a user"},
-		{"certificates and a login", []string{"ssl.client.auth=required"}, []broker.ClientListener{secure, secret},
-			"SASL_PLAINTEXT 127.0.0.1:93"},
-		{"authorizer and certificates", []string{authorizer, "ssl.client.auth=requested"},
-			[]broker.ClientListener{open, secure}, "SSL 127.0.0.1:94, as a user"},
-		{"authorizer without certificates", []string{authorizer}, []broker.ClientListener{secure},
-			"needs a listener with authentication"},
+		{"", web.Methods{Anonymous: true}, ""},
+		{two + "SSL", web.Methods{Anonymous: true}, ""},
+		{two + "SASL_PLAINTEXT", web.Methods{Password: true}, ""},
+		{two + "SASL_PLAINTEXT" + authorizer, web.Methods{Password: true}, ""},
+		{two + "SSL ssl.client.auth=required", web.Methods{Certificate: true, NeedsCertificate: true}, ""},
+		{two + "SSL ssl.client.auth=requested" + authorizer, web.Methods{Certificate: true}, ""},
+		{two + "SSL" + authorizer, web.Methods{}, "needs a listener with authentication"},
+		{two + "SSL http.authentication.listener.names=A" + authorizer, web.Methods{Anonymous: true}, ""},
+		{"process.roles=controller node.id=1 listeners=C://:1 controller.listener.names=C controller.quorum.voters=1@localhost:1",
+			web.Methods{}, "no client listener"},
 	} {
-		x.settings = append(x.settings, "schema.registry.url=http://registry:8081")
-		c, err := consoleSetup(static(t, x.settings...), x.all)
-		if err == nil && c.Client["schema.registry.url"] != "http://registry:8081" {
-			t.Errorf("%s: the console does not know the schema registry: %v", x.name, c.Client)
-		}
-		got := c.Client["security.protocol"] + " " + c.Client["bootstrap.servers"]
-		if c.DialWith != nil {
-			got += ", as a user"
-		}
-		if c.ReadOnly {
-			got += ", read only"
-		}
-		if err != nil {
-			got = err.Error()
-		}
-		if !strings.Contains(got, x.want) || err == nil && got != x.want {
-			t.Errorf("%s: %s, want %s", x.name, got, x.want)
+		gate, err := newRunning(t, static(t, strings.Fields(x.settings)...)).entry.consoleGate()
+		if err != nil && (x.problem == "" || !strings.Contains(err.Error(), x.problem)) {
+			t.Errorf("%s: %v", x.settings, err)
+		} else if err == nil && gate.Methods() != x.want {
+			t.Errorf("%s: %+v, want %+v", x.settings, gate.Methods(), x.want)
 		}
 	}
+}
+
+func TestConsoleConfigs(t *testing.T) {
+	s := static(t, "console.read.only=true", "schema.registry.url=http://127.0.0.1:1")
+	now := newRunning(t, s)
+	now.store(brokertest.Start(t))
+	if c, err := now.consoleSetup(s, nil); err != nil || !c.ReadOnly || c.Client["schema.registry.url"] != "http://127.0.0.1:1" {
+		t.Errorf("%+v, %v", c, err)
+	}
+}
+
+func newRunning(t *testing.T, s *config.Static) *running {
+	t.Helper()
+	e, err := newEntry(s, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(e.audit.Close)
+	return &running{started: make(chan struct{}), entry: e}
 }
 
 // serveConsole starts a broker, and serves its console.
@@ -147,7 +142,9 @@ func serveConsole(t *testing.T, settings ...string) *httptest.Server {
 		opts = append(opts, brokertest.Set(name, value))
 	}
 	b := brokertest.Start(t, opts...)
-	setup, err := consoleSetup(static(t, settings...), b.ClientListeners())
+	now := newRunning(t, static(t, settings...))
+	now.store(b)
+	setup, err := now.consoleSetup(now.entry.settings, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -213,67 +210,43 @@ func TestStatusOfSecuredCluster(t *testing.T) {
 			`org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="a" `+
 				`user_admin="a" user_ada="b";`))
 	file := filepath.Join(t.TempDir(), "client.properties")
-	for password, want := range map[string]int{"b": 0, "wrong": 1} {
-		text := "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n" +
-			`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="ada" ` +
-			`password="` + password + `";`
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		code, out, errs := output(nil, "cluster", "status", "--bootstrap-server", b.Addr(), "--command-config", file)
-		if code != want || strings.Contains(out, "alive") != (want == 0) {
-			t.Errorf("password %s: exit %d, want %d: %s%s", password, code, want, out, errs)
+	cert, key := ca.Issue(t, "admin")
+	for _, x := range []struct{ password, file, want string }{
+		{"a", string(pemOf(t, cert, key)), "No topics yet"},
+		{"b", string(pemOf(t, cert, key)), "Authentication failed"},
+		{"a", "", "<h1>Log in"},
+	} {
+		if page := uploadLogin(t, server.URL, x.file, "user", "admin", "password", x.password, "to", "/"); !strings.Contains(page, x.want) {
+			t.Errorf("password %s, %d bytes of PEM: %s", x.password, len(x.file), page)
 		}
 	}
 }
 
-// pemOf joins the texts of files.
-func pemOf(t *testing.T, names ...string) (all []byte) {
+// uploadLogin posts the login form with a certificate file and fields, as names and values.
+func uploadLogin(t *testing.T, base, pem string, fields ...string) string {
 	t.Helper()
-	for _, name := range names {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		all = append(all, text...)
-	}
-	return all
-}
-
-// demandsCertificates returns the settings of a broker that wants a certificate of each client.
-func demandsCertificates(t *testing.T, ca *securitytest.CA) []string {
-	t.Helper()
-	cert, key := ca.Issue(t, "broker", "localhost")
-	store := filepath.Join(t.TempDir(), "broker.pem")
-	if err := os.WriteFile(store, pemOf(t, key, cert), 0o600); err != nil {
+	var body bytes.Buffer
+	form := multipart.NewWriter(&body)
+	file, err := form.CreateFormFile("certificate", "a.pem")
+	if err != nil {
 		t.Fatal(err)
 	}
-	return []string{"ssl.client.auth=required", "ssl.keystore.type=PEM",
-		"ssl.keystore.location=" + store, "ssl.truststore.type=PEM", "ssl.truststore.location=" + ca.File}
-}
-
-// Users with a password need no certificate for the console, although the listener demands both.
-func TestConsolePasswordAndCertificate(t *testing.T) {
-	settings := append(demandsCertificates(t, securitytest.NewCA(t, t.TempDir(), "ca")),
-		"listeners=SASL_SSL://127.0.0.1:0", "security.inter.broker.protocol=SASL_SSL",
-		"sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN",
-		"listener.name.sasl_ssl.ssl.client.auth=required",
-		`listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule `+
-			`required username="admin" password="a" user_admin="a";`)
-	server := serveConsole(t, settings...)
-	for password, want := range map[string]string{"a": "No topics yet", "b": "Authentication failed: wrong user name or password."} {
-		jar, _ := cookiejar.New(nil)
-		resp, err := (&http.Client{Jar: jar}).PostForm(server.URL+"/login",
-			url.Values{"user": {"admin"}, "password": {password}, "to": {"/"}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		page, err := io.ReadAll(resp.Body)
-		resp.Body.Close()
-		if err != nil || !strings.Contains(string(page), want) {
-			t.Errorf("password %s: %v %s", password, err, page)
-		}
+	_, _ = io.WriteString(file, pem)
+	for field := range slices.Chunk(fields, 2) {
+		_ = form.WriteField(field[0], field[1])
 	}
+	_ = form.Close()
+	jar, _ := cookiejar.New(nil)
+	resp, err := (&http.Client{Jar: jar}).Post(base+"/login", form.FormDataContentType(), &body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer resp.Body.Close()
+	page, err := io.ReadAll(resp.Body)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(page)
 }
 
 // With a listener that demands certificates, users log in to the console with theirs.
@@ -294,24 +267,8 @@ func TestConsoleCertificate(t *testing.T) {
 		{"without a key", string(pem(adminCert)), "Choose PEM files"},
 		{"nothing", "", "Choose PEM files"},
 	} {
-		var body bytes.Buffer
-		form := multipart.NewWriter(&body)
-		file, err := form.CreateFormFile("certificate", "a.pem")
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, _ = io.WriteString(file, x.file)
-		_ = form.WriteField("to", "/acls")
-		_ = form.Close()
-		jar, _ := cookiejar.New(nil)
-		resp, err := (&http.Client{Jar: jar}).Post(server.URL+"/login", form.FormDataContentType(), &body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		page, err := io.ReadAll(resp.Body)
-		resp.Body.Close()
-		if err != nil || !strings.Contains(string(page), x.want) {
-			t.Errorf("%s: %v %s", x.name, err, page)
+		if page := uploadLogin(t, server.URL, x.file, "to", "/acls"); !strings.Contains(page, x.want) {
+			t.Errorf("%s: %s", x.name, page)
 		}
 	}
 	// weir trace logs in the same way

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"os"
+	"slices"
 	"sync/atomic"
 
 	"github.com/klauspost/compress/gzhttp"
@@ -18,20 +19,26 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"weir/broker"
+	"weir/broker/api"
 	"weir/broker/control"
+	"weir/cmd/weir/schemas"
 	"weir/config"
+	"weir/internal/audit"
+	"weir/security/acl"
 	"weir/web"
 )
 
 // running is the broker of this process. It is empty until the broker has started.
 type running struct {
 	first    atomic.Pointer[broker.Broker]
-	started  chan struct{} // closed when the broker has started
-	registry ownRegistry   // does not change after that
-	rest     *restServer   // nor does this; nil without a REST proxy
+	started  chan struct{}   // closed when the broker has started
+	entry    *entry          // set by serveBroker
+	registry *schemas.Server // does not change after the start; nil without a registry
+	rest     *restServer     // nor does this; nil without a REST proxy
 }
 
 func (b *running) store(now *broker.Broker) {
+	b.entry.Start(now)
 	b.first.Store(now)
 	close(b.started)
 }
@@ -49,21 +56,6 @@ func (b *running) await(ctx context.Context) (*broker.Broker, error) {
 	}
 }
 
-// ownRegistry is how the parts of this process reach its schema registry.
-type ownRegistry struct {
-	url       string // "" if there is none
-	passwords bool   // users log in with their names and passwords
-	reader    string // name:password of a user that may read all schemas
-	reset     func(context.Context) error
-}
-
-func (r *ownRegistry) urls() []string {
-	if r.url == "" {
-		return nil
-	}
-	return []string{r.url}
-}
-
 // brokerPages lists all pages that a broker serves over HTTP. To add a page, add a line.
 func brokerPages(s *config.Static, b *running, log *slog.Logger) []web.Page {
 	// A page of another port of this host must not change anything. The console has its own check.
@@ -73,8 +65,8 @@ func brokerPages(s *config.Static, b *running, log *slog.Logger) []web.Page {
 		{Pattern: "GET /healthz", Handler: http.HandlerFunc(healthz), Always: true},
 		{Pattern: "GET /readyz", Handler: http.HandlerFunc(b.readyz), Always: true},
 		{Pattern: "GET /readyz/in-sync", Handler: b.check((*broker.Broker).CheckInSync), Always: true},
-		{Pattern: "GET /metrics", Handler: b.metrics(), Always: true},
-		{Pattern: "POST /reset", Handler: foreign.Handler(b.reset(s))},
+		{Pattern: "GET /metrics", Handler: b.entry.protectMetrics(b.metrics()), Always: true},
+		{Pattern: "POST /reset", Handler: web.Audited(b.entry.audit, testEvent("Reset"), true, foreign.Handler(b.reset(s)))},
 	}
 	if s.Bool("control.enable") { // waits must not use up the room for other pages
 		pages = append(pages, web.Page{Pattern: control.Prefix, Handler: http.HandlerFunc(b.control), Always: true})
@@ -89,11 +81,49 @@ func brokerPages(s *config.Static, b *running, log *slog.Logger) []web.Page {
 	return pages
 }
 
+// testEvent describes an operation of /reset or the control API, which have no users.
+func testEvent(operation string) audit.Event {
+	return audit.Event{Principal: web.Anonymous, Listener: "control", Operation: operation, Resource: "Cluster:" + api.ClusterName}
+}
+
 // control serves the control API.
 func (b *running) control(w http.ResponseWriter, r *http.Request) {
-	if now, err := b.await(r.Context()); err == nil {
-		now.Control().ServeHTTP(w, r)
+	now, err := b.await(r.Context())
+	if err != nil {
+		return
 	}
+	operation, ok := now.Control().OperationOf(r)
+	if !ok {
+		b.entry.audit.AuthenticationFailed(audit.Event{Address: r.RemoteAddr, Listener: "control", Reason: "wrong control_url"})
+	}
+	web.Audited(b.entry.audit, testEvent(operation), control.IsAdministrative(operation), now.Control()).ServeHTTP(w, r)
+}
+
+// protectMetrics applies http.metrics.authentication.enable. Describe on the cluster also shows a Kafka
+// client the names of all topics and groups.
+func (e *entry) protectMetrics(metrics http.Handler) http.Handler {
+	if !e.settings.Bool("http.metrics.authentication.enable") {
+		return metrics
+	}
+	if e.Methods().Anonymous && !e.hasAuthorizer() {
+		e.log.Warn("http.metrics.authentication.enable has no effect, because no Kafka listener authenticates its clients")
+	}
+	gate := e.gate("metrics", "")
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch who, err := gate.Caller(r); {
+		case web.IsRejection(err):
+			gate.Challenge(w.Header())
+			http.Error(w, err.Error(), http.StatusUnauthorized)
+		case err != nil:
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		case !who.May(acl.Describe, acl.Cluster, api.ClusterName):
+			e.audit.Denied(audit.Event{Principal: who.Principal, Address: who.Address, Listener: gate.Service,
+				Operation: "Describe", Resource: "Cluster:" + api.ClusterName})
+			http.Error(w, who.Principal+" lacks Describe on the cluster", http.StatusForbidden)
+		default:
+			metrics.ServeHTTP(w, r)
+		}
+	})
 }
 
 // controlURL returns the address of a broker's control API, or nil if it has none.
@@ -157,9 +187,19 @@ func (b *running) metrics() http.Handler {
 
 // serveBroker opens the HTTP listener of a broker. It returns an error only for addresses that the
 // user has set.
-func serveBroker(s *config.Static, b *running, log *slog.Logger) (*web.Server, error) {
-	c := web.Config{Addresses: s.HTTPListeners(), AnyPort: !s.IsSet("http.listeners"), Hosts: s.List("http.hosts"),
+func serveBroker(s *config.Static, b *running, log *slog.Logger) (_ *web.Server, err error) {
+	if b.entry, err = newEntry(s, log); err != nil {
+		return nil, err
+	}
+	c := web.Config{AnyPort: !s.IsSet("http.listeners"), Hosts: s.List("http.hosts"),
 		HostsAre: "the config http.hosts", Name: "the console and metrics", Log: log}
+	if err := b.entry.secure(&c, "http."); err != nil {
+		return nil, fmt.Errorf("http.listeners: %w", err)
+	}
+	if p := b.entry.Policy(); (p.EncryptsSecrets() || p.NeedsCertificate) && !allLoopback(c.Addresses) && s.HasRole("broker") {
+		log.Warn("the console does not use TLS, so its users' passwords and keys can be read on the network: use an "+
+			"HTTPS address", "http.listeners", s.String("http.listeners"))
+	}
 	listeners, _ := config.Listeners(s) // broker.Start reports the error
 	for _, l := range listeners {
 		c.Hosts = append(c.Hosts, l.Host, l.AdvertisedHost)
@@ -167,8 +207,8 @@ func serveBroker(s *config.Static, b *running, log *slog.Logger) (*web.Server, e
 	if name, err := os.Hostname(); err == nil {
 		c.Hosts = append(c.Hosts, name)
 	}
-	for _, address := range c.Addresses {
-		if host, _, _ := net.SplitHostPort(address); host != "localhost" && !net.ParseIP(host).IsLoopback() {
+	for _, address := range slices.Concat(c.Addresses, c.SecuredAddresses) {
+		if host, _, _ := net.SplitHostPort(address); !web.IsLoopback(host) {
 			log.Warn("every machine that can reach the HTTP listener can use all endpoints that need no authentication",
 				"http.listeners", address)
 		}

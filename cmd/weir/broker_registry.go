@@ -13,7 +13,10 @@ import (
 	"weir/client"
 	"weir/cmd/weir/schemas"
 	"weir/config"
+	"weir/registry"
 	"weir/registry/confluent"
+	"weir/security/acl"
+	"weir/web"
 )
 
 // The settings of the schema registry in the process of a broker have Confluent's names behind this
@@ -42,19 +45,26 @@ func listenForBroker(
 	}
 	warnOfIgnored(log, settings)
 	isDefault := isDefault(s, registryListeners)
-	access, err := chooseAccess(s, settings)
-	if isDefault && (err != nil || access.exposes) {
+	e, method := now.entry, settings.Login.Method
+	warning, err := e.checkAPI("the schema registry", registryPrefix, method)
+	if isDefault && (err != nil || warning != "" && method != "NONE") {
 		log.Info("this broker has no schema registry, because its clients authenticate over TLS and the registry has " +
 			"no certificate: to enable the registry, set " + registryListeners)
 		return none, nil
 	}
+	var stores portTLS
+	if err == nil && len(s.HTTPSAddresses(registryListeners)) > 0 {
+		stores, err = e.openTLS(registryPrefix)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", registryListeners, err)
 	}
-	if access.exposes {
-		log.Warn("the schema registry does not use TLS, so its clients' passwords can be read on the network: use an "+
-			"https address", registryListeners,
-			s.String(registryListeners))
+	if warning != "" {
+		log.Warn(warning, registryListeners, s.String(registryListeners))
+	}
+	if open := settings.Login.OpenPaths; len(open) > 0 && !e.Methods().Anonymous {
+		log.Warn("the schema registry admits everybody to some paths as User:ANONYMOUS",
+			registryPrefix+"authentication.skip.paths", strings.Join(open, ","))
 	}
 	server, err := schemas.Listen(schemas.Config{
 		Settings: settings,
@@ -64,8 +74,17 @@ func listenForBroker(
 			}
 			return connectToOwn(now)
 		},
-		LogIn:   access.logIn(now),
-		Realm:   "Kafka",
+		Gate:     e.gate("registry", method),
+		OpenGate: e.gate("registry", "NONE"),
+		Permissions: func(ctx context.Context, who *web.Caller) (registry.User, error) {
+			_, err := now.await(ctx)
+			return who, err
+		},
+		Relay:   e.DialService,
+		SSL:     stores.ssl,
+		TLS:     stores.server,
+		Proxies: e.proxies,
+		Audit:   e.audit,
 		Version: versionText(nil),
 		Log:     log,
 	})
@@ -77,13 +96,32 @@ func listenForBroker(
 		return nil, fmt.Errorf("%s: %w", registryListeners, err)
 	}
 	log.Info("the schema registry is listening", "address", strings.Join(server.URLs(), ","))
-	for _, url := range server.URLs() {
-		if strings.HasPrefix(url, "http://") && now.registry.url == "" {
-			now.registry = ownRegistry{url: url, passwords: access.passwords, reader: access.reader}
+	now.registry = server
+	return &brokerRegistry{server}, nil
+}
+
+// ownRegistryURL stands for the registry of this process in clients whose transport is in memory.
+const ownRegistryURL = "http://built-in-registry.invalid"
+
+// offerTo lets the broker read all schemas, to validate records.
+func (r *brokerRegistry) offerTo(c *broker.Config) {
+	if r.Server == nil {
+		return
+	}
+	reads := func(op acl.Operation, _ acl.Resource, _ string) bool { return op == acl.Read || op == acl.Describe }
+	c.SchemaRegistry, c.SchemaRegistryTransport = []string{ownRegistryURL}, r.Transport(&web.Caller{Allows: reads})
+}
+
+// registryClientConfigs returns the configs with which the console and the REST proxy reach another
+// registry. If the broker serves one, the key store belongs to its port, and must not identify callers.
+func registryClientConfigs(s *config.Static) client.Properties {
+	p := client.Properties{}
+	for name, value := range s.Below(registryPrefix) {
+		if !strings.HasPrefix(name, "ssl.key") || len(s.HTTPSAddresses(registryListeners)) == 0 {
+			p[registryPrefix+name] = value
 		}
 	}
-	now.registry.reset = server.Reset
-	return &brokerRegistry{server}, nil
+	return p
 }
 
 // readRegistry reads the settings of the registry. Some of Confluent's names begin with the prefix

@@ -14,7 +14,7 @@ import (
 // TLS.
 func TestChooseAccess(t *testing.T) {
 	const (
-		sasl = "listeners=A://:1,B://:2 inter.broker.listener.name=A " +
+		sasl = "listeners=A://:1,B://:2 inter.broker.listener.name=A sasl.enabled.mechanisms=PLAIN " +
 			"listener.security.protocol.map=A:PLAINTEXT,B:"
 		certified = "listeners=SSL://:1 security.inter.broker.protocol=SSL ssl.client.auth=required"
 		secured   = " schema.registry.listeners=https://:8081"
@@ -24,14 +24,15 @@ func TestChooseAccess(t *testing.T) {
 		{"listeners=PLAINTEXT://:1 authorizer.class.name=x", "PLAINTEXT"},
 		{"listeners=SSL://:1 security.inter.broker.protocol=SSL", "SSL"},
 		{sasl + "SASL_PLAINTEXT", "B passwords"},
-		{sasl + "SASL_PLAINTEXT schema.registry.authentication.method=NONE", "B"},
-		{sasl + "SASL_SSL", "B passwords exposed"},
+		{sasl + "SASL_PLAINTEXT schema.registry.authentication.method=NONE", "B passwords warning: admits everybody"},
+		{sasl + "SASL_SSL", "B passwords warning: does not use TLS"},
+		{sasl + "SSL ssl.client.auth=required", "B warning: rejects all requests"},
 		{sasl + "SASL_SSL" + secured, "B passwords"},
 		{"listeners=PLAINTEXT://:1 schema.registry.authentication.method=BASIC", "have no passwords"},
 		{certified, "use https addresses"},
-		{certified + secured, "schema.registry.ssl.client.authentication=REQUIRED"},
+		{certified + secured, "SSL"},
 		{certified + secured + " schema.registry.ssl.client.authentication=REQUIRED", "SSL"},
-		{certified + " schema.registry.authentication.method=NONE", ""},
+		{certified + " schema.registry.authentication.method=NONE", "SSL warning: admits everybody"},
 	} {
 		s := static(t, append([]string{"schema.registry.listeners=:8081"},
 			strings.Fields(x.settings)...)...)
@@ -39,22 +40,21 @@ func TestChooseAccess(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		a, err := chooseAccess(s, settings)
+		e := newRunning(t, s).entry
+		warning, err := e.checkAPI("the registry", registryPrefix, settings.Login.Method)
 		if err != nil {
 			if !strings.Contains(err.Error(), x.want) {
 				t.Errorf("%s: got the error %v, want %s", x.settings, err, x.want)
 			}
 			continue
 		}
-		got := a.listener
-		if a.passwords {
+		got := strings.Join(e.Policy().Listeners(), ",")
+		if e.Methods().Password {
 			got += " passwords"
 		}
-		if a.exposes {
-			got += " exposed"
-		}
-		if got != x.want {
-			t.Errorf("%s: got %q, want %q", x.settings, got, x.want)
+		want, about, warns := strings.Cut(x.want, " warning: ")
+		if got != want || warns != (warning != "") || !strings.Contains(warning, about) {
+			t.Errorf("%s: got %q and the warning %q, want %q", x.settings, got, warning, x.want)
 		}
 	}
 }
@@ -74,7 +74,7 @@ func TestBusyPort(t *testing.T) {
 			t.Fatal(err)
 		}
 		var log strings.Builder
-		r, err := listenForBroker(s, &running{}, nil, slog.New(slog.NewTextHandler(&log, nil)))
+		r, err := listenForBroker(s, newRunning(t, s), nil, slog.New(slog.NewTextHandler(&log, nil)))
 		if isDefault && (err != nil || r.Server != nil ||
 			!strings.Contains(log.String(), "no schema registry")) {
 			t.Errorf("with the default port: %v, %s", err, log.String())

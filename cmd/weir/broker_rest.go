@@ -1,26 +1,39 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
+	"net/http"
+	"strings"
 
-	"weir/broker"
+	"weir/client"
 	"weir/config"
+	"weir/registry/remote"
+	"weir/web"
 )
 
-// restListeners is the setting that starts a REST proxy in the process of a broker.
-const restListeners = "rest.listeners"
+const (
+	restListeners = restPrefix + "listeners" // starts a REST proxy in the process of a broker
+	restMethod    = restPrefix + "authentication.method"
+)
 
 // brokerREST is the REST proxy in the process of a broker. It is empty without the setting.
 type brokerREST struct{ server *restServer }
 
 // listenForBrokerREST opens the HTTP listener of the broker's REST proxy.
-func listenForBrokerREST(s *config.Static, log *slog.Logger) (*brokerREST, error) {
-	if len(s.List(restListeners)) == 0 {
+func listenForBrokerREST(s *config.Static, now *running, log *slog.Logger) (*brokerREST, error) {
+	if len(s.List(restListeners)) == 0 || !s.HasRole("broker") {
 		return &brokerREST{}, nil
 	}
-	server, err := listenForREST(s, log)
+	if isDefault(s, restListeners) && s.String(restMethod) == "" && (!now.entry.Methods().Anonymous || now.entry.hasAuthorizer()) {
+		log.Info("this broker has no REST proxy, because its clients must authenticate: to enable it, set " + restListeners)
+		return &brokerREST{}, nil
+	}
+	var server *restServer
+	setup, err := brokerRESTSetup(s, now, log)
+	if err == nil {
+		server, err = listenForREST(setup)
+	}
 	if err != nil && isDefault(s, restListeners) {
 		log.Warn("this broker has no REST proxy", "error", err.Error())
 		return &brokerREST{}, nil
@@ -31,36 +44,34 @@ func listenForBrokerREST(s *config.Static, log *slog.Logger) (*brokerREST, error
 	return &brokerREST{server}, nil
 }
 
-// start makes the proxy a client of the broker. registry has the addresses of the schema registry
-// in this process, which the proxy uses if no setting names another.
-func (r *brokerREST) start(
-	s *config.Static, b *broker.Broker, registry []string, log *slog.Logger,
-) error {
-	if r.server == nil {
-		return nil
-	}
-	clients, err := ownClient(s, b.ClientListeners())
-	if errors.Is(err, errLoginNeeded) && isDefault(s, restListeners) {
-		log.Info("this broker has no REST proxy, because its clients must authenticate")
-		r.close()
-		return nil
-	}
-	if errors.Is(err, errLoginNeeded) {
-		return errors.New(restListeners + ": clients of this broker must authenticate, and its REST proxy cannot: " +
-			"run weir rest with --command-config instead")
-	}
+func brokerRESTSetup(s *config.Static, now *running, log *slog.Logger) (*restSetup, error) {
+	e, method := now.entry, strings.ToUpper(s.String(restMethod))
+	warning, err := e.checkAPI("the REST proxy", restPrefix, method)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	if warning != "" {
+		log.Warn(warning, restListeners, s.String(restListeners))
+	}
+	setup := &restSetup{settings: s, gate: e.gate("rest", method), log: log}
+	// Each caller brings its own brokers.
+	if setup.clients, err = client.Options(client.Properties{"bootstrap.servers": "127.0.0.1:0"}); err != nil {
+		return nil, err
 	}
 	for _, setting := range []string{"schema.registry.url", "rest.schema.registry.url"} {
 		if other := s.List(setting); len(other) > 0 {
-			registry = other
+			setup.registry = other
 		}
 	}
-	setup := &restSetup{settings: s, clients: clients, registry: registry, log: log}
-	r.server.openLater(setup)
-	log.Info("the REST proxy is ready", "address", r.server.describeURLs())
-	return nil
+	if setup.registry != nil {
+		if setup.registryTransport, err = remote.NewTransport(registryClientConfigs(s), registryPrefix); err != nil {
+			return nil, err
+		}
+	} else if own := now.registry; own != nil {
+		setup.registry = []string{ownRegistryURL}
+		setup.registryAs = func(p *web.Place) http.RoundTripper { return own.Transport(p.Caller()) }
+	}
+	return setup, e.secure(&setup.port, restPrefix)
 }
 
 // close stops the proxy. The broker must still run, so that consumers can leave their groups.

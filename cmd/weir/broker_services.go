@@ -2,8 +2,8 @@ package main
 
 import (
 	"log/slog"
+	"strings"
 
-	"weir/broker"
 	"weir/config"
 )
 
@@ -22,7 +22,7 @@ func listenForServices(
 	if err != nil {
 		return nil, err
 	}
-	rest, err := listenForBrokerREST(s, log)
+	rest, err := listenForBrokerREST(s, now, log)
 	if err != nil {
 		registry.close()
 		return nil, err
@@ -30,9 +30,15 @@ func listenForServices(
 	return &services{registry, rest, now}, nil
 }
 
-// start makes the services clients of the broker.
-func (s *services) start(settings *config.Static, b *broker.Broker, log *slog.Logger) error {
-	return s.rest.start(settings, b, s.now.registry.urls(), log)
+// start connects the services to the broker, which has started.
+func (s *services) start(log *slog.Logger) {
+	if s.registry.Server != nil {
+		s.now.entry.Provide(s.registry.AdvertisedURL, s.registry.ServeCaller)
+	}
+	if server := s.rest.server; server != nil {
+		server.start()
+		log.Info("the REST proxy is ready", "address", strings.Join(server.http.URLs(), ","))
+	}
 }
 
 // close stops the services. The broker must still run.

@@ -10,11 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/cmd/weir/realm"
 	"weir/cmd/weir/schemas"
 	"weir/container"
+	"weir/internal/audit"
 	"weir/internal/httpmemory"
 	"weir/registry/confluent"
 	"weir/security/jaas"
+	"weir/web"
 )
 
 // registryVariables begin the environment variables with settings of a schema registry.
@@ -133,13 +136,29 @@ func runRegistry(values confluent.Settings, p process) error {
 	if err != nil {
 		return err
 	}
+	proxies, err := readProxies(values.List(trustedProxies))
+	if err != nil {
+		return err
+	}
+	trail := audit.New(log)
+	defer trail.Close()
+	gate := func(a realm.Authenticator) *web.Gate {
+		return web.NewGate(web.GateConfig{Authenticator: a, Service: "registry", Realm: settings.Login.Realm, Audit: trail})
+	}
+	if users.permissions == nil && hasIdentity(client.Properties(settings.Client)) {
+		log.Warn("the cluster authenticates its clients, but every caller of the schema registry may change all schemas: " +
+			"set authentication.method and confluent.schema.registry.authorizer.class")
+	}
 	setup := schemas.Config{
-		Settings: settings,
-		Connect:  func() ([]kgo.Opt, error) { return registryClient(settings, p.environ) },
-		LogIn:    users.logIn,
-		Realm:    settings.Login.Realm,
-		Version:  versionText(nil),
-		Log:      log,
+		Settings:    settings,
+		Connect:     func() ([]kgo.Opt, error) { return registryClient(settings, p.environ) },
+		Gate:        gate(users.Authenticator),
+		OpenGate:    gate(realm.Authenticator{Names: users.Names}),
+		Permissions: users.permissionsOf,
+		Proxies:     proxies,
+		Audit:       trail,
+		Version:     versionText(nil),
+		Log:         log,
 	}
 	return interruptible(func(ctx context.Context) error {
 		s, err := schemas.Listen(setup)
@@ -192,8 +211,13 @@ func registryClientSettings(r *confluent.Registry, environ []string) client.Prop
 
 // registryLoginFile returns the JAAS login configuration file of a registry, or "".
 func registryLoginFile(environ []string) string {
+	return serviceLoginFile(environ, registryVariables+"OPTS")
+}
+
+// serviceLoginFile returns the JAAS file in a variable with Java options, or else in KAFKA_OPTS.
+func serviceLoginFile(environ []string, variable string) string {
 	for _, v := range environ {
-		if options, found := strings.CutPrefix(v, registryVariables+"OPTS="); found {
+		if options, found := strings.CutPrefix(v, variable+"="); found {
 			if file := jaas.FileOption(options); file != "" {
 				return file
 			}

@@ -2,13 +2,10 @@ package main
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
-	"net/http"
 	"strings"
 	"sync"
 
@@ -19,6 +16,7 @@ import (
 	"weir/registry/confluent"
 	"weir/security"
 	"weir/security/acl"
+	"weir/web"
 )
 
 // The values of confluent.schema.registry.authorizer.class that weir registry knows. The first is
@@ -32,9 +30,7 @@ const (
 
 // registryUsers finds the users of weir registry, and what they may do.
 type registryUsers struct {
-	login     confluent.Login
-	passwords *realm.Realm // nil if clients need no password
-	names     *security.PrincipalMapper
+	realm.Authenticator
 	// permissions is nil if every user may do everything.
 	permissions *clusteracl.Authorizer
 	byTopic     bool // the rules are those of topicAuthorizer
@@ -47,12 +43,12 @@ type registryUsers struct {
 func openRegistryUsers(
 	r *confluent.Registry, environ []string, log *slog.Logger,
 ) (u *registryUsers, err error) {
-	u = &registryUsers{login: r.Login, stop: func() {}}
-	if u.names, err = security.NewPrincipalMapper(r.PrincipalRules); err != nil {
+	u = &registryUsers{stop: func() {}}
+	if u.Names, err = security.NewPrincipalMapper(r.PrincipalRules); err != nil {
 		return nil, err
 	}
 	if r.Login.Method == "BASIC" {
-		u.passwords, err = realm.Open(registryLoginFile(environ), r.Login.Realm, r.Login.Roles, log)
+		u.Passwords, err = realm.Open(registryLoginFile(environ), r.Login.Realm, r.Login.Roles, log)
 		if err != nil {
 			return nil, err
 		}
@@ -103,46 +99,19 @@ func (u *registryUsers) close() {
 	u.watching.Wait()
 }
 
-// logIn returns the user who sends a request, or nil for a user who may do everything.
-func (u *registryUsers) logIn(q *http.Request) (registry.User, error) {
-	name, password, given := q.BasicAuth()
-	needsPassword := u.passwords != nil && !u.login.IsOpen(q.URL.Path)
-	if needsPassword && (!given || !u.passwords.Allows(name, password)) {
-		return nil, registry.ErrLogin
-	}
+// permissionsOf returns what a caller may do.
+func (u *registryUsers) permissionsOf(_ context.Context, who *web.Caller) (registry.User, error) {
 	switch {
 	case u.permissions == nil:
-		return nil, nil
+		return who, nil
 	case !u.permissions.IsLoaded():
 		return nil, errors.New("the cluster's ACLs have not been loaded yet")
 	}
-	principal := "User:" + name
-	if !needsPassword {
-		var err error
-		if principal, err = u.certifiedPrincipal(q.TLS); err != nil {
-			return nil, err
-		}
-	}
-	host, _, _ := net.SplitHostPort(q.RemoteAddr)
-	user := u.permissions.User(principal, host)
+	user := u.permissions.User(who.Principal, who.Address)
 	if u.byTopic {
 		return topicUser{user, user.IsSuper()}, nil
 	}
 	return user, nil
-}
-
-// certifiedPrincipal returns the principal of the client's certificate. Without a certificate, the
-// user is anonymous.
-func (u *registryUsers) certifiedPrincipal(c *tls.ConnectionState) (string, error) {
-	if c == nil || len(c.PeerCertificates) == 0 {
-		return "User:ANONYMOUS", nil
-	}
-	name, err := security.DistinguishedName(c.PeerCertificates[0].RawSubject)
-	if err != nil {
-		return "", err
-	}
-	name, err = u.names.Name(name)
-	return "User:" + name, err
 }
 
 // topicUser is a user by the rules of Confluent's SimpleTopicAclAuthorizer: the user needs Read or

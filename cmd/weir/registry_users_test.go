@@ -1,7 +1,6 @@
 package main
 
 import (
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,6 +9,7 @@ import (
 
 	"weir/registry/confluent"
 	"weir/security/acl"
+	"weir/web"
 )
 
 // asAdmin are the client settings for a broker with plainUsers.
@@ -90,8 +90,8 @@ func TestRegistryBeforePermissions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		user, err := users.logIn(&http.Request{})
-		if user != nil || (err == nil) != isOpen {
+		user, err := users.permissionsOf(t.Context(), &web.Caller{})
+		if (user != nil) != isOpen || (err == nil) != isOpen {
 			t.Errorf("%q: got %v, %v", class, user, err)
 		}
 	}

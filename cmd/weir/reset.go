@@ -55,8 +55,8 @@ func (b *running) resetAll(ctx context.Context, now *broker.Broker, options brok
 	if b.rest != nil {
 		defer b.rest.pause()()
 	}
-	if err := now.ResetWith(ctx, options); err != nil || b.registry.reset == nil {
+	if err := now.ResetWith(ctx, options); err != nil || b.registry == nil {
 		return err
 	}
-	return b.registry.reset(ctx)
+	return b.registry.Reset(ctx)
 }

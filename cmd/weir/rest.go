@@ -67,14 +67,12 @@ flags, in increasing order of precedence.`,
 
 // runREST serves the API until ctx ends.
 func runREST(ctx context.Context, p process, setup *restSetup) error {
-	s, err := listenForREST(setup.settings, setup.log)
+	s, err := listenForREST(setup)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	if err := s.open(setup); err != nil {
-		return err
-	}
+	s.start()
 	for _, url := range s.http.URLs() {
 		fmt.Fprintf(p.out, "REST proxy: %s is a client of %s\n", url, setup.cluster)
 	}

@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"log/slog"
 	"net"
 	"net/http"
 	"slices"
@@ -10,7 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"weir/config"
+	"weir/rest"
 	"weir/rest/schemas"
 	v2 "weir/rest/v2"
 	v3 "weir/rest/v3"
@@ -22,103 +21,77 @@ const restConnections = 10_000
 
 // restServer is a REST proxy with its HTTP listener.
 type restServer struct {
-	http    *web.Server
-	handler atomic.Pointer[http.ServeMux]
-	later   atomic.Pointer[restSetup] // with which the first request opens the proxy
+	http  *web.Server
+	setup *restSetup
+	proxy atomic.Pointer[rest.Proxy] // nil until start, and during a pause
 
 	opening sync.Mutex // held while the proxy opens, closes or is paused
-	close   []func()
 }
 
 // listenForREST opens the HTTP listener of a REST proxy.
-func listenForREST(settings *config.Static, log *slog.Logger) (*restServer, error) {
-	s := &restServer{}
-	var err error
-	s.http, err = web.Start(web.Config{
-		Name:           "the REST proxy",
-		Addresses:      settings.HTTPAddresses(restListeners),
-		AnyHost:        true,
-		Origins:        settings.List("rest.access.control.allow.origin"),
-		OriginMethods:  settings.List("rest.access.control.allow.methods"),
-		MaxConnections: restConnections,
-		Log:            log,
-	}, []web.Page{{Pattern: "/", Handler: s}})
+func listenForREST(setup *restSetup) (s *restServer, err error) {
+	s, c := &restServer{setup: setup}, setup.port
+	c.Name, c.AnyHost, c.MaxConnections, c.Log = "the REST proxy", true, restConnections, setup.log
+	c.Origins = setup.settings.List("rest.access.control.allow.origin")
+	c.OriginMethods = setup.settings.List("rest.access.control.allow.methods")
+	s.http, err = web.Start(c, []web.Page{{Pattern: "/", Handler: s}})
 	return s, err
 }
 
-// open begins to answer clients. It does not connect to the cluster yet.
-func (s *restServer) open(setup *restSetup) error {
-	mux := http.NewServeMux()
-	address := s.advertisedURL(setup)
-	registry := setup.newSchemas()
+// start begins to serve clients. It does not connect to the cluster yet.
+func (s *restServer) start() {
+	setup, address := s.setup, s.advertisedURL(s.setup)
+	c := rest.Config{Gate: setup.gate, Schemas: setup.newSchemas(), Audit: setup.audit}
 	if setup.settings.Bool("rest.api.v2.enable") {
-		api, err := v2.New(v2Config(setup, address, registry))
-		if err != nil {
-			return err
-		}
-		s.close = append(s.close, api.Close)
-		mux.Handle("/", api)
+		c.V2 = new(v2Config(setup, address))
 	}
 	if setup.settings.Bool("rest.api.v3.enable") {
-		api, err := v3.New(v3.Config{
-			Client:  slices.Concat(setup.clients, setup.producer),
-			URL:     address,
-			Schemas: registry,
-			Log:     setup.log,
-		})
-		if err != nil {
-			return err
-		}
-		s.close = append(s.close, api.Close)
-		mux.Handle("/v3/", api)
+		c.V3 = &v3.Config{Client: slices.Concat(setup.clients, setup.producer), URL: address, Log: setup.log}
 	}
-	s.handler.Store(mux)
-	return nil
+	s.proxy.Store(rest.New(c))
 }
 
-// openLater makes the first request open the proxy, so that an unused proxy has no Kafka clients.
-func (s *restServer) openLater(setup *restSetup) { s.later.Store(setup) }
-
 // opened returns the handler, or nil if the broker of this process does not run yet.
-func (s *restServer) opened() *http.ServeMux {
-	if mux := s.handler.Load(); mux != nil {
-		return mux
+func (s *restServer) opened() *rest.Proxy {
+	if proxy := s.proxy.Load(); proxy != nil {
+		return proxy
 	}
 	s.opening.Lock()
 	defer s.opening.Unlock()
-	if setup := s.later.Load(); setup != nil && s.handler.Load() == nil {
-		if err := s.open(setup); err != nil {
-			setup.log.Warn("the REST proxy cannot start", "error", err.Error())
-			s.later.Store(nil)
-		}
-	}
-	return s.handler.Load()
+	return s.proxy.Load()
 }
 
 // pause closes the Kafka clients and consumer instances, and so forgets all topics and schemas. New
-// requests wait until the caller calls resume, and then open the proxy again.
+// requests wait until the caller calls resume.
 func (s *restServer) pause() (resume func()) {
 	s.opening.Lock()
-	s.handler.Store(nil)
-	for _, end := range s.close {
-		end()
+	proxy := s.proxy.Swap(nil)
+	if proxy == nil {
+		return s.opening.Unlock
 	}
-	s.close = nil
-	return s.opening.Unlock
+	proxy.Close()
+	return func() {
+		s.start()
+		s.opening.Unlock()
+	}
 }
 
-// newSchemas returns a client of the schema registry, or nil if there is none.
-func (s *restSetup) newSchemas() *schemas.Client {
-	if len(s.registry) == 0 {
-		return nil
+// newSchemas implements rest.Config.Schemas.
+func (s *restSetup) newSchemas() func(*web.Place) *schemas.Client {
+	var shared *schemas.Client
+	if len(s.registry) > 0 {
+		shared = schemas.New(schemas.Config{URLs: s.registry, Transport: s.registryTransport,
+			User: s.settings.String(registryUser)})
 	}
-	return schemas.New(schemas.Config{
-		URLs: s.registry,
-		User: s.settings.String("schema.registry.basic.auth.user.info"),
-	})
+	return func(p *web.Place) *schemas.Client {
+		if shared == nil || s.registryAs == nil {
+			return shared
+		}
+		return shared.As(s.registryAs(p))
+	}
 }
 
-func v2Config(setup *restSetup, address string, registry *schemas.Client) v2.Config {
+func v2Config(setup *restSetup, address string) v2.Config {
 	settings := setup.settings
 	c := v2.Config{
 		Client:     setup.clients,
@@ -126,7 +99,6 @@ func v2Config(setup *restSetup, address string, registry *schemas.Client) v2.Con
 		Consumer:   setup.consumer,
 		URL:        address,
 		ID:         settings.String("rest.id"),
-		Schemas:    registry,
 		Instances:  setup.instances,
 		Idle:       settings.Duration("rest.consumer.instance.timeout.ms"),
 		FetchBytes: settings.Int64("rest.consumer.request.max.bytes"),
@@ -147,27 +119,29 @@ func (s *restServer) advertisedURL(setup *restSetup) string {
 		return ""
 	}
 	port := s.http.Sockets()[0].Addr().(*net.TCPAddr).Port
-	return "http://" + net.JoinHostPort(host, fmt.Sprint(port))
+	scheme, _, _ := strings.Cut(s.http.URLs()[0], "://")
+	return scheme + "://" + net.JoinHostPort(host, fmt.Sprint(port))
 }
 
 // ServeHTTP answers with status 503 until the broker of this process runs.
 func (s *restServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	mux := s.opened()
-	if mux == nil {
+	proxy := s.opened()
+	if proxy == nil {
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(http.StatusServiceUnavailable)
 		fmt.Fprintln(w, `{"error_code":50302,"message":"The REST proxy is starting"}`)
 		return
 	}
-	mux.ServeHTTP(w, r)
+	proxy.ServeHTTP(w, r)
 }
 
 // Close stops the proxy. Consumer instances leave their groups, so the cluster must still run.
 func (s *restServer) Close() {
 	s.http.Close()
-	s.later.Store(nil)
-	s.pause()()
+	s.opening.Lock()
+	defer s.opening.Unlock()
+	if proxy := s.proxy.Swap(nil); proxy != nil {
+		proxy.Close()
+	}
+	s.setup.audit.Close()
 }
-
-// describeURLs returns the addresses of the proxy for a message.
-func (s *restServer) describeURLs() string { return strings.Join(s.http.URLs(), ",") }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -15,10 +16,12 @@ import (
 	"weir/client"
 	"weir/config"
 	"weir/container"
+	"weir/internal/audit"
 	"weir/registry/confluent"
 	"weir/rest/consumer"
 	v2 "weir/rest/v2"
 	"weir/tools"
+	"weir/web"
 )
 
 // restPrefix is what the settings of a REST proxy begin with in the file of a broker.
@@ -34,7 +37,17 @@ type restSetup struct {
 	consumer  []kgo.Opt // further options of the clients that consume
 	instances consumer.Settings
 	log       *slog.Logger
+
+	port              web.Config // its addresses and security
+	gate              *web.Gate
+	passesOn          bool                               // the callers' credentials to the cluster
+	audit             *audit.Log                         // nil in a broker
+	registryTransport http.RoundTripper                  // may be nil
+	registryAs        func(*web.Place) http.RoundTripper // nil if all callers share the registry's user
 }
+
+// registryUser is the config with the user of the console and the REST proxy at another registry.
+const registryUser = "schema.registry.basic.auth.user.info"
 
 // resolve reads the settings of weir rest. isGiven reports whether the command line has a flag.
 func (f *restFlags) resolve(log *slog.Logger, isGiven func(flag string) bool) (*restSetup, error) {
@@ -78,6 +91,18 @@ func (f *restFlags) resolve(log *slog.Logger, isGiven func(flag string) bool) (*
 	if err := s.resolveOwn(all, cmp.Or(f.file, "the command line")); err != nil {
 		return nil, err
 	}
+	for name, value := range all {
+		if rest, ok := strings.CutPrefix(name, "client."); ok {
+			shared[rest] = value
+			delete(all, name)
+		}
+	}
+	if err := s.resolveSecurity(all, shared, f.environ); err != nil {
+		return nil, err
+	}
+	if err := s.resolveRegistry(all); err != nil {
+		return nil, err
+	}
 	return s, s.resolveClients(all, shared)
 }
 
@@ -106,15 +131,12 @@ func (s *restSetup) resolveOwn(all client.Properties, origin string) error {
 			delete(all, name)
 		}
 	}
-	// The console of a broker has the same setting.
-	const user = "schema.registry.basic.auth.user.info"
-	if value, ok := all[user]; ok {
-		own[user] = value
-		delete(all, user)
+	if value, ok := all[registryUser]; ok {
+		own[registryUser] = value
+		delete(all, registryUser)
 	}
-	if method := all["authentication.method"]; method != "" && method != "NONE" {
-		return errors.New("authentication.method=" + method + ": Weir's REST proxy does not authenticate clients. " +
-			"Put a reverse proxy that does in front of it")
+	if own[restMethod] == "" {
+		delete(own, restMethod)
 	}
 	for _, list := range []string{"api.endpoints.allowlist", "api.endpoints.blocklist"} {
 		if all[list] != "" {
@@ -132,15 +154,13 @@ func (s *restSetup) resolveOwn(all client.Properties, origin string) error {
 }
 
 // resolveClients reads the settings of the Kafka clients, and warns of those that have no effect.
-// Settings that begin with "client." are for all clients.
+// shared has the settings of all clients.
 func (s *restSetup) resolveClients(all, shared client.Properties) error {
 	producer := client.Properties{}
 	consumer := client.Properties{}
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		kind, rest, _ := strings.Cut(name, ".")
 		switch {
-		case kind == "client":
-			shared[rest] = all[name]
 		case kind == "producer":
 			producer[rest] = all[name]
 		case kind == "consumer" && isConsumerSetting(rest):
@@ -150,13 +170,26 @@ func (s *restSetup) resolveClients(all, shared client.Properties) error {
 		}
 	}
 	var err error
-	if s.clients, err = client.ServiceOptions(shared); err != nil {
+	if s.clients, err = s.clientOptions(shared); err != nil {
 		return err
 	}
 	if err := s.resolveProducer(producer, shared); err != nil {
 		return err
 	}
 	return s.resolveConsumer(consumer, shared)
+}
+
+// clientOptions returns the options of a Kafka client, which are known to be valid.
+func (s *restSetup) clientOptions(p client.Properties) ([]kgo.Opt, error) {
+	if s.passesOn { // the caller's connections are secured already
+		p = maps.Clone(p)
+		p["security.protocol"] = config.Plaintext.String()
+	}
+	options, err := client.ServiceOptions(p)
+	if err != nil {
+		return nil, err
+	}
+	return options, kgo.ValidateOpts(options...)
 }
 
 // isConsumerSetting reports whether resolveConsumer or client.Options reads a setting.
@@ -176,7 +209,7 @@ func (s *restSetup) resolveProducer(own, shared client.Properties) error {
 	for name, value := range shared {
 		own.Default(name, value)
 	}
-	connection, err := client.ServiceOptions(own)
+	connection, err := s.clientOptions(own)
 	if err != nil {
 		return err
 	}
@@ -212,6 +245,6 @@ func (s *restSetup) resolveConsumer(own, shared client.Properties) error {
 		own.Default(name, value)
 	}
 	var err error
-	s.consumer, err = client.ServiceOptions(own)
+	s.consumer, err = s.clientOptions(own)
 	return err
 }

@@ -78,22 +78,6 @@ func TestRESTOfBroker(t *testing.T) {
 	}
 }
 
-// TestRESTNeedsOpenBroker checks that a broker whose clients must log in does not start a REST
-// proxy that nobody protects.
-func TestRESTNeedsOpenBroker(t *testing.T) {
-	jaas := `org.apache.kafka.common.security.plain.PlainLoginModule required username="a" password="b" user_a="b";`
-	code, _, errs := output(nil, "broker", "--set", "listeners=SASL_PLAINTEXT://127.0.0.1:0",
-		"--set", "log.dirs="+t.TempDir(),
-		"--set", "sasl.enabled.mechanisms=PLAIN", "--set",
-		"security.inter.broker.protocol=SASL_PLAINTEXT",
-		"--set", "sasl.mechanism.inter.broker.protocol=PLAIN",
-		"--set", "listener.name.sasl_plaintext.plain.sasl.jaas.config="+jaas, "--set",
-		"rest.listeners=127.0.0.1:0")
-	if code != 1 || !strings.Contains(errs, "run weir rest with --command-config instead") {
-		t.Errorf("exit %d: %s", code, errs)
-	}
-}
-
 // checkRecords writes a record and reads it as a consumer instance. Both versions of the API know
 // the cluster.
 func checkRecords(t *testing.T, url string) {
@@ -162,9 +146,11 @@ func TestRESTSettings(t *testing.T) {
 		t.Errorf("the flag does not take precedence: %v", err)
 	}
 	for set, want := range map[string]string{
-		"authentication.method=BASIC":       "does not authenticate clients",
+		"authentication.method=BASIC":       "authentication.realm is not set",
+		"authentication.method=BEARER":      "must be one of",
+		"http.trusted.proxies=nginx":        "neither an IP address",
 		"api.endpoints.blocklist=api.v3.*":  "serves all endpoints",
-		"listeners=https://127.0.0.1:1":     "listeners=https://127.0.0.1:1: must be",
+		"listeners=https://127.0.0.1:1":     "set ssl.keystore.location",
 		"consumer.request.timeout.ms=x":     "consumer.request.timeout.ms=x: must be",
 		"fetch.min.bytes=10000001":          "fetch.min.bytes=10000001: must be",
 		"consumer.auto.offset.reset=newest": "auto.offset.reset",

@@ -37,7 +37,7 @@ func BaseURL(configured string, r *http.Request) string {
 	switch {
 	case configured != "":
 		return strings.TrimRight(configured, "/")
-	case r.TLS != nil:
+	case r.TLS != nil, r.URL.Scheme == "https": // or the client uses TLS to a reverse proxy
 		return "https://" + r.Host
 	}
 	return "http://" + r.Host

@@ -17,6 +17,7 @@ var registryEffects = effects{
 		"inter.instance.headers.whitelist",
 		"schema.compatibility.level", "avro.compatibility.level", "mode.mutability",
 		"authentication.method", "authentication.realm", "authentication.roles",
+		"http.trusted.proxies",
 		"authentication.skip.paths", "access.control.allow.origin", "access.control.allow.methods",
 		"ssl.", "listener.name.https.ssl.", "kafkastore.",
 		"confluent.schema.registry.authorizer.class", "confluent.topic.acl.super.users", "super.users",

@@ -71,15 +71,15 @@ func ReadRegistry(s Settings) (*Registry, error) {
 		Topic:            s.text(DefaultTopic, "kafkastore.topic"),
 		Group:            s.text(DefaultGroup, "schema.registry.group.id"),
 		Level:            s.text("", "avro.compatibility.level", "schema.compatibility.level"),
-		ForwardedHeaders: s.list("inter.instance.headers.whitelist"),
-		TLS:              readTLS(s),
+		ForwardedHeaders: s.List("inter.instance.headers.whitelist"),
+		TLS:              ReadTLS(s),
 		Authorizer:       s["confluent.schema.registry.authorizer.class"],
 		SuperUsers:       readSuperUsers(s),
 		AllowEveryone:    s["allow.everyone.if.no.acl.found"],
 		PrincipalRules: s.text("", "confluent.schema.registry.auth.ssl.principal.mapping.rules",
 			"ssl.principal.mapping.rules"),
-		Origins: s.list("access.control.allow.origin"),
-		Methods: s.list("access.control.allow.methods"),
+		Origins: s.List("access.control.allow.origin"),
+		Methods: s.List("access.control.allow.methods"),
 	}
 	known := maps.Clone(s)
 	if r.Authorizer != "" { // Confluent's registry needs this extension to check permissions
@@ -99,7 +99,7 @@ func ReadRegistry(s Settings) (*Registry, error) {
 }
 
 func (r *Registry) readListeners(s Settings) (err error) {
-	items := s.list("listeners")
+	items := s.List("listeners")
 	if len(items) == 0 && s["port"] != "" {
 		items = []string{"http://0.0.0.0:" + s["port"]}
 	}
@@ -139,7 +139,7 @@ func (r *Registry) readFlags(s Settings) error {
 func (r *Registry) readClient(s Settings) error {
 	r.Client = s.cutPrefix("kafkastore.")
 	protocol := s.text("PLAINTEXT", "kafkastore.security.protocol")
-	all := s.list("kafkastore.bootstrap.servers")
+	all := s.List("kafkastore.bootstrap.servers")
 	if len(all) == 0 && s["kafkastore.connection.url"] != "" {
 		return fmt.Errorf("kafkastore.connection.url is the address of ZooKeeper, which Weir does " +
 			"not use: set kafkastore.bootstrap.servers to the address of a broker")
@@ -161,21 +161,27 @@ func (r *Registry) readClient(s Settings) error {
 	return nil
 }
 
-func (r *Registry) readLogin(s Settings) error {
-	r.Login = Login{
+func (r *Registry) readLogin(s Settings) (err error) {
+	r.Login, err = ReadLogin(s)
+	return err
+}
+
+// ReadLogin reads the configs that begin with authentication.
+func ReadLogin(s Settings) (Login, error) {
+	l := Login{
 		Method:    strings.ToUpper(s["authentication.method"]),
 		Realm:     s["authentication.realm"],
-		Roles:     s.list("authentication.roles"),
-		OpenPaths: s.list("authentication.skip.paths"),
+		Roles:     s.List("authentication.roles"),
+		OpenPaths: s.List("authentication.skip.paths"),
 	}
-	if slices.Contains(r.Login.Roles, "*") {
-		r.Login.Roles = nil
+	if slices.Contains(l.Roles, "*") {
+		l.Roles = nil
 	}
-	if !slices.Contains([]string{"", "NONE", "BASIC"}, r.Login.Method) {
-		return fmt.Errorf("authentication.method=%s is not supported: use BASIC or NONE",
-			r.Login.Method)
+	if !slices.Contains([]string{"", "NONE", "BASIC"}, l.Method) {
+		return l, fmt.Errorf("authentication.method=%s is not supported: use BASIC or NONE",
+			l.Method)
 	}
-	return nil
+	return l, nil
 }
 
 // readSuperUsers returns the super users as a list of principals. Confluent's setting has only
@@ -190,9 +196,9 @@ func readSuperUsers(s Settings) string {
 	return all
 }
 
-// readTLS returns the TLS settings of the listeners by Kafka's names. Settings with the prefix
+// ReadTLS returns the TLS settings of the listeners by Kafka's names. Settings with the prefix
 // listener.name.https. take precedence.
-func readTLS(s Settings) Settings {
+func ReadTLS(s Settings) Settings {
 	found := Settings{}
 	for _, set := range []Settings{s.cutPrefix(""), s.cutPrefix("listener.name.https.")} {
 		for name, value := range set {

@@ -141,8 +141,8 @@ func (s Settings) millis(name string, otherwise time.Duration) (time.Duration, e
 	return time.Duration(n) * time.Millisecond, err
 }
 
-// list returns the items of a setting, which commas separate.
-func (s Settings) list(name string) []string {
+// List returns the items of a setting, which commas separate.
+func (s Settings) List(name string) []string {
 	var items []string
 	for item := range strings.SplitSeq(s[name], ",") {
 		if item = strings.TrimSpace(item); item != "" {

@@ -43,7 +43,7 @@ type Owner struct {
 type Pool struct {
 	Config
 	owner Owner
-	keep      time.Duration // keepUnread
+	keep  time.Duration // keepUnread
 	*table
 }
 
@@ -51,7 +51,7 @@ type Pool struct {
 type table struct {
 	mu        sync.Mutex
 	instances map[ownedKey]*entry
-	isClosed bool
+	isClosed  bool
 	closing   sync.WaitGroup // instances that leave their groups
 }
 
@@ -65,10 +65,10 @@ func (p *Pool) owned(key Key) ownedKey { return ownedKey{p.owner.Name, key} }
 // entry is an instance with its time-out.
 type entry struct {
 	*Instance
-	idle   *time.Timer
-	unused *time.Timer // ends before idle
-	busy   int         // requests that use the instance now
-	release func() // from Owner.Hold; may be nil
+	idle    *time.Timer
+	unused  *time.Timer // ends before idle
+	busy    int         // requests that use the instance now
+	release func()      // from Owner.Hold; may be nil
 }
 
 func (e *entry) close() {
@@ -113,8 +113,8 @@ func (p *Pool) Create(key Key, settings Settings) error {
 	}
 	e := &entry{Instance: newInstance(p, key, settings)}
 	if p.owner.Hold != nil {
-e.release = p.owner.Hold()
-}
+		e.release = p.owner.Hold()
+	}
 	e.idle = time.AfterFunc(p.Idle, func() { p.expire(key, e) })
 	e.unused = time.AfterFunc(p.keep, func() { p.freeMemory(e) })
 	p.instances[p.owned(key)] = e

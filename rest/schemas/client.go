@@ -2,6 +2,7 @@ package schemas
 
 import (
 	"context"
+	"crypto/rand"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -35,10 +36,23 @@ type Config struct {
 type Client struct {
 	remote *remote.Client
 	cache  *remote.Cache[string, *Schema]
+	config Config
+	scope  string // begins the cache's keys
 }
 
 // New returns a client. It connects when the first schema is needed.
 func New(c Config) *Client {
+	return newClient(c, "", remote.NewCache[string, *Schema](httpmemory.Scale(maxCached)))
+}
+
+// As returns a client for a user with another transport. It shares c's memory limit, but no schemas.
+func (c *Client) As(transport http.RoundTripper) *Client {
+	config := c.config
+	config.Transport = transport
+	return newClient(config, rand.Text(), c.cache)
+}
+
+func newClient(c Config, scope string, cache *remote.Cache[string, *Schema]) *Client {
 	return &Client{remote: remote.New(remote.Config{
 		URLs:        c.URLs,
 		User:        c.User,
@@ -46,7 +60,7 @@ func New(c Config) *Client {
 		Setting:     "schema.registry.basic.auth.user.info",
 		Timeout:     requestTime,
 		MaxResponse: maxResponse,
-	}), cache: remote.NewCache[string, *Schema](httpmemory.Scale(maxCached))}
+	}), cache: cache, config: c, scope: scope}
 }
 
 // load returns the schema that is cached under a key, or finds and caches it. An age of 0 stands
@@ -54,6 +68,7 @@ func New(c Config) *Client {
 func (c *Client) load(
 	key string, age time.Duration, find func() (*Schema, error),
 ) (*Schema, error) {
+	key = c.scope + key
 	if s, ok := c.cache.Get(key); ok {
 		return s, nil
 	}

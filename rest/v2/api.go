@@ -1,6 +1,7 @@
 package v2
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net"
@@ -34,7 +35,7 @@ type Config struct {
 
 	// Consumers, from NewConsumers, is shared with the APIs of other owners, and outlasts this one. It may be nil.
 	Consumers *consumer.Pool
-	Owner consumer.Owner
+	Owner     consumer.Owner
 
 	Instances  consumer.Settings // what clients do not choose for their consumer instances
 	Idle       time.Duration     // an instance without a request for so long is closed
@@ -78,8 +79,8 @@ func New(c Config) (*API, error) {
 // Close closes the consumer instances, and disconnects from the cluster.
 func (a *API) Close() {
 	if a.Consumers == nil {
-a.consumers.Close()
-}
+		a.consumers.Close()
+	}
 	a.producer.Client.Close()
 	a.admin.Close()
 }

@@ -133,6 +133,9 @@ func explainRegistry(err error, action string, args ...any) error {
 	var refused *schemas.Error
 	if errors.As(err, &refused) {
 		message += fmt.Sprintf("; error code: %d", refused.Code)
+		if refused.Code == cluster.CodeForbidden {
+			return &cluster.Error{Status: http.StatusForbidden, Code: refused.Code, Message: message}
+		}
 	}
 	return unusable(42207, message)
 }

@@ -2,6 +2,8 @@ package v3
 
 import (
 	"net/http"
+	"path"
+	"slices"
 	"strings"
 
 	"weir/internal/httproute"
@@ -77,6 +79,12 @@ func (a *API) newRoutes() http.Handler {
 	return trimSlash(httproute.WithErrors(mux, func(w http.ResponseWriter, status int) {
 		writeError(w, httpError(status))
 	}))
+}
+
+// IsAdministrative reports whether a request of this version changes something other than records.
+func IsAdministrative(r *http.Request) bool {
+	isProduce := r.Method == http.MethodPost && slices.Contains([]string{"records", "records:batch"}, path.Base(r.URL.Path))
+	return strings.HasPrefix(r.URL.Path, "/v3/") && r.Method != http.MethodGet && r.Method != http.MethodHead && !isProduce
 }
 
 // trimSlash ignores slashes at the end of a path.

@@ -99,7 +99,7 @@ func (a *API) findSchema(
 	}
 	s, err := a.Schemas.GetVersion(ctx, subject, int32(*d.SchemaVersion))
 	var missing *schemas.Error
-	if errors.As(err, &missing) {
+	if errors.As(err, &missing) && missing.Code != cluster.CodeForbidden {
 		return nil, badRecord("Schema does not exist for subject: %s, version: %d", subject,
 			*d.SchemaVersion)
 	}

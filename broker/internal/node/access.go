@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"weir/broker/api"
+	"weir/broker/logging"
 	"weir/broker/login"
 	"weir/broker/quorum"
 	"weir/broker/registration"
@@ -62,6 +63,9 @@ func (n *Node) Config() Config { return n.cfg }
 
 // Log returns the node's logger.
 func (n *Node) Log() *slog.Logger { return n.log }
+
+// AuditLogger returns the logger to which Audit writes.
+func (n *Node) AuditLogger() *slog.Logger { return n.loggers.Logger(logging.Audit) }
 
 // Context ends when the node stops serving.
 func (n *Node) Context() context.Context { return n.ctx }

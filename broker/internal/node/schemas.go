@@ -18,7 +18,7 @@ func openSchemaRegistry(s *config.Static, own *Config, log *slog.Logger) api.Sch
 	}
 	if len(c.URLs) == 0 {
 		c.URLs = own.SchemaRegistry
-		c.User = own.SchemaRegistryUser
+		c.User, c.Transport = own.SchemaRegistryUser, own.SchemaRegistryTransport
 	}
 	if len(c.URLs) == 0 {
 		c.URLs = s.List("schema.registry.url")

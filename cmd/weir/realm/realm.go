@@ -39,7 +39,7 @@ func Open(loginFile, name string, roles []string, log *slog.Logger) (*Realm, err
 	}
 	if loginFile == "" {
 		return nil, fmt.Errorf("authentication.method=BASIC requires a JAAS configuration file: specify it with " +
-			"-Djava.security.auth.login.config=FILE in the variable SCHEMA_REGISTRY_OPTS")
+			"-Djava.security.auth.login.config=FILE in the variable SCHEMA_REGISTRY_OPTS, or KAFKAREST_OPTS for the REST proxy")
 	}
 	text, err := os.ReadFile(loginFile)
 	if err != nil {

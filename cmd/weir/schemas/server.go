@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/audit"
 	"weir/registry"
 	"weir/registry/confluent"
 	"weir/registry/schema"
@@ -31,9 +32,18 @@ type Config struct {
 	Settings *confluent.Registry
 	// Connect returns the options of the Kafka client. It is called when the topic is opened.
 	Connect func() ([]kgo.Opt, error)
-	// LogIn returns the user who sends a request. Without it, every client may do everything.
-	LogIn   func(*http.Request) (registry.User, error)
-	Realm   string // the name that browsers show when they ask for a login
+	// Gate authenticates callers, and OpenGate does so for authentication.skip.paths. Without them, every
+	// client may do everything.
+	Gate, OpenGate *web.Gate
+	// Permissions returns what a caller may do.
+	Permissions func(context.Context, *web.Caller) (registry.User, error)
+	// Relay, if set, connects a caller to the registry with a URL in another broker, or returns nil.
+	Relay func(ctx context.Context, url string, who *web.Caller) net.Conn
+	// SSL and TLS, if set, replace Settings.TLS.
+	SSL     *security.SSL
+	TLS     *tls.Config
+	Proxies web.Proxies
+	Audit   *audit.Log
 	Version string // of this program
 	Log     *slog.Logger
 }
@@ -42,7 +52,6 @@ type Config struct {
 type Server struct {
 	Config
 	http  *web.Server
-	tls   *security.SSL // nil without TLS settings
 	topic *topic
 }
 
@@ -66,7 +75,7 @@ func Listen(c Config) (*Server, error) {
 		Pattern: "/",
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			<-listening
-			api().ServeHTTP(w, r)
+			api().ServeHTTP(w, s.authenticate(w, r))
 		}),
 	}})
 	return s, err
@@ -77,7 +86,8 @@ var startPages = web.Start
 
 // listeners reads the addresses, and the certificates for those with TLS.
 func (s *Server) listeners() (c web.Config, err error) {
-	c = web.Config{Name: "the schema registry", AnyHost: true, MaxConnections: maxConnections, Log: s.Log}
+	c = web.Config{Name: "the schema registry", AnyHost: true, MaxConnections: maxConnections, Log: s.Log,
+		TLS: s.TLS, Proxies: s.Proxies, Audit: s.Audit}
 	c.Origins = s.Settings.Origins
 	c.OriginMethods = s.Settings.Methods
 	for _, l := range s.Settings.Listeners {
@@ -87,23 +97,14 @@ func (s *Server) listeners() (c web.Config, err error) {
 			c.Addresses = append(c.Addresses, l.Address)
 		}
 	}
-	if len(s.Settings.TLS) == 0 && len(c.SecuredAddresses) == 0 {
+	if s.SSL != nil || len(s.Settings.TLS) == 0 && len(c.SecuredAddresses) == 0 {
 		return c, nil
 	}
-	if s.tls, err = security.NewSSL(s.Settings.TLS.Lookup); err != nil {
+	if s.SSL, err = web.OpenSSL(c.Name, s.Settings.TLS.Lookup, s.Log); err != nil {
 		return c, err
 	}
-	s.tls.Reloaded = func(err error) {
-		if err != nil {
-			s.Log.Warn("cannot load the schema registry's changed keystore or truststore; the previous one "+
-				"stays in use", "error", err.Error())
-		}
-	}
-	for _, note := range s.tls.Notes() {
-		s.Log.Warn(note)
-	}
 	if len(c.SecuredAddresses) > 0 {
-		c.TLS, err = s.tls.Server()
+		c.TLS, err = s.SSL.Server()
 	}
 	return c, err
 }
@@ -115,8 +116,9 @@ func (s *Server) newAPI() http.Handler {
 		Group:            s.Settings.Group,
 		Version:          s.Version,
 		Log:              s.Log,
-		LogIn:            s.LogIn,
-		Realm:            s.Realm,
+		LogIn:            s.logIn,
+		Realm:            "Kafka",
+		Audit:            s.Audit,
 		Prepare:          s.topic.Prepare,
 		FixedModes:       s.Settings.FixedModes,
 		Forwards:         s.clientForLeader(),
@@ -127,12 +129,11 @@ func (s *Server) newAPI() http.Handler {
 // clientForLeader returns the client that sends requests to the registry that writes. It has the
 // certificates of this registry.
 func (s *Server) clientForLeader() *http.Client {
-	if s.tls == nil {
-		return nil
-	}
 	transport := http.DefaultTransport.(*http.Transport).Clone()
-	transport.DialTLSContext = s.dialLeader
-	return &http.Client{Transport: transport}
+	if s.SSL != nil {
+		transport.DialTLSContext = s.dialLeader
+	}
+	return &http.Client{Transport: toLeader{s, transport}}
 }
 
 func (s *Server) dialLeader(ctx context.Context, network, address string) (net.Conn, error) {
@@ -140,7 +141,7 @@ func (s *Server) dialLeader(ctx context.Context, network, address string) (net.C
 	if err != nil {
 		return nil, err
 	}
-	dialer := tls.Dialer{Config: s.tls.Client(host)}
+	dialer := tls.Dialer{Config: s.SSL.Client(host)}
 	return dialer.DialContext(ctx, network, address)
 }
 
@@ -169,6 +170,18 @@ func (s *Server) Reset(ctx context.Context) error { return s.topic.reset(ctx) }
 
 // URLs returns the addresses of the registry.
 func (s *Server) URLs() []string { return s.http.URLs() }
+
+// AdvertisedURL returns the address at which other registries reach this one, or "" if it is unknown.
+func (s *Server) AdvertisedURL() string {
+	url, _ := s.ownAddress() // opening the topic reports the error
+	return url
+}
+
+// Transport sends a caller's requests to the registry in memory.
+func (s *Server) Transport(who *web.Caller) http.RoundTripper { return s.http.Transport(who) }
+
+// ServeCaller serves a relay from another broker.
+func (s *Server) ServeCaller(nc net.Conn, who *web.Caller) { s.http.ServeCaller(nc, who) }
 
 // Close stops the registry.
 func (s *Server) Close() {

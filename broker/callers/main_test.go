@@ -1,0 +1,10 @@
+package callers
+
+import (
+	"os"
+	"testing"
+
+	"weir/wal/vfs/vfstest"
+)
+
+func TestMain(m *testing.M) { os.Exit(vfstest.Main(m)) }

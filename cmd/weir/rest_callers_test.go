@@ -1,0 +1,121 @@
+package main
+
+import (
+	"bufio"
+	"io"
+	"net/http"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// restStep is a request of user:password to a REST proxy, whose trusted reverse proxy the test is.
+type restStep struct {
+	user, from, request, body string
+	status                    int
+	want                      string
+}
+
+func checkSteps(t *testing.T, url string, steps ...restStep) {
+	t.Helper()
+	for _, x := range steps {
+		method, path, _ := strings.Cut(x.request, " ")
+		q, err := http.NewRequestWithContext(t.Context(), method, url+path, strings.NewReader(x.body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if strings.Contains(x.body, "value_schema") {
+			q.Header.Set("Content-Type", "application/vnd.kafka.avro.v2+json")
+		} else if x.body != "" {
+			q.Header.Set("Content-Type", "application/vnd.kafka.json.v2+json")
+		}
+		if name, password, ok := strings.Cut(x.user, ":"); ok {
+			q.SetBasicAuth(name, password)
+		}
+		q.Header.Set("X-Forwarded-For", x.from)
+		resp, err := http.DefaultClient.Do(q)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, err := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		if err != nil || resp.StatusCode != x.status || !strings.Contains(string(body), x.want) {
+			t.Errorf("%+v: status %d, %v: %s", x, resp.StatusCode, err, body)
+		}
+	}
+}
+
+const (
+	avroRecord   = `{"value_schema":"\"int\"","records":[{"value":1}]}`
+	subscription = "GET /consumers/g/instances/a/subscription"
+)
+
+// callerSteps hold for every REST proxy that acts as its callers on a broker with plainUsers.
+var callerSteps = []restStep{
+	{"", "", "GET /topics", "", 401, "40101"},
+	{"admin:b", "", "GET /topics", "", 401, "40101"},
+	{"admin:a", "", "POST /topics/t", avroRecord, 200, `"offset":0`},
+	{"bob:b", "", "POST /topics/t", avroRecord, 403, "on subject t-value"},
+	{"bob:b", "", "POST /topics/t", `{"records":[{"value":1}]}`, 403, "40301"},
+	{"bob:b", "", "GET /topics", "", 200, "[]"},
+	{"admin:a", "", "POST /consumers/g", `{"name":"a"}`, 200, ""},
+	{"bob:b", "", subscription, "", 404, "40403"},
+	{"bob:b", "", "DELETE /consumers/g/instances/a", "", 404, "40403"},
+	{"admin:a", "", subscription, "", 200, ""},
+}
+
+func startPlainUsers(t *testing.T, more ...string) *ephemeralProcess {
+	in, _ := pipe(t)
+	p := startEphemeral(t, t.TempDir(), in, append(append([]string{"broker"}, set(plainUsers...)...), set(more...)...)...)
+	t.Cleanup(func() { _, _ = p.Process.Kill(), p.Wait() })
+	return p
+}
+
+func TestRESTOfBrokerActsAsCaller(t *testing.T) {
+	t.Parallel()
+	p := startPlainUsers(t, "rest.listeners=127.0.0.1:0", "http.trusted.proxies=127.0.0.1")
+	checkSteps(t, p.addresses["rest_url"], callerSteps...)
+	checkSteps(t, p.addresses["rest_url"], restStep{"admin:a", "192.0.2.1", subscription, "", 404, "40403"})
+}
+
+// startRESTFor starts weir rest. stop returns its log.
+func startRESTFor(t *testing.T, p *ephemeralProcess, sets ...string) (url string, stop func() string) {
+	c := command(t, append([]string{"rest", "-b", p.addresses["bootstrap_servers"], "--listen", "127.0.0.1:0", "--schema-registry", p.addresses["schema_registry_url"],
+		"--set", "client.security.protocol=SASL_PLAINTEXT"}, set(sets...)...)...)
+	var log strings.Builder
+	c.Stderr = &log
+	out, err := c.StdoutPipe()
+	if err == nil {
+		err = c.Start()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	stop = func() string {
+		_, _ = c.Process.Signal(os.Interrupt), c.Wait() // the exit code is 130
+		return log.String()
+	}
+	line, err := bufio.NewReader(out).ReadString('\n')
+	if err != nil {
+		t.Fatal(stop())
+	}
+	return regexp.MustCompile(`http://\S+`).FindString(line), stop
+}
+
+func TestStandaloneRESTUsers(t *testing.T) {
+	t.Parallel()
+	p := startPlainUsers(t)
+	url, stop := startRESTFor(t, p, "schema.registry.basic.auth.credentials.source=SASL_INHERIT")
+	checkSteps(t, url, callerSteps...)
+	if log := stop(); !strings.Contains(log, "authentication failed") || !strings.Contains(log, "User:bob") {
+		t.Errorf("the audit lines are missing:\n%s", log)
+	}
+
+	url, stop = startRESTFor(t, p, "client.sasl.mechanism=PLAIN",
+		`client.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="a";`)
+	checkSteps(t, url, restStep{"", "", "GET /topics", "", 200, `"t"`})
+	if log := stop(); !strings.Contains(log, "share the permissions") {
+		t.Errorf("a shared user gets no warning:\n%s", log)
+	}
+}

@@ -1,0 +1,136 @@
+package main
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"net"
+	"net/http"
+	"strings"
+
+	"weir/client"
+	"weir/cmd/weir/realm"
+	"weir/internal/audit"
+	"weir/registry/confluent"
+	"weir/registry/remote"
+	"weir/security"
+	"weir/web"
+)
+
+// resolveSecurity takes the configs of weir rest's port and authentication out of all. kafka has the
+// configs of its Kafka clients.
+func (s *restSetup) resolveSecurity(all, kafka client.Properties, environ []string) (err error) {
+	own := confluent.Settings{"authentication.method": s.settings.String(restMethod)}
+	for name, value := range all {
+		if strings.HasPrefix(strings.TrimPrefix(name, "listener.name.https."), "ssl.") || name == trustedProxies ||
+			name == "authentication.realm" || name == "authentication.roles" {
+			own[name] = value
+			delete(all, name)
+		}
+	}
+	s.audit = audit.New(s.log)
+	if err := s.resolvePort(own); err != nil {
+		return err
+	}
+	login, err := confluent.ReadLogin(own)
+	if err != nil {
+		return err
+	}
+	gate := web.GateConfig{Service: "rest", Realm: login.Realm, Audit: s.audit}
+	if s.passesOn = kafka.LacksCredentials(); s.passesOn {
+		gate.Authenticator, err = passOn(login, kafka)
+	} else {
+		gate.Authenticator, err = s.shareUser(login, own, kafka, environ)
+	}
+	s.gate = web.NewGate(gate)
+	if err == nil && !gate.Methods().Anonymous && !allLoopback(s.port.Addresses) {
+		s.log.Warn("the REST proxy does not use TLS, so its clients' passwords can be read on the network: use an https address")
+	}
+	return err
+}
+
+func allLoopback(addresses []string) bool {
+	for _, address := range addresses {
+		if host, _, _ := net.SplitHostPort(address); !web.IsLoopback(host) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *restSetup) resolvePort(own confluent.Settings) (err error) {
+	s.port = web.Config{Addresses: s.settings.HTTPAddresses(restListeners),
+		SecuredAddresses: s.settings.HTTPSAddresses(restListeners), Audit: s.audit}
+	if s.port.Proxies, err = readProxies(own.List(trustedProxies)); err != nil || len(s.port.SecuredAddresses) == 0 {
+		return err
+	}
+	ssl, err := web.OpenSSL("the REST proxy", confluent.ReadTLS(own).Lookup, s.log)
+	if err == nil {
+		s.port.TLS, err = ssl.Server()
+	}
+	return err
+}
+
+func passOn(login confluent.Login, kafka client.Properties) (web.Authenticator, error) {
+	if login.Method == "NONE" || len(login.Roles) > 0 {
+		return nil, errors.New("authentication.method=NONE and authentication.roles need a Kafka user for all callers: set " +
+			"client.sasl.jaas.config, or remove them to pass on each caller's password or token")
+	}
+	return web.PassThrough(confluent.Settings(kafka).Lookup, nil)
+}
+
+func (s *restSetup) shareUser(login confluent.Login, own confluent.Settings, kafka client.Properties, environ []string) (_ web.Authenticator, err error) {
+	var users realm.Authenticator
+	if users.Names, err = security.NewPrincipalMapper(own["ssl.principal.mapping.rules"]); err != nil {
+		return nil, err
+	}
+	if login.Method == "BASIC" {
+		if users.Passwords, err = realm.Open(serviceLoginFile(environ, "KAFKAREST_OPTS"), login.Realm, login.Roles, s.log); err != nil {
+			return nil, err
+		}
+	}
+	if hasIdentity(kafka) {
+		s.log.Warn("all callers of the REST proxy share the permissions of its Kafka user. With SASL, remove that user's " +
+			"sasl.jaas.config to pass on each caller's password or token instead")
+	}
+	return users, nil
+}
+
+// hasIdentity reports whether a Kafka client authenticates.
+func hasIdentity(p client.Properties) bool {
+	protocol := strings.ToUpper(p["security.protocol"])
+	return strings.HasPrefix(protocol, "SASL") || protocol == "SSL" && p["ssl.keystore.location"]+p["ssl.keystore.key"] != ""
+}
+
+// resolveRegistry takes the configs with which weir rest authenticates to its registry out of all.
+func (s *restSetup) resolveRegistry(all client.Properties) (err error) {
+	if s.registryTransport, err = remote.NewTransport(all, registryPrefix); err != nil {
+		return err
+	}
+	maps.DeleteFunc(all, func(name, _ string) bool {
+		return strings.HasPrefix(name, registryPrefix+"ssl.") || strings.HasPrefix(strings.TrimPrefix(name, registryPrefix), "bearer.auth.")
+	})
+	const source = registryPrefix + "basic.auth.credentials.source"
+	if s.passesOn && all[source] == "SASL_INHERIT" {
+		delete(all, source)
+		s.registryAs = func(p *web.Place) http.RoundTripper {
+			return asCaller{p, cmp.Or(s.registryTransport, http.DefaultTransport)}
+		}
+	} else if s.passesOn && (s.settings.String(registryUser) != "" || remote.SendsToken(s.registryTransport)) {
+		s.log.Warn("all callers of the REST proxy share its user at the schema registry: to pass on their own " +
+			"credentials, set " + source + "=SASL_INHERIT")
+	}
+	return nil
+}
+
+// asCaller sends the password or token of a place's caller.
+type asCaller struct {
+	place *web.Place
+	next  http.RoundTripper
+}
+
+func (t asCaller) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	t.place.Caller().Credentials.Authorize(r)
+	return t.next.RoundTrip(r)
+}

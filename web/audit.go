@@ -1,0 +1,60 @@
+package web
+
+import (
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/http"
+	"strings"
+
+	"weir/internal/audit"
+)
+
+// Audited returns a handler that logs e as a denial if next responds with status 403, and otherwise as
+// a change if isChange. It is for requests that no broker logs with their caller.
+func Audited(log *audit.Log, e audit.Event, isChange bool, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		out := &statusWriter{w, http.StatusOK}
+		next.ServeHTTP(out, r)
+		e := e
+		e.Address = r.RemoteAddr
+		switch {
+		case out.status == http.StatusForbidden:
+			log.Denied(e)
+			return
+		case out.status >= http.StatusInternalServerError:
+			e.Result, e.Reason = audit.Unknown, http.StatusText(out.status)
+		case out.status >= http.StatusMultipleChoices:
+			e.Result, e.Reason = audit.Failed, http.StatusText(out.status)
+		}
+		if isChange {
+			log.Change(e)
+		}
+	})
+}
+
+type statusWriter struct {
+	http.ResponseWriter
+	status int
+}
+
+func (w *statusWriter) WriteHeader(status int) {
+	w.status = status
+	w.ResponseWriter.WriteHeader(status)
+}
+
+// Unwrap lets http.ResponseController find the connection.
+func (w *statusWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// auditHandshake logs a closed connection whose TLS handshake has rejected the client's certificate.
+func auditHandshake(log *audit.Log, closed net.Conn) {
+	secured, ok := closed.(*tls.Conn)
+	if !ok {
+		return
+	}
+	err := secured.Handshake() // only repeats its result
+	if errors.As(err, new(*tls.CertificateVerificationError)) || err != nil && strings.Contains(err.Error(), "didn't provide a certificate") {
+		log.AuthenticationFailed(audit.Event{Address: closed.RemoteAddr().String(),
+			Listener: "https://" + closed.LocalAddr().String(), Reason: err.Error()})
+	}
+}
