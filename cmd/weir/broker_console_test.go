@@ -210,6 +210,55 @@ func TestStatusOfSecuredCluster(t *testing.T) {
 			`org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="a" `+
 				`user_admin="a" user_ada="b";`))
 	file := filepath.Join(t.TempDir(), "client.properties")
+	for password, want := range map[string]int{"b": 0, "wrong": 1} {
+		text := "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n" +
+			`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="ada" ` +
+			`password="` + password + `";`
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		code, out, errs := output(nil, "cluster", "status", "--bootstrap-server", b.Addr(), "--command-config", file)
+		if code != want || strings.Contains(out, "alive") != (want == 0) {
+			t.Errorf("password %s: exit %d, want %d: %s%s", password, code, want, out, errs)
+		}
+	}
+}
+
+// pemOf joins the texts of files.
+func pemOf(t *testing.T, names ...string) (all []byte) {
+	t.Helper()
+	for _, name := range names {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, text...)
+	}
+	return all
+}
+
+// demandsCertificates returns the settings of a broker that wants a certificate of each client.
+func demandsCertificates(t *testing.T, ca *securitytest.CA) []string {
+	t.Helper()
+	cert, key := ca.Issue(t, "broker", "localhost")
+	store := filepath.Join(t.TempDir(), "broker.pem")
+	if err := os.WriteFile(store, pemOf(t, key, cert), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return []string{"ssl.client.auth=required", "ssl.keystore.type=PEM",
+		"ssl.keystore.location=" + store, "ssl.truststore.type=PEM", "ssl.truststore.location=" + ca.File}
+}
+
+// If the listener demands a password and a certificate, so does the console.
+func TestConsolePasswordAndCertificate(t *testing.T) {
+	ca := securitytest.NewCA(t, t.TempDir(), "ca")
+	settings := append(demandsCertificates(t, ca),
+		"listeners=SASL_SSL://127.0.0.1:0", "security.inter.broker.protocol=SASL_SSL",
+		"sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN",
+		"listener.name.sasl_ssl.ssl.client.auth=required",
+		`listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule `+
+			`required username="admin" password="a" user_admin="a";`)
+	server := serveConsole(t, settings...)
 	cert, key := ca.Issue(t, "admin")
 	for _, x := range []struct{ password, file, want string }{
 		{"a", string(pemOf(t, cert, key)), "No topics yet"},
