@@ -79,7 +79,7 @@ var (
 		groupsTable, coordinatorsTable,
 		transactionsTable, securityTable, saslTable, remoteTable, metricsTable, httpTable,
 		restTable, loggerTable, schemasTable, emulationTable, branchTable,
-		followTable, findingsTable,
+		followTable, findingsTable, consoleTable,
 	}
 	topicTables = [...][]Setting{topicTable, schemaTopicTable, branchTopicTable,
 		followTopicTable}

@@ -25,6 +25,7 @@ import (
 	"weir/broker/metrics"
 	"weir/broker/trace"
 	"weir/client"
+	"weir/console/openid"
 	"weir/console/registry"
 	"weir/internal/audit"
 	"weir/internal/httpmemory"
@@ -45,6 +46,8 @@ type Config struct {
 	// URL is where browsers reach the console through a reverse proxy, such as
 	// https://example.com/kafka, or only its path. All links begin with that path, and requests may.
 	URL string
+	// OIDC, if set, logs users in to brokers that accept tokens. It needs a URL with a host.
+	OIDC *openid.Provider
 	// Gate authenticates users. If it is set, all connections to brokers come from its callers: Dial,
 	// DialWith, and the addresses and security configs in Client do not apply.
 	Gate *web.Gate
@@ -126,6 +129,12 @@ func New(c Config) (*Console, error) {
 		return nil, err
 	}
 	c.schemas = newRegistry(c)
+	if c.OIDC != nil && public.Host == "" {
+		return nil, errors.New("OpenID Connect needs the console's URL, with its scheme and host")
+	}
+	if c.OIDC != nil && !gate.Methods().Token {
+		c.Log.Warn("the console does not use OpenID Connect, because its users do not authenticate with OAUTHBEARER")
+	}
 	s := &Console{config: c, gate: gate, public: public, root: public.Path, turns: newTurns(),
 		saving: newUserLimit(savingFiles), followed: newUserLimit(followingPages), traced: newUserLimit(userTraces),
 		searchTime: searchTime, mux: http.NewServeMux(),
@@ -188,6 +197,8 @@ func (s *Console) addRoutes() {
 	s.events("GET /trace/events", s.traceEvents)
 	s.route("GET /login", s.showLogin)
 	s.route("POST /login", s.logIn)
+	s.route("GET "+oidcPath, s.beginOIDC)
+	s.route("GET "+callbackPath, s.finishOIDC)
 	s.route("POST /logout", s.logOut)
 	s.route("GET /static/", serveStatic)
 }

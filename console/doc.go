@@ -2,7 +2,9 @@
 // templates, and a script only refreshes them.
 //
 // The console is a Kafka client. It works with any cluster, and the brokers check the permissions
-// of its users. It sends requests to brokers only while a page is open.
+// of its users. It sends requests to brokers only while a page is open, and to check the
+// credentials of sessions. login.go authenticates each request, and watch.go ends the long responses
+// of revoked users.
 //
 // Start with New in console.go, which lists the pages. Each page has a file and a template in
 // pages/. To show the records of a topic, records.go parses the query and scan.go fetches the

@@ -39,10 +39,17 @@ func (s *Console) followRecords(k *cluster, w http.ResponseWriter, r *http.Reque
 	work.time = s.searchTime
 	work.limit = followingRows
 	out := beginEvents(w, "following")
+	ctx, revoke := context.WithCancelCause(ctx)
+	defer revoke(nil)
 	defer out.end(ctx)
 	for out.keepAlive() {
 		begun := time.Now()
 		news := work.nextNews(ctx)
+		if news.Status != "" { // a lost ACL must not look like an outage
+			if denial := allowed(ctx); denial != nil {
+				revoke(denial)
+			}
+		}
 		if s.linker != nil {
 			news.Rows = s.linker.Replace(news.Rows)
 		}

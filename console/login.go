@@ -85,6 +85,7 @@ func (s *Console) explainRejection(r *web.Rejection, c web.Credentials) error {
 type loginForm struct {
 	To, User, Problem string
 	Password, Token   bool
+	OIDC              bool
 	Certificate       bool // an uploaded certificate is enough
 	WithCertificate   bool // one must be uploaded with the password or token
 }
@@ -98,7 +99,7 @@ func (s *Console) loginPage(r *http.Request, next string, why error) *page {
 	m := s.gate.Methods()
 	// DialWith needs the private key, which a TLS handshake does not reveal.
 	uploads := len(web.CredentialsOf(r).Certificates) == 0 || s.config.Gate == nil
-	f := loginForm{To: next, User: r.PostForm.Get("user"), Password: m.Password, Token: m.Token,
+	f := loginForm{To: next, User: r.PostForm.Get("user"), Password: m.Password, Token: m.Token, OIDC: s.offersOIDC(),
 		Certificate: uploads && m.Certificate, WithCertificate: uploads && m.NeedsCertificate}
 	if !errors.Is(why, errNoLogin) {
 		f.Problem = safeText(why.Error())

@@ -12,13 +12,17 @@ import (
 // secured starts a cluster that checks permissions, and returns the console of its super user.
 func secured(t *testing.T) *setup {
 	t.Helper()
-	return startWith(t, loginAs("admin"), brokertest.Set("listeners", "SASL_PLAINTEXT://127.0.0.1:0"),
+	return startWith(t, loginAs("admin"), withPermissions()...)
+}
+
+func withPermissions() []brokertest.Option {
+	return []brokertest.Option{brokertest.Set("listeners", "SASL_PLAINTEXT://127.0.0.1:0"),
 		brokertest.Set("security.inter.broker.protocol", "SASL_PLAINTEXT"),
 		brokertest.Set("sasl.enabled.mechanisms", "SCRAM-SHA-512"),
 		brokertest.Set("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-512"),
 		brokertest.Set("listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config", loginAs("admin")["sasl.jaas.config"]),
 		brokertest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
-		brokertest.Set("super.users", "User:admin"))
+		brokertest.Set("super.users", "User:admin")}
 }
 
 func loginAs(user string) client.Properties {

@@ -29,7 +29,7 @@ func guard(names []string, option string, anyHost bool, next http.Handler) http.
 			http.Error(w, message, http.StatusMisdirectedRequest)
 			return
 		}
-		if origin := r.Header.Get("Origin"); origin != "" && !sameOrigin(origin, r.Host, ours) {
+		if origin := r.Header.Get("Origin"); origin != "" && !sameOrigin(origin, r, ours) {
 			http.Error(w, "A web page from "+origin+" is not allowed to use this server.", http.StatusForbidden)
 			return
 		}
@@ -41,13 +41,17 @@ func guard(names []string, option string, anyHost bool, next http.Handler) http.
 // sameOrigin reports whether a page was loaded from this server. Its origin must have the host and
 // port that the request is sent to, or a host name that belongs to this server, for pages behind a
 // proxy.
-func sameOrigin(origin, host string, ours map[string]bool) bool {
+func sameOrigin(origin string, r *http.Request, ours map[string]bool) bool {
 	u, err := url.Parse(origin)
 	if err != nil || u.Host == "" {
 		return false // "null" among them
 	}
 	name := strings.ToLower(u.Hostname())
-	return strings.EqualFold(u.Host, host) || ours[name] && name != "localhost"
+	// A proxy may replace Host. The browser knows better, and no foreign page can take these names.
+	if r.Header.Get("Sec-Fetch-Site") == "same-origin" && (name == "localhost" || isAddress(name)) {
+		return true
+	}
+	return strings.EqualFold(u.Host, r.Host) || ours[name] && name != "localhost"
 }
 
 // hostOf returns the host of a Host header in lower case, without port and brackets.

@@ -7,19 +7,21 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"weir/client"
 	"weir/console"
+	"weir/internal/audit"
 	"weir/internal/httpmemory"
 	"weir/web"
 )
 
 func consoleCommand(p process) *cobra.Command {
 	var f clusterFlags
-	var listen, registry, clusters string
+	var listen, registry, clusters, file string
 	var hosts []string
 	var readOnly bool
 	c := &cobra.Command{
@@ -30,6 +32,9 @@ address that the command prints.
 
 A Weir broker serves the same console itself. If the cluster requires authentication, the console
 asks you to log in, unless --command-config has credentials.
+
+The file of --config takes a broker's configs console.url, console.oidc.*, http.ssl.* and
+http.trusted.proxies.
 
 With --clusters, the console shows several clusters. The file's keys are the names of the flags:
 
@@ -49,7 +54,8 @@ With --clusters, the console shows several clusters. The file's keys are the nam
 	}
 	flags := c.Flags()
 	f.add(flags, defaultServer, usualServer)
-	flags.StringVar(&listen, "listen", "127.0.0.1:8093", "serve the console at `host:port`")
+	flags.StringVar(&listen, "listen", "127.0.0.1:8093", "serve the console at `host:port`, or at https://host:port")
+	flags.StringVar(&file, "config", "", "properties `file` for HTTPS, a reverse proxy and OpenID Connect")
 	flags.StringSliceVar(&hosts, "hosts", nil, "`names` that browsers may use for this machine, in addition to its "+
 		"host name")
 	flags.StringVar(&registry, "schema-registry", "", "decode records with the schema registry at this `URL`")
@@ -78,11 +84,16 @@ With --clusters, the console shows several clusters. The file's keys are the nam
 		if err != nil {
 			return err
 		}
-		return interruptible(func(ctx context.Context) error {
-			pageConfig := web.Config{Addresses: []string{listen}, AnyPort: !c.Flags().Changed("listen"), Hosts: hosts,
-				HostsAre: "the --hosts flag", Name: "the console"}
-			return runConsole(ctx, p, all, pageConfig)
-		})
+		server := web.Config{AnyPort: !c.Flags().Changed("listen"), Hosts: hosts, HostsAre: "the --hosts flag",
+			Name: "the console", Log: slog.New(slog.NewTextHandler(p.err, nil))}
+		site, err := readConsoleFile(file, listen, &server)
+		if err != nil {
+			return err
+		}
+		for i := range all {
+			all[i].URL, all[i].OIDC = site.url, site.oidc
+		}
+		return interruptible(func(ctx context.Context) error { return runConsole(ctx, p, all, server) })
 	}
 	return c
 }
@@ -109,8 +120,8 @@ func openConsole(all []console.Config) (p pages, shown string, err error) {
 
 // runConsole serves the pages until ctx ends.
 func runConsole(ctx context.Context, p process, all []console.Config, pageConfig web.Config) error {
-	pageConfig.Log = slog.New(slog.NewTextHandler(p.err, nil))
-	host, _, _ := net.SplitHostPort(pageConfig.Addresses[0])
+	address := slices.Concat(pageConfig.Addresses, pageConfig.SecuredAddresses)[0]
+	host, _, _ := net.SplitHostPort(address)
 	pageConfig.Hosts = append(pageConfig.Hosts, host)
 	if name, err := os.Hostname(); err == nil {
 		pageConfig.Hosts = append(pageConfig.Hosts, name)
@@ -120,6 +131,9 @@ func runConsole(ctx context.Context, p process, all []console.Config, pageConfig
 		if all[i].Cluster != "" {
 			all[i].Log = pageConfig.Log.With("cluster", all[i].Cluster)
 		}
+		all[i].Audit = audit.New(all[i].Log)
+		defer all[i].Audit.Close()
+		warnIfWeaker(all[i], pageConfig.TLS == nil && !loopback(host))
 	}
 	pages, shown, err := openConsole(all)
 	if err != nil {
@@ -131,9 +145,8 @@ func runConsole(ctx context.Context, p process, all []console.Config, pageConfig
 		return err
 	}
 	defer server.Close()
-	if !loopback(host) {
-		pageConfig.Log.Warn("every machine that can reach this address can use the console", "address",
-			pageConfig.Addresses[0])
+	if !loopback(host) && slices.ContainsFunc(all, func(c console.Config) bool { return !c.NeedsLogin() }) {
+		pageConfig.Log.Warn("every machine that can reach this address can use the console", "address", address)
 	}
 	for _, url := range server.URLs() {
 		fmt.Fprintf(p.out, "console: %s shows %s\n", url, shown)

@@ -28,7 +28,7 @@ type browser struct {
 	theme string
 }
 
-func open(t *testing.T, home string) *browser {
+func open(t *testing.T, home string, more ...chromedp.ExecAllocatorOption) *browser {
 	t.Helper()
 	path := ""
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
@@ -47,7 +47,7 @@ func open(t *testing.T, home string) *browser {
 	}
 	limited, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 	t.Cleanup(cancel)
-	allocated, cancel := chromedp.NewExecAllocator(limited, opts...)
+	allocated, cancel := chromedp.NewExecAllocator(limited, append(opts, more...)...)
 	t.Cleanup(cancel)
 	ctx, cancel := chromedp.NewContext(allocated)
 	t.Cleanup(cancel)
