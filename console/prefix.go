@@ -16,6 +16,9 @@ var plainPath = lazyregexp.New(`^(/[\w~-][\w.~-]*)*$`)
 
 // ParseURL parses Config.URL. The result's path is the prefix, without a slash at the end.
 func ParseURL(text string) (*url.URL, error) {
+	if text == "" { // every start of a broker comes here
+		return &url.URL{}, nil
+	}
 	u, err := url.Parse(strings.TrimRight(text, "/"))
 	if err != nil || !plainPath().MatchString(u.Path) || strings.ContainsAny(text, "?#@%") ||
 		u.Scheme+u.Host != "" && (u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {

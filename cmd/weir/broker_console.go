@@ -55,11 +55,12 @@ func (b *running) consoleSetup(s *config.Static, log *slog.Logger) (c console.Co
 		return c, err
 	}
 	c.Name, c.ReadOnly, c.Log, c.Audit = b.entry.Address(), s.Bool("console.read.only"), log, b.entry.audit
+	c.URL, c.OIDC = b.site.url, b.site.oidc
 	c.Client = client.Properties{"bootstrap.servers": c.Name}
 	if s.String("schema.registry.url") != "" {
 		c.Client.Merge(registryClientConfigs(s))
 	} else if b.registry != nil {
-		c.Client["schema.registry.url"], c.Registry = ownRegistryURL, b.registry.Transport
+		c.Registry = b.registry.Transport
 	}
 	c.Traffic = func() metrics.Traffic { return b.Load().Traffic() }
 	c.Trace = func(ctx context.Context, client string) (iter.Seq[trace.Exchange], bool) {

@@ -33,6 +33,7 @@ type running struct {
 	first    atomic.Pointer[broker.Broker]
 	started  chan struct{}   // closed when the broker has started
 	entry    *entry          // set by serveBroker
+	site     consoleSite     // likewise
 	registry *schemas.Server // does not change after the start; nil without a registry
 	rest     *restServer     // nor does this; nil without a REST proxy
 }
@@ -212,6 +213,10 @@ func serveBroker(s *config.Static, b *running, log *slog.Logger) (_ *web.Server,
 			log.Warn("every machine that can reach the HTTP listener can use all endpoints that need no authentication",
 				"http.listeners", address)
 		}
+	}
+	get := func(name string) (string, bool) { return s.String(name), s.IsSet(name) }
+	if b.site, err = readConsoleSite(get, &c); err != nil {
+		return nil, err
 	}
 	return web.Start(c, brokerPages(s, b, log))
 }

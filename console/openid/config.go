@@ -64,13 +64,13 @@ func New(get security.Setting) (*Provider, error) {
 		p.parameters = append(p.parameters, oauth2.SetAuthURLParam(name, values[0]))
 	}
 	ssl, err := security.NewSSL(func(name string) (string, bool) {
-		if !strings.HasPrefix(name, "ssl.truststore.") || text("ssl.truststore.location") == "" {
-			return "", false
+		switch name {
+		case "ssl.truststore.location", "ssl.truststore.password":
+			return get(prefix + name)
+		case "ssl.truststore.type":
+			return cmp.Or(text(name), "PEM"), text("ssl.truststore.location") != ""
 		}
-		if name == "ssl.truststore.type" {
-			return cmp.Or(text(name), "PEM"), true
-		}
-		return get(prefix + name)
+		return "", false
 	})
 	if err != nil {
 		return nil, fmt.Errorf("%sssl.truststore.location: %w", prefix, err)

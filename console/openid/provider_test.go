@@ -17,6 +17,8 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 	"golang.org/x/oauth2"
+
+	"weir/config"
 )
 
 func must[T any](value T, err error) T {
@@ -61,6 +63,9 @@ func TestLogin(t *testing.T) {
 	var isDown atomic.Bool
 	configs := startProvider(t, &isDown)
 	get := func(name string) (string, bool) {
+		if config.Lookup(config.BrokerScope, name) == nil {
+			t.Errorf("a broker has no config %s", name)
+		}
 		value, ok := configs[strings.TrimPrefix(name, prefix)]
 		return value, ok
 	}
