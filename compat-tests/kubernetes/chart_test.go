@@ -205,6 +205,7 @@ func TestBadValues(t *testing.T) {
 		"storage: {size: 10GB}":                      "size",
 		"image: {tag: 1.10}":                         "tag",
 		"tls: {enabled: true}":                       "needs tls.existingSecret",
+		"tls: {http: true}":                          "needs tls.enabled",
 		"sasl: {enabled: true}":                      "needs sasl.existingSecret",
 		"topics: [{name: a b}]":                      "name",
 		"topics: [{name: a, partitions: 0}]":         "partitions",

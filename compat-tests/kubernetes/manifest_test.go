@@ -29,7 +29,10 @@ type manifest struct {
 	monitor   struct {
 		Spec struct {
 			Selector  metav1.LabelSelector
-			Endpoints []struct{ Port, Path string }
+			Endpoints []struct {
+				Port, Path, Scheme string
+				TLSConfig          struct{ ServerName string }
+			}
 		}
 	}
 }

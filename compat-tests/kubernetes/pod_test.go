@@ -1,7 +1,9 @@
 package kubernetes
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -303,9 +305,11 @@ func (c *cluster) awaitReady(ordinal int) {
 // awaitProbe returns when a probe of a pod succeeds.
 func (c *cluster) awaitProbe(p *pod, probe *corev1.Probe) {
 	c.t.Helper()
-	url := fmt.Sprintf("http://%s:8092%s", p.address, probe.HTTPGet.Path)
+	url := fmt.Sprintf("%s://%s:8092%s", cmp.Or(probe.HTTPGet.Scheme, corev1.URISchemeHTTP), p.address, probe.HTTPGet.Path)
+	// The kubelet neither verifies nor presents a certificate.
+	kubelet := &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	for deadline := time.Now().Add(readyWithin); ; time.Sleep(probeEvery) {
-		response, err := http.Get(url)
+		response, err := kubelet.Get(url)
 		if err == nil {
 			response.Body.Close()
 			if response.StatusCode == http.StatusOK {

@@ -39,6 +39,8 @@ tls:
   # A key of the secret that contains both the private key and the certificate, such as cert-manager's
   # tls-combined.pem. Brokers then use a renewed certificate without a restart.
   combinedKey: ""
+  # Also serve the console, the metrics, the schema registry and the REST proxy over HTTPS only.
+  http: false
 
 # SCRAM-SHA-512 and SCRAM-SHA-256. The brokers authenticate to each other as this first user.
 sasl:

@@ -31,6 +31,14 @@
 {{- if not (contains "SCHEMA_REGISTRY_HOST_NAME" (toJson .Values.extraEnv)) -}}
 {{- $_ := set $all "schema.registry.host.name" (print "$(POD_NAME)." $domain) -}}
 {{- end -}}
+{{- if .Values.tls.http -}}
+{{- if not .Values.tls.enabled }}{{ fail "tls.http needs tls.enabled" }}{{ end -}}
+{{- range $key, $port := dict "schema.registry.listeners" 8081 "rest.listeners" 8082 -}}
+{{- if not (contains ($key | replace "." "_" | upper) (toJson $.Values.extraEnv)) -}}
+{{- $_ := set $all $key (print "https://0.0.0.0:" $port) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- $instead := dict "cluster.balance" "balance" "broker.rack" "racks or rackLabel" "listeners" "external or portForward" "advertised.listeners" "external or portForward" -}}
 {{- range $key, $value := .Values.config -}}
 {{- if hasKey $instead $key -}}
@@ -52,7 +60,7 @@
   value: "true"
 # Metrics, health and the console: see docs/metrics.md.
 - name: WEIR_HTTP_LISTENERS
-  value: HTTP://0.0.0.0:8092
+  value: HTTP{{ if .Values.tls.http }}S{{ end }}://0.0.0.0:8092
 {{- end }}
 
 {{/* Sets the configs that depend on the pod's number, on replicaCount or on secrets. */}}
@@ -82,6 +90,7 @@ if [ -z "$KAFKA_BROKER_RACK" ]; then
 fi
 {{- end }}
 {{- if or .Values.tls.enabled .Values.sasl.enabled }}
+umask o= # some files have credentials
 {{ include "weir.clientScript" . }}
 {{- end }}
 {{- if .Values.tls.enabled }}

@@ -26,6 +26,16 @@ spec:
   endpoints:
     - port: http
       path: /metrics
+      {{- if .Values.tls.http }}
+      scheme: https
+      tlsConfig:
+        # Prometheus connects to the pods' addresses. All pods have the same certificate.
+        serverName: {{ include "weir.fullname" . }}-0.{{ include "weir.headless" . }}.{{ .Release.Namespace }}.svc
+        ca:
+          secret:
+            name: {{ quote .Values.tls.existingSecret }}
+            key: ca.crt
+      {{- end }}
       {{- with .Values.serviceMonitor.interval }}
       interval: {{ . }}
       {{- end }}

@@ -179,6 +179,9 @@ spec:
             httpGet:
               path: /readyz/in-sync
               port: http
+              {{- if .Values.tls.http }}
+              scheme: HTTPS
+              {{- end }}
             periodSeconds: 2
             failureThreshold: 43200
           # Brokers serve clients without a controller. Earlier images ignore the parameter.
@@ -186,11 +189,17 @@ spec:
             httpGet:
               path: /readyz?exclude=controller
               port: http
+              {{- if .Values.tls.http }}
+              scheme: HTTPS
+              {{- end }}
             periodSeconds: 2
           livenessProbe:
             httpGet:
               path: /healthz
               port: http
+              {{- if .Values.tls.http }}
+              scheme: HTTPS
+              {{- end }}
             periodSeconds: 10
             failureThreshold: 6
           volumeMounts:
