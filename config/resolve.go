@@ -148,6 +148,7 @@ func (s *Static) checkValues() ([]Warning, error) {
 			if !s.IsSet("authorizer.class.name") {
 				idle.ever = append(idle.ever, e.key)
 			}
+		case s.isRegistryClientConfig(e.key):
 		case strings.HasPrefix(e.key, registryPrefix):
 			if !s.IsSet("schema.registry.listeners") {
 				idle.ever = append(idle.ever, e.key)

@@ -29,6 +29,16 @@ var foreignKeys = [...]string{
 // it starts.
 const registryPrefix = "schema.registry."
 
+// isRegistryClientConfig reports whether a key configures TLS or tokens for a registry at another
+// address. Its client checks the key when it starts.
+func (s *Static) isRegistryClientConfig(key string) bool {
+	below := func(prefix string) bool {
+		return strings.HasPrefix(key, prefix+"ssl.") || strings.HasPrefix(key, prefix+"bearer.auth.")
+	}
+	return below("confluent.") && s.IsSet("confluent.schema.registry.url") ||
+		below(registryPrefix) && (s.IsSet("schema.registry.url") || s.IsSet("rest.schema.registry.url"))
+}
+
 func isForeign(key string) bool {
 	for _, prefix := range foreignPrefixes {
 		if strings.HasPrefix(key, prefix) {

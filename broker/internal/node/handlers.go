@@ -125,7 +125,7 @@ func (sv *serving) newAPI() *api.Server {
 			Log:      sv.log,
 		}),
 		Observer:       sv.newObserver(),
-		Schemas:        openSchemaRegistry(sv.settings, &sv.cfg, sv.log),
+		Schemas:        sv.schemas,
 		Now:            sv.cfg.Now,
 		Log:            sv.loggers.Logger(logging.Requests),
 		Audit:          sv.audit,

@@ -219,3 +219,24 @@ func TestNoSchemaRegistry(t *testing.T) {
 		t.Errorf("%+v", r)
 	}
 }
+
+func TestRegistryWithToken(t *testing.T) {
+	registry := startRegistryDouble(t)
+	registry.register("1", "shop-value")
+	secured := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) {
+		if q.Header.Get("Authorization") != "Bearer t" {
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		registry.Config.Handler.ServeHTTP(w, q)
+	}))
+	defer secured.Close()
+	for url, prefix := range map[string]string{"confluent.schema.registry.url": "confluent.", "schema.registry.url": "schema.registry."} {
+		broker, log := testbed.StartBroker(t, nil, url+"="+secured.URL, prefix+"bearer.auth.token=t")
+		b := &testbed.Bed{Network: "tcp", Addr: broker.Addr(), Log: log}
+		createChecked(t, b, "shop")
+		if r := produceChecked(t, b.Dial(t), batchOfValues(record.Uncompressed, "\x00\x00\x00\x00\x01x"), "shop")[0]; r.ErrorCode != 0 {
+			t.Errorf("%s: %+v", url, r)
+		}
+	}
+}
