@@ -7,6 +7,7 @@ import (
 
 	"weir/broker/internal/node"
 	"weir/broker/internal/supervisor"
+	"weir/broker/stale"
 	"weir/broker/trace"
 	"weir/internal/budget"
 )
@@ -20,6 +21,7 @@ type Broker struct {
 	supervisor *supervisor.Supervisor // has the broker only with control.enable
 	ports      pinnedPorts
 	tap        trace.Tap
+	stale      stale.Tracker // unused in a Cluster
 
 	mu  sync.Mutex // held while the node is replaced, and for end
 	end *ending
@@ -50,9 +52,12 @@ func Start(ctx context.Context, cfg Config) (*Broker, error) {
 // start begins a run. The previous one has stopped.
 func (b *Broker) start(ctx context.Context, cfg Config) error {
 	c := cfg.forNode()
-	c.Tap = &b.tap
+	c.Tap, c.Stale = &b.tap, &b.stale
 	if b.cluster != nil {
-		c.Peers = &b.cluster.peers
+		c.Peers, c.Stale = &b.cluster.peers, &b.cluster.stale
+	}
+	if c.Settings.Bool("reset.enable") || c.Settings.Bool("control.enable") {
+		c.Stale.Enable()
 	}
 	if c.Settings.Bool("control.enable") {
 		c.Faults, c.Listen = b.supervisor.Faults, b.ports.listen(c.Listen)

@@ -18,6 +18,7 @@ import (
 	"weir/broker/datadir"
 	"weir/broker/internal/node"
 	"weir/broker/internal/supervisor"
+	"weir/broker/stale"
 	"weir/broker/trace"
 	"weir/config"
 	"weir/internal/syserr"
@@ -41,6 +42,7 @@ type Cluster struct {
 	handles    []*Broker // by node id, from 1; without a node before the first start
 	supervisor *supervisor.Supervisor
 	peers      node.Peers
+	stale      stale.Tracker
 	tap        trace.Tap // the requests to all brokers
 
 	mu      sync.Mutex

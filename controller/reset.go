@@ -50,7 +50,7 @@ type removedTopic struct {
 }
 
 // keepLeaders gives new partitions the leaders that they had before the reset, if those can lead.
-// Only that broker can tell a connected consumer that its offset belongs to the old log.
+// A consumer then stays on the connection that knows its position in the old log.
 func (t *removedTopic) keepLeaders(img *Image, partitions []*PartitionRecord) {
 	for i, p := range partitions[:min(len(partitions), len(t.leaders))] {
 		leader := t.leaders[i]
@@ -72,6 +72,11 @@ func (t *removedTopic) setEpochs(p *PartitionRecord) {
 	p.PartitionEpoch = max(p.PartitionEpoch, t.partitionEpoch)
 }
 
+// ResetKeepsEpochs reports whether a topic continues with its id and higher leader epochs after a reset.
+func ResetKeepsEpochs(img *Image, topic string) bool {
+	return !strings.EqualFold(img.Config(TopicConfig, topic)["remote.storage.enable"], "true")
+}
+
 // maxRemovedTopics limits the names of removed topics that the controller remembers. Tests can use
 // a new name each time.
 const maxRemovedTopics = 10_000
@@ -90,7 +95,7 @@ func (c *Controller) resetCluster(in Input, request *ResetRequest) (kmsg.Respons
 			continue
 		}
 		records = append(records, &RemoveTopicRecord{t.ID})
-		if strings.EqualFold(in.Image.Config(TopicConfig, t.Name)["remote.storage.enable"], "true") {
+		if !ResetKeepsEpochs(in.Image, t.Name) {
 			// Tiered storage has the records under the old id until it notices that the topic is
 			// deleted.
 			delete(c.removedTopics, t.Name)

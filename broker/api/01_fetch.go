@@ -167,7 +167,7 @@ func (o *fetchOp) sessionRequest(call *Call, request *kmsg.FetchRequest) *fetch.
 		ReplicaEpoch:   o.replicaEpoch,
 	}
 	// Faults select among all partitions, and any partition may have a stale offset.
-	r.ReadAll = call.injection != nil || call.Session.staleOffsets.hasOffsets.Load()
+	r.ReadAll = call.injection != nil || o.tracked.HasStale()
 	r.Want, r.Forget = r.Want[:0], r.Forget[:0]
 	for i := range request.Topics {
 		topic := &request.Topics[i]
@@ -239,7 +239,7 @@ func (o *fetchOp) plan(call *Call, q *kmsg.FetchRequest) {
 			part.code = protocol.InconsistentTopicID
 		case topic == nil, w.Index < 0, topic != nil && int(w.Index) >= len(topic.Partitions):
 			part.code = protocol.UnknownTopicOrPartition
-		case !o.follower && o.isStale(topic, w):
+		case o.isStale(topic, w):
 			part.code = protocol.OffsetOutOfRange
 		}
 	}

@@ -89,12 +89,12 @@ func listOffsets(server *Server, call *Call, q *kmsg.ListOffsetsRequest) (Respon
 			case server.Now().After(deadline):
 				rp.ErrorCode = int16(notAvailable(q.Version))
 			default:
-				call.Session.staleOffsets.forget(t.Topic, p.Partition)
 				search := newOffsetSearch(server, topic, q, p, rp)
 				if !search.run() {
 					later = append(later, search)
 				}
 				if q.ReplicaID < 0 {
+					server.trackListed(call, topic.Name, p.Timestamp, rp)
 					server.observeLookup(call, topic.Name, p.Timestamp, rp)
 				}
 			}

@@ -25,12 +25,17 @@ func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, er
 		out.refuseOffsets(q.Topics, protocol.GroupAuthorizationFailed)
 		return out.offsets(q), nil
 	}
+	filter := s.staleCommits(c, out, q.Group, q.MemberID)
 	img := s.Image()
 	kept := q.Topics[:0]
 	for i := range q.Topics {
 		requestTopic := q.Topics[i]
 		topic, code := s.resolveCommitTopic(c.Session, img, &requestTopic.Topic, &requestTopic.TopicID,
 			q.Version >= 10)
+		requestTopic.Partitions = withoutStale(filter, requestTopic.Topic, requestTopic.TopicID, code, requestTopic.Partitions,
+			func(p kmsg.OffsetCommitRequestTopicPartition) (int32, int64, int32) {
+				return p.Partition, p.Offset, p.LeaderEpoch
+			})
 		if code != protocol.None {
 			out.refuseOffsets([]kmsg.OffsetCommitRequestTopic{requestTopic}, code)
 			continue
@@ -39,7 +44,6 @@ func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, er
 			func(partition *kmsg.OffsetCommitRequestTopicPartition) int32 {
 				return partition.Partition
 			})
-		requestTopic.Partitions = c.Session.withoutStaleOffsets(out, &requestTopic)
 		if len(requestTopic.Partitions) > 0 {
 			kept = append(kept, requestTopic)
 		}
@@ -51,6 +55,10 @@ func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, er
 	call := newCoordinatorCall(1)
 	call.runInGroup(s, 0, q.Group, func(machine *group.Machine, now int64,
 		token coordinator.Token) coordinator.Effects {
+		if filter.isInterrupted() {
+			out.refuseOffsets(q.Topics, protocol.None)
+			q.Topics = nil
+		}
 		return machine.OffsetCommit(now, token, q)
 	})
 	return call.respond(func(outcomes []operationResult) Response {

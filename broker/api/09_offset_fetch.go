@@ -49,11 +49,14 @@ func offsetFetch(server *Server, c *Call, q *kmsg.OffsetFetchRequest) (Response,
 			return machine.OffsetFetch(now, token, q.Version, &r, q.RequireStable)
 		})
 	}
-	conn := server.observed(c)
+	conn, tracked := server.observed(c), server.tracked(c)
 	return call.respond(func(outcomes []operationResult) Response {
 		resp := q.ResponseKind().(*kmsg.OffsetFetchResponse)
 		for i := range outcomes {
 			resp.Groups = append(resp.Groups, answers[i].answer(server, c.Session, &outcomes[i], q.Version))
+			if tracked != nil && !answers[i].all {
+				server.trackCommitted(tracked, resp.Groups[i].Topics)
+			}
 			if g := &resp.Groups[i]; conn != nil && !answers[i].all && g.ErrorCode == 0 {
 				server.Observer.OffsetsFetched(conn, g.Group, g.Topics)
 			}

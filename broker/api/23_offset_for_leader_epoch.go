@@ -36,7 +36,6 @@ func offsetForLeaderEpoch(server *Server, call *Call, q *kmsg.OffsetForLeaderEpo
 			case topic == nil || p.Partition < 0 || int(p.Partition) >= len(topic.Partitions):
 				rp.ErrorCode = int16(protocol.UnknownTopicOrPartition)
 			default:
-				call.Session.staleOffsets.forget(t.Topic, p.Partition)
 				end, code := server.Replicas.EpochEnd(partition.ID{
 					Topic:     topic.ID,
 					Partition: p.Partition,

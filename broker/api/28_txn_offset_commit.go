@@ -31,12 +31,17 @@ func txnOffsetCommit(s *Server, c *Call, q *kmsg.TxnOffsetCommitRequest) (Respon
 	case !s.mayGroup(c.Session, acl.Read, q.Group):
 		return refuse(protocol.GroupAuthorizationFailed), nil
 	}
+	filter := s.staleCommits(c, out, q.Group, q.MemberID)
 	img := s.Image()
 	kept := q.Topics[:0]
 	for i := range q.Topics {
 		requestTopic := q.Topics[i]
 		topic, code := s.resolveCommitTopic(c.Session, img, &requestTopic.Topic, &requestTopic.TopicID,
 			q.Version >= 6)
+		requestTopic.Partitions = withoutStale(filter, requestTopic.Topic, requestTopic.TopicID, code, requestTopic.Partitions,
+			func(p kmsg.TxnOffsetCommitRequestTopicPartition) (int32, int64, int32) {
+				return p.Partition, p.Offset, p.LeaderEpoch
+			})
 		if code != protocol.None {
 			out.refuseTxnOffsets([]kmsg.TxnOffsetCommitRequestTopic{requestTopic}, code)
 			continue
@@ -50,7 +55,7 @@ func txnOffsetCommit(s *Server, c *Call, q *kmsg.TxnOffsetCommitRequest) (Respon
 		}
 	}
 	q.Topics = kept
-	if len(kept) == 0 {
+	if len(kept) == 0 && !out.hasStale { // otherwise the group still joins the transaction, which EndTxn needs
 		return out.txnOffsets(q), nil
 	}
 	if q.Group == "" {

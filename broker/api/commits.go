@@ -14,8 +14,9 @@ import (
 // are refused at once first, then those that the group coordinator answers. Each topic appears
 // once.
 type commits struct {
-	topics []kmsg.OffsetCommitResponseTopic
-	places topicPlaces
+	topics   []kmsg.OffsetCommitResponseTopic
+	places   topicPlaces
+	hasStale bool // see staleCommits
 }
 
 // topic returns a topic of the response, and adds it if needed.

@@ -12,6 +12,7 @@ import (
 
 	"weir/broker/fetch"
 	"weir/broker/partition"
+	"weir/broker/stale"
 	"weir/controller"
 	"weir/internal/steady"
 	"weir/protocol"
@@ -39,6 +40,8 @@ type fetchOp struct {
 	memory       recordMemory
 	received     time.Time
 	options      protocol.FollowerOptions
+	tracked      *stale.Conn // may be nil
+	generation   int64       // of Server.Stale when the request began
 
 	request fetch.Request
 	fetch   fetch.Fetch
@@ -117,9 +120,6 @@ func newFetchOp(s *Server, c *Call, q *kmsg.FetchRequest) *fetchOp {
 	o.image = s.Image()
 	o.isUnsorted = false
 	o.idleDeadline = time.Time{}
-	if first := &c.Session.staleOffsets.firstFetch; first.Load() == 0 {
-		first.Store(s.resets.Load() + 1)
-	}
 	o.version = c.Header.Version
 	o.listener = c.Session.ListenerName
 	o.code = protocol.None
@@ -139,6 +139,8 @@ func newFetchOp(s *Server, c *Call, q *kmsg.FetchRequest) *fetchOp {
 	o.refetch = nil
 	if !o.follower {
 		o.refetch = c.Faults.Refetch()
+		o.generation, o.tracked = s.Stale.Generation(), s.tracked(c)
+		c.Session.hasFetched = true
 	}
 	if c.Quota != nil && !o.follower {
 		o.quota = c.Quota
@@ -454,6 +456,9 @@ func (o *fetchOp) finish() {
 				p.res.Aborted = nil
 			}
 		}
+		if o.tracked != nil {
+			o.trackResult(p)
+		}
 		o.told[i] = fetch.Response{
 			HighWatermark:  p.res.HighWatermark,
 			LogStart:       p.res.LogStart,
@@ -470,7 +475,6 @@ func (o *fetchOp) finish() {
 			p.res.Sent.Add(int64(p.res.Records.Size))
 		}
 	}
-	o.rememberOffsets()
 	var code protocol.Code
 	o.sessionID, code = o.fetch.End(o.told, o.send, steady.Ms(o.s.Now()))
 	if code != protocol.None {
@@ -548,7 +552,7 @@ func (o *fetchOp) Release() {
 	o.releaseRecords()
 	pool := &o.s.fetchOps
 	o.s = nil
-	o.session = nil
+	o.session, o.tracked = nil, nil
 	o.image = nil
 	o.quota = nil
 	pool.Put(o)

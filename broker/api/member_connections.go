@@ -34,6 +34,9 @@ func (s *Server) noteMember(c *Call, group, member string, joins bool) {
 	if conn := s.observed(c); conn != nil {
 		s.Observer.Member(conn, c.Received, group, member, joins)
 	}
+	if conn := s.tracked(c); conn != nil {
+		s.Stale.Member(conn, group, member)
+	}
 	who := c.Session
 	x, key := &who.members, keyOfMember(group, member)
 	if _, known := x.keys[key]; known {

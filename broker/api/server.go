@@ -15,6 +15,7 @@ import (
 	"weir/broker/observer"
 	"weir/broker/partition"
 	"weir/broker/share"
+	"weir/broker/stale"
 	"weir/broker/telemetry"
 	"weir/config"
 	"weir/controller"
@@ -50,6 +51,8 @@ type Server struct {
 	Faults *fault.Set // of the control API; nil without it
 	// Rebalances returns the ended rebalances of a group, oldest first. It may be nil.
 	Rebalances func(group string) []grouphistory.Rebalance
+	// Stale recognizes offsets from before a reset. It may be nil.
+	Stale *stale.Tracker
 	// Observer finds the mistakes of clients. It may be nil.
 	Observer *observer.Observer
 	Groups   Groups
@@ -120,9 +123,6 @@ type Server struct {
 	streamsTopics streamsTopics
 	fetchChecks   fetchChecks
 	fetchOps      sync.Pool // not global: channels and timers cannot leave a synctest bubble
-	// unchangedBelow is nil until the first reset, see BeginReset.
-	unchangedBelow atomic.Pointer[func(topic string, partition int32) int64]
-	resets         atomic.Int64 // calls of BeginReset
 	// memberSessions has a *Session for each open connection that group members use.
 	memberSessions sync.Map
 }
@@ -178,7 +178,8 @@ type Session struct {
 	// when the connection last waited for newer metadata without success, by steady.Ms; atomic
 	// because waiting Produce requests run concurrently
 	waitedInVain atomic.Int64
-	staleOffsets staleOffsets
+	stale        *stale.Conn // see Server.tracked
+	hasFetched   bool        // as a consumer
 	commits      commitHistory
 	olderTurns   olderTurns
 	follower     followerState
@@ -200,6 +201,9 @@ func (s *Server) Disconnected(who *Session) {
 	}
 	if who.members.keys != nil {
 		s.memberSessions.Delete(who)
+	}
+	if who.stale != nil {
+		s.Stale.Closed(who.stale)
 	}
 	if s.Observer != nil {
 		s.Observer.Closed(&who.observed)

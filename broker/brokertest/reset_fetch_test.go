@@ -104,7 +104,7 @@ func TestTraceOfACluster(t *testing.T) {
 	t.Error("the request to broker 2 is not shown")
 }
 
-// A consumer's old offset is known only on its connection to the leader, so the leader must stay.
+// A consumer's old offset is best known on its connection to the leader, so the leader stays.
 func TestResetKeepsLeaders(t *testing.T) {
 	t.Parallel()
 	b := StartCluster(t, 2, Fixtures(folder(t, "topics.jsonl", `{"topic":"a","partitions":2}`))).Broker(1)

@@ -46,5 +46,10 @@
       <artifactId>redpanda</artifactId>
       <version>1.21.4</version>
     </dependency>
+    <dependency>
+      <groupId>org.springframework.kafka</groupId>
+      <artifactId>spring-kafka</artifactId>
+      <version>4.1.3</version>
+    </dependency>
   </dependencies>
 </project>

@@ -11,6 +11,7 @@ import (
 
 	"weir/broker/fault"
 	"weir/broker/otel"
+	"weir/broker/stale"
 	"weir/broker/trace"
 	"weir/config"
 	"weir/internal/budget"
@@ -38,6 +39,7 @@ type Config struct {
 	Budget  *budget.Budget // nil for a part of the process's budget
 	CatchUp time.Duration  // how long requests wait for newer metadata; 0 for maxCatchUp
 	Peers   *Peers         // nil outside a broker.Cluster
+	Stale   *stale.Tracker // shared with the Peers
 	Faults  *fault.Set     // nil without control.enable
 	Tap     *trace.Tap     // gets the requests; may be nil
 }

@@ -126,6 +126,7 @@ func (sv *serving) newAPI() *api.Server {
 		}),
 		Observer:       sv.newObserver(),
 		Schemas:        sv.schemas,
+		Stale:          sv.cfg.Stale,
 		Now:            sv.cfg.Now,
 		Log:            sv.loggers.Logger(logging.Requests),
 		Audit:          sv.audit,

@@ -15,6 +15,7 @@ import (
 	"weir/broker/fixtures"
 	"weir/broker/partition"
 	"weir/broker/replica"
+	"weir/broker/stale"
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
@@ -99,16 +100,20 @@ func (n *Node) resetGroups(ctx context.Context, all []*Node, allMembers bool) er
 		resume = nil
 	}
 	defer resumeAll()
+	var emptied map[stale.Partition]stale.Log
+	var connected func(group, member string) bool // nil with allMembers
+	n.cfg.Stale.Begin()
+	defer func() { n.cfg.Stale.End(emptied, connected) }()
+	logs := n.describeLogs(all)
 	for _, x := range all {
-		x.serving.api.BeginReset(x.storage.branched.unchangedBelow)
 		defer x.serving.shareGroups.Pause()()
 		resume = append(resume, x.serving.groups.KeepOffsets())
 	}
 	if err := n.restoreMetadata(ctx, all, false); err != nil {
 		return err
 	}
+	emptied = logs
 	resumeAll()
-	var connected func(group, member string) bool
 	if !allMembers {
 		var servers []*api.Server
 		for _, x := range all {

@@ -1,0 +1,190 @@
+package stale
+
+import (
+	"sync"
+	"sync/atomic"
+)
+
+// maxEntries limits each table. A full one forgets, which only lets stale offsets pass.
+const maxEntries = 100_000
+
+// Partition is identified by name, because a reset can change a topic's id.
+type Partition struct {
+	Topic string
+	Index int32
+}
+
+// Log describes a partition at a reset.
+type Log struct {
+	OldEnd    int64
+	Unchanged int64 // the records below this offset are also in the new log
+	NewEnd    int64 // when the reset has loaded the fixtures
+	NewEpoch  int32 // leader epochs below it belong to the old log
+}
+
+// Tracker is shared by all brokers that are reset together, and outlasts their restarts. The zero value
+// tracks nothing until Enable or the first reset. It is safe for concurrent use.
+type Tracker struct {
+	isEnabled  atomic.Bool
+	generation atomic.Int64 // increases when a reset begins and ends, so it is odd during one
+
+	mu        sync.Mutex
+	conns     map[*Conn]bool // that have positions, or have joined a group
+	closed    int            // positions of the closed ones
+	logs      map[Partition]*history
+	wasMember func(group, member string) bool // at the last reset
+	clientOf  map[member]string
+	commits   map[committer]lastCommit
+}
+
+// history is a partition that has existed before a reset.
+type history struct {
+	Log
+	delivered int64 // how far anybody has read the new log
+	readers   map[string]*reader
+}
+
+// reader stands for all consumers of a partition that have one client id.
+type reader struct {
+	old       []*position // at the reset
+	delivered int64
+	lookedUp  int64 // the last offset that a lookup has returned
+}
+
+func (h *history) reader(client string) *reader {
+	r := h.readers[client]
+	if r == nil {
+		r = &reader{}
+		put(&h.readers, client, r)
+	}
+	return r
+}
+
+func put[K comparable, V any](m *map[K]V, key K, value V) {
+	if *m == nil || len(*m) >= maxEntries {
+		*m = map[K]V{}
+	}
+	(*m)[key] = value
+}
+
+// Conn is the state of a connection. The zero value is ready to use.
+type Conn struct {
+	// IsUntracked is set if it has fetched while the tracker was disabled. All offsets of the old logs then
+	// count as its positions.
+	IsUntracked bool
+	hasStale    atomic.Int32 // positions
+
+	// Tracker.mu guards the rest.
+	client                        string
+	broker                        int32
+	peer                          interface{ HasClosed() bool } // may be nil
+	isKnown, isClosed, hasMembers bool
+	since                         int64 // the generation of its first request
+	positions                     map[Partition]*position
+}
+
+func (c *Conn) isOpen() bool { return !c.isClosed && (c.peer == nil || !c.peer.HasClosed()) }
+
+// HasStale reports whether any partition of the connection may be at a stale position.
+func (c *Conn) HasStale() bool { return c != nil && c.hasStale.Load() > 0 }
+
+// Enable starts the tracking, for a broker that expects resets.
+func (t *Tracker) Enable() { t.isEnabled.Store(true) }
+
+// IsEnabled reports whether requests must be passed to the tracker, which may be nil.
+func (t *Tracker) IsEnabled() bool { return t != nil && t.isEnabled.Load() }
+
+// Generation returns a value for Interrupts. The tracker may be nil.
+func (t *Tracker) Generation() int64 {
+	if t == nil {
+		return 0
+	}
+	return t.generation.Load()
+}
+
+// Interrupts reports whether a reset overlaps a request that began in a generation. Nobody knows to which
+// log such a request refers.
+func (t *Tracker) Interrupts(began int64) bool { return began%2 == 1 || t.Generation() != began }
+
+// Identify must precede the other calls for a request.
+func (t *Tracker) Identify(c *Conn, clientID []byte, broker int32, peer interface{ HasClosed() bool }) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !c.isKnown {
+		c.isKnown, c.since, c.broker, c.peer = true, t.Generation(), broker, peer
+	}
+	if c.client != string(clientID) {
+		c.client = string(clientID)
+	}
+}
+
+func (t *Tracker) isOld(c *Conn) bool { return c.since < t.Generation() || c.IsUntracked }
+
+// Closed ends a connection. Its positions stay until the next reset, because its consumer may reconnect.
+func (t *Tracker) Closed(c *Conn) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c.isClosed, c.peer = true, nil
+	if t.closed += len(c.positions); len(c.positions) == 0 || t.closed > maxEntries/10 {
+		delete(t.conns, c)
+	}
+}
+
+// Begin begins a reset. End must follow.
+func (t *Tracker) Begin() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.Enable()
+	t.generation.Add(1)
+}
+
+// End makes all positions stale. logs has the partitions that existed before the reset, or is nil if the
+// reset has changed nothing. wasMember selects the group members that have survived it, and is nil if none has.
+func (t *Tracker) End(logs map[Partition]Log, wasMember func(group, member string) bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	defer t.generation.Add(1)
+	if logs == nil {
+		return
+	}
+	t.wasMember = wasMember
+	if t.logs == nil || len(t.logs) > maxEntries/10 {
+		t.logs = map[Partition]*history{}
+	}
+	for _, h := range t.logs { // a consumer can sleep through several resets
+		h.delivered, h.readers = 0, nil
+	}
+	for id, l := range logs {
+		if h := t.logs[id]; h != nil {
+			l.OldEnd = max(l.OldEnd, h.OldEnd)
+		}
+		t.logs[id] = &history{Log: l}
+	}
+	t.markPositions()
+}
+
+// markPositions skips closed connections, unless their client id still has a group member. Otherwise the
+// next test's consumer would inherit the position of one that has ended.
+func (t *Tracker) markPositions() {
+	hasMember := map[string]bool{}
+	for c := range t.conns {
+		if c.hasMembers && c.isOpen() {
+			hasMember[c.client] = true
+		}
+	}
+	t.closed = 0
+	for c := range t.conns {
+		isOpen := c.isOpen()
+		if !isOpen {
+			delete(t.conns, c)
+		}
+		for id, p := range c.positions {
+			if h := t.logs[id]; h != nil && p.high > h.Unchanged && (isOpen || hasMember[c.client]) {
+				h.markStale(p)
+			} else {
+				p.setStale(false)
+				delete(c.positions, id)
+			}
+		}
+	}
+}

@@ -1,0 +1,101 @@
+package stale
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// play runs a story about one partition. A step is "reset", or a connection, an operation, numbers, and
+// "!" if it must be found stale. A connection's name begins with its client id.
+func play(t *testing.T, story string) {
+	var tracker Tracker
+	id, now, conns, members := Partition{"t", 0}, time.Unix(1e9, 0), map[string]*Conn{}, map[string]bool{}
+	resets := int32(0)
+	for step := range strings.SplitSeq(story, ";") {
+		words := strings.Fields(strings.TrimSuffix(step, "!"))
+		if words[0] == "reset" {
+			resets++
+			before := members
+			members = map[string]bool{}
+			tracker.Begin()
+			tracker.End(map[Partition]Log{id: {OldEnd: 9, NewEpoch: resets}}, func(_, m string) bool { return before[m] })
+			continue
+		}
+		name := words[0]
+		if conns[name] == nil {
+			conns[name] = &Conn{IsUntracked: name == "untracked"}
+		}
+		c, n, got := conns[name], []int64{-1, -1}, false
+		tracker.Identify(c, []byte(name[:1]), 1, nil)
+		for i, word := range words[2:] {
+			n[i], _ = strconv.ParseInt(word, 10, 64)
+		}
+		switch operation, member, _ := strings.Cut(words[1], ":"); operation {
+		case "join":
+			members[member] = true
+			tracker.Member(c, "g", member)
+		case "fetch": // at an offset, and perhaps up to another one
+			if got = tracker.Fetch(c, id, n[0], now); !got && n[1] > 0 {
+				tracker.Deliver(c, id, n[1], tracker.Generation())
+			}
+		case "commit": // an offset, and perhaps its epoch
+			got = tracker.Commit(c, Commit{Group: "g", Member: member, Partition: id, Offset: n[0], Epoch: int32(n[1])})
+		case "latest":
+			got = tracker.LookUp(c, id, Latest, n[0], now) != n[0]
+		case "committed":
+			tracker.LookUp(c, id, Committed, n[0], now)
+		case "close":
+			tracker.Closed(c)
+		default:
+			t.Fatalf("unknown step %q", step)
+		}
+		if got != strings.HasSuffix(step, "!") {
+			t.Fatalf("%q: stale is %t", step, got)
+		}
+	}
+}
+
+func TestStories(t *testing.T) {
+	const member = "a0 join:m; a1 fetch 0 3; "
+	for name, story := range map[string]string{
+		"busy consumer":            "a1 fetch 0 3; reset; a1 fetch 3!; a1 fetch 3!; a1 fetch 0 5; a1 fetch 3",
+		"paused for two resets":    "a1 fetch 0 3; reset; reset; a1 fetch 2!",
+		"seek":                     "a1 fetch 0 3; a1 fetch 3; reset; a1 fetch 2",
+		"seek to the end":          "a1 fetch 0 3; reset; a1 latest 3; a1 fetch 3",
+		"lag is measured":          "a1 fetch 0 3; reset; a1 latest 5; a2 latest 3; a1 fetch 3!",
+		"latest is backdated once": member + "reset; a1 fetch 3!; b1 latest 5; a0 latest 5!; a0 latest 5",
+		"reconnect":                "a1 fetch 0 3; reset; a1 close; b1 fetch 3; a2 fetch 3!",
+		"member reconnects":        member + "a1 close; reset; a2 fetch 3!",
+		"next test's consumer":     "a1 fetch 0 3; a1 close; reset; a2 fetch 3",
+		"successor at a commit":    "a1 fetch 0 3; reset; a1 close; a2 committed 3; a3 fetch 3",
+		"first reset":              "reset; untracked fetch 3!; untracked fetch 0",
+
+		"late commit":         member + "reset; a0 commit:m 3!; a2 commit:m 3!; a1 fetch 0 2; a0 commit:m 3!; a0 commit:m 2",
+		"transaction":         member + "reset; b1 fetch 0 5; p1 commit:m 3!; a1 fetch 0 5; p1 commit:m 3",
+		"prefetch with epoch": "reset; " + member + "reset; a1 fetch 0 5; a0 commit:m 3 1!; a0 commit:m 3 2",
+		"manual assignment":   "a1 fetch 0 3; reset; a2 commit 3!; a1 fetch 0 3; a2 commit 3",
+		"administrator":       member + "reset; b1 commit 3 0; a2 commit 7",
+		"new member":          member + "reset; a2 join:n; a2 commit:n 3",
+		"shared client id":    member + "a2 join:n; a3 fetch 0 3; a2 commit:n 3; reset; a3 fetch 0 3; a0 commit:m 3!; a2 commit:n 3",
+		"idle namesake": member + "a3 fetch 0 3; a0 commit:m 3; a0 commit:m 3; reset; a1 fetch 0 3; " +
+			"a0 commit:m 3!; a0 commit:m 3!; a0 commit:m 3",
+	} {
+		t.Run(name, func(t *testing.T) { play(t, story) })
+	}
+}
+
+func TestResetInterruptsRequests(t *testing.T) {
+	var tracker Tracker
+	before := tracker.Generation()
+	tracker.Begin()
+	during := tracker.Generation()
+	if tracker.Deliver(&Conn{}, Partition{}, 1, during) {
+		t.Error("records are delivered during a reset")
+	}
+	tracker.End(nil, nil)
+	if !tracker.Interrupts(before) || !tracker.Interrupts(during) || tracker.Interrupts(tracker.Generation()) {
+		t.Error("exactly the requests that overlap the reset must be interrupted")
+	}
+}
