@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -35,30 +36,50 @@ type cluster struct {
 	broker *compat.Broker
 	url    string
 	checks bool // the topics accept only records with a registered schema
+
+	// A secured registry has these:
+	files *compat.Certificates
+	token string
 }
 
-// eachRegistry runs a test with both kinds of registry. The topics have the names of a client and
+// eachRegistry runs a test with each kind of registry. The topics have the names of a client and
 // a format.
 func eachRegistry(t *testing.T, client string, run func(t *testing.T, c cluster)) {
 	t.Run("of a broker", func(t *testing.T) {
 		b := compat.Start(t, "schema.registry.listeners=127.0.0.1:0")
-		if b.IsKafka() {
-			t.Skip("Apache Kafka has no schema registry")
-		}
-		address := regexp.MustCompile(`the schema registry is listening" address=(\S+)`).FindStringSubmatch(b.Log())
-		if address == nil {
-			t.Fatal("the log does not name the address of the registry")
-		}
-		c := cluster{b, address[1], true}
+		c := cluster{broker: b, url: registryOf(t, b), checks: true}
 		c.createTopics(t, client)
 		run(t, c)
+	})
+	t.Run("with a token and a private CA", func(t *testing.T) {
+		issuer := compat.NewIssuer(t)
+		b := compat.StartSecured(t, append(issuer.Settings(), "schema.registry.listeners=https://127.0.0.1:0")...)
+		c := cluster{b.Broker, registryOf(t, b.Broker), true, b.Files, issuer.Token(t, "orders-app", time.Now().Add(time.Hour))}
+		c.createTopics(t, client)
+		run(t, c)
+		if !regexp.MustCompile(`administrative change.*principal=User:orders-app .*` + client + `-avro-value`).MatchString(b.Log()) {
+			t.Error("the audit trail does not attribute the schemas to the token's user")
+		}
 	})
 	t.Run("process", func(t *testing.T) {
 		b := compat.Start(t)
-		c := cluster{b, compat.StartRegistry(t, b).URL, false}
+		c := cluster{broker: b, url: compat.StartRegistry(t, b).URL}
 		c.createTopics(t, client)
 		run(t, c)
 	})
+}
+
+// registryOf returns the URL of a broker's own registry.
+func registryOf(t *testing.T, b *compat.Broker) string {
+	t.Helper()
+	if b.IsKafka() {
+		t.Skip("Apache Kafka has no schema registry")
+	}
+	address := regexp.MustCompile(`the schema registry is listening" address=(\S+)`).FindStringSubmatch(b.Log())
+	if address == nil {
+		t.Fatal("the log does not name the address of the registry")
+	}
+	return address[1]
 }
 
 func (c cluster) createTopics(t *testing.T, client string) {
@@ -83,6 +104,9 @@ func (c cluster) createTopics(t *testing.T, client string) {
 func (c cluster) checkOutput(t *testing.T, want string, program ...string) {
 	t.Helper()
 	cmd := exec.Command(program[0], append(program[1:], c.broker.Addr, c.url)...)
+	if c.token != "" {
+		cmd.Args = append(cmd.Args, c.files.CA, c.token)
+	}
 	var errs strings.Builder
 	cmd.Stderr = &errs
 	out, err := cmd.Output()
@@ -179,7 +203,11 @@ var versions = map[string][3]sr.Schema{
 
 func TestFranz(t *testing.T) {
 	eachRegistry(t, "franz", func(t *testing.T, c cluster) {
-		registry, err := sr.NewClient(sr.URLs(c.url))
+		opts := []sr.ClientOpt{sr.URLs(c.url)}
+		if c.token != "" {
+			opts = append(opts, sr.BearerToken(c.token), sr.DialTLSConfig(c.files.Config(t, "")))
+		}
+		registry, err := sr.NewClient(opts...)
 		if err != nil {
 			t.Fatal(err)
 		}

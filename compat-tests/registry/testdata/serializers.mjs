@@ -1,13 +1,19 @@
 // Registers, reads and evolves schemas with Confluent's serializers for JavaScript.
 //
-// Usage: node serializers.mjs BOOTSTRAP REGISTRY. Prints a line for each result.
+// Usage: node serializers.mjs BOOTSTRAP REGISTRY [CA_FILE TOKEN]. Prints a line for each result.
+import { readFileSync } from 'node:fs';
+import { Agent } from 'node:https';
 import { create, createFileRegistry } from '@bufbuild/protobuf';
 import { FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
 import schemas from '@confluentinc/schemaregistry';
 import kafkajs from 'kafkajs';
 
-const [bootstrap, url] = process.argv.slice(2);
-const registry = new schemas.SchemaRegistryClient({ baseURLs: [url] });
+const [bootstrap, url, caFile, token] = process.argv.slice(2);
+const security = token && {
+  createAxiosDefaults: { httpsAgent: new Agent({ ca: readFileSync(caFile) }) },
+  bearerAuthCredentials: { credentialsSource: 'STATIC_TOKEN', token, logicalCluster: 'unused', identityPoolId: 'unused' },
+};
+const registry = new schemas.SchemaRegistryClient({ baseURLs: [url], ...security });
 const kafka = new kafkajs.Kafka({ brokers: [bootstrap], logLevel: kafkajs.logLevel.NOTHING });
 const producer = kafka.producer({ retry: { retries: 0 } });
 await producer.connect();

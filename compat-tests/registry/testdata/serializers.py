@@ -1,6 +1,6 @@
 """Registers, reads and evolves schemas with Confluent's serializers for Python.
 
-Usage: serializers.py BOOTSTRAP REGISTRY. Prints a line for each result.
+Usage: serializers.py BOOTSTRAP REGISTRY [CA_FILE TOKEN]. Prints a line for each result.
 """
 import sys
 
@@ -13,8 +13,18 @@ from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, Proto
 from confluent_kafka.serialization import MessageField, SerializationContext
 from google.protobuf import descriptor_pb2, descriptor_pool, message_factory
 
-BOOTSTRAP, REGISTRY = sys.argv[1:]
-registry = SchemaRegistryClient({"url": REGISTRY})
+BOOTSTRAP, REGISTRY, *SECURITY = sys.argv[1:]
+registry_config = {"url": REGISTRY}
+if SECURITY:
+    registry_config.update({
+        "ssl.ca.location": SECURITY[0],
+        "bearer.auth.credentials.source": "STATIC_TOKEN",
+        "bearer.auth.token": SECURITY[1],
+        # The client requires these for Confluent Cloud.
+        "bearer.auth.logical.cluster": "unused",
+        "bearer.auth.identity.pool.id": "unused",
+    })
+registry = SchemaRegistryClient(registry_config)
 
 
 def produce(topic, value):
