@@ -11,6 +11,8 @@ import (
 	"weir/internal/handshake"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"weir/internal/httproute"
 )
 
 // reachabilityTTL is how long /readyz reuses a result, so that frequent checks do not each open a
@@ -24,16 +26,16 @@ const reachabilityTTL = time.Second
 // another process has taken over the sockets: then the address is still served, and each response
 // closes its connection, so that the next check reaches that process.
 func (p *Proxy) Status() http.Handler {
-	mux := http.NewServeMux()
+	mux := new(httproute.Mux)
 	mux.Handle("GET /metrics", promhttp.HandlerFor(p.meters.registry, promhttp.HandlerOpts{}))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
 	mux.HandleFunc("GET /readyz", p.readyz)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return mux.Behind(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if p.replaced.Load() {
 			w.Header().Set("Connection", "close")
 		}
 		mux.ServeHTTP(w, r)
-	})
+	}))
 }
 
 func (p *Proxy) readyz(w http.ResponseWriter, r *http.Request) {

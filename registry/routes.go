@@ -20,7 +20,7 @@ type route struct {
 // routes returns the handler for all paths. The same paths below /contexts/NAME are for the
 // subjects of a context.
 func (s *server) routes() http.Handler {
-	mux := http.NewServeMux()
+	mux := new(httproute.Mux)
 	for pattern, r := range map[string]route{
 		"GET /{$}":                 {about(describeRoot), noState},
 		"GET /contexts":            {(*server).listContexts, ownFilter},
@@ -73,10 +73,10 @@ func (s *server) routes() http.Handler {
 			mux.Handle(method+" /contexts/{context}"+path, serve)
 		}
 	}
-	return cleanPath(httproute.WithErrors(mux, func(w http.ResponseWriter, status int) {
+	return mux.Behind(cleanPath(httproute.WithErrors(mux, func(w http.ResponseWriter, status int) {
 		w.Header().Del("Content-Type") // of the text page
 		writeError(w, httpError(status))
-	}))
+	})))
 }
 
 func httpError(status int) *state.Error {

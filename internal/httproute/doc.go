@@ -1,2 +1,2 @@
-// Package httproute has the routing that the schema registry and the REST proxy share.
+// Package httproute has the routing that the HTTP services share.
 package httproute

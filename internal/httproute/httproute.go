@@ -8,9 +8,9 @@ import (
 // WithErrors returns a handler like mux that calls writeError for unknown paths and methods,
 // instead of sending mux's text pages. The headers of such a page, such as Allow and Content-Type,
 // are already set when writeError is called.
-func WithErrors(mux *http.ServeMux, writeError func(http.ResponseWriter, int)) http.Handler {
+func WithErrors(mux *Mux, writeError func(http.ResponseWriter, int)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		handle, pattern := mux.Handler(r)
+		handle, pattern := mux.mux.Handler(r)
 		if pattern != "" {
 			mux.ServeHTTP(w, r)
 			return

@@ -53,15 +53,18 @@ var routes = []route{
 	{"GET " + instancePath + "/records", anyOfOurs, forReading, (*API).readRecords},
 }
 
-func (a *API) newRoutes() http.Handler {
-	mux := http.NewServeMux()
+// Routes returns the patterns of all handlers, in the syntax of http.ServeMux.
+func Routes() []string { return new(API).newRoutes().Routes() }
+
+func (a *API) newRoutes() httproute.Router {
+	mux := new(httproute.Mux)
 	for _, r := range routes {
 		mux.Handle(r.pattern, a.serve(r))
 	}
-	return trimSlash(httproute.WithErrors(mux, func(w http.ResponseWriter, status int) {
+	return mux.Behind(trimSlash(httproute.WithErrors(mux, func(w http.ResponseWriter, status int) {
 		w.Header().Set("Content-Type", "application/json")
 		writeError(w, httpError(status))
-	}))
+	})))
 }
 
 // trimSlash ignores slashes at the end of a path other than "/".

@@ -13,8 +13,11 @@ import (
 type handler func(q *request) (any, error)
 
 // newRoutes returns the handler for all paths. They are below /v3/clusters.
-func (a *API) newRoutes() http.Handler {
-	mux := http.NewServeMux()
+// Routes returns the patterns of all handlers, in the syntax of http.ServeMux.
+func Routes() []string { return new(API).newRoutes().Routes() }
+
+func (a *API) newRoutes() httproute.Router {
+	mux := new(httproute.Mux)
 	for pattern, handle := range map[string]handler{
 		"GET ":           a.listClusters,
 		"GET /{cluster}": a.getCluster,
@@ -76,9 +79,9 @@ func (a *API) newRoutes() http.Handler {
 	mux.HandleFunc("POST /v3/clusters/{cluster}/topics/{topic}/records", a.produceStream)
 	mux.Handle("POST /v3/clusters/{cluster}/topics/{topic}/records:batch",
 		a.serve(a.produceBatch))
-	return trimSlash(httproute.WithErrors(mux, func(w http.ResponseWriter, status int) {
+	return mux.Behind(trimSlash(httproute.WithErrors(mux, func(w http.ResponseWriter, status int) {
 		writeError(w, httpError(status))
-	}))
+	})))
 }
 
 // IsAdministrative reports whether a request of this version changes something other than records.
