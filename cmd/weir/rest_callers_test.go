@@ -4,13 +4,18 @@ import (
 	"bufio"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
+
+	"weir/security/securitytest"
 )
 
-// restStep is a request of user:password to a REST proxy, whose trusted reverse proxy the test is.
+// restStep is a request of user:password, or of a token, to a REST proxy, whose trusted reverse proxy the test is.
 type restStep struct {
 	user, from, request, body string
 	status                    int
@@ -32,6 +37,8 @@ func checkSteps(t *testing.T, url string, steps ...restStep) {
 		}
 		if name, password, ok := strings.Cut(x.user, ":"); ok {
 			q.SetBasicAuth(name, password)
+		} else if x.user != "" {
+			q.Header.Set("Authorization", "Bearer "+x.user)
 		}
 		q.Header.Set("X-Forwarded-For", x.from)
 		resp, err := http.DefaultClient.Do(q)
@@ -117,5 +124,39 @@ func TestStandaloneRESTUsers(t *testing.T) {
 	checkSteps(t, url, restStep{"", "", "GET /topics", "", 200, `"t"`})
 	if log := stop(); !strings.Contains(log, "share the permissions") {
 		t.Errorf("a shared user gets no warning:\n%s", log)
+	}
+}
+
+func TestStandaloneRESTPassesOnTokens(t *testing.T) {
+	t.Parallel()
+	const own, java = "listener.name.sasl_plaintext.oauthbearer.", "org.apache.kafka.common.security.oauthbearer.OAuthBearer"
+	issuer := securitytest.NewIssuer(t, "id", "secret")
+	p := startPlainUsers(t, "sasl.enabled.mechanisms=PLAIN,OAUTHBEARER", "sasl.oauthbearer.jwks.endpoint.url="+issuer.KeysURL(),
+		"sasl.oauthbearer.expected.audience=kafka", "sasl.oauthbearer.expected.issuer="+issuer.URL,
+		own+"sasl.jaas.config="+java+"LoginModule required;", own+"sasl.server.callback.handler.class="+java+"ValidatorCallbackHandler")
+	var passedOn atomic.Value
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		passedOn.Store(r.Header.Get("Authorization"))
+		_, _ = io.WriteString(w, `{"id":1,"version":1,"schema":"\"int\""}`)
+	}))
+	defer registry.Close()
+	p.addresses["schema_registry_url"] = registry.URL
+	url, stop := startRESTFor(t, p, "schema.registry.basic.auth.credentials.source=SASL_INHERIT")
+	first, renewed, bob := issuer.Token("admin", time.Hour), issuer.Token("admin", 2*time.Hour), issuer.Token("bob", time.Hour)
+	checkSteps(t, url, []restStep{
+		{first, "", "POST /topics/t", avroRecord, 200, `"offset":0`},
+		{first, "", "POST /consumers/g", `{"name":"a"}`, 200, ""},
+		{bob, "", "GET /topics/t", "", 403, "40301"},
+		{bob, "", subscription, "", 404, "40403"},
+		{issuer.Token("admin", -time.Hour), "", subscription, "", 401, "40101"},
+		{renewed[:len(renewed)-8], "", subscription, "", 401, "40101"},
+		{renewed, "", subscription, "", 200, ""},
+		{renewed, "", "POST /topics/u", avroRecord, 200, `"offset":0`},
+	}...)
+	if passedOn.Load() != "Bearer "+renewed {
+		t.Error("the user's clients do not use the renewed token")
+	}
+	if log := stop(); strings.Contains(log, renewed[:40]) {
+		t.Errorf("the log has a token:\n%s", log)
 	}
 }
