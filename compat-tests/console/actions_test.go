@@ -259,6 +259,8 @@ func (b *browser) accessActions(authorizer bool) {
 func TestLogin(t *testing.T) {
 	page, _ := start(t, withLogin...)
 	b := open(t, page)
+	b.visit("/login")
+	b.sees("User name")
 	b.visit("/acls")
 	b.fill("Log in", "user", "admin", "password", "wrong")
 	b.sees("Authentication failed: wrong user name or password.")
