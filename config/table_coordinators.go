@@ -36,6 +36,9 @@ var coordinatorsTable = []Setting{
 		Doc: "Maximum number of members of a classic group."},
 	{Name: "group.min.session.timeout.ms", Type: Int, Default: "6000", Honoured: true,
 		Doc: "Minimum session timeout of members of classic groups."},
+	{Name: "group.remove.disconnected.members", Type: Boolean, Default: "false", Honoured: true, Weir: true,
+		Doc: "For development: remove a dynamic group member whose connections to its coordinator have been " +
+			"closed for a second, instead of waiting for its session timeout as Kafka does."},
 	{Name: "offset.metadata.max.bytes", Type: Int, Default: "4096", Honoured: true,
 		Doc: "Maximum size of the metadata of a committed offset."},
 	{Name: "offsets.commit.timeout.ms", Type: Int, Default: "5000", Honoured: true, Rule: &atLeast1,

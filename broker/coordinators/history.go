@@ -31,8 +31,9 @@ type groupKey [sha256.Size]byte
 func keyOf(group string) groupKey { return sha256.Sum256([]byte(group)) }
 
 type groupRebalances struct {
-	key  groupKey
-	last []grouphistory.Rebalance // oldest first
+	key      groupKey
+	last     []grouphistory.Rebalance // oldest first
+	timedOut string                   // the member of a PollTimedOut whose rebalance has not ended
 }
 
 // Add implements group.History.
@@ -42,6 +43,7 @@ func (h *history) Add(group string, r grouphistory.Rebalance) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	g := h.remove(key)
+	r.IsPollTimeout, g.timedOut = isLeaveOf(&r, g.timedOut), ""
 	g.last = append(slices.Delete(g.last, 0, max(len(g.last)+1-grouphistory.Kept, 0)), r)
 	if h.byGroup == nil {
 		h.byGroup = map[groupKey]*list.Element{}
@@ -50,6 +52,31 @@ func (h *history) Add(group string, r grouphistory.Rebalance) {
 	for h.count += len(g.last); h.count > maxRebalances; {
 		h.remove(h.recent.Back().Value.(*groupRebalances).key)
 	}
+}
+
+func isLeaveOf(r *grouphistory.Rebalance, member string) bool {
+	return r.Cause == grouphistory.Left && r.Member.ID == member && !r.IsPollTimeout
+}
+
+// PollTimedOut records why a member has last left. That shows only when its consumer joins again.
+func (g *Groups) PollTimedOut(group, member string) {
+	h := &g.history
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	e := h.byGroup[keyOf(group)]
+	if e == nil {
+		return
+	}
+	kept := e.Value.(*groupRebalances)
+	for i := range slices.Backward(kept.last) {
+		if r := &kept.last[i]; isLeaveOf(r, member) {
+			r.IsPollTimeout = true
+			return
+		} else if r.Member.ID == member {
+			break
+		}
+	}
+	kept.timedOut = member
 }
 
 // remove takes a group out of the history, and returns its entry or a new one.
@@ -108,6 +135,9 @@ func (h *history) logRebalance(group string, r *grouphistory.Rebalance) {
 	}
 	if r.Further > 0 {
 		attrs = append(attrs, "further_changes", r.Further)
+	}
+	if r.LostCause != "" {
+		attrs = append(attrs, "removed", r.Lost.ID, "removed_because", r.LostCause.Explain())
 	}
 	attrs = append(attrs, "duration", r.Duration())
 	if m := r.WaitedFor; m.ID != "" {

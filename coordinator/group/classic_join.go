@@ -306,6 +306,7 @@ func (j *joinStep) replaceStatic(old *classicMember, id string) {
 	}
 	j.renewSession(m)
 	j.updateMember(m)
+	j.noteChange(c.id, 0, grouphistory.Replaced, old.identity(), j.request.Reason)
 	switch {
 	case c.state == stateStable && c.selectProtocol() == c.protocol:
 		resp := c.joinResponse(m, j.request.Version, j.request.Version >= 9 && c.leader == id)
@@ -319,8 +320,8 @@ func (j *joinStep) replaceStatic(old *classicMember, id string) {
 		}
 		j.answerJoin(m, resp)
 		j.writeMetadata(c.metadataValue())
+		j.machine.endRebalance(c.id, grouphistory.Completed)
 	case c.state == stateStable || c.state == stateCompleting:
-		j.noteChange(c.id, 0, grouphistory.Rejoined, m.identity(), j.request.Reason)
 		j.prepareRebalance()
 	default:
 		j.completeIfAllJoined()

@@ -51,5 +51,5 @@ func (m *Machine) control(now int64, t coordinator.Token, id string, change func
 }
 
 func (s *step) evict(g *group, ids []string) {
-	s.dropMembers(g, func(_ uint8, member string) bool { return ids == nil || slices.Contains(ids, member) })
+	s.dropMembers(g, grouphistory.Evicted, func(_ uint8, member string) bool { return ids == nil || slices.Contains(ids, member) })
 }

@@ -50,6 +50,9 @@ func (s *step) noteChange(
 	r := m.rebalances[group]
 	if r != nil {
 		r.Further++
+		if cause.IsLoss() && r.LostCause == "" {
+			r.Lost, r.LostCause = member, cause
+		}
 	} else {
 		r = &rebalance{Rebalance: grouphistory.Rebalance{
 			Began: time.UnixMilli(s.now).UTC(), Cause: cause, Member: member,

@@ -51,6 +51,10 @@ type Machine struct {
 
 	// dropped has the groups from which a reset has removed members. It is soft state.
 	dropped map[string]bool
+	// inherited has the timers that Elected has set, until they are set again. It is soft state.
+	inherited map[coordinator.TimerKey]bool
+	// disconnected has since when members have no connection, by their session timers. It is soft state.
+	disconnected map[coordinator.TimerKey]int64
 
 	step step
 }
@@ -122,6 +126,10 @@ func (m *Machine) Elected(now int64) coordinator.Effects {
 		if g := m.groups[id]; !protocolOf(g).empty() {
 			g.reconnectBy = now + reconnectMs
 		}
+	}
+	m.inherited, m.disconnected = map[coordinator.TimerKey]bool{}, nil
+	for _, t := range s.effects.Timers {
+		m.inherited[t.Key] = true
 	}
 	if len(gone) > 0 {
 		slices.SortFunc(gone, func(a, b DeletedTopic) int {

@@ -31,12 +31,12 @@ func (m *Machine) DropMembers(
 			break
 		}
 		g := m.groups[id]
-		s.dropMembers(g, func(sessionTimer uint8, member string) bool {
+		s.dropMembers(g, grouphistory.Evicted, func(sessionTimer uint8, member string) bool {
 			if connected != nil && connected(id, member) {
 				return false
 			}
 			if connected != nil && now < g.reconnectBy {
-				s.setTimer(timer(sessionTimer, id, member), g.reconnectBy)
+				s.outcome.setTimer(timer(sessionTimer, id, member), g.reconnectBy)
 				return false
 			}
 			if m.dropped == nil || len(m.dropped) >= maxDropped {
@@ -51,16 +51,16 @@ func (m *Machine) DropMembers(
 }
 
 // dropMembers removes the members of a group that drop selects.
-func (s *step) dropMembers(g *group, drop func(sessionTimer uint8, member string) bool) {
+func (s *step) dropMembers(g *group, cause grouphistory.Cause, drop func(sessionTimer uint8, member string) bool) {
 	switch {
 	case g.consumer != nil:
 		s.consumerStep(g.consumer).fenceMembers(g, g.consumer.selectMembers(timerConsumerSession, drop),
-			grouphistory.Evicted, nil)
+			cause, nil)
 	case g.share != nil:
 		x := s.shareStep(g.share)
 		gone := g.share.selectMembers(timerShareSession, drop)
 		for _, m := range gone {
-			x.fenceMember(m, grouphistory.Evicted)
+			x.fenceMember(m, cause)
 		}
 		if len(gone) > 1 && len(gone) == len(g.share.members) { // each has seen the others remain
 			x.appendGroup(typeShareTarget, &consumerTargetValue{epoch: g.share.epoch + 1})
@@ -69,14 +69,14 @@ func (s *step) dropMembers(g *group, drop func(sessionTimer uint8, member string
 		x := s.streamsStep(g.streams)
 		gone := g.streams.selectMembers(timerStreamsSession, drop)
 		for _, m := range gone {
-			x.fenceMember(m, grouphistory.Evicted)
+			x.fenceMember(m, cause)
 		}
 		if len(gone) > 1 && len(gone) == len(g.streams.members) {
 			x.appendGroup(typeStreamsTarget,
 				&consumerTargetValue{epoch: g.streams.epoch + 1, emptySince: s.now})
 		}
 	case g.classic != nil:
-		s.classicStep(g.classic).dropClassic(drop)
+		s.classicStep(g.classic).dropClassic(cause, drop)
 	}
 }
 
@@ -87,16 +87,17 @@ func (l *memberList[M]) selectMembers(sessionTimer uint8, drop func(uint8, strin
 }
 
 // dropClassic also removes member ids that have not joined yet, because a rebalance waits for them.
-func (s classicStep) dropClassic(drop func(sessionTimer uint8, member string) bool) {
+func (s classicStep) dropClassic(cause grouphistory.Cause, drop func(sessionTimer uint8, member string) bool) {
 	c := s.group
 	ids := slices.Concat(sortedKeys(c.byID), sortedKeys(c.pending))
 	before := len(c.members)
 	for _, id := range ids {
 		if drop(timerClassicSession, id) {
-			s.removeFor(grouphistory.Evicted, id, nil)
+			s.removeFor(cause, id, nil)
 		}
 	}
 	switch {
+	case len(c.byID)+len(c.pending) == len(ids) && cause == grouphistory.Disconnected: // a periodic check changes nothing
 	case c.state == statePreparing && len(c.members) == 0:
 		s.completeJoin()
 	case c.state == statePreparing:

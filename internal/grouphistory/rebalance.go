@@ -24,7 +24,14 @@ const (
 	PatternResolved     Cause = "pattern-resolved"
 	SettingsChanged     Cause = "settings-changed"
 	Requested           Cause = "requested"
+	Disconnected        Cause = "disconnected"
+	Replaced            Cause = "replaced"
 )
+
+// IsLoss reports whether a member was removed without leaving.
+func (c Cause) IsLoss() bool {
+	return c == SessionTimeout || c == RebalanceTimeout || c == Disconnected || c == Replaced
+}
 
 // Member identifies a member of a group.
 type Member struct {
@@ -76,8 +83,13 @@ type Rebalance struct {
 	Member Member    `json:"member,omitzero"`  // zero unless a member is the cause
 	Reason string    `json:"reason,omitempty"` // the client's own (KIP-800)
 	// Further counts the changes that came during the rebalance, and so became part of it.
-	Further    int   `json:"furtherChanges,omitempty"`
-	DurationMs int64 `json:"durationMs"`
+	Further int `json:"furtherChanges,omitempty"`
+	// Lost is the first member that one of these changes removed, and LostCause says why.
+	Lost      Member `json:"lost,omitzero"`
+	LostCause Cause  `json:"lostCause,omitempty"`
+	// IsPollTimeout is set if the member has left, and its next join suggests that it did not poll in time.
+	IsPollTimeout bool  `json:"pollTimeout,omitempty"`
+	DurationMs    int64 `json:"durationMs"`
 	// WaitedFor is the member for which the group waited longest, or waits now. It can be zero.
 	WaitedFor Member `json:"waitedFor,omitzero"`
 	State     State  `json:"state"`
@@ -95,6 +107,17 @@ const (
 
 // Duration returns how long the rebalance took, or has taken so far.
 func (r Rebalance) Duration() time.Duration { return time.Duration(r.DurationMs) * time.Millisecond }
+
+// Details returns what else is known about the causes, to follow their explanation, or "".
+func (r Rebalance) Details() (text string) {
+	if r.IsPollTimeout {
+		text = "; it probably exceeded its poll interval"
+	}
+	if r.LostCause != "" {
+		text += "; removed " + r.Lost.ClientID + "@" + r.Lost.Host + " " + r.Lost.ShortID() + ": " + r.LostCause.Explain()
+	}
+	return text
+}
 
 // Explain returns the cause in words.
 func (c Cause) Explain() string {
@@ -119,6 +142,10 @@ func (c Cause) Explain() string {
 		return "the topics that match a subscribed pattern were found or changed"
 	case SettingsChanged:
 		return "the configuration of the group or of a member changed"
+	case Disconnected:
+		return "the member's connections were closed"
+	case Replaced:
+		return "the member was fenced by a new one with its group.instance.id"
 	case Requested:
 		return "a test requested it"
 	}

@@ -55,6 +55,10 @@ func (sv *serving) startCoordinators(isBroker bool) {
 	}
 	sv.cluster.raft.Subscribe(sv.api.Observer.Apply)
 	sv.tasks.start(func() { sv.api.Observer.Run(sv.ctx) })
+	if sv.settings.Bool("group.remove.disconnected.members") {
+		connections := func() func(group, member string) bool { return api.ConnectedMembers([]*api.Server{sv.api}) }
+		sv.tasks.start(func() { sv.groups.RemoveDisconnected(sv.ctx, connections) })
+	}
 }
 
 // stopCoordinators must be called when no metadata image arrives any more.

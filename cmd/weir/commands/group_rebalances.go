@@ -30,7 +30,7 @@ func rebalanceTable(list []grouphistory.Rebalance) *table {
 			cause += ", and " + count(r.Further, "further change")
 		}
 		t.rows = append(t.rows, []string{r.Began.Local().Format(time.DateTime), duration, name(r.Member),
-			name(r.WaitedFor), cause})
+			name(r.WaitedFor), cause + escapeHidden(r.Details())})
 	}
 	return t
 }

@@ -1,0 +1,31 @@
+package brokertest
+
+import (
+	"testing"
+
+	"weir/internal/testwait"
+	"weir/protocol"
+)
+
+func TestDisconnectedMembersAreRemoved(t *testing.T) {
+	t.Parallel()
+	b := Start(t, append([]Option{Set("group.remove.disconnected.members", "true")}, longSessions...)...)
+	paused, killed := dialPlain(t, b), dialPlain(t, b)
+	stay := []heartbeater{joinAs(killed, "classic", "classic", "static"), joinAs(killed, "consumer", "consumer", "static")}
+	for _, kind := range []string{"share", "streams"} {
+		stay = append(stay, joinAs(paused, kind, kind, "paused"))
+		joinAs(killed, kind, kind, "killed")
+	}
+	killed.hangUp()
+	for _, group := range []string{"share", "streams"} {
+		testwait.Condition(t, "the killed member is removed", func() bool {
+			g, err := b.Control().Describe(t.Context(), group)
+			return err == nil && len(g.Members) < 2
+		})
+	}
+	for i, beat := range stay {
+		if code := beat(paused); code != protocol.None {
+			t.Errorf("member %d, which is static or connected: %v", i, code)
+		}
+	}
+}

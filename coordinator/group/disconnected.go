@@ -1,0 +1,53 @@
+package group
+
+import (
+	"weir/coordinator"
+	"weir/internal/grouphistory"
+)
+
+// disconnectedMs is how long a member may be without a connection, for RemoveDisconnected.
+const disconnectedMs = 1000
+
+// RemoveDisconnected removes the dynamic members that all calls of the last second have found without a
+// connection. It spares members that have yet to reach this coordinator: see Machine.inherited.
+func (m *Machine) RemoveDisconnected(
+	now int64, t coordinator.Token, connected func(group, member string) bool,
+) coordinator.Effects {
+	s := m.startStep(now)
+	before := m.disconnected
+	m.disconnected = map[coordinator.TimerKey]int64{}
+	for _, id := range m.groupIDs() {
+		g := m.groups[id]
+		isGone := func(sessionTimer uint8, member string) bool {
+			key := timer(sessionTimer, id, member)
+			if connected(id, member) || m.inherited[key] || g.isStatic(member) {
+				return false
+			}
+			since, ok := before[key]
+			if !ok {
+				since = now
+			}
+			m.disconnected[key] = since
+			return now-since >= disconnectedMs && len(s.buf) <= maxSweep
+		}
+		s.dropMembers(g, grouphistory.Disconnected, isGone)
+	}
+	s.reply(t, true)
+	return s.effects
+}
+
+func (g *group) isStatic(member string) bool {
+	switch {
+	case g.consumer != nil:
+		return g.consumer.member(member).instanceID != nil
+	case g.streams != nil:
+		return g.streams.member(member).instanceID != nil
+	}
+	return g.share == nil && g.classic.byID[member] != nil && g.classic.byID[member].instance != nil
+}
+
+// setTimer also records that a member whose session is renewed has reached this coordinator.
+func (s *step) setTimer(key coordinator.TimerKey, at int64) {
+	delete(s.machine.inherited, key)
+	s.outcome.setTimer(key, at)
+}
