@@ -89,12 +89,14 @@ func (c *contents) applyFences(fences []fence) {
 
 // undoFences returns the fences for a log that a recovery may have taken from before earlier recoveries. If they
 // leave a gap before the log or void its records, it undoes as few as will avoid that.
-func (c *contents) undoFences(fences []fence, log *replica.Copyable) []fence {
-	for i := range len(fences) + 1 {
-		next := fence{epoch: math.MaxInt32, end: math.MaxInt64}
-		if i > 0 {
-			next.undoes = fences[i-1].epoch
-		}
+// If possible, it also undoes the fence with the epoch other, from otherHistory.
+func (c *contents) undoFences(fences []fence, other int32, log *replica.Copyable) []fence {
+	candidates := []int32{other, 0}
+	for _, f := range fences {
+		candidates = append(candidates, f.epoch)
+	}
+	for _, undoes := range slices.Compact(candidates) {
+		next := fence{epoch: math.MaxInt32, end: math.MaxInt64, undoes: undoes}
 		tried, left := append([]fence{next}, fences...), contents{objects: slices.Clone(c.objects)}
 		left.applyFences(tried)
 		newest, _ := object.Newest(left.objects, object.Log{Start: log.Start, End: log.End, Epochs: log.Epochs})
@@ -107,6 +109,21 @@ func (c *contents) undoFences(fences []fence, log *replica.Copyable) []fence {
 		}
 	}
 	return fences
+}
+
+// otherHistory returns the epoch of the first fence after the own ones, if neither img nor the log has seen its
+// recovery, and otherwise 0. Once the local records are deleted, that history's objects would pass for this log's.
+func (c *contents) otherHistory(img *controller.Image, own []fence, log *replica.Copyable) (epoch int32) {
+	for _, f := range c.fences {
+		isRecent := slices.ContainsFunc(img.History(), func(t controller.Term) bool { return t.Number < f.term }) // img drops old terms
+		if isRecent && (len(own) == 0 || f.epoch > own[0].epoch) && (epoch == 0 || f.epoch < epoch) {
+			epoch = f.epoch
+		}
+	}
+	if slices.ContainsFunc(log.Epochs, func(e partition.EpochStart) bool { return epoch <= e.Epoch && e.Epoch < log.LeaderEpoch }) {
+		return 0
+	}
+	return epoch
 }
 
 // predatesFence reports whether an object was uploaded before a recovery.

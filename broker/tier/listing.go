@@ -331,7 +331,7 @@ func (p *part) listAll(ctx context.Context, c *replica.Copyable) (*contents, err
 	}
 	slices.SortFunc(fences, func(a, b fence) int { return cmp.Compare(b.epoch, a.epoch) })
 	if c != nil && all.lacksFence(img) {
-		fences = all.undoFences(fences, c)
+		fences = all.undoFences(fences, all.otherHistory(img, fences, c), c)
 	}
 	all.applyFences(fences)
 	return all, nil

@@ -31,6 +31,9 @@ func TestRandomRestores(t *testing.T) { runSeeds(t, runRestores) }
 
 func TestOneRandomRestore(t *testing.T) { runRestores(t, testseed.Get(t)) }
 
+// This schedule returns to a history that another recovery had abandoned. Both have a tiered object that ends at the same offset.
+func TestReturnToAnAbandonedHistory(t *testing.T) { runRestores(t, 6226) }
+
 // timeTravel is the state of a schedule of restores.
 type timeTravel struct {
 	episode
