@@ -279,7 +279,8 @@ func (o *fetchOp) mayHaveRecords(i int) bool {
 
 // isReady reports whether a request that was woken can stop waiting.
 func (o *fetchOp) isReady() bool {
-	if !o.addChanged() || o.hasEnough() {
+	// A reset replaces the partitions that the request watches.
+	if !o.addChanged() || o.hasEnough() || o.tracked != nil && o.s.Stale.Interrupts(o.generation) {
 		return true
 	}
 	o.watchParts()
