@@ -40,3 +40,22 @@ func TestRebalanceIsLogged(t *testing.T) {
 		t.Errorf("got %s, want %s", out.String(), want)
 	}
 }
+
+// The consumer can join again before or after the rebalance for its departure has ended.
+func TestPollTimeoutIsAddedLater(t *testing.T) {
+	g := &Groups{history: history{log: slog.New(slog.DiscardHandler)}}
+	add := func(cause grouphistory.Cause) {
+		g.history.Add("g", grouphistory.Rebalance{Cause: cause, Member: grouphistory.Member{ID: "m"}})
+	}
+	add(grouphistory.Left)
+	g.PollTimedOut("g", "m")
+	add(grouphistory.Joined)
+	g.PollTimedOut("g", "m")
+	add(grouphistory.Left)
+	add(grouphistory.Left)
+	for i, want := range []bool{true, false, true, false} {
+		if r := g.Rebalances("g")[i]; r.IsPollTimeout != want {
+			t.Errorf("rebalance %d: %+v", i, r)
+		}
+	}
+}

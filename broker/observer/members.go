@@ -33,6 +33,9 @@ func (o *Observer) Member(c *Conn, now time.Time, group, member string, joins bo
 	defer o.mu.Unlock()
 	if t, ok := c.left[groupHash]; ok && joins {
 		delete(c.left, groupHash)
+		if o.cfg.PollTimedOut != nil {
+			o.cfg.PollTimedOut(group, t.Member)
+		}
 		o.rules.NoteTimeout(now, t)
 	}
 	m, ok := o.members[key]
@@ -78,7 +81,7 @@ func (o *Observer) Departed(group string, d grouphistory.Departure) {
 	c := m.conn
 	delete(o.members, key)
 	delete(c.members, key)
-	t := findings.Timeout{Group: strings.Clone(group), GroupType: d.GroupType, Client: c.client()}
+	t := findings.Timeout{Group: strings.Clone(group), GroupType: d.GroupType, Member: d.Member.ID, Client: c.client()}
 	switch d.Cause {
 	case grouphistory.SessionTimeout, grouphistory.RebalanceTimeout:
 		if t.IsSession = d.Cause == grouphistory.SessionTimeout; c.isOpen() && !o.wasPaused() {

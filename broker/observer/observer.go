@@ -31,6 +31,8 @@ type Config struct {
 	Call func(ctx context.Context, broker int32, q *Request, resp *Response) error
 	Now  func() time.Time
 	Log  *slog.Logger
+	// PollTimedOut, if set, learns why a member has left. It must not call the Observer.
+	PollTimedOut func(group, member string)
 }
 
 // Replicas are the partitions that this broker leads. No method counts as a request in the metrics.

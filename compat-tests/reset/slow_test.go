@@ -48,7 +48,7 @@ func applications(t *testing.T) map[string]application {
 	}
 	all := map[string]application{"franz-go": slowFranz, "kafkajs": program("node", "testdata/slow.js"),
 		"spring": program(filepath.Join("..", "java", "programs.sh"), "SlowListener")}
-	for _, library := range []string{"confluent-kafka", "kafka-python", "aiokafka"} {
+	for _, library := range []string{"confluent-kafka", "confluent-kafka-848", "kafka-python", "aiokafka"} {
 		all[library] = program("python3", "testdata/slow.py", library)
 	}
 	return all
@@ -79,7 +79,7 @@ type ephemeral struct {
 	Control string `json:"control_url"`
 }
 
-func startEphemeral(t *testing.T) (b ephemeral) {
+func startEphemeral(t *testing.T, more ...string) (b ephemeral) {
 	dir := t.TempDir()
 	binary, err := compat.Binary()
 	if err == nil {
@@ -88,7 +88,7 @@ func startEphemeral(t *testing.T) (b ephemeral) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(binary, "broker", "--ephemeral", "--fixtures", dir)
+	cmd := exec.Command(binary, append([]string{"broker", "--ephemeral", "--fixtures", dir}, more...)...)
 	cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
 	_, _ = cmd.StdinPipe() // the broker ends with its input; only a started command fails here
 	out, _ := cmd.StdoutPipe()
@@ -120,11 +120,7 @@ func TestSlowConsumers(t *testing.T) {
 			t.Run(name+"/"+reset, func(t *testing.T) {
 				t.Parallel()
 				b := startEphemeral(t)
-				out, err := os.Create(filepath.Join(t.TempDir(), "results"))
-				if err != nil {
-					t.Fatal(err)
-				}
-				defer out.Close()
+				out := newResults(t)
 				start(t, b.Address, reset, out)
 				b.call(t, "/groups/wait?timeout_ms=300000", `{"group":"app","until":"positions"}`)
 				var latencies []time.Duration
@@ -184,4 +180,37 @@ func (b ephemeral) runTest(t *testing.T, round int, results string) (latency tim
 		t.Errorf("test %d: the consumer has handled %q, want %q", round, got, want)
 	}
 	return latency
+}
+
+// With group.remove.disconnected.members, the successor of a killed consumer need not wait for its session timeout.
+func TestHotReload(t *testing.T) {
+	all := applications(t)
+	for _, name := range []string{"confluent-kafka", "confluent-kafka-848", "kafkajs"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := startEphemeral(t, "--set", "group.remove.disconnected.members=true")
+			for _, life := range []string{"first", "successor"} {
+				t.Run(life, func(t *testing.T) { // its end kills the consumer
+					began := time.Now()
+					b.call(t, "/records/write", `{"topic":"orders","records":[{"value":"a"}]}`)
+					all[name](t, b.Address, "earliest", newResults(t))
+					b.call(t, "/groups/wait?timeout_ms=300000", `{"group":"app","until":"caught_up","members":1}`)
+					t.Logf("caught up after %v", time.Since(began))
+				})
+			}
+			binary, _ := compat.Binary() // startEphemeral has checked it
+			if out, err := exec.Command(binary, "groups", "app", "-b", b.Address).CombinedOutput(); !bytes.Contains(out, []byte("connections were closed")) {
+				t.Errorf("the killed member was not removed for its closed connections (error: %v):\n%s", err, out)
+			}
+		})
+	}
+}
+
+func newResults(t *testing.T) *os.File {
+	out, err := os.Create(filepath.Join(t.TempDir(), "results"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { out.Close() })
+	return out
 }

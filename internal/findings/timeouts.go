@@ -15,6 +15,7 @@ type Timeout struct {
 	Group     string
 	GroupType string // classic, consumer, share or streams
 	Client    Client
+	Member    string
 	IsSession bool // otherwise the member exceeded its poll interval, which is its rebalance timeout
 }
 

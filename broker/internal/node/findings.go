@@ -35,8 +35,9 @@ func (sv *serving) newObserver() *observer.Observer {
 			}
 			return line.(*rpc.Line).Call(ctx, address, rpc.Findings, q, resp)
 		},
-		Now: sv.cfg.Now,
-		Log: sv.log,
+		PollTimedOut: func(group, member string) { sv.groups.PollTimedOut(group, member) },
+		Now:          sv.cfg.Now,
+		Log:          sv.log,
 	})
 }
 

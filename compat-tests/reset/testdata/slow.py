@@ -13,6 +13,7 @@ def with_confluent() -> None:
 
     consumer = Consumer({
         "bootstrap.servers": address, "group.id": "app", "auto.offset.reset": reset, "enable.auto.commit": False,
+        "group.protocol": "consumer" if library.endswith("848") else "classic",
     })
     consumer.subscribe(["orders"])
     while True:
@@ -48,5 +49,7 @@ async def with_aiokafka() -> None:
 
 if library == "aiokafka":
     asyncio.run(with_aiokafka())
+elif library == "kafka-python":
+    with_kafka_python()
 else:
-    {"confluent-kafka": with_confluent, "kafka-python": with_kafka_python}[library]()
+    with_confluent()
