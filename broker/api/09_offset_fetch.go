@@ -43,6 +43,7 @@ func offsetFetch(server *Server, c *Call, q *kmsg.OffsetFetchRequest) (Response,
 		r := groups[i]
 		if !f.all {
 			r.Topics = f.check(server, c.Session, img, q.Version)
+			server.noteOffsetFetch(c, &r)
 		}
 		call.runInGroup(server, i, r.Group, func(machine *group.Machine, now int64,
 			token coordinator.Token) coordinator.Effects {

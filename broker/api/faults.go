@@ -45,11 +45,15 @@ func (s *Server) HandleWithFaults(ctx context.Context, e *Entry, c *Call) (Respo
 			return x.end(x.fail(e))
 		}
 	}
-	return x.end(e.Handle(s, c))
+	resp, err := e.Handle(s, c)
+	if x.request.Body == nil { // rejected before the handler found its session
+		c.Faults.Count(x.describe(nil))
+	}
+	return x.end(resp, err)
 }
 
-// begin finds the fault for the request, and fires it unless the work comes first.
-func (x *injection) begin(partitions iter.Seq2[string, int32]) error {
+// describe sets and returns x.request.
+func (x *injection) describe(partitions iter.Seq2[string, int32]) *fault.Request {
 	x.request = fault.Request{
 		Body:       x.call.Body,
 		ClientID:   string(x.call.Header.ClientID),
@@ -62,7 +66,12 @@ func (x *injection) begin(partitions iter.Seq2[string, int32]) error {
 			return id
 		},
 	}
-	if x.fault = x.call.Faults.Claim(&x.request); x.fault == nil || x.fault.After {
+	return &x.request
+}
+
+// begin finds the fault for the request, and fires it unless the work comes first.
+func (x *injection) begin(partitions iter.Seq2[string, int32]) error {
+	if x.fault = x.call.Faults.Claim(x.describe(partitions)); x.fault == nil || x.fault.After {
 		return nil
 	}
 	return x.fire()

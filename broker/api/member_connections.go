@@ -37,6 +37,7 @@ func (s *Server) noteMember(c *Call, group, member string, joins bool) {
 	if conn := s.tracked(c); conn != nil {
 		s.Stale.Member(conn, group, member)
 	}
+	s.noteSubscription(c, group, member, joins)
 	who := c.Session
 	x, key := &who.members, keyOfMember(group, member)
 	if _, known := x.keys[key]; known {

@@ -184,6 +184,7 @@ type Session struct {
 	olderTurns   olderTurns
 	follower     followerState
 	members      connectionMembers
+	subscribed   *fault.Connection
 	observed     observer.Conn
 }
 
@@ -201,6 +202,9 @@ func (s *Server) Disconnected(who *Session) {
 	}
 	if who.members.keys != nil {
 		s.memberSessions.Delete(who)
+	}
+	if who.subscribed != nil {
+		who.subscribed.IsClosed.Store(true)
 	}
 	if who.stale != nil {
 		s.Stale.Closed(who.stale)

@@ -116,20 +116,32 @@ func (c *Controller) Clean(topic string) {
 }
 
 // WaitPositions waits until a group will deliver all records that are written from then on.
-func (c *Controller) WaitPositions(group string) (g *control.Group) {
+func (c *Controller) WaitPositions(group string) *control.Group {
+	c.t.Helper()
+	return c.WaitPositionsIn(group)
+}
+
+// WaitPositionsIn is WaitPositions for exactly these topics, if there are any.
+func (c *Controller) WaitPositionsIn(group string, topics ...string) (g *control.Group) {
 	c.t.Helper()
 	c.do(func(ctx context.Context) (err error) {
-		g, err = c.API.WaitPositions(ctx, group, 1)
+		g, err = c.API.WaitPositionsIn(ctx, group, 1, topics...)
 		return err
 	})
 	return g
 }
 
 // WaitCaughtUp waits until a group has committed all records of its topics.
-func (c *Controller) WaitCaughtUp(group string) (g *control.Group) {
+func (c *Controller) WaitCaughtUp(group string) *control.Group {
+	c.t.Helper()
+	return c.WaitCaughtUpIn(group)
+}
+
+// WaitCaughtUpIn is WaitCaughtUp for exactly these topics, if there are any.
+func (c *Controller) WaitCaughtUpIn(group string, topics ...string) (g *control.Group) {
 	c.t.Helper()
 	c.do(func(ctx context.Context) (err error) {
-		g, err = c.API.WaitCaughtUp(ctx, group, 0)
+		g, err = c.API.WaitCaughtUpIn(ctx, group, 0, topics...)
 		return err
 	})
 	return g
@@ -202,14 +214,15 @@ type Injected struct {
 	id int64
 }
 
-// Inject adds a fault until the test ends. The test fails if the fault has not fired by then.
+// Inject adds a fault until the test ends. The test fails if the fault has not fired by then,
+// unless it only counts.
 func (c *Controller) Inject(f Fault) *Injected {
 	c.t.Helper()
 	added, err := c.API.AddFault(f)
 	if err != nil {
 		c.t.Fatalf("brokertest: %v", err)
 	}
-	x := &Injected{c: c, id: added.ID}
+	x := &Injected{Optional: f.Count, c: c, id: added.ID}
 	c.t.Cleanup(func() {
 		if s, err := c.API.RemoveFault(x.id); err == nil && s.Hits == 0 && !x.Optional && !c.t.Skipped() {
 			c.t.Errorf("brokertest: a fault never fired; if that is expected, set Optional: %s", s.Description)

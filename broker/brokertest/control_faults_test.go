@@ -254,3 +254,34 @@ func TestUnfiredFaultFailsTheTest(t *testing.T) {
 		t.Errorf("the test got the errors %q", test.errors)
 	}
 }
+
+func TestCountInAFetchSession(t *testing.T) {
+	t.Parallel()
+	b := Start(t)
+	c, conn := Control(t, b), dialPlain(t, b)
+	c.CreateTopic(Topic{Name: "orders", Partitions: 2})
+	all := c.Inject(Fault{Keys: []string{"Fetch"}, Count: true})
+	orders := c.Inject(Fault{Keys: []string{"Fetch"}, Topic: "orders", Count: true})
+	q := kmsg.NewPtrFetchRequest()
+	q.Version, q.ReplicaID, q.SessionEpoch, q.MinBytes = 12, -1, 0, 1
+	q.Topics = []kmsg.FetchRequestTopic{{Topic: "orders"}}
+	for i := range int32(2) {
+		p := kmsg.NewFetchRequestTopicPartition()
+		p.Partition, p.PartitionMaxBytes = i, 1<<20
+		q.Topics[0].Partitions = append(q.Topics[0].Partitions, p)
+	}
+	q.SessionID = conn.call(q).(*kmsg.FetchResponse).SessionID
+	q.Topics, q.MaxWaitMillis, q.SessionEpoch = nil, 600_000, 1
+	conn.send(q)
+	orders.Wait(2)
+	late := c.Inject(Fault{Keys: []string{"Fetch"}, Topic: "orders", Count: true})
+	c.Produce("orders", NewRecord{})
+	got := conn.receive(q).(*kmsg.FetchResponse).Topics
+	if len(got) != 1 || len(got[0].Partitions) != 1 || len(got[0].Partitions[0].RecordBatches) == 0 {
+		t.Errorf("the waiting Fetch got %v, want only the partition with the record", got)
+	}
+	conn.call(q) // rejected, because it repeats the epoch
+	if all.Hits() != 3 || orders.Hits() != 2 || late.Hits() != 0 {
+		t.Errorf("got %v, want 3, 2 and 0 hits", c.API.Faults())
+	}
+}

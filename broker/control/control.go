@@ -65,6 +65,7 @@ func New(p Process, faults *fault.Set) *Control {
 func (c *Control) Forget() {
 	c.resets.Add(1)
 	c.faults.Reset()
+	c.faults.Subscriptions.Reset()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	clear(c.created)

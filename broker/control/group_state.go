@@ -23,8 +23,9 @@ type Group struct {
 	Members    []Member   `json:"members"`
 	Partitions []Position `json:"partitions"`
 
-	missing []string                 // subscribed topics that do not exist
-	offsets map[topicPartition]int64 // committed
+	missing    []string                 // subscribed topics that do not exist
+	offsets    map[topicPartition]int64 // committed
+	remembered []string                 // topics that count although no member has them
 }
 
 // Member is a member of a group.
@@ -89,6 +90,10 @@ func (g *Group) String() string {
 	}
 	if len(all) > maxShown {
 		fmt.Fprintf(&b, "\n  and %d more partitions", len(all)-maxShown)
+	}
+	if len(g.remembered) > 0 {
+		fmt.Fprintf(&b, "\n  no member has the topics %q, but a consumer of the group has asked for them: to ignore "+
+			"them, specify the topics to wait for", g.remembered[:min(len(g.remembered), maxShown)])
 	}
 	return b.String()
 }
@@ -173,29 +178,20 @@ func shareOffsets(ctx context.Context, s *api.Server, name string) (map[topicPar
 	return offsets, nil
 }
 
-// describeGroup returns a group with its Partitions: those of the topics that its members subscribe
-// to, or without members, of the topics for which it has offsets. It reads the logs after the offsets,
-// so a group never seems to be further than it is.
-func (c *Control) describeGroup(ctx context.Context, v view, name string) (*Group, error) {
+// describeGroup returns a group with the Partitions of the topics in a scope. It reads the logs after
+// the offsets, so a group never seems to be further than it is.
+func (c *Control) describeGroup(ctx context.Context, v view, name string, in scope) (*Group, error) {
 	g, err := c.readGroup(ctx, v, name)
 	if err != nil {
 		return nil, err
 	}
-	var topics []string
 	owners := map[topicPartition]string{}
 	for _, m := range g.Members {
-		topics = append(topics, m.topics...)
 		for _, tp := range m.assigned {
 			owners[tp] = m.ID
 		}
 	}
-	for tp := range g.offsets {
-		if len(g.Members) == 0 {
-			topics = append(topics, tp.topic)
-		}
-	}
-	slices.Sort(topics)
-	for _, topic := range slices.Compact(topics) {
+	for _, topic := range c.topicsOf(v, g, in) {
 		t := v.Topic(topic)
 		if t == nil {
 			g.missing = append(g.missing, topic)

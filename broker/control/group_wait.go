@@ -14,10 +14,16 @@ import (
 // written from then on. An assignment is not enough: a member that has yet to look up the end of a
 // partition would skip them.
 func (c *Control) WaitPositions(ctx context.Context, group string, members int) (*Group, error) {
+	return c.WaitPositionsIn(ctx, group, members)
+}
+
+// WaitPositionsIn is WaitPositions for exactly these topics, if there are any.
+func (c *Control) WaitPositionsIn(ctx context.Context, group string, members int, topics ...string) (*Group, error) {
+	in := scope{named: topics}
 	var observer *fault.Observer
 	var observed string // the assignment during which observer has watched
 	defer func() { observer.Close() }()
-	return c.waitFor(ctx, group, "have fetch positions", max(members, 1), func(g *Group, err error) error {
+	return c.waitFor(ctx, group, in, "have fetch positions", max(members, 1), func(g *Group, err error) error {
 		if err != nil {
 			observed = ""
 			return err
@@ -90,7 +96,13 @@ func (c *Control) checkFetches(ctx context.Context, g *Group, observer *fault.Ob
 // WaitCaughtUp waits until a group has at least so many members, and has committed all records of its
 // topics.
 func (c *Control) WaitCaughtUp(ctx context.Context, group string, members int) (*Group, error) {
-	return c.waitFor(ctx, group, "catch up", members, func(g *Group, err error) error {
+	return c.WaitCaughtUpIn(ctx, group, members)
+}
+
+// WaitCaughtUpIn is WaitCaughtUp for exactly these topics, if there are any.
+func (c *Control) WaitCaughtUpIn(ctx context.Context, group string, members int, topics ...string) (*Group, error) {
+	in := scope{named: topics, withGone: true}
+	return c.waitFor(ctx, group, in, "catch up", members, func(g *Group, err error) error {
 		if err == nil && slices.ContainsFunc(g.Partitions, func(p Position) bool { return !p.CaughtUp }) {
 			return notYet("it has not committed all records")
 		}
@@ -101,12 +113,12 @@ func (c *Control) WaitCaughtUp(ctx context.Context, group string, members int) (
 // waitFor describes a group until check returns nil. check gets an error if the group is not stable or
 // has no partitions.
 func (c *Control) waitFor(
-	ctx context.Context, name, goal string, members int, check func(*Group, error) error,
+	ctx context.Context, name string, in scope, goal string, members int, check func(*Group, error) error,
 ) (g *Group, err error) {
 	err = c.retry(ctx, fmt.Sprintf("waiting for group %q to %s", name, goal), func() error {
 		v, err := c.view(ctx)
 		if err == nil {
-			g, err = c.describeGroup(ctx, v, name)
+			g, err = c.describeGroup(ctx, v, name, in)
 		}
 		if statusOf(err) == http.StatusNotFound {
 			err = notYet("%v", err)
@@ -119,6 +131,8 @@ func (c *Control) waitFor(
 			err = notYet("it has %d of %d members", len(g.Members), members)
 		case len(g.Members) > 0 && g.State != "Stable":
 			err = notYet("it is rebalancing")
+		case len(in.named) > 0 && len(g.missing) > 0:
+			err = notYet("topic %q does not exist", g.missing[0])
 		case len(g.Partitions) == 0 && len(g.missing) > 0:
 			err = notYet("it subscribes to topic %q, which does not exist: create the topic first", g.missing[0])
 		case len(g.Partitions) == 0:

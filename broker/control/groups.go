@@ -14,7 +14,7 @@ func (c *Control) Describe(ctx context.Context, name string) (g *Group, err erro
 	err = c.retry(ctx, fmt.Sprintf("describing group %q", name), func() error {
 		v, err := c.view(ctx)
 		if err == nil {
-			g, err = c.describeGroup(ctx, v, name)
+			g, err = c.describeGroup(ctx, v, name, scope{withGone: true})
 		}
 		return err
 	})

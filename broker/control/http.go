@@ -218,14 +218,15 @@ func (q *writeRequest) run(ctx context.Context, c *Control) (any, error) {
 type waitRequest struct {
 	Group, Until string
 	Members      int
+	Topics       []string
 }
 
 func (q *waitRequest) run(ctx context.Context, c *Control) (any, error) {
 	switch q.Until {
 	case "positions":
-		return c.WaitPositions(ctx, q.Group, q.Members)
+		return c.WaitPositionsIn(ctx, q.Group, q.Members, q.Topics...)
 	case "caught_up":
-		return c.WaitCaughtUp(ctx, q.Group, q.Members)
+		return c.WaitCaughtUpIn(ctx, q.Group, q.Members, q.Topics...)
 	}
 	return nil, invalid("until is %q: use positions or caught_up", q.Until)
 }

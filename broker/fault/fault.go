@@ -25,6 +25,7 @@ type Fault struct {
 	removed chan struct{} // closed under Set.mu
 	isReset bool          // a reset has removed it; valid when removed is closed
 	hits    atomic.Int64
+	matched atomic.Int64 // only exact up to spec.Skip
 	missed  atomic.Int64 // requests of its types that did not match
 }
 
@@ -118,5 +119,8 @@ func (f *Fault) Status() Status {
 	s := Status{ID: f.ID, Hits: int(f.hits.Load())}
 	s.Description = fmt.Sprintf("fault %d (%s): hits: %d, requests of this type that did not match: %d",
 		f.ID, &f.spec, s.Hits, f.missed.Load())
+	if f.spec.Skip > 0 {
+		s.Description += fmt.Sprint(", skipped: ", min(f.matched.Load(), int64(f.spec.Skip)))
+	}
 	return s
 }

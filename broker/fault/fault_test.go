@@ -38,6 +38,9 @@ func TestInvalidSpecs(t *testing.T) {
 		"partition requires a topic":          {Partition: new(int32), Disconnect: true},
 		"set a delay, one of":                 {Keys: produce, After: true},
 		"one of error, disconnect":            {Keys: produce, Error: "INVALID_REQUEST", LoseResponse: true},
+		"skip is -1":                          {Skip: -1, Disconnect: true},
+		"changes none":                        {Count: true, Disconnect: true},
+		"count counts all":                    {Count: true, Times: 2},
 		"times is -2":                         {Times: -2, Disconnect: true},
 		"delay is -1s":                        {Delay: -time.Second},
 	} {
@@ -155,5 +158,28 @@ func TestSplitOfAllRequests(t *testing.T) {
 				t.Errorf("%v is accepted, but can never fire", &spec)
 			}
 		}
+	}
+}
+
+func TestSkipAndCount(t *testing.T) {
+	s := NewSet()
+	waiting := s.Load().Refetch()
+	for _, spec := range []Spec{{Count: true}, {Skip: 1, Disconnect: true}, {Skip: 3, Times: 2, Disconnect: true}, {Count: true}} {
+		spec.ClientID = "app"
+		if _, err := s.Add(spec); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if s.Load().Refetch() != waiting {
+		t.Error("waiting fetches were ended")
+	}
+	for i, id := range []int64{0, 2, 0, 3, 3, 0} {
+		s.Load().Claim(&Request{Body: &kmsg.HeartbeatRequest{}, ClientID: "other"})
+		if got := s.Load().Claim(requestOf(&kmsg.HeartbeatRequest{})); got != s.Find(id) {
+			t.Errorf("request %d: got %v, want fault %d", i+1, got, id)
+		}
+	}
+	if first, last := s.Find(1).Status(), s.Find(4).Status(); first.Hits != 6 || last.Hits != 6 {
+		t.Errorf("got %v and %v, want 6 hits each", first, last)
 	}
 }

@@ -17,6 +17,8 @@ const (
 
 // Set has the faults of all brokers in a process. It is safe for concurrent use.
 type Set struct {
+	Subscriptions Subscriptions
+
 	state atomic.Pointer[State]
 
 	mu     sync.Mutex // guards the fields below, and changes of state
@@ -88,7 +90,9 @@ func (s *Set) Add(spec Spec) (*Fault, error) {
 	s.byID[f.ID] = f
 	delete(s.byID, f.ID-maxRemembered)
 	s.listed = append(s.listed, f)
-	s.publish(s.state.Load().observers, f.hasKey(int16(kmsg.Fetch)) || f.hasKey(int16(kmsg.ShareFetch)))
+	// A fault that counts or skips must not cause the requests that it sees.
+	hitsNext := !spec.Count && spec.Skip == 0
+	s.publish(s.state.Load().observers, hitsNext && (f.hasKey(int16(kmsg.Fetch)) || f.hasKey(int16(kmsg.ShareFetch))))
 	return f, nil
 }
 
@@ -129,18 +133,40 @@ func (s *Set) remove(only *Fault) {
 	s.publish(s.state.Load().observers, false)
 }
 
-// Claim returns the oldest fault that matches a request, or nil. The caller must call Fire on it.
-func (s *State) Claim(r *Request) *Fault {
+// Claim returns the oldest fault that hits a request, or nil. The caller must call Fire on it. Faults
+// that count or skip see the request even if another one hits it.
+func (s *State) Claim(r *Request) (claimed *Fault) {
+	s.Count(r)
 	for _, f := range s.armed {
-		switch {
-		case !f.hasKey(r.Body.Key()), r.ClientID == registryClientID && f.spec.ClientID == "":
-		case !f.matches(r):
-			f.missed.Add(1)
-		case s.set.claim(f):
-			return f
+		if f.spec.Count || claimed != nil && f.spec.Skip == 0 {
+			continue
+		}
+		if f.see(r) && claimed == nil && s.set.claim(f) {
+			claimed = f
 		}
 	}
-	return nil
+	return claimed
+}
+
+// Count is Claim for a request that no fault can change: only those that count see it.
+func (s *State) Count(r *Request) {
+	for _, f := range s.armed {
+		if f.spec.Count && !f.IsRemoved() && f.see(r) {
+			f.hits.Add(1)
+		}
+	}
+}
+
+// see records a request, and reports whether it matches and is not skipped.
+func (f *Fault) see(r *Request) bool {
+	if !f.hasKey(r.Body.Key()) || r.ClientID == registryClientID && f.spec.ClientID == "" {
+		return false
+	}
+	if !f.matches(r) {
+		f.missed.Add(1)
+		return false
+	}
+	return f.matched.Add(1) > int64(f.spec.Skip)
 }
 
 // claim uses up one of the times of a fault, and reports whether one was left.

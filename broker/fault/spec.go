@@ -34,6 +34,11 @@ type Spec struct {
 	// LoseResponse does the work, and then closes the connection instead of responding.
 	LoseResponse bool `json:"lose_response"`
 	After        bool `json:"after"` // do the work before the error or the delay
+
+	// Skip is the number of matching requests that pass before the first hit.
+	Skip int `json:"skip"`
+	// Count makes each matching request a hit, and changes none. It excludes Times and all actions.
+	Count bool `json:"count"`
 }
 
 // compile validates a Spec.
@@ -43,13 +48,18 @@ func compile(s Spec) (*Fault, error) {
 	switch {
 	case s.Times < Always:
 		return nil, fmt.Errorf("times is %d: use a positive number, or -1 for all requests", s.Times)
+	case s.Skip < 0:
+		return nil, fmt.Errorf("skip is %d: use the number of matching requests that must pass first", s.Skip)
+	case s.Count && (s.Error != "" || f.Disconnect || s.Delay != 0 || s.After || s.Times > 0):
+		return nil, errors.New("count counts all matching requests and changes none: " +
+			"use a separate fault for times, error, delay, disconnect, lose_response or after")
 	case s.Delay < 0:
 		return nil, fmt.Errorf("delay is %v: use a positive duration", s.Delay)
 	case s.Partition != nil && (s.Topic == "" || *s.Partition < 0):
 		return nil, errors.New("partition requires a topic and must not be negative")
 	case s.Error != "" && f.Disconnect, s.Disconnect && s.LoseResponse,
-		s.Error == "" && !f.Disconnect && s.Delay == 0:
-		return nil, errors.New("set a delay, one of error, disconnect and lose_response, or both")
+		s.Error == "" && !f.Disconnect && s.Delay == 0 && !s.Count:
+		return nil, errors.New("set a delay, one of error, disconnect and lose_response, or both; or set count")
 	case s.Error != "" && len(s.Keys) == 0:
 		return nil, errors.New("error requires keys: specify the request types, such as Produce")
 	}
@@ -119,6 +129,8 @@ func (s *Spec) String() string {
 	if s.Broker != nil {
 		add(true, "broker=%d", *s.Broker)
 	}
+	add(s.Skip != 0, "skip=%d", s.Skip)
+	add(s.Count, "count")
 	add(s.Times != 0, "times=%d", s.Times)
 	add(s.Delay != 0, "delay=%v", s.Delay)
 	add(s.Error != "", "error=%s", s.Error)
