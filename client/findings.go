@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/findings"
@@ -29,6 +30,25 @@ type brokerFindings struct {
 // Findings returns the findings of all brokers about resources that the user may describe, with warnings
 // first. An error other than ErrNoFindings names the brokers whose findings may be missing.
 func (c *Client) Findings(ctx context.Context) (all []findings.Finding, err error) {
+	return c.findings(ctx, false)
+}
+
+// FindingsAndFacts is Findings with the facts about the present state, which are not mistakes.
+func (c *Client) FindingsAndFacts(ctx context.Context) (findings.Report, error) {
+	all, err := c.findings(ctx, true)
+	report := findings.NewReport(all, func() []string {
+		topics, failure := inStep(ctx, c, detailTimeout, func(ctx context.Context) (kadm.TopicDetails, error) {
+			return kadm.NewClient(c.Client).ListTopics(ctx)
+		})
+		if failure != nil {
+			err = joinInLine(err, fmt.Errorf("similar topics: %w", failure))
+		}
+		return topics.Names()
+	})
+	return report, err
+}
+
+func (c *Client) findings(ctx context.Context, withFacts bool) (all []findings.Finding, err error) {
 	limited, cancel := c.WithTimeout(ctx, detailTimeout)
 	defer cancel()
 	brokers, err := firstResult(limited, func() ([]Node, error) { return c.Brokers(limited) })
@@ -39,7 +59,13 @@ func (c *Client) Findings(ctx context.Context) (all []findings.Finding, err erro
 	if deadline, ok := ctx.Deadline(); ok { // a silent broker must leave time for the second request
 		timeout = min(timeout, time.Until(deadline)*3/4)
 	}
-	first, err := c.askForFindings(ctx, timeout, brokers, func() kmsg.Request { return findings.NewGroupsRequest() })
+	first, err := c.askForFindings(ctx, timeout, brokers, func() kmsg.Request {
+		q := findings.NewGroupsRequest()
+		if withFacts {
+			findings.AskForFacts(&q.UnknownTags)
+		}
+		return q
+	})
 	var able []Node
 	var unable error
 	for i, r := range first {
@@ -55,7 +81,13 @@ func (c *Client) Findings(ctx context.Context) (all []findings.Finding, err erro
 	if len(able) > 0 {
 		err = joinInLine(err, c.offlineBrokers(ctx, able[0]))
 	}
-	second, failure := c.askForFindings(ctx, detailTimeout, able, func() kmsg.Request { return findings.NewTopicsRequest() })
+	second, failure := c.askForFindings(ctx, detailTimeout, able, func() kmsg.Request {
+		q := findings.NewTopicsRequest()
+		if withFacts {
+			findings.AskForFacts(&q.UnknownTags)
+		}
+		return q
+	})
 	if slices.ContainsFunc(second, func(r brokerFindings) bool { return r.isUnsupported }) {
 		return nil, ErrNoFindings
 	}
@@ -65,6 +97,8 @@ func (c *Client) Findings(ctx context.Context) (all []findings.Finding, err erro
 			err = joinInLine(err, fmt.Errorf("broker %d: it does not report findings about topics", r.broker))
 		} else if r.responded && len(r.status.Gaps) > 0 {
 			err = joinInLine(err, fmt.Errorf("broker %d: %s", r.broker, strings.Join(r.status.Gaps, ", ")))
+		} else if r.responded && withFacts && !r.status.HasFacts {
+			err = joinInLine(err, fmt.Errorf("broker %d: it runs an older version, which reports no facts", r.broker))
 		}
 	}
 	return findings.Merge(all), err

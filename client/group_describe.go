@@ -29,6 +29,8 @@ type GroupMember struct {
 	Target   []TopicPartition
 	Epoch    *int32
 	Upgraded *bool
+
+	subscribed []string // by name, if known
 }
 
 // String returns the member as Java prints it.
@@ -104,7 +106,7 @@ func consumerGroup(group *kmsg.ConsumerGroupDescribeResponseGroup) *GroupDescrip
 	for i := range group.Members {
 		m := &group.Members[i]
 		member := GroupMember{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost, Rack: m.RackID,
-			Epoch: &m.MemberEpoch}
+			Epoch: &m.MemberEpoch, subscribed: m.SubscribedTopics}
 		if m.InstanceID != nil {
 			member.InstanceID = *m.InstanceID
 		}
@@ -162,6 +164,10 @@ func classicGroup(g *kmsg.DescribeGroupsResponseGroup) *GroupDescription {
 		member := GroupMember{ID: m.MemberID, ClientID: m.ClientID, Host: m.ClientHost}
 		if m.InstanceID != nil {
 			member.InstanceID = *m.InstanceID
+		}
+		var subscription kmsg.ConsumerMemberMetadata
+		if isConsumer && subscription.ReadFrom(m.ProtocolMetadata) == nil {
+			member.subscribed = subscription.Topics
 		}
 		var assignment kmsg.ConsumerMemberAssignment
 		if isConsumer && len(m.MemberAssignment) > 0 && assignment.ReadFrom(m.MemberAssignment) == nil {

@@ -26,7 +26,7 @@ type GroupPartition struct {
 
 // GroupLag has the progress of a group, or the error with which it could not be read.
 type GroupLag struct {
-	Partitions []GroupPartition // those with a committed offset, and those assigned to a member
+	Partitions []GroupPartition // those with a committed offset, and those that members have or subscribe to
 	Members    []GroupMember
 	Assignor   string
 	Unknown    int // number of partitions whose end is not known
@@ -127,6 +127,13 @@ func (c *Client) GroupLags(ctx context.Context, groups []Group) ([]GroupLag, err
 			}
 		}
 	}
+	for i := range lags {
+		for topic := range lags[i].subscribed() {
+			if !topics[topic] {
+				topics[topic], uncommitted[topic] = true, true
+			}
+		}
+	}
 	// Classic groups reveal their whole assignment, but only the offsets of topics that the user may describe.
 	hidden, err := c.deniedTopics(ctx, uncommitted)
 	if err != nil {
@@ -139,6 +146,15 @@ func (c *Client) GroupLags(ctx context.Context, groups []Group) ([]GroupLag, err
 	ends, err := listPartially(ctx, admin.ListEndOffsets, topics)
 	if err != nil {
 		return nil, err
+	}
+	for i := range lags { // records also wait in partitions that no member has
+		for topic := range lags[i].subscribed() {
+			for index := range ends[topic] { // -1 stands for a topic that does not exist
+				if p := (TopicPartition{topic, index}); index >= 0 && offsets[i][p] == nil {
+					offsets[i][p], uncommitted[topic] = nil, true
+				}
+			}
+		}
 	}
 	starts, err := listPartially(ctx, admin.ListStartOffsets, uncommitted)
 	if err != nil {
@@ -154,6 +170,16 @@ func (c *Client) GroupLags(ctx context.Context, groups []Group) ([]GroupLag, err
 		}
 	}
 	return lags, nil
+}
+
+func (l *GroupLag) subscribed() map[string]bool {
+	topics := map[string]bool{}
+	for _, m := range l.Members {
+		for _, topic := range m.subscribed {
+			topics[topic] = true
+		}
+	}
+	return topics
 }
 
 // add adds a partition. offset is nil if the group has committed none.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -35,10 +36,10 @@ type findingsCache struct {
 
 // findingsRequest is one call of Findings. The fields after done are set when it is closed.
 type findingsRequest struct {
-	done  chan struct{}
-	all   []findings.Finding
-	err   error
-	ended time.Time
+	done   chan struct{}
+	report findings.Report
+	err    error
+	ended  time.Time
 }
 
 // requestFindings returns the request whose result a page shows. A page that refreshes itself gets a
@@ -66,7 +67,7 @@ func (f *findingsCache) start(c *client.Client) {
 	f.newest = q
 	go func() {
 		defer close(q.done)
-		q.all, q.err = c.Findings(context.Background()) // it has its own timeouts
+		q.report, q.err = c.FindingsAndFacts(context.Background()) // it has its own timeouts
 		q.ended = time.Now()
 		f.lock.Lock()
 		defer f.lock.Unlock()
@@ -85,7 +86,7 @@ type findingsView struct {
 }
 
 // view waits for the result, and returns at most limit of the wanted findings.
-func (q *findingsRequest) view(ctx context.Context, limit int, wanted func(*findings.Finding) bool) (v findingsView) {
+func (q *findingsRequest) view(ctx context.Context, limit int, wanted func(findings.Report) []findings.Finding) (v findingsView) {
 	select {
 	case <-q.done:
 	case <-ctx.Done():
@@ -98,29 +99,26 @@ func (q *findingsRequest) view(ctx context.Context, limit int, wanted func(*find
 	if v.Unsupported = errors.Is(q.err, client.ErrNoFindings); q.err != nil && !v.Unsupported {
 		v.Missing = safeText(q.err.Error())
 	}
-	for i := range q.all {
-		switch {
-		case !wanted(&q.all[i]):
-		case len(v.Rows) < limit:
-			v.Rows = append(v.Rows, q.all[i])
-		default:
-			v.Hidden++
-		}
-	}
+	all := wanted(q.report)
+	v.Rows, v.Hidden = all[:min(len(all), limit)], max(len(all)-limit, 0)
 	return v
 }
 
-func (q *findingsRequest) ofGroup(ctx context.Context, group string) findingsView {
-	return q.view(ctx, findingsOnPage, func(f *findings.Finding) bool { return f.Group == group })
+func (q *findingsRequest) ofGroup(ctx context.Context, group string, topics []string) findingsView {
+	return q.view(ctx, findingsOnPage, func(r findings.Report) []findings.Finding { return r.OfGroup(group, topics) })
 }
 
 func (q *findingsRequest) ofTopic(ctx context.Context, topic string, limit int) findingsView {
 	ctx, cancel := context.WithTimeout(ctx, findingsWait)
 	defer cancel()
-	return q.view(ctx, limit, func(f *findings.Finding) bool { return f.Topic == topic })
+	return q.view(ctx, limit, func(r findings.Report) []findings.Finding {
+		return slices.DeleteFunc(slices.Clone(r.All), func(f findings.Finding) bool {
+			return f.Topic != topic || f.Severity == findings.Fact && f.Group != "" // those are on the group's page
+		})
+	})
 }
 
 func showFindings(k *cluster, r *http.Request) (*page, error) {
-	v := k.requestFindings(r).view(r.Context(), listLength, func(*findings.Finding) bool { return true })
+	v := k.requestFindings(r).view(r.Context(), listLength, func(r findings.Report) []findings.Finding { return r.All })
 	return &page{Template: "findings", Title: "Findings", Section: "findings", Data: v}, nil
 }

@@ -27,7 +27,7 @@ func TestFindings(t *testing.T) {
 
 	const group = "<b>&billing"
 	member, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.ConsumerGroup(group), kgo.ConsumeTopics("orders"),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()), kgo.DisableAutoCommit())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,6 +35,9 @@ func TestFindings(t *testing.T) {
 	kafka.WaitPositions(group)
 	for _, path := range []string{"/findings", "/group?id=" + url.QueryEscape(group), "/topics/orders", "/topics/orders/usage"} {
 		s.contains(s.get(path, 200), "starts-at-end notice group <b>&billing topic orders", "skipped 1 record")
+	}
+	for _, path := range []string{"/findings", "/group?id=" + url.QueryEscape(group)} {
+		s.contains(s.get(path, 200), "nothing-committed fact")
 	}
 	s.lacks(s.get("/topics/other", 200), "starts-at-end")
 
@@ -45,9 +48,9 @@ func TestFindings(t *testing.T) {
 
 func TestFindingsOfOtherServers(t *testing.T) {
 	draw := func(err error, all ...findings.Finding) string {
-		q := &findingsRequest{done: make(chan struct{}), all: all, err: err}
+		q := &findingsRequest{done: make(chan struct{}), report: findings.Report{All: all}, err: err}
 		close(q.done)
-		v := q.view(t.Context(), 1, func(*findings.Finding) bool { return true })
+		v := q.view(t.Context(), 1, func(r findings.Report) []findings.Finding { return r.All })
 		return string(new(Console).draw(nil, &page{Template: "findings", Data: v}).body)
 	}
 	s := &setup{T: t}

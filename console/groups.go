@@ -149,10 +149,14 @@ func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !ok {
-		return nil, notFound("Group %s does not exist.", safe(name))
-	}
 	findings := k.requestFindings(r)
+	if !ok {
+		why := "" // its clients may be rejected, or wait for a topic
+		for _, f := range findings.ofGroup(r.Context(), name, nil).Rows {
+			why += " " + safeText(f.String())
+		}
+		return nil, notFound("Group %s does not exist.%s", safe(name), why)
+	}
 	lags, err := k.GroupLags(r.Context(), []client.Group{group})
 	if err != nil {
 		return nil, err
@@ -170,7 +174,7 @@ func (s *Console) group(k *cluster, r *http.Request, f form) (*page, error) {
 	if p.Rebalances, err = k.Rebalances(r.Context(), name); err != nil {
 		p.RebalancesMissing = safeText(err.Error())
 	}
-	p.Findings = findings.ofGroup(r.Context(), name)
+	p.Findings = findings.ofGroup(r.Context(), name, p.Topics)
 	for _, part := range lag.Partitions {
 		p.Partitions = append(p.Partitions, groupPartition{GroupPartition: part})
 		p.OutOfOrder = p.OutOfOrder || part.Committed >= 0 && part.Lag >= 0 && part.Lag < part.End-part.Committed

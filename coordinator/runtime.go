@@ -115,6 +115,26 @@ func (r *Runtime[M]) Do(partition int32, op Operation[M], done Done) {
 	s.submit(event[M]{op: op, done: done})
 }
 
+// Remaining returns the milliseconds until a timer fires, or false if it is not set.
+type Remaining func(TimerKey) (ms int64, ok bool)
+
+// DoWithTimers is Do for an operation that reads the partition's timers while it runs.
+func (r *Runtime[M]) DoWithTimers(partition int32, op func(M, int64, Token, Remaining) Effects, done Done) {
+	s := r.shard(partition)
+	if s == nil || s.deposed.Load() {
+		done(nil, ErrNotCoordinator)
+		return
+	}
+	remaining := func(k TimerKey) (int64, bool) {
+		if t := s.timers.byKey[k]; t != nil {
+			return max(t.at-s.steady, 0), true
+		}
+		return 0, false
+	}
+	r.yielder.operations.Add(1)
+	s.submit(event[M]{op: func(m M, now int64, t Token) Effects { return op(m, now, t, remaining) }, done: done})
+}
+
 // DoAll runs op in each partition that is loaded. No request waits for these operations.
 func (r *Runtime[M]) DoAll(op Operation[M]) {
 	for _, p := range r.Partitions() {

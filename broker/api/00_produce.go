@@ -53,7 +53,7 @@ func produce(s *Server, c *Call, q *kmsg.ProduceRequest) (Response, error) {
 
 // appendAll appends the records of all partitions and encodes the results.
 func (o *produceOp) appendAll(call *Call, q *kmsg.ProduceRequest) {
-	conn := o.s.observed(call)
+	conn := o.observed
 	for i := range q.Topics {
 		topic := &q.Topics[i]
 		o.encoder.Topic(topic.Topic, topic.TopicID, len(topic.Partitions))
@@ -62,6 +62,8 @@ func (o *produceOp) appendAll(call *Call, q *kmsg.ProduceRequest) {
 			o.append(i, j, p)
 			if conn != nil && o.result.Code == protocol.None {
 				o.s.Observer.Produced(conn, o.topics[i].topic, p.Partition, o.result.BaseOffset, p.Records, q.TransactionID)
+			} else if conn != nil {
+				o.observeFailure(q, i, j)
 			}
 		}
 	}

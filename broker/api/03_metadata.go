@@ -31,12 +31,17 @@ func metadata(s *Server, c *Call, q *kmsg.MetadataRequest) (Response, error) {
 	if code := metadataProblem(q); code != protocol.None {
 		return metadataError(q, code), nil
 	}
+	conn := s.observed(c)
 	w := newMetadataWork(s, c, q)
 	defer func() { w.logDenials() }() // only those of the last attempt
-	if len(w.create) == 0 && w.lacksTopics(w.img) && s.catchUp(c, func(img *controller.Image) bool {
+	lacksTopics := len(w.create) == 0 && w.lacksTopics(w.img)
+	if lacksTopics && s.catchUp(c, func(img *controller.Image) bool {
 		return !w.lacksTopics(img)
 	}) {
 		w = newMetadataWork(s, c, q)
+	}
+	if lacksTopics && conn != nil {
+		w.observeMissing(conn)
 	}
 	if err := c.reserveAnswer(w.estimateSize()); err != nil {
 		return nil, err

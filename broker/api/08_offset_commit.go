@@ -21,6 +21,7 @@ import (
 
 func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, error) {
 	out := new(commits) // first the partitions that are answered without the coordinator
+	conn := s.observed(c)
 	if !s.mayGroup(c.Session, acl.Read, q.Group) {
 		out.refuseOffsets(q.Topics, protocol.GroupAuthorizationFailed)
 		return out.offsets(q), nil
@@ -68,6 +69,7 @@ func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, er
 			return out.offsets(q)
 		}
 		answer := o.response.(*kmsg.OffsetCommitResponse)
+		s.observeGroupResponse(conn, q.Group, q, answer)
 		if len(out.topics) == 0 {
 			return answer
 		}

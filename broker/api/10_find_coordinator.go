@@ -43,6 +43,9 @@ func findCoordinator(s *Server, c *Call, q *kmsg.FindCoordinatorRequest) (Respon
 		!s.mayCluster(c.Session, acl.ClusterAction) {
 		return noShareCoordinator(resp, keys), nil
 	}
+	if q.CoordinatorType == groupCoordinator {
+		s.observeGroupLookup(c, keys)
+	}
 	answer := func() Response {
 		for _, key := range keys {
 			resp.Coordinators = append(resp.Coordinators, s.coordinatorOf(c, q.CoordinatorType, key))

@@ -31,7 +31,7 @@ func heartbeat(s *Server, c *Call, q *kmsg.HeartbeatRequest) (Response, error) {
 		return failed(protocol.InvalidGroupID), nil
 	}
 	s.noteMember(c, q.Group, q.MemberID, false)
-	return s.askGroup(q.Group, func(m *group.Machine, now int64,
+	return s.askAsMember(c, q.Group, func(m *group.Machine, now int64,
 		t coordinator.Token) coordinator.Effects {
 		return m.Heartbeat(now, t, q)
 	}, failed), nil

@@ -41,7 +41,7 @@ func syncGroup(s *Server, call *Call, q *kmsg.SyncGroupRequest) (Response, error
 	for i := range q.GroupAssignment { // the coordinator keeps them, and the frame is reused
 		q.GroupAssignment[i].MemberAssignment = bytes.Clone(q.GroupAssignment[i].MemberAssignment)
 	}
-	return s.askGroup(q.Group, func(m *group.Machine, now int64,
+	return s.askAsMember(call, q.Group, func(m *group.Machine, now int64,
 		t coordinator.Token) coordinator.Effects {
 		return m.SyncGroup(now, t, q)
 	}, failed), nil

@@ -19,7 +19,7 @@ import (
 
 func listGroups(server *Server, c *Call, q *kmsg.ListGroupsRequest) (Response, error) {
 	if server.Observer != nil && findings.AreWanted(&q.UnknownTags) {
-		return respondWithFindings(server, c, findings.NewGroupsResponse)
+		return respondWithFindings(server, c, &q.UnknownTags, findings.NewGroupsResponse)
 	}
 	partitions := server.Groups.Partitions()
 	call := newCoordinatorCall(len(partitions))

@@ -49,6 +49,7 @@ func apiVersions(s *Server, c *Call, q *kmsg.ApiVersionsRequest) (Response, erro
 		// servers.
 		return versionsError(q, protocol.RebootstrapRequired), nil
 	}
+	c.Session.usedVersion0 = v == 0
 	if v >= 3 {
 		c.Session.SoftwareName = strings.Clone(q.ClientSoftwareName)
 		c.Session.SoftwareVersion = strings.Clone(q.ClientSoftwareVersion)

@@ -25,6 +25,7 @@ func txnOffsetCommit(s *Server, c *Call, q *kmsg.TxnOffsetCommitRequest) (Respon
 		out.refuseTxnOffsets(q.Topics, code)
 		return out.txnOffsets(q)
 	}
+	conn := s.observed(c)
 	switch {
 	case !s.mayTxn(c.Session, acl.Write, q.TransactionalID):
 		return refuse(protocol.TransactionalIDAuthorizationFailed), nil
@@ -82,6 +83,7 @@ func txnOffsetCommit(s *Server, c *Call, q *kmsg.TxnOffsetCommitRequest) (Respon
 			return refuse(o.code)
 		}
 		answer := o.response.(*kmsg.TxnOffsetCommitResponse)
+		s.observeGroupResponse(conn, q.Group, q, answer)
 		if len(out.topics) == 0 {
 			return answer
 		}

@@ -39,6 +39,7 @@ func consumerGroupHeartbeat(
 		return resp
 	}
 	who := s.groupClient(c)
+	s.observed(c) // for observeDenial
 	switch {
 	case !s.servesConsumers():
 		return failed(protocol.UnsupportedVersion), nil
@@ -53,7 +54,7 @@ func consumerGroupHeartbeat(
 		who.NewID = s.NewID().String()
 	}
 	s.noteMember(c, q.Group, cmp.Or(q.MemberID, who.NewID), q.MemberEpoch == 0)
-	return s.askGroup(q.Group, func(m *group.Machine, now int64,
+	return s.askAsMember(c, q.Group, func(m *group.Machine, now int64,
 		t coordinator.Token) coordinator.Effects {
 		return m.ConsumerGroupHeartbeat(now, t, who, q)
 	}, failed), nil

@@ -21,7 +21,7 @@ func describeTopicPartitions(
 	s *Server, c *Call, q *kmsg.DescribeTopicPartitionsRequest,
 ) (Response, error) {
 	if s.Observer != nil && findings.AreWanted(&q.UnknownTags) {
-		return respondWithFindings(s, c, findings.NewTopicsResponse)
+		return respondWithFindings(s, c, &q.UnknownTags, findings.NewTopicsResponse)
 	}
 	resp := q.ResponseKind().(*kmsg.DescribeTopicPartitionsResponse)
 	switch {

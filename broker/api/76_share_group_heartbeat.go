@@ -25,6 +25,7 @@ func shareGroupHeartbeat(s *Server, c *Call, q *kmsg.ShareGroupHeartbeatRequest)
 		return resp
 	}
 	who := s.groupClient(c)
+	s.observed(c) // for observeDenial
 	switch {
 	case !s.servesShares():
 		return failed(protocol.UnsupportedVersion), nil
@@ -38,7 +39,7 @@ func shareGroupHeartbeat(s *Server, c *Call, q *kmsg.ShareGroupHeartbeatRequest)
 		return failed(protocol.TopicAuthorizationFailed), nil
 	}
 	s.noteMember(c, q.GroupID, q.MemberID, q.MemberEpoch == 0)
-	return s.askGroup(q.GroupID, func(m *group.Machine, now int64,
+	return s.askAsMember(c, q.GroupID, func(m *group.Machine, now int64,
 		t coordinator.Token) coordinator.Effects {
 		return m.ShareGroupHeartbeat(now, t, who, q)
 	}, failed), nil

@@ -33,6 +33,7 @@ func streamsGroupHeartbeat(s *Server, c *Call, q *kmsg.StreamsGroupHeartbeatRequ
 		resp.Status = []kmsg.StreamsGroupHeartbeatResponseStatus{}
 		return resp
 	}
+	conn := s.observed(c)
 	switch {
 	case !s.servesStreams():
 		return refused(protocol.UnsupportedVersion, ""), nil
@@ -62,6 +63,7 @@ func streamsGroupHeartbeat(s *Server, c *Call, q *kmsg.StreamsGroupHeartbeatRequ
 		if len(reply.Missing) > 0 {
 			s.createStreamsTopics(session, quota, reply)
 		}
+		s.observeGroupResponse(conn, q.Group, q, reply.Response)
 		return reply.Response
 	}), nil
 }

@@ -472,6 +472,9 @@ func (o *fetchOp) finish() {
 		if p.code == protocol.None && p.res.Code == protocol.OffsetOutOfRange && !o.follower {
 			o.s.observeOutOfRange(o.session, p.id, p.req.Offset)
 		}
+		if p.res.Records.Size > 0 && !o.follower {
+			o.s.observeDelivery(o.session, p)
+		}
 		if p.res.Sent != nil && p.res.Records.Size > 0 {
 			p.res.Sent.Add(int64(p.res.Records.Size))
 		}

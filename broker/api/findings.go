@@ -23,6 +23,22 @@ func (s *Server) observed(c *Call) *observer.Conn {
 	return &who.observed
 }
 
+// observedProducer is observed for a Produce. The keys that a test writes count as any client's.
+func (s *Server) observedProducer(c *Call) *observer.Conn {
+	if who := c.Session; s.Observer != nil && who.isControl {
+		who.observed.Identify(c.Header.ClientID, "the control API", findings.ControlSoftware, nil)
+		return &who.observed
+	}
+	return s.observed(c)
+}
+
+// observeDelivery tells the Observer about the records for a Fetch that observeFetch has seen.
+func (s *Server) observeDelivery(who *Session, p *fetchPart) {
+	if s.Observer != nil && !who.isControl {
+		s.Observer.Delivered(&who.observed, p.id, p.name, p.req.Offset)
+	}
+}
+
 // observeFetch tells the Observer about the Fetch of a consumer.
 func (s *Server) observeFetch(c *Call, q *kmsg.FetchRequest) {
 	if conn := s.observed(c); conn != nil {
@@ -51,11 +67,15 @@ func (s *Server) observeLookup(c *Call, topic string, timestamp int64, p *kmsg.L
 // respondWithFindings responds to one of the two requests for findings. Each evaluates the rules, and
 // so sends this broker's facts to the others.
 func respondWithFindings[R kmsg.Response](
-	s *Server, c *Call, build func(int16, []findings.Finding, findings.Status) R,
+	s *Server, c *Call, tags *kmsg.Tags, build func(int16, []findings.Finding, findings.Status) R,
 ) (Response, error) {
-	who, version := c.Session, c.Header.Version
+	who, version, wantsFacts := c.Session, c.Header.Version, findings.AreFactsWanted(tags)
 	return &Pending{Wait: func(ctx context.Context) (Response, error) {
 		all, status := s.Findings(ctx)
+		if wantsFacts {
+			facts, gaps := s.Observer.Facts()
+			all, status.Gaps, status.HasFacts = append(all, facts...), append(status.Gaps, gaps...), true
+		}
 		all = slices.DeleteFunc(all, func(f findings.Finding) bool {
 			return f.Group != "" && !s.allows(who, acl.Describe, acl.Group, f.Group) ||
 				f.Topic != "" && !s.allows(who, acl.Describe, acl.Topic, f.Topic)

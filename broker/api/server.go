@@ -186,6 +186,7 @@ type Session struct {
 	members      connectionMembers
 	subscribed   *fault.Connection
 	observed     observer.Conn
+	usedVersion0 bool // of ApiVersions, which helps to recognize the client
 }
 
 // User returns the name in the principal, without its type.

@@ -2,9 +2,13 @@ package control
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"weir/broker/api"
+	"weir/controller"
 	"weir/internal/findings"
 )
 
@@ -14,34 +18,77 @@ type Finding = findings.Finding
 // Findings are the findings of all running brokers.
 type Findings struct {
 	Findings []Finding `json:"findings"`
+	// Facts describe the present state. Correct applications have them too.
+	Facts []Finding `json:"facts"`
 	// Gaps say why findings may be missing.
 	Gaps []string `json:"gaps"`
-	// Text has a line for each finding and gap, for the output of a failed test.
+	// Text has a line for each finding, fact and gap, for the output of a failed test.
 	Text string `json:"text"`
 }
 
 // Findings evaluates the rules of all running brokers.
 func (c *Control) Findings(ctx context.Context) (out Findings, err error) {
+	var report findings.Report
 	for range 2 { // the first pass makes the brokers exchange their facts
-		out = Findings{Findings: []Finding{}, Gaps: []string{}}
-		err = c.eachRunning(ctx, func(ctx context.Context, s *api.Server) error {
-			all, status := s.Findings(ctx)
-			out.Findings = append(out.Findings, all...)
-			for _, gap := range status.Gaps {
-				out.Gaps = append(out.Gaps, fmt.Sprintf("broker %d: %s", s.NodeID, gap))
-			}
-			return nil
-		})
+		report, out.Gaps, err = c.report(ctx)
 	}
-	if err != nil && len(out.Findings) > 0 { // a failed test prints Text also after an error
+	if err != nil && len(report.All) > 0 { // a failed test prints Text also after an error
 		out.Gaps = append(out.Gaps, "the other brokers: "+err.Error())
 	}
-	out.Findings = findings.Merge(out.Findings)
-	for _, f := range out.Findings {
+	out.Findings, out.Facts = findings.Split(report.All)
+	for _, f := range report.All {
 		out.Text += f.String() + "\n"
 	}
 	for _, gap := range out.Gaps {
 		out.Text += "findings may be missing from " + gap + "\n"
 	}
 	return out, err
+}
+
+func (c *Control) report(ctx context.Context) (_ findings.Report, gaps []string, err error) {
+	var all []Finding
+	var img *controller.Image
+	gaps = []string{}
+	err = c.eachRunning(ctx, func(ctx context.Context, s *api.Server) error {
+		found, status := s.Findings(ctx)
+		facts, more := s.Observer.Facts()
+		all, img = slices.Concat(all, found, facts), s.Image()
+		for _, gap := range append(status.Gaps, more...) {
+			gaps = append(gaps, fmt.Sprintf("broker %d: %s", s.NodeID, gap))
+		}
+		return nil
+	})
+	return findings.NewReport(all, func() (names []string) {
+		for t := range img.Topics() {
+			names = append(names, t.Name)
+		}
+		slices.Sort(names)
+		return names
+	}), gaps, err
+}
+
+// explainTimeout adds the findings and facts about a group to the error of a wait, if that has timed
+// out. g is the group's last description, or nil.
+func (c *Control) explainTimeout(ctx context.Context, err error, name string, g *Group) error {
+	if !errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	var topics []string
+	for i := 0; g != nil && i < len(g.Partitions); i++ {
+		topics = append(topics, g.Partitions[i].Topic)
+	}
+	report, gaps, _ := c.report(ctx) // err already names the brokers that do not run
+	all := report.OfGroup(name, topics)
+	for _, f := range all[:min(len(all), maxShown)] {
+		err = fmt.Errorf("%w\n  %s", err, f)
+	}
+	if len(all) > maxShown {
+		err = fmt.Errorf("%w\n  and %d more findings", err, len(all)-maxShown)
+	}
+	for _, gap := range gaps {
+		err = fmt.Errorf("%w\n  findings may be missing from %s", err, gap)
+	}
+	return err
 }

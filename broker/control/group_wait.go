@@ -144,7 +144,7 @@ func (c *Control) waitFor(
 		return nil
 	})
 	if err != nil {
-		return nil, err
+		return nil, c.explainTimeout(ctx, err, name, g)
 	}
 	return g, nil
 }

@@ -26,7 +26,7 @@ func (g *Groups) Observe(ctx context.Context) (all []findings.Group, complete bo
 	partitions := g.Partitions()
 	results := make(chan result, len(partitions))
 	for _, p := range partitions {
-		g.Do(p, (*group.Machine).Observe, func(reply any, err error) {
+		g.DoWithTimers(p, (*group.Machine).ObserveWithTimers, func(reply any, err error) {
 			groups, _ := reply.([]findings.Group)
 			results <- result{groups, err}
 		})

@@ -5,6 +5,9 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker/partition"
 	"weir/internal/findings"
 )
 
@@ -19,11 +22,16 @@ type Conn struct {
 
 	mu sync.Mutex
 	// These fields keep a steady producer away from Observer.mu.
-	producer    int64 // of the last batch
-	hasProducer bool
-	records     int   // of that producer
-	round       int64 // in which samples were taken
-	samples     int
+	producer     int64 // of the last batch
+	hasProducer  bool
+	records      int   // of that producer
+	round        int64 // in which samples were taken
+	samples      int
+	plainRecords int // without a producer id
+	plainTopic   string
+	// delivered has the offset of the last Fetch that got records, since the round deliveredSince.
+	delivered      map[partition.ID]int64
+	deliveredSince int64
 	// committed has the topics that the client reads with read_committed. A change needs both locks.
 	committed map[topicKey]struct{}
 
@@ -57,6 +65,16 @@ func (c *Conn) Identify(clientID []byte, host, software string, peer Peer) {
 	c.who.Store(who)
 }
 
+// Recognize completes the client of a connection: see findings.Client.Recognize.
+func (c *Conn) Recognize(q *kmsg.JoinGroupRequest, usedVersion0 bool) {
+	who := c.who.Load()
+	if software := who.Recognize(q, usedVersion0); software != who.Software {
+		known := *who
+		known.Software = software
+		c.who.Store(&known)
+	}
+}
+
 func (c *Conn) client() findings.Client { return c.who.Load().Client }
 
 // isOpen also notices a close while a JoinGroup waits, when the server does not read.
@@ -76,6 +94,13 @@ func (o *Observer) Closed(c *Conn) {
 	defer o.mu.Unlock()
 	o.forgetMembers(c)
 	delete(o.committedReaders, c)
+	if 0 < c.plainRecords && c.plainRecords < findings.FewRecords && o.cfg.Image().Topic(c.plainTopic) != nil {
+		// Each broker counts for itself, because nothing relates a producer's connections.
+		o.rules.NoteProducerUse(o.cfg.Now(), findings.ProducerUse{
+			ID: -int64(c.who.Load().serial), Client: c.client(), Topic: c.plainTopic, Records: c.plainRecords, IsClosed: true,
+		})
+		o.wake()
+	}
 	if c.hasProducer && c.records < findings.FewRecords {
 		o.addUse(findings.ProducerUse{ID: c.producer, Client: c.client(), IsClosed: true})
 		o.wake()

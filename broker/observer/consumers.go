@@ -108,3 +108,25 @@ func (o *Observer) OutOfRange(c *Conn, id partition.ID, offset int64) {
 	who := findings.NewReader(c.client(), findings.Partition{Topic: t.Name, Index: id.Partition})
 	o.rules.NoteLoss(o.cfg.Now(), who, offset, expired)
 }
+
+// Delivered records that a consumer gets records from an offset. While the consumer advances, it
+// neither allocates nor takes the observer's lock. The observer keeps topic.
+func (o *Observer) Delivered(c *Conn, id partition.ID, topic string, offset int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	last, ok := c.delivered[id]
+	if !ok && (c.delivered == nil || len(c.delivered) >= maxPerConn) {
+		const keptRounds = 100 // a full map may have deleted topics
+		if c.delivered != nil && o.rounds.Load()-c.deliveredSince < keptRounds {
+			return
+		}
+		c.delivered, c.deliveredSince = map[partition.ID]int64{}, o.rounds.Load()
+	}
+	if c.delivered[id] = offset; ok && offset > last {
+		return
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	who := findings.NewReader(c.client(), findings.Partition{Topic: topic, Index: id.Partition})
+	o.rules.NoteDelivery(o.cfg.Now(), who, offset, ok)
+}

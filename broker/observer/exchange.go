@@ -26,6 +26,8 @@ type Request struct {
 	// Keys and Uses go to the broker in service with the lowest id, which adds up all brokers' counts.
 	Keys []findings.KeySample   `json:"keys,omitempty"`
 	Uses []findings.ProducerUse `json:"uses,omitempty"`
+	// WantsFacts is set if a user waits for the round.
+	WantsFacts bool `json:"wantsFacts,omitempty"`
 }
 
 // Response is the response to a Request.
@@ -37,9 +39,10 @@ type Response struct {
 
 // exchange has the requests of one round, at most one for each broker, and their results.
 type exchange struct {
-	o        *Observer
-	img      *controller.Image
-	requests map[int32]*Request
+	o          *Observer
+	img        *controller.Image
+	requests   map[int32]*Request
+	wantsFacts bool
 
 	answers          map[findings.Question]findings.Answer
 	transactionalIDs map[int64]string
@@ -49,7 +52,7 @@ type exchange struct {
 
 func (x *exchange) to(broker int32) *Request {
 	if x.requests[broker] == nil {
-		x.requests[broker] = &Request{}
+		x.requests[broker] = &Request{WantsFacts: x.wantsFacts}
 	}
 	return x.requests[broker]
 }
@@ -160,6 +163,9 @@ func (o *Observer) respond(ctx context.Context, q *Request) (resp Response) {
 	for i := 0; i < len(q.Questions) && ctx.Err() == nil; i++ {
 		resp.Answers[i] = o.answer(img, &q.Questions[i])
 	}
+	if q.WantsFacts && len(q.Questions) > 0 {
+		o.addHolds(img, q.Questions, resp.Answers)
+	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	resp.Now = o.cfg.Now()
@@ -196,6 +202,15 @@ func (o *Observer) answer(img *controller.Image, q *findings.Question) *findings
 	if q.ProbeFrom >= 0 {
 		o.cfg.Replicas.Peek(id, q.ProbeFrom, probeBytes, partition.ReadCommitted, func(b record.Batch) bool {
 			a.Probed = max(b.BaseOffset(), q.ProbeFrom)
+			return false
+		})
+	}
+	o.mu.Lock()
+	repeat := o.rules.RepeatOf(o.cfg.Now(), q.Reader)
+	o.mu.Unlock()
+	if repeat != nil { // a consumer that has read everything gets the last marker again at each start
+		o.cfg.Replicas.Peek(id, repeat.Offset, probeBytes, partition.ReadCommitted, func(record.Batch) bool {
+			a.Repeat = repeat
 			return false
 		})
 	}

@@ -95,6 +95,7 @@ func (o *Observer) Departed(group string, d grouphistory.Departure) {
 			if c.left == nil {
 				c.left = map[uint64]findings.Timeout{}
 			}
+			t.IsInferred = true
 			c.left[maphash.String(seed, group)] = t
 		}
 	}

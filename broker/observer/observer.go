@@ -25,6 +25,8 @@ type Config struct {
 	// Groups returns the groups with members that this broker coordinates. complete is false if some
 	// are missing.
 	Groups func(ctx context.Context) (all []findings.Group, complete bool)
+	// Connected returns a function that reports whether a member has an open connection now.
+	Connected func() func(group, member string) bool
 	// TransactionalIDs maps the producers that this broker coordinates to their transactional ids.
 	TransactionalIDs func(ctx context.Context, producers []int64) map[int64]string
 	// Call sends a request to another broker, which passes it to Respond.
@@ -68,6 +70,8 @@ type Observer struct {
 	committedReaders map[*Conn]struct{}
 	batches          []sampledBatch
 	uses             map[int64]findings.ProducerUse
+	facts            []findings.Finding // of the last round that a query waited for
+	hasMoreFacts     bool
 	// Run takes its next step by deadline, unless that is zero. resumed is when it last was late.
 	deadline, resumed time.Time
 }
@@ -123,7 +127,7 @@ func (o *Observer) Run(ctx context.Context) {
 			}
 		}
 		o.expectStep(2 * callTimeout)
-		due = o.schedule(o.round(ctx))
+		due = o.schedule(o.round(ctx, len(waiting) > 0))
 		for _, done := range waiting {
 			close(done)
 		}
@@ -215,13 +219,17 @@ func (o *Observer) logNew() {
 		if f.Severity == findings.Warning {
 			level = slog.LevelWarn
 		}
-		for _, a := range [][2]string{{"group", f.Group}, {"topic", f.Topic}, {"transactional_id", f.TransactionalID}} {
-			if a[1] != "" {
-				attrs = append(attrs, a[0], a[1])
-			}
-		}
-		o.cfg.Log.Log(context.Background(), level, "client finding", append(attrs, "evidence", f.Evidence, "fix", f.Fix)...)
+		o.cfg.Log.Log(context.Background(), level, "client finding", append(attrs, logAttrs(&f)...)...)
 	}
+}
+
+func logAttrs(f *findings.Finding) (attrs []any) {
+	for _, a := range [][2]string{{"group", f.Group}, {"topic", f.Topic}, {"transactional_id", f.TransactionalID}} {
+		if a[1] != "" {
+			attrs = append(attrs, a[0], a[1])
+		}
+	}
+	return append(attrs, "evidence", f.Evidence, "fix", f.Fix)
 }
 
 // Apply handles a new metadata image. It is a raft.Subscriber.
@@ -257,5 +265,6 @@ func (o *Observer) Reset() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.rules, o.batches, o.gaps = findings.New(o.times), nil, nil
+	o.facts, o.hasMoreFacts = nil, false
 	clear(o.uses)
 }

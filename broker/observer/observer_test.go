@@ -30,6 +30,7 @@ func newObserver() (*Observer, *atomic.Int64) {
 	img, rounds := controller.NewImage(), new(atomic.Int64)
 	return New(Config{
 		Image: func() *controller.Image { return img }, Replicas: noReplicas{}, Now: time.Now, Log: slog.New(slog.DiscardHandler),
+		Connected: func() func(_, _ string) bool { return func(_, _ string) bool { return true } },
 		Groups: func(context.Context) ([]findings.Group, bool) {
 			rounds.Add(1)
 			return []findings.Group{{ID: "billing", Members: []findings.Member{{ID: "m"}}}}, true
@@ -110,11 +111,14 @@ func TestSteadyRequestsDoNotAllocate(t *testing.T) {
 		{Topic: "orders", Partitions: make([]kmsg.FetchRequestTopicPartition, 3)},
 	}}
 	o.LookedUp(c, findings.Partition{Topic: "orders"}, 0)
+	var offset int64
 	requests := func() {
 		for range 100 {
 			c.Identify(id, "10.0.0.1", "", nil)
 			o.Produced(c, topic, 0, 0, batch, &txnID)
 			o.Fetched(c, time.Now(), fetch, func(string) bool { return true })
+			offset++
+			o.Delivered(c, partition.ID{}, "orders", offset)
 			o.Member(c, time.Now(), "billing", "m", false)
 		}
 	}

@@ -38,9 +38,13 @@ func (o *Observer) Produced(c *Conn, t *controller.Topic, index int32, offset in
 	s := sampledBatch{c.who.Load(), partition.ID{Topic: t.ID, Partition: index}, int32(len(t.Partitions)), offset, -1, len(records)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if b := record.Batch(records); len(b) >= record.HeaderSize && b.Magic() == 2 && b.ProducerID() >= 0 {
-		s.producer = b.ProducerID()
-		o.countRecords(c, t.Name, b, txnID)
+	if b := record.Batch(records); len(b) >= record.HeaderSize && b.Magic() == 2 {
+		if b.ProducerID() >= 0 {
+			s.producer = b.ProducerID()
+			o.countRecords(c, t.Name, b, txnID)
+		} else if c.plainRecords < findings.FewRecords {
+			c.plainRecords, c.plainTopic = c.plainRecords+int(b.Count()), t.Name
+		}
 	}
 	if round := o.rounds.Load(); c.round != round {
 		c.round, c.samples = round, 0
@@ -135,5 +139,5 @@ func (o *Observer) sampleKeys(img *controller.Image, batches []sampledBatch) (al
 			return false
 		})
 	}
-	return slices.DeleteFunc(all, func(s findings.KeySample) bool { return !s.NotMurmur2 && !s.NotCRC32 })
+	return slices.DeleteFunc(all, func(s findings.KeySample) bool { return s.IsEmpty() })
 }

@@ -13,14 +13,18 @@ import (
 
 // round evaluates all rules once. It reports whether another round is needed although nothing else
 // happens. Only Run calls it.
-func (o *Observer) round(ctx context.Context) (again bool) {
+func (o *Observer) round(ctx context.Context, wantsFacts bool) (again bool) {
 	img := o.cfg.Image()
-	x := &exchange{o: o, img: img, requests: map[int32]*Request{}}
+	x := &exchange{o: o, img: img, wantsFacts: wantsFacts, requests: map[int32]*Request{}}
 	groupsCtx, cancel := context.WithTimeout(ctx, callTimeout)
 	groups, complete := o.cfg.Groups(groupsCtx)
 	cancel()
 	if !complete {
 		x.gaps = append(x.gaps, "it is still loading groups")
+	}
+	var isConnected func(group, member string) bool
+	if wantsFacts {
+		isConnected = o.cfg.Connected()
 	}
 	open := o.openTransactions(img)
 
@@ -41,6 +45,9 @@ func (o *Observer) round(ctx context.Context) (again bool) {
 	o.mu.Lock()
 	if rules == o.rules { // otherwise the facts are from before a reset
 		again = o.evaluate(x, groups, open)
+		if wantsFacts {
+			o.describe(x, groups, isConnected)
+		}
 	}
 	o.mu.Unlock()
 	o.logNew()
@@ -89,6 +96,13 @@ func (o *Observer) openTransactions(img *controller.Image) (open []findings.Tran
 	if !o.mayHaveTxns.Swap(false) {
 		return nil
 	}
+	if open = o.listTransactions(img); len(open) > 0 {
+		o.mayHaveTxns.Store(true)
+	}
+	return open
+}
+
+func (o *Observer) listTransactions(img *controller.Image) (open []findings.Transaction) {
 	o.cfg.Replicas.EachOpenTransaction(func(id partition.ID, producer, first int64) {
 		// Offsets in a transaction also open one in __consumer_offsets, which no consumer reads.
 		if t := img.TopicByID(id.Topic); t != nil && t.Name != "__consumer_offsets" {
@@ -97,9 +111,6 @@ func (o *Observer) openTransactions(img *controller.Image) (open []findings.Tran
 			})
 		}
 	})
-	if len(open) > 0 {
-		o.mayHaveTxns.Store(true)
-	}
 	return open
 }
 

@@ -1,11 +1,10 @@
 package replica
 
 import (
-	"slices"
-
 	"weir/broker/partition"
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/wal"
 )
 
 // These methods implement observer.Replicas.
@@ -39,10 +38,7 @@ func (m *Manager) Peek(id partition.ID, offset int64, maxBytes int32, i partitio
 		if b, batches, err = record.Next(batches); err != nil || b.Control() || b.Count() == 0 {
 			continue
 		}
-		isAborted := slices.ContainsFunc(res.Aborted, func(t record.AbortedTxn) bool {
-			return t.ProducerID == b.ProducerID() && t.FirstOffset <= b.BaseOffset() && b.BaseOffset() <= t.LastOffset
-		})
-		if !isAborted && !fn(b) {
+		if !isAborted(b, res.Aborted) && !fn(b) {
 			return
 		}
 	}
@@ -60,4 +56,44 @@ func (m *Manager) EachOpenTransaction(fn func(id partition.ID, producer, first i
 			fn(r.id, producer, first)
 		}
 	})
+}
+
+// expiringRecordsEnd returns the offset after the last record that retention is about to delete, or 0
+// if it finds none. Markers and aborted records do not count: many consumers never commit past them.
+// Without transactions, it reads one batch.
+func (c *claim) expiringRecordsEnd(bounds wal.Retention) int64 {
+	log, ok := c.log.(*wal.Log)
+	if !ok || c.p == nil {
+		return bounds.Upto
+	}
+	const maxBytes, minRead = 4 << 20, 4 << 10
+	end := min(bounds.Upto, log.Expired(bounds))
+	for left := maxBytes; left > 0 && end > log.Start(); {
+		var data record.Data
+		var raw []byte
+		err := log.Read(&data, end-1, end, 1, true)
+		if err == nil {
+			raw, err = copyData(&data)
+		}
+		data.Release()
+		if left -= max(len(raw), minRead); err == nil && len(raw) == 0 { // compaction has left a gap
+			end--
+			continue
+		}
+		b, _, invalid := record.Next(raw)
+		if err != nil || invalid != nil {
+			return 0
+		}
+		var aborted []record.AbortedTxn
+		if b.Transactional() {
+			if aborted, err = log.Aborted(nil, b.BaseOffset(), end, len(b)); err != nil {
+				return 0
+			}
+		}
+		if !b.Control() && b.Count() > 0 && !isAborted(b, aborted) {
+			return end
+		}
+		end = min(b.BaseOffset(), end-1)
+	}
+	return 0
 }

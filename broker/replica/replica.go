@@ -52,7 +52,7 @@ type replica struct {
 	retainAtMs int64 // earliest time at which retention may have something to delete
 	halfMerged bool  // the merged log is complete, but does not have the name of the log yet
 
-	expiredBelow int64 // the start of the log when retention last deleted segments
+	expiredBelow int64 // the end of the last record for consumers that retention has deleted
 
 	shared        *sharedRead // the next checkpoint frees it
 	lastReadLimit int64       // see beginSharing

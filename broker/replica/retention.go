@@ -74,6 +74,7 @@ func (r *replica) retainIfDue(byMs int64) {
 	if c.ifValid(func() { mayDelete = r.forgetMerged() }); !mayDelete {
 		return
 	}
+	recordsEnd := c.expiringRecordsEnd(bounds)
 	removed, err := c.retain(bounds)
 	if err != nil {
 		r.logError("retention failed", err)
@@ -82,7 +83,7 @@ func (r *replica) retainIfDue(byMs int64) {
 	if c.p != nil && log.Start() != start {
 		_ = c.commit(func(e *partition.Effects) error { // a later generation reads the start from the log
 			if removed {
-				r.expiredBelow = log.Start()
+				r.expiredBelow = max(r.expiredBelow, min(recordsEnd, log.Start()))
 			}
 			r.p.Retained(e)
 			return nil

@@ -47,7 +47,8 @@ func readFindings(
 	const steps = 3 // of Findings
 	limited, cancel := context.WithTimeout(ctx, steps*min(limit, time.Hour))
 	defer cancel()
-	if r.all, r.missing = c.Findings(limited); errors.Is(r.missing, client.ErrNoFindings) {
+	report, err := c.FindingsAndFacts(limited)
+	if r.all, r.missing = report.All, err; errors.Is(r.missing, client.ErrNoFindings) {
 		times := findings.DefaultTimes
 		r.isDerived = true
 		r.all, r.missing = c.DeriveFindings(ctx,
@@ -69,19 +70,26 @@ func (r findingsReport) print(out io.Writer, topic string) {
 			if r.isDerived || f.Topic == topic { // derived findings are about users of the topic
 				return false
 			}
+			if f.Topic == "" && f.Severity == findings.Fact { // it may explain why the topic is not read
+				return false
+			}
 			if f.Topic == "" || f.Name == findings.UnevenMembers { // the group may read this topic, too
 				aboutGroups++
 			}
 			return true
 		})
 	}
+	found, facts := findings.Split(r.all)
 	switch {
-	case len(r.all) > 0:
-		fmt.Fprintf(out, "\nFindings about %s:\n%s\n", scope, commands.FormatFindings(r.all))
+	case len(found) > 0:
+		fmt.Fprintf(out, "\nFindings about %s:\n%s\n", scope, commands.FormatFindings(found))
 	case r.missing == nil:
 		fmt.Fprintf(out, "\nNo findings about %s.\n", scope)
 	default:
 		fmt.Fprintln(out)
+	}
+	if len(facts) > 0 {
+		fmt.Fprintf(out, "Facts about the present state, which need not be mistakes:\n%s\n", commands.FormatFindings(facts))
 	}
 	if r.missing != nil {
 		fmt.Fprintf(out, "Findings may be missing: %s\n", commands.EscapeHidden(r.missing.Error()))

@@ -23,6 +23,11 @@ func (s *step) noteDeparture(group string, epoch int32, d grouphistory.Departure
 
 // Observe describes the groups of consumers that have members. The reply is a []findings.Group.
 func (m *Machine) Observe(now int64, token coordinator.Token) coordinator.Effects {
+	return m.ObserveWithTimers(now, token, func(coordinator.TimerKey) (int64, bool) { return 0, false })
+}
+
+// ObserveWithTimers is Observe with the time that each member has left.
+func (m *Machine) ObserveWithTimers(now int64, token coordinator.Token, remaining coordinator.Remaining) coordinator.Effects {
 	s := m.startStep(now)
 	s.effects.Report = true
 	var all []findings.Group
@@ -31,7 +36,7 @@ func (m *Machine) Observe(now int64, token coordinator.Token) coordinator.Effect
 		if g.memberCount() == 0 || len(id) > findings.MaxName {
 			continue
 		}
-		o := observation{g: g, metadata: m.metadata, subscribed: map[string]struct{}{}}
+		o := observation{g: g, remaining: remaining, metadata: m.metadata, subscribed: map[string]struct{}{}}
 		o.ID, o.IsStable = id, g.protocol().stateName() == "Stable" && m.rebalances[id] == nil
 		switch {
 		case g.consumer != nil:
@@ -59,15 +64,29 @@ type observation struct {
 	findings.Group
 	g          *group
 	metadata   Metadata
+	remaining  coordinator.Remaining
 	subscribed map[string]struct{}
 }
 
 // addMember adds a member. topics must be sorted, and must never change.
-func (o *observation) addMember(who grouphistory.Member, id string, topics []string) {
-	o.Members = append(o.Members, findings.Member{ID: id, Client: findings.Client{ID: who.ClientID, Host: who.Host}, Topics: topics})
+func (o *observation) addMember(who grouphistory.Member, id string, instance *string, topics []string) {
+	o.Members = append(o.Members, findings.Member{ID: id, Client: findings.Client{ID: who.ClientID, Host: who.Host}, Topics: topics,
+		IsStatic: instance != nil})
 	if n := len(o.Members); n == 1 || !slices.Equal(topics, o.Members[n-2].Topics) {
 		for _, t := range topics {
 			o.subscribed[t] = struct{}{}
+		}
+	}
+}
+
+// removedBy limits the time of the last member to that of the timers that are set. part is the
+// member's id, or "" for timers of the group.
+func (o *observation) removedBy(part string, kinds ...uint8) {
+	m := &o.Members[len(o.Members)-1]
+	for _, kind := range kinds {
+		ms, ok := o.remaining(timer(kind, o.ID, part))
+		if d := time.Duration(max(ms, 1)) * time.Millisecond; ok && (m.Remaining == 0 || d < m.Remaining) {
+			m.Remaining = d
 		}
 	}
 }
@@ -92,7 +111,18 @@ func (o *observation) addClassicMembers(c *classicGroup) {
 	for _, m := range c.members {
 		topics := map[string]struct{}{}
 		isKnown := readSubscribedTopics(m.metadata(c.protocol), topics)
-		o.addMember(m.identity(), m.id, slices.Sorted(maps.Keys(topics)))
+		o.addMember(m.identity(), m.id, m.instance, slices.Sorted(maps.Keys(topics)))
+		if last := &o.Members[len(o.Members)-1]; m.joinRequest.token != 0 || m.syncRequest.token != 0 {
+			last.Remaining, last.IsWaiting = time.Duration(m.sessionMs)*time.Millisecond, true
+		} else {
+			o.removedBy(m.id, timerClassicSession)
+			if m.instance == nil {
+				o.removedBy("", timerClassicJoin)
+			}
+			if m.unsynced {
+				o.removedBy("", timerClassicSync)
+			}
+		}
 		a, ok := decodeAssignment(m.assignment)
 		o.IsStable = o.IsStable && isKnown && (ok || len(m.assignment) == 0)
 		for i := 0; ok && i < len(a.Topics); i++ {
@@ -126,7 +156,8 @@ func (o *observation) addConsumers(c *consumerGroup) {
 			o.IsStable = o.IsStable && ok
 			topics = slices.Compact(slices.Sorted(slices.Values(slices.Concat(topics, resolved.topics))))
 		}
-		o.addMember(m.identity(), m.id, topics)
+		o.addMember(m.identity(), m.id, m.instanceID, topics)
+		o.removedBy(m.id, timerConsumerSession, timerConsumerRebalance, timerConsumerJoin, timerConsumerSync)
 		for _, tp := range m.assigned {
 			if name, ok := o.metadata.TopicName(tp.topic); ok {
 				o.assign(name, tp.partitions...)
@@ -138,7 +169,8 @@ func (o *observation) addConsumers(c *consumerGroup) {
 // addShareMembers adds no partitions: members share them, and commit no offsets.
 func (o *observation) addShareMembers(c *shareGroup) {
 	for _, m := range c.members {
-		o.addMember(m.identity(), m.id, m.topics)
+		o.addMember(m.identity(), m.id, nil, m.topics)
+		o.removedBy(m.id, timerShareSession)
 	}
 	clear(o.subscribed)
 	o.Partitions = -1
@@ -158,7 +190,8 @@ func (o *observation) addStreamsMembers(c *streamsGroup) {
 		}
 	}
 	for _, m := range c.members {
-		o.addMember(m.identity(), m.id, nil)
+		o.addMember(m.identity(), m.id, m.instanceID, nil)
+		o.removedBy(m.id, timerStreamsSession, timerStreamsRebalance)
 		for _, task := range m.assigned[roleActive] {
 			for _, topic := range sources[task.Subtopology] {
 				o.assign(topic, task.Partition)

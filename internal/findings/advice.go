@@ -1,11 +1,15 @@
 package findings
 
-// advice is a text in the vocabulary of each library. A missing entry stands for Java's.
+// advice is a text in the vocabulary of each library. A missing entry stands for Java's, or for
+// kafka-python's in aiokafka, which has the same configs.
 type advice [libraries]string
 
 func (a *advice) to(c Client) string {
 	if text := a[c.library()]; text != "" {
 		return text
+	}
+	if c.library() == aiokafka && a[kafkaPython] != "" {
+		return a[kafkaPython]
 	}
 	return a[java]
 }
@@ -21,6 +25,7 @@ var (
 			"Consumer.Group.Rebalance.Timeout.",
 		franzGo:     "Call AllowRebalance sooner, take fewer records with PollRecords, or raise kgo.RebalanceTimeout.",
 		kafkaPython: "Call poll more often: lower max_poll_records, or raise max_poll_interval_ms.",
+		aiokafka:    "Call getone or getmany more often: lower max_poll_records, or raise max_poll_interval_ms.",
 	}
 	sessionAdvice = advice{
 		java:        "Find out what pauses the process, or raise session.timeout.ms." + staticMembers,
@@ -28,6 +33,7 @@ var (
 		sarama:      "Find out what pauses the process, or raise Consumer.Group.Session.Timeout.",
 		franzGo:     "Find out what pauses the process, or raise kgo.SessionTimeout.",
 		kafkaPython: "Find out what pauses the process, or raise session_timeout_ms.",
+		aiokafka:    "Do not block the event loop, which sends the heartbeats, or raise session_timeout_ms.",
 	}
 	earliestSetting = advice{
 		java:        "auto.offset.reset=earliest",
@@ -57,7 +63,15 @@ var (
 		franzGo:     "kgo.TransactionTimeout",
 		kafkaPython: "transaction_timeout_ms",
 	}
-	// Only librdkafka hashes with CRC32 by default. Any other library was configured to.
+	refreshSetting = advice{
+		java:        "metadata.max.age.ms, or WatchPartitionChanges in kafka-go",
+		librdkafka:  "topic.metadata.refresh.interval.ms",
+		kafkaJS:     "metadataMaxAge",
+		sarama:      "Metadata.RefreshFrequency",
+		franzGo:     "kgo.MetadataMaxAge",
+		kafkaPython: "metadata_max_age_ms",
+	}
+	// librdkafka hashes with CRC32 by default, and sarama with FNV-1a. Any other library was configured to.
 	murmur2Advice = advice{
 		java:        "remove partitioner.class in Java, or set partitioner=murmur2_random in librdkafka",
 		librdkafka:  "set partitioner=murmur2_random",
@@ -72,5 +86,6 @@ var (
 		kafkaJS:    "producer",
 		sarama:     "SyncProducer or AsyncProducer",
 		franzGo:    "kgo.Client",
+		aiokafka:   "AIOKafkaProducer",
 	}
 )

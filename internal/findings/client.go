@@ -1,8 +1,11 @@
 package findings
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/grouphistory"
 )
@@ -12,7 +15,7 @@ import (
 type Client struct {
 	ID       string `json:"id"`
 	Host     string `json:"host"`
-	Software string `json:"software,omitempty"` // from ApiVersions
+	Software string `json:"software,omitempty"` // from ApiVersions, or from Recognize
 }
 
 // NewClient returns a client whose text has a limited length.
@@ -32,6 +35,7 @@ const (
 	sarama
 	franzGo
 	kafkaPython
+	aiokafka
 	libraries
 )
 
@@ -41,7 +45,7 @@ var signs = []struct {
 	library
 }{
 	{"apache-kafka-java", java}, {"rdkafka", librdkafka}, {"confluent-kafka", librdkafka},
-	{"kafkajs", kafkaJS}, {"sarama", sarama}, {"kafka-python", kafkaPython},
+	{"kafkajs", kafkaJS}, {"sarama", sarama}, {"kafka-python", kafkaPython}, {"aiokafka", aiokafka},
 }
 
 func (c Client) library() library {
@@ -56,4 +60,28 @@ func (c Client) library() library {
 		}
 	}
 	return java
+}
+
+// ControlSoftware is the Software of the records that tests write with the control API.
+const ControlSoftware = "weir-control"
+
+// IsWeir reports whether a client is one of Weir's commands or services.
+func (c Client) IsWeir() bool { return c.Software == "weir" || c.Software == ControlSoftware }
+
+// Recognize returns the Software of a client. For one that has sent no name, the default assignor in
+// its JoinGroup can reveal it. usedVersion0 is about its ApiVersions request.
+func (c Client) Recognize(q *kmsg.JoinGroupRequest, usedVersion0 bool) string {
+	if c.Software != "" || c.library() != java {
+		return c.Software
+	}
+	for _, p := range q.Protocols {
+		if p.Name == "RoundRobinAssigner" {
+			return "kafkajs"
+		}
+		// kafka-go also uses version 0, but its subscription has version 1.
+		if p.Name == "roundrobin" && len(q.Protocols) == 1 && usedVersion0 && bytes.HasPrefix(p.Metadata, []byte{0, 0}) {
+			return "aiokafka"
+		}
+	}
+	return ""
 }

@@ -4,6 +4,8 @@
 // A rule claims only what its facts prove, so a missing fact suppresses a finding. All state is
 // bounded, and no fact or finding contains the key or value of a record.
 //
-// Start with Finding in finding.go and Rules in rules.go. docs/troubleshooting.md describes the
+// Start with Finding in finding.go and Rules in rules.go. facts.go describes the present state
+// without thresholds, and report.go combines the results of all brokers.
+// docs/troubleshooting.md describes the
 // findings, and decision 0029 which broker evaluates each.
 package findings

@@ -22,7 +22,7 @@ const (
 	ProducerChurn     Name = "producer-churn"
 )
 
-// Names lists all names.
+// Names lists the names of warnings and notices.
 var Names = []Name{
 	MemberTimeouts, StartsAtEnd, UnevenMembers, RetentionLoss, StuckOffset, OpenTransaction,
 	MixedPartitioners, ProducerChurn,
@@ -35,6 +35,9 @@ type Severity string
 const (
 	Warning Severity = "warning"
 	Notice  Severity = "notice"
+	// Fact describes the present state, which may be correct. Only those who ask get facts: they are
+	// not in the log of findings or in the metrics.
+	Fact Severity = "fact"
 )
 
 // Finding is a problem of a client. It concerns a group, a topic, or both.

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -26,7 +27,9 @@ type KeySample struct {
 	// A single key in another partition disproves a partitioner.
 	NotMurmur2 bool `json:"notMurmur2,omitempty"`
 	NotCRC32   bool `json:"notCrc32,omitempty"`
-	// Keys are those on which the two partitioners disagree, sorted by hash.
+	FitsFNV1a  bool `json:"fitsFnv1a,omitempty"` // positive, because older brokers do not check it
+	notFNV1a   bool
+	// Keys are those on which the partitioners disagree, sorted by hash.
 	Keys []PlacedKey `json:"keys,omitempty"`
 }
 
@@ -44,13 +47,38 @@ func (s *KeySample) Add(key []byte, partition int32, offset int64) {
 	}
 	murmur2, crc := partitioner.Murmur2(key, s.Partitions), partitioner.CRC32(key, s.Partitions)
 	s.NotMurmur2, s.NotCRC32 = s.NotMurmur2 || partition != murmur2, s.NotCRC32 || partition != crc
-	if murmur2 != crc && !s.fitsNeither() {
+	fnv := partitioner.FNV1a(key, s.Partitions)
+	s.noteFNV1a(partition == fnv)
+	if (murmur2 != crc || murmur2 != fnv) && !s.fitsNone() {
 		sum := sha256.Sum256(key) // the same on all brokers, and uniform for similar keys
 		s.keep(PlacedKey{binary.BigEndian.Uint64(sum[:]), partition, offset})
 	}
 }
 
-func (s *KeySample) fitsNeither() bool { return s.NotMurmur2 && s.NotCRC32 }
+func (s *KeySample) noteFNV1a(fits bool) {
+	s.notFNV1a = s.notFNV1a || !fits
+	s.FitsFNV1a = !s.notFNV1a
+}
+
+// hashes are the partitioners. Of two clients, the one with the later hash is told to change.
+var hashes = [...]string{"murmur2", "CRC32", "FNV-1a"}
+
+// hash returns the index of the first of the hashes that fits all keys, or -1.
+func (s *KeySample) hash() int {
+	return slices.Index([]bool{!s.NotMurmur2, !s.NotCRC32, s.FitsFNV1a}, true)
+}
+
+func (s *KeySample) fitsNone() bool { return s.hash() < 0 }
+
+// IsEmpty reports whether a sample says nothing about the client's partitioner.
+func (s *KeySample) IsEmpty() bool { return len(s.Keys) == 0 && !s.fitsNone() }
+
+// provesHash reports whether a client that chooses its partitions would hardly fit a hash by chance.
+func (s *KeySample) provesHash() bool {
+	const odds = 200
+	return math.Pow(float64(s.Partitions), float64(len(s.Keys))) >= odds &&
+		slices.ContainsFunc(s.Keys, func(k PlacedKey) bool { return k.Partition != s.Keys[0].Partition })
+}
 
 func (s *KeySample) find(hash uint64) (int, bool) {
 	return slices.BinarySearchFunc(s.Keys, hash, func(k PlacedKey, h uint64) int { return cmp.Compare(k.Hash, h) })
@@ -75,19 +103,20 @@ type writer struct {
 func (r *Rules) NoteKeys(now time.Time, s KeySample) {
 	list, _ := r.writers.get(s.Topic)
 	list = slices.DeleteFunc(list, func(w *writer) bool {
-		// A client that fits neither may have been restarted with another partitioner.
+		// A client that fits none may have been restarted with another partitioner.
 		return w.Partitions < s.Partitions || now.Sub(w.last) > r.times.Expiry ||
-			w.fitsNeither() && now.Sub(w.first) > r.times.Window
+			w.fitsNone() && now.Sub(w.first) > r.times.Window
 	})
 	w := &writer{KeySample: KeySample{Topic: s.Topic, Partitions: s.Partitions, Client: s.Client}, first: now}
 	if i := slices.IndexFunc(list, func(x *writer) bool { return x.Client == s.Client && x.Partitions == s.Partitions }); i >= 0 {
 		w = list[i]
 		list = slices.Delete(list, i, i+1)
 	}
-	if !w.fitsNeither() {
+	if !w.fitsNone() {
 		w.first = now
 	}
 	w.NotMurmur2, w.NotCRC32 = w.NotMurmur2 || s.NotMurmur2, w.NotCRC32 || s.NotCRC32
+	w.noteFNV1a(s.FitsFNV1a)
 	w.last, w.hasChanged = now, true
 	for _, k := range s.Keys {
 		w.keep(k)
@@ -96,25 +125,23 @@ func (r *Rules) NoteKeys(now time.Time, s KeySample) {
 }
 
 // EvaluateKeys evaluates MixedPartitioners for the clients that have new samples. The finding ends when
-// the client that hashed with CRC32 no longer does.
+// the client that was told to change has done so.
 func (r *Rules) EvaluateKeys(now time.Time) {
 	for topic, list := range r.writers.all() {
-		for _, crc := range list {
-			f := Finding{Name: MixedPartitioners, Severity: Warning, Topic: topic, Instance: crc.Client.String()}
+		for _, w := range list {
 			var reported time.Time
-			if e, ok := r.findings.get(f.key()); ok {
-				reported, e.isActive = e.newest, e.isActive && (!crc.hasChanged || !crc.fitsNeither())
+			if e, ok := r.findings.get(findingKey{name: MixedPartitioners, topic: topic, instance: w.Client.String()}); ok {
+				reported, e.isActive = e.newest, e.isActive && (!w.hasChanged || !w.fitsNone())
 			}
-			for _, murmur2 := range list {
-				both := crc.last // one client alone does not prolong the finding
-				if murmur2.last.Before(both) {
-					both = murmur2.last
+			for _, other := range list {
+				both := w.last // one client alone does not prolong the finding
+				if other.last.Before(both) {
+					both = other.last
 				}
-				if a, b, ok := splitKey(murmur2, crc); ok && both.After(reported) {
-					f.Evidence = fmt.Sprintf("The same key went to two partitions: %s put it in partition %d (offset %d), "+
-						"as murmur2 does, and %s in partition %d (offset %d), as CRC32 does.",
-						murmur2.Client, a.Partition, a.Offset, crc.Client, b.Partition, b.Offset)
-					f.Fix = fmt.Sprintf("Use one partitioner. For %s, %s.", crc.Client, murmur2Advice.to(crc.Client))
+				if !w.hasChanged && !other.hasChanged || !both.After(reported) || !w.provesHash() || !other.provesHash() {
+					continue
+				}
+				if f, ok := splitKey(other, w); ok {
 					r.report(now, f).newest = both
 					break
 				}
@@ -126,16 +153,46 @@ func (r *Rules) EvaluateKeys(now time.Time) {
 	}
 }
 
-// splitKey finds a key that both have written, if each fits only its partitioner.
-func splitKey(murmur2, crc *writer) (a, b PlacedKey, ok bool) {
-	if !murmur2.hasChanged && !crc.hasChanged || murmur2.NotMurmur2 || crc.NotCRC32 ||
-		murmur2.Partitions != crc.Partitions {
-		return a, b, false
-	}
-	for _, a := range murmur2.Keys {
-		if i, ok := crc.find(a.Hash); ok && crc.Keys[i].Partition != a.Partition {
-			return a, crc.Keys[i], true
+// addSplitKeys adds the keys that are in two partitions, however few. A warning replaces its fact.
+func (r *Rules) addSplitKeys(l *factList) {
+	for _, list := range r.writers.all() {
+		for _, w := range list {
+			for i := 0; i < len(list) && l.now.Sub(w.last) <= min(r.times.Window, r.times.Expiry); i++ {
+				if f, ok := splitKey(list[i], w); ok {
+					f.Fix += " Clients that choose their partitions can look the same."
+					l.add(f)
+					break
+				}
+			}
 		}
 	}
-	return a, b, false
+}
+
+// splitKey describes a key that both have written, if w fits a later one of the hashes.
+func splitKey(other, w *writer) (f Finding, ok bool) {
+	if other.fitsNone() || other.hash() >= w.hash() || other.Partitions != w.Partitions {
+		return f, false
+	}
+	for _, a := range other.Keys {
+		if i, ok := w.find(a.Hash); ok && w.Keys[i].Partition != a.Partition {
+			return Finding{
+				Name: MixedPartitioners, Severity: Warning, Topic: w.Topic, Instance: w.Client.String(),
+				Evidence: fmt.Sprintf("The same key went to two partitions: %s put it in partition %d (offset %d), "+
+					"as %s does, and %s in partition %d (offset %d), as %s does.", other.Client, a.Partition, a.Offset,
+					hashes[other.hash()], w.Client, w.Keys[i].Partition, w.Keys[i].Offset, hashes[w.hash()]),
+				Fix: "Use one partitioner." + other.advice() + w.advice(),
+			}, true
+		}
+	}
+	return f, false
+}
+
+func (w *writer) advice() string {
+	switch {
+	case w.Client.Software == ControlSoftware:
+		return " The test's produce call takes a partition, or a partitioner: murmur2, or crc32 as in librdkafka."
+	case w.NotMurmur2:
+		return fmt.Sprintf(" For %s, %s.", w.Client, murmur2Advice.to(w.Client))
+	}
+	return ""
 }

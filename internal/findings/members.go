@@ -25,6 +25,11 @@ type Member struct {
 	IsConnected bool     // otherwise its process may have ended
 	Topics      []string // subscribed, sorted
 	Assigned    []Assignment
+	IsStatic    bool
+	// Remaining is the time until the group removes the member if it sends nothing. If it IsWaiting
+	// for a response, that time begins with the response.
+	Remaining time.Duration
+	IsWaiting bool
 }
 
 // String tells apart members with the same client id and host.
@@ -50,12 +55,13 @@ func Uneven(g *Group) (all []Finding) {
 		return nil
 	}
 	var first, idle *Member
-	var idleCount int
+	var idleCount, assigned int
 	for i := range g.Members {
 		m := &g.Members[i]
 		if !m.IsConnected {
 			return nil // the group is about to change
 		}
+		assigned += len(m.Assigned)
 		if len(m.Assigned) == 0 && g.Partitions >= 0 {
 			idle, idleCount = m, idleCount+1
 		}
@@ -73,6 +79,8 @@ func Uneven(g *Group) (all []Finding) {
 	switch {
 	case g.Partitions == 0:
 		fix = "Check the names of the subscribed topics, which do not exist."
+	case assigned < g.Partitions:
+		fix = rejoinAdvice(idle.Client)
 	case g.Partitions >= len(g.Members) && all == nil:
 		fix = "The assignor leaves members idle although there are enough partitions. Add partitions to each topic, " +
 			"or use a round-robin or sticky assignor."
@@ -96,7 +104,6 @@ func differentTopics(group string, with, without *Member) Finding {
 		Fix: fmt.Sprintf("Give each application its own %s, so that they do not rebalance together.",
 			groupSetting.to(with.Client)),
 	}
-	const maxTopicName = 249 // a subscription can name anything
 	topic := with.Topics[slices.IndexFunc(with.Topics, lacks)]
 	f.Topic = string([]byte(topic[:min(len(topic), maxTopicName)]))
 	return f

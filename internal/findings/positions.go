@@ -38,6 +38,8 @@ type Answer struct {
 	// records do not count, because many clients never commit past them.
 	Probed int64 `json:"probed"`
 	Reading
+	Repeat *Delivery `json:"repeat,omitempty"`
+	Hold   *Hold     `json:"hold,omitempty"` // only if the coordinator wants facts
 }
 
 type positionKey struct {
@@ -62,11 +64,14 @@ type position struct {
 	growing time.Duration // for how long the end has been beyond it, or -1
 	record  int64         // the first unread record, once it is probed, or -1
 	expired time.Duration // for how long retention has been past committed, or -1
+	starts  int           // the connections on which the client has learned committed
+	starter uint64        // the last of them
 }
 
 func (p *position) setCommitted(offset int64) {
 	if offset != p.committed {
 		p.committed, p.floor, p.end, p.growing, p.record, p.expired = offset, offset, -1, -1, -1, -1
+		p.starts, p.starter = 0, 0
 	}
 }
 
@@ -91,6 +96,7 @@ func (r *Rules) NoteOffsetFetch(now time.Time, group string, c Client, conn uint
 		r.purge()
 	}
 	k := positionKey{group, at}
+	defer r.countStart(k, c, conn)
 	switch p, ok := r.positions.get(k); {
 	case !ok || offset != p.committed:
 	case offset >= 0 && now.Sub(p.active) < r.times.Stall:
@@ -105,6 +111,12 @@ func (r *Rules) NoteOffsetFetch(now time.Time, group string, c Client, conn uint
 	}
 	if offset < 0 || !p.starting || !p.isNew { // some clients commit their first offset immediately
 		p.since, p.starting, p.isNew = now, true, offset < 0
+	}
+}
+
+func (r *Rules) countStart(k positionKey, c Client, conn uint64) {
+	if p, ok := r.positions.get(k); ok && p.starter != conn && p.client.ID == c.ID {
+		p.starts, p.starter = p.starts+1, conn
 	}
 }
 
@@ -128,7 +140,7 @@ func (r *Rules) Questions(now time.Time, groups []Group) []Question {
 	for k, p := range r.positions.all() {
 		p.starting = p.starting && now.Sub(p.since) <= startWait+r.times.Interval()
 		switch {
-		case p.assigned != nil || p.starting:
+		case p.assigned != nil || p.starting || now.Sub(p.active) < min(readingAge, r.times.Window):
 			all = append(all, r.question(k, p))
 		case now.Sub(p.active) > r.times.Window: // a consumer that crashes at a record returns sooner
 			r.positions.delete(k)
@@ -165,9 +177,13 @@ func (r *Rules) EvaluateGroups(now time.Time, groups []Group, answers map[Questi
 		}
 		if p.assigned != nil {
 			p.setCommitted(p.assigned.Committed)
-			if ok && r.checkStall(now, k, p, &a, elapsed) {
+			var loop *Delivery
+			if r.isLooping(p, a.Repeat) {
+				loop = a.Repeat
+			}
+			if ok && r.checkStall(now, k, p, &a, elapsed) || loop != nil {
 				key := findingKey{group: k.group, topic: k.Topic}
-				stuck[key] = append(stuck[key], stuckPartition{k.Index, a.End, p})
+				stuck[key] = append(stuck[key], stuckPartition{k.Index, a.End, loop, p})
 			}
 		}
 		again = again || p.assigned != nil || p.starting
@@ -305,21 +321,32 @@ const consumeCommand = "weir consume "
 type stuckPartition struct {
 	index int32
 	end   int64
+	loop  *Delivery // or nil
 	*position
 }
 
+// stuckFinding is a notice unless an offset is delivered in a loop: an application may pause on purpose.
 func stuckFinding(group, topic string, all []stuckPartition) Finding {
-	p := slices.MinFunc(all, func(a, b stuckPartition) int { return cmp.Compare(a.index, b.index) })
-	others := ""
+	slices.SortFunc(all, func(a, b stuckPartition) int { return cmp.Compare(a.index, b.index) })
+	for _, p := range all {
+		if p.loop != nil {
+			return repeatFinding(positionKey{group, Partition{topic, p.index}}, p.position, p.loop)
+		}
+	}
+	p, others := all[0], ""
 	if len(all) > 1 {
 		others = fmt.Sprintf(" (%s are stuck)", count(len(all), "partition"))
 	}
 	return Finding{
-		Name: StuckOffset, Severity: Warning, Group: group, Topic: topic,
+		Name: StuckOffset, Severity: Notice, Group: group, Topic: topic,
 		Evidence: fmt.Sprintf("The committed offset of partition %d has stayed at %d for %s while %s had it, "+
 			"and the lag has grown to %d%s.", p.index, p.committed, span(p.growing), p.client, p.end-p.committed, others),
-		Fix: fmt.Sprintf("Check whether the application fails at the record at offset %d "+
-			"("+consumeCommand+"%s --partition %d --offset %[1]d -n 1), and whether it commits (%[4]s).",
-			p.record, topic, p.index, commitSetting.to(p.client)),
+		Fix: stuckAdvice(Partition{topic, p.index}, p.record, p.client) + " A consumer that pauses on purpose looks the same.",
 	}
+}
+
+func stuckAdvice(at Partition, offset int64, c Client) string {
+	return fmt.Sprintf("Check whether the application fails at the record at offset %d "+
+		"("+consumeCommand+"%s --partition %d --offset %[1]d -n 1), and whether it commits (%[4]s).",
+		offset, at.Topic, at.Index, commitSetting.to(c))
 }

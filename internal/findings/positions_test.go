@@ -32,6 +32,7 @@ func (s *groupScene) run(d time.Duration, perRound int64) (again bool) {
 			if a.Probed, a.Reading = -1, s.ReadingOf(s.now, q.Reader); s.hasRecords {
 				a.Probed = q.ProbeFrom
 			}
+			a.Repeat = s.RepeatOf(s.now, q.Reader)
 			answers[q] = a
 		}
 		again = s.EvaluateGroups(s.now, groups, answers)
@@ -44,7 +45,7 @@ func TestStuckOffset(t *testing.T) {
 	s.run(time.Minute, 1)
 	s.want()
 	s.run(15*time.Second, 1)
-	s.want("warning stuck-offset", "stayed at 5", "grown to 15", "orders --partition 0 --offset 5")
+	s.want("notice stuck-offset", "stayed at 5", "grown to 15", "orders --partition 0 --offset 5")
 	s.group.Members[0].IsConnected = false // it has crashed at the record
 	if s.run(time.Minute, 1) {
 		t.Error("a timer runs without clients")

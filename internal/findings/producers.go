@@ -15,7 +15,7 @@ const (
 
 // ProducerUse says what a producer has written to one broker since that broker last said so.
 type ProducerUse struct {
-	ID      int64  `json:"id"`
+	ID      int64  `json:"id"` // negative for a connection of a producer that is not idempotent
 	Client  Client `json:"client"`
 	Topic   string `json:"topic"`
 	Records int    `json:"records"`
@@ -26,7 +26,7 @@ type ProducerUse struct {
 
 type newProducer struct {
 	family           Client
-	topic            string
+	clientID, topic  string
 	records, atLeast int
 	first, last      time.Time
 	isClosed         bool
@@ -38,11 +38,11 @@ var counters = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[0-
 // NoteProducerUse adds up the records of a producer on all brokers.
 func (r *Rules) NoteProducerUse(now time.Time, u ProducerUse) {
 	p, ok := r.newProducers.get(u.ID)
-	if !ok && u.Records == 0 {
+	if !ok && u.Records == 0 || u.Client.IsWeir() { // each run of a command needs its own producer
 		return
 	}
 	if !ok {
-		p = &newProducer{family: u.Client, topic: u.Topic, first: now}
+		p = &newProducer{family: u.Client, clientID: u.Client.ID, topic: u.Topic, first: now}
 		p.family.ID = counters.ReplaceAllLiteralString(u.Client.ID, "*")
 	}
 	p.records, p.atLeast = p.records+u.Records, max(p.atLeast, u.AtLeast)
@@ -56,9 +56,11 @@ func (r *Rules) NoteProducerUse(now time.Time, u ProducerUse) {
 // else happens.
 func (r *Rules) EvaluateProducers(now time.Time, settle time.Duration) (again bool) {
 	type tally struct {
-		all, finished int
-		last          time.Time
-		topic         string
+		all, finished   int
+		last            time.Time
+		topic, clientID string
+		// isNumbered is set if a library has counted the producers, which it does within a process.
+		isNumbered bool
 	}
 	families := map[Client]tally{}
 	for id, p := range r.newProducers.all() {
@@ -71,7 +73,8 @@ func (r *Rules) EvaluateProducers(now time.Time, settle time.Duration) (again bo
 		t := families[p.family]
 		t.all++
 		if quiet := now.Sub(p.last); quiet >= r.times.Stall || p.isClosed && quiet >= settle {
-			t.finished++
+			t.isNumbered = t.isNumbered || id >= 0 && t.finished > 0 && t.clientID != p.clientID
+			t.finished, t.clientID = t.finished+1, p.clientID
 			if t.topic == "" || p.topic < t.topic {
 				t.topic = p.topic
 			}
@@ -99,6 +102,10 @@ func (r *Rules) EvaluateProducers(now time.Time, settle time.Duration) (again bo
 		f.Evidence = fmt.Sprintf("Within %s, %s created %d producers that wrote fewer than %d records each.",
 			span(r.times.Window), family, t.finished, FewRecords)
 		f.Fix = fmt.Sprintf("Create one %s, and reuse it for all records.", producerType.to(family))
+		if !t.isNumbered {
+			f.Severity = Notice
+			f.Fix += " Short-lived processes, and reconnects of a producer that is not idempotent, look the same."
+		}
 		r.report(now, f).newest = t.last
 	}
 	return again

@@ -33,9 +33,9 @@ type Rules struct {
 	findings table[findingKey, *entry]
 	fresh    []*entry // new since TakeNew
 
-	timeouts  table[string, []time.Time] // by group
-	deleted   map[string]bool            // groups; see purge
-	uneven    map[string]time.Time       // since when a group is uneven
+	timeouts  table[string, []timedOut] // by group
+	deleted   map[string]bool           // groups; see purge
+	uneven    map[string]time.Time      // since when a group is uneven
 	positions table[positionKey, *position]
 	evaluated time.Time // the last EvaluateGroups
 	readers   table[Reader, *reading]
@@ -44,6 +44,12 @@ type Rules struct {
 	transactions map[Transaction]time.Time
 	writers      table[string, []*writer] // by topic
 	newProducers table[int64, *newProducer]
+
+	deliveries  table[Reader, Delivery]
+	groupUsers  table[groupUser, time.Time]
+	rejections  table[Rejection, *rejected]
+	logged      int // rejections, since loggedSince
+	loggedSince time.Time
 }
 
 // entry is a finding. One that has ended is kept until it expires, so that it is not reported as new
@@ -61,6 +67,7 @@ func New(t Times) *Rules {
 	r.findings.limit, r.timeouts.limit, r.writers.limit = 2*maxFindings, 1000, 200 // a round calls replace twice
 	r.positions.limit, r.readers.limit = maxPositions, 10_000
 	r.producers.limit, r.newProducers.limit = 2000, 5000
+	r.deliveries.limit, r.groupUsers.limit, r.rejections.limit = 10_000, 1000, maxFindings/2
 	return r
 }
 
@@ -144,6 +151,7 @@ func (r *Rules) purge() {
 	if len(r.deleted) > 0 {
 		r.findings.deleteFunc(func(k findingKey, _ *entry) bool { return r.deleted[k.group] })
 		r.positions.deleteFunc(func(k positionKey, _ *position) bool { return r.deleted[k.group] })
+		r.rejections.deleteFunc(func(k Rejection, _ *rejected) bool { return r.deleted[k.Group] })
 		clear(r.deleted)
 	}
 }
@@ -153,6 +161,8 @@ func (r *Rules) ForgetTopics(deleted map[string]bool) {
 	r.findings.deleteFunc(func(k findingKey, _ *entry) bool { return deleted[k.topic] })
 	r.positions.deleteFunc(func(k positionKey, _ *position) bool { return deleted[k.Topic] })
 	r.readers.deleteFunc(func(k Reader, _ *reading) bool { return deleted[k.Topic] })
+	r.deliveries.deleteFunc(func(k Reader, _ Delivery) bool { return deleted[k.Topic] })
+	r.rejections.deleteFunc(func(k Rejection, _ *rejected) bool { return deleted[k.Topic] })
 	r.writers.deleteFunc(func(topic string, _ []*writer) bool { return deleted[topic] })
 	r.newProducers.deleteFunc(func(_ int64, p *newProducer) bool { return deleted[p.topic] })
 }

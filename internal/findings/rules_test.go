@@ -187,6 +187,9 @@ func TestStateIsBounded(t *testing.T) {
 		c, p := Client{ID: name}, Partition{Topic: name}
 		s.NoteOffsetFetch(s.now, name, c, 1, p, -1)
 		s.NoteLookup(s.now, NewReader(c, p), 1)
+		s.NoteDelivery(s.now, NewReader(c, p), 0, false)
+		s.NoteGroupLookup(s.now, name, c)
+		s.NoteRejection(s.now, Rejection{Topic: name}, "")
 		s.NoteProducer(int64(i), Producer{name, c})
 		s.NoteProducerUse(s.now, ProducerUse{ID: int64(i), Records: 1})
 		s.NoteKeys(s.now, KeySample{Topic: fmt.Sprint(i % 1000), Client: c})
@@ -194,6 +197,7 @@ func TestStateIsBounded(t *testing.T) {
 	}
 	for i, n := range [][2]int{
 		{s.positions.len(), 50_000}, {s.readers.len(), 20_000}, {s.producers.len(), 4000}, {s.newProducers.len(), 10_000},
+		{s.deliveries.len(), 20_000}, {s.groupUsers.len(), 2000}, {s.rejections.len(), 1000},
 		{s.writers.len(), 400}, {s.timeouts.len(), 2000}, {s.findings.len(), 4000}, {len(s.fresh), 1000},
 	} {
 		if n[0] > n[1] {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// repeatedly is the number of timeouts within Times.Window that make a finding.
+// repeatedly is the number of timeouts within Times.Window, or of deliveries, that are reported.
 const repeatedly = 3
 
 // Timeout is the removal of a member whose process was still connected. A process that has ended
@@ -17,17 +17,28 @@ type Timeout struct {
 	Client    Client
 	Member    string
 	IsSession bool // otherwise the member exceeded its poll interval, which is its rebalance timeout
+	// IsInferred is set if the member left without a reason and rejoined, as it also does when the
+	// application subscribes again.
+	IsInferred bool
+}
+
+type timedOut struct {
+	at         time.Time
+	isInferred bool
 }
 
 // NoteTimeout evaluates MemberTimeouts.
 func (r *Rules) NoteTimeout(now time.Time, t Timeout) {
 	const kept = 100
+	if t.IsInferred && t.Client.library() == kafkaJS { // it leaves only when it is stopped or crashes
+		return
+	}
 	if r.deleted[t.Group] {
 		r.purge()
 	}
 	list, _ := r.timeouts.get(t.Group)
-	list = slices.DeleteFunc(list, func(at time.Time) bool { return now.Sub(at) > r.times.Window })
-	list = append(slices.Delete(list, 0, max(len(list)+1-kept, 0)), now)
+	list = slices.DeleteFunc(list, func(x timedOut) bool { return now.Sub(x.at) > r.times.Window })
+	list = append(slices.Delete(list, 0, max(len(list)+1-kept, 0)), timedOut{now, t.IsInferred})
 	r.timeouts.put(t.Group, list)
 	if len(list) < repeatedly {
 		return
@@ -47,9 +58,16 @@ func (r *Rules) NoteTimeout(now time.Time, t Timeout) {
 			fix += staticMembers
 		}
 	}
+	if t.IsInferred {
+		cause = "left after its poll interval and rejoined"
+	}
+	severity, did := Warning, "timed out"
+	if certain := slices.DeleteFunc(slices.Clone(list), func(x timedOut) bool { return x.isInferred }); len(certain) < repeatedly {
+		severity, did = Notice, "timed out or subscribed again"
+	}
 	r.report(now, Finding{
-		Name: MemberTimeouts, Severity: Warning, Group: t.Group, Fix: fix,
-		Evidence: fmt.Sprintf("Members timed out %s in %s, which makes the group rebalance; the last was %s, which %s.",
-			times, span(r.times.Window), t.Client, cause),
+		Name: MemberTimeouts, Severity: severity, Group: t.Group, Fix: fix,
+		Evidence: fmt.Sprintf("Members %s %s in %s, which makes the group rebalance; the last was %s, which %s.",
+			did, times, span(r.times.Window), t.Client, cause),
 	})
 }

@@ -18,8 +18,8 @@ type Transaction struct {
 
 // Producer describes a transactional producer. Either field is zero if it is unknown.
 type Producer struct {
-	TransactionalID string
-	Client          Client
+	TransactionalID string `json:"transactionalId,omitempty"`
+	Client          Client `json:"client"`
 }
 
 // NoteProducer records who has a producer id.
@@ -83,11 +83,15 @@ func HeldBack(t Transaction, p Producer, age time.Duration, consumer Client) Fin
 	if consumer != (Client{}) {
 		severity, whom = Warning, whom+", such as "+consumer.String()+","
 	}
+	state := isOpen
+	if age > 0 {
+		state = hasBeenOpen + span(age) + ","
+	}
 	return Finding{
 		Name: OpenTransaction, Severity: severity, Topic: t.Topic, TransactionalID: p.TransactionalID,
 		Instance: strconv.FormatInt(t.ProducerID, 10),
-		Evidence: fmt.Sprintf("A transaction of %s"+hasBeenOpen+"%s, so %s get nothing from offset %d of "+
-			"partition %d on.", who, span(age), whom, t.First, t.Index),
+		Evidence: fmt.Sprintf("A transaction of %s%s so %s get nothing from offset %d of "+
+			"partition %d on.", who, state, whom, t.First, t.Index),
 		Fix: fmt.Sprintf("Commit or abort each transaction, also after an error, or lower the producer's %s.",
 			transactionSetting.to(p.Client)),
 	}
@@ -96,8 +100,30 @@ func HeldBack(t Transaction, p Producer, age time.Duration, consumer Client) Fin
 // HideTransactionalID removes the transactional id of an OpenTransaction finding, and the producer's
 // client id, which by default contains it in Java.
 func (f *Finding) HideTransactionalID() {
-	_, rest, _ := strings.Cut(f.Evidence, hasBeenOpen)
-	f.TransactionalID, f.Evidence = "", "A transaction of producer id "+f.Instance+hasBeenOpen+rest
+	_, rest, _ := strings.Cut(f.Evidence, " of ")
+	if id, err := strconv.QuotedPrefix(strings.TrimPrefix(rest, "client ")); err == nil {
+		rest = rest[len("client ")+len(id):] // the id can contain any text
+	}
+	state := hasBeenOpen
+	if before, _, _ := strings.Cut(rest, " so "); strings.HasSuffix(before, isOpen) {
+		state = isOpen
+	}
+	_, rest, _ = strings.Cut(rest, state)
+	f.TransactionalID, f.Evidence = "", "A transaction of producer id "+f.Instance+state+rest
 }
 
-const hasBeenOpen = " has been open for at least "
+const hasBeenOpen, isOpen = " has been open for at least ", " is open,"
+
+// Hold is an open transaction that a Reader cannot read past.
+type Hold struct {
+	Producer
+	ProducerID int64         `json:"producerId"`
+	First      int64         `json:"first"`
+	Age        time.Duration `json:"age"` // a lower bound
+}
+
+// HoldOf returns what this broker knows about a transaction.
+func (r *Rules) HoldOf(now time.Time, t Transaction) *Hold {
+	p, _ := r.producers.get(t.ProducerID)
+	return &Hold{p, t.ProducerID, t.First, now.Sub(cmp.Or(r.transactions[t], now)).Truncate(time.Second)}
+}

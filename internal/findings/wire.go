@@ -18,6 +18,8 @@ import (
 // Status says what may be missing from the findings of a broker.
 type Status struct {
 	Gaps []string `json:"gaps,omitempty"` // each is a clause, such as "broker 2 did not respond"
+	// HasFacts is set if the request asked for facts, and the broker is recent enough to have them.
+	HasFacts bool `json:"hasFacts,omitempty"`
 }
 
 // NewGroupsRequest returns the first of the two requests. Apache Kafka responds with no groups.
@@ -37,6 +39,19 @@ func NewTopicsRequest() *kmsg.DescribeTopicPartitionsRequest {
 
 // AreWanted reports whether a request with these tagged fields asks for findings.
 func AreWanted(tags *kmsg.Tags) bool { return tagged.Has(tags, protocol.FindingsTag) }
+
+// withFacts is the value of the tag in a request that also wants facts. Older commands, which would
+// count them as findings, send none.
+const withFacts = "facts"
+
+// AskForFacts changes the tagged fields of either request so that it also gets facts.
+func AskForFacts(tags *kmsg.Tags) { tags.Set(protocol.FindingsTag, []byte(withFacts)) }
+
+// AreFactsWanted reports whether a request with these tagged fields asks for facts.
+func AreFactsWanted(tags *kmsg.Tags) bool {
+	value, _ := tagged.Get(tags, protocol.FindingsTag)
+	return string(value) == withFacts
+}
 
 // NewGroupsResponse returns a response with the findings that concern a group.
 func NewGroupsResponse(version int16, all []Finding, s Status) *kmsg.ListGroupsResponse {

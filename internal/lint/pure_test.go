@@ -24,6 +24,7 @@ var pure = map[string]bool{
 	"internal/balance":           true,
 	"internal/reach":             true,
 	"internal/findings":          true,
+	"internal/spelling":          true,
 	"internal/partitioner":       true,
 	"internal/grouphistory":      true,
 	"proxy/apis":                 true,

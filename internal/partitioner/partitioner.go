@@ -3,6 +3,7 @@ package partitioner
 import (
 	"encoding/binary"
 	"hash/crc32"
+	"hash/fnv"
 	"math"
 )
 
@@ -26,4 +27,12 @@ func Murmur2(key []byte, partitions int32) int32 {
 // CRC32 is the default partitioner of librdkafka.
 func CRC32(key []byte, partitions int32) int32 {
 	return int32(crc32.ChecksumIEEE(key) % uint32(partitions))
+}
+
+// FNV1a is the default partitioner of sarama.
+func FNV1a(key []byte, partitions int32) int32 {
+	h := fnv.New32a()
+	_, _ = h.Write(key) // it never fails
+	p := int32(h.Sum32()) % partitions
+	return max(p, -p)
 }

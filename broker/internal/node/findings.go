@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker/api"
 	"weir/broker/observer"
 	"weir/broker/rpc"
 	"weir/internal/findings"
@@ -22,6 +23,7 @@ func (sv *serving) newObserver() *observer.Observer {
 		Image:            sv.cluster.raft.Image,
 		Replicas:         sv.storage.replicas,
 		Groups:           func(ctx context.Context) ([]findings.Group, bool) { return sv.groups.Observe(ctx) },
+		Connected:        func() func(group, member string) bool { return api.ConnectedMembers([]*api.Server{sv.api}) },
 		TransactionalIDs: sv.transactionalIDs,
 		Call: func(ctx context.Context, broker int32, q *observer.Request, resp *observer.Response) error {
 			address := sv.cluster.watcher.Address(broker)

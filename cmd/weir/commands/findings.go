@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"weir/client"
@@ -25,20 +24,36 @@ func FormatFindings(all []findings.Finding) string {
 // EscapeHidden replaces characters that cannot be seen with escapes such as \x1b.
 func EscapeHidden(text string) string { return escapeHidden(text) }
 
-// addFindings adds the wanted findings to the end of a table, and to its JSON values. Call it last: a
-// broker that is slow to evaluate them delays all later requests on its connection.
-func (s *Session) addFindings(ctx context.Context, t *table, values map[string]any, wanted func(findings.Finding) bool) {
-	all, err := s.Client.Findings(ctx)
+// addFindings adds the selected findings and facts to the end of a table and to its JSON values, and
+// returns the facts. Call it last: a broker that is slow to evaluate them delays all later requests on
+// its connection.
+func (s *Session) addFindings(
+	ctx context.Context, t *table, values map[string]any, selected func(findings.Report) []findings.Finding,
+) []findings.Finding {
+	report, err := s.Client.FindingsAndFacts(ctx)
 	if errors.Is(err, client.ErrNoFindings) {
-		return // an empty list would claim that there are none
+		return nil // an empty list would claim that there are none
 	}
 	if err != nil {
 		values["findingsError"] = err.Error()
 		s.warn("findings may be missing: %v", err)
 	}
-	all = slices.DeleteFunc(all, func(f findings.Finding) bool { return !wanted(f) })
-	values["findings"] = append([]findings.Finding{}, all...)
-	if len(all) > 0 {
-		t.footer = "\n" + count(len(all), "finding") + "\n" + FormatFindings(all)
+	found, facts := findings.Split(selected(report))
+	values["findings"], values["facts"] = found, facts
+	if len(found) > 0 {
+		t.footer = "\n" + count(len(found), "finding") + "\n" + FormatFindings(found)
+	}
+	if len(facts) > 0 {
+		t.footer += "\n" + count(len(facts), "fact") + " about the present state\n" + FormatFindings(facts)
+	}
+	return facts
+}
+
+// explainMissingGroup prints why clients have not created a group: their joins were rejected, or they
+// wait for a topic.
+func (s *Session) explainMissingGroup(ctx context.Context, name string) {
+	report, _ := s.Client.FindingsAndFacts(ctx) // the command fails in any case
+	if all := report.OfGroup(name, nil); len(all) > 0 {
+		fmt.Fprintln(s.Err, FormatFindings(all))
 	}
 }

@@ -23,12 +23,14 @@ func TestFindingsOfGroupAndTopic(t *testing.T) {
 	}
 	kafka.Produce("orders", brokertest.NewRecord{})
 	kafka.Produce("other", brokertest.NewRecord{})
-	sh.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
+	sh.client(kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit(),
+		kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
 	kafka.WaitPositions("billing")
 
 	const want = "\n1 finding\n\nnotice starts-at-end (group \"billing\", topic \"orders\")\n  The group had no"
 	sh.contains(sh.session(showBilling), want)
 	sh.contains(sh.session(showTopic("orders")), want)
+	sh.contains(sh.session(showBilling), "1 fact about the present state", "fact nothing-committed")
 	sh.JSON = true
 	sh.contains(sh.session(showBilling), `"findings": [`, `"name": "starts-at-end"`)
 	sh.contains(sh.session(showTopic("orders")), `"findings": [`, `"name": "starts-at-end"`)

@@ -94,11 +94,13 @@ type memberRow struct {
 	Assigned   map[string][]int32 `json:"assigned"` // partitions by topic
 }
 
+var errNoGroup = errors.New("does not exist")
+
 // findGroup returns a group that exists.
 func (s *Session) findGroup(ctx context.Context, name string) (client.Group, error) {
 	group, ok, err := s.Client.FindGroup(ctx, name)
 	if err == nil && !ok {
-		err = fmt.Errorf("group %s does not exist at %s: weir groups lists the groups", name, s.Server)
+		err = fmt.Errorf("group %s %w at %s: weir groups lists the groups", name, errNoGroup, s.Server)
 	}
 	return group, s.denied(err, "Describe on group "+name)
 }
@@ -106,6 +108,9 @@ func (s *Session) findGroup(ctx context.Context, name string) (client.Group, err
 // Group prints the committed offsets, the lag, the members, the recent rebalances and the findings of a group.
 func (s *Session) Group(ctx context.Context, name string) error {
 	group, err := s.findGroup(ctx, name)
+	if errors.Is(err, errNoGroup) {
+		s.explainMissingGroup(ctx, name)
+	}
 	if err != nil {
 		return err
 	}
@@ -147,7 +152,12 @@ func (s *Session) Group(ctx context.Context, name string) error {
 	members, rows := memberTable(l.Members)
 	values["partitions"], values["members"] = append([]client.GroupPartition{}, l.Partitions...), rows
 	values["rebalances"] = append([]grouphistory.Rebalance{}, rebalances...)
-	s.addFindings(ctx, &t, values, func(f findings.Finding) bool { return f.Group == name })
+	facts := s.addFindings(ctx, &t, values, func(r findings.Report) []findings.Finding { return r.OfGroup(name, l.Topics()) })
+	for i, m := range rows {
+		if findings.IsDisconnected(facts, m.ID) {
+			members.rows[i][2] += " (not connected)"
+		}
+	}
 	t.values = values
 	if len(rebalances) > 0 {
 		t.below = rebalanceTable(rebalances)

@@ -183,9 +183,12 @@ func (s *Session) Topic(ctx context.Context, name string) error {
 		values["older"] = o
 		t.title += fmt.Sprintf(", remote records %s", o)
 	}
-	s.addFindings(ctx, &t, values, func(f findings.Finding) bool { return f.Topic == name })
+	s.addFindings(ctx, &t, values, func(r findings.Report) []findings.Finding {
+		return slices.DeleteFunc(r.All, func(f findings.Finding) bool { return f.Topic != name })
+	})
 	if t.footer == "" {
 		delete(values, "findings") // like older, it is only present if it has something to say
+		delete(values, "facts")
 	}
 	t.values = values
 	t.bad = func(row []string) bool {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"weir/client"
+	"weir/internal/spelling"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -39,15 +39,7 @@ func (s *Session) similarTopic(ctx context.Context, name string) string {
 	if err != nil {
 		return ""
 	}
-	similar := ""
-	least := min(3, len(name)/2+1)
-	for _, other := range topics.Names() {
-		if d := client.EditDistance(name, other, least); d < least {
-			similar = other
-			least = d
-		}
-	}
-	return similar
+	return spelling.Similar(name, topics.Names())
 }
 
 // creation is how long a broker may need to create a topic.

@@ -1,0 +1,138 @@
+package findings
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"weir/protocol"
+)
+
+// Rejection is a kind of request that failed. It names a group or a topic.
+type Rejection struct {
+	Client       Client
+	Request      string // an API, or the operation that was denied
+	Group, Topic string
+	Code         protocol.Code
+}
+
+type rejected struct {
+	reason              string
+	times               int
+	first, last, logged time.Time
+}
+
+// IsRejection reports whether an error is more than a step of the protocol, which clients handle.
+func IsRejection(code protocol.Code) bool {
+	switch code {
+	case protocol.None, protocol.MemberIDRequired, protocol.RebalanceInProgress, protocol.StaleMemberEpoch:
+		return false
+	case protocol.CorruptMessage, protocol.NotEnoughReplicas:
+		return true
+	}
+	return !code.Retriable()
+}
+
+// NoteRejection records a rejection, and returns it as a fact if it is due for the log: each kind
+// once a minute, and maxLogged kinds in all. reason may be empty, and names no other resource.
+func (r *Rules) NoteRejection(now time.Time, x Rejection, reason string) (f Finding, isDue bool) {
+	const maxLogged, maxReason = 20, 300
+	if x.Group == "" && x.Topic == "" || len(x.Group) > MaxName || len(x.Topic) > maxTopicName {
+		return f, false
+	}
+	if r.deleted[x.Group] {
+		r.purge()
+	}
+	x.Group, x.Topic = strings.Clone(x.Group), strings.Clone(x.Topic)
+	e, ok := r.rejections.get(x)
+	if !ok || now.Sub(e.last) > r.times.Window {
+		e = &rejected{first: now}
+	}
+	e.reason, e.times, e.last = strings.Clone(reason[:min(len(reason), maxReason)]), e.times+1, now
+	r.rejections.put(x, e)
+	if now.Sub(r.loggedSince) >= time.Minute {
+		r.loggedSince, r.logged = now, 0
+	}
+	if !isLogged(x.Code) || now.Sub(e.logged) < time.Minute || r.logged >= maxLogged {
+		return f, false
+	}
+	e.logged, r.logged = now, r.logged+1
+	return x.fact(now, e), true
+}
+
+// isLogged is false for what the audit log or the group's log lines have, and for missing topics.
+func isLogged(code protocol.Code) bool {
+	switch code {
+	case protocol.TopicAuthorizationFailed, protocol.GroupAuthorizationFailed, protocol.UnknownTopicOrPartition,
+		protocol.UnknownMemberID, protocol.IllegalGeneration, protocol.FencedMemberEpoch:
+		return false
+	}
+	return true
+}
+
+func (x *Rejection) fact(now time.Time, e *rejected) Finding {
+	if x.Code == protocol.UnknownTopicOrPartition {
+		return missingTopic("", x.Topic, x.Client, "asked for it "+span(now.Sub(e.last))+" ago")
+	}
+	return Finding{
+		Name: RejectedRequests, Group: x.Group, Topic: x.Topic, FirstSeen: e.first, LastSeen: e.last,
+		Instance: clientInstance(x.Request+"/"+x.Code.String(), x.Client), Fix: x.advice(),
+		Evidence: fmt.Sprintf("The broker rejected %s of %s with %s, most recently %s ago: %q.", count(e.times, x.Request+" request"),
+			x.Client, x.Code.String(), span(now.Sub(e.last)), strings.TrimSuffix(cmp.Or(e.reason, x.Code.Message()), ".")),
+	}
+}
+
+func (x *Rejection) advice() string {
+	switch x.Code {
+	case protocol.TopicAuthorizationFailed, protocol.GroupAuthorizationFailed:
+		return "Add an ACL that allows this operation to the client's user."
+	case protocol.InvalidRecord:
+		return "Correct the records, or the topic config that forbids them."
+	case protocol.InvalidTimestamp:
+		return "Give timestamps in milliseconds, or raise the topic's message.timestamp.before.max.ms or message.timestamp.after.max.ms."
+	case protocol.MessageTooLarge:
+		return "Send smaller batches, or raise the topic's max.message.bytes."
+	case protocol.OutOfOrderSequenceNumber:
+		return "An earlier batch did not arrive. If the producer does not recover, create a new one."
+	case protocol.NotEnoughReplicas:
+		return "Start the offline brokers, or lower the topic's min.insync.replicas."
+	case protocol.InconsistentGroupProtocol:
+		return fmt.Sprintf("Give all members an assignor in common, or give this application its own %s.", groupSetting.to(x.Client))
+	case protocol.InvalidSessionTimeout:
+		return "Use a session timeout between the broker's group.min.session.timeout.ms and group.max.session.timeout.ms."
+	case protocol.FencedInstanceID, protocol.UnreleasedInstanceID:
+		return "Give each consumer its own group.instance.id."
+	case protocol.UnknownMemberID, protocol.IllegalGeneration, protocol.FencedMemberEpoch:
+		return "The client is not a member of the current generation, and must rejoin. See the group's rebalances."
+	}
+	return "Check how the application handles this error."
+}
+
+type groupUser struct {
+	group  string
+	client Client
+}
+
+// NoteGroupLookup records that a client has looked up a group's coordinator. That is all that connects
+// a librdkafka consumer with its group while none of its topics exists.
+func (r *Rules) NoteGroupLookup(now time.Time, group string, c Client) {
+	if group != "" && len(group) <= MaxName {
+		r.groupUsers.put(groupUser{strings.Clone(group), c}, now)
+	}
+}
+
+func (r *Rules) addRequests(l *factList, partitions func(string) int) {
+	r.rejections.deleteFunc(func(x Rejection, e *rejected) bool {
+		return l.now.Sub(e.last) > r.times.Window || x.Code == protocol.UnknownTopicOrPartition && partitions(x.Topic) > 0
+	})
+	r.rejections.overflowed = r.rejections.overflowed && r.rejections.len() >= r.rejections.limit
+	for x, e := range r.rejections.all() {
+		l.add(x.fact(l.now, e))
+	}
+	for u, at := range r.groupUsers.all() {
+		if l.now.Sub(at) <= r.times.Expiry {
+			l.add(Finding{Name: usesGroup, Group: u.group, Instance: u.client.String()})
+		}
+	}
+}

@@ -1,0 +1,2 @@
+// Package spelling finds the name that a user may have meant.
+package spelling
