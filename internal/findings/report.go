@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 
 	"weir/internal/spelling"
 )
@@ -35,11 +34,14 @@ func NewReport(all []Finding, topics func() []string) Report {
 	r.All = Merge(slices.DeleteFunc(all, func(f Finding) bool {
 		return f.Name == usesGroup || f.Name == MissingTopic && f.Group == "" && subscribed[[2]string{f.Topic, f.Instance}]
 	}))
-	topics = sync.OnceValue(topics)
+	var names []string
+	if slices.ContainsFunc(r.All, func(f Finding) bool { return f.Name == MissingTopic }) {
+		names = topics()
+	}
 	for i, comparisons := 0, 1_000_000; i < len(r.All) && comparisons > 0; i++ {
 		if f := &r.All[i]; f.Name == MissingTopic {
-			comparisons -= len(topics())
-			if similar := spelling.Similar(f.Topic, topics()); similar != "" && similar != f.Topic {
+			comparisons -= len(names)
+			if similar := spelling.Similar(f.Topic, names); similar != "" && similar != f.Topic {
 				f.Fix += fmt.Sprintf(" Did you mean %q?", similar)
 			}
 		}
