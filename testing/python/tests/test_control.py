@@ -224,3 +224,28 @@ def test_variables_of_the_application_are_dropped(
     assert str(tmp_path) not in caplog.text
     with Weir.start(inherit_env=True):
         assert any(tmp_path.iterdir())
+
+
+def test_skip_and_count(kafka_broker: Weir) -> None:
+    kafka_broker.fault("EndTxn", count=True)  # may stay without hits
+    requests = kafka_broker.fault("Produce", count=True)
+    fault = kafka_broker.fault("Produce", skip=1, error="NOT_ENOUGH_REPLICAS")
+    producer = Producer(kafka_broker.client_config)
+    for hits in (1, 0), (3, 1):
+        producer.produce("orders", "tea")
+        assert producer.flush(TIMEOUT) == 0
+        assert (requests.hits, fault.hits) == hits
+
+
+def test_a_wait_covers_the_named_topics(kafka_broker: Weir) -> None:
+    kafka_broker.create_topic("orders")
+    kafka_broker.produce("refunds", "tea")
+    with consuming(kafka_broker):
+        kafka_broker.group("billing").wait_caught_up(topics="orders")
+        with pytest.raises(WeirError, match="timed out"):
+            kafka_broker.group("billing").wait_caught_up(timeout=0.2, topics=["orders", "refunds"])
+
+
+def test_an_unknown_field_suggests_a_newer_binary(kafka_broker: Weir) -> None:
+    with pytest.raises(WeirError, match="older than this package"):
+        kafka_broker._control("").call("faults/add", future=True)

@@ -10,6 +10,7 @@ from types import TracebackType
 from typing import Any
 
 from weir_testing import _findings
+from weir_testing._awaitable import in_thread
 from weir_testing._control import Control, needs_control
 from weir_testing._errors import WeirError
 from weir_testing._fault import Fault, added_through, remove_all
@@ -227,6 +228,28 @@ class Weir:
                 ) from None
         return [parse_record(record) for record in found]
 
+    async def records_async(
+        self,
+        topic: str,
+        count: int = 0,
+        timeout: float = 10,
+        *,
+        partition: int | None = None,
+        uncommitted: bool = False,
+        missing_ok: bool = False,
+    ) -> list[Record]:
+        """Like :meth:`records`, but other asyncio tasks keep running."""
+        return await in_thread(
+            lambda: self.records(
+                topic,
+                count,
+                timeout,
+                partition=partition,
+                uncommitted=uncommitted,
+                missing_ok=missing_ok,
+            )
+        )
+
     def clean(self, topic: str) -> None:
         """Run retention and compaction on a topic now."""
         self._control("clean()").call("topics/clean", topic=topic)
@@ -245,7 +268,9 @@ class Weir:
         transactional_id: str | None = None,
         client_id: str | None = None,
         broker: int | None = None,
-        times: int = 1,
+        times: int | None = None,
+        skip: int = 0,
+        count: bool = False,
         error: str | None = None,
         delay: float | None = None,
         disconnect: bool = False,
@@ -259,7 +284,9 @@ class Weir:
         :meth:`reset`, :meth:`stop`, or the end of a pytest test.
 
         :param keys: request types, such as ``"Produce"``
-        :param times: how many requests are affected, or -1 for all
+        :param times: how many requests are affected: 1 by default, or -1 for all
+        :param skip: how many matching requests pass first
+        :param count: only count all matching requests in ``hits``, which may stay 0
         :param error: respond with this error, such as ``"NOT_ENOUGH_REPLICAS"``
         :param delay: delay the request by so many seconds
         :param disconnect: close the connection without doing the work
@@ -277,13 +304,15 @@ class Weir:
             client_id=client_id,
             broker=broker,
             times=times,
+            skip=skip or None,  # older brokers reject these two fields
+            count=count or None,
             error=error,
             delay=None if delay is None else f"{delay:f}s",
             disconnect=disconnect,
             lose_response=lose_response,
             after=after,
         )
-        return Fault(control, added["id"], optional)
+        return Fault(control, added["id"], optional or count)
 
     def faults(self) -> list[str]:
         """Return the broker's descriptions of all faults that were not removed."""

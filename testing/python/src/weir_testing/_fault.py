@@ -6,6 +6,7 @@ import logging
 from collections.abc import Iterable
 from typing import Any
 
+from weir_testing._awaitable import in_thread
 from weir_testing._control import TIMEOUT, Control
 from weir_testing._errors import WeirError
 
@@ -35,6 +36,10 @@ class Fault:
             self._control.call("faults/get", timeout, id=self._id, hits=hits)
         elif self.hits < hits:
             raise WeirError(f"removed before it had {hits} hits: {self._last['description']}")
+
+    async def wait_async(self, hits: int = 1, timeout: float = TIMEOUT) -> None:
+        """Like :meth:`wait`, but other asyncio tasks keep running."""
+        await in_thread(lambda: self.wait(hits, timeout))
 
     def remove(self) -> None:
         """Remove the fault and end its delays. Further calls have no effect.

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from weir_testing._awaitable import in_thread
 from weir_testing._control import TIMEOUT, Control, parse
 
 
@@ -52,16 +54,33 @@ class Group:
         """Return the members and offsets."""
         return _description(self._call("describe"))
 
-    def wait_positions(self, members: int = 0, timeout: float = TIMEOUT) -> GroupDescription:
+    def wait_positions(
+        self, members: int = 0, timeout: float = TIMEOUT, *, topics: str | Sequence[str] = ()
+    ) -> GroupDescription:
         """Wait until the group receives all records that are written from now on.
 
         Another thread must be polling. ``members`` is the least number of members to wait for.
+        With ``topics``, the wait covers exactly those.
         """
-        return _description(self._call("wait", timeout, until="positions", members=members))
+        return self._wait("positions", members, timeout, topics)
 
-    def wait_caught_up(self, members: int = 0, timeout: float = TIMEOUT) -> GroupDescription:
-        """Wait until the group has committed all records of its topics."""
-        return _description(self._call("wait", timeout, until="caught_up", members=members))
+    def wait_caught_up(
+        self, members: int = 0, timeout: float = TIMEOUT, *, topics: str | Sequence[str] = ()
+    ) -> GroupDescription:
+        """Wait until the group has committed all records of its topics, or of ``topics``."""
+        return self._wait("caught_up", members, timeout, topics)
+
+    async def wait_positions_async(
+        self, members: int = 0, timeout: float = TIMEOUT, *, topics: str | Sequence[str] = ()
+    ) -> GroupDescription:
+        """Like :meth:`wait_positions`, but other asyncio tasks keep running."""
+        return await in_thread(lambda: self.wait_positions(members, timeout, topics=topics))
+
+    async def wait_caught_up_async(
+        self, members: int = 0, timeout: float = TIMEOUT, *, topics: str | Sequence[str] = ()
+    ) -> GroupDescription:
+        """Like :meth:`wait_caught_up`, but other asyncio tasks keep running."""
+        return await in_thread(lambda: self.wait_caught_up(members, timeout, topics=topics))
 
     def rebalance(self) -> None:
         """Make the members join again."""
@@ -76,6 +95,12 @@ class Group:
     ) -> None:
         """Set committed offsets, by default all to the beginning, so that records come again."""
         self._call("rewind", topic=topic, partition=partition, offset=offset)
+
+    def _wait(
+        self, until: str, members: int, timeout: float, topics: str | Sequence[str]
+    ) -> GroupDescription:
+        names = [topics] if isinstance(topics, str) else list(topics) or None
+        return _description(self._call("wait", timeout, until=until, members=members, topics=names))
 
     def _call(self, operation: str, timeout: float = TIMEOUT, **fields: object) -> Any:
         return self._control.call(f"groups/{operation}", timeout, group=self._group, **fields)

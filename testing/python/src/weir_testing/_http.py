@@ -11,6 +11,7 @@ import json
 from typing import Any
 from urllib.parse import urlsplit
 
+from weir_testing._awaitable import hint, interruptible
 from weir_testing._errors import WeirError
 
 TIMEOUT = 60
@@ -39,15 +40,23 @@ def request(
         headers["Content-Type"] = content_type
     try:
         connection.request(method, url.partition(host)[2], text, headers)
+        interruptible(connection.sock)
         response = connection.getresponse()
         answer = response.read()
     except OSError as error:
         raise WeirError(f"{url} does not respond: {error}") from error
     finally:
-        connection.close()
+        try:
+            interruptible(None)
+        finally:
+            connection.close()
     is_json = "json" in response.headers.get("Content-Type", "")
     if response.status >= 300:
         found = json.loads(answer) if is_json else {}
         message = found.get("message") or found.get("error") or answer.decode().strip()
-        raise (TimedOutError if response.status == 504 else WeirError)(message)
+        if response.status == 504:
+            raise TimedOutError(message + hint())
+        if "unknown field" in message:
+            message += "; the weir binary may be older than this package"
+        raise WeirError(message)
     return json.loads(answer) if is_json and answer else None
