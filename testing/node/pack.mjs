@@ -1,7 +1,7 @@
 // Writes two packages to a folder: weir-testing, and a package with the program for one system.
 //
 // make dist names the program in WEIR_BINARY, and its platform in WEIR_PLATFORM. Otherwise, the
-// script builds the program for this system, which needs Go.
+// script builds the program for this system, or for GOOS and GOARCH, which needs Go.
 import { execFileSync } from "node:child_process";
 import { chmodSync, copyFileSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -53,7 +53,9 @@ function packProgram() {
   copyFileSync(process.env.WEIR_LICENSES ?? join(repository, "LICENSE"), join(folder, "LICENSES.txt"));
   const { version, license } = manifest;
   const description = `The program of weir-testing for ${os} on ${cpu}`;
-  pack(folder, { name: `weir-testing-${os}-${cpu}`, version, description, license, os: [os], cpu: [cpu] });
+  // With the fields os and cpu, npm would reject a lock file from another platform unless the package
+  // were an optional dependency, which it installs in production too.
+  pack(folder, { name: `weir-testing-${os}-${cpu}`, version, description, license });
 }
 
 function packLibrary() {

@@ -10,6 +10,10 @@ export interface FaultOptions {
   broker?: number;
   /** How many requests are affected: 1 by default, -1 for all. */
   times?: number;
+  /** How many matching requests pass first. */
+  skip?: number;
+  /** Only counts all matching requests in `hits()`, which may stay 0. */
+  count?: boolean;
   /** Responds with this error, such as "NOT_ENOUGH_REPLICAS". */
   error?: string;
   /** Delays the request by so many milliseconds. */

@@ -21,6 +21,8 @@ export interface GroupDescription {
 export interface WaitOptions {
   /** Also waits for at least so many members. */
   members?: number;
+  /** The wait covers exactly these topics, instead of those that the broker knows of. */
+  topics?: string[];
   /** How many milliseconds to wait: 30 seconds by default. */
   timeout?: number;
 }
@@ -42,13 +44,13 @@ export class Group {
   }
 
   /** Waits until the group receives all records that are written from now on. */
-  waitPositions({ members, timeout }: WaitOptions = {}): Promise<GroupDescription> {
-    return this.#control.wait("groups/wait", { group: this.id, until: "positions", members }, timeout);
+  waitPositions({ members, topics, timeout }: WaitOptions = {}): Promise<GroupDescription> {
+    return this.#control.wait("groups/wait", { group: this.id, until: "positions", members, topics }, timeout);
   }
 
   /** Waits until the group has committed all records of its topics. */
-  waitCaughtUp({ members, timeout }: WaitOptions = {}): Promise<GroupDescription> {
-    return this.#control.wait("groups/wait", { group: this.id, until: "caught_up", members }, timeout);
+  waitCaughtUp({ members, topics, timeout }: WaitOptions = {}): Promise<GroupDescription> {
+    return this.#control.wait("groups/wait", { group: this.id, until: "caught_up", members, topics }, timeout);
   }
 
   /** Makes the members join again. */

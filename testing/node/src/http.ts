@@ -36,7 +36,9 @@ export async function send(
   const content: unknown = /^[[{]/.test(answer) ? JSON.parse(answer) : answer.trim();
   if (status >= 300) {
     const { message, error } = content as { message?: string; error?: string };
-    throw new (status === 504 ? TimedOut : Error)(message ?? error ?? String(content));
+    const reason = message ?? error ?? String(content);
+    const hint = reason.includes("unknown field") ? "; the weir binary may be older than this package" : "";
+    throw new (status === 504 ? TimedOut : Error)(reason + hint);
   }
   return content;
 }

@@ -239,7 +239,7 @@ export class Weir {
   async fault(keys: string | string[], { optional = false, delay, ...options }: FaultOptions): Promise<Fault> {
     const control = this.#control("fault()");
     const fields = { ...options, keys: [keys].flat(), delay: delay === undefined ? delay : `${delay}ms` };
-    return new Fault(control, (await control.call<Status>("faults/add", fields)).id, optional);
+    return new Fault(control, (await control.call<Status>("faults/add", fields)).id, optional || options.count === true);
   }
 
   /** Returns the broker's descriptions of all faults that were not removed. */

@@ -220,3 +220,30 @@ test("the variables of the application are dropped", async (t) => {
   await (await Weir.start({ inheritEnv: true })).stop();
   assert.notDeepEqual(readdirSync(data), []);
 });
+
+test("faults skip and count", async (t) => {
+  await weir.createTopic("orders");
+  const unused = await weir.fault("EndTxn", { count: true });
+  const requests = await weir.fault("Produce", { count: true });
+  const fault = await weir.fault("Produce", { skip: 1, error: "NOT_ENOUGH_REPLICAS" });
+  const producer = await connectProducer(t, weir);
+  for (const hits of [[1, 0], [3, 1]]) {
+    await producer.send(tea);
+    assert.deepEqual([await requests.hits(), await fault.hits()], hits);
+  }
+  await unused.remove();
+  await assert.rejects(weir.fault("Produce", { future: true }), /older than this package/);
+});
+
+test("a wait covers the named topics", async (t) => {
+  await weir.createTopic("orders");
+  await weir.createTopic("refunds");
+  const consumer = client(weir).consumer({ groupId: "named", maxWaitTimeInMs: 50 });
+  t.after(() => consumer.disconnect());
+  await consumer.subscribe({ topics: ["orders", "refunds"] });
+  await consumer.run({ eachMessage: async () => {} });
+  for (const wait of ["waitPositions", "waitCaughtUp"]) {
+    const { partitions } = await weir.group("named")[wait]({ topics: ["refunds"] });
+    assert.deepEqual(partitions.map((p) => p.topic), ["refunds"]);
+  }
+});
