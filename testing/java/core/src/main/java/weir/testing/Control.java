@@ -32,7 +32,14 @@ final class Control {
     int ms = (int) (isTooLong ? MAX_TIMEOUT_MS : Math.max(1, timeout.toMillis()));
     // The broker has to time out first, because its error says what it saw.
     String target = url + "/" + operation + "?timeout_ms=" + ms;
-    return Http.send("POST", target, fields, Http.JSON, ms + Http.TIMEOUT_MS).getAsJsonObject();
+    try {
+      return Http.send("POST", target, fields, Http.JSON, ms + Http.TIMEOUT_MS).getAsJsonObject();
+    } catch (WeirException e) {
+      if (e.getMessage().contains("unknown field")) {
+        throw new WeirException(e.getMessage() + "; the weir binary may be older than this package", e);
+      }
+      throw e;
+    }
   }
 
   /** Returns an object with these names and values, except for values that are null. */

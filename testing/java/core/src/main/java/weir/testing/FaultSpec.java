@@ -65,6 +65,18 @@ public final class FaultSpec {
     return this;
   }
 
+  /** Lets so many matching requests pass first. */
+  public FaultSpec skip(int number) {
+    fields.addProperty("skip", number);
+    return this;
+  }
+
+  /** Only counts all matching requests in {@link Fault#hits()}, which may stay 0. */
+  public FaultSpec count() {
+    fields.addProperty("count", true);
+    return optional();
+  }
+
   /** Responds with an error, such as {@code NOT_ENOUGH_REPLICAS}, without doing the work. */
   public FaultSpec error(String name) {
     fields.addProperty("error", name);

@@ -12,10 +12,17 @@ import java.time.Duration;
 public final class Group {
   private final Control control;
   private final String id;
+  private final String[] topics; // null for those that the broker knows of
 
-  Group(Control control, String id) {
+  Group(Control control, String id, String[] topics) {
     this.control = control;
     this.id = id;
+    this.topics = topics;
+  }
+
+  /** Returns a handle whose waits cover exactly these topics. */
+  public Group topics(String... names) {
+    return new Group(control, id, names.clone());
   }
 
   /** Returns the members and offsets. */
@@ -47,7 +54,7 @@ public final class Group {
   }
 
   private GroupDescription waitUntil(String until, int members, Duration timeout) {
-    JsonObject request = fields("group", id, "until", until, "members", members);
+    JsonObject request = fields("group", id, "until", until, "members", members, "topics", topics);
     return new GroupDescription(control.call("groups/wait", request, timeout));
   }
 

@@ -215,7 +215,7 @@ public final class Weir implements AutoCloseable {
 
   /** Returns a handle for a consumer group, which need not exist yet. */
   public Group group(String id) {
-    return new Group(control("group()"), id);
+    return new Group(control("group()"), id, null);
   }
 
   /**

@@ -55,6 +55,27 @@ class ControlTest {
   }
 
   @Test
+  void faultsSkipAndCount(Weir kafka) throws Exception {
+    kafka.createTopic("orders", 1);
+    kafka.fault(FaultSpec.on("EndTxn").count()).remove();
+    Fault requests = kafka.fault(FaultSpec.on("Produce").count());
+    Fault fault = kafka.fault(FaultSpec.on("Produce").skip(1).error("NOT_ENOUGH_REPLICAS"));
+    try (KafkaProducer<String, String> producer = producer(kafka, "retry.backoff.ms", "10")) {
+      for (List<Integer> hits : List.of(List.of(1, 0), List.of(3, 1))) {
+        producer.send(new ProducerRecord<>("orders", "tea")).get();
+        assertEquals(hits, List.of(requests.hits(), fault.hits()));
+      }
+    }
+  }
+
+  @Test
+  void anUnknownFieldSuggestsANewerBinary(Weir kafka) {
+    FaultSpec spec = unused();
+    spec.fields.addProperty("future", true);
+    assertTrue(message(() -> kafka.fault(spec)).contains("older than this package"));
+  }
+
+  @Test
   void cleanCompacts(Weir kafka) {
     kafka.createTopic("orders", 1, Map.of("cleanup.policy", "compact"));
     kafka.produce("orders", "17", "tea");
@@ -79,6 +100,7 @@ class ControlTest {
       assertEquals("app", group.waitPositions().members().get(0).clientId());
       assertEquals(OptionalLong.of(1), group.waitCaughtUp().partitions().get(0).committed());
       assertContains("timed out", message(() -> group.waitCaughtUp(2, Duration.ofMillis(100))));
+      assertContains("timed out", message(() -> group.topics("typo").waitCaughtUp(0, Duration.ofMillis(100))));
       assertContains("nobody", message(() -> group.evict("nobody")));
       group.rebalance();
       group.rewind();
