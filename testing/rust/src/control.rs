@@ -24,6 +24,12 @@ impl Control {
         let url = format!("{}/{operation}?timeout_ms={}", self.0, timeout.as_millis());
         // The broker has to time out first, because its error says what it saw.
         rest::send_within(minreq::post(url).with_body(fields.to_string()), timeout + rest::TIMEOUT)
+            .map_err(|mut error| {
+                if error.0.contains("unknown field") {
+                    error.0 += "; the weir binary may be older than this package";
+                }
+                error
+            })
     }
 }
 

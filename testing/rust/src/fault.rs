@@ -62,6 +62,16 @@ impl FaultSpec {
         self.with("times", number)
     }
 
+    /// Lets so many matching requests pass first.
+    pub fn skip(self, number: u32) -> Self {
+        self.with("skip", number)
+    }
+
+    /// Only counts all matching requests in [`Fault::hits`], which may stay 0.
+    pub fn count(self) -> Self {
+        self.with("count", true).optional()
+    }
+
     /// Responds with an error, such as `NOT_ENOUGH_REPLICAS`, without doing the work.
     pub fn error(self, name: &str) -> Self {
         self.with("error", name)

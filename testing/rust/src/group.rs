@@ -14,13 +14,14 @@ pub struct Group<'a> {
     weir: &'a Weir,
     id: String,
     members: usize,
+    topics: Option<Value>,
     timeout: Duration,
 }
 
 impl Weir {
     /// Returns a handle for a consumer group, which need not exist yet.
     pub fn group(&self, id: &str) -> Group<'_> {
-        Group { weir: self, id: id.to_owned(), members: 0, timeout: control::TIMEOUT }
+        Group { weir: self, id: id.to_owned(), members: 0, topics: None, timeout: control::TIMEOUT }
     }
 }
 
@@ -28,6 +29,12 @@ impl Group<'_> {
     /// Makes the waits also wait for at least so many members.
     pub fn members(mut self, number: usize) -> Self {
         self.members = number;
+        self
+    }
+
+    /// Makes the waits cover exactly these topics, instead of those that the broker knows of.
+    pub fn topics(mut self, names: &[&str]) -> Self {
+        self.topics = Some(json!(names));
         self
     }
 
@@ -66,7 +73,10 @@ impl Group<'_> {
     }
 
     fn wait_until(&self, until: &str) -> Result<GroupDescription> {
-        let fields = json!({"until": until, "members": self.members});
+        let mut fields = json!({"until": until, "members": self.members});
+        if let Some(topics) = &self.topics {
+            fields["topics"] = topics.clone();
+        }
         GroupDescription::parse(&self.call("groups/wait", fields)?)
     }
 

@@ -98,6 +98,10 @@ fn a_group_is_described_and_disturbed() {
     let group = kafka.group("billing");
     assert_eq!(group.wait_positions().unwrap().members[0].client_id, "app");
     assert_eq!(group.wait_caught_up().unwrap().partitions[0].committed, Some(1));
+    assert_rejected(
+        group.clone().topics(&["typo"]).timeout(Duration::from_millis(100)).wait_caught_up(),
+        "timed out",
+    );
     let impatient = group.clone().members(2).timeout(Duration::from_millis(100));
     assert_rejected(impatient.wait_caught_up(), "timed out");
     assert_rejected(group.evict(Some("nobody")), "nobody");
@@ -270,4 +274,17 @@ fn a_failed_test_shows_the_findings() {
     }
     let found = &shared.findings().unwrap()[0];
     assert_eq!((&*found.name, found.group.as_deref()), ("starts-at-end", Some("billing")));
+}
+
+#[test]
+fn faults_skip_and_count() {
+    let spec = || FaultSpec::on(&["Produce"]).topic("counted");
+    KAFKA.fault(&spec().count()).unwrap().remove().unwrap();
+    let requests = KAFKA.fault(&spec().count()).unwrap();
+    let fault = KAFKA.fault(&spec().skip(1).error("NOT_ENOUGH_REPLICAS")).unwrap();
+    let producer = config(&KAFKA).create().unwrap();
+    for hits in [(1, 0), (3, 1)] {
+        send(&producer, "counted");
+        assert_eq!((requests.hits().unwrap(), fault.hits().unwrap()), hits);
+    }
 }
