@@ -15,7 +15,7 @@ KILLS     ?= 20
 ROUNDS    ?= 1 16 1 16
 # The suites of make soak. The default is all of them, which SUITES=list prints.
 SUITES    ?=
-MODULES   := . compat-tests bench
+MODULES   := . compat-tests bench testing/go testing/go/test
 
 # Older versions share their cache between checkouts, and then report the files of another checkout.
 GOLANGCI  ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0

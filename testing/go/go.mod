@@ -1,0 +1,3 @@
+module weir/testing/go
+
+go 1.21

@@ -1,0 +1,275 @@
+package weirtest
+
+import (
+	"testing"
+	"time"
+)
+
+// Kafka is a broker as one test uses it. An error fails the test and ends its goroutine, so call the
+// methods on that goroutine. [Broker.Call] returns errors instead.
+type Kafka struct {
+	*Broker
+	Timeout time.Duration // of each operation; 30 seconds by default
+
+	t testing.TB
+}
+
+// Start starts a broker, and stops it when the test ends.
+func Start(t testing.TB, o Options) *Kafka {
+	t.Helper()
+	b, err := Launch(o)
+	if err != nil {
+		t.Fatalf("weirtest: %v", err)
+	}
+	t.Cleanup(func() {
+		if err := b.Close(); err != nil {
+			t.Errorf("weirtest: the broker has failed: %v\n%s", err, b.Log())
+		}
+	})
+	return b.use(t, 0)
+}
+
+// Use gives a test a shared broker, without a reset. If the test fails, its output has the broker's log
+// and findings.
+func (b *Broker) Use(t testing.TB) *Kafka {
+	_, position := b.log.since(0)
+	return b.use(t, position)
+}
+
+func (b *Broker) use(t testing.TB, position int) *Kafka {
+	k := &Kafka{Broker: b, Timeout: 30 * time.Second, t: t}
+	t.Cleanup(func() {
+		if text, _ := b.log.since(position); t.Failed() && text != "" {
+			t.Logf("log of the Kafka broker:\n%s", text)
+		}
+		k.showFindings()
+	})
+	return k
+}
+
+// showFindings waits only briefly, and ignores errors: the broker may be stopped, frozen, or too old.
+func (k *Kafka) showFindings() {
+	var found struct{ Text string }
+	url := k.ControlURL + "/findings/list?timeout_ms=2000"
+	if k.t.Failed() && post(url, 3*time.Second, nil, &found) == nil && found.Text != "" {
+		k.t.Logf("findings of the Kafka broker:\n%s", found.Text)
+	}
+}
+
+// Fields are the fields of a request to the control API.
+type Fields map[string]any
+
+// Do is [Broker.Call], for the operations and fields that have no method.
+func (k *Kafka) Do(operation string, fields, result any) {
+	k.t.Helper()
+	if err := k.Call(operation, k.Timeout, fields, result); err != nil {
+		k.t.Fatalf("weirtest: %v", err)
+	}
+}
+
+// Reset removes all topics, records and faults, starts stopped brokers, and reloads the fixtures.
+func (k *Kafka) Reset() {
+	k.t.Helper()
+	k.reset("")
+}
+
+// ResetAllMembers is Reset, and also removes the group members that are still connected.
+func (k *Kafka) ResetAllMembers() {
+	k.t.Helper()
+	k.reset("?members=all")
+}
+
+// reset shows the findings of a failed test first, because it removes them.
+func (k *Kafka) reset(query string) {
+	k.t.Helper()
+	if k.ResetURL == "" {
+		k.t.Fatal("weirtest: this broker cannot be reset: it has no reset_url")
+	}
+	k.showFindings()
+	if err := post(k.ResetURL+query, time.Minute, nil, nil); err != nil {
+		k.t.Fatalf("weirtest: cannot reset the broker: %v", err)
+	}
+}
+
+// Topic is a topic to create. Zero values stand for the broker's defaults.
+type Topic struct {
+	Name              string            `json:"topic"`
+	Partitions        int32             `json:"partitions"`
+	ReplicationFactor int16             `json:"replication_factor"`
+	Config            map[string]string `json:"config"`
+}
+
+// CreateTopic creates a topic.
+func (k *Kafka) CreateTopic(topic Topic) {
+	k.t.Helper()
+	k.Do("topics/create", topic, nil)
+}
+
+// Header is a header of a record.
+type Header struct {
+	Key   string
+	Value []byte `json:"value_base64"`
+}
+
+// NewRecord is a record to write. By default, its key chooses the partition as in franz-go and Java.
+type NewRecord struct {
+	Key, Value []byte
+	Headers    []Header
+	Partition  *int32
+	Timestamp  *int64 // in milliseconds since 1970
+}
+
+// Written is the position of a record.
+type Written struct {
+	Partition int32
+	Offset    int64
+}
+
+// Produce writes records.
+func (k *Kafka) Produce(topic string, records ...NewRecord) []Written {
+	k.t.Helper()
+	var all []Fields
+	for _, r := range records {
+		headers := []Fields{}
+		for _, h := range r.Headers {
+			headers = append(headers, Fields{"name": h.Key, "valueBase64": h.Value})
+		}
+		all = append(all, Fields{"key_base64": r.Key, "value_base64": r.Value, "headerList": headers,
+			"partition": r.Partition, "timestamp": r.Timestamp})
+	}
+	var result struct{ Records []Written }
+	k.Do("records/write", Fields{"topic": topic, "records": all}, &result)
+	return result.Records
+}
+
+// Record is a record that was read.
+type Record struct {
+	Partition int32
+	Offset    int64
+	Timestamp int64  // in milliseconds since 1970
+	Key       []byte `json:"key_base64"`
+	Value     []byte `json:"value_base64"`
+	Headers   []Header
+}
+
+// Query selects the records to read.
+type Query struct {
+	Topic       string `json:"topic"`
+	Partition   *int32 `json:"partition"`   // nil for all
+	Count       int    `json:"count"`       // wait until there are so many records
+	Uncommitted bool   `json:"uncommitted"` // include aborted and open transactions
+	MissingOK   bool   `json:"missing_ok"`  // a topic that does not exist has no records
+}
+
+// Records returns the committed records of a topic, by partition and offset.
+func (k *Kafka) Records(topic string) []Record {
+	k.t.Helper()
+	return k.Read(Query{Topic: topic})
+}
+
+// Read is Records with options.
+func (k *Kafka) Read(q Query) []Record {
+	k.t.Helper()
+	var result struct{ Records []Record }
+	k.Do("records/read", q, &result)
+	return result.Records
+}
+
+// Clean runs retention and compaction on a topic now.
+func (k *Kafka) Clean(topic string) {
+	k.t.Helper()
+	k.Do("topics/clean", Fields{"topic": topic}, nil)
+}
+
+type waitRequest struct {
+	Group  string   `json:"group"`
+	Until  string   `json:"until"`
+	Topics []string `json:"topics,omitempty"`
+}
+
+// WaitPositions waits until a group will receive all later records of its topics, or of the given ones.
+func (k *Kafka) WaitPositions(group string, topics ...string) {
+	k.t.Helper()
+	k.Do("groups/wait", waitRequest{group, "positions", topics}, nil)
+}
+
+// WaitCaughtUp waits until a group has committed all records of its topics, or of the given ones.
+func (k *Kafka) WaitCaughtUp(group string, topics ...string) {
+	k.t.Helper()
+	k.Do("groups/wait", waitRequest{group, "caught_up", topics}, nil)
+}
+
+// Rebalance makes the members of a group join again.
+func (k *Kafka) Rebalance(group string) {
+	k.t.Helper()
+	k.Do("groups/rebalance", Fields{"group": group}, nil)
+}
+
+// Evict removes the members with a member id, instance id or client id, or all members for "".
+func (k *Kafka) Evict(group, member string) {
+	k.t.Helper()
+	k.Do("groups/evict", Fields{"group": group, "member": member}, nil)
+}
+
+// Rewind moves a group's offsets to the beginning, so that its records are delivered again.
+func (k *Kafka) Rewind(group string) {
+	k.t.Helper()
+	k.Do("groups/rewind", Fields{"group": group}, nil)
+}
+
+// AllBrokers can be given instead of a node id.
+const AllBrokers int32 = -1
+
+func oneOrAll(broker int32) *int32 {
+	if broker == AllBrokers {
+		return nil
+	}
+	return &broker
+}
+
+// StopBroker stops a broker, or [AllBrokers].
+func (k *Kafka) StopBroker(broker int32) {
+	k.t.Helper()
+	k.Do("brokers/stop", Fields{"broker": oneOrAll(broker)}, nil)
+}
+
+// CrashBroker is StopBroker without a controlled shutdown.
+func (k *Kafka) CrashBroker(broker int32) {
+	k.t.Helper()
+	k.Do("brokers/stop", Fields{"broker": oneOrAll(broker), "crash": true}, nil)
+}
+
+// StartBroker starts a stopped broker, or [AllBrokers], with the same ports and data.
+func (k *Kafka) StartBroker(broker int32) {
+	k.t.Helper()
+	k.Do("brokers/start", Fields{"broker": oneOrAll(broker)}, nil)
+}
+
+// MoveLeader makes a broker the leader of a partition.
+func (k *Kafka) MoveLeader(topic string, partition, broker int32) {
+	k.t.Helper()
+	k.Do("leaders/move", Fields{"topic": topic, "partition": partition, "broker": broker}, nil)
+}
+
+// FenceProducer fences a transactional producer, and aborts its open transaction.
+func (k *Kafka) FenceProducer(transactionalID string) {
+	k.t.Helper()
+	k.Do("producers/fence", Fields{"transactional_id": transactionalID}, nil)
+}
+
+// Finding is a problem of a client that the broker has detected.
+type Finding struct{ Name, Severity, Group, Topic, TransactionalID, Evidence, Fix string }
+
+// Findings returns the current findings. If some may be missing, it logs why.
+func (k *Kafka) Findings() []Finding {
+	k.t.Helper()
+	var result struct {
+		Findings []Finding
+		Gaps     []string
+	}
+	k.Do("findings/list", nil, &result)
+	for _, gap := range result.Gaps {
+		k.t.Logf("weirtest: findings may be missing from %s", gap)
+	}
+	return result.Findings
+}

@@ -1,0 +1,188 @@
+package test
+
+import (
+	"encoding/json"
+	"fmt"
+	"log"
+	"os"
+	"path/filepath"
+	"reflect"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	weirtest "weir/testing/go"
+)
+
+var shared *weirtest.Broker
+
+func TestMain(m *testing.M) {
+	var err error
+	if shared, err = weirtest.Launch(weirtest.Options{}); err != nil {
+		log.Fatal(err)
+	}
+	defer shared.Close()
+	m.Run()
+}
+
+func use(t testing.TB) *weirtest.Kafka {
+	kafka := shared.Use(t)
+	kafka.ResetAllMembers()
+	kafka.CreateTopic(weirtest.Topic{Name: "orders"})
+	return kafka
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func wantText(t *testing.T, got any, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(fmt.Sprint(got), part) {
+			t.Errorf("got %v, want %q", got, part)
+		}
+	}
+}
+
+func newClient(t *testing.T, b *weirtest.Broker, opts ...kgo.Opt) *kgo.Client {
+	client, err := kgo.NewClient(append(opts, kgo.SeedBrokers(b.Addrs()...), kgo.DefaultProduceTopic("orders"),
+		kgo.MetadataMinAge(10*time.Millisecond), kgo.HeartbeatInterval(100*time.Millisecond))...)
+	must(t, err)
+	t.Cleanup(client.Close)
+	return client
+}
+
+// recorder is a test whose failure is expected.
+type recorder struct {
+	testing.TB
+	output   string
+	failed   bool
+	cleanups []func()
+}
+
+func (r *recorder) Failed() bool              { return r.failed }
+func (r *recorder) Cleanup(f func())          { r.cleanups = append(r.cleanups, f) }
+func (r *recorder) Logf(f string, a ...any)   { r.output += fmt.Sprintf(f, a...) + "\n" }
+func (r *recorder) Errorf(f string, a ...any) { r.Logf(f, a...); r.failed = true }
+func (r *recorder) Fatalf(f string, a ...any) { r.Errorf(f, a...); runtime.Goexit() }
+
+func outputOf(t *testing.T, test func(testing.TB)) string {
+	r, done := &recorder{TB: t}, make(chan struct{})
+	go func() {
+		defer close(done)
+		test(r)
+	}()
+	<-done
+	for _, cleanup := range slices.Backward(r.cleanups) {
+		cleanup()
+	}
+	return r.output
+}
+
+func TestRecords(t *testing.T) {
+	kafka := use(t)
+	headers := []weirtest.Header{{Key: "id", Value: []byte{0xff}}, {Key: "none"}}
+	kafka.Produce("orders", weirtest.NewRecord{Key: []byte{}, Headers: headers, Timestamp: new(int64(5))})
+	want := []weirtest.Record{{Key: []byte{}, Headers: headers, Timestamp: 5}}
+	if got := kafka.Records("orders"); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+	kafka.Clean("orders")
+	wantText(t, len(kafka.Records("orders")), "0")
+	wantText(t, kafka.Produce("orders", weirtest.NewRecord{}), "[{0 1}]")
+	kafka.Reset()
+	wantText(t, len(kafka.Read(weirtest.Query{Topic: "orders", MissingOK: true})), "0")
+}
+
+func TestSkipAndCount(t *testing.T) {
+	kafka := use(t)
+	kafka.Inject(weirtest.Fault{Keys: []string{"EndTxn"}, Count: true}).Remove()
+	requests := kafka.Inject(weirtest.Fault{Keys: []string{"Produce"}, Count: true})
+	fault := kafka.Inject(weirtest.Fault{Keys: []string{"Produce"}, Skip: 1, LoseResponse: true, Delay: time.Microsecond})
+	producer := newClient(t, shared)
+	for _, hits := range []string{"[1 0]", "[3 1]"} {
+		must(t, producer.ProduceSync(t.Context(), kgo.StringRecord("tea")).FirstErr())
+		wantText(t, []int{requests.Hits(), fault.Hits()}, hits)
+	}
+}
+
+func TestGroup(t *testing.T) {
+	kafka := use(t)
+	consumer := newClient(t, shared, kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"))
+	kafka.WaitPositions("billing")
+	kafka.Produce("orders", weirtest.NewRecord{})
+	must(t, consumer.CommitRecords(t.Context(), consumer.PollFetches(t.Context()).Records()...))
+	kafka.WaitCaughtUp("billing")
+	wantText(t, outputOf(t, func(t testing.TB) {
+		impatient := shared.Use(t)
+		impatient.Timeout = 200 * time.Millisecond
+		impatient.WaitCaughtUp("billing", "typo")
+	}), "timed out")
+	kafka.Rebalance("billing")
+	kafka.Evict("billing", "kgo")
+	kafka.Rewind("billing")
+}
+
+func TestFailureShowsFindings(t *testing.T) {
+	wantText(t, outputOf(t, func(failing testing.TB) {
+		kafka := use(failing)
+		kafka.Produce("orders", weirtest.NewRecord{})
+		newClient(t, shared, kgo.ConsumerGroup("late"), kgo.ConsumeTopics("orders"),
+			kgo.ConsumeResetOffset(kgo.NewOffset().AtEnd()))
+		kafka.WaitPositions("late")
+		wantText(t, kafka.Findings(), "starts-at-end")
+		kafka.Inject(weirtest.Fault{Keys: []string{"EndTxn"}, Disconnect: true})
+	}), "never fired", "log of the Kafka broker", "findings of the Kafka broker", "starts-at-end")
+}
+
+func TestSecureCluster(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv("TMPDIR", dir)
+	t.Setenv("KAFKA_NUM_PARTITIONS", "invalid")
+	kafka := weirtest.Start(t, weirtest.Options{Nodes: 3, Secure: "sasl"})
+	wantText(t, kafka.Log(), "does not get the variable KAFKA_NUM_PARTITIONS")
+	kafka.CreateTopic(weirtest.Topic{Name: "orders", ReplicationFactor: 3})
+	kafka.MoveLeader("orders", 0, 2)
+	kafka.CrashBroker(2)
+	kafka.StartBroker(weirtest.AllBrokers)
+	auth := plain.Auth{User: kafka.Security.Username, Pass: kafka.Security.Password}
+	producer := newClient(t, kafka.Broker, kgo.SASL(auth.AsMechanism()), kgo.TransactionalID("shop"))
+	must(t, producer.BeginTransaction())
+	kafka.FenceProducer("shop")
+	producer.Close()
+	kafka.StopBroker(3)
+	must(t, kafka.Close())
+	if left, _ := filepath.Glob(filepath.Join(dir, "weir-*")); len(left) > 0 {
+		t.Errorf("the broker has left %v", left)
+	}
+}
+
+func TestLaunchErrors(t *testing.T) {
+	for want, options := range map[string]weirtest.Options{
+		"WEIR_BINARY":     {Binary: filepath.Join(os.TempDir(), "absent", "weir")},
+		"another program": {Binary: "echo"},
+		"num.partitions":  {Settings: map[string]string{"num.partitions": "many"}},
+	} {
+		_, err := weirtest.Launch(options)
+		wantText(t, err, want)
+	}
+}
+
+func TestConnect(t *testing.T) {
+	line, err := json.Marshal(shared)
+	must(t, err)
+	t.Setenv("WEIR_ADDRESSES", string(line))
+	b, err := weirtest.Connect()
+	must(t, err)
+	must(t, b.Close()) // leaves it running
+	wantText(t, b.Call("faults/add", time.Minute, weirtest.Fields{"future": true}, nil), "older than this package")
+}
