@@ -325,10 +325,11 @@ export class Weir {
     await this.stop();
   }
 
-  /** Makes the broker log its findings before they are lost: a failure may be reported only later. */
+  /** Adds the findings and facts to the log before they are lost: a failure may be reported only later. */
   async #logFindings(): Promise<void> {
-    if (this.controlUrl) {
-      await summary(this.controlUrl);
+    const text = this.controlUrl && (await summary(this.controlUrl));
+    if (text) {
+      this.#process?.addToLog(`earlier ${text.trimEnd()}`);
     }
   }
 

@@ -39,9 +39,7 @@ export class Process {
   ) {
     this.#child = child;
     createInterface(child.stderr).on("line", (line) => {
-      if (this.log.push(line) > linesKept) {
-        this.log.shift();
-      }
+      this.addToLog(line);
     });
   }
 
@@ -80,6 +78,12 @@ export class Process {
 
   get hasEnded(): boolean {
     return this.#child.exitCode !== null || this.#child.signalCode !== null;
+  }
+
+  addToLog(line: string): void {
+    if (this.log.push(line) > linesKept) {
+      this.log.shift();
+    }
   }
 
   /** The log with a heading. */

@@ -23,6 +23,7 @@ for (const method of ["reset", "stop"]) {
   test(`the log has the findings from before ${method}()`, () => {
     const { stderr } = run(`await weir.${method}(); await weir.stop(); process.exitCode = 1`);
     assert.match(stderr, /finding=starts-at-end group=billing/);
+    assert.match(stderr, /earlier findings of the Kafka broker:\nnotice starts-at-end/);
   });
 }
 

@@ -50,6 +50,7 @@ def test_own(kafka_broker):
     assert text.count("findings of the Kafka broker") == 1
     assert 'notice starts-at-end (group "billing", topic "orders"): The group had no' in text
     assert "finding=starts-at-end group=own" in text  # in the log, because the broker has ended
+    assert 'notice starts-at-end (group "own"' in text
 
 
 def test_broker_without_findings_is_silent(

@@ -386,7 +386,9 @@ class Weir:
             if self._process:
                 if self.control_url and self.control_url in _findings.urls:
                     _findings.urls.remove(self.control_url)
-                    _findings.summary(self.control_url)  # for the log, in case the test fails
+                    # The test may fail later, and the broker does not log facts.
+                    for line in _findings.summary(self.control_url).splitlines():
+                        self._process.log.add(line)
                 self._process.stop()
 
     def __enter__(self) -> Weir:
