@@ -141,7 +141,7 @@ func TestFailureShowsFindings(t *testing.T) {
 		kafka.WaitPositions("late")
 		wantText(t, kafka.Findings(), "starts-at-end")
 		kafka.Inject(weirtest.Fault{Keys: []string{"EndTxn"}, Disconnect: true})
-	}), "never fired", "log of the Kafka broker", "findings of the Kafka broker", "starts-at-end")
+	}), "never fired", "log of the Kafka broker", "findings of the Kafka broker", "starts-at-end", "nothing-committed")
 }
 
 func TestSecureCluster(t *testing.T) {

@@ -7,6 +7,10 @@ function run(end) {
   const script = `(async () => {
     const weir = await require("weir-testing").Weir.start();
     await require("./start-at-end.cjs")(weir, "billing");
+    const admin = new (require("kafkajs").Kafka)({ ...weir.clientConfig, logLevel: 0, retry: { retries: 0 } }).admin();
+    await admin.connect();
+    await admin.fetchTopicMetadata({ topics: ["biling"] }).catch(() => {});
+    await admin.disconnect();
     ${end}
   })()`;
   return spawnSync(process.execPath, ["--eval", script], { cwd: import.meta.dirname, encoding: "utf8", timeout: 120_000 });
@@ -16,6 +20,7 @@ test("a process that fails prints the findings", () => {
   const { status, stderr } = run(`throw new Error("own failure")`);
   assert.equal(status, 1, stderr);
   assert.match(stderr, /own failure/);
+  assert.match(stderr, /missing-topic/);
   assert.match(stderr, /findings of the Kafka broker:\nnotice starts-at-end \(group "billing", .*fromBeginning/);
 });
 
@@ -23,7 +28,7 @@ for (const method of ["reset", "stop"]) {
   test(`the log has the findings from before ${method}()`, () => {
     const { stderr } = run(`await weir.${method}(); await weir.stop(); process.exitCode = 1`);
     assert.match(stderr, /finding=starts-at-end group=billing/);
-    assert.match(stderr, /earlier findings of the Kafka broker:\nnotice starts-at-end/);
+    assert.match(stderr, /missing-topic/); // a fact, which the broker does not log
   });
 }
 

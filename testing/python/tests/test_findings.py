@@ -12,6 +12,7 @@ from weir_testing import Weir
 def start_at_end(kafka, group):
     kafka.produce("orders", "tea")
     with closing(Consumer({**kafka.client_config, "group.id": group})) as consumer:
+        consumer.list_topics("ordres", 60)
         consumer.subscribe(["orders"])
         for _ in range(1200):
             if consumer.poll(0.05) or consumer.assignment():
@@ -50,7 +51,7 @@ def test_own(kafka_broker):
     assert text.count("findings of the Kafka broker") == 1
     assert 'notice starts-at-end (group "billing", topic "orders"): The group had no' in text
     assert "finding=starts-at-end group=own" in text  # in the log, because the broker has ended
-    assert 'notice starts-at-end (group "own"' in text
+    assert text.count("missing-topic") == 2  # a fact, which the broker does not log
 
 
 def test_broker_without_findings_is_silent(

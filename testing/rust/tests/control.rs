@@ -249,6 +249,7 @@ fn start_at_end(kafka: &Weir) {
         assert!(consumer.poll(Duration::from_millis(50)).is_none());
     }
     kafka.group("billing").wait_positions().unwrap();
+    consumer.fetch_metadata(Some("ordres"), TIMEOUT).unwrap();
 }
 
 #[test]
@@ -270,6 +271,7 @@ fn a_failed_test_shows_the_findings() {
         let (passed, output) = run("failing_with_a_finding", &[("WEIR_ADDRESSES", &addresses)]);
         assert!(!passed);
         assert_contains(&output, "on purpose");
+        assert_contains(&output, "missing-topic");
         assert_contains(&output, "findings of the Kafka broker:\nnotice starts-at-end (group");
     }
     let found = &shared.findings().unwrap()[0];

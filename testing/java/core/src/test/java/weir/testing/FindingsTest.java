@@ -24,7 +24,9 @@ class FindingsTest {
   private static void startAtEnd(Weir kafka, String group) {
     Map<String, Object> config = kafka.clientConfig();
     config.put("group.id", group);
+    config.put("allow.auto.create.topics", false);
     try (var consumer = new KafkaConsumer<>(config, new StringDeserializer(), new StringDeserializer())) {
+      consumer.partitionsFor(group + "-typo");
       consumer.subscribe(List.of("orders"));
       for (int i = 0; i < 600; i++) {
         kafka.produce("orders", "tea");
@@ -84,6 +86,7 @@ class FindingsTest {
     String text = printed.toString();
     assertTrue(text.contains("notice starts-at-end (group \"billing\", topic \"orders\")"), text);
     assertTrue(text.contains("notice starts-at-end (group \"own\", topic \"orders\")"), text);
+    assertTrue(text.contains("billing-typo") && text.contains("own-typo"), text); // facts
     assertFalse(text.contains("(group \"passing\""), text);
   }
 }
