@@ -71,6 +71,16 @@ func (a *apis) Close() {
 	}
 }
 
+// backoffFor returns options for a caller's producers and consumers. Until it is closed, such a client requests
+// the metadata of a denied topic as often as it may. Admin clients must not get them: they would cache metadata
+// for as long.
+func backoffFor(who *web.Caller) []kgo.Opt {
+	if who.Allows == nil && who.Principal == web.Anonymous {
+		return nil
+	}
+	return []kgo.Opt{kgo.MetadataMinAge(250 * time.Millisecond)}
+}
+
 func (p *Proxy) open(place *web.Place) (*apis, error) {
 	all, who, registry := &apis{}, place.Caller(), p.config.Schemas(place)
 	var as []kgo.Opt
@@ -79,7 +89,8 @@ func (p *Proxy) open(place *web.Place) (*apis, error) {
 	}
 	if p.config.V2 != nil {
 		c := *p.config.V2
-		c.Client, c.Producer, c.Consumer = slices.Concat(c.Client, as), slices.Concat(c.Producer, as), slices.Concat(c.Consumer, as)
+		c.Client = slices.Concat(c.Client, as)
+		c.Producer, c.Consumer = slices.Concat(c.Producer, as, backoffFor(who)), slices.Concat(c.Consumer, as, backoffFor(who))
 		c.Schemas, c.Consumers, c.Owner = registry, p.consumers, ownerOf(place)
 		api, err := v2.New(c)
 		if err != nil {
@@ -90,7 +101,7 @@ func (p *Proxy) open(place *web.Place) (*apis, error) {
 	}
 	if p.config.V3 != nil {
 		c := *p.config.V3
-		c.Client, c.Schemas = slices.Concat(c.Client, as), registry
+		c.Client, c.Producer, c.Schemas = slices.Concat(c.Client, as), slices.Concat(c.Producer, backoffFor(who)), registry
 		api, err := v3.New(c)
 		if err != nil {
 			all.Close()

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const (
@@ -109,11 +109,14 @@ func (p *Producer) renew(ctx context.Context, d *Delivery) {
 	if !errors.Is(d.err, errNoPartition) {
 		p.Client.PurgeTopicsFromProducing(d.topic) // also frees the memory for a topic that is gone
 	}
-	found, err := kadm.NewClient(p.Client).Metadata(ctx, d.topic)
-	if err != nil {
+	q := kmsg.NewPtrMetadataRequest() // kadm could respond from the client's cache
+	q.Topics = []kmsg.MetadataRequestTopic{{Topic: &d.topic}}
+	q.AllowAutoTopicCreation = false
+	found, err := q.RequestWith(ctx, p.Client)
+	if err != nil || len(found.Topics) == 0 {
 		return
 	}
-	partitions := len(found.Topics[d.topic].Partitions) // 0 if there is no such topic
+	partitions := len(found.Topics[0].Partitions) // 0 if there is no such topic
 	if partitions > 0 && int(d.wanted) < partitions {
 		p.sendAgain(ctx, d)
 	}

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 type lagResource struct {
@@ -58,15 +56,14 @@ func (a *API) readLags(q *request) ([]*lagResource, error) {
 	case group == nil:
 		return nil, notFound("Consumer Group %s could not be found.", q.PathValue("group"))
 	}
-	admin := kadm.NewClient(a.producer.Client)
-	committed, err := admin.FetchOffsets(q.Context(), group.id)
+	committed, err := a.admin.FetchOffsets(q.Context(), group.id)
 	switch {
 	case err != nil:
 		return nil, err
 	case len(committed) == 0:
 		return nil, notFound("Consumer group offsets could not be found.")
 	}
-	ends, err := admin.ListCommittedOffsets(q.Context(), committed.Offsets().TopicsSet().Topics()...)
+	ends, err := a.admin.ListCommittedOffsets(q.Context(), committed.Offsets().TopicsSet().Topics()...)
 	if err != nil {
 		return nil, err
 	}

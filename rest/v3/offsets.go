@@ -2,8 +2,6 @@ package v3
 
 import (
 	"strconv"
-
-	"github.com/twmb/franz-go/pkg/kadm"
 )
 
 // offsetsResource says where the records of a partition begin and end.
@@ -40,12 +38,11 @@ func (a *API) getOffsets(q *request) (any, error) {
 		Topic:   topic,
 		ID:      p.Partition,
 	}
-	admin := kadm.NewClient(a.producer.Client)
-	starts, err := admin.ListStartOffsets(q.Context(), topic)
+	starts, err := a.admin.ListStartOffsets(q.Context(), topic)
 	if err != nil {
 		return nil, err
 	}
-	ends, err := admin.ListEndOffsets(q.Context(), topic)
+	ends, err := a.admin.ListEndOffsets(q.Context(), topic)
 	if err != nil {
 		return nil, err
 	}
