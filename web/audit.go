@@ -15,20 +15,22 @@ import (
 func Audited(log *audit.Log, e audit.Event, isChange bool, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		out := &statusWriter{w, http.StatusOK}
-		next.ServeHTTP(out, r)
-		e := e
+		request := audit.Request{Details: []string{e.Detail}}
+		next.ServeHTTP(out, r.WithContext(audit.WithRequest(r.Context(), &request)))
+		e, record := e, log.Change
 		e.Address = r.RemoteAddr
 		switch {
 		case out.status == http.StatusForbidden:
-			log.Denied(e)
+			record = log.Denied
+		case !isChange || request.OnlyValidates:
 			return
 		case out.status >= http.StatusInternalServerError:
 			e.Result, e.Reason = audit.Unknown, http.StatusText(out.status)
 		case out.status >= http.StatusMultipleChoices:
 			e.Result, e.Reason = audit.Failed, http.StatusText(out.status)
 		}
-		if isChange {
-			log.Change(e)
+		for _, e.Detail = range request.Details {
+			record(e)
 		}
 	})
 }

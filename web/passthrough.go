@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -28,12 +29,17 @@ type passThrough struct {
 	lastSeed  atomic.Int32 // has responded last
 	passwords []string     // mechanisms
 	claim     string       // of a token's user
+
+	mu sync.Mutex
+	// accepted has the mechanism that has last accepted a user's password. It is tried first, because brokers
+	// log each attempt with another one as a failed authentication.
+	accepted map[string]string
 }
 
 // PassThrough returns the Authenticator of a service that runs outside a broker. It reads a Kafka
 // client's configs except the credentials. dial, if not nil, replaces TCP and TLS.
 func PassThrough(get security.Setting, dial Dial) (Authenticator, error) {
-	p := &passThrough{client: connect.Client{ClientID: "weir"}, dial: dial}
+	p := &passThrough{client: connect.Client{ClientID: "weir"}, dial: dial, accepted: map[string]string{}}
 	if dial == nil {
 		p.dial = (&net.Dialer{Timeout: 10 * time.Second}).DialContext
 		if protocol, _ := get("security.protocol"); strings.HasSuffix(strings.ToUpper(protocol), "SSL") {
@@ -54,12 +60,32 @@ func PassThrough(get security.Setting, dial Dial) (Authenticator, error) {
 	if len(p.seeds) == 0 {
 		return nil, errors.New("bootstrap.servers is empty: set it to the host:port of a broker")
 	}
-	p.passwords = []string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"}
-	if i := slices.Index(p.passwords, connect.MechanismName(get)); i > 0 {
-		p.passwords[0], p.passwords[i] = p.passwords[i], p.passwords[0]
-	}
+	p.passwords = preferring(connect.MechanismName(get), []string{"SCRAM-SHA-512", "SCRAM-SHA-256", "PLAIN"})
 	p.claim, _ = get("sasl.oauthbearer.sub.claim.name")
 	return p, nil
+}
+
+// preferring returns the mechanisms with one of them moved to the front.
+func preferring(first string, all []string) []string {
+	if i := slices.Index(all, first); i > 0 {
+		return slices.Concat(all[i:i+1], all[:i], all[i+1:])
+	}
+	return all
+}
+
+func (p *passThrough) mechanismsFor(user string) []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return preferring(p.accepted[user], p.passwords)
+}
+
+func (p *passThrough) remember(user, mechanism string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.accepted) >= maxRemembered {
+		clear(p.accepted)
+	}
+	p.accepted[user] = mechanism
 }
 
 func (*passThrough) Methods() Methods { return Methods{Password: true, Token: true} }
@@ -73,7 +99,7 @@ func (p *passThrough) Authenticate(ctx context.Context, c Credentials) (*Caller,
 		who.Principal, who.User = p.ownerOf(c.Token)
 		who.Expires = oauth.ReadExpiry(c.Token)
 	case c.User != "" && c.Password != "" && !strings.ContainsRune(c.User+c.Password, 0):
-		for _, name := range p.passwords {
+		for _, name := range p.mechanismsFor(who.User) {
 			candidates = append(candidates, &security.Credentials{Mechanism: name, User: c.User, Password: c.Password})
 		}
 	case c.HasPassword():
@@ -91,6 +117,9 @@ func (p *passThrough) Authenticate(ctx context.Context, c Credentials) (*Caller,
 		who.Dial = p.dialWith(m)
 		err := p.try(ctx, who.Dial)
 		if err == nil {
+			if c.Token == "" {
+				p.remember(who.User, m.Name())
+			}
 			return who, nil
 		} else if e, ok := errors.AsType[*connect.MechanismError](err); ok {
 			offered = e.Offered
@@ -99,6 +128,9 @@ func (p *passThrough) Authenticate(ctx context.Context, c Credentials) (*Caller,
 		} else {
 			return nil, err
 		}
+	}
+	if rejection == nil && len(offered) == 0 { // no credentials would help
+		return nil, errors.New("the listener at bootstrap.servers offers no SASL mechanism: check that address and security.protocol")
 	}
 	if rejection == nil {
 		text := fmt.Sprintf("the brokers do not accept this kind of credentials: their mechanisms are %.200v", offered)
@@ -119,6 +151,14 @@ func (p *passThrough) ownerOf(token string) (principal, user string) {
 		if found := (oauth.Names{User: claim}).Read(token); found != nil {
 			user += fmt.Sprintf(" %s=%q", claim, found.Name)
 		}
+	}
+	// Brokers and proxies may authorize by these, so a token must not use the connections of a stronger one.
+	for _, claim := range []string{"groups", "roles", "permissions", "scope", "scp"} {
+		values := oauth.Names{Groups: claim}.ReadGroups(token)
+		if claim == "scope" || claim == "scp" {
+			values = strings.Fields(strings.Join(values, " "))
+		}
+		user += fmt.Sprintf(" %q", slices.Sorted(slices.Values(values)))
 	}
 	return "User:" + named.Name, user
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"weir/broker/brokertest"
+	"weir/internal/testwait"
 	"weir/security/securitytest"
 )
 
@@ -32,6 +34,8 @@ func checkSteps(t *testing.T, url string, steps ...restStep) {
 		}
 		if strings.Contains(x.body, "value_schema") {
 			q.Header.Set("Content-Type", "application/vnd.kafka.avro.v2+json")
+		} else if strings.HasPrefix(path, "/v3/") {
+			q.Header.Set("Content-Type", "application/json")
 		} else if x.body != "" {
 			q.Header.Set("Content-Type", "application/vnd.kafka.json.v2+json")
 		}
@@ -159,4 +163,34 @@ func TestStandaloneRESTPassesOnTokens(t *testing.T) {
 	if log := stop(); strings.Contains(log, renewed[:40]) {
 		t.Errorf("the log has a token:\n%s", log)
 	}
+}
+
+func TestStandaloneRESTAudit(t *testing.T) {
+	t.Parallel()
+	b := startSecuredBroker(t, demands{password: true})
+	url, stop := startRESTFor(t, &ephemeralProcess{addresses: b.addresses}, "client.security.protocol=SASL_SSL", "http.trusted.proxies=127.0.0.1",
+		"client.ssl.truststore.type=PEM", "client.ssl.truststore.location="+b.ca.File, "client.ssl.endpoint.identification.algorithm=")
+	admin, post := "admin:"+anyPassword, "POST /v3/clusters/"+must(b.BrokerMetadata(t.Context())).Cluster
+	checkSteps(t, url, []restStep{ // each address is authenticated separately
+		{admin, "192.0.2.1", post + "/topics", `{"topic_name":"payroll"}`, 201, ""},
+		{admin, "192.0.2.2", post + "/topics", `{"topic_name":"dry","validate_only":true}`, 200, ""},
+		{admin, "192.0.2.3", post + "/topics/payroll/configs:alter", `{"data":[{"name":"retention.ms","value":"1"}],"validate_only":true}`, 204, ""},
+		{admin, "192.0.2.4", post + "/acls", `{"resource_type":"TOPIC","resource_name":"t","pattern_type":"LITERAL",` +
+			`"principal":"User:bob","host":"*","operation":"READ","permission":"ALLOW"}`, 201, ""},
+	}...)
+	if log := stop(); strings.Count(log, "administrative change") != 2 || !strings.Contains(log, "Topic:payroll") || !strings.Contains(log, "User:bob") {
+		t.Errorf("the log does not name exactly the two changes:\n%s", log)
+	}
+	b.admin.expect("POST", b.addresses["control_url"]+"/brokers/stop", "{}", 200, "") // writes the summaries
+	testwait.Condition(t, "the stop is logged", func() bool { return strings.Contains(b.log(), "listener=control") })
+	if regexp.MustCompile(`authentication failed.* count=`).MatchString(b.log()) {
+		t.Errorf("the proxy repeats mechanisms that have rejected the user:\n%s", b.log())
+	}
+}
+
+func TestStandaloneRESTExplainsListenerWithoutSASL(t *testing.T) {
+	t.Parallel()
+	url, stop := startRESTFor(t, &ephemeralProcess{addresses: map[string]string{"bootstrap_servers": brokertest.Start(t).Addr()}})
+	defer stop()
+	checkSteps(t, url, restStep{"admin:a", "", "GET /topics", "", 503, "offers no SASL mechanism"})
 }

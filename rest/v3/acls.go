@@ -2,6 +2,7 @@ package v3
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"net/http"
 	"net/url"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/audit"
 	"weir/rest/cluster"
 )
 
@@ -267,7 +269,10 @@ func (a *API) createACLs(q *request, all []*aclFields) error {
 		return err
 	}
 	r := kmsg.NewPtrCreateACLsRequest()
+	var details []string
 	for _, f := range all {
+		details = append(details, fmt.Sprintf("%s %s pattern=%s host=%s principal=%s %s:%s",
+			f.permission, f.operation, f.pattern, f.host, f.principal, f.kind, f.name))
 		c := kmsg.NewCreateACLsRequestCreation()
 		c.ResourceType, c.ResourceName = f.kind, f.name
 		c.ResourcePatternType = f.pattern
@@ -275,6 +280,7 @@ func (a *API) createACLs(q *request, all []*aclFields) error {
 		c.Operation, c.PermissionType = f.operation, f.permission
 		r.Creations = append(r.Creations, c)
 	}
+	audit.Describe(q.Context(), audit.Request{Details: details})
 	resp, err := r.RequestWith(q.Context(), a.producer.Client)
 	if err != nil {
 		return err

@@ -8,10 +8,12 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/audit"
 	"weir/rest/cluster"
 )
 
@@ -352,6 +354,11 @@ func (a *API) changeConfigs(q *request) (any, error) {
 	if body.Data == nil {
 		return nil, missingField("data")
 	}
+	var names []string
+	for _, change := range body.Data {
+		names = append(names, change.Name)
+	}
+	audit.Describe(q.Context(), audit.Request{Details: []string{strings.Join(names, ",")}, OnlyValidates: body.Validate})
 	all, err := a.readConfigs(q, o)
 	if err != nil {
 		return nil, err

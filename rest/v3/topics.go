@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/audit"
 	"weir/rest/cluster"
 )
 
@@ -91,6 +92,7 @@ func (a *API) createTopic(q *request) (any, error) {
 	if err := q.readBody(&body, invalidPayload("Request body is empty. Data is required.")); err != nil {
 		return nil, err
 	}
+	audit.Describe(q.Context(), audit.Request{Details: []string{audit.Resource("Topic", body.Name)}, OnlyValidates: body.Validate})
 	if body.Name == "" {
 		return nil, missingField("topic_name")
 	}
