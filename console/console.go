@@ -125,9 +125,7 @@ func New(c Config) (*Console, error) {
 	if err != nil {
 		return nil, err
 	}
-	if c.schemasTransport, err = remote.NewTransport(c.Client, "schema.registry."); err != nil {
-		return nil, err
-	}
+	c.schemasTransport = remote.NewTransportOrWarn(c.Client, "schema.registry.", c.Log.Warn)
 	c.schemas = newRegistry(c)
 	if c.OIDC != nil && public.Host == "" {
 		return nil, errors.New("OpenID Connect needs the console's URL, with its scheme and host")

@@ -2,6 +2,7 @@ package web
 
 import (
 	"log/slog"
+	"strings"
 
 	"weir/security"
 )
@@ -23,4 +24,13 @@ func OpenSSL(service string, get security.Setting, log *slog.Logger) (*security.
 		log.Warn(note)
 	}
 	return ssl, nil
+}
+
+// WarnIfUnverified warns if a port's ssl.* configs require client certificates, but it has addresses
+// without TLS.
+func WarnIfUnverified(log *slog.Logger, get security.Setting, plain []string) {
+	if asks, _ := get("ssl.client.auth"); strings.EqualFold(asks, "required") && len(plain) > 0 {
+		log.Warn("ssl.client.authentication=REQUIRED does not protect addresses without TLS: use only https addresses",
+			"address", strings.Join(plain, ","))
+	}
 }

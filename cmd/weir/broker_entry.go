@@ -122,6 +122,7 @@ func (e *entry) warnOfTrust(prefix string, get security.Setting, listener string
 func (e *entry) secure(c *web.Config, prefix string) error {
 	c.Addresses, c.SecuredAddresses = e.settings.HTTPAddresses(prefix+"listeners"), e.settings.HTTPSAddresses(prefix+"listeners")
 	c.Proxies, c.Audit = e.proxies, e.audit
+	web.WarnIfUnverified(e.log, confluent.ReadTLS(e.settings.Below(prefix)).Lookup, c.Addresses)
 	if len(c.SecuredAddresses) == 0 {
 		return nil
 	}

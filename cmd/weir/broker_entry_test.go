@@ -147,3 +147,21 @@ func TestInMemoryConnectionsAreOrdinary(t *testing.T) {
 	b.admin.expect("POST", b.addresses["control_url"]+"/faults/add", `{"keys":["Produce"],"topic":"t","error":"TOPIC_AUTHORIZATION_FAILED"}`, 200, "")
 	b.admin.expect("POST", topic, `{"records":[{"value":1}]}`, 403, "40301")
 }
+
+// Configs that cannot take effect get a warning, and all services still start.
+func TestUnusableConfigsOfServices(t *testing.T) {
+	t.Parallel()
+	b := startSecuredBroker(t, demands{password: true},
+		"confluent.schema.registry.url=http://127.0.0.1:1", "confluent.bearer.auth.credentials.source=CUSTOM",
+		"schema.registry.url=http://127.0.0.1:1", "schema.registry.bearer.auth.credentials.source=STATIC_TOKEN",
+		"rest.listeners=127.0.0.1:0", "rest.ssl.client.authentication=REQUIRED",
+		"schema.registry.listeners=http://127.0.0.1:0", "schema.registry.ssl.client.authentication=REQUIRED")
+	b.admin.expect("GET", b.addresses["console_url"]+"/groups", "", 200, "")
+	b.admin.expect("GET", b.addresses["rest_url"]+"/topics", "", 200, "")
+	testwait.Condition(t, "each service warns", func() bool {
+		return strings.Count(b.log(), "ignoring the TLS and token configs") == 3 && strings.Count(b.log(), "does not protect addresses") == 2
+	})
+	if strings.Contains(b.log(), "does not support these configs") {
+		t.Errorf("the registry reports the configs of its clients:\n%s", b.log())
+	}
+}

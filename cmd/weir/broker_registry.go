@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"strings"
 
@@ -133,6 +134,9 @@ func readRegistry(s *config.Static) (*confluent.Registry, error) {
 			values[registryPrefix+name] = value
 			delete(values, name)
 		}
+	}
+	if s.IsSet("schema.registry.url") || s.IsSet("rest.schema.registry.url") { // see registryClientConfigs
+		maps.DeleteFunc(values, func(name, _ string) bool { return strings.HasPrefix(name, "bearer.auth.") })
 	}
 	settings, err := confluent.ReadRegistry(values)
 	if err != nil {

@@ -64,9 +64,7 @@ func brokerRESTSetup(s *config.Static, now *running, log *slog.Logger) (*restSet
 		}
 	}
 	if setup.registry != nil {
-		if setup.registryTransport, err = remote.NewTransport(registryClientConfigs(s), registryPrefix); err != nil {
-			return nil, err
-		}
+		setup.registryTransport = remote.NewTransportOrWarn(registryClientConfigs(s), registryPrefix, log.Warn)
 	} else if own := now.registry; own != nil {
 		setup.registry = []string{ownRegistryURL}
 		setup.registryAs = func(p *web.Place) http.RoundTripper { return own.Transport(p.Caller()) }

@@ -37,6 +37,9 @@ func (s *restSetup) resolveSecurity(all, kafka client.Properties, environ []stri
 		return err
 	}
 	gate := web.GateConfig{Service: "rest", Realm: login.Realm, Audit: s.audit}
+	if strings.TrimSpace(kafka["sasl.jaas.config"]) == "" { // --set can only empty a file's value
+		delete(kafka, "sasl.jaas.config")
+	}
 	if s.passesOn = kafka.LacksCredentials(); s.passesOn {
 		gate.Authenticator, err = passOn(login, kafka)
 	} else {
@@ -61,10 +64,15 @@ func allLoopback(addresses []string) bool {
 func (s *restSetup) resolvePort(own confluent.Settings) (err error) {
 	s.port = web.Config{Addresses: s.settings.HTTPAddresses(restListeners),
 		SecuredAddresses: s.settings.HTTPSAddresses(restListeners), Audit: s.audit}
+	stores := confluent.ReadTLS(own)
+	if len(stores) > 0 && len(s.port.SecuredAddresses) == 0 {
+		s.log.Warn("the configs ssl.* have no effect without an https address; those for Kafka begin with client.ssl")
+	}
+	web.WarnIfUnverified(s.log, stores.Lookup, s.port.Addresses)
 	if s.port.Proxies, err = readProxies(own.List(trustedProxies)); err != nil || len(s.port.SecuredAddresses) == 0 {
 		return err
 	}
-	ssl, err := web.OpenSSL("the REST proxy", confluent.ReadTLS(own).Lookup, s.log)
+	ssl, err := web.OpenSSL("the REST proxy", stores.Lookup, s.log)
 	if err == nil {
 		s.port.TLS, err = ssl.Server()
 	}
@@ -88,6 +96,8 @@ func (s *restSetup) shareUser(login confluent.Login, own confluent.Settings, kaf
 		if users.Passwords, err = realm.Open(serviceLoginFile(environ, "KAFKAREST_OPTS"), login.Realm, login.Roles, s.log); err != nil {
 			return nil, err
 		}
+	} else if login.Realm != "" || len(login.Roles) > 0 {
+		s.log.Warn("authentication.realm and authentication.roles have no effect: to require passwords, set authentication.method=BASIC")
 	}
 	if hasIdentity(kafka) {
 		s.log.Warn("all callers of the REST proxy share the permissions of its Kafka user. With SASL, remove that user's " +
@@ -103,10 +113,8 @@ func hasIdentity(p client.Properties) bool {
 }
 
 // resolveRegistry takes the configs with which weir rest authenticates to its registry out of all.
-func (s *restSetup) resolveRegistry(all client.Properties) (err error) {
-	if s.registryTransport, err = remote.NewTransport(all, registryPrefix); err != nil {
-		return err
-	}
+func (s *restSetup) resolveRegistry(all client.Properties) {
+	s.registryTransport = remote.NewTransportOrWarn(all, registryPrefix, s.log.Warn)
 	maps.DeleteFunc(all, func(name, _ string) bool {
 		return strings.HasPrefix(name, registryPrefix+"ssl.") || strings.HasPrefix(strings.TrimPrefix(name, registryPrefix), "bearer.auth.")
 	})
@@ -120,7 +128,6 @@ func (s *restSetup) resolveRegistry(all client.Properties) (err error) {
 		s.log.Warn("all callers of the REST proxy share its user at the schema registry: to pass on their own " +
 			"credentials, set " + source + "=SASL_INHERIT")
 	}
-	return nil
 }
 
 // asCaller sends the password or token of a place's caller.

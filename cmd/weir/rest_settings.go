@@ -100,9 +100,7 @@ func (f *restFlags) resolve(log *slog.Logger, isGiven func(flag string) bool) (*
 	if err := s.resolveSecurity(all, shared, f.environ); err != nil {
 		return nil, err
 	}
-	if err := s.resolveRegistry(all); err != nil {
-		return nil, err
-	}
+	s.resolveRegistry(all)
 	return s, s.resolveClients(all, shared)
 }
 
@@ -226,7 +224,8 @@ func (s *restSetup) resolveProducer(own, shared client.Properties) error {
 		kgo.ProducerBatchMaxBytes(int32(size)),
 		kgo.ProducerLinger(time.Duration(linger) * time.Millisecond),
 	})
-	return err
+	// The proxy replaces the delivery timeout.
+	return cmp.Or(err, kgo.ValidateOpts(append(slices.Clip(s.producer), kgo.RecordDeliveryTimeout(0))...))
 }
 
 func (s *restSetup) resolveConsumer(own, shared client.Properties) error {

@@ -154,6 +154,7 @@ func TestRESTSettings(t *testing.T) {
 		"consumer.request.timeout.ms=x":     "consumer.request.timeout.ms=x: must be",
 		"fetch.min.bytes=10000001":          "fetch.min.bytes=10000001: must be",
 		"consumer.auto.offset.reset=newest": "auto.offset.reset",
+		"producer.linger.ms=100000":         "linger",
 		"producer.acks=2":                   "acks",
 		"client.security.protocol=x":        "security.protocol",
 		"nothing":                           "must be key=value",
@@ -162,6 +163,25 @@ func TestRESTSettings(t *testing.T) {
 		_, err := f.resolve(slog.New(slog.DiscardHandler), none)
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: the error is %v", set, err)
+		}
+	}
+}
+
+// Configs that cannot take effect get a warning, and do not keep the proxy from starting.
+func TestRESTWarnings(t *testing.T) {
+	for sets, want := range map[string]string{
+		"schema.registry.bearer.auth.credentials.source=CUSTOM":      "CUSTOM is not supported",
+		"schema.registry.ssl.truststore.location=":                   "ignoring the TLS and token configs",
+		"ssl.client.authentication=REQUIRED":                         "does not protect addresses without TLS",
+		"ssl.truststore.location=ca.pem":                             "no effect without an https address",
+		"authentication.roles=admin":                                 "set authentication.method=BASIC",
+		"client.security.protocol=SASL_SSL client.sasl.jaas.config=": "passwords can be read",
+	} {
+		var log strings.Builder
+		f := restFlags{sets: strings.Fields(sets), server: "127.0.0.1:9092", listen: ":8082"}
+		_, err := f.resolve(slog.New(slog.NewTextHandler(&log, nil)), func(string) bool { return false })
+		if err != nil || !strings.Contains(log.String(), want) {
+			t.Errorf("%s: %v, and the log lacks %q: %s", sets, err, want, &log)
 		}
 	}
 }

@@ -58,6 +58,16 @@ func NewTransport(configs map[string]string, prefix string) (http.RoundTripper, 
 	return &bearer{transport, token, own["bearer.auth.logical.cluster"], own["bearer.auth.identity.pool.id"]}, nil
 }
 
+// NewTransportOrWarn is like NewTransport, but ignores all of the configs if one is unusable. Files for
+// Confluent's programs may name plugins or stores that the registry does not require, and must keep working.
+func NewTransportOrWarn(configs map[string]string, prefix string, warn func(message string, args ...any)) http.RoundTripper {
+	transport, err := NewTransport(configs, prefix)
+	if err != nil {
+		warn("ignoring the TLS and token configs for the schema registry: " + err.Error())
+	}
+	return transport
+}
+
 // SendsToken reports whether a result of NewTransport authenticates with a bearer token.
 func SendsToken(t http.RoundTripper) bool {
 	_, ok := t.(*bearer)

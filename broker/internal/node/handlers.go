@@ -129,7 +129,7 @@ func (sv *serving) newAPI() *api.Server {
 			Log:      sv.log,
 		}),
 		Observer:       sv.newObserver(),
-		Schemas:        sv.schemas,
+		Schemas:        openSchemaRegistry(sv.settings, &sv.cfg, sv.log),
 		Stale:          sv.cfg.Stale,
 		Now:            sv.cfg.Now,
 		Log:            sv.loggers.Logger(logging.Requests),

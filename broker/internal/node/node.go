@@ -81,10 +81,7 @@ func (n *Node) openPorts(ctx context.Context) error {
 
 // startInCluster opens the data of a broker that accepts connections, finds or founds its cluster,
 // and lets the broker serve clients.
-func (n *Node) startInCluster(unlimited context.Context) (err error) {
-	if n.serving.schemas, err = openSchemaRegistry(n.settings, &n.cfg, n.log); err != nil {
-		return err
-	}
+func (n *Node) startInCluster(unlimited context.Context) error {
 	ctx, cancel := n.cluster.limitRegistration(unlimited)
 	defer func() { cancel() }()
 	founding, err := n.cluster.findClusterWithKafka(ctx)

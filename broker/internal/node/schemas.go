@@ -11,7 +11,7 @@ import (
 
 // openSchemaRegistry returns a client of the schema registry that knows the schema ids in records,
 // or nil if there is none.
-func openSchemaRegistry(s *config.Static, own *Config, log *slog.Logger) (_ api.SchemaRegistry, err error) {
+func openSchemaRegistry(s *config.Static, own *Config, log *slog.Logger) api.SchemaRegistry {
 	prefix := "confluent." // of the configs for TLS and tokens
 	c := lookup.Config{
 		URLs: s.List("confluent.schema.registry.url"),
@@ -27,12 +27,10 @@ func openSchemaRegistry(s *config.Static, own *Config, log *slog.Logger) (_ api.
 		c.User = s.String("schema.registry.basic.auth.user.info")
 	}
 	if len(c.URLs) == 0 {
-		return nil, nil
+		return nil
 	}
 	if prefix != "" {
-		if c.Transport, err = remote.NewTransport(s.Below(""), prefix); err != nil {
-			return nil, err
-		}
+		c.Transport = remote.NewTransportOrWarn(s.Below(""), prefix, log.Warn)
 	}
-	return lookup.New(c), nil
+	return lookup.New(c)
 }

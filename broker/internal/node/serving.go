@@ -25,7 +25,6 @@ type serving struct {
 	cluster *cluster
 
 	authorizer  api.Authorizer
-	schemas     api.SchemaRegistry // may be nil
 	logins      *login.Logins
 	listeners   []*server.Listener
 	server      *server.Server

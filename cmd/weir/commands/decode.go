@@ -81,10 +81,9 @@ func connectRegistry(s Schemas, p client.Properties, warnings io.Writer) (*schem
 		return nil, errors.New("no schema registry is configured: add --schema-registry http://registry:8081, or set " +
 			"schema.registry.url in the --command-config file")
 	}
-	var err error
-	if config.Transport, err = remote.NewTransport(p, "schema.registry."); err != nil {
-		return nil, err
-	}
+	config.Transport = remote.NewTransportOrWarn(p, "schema.registry.", func(message string, _ ...any) {
+		fmt.Fprintln(warnings, "warning:", message)
+	})
 	const issuer = "bearer.auth.issuer.endpoint.url"
 	weburl.WarnIfClearText(warnings, "the OAuth client's credentials", cmp.Or(p["schema.registry."+issuer], p[issuer]))
 	for _, url := range config.URLs {

@@ -97,6 +97,7 @@ func (s *Server) listeners() (c web.Config, err error) {
 			c.Addresses = append(c.Addresses, l.Address)
 		}
 	}
+	web.WarnIfUnverified(s.Log, s.Settings.TLS.Lookup, c.Addresses)
 	if s.SSL != nil || len(s.Settings.TLS) == 0 && len(c.SecuredAddresses) == 0 {
 		return c, nil
 	}
