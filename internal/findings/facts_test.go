@@ -138,3 +138,13 @@ func TestRejectionsAreLoggedAtALimitedRate(t *testing.T) {
 		}
 	}
 }
+
+func TestChurnNamesTheTopicOfMostProducers(t *testing.T) {
+	s := newScene(t)
+	s.NoteProducerUse(s.now, ProducerUse{ID: -1, Client: rdClient, Topic: "audit", Records: 1, IsClosed: true})
+	for id := range int64(100) {
+		s.NoteProducerUse(s.now, ProducerUse{ID: id, Client: rdClient, Topic: "orders", Records: 1, IsClosed: true})
+	}
+	s.EvaluateProducers(s.now, 0)
+	s.want("producer-churn", `topic "orders"`)
+}

@@ -56,9 +56,11 @@ func (r *Rules) NoteProducerUse(now time.Time, u ProducerUse) {
 // else happens.
 func (r *Rules) EvaluateProducers(now time.Time, settle time.Duration) (again bool) {
 	type tally struct {
-		all, finished   int
-		last            time.Time
-		topic, clientID string
+		all, finished int
+		last          time.Time
+		byTopic       map[string]int
+		topic         string // of the most producers
+		clientID      string
 		// isNumbered is set if a library has counted the producers, which it does within a process.
 		isNumbered bool
 	}
@@ -73,9 +75,14 @@ func (r *Rules) EvaluateProducers(now time.Time, settle time.Duration) (again bo
 		t := families[p.family]
 		t.all++
 		if quiet := now.Sub(p.last); quiet >= r.times.Stall || p.isClosed && quiet >= settle {
-			t.isNumbered = t.isNumbered || id >= 0 && t.finished > 0 && t.clientID != p.clientID
-			t.finished, t.clientID = t.finished+1, p.clientID
-			if t.topic == "" || p.topic < t.topic {
+			if t.finished++; id >= 0 {
+				t.isNumbered, t.clientID = t.isNumbered || t.clientID != "" && t.clientID != p.clientID, p.clientID
+			}
+			if t.byTopic == nil {
+				t.byTopic = map[string]int{}
+			}
+			t.byTopic[p.topic]++
+			if n, most := t.byTopic[p.topic], t.byTopic[t.topic]; n > most || n == most && p.topic < t.topic {
 				t.topic = p.topic
 			}
 			if p.last.After(t.last) {
