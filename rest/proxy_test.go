@@ -64,6 +64,7 @@ func TestStreamEndsWhenItsUserIsRevoked(t *testing.T) {
 		defer resp.Body.Close()
 		time.Sleep(5 * time.Minute) // a valid user's stream survives many checks
 		sendRecord(nc)
+		time.Sleep(time.Second) // the record is produced, and the check that is due now has ended
 
 		user.revoked.Store(true)
 		_ = nc.SetReadDeadline(time.Now().Add(time.Minute))

@@ -85,8 +85,9 @@ func TestStartElsewhere(t *testing.T) {
 		w.log.olderTo = 10
 		w.join("a")
 		f := w.fetch("a", 10)
-		f.Read()
-		f.Wait(t.Context(), time.Second)
+		if !f.Read() { // the partition loads concurrently, and may be ready in time
+			f.Wait(t.Context(), time.Second)
+		}
 		w.got(f, 10, 19, 1)
 	})
 }
