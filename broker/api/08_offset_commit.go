@@ -19,6 +19,7 @@ import (
 //     Kafka creates an empty one.
 //   - Version 0 also commits to the group coordinator. Kafka 3.9 rejects it without ZooKeeper.
 
+// offsetCommit does not store offsets from before a reset: see staleCommits.
 func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, error) {
 	out := new(commits) // first the partitions that are answered without the coordinator
 	conn := s.observed(c)
@@ -50,12 +51,13 @@ func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, er
 		}
 	}
 	q.Topics = kept
-	if len(kept) == 0 {
+	if len(kept) == 0 && len(out.stale) == 0 {
 		return out.offsets(q), nil
 	}
 	call := newCoordinatorCall(1)
 	call.runInGroup(s, 0, q.Group, func(machine *group.Machine, now int64,
 		token coordinator.Token) coordinator.Effects {
+		filter.checkMember(machine, q.Generation)
 		if filter.isInterrupted() {
 			out.refuseOffsets(q.Topics, protocol.None)
 			q.Topics = nil
@@ -65,6 +67,7 @@ func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, er
 	return call.respond(func(outcomes []operationResult) Response {
 		o := &outcomes[0]
 		if o.code != protocol.None {
+			out.rejectStale(o.code)
 			out.refuseOffsets(q.Topics, o.code)
 			return out.offsets(q)
 		}

@@ -22,6 +22,7 @@ import (
 func txnOffsetCommit(s *Server, c *Call, q *kmsg.TxnOffsetCommitRequest) (Response, error) {
 	out := new(commits)
 	refuse := func(code protocol.Code) Response {
+		out.rejectStale(code)
 		out.refuseTxnOffsets(q.Topics, code)
 		return out.txnOffsets(q)
 	}
@@ -56,7 +57,7 @@ func txnOffsetCommit(s *Server, c *Call, q *kmsg.TxnOffsetCommitRequest) (Respon
 		}
 	}
 	q.Topics = kept
-	if len(kept) == 0 && !out.hasStale { // otherwise the group still joins the transaction, which EndTxn needs
+	if len(kept) == 0 && len(out.stale) == 0 { // otherwise the group still joins the transaction, which EndTxn needs
 		return out.txnOffsets(q), nil
 	}
 	if q.Group == "" {
@@ -70,6 +71,7 @@ func txnOffsetCommit(s *Server, c *Call, q *kmsg.TxnOffsetCommitRequest) (Respon
 		}
 		call.runInPartition(s, 0, id.Partition,
 			func(machine *group.Machine, now int64, token coordinator.Token) coordinator.Effects {
+				filter.checkMember(machine, q.Generation)
 				return s.commitTxnOffsets(machine, now, token, q, id, guard)
 			})
 	})

@@ -14,10 +14,13 @@ import (
 // are refused at once first, then those that the group coordinator answers. Each topic appears
 // once.
 type commits struct {
-	topics   []kmsg.OffsetCommitResponseTopic
-	places   topicPlaces
-	hasStale bool // see staleCommits
+	topics []kmsg.OffsetCommitResponseTopic
+	places topicPlaces
+	stale  []commitPlace // see staleCommits
 }
+
+// commitPlace has the indexes of a partition in commits.topics.
+type commitPlace struct{ topic, partition int }
 
 // topic returns a topic of the response, and adds it if needed.
 func (c *commits) topic(name string, id [16]byte) *kmsg.OffsetCommitResponseTopic {
@@ -38,6 +41,20 @@ func (c *commits) add(name string, id [16]byte, partition int32, code protocol.C
 		Partition: partition,
 		ErrorCode: int16(code),
 	})
+}
+
+// addStale adds a partition that succeeds without being stored, unless rejectStale follows.
+func (c *commits) addStale(name string, id [16]byte, partition int32) {
+	c.add(name, id, partition, protocol.None)
+	i := c.places.indexOf(name, id, len(c.topics))
+	c.stale = append(c.stale, commitPlace{i, len(c.topics[i].Partitions) - 1})
+}
+
+// rejectStale gives the stale partitions an error that applies to the whole request.
+func (c *commits) rejectStale(code protocol.Code) {
+	for _, at := range c.stale {
+		c.topics[at.topic].Partitions[at.partition].ErrorCode = int16(code)
+	}
 }
 
 // refuseOffsets refuses all partitions of an OffsetCommit.

@@ -8,6 +8,7 @@ import (
 	"weir/broker/fetch"
 	"weir/broker/stale"
 	"weir/controller"
+	"weir/coordinator/group"
 	"weir/protocol"
 )
 
@@ -101,10 +102,17 @@ func withoutStale[P any](f staleCommits, name string, id [16]byte, code protocol
 		if !f.tracker.Commit(f.conn, x) && !f.isInterrupted() {
 			return false
 		}
-		f.out.add(name, id, x.Index, protocol.None)
-		f.out.hasStale = true
+		f.out.addStale(name, id, x.Index)
 		return true
 	})
+}
+
+// checkMember runs in the coordinator. A removed member must learn that it has to rejoin, and must not
+// commit its transaction, even if all of its offsets are stale.
+func (f staleCommits) checkMember(m *group.Machine, generation int32) {
+	if len(f.out.stale) > 0 && m.RejectsAsUnknown(f.group, f.member, generation) {
+		f.out.rejectStale(protocol.UnknownMemberID)
+	}
 }
 
 // isInterrupted must be asked again in the coordinator, where the reset may have overtaken the request.

@@ -34,7 +34,7 @@ func (s *step) commitOffsets(
 	r *kmsg.OffsetCommitRequest, resp *kmsg.OffsetCommitResponse,
 ) protocol.Code {
 	commit := offsetCommit{group: r.Group, expiresAt: -1}
-	if code := s.startCommit(&commit, r.MemberID, r.InstanceID, r.Generation, false, r.Version,
+	if code := s.machine.startCommit(&commit, r.MemberID, r.InstanceID, r.Generation, false, r.Version,
 		r.Version >= 9); code != protocol.None {
 		return code
 	}
@@ -68,13 +68,13 @@ type offsetCommit struct {
 
 // startCommit checks whether a member may commit. knowsMissing says that the client knows
 // GROUP_ID_NOT_FOUND.
-func (s *step) startCommit(
+func (m *Machine) startCommit(
 	c *offsetCommit, member string, instance *string, generation int32, txn bool, version int16,
 	knowsMissing bool,
 ) (code protocol.Code) {
-	g := s.machine.groups[c.group]
+	g := m.groups[c.group]
 	if g == nil && generation >= 0 {
-		if s.machine.dropped[c.group] {
+		if m.dropped[c.group] {
 			return protocol.UnknownMemberID // see refuseDropped
 		}
 		if knowsMissing {
@@ -84,6 +84,13 @@ func (s *step) startCommit(
 	}
 	c.check, code = protocolOf(g).checkCommit(member, instance, generation, txn, version)
 	return code
+}
+
+// RejectsAsUnknown reports whether a member's commit gets UNKNOWN_MEMBER_ID, whichever offsets it has.
+func (m *Machine) RejectsAsUnknown(group, member string, generation int32) bool {
+	const version = 9 // all group protocols accept it
+	return member != "" &&
+		m.startCommit(&offsetCommit{group: group}, member, nil, generation, false, version, true) == protocol.UnknownMemberID
 }
 
 // commitPartition writes the record of one partition. own is the partition's error code, and all
@@ -230,7 +237,7 @@ func (s *step) commitTxn(
 	r *kmsg.TxnOffsetCommitRequest, resp *kmsg.TxnOffsetCommitResponse,
 ) protocol.Code {
 	commit := offsetCommit{group: r.Group, expiresAt: -1}
-	if code := s.startCommit(&commit, r.MemberID, r.InstanceID, r.Generation, true, r.Version,
+	if code := s.machine.startCommit(&commit, r.MemberID, r.InstanceID, r.Generation, true, r.Version,
 		r.Version >= 6); code != protocol.None {
 		return code
 	}

@@ -18,7 +18,6 @@ import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
-import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.StringDeserializer;
 import org.apache.kafka.common.serialization.StringSerializer;
 import org.junit.jupiter.api.Test;
@@ -114,9 +113,6 @@ class ControlTest {
       kafka.produce("orders", "milk");
       assertEquals(1, consumer.poll(Duration.ofMinutes(1)).count());
       kafka.resetAllMembers();
-      // A commit of the old position is dropped without an error, so this one has a new position.
-      kafka.createTopic("orders", 1);
-      consumer.seek(new TopicPartition("orders", 0), 0);
       assertThrows(KafkaException.class, consumer::commitSync);
       assertContains("billing", message(group::describe));
     }
