@@ -1,10 +1,18 @@
 package spelling
 
+import "slices"
+
 // Distance returns how many bytes must be added, removed or replaced to turn a into b. If it is
 // limit or more, Distance may return any number from limit on.
 func Distance(a, b string, limit int) int {
 	if len(a)-len(b) >= limit || len(b)-len(a) >= limit {
 		return limit
+	}
+	for a != "" && b != "" && a[0] == b[0] {
+		a, b = a[1:], b[1:]
+	}
+	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
+		a, b = a[:len(a)-1], b[:len(b)-1]
 	}
 	row := make([]int, len(b)+1) // the edits from the part of a that was read to each start of b
 	for j := range row {
@@ -20,6 +28,9 @@ func Distance(a, b string, limit int) int {
 			}
 			diagonal = row[j+1]
 			row[j+1] = min(replaced, row[j]+1, row[j+1]+1)
+		}
+		if slices.Min(row) >= limit {
+			return limit
 		}
 	}
 	return row[len(b)]
