@@ -23,7 +23,7 @@ const newMemberJoinMs = 5 * 60 * 1000
 func (m *Machine) JoinGroup(
 	now int64, t coordinator.Token, client Client, r *kmsg.JoinGroupRequest,
 ) coordinator.Effects {
-	s := m.startStep(now)
+	s := m.startMemberStep(now, r.Group, r.MemberID)
 	g := m.groups[r.Group]
 	switch {
 	case r.Group == "":

@@ -127,7 +127,7 @@ func (s classicStep) answerSync(m *classicMember, code protocol.Code) {
 func (m *Machine) Heartbeat(
 	now int64, t coordinator.Token, r *kmsg.HeartbeatRequest,
 ) coordinator.Effects {
-	s := m.startStep(now)
+	s := m.startMemberStep(now, r.Group, r.MemberID)
 	g := m.groups[r.Group]
 	if g != nil && g.consumer != nil {
 		s.consumerClassicHeartbeat(g, t, r)

@@ -26,7 +26,7 @@ func refuse(code protocol.Code, format string, args ...any) *refusal {
 func (m *Machine) ConsumerGroupHeartbeat(
 	now int64, t coordinator.Token, c Client, r *kmsg.ConsumerGroupHeartbeatRequest,
 ) coordinator.Effects {
-	s := m.startStep(now)
+	s := m.startMemberStep(now, r.Group, r.MemberID)
 	resp, err := s.consumerHeartbeat(c, r)
 	if err != nil {
 		s.undoEffects()

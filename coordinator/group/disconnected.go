@@ -15,11 +15,11 @@ func (m *Machine) RemoveDisconnected(
 ) coordinator.Effects {
 	s := m.startStep(now)
 	before := m.disconnected
-	m.disconnected = map[coordinator.TimerKey]int64{}
+	m.disconnected = map[memberOfGroup]int64{}
 	for _, id := range m.groupIDs() {
 		g := m.groups[id]
-		isGone := func(sessionTimer uint8, member string) bool {
-			key := timer(sessionTimer, id, member)
+		isGone := func(_ uint8, member string) bool {
+			key := memberOfGroup{id, member}
 			if connected(id, member) || m.inherited[key] || g.isStatic(member) {
 				return false
 			}
@@ -46,8 +46,11 @@ func (g *group) isStatic(member string) bool {
 	return g.share == nil && g.classic.byID[member] != nil && g.classic.byID[member].instance != nil
 }
 
-// setTimer also records that a member whose session is renewed has reached this coordinator.
-func (s *step) setTimer(key coordinator.TimerKey, at int64) {
-	delete(s.machine.inherited, key)
-	s.outcome.setTimer(key, at)
+// memberOfGroup identifies a member, also while its group changes its protocol.
+type memberOfGroup struct{ group, member string }
+
+// startMemberStep is startStep for a join or heartbeat. Only these tell the broker a member's connection.
+func (m *Machine) startMemberStep(now int64, group, member string) *step {
+	delete(m.inherited, memberOfGroup{group, member})
+	return m.startStep(now)
 }

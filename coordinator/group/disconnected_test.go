@@ -66,3 +66,35 @@ func TestDuplicateInstanceIsInTheHistory(t *testing.T) {
 	h.joinAs("b", "", new("i"), "", "t")
 	h.wantRebalances(`replaced a@10.0.0.1 "" +0, completed in 0s, waited for ""`)
 }
+
+// These renew a session, but do not tell the broker which connection is the member's.
+func TestOnlyItsOwnHeartbeatEndsAMembersMove(t *testing.T) {
+	for name, renew := range map[string]func(m *Machine, now int64) coordinator.Effects{
+		"commit": func(m *Machine, now int64) coordinator.Effects {
+			return m.OffsetCommit(now, 1, &kmsg.OffsetCommitRequest{Version: 9, Group: "g", MemberID: "a-1", Generation: 1})
+		},
+		"upgrade": func(m *Machine, now int64) coordinator.Effects {
+			return m.ConsumerGroupHeartbeat(now, 1, Client{}, &kmsg.ConsumerGroupHeartbeatRequest{
+				Version: 1, Group: "g", MemberID: "new", RebalanceTimeoutMillis: 60_000, SubscribedTopicNames: []string{"t"},
+				Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
+			})
+		},
+	} {
+		h := newHarness(t, testConfig())
+		h.joinAs("a", "", nil, "", "t")
+		h.advance(6000, nil)
+		h.syncAs("a-1")
+		h.reload()
+		h.do(func(m *Machine) coordinator.Effects { return renew(m, h.now) })
+		want := h.m.groups["g"].memberCount()
+		for range 2 {
+			h.advance(disconnectedMs, nil)
+			h.do(func(m *Machine) coordinator.Effects {
+				return m.RemoveDisconnected(h.now, 1, func(_, member string) bool { return member == "new" })
+			})
+		}
+		if got := h.m.groups["g"].memberCount(); got != want || got == 0 {
+			t.Errorf("%s: %d of %d members are left", name, got, want)
+		}
+	}
+}

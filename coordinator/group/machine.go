@@ -51,10 +51,10 @@ type Machine struct {
 
 	// dropped has the groups from which a reset has removed members. It is soft state.
 	dropped map[string]bool
-	// inherited has the timers that Elected has set, until they are set again. It is soft state.
-	inherited map[coordinator.TimerKey]bool
-	// disconnected has since when members have no connection, by their session timers. It is soft state.
-	disconnected map[coordinator.TimerKey]int64
+	// inherited has the members that Elected has found, until they join or send a heartbeat. It is soft state.
+	inherited map[memberOfGroup]bool
+	// disconnected has since when members have no connection. It is soft state.
+	disconnected map[memberOfGroup]int64
 
 	step step
 }
@@ -127,9 +127,9 @@ func (m *Machine) Elected(now int64) coordinator.Effects {
 			g.reconnectBy = now + reconnectMs
 		}
 	}
-	m.inherited, m.disconnected = map[coordinator.TimerKey]bool{}, nil
-	for _, t := range s.effects.Timers {
-		m.inherited[t.Key] = true
+	m.inherited, m.disconnected = map[memberOfGroup]bool{}, nil
+	for _, t := range s.effects.Timers { // each member has a session timer
+		m.inherited[memberOfGroup{t.Key.Name, t.Key.Part}] = true
 	}
 	if len(gone) > 0 {
 		slices.SortFunc(gone, func(a, b DeletedTopic) int {

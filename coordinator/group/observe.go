@@ -50,6 +50,9 @@ func (m *Machine) ObserveWithTimers(now int64, token coordinator.Token, remainin
 		default:
 			continue
 		}
+		for i := range o.Members {
+			o.Members[i].IsInherited = m.inherited[memberOfGroup{id, o.Members[i].ID}]
+		}
 		for topic := range o.subscribed {
 			o.Partitions += int(m.metadata.Partitions(topic))
 		}

@@ -36,7 +36,7 @@ func (m *Machine) DropMembers(
 				return false
 			}
 			if connected != nil && now < g.reconnectBy {
-				s.outcome.setTimer(timer(sessionTimer, id, member), g.reconnectBy)
+				s.setTimer(timer(sessionTimer, id, member), g.reconnectBy)
 				return false
 			}
 			if m.dropped == nil || len(m.dropped) >= maxDropped {

@@ -17,7 +17,7 @@ import (
 func (m *Machine) ShareGroupHeartbeat(
 	now int64, token coordinator.Token, c Client, r *kmsg.ShareGroupHeartbeatRequest,
 ) coordinator.Effects {
-	s := m.startStep(now)
+	s := m.startMemberStep(now, r.GroupID, r.MemberID)
 	resp, err := s.shareHeartbeat(c, r)
 	if err != nil {
 		s.undoEffects()

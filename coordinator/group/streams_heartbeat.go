@@ -24,7 +24,7 @@ type StreamsHeartbeat struct {
 func (m *Machine) StreamsGroupHeartbeat(
 	now int64, t coordinator.Token, c Client, r *kmsg.StreamsGroupHeartbeatRequest,
 ) coordinator.Effects {
-	s := m.startStep(now)
+	s := m.startMemberStep(now, r.Group, r.MemberID)
 	reply, err := s.streamsHeartbeat(c, r)
 	if err != nil {
 		s.undoEffects()

@@ -26,6 +26,7 @@ type Member struct {
 	Topics      []string // subscribed, sorted
 	Assigned    []Assignment
 	IsStatic    bool
+	IsInherited bool // from the previous coordinator, and it has sent this one no heartbeat
 	// Remaining is the time until the group removes the member if it sends nothing. If it IsWaiting
 	// for a response, that time begins with the response.
 	Remaining time.Duration
