@@ -68,9 +68,10 @@ func (c *Client) findings(ctx context.Context, withFacts bool) (all []findings.F
 	})
 	var able []Node
 	var unable error
+	gaps := map[int32][]string{} // each request has its own evaluation
 	for i, r := range first {
 		if all = append(all, r.list...); r.status != nil {
-			able = append(able, brokers[i])
+			able, gaps[r.broker] = append(able, brokers[i]), r.status.Gaps
 		} else if r.responded {
 			unable = joinInLine(unable, fmt.Errorf("broker %d: it does not report findings", r.broker))
 		}
@@ -93,6 +94,9 @@ func (c *Client) findings(ctx context.Context, withFacts bool) (all []findings.F
 	}
 	err = joinInLine(joinInLine(err, unable), failure)
 	for _, r := range second {
+		if r.status != nil {
+			r.status.Gaps = slices.Compact(slices.Sorted(slices.Values(append(r.status.Gaps, gaps[r.broker]...))))
+		}
 		if all = append(all, r.list...); r.responded && r.status == nil {
 			err = joinInLine(err, fmt.Errorf("broker %d: it does not report findings about topics", r.broker))
 		} else if r.responded && len(r.status.Gaps) > 0 {

@@ -58,6 +58,9 @@ func metadata(s *Server, c *Call, q *kmsg.MetadataRequest) (Response, error) {
 	return respondLater(s.Log, func() Response {
 		s.created.create(s, w.create, w.who, who)
 		w.img = s.Image()
+		if conn != nil {
+			w.observeMissing(conn)
+		}
 		return w.response()
 	}), nil
 }

@@ -208,3 +208,43 @@ func TestFindingsAboutPlainProducersAndTheControlAPI(t *testing.T) {
 	view.await(true, "notice producer-churn")
 	view.await(true, "warning mixed-partitioners", "the control API", "crc32")
 }
+
+func TestFactsAfterARestart(t *testing.T) {
+	b := brokertest.Start(t)
+	kafka := brokertest.Control(t, b)
+	kafka.Produce("orders", order("tea"))
+	rawMember(t, b.Addr(), 1, "orders")
+	kafka.Stop(1)
+	kafka.Start(1)
+	viewFindings(t, b.Addr()).awaitOfGroup(true, `^fact disconnected-member .*has moved or restarted.*"app".*no heartbeat`)
+}
+
+func TestFactsAboutOffsetsInATransaction(t *testing.T) {
+	b, ctx := brokertest.Start(t), t.Context()
+	brokertest.Control(t, b).Produce("orders", order("tea"))
+	producer := beginTransaction(t, b.Addr())
+	id, epoch, err := producer.ProducerID(ctx)
+	mustSucceed(t, err)
+	topics, err := kadm.NewClient(producer).ListTopics(ctx, "orders")
+	mustSucceed(t, err)
+	_, err = producer.Request(ctx, &kmsg.TxnOffsetCommitRequest{
+		TransactionalID: "payments", Group: "billing", ProducerID: id, ProducerEpoch: epoch, Generation: -1,
+		Topics: []kmsg.TxnOffsetCommitRequestTopic{{
+			Topic: "orders", TopicID: topics["orders"].ID, Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Offset: 1}},
+		}},
+	})
+	mustSucceed(t, err)
+	newClient(t, b.Addr(), kgo.ClientID("successor"), kgo.ConsumerGroup("billing"), kgo.ConsumeTopics("orders"))
+	viewFindings(t, b.Addr()).awaitOfGroup(true, `^fact open-transaction .*"successor".*UNSTABLE_OFFSET_COMMIT`)
+}
+
+func TestFactsAboutATopicThatCannotBeCreated(t *testing.T) {
+	b := brokertest.Start(t, brokertest.Set("default.replication.factor", "3"))
+	_, err := newClient(t, b.Addr()).Request(t.Context(),
+		&kmsg.MetadataRequest{AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("orders")}}})
+	mustSucceed(t, err)
+	report, err := viewFindings(t, b.Addr()).FindingsAndFacts(t.Context())
+	if len(report.All) != 1 || report.All[0].Name != findings.MissingTopic {
+		t.Errorf("got %v, %v; want missing-topic", report.All, err)
+	}
+}

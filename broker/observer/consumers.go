@@ -26,6 +26,8 @@ func (o *Observer) OffsetsFetched(c *Conn, group string, topics []kmsg.OffsetFet
 			if p.ErrorCode == 0 && topic.Partition(p.Partition) != nil {
 				at := findings.Partition{Topic: topic.Name, Index: p.Partition}
 				o.rules.NoteOffsetFetch(now, group, who.Client, who.serial, at, p.Offset)
+			} else if code := protocol.Code(p.ErrorCode); code == protocol.UnstableOffsetCommit {
+				o.rules.NoteRejection(now, findings.Rejection{Client: who.Client, Group: group, Code: code}, "")
 			}
 		}
 	}

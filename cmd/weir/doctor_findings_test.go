@@ -9,8 +9,10 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/broker/fault"
+	"weir/internal/findings"
 	"weir/proxy"
 	"weir/proxy/filter"
+	"weir/proxy/filter/access"
 )
 
 // withoutFindings makes a broker look like Apache Kafka, which ignores the request for findings.
@@ -59,4 +61,45 @@ func TestDoctorPrintsFindings(t *testing.T) {
 
 	kafka.Inject(brokertest.Fault{Keys: []string{"ListGroups"}, Times: fault.Always, Disconnect: true})
 	check(b.Addr(), "No findings", "Findings may be missing: broker 1: ")
+}
+
+// loadingGroups gives only the findings about groups a gap.
+type loadingGroups struct{}
+
+func (loadingGroups) Hooks() []filter.Hook {
+	return []filter.Hook{{Key: int16(kmsg.ListGroups), Response: func(_ *filter.Exchange, resp kmsg.Response) error {
+		r := resp.(*kmsg.ListGroupsResponse)
+		*r = *findings.NewGroupsResponse(r.Version, nil, findings.Status{Gaps: []string{"it is still loading groups"}})
+		return nil
+	}}}
+}
+
+func TestDoctorInventsNoFactsAndHidesNoGaps(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t)
+	denial, err := access.New(access.Config{Rules: []access.Rule{{Topics: []string{"secret"}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := proxy.Start(proxy.Config{Clusters: []proxy.Cluster{{Upstream: []string{b.Addr()}, Listen: "127.0.0.1:0",
+		Filters: []filter.Filter{denial, loadingGroups{}}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Close()
+	app, err := kgo.NewClient(kgo.SeedBrokers(p.Addr()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer app.Close()
+	if _, err := app.Request(t.Context(), &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("secret")}}}); err != nil {
+		t.Fatal(err)
+	}
+	output(nil, "doctor", "--timeout", "1m", "--topic", "typo", b.Addr())
+	_, out, _ := output(nil, "doctor", "--timeout", "1m", p.Addr())
+	for text, want := range map[string]bool{"typo": false, "secret": false, "broker 1: it is still loading groups": true} {
+		if strings.Contains(out, text) != want {
+			t.Errorf("%q in the output: got %t, want %t:\n%s", text, !want, want, out)
+		}
+	}
 }

@@ -65,8 +65,11 @@ func (c Client) library() library {
 // ControlSoftware is the Software of the records that tests write with the control API.
 const ControlSoftware = "weir-control"
 
-// IsWeir reports whether a client is one of Weir's commands or services.
-func (c Client) IsWeir() bool { return c.Software == "weir" || c.Software == ControlSoftware }
+// IsWeir reports whether a client is one of Weir's commands or services. The doctor's probes send no
+// software name.
+func (c Client) IsWeir() bool {
+	return c.Software == "weir" || c.Software == ControlSoftware || c.ID == "weir-doctor"
+}
 
 // Recognize returns the Software of a client. For one that has sent no name, the default assignor in
 // its JoinGroup can reveal it. usedVersion0 is about its ApiVersions request.

@@ -107,12 +107,16 @@ func (l *factList) addMembers(g *Group, isConnected func(group, member string) b
 		}
 		fix := "Close the consumer before its process exits. In development, the broker config " +
 			"group.remove.disconnected.members=true removes such a member after a second."
-		if m.IsStatic {
+		state := fmt.Sprintf("The connection of %s is closed", m)
+		if m.IsInherited {
+			state = fmt.Sprintf("The coordinator has moved or restarted, and %s has sent no heartbeat since", m)
+			fix = "A running consumer reconnects within seconds. Until then, group.remove.disconnected.members does not apply to it."
+		} else if m.IsStatic {
 			fix = "Restart it with the same group.instance.id. group.remove.disconnected.members does not apply to static members."
 		}
 		l.add(Finding{
 			Name: DisconnectedMember, Group: g.ID, Instance: memberInstance(m.ID), Fix: fix,
-			Evidence: fmt.Sprintf("The connection of %s is closed. Unless it reconnects, the group waits for it %s.", m, wait),
+			Evidence: fmt.Sprintf("%s. Unless it reconnects, the group waits for it %s.", state, wait),
 		})
 	}
 }
@@ -133,7 +137,7 @@ func (l *factList) addSubscriptions(g *Group, partitions func(string) int) {
 	}
 	for topic, c := range subscribers {
 		n := partitions(topic)
-		if n == 0 && topic != "" && len(topic) <= maxTopicName {
+		if n == 0 && topic != "" && isReportable(topic) {
 			l.add(missingTopic(g.ID, topic, c, "subscribes to it"))
 		}
 		var free []int32

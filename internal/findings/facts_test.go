@@ -148,3 +148,16 @@ func TestChurnNamesTheTopicOfMostProducers(t *testing.T) {
 	s.EvaluateProducers(s.now, 0)
 	s.want("producer-churn", `topic "orders"`)
 }
+
+func TestUnstableOffsetsEndWithTheRetries(t *testing.T) {
+	s := newScene(t)
+	if _, isDue := s.NoteRejection(s.now, Rejection{Group: "billing", Code: protocol.UnstableOffsetCommit}, ""); isDue {
+		t.Error("a step of the protocol is logged")
+	}
+	for _, want := range []int{1, 0} {
+		if facts, _ := s.Facts(s.now, Present{}); len(facts) != want {
+			t.Errorf("got %v, want %d facts", facts, want)
+		}
+		s.pass(6 * time.Second)
+	}
+}

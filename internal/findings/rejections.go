@@ -23,6 +23,17 @@ type rejected struct {
 	first, last, logged time.Time
 }
 
+// deniedByProxy ends the name that the proxy's access filter sends in place of a denied topic. The
+// filter removes it from responses, so a fact would reveal that topic, and call it missing.
+const deniedByProxy = "/denied"
+
+func isReportable(topic string) bool {
+	return len(topic) <= maxTopicName && !strings.HasSuffix(topic, deniedByProxy)
+}
+
+// retryAge is how soon a consumer that still waits for its offsets asks again.
+const retryAge = 5 * time.Second
+
 // IsRejection reports whether an error is more than a step of the protocol, which clients handle.
 func IsRejection(code protocol.Code) bool {
 	switch code {
@@ -38,7 +49,7 @@ func IsRejection(code protocol.Code) bool {
 // once a minute, and maxLogged kinds in all. reason may be empty, and names no other resource.
 func (r *Rules) NoteRejection(now time.Time, x Rejection, reason string) (f Finding, isDue bool) {
 	const maxLogged, maxReason = 20, 300
-	if x.Group == "" && x.Topic == "" || len(x.Group) > MaxName || len(x.Topic) > maxTopicName {
+	if x.Group == "" && x.Topic == "" || len(x.Group) > MaxName || !isReportable(x.Topic) {
 		return f, false
 	}
 	if r.deleted[x.Group] {
@@ -61,11 +72,11 @@ func (r *Rules) NoteRejection(now time.Time, x Rejection, reason string) (f Find
 	return x.fact(now, e), true
 }
 
-// isLogged is false for what the audit log or the group's log lines have, and for missing topics.
+// isLogged is false for what the audit log or the group's log lines have, and for what clients wait for.
 func isLogged(code protocol.Code) bool {
 	switch code {
 	case protocol.TopicAuthorizationFailed, protocol.GroupAuthorizationFailed, protocol.UnknownTopicOrPartition,
-		protocol.UnknownMemberID, protocol.IllegalGeneration, protocol.FencedMemberEpoch:
+		protocol.UnknownMemberID, protocol.IllegalGeneration, protocol.FencedMemberEpoch, protocol.UnstableOffsetCommit:
 		return false
 	}
 	return true
@@ -74,6 +85,15 @@ func isLogged(code protocol.Code) bool {
 func (x *Rejection) fact(now time.Time, e *rejected) Finding {
 	if x.Code == protocol.UnknownTopicOrPartition {
 		return missingTopic("", x.Topic, x.Client, "asked for it "+span(now.Sub(e.last))+" ago")
+	}
+	if x.Code == protocol.UnstableOffsetCommit {
+		return Finding{
+			Name: OpenTransaction, Group: x.Group, Instance: clientInstance("offsets", x.Client),
+			Evidence: fmt.Sprintf("An open transaction has offsets of the group, so %s cannot start: it got %s %s ago.",
+				x.Client, x.Code.String(), span(now.Sub(e.last))),
+			Fix: fmt.Sprintf("Commit or abort the transaction. If its producer has exited, start one with the same "+
+				"transactional id, or wait for its %s.", transactionSetting.to(x.Client)),
+		}
 	}
 	return Finding{
 		Name: RejectedRequests, Group: x.Group, Topic: x.Topic, FirstSeen: e.first, LastSeen: e.last,
@@ -124,7 +144,9 @@ func (r *Rules) NoteGroupLookup(now time.Time, group string, c Client) {
 
 func (r *Rules) addRequests(l *factList, partitions func(string) int) {
 	r.rejections.deleteFunc(func(x Rejection, e *rejected) bool {
-		return l.now.Sub(e.last) > r.times.Window || x.Code == protocol.UnknownTopicOrPartition && partitions(x.Topic) > 0
+		age := l.now.Sub(e.last)
+		return age > r.times.Window || x.Code == protocol.UnstableOffsetCommit && age > retryAge ||
+			x.Code == protocol.UnknownTopicOrPartition && partitions(x.Topic) > 0
 	})
 	r.rejections.overflowed = r.rejections.overflowed && r.rejections.len() >= r.rejections.limit
 	for x, e := range r.rejections.all() {
