@@ -20,7 +20,9 @@ func TestResetOfABusyConsumer(t *testing.T) {
 	c := &fetcherByID{plainConn: dialPlain(t, b)}
 	c.lookUp("a")
 	c.epoch = -1
-	c.fetch(0)
+	if got := c.fetch(0); got != protocol.None {
+		t.Fatalf("got %v before the reset", got)
+	}
 	Reset(t, b)
 	fill()
 	if got := c.fetch(1); got != protocol.OffsetOutOfRange {

@@ -181,7 +181,7 @@ func (b *running) metrics() http.Handler {
 		plain.Header.Del("Accept")
 		process.ServeHTTP(w, plain)
 		if now := b.Load(); now != nil {
-			now.WriteMetrics(r.Context(), w) // fails only if the client has disconnected
+			_ = now.WriteMetrics(r.Context(), w) // fails only if the client has disconnected
 		}
 	}))
 }
