@@ -114,6 +114,9 @@ func (s *Server) takeFetchOp() *fetchOp {
 	return o
 }
 
+// consoleClientID reads at any offset that a page asks for, so it has no position that a reset could outdate.
+const consoleClientID = "weir-console"
+
 func newFetchOp(s *Server, c *Call, q *kmsg.FetchRequest) *fetchOp {
 	o := s.takeFetchOp()
 	o.session = c.Session
@@ -139,7 +142,9 @@ func newFetchOp(s *Server, c *Call, q *kmsg.FetchRequest) *fetchOp {
 	o.refetch = nil
 	if !o.follower {
 		o.refetch = c.Faults.Refetch()
-		o.generation, o.tracked = s.Stale.Generation(), s.tracked(c)
+		if string(c.Header.ClientID) != consoleClientID {
+			o.generation, o.tracked = s.Stale.Generation(), s.tracked(c)
+		}
 		c.Session.hasFetched = true
 	}
 	if c.Quota != nil && !o.follower {
