@@ -2,6 +2,8 @@ package brokertest
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -35,6 +37,58 @@ func TestResetOfABusyConsumer(t *testing.T) {
 			t.Errorf("the latest offset is %d, want %d", got, want)
 		}
 	}
+}
+
+// The reset starts a broker that the test has stopped, so the member has no connection then.
+func TestResetOfAReconnectingMember(t *testing.T) {
+	t.Parallel()
+	b := Start(t, longSessions...)
+	kafka := Control(t, b)
+	connect := func() *fetcherByID {
+		kafka.Produce("a", NewRecord{})
+		c := &fetcherByID{plainConn: dialPlain(t, b)}
+		c.lookUp("a")
+		c.epoch = -1
+		return c
+	}
+	c := connect()
+	joinAs(c.plainConn, "consumer", "g", "m")
+	c.call(&kmsg.OffsetFetchRequest{Version: 5, Group: "g", Topics: []kmsg.OffsetFetchRequestTopic{{Topic: "a", Partitions: []int32{0}}}})
+	if got := c.fetch(0); got != protocol.None {
+		t.Fatal(got)
+	}
+	kafka.Stop(1)
+	Reset(t, b)
+	if got := connect().fetch(1); got != protocol.OffsetOutOfRange {
+		t.Errorf("got %v at the old offset", got)
+	}
+}
+
+// A Fetch at offset 0 without a leader epoch is also valid in the new log, but watches the old one.
+func TestResetEndsAWaitingFetch(t *testing.T) {
+	fixtures := Fixtures(folder(t, "topics.jsonl", `{"topic":"a"}`))
+	synctest.Test(t, func(t *testing.T) {
+		network := NewNetwork(t)
+		b := Start(t, WithNetwork(network), fixtures)
+		conn, err := network.Dial(t.Context(), "tcp", b.Addr())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		q := &kmsg.FetchRequest{Version: 4, ReplicaID: -1, MaxWaitMillis: 20_000, MinBytes: 1, MaxBytes: 1 << 20,
+			Topics: []kmsg.FetchRequestTopic{{Topic: "a", Partitions: []kmsg.FetchRequestTopicPartition{{PartitionMaxBytes: 1 << 20}}}}}
+		began := time.Now()
+		if _, err := conn.Write(kmsg.NewRequestFormatter().AppendRequest(nil, q, 1)); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		Reset(t, b)
+		synctest.Wait()
+		Control(t, b).Produce("a", NewRecord{})
+		if _, err := conn.Read(make([]byte, 1)); err != nil || time.Since(began) > 10*time.Second {
+			t.Errorf("the Fetch has ended after %v of virtual time (error: %v)", time.Since(began), err)
+		}
+	})
 }
 
 // The commit that ends one test arrives in the next. The leader need not be the coordinator.

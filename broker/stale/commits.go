@@ -10,7 +10,11 @@ type member uint64
 
 var seed = maphash.MakeSeed()
 
-func memberOf(group, id string) member { return member(maphash.Comparable(seed, [2]string{group, id})) }
+// memberOf ignores all but the uuid at the end of a classic member's id, which is all that its first join has.
+func memberOf(group, id string) member {
+	const uuidLength = 36
+	return member(maphash.Comparable(seed, [2]string{group, id[max(len(id)-uuidLength, 0):]}))
+}
 
 type committer struct {
 	member
@@ -22,7 +26,7 @@ const maxDoubts = 2
 
 type lastCommit struct {
 	offset  int64
-	stored  int64 // the generation in which one was last stored
+	stored  int64 // the generation in which one was last stored, or the member got the partition
 	repeats bool  // the member commits periodically, even without progress
 	doubts  int
 }
@@ -39,9 +43,18 @@ type Commit struct {
 func (t *Tracker) Member(c *Conn, group, id string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	c.hasMembers = true
-	put(&t.conns, c, true)
-	put(&t.clientOf, memberOf(group, id), c.client)
+	c.member = memberOf(group, id)
+	put(&t.clientOf, c.member, c.client)
+}
+
+// startAt records that a member has asked for its group's offset, as it does when it gets a partition.
+func (t *Tracker) startAt(key committer, offset int64) {
+	last, isKnown := t.commits[key]
+	if !isKnown {
+		last.stored = t.Generation()
+	}
+	last.offset = max(last.offset, offset)
+	put(&t.commits, key, last)
 }
 
 // Commit reports whether a commit is stale, and must succeed without being stored.
@@ -54,6 +67,9 @@ func (t *Tracker) Commit(c *Conn, x Commit) (isStale bool) {
 		client, isKnown := t.clientOf[key.member] // a transaction's commit comes from the producer
 		if !isKnown {
 			client = c.client
+		}
+		if x.Epoch < h.OldEpoch { // not the record's: sarama repeats the epoch that it has started with
+			x.Epoch = -1
 		}
 		r := h.reader(client)
 		isStale = t.isFromBefore(c, x, r, hasCommitted) && h.isStale(c, x, r, &last, t.Generation())
@@ -72,8 +88,10 @@ func (t *Tracker) Commit(c *Conn, x Commit) (isStale bool) {
 func (t *Tracker) isFromBefore(c *Conn, x Commit, r *reader, hasCommitted bool) bool {
 	switch {
 	case x.Member != "":
-		return t.wasMember != nil && t.wasMember(x.Group, x.Member) || t.isOld(c) && len(r.old) > 0
-	case t.isOld(c) && (hasCommitted || x.Epoch > 0) && len(r.old) > 0:
+		return t.survivors[memberOf(x.Group, x.Member)] || t.isOld(c) && len(r.old) > 0
+	case r.hasOnlyMembers() && !r.groups[x.Group]:
+		return false
+	case t.isOld(c) && (hasCommitted || x.Epoch > 0) && slices.ContainsFunc(r.old, func(p *position) bool { return p.conn.isOpen() }):
 		return true
 	}
 	return slices.ContainsFunc(r.old, func(p *position) bool { return p.covers(x.Offset) && (t.isOld(c) || p.conn.isOpen()) })
@@ -87,6 +105,10 @@ func (h *history) isStale(c *Conn, x Commit, r *reader, last *lastCommit, genera
 	}
 	hasResumed := last.stored == generation
 	isBehind := !hasResumed && x.Offset > last.offset // it had not committed this much of the old log
+	// A position that was already stale when the member last committed is a namesake's, or was left behind.
+	mayBeOwn := func(p *position) bool {
+		return p.isStale && x.Offset <= p.high && p.conn.isOpen() && p.fetched >= last.stored
+	}
 	switch own := c.positions[x.Partition]; {
 	case x.Offset > delivered:
 		return true
@@ -96,7 +118,7 @@ func (h *history) isStale(c *Conn, x Commit, r *reader, last *lastCommit, genera
 		return true
 	case own != nil:
 		return own.isStale
-	case hasResumed || !slices.ContainsFunc(r.old, func(p *position) bool { return p.isStale && x.Offset <= p.high && p.conn.isOpen() }):
+	case hasResumed || !slices.ContainsFunc(r.old, mayBeOwn):
 		return false
 	}
 	// One consumer with this client id reads the new log, and another one has not noticed the reset.

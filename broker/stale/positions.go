@@ -8,13 +8,14 @@ import (
 // lookupWithin is how soon a lookup must follow OFFSET_OUT_OF_RANGE to count as the reaction to it.
 const lookupWithin = 10 * time.Second
 
-// maxReaders limits the old positions of one client id in a partition, which each commit scans.
+// maxReaders limits the old and the new positions of one client id in a partition, which each commit scans.
 const maxReaders = 256
 
 // position is where a connection continues in a partition.
 type position struct {
 	conn      *Conn
 	low, high int64 // the offset of its last Fetch, and how far the response may have taken it
+	fetched   int64 // the generation of its last Fetch that was not stale
 	isStale   bool
 	told      time.Time // when it got OFFSET_OUT_OF_RANGE, until the lookup that follows
 	allowed   int64     // an offset of the new log that its consumer has looked up
@@ -29,6 +30,24 @@ func (p *position) setStale(isStale bool) {
 		p.conn.hasStale.Add(-1)
 	}
 	p.isStale, p.allowed = isStale, 0
+}
+
+func (p *position) forget(id Partition) {
+	p.setStale(false)
+	delete(p.conn.positions, id)
+}
+
+// succeeds reports whether a consumer may have left another connection for this one: it has reconnected,
+// or followed the partition to another broker.
+func (c *Conn) succeeds(other *Conn) bool { return other.broker != c.broker || !other.isOpen() }
+
+// continues reports whether a connection's consumer has reached an offset in the new log.
+func (r *reader) continues(c *Conn, id Partition, offset int64) bool {
+	own := c.positions[id]
+	return slices.ContainsFunc(r.current, func(p *position) bool {
+		return !p.isStale && p.low <= offset && offset <= p.high &&
+			(p == own || p.conn.broker != c.broker || own == nil && !p.conn.isOpen())
+	})
 }
 
 func (h *history) markStale(p *position) {
@@ -50,17 +69,18 @@ func (t *Tracker) Fetch(c *Conn, id Partition, offset int64, now time.Time) (isS
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	h, p := t.logs[id], c.positions[id]
+	mayBeStale := h != nil && (p == nil || p.isStale) && !h.reader(c.client).continues(c, id, offset)
 	if p == nil {
 		p = t.addPosition(c, id)
-		if h != nil && c.IsUntracked {
+		if mayBeStale && c.IsUntracked {
 			p.high = h.OldEnd
 			h.markStale(p)
 			p.allowed = h.reader(c.client).lookedUp
-		} else if h != nil {
-			h.inherit(p, offset)
+		} else if mayBeStale {
+			h.inherit(p, id, offset)
 		}
 	}
-	if h != nil && offset > h.Unchanged && offset != p.allowed && p.covers(offset) {
+	if mayBeStale && offset > h.Unchanged && offset != p.allowed && p.covers(offset) {
 		p.told = now
 		return true
 	}
@@ -68,7 +88,11 @@ func (t *Tracker) Fetch(c *Conn, id Partition, offset int64, now time.Time) (isS
 	p.low, p.high, p.told = offset, offset, time.Time{}
 	if h != nil {
 		h.deliver(c.client, offset)
+		if r := h.reader(c.client); p.fetched != t.Generation() && len(r.current) < maxReaders {
+			r.current = append(r.current, p)
+		}
 	}
+	p.fetched = t.Generation()
 	return false
 }
 
@@ -85,7 +109,11 @@ func (t *Tracker) Fenced(c *Conn, id Partition, offset int64, epoch int32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	h, p := t.logs[id], c.positions[id]
-	if h == nil || epoch >= h.NewEpoch || offset <= h.Unchanged || offset == h.reader(c.client).lookedUp {
+	if h == nil || epoch >= h.NewEpoch || offset <= h.Unchanged {
+		return
+	}
+	// Epochs start again at 0 if the topic was deleted, or the controller has restarted, since the reset.
+	if r := h.reader(c.client); offset == r.lookedUp || r.continues(c, id, offset) {
 		return
 	}
 	if p == nil {
@@ -96,16 +124,15 @@ func (t *Tracker) Fenced(c *Conn, id Partition, offset int64, epoch int32) {
 	}
 }
 
-// inherit makes a connection's first position stale if its consumer has merely reconnected, or followed
-// the partition to another broker.
-func (h *history) inherit(p *position, offset int64) {
+// inherit makes a connection's first position stale if it was stale on its consumer's previous connection.
+func (h *history) inherit(p *position, id Partition, offset int64) {
 	r := h.reader(p.conn.client)
 	if offset == r.lookedUp || offset <= h.Unchanged {
 		return
 	}
 	for _, old := range r.old {
-		if old.covers(offset) && (old.conn.broker != p.conn.broker || !old.conn.isOpen()) && offset != r.delivered {
-			old.setStale(false)
+		if old.covers(offset) && p.conn.succeeds(old.conn) && offset != r.delivered {
+			old.forget(id)
 			p.low, p.high = old.low, old.high
 			h.markStale(p)
 			return
@@ -155,6 +182,11 @@ const (
 func (t *Tracker) LookUp(c *Conn, id Partition, kind Lookup, offset int64, now time.Time) int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if kind != Committed {
+		c.hasListed = true
+	} else if c.member != 0 {
+		t.startAt(committer{c.member, id}, offset)
+	}
 	h := t.logs[id]
 	if h == nil || offset < 0 {
 		return offset
@@ -163,7 +195,7 @@ func (t *Tracker) LookUp(c *Conn, id Partition, kind Lookup, offset int64, now t
 	own := c.positions[id]
 	for _, p := range r.old {
 		// Some clients look up offsets on a connection that does not fetch.
-		mayBeOwn := p == own || own == nil && t.isOld(c)
+		mayBeOwn := p == own || own == nil && !p.conn.hasListed && (t.isOld(c) || p.conn.isOpen())
 		if p.isStale && mayBeOwn && kind != Committed && now.Sub(p.told) < lookupWithin {
 			if kind == Latest {
 				offset = min(offset, h.NewEnd)
@@ -171,7 +203,7 @@ func (t *Tracker) LookUp(c *Conn, id Partition, kind Lookup, offset int64, now t
 			p.told, p.allowed = time.Time{}, offset
 			break
 		}
-		if p == own || kind == Committed && c.hasMembers {
+		if p == own || kind == Committed && c.member != 0 {
 			p.allowed = offset
 		}
 	}

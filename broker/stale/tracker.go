@@ -19,8 +19,12 @@ type Log struct {
 	OldEnd    int64
 	Unchanged int64 // the records below this offset are also in the new log
 	NewEnd    int64 // when the reset has loaded the fixtures
+	OldEpoch  int32 // leader epochs below it belong to the unchanged records
 	NewEpoch  int32 // leader epochs below it belong to the old log
 }
+
+// Member is a member of a group.
+type Member struct{ Group, ID string }
 
 // Tracker is shared by all brokers that are reset together, and outlasts their restarts. The zero value
 // tracks nothing until Enable or the first reset. It is safe for concurrent use.
@@ -29,10 +33,10 @@ type Tracker struct {
 	generation atomic.Int64 // increases when a reset begins and ends, so it is odd during one
 
 	mu        sync.Mutex
-	conns     map[*Conn]bool // that have positions, or have joined a group
+	conns     map[*Conn]bool // that have positions
 	closed    int            // positions of the closed ones
 	logs      map[Partition]*history
-	wasMember func(group, member string) bool // at the last reset
+	survivors map[member]bool // of the last reset
 	clientOf  map[member]string
 	commits   map[committer]lastCommit
 }
@@ -47,9 +51,18 @@ type history struct {
 // reader stands for all consumers of a partition that have one client id.
 type reader struct {
 	old       []*position // at the reset
+	current   []*position // in the new log
 	delivered int64
 	lookedUp  int64 // the last offset that a lookup has returned
+
+	// At the reset:
+	open   int             // connections with a position
+	groups map[string]bool // in which a member read the partition
 }
+
+func (r *reader) isReconnecting() bool { return r.open < len(r.groups) }
+
+func (r *reader) hasOnlyMembers() bool { return len(r.groups) > 0 && r.open <= len(r.groups) }
 
 func (h *history) reader(client string) *reader {
 	r := h.readers[client]
@@ -75,12 +88,13 @@ type Conn struct {
 	hasStale    atomic.Int32 // positions
 
 	// Tracker.mu guards the rest.
-	client                        string
-	broker                        int32
-	peer                          interface{ HasClosed() bool } // may be nil
-	isKnown, isClosed, hasMembers bool
-	since                         int64 // the generation of its first request
-	positions                     map[Partition]*position
+	client                       string
+	broker                       int32
+	peer                         interface{ HasClosed() bool } // may be nil
+	member                       member                        // the last one that has used it, or 0
+	isKnown, isClosed, hasListed bool
+	since                        int64 // the generation of its first request
+	positions                    map[Partition]*position
 }
 
 func (c *Conn) isOpen() bool { return !c.isClosed && (c.peer == nil || !c.peer.HasClosed()) }
@@ -139,15 +153,14 @@ func (t *Tracker) Begin() {
 }
 
 // End makes all positions stale. logs has the partitions that existed before the reset, or is nil if the
-// reset has changed nothing. wasMember selects the group members that have survived it, and is nil if none has.
-func (t *Tracker) End(logs map[Partition]Log, wasMember func(group, member string) bool) {
+// reset has changed nothing. members are those that have survived it.
+func (t *Tracker) End(logs map[Partition]Log, members []Member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	defer t.generation.Add(1)
 	if logs == nil {
 		return
 	}
-	t.wasMember = wasMember
 	if t.logs == nil || len(t.logs) > maxEntries/10 {
 		t.logs = map[Partition]*history{}
 	}
@@ -160,31 +173,56 @@ func (t *Tracker) End(logs map[Partition]Log, wasMember func(group, member strin
 		}
 		t.logs[id] = &history{Log: l}
 	}
+	t.countConsumers(members)
 	t.markPositions()
 }
 
-// markPositions skips closed connections, unless their client id still has a group member. Otherwise the
-// next test's consumer would inherit the position of one that has ended.
-func (t *Tracker) markPositions() {
-	hasMember := map[string]bool{}
+// countConsumers finds out what kinds of consumers each client id has in the partitions that it has fetched.
+func (t *Tracker) countConsumers(members []Member) {
+	t.survivors = map[member]bool{}
+	byClient := map[string][]Member{}
+	for _, m := range members {
+		key := memberOf(m.Group, m.ID)
+		t.survivors[key] = true
+		byClient[t.clientOf[key]] = append(byClient[t.clientOf[key]], m)
+	}
 	for c := range t.conns {
-		if c.hasMembers && c.isOpen() {
-			hasMember[c.client] = true
+		isOpen := c.isOpen()
+		for id := range c.positions {
+			h := t.logs[id]
+			if h == nil {
+				continue
+			}
+			r := h.reader(c.client)
+			if isOpen {
+				r.open++
+			}
+			for _, m := range byClient[c.client] {
+				if _, reads := t.commits[committer{memberOf(m.Group, m.ID), id}]; reads {
+					put(&r.groups, m.Group, true)
+				}
+			}
 		}
 	}
+}
+
+// markPositions skips closed connections, unless a member that reads the partition has no open one. Otherwise
+// the next test's consumer would inherit the position of one that has ended.
+func (t *Tracker) markPositions() {
 	t.closed = 0
 	for c := range t.conns {
 		isOpen := c.isOpen()
-		if !isOpen {
-			delete(t.conns, c)
-		}
 		for id, p := range c.positions {
-			if h := t.logs[id]; h != nil && p.high > h.Unchanged && (isOpen || hasMember[c.client]) {
+			if h := t.logs[id]; h != nil && p.high > h.Unchanged && (isOpen || h.reader(c.client).isReconnecting()) {
 				h.markStale(p)
 			} else {
-				p.setStale(false)
-				delete(c.positions, id)
+				p.forget(id)
 			}
+		}
+		if len(c.positions) == 0 {
+			delete(t.conns, c)
+		} else if c.isClosed {
+			t.closed += len(c.positions)
 		}
 	}
 }

@@ -8,19 +8,18 @@ import (
 )
 
 // play runs a story about one partition. A step is "reset", or a connection, an operation, numbers, and
-// "!" if it must be found stale. A connection's name begins with its client id.
+// "!" if it must be found stale. A connection's name begins with its client id, and ends with ' on
+// the second broker. All members are in one group. Commits without a member are for another one.
 func play(t *testing.T, story string) {
 	var tracker Tracker
-	id, now, conns, members := Partition{"t", 0}, time.Unix(1e9, 0), map[string]*Conn{}, map[string]bool{}
+	id, now, conns, members := Partition{"t", 0}, time.Unix(1e9, 0), map[string]*Conn{}, []Member{}
 	resets := int32(0)
 	for step := range strings.SplitSeq(story, ";") {
 		words := strings.Fields(strings.TrimSuffix(step, "!"))
 		if words[0] == "reset" {
 			resets++
-			before := members
-			members = map[string]bool{}
 			tracker.Begin()
-			tracker.End(map[Partition]Log{id: {OldEnd: 9, NewEpoch: resets}}, func(_, m string) bool { return before[m] })
+			tracker.End(map[Partition]Log{id: {OldEnd: 9, NewEpoch: resets}}, members)
 			continue
 		}
 		name := words[0]
@@ -28,20 +27,26 @@ func play(t *testing.T, story string) {
 			conns[name] = &Conn{IsUntracked: name == "untracked"}
 		}
 		c, n, got := conns[name], []int64{-1, -1}, false
-		tracker.Identify(c, []byte(name[:1]), 1, nil)
+		tracker.Identify(c, []byte(name[:1]), int32(strings.Count(name, "'")), nil)
 		for i, word := range words[2:] {
 			n[i], _ = strconv.ParseInt(word, 10, 64)
 		}
 		switch operation, member, _ := strings.Cut(words[1], ":"); operation {
 		case "join":
-			members[member] = true
+			members = append(members, Member{"g", member})
 			tracker.Member(c, "g", member)
 		case "fetch": // at an offset, and perhaps up to another one
 			if got = tracker.Fetch(c, id, n[0], now); !got && n[1] > 0 {
 				tracker.Deliver(c, id, n[1], tracker.Generation())
 			}
 		case "commit": // an offset, and perhaps its epoch
-			got = tracker.Commit(c, Commit{Group: "g", Member: member, Partition: id, Offset: n[0], Epoch: int32(n[1])})
+			group := "g"
+			if member == "" {
+				group = "other"
+			}
+			got = tracker.Commit(c, Commit{Group: group, Member: member, Partition: id, Offset: n[0], Epoch: int32(n[1])})
+		case "fenced": // at an offset, with an epoch
+			tracker.Fenced(c, id, n[0], int32(n[1]))
 		case "latest":
 			got = tracker.LookUp(c, id, Latest, n[0], now) != n[0]
 		case "committed":
@@ -58,7 +63,7 @@ func play(t *testing.T, story string) {
 }
 
 func TestStories(t *testing.T) {
-	const member = "a0 join:m; a1 fetch 0 3; "
+	const member = "a0 join:m; a0 committed -1; a1 fetch 0 3; "
 	for name, story := range map[string]string{
 		"busy consumer":            "a1 fetch 0 3; reset; a1 fetch 3!; a1 fetch 3!; a1 fetch 0 5; a1 fetch 3",
 		"paused for two resets":    "a1 fetch 0 3; reset; reset; a1 fetch 2!",
@@ -72,6 +77,24 @@ func TestStories(t *testing.T) {
 		"successor at a commit":    "a1 fetch 0 3; reset; a1 close; a2 committed 3; a3 fetch 3",
 		"first reset":              "reset; untracked fetch 3!; untracked fetch 0",
 
+		"restart":                       member + "a0 close; a1 close; reset; reset; a2 commit:m 3!; a3 fetch 3!",
+		"ended namesake of a member":    member + "a1 fetch 3; a2 fetch 1 3; a2 close; reset; a3 fetch 1",
+		"member of another topic":       "a0 join:m; a1 fetch 1 3; a1 close; reset; a2 fetch 1",
+		"leader moves":                  "a1 fetch 0 3; reset; a2' fetch 3!",
+		"leader moves back":             "a1 fetch 0 3; a2' fetch 3; reset; a2' fetch 0 3; a1 fetch 3",
+		"reconnect in the new log":      "a1 fetch 0 3; reset; a1 close; a2 fetch 0 5; a2 close; a3 fetch 2",
+		"namesake has read the new log": "a1 fetch 0 3; reset; a2 fetch 0 3; a2 close; a1 fetch 3!",
+		"old epoch":                     "reset; a1 fenced 3 0; a1 fetch 3!",
+		"epochs have started again":     "reset; a1 fetch 0 3; a1 fenced 3 0; a1 fetch 3; a1 close; a2 fenced 3 0; a2 fetch 3",
+		"first lookup of a connection":  member + "reset; a1 fetch 3!; a2 latest 5!",
+		"namesake asks for the end":     "a1 latest 0; a2 latest 0; a1 fetch 0 3; reset; a1 fetch 3!; a2 latest 5; a1 latest 5!",
+
+		"administrator beside a member":     member + "a2 commit 2; reset; a2 commit 2; a3 commit 2",
+		"administrator after a consumer":    "a1 fetch 0 3; a1 fetch 3; a2 commit 2; reset; a1 close; a2 commit 2",
+		"manual assignment beside a member": member + "a2 fetch 0 3; reset; a3 commit 3!",
+		"partition was reassigned": member + "a0 commit:m 3; a2 join:n; a2 committed 3; a3 fetch 3; " +
+			"reset; a3 fetch 0 1; a2 commit:n 1; reset; a3 fetch 0 2; a2 commit:n 2",
+
 		"late commit":         member + "reset; a0 commit:m 3!; a2 commit:m 3!; a1 fetch 0 2; a0 commit:m 3!; a0 commit:m 2",
 		"transaction":         member + "reset; b1 fetch 0 5; p1 commit:m 3!; a1 fetch 0 5; p1 commit:m 3",
 		"prefetch with epoch": "reset; " + member + "reset; a1 fetch 0 5; a0 commit:m 3 1!; a0 commit:m 3 2",
@@ -83,6 +106,20 @@ func TestStories(t *testing.T) {
 			"a0 commit:m 3!; a0 commit:m 3!; a0 commit:m 3",
 	} {
 		t.Run(name, func(t *testing.T) { play(t, story) })
+	}
+}
+
+// sarama repeats the epoch of the offset that it has started at, which in a branch is the source's.
+func TestCommitWithTheSourcesEpoch(t *testing.T) {
+	var tracker Tracker
+	c, id := &Conn{}, Partition{"t", 0}
+	tracker.Begin()
+	tracker.End(map[Partition]Log{id: {Unchanged: 5, OldEnd: 9, OldEpoch: 3, NewEpoch: 4}}, []Member{{"g", "m"}})
+	tracker.Deliver(c, id, 7, tracker.Generation())
+	for epoch := range int32(5) {
+		if got := tracker.Commit(c, Commit{Group: "g", Member: "m", Partition: id, Offset: 7, Epoch: epoch}); got != (epoch == 3) {
+			t.Errorf("epoch %d: stale is %t", epoch, got)
+		}
 	}
 }
 

@@ -202,17 +202,18 @@ func (x *branched) offsets(img *controller.Image) map[string][]group.RestoredOff
 	return groups
 }
 
-// unchangedBelow returns the offset below which a partition has the same records after a reset.
-func (x *branched) unchangedBelow(topic string, index int32) int64 {
+// unchangedBelow returns the offset and the leader epoch below which a partition has the same records
+// after a reset.
+func (x *branched) unchangedBelow(topic string, index int32) (offset int64, epoch int32) {
 	if x == nil {
-		return 0
+		return 0, 0
 	}
 	for i := range x.point.Topics {
 		if t := &x.point.Topics[i]; t.Name == topic && int(index) < len(t.Partitions) {
-			return t.Partitions[index].End
+			return t.Partitions[index].End, t.Partitions[index].Epoch + 1
 		}
 	}
-	return 0
+	return 0, 0
 }
 
 // beginReset restores what was deleted in the branch, before a reset creates all topics again. The

@@ -101,9 +101,9 @@ func (n *Node) resetGroups(ctx context.Context, all []*Node, allMembers bool) er
 	}
 	defer resumeAll()
 	var emptied map[stale.Partition]stale.Log
-	var connected func(group, member string) bool // nil with allMembers
+	var survivors []stale.Member
 	n.cfg.Stale.Begin()
-	defer func() { n.cfg.Stale.End(emptied, connected) }()
+	defer func() { n.cfg.Stale.End(emptied, survivors) }()
 	logs := n.describeLogs(all)
 	for _, x := range all {
 		defer x.serving.shareGroups.Pause()()
@@ -114,6 +114,7 @@ func (n *Node) resetGroups(ctx context.Context, all []*Node, allMembers bool) er
 	}
 	emptied = logs
 	resumeAll()
+	var connected func(group, member string) bool // nil with allMembers
 	if !allMembers {
 		var servers []*api.Server
 		for _, x := range all {
@@ -126,6 +127,11 @@ func (n *Node) resetGroups(ctx context.Context, all []*Node, allMembers bool) er
 		if err := x.serving.groups.DropMembers(ctx, connected); err != nil {
 			return err
 		}
+		members, err := x.listMembers(ctx)
+		if err != nil {
+			return err
+		}
+		survivors = append(survivors, members...)
 		if err := x.serving.groups.Reset(ctx, shareGroups); err != nil {
 			return err
 		}
