@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto"
 	"crypto/x509"
+	"errors"
 	"net"
 	"net/http"
 	"strings"
@@ -17,6 +18,10 @@ const Anonymous = "User:ANONYMOUS"
 
 // Dial opens a connection to host:port.
 type Dial = func(ctx context.Context, network, address string) (net.Conn, error)
+
+// ErrConnectionLimit is the error of a caller's connection that a broker has not admitted.
+var ErrConnectionLimit = errors.New("the broker closed a new connection, probably because its address has too many: " +
+	"check the broker's log, and raise max.connections.per.ip")
 
 // Credentials are what a client presents.
 type Credentials struct {

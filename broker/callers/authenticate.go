@@ -83,7 +83,7 @@ func (a *Authenticator) Policy() *Policy {
 	now := &readPolicy{last.Policy, n.Raft().Image()}
 	layers := now.image.Layers(n.Config().Settings, n.ID())
 	// Only static configs can be invalid, and New has checked them.
-	if p, err := ReadPolicy(&layers); err == nil && !slices.Equal(p.all, last.all) {
+	if p, err := ReadPolicy(&layers); err == nil && (!slices.Equal(p.all, last.all) || p.limitsAddresses != last.limitsAddresses) {
 		now.Policy = p
 	}
 	a.policy.Store(now)
@@ -101,6 +101,7 @@ type proof struct {
 	key       *tls.Certificate   // nil unless it was uploaded
 	// isRepeatable is set if the mechanism and the key are enough to authenticate to another broker.
 	isRepeatable bool
+	isShared     bool // the connections have the broker's address
 }
 
 // Authenticate implements web.Authenticator. A password or token takes precedence over a certificate.
@@ -226,6 +227,10 @@ func (a *Authenticator) newCaller(p proof) *web.Caller {
 		who.Allows = func(op acl.Operation, kind acl.Resource, name string) bool {
 			return a.node().Authorizer().Authorize(session, op, kind, name)
 		}
+	} else if policy := a.Policy(); p.Principal == web.Anonymous && policy.Anonymous && policy.limitsAddresses {
+		// Otherwise a visit to the console would lock out the Kafka clients on the visitor's machine.
+		p.Address, p.isShared = boundHost(a.node(), p.Listener), true
+		who.ID, who.Dial = p.Listener, a.dialer(p)
 	} else if p.Principal == web.Anonymous && p.Address != unknownAddress {
 		p.Address = unknownAddress
 		who.Unaddressed = a.newCaller(p)

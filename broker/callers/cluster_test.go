@@ -107,9 +107,26 @@ func TestConnectionLimitsApplyToTheCaller(t *testing.T) {
 		nc := must(who.Dial(t.Context(), "tcp", ownAddress(node.Of(s.cluster.Broker(id+1)), "SASL_SSL")))
 		defer nc.Close()
 		_ = nc.SetDeadline(time.Now().Add(time.Minute))
-		if _, err := nc.Read(make([]byte, 1)); !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+		if _, err := nc.Read(make([]byte, 1)); !errors.Is(err, web.ErrConnectionLimit) {
 			t.Errorf("broker %d has not closed the connection: %v", id+1, err)
 		}
+	}
+}
+
+func TestOpenBrokerCountsConnectionsAsItsOwn(t *testing.T) {
+	sets := []string{"max.connections.per.ip=0", "max.connections.per.ip.overrides=localhost:100"}
+	cluster := must(broker.StartCluster(testwait.Context(t), 2, broker.ClusterConfig{Dir: t.TempDir(),
+		Config: broker.Config{Logger: slog.New(slog.DiscardHandler)}, SetOf: func(int32) []string { return sets }}))
+	t.Cleanup(func() { _ = cluster.Close() })
+	s := &secured{Authenticator: attach(cluster.Broker(1))}
+	for id := 1; id <= 2; id++ {
+		if _, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), s.client(t, web.Credentials{Address: office}).Broker(id)); err != nil {
+			t.Errorf("broker %d: %v", id, err)
+		}
+	}
+	id := func(from string) string { return must(s.Authenticate(t.Context(), web.Credentials{Address: from})).ID }
+	if id(office) != id(elsewhere) {
+		t.Error("each visitor takes more of the broker's connections")
 	}
 }
 

@@ -42,6 +42,9 @@ func (a *Authenticator) dialer(p proof) web.Dial {
 		if err != nil { // Kafka clients try another broker after this kind of error
 			return nil, &net.OpError{Op: "dial", Net: network, Err: fmt.Errorf("the broker at %s: %w", address, err)}
 		}
+		if a.Policy().limitsAddresses {
+			nc = &limitedConn{Conn: nc}
+		}
 		return nc, nil
 	}
 }
@@ -66,6 +69,7 @@ func (a *Authenticator) dial(ctx context.Context, p proof, address string) (net.
 	// that fails because this broker is stopped, or its metadata is stale.
 	isEquivalent := p.isRepeatable && !hasAuthorizer(n)
 	switch {
+	case p.isShared:
 	case to == nil && !isEquivalent:
 		return nil, errors.New("it is not in this broker's metadata yet")
 	case to != nil && to.Supports(controller.RelayVersion):

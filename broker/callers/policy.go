@@ -2,6 +2,7 @@ package callers
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -55,6 +56,8 @@ type Policy struct {
 	web.Methods
 	all      []rule
 	followed []rule
+
+	limitsAddresses bool // max.connections.per.ip or its overrides are set
 }
 
 // ReadPolicy returns the policy of a broker's configs.
@@ -63,7 +66,7 @@ func ReadPolicy(layers *config.Layers) (*Policy, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &Policy{}
+	p := &Policy{limitsAddresses: layers.Int(perAddress) < math.MaxInt32 || layers.String(perAddress+".overrides") != ""}
 	hasClients := slices.ContainsFunc(listeners, func(l config.Listener) bool { return !l.Controller })
 	for _, l := range listeners {
 		if l.Controller != hasClients { // a controller has only metrics to protect

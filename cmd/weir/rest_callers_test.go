@@ -194,3 +194,14 @@ func TestStandaloneRESTExplainsListenerWithoutSASL(t *testing.T) {
 	defer stop()
 	checkSteps(t, url, restStep{"admin:a", "", "GET /topics", "", 503, "offers no SASL mechanism"})
 }
+
+// The limits reject the producer's connection for metadata, and a later one.
+func TestRESTNamesTheConnectionLimit(t *testing.T) {
+	t.Parallel()
+	p := startPlainUsers(t, "rest.listeners=127.0.0.1:0", "http.trusted.proxies=127.0.0.1",
+		"max.connections.per.ip.overrides=192.0.2.0:0,192.0.2.1:1")
+	const record = `{"records":[{"value":1}]}`
+	checkSteps(t, p.addresses["rest_url"], restStep{"admin:a", "", "POST /topics/t", record, 200, `"offset":0`},
+		restStep{"admin:a", "192.0.2.0", "POST /topics/t", record, 200, "raise max.connections.per.ip"},
+		restStep{"admin:a", "192.0.2.1", "POST /topics/t", record, 200, "raise max.connections.per.ip"})
+}

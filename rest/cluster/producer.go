@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,13 +30,16 @@ type Producer struct {
 
 // NewProducer returns a producer with these options of the Kafka client. It does not connect yet.
 func NewProducer(options []kgo.Opt) (*Producer, error) {
+	p := &Producer{Within: Within}
 	client, err := kgo.NewClient(slices.Concat(producerOptions(), options, []kgo.Opt{
 		kgo.RecordDeliveryTimeout(0), // counts from the timestamp; see patience
+		kgo.WithHooks(&p.patience),
 	})...)
 	if err != nil {
 		return nil, err
 	}
-	return &Producer{Client: client, Within: Within}, nil
+	p.Client = client
+	return p, nil
 }
 
 // Delivery is a record on its way to the cluster. When Wait has returned, the fields say where the
@@ -73,6 +77,9 @@ func (d *Delivery) finish(err error) {
 	d.Offset = r.Offset
 	d.Timestamp = r.Timestamp
 	d.err = err
+	if errors.Is(err, context.Canceled) {
+		d.err = cmp.Or(context.Cause(r.Context), err)
+	}
 	if r.Partition == missingPartition {
 		d.err = errNoPartition
 	}

@@ -2,8 +2,14 @@ package cluster
 
 import (
 	"context"
+	"errors"
+	"net"
 	"sync"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/web"
 )
 
 // renewEvery is how long records share a context.
@@ -16,6 +22,8 @@ type patience struct {
 	lock    sync.Mutex
 	current context.Context
 	until   time.Time
+	parent  context.Context // of all waiting records; nil before the first and after abort
+	abort   context.CancelCauseFunc
 }
 
 // context returns a context for a record, which ends after that time or a little earlier. Many
@@ -25,10 +33,24 @@ func (p *patience) context(within time.Duration) context.Context {
 	p.lock.Lock()
 	defer p.lock.Unlock()
 	if now.After(p.until) {
-		ctx, cancel := context.WithTimeout(context.Background(), within)
+		if p.parent == nil {
+			p.parent, p.abort = context.WithCancelCause(context.Background())
+		}
+		ctx, cancel := context.WithTimeout(p.parent, within)
 		context.AfterFunc(ctx, cancel)
 		p.current = ctx
 		p.until = now.Add(renewEvery)
 	}
 	return p.current
+}
+
+// OnBrokerConnect implements kgo.HookBrokerConnect. It fails the waiting records at the connection limit,
+// because the Kafka client would retry them until their timeout, and then not say why.
+func (p *patience) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+	p.lock.Lock()
+	defer p.lock.Unlock()
+	if p.parent != nil && errors.Is(err, web.ErrConnectionLimit) {
+		p.abort(err)
+		p.parent, p.until = nil, time.Time{}
+	}
 }
