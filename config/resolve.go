@@ -29,7 +29,9 @@ func Resolve(sources ...Source) (*Static, []Warning, error) {
 	}
 	s := &Static{set: make([]entry, 0, len(byKey))}
 	for _, e := range byKey {
-		s.set = append(s.set, e)
+		if e.value != "" || !isOptionalChoice(e.key) {
+			s.set = append(s.set, e)
+		}
 	}
 	sort.Slice(s.set, func(i, j int) bool { return s.set[i].key < s.set[j].key })
 	more, err := s.checkValues()
@@ -43,6 +45,13 @@ func Resolve(sources ...Source) (*Static, []Warning, error) {
 	}
 	warnings = append(warnings, s.contradictions()...)
 	return s, append(warnings, s.uselessSettings()...), nil
+}
+
+// isOptionalChoice reports whether a config is Weir's own, takes one of several words, and has no default.
+// An empty value unsets it, because no word does.
+func isOptionalChoice(key string) bool {
+	row := Lookup(BrokerScope, key)
+	return row != nil && row.Weir && row.Null && row.Rule != nil && len(row.Rule.Words) > 0
 }
 
 // nameNode sets broker.id to the value of node.id, because some tools still read the old name.

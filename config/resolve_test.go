@@ -302,3 +302,15 @@ func TestShareReset(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptyValueUnsetsOptionalChoice(t *testing.T) {
+	for key, word := range map[string]string{"rest.authentication.method": "NONE", "logger.audit.level": "WARN"} {
+		s, _, err := Resolve(FromMap("file", map[string]string{key: word}), FromMap("--set", map[string]string{key: ""}))
+		if err != nil || s.IsSet(key) {
+			t.Errorf("%s is not unset: %v", key, err)
+		}
+	}
+	if _, _, err := Resolve(FromMap("file", map[string]string{"log.message.timestamp.type": ""})); err == nil {
+		t.Error("an empty value that Kafka rejects was accepted")
+	}
+}
