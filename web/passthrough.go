@@ -130,7 +130,8 @@ func (p *passThrough) Authenticate(ctx context.Context, c Credentials) (*Caller,
 		}
 	}
 	if rejection == nil && len(offered) == 0 { // no credentials would help
-		return nil, errors.New("the listener at bootstrap.servers offers no SASL mechanism: check that address and security.protocol")
+		return nil, errors.New("the listener at bootstrap.servers offers no SASL mechanism: check that address and " +
+			"security.protocol. SASL cannot pass through weir proxy in mode single: use another mode, or configure sasl in the proxy")
 	}
 	if rejection == nil {
 		text := fmt.Sprintf("the brokers do not accept this kind of credentials: their mechanisms are %.200v", offered)

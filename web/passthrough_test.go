@@ -2,7 +2,10 @@ package web
 
 import (
 	"encoding/base64"
+	"strings"
 	"testing"
+
+	"weir/broker/brokertest"
 )
 
 func TestTokensShareClientsOnlyWithEqualPermissions(t *testing.T) {
@@ -20,5 +23,18 @@ func TestTokensShareClientsOnlyWithEqualPermissions(t *testing.T) {
 		if got := owner(claims) == first; got != want {
 			t.Errorf("%s: shares the clients: %t", claims, got)
 		}
+	}
+}
+
+// A proxy in mode single offers no mechanism, like a listener without SASL.
+func TestNoMechanismNamesTheProxy(t *testing.T) {
+	settings := map[string]string{"bootstrap.servers": brokertest.Start(t).Addr()}
+	p, err := PassThrough(func(name string) (string, bool) { return settings[name], settings[name] != "" }, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = p.Authenticate(t.Context(), Credentials{User: "a", Password: "b"})
+	if err == nil || IsRejection(err) || !strings.Contains(err.Error(), "mode single") {
+		t.Errorf("got %v", err)
 	}
 }

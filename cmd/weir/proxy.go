@@ -42,7 +42,7 @@ filters, write a YAML file. The proxy reloads the file when it changes and on SI
 	f.StringVar(&v.Listen, "listen", "127.0.0.1:19092", "the bootstrap `host:port` for clients")
 	f.IntVar(&v.BasePort, "base-port", 0, "`port` of the broker with id 0; 0 means one above the port of --listen, "+
 		"and -1 any free ports")
-	f.BoolVar(&v.Single, "single", false, "serve all brokers at the address of --listen")
+	f.BoolVar(&v.Single, "single", false, "serve all brokers at the address of --listen; SASL cannot pass through")
 	f.StringVar(&v.Advertise, "advertise", "", "`host` or host:port that the proxy advertises to clients "+
 		"(default: the address at which a client has reached the proxy)")
 	f.BoolVar(&v.PassUnknown, "pass-unknown", false,
