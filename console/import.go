@@ -232,6 +232,13 @@ func (c *recordReader) drawImported(ctx context.Context, records []*kgo.Record) 
 
 // write writes records to a topic, and waits for all of them.
 func (c *recordReader) write(ctx context.Context, topic string, records ...*kgo.Record) kgo.ProduceResults {
+	select {
+	case counts := <-c.writing:
+		counts[topic]++
+		c.writing <- counts
+		defer func() { go c.endWrite(topic) }() // it may wait for a broker
+	case <-ctx.Done(): // the records fail below
+	}
 	results := c.ProduceSync(ctx, records...)
 	if errors.Is(results.FirstErr(), kerr.UnknownTopicID) {
 		// The topic was deleted and created again, and kgo still uses its old id.
@@ -239,4 +246,15 @@ func (c *recordReader) write(ctx context.Context, topic string, records ...*kgo.
 		results = c.ProduceSync(ctx, records...)
 	}
 	return results
+}
+
+// endWrite makes the client forget a topic after its last write. If the topic were denied or deleted
+// later, the client would request its metadata 100 times a second until it is closed.
+func (c *recordReader) endWrite(topic string) {
+	counts := <-c.writing
+	if counts[topic]--; counts[topic] == 0 {
+		delete(counts, topic)
+		c.Client.Client.PurgeTopicsFromProducing(topic)
+	}
+	c.writing <- counts
 }

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"net"
 	"testing"
 	"time"
 
@@ -11,18 +12,22 @@ import (
 )
 
 func TestUsersBackOffFromDeniedTopics(t *testing.T) {
-	for principal, want := range map[string]bool{web.Anonymous: false, "User:a": true} {
+	for who, want := range map[*web.Caller]bool{
+		{ID: "a visitor of an open broker", Principal: web.Anonymous, Dial: new(net.Dialer).DialContext}: false,
+		{ID: "a visitor of weir rest", Principal: web.Anonymous}:                                         true,
+		{ID: "a user", Principal: "User:a", Dial: new(net.Dialer).DialContext}:                           true,
+	} {
 		options, err := client.Options(client.Properties{"bootstrap.servers": "127.0.0.1:0"})
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := kgo.NewClient(append(options, backoffFor(&web.Caller{Principal: principal})...)...)
+		c, err := kgo.NewClient(append(options, backoffFor(who)...)...)
 		if err != nil {
 			t.Fatal(err)
 		}
 		c.Close()
 		if age, _ := c.OptValue(kgo.MetadataMinAge).(time.Duration); (age > 100*time.Millisecond) != want {
-			t.Errorf("%s requests metadata every %v", principal, age)
+			t.Errorf("%s requests metadata every %v", who.ID, age)
 		}
 	}
 }

@@ -75,8 +75,8 @@ func (a *apis) Close() {
 // the metadata of a denied topic as often as it may. Admin clients must not get them: they would cache metadata
 // for as long.
 func backoffFor(who *web.Caller) []kgo.Opt {
-	if who.Allows == nil && who.Principal == web.Anonymous {
-		return nil
+	if who.Dial != nil && who.Allows == nil && who.Principal == web.Anonymous {
+		return nil // in a broker without an authorizer
 	}
 	return []kgo.Opt{kgo.MetadataMinAge(250 * time.Millisecond)}
 }
