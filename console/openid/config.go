@@ -63,12 +63,16 @@ func New(get security.Setting) (*Provider, error) {
 		}
 		p.parameters = append(p.parameters, oauth2.SetAuthURLParam(name, values[0]))
 	}
+	store, format := text("ssl.truststore.location"), cmp.Or(text("ssl.truststore.type"), "PEM")
 	ssl, err := security.NewSSL(func(name string) (string, bool) {
 		switch name {
-		case "ssl.truststore.location", "ssl.truststore.password":
-			return get(prefix + name)
+		case "ssl.truststore.location":
+			return store, store != ""
+		case "ssl.truststore.password": // only a Java store can have an empty one
+			password, isSet := get(prefix + name)
+			return password, password != "" || isSet && store != "" && !strings.EqualFold(format, "PEM")
 		case "ssl.truststore.type":
-			return cmp.Or(text(name), "PEM"), text("ssl.truststore.location") != ""
+			return format, store != ""
 		}
 		return "", false
 	})
