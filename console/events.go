@@ -11,6 +11,8 @@ import (
 // heartbeat keeps a stream open through reverse proxies, which usually close it after a silent minute.
 const heartbeat = 15 * time.Second
 
+const eventType = "text/event-stream"
+
 // events registers a stream of server-sent events. serve returns an error only before it has begun.
 func (s *Console) events(pattern string, serve func(*cluster, http.ResponseWriter, *http.Request) error) {
 	s.route(pattern, func(w http.ResponseWriter, r *http.Request) {
@@ -21,6 +23,11 @@ func (s *Console) events(pattern string, serve func(*cluster, http.ResponseWrite
 		}
 		if err != nil {
 			p := failed(err)
+			// Without a challenge, weir trace tries the same password in the login form. With one, the
+			// request of a page would open the browser's dialog.
+			if p.Status == http.StatusUnauthorized && r.Header.Get("Authorization") != "" && r.Header.Get("Accept") != eventType {
+				s.gate.Challenge(w.Header())
+			}
 			http.Error(w, fmt.Sprint(p.Data), p.Status)
 		}
 	})
@@ -33,7 +40,7 @@ type eventStream struct {
 }
 
 func beginEvents(w http.ResponseWriter, comment string) *eventStream {
-	w.Header().Set("Content-Type", "text/event-stream")
+	w.Header().Set("Content-Type", eventType)
 	w.Header().Set("X-Accel-Buffering", "no") // for nginx
 	e := &eventStream{w: w}
 	e.write(": " + comment)

@@ -45,7 +45,7 @@ func (s *Console) followRecords(k *cluster, w http.ResponseWriter, r *http.Reque
 	for out.keepAlive() {
 		begun := time.Now()
 		news := work.nextNews(ctx)
-		if news.Status != "" { // a lost ACL must not look like an outage
+		if news.Status != "" && ctx.Err() == nil { // a lost ACL must not look like an outage
 			if denial := allowed(ctx); denial != nil {
 				revoke(denial)
 			}

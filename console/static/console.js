@@ -24,14 +24,42 @@ function selecting(area) {
 // isDenied reports whether the user has lost the session or a permission. The response says why.
 const isDenied = answer => answer.status === 401 || answer.status === 403;
 
-// openEvents opens a stream. If the server ends it for good, status shows the reason.
-function openEvents(url, status) {
-  const events = new EventSource(url);
-  events.addEventListener("end", e => {
-    events.close();
-    status.textContent = "Stopped. " + e.data;
-  });
-  return events;
+// openEvents passes the data of a stream's events to show, and reconnects unless the server ends it for
+// good. status says why. EventSource would hide the reason of a denial, and give up at the status 502
+// or 503 of a restart.
+function openEvents(url, status, show) {
+  const control = new AbortController(), {signal} = control, waiting = status.textContent;
+  const silent = "The server is not responding.";
+  const stop = why => {
+    control.abort();
+    status.textContent = why;
+  };
+  const read = async () => {
+    const answer = await fetch(url, {headers: {Accept: "text/event-stream"}, signal});
+    if (!answer.ok) {
+      const why = answer.headers.get("Content-Type")?.startsWith("text/plain") && (await answer.text()).trim();
+      return answer.status >= 500 ? why : stop(why || "Stopped with HTTP status " + answer.status + ".");
+    }
+    status.textContent = waiting;
+    const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
+    for (let rest = "", part; !(part = await reader.read()).done && !signal.aborted;) {
+      const events = (rest + part.value).split("\n\n");
+      rest = events.pop();
+      for (const event of events) {
+        const data = event.slice(event.indexOf("data:") + "data:".length);
+        if (event.startsWith("event: end")) return stop("Stopped. " + data);
+        if (event.startsWith("data:")) show(JSON.parse(data));
+      }
+    }
+  };
+  const connect = async () => {
+    const why = await read().catch(() => "");
+    if (signal.aborted) return;
+    status.textContent = (why || silent) + " Retrying…";
+    setTimeout(connect, 3000);
+  };
+  connect();
+  return control;
 }
 
 // refresh loads the page again and takes over the part that changes.
@@ -166,8 +194,8 @@ function watch(list, stop) {
   const make = (tag, name, text) => Object.assign(document.createElement(tag), {className: name, textContent: text});
   const status = document.getElementById("watching");
   const waiting = status.textContent;
-  const show = e => {
-    const x = JSON.parse(e.data), line = document.createElement("details"), head = document.createElement("summary");
+  const show = x => {
+    const line = document.createElement("details"), head = document.createElement("summary");
     const time = make("time", "", "");
     time.dateTime = x.Time;
     head.append(time, make("strong", "", x.API), make("span", "took", x.Took), make("bdi", "who", x.Client), make("span", "data", x.Request));
@@ -178,24 +206,16 @@ function watch(list, stop) {
     while (list.childElementCount > 200) list.lastChild.remove();
     status.textContent = "The newest request is at the top. Open one to see all of it.";
   };
-  const begin = () => {
-    const events = openEvents(list.dataset.events, status);
-    events.onmessage = show;
-    events.onerror = () => {
-      if (events.readyState === EventSource.CLOSED) fetch(list.dataset.events).then(r => r.ok ? r.body.cancel() : r.text().then(t => { status.textContent = t; }), () => {});
-      else status.textContent = "The broker is not responding. Retrying…";
-    };
-    return events;
-  };
+  const begin = () => openEvents(list.dataset.events, status, show);
   let events = begin();
   stop.addEventListener("click", () => {
     if (events) {
-      events.close();
+      events.abort();
       events = null;
       status.textContent = "Stopped.";
     } else {
-      events = begin();
       status.textContent = waiting;
+      events = begin();
     }
     stop.textContent = events ? "Stop" : "Resume";
   });
@@ -203,9 +223,7 @@ function watch(list, stop) {
 // follow adds new records at the top of the list, as the server sends them.
 function follow(area) {
   const status = document.getElementById("following"), rows = area.querySelector("tbody");
-  const events = openEvents(area.dataset.follow, status);
-  events.onmessage = e => {
-    const news = JSON.parse(e.data);
+  openEvents(area.dataset.follow, status, news => {
     const some = new DOMParser().parseFromString("<table><tbody>" + news.Rows + "</tbody></table>", "text/html").querySelectorAll("tr");
     localTimes({querySelectorAll: () => Array.from(some).flatMap(r => Array.from(r.querySelectorAll("time")))});
     for (const row of some) {
@@ -214,11 +232,7 @@ function follow(area) {
     }
     while (rows.childElementCount > 500) rows.lastElementChild.remove();
     status.textContent = news.Status || "New records appear at the top.";
-  };
-  events.onerror = () => {
-    if (events.readyState === EventSource.CLOSED) fetch(area.dataset.follow).then(r => r.ok ? r.body.cancel() : r.text().then(t => { status.textContent = t; }), () => {});
-    else status.textContent = "The cluster is not responding. Retrying…";
-  };
+  });
 }
 // sendLines lets the server check the records of a file, or write them. It sends at most a few megabytes
 // at a time, so that the file can have any size. The server says where the last whole record ends.
