@@ -103,3 +103,35 @@ func TestDoctorInventsNoFactsAndHidesNoGaps(t *testing.T) {
 		}
 	}
 }
+
+func TestAccessFilterHidesTheFactsOfDeniedTopics(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t)
+	denial, err := access.New(access.Config{Rules: []access.Rule{{Topics: []string{"secret"}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p, err := proxy.Start(proxy.Config{Clusters: []proxy.Cluster{{Upstream: []string{b.Addr()}, Listen: "127.0.0.1:0",
+		Filters: []filter.Filter{denial}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer p.Close()
+	app, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer app.Close()
+	joined, err := (&kmsg.ConsumerGroupHeartbeatRequest{Group: "g", MemberID: "m", RebalanceTimeoutMillis: 60_000,
+		SubscribedTopicNames: []string{"public", "secret"}, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{},
+	}).RequestWith(t.Context(), app)
+	if err != nil || joined.ErrorCode != 0 {
+		t.Fatalf("cannot join: %v, %+v", err, joined)
+	}
+	for address, want := range map[string]bool{b.Addr(): true, p.Addr(): false} {
+		_, out, _ := output(nil, "doctor", "--timeout", "1m", address)
+		if !strings.Contains(out, `"public"`) || strings.Contains(out, "secret") != want {
+			t.Errorf("want a fact about public, and about secret: %t; got:\n%s", want, out)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package findings
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -125,6 +126,25 @@ func Attached(resp kmsg.Response) (all []Finding, s *Status, err error) {
 		}
 	}
 	return all, s, err
+}
+
+// HideTopics removes the findings about some topics from the groups of a response. isHidden gets the
+// names that Attached would return.
+func HideTopics(resp *kmsg.ListGroupsResponse, isHidden func(topic string) bool) error {
+	for i := range resp.Groups {
+		g := &resp.Groups[i]
+		list, err := tagged.JSON[[]Finding](&g.UnknownTags, protocol.FindingsTag)
+		if err != nil {
+			return fmt.Errorf("cannot decode the findings of group %q: %w", g.Group, err)
+		}
+		if list != nil {
+			tagged.SetJSON(&g.UnknownTags, protocol.FindingsTag, slices.DeleteFunc(*list, func(f Finding) bool {
+				f.rename(&f.Group, g.Group)
+				return f.Topic != "" && isHidden(f.Topic)
+			}))
+		}
+	}
+	return nil
 }
 
 // rename sets a field of f to the name of its entry. If a proxy has removed a tenant's prefix from that

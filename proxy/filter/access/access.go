@@ -193,6 +193,7 @@ func (f *Filter) Hooks() []filter.Hook {
 	}
 	if slices.ContainsFunc(f.rules, func(r rule) bool { return len(r.topics) > 0 }) {
 		hooks = append(hooks, filter.DenyClusterWideTags(f.mayDenyTopics)...)
+		hooks = append(hooks, filter.Hook{Key: int16(kmsg.ListGroups), Response: f.hideFindings})
 	}
 	return hooks
 }

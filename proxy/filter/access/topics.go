@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/findings"
 	"weir/protocol"
 	"weir/proxy/filter"
 )
@@ -119,6 +120,13 @@ func (f *Filter) mayListDeniedIDs(x *filter.Exchange, req kmsg.Request) bool {
 func (f *Filter) isUnlisted(x *filter.Exchange, topic string) bool {
 	return f.isDenied(x, topic) ||
 		topic != "" && assignsIDs(x.Key) && f.decideFor(int16(kmsg.Metadata), x, &topic) == denied
+}
+
+// hideFindings removes a group's findings about topics whose metadata is denied.
+func (f *Filter) hideFindings(x *filter.Exchange, resp kmsg.Response) error {
+	return findings.HideTopics(resp.(*kmsg.ListGroupsResponse), func(topic string) bool {
+		return f.decideFor(int16(kmsg.Metadata), x, &topic) == denied
+	})
 }
 
 // refuseFetch answers a Fetch with denied topics, and returns nil for all others.
