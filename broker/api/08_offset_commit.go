@@ -27,6 +27,9 @@ func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, er
 		out.refuseOffsets(q.Topics, protocol.GroupAuthorizationFailed)
 		return out.offsets(q), nil
 	}
+	if q.MemberID != "" { // after a reconnect, the next heartbeat can be seconds away
+		s.noteConnection(c.Session, q.Group, q.MemberID)
+	}
 	filter := s.staleCommits(c, out, q.Group, q.MemberID)
 	img := s.Image()
 	kept := q.Topics[:0]

@@ -21,7 +21,7 @@ func keyOfMember(group, member string) memberKey {
 	return memberKey(maphash.Comparable(memberSeed, [2]string{group, member}))
 }
 
-// connectionMembers has the group members that have joined or sent a heartbeat on one connection.
+// connectionMembers has the group members that have joined, committed or sent a heartbeat on one connection.
 // Only the goroutine that runs the connection's handlers changes it, so that one reads without mu.
 type connectionMembers struct {
 	mu   sync.Mutex
@@ -38,7 +38,11 @@ func (s *Server) noteMember(c *Call, group, member string, joins bool) {
 		s.Stale.Member(conn, group, member)
 	}
 	s.noteSubscription(c, group, member, joins)
-	who := c.Session
+	s.noteConnection(c.Session, group, member)
+}
+
+// noteConnection makes a member count as connected while a connection is open.
+func (s *Server) noteConnection(who *Session, group, member string) {
 	x, key := &who.members, keyOfMember(group, member)
 	if _, known := x.keys[key]; known {
 		return
@@ -54,7 +58,7 @@ func (s *Server) noteMember(c *Call, group, member string, joins bool) {
 	x.keys[key] = struct{}{}
 }
 
-// ConnectedMembers returns a function that reports whether a member of a group has joined or sent a
+// ConnectedMembers returns a function that reports whether a member of a group has joined, committed or sent a
 // heartbeat on a connection to one of the servers that is open now.
 func ConnectedMembers(servers []*Server) func(group, member string) bool {
 	open := map[memberKey]bool{}

@@ -49,7 +49,7 @@ func (g *group) isStatic(member string) bool {
 // memberOfGroup identifies a member, also while its group changes its protocol.
 type memberOfGroup struct{ group, member string }
 
-// startMemberStep is startStep for a join or heartbeat. Only these tell the broker a member's connection.
+// startMemberStep is startStep for a join or heartbeat. The broker then knows the member's connection.
 func (m *Machine) startMemberStep(now int64, group, member string) *step {
 	delete(m.inherited, memberOfGroup{group, member})
 	return m.startStep(now)

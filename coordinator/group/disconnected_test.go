@@ -67,7 +67,7 @@ func TestDuplicateInstanceIsInTheHistory(t *testing.T) {
 	h.wantRebalances(`replaced a@10.0.0.1 "" +0, completed in 0s, waited for ""`)
 }
 
-// These renew a session, but do not tell the broker which connection is the member's.
+// These renew a session without a heartbeat of the member.
 func TestOnlyItsOwnHeartbeatEndsAMembersMove(t *testing.T) {
 	for name, renew := range map[string]func(m *Machine, now int64) coordinator.Effects{
 		"commit": func(m *Machine, now int64) coordinator.Effects {
