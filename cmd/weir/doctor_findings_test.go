@@ -74,19 +74,26 @@ func (loadingGroups) Hooks() []filter.Hook {
 	}}}
 }
 
-func TestDoctorInventsNoFactsAndHidesNoGaps(t *testing.T) {
-	t.Parallel()
-	b := brokertest.Start(t)
+// startDenyingProxy starts a proxy that denies the topic "secret".
+func startDenyingProxy(t *testing.T, upstream string, more ...filter.Filter) *proxy.Proxy {
+	t.Helper()
 	denial, err := access.New(access.Config{Rules: []access.Rule{{Topics: []string{"secret"}}}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	p, err := proxy.Start(proxy.Config{Clusters: []proxy.Cluster{{Upstream: []string{b.Addr()}, Listen: "127.0.0.1:0",
-		Filters: []filter.Filter{denial, loadingGroups{}}}}})
+	p, err := proxy.Start(proxy.Config{Clusters: []proxy.Cluster{{Upstream: []string{upstream}, Listen: "127.0.0.1:0",
+		Filters: append([]filter.Filter{denial}, more...)}}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer p.Close()
+	t.Cleanup(func() { p.Close() })
+	return p
+}
+
+func TestDoctorInventsNoFactsAndHidesNoGaps(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t)
+	p := startDenyingProxy(t, b.Addr(), loadingGroups{})
 	app, err := kgo.NewClient(kgo.SeedBrokers(p.Addr()))
 	if err != nil {
 		t.Fatal(err)
@@ -107,16 +114,7 @@ func TestDoctorInventsNoFactsAndHidesNoGaps(t *testing.T) {
 func TestAccessFilterHidesTheFactsOfDeniedTopics(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t)
-	denial, err := access.New(access.Config{Rules: []access.Rule{{Topics: []string{"secret"}}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	p, err := proxy.Start(proxy.Config{Clusters: []proxy.Cluster{{Upstream: []string{b.Addr()}, Listen: "127.0.0.1:0",
-		Filters: []filter.Filter{denial}}}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer p.Close()
+	p := startDenyingProxy(t, b.Addr())
 	app, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
 	if err != nil {
 		t.Fatal(err)
