@@ -15,15 +15,16 @@ import (
 
 func TestMain(m *testing.M) { compat.Main(m) }
 
-// dist builds the files of a release for this platform, and returns their folder.
-func dist(t *testing.T, version string) string {
+// dist builds the files of a release for this platform and others, and returns their directory.
+func dist(t *testing.T, version string, others ...string) string {
 	t.Helper()
 	root, err := compat.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
 	out := t.TempDir()
-	run(t, root, nil, "go", "run", "./internal/dist", "-out", out, "-platforms", runtime.GOOS+"/"+runtime.GOARCH, "-version", version)
+	platforms := strings.Join(append(others, runtime.GOOS+"/"+runtime.GOARCH), ",")
+	run(t, root, nil, "go", "run", "./internal/dist", "-out", out, "-platforms", platforms, "-version", version)
 	return out
 }
 

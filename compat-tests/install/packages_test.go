@@ -54,23 +54,26 @@ func TestNodePackages(t *testing.T) {
 }
 
 // The jars for Java install from a release by the commands of the README, into a new repository,
-// and the first test of the README passes.
+// and the first test of the README passes with a POM for two platforms.
 func TestJavaPackages(t *testing.T) {
 	root, err := compat.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	out, dir := dist(t, "1.2.3"), t.TempDir()
-	system := runtime.GOOS + "-" + runtime.GOARCH
+	system, other := runtime.GOOS+"-"+runtime.GOARCH, "darwin-arm64"
+	if system == other {
+		other = "linux-amd64"
+	}
+	out, dir := dist(t, "1.2.3", strings.ReplaceAll(other, "-", "/")), t.TempDir()
 	commands := fromReadme(t, root, "java", `(?m)^((?:    (?:install=|mvn \$install).*\n)+)`)
 	options := "-B -Dmaven.repo.local=" + filepath.Join(dir, "repository")
-	commands = strings.NewReplacer("mvn ", "mvn "+options+" ", "linux-amd64", system).Replace(commands)
+	commands = strings.NewReplacer("mvn ", "mvn "+options+" ", "linux-amd64", system, "darwin-arm64", other).Replace(commands)
 	run(t, out, nil, "sh", "-ec", commands)
 	project := `<project><modelVersion>4.0.0</modelVersion>
   <groupId>demo</groupId><artifactId>demo</artifactId><version>1</version>
   <properties><maven.compiler.release>17</maven.compiler.release></properties>
   <dependencies>`
-	for _, dependency := range []string{"weir:weir-testing:1.2.3:", "weir:weir-testing:1.2.3:" + system,
+	for _, dependency := range []string{"weir:weir-testing:1.2.3:", "weir:weir-testing:1.2.3:" + other, "weir:weir-testing:1.2.3:" + system,
 		"org.junit.jupiter:junit-jupiter:5.13.4:", "org.apache.kafka:kafka-clients:4.4.0:"} {
 		part := strings.Split(dependency, ":")
 		project += "<dependency><groupId>" + part[0] + "</groupId><artifactId>" + part[1] + "</artifactId><version>" +
