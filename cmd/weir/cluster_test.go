@@ -303,9 +303,10 @@ func awaitVoters(t testing.TB, n *node, want int) {
 			return false
 		}
 		p := &r.Topics[0].Partitions[0]
-		// A voter that does not know of another one would not vote for it.
+		// A voter that does not know of another one would not vote for it. The leader lists a new voter
+		// before that entry is committed, so the high watermark does not tell who knows.
 		for _, v := range p.CurrentVoters {
-			if v.LogEndOffset < p.HighWatermark {
+			if v.LogEndOffset != p.CurrentVoters[0].LogEndOffset {
 				return false
 			}
 		}

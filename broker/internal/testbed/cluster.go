@@ -107,7 +107,7 @@ func Lead(t testing.TB, c *broker.Cluster, id int32) {
 	})
 }
 
-// AwaitQuorum describes the quorum repeatedly until ok returns true.
+// AwaitQuorum describes the quorum repeatedly until ok returns true for a quorum that its voters know.
 func AwaitQuorum(t testing.TB, b *broker.Broker, what string, ok func(*kmsg.DescribeQuorumResponseTopicPartition) bool) {
 	t.Helper()
 	tick := time.NewTicker(5 * time.Millisecond)
@@ -117,13 +117,25 @@ func AwaitQuorum(t testing.TB, b *broker.Broker, what string, ok func(*kmsg.Desc
 		q.SetVersion(2)
 		q.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
 		r := AskBroker[*kmsg.DescribeQuorumResponse](t, b, q)
-		if r.ErrorCode == 0 && ok(&r.Topics[0].Partitions[0]) {
+		if r.ErrorCode == 0 && votersAgree(&r.Topics[0].Partitions[0]) && ok(&r.Topics[0].Partitions[0]) {
 			return
 		}
 		if time.Now().After(limit) {
 			t.Fatalf("no %s: %+v", what, r)
 		}
 	}
+}
+
+// votersAgree reports whether all voters that respond have the leader's whole log. The leader lists a new
+// voter before the others know it, and until then the quorum does not survive the leader.
+func votersAgree(p *kmsg.DescribeQuorumResponseTopicPartition) bool {
+	ends := map[int64]bool{}
+	for _, v := range p.CurrentVoters {
+		if v.LogEndOffset >= 0 {
+			ends[v.LogEndOffset] = true
+		}
+	}
+	return len(ends) <= 1
 }
 
 // StartOne starts one more broker.
