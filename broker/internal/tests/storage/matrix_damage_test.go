@@ -125,7 +125,7 @@ var damages = []struct {
 }{
 	{"flipped first bit", flipBit(func(size int) int { return 0 })},
 	{"flipped middle bit", flipBit(func(size int) int { return size / 2 })},
-	{"flipped late bit", flipBit(func(size int) int { return size - 4 })},
+	{"flipped late bit", flipBit(func(size int) int { return max(0, size-4) })},
 	// No CRC covers these two fields of a batch.
 	{"flipped offset bit", flipHeaderBit(6)},
 	{"flipped epoch bit", flipHeaderBit(14)},
