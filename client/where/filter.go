@@ -1,0 +1,130 @@
+package where
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// Record is what a filter examines. Key and Value are JSON if they have a schema, and nil if null.
+type Record struct {
+	Key, Value []byte
+	Headers    []kgo.RecordHeader
+}
+
+// Filter selects records, and remembers which of its paths they had. It is safe for concurrent use.
+// A nil Filter selects all records.
+type Filter struct {
+	anyOf   [][]condition // a record must meet all conditions of at least one list
+	paths   []*Path
+	scanned atomic.Bool
+}
+
+// add appends a condition to the last list.
+func (f *Filter) add(c condition) {
+	if i := slices.IndexFunc(f.paths, func(p *Path) bool { return p.text == c.path.text }); i >= 0 {
+		c.path = f.paths[i]
+	} else {
+		f.paths = append(f.paths, c.path)
+	}
+	if c.operator == "~" {
+		c.value = strings.ToLower(c.value)
+	} else {
+		c.number, c.isNumber = parseNumber(c.value)
+	}
+	last := len(f.anyOf) - 1
+	f.anyOf[last] = append(f.anyOf[last], c)
+}
+
+// Match reports whether a record meets the conditions.
+func (f *Filter) Match(r Record) bool {
+	if f == nil {
+		return true
+	}
+	set(&f.scanned)
+	// Evaluation can skip all paths but the first, and Hints must not report them as missing.
+	for _, p := range f.paths[1:] {
+		if !p.seen.Load() {
+			(&walker{path: p}).record(&r)
+		}
+	}
+	return slices.ContainsFunc(f.anyOf, func(all []condition) bool {
+		usesValue := false
+		for i := range all {
+			c := &all[i]
+			if !(&walker{path: c.path, condition: c}).record(&r) {
+				return false
+			}
+			usesValue = usesValue || c.path.root == inValue
+		}
+		return !usesValue || beginsWithJSON(r.Value)
+	})
+}
+
+// set writes only once, so that concurrent scans do not contend for the flag.
+func set(flag *atomic.Bool) {
+	if !flag.Load() {
+		flag.Store(true)
+	}
+}
+
+// Paths returns the distinct paths of the conditions.
+func (f *Filter) Paths() []*Path {
+	if f == nil {
+		return nil
+	}
+	return slices.Clip(f.paths)
+}
+
+// UsesKey reports whether Match reads the key.
+func (f *Filter) UsesKey() bool { return f.uses(inKey) }
+
+// UsesValue reports whether Match reads the value.
+func (f *Filter) UsesValue() bool { return f.uses(inValue) }
+
+func (f *Filter) uses(r root) bool {
+	return slices.ContainsFunc(f.Paths(), func(p *Path) bool { return p.root == r })
+}
+
+// Hints describes the paths that the records so far did not have, or had in another case.
+func (f *Filter) Hints() []string {
+	if f == nil || !f.scanned.Load() {
+		return nil
+	}
+	var hints []string
+	for _, p := range f.paths {
+		for i := range p.spellings {
+			if hint := p.spellings[i].Load(); hint != nil && !slices.Contains(hints, *hint) {
+				hints = append(hints, *hint)
+			}
+		}
+		if !p.seen.Load() {
+			hints = append(hints, "No scanned record has “"+p.text+"”."+p.advice)
+		}
+	}
+	return hints
+}
+
+// String returns the filter with normalized spaces, operators and quotation marks. Package redrive
+// derives group ids from it, so a change of the format would send records twice.
+func (f *Filter) String() string {
+	if f == nil {
+		return ""
+	}
+	var alternatives []string
+	for _, all := range f.anyOf {
+		var parts []string
+		for _, c := range all {
+			value := c.value
+			if !c.isNumber || c.isQuoted {
+				value = strconv.Quote(value)
+			}
+			parts = append(parts, c.path.String()+" "+c.operator+" "+value)
+		}
+		alternatives = append(alternatives, strings.Join(parts, " and "))
+	}
+	return strings.Join(alternatives, " or ")
+}

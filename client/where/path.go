@@ -1,0 +1,124 @@
+package where
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+
+	"weir/internal/fieldpath"
+)
+
+// root is the part of a record where a path starts.
+type root uint8
+
+const (
+	inValue root = iota
+	inKey
+	inHeaders
+)
+
+// Path selects fields of a record's value, key or headers. It is safe for concurrent use.
+type Path struct {
+	text  string
+	root  root
+	steps []fieldpath.Step
+	// literal is the text split at dots, if that differs from steps. It applies to records in which
+	// steps find nothing, because names such as "size[cm]" and "/health" need no escapes.
+	literal []fieldpath.Step
+	advice  string // follows the hint that no record has the path
+
+	seen      atomic.Bool
+	spellings []atomic.Pointer[string] // hints, by the step whose name a record has in another case
+}
+
+// ParsePath parses the left side of a condition, such as items[0].sku, @key or @headers.type.
+func ParsePath(text string) (*Path, error) {
+	if text = strings.TrimSpace(text); text != "" && isQuote(text[0]) {
+		name, end := unquote(text)
+		if end != len(text) {
+			return nil, invalid("“%s” is not a field. Put quotation marks around the whole path.", text)
+		}
+		text = name
+	}
+	p := &Path{text: text}
+	for name := range strings.SplitSeq(text, ".") {
+		p.literal = append(p.literal, fieldpath.Step{Name: name})
+	}
+	if slices.Contains(p.literal, fieldpath.Step{}) {
+		p.literal = nil
+	}
+	var err error
+	if p.steps, err = parseSteps(text); err != nil {
+		if p.literal == nil {
+			return nil, invalid("“%s” is not a valid path: %w.", text, err)
+		}
+		p.steps, p.advice = p.literal, " It is not a valid path: "+err.Error()+"."
+	}
+	first := p.steps[0].Name
+	if rest, ok := strings.CutPrefix(text, first); ok { // $.@key is a field of the value
+		switch strings.ToLower(first) {
+		case "@key":
+			p.root = inKey
+		case "@headers":
+			p.root = inHeaders
+		case "key":
+			p.advice = " For the record's key, use “@key" + rest + "”."
+		case "headers", "header", "@header":
+			p.advice = " For a header, use “@headers" + rest + "”."
+		}
+	}
+	if slices.Equal(p.steps, p.literal) || p.root != inValue {
+		p.literal = nil
+	}
+	if p.root != inValue {
+		p.steps = p.steps[1:]
+	}
+	if p.root == inHeaders && len(p.steps) == 0 {
+		return nil, invalid("“%s” needs the name of a header, as in @headers.type.", text)
+	}
+	p.spellings = make([]atomic.Pointer[string], max(len(p.steps), len(p.literal)))
+	return p, nil
+}
+
+// parseSteps allows one ** at most, because each multiplies the work for a record.
+func parseSteps(text string) ([]fieldpath.Step, error) {
+	steps, err := fieldpath.Parse(text)
+	isDeep := func(s fieldpath.Step) bool { return s.Kind == fieldpath.AnyPath }
+	if i := slices.IndexFunc(steps, isDeep); slices.ContainsFunc(steps[i+1:], isDeep) {
+		return nil, errors.New("it can have only one recursive wildcard")
+	}
+	return steps, err
+}
+
+// String returns the path as it is written in a condition.
+func (p *Path) String() string {
+	if strings.ContainsAny(p.text, `!=<>~"'`) || p.text != strings.TrimSpace(p.text) || isExpression(p.text) {
+		return strconv.Quote(p.text)
+	}
+	return p.text
+}
+
+// Values returns the fields that the path selects: strings as their text, other values as JSON.
+func (p *Path) Values(r Record) []string {
+	if p.root == inValue && !beginsWithJSON(r.Value) {
+		return nil
+	}
+	w := walker{path: p, collects: true}
+	w.record(&r)
+	return w.values
+}
+
+// noteSpelling remembers a record's name for the first n of the remaining steps.
+func (p *Path) noteSpelling(remaining []fieldpath.Step, n int, name string) {
+	hint := &p.spellings[len(p.spellings)-len(remaining)]
+	if hint.Load() != nil {
+		return
+	}
+	var typed []string
+	for _, s := range remaining[:n] {
+		typed = append(typed, s.Name)
+	}
+	hint.Store(new("The records have “" + name + "”, not “" + strings.Join(typed, ".") + "”."))
+}

@@ -1,0 +1,253 @@
+package where
+
+import (
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/internal/fieldpath"
+)
+
+// maxDepth limits the nesting that a path passes without a step of its own. The innermost value is
+// read once for each level.
+const maxDepth = 100
+
+// walker follows a path through one record. Its methods report whether a field meets the condition.
+type walker struct {
+	path      *Path
+	condition *condition // nil to visit all fields
+	collects  bool
+
+	values  []string // if collects is set
+	reached bool     // the record has the path
+	isWild  bool     // below a wildcard, where most values are expected to lack the field
+	length  int      // of the whole path, if it starts in the value
+	scratch scratch
+}
+
+func (w *walker) record(r *Record) (met bool) {
+	switch p := w.path; p.root {
+	case inKey:
+		met = w.bytes(r.Key, p.steps)
+	case inHeaders:
+		met = w.headers(r.Headers, p.steps)
+	default:
+		w.length = len(p.steps)
+		met = w.value(trimJSON(r.Value), p.steps, 0)
+		if !w.reached && p.literal != nil {
+			w.length = len(p.literal)
+			if literally := w.value(trimJSON(r.Value), p.literal, 0); w.reached {
+				met = literally
+			}
+		}
+	}
+	if w.reached {
+		set(&w.path.seen)
+	}
+	w.scratch.release()
+	return met
+}
+
+// missing is the result for a field that does not exist.
+func (w *walker) missing() bool {
+	return !w.isWild && w.condition != nil && w.condition.operator == "!="
+}
+
+func (w *walker) reach(text string) {
+	w.reached = true
+	if w.collects {
+		w.values = append(w.values, strings.Clone(text))
+	}
+}
+
+func (w *walker) scalar(text string, kind scalar) bool {
+	w.reach(text)
+	return w.condition != nil && w.condition.isMetBy(text, kind)
+}
+
+// bytes walks a key or a header's value, which need not be JSON.
+func (w *walker) bytes(data []byte, steps []fieldpath.Step) bool {
+	text := trimJSON(data)
+	switch {
+	case len(steps) > 0:
+		return w.value(text, steps, 0) && beginsWithJSON(data)
+	case data == nil:
+		return w.scalar("null", aKeyword)
+	case text.isString() && text.skipString(0) == len(text) && text[len(text)-1] == '"',
+		text.isObject() && text.unwrap() != "":
+		return w.value(text, nil, 0)
+	}
+	return w.scalar(asString(data), aString)
+}
+
+// headers walks all headers that have the best matching name.
+func (w *walker) headers(all []kgo.RecordHeader, steps []fieldpath.Step) bool {
+	var best nameMatch
+	for _, h := range all {
+		if m := matchName(h.Key, steps); m.isAtLeast(best) {
+			best = m
+		}
+	}
+	isAny := steps[0].Kind == fieldpath.AnyName || steps[0].Kind == fieldpath.AnyMember
+	if isAny {
+		best = nameMatch{1, true}
+	} else if best.steps == 0 {
+		return w.missing()
+	}
+	for _, h := range all {
+		if !isAny && matchName(h.Key, steps) != best {
+			continue
+		}
+		if !best.isExact {
+			w.path.noteSpelling(steps, best.steps, h.Key)
+		}
+		if w.bytes(h.Value, steps[best.steps:]) {
+			return true
+		}
+	}
+	return !w.reached && w.missing()
+}
+
+func (w *walker) value(v jsonText, steps []fieldpath.Step, depth int) bool {
+	switch {
+	case depth > maxDepth:
+		return false
+	case v.isList():
+		return w.list(v, steps, depth+1)
+	case v.isObject():
+		return w.object(v, steps, depth)
+	case len(steps) > 0:
+		return false
+	case v.isString():
+		return w.scalar(v.plain(&w.scratch), aString)
+	case v.isNumber():
+		return w.scalar(string(v), aNumber)
+	}
+	return w.scalar(string(v), aKeyword)
+}
+
+// list walks the element that the next step selects. If that is a name, it walks all elements.
+func (w *walker) list(v jsonText, steps []fieldpath.Step, depth int) bool {
+	index := -1
+	switch {
+	case len(steps) == 0:
+		if w.reach(string(v)); w.condition == nil {
+			return false
+		}
+	case steps[0].Kind == fieldpath.AnyMember, steps[0].Kind == fieldpath.AnyName:
+		steps = steps[1:]
+	default:
+		// An error of Atoi would allocate.
+		if digits, rest := cutDigits(steps[0].Name); digits != "" && rest == "" {
+			if n, err := strconv.Atoi(digits); err == nil {
+				index, steps = n, steps[1:]
+			}
+		}
+	}
+	element, rest := v[1:].cutValue()
+	for i := 0; element != ""; i++ {
+		if (index < 0 || i == index) && w.value(element, steps, depth) {
+			return true
+		}
+		element, rest = rest.cutValue()
+	}
+	return false
+}
+
+func (w *walker) object(v jsonText, steps []fieldpath.Step, depth int) bool {
+	if inner := v.unwrap(); inner != "" && !w.namesWrapper(inner, steps) {
+		return w.value(inner, steps, depth+1)
+	}
+	if len(steps) == 0 {
+		w.reach(string(v))
+		return false
+	}
+	if kind := steps[0].Kind; kind != fieldpath.Field && kind != fieldpath.Index {
+		wasWild := w.isWild
+		w.isWild = true
+		met := w.members(v, steps, depth+1)
+		w.isWild = wasWild
+		return met || !w.reached && w.missing()
+	}
+	if field, n := w.find(v, steps); n > 0 {
+		return w.value(field, steps[n:], depth)
+	}
+	if len(steps) == w.length && len(steps) > 1 && steps[0].Name == "value" { // of the record
+		return w.object(v, steps[1:], depth)
+	}
+	return w.missing()
+}
+
+// namesWrapper reports whether the next step is for the wrapper around inner, rather than for inner.
+func (w *walker) namesWrapper(inner jsonText, steps []fieldpath.Step) bool {
+	if len(steps) == 0 || !strings.EqualFold(steps[0].Name, "value") {
+		return len(steps) > 0 && strings.EqualFold(steps[0].Name, "@type")
+	}
+	if !inner.isObject() {
+		return true
+	}
+	_, direct := w.find(inner, steps)
+	_, below := w.find(inner, steps[1:])
+	return direct == 0 || below > 0
+}
+
+// members walks all fields of an object, for a path that continues with a wildcard.
+func (w *walker) members(v jsonText, steps []fieldpath.Step, depth int) bool {
+	if steps[0].Kind != fieldpath.AnyPath {
+		steps = steps[1:]
+	} else if w.object(v, steps[1:], depth) {
+		return true
+	}
+	for name, rest := v[1:].cutValue(); name != ""; name, rest = rest.cutValue() {
+		var field jsonText
+		if field, rest = rest.cutValue(); w.value(field, steps, depth) {
+			return true
+		}
+	}
+	return false
+}
+
+// find returns the field whose name matches best, and how many steps the name covers. Among equals,
+// the last field wins, as in most JSON parsers.
+func (w *walker) find(object jsonText, steps []fieldpath.Step) (field jsonText, n int) {
+	var best nameMatch
+	var bestName jsonText
+	for name, rest := object[1:].cutValue(); name != ""; name, rest = rest.cutValue() {
+		var value jsonText
+		value, rest = rest.cutValue()
+		if m := matchName(name.plain(&w.scratch), steps); m.steps > 0 && m.isAtLeast(best) {
+			best, bestName, field = m, name, value
+		}
+	}
+	if best.steps > 0 && !best.isExact {
+		w.path.noteSpelling(steps, best.steps, bestName.plain(&w.scratch))
+	}
+	return field, best.steps
+}
+
+// nameMatch says how well a name, which can contain dots, matches the start of a path.
+type nameMatch struct {
+	steps   int  // 0 if it does not match
+	isExact bool // the case is the same
+}
+
+func (m nameMatch) isAtLeast(other nameMatch) bool {
+	return m.steps > other.steps || m.steps == other.steps && (m.isExact || !other.isExact)
+}
+
+func matchName(name string, steps []fieldpath.Step) nameMatch {
+	isExact := true
+	for i := range steps {
+		wanted := steps[i].Name
+		n := len(wanted)
+		if len(name) < n || len(name) > n && name[n] != '.' || !strings.EqualFold(name[:n], wanted) {
+			break
+		}
+		if isExact = isExact && name[:n] == wanted; len(name) == n {
+			return nameMatch{i + 1, isExact}
+		}
+		name = name[n+1:]
+	}
+	return nameMatch{}
+}
