@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -20,10 +21,31 @@ var (
 //
 // Without a Presenter, the result is in Avro's JSON encoding: a value of a union is in an object
 // that names its branch, and bytes are a string of characters below 256. With a Presenter, the
-// result is for people, and values of unions stand alone.
+// result is for people, and values of unions stand alone unless IsAmbiguous objects.
 type DataReader struct {
 	MaxSize   int // of the result, in bytes
 	Presenter Presenter
+	// IsAmbiguous, if set, reports whether the JSON of a union's value does not identify its branch.
+	// Such a value is written as {"@type": branch, "value": JSON}.
+	IsAmbiguous func(union, branch *Type, json []byte) bool
+}
+
+// An Extent is the data of a value. Its parts are a record's fields, an array's elements, a map's keys
+// and values in turn, or a union's value.
+type Extent struct {
+	Data  []byte
+	Parts []Extent
+}
+
+// Locate returns the extents of data that Convert accepts.
+func (r *DataReader) Locate(t *Type, data []byte) Extent {
+	if t.Kind == Bytes {
+		return Extent{Data: data}
+	}
+	var outer Extent
+	v := &dataValue{DataReader: r, in: data, extent: &outer}
+	v.writeValue(t, 0)
+	return outer.Parts[0]
 }
 
 // A Presenter appends scalar values as JSON for people.
@@ -61,6 +83,7 @@ type dataValue struct {
 	*DataReader
 	in, out []byte
 	err     error
+	extent  *Extent // of the enclosing value; nil except in Locate
 }
 
 func (v *dataValue) fail(err error) {
@@ -96,6 +119,20 @@ func (v *dataValue) writeText(s string) {
 
 // writeValue converts the next value of the data.
 func (v *dataValue) writeValue(t *Type, depth int) {
+	outer, data := v.extent, v.in
+	if outer == nil {
+		v.writeContent(t, depth)
+		return
+	}
+	v.extent = &Extent{}
+	v.writeContent(t, depth)
+	outer.Parts = append(outer.Parts, Extent{data[:len(data)-len(v.in)], v.extent.Parts})
+	v.extent = outer
+}
+
+var mapKey = &Type{Kind: String}
+
+func (v *dataValue) writeContent(t *Type, depth int) {
 	if depth > maxDepth {
 		v.fail(errDeep)
 	}
@@ -124,7 +161,7 @@ func (v *dataValue) writeValue(t *Type, depth int) {
 	case Map:
 		v.out = append(v.out, '{')
 		v.readBlocks(func() {
-			v.writeText(string(v.readBytes(v.readLong())))
+			v.writeValue(mapKey, depth)
 			v.out = append(v.out, ':')
 			v.writeValue(t.Items[0], depth+1)
 		})
@@ -148,11 +185,16 @@ func (v *dataValue) writeBranch(t *Type, depth int, isNamed bool) {
 	}
 	branch := t.Items[i]
 	if !isNamed || branch.Kind == Null {
+		start := len(v.out)
 		v.writeValue(branch, depth+1)
+		if v.err == nil && v.IsAmbiguous != nil && v.IsAmbiguous(t, branch, v.out[start:]) {
+			label := append(schema.AppendQuoted([]byte(`{"@type":`), branch.FullName()), `,"value":`...)
+			v.out = append(slices.Insert(v.out, start, label...), '}')
+		}
 		return
 	}
 	v.out = append(v.out, '{')
-	v.writeText(branch.fullName())
+	v.writeText(branch.FullName())
 	v.out = append(v.out, ':')
 	v.writeValue(branch, depth+1)
 	v.out = append(v.out, '}')
@@ -190,6 +232,9 @@ func (v *dataValue) writeScalar(t *Type) {
 	case Int, Long:
 		n := v.readLong()
 		if v.Presenter != nil {
+			if t.Kind == Int && n != int64(int32(n)) {
+				v.fail(errors.New("an int has more than 32 bits"))
+			}
 			v.out = v.Presenter.AppendNumber(v.out, t, n)
 		} else {
 			v.out = strconv.AppendInt(v.out, n, 10)

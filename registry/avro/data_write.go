@@ -180,7 +180,7 @@ func (w *dataWriter) writeUnion(t *Type, v *Value) error {
 			v.tokenName(), t.exampleBranch())
 	}
 	for i, branch := range t.Items {
-		if branch.fullName() == label {
+		if branch.FullName() == label {
 			w.writeLong(int64(i))
 			return w.writeValue(branch, v)
 		}
@@ -192,7 +192,7 @@ func (w *dataWriter) writeUnion(t *Type, v *Value) error {
 func (t *Type) exampleBranch() string {
 	for _, branch := range t.Items {
 		if branch.Kind != Null {
-			return branch.fullName()
+			return branch.FullName()
 		}
 	}
 	return string(Null)

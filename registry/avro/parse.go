@@ -88,7 +88,7 @@ func (p *parser) parseUnion(v *Value) (*Type, error) {
 		if branch.Kind == Union {
 			return nil, refuse("Nested union: %s", t)
 		}
-		name := branch.fullName()
+		name := branch.FullName()
 		if seen[name] {
 			return nil, refuse("Duplicate in union:%s", name)
 		}

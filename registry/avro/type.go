@@ -79,6 +79,9 @@ type Field struct {
 	properties []Property
 }
 
+// Default returns the default of the field, which need not fit its type, or nil.
+func (f *Field) Default() *Value { return f.value }
+
 // A Property is an attribute that Avro does not define for a type, or a part of a logical type.
 type Property struct {
 	Name string
@@ -95,8 +98,8 @@ func (t *Type) Property(name string) *Value {
 	return nil
 }
 
-// fullName returns the name by which a union tells its branches apart.
-func (t *Type) fullName() string {
+// FullName returns the name by which a union tells its branches apart.
+func (t *Type) FullName() string {
 	if t.Definition != nil {
 		return t.Name.String()
 	}
