@@ -1,8 +1,10 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -135,4 +137,48 @@ func (c *Client) RemoveMembers(ctx context.Context, group string, members []Grou
 		}
 	}
 	return nil
+}
+
+// DeleteTopicOffsets deletes a consumer or share group's offsets for one topic, and returns their
+// number. It fails if there are none. A dry run does not check permissions.
+func (c *Client) DeleteTopicOffsets(ctx context.Context, g Group, topic string, dryRun bool) (int, error) {
+	partitions, err := c.committedPartitions(ctx, g)
+	partitions = slices.DeleteFunc(partitions, func(p TopicPartition) bool { return p.Topic != topic })
+	switch {
+	case err != nil:
+		return 0, err
+	case len(partitions) == 0:
+		return 0, errors.New("the group has no offsets for this topic")
+	case dryRun:
+		return len(partitions), c.checkUnsubscribed(ctx, g, topic)
+	case g.IsShare():
+		failed, err := c.DeleteShareOffsets(ctx, g.ID, []string{topic})
+		return len(partitions), cmp.Or(err, failed[topic])
+	}
+	failed, err := c.DeleteOffsets(ctx, g.ID, partitions)
+	for _, p := range partitions {
+		err = cmp.Or(err, failed[p])
+	}
+	return len(partitions), err
+}
+
+func (c *Client) committedPartitions(ctx context.Context, g Group) ([]TopicPartition, error) {
+	if g.IsShare() {
+		offsets, err := c.ShareOffsets(ctx, g.ID)
+		return SortedPartitions(offsets), err
+	}
+	offsets, err := c.Committed(ctx, g.ID)
+	return SortedPartitions(offsets), err
+}
+
+// checkUnsubscribed returns the error with which a coordinator protects offsets that members use.
+func (c *Client) checkUnsubscribed(ctx context.Context, g Group, topic string) error {
+	if g.IsShare() && g.State != "Empty" {
+		return Failure(int16(protocol.NonEmptyGroup), nil)
+	}
+	lags, err := c.GroupLags(ctx, []Group{g})
+	if err == nil && lags[0].subscribed()[topic] {
+		return Failure(int16(protocol.GroupSubscribedToTopic), nil)
+	}
+	return err
 }

@@ -1,0 +1,138 @@
+package redrive
+
+import (
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/client"
+)
+
+// A transaction is small enough to find all its rejected records within transactionTimeout.
+const (
+	maxLetters = 500
+	maxBytes   = 900_000
+)
+
+// letter is a dead letter of the current transaction.
+type letter struct {
+	offset int64
+	out    *kgo.Record
+	err    error
+}
+
+// partition is the work on one partition of the source.
+type partition struct {
+	*run
+	id  int32
+	end int64
+
+	// Each offset that is not done is in one of these, which follow each other.
+	failed  pending // without an endless range
+	letters []letter
+	todo    pending
+
+	bytes int   // of letters
+	left  int64 // offsets in todo at the last flush
+}
+
+// redrive commits at least once, which postpones the expiry of the progress.
+func (p *partition) redrive(ctx context.Context) error {
+	if p.left = p.todo.countBefore(p.end); p.left == 0 && ctx.Err() == nil {
+		return p.flush(ctx)
+	}
+	for p.todo[0].From < p.end {
+		c := p.fetch(ctx, p.reader, p.id, p.todo[0].From, p.end)
+		switch {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case client.IsDenied(c.Err):
+			return denied(c.Err, "Read on topic "+p.Source)
+		case c.Err != nil:
+			p.skip(p.id, c.Err)
+			return nil
+		}
+		for _, r := range c.Records {
+			if err := p.take(ctx, r.Record); err != nil {
+				return err
+			}
+		}
+		p.todo.skipTo(c.Next)
+		if err := p.flush(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// take adds a record to the transaction, unless an earlier run has handled it.
+func (p *partition) take(ctx context.Context, dead *kgo.Record) error {
+	if p.todo.skipTo(dead.Offset); dead.Offset < p.todo[0].From {
+		return nil
+	}
+	if len(p.letters) >= maxLetters || p.bytes >= maxBytes {
+		if err := p.flush(ctx); err != nil {
+			return err
+		}
+	}
+	out, err := p.prepare(ctx, dead)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	p.todo.skipTo(dead.Offset + 1)
+	switch {
+	case err != nil:
+		p.letters = append(p.letters, letter{offset: dead.Offset, err: err})
+	case out == nil:
+		p.result.Filtered++
+	default:
+		p.letters = append(p.letters, letter{offset: dead.Offset, out: out})
+		p.bytes += len(out.Key) + len(out.Value)
+		for _, h := range out.Headers {
+			p.bytes += len(h.Key) + len(h.Value)
+		}
+	}
+	return nil
+}
+
+// flush commits the letters with the progress, and then reports them.
+func (p *partition) flush(ctx context.Context) error {
+	if !p.DryRun {
+		ctx := context.WithoutCancel(ctx)
+		if err := p.commit(ctx); err != nil {
+			return p.producer.abort(ctx, err)
+		}
+	}
+	for _, l := range p.letters {
+		if l.err == nil {
+			p.result.Returned[l.out.Topic]++
+		} else if p.result.Failed++; p.Failed != nil {
+			p.Failed(Failure{p.id, l.offset, l.err})
+		}
+	}
+	left := p.todo.countBefore(p.end)
+	p.result.Done += p.left - left
+	p.letters, p.bytes, p.left = nil, 0, left
+	if p.Progress != nil {
+		p.Progress(p.result)
+	}
+	return nil
+}
+
+func (p *partition) commit(ctx context.Context) error {
+	if err := p.producer.send(ctx, p.letters); err != nil {
+		return err
+	}
+	for _, l := range p.letters {
+		switch last := len(p.failed) - 1; {
+		case l.err == nil:
+		case last >= 0 && p.failed[last].To == l.offset:
+			p.failed[last].To++
+		default:
+			p.failed = append(p.failed, client.Range{From: l.offset, To: l.offset + 1})
+		}
+	}
+	all := slices.Concat(p.failed, p.todo)
+	return p.producer.commit(ctx, client.TopicPartition{Topic: p.Source, Partition: p.id}, all.next(), all.encode(p.source.ID))
+}

@@ -1,0 +1,215 @@
+package redrive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/client"
+	"weir/client/where"
+)
+
+// Options say which records return, and where. Only Source is required.
+type Options struct {
+	Source string
+	To     string // replaces the topic in the records' headers
+	Where  *where.Filter
+	DryRun bool
+
+	// Decode prepares a record for Where, which otherwise gets its bytes. An error fails the record.
+	Decode func(context.Context, *kgo.Record) (where.Record, error)
+	// Decompressor returns the decompressor for one fetch.
+	Decompressor func() kgo.Decompressor
+	// Failed gets each record that cannot be returned.
+	Failed func(Failure)
+	// Progress gets the result so far after each transaction. It must not retain Returned.
+	Progress func(Result)
+}
+
+// Failure is a dead letter that was not returned. The next run retries it.
+type Failure struct {
+	Partition int32
+	Offset    int64
+	Err       error
+}
+
+// Result says what a run has done, or what a dry run would do.
+type Result struct {
+	Group    string           // has the progress; also the transactional id
+	Returned map[string]int64 // records, by destination topic
+	Filtered int64            // records that do not match Where
+	Failed   int64            // records that cannot be returned
+	// Earlier runs have handled Earlier offsets. This run has handled Done of its Total offsets.
+	Earlier, Done, Total int64
+	Notes                []string // warnings, which can quote records
+}
+
+// leaderWait is how long a run waits for a partition's leader before it reads the partition.
+const leaderWait = 5 * time.Second
+
+// defaultOffsetsRetention is the default of offsets.retention.minutes.
+const defaultOffsetsRetention = 7 * 24 * time.Hour
+
+type run struct {
+	Options
+	client       *client.Client
+	source       kadm.TopicDetail
+	reader       *client.Reader
+	producer     *producer // nil in a dry run
+	originals    originals
+	destinations map[string]*destination
+	result       Result
+	skipped      []error // partitions that could not be read
+}
+
+// Run returns the dead letters up to the current end offsets, except those that runs with the same
+// Source, To and Where have returned. Failed records are not an error. The result is valid with an
+// error too. When ctx ends, Run first completes its transaction.
+func Run(ctx context.Context, c *client.Client, o Options) (Result, error) {
+	r := &run{Options: o, client: c, destinations: map[string]*destination{},
+		originals: originals{options: &o, client: c, topics: map[string]*originalTopic{}},
+		result:    Result{Group: groupOf(&o), Returned: map[string]int64{}}}
+	err := r.run(ctx)
+	r.result.Notes = append(r.result.Notes, o.Where.Hints()...)
+	return r.result, errors.Join(append(r.skipped, err)...)
+}
+
+func (r *run) run(ctx context.Context) (err error) {
+	if err := r.check(ctx); err != nil {
+		return err
+	}
+	retention := r.client.PolicyOf(ctx, r.Source).Retention
+	if !r.DryRun {
+		if r.producer, err = newProducer(ctx, r.client, r.result.Group); err != nil {
+			return err
+		}
+		defer r.producer.kafka.Close()
+	}
+	partitions, err := r.plan(ctx)
+	for i := 0; i < len(partitions) && err == nil; i++ {
+		err = partitions[i].redrive(ctx)
+	}
+	if len(r.result.Returned) > 0 && (retention == 0 || retention > defaultOffsetsRetention) {
+		r.note("Topic %s may keep records longer than the progress, which expires after offsets.retention.minutes "+
+			"(7 days by default) without a run. A run after that sends them again.", r.Source)
+	}
+	return err
+}
+
+// check finds the errors that would affect all records.
+func (r *run) check(ctx context.Context) (err error) {
+	if r.source, err = findTopic(ctx, r.client, r.Source); err != nil {
+		return err
+	}
+	if r.To != "" {
+		if err := r.destination(ctx, r.To).err; err != nil {
+			return err
+		}
+	}
+	return denied(r.client.CheckGroupRead(ctx, r.result.Group), "Read on group "+r.result.Group)
+}
+
+// plan reads the progress, and then fixes the end offsets.
+func (r *run) plan(ctx context.Context) (all []*partition, err error) {
+	progress, err := fetchCommitted(ctx, r.client, r.result.Group)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the offsets of group %s: %w", r.result.Group, err)
+	}
+	r.reader = r.client.NewReader(r.source, client.ReadCommitted)
+	ids := slices.Sorted(slices.Values(r.source.Partitions.Numbers()))
+	bounds := r.reader.Bounds(ctx, ids, time.Time{}, leaderWait)
+	if ctx.Err() != nil {
+		return nil, ctx.Err()
+	}
+	for _, id := range ids {
+		b := bounds[id]
+		if b.Err != nil {
+			r.skip(id, b.Err)
+			continue
+		}
+		todo, err := progress.pending(r.source, id, b.End)
+		if err != nil {
+			return nil, fmt.Errorf("cannot continue with group %s in partition %d of topic %s: %w; reset the group's "+
+				"offsets to the first records to send, or delete the group to send all", r.result.Group, id, r.Source, err)
+		}
+		if len(todo) > 1 && todo[0].From < b.Start {
+			r.note("Failed records before offset %d of partition %d were deleted before they could be retried.", b.Start, id)
+		}
+		if b.Stable < b.End {
+			r.note("An open transaction holds back partition %d from offset %d on. A later run continues there.", id, b.Stable)
+		}
+		todo.skipTo(b.Start)
+		r.result.Total += todo.countBefore(b.Stable)
+		r.result.Earlier += b.Stable - b.Start - todo.countBefore(b.Stable)
+		if b.Start < b.Stable || len(progress[0]) > 0 && b.Start > 0 {
+			all = append(all, &partition{run: r, id: id, end: b.Stable, todo: todo})
+		}
+	}
+	return all, nil
+}
+
+func (r *run) note(format string, a ...any) {
+	if text := fmt.Sprintf(format, a...); !slices.Contains(r.result.Notes, text) {
+		r.result.Notes = append(r.result.Notes, text)
+	}
+}
+
+func (r *run) skip(partition int32, err error) {
+	r.skipped = append(r.skipped, fmt.Errorf("cannot read partition %d of topic %s: %w", partition, r.Source, err))
+}
+
+func (o *Options) fetch(ctx context.Context, reader *client.Reader, partition int32, from, end int64) client.Chunk {
+	if o.Decompressor != nil {
+		reader.Decompressor = o.Decompressor()
+	}
+	return reader.Fetch(ctx, client.Span{Partition: partition, Begin: from, From: from, To: end, End: end})
+}
+
+// prepare returns the record to send for a dead letter, or nil if it does not match the filter.
+func (r *run) prepare(ctx context.Context, dead *kgo.Record) (*kgo.Record, error) {
+	from := originOf(dead.Headers)
+	needsOriginal := from.writer == shareGroup && slices.ContainsFunc(r.Where.Paths(), func(p *where.Path) bool {
+		return !strings.HasPrefix(p.String(), "@headers."+sharePrefix)
+	})
+	if !needsOriginal {
+		if ok, err := r.matches(ctx, dead); !ok {
+			return nil, err
+		}
+	}
+	if from.writer != shareGroup {
+		out := &kgo.Record{Partition: dead.Partition, Key: dead.Key, Value: dead.Value, Headers: from.writer.strip(dead.Headers)}
+		return out, r.route(ctx, out, from)
+	}
+	out, isCopy, err := r.originals.restore(ctx, dead, from)
+	if err != nil {
+		return nil, err
+	}
+	if needsOriginal {
+		whole := *dead
+		whole.Key, whole.Value, whole.Headers = out.Key, out.Value, slices.Concat(out.Headers, dead.Headers)
+		if ok, err := r.matches(ctx, &whole); !ok {
+			return nil, err
+		}
+	}
+	if isCopy {
+		r.note("Some originals no longer exist. The share group's copies replace them, without the application's headers.")
+	}
+	out.Partition = dead.Partition
+	return &out, r.route(ctx, &out, from)
+}
+
+func (r *run) matches(ctx context.Context, dead *kgo.Record) (ok bool, err error) {
+	decoded := where.Record{Key: dead.Key, Value: dead.Value, Headers: dead.Headers}
+	if r.Where != nil && r.Decode != nil {
+		if decoded, err = r.Decode(ctx, dead); err != nil {
+			return false, fmt.Errorf("cannot apply the filter: %w", err)
+		}
+	}
+	return r.Where.Match(decoded), nil
+}
