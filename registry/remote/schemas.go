@@ -43,6 +43,15 @@ func (c *Client) GetSchema(ctx context.Context, id int32, subject string) (s Sch
 	return s, err
 }
 
+// GetByID is like GetSchema, but also finds a GUID, which is the same in all contexts.
+func (c *Client) GetByID(ctx context.Context, id schema.ID, subject string) (s Schema, err error) {
+	if id.Number != 0 {
+		return c.GetSchema(ctx, id.Number, subject)
+	}
+	err = c.get(ctx, "/schemas/guids/"+id.String(), &s)
+	return s, err
+}
+
 // SchemaPath returns the path that GetSchema requests. It identifies a schema across contexts.
 func SchemaPath(id int32, subject string) string {
 	path := "/schemas/ids/" + strconv.Itoa(int(id))

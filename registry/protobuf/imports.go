@@ -1,0 +1,12 @@
+package protobuf
+
+import "slices"
+
+// ListImports returns the files that a schema imports, except those of the known types.
+func ListImports(text string) ([]string, error) {
+	f, err := parseAny(text)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(slices.Concat(f.imports, f.publicImports), isKnownFile), nil
+}

@@ -1,0 +1,100 @@
+package records
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// findAvroType returns the text of the file that defines a type, in the first directory that has
+// one, or "". A file whose root is the type takes precedence over those that nest it.
+func findAvroType(name string, dirs []string) (string, error) {
+	for _, dir := range dirs {
+		entries, err := os.ReadDir(dir)
+		if err != nil {
+			return "", err
+		}
+		var roots, nested []string
+		for _, e := range entries {
+			if e.IsDir() || !strings.EqualFold(filepath.Ext(e.Name()), ".avsc") {
+				continue
+			}
+			path := filepath.Join(dir, e.Name())
+			text, err := readText(path)
+			if err != nil {
+				return "", err
+			}
+			if i := slices.Index(listAvroNames(text).defined, name); i == 0 {
+				roots = append(roots, path)
+			} else if i > 0 {
+				nested = append(nested, path)
+			}
+		}
+		if len(roots) == 0 {
+			roots = nested
+		}
+		if len(roots) > 1 {
+			return "", fmt.Errorf("type %s is defined in %s: add an import directory with only one of them", name,
+				strings.Join(roots, " and "))
+		}
+		if len(roots) == 1 {
+			return readText(roots[0])
+		}
+	}
+	return "", nil
+}
+
+// avroNames has the full names of the types that a schema defines and uses.
+type avroNames struct{ defined, used []string }
+
+// listAvroNames finds no names in invalid JSON.
+func listAvroNames(text string) *avroNames {
+	var root any
+	n := &avroNames{}
+	if json.Unmarshal([]byte(text), &root) == nil {
+		n.add(root, "")
+	}
+	return n
+}
+
+func (n *avroNames) undefined() []string {
+	return slices.DeleteFunc(n.used, func(name string) bool { return slices.Contains(n.defined, name) })
+}
+
+var avroKeywords = strings.Fields("null boolean int long float double bytes string array map record error enum fixed")
+
+func (n *avroNames) add(node any, namespace string) {
+	qualify := func(name string) string {
+		if namespace == "" || strings.Contains(name, ".") {
+			return name
+		}
+		return namespace + "." + name
+	}
+	switch node := node.(type) {
+	case string:
+		if !slices.Contains(avroKeywords, node) {
+			n.used = append(n.used, qualify(node))
+		}
+	case []any:
+		for _, element := range node {
+			n.add(element, namespace)
+		}
+	case map[string]any:
+		switch node["type"] {
+		case "record", "error", "enum", "fixed":
+			if own, ok := node["namespace"].(string); ok {
+				namespace = own
+			}
+			name, _ := node["name"].(string)
+			name = qualify(name)
+			n.defined = append(n.defined, name)
+			namespace = name[:max(0, strings.LastIndexByte(name, '.'))]
+		}
+		for _, member := range []string{"type", "fields", "items", "values"} {
+			n.add(node[member], namespace)
+		}
+	}
+}

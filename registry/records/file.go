@@ -1,0 +1,171 @@
+package records
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"weir/registry/avro"
+	"weir/registry/protobuf"
+	"weir/registry/readable"
+	"weir/registry/schema"
+)
+
+// File is a local schema for data that has no schema id.
+type File struct {
+	Path string
+
+	schema parsed
+	root   *readable.Type
+}
+
+// LoadFile reads a .proto or .avsc file and its imports. The data does not say which message type it
+// has, so message is required if the file has several.
+func LoadFile(path, message string, importDirs []string) (*File, error) {
+	kind, text, imports, err := ReadImports(path, importDirs)
+	if err != nil {
+		return nil, err
+	}
+	s, err := readable.Parse(kind, text, imports)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	f := &File{Path: path, schema: parsed{s, kind}}
+	if names := f.schema.topLevel(); message == "" && len(names) > 1 {
+		return nil, fmt.Errorf("%s %w: specify one of %s", path, ErrSeveralMessages, strings.Join(names, ", "))
+	}
+	if f.root, err = s.Type(message); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return f, nil
+}
+
+// ErrSeveralMessages is the error of LoadFile if it needs a message type.
+var ErrSeveralMessages = errors.New("has several message types")
+
+// ReadImports returns the text of a .proto or .avsc file and the files that it needs, each after its
+// own imports. Protobuf imports are relative to one of importDirs, or to the importing file's
+// directory or one above it. Avro types are in the .avsc files of importDirs or of the file's directory.
+func ReadImports(path string, importDirs []string) (kind schema.Type, text string, imports []schema.Import, err error) {
+	for _, dir := range importDirs {
+		if _, err := os.ReadDir(dir); err != nil {
+			return "", "", nil, fmt.Errorf("cannot read the import directory: %w", err)
+		}
+	}
+	if text, err = readText(path); err != nil {
+		return "", "", nil, err
+	}
+	switch strings.ToLower(filepath.Ext(path)) {
+	case ".proto":
+		kind = schema.Protobuf
+		imports, err = protoImports(path, text, importDirs)
+	case ".avsc":
+		kind = schema.Avro
+		imports, err = avroImports(text, append(slices.Clone(importDirs), filepath.Dir(path)))
+	default:
+		err = errors.New("the name of a schema file must end with .proto or .avsc")
+	}
+	if err != nil {
+		return "", "", nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return kind, text, imports, nil
+}
+
+func readText(path string) (string, error) {
+	data, err := os.ReadFile(path)
+	if err != nil {
+		return "", fmt.Errorf("cannot read the schema file: %w", err)
+	}
+	return strings.TrimPrefix(string(data), "\ufeff"), nil
+}
+
+// protoImports tolerates a missing import unless a field needs it. Many only define options, and are
+// fetched by a build tool.
+func protoImports(path, text string, dirs []string) (imports []schema.Import, err error) {
+	var missing []string
+	seen := map[string]bool{text: true} // by text, because a file can have several names
+	var add func(path, text string) error
+	add = func(path, text string) error {
+		names, err := protobuf.ListImports(text)
+		if err != nil {
+			return err
+		}
+		for _, name := range names {
+			found := findImport(name, path, dirs)
+			if found == "" {
+				missing = append(missing, name)
+				continue
+			}
+			other, err := readText(found)
+			if err != nil {
+				return err
+			}
+			if seen[other] {
+				continue
+			}
+			seen[other] = true
+			if err := add(found, other); err != nil {
+				return fmt.Errorf("%s: %w", found, err)
+			}
+			imports = append(imports, schema.Import{Name: name, Text: other})
+		}
+		return nil
+	}
+	if err := add(path, text); err != nil {
+		return nil, err
+	}
+	if _, err = (protobuf.Format{}).Parse(text, imports); err != nil && len(missing) > 0 {
+		err = fmt.Errorf("%w; cannot find %s: add an import directory", err, strings.Join(missing, ", "))
+	}
+	return imports, err
+}
+
+// findImport returns the path of a file that the file from imports, or "".
+func findImport(name, from string, dirs []string) string {
+	if absolute, err := filepath.Abs(from); err == nil {
+		from = absolute
+	}
+	dirs = slices.Clone(dirs)
+	for dir := from; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		dirs = append(dirs, filepath.Dir(dir))
+	}
+	for _, dir := range dirs {
+		path := filepath.Join(dir, filepath.FromSlash(name))
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && path != from {
+			return path
+		}
+	}
+	return ""
+}
+
+// avroImports adds the files that define the types that a schema uses without defining them. Avro has
+// no import statement.
+func avroImports(text string, dirs []string) (imports []schema.Import, err error) {
+	seen := map[string]bool{text: true}
+	var add func(text string) error
+	add = func(text string) error {
+		for _, name := range listAvroNames(text).undefined() {
+			other, err := findAvroType(name, dirs)
+			if err != nil {
+				return err
+			}
+			if other == "" || seen[other] {
+				continue // Parse reports it
+			}
+			seen[other] = true
+			if err := add(other); err != nil {
+				return err
+			}
+			imports = append(imports, schema.Import{Name: name, Text: other})
+		}
+		return nil
+	}
+	if err := add(text); err != nil {
+		return nil, err
+	}
+	_, err = avro.Parse(text, imports)
+	return imports, err
+}
