@@ -6,6 +6,7 @@ import (
 
 	"weir/protocol"
 	"weir/protocol/record"
+	"weir/registry/schema"
 	"weir/registry/serde"
 )
 
@@ -26,8 +27,9 @@ func (m *masks) isEmpty() bool { return len(m.key)+len(m.value) == 0 }
 // masker masks records, and keeps its buffers.
 type masker struct {
 	editor
-	key  []byte // the masked key of the current record
-	data []byte // the last masked data that has a schema
+	key    []byte // the masked key of the current record
+	data   []byte // the last masked data that has a schema
+	joined []byte // the message indexes of an id header, and the data
 	// The size of the keys and values in the batch, and of the largest of them.
 	unpacked, largest int
 }
@@ -37,7 +39,7 @@ type masker struct {
 const maxKept = 1 << 20
 
 func newMasker(secret []byte) *masker {
-	return &masker{editor: editor{hasher: newHasher(secret)}}
+	return &masker{editor: editor{hasher: newHasher(secret)}, key: []byte{}} // an empty key must not become null
 }
 
 // maskBatches appends a run of batches with masked records to out. If it cannot, it returns the
@@ -63,7 +65,7 @@ func (f *Filter) maskBatches(
 			continue
 		}
 		if out, err = f.appendMasked(ctx, out, b, &all, room); err != nil {
-			if _, isMissing := errors.AsType[*missingSchema](err); isMissing {
+			if isWaiting(err) {
 				return nil, protocol.ReplicaNotAvailable // consumers try again
 			}
 			return nil, protocol.CorruptMessage
@@ -112,7 +114,7 @@ func (f *Filter) maskRecord(m *masker, r *record.Record, all *masks) (changed bo
 	m.unpacked += len(r.Key) + len(r.Value)
 	m.largest = max(m.largest, len(r.Key), len(r.Value))
 	if len(all.key) > 0 && r.Key != nil {
-		key, keyChanged, err := f.maskData(m, all.key, r.Key)
+		key, keyChanged, err := f.maskPart(m, all.key, r.Key, lastHeader(r, schema.KeyHeader))
 		if err != nil {
 			if err = f.noteUnreadable(r, "key", err); err != nil {
 				return false, err
@@ -125,7 +127,7 @@ func (f *Filter) maskRecord(m *masker, r *record.Record, all *masks) (changed bo
 		changed = keyChanged || r.Key == nil
 	}
 	if len(all.value) > 0 && r.Value != nil {
-		value, valueChanged, err := f.maskData(m, all.value, r.Value)
+		value, valueChanged, err := f.maskPart(m, all.value, r.Value, lastHeader(r, schema.ValueHeader))
 		if err != nil {
 			if err = f.noteUnreadable(r, "value", err); err != nil {
 				return false, err
@@ -141,7 +143,7 @@ func (f *Filter) maskRecord(m *masker, r *record.Record, all *masks) (changed bo
 // noteUnreadable adds a header that says why a key or a value is missing. It returns an error if
 // the record must wait for its schema, or must stop the consumer.
 func (f *Filter) noteUnreadable(r *record.Record, part string, why error) error {
-	if _, isMissing := errors.AsType[*missingSchema](why); isMissing {
+	if isWaiting(why) {
 		return why
 	}
 	if f.failsRecord {
@@ -151,7 +153,7 @@ func (f *Filter) noteUnreadable(r *record.Record, part string, why error) error 
 	return nil
 }
 
-// maskData masks a key or a value. The error completes the sentence "the value is ...".
+// maskData masks data without an id header. The error completes the sentence "the value is ...".
 func (f *Filter) maskData(m *masker, paths []path, data []byte) ([]byte, bool, error) {
 	if len(data) == 0 || data[0] != 0 { // no JSON begins with a zero byte
 		return m.maskJSON(paths, data)
@@ -160,7 +162,7 @@ func (f *Filter) maskData(m *masker, paths []path, data []byte) ([]byte, bool, e
 	if !ok || f.schemas == nil {
 		return nil, false, errNotJSON
 	}
-	format, err := f.schemas.find(id)
+	format, err := f.schemas.find(schema.ID{Number: id})
 	if err != nil {
 		return nil, false, err
 	}

@@ -33,7 +33,7 @@ type format interface {
 // schemas has the formats of schemas, by their id.
 type schemas struct {
 	registry *remote.Client
-	known    *remote.Cache[int32, format]
+	known    *remote.Cache[schema.ID, format]
 }
 
 func newSchemas(c Config) *schemas {
@@ -41,18 +41,18 @@ func newSchemas(c Config) *schemas {
 	if c.User != "" {
 		setup.User = c.User + ":" + c.Password
 	}
-	return &schemas{registry: remote.New(setup), known: remote.NewCache[int32, format](maxKnown)}
+	return &schemas{registry: remote.New(setup), known: remote.NewCache[schema.ID, format](maxKnown)}
 }
 
 // missingSchema is the error for a schema that the registry was not asked for yet.
-type missingSchema struct{ id int32 }
+type missingSchema struct{ id schema.ID }
 
 func (m *missingSchema) Error() string {
-	return fmt.Sprintf("encoded with schema %d, which is missing", m.id)
+	return fmt.Sprintf("encoded with schema %s, which is missing", m.id)
 }
 
 // find returns the format of a schema, without waiting.
-func (s *schemas) find(id int32) (format, error) {
+func (s *schemas) find(id schema.ID) (format, error) {
 	if f, ok := s.known.Get(id); ok {
 		return f, nil
 	}
@@ -60,7 +60,7 @@ func (s *schemas) find(id int32) (format, error) {
 }
 
 // load asks the registry for a schema. It returns false if there is no answer.
-func (s *schemas) load(ctx context.Context, id int32) bool {
+func (s *schemas) load(ctx context.Context, id schema.ID) bool {
 	if s.known.Outage() != nil {
 		return false
 	}
@@ -72,7 +72,7 @@ func (s *schemas) load(ctx context.Context, id int32) bool {
 		f, err = s.fetch(ctx, id)
 	}
 	if isMissing(err) {
-		f = unreadable{fmt.Errorf("encoded with schema %d, which is not in the registry", id)}
+		f = unreadable{fmt.Errorf("encoded with schema %s, which is not in the registry", id)}
 	} else if err != nil {
 		s.known.SetOutage(err, retryAfter)
 		return false
@@ -83,8 +83,8 @@ func (s *schemas) load(ctx context.Context, id int32) bool {
 
 func isMissing(err error) bool { return remote.IsNotFound(err) || remote.IsUnknownID(err) }
 
-func (s *schemas) fetch(ctx context.Context, id int32) (format, error) {
-	found, err := s.registry.GetSchema(ctx, id, "")
+func (s *schemas) fetch(ctx context.Context, id schema.ID) (format, error) {
+	found, err := s.registry.GetByID(ctx, id, "")
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func (jsonFormat) mask(m *editor, paths []path, data []byte) ([]byte, bool, erro
 }
 
 // newFormat returns the format of a schema.
-func newFormat(id int32, kind schema.Type, text string, imports []schema.Import) format {
+func newFormat(id schema.ID, kind schema.Type, text string, imports []schema.Import) format {
 	var err error
 	switch kind {
 	case schema.JSONSchema:
@@ -126,5 +126,5 @@ func newFormat(id int32, kind schema.Type, text string, imports []schema.Import)
 	default:
 		err = fmt.Errorf("the type %.50q is unknown", kind)
 	}
-	return unreadable{fmt.Errorf("encoded with schema %d, which cannot be used: %w", id, err)}
+	return unreadable{fmt.Errorf("encoded with schema %s, which cannot be used: %w", id, err)}
 }
