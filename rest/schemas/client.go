@@ -85,18 +85,24 @@ func (c *Client) load(
 }
 
 // Get returns the schema with an id.
-func (c *Client) Get(ctx context.Context, id int32) (*Schema, error) { return c.get(ctx, id, "") }
+func (c *Client) Get(ctx context.Context, id int32) (*Schema, error) {
+	return c.GetByID(ctx, schema.ID{Number: id}, "")
+}
 
-// get returns the schema with an id. A registry can have several contexts with ids of their own:
+// GetByID returns the schema with an id or a GUID. Each context of a registry has its own ids:
 // the subject says which is meant.
-func (c *Client) get(ctx context.Context, id int32, subject string) (*Schema, error) {
-	return c.load(remote.SchemaPath(id, subject), 0, func() (*Schema, error) {
-		found, err := c.remote.GetSchema(ctx, id, subject)
+func (c *Client) GetByID(ctx context.Context, id schema.ID, subject string) (*Schema, error) {
+	key := remote.SchemaPath(id.Number, subject)
+	if id.Number == 0 {
+		key = id.String()
+	}
+	return c.load(key, 0, func() (*Schema, error) {
+		found, err := c.remote.GetByID(ctx, id, subject)
 		if err != nil {
 			return nil, err
 		}
 		found.Type = found.Format()
-		s := &Schema{ID: id, Type: schema.Type(found.Type), source: found}
+		s := &Schema{ID: id.Number, Type: schema.Type(found.Type), source: found}
 		return s, c.compile(ctx, s)
 	})
 }
@@ -153,7 +159,7 @@ func (c *Client) Register(ctx context.Context, subject string, s *Schema) (*Sche
 
 // locate returns the schema of a version of a subject.
 func (c *Client) locate(ctx context.Context, subject string, found remote.Version) (*Schema, error) {
-	s, err := c.get(ctx, found.ID, subject)
+	s, err := c.GetByID(ctx, schema.ID{Number: found.ID}, subject)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package v2
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -148,21 +149,39 @@ func (a *API) chooseDecoder(ctx context.Context, format string) decoder {
 	case jsonType:
 		return decodeJSON
 	}
-	return func(data []byte) (any, error) { return a.decodeWithSchema(ctx, data) }
+	return func(data, idHeader []byte) (any, error) { return a.decodeWithSchema(ctx, data, idHeader) }
 }
 
-// decodeWithSchema decodes data by the schema whose id is at its beginning.
-func (a *API) decodeWithSchema(ctx context.Context, data []byte) (any, error) {
+// decodeWithSchema decodes data by the schema in its id header, or else by that in its prefix. An
+// application may have copied the header from another record.
+func (a *API) decodeWithSchema(ctx context.Context, data, idHeader []byte) (any, error) {
 	if a.Schemas == nil {
 		return nil, errNoRegistry
 	}
+	var headerErr error
+	if id, index, ok := schema.ReadID(idHeader); ok {
+		// A codec expects a prefix, and ignores its id.
+		value, err := a.decodeByID(ctx, id, append(schema.ID{Number: 1}.Encode(index), data...))
+		if err == nil {
+			return value, nil
+		}
+		headerErr = err
+	}
 	id, ok := serde.SchemaID(data)
 	if !ok {
-		return nil, errors.New("it does not begin with a schema id")
+		return nil, cmp.Or(headerErr, errors.New("it does not begin with a schema id"))
 	}
-	s, err := a.Schemas.Get(ctx, id)
+	value, err := a.decodeByID(ctx, schema.ID{Number: id}, data)
 	if err != nil {
-		return nil, fmt.Errorf("schema %d: %w", id, err)
+		return nil, cmp.Or(headerErr, err)
+	}
+	return value, nil
+}
+
+func (a *API) decodeByID(ctx context.Context, id schema.ID, data []byte) (any, error) {
+	s, err := a.Schemas.GetByID(ctx, id, "")
+	if err != nil {
+		return nil, fmt.Errorf("schema %s: %w", id, err)
 	}
 	text, err := s.Decode(data)
 	if err != nil {
