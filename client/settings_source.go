@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 
@@ -43,11 +44,38 @@ func (s Source) Load() (Properties, error) {
 			fmt.Fprintln(s.Warnings, text)
 		}
 	}
+	s.translateTLS(p)
 	if s.Warnings != nil {
 		p.WarnIfClearText(s.Warnings)
 	}
 	p["bootstrap.servers"] = cmp.Or(s.Server, p["bootstrap.servers"], s.Otherwise)
 	return p, nil
+}
+
+// translateTLS uses librdkafka's CA file as the trust store, and names its other TLS configs as
+// unsupported. A file for both clients has Java's configs too, which take precedence.
+func (s Source) translateTLS(p Properties) {
+	for _, prefix := range []string{"ssl.", "schema.registry.ssl."} {
+		hasTrust := p[prefix+"truststore.location"]+p[prefix+"truststore.certificates"] != ""
+		hasKey := p[prefix+"keystore.location"]+p[prefix+"keystore.key"] != ""
+		ca := p[prefix+"ca.location"]
+		if info, err := os.Stat(ca); !hasTrust && err == nil && !info.IsDir() {
+			p[prefix+"truststore.location"], p[prefix+"truststore.type"], hasTrust = ca, "PEM", true
+		}
+		for _, c := range []struct {
+			name, advice string
+			isReplaced   bool
+		}{
+			{"ca.location", "it must be an existing PEM file", hasTrust || ca == "probe"},
+			{"ca.pem", "set " + prefix + "ca.location", hasTrust},
+			{"certificate.location", "set " + prefix + "keystore.location as for Kafka's Java client", hasKey},
+			{"certificate.pem", "set " + prefix + "keystore.location as for Kafka's Java client", hasKey},
+		} {
+			if p[prefix+c.name] != "" && !c.isReplaced && s.Warnings != nil {
+				fmt.Fprintf(s.Warnings, "warning: %s has librdkafka's %s, which is ignored: %s\n", s.File, prefix+c.name, c.advice)
+			}
+		}
+	}
 }
 
 // WarnIfClearText prints a warning if the client would authenticate to its OAuth server over plain
