@@ -200,7 +200,9 @@ func (q *writeRequest) run(ctx context.Context, c *Control) (any, error) {
 			return nil, invalid("record %d: %v", i+1, err)
 		case r.Unknown != "":
 			return nil, invalid("record %d: %s", i+1, r.Unknown)
-		case r.Key.Schema != 0 || r.Value.Schema != 0:
+		case r.Edited:
+			return nil, invalid("record %d: edits of decoded are not supported: send the encoded bytes", i+1)
+		case r.Key.Encode || r.Value.Encode:
 			return nil, invalid("record %d: keySchema and valueSchema are not supported: send the encoded bytes", i+1)
 		}
 		records[i] = NewRecord{Key: r.Key.Bytes, Value: r.Value.Bytes, Partition: r.Partition}

@@ -2,5 +2,5 @@
 // use the same format, so that a record that was saved somewhere can be written anywhere.
 //
 // record.go writes lines. parse.go converts what package recordjson has parsed to records for a
-// producer, and outcome.go tracks which lines were written.
+// producer, encode.go applies their schemas, and outcome.go tracks which lines were written.
 package jsonline

@@ -1,6 +1,7 @@
 package jsonline
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -11,68 +12,40 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/recordjson"
+	"weir/registry/records"
 )
-
-// Encoder encodes a key or a value that is JSON. isKey says which. schema is the id that the line
-// names, or 0. The result is nil if the data has no schema, and stays as it is.
-type Encoder func(isKey bool, schema int32, json []byte) ([]byte, error)
-
-// ErrNoEncoder is the error for JSON that names a schema if there is no Encoder. As text, it would
-// break the consumers of the topic.
-var ErrNoEncoder = errors.New("it has to be encoded with that schema")
-
-// Replace encodes JSON, and stores the result in data unless it is nil.
-func (e Encoder) Replace(data *[]byte, isKey bool, schema int32, json []byte) error {
-	field := "value"
-	if isKey {
-		field = "key"
-	}
-	switch {
-	case e == nil && schema != 0:
-		return fmt.Errorf("the %s has %sSchema %d, so %w", field, field, schema, ErrNoEncoder)
-	case e == nil || json == nil:
-		return nil
-	}
-	encoded, err := e(isKey, schema, json)
-	if err == nil && encoded != nil {
-		err = recordjson.CheckText(json) // encoders substitute U+FFFD
-	}
-	if err != nil {
-		return fmt.Errorf("the %s cannot be encoded: %w", field, err)
-	}
-	if encoded != nil {
-		*data = encoded
-	}
-	return nil
-}
 
 // Parser converts the values of a recordjson.Splitter to records for a producer. It ignores their
 // topics and offsets.
 type Parser struct {
-	Encode    Encoder       // can be nil
+	Encode Encoder // replaces Codec
+	Codec  records.Codec
+	// EncodeAll also encodes JSON that names no schema, with the topic's. Keys stay as they are if the
+	// topic has no schema for them.
+	EncodeAll  bool
+	Readable   bool // the form of lines that specify none
+	Key, Value Choice
+	IDIn       records.Location // replaces the location that lines name
+
 	Retention time.Duration // after which the topic deletes records by their timestamps; 0 for never
 	// Warn is called at most once for each kind of warning, and can be nil.
 	Warn func(kind, text string)
 
-	warned []string
+	warned    []string
+	latest    [2]lookup            // by part
+	described map[records.Ref]bool // by checkMessage
 }
 
 // maxTimestamp is the limit of kgo, which converts timestamps to nanoseconds and ignores overflows.
 const maxTimestamp = math.MaxInt64 / int64(time.Millisecond)
 
-// Parse fills r, and returns the partition that the line specifies, or nil.
-func (p *Parser) Parse(text []byte, r *kgo.Record) (partition *int32, err error) {
+// ParseRecord fills r, whose topic is set, and returns the partition that the line specifies, or nil.
+func (p *Parser) ParseRecord(ctx context.Context, text []byte, r *kgo.Record) (partition *int32, err error) {
 	parsed, err := recordjson.Parse(text)
 	if err != nil {
 		return nil, err
 	}
 	r.Key, r.Value, r.Headers = parsed.Key.Bytes, parsed.Value.Bytes, nil
-	if err := p.Encode.Replace(&r.Key, true, parsed.Key.Schema, parsed.Key.JSON); err != nil {
-		return nil, err
-	}
-	if err := p.Encode.Replace(&r.Value, false, parsed.Value.Schema, parsed.Value.JSON); err != nil {
-		return nil, err
-	}
 	if parsed.Unknown != "" && p.isFirst("unknown") {
 		p.Warn("unknown", parsed.Unknown+" ignored, as are unknown fields of later records")
 	}
@@ -90,7 +63,16 @@ func (p *Parser) Parse(text []byte, r *kgo.Record) (partition *int32, err error)
 	for _, h := range parsed.Headers {
 		r.Headers = append(r.Headers, kgo.RecordHeader(h))
 	}
-	return parsed.Partition, nil
+	if err := p.encode(ctx, r, records.Key, parsed.Key, parsed.Form); err != nil {
+		return nil, err
+	}
+	if parsed.Decoded != nil && !parsed.Value.Encode {
+		return parsed.Partition, p.applyDecoded(ctx, r, &parsed)
+	}
+	if parsed.Edited {
+		return nil, errors.New(`the line has both a value to encode and an edited "decoded": remove one`)
+	}
+	return parsed.Partition, p.encode(ctx, r, records.Value, parsed.Value, parsed.Form)
 }
 
 // checkTime warns about timestamps that would make a record disappear.

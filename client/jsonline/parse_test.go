@@ -10,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/registry/records"
 )
 
 func TestWarnsOnce(t *testing.T) {
@@ -17,7 +19,7 @@ func TestWarnsOnce(t *testing.T) {
 	p := Parser{Retention: time.Hour, Warn: func(kind, _ string) { kinds = append(kinds, kind) }}
 	for _, line := range []string{`{"value":1}`, `{"value":1,"a":1}`, `{"value":1,"b":1}`,
 		`{"value":1,"time":"2020-01-01T00:00:00Z"}`, `{"value":1,"ts":1769857200}`, `{"value":1,"ts":1769857201}`} {
-		if _, err := p.Parse([]byte(line), &kgo.Record{}); err != nil {
+		if _, err := p.ParseRecord(t.Context(), []byte(line), &kgo.Record{}); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -80,18 +82,18 @@ func TestOutcomeForgetsAcknowledgedLines(t *testing.T) {
 }
 
 func TestRejectsWhatWouldBeChanged(t *testing.T) {
-	encode := Encoder(func(bool, int32, []byte) ([]byte, error) { return []byte("encoded"), nil })
 	for line, want := range map[string]string{
 		`{"value":1,"timestamp":1769857200000000}`:  "timestamps are milliseconds",
 		`{"value":1,"time":"0001-01-01T00:00:00Z"}`: "not within the years",
-		`{"value":{"n":"\ud800"}}`:                  "unpaired surrogate",
+		`{"value":{"n":"\ud800"},"valueSchema":1}`:  "unpaired surrogate",
 	} {
-		_, err := (&Parser{Encode: encode}).Parse([]byte(line), &kgo.Record{})
+		_, err := new(Parser).ParseRecord(t.Context(), []byte(line), &kgo.Record{})
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got the error %v, want %s", line, err, want)
 		}
 	}
-	if err := encode.Replace(new([]byte), false, 0, []byte("\"Z\xfcrich\"")); err == nil {
+	p := Parser{EncodeAll: true, Codec: records.Codec{Files: map[string]*records.File{"-value": {}}}}
+	if err := p.EncodeText(t.Context(), &kgo.Record{Value: []byte("\"Z\xfcrich\"")}, records.Value); err == nil {
 		t.Error("Latin-1 was encoded")
 	}
 }

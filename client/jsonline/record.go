@@ -10,25 +10,35 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/internal/recordjson"
+	"weir/registry/records"
 )
 
 // message is the JSON form of a record. Keys and values that are not text are in the fields that
 // end with Base64.
 type message struct {
-	Topic       string            `json:"topic,omitempty"`
-	Partition   int32             `json:"partition"`
-	Offset      int64             `json:"offset"`
-	Time        moment            `json:"time,omitzero"`
-	Key         any               `json:"key,omitempty"` // text, or json.RawMessage
-	KeyBase64   []byte            `json:"keyBase64,omitempty"`
-	Value       any               `json:"value"` // like Key; nil for none
-	ValueBase64 []byte            `json:"valueBase64,omitempty"`
-	KeySchema   int32             `json:"keySchema,omitempty"`
-	ValueSchema int32             `json:"valueSchema,omitempty"`
-	Headers     map[string]string `json:"headers,omitempty"`
+	Topic           string            `json:"topic,omitempty"`
+	Partition       int32             `json:"partition"`
+	Offset          int64             `json:"offset"`
+	Time            moment            `json:"time,omitzero"`
+	Key             any               `json:"key,omitempty"` // text, or json.RawMessage
+	KeyBase64       []byte            `json:"keyBase64,omitempty"`
+	Value           any               `json:"value"` // like Key; nil for none
+	ValueBase64     []byte            `json:"valueBase64,omitempty"`
+	KeySchema       int32             `json:"keySchema,omitempty"`
+	ValueSchema     int32             `json:"valueSchema,omitempty"`
+	KeySchemaGUID   string            `json:"keySchemaGuid,omitempty"`
+	ValueSchemaGUID string            `json:"valueSchemaGuid,omitempty"`
+	KeyMessage      string            `json:"keyMessage,omitempty"`
+	ValueMessage    string            `json:"valueMessage,omitempty"`
+	KeySchemaIn     records.Location  `json:"keySchemaIn,omitempty"`
+	ValueSchemaIn   records.Location  `json:"valueSchemaIn,omitempty"`
+	Form            string            `json:"form,omitempty"`
+	Headers         map[string]string `json:"headers,omitempty"`
 	// HeaderList is set if Headers would lose something: the order, a repeated name, a header
 	// without a value, or a value that is not text.
 	HeaderList []recordjson.ListedHeader `json:"headerList,omitempty"`
+	DecodedSum string                    `json:"decodedSum,omitempty"`
+	Decoded    json.RawMessage           `json:"decoded,omitempty"`
 }
 
 // moment is the time of a record. JSON has the format of RFC 3339, which ends with the year 9999.
@@ -53,25 +63,13 @@ func split(data []byte) (text *string, binary []byte) {
 	return &s, nil
 }
 
-// Decoded is a key or a value that was decoded with a schema. Without JSON, the data is written as
-// it is.
-type Decoded struct {
-	JSON   json.RawMessage
-	Schema int32 // the id of the schema
-}
-
-// Text returns the JSON, or else data.
-func (d Decoded) Text(data []byte) []byte {
-	if d.JSON != nil {
-		return d.JSON
+// field returns the fields for a key or a value. decoded is nil if it has no schema.
+func field(data []byte, decoded json.RawMessage) (value any, binary []byte) {
+	if string(decoded) == "null" {
+		return decoded, data // null alone would be read back as a tombstone
 	}
-	return data
-}
-
-// field returns the fields for a key or a value.
-func (d Decoded) field(data []byte) (value any, binary []byte) {
-	if d.JSON != nil {
-		return d.JSON, nil
+	if decoded != nil {
+		return decoded, nil
 	}
 	text, binary := split(data)
 	if text == nil {
@@ -82,16 +80,37 @@ func (d Decoded) field(data []byte) (value any, binary []byte) {
 
 // Append appends a record as a line of JSON, which weir produce --json can read.
 func Append(out []byte, r *kgo.Record) ([]byte, error) {
-	return AppendDecoded(out, r, Decoded{}, Decoded{})
+	return appendMessage(out, r, message{}, nil, nil)
 }
 
-// AppendDecoded is Append for a record whose key or value was decoded.
-func AppendDecoded(out []byte, r *kgo.Record, key, value Decoded) ([]byte, error) {
-	m := message{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Time: moment{r.Timestamp.UTC()}}
-	m.Key, m.KeyBase64 = key.field(r.Key)
-	m.Value, m.ValueBase64 = value.field(r.Value)
-	m.KeySchema = key.Schema
-	m.ValueSchema = value.Schema
+// AppendDownload is like Append, and adds the readable form of the value unless it is nil. The line
+// can be written back without a registry, until that form is edited.
+func AppendDownload(out []byte, r *kgo.Record, decoded []byte) ([]byte, error) {
+	if decoded == nil {
+		return Append(out, r)
+	}
+	return appendMessage(out, r, message{Decoded: decoded, DecodedSum: recordjson.Checksum(decoded)}, nil, nil)
+}
+
+// AppendDecoded is Append for a record whose key or value may be decoded, in the readable form or the
+// standard one.
+func AppendDecoded(out []byte, r *kgo.Record, key, value records.Decoded, readable bool) ([]byte, error) {
+	m := message{KeySchema: key.ID, KeySchemaGUID: key.GUID, KeyMessage: key.Message, KeySchemaIn: key.In,
+		ValueSchema: value.ID, ValueSchemaGUID: value.GUID, ValueMessage: value.Message, ValueSchemaIn: value.In}
+	switch {
+	case key.JSON == nil && value.JSON == nil:
+	case readable:
+		m.Form = recordjson.Readable
+	default:
+		m.Form = recordjson.Standard
+	}
+	return appendMessage(out, r, m, key.JSON, value.JSON)
+}
+
+func appendMessage(out []byte, r *kgo.Record, m message, key, value json.RawMessage) ([]byte, error) {
+	m.Topic, m.Partition, m.Offset, m.Time = r.Topic, r.Partition, r.Offset, moment{r.Timestamp.UTC()}
+	m.Key, m.KeyBase64 = field(r.Key, key)
+	m.Value, m.ValueBase64 = field(r.Value, value)
 	simple, last := true, ""
 	for i, h := range r.Headers {
 		if m.Headers == nil {

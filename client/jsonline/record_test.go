@@ -1,6 +1,7 @@
 package jsonline
 
 import (
+	"context"
 	"reflect"
 	"slices"
 	"strings"
@@ -13,7 +14,7 @@ import (
 )
 
 func parse(line []byte, r *kgo.Record) error {
-	_, err := new(Parser).Parse(line, r)
+	_, err := new(Parser).ParseRecord(context.Background(), line, r)
 	return err
 }
 

@@ -47,7 +47,7 @@ func TestErrorsOfUsualMistakes(t *testing.T) {
 		{admin, "acls allow alice describe --topic orders", "", 0, ""},
 		{alice, "produce orders", "x\n", 1, "line 1 was rejected: User:alice lacks Write on topic orders"},
 		{admin, "configs orders retention.bytes=10M", "", 1, "retention.bytes: specify bytes, such as 10000000"},
-		{admin, "produce orders", strings.Repeat("x", 2<<20), 1, "line 1 was rejected: too large"},
+		{admin + "\ncompression.type=none", "produce orders", strings.Repeat("x", 2<<20), 1, "line 1 was rejected: too large"},
 		{admin, "consume orders --from-beginning -p 0", "", 0, "0 records of topic orders"},
 	} {
 		file := filepath.Join(t.TempDir(), "client.properties")

@@ -2,16 +2,25 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/cmd/weir/commands"
+	"weir/registry/records"
 )
+
+var idLocations = []string{string(records.InPrefix), string(records.InHeader)}
 
 func produceCommand(p process) *cobra.Command {
 	f := &shortFlags{process: p}
 	var what commands.Writing
+	var key, idIn string
+	var headers []string
 	c := &cobra.Command{
 		Use:   "produce topic",
 		Short: "Produce lines from standard input to a topic",
@@ -20,6 +29,7 @@ func produceCommand(p process) *cobra.Command {
 
 If the topic does not exist, the broker creates it, unless auto.create.topics.enable is false.`,
 		Example: `  weir produce orders < orders.txt
+  echo '{"amount": 12.50}' | weir produce payments --readable --key anna --header source=shell
   weir consume orders --json | weir produce copy --json`,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) > 1 {
@@ -29,8 +39,25 @@ If the topic does not exist, the broker creates it, unless auto.create.topics.en
 			return cobra.ExactArgs(1)(c, args)
 		},
 		ValidArgsFunction: f.complete(1, (*commands.Session).TopicNames),
-		RunE: func(_ *cobra.Command, args []string) error {
-			what.Topic = args[0]
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := checkSchemaFlags(c, &what.Schemas); err != nil {
+				return err
+			}
+			if key != "" {
+				what.Key = []byte(key)
+			}
+			for _, header := range headers {
+				name, value, ok := strings.Cut(header, "=")
+				if !ok || name == "" {
+					return fmt.Errorf("--header %q: must be name=value", header)
+				}
+				what.Headers = append(what.Headers, kgo.RecordHeader{Key: name, Value: []byte(value)})
+			}
+			if idIn != "" && !slices.Contains(idLocations, idIn) {
+				return fmt.Errorf("--schema-id-in %q: must be prefix or header", idIn)
+			}
+			what.Topic, what.IDIn = args[0], records.Location(idIn)
+			what.UseSchemas = what.UseSchemas || idIn != ""
 			f.findRegistry(&what.Schemas)
 			return interruptible(func(ctx context.Context) error {
 				return commands.ProduceLines(ctx, f.options(), f.streams(), what)
@@ -43,13 +70,27 @@ If the topic does not exist, the broker creates it, unless auto.create.topics.en
 		"with --json, write each record to the partition that its line specifies")
 	c.PersistentFlags().Lookup("json").Usage = "each line is a record in JSON"
 	f.addRegistry(c, &what.Schemas, "encode", "encode JSON values")
+	c.Flags().BoolVar(&what.Readable, "readable", false, "like --encode, for JSON as the console and consume --readable show it")
+	c.Flags().Var(filled{&key}, "key", "the `key` of all records")
+	c.Flags().StringArrayVarP(&headers, "header", "H", nil, "add the header `name=value` to all records; can be repeated")
+	c.Flags().Var(filled{&idIn}, "schema-id-in", "write schema ids to this `location`: prefix or header")
+	f.addSchemaFiles(c, &what.Schemas)
+	for part, prefix := range commands.FlagPrefixes {
+		c.Flags().Var(filled{&what.Parts[part].Subject}, prefix+"subject",
+			fmt.Sprintf("encode %ss with the latest schema of this `subject`", records.Part(part)))
+		c.MarkFlagsMutuallyExclusive(prefix+"subject", prefix+"schema-file")
+	}
+	c.MarkFlagsMutuallyExclusive("schema-id-in", "schema-file")
+	c.MarkFlagsMutuallyExclusive("key", "keys")
+	c.MarkFlagsMutuallyExclusive("key", "json")
+	_ = c.RegisterFlagCompletionFunc("schema-id-in", cobra.FixedCompletions(idLocations, cobra.ShellCompDirectiveNoFileComp))
 	return c
 }
 
 func consumeCommand(p process) *cobra.Command {
 	f := &shortFlags{process: p}
 	var what commands.Reading
-	var from since
+	var from, until since
 	var count, last int
 	c := &cobra.Command{
 		Use:   "consume topic",
@@ -63,8 +104,16 @@ The flags can be combined: --last 10 --since 1h prints at most 10 records, none 
   weir consume orders --last 10 --follow
   weir consume orders --since 10m --keys
   weir consume orders --partition 2 --offset 1200 --count 1 --json
-  weir consume orders --schema-registry http://registry:8081`,
-		Args:              cobra.ExactArgs(1),
+  weir consume orders --schema-registry http://registry:8081 --readable
+  weir consume orders --where 'amount > 250' --since 2d --until 1d
+  weir consume orders --schema-file order.proto --message OrderPlaced --readable`,
+		Args: func(c *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return fmt.Errorf("weir consume reads one topic, but got %q: run it once for each topic, and quote the "+
+					"condition of --where", args)
+			}
+			return cobra.ExactArgs(1)(c, args)
+		},
 		ValidArgsFunction: f.complete(1, (*commands.Session).TopicNames),
 		RunE: func(c *cobra.Command, args []string) error {
 			for name, limit := range map[string]struct {
@@ -79,7 +128,13 @@ The flags can be combined: --last 10 --since 1h prints at most 10 records, none 
 				}
 			}
 			what.Topic = args[0]
-			what.Since = from.Time
+			what.Since, what.Until = from.Time, until.Time
+			if !until.IsZero() && !until.After(from.Time) {
+				return fmt.Errorf("--until %s must be later than --since %s", &until, &from)
+			}
+			if err := checkSchemaFlags(c, &what.Schemas); err != nil {
+				return err
+			}
 			f.findRegistry(&what.Schemas)
 			return interruptible(func(ctx context.Context) error {
 				return commands.Consume(ctx, f.options(), f.streams(), what)
@@ -99,7 +154,65 @@ The flags can be combined: --last 10 --since 1h prints at most 10 records, none 
 	f.choosePartitions(c, &what.Partitions, 0, "read")
 	_ = c.RegisterFlagCompletionFunc("offset", offsets)
 	f.addRegistry(c, &what.Schemas, "decode", "print keys and values as JSON")
+	c.Flags().BoolVar(&what.Readable, "readable", false, "like --decode, with decimals as numbers, times as text and plain unions")
+	c.Flags().Var(&until, "until", "print only the records from before this `duration` ago, or before this time")
+	c.Flags().Var(filled{&what.Where}, "where", whereUsage)
+	c.MarkFlagsMutuallyExclusive("until", "follow")
+	f.addSchemaFiles(c, &what.Schemas)
 	return c
+}
+
+const whereUsage = "select only the records that match this `condition`, such as 'amount > 250' or '@key = anna'"
+
+// filled is a string flag that rejects blank values, which come from unset shell variables.
+type filled struct{ text *string }
+
+// Set implements pflag.Value.
+func (f filled) Set(text string) error {
+	if strings.TrimSpace(text) == "" {
+		return errors.New("must not be empty")
+	}
+	if *f.text != "" {
+		return errors.New("can be specified only once")
+	}
+	*f.text = text
+	return nil
+}
+
+// String implements pflag.Value.
+func (f filled) String() string { return *f.text }
+
+// Type implements pflag.Value.
+func (filled) Type() string { return "string" }
+
+// addFilter adds --where, and the flags for the schemas that it needs.
+func (f *shortFlags) addFilter(c *cobra.Command, filter *commands.Filter) {
+	c.Flags().Var(filled{&filter.Where}, "where", whereUsage)
+	c.Flags().Var(filled{&filter.URLs}, "schema-registry", "decode records for --where with the registry at this `URL`")
+	f.addSchemaFiles(c, &filter.Schemas)
+}
+
+// addSchemaFiles adds the flags for local schemas and message types.
+func (f *shortFlags) addSchemaFiles(c *cobra.Command, s *commands.Schemas) {
+	for part, prefix := range commands.FlagPrefixes {
+		name := records.Part(part).String()
+		c.Flags().Var(filled{&s.Parts[part].File}, prefix+"schema-file", "the .proto or .avsc `file` of "+name+"s without a schema id")
+		c.Flags().Var(filled{&s.Parts[part].Message}, prefix+"message", "the Protobuf message `type` of "+name+"s that specify none")
+	}
+	c.Flags().StringArrayVar(&s.ImportDirs, "import-dir", nil, "also find a schema file's imports in this `directory`; can be repeated")
+}
+
+// checkSchemaFlags rejects the flags that would have no effect.
+func checkSchemaFlags(c *cobra.Command, s *commands.Schemas) error {
+	for part, prefix := range commands.FlagPrefixes {
+		if p := s.Parts[part]; c.Name() != "produce" && p.Message != "" && p.File == "" {
+			return fmt.Errorf("--%smessage requires --%sschema-file: a record with a schema id has its own type", prefix, prefix)
+		}
+	}
+	if len(s.ImportDirs) > 0 && s.Parts[records.Key].File+s.Parts[records.Value].File == "" {
+		return errors.New("--import-dir requires --schema-file or --key-schema-file")
+	}
+	return nil
 }
 
 // addRegistry adds the flags with which a command converts records by their schemas.
@@ -112,7 +225,7 @@ func (f *shortFlags) addRegistry(c *cobra.Command, s *commands.Schemas, name, us
 // findRegistry adds the schema registry that variables name. Like the address of the cluster, it
 // takes precedence over a file that a variable names, and not over the file of a flag.
 func (f *shortFlags) findRegistry(s *commands.Schemas) {
-	s.UseSchemas = s.UseSchemas || s.URLs != ""
+	s.UseSchemas = s.UseSchemas || s.URLs != "" || s.Readable || s.Parts != [2]commands.PartSchema{}
 	url := variable(f.environ, registryVariable)
 	if s.URLs == "" && !f.isGiven("command-config") {
 		s.URLs = url

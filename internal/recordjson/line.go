@@ -20,15 +20,23 @@ type line struct {
 	Offset    *int64          `json:"offset"`
 
 	// Fields of weir consume --json.
-	Time        json.RawMessage `json:"time"`
-	KeyBase64   *string         `json:"keyBase64"`
-	ValueBase64 *string         `json:"valueBase64"`
-	HeaderList  []ListedHeader  `json:"headerList"`
-	KeySchema   int32           `json:"keySchema"` // the id of the schema of a decoded key
-	ValueSchema int32           `json:"valueSchema"`
+	Time            json.RawMessage `json:"time"`
+	KeyBase64       *string         `json:"keyBase64"`
+	ValueBase64     *string         `json:"valueBase64"`
+	HeaderList      []ListedHeader  `json:"headerList"`
+	KeySchema       int32           `json:"keySchema"` // the id of the schema of a decoded key
+	ValueSchema     int32           `json:"valueSchema"`
+	KeySchemaGUID   string          `json:"keySchemaGuid"`
+	ValueSchemaGUID string          `json:"valueSchemaGuid"`
+	KeyMessage      string          `json:"keyMessage"`
+	ValueMessage    string          `json:"valueMessage"`
+	KeySchemaIn     string          `json:"keySchemaIn"`
+	ValueSchemaIn   string          `json:"valueSchemaIn"`
+	Form            string          `json:"form"`
 
 	// Decoded is a readable copy of the value in the console's downloads.
-	Decoded json.RawMessage `json:"decoded"`
+	Decoded    json.RawMessage `json:"decoded"`
+	DecodedSum string          `json:"decodedSum"` // see Checksum
 
 	// Fields of the files that people write.
 	Timestamp        json.RawMessage `json:"timestamp"`
@@ -80,7 +88,7 @@ func first(values ...json.RawMessage) json.RawMessage {
 
 // content returns a key or a value. For a JSON string, the bytes are its characters. Other JSON is
 // used as it is written.
-func content(field string, raw json.RawMessage, schema int32, encodings ...*string) (d Data, err error) {
+func content(field string, raw json.RawMessage, encodings ...*string) (d Data, err error) {
 	for _, encoded := range encodings {
 		if encoded == nil {
 			continue
@@ -96,10 +104,7 @@ func content(field string, raw json.RawMessage, schema int32, encodings ...*stri
 	if raw == nil {
 		return d, nil
 	}
-	if schema < 0 {
-		return d, fmt.Errorf("%sSchema: want a schema id, not %d", field, schema)
-	}
-	d = Data{Bytes: raw, JSON: raw, Schema: schema}
+	d = Data{Bytes: raw, JSON: raw}
 	if raw[0] != '"' {
 		return d, nil
 	}

@@ -27,15 +27,23 @@ type Record struct {
 	HeadersUnordered bool
 	// Unknown names the fields that were ignored, as in `unknown field "id"`, or is "".
 	Unknown string
+	// Form is that of the JSON to encode: Readable, Standard, or "" if the line does not say.
+	Form string
+	// Decoded is the readable copy of the value in a download, or nil if its checksum shows that it is
+	// unedited. Edited is false if there is no checksum.
+	Decoded json.RawMessage
+	Edited  bool
 }
 
 // Data is a key or a value.
 type Data struct {
 	Bytes []byte          // nil for null
 	JSON  json.RawMessage // as it was written; nil for null and for Base64
-	// Schema is the id of the schema with which JSON has to be encoded, or 0. If it is set, Bytes
-	// must not be written.
-	Schema int32
+	// Encode says that JSON has to be encoded with Schema, and that Bytes must not be written.
+	Encode bool
+	Schema Schema
+	// Verbatim says that Bytes is encoded already, because the line has its decoded copy.
+	Verbatim bool
 }
 
 // ErrNotRecord is the error for an object without a known field. It is probably a plain value.
@@ -66,11 +74,14 @@ func Parse(text []byte) (r Record, err error) {
 		return r, fmt.Errorf("%s, and %w", r.Unknown, ErrNoValue)
 	}
 	r.Topic, r.Partition = l.Topic, l.Partition
-	if r.Key, err = content("key", first(l.Key), l.KeySchema, l.KeyBase64, l.KeyUnderscored); err != nil {
+	if r.Key, err = content("key", first(l.Key), l.KeyBase64, l.KeyUnderscored); err != nil {
 		return r, err
 	}
-	r.Value, err = content("value", first(l.Value, l.Payload), l.ValueSchema, l.ValueBase64, l.ValueUnderscored)
+	r.Value, err = content("value", first(l.Value, l.Payload), l.ValueBase64, l.ValueUnderscored)
 	if err != nil {
+		return r, err
+	}
+	if err := l.addSchemas(&r); err != nil {
 		return r, err
 	}
 	if r.Timestamp, r.HasTime, err = l.unixMs(); err != nil {

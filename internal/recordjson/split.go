@@ -5,12 +5,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
 )
 
 // Splitter finds the JSON values in a file that has one in each line, or is one array of them. The
-// file is UTF-8 or UTF-16, with or without a byte order mark. Blank lines are skipped.
+// file is UTF-8 or UTF-16, with or without a byte order mark. Blank lines are skipped. An indented
+// value, as jq prints it, can have several lines.
 //
 // The zero Splitter is at the start of a file. Its state is exported so that a caller can carry it
 // from one HTTP request to the next.
@@ -164,12 +166,29 @@ func (s *Splitter) line(data []byte, atEOF bool) (n int, value []byte, err error
 		n = len(data)
 	}
 	value, err = s.decode(data[:n])
-	return n, bytes.TrimRight(value, " \t\r"), err
+	value = bytes.TrimRight(value, " \t\r")
+	if len(value) > 0 && (value[0] == '{' || value[0] == '[') && strings.IndexByte("{[,", value[len(value)-1]) >= 0 {
+		if _, _, ended := s.measure(data[:n]); !ended {
+			return s.indented(data, atEOF)
+		}
+	}
+	return n, value, err
 }
 
-// element returns the next element of the array. n is 0 if it needs more data.
-func (s *Splitter) element(data []byte, atEOF bool) (n int, value []byte, err error) {
-	depth, newlines, inString, escaped, ended := 0, 0, false, false, false
+// indented returns a value of several lines as compact JSON. n is 0 if it needs more data.
+func (s *Splitter) indented(data []byte, atEOF bool) (n int, value []byte, err error) {
+	n, newlines, ended := s.measure(data)
+	if !ended && !atEOF {
+		return 0, nil, nil
+	}
+	s.Newlines += newlines
+	value, err = s.compact(data[:n], "the JSON that begins on this line")
+	return n, value, err
+}
+
+// measure returns the length of the JSON value at the start of data, and whether it ends in data.
+func (s *Splitter) measure(data []byte) (n, newlines int, ended bool) {
+	depth, inString, escaped := 0, false, false
 	for width := s.width(); n+width <= len(data) && !ended; n += width {
 		switch c := s.char(data[n:]); {
 		case c == '\n':
@@ -181,6 +200,8 @@ func (s *Splitter) element(data []byte, atEOF bool) (n int, value []byte, err er
 			escaped, inString = c == '\\', c != '"'
 		case c == '"':
 			inString = true
+		case c == '{' && depth == 1 && s.Layout == Lines && s.char(data) == '{' && s.char(data[n-width:]) == '\n':
+			ended = true // the next record; without this, a missing brace would swallow the file
 		case c == '{' || c == '[':
 			depth++
 		case depth > 0 && (c == '}' || c == ']'):
@@ -191,23 +212,36 @@ func (s *Splitter) element(data []byte, atEOF bool) (n int, value []byte, err er
 			ended = true
 		}
 	}
+	return n, newlines, ended
+}
+
+// element returns the next element of the array. n is 0 if it needs more data.
+func (s *Splitter) element(data []byte, atEOF bool) (n int, value []byte, err error) {
+	n, newlines, ended := s.measure(data)
 	if !ended && !atEOF {
 		return 0, nil, nil
 	}
 	s.At.Element++
 	s.Newlines += newlines
 	s.Layout = afterElement
-	if value, err = s.decode(data[:n]); err != nil {
-		return n, nil, err
-	}
 	if n == 0 {
 		return n, nil, errors.New("the JSON array is invalid: it has an extra comma")
 	}
-	var compact bytes.Buffer
-	if err := json.Compact(&compact, value); err != nil {
-		return n, nil, fmt.Errorf("the JSON array is invalid: %w", err)
+	value, err = s.compact(data[:n], "the JSON array")
+	return n, value, err
+}
+
+// compact converts JSON to UTF-8 without white space. what names it in an error.
+func (s *Splitter) compact(text []byte, what string) ([]byte, error) {
+	text, err := s.decode(text)
+	if err != nil {
+		return nil, err
 	}
-	return n, compact.Bytes(), nil
+	var out bytes.Buffer
+	if err := json.Compact(&out, text); err != nil {
+		return nil, fmt.Errorf("%s is invalid: %w", what, err)
+	}
+	return out.Bytes(), nil
 }
 
 // decode converts text to UTF-8. Unlike most decoders, it never substitutes U+FFFD.

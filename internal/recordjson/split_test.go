@@ -40,7 +40,10 @@ func TestSplit(t *testing.T) {
 		" \r\n":                              "",
 		"{\"a\":\"ü\u0a0a😀\"}\r\n\n {} \n\n": "1:{\"a\":\"ü\u0a0a😀\"} 3:{}",
 		"{}\n[1]":                            "1:{} 2:[1]",
-		"[]":                                 "",
+		"{\n  \"a\": [\n    {}\n  ]\n}\r\n{\"b\": 1,\n \"c\": \"}\"}\n{}": `1:{"a":[{}]} 6:{"b":1,"c":"}"} 8:{}`,
+		"{},\n{}":       "1:{}, 2:{}",
+		"{}\n{\n{}\n{}": "1:{} line 2: the JSON that begins on this line is invalid: invalid character '{' looking for beginning of object key string",
+		"[]":            "",
 		"\n[{\"a\": \"]\\\"}\"},\n{\n\"b\": [1, {}]\n}, 3\n]\n": `2:{"a":"]\"}"} 3:{"b":[1,{}]} 5:3`,
 		"[{},\n{}":        "1:{} 2:{} line 2, element 2: the JSON array is not closed",
 		"[{}\n{}]":        "1:{} line 2, element 1: the JSON array is invalid: want a comma or ] after an element",
@@ -73,4 +76,18 @@ func TestSplitInvalidText(t *testing.T) {
 			t.Errorf("%q: got %s, want %s", text, got, want)
 		}
 	}
+}
+
+func FuzzSplit(f *testing.F) {
+	f.Add("{\n \"value\": [\n{}],\n \"form\": \"readable\", \"decoded\": 1\n}\n{}")
+	f.Add(`[{"key":1,"keySchemaGuid":"a"}]`)
+	f.Fuzz(func(t *testing.T, text string) {
+		whole, bytewise := splitAll(strings.NewReader(text)), splitAll(iotest.OneByteReader(strings.NewReader(text)))
+		if whole != bytewise && len(text) < 4096 {
+			t.Errorf("in one read: %q\nbyte by byte: %q", whole, bytewise)
+		}
+		if r, err := Parse([]byte(text)); err == nil && r.Value.Encode && r.Value.JSON == nil {
+			t.Error("there is no JSON to encode")
+		}
+	})
 }

@@ -15,15 +15,22 @@ func (s *State) parse(v *Version) (schema.Schema, error) {
 	if format == nil {
 		return nil, newError(codeInvalidSchema, "Invalid schema type %s", v.Type)
 	}
-	r := resolver{state: s, seen: map[Reference]bool{}}
-	if err := r.addAll(v); err != nil {
+	imports, err := s.Imports(v)
+	if err != nil {
 		return nil, describeInvalid(v, err)
 	}
-	parsed, err := format.Parse(v.Text, r.imports)
+	parsed, err := format.Parse(v.Text, imports)
 	if err != nil {
 		return nil, describeInvalid(v, err)
 	}
 	return parsed, nil
+}
+
+// Imports returns the schemas that a version needs, each after its own imports.
+func (s *State) Imports(v *Version) ([]schema.Import, error) {
+	r := resolver{state: s, seen: map[Reference]bool{}}
+	err := r.addAll(v)
+	return r.imports, err
 }
 
 // describeInvalid returns the error for a schema that cannot be parsed.

@@ -46,6 +46,9 @@ func (s *initialState) readFixtures(settings *config.Static, now time.Time, log 
 		return fmt.Errorf("fixtures in %s: %w", s.dir, err)
 	}
 	s.fixtures = set
+	for _, warning := range set.Warnings {
+		log.Warn("a fixture record may be wrong", "fixtures", s.dir, "reason", warning)
+	}
 	if set.ACLs && settings.String("authorizer.class.name") == "" {
 		log.Warn("the fixtures contain ACLs, but they are not enforced: authorizer.class.name is "+
 			"not set", "fixtures", s.dir)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,7 +13,7 @@ import (
 
 	"weir/client"
 	"weir/client/jsonline"
-	"weir/registry/serde"
+	"weir/registry/records"
 )
 
 // Reading says which records Consume prints. Each field that is set leaves out more of them.
@@ -21,6 +22,8 @@ type Reading struct {
 	Partitions []int32   // nil for all
 	Offset     string    // the first offset in each partition, for parseOffset; "" for the start
 	Since      time.Time // only records of this time or later
+	Until      time.Time // only records before this time
+	Where      string    // only records that match this filter
 	Last       *int      // only this number of records, the newest; nil for all
 	Count      *int      // stop after this number of records; nil for no limit
 	Follow     bool      // wait for new records
@@ -37,16 +40,17 @@ func Consume(ctx context.Context, o Options, s Streams, what Reading) error {
 	}
 	defer c.Close()
 	r := &reader{Session: c, what: what, progress: newProgress(s.Err, "read"), toTerminal: Terminal(s.Out)}
-	if r.toTerminal {
+	if r.toTerminal && what.Where == "" && what.Until.IsZero() {
 		r.out = nil // the records themselves show the progress
 	}
-	r.decoder, err = newDecoder(ctx, what.Schemas, c.settings, s.Err, func(problem string) {
-		r.clear()
-		fmt.Fprintf(s.Err, "%s: %s\n", c.Server, escapeHidden(problem)) // it can quote the data
-	})
-	if err != nil {
+	if r.matcher, err = c.newMatcher(ctx, what.Topic, Filter{what.Where, what.Schemas}); err != nil {
 		return err
 	}
+	r.decoder = decoder{ctx: ctx, codec: r.matcher.codec, readable: what.Readable, told: map[string]bool{},
+		tell: func(problem string) {
+			r.clear()
+			fmt.Fprintf(s.Err, "%s: %s\n", c.Server, escapeHidden(problem)) // it can quote the data
+		}}
 	ranges, err := r.plan(ctx)
 	if err != nil {
 		return c.Explain(err)
@@ -63,11 +67,16 @@ func Consume(ctx context.Context, o Options, s Streams, what Reading) error {
 	default:
 		err = r.read(ctx, ranges, what.Follow, r.format)
 	}
-	read := r.end()
+	r.clear()
+	r.warnHints()
 	if r.enough {
 		r.held = nil
 	}
 	r.warnHeldBack()
+	if r.untested > 0 {
+		err = errors.Join(err, fmt.Errorf("--where omitted %s that could not be decoded, so the output may be incomplete",
+			count(r.untested, "record")))
+	}
 	if err = errors.Join(r.unread, err); err == nil {
 		err = ctx.Err()
 	}
@@ -75,11 +84,14 @@ func Consume(ctx context.Context, o Options, s Streams, what Reading) error {
 		return fmt.Errorf("cannot read topic %s: %w", what.Topic, c.lacks("Read on topic "+what.Topic))
 	}
 	if err == nil || errors.Is(err, context.Canceled) {
-		aborted := ""
-		if r.aborted > 0 {
-			aborted = ", " + count(r.aborted, "aborted record") + " skipped"
+		notes := ""
+		if r.matcher.filter != nil {
+			notes = fmt.Sprintf(", %d scanned", r.records)
 		}
-		fmt.Fprintf(s.Err, "%s: %s of topic %s%s%s\n", c.Server, count(read, "record"), what.Topic, aborted,
+		if r.aborted > 0 {
+			notes += ", " + count(r.aborted, "aborted record") + " skipped"
+		}
+		fmt.Fprintf(s.Err, "%s: %s of topic %s%s%s\n", c.Server, count(r.formatted, "record"), what.Topic, notes,
 			r.notDecoded())
 	}
 	return err
@@ -88,17 +100,21 @@ func Consume(ctx context.Context, o Options, s Streams, what Reading) error {
 type reader struct {
 	*Session
 	*progress
-	what    Reading
-	topic   *client.Reader
-	decoder *decoder // nil if records are printed as they are
-	coded   bool     // a value names a schema, and is printed as it is
-	text    []byte   // formatted, and not yet written
-	enough  bool     // the limit of records is reached, or the output is closed
+	what      Reading
+	topic     *client.Reader
+	matcher   *matcher
+	decoder   decoder
+	formatted int      // records
+	hinted    []string // the filter's hints that were printed
+	coded     bool     // a value names a schema, and is printed as it is
+	text      []byte   // formatted, and not yet written
+	enough    bool     // the limit of records is reached, or the output is closed
 
 	// What is left out.
-	unread  error    // of the partitions whose offsets are unknown
-	held    []string // a warning for each partition with an open transaction
-	aborted int
+	unread   error    // of the partitions whose offsets are unknown
+	held     []string // a warning for each partition with an open transaction
+	aborted  int
+	untested int // records that the filter could not decode
 
 	toTerminal bool // asking the system for each record would take longer than printing it
 }
@@ -186,37 +202,69 @@ func (r *reader) read(
 	stream.Take = func(c client.Chunk) (more bool, err error) {
 		r.aborted += c.Aborted
 		for i := 0; i < len(c.Records) && !r.enough && err == nil; i++ {
-			if record := c.Records[i].Record; r.what.Since.IsZero() || !record.Timestamp.Before(r.what.Since) {
-				err = take(record) // times can be in another order than offsets
+			if record := c.Records[i].Record; r.selects(ctx, record) {
+				err = take(record)
 			}
 		}
 		err = errors.Join(err, r.write())
+		if follow && len(c.Records) == 0 && r.records > 0 {
+			r.warnHints() // the reader has caught up, and may never end
+		}
 		return !r.enough, err
 	}
 	return r.topic.Stream(ctx, stream)
 }
 
-// format adds a record to the text that write prints.
-func (r *reader) format(record *kgo.Record) (err error) {
-	var key, value jsonline.Decoded
-	if r.decoder == nil && !r.coded {
-		_, r.coded = serde.SchemaID(record.Value)
+// selects reports whether a record has the wanted time and content. Times can be in another order than
+// offsets, so no offset ends the search for earlier ones.
+func (r *reader) selects(ctx context.Context, record *kgo.Record) bool {
+	r.add(len(record.Key) + len(record.Value))
+	if !r.what.Since.IsZero() && record.Timestamp.Before(r.what.Since) ||
+		!r.what.Until.IsZero() && !record.Timestamp.Before(r.what.Until) {
+		return false
 	}
-	if r.decoder != nil {
-		value = r.decoder.decode(record, record.Value)
-		if r.JSON || r.what.Keys {
-			key = r.decoder.decode(record, record.Key)
+	if r.matcher.filter == nil {
+		return true
+	}
+	decoded, err := r.matcher.decode(ctx, record)
+	if err != nil && ctx.Err() == nil {
+		r.untested++
+		r.decoder.report(record, err)
+	}
+	return err == nil && r.matcher.filter.Match(decoded)
+}
+
+// warnHints reports the paths of the filter that no record has had so far.
+func (r *reader) warnHints() {
+	for _, hint := range r.matcher.filter.Hints() {
+		if !slices.Contains(r.hinted, hint) {
+			r.hinted = append(r.hinted, hint)
+			r.clear()
+			r.warn("%s", hint)
 		}
 	}
+}
+
+// format adds a record to the text that write prints.
+func (r *reader) format(record *kgo.Record) (err error) {
+	var key, value records.Decoded
+	if r.what.UseSchemas {
+		value = r.decoder.decode(record, records.Value)
+		if r.JSON || r.what.Keys {
+			key = r.decoder.decode(record, records.Key)
+		}
+	} else if r.toTerminal && !r.coded {
+		_, r.coded = records.Find(record, records.Value)
+	}
 	if r.JSON {
-		if r.text, err = jsonline.AppendDecoded(r.text, record, key, value); err != nil {
+		if r.text, err = jsonline.AppendDecoded(r.text, record, key, value, r.what.Readable); err != nil {
 			return err
 		}
 	} else {
-		r.text = appendText(r.text, key.Text(record.Key), value.Text(record.Value), r.what.Keys, r.toTerminal)
+		r.text = appendText(r.text, textOf(key, record.Key), textOf(value, record.Value), r.what.Keys, r.toTerminal)
 	}
-	r.add(len(record.Key) + len(record.Value))
-	r.enough = r.what.Count != nil && r.records == int64(*r.what.Count)
+	r.formatted++
+	r.enough = r.what.Count != nil && r.formatted == *r.what.Count
 	return nil
 }
 
@@ -224,9 +272,9 @@ func (r *reader) format(record *kgo.Record) (err error) {
 // decoder, the note names the flag that decodes them.
 func (r *reader) notDecoded() string {
 	switch {
-	case r.decoder == nil && r.coded && r.toTerminal:
-		return ". Records have schemas: --decode shows them as JSON"
-	case r.decoder == nil || r.decoder.raw == 0:
+	case r.coded:
+		return ". Records have schemas: --readable shows them as JSON"
+	case r.decoder.raw == 0:
 		return ""
 	}
 	return ", " + strconv.Itoa(r.decoder.raw) + " keys or values not decoded"
@@ -236,6 +284,9 @@ func (r *reader) notDecoded() string {
 func (r *reader) write() error {
 	if len(r.text) == 0 {
 		return nil
+	}
+	if r.toTerminal {
+		r.clear()
 	}
 	_, err := r.Out.Write(r.text)
 	r.text = r.text[:0]

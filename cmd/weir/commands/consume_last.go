@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/client"
@@ -17,6 +18,10 @@ import (
 // continues at the ends.
 func (r *reader) readLast(ctx context.Context, ranges map[int32]client.Range, size int) error {
 	t := newTail(size)
+	keep := t.add
+	if r.what.Where != "" || !r.what.Until.IsZero() {
+		keep = func(record *kgo.Record) error { return t.add(detach(record)) }
+	}
 	before := maps.Clone(ranges) // what has not been read yet
 	// Offsets can lack a record, after a compaction for example. So a pass that finds too few
 	// records is followed by one that begins earlier.
@@ -33,7 +38,7 @@ func (r *reader) readLast(ctx context.Context, ranges map[int32]client.Range, si
 			break
 		}
 		t.begin()
-		if unread = r.read(ctx, pass, false, t.add); ctx.Err() != nil {
+		if unread = r.read(ctx, pass, false, keep); ctx.Err() != nil {
 			return unread
 		}
 	}
@@ -49,6 +54,16 @@ func (r *reader) readLast(ctx context.Context, ranges map[int32]client.Range, si
 		ranges[p] = client.Range{From: s.To}
 	}
 	return r.read(ctx, ranges, true, r.format)
+}
+
+// detach copies a record. Otherwise, each rare match would keep a whole fetch response in memory.
+func detach(r *kgo.Record) *kgo.Record {
+	c := &kgo.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp,
+		Key: slices.Clone(r.Key), Value: slices.Clone(r.Value)}
+	for _, h := range r.Headers {
+		c.Headers = append(c.Headers, kgo.RecordHeader{Key: strings.Clone(h.Key), Value: slices.Clone(h.Value)})
+	}
+	return c
 }
 
 // tail keeps the newest records of several partitions. It reads each partition in passes, of which

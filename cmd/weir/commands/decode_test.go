@@ -73,12 +73,12 @@ func TestDecode(t *testing.T) {
 	const warning = "warning: sending credentials to REGISTRY in clear text; use HTTPS\n"
 	decode := Schemas{UseSchemas: true, URLs: registry.URL, User: "ada:hush"}
 	sh.want(read(decode), "{\"n\":2}\t{\"n\":3}\n"+raw+warning+
-		"SERVER: cannot decode offset 1 of partition 0 with schema 1: the data does not match its schema: it is truncated\n"+
-		"SERVER: cannot decode records with schema 7: Schema not found\n"+end+", 3 keys or values not decoded\n")
+		"SERVER: cannot decode offset 1 of partition 0: the data does not match schema 1: it is truncated\n"+
+		"SERVER: cannot decode records: the schema registry has no schema 7\n"+end+", 3 keys or values not decoded\n")
 
 	sh.JSON = true
 	lines := regexp.MustCompile(`"time":"[^"]*",`).ReplaceAllString(read(decode), "")
-	if want := `{"topic":"orders","partition":0,"offset":0,"key":{"n":2},"value":{"n":3},"keySchema":1,"valueSchema":1}` + "\n" +
+	if want := `{"topic":"orders","partition":0,"offset":0,"key":{"n":2},"value":{"n":3},"keySchema":1,"valueSchema":1,"keySchemaIn":"prefix","valueSchemaIn":"prefix","form":"standard"}` + "\n" +
 		`{"topic":"orders","partition":0,"offset":1,"key":"k","value":"\u0000\u0000\u0000\u0000\u0001"}` + "\n"; !strings.HasPrefix(lines, want) {
 		t.Errorf("got:\n%s\nwant:\n%s", lines, want)
 	}
@@ -134,7 +134,7 @@ func TestEncode(t *testing.T) {
 
 func TestWrongRegistry(t *testing.T) {
 	for url, want := range map[string]string{"": "no schema registry is configured", "registry:8081": "use a URL such as"} {
-		if _, err := newDecoder(t.Context(), Schemas{UseSchemas: true, URLs: url}, nil, nil, nil); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := newCodec("t", Schemas{UseSchemas: true, URLs: url}, nil, nil); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got the error %v, want %s", url, err, want)
 		}
 	}

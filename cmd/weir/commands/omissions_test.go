@@ -101,7 +101,7 @@ func TestConsumeTransactions(t *testing.T) {
 func TestProduceJSON(t *testing.T) {
 	t.Parallel()
 	sh := shell{t, Options{Server: brokertest.Start(t).Addr()}}
-	asJSON := sh
+	asJSON := sh.with("compression.type=none")
 	asJSON.JSON = true
 	large := `{"value":"` + strings.Repeat("x", 2<<20) + `"}`
 	for i, c := range []struct {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"maps"
 	"strings"
 	"sync"
 	"time"
@@ -14,13 +16,17 @@ import (
 
 	"weir/client"
 	"weir/client/jsonline"
+	"weir/registry/records"
 )
 
 // Writing says how ProduceLines reads its input.
 type Writing struct {
 	Topic          string
-	Keys           bool // a line is a key, a tab and a value
-	KeepPartitions bool // records in JSON go to the partitions that they specify
+	Keys           bool               // a line is a key, a tab and a value
+	KeepPartitions bool               // records in JSON go to the partitions that they specify
+	Key            []byte             // of all records, or nil
+	Headers        []kgo.RecordHeader // are added to all records
+	IDIn           records.Location   // "" for where each line says, or the prefix
 	Schemas
 }
 
@@ -34,25 +40,46 @@ func Produce(ctx context.Context, o Options, s Streams, topic string, keys bool)
 // ProduceLines is Produce with all options. After a failure, the error says which lines were
 // acknowledged, which were not written, and which are unknown.
 func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error {
-	opts := []kgo.Opt{kgo.DefaultProduceTopic(what.Topic),
-		kgo.ProducerBatchCompression(kgo.Lz4Compression(), kgo.NoCompression())}
+	configs, err := loadConfigs(o, s)
+	if err != nil {
+		return err
+	}
+	opts, limit, err := producerOptions(configs)
+	if err != nil {
+		return fmt.Errorf("%s: %w", o.Config, plain(err))
+	}
+	opts = append(opts, kgo.DefaultProduceTopic(what.Topic))
 	if what.KeepPartitions {
 		if !o.JSON {
 			return errors.New("--keep-partitions requires --json: only records in JSON specify a partition")
 		}
 		opts = append(opts, kgo.RecordPartitioner(keepPartitions{}))
 	}
-	c, err := Connect(ctx, o, s, opts...)
+	c, err := connectWith(ctx, o, s, configs, opts...)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
+	c.warnIgnoredConfigs()
 	timeout, err := c.settings.Int("delivery.timeout.ms", int(c.silence.Milliseconds()), 1)
 	if err != nil {
 		return err
 	}
 	p := &producer{Session: c, what: what, progress: newProgress(s.Err, "written"), wake: make(chan struct{}, 1),
-		outcome: jsonline.Outcome{Unit: "line"}}
+		outcome: jsonline.Outcome{Unit: "line"}, limit: limit}
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer stop()
+	p.large = sync.OnceValues(func() (*Session, error) {
+		quiet := Streams{Out: io.Discard, Err: io.Discard}
+		large, err := connectWith(running, o, quiet, maps.Clone(configs), append(opts, kgo.ProducerBatchMaxBytes(int32(limit)))...)
+		if err == nil {
+			context.AfterFunc(running, large.Close)
+		}
+		return large, err
+	})
+	if err := p.prepareSchemas(); err != nil {
+		return err
+	}
 	topic, err := c.find(ctx, what.Topic)
 	p.partitions = len(topic.Partitions)
 	if missing, ok := errors.AsType[*unknownTopic](err); ok {
@@ -63,13 +90,24 @@ func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error
 	if Terminal(s.In) {
 		fmt.Fprintf(s.Err, "%s: each line is a record of topic %s. End with %s.\n", c.Server, what.Topic, endOfInput)
 	}
-	if p.parser.Encode, err = newEncoder(ctx, what.Topic, what.Schemas, c.settings, s.Err); err != nil {
-		return err
-	}
 	if o.JSON {
 		p.parser.Retention = c.PolicyOf(ctx, what.Topic).Retention
 	}
 	return p.run(ctx, time.Duration(timeout)*time.Millisecond)
+}
+
+// prepareSchemas tells the parser how to encode keys and values.
+func (p *producer) prepareSchemas() (err error) {
+	w := &p.what
+	if !w.UseSchemas {
+		return nil
+	}
+	key, value := w.Parts[records.Key], w.Parts[records.Value]
+	p.parser = jsonline.Parser{EncodeAll: true, Readable: w.Readable, IDIn: w.IDIn,
+		Key:   jsonline.Choice{Subject: key.Subject, Message: key.Message},
+		Value: jsonline.Choice{Subject: value.Subject, Message: value.Message}}
+	p.parser.Codec, err = newCodec(w.Topic, w.Schemas, p.settings, p.Err)
+	return err
 }
 
 // producer sends the lines of the input. One goroutine reads and sends, and can block forever in
@@ -79,8 +117,10 @@ type producer struct {
 	*progress
 	what       Writing
 	parser     jsonline.Parser
-	partitions int           // of the topic; 0 until it exists
-	wake       chan struct{} // the producer is stopped, and the last line in flight has a result
+	limit      int                      // of a batch, in bytes
+	large      func() (*Session, error) // see senderFor
+	partitions int                      // of the topic; 0 until it exists
+	wake       chan struct{}            // the producer is stopped, and the last line in flight has a result
 
 	lock     sync.Mutex // guards what follows, and writes to Err
 	outcome  jsonline.Outcome
@@ -142,7 +182,7 @@ func (p *producer) result(err error) error {
 	written := count(p.outcome.Acknowledged, "record") + " written to topic " + p.what.Topic
 	if _, cause := p.outcome.Failure(); cause != nil {
 		if errors.Is(cause, kerr.MessageTooLarge) {
-			cause = errors.New("too large for the topic's max.message.bytes or the producer's limit of 1 MB")
+			cause = p.explainSize()
 		} else {
 			cause = p.denied(p.ProduceError(p.rejected, cause), "Write on topic "+p.what.Topic)
 		}
@@ -153,6 +193,14 @@ func (p *producer) result(err error) error {
 	}
 	return fmt.Errorf("%w\n%s at %s\n  %s", err, written, p.Server,
 		strings.Join(p.outcome.Report(false, !p.complete), "\n  "))
+}
+
+// explainSize names the limit that the rejected record exceeds.
+func (p *producer) explainSize() error {
+	if recordSize(p.rejected)+batchOverhead > p.limit {
+		return fmt.Errorf("too large for the producer's max.request.size of %d bytes", p.limit)
+	}
+	return fmt.Errorf("too large for the topic: raise the limit with weir configs %s max.message.bytes=SIZE", p.what.Topic)
 }
 
 func (p *producer) warnf(format string, a ...any) {
@@ -191,7 +239,7 @@ func (p *producer) read(ctx context.Context) error {
 		n := &free[0]
 		free = free[1:]
 		n.Context, n.record.Context = background, n
-		if err := in.parse(n); err != nil {
+		if err := in.parse(background, n); err != nil {
 			return fmt.Errorf("%s: %w", in.position(), err)
 		}
 		if p.partitions == 0 {
@@ -204,10 +252,18 @@ func (p *producer) read(ctx context.Context) error {
 			return fmt.Errorf("%s: topic %s has no partition %d: it has %s; add partitions, or omit "+
 				"--keep-partitions", in.position(), p.what.Topic, id, count(p.partitions, "partition"))
 		}
+		sender, err := p.senderFor(ctx, &n.record)
+		if err != nil {
+			return fmt.Errorf("%s: %w", in.position(), err)
+		}
 		if !p.admit(n, in.splitter.At.Element) {
 			return nil
 		}
-		p.kafka.Produce(background, &n.record, done)
+		if sender == p.kafka {
+			sender.Produce(background, &n.record, done)
+		} else {
+			done(&n.record, sender.ProduceSync(background, &n.record).FirstErr())
+		}
 	}
 	if err := in.failure(); err != nil {
 		return err
@@ -216,6 +272,20 @@ func (p *producer) read(ctx context.Context) error {
 	defer p.lock.Unlock()
 	p.complete = true
 	return nil
+}
+
+// senderFor returns the client for a record. kgo has one limit for batches and records, and a higher
+// one would combine small records into batches that the topic rejects. So a second client sends each
+// large record alone, while nothing else is in flight, which keeps the order.
+func (p *producer) senderFor(ctx context.Context, r *kgo.Record) (*kgo.Client, error) {
+	if recordSize(r)+batchOverhead <= maxBatch || p.limit <= maxBatch {
+		return p.kafka, nil
+	}
+	large, err := p.large()
+	if err != nil {
+		return nil, err
+	}
+	return large.kafka, p.kafka.Flush(ctx)
 }
 
 // admit counts a record as sent, unless the producer is stopped. The records of an array go by

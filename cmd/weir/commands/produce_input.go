@@ -3,17 +3,18 @@ package commands
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 
 	"weir/client/jsonline"
 	"weir/internal/recordjson"
+	"weir/registry/records"
 )
 
-// maxLine limits the memory for a line or an element of an array. A record has at most 1 MB, which
-// can take six times as much in JSON.
-const maxLine = 16 << 20
+// maxLine limits the memory for a line or an element of an array. It fits maxRecord in Base64.
+const maxLine = 128 << 20
 
 // input splits the standard input of a producer into records.
 type input struct {
@@ -47,7 +48,7 @@ func (p *producer) newInput() *input {
 func (in *input) position() recordjson.Position { return in.splitter.At }
 
 // parse converts the text that Scan has found.
-func (in *input) parse(n *numbered) error {
+func (in *input) parse(ctx context.Context, n *numbered) error {
 	if !in.isJSON {
 		in.splitter.At.Line++
 	}
@@ -56,24 +57,26 @@ func (in *input) parse(n *numbered) error {
 		return fmt.Errorf("cannot read the input: %w", err)
 	}
 	r := &n.record
+	r.Topic = in.what.Topic
 	if in.JSON {
-		partition, err := in.parser.Parse(in.Bytes(), r)
+		partition, err := in.parser.ParseRecord(ctx, in.Bytes(), r)
+		r.Headers = append(r.Headers, in.what.Headers...)
 		if partition != nil && in.what.KeepPartitions {
 			r.Partition, n.placed = *partition, true
 		}
 		return in.advise(err)
 	}
-	r.Value = in.clone(in.Bytes())
+	r.Key, r.Value, r.Headers = in.what.Key, in.clone(in.Bytes()), in.what.Headers
 	if in.what.Keys {
 		ok := false
 		if r.Key, r.Value, ok = bytes.Cut(r.Value, []byte("\t")); !ok {
 			return errors.New("no tab separates the key from the value")
 		}
-		if err := in.parser.Encode.Replace(&r.Key, true, 0, r.Key); err != nil {
-			return err
-		}
 	}
-	return in.parser.Encode.Replace(&r.Value, false, 0, r.Value)
+	if err := in.parser.EncodeText(ctx, r, records.Key); err != nil {
+		return in.advise(err)
+	}
+	return in.advise(in.parser.EncodeText(ctx, r, records.Value))
 }
 
 // clone copies a line out of the scanner's buffer. The copy of an empty line is not nil.
@@ -94,6 +97,8 @@ func (in *input) advise(err error) error {
 	switch {
 	case errors.Is(err, recordjson.ErrNotRecord), errors.Is(err, recordjson.ErrNoValue):
 		return fmt.Errorf("%w. To produce each line as a value, omit --json: weir produce %s", err, in.what.Topic)
+	case errors.Is(err, records.ErrNoFile):
+		return fmt.Errorf("%w: add --schema-file, or --key-schema-file for keys", err)
 	case errors.Is(err, jsonline.ErrNoEncoder):
 		return fmt.Errorf("%w: add --encode, or --schema-registry with the registry's URL", err)
 	}

@@ -51,10 +51,18 @@ var silence = time.Minute
 
 // Connect returns a connection to the cluster after one of its brokers has answered.
 func Connect(ctx context.Context, o Options, s Streams, more ...kgo.Opt) (*Session, error) {
-	p, err := client.Source{File: o.Config, Server: o.Server, Otherwise: o.Otherwise, Warnings: s.Err}.Load()
+	p, err := loadConfigs(o, s)
 	if err != nil {
 		return nil, err
 	}
+	return connectWith(ctx, o, s, p, more...)
+}
+
+func loadConfigs(o Options, s Streams) (client.Properties, error) {
+	return client.Source{File: o.Config, Server: o.Server, Otherwise: o.Otherwise, Warnings: s.Err}.Load()
+}
+
+func connectWith(ctx context.Context, o Options, s Streams, p client.Properties, more ...kgo.Opt) (*Session, error) {
 	o.Server = p["bootstrap.servers"]
 	if p.LacksCredentials() {
 		return nil, fmt.Errorf("%s: security.protocol=%s requires credentials; set sasl.jaas.config", o.Config,

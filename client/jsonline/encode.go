@@ -1,0 +1,168 @@
+package jsonline
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/internal/recordjson"
+	"weir/registry/records"
+)
+
+// Choice is how the user wants all keys or all values encoded.
+type Choice struct {
+	Subject string // its latest version replaces the schemas that lines name
+	Message string // for lines that name none
+}
+
+// ErrNoEncoder is the error for JSON that needs a registry if there is none. As text, it would break
+// the consumers of the topic.
+var ErrNoEncoder = errors.New("it has to be encoded with its schema")
+
+// EncodeText encodes the JSON that a part of r has, if EncodeAll is set.
+func (p *Parser) EncodeText(ctx context.Context, r *kgo.Record, part records.Part) error {
+	if !p.EncodeAll {
+		return nil
+	}
+	return p.encode(ctx, r, part, recordjson.Data{JSON: part.Of(r)}, "")
+}
+
+func (p *Parser) encode(ctx context.Context, r *kgo.Record, part records.Part, d recordjson.Data, form string) error {
+	if p.Encode != nil && d.Encode {
+		return p.Encode.replace(r, part == records.Key, d)
+	}
+	if d.JSON == nil || !d.Encode && !p.EncodeAll {
+		return nil
+	}
+	if !d.Encode && (d.Verbatim || d.Bytes != nil && d.JSON[0] == '"' && (records.Codec{}).Has(r, part)) {
+		return nil // encoded bytes that happen to be text
+	}
+	ref, err := p.choose(ctx, r.Topic, part, d.Schema)
+	if isMissing := errors.Is(err, records.ErrNoSchema) || errors.Is(err, records.ErrNoRegistry); isMissing && !d.Encode {
+		// A user who has only specified a schema file for keys expects plain values.
+		if p.choice(part) == (Choice{}) && (part == records.Key || p.Codec.Registry == nil) {
+			return nil
+		}
+	}
+	if err == nil {
+		err = p.write(ctx, r, part, ref, d.JSON, form)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, records.ErrNoRegistry):
+		return fmt.Errorf("the %s is decoded JSON, so %w", part, ErrNoEncoder)
+	case errors.Is(err, records.ErrNoSchema) && p.choice(part).Subject == "":
+		err = fmt.Errorf("the schema registry has no schema for topic %s: register a schema for the subject %s",
+			r.Topic, part.Subject(r.Topic))
+	}
+	return fmt.Errorf("the %s cannot be encoded: %w", part, err)
+}
+
+func (p *Parser) choice(part records.Part) Choice {
+	if part == records.Key {
+		return p.Key
+	}
+	return p.Value
+}
+
+// choose combines what a line says with the user's choice.
+func (p *Parser) choose(ctx context.Context, topic string, part records.Part, s recordjson.Schema) (ref records.Ref, err error) {
+	choice, in := p.choice(part), records.Location(s.In)
+	switch {
+	case choice.Subject == "" && (s.ID != 0 || s.GUID != ""):
+		ref = records.Ref{ID: s.ID, GUID: s.GUID}
+	case choice.Subject == "" && (in == records.InFile || in == "" && p.Codec.Files[part.Subject(topic)] != nil):
+		return records.Ref{In: records.InFile, Message: s.Message}, nil
+	default:
+		ref, err = p.findLatest(ctx, part, cmp.Or(choice.Subject, part.Subject(topic)))
+	}
+	if in == records.InFile {
+		in = records.InPrefix
+	}
+	ref.In, ref.Message = cmp.Or(p.IDIn, in), cmp.Or(s.Message, choice.Message)
+	return ref, err
+}
+
+// lookup is the cached latest version of a subject.
+type lookup struct {
+	ref records.Ref
+	err error
+	at  time.Time
+}
+
+// findLatest notices a new version within a second. A part without a schema stays without one, because
+// equal keys must have equal bytes.
+func (p *Parser) findLatest(ctx context.Context, part records.Part, subject string) (records.Ref, error) {
+	if p.Codec.Registry == nil {
+		return records.Ref{}, records.ErrNoRegistry
+	}
+	l := &p.latest[part]
+	if !errors.Is(l.err, records.ErrNoSchema) && time.Since(l.at) > time.Second {
+		l.ref, l.err = records.Codec{Registry: p.Codec.Registry}.Latest(ctx, subject)
+		l.at = time.Now()
+	}
+	return l.ref, l.err
+}
+
+// write lets a line's form take precedence, so that no flag can change what a printed line means.
+func (p *Parser) write(ctx context.Context, r *kgo.Record, part records.Part, ref records.Ref, json []byte, form string) error {
+	if err := recordjson.CheckText(json); err != nil { // encoders substitute U+FFFD
+		return err
+	}
+	p.checkMessage(ctx, r.Topic, part, ref)
+	if form == recordjson.Readable || form == "" && p.Readable {
+		return p.Codec.Write(ctx, r, part, ref, json)
+	}
+	warning, err := p.Codec.WriteStandard(ctx, r, part, ref, json)
+	if err == nil && warning != "" && p.isFirst(part.String()+" form") {
+		advice := `add --readable, or "form": "readable" to a record in JSON`
+		if form != "" {
+			advice = `change the line's "form" to "readable"`
+		}
+		p.Warn(part.String()+" form", warning+". For the readable form, "+advice)
+	}
+	return err
+}
+
+// checkMessage warns if the message type is a guess.
+func (p *Parser) checkMessage(ctx context.Context, topic string, part records.Part, ref records.Ref) {
+	if ref.Message != "" || p.described[ref] {
+		return
+	}
+	if p.described == nil {
+		p.described = map[records.Ref]bool{}
+	}
+	p.described[ref] = true
+	if d, err := p.Codec.Describe(ctx, topic, part, ref); err == nil && d.Ambiguous && p.isFirst(part.String()+" message") {
+		p.Warn(part.String()+" message", fmt.Sprintf("%s has several message types: %ss that specify none are written as %s",
+			ref, part, d.Message))
+	}
+}
+
+// applyDecoded applies the edits in the field decoded of a download.
+func (p *Parser) applyDecoded(ctx context.Context, r *kgo.Record, line *recordjson.Record) error {
+	original := r.Value
+	err := recordjson.CheckText(line.Decoded)
+	if err == nil {
+		err = p.Codec.Edit(ctx, r, records.Value, line.Decoded)
+	}
+	switch {
+	case line.Edited && errors.Is(err, records.ErrNoRegistry):
+		return fmt.Errorf(`"decoded" was edited, so %w`, ErrNoEncoder)
+	case line.Edited && err != nil:
+		return fmt.Errorf(`"decoded" was edited, and cannot be encoded: %w`, err)
+	case line.Edited:
+	case err != nil && p.isFirst("decoded"):
+		p.Warn("decoded", fmt.Sprintf(`any edits of "decoded" are ignored: %v`, err))
+	case !bytes.Equal(original, r.Value):
+		return errors.New(`"decoded" differs from the value, and there is no "decodedSum" to tell which was edited: ` +
+			`remove "decoded" to keep the value, or add "decodedSum": "edited" to replace it`)
+	}
+	return nil
+}

@@ -1,0 +1,71 @@
+package recordjson
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"hash/fnv"
+	"slices"
+)
+
+// The forms of JSON that is encoded with a schema.
+const (
+	Readable = "readable"
+	Standard = "standard" // Avro's JSON encoding, or Protobuf's JSON mapping
+)
+
+// Schema is what a line says about the schema of its key or value. Without ID and GUID, it is the
+// topic's schema.
+type Schema struct {
+	ID      int32
+	GUID    string
+	Message string // the Protobuf message type
+	In      string // where the id is: "prefix", "header", "file" for nowhere, or ""
+}
+
+// addSchemas sets the fields of r that say how to encode its key and value.
+func (l *line) addSchemas(r *Record) error {
+	if r.Form = l.Form; !slices.Contains([]string{"", Readable, Standard}, l.Form) {
+		return fmt.Errorf("form: want %s or %s, not %q", Readable, Standard, l.Form)
+	}
+	if err := r.Key.setSchema("key", Schema{l.KeySchema, l.KeySchemaGUID, l.KeyMessage, l.KeySchemaIn}); err != nil {
+		return err
+	}
+	r.Value.Verbatim = l.Decoded != nil
+	if l.Decoded != nil && l.DecodedSum != Checksum(l.Decoded) {
+		r.Decoded, r.Edited = l.Decoded, l.DecodedSum != ""
+	}
+	err := r.Value.setSchema("value", Schema{l.ValueSchema, l.ValueSchemaGUID, l.ValueMessage, l.ValueSchemaIn})
+	if l.Form != "" && r.Value.JSON != nil {
+		// A string may be the plain value beside an encoded key.
+		r.Value.Encode = r.Value.Encode || r.Key.Schema == Schema{} || r.Value.JSON[0] != '"'
+	}
+	return err
+}
+
+func (d *Data) setSchema(field string, s Schema) error {
+	switch {
+	case s.ID < 0:
+		return fmt.Errorf("%sSchema: want a schema id, not %d", field, s.ID)
+	case s.ID != 0 && s.GUID != "":
+		return fmt.Errorf("want either %sSchema or %sSchemaGuid", field, field)
+	case !slices.Contains([]string{"", "prefix", "header", "file"}, s.In):
+		return fmt.Errorf("%sSchemaIn: want prefix, header or file, not %q", field, s.In)
+	case s.In == "file" && s.ID != 0, s.GUID != "" && s.In != "" && s.In != "header":
+		return fmt.Errorf("%sSchemaIn: want header for a GUID, and prefix or header for an id, not %q", field, s.In)
+	}
+	d.Schema, d.Encode = s, d.JSON != nil && s != Schema{}
+	return nil
+}
+
+// Checksum returns the field decodedSum of a download, which reveals edits without a registry. It
+// does not depend on white space, escapes and the order of members.
+func Checksum(text []byte) string {
+	d, sum := json.NewDecoder(bytes.NewReader(text)), fnv.New64a()
+	d.UseNumber()
+	var value any
+	if d.Decode(&value) != nil || json.NewEncoder(sum).Encode(value) != nil {
+		return "invalid"
+	}
+	return fmt.Sprintf("%016x", sum.Sum64())
+}
