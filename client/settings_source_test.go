@@ -41,3 +41,23 @@ func TestTokenEndpointInClearText(t *testing.T) {
 		}
 	}
 }
+
+func TestLibrdkafkaTLS(t *testing.T) {
+	file := filepath.ToSlash(filepath.Join(t.TempDir(), "c"))
+	for _, c := range []struct{ text, trusted, warning string }{
+		{"ssl.ca.location=" + file, file + "PEM", ""},
+		{"ssl.ca.location=" + file + "\nssl.truststore.location=java", "java", ""},
+		{"ssl.ca.location=" + file + ".missing", "", "ssl.ca.location, which is ignored"},
+		{"ssl.certificate.location=a", "", "set ssl.keystore.location"},
+	} {
+		if err := os.WriteFile(file, []byte(c.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var warnings strings.Builder
+		p, err := Source{File: file, Warnings: &warnings}.Load()
+		if err != nil || p["ssl.truststore.location"]+p["ssl.truststore.type"] != c.trusted ||
+			!strings.Contains(warnings.String(), c.warning) || c.warning == "" && warnings.Len() > 0 {
+			t.Errorf("%q: got %v, %v, and the warning %q", c.text, p, err, warnings.String())
+		}
+	}
+}

@@ -107,13 +107,7 @@ The flags can be combined: --last 10 --since 1h prints at most 10 records, none 
   weir consume orders --schema-registry http://registry:8081 --readable
   weir consume orders --where 'amount > 250' --since 2d --until 1d
   weir consume orders --schema-file order.proto --message OrderPlaced --readable`,
-		Args: func(c *cobra.Command, args []string) error {
-			if len(args) > 1 {
-				return fmt.Errorf("weir consume reads one topic, but got %q: run it once for each topic, and quote the "+
-					"condition of --where", args)
-			}
-			return cobra.ExactArgs(1)(c, args)
-		},
+		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: f.complete(1, (*commands.Session).TopicNames),
 		RunE: func(c *cobra.Command, args []string) error {
 			for name, limit := range map[string]struct {

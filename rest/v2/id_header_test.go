@@ -1,0 +1,32 @@
+package v2
+
+import (
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/registry/schema"
+	"weir/rest/schemas"
+)
+
+func TestIDInHeader(t *testing.T) {
+	id := schema.ID{GUID: [16]byte{7}}
+	registry := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/schemas/guids/"+id.String() || r.URL.Path == "/schemas/ids/5" {
+			fmt.Fprint(w, `{"schemaType":"PROTOBUF","schema":"syntax = \"proto3\"; message A {} message B { int32 n = 1; }"}`)
+		}
+	}))
+	defer registry.Close()
+	a := &API{}
+	a.Schemas = schemas.New(schemas.Config{URLs: []string{registry.URL}})
+	header := id.Encode([]byte{2, 2})
+	got, err := decodeRecord(&kgo.Record{Key: []byte("\x00\x00\x00\x00\x05\x02\x02\x08\x01"), Value: []byte("\x08\x02"),
+		Headers: []kgo.RecordHeader{{Key: schema.KeyHeader, Value: header}, {Key: schema.ValueHeader, Value: header}},
+	}, a.chooseDecoder(t.Context(), "protobuf"))
+	if text := fmt.Sprintf("%s %s", got.Key, got.Value); err != nil || text != `{"n":1} {"n":2}` {
+		t.Errorf("got %s, %v", text, err)
+	}
+}
