@@ -2,6 +2,7 @@ package readable
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -25,6 +26,8 @@ type protoShower struct {
 	out     []byte
 	err     error
 	buffers []wires // one for each depth
+	// discarded counts temporary bytes. Each level of nesting can repeat them, so they share the limit of out.
+	discarded int
 }
 
 func (s *protoShower) fail(err error) {
@@ -54,7 +57,8 @@ func (s *protoShower) showMessage(m message, data []byte, depth int) {
 		return
 	}
 	if isWrapper(m) {
-		if start := len(s.out); len(unknown) > 0 || !s.showWrapped(m, all, depth) {
+		if start := len(s.out); len(unknown) > 0 || !s.showWrapped(m, all, depth) && s.err == nil {
+			s.discarded += len(s.out) - start
 			s.out = append(appendHex(appendLabel(s.out[:start], string(m.FullName())), data), '}')
 		}
 		return
@@ -100,8 +104,14 @@ func (s *protoShower) showShort(m message, all wires, data []byte, depth int) bo
 	if inner == nil {
 		return false
 	}
+	start := len(s.out)
 	s.out = appendLabel(s.out, url)
 	s.showMessage(inner, all.of(1).single(m.Fields().Get(1)).bytes, depth+1)
+	if s.err != nil && !errors.Is(s.err, errDeep) && !errors.Is(s.err, errLarge) {
+		s.discarded += len(s.out) - start
+		s.out, s.err = s.out[:start], nil // the enclosing message is valid all the same
+		return false
+	}
 	s.out = append(s.out, '}')
 	return true
 }
@@ -141,7 +151,11 @@ func (s *protoShower) showField(f field, values wires, depth int) {
 		}))
 		s.out = append(s.out, ']')
 	default:
-		s.showValue(f, values.single(f), depth)
+		value := values.single(f)
+		if len(values) > 1 {
+			s.discarded += len(value.bytes)
+		}
+		s.showValue(f, value, depth)
 	}
 }
 
@@ -164,7 +178,7 @@ func (s *protoShower) showEntry(f field, w wire, depth int) {
 func (s *protoShower) accepts(f field, w wire) bool {
 	switch {
 	case s.err != nil:
-	case len(s.out) > maxSize:
+	case len(s.out)+s.discarded > maxSize:
 		s.err = errLarge
 	case w.kind != serde.WireType(f.Kind()) && !isMissing(f) && (f.Message() == nil || w.kind != protowire.StartGroupType):
 		s.err = fmt.Errorf("field %s has a value of another type", f.Name())
