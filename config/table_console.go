@@ -22,6 +22,11 @@ var consoleTable = []Setting{
 	{Name: "console.oidc.token", Type: String, Default: "access", Honoured: true, Weir: true,
 		Doc: "Which token authenticates the web console's user to the brokers: access, or id for a " +
 			"provider whose access tokens are not JWTs."},
+	{Name: "console.schema.files", Type: List, Honoured: true, Weir: true,
+		Doc: "The .proto and .avsc files with which the web console reads and writes records without a schema " +
+			"ID, each as TOPIC-value=FILE or TOPIC-key=FILE. FILE#MESSAGE selects a Protobuf message type."},
+	{Name: "console.schema.import.dirs", Type: List, Honoured: true, Weir: true,
+		Doc: "More directories in which the imports of those files are looked up."},
 	{Name: "console.url", Type: String, Null: true, Honoured: true, Weir: true,
 		Doc: "Where browsers reach the web console, such as https://example.com/kafka behind a " +
 			"reverse proxy. Links begin with its path, and its host name is allowed."},

@@ -78,7 +78,7 @@ func (s *Console) offsets(k *cluster, r *http.Request) (*page, error) {
 	return &page{Template: "offsets", Title: "Offsets of " + name, Section: "groups", Data: p}, nil
 }
 
-// changeGroup sets the offsets of a group, or deletes it.
+// changeGroup sets the offsets of a group, deletes those of one topic, or deletes the group.
 func (s *Console) changeGroup(k *cluster, r *http.Request) (string, error) {
 	name := r.URL.Query().Get("id")
 	if r.PostFormValue("action") == "delete" {
@@ -87,6 +87,18 @@ func (s *Console) changeGroup(k *cluster, r *http.Request) (string, error) {
 	group, _, err := k.FindGroup(r.Context(), name)
 	if err != nil {
 		return "", err
+	}
+	if r.PostFormValue("action") == "delete-offsets" {
+		group.ID = name // also if it is not listed: the broker says why
+		topic := r.PostFormValue("offsets-of")
+		if topic == "" {
+			return "", invalid("Choose the topic whose offsets to delete.")
+		}
+		_, err := k.DeleteTopicOffsets(r.Context(), group, topic, false)
+		if err != nil && !client.IsDenied(err) {
+			err = invalid("Cannot delete the offsets for topic %s. %s", safe(topic), sentence(cause(err).Error()))
+		}
+		return "/group?done=offsets&id=" + url.QueryEscape(name), err
 	}
 	offsets, err := k.previewedOffsets(r.Context(), r.PostForm["offset"])
 	if err != nil {
@@ -145,9 +157,9 @@ func (c *connection) previewedOffsets(ctx context.Context, fields []string) (map
 	return offsets, nil
 }
 
-// planOffsets returns the changes that a form asks for: in all partitions of a topic, or of all
-// topics that the group has read. In a partition without a committed offset, the next consumer
-// would begin at its own default, which can be the first record.
+// planOffsets returns the changes that a form asks for: in one partition, or in all partitions of
+// one or all topics that the group has read. In a partition without a committed offset, the next
+// consumer would begin at its own default, which can be the first record.
 func (c *cluster) planOffsets(ctx context.Context, group client.Group, typed url.Values) ([]offsetChange, error) {
 	committed, err := c.committedOffsets(ctx, group)
 	if err != nil {
@@ -167,6 +179,9 @@ func (c *cluster) planOffsets(ctx context.Context, group client.Group, typed url
 	if len(partitions) == 0 {
 		return nil, invalid("The group has no committed offsets for this topic.")
 	}
+	if partitions, err = selectPartition(partitions, typed.Get("partition")); err != nil {
+		return nil, err
+	}
 	offsets, err := c.findOffsets(ctx, partitions, typed, forReset)
 	if err != nil {
 		return nil, err
@@ -180,6 +195,23 @@ func (c *cluster) planOffsets(ctx context.Context, group client.Group, typed url
 		changes = append(changes, offsetChange{p, before, offsets[p]})
 	}
 	return changes, nil
+}
+
+// selectPartition returns the partition with a typed number, or all of them without one. They must be
+// sorted by topic.
+func selectPartition(all []client.TopicPartition, typed string) ([]client.TopicPartition, error) {
+	number, err := parsePartition(typed)
+	if err != nil || number < 0 {
+		return all, err
+	}
+	wanted := client.TopicPartition{Topic: all[0].Topic, Partition: number}
+	if wanted.Topic != all[len(all)-1].Topic {
+		return nil, invalid("Choose the topic of partition %d.", number)
+	}
+	if !slices.Contains(all, wanted) {
+		return nil, invalid("Topic %s has no partition %d.", wanted.Topic, number)
+	}
+	return []client.TopicPartition{wanted}, nil
 }
 
 // committedOffsets returns the offsets at which a group of any type goes on.
@@ -255,8 +287,8 @@ func (c *connection) findOffsets(
 	case "end":
 		wanted = ends
 	case "offset":
-		offset, err := strconv.ParseInt(text, 10, 64)
-		if err != nil || offset < 0 {
+		offset, ok := parseOffset(text)
+		if !ok {
 			return nil, invalid("Enter an offset, such as 1200.")
 		}
 		highestEnd := int64(0)

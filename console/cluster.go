@@ -13,8 +13,8 @@ import (
 
 	"weir/broker/metrics"
 	"weir/client"
-	"weir/console/registry"
 	"weir/internal/httpmemory"
+	"weir/registry/records"
 	"weir/web"
 )
 
@@ -29,7 +29,7 @@ type cluster struct {
 type clients struct {
 	connection
 	config  *Config
-	schemas *registry.Registry // nil if there is none
+	schemas *records.Registry // nil if there is none
 
 	records *recordReader
 	state   *monitor
@@ -102,8 +102,8 @@ func (s *Console) newClients(place *web.Place) (*clients, error) {
 		return new(config.Traffic())
 	}
 	schemas := config.registryFor(place)
-	return &clients{connection: c, config: config, schemas: schemas, records: newRecordReader(c, schemas),
-		state: newMonitor(c, traffic)}, nil
+	return &clients{connection: c, config: config, schemas: schemas, state: newMonitor(c, traffic),
+		records: newRecordReader(c, records.Codec{Registry: schemas, Files: config.SchemaFiles})}, nil
 }
 
 // bounds returns the offsets of all partitions of a topic. since can be zero.

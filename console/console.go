@@ -26,9 +26,9 @@ import (
 	"weir/broker/trace"
 	"weir/client"
 	"weir/console/openid"
-	"weir/console/registry"
 	"weir/internal/audit"
 	"weir/internal/httpmemory"
+	"weir/registry/records"
 	"weir/registry/remote"
 	"weir/web"
 )
@@ -54,6 +54,8 @@ type Config struct {
 	// Registry reaches the broker's own schema registry as a caller. If it is set, schema.registry.url
 	// does not apply.
 	Registry func(*web.Caller) http.RoundTripper
+	// SchemaFiles has the schemas of topics without a registry, by subject: TOPIC-key or TOPIC-value.
+	SchemaFiles map[string]*records.File
 	// Audit gets the decisions that the console makes itself. It may be nil.
 	Audit *audit.Log
 	// Dial replaces how brokers are connected to.
@@ -73,7 +75,7 @@ type Config struct {
 	Traffic func() metrics.Traffic
 	Log     *slog.Logger
 
-	schemas          *registry.Registry
+	schemas          *records.Registry
 	schemasTransport http.RoundTripper // nil for the default
 }
 
@@ -88,6 +90,7 @@ type Console struct {
 	saving   *userLimit // files that are being written
 	followed *userLimit // pages that show new records live
 	traced   *userLimit
+	redriven *userLimit
 
 	public *url.URL          // Config.URL
 	root   string            // how links begin: the prefix, then /clusters/ and the cluster's name if it has one
@@ -135,7 +138,7 @@ func New(c Config) (*Console, error) {
 	}
 	s := &Console{config: c, gate: gate, public: public, root: public.Path, turns: newTurns(),
 		saving: newUserLimit(savingFiles), followed: newUserLimit(followingPages), traced: newUserLimit(userTraces),
-		searchTime: searchTime, mux: http.NewServeMux(),
+		redriven: newUserLimit(userRedrives), searchTime: searchTime, mux: http.NewServeMux(),
 		sessions: newSessions(c.Cluster+c.Name+c.Client["bootstrap.servers"]+c.URL, gate)}
 	if c.Cluster != "" {
 		s.root += clustersPath + c.Cluster
@@ -167,6 +170,8 @@ func (s *Console) addRoutes() {
 	s.form("/topics/{topic}/produce", s.newRecord, s.produce)
 	s.page("GET /topics/{topic}/import", s.showImport)
 	s.route("POST /topics/{topic}/import", s.importLines)
+	s.page("GET /topics/{topic}/redrive", s.showRedrive)
+	s.events("POST /topics/{topic}/redrive", s.redriveEvents)
 	s.form("/topics/{topic}/delete", s.confirmDelete, s.deleteTopic)
 	s.page("GET /topics/{topic}/{partition}/{offset}", s.record)
 	s.form("/brokers", showBrokers, changeBrokers)

@@ -6,10 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/console/registry"
+	"weir/registry/records"
 	"weir/tools/stored"
 )
 
@@ -20,12 +21,12 @@ const (
 )
 
 // newRegistry returns the client for the registry of these settings, nil if they name none.
-func newRegistry(config Config) *registry.Registry {
+func newRegistry(config Config) *records.Registry {
 	if config.Registry != nil {
-		return registry.New(registry.Config{URLs: []string{"http://localhost"}, Location: "this broker"})
+		return records.New(records.Config{URLs: []string{"http://localhost"}, Location: "this broker"})
 	}
 	p := config.Client
-	c := registry.Config{User: p[registryUser], Transport: config.schemasTransport}
+	c := records.Config{User: p[registryUser], Transport: config.schemasTransport}
 	for url := range strings.SplitSeq(p[registryURL], ",") {
 		if url = strings.TrimSpace(url); url != "" {
 			c.URLs = append(c.URLs, url)
@@ -34,18 +35,15 @@ func newRegistry(config Config) *registry.Registry {
 	if len(c.URLs) == 0 {
 		return nil
 	}
-	return registry.New(c)
-}
-
-// asWritten reports whether data is shown as the producer wrote it.
-func asWritten(data []byte) bool {
-	_, named := registry.SchemaID(data)
-	return !named && isText(data)
+	return records.New(c)
 }
 
 // decoder converts keys and values between bytes and text.
-type decoder struct {
-	schemas *registry.Registry // nil if there is none
+type decoder struct{ codec records.Codec }
+
+// asWritten reports whether a key or a value is shown as the producer wrote it.
+func (c *decoder) asWritten(r *kgo.Record, p records.Part) bool {
+	return !c.codec.Has(r, p) && isText(p.Of(r))
 }
 
 // detail says how much of a record is decoded.
@@ -76,46 +74,66 @@ func (c *decoder) decode(ctx context.Context, r *kgo.Record, d detail) (key, val
 			return key, value
 		}
 	}
-	return c.read(ctx, r.Key, d.key, d.indent), c.read(ctx, r.Value, d.value, d.indent)
+	return c.read(ctx, r, records.Key, d.key, d.indent), c.read(ctx, r, records.Value, d.value, d.indent)
 }
 
-// read returns data as text, by its schema if it names one.
-func (c *decoder) read(ctx context.Context, data []byte, most int, indent bool) content {
-	raw := func() content {
-		if out := describe(data, most); out.Kind != "JSON" || !indent {
-			return out
+// read returns a key or a value as text, by its schema if it has one.
+func (c *decoder) read(ctx context.Context, r *kgo.Record, p records.Part, most int, indent bool) (out content) {
+	data := p.Of(r)
+	found, err := c.codec.Decode(ctx, r, p)
+	if err == nil && found.JSON != nil {
+		if text, ok := unquoted(found.JSON); ok && (!indent || isBareString(text)) {
+			out.show([]byte(text), most) // easier to read without quotes
+		} else {
+			out = describeJSON(found.JSON, most, indent)
 		}
-		return describeJSON(data, most, indent)
-	}
-	id, ok := registry.SchemaID(data)
-	if !ok {
-		return raw()
-	}
-	if c.schemas == nil {
-		out := raw()
-		if out.Kind != "number" {
-			out.Hint = fmt.Sprintf("This looks like data encoded with schema %d from a schema registry. The console "+
-				"decodes it if %s is set.", id, registryURL)
-		}
+		out.Kind, out.Size, out.Schema = found.Format, len(data), nameSchema(found)
 		return out
 	}
-	found, err := c.schemas.Decode(ctx, data)
-	if err != nil {
-		out := raw()
-		if out.Kind != "number" && !errors.Is(err, context.Canceled) {
-			out.Problem = sentence(err.Error())
-		}
-		return out
+	if out = describe(data, most); out.Kind == "JSON" && indent {
+		out = describeJSON(data, most, indent)
 	}
-	var out content
-	if text := ""; json.Unmarshal(found.JSON, &text) == nil {
-		out.show([]byte(text), most) // easier to read without quotes
-	} else {
-		out = describeJSON(found.JSON, most, indent)
+	switch {
+	case err == nil, mayBeNumber(r, p), errors.Is(err, context.Canceled):
+	case errors.Is(err, records.ErrNoRegistry):
+		ref, _ := records.Find(r, p)
+		out.Hint = fmt.Sprintf("This looks like data encoded with %s from a schema registry. The console "+
+			"decodes it if %s is set.", ref, registryURL)
+	default:
+		out.Problem = sentence(err.Error())
 	}
-	out.Kind, out.Size, out.Schema = found.Format, len(data),
-		strings.TrimSpace(fmt.Sprintf("%s schema %d", found.Type, found.Schema))
 	return out
+}
+
+// mayBeNumber reports whether what looks like a schema ID can be the beginning of a 64-bit integer.
+func mayBeNumber(r *kgo.Record, p records.Part) bool {
+	ref, _ := records.Find(r, p)
+	return ref.In == records.InPrefix && len(p.Of(r)) == 8
+}
+
+// unquoted returns the text of a JSON string.
+func unquoted(data []byte) (text string, ok bool) {
+	if len(data) == 0 || data[0] != '"' {
+		return "", false
+	}
+	var decoded string
+	err := json.Unmarshal(data, &decoded)
+	return decoded, err == nil
+}
+
+// isBareString reports whether a string cannot be mistaken for JSON without its quotation marks. Pages
+// show such strings without them, so forms accept them too.
+func isBareString(text string) bool {
+	text = strings.TrimSpace(text)
+	return text != "" && !strings.ContainsAny(text[:1], `{["`) && !json.Valid([]byte(text))
+}
+
+func nameSchema(d records.Decoded) string {
+	name := d.Ref.String()
+	if d.In == records.InFile {
+		name = "from " + name
+	}
+	return strings.TrimSpace(d.Type + " " + name)
 }
 
 // describeJSON is describe for data that is known to be JSON.
@@ -124,7 +142,10 @@ func describeJSON(data []byte, most int, indent bool) content {
 	if indent && len(data) < wholeLength {
 		data = indented(data)
 	}
-	out.show(data, most)
+	shown := 0
+	out.Text, shown = visibleJSON(data, most)
+	out.Cut = shown < len(data)
+	out.JSON, out.Exact = true, !out.Cut && utf8.Valid(data)
 	return out
 }
 
@@ -132,11 +153,15 @@ func describeJSON(data []byte, most int, indent bool) content {
 func (c *content) show(text []byte, most int) {
 	shown := 0
 	c.Text, shown = visible(text, most)
-	c.Cut = shown < len(text)
+	c.Cut, c.Exact = shown < len(text), c.Text == string(text)
 }
 
 // sentence writes the text of an error as a sentence.
 func sentence(text string) string {
 	text = safeText(text)
-	return strings.ToUpper(text[:1]) + strings.TrimSuffix(text[1:], ".") + "."
+	if !strings.HasSuffix(text, "?") {
+		text = strings.TrimSuffix(text, ".") + "."
+	}
+	_, n := utf8.DecodeRuneInString(text)
+	return strings.ToUpper(text[:n]) + text[n:]
 }

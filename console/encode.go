@@ -1,110 +1,157 @@
 package console
 
 import (
+	"cmp"
 	"context"
-	"fmt"
-	"net/http"
+	"encoding/json"
+	"errors"
+	"net/url"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/console/registry"
+	"weir/registry/records"
 )
 
 // typedAsJSON marks a field of a form whose JSON is written with a schema.
 const typedAsJSON = "schema"
 
-// schemaWait is how long a form waits for a schema registry that does not answer.
+// schemaWait is how long a form waits for a schema registry that does not respond.
 var schemaWait = time.Second
 
-// fieldData returns the key or the value of a record.
-func fieldData(record *kgo.Record, field string) []byte {
-	if field == "key" {
-		return record.Key
-	}
-	return record.Value
+// schemaChoice is the schema with which a form writes a key or a value.
+type schemaChoice struct {
+	ref      records.Ref
+	subject  string // "" if the schema is that of the copied record
+	original []byte // the JSON of the copied record, if it has the same schema and message type
 }
 
-// decodeForForm returns a key or a value as the JSON that a user can change. ok is false if the
-// data names no schema, or the wrong one.
-func (c *decoder) decodeForForm(ctx context.Context, data []byte) (text string, ok bool) {
-	id, ok := registry.SchemaID(data)
-	if !ok || c.schemas == nil {
-		return "", false
-	}
-	codec, err := c.schemas.FindCodec(ctx, id)
-	if err != nil {
-		return "", false
-	}
-	decoded, err := codec.Decode(data)
-	return string(indented(decoded)), err == nil
-}
-
-// nameSchemas returns, for the key and the value, with which schema JSON is written: that of the
-// record old, or the latest one of the topic. A field without a schema is missing.
-func (c *decoder) nameSchemas(ctx context.Context, topic string, old *kgo.Record) map[string]string {
-	if c.schemas == nil {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, schemaWait)
-	defer cancel()
-	names := map[string]string{}
-	for _, field := range []string{"key", "value"} {
-		if old != nil {
-			if id, ok := registry.SchemaID(fieldData(old, field)); ok {
-				names[field] = fmt.Sprintf("schema %d", id)
-				continue
+// chooseSchema returns the latest schema of the typed subject, or else the schema of the record that is
+// copied, or else the topic's. old is empty, except for its topic, if nothing is copied.
+func (c *cluster) chooseSchema(
+	ctx context.Context, typed url.Values, old *kgo.Record, p records.Part,
+) (choice schemaChoice, err error) {
+	codec := c.records.codec
+	subject, message := strings.TrimSpace(typed.Get(p.String()+"-subject")), typed.Get(p.String()+"-message")
+	if subject == "" && codec.Has(old, p) {
+		found, err := codec.Decode(ctx, old, p)
+		if err == nil {
+			choice.ref = found.Ref
+			if choice.ref.Message = cmp.Or(message, found.Message); choice.ref == found.Ref {
+				choice.original = found.JSON
 			}
+			return choice, nil
 		}
-		subject := topic + "-" + field
-		if latest, err := c.schemas.FindLatest(ctx, subject); err == nil && latest != nil {
-			names[field] = "the latest schema of " + subject
+		if ref, ok := records.Find(old, p); ok && !mayBeNumber(old, p) { // the user repairs the record
+			ref.Message = message
+			return schemaChoice{ref: ref}, nil
 		}
 	}
-	return names
+	choice.subject = cmp.Or(subject, p.Subject(old.Topic))
+	if choice.subject != p.Subject(old.Topic) {
+		if err := c.maySeeSubject(ctx, choice.subject); err != nil {
+			return choice, err
+		}
+		codec.Files = nil // nothing in a record could refer to the file of another topic
+	}
+	choice.ref, err = codec.Latest(ctx, choice.subject)
+	choice.ref.Message = cmp.Or(message, choice.ref.Message)
+	if ref, _ := records.Find(old, p); ref.In == records.InHeader && choice.ref.In != records.InFile {
+		choice.ref.In = records.InHeader
+	}
+	return choice, err
 }
 
-// encodeTyped converts JSON that a user has typed to a key or a value. See nameSchemas for the
-// schema.
-func (c *recordReader) encodeTyped(r *http.Request, field, text string) ([]byte, error) {
-	if c.schemas == nil {
-		return nil, notFound("This console has no schema registry configured.")
+// explainSchemaError returns an error about a chosen schema as that of a page.
+func (c *cluster) explainSchemaError(choice schemaChoice, p records.Part, err error) error {
+	if mismatch, ok := errors.AsType[*records.Mismatch](err); ok {
+		return invalid("The %s does not match %s: %s", p, mismatch.Ref, sentence(mismatch.Err.Error()))
 	}
-	if from := r.URL.Query().Get("from"); from != "" {
-		old, err := c.findAgain(r, from)
-		if err != nil {
-			return nil, err
-		}
-		original := fieldData(old, field)
-		if id, ok := registry.SchemaID(original); ok {
-			codec, err := c.schemas.FindCodec(r.Context(), id)
-			if err != nil {
-				return nil, registryFailure(err)
-			}
-			data, err := codec.EncodeLike(original, []byte(text))
-			return data, describeMisfit(field, id, err)
-		}
+	switch {
+	case !errors.Is(err, records.ErrNoSchema) && !errors.Is(err, records.ErrNoRegistry):
+		return registryFailure(err)
+	case c.schemas == nil:
+		return notFound("This console has no schema registry configured.")
 	}
-	subject := r.PathValue("topic") + "-" + field
-	latest, err := c.schemas.FindLatest(r.Context(), subject)
-	if err != nil {
-		return nil, registryFailure(err)
-	}
-	if latest == nil {
-		return nil, invalid("The schema registry has no subject %s.", safe(subject))
-	}
-	codec, err := c.schemas.FindCodec(r.Context(), latest.ID)
-	if err != nil {
-		return nil, registryFailure(err)
-	}
-	data, err := codec.Encode(latest.ID, []byte(text))
-	return data, describeMisfit(field, latest.ID, err)
+	return invalid("The schema registry has no subject %s.", safe(choice.subject))
 }
 
-// describeMisfit returns the error for JSON that does not fit its schema.
-func describeMisfit(field string, id int32, err error) error {
+// encodeTyped sets the key or the value of a record from the JSON in a form.
+func (c *cluster) encodeTyped(ctx context.Context, typed url.Values, old, record *kgo.Record, p records.Part) error {
+	text := []byte(typedText(typed, p.String()))
+	choice, err := c.chooseSchema(ctx, typed, old, p)
+	if err == nil && isBareString(string(text)) {
+		text, err = json.Marshal(string(text))
+	}
+	switch {
+	case err != nil:
+	case choice.original != nil:
+		setBytes(record, p, p.Of(old))
+		before, _ := records.Find(old, p)
+		if now, _ := records.Find(record, p); now != before {
+			return invalid("Header %s specifies the schema of the %s. Leave it as it was, or choose a subject.",
+				p.Header(), p)
+		}
+		if string(text) != typedJSON(choice.original) {
+			err = c.records.codec.Edit(ctx, record, p, text)
+		}
+	default:
+		err = c.records.codec.Write(ctx, record, p, choice.ref, text)
+	}
+	return c.explainSchemaError(choice, p, err)
+}
+
+// schemaOffer is what a form says about the schema of a key or a value.
+type schemaOffer struct {
+	Name     string // "" if there is no schema
+	Problem  string
+	Messages []string // the types of a Protobuf schema
+	Message  string
+	Sample   string
+}
+
+func (c *cluster) offerSchema(ctx context.Context, typed url.Values, old *kgo.Record, p records.Part) schemaOffer {
+	choice, err := c.chooseSchema(ctx, typed, old, p)
+	if errors.Is(err, records.ErrNoSchema) && typed.Get(p.String()+"-subject") == "" {
+		return schemaOffer{}
+	}
+	var offer schemaOffer
 	if err == nil {
+		if offer.Name = choice.ref.String(); choice.subject != "" && choice.ref.In != records.InFile {
+			offer.Name = "the latest schema of " + choice.subject
+		}
+		var d records.Description
+		d, err = c.records.codec.Describe(ctx, old.Topic, p, choice.ref)
+		offer.Messages, offer.Message, offer.Sample = d.Messages, d.Message, string(indented(d.Sample))
+		if choice.ref.In == records.InFile {
+			offer.Messages = nil // the record cannot say that it has another type
+		}
+	}
+	if err != nil {
+		offer.Problem = safeText(c.explainSchemaError(choice, p, err).Error())
+	}
+	return offer
+}
+
+// suggestSubjects returns some subjects that the user may see. Others can still be typed, so a failure
+// only shortens the list.
+func (c *cluster) suggestSubjects(ctx context.Context) (names []string) {
+	if c.schemas == nil {
 		return nil
 	}
-	return invalid("The %s does not match schema %d: %s", field, id, sentence(err.Error()))
+	sees, err := c.visibleSubjects(ctx)
+	if err != nil {
+		return nil
+	}
+	all, _ := c.schemas.ListSubjects(ctx, false)
+	for _, version := range all {
+		if sees == nil || sees(version.Subject) {
+			names = append(names, version.Subject)
+		}
+	}
+	slices.Sort(names)
+	names, _ = firstRows(names)
+	return names
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
-	"weir/console/registry"
 	"weir/internal/httpmemory"
 	"weir/protocol/record"
+	"weir/registry/records"
 )
 
 // span is a client.Span without its partition.
@@ -25,10 +25,10 @@ type recordReader struct {
 	writing chan map[string]int
 }
 
-func newRecordReader(c connection, schemas *registry.Registry) *recordReader {
+func newRecordReader(c connection, codec records.Codec) *recordReader {
 	writing := make(chan map[string]int, 1)
 	writing <- map[string]int{}
-	return &recordReader{connection: c, decoder: decoder{schemas}, reads: make(chan struct{}, 4), writing: writing}
+	return &recordReader{connection: c, decoder: decoder{codec}, reads: make(chan struct{}, 4), writing: writing}
 }
 
 // fetch returns the first records of a span. next is the first offset that has not been looked at;
@@ -43,9 +43,8 @@ func (c *recordReader) fetch(
 		return nil, wanted.from, ctx.Err()
 	}
 	reader := c.NewReader(t, client.ReadMarked)
-	memory := httpmemory.FromContext(ctx).Unpacked()
-	most = min(most, memory.TotalBytes())
-	reader.Decompressor = &unpacker{ctx: ctx, most: most, memory: memory}
+	limited := newUnpacker(ctx, most)
+	reader.Decompressor, most = limited, limited.most
 	chunk := reader.Fetch(ctx,
 		client.Span{Partition: partition, Begin: wanted.begin, From: wanted.from, To: wanted.to, End: wanted.end})
 	if errors.Is(chunk.Err, client.ErrResponseTooLarge) {
@@ -63,6 +62,11 @@ type unpacker struct {
 	most   int
 	memory *httpmemory.Unpacked
 	held   int // bytes of the earlier batches
+}
+
+func newUnpacker(ctx context.Context, most int) *unpacker {
+	memory := httpmemory.FromContext(ctx).Unpacked()
+	return &unpacker{ctx: ctx, most: min(most, memory.TotalBytes()), memory: memory}
 }
 
 // Decompress implements kgo.Decompressor.

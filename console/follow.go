@@ -81,10 +81,13 @@ func (s *scan) nextNews(ctx context.Context) (news followedNews) {
 		news.Status = "The topic grows faster than this page can show it. " + plural(missed, "record") + " skipped."
 	}
 	s.bytes = 0
-	p := &recordsPage{topicFrame: frame(s.topic, "records")}
+	p := &recordsPage{topicFrame: frame(s.topic, "records"), Query: query{columns: s.columns}}
 	p.Rows, _, err = s.run(ctx)
 	if err = errors.Join(err, s.unreadable()); err != nil {
 		news.Status = "Some records cannot be read: " + safeText(cause(err).Error())
+	}
+	if news.Status == "" {
+		news.Status = safeText(strings.Join(s.hints(), " "))
 	}
 	if len(p.Rows) > 0 {
 		var rows strings.Builder

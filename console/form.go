@@ -38,6 +38,7 @@ var notices = map[string]string{
 	"elected":    "The preferred leaders were elected.",
 	"partitions": "The partitions were added.", "emptied": "The records were deleted.",
 	"reset": "The offsets were reset.", "group": "The group was deleted.", "user": "The password was set.",
+	"offsets":    "The topic's offsets were deleted.",
 	"removed":    "The user was deleted.",
 	"registered": "The schema was registered.", "unregistered": "The versions were deleted.",
 	"level": "The compatibility level was changed.",

@@ -98,6 +98,14 @@ type groupPartition struct {
 	Member string
 }
 
+// AfterNext returns the offset that skips the group's next record, or 0 if there is none.
+func (p groupPartition) AfterNext() int64 {
+	if p.Committed < 0 || p.Committed >= p.End {
+		return 0
+	}
+	return p.Committed + 1
+}
+
 var groupPartitionColumns = []column[groupPartition]{
 	textColumn("topic", "Topic", func(p *groupPartition) string { return p.Topic }),
 	numberColumn("partition", "Partition", func(p *groupPartition) int32 { return p.Partition }),

@@ -19,7 +19,6 @@ import (
 
 	"weir/client"
 	"weir/client/jsonline"
-	"weir/console/registry"
 	"weir/internal/httpmemory"
 	"weir/internal/recordjson"
 )
@@ -133,7 +132,7 @@ func (c *cluster) importBody(r *http.Request, body []byte, result *importedLines
 // parsePart parses the complete records in body, up to the first mistake.
 func (c *cluster) parsePart(ctx context.Context, topic string, p *importPart, body []byte, result *importedLines) error {
 	policy := c.PolicyOf(ctx, topic)
-	parser := jsonline.Parser{Encode: c.records.importEncoder(ctx), Retention: policy.Retention,
+	parser := jsonline.Parser{Codec: c.records.codec, Retention: policy.Retention,
 		Warn: func(kind, text string) { result.Warnings[kind] = sentence(fmt.Sprintf("%s: %s", p.At, text)) }}
 	for {
 		n, text, err := p.Split(body[result.Used:], p.isLast)
@@ -145,7 +144,7 @@ func (c *cluster) parsePart(ctx context.Context, topic string, p *importPart, bo
 		}
 		record := &kgo.Record{Topic: topic}
 		if err == nil {
-			_, err = parser.Parse(text, record)
+			_, err = parser.ParseRecord(ctx, text, record)
 		}
 		switch {
 		case errors.Is(err, recordjson.ErrNotRecord):
@@ -160,25 +159,6 @@ func (c *cluster) parsePart(ctx context.Context, topic string, p *importPart, bo
 		}
 		p.records = append(p.records, record)
 		p.numbers = append(p.numbers, cmp.Or(p.At.Element, p.At.Line))
-	}
-}
-
-// importEncoder encodes the keys and values that name a schema. It is nil without a registry.
-func (c *decoder) importEncoder(ctx context.Context) jsonline.Encoder {
-	if c.schemas == nil {
-		return nil
-	}
-	codecs := map[int32]*registry.Codec{}
-	return func(_ bool, id int32, text []byte) (_ []byte, err error) {
-		if id == 0 {
-			return nil, nil
-		}
-		if codecs[id] == nil {
-			if codecs[id], err = c.schemas.FindCodec(ctx, id); err != nil {
-				return nil, err
-			}
-		}
-		return codecs[id].Encode(id, text)
 	}
 }
 

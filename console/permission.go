@@ -54,8 +54,11 @@ func namePermission(r *http.Request, err error) error {
 	needed := permissions[r.Pattern]
 	if r.Pattern == "POST /group" {
 		needed = "Read on the group and on its topics"
-		if r.PostFormValue("action") == "delete" {
+		switch r.PostFormValue("action") {
+		case "delete":
 			needed = "Delete on the group"
+		case "delete-offsets":
+			needed = "Delete on the group or Read on the topic"
 		}
 	}
 	if needed == "" || !client.IsDenied(err) {

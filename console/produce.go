@@ -7,60 +7,91 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/registry/records"
 )
+
+var keyAndValue = []records.Part{records.Key, records.Value}
 
 type producePage struct {
 	form
 	topicFrame
-	From    string            // the record that is sent again, as partition/offset, or ""
-	Schemas map[string]string // with which the key and the value can be written, see nameSchemas
+	From     string // the record that is copied, as partition/offset, or ""
+	Parts    []partField
+	Subjects []string
+	Escaped  bool // see typedHeaders
+	Registry bool // a subject can be chosen
+}
+
+// partField is the key or the value in the form.
+type partField struct {
+	Name, Title           string
+	Text, Format, Subject string
+	Schema                schemaOffer
 }
 
 // newRecord shows the form for a record. If the address names a record, the form has its contents.
+// The address can also choose subjects and message types.
 func (s *Console) newRecord(k *cluster, r *http.Request, f form) (*page, error) {
 	t, err := k.topic(r.Context(), r.PathValue("topic"))
 	if err != nil {
 		return nil, err
 	}
-	from := r.URL.Query().Get("from")
-	var old *kgo.Record
-	if from != "" {
-		old, err = k.records.findAgain(r, from)
-		if err != nil && f.Values == nil {
-			return nil, err
+	isFresh, query := f.Values == nil, r.URL.Query()
+	old, err := k.records.findOriginal(r)
+	if err != nil && isFresh {
+		return nil, err
+	}
+	if isFresh {
+		if f.Values = (url.Values{}); query.Get("from") != "" {
+			f.Values = k.records.typedRecord(r.Context(), old)
+		}
+		for _, name := range []string{"key-subject", "key-message", "value-subject", "value-message"} {
+			f.Values.Set(name, query.Get(name))
 		}
 	}
-	if old != nil && f.Values == nil {
-		f.Values = k.records.typedRecord(r.Context(), old)
+	p := producePage{form: f, topicFrame: frame(t, "produce"), From: query.Get("from"), Registry: k.schemas != nil}
+	_, p.Escaped = typedHeaders(old.Headers)
+	ctx, cancel := context.WithTimeout(r.Context(), schemaWait)
+	defer cancel()
+	for _, part := range keyAndValue {
+		name := part.String()
+		field := partField{Name: name, Title: strings.ToUpper(name[:1]) + name[1:], Text: f.Value(name),
+			Format: f.Value(name + "-is"), Subject: f.Value(name + "-subject"),
+			Schema: k.offerSchema(ctx, f.Values, old, part)}
+		if isFresh && part.Of(old) == nil && field.Schema.Name != "" {
+			field.Format = typedAsJSON
+		}
+		p.Parts = append(p.Parts, field)
 	}
-	return &page{Template: "produce", Title: "Produce to " + t.Topic, Section: "topics",
-		Data: producePage{
-			form:       f,
-			topicFrame: frame(t, "produce"),
-			From:       from,
-			Schemas:    k.records.nameSchemas(r.Context(), t.Topic, old),
-		}}, nil
+	p.Subjects = k.suggestSubjects(ctx)
+	return &page{Template: "produce", Title: "Produce to " + t.Topic, Section: "topics", Data: p}, nil
 }
 
-// findAgain returns the record of the topic at partition/offset.
-func (c *recordReader) findAgain(r *http.Request, from string) (*kgo.Record, error) {
+// findOriginal returns the record that a form copies. Without one, and with an error, it returns a record
+// that has only a topic.
+func (c *recordReader) findOriginal(r *http.Request) (*kgo.Record, error) {
+	none, from := &kgo.Record{Topic: r.PathValue("topic"), Partition: -1}, r.URL.Query().Get("from")
+	if from == "" {
+		return none, nil
+	}
 	partition, offset, _ := strings.Cut(from, "/")
 	r.SetPathValue("partition", partition)
 	r.SetPathValue("offset", offset)
 	_, found, _, _, err := c.find(r)
 	if large := (*tooLarge)(nil); errors.As(err, &large) {
-		return nil, &failure{http.StatusRequestEntityTooLarge, "This record is too large for a form."}
+		return none, &failure{http.StatusRequestEntityTooLarge, "This record is too large for a form."}
 	}
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	return found.Record, nil
 }
@@ -69,9 +100,10 @@ func (c *recordReader) findAgain(r *http.Request, from string) (*kgo.Record, err
 // Other bytes that are not text become hexadecimal numbers.
 func (c *decoder) typedRecord(ctx context.Context, r *kgo.Record) url.Values {
 	v := url.Values{}
-	for name, data := range map[string][]byte{"key": r.Key, "value": r.Value} {
-		if text, ok := c.decodeForForm(ctx, data); ok {
-			v.Set(name, text)
+	for _, p := range keyAndValue {
+		name, data := p.String(), p.Of(r)
+		if found, err := c.codec.Decode(ctx, r, p); err == nil && found.JSON != nil && utf8.Valid(found.JSON) {
+			v.Set(name, typedJSON(found.JSON))
 			v.Set(name+"-is", typedAsJSON)
 		} else if fitsField(data, name == "value") {
 			v.Set(name, string(data))
@@ -86,8 +118,14 @@ func (c *decoder) typedRecord(ctx context.Context, r *kgo.Record) url.Values {
 	if r.Value == nil {
 		v.Set("null", "1")
 	}
-	v.Set("headers", typedHeaders(r))
+	headers, _ := typedHeaders(r.Headers)
+	v.Set("headers", headers)
 	return v
+}
+
+func typedJSON(data []byte) string {
+	text, _ := visibleJSON(indented(data), math.MaxInt)
+	return text
 }
 
 // fitsField reports whether a browser sends data back as it is. Fields for one line lose line
@@ -99,72 +137,82 @@ func fitsField(data []byte, lines bool) bool {
 	return !bytes.HasPrefix(data, []byte("\n")) && (lines || !bytes.Contains(data, []byte("\n")))
 }
 
-func typedHeaders(r *kgo.Record) string {
-	var lines []string
-	for _, h := range r.Headers {
-		value, _ := visible(h.Value, maxForm)
-		lines = append(lines, safe(h.Key)+": "+value)
-	}
-	return strings.Join(lines, "\n")
+// typedText returns a field of a form. Browsers send each line break as two characters.
+func typedText(typed url.Values, field string) string {
+	return strings.ReplaceAll(typed.Get(field), "\r\n", "\n")
 }
 
-// typedBytes returns a field of the form as bytes.
-func (c *recordReader) typedBytes(r *http.Request, field string) ([]byte, error) {
-	// Browsers write each line break as two characters.
-	text := strings.ReplaceAll(r.PostFormValue(field), "\r\n", "\n")
-	switch r.PostFormValue(field + "-is") {
+// typedBytes returns a field without a schema as bytes.
+func typedBytes(typed url.Values, field string) ([]byte, error) {
+	text := typedText(typed, field)
+	switch typed.Get(field + "-is") {
 	case "hex":
+		data, err := hex.DecodeString(strings.Join(strings.Fields(text), ""))
+		if err != nil {
+			return nil, invalid("The %s must be hexadecimal bytes, such as 00 ff 1a.", field)
+		}
+		return data, nil
 	case "json":
-		var any json.RawMessage
-		if err := json.Unmarshal([]byte(text), &any); err != nil {
+		if err := json.Unmarshal([]byte(text), new(json.RawMessage)); err != nil {
 			return nil, invalid("The %s is not valid JSON: %s. To produce it unchanged, choose the format text.",
 				field, err)
 		}
-		return []byte(text), nil
-	case typedAsJSON:
-		return c.encodeTyped(r, field, text)
-	default:
-		return []byte(text), nil
 	}
-	data, err := hex.DecodeString(strings.Join(strings.Fields(text), ""))
-	if err != nil {
-		return nil, invalid("The %s must be hexadecimal bytes, such as 00 ff 1a.", field)
-	}
-	return data, nil
+	return []byte(text), nil
 }
 
-// readRecord returns the record that was typed. Headers that were not changed stay exactly as they
-// were, also if they are not text.
-func (c *recordReader) readRecord(r *http.Request) (*kgo.Record, error) {
-	key, err := c.typedBytes(r, "key")
-	if err != nil {
+// setBytes sets a key or a value, and leaves the headers alone.
+func setBytes(r *kgo.Record, p records.Part, data []byte) {
+	if p == records.Key {
+		r.Key = data
+	} else {
+		r.Value = data
+	}
+}
+
+// readRecord returns the record that was typed. What the user has not edited keeps the bytes of old.
+func (c *cluster) readRecord(ctx context.Context, typed url.Values, old *kgo.Record) (_ *kgo.Record, err error) {
+	record := &kgo.Record{Topic: old.Topic}
+	_, escaped := typedHeaders(old.Headers)
+	if record.Headers, err = parseHeaders(typedText(typed, "headers"), escaped); err != nil {
 		return nil, err
 	}
-	record := &kgo.Record{}
-	if len(key) > 0 {
-		record.Key = key
-	}
-	if r.PostFormValue("null") == "" {
-		if record.Value, err = c.typedBytes(r, "value"); err != nil {
-			return nil, err
+	for _, p := range keyAndValue {
+		name := p.String()
+		var data []byte
+		switch {
+		case p == records.Value && typed.Get("null") != "":
+		case p == records.Key && typed.Get(name) == "":
+			if len(old.Key) == 0 {
+				data = old.Key // null and empty look the same in the form
+			}
+		case typed.Get(name+"-is") == typedAsJSON:
+			if err := c.encodeTyped(ctx, typed, old, record, p); err != nil {
+				return nil, err
+			}
+			continue
+		default:
+			if data, err = typedBytes(typed, name); err != nil {
+				return nil, err
+			}
+		}
+		setBytes(record, p, data)
+		// A header must not name a schema for text that has replaced the encoded data.
+		if typed.Get(name+"-is") != "hex" && !bytes.Equal(data, p.Of(old)) {
+			if found, _ := c.records.codec.Decode(ctx, old, p); found.JSON != nil {
+				p.Set(record, data)
+			}
 		}
 	}
-	typed := strings.ReplaceAll(r.PostFormValue("headers"), "\r\n", "\n")
-	if from := r.URL.Query().Get("from"); from != "" {
-		if old, err := c.findAgain(r, from); err == nil && typed == typedHeaders(old) {
-			record.Headers = slices.Clone(old.Headers)
-			return record, nil
-		}
-	}
-	headers, err := pairs(typed, ":")
-	for _, h := range headers {
-		record.Headers = append(record.Headers, kgo.RecordHeader{Key: h[0], Value: []byte(h[1])})
-	}
-	return record, err
+	return record, nil
 }
 
 func (s *Console) produce(k *cluster, r *http.Request) (string, error) {
-	record, err := k.records.readRecord(r)
+	old, err := k.records.findOriginal(r)
+	if err != nil {
+		return "", invalid("Cannot read the record to copy. %s", sentence(cause(err).Error()))
+	}
+	record, err := k.readRecord(r.Context(), r.PostForm, old)
 	if err != nil {
 		return "", err
 	}
@@ -180,6 +228,9 @@ func (s *Console) produce(k *cluster, r *http.Request) (string, error) {
 	partition, err := whole(r, "partition", "The partition", -1)
 	if err != nil {
 		return "", err
+	}
+	if partition < 0 && record.Topic == old.Topic && bytes.Equal(record.Key, old.Key) {
+		partition = int64(old.Partition) // its producer may have another partitioner
 	}
 	if partition < 0 {
 		partition = int64(kgo.StickyKeyPartitioner(nil).ForTopic(t.Topic).Partition(record, len(t.Partitions)))

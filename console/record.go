@@ -4,9 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
-	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -16,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
-	"weir/protocol/record"
+	"weir/registry/records"
 )
 
 // wholeLength is how much of a key, a value or a header the page of one record shows. The rest can
@@ -25,6 +22,13 @@ const wholeLength = 200_000
 
 // maxHeaders limits the headers on the page of a record.
 const maxHeaders = 200
+
+// headerBudget is how many bytes of header values a page has shown. They share wholeLength, so that
+// a stack trace is complete and many large headers still make a small page.
+type headerBudget int
+
+// next returns how much of the next header is shown.
+func (used headerBudget) next() int { return max(wholeLength-int(used), 5000) }
 
 type header struct {
 	Name  string
@@ -86,11 +90,13 @@ func (s *Console) record(k *cluster, r *http.Request) (*page, error) {
 	if p.Key, p.Value = k.records.decode(r.Context(), found.Record, alone); p.Value.Kind == "binary" {
 		p.Value.dump(found.Value, wholeLength/4)
 	}
+	var used headerBudget
 	for i, h := range found.Headers {
 		if i == maxHeaders {
 			break
 		}
-		p.Headers = append(p.Headers, header{safe(h.Key), describe(h.Value, 5000), traceID(h)})
+		p.Headers = append(p.Headers, header{safe(h.Key), describe(h.Value, used.next()), traceID(h)})
+		used += headerBudget(len(p.Headers[i].Value.Text))
 	}
 	return &page{Template: "record", Title: detail.Topic, Section: "topics", Data: p}, nil
 }
@@ -135,17 +141,20 @@ func (p *recordPage) stream(ctx context.Context, k *cluster, s *stream, most tim
 	if p.Time, err = s.seek(p.Offset); err != nil {
 		return err
 	}
-	for _, c := range []*content{&p.Key, &p.Value} {
+	whole := &kgo.Record{Topic: p.Topic} // the parts that were read completely
+	shown := map[records.Part]*content{records.Key: &p.Key, records.Value: &p.Value}
+	for _, part := range keyAndValue {
+		c := shown[part]
 		data, size, err := s.beginning(wholeLength)
 		if err != nil {
 			return err
 		}
 		*c = describe(data, wholeLength)
 		if size <= int64(len(data)) {
-			*c = k.records.read(ctx, data, wholeLength, true)
+			part.Set(whole, data)
 		} else {
 			c.Size = int(size)
-			c.Cut = true
+			c.Cut, c.Exact = true, false
 		}
 		if c.Kind == "binary" {
 			c.dump(data, wholeLength/4)
@@ -153,28 +162,38 @@ func (p *recordPage) stream(ctx context.Context, k *cluster, s *stream, most tim
 	}
 	// The headers come after the value, which can take long.
 	_ = s.conn.SetDeadline(time.Now().Add(most))
-	if p.Headers, err = s.headers(); err != nil {
+	if p.Headers, err = s.headers(whole); err != nil {
 		p.Headers = nil
 		p.Unread = true
 	}
 	if damage, ok := errors.AsType[*failure](s.verify(&s.stored)); ok {
 		return damage
 	}
+	for part, c := range shown { // a header can name the schema
+		if data := part.Of(whole); data != nil {
+			if *c = k.records.read(ctx, whole, part, wholeLength, true); c.Kind == "binary" {
+				c.dump(data, wholeLength/4)
+			}
+		}
+	}
 	return nil
 }
 
-// headers reads the headers of a record, after its value.
-func (s *stream) headers() (all []header, err error) {
+// headers reads the headers of a record, after its value, and adds their beginnings to r.
+func (s *stream) headers(r *kgo.Record) (all []header, err error) {
 	n, err := s.number()
+	var used headerBudget
 	for range min(n, maxHeaders) {
 		if err != nil {
 			return nil, err
 		}
 		name, _, _ := s.beginning(2000)
-		value, size, failed := s.beginning(5000)
-		h := header{safe(string(name)), describe(value, 5000),
-			traceID(kgo.RecordHeader{Key: string(name), Value: value})}
+		value, size, failed := s.beginning(used.next())
+		raw := kgo.RecordHeader{Key: string(name), Value: value}
+		r.Headers = append(r.Headers, raw)
+		h := header{safe(raw.Key), describe(value, used.next()), traceID(raw)}
 		h.Value.Cut = h.Value.Cut || size > int64(len(value))
+		used += headerBudget(len(h.Value.Text))
 		err = failed
 		all = append(all, h)
 	}
@@ -236,97 +255,6 @@ func (c *recordReader) find(r *http.Request) (t kadm.TopicDetail, found *client.
 		return t, nil, b.Start, b.End, err
 	}
 	return t, &records[0], b.Start, b.End, nil
-}
-
-// download sends the bytes of a key or a value as a file, whatever their number.
-func (s *Console) download(k *cluster, w http.ResponseWriter, r *http.Request) {
-	part := r.PathValue("part")
-	if part != "key" && part != "value" {
-		s.render(w, k, failed(notFound("Page not found.")))
-		return
-	}
-	watched, stop := s.watch(k, w, r, k.mayRead(r))
-	defer stop()
-	ctx, cancel := context.WithTimeout(watched, patience)
-	defer cancel()
-	r = r.WithContext(ctx)
-	t, found, _, _, err := k.records.find(r)
-	partition, offset, _ := position(r)
-	send := func(size int64, data io.Reader) {
-		w.Header().Set("Content-Type", "application/octet-stream")
-		w.Header().Set("Content-Disposition", fmt.Sprintf(`attachment; filename="%s-%d-%d.%s"`,
-			t.Topic, partition, offset, part))
-		w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
-		_, _ = io.Copy(revocable{watched, w}, data) // fails if the browser has gone
-	}
-	if large := (*tooLarge)(nil); errors.As(err, &large) {
-		err = k.records.visit(r.Context(), t, partition, offset, func(s *stream) error {
-			if _, err := s.seek(offset); err != nil {
-				return err
-			}
-			size, data, err := s.read()
-			if err == nil && part == "value" {
-				size, data, err = s.read()
-			}
-			if err != nil {
-				return err
-			}
-			browser := http.NewResponseController(w)
-			verify := func() error { return s.verify(&patient{&s.stored, s.conn, browser}) }
-			if size > 0 {
-				send(size, &verified{&patient{data, s.conn, browser}, size, verify})
-			} else if err = verify(); err == nil {
-				send(0, data)
-			}
-			return err
-		})
-	} else if err == nil && part == "key" {
-		send(int64(len(found.Key)), bytes.NewReader(found.Key))
-	} else if err == nil {
-		send(int64(len(found.Value)), bytes.NewReader(found.Value))
-	}
-	if errors.Is(err, record.ErrTooLarge) {
-		err = &failure{http.StatusNotImplemented,
-			"The console cannot decompress this record. A consumer can read it: " + s.shell("consume "+t.Topic)}
-	}
-	if err != nil {
-		s.render(w, k, failed(namePermission(r, err)))
-	}
-}
-
-// verified withholds the last bytes of a download unless verify succeeds. The browser then gets
-// less than Content-Length, and reports a failure.
-type verified struct {
-	io.Reader
-	left   int64
-	verify func() error
-}
-
-// Read implements io.Reader.
-func (v *verified) Read(b []byte) (int, error) {
-	n, err := v.Reader.Read(b)
-	if v.left -= int64(n); n > 0 && v.left == 0 {
-		if err := v.verify(); err != nil {
-			return 0, err
-		}
-	}
-	return n, err
-}
-
-// patient reads a stream for a browser for as long as both go on.
-type patient struct {
-	io.Reader
-	broker  net.Conn
-	browser *http.ResponseController
-}
-
-// Read implements io.Reader.
-func (p *patient) Read(b []byte) (int, error) {
-	end := time.Now().Add(stall)
-	if err := errors.Join(p.broker.SetReadDeadline(end), p.browser.SetWriteDeadline(end)); err != nil {
-		return 0, err
-	}
-	return p.Reader.Read(b)
 }
 
 // Before is the offset of the link to the previous record.

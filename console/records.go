@@ -13,136 +13,13 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/client/where"
 )
 
 // pageLength is how many records a page shows.
 const pageLength = 50
-
-// query says which records of a topic a page shows. It is the query of the address.
-type query struct {
-	Order     string // newest, oldest, live, offset or time
-	At        string // an offset or a time
-	Partition string // "" for all
-	Key       string // the whole key
-	Text      string // a part of the key, the value or a header
-	Where     string // conditions for fields of the value
-	Next      string // where an earlier page has stopped: offsets by partition, separated by dots
-	Zone      string // minutes from the browser's time to UTC
-	Looked    int64  // records that the pages before this one have searched in vain
-	Stopped   bool   // the user has stopped the search
-
-	partition  int32 // -1 for all
-	offset     int64
-	since      time.Time
-	conditions *conditions // nil for none
-}
-
-func parseQuery(v url.Values, now time.Time) (q query, err error) {
-	q = query{Order: v.Get("order"), At: strings.TrimSpace(v.Get("at")), Partition: v.Get("partition"),
-		Key:  v.Get("key"),
-		Text: v.Get("text"), Where: strings.TrimSpace(v.Get("where")), Next: v.Get("next"), Zone: v.Get("zone"),
-		Stopped: v.Get("stopped") != ""}
-	if n, err := strconv.ParseInt(v.Get("looked"), 10, 64); err == nil {
-		q.Looked = min(max(n, 0), 1<<60)
-	}
-	if q.partition, err = parsePartition(q.Partition); err != nil {
-		return q, err
-	}
-	if q.conditions, err = parseConditions(q.Where); err != nil {
-		return q, err
-	}
-	switch q.Order {
-	case "":
-		q.Order = "newest"
-	case "newest", "oldest", "live":
-	case "offset":
-		if q.offset, err = strconv.ParseInt(q.At, 10, 64); err != nil || q.offset < 0 {
-			return q, invalid("Enter an offset, such as 1200, in the field beside “from offset”.")
-		}
-	case "time":
-		if q.since, err = parseTime(q.At, q.Zone, now); err != nil {
-			return q, err
-		}
-	default:
-		return q, invalid("%s is not a valid sort order.", safe(q.Order))
-	}
-	return q, nil
-}
-
-// parsePartition reads the number of a partition. Without a number, it returns -1.
-func parsePartition(text string) (int32, error) {
-	if text == "" {
-		return -1, nil
-	}
-	n, err := strconv.ParseInt(text, 10, 32)
-	if err != nil || n < 0 {
-		return -1, invalid("%s is not a partition number.", safe(text))
-	}
-	return int32(n), nil
-}
-
-// parseTime reads a time of the browser's time zone, or a time before now such as 10m.
-func parseTime(text, zone string, now time.Time) (time.Time, error) {
-	minutes, _ := strconv.Atoi(zone)
-	if t, ok := client.ParseTime(text, now.In(time.FixedZone("", -min(max(minutes, -24*60), 24*60)*60))); ok {
-		return t, nil
-	}
-	return time.Time{}, invalid("Enter a time in the field beside “from time”: 10m for ten minutes ago, 14:30 for " +
-		"today, or 2026-01-31 14:30.")
-}
-
-// filter returns what the records of the query have in common, nil for nothing.
-func (q *query) filter(ctx context.Context, d *decoder) func(*kgo.Record) bool {
-	if q.Key == "" && q.Text == "" && q.conditions == nil {
-		return nil
-	}
-	text := strings.ToLower(q.Text)
-	return func(r *kgo.Record) bool {
-		if q.Key != "" && string(r.Key) != q.Key {
-			if asWritten(r.Key) {
-				return false
-			}
-			if key, _ := d.decode(ctx, &kgo.Record{Topic: r.Topic, Key: r.Key}, inSearch); key.Text != q.Key {
-				return false
-			}
-		}
-		return (len(text) == 0 || d.mentions(ctx, r, text)) &&
-			(q.conditions == nil || q.conditions.areMet(d.valueAsJSON(ctx, r)))
-	}
-}
-
-// mentions reports whether a record contains text, in lower case.
-func (c *decoder) mentions(ctx context.Context, r *kgo.Record, text string) bool {
-	hasText := func(data []byte) bool { return containsInLowerCase(asString(data), text) }
-	if hasText(r.Value) || hasText(r.Key) || slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool {
-		return containsInLowerCase(h.Key, text) || hasText(h.Value)
-	}) {
-		return true
-	}
-	if asWritten(r.Value) && asWritten(r.Key) {
-		return false
-	}
-	key, value := c.decode(ctx, r, inSearch)
-	return hasText([]byte(key.Text)) || hasText([]byte(value.Text)) || hasText([]byte(value.Words))
-}
-
-// address returns the address of the page for a query with some values changed.
-func (q *query) address(topic string, change ...string) string {
-	v := url.Values{}
-	for name, value := range map[string]string{"order": q.Order, "at": q.At, "partition": q.Partition, "key": q.Key,
-		"text": q.Text, "where": q.Where, "zone": q.Zone} {
-		if value != "" {
-			v.Set(name, value)
-		}
-	}
-	for i := 0; i < len(change); i += 2 {
-		v.Set(change[i], change[i+1])
-	}
-	return "/topics/" + topic + "?" + v.Encode()
-}
 
 // topicFrame is what the pages of a topic have in common.
 type topicFrame struct {
@@ -178,6 +55,7 @@ type recordsPage struct {
 	Mistake  string  // in what the reader has typed
 	Numbers  []int32 // of the partitions
 	Rows     []row
+	Hints    []string // about the conditions
 	Omitted  []string // why partitions are missing
 	Open     []string // the partitions with an open transaction
 	Total    int64    // offsets of the topic
@@ -196,8 +74,13 @@ type recordsPage struct {
 	Findings findingsView
 }
 
-// Hint says what is unusual about the conditions of the search, or is "".
-func (p *recordsPage) Hint() string { return p.Query.conditions.Hint() }
+// Columns returns the fields that have a column.
+func (p *recordsPage) Columns() []*where.Path { return p.Query.columns }
+
+// HasDeadLetters reports whether a record of the page names the topic that it came from.
+func (p *recordsPage) HasDeadLetters() bool {
+	return slices.ContainsFunc(p.Rows, func(r row) bool { return r.isDeadLetter })
+}
 
 // Problem is why the first record that could not be decoded was not.
 func (p *recordsPage) Problem() string {
@@ -250,7 +133,7 @@ func (s *Console) records(k *cluster, r *http.Request) (*page, error) {
 		return nil, notFound("Topic %s has no partition %d.", t.Topic, query.partition)
 	}
 	work := &scan{recordReader: k.records, topic: t, newest: query.Order == "newest",
-		limit: pageLength, time: s.searchTime, match: query.filter(ctx, &k.records.decoder)}
+		limit: pageLength, columns: query.columns, time: s.searchTime, match: query.filter(ctx, &k.records.decoder)}
 	p := &recordsPage{topicFrame: frame(t, "records"), Query: query, Numbers: slices.Sorted(maps.Keys(t.Partitions)),
 		Filtered: work.match != nil, Write: s.shell("produce " + t.Topic)}
 	p.Search = searchOf(r.URL.Query())
@@ -278,6 +161,7 @@ func (s *Console) records(k *cluster, r *http.Request) (*page, error) {
 				Data: p}, nil
 		}
 	}
+	p.Hints = query.hints()
 	p.Omitted = work.omissions()
 	for _, c := range work.cursors {
 		if c.stable < c.end {
@@ -289,7 +173,7 @@ func (s *Console) records(k *cluster, r *http.Request) (*page, error) {
 	p.Range = p.Looked + p.Left
 	p.Reached = work.reached
 	p.Stopped = more && len(p.Rows) < pageLength
-	p.Live = work.newest && query.Next == ""
+	p.Live = work.newest && query.Next == "" && query.Until == ""
 	if more {
 		p.More = query.address(t.Topic, "next", work.position(p.Numbers))
 	}

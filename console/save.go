@@ -1,10 +1,8 @@
 package console
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -13,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client/jsonline"
-	"weir/console/registry"
 	"weir/internal/httpmemory"
+	"weir/registry/records"
 )
 
 const (
@@ -129,6 +127,7 @@ func (c *recordReader) searchFor(ctx context.Context, r *http.Request) (*scan, e
 		return nil, err
 	}
 	work := &scan{recordReader: c, topic: t, newest: q.Order == "newest", limit: pageLength,
+		columns: q.columns, hints: q.hints,
 		match:  q.filter(ctx, &c.decoder),
 		encode: func(r *kgo.Record) []byte { return c.encodeRecord(ctx, r) }}
 	_, err = work.place(ctx, &q)
@@ -138,14 +137,7 @@ func (c *recordReader) searchFor(ctx context.Context, r *http.Request) (*scan, e
 // encodeRecord returns a record as weir consume --json writes it. A value with a schema is also
 // there in a readable form, as the field decoded.
 func (c *decoder) encodeRecord(ctx context.Context, r *kgo.Record) []byte {
-	line, err := jsonline.Append(nil, r)
-	if _, named := registry.SchemaID(r.Value); err != nil || !named || c.schemas == nil {
-		return line
-	}
-	found, err := c.schemas.Decode(ctx, r.Value)
-	var flat bytes.Buffer
-	if err != nil || json.Compact(&flat, found.JSON) != nil {
-		return line
-	}
-	return fmt.Appendf(bytes.TrimSuffix(line, []byte("}\n")), `,"decoded":%s}`+"\n", flat.Bytes())
+	found, _ := c.codec.Decode(ctx, r, records.Value)      // the line has the bytes in any case
+	line, _ := jsonline.AppendDownload(nil, r, found.JSON) // fails only for invalid JSON
+	return line
 }

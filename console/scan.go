@@ -13,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/client/redrive"
+	"weir/client/where"
 	"weir/protocol/record"
 )
 
@@ -30,12 +32,14 @@ const (
 // the records of a partition stay in the order of their offsets.
 type scan struct {
 	*recordReader
-	topic  kadm.TopicDetail
-	newest bool // from the newest record back, otherwise on from the oldest
-	limit  int  // records that are shown
-	time   time.Duration
-	budget int64 // bytes that are read at once, searchBytes by default
-	match  func(*kgo.Record) bool
+	topic   kadm.TopicDetail
+	newest  bool // from the newest record back, otherwise on from the oldest
+	limit   int  // records that are shown
+	time    time.Duration
+	budget  int64 // bytes that are read at once, searchBytes by default
+	match   func(*kgo.Record) bool
+	columns []*where.Path
+	hints   func() []string // about match, so far
 	// encode returns what a file has of a record. A file has only committed records. Without encode,
 	// the rows are for a page.
 	encode func(*kgo.Record) []byte
@@ -62,14 +66,16 @@ type cursor struct {
 
 // row is a record in the table.
 type row struct {
-	Partition  int32
-	Offset     int64
-	Time       time.Time
-	Key, Value content
-	Headers    int
-	State      client.TxnState
-	TooLarge   bool // the batch of the record is larger than maxResponse
-	encoded    []byte
+	Partition    int32
+	Offset       int64
+	Time         time.Time
+	Key, Value   content
+	Cells        []content // for scan.columns
+	Headers      int
+	State        client.TxnState
+	TooLarge     bool // the batch of the record is larger than maxResponse
+	isDeadLetter bool
+	encoded      []byte
 }
 
 func (c *decoder) row(ctx context.Context, r *kgo.Record) row {
@@ -227,6 +233,7 @@ func (s *scan) advance(ctx context.Context, c *cursor) {
 		if large := (*tooLarge)(nil); errors.As(err, &large) {
 			large.measure(ctx, s, c.partition, offset)
 			w := large.row(c.partition, begin)
+			w.Cells = make([]content, len(s.columns))
 			found, from, next = append(found, w), min(from, w.Offset), max(offset+1, min(large.batch.NextOffset(), to))
 		} else if err != nil && !s.newest && offset > from {
 			break // the next chunk begins here and fails, after the records before it
@@ -298,6 +305,11 @@ func (s *scan) pick(ctx context.Context, records []client.Record, found []row) [
 		}
 		w := s.row(ctx, r.Record)
 		w.State = r.State
+		_, w.isDeadLetter = redrive.Origin(r.Headers)
+		if len(s.columns) > 0 {
+			fields, _ := s.fields(ctx, r.Record, true, true) // the row has the problem
+			w.Cells = cells(s.columns, fields)
+		}
 		found = append(found, w)
 	}
 	s.lock.Lock()

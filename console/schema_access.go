@@ -8,8 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/console/registry"
 	"weir/internal/audit"
+	"weir/registry/records"
 	"weir/web"
 )
 
@@ -18,7 +18,7 @@ import (
 func (c Config) registryKnowsUsers() bool { return c.Registry != nil || c.RegistryLogin }
 
 // registryFor returns the client of the schema registry for the callers of a place, or nil.
-func (c Config) registryFor(p *web.Place) *registry.Registry {
+func (c Config) registryFor(p *web.Place) *records.Registry {
 	if c.schemas == nil || !c.registryKnowsUsers() {
 		return c.schemas
 	}

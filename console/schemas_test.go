@@ -14,11 +14,11 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/client"
-	"weir/console/registry"
 	api "weir/registry"
 	"weir/registry/avro"
 	"weir/registry/jsonschema"
 	"weir/registry/protobuf"
+	"weir/registry/records"
 	"weir/registry/remote"
 	"weir/registry/schema"
 	"weir/registry/store"
@@ -195,7 +195,7 @@ func TestChangeWithSchema(t *testing.T) {
 		}
 	}
 	copied[5] = `{"id": "seven"}`
-	s.contains(s.post("/topics/orders/produce?from=0/0", 422, copied...), "The value does not match schema 1: Expected long. Got VALUE_STRING (in id).", `{"id": "seven"}`)
+	s.contains(s.post("/topics/orders/produce?from=0/0", 422, copied...), `The value does not match schema 1: Field "id": expected an integer, got "seven".`, `{"id": "seven"}`)
 
 	s.contains(s.get("/topics/orders/produce", 200), "JSON, encoded with the latest schema of orders-value")
 	s.contains(s.post("/topics/orders/produce", 200, "value", `{"id": 8}`, "value-is", "schema"), "Order schema 1", `"id": 8`)
@@ -258,7 +258,7 @@ func TestWhoChangesSchemas(t *testing.T) {
 	s := start(t, brokertest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
 		brokertest.Set("super.users", "User:admin"))
 	k, _ := s.enter()
-	k.schemas = registry.New(registry.Config{URLs: []string{"http://127.0.0.1:1"}})
+	k.schemas = records.New(records.Config{URLs: []string{"http://127.0.0.1:1"}})
 	for _, c := range []struct {
 		user    string
 		known   bool

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 	"unicode"
+	"unicode/utf16"
 	"unicode/utf8"
 
 	"weir/client"
@@ -30,6 +31,8 @@ type content struct {
 	Schema  string // by which it was decoded, or ""
 	Problem string // why the schema that it names was not used
 	Hint    string // what would decode it
+	JSON    bool   // Text is JSON, or its beginning
+	Exact   bool   // Text is complete, and means the same as the data if it is pasted
 	Dumped  bool   // Text has lines of hexadecimal numbers, which must not be broken
 }
 
@@ -52,7 +55,7 @@ func describe(data []byte, most int) content {
 			c.Kind = "JSON"
 		}
 		c.Text, c.Shown = visible(data, most)
-		c.Cut = c.Shown < len(data)
+		c.Cut, c.Exact = c.Shown < len(data), c.Text == string(data)
 	case len(data) == 8 || len(data) == 4:
 		c.Kind = "number"
 		c.Text = number(data)
@@ -121,6 +124,27 @@ func visible(data []byte, most int) (text string, shown int) {
 	return b.String(), len(data)
 }
 
+// visibleJSON is visible for valid JSON, which keeps its meaning.
+func visibleJSON(data []byte, most int) (text string, shown int) {
+	var b strings.Builder
+	for shown < len(data) && b.Len() < most {
+		r, n := utf8.DecodeRune(data[shown:])
+		switch {
+		case r == utf8.RuneError && n == 1:
+			fmt.Fprintf(&b, `\x%02x`, data[shown]) // JSON has no spelling for it
+		case r == '\r': // can only be white space
+		case r == '\n' || r == '\t' || !hidden(r):
+			b.WriteRune(r)
+		default:
+			for _, unit := range utf16.AppendRune(nil, r) {
+				fmt.Fprintf(&b, `\u%04x`, unit)
+			}
+		}
+		shown += n
+	}
+	return b.String(), shown
+}
+
 // hidden reports whether a character is invisible. Joiners stay: they are part of letters and of
 // emoji.
 func hidden(r rune) bool {
@@ -167,7 +191,7 @@ var functions = template.FuncMap{
 	"count":  func(n any) string { return count(reflect.ValueOf(n).Int()) },
 	"bytes":  func(n any) string { return size(reflect.ValueOf(n).Int()) },
 	"plural": func(n any, what string) string { return plural(reflect.ValueOf(n).Int(), what) },
-	"safe":   safe, "iso": iso, "since": since,
+	"safe":   safe, "iso": iso, "since": since, "sentence": sentence,
 	"clock": func(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05.000") },
 	"ids":   ids, "age": client.Age,
 	"isTopic": func(name string) bool { return client.CheckTopicName(name) == nil },

@@ -50,6 +50,7 @@ func (s *Console) traceEvents(k *cluster, w http.ResponseWriter, r *http.Request
 	}
 	ctx, stop := s.watch(k, w, r, k.mayTrace)
 	defer stop()
+	k.setClusterID(ctx, w.Header())
 	client := r.URL.Query().Get("client")
 	exchanges, ok := s.config.Trace(ctx, client)
 	if !ok {
@@ -82,6 +83,16 @@ func (s *Console) traceEvents(k *cluster, w http.ResponseWriter, r *http.Request
 		}
 	}
 	return nil
+}
+
+// setClusterID lets weir trace verify that it has reached the right cluster. A trace must also begin
+// while the cluster does not respond.
+func (c *cluster) setClusterID(ctx context.Context, h http.Header) {
+	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
+	defer cancel()
+	if m, err := c.admin.BrokerMetadata(ctx); err == nil {
+		h.Set("Weir-Cluster-Id", m.Cluster)
+	}
 }
 
 // topicNames writes the names of topics beside their ids. New clients send only the ids.

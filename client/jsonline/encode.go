@@ -33,9 +33,6 @@ func (p *Parser) EncodeText(ctx context.Context, r *kgo.Record, part records.Par
 }
 
 func (p *Parser) encode(ctx context.Context, r *kgo.Record, part records.Part, d recordjson.Data, form string) error {
-	if p.Encode != nil && d.Encode {
-		return p.Encode.replace(r, part == records.Key, d)
-	}
 	if d.JSON == nil || !d.Encode && !p.EncodeAll {
 		return nil
 	}

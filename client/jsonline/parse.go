@@ -18,8 +18,7 @@ import (
 // Parser converts the values of a recordjson.Splitter to records for a producer. It ignores their
 // topics and offsets.
 type Parser struct {
-	Encode Encoder // replaces Codec
-	Codec  records.Codec
+	Codec records.Codec
 	// EncodeAll also encodes JSON that names no schema, with the topic's. Keys stay as they are if the
 	// topic has no schema for them.
 	EncodeAll  bool

@@ -55,7 +55,7 @@ func (b *running) consoleSetup(s *config.Static, log *slog.Logger) (c console.Co
 		return c, err
 	}
 	c.Name, c.ReadOnly, c.Log, c.Audit = b.entry.Address(), s.Bool("console.read.only"), log, b.entry.audit
-	c.URL, c.OIDC = b.site.url, b.site.oidc
+	c.URL, c.OIDC, c.SchemaFiles = b.site.url, b.site.oidc, b.site.files
 	c.Client = client.Properties{"bootstrap.servers": c.Name}
 	if s.String("schema.registry.url") != "" {
 		c.Client.Merge(registryClientConfigs(s))

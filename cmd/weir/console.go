@@ -33,8 +33,8 @@ address that the command prints.
 A Weir broker serves the same console itself. If the cluster requires authentication, the console
 asks you to log in, unless --command-config has credentials.
 
-The file of --config takes a broker's configs console.url, console.oidc.*, http.ssl.* and
-http.trusted.proxies.
+The file of --config takes a broker's configs console.url, console.oidc.*, console.schema.*,
+http.ssl.* and http.trusted.proxies.
 
 With --clusters, the console shows several clusters. The file's keys are the names of the flags:
 
@@ -55,7 +55,7 @@ With --clusters, the console shows several clusters. The file's keys are the nam
 	flags := c.Flags()
 	f.add(flags, defaultServer, usualServer)
 	flags.StringVar(&listen, "listen", "127.0.0.1:8093", "serve the console at `host:port`, or at https://host:port")
-	flags.StringVar(&file, "config", "", "properties `file` for HTTPS, a reverse proxy and OpenID Connect")
+	flags.StringVar(&file, "config", "", "properties `file` for HTTPS, a reverse proxy, OpenID Connect and schema files")
 	flags.StringSliceVar(&hosts, "hosts", nil, "`names` that browsers may use for this machine, in addition to its "+
 		"host name")
 	flags.StringVar(&registry, "schema-registry", "", "decode records with the schema registry at this `URL`")
@@ -91,7 +91,7 @@ With --clusters, the console shows several clusters. The file's keys are the nam
 			return err
 		}
 		for i := range all {
-			all[i].URL, all[i].OIDC = site.url, site.oidc
+			all[i].URL, all[i].OIDC, all[i].SchemaFiles = site.url, site.oidc, site.files
 		}
 		return interruptible(func(ctx context.Context) error { return runConsole(ctx, p, all, server) })
 	}

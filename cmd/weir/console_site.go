@@ -12,17 +12,19 @@ import (
 	"weir/config"
 	"weir/console"
 	"weir/console/openid"
+	"weir/registry/records"
 	"weir/security"
 	"weir/web"
 )
 
-// consoleSite says how browsers reach a console and log in, in a broker and in weir console.
+// consoleSite has the configs that a broker's console and weir console share.
 type consoleSite struct {
-	url  string
-	oidc *openid.Provider
+	url   string
+	oidc  *openid.Provider
+	files map[string]*records.File
 }
 
-// readConsoleSite reads console.url and console.oidc.*, and lets the server accept the URL's host.
+// readConsoleSite reads those configs, and lets the server accept the URL's host.
 func readConsoleSite(get security.Setting, server *web.Config) (site consoleSite, err error) {
 	site.url, _ = get("console.url")
 	public, err := console.ParseURL(site.url)
@@ -31,6 +33,9 @@ func readConsoleSite(get security.Setting, server *web.Config) (site consoleSite
 	}
 	if site.oidc, err = openid.New(get); err != nil {
 		return site, err
+	}
+	if site.files, err = readSchemaFiles(get); err != nil {
+		return site, fmt.Errorf("console.schema.files: %w", err)
 	}
 	if public.Host != "" {
 		server.Hosts = append(server.Hosts, public.Hostname())
@@ -44,6 +49,31 @@ func readConsoleSite(get security.Setting, server *web.Config) (site consoleSite
 			"console.oidc.issuer.url", issuer)
 	}
 	return site, nil
+}
+
+// readSchemaFiles loads the files of console.schema.files, by subject.
+func readSchemaFiles(get security.Setting) (_ map[string]*records.File, err error) {
+	list, _ := get("console.schema.files")
+	dirs, _ := get("console.schema.import.dirs")
+	files := map[string]*records.File{}
+	for _, entry := range config.SplitList(list) {
+		subject, file, _ := strings.Cut(entry, "=")
+		subject, file = strings.TrimSpace(subject), strings.TrimSpace(file)
+		if file == "" || !strings.HasSuffix(subject, "-value") && !strings.HasSuffix(subject, "-key") {
+			return nil, fmt.Errorf("%q is invalid: use TOPIC-value=FILE or TOPIC-key=FILE", entry)
+		}
+		if files[subject] != nil {
+			return nil, fmt.Errorf("%s has two files: remove one", subject)
+		}
+		file, message, hasMessage := strings.Cut(file, ".proto#")
+		if hasMessage {
+			file += ".proto"
+		}
+		if files[subject], err = records.LoadFile(file, message, config.SplitList(dirs)); err != nil {
+			return nil, fmt.Errorf("%s: %w", subject, err)
+		}
+	}
+	return files, nil
 }
 
 // readConsoleFile reads the file of weir console --config, if there is one, and configures the server
@@ -97,11 +127,12 @@ func checkConsoleConfig(name string, isSecured bool) error {
 		return fmt.Errorf("%s has no effect without HTTPS: use --listen https://host:port", name)
 	case isTLS && config.Lookup(config.BrokerScope, strings.TrimPrefix(name, "http.")) != nil,
 		strings.HasPrefix(name, "console.oidc.") && config.Lookup(config.BrokerScope, name) != nil,
+		name == "console.schema.files", name == "console.schema.import.dirs",
 		name == "console.url", name == "http.trusted.proxies":
 		return nil
 	}
-	return fmt.Errorf("unknown config %s: this file takes a broker's console.url, console.oidc.*, http.ssl.* and "+
-		"http.trusted.proxies", name)
+	return fmt.Errorf("unknown config %s: this file takes a broker's console.url, console.oidc.*, console.schema.*, "+
+		"http.ssl.* and http.trusted.proxies", name)
 }
 
 // warnIfWeaker logs in which ways a standalone console is less protected than its cluster.

@@ -26,6 +26,8 @@ func TestConsoleFile(t *testing.T) {
 		{"ftp://", "", "is invalid"},
 		{"", "console.oidc.isuer.url=x", "unknown config"},
 		{"", "console.oidc.client.id=x", "issuer.url must be"},
+		{"", "console.schema.files=orders=a.proto", "use TOPIC-value=FILE"},
+		{"", "console.schema.files=orders-value=missing.proto#A", "console.schema.files: orders-value: "},
 		{"", oidc, "set console.url"},
 		{"", oidc + "console.oidc.token=refresh", "access or id"},
 		{"", oidc + "console.oidc.parameters=state=1", "remove it"},

@@ -45,6 +45,8 @@ func TestRecords(t *testing.T) {
 	b.downloads(`a[href*="/file?"]`, "orders.jsonl", func(got string) bool { return strings.Count(got, "\n") == 2 })
 
 	b.click("td.value") // anywhere in the row
+	b.sees(`"order": 4`)
+	b.click("td.offset a")
 	b.sees("Partition 0, offset 4")
 
 	b.visit("/topics/orders/0/1")
@@ -67,6 +69,9 @@ func TestRecords(t *testing.T) {
 	if b.shows(`{"total":7}`) {
 		t.Error("the page shows a record that does not match")
 	}
+	b.equals(`document.querySelector("td.field").innerText`, "2001")
+	b.click("td.value")
+	b.sees(`"total": 2001`)
 	b.everyLook("live")
 }
 

@@ -21,8 +21,27 @@ function selecting(area) {
   return !s.isCollapsed && area.contains(s.anchorNode);
 }
 
+// isReading reports whether a refresh would take away what the reader is looking at.
+const isReading = area => selecting(area) || !!area.querySelector(".expanded");
+
+const make = (tag, className, textContent) => Object.assign(document.createElement(tag), {className, textContent});
+
 // isDenied reports whether the user has lost the session or a permission. The response says why.
 const isDenied = answer => answer.status === 401 || answer.status === 403;
+
+// readEvents passes the data of a response's events to show. It returns why the server has revoked the stream.
+async function readEvents(answer, signal, show) {
+  const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = "", part; !(part = await reader.read()).done && !signal.aborted;) {
+    const events = (rest + part.value).split("\n\n");
+    rest = events.pop();
+    for (const event of events) {
+      const data = event.slice(event.indexOf("data:") + "data:".length);
+      if (event.startsWith("event: end")) return data;
+      if (event.startsWith("data:")) show(JSON.parse(data));
+    }
+  }
+}
 
 // openEvents passes the data of a stream's events to show, and reconnects unless the server ends it for
 // good. status says why. EventSource would hide the reason of a denial, and give up at the status 502
@@ -41,16 +60,8 @@ function openEvents(url, status, show) {
       return answer.status >= 500 ? why : stop(why || "Stopped with HTTP status " + answer.status + ".");
     }
     status.textContent = waiting;
-    const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
-    for (let rest = "", part; !(part = await reader.read()).done && !signal.aborted;) {
-      const events = (rest + part.value).split("\n\n");
-      rest = events.pop();
-      for (const event of events) {
-        const data = event.slice(event.indexOf("data:") + "data:".length);
-        if (event.startsWith("event: end")) return stop("Stopped. " + data);
-        if (event.startsWith("data:")) show(JSON.parse(data));
-      }
-    }
+    const why = await readEvents(answer, signal, show);
+    if (why) stop("Stopped. " + why);
   };
   const connect = async () => {
     const why = await read().catch(() => "");
@@ -69,12 +80,15 @@ async function refresh(area) {
   const next = page.getElementById(area.id);
   if (!next && isDenied(answer)) return location.replace(location.href.split("#")[0]);
   if (!next) throw new Error("the response is another page");
-  if (selecting(area)) return;
+  if (isReading(area)) return;
   const known = new Set(Array.from(area.querySelectorAll("[data-id]"), e => e.dataset.id));
   const focused = area.contains(document.activeElement) && document.activeElement.getAttribute("href");
+  const focusedRow = area.querySelector(".expand:focus")?.closest("tr").dataset.id, scrolled = area.querySelector(".scroll")?.scrollLeft;
   localTimes(next);
   for (const e of next.querySelectorAll("[data-id]")) e.classList.toggle("fresh", !known.has(e.dataset.id));
   area.replaceChildren(...next.childNodes);
+  if (scrolled) area.querySelector(".scroll")?.scrollTo(scrolled, 0);
+  if (focusedRow) area.querySelector(`[data-id="${focusedRow}"] .expand`)?.focus({preventScroll: true});
   const change = document.getElementById("change"), changed = page.getElementById("change");
   if (change && changed && change.dataset.state !== changed.dataset.state) change.replaceWith(changed);
   if (focused) Array.from(area.querySelectorAll("a")).find(a => a.getAttribute("href") === focused)?.focus();
@@ -99,7 +113,7 @@ async function keepFresh(area) {
   const pause = area.dataset.refresh * 1000;
   for (;;) {
     await new Promise(done => setTimeout(done, pause));
-    if (document.hidden || selecting(area)) continue;
+    if (document.hidden || isReading(area)) continue;
     try {
       await refresh(area);
       markStale(area, false);
@@ -138,8 +152,13 @@ localTimes(document);
 // setZone tells the server the reader's time zone. In summer, it can differ from that in winter, so
 // it depends on the time that was typed.
 function setZone(form) {
-  const at = form.elements.at.value.trim(), typed = new Date(/^\d{4}-/.test(at) ? at.replace(" ", "T") : NaN);
-  form.elements.zone.value = (isNaN(typed) ? new Date() : typed).getTimezoneOffset();
+  const zoneOf = field => {
+    const at = field.value.trim(), typed = new Date(/^\d{4}-/.test(at) ? at.replace(" ", "T") : NaN);
+    return (isNaN(typed) ? new Date() : typed).getTimezoneOffset();
+  };
+  const {at, zone, until} = form.elements;
+  zone.value = zoneOf(at);
+  if (until) Object.assign(form.elements["until-zone"], {value: zoneOf(until), disabled: !until.value});
 }
 for (const zone of document.getElementsByName("zone")) setZone(zone.form);
 const live = document.querySelector("[data-refresh]");
@@ -158,15 +177,16 @@ if (address.searchParams.has("done")) { // a notice is for one time
   history.replaceState(null, "", address);
 }
 addEventListener("submit", e => {
+  if (e.defaultPrevented) return; // the page stays
   if (e.target.elements.zone) setZone(e.target);
   const question = e.submitter?.dataset.confirm;
   if (question && !confirm(question)) e.preventDefault();
   else main.setAttribute("aria-busy", "true");
 });
 addEventListener("click", e => {
-  const a = e.target.closest("a[href]"), row = e.target.closest(".records tbody tr");
-  if (row && !a && !selecting(row)) row.querySelector("a[href]").dispatchEvent(new MouseEvent("click", e)); // opens the record
-  if (a && !e.ctrlKey && !e.metaKey && !e.shiftKey && !a.href.endsWith("/value") && !a.href.endsWith("/key") && !a.pathname.endsWith("/file") && !a.hash) main.setAttribute("aria-busy", "true");
+  const a = e.target.closest("a[href]"), row = e.target.closest(".records tr[data-id]");
+  if (row && !a && !selecting(row)) toggle(row);
+  if (a && !e.ctrlKey && !e.metaKey && !e.shiftKey && !/\/(value|key|file|header-\d+)$/.test(a.pathname) && !a.hash) main.setAttribute("aria-busy", "true");
 });
 addEventListener("pageshow", () => {
   main.removeAttribute("aria-busy");
@@ -177,6 +197,67 @@ addEventListener("keydown", e => {
   const field = document.getElementById("search");
   if (field) { e.preventDefault(); field.focus(); field.select(); }
 });
+
+// highlight colors JSON. It does not parse it, which would round large numbers.
+function highlight(element) {
+  const text = element.textContent, out = document.createDocumentFragment();
+  let at = 0;
+  for (const token of text.matchAll(/("(?:[^"\\]|\\.)*"?)(:)?|-?\d[\d.eE+-]*|true|false|null/g)) {
+    const word = token[1] ?? token[0];
+    out.append(text.slice(at, token.index), make("span", token[2] ? "member" : token[1] ? "string" : "literal", word));
+    at = token.index + word.length;
+  }
+  element.replaceChildren(out, text.slice(at));
+}
+
+// copy reports whether it has put the text of an element on the clipboard.
+async function copy(element) {
+  try {
+    await navigator.clipboard.writeText(element.textContent);
+    return true;
+  } catch { // that API needs HTTPS or localhost
+    getSelection().selectAllChildren(element);
+    return document.execCommand("copy");
+  }
+}
+
+// decorate adds colors and copy buttons to a record.
+function decorate(record) {
+  record.querySelectorAll(".json bdi").forEach(highlight);
+  for (const text of record.querySelectorAll(".exact")) {
+    const button = make("button", "copy", "Copy");
+    button.addEventListener("click", async () => { button.textContent = await copy(text) ? "Copied" : "Press Ctrl+C"; });
+    button.addEventListener("blur", () => { button.textContent = "Copy"; });
+    text.before(button);
+  }
+}
+decorate(document);
+
+// toggle expands a row to the contents of the record's page, or collapses it. The URL lists the expanded rows.
+async function toggle(row) {
+  const open = row.classList.toggle("open"), ids = Array.from(document.querySelectorAll("tr.open"), r => r.dataset.id);
+  row.querySelector(".expand").setAttribute("aria-expanded", open);
+  history.replaceState(null, "", location.href.split("#")[0] + (ids.length ? "#open=" + ids : ""));
+  if (!open) return row.nextElementSibling.remove();
+  const below = make("tr", "expanded", ""), cell = below.insertCell();
+  cell.colSpan = row.cells.length;
+  cell.append(make("p", "note", "Loading…"));
+  row.after(below);
+  try {
+    const answer = await fetch(row.querySelector(".offset a").href, {signal: AbortSignal.timeout(30000)});
+    const page = new DOMParser().parseFromString(await answer.text(), "text/html"), record = page.getElementById("record");
+    if (!record) return cell.replaceChildren(make("p", "problem", answer.status === 401 ? "Log in again." : page.querySelector("main p").textContent));
+    cell.replaceChildren(...record.childNodes);
+    localTimes(cell);
+    decorate(cell);
+  } catch {
+    cell.replaceChildren(make("p", "problem", "The server is not responding."));
+  }
+}
+for (const id of new Set(location.hash.match(/\d+-\d+/g))) {
+  const row = document.querySelector(`.records tr[data-id="${id}"]`);
+  if (row) toggle(row);
+}
 
 // The list of clusters closes as other menus do.
 const clusters = document.querySelector(".clusters");
@@ -191,7 +272,6 @@ if (clusters) {
 
 // watch shows the requests of a client, the newest first, until a button stops it.
 function watch(list, stop) {
-  const make = (tag, name, text) => Object.assign(document.createElement(tag), {className: name, textContent: text});
   const status = document.getElementById("watching");
   const waiting = status.textContent;
   const show = x => {
@@ -230,7 +310,9 @@ function follow(area) {
       row.classList.add("fresh");
       rows.prepend(row);
     }
-    while (rows.childElementCount > 500) rows.lastElementChild.remove();
+    for (const row of Array.from(rows.children).slice(500)) {
+      if (!row.matches(".open, .expanded")) row.remove();
+    }
     status.textContent = news.Status || "New records appear at the top.";
   });
 }
@@ -315,3 +397,72 @@ if (followed) follow(followed);
 
 const list = document.querySelector("[data-events]");
 if (list) watch(list, document.getElementById("stop"));
+
+// offerSchemas keeps the message types and the sample of a key or a value in step with its subject.
+function offerSchemas(area) {
+  const {part} = area.dataset, field = suffix => area.querySelector(`[name="${part}${suffix}"]`);
+  const button = area.querySelector("[data-sample]"), status = area.querySelector(".note");
+  let loading, inserted = "";
+  const load = async () => {
+    const query = new URLSearchParams(location.search);
+    for (const suffix of ["-subject", "-message"]) query.set(part + suffix, field(suffix)?.value ?? "");
+    const answer = await fetch("?" + query, {signal: AbortSignal.timeout(20000)});
+    return new DOMParser().parseFromString(await answer.text(), "text/html").querySelector(`[data-part="${part}"]`);
+  };
+  area.querySelector(".schema").addEventListener("change", async e => {
+    if (e.target === field("-subject")) field("-message").replaceChildren();
+    const mine = loading = load().catch(() => null), next = await mine;
+    if (mine !== loading) return;
+    button.dataset.sample = next?.querySelector("[data-sample]").dataset.sample ?? "";
+    button.hidden = !button.dataset.sample;
+    status.textContent = next ? next.querySelector(".note").textContent : "The schema cannot be loaded.";
+    if (!next) return;
+    area.querySelector('[value="schema"]').textContent = next.querySelector('[value="schema"]').textContent;
+    if (e.target === field("-subject")) area.querySelector(".message").replaceWith(next.querySelector(".message"));
+  });
+  button.addEventListener("click", async () => {
+    await loading;
+    const text = field("");
+    if (button.hidden || text.value && text.value !== inserted && !confirm("Replace the " + part + " with a sample?")) return;
+    text.value = button.dataset.sample;
+    inserted = text.value;
+    text.focus();
+  });
+}
+document.querySelectorAll("[data-part]").forEach(offerSchemas);
+
+// redrive returns dead letters, but only after a dry run with the same fields.
+function redrive(form) {
+  const [check, write, stop] = form.querySelectorAll("button"), report = document.getElementById("report");
+  const lock = running => {
+    for (const field of [check, ...form.querySelectorAll("input")]) field.disabled = running;
+    stop.hidden = !running;
+  };
+  form.addEventListener("input", () => { write.disabled = true; });
+  form.addEventListener("submit", async e => {
+    e.preventDefault();
+    const query = new URLSearchParams(new FormData(form)), control = new AbortController(), {signal} = control;
+    history.replaceState(null, "", "?" + query);
+    query.set("action", e.submitter.value);
+    stop.onclick = () => control.abort();
+    lock(write.disabled = true);
+    report.replaceChildren(make("p", "note", "Starting…"));
+    let last = {}, why = e.submitter === write ? "Interrupted. More records than shown may have been returned. Run it again to continue." : "Interrupted. Nothing was written.";
+    try {
+      const answer = await fetch("?" + query, {method: "POST", headers: {Accept: "text/event-stream"}, signal});
+      if (answer.ok) {
+        await readEvents(answer, signal, news => {
+          last = news;
+          report.replaceChildren(...new DOMParser().parseFromString(news.HTML, "text/html").body.childNodes);
+        });
+      } else {
+        why = answer.headers.get("Content-Type")?.startsWith("text/plain") ? await answer.text() : "The request failed with HTTP status " + answer.status + ".";
+      }
+    } catch { /* last.Ended says whether the report is complete */ }
+    if (!last.HTML) report.replaceChildren();
+    if (!last.Ended) report.prepend(make("p", "problem", why));
+    lock(false);
+    write.disabled = !last.Ready;
+  });
+}
+document.querySelectorAll("#redrive").forEach(redrive);

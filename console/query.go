@@ -1,0 +1,143 @@
+package console
+
+import (
+	"cmp"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"weir/client"
+	"weir/client/where"
+)
+
+// query says which records of a topic a page shows. It is the query of the address.
+type query struct {
+	Order     string // newest, oldest, live, offset or time
+	At        string // an offset or a time
+	Partition string // "" for all
+	Key       string // the whole key
+	Text      string // a part of the key, the value or a header
+	Where     string // conditions for fields
+	Columns   string // paths of fields, see parseColumns
+	Until     string // records are older than this time
+	UntilZone string // like Zone, which daylight saving time can make different
+	Next      string // where an earlier page has stopped: offsets by partition, separated by dots
+	Zone      string // minutes from the browser's time to UTC
+	Looked    int64  // records that the pages before this one have searched in vain
+	Stopped   bool   // the user has stopped the search
+
+	partition  int32 // -1 for all
+	offset     int64
+	since      time.Time
+	until      time.Time
+	conditions *where.Filter // nil for none
+	undecoded  *atomic.Value // the reason why filter could not decode a record, as a string
+	columns    []*where.Path
+}
+
+func parseQuery(v url.Values, now time.Time) (q query, err error) {
+	q = query{Order: v.Get("order"), At: strings.TrimSpace(v.Get("at")), Partition: v.Get("partition"),
+		Key:  v.Get("key"),
+		Text: v.Get("text"), Where: strings.TrimSpace(v.Get("where")), Next: v.Get("next"), Zone: v.Get("zone"),
+		Columns: strings.TrimSpace(v.Get("columns")), Until: strings.TrimSpace(v.Get("until")),
+		UntilZone: v.Get("until-zone"), Stopped: v.Get("stopped") != ""}
+	if n, err := strconv.ParseInt(v.Get("looked"), 10, 64); err == nil {
+		q.Looked = min(max(n, 0), 1<<60)
+	}
+	if q.partition, err = parsePartition(q.Partition); err != nil {
+		return q, err
+	}
+	if q.conditions, err = where.Parse(q.Where); err != nil {
+		return q, invalid("%s", sentence(err.Error()))
+	}
+	if q.columns, err = parseColumns(q.Columns, q.conditions); err != nil {
+		return q, err
+	}
+	switch q.Order {
+	case "":
+		q.Order = "newest"
+	case "newest", "oldest", "live":
+	case "offset":
+		var ok bool
+		if q.offset, ok = parseOffset(q.At); !ok {
+			return q, invalid("Enter an offset, such as 1200, in the field beside “from offset”.")
+		}
+	case "time":
+		if q.since, err = parseTime(q.At, q.Zone, now); err != nil {
+			return q, err
+		}
+	default:
+		return q, invalid("%s is not a valid sort order.", safe(q.Order))
+	}
+	err = q.parseUntil(now)
+	return q, err
+}
+
+func (q *query) parseUntil(now time.Time) (err error) {
+	if q.Until == "" {
+		return nil
+	}
+	q.until, err = parseTime(q.Until, cmp.Or(q.UntilZone, q.Zone), now)
+	switch {
+	case err != nil:
+		return invalid("Enter a time in “Until”: %s.", timeExamples)
+	case q.Order == "live":
+		return invalid("A live list has no end. Clear “Until”, or choose another order.")
+	case !q.until.After(q.since):
+		return invalid("“Until” must be later than the time at which the list starts.")
+	}
+	return nil
+}
+
+// parseOffset reads an offset, also with the spaces between thousands that pages show.
+func parseOffset(text string) (offset int64, ok bool) {
+	groups := strings.Fields(text)
+	for i, digits := range groups {
+		if i > 0 && (len(digits) != 3 || len(groups[0]) > 3) {
+			return 0, false
+		}
+	}
+	offset, err := strconv.ParseInt(strings.Join(groups, ""), 10, 64)
+	return offset, err == nil && offset >= 0
+}
+
+// parsePartition reads the number of a partition. Without a number, it returns -1.
+func parsePartition(text string) (int32, error) {
+	if text == "" {
+		return -1, nil
+	}
+	n, err := strconv.ParseInt(text, 10, 32)
+	if err != nil || n < 0 {
+		return -1, invalid("%s is not a partition number.", safe(text))
+	}
+	return int32(n), nil
+}
+
+const timeExamples = "10m for ten minutes ago, 14:30 for today, or 2026-01-31 14:30"
+
+// parseTime reads a time of the browser's time zone, or a time before now such as 10m.
+func parseTime(text, zone string, now time.Time) (time.Time, error) {
+	minutes, _ := strconv.Atoi(zone)
+	if t, ok := client.ParseTime(text, now.In(time.FixedZone("", -min(max(minutes, -24*60), 24*60)*60))); ok {
+		return t, nil
+	}
+	return time.Time{}, invalid("Enter a time in the field beside “from time”: %s.", timeExamples)
+}
+
+// address returns the address of the page for a query with some values changed.
+func (q *query) address(topic string, change ...string) string {
+	v := url.Values{}
+	for name, value := range map[string]string{"order": q.Order, "at": q.At, "partition": q.Partition, "key": q.Key,
+		"text": q.Text, "where": q.Where, "zone": q.Zone, "columns": q.Columns, "until": q.Until,
+		"until-zone": q.UntilZone} {
+		if value != "" {
+			v.Set(name, value)
+		}
+	}
+	for i := 0; i < len(change); i += 2 {
+		v.Set(change[i], change[i+1])
+	}
+	return "/topics/" + topic + "?" + v.Encode()
+}

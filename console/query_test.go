@@ -1,0 +1,90 @@
+package console
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/broker/brokertest"
+)
+
+func TestFiltersAndColumns(t *testing.T) {
+	s := start(t)
+	s.create("a", 1)
+	for i, rest := range []string{`"amount":"1000.00","city":"K\u00f6ln","a,b":"<b>"`, `"amount":"26.32"`} {
+		s.produce(&kgo.Record{Topic: "a", Key: fmt.Appendf(nil, "k%d", i),
+			Headers: []kgo.RecordHeader{{Key: "type", Value: fmt.Appendf(nil, "t%d", i)}},
+			Value:   fmt.Appendf(nil, `{"id":179000000000000500%d,"items":[{"sku":"s%[1]d"},{"sku":"z"}],%s}`, i, rest)})
+	}
+	for query, want := range map[string]string{
+		"where=id=1790000000000005000": "Key id Value", "where=amount>250": "k0 1000.00 {", "text=K%C3%B6ln": "Key Value",
+		"where=items[0].sku=s0": "k0 s0 {", "where=@key=k0": "Key Value", "where=@headers.type=t0": "k0 t0 {",
+		"where=amount>250&columns=-": "k0 {", "key=k0&columns=" + url.QueryEscape(`city, items.sku,"a,b",no`): "k0 Köln s0, z <b> – {",
+	} {
+		s.contains(s.get("/topics/a?"+query, 200), "Found 1 record among 2", want)
+	}
+	s.contains(s.get("/topics/a?where=key=k0", 200), "Nothing found", "No scanned record has “key”.")
+	s.contains(s.get("/topics/a?columns=a..b", 400), "A column is invalid.")
+	s.produce(&kgo.Record{Topic: "a", Value: []byte("\x00\x00\x00\x00\x01\x02")})
+	s.contains(s.get("/topics/a?where=id=1", 200), "The fields of some records were not searched")
+}
+
+func TestUntil(t *testing.T) {
+	s := start(t)
+	s.create("a", 2)
+	var all []*kgo.Record
+	for i := range 100 {
+		all = append(all, &kgo.Record{Topic: "a", Partition: int32(i % 2), Value: fmt.Appendf(nil, "v%02d", i), Timestamp: timeAt(i)})
+	}
+	s.produce(append(all, &kgo.Record{Topic: "a", Value: []byte("delayed"), Timestamp: timeAt(59)})...)
+	until := "?until=" + iso(timeAt(60))
+	for _, path := range []string{until, until + "&order=offset&at=20", "/file" + until, "/file" + until + "&order=oldest",
+		"?until=2023-11-14T23:14:20&until-zone=-60&zone=-120"} {
+		page := s.source("/topics/a"+path, 200)
+		s.contains(page, "v59")
+		s.contains(page, "delayed")
+		s.lacks(page, "v60", "v61", "v99")
+	}
+	s.contains(s.source("/topics/a"+until+"&columns=n", 200), `class="more"`, "columns=n", "until=2023")
+	for _, empty := range []string{"2020-01-01", "1969-12-31T23:59:59.999Z"} {
+		s.contains(s.get("/topics/a?until="+empty, 200), "Nothing found")
+	}
+	for _, wrong := range []string{"?until=noon", until + "&order=live", until + "&order=time&at=1m"} {
+		s.contains(s.get("/topics/a"+wrong, 400), "“Until”")
+	}
+}
+
+func TestParseOffset(t *testing.T) {
+	for text, want := range map[string]bool{"3000": true, "3 000": true, count(3000): true, "30 00": false, "3000 100": false, "-1": false, "": false} {
+		if got, ok := parseOffset(text); ok != want || ok && got != 3000 {
+			t.Errorf("%q: %d, %v", text, got, ok)
+		}
+	}
+}
+
+func TestShownJSONIsValid(t *testing.T) {
+	got := describeJSON([]byte("\"\x7f\U000e0001\"\r"), 100, true)
+	if got.Text != `"\u007f\udb40\udc01"` || !got.Exact {
+		t.Errorf("%+v", got)
+	}
+}
+
+// The second record is too large to load, and is streamed.
+func TestLongHeaders(t *testing.T) {
+	s := start(t, brokertest.Set("message.max.bytes", "30000000"))
+	s.create("a", 1)
+	trace, long := strings.Repeat("\tat A.b\n", 2000)+"Caused by", strings.Repeat("x", wholeLength)+"end"
+	for offset, size := range []int{1, maxOne + 1} {
+		s.produce(&kgo.Record{Topic: "a", Value: make([]byte, size),
+			Headers: []kgo.RecordHeader{{Key: "trace", Value: []byte(trace)}, {Key: "long", Value: []byte(long)}}})
+		path := fmt.Sprint("/topics/a/0/", offset)
+		s.contains(s.source(path, 200), "Caused by", path+"/header-1")
+		if got := s.source(path+"/header-1", 200); got != long {
+			t.Errorf("%s: the header has %d bytes", path, len(got))
+		}
+		s.get(path+"/header-2", 404)
+	}
+}

@@ -1,0 +1,150 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/client"
+	"weir/client/redrive"
+	"weir/client/where"
+)
+
+const (
+	userRedrives   = 2                      // that run at the same time
+	listedFailures = 200                    // records that a page lists
+	redrivePause   = 500 * time.Millisecond // between two reports
+)
+
+type redrivePage struct {
+	form
+	topicFrame
+	Command string
+}
+
+func (s *Console) showRedrive(k *cluster, r *http.Request) (*page, error) {
+	t, err := k.topic(r.Context(), r.PathValue("topic"))
+	if err != nil {
+		return nil, err
+	}
+	return &page{Template: "redrive", Title: "Return the dead letters of " + t.Topic, Section: "topics",
+		Data: redrivePage{form{Values: r.URL.Query()}, frame(t, "records"), s.shell("topics redrive " + t.Topic)}}, nil
+}
+
+// redriveOptions returns what the query of a request asks for. Only action=return writes.
+func (c *cluster) redriveOptions(ctx context.Context, r *http.Request) (o redrive.Options, err error) {
+	typed := r.URL.Query()
+	t, err := c.topic(ctx, r.PathValue("topic"))
+	if err != nil {
+		return o, err
+	}
+	filter, err := where.Parse(typed.Get("where"))
+	if err != nil {
+		return o, invalid("%s", sentence(err.Error()))
+	}
+	return redrive.Options{Source: t.Topic, To: strings.TrimSpace(typed.Get("to")), Where: filter,
+		DryRun:       typed.Get("action") != "return",
+		Decompressor: func() kgo.Decompressor { return newUnpacker(ctx, maxUnpacked) },
+		Decode: func(ctx context.Context, r *kgo.Record) (where.Record, error) {
+			return c.records.fields(ctx, r, filter.UsesKey(), filter.UsesValue())
+		}}, nil
+}
+
+// redriveEvents returns dead letters for as long as the browser waits, and reports the progress as
+// server-sent events. An interruption is safe: the next run continues after the last transaction.
+func (s *Console) redriveEvents(k *cluster, w http.ResponseWriter, r *http.Request) error {
+	if !s.redriven.take(k.caller.User) {
+		return &failure{http.StatusServiceUnavailable, "Too many redrives are in progress. Try again later."}
+	}
+	defer s.redriven.release(k.caller.User)
+	allowed := k.mayRead(r)
+	ctx, stop := s.watch(k, w, r, allowed)
+	defer stop()
+	options, err := k.redriveOptions(ctx, r)
+	if err == nil {
+		err = allowed(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	out := beginEvents(w, "redrive")
+	report := &redriveReport{Topic: options.Source, DryRun: options.DryRun}
+	done := make(chan struct{})
+	var sending sync.WaitGroup
+	sending.Go(func() {
+		for isLast := false; !isLast; {
+			select {
+			case <-done:
+				isLast = true
+			case <-time.After(redrivePause):
+			}
+			out.send(report.draw(s.linker)) // if the browser has gone, ctx ends
+		}
+	})
+	defer sending.Wait()
+	defer close(done)
+	report.run(ctx, k.Client, options)
+	return nil
+}
+
+// redriveReport is the state of a redrive.
+type redriveReport struct {
+	Topic  string
+	DryRun bool
+
+	lock sync.Mutex // for what follows
+	redrive.Result
+	Failures []redrive.Failure // the first ones
+	Ended    bool
+	Problem  string
+}
+
+func (p *redriveReport) run(ctx context.Context, c *client.Client, o redrive.Options) {
+	o.Progress = func(result redrive.Result) {
+		p.lock.Lock()
+		defer p.lock.Unlock()
+		p.Result = result
+		p.Returned = maps.Clone(result.Returned)
+	}
+	o.Failed = func(f redrive.Failure) {
+		p.lock.Lock()
+		defer p.lock.Unlock()
+		if len(p.Failures) < listedFailures {
+			p.Failures = append(p.Failures, f)
+		}
+	}
+	result, err := redrive.Run(ctx, c, o)
+	p.lock.Lock()
+	defer p.lock.Unlock()
+	p.Result, p.Ended = result, true
+	if err != nil {
+		p.Problem = sentence(cmp.Or(revocation(ctx), err).Error())
+	}
+}
+
+// redriveNews is an event of a redrive.
+type redriveNews struct {
+	HTML  string
+	Ended bool
+	Ready bool // a complete dry run has found records to return
+}
+
+func (p *redriveReport) draw(linker *strings.Replacer) redriveNews {
+	p.lock.Lock()
+	defer p.lock.Unlock()
+	var out strings.Builder
+	if err := templates()["redrive"].ExecuteTemplate(&out, "report", p); err != nil {
+		return redriveNews{} // the page says that the result is unknown
+	}
+	news := redriveNews{out.String(), p.Ended, p.Ended && p.DryRun && p.Problem == "" && len(p.Returned) > 0}
+	if linker != nil {
+		news.HTML = linker.Replace(news.HTML)
+	}
+	return news
+}
