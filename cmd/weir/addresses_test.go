@@ -26,7 +26,7 @@ func TestSeveralAddresses(t *testing.T) {
 			t.Errorf("weir %s: exit code %d\n%s%s", line, code, out.String(), errs.String())
 		}
 	}
-	consoles, err := findConsoles(t.Context(), client.Source{Server: both})
+	consoles, _, err := findConsoles(t.Context(), client.Source{Server: both})
 	if err != nil || len(consoles) != 1 || consoles[0] != "127.0.0.1:8092" {
 		t.Errorf("got the consoles %q, %v", consoles, err)
 	}
@@ -34,7 +34,7 @@ func TestSeveralAddresses(t *testing.T) {
 
 // An address of a console needs no scheme.
 func TestConsoleWithoutScheme(t *testing.T) {
-	err := traceAll(t.Context(), process{out: &bytes.Buffer{}}, []string{closedPort}, "", "")
+	err := traceAll(t.Context(), process{out: &bytes.Buffer{}}, []string{closedPort}, "", "", "")
 	if err == nil || !strings.Contains(err.Error(), "connection refused") {
 		t.Errorf("got the error %v", err)
 	}

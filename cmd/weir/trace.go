@@ -13,6 +13,7 @@ import (
 	"sync"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
 	"weir/console"
@@ -36,19 +37,19 @@ are sent to another host over plain HTTP only if --at has an http:// address.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			return interruptible(func(ctx context.Context) error {
 				from := f.sourceFor(p)
-				consoles := strings.Split(addresses, ",")
+				consoles, clusterID := strings.Split(addresses, ","), ""
 				if f.isGiven("bootstrap-server") || !c.Flags().Changed("at") {
-					found, err := findConsoles(ctx, from)
+					found, foundID, err := findConsoles(ctx, from)
 					if err != nil {
 						return err
 					}
 					if len(found) > 0 {
-						consoles = found
+						consoles, clusterID = found, foundID
 					}
 				} else if settings, err := client.Load(from.File); err == nil { // traceAll reports the error
 					settings.WarnIfClearText(p.err)
 				}
-				return traceAll(ctx, p, consoles, id, from.File)
+				return traceAll(ctx, p, consoles, clusterID, id, from.File)
 			})
 		},
 	}
@@ -60,28 +61,31 @@ are sent to another host over plain HTTP only if --at has an http:// address.`,
 	return c
 }
 
-// findConsoles returns the addresses of the consoles of all brokers of a cluster, or none if no
-// cluster is named.
-func findConsoles(ctx context.Context, from client.Source) ([]string, error) {
+// findConsoles returns the addresses of the consoles of all brokers of a cluster and its id, or none
+// if no cluster is named.
+func findConsoles(ctx context.Context, from client.Source) (consoles []string, clusterID string, err error) {
 	settings, err := from.Load()
 	if err != nil || settings["bootstrap.servers"] == "" {
-		return nil, err
+		return nil, "", err
 	}
 	settings.Default("default.api.timeout.ms", "10000")
 	c, err := client.New(settings, "weir", io.Discard)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	defer c.Close()
-	brokers, err := c.Brokers(ctx)
+	resp, err := c.Call(ctx, "listNodes", &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})
 	if err != nil {
-		return nil, fmt.Errorf("cannot connect to %s: %w", settings["bootstrap.servers"], err)
+		return nil, "", fmt.Errorf("cannot connect to %s: %w", settings["bootstrap.servers"], err)
 	}
-	var consoles []string
-	for _, b := range brokers {
+	cluster := resp.(*kmsg.MetadataResponse)
+	for _, b := range cluster.Brokers {
 		consoles = append(consoles, net.JoinHostPort(b.Host, consolePort))
 	}
-	return consoles, nil
+	if cluster.ClusterID != nil {
+		clusterID = *cluster.ClusterID
+	}
+	return consoles, clusterID, nil
 }
 
 // consolePort is the port of the default value of http.listeners. Kafka clients cannot read that
@@ -102,7 +106,7 @@ func (w *lockedWriter) Write(b []byte) (int, error) {
 }
 
 // traceAll shows the requests to several brokers, until one of them ends the connection.
-func traceAll(ctx context.Context, p process, consoles []string, id, file string) error {
+func traceAll(ctx context.Context, p process, consoles []string, clusterID, id, file string) error {
 	user, err := loadWebUser(file)
 	if err != nil {
 		return err
@@ -115,6 +119,7 @@ func traceAll(ctx context.Context, p process, consoles []string, id, file string
 		go func() {
 			c, err := newConsoleClient(user, address, warnings)
 			if err == nil {
+				c.clusterID = clusterID
 				err = runTrace(ctx, lines, c, id)
 				err = fmt.Errorf("%s: %w", c, err)
 			}

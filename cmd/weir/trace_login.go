@@ -84,6 +84,8 @@ type consoleClient struct {
 	isChosen bool // the user has given the scheme
 	http     *http.Client
 	warnings io.Writer
+	// clusterID is the cluster that the console must belong to, if its address is only a guess.
+	clusterID string
 
 	askedForCertificate atomic.Bool
 	hasSession          bool
@@ -140,6 +142,15 @@ func (c *consoleClient) open(ctx context.Context, path string) (io.ReadCloser, e
 	if resp.StatusCode != http.StatusOK {
 		defer resp.Body.Close()
 		return nil, c.rejection(resp)
+	}
+	switch id := resp.Header.Get("Weir-Cluster-Id"); {
+	case c.clusterID == "" || c.clusterID == id:
+	case id == "":
+		fmt.Fprintf(c.warnings, "warning: %s reports no cluster id, so it may belong to another cluster\n", c)
+	default:
+		resp.Body.Close()
+		return nil, fmt.Errorf("this console belongs to cluster %s, not to %s: specify the address in your broker's "+
+			"http.listeners with --at, instead of --bootstrap-server", id, c.clusterID)
 	}
 	return resp.Body, nil
 }

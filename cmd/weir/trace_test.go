@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -9,6 +10,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/client"
+	"weir/internal/testwait"
 )
 
 // The cluster to watch can be named in the file of --command-config, which needs no login.
@@ -26,7 +28,7 @@ func TestTraceFindsTheCluster(t *testing.T) {
 		{client.Source{Server: b.Addr()}, []string{"localhost:8092"}},
 		{client.Source{}, nil},
 	} {
-		got, err := findConsoles(t.Context(), x.from)
+		got, _, err := findConsoles(t.Context(), x.from)
 		if err != nil || !slices.Equal(got, x.want) {
 			t.Errorf("%+v: got %q, %v; want %q", x.from, got, err, x.want)
 		}
@@ -40,5 +42,17 @@ func TestTraceFindsTheCluster(t *testing.T) {
 	}
 	if _, err := loadWebUser(file); err != nil {
 		t.Errorf("a file without a login: %v", err)
+	}
+}
+
+func TestTraceRejectsAnotherCluster(t *testing.T) {
+	_, id, err := findConsoles(t.Context(), client.Source{Server: brokertest.Start(t).Addr()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	other := serveConsole(t, "listeners=PLAINTEXT://127.0.0.1:0")
+	err = traceAll(testwait.Context(t), process{out: io.Discard, err: io.Discard}, []string{other.URL}, id, "", "")
+	if err == nil || !strings.Contains(err.Error(), "not to "+id) {
+		t.Errorf("got the error %v", err)
 	}
 }
