@@ -54,6 +54,7 @@ func principal(user string) string {
 // ShowACLs prints all ACLs, or those of the user that the arguments name. Resources limit them to
 // the ACLs that decide about a topic, for example.
 func (s *Session) ShowACLs(ctx context.Context, args []string, about Resources) error {
+	about.Topics = trimEach(about.Topics)
 	resources, err := about.list(kmsg.ACLResourcePatternTypeMatch)
 	if err != nil {
 		return err

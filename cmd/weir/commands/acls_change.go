@@ -52,6 +52,14 @@ func (r Resources) list(pattern kmsg.ACLResourcePatternType) ([]client.ACLResour
 	return all, nil
 }
 
+// trimEach removes the spaces of a list such as "a, b". No topic's name has one.
+func trimEach(topics []string) (trimmed []string) {
+	for _, name := range topics {
+		trimmed = append(trimmed, strings.TrimSpace(name))
+	}
+	return trimmed
+}
+
 // Permission is what a user may do, or may not do.
 type Permission struct {
 	User       string
@@ -101,6 +109,9 @@ func (s *Session) AddACLs(ctx context.Context, p Permission) error {
 	operations, err := p.operations()
 	if err != nil {
 		return err
+	}
+	if p.Topics = trimEach(p.Topics); slices.Contains(p.Topics, "") {
+		return errors.New("--topic has an empty name, so nothing was changed")
 	}
 	resources, err := p.list(kmsg.ACLResourcePatternTypeLiteral)
 	if err != nil {
@@ -166,6 +177,9 @@ func (s *Session) DeleteACLs(ctx context.Context, p Permission) error {
 	operations, err := p.operations()
 	if err != nil {
 		return err
+	}
+	if len(p.Topics) > 1 { // a single name is exact, so that an ACL for " b" can be deleted
+		p.Topics = distinct(append(slices.DeleteFunc(trimEach(p.Topics), func(name string) bool { return name == "" }), p.Topics...))
 	}
 	resources, err := p.list(kmsg.ACLResourcePatternTypeLiteral)
 	if err != nil {
