@@ -22,7 +22,7 @@ var shortGroup = &cobra.Group{ID: "short", Title: "Everyday commands, for any Ka
 // shortCommands are the everyday commands. Kafka's commands do the same for scripts.
 func shortCommands(p process) []*cobra.Command {
 	all := []*cobra.Command{topicsCommand(p), groupsCommand(p), configsCommand(p), produceCommand(p), consumeCommand(p),
-		usersCommand(p), aclsCommand(p), brokersCommand(p)}
+		schemasCommand(p), usersCommand(p), aclsCommand(p), brokersCommand(p)}
 	for _, c := range all {
 		c.GroupID = shortGroup.ID
 		completeNoFiles(c)
@@ -169,13 +169,29 @@ func groupsCommand(p process) *cobra.Command {
 		}),
 	}
 	f.add(c)
-	c.AddCommand(withDryRun(f, resetGroupCommand(f)), withDryRun(f, &cobra.Command{
-		Use: "delete group...", Short: "Delete empty groups and their offsets", Args: cobra.MinimumNArgs(1),
+	c.AddCommand(withDryRun(f, resetGroupCommand(f)), withDryRun(f, deleteGroupsCommand(f)))
+	return c
+}
+
+func deleteGroupsCommand(f *shortFlags) *cobra.Command {
+	var topics []string
+	c := &cobra.Command{
+		Use: "delete group...", Short: "Delete empty groups, or their offsets for one topic", Args: cobra.MinimumNArgs(1),
+		Example: `  weir groups delete billing
+  weir groups delete billing --topic orders`,
 		ValidArgsFunction: f.complete(0, (*commands.Session).GroupNames),
 		RunE: f.session(func(ctx context.Context, s *commands.Session, args []string) error {
-			return s.DeleteGroups(ctx, args)
+			switch len(topics) {
+			case 0:
+				return s.DeleteGroups(ctx, args)
+			case 1:
+				return s.DeleteGroupOffsets(ctx, args, topics[0])
+			}
+			return errors.New("--topic takes one topic, so nothing was changed: run the command for each topic")
 		}),
-	}))
+	}
+	c.Flags().StringSliceVar(&topics, "topic", nil, "delete only the offsets for this `topic`, which no member may subscribe to")
+	_ = c.RegisterFlagCompletionFunc("topic", f.complete(0, (*commands.Session).TopicNames))
 	return c
 }
 

@@ -27,7 +27,8 @@ func topicsCommand(p process) *cobra.Command {
 	}
 	f.add(c)
 	c.AddCommand(withDryRun(f, createTopicCommand(f)), addPartitionsCommand(f), setReplicasCommand(f),
-		withDryRun(f, trimTopicCommand(f)), withDryRun(f, emptyTopicsCommand(f)), withDryRun(f, deleteTopicsCommand(f)))
+		withDryRun(f, trimTopicCommand(f)), withDryRun(f, emptyTopicsCommand(f)), withDryRun(f, deleteTopicsCommand(f)),
+		withDryRun(f, redriveCommand(f)))
 	return c
 }
 
@@ -81,8 +82,10 @@ func createTopicCommand(f *shortFlags) *cobra.Command {
 	c.Flags().Int32VarP(&t.Partitions, "partition", "p", -1, "the same as --partitions")
 	c.Flags().Lookup("partition").Hidden = true
 	c.Flags().Int16Var(&t.Replicas, "replication-factor", -1, "the same as --replicas")
-	c.Flags().Int16Var(&t.Replicas, "replicas", -1, "the replication factor; -1 for the cluster's default")
+	c.Flags().Int16VarP(&t.Replicas, "replicas", "r", -1, "the replication factor; -1 for the cluster's default")
 	c.Flags().StringArrayVar(&settings, "set", nil, "a topic config as `name=value`; can be repeated")
+	c.Flags().Var(c.Flag("set").Value, "config", "the same as --set `name=value`")
+	c.Flags().BoolVar(&t.IfNotExists, "if-not-exists", false, "succeed without a change if the topic exists")
 	c.Flags().StringVar(&t.Like, "like", "", "copy the configs, partition count and replication factor from this "+
 		"`topic`, unless flags set them")
 	_ = c.RegisterFlagCompletionFunc("like", f.complete(0, (*commands.Session).TopicNames))
@@ -126,5 +129,33 @@ func trimTopicCommand(f *shortFlags) *cobra.Command {
 	_ = c.MarkFlagRequired("before")
 	_ = c.RegisterFlagCompletionFunc("before", offsets)
 	f.choosePartitions(c, &partitions, 0, "delete records of")
+	return c
+}
+
+func redriveCommand(f *shortFlags) *cobra.Command {
+	var to string
+	var filter commands.Filter
+	c := &cobra.Command{
+		Use: "redrive topic", Short: "Return dead letters to their original topics", Args: cobra.ExactArgs(1),
+		Long: `Return the records of a dead-letter topic, up to its current end offsets, to the topics and
+partitions in the headers of Spring Kafka, Kafka Connect or a share group. Nothing is deleted.
+
+Repeating the command retries the records that failed, and skips those that it has returned. A
+command with a different --where or --to starts from the beginning.`,
+		Example: `  weir topics redrive orders.DLT --dry-run
+  weir topics redrive orders.DLT --where 'customer.id = 42'
+  weir topics redrive orders.DLT --to orders-retry`,
+		ValidArgsFunction: f.complete(1, (*commands.Session).TopicNames),
+	}
+	c.RunE = f.session(func(ctx context.Context, s *commands.Session, args []string) error {
+		if err := checkSchemaFlags(c, &filter.Schemas); err != nil {
+			return err
+		}
+		f.findRegistry(&filter.Schemas)
+		return s.Redrive(ctx, args[0], to, filter)
+	})
+	c.Flags().StringVar(&to, "to", "", "send the records to this `topic` instead of their original ones")
+	_ = c.RegisterFlagCompletionFunc("to", f.complete(0, (*commands.Session).TopicNames))
+	f.addFilter(c, &filter)
 	return c
 }

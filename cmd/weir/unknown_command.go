@@ -41,7 +41,7 @@ var otherNames = map[string]string{
 
 // synonyms are groups of verbs that users try in place of each other.
 var synonyms = [][]string{
-	{"add", "create", "new"}, {"delete", "remove", "rm", "drop"}, {"allow", "grant"},
+	{"add", "create", "new", "register"}, {"delete", "remove", "rm", "drop"}, {"allow", "grant"},
 }
 
 // similarCommand returns the sub-command that a user may have meant, or "".
@@ -73,6 +73,16 @@ func nameOrCommand(c *cobra.Command, args []string) error {
 	return cobra.MaximumNArgs(2)(c, args)
 }
 
+// kafkaFlags has, by command, flags of Kafka's tools and what replaces them.
+var kafkaFlags = map[string]map[string]string{
+	"weir groups reset": {"to-earliest": "--to start", "to-latest": "--to end", "to-offset": "--to", "to-datetime": "--since",
+		"by-duration": "--since", "shift-by": "--by", "execute": "--yes"},
+	"weir topics add-partitions": {"partitions": "--total"},
+	"weir consume":               {"max-messages": "--count"},
+}
+
+var wrongCount = lazyregexp.New(`^accepts \d+ arg\(s\)| arg\(s\), received 0$`)
+
 var outOfRange = lazyregexp.New(`^(invalid argument "[1-9][0-9]*" for .* flag: )must be .*integer$`)
 
 // explainFlag returns a clear error for a flag that could not be read. After a mistyped command,
@@ -89,6 +99,15 @@ func explainFlag(c *cobra.Command, err error) error {
 	if m := outOfRange().FindStringSubmatch(err.Error()); m != nil {
 		return errors.New(m[1] + "the number is too large")
 	}
+	if flag, ok := strings.CutPrefix(err.Error(), "unknown flag: --"); ok {
+		if own, ok := kafkaFlags[c.CommandPath()][flag]; ok {
+			return fmt.Errorf("%w: use %s", err, own)
+		}
+		if (flag == "topic" || flag == "group") && strings.Contains(strings.TrimPrefix(c.Use, c.Name()), flag) &&
+			(!c.HasAvailableSubCommands() || c.Flags().NArg() == 0) {
+			return fmt.Errorf("%w: the %s is an argument, as in %s", err, flag, c.UseLine())
+		}
+	}
 	args := c.Flags().Args() // those before the flag
 	if !c.HasAvailableSubCommands() || len(args) == 0 || !strings.HasPrefix(err.Error(), "unknown ") {
 		return err
@@ -102,12 +121,12 @@ func explainFlag(c *cobra.Command, err error) error {
 	return unknownCommand(c, args)
 }
 
-// explainArguments adds the right command line to the errors for missing arguments.
+// explainArguments adds the right command line to the errors for missing or surplus arguments.
 func explainArguments(c *cobra.Command) {
 	if check := c.Args; check != nil {
 		c.Args = func(c *cobra.Command, args []string) error {
 			err := check(c, args)
-			if err != nil && strings.HasSuffix(err.Error(), " arg(s), received 0") {
+			if err != nil && wrongCount().MatchString(err.Error()) {
 				return fmt.Errorf("%w: the usage is %s", err, c.UseLine())
 			}
 			return err

@@ -26,9 +26,13 @@ func TestMistypedCommands(t *testing.T) {
 		"produce orders hello":               `records come from standard input, not from arguments: echo hello | weir produce orders`,
 		"topics orders --partitions 3":       `unknown flag: --partitions`,
 		"topics create o --partitions x":     `invalid argument "x" for "--partitions" flag: must be an integer`,
-		"topics create o --replicas 1e9":     `invalid argument "1e9" for "--replicas" flag: must be an integer`,
-		"topics create o --replicas 9999999": `invalid argument "9999999" for "--replicas" flag: the number is too large`,
+		"topics create o --replicas 1e9":     `invalid argument "1e9" for "-r, --replicas" flag: must be an integer`,
+		"topics create o --replicas 9999999": `invalid argument "9999999" for "-r, --replicas" flag: the number is too large`,
 		"consume o --partition 1,x":          `invalid argument "1,x" for "-p, --partition" flag: must be an integer`,
+		"topics create a b":                  `accepts 1 arg(s), received 2: the usage is weir topics create topic [flags]`,
+		"topics add-partitions orders 6":     `accepts 1 arg(s), received 2: the usage is weir topics add-partitions topic --total number`,
+		"consume --topic a":                  `unknown flag: --topic: the topic is an argument, as in weir consume topic [flags]`,
+		"groups reset g --to-earliest":       `unknown flag: --to-earliest: use --to start`,
 		"consume":                            `accepts 1 arg(s), received 0: the usage is weir consume topic [flags]`,
 	} {
 		var out, errs bytes.Buffer

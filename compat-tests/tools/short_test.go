@@ -33,6 +33,7 @@ func TestShortCommandsOnKafka(t *testing.T) {
 			"PARTITION  DELETED  FIRST OFFSET\n0          2        3\n"},
 		{"topics", "", "SERVER: 2 topics\n\nTOPIC   PARTITIONS  REPLICAS  RECORDS  PROBLEM\n" +
 			"copy    1           1         0\norders  2           1         0\n"},
+		{"groups delete billing --topic orders", "", "SERVER: 2 offsets of group billing for topic orders deleted\n"},
 	} {
 		got := run(t, strings.NewReader(c.input), weir, append(strings.Fields(c.line), "-b", kafka.Addr)...)
 		if out := strings.ReplaceAll(got.stdout, kafka.Addr, "SERVER"); got.code != 0 || out != c.want {

@@ -2,6 +2,7 @@ package remote
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -18,6 +19,14 @@ type Version struct {
 }
 
 func subjectPath(subject string) string { return "/subjects/" + url.PathEscape(subject) }
+
+// IsUnknownSubject reports whether a registry has responded that a subject does not exist. Unlike
+// IsNotFound, it is false for the status 404 of a server that is not a registry.
+func IsUnknownSubject(err error) bool {
+	const subjectNotFound = 40401
+	refusal, ok := errors.AsType[*Refusal](err)
+	return ok && refusal.Code == subjectNotFound
+}
 
 const (
 	pageLength = 1000     // versions in a response, as many as Confluent's registry allows
@@ -141,7 +150,10 @@ func (c *Client) Explain(ctx context.Context, subject string, s Schema) ([]strin
 	if err := c.call(ctx, http.MethodPost, path, s, &verdict); err != nil {
 		return nil, err
 	}
-	if !verdict.Compatible && len(verdict.Messages) == 0 {
+	if verdict.Compatible {
+		return nil, nil
+	}
+	if len(verdict.Messages) == 0 {
 		verdict.Messages = []string{"The schema registry gives no reason."}
 	}
 	return verdict.Messages, nil

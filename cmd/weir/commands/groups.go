@@ -227,6 +227,38 @@ func (s *Session) deleteGroup(ctx context.Context, name string) error {
 	return err
 }
 
+// DeleteGroupOffsets deletes the offsets of groups for one topic.
+func (s *Session) DeleteGroupOffsets(ctx context.Context, names []string, topic string) error {
+	return s.checkFirst(ctx, names, func(s *Session, ctx context.Context, names []string) error {
+		var failed []error
+		for _, name := range names {
+			n, err := s.deleteGroupOffsets(ctx, name, topic)
+			if err != nil {
+				failed = append(failed, fmt.Errorf("cannot delete the offsets of group %s for topic %s: %w", name, topic,
+					s.denied(err, "Delete on group "+name)))
+				continue
+			}
+			failed = append(failed, s.done(s.markDryRun(map[string]any{"group": name, "topic": topic, "partitions": n}),
+				"%s: %s of group %s for topic %s %s", s.Server, count(n, "offset"), name, topic, s.did("deleted")))
+		}
+		return errors.Join(failed...)
+	})
+}
+
+func (s *Session) deleteGroupOffsets(ctx context.Context, name, topic string) (int, error) {
+	group, err := s.findGroup(ctx, name)
+	if err != nil {
+		return 0, err
+	}
+	if client.IsDenied(s.checkTopic(ctx, topic, kmsg.ACLOperationRead)) {
+		return 0, s.lacks("Read on topic " + topic)
+	}
+	if err := s.checkGroup(ctx, group, kmsg.ACLOperationDelete); err != nil {
+		return 0, err
+	}
+	return s.DeleteTopicOffsets(ctx, group, topic, s.DryRun)
+}
+
 func hasMembers(g client.Group) bool { return g.State != "" && g.State != "Empty" && g.State != "Dead" }
 
 // GroupNames returns the names of all groups that begin with a prefix, for completion.

@@ -21,6 +21,8 @@ type NewTopic struct {
 	Partitions int32  // -1 if it is not set
 	Replicas   int16  // -1 if it is not set
 	Settings   map[string]string
+
+	IfNotExists bool // an existing topic is not an error
 }
 
 // CreateTopic creates a topic.
@@ -43,6 +45,8 @@ func (s *Session) CreateTopic(ctx context.Context, t NewTopic) error {
 	r := results[t.Name]
 	if err = cmp.Or(err, r.Err); client.IsDenied(err) {
 		return s.lacks("Create on topic " + t.Name + " or on the cluster")
+	} else if t.IfNotExists && errors.Is(err, kerr.TopicAlreadyExists) {
+		return s.done(s.markDryRun(map[string]any{"exists": t.Name}), "%s: topic %s already exists", s.Server, t.Name)
 	} else if err != nil {
 		return fmt.Errorf("cannot create topic %s at %s: %w", t.Name, s.Server,
 			s.whyNotCreated(ctx, t, err, r.ErrMessage))

@@ -36,6 +36,8 @@ func (s *Session) deleteTopics(ctx context.Context, names []string) error {
 			// A user with All on the cluster may delete a topic without the permission to describe it.
 			if _, err := s.find(ctx, name); errors.As(err, new(*unknownTopic)) {
 				failed = append(failed, err)
+			} else if client.CheckTopicName(name) != nil {
+				failed = append(failed, s.noTopic(ctx, name))
 			} else if err := s.checkDeletion(ctx, name); err != nil {
 				failed = append(failed, fmt.Errorf("topic %s would not be deleted: %w", name,
 					s.denied(err, "Delete on topic "+name)))

@@ -3,8 +3,10 @@ package commands
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
+	"weir/client"
 	"weir/internal/spelling"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -22,6 +24,12 @@ func (u *unknownTopic) Error() string {
 	text := fmt.Sprintf("topic %s does not exist at %s: ", u.name, u.server)
 	if u.similar != "" {
 		text += fmt.Sprintf("did you mean %s? ", u.similar)
+	}
+	if strings.ContainsAny(u.name, "*?[|^$+") {
+		text += "patterns are not supported; "
+	}
+	if client.CheckTopicName(u.name) != nil {
+		return text + "weir topics lists the topics"
 	}
 	return text + fmt.Sprintf("weir topics lists the topics, and weir topics create %s creates it", u.name)
 }

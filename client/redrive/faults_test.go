@@ -1,0 +1,119 @@
+package redrive
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"weir/broker/brokertest"
+	"weir/client"
+	"weir/internal/testwait"
+)
+
+func TestLostResponses(t *testing.T) {
+	b := start(t)
+	want := b.fill(600, "orders")
+	for _, key := range []string{"AddPartitionsToTxn", "Produce", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn"} {
+		b.control.Inject(brokertest.Fault{Keys: []string{key}, LoseResponse: true})
+	}
+	b.run(Options{}, "map[orders:600] failed=0 <nil>")
+	b.has("orders", want["orders"]...)
+}
+
+// The rejection of a repeated request says nothing about the first attempt.
+func TestRejectionAfterLostResponse(t *testing.T) {
+	b := start(t)
+	want := b.fill(1, "orders")
+	b.control.Inject(brokertest.Fault{Keys: []string{"Produce"}, LoseResponse: true})
+	b.control.Inject(brokertest.Fault{Keys: []string{"Produce"}, Error: "INVALID_RECORD"})
+	b.run(Options{}, "map[] failed=0 cannot write")
+	b.run(Options{}, "map[orders:1] failed=0 <nil>")
+	b.hasWith(client.ReadCommitted, "orders", want["orders"])
+}
+
+func TestCancellationCompletesTheTransaction(t *testing.T) {
+	b := start(t)
+	want := b.fill(600, "orders")
+	stall := b.control.Inject(brokertest.Fault{Keys: []string{"TxnOffsetCommit"}, Delay: time.Hour})
+	ctx, cancel := context.WithCancel(t.Context())
+	ended := make(chan error, 1)
+	go func() {
+		_, err := Run(ctx, b.client, Options{Source: "dead"})
+		ended <- err
+	}()
+	stall.Wait(1)
+	cancel()
+	stall.Remove()
+	if err := <-ended; !errors.Is(err, context.Canceled) {
+		t.Fatal(err)
+	}
+	b.run(Options{}, "map[orders:100] failed=0 <nil>")
+	b.has("orders", want["orders"]...)
+}
+
+func TestConcurrentRuns(t *testing.T) {
+	b := start(t)
+	want := b.fill(3000, "orders")
+	var running sync.WaitGroup
+	var launch func(more int)
+	launch = func(more int) {
+		if more == 0 {
+			return
+		}
+		next := sync.OnceFunc(func() { launch(more - 1) })
+		running.Go(func() {
+			_, err := Run(t.Context(), b.client, Options{Source: "dead", Progress: func(Result) { next() }})
+			t.Log(err)
+		})
+	}
+	launch(4)
+	running.Wait()
+	b.hasWith(client.ReadCommitted, "orders", want["orders"])
+}
+
+func TestUnreadablePartition(t *testing.T) {
+	b := start(t)
+	b.fill(1, "orders")
+	b.control.Inject(brokertest.Fault{Keys: []string{"Fetch"}, Topic: "dead", Error: "CORRUPT_MESSAGE"})
+	b.run(Options{}, "map[] failed=0 cannot read partition 0")
+	b.run(Options{}, "map[orders:1] failed=0 <nil>")
+}
+
+// Each error names the next of the documented permissions, and these suffice.
+func TestPermissions(t *testing.T) {
+	b := start(t, brokertest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
+		brokertest.Set("allow.everyone.if.no.acl.found", "true"))
+	want := b.fill(2, "orders")
+	allow := func(user string, acls *kadm.ACLBuilder, operation kadm.ACLOperation) {
+		acls.Allow("User:" + user).AllowHosts("*").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(operation)
+		b.must(b.admin.CreateACLs(t.Context(), acls))
+		testwait.Condition(t, "the ACLs", func() bool {
+			found, err := b.admin.DescribeACLs(t.Context(), acls)
+			return err == nil && len(found[len(found)-1].Described) > 0
+		})
+	}
+	const prefix = "weir-redrive-"
+	allow("other", kadm.NewACLs().Topics("dead", "orders").Groups(prefix).TransactionalIDs(prefix), kadm.OpAll)
+	for _, step := range []struct {
+		lacks     string
+		acls      *kadm.ACLBuilder
+		operation kadm.ACLOperation
+	}{
+		{"Describe on topic dead", kadm.NewACLs().Topics("dead", "orders"), kadm.OpDescribe},
+		{"Read on group " + prefix, kadm.NewACLs().Groups(prefix), kadm.OpRead},
+		{"Write on transactional id " + prefix, kadm.NewACLs().TransactionalIDs(prefix), kadm.OpWrite},
+		{"Read on topic dead", kadm.NewACLs().Topics("dead"), kadm.OpRead},
+		{"Write on topic orders", kadm.NewACLs().Topics("orders"), kadm.OpWrite},
+	} {
+		b.client.Client.PurgeTopicsFromClient("dead", "orders") // from the metadata cache
+		b.run(Options{}, "map[] ", "the user lacks "+step.lacks)
+		allow("ANONYMOUS", step.acls, step.operation)
+	}
+	b.run(Options{}, "map[orders:2] failed=0 <nil>")
+	allow("ANONYMOUS", kadm.NewACLs().Topics("orders"), kadm.OpRead)
+	b.has("orders", want["orders"]...)
+}

@@ -1,0 +1,82 @@
+package commands
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+
+	"weir/client/redrive"
+)
+
+// maxFailureRows limits the failures in the JSON output. Standard error has all.
+const maxFailureRows = 10_000
+
+type failureRow struct {
+	Partition int32  `json:"partition"`
+	Offset    int64  `json:"offset"`
+	Error     string `json:"error"`
+}
+
+// Redrive returns the dead letters of a topic to their original topics, or to the topic to.
+func (s *Session) Redrive(ctx context.Context, source, to string, filter Filter) error {
+	m, err := s.newMatcher(ctx, source, filter)
+	if err != nil {
+		return err
+	}
+	if _, err := s.find(ctx, source); err != nil {
+		return err
+	}
+	status := func(string) {}
+	if Terminal(s.Err) {
+		status = func(text string) { fmt.Fprint(s.Err, "\r", text, "\x1b[K") }
+	}
+	failures := []failureRow{}
+	r, err := redrive.Run(ctx, s.Client, redrive.Options{
+		Source: source, To: to, Where: m.filter, Decode: m.decode, DryRun: s.DryRun,
+		Progress: func(r redrive.Result) { status(fmt.Sprintf("%d of %d offsets read", r.Done, r.Total)) },
+		Failed: func(f redrive.Failure) {
+			status("")
+			fmt.Fprintf(s.Err, "cannot return offset %d of partition %d: %s\n", f.Offset, f.Partition, escapeHidden(f.Err.Error()))
+			if len(failures) < maxFailureRows {
+				failures = append(failures, failureRow{f.Partition, f.Offset, f.Err.Error()})
+			}
+		},
+	})
+	status("")
+	for _, note := range r.Notes {
+		s.warn("%s", note)
+	}
+	if err != nil && r.Done == 0 {
+		return fmt.Errorf("cannot redrive topic %s at %s: %w", source, s.Server, err)
+	}
+	t := s.redriveTable(source, r)
+	t.values = s.markDryRun(map[string]any{"source": source, "group": r.Group, "returned": r.Returned,
+		"filtered": r.Filtered, "failed": r.Failed, "failures": failures, "complete": err == nil})
+	if err != nil {
+		t.footer += fmt.Sprintf("Stopped after %d of %d offsets. The same command continues.\n", r.Done, r.Total)
+	} else if r.Failed > 0 {
+		err = fmt.Errorf("%s cannot be returned: fix the cause and repeat the command, which skips what it has returned",
+			count(r.Failed, "record"))
+	}
+	return errors.Join(err, s.print(t))
+}
+
+func (s *Session) redriveTable(source string, r redrive.Result) table {
+	t, total := table{columns: []string{"TO", "RECORDS"}}, int64(0)
+	for _, topic := range slices.Sorted(maps.Keys(r.Returned)) {
+		total += r.Returned[topic]
+		t.rows = append(t.rows, []string{topic, strconv.FormatInt(r.Returned[topic], 10)})
+	}
+	t.title = fmt.Sprintf("%s: %s of topic %s %s", s.Server, count(total, "record"), source, s.did("returned"))
+	if r.Filtered > 0 {
+		t.title += fmt.Sprintf(", %d did not match", r.Filtered)
+	}
+	t.footer = fmt.Sprintf("\nProgress is kept in group %s.\n", r.Group)
+	if r.Earlier > 0 {
+		t.footer += fmt.Sprintf("Earlier runs handled %s.\n", count(r.Earlier, "offset"))
+	}
+	return t
+}
