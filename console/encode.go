@@ -19,7 +19,7 @@ import (
 const typedAsJSON = "schema"
 
 // schemaWait is how long a form waits for a schema registry that does not respond.
-var schemaWait = time.Second
+var schemaWait = 3 * time.Second
 
 // schemaChoice is the schema with which a form writes a key or a value.
 type schemaChoice struct {

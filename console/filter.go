@@ -75,6 +75,11 @@ func (c *decoder) mentions(ctx context.Context, r *kgo.Record, text string) bool
 	if c.asWritten(r, records.Value) && c.asWritten(r, records.Key) {
 		return false
 	}
+	if c.asWritten(r, records.Key) && !strings.HasPrefix(r.Topic, "__") { // the usual case needs no text for a page
+		if found, _ := c.codec.Decode(ctx, r, records.Value); found.JSON != nil {
+			return where.Contains(found.JSON, text)
+		}
+	}
 	key, value := c.decode(ctx, r, inSearch)
 	return where.ContainsString(key.Text, text) || where.ContainsString(value.Text, text) ||
 		where.ContainsString(value.Words, text)

@@ -123,6 +123,7 @@ func (b *browser) readList() {
 	b.seesMarkupAsText()
 	b.click(".copy:has(+ .json)")
 	b.sees("Copied")
+	b.eval(`document.querySelector(".open").scrollIntoView(); 0`)
 	b.everyLook("expanded")
 	b.eval(`navigator.clipboard.writeText = async text => { window.copied = text }; 0`)
 	b.click(".copy:has(+ .json)")
@@ -188,7 +189,10 @@ func (b *browser) register(subject, kind, schema string) {
 
 func (b *browser) produceByHand() {
 	const sample, value = "[data-part=value] [data-sample]", `document.querySelector("[name=value]").value`
-	b.visit("/topics/payments/produce")
+	b.until("the registry responds in time", func() bool {
+		b.visit("/topics/payments/produce")
+		return !b.shows("schema is unknown")
+	})
 	b.click(sample)
 	b.equals(value+`.includes("amount")`, "true")
 	b.fill("Produce the record", "key", "k", "headers", "by: "+markup)
