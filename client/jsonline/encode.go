@@ -41,8 +41,8 @@ func (p *Parser) encode(ctx context.Context, r *kgo.Record, part records.Part, d
 	}
 	ref, err := p.choose(ctx, r.Topic, part, d.Schema)
 	if isMissing := errors.Is(err, records.ErrNoSchema) || errors.Is(err, records.ErrNoRegistry); isMissing && !d.Encode {
-		// A user who has only specified a schema file for keys expects plain values.
-		if p.choice(part) == (Choice{}) && (part == records.Key || p.Codec.Registry == nil) {
+		// Values can be plain too if only keys have a schema file, or the line has only a decoded key.
+		if p.choice(part) == (Choice{}) && (part == records.Key || p.Codec.Registry == nil || form != "") {
 			return nil
 		}
 	}

@@ -127,6 +127,7 @@ func TestDecodedCopyKeepsBytes(t *testing.T) {
 		kgo.StringRecord("\x00\x00\x00\x00\x03\x00"), // Avro's null
 		kgo.StringRecord("\x00\x00\x00\x00\x04\x01\xff"),
 		kgo.StringRecord("\x00\x00\x00\x00\x09unknown"),
+		kgo.KeyStringRecord(payment, "plain"),
 	).FirstErr()
 	if err != nil {
 		t.Fatal(err)

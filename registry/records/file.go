@@ -25,7 +25,7 @@ type File struct {
 // LoadFile reads a .proto or .avsc file and its imports. The data does not say which message type it
 // has, so message is required if the file has several.
 func LoadFile(path, message string, importDirs []string) (*File, error) {
-	kind, text, imports, err := ReadImports(path, importDirs)
+	kind, text, imports, err := readImports(path, importDirs)
 	if err != nil {
 		return nil, err
 	}
@@ -46,10 +46,10 @@ func LoadFile(path, message string, importDirs []string) (*File, error) {
 // ErrSeveralMessages is the error of LoadFile if it needs a message type.
 var ErrSeveralMessages = errors.New("has several message types")
 
-// ReadImports returns the text of a .proto or .avsc file and the files that it needs, each after its
+// readImports returns the text of a .proto or .avsc file and the files that it needs, each after its
 // own imports. Protobuf imports are relative to one of importDirs, or to the importing file's
 // directory or one above it. Avro types are in the .avsc files of importDirs or of the file's directory.
-func ReadImports(path string, importDirs []string) (kind schema.Type, text string, imports []schema.Import, err error) {
+func readImports(path string, importDirs []string) (kind schema.Type, text string, imports []schema.Import, err error) {
 	for _, dir := range importDirs {
 		if _, err := os.ReadDir(dir); err != nil {
 			return "", "", nil, fmt.Errorf("cannot read the import directory: %w", err)
