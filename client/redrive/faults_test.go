@@ -20,6 +20,7 @@ func TestLostResponses(t *testing.T) {
 	for _, key := range []string{"AddPartitionsToTxn", "Produce", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn"} {
 		b.control.Inject(brokertest.Fault{Keys: []string{key}, LoseResponse: true})
 	}
+	b.control.Inject(brokertest.Fault{Keys: []string{"Produce"}, Error: "NOT_LEADER_OR_FOLLOWER"})
 	b.run(Options{}, "map[orders:600] failed=0 <nil>")
 	b.has("orders", want["orders"]...)
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strings"
 )
 
 // Version is a version of a subject.
@@ -38,6 +39,9 @@ const (
 // true, subjects whose versions are all deleted are there too.
 func (c *Client) ListSubjects(ctx context.Context, withDeleted bool) ([]Version, error) {
 	active, err := c.listLatest(ctx, url.Values{})
+	if IsNotFound(err) && !withDeleted {
+		return c.listEach(ctx)
+	}
 	if err != nil || !withDeleted {
 		return active, err
 	}
@@ -56,6 +60,25 @@ func (c *Client) ListSubjects(ctx context.Context, withDeleted bool) ([]Version,
 		}
 	}
 	return active, nil
+}
+
+// listEach is for registries without GET /schemas. It needs a request for each subject.
+func (c *Client) listEach(ctx context.Context) (all []Version, err error) {
+	var subjects []string
+	if err := c.get(ctx, "/subjects", &subjects); err != nil {
+		return nil, err
+	}
+	for _, subject := range subjects {
+		v, err := c.GetVersion(ctx, subject, "latest")
+		if IsUnknownSubject(err) {
+			continue // deleted in the meantime
+		} else if err != nil {
+			return nil, err
+		}
+		v.Text = ""
+		all = append(all, v)
+	}
+	return all, nil
 }
 
 // listLatest returns the latest version of each subject that a query selects, in all contexts.
@@ -142,11 +165,36 @@ func (c *Client) FindLatest(ctx context.Context, subject string) (*Version, erro
 
 // Explain returns why a schema cannot become the next version of a subject, or nothing if it can.
 func (c *Client) Explain(ctx context.Context, subject string, s Schema) ([]string, error) {
+	reasons, err := c.explainAt(ctx, subject, "", s)
+	if !IsNotFound(err) || IsUnknownSubject(err) {
+		return reasons, err
+	}
+	// Older registries compare with only one version at a time.
+	var numbers []int32
+	if err := c.get(ctx, subjectPath(subject)+"/versions", &numbers); err != nil {
+		return nil, err
+	}
+	level, _, err := c.Level(ctx, subject)
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(numbers)
+	for _, n := range slices.Backward(numbers) {
+		reasons, err = c.explainAt(ctx, subject, fmt.Sprint("/", n), s)
+		if err != nil || len(reasons) > 0 || !strings.HasSuffix(level, "_TRANSITIVE") {
+			break
+		}
+	}
+	return reasons, err
+}
+
+// explainAt compares with the version in a path such as /3, or for "" with those that the level selects.
+func (c *Client) explainAt(ctx context.Context, subject, versionPath string, s Schema) ([]string, error) {
 	var verdict struct {
 		Compatible bool     `json:"is_compatible"`
 		Messages   []string `json:"messages"`
 	}
-	path := "/compatibility" + subjectPath(subject) + "/versions?verbose=true"
+	path := "/compatibility" + subjectPath(subject) + "/versions" + versionPath + "?verbose=true"
 	if err := c.call(ctx, http.MethodPost, path, s, &verdict); err != nil {
 		return nil, err
 	}

@@ -67,11 +67,7 @@ func (s *Subjects) Register(ctx context.Context, n NewSchema) error {
 	}
 	id, err := s.registry.Register(ctx, n.Subject, loaded)
 	if refusal, ok := errors.AsType[*remote.Refusal](err); ok && refusal.Status == http.StatusConflict {
-		reasons, err := s.registry.Explain(ctx, n.Subject, loaded)
-		if err != nil || len(reasons) == 0 {
-			reasons = []string{refusal.Message}
-		}
-		return s.printIncompatible(n, reasons)
+		return s.printIncompatible(n, []string{refusal.Message})
 	} else if err != nil {
 		return n.failure("register", err)
 	}
@@ -92,7 +88,7 @@ func (s *Subjects) Check(ctx context.Context, n NewSchema) error {
 	isNew := remote.IsUnknownSubject(err)
 	reasons, err := s.registry.Explain(ctx, n.Subject, loaded)
 	switch {
-	case err != nil && !remote.IsUnknownSubject(err):
+	case err != nil && !(isNew && remote.IsUnknownSubject(err)):
 		return n.failure("check", err)
 	case len(reasons) > 0:
 		return s.printIncompatible(n, reasons)
