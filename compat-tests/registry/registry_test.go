@@ -52,12 +52,10 @@ func eachRegistry(t *testing.T, client string, run func(t *testing.T, c cluster)
 		run(t, c)
 	})
 	t.Run("with a token and a private CA", func(t *testing.T) {
-		issuer := compat.NewIssuer(t)
-		b := compat.StartSecured(t, append(issuer.Settings(), "schema.registry.listeners=https://127.0.0.1:0")...)
-		c := cluster{b.Broker, registryOf(t, b.Broker), true, b.Files, issuer.Token(t, "orders-app", time.Now().Add(time.Hour))}
+		c := startSecured(t)
 		c.createTopics(t, client)
 		run(t, c)
-		if !regexp.MustCompile(`administrative change.*principal=User:orders-app .*` + client + `-avro-value`).MatchString(b.Log()) {
+		if !regexp.MustCompile(`administrative change.*principal=User:orders-app .*` + client + `-avro-value`).MatchString(c.broker.Log()) {
 			t.Error("the audit trail does not attribute the schemas to the token's user")
 		}
 	})
@@ -67,6 +65,24 @@ func eachRegistry(t *testing.T, client string, run func(t *testing.T, c cluster)
 		c.createTopics(t, client)
 		run(t, c)
 	})
+}
+
+func startSecured(t *testing.T) cluster {
+	issuer := compat.NewIssuer(t)
+	b := compat.StartSecured(t, append(issuer.Settings(), "schema.registry.listeners=https://127.0.0.1:0")...)
+	return cluster{b.Broker, registryOf(t, b.Broker), true, b.Files, issuer.Token(t, "orders-app", time.Now().Add(time.Hour))}
+}
+
+func (c cluster) registryClient(t *testing.T) *sr.Client {
+	opts := []sr.ClientOpt{sr.URLs(c.url)}
+	if c.token != "" {
+		opts = append(opts, sr.BearerToken(c.token), sr.DialTLSConfig(c.files.Config(t, "")))
+	}
+	registry, err := sr.NewClient(opts...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return registry
 }
 
 // registryOf returns the URL of a broker's own registry.
@@ -203,14 +219,7 @@ var versions = map[string][3]sr.Schema{
 
 func TestFranz(t *testing.T) {
 	eachRegistry(t, "franz", func(t *testing.T, c cluster) {
-		opts := []sr.ClientOpt{sr.URLs(c.url)}
-		if c.token != "" {
-			opts = append(opts, sr.BearerToken(c.token), sr.DialTLSConfig(c.files.Config(t, "")))
-		}
-		registry, err := sr.NewClient(opts...)
-		if err != nil {
-			t.Fatal(err)
-		}
+		registry := c.registryClient(t)
 		client, err := kgo.NewClient(kgo.SeedBrokers(c.broker.Addr), kgo.ConsumeTopics("franz-avro", "franz-json", "franz-protobuf"))
 		if err != nil {
 			t.Fatal(err)
