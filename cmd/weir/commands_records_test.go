@@ -150,7 +150,7 @@ func TestDecodedCopyKeepsBytes(t *testing.T) {
 func TestProduceByHand(t *testing.T) {
 	s := newRecordShell(t)
 	s.ok("{\n  \"amount\": 12.50\n}\n", "produce payments --encode")
-	s.ok(`{"amount": "12.50"}`, "produce payments --readable --key anna -H a=1,2 --header b=")
+	s.ok(`{"note": null, "amount": "12.50"}`, "produce payments --readable --key anna -H a=1,2 --header b=")
 	s.equal(s.ok("", "consume payments --keys"), "\t"+payment+"\nanna\t"+payment)
 	if got := s.dump("payments"); !strings.HasSuffix(got, `"headers":{"a":"1,2","b":""}}`) {
 		t.Errorf("got %s", got)
