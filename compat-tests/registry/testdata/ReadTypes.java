@@ -20,6 +20,8 @@ import org.apache.kafka.common.TopicPartition;
 /** Does what read_types.py does, with Confluent's serializers for Java. */
 public class ReadTypes {
   public static void main(String[] args) throws Exception {
+    var out = System.out;
+    System.setOut(System.err); // the libraries may log there
     String confluent = "io.confluent.kafka.serializers.";
     String format =
         Map.of("avro", "KafkaAvro", "protobuf", "protobuf.KafkaProtobuf", "json", "json.KafkaJsonSchema").get(args[2]);
@@ -46,7 +48,7 @@ public class ReadTypes {
       consumer.assign(List.of(new TopicPartition(args[3], 0)));
       for (String location : List.of("Prefix", "Header")) {
         Object value = consumer.poll(Duration.ofMinutes(1)).iterator().next().value();
-        fields(value).forEach(field -> System.out.println(describe(field)));
+        fields(value).forEach(field -> out.println(describe(field)));
         config.put("value.schema.id.serializer", confluent + "schema.id." + location + "SchemaIdSerializer");
         try (var producer = new KafkaProducer<String, Object>(config)) {
           producer.send(new ProducerRecord<>(args[3], value)).get();
