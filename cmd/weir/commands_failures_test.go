@@ -58,6 +58,7 @@ var everydayCommands = []everydayCommand{
 	{"topics empty X --dry-run", kmsg.ListOffsets, failOffline, needs("Delete on topic X")},
 	{"topics delete X", kmsg.DeleteTopics, outcome{0, "an unknown number of records"}, needs("Delete on topic X")},
 	{"topics delete X --dry-run", kmsg.ListOffsets, outcome{0, "an unknown number"}, needs("Delete on topic X")},
+	{"topics redrive X --dry-run", kmsg.Fetch, failOffline, needs("Read on topic X")},
 	{"configs X", kmsg.DescribeConfigs, unaffected, needs("DescribeConfigs on topic X")},
 	{"configs X retention.ms=7d", kmsg.IncrementalAlterConfigs, unaffected, needs("AlterConfigs on topic X")},
 	{"configs X retention.ms= --dry-run", kmsg.IncrementalAlterConfigs, unaffected, needs("AlterConfigs on topic X")},
@@ -70,6 +71,7 @@ var everydayCommands = []everydayCommand{
 	{"groups reset X --to end --dry-run", kmsg.ListOffsets, failOffline, needs("Read on group X and on topic X")},
 	{"groups delete X", kmsg.DeleteGroups, unaffected, needs("Delete on group X")},
 	{"groups delete X --dry-run", kmsg.ListGroups, unaffected, needs("Delete on group X")},
+	{"groups delete X --topic X", kmsg.OffsetDelete, unaffected, needs("Read on topic X")},
 	{"users", kmsg.DescribeUserSCRAMCredentials, unaffected, needs("Describe on the cluster")},
 	{"users add X-new", kmsg.AlterUserSCRAMCredentials, unaffected, needs("Describe on the cluster")},
 	{"users set-password X", kmsg.AlterUserSCRAMCredentials, unaffected, needs("Describe on the cluster")},
@@ -175,7 +177,7 @@ func TestEverydayCommandsAreCovered(t *testing.T) {
 		}
 	}
 	for _, c := range rootCommand(process{}).Commands() {
-		if c.GroupID == shortGroup.ID {
+		if c.GroupID == shortGroup.ID && c.Name() != "schemas" { // uses no broker; TestSchemasCommand has its failures
 			check(c)
 		}
 	}

@@ -132,4 +132,18 @@ func TestSchemasCommand(t *testing.T) {
 			t.Errorf("%s: exit code %d, want %d and %q:\n%s%s", c.line, code, c.code, c.want, out, errs)
 		}
 	}
+	denying := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"error_code":40301,"message":"denied"}`, http.StatusForbidden)
+	}))
+	defer denying.Close()
+	for registry, want := range map[string]string{url: "cannot write the output", denying.URL: "denied",
+		"http://" + refusingAddress(t): "does not respond"} {
+		for _, line := range []string{"", "orders", "check orders bad.avsc", "register orders v1.avsc"} {
+			var errs strings.Builder
+			code := run(strings.Fields("schemas "+line+" --schema-registry "+registry), process{out: fullDisk{}, err: &errs})
+			if code != 1 || !strings.Contains(errs.String(), want) {
+				t.Errorf("%s: exit code %d, want 1 and %q: %s", line, code, want, errs.String())
+			}
+		}
+	}
 }

@@ -82,7 +82,9 @@ func createTopicCommand(f *shortFlags) *cobra.Command {
 	c.Flags().Int32VarP(&t.Partitions, "partition", "p", -1, "the same as --partitions")
 	c.Flags().Lookup("partition").Hidden = true
 	c.Flags().Int16Var(&t.Replicas, "replication-factor", -1, "the same as --replicas")
-	c.Flags().Int16VarP(&t.Replicas, "replicas", "r", -1, "the replication factor; -1 for the cluster's default")
+	c.Flags().Int16Var(&t.Replicas, "replicas", -1, "the replication factor, also as -r; -1 for the cluster's default")
+	c.Flags().Int16VarP(&t.Replicas, "replication", "r", -1, "the same as --replicas")
+	c.Flags().Lookup("replication").Hidden = true
 	c.Flags().StringArrayVar(&settings, "set", nil, "a topic config as `name=value`; can be repeated")
 	c.Flags().Var(c.Flag("set").Value, "config", "the same as --set `name=value`")
 	c.Flags().BoolVar(&t.IfNotExists, "if-not-exists", false, "succeed without a change if the topic exists")
