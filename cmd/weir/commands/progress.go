@@ -58,11 +58,3 @@ func (p *progress) clear() {
 		fmt.Fprint(p.out, "\r\x1b[K")
 	}
 }
-
-// end removes the line, and returns the number of records.
-func (p *progress) end() int64 {
-	p.clear()
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.records
-}
