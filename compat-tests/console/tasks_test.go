@@ -138,6 +138,9 @@ func (b *browser) readList() {
 func (b *browser) returnDeadLetters() {
 	b.visit("/topics/orders.DLT?where=" + url.QueryEscape("total > 20"))
 	b.click(`a[href*="/redrive"]`)
+	b.sees("Begin with a dry run")
+	b.eval(`{ const [check, , stop] = document.querySelectorAll("#redrive button"); check.click(); stop.click(); 0 }`)
+	b.sees("Interrupted. Nothing was written.")
 	b.fill("Dry run")
 	b.sees("Would return 3 records to orders.")
 	const locked = `document.querySelector("[value=return]").disabled`
