@@ -118,3 +118,46 @@ func TestPermissions(t *testing.T) {
 	allow("ANONYMOUS", kadm.NewACLs().Topics("orders"), kadm.OpRead)
 	b.has("orders", want["orders"]...)
 }
+
+// Each transaction runs out of time after one batch.
+func TestSlowBrokers(t *testing.T) {
+	b := start(t)
+	b.create("small", 1, "max.message.bytes=100")
+	b.write(from("small", 0, "a"), from("orders", 1, "b"), from("small", 0, "the quick brown fox jumps over a lazy dog"),
+		from("later", 0, "c"), from("orders", 0, "d"), from("small", 0, "e"))
+	ctx, cancel := context.WithCancel(t.Context())
+	r, err := Run(ctx, b.client, Options{Source: "dead", sendTime: -1, Progress: func(Result) { cancel() }})
+	if !errors.Is(err, context.Canceled) || r.Done != 1 {
+		t.Fatalf("%+v, %v", r, err)
+	}
+	b.run(Options{sendTime: -1}, "failed=2 <nil>", "2: topic small rejected")
+	b.create("later", 1)
+	b.run(Options{}, "map[later:1] failed=1 <nil>")
+	b.has("small", "0:a", "0:e")
+	b.has("orders", "0:d", "1:b")
+}
+
+func TestMaskedAndEncryptedRecords(t *testing.T) {
+	b := start(t)
+	b.create("other", 1)
+	const secret, origin = "\xeeWE\x01...", "__connect.errors.topic=orders"
+	masked, sealed := dead("", "weir-mask=x"), dead(secret)
+	masked.Topic, sealed.Topic = "orders", "orders"
+	b.write(masked, sealed)
+	b.write(dead("", origin, "weir-mask=x"), dead(secret, origin), dead("", origin, "card="+secret))
+	for _, offset := range []string{"0", "1"} {
+		b.write(dead("", sharePrefix+"topic=orders", sharePrefix+"partition=0", sharePrefix+"offset="+offset))
+	}
+	b.run(Options{To: "other"}, "map[] failed=5 <nil>", "0: the proxy's mask", "1: it is encrypted")
+	b.run(Options{Where: b.where("id = 1")}, "map[] failed=5 <nil>")
+	b.run(Options{}, "map[orders:1] failed=4 <nil>") // an original stays readable in its own topic
+}
+
+// This is the advice of docs/dead-letters.md, for a record that has passed a retry topic.
+func TestExcludingReturnedRecords(t *testing.T) {
+	b := start(t)
+	b.write(dead("a", "kafka_dlt-original-topic=orders", "kafka_dlt-original-topic=orders-retry"), dead("b"))
+	b.run(Options{}, "map[orders:1] failed=1 <nil>\n[]")
+	b.run(Options{To: "orders", DryRun: true}, "map[orders:2]", "sent twice")
+	b.run(Options{To: "orders", Where: b.where("@headers.kafka_dlt-original-topic != orders")}, "map[orders:1] failed=0")
+}

@@ -1,6 +1,7 @@
 package redrive
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -9,7 +10,7 @@ import (
 	"weir/client"
 )
 
-// A transaction is small enough to find all its rejected records within transactionTimeout.
+// Limits of a transaction.
 const (
 	maxLetters = 500
 	maxBytes   = 900_000
@@ -20,6 +21,7 @@ type letter struct {
 	offset int64
 	out    *kgo.Record
 	err    error
+	isSent bool
 }
 
 // partition is the work on one partition of the source.
@@ -34,7 +36,7 @@ type partition struct {
 	todo    pending
 
 	bytes int   // of letters
-	left  int64 // offsets in todo at the last flush
+	left  int64 // offsets in letters and todo at the last report
 }
 
 // redrive commits at least once, which postpones the expiry of the progress.
@@ -96,43 +98,71 @@ func (p *partition) take(ctx context.Context, dead *kgo.Record) error {
 	return nil
 }
 
-// flush commits the letters with the progress, and then reports them.
+// flush commits the letters with the progress, and then reports them. That takes several
+// transactions if the brokers are slow.
 func (p *partition) flush(ctx context.Context) error {
-	if !p.DryRun {
-		ctx := context.WithoutCancel(ctx)
-		if err := p.commit(ctx); err != nil {
-			return p.producer.abort(ctx, err)
+	for {
+		if !p.DryRun {
+			ctx := context.WithoutCancel(ctx)
+			if err := p.commit(ctx); err != nil {
+				return p.producer.abort(ctx, err)
+			}
+		}
+		if p.countReturned(); !slices.ContainsFunc(p.letters, func(l letter) bool { return l.err == nil }) {
+			break
+		}
+		if p.report(); ctx.Err() != nil {
+			return ctx.Err()
 		}
 	}
 	for _, l := range p.letters {
-		if l.err == nil {
-			p.result.Returned[l.out.Topic]++
-		} else if p.result.Failed++; p.Failed != nil {
+		if p.result.Failed++; p.Failed != nil {
 			p.Failed(Failure{p.id, l.offset, l.err})
 		}
 	}
-	left := p.todo.countBefore(p.end)
-	p.result.Done += p.left - left
-	p.letters, p.bytes, p.left = nil, 0, left
-	if p.Progress != nil {
-		p.Progress(p.result)
-	}
+	p.failed, p.letters, p.bytes = appendUnsent(p.failed, p.letters), nil, 0
+	p.report()
 	return nil
 }
 
-func (p *partition) commit(ctx context.Context) error {
-	if err := p.producer.send(ctx, p.letters); err != nil {
-		return err
-	}
+// countReturned moves the committed letters to the result.
+func (p *partition) countReturned() {
+	rest := p.letters[:0]
 	for _, l := range p.letters {
-		switch last := len(p.failed) - 1; {
-		case l.err == nil:
-		case last >= 0 && p.failed[last].To == l.offset:
-			p.failed[last].To++
-		default:
-			p.failed = append(p.failed, client.Range{From: l.offset, To: l.offset + 1})
+		if l.isSent || p.DryRun && l.err == nil {
+			p.result.Returned[l.out.Topic]++
+		} else {
+			rest = append(rest, l)
 		}
 	}
-	all := slices.Concat(p.failed, p.todo)
+	p.letters = rest
+}
+
+func (p *partition) report() {
+	left := p.todo.countBefore(p.end) + int64(len(p.letters))
+	p.result.Done += p.left - left
+	if p.left = left; p.Progress != nil {
+		p.Progress(p.result)
+	}
+}
+
+func (p *partition) commit(ctx context.Context) error {
+	if err := p.producer.send(ctx, p.letters, cmp.Or(p.sendTime, sendTime)); err != nil {
+		return err
+	}
+	all := append(appendUnsent(slices.Clone(p.failed), p.letters), p.todo...)
 	return p.producer.commit(ctx, client.TopicPartition{Topic: p.Source, Partition: p.id}, all.next(), all.encode(p.source.ID))
+}
+
+func appendUnsent(to pending, letters []letter) pending {
+	for _, l := range letters {
+		switch last := len(to) - 1; {
+		case l.isSent:
+		case last >= 0 && to[last].To == l.offset:
+			to[last].To++
+		default:
+			to = append(to, client.Range{From: l.offset, To: l.offset + 1})
+		}
+	}
+	return to
 }

@@ -22,6 +22,9 @@ import (
 const (
 	// transactionTimeout is how long a killed run can block read_committed consumers.
 	transactionTimeout = time.Minute
+	// sendTime is how long a transaction starts new batches. On a slow link, many partitions or rejected
+	// records would exceed transactionTimeout, and each run would leave the same aborted records.
+	sendTime = 10 * time.Second
 	// retryTimeout limits the attempts of one request.
 	retryTimeout = 30 * time.Second
 	abortTimeout = 5 * time.Second
@@ -36,6 +39,7 @@ type producer struct {
 	epoch     int16
 	sequences map[client.TopicPartition]int32
 	leaders   map[client.TopicPartition]int32
+	sendUntil time.Time
 }
 
 // newProducer fences earlier runs, and completes or aborts their transaction.
@@ -93,7 +97,9 @@ func call[R kmsg.Response](ctx context.Context, kafka *kgo.Client, req kmsg.Requ
 }
 
 // send adds the letters without an error to the transaction, and sets the errors of rejected ones.
-func (p *producer) send(ctx context.Context, letters []letter) error {
+// It stops after the limit, but not before it has handled a letter.
+func (p *producer) send(ctx context.Context, letters []letter, limit time.Duration) error {
+	p.sendUntil = time.Now().Add(limit)
 	batches := map[client.TopicPartition][]*letter{}
 	for i := range letters {
 		if l := &letters[i]; l.err == nil {
@@ -102,21 +108,40 @@ func (p *producer) send(ctx context.Context, letters []letter) error {
 		}
 	}
 	// All partitions are added first, so that an error here leaves no aborted records.
-	for to := range batches {
-		req := &kmsg.AddPartitionsToTxnRequest{TransactionalID: p.name, ProducerID: p.id, ProducerEpoch: p.epoch,
-			Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: to.Topic, Partitions: []int32{to.Partition}}}}
-		if err := call(ctx, p.kafka, req, func(r *kmsg.AddPartitionsToTxnResponse) int16 {
-			if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != 1 {
-				return kerr.UnknownServerError.Code
-			}
-			return r.Topics[0].Partitions[0].ErrorCode
-		}); err != nil {
-			return fmt.Errorf("cannot write to topic %s: %w", to.Topic, denied(err, "Write on topic "+to.Topic))
-		}
+	if err := p.addPartitions(ctx, batches); err != nil {
+		return err
 	}
 	for to, batch := range batches {
 		if err := p.sendBatch(ctx, to, batch); err != nil {
 			return fmt.Errorf("cannot write to partition %d of topic %s: %w", to.Partition, to.Topic, err)
+		}
+		if time.Now().After(p.sendUntil) {
+			break
+		}
+	}
+	return nil
+}
+
+func (p *producer) addPartitions(ctx context.Context, batches map[client.TopicPartition][]*letter) error {
+	topics := map[string][]int32{}
+	for to := range batches {
+		topics[to.Topic] = append(topics[to.Topic], to.Partition)
+	}
+	for topic, partitions := range topics {
+		req := &kmsg.AddPartitionsToTxnRequest{TransactionalID: p.name, ProducerID: p.id, ProducerEpoch: p.epoch,
+			Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: topic, Partitions: partitions}}}
+		if err := call(ctx, p.kafka, req, func(r *kmsg.AddPartitionsToTxnResponse) (code int16) {
+			if len(r.Topics) != 1 || len(r.Topics[0].Partitions) != len(partitions) {
+				return kerr.UnknownServerError.Code
+			}
+			for _, result := range r.Topics[0].Partitions {
+				if code == 0 || code == kerr.OperationNotAttempted.Code {
+					code = cmp.Or(result.ErrorCode, code)
+				}
+			}
+			return code
+		}); err != nil {
+			return fmt.Errorf("cannot write to topic %s: %w", topic, denied(err, "Write on topic "+topic))
 		}
 	}
 	return nil
@@ -145,6 +170,9 @@ func (p *producer) sendBatch(ctx context.Context, to client.TopicPartition, batc
 		return err
 	case rejection == nil:
 		p.sequences[to] = (p.sequences[to] + int32(len(batch))) & math.MaxInt32
+		for _, l := range batch {
+			l.isSent = true
+		}
 		return nil
 	case len(batch) == 1 || client.Is(rejection, protocol.NotEnoughReplicas):
 		for _, l := range batch {
@@ -152,7 +180,7 @@ func (p *producer) sendBatch(ctx context.Context, to client.TopicPartition, batc
 		}
 		return nil
 	}
-	if err := p.sendBatch(ctx, to, batch[:len(batch)/2]); err != nil {
+	if err := p.sendBatch(ctx, to, batch[:len(batch)/2]); err != nil || time.Now().After(p.sendUntil) {
 		return err
 	}
 	return p.sendBatch(ctx, to, batch[len(batch)/2:])

@@ -30,6 +30,8 @@ type Options struct {
 	Failed func(Failure)
 	// Progress gets the result so far after each transaction. It must not retain Returned.
 	Progress func(Result)
+
+	sendTime time.Duration // replaces the constant in tests
 }
 
 // Failure is a dead letter that was not returned. The next run retries it.
@@ -99,7 +101,24 @@ func (r *run) run(ctx context.Context) (err error) {
 		r.note("Topic %s may keep records longer than the progress, which expires after offsets.retention.minutes "+
 			"(7 days by default) without a run. A run after that sends them again.", r.Source)
 	}
+	if len(r.result.Returned) > 0 && r.result.Earlier == 0 && err == nil {
+		r.noteOtherRuns(ctx)
+	}
 	return err
+}
+
+// noteOtherRuns warns of duplicates, as far as the groups can be listed.
+func (r *run) noteOtherRuns(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, leaderWait)
+	defer cancel()
+	groups, err := r.client.ListGroups(ctx, nil, nil)
+	own := r.result.Group
+	prefix := own[:strings.LastIndexByte(own, '-')+1]
+	if err == nil && slices.ContainsFunc(groups, func(g client.Group) bool {
+		return g.ID != own && len(g.ID) == len(own) && strings.HasPrefix(g.ID, prefix)
+	}) {
+		r.note("Topic %s was also redriven with another filter or destination. Records that both select are sent twice.", r.Source)
+	}
 }
 
 // check finds the errors that would affect all records.
@@ -173,7 +192,13 @@ func (o *Options) fetch(ctx context.Context, reader *client.Reader, partition in
 
 // prepare returns the record to send for a dead letter, or nil if it does not match the filter.
 func (r *run) prepare(ctx context.Context, dead *kgo.Record) (*kgo.Record, error) {
+	if isMasked(dead) {
+		return nil, errMasked
+	}
 	from := originOf(dead.Headers)
+	if from.writer != shareGroup && isEncrypted(dead) {
+		return nil, errEncrypted
+	}
 	needsOriginal := from.writer == shareGroup && slices.ContainsFunc(r.Where.Paths(), func(p *where.Path) bool {
 		return !strings.HasPrefix(p.String(), "@headers."+sharePrefix)
 	})
@@ -187,8 +212,13 @@ func (r *run) prepare(ctx context.Context, dead *kgo.Record) (*kgo.Record, error
 		return out, r.route(ctx, out, from)
 	}
 	out, isCopy, err := r.originals.restore(ctx, dead, from)
-	if err != nil {
+	switch {
+	case err != nil:
 		return nil, err
+	case isMasked(&out):
+		return nil, errMasked
+	case isEncrypted(&out) && (r.Where.UsesValue() || r.To != "" && r.To != from.topic):
+		return nil, errEncrypted
 	}
 	if needsOriginal {
 		whole := *dead

@@ -1,8 +1,11 @@
 package where
 
-import "strings"
+import (
+	"strings"
+	"time"
+)
 
-// condition compares a field with a text or a number.
+// condition compares a field with a text, a number or a time.
 type condition struct {
 	path     *Path
 	operator string
@@ -10,6 +13,9 @@ type condition struct {
 	isQuoted bool
 	isNumber bool
 	number   number
+
+	isInstant bool
+	instant   time.Time
 }
 
 // scalar is the type of a field that can be compared.
@@ -42,6 +48,9 @@ func (c *condition) isMetBy(text string, kind scalar) bool {
 
 // equals takes the string "12.50" for the number 12.5, but identifiers such as "007" and "1e3" for text.
 func (c *condition) equals(text string, kind scalar) bool {
+	if order, ok := c.orderInTime(text); ok && !c.isQuoted {
+		return order == 0
+	}
 	if text == c.value || !c.isNumber {
 		return text == c.value
 	}
@@ -52,6 +61,9 @@ func (c *condition) equals(text string, kind scalar) bool {
 // order compares a field with the condition's value, if they are comparable. Neither null nor "n/a"
 // is greater than 250, but "2026-05-01" is greater than 2026.
 func (c *condition) order(text string, kind scalar) (order int, ok bool) {
+	if order, ok := c.orderInTime(text); ok {
+		return order, true
+	}
 	if c.isNumber {
 		if n, ok := parseNumber(text); ok {
 			return n.compare(&c.number), true

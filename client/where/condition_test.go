@@ -141,3 +141,16 @@ func TestSpellingHint(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestTimes(t *testing.T) {
+	r := Record{Value: []byte(`{"at":"2026-05-01T12:30:00.5Z","local":"2026-05-01T12:30:00.5"}`)}
+	for text, want := range map[string]bool{
+		"at >= 2026-05-01T12:30:00Z": true, `at < "2026-05-01T12:30:00.55Z"`: true, "at < 2026-05-01T14:00:00+02:00": false,
+		"at = 2026-05-01T12:30:00.500Z": true, `at = "2026-05-01T12:30:00.500Z"`: false, "at >= 2026-05-01": true,
+		"local > 2026-05-01T12:00:00Z": true,
+	} {
+		if got := mustParse(t, text).Match(r); got != want {
+			t.Errorf("%s: %v", text, got)
+		}
+	}
+}

@@ -34,6 +34,7 @@ func (f *Filter) add(c condition) {
 		c.value = strings.ToLower(c.value)
 	} else {
 		c.number, c.isNumber = parseNumber(c.value)
+		c.instant, c.isInstant = parseInstant(c.value)
 	}
 	last := len(f.anyOf) - 1
 	f.anyOf[last] = append(f.anyOf[last], c)

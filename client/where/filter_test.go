@@ -47,6 +47,7 @@ var sampleMatches = map[string]bool{
 	`"a=b" = 8`: true, "['a=b'] = 8": true, "@timestamp = 9": true, "$.@key = 10": true,
 	"@key.shop = 7": true, "@key.shop = 8": false, "@key ~ shop": true, "@key = 10": false,
 	"@headers.type = paid": true, "@headers.type = sent": true, "@headers.type = other": false,
+	"@headers.type != paid": false, "@headers.type != sent": false, "@headers.type != x": true,
 	"@headers.a.b > 9": true, "@headers['a.b'] = 12": true, "@headers.nil = null": true, "@headers.JSON.x = 1": true,
 	"@headers.quoted = Köln": true, "@headers.no != 1": true, "@headers.no = null": false, "@headers.* = other": true,
 	"n = 5": true, "n != 5": false, "n.value = 5": true, "n.@type = long": true, "pay.last = 42": true,

@@ -81,7 +81,8 @@ func (w *walker) bytes(data []byte, steps []fieldpath.Step) bool {
 	return w.scalar(asString(data), aString)
 }
 
-// headers walks all headers that have the best matching name.
+// headers walks all headers that have the best matching name. All of them must meet !=, so that it
+// excludes the records that = selects.
 func (w *walker) headers(all []kgo.RecordHeader, steps []fieldpath.Step) bool {
 	var best nameMatch
 	for _, h := range all {
@@ -95,6 +96,7 @@ func (w *walker) headers(all []kgo.RecordHeader, steps []fieldpath.Step) bool {
 	} else if best.steps == 0 {
 		return w.missing()
 	}
+	needsAll := w.condition != nil && w.condition.operator == "!=" && len(steps) == best.steps
 	for _, h := range all {
 		if !isAny && matchName(h.Key, steps) != best {
 			continue
@@ -102,11 +104,11 @@ func (w *walker) headers(all []kgo.RecordHeader, steps []fieldpath.Step) bool {
 		if !best.isExact {
 			w.path.noteSpelling(steps, best.steps, h.Key)
 		}
-		if w.bytes(h.Value, steps[best.steps:]) {
-			return true
+		if met := w.bytes(h.Value, steps[best.steps:]); met != needsAll {
+			return met
 		}
 	}
-	return !w.reached && w.missing()
+	return needsAll || !w.reached && w.missing()
 }
 
 func (w *walker) value(v jsonText, steps []fieldpath.Step, depth int) bool {
