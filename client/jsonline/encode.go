@@ -33,7 +33,8 @@ func (p *Parser) EncodeText(ctx context.Context, r *kgo.Record, part records.Par
 }
 
 func (p *Parser) encode(ctx context.Context, r *kgo.Record, part records.Part, d recordjson.Data, form string) error {
-	if d.JSON == nil || !d.Encode && !p.EncodeAll {
+	// As in fixtures, a line's form also applies to a key that is an object.
+	if d.JSON == nil || !d.Encode && !p.EncodeAll && (form == "" || d.JSON[0] != '{') {
 		return nil
 	}
 	if !d.Encode && (d.Verbatim || d.Bytes != nil && d.JSON[0] == '"' && (records.Codec{}).Has(r, part)) {
@@ -146,6 +147,13 @@ func (p *Parser) checkMessage(ctx context.Context, topic string, part records.Pa
 func (p *Parser) applyDecoded(ctx context.Context, r *kgo.Record, line *recordjson.Record) error {
 	original := r.Value
 	err := recordjson.CheckText(line.Decoded)
+	if line.Edited && !line.Forced {
+		shown, _ := p.Codec.Decode(ctx, r, records.Value) // Edit reports the error
+		if number := recordjson.FindRounded(shown.JSON, line.Decoded); number != "" {
+			return fmt.Errorf(`"decoded" has a rounded copy of %.80s, as jq 1.6 and JavaScript write it: restore the number, `+
+				`remove "decoded" to keep the value, or set "decodedSum": %q to replace it`, number, recordjson.ForcedSum)
+		}
+	}
 	if err == nil {
 		err = p.Codec.Edit(ctx, r, records.Value, line.Decoded)
 	}

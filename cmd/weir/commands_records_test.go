@@ -18,6 +18,7 @@ import (
 
 	"weir/broker/brokertest"
 	"weir/client/jsonline"
+	"weir/internal/recordjson"
 	"weir/internal/testwait"
 )
 
@@ -166,6 +167,7 @@ func TestProduceByHand(t *testing.T) {
 	for line, want := range map[string]string{
 		"produce e --subject events --message Lost":             "shop.OrderCancelled",
 		"produce e --subject events --key 1 --key-subject none": "no schema for subject none",
+		"produce e --key anna --key-subject raw-value":          "needs quotation marks",
 		"produce e --key=": "must not be empty", "produce e --header a": "must be name=value",
 		"produce e --key a --json": "[json key]", "produce e --schema-id-in body": "prefix or header",
 		"consume e --where=": "must not be empty", "consume e --where a=1 --where b=1": "only once",
@@ -203,6 +205,27 @@ func TestEditedDownload(t *testing.T) {
 	s.expect(1, "differs from the value", unsummed, "produce t --json --encode")
 	s.expect(0, "are ignored", unsummed, "produce other --json")
 	s.equal(s.ok("", "consume t --readable"), `{"note":null,"amount":12.50}`+"\n"+`{"note":null,"amount":7.00}`)
+}
+
+// jq 1.6 and JavaScript rewrite the numbers of lines that they only select.
+func TestDownloadThroughFloats(t *testing.T) {
+	s := newRecordShell(t)
+	download := func(value, decoded, old, edited string) string {
+		line, err := jsonline.AppendDownload(nil, kgo.StringRecord(value), []byte(decoded))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strings.Replace(string(line), old, edited, 1)
+	}
+	s.ok(download(payment, `{"note":null,"amount":12.50}`, "12.50", "12.5"), "produce plain --json")
+	const order = `{"order_id":1790000000000005001}`
+	s.ok(order, "produce e --subject events --message OrderPlaced")
+	value := s.ok("", "consume e")
+	rounded := download(value, order, "5001}", "5000}")
+	s.expect(1, "rounded copy of 1790000000000005001", rounded, "produce t --json --encode")
+	s.ok(strings.Replace(rounded, recordjson.Checksum([]byte(order)), "edited", 1), "produce t --json --encode")
+	s.ok(download(value, order, "5001}", "5002}"), "produce t --json --encode")
+	s.equal(s.ok("", "consume t --readable"), `{"order_id":1790000000000005000}`+"\n"+`{"order_id":1790000000000005002}`)
 }
 
 func TestConsumeWhereAndUntil(t *testing.T) {

@@ -33,6 +33,7 @@ type Record struct {
 	// unedited. Edited is false if there is no checksum.
 	Decoded json.RawMessage
 	Edited  bool
+	Forced  bool // see ForcedSum
 }
 
 // Data is a key or a value.

@@ -1,10 +1,7 @@
 package recordjson
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
-	"hash/fnv"
 	"slices"
 )
 
@@ -33,7 +30,7 @@ func (l *line) addSchemas(r *Record) error {
 	}
 	r.Value.Verbatim = l.Decoded != nil
 	if l.Decoded != nil && l.DecodedSum != Checksum(l.Decoded) {
-		r.Decoded, r.Edited = l.Decoded, l.DecodedSum != ""
+		r.Decoded, r.Edited, r.Forced = l.Decoded, l.DecodedSum != "", l.DecodedSum == ForcedSum
 	}
 	err := r.Value.setSchema("value", Schema{l.ValueSchema, l.ValueSchemaGUID, l.ValueMessage, l.ValueSchemaIn})
 	if l.Form != "" && r.Value.JSON != nil {
@@ -56,16 +53,4 @@ func (d *Data) setSchema(field string, s Schema) error {
 	}
 	d.Schema, d.Encode = s, d.JSON != nil && s != Schema{}
 	return nil
-}
-
-// Checksum returns the field decodedSum of a download, which reveals edits without a registry. It
-// does not depend on white space, escapes and the order of members.
-func Checksum(text []byte) string {
-	d, sum := json.NewDecoder(bytes.NewReader(text)), fnv.New64a()
-	d.UseNumber()
-	var value any
-	if d.Decode(&value) != nil || json.NewEncoder(sum).Encode(value) != nil {
-		return "invalid"
-	}
-	return fmt.Sprintf("%016x", sum.Sum64())
 }

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -74,6 +75,9 @@ func (in *input) parse(ctx context.Context, n *numbered) error {
 		}
 	}
 	if err := in.parser.EncodeText(ctx, r, records.Key); err != nil {
+		if _, ok := errors.AsType[*records.Mismatch](err); ok && !json.Valid(r.Key) {
+			return fmt.Errorf(`%w. A key with a schema is JSON, so a string needs quotation marks: '"anna"'`, err)
+		}
 		return in.advise(err)
 	}
 	return in.advise(in.parser.EncodeText(ctx, r, records.Value))
