@@ -3,6 +3,7 @@ package redrive
 import (
 	"context"
 	"errors"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -160,4 +161,15 @@ func TestExcludingReturnedRecords(t *testing.T) {
 	b.run(Options{}, "map[orders:1] failed=1 <nil>\n[]")
 	b.run(Options{To: "orders", DryRun: true}, "map[orders:2]", "sent twice")
 	b.run(Options{To: "orders", Where: b.where("@headers.kafka_dlt-original-topic != orders")}, "map[orders:1] failed=0")
+}
+
+func TestLargeBatchesAreSplit(t *testing.T) {
+	b := start(t)
+	large := strings.Repeat("x", maxBatchBytes)
+	b.write(from("orders", 0, "a"+large), from("orders", 0, "b"+large))
+	transactions := 0
+	b.run(Options{sendTime: -1, Progress: func(Result) { transactions++ }}, "map[orders:2] failed=0 <nil>")
+	if b.has("orders", "0:axxxxxxxxx", "0:bxxxxxxxxx"); transactions != 2 {
+		t.Errorf("%d transactions", transactions)
+	}
 }

@@ -90,12 +90,17 @@ func (p *partition) take(ctx context.Context, dead *kgo.Record) error {
 		p.result.Filtered++
 	default:
 		p.letters = append(p.letters, letter{offset: dead.Offset, out: out})
-		p.bytes += len(out.Key) + len(out.Value)
-		for _, h := range out.Headers {
-			p.bytes += len(h.Key) + len(h.Value)
-		}
+		p.bytes += sizeOf(out)
 	}
 	return nil
+}
+
+func sizeOf(r *kgo.Record) int {
+	n := len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		n += len(h.Key) + len(h.Value)
+	}
+	return n
 }
 
 // flush commits the letters with the progress, and then reports them. That takes several

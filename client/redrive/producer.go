@@ -28,6 +28,8 @@ const (
 	// retryTimeout limits the attempts of one request.
 	retryTimeout = 30 * time.Second
 	abortTimeout = 5 * time.Second
+	// maxBatchBytes lets a request cross a slow link within its timeout.
+	maxBatchBytes = 128 << 10
 )
 
 // producer writes transactions with a single producer epoch.
@@ -149,6 +151,13 @@ func (p *producer) addPartitions(ctx context.Context, batches map[client.TopicPa
 
 // sendBatch splits a rejected batch until it has found the records that are the cause.
 func (p *producer) sendBatch(ctx context.Context, to client.TopicPartition, batch []*letter) error {
+	size := 0
+	for _, l := range batch {
+		size += sizeOf(l.out)
+	}
+	if size > maxBatchBytes && len(batch) > 1 {
+		return p.sendHalves(ctx, to, batch)
+	}
 	b := record.Builder{LeaderEpoch: -1, Transactional: true, HasProducer: true, ProducerID: p.id,
 		ProducerEpoch: p.epoch, BaseSequence: p.sequences[to]}
 	now := time.Now().UnixMilli() // with its old timestamp, retention could delete a record immediately
@@ -180,6 +189,10 @@ func (p *producer) sendBatch(ctx context.Context, to client.TopicPartition, batc
 		}
 		return nil
 	}
+	return p.sendHalves(ctx, to, batch)
+}
+
+func (p *producer) sendHalves(ctx context.Context, to client.TopicPartition, batch []*letter) error {
 	if err := p.sendBatch(ctx, to, batch[:len(batch)/2]); err != nil || time.Now().After(p.sendUntil) {
 		return err
 	}

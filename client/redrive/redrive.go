@@ -123,6 +123,9 @@ func (r *run) noteOtherRuns(ctx context.Context) {
 
 // check finds the errors that would affect all records.
 func (r *run) check(ctx context.Context) (err error) {
+	if err := r.Where.CheckValues(); err != nil {
+		return err
+	}
 	if r.source, err = findTopic(ctx, r.client, r.Source); err != nil {
 		return err
 	}

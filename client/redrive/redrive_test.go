@@ -202,6 +202,7 @@ func TestFilterAndDestination(t *testing.T) {
 	b.run(Options{Where: b.where("key = a")}, "No scanned record has “key”")
 	b.run(Options{To: "other"}, "map[other:3] failed=0 <nil>")
 	b.has("other", "0:a", "0:b", "0:c")
+	b.run(Options{Where: b.where("@key != ")}, "map[] failed=0 “@key !=” has no value")
 	b.run(Options{To: "dead"}, "failed=0 topic dead is both")
 	b.run(Options{To: "nope"}, "failed=0 topic nope does not exist")
 }

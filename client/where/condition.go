@@ -74,3 +74,8 @@ func (c *condition) order(text string, kind scalar) (order int, ok bool) {
 	}
 	return strings.Compare(text, c.value), kind == aString || text == c.value
 }
+
+// isNotNull reports whether c is "!= null", which objects and arrays meet too. c can be nil.
+func (c *condition) isNotNull() bool {
+	return c != nil && c.operator == "!=" && c.value == "null"
+}

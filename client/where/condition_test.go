@@ -39,6 +39,8 @@ func TestConditionsOnUnusualJSON(t *testing.T) {
 		{"a != 1", `{"a":[ ]}`, false},
 		{"a != 1", `{`, false},
 		{"a = null", `{"a":[1,null]}`, true},
+		{"a != null", `{"a":{"id":1}}`, true},
+		{"a != null", `{"a":[]}`, true},
 		{"a.-1 = 1", `{"a":[1]}`, false},
 		{`a = "x\"ü"`, `{"a":"x\"\u00fc"}`, true},
 		{"a ~ Ü", `{"a":"SÜD"}`, true},

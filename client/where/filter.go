@@ -80,6 +80,19 @@ func (f *Filter) Paths() []*Path {
 	return slices.Clip(f.paths)
 }
 
+// CheckValues rejects a condition without a value, which an unset shell variable leaves behind.
+func (f *Filter) CheckValues() error {
+	if f == nil {
+		return nil
+	}
+	for _, c := range slices.Concat(f.anyOf...) {
+		if c.value == "" && (!c.isQuoted || c.operator == "~") {
+			return invalid(`“%s %s” has no value. To compare with empty text, use = "" or != "".`, c.path, c.operator)
+		}
+	}
+	return nil
+}
+
 // UsesKey reports whether Match reads the key.
 func (f *Filter) UsesKey() bool { return f.uses(inKey) }
 

@@ -134,8 +134,8 @@ func (w *walker) list(v jsonText, steps []fieldpath.Step, depth int) bool {
 	index := -1
 	switch {
 	case len(steps) == 0:
-		if w.reach(string(v)); w.condition == nil {
-			return false
+		if w.reach(string(v)); w.condition == nil || w.condition.isNotNull() {
+			return w.condition != nil
 		}
 	case steps[0].Kind == fieldpath.AnyMember, steps[0].Kind == fieldpath.AnyName:
 		steps = steps[1:]
@@ -163,7 +163,7 @@ func (w *walker) object(v jsonText, steps []fieldpath.Step, depth int) bool {
 	}
 	if len(steps) == 0 {
 		w.reach(string(v))
-		return false
+		return w.condition.isNotNull()
 	}
 	if kind := steps[0].Kind; kind != fieldpath.Field && kind != fieldpath.Index {
 		wasWild := w.isWild

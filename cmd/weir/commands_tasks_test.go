@@ -85,7 +85,8 @@ func TestSchemasCommand(t *testing.T) {
 	for name, text := range map[string]string{
 		"v1.avsc": order + `]}`, "v2.txt": order + `{"name":"n","type":"int","default":0}]}`,
 		"bad.avsc": order + `{"name":"required","type":"int"}]}`, "broken.avsc": order, "empty.avsc": "",
-		"any.json": `{"type":"object"}`, "money.proto": `syntax = "proto3"; message Money {}`,
+		"avro.json": order + `]}`,
+		"any.json":  `{"type":"object"}`, "money.proto": `syntax = "proto3"; message Money {}`,
 		"bill.proto": `syntax = "proto3"; import "money.proto"; message Bill { Money total = 1; }`,
 	} {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
@@ -123,6 +124,7 @@ func TestSchemasCommand(t *testing.T) {
 		{"register bills bill.proto --reference money.proto=a/money", 0, "version 1"},
 		{"check bills bill.proto --reference money.proto=a/money@1", 0, "is compatible"},
 		{"bills", 0, "reference money.proto=a/money@1"},
+		{"register any avro.json", 1, "--type avro"},
 		{"register any any.json", 0, "version 1"},
 		{"any --json", 0, `"schemaType": "JSON"`},
 		{"list", 0, "orders   2        2   AVRO"},

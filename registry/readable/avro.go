@@ -17,6 +17,7 @@ func parseAvro(source string, imports []schema.Import) (*Schema, error) {
 	if err != nil {
 		return nil, err
 	}
+	markUnscaled(parsed.Type, map[*avro.Type]bool{})
 	t := &Type{format: avroFormat{parsed.Type}}
 	if parsed.Type.Kind == avro.Record {
 		t.name = parsed.Type.FullName()

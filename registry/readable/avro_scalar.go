@@ -17,16 +17,40 @@ const (
 	logicalBigDecimal = "big-decimal"
 	logicalUUID       = "uuid"
 	logicalDuration   = "duration"
+	// logicalUnscaled is not Avro's. It is the property that markUnscaled sets.
+	logicalUnscaled = "(unscaled)"
 )
 
 const durationFormat = "%d months, %d days, %d ms"
 
 func isBinary(t *avro.Type) bool { return t.Kind == avro.Bytes || t.Kind == avro.Fixed }
 
+// markUnscaled restricts the bytes of Debezium's variable-scale decimals to hexadecimal. As text, 49
+// would be shown as "1", and "1250" would be stored as 825374000.
+func markUnscaled(t *avro.Type, seen map[*avro.Type]bool) {
+	for _, item := range t.Items {
+		markUnscaled(item, seen)
+	}
+	if t.Kind != avro.Record || seen[t] {
+		return
+	}
+	seen[t] = true
+	for i := range t.Fields {
+		f := t.Fields[i].Type
+		if f.Kind == avro.Bytes && t.FullName() == "io.debezium.data.VariableScaleDecimal" {
+			f.Properties = append(f.Properties, avro.Property{Name: logicalUnscaled})
+		}
+		markUnscaled(f, seen)
+	}
+}
+
 // binaryType returns the logical type of bytes or a fixed, or "". Avro ignores invalid logical types.
 func binaryType(t *avro.Type) string {
 	if !isBinary(t) {
 		return ""
+	}
+	if t.Property(logicalUnscaled) != nil {
+		return logicalUnscaled
 	}
 	logical, _ := t.Property("logicalType").Text()
 	isValid := false
@@ -172,6 +196,8 @@ func readAvroBytes(t *avro.Type, v *node, isDefault bool) ([]byte, error) {
 		return nil, expected(`binary data in hexadecimal, such as "0x01ff"`, v)
 	case logical == "" || isHex(v):
 		return readBytes(v)
+	case logical == logicalUnscaled:
+		return nil, expected(`the unscaled number in hexadecimal two's complement, such as "0x04e2" for 1250`, v)
 	case logical == logicalUUID:
 		b, err := hex.DecodeString(strings.ReplaceAll(v.text, "-", ""))
 		if err != nil || len(b) != 16 || v.shape != text {

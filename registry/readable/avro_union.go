@@ -115,7 +115,12 @@ func chooseBranch(union *avro.Type, v *node) (int, *node, error) {
 	if len(found) == 1 {
 		return found[0], v, nil
 	}
-	return 0, nil, expected("a valid "+branchNames(union), v)
+	err := expected("a valid "+branchNames(union), v)
+	if len(found) > 1 && v.shape == object {
+		err = fmt.Errorf(`%w: to find the wrong field, name the type first, as in {"@type": %q, "value": …}`, err,
+			union.Items[found[0]].FullName())
+	}
+	return 0, nil, err
 }
 
 // defaultBranch is chooseBranch for a default, which belongs to the first branch that fits.

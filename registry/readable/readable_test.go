@@ -61,9 +61,12 @@ const (
 
 var events = "[" + record("Placed", `"int"`) + "," + record("Cancelled", `"int"`) + "," + record("Paid", `"int"`, `"int"`) + "]"
 
+var variableScale = record("io.debezium.data.VariableScaleDecimal", `"int"`, `"bytes"`)
+
 // forms are payloads and their readable forms.
 var forms = []struct{ schema, payload, json string }{
 	{record("R", amount), "04 04e2", `{"a":12.50}`},
+	{record("R", `["null",`+variableScale+`]`, `"bytes"`), "02 00 0231 0231", `{"a":{"a":0,"b":"0x31"},"b":"1"}`},
 	{amount, "ff", `-0.01`},
 	{amount, "0080", `1.28`},
 	{amount, "31322e3530", `"0x31322e3530"`}, // exceeds the precision
@@ -146,6 +149,8 @@ func TestRejectedInput(t *testing.T) {
 	}
 	for _, x := range []struct{ schema, input, want string }{
 		{record("R", `{"type":"array","items":`+amount+`}`), `{"a":[1,1.005]}`, `field "a[1]": expected at most 2 digits after`},
+		{variableScale, `{"a":2,"b":"1250"}`, "in hexadecimal"},
+		{events, `{"x":1}`, "name the type first"},
 		{amount, `10000`, "at most 6 digits"},
 		{amount, `"12,50"`, "a decimal number"},
 		{amount, `1e999999999`, "a decimal number"},
@@ -304,4 +309,10 @@ func FuzzRoundTrip(f *testing.F) {
 // encoding, now has its short form.
 func isShortened(shown, again []byte) bool {
 	return bytes.HasPrefix(shown, []byte(`{"a":{`)) && !bytes.HasPrefix(again, []byte(`{"a":{`))
+}
+
+func TestSampleOfVariableScale(t *testing.T) {
+	if got := typeOf(t, variableScale).Sample(); !bytes.Contains(got, []byte(`"0x00"`)) {
+		t.Errorf("%s", got)
+	}
 }

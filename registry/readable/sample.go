@@ -120,6 +120,8 @@ func appendAvroSample(out []byte, t *avro.Type) []byte {
 		return avroPresenter{}.AppendBytes(out, t, make([]byte, min(t.Size, 64<<10)))
 	case binaryType(t) == logicalDecimal || binaryType(t) == logicalDuration:
 		return avroPresenter{}.AppendBytes(out, t, make([]byte, 12))
+	case binaryType(t) == logicalUnscaled:
+		return appendHex(out, []byte{0})
 	case usualShape(t) == number:
 		return append(out, '0')
 	case t.Kind == avro.Int || t.Kind == avro.Long:

@@ -114,6 +114,9 @@ func (n NewSchema) failure(verb string, err error) error {
 	const invalidSchema = 42201
 	if refusal, ok := errors.AsType[*remote.Refusal](err); ok && refusal.Code == invalidSchema {
 		err = fmt.Errorf("%w\nIf it uses other schemas, register those first, and add --reference name=subject", err)
+		if n.Type == "" && strings.EqualFold(filepath.Ext(n.File), ".json") {
+			err = fmt.Errorf("%w\nIt was read as a JSON Schema. If it is Avro, add --type avro", err)
+		}
 	}
 	return fmt.Errorf("cannot %s %s for subject %s: %w", verb, n.File, n.Subject, err)
 }
