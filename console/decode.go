@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/registry/records"
+	"weir/registry/remote"
 	"weir/tools/stored"
 )
 
@@ -101,6 +102,9 @@ func (c *decoder) read(ctx context.Context, r *kgo.Record, p records.Part, most 
 			"decodes it if %s is set.", ref, registryURL)
 	default:
 		out.Problem = sentence(err.Error())
+	}
+	if _, isOutage := errors.AsType[*remote.Unreachable](err); isOutage || out.Problem != "" {
+		out.cause = err
 	}
 	return out
 }

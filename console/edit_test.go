@@ -179,3 +179,11 @@ func TestCopyKeepsJSONSchemaKey(t *testing.T) {
 	s.submit("/topics/a/produce?from=0/0", 200, "", "", "null", "1")
 	s.stored("a", "0/1", key, nil)
 }
+
+func TestImportEncodesKeysAsFixturesDo(t *testing.T) {
+	s := startWithSchemas(t)
+	s.create("a", 1)
+	s.register("a-key", remote.Schema{Text: paymentSchema})
+	s.importText("a", `{"key":{"amount":12.50},"value":null,"form":"readable"}`)
+	s.stored("a", "0/0", []byte("\x00\x00\x00\x00\x01\x04\x04\xe2\x00"), nil)
+}

@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -11,11 +12,32 @@ import (
 
 	"weir/client/where"
 	"weir/registry/records"
+	"weir/registry/remote"
 )
+
+// undecoded has the first reasons why a search could not decode records. It is safe for concurrent use.
+type undecoded struct {
+	reason atomic.Value // a sentence
+	outage atomic.Pointer[remote.Unreachable]
+}
+
+// note keeps err, which can be nil, unless the record matches anyway. It returns matches.
+func (u *undecoded) note(matches bool, err error) bool {
+	if err == nil || matches {
+		return matches
+	}
+	if u.reason.Load() == nil {
+		u.reason.Store(sentence(err.Error()))
+	}
+	if outage, ok := errors.AsType[*remote.Unreachable](err); ok {
+		u.outage.CompareAndSwap(nil, outage)
+	}
+	return false
+}
 
 // filter returns what the records of the query have in common, nil for nothing.
 func (q *query) filter(ctx context.Context, d *decoder) func(*kgo.Record) bool {
-	q.undecoded = new(atomic.Value)
+	q.undecoded = new(undecoded)
 	if q.Key == "" && q.Text == "" && q.Until == "" && q.conditions == nil {
 		return nil
 	}
@@ -24,16 +46,15 @@ func (q *query) filter(ctx context.Context, d *decoder) func(*kgo.Record) bool {
 		if q.Until != "" && !r.Timestamp.Before(q.until) { // timestamps can be out of order, so no offset ends it
 			return false
 		}
-		if q.Key != "" && !d.hasKey(ctx, r, q.Key) || text != "" && !d.mentions(ctx, r, text) {
+		if q.Key != "" && !q.undecoded.note(d.hasKey(ctx, r, q.Key)) ||
+			text != "" && !q.undecoded.note(d.mentions(ctx, r, text)) {
 			return false
 		}
 		if q.conditions == nil {
 			return true
 		}
 		fields, err := d.fields(ctx, r, usesKey, usesValue)
-		if err != nil && q.undecoded.Load() == nil {
-			q.undecoded.Store(sentence(err.Error()))
-		}
+		q.undecoded.note(false, err)
 		return q.conditions.Match(fields)
 	}
 }
@@ -46,43 +67,45 @@ func (q *query) hints() []string {
 			hints[i] = "In the latest part of the search: " + hints[i]
 		}
 	}
-	if why, ok := q.undecoded.Load().(string); ok {
+	if why, ok := q.undecoded.reason.Load().(string); ok {
 		hints = append(hints, "The fields of some records were not searched, because they cannot be decoded. "+why)
+	} else if q.Skipped {
+		hints = append(hints, "Earlier in the search, the fields of some records were not searched, because they could not be decoded.")
 	}
 	return hints
 }
 
 // hasKey reports whether a record has a key, as it is stored or as it is shown.
-func (c *decoder) hasKey(ctx context.Context, r *kgo.Record, key string) bool {
+func (c *decoder) hasKey(ctx context.Context, r *kgo.Record, key string) (bool, error) {
 	if string(r.Key) == key {
-		return true
+		return true, nil
 	}
 	if c.asWritten(r, records.Key) {
-		return false
+		return false, nil
 	}
 	shown, _ := c.decode(ctx, &kgo.Record{Topic: r.Topic, Key: r.Key, Headers: r.Headers}, inSearch)
-	return shown.Text == key
+	return shown.Text == key, shown.cause
 }
 
 // mentions reports whether a record contains text, in lower case.
-func (c *decoder) mentions(ctx context.Context, r *kgo.Record, text string) bool {
+func (c *decoder) mentions(ctx context.Context, r *kgo.Record, text string) (bool, error) {
 	if where.Contains(r.Value, text) || where.Contains(r.Key, text) ||
 		slices.ContainsFunc(r.Headers, func(h kgo.RecordHeader) bool {
 			return where.ContainsString(h.Key, text) || where.Contains(h.Value, text)
 		}) {
-		return true
+		return true, nil
 	}
 	if c.asWritten(r, records.Value) && c.asWritten(r, records.Key) {
-		return false
+		return false, nil
 	}
 	if c.asWritten(r, records.Key) && !strings.HasPrefix(r.Topic, "__") { // the usual case needs no text for a page
 		if found, _ := c.codec.Decode(ctx, r, records.Value); found.JSON != nil {
-			return where.Contains(found.JSON, text)
+			return where.Contains(found.JSON, text), nil
 		}
 	}
 	key, value := c.decode(ctx, r, inSearch)
 	return where.ContainsString(key.Text, text) || where.ContainsString(value.Text, text) ||
-		where.ContainsString(value.Words, text)
+		where.ContainsString(value.Words, text), cmp.Or(value.cause, key.cause)
 }
 
 // fields returns a record for filters and columns. A part that is not wanted or cannot be decoded stays

@@ -5,7 +5,6 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"weir/client"
@@ -26,6 +25,7 @@ type query struct {
 	Next      string // where an earlier page has stopped: offsets by partition, separated by dots
 	Zone      string // minutes from the browser's time to UTC
 	Looked    int64  // records that the pages before this one have searched in vain
+	Skipped   bool   // those pages could not decode some of them
 	Stopped   bool   // the user has stopped the search
 
 	partition  int32 // -1 for all
@@ -33,7 +33,7 @@ type query struct {
 	since      time.Time
 	until      time.Time
 	conditions *where.Filter // nil for none
-	undecoded  *atomic.Value // the reason why filter could not decode a record, as a string
+	undecoded  *undecoded    // by filter
 	columns    []*where.Path
 }
 
@@ -42,7 +42,7 @@ func parseQuery(v url.Values, now time.Time) (q query, err error) {
 		Key:  v.Get("key"),
 		Text: v.Get("text"), Where: strings.TrimSpace(v.Get("where")), Next: v.Get("next"), Zone: v.Get("zone"),
 		Columns: strings.TrimSpace(v.Get("columns")), Until: strings.TrimSpace(v.Get("until")),
-		UntilZone: v.Get("until-zone"), Stopped: v.Get("stopped") != ""}
+		UntilZone: v.Get("until-zone"), Stopped: v.Get("stopped") != "", Skipped: v.Has("skipped")}
 	if n, err := strconv.ParseInt(v.Get("looked"), 10, 64); err == nil {
 		q.Looked = min(max(n, 0), 1<<60)
 	}

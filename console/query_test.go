@@ -2,13 +2,18 @@ package console
 
 import (
 	"fmt"
+	"html"
+	"net/http"
+	"net/http/httptest"
 	"net/url"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker/brokertest"
+	"weir/client"
 )
 
 func TestFiltersAndColumns(t *testing.T) {
@@ -87,4 +92,33 @@ func TestLongHeaders(t *testing.T) {
 		}
 		s.get(path+"/header-2", 404)
 	}
+}
+
+func TestSearchDuringRegistryOutage(t *testing.T) {
+	down := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	t.Cleanup(down.Close)
+	s := startWith(t, client.Properties{registryURL: down.URL})
+	s.create("a", 1)
+	var all []*kgo.Record
+	for range 5000 {
+		all = append(all, &kgo.Record{Topic: "a", Value: []byte("plain")})
+	}
+	data := []byte("\x00\x00\x00\x00\x01\x0e")
+	s.produce(all...)
+	s.produce(&kgo.Record{Topic: "a", Key: data, Value: data})
+	for _, query := range []string{"?key=7", "?text=7", "?where=id=7"} {
+		s.contains(s.get("/topics/a"+query, 200), "were not searched", "status 503")
+		s.contains(s.get("/topics/a/file"+query, 502), "status 503")
+	}
+	s.contains(s.source("/topics/a/file?order=offset&at=5000", 200), `"offset":5000`)
+
+	s.pages.searchTime = 1
+	next := regexp.MustCompile(`data-further="([^"]+)"`).FindStringSubmatch(s.source("/topics/a?where=id=7", 200))
+	if next == nil {
+		t.Fatal("the search has only one page")
+	}
+	s.pages.searchTime = patience
+	s.contains(s.get(html.UnescapeString(next[1]), 200), "Nothing found", "were not searched")
 }

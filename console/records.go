@@ -183,6 +183,9 @@ func (s *Console) records(k *cluster, r *http.Request) (*page, error) {
 	}
 	if p.Stopped && len(p.Rows) == 0 {
 		at := []string{"next", work.position(p.Numbers), "looked", strconv.FormatInt(p.Looked, 10)}
+		if query.Skipped || query.undecoded.reason.Load() != nil { // the browser leaves this page by itself
+			at = append(at, "skipped", "1")
+		}
 		p.More = query.address(t.Topic, at...)
 		p.Live = false
 		if !query.Stopped {

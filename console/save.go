@@ -62,7 +62,15 @@ func (s *Console) saveRecords(k *cluster, w http.ResponseWriter, r *http.Request
 	}
 }
 
-// writeFile writes the records that the search finds. It fails if a partition could not be read.
+// incomplete returns why a file would lack records. Unlike a page, it has no place for a warning.
+func (s *scan) incomplete() error {
+	if outage := s.undecoded.outage.Load(); outage != nil {
+		return &failure{http.StatusBadGateway, "Some records cannot be searched. " + sentence(outage.Error())}
+	}
+	return s.unreadable()
+}
+
+// writeFile writes the records that the search finds. It fails if they are incomplete.
 func (s *scan) writeFile(ctx context.Context, w io.Writer) error {
 	for saved, more := 0, true; more && saved < savedRecords; {
 		s.bytes = 0
@@ -78,7 +86,7 @@ func (s *scan) writeFile(ctx context.Context, w io.Writer) error {
 		}
 		saved += len(rows)
 	}
-	return s.unreadable()
+	return s.incomplete()
 }
 
 // turnRound finds the records that a search for the newest ones would save, and lets the search
@@ -113,7 +121,7 @@ func (s *scan) turnRound(ctx context.Context) error {
 	}
 	s.newest = false
 	s.encode = encode
-	return s.unreadable()
+	return s.incomplete()
 }
 
 // searchFor returns a search for the records that the address of a page or a file asks for.
@@ -130,6 +138,7 @@ func (c *recordReader) searchFor(ctx context.Context, r *http.Request) (*scan, e
 		columns: q.columns, hints: q.hints,
 		match:  q.filter(ctx, &c.decoder),
 		encode: func(r *kgo.Record) []byte { return c.encodeRecord(ctx, r) }}
+	work.undecoded = q.undecoded
 	_, err = work.place(ctx, &q)
 	return work, err
 }

@@ -32,14 +32,15 @@ const (
 // the records of a partition stay in the order of their offsets.
 type scan struct {
 	*recordReader
-	topic   kadm.TopicDetail
-	newest  bool // from the newest record back, otherwise on from the oldest
-	limit   int  // records that are shown
-	time    time.Duration
-	budget  int64 // bytes that are read at once, searchBytes by default
-	match   func(*kgo.Record) bool
-	columns []*where.Path
-	hints   func() []string // about match, so far
+	topic     kadm.TopicDetail
+	newest    bool // from the newest record back, otherwise on from the oldest
+	limit     int  // records that are shown
+	time      time.Duration
+	budget    int64 // bytes that are read at once, searchBytes by default
+	match     func(*kgo.Record) bool
+	columns   []*where.Path
+	hints     func() []string // about match, so far
+	undecoded *undecoded      // by match
 	// encode returns what a file has of a record. A file has only committed records. Without encode,
 	// the rows are for a page.
 	encode func(*kgo.Record) []byte

@@ -34,6 +34,8 @@ type content struct {
 	JSON    bool   // Text is JSON, or its beginning
 	Exact   bool   // Text is complete, and means the same as the data if it is pasted
 	Dumped  bool   // Text has lines of hexadecimal numbers, which must not be broken
+
+	cause error // why data that probably has a schema is not decoded
 }
 
 // Plain reports whether Text is what the producer wrote, not a description of it.

@@ -50,6 +50,7 @@ func TestEverydayTasks(t *testing.T) {
 	b.readList()
 	b.returnDeadLetters()
 	b.skipRecord()
+	b.restoreDeletedKey()
 	b.visit("/topics/bare")
 	b.sees(`"reason":"late"`)
 
@@ -75,7 +76,7 @@ func fillTopics(t *testing.T, clients string) {
 	if _, err := admin.CreateTopics(t.Context(), 2, 1, nil, "orders", "orders.DLT", "payments", "bare"); err != nil {
 		t.Fatal(err)
 	}
-	all := []*kgo.Record{{Topic: "bare", Value: []byte("\x12\x04late")}}
+	all := []*kgo.Record{{Topic: "bare", Value: []byte("\x12\x04late")}, {Topic: "bare", Partition: 1, Key: []byte("deleted")}}
 	for i := range 40 {
 		r := kgo.Record{Topic: "orders", Partition: int32(i % 2), Key: fmt.Appendf(nil, "customer-%d", i),
 			Timestamp: time.Now().Add(time.Duration(i-40) * time.Hour),
@@ -180,6 +181,21 @@ func (b *browser) skipRecord() {
 	b.fill("Delete these offsets", "offsets-of", "payments")
 	b.sees("The topic's offsets were deleted.")
 	b.equals(committed, "2,8")
+}
+
+func (b *browser) restoreDeletedKey() {
+	const value = `{"order_id":1790000000000005001,"reason":"a\r\n</textarea>` + markup + `"}`
+	b.visit("/topics/bare/produce?from=1/0")
+	b.choose("value", value)
+	b.fill("Produce the record")
+	b.sees("Partition 1, offset 1")
+	b.visit("/topics/bare/produce?from=1/1")
+	b.choose("value", strings.Replace(b.eval(`document.querySelector("[name=value]").value`), "Ada", "Eve", 1))
+	b.fill("Produce the record")
+	b.sees("Partition 1, offset 2")
+	b.visit("/topics/bare")
+	b.sees(strings.Replace(value, "Ada", "Eve", 1))
+	b.seesMarkupAsText()
 }
 
 func (b *browser) register(subject, kind, schema string) {

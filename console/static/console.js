@@ -426,10 +426,15 @@ function offerSchemas(area) {
     if (button.hidden || text.value && text.value !== inserted && !confirm("Replace the " + part + " with a sample?")) return;
     text.value = button.dataset.sample;
     inserted = text.value;
+    text.dispatchEvent(new Event("input"));
     text.focus();
   });
 }
 document.querySelectorAll("[data-part]").forEach(offerSchemas);
+
+// The copy of a tombstone would discard a typed value, and delete the key again.
+const tombstone = document.querySelector("[name=null]");
+tombstone?.form.elements.value.addEventListener("input", e => { if (e.target.value) tombstone.checked = false; });
 
 // redrive returns dead letters, but only after a dry run with the same fields.
 function redrive(form) {
