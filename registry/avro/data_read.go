@@ -61,7 +61,7 @@ type Presenter interface {
 // Convert converts data that has a type. Unlike elsewhere in Avro, data whose whole type is bytes
 // has no length, because Confluent's serializers leave the length out.
 func (r *DataReader) Convert(t *Type, data []byte) ([]byte, error) {
-	v := &dataValue{DataReader: r, in: data}
+	v := &dataValue{DataReader: r, in: data, out: make([]byte, 0, len(data)+min(2*len(data), 4096))}
 	switch t.Kind {
 	case Bytes:
 		v.writeBytes(t, data)

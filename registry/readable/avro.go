@@ -18,11 +18,20 @@ func parseAvro(source string, imports []schema.Import) (*Schema, error) {
 		return nil, err
 	}
 	markUnscaled(parsed.Type, map[*avro.Type]bool{})
-	t := &Type{format: avroFormat{parsed.Type}}
+	t := &Type{format: avroFormat{parsed.Type}, lacksBytes: !hasBinary(parsed.Type, map[*avro.Type]bool{})}
 	if parsed.Type.Kind == avro.Record {
 		t.name = parsed.Type.FullName()
 	}
 	return &Schema{types: []*Type{t}}, nil
+}
+
+func hasBinary(t *avro.Type, seen map[*avro.Type]bool) bool {
+	if seen[t] {
+		return false
+	}
+	seen[t] = true
+	return isBinary(t) || slices.ContainsFunc(t.Items, func(item *avro.Type) bool { return hasBinary(item, seen) }) ||
+		t.Kind == avro.Record && slices.ContainsFunc(t.Fields, func(f avro.Field) bool { return hasBinary(f.Type, seen) })
 }
 
 var avroReader = avro.DataReader{MaxSize: maxSize, Presenter: avroPresenter{}, IsAmbiguous: isAmbiguous}

@@ -115,7 +115,8 @@ func (avroPresenter) AppendBytes(out []byte, t *avro.Type, b []byte) []byte {
 
 func fitsPrecision(t *avro.Type, d decimal) bool {
 	precision, _ := t.Property("precision").Int()
-	return precision <= 0 || len(d.digits()) <= int(precision)
+	// Three bits are less than a digit, which spares most numbers the conversion.
+	return precision <= 0 || d.unscaled.BitLen() <= 3*int(precision) || len(d.digits()) <= int(precision)
 }
 
 func appendSized[T string | []byte](out []byte, content T) []byte {

@@ -78,7 +78,8 @@ func (s *Schema) addMessages(all protoreflect.MessageDescriptors, depth int64, p
 		if len(s.types) == 0 {
 			index = []byte{0}
 		}
-		t := &Type{string(m.FullName()), index, &protoFormat{s.proto, m, append([]byte{0, 0, 0, 0, 1}, index...)}}
+		t := &Type{name: string(m.FullName()), index: index,
+			format: &protoFormat{s.proto, m, append([]byte{0, 0, 0, 0, 1}, index...)}}
 		s.types, s.proto.types[m.FullName()] = append(s.types, t), t
 		s.addMessages(m.Messages(), depth+1, own)
 	}

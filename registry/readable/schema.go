@@ -32,6 +32,8 @@ type Type struct {
 	name   string
 	index  []byte
 	format format
+	// lacksBytes is set if no value of the type can contain bytes.
+	lacksBytes bool
 }
 
 type format interface {
@@ -172,8 +174,8 @@ func (t *Type) WriteStandard(json []byte) (payload []byte, warning string, err e
 		return nil, "", errLarge
 	}
 	payload, err = t.format.writeStandard(json)
-	if _, ok := t.format.(*jsonFormat); ok {
-		return payload, "", err // the two forms are the same
+	if _, isJSON := t.format.(*jsonFormat); isJSON || err == nil && t.lacksBytes {
+		return payload, "", err // the two forms cannot conflict
 	}
 	w := &writer{isProbe: err == nil}
 	readable, readableErr := t.write(w, json)
