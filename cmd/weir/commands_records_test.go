@@ -262,7 +262,7 @@ func TestProduceLargeRecords(t *testing.T) {
 	s.expect(1, "line 2 was rejected: too large for the topic", input, "produce small")
 	s.equal(s.ok("", "consume small"), "a")
 	s.with("max.request.size=1500000").expect(1, "max.request.size of 1500000", input, "produce big")
-	s.with("compression.type=zip").expect(1, "compression.type must be", "a", "produce big")
+	s.with("compression.type=producer").expect(0, "compression.type must be", "a", "produce big")
 	s.with("acks=1").expect(0, "ignores acks=1", "a", "produce big")
 	const gzip = 1
 	from := map[string]map[int32]kgo.Offset{"big": {0: kgo.NewOffset().At(1)}}

@@ -44,7 +44,7 @@ func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error
 	if err != nil {
 		return err
 	}
-	opts, limit, err := producerOptions(configs)
+	opts, limit, err := producerOptions(configs, s.Err)
 	if err != nil {
 		return fmt.Errorf("%s: %w", o.Config, plain(err))
 	}

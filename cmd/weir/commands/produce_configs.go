@@ -3,6 +3,7 @@ package commands
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -31,13 +32,16 @@ func recordSize(r *kgo.Record) int {
 
 // producerOptions translates compression.type and max.request.size. limit is the size of the largest
 // batch to send; by default, the broker decides what is too large.
-func producerOptions(p client.Properties) (opts []kgo.Opt, limit int, err error) {
+func producerOptions(p client.Properties, warnings io.Writer) (opts []kgo.Opt, limit int, err error) {
 	codec, ok := map[string]kgo.CompressionCodec{
 		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
 		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 	}[strings.ToLower(cmp.Or(p["compression.type"], "lz4"))]
 	if !ok {
-		return nil, 0, fmt.Errorf("compression.type must be none, gzip, snappy, lz4 or zstd, not %q", p["compression.type"])
+		// The file can be a broker's, where "producer" is valid.
+		fmt.Fprintf(warnings, "warning: compression.type must be none, gzip, snappy, lz4 or zstd, not %q: using lz4\n",
+			p["compression.type"])
+		codec = kgo.Lz4Compression()
 	}
 	limit, err = p.Int("max.request.size", maxRecord, batchOverhead)
 	limit = min(limit, maxRecord)
