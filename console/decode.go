@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/client/where"
 	"weir/registry/records"
 	"weir/registry/remote"
 	"weir/tools/stored"
@@ -44,7 +45,7 @@ type decoder struct{ codec records.Codec }
 
 // asWritten reports whether a key or a value is shown as the producer wrote it.
 func (c *decoder) asWritten(r *kgo.Record, p records.Part) bool {
-	return !c.codec.Has(r, p) && isText(p.Of(r))
+	return !c.codec.Has(r, p) && where.IsText(p.Of(r))
 }
 
 // detail says how much of a record is decoded.

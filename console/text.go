@@ -2,7 +2,6 @@ package console
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
@@ -14,6 +13,8 @@ import (
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"weir/client/where"
 
 	"weir/client"
 )
@@ -51,7 +52,7 @@ func describe(data []byte, most int) content {
 	case len(data) == 0:
 		c.Kind = "empty"
 		c.Text = "empty"
-	case isText(data):
+	case where.IsText(data):
 		c.Kind = "text"
 		if isJSON(data) {
 			c.Kind = "JSON"
@@ -60,7 +61,8 @@ func describe(data []byte, most int) content {
 		c.Cut, c.Exact = c.Shown < len(data), c.Text == string(data)
 	case len(data) == 8 || len(data) == 4:
 		c.Kind = "number"
-		c.Text = number(data)
+		n, _ := where.Integer(data)
+		c.Text = strconv.FormatInt(n, 10)
 	default:
 		c.Kind = "binary"
 		c.Shown = min(len(data), most/3)
@@ -73,28 +75,6 @@ func describe(data []byte, most int) content {
 func isJSON(data []byte) bool {
 	first := bytes.TrimLeft(data, " \t\r\n")
 	return len(first) > 0 && strings.IndexByte("{[", first[0]) >= 0 && json.Valid(data)
-}
-
-// number reads what Kafka's serializers for Integer and Long write.
-func number(data []byte) string {
-	if len(data) == 4 {
-		return strconv.Itoa(int(int32(binary.BigEndian.Uint32(data))))
-	}
-	return strconv.FormatInt(int64(binary.BigEndian.Uint64(data)), 10)
-}
-
-// isText reports whether data is UTF-8 and mostly made of characters that can be seen.
-func isText(data []byte) bool {
-	if !utf8.Valid(data) {
-		return false
-	}
-	control := 0
-	for _, b := range data {
-		if b < ' ' && b != '\n' && b != '\r' && b != '\t' {
-			control++
-		}
-	}
-	return control*8 <= len(data)
 }
 
 // visible returns text in which every character can be seen and none changes the direction or the

@@ -172,3 +172,14 @@ func FuzzNumbers(f *testing.F) {
 		}
 	})
 }
+
+func TestBinaryIntegers(t *testing.T) {
+	r := Record{Key: []byte{0, 0, 0, 0, 0, 0, 0, 42}, Headers: []kgo.RecordHeader{
+		{Key: "partition", Value: []byte{255, 255, 255, 254}}, {Key: "type", Value: []byte("paid")}}}
+	for text, want := range map[string]bool{"@key = 42": true, "@key > 42": false, "@headers.partition = -2": true,
+		"@headers.type = paid": true} {
+		if got := mustParse(t, text).Match(r); got != want {
+			t.Errorf("%s: got %v", text, got)
+		}
+	}
+}

@@ -78,6 +78,11 @@ func (w *walker) bytes(data []byte, steps []fieldpath.Step) bool {
 		text.isObject() && text.unwrap() != "":
 		return w.value(text, nil, 0)
 	}
+	if n, ok := Integer(data); ok {
+		digits := w.scratch.get()
+		*digits = strconv.AppendInt(*digits, n, 10)
+		return w.scalar(asString(*digits), aNumber)
+	}
 	return w.scalar(asString(data), aString)
 }
 
