@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 
@@ -89,7 +88,7 @@ func logDirectoryFails(t *testing.T, kind vfs.Kind) {
 	if n := len(slices.DeleteFunc(slices.Clone(topics), func(s string) bool { return !lost(s) })); n != 2 {
 		t.Fatalf("%d of 4 logs are in the directory", n)
 	}
-	disk.Fail(1, syscall.EIO, func(o vfs.Op) bool { return o.Kind == kind && strings.HasPrefix(o.Path, broken) })
+	disk.Fail(1, syscall.EIO, func(o vfs.Op) bool { return o.Kind == kind && testbed.IsDataFile(broken, o.Path) })
 	codes := map[protocol.Code]bool{}
 	for _, topic := range topics {
 		if _, id := x.Partition(topic, 0); kind == vfs.Read {

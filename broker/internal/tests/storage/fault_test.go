@@ -26,7 +26,7 @@ type below struct {
 }
 
 func (b *below) match(op vfs.Op) bool {
-	return strings.HasPrefix(op.Path, b.dir+"/") && slices.Contains(b.kinds, op.Kind)
+	return testbed.IsDataFile(b.dir, op.Path) && slices.Contains(b.kinds, op.Kind)
 }
 
 // counter is a file system that counts the operations that below matches.
