@@ -42,6 +42,13 @@ func (q *Quorum) wakeKeeper() {
 	}
 }
 
+// Exclusively calls change while nothing else on this node changes the voters.
+func (q *Quorum) Exclusively(change func() error) error {
+	q.changing.Lock()
+	defer q.changing.Unlock()
+	return change()
+}
+
 func (q *Quorum) keepOnce() error {
 	q.changing.Lock()
 	defer q.changing.Unlock()

@@ -80,7 +80,9 @@ func (n Node) Vote(id int32) controller.VoteState { return n.Raft().Image().Vote
 
 // DemoteAsEarlierVersion takes a vote like a controller that records no decisions.
 func (n Node) DemoteAsEarlierVersion(id int32) error {
-	return errors.Join(n.Raft().Propose(n.Context(), controller.Vote{}.Records(id)...), n.Raft().Demote(id))
+	return n.Quorum().Exclusively(func() error {
+		return errors.Join(n.Raft().Propose(n.Context(), controller.Vote{}.Records(id)...), n.Raft().Demote(id))
+	})
 }
 
 // TakeSnapshot saves the metadata of the broker's node in a snapshot.
