@@ -133,7 +133,7 @@ func (f *Filter) String() string {
 		var parts []string
 		for _, c := range all {
 			value := c.value
-			if !c.isNumber || c.isQuoted {
+			if !c.isNumber && !c.isInstant || c.isQuoted {
 				value = strconv.Quote(value)
 			}
 			parts = append(parts, c.path.String()+" "+c.operator+" "+value)

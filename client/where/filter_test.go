@@ -183,3 +183,13 @@ func TestBinaryIntegers(t *testing.T) {
 		}
 	}
 }
+
+// Filters with the same String share a redrive's progress, so they must select the same records.
+func TestStringKeepsMeaning(t *testing.T) {
+	r := Record{Value: []byte(`{"at":"2026-05-01T13:00:00+01:00","n":"1.50"}`)}
+	for _, text := range []string{`at = 2026-05-01T12:00:00Z`, `at = "2026-05-01T12:00:00Z"`, `n = 1.5`, `n = "1.5"`} {
+		if f := mustParse(t, text); mustParse(t, f.String()).Match(r) != f.Match(r) {
+			t.Errorf("%s and %s select different records", text, f)
+		}
+	}
+}
