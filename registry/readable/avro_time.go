@@ -56,7 +56,7 @@ func (c *clock) toTime(n int64) time.Time {
 }
 
 func (c *clock) read(v *node) (int64, error) {
-	at, err := time.Parse(c.layout, v.text)
+	at, err := parseTime(c.layout, v.text)
 	if err != nil {
 		return 0, expected(fmt.Sprintf("a value such as %q", sampleTime.Format(c.layout)), v)
 	}

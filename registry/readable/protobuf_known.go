@@ -86,7 +86,7 @@ var shortForms = map[protoreflect.FullName]shortForm{
 	"google.protobuf.Timestamp": textForm{"2025-01-31T12:30:00Z",
 		func(p parts) string { return time.Unix(p.n[1], p.n[2]).UTC().Format(time.RFC3339Nano) },
 		func(s string) (parts, bool) {
-			at, err := time.Parse(time.RFC3339, s)
+			at, err := parseTime(time.RFC3339, s)
 			return numbers(at.Unix(), int64(at.Nanosecond())), err == nil && at.Unix() >= firstSecond && at.Unix() < endSecond
 		}},
 	"google.protobuf.Duration": textForm{"1.5s",
@@ -99,13 +99,13 @@ var shortForms = map[protoreflect.FullName]shortForm{
 	"google.type.Date": textForm{"2025-01-31",
 		func(p parts) string { return formatDate(p.n[1:]) },
 		func(s string) (parts, bool) {
-			at, err := time.Parse(time.DateOnly, s)
+			at, err := parseTime(time.DateOnly, s)
 			return numbers(at.Year(), int(at.Month()), at.Day()), err == nil && at.Year() > 0
 		}},
 	"google.type.TimeOfDay": textForm{"12:30:00",
 		func(p parts) string { return formatTime(p.n[1:]) },
 		func(s string) (parts, bool) {
-			at, err := time.Parse(timeLayout, s)
+			at, err := parseTime(timeLayout, s)
 			return numbers(at.Hour(), at.Minute(), at.Second(), at.Nanosecond()), err == nil
 		}},
 	"google.type.DateTime": textForm{"2025-01-31T12:30:00+01:00", formatDateTime, parseDateTime},
@@ -161,10 +161,10 @@ func formatDateTime(p parts) string {
 func parseDateTime(s string) (parts, bool) {
 	var zone parts
 	s, zone.s[1], _ = strings.Cut(s, " ")
-	at, err := time.Parse(localLayout, s)
+	at, err := parseTime(localLayout, s)
 	hasOffset := err != nil && zone.s[1] == ""
 	if hasOffset {
-		at, err = time.Parse(time.RFC3339, s)
+		at, err = parseTime(time.RFC3339, s)
 	}
 	_, offset := at.Zone()
 	p := numbers(at.Year(), int(at.Month()), at.Day(), at.Hour(), at.Minute(), at.Second(), at.Nanosecond())

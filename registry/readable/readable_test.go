@@ -157,6 +157,8 @@ func TestRejectedInput(t *testing.T) {
 		{logical("long", "timestamp-millis"), `"2025-01-31T12:30:00"`, `such as "2025-01-31T12:30:00Z"`},
 		{logical("long", "timestamp-millis"), `"2025-01-31T12:30:00.0001Z"`, "precision of 1ms"},
 		{logical("long", "timestamp-nanos"), `"2500-01-31T12:30:00Z"`, "1678 to 2261"},
+		{logical("long", "timestamp-nanos"), `"2025-01-31T12:30:00.0000000001Z"`, "a value such as"},
+		{"google.protobuf.Timestamp a = 1;", `{"a":"2025-01-31T12:30:00.0000000001Z"}`, "a value such as"},
 		{`"int"`, `2147483648`, "32-bit integer"},
 		{`"float"`, `1e39`, "32-bit floating-point"},
 		{`"bytes"`, `"0x123"`, "pairs of hexadecimal digits"},

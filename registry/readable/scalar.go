@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"weir/registry/schema"
@@ -113,6 +114,16 @@ func readUint(v *node, bits int) (uint64, error) {
 		return 0, expected(fmt.Sprintf("an unsigned %d-bit integer", bits), v)
 	}
 	return n, nil
+}
+
+// parseTime is time.Parse, except that it rejects fractions of a nanosecond instead of dropping them.
+func parseTime(layout, s string) (time.Time, error) {
+	fraction := s[strings.IndexAny(s, ".,")+1:]
+	fraction = strings.TrimSuffix(fraction, strings.TrimLeft(fraction, "0123456789"))
+	if len(strings.TrimRight(fraction, "0")) > 9 {
+		return time.Time{}, strconv.ErrRange
+	}
+	return time.Parse(layout, s)
 }
 
 func readBool(v *node) (uint64, error) {
