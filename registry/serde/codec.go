@@ -51,11 +51,8 @@ func NewCodec(kind schema.Type, text string, imports []schema.Import) (c *Codec,
 // SchemaID returns the id of the schema that data names at its beginning. It reports false if the
 // data does not begin as Confluent's serializers write it.
 func SchemaID(data []byte) (id int32, ok bool) {
-	if len(data) < headerSize || data[0] != 0 {
-		return 0, false
-	}
-	id = int32(binary.BigEndian.Uint32(data[1:]))
-	return id, id > 0
+	found, _, _ := schema.ReadID(data)
+	return found.Number, found.Number > 0
 }
 
 // Encode converts JSON to the data of a record. id is the registry's id of the schema. A value in

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"weir/protocol/record"
+	"weir/registry/schema"
 )
 
 // maxRecords limits the size of the decompressed records of a batch.
@@ -43,14 +44,14 @@ func Check(records []byte, r Rule, find Find) Result {
 	}
 	key := side{
 		name:     "key",
-		header:   "__key_schema_id",
+		header:   schema.KeyHeader,
 		subject:  r.Topic + "-key",
 		topic:    r.Topic,
 		strategy: r.Key,
 	}
 	value := side{
 		name:     "value",
-		header:   "__value_schema_id",
+		header:   schema.ValueHeader,
 		subject:  r.Topic + "-value",
 		topic:    r.Topic,
 		strategy: r.Value,
