@@ -30,7 +30,7 @@ var searches = []struct{ work, topic, query string }{
 var byFields = "where=" + url.QueryEscape("total >= 0 and customer.city = Atlantis")
 
 // searchFigures demand a million JSON records a second, and a fifth of that in Avro. The CPU time
-// includes that of the broker, which runs the console.
+// includes the broker's, because it runs the console.
 func searchFigures() (all []figure) {
 	for _, search := range searches {
 		limit := 1.0

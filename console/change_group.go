@@ -78,7 +78,7 @@ func (s *Console) offsets(k *cluster, r *http.Request) (*page, error) {
 	return &page{Template: "offsets", Title: "Offsets of " + name, Section: "groups", Data: p}, nil
 }
 
-// changeGroup sets the offsets of a group, deletes those of one topic, or deletes the group.
+// changeGroup resets a group's offsets, deletes its offsets for one topic, or deletes the group.
 func (s *Console) changeGroup(k *cluster, r *http.Request) (string, error) {
 	name := r.URL.Query().Get("id")
 	if r.PostFormValue("action") == "delete" {

@@ -24,7 +24,7 @@ var schemaWait = 3 * time.Second
 // schemaChoice is the schema with which a form writes a key or a value.
 type schemaChoice struct {
 	ref      records.Ref
-	subject  string // "" if the schema is that of the copied record
+	subject  string // "" for the copied record's schema
 	original []byte // the JSON of the copied record, if it has the same schema and message type
 }
 

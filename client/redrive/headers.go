@@ -33,7 +33,7 @@ type origin struct {
 	offset    int64 // only for share groups; negative if unknown
 }
 
-// Origin returns the original topic, if the headers are those of a dead letter.
+// Origin returns the original topic, if the headers mark a dead letter.
 func Origin(headers []kgo.RecordHeader) (topic string, ok bool) {
 	o := originOf(headers)
 	return o.topic, o.writer != nil

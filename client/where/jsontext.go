@@ -147,7 +147,7 @@ func readEscape(data []byte) (r rune, length int) {
 	return '\\', 1
 }
 
-// codeUnit returns the number of the \uXXXX at the start of data, or -1.
+// codeUnit returns the UTF-16 code unit of the \u escape at the start of data, or -1.
 func codeUnit(data []byte) rune {
 	if len(data) < 6 || data[0] != '\\' || data[1] != 'u' {
 		return -1

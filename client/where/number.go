@@ -8,7 +8,7 @@ import (
 // number is a decimal number of any precision: sign × 0.digits × 10^exponent.
 type number struct {
 	sign int
-	// The digits are those of head and then of tail, which are parts of the parsed text. The first is not 0.
+	// head and tail are parts of the parsed text, and together the digits. The first digit is not 0.
 	head, tail string
 	exponent   int64
 	isPlain    bool // written without a plus sign, leading zeros or an exponent

@@ -69,7 +69,7 @@ func (f *schemasFlags) fileCommand(
 			return f.run(func(ctx context.Context, s *commands.Subjects) error { return command(s, ctx, n) })
 		},
 	}
-	c.Flags().Var(filled{&n.Type}, "type", "the schema's `type`: avro, protobuf or json; by default, that of the "+
+	c.Flags().Var(filled{&n.Type}, "type", "the schema's `type`: avro, protobuf or json; by default, derived from the "+
 		"extension .avsc, .proto or .json")
 	c.Flags().StringArrayVar(&n.References, "reference", nil, "an import or type that another subject defines, as "+
 		"`name=subject` or name=subject@version; can be repeated")

@@ -27,7 +27,7 @@ type Record struct {
 	HeadersUnordered bool
 	// Unknown names the fields that were ignored, as in `unknown field "id"`, or is "".
 	Unknown string
-	// Form is that of the JSON to encode: Readable, Standard, or "" if the line does not say.
+	// Form describes the JSON to encode: Readable, Standard, or "" if the line does not say.
 	Form string
 	// Decoded is the readable copy of the value in a download, or nil if its checksum shows that it is
 	// unedited. Edited is false if there is no checksum.

@@ -2,7 +2,7 @@ package protobuf
 
 import "slices"
 
-// ListImports returns the files that a schema imports, except those of the known types.
+// ListImports returns the files that a schema imports, except the well-known ones.
 func ListImports(text string) ([]string, error) {
 	f, err := parseAny(text)
 	if err != nil {

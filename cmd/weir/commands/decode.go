@@ -23,7 +23,7 @@ type matcher struct {
 	codec  records.Codec
 }
 
-func (s *Session) newMatcher(_ context.Context, topic string, f Filter) (m *matcher, err error) {
+func (s *Session) newMatcher(topic string, f Filter) (m *matcher, err error) {
 	m = &matcher{}
 	if m.filter, err = where.Parse(f.Where); err != nil {
 		return nil, fmt.Errorf("--where: %w", err)

@@ -22,7 +22,7 @@ type failureRow struct {
 
 // Redrive returns the dead letters of a topic to their original topics, or to the topic to.
 func (s *Session) Redrive(ctx context.Context, source, to string, filter Filter) error {
-	m, err := s.newMatcher(ctx, source, filter)
+	m, err := s.newMatcher(source, filter)
 	if err != nil {
 		return err
 	}

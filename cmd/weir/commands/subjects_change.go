@@ -17,7 +17,7 @@ import (
 // NewSchema is a file that is to become a version of a subject.
 type NewSchema struct {
 	Subject, File string
-	Type          string   // "" for that of the file's extension
+	Type          string   // "" to derive it from the file's extension
 	References    []string // name=subject or name=subject@version
 }
 
