@@ -16,3 +16,5 @@ func processorTime(int) (time.Duration, error) { return 0, errors.ErrUnsupported
 
 // measureNetwork needs the network namespaces of Linux.
 func measureNetwork([]string) error { return errors.ErrUnsupported }
+
+func (*suite) distant() error { return errors.ErrUnsupported }

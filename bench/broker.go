@@ -258,6 +258,11 @@ func (b *broker) cpu() (usage, error) {
 // rss returns the resident memory in MiB.
 func (b *broker) rss() (float64, error) { return b.memory("VmRSS:") }
 
+// resetPeakRSS sets the peak of the resident memory to its current value.
+func (b *broker) resetPeakRSS() error {
+	return os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", b.pid), []byte("5"), 0)
+}
+
 // ownMemory returns the resident memory in MiB without the pages of files, such as the program. The
 // system can drop and load those at any time.
 func (b *broker) ownMemory() (float64, error) { return b.memory("RssAnon:") }

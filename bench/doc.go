@@ -23,6 +23,7 @@
 // with an earlier commit, and confluent.go the registry and the REST proxy with Confluent's.
 // disks.go fills and freezes a leader's disk, and repair.go damages a replica and measures the scrub.
 // moves.go measures producers while a replica moves, and steady.go small batches among idle partitions.
+// smallbatches.go measures fsync and backlogs with batches of one record.
 // idle.go measures clusters without clients. limits.go has the loads for a small container,
 // limited.go sets its limits, and cheapclients.go has their clients.
 // network_linux.go measures clusters whose packets links_linux.go delays.

@@ -13,6 +13,7 @@ import (
 const idleBaseline = "a1cfec24"
 
 const (
+	bothIdle   = "three idle nodes"
 	threeIdle  = "three idle nodes, 100 partitions"
 	twelveIdle = "twelve idle nodes, 100 partitions"
 
@@ -25,6 +26,8 @@ const (
 
 // The comparisons with idleBaseline have no bar: the timers of Raft and Serf determine them.
 var idleFigures = []figure{
+	{work: bothIdle, name: idleCPU, quantile: 0.5},
+	{work: bothIdle, name: "RSS MiB", quantile: 0.5},
 	idleFigure(threeIdle, idleCPU, idleCPU+ofIdleBase, 0),
 	idleFigure(threeIdle, idleWakeUps, idleWakeUps+ofIdleBase, 0),
 	idleFigure(twelveIdle, idleCPU, idleCPU+ofIdleBase, 0),
@@ -42,6 +45,35 @@ type idleSetup struct {
 	nodes    int
 	baseline bool
 	suffix   string
+}
+
+// idleBesideKafka measures a cluster of each product, with 100 partitions and no clients.
+func (s *suite) idleBesideKafka() error {
+	return s.clusters(func(all []*cluster) error {
+		for _, c := range all {
+			if err := c.createIdleTopic(); err != nil {
+				return err
+			}
+		}
+		time.Sleep(time.Duration(s.seconds(60) * float64(time.Second))) // the JVM still compiles after its start
+		for run := range s.runs {
+			for _, c := range orderOfRun(all, run) {
+				r, err := c.costPerSecond(s.seconds(10))
+				if err != nil {
+					return err
+				}
+				for _, b := range c.nodes {
+					memory, err := b.rss()
+					if err != nil {
+						return err
+					}
+					r["RSS MiB"] += memory
+				}
+				s.addResult(bothIdle, c.name, r)
+			}
+		}
+		return nil
+	})
 }
 
 func (s *suite) idleCluster() error {
@@ -105,21 +137,30 @@ func (s *suite) measureIdle(program string, nodes int) (result, error) {
 	if err := c.awaitAll(); err != nil {
 		return nil, err
 	}
-	if err := createTopic(c, "idle", 100); err != nil {
-		return nil, err
-	}
-	if err := c.awaitLeaders(c.nodes[0], "idle", 100); err != nil {
+	if err := c.createIdleTopic(); err != nil {
 		return nil, err
 	}
 	time.Sleep(idleSettling) // no event reports when the cluster has become idle
+	return c.costPerSecond(s.seconds(20))
+}
+
+func (c *cluster) createIdleTopic() error {
+	if err := createTopic(c, "idle", 100); err != nil {
+		return err
+	}
+	return c.awaitLeaders(c.nodes[0], "idle", 100)
+}
+
+// costPerSecond returns the rates of the values of costSoFar during some seconds.
+func (c *cluster) costPerSecond(seconds float64) (result, error) {
 	before, err := c.costSoFar()
 	if err != nil {
 		return nil, err
 	}
 	began := time.Now()
-	time.Sleep(time.Duration(s.seconds(20) * float64(time.Second))) // the measurement
+	time.Sleep(time.Duration(seconds * float64(time.Second))) // the measurement
 	cost, err := c.costSoFar()
-	seconds := time.Since(began).Seconds()
+	seconds = time.Since(began).Seconds()
 	for name := range cost {
 		cost[name] = (cost[name] - before[name]) / seconds
 	}

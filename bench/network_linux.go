@@ -1,11 +1,13 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,22 +28,73 @@ var tunedKafka = []string{
 	"replica.fetch.max.bytes=33554432", "replica.fetch.response.max.bytes=52428800",
 }
 
-// measureNetwork compares clusters whose nodes are 2, 20 and 80 ms apart, and prints the results as JSON.
-func measureNetwork(args []string) error {
-	const isolated = "WEIR_BENCH_ISOLATED"
-	if os.Getenv(isolated) == "" {
-		self := exec.Command("/proc/self/exe", os.Args[1:]...)
-		self.Env, self.Stdout, self.Stderr = append(os.Environ(), isolated+"=1"), os.Stdout, os.Stderr
-		self.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
-		if err := runWithoutCgo("compat-tests/kafka/kafka.sh", "jars", kafkaVersion); err != nil { // needs the real network
+const isolatedVariable = "WEIR_BENCH_ISOLATED"
+
+// runIsolated runs measureNetwork in a process with a private network and mount namespace.
+func runIsolated(out io.Writer, args ...string) error {
+	if err := runWithoutCgo("compat-tests/kafka/kafka.sh", "jars", kafkaVersion); err != nil { // needs the real network
+		return err
+	}
+	self := exec.Command("/proc/self/exe", append([]string{"network"}, args...)...)
+	self.Env, self.Stdout, self.Stderr = append(os.Environ(), isolatedVariable+"=1"), out, os.Stderr
+	self.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
+	if err := self.Start(); err != nil {
+		return fmt.Errorf("cannot create a network namespace, which needs root: %w", err)
+	}
+	return self.Wait()
+}
+
+// distant compares Weir with a tuned Kafka, with a round trip of 20 ms between the nodes.
+func (s *suite) distant() error {
+	if earlierBinary != "" {
+		return fmt.Errorf("%w: the phase compares only with Kafka", errSkipped)
+	}
+	var out bytes.Buffer
+	if err := runIsolated(&out, "-turns", fmt.Sprint(s.runs), "-dir", s.dir, "-time", fmt.Sprint(s.seconds(4), "s"),
+		"-brokers", strings.ReplaceAll(strings.Join(s.names, ","), "kafka", "tuned")); err != nil {
+		return err
+	}
+	var o outcome
+	err := json.Unmarshal(out.Bytes(), &o)
+	s.works = o.Works
+	return err
+}
+
+// takeDistantTurns is the part of the phase distant that runs inside the namespace.
+func (s *suite) takeDistantTurns(l *links, d time.Duration) error {
+	l.delay.Store(int64(10 * time.Millisecond))
+	var all []*cluster
+	for _, name := range s.names {
+		c, err := newDistantCluster(name, s.dir)
+		if err != nil {
 			return err
 		}
-		return self.Run()
+		defer s.discard(c)
+		if err := c.startAndWait(); err != nil {
+			return err
+		}
+		all = append(all, c)
+	}
+	return s.takeClusterTurns(all, distantWork, 1, func(c *cluster, topic string) (result, error) {
+		latency, err := lightLatency(c, topic, kgo.AllISRAcks())
+		if err != nil {
+			return nil, err
+		}
+		rate, err := saturate(c, topic+"-load", 6, false, d)
+		return result{"MB/s": rate * mib / 1e6, "ack p50 ms": latency}, err
+	})
+}
+
+// measureNetwork compares clusters whose nodes are 2, 20 and 80 ms apart, and prints the results as JSON.
+func measureNetwork(args []string) error {
+	if os.Getenv(isolatedVariable) == "" {
+		return runIsolated(os.Stdout, args...)
 	}
 	flags := flag.NewFlagSet("network", flag.ExitOnError)
 	names := flags.String("brokers", "link,kafka,tuned,weir", "what to measure: plain TCP, Kafka, tuned Kafka, Weir")
 	roundTrips := flags.String("round-trips", "2ms,20ms,80ms", "the delays between the nodes")
 	d := flags.Duration("time", 6*time.Second, "of each throughput, after a warm-up of half that")
+	turns := flags.Int("turns", 0, "measure only the published figures at 20 ms, this many times")
 	dir := flags.String("dir", filepath.Join("bin", "bench-data"), "directory for the brokers' data; needs 15 GiB")
 	if err := errors.Join(flags.Parse(args), os.MkdirAll(*dir, 0o755)); err != nil {
 		return err
@@ -50,9 +103,12 @@ func measureNetwork(args []string) error {
 	if err != nil {
 		return err
 	}
-	s := &suite{scale: 1, dir: *dir}
+	s := &suite{scale: 1, dir: *dir, runs: *turns, names: strings.Split(*names, ",")}
 	o, err := s.phase(phase{"network", func(s *suite) (err error) {
-		for name := range strings.SplitSeq(*names, ",") {
+		if s.runs > 0 {
+			return s.takeDistantTurns(l, *d)
+		}
+		for _, name := range s.names {
 			err = errors.Join(err, s.measureDistant(l, name, strings.Split(*roundTrips, ","), *d))
 		}
 		return err
@@ -100,8 +156,11 @@ func (s *suite) measureDistant(l *links, name string, roundTrips []string, d tim
 
 // newDistantCluster returns a cluster with SASL_SSL between its nodes, and plaintext for clients.
 func newDistantCluster(name, dir string) (*cluster, error) {
-	keys := filepath.Join(dir, "keystore.pem")
-	if _, err := writeCertificate(keys); err != nil {
+	keys := filepath.Join(dir, name+"-keystore.pem")
+	_, keysErr := writeCertificate(keys)
+	nodes, nodesErr := freePort()
+	controllers, controllersErr := freePort()
+	if err := errors.Join(keysErr, nodesErr, controllersErr); err != nil {
 		return nil, err
 	}
 	var more []string
@@ -112,9 +171,11 @@ func newDistantCluster(name, dir string) (*cluster, error) {
 		"username=%[1]q password=%[2]q user_%[1]s=%[2]q;", user, password)
 	return newClusterOn(name, dir, func(b *broker) error {
 		b.namespace, b.host = namespaceOf(b.id), fmt.Sprintf("10.0.%d.2", b.id)
-		listeners := fmt.Sprintf("listeners=PLAINTEXT://%s,NODES://10.1.0.%[2]d:9092,CONTROLLER://10.1.0.%[2]d:9093", b.addr(), b.id)
+		listeners := fmt.Sprintf("listeners=PLAINTEXT://%s,NODES://10.1.0.%d:%d,CONTROLLER://10.1.0.%d:%d",
+			b.addr(), b.id, nodes, b.id, controllers)
 		b.settings = append(append(b.settings, more...), listeners, "advertised."+listeners,
-			"controller.quorum.voters=1@10.1.0.1:9093,2@10.1.0.2:9093,3@10.1.0.3:9093", "inter.broker.listener.name=NODES",
+			fmt.Sprintf("controller.quorum.voters=1@10.1.0.1:%[1]d,2@10.1.0.2:%[1]d,3@10.1.0.3:%[1]d", controllers),
+			"inter.broker.listener.name=NODES",
 			"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,NODES:SASL_SSL,CONTROLLER:SASL_SSL",
 			"sasl.enabled.mechanisms=PLAIN", "sasl.mechanism.inter.broker.protocol=PLAIN", "sasl.mechanism.controller.protocol=PLAIN",
 			"listener.name.nodes"+login, "listener.name.controller"+login, "ssl.endpoint.identification.algorithm=",
@@ -138,19 +199,24 @@ func measureReplication(c *cluster, suffix string, d time.Duration) (r result, e
 		return nil, err
 	}
 	for name, acks := range map[string]kgo.Acks{"acks=1": kgo.LeaderAck(), "acks=all": kgo.AllISRAcks()} {
-		client, err := producer(c, "light-"+suffix, kgo.RequiredAcks(acks), kgo.DisableIdempotentWrite())
-		if err != nil {
-			return nil, err
-		}
-		r[name+" p50 ms"], err = medianMs(110*time.Millisecond, func() error {
-			return client.ProduceSync(context.Background(), &kgo.Record{Value: payload[:100]}).FirstErr()
-		})
-		if client.Close(); err != nil {
+		if r[name+" p50 ms"], err = lightLatency(c, "light-"+suffix, acks); err != nil {
 			return nil, err
 		}
 	}
 	gap, err := (&failure{controller: true, inject: measureKill}).runOnce(c, "killed-"+suffix)
 	return r.with(gap, ""), err
+}
+
+// lightLatency returns the median produce latency of single records, in milliseconds.
+func lightLatency(c *cluster, topic string, acks kgo.Acks) (float64, error) {
+	client, err := producer(c, topic, kgo.RequiredAcks(acks), kgo.DisableIdempotentWrite())
+	if err != nil {
+		return 0, err
+	}
+	defer client.Close()
+	return medianMs(110*time.Millisecond, func() error {
+		return client.ProduceSync(context.Background(), &kgo.Record{Value: payload[:100]}).FirstErr()
+	})
 }
 
 // saturate returns the acknowledged MiB/s of 48 producers, each with one record of almost 1 MB in flight.

@@ -5,6 +5,8 @@ import (
 	"time"
 )
 
+const distantWork = "three replicas, 20 ms apart"
+
 // clusters starts a cluster of each product, one after the other, and calls work with all of them.
 // It removes them afterwards.
 func (s *suite) clusters(work func([]*cluster) error) error {

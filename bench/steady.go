@@ -47,6 +47,8 @@ var steadyFigures = []figure{
 	{work: spreadWork, name: steadyClientCPU + " with 10"},
 	{work: manyProducersWork, name: steadyCPU, quantile: 0.5, ratio: 0.37},
 	{work: manyConsumersWork, name: steadyCPU, quantile: 0.5, ratio: 0.41},
+	{work: manyProducersWork, name: steadyLatency, quantile: 0.5},
+	{work: manyConsumersWork, name: steadyLatency, quantile: 0.5},
 }
 
 // steadyLoad is everyday traffic: producers send keyed records of 300 bytes at a fixed rate, so
