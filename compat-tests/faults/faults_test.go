@@ -228,6 +228,9 @@ func (r *run) healed(after string, w *workload.Workload) {
 			for _, b := range r.nodes {
 				r.t.Logf("last errors of broker %d:\n%s", b.id, b.readErrors())
 			}
+			// The status shows a disk that still counts as hung, and links that count as cut.
+			status, err := exec.Command(r.nodes[0].args[0], "cluster", "status", "--bootstrap-server", r.nodes[0].addr).CombinedOutput()
+			r.t.Logf("weir cluster status (error: %v):\n%s", err, status)
 			r.t.Fatalf("the cluster has not recovered %v after %s: %s", healWithin, after, why)
 		}
 		time.Sleep(50 * time.Millisecond) // clients can only poll
