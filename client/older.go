@@ -32,7 +32,7 @@ type Older struct {
 // olderTimeout limits the wait for the counts of one broker.
 const olderTimeout = 5 * time.Second
 
-// String returns the source, and how much of it is here.
+// String returns the source, and how much of it is copied.
 func (o Older) String() string {
 	if o.Unknown != "" {
 		return fmt.Sprintf("from %s, unknown on broker %s", o.Source, o.Unknown)
@@ -40,7 +40,7 @@ func (o Older) String() string {
 	if o.Records == 0 {
 		return "from " + o.Source
 	}
-	return fmt.Sprintf("from %s, %d%% here", o.Source, o.Here*100/o.Records)
+	return fmt.Sprintf("from %s, %d%% copied", o.Source, o.Here*100/o.Records)
 }
 
 // OlderRecords returns which of the topics have older records in another cluster. It finds none if

@@ -88,7 +88,7 @@ func (e *OfflineError) Error() string {
 		ids[i] = strconv.Itoa(int(id))
 	}
 	if len(ids) == 1 {
-		return "it is offline: broker " + ids[0] + ", which has its only replica, is down or has a failed disk"
+		return "it is offline: broker " + ids[0] + ", which has its only replica, is offline or has a failed disk"
 	}
 	return "it is offline: it has no leader among its replicas on brokers " + strings.Join(ids, ", ")
 }

@@ -18,7 +18,7 @@ var clusterTable = []Setting{
 		Doc: "Time without a heartbeat after which the controller fences a broker."},
 	{Name: "cluster.balance", Type: String, Null: true, Update: ClusterWide, Honoured: true, Weir: true,
 		Rule: &Rule{Words: []string{"off", "repair", "auto"}},
-		Doc: "Whether the controller moves replicas by itself. repair replaces the replicas of dead " +
+		Doc: "Whether the controller moves replicas by itself. repair replaces the replicas of offline " +
 			"brokers, spreads partitions over racks and relieves full disks; auto also evens out " +
 			"replicas and leaders. Default: what was recorded when the cluster was created, or off."},
 	{Name: "cluster.balance.cancel.pause.ms", Type: Long, Default: "3600000", Update: ClusterWide,
@@ -73,7 +73,7 @@ var clusterTable = []Setting{
 		Doc: "Addresses (host:port) of nodes through which this node finds the controllers."},
 	{Name: "controller.quorum.dead.voter.timeout.ms", Type: Long, Default: "900000", Honoured: true,
 		Weir: true, Rule: &atLeast1,
-		Doc: "Time after which Weir replaces a dead voter that it has chosen."},
+		Doc: "Time after which Weir replaces an offline voter that it has chosen."},
 	{Name: "controller.quorum.election.backoff.max.ms", Type: Int, Default: "1000", Rule: &atLeast0,
 		Doc: "Maximum random delay before a candidate starts another election."},
 	{Name: "controller.quorum.election.timeout.ms", Type: Int, Default: "1000", Rule: &atLeast0,

@@ -34,7 +34,7 @@ var httpTable = []Setting{
 			"X-Forwarded-Proto all HTTP ports accept."},
 	{Name: "reset.enable", Type: Boolean, Default: "false", Honoured: true, Weir: true,
 		Doc: "For tests: let POST /reset on the HTTP listener remove everything that clients " +
-			"have created, and load the fixtures again."},
+			"have created, and restore the fixtures that the broker read at its start."},
 	{Name: "schema.registry.basic.auth.user.info", Type: Password, Null: true, Honoured: true,
 		Weir: true,
 		Doc:  "The web console's credentials for the schema registry, as user:password."},

@@ -18,7 +18,7 @@ func TestBranch(t *testing.T) {
 		source.produce(&kgo.Record{Topic: "orders", Value: []byte("an order")})
 	}
 	s := start(t, brokertest.Branch(address))
-	s.contains(s.get("/", 200), "orders", "from "+address+", 0% here")
+	s.contains(s.get("/", 200), "orders", "from "+address+", 0% copied")
 	s.contains(s.get("/topics/orders", 200), "an order")
-	s.contains(s.get("/", 200), "orders", "from "+address+", 100% here")
+	s.contains(s.get("/", 200), "orders", "from "+address+", 100% copied")
 }

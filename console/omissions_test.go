@@ -38,7 +38,7 @@ func TestOfflinePartition(t *testing.T) {
 	if err := all.Stop(3); err != nil {
 		t.Fatal(err)
 	}
-	s.awaitText("/topics/t?text=absent", "it is offline: broker 3, which has its only replica, is down")
+	s.awaitText("/topics/t?text=absent", "it is offline: broker 3, which has its only replica, is offline")
 	s.contains(s.get("/topics/t?text=absent", 200), "1 partition cannot be read", "Nothing found in the other partitions")
 	s.contains(s.get("/topics/t", 200), "1 partition cannot be read", "tea")
 	for _, order := range []string{"newest", "oldest"} {

@@ -83,7 +83,7 @@ func (d *Detacher) Detach(ctx context.Context) error {
 		for _, name := range slices.Sorted(maps.Keys(states)) {
 			if left[name] == "" {
 				d.detached = append(d.detached, name)
-				d.say("topic %s accepts records", name)
+				d.say("topic %s is now writable", name)
 			}
 		}
 		states = left

@@ -33,8 +33,8 @@ func TestDetachWaitsForRecords(t *testing.T) {
 		}
 		p.wantStates("", "")
 		p.wantFollows(false)
-		p.wantOutput("topic a accepts records\nwaiting for 1 topic: 7 records are missing\n" +
-			"topic b accepts records\nstandby:9092: 2 topics detached\n")
+		p.wantOutput("topic a is now writable\nwaiting for 1 topic: 7 records are missing\n" +
+			"topic b is now writable\nstandby:9092: 2 topics detached\n")
 	})
 }
 

@@ -194,7 +194,7 @@ var weirPartitions = []Family{
 		perReplica(func(r *Replica) int64 { return r.End })},
 	{"weir_tombstones_held_back", "gauge", "topic, partition",
 		"Tombstones and transaction markers that are older than delete.retention.ms, but stay " +
-			"because another replica is absent or has not compacted its log that far. " +
+			"because another replica is offline or has not compacted its log that far. " +
 			"Partitions without any are omitted.",
 		func(p *page, s *Snapshot) {
 			for i := range s.Replicas {

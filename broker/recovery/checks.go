@@ -67,7 +67,7 @@ func (p *Plan) checkMissing(q Request) error {
 	if q.NewCluster {
 		advice = `--standby --new-cluster" on their copies, and list the copies' addresses in --nodes`
 	}
-	return fmt.Errorf(`%w: nodes %v do not respond. Run "weir cluster recover %s. To give them up, list their ids in --without`,
+	return fmt.Errorf(`%w: nodes %v do not respond. Run "weir cluster recover %s. To continue without them, list their ids in --without`,
 		ErrMissing, missing, advice)
 }
 

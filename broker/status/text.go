@@ -68,10 +68,19 @@ func (s *Cluster) Notes() (notes []string) {
 func (s *Cluster) Problems(onlyControllers bool) (lines []string) {
 	for _, m := range s.Members {
 		if m.Problem != "" && (!onlyControllers || m.Broker == NoBroker) {
-			lines = append(lines, fmt.Sprintf("node %d: %s", m.ID, m.Problem))
+			problem := m.Problem
+			if m.isOffline(s.Stale) {
+				problem = "offline"
+			}
+			lines = append(lines, fmt.Sprintf("node %d: %s", m.ID, problem))
 		}
 	}
 	return append(lines, s.describeUnreachable()...)
+}
+
+// isOffline reports whether a broker does not respond, and no active controller hears from it either.
+func (m *Member) isOffline(stale bool) bool {
+	return m.Responds != nil && !*m.Responds && (m.Broker == Fenced || m.Broker == Unreachable && stale)
 }
 
 // describeUnreachable quotes one error for each address, because errors differ by their local ports.

@@ -204,7 +204,7 @@ func (l *Layout) whyStuck(p client.TopicPartition) string {
 	}
 	for _, id := range without(awaited, d.ISR) {
 		if !l.up[id] {
-			return fmt.Sprintf("broker %d is down", id)
+			return fmt.Sprintf("broker %d is offline", id)
 		}
 		// The replicas of a broker that the same response does not list are offline too.
 		if slices.Contains(d.OfflineReplicas, id) && slices.Contains(l.Metadata.Brokers.NodeIDs(), id) {

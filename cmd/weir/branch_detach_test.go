@@ -57,7 +57,7 @@ func TestDetach(t *testing.T) {
 		}
 	}
 	if out, code := detach("--topics", "orders"); code != 0 || !strings.HasSuffix(out,
-		"topic orders accepts records\nSERVER: 1 topic detached\n") {
+		"topic orders is now writable\nSERVER: 1 topic detached\n") {
 		t.Errorf("exit code %d:\n%s", code, out)
 	}
 	if err := old.Close(); err != nil {

@@ -29,7 +29,7 @@ The exit code is 1 if something is damaged or could not be read.
 Nothing is changed without one of the following flags.
 
 --give-up-damaged replaces the damaged offsets with empty batches, so that consumers skip them
-without an error. Use it only if no other replica and no backup has the records. It gives up a
+without an error. Use it only if no other replica and no backup has the records. It changes a
 replicated or tiered partition only if --partition specifies it.
 
 --resync sets a replica's log aside as a stray log. After its start, the broker copies the partition
@@ -49,10 +49,10 @@ the broker's log advises it, and the directory is not an outdated copy.`,
 	}
 	c.Flags().BoolVar(&f.json, "json", false, "print a line of JSON for each directory")
 	c.Flags().BoolVar(&f.giveUp, "give-up-damaged", false,
-		"permanently give up the records in the damaged ranges")
+		"permanently discard the records in the damaged ranges")
 	c.Flags().BoolVar(&f.dryRun, "dry-run", false, "show what would be changed, and change nothing")
 	c.Flags().StringSliceVar(&f.partitions, "partition", nil,
-		"give up records or remove stray logs only of these `partitions`, such as orders-0")
+		"discard records or remove stray logs only of these `partitions`, such as orders-0")
 	c.Flags().StringSliceVar(&f.resync, "resync", nil, "copy these `partitions` again from other replicas")
 	c.Flags().BoolVar(&f.removeStrays, "remove-strays", false, "permanently delete stray logs and stray metadata")
 	c.Flags().StringVar(&f.directoryID, "set-directory-id", "", "write this `id` into the directory's meta.properties")
@@ -84,7 +84,7 @@ func (f checkFlags) change(reports []*dircheck.Report, isComplete bool) error {
 
 func runCheck(p process, dirs []string, f checkFlags) (result error) {
 	if len(f.partitions) > 0 && !f.giveUp && !f.removeStrays {
-		return errors.New("--partition selects what is given up: add --give-up-damaged or --remove-strays")
+		return errors.New("--partition selects what is discarded: add --give-up-damaged or --remove-strays")
 	}
 	var reports []*dircheck.Report
 	for _, dir := range dirs {
@@ -100,7 +100,7 @@ func runCheck(p process, dirs []string, f checkFlags) (result error) {
 		}
 	}
 	if f.giveUp && result != nil {
-		fmt.Fprintln(p.err, "weir: nothing is given up, because a directory cannot be checked and may have the "+
+		fmt.Fprintln(p.err, "weir: nothing is discarded, because a directory cannot be checked and may have the "+
 			"records: correct its path or mount its disk, and omit it only if it is permanently lost")
 		f.giveUp = false
 	}
@@ -128,7 +128,7 @@ func finishCheck(p process, r *dircheck.Report, f checkFlags) error {
 		printFindings(text, r)
 	}
 	if f.giveUp && f.dryRun {
-		printSection(text, "Would give up", r.WouldGiveUp(f.partitions), rangeText)
+		printSection(text, "Would discard", r.WouldGiveUp(f.partitions), rangeText)
 	}
 	if err := text.Flush(); err != nil {
 		return fmt.Errorf("cannot write the report: %w", err)

@@ -54,7 +54,7 @@ func printLoss(w io.Writer, loss dircheck.Loss) {
 	txnText := func(t dircheck.Txn) string {
 		return fmt.Sprintf("producer %d: offsets %d to %d", t.ProducerID, t.FirstOffset, t.LastOffset)
 	}
-	printSection(w, "Giving up", loss.Ranges, rangeText)
+	printSection(w, "Discarding", loss.Ranges, rangeText)
 	printSection(w, "Aborting transactions whose outcome is lost; they may have been committed",
 		loss.Aborted, txnText)
 	printSection(w, "Transactions that may stay open; find them with weir kafka-transactions find-hanging",
@@ -68,14 +68,14 @@ func printVerdict(w io.Writer, r *dircheck.Report, giveUp bool) {
 	case !r.Intact():
 		verdict = fmt.Sprintf("damaged ranges: %d, errors: %d", len(r.Damaged), len(r.Errors))
 	case len(r.GivenUp) > 0:
-		verdict = "the damage was given up"
+		verdict = "the damaged records were discarded"
 	case len(r.Repairs) > 0:
 		verdict = "only damage that the next start repairs"
 	}
 	fmt.Fprintf(w, "%s: %s (logs: %d, %s verified)\n", r.Directory, verdict, r.Logs,
 		commands.BytesText(&r.Bytes))
 	if len(r.Damaged) > 0 && !giveUp {
-		fmt.Fprintln(w, "If no other replica and no backup has these records, give them up with "+
+		fmt.Fprintln(w, "If no other replica and no backup has these records, discard them with "+
 			"--give-up-damaged. See docs/damage.md.")
 	}
 }

@@ -68,11 +68,11 @@ func TestCheckAndGiveUp(t *testing.T) {
 	if err != nil || len(r.Damaged) != 1 || r.Damaged[0].Topic != "t" {
 		t.Errorf("got %+v, %v", r, err)
 	}
-	wantCheck(t, []string{"--give-up-damaged", "--dry-run", dir}, 1, "Would give up:\n  topic t, partition 0: offsets 0 to")
+	wantCheck(t, []string{"--give-up-damaged", "--dry-run", dir}, 1, "Would discard:\n  topic t, partition 0: offsets 0 to")
 	wantCheck(t, []string{"--give-up-damaged", "--partition", "", dir}, 1, "--partition has an empty value")
-	wantCheck(t, []string{"--give-up-damaged", dir, filepath.Join(dir, "missing")}, 1, "nothing is given up",
+	wantCheck(t, []string{"--give-up-damaged", dir, filepath.Join(dir, "missing")}, 1, "nothing is discarded",
 		"only if it is permanently lost")
-	wantCheck(t, []string{"--give-up-damaged", dir}, 0, "Giving up:\n  topic t, partition 0: offsets 0 to")
+	wantCheck(t, []string{"--give-up-damaged", dir}, 0, "Discarding:\n  topic t, partition 0: offsets 0 to")
 	wantCheck(t, []string{dir}, 0, "no damage", "cut tail")
 	if code := run([]string{"check", dir}, process{out: fullDisk{}, err: io.Discard}); code != 1 {
 		t.Errorf("exit code %d on a full disk", code)
@@ -140,7 +140,7 @@ func TestCheckMovedLog(t *testing.T) {
 	wantCheck(t, []string{"--partition", "t-0", to}, 1, "add --give-up-damaged")
 }
 
-// Giving up must not hide records that another replica or tiered storage has.
+// Discarding must not hide records that another replica or tiered storage has.
 func TestGiveUpKeepsOtherCopies(t *testing.T) {
 	root := t.TempDir()
 	cluster, err := broker.StartCluster(t.Context(), 2, broker.ClusterConfig{Dir: root, Set: []string{
@@ -176,11 +176,11 @@ func TestGiveUpKeepsOtherCopies(t *testing.T) {
 		}
 	}
 	giveUp := []string{filepath.Join(root, "1"), filepath.Join(root, "2"), "--give-up-damaged"}
-	out := wantCheck(t, giveUp, 1, "Giving up:\n  topic single", "has 2 replicas", "tiered storage may have")
-	if strings.Count(out, "Giving up") != 1 {
+	out := wantCheck(t, giveUp, 1, "Discarding:\n  topic single", "has 2 replicas", "tiered storage may have")
+	if strings.Count(out, "Discarding") != 1 {
 		t.Fatalf("more than one partition was given up:\n%s", out)
 	}
-	wantCheck(t, append(giveUp, "--partition", "tiered-0"), 1, "Giving up:\n  topic tiered")
+	wantCheck(t, append(giveUp, "--partition", "tiered-0"), 1, "Discarding:\n  topic tiered")
 	wantCheck(t, []string{"--resync", "replicated-0", "--dry-run", giveUp[0]}, 0, "would be set aside")
 	wantCheck(t, []string{"--resync", "replicated-0", giveUp[0]}, 0, "set aside as replicated-0.")
 	wantCheck(t, giveUp[:1], 0, "-stray: log")
@@ -188,5 +188,5 @@ func TestGiveUpKeepsOtherCopies(t *testing.T) {
 		t.Fatal(err)
 	}
 	wantCheck(t, giveUp[1:], 1, "specify metadata.log.dir too")
-	wantCheck(t, append(giveUp, "--partition", "replicated-0"), 0, "Giving up:\n  topic replicated")
+	wantCheck(t, append(giveUp, "--partition", "replicated-0"), 0, "Discarding:\n  topic replicated")
 }

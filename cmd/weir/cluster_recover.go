@@ -64,7 +64,7 @@ After most voters are permanently lost:
 	set.BoolVar(&f.options.NewCluster, "new-cluster", false, "restore copies as a separate cluster with a new id")
 	set.BoolVar(&f.options.SameAddresses, "same-addresses", false, "let a new cluster on an isolated network keep its original's addresses")
 	set.StringSliceVar(&f.options.Nodes, "nodes", nil, "`addresses` of nodes that have moved or that this one does not know, as --standby prints them")
-	set.Int32SliceVar(&f.options.Without, "without", nil, "`ids` of lost nodes that a restore gives up")
+	set.Int32SliceVar(&f.options.Without, "without", nil, "`ids` of lost nodes to exclude from a restore")
 	set.Int32Var(&prefer, "prefer", 0, "`id` of the node whose history continues, if there are several")
 	set.StringSliceVar(&f.options.Adopt, "adopt", nil, "create topics from the stray logs of these `topics`")
 	for _, name := range []string{"restore", "without", "prefer", "adopt"} {

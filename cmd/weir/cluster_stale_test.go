@@ -73,7 +73,7 @@ func TestStatusWithoutController(t *testing.T) {
 	want(page("/readyz?exclude=controller"), "^ok\n$")
 	const advice = `Voters: nodes 1, 2, 3\.\sResponding: node 1\.\sStart at least 1 of nodes 2, 3\.`
 	want(command("cluster", "status"), "no controller, 3 partitions, at least 3 under-replicated", advice,
-		`\n1 .* alive +voter `, `\n2 .* unreachable +voter +\? +0\n`, "node 1: "+problem, "node 3: does not respond")
+		`\n1 .* alive +voter `, `\n2 .* unreachable +voter +\? +0\n`, "node 1: "+problem, "node 3: offline")
 	want(command("brokers"), "3 brokers, 2 offline", advice, `\n1 .*`+problem, `\n2 .* down\n`)
 	want(page("/brokers"), advice, problem, "<strong>1 of 3", "<strong>none", "at least 3")
 	want(page("/"), advice, problem, "1 of 3")

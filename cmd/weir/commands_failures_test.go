@@ -40,7 +40,7 @@ type everydayCommand struct {
 
 var (
 	unaffected  = outcome{0, ""}
-	failOffline = outcome{1, "it is offline: broker 3, which has its only replica, is down"}
+	failOffline = outcome{1, "it is offline: broker 3, which has its only replica, is offline"}
 	unreachable = outcome{1, "unreachable"}
 )
 

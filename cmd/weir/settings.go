@@ -38,8 +38,8 @@ func (f *settingFlags) add(c *cobra.Command) {
 		"emulate the API versions and configs of this Kafka `release`, such as 2.8; the same as --set "+
 			"emulate.version=release")
 	c.Flags().StringVar(&f.kafkaData, "kafka-data", "",
-		"after Apache Kafka has run on the same directories: continue with its data `again`, or keep Weir's (keep); "+
-			"the same as --set kafka.data=again")
+		"after Apache Kafka has run on the same directories: `again` uses Kafka's data and deletes Weir's, "+
+			"keep uses Weir's; the same as --set kafka.data=again")
 	c.Flags().StringArrayVar(&f.overrides, "override", nil, "the same as --set")
 	if err := c.Flags().MarkHidden("override"); err != nil {
 		panic(err) // there is no such flag

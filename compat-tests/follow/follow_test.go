@@ -152,7 +152,7 @@ func TestMoveFromKafka(t *testing.T) {
 	detach := exec.CommandContext(ctx, binary, "branch", "detach", "--bootstrap-server", weir.Seeds())
 	detach.SysProcAttr = compat.DieWithParent()
 	out, err := detach.CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "topic "+topic+" accepts records") {
+	if err != nil || !strings.Contains(string(out), "topic "+topic+" is now writable") {
 		t.Fatalf("weir branch detach: %v\n%s", err, out)
 	}
 

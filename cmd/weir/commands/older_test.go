@@ -21,13 +21,13 @@ func TestOlderRecords(t *testing.T) {
 	branch.want(show(), `SERVER: 1 topic
 
 TOPIC   PARTITIONS  REPLICAS  RECORDS  PROBLEM  OLDER RECORDS
-orders  1           1         4                 from SOURCE, 0% here
+orders  1           1         4                 from SOURCE, 0% copied
 `)
 	branch.run("5\n", func(ctx context.Context, o Options, s Streams) error { return Produce(ctx, o, s, "orders", false) })
 	branch.want(branch.run("", func(ctx context.Context, o Options, s Streams) error {
 		return Consume(ctx, o, s, Reading{Topic: "orders"})
 	}), "1\n2\n3\n4\n5\n")
-	branch.want(show("orders"), `SERVER: topic orders, 1 partition, remote records from SOURCE, 100% here
+	branch.want(show("orders"), `SERVER: topic orders, 1 partition, remote records from SOURCE, 100% copied
 
 PARTITION  LEADER  REPLICAS  IN SYNC  FIRST OFFSET  NEXT OFFSET
 0          1       1         1        0             5

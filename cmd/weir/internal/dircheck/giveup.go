@@ -25,17 +25,17 @@ func (r *Report) GiveUp(partitions []string, announce func(Loss)) {
 		return
 	}
 	if err := datadir.RequireSameUser(vfs.OS, r.path); err != nil {
-		r.addError(r.path, fmt.Errorf("not given up: %w", err))
+		r.addError(r.path, fmt.Errorf("not discarded: %w", err))
 		return
 	}
 	dir, err := wal.OpenDir(r.path, wal.Options{ReserveBytes: -1, CutTailRetention: -1})
 	if err != nil {
-		r.addError(r.path, fmt.Errorf("not given up: %w", explainLock(r.Directory, explainSpace(err))))
+		r.addError(r.path, fmt.Errorf("not discarded: %w", explainLock(r.Directory, explainSpace(err))))
 		return
 	}
 	for _, l := range logs {
 		if err := r.giveUpLog(dir, l, announce); err != nil {
-			r.addError(filepath.Join(r.path, l.Name), fmt.Errorf("not given up: %w", explainSpace(err)))
+			r.addError(filepath.Join(r.path, l.Name), fmt.Errorf("not discarded: %w", explainSpace(err)))
 		}
 	}
 	if err := dir.Close(); err != nil {
@@ -58,7 +58,7 @@ func (r *Report) chooseLogs(partitions []string) (logs []Log) {
 			continue
 		}
 		if err := d.checkGiveUp(isNamed); err != nil {
-			r.addError(filepath.Join(r.path, d.Name), fmt.Errorf("not given up: %w", err))
+			r.addError(filepath.Join(r.path, d.Name), fmt.Errorf("not discarded: %w", err))
 		} else {
 			logs = append(logs, d.Log)
 		}
@@ -93,7 +93,7 @@ func (d Range) checkGiveUp(isNamed bool) error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("%s (see docs/damage.md). To give up the records anyway, add --partition %s", reason,
+	return fmt.Errorf("%s (see docs/damage.md). To discard the records anyway, add --partition %s", reason,
 		d.partitionName())
 }
 
