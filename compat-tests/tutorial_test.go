@@ -54,16 +54,35 @@ func runPage(t *testing.T, name string) {
 		got := shell.run(commands)
 		// These commands only look, and a slow machine may need time to show the failure.
 		onlyLooks := strings.HasPrefix(commands, "weir cluster status")
-		for end := time.Now().Add(WaitLimit); onlyLooks && !strings.Contains(got, want) && time.Now().Before(end); {
+		matches := strings.Contains
+		if onlyLooks {
+			matches = hasStatusLines
+		}
+		for end := time.Now().Add(WaitLimit); onlyLooks && !matches(got, want) && time.Now().Before(end); {
 			got = shell.run(commands)
 		}
-		if !strings.Contains(got, want) {
+		if !matches(got, want) {
 			t.Fatalf("%sprinted\n%swant\n%s", commands, got, want)
 		}
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) > 0 {
 		t.Errorf("the tutorial leaves %v behind (error: %v)", left, err)
 	}
+}
+
+// statusVariable matches what differs between runs: the cluster id, the version, numbers and padding.
+var statusVariable = regexp.MustCompile(`cluster \S+:|; .* on nodes|[0-9 ]+`)
+
+// hasStatusLines reports whether a cluster status has each line of want, apart from its variable parts.
+// Elections decide the order of the roles, and a full disk adds notes.
+func hasStatusLines(got, want string) bool {
+	got = statusVariable.ReplaceAllString(got, " ")
+	for line := range strings.Lines(statusVariable.ReplaceAllString(want, " ")) {
+		if !strings.Contains(got, line) {
+			return false
+		}
+	}
+	return true
 }
 
 // tutorialShell is a bash that ends at the first failed command.

@@ -67,7 +67,7 @@ func (k *Kafka) Do(operation string, fields, result any) {
 	}
 }
 
-// Reset removes all topics, records and faults, starts stopped brokers, and reloads the fixtures.
+// Reset removes all topics, records and faults, starts stopped brokers, and restores the fixtures.
 func (k *Kafka) Reset() {
 	k.t.Helper()
 	k.reset("")

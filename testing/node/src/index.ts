@@ -289,7 +289,7 @@ export class Weir {
   }
 
   /**
-   * Removes all topics, records and faults, starts stopped brokers, and loads the fixtures again.
+   * Removes all topics, records and faults, starts stopped brokers, and restores the fixtures.
    * `allMembers` also removes the group members that are still connected.
    */
   async reset({ allMembers = false } = {}): Promise<void> {

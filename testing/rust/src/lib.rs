@@ -246,7 +246,7 @@ impl Weir {
         })
     }
 
-    /// Removes all topics, records and faults, starts stopped brokers, and loads the fixtures again.
+    /// Removes all topics, records and faults, starts stopped brokers, and restores the fixtures.
     ///
     /// # Errors
     ///
