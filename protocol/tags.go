@@ -15,6 +15,7 @@ const (
 	GroupHistoryTag = 10_000     // a group's rebalances: see internal/grouphistory
 	LogReportTag    = 10_000     // a controller.LogReport
 	LoopMarkTag     = 0x77656972 // the proxies that a request has passed
+	MirrorTag       = 10_000     // a status.Mirror; empty in a request, where it asks for one
 	NodeUsersTag    = 5000       // the users of the nodes: see SetNodeUsers
 	ReachTag        = 10_003     // a reach.Report; in a response, the ids of the brokers to confirm
 	ScrubTag        = 10_001     // starts a scrub, and reports damaged logs: see internal/scrub
@@ -65,6 +66,7 @@ var PrivateTags = []PrivateTag{
 	{Number: GroupHistoryTag, Key: kmsg.DescribeGroups, Reads: ReachesNamed, Changes: ReachesNothing},
 	{Number: LogReportTag, Key: kmsg.BrokerHeartbeat, Reads: ReachesNothing, Changes: ReachesAllTopics, NodesOnly: true},
 	{Number: LoopMarkTag, Key: kmsg.ApiVersions, Reads: ReachesNothing, Changes: ReachesNothing},
+	{Number: MirrorTag, Key: kmsg.DescribeCluster, Reads: ReachesAllTopics, Changes: ReachesNothing},
 	{Number: NodeUsersTag, Key: kmsg.DescribeUserSCRAMCredentials, Reads: ReachesNodes, Changes: ReachesNothing},
 	{Number: ReachTag, Key: kmsg.BrokerHeartbeat, Reads: ReachesNodes, Changes: ReachesAllTopics, NodesOnly: true},
 	{Number: ScrubTag, Key: kmsg.DescribeLogDirs, Reads: ReachesAllTopics, Changes: ReachesAllTopics},

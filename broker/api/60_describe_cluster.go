@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/tagged"
 	"weir/protocol"
 	"weir/security/acl"
 )
@@ -14,6 +15,7 @@ import (
 //
 // Versions: 1 brokers or controllers (KIP-919) · 2 fenced brokers (KIP-1073).
 // Needs: DESCRIBE on Cluster for the operations on it; on a controller listener ALTER on Cluster.
+// With protocol.MirrorTag, which reveals branch.follow, also DESCRIBE_CONFIGS on Cluster.
 // Differs from Kafka: On a controller listener, the response lists the voters. Each of
 // them accepts requests for the active controller.
 
@@ -64,6 +66,9 @@ func describeCluster(s *Server, c *Call, q *kmsg.DescribeClusterRequest) (Respon
 			s.describeControllers(resp, listener)
 			return resp
 		}), nil
+	}
+	if s.Source != nil && tagged.Has(&q.UnknownTags, protocol.MirrorTag) {
+		s.describeMirror(c.Session, resp)
 	}
 	known := nodes(s.Image(), c.Session.ListenerName, q.IncludeFencedBrokers)
 	for _, n := range known {

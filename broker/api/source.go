@@ -2,14 +2,18 @@ package api
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/partition"
+	"weir/broker/status"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/tagged"
 	"weir/protocol"
+	"weir/security/acl"
 )
 
 // Source knows the cluster that this one follows.
@@ -17,6 +21,20 @@ type Source interface {
 	// SourceEnds asks that cluster where partitions end that this broker leads. A result has an
 	// error code if the partition cannot follow. Its offset is then the last known end, or -1.
 	SourceEnds(ctx context.Context, ids []partition.ID) []partition.OffsetResult
+	// Status does not contact that cluster. The caller owns the result.
+	Status() status.Mirror
+}
+
+// describeMirror adds the status of following to a response, without topics that the user may not see.
+func (s *Server) describeMirror(who *Session, resp *kmsg.DescribeClusterResponse) {
+	if !s.mayCluster(who, acl.DescribeConfigs) {
+		resp.ErrorCode = int16(protocol.ClusterAuthorizationFailed)
+		resp.ErrorMessage = text("the user lacks DescribeConfigs on the cluster")
+		return
+	}
+	m := s.Source.Status()
+	maps.DeleteFunc(m.Topics, func(name, _ string) bool { return !s.allows(who, acl.Describe, acl.Topic, name) })
+	tagged.SetJSON(&resp.UnknownTags, protocol.MirrorTag, m)
 }
 
 // asksForSource reports whether a client asks where a partition ends in the followed cluster.

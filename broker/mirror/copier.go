@@ -7,11 +7,13 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/source"
+	"weir/broker/status"
 	"weir/config"
 	"weir/controller"
 	"weir/protocol"
@@ -33,6 +35,11 @@ type copier struct {
 	failures int // consecutive rounds
 	logged   map[string]bool
 	quiet    map[string]int64 // the sum of the ends of a topic that is being detached
+
+	// round collects the status during a round. Its Topics are replaced, and never changed, after the
+	// round has published them in lastRound, which is nil while this node is not active.
+	round     status.Mirror
+	lastRound atomic.Pointer[status.Mirror]
 }
 
 func (c *copier) init(cfg *Config, client *source.Client) {
@@ -60,6 +67,7 @@ func (c *copier) run(ctx context.Context) {
 		began := time.Now()
 		if firstBroker(c.cfg.image()) != c.cfg.NodeID {
 			c.since = time.Time{}
+			c.lastRound.Store(nil)
 			pause(ctx, minInterval, nil)
 			continue
 		}
@@ -73,6 +81,7 @@ func (c *copier) run(ctx context.Context) {
 			return
 		}
 		c.noteRound(err)
+		c.publish(err)
 		wait := min(max(minInterval, pauseFactor*time.Since(began)), maxInterval)
 		if len(c.quiet) > 0 { // an operator waits for a topic to be detached
 			wait = minInterval
@@ -105,11 +114,14 @@ func (c *copier) noteRound(err error) {
 func (c *copier) copyOnce(ctx context.Context, img *controller.Image) error {
 	cluster, err := c.source.ReadCluster(ctx)
 	if err != nil {
+		c.round.Problem = fmt.Sprintf("%s: %v", protocol.ExplainSource(codeOf(err)), err)
 		return err
 	}
 	if cluster.ID == img.ClusterID {
-		return fmt.Errorf("%s points to this cluster itself", config.Follow)
+		c.round.Problem = config.Follow + " points to this cluster itself"
+		return errors.New(c.round.Problem)
 	}
+	c.round = status.Mirror{Topics: map[string]string{}}
 	topics := c.selectTopics(cluster)
 	if err := c.createTopics(ctx, img, topics); err != nil {
 		return err
@@ -142,10 +154,14 @@ func (c *copier) selectTopics(cluster *source.Cluster) map[string]*source.Topic 
 	for i := range cluster.Topics {
 		t := &cluster.Topics[i]
 		switch {
-		case t.Internal || len(t.Partitions) == 0:
+		case t.Internal, pattern != nil && !pattern.MatchString(t.Name) && t.Name != schemasTopic:
+		case len(t.Partitions) == 0:
+			c.round.Topics[t.Name] = "the source cluster lists no partitions of the topic"
 		case !t.CanRead:
+			c.round.Topics[t.Name] = protocol.ExplainSource(protocol.TopicAuthorizationFailed)
 			c.logOnce("not following a topic, because the source cluster denies READ on it", t.Name)
-		case pattern == nil || pattern.MatchString(t.Name) || t.Name == schemasTopic:
+		default:
+			c.round.Topics[t.Name] = ""
 			selected[t.Name] = t
 		}
 	}
@@ -177,10 +193,15 @@ func (c *copier) createTopics(
 		case img.Topic(name) == nil:
 			missing = append(missing, name)
 		case img.Config(controller.TopicConfig, name)[config.FollowState] == "" && !c.wasFollowed(img, name):
+			c.round.Topics[name] = "this cluster already had a topic with that name; delete it here to copy the source's"
 			c.logOnce("not following a topic, because this cluster already had a topic with that name", name)
 		}
 	}
-	if len(missing) == 0 || !c.hasBrokers(img) {
+	if len(missing) == 0 {
+		return nil
+	}
+	if !c.hasBrokers(img) {
+		c.round.Problem = fmt.Sprintf("new topics wait up to %v for offline brokers", brokersWait)
 		return nil
 	}
 	settings, denied, err := c.readSettings(ctx, img, missing)
@@ -257,6 +278,7 @@ func (c *copier) submit(ctx context.Context, topics []controller.FollowedTopic) 
 	for _, x := range controller.FollowLeftOut(r) {
 		if x.Setting == "" {
 			left[x.Topic] = true
+			c.round.Topics[x.Topic] = "cannot create the topic: " + x.Reason
 			c.logOnce("not following a topic", x.Topic, "reason", x.Reason)
 		} else {
 			c.logOnce(settingLeftOut+x.Setting, x.Topic, "reason", x.Reason)
@@ -299,6 +321,7 @@ func (c *copier) addPartitions(
 	}
 	for i := range r.Topics {
 		if topic := &r.Topics[i]; topic.ErrorCode != 0 {
+			c.round.Topics[topic.Topic] = "cannot add the source's new partitions: " + protocol.Code(topic.ErrorCode).String()
 			c.logOnce("partitions of a followed topic could not be added", topic.Topic,
 				"error", protocol.Code(topic.ErrorCode))
 		}

@@ -59,7 +59,7 @@ type Follower struct {
 	image         atomic.Pointer[controller.Image]
 	changed       chan struct{} // the metadata has changed
 	now           atomic.Pointer[session]
-	failed        string // the last error of Connect
+	failed        atomic.Pointer[error] // of the last call of Connect
 	isPauseLogged bool
 }
 
@@ -118,12 +118,12 @@ func (f *Follower) reportPause() {
 func (f *Follower) follow(ctx context.Context, sources []string) {
 	client, err := f.cfg.Connect(sources)
 	if err != nil {
-		if f.failed != err.Error() {
-			f.failed = err.Error()
+		if last := f.failed.Swap(&err); last == nil || (*last).Error() != err.Error() {
 			f.cfg.Log.Error("cannot follow the cluster in branch.follow", "error", err)
 		}
 		return
 	}
+	f.failed.Store(nil)
 	defer client.Close()
 	s := &session{sources: sources, client: client}
 	s.readers.init(&f.cfg, client)

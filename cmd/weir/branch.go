@@ -21,7 +21,7 @@ A restart continues the same branch. A branch from another time or another sourc
 data directory.
 
 With --follow, the broker copies all records, including new ones, until you run weir branch detach.
-Use it to migrate a cluster.`,
+Use it to migrate a cluster, and weir branch status to see the progress.`,
 		Example: `  weir branch staging:9092
   weir branch staging:9092 --command-config staging.properties --topics 'orders.*'
   weir branch staging:9092 --at 2026-12-01T08:00
@@ -36,7 +36,7 @@ Use it to migrate a cluster.`,
 		flags.sets = append(flags.sets, b.settings(args[0])...)
 		return runBroker(flags, p)
 	}
-	c.AddCommand(detachCommand(p))
+	c.AddCommand(branchStatusCommand(p), detachCommand(p))
 	return c
 }
 

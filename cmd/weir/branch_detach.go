@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"regexp"
 
 	"github.com/spf13/cobra"
 
@@ -10,6 +11,18 @@ import (
 	"weir/config"
 	"weir/cutover"
 )
+
+// topicsPattern parses --topics. It returns nil without the flag.
+func topicsPattern(text string) (*regexp.Regexp, error) {
+	if text == "" {
+		return nil, nil
+	}
+	pattern, err := config.TopicPattern(text)
+	if err != nil {
+		return nil, fmt.Errorf("--topics: %w", err)
+	}
+	return pattern, nil
+}
 
 func detachCommand(p process) *cobra.Command {
 	f := &shortFlags{process: p}
@@ -29,11 +42,9 @@ Ctrl-C stops the command; topics that are not detached yet continue to follow th
 		Args: cobra.NoArgs,
 		RunE: f.session(func(ctx context.Context, s *commands.Session, _ []string) error {
 			d := &cutover.Detacher{Client: s.Client, Server: s.Server, Out: s.Out, JSON: s.JSON, DryRun: s.DryRun}
-			if topics != "" {
-				var err error
-				if d.Pattern, err = config.TopicPattern(topics); err != nil {
-					return fmt.Errorf("--topics: %w", err)
-				}
+			var err error
+			if d.Pattern, err = topicsPattern(topics); err != nil {
+				return err
 			}
 			s.WarnIfTopicsHidden(ctx, "detached")
 			if now {
