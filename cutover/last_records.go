@@ -10,6 +10,7 @@ import (
 
 	"weir/config"
 	"weir/internal/steady"
+	"weir/protocol"
 )
 
 // finishSwitch is like finish. The topics accept records now, so clients must go on here even if
@@ -50,6 +51,9 @@ func (d *Detacher) checkMissing(all []missing) error {
 	for _, m := range all {
 		if advice := d.adviceFor(m); advice != "" {
 			return fmt.Errorf("topic %s cannot get its last records: %s%s", m.Topic, m.Reason, advice)
+		}
+		if m.code == protocol.InvalidPartitions {
+			return fmt.Errorf("topic %s is incomplete: %s. Try again in a minute", m.Topic, m.Reason)
 		}
 		if m.Reason != "" {
 			return fmt.Errorf("topic %s cannot get its last records: %s. To switch without them, use --now",

@@ -13,6 +13,7 @@ func TestSeeksLeader(t *testing.T) {
 		protocol.LeaderNotAvailable:  true,
 		protocol.NotLeaderOrFollower: true,
 		protocol.BrokerNotAvailable:  true,
+		protocol.InvalidPartitions:   true,
 		protocol.None:                false,
 		protocol.NetworkException:    false,
 		protocol.InconsistentTopicID: false,

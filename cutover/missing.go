@@ -33,10 +33,11 @@ func (m missing) String() string {
 	return text
 }
 
-// seeksLeader reports whether a partition has no leader yet, or its leader has not begun to follow.
+// seeksLeader reports whether a partition is not created yet, has no leader yet, or its leader has not
+// begun to follow.
 func (m missing) seeksLeader() bool {
 	return m.code == protocol.LeaderNotAvailable || m.code == protocol.NotLeaderOrFollower ||
-		m.code == protocol.BrokerNotAvailable
+		m.code == protocol.BrokerNotAvailable || m.code == protocol.InvalidPartitions
 }
 
 // adviceFor says what to do about a topic that will never get the records of the source, or returns

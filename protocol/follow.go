@@ -53,6 +53,10 @@ func ExplainSource(code Code) string {
 		return "the next records are corrupt in the source cluster"
 	case LeaderNotAvailable:
 		return "the partition has no leader in the source cluster"
+	case InvalidPartitions:
+		return "the source cluster has added partitions that are not copied yet"
+	case KafkaStorageError:
+		return "a disk is full or has failed, here or in the source cluster; see weir cluster status"
 	}
 	return "the error is " + code.String()
 }

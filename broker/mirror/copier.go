@@ -22,11 +22,11 @@ import (
 // copier copies topics, partitions, settings and the offsets of groups, and ends the following of
 // topics. It works on the broker with the lowest id that is alive.
 type copier struct {
-	cfg       *Config
-	source    *source.Client
-	detaching chan struct{} // a topic is to be detached
-	groups    groupOffsets
-	since     time.Time // when this node became active
+	cfg    *Config
+	source *source.Client
+	urgent chan struct{} // a topic is to be detached, or lacks partitions
+	groups groupOffsets
+	since  time.Time // when this node became active
 	// settings has what the source has set for each topic.
 	settings   map[string]map[string]string
 	settingsAt time.Time // when they were read
@@ -45,7 +45,7 @@ type copier struct {
 func (c *copier) init(cfg *Config, client *source.Client) {
 	c.cfg = cfg
 	c.source = client
-	c.detaching = make(chan struct{}, 1)
+	c.urgent = make(chan struct{}, 1)
 	c.groups.cfg = cfg
 	c.groups.source = client
 	c.logged = map[string]bool{}
@@ -86,7 +86,7 @@ func (c *copier) run(ctx context.Context) {
 		if len(c.quiet) > 0 { // an operator waits for a topic to be detached
 			wait = minInterval
 		}
-		pause(ctx, wait, c.detaching)
+		pause(ctx, wait, c.urgent)
 	}
 }
 

@@ -154,7 +154,7 @@ func (f *Follower) Apply(_, img *controller.Image, delta *controller.Delta) {
 		case c.Type == controller.BrokerConfig:
 			wake(f.changed)
 		case s != nil && img.Config(c.Type, c.Name)[config.FollowState] == config.Detaching:
-			wake(s.copier.detaching)
+			wake(s.copier.urgent)
 		}
 	}
 	if s != nil && img.Feature(controller.FollowVersion) > 0 {
@@ -166,7 +166,11 @@ func (f *Follower) Apply(_, img *controller.Image, delta *controller.Delta) {
 // code if the partition cannot follow. Its offset is then the last known end, or -1.
 func (f *Follower) SourceEnds(ctx context.Context, ids []partition.ID) []partition.OffsetResult {
 	if s := f.now.Load(); s != nil {
-		return s.readers.sourceEnds(ctx, ids)
+		ends := s.readers.sourceEnds(ctx, ids)
+		if slices.ContainsFunc(ends, func(e partition.OffsetResult) bool { return e.Code == protocol.InvalidPartitions }) {
+			wake(s.copier.urgent) // has an effect only on the active broker
+		}
+		return ends
 	}
 	ends := make([]partition.OffsetResult, len(ids))
 	for i := range ends {

@@ -3,6 +3,8 @@ package mirror
 import (
 	"cmp"
 	"context"
+	"errors"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -169,6 +171,9 @@ func (r *reader) finishRequest(err error) {
 		r.x.cfg.Log.Debug("a broker of the source cluster is not responding", "broker", r.broker,
 			"error", err)
 		for _, m := range r.mirrors {
+			if errors.Is(err, os.ErrDeadlineExceeded) { // so many timeouts would take minutes
+				m.failures = max(m.failures, patientFailures)
+			}
 			r.lose(m, codeOf(err))
 		}
 		return

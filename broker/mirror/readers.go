@@ -279,7 +279,17 @@ func (x *readers) sourceEnds(ctx context.Context, ids []partition.ID) []partitio
 			ends[i].Code = now[n].Code
 		default:
 			ends[i] = now[n]
+			if names[n].Partition == 0 && x.lacksPartitions(names[n].Topic) {
+				ends[i].Code = protocol.InvalidPartitions
+			}
 		}
 	}
 	return ends
+}
+
+// lacksPartitions reports whether a topic has more partitions in the source. Clients cannot ask
+// about those, so partition 0 reports that the copy is incomplete.
+func (x *readers) lacksPartitions(topic string) bool {
+	there, here := x.source.Topic(topic), x.cfg.image().Topic(topic)
+	return there != nil && here != nil && len(there.Partitions) > len(here.Partitions)
 }

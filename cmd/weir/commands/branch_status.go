@@ -58,7 +58,7 @@ func (s *Session) BranchStatus(ctx context.Context, pattern *regexp.Regexp) erro
 	}
 	if err == nil && b.Source == "" {
 		b.Problems = []string{"the cluster does not follow another one: " + config.Follow +
-			" is not set, or weir branch detach has cleared it"}
+			" is not set, or weir branch detach has cleared it. For a branch with --copy, weir topics shows the progress"}
 	}
 	here, err := s.listTopics(ctx)
 	if err != nil {
@@ -117,8 +117,7 @@ func (s *Session) copiedTopics(
 	return sorted, ctx.Err()
 }
 
-// bothEnds returns the end offsets in the source and here, without those that do not arrive in time. The
-// source is first, so that records which are produced meanwhile do not count as lag.
+// bothEnds returns the end offsets in the source and here, without those that do not arrive in time.
 func (s *Session) bothEnds(
 	ctx context.Context, topics kadm.TopicDetails,
 ) (sourceEnds map[client.TopicPartition]client.SourceEnd, ends kadm.ListedOffsets) {
@@ -131,12 +130,18 @@ func (s *Session) bothEnds(
 	if len(partitions) == 0 {
 		return nil, nil
 	}
-	first, cancelFirst := context.WithTimeout(ctx, s.timeout)
-	defer cancelFirst()
-	sourceEnds, _ = s.SourceEnds(first, partitions) // measure reports what is missing
-	second, cancelSecond := context.WithTimeout(ctx, s.timeout)
-	defer cancelSecond()
-	_, ends, _ = s.FirstAndNext(second, topics) // likewise
+	readEnds := func() {
+		limited, cancel := context.WithTimeout(ctx, s.timeout)
+		defer cancel()
+		_, ends, _ = s.FirstAndNext(limited, topics) // measure reports what is missing
+	}
+	readEnds() // a request that waits for the source blocks later ones on its connection
+	limited, cancel := context.WithTimeout(ctx, s.timeout)
+	defer cancel()
+	sourceEnds, err := s.SourceEnds(limited, partitions)
+	if err == nil {
+		readEnds() // so that records which were produced meanwhile do not count as lag
+	}
 	return sourceEnds, ends
 }
 

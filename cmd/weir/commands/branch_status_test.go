@@ -2,8 +2,10 @@ package commands
 
 import (
 	"context"
+	"os"
 	"regexp"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -133,14 +135,62 @@ func TestBranchStatusThroughProxy(t *testing.T) {
 			return nil
 		})},
 	} {
-		p, err := proxy.Start(proxy.Config{Clusters: []proxy.Cluster{{Upstream: []string{b.Addr()}, Listen: "127.0.0.1:0",
-			Filters: []filter.Filter{hooks}}}})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = p.Close() })
-		shell{t, Options{Server: p.Addr()}}.awaitStatus("", "orders following 0"+want)
+		shell{t, Options{Server: hooks.proxyTo(t, b.Addr())}}.awaitStatus("", "orders following 0"+want)
 	}
+}
+
+func (h hookList) proxyTo(t *testing.T, upstream string) string {
+	t.Helper()
+	p, err := proxy.Start(proxy.Config{Clusters: []proxy.Cluster{{Upstream: []string{upstream}, Listen: "127.0.0.1:0",
+		Filters: []filter.Filter{h}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = p.Close() })
+	return p.Addr()
+}
+
+func TestBranchStatusWithAddedPartitions(t *testing.T) {
+	t.Parallel()
+	old := shell{t, Options{Server: brokertest.Start(t).Addr()}}
+	old.create("orders", 2)
+	old.create("other", 1)
+	var isPollCurrent atomic.Bool
+	source := hookList{filter.OnResponse(func(_ *filter.Exchange, r *kmsg.MetadataResponse) error {
+		if isPoll := len(r.Topics) > 1; isPoll && !isPollCurrent.Load() {
+			for i := range r.Topics {
+				r.Topics[i].Partitions = r.Topics[i].Partitions[:1]
+			}
+		}
+		return nil
+	})}.proxyTo(t, old.Server)
+	b := brokertest.Start(t, brokertest.Set(config.Follow, source), brokertest.Set(config.BranchTopics, "orders"))
+	sh := shell{t, Options{Server: b.Addr()}}
+	sh.awaitStatus("", "orders stalled unknown .* has added partitions")
+	isPollCurrent.Store(true)
+	sh.awaitStatus("", "orders following 0$")
+}
+
+// The leader here must not be reported as offline while it waits for the source.
+func TestBranchStatusWithFrozenSource(t *testing.T) {
+	t.Parallel()
+	old := shell{t, Options{Server: brokertest.Start(t).Addr()}}
+	old.create("orders", 1)
+	var isFrozen atomic.Bool
+	source := hookList{filter.OnResponse(func(*filter.Exchange, *kmsg.ListOffsetsResponse) error {
+		if isFrozen.Load() {
+			<-t.Context().Done()
+		}
+		return nil
+	})}.proxyTo(t, old.Server)
+	sh := shell{t, Options{Server: brokertest.Start(t, brokertest.Set(config.Follow, source)).Addr()}}
+	sh.awaitStatus("", "orders following 0$")
+	isFrozen.Store(true)
+	sh.Config = t.TempDir() + "/client.properties"
+	if err := os.WriteFile(sh.Config, []byte("default.api.timeout.ms=1000"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	sh.awaitStatus("", "orders unknown unknown .* the source's end offset timed out")
 }
 
 func TestCopiedTopicLag(t *testing.T) {
@@ -163,5 +213,9 @@ func TestCopiedTopicLag(t *testing.T) {
 	source[client.TopicPartition{Topic: "t", Partition: 3}] = client.SourceEnd{Offset: 2, Code: protocol.NetworkException}
 	if row := measure(4); row.Lag != nil || row.State != copyStalled {
 		t.Errorf("with a stale end offset: %+v", row)
+	}
+	source[client.TopicPartition{Topic: "t", Partition: 3}] = client.SourceEnd{Code: protocol.KafkaStorageError}
+	if row := measure(4); !strings.Contains(row.Problem, "a disk is full") {
+		t.Errorf("with a full disk: %+v", row)
 	}
 }
