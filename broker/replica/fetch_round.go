@@ -2,13 +2,11 @@ package replica
 
 import (
 	"cmp"
-	"context"
 	"math"
 	"time"
 
 	"weir/broker/metrics"
 	"weir/broker/partition"
-	"weir/broker/remotelog"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -113,6 +111,9 @@ func (f *fetcher) buildRequest() {
 	// Partitions that are waiting for a retry must not wait for records of other partitions.
 	if len(f.paused) > 0 {
 		wait = min(wait, f.msUntilResume())
+	}
+	if f.reading != nil {
+		wait = min(wait, stateCheckMs)
 	}
 	q.MaxWait = time.Duration(wait) * time.Millisecond
 	q.MinBytes = s.minBytes
@@ -336,130 +337,4 @@ func (f *fetcher) updateOffset(p *followedPartition, r *replica, e *partition.Ef
 		p.logStart = start
 		f.includeInNext(p)
 	}
-}
-
-// findOffsets finds a new fetch offset for partitions whose offset the leader does not have, as
-// Kafka's fetchOffsetAndTruncate does.
-func (f *fetcher) findOffsets(conn Leader) {
-	for _, p := range f.outOfRange {
-		if p.state != fetchActive {
-			continue
-		}
-		code, err := f.findOffset(conn, p)
-		if err != nil {
-			f.m.log.Debug("could not list the offsets of a leader", "partition", p.id.String(),
-				"leader", f.key.leader, "error", err)
-			code = protocol.NetworkException
-		}
-		if code != protocol.None {
-			f.pauseAfterError(p, code)
-		}
-	}
-	clear(f.outOfRange)
-	f.outOfRange = f.outOfRange[:0]
-}
-
-// findStart returns where a follower begins that is behind the log of its leader. That is the start
-// of that log. If follower.fetch.last.tiered.offset.enable is set, a new follower begins after the
-// records that are in tiered storage (KIP-1023).
-func (f *fetcher) findStart(
-	conn Leader, topic string, p *followedPartition,
-) (partition.OffsetResult, error) {
-	layers := f.m.layers(f.m.image.Load())
-	if p.offset == p.logStart && layers.Bool("follower.fetch.last.tiered.offset.enable") {
-		r, err := conn.ListOffset(topic, p.id.Partition, pendingUpload, p.epoch)
-		if err != nil || r.Code != protocol.None || r.Offset >= 0 {
-			return r, err
-		}
-	}
-	return conn.ListOffset(topic, p.id.Partition, earliestLocal, p.epoch)
-}
-
-// stateWait is how long a follower waits for the state of older records. Other partitions of the
-// same leader wait, too.
-const stateWait = 5 * time.Second
-
-// stateAt returns the producers of a partition at the offset where the log of a follower begins, or
-// nil if no older records are in tiered storage.
-func (f *fetcher) stateAt(id partition.ID, offset int64) (state []byte, err error) {
-	var tier remotelog.Stateful
-	f.m.withReplica(id, func(r *replica) {
-		if part, ok := r.older.(remotelog.Stateful); ok && r.topic.cfg.Tiered && offset > r.log.End() {
-			tier = part
-		}
-	})
-	if tier == nil {
-		return nil, nil
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), stateWait)
-	defer cancel()
-	return tier.StateAt(ctx, offset)
-}
-
-func (f *fetcher) findOffset(conn Leader, p *followedPartition) (protocol.Code, error) {
-	topic := f.m.image.Load().TopicByID(p.id.Topic)
-	if topic == nil {
-		return protocol.UnknownTopicID, nil
-	}
-	end, err := conn.ListOffset(topic.Name, p.id.Partition, latest, p.epoch)
-	if err != nil || end.Code != protocol.None {
-		return end.Code, err
-	}
-	start, err := f.findStart(conn, topic.Name, p)
-	if err != nil || start.Code != protocol.None {
-		return start.Code, err
-	}
-	state, err := f.stateAt(p.id, start.Offset)
-	if err != nil {
-		f.m.log.Warn("a follower cannot read the producer state of the remote log yet", "topic", topic.Name,
-			"partition", p.id.Partition, "error", err)
-		return protocol.KafkaStorageError, nil
-	}
-	var r *replica
-	var from, to int64
-	stale := false
-	code := protocol.None
-	unusable, _ := f.m.changeReplica(p.id, func(found *replica, e *partition.Effects) {
-		r = found
-		if _, epoch := r.p.Leader(); epoch != p.epoch {
-			stale = true
-			return
-		}
-		from = r.log.End()
-		switch {
-		case end.Offset < from:
-			err = r.p.TruncateToLeader(end.Offset, e)
-		case start.Offset > from:
-			err = r.p.TruncateFullyAt(start.Offset, e)
-			if err == nil && state != nil && r.p.AdoptProducers(state) != nil {
-				f.m.log.Warn("the producer state of the remote log was written by a newer version", "partition", r.name)
-			}
-			e.Snapshot = r.p.Incomplete()
-		// The leader does have the offset now, or does not know the last epoch. Try again after a pause.
-		default:
-			f.doubtCopied(p, from-1)
-			code = protocol.OffsetOutOfRange
-		}
-		to = r.log.End()
-		f.updateOffset(p, r, e)
-		if err != nil && e.Cut {
-			r.unloadTruncated(e)
-		}
-	})
-	if unusable != protocol.None {
-		return unusable, nil
-	}
-	if stale {
-		f.beginPartition(p)
-		return protocol.None, nil
-	}
-	if err != nil {
-		r.logError("replica could not be truncated", err)
-		return protocol.KafkaStorageError, nil
-	}
-	if from != to {
-		f.m.log.Warn("replica offset was reset because it is out of range on the leader",
-			"partition", r.name, "leader", f.key.leader, "from", from, "to", to)
-	}
-	return code, nil
 }

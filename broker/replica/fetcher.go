@@ -36,6 +36,8 @@ type fetcher struct {
 	toInclude      []*followedPartition            // active partitions for the next request
 	paused         map[*followedPartition]struct{} // tried again after an error
 	outOfRange     []*followedPartition            // the leader does not have their offset
+	reading        *stateRead                      // nil if none is in progress; toRead is then empty
+	toRead         []*followedPartition            // wait for their stateRead
 	forget         []partition.ID                  // partitions to remove from the session
 	unsynced       []unsynced
 	sessionID      int32 // 0 without a session
@@ -78,7 +80,8 @@ type fetchState int8
 const (
 	fetchNone fetchState = iota // not fetched until the metadata changes
 	fetchActive
-	fetchPaused // tried again after retryMs
+	fetchPaused      // tried again after retryMs
+	fetchAwaitsState // in fetcher.reading or fetcher.toRead
 )
 
 func newFetcher(m *Manager, k fetcherKey) *fetcher {
@@ -98,7 +101,9 @@ func newFetcher(m *Manager, k fetcherKey) *fetcher {
 // run fetches until no partition is left to fetch from this leader.
 func (f *fetcher) run() {
 	defer f.disconnect()
+	defer f.cancelStateRead()
 	for f.applyChanges() {
+		f.advanceStateReads()
 		f.resumePartitions()
 		switch {
 		case len(f.partitions) == 0 && f.linger():
