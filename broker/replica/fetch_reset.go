@@ -23,25 +23,27 @@ func (f *fetcher) findOffsets(conn Leader) {
 }
 
 func (f *fetcher) findOffset(conn Leader, p *followedPartition) {
-	start, end, code := f.leaderRange(conn, p)
+	var tier remotelog.Stateful
+	var logEnd int64
+	code, _ := f.m.withReplica(p.id, func(r *replica) {
+		if logEnd = r.log.End(); r.topic.cfg.Tiered {
+			tier, _ = r.older.(remotelog.Stateful)
+		}
+	})
 	if code != protocol.None {
 		f.pauseAfterError(p, code)
 		return
 	}
-	var tier remotelog.Stateful
-	code, _ = f.m.withReplica(p.id, func(r *replica) {
-		if r.topic.cfg.Tiered && start > r.log.End() {
-			tier, _ = r.older.(remotelog.Stateful)
-		}
-	})
-	switch {
-	case code != protocol.None:
-		f.pauseAfterError(p, code)
-	case tier == nil:
-		f.resumeAfter(p, f.resetLog(p, start, end, nil))
-	case f.reading != nil:
+	if tier != nil && f.reading != nil {
 		f.stopPartition(p, fetchAwaitsState)
 		f.toRead = append(f.toRead, p)
+		return
+	}
+	switch start, end, code := f.leaderRange(conn, p); {
+	case code != protocol.None:
+		f.pauseAfterError(p, code)
+	case tier == nil || start <= logEnd:
+		f.resumeAfter(p, f.resetLog(p, start, end, nil))
 	default:
 		f.stopPartition(p, fetchAwaitsState)
 		f.readState(p, tier, start, end)
@@ -93,6 +95,7 @@ type stateRead struct {
 	epoch      int32 // the result applies only if p still has this epoch and offset
 	offset     int64
 	start, end int64 // of the leader's log
+	beganMs    int64
 	cancel     context.CancelFunc
 
 	done  atomic.Bool // publishes the fields below
@@ -100,16 +103,16 @@ type stateRead struct {
 	err   error
 }
 
-const (
-	// stateWait limits a stateRead, which lists all objects of the partition.
-	stateWait = 30 * time.Second
-	// stateCheckMs limits how long a Fetch request waits at the leader during a stateRead.
-	stateCheckMs = 20
-)
+// stateWait limits a stateRead, which lists all objects of the partition.
+const stateWait = 30 * time.Second
+
+// maxWaitMs returns how long a Fetch request may wait at the leader, so that it delays the result by at
+// most a quarter of the store's latency.
+func (r *stateRead) maxWaitMs(nowMs int64) int64 { return max(1, (nowMs-r.beganMs)/4) }
 
 func (f *fetcher) readState(p *followedPartition, tier remotelog.Stateful, start, end int64) {
 	ctx, cancel := context.WithTimeout(context.Background(), stateWait)
-	r := &stateRead{p: p, epoch: p.epoch, offset: p.offset, start: start, end: end, cancel: cancel}
+	r := &stateRead{p: p, epoch: p.epoch, offset: p.offset, start: start, end: end, beganMs: f.m.steadyMs(), cancel: cancel}
 	f.reading = r
 	f.m.fetchers.wg.Go(func() {
 		defer cancel()
@@ -128,6 +131,9 @@ func (f *fetcher) cancelStateRead() {
 // advanceStateReads applies a finished stateRead, and starts the next one.
 func (f *fetcher) advanceStateReads() {
 	r := f.reading
+	if r != nil && (r.p.state == fetchNone || r.p.epoch != r.epoch) {
+		r.cancel()
+	}
 	if r == nil || !r.done.Load() {
 		return
 	}

@@ -113,7 +113,7 @@ func (f *fetcher) buildRequest() {
 		wait = min(wait, f.msUntilResume())
 	}
 	if f.reading != nil {
-		wait = min(wait, stateCheckMs)
+		wait = min(wait, f.reading.maxWaitMs(f.m.steadyMs()))
 	}
 	q.MaxWait = time.Duration(wait) * time.Millisecond
 	q.MinBytes = s.minBytes
