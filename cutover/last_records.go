@@ -53,11 +53,12 @@ func (d *Detacher) checkMissing(all []missing) error {
 			return fmt.Errorf("topic %s cannot get its last records: %s%s", m.Topic, m.Reason, advice)
 		}
 		if m.code == protocol.InvalidPartitions {
-			return fmt.Errorf("topic %s is incomplete: %s. Try again in a minute", m.Topic, m.Reason)
+			return fmt.Errorf("topic %s is incomplete: %s. Try again when weir branch status shows no problem",
+				m.Topic, m.Reason)
 		}
 		if m.Reason != "" {
-			return fmt.Errorf("topic %s cannot get its last records: %s. To switch without them, use --now",
-				m.Topic, m.Reason)
+			return fmt.Errorf("topic %s cannot get its last records: %s. Try again when weir branch status shows no "+
+				"problem. To switch without them, use --now", m.Topic, m.Reason)
 		}
 		records += m.Records
 	}

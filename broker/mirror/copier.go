@@ -83,8 +83,11 @@ func (c *copier) run(ctx context.Context) {
 		c.noteRound(err)
 		c.publish(err)
 		wait := min(max(minInterval, pauseFactor*time.Since(began)), maxInterval)
-		if len(c.quiet) > 0 { // an operator waits for a topic to be detached
-			wait = minInterval
+		if len(c.quiet) > 0 {
+			// An operator waits for a detach. Nothing may shorten this pause, because equal end offsets
+			// before and after it show that the source's producers have stopped.
+			pause(ctx, minInterval, nil)
+			continue
 		}
 		pause(ctx, wait, c.urgent)
 	}
