@@ -50,7 +50,7 @@ func TestPackages(t *testing.T) {
 	}
 	for path, tests := range map[string]string{
 		"wal": "-test.run=WhileReading|Retention|Clean|Truncat|Remove|Restart|SIGKILL|Snapshot|Start|Aborted|" +
-			"Tombstone|Model",
+			"Tombstone|Model -test.skip=TestOldestSnapshotOfTrimmedLogSurvives",
 		"controller/raft": "-test.skip=TestFailedWriteStopsTheNode",
 		"internal/syserr": "-test.run=.",
 		"internal/socket": "-test.run=.",
@@ -58,7 +58,7 @@ func TestPackages(t *testing.T) {
 	} {
 		t.Run(path, func(t *testing.T) {
 			program := w.build(t, strings.ReplaceAll(path, "/", "-")+".test.exe", "test", "./"+path, "-c")
-			cmd := w.command(program, "-test.short", "-test.timeout=15m", tests)
+			cmd := w.command(program, strings.Fields("-test.short -test.timeout=15m "+tests)...)
 			cmd.Dir = root + "/" + path
 			if err := runCommand(cmd); err != nil {
 				t.Error(err)

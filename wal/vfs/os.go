@@ -46,8 +46,11 @@ func (osFS) Remove(name string) error {
 }
 
 func (osFS) RemoveAll(name string) error {
+	// On Windows, a removed file can stay in its directory until it is closed. os.IsExist includes
+	// "directory not empty".
+	isOpen := func(err error) bool { return IsInUse(err) || os.IsExist(err) }
 	return descriptor.Retry(func() error {
-		return retryInUse(func() error { return os.RemoveAll(systemPath(name)) })
+		return retryWhile(isOpen, func() error { return os.RemoveAll(systemPath(name)) })
 	})
 }
 

@@ -11,11 +11,13 @@ const (
 
 // retryInUse repeats a change that the system rejects because a file is open. It returns the last
 // error if that lasts, which may be a missing permission.
-func retryInUse(change func() error) error {
+func retryInUse(change func() error) error { return retryWhile(IsInUse, change) }
+
+func retryWhile(isTransient func(error) bool, change func() error) error {
 	var waited time.Duration
 	for pause := time.Millisecond; ; pause = min(2*pause, maxInUsePause) {
 		err := change()
-		if !IsInUse(err) || waited >= inUseTimeout {
+		if !isTransient(err) || waited >= inUseTimeout {
 			return err
 		}
 		time.Sleep(pause)
