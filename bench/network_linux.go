@@ -94,7 +94,7 @@ func measureNetwork(args []string) error {
 	names := flags.String("brokers", "link,kafka,tuned,weir", "what to measure: plain TCP, Kafka, tuned Kafka, Weir")
 	roundTrips := flags.String("round-trips", "2ms,20ms,80ms", "the delays between the nodes")
 	d := flags.Duration("time", 6*time.Second, "of each throughput, after a warm-up of half that")
-	turns := flags.Int("turns", 0, "measure only the published figures at 20 ms, this many times")
+	turns := flags.Int("turns", 0, "measure only throughput and latency at 20 ms, this many times")
 	dir := flags.String("dir", filepath.Join("bin", "bench-data"), "directory for the brokers' data; needs 15 GiB")
 	if err := errors.Join(flags.Parse(args), os.MkdirAll(*dir, 0o755)); err != nil {
 		return err

@@ -90,6 +90,7 @@ func (f *fetcher) findStart(
 //  2. A fetcher has one at a time, which bounds the load on the store.
 //  3. The leader's offsets are listed right before the read, and the partition is fetched right after
 //     it. Otherwise local retention could overtake the follower while other partitions take their turns.
+//     It still can if one read takes longer than the leader keeps a segment; the follower then starts over.
 type stateRead struct {
 	p          *followedPartition
 	epoch      int32 // the result applies only if p still has this epoch and offset
