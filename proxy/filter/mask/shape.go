@@ -58,10 +58,10 @@ func (s *shape) matches(text []byte) bool {
 			if at >= len(text) {
 				return false
 			}
-			switch text[at] {
-			case '"':
+			switch c := text[at]; {
+			case c == '"':
 				at, _ = scanText(text, at)
-			case '{', '[':
+			case isStructure(c): // includes white space, after which scanValue would skip a whole object
 				return false
 			default:
 				at = scanValue(text, at, 0)

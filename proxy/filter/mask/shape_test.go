@@ -101,3 +101,19 @@ func TestShapes(t *testing.T) {
 		t.Errorf("only %d texts had the shape of another", hits)
 	}
 }
+
+// White space is part of a shape, so it cannot hide an object where the previous text had a scalar.
+func TestSpaceBeforeValueChangesShape(t *testing.T) {
+	paths := newTestRule(t, Rule{Remove: []string{"**.secret"}, Hash: []string{"id"}})
+	for _, text := range []string{`{"id":1,"user": {"secret":2}}`, "{\"id\":1,\"user\":\n[{\"secret\":2}]}", `{"id": 1,"user":null}`} {
+		m := newMasker([]byte(testSecret))
+		if _, _, err := m.maskJSON(paths, []byte(`{"id":1,"user":null}`)); err != nil {
+			t.Fatal(err)
+		}
+		got, _, err := m.maskJSON(paths, []byte(text))
+		want, _, _ := newMasker([]byte(testSecret)).maskJSON(paths, []byte(text))
+		if err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%s becomes %s with error %v, want %s", text, got, err, want)
+		}
+	}
+}
