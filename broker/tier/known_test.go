@@ -247,3 +247,21 @@ func TestFollowersKeepUpWithTheInterval(t *testing.T) {
 		t.Errorf("after a second, the follower knows uploads up to %d, want %d", got, uploaded)
 	}
 }
+
+func TestFollowersListSlowStoreLessOften(t *testing.T) {
+	for latency, want := range map[time.Duration]int{0: 120, time.Second: 6, 10 * time.Second: 2} {
+		b := newBed(t, map[string]string{"remote.log.manager.task.interval.ms": "500"})
+		b.leads = false
+		b.write(200)
+		b.runOnce()
+		lists := 0
+		b.bucket.onList = func() { lists, b.now = lists+1, b.now.Add(latency) }
+		for end := b.now.Add(2 * time.Minute); b.now.Before(end); {
+			b.now = b.now.Add(time.Second)
+			b.runOnce()
+		}
+		if lists != want {
+			t.Errorf("with a latency of %s, there were %d lists in two minutes, want %d", latency, lists, want)
+		}
+	}
+}

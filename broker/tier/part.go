@@ -47,10 +47,11 @@ type part struct {
 		state []byte
 	}
 	followedAt time.Time
-	finishedAt time.Time // when the last segment was ended early
-	listedFor  int32     // the leader epoch in which this broker has listed the objects
-	relistAt   time.Time // when it lists them again
-	reported   [2]int64  // the first offsets whose loss is logged, and where they end
+	followTook time.Duration // the latency of the follower's last successful list
+	finishedAt time.Time     // when the last segment was ended early
+	listedFor  int32         // the leader epoch in which this broker has listed the objects
+	relistAt   time.Time     // when it lists them again
+	reported   [2]int64      // the first offsets whose loss is logged, and where they end
 }
 
 // view is what readers need to know of a part. A view never changes, except that objects are

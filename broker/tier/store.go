@@ -273,13 +273,21 @@ func (s *Store) follow(p *part, c *replica.Copyable) {
 	p.mu.Unlock()
 	now := s.cfg.Now()
 	segments, err := wal.FinishedSegments(c.Log, max(p.Highest()+1, c.Start))
-	if err != nil || len(segments) == 0 && p.view.Load().listed || now.Sub(p.followedAt) < followEvery(s.cfg.Settings) {
+	if err != nil || len(segments) == 0 && p.view.Load().listed || now.Sub(p.followedAt) < p.followPause() {
 		return
 	}
 	p.followedAt = now
 	if isNew, err := p.relist(s.ctx); err == nil && isNew {
+		p.followTook = s.cfg.Now().Sub(now)
 		s.replicas.Copied(p.id)
 	}
+}
+
+// followPause returns the interval between a follower's lists. It grows with their latency, up to a
+// minute. Otherwise these lists, which only free disk space, would saturate a slow store when the task
+// interval is short, and delay reads and uploads.
+func (p *part) followPause() time.Duration {
+	return max(followEvery(p.s.cfg.Settings), min(time.Minute, 20*p.followTook))
 }
 
 // maintain does what is due in a partition. Only its leader changes the bucket.
