@@ -55,7 +55,7 @@ type Config struct {
 	// other brokers. If it is nil, that image is proof enough.
 	WasMoved func(controller.PartitionID) bool
 	// OnDirs is called when a log directory goes offline or comes back. The call may come from any
-	// goroutine and is made without locks.
+	// goroutine, also before Open has returned or after it has failed, and is made without locks.
 	OnDirs func()
 	// HealthChanged is called when the result of Damaged changes, from any goroutine and without
 	// locks. It may be nil.

@@ -97,7 +97,13 @@ func (st *storage) openReplicas(hooks storageHooks) error {
 	c.NodeID, c.Static, c.FS, c.Now = st.nodeID, st.settings, st.cfg.FS, st.cfg.Now
 	c.Log = st.loggers.Logger(logging.Replicas)
 	c.Dirs, c.OpenStore, c.Older = st.watchDisks(c.HealthChanged), st.dirs.OpenStore, st.olderPart
-	c.OnDirs = func() { // a log directory has gone offline or come back
+	// A log directory can go offline while it is being opened, so its notification must wait for the result.
+	opened := make(chan struct{})
+	defer close(opened)
+	c.OnDirs = func() {
+		if <-opened; st.replicas == nil {
+			return
+		}
 		if err := st.dirs.CheckFailed(st.replicas.Dirs(false)); err != nil {
 			st.fail(err)
 		}
