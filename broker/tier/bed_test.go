@@ -36,6 +36,8 @@ type bed struct {
 	// deletedIDs are the topics whose deletion the metadata log has.
 	deletedIDs []protocol.UUID
 	hints      known // of a backup
+	// forgetsEpochs hides the epochs of deleted segments from the Store.
+	forgetsEpochs bool
 	*Store
 }
 
@@ -151,7 +153,10 @@ func (b *bed) setEpoch(epoch int32) {
 
 // Copyable implements Replicas.
 func (b *bed) Copyable(partition.ID) (replica.Copyable, protocol.Code) {
-	cfg := b.cfg
+	cfg, epochs := b.cfg, b.epochs
+	for b.forgetsEpochs && len(epochs) > 1 && epochs[1].Start <= b.log.Start() {
+		epochs = epochs[1:]
+	}
 	return replica.Copyable{
 		Config:           &cfg,
 		IsLeader:         b.leads,
@@ -159,7 +164,7 @@ func (b *bed) Copyable(partition.ID) (replica.Copyable, protocol.Code) {
 		Start:            b.log.Start(),
 		End:              b.log.End(),
 		Stable:           b.log.End(),
-		Epochs:           b.epochs,
+		Epochs:           epochs,
 		Log:              b.log,
 		ProducerExpireMs: 24 * 60 * 60 * 1000,
 	}, protocol.None

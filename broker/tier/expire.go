@@ -23,7 +23,7 @@ type chores struct {
 	listedStart          int64           // where the partition started when its objects were listed
 	abandoned            int             // the number of objects that are set aside
 	needsCut, needsFence bool            // see settle
-	undoes               int32           // for that fence
+	next                 fence           // from nextFence
 }
 
 // garbage is an object that no broker reads any more.

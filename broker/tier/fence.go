@@ -1,6 +1,7 @@
 package tier
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -87,28 +88,80 @@ func (c *contents) applyFences(fences []fence) {
 	}
 }
 
-// undoFences returns the fences for a log that a recovery may have taken from before earlier recoveries. If they
-// leave a gap before the log or void its records, it undoes as few as will avoid that.
+// fencesFor returns the fences that apply to a log, from the newest to the oldest. own are those that a copy
+// inherits from its originals. log may be nil.
+func (c *contents) fencesFor(img *controller.Image, own []fence, log *replica.Copyable) []fence {
+	var others []fence
+	for _, f := range c.fences {
+		if f.term >= img.RecoveryTerm() || f.isIn(img) {
+			own = append(own, f)
+		} else if f.undoes != 0 {
+			// The log may be from that history, and then needs the objects that the undone fences exclude.
+			f.end = math.MaxInt64
+			others = append(others, f)
+		}
+	}
+	newestFirst := func(a, b fence) int { return cmp.Compare(b.epoch, a.epoch) }
+	slices.SortFunc(own, newestFirst)
+	fences := slices.Concat(own, others)
+	slices.SortStableFunc(fences, newestFirst)
+	if log == nil || !c.lacksFence(img) {
+		return fences
+	}
+	c.next = c.nextFence(fences, c.otherHistory(img, own, log), log)
+	return slices.Insert(fences, 0, c.next)
+}
+
+// nextFence returns a fence without an end, which undoes the recoveries that the log predates.
+//
+// It always undoes the fences after the log's records, because an object of their history can end exactly where the
+// log starts. If that leaves a gap before the log or voids its records, it undoes as few more as will avoid that.
 // If possible, it also undoes the fence with the epoch other, from otherHistory.
-func (c *contents) undoFences(fences []fence, other int32, log *replica.Copyable) []fence {
-	candidates := []int32{other, 0}
+func (c *contents) nextFence(fences []fence, other int32, log *replica.Copyable) fence {
+	least := c.undoAfterLog(slices.Concat(fences, c.fences), log)
+	candidates := []int32{other, least.undoes}
 	for _, f := range fences {
 		candidates = append(candidates, f.epoch)
 	}
 	for _, undoes := range slices.Compact(candidates) {
-		next := fence{epoch: math.MaxInt32, end: math.MaxInt64, undoes: undoes}
+		next := least
+		if next.undoes = undoes; least.undoes != 0 && !next.voids(least.undoes) {
+			continue
+		}
 		tried, left := append([]fence{next}, fences...), contents{objects: slices.Clone(c.objects)}
 		left.applyFences(tried)
 		newest, _ := object.Newest(left.objects, object.Log{Start: log.Start, End: log.End, Epochs: log.Epochs})
-		isVoid := slices.ContainsFunc(validFences(tried)[1:], func(f fence) bool {
+		isVoid := slices.ContainsFunc(validFences(tried), func(f fence) bool {
 			return slices.ContainsFunc(log.Epochs, func(e partition.EpochStart) bool { return f.voids(e.Epoch) })
 		})
 		if max(newest.End, c.cut) >= log.Start && !isVoid {
-			c.undoes = next.undoes
-			return tried
+			return next
 		}
 	}
-	return fences
+	return least
+}
+
+// undoAfterLog returns a fence that undoes those after the log's records, if there are any. Records that are newer
+// than everything in the bucket do not count and are not voided: leaders accept writes before the fence exists.
+func (c *contents) undoAfterLog(fences []fence, log *replica.Copyable) fence {
+	unseen := object.NextEpoch(c.objects)
+	for _, f := range fences {
+		unseen = max(unseen, f.epoch+1)
+	}
+	next, last := fence{epoch: math.MaxInt32, end: math.MaxInt64}, int32(math.MaxInt32)
+	for _, e := range log.Epochs {
+		if e.Epoch >= unseen || e.Epoch == log.LeaderEpoch {
+			next.epoch = e.Epoch
+			break
+		}
+		last = e.Epoch
+	}
+	for _, f := range fences {
+		if last < f.epoch && f.epoch < next.epoch && !next.voids(f.epoch) {
+			next.undoes = f.epoch
+		}
+	}
+	return next
 }
 
 // otherHistory returns the epoch of the first fence after the own ones, if neither img nor the log has seen its
@@ -166,7 +219,11 @@ func (s *Store) settle(p *part, c *replica.Copyable) error {
 		}
 	}
 	if p.needsFence {
-		if err := s.putBytes(s.partitionPrefix(p.id)+newFence(img, c.LeaderEpoch, p.End(), p.undoes).name(), nil); err != nil {
+		epoch := c.LeaderEpoch
+		if p.next.undoes != 0 {
+			epoch = min(epoch, p.next.epoch)
+		}
+		if err := s.putBytes(s.partitionPrefix(p.id)+newFence(img, epoch, p.End(), p.next.undoes).name(), nil); err != nil {
 			return err
 		}
 	}

@@ -3,12 +3,14 @@ package tier
 import (
 	"errors"
 	"math"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
 	"weir/broker/partition"
 	"weir/controller"
+	"weir/testing/testseed"
 	"weir/wal"
 )
 
@@ -218,4 +220,83 @@ func TestCopyReportsWhatItsOriginalHasDeleted(t *testing.T) {
 		b.restart()
 		b.part(b.id).Expect(20, end, math.MaxInt64)
 	}
+}
+
+// branch recovers a backup of b with the metadata img. As in a partition, only local records have epochs.
+func (b *bed) branch(img *controller.Image, epoch int32) *bed {
+	next := b.backup()
+	next.image = img
+	next.recoverAs(b.cluster, epoch)
+	next.forgetsEpochs = true
+	return next
+}
+
+// wantHistory uploads the local records, and checks that the remote log is complete and has no other history.
+func (b *bed) wantHistory() {
+	b.t.Helper()
+	b.wantOwnObjects(b.epochs)
+	end := b.run(60)
+	b.restart()
+	b.wantOwnObjects(b.epochs)
+	b.wantRecords(0, end)
+}
+
+// The third history uploads the first one's records again, and an object ends where the second one's log starts.
+func TestAdjacentObjectOfAnotherHistoryIsNotServed(t *testing.T) {
+	first := newBed(t, nil)
+	first.run(30)
+	second := first.branch(first.image, 1000)
+	first.write(60)
+	second.run(30)
+	third := first.branch(second.image, 2000)
+	third.run(0)
+	second.branch(third.image, 3000).wantHistory()
+}
+
+func TestFenceKeepsRecordsOfLeaderThatWroteNoFence(t *testing.T) {
+	first := newBed(t, nil)
+	first.run(30)
+	second := first.branch(first.image, 1000)
+	first.run(60)
+	second.run(0)
+	third := first.branch(second.image, 2000)
+	third.write(60)
+	third.setEpoch(2001)
+	third.wantHistory()
+}
+
+func TestBorrowedLogKeepsFencesUndone(t *testing.T) {
+	first := newBed(t, nil)
+	first.run(30)
+	second := first.branch(first.image, 1000)
+	first.run(60)
+	second.run(0)
+	third := first.branch(second.image, 2000)
+	third.run(60)
+	third.branch(second.image, 3000).wantHistory()
+}
+
+// Each recovery combines any earlier log with any earlier metadata. All histories have the same segment boundaries.
+func TestRandomRecoveriesKeepTheLogsHistory(t *testing.T) {
+	r := rand.New(rand.NewPCG(testseed.Get(t), 0))
+	b := newBed(t, nil)
+	var backups []*bed
+	for epoch := int32(1000); epoch <= 6000; epoch += 1000 {
+		for range 2 {
+			b.run(r.IntN(3) * 15)
+			b.write(1 + r.IntN(3)*15)
+			saved := b.backup()
+			saved.part(b.id).known = saved.hints
+			backups = append(backups, saved)
+		}
+		b.wantHistory()
+		log, metadata := r.IntN(len(backups)), r.IntN(len(backups))
+		t.Logf("epoch %d has the log of backup %d and the metadata of backup %d", epoch, log, metadata)
+		b = backups[log].branch(backups[metadata].image, epoch)
+		if r.IntN(3) == 0 {
+			b.write(r.IntN(2) * 30)
+			b.setEpoch(epoch + 1)
+		}
+	}
+	b.wantHistory()
 }

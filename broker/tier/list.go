@@ -18,7 +18,7 @@ type contents struct {
 	// The highest cuts of lost clusters, and of the originals of a copy.
 	lostCut, originalCut int64
 	fences               []fence
-	undoes               int32 // for the next fence
+	next                 fence // from nextFence
 	abandoned            int   // the number of objects that applyFence has removed
 }
 

@@ -1,7 +1,6 @@
 package tier
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -242,7 +241,7 @@ func (p *part) findChores(found *contents, spare, foreign []object.Object, needs
 	todo := chores{
 		savedCut:   found.cut,
 		needsFence: needsFence,
-		undoes:     found.undoes,
+		next:       found.next,
 		abandoned:  found.abandoned,
 		spare:      p.appendGarbage(nil, spare),
 	}
@@ -324,16 +323,7 @@ func (p *part) listAll(ctx context.Context, c *replica.Copyable) (*contents, err
 			all.objects = append(all.objects, o)
 		}
 	}
-	for _, f := range all.fences {
-		if f.term >= img.RecoveryTerm() || f.isIn(img) {
-			fences = append(fences, f)
-		}
-	}
-	slices.SortFunc(fences, func(a, b fence) int { return cmp.Compare(b.epoch, a.epoch) })
-	if c != nil && all.lacksFence(img) {
-		fences = all.undoFences(fences, all.otherHistory(img, fences, c), c)
-	}
-	all.applyFences(fences)
+	all.applyFences(all.fencesFor(img, fences, c))
 	return all, nil
 }
 
