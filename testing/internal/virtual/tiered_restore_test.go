@@ -258,6 +258,10 @@ func returnAbandonedReplica(t *testing.T, isRemote bool) {
 		if isRemote {
 			late = s.Backup(2)
 		}
+		// Node 3 stops last, so it knows that the others' shutdown is committed, and leads afterwards.
+		// Otherwise only the bucket may know, and the restored nodes exit.
+		s.Stop(1)
+		s.Stop(2)
 		s.putBack(early...)
 		s.want = s.want[:1]
 		s.restart()
