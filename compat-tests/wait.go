@@ -28,12 +28,13 @@ func AwaitTopics(t testing.TB, client *kgo.Client, topics ...string) {
 	ctx, cancel := context.WithTimeout(context.Background(), WaitLimit)
 	defer cancel()
 	q := kmsg.NewPtrMetadataRequest()
-	for i := range topics {
-		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &topics[i]})
-	}
+	q.Topics = []kmsg.MetadataRequestTopic{} // none yet: the client would cache that they are unknown
 	cluster, err := q.RequestWith(ctx, client)
 	if err != nil {
 		t.Fatal(err)
+	}
+	for i := range topics {
+		q.Topics = append(q.Topics, kmsg.MetadataRequestTopic{Topic: &topics[i]})
 	}
 	isUnknown := func(topic kmsg.MetadataResponseTopic) bool { return len(topic.Partitions) == 0 }
 	for _, b := range cluster.Brokers {
