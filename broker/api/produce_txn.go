@@ -93,8 +93,23 @@ func (o *produceOp) startVerification(call *Call, q *kmsg.ProduceRequest) {
 	if o.s.TxnVerifier == nil || !o.isTransactional || o.refusal != protocol.None {
 		return
 	}
-	var producer txnProducer
-	hasProducer := false
+	// A verification changes the partition's state, so a rejected request must not start any.
+	producer, isMixed := txnProducer{id: -1}, false
+	o.forTransactionalBatches(q, func(_, _ int, b record.Batch) {
+		next := txnProducer{b.ProducerID(), b.ProducerEpoch()}
+		isMixed = isMixed || producer.id >= 0 && next != producer
+		producer = next
+	})
+	if isMixed {
+		o.verification = &verification{refusal: protocol.InvalidProducerIDMapping}
+		return
+	}
+	o.forTransactionalBatches(q, func(i, j int, b record.Batch) { o.addToVerification(call, q, i, j, b) })
+}
+
+// forTransactionalBatches calls fn for each transactional batch of a known partition, with the indexes of
+// its topic and partition in the request.
+func (o *produceOp) forTransactionalBatches(q *kmsg.ProduceRequest, fn func(i, j int, b record.Batch)) {
 	for i := range q.Topics {
 		topic := o.topics[i].topic
 		if o.topics[i].code != protocol.None {
@@ -109,14 +124,7 @@ func (o *produceOp) startVerification(call *Call, q *kmsg.ProduceRequest) {
 			if partition.Partition < 0 || int(partition.Partition) >= len(topic.Partitions) {
 				continue
 			}
-			next := txnProducer{batch.ProducerID(), batch.ProducerEpoch()}
-			if hasProducer && next != producer {
-				o.verification = &verification{refusal: protocol.InvalidProducerIDMapping}
-				return
-			}
-			producer = next
-			hasProducer = true
-			o.addToVerification(call, q, i, j, batch)
+			fn(i, j, batch)
 		}
 	}
 }

@@ -73,7 +73,7 @@ var profiles = []profile{
 }
 
 // regressions has the seeds that have found a bug, by profile.
-var regressions = map[string][]uint64{"admin": {4}, "acl": {146}, "share": {1956324525, 4208143841}}
+var regressions = map[string][]uint64{"admin": {4}, "acl": {146}, "share": {1956324525, 4208143841}, "txn": {291813040}}
 
 // Both brokers respond alike to random sequences of requests, in random versions.
 // WEIR_DIFF_EPISODES sets the number of seeds per profile.
