@@ -80,7 +80,8 @@ func (m *model) even(e evening) (changed bool) {
 		e.hand(best, from, to)
 		return true
 	}
-	order := slices.Clone(m.open)
+	first := int(m.attempt) * len(m.open) / maxAttempts // each attempt breaks ties between brokers differently
+	order := slices.Concat(m.open[first:], m.open[:first])
 	exhausted := make([]bool, n) // it can get nothing more
 	compare := func(a, b int32) int {
 		if e.count[a] != e.count[b] {

@@ -19,7 +19,7 @@ type model struct {
 	changes    int
 	overShare  int    // moves that evenReplicas has taken from topics beyond their share
 	misfits    int    // moves of goal 4 that were rejected for lack of space
-	attempt    uint64 // varies the order in which partitions are considered
+	attempt    uint64 // varies the order in which brokers and partitions are considered
 	stuck      []Stuck
 	scratch    [2][]*partition // for selectFrom
 }

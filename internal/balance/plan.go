@@ -184,12 +184,15 @@ type Result struct {
 	Overfilled []Fill
 }
 
+// maxAttempts limits how often Plan places the replicas.
+const maxAttempts = 16
+
 // Plan returns the moves that bring a cluster as close to the goals as possible. The same input
 // gives the same result.
 func Plan(c Cluster, goals Goals) Result {
 	m := placeReplicas(c, goals, 0)
 	// If the shares of small topics were just missed, other choices usually meet them.
-	for attempt := uint64(1); attempt < 8 && m.overShare > 0 && m.overShare < 4 && len(m.partitions) < 10_000; attempt++ {
+	for attempt := uint64(1); attempt < maxAttempts && m.overShare > 0 && m.overShare < 4 && len(m.partitions) < 10_000; attempt++ {
 		if other := placeReplicas(c, goals, attempt); other.overShare < m.overShare {
 			m = other
 		}

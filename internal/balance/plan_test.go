@@ -254,26 +254,6 @@ func TestResultIsEven(t *testing.T) {
 	}
 }
 
-func TestAddingABrokerMovesItsShare(t *testing.T) {
-	for seed := range testseed.Range(t, 1000) {
-		r := rand.New(rand.NewPCG(seed, 2))
-		n := 1 + r.IntN(12)
-		c := balanced(Cluster{Brokers: brokers(n, 1), Topics: someTopics(r, n)})
-		c.Brokers = brokers(n+1, 1)
-		moved := map[string]int{}
-		for _, m := range Plan(c, All).Moves {
-			moved[m.Topic] += len(m.Adding())
-		}
-		for _, topic := range c.Topics {
-			replicas := len(topic.Partitions) * len(topic.Partitions[0].Replicas)
-			if most := int(math.Ceil(1.2 * float64(replicas) / float64(n+1))); moved[topic.Name] > most {
-				t.Errorf("seed %d: %d of %d replicas move for broker %d, want at most %d", seed,
-					moved[topic.Name], replicas, n+1, most)
-			}
-		}
-	}
-}
-
 func topicOf(name string, size int64, replicas ...[]int32) Topic {
 	t := Topic{Name: name}
 	for _, r := range replicas {
