@@ -36,7 +36,7 @@ func (x *Exchange) ResponseBuffer(n int) []byte {
 // of the request itself: a broker could answer earlier, while the records are still being sent.
 func (x *Exchange) ReleaseRequest() {
 	releaseAll(x.requestBuffers)
-	x.requestBuffers = nil
+	clear(x.requestBuffers) // the field must not change: response hooks may be reading x
 }
 
 func (x *Exchange) releaseResponse() {
