@@ -9,7 +9,7 @@ import (
 // publishedPhases are the phases whose figures are on the page.
 var publishedPhases = []string{
 	"throughput", "latency", "start", "partitions", "groups", "transactions", "replication", "failover",
-	"clusterstart", "uploads",
+	"clusterstart", "uploads", "manyproducers", "manyconsumers", "flush", "backlog", "tls", "distant", "idlekafka",
 }
 
 // row is a figure on the page. Its work and name are those of an entry in figures.
@@ -42,8 +42,21 @@ var sections = []section{
 		{"CPU time to serve 1 KiB records", "consume 1 KiB", "CPU s/GiB", "s/GiB"},
 		{"Consume 100 B records", "consume 100 B", "records/s", "records/s"},
 		{"CPU time to serve 100 B records", "consume 100 B", "CPU s/GiB", "s/GiB"},
+		{"Produce 1 KiB records with TLS", "TLS, produce 1 KiB", "MB/s", "MB/s"},
+		{"Consume 1 KiB records with TLS", "TLS, consume 1 KiB", "MB/s", "MB/s"},
 		{"Produce with tiered storage", uploadWork, "MB/s", "MB/s"},
 		{"CPU time with tiered storage", uploadWork, "CPU s/GiB", "s/GiB"},
+	}},
+	{"Small batches", "Everyday traffic has keyed records of 300 B and `linger.ms=5`: 5,000 records/s over 1,000 " +
+		"partitions, or\n1,000 records/s over 12 partitions to each of 20 consumers. With `flush.messages=1`, four " +
+		"producers send one record\nfor each partition in a request. The backlog has 100,000 batches of 1 KB in 50 " +
+		"partitions, which the consumers do not decode.", []row{
+		{"CPU time with 1,000 partitions", manyProducersWork, steadyCPU, "µs/record"},
+		{"End-to-end latency with 1,000 partitions, p50", manyProducersWork, steadyLatency, "ms"},
+		{"CPU time with 20 consumers", manyConsumersWork, steadyCPU, "µs/record"},
+		{"Produce with `flush.messages=1` to 200 partitions", flushWork, "records/s", "records/s"},
+		{"20 consumers catch up on a backlog", backlogWork, "MB/s", "MB/s"},
+		{"Peak memory while they catch up", backlogWork, peakRSS, "MiB"},
 	}},
 	{"Latency", "At 1,000 records/s, records have 100 B and one partition; at 5,000, 1 KiB and six.", []row{
 		{"Produce at 1,000 records/s, p50", "1,000/s of 100 B", "ack p50 ms", "ms"},
@@ -64,11 +77,17 @@ var sections = []section{
 	}},
 	{"Three brokers", "Topics have replication factor 3 and `min.insync.replicas=2`. Failover is the longest " +
 		"gap between a producer's\nacknowledgements. Kafka waits for the broker's session to time out, while Weir " +
-		"checks a broker\nas soon as its connections close.", []row{
+		"checks a broker\nas soon as its connections close. Idle nodes have 100 partitions. With a round trip of " +
+		"20 ms between the nodes, they use\nSASL_SSL, 48 producers write to six partitions, and Kafka has " +
+		"[larger buffers and fetch sizes](../bench/network_linux.go).", []row{
 		{"Start an empty cluster", "three brokers start, empty", "ms", "ms"},
+		{"CPU time of three idle nodes", bothIdle, idleCPU, "ms/s"},
+		{"Memory of three idle nodes", bothIdle, "RSS MiB", "MiB"},
 		{"CPU time of all three to produce", "three replicas, produce 1 KiB", "CPU s/GiB", "s/GiB"},
 		{"Replicated produce latency, p50", "three replicas, 1,000/s of 100 B", "ack p50 ms", "ms"},
 		{"Replicated produce latency, p99", "three replicas, 1,000/s of 100 B", "ack p99 ms", "ms"},
+		{"Produce with nodes 20 ms apart", distantWork, "MB/s", "MB/s"},
+		{"Produce latency with nodes 20 ms apart, p50", distantWork, "ack p50 ms", "ms"},
 		{"Failover after the controller is killed", "kill -9 of a leader that is the controller", ackGap, "ms"},
 		{"Failover at a clean shutdown", "SIGTERM of a leader", ackGap, "ms"},
 		{"New leader after a broker freezes", "SIGSTOP of a leader", "another leader ms", "ms"},
