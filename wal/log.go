@@ -204,7 +204,7 @@ func (l *Log) appendLocked(recs []byte, maxTimestamp int64) error {
 	tail := l.tail()
 	pos := tail.size.Load()
 	size := int64(prefixLen(len(recs)) + len(recs))
-	l.handle.ahead.prepareWrite(l.dir, pos, size)
+	l.handle.ahead.prepareWrite(l.dir, pos, size, tail.maxSize(l.policy.Load()))
 	if err := l.writeEntry(tail, recs); err != nil {
 		l.dropHandle()
 		return l.fail("append to", err)
@@ -235,13 +235,8 @@ func (l *Log) writeEntry(tail *segment, recs []byte) error {
 	return vfs.Direct(l.dir.opts.FS, op, func() error { return l.handle.append(l.next, recs) })
 }
 
-// isFull reports whether the next n bytes belong into a new file. Like Kafka, it limits the size of
-// a file and the time between the first and the last record.
-func (s *segment) isFull(p *Policy, n, maxTimestamp int64) bool {
-	size := s.size.Load()
-	if size == 0 {
-		return false
-	}
+// maxSize returns the size at which the segment is rolled.
+func (s *segment) maxSize(p *Policy) int64 {
 	limit := int64(maxFileBytes)
 	if s.dir.opts.publicOnly {
 		limit = maxPublicFileBytes
@@ -249,7 +244,17 @@ func (s *segment) isFull(p *Policy, n, maxTimestamp int64) bool {
 	if p != nil && p.SegmentBytes > 0 {
 		limit = min(limit, p.SegmentBytes)
 	}
-	if size > limit-n {
+	return limit
+}
+
+// isFull reports whether the next n bytes belong into a new file. Like Kafka, it limits the size of
+// a file and the time between the first and the last record.
+func (s *segment) isFull(p *Policy, n, maxTimestamp int64) bool {
+	size := s.size.Load()
+	if size == 0 {
+		return false
+	}
+	if size > s.maxSize(p)-n {
 		return true
 	}
 	if p == nil || p.SegmentMs <= 0 {
