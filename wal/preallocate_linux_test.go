@@ -52,24 +52,11 @@ func TestBlocksAhead(t *testing.T) {
 // Freeing blocks can wait for the disk, so the append that rolls a segment must find none.
 func TestFullSegmentHasNoBlocksAhead(t *testing.T) {
 	for _, limit := range []int64{10 << 20, 21 << 20, maxFileBytes} {
-		d, err := OpenDir(t.TempDir(), Options{})
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer d.Close()
-		l, err := d.Log("full")
-		if err != nil {
-			t.Fatal(err)
-		}
+		l := logOf(t, open(t, t.TempDir(), Options{}), "full")
 		l.SetPolicy(Policy{SegmentBytes: limit})
-		value := make([]byte, 700_000)
-		for l.Size()+int64(len(value)) < limit {
-			b := record.Builder{BaseOffset: l.End()}
-			b.Add(1, nil, value)
-			batch := b.Bytes()
-			if err := l.Append(batch, record.Set{Base: l.End(), Next: batch.NextOffset()}); err != nil {
-				t.Fatal(err)
-			}
+		const recordBytes = 700_000
+		for l.Size()+recordBytes < limit {
+			appendBatch(t, l, 1, recordBytes, 1)
 		}
 		if size, unused := measureBlocks(t, l.tail().path()); size != l.Size() || unused > 64<<10 {
 			t.Errorf("with a limit of %d, the segment has %d of %d bytes, and %d unused ones", limit, size, l.Size(), unused)
