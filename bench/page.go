@@ -27,18 +27,19 @@ lowest and highest in parentheses.
 In these rows, at least one of Kafka's runs was as good as one of Weir's:
 
 %s
-Profiles show these causes. ` + "`bench/results/profiles.json`" + ` has the measurements.
+Profiles show these causes. ` + "`bench/results/profiles.json`" + ` has the measurements for the first four.
 
 * **Producing depends on the disk.** Weir's segments have at most 64 MiB, and it syncs each full one in the
   background. Kafka's have 1 GiB, so its records stay in the page cache in runs of this size. When the syncs saturate
-  the disk, an append waits behind them whenever the file system needs the disk to allocate blocks or create a
-  segment. This disk writes 360 to 550 MB/s. On tmpfs, Weir produces 1 KiB records 1.7 times as fast as Kafka.
+  the disk, an append waits behind them whenever the file system needs the disk to allocate or free blocks, or to
+  create a segment. This disk writes 360 to 550 MB/s. On tmpfs, Weir produces 1 KiB records 1.7 times as fast as Kafka.
 * **Tiered storage** in a local directory writes each record to that disk twice. Weir also reads, verifies and indexes
   each segment, and syncs its object before it deletes the local records.
 * **Nodes 20 ms apart** write three replicas to that disk, and share the CPUs with the producers and the emulated link.
   Writing segments and transferring them over TLS each take 30%% of Weir's CPU time.
 * **A backlog of small batches** is copied through a buffer, because each entry of a segment has a length prefix that
-  clients must not receive. The copies take 80%% of Weir's CPU time. Kafka uses sendfile, as Weir does for large batches.
+  clients must not receive. Filling the buffer takes 30%% of Weir's CPU time, and sending it half. Kafka uses sendfile,
+  as Weir does for large batches.
 * **Consuming** is otherwise bound by the client, which decodes one response at a time and needs several times the
   broker's CPU time.
 
@@ -49,7 +50,8 @@ Profiles show these causes. ` + "`bench/results/profiles.json`" + ` has the meas
   large servers. Compare the ratios: absolute figures vary on a virtual machine.
 * Kafka has a 1 GiB heap and its standard JVM options. Unless a row says otherwise, both brokers use their default
   configs, except ` + "`group.initial.rebalance.delay.ms=0`" + `, and acknowledge records without fsync. Records are
-  uncompressed and use ` + "`acks=all`" + `. Tiered storage is a local directory.
+  uncompressed and use ` + "`acks=all`" + `. Tiered storage is a local directory, with 64 MiB segments in both brokers and
+  one second of local retention.
 * The brokers take turns with the same work, five times; load runs after a warm-up. Failures have three to ten runs,
   and Kafka has two with 10,000 partitions. CPU time is that of the broker processes, and memory is their resident set.
 

@@ -78,8 +78,9 @@ var sections = []section{
 	{"Three brokers", "Topics have replication factor 3 and `min.insync.replicas=2`. Failover is the longest " +
 		"gap between a producer's\nacknowledgements. Kafka waits for the broker's session to time out, while Weir " +
 		"checks a broker\nas soon as its connections close. Idle nodes have 100 partitions. With a round trip of " +
-		"20 ms between the nodes, they use\nSASL_SSL, 48 producers write to six partitions, and Kafka has " +
-		"[larger buffers and fetch sizes](../bench/network_linux.go).", []row{
+		"20 ms between the nodes, they use\nSASL_SSL, and Kafka has " +
+		"[larger buffers and fetch sizes](../bench/network_linux.go). Throughput is then that of 48 " +
+		"producers\nto six partitions, and latency is measured without that load.", []row{
 		{"Start an empty cluster", "three brokers start, empty", "ms", "ms"},
 		{"CPU time of three idle nodes", bothIdle, idleCPU, "ms/s"},
 		{"Memory of three idle nodes", bothIdle, "RSS MiB", "MiB"},
