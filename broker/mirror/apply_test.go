@@ -47,6 +47,39 @@ func TestFollowAtOnce(t *testing.T) {
 	})
 }
 
+func TestFollowCorrectedAddressAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var asked []string
+		f := New(Config{NodeID: 1, Settings: &config.Static{}, Brokers: peer.NewPool(peer.Config{}),
+			Log: slog.New(slog.DiscardHandler)})
+		f.cfg.Connect = func(sources []string) (*source.Client, error) {
+			asked = append(asked, sources...)
+			select { // like a session, which ends when the setting changes
+			case <-f.changed:
+			case <-t.Context().Done():
+			}
+			return nil, errors.New("no source")
+		}
+		go f.Run(t.Context())
+		synctest.Wait()
+		addresses := []string{"wrong:9092", "source:9092"}
+		for _, address := range addresses {
+			old := f.image.Load()
+			img, delta, err := controller.Merge(old, []controller.Record{
+				&controller.ConfigRecord{ResourceType: controller.BrokerConfig, Name: config.Follow, Value: &address},
+			}, old.Offset+1, 1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			f.Apply(old, img, delta)
+			synctest.Wait()
+		}
+		if !slices.Equal(asked, addresses) {
+			t.Errorf("the broker connected to %q", asked)
+		}
+	})
+}
+
 func TestCopyStartsPaused(t *testing.T) {
 	for _, where := range []string{"static", "", "1"} {
 		synctest.Test(t, func(t *testing.T) {

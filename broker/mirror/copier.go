@@ -30,6 +30,8 @@ type copier struct {
 	// settings has what the source has set for each topic.
 	settings   map[string]map[string]string
 	settingsAt time.Time // when they were read
+	// denied has the topics whose configs the source did not allow this cluster to read last time.
+	denied map[string]bool
 	// refused has the changes of settings that this cluster does not accept, by topic.
 	refused  map[string][]kmsg.IncrementalAlterConfigsRequestResourceConfig
 	failures int // consecutive rounds
@@ -48,6 +50,7 @@ func (c *copier) init(cfg *Config, client *source.Client) {
 	c.urgent = make(chan struct{}, 1)
 	c.groups.cfg = cfg
 	c.groups.source = client
+	c.denied = map[string]bool{}
 	c.logged = map[string]bool{}
 	c.refused = map[string][]kmsg.IncrementalAlterConfigsRequestResourceConfig{}
 	c.quiet = map[string]int64{}

@@ -99,7 +99,9 @@ func (f *Follower) Run(ctx context.Context) {
 			continue
 		}
 		f.follow(ctx, sources)
-		pause(ctx, idlePause, f.changed)
+		if slices.Equal(f.sources(), sources) { // otherwise, follow may have consumed the wake-up
+			pause(ctx, idlePause, f.changed)
+		}
 	}
 }
 

@@ -32,12 +32,12 @@ func (c *copier) copySettings(
 		}
 	}
 	slices.Sort(names)
-	settings, denied, err := c.readSettings(ctx, img, names)
+	settings, _, err := c.readSettings(ctx, img, names)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		if slices.Contains(denied, name) {
+		if c.denied[name] {
 			continue
 		}
 		changes := changedSettings(settings[name], c.settings[name], img.Config(controller.TopicConfig, name))
@@ -59,6 +59,12 @@ func (c *copier) readSettings(
 	settings, denied, err = c.source.AllSettings(ctx, topics)
 	if err != nil {
 		return nil, nil, err
+	}
+	for _, name := range topics {
+		delete(c.denied, name)
+	}
+	for _, name := range denied {
+		c.denied[name] = true
 	}
 	l := img.Layers(c.cfg.Settings, c.cfg.NodeID)
 	defaults := map[string]string{}

@@ -11,6 +11,7 @@ import (
 
 	"weir/broker/status"
 	"weir/config"
+	"weir/controller"
 	"weir/protocol"
 )
 
@@ -39,10 +40,14 @@ func (f *Follower) Status() status.Mirror {
 // publish makes a round that ended with err available to Status.
 func (c *copier) publish(err error) {
 	m := c.round
-	switch {
+	switch denied := c.countDenied(); {
 	case m.Problem != "":
 	case err != nil:
 		m.Problem = "cannot copy new topics, configs or group offsets: " + c.cfg.publicCause(err)
+	case denied > 0:
+		m.Problem = fmt.Sprintf("the source cluster denies DESCRIBE_CONFIGS on %d of the topics, so their configs are not "+
+			"copied, and retention may delete records that the source keeps; grant the permission, then delete those "+
+			"topics here to copy them again", denied)
 	case len(m.Topics) == 0:
 		m.Problem = "the source cluster has no topics that it lets this cluster describe"
 		if pattern := c.cfg.Settings.String(config.BranchTopics); pattern != "" {
@@ -50,6 +55,19 @@ func (c *copier) publish(err error) {
 		}
 	}
 	c.lastRound.Store(&m)
+}
+
+// countDenied returns the number of topics that follow the source without its configs. A topic that was
+// just created may not be in the image yet.
+func (c *copier) countDenied() (n int) {
+	img := c.cfg.image()
+	for name := range c.denied {
+		_, isSelected := c.round.Topics[name]
+		if isSelected && (img.Topic(name) == nil || img.Config(controller.TopicConfig, name)[config.FollowState] != "") {
+			n++
+		}
+	}
+	return n
 }
 
 // publicCause returns the part of an error that cannot contain topic names, group names or credentials.

@@ -103,6 +103,33 @@ func TestBranchStatusOfRestrictedUser(t *testing.T) {
 	sh.awaitStatus("orders", "from another cluster .* orders following 0 .*error: .* lacks DescribeConfigs on the cluster$")
 }
 
+func TestBranchStatusWithoutSourceConfigs(t *testing.T) {
+	t.Parallel()
+	old, _ := startWithDenial(t)
+	for _, name := range []string{"bills", "orders", "prices"} {
+		old.create(name, 1)
+	}
+	allow := func(op kadm.ACLOperation, topics ...string) {
+		acl := kadm.NewACLs().Topics(topics...).Operations(op).Allow("User:ANONYMOUS").AllowHosts().
+			ResourcePatternType(kadm.ACLPatternLiteral)
+		if _, err := kadm.NewClient(old.client()).CreateACLs(t.Context(), acl); err != nil {
+			t.Fatal(err)
+		}
+	}
+	allow(kadm.OpRead, "bills", "prices") // and, by having an ACL, nothing else
+	sh := shell{t, Options{Server: brokertest.Start(t, brokertest.Set(config.Follow, old.Server)).Addr()}}
+	sh.awaitStatus("", "prices following 0 error: the source cluster denies DESCRIBE_CONFIGS on 2 of the topics")
+	sh.session(func(ctx context.Context, s *Session) error {
+		return s.AlterConfigs(ctx, client.TopicResource, "bills", nil, []string{config.FollowState})
+	})
+	sh.awaitStatus("", "bills detached .* on 1 of the topics")
+	allow(kadm.OpDescribeConfigs, "prices")
+	if _, err := kadm.NewClient(sh.client()).DeleteTopic(t.Context(), "prices"); err != nil {
+		t.Fatal(err)
+	}
+	sh.awaitStatus("", "prices following 0$")
+}
+
 // Broker 1 is the one that lists the source's topics, so another has to take over.
 func TestBranchStatusWithOfflineBroker(t *testing.T) {
 	t.Parallel()
