@@ -379,7 +379,8 @@ func (m *sessionModel) compare() {
 			continue
 		}
 		// A subscription also notices what a new log start offset causes. A full scan is not woken then.
-		if !c.full.isDone() && !m.hasDeleted {
+		// An offset that was deleted during the wait ends it at the next wake-up, and subscriptions have more.
+		if !c.full.isDone() && !m.hasDeleted && !slices.ContainsFunc(c.positions, m.isDeleted) {
 			m.t.Fatalf("step %d, %s: the wait ended early", m.step, c.who.Principal)
 		}
 		c.full.cancel()
@@ -407,6 +408,12 @@ func (m *sessionModel) compare() {
 			m.compare()
 		}
 	}
+}
+
+// isDeleted reports whether the offset that a client has sent is below the log start offset.
+func (m *sessionModel) isDeleted(p *modelPosition) bool {
+	id := partition.ID{Topic: p.id, Partition: p.Partition}
+	return p.sent != nil && p.sent.FetchOffset < m.full.ListOffset(id, -2, 0, -1, false).Offset
 }
 
 func summary(r *kmsg.FetchResponse) (text string) {
