@@ -18,6 +18,11 @@ func (e *episode) quotas() {
 		ops = append(ops, fields{"Key": mostly(e, pick(e, "producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate"), "connection_creation_rate", "x"),
 			"Value": pick(e, 1e6, 1024, 200, 1.5, 0, -1, 1e19), "Remove": e.oneIn(4)})
 	}
-	e.change(kmsg.AlterClientQuotas, fields{"ValidateOnly": e.oneIn(8), "Entries": []fields{{"Ops": ops,
-		"Entity": []fields{{"Type": types[0], "Name": name}, {"Type": second, "Name": other}}[:1+e.IntN(2)]}}})
+	validateOnly := e.oneIn(8)
+	entity := []fields{{"Type": types[0], "Name": name}, {"Type": second, "Name": other}}[:1+e.IntN(2)]
+	// The last name of a repeated type counts. Without the prefix, the quota could throttle other episodes.
+	if len(entity) == 2 && second == types[0] && other != e.prefix+"a" {
+		validateOnly = true
+	}
+	e.change(kmsg.AlterClientQuotas, fields{"ValidateOnly": validateOnly, "Entries": []fields{{"Ops": ops, "Entity": entity}}})
 }
