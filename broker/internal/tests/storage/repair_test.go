@@ -264,6 +264,7 @@ func TestRepairOnHungDisk(t *testing.T) {
 
 	thaw()
 	thawRepair()
+	s.awaitReady(3, "<nil>") // first, because continuous scraping delays the probes that end the hang
 	testbed.Eventually(t, "no damage remains", func() bool { return testbed.Scrape(t, s.Cluster.Broker(3))["weir_damaged_replicas"] == 0 })
 	s.reach("stuck", 1, 1, 2, 3)
 }
