@@ -102,9 +102,7 @@ func startSickCluster(t *testing.T, set ...string) *sickCluster {
 	s := &sickCluster{t: t, dir: t.TempDir(), disk: &sickDisk{FS: vfs.Unsynced}}
 	c, _ := testbed.StartClusterOf(t, 3, broker.ClusterConfig{
 		Config: broker.Config{FS: s.disk}, Dir: s.dir,
-		// A broker whose probe takes a fifth of this timeout is passed over in elections, so that
-		// fifth must exceed the scheduling latency of a busy machine.
-		Set: append([]string{"disk.hang.timeout.ms=2500", "replica.lag.time.max.ms=3600000"}, set...),
+		Set: append([]string{"disk.hang.timeout.ms=500", "replica.lag.time.max.ms=3600000"}, set...),
 		SetOf: func(id int32) []string {
 			return []string{"log.dirs=" + s.path(id, "a") + "," + s.path(id, "b")}
 		},
