@@ -78,6 +78,11 @@ func (e elections) alterISR(
 		answer.ErrorCode = int16(protocol.IneligibleReplica) // it would step back at once
 		return nil
 	}
+	if change.waitsForRepair() {
+		// The leader retries. Admitting the replica without ending the move would break IsReplacing.
+		answer.ErrorCode = int16(protocol.IneligibleReplica)
+		return nil
+	}
 	change.recovering = want.LeaderRecoveryState == 1
 	rec := change.buildRecord()
 	if rec != nil && rec.Leader >= 0 && rec.Leader != old.Leader && len(isr) > len(old.ISR) &&

@@ -257,7 +257,7 @@ func (c *Controller) startMoves(m *Image) (records []Record) {
 		if !isStillValid(m, t, move) {
 			return true
 		}
-		if rec := e.startReassignment(t, move.Partition, move.To, true); rec != nil {
+		if rec, _ := e.startReassignment(t, move.Partition, move.To, true); rec != nil {
 			assignPlannedDirs(rec, t.Partitions[move.Partition], move)
 			records, reason = append(records, rec), move.Reason
 			k.startOwn(t, move.Partition)

@@ -95,7 +95,10 @@ func (c *partitionChange) buildRecord() *PartitionChangeRecord {
 		Leader:              NoLeaderChange,
 		LeaderRecoveryState: -1,
 	}
-	c.completeReassignment()
+	if c.completesReassignment() {
+		c.isr, c.replicas = exclude(c.isr, c.removing...), exclude(c.replicas, c.removing...)
+		c.removing, c.adding = []int32{}, []int32{}
+	}
 	c.populateELR()
 	c.electLeader(rec)
 	if rec.Leader == NoLeaderChange && !containsAll(c.replicas, c.old.Replicas) {
@@ -128,19 +131,15 @@ func (m *PartitionChangeRecord) noOp() bool {
 		m.LeaderRecoveryState == -1 && m.ELR == nil && m.LastELR == nil && m.Directories == nil
 }
 
-// completeReassignment ends a reassignment once all added replicas are in sync. As in Kafka,
-// replicas that stay may be out of sync, unless the partition loses more replicas than it gets.
-func (c *partitionChange) completeReassignment() {
+// completesReassignment reports whether a reassignment ends because all added replicas are in sync. As
+// in Kafka, replicas that stay may be out of sync, unless the partition loses more replicas than it gets.
+func (c *partitionChange) completesReassignment() bool {
 	if len(c.removing) == 0 && len(c.adding) == 0 {
-		return
+		return false
 	}
 	isr, replicas := exclude(c.isr, c.removing...), exclude(c.replicas, c.removing...)
 	fewer := len(c.adding) < len(c.removing)
-	if len(isr) == 0 || !containsAll(isr, c.adding) || fewer && !containsAll(isr, replicas) {
-		return
-	}
-	c.isr, c.replicas = isr, replicas
-	c.removing, c.adding = []int32{}, []int32{}
+	return len(isr) > 0 && containsAll(isr, c.adding) && (!fewer || containsAll(isr, replicas))
 }
 
 func (c *partitionChange) populateELR() {

@@ -55,7 +55,7 @@ func (c *Controller) alterReassignments(
 				rec, o = cancelReassignment(in.Image, e.defaults, topic, want.Partition)
 			case own:
 				if o = checkOwnMove(in.Image, topic, want.Partition, want.Replicas, sameFactor); !o.failed() {
-					rec = e.startReassignment(topic, want.Partition, want.Replicas, true)
+					rec, o = e.startReassignment(topic, want.Partition, want.Replicas, true)
 				}
 			default:
 				rec, o = e.changeReassignment(topic, want.Partition, want.Replicas,
@@ -119,12 +119,12 @@ func (e elections) changeReassignment(t *Topic, id int32, want []int32, sameFact
 				strconv.Itoa(len(want)),
 		}
 	}
-	return e.startReassignment(t, id, want, false), outcome{}
+	return e.startReassignment(t, id, want, false)
 }
 
 // startReassignment starts a reassignment to the wanted replicas, or returns nil if nothing changes.
 // Replicas that are to be removed stay at the end of the list until the new ones are in sync.
-func (e elections) startReassignment(t *Topic, id int32, want []int32, own bool) *PartitionChangeRecord {
+func (e elections) startReassignment(t *Topic, id int32, want []int32, own bool) (*PartitionChangeRecord, outcome) {
 	p := t.Partitions[id]
 	// Replicas that an earlier reassignment is still adding count as new. If the later reassignment
 	// adds or removes none, Kafka keeps the lists of the earlier one, and then removes replicas
@@ -142,7 +142,44 @@ func (e elections) startReassignment(t *Topic, id int32, want []int32, own bool)
 	change.minISR = minISROf(e.image, t, e.defaults)
 	change.replicas = append(slices.Clone(want), removing...)
 	change.removing, change.adding = removing, adding
-	return change.buildRecord()
+	if change.removesRepairSource() {
+		return nil, outcome{protocol.InvalidReplicaAssignment,
+			"Unable to remove replicas of " + t.Name + ":" + decimal(id) + " because they may have the only " +
+				"intact copy of damaged records. Repair them with weir cluster scrub, discard them, or keep " +
+				"an intact replica instead; weir doctor names the damaged ones."}
+	}
+	return change.buildRecord(), outcome{}
+}
+
+// removesRepairSource reports whether the change ends a reassignment although a live replica that stays
+// is damaged, and no intact member of the ISR stays with it. An added replica does not count: until it
+// has checkpointed its high watermark, a crash leaves it without proof that its records were committed.
+//
+// Differs from Kafka: a reassignment that would immediately leave only damaged replicas gets
+// INVALID_REPLICA_ASSIGNMENT, and a move can wait for a repair. Kafka deletes the only intact copy.
+func (c *partitionChange) removesRepairSource() bool {
+	if len(c.removing) == 0 || !c.completesReassignment() {
+		return false
+	}
+	needsSource := func(r int32) bool { return c.isDamaged(r) && c.acceptable(r) }
+	isSource := func(r int32) bool {
+		return !c.isDamaged(r) && slices.Contains(c.isr, r) && !slices.Contains(c.adding, r)
+	}
+	staying := exclude(c.replicas, c.removing...)
+	return slices.ContainsFunc(staying, needsSource) && !slices.ContainsFunc(staying, isSource)
+}
+
+// waitsForRepair reports whether the replica whose joining would end a move must stay out of the ISR.
+// It waits only while a healthy replica that is to be removed holds its place there, so that waiting
+// rejects no write, and while the damaged replica's disk can take the repair.
+func (c *partitionChange) waitsForRepair() bool {
+	if !c.removesRepairSource() || containsAll(c.old.ISR, c.isr) {
+		return false
+	}
+	holdsPlace := func(r int32) bool { return slices.Contains(c.old.ISR, r) && c.severityOf(r) == healthy }
+	canRepair := func(r int32) bool { return c.severityOf(r) == damaged && c.acceptable(r) }
+	return slices.ContainsFunc(c.removing, holdsPlace) &&
+		slices.ContainsFunc(exclude(c.replicas, c.removing...), canRepair)
 }
 
 // cancelReassignment removes the replicas that were being added.

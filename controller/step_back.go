@@ -128,10 +128,18 @@ func (c *partitionChange) severityOf(broker int32) severity {
 		return healthy
 	}
 	worst := s.ofDir(b, c.old.directoryOf(broker))
-	if _, is := slices.BinarySearchFunc(s.Damaged, PartitionID{c.topic, c.id}, comparePartitionIDs); is {
+	if c.isDamaged(broker) {
 		worst = max(worst, damaged)
 	}
 	return worst
+}
+
+// isDamaged reports whether a broker's last heartbeat said that its replica awaits a repair.
+func (c *partitionChange) isDamaged(broker int32) (is bool) {
+	if s := c.sick[broker]; s != nil {
+		_, is = slices.BinarySearchFunc(s.Damaged, PartitionID{c.topic, c.id}, comparePartitionIDs)
+	}
+	return is
 }
 
 // isHealthier reports whether the replica on one broker can take over from that on another.

@@ -49,6 +49,7 @@ func TestSeeds(t *testing.T) {
 		7012307,             // compaction removes the first batch of a leader epoch
 		1821593208674841437, // two stalls of a coordinator overlap
 		1181312033,          // a producer returns to a former leader
+		2758505975,          // a drain removes the only source of a repair
 	}
 	if seeds == 1 {
 		regressions = nil
