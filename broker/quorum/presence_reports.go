@@ -154,6 +154,13 @@ func (s *restartCheck) isCatchingUp(applied, last int64, node *raft.Node) bool {
 	return false
 }
 
+// hasMetLeader reports whether this process has been the leader, or has reported to one.
+func (s *restartCheck) hasMetLeader() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ended || s.target != 0
+}
+
 // finish is called on the leader, which has a vote.
 func (s *restartCheck) finish() {
 	s.mu.Lock()

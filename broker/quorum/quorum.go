@@ -81,7 +81,8 @@ type Quorum struct {
 	resignation resignation
 
 	recovery atomic.Pointer[Recovery]
-	adopting sync.Mutex // held while recovery changes
+	adopting sync.Mutex                // held while recovery changes
+	metRival atomic.Pointer[time.Time] // the first time; see checkRival
 
 	seedRound atomic.Int64 // see nextSeeds
 	reports   reports

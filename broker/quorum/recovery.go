@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
 	"weir/controller"
 	"weir/membership/stream"
@@ -18,6 +19,8 @@ import (
 // Each recovery of a lost quorum starts a new generation of the cluster. Nodes of different
 // generations share neither Raft nor gossip nor requests. They only exchange a Presence, after which
 // the older one adopts the newer generation if the recovery has counted on it, and stops otherwise.
+// Two recoveries from the same generation are rivals: neither is newer. A starting node that meets a
+// rival and finds no leader of its own stops.
 
 // Recovery is the last recovery of the cluster. Its zero value means that there was none. Each node
 // stores it as JSON beside its metadata.
@@ -99,6 +102,9 @@ func (q *Quorum) answerPresence(p Presence, from stream.Generation) (Admission, 
 	switch {
 	case p.Empty || from == own.Generation:
 		a = q.Admit(p)
+	case areRivals(own.Generation, from):
+		q.cfg.Calls.NoteOtherGeneration(p.Address)
+		a.Leader = q.cfg.Calls.Address() // neither admits nor rejects it; see checkRival
 	case !own.Generation.IsAfter(from):
 		q.cfg.Calls.NoteOtherGeneration(p.Address)
 		return a, errors.New("the two nodes are not from the same recovery of the cluster")
@@ -116,6 +122,9 @@ func (q *Quorum) answerPresence(p Presence, from stream.Generation) (Admission, 
 // sendPresence is SendPresence for a node with metadata. It adopts a recovery that includes this node.
 func (q *Quorum) sendPresence(ctx context.Context, address string, p Presence) (Admission, error) {
 	a, err := sendPresenceBy(ctx, q.toLeader.Call, q.cfg.Calls, address, p)
+	if a.Recovery != nil && areRivals(a.Recovery.Generation, q.cfg.Calls.Generation()) {
+		return a, q.checkRival(address)
+	}
 	if a.Recovery == nil || !a.Recovery.Includes(Survivor{p.Node, p.Directory, p.End}) {
 		return a, err
 	}
@@ -132,6 +141,25 @@ func (q *Quorum) sendPresence(ctx context.Context, address string, p Presence) (
 		q.cfg.Log.Warn("the cluster was recovered; this node continues with the recovered metadata", "by", address)
 	}
 	return a, err
+}
+
+func areRivals(a, b stream.Generation) bool { return a != b && !a.IsAfter(b) && !b.IsAfter(a) }
+
+// rivalGrace is how long a starting node looks for its own leader after it has met a rival. It keeps a
+// wrongly restored node from stopping the nodes of a working quorum when they restart.
+const rivalGrace = 20 * time.Second
+
+// checkRival returns the result of a Presence to a rival. It is ErrEnds if this node must stop.
+func (q *Quorum) checkRival(address string) error {
+	now := q.cfg.Now()
+	q.metRival.CompareAndSwap(nil, &now)
+	evidence := "this node and the node at " + address + " come from different recoveries of the cluster"
+	if id, _ := q.cfg.Node.LeaderAddress(); id >= 0 || q.restart.hasMetLeader() || now.Sub(*q.metRival.Load()) < rivalGrace {
+		return errors.New(evidence)
+	}
+	// A wrapped RollbackError would be stored, but this node may start again once its own quorum runs.
+	advice := controller.RollbackError{Evidence: evidence}
+	return fmt.Errorf("%w: %s", ErrEnds, advice.Error())
 }
 
 // meetOtherGenerations sends a Presence to the nodes of another generation that this node has met.
