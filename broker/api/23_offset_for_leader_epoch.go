@@ -12,7 +12,8 @@ import (
 //
 // Versions: 2 the client's leader epoch · 3 replica id · 4 flexible.
 // Needs: DESCRIBE on Topic, or CLUSTER_ACTION on Cluster.
-// Differs from Kafka: nothing known.
+// Differs from Kafka: a broker that knows no active controller returns NOT_LEADER_OR_FOLLOWER for an
+// epoch after its own. Kafka returns an undefined offset, which can make a consumer reset its position.
 
 func offsetForLeaderEpoch(server *Server, call *Call, q *kmsg.OffsetForLeaderEpochRequest) (Response, error) {
 	resp := q.ResponseKind().(*kmsg.OffsetForLeaderEpochResponse)
@@ -35,6 +36,8 @@ func offsetForLeaderEpoch(server *Server, call *Call, q *kmsg.OffsetForLeaderEpo
 				rp.ErrorCode = int16(protocol.TopicAuthorizationFailed)
 			case topic == nil || p.Partition < 0 || int(p.Partition) >= len(topic.Partitions):
 				rp.ErrorCode = int16(protocol.UnknownTopicOrPartition)
+			case p.LeaderEpoch > topic.Partitions[p.Partition].LeaderEpoch && server.mayBeDeposed():
+				rp.ErrorCode = int16(protocol.NotLeaderOrFollower)
 			default:
 				end, code := server.Replicas.EpochEnd(partition.ID{
 					Topic:     topic.ID,

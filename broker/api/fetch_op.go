@@ -461,6 +461,8 @@ func (o *fetchOp) finish() {
 			if p.code == protocol.InconsistentTopicID {
 				p.res.Aborted = nil
 			}
+		} else if p.res.Code == protocol.OffsetOutOfRange && !o.follower {
+			p.res.Code = o.s.outOfRangeCode(p.id, p.req.Offset)
 		}
 		if o.tracked != nil {
 			o.trackResult(p)
