@@ -41,7 +41,7 @@ import (
 //     admits. Kafka ends the wait only if the offset is before the active segment.
 //   - With replica.selector.class, a follower's wait ends 2 ms after the high watermark has moved. In
 //     Kafka, its consumers get each record up to replica.fetch.wait.max.ms late.
-//   - A broker that knows no active controller returns NOT_LEADER_OR_FOLLOWER for an offset beyond its
+//   - A broker that has lost its controller returns NOT_LEADER_OR_FOLLOWER for an offset beyond its
 //     log. Kafka's OFFSET_OUT_OF_RANGE makes a consumer skip or repeat records if there is a new leader.
 //   - If records of many partitions are remote, as with tiered storage, a response has those
 //     that arrived first. The next responses have the others.

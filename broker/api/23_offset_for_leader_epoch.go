@@ -12,7 +12,7 @@ import (
 //
 // Versions: 2 the client's leader epoch · 3 replica id · 4 flexible.
 // Needs: DESCRIBE on Topic, or CLUSTER_ACTION on Cluster.
-// Differs from Kafka: a broker that knows no active controller returns NOT_LEADER_OR_FOLLOWER for an
+// Differs from Kafka: a broker that has lost its controller returns NOT_LEADER_OR_FOLLOWER for an
 // epoch after its own. Kafka returns an undefined offset, which can make a consumer reset its position.
 
 func offsetForLeaderEpoch(server *Server, call *Call, q *kmsg.OffsetForLeaderEpochRequest) (Response, error) {

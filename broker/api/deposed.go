@@ -7,7 +7,7 @@ import (
 
 // mayBeDeposed reports whether another broker may lead this one's partitions without its knowledge. A
 // consumer can then be ahead of this broker's log, and must not be made to reset its position.
-func (s *Server) mayBeDeposed() bool { return s.LeaderID != nil && s.LeaderID() < 0 }
+func (s *Server) mayBeDeposed() bool { return s.MayLackMetadata != nil && s.MayLackMetadata() }
 
 // outOfRangeCode returns the error for a consumer's offset that the log does not have. Records before
 // the start of the log are deleted, whoever leads.

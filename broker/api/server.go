@@ -90,6 +90,9 @@ type Server struct {
 	Background func(f func(ctx context.Context))
 
 	LeaderID func() int32 // returns the active controller, or -1 if it is not known; may be nil
+	// MayLackMetadata reports whether this node is out of contact with the active controller, or is
+	// catching up after that. It may be nil.
+	MayLackMetadata func() bool
 	// Controllers returns the voters of the metadata quorum, with the addresses at which clients
 	// reach them on a controller listener. It may ask the other nodes, and returns within a second.
 	// Brokers without a controller listener never call it.

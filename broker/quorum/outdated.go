@@ -94,6 +94,7 @@ func (q *Quorum) hasAllMetadata(timeout time.Duration) (current, urgent bool) {
 	node := q.cfg.Node
 	id, _ := node.LeaderAddress()
 	if id == q.cfg.NodeID {
+		q.noteCaughtUp(node.Serving())
 		return true, false
 	}
 	var others []raft.Server
@@ -113,6 +114,7 @@ func (q *Quorum) hasAllMetadata(timeout time.Duration) (current, urgent bool) {
 					// steady changes. The caller checks q.ctx.
 					_ = steady.Sleep(q.ctx, min(2*time.Since(asked), timeout))
 				}
+				q.noteCaughtUp(node.AppliedIndex() >= r.Applied)
 				return compareWithLeader(r.nodeStatus, node.AppliedIndex(), q.cfg.Disks.Hung(), node.Unpublished())
 			}
 		}
@@ -120,8 +122,22 @@ func (q *Quorum) hasAllMetadata(timeout time.Duration) (current, urgent bool) {
 			others = append(others, s)
 		}
 	}
+	q.lostContact.Store(len(others) > 0)
 	reports := q.askStatuses(q.ctx, timeout, others)
 	return isCurrent(node.AppliedIndex(), reports, node.Image(), q.cfg.NodeID), false
+}
+
+// MayLackMetadata reports whether this node has lost contact with the active controller, and has not
+// caught up since. Knowing the controller again is not enough: its heartbeats arrive before its entries.
+func (q *Quorum) MayLackMetadata() bool {
+	_, _, isLed := q.cfg.Node.Leader()
+	return !isLed || q.lostContact.Load()
+}
+
+func (q *Quorum) noteCaughtUp(hasApplied bool) {
+	if hasApplied && !q.cfg.Node.Unpublished() {
+		q.lostContact.Store(false)
+	}
 }
 
 // compareWithLeader is hasAllMetadata for a node that has the status of the active controller.

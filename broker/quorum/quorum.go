@@ -74,7 +74,8 @@ type Quorum struct {
 	restart restartCheck
 	removed func() bool // whether this node had lost its vote when it started
 
-	toLeader *rpc.Line // for the periodic calls
+	toLeader    *rpc.Line   // for the periodic calls
+	lostContact atomic.Bool // see MayLackMetadata
 
 	prober      *probe.Prober
 	called      sync.Map // the time of each node's last status call

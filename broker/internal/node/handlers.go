@@ -150,6 +150,7 @@ func (sv *serving) newAPI() *api.Server {
 			}
 			return -1
 		},
+		MayLackMetadata: func() bool { return sv.cluster.quorum.MayLackMetadata() },
 	}
 	if sv.storage.branched != nil {
 		s.OlderRecords = sv.storage.branched.olderRecords
