@@ -13,7 +13,7 @@ func damagedCluster(t *testing.T) *world {
 	w := elrCluster(t)
 	w.mustRegister(3, 1)
 	w.beat(3, nil)
-	w.alterISR(0, 0, 1)
+	w.wantAccepted(w.alterISR(0, 0, 1))
 	w.report(1, w.sicknessAt(1, damaged))
 	w.want("t", 0, []int32{0, 1}, nil)
 	return w
@@ -29,7 +29,7 @@ func (w *world) wantReplicas(replicas ...int32) {
 func TestMoveKeepsRepairSource(t *testing.T) {
 	for name, unblock := range map[string]func(*world){
 		"repaired":               func(w *world) { w.report(1, Sickness{}) },
-		"another source in sync": func(w *world) { w.alterISR(0, 0, 1, 2) },
+		"another source in sync": func(w *world) { w.wantAccepted(w.alterISR(0, 0, 1, 2)) },
 		"damaged broker is down": func(w *world) { w.fenceBroker(1) },
 		"source is down":         func(w *world) { w.fenceBroker(0) },
 		"source hangs":           func(w *world) { w.report(0, w.sicknessAt(0, hung)) },
@@ -39,13 +39,13 @@ func TestMoveKeepsRepairSource(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := damagedCluster(t)
-			w.reassign(0, 3, 1, 2)
+			w.wantAccepted(w.reassign(0, 3, 1, 2))
 			if code := w.alterISR(0, 0, 1, 3); code != protocol.IneligibleReplica {
 				t.Errorf("the new replica joins the ISR: %v", code)
 			}
 			w.wantReplicas(3, 1, 2, 0)
 			unblock(w)
-			w.alterISR(0, append(slices.Clone(w.part(0).ISR), 3)...)
+			w.wantAccepted(w.alterISR(0, append(slices.Clone(w.part(0).ISR), 3)...))
 			w.wantReplicas(3, 1, 2)
 		})
 	}
@@ -58,13 +58,21 @@ func TestShrinkKeepsRepairSource(t *testing.T) {
 	}
 	w.wantReplicas(0, 1, 2)
 	w.report(1, Sickness{})
-	w.reassign(0, 1)
+	w.wantAccepted(w.reassign(0, 1))
 	w.wantReplicas(1)
 }
 
 func TestDamagedReplicaCanBeReplaced(t *testing.T) {
 	w := damagedCluster(t)
-	w.reassign(0, 3, 2)
-	w.alterISR(0, 0, 1, 2, 3)
+	w.wantAccepted(w.reassign(0, 3, 2))
+	w.wantAccepted(w.alterISR(0, 0, 1, 2, 3))
 	w.wantReplicas(3, 2)
+}
+
+// wantAccepted allows NEW_LEADER_ELECTED, the response to a change that has removed the leader.
+func (w *world) wantAccepted(code protocol.Code) {
+	w.t.Helper()
+	if code != protocol.None && code != protocol.NewLeaderElected {
+		w.t.Fatalf("the change is rejected: %v", code)
+	}
 }
