@@ -11,7 +11,13 @@ import (
 )
 
 // The same backups are recovered twice, and node 1 then returns to the first recovery.
+// Each of the two remedies in the error must work.
 func TestRivalRecoveries(t *testing.T) {
+	t.Run("another recovery", func(t *testing.T) { testRivalRecoveries(t, false) })
+	t.Run("empty directories", func(t *testing.T) { testRivalRecoveries(t, true) })
+}
+
+func testRivalRecoveries(t *testing.T, wipe bool) {
 	Run(t, Options{Nodes: 3}, func(c *Cluster) {
 		c.AwaitInSync()
 		originals := []func(){c.Backup(1), c.Backup(2), c.Backup(3)}
@@ -33,6 +39,15 @@ func TestRivalRecoveries(t *testing.T) {
 		c.Start(3)
 		c.Await(InSyncWithin, "the majority starts", func(context.Context) error { return c.checkReady([]int32{2, 3}) })
 		c.AwaitAdvice(1)
+		if wipe {
+			c.Stop(1)
+			c.Wipe(1)
+			c.AllowRecoveryAdvice(false)
+			c.Start(1)
+			c.AwaitInSync()
+			c.Check()
+			return
+		}
 
 		c.Stop(3)
 		c.Sleep(time.Minute)
