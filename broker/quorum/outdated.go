@@ -108,7 +108,7 @@ func (q *Quorum) hasAllMetadata(timeout time.Duration) (current, urgent bool) {
 				// Only this call is slow. Asking all nodes, or dropping the clients, would add load.
 				return true, false
 			}
-			if r.err == nil && r.Led {
+			if r.err == nil && (r.Led || r.isOld) { // old versions do not all report Led
 				if node.AppliedIndex() < r.Applied && !q.cfg.Disks.Sick() {
 					// A commit arrives up to two round trips later, so a distant node would never keep up with
 					// steady changes. The caller checks q.ctx.
@@ -122,16 +122,17 @@ func (q *Quorum) hasAllMetadata(timeout time.Duration) (current, urgent bool) {
 			others = append(others, s)
 		}
 	}
-	q.lostContact.Store(len(others) > 0)
+	q.lostContact.Store(true)
 	reports := q.askStatuses(q.ctx, timeout, others)
 	return isCurrent(node.AppliedIndex(), reports, node.Image(), q.cfg.NodeID), false
 }
 
 // MayLackMetadata reports whether this node has lost contact with the active controller, and has not
 // caught up since. Knowing the controller again is not enough: its heartbeats arrive before its entries.
+// A single node has all metadata, even while a full disk keeps it from being the controller.
 func (q *Quorum) MayLackMetadata() bool {
 	_, _, isLed := q.cfg.Node.Leader()
-	return !isLed || q.lostContact.Load()
+	return (!isLed || q.lostContact.Load()) && q.cfg.Node.HasPeers()
 }
 
 func (q *Quorum) noteCaughtUp(hasApplied bool) {

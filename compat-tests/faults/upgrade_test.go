@@ -1,7 +1,9 @@
 package faults
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -9,6 +11,11 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	compat "weir-compat"
 	"weir/testing/workload"
@@ -41,6 +48,7 @@ func TestRollingUpgrade(t *testing.T) {
 						}
 						r.checkVersions(current, b, reporting)
 						r.some(time.Second, 2*time.Second)
+						r.checkOutOfRange(b)
 					}
 				})
 			})
@@ -77,6 +85,34 @@ func (r *run) checkVersions(binary string, asked *node, reporting int) {
 		if time.Now().After(limit) {
 			r.t.Fatalf("status with %d reporting nodes: %v\n%s", reporting, err, out)
 		}
+	}
+}
+
+// checkOutOfRange checks that a broker rejects an offset beyond its log. It does so only while it
+// trusts its metadata, which a controller of any release must be able to confirm.
+func (r *run) checkOutOfRange(leader *node) {
+	r.t.Helper()
+	ctx, cancel := context.WithTimeout(r.t.Context(), healWithin)
+	defer cancel()
+	topic := fmt.Sprint("empty-", leader.id)
+	create := kmsg.NewPtrCreateTopicsRequest()
+	create.Topics = []kmsg.CreateTopicsRequestTopic{{Topic: topic, NumPartitions: -1, ReplicationFactor: -1,
+		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{int32(leader.id)}}}}}
+	if _, err := create.RequestWith(ctx, r.admin); err != nil {
+		r.t.Fatal(err)
+	}
+	compat.AwaitTopics(r.t, r.admin, topic)
+	consumer, err := kgo.NewClient(kgo.SeedBrokers(leader.addr), kgo.ConsumeResetOffset(kgo.NoResetOffset()),
+		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NoResetOffset().At(1)}}))
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	defer consumer.Close()
+	if err := consumer.PollFetches(ctx).Err(); !errors.Is(err, kerr.OffsetOutOfRange) {
+		r.t.Fatalf("a consumer beyond the end of a log of broker %d got %v, want OFFSET_OUT_OF_RANGE", leader.id, err)
+	}
+	if _, err := kadm.NewClient(r.admin).DeleteTopic(ctx, topic); err != nil {
+		r.t.Fatal(err)
 	}
 }
 

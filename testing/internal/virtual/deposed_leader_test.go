@@ -72,3 +72,22 @@ func TestDeposedLeaderResetsNoConsumer(t *testing.T) {
 		})
 	})
 }
+
+// A full disk costs a single broker its controller, but no other broker can lead its partitions.
+func TestSingleBrokerWithoutControllerResetsConsumers(t *testing.T) {
+	Run(t, Options{Nodes: 1}, func(c *Cluster) {
+		c.CreateTopic("t", []int32{1})
+		c.Write("t", 3)
+		defer c.FillDisk(1)()
+		if _, err := kadm.NewClient(c.Client()).CreateTopic(c.Context(), 1, 1, nil, "rejected"); err == nil {
+			c.Fatal("a topic was created on the full disk")
+		}
+		consumer := c.Client(kgo.ConsumeResetOffset(kgo.NoResetOffset()),
+			kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: kgo.NoResetOffset().At(5)}}))
+		ctx, cancel := context.WithTimeout(c.Context(), time.Minute)
+		defer cancel()
+		if err := consumer.PollFetches(ctx).Err(); !errors.Is(err, kerr.OffsetOutOfRange) {
+			c.Errorf("a consumer beyond the end of the log got %v, want OFFSET_OUT_OF_RANGE", err)
+		}
+	})
+}
