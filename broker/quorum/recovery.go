@@ -159,8 +159,9 @@ func (q *Quorum) checkRival(address string) error {
 	}
 	// A wrapped RollbackError would be stored, but this node may start again once its own quorum runs.
 	advice := controller.RollbackError{Evidence: evidence}
-	return fmt.Errorf("%w: %s. If most voters come from one recovery, and you do not need the records of the other nodes, "+
-		"you can instead start those voters together, and give the other nodes empty directories", ErrEnds, advice.Error())
+	return fmt.Errorf("%w: %s. If most voters come from one recovery, you can instead stop the other nodes and start those voters. "+
+		"Only after they have elected a controller, and if you do not need the other nodes' records, "+
+		"start the other nodes on empty directories with cluster.join", ErrEnds, advice.Error())
 }
 
 // meetOtherGenerations sends a Presence to the nodes of another generation that this node has met.
