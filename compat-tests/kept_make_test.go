@@ -81,6 +81,17 @@ func (m *maker) client(options ...kgo.Opt) *kgo.Client {
 	return client
 }
 
+// weir runs a command that must exit with a status, and returns its output.
+func (m *maker) weir(status int, args ...string) string {
+	m.t.Helper()
+	cmd := weirCommand(m.t, args...)
+	out, err := cmd.CombinedOutput()
+	if cmd.ProcessState.ExitCode() != status {
+		m.t.Fatalf("weir %q must exit with %d: %v\n%s", args, status, err, out)
+	}
+	return string(out)
+}
+
 func (m *maker) create(admin *kadm.Client, topic string, partitions int32, configs ...string) {
 	settings := map[string]*string{}
 	for _, c := range configs {

@@ -20,15 +20,15 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
-// forKeptState runs a test for each commit that has the data of this file's tests, or only for the
-// commit whose data is being written:
+// forKeptStateSince runs a test for each released commit from first on, or only for the commit whose
+// data is being written:
 //
-//	WEIR_BIN=path/to/that/weir go test . -run 'TestKept(BesideKafka|Packs|ProxyState)' -keep COMMIT
-func forKeptState(t *testing.T, write, check func(t *testing.T, commit string)) {
+//	WEIR_BIN=path/to/that/weir go test . -run TestKeptPacks -keep COMMIT
+func forKeptStateSince(t *testing.T, first string, write, check func(t *testing.T, commit string)) {
 	if os.Getenv(envExternal) != "" || os.Getenv(envKafka) != "" || os.Getenv(envProxy) != "" {
 		t.Skip("the data belongs to Weir only")
 	}
-	for _, commit := range ReleasedCommits[slices.Index(ReleasedCommits, "a1cfec2"):] {
+	for _, commit := range ReleasedCommits[slices.Index(ReleasedCommits, first):] {
 		if *writeKept == commit {
 			t.Run(commit+"/write", func(t *testing.T) { write(t, commit) })
 		}
@@ -54,7 +54,7 @@ func startKept(t *testing.T, dir string, settings ...string) *Broker {
 // An earlier commit has started on Kafka's data, and has added records and offsets. The broker
 // serves both parts. COMMIT-kafka.tar.gz has only Weir's files; Kafka's are those of a sample.
 func TestKeptBesideKafka(t *testing.T) {
-	forKeptState(t, func(t *testing.T, commit string) {
+	forKeptStateSince(t, "a1cfec2", func(t *testing.T, commit string) {
 		dir := unpackKafkaSample(t)
 		b := startKept(t, dir)
 		m := &maker{t, WaitContext(t), b.Addr}
@@ -123,7 +123,7 @@ func TestKeptPacks(t *testing.T) {
 		}
 		return source, startKept(t, filepath.Join(dir, "branch"), "branch="+source.Addr)
 	}
-	forKeptState(t, func(t *testing.T, commit string) {
+	forKeptStateSince(t, "a1cfec2", func(t *testing.T, commit string) {
 		dir := t.TempDir()
 		source, branch := start(t, dir)
 		describe(t, branch.Addr) // fills the cache
@@ -157,7 +157,7 @@ clusters:
 // proxy still serves the standby, and the broker's port belongs to that cluster.
 func TestKeptProxyState(t *testing.T) {
 	files := []string{"ports.yaml", "switched.yaml"}
-	forKeptState(t, func(t *testing.T, commit string) {
+	forKeptStateSince(t, "a1cfec2", func(t *testing.T, commit string) {
 		p := newKeptProxy(t)
 		cmd, _ := BeginProxy(t, p.file)
 		clusterAt(t, p.words["LISTEN"]) // opens the broker's port
