@@ -72,7 +72,7 @@ install: build
 	@[ -z "$$SUDO_UID" ] || chown -R "$$SUDO_UID:$$SUDO_GID" bin
 
 run:
-	@[ -e bin/weir ] || echo 'compiling Weir, which takes three to five minutes the first time'
+	@[ -e bin/weir ] || echo 'compiling Weir, which takes two to five minutes the first time'
 	@$(MAKE) --no-print-directory build
 	@exec bin/weir broker
 
