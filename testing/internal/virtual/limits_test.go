@@ -65,63 +65,73 @@ func (c *Cluster) fickleDialer(seed uint64) kgo.Opt {
 	})
 }
 
-// Producers need several times the budget of three replicas, and clients stall and disconnect at
-// random bytes. Transactional producers hold their memory while they wait for replication.
+// Clients that exhaust the memory budget do not stop other clients, and leak no reservation.
 func TestExhaustedBudget(t *testing.T) {
 	for seed := range testseed.Range(t, 2) {
 		Run(t, Options{Seed: seed, Limits: tinyContainer, Secure: seed%2 == 1}, func(c *Cluster) {
 			c.CreateTopic("t", []int32{1, 2, 3}, []int32{2, 3, 1}, []int32{3, 1, 2})
 			c.Write("t", 20)
 			r := rand.New(rand.NewPCG(seed, 0))
-			record := func() *kgo.Record {
-				return &kgo.Record{Topic: "t", Partition: r.Int32N(3), Value: make([]byte, 990_000>>(r.IntN(5)/4*r.IntN(10)))}
-			}
-			ctx, cancel := context.WithTimeout(c.Context(), 20*time.Second)
-			defer cancel()
-			var clients sync.WaitGroup
-			for i := range 72 {
-				options := []kgo.Opt{c.fickleDialer(r.Uint64())}
-				consumes, transacts := i%6 == 0, i%2 == 1
-				switch {
-				case transacts:
-					options = append(options, kgo.TransactionalID(fmt.Sprint(i)))
-				case consumes:
-					options = append(options, kgo.ConsumeTopics("t"))
-					if i%12 == 0 && !c.options.Secure {
-						options = append(options, kgo.MaxVersions(kversion.V0_10_2())) // needs conversion
-					}
+			// Whether enough requests overlap depends on the order of goroutines, which no seed determines.
+			for waves, waits := 0, int64(0); waits == 0; waves++ {
+				if waves == 5 {
+					c.Fatal("no request had to wait, so the budget was not exhausted")
 				}
-				client, own := c.newClient(options...), record()
-				clients.Go(func() { <-ctx.Done(); client.Close() })
-				clients.Go(func() {
-					for consumes && ctx.Err() == nil {
-						client.PollFetches(ctx)
-					}
-					// These clients may fail: only their effect on the others is checked.
-					if !transacts || client.BeginTransaction() == nil {
-						client.ProduceSync(ctx, own)
-					}
-				})
+				c.overload(r)
+				for _, p := range c.processes {
+					waits += p.budget.Requests.Waits()
+				}
+				c.Logf("%d requests have waited", waits)
 			}
-			for ctx.Err() == nil {
-				c.Produce(record())
-				c.Sleep(2 * time.Second)
-			}
-			clients.Wait()
 			c.Check()
-			var waits int64
 			for _, p := range c.processes {
 				b := p.budget
-				waits += b.Requests.Waits()
 				c.Await(time.Minute, "all reservations are returned", func(context.Context) error {
 					return checkReturned(b.Requests, b.Decoded, b.Responses, b.Records, b.Replication, b.Nodes)
 				})
 			}
-			if waits == 0 {
-				c.Errorf("no request had to wait, so the budget was not exhausted")
+		})
+	}
+}
+
+// overload writes to topic t beside producers that together need more than the budget, and clients that stall
+// and disconnect at random bytes. Transactional producers hold their memory while they wait for replication.
+func (c *Cluster) overload(r *rand.Rand) {
+	record := func() *kgo.Record {
+		return &kgo.Record{Topic: "t", Partition: r.Int32N(3), Value: make([]byte, 990_000>>(r.IntN(5)/4*r.IntN(10)))}
+	}
+	ctx, cancel := context.WithTimeout(c.Context(), 20*time.Second)
+	defer cancel()
+	var clients sync.WaitGroup
+	for i := range 72 {
+		options := []kgo.Opt{c.fickleDialer(r.Uint64())}
+		consumes, transacts := i%6 == 0, i%2 == 1
+		switch {
+		case transacts:
+			options = append(options, kgo.TransactionalID(fmt.Sprint(i)))
+		case consumes:
+			options = append(options, kgo.ConsumeTopics("t"))
+			if i%12 == 0 && !c.options.Secure {
+				options = append(options, kgo.MaxVersions(kversion.V0_10_2())) // needs conversion
+			}
+		}
+		client, own := c.newClient(options...), record()
+		clients.Go(func() { <-ctx.Done(); client.Close() })
+		clients.Go(func() {
+			for consumes && ctx.Err() == nil {
+				client.PollFetches(ctx)
+			}
+			// These clients may fail: only their effect on the others is checked.
+			if !transacts || client.BeginTransaction() == nil {
+				client.ProduceSync(ctx, own)
 			}
 		})
 	}
+	for ctx.Err() == nil {
+		c.Produce(record())
+		c.Sleep(2 * time.Second)
+	}
+	clients.Wait()
 }
 
 // Each node restarts while leaked connections have taken all that the others have for clients.
