@@ -15,8 +15,9 @@ import (
 
 // wine runs Windows programs.
 type wine struct {
-	dir     string // the programs, and what Wine calls drive C
-	overlay string // for go build
+	dir     string    // the programs, and what Wine calls drive C
+	overlay string    // for go build
+	shell   *exec.Cmd // keeps the pipes of keepServer open
 }
 
 var (
@@ -67,7 +68,30 @@ func prepareWine() (*wine, error) {
 	if err := runCommand(w.command("wineboot", "--init")); err != nil {
 		return nil, err
 	}
-	return w, os.Rename(library, filepath.Join(dir, "prefix/drive_c/windows/system32/bcryptprimitives.dll"))
+	if err := os.Rename(library, filepath.Join(dir, "prefix/drive_c/windows/system32/bcryptprimitives.dll")); err != nil {
+		return nil, err
+	}
+	return w, w.keepServer()
+}
+
+// keepServer starts a shell that waits for input until the tests end. Wine's server shuts down with its
+// last program, and resets the connection of a program that starts meanwhile, such as a restarted broker.
+func (w *wine) keepServer() error {
+	w.shell = w.command("cmd")
+	if _, err := w.shell.StdinPipe(); err != nil {
+		return err
+	}
+	prompt, err := w.shell.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	if err := w.shell.Start(); err != nil {
+		return err
+	}
+	if _, err := prompt.Read(make([]byte, 1)); err != nil {
+		return fmt.Errorf("wait for the prompt of Wine's shell: %w", err)
+	}
+	return nil
 }
 
 // writeOverlay makes Go remove files in the old way: Wine 8 does not know the new one.
