@@ -27,21 +27,22 @@ lowest and highest in parentheses.
 In these rows, at least one of Kafka's runs was as good as one of Weir's:
 
 %s
-Profiles show these causes. ` + "`bench/results/profiles.json`" + ` has the measurements for the first four.
+A backlog of small batches is copied through a buffer, because each entry of a segment has a length prefix that
+clients must not receive. Reading into the buffer takes 46%% of Weir's CPU time, and sending it 39%%. Kafka uses sendfile,
+as Weir does for large batches. A single producer or consumer is otherwise bound by the client, which needs several
+times the broker's CPU time. Nodes 20 ms apart share the CPUs with the producers and the emulated link.
 
-* **Producing depends on the disk.** Weir's segments have at most 64 MiB, and it syncs each full one in the
-  background. Kafka's have 1 GiB, so its records stay in the page cache in runs of this size. When the syncs saturate
-  the disk, an append waits behind them whenever the file system needs the disk to allocate or free blocks, or to
-  create a segment. This disk writes 360 to 550 MB/s. On tmpfs, Weir produces 1 KiB records 1.7 times as fast as Kafka.
-* **Tiered storage** in a local directory writes each record to that disk twice. Weir also reads, verifies and indexes
-  each segment, and syncs its object before it deletes the local records.
-* **Nodes 20 ms apart** write three replicas to that disk, and share the CPUs with the producers and the emulated link.
-  Writing segments and transferring them over TLS each take 30%% of Weir's CPU time.
-* **A backlog of small batches** is copied through a buffer, because each entry of a segment has a length prefix that
-  clients must not receive. Filling the buffer takes 30%% of Weir's CPU time, and sending it half. Kafka uses sendfile,
-  as Weir does for large batches.
-* **Consuming** is otherwise bound by the client, which decodes one response at a time and needs several times the
-  broker's CPU time.
+**On a slower disk, Kafka can have the higher produce throughput.** The disk of these runs writes 1.1 to 1.5 GB/s.
+On a machine whose disk writes 360 to 550 MB/s, commit fab6b455 reached 0.86 times Kafka's throughput with 1 KiB
+records, 0.90 with nodes 20 ms apart, and 0.59 with tiered storage. On tmpfs there, it reached 1.7 with 1 KiB records.
+` + "`bench/results/profiles.json`" + ` has the measurements and profiles.
+
+* Weir's segments have at most 64 MiB, and it syncs each full one in the background. Kafka's have 1 GiB, so its records
+  stay in the page cache in runs of this size. When the syncs saturate the disk, an append waits behind them whenever
+  the file system needs the disk to allocate or free blocks, or to create a segment.
+* Three nodes on one machine write three replicas to that disk.
+* Tiered storage in a local directory writes each record twice. Weir also reads, verifies and indexes each segment, and
+  syncs its object before it deletes the local records.
 
 ## Method
 
