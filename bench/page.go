@@ -29,32 +29,34 @@ In these rows, at least one of Kafka's runs was as good as one of Weir's:
 %s
 A backlog of small batches is copied through a buffer, because each entry of a segment has a length prefix that
 clients must not receive. Reading into the buffer takes 46%% of Weir's CPU time, and sending it 39%%. Kafka uses sendfile,
-as Weir does for large batches. A single producer or consumer is otherwise bound by the client, which needs several
-times the broker's CPU time. Nodes 20 ms apart share the CPUs with the producers and the emulated link.
+as Weir does for large batches. Other consumers, and producers of 100 B records, are bound by the client's CPU time.
+Nodes 20 ms apart share the CPUs with the producers and the emulated link.
 
-**On a slower disk, Kafka can have the higher produce throughput.** The disk of these runs writes 1.1 to 1.5 GB/s.
-On a machine whose disk writes 360 to 550 MB/s, commit fab6b455 reached 0.86 times Kafka's throughput with 1 KiB
-records, 0.90 with nodes 20 ms apart, and 0.59 with tiered storage. On tmpfs there, it reached 1.7 with 1 KiB records.
-` + "`bench/results/profiles.json`" + ` has the measurements and profiles.
+**Produce throughput depends on the disk.** The disk of these runs writes 1.1 to 1.5 GB/s. With 2 processors (AMD EPYC)
+and a disk that writes 360 to 550 MB/s, Weir reached 1.05 times Kafka's throughput with 1 KiB records, and 0.64 with
+tiered storage (commit 490d368f, three runs, 64 MiB segments in both). ` + "`bench/results/profiles.json`" + ` has the
+measurements and profiles.
 
-* Weir's segments have at most 64 MiB, and it syncs each full one in the background. Kafka's have 1 GiB, so its records
-  stay in the page cache in runs of this size. When the syncs saturate the disk, an append waits behind them whenever
-  the file system needs the disk to allocate or free blocks, or to create a segment.
-* Three nodes on one machine write three replicas to that disk.
+* Weir's segments have at most 64 MiB, and it syncs each full one in the background. Kafka's have 1 GiB by default, so its
+  records stay in the page cache in runs of this size. When the syncs saturate the disk, an append waits behind them
+  whenever the file system needs the disk to allocate blocks or to create a segment.
 * Tiered storage in a local directory writes each record twice. Weir also reads, verifies and indexes each segment, and
   syncs its object before it deletes the local records.
 
 ## Method
 
 * Commit %s, measured on %s with %s.
-* Brokers and the franz-go client share the machine, so the figures say nothing about real networks or
-  large servers. Compare the ratios: absolute figures vary on a virtual machine.
-* Kafka has a 1 GiB heap and its standard JVM options. Unless a row says otherwise, both brokers use their default
-  configs, except ` + "`group.initial.rebalance.delay.ms=0`" + `, and acknowledge records without fsync. Records are
-  uncompressed and use ` + "`acks=all`" + `. Tiered storage is a local directory, with 64 MiB segments in both brokers and
-  one second of local retention.
-* The brokers take turns with the same work, five times; load runs after a warm-up. Failures have three to ten runs,
-  and Kafka has two with 10,000 partitions. CPU time is that of the broker processes, and memory is their resident set.
+* Brokers and clients share the machine, so the figures say nothing about real networks or large servers. Compare the
+  ratios: absolute figures vary on a virtual machine. The client is franz-go, except for the backlog and
+  ` + "`flush.messages=1`" + `, which use a minimal client of the benchmark.
+* Kafka has a 1 GiB heap and its standard JVM options, and deletes files after one second. Unless a row says otherwise,
+  both brokers use their default configs and acknowledge records without fsync, but groups do not wait:
+  ` + "`group.initial.rebalance.delay.ms`" + ` is 0, and so is ` + "`group.consumer.assignment.interval.ms`" + ` when members join.
+  Records are uncompressed and use ` + "`acks=all`" + `. Tiered storage is a local directory, with 64 MiB segments in both
+  brokers, one second of local retention, and checks for uploads and retention every 500 ms.
+* The brokers take turns with the same work, five times; load runs after a warm-up. Failures have three runs with Kafka
+  and three to ten with Weir, and Kafka has two with 10,000 partitions. CPU time is that of the broker processes, and
+  memory is their resident set.
 
 ` + "`make bench`" + ` measures these figures again. ` + "`bench/run -report`" + ` prints all stored results with the project's
 targets, also for the proxy, the schema registry and failing disks.
