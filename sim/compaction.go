@@ -91,7 +91,10 @@ func (c *cleaning) rewrite(b record.Batch) record.Batch {
 		HorizonMs:   c.now + deleteRetentionMs,
 		Horizon:     b.Control() && !c.hasRecords[id],
 	}
-	c.hasRecords[id], c.epoch = b.Transactional() && !b.Control(), b.LeaderEpoch()
+	c.epoch = b.LeaderEpoch()
+	if b.Transactional() { // a repair may take a batch out of the middle of its transaction
+		c.hasRecords[id] = !b.Control()
+	}
 	rewrite.Keep = func(x *record.Record) bool {
 		switch {
 		case !b.Control() && (c.isAborted(b) || x.Key != nil && x.Offset < c.newest[string(x.Key)]):

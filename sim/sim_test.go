@@ -50,6 +50,7 @@ func TestSeeds(t *testing.T) {
 		1821593208674841437, // two stalls of a coordinator overlap
 		1181312033,          // a producer returns to a former leader
 		2758505975,          // a drain removes the only source of a repair
+		454355141,           // a repair takes the last batch out of a transaction, whose marker must stay
 	}
 	if seeds == 1 {
 		regressions = nil
