@@ -65,8 +65,14 @@ func TestStreamsGroups(t *testing.T) {
 	settings := kmsg.NewPtrDescribeConfigsRequest()
 	settings.Version = 4
 	settings.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "g-repartition", ConfigNames: []string{"cleanup.policy"}}}
-	if r := answerTo[*kmsg.DescribeConfigsResponse](m, settings).Resources[0]; len(r.Configs) != 1 || r.Configs[0].Source != kmsg.ConfigSourceDynamicTopicConfig {
-		t.Errorf("the internal topic has not the settings of the topology: %+v", r)
+	// The coordinator gets a metadata image before requests do, so the tasks may precede their topic.
+	var topic kmsg.DescribeConfigsResponseResource
+	testbed.Await(t, "the internal topic is unknown", func() string { return fmt.Sprintf("%+v", topic) }, func() bool {
+		topic = answerTo[*kmsg.DescribeConfigsResponse](m, settings).Resources[0]
+		return topic.ErrorCode != int16(protocol.UnknownTopicOrPartition)
+	})
+	if len(topic.Configs) != 1 || topic.Configs[0].Source != kmsg.ConfigSourceDynamicTopicConfig {
+		t.Errorf("the internal topic has not the settings of the topology: %+v", topic)
 	}
 
 	// A classic member cannot join, and the group cannot be deleted while it has members.
