@@ -121,7 +121,6 @@ func (b *broker) crash() {
 		return
 	}
 	b.w.note("broker %d crashes", b.id)
-	b.checkpointUnprotected()
 	b.up = false
 	b.unclean = true
 	b.cleanEpoch = -1
@@ -331,14 +330,9 @@ func (b *broker) runTimers() {
 		r.settleIncomplete(b.img.Partition(id.Topic, id.Partition), &e)
 		r.carryOut(&e)
 		if b.w.chance(300) {
-			r.checkpoint()
+			b.checkpoints[id] = r.partition.HighWatermark()
+			b.compactedByAll[id] = r.partition.CompactedByAll()
+			b.cleanBelow[id] = r.partition.CleanBelow()
 		}
 	}
-}
-
-// checkpoint makes the high watermark durable, and the offsets that are stored with it.
-func (r *replica) checkpoint() {
-	r.b.checkpoints[r.id] = r.partition.HighWatermark()
-	r.b.compactedByAll[r.id] = r.partition.CompactedByAll()
-	r.b.cleanBelow[r.id] = r.partition.CleanBelow()
 }

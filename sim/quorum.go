@@ -169,7 +169,6 @@ func (q *quorum) commit() {
 		q.controller.Applied(p.records, p.offset)
 		q.committed = next
 		q.noteChanges(d)
-		q.w.markUnprotected(d)
 		q.log = append(q.log, committedBatch{p.records, p.offset, q.term})
 		for _, b := range q.w.brokers {
 			q.sendBatches(b, q.log[len(q.log)-1:], len(q.log)-1)

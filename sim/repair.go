@@ -90,37 +90,6 @@ func (w *World) keepsCopies(id partition.ID, victim *broker, damaged *memlog.Log
 	return slices.ContainsFunc(sources, func(r *replica) bool { return r.b == victim })
 }
 
-// markUnprotected records the reassignments that end while a damaged replica is down. The controller
-// cannot know that damage, so it may remove the replica on which keepsCopies has counted.
-func (w *World) markUnprotected(delta *controller.Delta) {
-	for _, t := range delta.Topics {
-		for _, n := range t.Partitions {
-			id, replicas := partition.ID{Topic: t.Topic.ID, Partition: n}, t.Topic.Partition(n).Replicas
-			if t.Old == nil || len(replicas) >= len(t.Old.Partition(n).Replicas) {
-				continue
-			}
-			for _, r := range replicas {
-				if b := w.broker(r); !b.up && b.logs[id] != nil && b.logs[id].Damage() != nil {
-					w.unprotected[id] = true
-				}
-			}
-		}
-	}
-}
-
-// checkpointUnprotected lets a checkpoint precede a crash until the damage of such a partition is
-// repaired. Otherwise no replica might know that the damaged records are committed, and the repair
-// would not finish. That is a limit of Weir, which docs/damage.md states.
-func (b *broker) checkpointUnprotected() {
-	for id := range b.w.unprotected {
-		if !b.w.hasRot(id) {
-			delete(b.w.unprotected, id)
-		} else if r := b.replicas[id]; r != nil {
-			r.checkpoint()
-		}
-	}
-}
-
 // hasRot reports whether a replica of a partition waits for a repair.
 func (w *World) hasRot(id partition.ID) bool {
 	return slices.ContainsFunc(w.brokers, func(b *broker) bool {

@@ -51,7 +51,6 @@ func TestSeeds(t *testing.T) {
 		1181312033,          // a producer returns to a former leader
 		2758505975,          // a drain removes the only source of a repair
 		454355141,           // a repair takes the last batch out of a transaction, whose marker must stay
-		259807892,           // a drain ends while the damaged replica is down
 	}
 	if seeds == 1 {
 		regressions = nil

@@ -51,13 +51,11 @@ type World struct {
 	brokers    []*broker
 	partitions []partition.ID // of all topics, beginning with the topic that clients write to
 	target     partition.ID   // partition that most faults aim at
-	// unprotected has the partitions that lost a replica while a damaged one was down.
-	unprotected map[partition.ID]bool
-	tasks       tasks
-	checker     checker
-	balancing   balancing
-	trace       []string
-	failure     error
+	tasks      tasks
+	checker    checker
+	balancing  balancing
+	trace      []string
+	failure    error
 }
 
 // event is a call planned for a time. Events of the same time happen in the order in which they
@@ -118,8 +116,6 @@ func runWorld(o Options) (*World, error) {
 		rng:     rand.New(rand.NewPCG(o.Seed, 7)),
 		now:     startMs,
 		cuts:    map[[2]int32]int{},
-
-		unprotected: map[partition.ID]bool{},
 	}
 	defer w.tasks.stop()
 	w.checker.init(w)
