@@ -152,8 +152,8 @@ func (e elections) startReassignment(t *Topic, id int32, want []int32, own bool)
 }
 
 // removesRepairSource reports whether the change ends a reassignment although a live replica that stays
-// is damaged, and no intact member of the ISR stays with it. An added replica does not count: until it
-// has checkpointed its high watermark, a crash leaves it without proof that its records were committed.
+// is damaged, and no intact member of the ISR stays with it. An added replica does not count: its
+// checkpoint may not prove that all of its records were committed (broker/partition/added.go).
 //
 // Differs from Kafka: a reassignment that would immediately leave only damaged replicas gets
 // INVALID_REPLICA_ASSIGNMENT, and a move can wait for a repair. Kafka deletes the only intact copy.

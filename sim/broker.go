@@ -223,6 +223,7 @@ func (b *broker) applyTopic(topic *controller.Topic) {
 			Replicas:       m.Replicas,
 			ISR:            m.ISR,
 			Replacing:      m.IsReplacing(),
+			IsAdded:        slices.Contains(m.Adding, b.id),
 		}
 		if m.Leader == b.id {
 			r.fetchID = 0
@@ -330,9 +331,7 @@ func (b *broker) runTimers() {
 		r.settleIncomplete(b.img.Partition(id.Topic, id.Partition), &e)
 		r.carryOut(&e)
 		if b.w.chance(300) {
-			b.checkpoints[id] = r.partition.HighWatermark()
-			b.compactedByAll[id] = r.partition.CompactedByAll()
-			b.cleanBelow[id] = r.partition.CleanBelow()
+			r.checkpoint()
 		}
 	}
 }

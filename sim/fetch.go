@@ -40,10 +40,14 @@ func (r *replica) sendFetch() {
 	mine := r.fetchID
 	var e partition.Effects
 	offset, last := r.partition.FetchFrom(&e)
-	if e.SyncUpTo > 0 {
+	if e.SyncUpTo > 0 || e.SaveCopy {
 		b.afterSync(func() {
 			if r.fetchID == mine {
 				r.syncLog()
+				if e.SaveCopy {
+					r.checkpoint()
+					r.partition.CopySaved()
+				}
 				r.sendFetch()
 			}
 		})

@@ -100,6 +100,13 @@ func (r *replica) syncLog() {
 	r.carryOut(&e)
 }
 
+// checkpoint saves what a restart cannot derive from the log.
+func (r *replica) checkpoint() {
+	r.b.checkpoints[r.id] = r.partition.HighWatermark()
+	r.b.compactedByAll[r.id] = r.partition.CompactedByAll()
+	r.b.cleanBelow[r.id] = r.partition.CleanBelow()
+}
+
 // proposeISR asks the quorum to change the in-sync replicas. It repeats the request until it gets
 // an answer.
 func (r *replica) proposeISR(p *partition.Proposal) {

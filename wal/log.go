@@ -135,6 +135,15 @@ func (l *Log) SetHint(key string, value int64) {
 	}
 }
 
+// SyncHints calls Dir.Checkpoint, and returns when the hints would also survive a crash of the machine.
+// Concurrent callers share one sync.
+func (l *Log) SyncHints() error {
+	if err := l.dir.Checkpoint(); err != nil {
+		return err
+	}
+	return l.dir.fail("checkpoint", l.dir.journal.sync())
+}
+
 // markDirty makes the next Dir.Checkpoint save the state of the log.
 func (l *Log) markDirty() {
 	if l.hintsDirty.Load() {

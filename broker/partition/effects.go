@@ -13,6 +13,8 @@ type Effects struct {
 	// SyncUpTo is the offset up to which the log must be synced; then call Synced. 0 if no sync is
 	// needed.
 	SyncUpTo int64
+	// SaveCopy asks to make the whole log and the high watermark durable; then call CopySaved.
+	SaveCopy bool
 	Snapshot bool // call SaveSnapshot soon
 	Policy   bool // the log's policy has changed with the configuration
 	HWMoved  bool // the high watermark has moved

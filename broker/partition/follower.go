@@ -50,6 +50,7 @@ func (p *Partition) AppendAsFollower(f *Fetched, set record.Set, e *Effects) (pr
 			return code, err
 		}
 	}
+	p.noteCopied(f)
 	return protocol.None, p.adoptBounds(f, e)
 }
 
@@ -83,9 +84,10 @@ func (p *Partition) appendFetched(recs []byte, set record.Set, e *Effects) (prot
 }
 
 // FetchFrom returns the offset of a follower's next Fetch and the epoch of its newest batch, or -1.
-// The leader counts everything below the offset as replicated. So if e asks for a sync, the Fetch
-// must wait for it, even if the leader has changed.
+// The leader counts everything below the offset as replicated. So if e asks for a sync or a
+// checkpoint, the Fetch must wait for it, even if the leader has changed.
 func (p *Partition) FetchFrom(e *Effects) (offset int64, lastFetchedEpoch int32) {
 	p.requestSync(e)
+	e.SaveCopy = p.added.isUnsaved
 	return p.log.End(), p.latestEpoch()
 }

@@ -35,6 +35,7 @@ type Partition struct {
 	settings      *Settings
 	subscribers   *subscribers // nil until the first subscription
 	highWatermark int64
+	added         addedCopy
 }
 
 // New returns a partition with the given log. Load must be called next. topic and settings are

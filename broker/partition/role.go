@@ -14,6 +14,8 @@ type Metadata struct {
 	Replicas, ISR  []int32
 	// Replacing means that one of Replicas is the successor of another, and has never been in sync.
 	Replacing bool
+	// IsAdded means that a reassignment in progress adds this replica.
+	IsAdded bool
 }
 
 // role says whether this replica leads the partition or follows its leader, and in which epoch.
@@ -91,6 +93,7 @@ func (p *Partition) BecomeFollower(m *Metadata, e *Effects) (newEpoch bool) {
 	changed := newEpoch || p.isLeader || p.leaderID != m.Leader
 	p.isLeader = false
 	p.followsInSync = slices.Contains(m.ISR, p.self)
+	p.noteAdded(m)
 	p.leaderID = m.Leader
 	p.epochStartOffset = -1
 	p.leaderEpoch, p.partitionEpoch = m.LeaderEpoch, m.PartitionEpoch

@@ -34,6 +34,7 @@ type dir struct {
 	spaceIsLate atomic.Int32 // calls of store.Room that space has given up on, and that still wait
 	// lastSpace is the last result of space, or nil. Choosing a directory must not wait for a disk.
 	lastSpace atomic.Pointer[balance.Dir]
+	copySaves chan struct{} // has an element for each saveCopy in progress
 
 	mu sync.Mutex
 	// The logs that belong in this directory. It is only used with several directories.
@@ -120,7 +121,7 @@ func (m *Manager) openDirs() error {
 	open := 0
 	for _, c := range m.cfg.Dirs {
 		c.Path = filepath.Clean(c.Path)
-		d := &dir{m: m, DirConfig: c}
+		d := &dir{m: m, DirConfig: c, copySaves: make(chan struct{}, maxCopySaves)}
 		d.scheduler = newScheduler(d)
 		m.dirs = append(m.dirs, d)
 		o := wal.Options{

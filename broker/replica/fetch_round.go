@@ -326,8 +326,11 @@ func (f *fetcher) pauseIfThrottled(p *followedPartition) bool {
 func (f *fetcher) updateOffset(p *followedPartition, r *replica, e *partition.Effects) {
 	p.hasThrottles = r.topic.hasThrottles
 	offset, epoch := r.p.FetchFrom(e)
-	if e.SyncUpTo > 0 {
-		f.unsynced = append(f.unsynced, unsynced{p, r.log, e.SyncUpTo})
+	if e.SaveCopy {
+		r.noteHints()
+		f.unsynced = append(f.unsynced, unsynced{p: p, log: r.log, added: r})
+	} else if e.SyncUpTo > 0 {
+		f.unsynced = append(f.unsynced, unsynced{p: p, log: r.log, upTo: e.SyncUpTo})
 	}
 	start, compacted := r.log.Start(), r.p.Compacted()
 	if offset != p.offset || epoch != p.lastEpoch || start != p.logStart || compacted != p.compacted {

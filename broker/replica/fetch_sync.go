@@ -6,12 +6,20 @@ import (
 	"weir/protocol"
 )
 
-// unsynced describes appended records of a topic with flush.messages. They must be synced before
-// the next request, which acknowledges them.
+// unsynced describes appended records of a topic with flush.messages, or of a replica that a
+// reassignment adds. They must be synced before the next request, which acknowledges them.
 type unsynced struct {
-	p    *followedPartition
-	log  Log
-	upTo int64
+	p     *followedPartition
+	log   Log
+	upTo  int64
+	added *replica // nil unless the partition has asked for SaveCopy
+}
+
+func (u unsynced) sync() error {
+	if u.added != nil {
+		return u.added.saveCopy(u.log)
+	}
+	return u.log.Sync(u.upTo)
 }
 
 const (
@@ -23,8 +31,8 @@ const (
 )
 
 // syncRecords syncs the records that the next request would acknowledge. A partition whose sync is
-// slow or has failed is left out of the request. The goroutine that syncs the partition itself logs
-// the error.
+// slow or has failed is left out of the request. The error is logged by saveCopy, or by the
+// goroutine that syncs the partition itself.
 func (f *fetcher) syncRecords() {
 	if len(f.unsynced) == 0 {
 		return
@@ -33,7 +41,7 @@ func (f *fetcher) syncRecords() {
 	for _, u := range f.unsynced {
 		u.p.syncs.Add(1)
 		f.m.fetchers.wg.Go(func() {
-			if u.log.Sync(u.upTo) != nil {
+			if u.sync() != nil {
 				u.p.syncFailed.Store(true)
 			}
 			u.p.syncs.Add(-1)

@@ -193,6 +193,7 @@ func (r *replica) applyLeader(meta *controller.Partition, e *partition.Effects) 
 		Replicas:       meta.Replicas,
 		ISR:            meta.ISR,
 		Replacing:      meta.IsReplacing(),
+		IsAdded:        slices.Contains(meta.Adding, r.m.cfg.NodeID),
 	}
 	if meta.Leader == r.m.cfg.NodeID {
 		r.p.BecomeLeader(r.m.nowMs(), &md, e)

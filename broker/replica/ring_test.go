@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -64,6 +65,7 @@ func (c *logCounter) count(message string) int {
 type ringNode struct {
 	id    int32
 	store *memStore
+	disk  Store // replaces store if it is set
 	m     *Manager
 	srv   *api.Server
 	cut   bool          // the broker is isolated
@@ -95,7 +97,7 @@ func (x *ring) start(id int32, settings ...string) {
 	}
 	n := x.nodes[id]
 	m, err := Open(Config{NodeID: id, Static: static, Dirs: []DirConfig{{Path: "/d", ID: protocol.UUID{0xd, byte(id), 1}}},
-		OpenStore: func(DirConfig, wal.Options) (Store, error) { return n.store, nil },
+		OpenStore: func(DirConfig, wal.Options) (Store, error) { return cmp.Or[Store](n.disk, n.store), nil },
 		AlterISR:  x.alter(id),
 		Log:       slog.New(&x.logged),
 		Dial:      x.dial})

@@ -194,21 +194,26 @@ func (m *Manager) checkpoint() {
 	}
 }
 
-// noteHints sets the hints that say which records lie in tiered storage, and the high watermarks of
-// partitions with several replicas. With a single replica, that is the log end offset.
+// noteHints sets the hints of all loaded replicas.
 func (m *Manager) noteHints() {
 	m.visitLocked(taskHints, func(r *replica, _ *partition.Effects) {
-		if r.shared = nil; r.p == nil {
-			return
-		}
-		noteOlder(r.log, r.older, r.topic)
-		r.hintCompaction()
-		if r.hasUnsavedHighWatermark() {
-			r.savedHW = r.p.HighWatermark()
-			r.log.SetHint(highWatermarkHint, r.savedHW)
-			r.hintEpoch()
+		if r.shared = nil; r.p != nil {
+			r.noteHints()
 		}
 	})
+}
+
+// noteHints sets the hints that say which records are in tiered storage, and the high watermark of a
+// partition with several replicas. With a single replica, that is the log end offset. The caller holds
+// r.mu.
+func (r *replica) noteHints() {
+	noteOlder(r.log, r.older, r.topic)
+	r.hintCompaction()
+	if r.hasUnsavedHighWatermark() {
+		r.savedHW = r.p.HighWatermark()
+		r.log.SetHint(highWatermarkHint, r.savedHW)
+		r.hintEpoch()
+	}
 }
 
 // hasUnsavedHighWatermark reports whether noteHints must set that hint. The caller holds r.mu.
