@@ -23,6 +23,6 @@ func (r *replica) saveCopy(log Log) error {
 		r.logError("added replica could not be synced, so its reassignment waits", err)
 		return err
 	}
-	r.m.withReplica(r.id, func(r *replica) { r.p.CopySaved() })
+	_, _ = r.m.withReplica(r.id, func(r *replica) { r.p.CopySaved() }) // an unloaded replica saves again
 	return nil
 }

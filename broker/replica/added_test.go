@@ -22,12 +22,17 @@ import (
 
 const movedRecords = 10
 
+func (x *ring) mustProduce(node int32, id partition.ID, n int) {
+	x.t.Helper()
+	_, code := x.produce(node, id, n)
+	wantCode(x.t, "produce", code, protocol.None)
+}
+
 // startMove produces to a new partition on the brokers 1 and 2, and starts to move it from 2 to 3.
 func (x *ring) startMove() partition.ID {
 	x.t.Helper()
 	id := x.topic("t", 1, 2)
-	_, code := x.produce(1, id, movedRecords)
-	wantCode(x.t, "produce", code, protocol.None)
+	x.mustProduce(1, id, movedRecords)
 	x.reassign("t", 1, 3)
 	return id
 }
@@ -67,7 +72,7 @@ func TestPowerFailureAfterMove(t *testing.T) {
 	rnd := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	inRing(t, func(x *ring) {
 		path, fs := x.useDisk(3)
-		x.produce(3, x.topic("other", 3, 1), 1)
+		x.mustProduce(3, x.topic("other", 3, 1), 1)
 		x.pass(6 * time.Second) // only the first checkpoint is always synced
 		id := x.startMove()
 		x.until("the move ends", func() bool { return x.isMoved(id) })
@@ -136,7 +141,9 @@ func TestMoveWaitsForFailedSync(t *testing.T) {
 				x.t.Error("the move has ended without a sync")
 				break
 			}
-			x.nodes[3].m.changeReplica(id, (*replica).unload)
+			if code, _ := x.nodes[3].m.changeReplica(id, (*replica).unload); code != protocol.None {
+				x.t.Errorf("unload: %v", code)
+			}
 			gate <- syscall.EMFILE
 		}
 		close(gate)
@@ -148,15 +155,14 @@ func TestMoveWaitsForFailedSync(t *testing.T) {
 func TestAddedReplicasSyncOnce(t *testing.T) {
 	inRing(t, func(x *ring) {
 		id := x.topic("t", 1)
-		x.produce(1, id, 1)
+		x.mustProduce(1, id, 1)
 		x.reassign("t", 1, 2, 3)
 		x.until("all are in sync", func() bool { return len(x.state(id).ISR) == 3 })
 		gate := make(chan error)
 		defer close(gate)
 		x.nodes[2].store.syncGate, x.nodes[3].store.syncGate = gate, gate
 		for range 3 {
-			_, code := x.produce(1, id, 1)
-			wantCode(x.t, "produce", code, protocol.None)
+			x.mustProduce(1, id, 1)
 		}
 	})
 }
