@@ -92,8 +92,14 @@ func (p *Partition) IntactEnd(damage []Range) EpochEnd {
 // CutsDamage reports whether Diverged would cut at or within damage, and so remove the lost offsets
 // before that point too. A replica that is in sync or eligible must wait for their repair: it may
 // become the leader, and must then have all committed offsets. damage is the known damage of the log.
+//
+// That includes a cut at the start of a hole that ends the log. The replica has then fetched with the
+// epoch before the hole, so it seems to diverge if the leader's next epoch merely begins there.
 func (p *Partition) CutsDamage(d EpochEnd, damage []Range) bool {
 	to := p.divergesAt(d)
+	if inHole(p.producers.holes, to) && to == p.IntactEnd(damage).End {
+		return to < p.log.End()
+	}
 	return to < p.log.End() && slices.ContainsFunc(damage, func(r Range) bool { return r.From < to && to <= r.To })
 }
 

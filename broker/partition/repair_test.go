@@ -305,6 +305,18 @@ func TestCutsDamage(t *testing.T) {
 	}
 }
 
+// Epoch 1 begins at offset 3. A replica that has lost everything from there on fetches with epoch 0.
+func TestCutsDamageAtStartOfLastHole(t *testing.T) {
+	_, log := damagedLeader(t)
+	log.Corrupt(3, 6)
+	p := leaderOfLog(t, log)
+	for end, want := range map[int64]bool{2: false, 3: true, 4: true} {
+		if got := p.CutsDamage(EpochEnd{Epoch: 0, End: end}, []Range{{3, 6}}); got != want {
+			t.Errorf("a truncation to %d: got %v", end, got)
+		}
+	}
+}
+
 // A leader of epoch 4 restarts without the end of its log, and then fetches the rest of epoch 3. If
 // that moved the start of epoch 3, a follower with another record at offset 3 would keep it.
 func TestEpochContinuesAfterEmptyEpoch(t *testing.T) {

@@ -46,10 +46,12 @@ func (r *replica) settleIncomplete(meta *controller.Partition, e *partition.Effe
 	self := r.m.cfg.NodeID
 	if r.mayEndInDamage && meta.Leader >= 0 {
 		r.mayEndInDamage = false
-		// The leader relies on the log end of a replica in the ISR, so that must not go back.
+		// The leader relies on the log end of a replica in the ISR, so that must not go back. Nor must that
+		// of an eligible one that was loaded again in service: only a starting broker reports it as incomplete.
+		mustKeepEnd := slices.Contains(meta.ISR, self) || meta.CountsAsComplete(self) && r.m.image.Load().Active(self)
 		end, intact := r.log.End(), r.p.IntactEnd(r.damage()).End
 		isCompacted := intact < r.p.Clean() && r.m.repairsFromReplicas() // see CutsCompacted
-		if intact < end && !slices.Contains(meta.ISR, self) && !isCompacted {
+		if intact < end && !mustKeepEnd && !isCompacted {
 			if err := r.p.TruncateTo(intact, e); err != nil {
 				return err
 			}

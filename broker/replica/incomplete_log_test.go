@@ -29,6 +29,7 @@ func newStoppedReplica(t *testing.T) *stoppedReplica {
 		wantCode(t, "append", b.append(b.id, 1, sequenced(7, seq, 1, 100)).Code, protocol.None)
 	}
 	b.lead(-1, nil, []int32{1})
+	b.change(&controller.BrokerRegistrationChangeRecord{BrokerID: 1, BrokerEpoch: b.img.Broker(1).Epoch, Fenced: 1})
 	b.close()
 	b.dir = filepath.Join(b.cfg.Dirs[0].Path, logName("t", b.id))
 	b.segment = filepath.Join(b.dir, "wal", "00000000000000000001")
@@ -194,6 +195,19 @@ func TestLeaderContinuesAfterDamage(t *testing.T) {
 		}
 		res.Records.Release()
 		b.close()
+	}
+}
+
+// A broker in service does not report incomplete replicas, so this one could be elected without its end.
+func TestEligibleReplicaInServiceKeepsDamagedEnd(t *testing.T) {
+	b := newStoppedReplica(t)
+	b.zeroBatch(9)
+	b.open()
+	defer b.close()
+	b.change(&controller.BrokerRegistrationChangeRecord{BrokerID: 1, BrokerEpoch: b.img.Broker(1).Epoch, Fenced: -1})
+	b.lead(2, []int32{2}, []int32{1})
+	if end := b.end(); end != 10 {
+		t.Errorf("the log ends at %d, want 10", end)
 	}
 }
 
