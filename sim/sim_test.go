@@ -53,6 +53,7 @@ func TestSeeds(t *testing.T) {
 		454355141,           // a repair takes the last batch out of a transaction, whose marker must stay
 		259807892,           // all replicas crash just after a drain that ended while the damaged one was down
 		3933172302,          // an eligible replica ends in a hole, at whose start a leader epoch begins
+		1970836300,          // a move that replaces an unfinished one gets stuck, and has a surplus replica
 	}
 	if seeds == 1 {
 		regressions = nil
