@@ -96,13 +96,12 @@ func ordersTest(ctx context.Context, t *testing.T, c *kafka.KafkaContainer, i in
 	if err != nil {
 		t.Fatal(err)
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(servers...), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(10*time.Millisecond),
-		kgo.ConsumeTopics("orders", "bills"), kgo.ConsumerGroup("billing"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	// The consumer creates bills as soon as it starts, so another client checks the initial state first.
+	admin, err := kadm.NewOptClient(kgo.SeedBrokers(servers...))
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer client.Close()
-	admin := kadm.NewClient(client)
+	defer admin.Close()
 	topics, err := admin.ListTopics(ctx)
 	if err != nil || !slices.Equal(topics.Names(), []string{"orders"}) {
 		t.Fatalf("test %d began with the topics %q (error: %v), want only orders", i, topics.Names(), err)
@@ -111,6 +110,12 @@ func ordersTest(ctx context.Context, t *testing.T, c *kafka.KafkaContainer, i in
 	if err != nil || len(offsets) != 0 {
 		t.Fatalf("test %d began with the offsets %v (error: %v), want none", i, offsets, err)
 	}
+	client, err := kgo.NewClient(kgo.SeedBrokers(servers...), kgo.AllowAutoTopicCreation(), kgo.MetadataMinAge(10*time.Millisecond),
+		kgo.ConsumeTopics("orders", "bills"), kgo.ConsumerGroup("billing"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
 	order, bill := fmt.Sprint("order ", i), fmt.Sprint("bill ", i)
 	if err := client.ProduceSync(ctx, &kgo.Record{Topic: "orders", Value: []byte(order)}, &kgo.Record{Topic: "bills", Value: []byte(bill)}).FirstErr(); err != nil {
 		t.Fatal(err)
