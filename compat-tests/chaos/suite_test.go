@@ -126,6 +126,23 @@ var patientShare = []compat.Edit{
 	}
 	confirmed.Unlock()
 	if nRedel1 == 0 {`},
+	// A kill before Close ends the share session. The client then reports that its acknowledgements failed.
+	{`a standalone ShareAcknowledge.
+	cl1, err := newTestClient(
+`, `a standalone ShareAcknowledge.
+	closed := &accepts{}
+	cl1, err := newTestClient(
+		ShareAckCallback(closed.answered),
+`},
+	{`			t.Errorf("all %d records redelivered; acks on close likely failed", totalRecords)
+`, `			closed.mu.Lock()
+			defer closed.mu.Unlock()
+			if err := closed.answers[topic][0]; err != nil {
+				fmt.Printf("passed over: errors of acknowledgements at a close: %v\n", err)
+				return
+			}
+			t.Errorf("all %d records redelivered, although no acknowledgement has failed", totalRecords)
+`},
 	{`	"errors"
 `, `	"errors"
 	"fmt"
