@@ -28,6 +28,9 @@ type fetchChecks struct {
 	mu      sync.Mutex
 	ops     []*fetchOp
 	running bool
+	// spare becomes ops while run checks the old list. Each append may queue thousands of requests,
+	// so a new list each time would be megabytes of garbage. Only run uses it.
+	spare []*fetchOp
 }
 
 // add lets another goroutine check o soon. The caller has appended records, and must not wait.
@@ -48,12 +51,13 @@ func (x *fetchChecks) run() {
 	for {
 		x.mu.Lock()
 		ops := x.ops
-		x.ops = nil
-		x.running = len(ops) > 0
-		x.mu.Unlock()
 		if len(ops) == 0 {
+			x.running = false
+			x.mu.Unlock()
 			return
 		}
+		x.ops = x.spare
+		x.mu.Unlock()
 		for _, o := range ops {
 			o.check.queued.Store(false) // from now on, new records need another check
 			o.check.mu.Lock()
@@ -62,5 +66,7 @@ func (x *fetchChecks) run() {
 			}
 			o.check.mu.Unlock()
 		}
+		clear(ops)
+		x.spare = ops[:0]
 	}
 }
