@@ -479,7 +479,7 @@ func TestSlowFramesAreSmall(t *testing.T) {
 			if _, err := f.nextFrame(); err == nil {
 				t.Fatal("half a frame was taken")
 			}
-			held, most := 0, max(slowStepBytes, have*3/2)
+			held, most := 0, max(2*firstReadBytes, have*3/2)
 			if f.buf != nil {
 				held = len(f.buf.B)
 			}

@@ -56,7 +56,6 @@ type frameReader struct {
 
 const (
 	firstReadBytes = 1 << 10   // the buffer of a connection that has just become readable
-	slowStepBytes  = 4 << 10   // the buffer of a frame that arrives slowly without a promise
 	wakeForBytes   = 256 << 10 // how much of a large frame has to arrive to wake its goroutine
 )
 
@@ -488,7 +487,7 @@ func slowBufferSize(have int) int {
 	if have >= 4*uncountedBytes {
 		return 2 * have
 	}
-	return max(have+have/4, slowStepBytes)
+	return max(have+have/4, firstReadBytes)
 }
 
 // fitBuffer replaces or compacts the buffer so that it has room for want bytes of the frame, and

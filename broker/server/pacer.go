@@ -69,7 +69,7 @@ func loadOf(r kmsg.Request, n int) (l load) {
 }
 
 // mustWait reports whether a response that is ready has to wait, for the pacer or for those before
-// it.
+// it. p may be nil if l is zero.
 func (p *pacer) mustWait(l load, clock func() time.Time, behind bool) bool {
 	if l.bytes == 0 {
 		return behind

@@ -36,8 +36,8 @@ type responseQueue struct {
 	mu        sync.Mutex // guards all other fields
 	shrank    sync.Cond  // the queue has become shorter
 	responses []queuedResponse
-	bytes     int // approximate bytes that the responses hold
-	pace      pacer
+	bytes     int    // approximate bytes that the responses hold
+	pace      *pacer // set by the first response with a load, so consumers have none
 	memory    *memory
 	socket    net.Conn
 	writing   bool // the writer goroutine exists, and only it writes
@@ -191,6 +191,9 @@ func (c *conn) respond(q queuedResponse) error {
 		c.cancel()
 		c.dropResponse(&q)
 		return net.ErrClosed
+	}
+	if q.load.bytes > 0 && c.queue.pace == nil {
+		c.queue.pace = new(pacer)
 	}
 	if !pending && !c.queue.pace.mustWait(q.load, c.srv.now, c.queue.writing) {
 		c.queue.mu.Unlock()

@@ -150,6 +150,7 @@ func TestHostileMemory(t *testing.T) {
 	length := func(n uint32, rest ...byte) []byte { return append(binary.BigEndian.AppendUint32(nil, n), rest...) }
 	// the largest frame that is not counted
 	good := testbed.Sized(testbed.Header(18, 0, 1, strings.Repeat("x", 15<<10)))
+	small := testbed.Sized(testbed.Header(18, 0, 1, strings.Repeat("x", 4000)))
 	poll := testbed.Sized(testbed.Encode(testbed.LongPoll("witness"), 1))
 	const bound = 150_000_000
 	for _, c := range []struct {
@@ -168,6 +169,7 @@ func TestHostileMemory(t *testing.T) {
 		{"one good request, then 100 MiB promised", append(testbed.Sized(append(testbed.Header(18, 0, 1, "x"), 0)), length(100<<20, 0, 0)...)},
 		{"15 KiB of a good request, then a byte of the next", append(good, 0)},
 		{"15 KiB of a good request, then as much promised", append(good, good[:5]...)},
+		{"4,000 bytes of a good request, then as much promised", append(small, small[:5]...)},
 		{"a long poll", poll},
 		{"three long polls", bytes.Repeat(poll, 3)},
 		{"130 long polls", bytes.Repeat(poll, 130)},
@@ -177,7 +179,9 @@ func TestHostileMemory(t *testing.T) {
 			w := b.Witness(t)
 			before, _ := b.rss(t)
 			conns := b.crowd(t, hostiles, c.bytes)
-			for range 20 { // a client that connects after all others is served
+			// Connections are accepted in order. So the broker has them all when it serves a later one.
+			b.Create(t, "witness")
+			for range 20 { // each wakes all long polls
 				w.Check(t)
 			}
 			_, peak := b.rss(t)
