@@ -12,6 +12,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/internal/handshake"
+	"weir/internal/syserr"
 	"weir/security/acl"
 )
 
@@ -98,8 +99,19 @@ func (x *Logins) Nodes(dial Dial) Dial {
 				return preferred(b, last) - preferred(a, last)
 			})
 		}
+		// All routes have the same address, so a refused connection ends the attempt. If the node is
+		// just starting, a later route would reach it with the wrong protocol, and it would log that.
+		ctx, stop := context.WithCancel(ctx)
+		defer stop()
+		connect := func(ctx context.Context, network, address string) (net.Conn, error) {
+			nc, err := dial(ctx, network, address)
+			if syserr.IsRefused(err) {
+				stop()
+			}
+			return nc, err
+		}
 		nc, by, err := race(ctx, routes, func(ctx context.Context, r route) (net.Conn, error) {
-			return r.dial(ctx, dial, network, r.address)
+			return r.dial(ctx, connect, network, r.address)
 		})
 		if err == nil {
 			x.nodes.reached.Store(address, by.client)

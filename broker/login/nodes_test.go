@@ -7,11 +7,13 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"weir/controller"
+	"weir/internal/syserr"
 )
 
 // As in Kafka, a second controller listener needs no settings of a client. With one mechanism,
@@ -81,6 +83,27 @@ func TestListenerThatDoesNotAnswer(t *testing.T) {
 			}
 		}
 	})
+}
+
+// A node that starts may begin to listen between two attempts. A secured listener would then get
+// the attempt without a login, and warn of it.
+func TestNoOtherRouteAfterRefusal(t *testing.T) {
+	x, _, err := open(t, "", "node.id=1 process.roles=controller controller.listener.names=CLOSED "+
+		"listeners=CLOSED://127.0.0.1:2 controller.quorum.voters=1@one:1 listener.security.protocol.map=CLOSED:SASL_PLAINTEXT "+
+		"sasl.enabled.mechanisms=PLAIN sasl.mechanism.controller.protocol=PLAIN",
+		"listener.name.closed.plain.sasl.jaas.config="+plainModule)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer x.Close()
+	var dialed atomic.Int32
+	_, err = x.Nodes(func(context.Context, string, string) (net.Conn, error) {
+		dialed.Add(1)
+		return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+	})(t.Context(), "tcp", "two:9092")
+	if !syserr.IsRefused(err) || dialed.Load() != 1 {
+		t.Errorf("%d attempts and the error %v, want one that is refused", dialed.Load(), err)
+	}
 }
 
 // A node connects to the listener that its own settings name, at whatever address of another node
