@@ -21,9 +21,8 @@ import (
 //
 // A concurrent change of the metadata can cause an error, so callers retry.
 func InSync(ctx context.Context, client *kgo.Client, brokers []int32) error {
-	// The response updates the client's addresses of the brokers.
-	if _, err := client.Request(ctx, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}); err != nil {
-		return fmt.Errorf("list the brokers: %w", err)
+	if err := updateAddresses(ctx, client); err != nil {
+		return err
 	}
 	views, errs := make([]*kmsg.MetadataResponse, len(brokers)), make([]error, len(brokers))
 	var requests sync.WaitGroup
@@ -40,8 +39,17 @@ func InSync(ctx context.Context, client *kgo.Client, brokers []int32) error {
 	if err := compareMetadata(brokers, views); err != nil {
 		return err
 	}
-	_, err := Voters(ctx, client, brokers)
+	_, err := countVoters(ctx, client, brokers)
 	return err
+}
+
+// updateAddresses makes the client learn where the brokers are now. A request to one broker does not
+// do that, even if it fails.
+func updateAddresses(ctx context.Context, client *kgo.Client) error {
+	if _, err := client.Request(ctx, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}); err != nil {
+		return fmt.Errorf("list the brokers: %w", err)
+	}
+	return nil
 }
 
 func sorted(ids []int32) []int32 { return slices.Sorted(slices.Values(ids)) }
@@ -82,6 +90,13 @@ func compareMetadata(brokers []int32, views []*kmsg.MetadataResponse) error {
 // Voters returns the number of voters if the quorum has a leader and the brokers, as voters or
 // observers, have caught up with it.
 func Voters(ctx context.Context, client *kgo.Client, brokers []int32) (int, error) {
+	if err := updateAddresses(ctx, client); err != nil {
+		return 0, err
+	}
+	return countVoters(ctx, client, brokers)
+}
+
+func countVoters(ctx context.Context, client *kgo.Client, brokers []int32) (int, error) {
 	request := kmsg.NewPtrDescribeQuorumRequest()
 	request.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}}
 	response, err := request.RequestWith(ctx, client.Broker(int(brokers[0])))

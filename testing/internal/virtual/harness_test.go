@@ -3,6 +3,7 @@
 package virtual
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -46,4 +47,20 @@ func TestChecksCanFail(t *testing.T) {
 			t.Errorf("the failures are %q, want one with %q", r.failures, want)
 		}
 	}
+}
+
+// A client that has asked just before a node registered again knows only the node's old address.
+func TestVotersAreFoundAtANewAddress(t *testing.T) {
+	Run(t, Options{Nodes: 3}, func(c *Cluster) {
+		client := c.Client()
+		describe := func(ctx context.Context) error {
+			_, err := workload.Voters(ctx, client, c.Nodes())
+			return err
+		}
+		c.Await(time.Minute, "the quorum is described", describe)
+		c.Crash(PowerFailure, 1)
+		c.ChangeAddress(1)
+		c.Start(1)
+		c.Await(InSyncWithin, "the quorum is described by the moved node", describe)
+	})
 }
