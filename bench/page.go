@@ -27,12 +27,13 @@ lowest and highest in parentheses.
 In these rows, at least one of Kafka's runs was as good as one of Weir's:
 
 %s
-A backlog of small batches is copied through a buffer, because each entry of a segment has a length prefix that
-clients must not receive. Reading into the buffer takes 46%% of Weir's CPU time, and sending it 39%%. Kafka uses sendfile,
-as Weir does for large batches. Other consumers, and producers of 100 B records, are bound by the client's CPU time.
-Nodes 20 ms apart share the CPUs with the producers and the emulated link.
+Weir's median is worse only with the backlog. Small batches are copied through a buffer, because each entry of a segment
+has a length prefix that clients must not receive. Reading into the buffer takes 43%% of Weir's CPU time, and sending it 40%%.
+Kafka uses sendfile, as Weir does for large batches. Other consumers, and producers of 100 B records, are bound by the
+client's CPU time. Nodes 20 ms apart share the CPUs with the producers and the emulated link. With three replicas, both
+brokers had half their usual throughput in their first run.
 
-**Produce throughput depends on the disk.** The disk of these runs writes 1.1 to 1.5 GB/s. With 2 processors (AMD EPYC)
+**Produce throughput depends on the disk.** The disk of these runs writes 1.4 to 1.6 GB/s. With 2 processors (AMD EPYC)
 and a disk that writes 360 to 550 MB/s, Weir reached 1.05 times Kafka's throughput with 1 KiB records, and 0.64 with
 tiered storage (commit 490d368f, three runs, 64 MiB segments in both). ` + "`bench/results/profiles.json`" + ` has the
 measurements and profiles.
