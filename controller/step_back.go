@@ -16,9 +16,10 @@ import (
 //  1. A leader is replaced only by a healthier member of the ISR, so the election is clean, and no
 //     sequence of reports with the same content moves a leadership back and forth.
 //  2. A replica leaves the ISR only if min.insync.replicas healthier members stay, and may join it
-//     under the opposite condition. So stepping back never rejects a write, changes the eligible
-//     leader replicas or removes the last member.
-//  3. The reports are not stored in the metadata. A new controller has them after one heartbeat, and
+//     under the opposite condition. So stepping back never rejects a write or removes the last member.
+//  3. A damaged replica leaves the eligible leader replicas only under a healthy leader. While it is
+//     eligible, it keeps a damaged end that may never have been committed, and so cannot catch up.
+//  4. The reports are not stored in the metadata. A new controller has them after one heartbeat, and
 //     an older version ignores them.
 //
 // Differs from Kafka: a broker with a full disk stays in service and gives up its leaderships. Kafka takes the
@@ -173,7 +174,8 @@ func (c *partitionChange) healthiestLeader(candidate int32) int32 {
 	return candidate
 }
 
-// stepBack moves the leaderships and ISR memberships of a broker's sick replicas to healthier ones.
+// stepBack moves the leaderships and ISR memberships of a broker's sick replicas to healthier ones, and
+// ends the eligibility of its damaged replicas.
 func (c *Controller) stepBack(m *Image, b *Broker) (records []Record) {
 	if s := c.sick[b.ID]; s == nil || !s.any() {
 		return nil
@@ -183,7 +185,8 @@ func (c *Controller) stepBack(m *Image, b *Broker) (records []Record) {
 	for topic := range m.Topics() {
 		minISR := minISROf(m, topic, e.defaults)
 		for id, p := range topic.Partitions {
-			if len(p.ISR) < 2 || !slices.Contains(p.ISR, b.ID) {
+			isEligible := p.Leader != noLeader && slices.Contains(p.ELR, b.ID)
+			if !isEligible && (len(p.ISR) < 2 || !slices.Contains(p.ISR, b.ID)) {
 				continue
 			}
 			change := e.changeOf(topic, int32(id))
@@ -193,9 +196,15 @@ func (c *Controller) stepBack(m *Image, b *Broker) (records []Record) {
 			if severity == healthy || severity == hung && !c.sick[b.ID].Slow {
 				continue
 			}
-			if change.isDispensable(b.ID) {
+			switch {
+			case isEligible:
+				if !change.isDamaged(b.ID) || change.severityOf(p.Leader) != healthy {
+					continue
+				}
+				change.targetELR = exclude(p.ELR, b.ID)
+			case change.isDispensable(b.ID):
 				change.isr = exclude(p.ISR, b.ID)
-			} else if p.Leader != b.ID {
+			case p.Leader != b.ID:
 				continue
 			}
 			if rec := change.buildRecord(); rec != nil {

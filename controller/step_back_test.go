@@ -65,6 +65,27 @@ func TestSteppingBackKeepsMinISR(t *testing.T) {
 	w.want("t", 0, []int32{0}, []int32{1})
 }
 
+func TestDamagedReplicaIsEligibleOnlyWithoutHealthyLeader(t *testing.T) {
+	for _, test := range []struct {
+		follower, leader severity
+		elr              []int32
+	}{
+		{damaged, healthy, nil},
+		{damaged, damaged, []int32{1}},
+		{damaged, hung, []int32{1}},
+		{full, healthy, []int32{1}},
+	} {
+		w := elrCluster(t)
+		w.fenceBroker(2)
+		w.fenceBroker(1)
+		w.report(0, w.sicknessAt(0, test.leader))
+		for range 2 { // the first heartbeat unfences the broker
+			w.report(1, w.sicknessAt(1, test.follower))
+		}
+		w.want("t", 0, []int32{0}, test.elr)
+	}
+}
+
 // A damaged replica can take writes, so it returns to let a hung one leave.
 func TestLessSickReplicaTakesOver(t *testing.T) {
 	w := elrCluster(t)

@@ -13,6 +13,9 @@ import (
 // that was committed before the start, because logs of topics that are missing from it are set
 // aside.
 func (m *Manager) Apply(old, img *controller.Image, delta *controller.Delta) {
+	if img.Active(m.cfg.NodeID) {
+		m.hasServed.Store(true)
+	}
 	m.image.Store(img)
 	if !m.started {
 		m.started = true

@@ -48,7 +48,7 @@ func (r *replica) settleIncomplete(meta *controller.Partition, e *partition.Effe
 		r.mayEndInDamage = false
 		// The leader relies on the log end of a replica in the ISR, so that must not go back. Nor must that
 		// of an eligible one that was loaded again in service: only a starting broker reports it as incomplete.
-		mustKeepEnd := slices.Contains(meta.ISR, self) || meta.CountsAsComplete(self) && r.m.image.Load().Active(self)
+		mustKeepEnd := slices.Contains(meta.ISR, self) || meta.CountsAsComplete(self) && r.m.hasServed.Load()
 		end, intact := r.log.End(), r.p.IntactEnd(r.damage()).End
 		isCompacted := intact < r.p.Clean() && r.m.repairsFromReplicas() // see CutsCompacted
 		if intact < end && !mustKeepEnd && !isCompacted {

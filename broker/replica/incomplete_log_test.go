@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"context"
 	"os"
 	"path/filepath"
@@ -198,17 +199,56 @@ func TestLeaderContinuesAfterDamage(t *testing.T) {
 	}
 }
 
-// A broker in service does not report incomplete replicas, so this one could be elected without its end.
+// Only a starting broker reports incomplete replicas, so this one could be elected without its end.
 func TestEligibleReplicaInServiceKeepsDamagedEnd(t *testing.T) {
-	b := newStoppedReplica(t)
-	b.zeroBatch(9)
-	b.open()
-	defer b.close()
-	b.change(&controller.BrokerRegistrationChangeRecord{BrokerID: 1, BrokerEpoch: b.img.Broker(1).Epoch, Fenced: -1})
-	b.lead(2, []int32{2}, []int32{1})
-	if end := b.end(); end != 10 {
-		t.Errorf("the log ends at %d, want 10", end)
+	for name, fencings := range map[string][]int8{"unfenced": {-1}, "fenced again": {-1, 1}} {
+		t.Run(name, func(t *testing.T) {
+			b := newStoppedReplica(t)
+			b.zeroBatch(9)
+			b.open()
+			defer b.close()
+			for _, fenced := range fencings {
+				b.change(&controller.BrokerRegistrationChangeRecord{
+					BrokerID: 1, BrokerEpoch: b.img.Broker(1).Epoch, Fenced: fenced,
+				})
+			}
+			b.lead(2, []int32{2}, []int32{1})
+			if end := b.end(); end != 10 {
+				t.Errorf("the log ends at %d, want 10", end)
+			}
+		})
 	}
+}
+
+// A former leader is eligible, and its unreplicated end is damaged. No source can repair that end, and
+// the ISR cannot reach its minimum without this replica.
+func TestEligibleReplicaWithDivergedDamageRejoins(t *testing.T) {
+	inRing(t, func(x *ring) {
+		id := x.topic("t", 1, 2)
+		_, code := x.produce(1, id, 3)
+		wantCode(x.t, "replicated", code, protocol.None)
+		x.isolate(1)
+		_, code = x.produce(1, id, 3)
+		wantCode(x.t, "unreplicated", code, protocol.RequestTimedOut)
+		x.fence(1)
+		useReplica(x.t, x.nodes[1].m, id, func(r *replica) {
+			r.log.(*memLog).corrupt(3, 6)
+			r.unload(new(partition.Effects))
+		})
+		x.heal(1)
+		x.pass(time.Minute)
+		if _, end := x.end(1, id); end != 6 || !x.state(id).CountsAsComplete(1) {
+			x.t.Fatalf("before the report: the log ends at %d in %+v, want an eligible replica with 6", end, x.state(id))
+		}
+		x.mu.Lock()
+		x.beat(1, (&controller.Sickness{Damaged: []controller.PartitionID{controller.PartitionID(id)}}).AddTo)
+		x.mu.Unlock()
+		x.until("the replica rejoins", func() bool { return len(x.state(id).ISR) == 2 })
+		offset, code := x.produce(2, id, 1)
+		if code != protocol.None || offset != 3 || !bytes.Equal(x.log(1, id), x.log(2, id)) {
+			x.t.Errorf("offset %d: %v, want offset 3 and equal logs", offset, code)
+		}
+	})
 }
 
 func TestCutTailRetention(t *testing.T) {

@@ -107,6 +107,10 @@ type Manager struct {
 	// fixtureEnds has the offset after the records of the fixtures, for each partition.
 	fixtureEnds atomic.Pointer[map[partition.ID]int64]
 
+	// hasServed is set once the broker has been unfenced. Incomplete is not called after that, even
+	// if the broker is fenced again.
+	hasServed atomic.Bool
+
 	started        bool     // set by the first Apply
 	logDirsChecked bool     // logs without a partition were removed; only used by Apply
 	replaced       sync.Map // the names of logs, see keepReplaced
