@@ -34,9 +34,9 @@ client's CPU time. Nodes 20 ms apart share the CPUs with the producers and the e
 brokers had half their usual throughput in their first run.
 
 **Produce throughput depends on the disk.** The disk of these runs writes 1.4 to 1.6 GB/s. With 2 processors (AMD EPYC)
-and a disk that writes 360 to 550 MB/s, Weir reached 1.05 times Kafka's throughput with 1 KiB records, and 0.64 with
-tiered storage (commit 490d368f, three runs, 64 MiB segments in both). ` + "`bench/results/profiles.json`" + ` has the
-measurements and profiles.
+and a disk that writes 360 to 550 MB/s, Weir reached 0.86 times Kafka's throughput with 1 KiB records (commit fab6b455).
+With 64 MiB segments in both, it reached 1.05, and 0.64 with tiered storage (commit 490d368f, three runs).
+` + "`bench/results/profiles.json`" + ` has the measurements and profiles.
 
 * Weir's segments have at most 64 MiB, and it syncs each full one in the background. Kafka's have 1 GiB by default, so its
   records stay in the page cache in runs of this size. When the syncs saturate the disk, an append waits behind them
