@@ -17,8 +17,8 @@ import (
 //     sequence of reports with the same content moves a leadership back and forth.
 //  2. A replica leaves the ISR only if min.insync.replicas healthier members stay, and may join it
 //     under the opposite condition. So stepping back never rejects a write or removes the last member.
-//  3. A damaged replica leaves the eligible leader replicas only under a healthy leader. While it is
-//     eligible, it keeps a damaged end that may never have been committed, and so cannot catch up.
+//  3. A replica leaves the eligible leader replicas only if it is blocked, and the leader can take
+//     writes. Other damage does not keep it from catching up, and it may be needed as the next leader.
 //  4. The reports are not stored in the metadata. A new controller has them after one heartbeat, and
 //     an older version ignores them.
 //
@@ -34,6 +34,9 @@ type Sickness struct {
 	// slow is recovering: its replicas join no ISR yet, but give up nothing more.
 	Slow    bool          `json:",omitempty"`
 	Damaged []PartitionID `json:",omitempty"`
+	// Blocked are the damaged replicas that cannot follow their leader, because they must not truncate
+	// their damage while they can be elected. If it was never replicated, no repair ends that.
+	Blocked []PartitionID `json:",omitempty"`
 }
 
 func (s *Sickness) any() bool { return len(s.Hung)+len(s.Full)+len(s.Damaged) > 0 }
@@ -53,6 +56,7 @@ func sicknessOf(q *kmsg.BrokerHeartbeatRequest) (s *Sickness, ok bool) {
 	s, err := tagged.JSON[Sickness](&q.UnknownTags, protocol.SicknessTag)
 	if s != nil {
 		slices.SortFunc(s.Damaged, comparePartitionIDs)
+		slices.SortFunc(s.Blocked, comparePartitionIDs)
 	}
 	return s, err == nil
 }
@@ -175,9 +179,10 @@ func (c *partitionChange) healthiestLeader(candidate int32) int32 {
 }
 
 // stepBack moves the leaderships and ISR memberships of a broker's sick replicas to healthier ones, and
-// ends the eligibility of its damaged replicas.
+// ends the eligibility of its blocked replicas.
 func (c *Controller) stepBack(m *Image, b *Broker) (records []Record) {
-	if s := c.sick[b.ID]; s == nil || !s.any() {
+	s := c.sick[b.ID]
+	if s == nil || !s.any() {
 		return nil
 	}
 	e := c.elections(m)
@@ -193,12 +198,13 @@ func (c *Controller) stepBack(m *Image, b *Broker) (records []Record) {
 			change.minISR = minISR
 			change.election = electHealthiest
 			severity := change.severityOf(b.ID)
-			if severity == healthy || severity == hung && !c.sick[b.ID].Slow {
+			if severity == healthy || severity == hung && !s.Slow {
 				continue
 			}
 			switch {
 			case isEligible:
-				if !change.isDamaged(b.ID) || change.severityOf(p.Leader) != healthy {
+				_, isBlocked := slices.BinarySearchFunc(s.Blocked, PartitionID{topic.ID, int32(id)}, comparePartitionIDs)
+				if !isBlocked || change.severityOf(p.Leader) >= full {
 					continue
 				}
 				change.targetELR = exclude(p.ELR, b.ID)

@@ -65,22 +65,28 @@ func TestSteppingBackKeepsMinISR(t *testing.T) {
 	w.want("t", 0, []int32{0}, []int32{1})
 }
 
-func TestDamagedReplicaIsEligibleOnlyWithoutHealthyLeader(t *testing.T) {
+func TestOnlyBlockedReplicaLosesEligibility(t *testing.T) {
 	for _, test := range []struct {
-		follower, leader severity
-		elr              []int32
+		isBlocked bool
+		leader    severity
+		elr       []int32
 	}{
-		{damaged, healthy, nil},
-		{damaged, damaged, []int32{1}},
-		{damaged, hung, []int32{1}},
-		{full, healthy, []int32{1}},
+		{true, healthy, nil},
+		{true, damaged, nil},
+		{true, full, []int32{1}},
+		{true, hung, []int32{1}},
+		{false, healthy, []int32{1}},
 	} {
 		w := elrCluster(t)
 		w.fenceBroker(2)
 		w.fenceBroker(1)
 		w.report(0, w.sicknessAt(0, test.leader))
+		s := w.sicknessAt(1, damaged)
+		if test.isBlocked {
+			s.Blocked = s.Damaged
+		}
 		for range 2 { // the first heartbeat unfences the broker
-			w.report(1, w.sicknessAt(1, test.follower))
+			w.report(1, s)
 		}
 		w.want("t", 0, []int32{0}, test.elr)
 	}

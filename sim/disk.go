@@ -52,6 +52,9 @@ func (b *broker) sickness() *controller.Sickness {
 	for _, id := range b.w.partitions {
 		if l := b.logs[id]; l != nil && l.Damage() != nil {
 			s.Damaged = append(s.Damaged, controller.PartitionID(id))
+			if r := b.replicas[id]; r != nil && r.isBlocked {
+				s.Blocked, r.isBlocked = append(s.Blocked, controller.PartitionID(id)), false
+			}
 		}
 	}
 	return s

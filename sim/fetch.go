@@ -197,7 +197,7 @@ func (r *replica) handleAnswer(q *partition.ReadRequest, a *fetchAnswer) {
 	case a.Diverging.Epoch >= 0 && r.partition.CutsDamage(a.Diverging, r.damage()) &&
 		b.img.Partition(r.id.Topic, r.id.Partition).CountsAsComplete(b.id),
 		a.Diverging.Epoch >= 0 && r.partition.CutsCompacted(a.Diverging, r.damage()) && !b.incomplete[r.id]:
-		wait = retryMs
+		wait, r.isBlocked = retryMs, true
 	case a.Diverging.Epoch >= 0:
 		if epoch == q.LeaderEpoch {
 			before := r.log.End()

@@ -10,6 +10,25 @@ import (
 // Damaged returns the replicas that lack records because of damage that is not repaired yet. It
 // locks no replica and does no I/O.
 func (m *Manager) Damaged() []controller.PartitionID {
+	return m.replicasWith(func(job *repairJob) bool { return job.lacksRecords })
+}
+
+// Blocked returns those of Damaged that have refused to truncate since the last attempt to repair them.
+func (m *Manager) Blocked() []controller.PartitionID {
+	return m.replicasWith(func(job *repairJob) bool { return job.lacksRecords && job.isBlocked })
+}
+
+// noteBlocked adds a damaged replica to the result of Blocked.
+func (x *repairs) noteBlocked(id partition.ID) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if job := x.jobs[id]; job != nil {
+		job.isBlocked = true
+	}
+}
+
+// replicasWith returns the replicas of this broker whose repair job matches, in order.
+func (m *Manager) replicasWith(matches func(*repairJob) bool) []controller.PartitionID {
 	img := m.image.Load()
 	x := &m.repairs
 	x.mu.Lock()
@@ -17,7 +36,7 @@ func (m *Manager) Damaged() []controller.PartitionID {
 	var ids []controller.PartitionID
 	for id, job := range x.jobs {
 		p := img.Partition(id.Topic, id.Partition)
-		if job.lacksRecords && p != nil && slices.Contains(p.Replicas, m.cfg.NodeID) {
+		if matches(job) && p != nil && slices.Contains(p.Replicas, m.cfg.NodeID) {
 			ids = append(ids, controller.PartitionID(id))
 		}
 	}

@@ -265,6 +265,7 @@ func (f *fetcher) storeRecords(
 			}
 			p.divergedAt = before
 			if r.mustRepairBefore(diverging) {
+				f.m.repairs.noteBlocked(r.id)
 				return protocol.CorruptMessage, nil
 			}
 			err = r.p.Diverged(diverging, effects)

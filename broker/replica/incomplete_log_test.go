@@ -3,6 +3,7 @@ package replica
 import (
 	"bytes"
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"weir/broker/partition"
 	"weir/controller"
 	"weir/protocol"
+	"weir/wal"
 )
 
 // stoppedReplica is broker 1 after it has stopped with ten batches of a partition, which then has
@@ -224,24 +226,40 @@ func TestEligibleReplicaInServiceKeepsDamagedEnd(t *testing.T) {
 // the ISR cannot reach its minimum without this replica.
 func TestEligibleReplicaWithDivergedDamageRejoins(t *testing.T) {
 	inRing(t, func(x *ring) {
-		id := x.topic("t", 1, 2)
+		x.stop(1)
+		x.fence(1)
+		x.nodes[1].dir = x.t.TempDir()
+		x.start(1)
+		m, id := x.nodes[1].m, x.topic("t", 1, 2)
 		_, code := x.produce(1, id, 3)
 		wantCode(x.t, "replicated", code, protocol.None)
 		x.isolate(1)
 		_, code = x.produce(1, id, 3)
 		wantCode(x.t, "unreplicated", code, protocol.RequestTimedOut)
 		x.fence(1)
-		useReplica(x.t, x.nodes[1].m, id, func(r *replica) {
-			r.log.(*memLog).corrupt(3, 6)
+		useReplica(x.t, m, id, func(r *replica) {
+			segment := filepath.Join(x.nodes[1].dir, r.name, "wal", "00000000000000000001")
+			syncErr := r.log.Sync(6)
+			data, err := os.ReadFile(segment)
+			clear(data[len(data)/2:])
+			if err := errors.Join(syncErr, err, os.WriteFile(segment, data, 0o644)); err != nil {
+				x.t.Fatal(err)
+			}
+			_ = r.log.(*wal.Log).Verify(3) // its error is the damage
 			r.unload(new(partition.Effects))
 		})
+		if blocked := m.Blocked(); len(blocked) > 0 {
+			x.t.Errorf("blocked before the first fetch: %v", blocked)
+		}
 		x.heal(1)
 		x.pass(time.Minute)
 		if _, end := x.end(1, id); end != 6 || !x.state(id).CountsAsComplete(1) {
 			x.t.Fatalf("before the report: the log ends at %d in %+v, want an eligible replica with 6", end, x.state(id))
 		}
+		x.until("the replica is blocked", func() bool { return len(m.Blocked()) > 0 })
+		sickness := controller.Sickness{Damaged: m.Damaged(), Blocked: m.Blocked()}
 		x.mu.Lock()
-		x.beat(1, (&controller.Sickness{Damaged: []controller.PartitionID{controller.PartitionID(id)}}).AddTo)
+		x.beat(1, sickness.AddTo)
 		x.mu.Unlock()
 		x.until("the replica rejoins", func() bool { return len(x.state(id).ISR) == 2 })
 		offset, code := x.produce(2, id, 1)

@@ -218,19 +218,7 @@ func (l *memLog) ReadRecords(dst *record.Data, from, limit int64, maxBytes int, 
 	return 0, l.Read(dst, from, limit, maxBytes, atLeastOne) // a memLog is never compacted
 }
 
-func (l *memLog) Damage() (damage []wal.Damage) {
-	for _, d := range locked(l, l.l.AllDamage) {
-		damage = append(damage, wal.Damage{From: d.From, To: d.To})
-	}
-	return damage
-}
-
-func (l *memLog) corrupt(from, to int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.l.Corrupt(from, to)
-}
-
+func (l *memLog) Damage() []wal.Damage           { return nil }
 func (l *memLog) AddAborted(t record.AbortedTxn) { l.mu.Lock(); l.l.AddAborted(t); l.mu.Unlock() }
 func (l *memLog) AbortedThrough() int64          { return locked(l, l.l.AbortedThrough) }
 

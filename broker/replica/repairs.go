@@ -43,6 +43,7 @@ type repairs struct {
 // repairJob is a replica that needs a repair or a check. repairs.mu guards it.
 type repairJob struct {
 	lacksRecords bool
+	isBlocked    bool  // see Manager.Blocked
 	notes        int64 // counts the reports of damage, so that none is lost during an attempt
 	dueMs        int64 // steady time of the next attempt
 	pause        time.Duration
@@ -280,7 +281,7 @@ func (x *repairs) run(ctx context.Context, id partition.ID, job *repairJob) repa
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	defer x.runIfDue()
-	job.isRunning = false
+	job.isRunning, job.isBlocked = false, false
 	if job.notes == notes && !result.isUnknown {
 		x.setLacking(job, result.lacksRecords)
 	}

@@ -65,7 +65,8 @@ func (c *logCounter) count(message string) int {
 type ringNode struct {
 	id    int32
 	store *memStore
-	disk  Store // replaces store if it is set
+	disk  Store  // replaces store if it is set
+	dir   string // if it is set, the logs are files in this directory
 	m     *Manager
 	srv   *api.Server
 	cut   bool          // the broker is isolated
@@ -96,11 +97,15 @@ func (x *ring) start(id int32, settings ...string) {
 		x.t.Fatal(err)
 	}
 	n := x.nodes[id]
-	m, err := Open(Config{NodeID: id, Static: static, Dirs: []DirConfig{{Path: "/d", ID: protocol.UUID{0xd, byte(id), 1}}},
+	cfg := Config{NodeID: id, Static: static, Dirs: []DirConfig{{Path: "/d", ID: protocol.UUID{0xd, byte(id), 1}}},
 		OpenStore: func(DirConfig, wal.Options) (Store, error) { return cmp.Or[Store](n.disk, n.store), nil },
 		AlterISR:  x.alter(id),
 		Log:       slog.New(&x.logged),
-		Dial:      x.dial})
+		Dial:      x.dial}
+	if n.dir != "" {
+		cfg.Dirs[0].Path, cfg.OpenStore = n.dir, nil
+	}
+	m, err := Open(cfg)
 	if err != nil {
 		x.t.Fatal(err)
 	}

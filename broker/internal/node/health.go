@@ -53,8 +53,9 @@ const maxReportedDamage = 10_000
 
 // sickness returns what the controller needs to know to let this broker step back.
 func (st *storage) sickness() controller.Sickness {
-	s := controller.Sickness{Slow: st.disks.Slow(), Damaged: st.replicas.Damaged()}
+	s := controller.Sickness{Slow: st.disks.Slow(), Damaged: st.replicas.Damaged(), Blocked: st.replicas.Blocked()}
 	s.Damaged = s.Damaged[:min(len(s.Damaged), maxReportedDamage)]
+	s.Blocked = s.Blocked[:min(len(s.Blocked), maxReportedDamage)]
 	for _, d := range st.dirs.Logs() {
 		switch st.disks.Of(d.Path).State() {
 		case nodehealth.Hung:
