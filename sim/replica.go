@@ -20,7 +20,7 @@ type replica struct {
 	log       *memlog.Log
 	fetchID   int64 // identifies the current fetch; answers to earlier fetches are ignored. 0: none
 	changes   int   // counts truncations, damage and repairs, which end a repair in progress
-	isBlocked bool  // has refused a truncation since the last heartbeat
+	isBlocked bool  // has postponed a truncation since the last heartbeat
 }
 
 var settings = partition.Settings{ReplicaLagMs: 300, ProducerExpireMs: -1, SnapshotBytes: 4 << 10}

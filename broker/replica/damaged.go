@@ -13,7 +13,7 @@ func (m *Manager) Damaged() []controller.PartitionID {
 	return m.replicasWith(func(job *repairJob) bool { return job.lacksRecords })
 }
 
-// Blocked returns those of Damaged that have refused to truncate since the last attempt to repair them.
+// Blocked returns those of Damaged that have postponed a truncation since the last attempt to repair them.
 func (m *Manager) Blocked() []controller.PartitionID {
 	return m.replicasWith(func(job *repairJob) bool { return job.lacksRecords && job.isBlocked })
 }
