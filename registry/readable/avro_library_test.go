@@ -3,6 +3,8 @@ package readable
 import (
 	"math"
 	"math/rand/v2"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -36,7 +38,7 @@ func TestAvroAsLibrary(t *testing.T) {
 	r := rand.New(rand.NewPCG(testseed.Get(t), 2))
 	var node func(depth int) map[string]any
 	node = func(depth int) map[string]any {
-		v := map[string]any{"l": int64(r.Uint64()), "i": int32(r.Uint32()), "d": r.NormFloat64(), "f": float32(r.IntN(1000)) / 8, "o": r.IntN(2) == 0, "n": nil,
+		v := map[string]any{"l": int64(r.Uint64()), "i": int32(r.Uint32()), "d": r.NormFloat64() * math.Pow10(r.IntN(50)-25), "f": float32(r.IntN(1000)) / 8, "o": r.IntN(2) == 0, "n": nil,
 			"s": strings.Repeat("é\"<", r.IntN(40)), "e": []string{"X", "Y", "Z"}[r.IntN(3)], "m": map[string]any{}, "next": nil}
 		var list []any
 		for range r.IntN(5) {
@@ -62,11 +64,26 @@ func TestAvroAsLibrary(t *testing.T) {
 			t.Fatal(err)
 		}
 		got, err := own.Show(data)
-		if err != nil || string(got) != string(want) || own.Name() != "a.b.Node" {
+		if err != nil || withoutExponents(t, got) != withoutExponents(t, want) || own.Name() != "a.b.Node" {
 			t.Fatalf("%v %s\n%s\nwant\n%s", err, own.Name(), got, want)
 		}
 		if _, err := own.Show(data[:r.IntN(len(data))]); err == nil {
 			t.Fatal("data that ends too early was read")
 		}
 	}
+}
+
+var exponential = regexp.MustCompile(`[0-9.]+e[-+][0-9]+`)
+
+// withoutExponents writes the numbers of a JSON text in decimal notation, with the same digits. The
+// library uses an exponent below 1e-4 and from 1e6, and Weir only below 1e-6 and from 1e21.
+func withoutExponents(t *testing.T, text []byte) string {
+	t.Helper()
+	return exponential.ReplaceAllStringFunc(string(text), func(number string) string {
+		f, err := strconv.ParseFloat(number, 64)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return strconv.FormatFloat(f, 'f', -1, 64)
+	})
 }
