@@ -80,8 +80,7 @@ func (m *model) even(e evening) (changed bool) {
 		e.hand(best, from, to)
 		return true
 	}
-	first := int(m.attempt) * len(m.open) / maxAttempts // each attempt breaks ties between brokers differently
-	order := slices.Concat(m.open[first:], m.open[:first])
+	order := slices.Clone(m.open)
 	exhausted := make([]bool, n) // it can get nothing more
 	compare := func(a, b int32) int {
 		if e.count[a] != e.count[b] {
@@ -122,7 +121,7 @@ func (m *model) selectFrom(all []partition, b int32, keep, first func(*partition
 	front, back := m.scratch[0][:0], m.scratch[1][:0]
 	// Whole runs are shuffled, because a random order of all partitions would miss the CPU's cache.
 	var order [256]int
-	runs, state := min(len(all), len(order)), uint64(b)<<44^m.attempt<<32^uint64(m.changes)
+	runs, state := min(len(all), len(order)), uint64(b)<<44^uint64(m.changes)
 	for i := range runs {
 		state = (state ^ state>>29 + 1) * 0x9e3779b97f4a7c15 // a multiplicative hash
 		j := state >> 32 % uint64(i+1)
@@ -178,15 +177,16 @@ func (p *partition) keepsTopicEven(from, to int32) bool {
 	return p.ofTopic[from] > p.ofTopic[to]
 }
 
-// evenReplicas spreads the replicas of all topics (goal 4). It first takes them from topics of which
-// the plan copies less than a new broker's share, and a fifth more.
+// hasShareLeft reports whether the plan copies less of t than a new broker's share, and a fifth more.
+func (m *model) hasShareLeft(t *topic) bool { return 5*t.copies*len(m.open) < 6*t.total }
+
+// evenReplicas spreads the replicas of all topics (goal 4). It first takes them from topics that have
+// some of their share left.
 func (m *model) evenReplicas() {
-	hasShareLeft := func(p *partition, from int32) bool {
-		return p.isFree(from, none) || 5*p.topic.copies*len(m.open) < 6*p.topic.total
-	}
+	hasShareLeft := func(p *partition, from int32) bool { return p.isFree(from, none) || m.hasShareLeft(p.topic) }
 	always := func(*partition, int32) bool { return true }
 	for _, allowed := range []func(*partition, int32) bool{hasShareLeft, always} {
-		for m.isUneven(m.replicas) && m.even(evening{
+		for m.isUneven(m.replicas) && (m.even(evening{
 			count: m.replicas, second: m.replicas,
 			items: m.replicasOn(m.partitions), mayCross: m.keepsRacks,
 			isSpent: func(p *partition, from int32) bool { return !p.has(from) || !allowed(p, from) },
@@ -200,7 +200,7 @@ func (m *model) evenReplicas() {
 				}
 				m.move(p, from, to, AllReplicas)
 			},
-		}) && m.mayRescan() {
+		}) || m.passReplicaAlong()) && m.mayRescan() {
 		}
 	}
 }

@@ -80,26 +80,11 @@ func (l *leaders) passAlong(t *topic, count []int32) bool {
 			}
 		}
 	}
-	for _, first := range l.open {
-		previous := slices.Repeat([]int32{none}, n)
-		previous[first] = first
-		for queue := []int32{first}; len(queue) > 0; queue = queue[1:] {
-			from := queue[0]
-			if count[first]-count[from] > 1 {
-				for to := from; to != first; to = previous[to] {
-					l.lead(link[int(previous[to])*n+int(to)], previous[to], to)
-				}
-				return true
-			}
-			for _, to := range l.open {
-				if previous[to] == none && link[int(from)*n+int(to)] != nil {
-					previous[to] = from
-					queue = append(queue, to)
-				}
-			}
-		}
+	chain := l.findChain(count, func(from, to int32) bool { return link[int(from)*n+int(to)] != nil })
+	for _, pair := range chain {
+		l.lead(link[int(pair.from)*n+int(pair.to)], pair.from, pair.to)
 	}
-	return false
+	return chain != nil
 }
 
 // varySuccessors orders the followers of the partitions that change anyway (goal 5). The second

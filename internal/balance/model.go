@@ -17,9 +17,9 @@ type model struct {
 	replicas   []int32 // by broker
 	together   []int32 // for each pair of brokers, the partitions that both have
 	changes    int
-	overShare  int    // moves that evenReplicas has taken from topics beyond their share
-	misfits    int    // moves of goal 4 that were rejected for lack of space
-	attempt    uint64 // varies the order in which brokers and partitions are considered
+	overShare  int // moves that evenReplicas has taken from topics beyond their share
+	misfits    int // moves of goal 4 that were rejected for lack of space
+	searches   int // how often passReplicaAlong may still search
 	stuck      []Stuck
 	scratch    [2][]*partition // for selectFrom
 }

@@ -184,16 +184,16 @@ type Result struct {
 	Overfilled []Fill
 }
 
-// maxAttempts limits how often Plan places the replicas.
-const maxAttempts = 16
+// maxSearches limits the searches for a chain in one plan, because each looks at all replicas.
+const maxSearches = 8
 
 // Plan returns the moves that bring a cluster as close to the goals as possible. The same input
 // gives the same result.
 func Plan(c Cluster, goals Goals) Result {
 	m := placeReplicas(c, goals, 0)
-	// If the shares of small topics were just missed, other choices usually meet them.
-	for attempt := uint64(1); attempt < maxAttempts && m.overShare > 0 && m.overShare < 4 && len(m.partitions) < 10_000; attempt++ {
-		if other := placeReplicas(c, goals, attempt); other.overShare < m.overShare {
+	// If the shares of small topics were just missed, chains of moves can meet them.
+	if m.overShare > 0 && m.overShare < 4 && len(m.partitions) < 10_000 {
+		if other := placeReplicas(c, goals, maxSearches); other.overShare < m.overShare {
 			m = other
 		}
 	}
@@ -205,9 +205,9 @@ func Plan(c Cluster, goals Goals) Result {
 	return Result{m.moves(), m.stuck, m.overfilled()}
 }
 
-func placeReplicas(c Cluster, goals Goals, attempt uint64) *model {
+func placeReplicas(c Cluster, goals Goals, searches int) *model {
 	m := newModel(c, goals)
-	m.attempt = attempt
+	m.searches = searches
 	// A lower goal can free the disk space that a higher one has lacked.
 	for before := -1; before != m.changes; {
 		before = m.changes

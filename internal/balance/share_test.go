@@ -11,8 +11,9 @@ import (
 
 // A plan copies a new broker's share of each topic and at most a fifth more, unless evenness requires more.
 func TestAddingABrokerMovesItsShare(t *testing.T) {
-	const needsOtherTies, impossible = 3719508197, 3719547394
-	for _, seed := range slices.AppendSeq([]uint64{needsOtherTies, impossible}, testseed.Range(t, 1000)) {
+	const impossible = 3719547394
+	needChains := []uint64{3719508197, 3101227573, 6378, 65793, 84091}
+	for _, seed := range slices.AppendSeq(append(needChains, impossible), testseed.Range(t, 1000)) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		n := 1 + r.IntN(12)
 		c := balanced(Cluster{Brokers: brokers(n, 1), Topics: someTopics(r, n)})
