@@ -3,7 +3,7 @@ module weir/testing/go/test
 go 1.26.0
 
 require (
-	github.com/twmb/franz-go v1.22.4
+	github.com/twmb/franz-go v1.22.5
 	weir/testing/go v0.0.0
 )
 
