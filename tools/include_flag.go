@@ -31,7 +31,7 @@ func (i *inclusion) options(expr string) ([]kgo.Opt, error) {
 }
 
 // follow adds topics to the consumer until ctx ends. It is needed for expressions that Go does not
-// have, such as ^(?!test).*. The client needs fetchwake.Start, which Tracker.Follow calls.
+// have, such as ^(?!test).*.
 func (i *inclusion) follow(ctx context.Context, c *client.Client) {
 	if i.matches == nil {
 		return

@@ -8,8 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"weir/internal/fetchwake"
 )
 
 // Interval is how often a consumer checks its topics.
@@ -108,7 +106,7 @@ func requestMetadata(ctx context.Context, to kmsg.Requestor, topics []string) (*
 }
 
 // Resume makes a consumer read a new topic of the same name: the given partitions, or else all of them,
-// as after its start. The client needs fetchwake.Start.
+// as after its start.
 func Resume(client *kgo.Client, topic string, partitions map[int32]kgo.Offset) {
 	client.PurgeTopicsFromConsuming(topic)
 	if len(partitions) > 0 {
@@ -122,7 +120,6 @@ func Resume(client *kgo.Client, topic string, partitions map[int32]kgo.Offset) {
 // Follow checks and resumes the topics of a consumer until its client is closed. Partitions that the
 // client has selected with ConsumePartitions resume at their start.
 func (t *Tracker) Follow(client *kgo.Client) {
-	fetchwake.Start(client)
 	selected, _ := client.OptValue(kgo.ConsumePartitions).(map[string]map[int32]kgo.Offset)
 	starts := map[string]map[int32]kgo.Offset{}
 	for topic, partitions := range selected {

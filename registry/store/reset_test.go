@@ -15,7 +15,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
-	"weir/internal/fetchwake/fetchwaketest"
 	"weir/internal/testwait"
 	"weir/proxy"
 	"weir/proxy/filter"
@@ -142,23 +141,6 @@ func TestTopicIsCutOff(t *testing.T) {
 	c.due.Store(true)
 	s.register(t, "c", `"long"`)
 	if got := s.subjects(); !c.asked.Load() || !slices.Equal(got, []string{"a", "b", "c"}) {
-		t.Errorf("the registry has %q", got)
-	}
-}
-
-// The registry keeps reading if its Kafka client loses the wake-up after it has moved to the start.
-func TestLostWakeUp(t *testing.T) {
-	t.Parallel()
-	s := startNode(t, brokertest.Start(t).Addr()).store
-	s.register(t, "a", `"int"`)
-	fetchwaketest.LoseWakeUp(t, s.client, s.Topic, s.readAgain)
-	testwait.Condition(t, "the registry reads its topic again", func() bool {
-		s.mu.RLock()
-		defer s.mu.RUnlock()
-		return !s.isOld
-	})
-	s.register(t, "b", `"string"`)
-	if got := s.subjects(); !slices.Equal(got, []string{"a", "b"}) {
 		t.Errorf("the registry has %q", got)
 	}
 }

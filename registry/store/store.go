@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/fetchwake"
 	"weir/internal/recreated"
 	"weir/registry"
 	"weir/registry/schema"
@@ -77,7 +76,6 @@ func Open(ctx context.Context, c Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	fetchwake.Start(client) // for readAgain and Reset
 	running, cancel := context.WithCancel(context.Background())
 	s := &Store{
 		clusterID: cluster,

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"weir/internal/fetchwake"
 	"weir/internal/httpmemory"
 	"weir/internal/recreated"
 )
@@ -83,7 +82,6 @@ func (i *Instance) open(ctx context.Context) (err error) {
 	if s.client, err = kgo.NewClient(options...); err != nil {
 		return err
 	}
-	fetchwake.Start(s.client) // for moveClient and resumeRecreated
 	close(s.connected)
 	i.session = s
 	return nil

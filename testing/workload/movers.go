@@ -131,7 +131,7 @@ func (m *movers) run(w *Workload, session *kgo.GroupTransactSession, name string
 		if len(copies) < largestTransaction {
 			w.pacer.pause(w.writing, random) // inside the transaction, so that faults find it open
 		}
-		// franz-go 1.22.4 can miss that it has lost its partitions while the previous End was returning.
+		// franz-go 1.22 can miss that it has lost its partitions while the previous End was returning.
 		// It has then discarded the polled offsets, and would commit the copies without them.
 		commit = commit && len(session.Client().UncommittedOffsets()) > 0
 		ctx, cancel := context.WithTimeout(w.alive, time.Minute)
