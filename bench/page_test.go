@@ -67,3 +67,32 @@ func TestPublishedPhasesShareCommitAndMachine(t *testing.T) {
 		}
 	}
 }
+
+// Results of test runs are not committed.
+func TestStoredResultsAreRead(t *testing.T) {
+	var manual strings.Builder
+	pages, err := filepath.Glob("../docs/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		manual.Write(text)
+	}
+	files, err := os.ReadDir("results")
+	if err != nil {
+		t.Fatal(err)
+	}
+	isPhase := map[string]bool{}
+	for _, p := range phases {
+		isPhase[resultFile("", p.name)] = true
+	}
+	for _, file := range files {
+		if name := "bench/results/" + file.Name(); !isPhase[file.Name()] && !strings.Contains(manual.String(), name) {
+			t.Errorf("neither the benchmarks nor the manual read %s: remove it", name)
+		}
+	}
+}
