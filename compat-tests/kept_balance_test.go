@@ -19,8 +19,9 @@ var drainedValue = bytes.Repeat([]byte("weir"), 100_000)
 // drain without a command, and still knows which partitions a client has placed.
 func TestKeptBalancing(t *testing.T) {
 	forKeptStateSince(t, "f1b4504", makeKeptBalancing, func(t *testing.T, commit string) {
-		c := startKeptCluster(t, t.TempDir(), keptFile(commit, "-balance.tar.gz"))
+		c := newKeptCluster(t, t.TempDir(), keptFile(commit, "-balance.tar.gz"))
 		m := &maker{t, WaitContext(t), c[0].Addr}
+		m.must(c.run())
 		client := m.client(kgo.ConsumeTopics("drained"))
 		defer client.Close()
 		brokersOf := func(topic string) []int32 {
@@ -57,21 +58,13 @@ func TestKeptBalancing(t *testing.T) {
 
 func makeKeptBalancing(t *testing.T, commit string) {
 	dir := t.TempDir()
-	c := startKeptCluster(t, dir, "", "cluster.balance.rate=1024")
+	c := newKeptCluster(t, dir, "", "cluster.balance.rate=1024")
 	m := &maker{t, WaitContext(t), c[0].Addr}
+	m.must(c.run())
 	client := m.client(kgo.ProducerBatchCompression(kgo.NoCompression()))
 	defer client.Close()
-	for topic, broker := range map[string]int32{"placed": 1, "drained": 3} {
-		create := kmsg.CreateTopicsRequestTopic{Topic: topic, NumPartitions: -1, ReplicationFactor: -1}
-		for p := range int32(drainedPartitions) {
-			create.ReplicaAssignment = append(create.ReplicaAssignment,
-				kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: []int32{broker}})
-		}
-		request := kmsg.NewPtrCreateTopicsRequest()
-		request.Topics = append(request.Topics, create)
-		m.must(second(request.RequestWith(m.ctx, client)))
-	}
-	AwaitTopics(t, client, "placed", "drained")
+	m.place(client, "placed", drainedPartitions, 1)
+	m.place(client, "drained", drainedPartitions, 3)
 	for p := range int32(drainedPartitions) {
 		m.must(client.ProduceSync(m.ctx, &kgo.Record{Topic: "drained", Partition: p, Value: drainedValue}).FirstErr())
 	}
@@ -93,8 +86,21 @@ func makeKeptBalancing(t *testing.T, commit string) {
 	pack(t, keptFile(commit, "-balance.tar.gz"), dir, "1/data", "2/data", "3/data")
 }
 
-// startKeptCluster starts three brokers, with the data in an archive unless its name is empty.
-func startKeptCluster(t *testing.T, dir, archive string, settings ...string) Cluster {
+// place creates a topic whose partitions are all assigned to the same replicas.
+func (m *maker) place(client *kgo.Client, topic string, partitions int32, replicas ...int32) {
+	create := kmsg.CreateTopicsRequestTopic{Topic: topic, NumPartitions: -1, ReplicationFactor: -1}
+	for p := range partitions {
+		create.ReplicaAssignment = append(create.ReplicaAssignment,
+			kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: p, Replicas: replicas})
+	}
+	request := kmsg.NewPtrCreateTopicsRequest()
+	request.Topics = append(request.Topics, create)
+	m.must(second(request.RequestWith(m.ctx, client)))
+	AwaitTopics(m.t, client, topic)
+}
+
+// newKeptCluster returns three stopped brokers, with the data in an archive unless its name is empty.
+func newKeptCluster(t *testing.T, dir, archive string, settings ...string) Cluster {
 	t.Helper()
 	c, err := newCluster(dir, ClusterConfig{Brokers: 3, Settings: append(settings, "log.retention.ms=-1", "cluster.balance.max.disk.percent=100")})
 	if err != nil {
@@ -105,9 +111,6 @@ func startKeptCluster(t *testing.T, dir, archive string, settings ...string) Clu
 	}
 	for _, b := range c {
 		b.stopAtEndOf(t)
-	}
-	if err := c.run(); err != nil {
-		t.Fatal(err)
 	}
 	return c
 }

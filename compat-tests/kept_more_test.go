@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -17,7 +18,7 @@ import (
 
 // keptMore reports whether the data of a commit also has encrypted records, a recording of the
 // proxy and schemas.
-func keptMore(commit string) bool { return commit >= "42c609d" }
+func keptMore(commit string) bool { return slices.Contains(releasedSince("42c609d"), commit) }
 
 const (
 	keptDecrypted = "decrypted" // the proxy's cluster that decrypts records

@@ -18,7 +18,7 @@ import (
 // binary of that commit:
 //
 //	WEIR_BIN=path/to/that/weir go test . -run TestKeptOlderRecords -keep COMMIT
-var keptOlder = []string{"42c609d", "a1cfec2", "f1b4504"}
+var keptOlder = releasedSince("42c609d")
 
 // The broker reads all records that earlier commits wrote to S3. A branch of an earlier commit has
 // all its records, also when its source has ended.

@@ -20,6 +20,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
+// releasedSince returns the released commits from first on.
+func releasedSince(first string) []string {
+	return ReleasedCommits[slices.Index(ReleasedCommits, first):]
+}
+
 // forKeptStateSince runs a test for each released commit from first on, or only for the commit whose
 // data is being written:
 //
@@ -28,7 +33,7 @@ func forKeptStateSince(t *testing.T, first string, write, check func(t *testing.
 	if os.Getenv(envExternal) != "" || os.Getenv(envKafka) != "" || os.Getenv(envProxy) != "" {
 		t.Skip("the data belongs to Weir only")
 	}
-	for _, commit := range ReleasedCommits[slices.Index(ReleasedCommits, first):] {
+	for _, commit := range releasedSince(first) {
 		if *writeKept == commit {
 			t.Run(commit+"/write", func(t *testing.T) { write(t, commit) })
 		}
