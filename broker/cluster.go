@@ -167,31 +167,30 @@ func (c *Cluster) seeds() string {
 // Wait returns when every running broker knows that all of them are in service, and when as many as
 // possible are voters. The cluster can then continue without any one of them.
 //
-// Every running broker then also has the metadata that any of them had when Wait was called. So
-// after a client has created a topic, Wait returns when all brokers know it.
+// Wait includes AwaitMetadata.
 func (c *Cluster) Wait(ctx context.Context) error {
 	t := time.NewTicker(2 * time.Millisecond)
 	defer t.Stop()
 	running := c.running()
-	var newest int64
 	for _, b := range running {
-		newest = max(newest, b.Raft().Image().Offset)
-	}
-	for _, b := range running {
-		if err := b.Raft().WaitImage(ctx, newest); err != nil {
-			return fmt.Errorf("broker %d does not have the latest metadata yet: %w", b.ID(), err)
-		}
 		for !b.KnowsAll(running) {
 			select {
 			case <-t.C:
+			case <-b.Context().Done():
+				return fmt.Errorf("broker %d has stopped", b.ID())
 			case <-ctx.Done():
 				return fmt.Errorf("broker %d has not discovered all %d brokers yet: %w", b.ID(),
 					len(running), ctx.Err())
 			}
 		}
 	}
-	return nil
+	return c.AwaitMetadata(ctx)
 }
+
+// AwaitMetadata returns when every live node serves requests from the metadata that the controller has
+// now, or from newer metadata. So after a client has created a topic, it returns when all brokers know it.
+// Stopped and fenced brokers are not live. If ctx ends first, the error names the nodes that lag.
+func (c *Cluster) AwaitMetadata(ctx context.Context) error { return node.AwaitMetadata(ctx, c.running) }
 
 // running returns the brokers that have started, by node id.
 func (c *Cluster) running() []*node.Node {

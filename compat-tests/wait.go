@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/testing/workload"
 )
 
 // WaitLimit is how long a test waits for something that must happen, even on an overloaded machine.
@@ -21,8 +23,20 @@ func WaitContext(t testing.TB) context.Context {
 	return ctx
 }
 
+// AwaitMetadata waits until every live broker serves requests from the metadata that the controller has
+// now. The client needs Describe on the cluster, and must not use a proxy.
+func AwaitMetadata(t testing.TB, client *kgo.Client) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), WaitLimit)
+	defer cancel()
+	if err := workload.AwaitMetadata(ctx, client); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // AwaitTopics waits until every running broker knows some new topics. Brokers learn of a topic only
-// after the controller has responded to its creation.
+// after the controller has responded to its creation. Unlike AwaitMetadata, it also works through a
+// proxy, and with earlier versions of Weir.
 func AwaitTopics(t testing.TB, client *kgo.Client, topics ...string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), WaitLimit)

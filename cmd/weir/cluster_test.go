@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -20,10 +21,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
 	"weir/internal/testport"
+	"weir/internal/testwait"
+	"weir/testing/workload"
 )
 
 // patience is how long the tests wait for something that happens within a second on an idle
@@ -214,8 +218,28 @@ func until(t testing.TB, what string, true func() bool) {
 	}
 }
 
-// create creates a topic with three partitions.
+// awaitMetadata waits until every live broker has published the metadata that the controller has now.
+func (n *node) awaitMetadata() {
+	n.t.Helper()
+	client, err := kgo.NewClient(kgo.SeedBrokers(n.addr))
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	defer client.Close()
+	testwait.For(n.t, func(ctx context.Context) error { return workload.AwaitMetadata(ctx, client) })
+}
+
+// create creates a topic with three partitions, and waits until all live brokers know it.
 func (n *node) create(name string, replicas int16) error {
+	n.t.Helper()
+	err := n.requestTopic(name, replicas)
+	if err == nil {
+		n.awaitMetadata()
+	}
+	return err
+}
+
+func (n *node) requestTopic(name string, replicas int16) error {
 	q := kmsg.NewPtrCreateTopicsRequest()
 	q.SetVersion(7)
 	q.TimeoutMillis = 30_000
@@ -244,9 +268,7 @@ func joined(t testing.TB) []*node {
 			"--join", nodes[0].addr)
 		nodes = append(nodes, startNode(t, args...))
 	}
-	for _, n := range nodes {
-		n.awaitBrokers(3)
-	}
+	nodes[0].awaitMetadata()
 	return nodes
 }
 
@@ -278,7 +300,7 @@ func TestControllerKilled(t *testing.T) {
 	awaitVoters(t, nodes[1], 3)
 	nodes[0].signal(syscall.SIGKILL)
 	began := time.Now()
-	if err := nodes[1].create("during", 2); err != nil {
+	if err := nodes[1].requestTopic("during", 2); err != nil {
 		t.Error(err)
 	}
 	t.Logf("a topic was made %v after the controller was killed", time.Since(began))

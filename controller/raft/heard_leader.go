@@ -4,6 +4,8 @@ import (
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
+
+	"weir/controller"
 )
 
 // heardLeader is the sender of the heartbeat with the highest term. Raft accepts a new leader only
@@ -43,5 +45,8 @@ func (n *Node) leaderWithID() (raft.ServerAddress, raft.ServerID) {
 // HasPeers reports whether the quorum has other nodes.
 func (n *Node) HasPeers() bool { return len(configuredServers(n.raft)) > 1 }
 
+// Applied returns the newest image, which subscribers and requests may not have yet.
+func (n *Node) Applied() *controller.Image { return n.machine.image.Load() }
+
 // Unpublished reports whether subscribers have yet to take an image that Raft has applied.
-func (n *Node) Unpublished() bool { return n.Image().Offset < n.machine.image.Load().Offset }
+func (n *Node) Unpublished() bool { return n.Image().Offset < n.Applied().Offset }

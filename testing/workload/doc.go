@@ -1,9 +1,10 @@
 // Package workload runs franz-go clients against a cluster while a test injects faults, and checks
 // what they were told against what the cluster finally contains. It works in real time and, with the
-// build tag synctests, under testing/synctest. It uses none of the broker's code.
+// build tag synctests, under testing/synctest. Its checks use none of the broker's code.
 //
 // [Start] and [Workload.Finish] check the clients' guarantees; each kind of client has its own file.
 // [InSync], [CompareReplicas] and [CompareFiles] check that the brokers agree with each other.
+// [AwaitMetadata] waits until they have the controller's metadata.
 //
 // The checks allow for what Kafka does not guarantee:
 //

@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
+	"weir/internal/testwait"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -75,7 +76,7 @@ func (x *ClusterClient) Partition(topic string, n int32) (p kmsg.MetadataRespons
 	return p, id
 }
 
-// Create creates a topic with one partition on three replicas.
+// Create creates a topic with one partition on the given replicas, and waits until all live nodes know it.
 func (x *ClusterClient) Create(t testing.TB, topic string, replicas ...int32) {
 	t.Helper()
 	q := kmsg.NewPtrCreateTopicsRequest()
@@ -94,9 +95,7 @@ func (x *ClusterClient) Create(t testing.TB, topic string, replicas ...int32) {
 		// the response may be lost with a controller; the next one is asked then
 		t.Fatal(code)
 	}
-	for _, id := range replicas {
-		Eventually(t, "all replicas know the topic", func() bool { return x.Knows(id, topic) })
-	}
+	testwait.For(t, x.Cluster.AwaitMetadata)
 }
 
 // Knows reports whether a broker knows a topic, or does not run. Kafka's clients repeat their

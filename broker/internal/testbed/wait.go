@@ -1,9 +1,26 @@
 package testbed
 
 import (
+	"context"
 	"testing"
 	"time"
+
+	"weir/broker"
+	"weir/broker/internal/node"
+	"weir/internal/testwait"
 )
+
+// AwaitMetadata is broker.Cluster.AwaitMetadata for brokers that were started one by one.
+func AwaitMetadata(t testing.TB, brokers ...*broker.Broker) {
+	t.Helper()
+	var nodes []*node.Node
+	for _, b := range brokers {
+		nodes = append(nodes, node.Of(b))
+	}
+	testwait.For(t, func(ctx context.Context) error {
+		return node.AwaitMetadata(ctx, func() []*node.Node { return nodes })
+	})
+}
 
 // Eventually waits until the broker has reached a state by itself.
 func Eventually(t testing.TB, what string, done func() bool) {

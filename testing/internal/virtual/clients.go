@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	"weir/testing/workload"
 )
 
 func (c *Cluster) clientOptions() []kgo.Opt {
@@ -77,7 +79,17 @@ func (c *Cluster) CreateTopic(name string, replicas ...[]int32) {
 	response, err := request.RequestWith(c.Context(), client)
 	c.Must(err)
 	c.Must(kerr.ErrorForCode(response.Topics[0].ErrorCode))
-	c.Sleep(time.Second) // until the other nodes know it
+	c.AwaitMetadata()
+}
+
+// AwaitMetadata waits until every live node has published the metadata that the controller has now. A node
+// that is cut off delays it until the node is fenced.
+func (c *Cluster) AwaitMetadata() {
+	client := c.newClient()
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(c.Context(), InSyncWithin)
+	defer cancel()
+	c.Must(workload.AwaitMetadata(ctx, client))
 }
 
 // Metadata returns a node's description of all topics.

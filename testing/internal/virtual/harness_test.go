@@ -8,6 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/internal/memnet"
 	"weir/testing/workload"
 )
 
@@ -63,4 +66,34 @@ func TestVotersAreFoundAtANewAddress(t *testing.T) {
 		c.Start(1)
 		c.Await(InSyncWithin, "the quorum is described by the moved node", describe)
 	})
+}
+
+// A change is on its way to a node with a slow link when a fault begins.
+func TestAwaitMetadata(t *testing.T) {
+	for name, fault := range map[string]func(c *Cluster, controller, other int32) (live []int32){
+		"no other fault":      func(c *Cluster, _, _ int32) []int32 { return c.Nodes() },
+		"stopped node":        func(c *Cluster, _, other int32) []int32 { c.Stop(other); return c.Nodes(other) },
+		"isolated node":       func(c *Cluster, _, other int32) []int32 { c.Isolate(other); return c.Nodes(other) },
+		"isolated controller": func(c *Cluster, id, _ int32) []int32 { c.Isolate(id); return c.Nodes(id) },
+		"crashed controller":  func(c *Cluster, id, _ int32) []int32 { c.Crash(PowerFailure, id); return c.Nodes(id) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			Run(t, Options{}, func(c *Cluster) {
+				controller := c.Controller()
+				others := c.Nodes(controller)
+				c.CreateTopic("t", others)
+				c.SetLinks([]int32{controller}, others[:1], memnet.Link{Delay: 200 * time.Millisecond})
+				c.Must(changeConfig(c.Context(), c.Client(kgo.SeedBrokers(c.addresses(controller)...)).SeedBrokers()[0], "t", 1))
+				want, err := c.Metric(controller, "weir_metadata_offset")
+				c.Must(err)
+				live := fault(c, controller, others[0])
+				c.AwaitMetadata()
+				for _, id := range live {
+					if got, err := c.Metric(id, "weir_metadata_offset"); err != nil || got < want {
+						c.Errorf("node %d has offset %v, want %v; error %v", id, got, want, err)
+					}
+				}
+			})
+		})
+	}
 }

@@ -66,11 +66,8 @@ func TestStreamsGroups(t *testing.T) {
 	settings.Version = 4
 	settings.Resources = []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: "g-repartition", ConfigNames: []string{"cleanup.policy"}}}
 	// The coordinator gets a metadata image before requests do, so the tasks may precede their topic.
-	var topic kmsg.DescribeConfigsResponseResource
-	testbed.Await(t, "the internal topic is unknown", func() string { return fmt.Sprintf("%+v", topic) }, func() bool {
-		topic = answerTo[*kmsg.DescribeConfigsResponse](m, settings).Resources[0]
-		return topic.ErrorCode != int16(protocol.UnknownTopicOrPartition)
-	})
+	testbed.AwaitMetadata(t, b)
+	topic := answerTo[*kmsg.DescribeConfigsResponse](m, settings).Resources[0]
 	if len(topic.Configs) != 1 || topic.Configs[0].Source != kmsg.ConfigSourceDynamicTopicConfig {
 		t.Errorf("the internal topic has not the settings of the topology: %+v", topic)
 	}

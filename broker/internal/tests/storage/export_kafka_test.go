@@ -35,9 +35,7 @@ func TestExport(t *testing.T) {
 		return static
 	}
 	testbed.Eventually(t, "the first records are no longer in the log", func() bool {
-		if x.Knows(1, "t") { // a later record begins a new segment
-			_ = x.Produce(1, "t", "value")
-		}
+		_ = x.Produce(1, "t", "value") // a later record begins a new segment
 		q := kmsg.NewPtrListOffsetsRequest()
 		q.SetVersion(8)
 		q.Topics = []kmsg.ListOffsetsRequestTopic{{Topic: "t", Partitions: []kmsg.ListOffsetsRequestTopicPartition{

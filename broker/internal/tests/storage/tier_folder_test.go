@@ -49,9 +49,7 @@ func TestTieredStorageInFolder(t *testing.T) {
 		return n
 	}
 	testbed.Eventually(t, "records are in the folder", func() bool {
-		if x.Knows(1, "t") { // a later record begins a new segment
-			_ = x.Produce(1, "t", "value")
-		}
+		_ = x.Produce(1, "t", "value") // a later record begins a new segment
 		return count() > 3
 	})
 	testbed.Eventually(t, "the first records are no longer in the log", func() bool {

@@ -31,9 +31,7 @@ func TestObjectsOfDeletedTopics(t *testing.T) {
 		topic := fmt.Sprint("on-", id)
 		createTiered(t, x, topic, id)
 		testbed.Eventually(t, "records are uploaded", func() bool {
-			if x.Knows(id, topic) {
-				_ = x.Produce(id, topic, "value")
-			}
+			_ = x.Produce(id, topic, "value")
 			return count() > 3
 		})
 		q := kmsg.NewPtrDeleteTopicsRequest()

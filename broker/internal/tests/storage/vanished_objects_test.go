@@ -13,6 +13,7 @@ import (
 
 	"weir/broker"
 	"weir/broker/internal/testbed"
+	"weir/internal/testwait"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/testing/testseed"
@@ -210,6 +211,7 @@ func createTiered(t *testing.T, x *testbed.ClusterClient, topic string, replicas
 	if code := protocol.Code(r.(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode); code != protocol.None {
 		t.Fatal(code)
 	}
+	testwait.For(t, x.Cluster.AwaitMetadata)
 }
 
 func restartBroker(t *testing.T, c *broker.Cluster, id int32, isKilled bool) {
