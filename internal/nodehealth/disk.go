@@ -191,7 +191,7 @@ func (d *Disk) startTicking() {
 	if d.Probed() && pause%steady.Tick == 0 { // otherwise every tick would be shorter
 		pause = steady.Align(pause)
 	}
-	if !d.closed {
+	if !d.closed && !isManual {
 		d.timer = time.AfterFunc(pause, d.tick)
 	}
 }

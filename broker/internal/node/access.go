@@ -16,6 +16,7 @@ import (
 	"weir/broker/rpc"
 	"weir/broker/server"
 	"weir/controller/raft"
+	"weir/internal/nodehealth"
 )
 
 // Slot has the latest run of a broker. A handle embeds it, so that packages below broker reach the
@@ -84,6 +85,9 @@ func (n *Node) Raft() *raft.Node { return n.cluster.raft }
 
 // Quorum returns what manages the voters.
 func (n *Node) Quorum() *quorum.Quorum { return n.cluster.quorum }
+
+// Disks returns what watches the node's directories.
+func (n *Node) Disks() nodehealth.Disks { return n.storage.disks }
 
 // Calls returns the streams to other nodes.
 func (n *Node) Calls() *rpc.Calls { return n.cluster.calls }

@@ -62,6 +62,7 @@ func TestFullDiskHandsOver(t *testing.T) {
 	}
 	filler := fillDisk(t, disk)
 	testbed.Eventually(t, "another leader takes records", func() bool {
+		testbed.ProbeDisks(t, c.Broker(2))
 		p, _ := x.Partition("t", 0)
 		return x.Produce(p.Leader, "t", "while full") == nil && p.Leader != 2
 	})
@@ -69,6 +70,7 @@ func TestFullDiskHandsOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	testbed.Eventually(t, "it leads again", func() bool {
+		testbed.ProbeDisks(t, c.Broker(2))
 		p, _ := x.Partition("t", 0)
 		return p.Leader == 2 && len(p.ISR) == 3 && x.Produce(2, "t", "after") == nil
 	})
@@ -98,6 +100,7 @@ func TestOneFullDiskHandsOver(t *testing.T) {
 	}
 	filler := fillDisk(t, disk)
 	testbed.Eventually(t, "another leader takes records", func() bool {
+		testbed.ProbeDisks(t, c.Broker(2))
 		p, _ := x.Partition("t", 0)
 		return x.Produce(p.Leader, "t", "while full") == nil && p.Leader != 2
 	})
@@ -105,6 +108,7 @@ func TestOneFullDiskHandsOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	testbed.Eventually(t, "it leads again", func() bool {
+		testbed.ProbeDisks(t, c.Broker(2))
 		p, _ := x.Partition("t", 0)
 		return p.Leader == 2 && len(p.ISR) == 3 && errors.Join(x.Produce(2, "t", "after"), x.Produce(2, "alone", "after")) == nil
 	})
@@ -149,9 +153,8 @@ func TestFullDiskHidesOldMetadata(t *testing.T) {
 	c, _ := testbed.StartClusterOf(t, 3, broker.ClusterConfig{Dir: dir, Set: []string{"broker.session.timeout.ms=3000", "broker.heartbeat.interval.ms=500"}})
 	x := testbed.NewClusterClient(t, c)
 	x.Create(t, "old", 1, 2)
-	testbed.Eventually(t, "node 3 knows the topic", func() bool { return x.Knows(3, "old") })
 	filler := fillDisk(t, disk)
-	testbed.Eventually(t, "node 3 gets no new metadata", func() bool {
+	testbed.Eventually(t, "node 3 gets no new metadata", func() bool { // without a probe, only a failed write finds the disk full
 		x.Create(t, "new-"+strconv.Itoa(random.IntN(1e9)), 1, 2)
 		return c.Broker(3).CheckReady() != nil
 	})
@@ -166,5 +169,8 @@ func TestFullDiskHidesOldMetadata(t *testing.T) {
 	if err := filler.Truncate(0); err != nil {
 		t.Fatal(err)
 	}
-	testbed.Eventually(t, "node 3 serves clients", func() bool { return x.Knows(3, "last") && c.Broker(3).CheckReady() == nil })
+	testbed.Eventually(t, "node 3 serves clients", func() bool {
+		testbed.ProbeDisks(t, c.Broker(3))
+		return x.Knows(3, "last") && c.Broker(3).CheckReady() == nil
+	})
 }

@@ -102,7 +102,7 @@ func startSickCluster(t *testing.T, set ...string) *sickCluster {
 	s := &sickCluster{t: t, dir: t.TempDir(), disk: &sickDisk{FS: vfs.Unsynced}}
 	c, _ := testbed.StartClusterOf(t, 3, broker.ClusterConfig{
 		Config: broker.Config{FS: s.disk}, Dir: s.dir,
-		Set: append([]string{"disk.hang.timeout.ms=500", "replica.lag.time.max.ms=3600000"}, set...),
+		Set: append([]string{"replica.lag.time.max.ms=3600000"}, set...),
 		SetOf: func(id int32) []string {
 			return []string{"log.dirs=" + s.path(id, "a") + "," + s.path(id, "b")}
 		},
@@ -129,11 +129,23 @@ func (s *sickCluster) mustProduce(leader int32, topic, value string) {
 	testbed.Eventually(s.t, topic+" takes a record", func() bool { return s.Produce(leader, topic, value) == nil })
 }
 
+// awaitReady probes the disks of a broker, none of which is frozen, until its readiness has a text.
 func (s *sickCluster) awaitReady(id int32, problem string) {
 	s.t.Helper()
 	testbed.Eventually(s.t, "the readiness is "+problem, func() bool {
+		testbed.ProbeDisks(s.t, s.Cluster.Broker(id))
 		return strings.Contains(fmt.Sprint(s.Cluster.Broker(id).CheckReady()), problem)
 	})
+}
+
+// awaitHung waits until an operation is blocked, and lets time pass until a frozen directory is hung.
+func (s *sickCluster) awaitHung(id int32, name string) {
+	s.t.Helper()
+	testbed.Eventually(s.t, "an operation waits for the disk", func() bool { return s.disk.blocked.Load() > 0 })
+	testbed.HangDisk(s.t, s.Cluster.Broker(id), s.path(id, name))
+	if err := s.Cluster.Broker(id).CheckReady(); !strings.Contains(fmt.Sprint(err), "is hung") {
+		s.t.Fatalf("the readiness of a broker with a hung disk is %v", err)
+	}
 }
 
 // A write that holds the lock of a partition hangs in one directory of the active controller.
@@ -150,7 +162,7 @@ func TestHungDirectoryStepsBack(t *testing.T) {
 	stuck := make(chan error, 1)
 	go func() { stuck <- testbed.NewClusterClient(t, s.Cluster).Produce(1, "stuck", "never acknowledged") }()
 
-	s.awaitReady(1, "is hung")
+	s.awaitHung(1, "b")
 	if err := <-stuck; err == nil {
 		t.Error("a write to the hung disk was acknowledged")
 	}
@@ -198,7 +210,10 @@ func TestHungSyncFailsWaitingRequests(t *testing.T) {
 	s.Create(t, "t", 2, 3, 1)
 	s.mustProduce(2, "t", "before")
 	s.disk.freeze(t, s.path(2, ""), true)
-	if err := s.Produce(2, "t", "waits"); !errors.Is(err, protocol.NotLeaderOrFollower) {
+	waiting := make(chan error, 1)
+	go func() { waiting <- testbed.NewClusterClient(t, s.Cluster).Produce(2, "t", "waits") }()
+	s.awaitHung(2, "a")
+	if err := <-waiting; !errors.Is(err, protocol.NotLeaderOrFollower) {
 		t.Errorf("the waiting request got %v", err)
 	}
 	s.reach("t", 3, 1, 3)
@@ -225,9 +240,25 @@ func TestFullDiskStepsBack(t *testing.T) {
 	s.reach("followed", 3, 1, 2, 3)
 }
 
+// Whatever the timeout, only the test lets time pass for a disk.
+func TestDisksAreProbedOnlyByTheTest(t *testing.T) {
+	t.Parallel()
+	s := startSickCluster(t, "disk.hang.timeout.ms=100")
+	s.Create(t, "t", 1, 2, 3)
+	probed := func() []string {
+		files, _ := filepath.Glob(filepath.Join(s.dir, "*", "*", ".weir_probe")) // the pattern is valid
+		return files
+	}
+	s.mustProduce(1, "t", "value")
+	testbed.ProbeDisks(t, s.Cluster.Broker(2))
+	if got, want := probed(), []string{s.path(2, "a/.weir_probe"), s.path(2, "b/.weir_probe")}; !slices.Equal(got, want) {
+		t.Errorf("the probes have written %v, want %v", got, want)
+	}
+}
+
 func TestSlowSyncOnFollowerDelaysNoOtherTopic(t *testing.T) {
 	t.Parallel()
-	s := startSickCluster(t, "log.flush.interval.messages=1", "disk.hang.timeout.ms=3600000")
+	s := startSickCluster(t, "log.flush.interval.messages=1")
 	for _, topic := range []string{"slow", "between", "other"} { // the first and last share a fetcher
 		s.Create(t, topic, 1, 2, 3)
 		s.mustProduce(1, topic, "before")

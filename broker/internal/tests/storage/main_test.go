@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"weir/wal/vfs/vfstest"
+	"weir/broker/internal/testbed"
 )
 
-func TestMain(m *testing.M) { os.Exit(vfstest.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(testbed.Main(m)) }

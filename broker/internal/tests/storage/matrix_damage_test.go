@@ -32,7 +32,7 @@ var fileKinds = []struct {
 	{regexp.MustCompile(`^\.lock$`), "lock", noErrors},
 	{regexp.MustCompile(`^\.weir_running$`), "weir_running", noErrors},
 	{regexp.MustCompile(`^\.weir_history$`), "weir_history", noErrors},
-	{regexp.MustCompile(`^\.weir_probe$`), "weir_probe", noErrors}, // only if the node was idle for a while
+	{regexp.MustCompile(`^\.weir_probe$`), "weir_probe", noErrors}, // of a killed node of a cluster
 	{regexp.MustCompile(`^\.kafka_cleanshutdown$`), "kafka_cleanshutdown", noErrors},
 	{regexp.MustCompile(`^meta\.properties$`), "meta.properties", mayNotStart},
 	{regexp.MustCompile(`^wal-checkpoint$`), "wal-checkpoint", noErrors},

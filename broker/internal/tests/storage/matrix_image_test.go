@@ -314,14 +314,19 @@ func (w imageWriter) stopAll(isLast bool) {
 	}
 }
 
-// copyIdle returns the files of a running node once it has finished its background work.
+// copyIdle returns the files of a running node once it has finished its background work. In a
+// cluster, they include the probe's file.
 func (w imageWriter) copyIdle(id int32) (tree fileTree) {
+	testbed.ProbeDisks(w.t, w.brokers[id])
 	testwait.Condition(w.t, fmt.Sprintf("node %d is idle", id), func() bool {
 		previous := tree
 		var err error
 		tree, err = readFileTree(w.dir(id))
 		return err == nil && tree.equal(previous) && w.partition(mainTopic) != nil && w.isCheckpointed(tree)
 	})
+	if _, isProbed := tree[".weir_probe"]; isProbed != (len(w.nodes()) > 1) {
+		w.t.Fatalf("node %d of %d has a probe file: %v", id, len(w.nodes()), isProbed)
+	}
 	return tree
 }
 

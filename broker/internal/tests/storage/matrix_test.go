@@ -148,6 +148,8 @@ func (cell *matrixCell) run(t *testing.T) {
 	r.must(errors.Join(errs[:]...))
 	if rejection != nil {
 		r.checkRejection(rejection)
+	} else {
+		testbed.ProbeDisks(t, r.brokers[cell.node])
 	}
 	r.checkClients()
 	r.stop(r.nodes()...)

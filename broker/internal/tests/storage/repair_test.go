@@ -255,7 +255,7 @@ func TestRepairOnHungDisk(t *testing.T) {
 	testbed.AskBroker[*kmsg.DescribeLogDirsResponse](t, s.Cluster.Broker(3), q)
 	testbed.Eventually(t, "the repair waits for the disk", func() bool { return s.disk.blocked.Load() > 0 })
 	thaw := s.disk.freeze(t, s.path(3, "b"), false)
-	s.awaitReady(3, "is hung")
+	s.awaitHung(3, "b")
 	testdamage.Value(t, s.path(3, "a"), "value of healthy")
 	testbed.Eventually(t, "the scrub repairs one directory, and reports the other", func() bool {
 		r := b.scrub(3)
@@ -264,7 +264,7 @@ func TestRepairOnHungDisk(t *testing.T) {
 
 	thaw()
 	thawRepair()
-	s.awaitReady(3, "<nil>") // first, because continuous scraping delays the probes that end the hang
+	s.awaitReady(3, "<nil>")
 	testbed.Eventually(t, "no damage remains", func() bool { return testbed.Scrape(t, s.Cluster.Broker(3))["weir_damaged_replicas"] == 0 })
 	s.reach("stuck", 1, 1, 2, 3)
 }
