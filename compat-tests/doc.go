@@ -7,6 +7,7 @@
 //
 // The packages below it need more: tools needs kcat, Java and disk space for big files, image needs
 // a Docker daemon, and differential sends the same requests to Apache Kafka and to this broker.
+// internal/clients has the table of stock clients in all languages, with their default configs.
 //
 // All tests also run against Apache Kafka, and a test that fails there is wrong.
 // WEIR_COMPAT_KAFKA=4.4.0 starts that version for each test; WEIR_COMPAT_BROKER=host:port uses a
