@@ -14,9 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	compat "weir-compat"
+	"weir-compat/internal/packages"
 )
-
-const confluentKafka = "confluent-kafka==2.16.2" // contains librdkafka
 
 var programs = filepath.Join("..", "java", "programs.sh")
 
@@ -38,13 +37,8 @@ func check(t *testing.T, err error) {
 
 // clients starts a client of each library.
 func clients(t *testing.T, seeds string) map[string]client {
-	dir := t.TempDir()
-	pip := exec.Command("python3", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target", dir, confluentKafka)
-	if out, err := pip.CombinedOutput(); err != nil {
-		t.Fatalf("%s: %v\n%s", pip, err, out)
-	}
 	python := exec.Command("python3", "testdata/mistakes.py", seeds)
-	python.Env = append(os.Environ(), "PYTHONPATH="+dir)
+	python.Env = append(os.Environ(), "PYTHONPATH="+packages.Pip(t, packages.ConfluentKafka))
 	return map[string]client{
 		"java":       program(t, java(programs, "Mistakes", seeds)),
 		"librdkafka": program(t, python),

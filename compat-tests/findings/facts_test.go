@@ -14,9 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	compat "weir-compat"
+	"weir-compat/internal/packages"
 )
-
-const kafkaJS, aiokafka = "kafkajs@2.2.4", "aiokafka==0.15.0"
 
 func weir(t *testing.T, args ...string) ([]byte, error) {
 	binary, err := compat.Binary()
@@ -43,15 +42,7 @@ func awaitOutput(t *testing.T, pattern string, args ...string) string {
 // Each fact appears with default configs, with the advice for a library that has its own client id.
 // The logged times include the start of the client's process and the group's first rebalance.
 func TestFacts(t *testing.T) {
-	dir := t.TempDir()
-	for _, command := range [][]string{
-		{"npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", dir, kafkaJS},
-		{"python3", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target", dir, confluentKafka, aiokafka},
-	} {
-		if out, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", command, err, out)
-		}
-	}
+	python, node := packages.Pip(t, packages.ConfluentKafka, packages.AIOKafka), packages.NPM(t, packages.KafkaJS)
 	for library, earliest := range map[string]string{
 		"librdkafka": `auto\.offset\.reset`, "librdkafka-848": `auto\.offset\.reset`,
 		"kafkajs": "fromBeginning", "aiokafka": "auto_offset_reset",
@@ -64,7 +55,7 @@ func TestFacts(t *testing.T) {
 				if library == "kafkajs" {
 					cmd = exec.Command("node", "testdata/facts.js", seeds, group, topic, mode)
 				}
-				cmd.Env = append(os.Environ(), "PYTHONPATH="+dir, "NODE_PATH="+filepath.Join(dir, "node_modules"))
+				cmd.Env = append(os.Environ(), "PYTHONPATH="+python, "NODE_PATH="+node)
 				begin(t, cmd)
 				return cmd
 			}

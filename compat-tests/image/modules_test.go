@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	compat "weir-compat"
+	"weir-compat/internal/packages"
 )
 
 // The tests in this file start the image with the Kafka modules of the container libraries, which
@@ -23,9 +24,7 @@ import (
 
 const (
 	nodeModule   = "@testcontainers/kafka@11.8.1" // later versions need Node.js 22
-	nodeClient   = "kafkajs@2.2.4"
 	pythonModule = "testcontainers==4.15.0"
-	pythonClient = "kafka-python==2.3.3"
 )
 
 func TestGoModule(t *testing.T) {
@@ -71,15 +70,14 @@ func TestJavaModules(t *testing.T) {
 func TestNodeModule(t *testing.T) {
 	name, dir := image(t), t.TempDir()
 	program := filepath.Join(dir, "module.mjs") // Node.js looks for packages beside the program
-	command(t, "npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", dir, nodeModule, nodeClient)
+	command(t, "npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", dir, nodeModule, packages.KafkaJS)
 	command(t, "cp", filepath.Join("testdata", "module.mjs"), program)
 	roundTrip(t, "node", program, name)
 }
 
 func TestPythonModule(t *testing.T) {
-	name, dir := image(t), t.TempDir()
-	command(t, "python3", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target", dir, pythonModule, pythonClient)
-	t.Setenv("PYTHONPATH", dir)
+	name := image(t)
+	t.Setenv("PYTHONPATH", packages.Pip(t, pythonModule, packages.KafkaPython2))
 	if os.Getenv("TESTCONTAINERS_HOST_OVERRIDE") != "" {
 		t.Setenv("TESTCONTAINERS_CONNECTION_MODE", "docker_host") // else /.dockerenv counts more
 	}

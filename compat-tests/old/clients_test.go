@@ -1,11 +1,15 @@
 package old
 
-import "github.com/IBM/sarama"
+import (
+	"github.com/IBM/sarama"
+
+	"weir-compat/internal/packages"
+)
 
 // The libraries for Node.js and Python. Python's needs the others for snappy and lz4.
 var (
 	nodePackages   = []string{"kafka-node@5.0.0", "no-kafka@3.4.3"}
-	pythonPackages = []string{"kafka-python==2.3.3", "pykafka==2.8.0", "python-snappy==0.7.3", "lz4",
+	pythonPackages = []string{packages.KafkaPython2, "pykafka==2.8.0", "python-snappy==0.7.3", "lz4",
 		"xxhash"}
 )
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	compat "weir-compat"
+	"weir-compat/internal/packages"
 )
 
 // patience is how long a program may take, also on a busy machine.
@@ -63,29 +64,8 @@ func java(release string) program {
 	return program{[]string{script, release, "Produce"}, []string{script, release, consumer}}
 }
 
-// installForPython installs the libraries for Python.
-func installForPython(t *testing.T) {
-	dir := t.TempDir()
-	pip := []string{"python3", "-m", "pip", "install", "--quiet", "--disable-pip-version-check",
-		"--target", dir}
-	if _, err := runProgram("", pip, pythonPackages...); err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv("PYTHONPATH", dir)
-}
-
-// installForNode installs the libraries for Node.js. Only the time limit of the test applies,
-// because npm compiles snappy, which takes minutes on a busy machine.
-func installForNode(t *testing.T) {
-	dir := t.TempDir()
-	args := []string{"install", "--no-audit", "--no-fund", "--prefix", dir}
-	npm := exec.CommandContext(t.Context(), "npm", append(args, nodePackages...)...)
-	npm.SysProcAttr = compat.DieWithParent()
-	if out, err := npm.CombinedOutput(); err != nil {
-		t.Fatalf("npm install: %v\n%s", err, out)
-	}
-	t.Setenv("NODE_PATH", filepath.Join(dir, "node_modules"))
-}
+func installForPython(t *testing.T) { t.Setenv("PYTHONPATH", packages.Pip(t, pythonPackages...)) }
+func installForNode(t *testing.T)   { t.Setenv("NODE_PATH", packages.NPM(t, nodePackages...)) }
 
 // node returns a program for Node.js.
 func node(file string) program {

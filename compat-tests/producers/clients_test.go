@@ -17,11 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	compat "weir-compat"
-)
-
-const (
-	confluentKafka = "confluent-kafka==2.16.2" // contains librdkafka
-	kafkaJS        = "kafkajs@2.2.4"
+	"weir-compat/internal/packages"
 )
 
 // send writes records and waits for their acknowledgements. A transactional producer commits them.
@@ -33,16 +29,8 @@ type library func(t *testing.T, addr, topic, id string) send
 
 // libraries installs the clients that are not written in Go, and returns all by name.
 func libraries(t *testing.T) map[string]library {
-	dir := t.TempDir()
-	for _, command := range [][]string{
-		{"npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", dir, kafkaJS},
-		{"python3", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target", dir, confluentKafka},
-	} {
-		if out, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", command, err, out)
-		}
-	}
-	env := append(os.Environ(), "PYTHONPATH="+dir, "NODE_PATH="+filepath.Join(dir, "node_modules"),
+	env := append(os.Environ(), "PYTHONPATH="+packages.Pip(t, packages.ConfluentKafka),
+		"NODE_PATH="+packages.NPM(t, packages.KafkaJS),
 		"JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1", "KAFKAJS_NO_PARTITIONER_WARNING=1")
 	return map[string]library{
 		"franz-go":     franz(kversion.Stable()),

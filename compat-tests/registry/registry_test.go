@@ -18,15 +18,15 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	compat "weir-compat"
+	"weir-compat/internal/packages"
 )
 
 func TestMain(m *testing.M) { compat.Main(m) }
 
 // The versions of the clients.
 const (
-	pythonClient = "confluent-kafka[avro,protobuf,json]==2.16.2"
+	pythonClient = "confluent-kafka[avro,protobuf,json]==" + packages.ConfluentKafkaVersion
 	nodeSchemas  = "@confluentinc/schemaregistry@1.10.1"
-	nodeKafka    = "kafkajs@2.2.4"
 )
 
 var formats = []string{"avro", "json", "protobuf"}
@@ -143,9 +143,7 @@ func run(t *testing.T, program string, args ...string) {
 }
 
 func TestPython(t *testing.T) {
-	dir := t.TempDir()
-	run(t, "python3", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target", dir, pythonClient)
-	t.Setenv("PYTHONPATH", dir)
+	t.Setenv("PYTHONPATH", packages.Pip(t, pythonClient))
 	eachRegistry(t, "python", func(t *testing.T, c cluster) {
 		c.checkOutput(t, `python-avro read {'id': 1, 'note': 'none'}
 python-avro read {'id': 2, 'note': 'café'}
@@ -168,7 +166,7 @@ python-protobuf text TEXT
 
 func TestJavaScript(t *testing.T) {
 	dir := t.TempDir()
-	run(t, "npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", dir, nodeSchemas, nodeKafka)
+	run(t, "npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", dir, nodeSchemas, packages.KafkaJS)
 	source, err := os.ReadFile(filepath.Join("testdata", "serializers.mjs"))
 	if err != nil {
 		t.Fatal(err)

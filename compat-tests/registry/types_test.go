@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	compat "weir-compat"
+	"weir-compat/internal/packages"
 )
 
 // A typedValue is a field's type, its readable form, and what each deserializer must read.
@@ -172,9 +173,7 @@ func startOpen(t *testing.T) cluster {
 }
 
 func TestTypesInPython(t *testing.T) {
-	dir := t.TempDir()
-	run(t, "python3", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target", dir, pythonClient)
-	t.Setenv("PYTHONPATH", dir)
+	t.Setenv("PYTHONPATH", packages.Pip(t, pythonClient))
 	t.Setenv("PYTHONUTF8", "1")
 	checkTypes(t, startOpen(t), func(v typedValue) string { return v.python }, "python3", filepath.Join("testdata", "read_types.py"))
 }

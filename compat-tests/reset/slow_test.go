@@ -17,26 +17,19 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	compat "weir-compat"
+	"weir-compat/internal/packages"
 )
 
 // application starts a consumer that prints each record to out, and only then is done with it.
 type application func(t *testing.T, address, reset string, out *os.File)
 
 func applications(t *testing.T) map[string]application {
-	dir := t.TempDir()
-	for _, command := range [][]string{
-		{"npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", dir, "kafkajs@2.2.4"},
-		{"python3", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target", dir,
-			"confluent-kafka==2.16.2", "kafka-python==2.3.3", "aiokafka==0.15.0"},
-	} {
-		if out, err := exec.Command(command[0], command[1:]...).CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", command, err, out)
-		}
-	}
+	python := packages.Pip(t, packages.ConfluentKafka, packages.KafkaPython2, packages.AIOKafka)
+	node := packages.NPM(t, packages.KafkaJS)
 	program := func(name string, args ...string) application {
 		return func(t *testing.T, address, reset string, out *os.File) {
 			cmd, log := exec.Command(name, slices.Concat(args, []string{address, reset})...), &bytes.Buffer{}
-			cmd.Env = append(os.Environ(), "PYTHONPATH="+dir, "NODE_PATH="+filepath.Join(dir, "node_modules"))
+			cmd.Env = append(os.Environ(), "PYTHONPATH="+python, "NODE_PATH="+node)
 			cmd.Stdout, cmd.Stderr = out, log
 			t.Cleanup(func() {
 				if t.Failed() {

@@ -10,17 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/IBM/sarama"
 	"github.com/segmentio/kafka-go"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	compat "weir-compat"
-)
-
-// Packages of the clients for other languages.
-const (
-	kafkaJS     = "kafkajs@2.2.4"
-	kafkaPython = "kafka-python==2.3.3"
+	"weir-compat/internal/clients"
+	"weir-compat/internal/packages"
 )
 
 // Every client reads all records of a compacted topic. Compaction leaves batches without records in
@@ -38,15 +33,8 @@ func TestCompactedTopic(t *testing.T) {
 		read func(t *testing.T) string
 	}
 	readers := []reader{
-		{"sarama", func(t *testing.T) string { return readSarama(t, b, topic, last) }},
-		{"kcat", func(t *testing.T) string {
+		{"kcat to the end", func(t *testing.T) string {
 			return kcat(t, b, nil, "-C", "-t", topic, "-p", "0", "-o", "beginning", "-e", "-q", "-f", "%o %k\n")
-		}},
-		{"Java", func(t *testing.T) string {
-			out := tool(t, b, nil, "org.apache.kafka.tools.consumer.ConsoleConsumer", "--topic", topic, "--from-beginning",
-				"--max-messages", fmt.Sprint(records), "--timeout-ms", "60000", "--formatter-property", "print.offset=true",
-				"--formatter-property", "print.key=true", "--formatter-property", "print.value=false", "--formatter-property", "key.separator= ")
-			return strings.ReplaceAll(out, "Offset:", "")
 		}},
 	}
 	for _, maxBytes := range []int{10e6, 500e3} {
@@ -77,6 +65,15 @@ func TestCompactedTopic(t *testing.T) {
 			}
 		})
 	}
+	clients.Each(t, func(t *testing.T, c clients.Client) {
+		var got strings.Builder
+		for _, r := range c.Consume(t, clients.Target{Bootstrap: b.Addr}, "group-"+c.Name, topic, records) {
+			fmt.Fprintf(&got, "%d %s\n", r.Offset, r.Key)
+		}
+		if got.String() != want {
+			t.Errorf("read these records:\n%s\nwant:\n%s", &got, want)
+		}
+	})
 }
 
 // fillCompacted writes the same keys several times to a topic with one partition. It returns the
@@ -159,20 +156,10 @@ func awaitCompacted(t *testing.T, b *compat.Broker, topic string, last int64, re
 	return ""
 }
 
-// install installs the clients for Node.js and Python into temporary folders, and returns these.
+// install installs the clients for Node.js and Python, and returns NODE_PATH and PYTHONPATH.
 func install(t *testing.T) (node, python string) {
 	t.Helper()
-	dir := t.TempDir()
-	python = filepath.Join(dir, "python")
-	for _, command := range [][]string{
-		{"npm", "install", "--silent", "--no-audit", "--no-fund", "--prefix", dir, kafkaJS},
-		{"python3", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target", python, kafkaPython},
-	} {
-		if r := run(t, nil, command[0], command[1:]...); r.code != 0 {
-			t.Fatalf("%s: exit code %d\n%s%s", strings.Join(command, " "), r.code, r.stdout, r.stderr)
-		}
-	}
-	return filepath.Join(dir, "node_modules"), python
+	return packages.NPM(t, packages.KafkaJS), packages.Pip(t, packages.KafkaPython2)
 }
 
 func readKafkaGo(t *testing.T, b *compat.Broker, topic string, last int64, maxBytes int) string {
@@ -189,32 +176,6 @@ func readKafkaGo(t *testing.T, b *compat.Broker, topic string, last int64, maxBy
 		}
 		at = m.Offset
 		fmt.Fprintf(&out, "%d %s\n", m.Offset, m.Key)
-	}
-	return out.String()
-}
-
-func readSarama(t *testing.T, b *compat.Broker, topic string, last int64) string {
-	c, err := sarama.NewConsumer([]string{b.Addr}, sarama.NewConfig())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	p, err := c.ConsumePartition(topic, 0, sarama.OffsetOldest)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer p.Close()
-	timeout := time.After(time.Minute)
-	var out strings.Builder
-	for at := int64(-1); at < last; {
-		select {
-		case m := <-p.Messages():
-			at = m.Offset
-			fmt.Fprintf(&out, "%d %s\n", m.Offset, m.Key)
-		case <-timeout:
-			t.Errorf("no record after offset %d within a minute", at)
-			return out.String()
-		}
 	}
 	return out.String()
 }
