@@ -83,6 +83,10 @@ class _KafkaPython:
             result.get()
 
     def poll(self) -> Iterator[Record]:
+        # If a poll times out while the leader rejoins for new metadata, version 3.0 never completes
+        # the join. The README's iterator has no timeout, but would keep the driver from committing.
+        if self.client._coordinator.rejoining:
+            self.client._coordinator.request_rejoin()
         for records in self.client.poll(timeout_ms=100).values():
             yield from ((r.partition, r.offset, r.key, r.value) for r in records)
 
