@@ -78,7 +78,7 @@ func createTopic(t *testing.T, client *kgo.Client) string {
 	ctx, admin, topic := compat.WaitContext(t), kadm.NewClient(client), compat.TopicName(t)
 	_, err := admin.CreateTopic(ctx, partitions, 3, nil, topic)
 	check(t, err)
-	compat.AwaitTopics(t, client, topic)
+	compat.AwaitMetadata(t, client)
 	// Kafka opens the logs later, and would silently drop what is sent with acks=0 until then.
 	for ; ; time.Sleep(10 * time.Millisecond) {
 		ends, err := admin.ListEndOffsets(ctx, topic)
