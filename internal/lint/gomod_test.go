@@ -30,7 +30,8 @@ func modules(gomod string) []module {
 // direct returns the modules that the root module itself imports, also in tests.
 func direct(t *tree) []string {
 	found := map[string]bool{}
-	for _, m := range modules(string(t.texts["go.mod"])) {
+	required := modules(string(t.texts["go.mod"]))
+	for _, m := range required {
 		if !m.indirect {
 			found[m.path] = true
 		}
@@ -41,7 +42,7 @@ func direct(t *tree) []string {
 		}
 		for p := range f.imports() {
 			best := ""
-			for _, m := range modules(string(t.texts["go.mod"])) {
+			for _, m := range required {
 				if (p == m.path || strings.HasPrefix(p, m.path+"/")) && len(m.path) > len(best) {
 					best = m.path
 				}

@@ -4,26 +4,33 @@ import (
 	"bytes"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
+var homes = []string{"/work", "/farm", "/root", "/home", "/Users"}
+
 // words are patterns that no file may contain. They are split here so that this file does not
 // match.
 var words = []struct {
-	what *regexp.Regexp
-	why  string
+	hints []string // a match contains one of these, which are much faster to find
+	what  *regexp.Regexp
+	why   string
 }{
-	{regexp.MustCompile(`(^|[^A-Za-z0-9_.~})-])/(` + strings.Join([]string{"work", "farm", "root", "home", "Users"}, "|") + `)/[A-Za-z0-9_.]`), "this path exists only on one machine"},
-	{regexp.MustCompile(`<<<<` + `<<< |>>>>` + `>>> `), "this is an unresolved merge conflict"},
+	{homes, regexp.MustCompile(`(^|[^A-Za-z0-9_.~})-])(` + strings.Join(homes, "|") + `)/[A-Za-z0-9_.]`), "this path exists only on one machine"},
+	{[]string{"<<<<", ">>>>"}, regexp.MustCompile(`<<<<` + `<<< |>>>>` + `>>> `), "this is an unresolved merge conflict"},
 }
 
 // wordProblems checks all text files, including Go files.
 func wordProblems(t *tree) []string {
 	var out []string
 	look := func(p string, src []byte) {
-		for i, line := range bytes.Split(src, []byte("\n")) {
-			for _, w := range words {
+		for _, w := range words {
+			if !slices.ContainsFunc(w.hints, func(hint string) bool { return bytes.Contains(src, []byte(hint)) }) {
+				continue
+			}
+			for i, line := range bytes.Split(src, []byte("\n")) {
 				if m := w.what.Find(line); m != nil {
 					out = append(out, fmt.Sprintf("%s:%d: %q: %s", p, i+1, bytes.TrimSpace(m), w.why))
 				}
