@@ -4,7 +4,6 @@ version: "2"
 
 run:
   relative-path-mode: cfg
-  build-tags: [synctests]
 
 issues:
   max-issues-per-linter: 0

@@ -15,6 +15,11 @@ KILLS     ?= 20
 ROUNDS    ?= 1 16 1 16
 # The suites of make soak. The default is all of them, which SUITES=list prints.
 SUITES    ?=
+# make check compares with this commit. The default is where HEAD left origin/main, or else main.
+BASE      ?=
+# It runs new and changed tests this often, but starts no further round after this time.
+REPEAT      ?= 20
+REPEAT_TIME ?= 2m
 MODULES   := . compat-tests bench testing/go testing/go/test
 
 # Older versions share their cache between checkouts, and then report the files of another checkout.
@@ -37,12 +42,13 @@ UNRACED_FILES := grep -rlE --include='*_test.go' 'if .*RaceEnabled' .
 UNRACED    := $(UNRACED_FILES) | xargs awk '/^func /{split($$2, name, "(")} /if .*RaceEnabled/{print "^" name[1] "$$"}' | sort -u
 UNRACED_IN := $(UNRACED_FILES) | xargs dirname | sort -u
 
-.PHONY: help build install run test stress test-long test-race test-serial test-virtual test-clients test-differential test-faults soak compat bench image arm64 platforms dist fuzz vet lint alerts kubernetes clean
+.PHONY: help build install run check test stress test-long test-race test-serial test-virtual test-clients test-roundtrip test-differential test-faults soak compat bench image arm64 platforms dist fuzz gofmt golangci vet lint alerts kubernetes clean
 
 help:
 	@echo 'make build    bin/weir, a static binary'
 	@echo 'make install  install it to $(PREFIX)/bin'
 	@echo 'make run      build and run a broker on localhost:9092, data in ./data'
+	@echo 'make check    lint and test the packages that differ from main, or from BASE=commit; repeat changed tests'
 	@echo 'make test     all tests that need only Go, the long ones shortened'
 	@echo 'make stress   the same tests four times: shuffled, on busy CPUs, in an awkward environment'
 	@echo 'make test-long  the same tests in full, with the race detector (a C compiler)'
@@ -87,6 +93,9 @@ COMPAT_TEST = WEIR_BIN="$(CURDIR)/bin/weir" $(GO) test -C compat-tests -vet=off 
 ifeq ($(WEIR_SEED),random)
 export GOFLAGS += -count=1
 endif
+
+check: build
+	@GO='$(GO)' WEIR_BIN="$(CURDIR)/bin/weir" $(GO) run ./internal/check -base '$(BASE)' -rounds '$(REPEAT)' -time '$(REPEAT_TIME)'
 
 # Tests that take long do less if testing.Short() is true. Many tests wait for timers, so twice as
 # many packages run concurrently as there are CPUs, and in each of them four tests. make lint runs vet.
@@ -143,6 +152,10 @@ test-clients: build
 	$(COMPAT_TEST) -skip Kafka ./pipelined
 	cd bench && $(GO) test -vet=off .
 
+# With -short, the table of clients has four rows.
+test-roundtrip: build
+	$(COMPAT_TEST) -short -timeout 20m ./roundtrip
+
 test-differential: build
 	$(COMPAT_TEST) -timeout 20m ./differential
 
@@ -197,17 +210,28 @@ fuzz:
 	  done; \
 	done; exit $$status
 
-# gofmt also sees the files for other systems, which golangci-lint does not load. Code older than
-# a1cfec24 was written without errcheck and errorlint, so they check only later changes. For macOS,
-# vet shares what make platforms compiles without optimization.
-vet:
+# gofmt also sees the files for other systems, which golangci-lint does not load.
+gofmt:
 	@unformatted=$$(git ls-files -co --exclude-standard '*.go' | xargs gofmt -l); \
 	[ -z "$$unformatted" ] || { echo "not gofmt-ed: $$unformatted" >&2; exit 1; }
+
+# Lints the packages LINTED of MODULE. Code older than a1cfec24 was written without errcheck and
+# errorlint, so they check only later changes.
+golangci:
 	@git cat-file -e a1cfec24 || { echo 'make lint needs the history of the repository: run git fetch --unshallow' >&2; exit 1; }
-	@set -ex; for module in $(MODULES); do (cd $$module; \
-	  $(GOLANGCI) run; \
-	  $(GOLANGCI) run --enable-only errcheck,errorlint --new-from-rev a1cfec24; \
-	  GOOS=darwin $(GO) vet '-gcflags=all=-N -l -dwarf=false' ./...); done
+	@echo 'golangci-lint in $(MODULE)$(if $(TAGS), with the tag $(TAGS))'
+	@cd $(MODULE) && $(GOLANGCI) run $(TAGS:%=--build-tags %) $(LINTED) && \
+	  $(GOLANGCI) run $(TAGS:%=--build-tags %) --enable-only errcheck,errorlint --new-from-rev a1cfec24 $(LINTED)
+
+# Only the package that needs the tag gets it, so that lint and the tests compile the others once.
+# For macOS, vet shares what make platforms compiles without optimization.
+vet: gofmt
+	@packages=$$($(GO) list ./...) && $(MAKE) --no-print-directory golangci MODULE=. \
+	  LINTED="$$(echo "$$packages" | grep -vx weir/testing/internal/virtual | sed 's/^weir/./' | xargs)"
+	@$(MAKE) --no-print-directory golangci MODULE=. LINTED=./testing/internal/virtual TAGS=synctests
+	@set -e; for module in $(filter-out .,$(MODULES)); do $(MAKE) --no-print-directory golangci MODULE=$$module LINTED=./...; done
+	@set -ex; for module in $(MODULES); do \
+	  GOOS=darwin $(GO) vet -C $$module '-gcflags=all=-N -l -dwarf=false' ./...; done
 	GOOS=windows $(GO) vet '-gcflags=all=-N -l -dwarf=false' ./...
 
 lint: vet
