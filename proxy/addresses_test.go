@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/testenv"
 	"weir/protocol"
 	"weir/proxy/apis"
 	"weir/testing/testseed"
@@ -388,7 +389,7 @@ func TestLeaderHints(t *testing.T) {
 	f.run(t)
 	p, _ := start(t, Cluster{}, f.addr())
 	c := dial(t, p.Addr())
-	for i := range 120 {
+	for i := range testenv.Rounds(18, 120) {
 		records, hints := 1000, i%3 > 0
 		if i%2 == 0 {
 			records = 150_000

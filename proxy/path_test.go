@@ -18,6 +18,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/testenv"
 	"weir/protocol"
 	"weir/proxy/filter"
 	"weir/testing/testseed"
@@ -399,7 +400,7 @@ func TestNothingLeaks(t *testing.T) {
 		return runtime.NumGoroutine(), len(d)
 	}
 	g0, f0 := settled()
-	for range 5 {
+	for range testenv.Rounds(2, 5) {
 		round()
 	}
 	var g1, f1 int

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"weir/internal/balance"
+	"weir/internal/testenv"
 	"weir/testing/testseed"
 )
 
@@ -41,7 +42,7 @@ func run(t *testing.T, o Options) *World {
 // TestSeeds runs WEIR_SIM_SEEDS consecutive seeds, 200 by default, and those that have found bugs.
 // With WEIR_SIM_SEEDS=1, it runs only one seed and logs all events.
 func TestSeeds(t *testing.T) {
-	seeds := 200
+	seeds := testenv.Rounds(20, 200)
 	if n, err := strconv.Atoi(os.Getenv("WEIR_SIM_SEEDS")); err == nil {
 		seeds = n
 	}

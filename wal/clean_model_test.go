@@ -286,10 +286,7 @@ func TestCompactionModel(t *testing.T) {
 		x := &tableBed{table: &table{clock: newTestClock()}, t: t, rnd: rnd, opts: o, path: t.TempDir()}
 		x.files = []int64{3000, 30000}[rnd.IntN(2)]
 		x.open()
-		steps := 400
-		if testing.Short() {
-			steps = 150
-		}
+		steps := rounds(60, 400)
 		var last []string
 		defer func() {
 			if t.Failed() {

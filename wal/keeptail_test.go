@@ -36,8 +36,9 @@ func cutOffsets(t *testing.T, path string) (offsets []int64) {
 // between segments and in the last segment.
 func TestSetAsideFrom(t *testing.T) {
 	x := newSample(t, stopCleanly)
-	for _, offset := range []int64{0, 7, 30, 87} {
-		for n, killed := 1, true; killed; n++ {
+	stride := rounds(11, 1)
+	for i, offset := range []int64{0, 7, 30, 87} {
+		for n, killed := 1+i%stride, true; killed; n += stride {
 			path, f := copyTree(t, x.path), vfs.NewFault(vfs.Unsynced, "")
 			d := open(t, path, Options{FS: f})
 			l := logOf(t, d, "t-0")

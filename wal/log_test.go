@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"weir/internal/testenv"
 	"weir/protocol/record"
 	"weir/wal/vfs"
 )
@@ -156,14 +157,7 @@ func readBelow(t testing.TB, l *Log, end int64, step int) []byte {
 	return out
 }
 
-// rounds returns how often a test repeats a step: short times with -short, and otherwise full
-// times.
-func rounds(short, full int) int {
-	if testing.Short() {
-		return short
-	}
-	return full
-}
+var rounds = testenv.Rounds
 
 // long leaves a test that tries everything, or writes a lot, to make test-long.
 func long(t *testing.T) {

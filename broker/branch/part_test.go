@@ -19,6 +19,7 @@ import (
 	. "weir/broker/branch"
 	"weir/broker/brokertest"
 	"weir/broker/remotelog"
+	"weir/internal/testenv"
 	"weir/internal/testwait"
 	"weir/protocol"
 	"weir/protocol/record"
@@ -326,7 +327,8 @@ func TestTransactions(t *testing.T) {
 	for i := range producers {
 		producers[i] = newKafkaClient(t, b.source.Addr(), kgo.TransactionalID(fmt.Sprint("x", i)))
 	}
-	for step := range 600 {
+	steps := testenv.Rounds(100, 600)
+	for step := range steps {
 		i := r.IntN(len(producers))
 		if !open[i] {
 			if err := producers[i].BeginTransaction(); err != nil {
@@ -339,7 +341,7 @@ func TestTransactions(t *testing.T) {
 		if err := producers[i].ProduceSync(t.Context(), record).FirstErr(); err != nil {
 			t.Fatal(err)
 		}
-		if r.IntN(8) == 0 || step >= 590 {
+		if r.IntN(8) == 0 || step >= steps-10 {
 			if err := producers[i].EndTransaction(t.Context(), kgo.TransactionEndTry(r.IntN(2) == 0)); err != nil {
 				t.Fatal(err)
 			}

@@ -17,6 +17,7 @@ import (
 	. "weir/broker/branch"
 	"weir/broker/brokertest"
 	"weir/broker/source"
+	"weir/internal/testenv"
 	"weir/internal/testport"
 	"weir/internal/testwait"
 	"weir/protocol"
@@ -283,7 +284,7 @@ func TestNewLeaders(t *testing.T) {
 	}
 	defer branch.Close()
 	p := branch.Part("t", 0)
-	for range 3 {
+	for range testenv.Rounds(1, 3) {
 		l, err := s.Leader(source.TopicPartition{Topic: "t"})
 		if err != nil {
 			t.Fatal(err)

@@ -10,16 +10,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker"
-)
-
-const (
-	tests = 50 // in the suite, on one broker
-	fresh = 5  // run again on a new broker each, for comparison
+	"weir/internal/testenv"
 )
 
 // A suite of tests that share names of topics and groups passes with one broker and a reset between
 // two tests, as it would with a broker for each. The log has the times of both.
 func TestSuite(t *testing.T) {
+	tests := testenv.Rounds(10, 50) // in the suite, on one broker
+	fresh := testenv.Rounds(1, 5)   // run again on a new broker each, for comparison
 	files := Fixtures(folder(t, "topics.jsonl", `{"topic":"orders","partitions":1}`, "records/orders.jsonl", `{"value":"given"}`))
 	b := Start(t, files)
 	began := time.Now()
@@ -29,7 +27,7 @@ func TestSuite(t *testing.T) {
 		}
 		inSuite(t, b, i)
 	}
-	reset := time.Since(began) / tests
+	reset := time.Since(began) / time.Duration(tests)
 	began = time.Now()
 	for i := range fresh {
 		b := Start(t, files)
@@ -38,7 +36,7 @@ func TestSuite(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	t.Logf("a test takes %v with a reset, and %v with a broker of its own", reset, time.Since(began)/fresh)
+	t.Logf("a test takes %v with a reset, and %v with a broker of its own", reset, time.Since(began)/time.Duration(fresh))
 }
 
 // inSuite is one test. It fails if it sees a topic, a record or a group of another one.

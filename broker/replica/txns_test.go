@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"weir/broker/partition"
+	"weir/internal/testenv"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/testing/testseed"
@@ -299,7 +300,7 @@ func (x *txnModel) restart(dir string) {
 func TestTransactionsRandom(t *testing.T) {
 	seed := testseed.Get(t)
 	rnd := rand.New(rand.NewPCG(seed, 1))
-	for range 4 {
+	for range testenv.Rounds(1, 4) {
 		dir := t.TempDir()
 		b := newWALBed(t, dir)
 		id := partition.ID{Topic: b.topic("t", one, 0)}

@@ -21,6 +21,7 @@ import (
 	"weir/broker/brokertest"
 	"weir/console"
 	"weir/internal/httproute"
+	"weir/internal/testenv"
 	"weir/internal/testwait"
 	"weir/protocol"
 	"weir/registry"
@@ -104,11 +105,15 @@ func TestAccess(t *testing.T) {
 			t.Errorf("%s has a row, but is not registered", r)
 		}
 	}
-	for name, d := range map[string]demands{"SASL": {password: true}, "mutual TLS": {certificate: true}, "both": {true, true}} {
-		t.Run(name, func(t *testing.T) {
+	kinds := []struct {
+		name string
+		demands
+	}{{"SASL", demands{password: true}}, {"mutual TLS", demands{certificate: true}}, {"both", demands{true, true}}}
+	for i, kind := range kinds {
+		t.Run(kind.name, func(t *testing.T) {
 			t.Parallel()
-			f := newAccessFixture(t, d, len(rows), proxyURL)
-			f.checkOthers(rows)
+			f := newAccessFixture(t, kind.demands, len(rows), proxyURL)
+			f.checkOthers(shareOf(rows, i, testenv.Rounds(len(kinds), 1)))
 			// Broker 2 joins late, because a row might read from it before it has the previous row's change.
 			var late []accessRow
 			for _, r := range rows {
@@ -124,6 +129,19 @@ func TestAccess(t *testing.T) {
 			}
 		})
 	}
+}
+
+// shareOf deals the rows to n fixtures, and returns those of fixture i. Every fixture also gets the
+// first row of each service and rule.
+func shareOf(rows []accessRow, i, n int) (share []accessRow) {
+	seen := map[[2]string]bool{}
+	for k, r := range rows {
+		if kind := [2]string{r.service, r.rule}; !seen[kind] || k%n == i%n {
+			seen[kind] = true
+			share = append(share, r)
+		}
+	}
+	return share
 }
 
 // checkOthers tries the rows as everybody but the super user, and checks that nothing changes.

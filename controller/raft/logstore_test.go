@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"weir/internal/testenv"
 	"weir/testing/testseed"
 )
 
@@ -84,7 +85,7 @@ func TestLogStoreAgainstMap(t *testing.T) {
 	s := testLog(t, dir)
 	want := map[uint64]*raft.Log{}
 	first, last := uint64(1), uint64(0)
-	for step := range 150 {
+	for step := range testenv.Rounds(50, 150) {
 		switch k := r.IntN(10); {
 		case k < 6:
 			var logs []*raft.Log
@@ -223,7 +224,7 @@ func TestTornTail(t *testing.T) {
 	after, _ := os.ReadFile(path)
 	s.close()
 	torn := map[string][]byte{}
-	for n := len(before); n < len(after); n++ {
+	for n := len(before); n < len(after); n += testenv.Rounds(7, 1) {
 		torn[fmt.Sprint("cut at ", n)] = after[:n]
 		zeros := append(bytes.Clone(after[:n]), make([]byte, len(after)-n)...)
 		torn[fmt.Sprint("zeros from ", n)] = zeros

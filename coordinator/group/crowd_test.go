@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/coordinator"
+	"weir/internal/testenv"
 	"weir/internal/testheap"
 	"weir/protocol"
 )
@@ -94,7 +95,7 @@ func joinStreams(m *Machine, id string) (coordinator.Effects, func(any) (int16, 
 // TestManyProtocols lets a member join a classic group with very many protocols, each named twice.
 // If the group compared them with each other, the test would take minutes.
 func TestManyProtocols(t *testing.T) {
-	const n = 300_000
+	n := testenv.Rounds(30_000, 300_000)
 	m := &classicMember{}
 	for i := range 2 * n {
 		m.protocols = append(m.protocols, classicProtocol{name: fmt.Sprint("protocol-", i%n)})

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"testing"
 
+	"weir/internal/testenv"
 	"weir/testing/testseed"
 )
 
@@ -157,7 +158,7 @@ func freesSpace(c Cluster, moves []Move) bool {
 // A plan ends, respects the restrictions, never gives up a higher goal for a lower one, and leaves
 // nothing for the next plan.
 func TestProperties(t *testing.T) {
-	for seed := range testseed.Range(t, 1500) {
+	for seed := range testseed.Range(t, testenv.Rounds(150, 1500)) {
 		c := anyCluster(rand.New(rand.NewPCG(seed, 0)))
 		var previous []float64
 		for goals := Drain; goals <= All; goals++ {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"testing"
 
+	"weir/internal/testenv"
 	"weir/testing/testseed"
 )
 
@@ -13,7 +14,7 @@ import (
 func TestAddingABrokerMovesItsShare(t *testing.T) {
 	const impossible = 3719547394
 	needChains := []uint64{3719508197, 3101227573, 6378, 65793, 84091}
-	for _, seed := range slices.AppendSeq(append(needChains, impossible), testseed.Range(t, 1000)) {
+	for _, seed := range slices.AppendSeq(append(needChains, impossible), testseed.Range(t, testenv.Rounds(100, 1000))) {
 		r := rand.New(rand.NewPCG(seed, 2))
 		n := 1 + r.IntN(12)
 		c := balanced(Cluster{Brokers: brokers(n, 1), Topics: someTopics(r, n)})

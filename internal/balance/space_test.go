@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"weir/internal/testenv"
 	"weir/testing/testseed"
 )
 
@@ -140,7 +141,7 @@ func runMoves(t *testing.T, seed uint64, c Cluster, moves []Move) {
 
 // Automatic plans keep the limits and come to rest. Then each replica in a bad directory is reported.
 func TestPropertiesWithDirectories(t *testing.T) {
-	for seed := range testseed.Range(t, 1500) {
+	for seed := range testseed.Range(t, testenv.Rounds(150, 1500)) {
 		r := rand.New(rand.NewPCG(seed, 6))
 		c := withDirs(r, anyCluster(r))
 		plan := Plan(c, All)

@@ -25,6 +25,7 @@ import (
 	"weir/broker"
 	"weir/config"
 	"weir/internal/memnet"
+	"weir/internal/testenv"
 	"weir/protocol/record"
 	"weir/testing/testseed"
 	"weir/wal/vfs"
@@ -75,7 +76,7 @@ func TestBrokerKeepsWhatItAcknowledged(t *testing.T) {
 	for seed := range testseed.Range(t, 2) {
 		withSingle(t, seed, func(_ *testing.T, s *single) {
 			rnd := rand.New(rand.NewPCG(seed, 1))
-			for range 30 {
+			for range testenv.Rounds(6, 30) {
 				s.liveAndCrash(rnd)
 			}
 		})
@@ -235,7 +236,7 @@ func (s *single) verify() {
 // A kill leaves names that only the page cache has. The next run must not build on them.
 func TestPowerLossAfterKilledFirstStart(t *testing.T) {
 	withSingle(t, testseed.Get(t), func(t *testing.T, s *single) {
-		for i, killed := 0, true; killed; i++ {
+		for i, killed := 0, true; killed; i += testenv.Rounds(9, 1) {
 			must(t, s.disk.Wipe())
 			clear(s.values)
 			s.disk.CrashAfter(1+i/2, false, func() {})
@@ -257,7 +258,7 @@ func TestTornTailStaysCut(t *testing.T) {
 	withSingle(t, testseed.Get(t), func(t *testing.T, s *single) {
 		must(t, s.start())
 		must(t, s.create("t", "delete"))
-		for i := range 12 {
+		for i := range testenv.Rounds(4, 12) {
 			must(t, s.produce("t", 0, "before"), s.broker.Close())
 			segments, err := filepath.Glob(s.disk.Dir() + "/data/t-0*/wal/*")
 			must(t, err)

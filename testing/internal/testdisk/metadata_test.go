@@ -12,6 +12,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/testenv"
 	"weir/testing/testseed"
 )
 
@@ -26,7 +27,7 @@ func TestMetadataWithSnapshots(t *testing.T) {
 		settings, _, err := config.Resolve()
 		must(t, err)
 		var acknowledged int64
-		for round := range 100 {
+		for round := range testenv.Rounds(15, 100) {
 			powerLoss := rnd.IntN(2) == 0
 			if round > 0 { // the first one makes the log long enough to be truncated
 				d.CrashAfter(1+rnd.IntN(70), powerLoss, func() {})
