@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
 	"sync"
 	"testing"
@@ -132,4 +133,27 @@ func TestAwaitMetadataWithoutQuorum(t *testing.T) {
 	must(t, testbed.Kill(c, 1), testbed.Kill(c, 2))
 	testwait.Condition(t, "node 3 is no controller", func() bool { return !testbed.NodeOf(c.Broker(3)).Raft().Serving() })
 	testwait.For(t, c.AwaitMetadata)
+}
+
+// Programs call Wait after a fault, also one that leaves the cluster without a controller.
+func TestWaitNeedsNoController(t *testing.T) {
+	t.Parallel()
+	links, cut := context.WithCancel(context.Background())
+	t.Cleanup(cut)
+	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+		if links.Err() != nil {
+			return nil, net.ErrClosed
+		}
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		if err == nil {
+			context.AfterFunc(links, func() { _ = conn.Close() })
+		}
+		return conn, err
+	}
+	c, _ := testbed.StartClusterOf(t, 3, broker.ClusterConfig{Config: broker.Config{Dial: dial}, Dir: t.TempDir()})
+	cut()
+	for id := int32(1); id <= 3; id++ {
+		testwait.Condition(t, "the controller resigns", func() bool { return !testbed.NodeOf(c.Broker(id)).Raft().Serving() })
+	}
+	testwait.For(t, c.Wait)
 }

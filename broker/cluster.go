@@ -167,7 +167,8 @@ func (c *Cluster) seeds() string {
 // Wait returns when every running broker knows that all of them are in service, and when as many as
 // possible are voters. The cluster can then continue without any one of them.
 //
-// Wait includes AwaitMetadata.
+// Every running broker then also has the metadata that any of them had when Wait was called. So
+// after a client has created a topic, Wait returns when all brokers know it.
 func (c *Cluster) Wait(ctx context.Context) error {
 	t := time.NewTicker(2 * time.Millisecond)
 	defer t.Stop()
@@ -184,12 +185,13 @@ func (c *Cluster) Wait(ctx context.Context) error {
 			}
 		}
 	}
-	return c.AwaitMetadata(ctx)
+	return node.AwaitApplied(ctx, c.running)
 }
 
 // AwaitMetadata returns when every live node serves requests from the metadata that the controller has
 // now, or from newer metadata. So after a client has created a topic, it returns when all brokers know it.
-// Stopped and fenced brokers are not live. If ctx ends first, the error names the nodes that lag.
+// Stopped and fenced brokers are not live. Unlike Wait, it waits for an election if most voters are
+// running. If ctx ends first, the error names the nodes that lag.
 func (c *Cluster) AwaitMetadata(ctx context.Context) error { return node.AwaitMetadata(ctx, c.running) }
 
 // running returns the brokers that have started, by node id.

@@ -14,6 +14,19 @@ func AwaitMetadata(ctx context.Context, nodes func() []*Node) error {
 	return barrier.Await(ctx, inProcess(nodes))
 }
 
+// AwaitApplied is AwaitMetadata for the newest metadata that one of the nodes has. It needs no controller,
+// so it also returns while the voters cannot reach each other.
+func AwaitApplied(ctx context.Context, nodes func() []*Node) error {
+	return barrier.Await(ctx, withoutElection{nodes})
+}
+
+type withoutElection struct{ inProcess }
+
+func (c withoutElection) Committed(context.Context) (int64, error) {
+	_, newest := c.running()
+	return newest.Offset, nil
+}
+
 // inProcess implements barrier.Cluster.
 type inProcess func() []*Node
 
