@@ -4,6 +4,7 @@ version: "2"
 
 run:
   relative-path-mode: cfg
+  allow-serial-runners: true # wait for a run in another checkout, instead of failing
 
 issues:
   max-issues-per-linter: 0

@@ -95,7 +95,8 @@ export GOFLAGS += -count=1
 endif
 
 check: build
-	@GO='$(GO)' WEIR_BIN="$(CURDIR)/bin/weir" $(GO) run ./internal/check -base '$(BASE)' -rounds '$(REPEAT)' -time '$(REPEAT_TIME)'
+	@GO='$(GO)' WEIR_BIN="$(CURDIR)/bin/weir" WEIR_BINARY="$(CURDIR)/bin/weir" \
+	  $(GO) run ./internal/check -base '$(BASE)' -rounds '$(REPEAT)' -time '$(REPEAT_TIME)'
 
 # Tests that take long do less if testing.Short() is true. Many tests wait for timers, so twice as
 # many packages run concurrently as there are CPUs, and in each of them four tests. make lint runs vet.

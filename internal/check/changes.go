@@ -19,7 +19,7 @@ const (
 )
 
 // languages are the directories of testing that testing/check lints and tests.
-var languages = []string{"java", "node", "python", "rust"}
+var languages = []string{"go", "java", "node", "python", "rust"}
 
 // changes is the difference between a commit and the working tree, including untracked files. All
 // paths have slashes, and are relative to the repository's root.
@@ -28,15 +28,17 @@ type changes struct {
 	files     map[string]bool // whether the base has the file; deleted files are included
 	packages  []goPackage
 	languages []string
-	importers int // unchanged packages whose tests depend on a changed one
+	importers []goPackage // unchanged packages whose tests depend on a changed one
+	outside   int         // changed files that belong to no package
 }
 
 type goPackage struct {
-	module, dir string
-	importPath  string
-	testFiles   []string // for this platform
-	imports     []string // direct, without those of the tests
-	testImports []string
+	module, dir            string
+	modulePath, importPath string
+	ignoredFiles           []string // for other platforms or tags
+	testFiles              []string // for this platform
+	imports                []string // direct, without those of the tests
+	testImports            []string
 }
 
 // pattern names the package for a go command that runs in its module.
@@ -128,14 +130,15 @@ func listPackages() ([]goPackage, error) {
 		}
 		module := path.Dir(file)
 		out, err := output(module, goProgram(), "list", "-e", "-tags="+virtualTag,
-			"-json=ImportPath,Module,Dir,TestGoFiles,XTestGoFiles,Imports,TestImports,XTestImports", "./...")
+			"-json=ImportPath,Module,Dir,IgnoredGoFiles,TestGoFiles,XTestGoFiles,Imports,TestImports,XTestImports", "./...")
 		if err != nil {
 			return nil, err
 		}
 		for decoder := json.NewDecoder(strings.NewReader(out)); decoder.More(); {
 			var p struct {
 				ImportPath, Dir                    string
-				Module                             struct{ Dir string }
+				Module                             struct{ Dir, Path string }
+				IgnoredGoFiles                     []string
 				TestGoFiles, XTestGoFiles          []string
 				Imports, TestImports, XTestImports []string
 			}
@@ -143,12 +146,14 @@ func listPackages() ([]goPackage, error) {
 				return nil, fmt.Errorf("read the output of go list in %s: %w", module, err)
 			}
 			all = append(all, goPackage{
-				module:      module,
-				dir:         path.Join(module, filepath.ToSlash(strings.TrimPrefix(p.Dir, p.Module.Dir))),
-				importPath:  p.ImportPath,
-				testFiles:   slices.Concat(p.TestGoFiles, p.XTestGoFiles),
-				imports:     p.Imports,
-				testImports: slices.Concat(p.TestImports, p.XTestImports),
+				module:       module,
+				dir:          path.Join(module, filepath.ToSlash(strings.TrimPrefix(p.Dir, p.Module.Dir))),
+				modulePath:   p.Module.Path,
+				importPath:   p.ImportPath,
+				ignoredFiles: p.IgnoredGoFiles,
+				testFiles:    slices.Concat(p.TestGoFiles, p.XTestGoFiles),
+				imports:      p.Imports,
+				testImports:  slices.Concat(p.TestImports, p.XTestImports),
 			})
 		}
 	}
@@ -156,11 +161,16 @@ func listPackages() ([]goPackage, error) {
 }
 
 // selectPackages assigns each changed file to the closest package above it, so that test data and
-// embedded files count. A change of go.mod or go.sum concerns every package of its module.
+// embedded files count. A change of go.mod or go.sum concerns every package of its module, and
+// a deleted package concerns those that still import it.
 func (c *changes) selectPackages(all []goPackage) {
-	byDir := map[string]goPackage{}
+	byDir, exists, isOwnModule := map[string]goPackage{}, map[string]bool{}, map[string]bool{}
 	for _, p := range all {
-		byDir[p.dir] = p
+		byDir[p.dir], exists[p.importPath], isOwnModule[p.modulePath] = p, true, true
+	}
+	isDeleted := func(importPath string) bool {
+		first, _, _ := strings.Cut(importPath, "/")
+		return isOwnModule[first] && !exists[importPath]
 	}
 	changedDirs, changedModules := map[string]bool{}, map[string]bool{}
 	for file := range c.files {
@@ -176,7 +186,9 @@ func (c *changes) selectPackages(all []goPackage) {
 		for dir != "." && byDir[dir].dir == "" {
 			dir = path.Dir(dir)
 		}
-		changedDirs[dir] = true
+		if changedDirs[dir] = true; dir == "." {
+			c.outside++
+		}
 	}
 	slices.Sort(c.languages)
 
@@ -184,7 +196,7 @@ func (c *changes) selectPackages(all []goPackage) {
 	isAffected := func(importPath string) bool { return affected[importPath] }
 	var others []goPackage
 	for _, p := range all {
-		if changedDirs[p.dir] || changedModules[p.module] {
+		if changedDirs[p.dir] || changedModules[p.module] || slices.ContainsFunc(slices.Concat(p.imports, p.testImports), isDeleted) {
 			c.packages = append(c.packages, p)
 			affected[p.importPath] = true
 		} else {
@@ -201,7 +213,7 @@ func (c *changes) selectPackages(all []goPackage) {
 	}
 	for _, p := range others {
 		if len(p.testFiles) > 0 && (affected[p.importPath] || slices.ContainsFunc(p.testImports, isAffected)) {
-			c.importers++
+			c.importers = append(c.importers, p)
 		}
 	}
 }

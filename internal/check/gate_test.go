@@ -97,8 +97,9 @@ func TestGateResumesOnlyTheSameTree(t *testing.T) {
 
 	write(t, "untracked", "1")
 	resume("node")
+	wantRun(t, "test-serial", 0, "serial")
 	commit(t)
-	resume("")
+	wantRun(t, "node", 0, "--resume", "node", "serial") // it installs from the last commit
 	write(t, "untracked", "2")
 	resume("node")
 	must(t, os.Remove("untracked"))
@@ -113,9 +114,16 @@ func TestGateResumesOnlyTheSameTree(t *testing.T) {
 
 	// A step during which a file changed has tested neither tree.
 	write(t, "bin/node", "touch edited")
-	wantText(t, wantRun(t, "node", 0, "node"), "the tree has changed")
+	wantText(t, wantRun(t, "node", 1, "node"), "the tree has changed")
 	must(t, os.Remove("bin/node"))
 	must(t, os.Remove("edited"))
+	resume("node")
+
+	// Nor has one that ran between an edit and its reversal.
+	write(t, "bin/node", "touch edited")
+	write(t, "bin/java", "rm edited")
+	wantText(t, wantRun(t, "java node", 1, "node", "java"), "the tree has changed")
+	must(t, os.RemoveAll("bin"))
 	resume("node")
 
 	t.Setenv("WEIR_SEED", "random")

@@ -63,9 +63,7 @@ func (c *checker) run() error {
 	if err := c.repeat(diff, passed); err != nil {
 		return err
 	}
-	if diff.importers > 0 {
-		c.notRun = append(c.notRun, fmt.Sprintf("unchanged packages that import a changed one (%d): use make test", diff.importers))
-	}
+	c.noteOmissions(diff)
 
 	c.printf("\n")
 	for _, what := range c.notRun {
@@ -76,6 +74,44 @@ func (c *checker) run() error {
 	}
 	c.printf("passed\n")
 	return nil
+}
+
+// noteOmissions records what the change may affect, but no step has covered.
+func (c *checker) noteOmissions(diff *changes) {
+	for _, p := range diff.packages {
+		for _, name := range p.ignoredFiles {
+			if _, differs := diff.files[p.dir+"/"+name]; differs {
+				c.notRun = append(c.notRun, fmt.Sprintf("%s/%s, which needs another platform or tag: use .ci/run", p.dir, name))
+			}
+		}
+	}
+	if diff.outside > 0 {
+		c.notRun = append(c.notRun, fmt.Sprintf("tests that read changed files outside the packages (%d): use make test", diff.outside))
+	}
+	var suites []string
+	for _, b := range batches(diff.importers) {
+		others := 0
+		for _, p := range b.packages {
+			if p.suite() != "" {
+				suites = append(suites, p.suite())
+			} else {
+				others++
+			}
+		}
+		if others == 0 {
+			continue
+		}
+		what, advice := b.module, ".ci/run"
+		if b.tags != "" {
+			what = b.packages[0].dir
+		} else if b.module == "." {
+			advice = "make test"
+		}
+		c.notRun = append(c.notRun, fmt.Sprintf("packages in %s that import a changed one (%d): use %s", what, others, advice))
+	}
+	if len(suites) > 0 {
+		c.notRun = append(c.notRun, fmt.Sprintf("suites that import a changed package: use make soak SUITES='%s'", strings.Join(suites, " ")))
+	}
 }
 
 func (c *checker) lint(packages []goPackage) {

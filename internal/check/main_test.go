@@ -94,15 +94,16 @@ func TestChangedPackages(t *testing.T) {
 		edit func(t *testing.T)
 		want string // the packages, the languages, and the number of importers
 	}{
-		"source":       {func(t *testing.T) { write(t, "a/a.go", "package a // x\n") }, "[a] [] 1"},
-		"syntax error": {func(t *testing.T) { write(t, "a/sub/sub.go", "packag") }, "[a/sub] [] 0"},
-		"test data":    {func(t *testing.T) { write(t, "a/testdata/ü x.txt", "") }, "[a] [] 1"},
-		"new package":  {func(t *testing.T) { write(t, "d/d.go", "package d\n") }, "[d] [] 0"},
-		"ignored file": {func(t *testing.T) { write(t, "a/ignored.go", "package a\n") }, "[] [] 0"},
-		"deleted file": {func(t *testing.T) { must(t, os.Remove("a/testdata/in.txt")) }, "[a] [] 1"},
-		"moved file":   {func(t *testing.T) { git(t, "mv", "a/testdata", "b") }, "[a b] [] 1"},
-		"document":     {func(t *testing.T) { write(t, "docs/x.md", "") }, "[] [] 0"},
-		"python":       {func(t *testing.T) { write(t, "testing/python/x.py", "") }, "[] [python] 0"},
+		"source":          {func(t *testing.T) { write(t, "a/a.go", "package a // x\n") }, "[a] [] 1"},
+		"syntax error":    {func(t *testing.T) { write(t, "a/sub/sub.go", "packag") }, "[a/sub] [] 0"},
+		"test data":       {func(t *testing.T) { write(t, "a/testdata/ü x.txt", "") }, "[a] [] 1"},
+		"new package":     {func(t *testing.T) { write(t, "d/d.go", "package d\n") }, "[d] [] 0"},
+		"ignored file":    {func(t *testing.T) { write(t, "a/ignored.go", "package a\n") }, "[] [] 0"},
+		"deleted file":    {func(t *testing.T) { must(t, os.Remove("a/testdata/in.txt")) }, "[a] [] 1"},
+		"deleted package": {func(t *testing.T) { must(t, os.RemoveAll("b")) }, "[c] [] 0"},
+		"moved file":      {func(t *testing.T) { git(t, "mv", "a/testdata", "b") }, "[a b] [] 1"},
+		"document":        {func(t *testing.T) { write(t, "docs/x.md", "") }, "[] [] 0"},
+		"python":          {func(t *testing.T) { write(t, "testing/python/x.py", "") }, "[] [python] 0"},
 		"go.mod": {func(t *testing.T) { write(t, "compat-tests/go.mod", "module compat // x\n") },
 			"[compat-tests compat-tests/tools] [] 0"},
 		"a branch behind main": {func(t *testing.T) {
@@ -129,7 +130,7 @@ func TestChangedPackages(t *testing.T) {
 				dirs = append(dirs, p.dir)
 			}
 			slices.Sort(dirs)
-			if got := fmt.Sprint(dirs, diff.languages, diff.importers); got != c.want {
+			if got := fmt.Sprint(dirs, diff.languages, len(diff.importers)); got != c.want {
 				t.Errorf("got %s, want %s", got, c.want)
 			}
 		})
@@ -152,17 +153,20 @@ func TestVerdict(t *testing.T) {
 
 	write(t, "c/new_test.go", `package c
 import ("os"; "testing")
-func TestSkips(t *testing.T) { t.Skip() }
+func TestSkips(t *testing.T) { t.Run("row", func(t *testing.T) { t.Skip() }) }
 func TestThirdRoundFails(t *testing.T) {
 	if testing.Short() { return }
 	runs, _ := os.ReadFile("runs")
 	os.WriteFile("runs", append(runs, 0), 0o644)
 	if len(runs) == 2 { t.Fatal("flaky") }
 }`)
+	write(t, "c/c_plan9.go", "package c\n")
+	write(t, "README.md", "")
 	write(t, "compat-tests/tools/tools_test.go", "package tools // x\n")
 	wantText(t, runCheck(checker{rounds: 20}),
 		"linted .: ./c\n", "linted compat-tests: ./tools\n", "c: TestSkips TestThirdRoundFails\n",
-		"not run: TestSkips of c", "not run: rounds 2 to 20", "use make soak SUITES=tools", "\npassed\n")
+		"not run: TestSkips/row of c", "not run: c/c_plan9.go", "outside the packages (1)",
+		"not run: rounds 2 to 20", "use make soak SUITES=tools", "\npassed\n")
 
 	must(t, os.Remove("c/runs"))
 	write(t, "lint-error", "")

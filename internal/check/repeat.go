@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-var skippedTest = regexp.MustCompile(`(?m)^--- SKIP: (\S+)`)
+var skippedTest = regexp.MustCompile(`(?m)^ *--- SKIP: (\S+)`)
 
 // selection is a linked test program, and the tests to run in it.
 type selection struct {
