@@ -131,7 +131,7 @@ func TestAccess(t *testing.T) {
 	}
 }
 
-// shareOf deals the rows to n fixtures, and returns those of fixture i. Every fixture also gets the
+// shareOf divides the rows among n fixtures, and returns those of fixture i. Every fixture also gets the
 // first row of each service and rule.
 func shareOf(rows []accessRow, i, n int) (share []accessRow) {
 	seen := map[[2]string]bool{}

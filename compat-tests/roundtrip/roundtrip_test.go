@@ -80,7 +80,7 @@ func createTopic(t *testing.T, client *kgo.Client) string {
 	check(t, err)
 	compat.AwaitMetadata(t, client)
 	// Kafka opens the logs later, and would silently drop what is sent with acks=0 until then.
-	for ; ; time.Sleep(10 * time.Millisecond) {
+	for ; ; time.Sleep(10 * time.Millisecond) { // clients can only poll
 		ends, err := admin.ListEndOffsets(ctx, topic)
 		if err = errors.Join(err, ends.Error()); err == nil {
 			break

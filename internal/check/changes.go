@@ -37,7 +37,7 @@ type goPackage struct {
 	modulePath, importPath string
 	ignoredFiles           []string // for other platforms or tags
 	testFiles              []string // for this platform
-	imports                []string // direct, without those of the tests
+	imports                []string // direct, without the test imports
 	testImports            []string
 }
 

@@ -19,7 +19,7 @@ func enterRepository(t *testing.T, files map[string]string) {
 	t.Helper()
 	for _, program := range []string{"git", "make", "bash"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skip("the test needs " + program)
+			t.Skip("the test needs " + program) // go test ./... must need only Go
 		}
 	}
 	t.Chdir(t.TempDir())

@@ -210,7 +210,7 @@ func AwaitCoordinator(t testing.TB, to Target, group string) {
 		t.Fatal(err)
 	}
 	defer client.Close()
-	for ctx := compat.WaitContext(t); ; time.Sleep(100 * time.Millisecond) {
+	for ctx := compat.WaitContext(t); ; time.Sleep(100 * time.Millisecond) { // clients can only poll
 		if _, err = kadm.NewClient(client).FetchOffsets(ctx, group); err == nil {
 			return
 		}
