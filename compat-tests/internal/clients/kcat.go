@@ -72,9 +72,14 @@ func (k kcat) consumer(t testing.TB, to Target, group, topic string, c *Consumer
 	c.commit = func(ctx context.Context) error {
 		mu.Lock()
 		want := maps.Clone(uncommitted)
-		clear(uncommitted)
 		mu.Unlock()
-		return awaitCommit(ctx, p, to, group, topic, want)
+		if err := awaitCommit(ctx, p, to, group, topic, maps.Clone(want)); err != nil {
+			return err // the next Commit must wait for these offsets too
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		maps.DeleteFunc(uncommitted, func(partition int32, offset int64) bool { return want[partition] == offset })
+		return nil
 	}
 	c.close = func() error {
 		_ = cmd.Process.Signal(syscall.SIGTERM) // fails only if the process has exited
