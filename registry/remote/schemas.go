@@ -101,7 +101,7 @@ func (i *importer) addReferences(ctx context.Context, references []Reference) er
 		if err != nil {
 			return err
 		}
-		if err := i.addReferences(ctx, found.References); err != nil {
+		if err := i.addReferences(ctx, inContextOf(r.Subject, found.References)); err != nil {
 			return err
 		}
 		i.all = append(i.all, schema.Import{Name: r.Name, Text: found.Text})

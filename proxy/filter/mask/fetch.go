@@ -31,8 +31,12 @@ func (f *Filter) rulesFor(x *filter.Exchange) (found []*rule) {
 // masksFor returns what is masked in the records of a topic.
 func masksFor(x *filter.Exchange, rules []*rule, topic string) (all masks) {
 	for _, r := range rules {
-		if _, ok := x.MatchTopic(r.Topics, topic); !ok {
+		name, ok := x.MatchTopic(r.Topics, topic)
+		if !ok {
 			continue
+		}
+		if len(all.rules) == 0 {
+			all.keySubject, all.valueSubject = name+"-key", name+"-value"
 		}
 		all.rules = append(all.rules, r)
 		if r.isKey {

@@ -58,7 +58,7 @@ func (f *Filter) maskByHeader(m *masker, paths []path, data, header []byte) ([]b
 	if !ok || f.schemas == nil {
 		return nil, false, errHeader
 	}
-	format, err := f.schemas.find(id)
+	format, err := f.schemas.find(schemaKey{id, m.subject})
 	if err != nil {
 		return nil, false, err
 	}

@@ -56,7 +56,7 @@ func TestProtobuf(t *testing.T) {
 		{Rule{Remove: []string{"other", "phones.other"}}, nil},
 	} {
 		f := testFilter(t, unusedRegistry, c.rule)
-		f.schemas.known.Store(schema.ID{Number: 1}, newTestFormat(t, schema.Protobuf, protobufSchema), 1)
+		f.schemas.known.Store(schemaKey{id: schema.ID{Number: 1}}, newTestFormat(t, schema.Protobuf, protobufSchema), 1)
 		got, _, err := f.maskData(newMasker([]byte(testSecret)), f.rules[0].paths, data)
 		if err != nil {
 			t.Errorf("%+v: %v", c.rule, err)
@@ -70,7 +70,7 @@ func TestProtobuf(t *testing.T) {
 	}
 	// Whatever is hashed still fits the schema.
 	f := testFilter(t, unusedRegistry, Rule{Hash: []string{"*"}})
-	f.schemas.known.Store(schema.ID{Number: 1}, newTestFormat(t, schema.Protobuf, protobufSchema), 1)
+	f.schemas.known.Store(schemaKey{id: schema.ID{Number: 1}}, newTestFormat(t, schema.Protobuf, protobufSchema), 1)
 	got, _, err := f.maskData(newMasker([]byte(testSecret)), f.rules[0].paths, data)
 	if err != nil {
 		t.Fatal(err)
@@ -102,7 +102,7 @@ func FuzzSchemas(f *testing.F) {
 		f.Add(data)
 		codecs[kind] = codec
 		filters[kind] = testFilter(f, unusedRegistry, Rule{Remove: []string{"**.number", "tags.*"}, Hash: []string{"*"}})
-		filters[kind].schemas.known.Store(schema.ID{Number: 1}, newTestFormat(f, kind, text), 1)
+		filters[kind].schemas.known.Store(schemaKey{id: schema.ID{Number: 1}}, newTestFormat(f, kind, text), 1)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if id, ok := serde.SchemaID(data); !ok || id != 1 {

@@ -3,6 +3,7 @@ package mask
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"weir/protocol"
 	"weir/protocol/record"
@@ -18,8 +19,9 @@ const header = "weir-mask"
 
 // masks has the paths for the records of a topic. Both are empty if nothing is masked.
 type masks struct {
-	key, value []path
-	rules      []*rule // that have the paths
+	key, value               []path
+	rules                    []*rule // that have the paths
+	keySubject, valueSubject string  // as Confluent's TopicNameStrategy names them
 }
 
 func (m *masks) isEmpty() bool { return len(m.key)+len(m.value) == 0 }
@@ -27,9 +29,10 @@ func (m *masks) isEmpty() bool { return len(m.key)+len(m.value) == 0 }
 // masker masks records, and keeps its buffers.
 type masker struct {
 	editor
-	key    []byte // the masked key of the current record
-	data   []byte // the last masked data that has a schema
-	joined []byte // the message indexes of an id header, and the data
+	subject string // of the key or value that is being masked
+	key     []byte // the masked key of the current record
+	data    []byte // the last masked data that has a schema
+	joined  []byte // the message indexes of an id header, and the data
 	// The size of the keys and values in the batch, and of the largest of them.
 	unpacked, largest int
 }
@@ -79,6 +82,7 @@ func (f *Filter) maskBatches(
 func (f *Filter) appendMasked(
 	ctx context.Context, out []byte, b record.Batch, all *masks, room *int,
 ) ([]byte, error) {
+	var loaded []schemaKey
 	for {
 		m := f.maskers.Get().(*masker)
 		masked, err := record.AppendRewritten(out, b, maxBatch, func(r *record.Record) (bool, error) {
@@ -90,9 +94,14 @@ func (f *Filter) appendMasked(
 		if !ok {
 			return masked, err
 		}
-		if !f.schemas.load(ctx, missing.id) {
+		// With many schemas, the first can expire while the others are loaded.
+		if slices.Contains(loaded, missing.key) && f.schemas.keepLast(missing.key) {
+			continue
+		}
+		if !f.schemas.load(ctx, missing.key) {
 			return out, err
 		}
+		loaded = append(loaded, missing.key)
 	}
 }
 
@@ -114,6 +123,7 @@ func (f *Filter) maskRecord(m *masker, r *record.Record, all *masks) (changed bo
 	m.unpacked += len(r.Key) + len(r.Value)
 	m.largest = max(m.largest, len(r.Key), len(r.Value))
 	if len(all.key) > 0 && r.Key != nil {
+		m.subject = all.keySubject
 		key, keyChanged, err := f.maskPart(m, all.key, r.Key, lastHeader(r, schema.KeyHeader))
 		if err != nil {
 			if err = f.noteUnreadable(r, "key", err); err != nil {
@@ -127,6 +137,7 @@ func (f *Filter) maskRecord(m *masker, r *record.Record, all *masks) (changed bo
 		changed = keyChanged || r.Key == nil
 	}
 	if len(all.value) > 0 && r.Value != nil {
+		m.subject = all.valueSubject
 		value, valueChanged, err := f.maskPart(m, all.value, r.Value, lastHeader(r, schema.ValueHeader))
 		if err != nil {
 			if err = f.noteUnreadable(r, "value", err); err != nil {
@@ -162,7 +173,7 @@ func (f *Filter) maskData(m *masker, paths []path, data []byte) ([]byte, bool, e
 	if !ok || f.schemas == nil {
 		return nil, false, errNotJSON
 	}
-	format, err := f.schemas.find(schema.ID{Number: id})
+	format, err := f.schemas.find(schemaKey{schema.ID{Number: id}, m.subject})
 	if err != nil {
 		return nil, false, err
 	}

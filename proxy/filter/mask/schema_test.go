@@ -52,7 +52,7 @@ func TestAvro(t *testing.T) {
 		{Rule{Remove: []string{"other"}}, nil},
 	} {
 		f := testFilter(t, unusedRegistry, c.rule)
-		f.schemas.known.Store(schema.ID{Number: 1}, newTestFormat(t, schema.Avro, avroSchema), 1)
+		f.schemas.known.Store(schemaKey{id: schema.ID{Number: 1}}, newTestFormat(t, schema.Avro, avroSchema), 1)
 		got, _, err := f.maskData(newMasker([]byte(testSecret)), f.rules[0].paths, data)
 		if err != nil {
 			t.Errorf("%+v: %v", c.rule, err)
@@ -66,7 +66,7 @@ func TestAvro(t *testing.T) {
 	}
 	// Whatever is hashed still fits the schema.
 	f := testFilter(t, unusedRegistry, Rule{Hash: []string{"*"}})
-	f.schemas.known.Store(schema.ID{Number: 1}, newTestFormat(t, schema.Avro, avroSchema), 1)
+	f.schemas.known.Store(schemaKey{id: schema.ID{Number: 1}}, newTestFormat(t, schema.Avro, avroSchema), 1)
 	got, _, err := f.maskData(newMasker([]byte(testSecret)), f.rules[0].paths, data)
 	if err != nil {
 		t.Fatal(err)

@@ -2,6 +2,7 @@ package mask
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -20,7 +21,11 @@ const (
 	// answer or did not have it. The registries of a cluster learn of a new schema one after the
 	// other.
 	retryAfter = 500 * time.Millisecond
-	maxKnown   = 10_000 // schemas that are kept
+	// recheckAfter is how long the meaning of an id is trusted. Another context can get the same id.
+	recheckAfter = 10 * time.Second
+	// lookupTimeout limits a lookup, which continues when a response no longer waits for it.
+	lookupTimeout = 30 * time.Second
+	maxKnown      = 10_000 // schemas that are kept
 
 	maxConnections = 8 // to each address of the registry
 )
@@ -30,10 +35,18 @@ type format interface {
 	mask(m *editor, paths []path, data []byte) (masked []byte, changed bool, err error)
 }
 
-// schemas has the formats of schemas, by their id.
+// schemaKey identifies a schema. Each context of a registry has its own ids, so the subject of the
+// record's topic and part belongs to it.
+type schemaKey struct {
+	id      schema.ID
+	subject string
+}
+
+// schemas has the formats of schemas.
 type schemas struct {
 	registry *remote.Client
-	known    *remote.Cache[schema.ID, format]
+	known    *remote.Cache[schemaKey, format] // for recheckAfter
+	last     *remote.Cache[schemaKey, format] // without expiry, for the outages of the registry
 }
 
 func newSchemas(c Config) *schemas {
@@ -41,59 +54,76 @@ func newSchemas(c Config) *schemas {
 	if c.User != "" {
 		setup.User = c.User + ":" + c.Password
 	}
-	return &schemas{registry: remote.New(setup), known: remote.NewCache[schema.ID, format](maxKnown)}
+	return &schemas{registry: remote.New(setup), known: remote.NewCache[schemaKey, format](maxKnown),
+		last: remote.NewCache[schemaKey, format](maxKnown)}
 }
 
 // missingSchema is the error for a schema that the registry was not asked for yet.
-type missingSchema struct{ id schema.ID }
+type missingSchema struct{ key schemaKey }
 
 func (m *missingSchema) Error() string {
-	return fmt.Sprintf("encoded with schema %s, which is missing", m.id)
+	return fmt.Sprintf("encoded with schema %s, which is missing", m.key.id)
 }
 
 // find returns the format of a schema, without waiting.
-func (s *schemas) find(id schema.ID) (format, error) {
-	if f, ok := s.known.Get(id); ok {
+func (s *schemas) find(key schemaKey) (format, error) {
+	if f, ok := s.known.Get(key); ok {
 		return f, nil
 	}
-	return nil, &missingSchema{id}
+	return nil, &missingSchema{key}
 }
 
-// load asks the registry for a schema. It returns false if there is no answer.
-func (s *schemas) load(ctx context.Context, id schema.ID) bool {
-	if s.known.Outage() != nil {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
-	f, err := s.fetch(ctx, id)
-	if isMissing(err) {
-		_ = steady.Sleep(ctx, retryAfter) // fetch reports the end of ctx
-		f, err = s.fetch(ctx, id)
-	}
-	if isMissing(err) {
-		f = unreadable{fmt.Errorf("encoded with schema %s, which is not in the registry", id)}
-	} else if err != nil {
+// load asks the registry for a schema, and reports whether find has it now.
+func (s *schemas) load(ctx context.Context, key schemaKey) bool {
+	if s.known.Outage() == nil {
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		defer cancel()
+		_, err := s.known.Start(key, func() (format, error) { return s.lookUp(key) }).Wait(ctx)
+		if err == nil {
+			return true
+		}
 		s.known.SetOutage(err, retryAfter)
-		return false
 	}
-	s.known.Store(id, f, 1)
-	return true
+	return s.keepLast(key)
+}
+
+// keepLast lets find return the last format of a schema again, if there is one.
+func (s *schemas) keepLast(key schemaKey) bool {
+	f, ok := s.last.Get(key)
+	if ok {
+		s.known.StoreFor(recheckAfter, key, f, 1)
+	}
+	return ok
+}
+
+// lookUp fetches a schema and stores its format. The error means that the registry has not decided.
+func (s *schemas) lookUp(key schemaKey) (f format, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	last, isKnown := s.last.Get(key)
+	found, err := s.registry.Resolve(ctx, key.id, key.subject)
+	if isMissing(err) && !isKnown {
+		_ = steady.Sleep(ctx, retryAfter) // Resolve reports the end of ctx
+		found, err = s.registry.Resolve(ctx, key.id, key.subject)
+	}
+	switch {
+	case err == nil:
+		f = newFormat(key.id, schema.Type(found.Format()), found.Text, found.Imports)
+	case errors.Is(err, remote.ErrAmbiguous):
+		f = unreadable{fmt.Errorf("encoded with schema %s, but %w", key.id, err)}
+	case !isMissing(err):
+		return nil, err
+	case isKnown: // records outlive the deletion of their schema
+		f = last
+	default:
+		f = unreadable{fmt.Errorf("encoded with schema %s, which is not in the registry", key.id)}
+	}
+	s.last.Store(key, f, 1)
+	s.known.StoreFor(recheckAfter, key, f, 1)
+	return f, nil
 }
 
 func isMissing(err error) bool { return remote.IsNotFound(err) || remote.IsUnknownID(err) }
-
-func (s *schemas) fetch(ctx context.Context, id schema.ID) (format, error) {
-	found, err := s.registry.GetByID(ctx, id, "")
-	if err != nil {
-		return nil, err
-	}
-	imports, err := s.registry.GetImports(ctx, found.References)
-	if err != nil {
-		return nil, err
-	}
-	return newFormat(id, schema.Type(found.Format()), found.Text, imports), nil
-}
 
 // unreadable is the format of a schema that cannot be used.
 type unreadable struct{ why error }

@@ -36,7 +36,7 @@ message T { google.protobuf.Timestamp at = 1; google.protobuf.Duration took = 2;
 			t.Fatal(err)
 		}
 		f := testFilter(t, unusedRegistry, Rule{Hash: []string{"*"}})
-		f.schemas.known.Store(schema.ID{Number: 1}, newTestFormat(t, c.kind, c.schema), 1)
+		f.schemas.known.Store(schemaKey{id: schema.ID{Number: 1}}, newTestFormat(t, c.kind, c.schema), 1)
 		for i := 1; i < 28; i++ {
 			data, err := codec.Encode(1, fmt.Appendf(nil, c.example, i, i, i))
 			if err != nil {
