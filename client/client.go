@@ -14,6 +14,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+
+	"weir/internal/producer"
 )
 
 // Client sends requests to a cluster as Kafka's admin client does.
@@ -112,6 +114,7 @@ func options(
 		kgo.RequestTimeoutOverhead(min(max(request, 100*time.Millisecond), 15*time.Minute)),
 		kgo.MetadataMinAge(10 * time.Millisecond),
 		kgo.DisableClientMetrics(),
+		producer.DefaultCompression(),
 	}
 	return append(opts, secure...), nil
 }

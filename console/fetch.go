@@ -21,14 +21,10 @@ type recordReader struct {
 	connection
 	decoder
 	reads chan struct{} // limits the responses with records that are in memory at a time
-	// writing holds the number of writes in progress by topic. Receiving the map locks it.
-	writing chan map[string]int
 }
 
 func newRecordReader(c connection, codec records.Codec) *recordReader {
-	writing := make(chan map[string]int, 1)
-	writing <- map[string]int{}
-	return &recordReader{connection: c, decoder: decoder{codec}, reads: make(chan struct{}, 4), writing: writing}
+	return &recordReader{connection: c, decoder: decoder{codec}, reads: make(chan struct{}, 4)}
 }
 
 // fetch returns the first records of a span. next is the first offset that has not been looked at;

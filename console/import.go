@@ -14,12 +14,12 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
 	"weir/client/jsonline"
 	"weir/internal/httpmemory"
+	"weir/internal/producer"
 	"weir/internal/recordjson"
 )
 
@@ -169,19 +169,16 @@ func (c *cluster) writePart(ctx context.Context, t kadm.TopicDetail, p *importPa
 		outcome.Unit = "element"
 	}
 	choose := kgo.StickyKeyPartitioner(nil).ForTopic(t.Topic)
-	numbers := map[*kgo.Record]int{}
 	for i, record := range p.records {
 		record.Partition = int32(choose.Partition(record, len(t.Partitions)))
-		numbers[record] = p.numbers[i]
 		outcome.Sent(p.numbers[i])
 	}
-	var largest *kgo.Record // of those in a batch that was too large
-	for _, written := range c.records.write(ctx, t.Topic, p.records...) {
-		outcome.Done(numbers[written.Record], written.Err)
-		if r := written.Record; errors.Is(written.Err, kerr.MessageTooLarge) &&
-			(largest == nil || len(r.Key)+len(r.Value) > len(largest.Key)+len(largest.Value)) {
-			largest = r
-		}
+	results, err := c.records.write(ctx, p.records...)
+	if err != nil {
+		return err
+	}
+	for i, written := range results {
+		outcome.Done(p.numbers[i], written.Err)
 	}
 	result.Records = outcome.Acknowledged
 	number, err := outcome.Failure()
@@ -193,8 +190,8 @@ func (c *cluster) writePart(ctx context.Context, t kadm.TopicDetail, p *importPa
 		return err
 	}
 	record, blamed := p.records[slices.Index(p.numbers, number)], outcome.Blame()
-	if errors.Is(err, kerr.MessageTooLarge) {
-		blamed = fmt.Sprintf("%s %d", outcome.Unit, numbers[largest])
+	if producer.IsTooLarge(err) { // the writer has tried this record alone
+		blamed = fmt.Sprintf("%s %d", outcome.Unit, number)
 	}
 	return fmt.Errorf("%s: %s", blamed, cause(c.ProduceError(record, err)).Error())
 }
@@ -210,31 +207,13 @@ func (c *recordReader) drawImported(ctx context.Context, records []*kgo.Record) 
 	return out.String(), err
 }
 
-// write writes records to a topic, and waits for all of them.
-func (c *recordReader) write(ctx context.Context, topic string, records ...*kgo.Record) kgo.ProduceResults {
-	select {
-	case counts := <-c.writing:
-		counts[topic]++
-		c.writing <- counts
-		defer func() { go c.endWrite(topic) }() // it may wait for a broker
-	case <-ctx.Done(): // the records fail below
+// write writes records of one topic, and waits for all of them. Each write has its own client, so no
+// client keeps requesting the metadata of a topic that is later deleted or denied.
+func (c *recordReader) write(ctx context.Context, records ...*kgo.Record) (kgo.ProduceResults, error) {
+	w, err := producer.NewWriter(c.Client.Client)
+	if err != nil {
+		return nil, err
 	}
-	results := c.ProduceSync(ctx, records...)
-	if errors.Is(results.FirstErr(), kerr.UnknownTopicID) {
-		// The topic was deleted and created again, and kgo still uses its old id.
-		c.Client.Client.PurgeTopicsFromProducing(topic)
-		results = c.ProduceSync(ctx, records...)
-	}
-	return results
-}
-
-// endWrite makes the client forget a topic after its last write. If the topic were denied or deleted
-// later, the client would request its metadata 100 times a second until it is closed.
-func (c *recordReader) endWrite(topic string) {
-	counts := <-c.writing
-	if counts[topic]--; counts[topic] == 0 {
-		delete(counts, topic)
-		c.Client.Client.PurgeTopicsFromProducing(topic)
-	}
-	c.writing <- counts
+	defer w.Close()
+	return w.Write(ctx, records...), nil
 }

@@ -2,6 +2,7 @@ package console
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/hex"
 	"encoding/json"
@@ -241,7 +242,8 @@ func (s *Console) produce(k *cluster, r *http.Request) (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), 10*time.Second)
 	defer cancel()
-	if err = k.records.write(ctx, t.Topic, record).FirstErr(); err != nil {
+	results, err := k.records.write(ctx, record)
+	if err = cmp.Or(err, results.FirstErr()); err != nil {
 		return "", k.ProduceError(record, err)
 	}
 	return fmt.Sprintf("/topics/%s/%d/%d?done=produced", t.Topic, record.Partition, record.Offset), nil

@@ -7,16 +7,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/internal/producer"
 )
-
-var codecs = map[string]kgo.CompressionCodec{
-	"": kgo.NoCompression(), "none": kgo.NoCompression(), "gzip": kgo.GzipCompression(),
-	"snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
-}
 
 // ProducerOptions translates the settings of a Kafka producer that all producers have in common.
 func ProducerOptions(p client.Properties) ([]kgo.Opt, error) {
-	codec, ok := codecs[strings.ToLower(p["compression.type"])]
+	codecs, ok := producer.Codec(p["compression.type"])
 	if !ok {
 		return nil, invalidSetting(p, "compression.type", "none, gzip, snappy, lz4, zstd")
 	}
@@ -27,7 +23,7 @@ func ProducerOptions(p client.Properties) ([]kgo.Opt, error) {
 	opts := []kgo.Opt{
 		kgo.AllowAutoTopicCreation(),
 		kgo.UnknownTopicRetries(-1), // a broker may not know yet that the topic was created
-		kgo.ProducerBatchCompression(codec),
+		kgo.ProducerBatchCompression(codecs...),
 		kgo.RecordDeliveryTimeout(time.Duration(delivery) * time.Millisecond),
 	}
 	const roundRobin = "org.apache.kafka.clients.producer.RoundRobinPartitioner"

@@ -70,8 +70,7 @@ func (c *Control) Write(ctx context.Context, topic string, by Partitioner, recor
 	done, now := 0, v.server.Now().UnixMilli()
 	for p, left := range byPartition {
 		for len(left) > 0 {
-			batch, n := buildBatch(records, left, now)
-			base, err := c.produce(ctx, topic, int32(p), batch)
+			base, n, err := c.produceSome(ctx, topic, int32(p), records, left, now)
 			if err != nil {
 				return nil, fmt.Errorf("%w (%d of %d records were already written)", err, done, len(records))
 			}
@@ -121,9 +120,30 @@ func partitionOf(r NewRecord, by Partitioner, partitions int32) int32 {
 	return 0 // reads are by partition, so spreading the records would change their order
 }
 
-// buildBatch returns a batch of the first n records that indexes names.
-func buildBatch(records []NewRecord, indexes []int, now int64) (batch []byte, n int) {
-	var b record.Builder
+// produceSome appends the first n records that indexes names, and returns the first offset. It
+// follows the rules of package producer: a batch that is too large is halved, and a single record is
+// compressed with gzip.
+func (c *Control) produceSome(
+	ctx context.Context, topic string, partition int32, records []NewRecord, indexes []int, now int64,
+) (base int64, n int, err error) {
+	for {
+		b := buildBatch(records, indexes, now)
+		base, err = c.produce(ctx, topic, partition, b.Bytes())
+		switch {
+		case !errors.Is(err, protocol.MessageTooLarge):
+			return base, b.Count(), err
+		case b.Count() == 1:
+			b.Codec = record.Gzip
+			base, err = c.produce(ctx, topic, partition, b.Bytes())
+			return base, 1, err
+		}
+		indexes = indexes[:b.Count()/2]
+	}
+}
+
+// buildBatch returns a batch of the first records that indexes names.
+func buildBatch(records []NewRecord, indexes []int, now int64) *record.Builder {
+	b := &record.Builder{}
 	for _, i := range indexes {
 		r := &records[i]
 		size, headers := len(r.Key)+len(r.Value), make([]record.Header, len(r.Headers))
@@ -140,7 +160,7 @@ func buildBatch(records []NewRecord, indexes []int, now int64) (batch []byte, n 
 		}
 		b.Add(ms, r.Key, r.Value, headers...)
 	}
-	return b.Bytes(), b.Count()
+	return b
 }
 
 // produce appends a batch, and returns its first offset.

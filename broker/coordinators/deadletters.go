@@ -173,8 +173,8 @@ func (x *deadLetters) logLost(src letterSource, first, last int64, err error) {
 // maxRecordOverhead is an upper limit for the size of a record without its key, value and headers.
 const maxRecordOverhead = 64
 
-// addLetter adds a dead letter. The key and value are left out if the letter alone would exceed
-// max.message.bytes: letters are not compressed, and have other headers than their records.
+// addLetter adds a dead letter. A letter that alone exceeds max.message.bytes is compressed with gzip,
+// which every client reads. If it still does not fit, its key and value are left out.
 func (b *deadBatch) addLetter(d *letter, offset int64, key, value []byte) {
 	addHeader := func(name, value string) {
 		b.headers = append(b.headers, record.Header{Key: name, Value: []byte(value)})
@@ -205,8 +205,14 @@ func (b *deadBatch) addLetter(d *letter, offset int64, key, value []byte) {
 	now := b.letters.cfg.Now().UnixMilli()
 	b.Add(now, key, value, b.headers...)
 	if b.Count() == 1 && b.Size() > b.maxBytes {
-		b.Reset()
-		b.Add(now, nil, nil, b.headers...)
+		b.Codec = record.Gzip
+		if len(b.Bytes()) <= b.maxBytes {
+			b.flush()
+		} else {
+			b.Reset()
+			b.Add(now, nil, nil, b.headers...)
+		}
+		b.Codec = record.Uncompressed
 	}
 }
 

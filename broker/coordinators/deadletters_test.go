@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"slices"
 	"strings"
@@ -132,12 +133,16 @@ func rejected(k letterSource, offsets ...int64) (list []letter) {
 	return list
 }
 
-// A record that is too large for the dead-letter topic, or that cannot be read any more, is copied
-// without its key and value. The records around it are copied as they are.
+// A record that is too large for the dead-letter topic even with gzip, or that cannot be read any more,
+// is copied without its key and value. The records around it are copied as they are.
 func TestDeadLettersWithoutValue(t *testing.T) {
 	x := newLetters(t, "1000")
 	var b record.Builder
-	for _, value := range []string{"a", strings.Repeat("b", 1000), "c"} {
+	noise, compressible := make([]byte, 1000), strings.Repeat("d", 1000)
+	if _, err := rand.NewChaCha8([32]byte{}).Read(noise); err != nil {
+		t.Fatal(err)
+	}
+	for _, value := range []string{"a", string(noise), "c", compressible, "e"} {
 		b.Add(time.Now().UnixMilli(), nil, []byte(value))
 	}
 	q := kmsg.NewPtrProduceRequest()
@@ -148,10 +153,10 @@ func TestDeadLettersWithoutValue(t *testing.T) {
 	d := x.deadLetters(x.dial)
 	defer d.stop()
 	here := letterSource{"g", partition.ID{Topic: x.node.Image().Topic("t").ID}}
-	d.copyRecords(here, rejected(here, 0, 1, 2))
+	d.copyRecords(here, rejected(here, 0, 1, 2, 3, 4))
 	moved := letterSource{"g", partition.ID{Topic: protocol.UUID{9}}}
 	d.copyRecords(moved, rejected(moved, 7, 8))
-	if got, want := x.copied(), []string{"0=a", "1=", "2=c", "7=", "8="}; !slices.Equal(got, want) {
+	if got, want := x.copied(), []string{"0=a", "1=", "2=c", "3=" + compressible, "4=e", "7=", "8="}; !slices.Equal(got, want) {
 		t.Errorf("copied %q, want %q", got, want)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kbin"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/producer"
 	"weir/protocol/record"
 )
 
@@ -24,6 +25,7 @@ const maxBuffered = 64 << 20
 // producerOptions returns the options of the client that produces records.
 func producerOptions() []kgo.Opt {
 	return []kgo.Opt{
+		producer.DefaultCompression(),
 		kgo.RecordPartitioner(partitioner{}),
 		kgo.AllowAutoTopicCreation(),
 		kgo.MetadataMinAge(retryPause),

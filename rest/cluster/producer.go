@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/producer"
 )
 
 const (
@@ -26,6 +28,7 @@ type Producer struct {
 	// Within limits how long a record waits for the cluster.
 	Within   time.Duration
 	patience patience
+	sizes    acceptedSizes
 }
 
 // NewProducer returns a producer with these options of the Kafka client. It does not connect yet.
@@ -54,6 +57,22 @@ type Delivery struct {
 	record *kgo.Record // nil if it is not needed anymore
 	err    error
 	done   chan struct{}
+
+	// The first attempt. These fields do not change after done is closed.
+	wasTooLarge    bool
+	firstPartition int32
+
+	sequence  *Sequence // or nil
+	isSettled bool      // guarded by the sequence's lock
+}
+
+func (d *Delivery) isDone() bool {
+	select {
+	case <-d.done:
+		return true
+	default:
+		return false
+	}
 }
 
 // Done is closed when the cluster has answered.
@@ -61,9 +80,13 @@ func (d *Delivery) Done() <-chan struct{} { return d.done }
 
 // Send gives a record to the Kafka client. It goes to the partition in the record, or if that is
 // AnyPartition, where Kafka's producer would write it.
-func (p *Producer) Send(r *kgo.Record) *Delivery {
-	d := &Delivery{topic: r.Topic, wanted: r.Partition, record: r, done: make(chan struct{})}
+func (p *Producer) Send(r *kgo.Record) *Delivery { return p.send(r, nil) }
+
+func (p *Producer) send(r *kgo.Record, s *Sequence) *Delivery {
+	d := &Delivery{topic: r.Topic, wanted: r.Partition, record: r, done: make(chan struct{}), sequence: s}
 	p.Client.Produce(p.patience.context(p.Within), r, func(_ *kgo.Record, err error) {
+		p.sizes.note(r, err)
+		d.wasTooLarge, d.firstPartition = producer.IsTooLarge(err), r.Partition
 		d.finish(withCode(err))
 		close(d.done)
 	})
@@ -83,7 +106,7 @@ func (d *Delivery) finish(err error) {
 	if r.Partition == missingPartition {
 		d.err = errNoPartition
 	}
-	if !d.isStale() {
+	if !d.isStale() && !d.wasTooLarge {
 		d.record = nil
 	}
 }
@@ -101,6 +124,9 @@ func (d *Delivery) isStale() bool {
 // Wait waits until the cluster has answered. The error is one for the client of the REST proxy.
 func (p *Producer) Wait(ctx context.Context, d *Delivery) error {
 	<-d.done
+	if d.wasTooLarge && d.sequence != nil {
+		d.sequence.settle(p, d)
+	}
 	if d.err != nil && d.isStale() {
 		p.renew(ctx, d)
 	}

@@ -82,8 +82,9 @@ func (a *API) produceRecords(q *request, partition int32) (any, error) {
 			records[i].Partition = chosen.Number
 		}
 	}
+	var sequence cluster.Sequence
 	for i, r := range records { // only now: one bad record refuses the whole request
-		sent[i] = a.producer.Send(r)
+		sent[i] = sequence.Send(a.producer, r)
 	}
 	return a.answerProduce(q.Context(), sent, format), nil
 }

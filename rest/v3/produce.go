@@ -23,7 +23,7 @@ func (a *API) produce(q *request, body *recordBody) *pending {
 		return &pending{err: err}
 	}
 	answer.Cluster = q.cluster()
-	return &pending{Delivery: a.producer.Send(record), answer: answer}
+	return &pending{Delivery: q.records.Send(a.producer, record), answer: answer}
 }
 
 // isDone reports whether the cluster has answered a record.

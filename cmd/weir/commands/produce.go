@@ -5,17 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"maps"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
 	"weir/client/jsonline"
+	producing "weir/internal/producer"
 	"weir/registry/records"
 )
 
@@ -48,7 +47,11 @@ func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error
 	if err != nil {
 		return fmt.Errorf("%s: %w", o.Config, plain(err))
 	}
-	opts = append(opts, kgo.DefaultProduceTopic(what.Topic))
+	p := &producer{what: what, progress: newProgress(s.Err, "written"), wake: make(chan struct{}, 1),
+		outcome: jsonline.Outcome{Unit: "line"}, limit: limit}
+	p.batchLimit.Store(int32(min(limit, maxBatch)))
+	opts = append(opts, kgo.DefaultProduceTopic(what.Topic),
+		kgo.ProducerBatchMaxBytesFn(func(string) int32 { return p.batchLimit.Load() }))
 	if what.KeepPartitions {
 		if !o.JSON {
 			return errors.New("--keep-partitions requires --json: only records in JSON specify a partition")
@@ -65,18 +68,11 @@ func ProduceLines(ctx context.Context, o Options, s Streams, what Writing) error
 	if err != nil {
 		return err
 	}
-	p := &producer{Session: c, what: what, progress: newProgress(s.Err, "written"), wake: make(chan struct{}, 1),
-		outcome: jsonline.Outcome{Unit: "line"}, limit: limit}
-	running, stop := context.WithCancel(context.WithoutCancel(ctx))
-	defer stop()
-	p.large = sync.OnceValues(func() (*Session, error) {
-		quiet := Streams{Out: io.Discard, Err: io.Discard}
-		large, err := connectWith(running, o, quiet, maps.Clone(configs), append(opts, kgo.ProducerBatchMaxBytes(int32(limit)))...)
-		if err == nil {
-			context.AfterFunc(running, large.Close)
-		}
-		return large, err
-	})
+	p.Session = c
+	if p.alone, err = producing.NewWriter(c.kafka, kgo.ProducerBatchMaxBytes(int32(limit))); err != nil {
+		return err
+	}
+	defer p.alone.Close()
 	if err := p.prepareSchemas(); err != nil {
 		return err
 	}
@@ -115,12 +111,15 @@ func (p *producer) prepareSchemas() (err error) {
 type producer struct {
 	*Session
 	*progress
-	what       Writing
-	parser     jsonline.Parser
-	limit      int                      // of a batch, in bytes
-	large      func() (*Session, error) // see senderFor
-	partitions int                      // of the topic; 0 until it exists
-	wake       chan struct{}            // the producer is stopped, and the last line in flight has a result
+	what         Writing
+	parser       jsonline.Parser
+	limit        int          // of a record's batch, in bytes: max.request.size
+	batchLimit   atomic.Int32 // of a batch with several records
+	fits         int          // the size up to which records are batched; see readLimit
+	isLimitKnown bool
+	alone        *producing.Writer // for larger records
+	partitions   int               // of the topic; 0 until it exists
+	wake         chan struct{}     // the producer is stopped, and the last line in flight has a result
 
 	lock     sync.Mutex // guards what follows, and writes to Err
 	outcome  jsonline.Outcome
@@ -181,7 +180,7 @@ func (p *producer) result(err error) error {
 	p.stopped = true
 	written := count(p.outcome.Acknowledged, "record") + " written to topic " + p.what.Topic
 	if _, cause := p.outcome.Failure(); cause != nil {
-		if errors.Is(cause, kerr.MessageTooLarge) {
+		if producing.IsTooLarge(cause) {
 			cause = p.explainSize()
 		} else {
 			cause = p.denied(p.ProduceError(p.rejected, cause), "Write on topic "+p.what.Topic)
@@ -197,7 +196,7 @@ func (p *producer) result(err error) error {
 
 // explainSize names the limit that the rejected record exceeds.
 func (p *producer) explainSize() error {
-	if recordSize(p.rejected)+batchOverhead > p.limit {
+	if producing.Size(p.rejected)+batchOverhead > p.limit {
 		return fmt.Errorf("too large for the producer's max.request.size of %d bytes", p.limit)
 	}
 	return fmt.Errorf("too large for the topic: raise the limit with weir configs %s max.message.bytes=SIZE", p.what.Topic)
@@ -232,7 +231,7 @@ func (p *producer) read(ctx context.Context) error {
 	in := p.newInput()
 	background, done := context.WithoutCancel(ctx), p.done
 	var free []numbered
-	for in.Scan() {
+	for first := true; in.Scan(); first = false {
 		if len(free) == 0 {
 			free = make([]numbered, recordsPerBlock)
 		}
@@ -252,17 +251,22 @@ func (p *producer) read(ctx context.Context) error {
 			return fmt.Errorf("%s: topic %s has no partition %d: it has %s; add partitions, or omit "+
 				"--keep-partitions", in.position(), p.what.Topic, id, count(p.partitions, "partition"))
 		}
-		sender, err := p.senderFor(ctx, &n.record)
-		if err != nil {
-			return fmt.Errorf("%s: %w", in.position(), err)
+		if first {
+			p.readLimit(ctx)
+		}
+		isLarge := producing.Size(&n.record) > p.fits
+		if isLarge {
+			if err := p.kafka.Flush(ctx); err != nil {
+				return fmt.Errorf("%s: %w", in.position(), err)
+			}
 		}
 		if !p.admit(n, in.splitter.At.Element) {
 			return nil
 		}
-		if sender == p.kafka {
-			sender.Produce(background, &n.record, done)
+		if isLarge {
+			p.sendAlone(background, &n.record)
 		} else {
-			done(&n.record, sender.ProduceSync(background, &n.record).FirstErr())
+			p.kafka.Produce(background, &n.record, done)
 		}
 	}
 	if err := in.failure(); err != nil {
@@ -274,18 +278,28 @@ func (p *producer) read(ctx context.Context) error {
 	return nil
 }
 
-// senderFor returns the client for a record. kgo has one limit for batches and records, and a higher
-// one would combine small records into batches that the topic rejects. So a second client sends each
-// large record alone, while nothing else is in flight, which keeps the order.
-func (p *producer) senderFor(ctx context.Context, r *kgo.Record) (*kgo.Client, error) {
-	if recordSize(r)+batchOverhead <= maxBatch || p.limit <= maxBatch {
-		return p.kafka, nil
+// readLimit keeps batches within the topic's max.message.bytes. kgo reads batchLimit at the first
+// record. If the limit is unknown, only records of a size that the topic has accepted are batched.
+func (p *producer) readLimit(ctx context.Context) {
+	batch := int(p.batchLimit.Load())
+	var limit int
+	if limit, p.isLimitKnown = p.maxMessageBytes(ctx, p.what.Topic); !p.isLimitKnown {
+		p.fits = min(producing.SmallRecord, batch-batchOverhead)
+		return
 	}
-	large, err := p.large()
-	if err != nil {
-		return nil, err
+	p.fits = min(batch, limit) - batchOverhead
+	p.batchLimit.Store(int32(max(min(batch, limit), batchOverhead))) // kgo's minimum
+}
+
+// sendAlone sends a record that may not fit a batch, or the topic. kgo has one limit for batches and
+// records, so this needs a second client. Nothing else is in flight, which keeps the order.
+func (p *producer) sendAlone(ctx context.Context, r *kgo.Record) {
+	err := p.alone.Write(ctx, r).FirstErr()
+	if err == nil && !p.isLimitKnown &&
+		(r.Attrs.CompressionType() == uint8(kgo.CodecNone) || !producing.HasDefaultCompression(p.kafka)) {
+		p.fits = min(producing.Size(r), int(p.batchLimit.Load())-batchOverhead)
 	}
-	return large.kafka, p.kafka.Flush(ctx)
+	p.done(r, err)
 }
 
 // admit counts a record as sent, unless the producer is stopped. The records of an array go by

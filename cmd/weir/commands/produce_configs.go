@@ -1,15 +1,17 @@
 package commands
 
 import (
-	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"slices"
-	"strings"
+	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
+	producing "weir/internal/producer"
 )
 
 const (
@@ -17,36 +19,42 @@ const (
 	maxBatch = 1_000_012
 	// maxRecord keeps a request below the default socket.request.max.bytes.
 	maxRecord = 96 << 20
-	// batchOverhead exceeds what a batch adds to the recordSize of its only record.
+	// batchOverhead exceeds what a batch adds to the size of its only record.
 	batchOverhead = 512
 )
-
-// recordSize returns at least the encoded size of a record's key, value and headers.
-func recordSize(r *kgo.Record) int {
-	size := len(r.Key) + len(r.Value)
-	for _, h := range r.Headers {
-		size += len(h.Key) + len(h.Value) + 10 // two lengths
-	}
-	return size
-}
 
 // producerOptions translates compression.type and max.request.size. limit is the size of the largest
 // batch to send; by default, the broker decides what is too large.
 func producerOptions(p client.Properties, warnings io.Writer) (opts []kgo.Opt, limit int, err error) {
-	codec, ok := map[string]kgo.CompressionCodec{
-		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
-		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
-	}[strings.ToLower(cmp.Or(p["compression.type"], "lz4"))]
+	codecs, ok := producing.Codec(p["compression.type"])
 	if !ok {
 		// The file can be a broker's, where "producer" is valid.
-		fmt.Fprintf(warnings, "warning: compression.type must be none, gzip, snappy, lz4 or zstd, not %q: using lz4\n",
+		fmt.Fprintf(warnings, "warning: compression.type must be none, gzip, snappy, lz4 or zstd, not %q: ignoring it\n",
 			p["compression.type"])
-		codec = kgo.Lz4Compression()
 	}
 	limit, err = p.Int("max.request.size", maxRecord, batchOverhead)
-	limit = min(limit, maxRecord)
-	return []kgo.Opt{kgo.ProducerBatchCompression(codec, kgo.NoCompression()),
-		kgo.ProducerBatchMaxBytes(int32(min(limit, maxBatch)))}, limit, err
+	return []kgo.Opt{kgo.ProducerBatchCompression(codecs...)}, min(limit, maxRecord), err
+}
+
+// maxMessageBytes returns a topic's max.message.bytes, if it can be read. It asks for the permission
+// first, because a producer usually lacks it, and a denial would be in the broker's audit log.
+func (s *Session) maxMessageBytes(ctx context.Context, topic string) (limit int, ok bool) {
+	ctx, cancel := context.WithTimeout(ctx, client.WarnAfter)
+	defer cancel()
+	if allowed, err := s.TopicOperations(ctx, topic); err != nil || allowed.Lacks(kmsg.ACLOperationDescribeConfigs) {
+		return 0, false
+	}
+	all, err := s.DescribeConfigs(ctx, client.TopicResource, topic)
+	if err != nil || all[0].Err != nil {
+		return 0, false
+	}
+	for _, e := range all[0].Entries {
+		if e.Name == "max.message.bytes" {
+			limit, err = strconv.Atoi(e.Text())
+			return limit, err == nil
+		}
+	}
+	return 0, false
 }
 
 // warnIgnoredConfigs names the producer configs that would change what is written, or where.
