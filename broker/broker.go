@@ -10,6 +10,7 @@ import (
 	"weir/broker/stale"
 	"weir/broker/trace"
 	"weir/internal/budget"
+	"weir/internal/syserr"
 )
 
 // Broker is a handle for a broker. It stays valid when the control API or Cluster.Restart restarts the
@@ -64,7 +65,7 @@ func (b *Broker) start(ctx context.Context, cfg Config) error {
 	}
 	n, err := node.Start(ctx, c)
 	if err != nil {
-		return err
+		return syserr.ExplainDenied(err)
 	}
 	b.mu.Lock()
 	node.Store(&b.slot, n)

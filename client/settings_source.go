@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"os"
 	"slices"
@@ -59,7 +60,8 @@ func (s Source) translateTLS(p Properties) {
 		hasTrust := p[prefix+"truststore.location"]+p[prefix+"truststore.certificates"] != ""
 		hasKey := p[prefix+"keystore.location"]+p[prefix+"keystore.key"] != ""
 		ca := p[prefix+"ca.location"]
-		if info, err := os.Stat(ca); !hasTrust && err == nil && !info.IsDir() {
+		// A CA that cannot be read is an error when it is loaded, and no reason to trust the system's.
+		if info, err := os.Stat(ca); !hasTrust && !errors.Is(err, fs.ErrNotExist) && (err != nil || !info.IsDir()) {
 			p[prefix+"truststore.location"], p[prefix+"truststore.type"], hasTrust = ca, "PEM", true
 		}
 		for _, c := range []struct {

@@ -2,7 +2,9 @@ package container
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -188,7 +190,7 @@ func (v variables) certificates(dirs []string, set func(name, key, value string)
 	for _, dir := range dirs {
 		for _, store := range []string{"keystore", "truststore"} {
 			file := filepath.Join(dir, "kafka."+store+"."+strings.ToLower(kind))
-			if _, err := os.Stat(file); err != nil {
+			if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) { // loading it reports other errors
 				continue
 			}
 			found = true

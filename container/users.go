@@ -1,7 +1,9 @@
 package container
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"slices"
 	"strings"
@@ -83,7 +85,7 @@ func (v variables) hasStandardUser() bool {
 	}
 	own := slices.ContainsFunc(configured[:], func(name string) bool {
 		info, err := os.Stat(name)
-		return err == nil && info.Size() > 0
+		return !errors.Is(err, fs.ErrNotExist) && (err != nil || info.Size() > 0) // unreadable is not absent
 	})
 	return strings.Contains(v["KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP"], ":SASL_") &&
 		!strings.Contains(v["KAFKA_OPTS"], "login.config") && !own

@@ -105,7 +105,7 @@ func runDumpLog(ctx context.Context, args []string, s Streams) int {
 // dump prints a file, or the data files of a partition.
 func (t *dumpTool) dump(ctx context.Context, name string) error {
 	name = partitionDir(name)
-	if info, err := os.Stat(name); err == nil && info.IsDir() {
+	if info, err := os.Stat(name); err == nil && info.IsDir() { // any error: opening it reports the error
 		files, err := dataFiles(name)
 		for _, file := range files {
 			if err = t.dump(ctx, file); err != nil {
@@ -137,7 +137,7 @@ func partitionDir(name string) string {
 	if len(found) != 1 {
 		return name
 	}
-	if info, err := os.Stat(found[0]); err != nil || !info.IsDir() {
+	if info, err := os.Stat(found[0]); err != nil || !info.IsDir() { // any error: opening the name reports an error
 		return name
 	}
 	return found[0]
@@ -145,10 +145,14 @@ func partitionDir(name string) string {
 
 // dataFiles returns the data files in the directory of a partition, or in its directory wal.
 func dataFiles(dir string) ([]string, error) {
-	for _, pattern := range []string{"wal/*", "*"} {
-		all, err := filepath.Glob(filepath.Join(dir, pattern))
-		if err != nil {
+	for _, sub := range []string{"wal", "."} {
+		entries, err := os.ReadDir(filepath.Join(dir, sub))
+		if err != nil && !errors.Is(err, os.ErrNotExist) {
 			return nil, err
+		}
+		var all []string
+		for _, e := range entries {
+			all = append(all, filepath.Join(dir, sub, e.Name()))
 		}
 		all = slices.DeleteFunc(all, func(name string) bool { return !digits(filepath.Base(name)) })
 		if len(all) > 0 {

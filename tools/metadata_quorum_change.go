@@ -93,7 +93,7 @@ func metadataDirectory(p client.Properties) (protocol.UUID, error) {
 		return protocol.UUID{}, errors.New("Neither metadata.log.dir nor log.dirs were found. " + notController)
 	}
 	name := filepath.Join(dir, "meta.properties")
-	if _, err := os.Stat(name); err != nil {
+	if _, err := os.Stat(name); errors.Is(err, os.ErrNotExist) {
 		return protocol.UUID{}, errors.New("Unable to read meta.properties from " + dir)
 	}
 	meta, err := client.Load(name)

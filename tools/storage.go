@@ -16,6 +16,7 @@ import (
 	"weir/client"
 	"weir/config"
 	"weir/container"
+	"weir/internal/syserr"
 	"weir/protocol"
 	"weir/tools/flags"
 )
@@ -167,7 +168,10 @@ func (t *storageTool) info(dirs []string) error {
 		case errors.Is(err, fs.ErrNotExist):
 			bad = append(bad, dir+" does not exist")
 			continue
-		case err != nil || !stat.IsDir():
+		case err != nil:
+			bad = append(bad, syserr.ExplainDenied(err).Error())
+			continue
+		case !stat.IsDir():
 			bad = append(bad, dir+" is not a directory")
 			continue
 		}

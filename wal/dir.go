@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"weir/internal/budget"
+	"weir/internal/syserr"
 	"weir/wal/vfs"
 )
 
@@ -362,8 +363,8 @@ func (d *Dir) Names() ([]string, error) {
 			continue
 		}
 		if _, ok := known[name]; !ok {
-			if _, err := d.fs.Stat(d.path + "/" + name + "/" + dataDir); err != nil {
-				continue // not a log of this package
+			if _, err := d.fs.Stat(d.path + "/" + name + "/" + dataDir); notExist(err) {
+				continue // not a log of this package; an unreadable log fails when it is loaded
 			}
 		}
 		names = append(names, name)
@@ -400,7 +401,7 @@ func (d *Dir) Remove(name string) error {
 	l.retire()
 	l.closeForMove()
 	err = vfs.TryRename(d.opts.FS, l.path, to)
-	if vfs.IsInUse(err) {
+	if vfs.IsInUse(err) || syserr.IsCrossDevice(err) {
 		l.closeForGood()
 		synced := d.journal.syncRemovals()
 		if err = l.removeInPlace(); err == nil && !isSpace(synced) {

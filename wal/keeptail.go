@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/internal/syserr"
+	"weir/wal/vfs"
 )
 
 // errTailTooLarge leaves the log unchanged and its directory online.
@@ -130,7 +131,7 @@ func (d *Dir) DetachCutTails(name string) error {
 		}
 		detached := fmt.Sprintf("%s.%d%s", name, ms, detachedSuffix)
 		from, to := d.path+"/"+name+"/"+e.Name(), d.path+"/"+detached[max(len(detached)-maxNameLen, 0):]
-		if err := d.fs.Rename(from, to); notExist(err) {
+		if err := vfs.Move(d.fs, from, to); notExist(err) {
 			continue // it has just expired
 		} else if err != nil {
 			return fmt.Errorf("keep a cut tail: %w", err)

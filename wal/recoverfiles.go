@@ -58,7 +58,7 @@ func (r *recovery) findSynced(files []uint64) {
 		if !ok {
 			continue
 		}
-		if info, err := l.dir.fs.Stat(l.segmentPath(index)); err != nil ||
+		if info, err := l.dir.fs.Stat(l.segmentPath(index)); err != nil || // any error: the scan begins earlier, and reads the segment
 			info.Size() != sc.size+sc.padding() {
 			continue
 		}

@@ -51,7 +51,8 @@ func (d *Dir) setAside(name string, dropState func(name string) error) (path str
 	// undoes it, the log is found again.
 	l.flush.forgetLog()
 	if err = dropState(name); err == nil {
-		err = d.moveLog(l, path)
+		l.closeForMove()
+		err = vfs.Move(d.fs, l.path, path)
 	}
 	if err != nil {
 		l.leaving.Store(false)

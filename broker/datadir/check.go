@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"weir/internal/syserr"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -27,7 +28,7 @@ func RequireSameUser(files vfs.FS, dir string) error {
 	if err != nil || os.Getuid() != 0 {
 		return nil
 	}
-	if user, ok := ownerOf(info); ok && user != 0 {
+	if user, ok := syserr.Owner(info); ok && user != 0 {
 		return fmt.Errorf("the data in %s is owned by user %d, who could not modify files created by root: "+
 			"run the command as that user", dir, user)
 	}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"path/filepath"
+	"slices"
 
 	"weir/broker/kafkadata/directory"
 	"weir/broker/partition"
@@ -149,17 +150,30 @@ func (d *Dirs) checkTogether() error {
 			}
 		}
 	}
-	if d.HasMetadata() || d.metadata.err != nil {
+	if d.metadata.err != nil {
 		return nil
 	}
+	if found, err := findMetadata(d.cfg.FS, d.metadata.path); found || err != nil {
+		return err
+	}
+	// This node would bootstrap a cluster, or join as a new one. What it may not read could be the data
+	// of the old one. A directory with another error is broken, and goes offline when it is opened.
 	for _, x := range d.all {
-		if d.hasMetadata(x) {
+		found, err := findMetadata(d.cfg.FS, x.path)
+		if errors.Is(err, fs.ErrPermission) {
+			return err
+		}
+		if found {
 			return fmt.Errorf("metadata.log.dir is %s, but the metadata is in %s: set "+
 				"metadata.log.dir=%s", d.metadata.path, x.path, x.path)
 		}
 	}
 	for _, x := range d.all {
-		if d.findLog(x) == "" {
+		entries, err := d.cfg.FS.ReadDir(x.path)
+		if errors.Is(err, fs.ErrPermission) {
+			return err
+		}
+		if !slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return replica.IsLog(e.Name()) }) {
 			continue
 		}
 		if d.clusterID != "" && d.cfg.HasSeeds() {
@@ -174,37 +188,35 @@ func (d *Dirs) checkTogether() error {
 	return nil
 }
 
-// findLog returns the name of a partition's log in a directory, or "" if there is no log.
-func (d *Dirs) findLog(x *dir) string {
-	// a directory that cannot be read does not exist, or goes offline when it is opened
-	entries, _ := d.cfg.FS.ReadDir(x.path)
-	for _, e := range entries {
-		if replica.IsLog(e.Name()) {
-			return e.Name()
-		}
-	}
-	return ""
+// HasMetadata is HoldsMetadata for metadata.log.dir.
+func (d *Dirs) HasMetadata() bool { return HoldsMetadata(d.cfg.FS, d.metadata.path) }
+
+// HoldsMetadata reports whether a directory holds the metadata of a cluster, or may do so because it
+// cannot be read. Opening the metadata then reports the error, instead of a new cluster replacing it.
+func HoldsMetadata(files vfs.FS, path string) bool {
+	found, err := findMetadata(files, path)
+	return found || err != nil
 }
 
-// HasMetadata reports whether metadata.log.dir holds the metadata of a cluster.
-func (d *Dirs) HasMetadata() bool { return d.hasMetadata(d.metadata) }
-
-// hasMetadata looks for an entry or a snapshot. Files without either may be left from a crash while
-// a cluster was founded.
-func (d *Dirs) hasMetadata(x *dir) bool { return HoldsMetadata(d.cfg.FS, x.path) }
-
-// HoldsMetadata reports whether a directory holds the metadata of a cluster.
-func HoldsMetadata(files vfs.FS, path string) bool {
+// findMetadata looks for an entry or a snapshot. Files without either may be left from a crash during
+// the bootstrap of a cluster.
+func findMetadata(files vfs.FS, path string) (bool, error) {
 	for _, sub := range []string{"log", "snapshots"} {
-		// the error is reported when the metadata is opened
-		entries, _ := files.ReadDir(filepath.Join(path, metadataName, sub))
+		entries, err := files.ReadDir(filepath.Join(path, metadataName, sub))
 		for _, e := range entries {
-			if info, err := e.Info(); err == nil && (e.IsDir() || info.Size() > 0) {
-				return true
+			info, failed := e.Info()
+			if failed == nil && (e.IsDir() || info.Size() > 0) {
+				return true, nil
+			}
+			if !errors.Is(failed, fs.ErrNotExist) {
+				err = cmp.Or(err, failed)
 			}
 		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return false, fmt.Errorf("cannot read the cluster's metadata: %w", err)
+		}
 	}
-	return false
+	return false, nil
 }
 
 // CheckUsed returns an error if the broker has never run with one of the directories.

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"weir/broker/kafkadata/directory"
 	"weir/broker/replica"
@@ -51,7 +52,7 @@ func OtherOwner(fsys vfs.FS, path string) (user int, ok bool) {
 	if err != nil {
 		return 0, false
 	}
-	user, ok = ownerOf(info)
+	user, ok = syserr.Owner(info)
 	return user, ok && user != 0 && os.Geteuid() == 0
 }
 
@@ -97,7 +98,7 @@ func (d *Dirs) findKafka() error {
 // holdsOwn reports whether Weir has its data in a directory itself, and not in a folder of it.
 func (d *Dirs) holdsOwn(path string) bool {
 	for _, name := range []string{metadataName, "wal-checkpoint"} {
-		if _, err := d.cfg.FS.Stat(filepath.Join(path, name)); err == nil {
+		if _, err := d.cfg.FS.Stat(filepath.Join(path, name)); err == nil { // any error: findKafka reports one of the directory
 			return true
 		}
 	}
@@ -107,12 +108,14 @@ func (d *Dirs) holdsOwn(path string) bool {
 // refuseMix returns an error if a directory of Weir has a partition of Kafka. Without the rest of
 // Kafka's directory, Weir cannot serve its records, and clients would miss them.
 func refuseMix(fsys vfs.FS, path string) error {
-	entries, _ := fsys.ReadDir(path) // if it cannot be read, it goes offline when it is opened
+	entries, _ := fsys.ReadDir(path) // any error: the directory goes offline when it is opened
 	for _, e := range entries {
 		if _, ok := directory.ParsePartition(e.Name()); !ok || replica.IsLog(e.Name()) {
 			continue
 		}
-		if directory.HasSegments(fsys, filepath.Join(path, e.Name())) {
+		if found, err := directory.FindSegments(fsys, filepath.Join(path, e.Name())); err != nil {
+			return err
+		} else if found {
 			return fmt.Errorf("log directory %s contains both Weir's data and the Apache Kafka partition %s: "+
 				"move Kafka's directories elsewhere, or set log.dirs to Kafka's complete "+
 				"log directory", path, e.Name())
@@ -124,13 +127,17 @@ func refuseMix(fsys vfs.FS, path string) error {
 // refuseKafkaBelow returns an error if a subdirectory has records of Kafka. Some images of Kafka
 // create a directory for each container in the volume, and the user has to choose one.
 func refuseKafkaBelow(fsys vfs.FS, path string) error {
-	entries, _ := fsys.ReadDir(path) // if it cannot be read, it goes offline when it is opened
+	entries, _ := fsys.ReadDir(path) // any error: findKafka has just read it
 	for _, e := range entries {
 		below := filepath.Join(path, e.Name())
 		if !e.IsDir() {
 			continue
 		}
-		if k, err := directory.Read(fsys, below); err == nil && k != nil {
+		k, err := directory.Read(fsys, below)
+		if errors.Is(err, fs.ErrPermission) && strings.HasPrefix(e.Name(), "kafka-logs") {
+			return err // unlike lost+found, it has the name that those images use
+		}
+		if err == nil && k != nil {
 			return fmt.Errorf("log directory %s has no data, but %s contains Apache Kafka data: set "+
 				"log.dirs=%s to start with it, or use an empty directory or volume", path, below, below)
 		}
@@ -146,7 +153,12 @@ func rejectOwnerless(fsys vfs.FS, path string) error {
 		return err
 	}
 	for _, p := range k.Partitions {
-		if !replica.IsLog(p.Folder()) && directory.HasSegments(fsys, filepath.Join(path, p.Folder())) {
+		if replica.IsLog(p.Folder()) {
+			continue
+		}
+		if found, err := directory.FindSegments(fsys, filepath.Join(path, p.Folder())); err != nil {
+			return err
+		} else if found {
 			return fmt.Errorf("log directory %s contains the Apache Kafka partition %s but no "+
 				"meta.properties, as after an incomplete export: restore that file, export again, or use an "+
 				"empty directory", path, p.Folder())
@@ -276,12 +288,12 @@ func explainDenied(fsys vfs.FS, path string, err error) error {
 	if failed != nil {
 		return err
 	}
-	owner, ok := ownerOf(info)
+	owner, ok := syserr.Owner(info)
 	if !ok || owner == os.Getuid() {
 		return err
 	}
-	return fmt.Errorf("%w: Kafka's data is owned by user %d, but Weir runs as user %d: start Weir as that "+
-		"user (in a compose file: user: \"%d\")", err, owner, os.Getuid(), owner)
+	return syserr.NamesOwner(fmt.Errorf("%w: Kafka's data is owned by user %d, but Weir runs as user %d: start Weir as that "+
+		"user (in a compose file: user: \"%d\")", err, owner, os.Getuid(), owner))
 }
 
 // ExplainDenied adds to an error about Kafka's files which user may read them.

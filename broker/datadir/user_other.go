@@ -8,9 +8,6 @@ import (
 	"weir/wal/vfs"
 )
 
-// ownerOf finds no owner: only on Unix is it a number.
-func ownerOf(fs.FileInfo) (id int, ok bool) { return 0, false }
-
 // inheritAccess does nothing, because new files inherit the permissions of their directory.
 func inheritAccess(vfs.FS, string) error { return nil }
 

@@ -11,15 +11,6 @@ import (
 	"weir/wal/vfs"
 )
 
-// ownerOf returns the id of the user that owns a file.
-func ownerOf(info fs.FileInfo) (id int, ok bool) {
-	st, ok := info.Sys().(*syscall.Stat_t)
-	if !ok {
-		return 0, false
-	}
-	return int(st.Uid), true
-}
-
 // inheritAccess gives a file or directory of this user the owner, group and permissions of its
 // parent, so that whoever can write to the parent can write to it. It skips symbolic and hard
 // links, because the owner of the parent could point one at any file.

@@ -12,6 +12,7 @@ import (
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal"
+	"weir/wal/vfs"
 )
 
 // FoundLog is a log in a log directory, whatever the metadata says about it. Nodes send it to each other as JSON.
@@ -161,5 +162,5 @@ func (d *dir) relocate(r Relocation) (err error) {
 	if err != nil || r.Topic == "" {
 		return err
 	}
-	return d.m.cfg.FS.Rename(path, filepath.Join(d.Path, logName(r.Topic, partition.ID{Topic: r.TopicID, Partition: r.Log.ID.Partition})))
+	return vfs.Move(d.m.cfg.FS, path, filepath.Join(d.Path, logName(r.Topic, partition.ID{Topic: r.TopicID, Partition: r.Log.ID.Partition})))
 }

@@ -54,6 +54,9 @@ func installCommands(program, dir string) (int, error) {
 	}
 	for _, name := range names {
 		info, err := os.Lstat(filepath.Join(dir, name))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return 0, err
+		}
 		if err == nil && info.Mode()&fs.ModeSymlink == 0 {
 			return 0, fmt.Errorf("%s is a file: remove it, or choose another directory", filepath.Join(dir, name))
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"weir/cmd/weir/commands"
+	"weir/internal/syserr"
 )
 
 // started is when the process started. The ready line reports the time since then.
@@ -60,7 +61,7 @@ func run(args []string, p process) int {
 // printError prints a command's error. Errors quote names that other clients have chosen, which
 // must not control the terminal.
 func (p process) printError(err error) {
-	lines := strings.Split(strings.ReplaceAll(err.Error(), "\t", "    "), "\n")
+	lines := strings.Split(strings.ReplaceAll(syserr.ExplainDenied(err).Error(), "\t", "    "), "\n")
 	for i, line := range lines {
 		lines[i] = commands.EscapeHidden(line)
 	}

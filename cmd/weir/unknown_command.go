@@ -26,7 +26,7 @@ func unknownCommand(c *cobra.Command, args []string) error {
 		}
 		return fmt.Errorf("%w: did you mean %s?", err, near)
 	}
-	if _, missing := os.Stat(args[0]); missing == nil && !c.HasParent() {
+	if _, missing := os.Stat(args[0]); missing == nil && !c.HasParent() { // any error: it only selects a hint
 		return fmt.Errorf("%w: to run a broker with this file, use weir broker %s", err, args[0])
 	}
 	return err

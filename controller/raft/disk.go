@@ -109,7 +109,7 @@ func (s *snapshotStore) Create(version raft.SnapshotVersion, index, term uint64,
 // hideFromOthers restricts a file that the library has just created, while it is still empty. Some
 // file systems have no modes, which must not prevent a snapshot.
 func hideFromOthers(path string) {
-	if info, err := os.Stat(path); err == nil {
+	if info, err := os.Stat(path); err == nil { // any error: see above
 		_ = os.Chmod(path, info.Mode()&^0o007)
 	}
 }

@@ -150,7 +150,7 @@ func (r *repair) moveAside(path string) error {
 	if err := r.makeStray(); err != nil {
 		return err
 	}
-	err := r.disk.files().Rename(path, filepath.Join(r.stray, filepath.Base(path)))
+	err := vfs.Move(r.disk.files(), path, filepath.Join(r.stray, filepath.Base(path)))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}

@@ -21,7 +21,7 @@ func (s *stableStore) keepSpare() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	path := filepath.Join(s.dir, spareName)
-	if info, err := os.Stat(path); err != nil || info.Size() == 0 {
+	if info, err := os.Stat(path); err != nil || info.Size() == 0 { // any error: the file has no data, and is written again
 		s.spare = s.disk.writeZeros(path, spareSize) == nil
 		return
 	}

@@ -195,7 +195,7 @@ func (r *release) build(work, system, arch string, flags ...string) (string, err
 	if system == "windows" {
 		name += ".exe"
 	}
-	if _, err := os.Stat(name); err == nil {
+	if _, err := os.Stat(name); err == nil { // any error: the build reports it
 		return name, nil
 	}
 	progress("the program for %s/%s", system, arch)

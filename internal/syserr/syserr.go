@@ -77,6 +77,10 @@ func IsReadOnly(err error) bool { return readOnly.matches(err) }
 // gives the same errors, so the caller must return the error if it lasts.
 func IsInUse(err error) bool { return inUse.matches(err) }
 
+// IsCrossDevice reports whether a rename was rejected because it would leave a file system. overlayfs
+// says so for every directory of a lower layer, such as one that is part of a container's image.
+func IsCrossDevice(err error) bool { return errors.Is(err, syscall.EXDEV) }
+
 // IsLocked reports whether a call that locks a file has failed because of another lock.
 func IsLocked(err error) bool { return locked.matches(err) }
 

@@ -24,7 +24,7 @@ func FilePath(u *url.URL) (string, error) {
 	}
 	// EscapedPath ignores RawPath if that contains an unescaped space.
 	if verbatim := find(u.Host, cmp.Or(u.RawPath, u.EscapedPath())); verbatim != path {
-		if _, err := os.Stat(verbatim); err == nil {
+		if _, err := os.Stat(verbatim); err == nil { // any error: the standard form applies, and opening it reports the error
 			return verbatim, nil
 		}
 	}

@@ -134,7 +134,7 @@ func findImport(name, from string, dirs []string) string {
 	}
 	for _, dir := range dirs {
 		path := filepath.Join(dir, filepath.FromSlash(name))
-		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && path != from {
+		if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && path != from { // any error: parents are guesses; a missing import is reported
 			return path
 		}
 	}

@@ -63,14 +63,25 @@ func TopicID(fsys vfs.FS, folder string) (id protocol.UUID, err error) {
 	return id, nil
 }
 
-// HasSegments reports whether a folder has a file with records of Kafka.
+// HasSegments reports whether a directory has a segment of Kafka, or may have one because it cannot
+// be read.
 func HasSegments(fsys vfs.FS, folder string) bool {
-	entries, _ := fsys.ReadDir(folder) // a plain file has none
+	found, err := FindSegments(fsys, folder)
+	return found || err != nil
+}
+
+// FindSegments reports whether a directory has a segment of Kafka. A plain file has none.
+func FindSegments(fsys vfs.FS, dir string) (bool, error) {
+	info, err := fsys.Stat(dir)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && !info.IsDir() {
+		return false, nil
+	}
+	entries, err := fsys.ReadDir(dir)
 	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
 		digits, ok := strings.CutSuffix(e.Name(), ".log")
 		_, err := strconv.ParseUint(digits, 10, 63)
 		return ok && err == nil
-	})
+	}), err
 }
 
 // IsPartition reports whether a directory with the name of a partition has any file of Kafka.

@@ -1,6 +1,8 @@
 package directory
 
 import (
+	"errors"
+	"io/fs"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -26,13 +28,13 @@ func IsOurs(name string) bool {
 
 // FindOurs returns the directory below path that contains Weir's data, or "".
 func FindOurs(fsys vfs.FS, path string) string {
-	entries, _ := fsys.ReadDir(path) // a directory that does not exist has no data
+	entries, _ := fsys.ReadDir(path) // any error: callers read the directory too, and report it
 	for _, e := range entries {
 		if !IsOurs(e.Name()) {
 			continue
 		}
 		ours := filepath.Join(path, e.Name(), oursFolder)
-		if _, err := fsys.Stat(ours); err == nil {
+		if _, err := fsys.Stat(ours); !errors.Is(err, fs.ErrNotExist) { // opening it reports other errors
 			return ours
 		}
 	}

@@ -69,7 +69,7 @@ func userOf(id protocol.UUID) string { return path.Join(users, hex.EncodeToStrin
 // Lacks reports whether the broker with these log directories uses another folder.
 func (b *Bucket) Lacks(logDirectories []protocol.UUID) bool {
 	for _, id := range logDirectories {
-		if _, err := b.root.Stat(userOf(id)); err == nil {
+		if _, err := b.root.Stat(userOf(id)); !errors.Is(err, fs.ErrNotExist) {
 			return false
 		}
 	}
@@ -78,7 +78,7 @@ func (b *Bucket) Lacks(logDirectories []protocol.UUID) bool {
 
 // removeAbandoned deletes what brokers have left behind that ended during an upload.
 func (b *Bucket) removeAbandoned() {
-	files, _ := fs.ReadDir(b.root.FS(), uploads) // the next start tries again
+	files, _ := fs.ReadDir(b.root.FS(), uploads) // any error: the next start tries again
 	for _, f := range files {
 		if info, err := f.Info(); err == nil && time.Since(info.ModTime()) > abandonedAfter {
 			b.root.Remove(path.Join(uploads, f.Name()))

@@ -1,6 +1,7 @@
 package certificate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -63,7 +64,7 @@ func checkFree(dir string, names []string) error {
 	for _, name := range names {
 		file := filepath.Join(dir, fileName(name)+".pem")
 		if _, err := os.Lstat(file); !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("%s exists: remove it, or choose another directory with --dir", file)
+			return cmp.Or(err, fmt.Errorf("%s exists: remove it, or choose another directory with --dir", file))
 		}
 	}
 	return nil

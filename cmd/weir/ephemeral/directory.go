@@ -66,13 +66,13 @@ func (d *Directory) Remove() error {
 // RemoveAbandoned removes the directories of processes that were killed. It leaves what it cannot
 // remove, such as the directories of other users.
 func RemoveAbandoned() {
-	entries, _ := os.ReadDir(os.TempDir())
+	entries, _ := os.ReadDir(os.TempDir()) // any error: the next start tries again
 	for _, entry := range entries {
 		if !entry.IsDir() || !strings.HasPrefix(entry.Name(), prefix) {
 			continue
 		}
 		d := &Directory{path: filepath.Join(os.TempDir(), entry.Name())}
-		if _, err := os.Stat(d.Data()); err != nil {
+		if _, err := os.Stat(d.Data()); err != nil { // any error: only the lock decides whether it is abandoned
 			if info, err := entry.Info(); err != nil || time.Since(info.ModTime()) < unfinished {
 				continue
 			}

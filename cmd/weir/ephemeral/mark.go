@@ -64,6 +64,8 @@ func CheckReset(s *config.Static) error {
 	for _, dir := range dataDirs(s) {
 		if _, err := os.Stat(filepath.Join(dir, markName)); err == nil {
 			continue
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("cannot tell whether %s was created for tests: %w", dir, err)
 		}
 		setting := "metadata.log.dir"
 		if slices.Contains(s.List("log.dirs"), dir) {

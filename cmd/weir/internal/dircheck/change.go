@@ -3,6 +3,7 @@ package dircheck
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -42,7 +43,7 @@ func findReplica(reports []*Report, partition string) (in *Report, name string, 
 	err = errors.New("the directories have no log of it; specify TOPIC-PARTITION, and all of log.dirs")
 	for _, r := range reports {
 		for _, log := range r.names {
-			if _, missing := os.Stat(filepath.Join(r.path, log)); missing != nil || !strings.HasPrefix(log, partition+".") {
+			if _, failed := os.Stat(filepath.Join(r.path, log)); errors.Is(failed, fs.ErrNotExist) || !strings.HasPrefix(log, partition+".") {
 				continue
 			}
 			if replica.IsUnfinishedCopy(log) {

@@ -182,7 +182,7 @@ func (r *Report) listUnverified() {
 	}
 	for _, n := range unverified {
 		n.Path = filepath.Join(r.path, n.Path)
-		if _, err := os.Stat(n.Path); err == nil {
+		if _, err := os.Stat(n.Path); !errors.Is(err, fs.ErrNotExist) {
 			r.NotVerified = append(r.NotVerified, n)
 		}
 	}

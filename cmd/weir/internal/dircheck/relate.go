@@ -42,6 +42,9 @@ func (r *Report) noteMoved(name string, reports []*Report) bool {
 		if _, err := os.Stat(filepath.Join(other.path, name)); err == nil {
 			r.NotVerified = append(r.NotVerified, Note{path, "was moved to " + other.path})
 			return true
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			r.NotVerified = append(r.NotVerified, Note{path, "may have been moved: " + err.Error()})
+			return true
 		}
 	}
 	return false
