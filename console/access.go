@@ -1,7 +1,10 @@
 package console
 
 import (
+	"fmt"
+	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -13,11 +16,14 @@ import (
 
 type aclRow struct{ Permission, Principal, Host, Operation, Resource, Name, Pattern string }
 
-// Fields are what the form to delete the rule sends.
-func (a aclRow) Fields() map[string]string {
-	return map[string]string{"permission": a.Permission, "principal": a.Principal, "host": a.Host,
-		"operation": a.Operation, "resource": a.Resource, "name": a.Name, "pattern": a.Pattern}
+// fields identify the ACL in a form or a query.
+func (a aclRow) fields() url.Values {
+	return url.Values{"permission": {a.Permission}, "principal": {a.Principal}, "host": {a.Host},
+		"operation": {a.Operation}, "resource": {a.Resource}, "name": {a.Name}, "pattern": {a.Pattern}}
 }
+
+// DeleteLink returns the address of the page that asks whether to delete the ACL.
+func (a aclRow) DeleteLink() string { return "/acls/delete?" + a.fields().Encode() }
 
 type aclsPage struct {
 	form
@@ -69,6 +75,25 @@ func (s *Console) acls(k *cluster, r *http.Request, f form) (*page, error) {
 	})
 	p.Headings = sortRows(r, "sort", p.Rows, aclColumns)
 	return &page{Template: "acls", Title: "ACLs", Section: "acls", Data: p}, nil
+}
+
+func (s *Console) confirmACLDeletion(k *cluster, r *http.Request) (*page, error) {
+	list, err := s.acls(k, r, form{})
+	if err != nil {
+		return nil, err
+	}
+	query := r.URL.Query()
+	for _, a := range list.Data.(*aclsPage).Rows {
+		if fields := a.fields(); maps.EqualFunc(fields, query, slices.Equal) {
+			fields.Set("action", "delete")
+			q := &question{Text: "Delete this ACL?",
+				Details: []string{fmt.Sprintf("%s: %s %s on %s %s (%s), from host %s", safe(a.Principal), a.Permission,
+					a.Operation, a.Resource, safe(a.Name), a.Pattern, safe(a.Host))},
+				Confirm: confirmation{Action: "/acls", Fields: fields, Button: "Delete the ACL", Danger: true, Cancel: "/acls"}}
+			return q.page("acls"), nil
+		}
+	}
+	return nil, notFound("This ACL does not exist.")
 }
 
 func (s *Console) changeACL(k *cluster, r *http.Request) (string, error) {

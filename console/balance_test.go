@@ -46,7 +46,7 @@ func TestMoveOnePartition(t *testing.T) {
 	s.contains(s.get("/brokers/1/partitions?sort=-leads", 200), "The broker leads 5 partitions", "orders 0 leader", "Reassign…")
 	s.contains(s.get("/brokers/2/partitions", 200), "The broker leads 0 partitions")
 	s.get("/brokers/7/partitions", 404)
-	s.contains(s.source("/topics/orders/partitions", 200), `href="/move?topic=orders&amp;partition=3"`)
+	s.contains(s.source("/topics/orders/partitions", 200), `href="/move?topic=orders&amp;partition=3&amp;edit=1"`)
 
 	for query, want := range map[string]string{
 		"partition=3":                                "Enter the topic of partition 3.",

@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -230,6 +231,46 @@ func removeIDs(all, removed []int32) (rest []int32) {
 	return rest
 }
 
+// selectMoves returns the running reassignments with these values of move.Field, or all without any.
+func (c *cluster) selectMoves(ctx context.Context, fields []string) (moves []move, err error) {
+	running, err := c.ListReassignments(ctx)
+	if err != nil {
+		return nil, err
+	}
+	only := slices.Sorted(slices.Values(splitFields(fields)))
+	for _, p := range client.SortedPartitions(running) {
+		m := move{TopicPartition: p}
+		if _, found := slices.BinarySearch(only, m.Field()); found || len(fields) == 0 {
+			moves = append(moves, m)
+		}
+	}
+	return moves, nil
+}
+
+// confirmCancellation asks whether to cancel one reassignment, or all that are running now.
+func confirmCancellation(k *cluster, r *http.Request) (*page, error) {
+	moves, err := k.selectMoves(r.Context(), r.URL.Query()["partition"])
+	if err != nil {
+		return nil, err
+	}
+	if len(moves) == 0 {
+		return nil, notFound("There is nothing to cancel: the reassignments have ended.")
+	}
+	first, hidden := firstRows(moves)
+	var names []string
+	for _, m := range first {
+		names = append(names, m.Topic+"-"+strconv.Itoa(int(m.Partition)))
+	}
+	if hidden > 0 {
+		names = append(names, "and "+count(hidden)+" more")
+	}
+	q := &question{Text: "Stop reassigning " + plural(len(moves), "partition") + "?",
+		Details: []string{strings.Join(names, ", "), "The previous replicas remain, and the unfinished copies are deleted."},
+		Confirm: confirmation{Action: "/brokers", Fields: url.Values{"action": {"cancel"}, "partition": joinFields(moves)},
+			Button: "Stop reassigning", Danger: true, Cancel: "/brokers"}}
+	return q.page("brokers"), nil
+}
+
 // changeBrokers elects the preferred leaders, cancels moves, or removes their limit.
 func changeBrokers(k *cluster, r *http.Request) (string, error) {
 	if r.PostFormValue("action") == "unlimit" {
@@ -250,15 +291,13 @@ func changeBrokers(k *cluster, r *http.Request) (string, error) {
 	if action := r.PostFormValue("action"); action != "" && action != "cancel" {
 		return "", invalid("The action %q is unknown. Reload the page.", action)
 	}
-	running, err := k.ListReassignments(r.Context())
+	moves, err := k.selectMoves(r.Context(), r.PostForm["partition"])
 	if err != nil {
 		return "", err
 	}
 	cancelled := map[client.TopicPartition][]int32{}
-	for p := range running {
-		if only := r.PostForm["partition"]; len(only) == 0 || slices.Contains(only, move{TopicPartition: p}.Field()) {
-			cancelled[p] = nil
-		}
+	for _, m := range moves {
+		cancelled[m.TopicPartition] = nil
 	}
 	if len(cancelled) > 0 {
 		failed, err := k.Reassign(r.Context(), cancelled, false)

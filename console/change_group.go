@@ -48,6 +48,7 @@ type offsetsPage struct {
 	Rows    []offsetChange
 	Again   int64
 	Skipped int64
+	Confirm confirmation
 }
 
 // offsets shows which offsets a group will have, before the user sets them. After a mistake in the
@@ -70,12 +71,49 @@ func (s *Console) offsets(k *cluster, r *http.Request) (*page, error) {
 		p.Status = http.StatusUnprocessableEntity
 		return p, nil
 	}
-	p := &offsetsPage{Name: name, Rows: changes}
+	back := "/group?id=" + url.QueryEscape(name)
+	p := &offsetsPage{Name: name, Rows: changes, Confirm: confirmation{Action: back,
+		Fields: url.Values{"offset": joinFields(changes)}, Button: "Reset offsets", Cancel: back}}
 	for _, c := range changes {
 		p.Again += c.Again()
 		p.Skipped += c.Skipped()
 	}
 	return &page{Template: "offsets", Title: "Offsets of " + name, Section: "groups", Data: p}, nil
+}
+
+// confirmGroupDeletion asks whether to delete a group, or its offsets for one topic.
+func confirmGroupDeletion(k *cluster, r *http.Request) (*page, error) {
+	query := r.URL.Query()
+	name := query.Get("id")
+	group, ok, err := k.FindGroup(r.Context(), name)
+	if err != nil {
+		return nil, err
+	}
+	if !ok {
+		return nil, notFound("Group %s does not exist.", safe(name))
+	}
+	back := "/group?id=" + url.QueryEscape(name)
+	q := &question{Text: "Delete group " + safe(name) + " with its offsets for all topics?",
+		Details: []string{"This cannot be undone. If the group reads again, it starts where auto.offset.reset says."},
+		Confirm: confirmation{Action: back, Fields: url.Values{"action": {"delete"}}, Button: "Delete the group",
+			Danger: true, Cancel: back}}
+	if !query.Has("offsets-of") {
+		return q.page("groups"), nil
+	}
+	topic := query.Get("offsets-of")
+	committed, err := k.committedOffsets(r.Context(), group)
+	if err != nil {
+		return nil, err
+	}
+	for p := range committed {
+		if p.Topic == topic {
+			q.Text = "Delete the offsets of group " + safe(name) + " for topic " + topic + "?"
+			q.Confirm.Fields = url.Values{"action": {"delete-offsets"}, "offsets-of": {topic}}
+			q.Confirm.Button = "Delete the offsets"
+			return q.page("groups"), nil
+		}
+	}
+	return nil, notFound("Group %s has no committed offsets for this topic.", safe(name))
 }
 
 // changeGroup resets a group's offsets, deletes its offsets for one topic, or deletes the group.
@@ -128,7 +166,7 @@ func (s *Console) changeGroup(k *cluster, r *http.Request) (string, error) {
 // end offsets, because a topic may have been recreated since the preview.
 func (c *connection) previewedOffsets(ctx context.Context, fields []string) (map[client.TopicPartition]int64, error) {
 	offsets := map[client.TopicPartition]int64{}
-	for _, field := range fields {
+	for _, field := range splitFields(fields) {
 		parts := strings.Split(field, "/")
 		if len(parts) != 3 {
 			return nil, invalid("%s is not a topic, a partition and an offset.", safe(field))

@@ -100,11 +100,11 @@ func TestEditSetting(t *testing.T) {
 func TestDeleteRecords(t *testing.T) {
 	s := start(t)
 	s.create("a", 2)
-	s.contains(s.get("/topics/a/empty", 200), "No records match.")
+	s.contains(s.get("/topics/a/empty?to=end", 200), "No records match.")
 	for i := range 10 {
 		s.produce(&kgo.Record{Topic: "a", Partition: int32(i % 2), Value: fmt.Appendf(nil, "r%d", i), Timestamp: timeAt(i)})
 	}
-	s.contains(s.get("/topics/a/empty", 200), "This deletes 10 records.", "0 0 5 5", "1 0 5 5")
+	s.contains(s.get("/topics/a/empty?to=end", 200), "This deletes 10 records.", "0 0 5 5", "1 0 5 5")
 	s.contains(s.get("/topics/a/empty?to=offset&at=2&partition=1", 200), "This deletes 2 records.", "1 0 2 2")
 	s.contains(s.get("/topics/a/empty?to=time&at=2023-11-14T22:13:24Z", 200), "This deletes 4 records.")
 	s.contains(s.get("/topics/a/empty?to=time&at=noon", 422), "Enter a time")

@@ -81,6 +81,7 @@ type deletePage struct {
 	topicFrame
 	Records  int64
 	Complete bool // Records counts all partitions
+	Confirm  confirmation
 }
 
 func (s *Console) confirmDelete(k *cluster, r *http.Request, f form) (*page, error) {
@@ -90,10 +91,27 @@ func (s *Console) confirmDelete(k *cluster, r *http.Request, f form) (*page, err
 	}
 	p := &deletePage{form: f, topicFrame: frame(detail, "settings")}
 	p.Records, p.Complete = countOffsets(k.bounds(r.Context(), detail, time.Time{}))
+	p.Confirm = confirmation{Fields: url.Values{shownField: {detail.ID.String()}}, Button: "Delete", Danger: true,
+		Cancel: "/topics/" + detail.Topic + "/settings"}
 	return &page{Template: "delete", Title: "Delete " + detail.Topic, Section: "topics", Data: p}, nil
 }
 
+// checkSameTopic fails if the topic of a request is not the one that its confirmation has shown.
+func (c *cluster) checkSameTopic(r *http.Request) error {
+	if !r.PostForm.Has(shownField) { // the user of a script may lack Describe
+		return nil
+	}
+	t, err := c.topic(r.Context(), r.PathValue("topic"))
+	if err != nil {
+		return err
+	}
+	return checkUnchanged(r, t.ID.String(), "Topic "+t.Topic+" was recreated")
+}
+
 func (s *Console) deleteTopic(k *cluster, r *http.Request) (string, error) {
+	if err := k.checkSameTopic(r); err != nil {
+		return "", err
+	}
 	name := r.PathValue("topic")
 	failed, err := k.DeleteTopics(r.Context(), []string{name})
 	if err == nil {

@@ -22,43 +22,51 @@ func (d deletion) Records() int64 { return d.After - d.First }
 // Field is what the form to delete the records sends: topic/partition/offset.
 func (d deletion) Field() string { return offsetChange{d.TopicPartition, d.First, d.After}.Field() }
 
-// emptyPage shows which records a form deletes, before the user deletes them.
+// emptyPage selects records, and then shows them before the user deletes them.
 type emptyPage struct {
 	form
 	topicFrame
-	Numbers []int32 // of all partitions
-	Rows    []deletion
-	Records int64
+	Numbers   []int32 // of all partitions
+	Rows      []deletion
+	Records   int64
+	IsPlanned bool // the query has a selection
+	Confirm   confirmation
 }
 
-// showDeletions lists the records that the query selects: all of them, unless it has an offset or
-// a time. After a mistake, the page lists nothing.
+// showDeletions asks whether to delete the records that the query selects. If it selects none, the page
+// has the selection form instead.
 func showDeletions(k *cluster, r *http.Request, f form) (*page, error) {
 	t, err := k.topic(r.Context(), r.PathValue("topic"))
 	if err != nil {
 		return nil, err
 	}
 	typed := r.URL.Query()
-	if typed.Get("to") == "" && typed.Get("at") == "" {
-		typed.Set("to", "end")
-	}
 	p := &emptyPage{form: form{typed, f.Problem}, topicFrame: frame(t, "partitions"), Numbers: t.Partitions.Numbers()}
 	shown := &page{Template: "empty", Title: "Delete records of " + t.Topic, Section: "topics", Data: p}
-	if p.Rows, err = k.planDeletions(r.Context(), t.Topic, p.Numbers, typed); err != nil {
+	p.IsPlanned = typed.Get("to")+typed.Get("at") != "" && !typed.Has(editField)
+	partitions, err := choosePartition(t.Topic, p.Numbers, typed.Get("partition"))
+	if err == nil && p.IsPlanned {
+		p.Rows, err = k.planDeletions(r.Context(), partitions, typed)
+	}
+	if err != nil {
 		p.Problem = safeText(cause(err).Error())
 		shown.Status = http.StatusUnprocessableEntity
+	}
+	if len(p.Rows) == 0 {
+		return shown, nil
 	}
 	for _, deletion := range p.Rows {
 		p.Records += deletion.Records()
 	}
+	shown.Template = "empty-plan"
+	p.Confirm = confirmation{Fields: url.Values{"offset": joinFields(p.Rows), shownField: {t.ID.String()}},
+		Button: "Delete the records", Danger: true, Cancel: editAddress(r)}
 	return shown, nil
 }
 
-// planDeletions returns the partitions that lose records.
-func (c *cluster) planDeletions(
-	ctx context.Context, topic string, numbers []int32, typed url.Values,
-) ([]deletion, error) {
-	only, err := parsePartition(typed.Get("partition"))
+// choosePartition returns a topic's partition with a typed number, or all of them without one.
+func choosePartition(topic string, numbers []int32, typed string) ([]client.TopicPartition, error) {
+	only, err := parsePartition(typed)
 	if err != nil {
 		return nil, err
 	}
@@ -71,6 +79,13 @@ func (c *cluster) planDeletions(
 	if len(partitions) == 0 {
 		return nil, notFound("Topic %s has no partition %d.", topic, only)
 	}
+	return partitions, nil
+}
+
+// planDeletions returns the partitions that lose records.
+func (c *cluster) planDeletions(
+	ctx context.Context, partitions []client.TopicPartition, typed url.Values,
+) ([]deletion, error) {
 	starts, err := c.listOffsets(ctx, partitions, earliestOffset)
 	if err != nil {
 		return nil, err
@@ -90,6 +105,9 @@ func (c *cluster) planDeletions(
 
 // deleteRecords deletes the records that showDeletions has listed.
 func deleteRecords(k *cluster, r *http.Request) (string, error) {
+	if err := k.checkSameTopic(r); err != nil {
+		return "", err
+	}
 	before, err := k.previewedOffsets(r.Context(), r.PostForm["offset"])
 	if err != nil {
 		return "", err

@@ -23,15 +23,25 @@ import (
 type placement struct {
 	client.TopicPartition
 	Before, After []int32
-	Size          int64 // bytes to copy
+	Size          int64            // bytes to copy
+	Dirs          map[int32]string // see balance.Move
 }
 
-// Field is what the form to move the partition sends: topic/partition/brokers.
+// Field is what the form to move the partition sends: topic/partition/brokers, followed by
+// /broker=directory&... if the plan has chosen log directories.
 func (m placement) Field() string {
-	return fmt.Sprintf("%s/%d/%s", m.Topic, m.Partition, strings.ReplaceAll(ids(m.After), " ", ""))
+	field := fmt.Sprintf("%s/%d/%s", m.Topic, m.Partition, strings.ReplaceAll(ids(m.After), " ", ""))
+	if len(m.Dirs) == 0 {
+		return field
+	}
+	dirs := url.Values{}
+	for id, dir := range m.Dirs {
+		dirs.Set(strconv.Itoa(int(id)), dir)
+	}
+	return field + "/" + dirs.Encode()
 }
 
-// planPage shows which partitions move to which brokers, before the user moves them.
+// planPage selects partitions and brokers, and then shows the moves before the user starts them.
 type planPage struct {
 	form
 	Brokers  []brokerChoice
@@ -44,12 +54,12 @@ type planPage struct {
 	Placed   int  // partitions that stay because a client has placed them
 	Running  int  // reassignments, which the plan leaves alone
 	Partial  bool // the user may not see all topics
-	Limit    string
 	Single   bool // the plan is for a single partition
 	// IsChoice means that the user has chosen the brokers. The moves then count as placed by a client,
 	// so that balancing does not undo them.
 	IsChoice bool
 	Balance  []*brokerShare
+	Confirm  confirmation
 }
 
 type brokerChoice struct {
@@ -59,13 +69,14 @@ type brokerChoice struct {
 	IsClosed bool // it takes no replicas
 }
 
-// showPlan plans how to spread a partition, those of a topic, or all of them over some brokers.
+// showPlan plans how to spread a partition, those of a topic, or all of them over some brokers. It asks
+// whether to start the moves only if the query has a selection. Otherwise the page has the selection form.
 func showPlan(k *cluster, r *http.Request, f form) (*page, error) {
 	layout, err := rebalance.Read(r.Context(), k.Client)
 	if err != nil {
 		return nil, err
 	}
-	p := &planPage{form: form{r.URL.Query(), f.Problem}, Limit: f.Value("limit"), Running: len(layout.Running)}
+	p := &planPage{form: form{r.URL.Query(), f.Problem}, Running: len(layout.Running)}
 	p.Partial = layout.State.CompleteView(r.Context())
 	shown := &page{Template: "move", Title: "Reassign partitions", Section: "brokers", Data: p}
 	moves, err := p.plan(r.Context(), k, layout)
@@ -75,11 +86,21 @@ func showPlan(k *cluster, r *http.Request, f form) (*page, error) {
 		}
 		shown.Status = http.StatusUnprocessableEntity
 	}
-	all := placementsOf(moves)
+	p.Moves = len(moves)
+	var all []placement
+	if len(moves) > 0 && len(p.Values) > 0 && !p.Values.Has(editField) {
+		all = placementsOf(moves)
+		shown.Template = "move-plan"
+		p.Confirm = confirmation{Fields: url.Values{"move": joinFields(all)}, Button: "Reassign the partitions",
+			Option: &option{"Replication throttle (bytes per second and broker)", "limit", f.Value("limit"), "such as 10MB"},
+			Cancel: editAddress(r)}
+		if !p.IsChoice {
+			p.Confirm.Fields.Set("balance", "1")
+		}
+	}
 	for _, row := range all {
 		p.Size += row.Size
 	}
-	p.Moves = len(all)
 	p.Rows, _ = firstRows(all)
 	p.Stuck, _ = firstRows(p.Stuck)
 	p.Balance = weighBrokers(layout.Metadata.Brokers.NodeIDs(), layout.Metadata, layout.Sizes, all)
@@ -89,7 +110,7 @@ func showPlan(k *cluster, r *http.Request, f form) (*page, error) {
 func placementsOf(moves []balance.Move) (all []placement) {
 	for _, m := range moves {
 		all = append(all, placement{client.TopicPartition{Topic: m.Topic, Partition: m.Partition}, m.From, m.To,
-			m.Size * int64(len(m.Adding()))})
+			m.Size * int64(len(m.Adding())), m.Dirs})
 	}
 	return all
 }
@@ -232,8 +253,8 @@ func checkBrokers(all []kadm.PartitionDetail, replicas, brokers int) error {
 	return nil
 }
 
-// movePartitions begins to move partitions as showPlan has shown. If the page had no space for all
-// moves, it plans them again.
+// movePartitions begins to move partitions as showPlan has shown. A script can send all instead of the
+// moves, to start whatever the query's plan is now.
 func movePartitions(k *cluster, r *http.Request) (string, error) {
 	moves, err := parseMoves(r.PostForm["move"])
 	if err == nil && r.PostFormValue("all") != "" {
@@ -267,9 +288,9 @@ func movePartitions(k *cluster, r *http.Request) (string, error) {
 
 // parseMoves reads the values of placement.Field.
 func parseMoves(fields []string) (moves []balance.Move, err error) {
-	for _, field := range fields {
+	for _, field := range splitFields(fields) {
 		parts := strings.Split(field, "/")
-		if len(parts) != 3 {
+		if len(parts) != 3 && len(parts) != 4 {
 			return nil, invalid("%s is not a topic, a partition and brokers.", safe(field))
 		}
 		m := balance.Move{Topic: parts[0]}
@@ -283,7 +304,28 @@ func parseMoves(fields []string) (moves []balance.Move, err error) {
 			}
 			m.To = append(m.To, int32(id))
 		}
+		if len(parts) == 4 {
+			if m.Dirs, err = parseDirs(parts[3]); err != nil {
+				return nil, invalid("%s is not a list of brokers and log directories.", safe(parts[3]))
+			}
+		}
 		moves = append(moves, m)
 	}
 	return moves, nil
+}
+
+func parseDirs(text string) (map[int32]string, error) {
+	values, err := url.ParseQuery(text)
+	if err != nil {
+		return nil, err
+	}
+	dirs := map[int32]string{}
+	for broker := range values {
+		id, err := strconv.ParseInt(broker, 10, 32)
+		if err != nil {
+			return nil, err
+		}
+		dirs[int32(id)] = values.Get(broker)
+	}
+	return dirs, nil
 }

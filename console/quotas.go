@@ -1,7 +1,10 @@
 package console
 
 import (
+	"maps"
 	"net/http"
+	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -36,6 +39,27 @@ func (q quotaRow) Text() string {
 	}
 	text := strconv.FormatFloat(q.Value, 'f', -1, 64)
 	return text + " " + q.Unit
+}
+
+// fields identify the quota in a form or a query.
+func (q quotaRow) fields() url.Values {
+	return url.Values{"user": {q.User}, "client": {q.Client}, "ip": {q.IP}, "limit": {q.Name}}
+}
+
+// DeleteLink returns the address of the page that asks whether to remove the quota.
+func (q quotaRow) DeleteLink() string { return "/quotas/delete?" + q.fields().Encode() }
+
+// entity says to whom the quota applies.
+func (q quotaRow) entity() string {
+	var parts []string
+	for _, part := range [][2]string{{"user", q.User}, {"client ID", q.Client}, {"IP address", q.IP}} {
+		if kind, name := part[0], part[1]; name == "*" {
+			parts = append(parts, "the default "+kind)
+		} else if name != "" {
+			parts = append(parts, kind+" "+safe(name))
+		}
+	}
+	return strings.Join(parts, " with ")
 }
 
 type quotasPage struct {
@@ -88,6 +112,25 @@ func showQuotas(k *cluster, r *http.Request, f form) (*page, error) {
 	}
 	p.Headings = sortRows(r, "sort", p.Rows, quotaColumns)
 	return &page{Template: "quotas", Title: "Quotas", Section: "quotas", Data: p}, nil
+}
+
+func confirmQuotaRemoval(k *cluster, r *http.Request) (*page, error) {
+	list, err := showQuotas(k, r, form{})
+	if err != nil {
+		return nil, err
+	}
+	query := r.URL.Query()
+	for _, row := range list.Data.(*quotasPage).Rows {
+		if fields := row.fields(); maps.EqualFunc(fields, query, slices.Equal) {
+			fields.Set("action", "delete")
+			q := &question{Text: "Remove this quota?",
+				Details: []string{"The " + row.Title + " quota of " + row.entity() + " is " + row.Text() + "."},
+				Confirm: confirmation{Action: "/quotas", Fields: fields, Button: "Remove the quota", Danger: true,
+					Cancel: "/quotas"}}
+			return q.page("quotas"), nil
+		}
+	}
+	return nil, notFound("This quota does not exist.")
 }
 
 // changeQuota sets or removes a quota.

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -14,12 +15,14 @@ import (
 // registerPage is the form for a new version of a subject.
 type registerPage struct {
 	form
-	Name    string // of the subject, or "" for a new subject
-	Types   []schemaType
-	Checked bool     // the registry has compared the schema with the versions before
-	Reasons []string // why the schema does not fit them
-	Before  int32    // the latest version, or 0
-	Lines   []line   // what changes from that version
+	Name     string // of the subject, or "" for a new subject
+	Types    []schemaType
+	Checked  bool     // the registry has compared the schema with the versions before
+	Reasons  []string // why the schema does not fit them
+	Before   int32    // the latest version, or 0
+	Lines    []line   // what changes from that version
+	Digest   string   // of the fields that were checked
+	IsEdited bool     // the user wanted to register other fields than those of the previous check
 }
 
 // schemaType is a format of schemas, with the name that people know.
@@ -71,7 +74,8 @@ func showRegistration(k *cluster, r *http.Request, f form) (*page, error) {
 		shown.Status = http.StatusUnprocessableEntity
 		return shown, nil
 	}
-	p.Checked = true
+	p.Checked, p.Digest = true, digestSchema(r)
+	p.IsEdited = r.PostFormValue("action") == "register"
 	if before != nil {
 		p.Before = before.Number
 		p.Lines = compareLines(readableSchema(*before), readableSchema(remote.Version{Schema: typed}))
@@ -157,14 +161,20 @@ func readSchema(r *http.Request) (remote.Schema, error) {
 	return s, nil
 }
 
-// registerSchema registers the schema that was typed. Without the button for it, the form appears
-// again, with the result of a check.
+// digestSchema identifies the fields of the form. Browsers drop the first line break of a text area.
+func digestSchema(r *http.Request) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q %q %q", typedSubject(r), r.PostFormValue("type"),
+		strings.TrimSpace(r.PostFormValue("schema")), strings.TrimSpace(r.PostFormValue("references")))))
+}
+
+// registerSchema registers the schema that was typed. Without the button for it, or if the fields have
+// changed since the check that the page showed, the form appears again with the result of a new check.
 func registerSchema(k *cluster, r *http.Request) (string, error) {
 	name := typedSubject(r)
 	if name == "" {
 		return "", invalid("Enter a subject name, such as orders-value.")
 	}
-	if k.schemas == nil || r.PostFormValue("action") != "register" {
+	if k.schemas == nil || r.PostFormValue("action") != "register" || hasChanged(r, digestSchema(r)) {
 		return "", nil
 	}
 	if err := k.mayChangeSchemas(r.Context(), name); err != nil {

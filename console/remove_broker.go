@@ -2,6 +2,7 @@ package console
 
 import (
 	"net/http"
+	"net/url"
 	"strconv"
 	"sync"
 	"time"
@@ -21,8 +22,9 @@ type removalPage struct {
 	TimeLeft  time.Duration
 	Stuck     []rebalance.Stuck
 	Warnings  []string
-	Hidden    int  // further stuck partitions
-	Partial   bool // the user may not see all topics
+	Hidden    int           // further stuck partitions
+	Partial   bool          // the user may not see all topics
+	Confirm   *confirmation // of the next step, or nil
 }
 
 // drainMeters derives the rate of each drain from the reloads of its page.
@@ -78,6 +80,11 @@ func showRemoval(k *cluster, r *http.Request, f form) (*page, error) {
 		return nil, err
 	}
 	p.form = f
+	if p.IsLeaving && p.Replicas == 0 {
+		p.Confirm = &confirmation{Fields: url.Values{"action": {"unregister"}}, Button: "Unregister the broker", Danger: true}
+	} else if !p.IsLeaving && len(p.Stuck) == 0 {
+		p.Confirm = &confirmation{Fields: url.Values{"action": {"drain"}}, Button: "Drain the broker", Cancel: "/brokers"}
+	}
 	return &page{Template: "remove", Title: "Remove broker " + r.PathValue("broker"), Section: "brokers", Data: p}, nil
 }
 

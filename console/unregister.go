@@ -2,6 +2,8 @@ package console
 
 import (
 	"net/http"
+	"net/url"
+	"slices"
 
 	"weir/registry/remote"
 )
@@ -14,6 +16,17 @@ type unregisterPage struct {
 	Versions []remote.Version
 	ForGood  bool // the versions are deleted already, and their schemas go too
 	Active   int  // versions that are not deleted
+	Confirm  confirmation
+}
+
+// numbers identifies the selected versions.
+func (p *unregisterPage) numbers() string {
+	var all []int32
+	for _, v := range p.Versions {
+		all = append(all, v.Number)
+	}
+	slices.Sort(all)
+	return ids(all)
 }
 
 // selectVersions returns the versions that the address names, and whether they are already deleted.
@@ -48,6 +61,11 @@ func confirmUnregister(k *cluster, r *http.Request, f form) (*page, error) {
 		return nil, err
 	}
 	p.form = f
+	p.Confirm = confirmation{Fields: url.Values{shownField: {p.numbers()}}, Button: "Delete", Danger: true,
+		Cancel: subjectAddress("/subject", p.Name)}
+	if p.ForGood {
+		p.Confirm.Fields.Set("permanent", "1")
+	}
 	return &page{Template: "unregister", Title: "Delete " + p.Name, Section: "schemas", Data: p}, nil
 }
 
@@ -64,6 +82,9 @@ func unregister(k *cluster, r *http.Request) (string, error) {
 	isPermanent := r.PostFormValue("permanent") != ""
 	if isPermanent != p.ForGood {
 		return "", invalid("The versions have changed. Review them again.")
+	}
+	if err := checkUnchanged(r, p.numbers(), "The subject's versions changed"); err != nil {
+		return "", err
 	}
 	number := int32(0)
 	if p.Version != "" {

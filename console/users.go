@@ -49,6 +49,23 @@ func (s *Console) users(k *cluster, r *http.Request, f form) (*page, error) {
 	return shown, nil
 }
 
+func (s *Console) confirmUserDeletion(k *cluster, r *http.Request) (*page, error) {
+	list, err := s.users(k, r, form{})
+	if err != nil {
+		return nil, err
+	}
+	for _, u := range list.Data.(*usersPage).Rows {
+		if u.Name == r.URL.Query().Get("name") {
+			q := &question{Text: "Delete user " + safe(u.Name) + "?",
+				Details: []string{"Its clients can no longer authenticate with " + u.Mechanisms + ". Its ACLs and quotas remain."},
+				Confirm: confirmation{Action: "/users", Button: "Delete the user", Danger: true, Cancel: "/users",
+					Fields: url.Values{"action": {"delete"}, "name": {u.Name}, "mechanisms": {u.Mechanisms}}}}
+			return q.page("users"), nil
+		}
+	}
+	return nil, notFound("This user does not exist.")
+}
+
 // scramIterations is Kafka's default.
 const scramIterations = 4096
 

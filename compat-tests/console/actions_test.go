@@ -154,18 +154,16 @@ func (b *browser) emptyActions() {
 	b.visit("/topics/orders/partitions")
 	b.click(`a[href="/topics/orders/empty"]`)
 	b.fill("Preview", "to", "offset", "at", "1")
-	// Without a choice, the page shows all records.
-	b.until("the page shows the records before offset 1", func() bool {
-		return strings.Contains(b.eval(`document.readyState + location.search`), "complete?to=offset&at=1")
-	})
 	b.sees("It cannot be undone.")
 	b.everyLook("empty")
 	b.fill("Delete the records")
 	b.sees("The records were deleted.")
 	b.visit("/topics/orders/empty")
+	b.fill("Preview", "to", "end")
 	b.fill("Delete the records")
 	b.sees("The records were deleted.")
 	b.visit("/topics/orders/empty")
+	b.fill("Preview", "to", "end")
 	b.sees("No records match.")
 }
 
@@ -185,6 +183,7 @@ func (b *browser) groupActions(c *kgo.Client) {
 	b.sees("Reset to these offsets?")
 	b.fill("Reset offsets")
 	b.sees("The offsets were reset.")
+	b.click(`a[href="/group/delete?id=billing"]`)
 	b.fill("Delete the group")
 	b.sees("The group was deleted.")
 }
@@ -233,13 +232,15 @@ func (b *browser) accessActions(authorizer bool) {
 	b.sees("Change the password of grace?")
 	b.fill("Change the password", "password", "other")
 	b.sees("SCRAM-SHA-512")
-	b.fill("Delete")
+	b.click(`a[href="/users/delete?name=grace"]`)
+	b.fill("Delete the user")
 	b.sees("No users yet")
 	b.visit("/quotas")
 	b.fill("Set quota", "user", "grace", "value", "10MB")
 	b.sees("10 MB per second")
 	b.everyLook("quotas")
-	b.fill("Remove")
+	b.click(`a[href^="/quotas/delete"]`)
+	b.fill("Remove the quota")
 	b.sees("No quotas yet")
 	b.visit("/acls")
 	if !authorizer {
@@ -250,7 +251,8 @@ func (b *browser) accessActions(authorizer bool) {
 	b.sees("The ACL was added.")
 	b.sees("User:ada")
 	b.everyLook("rules")
-	b.fill("Delete")
+	b.click(`a[href^="/acls/delete"]`)
+	b.fill("Delete the ACL")
 	b.sees("The ACL was deleted.")
 	b.sees("No ACLs yet")
 }

@@ -157,7 +157,6 @@ func (b *browser) fill(button string, fields ...string) {
 		v, err := chromedp.Run(b.ctx, chromedp.Evaluate[bool](`document.readyState === "complete" && !!`+found))
 		return err == nil && v
 	})
-	b.eval("window.confirm = () => true")
 	for i := 0; i < len(fields); i += 2 {
 		b.do(chromedp.SetValue(chromedp.CSS(`main [name="`+fields[i]+`"]`), fields[i+1]))
 	}

@@ -86,6 +86,7 @@ func TestGroupsAndSchemas(t *testing.T) {
 		b.everyLook(p.name)
 	}
 	b.visit("/group?id=billing")
+	b.click(`a[href="/group/delete?id=billing"]`)
 	b.fill("Delete the group")
 	b.sees("The group was deleted.")
 }

@@ -178,7 +178,8 @@ func (b *browser) skipRecord() {
 	b.fill("Reset offsets")
 	b.fill("Preview", "to", "offset", "at", "2", "topic", "orders", "partition", "0")
 	b.fill("Reset offsets")
-	b.fill("Delete these offsets", "offsets-of", "payments")
+	b.fill("Delete these offsets…", "offsets-of", "payments")
+	b.fill("Delete the offsets")
 	b.sees("The topic's offsets were deleted.")
 	b.equals(committed, "2,8")
 }

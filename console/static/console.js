@@ -179,9 +179,7 @@ if (address.searchParams.has("done")) { // a notice is for one time
 addEventListener("submit", e => {
   if (e.defaultPrevented) return; // the page stays
   if (e.target.elements.zone) setZone(e.target);
-  const question = e.submitter?.dataset.confirm;
-  if (question && !confirm(question)) e.preventDefault();
-  else main.setAttribute("aria-busy", "true");
+  main.setAttribute("aria-busy", "true");
 });
 addEventListener("click", e => {
   const a = e.target.closest("a[href]"), row = e.target.closest(".records tr[data-id]");
