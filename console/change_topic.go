@@ -1,6 +1,7 @@
 package console
 
 import (
+	"context"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -92,8 +93,16 @@ func (s *Console) confirmDelete(k *cluster, r *http.Request, f form) (*page, err
 	p := &deletePage{form: f, topicFrame: frame(detail, "settings")}
 	p.Records, p.Complete = countOffsets(k.bounds(r.Context(), detail, time.Time{}))
 	p.Confirm = confirmation{Fields: url.Values{shownField: {detail.ID.String()}}, Button: "Delete", Danger: true,
-		Cancel: "/topics/" + detail.Topic + "/settings"}
+		Cancel: "/topics/" + detail.Topic + "/settings", Warning: k.schemaLossWarning(r.Context(), detail.Topic)}
 	return &page{Template: "delete", Title: "Delete " + detail.Topic, Section: "topics", Data: p}, nil
+}
+
+// schemaLossWarning returns the warning for deleting a schema registry's topic or its records, or "".
+func (c *cluster) schemaLossWarning(ctx context.Context, topic string) string {
+	if len(c.FindSchemaTopics(ctx, topic)) == 0 {
+		return ""
+	}
+	return "This topic stores the schemas of a schema registry. " + sentence(client.SchemaLoss)
 }
 
 // checkSameTopic fails if the topic of a request is not the one that its confirmation has shown.

@@ -16,12 +16,13 @@ import (
 //     records". So nothing that appears later becomes part of the action. If the result cannot be
 //     sent, as when a name can come to mean another topic, see checkUnchanged.
 type confirmation struct {
-	Action string     // where the form is sent; "" for the address of the page
-	Fields url.Values // what the page shows, as hidden fields
-	Option *option    // or nil
-	Button string
-	Danger bool   // the action cannot be undone
-	Cancel string // the address of the page to return to, or ""
+	Action  string     // where the form is sent; "" for the address of the page
+	Fields  url.Values // what the page shows, as hidden fields
+	Option  *option    // or nil
+	Warning string     // shown above the button, or ""
+	Button  string
+	Danger  bool   // the action cannot be undone
+	Cancel  string // the address of the page to return to, or ""
 }
 
 // option is a field that is sent with a confirmation, and does not change its plan.

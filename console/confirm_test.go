@@ -202,3 +202,14 @@ func TestEditedSchemaIsCheckedAgain(t *testing.T) {
 	s.contains(register(orderV1), "Nothing was registered", "This schema is valid.")
 	s.contains(register(orderV2), "The schema was registered.")
 }
+
+func TestWarningOfSchemaLoss(t *testing.T) {
+	s := startWithSchemas(t)
+	s.register("orders-value", remote.Schema{Text: orderV1})
+	s.create("orders", 1)
+	s.produce(&kgo.Record{Topic: "orders", Key: []byte(`{"id":1}`)})
+	for _, action := range []string{"/delete", "/empty?to=end"} {
+		s.contains(s.get("/topics/_schemas"+action, 200), "schema registry", "can no longer be decoded", "Cancel Delete")
+		s.lacks(s.get("/topics/orders"+action, 200), "schema registry")
+	}
+}

@@ -22,6 +22,9 @@ import (
 // DeleteTopics deletes topics, and prints the number of records in each topic. With DryRun, it only
 // prints the numbers.
 func (s *Session) DeleteTopics(ctx context.Context, names []string) error {
+	if err := s.warnOfSchemaLoss(ctx, names...); err != nil {
+		return err
+	}
 	return s.checkFirst(ctx, names, (*Session).deleteTopics)
 }
 
@@ -179,13 +182,16 @@ type trimRow struct {
 
 // EmptyTopics deletes all records of topics.
 func (s *Session) EmptyTopics(ctx context.Context, names []string) error {
+	if err := s.warnOfSchemaLoss(ctx, names...); err != nil {
+		return err
+	}
 	return s.checkFirst(ctx, names, (*Session).emptyTopics)
 }
 
 func (s *Session) emptyTopics(ctx context.Context, names []string) error {
 	var failed []error
 	for _, name := range names {
-		failed = append(failed, s.Trim(ctx, name, nil, "end"))
+		failed = append(failed, s.trim(ctx, name, nil, endOffset))
 	}
 	return errors.Join(failed...)
 }
@@ -198,6 +204,13 @@ func (s *Session) Trim(ctx context.Context, topic string, chosen []int32, before
 	if err != nil {
 		return err
 	}
+	if err := s.warnOfSchemaLoss(ctx, topic); err != nil {
+		return err
+	}
+	return s.trim(ctx, topic, chosen, limit)
+}
+
+func (s *Session) trim(ctx context.Context, topic string, chosen []int32, limit int64) error {
 	detail, ids, err := s.partitionsOf(ctx, topic, chosen)
 	if err != nil {
 		return err
