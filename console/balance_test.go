@@ -13,6 +13,8 @@ import (
 	"weir/client"
 	"weir/client/rebalance"
 	"weir/internal/testwait"
+	"weir/proxy"
+	"weir/proxy/filter"
 )
 
 // createOn creates a topic whose partitions are all on one broker.
@@ -151,4 +153,35 @@ func TestRateOfDrain(t *testing.T) {
 	if p := look(6, true, 4000); p.Rate != 0 {
 		t.Errorf("a new drain has the rate %d of the cancelled one", p.Rate)
 	}
+}
+
+// fullDisks makes all disks seem 98% full.
+type fullDisks struct{}
+
+func (fullDisks) Hooks() []filter.Hook {
+	return []filter.Hook{filter.OnResponse(func(_ *filter.Exchange, r *kmsg.DescribeLogDirsResponse) error {
+		for i := range r.Dirs {
+			r.Dirs[i].TotalBytes, r.Dirs[i].UsableBytes = 10e9, 0.2e9
+		}
+		return nil
+	})}
+}
+
+func TestPlanWithoutSpace(t *testing.T) {
+	if testing.Short() {
+		t.Skip("two brokers")
+	}
+	all := brokertest.StartCluster(t, 2)
+	p, err := proxy.Start(proxy.Config{Clusters: []proxy.Cluster{{Upstream: all.Addrs(), Listen: "127.0.0.1:0",
+		Filters: []filter.Filter{fullDisks{}}}}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = p.Close() })
+	s := show(t, Config{}, p.Addr())
+	s.createOn("orders", 1, 4)
+	testwait.For(t, all.Wait)
+	page := s.get("/move?placed=on", 200)
+	s.contains(page, "2 moves lack free disk space", "on broker 2 (98%)")
+	s.lacks(page, "Nothing has to move")
 }

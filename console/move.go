@@ -51,10 +51,12 @@ type planPage struct {
 	Stay     int   // partitions that need more brokers than run
 	Stuck    []rebalance.Stuck
 	Warnings []string
-	Placed   int  // partitions that stay because a client has placed them
-	Running  int  // reassignments, which the plan leaves alone
-	Partial  bool // the user may not see all topics
-	Single   bool // the plan is for a single partition
+	NoSpace  *rebalance.Shortage // or nil
+	BadDirs  []string            // they accept no replicas
+	Placed   int                 // partitions that stay because a client has placed them
+	Running  int                 // reassignments, which the plan leaves alone
+	Partial  bool                // the user may not see all topics
+	Single   bool                // the plan is for a single partition
 	// IsChoice means that the user has chosen the brokers. The moves then count as placed by a client,
 	// so that balancing does not undo them.
 	IsChoice bool
@@ -160,11 +162,12 @@ func (p *planPage) plan(ctx context.Context, k *cluster, layout *rebalance.Layou
 		return nil, err
 	}
 	p.Warnings = append(p.Warnings, layout.SpaceWarnings(plan)...)
-	p.Placed = len(plan.Placed)
+	p.Placed, p.NoSpace, p.BadDirs = len(plan.Placed), plan.NoSpace, layout.BadDirs()
 	p.Stuck = slices.DeleteFunc(plan.Stuck, func(s rebalance.Stuck) bool {
 		return replicas == 0 && tooFew(kadm.PartitionDetail{Topic: s.Topic, Partition: s.Partition})
 	})
 	if p.Single && p.Value("leader") != "" {
+		p.NoSpace = nil // the user has chosen the broker
 		return chooseLeader(layout, partitions[0], plan.Moves, chosen, p.Value("leader"))
 	}
 	return plan.Moves, nil

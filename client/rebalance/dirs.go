@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
@@ -143,4 +144,47 @@ func (l *Layout) SpaceWarnings(plan *Plan) (warnings []string) {
 		}
 	}
 	return warnings
+}
+
+// Shortage is the part of balancing that lacks free disk space.
+type Shortage struct {
+	Moves []balance.Move
+	Dirs  []balance.Fill // of the brokers that would get the replicas
+}
+
+func (l *Layout) shortageOf(moves []balance.Move) *Shortage {
+	if len(moves) == 0 {
+		return nil
+	}
+	targets := map[int32]bool{}
+	for _, m := range moves {
+		for _, id := range m.Adding() {
+			targets[id] = true
+		}
+	}
+	s := &Shortage{Moves: moves}
+	for _, b := range l.Brokers {
+		for _, d := range b.Dirs {
+			if targets[b.ID] && d.Capacity > 0 {
+				s.Dirs = append(s.Dirs, d.Fill(b.ID))
+			}
+		}
+	}
+	return s
+}
+
+// Advice says how many moves lack space, where, and what to do.
+func (s *Shortage) Advice() string {
+	var dirs []string
+	for _, f := range s.Dirs[:min(len(s.Dirs), maxNamed)] {
+		dirs = append(dirs, f.String())
+	}
+	if len(s.Dirs) > maxNamed {
+		dirs = append(dirs, fmt.Sprintf("%d more", len(s.Dirs)-maxNamed))
+	}
+	subject := fmt.Sprintf("%d moves lack", len(s.Moves))
+	if len(s.Moves) == 1 {
+		subject = "1 move lacks"
+	}
+	return fmt.Sprintf("%s free disk space in %s; free some space or add a broker", subject, strings.Join(dirs, ", "))
 }

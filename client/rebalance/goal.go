@@ -29,6 +29,8 @@ type Plan struct {
 	Placed []client.TopicPartition
 	// Overfilled are the log directories that the moves may fill beyond cluster.balance.max.disk.percent.
 	Overfilled []balance.Fill
+	// NoSpace is nil unless the cluster stays uneven after the moves, for lack of disk space.
+	NoSpace *Shortage
 }
 
 // Stuck is a partition that cannot get its replicas.
@@ -90,6 +92,9 @@ func (l *Layout) Plan(g Goal) *Plan {
 	}
 	result := balance.Plan(c, goals)
 	plan.Overfilled = result.Overfilled
+	if goals == balance.All && result.SpaceLimited {
+		plan.NoSpace = l.shortageOf(balance.LackingSpace(c))
+	}
 	plan.Moves, plan.Stuck = result.Moves, l.stuckOf(slices.DeleteFunc(result.Stuck, func(s balance.Stuck) bool {
 		return s.Cause == balance.NoBroker && l.FollowsCluster(s.Topic) && l.IsLeaving(s.Broker) // the drain shrinks it
 	}))

@@ -31,7 +31,11 @@ type Imbalance struct {
 	// cluster.balance.max.disk.percent, and the brokers whose disk space the controller does not know.
 	OverLimit  []balance.Fill `json:"overLimit,omitempty"`
 	Unmeasured []int32        `json:"unmeasured,omitempty"`
+	// NoSpace counts the further moves that balancing needs, and for which NoSpaceDirs lack free space.
+	NoSpace     int            `json:"noSpace,omitempty"`
+	NoSpaceDirs []balance.Fill `json:"noSpaceDirs,omitempty"`
 
+	shortage *Shortage
 	percent  int  // cluster.balance.max.disk.percent
 	replicas int  // that the cluster can give these topics
 	lowers   bool // giving all topics that many would take replicas from some
@@ -49,6 +53,9 @@ func (l *Layout) Imbalance() *Imbalance {
 	}
 	for _, m := range plan.Moves {
 		im.Moves[m.Reason.String()]++
+	}
+	if im.shortage = plan.NoSpace; im.shortage != nil {
+		im.NoSpace, im.NoSpaceDirs = len(im.shortage.Moves), im.shortage.Dirs
 	}
 	// An internal topic that lacks brokers shrinks when the missing ones are removed.
 	im.Stuck = slices.DeleteFunc(plan.Stuck, func(s Stuck) bool {
@@ -136,6 +143,9 @@ func (im *Imbalance) Notes(flags string) (notes []string) {
 		if im.Waiting != "" {
 			add("Automatic moves (cluster.balance=%s) are waiting: %s.", im.Mode, im.Waiting)
 		}
+	}
+	if im.shortage != nil {
+		add("The cluster cannot be balanced: %s.", im.shortage.Advice())
 	}
 	if n := len(im.Stuck); n > 0 {
 		add("Partitions that cannot get their replicas: %d, such as %s-%d: %s.", n, im.Stuck[0].Topic,

@@ -138,3 +138,20 @@ func TestAdviceKeepsTheLastCompleteCopy(t *testing.T) {
 		t.Error(notes)
 	}
 }
+
+func TestStatusNamesDisksThatPreventBalancing(t *testing.T) {
+	for free, want := range map[int64]string{
+		2:  "cannot be balanced: 2 moves lack free disk space in /x on broker 2 (98%), /x on broker 3 (98%)",
+		8:  "Partitions to move: 2 because",
+		50: "Partitions to move: 2 because",
+	} {
+		l := layoutOf(3, map[string][]int32{"a": {1}, "b": {1}, "c": {1}})
+		for i := range l.Brokers {
+			l.addDisks(&l.Brokers[i], kadm.DescribedLogDirs{"/x": {Dir: "/x", TotalBytes: 1e9, UsableBytes: free * 1e7}})
+		}
+		im := l.Imbalance()
+		if notes := strings.Join(im.Notes(""), "\n"); !strings.Contains(notes, want) || (im.NoSpace > 0) != (free == 2) {
+			t.Errorf("with %d%% free, want %q in:\n%s", free, want, notes)
+		}
+	}
+}

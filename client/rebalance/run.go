@@ -34,6 +34,7 @@ type Outcome struct {
 	Elected int // partitions whose preferred replica has become the leader, beyond the moves
 	Stuck   []Stuck
 	Placed  []client.TopicPartition // as in Plan
+	NoSpace *Shortage               // as in Plan
 }
 
 // Run moves partitions until a goal is reached, and elects the preferred leaders. Unless the goal has
@@ -102,6 +103,7 @@ func (r *run) reachGoal(ctx context.Context) error {
 		}
 		plan := r.layout.Plan(r.goal)
 		r.queue, r.Stuck, r.Placed, r.postponed = plan.Moves, plan.Stuck, plan.Placed, false
+		r.NoSpace = plan.NoSpace
 		for p := range r.layout.Running {
 			if covers(p.Topic) && r.active[p] == nil && !r.goal.OnlyLeaders {
 				r.active[p] = &activeMove{Move: balance.Move{To: r.layout.Target(p)}, seen: time.Now()}

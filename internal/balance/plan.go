@@ -182,6 +182,8 @@ type Result struct {
 	Stuck []Stuck
 	// Overfilled are the disks that the moves take beyond the limit.
 	Overfilled []Fill
+	// SpaceLimited means that some move for goal 4 did not fit. LackingSpace says whether that matters.
+	SpaceLimited bool
 }
 
 // maxSearches limits the searches for a chain in one plan, because each looks at all replicas.
@@ -202,12 +204,17 @@ func Plan(c Cluster, goals Goals) Result {
 	slices.SortStableFunc(m.stuck, func(a, b Stuck) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
-	return Result{m.moves(), m.stuck, m.overfilled()}
+	return Result{m.moves(), m.stuck, m.overfilled(), m.misfits > 0}
 }
 
 func placeReplicas(c Cluster, goals Goals, searches int) *model {
 	m := newModel(c, goals)
 	m.searches = searches
+	m.pursueGoals()
+	return m
+}
+
+func (m *model) pursueGoals() {
 	// A lower goal can free the disk space that a higher one has lacked.
 	for before := -1; before != m.changes; {
 		before = m.changes
@@ -231,7 +238,6 @@ func placeReplicas(c Cluster, goals Goals, searches int) *model {
 			p.reason = 0
 		}
 	}
-	return m
 }
 
 // PlanLeaders returns the moves that spread the preferred leaders evenly. They copy no data.

@@ -274,6 +274,7 @@ func TestStuckPartitions(t *testing.T) {
 		[]Move{{"internal", 0, []int32{3, 2, 1}, []int32{2, 1}, 0, BrokerLeaves, nil}},
 		[]Stuck{{"everywhere", 0, 3, NoBroker}, {"large", 0, 3, NoSpace}, {"offline", 0, 3, NoLeader}},
 		nil,
+		false,
 	}
 	if got := Plan(c, Drain); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

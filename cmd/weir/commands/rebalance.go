@@ -17,6 +17,9 @@ func (s *Session) Balance(ctx context.Context, placed bool, throttle int64) erro
 		return err
 	}
 	reached := "the cluster is balanced"
+	if len(layout.Unsized) > 0 {
+		reached = "the brokers that report their disks are balanced"
+	}
 	for _, id := range layout.Down() {
 		s.warn("broker %d is offline and keeps its replicas; run the command again when it is back, or remove it", id)
 		reached = "the brokers in service are balanced"
@@ -103,7 +106,9 @@ func (s *Session) reachGoal(
 	if s.DryRun {
 		r := moveReport{DryRun: true, Partial: partial, Elections: len(layout.Unpreferred(goal)), Running: len(layout.Running)}
 		r.add(plan.Moves, plan.Stuck, plan.Placed)
-		if r.Complete = len(plan.Stuck) == 0; !r.Complete {
+		r.Complete = len(plan.Stuck) == 0
+		r.addShortage(plan.NoSpace)
+		if len(plan.Stuck) > 0 {
 			return errors.Join(s.printMoves(&r, reached), rebalance.ErrStuck)
 		}
 		return s.printMoves(&r, reached)
@@ -113,6 +118,7 @@ func (s *Session) reachGoal(
 	progress.clear()
 	r := moveReport{Complete: err == nil, Partial: partial, Elections: outcome.Elected}
 	r.add(outcome.Moved, outcome.Stuck, outcome.Placed)
+	r.addShortage(outcome.NoSpace)
 	if ctx.Err() != nil {
 		rest := "start the others"
 		if throttle > 0 {

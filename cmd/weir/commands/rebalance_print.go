@@ -25,6 +25,11 @@ type moveReport struct {
 	Running   int               `json:"running,omitempty"` // reassignments that a dry run has left out
 	Stuck     []rebalance.Stuck `json:"stuck"`
 	Placed    []placedRow       `json:"placed"`
+	// NoSpace are the further moves that balancing needs, and for which NoSpaceDirs lack free space.
+	NoSpace     []moveRow      `json:"noSpace,omitempty"`
+	NoSpaceDirs []balance.Fill `json:"noSpaceDirs,omitempty"`
+
+	shortage *rebalance.Shortage
 }
 
 type moveRow struct {
@@ -36,6 +41,16 @@ type moveRow struct {
 	Reason    string  `json:"reason"`
 }
 
+func moveRowOf(m balance.Move) moveRow {
+	return moveRow{m.Topic, m.Partition, m.From, m.To, m.Size * int64(len(m.Adding())), m.Reason.String()}
+}
+
+var moveColumns = []string{"TOPIC", "PARTITION", "FROM", "TO", "TO COPY", "REASON"}
+
+func (m moveRow) cells() []string {
+	return []string{m.Topic, strconv.Itoa(int(m.Partition)), numbers(m.From), numbers(m.To), BytesText(&m.Bytes), m.Reason}
+}
+
 // placedRow has the partitions of a topic that stay because a client has placed them.
 type placedRow struct {
 	Topic      string  `json:"topic"`
@@ -45,9 +60,9 @@ type placedRow struct {
 func (r *moveReport) add(moves []balance.Move, stuck []rebalance.Stuck, placed []client.TopicPartition) {
 	r.Moves, r.Stuck, r.Placed = []moveRow{}, append([]rebalance.Stuck{}, stuck...), []placedRow{}
 	for _, m := range moves {
-		bytes := m.Size * int64(len(m.Adding()))
-		r.Moves = append(r.Moves, moveRow{m.Topic, m.Partition, m.From, m.To, bytes, m.Reason.String()})
-		r.Bytes += bytes
+		row := moveRowOf(m)
+		r.Moves = append(r.Moves, row)
+		r.Bytes += row.Bytes
 	}
 	for _, p := range placed {
 		if n := len(r.Placed); n == 0 || r.Placed[n-1].Topic != p.Topic {
@@ -55,6 +70,18 @@ func (r *moveReport) add(moves []balance.Move, stuck []rebalance.Stuck, placed [
 		}
 		last := &r.Placed[len(r.Placed)-1]
 		last.Partitions = append(last.Partitions, p.Partition)
+	}
+}
+
+// addShortage adds the moves that lack space, and makes the report incomplete. It accepts nil. A shortage
+// is no error: a cluster with one small disk can stay this way, and the command has done all that it may.
+func (r *moveReport) addShortage(s *rebalance.Shortage) {
+	if s == nil {
+		return
+	}
+	r.Complete, r.shortage, r.NoSpaceDirs = false, s, s.Dirs
+	for _, m := range s.Moves {
+		r.NoSpace = append(r.NoSpace, moveRowOf(m))
 	}
 }
 
@@ -100,12 +127,10 @@ func (r *moveReport) summary(reached string) string {
 
 // printMoves prints a report. Only a dry run lists the moves in the text.
 func (s *Session) printMoves(r *moveReport, reached string) error {
-	t := table{title: s.Server + ": " + r.summary(reached), values: r,
-		columns: []string{"TOPIC", "PARTITION", "FROM", "TO", "TO COPY", "REASON"}}
+	t := table{title: s.Server + ": " + r.summary(reached), values: r, columns: moveColumns}
 	for _, m := range r.Moves {
 		if r.DryRun {
-			t.rows = append(t.rows, []string{m.Topic, strconv.Itoa(int(m.Partition)), numbers(m.From), numbers(m.To),
-				BytesText(&m.Bytes), m.Reason})
+			t.rows = append(t.rows, m.cells())
 		}
 	}
 	last := &t
@@ -118,6 +143,13 @@ func (s *Session) printMoves(r *moveReport, reached string) error {
 				row[0], row[1] = "(hidden)", "-"
 			}
 			last.rows = append(last.rows, row)
+		}
+	}
+	if r.shortage != nil {
+		last.below = &table{title: "The cluster stays uneven: " + r.shortage.Advice() + ":", columns: moveColumns}
+		last = last.below
+		for _, m := range r.NoSpace {
+			last.rows = append(last.rows, m.cells())
 		}
 	}
 	if len(r.Placed) > 0 {

@@ -21,6 +21,7 @@ import (
 	"weir/client/rebalance"
 	"weir/internal/balance"
 	"weir/internal/testwait"
+	"weir/proxy/filter"
 )
 
 // lopsided is a cluster whose topic orders has six partitions with records, all on broker 1.
@@ -309,5 +310,30 @@ func TestSetReplicasWarnsOfRejectedWrites(t *testing.T) {
 	testwait.For(t, l.cluster.Wait)
 	if text := l.try("", setReplicas(3, "orders")); strings.Contains(text, "acks=all") {
 		t.Errorf("a warning although two replicas stay in sync:\n%s", text)
+	}
+}
+
+func TestBalanceWithoutSpace(t *testing.T) {
+	l := newLopsided(t, 3)
+	full := hookList{filter.OnResponse(func(_ *filter.Exchange, r *kmsg.DescribeLogDirsResponse) error {
+		for i := range r.Dirs {
+			r.Dirs[i].TotalBytes, r.Dirs[i].UsableBytes = 10e9, 0.2e9
+		}
+		return nil
+	})}
+	l.Server = full.proxyTo(t, l.Server)
+	for _, l.DryRun = range []bool{true, false} {
+		l.JSON = false
+		text := l.session(balanceAll(true, 0))
+		if strings.Contains(text, "is balanced") {
+			t.Errorf("dry run %v:\n%s", l.DryRun, text)
+		}
+		l.says(balanceAll(true, 0), "incomplete: nothing", "4 moves lack free disk space", "on broker 3 (98%)", "orders")
+		l.JSON = true
+		var r moveReport
+		if err := json.Unmarshal([]byte(l.session(balanceAll(true, 0))), &r); err != nil || r.Complete || len(r.Moves) != 0 ||
+			len(r.NoSpace) != 4 || len(r.NoSpaceDirs) != 2 {
+			t.Errorf("dry run %v: %+v, %v", l.DryRun, r, err)
+		}
 	}
 }
