@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -25,6 +26,9 @@ type TLSFiles struct {
 	// ServerName is the name that the certificate of a server must have. If it is empty, the
 	// certificate must be valid for the host that a client connects to.
 	ServerName string
+	// Client, if set, has a Kafka client's ssl.* configs. Cert takes precedence over their key store, and
+	// CA over their trust store. They can disable host name verification only without CA and ServerName.
+	Client Setting
 
 	// CertificateOptional lets clients connect without a certificate. One that they present must
 	// still be signed by CA.
@@ -48,6 +52,8 @@ type loadedFiles struct {
 	trusted []*x509.Certificate // those in ca
 	revoked revocationLists
 	notes   []string
+
+	client *sslState // nil without TLSFiles.Client
 }
 
 // LoadTLS reads the files. Errors name the file.
@@ -95,8 +101,28 @@ func (t *TLS) Reload() error {
 			l.notes = append(l.notes, l.revoked.notes(trusted, time.Now())...)
 		}
 	}
+	if t.files.Client != nil {
+		var err error
+		if l.client, err = readSSL(t.files.clientSetting); err != nil {
+			return err
+		}
+		l.notes = append(l.notes, l.client.notes...)
+	}
 	t.latest.Store(&l)
 	return nil
+}
+
+// clientSetting looks up Client without the configs that other fields replace, so that a store that
+// is not used need not exist.
+func (f TLSFiles) clientSetting(name string) (string, bool) {
+	switch {
+	case f.Cert != "" && strings.HasPrefix(name, "ssl.key"),
+		f.CA != "" && strings.HasPrefix(name, "ssl.truststore."),
+		f.CA+f.ServerName != "" && name == "ssl.endpoint.identification.algorithm",
+		name == "ssl.client.auth": // of servers
+		return "", false
+	}
+	return f.Client(name)
 }
 
 func (l *loadedFiles) addNotes(file string, notes []string) {
@@ -187,10 +213,22 @@ func (t *TLS) Client(host string) *tls.Config {
 		if err := verifyServer(server.PeerCertificates, c.RootCAs); err != nil {
 			return err
 		}
+		if l.client != nil && !l.client.checksHostname {
+			return nil
+		}
 		return verifyName(server.PeerCertificates[0], c.ServerName)
 	}
 	if l.cert != nil {
 		c.Certificates = []tls.Certificate{*l.cert}
+	}
+	if from := l.client; from != nil {
+		c.MinVersion, c.MaxVersion, c.CipherSuites = from.version.min, from.version.max, from.version.suites
+		c.RootCAs = cmp.Or(l.ca, from.trusted)
+		if len(from.keys) > 0 {
+			c.GetClientCertificate = func(ask *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+				return from.clientCertificate(ask), nil
+			}
+		}
 	}
 	return c
 }

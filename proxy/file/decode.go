@@ -60,6 +60,8 @@ func (d *decoder) decode(n *yaml.Node, to reflect.Value) {
 		d.decodeFilter(n, to.Addr().Interface().(*filterEntry))
 	case to.Type() == reflect.TypeFor[filter.Users]():
 		// decodeRuleUsers does that, because the meaning depends on the other keys of the rule.
+	case to.Type() == reflect.TypeFor[upstreamSwitch]():
+		d.decodeUpstreamSwitch(n, to.Addr().Interface().(*upstreamSwitch))
 	case to.Kind() == reflect.Pointer:
 		if n.Tag != "!!null" {
 			to.Set(reflect.New(to.Type().Elem()))
@@ -112,11 +114,32 @@ func (d *decoder) decodeStruct(n *yaml.Node, to reflect.Value) {
 		default:
 			info := yamlFields(to.Type())[field]
 			d.checkSecret(info, key, value)
+			if info.Tag.Get("security") == "true" && value.Tag == "!!null" {
+				d.addProblem(key.Line, "%s has no value, so it would have no effect: indent its keys (%s) below it, "+
+					"or remove it", key.Value, strings.Join(yamlKeys(info.Type.Elem()), ", "))
+			}
 			d.decode(value, to.FieldByIndex(info.Index))
 		}
 		seen[key.Value] = key.Line
 	}
 	d.decodeRuleUsers(n, to)
+}
+
+// decodeUpstreamSwitch decodes a mapping or a boolean. A key without a value means true.
+func (d *decoder) decodeUpstreamSwitch(n *yaml.Node, to *upstreamSwitch) {
+	*to = upstreamSwitch{isSet: true, keys: &upstreamTLS{}}
+	if n.Kind != yaml.ScalarNode || n.Tag == "!!null" {
+		d.decodeStruct(n, reflect.ValueOf(to.keys).Elem())
+		return
+	}
+	var isOn bool
+	plain := yaml.Node{Kind: yaml.ScalarNode, Value: n.Value} // templates put booleans in quotes
+	if n.Value == "" || plain.Decode(&isOn) != nil {
+		d.addProblem(n.Line, "invalid value %q: want true, false, or a mapping with the keys %s", n.Value,
+			strings.Join(yamlKeys(reflect.TypeFor[upstreamTLS]()), ", "))
+	} else if !isOn {
+		to.keys = nil
+	}
 }
 
 // yamlFields returns the fields of a struct that have YAML names, also those of embedded structs.

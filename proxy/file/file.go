@@ -199,7 +199,7 @@ func (f *File) convertCluster(d *decoder, c *cluster, n *yaml.Node) proxy.Cluste
 		d.addProblem(lineOf(n, "mode"), "invalid mode %q: want ports, single or sni", c.Mode)
 	}
 	v.TLS = f.loadListenerTLS(d, c.TLS, lineOf(n, "tls"))
-	v.UpstreamTLS = f.loadUpstreamTLS(d, c.UpstreamTLS, lineOf(n, "upstream-tls"))
+	v.UpstreamTLS = f.loadUpstreamTLS(d, c.UpstreamTLS, n, c.UpstreamSASL, c.SwitchSASL, c.TokensSASL)
 	f.loadPrincipals(d, c, &v, n)
 	var users []security.User
 	v.SASL, users = f.loadSASL(d, c, n)
@@ -212,7 +212,7 @@ func (f *File) convertCluster(d *decoder, c *cluster, n *yaml.Node) proxy.Cluste
 	v.UpstreamSASL, v.UpstreamMechanism = f.loadUpstreamSASL(d, c.UpstreamSASL, n)
 	v.Via = parseUpstreamProxy(d, c.UpstreamProxy, lineOf(n, "upstream-proxy"))
 	v.BrokerAddresses = convertBrokerAddresses(c.BrokerAddresses)
-	v.Standby = f.loadStandby(d, c.Standby, n)
+	v.Standby = f.loadStandby(d, c, n)
 	v.SwitchMechanism = f.loadOwnSASL(d, c.SwitchSASL, n)
 	before := len(d.problems)
 	d.groups = f.loadGroups(d, c, n)
@@ -258,7 +258,12 @@ func (f *File) loadListenerTLS(d *decoder, c *listenerTLS, line int) *security.T
 	}
 	var files security.TLSFiles
 	switch c.ClientAuth {
-	case "", "required":
+	case "":
+	case "required":
+		if c.CA == "" {
+			d.addProblem(line, "client-auth: required needs ca, a file with the CA of the clients' certificates: "+
+				"add ca, or remove client-auth")
+		}
 	case "requested":
 		files.CertificateOptional = true
 	default:
@@ -269,13 +274,6 @@ func (f *File) loadListenerTLS(d *decoder, c *listenerTLS, line int) *security.T
 		files.RevocationLists = append(files.RevocationLists, fullPath(name))
 	}
 	return f.loadTLS(d, c.certificates, files, line)
-}
-
-func (f *File) loadUpstreamTLS(d *decoder, c *upstreamTLS, line int) *security.TLS {
-	if c == nil {
-		return nil
-	}
-	return f.loadTLS(d, c.certificates, security.TLSFiles{ServerName: c.ServerName}, line)
 }
 
 // loadTLS adds certificates to what files has already, and reads them all.

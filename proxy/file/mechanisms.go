@@ -52,6 +52,9 @@ func (f *File) loadMechanism(d *decoder, c *credentials, line int) security.Mech
 	if err == nil && (c.Mechanism != "" || c.User != "" || c.Password != "" || c.PasswordFile != "") {
 		err = errors.New("it replaces all other keys: remove them")
 	}
+	if err == nil && !slices.Contains([]string{"", "PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}, securityProtocol(get)) {
+		err = fmt.Errorf("security.protocol=%s is invalid: use SASL_SSL or SASL_PLAINTEXT", securityProtocol(get))
+	}
 	var m security.Mechanism
 	if err == nil {
 		m, err = connect.ReadMechanism(get)

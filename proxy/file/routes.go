@@ -15,7 +15,7 @@ func (f *File) convertRoutes(d *decoder, routes []route, n *yaml.Node) []proxy.R
 		for _, renamed := range r.Renamed {
 			to.Renamed = append(to.Renamed, proxy.RenamedTopic(renamed))
 		}
-		to.UpstreamTLS = f.loadUpstreamTLS(d, r.UpstreamTLS, lineOf(at, "upstream-tls"))
+		to.UpstreamTLS = f.loadUpstreamTLS(d, r.UpstreamTLS, at, r.UpstreamSASL)
 		to.UpstreamSASL, to.UpstreamMechanism = f.loadUpstreamSASL(d, r.UpstreamSASL, at)
 		to.Via = parseUpstreamProxy(d, r.UpstreamProxy, lineOf(at, "upstream-proxy"))
 		to.BrokerAddresses = convertBrokerAddresses(r.BrokerAddresses)

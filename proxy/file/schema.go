@@ -3,7 +3,7 @@ package file
 import "time"
 
 // document is a configuration file. The tags hold the YAML keys; a test checks that docs/proxy.md
-// explains them.
+// explains them. A key with the tag security:"true" must not be left without a value.
 type document struct {
 	Clusters []cluster `yaml:"clusters"`
 	Status   string    `yaml:"status"`
@@ -13,24 +13,24 @@ type document struct {
 }
 
 type cluster struct {
-	Name          string       `yaml:"name"`
-	Upstream      []string     `yaml:"upstream"`
-	Listen        string       `yaml:"listen"`
-	Mode          string       `yaml:"mode"` // ports, single or sni
-	BasePort      int          `yaml:"base-port"`
-	Advertise     string       `yaml:"advertise"`
-	PassUnknown   bool         `yaml:"pass-unknown"`
-	ProxyProtocol bool         `yaml:"proxy-protocol"`
-	TLS           *listenerTLS `yaml:"tls"`
-	SASL          *sasl        `yaml:"sasl"`
-	UpstreamTLS   *upstreamTLS `yaml:"upstream-tls"`
-	UpstreamSASL  *credentials `yaml:"upstream-sasl"`
-	UpstreamProxy string       `yaml:"upstream-proxy"`
+	Name          string         `yaml:"name"`
+	Upstream      []string       `yaml:"upstream"`
+	Listen        string         `yaml:"listen"`
+	Mode          string         `yaml:"mode"` // ports, single or sni
+	BasePort      int            `yaml:"base-port"`
+	Advertise     string         `yaml:"advertise"`
+	PassUnknown   bool           `yaml:"pass-unknown"`
+	ProxyProtocol bool           `yaml:"proxy-protocol"`
+	TLS           *listenerTLS   `yaml:"tls" security:"true"`
+	SASL          *sasl          `yaml:"sasl" security:"true"`
+	UpstreamTLS   upstreamSwitch `yaml:"upstream-tls"`
+	UpstreamSASL  *credentials   `yaml:"upstream-sasl" security:"true"`
+	UpstreamProxy string         `yaml:"upstream-proxy"`
 
 	BrokerAddresses []brokerAddress `yaml:"broker-addresses"`
 
 	Standby    *standby      `yaml:"standby"`
-	SwitchSASL *credentials  `yaml:"switch-sasl"`
+	SwitchSASL *credentials  `yaml:"switch-sasl" security:"true"`
 	Filters    []filterEntry `yaml:"filters"`
 	Routes     []route       `yaml:"routes"`
 
@@ -44,7 +44,7 @@ type cluster struct {
 	// PrincipalsFile has the settings of the brokers that say how users are named.
 	PrincipalsFile string `yaml:"principals-file"`
 	// TokensSASL is the login with which the proxy asks for the owners of delegation tokens.
-	TokensSASL *credentials `yaml:"tokens-sasl"`
+	TokensSASL *credentials `yaml:"tokens-sasl" security:"true"`
 }
 
 // route has the topics of a cluster that live elsewhere, and says how the proxy gets there.
@@ -52,8 +52,8 @@ type route struct {
 	Topics        []string       `yaml:"topics"`
 	Renamed       []renamedTopic `yaml:"renamed"`
 	Upstream      []string       `yaml:"upstream"`
-	UpstreamTLS   *upstreamTLS   `yaml:"upstream-tls"`
-	UpstreamSASL  *credentials   `yaml:"upstream-sasl"`
+	UpstreamTLS   upstreamSwitch `yaml:"upstream-tls"`
+	UpstreamSASL  *credentials   `yaml:"upstream-sasl" security:"true"`
 	UpstreamProxy string         `yaml:"upstream-proxy"`
 
 	BrokerAddresses []brokerAddress `yaml:"broker-addresses"`
@@ -73,10 +73,10 @@ type renamedTopic struct {
 
 // standby is a second upstream cluster. Its keys are those of a cluster.
 type standby struct {
-	Upstream      []string     `yaml:"upstream"`
-	UpstreamTLS   *upstreamTLS `yaml:"upstream-tls"`
-	UpstreamSASL  *credentials `yaml:"upstream-sasl"`
-	UpstreamProxy string       `yaml:"upstream-proxy"`
+	Upstream      []string       `yaml:"upstream"`
+	UpstreamTLS   upstreamSwitch `yaml:"upstream-tls"`
+	UpstreamSASL  *credentials   `yaml:"upstream-sasl" security:"true"`
+	UpstreamProxy string         `yaml:"upstream-proxy"`
 
 	BrokerAddresses []brokerAddress `yaml:"broker-addresses"`
 }
@@ -110,7 +110,7 @@ type sasl struct {
 	Session    time.Duration `yaml:"session"`
 	// SettingsFile has the settings of a Kafka listener for mechanisms without passwords.
 	SettingsFile string     `yaml:"settings-file"`
-	LDAP         *directory `yaml:"ldap"`
+	LDAP         *directory `yaml:"ldap" security:"true"`
 }
 
 // directory has further users, which log in with PLAIN.
@@ -146,6 +146,7 @@ type credentials struct {
 	User         string `yaml:"user"`
 	Password     string `yaml:"password"`
 	PasswordFile string `yaml:"password-file"`
-	// SettingsFile has the settings sasl.* of a Kafka client, instead of the other keys.
+	// SettingsFile has the configs of a Kafka client, instead of the other keys: sasl.*, and for
+	// loadUpstreamTLS security.protocol and ssl.*.
 	SettingsFile string `yaml:"settings-file"`
 }

@@ -12,13 +12,13 @@ import (
 // shadowConfig configures a filter that copies records to a second cluster. The second cluster has
 // the same keys as the upstream of a cluster.
 type shadowConfig struct {
-	Topics        []string     `yaml:"topics"`
-	Name          string       `yaml:"name"`
-	Buffer        int          `yaml:"buffer"`
-	Upstream      []string     `yaml:"upstream"`
-	UpstreamTLS   *upstreamTLS `yaml:"upstream-tls"`
-	UpstreamSASL  *credentials `yaml:"upstream-sasl"`
-	UpstreamProxy string       `yaml:"upstream-proxy"`
+	Topics        []string       `yaml:"topics"`
+	Name          string         `yaml:"name"`
+	Buffer        int            `yaml:"buffer"`
+	Upstream      []string       `yaml:"upstream"`
+	UpstreamTLS   upstreamSwitch `yaml:"upstream-tls"`
+	UpstreamSASL  *credentials   `yaml:"upstream-sasl" security:"true"`
+	UpstreamProxy string         `yaml:"upstream-proxy"`
 
 	BrokerAddresses []brokerAddress `yaml:"broker-addresses"`
 }
@@ -35,7 +35,7 @@ func newShadowFilter(d *decoder, f *File, entry filterEntry) filter.Filter {
 	}
 	there := proxy.Cluster{Upstream: c.Upstream, BrokerAddresses: convertBrokerAddresses(c.BrokerAddresses)}
 	if n := entry.settings; n != nil {
-		there.UpstreamTLS = f.loadUpstreamTLS(d, c.UpstreamTLS, lineOf(n, "upstream-tls"))
+		there.UpstreamTLS = f.loadUpstreamTLS(d, c.UpstreamTLS, n, c.UpstreamSASL)
 		there.UpstreamSASL, there.UpstreamMechanism = f.loadUpstreamSASL(d, c.UpstreamSASL, n)
 		there.Via = parseUpstreamProxy(d, c.UpstreamProxy, lineOf(n, "upstream-proxy"))
 	}

@@ -132,14 +132,15 @@ func sharesAddress(a, b []string) bool {
 }
 
 // loadStandby returns the second upstream of a cluster, which was decoded from n.
-func (f *File) loadStandby(d *decoder, s *standby, n *yaml.Node) *proxy.Standby {
+func (f *File) loadStandby(d *decoder, c *cluster, n *yaml.Node) *proxy.Standby {
+	s := c.Standby
 	if s == nil {
 		return nil
 	}
 	_, at := lookup(n, "standby")
 	to := &proxy.Standby{
 		Upstream:    s.Upstream,
-		UpstreamTLS: f.loadUpstreamTLS(d, s.UpstreamTLS, lineOf(at, "upstream-tls")),
+		UpstreamTLS: f.loadUpstreamTLS(d, s.UpstreamTLS, at, s.UpstreamSASL, c.SwitchSASL, c.TokensSASL),
 		Via:         parseUpstreamProxy(d, s.UpstreamProxy, lineOf(at, "upstream-proxy")),
 
 		BrokerAddresses: convertBrokerAddresses(s.BrokerAddresses),

@@ -1,0 +1,75 @@
+package file
+
+import (
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"weir/security"
+)
+
+// upstreamSwitch is the value of the key upstream-tls. The zero value stands for a missing key.
+type upstreamSwitch struct {
+	isSet bool
+	keys  *upstreamTLS // nil for false
+}
+
+// loadUpstreamTLS returns how the proxy secures its connections to a cluster, or nil for plaintext. n
+// has the key upstream-tls, and logins are all credentials that the proxy sends to that cluster.
+//
+// The connections use TLS if upstream-tls or the settings file of any login asks for it. Only
+// upstream-tls: false overrides a settings file, because a tunnel may do the encryption.
+func (f *File) loadUpstreamTLS(d *decoder, c upstreamSwitch, n *yaml.Node, logins ...*credentials) *security.TLS {
+	if c.isSet && c.keys == nil {
+		return nil
+	}
+	line := lineOf(n, "upstream-tls")
+	client, needsTLS := f.findClientTLS(logins)
+	keys := c.keys
+	if keys == nil {
+		if !needsTLS {
+			return nil
+		}
+		keys, line = &upstreamTLS{}, lineOf(n, "upstream-sasl", "settings-file")
+	}
+	files := security.TLSFiles{ServerName: keys.ServerName}
+	if client != nil {
+		files.Client = func(name string) (string, bool) {
+			value, ok := client[name]
+			return strings.TrimSpace(value), ok
+		}
+		for _, store := range []string{"ssl.keystore.location", "ssl.truststore.location"} {
+			if name, _ := files.Client(store); name != "" {
+				f.noteFile(name)
+			}
+		}
+	}
+	return f.loadTLS(d, keys.certificates, files, line)
+}
+
+// findClientTLS returns the settings file whose ssl.* configs apply, if any, and whether its
+// security.protocol needs TLS. As in Kafka, they do not apply with a plaintext protocol.
+func (f *File) findClientTLS(logins []*credentials) (client map[string]string, needsTLS bool) {
+	for _, login := range logins {
+		if login == nil || login.SettingsFile == "" {
+			continue
+		}
+		get, err := f.readSettings(login.SettingsFile)
+		if err != nil {
+			continue // loadMechanism reports it
+		}
+		switch protocol := securityProtocol(get); {
+		case strings.HasSuffix(protocol, "SSL"):
+			return f.settings[login.SettingsFile], true
+		case protocol == "" && client == nil:
+			client = f.settings[login.SettingsFile]
+		}
+	}
+	return client, false
+}
+
+// securityProtocol returns a client's security.protocol in upper case, or "".
+func securityProtocol(get security.Setting) string {
+	protocol, _ := get("security.protocol")
+	return strings.ToUpper(strings.TrimSpace(protocol))
+}
