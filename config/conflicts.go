@@ -36,6 +36,9 @@ func (s *Static) checkTogether() error {
 	if err := s.checkRoles(listeners); err != nil {
 		return err
 	}
+	if err := s.checkDemands(listeners); err != nil {
+		return err
+	}
 	if err := s.checkBranch(); err != nil {
 		return err
 	}

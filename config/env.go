@@ -26,8 +26,8 @@ var notSettings = [...]string{
 //   - The prefix KAFKA_ or KAFKA_CFG_ is removed. If both set the same key, KAFKA_ wins.
 //   - _ becomes a dot, __ an underscore and ___ a hyphen. Hyphens stay.
 //   - CLUSTER_ID sets the cluster id.
-//   - The prefix WEIR_ does the same for settings that only Weir has, and for those of the broker's
-//     schema registry.
+//   - The prefix WEIR_ does the same for settings that only Weir has, for those of the broker's
+//     schema registry, and for those that secure its other HTTP ports.
 //   - A backslash in the value has the meaning that it has in a properties file, because the image
 //     writes the value into one: see unescaped.
 //   - KAFKA_X_FILE names a file that contains the value of the setting X. FromEnv reads it with
@@ -123,7 +123,7 @@ func envKey(name string) (string, bool) {
 	if rest, ok := strings.CutPrefix(name, "WEIR_"); ok {
 		key := strings.ReplaceAll(strings.ToLower(rest), "_", ".")
 		s := Lookup(BrokerScope, key)
-		return key, s != nil && s.Weir || strings.HasPrefix(key, registryPrefix)
+		return key, s != nil && s.Weir || strings.HasPrefix(key, registryPrefix) || isHTTPSConfig(key) || isRESTSecurity(key)
 	}
 	rest, ok := strings.CutPrefix(name, "KAFKA_")
 	if !ok {

@@ -167,6 +167,7 @@ func (s *Static) checkValues() ([]Warning, error) {
 				idle.ever = append(idle.ever, e.key)
 			}
 		case s.isPluginSetting(e.key):
+		case isRESTSecurity(e.key) && len(s.List("rest.listeners")) > 0:
 		case isForeign(e.key):
 			ignored = append(ignored, e.key)
 		default:

@@ -26,7 +26,8 @@ var httpTable = []Setting{
 			"HTTPS://host:port or host:port. If the default port is taken, Weir uses a free one. Empty disables the " +
 			"listener. HTTPS uses the Kafka listener's stores, or else ssl.* configs with the prefix http."},
 	{Name: "http.metrics.authentication.enable", Type: Boolean, Default: "false", Honoured: true, Weir: true,
-		Doc: "Require authentication and Describe on the cluster for /metrics."},
+		Doc: "Require authentication and Describe on the cluster for /metrics. If no listener authenticates and there is " +
+			"no authorizer, /metrics is closed."},
 	{Name: "http.pprof.enable", Type: Boolean, Default: "false", Honoured: true, Weir: true,
 		Doc: "Serve the profiles of the Go runtime at /debug/pprof/ on the HTTP listener."},
 	{Name: "http.trusted.proxies", Type: List, Honoured: true, Weir: true,

@@ -16,9 +16,9 @@ var restTable = []Setting{
 	{Name: "rest.api.v3.enable", Type: Boolean, Default: "true", Honoured: true, Weir: true,
 		Doc: "Serve version 3 of the REST proxy's API."},
 	{Name: "rest.authentication.method", Type: String, Null: true, Honoured: true, Weir: true,
-		Rule: &Rule{Words: []string{"BASIC", "NONE"}, Fold: true},
+		Rule: &Rule{Words: []string{"BASIC", "BEARER", "NONE"}, Fold: true},
 		Doc: "With NONE, the REST proxy admits everybody as User:ANONYMOUS. Otherwise its callers " +
-			"authenticate like Kafka clients."},
+			"authenticate like Kafka clients. BEARER needs rest.oauthbearer.jwks.endpoint.url."},
 	{Name: "rest.consumer.instance.timeout.ms", Type: Int, Default: "300000", Honoured: true,
 		Weir: true, Rule: &atLeast1,
 		Doc: "How long the REST proxy keeps a consumer instance that gets no request."},

@@ -113,7 +113,7 @@ var saslTable = []Setting{
 		Doc:      "The Java class that gets tokens. Only Kafka's own can be named."},
 	{Name: "sasl.oauthbearer.jwt.validator.class", Type: Class,
 		Default: "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator",
-		Doc:     "The Java class that checks tokens. Weir loads no Java classes and ignores this."},
+		Doc:     "The Java class that checks tokens. With a custom one for OAUTHBEARER, Weir fails to start."},
 	{Name: "sasl.oauthbearer.scope", Type: String, Null: true, Honoured: true,
 		Doc: "The scope to request for tokens."},
 	{Name: "sasl.oauthbearer.scope.claim.name", Type: String, Default: "scope", Honoured: true,

@@ -24,7 +24,7 @@ var securityTable = []Setting{
 		Default: "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder",
 		Update:  PerBroker, Needless: noClasses,
 		Doc: "The Java class that makes principals of connections. Weir loads no Java classes " +
-			"and ignores this."},
+			"and fails to start with a custom one on a secured listener."},
 	{Name: "security.providers", Type: String, Null: true, Needless: noClasses,
 		Doc: "Java security providers. Weir loads no Java classes and ignores this."},
 	{Name: "ssl.allow.dn.changes", Type: Boolean, Default: "false", Honoured: true,
@@ -45,7 +45,7 @@ var securityTable = []Setting{
 	{Name: "ssl.engine.factory.class", Type: Class, Null: true, Update: PerBroker,
 		Needless: noClasses,
 		Doc: "The Java class that makes TLS engines. Weir loads no Java classes and " +
-			"ignores this."},
+			"fails to start with a custom one on a TLS listener."},
 	{Name: "ssl.key.password", Type: Password, Null: true, Update: PerBroker, Honoured: true,
 		Doc: "The password of the private key."},
 	{Name: "ssl.keymanager.algorithm", Type: String, Default: "SunX509", Update: PerBroker,
@@ -73,7 +73,7 @@ var securityTable = []Setting{
 		Doc:      "Java's random number generator. Weir ignores this."},
 	{Name: "ssl.trustmanager.algorithm", Type: String, Default: "PKIX", Update: PerBroker,
 		Needless: goTLS,
-		Doc:      "The algorithm of Java's trust manager. Weir ignores this."},
+		Doc:      "The algorithm of Java's trust manager. With a custom one for client certificates, Weir fails to start."},
 	{Name: "ssl.truststore.certificates", Type: Password, Null: true, Update: PerBroker,
 		Honoured: true,
 		Doc:      "The trusted certificates, as PEM text."},

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"weir/config"
+	"weir/internal/demand"
 	"weir/security"
 	"weir/security/connect"
 	"weir/security/jaas"
@@ -66,6 +67,15 @@ func (f *File) loadMechanism(d *decoder, c *credentials, line int) security.Mech
 	return m
 }
 
+// listenerDemands are the configs of a Kafka listener that secure those mechanisms, and that the proxy
+// cannot act on.
+var listenerDemands = []demand.Rule{
+	{Of: demand.Proxy, Key: "sasl.oauthbearer.jwt.validator.class", Demands: demand.IsCustomClass, UsedBy: demand.Tokens,
+		Problem: demand.ForeignClass("reject more tokens than the built-in validator")},
+	{Of: demand.Proxy, Key: "sasl.server.callback.handler.class", Demands: demand.IsCustomClass,
+		Problem: demand.ForeignClass("reject more clients than the built-in mechanisms")},
+}
+
 // openMechanisms opens mechanisms that check credentials of other servers, by the settings of a
 // Kafka listener. groupsClaim is the claim of bearer tokens that lists the groups of the user.
 func (f *File) openMechanisms(
@@ -80,6 +90,10 @@ func (f *File) openMechanisms(
 	get, err := f.readSettings(file)
 	if err != nil {
 		return nil, err
+	}
+	port := demand.Tokens.If(slices.Contains(names, saslserver.OAuthBearer))
+	if err := demand.Check(demand.Proxy, port, func(key string) string { return f.settings[file][key] }, listenerDemands...); err != nil {
+		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	out := map[string]func() saslserver.Exchange{}
 	if slices.Contains(names, saslserver.OAuthBearer) {

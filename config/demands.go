@@ -1,0 +1,65 @@
+package config
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"weir/internal/demand"
+)
+
+// demands are the configs of Kafka and Confluent Server that secure a listener, and that Weir cannot act on.
+// The broker checks authorizer.class.name and sasl.server.callback.handler.class where it reads them.
+var demands = []demand.Rule{
+	{Of: demand.Broker, Key: "principal.builder.class", Demands: isCustomBuilder,
+		UsedBy: demand.TLS | demand.Authenticates | demand.Authorizes, Problem: demand.ForeignClass("rename or reject users")},
+	{Of: demand.Broker, Key: "ssl.engine.factory.class", Demands: demand.IsCustomClass, UsedBy: demand.TLS,
+		Problem: demand.ForeignClass("decide which certificates and ciphers are accepted")},
+	{Of: demand.Broker, Key: "ssl.trustmanager.algorithm", UsedBy: demand.Certificates,
+		Demands: demand.Not(demand.OneOf("PKIX", "SunPKIX", "IbmPKIX", "X509", "X.509", "SunX509", "IbmX509")),
+		Problem: "selects a Java provider to verify client certificates, but Weir has only the trust store: remove this " +
+			"config, and set ssl.truststore.location"},
+	{Of: demand.Broker, Key: "sasl.oauthbearer.jwt.validator.class", Demands: demand.IsCustomClass, UsedBy: demand.Tokens,
+		Problem: demand.ForeignClass("reject more tokens than the built-in validator")},
+	{Of: demand.Broker, Key: "enable.fips", Demands: demand.OneOf("true"),
+		Problem: "requires FIPS encryption on all listeners, which Weir does not enforce: remove it, and use TLS " +
+			"listeners with ssl.cipher.suites"},
+}
+
+// isCustomBuilder reports whether a principal builder can name users differently than Kafka's. Those of
+// Strimzi and Confluent only add a token's groups, for authorizers that Weir rejects.
+func isCustomBuilder(class string) bool {
+	return demand.IsCustomClass(class) && class != "io.strimzi.kafka.oauth.server.OAuthKafkaPrincipalBuilder" &&
+		class != "io.confluent.kafka.security.authenticator.OAuthKafkaPrincipalBuilder"
+}
+
+// checkDemands rejects configs that Weir would ignore although they secure one of the listeners.
+func (s *Static) checkDemands(listeners []Listener) error {
+	layers := &Layers{Static: s}
+	for _, l := range listeners {
+		lookup := layers.ForListener(l.Name)
+		get := func(key string) string {
+			value, ok := lookup("oauthbearer." + key)
+			if !ok || !strings.HasPrefix(key, ofOAuth) {
+				value, _ = lookup(key)
+			}
+			return value
+		}
+		hasTLS, hasSASL := l.Protocol == SSL || l.Protocol == SASLSSL, l.Protocol == SASLPlaintext || l.Protocol == SASLSSL
+		asks := hasTLS && (!hasSASL || layers.SetFor(l.Name, "ssl.client.auth")) && get("ssl.client.auth") != "none"
+		port := demand.TLS.If(hasTLS) | demand.Certificates.If(asks) | demand.Authenticates.If(hasSASL) |
+			demand.Tokens.If(hasSASL && slices.Contains(SplitList(get("sasl.enabled.mechanisms")), "OAUTHBEARER")) |
+			demand.Authorizes.If(s.String("authorizer.class.name") != "")
+		if err := demand.Check(demand.Broker, port, get, demands...); err != nil {
+			return fmt.Errorf("cannot secure listener %s: %w", l.Name, err)
+		}
+	}
+	return nil
+}
+
+// isRESTSecurity reports whether a config secures the broker's REST proxy without having a row in
+// restTable. The REST proxy checks it when it starts.
+func isRESTSecurity(key string) bool {
+	name, ok := strings.CutPrefix(key, "rest.")
+	return ok && (strings.HasPrefix(name, "oauthbearer.") || demand.HasKey(demand.REST, name))
+}
