@@ -20,6 +20,10 @@ import (
 // console returns the handler for the web console, which shows the cluster of this broker. The
 // console is a Kafka client for each caller, so the brokers check their permissions.
 func (b *running) console(s *config.Static, log *slog.Logger) http.Handler {
+	if err := b.entry.checkConsoleDemands(); err != nil {
+		log.Error("this broker has no console", "error", err.Error())
+		return unavailable(err)
+	}
 	var lock sync.Mutex
 	var pages *console.Console
 	open := func() (*console.Console, error) {
@@ -46,6 +50,13 @@ func (b *running) console(s *config.Static, log *slog.Logger) http.Handler {
 		default:
 			pages.ServeHTTP(w, r)
 		}
+	})
+}
+
+// unavailable returns a page that only says why it is closed.
+func unavailable(reason error) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, reason.Error(), http.StatusServiceUnavailable)
 	})
 }
 

@@ -107,7 +107,10 @@ func (e *entry) protectMetrics(metrics http.Handler) http.Handler {
 		return metrics
 	}
 	if e.Methods().Anonymous && !e.hasAuthorizer() {
-		e.log.Warn("http.metrics.authentication.enable has no effect, because no Kafka listener authenticates its clients")
+		err := errors.New("http.metrics.authentication.enable requires authentication, but no Kafka listener authenticates " +
+			"its clients: add a SASL listener or require client certificates, or remove this config")
+		e.log.Error("this broker serves no metrics", "error", err.Error())
+		return unavailable(err)
 	}
 	gate := e.gate("metrics", "")
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

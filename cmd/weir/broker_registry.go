@@ -12,8 +12,10 @@ import (
 
 	"weir/broker"
 	"weir/client"
+	"weir/cmd/weir/realm"
 	"weir/cmd/weir/schemas"
 	"weir/config"
+	"weir/internal/demand"
 	"weir/registry"
 	"weir/registry/confluent"
 	"weir/security/acl"
@@ -29,41 +31,58 @@ const (
 
 // brokerRegistry is the schema registry in the process of a broker. Without addresses to listen on,
 // it is empty.
-type brokerRegistry struct{ *schemas.Server }
+type brokerRegistry struct {
+	*schemas.Server
+	tokens *realm.Tokens
+}
 
 // listenForBroker opens the HTTP listener of the broker's schema registry. The registry uses the
 // broker when a client sends the first request.
 func listenForBroker(
 	s *config.Static, now *running, environ []string, log *slog.Logger,
 ) (*brokerRegistry, error) {
-	none := &brokerRegistry{}
+	r := &brokerRegistry{}
 	if len(s.List(registryListeners)) == 0 || !s.HasRole("broker") {
-		return none, nil
+		return r, nil
 	}
+	if err := r.listen(s, now, environ, log); err != nil {
+		r.close()
+		return r, keepClosed(s, "schema registry", registryListeners, err, log)
+	}
+	return r, nil
+}
+
+func (r *brokerRegistry) listen(s *config.Static, now *running, environ []string, log *slog.Logger) error {
 	settings, err := readRegistry(s)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	warnOfIgnored(log, settings)
-	isDefault := isDefault(s, registryListeners)
-	e, method := now.entry, settings.Login.Method
+	e, method := now.entry, loginMethod(settings.Login, settings.OAuth)
+	if err := e.checkDemands(demand.Registry, registryPrefix, method); err != nil {
+		return err
+	}
 	warning, err := e.checkAPI("the schema registry", registryPrefix, method)
-	if isDefault && (err != nil || warning != "" && method != "NONE") {
+	if isDefault(s, registryListeners) && (err != nil && method != "BASIC" || warning != "" && method != "NONE") {
 		log.Info("this broker has no schema registry, because its clients authenticate over TLS and the registry has " +
 			"no certificate: to enable the registry, set " + registryListeners)
-		return none, nil
+		return nil
 	}
 	var stores portTLS
 	if err == nil && len(s.HTTPSAddresses(registryListeners)) > 0 {
 		stores, err = e.openTLS(registryPrefix)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", registryListeners, err)
+		return err
+	}
+	gate := e.gate("registry", method)
+	if r.tokens, err = e.requireTokens(gate, registryPrefix, method); err != nil {
+		return err
 	}
 	if warning != "" {
 		log.Warn(warning, registryListeners, s.String(registryListeners))
 	}
-	if open := settings.Login.OpenPaths; len(open) > 0 && !e.Methods().Anonymous {
+	if open := settings.Login.OpenPaths; len(open) > 0 && (!e.Methods().Anonymous || r.tokens != nil) {
 		log.Warn("the schema registry admits everybody to some paths as User:ANONYMOUS",
 			registryPrefix+"authentication.skip.paths", strings.Join(open, ","))
 	}
@@ -75,7 +94,7 @@ func listenForBroker(
 			}
 			return connectToOwn(now)
 		},
-		Gate:     e.gate("registry", method),
+		Gate:     gate,
 		OpenGate: e.gate("registry", "NONE"),
 		Permissions: func(ctx context.Context, who *web.Caller) (registry.User, error) {
 			_, err := now.await(ctx)
@@ -89,16 +108,12 @@ func listenForBroker(
 		Version: versionText(nil),
 		Log:     log,
 	})
-	if isDefault && err != nil {
-		log.Warn("this broker has no schema registry", "error", err.Error())
-		return none, nil
-	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", registryListeners, err)
+		return err
 	}
 	log.Info("the schema registry is listening", "address", strings.Join(server.URLs(), ","))
-	now.registry = server
-	return &brokerRegistry{server}, nil
+	now.registry, r.Server = server, server
+	return nil
 }
 
 // ownRegistryURL stands for the registry of this process in clients whose transport is in memory.
@@ -167,4 +182,5 @@ func (r *brokerRegistry) close() {
 	if r.Server != nil {
 		r.Close()
 	}
+	r.tokens.Close()
 }

@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"strings"
 
 	"weir/client"
 	"weir/config"
+	"weir/internal/demand"
+	"weir/registry/confluent"
 	"weir/registry/remote"
 	"weir/web"
 )
@@ -34,18 +35,22 @@ func listenForBrokerREST(s *config.Static, now *running, log *slog.Logger) (*bro
 	if err == nil {
 		server, err = listenForREST(setup)
 	}
-	if err != nil && isDefault(s, restListeners) {
-		log.Warn("this broker has no REST proxy", "error", err.Error())
-		return &brokerREST{}, nil
-	}
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", restListeners, err)
+		return &brokerREST{}, keepClosed(s, "REST proxy", restListeners, err, log)
 	}
 	return &brokerREST{server}, nil
 }
 
 func brokerRESTSetup(s *config.Static, now *running, log *slog.Logger) (*restSetup, error) {
-	e, method := now.entry, strings.ToUpper(s.String(restMethod))
+	own := confluent.Settings(s.Below(restPrefix))
+	login, err := confluent.ReadLogin(own)
+	if err != nil {
+		return nil, fmt.Errorf("configs with the prefix %s: %w", restPrefix, err)
+	}
+	e, method := now.entry, loginMethod(login, confluent.ReadOAuth(own))
+	if err := e.checkDemands(demand.REST, restPrefix, method); err != nil {
+		return nil, err
+	}
 	warning, err := e.checkAPI("the REST proxy", restPrefix, method)
 	if err != nil {
 		return nil, err
@@ -69,7 +74,11 @@ func brokerRESTSetup(s *config.Static, now *running, log *slog.Logger) (*restSet
 		setup.registry = []string{ownRegistryURL}
 		setup.registryAs = func(p *web.Place) http.RoundTripper { return own.Transport(p.Caller()) }
 	}
-	return setup, e.secure(&setup.port, restPrefix)
+	if err := e.secure(&setup.port, restPrefix); err != nil {
+		return nil, err
+	}
+	setup.tokens, err = e.requireTokens(setup.gate, restPrefix, method)
+	return setup, err
 }
 
 // close stops the proxy. The broker must still run, so that consumers can leave their groups.

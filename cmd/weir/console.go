@@ -90,6 +90,10 @@ With --clusters, the console shows several clusters. The file's keys are the nam
 		if err != nil {
 			return err
 		}
+		if site.oidc != nil && !slices.ContainsFunc(all, func(c console.Config) bool { return c.NeedsLogin() }) {
+			return fmt.Errorf("%s: console.oidc.issuer.url requires a login, but the console would admit everybody: use "+
+				"a --command-config with SASL and without sasl.jaas.config, or remove console.oidc.*", file)
+		}
 		for i := range all {
 			all[i].URL, all[i].OIDC, all[i].SchemaFiles = site.url, site.oidc, site.files
 		}

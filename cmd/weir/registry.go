@@ -14,6 +14,7 @@ import (
 	"weir/cmd/weir/schemas"
 	"weir/container"
 	"weir/internal/audit"
+	"weir/internal/demand"
 	"weir/internal/httpmemory"
 	"weir/registry/confluent"
 	"weir/security/jaas"
@@ -136,13 +137,21 @@ func runRegistry(values confluent.Settings, p process) error {
 	if err != nil {
 		return err
 	}
+	if err := values.CheckDemands(demand.Registry, users.features(settings), settings.Listeners); err != nil {
+		return err
+	}
+	tokens, err := realm.OpenTokens(settings.OAuth, log)
+	if err != nil {
+		return err
+	}
+	defer tokens.Close()
 	proxies, err := readProxies(values.List(trustedProxies))
 	if err != nil {
 		return err
 	}
 	trail := audit.New(log)
 	defer trail.Close()
-	gate := func(a realm.Authenticator) *web.Gate {
+	gate := func(a web.Authenticator) *web.Gate {
 		return web.NewGate(web.GateConfig{Authenticator: a, Service: "registry", Realm: settings.Login.Realm, Audit: trail})
 	}
 	if users.permissions == nil && hasIdentity(client.Properties(settings.Client)) {
@@ -152,7 +161,7 @@ func runRegistry(values confluent.Settings, p process) error {
 	setup := schemas.Config{
 		Settings:    settings,
 		Connect:     func() ([]kgo.Opt, error) { return registryClient(settings, p.environ) },
-		Gate:        gate(users.Authenticator),
+		Gate:        gate(tokens.Require(users.Authenticator, true)),
 		OpenGate:    gate(realm.Authenticator{Names: users.Names}),
 		Permissions: users.permissionsOf,
 		Proxies:     proxies,

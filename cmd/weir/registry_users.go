@@ -12,6 +12,7 @@ import (
 	"weir/client"
 	"weir/cmd/weir/clusteracl"
 	"weir/cmd/weir/realm"
+	"weir/internal/demand"
 	"weir/registry"
 	"weir/registry/confluent"
 	"weir/security"
@@ -69,6 +70,12 @@ func openRegistryUsers(
 	}
 	u.permissions = clusteracl.New(rules, log)
 	return u, nil
+}
+
+// features returns how the registry protects its port.
+func (u *registryUsers) features(r *confluent.Registry) demand.Features {
+	return demand.Authenticates.If(u.Passwords != nil || r.OAuth != nil) |
+		demand.ChecksRoles.If(u.Passwords != nil && r.OAuth == nil) | demand.Authorizes.If(u.permissions != nil)
 }
 
 // openPermissions reads the ACLs of the cluster, and follows their changes until close.

@@ -11,6 +11,7 @@ import (
 	"weir/client"
 	"weir/cmd/weir/realm"
 	"weir/internal/audit"
+	"weir/internal/demand"
 	"weir/registry/confluent"
 	"weir/registry/remote"
 	"weir/security"
@@ -22,12 +23,12 @@ import (
 func (s *restSetup) resolveSecurity(all, kafka client.Properties, environ []string) (err error) {
 	own := confluent.Settings{"authentication.method": s.settings.String(restMethod)}
 	for name, value := range all {
-		if strings.HasPrefix(strings.TrimPrefix(name, "listener.name.https."), "ssl.") || name == trustedProxies ||
-			name == "authentication.realm" || name == "authentication.roles" {
-			own[name] = value
-			delete(all, name)
-		}
+		own[name] = strings.TrimSpace(value)
 	}
+	maps.DeleteFunc(all, func(name, _ string) bool {
+		return strings.HasPrefix(strings.TrimPrefix(name, "listener.name.https."), "ssl.") || name == trustedProxies ||
+			name == "authentication.realm" || name == "authentication.roles" || own.IsSecurity(demand.REST, name)
+	})
 	s.audit = audit.New(s.log)
 	if err := s.resolvePort(own); err != nil {
 		return err
@@ -36,6 +37,8 @@ func (s *restSetup) resolveSecurity(all, kafka client.Properties, environ []stri
 	if err != nil {
 		return err
 	}
+	oauth := confluent.ReadOAuth(own)
+	login.Method = loginMethod(login, oauth)
 	gate := web.GateConfig{Service: "rest", Realm: login.Realm, Audit: s.audit}
 	if strings.TrimSpace(kafka["sasl.jaas.config"]) == "" { // --set can only empty a file's value
 		delete(kafka, "sasl.jaas.config")
@@ -45,11 +48,23 @@ func (s *restSetup) resolveSecurity(all, kafka client.Properties, environ []stri
 	} else {
 		gate.Authenticator, err = s.shareUser(login, own, kafka, environ)
 	}
+	if err != nil {
+		return err
+	}
+	has := demand.Authenticates.If(!gate.Methods().Anonymous || oauth != nil) | demand.ActsAsCaller.If(s.passesOn) |
+		demand.ChecksRoles.If(!s.passesOn && login.Method == "BASIC" && oauth == nil)
+	if err := own.CheckDemands(demand.REST, has, httpListeners(s.settings, restPrefix)); err != nil {
+		return err
+	}
+	if s.tokens, err = realm.OpenTokens(oauth, s.log); err != nil {
+		return err
+	}
+	gate.Authenticator = s.tokens.Require(gate.Authenticator, login.Method == "BASIC")
 	s.gate = web.NewGate(gate)
-	if err == nil && !gate.Methods().Anonymous && !allLoopback(s.port.Addresses) {
+	if !gate.Methods().Anonymous && !allLoopback(s.port.Addresses) {
 		s.log.Warn("the REST proxy does not use TLS, so its clients' passwords can be read on the network: use an https address")
 	}
-	return err
+	return nil
 }
 
 func allLoopback(addresses []string) bool {

@@ -35,6 +35,9 @@ func listenForREST(setup *restSetup) (s *restServer, err error) {
 	c.Origins = setup.settings.List("rest.access.control.allow.origin")
 	c.OriginMethods = setup.settings.List("rest.access.control.allow.methods")
 	s.http, err = web.Start(c, []web.Page{{Pattern: "/", Handler: s}})
+	if err != nil {
+		setup.tokens.Close()
+	}
 	return s, err
 }
 
@@ -144,4 +147,5 @@ func (s *restServer) Close() {
 		proxy.Close()
 	}
 	s.setup.audit.Close()
+	s.setup.tokens.Close()
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/client"
+	"weir/cmd/weir/realm"
 	"weir/config"
 	"weir/container"
 	"weir/internal/audit"
@@ -40,6 +41,7 @@ type restSetup struct {
 
 	port              web.Config // its addresses and security
 	gate              *web.Gate
+	tokens            *realm.Tokens                      // nil without the proxy's own OAuth configs
 	passesOn          bool                               // the callers' credentials to the cluster
 	audit             *audit.Log                         // nil in a broker
 	registryTransport http.RoundTripper                  // may be nil
@@ -135,12 +137,6 @@ func (s *restSetup) resolveOwn(all client.Properties, origin string) error {
 	}
 	if own[restMethod] == "" {
 		delete(own, restMethod)
-	}
-	for _, list := range []string{"api.endpoints.allowlist", "api.endpoints.blocklist"} {
-		if all[list] != "" {
-			return errors.New(list + "=" + all[list] + ": Weir's REST proxy serves all endpoints. Put a reverse " +
-				"proxy in front of it to restrict them")
-		}
 	}
 	settings, _, err := config.Resolve(config.FromMap(origin, own))
 	if err != nil {

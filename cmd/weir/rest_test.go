@@ -147,7 +147,8 @@ func TestRESTSettings(t *testing.T) {
 	}
 	for set, want := range map[string]string{
 		"authentication.method=BASIC":       "authentication.realm is not set",
-		"authentication.method=BEARER":      "must be one of",
+		"authentication.method=BEARER":      "is not supported",
+		"authentication.method=DIGEST":      "must be one of",
 		"http.trusted.proxies=nginx":        "neither an IP address",
 		"api.endpoints.blocklist=api.v3.*":  "serves all endpoints",
 		"listeners=https://127.0.0.1:1":     "set ssl.keystore.location",
@@ -170,12 +171,12 @@ func TestRESTSettings(t *testing.T) {
 // Configs that cannot take effect get a warning, and do not keep the proxy from starting.
 func TestRESTWarnings(t *testing.T) {
 	for sets, want := range map[string]string{
-		"schema.registry.bearer.auth.credentials.source=CUSTOM":      "CUSTOM is not supported",
-		"schema.registry.ssl.truststore.location=":                   "ignoring the TLS and token configs",
-		"ssl.client.authentication=REQUIRED":                         "does not protect addresses without TLS",
-		"ssl.truststore.location=ca.pem":                             "no effect without an https address",
-		"authentication.roles=admin":                                 "set authentication.method=BASIC",
-		"client.security.protocol=SASL_SSL client.sasl.jaas.config=": "passwords can be read",
+		"schema.registry.bearer.auth.credentials.source=CUSTOM":                "CUSTOM is not supported",
+		"schema.registry.ssl.truststore.location=":                             "ignoring the TLS and token configs",
+		"ssl.client.authentication=REQUIRED client.security.protocol=SASL_SSL": "does not protect addresses without TLS",
+		"ssl.truststore.location=ca.pem":                                       "no effect without an https address",
+		"authentication.roles=admin":                                           "set authentication.method=BASIC",
+		"client.security.protocol=SASL_SSL client.sasl.jaas.config=":           "passwords can be read",
 	} {
 		var log strings.Builder
 		f := restFlags{sets: strings.Fields(sets), server: "127.0.0.1:9092", listen: ":8082"}

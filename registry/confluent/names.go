@@ -22,6 +22,7 @@ var registryEffects = effects{
 		"ssl.", "listener.name.https.ssl.", "kafkastore.",
 		"confluent.schema.registry.authorizer.class", "confluent.topic.acl.super.users", "super.users",
 		"confluent.schema.registry.auth.ssl.principal.mapping.rules", "allow.everyone.if.no.acl.found",
+		"auth.ssl.principal.mapping.rules",
 	},
 	needless: []string{
 		// Weir has no JMX, no thread pools and no caches of this kind.

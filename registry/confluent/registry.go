@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"weir/internal/demand"
 )
 
 // The topic and the group of a registry whose settings have no others.
@@ -37,6 +39,7 @@ type Registry struct {
 	Patience time.Duration // how long to wait for the brokers at the start
 	TLS      Settings      // of the listeners, by Kafka's names
 	Login    Login
+	OAuth    Settings // see ReadOAuth
 	// Authorizer is the Java class that decides what users may do, or "". The other settings are
 	// those that Kafka's authorizer has.
 	Authorizer, SuperUsers, AllowEveryone string
@@ -49,7 +52,7 @@ type Registry struct {
 
 // Login says how clients log in.
 type Login struct {
-	Method    string // "", NONE or BASIC
+	Method    string // "", NONE, BASIC or BEARER
 	Realm     string
 	Roles     []string // a user needs one of them; empty stands for all users
 	OpenPaths []string // paths that need no login
@@ -73,20 +76,17 @@ func ReadRegistry(s Settings) (*Registry, error) {
 		Level:            s.text("", "avro.compatibility.level", "schema.compatibility.level"),
 		ForwardedHeaders: s.List("inter.instance.headers.whitelist"),
 		TLS:              ReadTLS(s),
+		OAuth:            ReadOAuth(s),
 		Authorizer:       s["confluent.schema.registry.authorizer.class"],
 		SuperUsers:       readSuperUsers(s),
 		AllowEveryone:    s["allow.everyone.if.no.acl.found"],
 		PrincipalRules: s.text("", "confluent.schema.registry.auth.ssl.principal.mapping.rules",
-			"ssl.principal.mapping.rules"),
+			"auth.ssl.principal.mapping.rules", "ssl.principal.mapping.rules"),
 		Origins: s.List("access.control.allow.origin"),
 		Methods: s.List("access.control.allow.methods"),
 	}
 	known := maps.Clone(s)
-	if r.Authorizer != "" { // Confluent's registry needs this extension to check permissions
-		maps.DeleteFunc(known, func(_, value string) bool {
-			return strings.HasSuffix(value, ".SchemaRegistrySecurityResourceExtension")
-		})
-	}
+	maps.DeleteFunc(known, func(name, _ string) bool { return s.IsSecurity(demand.Registry, name) })
 	r.Ignored, r.Needless = registryEffects.ignored(known)
 	for _, read := range []func(Settings) error{
 		r.readListeners, r.readNumbers, r.readFlags, r.readClient, r.readLogin,
@@ -174,12 +174,12 @@ func ReadLogin(s Settings) (Login, error) {
 		Roles:     s.List("authentication.roles"),
 		OpenPaths: s.List("authentication.skip.paths"),
 	}
-	if slices.Contains(l.Roles, "*") {
+	if slices.Contains(l.Roles, "*") || slices.Contains(l.Roles, "**") {
 		l.Roles = nil
 	}
-	if !slices.Contains([]string{"", "NONE", "BASIC"}, l.Method) {
-		return l, fmt.Errorf("authentication.method=%s is not supported: use BASIC or NONE",
-			l.Method)
+	if !slices.Contains([]string{"", "NONE", "BASIC"}, l.Method) && (l.Method != "BEARER" || ReadOAuth(s) == nil) {
+		return l, fmt.Errorf("authentication.method=%s is not supported: use BASIC or NONE, or BEARER with %s",
+			l.Method, keysURL)
 	}
 	return l, nil
 }
