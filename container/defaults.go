@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"os"
@@ -46,13 +47,11 @@ func Sources(environ []string, file, sets config.Source) ([]config.Source, error
 		env, err := config.FromEnv(environ, os.ReadFile)
 		return []config.Source{file, env, sets}, err
 	}
-	if file.Empty() {
-		var err error
-		if file, err = mounted(); err != nil {
-			return nil, err
-		}
-	}
 	environ, all, err := translate(environ)
+	if err != nil {
+		return nil, err
+	}
+	file, secured, err := withMounted(file, all)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +63,7 @@ func Sources(environ []string, file, sets config.Source) ([]config.Source, error
 	if err != nil {
 		return nil, err
 	}
-	images = append(images, ofRegistry(environ))
+	images = append(images, secured, ofRegistry(environ))
 	given := append(append([]config.Source{file}, images...), env)
 	mounts, _ := os.ReadFile("/proc/self/mountinfo") // without it, the data is in /data
 	first, _ := os.ReadFile("/proc/1/cmdline")       // without it, the data counts as lasting
@@ -98,7 +97,26 @@ func mounted() (config.Source, error) {
 		}
 		return config.FromProperties(name, text)
 	}
-	return ofRedpanda(redpandas)
+	return config.Source{}, nil
+}
+
+// withMounted returns the given file, or else a mounted one of Kafka or Redpanda. secured is the result of
+// redpandaSecurity.
+func withMounted(given config.Source, v variables) (file, secured config.Source, err error) {
+	if file = given; file.Empty() {
+		if file, err = mounted(); err != nil {
+			return file, secured, err
+		}
+	}
+	name := v[redpandaConfig]
+	if file.Empty() {
+		name = cmp.Or(name, redpandas)
+		if file, err = ofRedpanda(redpandas); err != nil {
+			return file, secured, err
+		}
+	}
+	secured, err = redpandaSecurity(name, v[redpandaSets])
+	return file, secured, err
 }
 
 // defaults returns the settings of the image with the lowest priority.
@@ -139,6 +157,8 @@ func published(environ []string, file, env config.Source) config.Source {
 	protocol := value([]config.Source{file, env}, protocols)
 	if protocol == "" {
 		protocol = "PLAINTEXT:PLAINTEXT"
+	} else if securesPlaintext(protocol) {
+		return config.Source{}
 	}
 	advertised, _ := env.Lookup("advertised.listeners")
 	return config.FromMap(Origin, map[string]string{
@@ -146,6 +166,16 @@ func published(environ []string, file, env config.Source) config.Source {
 		"advertised.listeners": advertised + "," + strings.Replace(advertised, "PLAINTEXT://",
 			"PUBLISHED://", 1),
 		protocols: protocol + ",PUBLISHED:PLAINTEXT",
+	})
+}
+
+// securesPlaintext reports whether a value of listener.security.protocol.map gives the listener named
+// PLAINTEXT a protocol with TLS or SASL. The image then adds no listeners beside it, because they would
+// have neither.
+func securesPlaintext(protocols string) bool {
+	return slices.ContainsFunc(config.SplitList(strings.ToUpper(protocols)), func(item string) bool {
+		name, protocol, _ := strings.Cut(item, ":")
+		return strings.TrimSpace(name) == "PLAINTEXT" && strings.TrimSpace(protocol) != "PLAINTEXT"
 	})
 }
 

@@ -180,6 +180,7 @@ var certificateDirs = []string{"/bitnami/kafka/config/certs", "/opt/bitnami/kafk
 func (v variables) certificates(dirs []string, set func(name, key, value string)) {
 	kind := strings.ToUpper(v["KAFKA_TLS_TYPE"])
 	password := v["KAFKA_CERTIFICATE_PASSWORD"]
+	v.clientAuth(set)
 	if kind == "" && password == "" {
 		return
 	}
@@ -216,11 +217,15 @@ func (v variables) certificates(dirs []string, set func(name, key, value string)
 		}
 	}
 	set("KAFKA_CERTIFICATE_PASSWORD", "ssl.key.password", password)
-	auth := v["KAFKA_TLS_CLIENT_AUTH"]
-	if auth == "" && found {
-		auth = "required"
+	if found && v["KAFKA_TLS_CLIENT_AUTH"] == "" {
+		set("KAFKA_TLS_CLIENT_AUTH", "ssl.client.auth", "required")
 	}
-	set("KAFKA_TLS_CLIENT_AUTH", "ssl.client.auth", auth)
+}
+
+// clientAuth translates Bitnami's variables for client certificates. They also apply to stores that
+// Kafka's own configs specify.
+func (v variables) clientAuth(set func(name, key, value string)) {
+	set("KAFKA_TLS_CLIENT_AUTH", "ssl.client.auth", v["KAFKA_TLS_CLIENT_AUTH"])
 	for name, auth := range v {
 		if listener, ok := strings.CutPrefix(name, "KAFKA_TLS_"); ok &&
 			strings.HasSuffix(listener, "_CLIENT_AUTH") {

@@ -47,7 +47,7 @@ func reachable(all []*net.IPNet, given []config.Source) config.Source {
 		listeners = everywhere
 	}
 	open, ok := openEndpoint(listeners)
-	if !ok || value(given, "advertised.listeners") != "" || len(all) == 0 {
+	if !ok || value(given, "advertised.listeners") != "" || len(all) == 0 || securesPlaintext(value(given, protocols)) {
 		return config.Source{}
 	}
 	advertised := localhost(listeners)
