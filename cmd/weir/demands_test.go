@@ -228,6 +228,7 @@ func TestDemandsThatAreMet(t *testing.T) {
 	certificates := " ssl.client.authentication=REQUIRED ssl.keystore.type=PEM ssl.keystore.location=" + ca.KeyStore(t)
 	for configs, starts := range map[string]bool{
 		"client.security.protocol=SASL_SSL " + restExtension:              true,
+		basic + "auth.ssl.principal.mapping.rules=invalid":                false,
 		basic + "authentication.roles=staff":                              true,
 		"listeners=https://127.0.0.1:0" + certificates:                    true,
 		"listeners=https://127.0.0.1:0,http://127.0.0.1:0" + certificates: false,

@@ -18,6 +18,10 @@ import (
 	"weir/web"
 )
 
+// handlerRules are the principal mapping rules of Confluent's security plugin. A certificate that matches
+// none is rejected.
+const handlerRules = "auth.ssl.principal.mapping.rules"
+
 // resolveSecurity takes the configs of weir rest's port and authentication out of all. kafka has the
 // configs of its Kafka clients.
 func (s *restSetup) resolveSecurity(all, kafka client.Properties, environ []string) (err error) {
@@ -26,7 +30,7 @@ func (s *restSetup) resolveSecurity(all, kafka client.Properties, environ []stri
 		own[name] = strings.TrimSpace(value)
 	}
 	maps.DeleteFunc(all, func(name, _ string) bool {
-		return strings.HasPrefix(strings.TrimPrefix(name, "listener.name.https."), "ssl.") || name == trustedProxies ||
+		return strings.HasPrefix(strings.TrimPrefix(name, "listener.name.https."), "ssl.") || name == trustedProxies || name == handlerRules ||
 			name == "authentication.realm" || name == "authentication.roles" || own.IsSecurity(demand.REST, name)
 	})
 	s.audit = audit.New(s.log)
@@ -104,7 +108,7 @@ func passOn(login confluent.Login, kafka client.Properties) (web.Authenticator, 
 
 func (s *restSetup) shareUser(login confluent.Login, own confluent.Settings, kafka client.Properties, environ []string) (_ web.Authenticator, err error) {
 	var users realm.Authenticator
-	if users.Names, err = security.NewPrincipalMapper(own["ssl.principal.mapping.rules"]); err != nil {
+	if users.Names, err = security.NewPrincipalMapper(cmp.Or(own[handlerRules], own["ssl.principal.mapping.rules"])); err != nil {
 		return nil, err
 	}
 	if login.Method == "BASIC" {
