@@ -1,15 +1,24 @@
 // Package redrive returns dead letters to their original topics. Start with Run.
 //
+// A source topic has one group for each value of Options.To. The group's progress is the set of
+// offsets that were not sent there yet. It does not depend on the filter: a record that a filter
+// excludes stays in the set. A dead letter can reach its original topic both with and without To, so
+// a run consults the other of these two groups as well.
+//
 // Invariants:
 //
-//  1. Records are committed in one transaction with the progress that covers them. Progress is a
-//     group's offset, whose metadata lists the earlier offsets that have failed.
-//  2. A run fences earlier runs before it reads the progress, and never acquires another producer
-//     epoch. So it cannot commit on the basis of outdated progress.
+//  1. Records are committed in one transaction with the progress that covers them.
+//  2. All runs on a source share one transactional id. A run fences earlier runs before it reads any
+//     progress, and never acquires another producer epoch. So it cannot commit on the basis of
+//     outdated progress.
 //  3. A record counts as failed only if it was certainly not appended. Any doubt ends the run
 //     without a commit.
-//  4. Neither a rejected record nor a cancellation aborts a transaction, because consumers read
-//     aborted records by default, and would get them again from the next run.
+//  4. Neither a rejected record, a cancellation nor the size of the progress aborts a transaction
+//     that has records, because consumers read aborted records by default, and would get them again
+//     from the next run.
+//  5. Progress is exact. At its size limit a partition stops, and nothing is forgotten.
+//  6. If a selected record may have been sent already, or matches only through a path that no record
+//     has, the run stops before its first write.
 //
 // kgo's producer keeps neither 2 nor 4, so this package sends the transactional requests itself.
 package redrive

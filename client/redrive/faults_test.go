@@ -89,7 +89,7 @@ func TestUnreadablePartition(t *testing.T) {
 func TestPermissions(t *testing.T) {
 	b := start(t, brokertest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"),
 		brokertest.Set("allow.everyone.if.no.acl.found", "true"))
-	want := b.fill(2, "orders")
+	want := b.fill(4, "orders")
 	allow := func(user string, acls *kadm.ACLBuilder, operation kadm.ACLOperation) {
 		acls.Allow("User:" + user).AllowHosts("*").ResourcePatternType(kadm.ACLPatternPrefixed).Operations(operation)
 		b.must(b.admin.CreateACLs(t.Context(), acls))
@@ -115,8 +115,20 @@ func TestPermissions(t *testing.T) {
 		b.run(Options{}, "map[] ", "the user lacks "+step.lacks)
 		allow("ANONYMOUS", step.acls, step.operation)
 	}
-	b.run(Options{}, "map[orders:2] failed=0 <nil>")
+	b.run(Options{Where: b.where("@key < 2")}, "map[orders:2] failed=0 <nil>")
 	allow("ANONYMOUS", kadm.NewACLs().Topics("orders"), kadm.OpRead)
+
+	// Finding the other groups needs no permission on the cluster.
+	b.must(b.admin.CreateACLs(t.Context(), kadm.NewACLs().Clusters().Allow("User:other").AllowHosts("*").Operations(kadm.OpAll)))
+	testwait.Condition(t, "the cluster's ACL", func() bool {
+		_, err := b.admin.ListPartitionReassignments(t.Context(), kadm.TopicsSet{"dead": {0: {}}})
+		return client.IsDenied(err)
+	})
+	b.storeLegacy("", "@key = 7", pendingFrom(3))
+	b.run(Options{}, "map[] failed=0 "+ErrUncertain.Error())
+	b.run(Options{Where: b.where("@key = 7")}, "map[] failed=0 <nil>")
+	b.run(Options{To: "orders", Where: b.where("@key = 2")}, "map[orders:1] failed=0 <nil>")
+	b.run(Options{}, "map[orders:1] failed=0 <nil>")
 	b.has("orders", want["orders"]...)
 }
 
@@ -154,13 +166,15 @@ func TestMaskedAndEncryptedRecords(t *testing.T) {
 	b.run(Options{}, "map[orders:1] failed=4 <nil>") // an original stays readable in its own topic
 }
 
-// This is the advice of docs/dead-letters.md, for a record that has passed a retry topic.
+// A record that has passed a retry topic returns to its main topic once, with or without To.
 func TestExcludingReturnedRecords(t *testing.T) {
 	b := start(t)
 	b.write(dead("a", "kafka_dlt-original-topic=orders", "kafka_dlt-original-topic=orders-retry"), dead("b"))
 	b.run(Options{}, "map[orders:1] failed=1 <nil>\n[]")
-	b.run(Options{To: "orders", DryRun: true}, "map[orders:2]", "sent twice")
+	b.run(Options{To: "orders", DryRun: true}, "map[orders:1] failed=0 <nil>")
 	b.run(Options{To: "orders", Where: b.where("@headers.kafka_dlt-original-topic != orders")}, "map[orders:1] failed=0")
+	b.run(Options{}, "map[] failed=1 <nil>") // b has no original topic
+	b.run(Options{To: "orders"}, "map[] failed=0 <nil>")
 }
 
 func TestLargeBatchesAreSplit(t *testing.T) {

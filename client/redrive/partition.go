@@ -3,6 +3,8 @@ package redrive
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -18,7 +20,9 @@ const (
 
 // letter is a dead letter of the current transaction.
 type letter struct {
-	offset int64
+	// span ends with the record. It includes the preceding offsets without a record, such as transaction
+	// markers, which would otherwise split the ranges of the progress.
+	span   client.Range
 	out    *kgo.Record
 	err    error
 	isSent bool
@@ -27,50 +31,77 @@ type letter struct {
 // partition is the work on one partition of the source.
 type partition struct {
 	*run
-	id  int32
-	end int64
+	id        int32
+	bounds    client.Bounds
+	end       int64
+	isSkipped bool
 
-	// Each offset that is not done is in one of these, which follow each other.
-	failed  pending // without an endless range
-	letters []letter
-	todo    pending
+	stored      *progress // as of the last transaction
+	isCommitted bool      // by this run
 
-	bytes int   // of letters
-	left  int64 // offsets in letters and todo at the last report
+	// What the next transaction adds to stored.
+	letters    []letter
+	done       pending // offsets that need no sending
+	newImports []digest
+
+	todo  pending // offsets that the run has not read
+	bytes int     // of letters
+	left  int64   // offsets in letters and todo at the last report
+
+	// The history of this partition.
+	routes             map[string]route // by value of To
+	uncertain          []legacyProgress
+	imported           []digest // by any group
+	isImportIncomplete bool
 }
 
 // redrive commits at least once, which postpones the expiry of the progress.
 func (p *partition) redrive(ctx context.Context) error {
-	if p.left = p.todo.countBefore(p.end); p.left == 0 && ctx.Err() == nil {
-		return p.flush(ctx)
+	p.left = p.todo.countBefore(p.end)
+	err := p.sendAll(ctx)
+	if !errors.Is(err, ErrProgressFull) {
+		return err
 	}
-	for p.todo[0].From < p.end {
-		c := p.fetch(ctx, p.reader, p.id, p.todo[0].From, p.end)
-		switch {
-		case ctx.Err() != nil:
-			return ctx.Err()
-		case client.IsDenied(c.Err):
-			return denied(c.Err, "Read on topic "+p.Source)
-		case c.Err != nil:
-			p.skip(p.id, c.Err)
-			return nil
+	// If the progress expired while the partition is stopped, a later run would send its records again.
+	p.skipped = append(p.skipped, err)
+	p.letters, p.done, p.newImports = nil, nil, nil
+	return p.commit(context.WithoutCancel(ctx))
+}
+
+func (p *partition) sendAll(ctx context.Context) error {
+	for !p.isSkipped && p.todo[0].From < p.end {
+		at := p.todo[0].From
+		c, err := p.read(ctx, at)
+		if err != nil || p.isSkipped {
+			return err
 		}
 		for _, r := range c.Records {
-			if err := p.take(ctx, r.Record); err != nil {
+			if err := p.take(ctx, r.Record, client.Range{From: at, To: r.Offset + 1}); err != nil {
 				return err
 			}
+			at = r.Offset + 1
 		}
-		p.todo.skipTo(c.Next)
+		p.done.add(client.Range{From: at, To: c.Next})
+		if p.todo.skipTo(c.Next); p.todo[0].From >= p.end {
+			break
+		}
 		if err := p.flush(ctx); err != nil {
 			return err
 		}
 	}
-	return nil
+	if p.isSkipped || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	if err := p.completeImport(ctx); err != nil {
+		return err
+	}
+	return p.flush(ctx)
 }
 
-// take adds a record to the transaction, unless an earlier run has handled it.
-func (p *partition) take(ctx context.Context, dead *kgo.Record) error {
+// take adds a record to the transaction, if the run selects it and no earlier run has sent it.
+func (p *partition) take(ctx context.Context, dead *kgo.Record, span client.Range) error {
 	if p.todo.skipTo(dead.Offset); dead.Offset < p.todo[0].From {
+		p.done.add(span)
 		return nil
 	}
 	if len(p.letters) >= maxLetters || p.bytes >= maxBytes {
@@ -78,20 +109,29 @@ func (p *partition) take(ctx context.Context, dead *kgo.Record) error {
 			return err
 		}
 	}
-	out, err := p.prepare(ctx, dead)
-	if ctx.Err() != nil {
-		return ctx.Err()
+	v, l, err := p.decide(ctx, dead)
+	if err != nil {
+		return err
 	}
-	p.todo.skipTo(dead.Offset + 1)
-	switch {
-	case err != nil:
-		p.letters = append(p.letters, letter{offset: dead.Offset, err: err})
-	case out == nil:
+	p.todo.skipTo(span.To)
+	switch v {
+	case attempted:
+		if l.span = span; l.err == nil {
+			p.bytes += sizeOf(l.out)
+		}
+		p.letters = append(p.letters, l)
+		return nil
+	case excluded:
 		p.result.Filtered++
-	default:
-		p.letters = append(p.letters, letter{offset: dead.Offset, out: out})
-		p.bytes += sizeOf(out)
+		return nil
+	case sentEarlier:
+		p.done.add(span)
+	case examinedOnly:
+		p.isImportIncomplete = true
 	}
+	p.result.Earlier++
+	p.result.Total--
+	p.left--
 	return nil
 }
 
@@ -107,11 +147,8 @@ func sizeOf(r *kgo.Record) int {
 // transactions if the brokers are slow.
 func (p *partition) flush(ctx context.Context) error {
 	for {
-		if !p.DryRun {
-			ctx := context.WithoutCancel(ctx)
-			if err := p.commit(ctx); err != nil {
-				return p.producer.abort(ctx, err)
-			}
+		if err := p.commit(context.WithoutCancel(ctx)); err != nil {
+			return err
 		}
 		if p.countReturned(); !slices.ContainsFunc(p.letters, func(l letter) bool { return l.err == nil }) {
 			break
@@ -122,10 +159,10 @@ func (p *partition) flush(ctx context.Context) error {
 	}
 	for _, l := range p.letters {
 		if p.result.Failed++; p.Failed != nil {
-			p.Failed(Failure{p.id, l.offset, l.err})
+			p.Failed(Failure{p.id, l.span.To - 1, l.err})
 		}
 	}
-	p.failed, p.letters, p.bytes = appendUnsent(p.failed, p.letters), nil, 0
+	p.letters, p.bytes = nil, 0
 	p.report()
 	return nil
 }
@@ -151,23 +188,74 @@ func (p *partition) report() {
 	}
 }
 
-func (p *partition) commit(ctx context.Context) error {
-	if err := p.producer.send(ctx, p.letters, cmp.Or(p.sendTime, sendTime)); err != nil {
-		return err
+// commit runs one transaction. A dry run only follows the progress, to detect its limit.
+func (p *partition) commit(ctx context.Context) (err error) {
+	next := p.progressIf(func(l *letter) bool { return l.err == nil })
+	isChanged := !next.equal(p.stored)
+	if !isChanged && p.isCommitted && len(p.letters) == 0 {
+		p.done = nil
+		return nil
 	}
-	all := append(appendUnsent(slices.Clone(p.failed), p.letters), p.todo...)
-	return p.producer.commit(ctx, client.TopicPartition{Topic: p.Source, Partition: p.id}, all.next(), all.encode(p.source.ID))
-}
-
-func appendUnsent(to pending, letters []letter) pending {
-	for _, l := range letters {
-		switch last := len(to) - 1; {
-		case l.isSent:
-		case last >= 0 && to[last].To == l.offset:
-			to[last].To++
-		default:
-			to = append(to, client.Range{From: l.offset, To: l.offset + 1})
+	offset, pages := next.encode(p.source.ID)
+	if isChanged && p.exceedsLimit(next, len(pages)) {
+		return fmt.Errorf("%w in partition %d of topic %s: the sent and the unsent records alternate too often. Return "+
+			"the rest without a filter, fix the records that fail, or delete the oldest records of the topic",
+			ErrProgressFull, p.id, p.Source)
+	}
+	if !p.DryRun {
+		if next, err = p.transact(ctx, next, offset, pages); err != nil {
+			return p.producer.abort(ctx, err)
 		}
 	}
-	return to
+	p.stored, p.isCommitted, p.done, p.newImports = next, true, nil, nil
+	return nil
+}
+
+// exceedsLimit allows any transaction that shrinks the progress. Records that the brokers reject can
+// make it exceed the limit, by the ranges of one transaction.
+func (p *partition) exceedsLimit(next *progress, pages int) bool {
+	share := 1
+	if p.Where != nil {
+		share = 2
+	}
+	return next.ranges() >= p.stored.ranges() &&
+		(pages > cmp.Or(p.maxPages, maxPages)/share || next.ranges() > maxRanges/share)
+}
+
+// transact adds the expected progress before the records, so that a broker's rejection of it leaves no
+// aborted records. It returns the progress that it has committed.
+func (p *partition) transact(ctx context.Context, expected *progress, offset int64, pages []string) (*progress, error) {
+	source := client.TopicPartition{Topic: p.Source, Partition: p.id}
+	if err := p.producer.addProgress(ctx, p.result.Group, source, offset, pages); err != nil {
+		return nil, err
+	}
+	if err := p.producer.send(ctx, p.letters, cmp.Or(p.sendTime, sendTime)); err != nil {
+		return nil, err
+	}
+	actual := p.progressIf(func(l *letter) bool { return l.isSent })
+	if !actual.equal(expected) {
+		offset, pages = actual.encode(p.source.ID)
+		if err := p.producer.addProgress(ctx, p.result.Group, source, offset, pages); err != nil {
+			return nil, err
+		}
+	}
+	if err := p.producer.end(ctx, true); err != nil {
+		return nil, fmt.Errorf("the last transaction may not have been committed: %w", err)
+	}
+	return actual, nil
+}
+
+// progressIf returns the progress after a transaction that sends some of the letters.
+func (p *partition) progressIf(isSent func(*letter) bool) *progress {
+	var sent, failed pending
+	for i := range p.letters {
+		if l := &p.letters[i]; isSent(l) {
+			sent.add(l.span)
+		} else if l.err != nil {
+			failed.add(l.span)
+		}
+	}
+	next := p.stored.after(sent.with(p.done), failed)
+	next.imported = slices.Concat(next.imported, p.newImports)
+	return next
 }

@@ -241,10 +241,10 @@ func (p *producer) produce(ctx context.Context, to client.TopicPartition, batch 
 	return rejection, err
 }
 
-// commit commits the transaction together with an offset and the pages of its metadata.
-func (p *producer) commit(ctx context.Context, source client.TopicPartition, offset int64, pages []string) error {
+// addProgress adds an offset and the pages of its metadata to the transaction. The last call wins.
+func (p *producer) addProgress(ctx context.Context, first string, source client.TopicPartition, offset int64, pages []string) error {
 	for i := range pages {
-		group := groupOfPage(p.name, i)
+		group := groupOfPage(first, i)
 		err := call(ctx, p.kafka, &kmsg.AddOffsetsToTxnRequest{TransactionalID: p.name, ProducerID: p.id,
 			ProducerEpoch: p.epoch, Group: group}, func(r *kmsg.AddOffsetsToTxnResponse) int16 { return r.ErrorCode })
 		if err != nil {
@@ -259,12 +259,12 @@ func (p *producer) commit(ctx context.Context, source client.TopicPartition, off
 				return kerr.UnknownServerError.Code
 			}
 			return r.Topics[0].Partitions[0].ErrorCode
-		}); err != nil {
+		}); errors.Is(err, kerr.OffsetMetadataTooLarge) {
+			return fmt.Errorf("cannot commit offsets of group %s: the progress needs %d bytes of metadata; raise the "+
+				"brokers' offset.metadata.max.bytes to its default of 4096: %w", group, len(pages[i]), err)
+		} else if err != nil {
 			return fmt.Errorf("cannot commit offsets of group %s: %w", group, denied(err, "Read on topic "+source.Topic))
 		}
-	}
-	if err := p.end(ctx, true); err != nil {
-		return fmt.Errorf("the last transaction may not have been committed: %w", err)
 	}
 	return nil
 }
@@ -274,7 +274,7 @@ func (p *producer) end(ctx context.Context, commit bool) error {
 		Commit: commit}, func(r *kmsg.EndTxnResponse) int16 { return r.ErrorCode })
 }
 
-var errFenced = errors.New("another run of the same redrive has taken over, or a transaction has timed out")
+var errFenced = errors.New("another run on the same source topic has taken over, or a transaction has timed out")
 
 // abort ends a transaction that has failed, and returns the reason. If the abort fails too, the next
 // run or the timeout ends the transaction.

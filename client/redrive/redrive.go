@@ -21,6 +21,10 @@ type Options struct {
 	To     string // replaces the topic in the records' headers
 	Where  *where.Filter
 	DryRun bool
+	// Again also sends the selected records that earlier runs have sent, or may have sent.
+	Again bool
+	// AllowMissingPaths prevents ErrMissingPath.
+	AllowMissingPaths bool
 
 	// Decode prepares a record for Where, which otherwise gets its bytes. An error fails the record.
 	Decode func(context.Context, *kgo.Record) (where.Record, error)
@@ -31,8 +35,22 @@ type Options struct {
 	// Progress gets the result so far after each transaction. It must not retain Returned.
 	Progress func(Result)
 
-	sendTime time.Duration // replaces the constant in tests
+	// These replace the constants in tests.
+	sendTime time.Duration
+	maxPages int
 }
+
+// Errors of Run that the same options cause again.
+var (
+	// ErrUncertain means that the stored progress cannot tell whether a selected record was sent.
+	// Options.Again overrides it.
+	ErrUncertain = errors.New("it is unknown which records were sent")
+	// ErrMissingPath means that records match only because no record has a path of the filter in its
+	// value. Options.AllowMissingPaths overrides it.
+	ErrMissingPath = errors.New("the filter may be misspelled")
+	// ErrProgressFull means that a partition has stopped, because its progress cannot record more.
+	ErrProgressFull = errors.New("the progress has reached its size limit")
+)
 
 // Failure is a dead letter that was not returned. The next run retries it.
 type Failure struct {
@@ -43,7 +61,7 @@ type Failure struct {
 
 // Result says what a run has done, or what a dry run would do.
 type Result struct {
-	Group    string           // has the progress; also the transactional id
+	Group    string           // has the progress
 	Returned map[string]int64 // records, by destination topic
 	Filtered int64            // records that do not match Where
 	Failed   int64            // records that cannot be returned
@@ -66,17 +84,20 @@ type run struct {
 	producer     *producer // nil in a dry run
 	originals    originals
 	destinations map[string]*destination
+	history      history
+	missing      []*where.Path // negated paths of the value that no record has
 	result       Result
-	skipped      []error // partitions that could not be read
+	skipped      []error // partitions that were not completed
 }
 
-// Run returns the dead letters up to the current end offsets, except those that runs with the same
-// Source, To and Where have returned. Failed records are not an error. The result is valid with an
-// error too. When ctx ends, Run first completes its transaction.
+// Run returns the dead letters up to the current end offsets, except those that a run with any filter
+// has sent to the same topic. Failed records are not an error. The result is valid with an error too.
+// When ctx ends, Run first completes its transaction.
 func Run(ctx context.Context, c *client.Client, o Options) (Result, error) {
 	r := &run{Options: o, client: c, destinations: map[string]*destination{},
 		originals: originals{options: &o, client: c, topics: map[string]*originalTopic{}},
-		result:    Result{Group: groupOf(&o), Returned: map[string]int64{}}}
+		history:   history{fetched: map[string]committed{}},
+		result:    Result{Group: groupOf(&Options{Source: o.Source, To: o.To}), Returned: map[string]int64{}}}
 	err := r.run(ctx)
 	r.result.Notes = append(r.result.Notes, o.Where.Hints()...)
 	return r.result, errors.Join(append(r.skipped, err)...)
@@ -88,12 +109,15 @@ func (r *run) run(ctx context.Context) (err error) {
 	}
 	retention := r.client.PolicyOf(ctx, r.Source).Retention
 	if !r.DryRun {
-		if r.producer, err = newProducer(ctx, r.client, r.result.Group); err != nil {
+		if r.producer, err = newProducer(ctx, r.client, groupOf(&Options{Source: r.Source})); err != nil {
 			return err
 		}
 		defer r.producer.kafka.Close()
 	}
 	partitions, err := r.plan(ctx)
+	if err == nil {
+		err = r.vet(ctx, partitions)
+	}
 	for i := 0; i < len(partitions) && err == nil; i++ {
 		err = partitions[i].redrive(ctx)
 	}
@@ -101,24 +125,7 @@ func (r *run) run(ctx context.Context) (err error) {
 		r.note("Topic %s may keep records longer than the progress, which expires after offsets.retention.minutes "+
 			"(7 days by default) without a run. A run after that sends them again.", r.Source)
 	}
-	if len(r.result.Returned) > 0 && r.result.Earlier == 0 && err == nil {
-		r.noteOtherRuns(ctx)
-	}
 	return err
-}
-
-// noteOtherRuns warns of duplicates, as far as the groups can be listed.
-func (r *run) noteOtherRuns(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, leaderWait)
-	defer cancel()
-	groups, err := r.client.ListGroups(ctx, nil, nil)
-	own := r.result.Group
-	prefix := own[:strings.LastIndexByte(own, '-')+1]
-	if err == nil && slices.ContainsFunc(groups, func(g client.Group) bool {
-		return g.ID != own && len(g.ID) == len(own) && strings.HasPrefix(g.ID, prefix)
-	}) {
-		r.note("Topic %s was also redriven with another filter or destination. Records that both select are sent twice.", r.Source)
-	}
 }
 
 // check finds the errors that would affect all records.
@@ -139,10 +146,16 @@ func (r *run) check(ctx context.Context) (err error) {
 
 // plan reads the progress, and then fixes the end offsets.
 func (r *run) plan(ctx context.Context) (all []*partition, err error) {
-	progress, err := fetchCommitted(ctx, r.client, r.result.Group)
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the offsets of group %s: %w", r.result.Group, err)
+	if !r.Again {
+		if err := r.loadHistory(ctx); err != nil {
+			return nil, err
+		}
 	}
+	own, err := fetchCommitted(ctx, r.client, r.result.Group)
+	if err != nil {
+		return nil, err
+	}
+	r.history.fetched[r.result.Group] = own
 	r.reader = r.client.NewReader(r.source, client.ReadCommitted)
 	ids := slices.Sorted(slices.Values(r.source.Partitions.Numbers()))
 	bounds := r.reader.Bounds(ctx, ids, time.Time{}, leaderWait)
@@ -155,22 +168,29 @@ func (r *run) plan(ctx context.Context) (all []*partition, err error) {
 			r.skip(id, b.Err)
 			continue
 		}
-		todo, err := progress.pending(r.source, id, b.End)
+		stored, err := own.progress(r.source, id, b.End)
 		if err != nil {
 			return nil, fmt.Errorf("cannot continue with group %s in partition %d of topic %s: %w; reset the group's "+
 				"offsets to the first records to send, or delete the group to send all", r.result.Group, id, r.Source, err)
 		}
-		if len(todo) > 1 && todo[0].From < b.Start {
+		if stored.failed.countBefore(b.Start) > 0 {
 			r.note("Failed records before offset %d of partition %d were deleted before they could be retried.", b.Start, id)
 		}
 		if b.Stable < b.End {
 			r.note("An open transaction holds back partition %d from offset %d on. A later run continues there.", id, b.Stable)
 		}
-		todo.skipTo(b.Start)
-		r.result.Total += todo.countBefore(b.Stable)
-		r.result.Earlier += b.Stable - b.Start - todo.countBefore(b.Stable)
-		if b.Start < b.Stable || len(progress[0]) > 0 && b.Start > 0 {
-			all = append(all, &partition{run: r, id: id, end: b.Stable, todo: todo})
+		p := &partition{run: r, id: id, bounds: b, end: b.Stable, routes: map[string]route{},
+			stored: stored.after(pending{{To: b.Start}}, nil), todo: pendingFrom(b.Start)}
+		if !r.Again {
+			p.todo = slices.Clone(p.stored.unsent)
+		}
+		r.result.Total += p.todo.countBefore(b.Stable)
+		r.result.Earlier += b.Stable - b.Start - p.todo.countBefore(b.Stable)
+		if b.Start < b.Stable || len(own[0]) > 0 && b.Start > 0 {
+			if err := p.findUncertain(ctx); err != nil {
+				return nil, err
+			}
+			all = append(all, p)
 		}
 	}
 	return all, nil
@@ -193,12 +213,11 @@ func (o *Options) fetch(ctx context.Context, reader *client.Reader, partition in
 	return reader.Fetch(ctx, client.Span{Partition: partition, Begin: from, From: from, To: end, End: end})
 }
 
-// prepare returns the record to send for a dead letter, or nil if it does not match the filter.
-func (r *run) prepare(ctx context.Context, dead *kgo.Record) (*kgo.Record, error) {
+// prepare returns the record to send for a dead letter, not yet routed, or nil if it does not match.
+func (r *run) prepare(ctx context.Context, dead *kgo.Record, from origin, match func(where.Record) bool) (*kgo.Record, error) {
 	if isMasked(dead) {
 		return nil, errMasked
 	}
-	from := originOf(dead.Headers)
 	if from.writer != shareGroup && isEncrypted(dead) {
 		return nil, errEncrypted
 	}
@@ -206,13 +225,12 @@ func (r *run) prepare(ctx context.Context, dead *kgo.Record) (*kgo.Record, error
 		return !strings.HasPrefix(p.String(), "@headers."+sharePrefix)
 	})
 	if !needsOriginal {
-		if ok, err := r.matches(ctx, dead); !ok {
+		if ok, err := r.matches(ctx, dead, match); !ok {
 			return nil, err
 		}
 	}
 	if from.writer != shareGroup {
-		out := &kgo.Record{Partition: dead.Partition, Key: dead.Key, Value: dead.Value, Headers: from.writer.strip(dead.Headers)}
-		return out, r.route(ctx, out, from)
+		return &kgo.Record{Partition: dead.Partition, Key: dead.Key, Value: dead.Value, Headers: from.writer.strip(dead.Headers)}, nil
 	}
 	out, isCopy, err := r.originals.restore(ctx, dead, from)
 	switch {
@@ -226,7 +244,7 @@ func (r *run) prepare(ctx context.Context, dead *kgo.Record) (*kgo.Record, error
 	if needsOriginal {
 		whole := *dead
 		whole.Key, whole.Value, whole.Headers = out.Key, out.Value, slices.Concat(out.Headers, dead.Headers)
-		if ok, err := r.matches(ctx, &whole); !ok {
+		if ok, err := r.matches(ctx, &whole, match); !ok {
 			return nil, err
 		}
 	}
@@ -234,15 +252,15 @@ func (r *run) prepare(ctx context.Context, dead *kgo.Record) (*kgo.Record, error
 		r.note("Some originals no longer exist. The share group's copies replace them, without the application's headers.")
 	}
 	out.Partition = dead.Partition
-	return &out, r.route(ctx, &out, from)
+	return &out, nil
 }
 
-func (r *run) matches(ctx context.Context, dead *kgo.Record) (ok bool, err error) {
+func (r *run) matches(ctx context.Context, dead *kgo.Record, match func(where.Record) bool) (ok bool, err error) {
 	decoded := where.Record{Key: dead.Key, Value: dead.Value, Headers: dead.Headers}
 	if r.Where != nil && r.Decode != nil {
 		if decoded, err = r.Decode(ctx, dead); err != nil {
 			return false, fmt.Errorf("cannot apply the filter: %w", err)
 		}
 	}
-	return r.Where.Match(decoded), nil
+	return match(decoded), nil
 }

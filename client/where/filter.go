@@ -41,7 +41,10 @@ func (f *Filter) add(c condition) {
 }
 
 // Match reports whether a record meets the conditions.
-func (f *Filter) Match(r Record) bool {
+func (f *Filter) Match(r Record) bool { return f.MatchWithout(r, nil) }
+
+// MatchWithout is Match, except that the conditions on some of the filter's Paths are never met.
+func (f *Filter) MatchWithout(r Record, paths []*Path) bool {
 	if f == nil {
 		return true
 	}
@@ -56,7 +59,7 @@ func (f *Filter) Match(r Record) bool {
 		usesValue := false
 		for i := range all {
 			c := &all[i]
-			if !(&walker{path: c.path, condition: c}).record(&r) {
+			if slices.Contains(paths, c.path) || !(&walker{path: c.path, condition: c}).record(&r) {
 				return false
 			}
 			usesValue = usesValue || c.path.root == inValue
@@ -78,6 +81,20 @@ func (f *Filter) Paths() []*Path {
 		return nil
 	}
 	return slices.Clip(f.paths)
+}
+
+// NegatedValuePaths returns the Paths in the value that have a condition with !=, the only operator
+// that a missing field meets.
+func (f *Filter) NegatedValuePaths() (paths []*Path) {
+	if f == nil {
+		return nil
+	}
+	for _, c := range slices.Concat(f.anyOf...) {
+		if c.operator == "!=" && c.path.root == inValue && !slices.Contains(paths, c.path) {
+			paths = append(paths, c.path)
+		}
+	}
+	return paths
 }
 
 // CheckValues rejects a condition without a value, which an unset shell variable leaves behind.

@@ -25,8 +25,32 @@ func TestRedriveCommand(t *testing.T) {
 	const some = "topics redrive dead --to orders --where @key!=b"
 	weir(some+" --dry-run", 0, "2 records of topic dead would be returned")
 	weir(some, 0, "2 records of topic dead returned, 1 did not match")
-	weir(some, 0, ": 0 records", "Earlier runs handled 3 offsets")
+	weir(some, 0, ": 0 records", "1 did not match", "Earlier runs handled 2 offsets")
 	testwait.Condition(t, "the records", func() bool { return strings.HasPrefix(weir("consume orders --keys", 0), "a\t1\nc\t3\n") })
+	weir("topics redrive dead --to orders", 0, ": 1 record of")
+	weir("topics redrive dead --to orders --again --where @key=b", 0, ": 1 record of")
+	weir("topics redrive dead --again", 1, "--again would repeat the others too")
+}
+
+func TestRedriveNamesItsOverrides(t *testing.T) {
+	b := brokertest.Start(t, append(withAuthorizer, brokertest.Set("transaction.state.log.num.partitions", "1"))...)
+	weir := commandsAt(t, b.Addr())
+	weir("topics create orders", 0)
+	weir("topics create dead", 0)
+	c, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	if err := c.ProduceSync(t.Context(), &kgo.Record{Topic: "dead", Value: []byte(`{"status":"OPEN"}`)}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	const misspelled = "topics redrive dead --to orders --where stauts!=REFUNDED"
+	weir(misspelled, 1, "no record has “stauts”", "add --allow-missing-paths")
+	weir(misspelled+" --allow-missing-paths --dry-run", 0, "1 record of topic dead would be returned")
+	weir("groups reset weir-redrive-dead-0123456789abcdef dead --to end --yes", 0) // as if for another filter
+	weir("topics redrive dead --to orders", 1, "weir-redrive-dead-0123456789abcdef", "add --again")
+	weir("topics redrive dead --to orders --again", 0, ": 1 record of")
 }
 
 func TestDeleteOffsetsOfOneTopic(t *testing.T) {

@@ -137,13 +137,14 @@ func trimTopicCommand(f *shortFlags) *cobra.Command {
 func redriveCommand(f *shortFlags) *cobra.Command {
 	var to string
 	var filter commands.Filter
+	var overrides commands.RedriveOverrides
 	c := &cobra.Command{
 		Use: "redrive topic", Short: "Return dead letters to their original topics", Args: cobra.ExactArgs(1),
 		Long: `Return the records of a dead-letter topic, up to its current end offsets, to the topics and
 partitions in the headers of Spring Kafka, Kafka Connect or a share group. Nothing is deleted.
 
-Repeating the command retries the records that failed, and skips those that it has returned. A
-command with a different --where or --to starts from the beginning.`,
+Each dead letter goes to a destination once, whatever --where earlier commands had. So a trial with
+--where can be followed by the rest, and repeating a command sends only the failed and new records.`,
 		Example: `  weir topics redrive orders.DLT --dry-run
   weir topics redrive orders.DLT --where 'customer.id = 42'
   weir topics redrive orders.DLT --to orders-retry`,
@@ -154,9 +155,12 @@ command with a different --where or --to starts from the beginning.`,
 			return err
 		}
 		f.findRegistry(&filter.Schemas)
-		return s.Redrive(ctx, args[0], to, filter)
+		return s.Redrive(ctx, args[0], to, filter, overrides)
 	})
 	c.Flags().StringVar(&to, "to", "", "send the records to this `topic` instead of their original ones")
+	c.Flags().BoolVar(&overrides.Again, "again", false, "also send the selected records that were already returned")
+	c.Flags().BoolVar(&overrides.AllowMissingPaths, "allow-missing-paths", false,
+		"send records that match != only because no record has the path")
 	_ = c.RegisterFlagCompletionFunc("to", f.complete(0, (*commands.Session).TopicNames))
 	f.addFilter(c, &filter)
 	return c

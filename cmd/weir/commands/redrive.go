@@ -20,8 +20,14 @@ type failureRow struct {
 	Error     string `json:"error"`
 }
 
+// RedriveOverrides are the flags that turn off the safeguards of a redrive.
+type RedriveOverrides struct {
+	Again             bool // --again
+	AllowMissingPaths bool // --allow-missing-paths
+}
+
 // Redrive returns the dead letters of a topic to their original topics, or to the topic to.
-func (s *Session) Redrive(ctx context.Context, source, to string, filter Filter) error {
+func (s *Session) Redrive(ctx context.Context, source, to string, filter Filter, o RedriveOverrides) error {
 	m, err := s.newMatcher(source, filter)
 	if err != nil {
 		return err
@@ -36,6 +42,7 @@ func (s *Session) Redrive(ctx context.Context, source, to string, filter Filter)
 	failures := []failureRow{}
 	r, err := redrive.Run(ctx, s.Client, redrive.Options{
 		Source: source, To: to, Where: m.filter, Decode: m.decode, DryRun: s.DryRun,
+		Again: o.Again, AllowMissingPaths: o.AllowMissingPaths,
 		Progress: func(r redrive.Result) { status(fmt.Sprintf("%d of %d offsets read", r.Done, r.Total)) },
 		Failed: func(f redrive.Failure) {
 			status("")
@@ -49,17 +56,30 @@ func (s *Session) Redrive(ctx context.Context, source, to string, filter Filter)
 	for _, note := range r.Notes {
 		s.warn("%s", note)
 	}
+	switch {
+	case errors.Is(err, redrive.ErrUncertain):
+		err = fmt.Errorf("%w; to send all selected records, even for a second time, add --again", err)
+	case errors.Is(err, redrive.ErrMissingPath):
+		err = fmt.Errorf("%w; correct the path, or add --allow-missing-paths", err)
+	}
 	if err != nil && r.Done == 0 {
 		return fmt.Errorf("cannot redrive topic %s at %s: %w", source, s.Server, err)
 	}
 	t := s.redriveTable(source, r)
 	t.values = s.markDryRun(map[string]any{"source": source, "group": r.Group, "returned": r.Returned,
 		"filtered": r.Filtered, "failed": r.Failed, "failures": failures, "complete": err == nil})
+	next, retry := " The same command continues.", "repeat the command, which skips what it has returned"
+	if o.Again {
+		next = " With --again, the command starts over; without it, it sends only what was never returned."
+		retry = "select them with --where, because --again would repeat the others too"
+	}
+	if errors.Is(err, redrive.ErrProgressFull) {
+		next = ""
+	}
 	if err != nil {
-		t.footer += fmt.Sprintf("Stopped after %d of %d offsets. The same command continues.\n", r.Done, r.Total)
+		t.footer += fmt.Sprintf("Stopped after %d of %d offsets.%s\n", r.Done, r.Total, next)
 	} else if r.Failed > 0 {
-		err = fmt.Errorf("%s cannot be returned: fix the cause and repeat the command, which skips what it has returned",
-			count(r.Failed, "record"))
+		err = fmt.Errorf("%s cannot be returned: fix the cause and %s", count(r.Failed, "record"), retry)
 	}
 	return errors.Join(err, s.print(t))
 }

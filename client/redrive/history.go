@@ -1,0 +1,201 @@
+package redrive
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+)
+
+// history is the progress in the source's other groups.
+//
+// Earlier releases kept a legacy group for each filter. It says which offsets the filter has examined,
+// but has only a hash of the filter. A run with the same filter finds the records that were sent by
+// applying it again, and imports them into its own progress. To any other run, each examined record is
+// uncertain until then.
+type history struct {
+	listed       []string // the source's groups that exist
+	unidentified []string // those whose hash is not that of a destination, with this run's filter or none
+	fetched      map[string]committed
+}
+
+// legacyProgress is the progress of a legacy group in one partition.
+type legacyProgress struct {
+	*progress
+	group string
+}
+
+// digest changes if an earlier release continues with the group.
+func (l legacyProgress) digest() digest {
+	sum := sha256.Sum256(appendRanges([]byte(l.group), l.unsent))
+	return digest(sum[:])
+}
+
+// route is what other groups know about the runs with one value of Options.To, in one partition.
+type route struct {
+	current    *progress
+	sameFilter legacyProgress
+}
+
+// loadHistory finds the legacy groups. The others need no listing, because their ids can be derived.
+func (r *run) loadHistory(ctx context.Context) error {
+	groups, err := r.client.ListGroups(ctx, nil, nil)
+	if offline, _ := r.client.OfflineCoordinators(ctx); err == nil && len(offline) > 0 {
+		err = fmt.Errorf("partition %d of __consumer_offsets is offline", slices.Min(offline))
+	}
+	if err != nil {
+		return fmt.Errorf("cannot list the groups that say what was sent: %w; try again when all brokers are available", err)
+	}
+	own := r.result.Group
+	prefix := own[:strings.LastIndexByte(own, '-')+1]
+	for _, g := range groups {
+		if hash, ok := strings.CutPrefix(g.ID, prefix); ok && len(g.ID) == len(own) && !strings.Contains(hash, "-") {
+			r.history.listed = append(r.history.listed, g.ID)
+		}
+	}
+	slices.Sort(r.history.listed)
+	r.history.unidentified = slices.Clone(r.history.listed)
+	if r.identify(""); r.To != "" {
+		r.identify(r.To)
+	}
+	if len(r.history.unidentified) > 0 {
+		topics, err := kadm.NewClient(r.client.Client).ListTopics(ctx)
+		if err != nil {
+			return fmt.Errorf("cannot list the topics that earlier runs may have sent to: %w", err)
+		}
+		for name := range topics {
+			r.identify(name)
+		}
+	}
+	return r.fenceEarlierReleases(ctx)
+}
+
+func (r *run) identify(to string) {
+	current, sameFilter := r.groupsOf(to)
+	r.history.unidentified = slices.DeleteFunc(r.history.unidentified, func(g string) bool { return g == current || g == sameFilter })
+}
+
+// groupsOf returns the same group twice if the run has no filter.
+func (r *run) groupsOf(to string) (current, sameFilter string) {
+	return groupOf(&Options{Source: r.Source, To: to}), groupOf(&Options{Source: r.Source, To: to, Where: r.Where})
+}
+
+// fenceEarlierReleases takes over from their runs of this command, whose transactional id is their group id.
+func (r *run) fenceEarlierReleases(ctx context.Context) error {
+	current, sameFilter := r.groupsOf(r.To)
+	for _, id := range r.history.listed {
+		if !r.DryRun && id != r.producer.name && (id == current || id == sameFilter) {
+			p, err := newProducer(ctx, r.client, id)
+			if err != nil {
+				return err
+			}
+			p.kafka.Close()
+		}
+	}
+	return nil
+}
+
+// progressOf returns the progress of a group, which need not exist.
+func (p *partition) progressOf(ctx context.Context, group string) (_ *progress, err error) {
+	c := p.history.fetched[group]
+	if c == nil {
+		if c, err = fetchCommitted(ctx, p.client, group); err != nil {
+			return nil, err
+		}
+		if len(p.history.fetched) == maxTopics {
+			clear(p.history.fetched)
+		}
+		p.history.fetched[group] = c
+	}
+	found, err := c.progress(p.source, p.id, p.bounds.End)
+	switch {
+	case errors.Is(err, errOtherTopic):
+		return noProgress(), nil
+	case err != nil:
+		return nil, fmt.Errorf("%w: cannot use group %s in partition %d: %w", ErrUncertain, group, p.id, err)
+	}
+	return found, nil
+}
+
+// findUncertain collects the legacy progress that this run cannot interpret, and no run has imported.
+func (p *partition) findUncertain(ctx context.Context) error {
+	for _, group := range p.history.listed {
+		found, err := p.progressOf(ctx, group)
+		isUnidentified := slices.Contains(p.history.unidentified, group)
+		switch {
+		case errors.Is(err, ErrUncertain) && !isUnidentified:
+			continue // it matters only if routeOf needs it
+		case err != nil:
+			return err
+		case isUnidentified && !found.isCurrent:
+			p.uncertain = append(p.uncertain, legacyProgress{found, group})
+		}
+		p.imported = append(p.imported, found.imported...)
+	}
+	p.uncertain = slices.DeleteFunc(p.uncertain, p.isImported)
+	return nil
+}
+
+func (p *partition) isImported(l legacyProgress) bool { return slices.Contains(p.imported, l.digest()) }
+
+func (p *partition) routeOf(ctx context.Context, to string) (r route, err error) {
+	if r, ok := p.routes[to]; ok {
+		return r, nil
+	}
+	current, sameFilter := p.groupsOf(to)
+	r = route{noProgress(), legacyProgress{noProgress(), sameFilter}}
+	if to != p.To {
+		if r.current, err = p.progressOf(ctx, current); err != nil {
+			return r, err
+		}
+	}
+	if p.Where != nil {
+		if r.sameFilter.progress, err = p.progressOf(ctx, sameFilter); err != nil {
+			return r, err
+		}
+		if p.isImported(r.sameFilter) {
+			r.sameFilter.progress = noProgress()
+		}
+	}
+	if len(p.routes) == maxTopics {
+		clear(p.routes)
+	}
+	p.routes[to] = r
+	return r, nil
+}
+
+// recall reports whether a run with another value of To has sent a dead letter to the same topic, and
+// whether an earlier release has done so if the letter matches the filter.
+func (p *partition) recall(ctx context.Context, offset int64, from origin) (wasSent, wasSentIfMatching bool, err error) {
+	if p.Again {
+		return false, false, nil
+	}
+	all := []string{p.To}
+	if from.topic != "" && (p.To == "" || p.To == from.topic) {
+		all = []string{"", from.topic}
+	}
+	for _, to := range all {
+		r, err := p.routeOf(ctx, to)
+		if err != nil {
+			return false, false, err
+		}
+		wasSent, wasSentIfMatching = wasSent || r.current.handled(offset), wasSentIfMatching || r.sameFilter.handled(offset)
+	}
+	return wasSent, wasSentIfMatching, nil
+}
+
+// completeImport marks the legacy group of this command as imported, after the run has read the partition.
+func (p *partition) completeImport(ctx context.Context) error {
+	if p.Again || p.isImportIncomplete {
+		return nil
+	}
+	r, err := p.routeOf(ctx, p.To)
+	if err == nil && !r.sameFilter.isCurrent {
+		p.newImports = []digest{r.sameFilter.digest()}
+	}
+	return err
+}

@@ -1,0 +1,143 @@
+package redrive
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/client"
+	"weir/client/where"
+)
+
+// verdict is what a run does with a dead letter.
+type verdict int
+
+const (
+	attempted    verdict = iota // it is sent, or fails
+	excluded                    // by the filter
+	sentEarlier                 // according to another group
+	examinedOnly                // by an earlier release with this filter, which cannot be applied to it now
+)
+
+// decide writes nothing. An error stops the run.
+func (p *partition) decide(ctx context.Context, dead *kgo.Record) (v verdict, l letter, err error) {
+	from := originOf(dead.Headers)
+	wasSent, wasSentIfMatching, err := p.recall(ctx, dead.Offset, from)
+	if wasSent || err != nil {
+		return sentEarlier, l, err
+	}
+	needsMissing := false
+	l.out, l.err = p.prepare(ctx, dead, from, func(r where.Record) bool {
+		ok := p.Where.Match(r)
+		needsMissing = ok && len(p.missing) > 0 && !p.Where.MatchWithout(r, p.missing)
+		return ok
+	})
+	switch {
+	case ctx.Err() != nil:
+		return v, l, ctx.Err()
+	case l.err != nil && wasSentIfMatching:
+		return examinedOnly, l, nil
+	case l.err != nil:
+		return attempted, l, nil
+	case l.out == nil:
+		return excluded, l, nil
+	case wasSentIfMatching:
+		return sentEarlier, l, nil
+	}
+	if l.err = p.route(ctx, l.out, from); l.err != nil {
+		return attempted, l, ctx.Err()
+	}
+	if needsMissing {
+		return v, l, fmt.Errorf("%w: no record has %s in its value, so != selects offset %d of partition %d",
+			ErrMissingPath, describePaths(p.missing), dead.Offset, p.id)
+	}
+	for _, old := range p.uncertain {
+		if old.handled(dead.Offset) {
+			return v, l, fmt.Errorf("%w: an earlier release of Weir may have returned offset %d of partition %d, but its "+
+				"group %s does not record the filter. Repeat that redrive with the same filter and destination, which "+
+				"converts its progress, and then this one", ErrUncertain, dead.Offset, p.id, old.group)
+		}
+	}
+	return attempted, l, nil
+}
+
+func describePaths(paths []*where.Path) (text string) {
+	for i, path := range paths {
+		if i > 0 {
+			text += " or "
+		}
+		text += "“" + path.String() + "”"
+	}
+	return text
+}
+
+// vet returns the errors of decide before the first write. It reads records only if there can be any.
+func (r *run) vet(ctx context.Context, all []*partition) error {
+	if !r.AllowMissingPaths && slices.ContainsFunc(all, func(p *partition) bool { return p.todo[0].From < p.end }) {
+		r.missing = r.Where.NegatedValuePaths()
+	}
+	// Records that were sent earlier count too: they show that a path is not misspelled.
+	for _, p := range all {
+		err := p.scan(ctx, pendingFrom(p.bounds.Start), func() bool { return len(r.missing) > 0 }, func(dead *kgo.Record) error {
+			// A record that cannot be decoded proves no path. The run reports it later.
+			_, _ = r.prepare(ctx, dead, originOf(dead.Headers), func(decoded where.Record) bool {
+				r.missing = slices.DeleteFunc(r.missing, func(path *where.Path) bool { return len(path.Values(decoded)) > 0 })
+				return false
+			})
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	for _, p := range all {
+		last := int64(-1)
+		err := p.scan(ctx, slices.Clone(p.todo), func() bool {
+			return len(r.missing) > 0 || slices.ContainsFunc(p.uncertain, func(l legacyProgress) bool { return last < l.unsent.next() })
+		}, func(dead *kgo.Record) error {
+			last = dead.Offset
+			_, _, err := p.decide(ctx, dead)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// scan visits the records of some offsets for as long as more is true.
+func (p *partition) scan(ctx context.Context, offsets pending, more func() bool, visit func(*kgo.Record) error) error {
+	for !p.isSkipped && offsets[0].From < p.end && more() {
+		c, err := p.read(ctx, offsets[0].From)
+		if err != nil || p.isSkipped {
+			return err
+		}
+		for _, r := range c.Records {
+			if offsets.has(r.Offset) && more() {
+				if err := visit(r.Record); err != nil {
+					return err
+				}
+			}
+		}
+		offsets.skipTo(c.Next)
+	}
+	return ctx.Err()
+}
+
+// read returns the next chunk, or excludes an unreadable partition from the rest of the run.
+func (p *partition) read(ctx context.Context, from int64) (client.Chunk, error) {
+	c := p.fetch(ctx, p.reader, p.id, from, p.end)
+	switch {
+	case ctx.Err() != nil:
+		return c, ctx.Err()
+	case client.IsDenied(c.Err):
+		return c, denied(c.Err, "Read on topic "+p.Source)
+	case c.Err != nil:
+		p.skip(p.id, c.Err)
+		p.isSkipped = true
+	}
+	return c, nil
+}
