@@ -3,8 +3,10 @@ package console
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"net/http"
+	"net/url"
 	"strings"
 	"sync"
 	"time"
@@ -28,6 +30,40 @@ type redrivePage struct {
 	Command string
 }
 
+// IsPlan reports whether the page shows a dry run and its confirmation, and therefore no fields.
+func (p redrivePage) IsPlan() bool { return p.Values.Has("action") }
+
+// Trimmed returns a field as a redrive reads it.
+func (p redrivePage) Trimmed(name string) string { return strings.TrimSpace(p.Value(name)) }
+
+// Fields returns the address of the page on which the plan's values can be changed.
+func (p redrivePage) Fields() string {
+	values := url.Values{}
+	for name := range p.Values {
+		if name != "action" {
+			values.Set(name, p.Value(name))
+		}
+	}
+	return "/topics/" + p.Topic + "/redrive?" + values.Encode()
+}
+
+// NotRedriven returns the fields of the list's search that a redrive cannot apply.
+func (p *recordsPage) NotRedriven() (labels []string) {
+	q := &p.Query
+	for _, field := range []struct {
+		label string
+		isSet bool
+	}{
+		{"Offset or time", q.Order == "offset" || q.Order == "time"}, {"Until", q.Until != ""},
+		{"Partition", q.Partition != ""}, {"Key is", q.Key != ""}, {"Contains", q.Text != ""},
+	} {
+		if field.isSet {
+			labels = append(labels, field.label)
+		}
+	}
+	return labels
+}
+
 func (s *Console) showRedrive(k *cluster, r *http.Request) (*page, error) {
 	t, err := k.topic(r.Context(), r.PathValue("topic"))
 	if err != nil {
@@ -49,7 +85,8 @@ func (c *cluster) redriveOptions(ctx context.Context, r *http.Request) (o redriv
 		return o, invalid("%s", sentence(err.Error()))
 	}
 	return redrive.Options{Source: t.Topic, To: strings.TrimSpace(typed.Get("to")), Where: filter,
-		DryRun:       typed.Get("action") != "return",
+		DryRun: typed.Get("action") != "return",
+		Again:  typed.Get("again") != "", AllowMissingPaths: typed.Get("allow-missing-paths") != "",
 		Decompressor: func() kgo.Decompressor { return newUnpacker(ctx, maxUnpacked) },
 		Decode: func(ctx context.Context, r *kgo.Record) (where.Record, error) {
 			return c.records.fields(ctx, r, filter.UsesKey(), filter.UsesValue())
@@ -125,6 +162,12 @@ func (p *redriveReport) run(ctx context.Context, c *client.Client, o redrive.Opt
 	p.Result, p.Ended = result, true
 	if err != nil {
 		p.Problem = sentence(cmp.Or(revocation(ctx), err).Error())
+	}
+	switch {
+	case errors.Is(err, redrive.ErrUncertain):
+		p.Problem += " To send all selected records, even for a second time, choose “Repeat returned records”."
+	case errors.Is(err, redrive.ErrMissingPath):
+		p.Problem += " Correct the path, or choose “Allow paths that no record has”."
 	}
 }
 

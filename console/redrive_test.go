@@ -1,6 +1,9 @@
 package console
 
-import "testing"
+import (
+	"strings"
+	"testing"
+)
 
 // The brokers authorize a redrive as the console's user.
 func TestRedrive(t *testing.T) {
@@ -29,4 +32,34 @@ func TestRedrive(t *testing.T) {
 	admin.contains(admin.post(path+"&action=return", 200), "Returned 1 record")
 	admin.contains(admin.post(path+"&action=return", 200), "No records were returned.", "1 record cannot be returned")
 	admin.contains(admin.get("/topics/orders?where=n=2", 200), "Found 1 record among 1 record.")
+}
+
+func TestRedriveSafeguards(t *testing.T) {
+	admin := secured(t)
+	admin.post("/create", 200, "name", "orders")
+	admin.post("/create", 200, "name", "dead")
+	admin.importText("dead", `{"key":"a","value":{"n":1},"headers":{"__connect.errors.topic":"orders"}}
+		{"key":"b","value":{"n":2},"headers":{"__connect.errors.topic":"orders"}}`)
+	const path = "/topics/dead/redrive?"
+	admin.contains(admin.post(path+"where=m!=1&action=return", 200), "no record has “m”", "Allow paths that no record has")
+	admin.contains(admin.post(path+"where=m!=1&allow-missing-paths=1", 200), "Would return 2 records")
+	admin.contains(admin.post(path+"where=n=1&action=return", 200), "Returned 1 record")
+	admin.contains(admin.post(path+"action=return", 200), "Returned 1 record")
+	admin.contains(admin.post(path+"again=1", 200), "Would return 2 records")
+
+	for query, isPlan := range map[string]bool{"": false, "where=n=1&to=orders": false, "where=n=1&action=dry-run": true} {
+		_, page, _ := strings.Cut(admin.source(path+query, 200), "<main")
+		if strings.Contains(page, "Return the records") != isPlan || strings.Contains(page, "<input") == isPlan {
+			t.Errorf("the page for %q mixes fields and confirmation", query)
+		}
+	}
+
+	admin.contains(admin.source("/topics/dead?where=n>0&order=oldest&columns=n", 200), "/topics/dead/redrive?where=n%3e0")
+	for query, label := range map[string]string{"key=a": "Key is", "text=n": "Contains", "partition=0": "Partition",
+		"until=2200-01-01": "Until", "order=offset&at=1": "Offset or time", "order=time&at=1h": "Offset or time"} {
+		page := admin.source("/topics/dead?where=n>0&"+query, 200)
+		if admin.contains(page, "cannot keep “"+label+"”"); strings.Contains(page, "/redrive") {
+			t.Errorf("the link to the redrive drops %s", query)
+		}
+	}
 }

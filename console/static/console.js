@@ -434,23 +434,22 @@ document.querySelectorAll("[data-part]").forEach(offerSchemas);
 const tombstone = document.querySelector("[name=null]");
 tombstone?.form.elements.value.addEventListener("input", e => { if (e.target.value) tombstone.checked = false; });
 
-// redrive returns dead letters, but only after a dry run with the same fields.
+// redrive shows the dry run of the page's address, and only then offers to return the records. The page has no fields.
 function redrive(form) {
   const [check, write, stop] = form.querySelectorAll("button"), report = document.getElementById("report");
+  const query = new URLSearchParams(location.search);
   const lock = running => {
-    for (const field of [check, ...form.querySelectorAll("input")]) field.disabled = running;
+    check.disabled = running;
     stop.hidden = !running;
   };
-  form.addEventListener("input", () => { write.disabled = true; });
   form.addEventListener("submit", async e => {
     e.preventDefault();
-    const query = new URLSearchParams(new FormData(form)), control = new AbortController(), {signal} = control;
-    history.replaceState(null, "", "?" + query);
+    const control = new AbortController(), {signal} = control;
     query.set("action", e.submitter.value);
     stop.onclick = () => control.abort();
     lock(write.disabled = true);
     report.replaceChildren(make("p", "note", "Starting…"));
-    let last = {}, why = e.submitter === write ? "Interrupted. More records than shown may have been returned. Run it again to continue." : "Interrupted. Nothing was written.";
+    let last = {}, why = e.submitter === write ? "Interrupted. More records than shown may have been returned. " + (query.get("again") ? "Running it again starts over." : "Run it again to continue.") : "Interrupted. Nothing was written.";
     try {
       const answer = await fetch("?" + query, {method: "POST", headers: {Accept: "text/event-stream"}, signal});
       if (answer.ok) {
@@ -467,5 +466,6 @@ function redrive(form) {
     lock(false);
     write.disabled = !last.Ready;
   });
+  form.requestSubmit(check);
 }
 document.querySelectorAll("#redrive").forEach(redrive);
