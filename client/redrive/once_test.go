@@ -19,6 +19,7 @@ import (
 	"weir/client"
 	"weir/client/where"
 	"weir/internal/testwait"
+	"weir/testing/testseed"
 )
 
 // values returns the sorted values of a topic.
@@ -49,7 +50,7 @@ func (b *bed) hasOnce(topic string, n int) {
 
 // fillRandomly writes n dead letters whose field r is 0 or 1, and returns how many have 1.
 func (b *bed) fillRandomly(n int) (ones int) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(testseed.Get(b.T), 0))
 	var records []*kgo.Record
 	for i := range n {
 		r := random.IntN(2)
@@ -87,7 +88,7 @@ func TestTrialAndRest(t *testing.T) {
 
 // The model knows which letter has reached which topic. Between runs, letters and topics appear.
 func TestEachLetterOnce(t *testing.T) {
-	for seed := range uint64(8) {
+	for seed := range testseed.Range(t, 8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			b, random := start(t), rand.New(rand.NewPCG(seed, 0))
 			b.must(b.admin.UpdatePartitions(t.Context(), 2, "dead"))
@@ -231,7 +232,7 @@ func TestProgressLimit(t *testing.T) {
 
 // docs/dead-letters.md states these capacities.
 func TestProgressCapacity(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	for _, c := range []struct{ selected, oneIn int }{{300_000, 2}, {70_000, 100}, {40_000, 10_000}} {
 		var done pending
 		for at, i := int64(0), 0; i < c.selected; i++ {
@@ -290,7 +291,8 @@ func TestMissingPathInUnreadablePartition(t *testing.T) {
 	b := start(t)
 	b.write(from("orders", 0, `{"id":1}`))
 	b.control.Inject(brokertest.Fault{Keys: []string{"Fetch"}, Topic: "dead", Error: "CORRUPT_MESSAGE"})
-	b.run(Options{Where: b.where("stauts != x")}, "map[] failed=0 cannot read partition 0")
+	b.run(Options{Where: b.where("id != 2")}, "map[] failed=0 cannot read partition 0")
+	b.run(Options{Where: b.where("id != 2")}, "map[orders:1] failed=0 <nil>")
 }
 
 func TestDeletingExcludedRecordsIsNoWarning(t *testing.T) {
@@ -454,7 +456,7 @@ func FuzzProgress(f *testing.F) {
 }
 
 func TestSetOperations(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(testseed.Get(t), 0))
 	set := func(bits uint16) (p pending) {
 		for i := range int64(16) {
 			p.add(client.Range{From: i, To: i + int64(bits>>i&1)})
