@@ -155,7 +155,7 @@ Each dead letter goes to a destination once, whatever --where earlier commands h
 			return err
 		}
 		f.findRegistry(&filter.Schemas)
-		return s.Redrive(ctx, args[0], to, filter, overrides)
+		return s.RedriveWith(ctx, args[0], to, filter, overrides)
 	})
 	c.Flags().StringVar(&to, "to", "", "send the records to this `topic` instead of their original ones")
 	c.Flags().BoolVar(&overrides.Again, "again", false, "also send the selected records that were already returned")

@@ -27,7 +27,12 @@ type RedriveOverrides struct {
 }
 
 // Redrive returns the dead letters of a topic to their original topics, or to the topic to.
-func (s *Session) Redrive(ctx context.Context, source, to string, filter Filter, o RedriveOverrides) error {
+func (s *Session) Redrive(ctx context.Context, source, to string, filter Filter) error {
+	return s.RedriveWith(ctx, source, to, filter, RedriveOverrides{})
+}
+
+// RedriveWith is Redrive without some of its checks.
+func (s *Session) RedriveWith(ctx context.Context, source, to string, filter Filter, o RedriveOverrides) error {
 	m, err := s.newMatcher(source, filter)
 	if err != nil {
 		return err
