@@ -38,6 +38,17 @@ func (x *Exchange) MatchTopic(patterns []string, topic string) (name string, ok 
 	return "", false
 }
 
+// ClientTopic returns the name of a topic without the prefixes of earlier filters, as clients know it.
+func (x *Exchange) ClientTopic(topic string) string {
+	for i := x.running - 1; i >= 0; i-- {
+		var ok bool
+		if topic, ok = strings.CutPrefix(topic, x.chain.prefixes[i]); !ok {
+			break
+		}
+	}
+	return topic
+}
+
 func matches(pattern, name string) bool {
 	ok, _ := path.Match(replaceSlashes(pattern), replaceSlashes(name))
 	return ok

@@ -17,55 +17,76 @@ import (
 type Resolved struct {
 	Schema
 	Imports []schema.Import
+	// IsOwned means that the id is known to belong to one of the subjects.
+	IsOwned bool
 }
 
 // ErrAmbiguous is the error for an id that can mean different schemas, because ids repeat across contexts.
 var ErrAmbiguous = errors.New("the schema is ambiguous")
 
-// Resolve returns the schema of a record's key or value, whose topic and part give the subject.
+// Resolve returns the schema of a record's key or value. subjects are the names that its topic and part
+// give the subject, the likeliest first.
 //
 // As for Confluent's deserializers, an id means the schema that a subject of that name has in any
 // context, and otherwise any schema with that id. They take the first match. Resolve returns
 // ErrAmbiguous if the matches differ, because it does not know which one the consumer will use. A
-// registry URL that ends in /contexts/NAME selects one context.
-func (c *Client) Resolve(ctx context.Context, id schema.ID, subject string) (Resolved, error) {
-	path := SchemaPath(id.Number, "")
-	switch {
-	case id.Number == 0:
+// registry URL that ends in /contexts/NAME prefers that context among the matches.
+func (c *Client) Resolve(ctx context.Context, id schema.ID, subjects ...string) (Resolved, error) {
+	if id.Number == 0 {
 		return c.getResolved(ctx, "/schemas/guids/"+id.String(), "")
-	case slices.ContainsFunc(c.config.URLs, func(u string) bool { return strings.Contains(u, "/contexts/") }):
-		return c.getResolved(ctx, path, "")
 	}
+	path := SchemaPath(id.Number, "")
+	whole, preferred := c.withoutContext()
 	var contexts []string
-	err := c.get(ctx, "/contexts", &contexts)
+	err := whole.get(ctx, "/contexts", &contexts)
 	if r, ok := errors.AsType[*Refusal](err); err != nil && (!ok || r.Status >= http.StatusInternalServerError ||
 		r.Status == http.StatusTooManyRequests || r.Status == http.StatusRequestTimeout) {
 		return Resolved{}, err
 	}
-	if len(contexts) <= 1 { // also if the registry has no such list, or denies it: the registry decides
-		return c.getResolved(ctx, path, subject)
+	var matches []string
+	var isOwned bool
+	if len(contexts) > 1 {
+		if matches, isOwned, err = whole.findContexts(ctx, path, contexts, subjects); err != nil {
+			return Resolved{}, err
+		}
 	}
-	matches, err := c.findContexts(ctx, path, contexts, subject)
-	if err != nil {
-		return Resolved{}, err
-	}
-	if len(matches) == 0 {
-		return c.getResolved(ctx, path, subject) // returns the registry's error
+	switch {
+	case slices.Contains(matches, preferred):
+		matches = []string{preferred}
+	case len(matches) > 0:
+	case preferred != "" || len(subjects) == 0:
+		return c.getResolved(ctx, path, "")
+	default: // the registry has one context, does not list them, or lacks the id
+		return c.getResolved(ctx, path, subjects[0])
 	}
 	var first Resolved
 	for i, name := range matches {
-		found, err := c.getResolved(ctx, path, name)
+		found, err := whole.getResolved(ctx, path, name)
 		switch {
 		case err != nil && (len(matches) == 1 || !isForbidden(err)):
 			return Resolved{}, err
 		case err == nil && i == 0:
 			first = found
 		case err != nil || found.Format() != first.Format() || found.Text != first.Text || !slices.Equal(found.Imports, first.Imports):
-			return Resolved{}, fmt.Errorf("%w: the contexts %s and %s both have this id; end the registry's URL with /contexts/NAME",
-				ErrAmbiguous, matches[0], matches[max(i, 1)])
+			return Resolved{}, fmt.Errorf("%w: the contexts %s and %s both have this id; if one context is right for all "+
+				"such topics, end the registry's URL with /contexts/NAME", ErrAmbiguous, matches[0], matches[max(i, 1)])
 		}
 	}
+	first.IsOwned = isOwned
 	return first, nil
+}
+
+// withoutContext returns a client of all contexts, and the one that the URLs end with as ":.name:", or "".
+func (c *Client) withoutContext() (whole *Client, name string) {
+	whole = &Client{config: c.config, http: c.http}
+	whole.config.URLs = slices.Clone(c.config.URLs)
+	for i, address := range c.config.URLs {
+		if base, last, ok := strings.Cut(address, "/contexts/"); ok {
+			last, _ = url.PathUnescape(strings.TrimRight(last, "/")) // the registry rejects an invalid one
+			whole.config.URLs[i], name = base, ":."+strings.TrimPrefix(strings.Trim(last, ":"), ".")+":"
+		}
+	}
+	return whole, name
 }
 
 func isForbidden(err error) bool {
@@ -73,9 +94,11 @@ func isForbidden(err error) bool {
 	return ok && r.Status == http.StatusForbidden
 }
 
-// findContexts returns the contexts in which the subject has the schema at path, or else all that have
-// such a schema. Each is in the form ":.name:".
-func (c *Client) findContexts(ctx context.Context, path string, contexts []string, subject string) ([]string, error) {
+// findContexts returns the contexts in which one of the wanted subjects has the schema at path, or else
+// all that have such a schema. Each is in the form ":.name:".
+func (c *Client) findContexts(
+	ctx context.Context, path string, contexts, wanted []string,
+) (found []string, isOwned bool, err error) {
 	subjects, errs := make([][]string, len(contexts)), make([]error, len(contexts))
 	var running sync.WaitGroup // Config.MaxConnections limits the requests
 	for i, name := range contexts {
@@ -91,16 +114,16 @@ func (c *Client) findContexts(ctx context.Context, path string, contexts []strin
 		case IsNotFound(err) || IsUnknownID(err):
 			continue
 		case err != nil && !isForbidden(err):
-			return nil, err
-		case slices.Contains(subjects[i], subject) || slices.Contains(subjects[i], name+subject):
+			return nil, false, err
+		case slices.ContainsFunc(subjects[i], func(s string) bool { return slices.Contains(wanted, strings.TrimPrefix(s, name)) }):
 			owners = append(owners, name)
 		}
 		all = append(all, name)
 	}
 	if len(owners) > 0 {
-		return owners, nil
+		return owners, true, nil
 	}
-	return all, nil
+	return all, false, nil
 }
 
 // getResolved returns the schema at path. subject may be empty, or only a context.

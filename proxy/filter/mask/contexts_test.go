@@ -46,7 +46,7 @@ func TestContexts(t *testing.T) {
 		t.Helper()
 		var b record.Builder
 		b.Add(1, nil, append([]byte{0, 0, 0, 0, id}, "\x06Ann\x06555"...))
-		out, code := f.maskBatches(ctx, nil, b.Bytes(), masks{value: f.rules[0].paths, valueSubject: topic + "-value"}, new(maxUnpacked))
+		out, code := f.maskBatches(ctx, nil, b.Bytes(), masks{value: f.rules[0].paths, topic: topicNames{topic, "tenant." + topic}}, new(maxUnpacked))
 		if code != 0 {
 			t.Fatalf("topic %s: %v", topic, code)
 		}
@@ -63,14 +63,19 @@ func TestContexts(t *testing.T) {
 	const masked, whole, ambiguous = "\x06Ann\x00", "\x06Ann\x06555", "the contexts :.: and :.team: both have this id"
 	rule := Rule{Remove: []string{"**.phone"}}
 	f := testFilter(t, server.URL, rule)
+	recheck := func() { // as after recheckAfter, but without recheckTimeout
+		_, _ = f.schemas.lookUp(schemaKey{schema.ID{Number: 1}, subject{topicNames{"customers", "tenant.customers"}, false}})
+		f.schemas.known = remote.NewCache[schemaKey, format](maxKnown)
+	}
 	register("orders-value", 1, fields("item", "state"))
 	if got := read(f, "customers", 1); got != whole {
 		t.Errorf("with one context: %q", got)
 	}
 	register(":.team:customers-value", 1, fields("name", "phone"))
-	f.schemas.known.Remove(schemaKey{id: schema.ID{Number: 1}, subject: "customers-value"}) // as after recheckAfter
+	recheck()
 
 	register(":.team:both-value", 1, fields("name", "phone"))
+	register(":.team:tenant.direct-value", 1, fields("name", "phone"))
 	register("both-value", 1, fields("item", "state"))
 
 	outer := remote.Schema{Text: `{"type":"record","name":"Outer","fields":[{"name":"r","type":"R"}]}`,
@@ -95,6 +100,9 @@ func TestContexts(t *testing.T) {
 		{"both", 1, "/contexts/.team", masked},
 		{"no-subject", 1, "/contexts/.team", masked},
 		{"no-subject", 1, "/contexts/:.:", whole},
+		{"orders", 1, "/contexts/.team", whole}, // the URL only decides between matches
+		{"customers", 1, "/contexts/:.:", masked},
+		{"direct", 1, "", masked},
 		{"own", 2, "", masked}, // the reference is in the context too
 		{"nested", 2, "", ambiguous},
 		{"same", 3, "", masked},
@@ -108,8 +116,20 @@ func TestContexts(t *testing.T) {
 		}
 	}
 
+	for _, isPermanent := range []bool{false, true} {
+		for _, name := range []string{"customers", "nested", "own", "both", "tenant.direct"} {
+			if err := client.Delete(ctx, ":.team:"+name+"-value", 0, isPermanent); err != nil {
+				t.Fatal(err)
+			}
+		}
+		recheck()
+		if got := read(f, "customers", 1); got != masked {
+			t.Errorf("after the schema was deleted: %q", got)
+		}
+	}
+
 	server.Close()
-	f.schemas.known.Remove(schemaKey{id: schema.ID{Number: 1}, subject: "customers-value"})
+	recheck()
 	if got := read(f, "customers", 1); got != masked {
 		t.Errorf("while the registry is down: %q", got)
 	}

@@ -31,13 +31,10 @@ func (f *Filter) rulesFor(x *filter.Exchange) (found []*rule) {
 // masksFor returns what is masked in the records of a topic.
 func masksFor(x *filter.Exchange, rules []*rule, topic string) (all masks) {
 	for _, r := range rules {
-		name, ok := x.MatchTopic(r.Topics, topic)
-		if !ok {
+		if _, ok := x.MatchTopic(r.Topics, topic); !ok {
 			continue
 		}
-		if len(all.rules) == 0 {
-			all.keySubject, all.valueSubject = name+"-key", name+"-value"
-		}
+		all.topic = topicNames{x.ClientTopic(topic), topic}
 		all.rules = append(all.rules, r)
 		if r.isKey {
 			all.key = append(all.key, r.paths...)

@@ -10,10 +10,12 @@ import (
 func TestIDInHeader(t *testing.T) {
 	f := testFilter(t, "http://127.0.0.1:1", Rule{Remove: []string{"card"}}) // all schemas are cached
 	asAvro, asProto, asBytes, unknown := schema.ID{Number: 1}, schema.ID{GUID: [16]byte{2}}, schema.ID{Number: 3}, schema.ID{Number: 4}
-	f.schemas.known.Store(schemaKey{id: asAvro}, newTestFormat(t, schema.Avro, `{"type":"record","name":"R","fields":[{"name":"card","type":"string"}]}`), 1)
-	f.schemas.known.Store(schemaKey{id: asProto}, newTestFormat(t, schema.Protobuf, `syntax = "proto3"; message A {} message B { string card = 1; }`), 1)
-	f.schemas.known.Store(schemaKey{id: asBytes}, newTestFormat(t, schema.Avro, `"bytes"`), 1)
-	f.schemas.known.Store(schemaKey{id: unknown}, unreadable{errNotAvro}, 1)
+	for _, part := range []subject{{isKey: true}, {}} {
+		f.schemas.known.Store(schemaKey{asAvro, part}, newTestFormat(t, schema.Avro, `{"type":"record","name":"R","fields":[{"name":"card","type":"string"}]}`), 1)
+		f.schemas.known.Store(schemaKey{asProto, part}, newTestFormat(t, schema.Protobuf, `syntax = "proto3"; message A {} message B { string card = 1; }`), 1)
+		f.schemas.known.Store(schemaKey{asBytes, part}, newTestFormat(t, schema.Avro, `"bytes"`), 1)
+		f.schemas.known.Store(schemaKey{unknown, part}, unreadable{errNotAvro}, 1)
+	}
 	const card = "\x204111111111111111" // an Avro string, and also a JSON number
 	for _, c := range []struct {
 		header     []byte

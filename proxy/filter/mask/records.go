@@ -19,9 +19,9 @@ const header = "weir-mask"
 
 // masks has the paths for the records of a topic. Both are empty if nothing is masked.
 type masks struct {
-	key, value               []path
-	rules                    []*rule // that have the paths
-	keySubject, valueSubject string  // as Confluent's TopicNameStrategy names them
+	key, value []path
+	rules      []*rule // that have the paths
+	topic      topicNames
 }
 
 func (m *masks) isEmpty() bool { return len(m.key)+len(m.value) == 0 }
@@ -29,10 +29,10 @@ func (m *masks) isEmpty() bool { return len(m.key)+len(m.value) == 0 }
 // masker masks records, and keeps its buffers.
 type masker struct {
 	editor
-	subject string // of the key or value that is being masked
-	key     []byte // the masked key of the current record
-	data    []byte // the last masked data that has a schema
-	joined  []byte // the message indexes of an id header, and the data
+	subject subject // of the key or value that is being masked
+	key     []byte  // the masked key of the current record
+	data    []byte  // the last masked data that has a schema
+	joined  []byte  // the message indexes of an id header, and the data
 	// The size of the keys and values in the batch, and of the largest of them.
 	unpacked, largest int
 }
@@ -123,7 +123,7 @@ func (f *Filter) maskRecord(m *masker, r *record.Record, all *masks) (changed bo
 	m.unpacked += len(r.Key) + len(r.Value)
 	m.largest = max(m.largest, len(r.Key), len(r.Value))
 	if len(all.key) > 0 && r.Key != nil {
-		m.subject = all.keySubject
+		m.subject = subject{all.topic, true}
 		key, keyChanged, err := f.maskPart(m, all.key, r.Key, lastHeader(r, schema.KeyHeader))
 		if err != nil {
 			if err = f.noteUnreadable(r, "key", err); err != nil {
@@ -137,7 +137,7 @@ func (f *Filter) maskRecord(m *masker, r *record.Record, all *masks) (changed bo
 		changed = keyChanged || r.Key == nil
 	}
 	if len(all.value) > 0 && r.Value != nil {
-		m.subject = all.valueSubject
+		m.subject = subject{all.topic, false}
 		value, valueChanged, err := f.maskPart(m, all.value, r.Value, lastHeader(r, schema.ValueHeader))
 		if err != nil {
 			if err = f.noteUnreadable(r, "value", err); err != nil {

@@ -23,6 +23,8 @@ const (
 	retryAfter = 500 * time.Millisecond
 	// recheckAfter is how long the meaning of an id is trusted. Another context can get the same id.
 	recheckAfter = 10 * time.Second
+	// recheckTimeout replaces patience for a recheck, whose last result is good enough until it ends.
+	recheckTimeout = 250 * time.Millisecond
 	// lookupTimeout limits a lookup, which continues when a response no longer waits for it.
 	lookupTimeout = 30 * time.Second
 	maxKnown      = 10_000 // schemas that are kept
@@ -39,14 +41,38 @@ type format interface {
 // record's topic and part belongs to it.
 type schemaKey struct {
 	id      schema.ID
-	subject string
+	subject subject
+}
+
+// subject names the subject of a key or value, as Confluent's TopicNameStrategy does.
+type subject struct {
+	topic topicNames
+	isKey bool
+}
+
+func (s subject) names() []string {
+	suffix := "-value"
+	if s.isKey {
+		suffix = "-key"
+	}
+	return []string{s.topic.client + suffix, s.topic.broker + suffix}
+}
+
+// topicNames are a topic's names for clients and for brokers. They differ after a tenant filter.
+type topicNames struct{ client, broker string }
+
+// meaning is what an id has meant at the last lookup.
+type meaning struct {
+	format format
+	// isDecided means that the id belonged to the subject, or was ambiguous.
+	isDecided bool
 }
 
 // schemas has the formats of schemas.
 type schemas struct {
 	registry *remote.Client
-	known    *remote.Cache[schemaKey, format] // for recheckAfter
-	last     *remote.Cache[schemaKey, format] // without expiry, for the outages of the registry
+	known    *remote.Cache[schemaKey, format]  // for recheckAfter
+	last     *remote.Cache[schemaKey, meaning] // without expiry, for the outages of the registry
 }
 
 func newSchemas(c Config) *schemas {
@@ -55,7 +81,7 @@ func newSchemas(c Config) *schemas {
 		setup.User = c.User + ":" + c.Password
 	}
 	return &schemas{registry: remote.New(setup), known: remote.NewCache[schemaKey, format](maxKnown),
-		last: remote.NewCache[schemaKey, format](maxKnown)}
+		last: remote.NewCache[schemaKey, meaning](maxKnown)}
 }
 
 // missingSchema is the error for a schema that the registry was not asked for yet.
@@ -76,51 +102,59 @@ func (s *schemas) find(key schemaKey) (format, error) {
 // load asks the registry for a schema, and reports whether find has it now.
 func (s *schemas) load(ctx context.Context, key schemaKey) bool {
 	if s.known.Outage() == nil {
-		ctx, cancel := context.WithTimeout(ctx, patience)
+		timeout := patience
+		_, isKnown := s.last.Get(key)
+		if isKnown {
+			timeout = recheckTimeout
+		}
+		ctx, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		_, err := s.known.Start(key, func() (format, error) { return s.lookUp(key) }).Wait(ctx)
 		if err == nil {
 			return true
 		}
-		s.known.SetOutage(err, retryAfter)
+		if !isKnown {
+			s.known.SetOutage(err, retryAfter)
+		}
 	}
 	return s.keepLast(key)
 }
 
 // keepLast lets find return the last format of a schema again, if there is one.
 func (s *schemas) keepLast(key schemaKey) bool {
-	f, ok := s.last.Get(key)
+	last, ok := s.last.Get(key)
 	if ok {
-		s.known.StoreFor(recheckAfter, key, f, 1)
+		s.known.StoreFor(recheckAfter, key, last.format, 1)
 	}
 	return ok
 }
 
 // lookUp fetches a schema and stores its format. The error means that the registry has not decided.
-func (s *schemas) lookUp(key schemaKey) (f format, err error) {
+func (s *schemas) lookUp(key schemaKey) (format, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
-	last, isKnown := s.last.Get(key)
-	found, err := s.registry.Resolve(ctx, key.id, key.subject)
+	subjects := key.subject.names()
+	m, isKnown := s.last.Get(key)
+	found, err := s.registry.Resolve(ctx, key.id, subjects...)
 	if isMissing(err) && !isKnown {
 		_ = steady.Sleep(ctx, retryAfter) // Resolve reports the end of ctx
-		found, err = s.registry.Resolve(ctx, key.id, key.subject)
+		found, err = s.registry.Resolve(ctx, key.id, subjects...)
 	}
+	// Records outlive the deletion of their schema. The id then keeps its meaning, even if another
+	// context's schema is now the only match.
 	switch {
-	case err == nil:
-		f = newFormat(key.id, schema.Type(found.Format()), found.Text, found.Imports)
+	case err == nil && (found.IsOwned || !m.isDecided):
+		m = meaning{newFormat(key.id, schema.Type(found.Format()), found.Text, found.Imports), found.IsOwned}
 	case errors.Is(err, remote.ErrAmbiguous):
-		f = unreadable{fmt.Errorf("encoded with schema %s, but %w", key.id, err)}
-	case !isMissing(err):
+		m = meaning{unreadable{fmt.Errorf("encoded with schema %s, but %w", key.id, err)}, true}
+	case err != nil && !isMissing(err):
 		return nil, err
-	case isKnown: // records outlive the deletion of their schema
-		f = last
-	default:
-		f = unreadable{fmt.Errorf("encoded with schema %s, which is not in the registry", key.id)}
+	case !isKnown:
+		m.format = unreadable{fmt.Errorf("encoded with schema %s, which is not in the registry", key.id)}
 	}
-	s.last.Store(key, f, 1)
-	s.known.StoreFor(recheckAfter, key, f, 1)
-	return f, nil
+	s.last.Store(key, m, 1)
+	s.known.StoreFor(recheckAfter, key, m.format, 1)
+	return m.format, nil
 }
 
 func isMissing(err error) bool { return remote.IsNotFound(err) || remote.IsUnknownID(err) }
