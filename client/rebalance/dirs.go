@@ -14,8 +14,9 @@ import (
 
 // badDir is a log directory that is full or offline.
 type badDir struct {
-	index   int16 // of Broker.Dirs
-	offline bool
+	index      int16 // of Broker.Dirs
+	offline    bool
+	isCordoned bool
 }
 
 // isFull reports whether a directory has little more free space than the reserve, at which Weir rejects
@@ -32,7 +33,7 @@ func (l *Layout) addDisks(b *balance.Broker, dirs kadm.DescribedLogDirs) {
 	for i, d := range dirs.Sorted() {
 		dir := balance.Dir{Name: d.Dir, Closed: d.IsCordoned}
 		if d.Err != nil || isFull(d) {
-			dir.Closed, l.badDirs[b.ID] = true, append(l.badDirs[b.ID], badDir{int16(i), d.Err != nil})
+			dir.Closed, l.badDirs[b.ID] = true, append(l.badDirs[b.ID], badDir{int16(i), d.Err != nil, d.IsCordoned})
 		}
 		if d.Err == nil && d.TotalBytes > 0 {
 			dir.Capacity, dir.Used = d.TotalBytes, d.TotalBytes-d.UsableBytes
@@ -144,6 +145,22 @@ func (l *Layout) SpaceWarnings(plan *Plan) (warnings []string) {
 		}
 	}
 	return warnings
+}
+
+// reopenFull returns the cluster with its full directories as candidates for replicas, and whether
+// there are any. The planner skips such a directory without noticing that a move lacks space.
+func (l *Layout) reopenFull(c balance.Cluster) (_ balance.Cluster, found bool) {
+	c.Brokers = slices.Clone(c.Brokers)
+	for i := range c.Brokers {
+		b := &c.Brokers[i]
+		for _, bad := range l.badDirs[b.ID] {
+			if !bad.offline && !bad.isCordoned && (b.State == balance.Open || b.State == balance.Closed) {
+				b.Dirs = slices.Clone(b.Dirs)
+				b.State, b.Dirs[bad.index].Closed, found = balance.Open, false, true
+			}
+		}
+	}
+	return c, found
 }
 
 // Shortage is the part of balancing that lacks free disk space.

@@ -92,8 +92,8 @@ func (l *Layout) Plan(g Goal) *Plan {
 	}
 	result := balance.Plan(c, goals)
 	plan.Overfilled = result.Overfilled
-	if goals == balance.All && result.SpaceLimited {
-		plan.NoSpace = l.shortageOf(balance.LackingSpace(c))
+	if reopened, hasFull := l.reopenFull(c); goals == balance.All && (result.SpaceLimited || hasFull) {
+		plan.NoSpace = l.shortageOf(balance.LackingSpace(reopened))
 	}
 	plan.Moves, plan.Stuck = result.Moves, l.stuckOf(slices.DeleteFunc(result.Stuck, func(s balance.Stuck) bool {
 		return s.Cause == balance.NoBroker && l.FollowsCluster(s.Topic) && l.IsLeaving(s.Broker) // the drain shrinks it

@@ -155,3 +155,14 @@ func TestStatusNamesDisksThatPreventBalancing(t *testing.T) {
 		}
 	}
 }
+
+func TestFullDiskPreventsBalancing(t *testing.T) {
+	l := layoutOf(2, map[string][]int32{"a": {1}, "b": {1}})
+	l.badDirs = map[int32][]badDir{}
+	for i, free := range []int64{5e8, 1e6} {
+		l.addDisks(&l.Brokers[i], kadm.DescribedLogDirs{"/x": {Dir: "/x", TotalBytes: 1e9, UsableBytes: free}})
+	}
+	if plan := l.Plan(Goal{}); len(plan.Moves) > 0 || plan.NoSpace == nil || len(plan.NoSpace.Moves) != 1 {
+		t.Errorf("the plan is %+v, want one move that lacks space", plan)
+	}
+}
