@@ -20,11 +20,14 @@ import (
 	"weir/wal/vfs"
 )
 
-// deniedMetadata cannot list the directories of the metadata. Modes would not stop root.
-type deniedMetadata struct{ vfs.FS }
+// denied cannot list the directories whose paths contain part. Modes would not stop root.
+type denied struct {
+	vfs.FS
+	part string
+}
 
-func (d deniedMetadata) ReadDir(name string) ([]fs.DirEntry, error) {
-	if strings.Contains(name, "__cluster_metadata/") {
+func (d denied) ReadDir(name string) ([]fs.DirEntry, error) {
+	if strings.Contains(name, d.part) {
 		return nil, &fs.PathError{Op: "open", Path: name, Err: fs.ErrPermission}
 	}
 	return d.FS.ReadDir(name)
@@ -56,7 +59,16 @@ func TestUnreadableMetadata(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	cfg.FS = deniedMetadata{vfs.OS}
+	// Somebody else's directory with a name like that of a Kafka partition does not prevent a start.
+	if err := os.Mkdir(settings.LogDirs()[0]+"/.Trash-1000", 0o700); err != nil {
+		t.Fatal(err)
+	}
+	cfg.FS = denied{vfs.OS, ".Trash-1000"}
+	if b, err = broker.Start(ctx, cfg); err != nil || b.Close() != nil {
+		t.Fatal(err)
+	}
+
+	cfg.FS = denied{vfs.OS, "__cluster_metadata/"}
 	if b, err = broker.Start(ctx, cfg); err == nil {
 		t.Fatal("the broker has started", b.Close())
 	}

@@ -109,7 +109,7 @@ func (d *Dir) fail(op string, err error) error {
 	if err == nil || errors.Is(err, ErrOffline) {
 		return err
 	}
-	err = fmt.Errorf("%s: %w", op, err)
+	err = fmt.Errorf("%s: %w", op, syserr.ExplainDenied(err))
 	if !isLasting(err) && (isTransient(err) || errors.Is(err, ErrCorrupt)) {
 		return err
 	}

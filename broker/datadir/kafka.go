@@ -65,7 +65,7 @@ func (d *Dirs) findKafka() error {
 	for i, x := range d.all {
 		tops[i] = x.top
 		if d.holdsOwn(x.top) {
-			if err := refuseMix(fsys, x.top); err != nil {
+			if err := d.refuseMix(x.top); err != nil {
 				return err
 			}
 			continue
@@ -78,7 +78,7 @@ func (d *Dirs) findKafka() error {
 			return explainDenied(fsys, x.top, err)
 		}
 		if x.kafka == nil {
-			if err := cmp.Or(refuseKafkaBelow(fsys, x.top), rejectOwnerless(fsys, x.top)); err != nil {
+			if err := cmp.Or(refuseKafkaBelow(fsys, x.top), d.rejectOwnerless(x.top)); err != nil {
 				return err
 			}
 		}
@@ -107,21 +107,30 @@ func (d *Dirs) holdsOwn(path string) bool {
 
 // refuseMix returns an error if a directory of Weir has a partition of Kafka. Without the rest of
 // Kafka's directory, Weir cannot serve its records, and clients would miss them.
-func refuseMix(fsys vfs.FS, path string) error {
-	entries, _ := fsys.ReadDir(path) // any error: the directory goes offline when it is opened
+func (d *Dirs) refuseMix(path string) error {
+	entries, _ := d.cfg.FS.ReadDir(path) // any error: the directory goes offline when it is opened
 	for _, e := range entries {
 		if _, ok := directory.ParsePartition(e.Name()); !ok || replica.IsLog(e.Name()) {
 			continue
 		}
-		if found, err := directory.FindSegments(fsys, filepath.Join(path, e.Name())); err != nil {
-			return err
-		} else if found {
+		if d.hasKafkaSegments(filepath.Join(path, e.Name())) {
 			return fmt.Errorf("log directory %s contains both Weir's data and the Apache Kafka partition %s: "+
 				"move Kafka's directories elsewhere, or set log.dirs to Kafka's complete "+
 				"log directory", path, e.Name())
 		}
 	}
 	return nil
+}
+
+// hasKafkaSegments reports whether a directory is known to be a partition of Kafka. One that cannot be
+// read only gets a warning: Weir does not change it, and names such as .Trash-1000 have that form too.
+func (d *Dirs) hasKafkaSegments(dir string) bool {
+	found, err := directory.FindSegments(d.cfg.FS, dir)
+	if err != nil {
+		d.cfg.Log.Warn("cannot read a directory; if it is a partition of Apache Kafka, its records are not served",
+			"error", syserr.ExplainDenied(err).Error())
+	}
+	return found
 }
 
 // refuseKafkaBelow returns an error if a subdirectory has records of Kafka. Some images of Kafka
@@ -147,18 +156,13 @@ func refuseKafkaBelow(fsys vfs.FS, path string) error {
 
 // rejectOwnerless returns an error if a directory that Weir has not used has records of Kafka, but
 // no meta.properties. The broker would start empty beside them.
-func rejectOwnerless(fsys vfs.FS, path string) error {
-	k, err := directory.List(fsys, path)
+func (d *Dirs) rejectOwnerless(path string) error {
+	k, err := directory.List(d.cfg.FS, path)
 	if err != nil || k.HasOwner || k.HasOurs {
 		return err
 	}
 	for _, p := range k.Partitions {
-		if replica.IsLog(p.Folder()) {
-			continue
-		}
-		if found, err := directory.FindSegments(fsys, filepath.Join(path, p.Folder())); err != nil {
-			return err
-		} else if found {
+		if !replica.IsLog(p.Folder()) && d.hasKafkaSegments(filepath.Join(path, p.Folder())) {
 			return fmt.Errorf("log directory %s contains the Apache Kafka partition %s but no "+
 				"meta.properties, as after an incomplete export: restore that file, export again, or use an "+
 				"empty directory", path, p.Folder())

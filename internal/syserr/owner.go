@@ -41,8 +41,11 @@ func ExplainDenied(err error) error {
 	}
 	user := os.Geteuid()
 	remedy := fmt.Sprintf(`run it as user %d (in a compose file: user: "%d"), or give user %d access to all its files`, owner, owner, user)
-	if owner == user {
+	switch owner {
+	case user:
 		remedy = "check the permissions of that path and its parents"
+	case 0:
+		remedy = fmt.Sprintf("give user %d access to it and its files; for Weir's own data, use chown -R %d", user, user)
 	}
 	return denied{fmt.Errorf("%w: %s is owned by user %d with mode %04o, and Weir runs as user %d: %s",
 		err, path, owner, info.Mode().Perm(), user, remedy)}
