@@ -82,7 +82,7 @@ func TestOwnProducersCompressOnlyToFit(t *testing.T) {
 	must(rand.NewChaCha8([32]byte{}).Read(noise))
 	incompressible := `{"text":"` + hex.EncodeToString(noise) + `"}`
 	var many []string
-	for i := range 40 {
+	for i := range 400 {
 		many = append(many, text(500+i))
 	}
 	for _, user := range []string{"admin", "writer"} {
@@ -101,7 +101,9 @@ func TestOwnProducersCompressOnlyToFit(t *testing.T) {
 				{limit: "10000", values: []string{incompressible}},
 				{limit: "1048588", values: []string{text(200), text(2 << 20), text(300)}, want: "010",
 					only: []string{"command", "form", "import", "control"}}, // REST has max.request.size
-				{limit: "10000", values: many, want: strings.Repeat("0", len(many)), only: []string{"command-admin", "import", "control"}},
+				{limit: "10000", values: many, want: strings.Repeat("0", len(many)),
+					only: []string{"command-admin", "v2-admin", "v3-admin", "import", "control"}},
+				{limit: "100000", values: many, want: strings.Repeat("0", len(many)), only: []string{"command", "v2", "v3"}},
 			} {
 				if c.only != nil && !slices.Contains(c.only, name) && !slices.Contains(c.only, name+"-"+user) {
 					continue

@@ -28,7 +28,7 @@ type Producer struct {
 	// Within limits how long a record waits for the cluster.
 	Within   time.Duration
 	patience patience
-	sizes    acceptedSizes
+	sizes    topicSizes
 }
 
 // NewProducer returns a producer with these options of the Kafka client. It does not connect yet.
@@ -63,7 +63,8 @@ type Delivery struct {
 	firstPartition int32
 
 	sequence  *Sequence // or nil
-	isSettled bool      // guarded by the sequence's lock
+	size      int       // guarded by the sequence's lock
+	isSettled bool      // likewise
 }
 
 func (d *Delivery) isDone() bool {

@@ -10,8 +10,8 @@ import (
 	"weir/internal/producer"
 )
 
-// maxHold limits how long a large record holds back the next one. It is much less than Within, so
-// that an unavailable partition does not add its timeout to those of later records.
+// maxHold limits how long records hold back the next one. It is much less than Within, so that an
+// unavailable partition does not add its timeout to those of later records.
 const maxHold = 3 * time.Second
 
 // Sequence sends the records of one request to one topic, and sends those again that were too large,
@@ -19,46 +19,60 @@ const maxHold = 3 * time.Second
 // one calls Producer.Wait, in the same order.
 //
 // Invariant: a record is sent again only if no later record of the sequence is in its partition.
-// To make that the rule, a record that is larger than any that the topic has accepted holds back
-// the next one.
+// Otherwise it stays rejected. To make that rare, the next record waits for the earlier ones:
+//
+//  1. after a record that is larger than any that the topic has accepted, and
+//  2. if together they could form a batch beyond the topic's max.message.bytes.
 type Sequence struct {
-	lock  sync.Mutex
-	open  []*Delivery // from the first record that may have to be sent again
-	trial *Delivery   // the last record, if it holds back the next one
-	hurry bool        // a trial was late, so there are no more
+	lock    sync.Mutex
+	open    []*Delivery // from the first record that may have to be sent again
+	bytes   int         // of open
+	window  int         // the limit of bytes, or 0 until it is needed
+	isTrial bool        // the last record is the largest
+	hurry   bool        // a wait has timed out, so there are no more
 }
 
 // Send is Producer.Send for the next record of the sequence.
 func (s *Sequence) Send(p *Producer, r *kgo.Record) *Delivery {
 	s.lock.Lock()
 	defer s.lock.Unlock()
-	if s.trial != nil {
-		s.awaitTrial(p)
-	}
 	for len(s.open) > 0 && s.open[0].isDone() && !s.open[0].wasTooLarge {
+		s.bytes -= s.open[0].size
 		s.open[0], s.open = nil, s.open[1:]
 	}
 	size := producer.Size(r)
-	isTrial := !s.hurry && !p.sizes.hasAccepted(r.Topic, size)
-	d := p.send(r, s)
-	s.open = append(s.open, d)
-	if isTrial {
-		s.trial = d
+	if len(s.open) > 0 && !s.hurry && (s.isTrial || s.exceedsWindow(p, r.Topic, size+recordOverhead)) {
+		s.awaitOpen(p)
 	}
+	s.isTrial = !p.sizes.hasAccepted(r.Topic, size)
+	d := p.send(r, s)
+	d.size = size + recordOverhead
+	s.open, s.bytes = append(s.open, d), s.bytes+d.size
 	return d
 }
 
-func (s *Sequence) awaitTrial(p *Producer) {
-	d := s.trial
-	s.trial = nil
-	select {
-	case <-d.done:
-		if d.wasTooLarge {
-			s.resend(p)
-		}
-	case <-time.After(maxHold):
-		s.hurry = true
+func (s *Sequence) exceedsWindow(p *Producer, topic string, more int) bool {
+	if s.bytes+more <= producer.SmallRecord {
+		return false
 	}
+	if s.window == 0 {
+		s.window = p.sizes.window(p.Client, topic)
+	}
+	return s.bytes+more > s.window
+}
+
+func (s *Sequence) awaitOpen(p *Producer) {
+	timeout := time.NewTimer(maxHold)
+	defer timeout.Stop()
+	for _, d := range s.open {
+		select {
+		case <-d.done:
+		case <-timeout.C:
+			s.hurry = true
+			return
+		}
+	}
+	s.resend(p)
 }
 
 // settle gives a record that was too large its final result.
@@ -73,7 +87,7 @@ func (s *Sequence) settle(p *Producer, d *Delivery) {
 // resend waits for all open records, and settles those that were too large. The caller has the lock.
 func (s *Sequence) resend(p *Producer) {
 	open := s.open
-	s.open, s.trial = nil, nil
+	s.open, s.bytes = nil, 0
 	last := map[int32]int{} // by partition, the number of the last record that may have been written
 	for i, d := range open {
 		if <-d.done; !d.wasTooLarge {
@@ -104,38 +118,5 @@ func (s *Sequence) resend(p *Producer) {
 	defer cancel()
 	for i, result := range w.Write(ctx, records...) {
 		again[i].finish(withCode(result.Err))
-	}
-}
-
-// acceptedSizes has the size of the largest record that each topic has accepted at the first attempt.
-type acceptedSizes struct {
-	lock    sync.Mutex
-	largest map[string]int
-}
-
-func (a *acceptedSizes) hasAccepted(topic string, size int) bool {
-	if size <= producer.SmallRecord {
-		return true
-	}
-	a.lock.Lock()
-	defer a.lock.Unlock()
-	return size <= a.largest[topic]
-}
-
-// note takes the result of a first attempt. After a rejection, the topic's limit may be a new one.
-func (a *acceptedSizes) note(r *kgo.Record, err error) {
-	size := producer.Size(r)
-	if size <= producer.SmallRecord {
-		return
-	}
-	a.lock.Lock()
-	defer a.lock.Unlock()
-	switch {
-	case err != nil:
-		delete(a.largest, r.Topic)
-	case a.largest == nil:
-		a.largest = map[string]int{r.Topic: size}
-	default:
-		a.largest[r.Topic] = max(a.largest[r.Topic], size)
 	}
 }

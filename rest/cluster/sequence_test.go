@@ -33,9 +33,10 @@ func TestSequenceSplitsBatch(t *testing.T) {
 	p, ctx := newSmallTopic(t, kgo.ManualFlushing()), testwait.Context(t)
 	var s Sequence
 	var sent []*Delivery
-	for range 9 {
-		sent = append(sent, s.Send(p, compressible(400)))
+	for range 9 { // too small to hold back any, like the records of concurrent requests
+		sent = append(sent, s.Send(p, compressible(80)))
 	}
+	others := p.Send(compressible(500))
 	if err := p.Client.Flush(ctx); err != nil {
 		t.Fatal(err)
 	}
@@ -44,15 +45,34 @@ func TestSequenceSplitsBatch(t *testing.T) {
 			t.Errorf("record %d has offset %d: %v", i, d.Offset, err)
 		}
 	}
+	if p.Wait(ctx, others) == nil {
+		t.Error("the batch was not too large")
+	}
+}
+
+func TestSequenceStaysWithinLimit(t *testing.T) {
+	p, ctx := newSmallTopic(t), testwait.Context(t)
+	var s Sequence
+	var sent []*Delivery
+	for range 300 {
+		sent = append(sent, s.Send(p, compressible(300)))
+	}
+	for i, d := range sent {
+		if err := p.Wait(ctx, d); err != nil || d.Offset != int64(i) || d.wasTooLarge {
+			t.Fatalf("record %d has offset %d, was too large: %t, %v", i, d.Offset, d.wasTooLarge, err)
+		}
+	}
 }
 
 // A record that another one has overtaken is rejected, rather than stored out of order.
 func TestSequenceKeepsOrder(t *testing.T) {
 	p, ctx := newSmallTopic(t), testwait.Context(t)
 	var s Sequence
-	first := s.Send(p, compressible(1000)) // too small to hold back the next one
+	first := s.Send(p, compressible(1000))
 	<-first.Done()
+	s.hurry = true // as after a timeout
 	second := s.Send(p, compressible(1))
+	s.hurry = false
 	if err := p.Wait(ctx, first); err == nil {
 		t.Errorf("the first record was stored at offset %d, after the second", first.Offset)
 	}

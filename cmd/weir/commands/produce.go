@@ -199,7 +199,11 @@ func (p *producer) explainSize() error {
 	if producing.Size(p.rejected)+batchOverhead > p.limit {
 		return fmt.Errorf("too large for the producer's max.request.size of %d bytes", p.limit)
 	}
-	return fmt.Errorf("too large for the topic: raise the limit with weir configs %s max.message.bytes=SIZE", p.what.Topic)
+	advice := ""
+	if !p.rejected.Context.(*numbered).isAlone {
+		advice = ", or send smaller batches with max.request.size=SIZE in the --command-config file"
+	}
+	return fmt.Errorf("too large for the topic: raise the limit with weir configs %s max.message.bytes=SIZE%s", p.what.Topic, advice)
 }
 
 func (p *producer) warnf(format string, a ...any) {
@@ -213,9 +217,10 @@ func (p *producer) warnf(format string, a ...any) {
 // callback without another allocation.
 type numbered struct {
 	context.Context
-	record kgo.Record
-	line   int
-	placed bool // record.Partition is set
+	record  kgo.Record
+	line    int
+	placed  bool // record.Partition is set
+	isAlone bool // it may not fit a batch, or the topic
 }
 
 // Records and their bytes are allocated in blocks. One record in flight keeps its blocks alive, so
@@ -254,8 +259,8 @@ func (p *producer) read(ctx context.Context) error {
 		if first {
 			p.readLimit(ctx)
 		}
-		isLarge := producing.Size(&n.record) > p.fits
-		if isLarge {
+		n.isAlone = producing.Size(&n.record) > p.fits
+		if n.isAlone {
 			if err := p.kafka.Flush(ctx); err != nil {
 				return fmt.Errorf("%s: %w", in.position(), err)
 			}
@@ -263,7 +268,7 @@ func (p *producer) read(ctx context.Context) error {
 		if !p.admit(n, in.splitter.At.Element) {
 			return nil
 		}
-		if isLarge {
+		if n.isAlone {
 			p.sendAlone(background, &n.record)
 		} else {
 			p.kafka.Produce(background, &n.record, done)
@@ -281,14 +286,13 @@ func (p *producer) read(ctx context.Context) error {
 // readLimit keeps batches within the topic's max.message.bytes. kgo reads batchLimit at the first
 // record. If the limit is unknown, only records of a size that the topic has accepted are batched.
 func (p *producer) readLimit(ctx context.Context) {
-	batch := int(p.batchLimit.Load())
 	var limit int
-	if limit, p.isLimitKnown = p.maxMessageBytes(ctx, p.what.Topic); !p.isLimitKnown {
-		p.fits = min(producing.SmallRecord, batch-batchOverhead)
-		return
+	limit, p.isLimitKnown = producing.ReadLimit(ctx, p.kafka, p.what.Topic)
+	limit = min(limit, int(p.batchLimit.Load()))
+	p.batchLimit.Store(int32(max(limit, batchOverhead))) // kgo's minimum
+	if p.fits = limit - batchOverhead; !p.isLimitKnown {
+		p.fits = min(p.fits, producing.SmallRecord)
 	}
-	p.fits = min(batch, limit) - batchOverhead
-	p.batchLimit.Store(int32(max(min(batch, limit), batchOverhead))) // kgo's minimum
 }
 
 // sendAlone sends a record that may not fit a batch, or the topic. kgo has one limit for batches and

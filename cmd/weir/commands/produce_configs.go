@@ -1,14 +1,11 @@
 package commands
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/client"
 	producing "weir/internal/producer"
@@ -34,27 +31,6 @@ func producerOptions(p client.Properties, warnings io.Writer) (opts []kgo.Opt, l
 	}
 	limit, err = p.Int("max.request.size", maxRecord, batchOverhead)
 	return []kgo.Opt{kgo.ProducerBatchCompression(codecs...)}, min(limit, maxRecord), err
-}
-
-// maxMessageBytes returns a topic's max.message.bytes, if it can be read. It asks for the permission
-// first, because a producer usually lacks it, and a denial would be in the broker's audit log.
-func (s *Session) maxMessageBytes(ctx context.Context, topic string) (limit int, ok bool) {
-	ctx, cancel := context.WithTimeout(ctx, client.WarnAfter)
-	defer cancel()
-	if allowed, err := s.TopicOperations(ctx, topic); err != nil || allowed.Lacks(kmsg.ACLOperationDescribeConfigs) {
-		return 0, false
-	}
-	all, err := s.DescribeConfigs(ctx, client.TopicResource, topic)
-	if err != nil || all[0].Err != nil {
-		return 0, false
-	}
-	for _, e := range all[0].Entries {
-		if e.Name == "max.message.bytes" {
-			limit, err = strconv.Atoi(e.Text())
-			return limit, err == nil
-		}
-	}
-	return 0, false
 }
 
 // warnIgnoredConfigs names the producer configs that would change what is written, or where.
