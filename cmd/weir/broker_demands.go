@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
+	"strings"
 
 	"weir/cmd/weir/realm"
 	"weir/config"
@@ -43,6 +45,11 @@ func (e *entry) checkDemands(server demand.Server, prefix, method string) error 
 		return errors.New(prefix + "oauthbearer.jwks.endpoint.url requires tokens, but the secured Kafka listeners accept " +
 			"none: add OAUTHBEARER to sasl.enabled.mechanisms, or run this service in its own process")
 	}
+	if name := ignoredRules(own, server, kafka); name != "" && !hasOAuth && method != "BASIC" &&
+		len(e.settings.HTTPSAddresses(prefix+"listeners")) > 0 {
+		return errors.New(prefix + name + " admits only some certificates, but a broker applies only the rules of its " +
+			"Kafka listeners: run this service in its own process, or remove this config")
+	}
 	followsKafka := !kafka.Anonymous && method != "NONE"
 	class := own["confluent.schema.registry.authorizer.class"]
 	has := demand.Authenticates.If(followsKafka || hasOAuth) | demand.ActsAsCaller.If(followsKafka) |
@@ -51,6 +58,17 @@ func (e *entry) checkDemands(server demand.Server, prefix, method string) error 
 		return fmt.Errorf("%s%w", prefix, err)
 	}
 	return nil
+}
+
+// ignoredRules returns the name of an embedded service's principal mapping rules, if they would reject some
+// client certificates of an https address.
+func ignoredRules(own confluent.Settings, server demand.Server, kafka web.Methods) string {
+	name, rules := confluent.ReadPrincipalRules(own, server)
+	asks := strings.ToLower(confluent.ReadTLS(own)["ssl.client.auth"])
+	if rules == "" || slices.Contains(own.List(name), "DEFAULT") || !kafka.Certificate && (asks == "" || asks == "none") {
+		return ""
+	}
+	return name
 }
 
 // requireTokens makes a service's gate require the tokens of its own OAuth configs, if it has any.

@@ -3,6 +3,9 @@
 package main
 
 import (
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/asn1"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -11,7 +14,9 @@ import (
 	"time"
 
 	"weir/broker/brokertest"
+	"weir/registry/confluent"
 	"weir/security/securitytest"
+	"weir/web"
 )
 
 const (
@@ -245,5 +250,46 @@ func TestDemandsThatAreMet(t *testing.T) {
 	defer stop()
 	for user, status := range map[string]int{"": 401, "admin:b": 401, "admin:a": 200, "token": 401, issuer.Token("bob", time.Hour): 200} {
 		checkSteps(t, url, restStep{user, "", "GET /subjects", "", status, ""})
+	}
+}
+
+// A standalone service admits the certificates that match its rules, and without rules all of its CA.
+func TestStandaloneServicesNameCertificates(t *testing.T) {
+	const only = "auth.ssl.principal.mapping.rules=RULE:^CN=(app)$/$1/"
+	log := slog.New(slog.DiscardHandler)
+	check := func(configs string, a web.Authenticator, want map[string]string) {
+		t.Helper()
+		for name, principal := range want {
+			subject, _ := asn1.Marshal(pkix.Name{CommonName: name}.ToRDNSequence())
+			who, err := a.Authenticate(t.Context(), web.Credentials{Verified: true, Certificates: []*x509.Certificate{{RawSubject: subject}}})
+			if (err != nil) != (principal == "") || err == nil && who.Principal != principal {
+				t.Errorf("%q: %s is %+v, %v, want %q", configs, name, who, err, principal)
+			}
+		}
+	}
+	all, some := map[string]string{"app": "User:CN=app"}, map[string]string{"app": "User:app", "other": ""}
+	for configs, want := range map[string]map[string]string{"": all, only: some, "confluent.rest." + only: some} {
+		f := restFlags{sets: strings.Fields(configs), server: "127.0.0.1:1", listen: "127.0.0.1:0"}
+		setup, err := f.resolve(log, func(string) bool { return false })
+		if err != nil {
+			t.Fatal(err)
+		}
+		check(configs, setup.gate.Authenticator, want)
+	}
+	users, err := openRegistryUsers(&confluent.Registry{}, nil, log)
+	if err != nil {
+		t.Fatal(err)
+	}
+	check("weir registry", users.Authenticator, all)
+}
+
+// An embedded service does not apply its own rules, so it must not admit the certificates that they reject.
+func TestEmbeddedServicesWithPrincipalRules(t *testing.T) {
+	const rules = " auth.ssl.principal.mapping.rules=RULE:^CN=(app)$/$1/"
+	https := "listeners=https://127.0.0.1:0 ssl.keystore.type=PEM ssl.keystore.location=" + securitytest.NewCA(t, t.TempDir(), "ca").KeyStore(t)
+	for _, service := range []string{"registry", "rest"} {
+		checkEmbedded(t, service, https+" ssl.client.authentication=REQUIRED"+rules, "admits only some certificates")
+		checkEmbedded(t, service, https+" ssl.client.authentication=REQUIRED"+rules+",DEFAULT", "")
+		checkEmbedded(t, service, https+rules, "")
 	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,7 +46,7 @@ func openRegistryUsers(
 	r *confluent.Registry, environ []string, log *slog.Logger,
 ) (u *registryUsers, err error) {
 	u = &registryUsers{stop: func() {}}
-	if u.Names, err = security.NewPrincipalMapper(r.PrincipalRules); err != nil {
+	if u.Names, err = security.NewPrincipalMapper(cmp.Or(r.PrincipalRules, "DEFAULT")); err != nil {
 		return nil, err
 	}
 	if r.Login.Method == "BASIC" {

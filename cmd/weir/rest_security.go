@@ -18,10 +18,6 @@ import (
 	"weir/web"
 )
 
-// handlerRules are the principal mapping rules of Confluent's security plugin. A certificate that matches
-// none is rejected.
-const handlerRules = "auth.ssl.principal.mapping.rules"
-
 // resolveSecurity takes the configs of weir rest's port and authentication out of all. kafka has the
 // configs of its Kafka clients.
 func (s *restSetup) resolveSecurity(all, kafka client.Properties, environ []string) (err error) {
@@ -29,8 +25,9 @@ func (s *restSetup) resolveSecurity(all, kafka client.Properties, environ []stri
 	for name, value := range all {
 		own[name] = strings.TrimSpace(value)
 	}
+	rules, _ := confluent.ReadPrincipalRules(own, demand.REST)
 	maps.DeleteFunc(all, func(name, _ string) bool {
-		return strings.HasPrefix(strings.TrimPrefix(name, "listener.name.https."), "ssl.") || name == trustedProxies || name == handlerRules ||
+		return strings.HasPrefix(strings.TrimPrefix(name, "listener.name.https."), "ssl.") || name == trustedProxies || name == rules ||
 			name == "authentication.realm" || name == "authentication.roles" || own.IsSecurity(demand.REST, name)
 	})
 	s.audit = audit.New(s.log)
@@ -108,7 +105,8 @@ func passOn(login confluent.Login, kafka client.Properties) (web.Authenticator, 
 
 func (s *restSetup) shareUser(login confluent.Login, own confluent.Settings, kafka client.Properties, environ []string) (_ web.Authenticator, err error) {
 	var users realm.Authenticator
-	if users.Names, err = security.NewPrincipalMapper(cmp.Or(own[handlerRules], own["ssl.principal.mapping.rules"])); err != nil {
+	_, rules := confluent.ReadPrincipalRules(own, demand.REST)
+	if users.Names, err = security.NewPrincipalMapper(cmp.Or(rules, "DEFAULT")); err != nil {
 		return nil, err
 	}
 	if login.Method == "BASIC" {

@@ -80,11 +80,10 @@ func ReadRegistry(s Settings) (*Registry, error) {
 		Authorizer:       s["confluent.schema.registry.authorizer.class"],
 		SuperUsers:       readSuperUsers(s),
 		AllowEveryone:    s["allow.everyone.if.no.acl.found"],
-		PrincipalRules: s.text("", "confluent.schema.registry.auth.ssl.principal.mapping.rules",
-			"auth.ssl.principal.mapping.rules", "ssl.principal.mapping.rules"),
-		Origins: s.List("access.control.allow.origin"),
-		Methods: s.List("access.control.allow.methods"),
+		Origins:          s.List("access.control.allow.origin"),
+		Methods:          s.List("access.control.allow.methods"),
 	}
+	_, r.PrincipalRules = ReadPrincipalRules(s, demand.Registry)
 	known := maps.Clone(s)
 	maps.DeleteFunc(known, func(name, _ string) bool { return s.IsSecurity(demand.Registry, name) })
 	r.Ignored, r.Needless = registryEffects.ignored(known)

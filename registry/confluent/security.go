@@ -37,6 +37,17 @@ func ReadOAuth(s Settings) Settings {
 	return found
 }
 
+// ReadPrincipalRules returns the config that maps the subjects of client certificates to users, and its
+// value or "". A certificate that matches no rule is rejected.
+func ReadPrincipalRules(s Settings, server demand.Server) (name, rules string) {
+	const kafkas = "ssl.principal.mapping.rules"
+	plugin := "confluent.schema.registry.auth."
+	if server == demand.REST {
+		plugin = "confluent.rest.auth."
+	}
+	return s.first(plugin+kafkas, "auth."+kafkas, kafkas)
+}
+
 // hasLoginHandler reports whether Confluent's security plugin authenticates the callers.
 func (s Settings) hasLoginHandler() bool {
 	return slices.ContainsFunc(slices.Concat(s.List("rest.servlet.initializor.classes"), s.List("servlet.initializor.classes")),
