@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"iter"
@@ -20,7 +21,7 @@ import (
 // console returns the handler for the web console, which shows the cluster of this broker. The
 // console is a Kafka client for each caller, so the brokers check their permissions.
 func (b *running) console(s *config.Static, log *slog.Logger) http.Handler {
-	if err := b.entry.checkConsoleDemands(); err != nil {
+	if err := cmp.Or(b.siteErr, b.entry.checkConsoleDemands()); err != nil {
 		log.Error("this broker has no console", "error", err.Error())
 		return unavailable(err)
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,6 +35,7 @@ type running struct {
 	started  chan struct{}   // closed when the broker has started
 	entry    *entry          // set by serveBroker
 	site     consoleSite     // likewise
+	siteErr  error           // likewise: why the console's configs keep it closed
 	registry *schemas.Server // does not change after the start; nil without a registry
 	rest     *restServer     // nor does this; nil without a REST proxy
 }
@@ -189,8 +191,8 @@ func (b *running) metrics() http.Handler {
 	}))
 }
 
-// serveBroker opens the HTTP listener of a broker. It returns an error only for addresses that the
-// user has set.
+// serveBroker opens the HTTP listener of a broker. It returns an error for addresses that the user
+// has set and that cannot be bound. Invalid configs of the console or of HTTPS only keep those closed.
 func serveBroker(s *config.Static, b *running, log *slog.Logger) (_ *web.Server, err error) {
 	if b.entry, err = newEntry(s, log); err != nil {
 		return nil, err
@@ -198,7 +200,8 @@ func serveBroker(s *config.Static, b *running, log *slog.Logger) (_ *web.Server,
 	c := web.Config{AnyPort: !s.IsSet("http.listeners"), Hosts: s.List("http.hosts"),
 		HostsAre: "the config http.hosts", Name: "the console and metrics", Log: log}
 	if err := b.entry.secure(&c, "http."); err != nil {
-		return nil, fmt.Errorf("http.listeners: %w", err)
+		b.siteErr, c.SecuredAddresses = fmt.Errorf("http.listeners: %w", err), nil
+		log.Error("this broker serves no health checks or metrics over HTTPS", "error", b.siteErr.Error())
 	}
 	if p := b.entry.Policy(); (p.EncryptsSecrets() || p.NeedsCertificate) && !allLoopback(c.Addresses) && s.HasRole("broker") {
 		log.Warn("the console does not use TLS, so its users' passwords and keys can be read on the network: use an "+
@@ -218,8 +221,7 @@ func serveBroker(s *config.Static, b *running, log *slog.Logger) (_ *web.Server,
 		}
 	}
 	get := func(name string) (string, bool) { return s.String(name), s.IsSet(name) }
-	if b.site, err = readConsoleSite(get, &c); err != nil {
-		return nil, err
-	}
+	b.site, err = readConsoleSite(get, &c)
+	b.siteErr = cmp.Or(b.siteErr, err)
 	return web.Start(c, brokerPages(s, b, log))
 }

@@ -210,6 +210,9 @@ func TestPagesMeetDemands(t *testing.T) {
 		path, want string
 	}{
 		{oidc, "/topics", "requires a login"},
+		{oidc[1:], "/topics", "set console.url"},
+		{oidc[:2], "/topics", "client.id is missing"},
+		{[]string{"http.listeners=http://127.0.0.1:0,https://127.0.0.1:0"}, "/topics", "needs a certificate"},
 		{[]string{"http.ssl.client.authentication=REQUIRED"}, "/topics", "no https address"},
 		{[]string{"http.metrics.authentication.enable=true"}, "/metrics", "requires authentication"},
 	} {
