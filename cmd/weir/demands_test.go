@@ -121,6 +121,8 @@ var demandCases = []struct{ services, configs, want string }{
 	{"registry", "confluent.schema.registry.authorizer.class=io.confluent.kafka.schemaregistry.security.authorizer.rbac.RbacAuthorizer", "RbacAuthorizer"},
 	{"registry", "schema_registry.schema_registry_api.authentication_method=none,http_basic", "Redpanda"},
 	{"rest", restExtension, "share one Kafka user"},
+	{"rest", strings.TrimPrefix(restExtension, "kafka.rest."), "share one Kafka user"},
+	{"registry rest", "resource.extension.classes=com.example.Guard", "cannot load Java classes"},
 	{"rest", "api.endpoints.allowlist=api.v3.clusters.*", "serves all endpoints"},
 	{"rest", "pandaproxy.pandaproxy_api_tls.enabled=true", "Redpanda"},
 

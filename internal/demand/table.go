@@ -15,6 +15,8 @@ const (
 	needsAuthorizer = "requires authorization, but no permissions would be checked: set " +
 		"confluent.schema.registry.authorizer.class=org.apache.kafka.metadata.authorizer.StandardAuthorizer; in a " +
 		"broker, also set authorizer.class.name"
+	needsCaller = "requires that Kafka authorizes each caller, but callers would share one Kafka user: to pass on " +
+		"their passwords or tokens, use SASL without client.sasl.jaas.config; in a broker, add a SASL listener"
 	allEndpoints = "restricts the API, but Weir's REST proxy serves all endpoints: remove this config, and restrict " +
 		"them in a reverse proxy"
 	redpandaKafka = "is Redpanda's, and Weir cannot enforce it: remove it, and secure the listeners with the variables " +
@@ -66,9 +68,10 @@ var table = slices.Concat([]Rule{
 	plugins(REST, "servlet.initializor.classes", Authenticates, needsLogin), // a broker's prefix is rest. too
 	plugins(Registry, "resource.extension.class", Authorizes, needsAuthorizer),
 	plugins(Registry, "schema.registry.resource.extension.class", Authorizes, needsAuthorizer),
-	plugins(REST, "kafka.rest.resource.extension.class", ActsAsCaller, "requires that Kafka authorizes each caller, "+
-		"but callers would share one Kafka user: to pass on their passwords or tokens, use SASL without "+
-		"client.sasl.jaas.config; in a broker, add a SASL listener"),
+	plugins(Registry, "resource.extension.classes", Authorizes, needsAuthorizer),
+	plugins(REST, "kafka.rest.resource.extension.class", ActsAsCaller, needsCaller),
+	plugins(REST, "resource.extension.class", ActsAsCaller, needsCaller), // KAFKA_REST_RESOURCE_EXTENSION_CLASS
+	plugins(REST, "resource.extension.classes", ActsAsCaller, needsCaller),
 )
 
 // plugins returns the rules for a list of Java classes. Confluent's security plugin demands a feature,
