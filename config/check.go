@@ -226,6 +226,9 @@ func (l *Layers) CheckBrokerSteps(before *Layers) error {
 	if wrong := l.checkProtocols(); wrong != "" {
 		return &InvalidRequest{wrong}
 	}
+	if err := l.checkAlteredSecurity(before); err != nil {
+		return &InvalidRequest{err.Error()}
+	}
 	for _, name := range threadPools {
 		from := before.Int64(name)
 		to := l.Int64(name)

@@ -36,13 +36,13 @@ func (s *Static) checkTogether() error {
 	if err := s.checkRoles(listeners); err != nil {
 		return err
 	}
-	if err := s.checkDemands(listeners); err != nil {
+	l := Layers{Static: s}
+	if err := l.checkDemands(listeners); err != nil {
 		return err
 	}
 	if err := s.checkBranch(); err != nil {
 		return err
 	}
-	l := Layers{Static: s}
 	if c := l.conflicts(); c != nil {
 		return c.blameSource(&l)
 	}

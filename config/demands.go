@@ -1,6 +1,7 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -34,10 +35,9 @@ func isCustomBuilder(class string) bool {
 }
 
 // checkDemands rejects configs that Weir would ignore although they secure one of the listeners.
-func (s *Static) checkDemands(listeners []Listener) error {
-	layers := &Layers{Static: s}
-	for _, l := range listeners {
-		lookup := layers.ForListener(l.Name)
+func (l *Layers) checkDemands(listeners []Listener) error {
+	for _, listener := range listeners {
+		lookup := l.ForListener(listener.Name)
 		get := func(key string) string {
 			value, ok := lookup("oauthbearer." + key)
 			if !ok || !strings.HasPrefix(key, ofOAuth) {
@@ -45,13 +45,39 @@ func (s *Static) checkDemands(listeners []Listener) error {
 			}
 			return value
 		}
-		hasTLS, hasSASL := l.Protocol == SSL || l.Protocol == SASLSSL, l.Protocol == SASLPlaintext || l.Protocol == SASLSSL
-		asks := hasTLS && (!hasSASL || layers.SetFor(l.Name, "ssl.client.auth")) && get("ssl.client.auth") != "none"
+		hasTLS := listener.Protocol == SSL || listener.Protocol == SASLSSL
+		hasSASL := listener.Protocol == SASLPlaintext || listener.Protocol == SASLSSL
+		asks := hasTLS && (!hasSASL || l.SetFor(listener.Name, "ssl.client.auth")) && get("ssl.client.auth") != "none"
 		port := demand.TLS.If(hasTLS) | demand.Certificates.If(asks) | demand.Authenticates.If(hasSASL) |
 			demand.Tokens.If(hasSASL && slices.Contains(SplitList(get("sasl.enabled.mechanisms")), "OAUTHBEARER")) |
-			demand.Authorizes.If(s.String("authorizer.class.name") != "")
+			demand.Authorizes.If(l.String("authorizer.class.name") != "")
 		if err := demand.Check(demand.Broker, port, get, demands...); err != nil {
-			return fmt.Errorf("cannot secure listener %s: %w", l.Name, err)
+			return fmt.Errorf("cannot secure listener %s: %w", listener.Name, err)
+		}
+	}
+	return nil
+}
+
+// checkAlteredSecurity rejects dynamic configs that would secure a listener, but have no effect. Those that
+// are stored already must not prevent other changes.
+func (l *Layers) checkAlteredSecurity(before *Layers) error {
+	if l.Static == nil {
+		return nil
+	}
+	listeners, _ := l.Static.Listeners() // Resolve has checked them
+	const key = "listener.security.protocol.map"
+	protocols, _ := protocolMap(l.Broker[key])
+	for _, listener := range listeners {
+		if to := protocols[listener.Name]; to != "" && to != listener.Protocol.String() && l.Broker[key] != before.Broker[key] {
+			return errors.New("Security protocol cannot be updated for existing listener " + listener.Name)
+		}
+		rules := listenerPrefix(listener.Name) + "ssl.principal.mapping.rules"
+		if to := l.Broker[rules]; to != "" && to != before.Broker[rules] {
+			return errors.New("cannot update " + rules + " dynamically: set it in the broker's configuration, and restart")
+		}
+		one := []Listener{listener}
+		if err := l.checkDemands(one); err != nil && err.Error() != fmt.Sprint(before.checkDemands(one)) {
+			return err
 		}
 	}
 	return nil

@@ -52,3 +52,31 @@ func TestVariablesThatSecureHTTPPorts(t *testing.T) {
 		}
 	}
 }
+
+// A dynamic config that would secure a listener without effect is rejected, unless it is stored already.
+func TestIgnoredDynamicSecurity(t *testing.T) {
+	s, _, err := Resolve(FromMap("test", map[string]string{"listeners": "PLAINTEXT://127.0.0.1:1,SSL://127.0.0.1:2",
+		"listener.name.ssl.ssl.client.auth": "required"}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for pair, want := range map[string]string{
+		"principal.builder.class=com.example.Own":                          "cannot load Java classes",
+		"listener.name.ssl.ssl.engine.factory.class=com.example.Own":       "cannot load Java classes",
+		"listener.name.ssl.ssl.trustmanager.algorithm=Spiffe":              "Java provider",
+		"listener.name.ssl.ssl.principal.mapping.rules=RULE:a/b/":          "restart",
+		"listener.security.protocol.map=PLAINTEXT:SSL,SSL:SSL":             "existing listener PLAINTEXT",
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,A:SSL": "",
+		"listener.name.plaintext.principal.builder.class=com.example.Own":  "",
+	} {
+		key, value, _ := strings.Cut(pair, "=")
+		set := &Layers{Static: s, Broker: map[string]string{key: value}}
+		if err := set.CheckBrokerSteps(&Layers{Static: s}); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", pair, err, want)
+		}
+		next := &Layers{Static: s, Broker: map[string]string{key: value, "log.retention.ms": "1000"}}
+		if err := next.CheckBrokerSteps(set); err != nil {
+			t.Errorf("%s prevents another change: %v", pair, err)
+		}
+	}
+}
