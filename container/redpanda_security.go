@@ -72,14 +72,37 @@ func (v redpandaValues) read(name, path string) error {
 		return nil
 	}
 	var all any
+	var document yaml.Node
 	if err == nil {
-		err = yaml.Unmarshal(text, &all)
+		err = yaml.Unmarshal(text, &document)
+	}
+	if err == nil {
+		keepLastKeys(&document)
+		err = document.Decode(&all)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot read Redpanda's configuration %s: %w", name, err)
 	}
 	v.add(path, all)
 	return nil
+}
+
+// keepLastKeys removes the keys that their mapping repeats later. Scripts append to these files, and a
+// repeated key must not prevent the start.
+func keepLastKeys(n *yaml.Node) {
+	if n.Kind == yaml.MappingNode {
+		seen := map[string]bool{}
+		for i := len(n.Content) - 2; i >= 0; i -= 2 {
+			key := n.Content[i].Value
+			if seen[key] {
+				n.Content = slices.Delete(n.Content, i, i+2)
+			}
+			seen[key] = true
+		}
+	}
+	for _, below := range n.Content {
+		keepLastKeys(below)
+	}
 }
 
 // set adds a value of --set, which is path=YAML.

@@ -57,6 +57,9 @@ func TestRedpandaFilesWithSecurity(t *testing.T) {
 			"schema_registry: {schema_registry_api: [{authentication_method: none}], schema_registry_api_tls: []}", ""},
 		{cluster, "superusers: [admin]\nadmin_api_require_auth: true\nkafka_enable_authorization:", ""},
 		{cluster, "", ""},
+		{cluster, "log_segment_size: 1\nlog_segment_size: 2", ""},
+		{node, "rpk: {overprovisioned: true, overprovisioned: true}", ""},
+		{cluster, "enable_sasl: false\nenable_sasl: true", "enable_sasl=true"},
 	} {
 		dir := t.TempDir()
 		if err := os.WriteFile(filepath.Join(dir, x.file), []byte(x.text), 0o600); err != nil {
