@@ -105,6 +105,33 @@ func TestRedpandaFlagsWithSecurity(t *testing.T) {
 	}
 }
 
+// The variables of Kafka's images secure the listeners of --kafka-addr, as the error for enable_sasl advises.
+func TestRedpandaFlagsKeepProtocols(t *testing.T) {
+	bash, err := exec.LookPath("bash")
+	if err != nil || runtime.GOOS == "windows" {
+		t.Skip("rpk needs bash")
+	}
+	script, err := os.ReadFile("../deploy/image/usr/bin/rpk")
+	if err != nil {
+		t.Fatal(err)
+	}
+	printing := strings.Replace(string(script), "exec /weir broker", `echo "$KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"; exit`, 1)
+	for environ, want := range map[string]string{
+		"":                                  "IN:PLAINTEXT,OUT:PLAINTEXT\n",
+		"KAFKA_LISTENERS=PLAINTEXT://:9092": "IN:PLAINTEXT,OUT:PLAINTEXT\n",
+		"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=MAIN:SSL,out:SASL_SSL,A:SSL":     "IN:PLAINTEXT,OUT:SASL_SSL\n",
+		"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP=IN:SSL":                      "IN:SSL,OUT:PLAINTEXT\n",
+		"KAFKA_LISTENERS=SASL_PLAINTEXT://:9092":                               "remove --kafka-addr",
+		"KAFKA_LISTENERS=A://:9092 KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=A:SSL": "remove --kafka-addr",
+	} {
+		rpk := exec.Command(bash, "-c", printing, "rpk", "redpanda", "start", "--kafka-addr", "in://:29092,out://:9092")
+		rpk.Env = append(strings.Fields(environ), "PATH="+os.Getenv("PATH"))
+		if out, _ := rpk.CombinedOutput(); !strings.Contains(string(out), want) {
+			t.Errorf("%s: got %q, want %q", environ, out, want)
+		}
+	}
+}
+
 // Bitnami's variables for client certificates apply, whichever variables specify the stores.
 func TestClientAuthWithoutBitnamiStores(t *testing.T) {
 	s, _ := settings(t, "KAFKA_CFG_SSL_KEYSTORE_LOCATION=/a.jks", "KAFKA_TLS_CLIENT_AUTH=required", "KAFKA_TLS_EXTERNAL_CLIENT_AUTH=requested")
