@@ -8,8 +8,8 @@ import (
 const (
 	services = Registry | REST
 
-	needsLogin = "requires authentication, but anonymous callers would be admitted: set oauthbearer.jwks.endpoint.url, " +
-		"or authentication.method=BASIC; in a broker, add a SASL listener"
+	needsLogin = "requires authentication, but anonymous callers would be admitted: in a broker, add a SASL listener; " +
+		"in a standalone service, set authentication.method=BASIC; in both, the service's oauthbearer.jwks.endpoint.url works too"
 	needsHTTPS = "requires client certificates, but there is no https address, so anonymous callers would be admitted: " +
 		"use an https address, or remove this config"
 	needsAuthorizer = "requires authorization, but no permissions would be checked: set " +

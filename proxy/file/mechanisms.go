@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"weir/config"
 	"weir/internal/demand"
+	"weir/internal/lazyregexp"
 	"weir/security"
 	"weir/security/connect"
 	"weir/security/jaas"
@@ -74,6 +77,26 @@ var listenerDemands = []demand.Rule{
 		Problem: demand.ForeignClass("reject more tokens than the built-in validator")},
 	{Of: demand.Proxy, Key: "sasl.server.callback.handler.class", Demands: demand.IsCustomClass,
 		Problem: demand.ForeignClass("reject more clients than the built-in mechanisms")},
+	{Of: demand.Proxy, Key: "principal.builder.class", Demands: demand.IsCustomClass,
+		Problem: demand.ForeignClass("rename or reject users")},
+}
+
+// listenerPrefix matches the prefix of a broker's configs for one listener, and for one of those mechanisms.
+var listenerPrefix = lazyregexp.New(`^listener\.name\.[^.]+\.(oauthbearer\.|gssapi\.)?`)
+
+// checkListenerDemands also checks the configs with a listener's prefix, which the proxy does not read.
+func checkListenerDemands(values map[string]string, port demand.Features) error {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		key := listenerPrefix().ReplaceAllString(name, "")
+		if strings.HasPrefix(key, "sasl.oauthbearer.expected.") && port&demand.Tokens != 0 && values[name] != "" && values[key] == "" {
+			return fmt.Errorf("%s restricts tokens, but the proxy reads no listener's prefix: set %s", name, key)
+		}
+		one := map[string]string{key: values[name]}
+		if err := demand.Check(demand.Proxy, port, func(key string) string { return one[key] }, listenerDemands...); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // openMechanisms opens mechanisms that check credentials of other servers, by the settings of a
@@ -92,7 +115,7 @@ func (f *File) openMechanisms(
 		return nil, err
 	}
 	port := demand.Tokens.If(slices.Contains(names, saslserver.OAuthBearer))
-	if err := demand.Check(demand.Proxy, port, func(key string) string { return f.settings[file][key] }, listenerDemands...); err != nil {
+	if err := checkListenerDemands(f.settings[file], port); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	out := map[string]func() saslserver.Exchange{}

@@ -140,6 +140,9 @@ func handshake(t *testing.T, client, server *tls.Config) (failures string) {
 // A request for security that cannot take effect prevents the start.
 func TestIncompleteSecurity(t *testing.T) {
 	cert, key := securitytest.NewCA(t, t.TempDir(), "ca").Issue(t, "proxy", "proxy.test")
+	listener := func(line string) string {
+		return "sasl: {mechanisms: [OAUTHBEARER], settings-file: " + properties(t, line) + "}"
+	}
 	for keys, want := range map[string]string{
 		"tls:":           "tls has no value",
 		"sasl: null":     "sasl has no value",
@@ -152,6 +155,10 @@ func TestIncompleteSecurity(t *testing.T) {
 		"filters: [shadow: {topics: [t], upstream: [\"127.0.0.1:2\"], upstream-sasl: }]":                                      "upstream-sasl has no value",
 		"sasl: {mechanisms: [OAUTHBEARER], settings-file: " + properties(t, "sasl.oauthbearer.jwt.validator.class=a.B") + "}": "cannot load Java",
 		"sasl: {mechanisms: [OAUTHBEARER], settings-file: " + properties(t, "sasl.server.callback.handler.class=a.B") + "}":   "cannot load Java",
+		listener("principal.builder.class=a.B"):                                                                               "cannot load Java",
+		listener("listener.name.x.oauthbearer.sasl.server.callback.handler.class=a.B"):                                        "cannot load Java",
+		listener("listener.name.x.oauthbearer.sasl.oauthbearer.expected.audience=kafka"):                                      "set sasl.oauthbearer.expected.audience",
+
 		"upstream-tls: maybe": "want true, false, or a mapping",
 		`upstream-tls: ""`:    "want true, false, or a mapping",
 		"tls: {cert: " + cert + ", key: " + key + ", client-auth: required}":                                     "required needs ca",
