@@ -140,6 +140,8 @@ type redriveReport struct {
 	Failures []redrive.Failure // the first ones
 	Ended    bool
 	Problem  string
+
+	isUncertain bool // Problem is redrive.ErrUncertain
 }
 
 func (p *redriveReport) run(ctx context.Context, c *client.Client, o redrive.Options) {
@@ -165,6 +167,7 @@ func (p *redriveReport) run(ctx context.Context, c *client.Client, o redrive.Opt
 	}
 	switch {
 	case errors.Is(err, redrive.ErrUncertain):
+		p.isUncertain = true
 		p.Problem += " To send all selected records, even for a second time, choose “Repeat returned records”."
 	case errors.Is(err, redrive.ErrMissingPath):
 		p.Problem += " Correct the path, or choose “Allow paths that no record has”."
@@ -175,7 +178,7 @@ func (p *redriveReport) run(ctx context.Context, c *client.Client, o redrive.Opt
 type redriveNews struct {
 	HTML  string
 	Ended bool
-	Ready bool // a complete dry run has found records to return
+	Ready bool // a dry run is complete and has found records to return, or has found progress to convert
 }
 
 func (p *redriveReport) draw(linker *strings.Replacer) redriveNews {
@@ -185,7 +188,8 @@ func (p *redriveReport) draw(linker *strings.Replacer) redriveNews {
 	if err := templates()["redrive"].ExecuteTemplate(&out, "report", p); err != nil {
 		return redriveNews{} // the page says that the result is unknown
 	}
-	news := redriveNews{out.String(), p.Ended, p.Ended && p.DryRun && p.Problem == "" && len(p.Returned) > 0}
+	hasWork := p.Problem == "" && len(p.Returned) > 0 || p.Converts && (p.Problem == "" || p.isUncertain)
+	news := redriveNews{out.String(), p.Ended, p.Ended && p.DryRun && hasWork}
 	if linker != nil {
 		news.HTML = linker.Replace(news.HTML)
 	}

@@ -1,8 +1,13 @@
 package console
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 // The brokers authorize a redrive as the console's user.
@@ -62,4 +67,30 @@ func TestRedriveSafeguards(t *testing.T) {
 			t.Errorf("the link to the redrive drops %s", query)
 		}
 	}
+}
+
+// Repeating the redrive of an earlier release converts its progress, usually without a record to return.
+func TestRedriveConvertsProgress(t *testing.T) {
+	s := start(t)
+	s.create("orders", 1)
+	s.create("dead", 1)
+	for _, value := range []string{`{"n":1}`, `{"n":2}`, `{"n":3}`} {
+		s.produce(&kgo.Record{Topic: "dead", Value: []byte(value),
+			Headers: []kgo.RecordHeader{{Key: "__connect.errors.topic", Value: []byte("orders")}}})
+	}
+	for filter, next := range map[string]int64{"n < 3": 1, "n = 3": 3} {
+		sum, offsets := sha256.Sum256([]byte("dead\n\n"+filter)), kadm.Offsets{}
+		offsets.AddOffset("dead", 0, next, -1)
+		if err := s.admin.CommitAllOffsets(t.Context(), fmt.Sprintf("weir-redrive-dead-%x", sum[:8]), offsets); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const path = "/topics/dead/redrive?"
+	s.contains(s.post(path, 200), "Repeat that redrive", `"Ready":false`)
+	s.contains(s.post(path+"where=n<3", 200), "Repeat that redrive", "A run converts it", `"Ready":true`)
+	s.contains(s.post(path+"where=n<3&action=return", 200), "now converted")
+	s.contains(s.post(path+"where=n=3", 200), "No records would be returned", `"Ready":true`)
+	s.contains(s.post(path+"where=n=3&action=return", 200), "No records were returned")
+	s.contains(s.post(path+"where=n=3", 200), `"Ready":false`)
+	s.contains(s.post(path+"action=return", 200), "Returned 1 record")
 }

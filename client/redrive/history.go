@@ -188,6 +188,43 @@ func (p *partition) recall(ctx context.Context, offset int64, from origin) (wasS
 	return wasSent, wasSentIfMatching, nil
 }
 
+// needsImport reports whether this command has a legacy group that no run has imported. It leaves an
+// error to completeImport.
+func (p *partition) needsImport(ctx context.Context) bool {
+	if p.Again {
+		return false
+	}
+	r, err := p.routeOf(ctx, p.To)
+	return err == nil && !r.sameFilter.isCurrent
+}
+
+// convert imports the legacy group of a command that another legacy group has stopped. If both filters
+// have unsent records that the other has examined, each would otherwise wait for the other's import.
+func (r *run) convert(ctx context.Context, all []*partition) error {
+	before := r.result
+	defer func() { before.Notes = r.result.Notes; r.result = before }()
+	r.onlyConverts, r.Progress = true, nil
+	for _, p := range all {
+		if err := p.redrive(ctx); err != nil {
+			return err
+		}
+	}
+	if len(r.skipped) == 0 && !slices.ContainsFunc(all, func(p *partition) bool { return p.isImportIncomplete }) {
+		r.note("No records were sent, but the progress that an earlier release has stored for this filter is now converted.")
+	}
+	return nil
+}
+
+// leaveUncertain handles a record that the legacy group has examined, if the filter now fails on it.
+func (p *partition) leaveUncertain(offset int64, cause error) {
+	if p.isImportIncomplete || errors.Is(cause, errGone) { // without its original, no run can send it
+		return
+	}
+	p.isImportIncomplete = true
+	p.note("The progress of an earlier release in partition %d cannot be converted, so other filters still stop "+
+		"there. Fix the cause at offset %d, and repeat this redrive: %v", p.id, offset, cause)
+}
+
 // completeImport marks the legacy group of this command as imported, after the run has read the partition.
 func (p *partition) completeImport(ctx context.Context) error {
 	if p.Again || p.isImportIncomplete {

@@ -358,6 +358,40 @@ func TestLegacyProgressWithFilter(t *testing.T) {
 	b.run(Options{}, "map[] failed=0 <nil>")
 }
 
+// Each filter has a failed record that the other has examined.
+func TestLegacyFiltersBlockEachOther(t *testing.T) {
+	b := start(t)
+	b.fill(7, "orders")
+	b.storeLegacy("", "@key < 2", pending{{From: 1, To: 2}}.with(pendingFrom(6))) // it has sent 0
+	b.storeLegacy("", "@key > 3", pending{{From: 5, To: 6}}.with(pendingFrom(6))) // it has sent 4
+	b.run(Options{Where: b.where("@key > 3"), DryRun: true}, "map[] failed=0 "+ErrUncertain.Error(), "a dry run does not")
+	b.run(Options{Where: b.where("@key < 2"), DryRun: true}, "map[] failed=0 "+ErrUncertain.Error())
+	if r := b.run(Options{Where: b.where("@key > 3")}, "map[] failed=0 "+ErrUncertain.Error(), "now converted"); r.Done != 0 {
+		t.Errorf("%+v", r)
+	}
+	b.has("orders")
+	b.run(Options{Where: b.where("@key < 2")}, "map[orders:1] failed=0 <nil>")
+	b.run(Options{Where: b.where("@key > 3")}, "map[orders:2] failed=0 <nil>")
+	b.run(Options{}, "map[orders:2] failed=0 <nil>")
+	b.has("orders", "0:1", "0:5", "0:6", "0:2", "0:3")
+}
+
+func TestIncompleteImportIsReported(t *testing.T) {
+	b := start(t)
+	b.fill(2, "orders")
+	b.storeLegacy("", "@key < 1", pendingFrom(2))
+	b.run(Options{Where: b.where("@key < 1"), Decode: failToDecode}, "map[] failed=0 <nil>", "cannot be converted", "offset 0", "EOF")
+}
+
+// A share group's dead letter can outlive its original.
+func TestImportWithoutOriginal(t *testing.T) {
+	b := start(t)
+	b.write(dead("", sharePrefix+"topic=orders", sharePrefix+"partition=1", sharePrefix+"offset=0"), from("orders", 0, "b"))
+	b.storeLegacy("", "@key = a", pendingFrom(2))
+	b.run(Options{Where: b.where("@key = a")}, "map[] failed=0 <nil>")
+	b.run(Options{}, "map[orders:1] failed=1 <nil>")
+}
+
 func TestKilledRunOfEarlierRelease(t *testing.T) {
 	b := start(t)
 	b.fill(2, "orders")

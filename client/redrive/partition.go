@@ -127,7 +127,7 @@ func (p *partition) take(ctx context.Context, dead *kgo.Record, span client.Rang
 	case sentEarlier:
 		p.done.add(span)
 	case examinedOnly:
-		p.isImportIncomplete = true
+		p.leaveUncertain(dead.Offset, l.err)
 	}
 	p.result.Earlier++
 	p.result.Total--

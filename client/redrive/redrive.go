@@ -68,6 +68,9 @@ type Result struct {
 	// Earlier runs have handled Earlier offsets. This run has handled Done of its Total offsets.
 	Earlier, Done, Total int64
 	Notes                []string // warnings, which can quote records
+	// Converts says that an earlier release has stored progress for the same filter and destination.
+	// Except in a dry run, Run converts it, even if it sends nothing or returns ErrUncertain.
+	Converts bool
 }
 
 // leaderWait is how long a run waits for a partition's leader before it reads the partition.
@@ -86,6 +89,7 @@ type run struct {
 	destinations map[string]*destination
 	history      history
 	missing      []*where.Path // negated paths of the value that no record has
+	onlyConverts bool          // the run has stopped, and sends nothing
 	result       Result
 	skipped      []error // partitions that were not completed
 }
@@ -115,8 +119,18 @@ func (r *run) run(ctx context.Context) (err error) {
 		defer r.producer.kafka.Close()
 	}
 	partitions, err := r.plan(ctx)
-	if err == nil {
-		err = r.vet(ctx, partitions)
+	if err != nil {
+		return err
+	}
+	if err = r.vet(ctx, partitions); err == nil || errors.Is(err, ErrUncertain) {
+		r.result.Converts = slices.ContainsFunc(partitions, func(p *partition) bool { return p.needsImport(ctx) })
+	}
+	switch {
+	case r.result.Converts && r.DryRun:
+		r.note("An earlier release has stored progress for this filter. A run converts it, even if it returns no " +
+			"records; a dry run does not.")
+	case r.result.Converts && err != nil:
+		return errors.Join(r.convert(ctx, partitions), err)
 	}
 	for i := 0; i < len(partitions) && err == nil; i++ {
 		err = partitions[i].redrive(ctx)

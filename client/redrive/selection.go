@@ -39,6 +39,8 @@ func (p *partition) decide(ctx context.Context, dead *kgo.Record) (v verdict, l 
 		return v, l, ctx.Err()
 	case l.err != nil && wasSentIfMatching:
 		return examinedOnly, l, nil
+	case p.onlyConverts && !wasSentIfMatching:
+		return excluded, l, nil
 	case l.err != nil:
 		return attempted, l, nil
 	case l.out == nil:
