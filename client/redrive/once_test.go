@@ -56,7 +56,9 @@ func (b *bed) fillRandomly(n int) (ones int) {
 		r := random.IntN(2)
 		records, ones = append(records, from("orders", 0, fmt.Sprintf(`{"n":%d,"r":%d}`, i, r))), ones+r
 	}
-	b.write(records...)
+	for part := range slices.Chunk(records, 5000) { // one batch of all could exceed max.message.bytes
+		b.write(part...)
+	}
 	return ones
 }
 
