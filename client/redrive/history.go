@@ -103,7 +103,7 @@ func (r *run) fenceEarlierReleases(ctx context.Context) error {
 func (p *partition) progressOf(ctx context.Context, group string) (_ *progress, err error) {
 	c := p.history.fetched[group]
 	if c == nil {
-		if c, err = fetchCommitted(ctx, p.client, group); err != nil {
+		if c, err = p.committedOf(ctx, group); err != nil {
 			return nil, err
 		}
 		if len(p.history.fetched) == maxTopics {

@@ -406,6 +406,47 @@ func TestKilledRunOfEarlierRelease(t *testing.T) {
 	b.run(o, "map[orders:1] failed=0 <nil>")
 }
 
+// The console needs a dry run before it can take over.
+func TestDryRunAfterKilledRun(t *testing.T) {
+	b := start(t)
+	b.fill(1, "orders")
+	group := b.run(Options{}, "map[orders:1]").Group
+	b.fill(2, "orders")
+	p, err := newProducer(t.Context(), b.client, group)
+	b.check(err)
+	defer p.kafka.Close()
+	b.check(p.addProgress(t.Context(), group, client.TopicPartition{Topic: "dead"}, 2, []string{""}))
+	for _, to := range []string{"", "orders"} {
+		b.run(Options{To: to, DryRun: true}, "map[orders:2] failed=0 <nil>", "was killed")
+	}
+	b.run(Options{}, "map[orders:2] failed=0 <nil>")
+}
+
+// Another run commits between a dry run's requests for two pages.
+func TestDryRunBetweenPages(t *testing.T) {
+	b := start(t)
+	const n = 30_000
+	ones := b.fillRandomly(n)
+	group := b.run(Options{Where: b.where("r = 1")}, "failed=0 <nil>").Group
+	pages, err := fetchCommitted(t.Context(), b.client, group)
+	if b.check(err); len(pages) < 2 {
+		t.Fatal("the progress has one page")
+	}
+	b.check(b.client.Commit(t.Context(), groupOfPage(group, 1), map[client.TopicPartition]int64{{Topic: "dead"}: 1}))
+	b.run(Options{DryRun: true}, "map[] ", errMetadata.Error(), "Try again after that run")
+
+	fetches := b.control.Inject(brokertest.Fault{Keys: []string{"OffsetFetch"}, Count: true})
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() {
+		if r, err := Run(t.Context(), b.client, Options{Source: "dead", DryRun: true}); err != nil || r.Returned["orders"] != int64(n-ones) {
+			t.Errorf("%+v, %v", r, err)
+		}
+	})
+	fetches.Wait(3)
+	b.check(b.admin.CommitAllOffsets(t.Context(), groupOfPage(group, 1), pages[1].Offsets()))
+}
+
 // Neither a deleted destination nor a predecessor of the source makes a group uncertain.
 func TestUnrelatedGroups(t *testing.T) {
 	b := start(t)

@@ -13,8 +13,10 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"weir/client"
 )
@@ -232,12 +234,70 @@ func cutRanges(data []byte, limit uint64, end int64) (p pending, rest []byte, er
 // committed has the offsets of the groups of all pages.
 type committed []kadm.OffsetResponses
 
-func fetchCommitted(ctx context.Context, c *client.Client, group string) (all committed, err error) {
+// Limits of a dry run's wait for another run.
+const (
+	unstableWait = 2 * time.Second // for an open transaction
+	tornAttempts = 50              // to read all pages between two commits
+	tornPause    = 50 * time.Millisecond
+)
+
+// committedOf returns the offsets of a group. A dry run does not take over from other runs, so one of
+// them can have an open transaction, or commit between the requests for two pages.
+func (r *run) committedOf(ctx context.Context, group string) (committed, error) {
+	if !r.DryRun {
+		return fetchCommitted(ctx, r.client, group)
+	}
+	limit := time.Now().Add(unstableWait)
+	mayIgnoreOpen := func() bool {
+		if time.Now().Before(limit) {
+			return false
+		}
+		r.note("Another run is in progress or was killed. This dry run counts the records of its open transaction as unsent.")
+		return true
+	}
+	for attempt := 1; ; attempt++ {
+		c, err := fetchPages(ctx, r.client, group, mayIgnoreOpen)
+		if err != nil || !c.isTorn(r.source) {
+			return c, err
+		}
+		if attempt == tornAttempts {
+			r.note("If another run is in progress, the progress may only seem unreadable. Try again after that run.")
+			return c, nil
+		}
+		select {
+		case <-time.After(tornPause):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+}
+
+// isTorn reports whether the pages of a partition may be from different transactions.
+func (c committed) isTorn(t kadm.TopicDetail) bool {
+	return len(c) > 1 && slices.ContainsFunc(c[0].Sorted(), func(o kadm.OffsetResponse) bool {
+		if !strings.HasSuffix(o.Metadata, continued) {
+			return false
+		}
+		_, err := c.progress(t, o.Partition, math.MaxInt64)
+		return errors.Is(err, errMetadata)
+	})
+}
+
+func fetchCommitted(ctx context.Context, c *client.Client, group string) (committed, error) {
+	return fetchPages(ctx, c, group, func() bool { return false })
+}
+
+// fetchPages waits for an open transaction until mayIgnoreOpen returns true.
+func fetchPages(ctx context.Context, c *client.Client, group string, mayIgnoreOpen func() bool) (all committed, err error) {
+	admin := kadm.NewClient(c.Client)
 	for {
 		var page kadm.OffsetResponses
 		err := retry(ctx, func(ctx context.Context) (err error) {
 			// Without RequireStable, the offsets of a transaction that has just committed can be missing.
-			page, err = kadm.NewClient(c.Client).FetchOffsets(kadm.RequireStable(ctx), groupOfPage(group, len(all)))
+			page, err = admin.FetchOffsets(kadm.RequireStable(ctx), groupOfPage(group, len(all)))
+			if errors.Is(errors.Join(err, page.Error()), kerr.UnstableOffsetCommit) && mayIgnoreOpen() {
+				page, err = admin.FetchOffsets(ctx, groupOfPage(group, len(all)))
+			}
 			return errors.Join(err, page.Error())
 		})
 		if err != nil {

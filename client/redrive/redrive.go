@@ -165,7 +165,7 @@ func (r *run) plan(ctx context.Context) (all []*partition, err error) {
 			return nil, err
 		}
 	}
-	own, err := fetchCommitted(ctx, r.client, r.result.Group)
+	own, err := r.committedOf(ctx, r.result.Group)
 	if err != nil {
 		return nil, err
 	}
