@@ -288,6 +288,15 @@ func TestMissingPath(t *testing.T) {
 	b.run(Options{Where: b.where("status != REFUNDED")}, "map[orders:2] failed=0 <nil>\n[]")
 }
 
+func TestMissingPathNamesNoOtherPath(t *testing.T) {
+	b := start(t)
+	b.write(from("orders", 0, `{"n":1}`), from("orders", 0, `{"id":2}`))
+	r := b.run(Options{Where: b.where("id = 2 or stauts != x")}, ErrMissingPath.Error())
+	if len(r.Notes) != 1 || !strings.Contains(r.Notes[0], "stauts") {
+		t.Error(r.Notes)
+	}
+}
+
 // A partition that the check could not read must not be sent unchecked.
 func TestMissingPathInUnreadablePartition(t *testing.T) {
 	b := start(t)

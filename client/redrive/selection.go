@@ -85,6 +85,7 @@ func (r *run) vet(ctx context.Context, all []*partition) error {
 		err := p.scan(ctx, pendingFrom(p.bounds.Start), func() bool { return len(r.missing) > 0 }, func(dead *kgo.Record) error {
 			// A record that cannot be decoded proves no path. The run reports it later.
 			_, _ = r.prepare(ctx, dead, originOf(dead.Headers), func(decoded where.Record) bool {
+				r.Where.Match(decoded) // so that its hints cover these records, if the run stops at an earlier one
 				r.missing = slices.DeleteFunc(r.missing, func(path *where.Path) bool { return len(path.Values(decoded)) > 0 })
 				return false
 			})
