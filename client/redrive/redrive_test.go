@@ -38,7 +38,7 @@ func start(t *testing.T, opts ...brokertest.Option) *bed {
 	b.check(err)
 	t.Cleanup(c.Close)
 	b.admin = kadm.NewClient(c.Client)
-	b.create("dead", 1)
+	b.create("dead", 1, "max.message.bytes=8388608") // the client does not compress
 	b.create("orders", 2)
 	return b
 }
