@@ -3,6 +3,8 @@ package v3
 import (
 	"context"
 	"net/http"
+
+	"weir/rest/cluster"
 )
 
 // maxEntries limits a batch. Longer ones belong in a stream.
@@ -41,9 +43,10 @@ func (a *API) produceBatch(q *request) (any, error) {
 		return nil, err
 	}
 	q.Request = q.WithContext(context.WithoutCancel(q.Context()))
+	var sequence cluster.Sequence
 	all := make([]*pending, len(body.Entries))
 	for i := range body.Entries {
-		all[i] = a.produce(q, &body.Entries[i].recordBody)
+		all[i] = a.produce(q, &sequence, &body.Entries[i].recordBody)
 	}
 	out := batchAnswer{[]*recordAnswer{}, []*entryError{}}
 	for i, p := range all {

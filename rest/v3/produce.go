@@ -17,13 +17,13 @@ type pending struct {
 }
 
 // produce gives a record to the Kafka client.
-func (a *API) produce(q *request, body *recordBody) *pending {
+func (a *API) produce(q *request, s *cluster.Sequence, body *recordBody) *pending {
 	record, answer, err := a.newRecord(q.Context(), q.PathValue("topic"), body)
 	if err != nil {
 		return &pending{err: err}
 	}
 	answer.Cluster = q.cluster()
-	return &pending{Delivery: q.records.Send(a.producer, record), answer: answer}
+	return &pending{Delivery: s.Send(a.producer, record), answer: answer}
 }
 
 // isDone reports whether the cluster has answered a record.

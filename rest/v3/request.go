@@ -14,7 +14,6 @@ import (
 
 	"weir/internal/httpmemory"
 	"weir/internal/textfile"
-	"weir/rest/cluster"
 )
 
 const jsonType = "application/json"
@@ -31,9 +30,8 @@ const elementCost = 800
 // request is a request with what several handlers need.
 type request struct {
 	*http.Request
-	w       http.ResponseWriter
-	base    string           // the address that links begin with
-	records cluster.Sequence // that the request produces
+	w    http.ResponseWriter
+	base string // the address that links begin with
 }
 
 // cluster returns the id of the cluster in the path.

@@ -12,6 +12,7 @@ import (
 
 	"weir/internal/httpmemory"
 	"weir/internal/textfile"
+	"weir/rest/cluster"
 )
 
 const (
@@ -67,6 +68,7 @@ func (a *API) produceStream(w http.ResponseWriter, r *http.Request) {
 func (a *API) readStream(q *request, parts *httpmemory.Stream, out chan<- *pending) {
 	body := &limitedReader{in: textfile.NewBodyReader(parts)}
 	in := newDecoder(body)
+	var sequence cluster.Sequence
 	for isJSON := true; isJSON; {
 		if parts.Next() { // the decoder would keep its large buffer
 			in = newDecoder(io.MultiReader(in.Buffered(), body))
@@ -94,7 +96,7 @@ func (a *API) readStream(q *request, parts *httpmemory.Stream, out chan<- *pendi
 			out <- &pending{err: err}
 			continue
 		}
-		p := a.produce(q, record)
+		p := a.produce(q, &sequence, record)
 		p.size = size
 		out <- p
 	}
