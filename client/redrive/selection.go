@@ -59,7 +59,8 @@ func (p *partition) decide(ctx context.Context, dead *kgo.Record) (v verdict, l 
 		if old.handled(dead.Offset) {
 			return v, l, fmt.Errorf("%w: an earlier release of Weir may have returned offset %d of partition %d, but its "+
 				"group %s does not record the filter. Repeat that redrive with the same filter and destination, which "+
-				"converts its progress, and then this one", ErrUncertain, dead.Offset, p.id, old.group)
+				"converts its progress, and then this one. "+
+				"If that is impossible, delete that group to accept duplicates", ErrUncertain, dead.Offset, p.id, old.group)
 		}
 	}
 	return attempted, l, nil

@@ -101,7 +101,7 @@ func (s *Session) redriveTable(source string, r redrive.Result) table {
 	}
 	t.footer = fmt.Sprintf("\nProgress is kept in group %s.\n", r.Group)
 	if r.Earlier > 0 {
-		t.footer += fmt.Sprintf("Earlier runs handled %s.\n", count(r.Earlier, "offset"))
+		t.footer += fmt.Sprintf("Earlier runs handled %s; --again repeats their records.\n", count(r.Earlier, "offset"))
 	}
 	return t
 }
