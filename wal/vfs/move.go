@@ -25,23 +25,36 @@ func Move(fsys FS, from, to string) error {
 	if _, failed := fsys.Stat(to); !errors.Is(failed, fs.ErrNotExist) {
 		return errors.Join(err, failed)
 	}
-	entries, err := fsys.ReadDir(from)
-	if err != nil {
-		return err
-	}
 	if err := fsys.MkdirAll(to, info.Mode().Perm()); err != nil {
 		return err
 	}
 	if err := fsys.SyncDir(filepath.Dir(to)); err != nil {
 		return err
 	}
+	// An index that is being written in the background can appear or vanish meanwhile.
+	for range maxMovePasses {
+		if err = moveEntries(fsys, from, to); err != nil {
+			return err
+		}
+		if err = fsys.Remove(from); err == nil {
+			return nil
+		}
+	}
+	return err
+}
+
+const maxMovePasses = 10
+
+func moveEntries(fsys FS, from, to string) error {
+	entries, err := fsys.ReadDir(from)
+	if err != nil {
+		return err
+	}
 	for _, e := range slices.Backward(entries) {
-		if err := Move(fsys, filepath.Join(from, e.Name()), filepath.Join(to, e.Name())); err != nil {
+		err := Move(fsys, filepath.Join(from, e.Name()), filepath.Join(to, e.Name()))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 	}
-	if err := fsys.SyncDir(to); err != nil {
-		return err
-	}
-	return fsys.Remove(from)
+	return fsys.SyncDir(to)
 }
