@@ -150,10 +150,10 @@ func (d *Dirs) checkTogether() error {
 			}
 		}
 	}
-	if d.metadata.err != nil {
-		return nil
-	}
-	if found, err := findMetadata(d.cfg.FS, d.metadata.path); found || err != nil {
+	switch found, err := findMetadata(d.cfg.FS, d.metadata.path); {
+	case d.metadata.err != nil && !errors.Is(err, fs.ErrPermission):
+		return nil // opening the directory reports it
+	case found || err != nil:
 		return err
 	}
 	// This node would bootstrap a cluster, or join as a new one. What it may not read could be the data
@@ -188,8 +188,12 @@ func (d *Dirs) checkTogether() error {
 	return nil
 }
 
-// HasMetadata is HoldsMetadata for metadata.log.dir.
-func (d *Dirs) HasMetadata() bool { return HoldsMetadata(d.cfg.FS, d.metadata.path) }
+// HasMetadata is HoldsMetadata for metadata.log.dir. A directory that has failed cannot be opened, so
+// it need not count as one with metadata.
+func (d *Dirs) HasMetadata() bool {
+	found, err := findMetadata(d.cfg.FS, d.metadata.path)
+	return found || err != nil && d.metadata.err == nil
+}
 
 // HoldsMetadata reports whether a directory holds the metadata of a cluster, or may do so because it
 // cannot be read. Opening the metadata then reports the error, instead of a new cluster replacing it.
