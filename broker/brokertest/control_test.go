@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math/rand/v2"
 	"net/http"
 	"reflect"
 	"runtime"
@@ -77,8 +78,12 @@ func TestRecords(t *testing.T) {
 			t.Errorf("%s: got %v, %v, want partition %d", by, got, err, want)
 		}
 	}
+	noise := make([]byte, 2<<20) // gzip does not make it fit
+	if _, err := rand.NewChaCha8([32]byte{}).Read(noise); err != nil {
+		t.Fatal(err)
+	}
 	_, err := c.API.Write(t.Context(), "orders", "", []brokertest.NewRecord{
-		{Partition: new(int32(0))}, {Partition: new(int32(1)), Value: make([]byte, 2<<20)},
+		{Partition: new(int32(0))}, {Partition: new(int32(1)), Value: noise},
 	})
 	wantError(t, err, "MESSAGE_TOO_LARGE")
 	wantError(t, err, "1 of 2 records were already written")
