@@ -80,11 +80,21 @@ func TestNothingIsLeftOut(t *testing.T) {
 	defer used.Unlock()
 	files, _ := filepath.Glob(sources + "/pages/*.html")
 	form, button := regexp.MustCompile(`(?s)<form.*?</form>`), regexp.MustCompile(`<button[^>]*>([^<]*)</button>`)
+	confirmations := confirmationButtons(t)
+	for _, label := range confirmations {
+		if !isPressed("parts", label) {
+			t.Errorf("no test presses the confirmation %q", label)
+		}
+	}
 	for _, name := range files {
 		source := read(t, name)
 		name = strings.TrimSuffix(filepath.Base(name), ".html")
 		if !used.pages[name] && name != "layout" && name != "parts" {
 			t.Errorf("no test opens the page %s", name)
+		}
+		if strings.Contains(source, `{{template "confirm"`) &&
+			!slices.ContainsFunc(confirmations, func(label string) bool { return isPressed(name, label) }) {
+			t.Errorf("no test confirms on the page %s", name)
 		}
 		for _, f := range form.FindAllString(source, -1) {
 			buttons := button.FindAllStringSubmatch(f, -1)
@@ -92,7 +102,7 @@ func TestNothingIsLeftOut(t *testing.T) {
 				buttons = [][]string{{"", "Enter"}}
 			}
 			for _, b := range buttons {
-				if !isPressed(name, b[1]) {
+				if b[1] != "{{.Button}}" && !isPressed(name, b[1]) { // confirmations are checked above
 					t.Errorf("no test presses the button %q of the page %s", b[1], name)
 				}
 			}
@@ -101,6 +111,22 @@ func TestNothingIsLeftOut(t *testing.T) {
 	for _, pattern := range unusedPatterns(t) {
 		t.Errorf("no test uses %s", pattern)
 	}
+}
+
+// confirmationButtons returns the labels of the template "confirm", which are in the handlers.
+func confirmationButtons(t *testing.T) (labels []string) {
+	t.Helper()
+	files, _ := filepath.Glob(sources + "/*.go")
+	label := regexp.MustCompile(`\bButton(?::| =) +"([^"]+)"`)
+	for _, name := range files {
+		for _, m := range label.FindAllStringSubmatch(read(t, name), -1) {
+			labels = append(labels, m[1])
+		}
+	}
+	if len(labels) < 10 {
+		t.Fatalf("the source of the console has only the confirmations %q", labels)
+	}
+	return labels
 }
 
 // isPressed reports whether a test has pressed a button of a page. Any page can have the buttons of
