@@ -80,6 +80,16 @@ func Read(ctx context.Context, c *client.Client) (*Layout, error) {
 	if l.Denied != nil {
 		return l, nil
 	}
+	// A reassignment that has started since the first list would look like more replicas too.
+	started, err := c.ListReassignments(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for p, r := range started {
+		if _, ok := l.Running[p]; !ok {
+			l.Running[p] = r
+		}
+	}
 	dirs, _ := l.State.LogDirs(ctx, nil) // the brokers that are missing become Unsized
 	for i := range l.Brokers {
 		l.addDisks(&l.Brokers[i], dirs[l.Brokers[i].ID])

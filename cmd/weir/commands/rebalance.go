@@ -156,6 +156,12 @@ func (s *Session) RemoveBroker(ctx context.Context, name string) error {
 		return err
 	}
 	plan, err := layout.PlanRemoval(id)
+	if err == nil && len(plan.Stuck) > 0 && layout.IsLeaving(id) {
+		// A move of the drain that starts and ends while the layout is read looks like a stuck replica.
+		if layout, err = s.readLayout(ctx); err == nil {
+			plan, err = layout.PlanRemoval(id)
+		}
+	}
 	if err != nil {
 		return err
 	}

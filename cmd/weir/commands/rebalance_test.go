@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"sync"
@@ -169,6 +170,47 @@ func TestSetReplicasAndRemoveBrokers(t *testing.T) {
 	l.wantSpread("1:6", "1:6")
 	l.says(removeBroker("2"), "error: broker 2 does not exist")
 	l.says(removeBroker("1"), "error: without broker 1")
+}
+
+// afterListing calls a function once, before the client gets its first list of reassignments.
+type afterListing struct{ call func() }
+
+func (a afterListing) OnBrokerRead(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, _ error) {
+	if key == kmsg.ListPartitionReassignments.Int16() {
+		a.call()
+	}
+}
+
+func TestLayoutHasMovesThatStartWhileItIsRead(t *testing.T) {
+	l := newLopsided(t, 2, brokertest.Set("cluster.balance.rate", "1"))
+	listed, started := make(chan struct{}), make(chan struct{})
+	c, err := client.New(client.Properties{"bootstrap.servers": l.Server}, "test", io.Discard,
+		kgo.WithHooks(afterListing{sync.OnceFunc(func() {
+			close(listed)
+			select {
+			case <-started:
+			case <-t.Context().Done():
+			}
+		})}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(c.Close)
+	read := make(chan error)
+	var layout *rebalance.Layout
+	go func() {
+		layout, err = rebalance.Read(t.Context(), c)
+		read <- err
+	}()
+	<-listed
+	l.session(func(ctx context.Context, s *Session) error {
+		return rebalance.Send(ctx, s.Client, balance.Command{Remove: []int32{1}})
+	})
+	l.await("moves run", func() bool { return len(l.read().Running) > 0 })
+	close(started)
+	if err := <-read; err != nil || len(layout.Running) == 0 {
+		t.Errorf("the layout has no running reassignment: %v", err)
+	}
 }
 
 // At one byte per second, a broker copies one response and then pauses, so the drain stays unfinished.
