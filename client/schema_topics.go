@@ -25,7 +25,7 @@ const (
 	maxProbedBatch     = 4 << 20 // bytes after decompression
 )
 
-// FindSchemaTopics returns those of the topics in which a schema registry is known to store its schemas.
+// FindSchemaTopics returns the topics in which a schema registry is known to store its schemas.
 //
 // Brokers do not know the configs of a registry in another process. So a topic with another name than
 // the default is recognized by its single partition and the key of its first record. That needs Read,

@@ -38,7 +38,7 @@ func (s *setup) createOn(topic string, broker int32, partitions int) {
 // The pages say which broker has too much, and what the move of one partition would change.
 func TestMoveOnePartition(t *testing.T) {
 	if testing.Short() {
-		t.Skip("two brokers")
+		t.Skip("starting two brokers is too slow for -short")
 	}
 	all := brokertest.StartCluster(t, 2)
 	s := show(t, Config{}, all.Addrs()...)
@@ -72,7 +72,7 @@ func TestMoveOnePartition(t *testing.T) {
 // The console balances, changes replication factors and removes brokers, as the commands do.
 func TestBalanceAndRemoveBroker(t *testing.T) {
 	if testing.Short() {
-		t.Skip("two brokers")
+		t.Skip("starting two brokers is too slow for -short")
 	}
 	all := brokertest.StartCluster(t, 2)
 	s := show(t, Config{}, all.Addrs()...)
@@ -169,7 +169,7 @@ func (fullDisks) Hooks() []filter.Hook {
 
 func TestPlanWithoutSpace(t *testing.T) {
 	if testing.Short() {
-		t.Skip("two brokers")
+		t.Skip("starting two brokers is too slow for -short")
 	}
 	all := brokertest.StartCluster(t, 2)
 	p, err := proxy.Start(proxy.Config{Clusters: []proxy.Cluster{{Upstream: all.Addrs(), Listen: "127.0.0.1:0",

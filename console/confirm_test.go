@@ -124,7 +124,7 @@ func TestDeletionKeepsRecreatedTopic(t *testing.T) {
 // The table shows only the first moves of such a plan.
 func TestLargePlanIsNotMadeAgain(t *testing.T) {
 	if testing.Short() {
-		t.Skip("two brokers")
+		t.Skip("starting two brokers is too slow for -short")
 	}
 	all := brokertest.StartCluster(t, 2)
 	s := show(t, Config{}, all.Addrs()...)
@@ -151,7 +151,7 @@ func TestMoveKeepsItsDirectories(t *testing.T) {
 
 func TestCancellationKeepsLaterMoves(t *testing.T) {
 	if testing.Short() {
-		t.Skip("three brokers")
+		t.Skip("starting three brokers is too slow for -short")
 	}
 	all := brokertest.StartCluster(t, 3)
 	s := show(t, Config{}, all.Addrs()[0])

@@ -22,7 +22,7 @@ type registerPage struct {
 	Before   int32    // the latest version, or 0
 	Lines    []line   // what changes from that version
 	Digest   string   // of the fields that were checked
-	IsEdited bool     // the user wanted to register other fields than those of the previous check
+	IsEdited bool     // the user edited the fields after the previous check
 }
 
 // schemaType is a format of schemas, with the name that people know.

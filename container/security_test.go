@@ -73,7 +73,7 @@ func TestRedpandaFilesWithSecurity(t *testing.T) {
 func TestRedpandaFlagsWithSecurity(t *testing.T) {
 	bash, err := exec.LookPath("bash")
 	if err != nil || runtime.GOOS == "windows" {
-		t.Skip("rpk needs bash")
+		t.Skip("rpk is a bash script, and go test must need only Go")
 	}
 	script, err := os.ReadFile("../deploy/image/usr/bin/rpk")
 	if err != nil {
@@ -109,7 +109,7 @@ func TestRedpandaFlagsWithSecurity(t *testing.T) {
 func TestRedpandaFlagsKeepProtocols(t *testing.T) {
 	bash, err := exec.LookPath("bash")
 	if err != nil || runtime.GOOS == "windows" {
-		t.Skip("rpk needs bash")
+		t.Skip("rpk is a bash script, and go test must need only Go")
 	}
 	script, err := os.ReadFile("../deploy/image/usr/bin/rpk")
 	if err != nil {

@@ -138,7 +138,7 @@ func (c *Client) getResolved(ctx context.Context, path, subject string) (r Resol
 }
 
 // inContextOf qualifies the references of a schema in a subject: without a context of its own, a
-// reference is in that of the schema.
+// reference is in the schema's context.
 func inContextOf(subject string, references []Reference) []Reference {
 	name, _, ok := strings.Cut(strings.TrimPrefix(subject, ":"), ":")
 	if !ok || !strings.HasPrefix(subject, ":.") || name == "." {

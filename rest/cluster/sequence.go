@@ -11,7 +11,7 @@ import (
 )
 
 // maxHold limits how long records hold back the next one. It is much less than Within, so that an
-// unavailable partition does not add its timeout to those of later records.
+// unavailable partition does not add its timeout to the latency of later records.
 const maxHold = 3 * time.Second
 
 // Sequence sends the records of one request to one topic, and sends those again that were too large,
@@ -101,7 +101,7 @@ func (s *Sequence) resend(p *Producer) {
 			continue
 		}
 		if d.isSettled = true; i >= last[d.firstPartition] {
-			d.record.Context = nil // that of the first attempt
+			d.record.Context = nil // the first attempt's deadline must not apply
 			again, records = append(again, d), append(records, d.record)
 		}
 	}
