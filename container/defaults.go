@@ -51,7 +51,11 @@ func Sources(environ []string, file, sets config.Source) ([]config.Source, error
 	if err != nil {
 		return nil, err
 	}
-	file, secured, err := withMounted(file, all)
+	file, redpanda, err := withMounted(file, all)
+	if err != nil {
+		return nil, err
+	}
+	secured, err := redpandaSecurity(redpanda)
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +74,7 @@ func Sources(environ []string, file, sets config.Source) ([]config.Source, error
 	sources := append([]config.Source{temporary(string(first)), defaults(string(mounts),
 		append(given, sets)...)}, given...)
 	sources = append(sources, published(environ, file, env), sets)
-	return append(sources, reachable(networks(), append(given, sets))), nil
+	return withRedpanda(append(sources, reachable(networks(), append(given, sets))), redpanda, all)
 }
 
 // protocols is the setting with the protocol of each listener.
@@ -100,23 +104,18 @@ func mounted() (config.Source, error) {
 	return config.Source{}, nil
 }
 
-// withMounted returns the given file, or else a mounted one of Kafka or Redpanda. secured is the result of
-// redpandaSecurity.
-func withMounted(given config.Source, v variables) (file, secured config.Source, err error) {
+// withMounted returns the given file, or else a mounted one of Kafka or Redpanda, and Redpanda's configs.
+func withMounted(given config.Source, v variables) (file config.Source, redpanda redpandaValues, err error) {
 	if file = given; file.Empty() {
 		if file, err = mounted(); err != nil {
-			return file, secured, err
+			return file, nil, err
 		}
 	}
-	name := v[redpandaConfig]
 	if file.Empty() {
-		name = cmp.Or(name, redpandas)
-		if file, err = ofRedpanda(redpandas); err != nil {
-			return file, secured, err
-		}
+		return ofRedpanda(cmp.Or(v[redpandaConfig], redpandas), v)
 	}
-	secured, err = redpandaSecurity(name, v[redpandaSets])
-	return file, secured, err
+	redpanda, err = readRedpanda(v[redpandaConfig], v)
+	return file, redpanda, err
 }
 
 // defaults returns the settings of the image with the lowest priority.

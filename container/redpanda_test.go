@@ -1,6 +1,9 @@
 package container
 
 import (
+	"fmt"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,9 +20,10 @@ func TestOfRedpanda(t *testing.T) {
 		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		return ofRedpanda(name)
+		s, _, err := ofRedpanda(name, nil)
+		return s, err
 	}
-	if s, err := ofRedpanda(name); err != nil || !s.Empty() {
+	if s, _, err := ofRedpanda(name, nil); err != nil || !s.Empty() {
 		t.Errorf("without the file there are the settings %v and the error %v", s, err)
 	}
 	s, err := read(`
@@ -49,5 +53,92 @@ redpanda:
 	}
 	if _, err := read("redpanda:\n  kafka_api:\n  - {name: external, port: 9092, authentication_method: sasl}\n"); err == nil || !strings.Contains(err.Error(), "external") {
 		t.Errorf("a listener with a login gives the error %v, want one that names the listener", err)
+	}
+}
+
+// describeStart returns the configs and the admin port after "VARIABLES start FLAGS", or the error.
+func describeStart(command string) string {
+	variables, flags, _ := strings.Cut(command, "start")
+	environ, err := RedpandaStart(append(strings.Fields(variables), variable), strings.Fields(flags), io.Discard)
+	if err != nil {
+		return err.Error()
+	}
+	sources, err := Sources(environ, config.Source{}, config.Source{})
+	if err != nil {
+		return err.Error()
+	}
+	s, _, err := config.Resolve(sources...)
+	if err != nil {
+		return err.Error()
+	}
+	var out strings.Builder
+	for _, v := range s.All() {
+		fmt.Fprintf(&out, " %s=%s;", v.Name, v.Value)
+	}
+	r, err := ReadRedpanda(environ, s)
+	return fmt.Sprintf("%s %+v %v", &out, r, err)
+}
+
+func TestRedpandaStart(t *testing.T) {
+	busy, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer busy.Close()
+	file := filepath.Join(t.TempDir(), "redpanda.yaml")
+	if err := os.WriteFile(file, []byte(`redpanda:
+  admin: {address: 127.0.0.1, port: 19644}
+  advertised_rpc_api: {address: b, port: 2}
+  seed_servers: [{host: {address: a, port: 1}}, {address: b, port: 2}]`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	const (
+		start   = "start --kafka-addr in://0.0.0.0:1 "
+		secured = "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=IN:SASL_PLAINTEXT"
+		alone   = " listeners=IN://0.0.0.0:1;"
+		seeds   = " controller.quorum.bootstrap.servers="
+	)
+	for _, x := range [][]string{
+		{start, alone, " node.id=1;", "advertised.listeners=IN://localhost:1;", "[0.0.0.0:9644]", "Warnings:[]"},
+		{start + "--kafka-addr=out://[::] --overprovisioned --node-id 0", "=IN://0.0.0.0:1,OUT://[::]:9092;", " node.id=0;"},
+		{"start --kafka-addr a://:1, b://:2", " listeners=A://:1,B://:2;"},
+		{"REDPANDA_ADVERTISE_KAFKA_ADDRESS=a start", "advertised.listeners=PLAINTEXT://a:9092;"},
+		{"start --set auto_create_topics_enabled=false", "auto.create.topics.enable=false;"},
+
+		{start + "--rpc-addr 127.0.0.1:0 --advertise-rpc-addr a", ",RPC://a:33145;", "inter.broker.listener.name=RPC;", seeds + ";"},
+		{start + `--seeds "a:1" -s b,c`, seeds + "a:1,b:33145,c:33145;", "require.all=true;", ",RPC://:33145;"},
+		{"REDPANDA_SEEDS=a " + start, seeds + "a:33145;"},
+		{start + "--config " + file, seeds + "a:1,b:2;", ",RPC://b:2;", "offsets.topic.replication.factor=2;", "[127.0.0.1:19644]"},
+		{start + "--seeds c --config " + file, seeds + "c:33145;"},
+		{start + "--set redpanda.seed_servers=[{address: c, port: 3}] --config " + file, seeds + "c:3;"},
+		{"WEIR_CLUSTER_JOIN=b:1 " + start + "--seeds a", seeds + ";", "cluster.join=b:1;"},
+
+		{start + "--rpc-addr " + busy.Addr().String(), alone, "RPC port stays closed"},
+		{secured + " " + start + "--rpc-addr 127.0.0.1:0", alone, "would bypass the security"},
+		{secured + " " + start + "--seeds a", "cannot open the RPC port", "add RPC:SASL_PLAINTEXT"},
+		{secured + ",RPC:SASL_PLAINTEXT " + start + "--seeds a", "map=IN:SASL_PLAINTEXT,RPC:SASL_PLAINTEXT;", seeds + "a:33145;"},
+		{start + "--seeds a --set redpanda.rpc_server_tls.enabled=true", "cannot open the RPC port", "rpc_server_tls"},
+		{start + "--set redpanda.admin_api_tls=[{enabled: true}]", "AdminAddresses:[]", "admin_api_tls"},
+		{start + "--set redpanda.admin_api_require_auth=true", "AdminRequiresAuth:true"},
+	} {
+		got := describeStart(x[0])
+		for _, want := range x[1:] {
+			if !strings.Contains(got, want) {
+				t.Errorf("%s: no %q in ...%s", x[0], want, got[max(0, len(got)-300):])
+			}
+		}
+	}
+	if _, err := RedpandaStart(nil, nil, io.Discard); err == nil {
+		t.Error("redpanda start works outside the image, where requests for security are not checked")
+	}
+}
+
+// A container that is configured as Kafka gets no admin port.
+func TestAdminPortWithoutRedpandaCommand(t *testing.T) {
+	for given, want := range map[string]bool{"HOME=/": true, "KAFKA_NODE_ID=2": false, "ADVERTISED_HOST=a": false} {
+		s, _ := settings(t, given)
+		if r, err := ReadRedpanda([]string{variable, given}, s); err != nil || (r != nil) != want {
+			t.Errorf("%s: got %v, %v", given, r, err)
+		}
 	}
 }

@@ -1,11 +1,11 @@
 package container
 
 import (
+	"fmt"
+	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -71,15 +71,6 @@ func TestRedpandaFilesWithSecurity(t *testing.T) {
 
 // The same holds for the flags of redpanda start, which the image's rpk passes on.
 func TestRedpandaFlagsWithSecurity(t *testing.T) {
-	bash, err := exec.LookPath("bash")
-	if err != nil || runtime.GOOS == "windows" {
-		t.Skip("rpk is a bash script, and go test must need only Go")
-	}
-	script, err := os.ReadFile("../deploy/image/usr/bin/rpk")
-	if err != nil {
-		t.Fatal(err)
-	}
-	printing := strings.Replace(string(script), "exec /weir broker", `printf '%s\0%s' "$`+redpandaSets+`" "$`+redpandaConfig+`"; exit`, 1)
 	file := filepath.Join(t.TempDir(), "own.yaml")
 	if err := os.WriteFile(file, []byte("redpanda: {enable_sasl: true}"), 0o600); err != nil {
 		t.Fatal(err)
@@ -95,27 +86,22 @@ func TestRedpandaFlagsWithSecurity(t *testing.T) {
 		"--config " + file + " --set redpanda.enable_sasl=false":                  "",
 		"--set pandaproxy.pandaproxy_api[0].authentication_method=http_basic":     "rest.pandaproxy.pandaproxy_api.authentication_method",
 		"--set redpanda.admin_api_require_auth=true --set redpanda.superusers=[a": "",
+
+		`--set "redpanda.enable_sasl=true"`:       "enable_sasl=true",
+		"--kafka-addr a://:9092|sasl":             "method=sasl",
+		"--schema-registry-addr :8081|http_basic": "schema_registry_api.authentication_method",
 	} {
-		out, err := exec.Command(bash, append([]string{"-c", printing, "rpk", "redpanda", "start"}, strings.Fields(flags)...)...).Output()
+		environ, err := RedpandaStart([]string{variable}, strings.Fields(flags), io.Discard)
 		if err != nil {
-			t.Fatal(err)
+			checkSecurity(t, flags, "error: "+err.Error(), want)
+			continue
 		}
-		sets, name, _ := strings.Cut(string(out), "\x00")
-		checkSecurity(t, flags, describeSecurity(redpandaSets+"="+sets, redpandaConfig+"="+name), want)
+		checkSecurity(t, flags, describeSecurity(environ...), want)
 	}
 }
 
 // The variables of Kafka's images secure the listeners of --kafka-addr, as the error for enable_sasl advises.
 func TestRedpandaFlagsKeepProtocols(t *testing.T) {
-	bash, err := exec.LookPath("bash")
-	if err != nil || runtime.GOOS == "windows" {
-		t.Skip("rpk is a bash script, and go test must need only Go")
-	}
-	script, err := os.ReadFile("../deploy/image/usr/bin/rpk")
-	if err != nil {
-		t.Fatal(err)
-	}
-	printing := strings.Replace(string(script), "exec /weir broker", `echo "$KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"; exit`, 1)
 	for environ, want := range map[string]string{
 		"":                                  "IN:PLAINTEXT,OUT:PLAINTEXT\n",
 		"KAFKA_LISTENERS=PLAINTEXT://:9092": "IN:PLAINTEXT,OUT:PLAINTEXT\n",
@@ -124,9 +110,8 @@ func TestRedpandaFlagsKeepProtocols(t *testing.T) {
 		"KAFKA_LISTENERS=SASL_PLAINTEXT://:9092":                               "remove --kafka-addr",
 		"KAFKA_LISTENERS=A://:9092 KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=A:SSL": "remove --kafka-addr",
 	} {
-		rpk := exec.Command(bash, "-c", printing, "rpk", "redpanda", "start", "--kafka-addr", "in://:29092,out://:9092")
-		rpk.Env = append(strings.Fields(environ), "PATH="+os.Getenv("PATH"))
-		if out, _ := rpk.CombinedOutput(); !strings.Contains(string(out), want) {
+		got, err := RedpandaStart(append(strings.Fields(environ), variable), []string{"--kafka-addr", "in://:29092,out://:9092"}, io.Discard)
+		if out := fmt.Sprint(parse(got)["KAFKA_LISTENER_SECURITY_PROTOCOL_MAP"], "\n", err); !strings.Contains(out, want) {
 			t.Errorf("%s: got %q, want %q", environ, out, want)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"strings"
 
+	"weir/cmd/weir/internal/rpk"
 	"weir/config"
 )
 
@@ -11,6 +12,7 @@ import (
 type services struct {
 	registry *brokerRegistry
 	rest     *brokerREST
+	admin    *rpk.Admin // nil unless the broker replaces Redpanda
 	now      *running
 }
 
@@ -27,7 +29,7 @@ func listenForServices(
 		registry.close()
 		return nil, err
 	}
-	return &services{registry, rest, now}, nil
+	return &services{registry, rest, listenForRPK(s, now, environ, log), now}, nil
 }
 
 // start connects the services to the broker, which has started.
@@ -43,6 +45,7 @@ func (s *services) start(log *slog.Logger) {
 
 // close stops the services. The broker must still run.
 func (s *services) close() {
+	s.admin.Close()
 	s.rest.close()
 	s.registry.close()
 }

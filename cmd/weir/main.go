@@ -25,6 +25,9 @@ func main() {
 	if code, ok := kafkaCommand(os.Args); ok {
 		os.Exit(code)
 	}
+	if args, ok := rpkArguments(os.Args); ok {
+		os.Exit(runRPK(args, process{in: os.Stdin, out: os.Stdout, err: os.Stderr, environ: os.Environ()}))
+	}
 	if runService() {
 		return
 	}

@@ -76,7 +76,7 @@ curl -f http://localhost:18081/subjects && ! rpk group list`
 		t.Fatal(err)
 	}
 	text, _ := io.ReadAll(out)
-	for _, want := range []string{"\norders\n", "\ntea\n", "\nHealthy: true\n", "rpk: this image has only"} {
+	for _, want := range []string{"REPLICAS\norders  3 ", `"value": "tea"`, "\nHealthy: true\n", "rpk: this image has only"} {
 		if code != 0 || !strings.Contains(string(text), want) {
 			t.Errorf("exit code %d and no %q:\n%s", code, want, text)
 		}

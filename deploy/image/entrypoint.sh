@@ -1,9 +1,13 @@
 #!/bin/bash
-# Runs a program of the image, such as sh or kafka-topics, or else a command of Weir.
-if [[ $1 = redpanda* ]]; then
-  set -f # an address such as [::]:9092 is no pattern for file names
-  exec rpk $* # in compose files for Redpanda, an argument can have several words
-fi
+# Runs a command of rpk, a program of the image such as sh or kafka-topics, or else a command of Weir.
+shopt -s extglob
+set -f # an address such as [::]:9092 is no pattern for file names
+# As in Redpanda's image, an argument for rpk can have several words.
+case "$* " in
+  redpanda* | @(start|topic)[[:space:]]* | 'cluster '@(health|info|metadata|config)[[:space:]]* | \
+    ?('cluster status ')@(-X|--brokers|--api-urls)*) exec rpk $* ;;
+  ?(/usr/bin/)'rpk redpanda start'*) [[ $1$2 != *[[:space:]]* ]] || exec $* ;;
+esac
 if [ -n "$1" ] && type -P -- "$1" >/dev/null; then
   exec "$@"
 fi

@@ -1,0 +1,126 @@
+package rpk
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/client"
+	"weir/config"
+	"weir/container"
+)
+
+// brokerConfigs maps Redpanda's cluster properties to Kafka's configs with the same meaning.
+var brokerConfigs = map[string]string{
+	"auto_create_topics_enabled": "auto.create.topics.enable",
+	"default_topic_partitions":   "num.partitions",
+	"default_topic_replications": "default.replication.factor",
+	"delete_retention_ms":        "log.retention.ms",
+	"kafka_batch_max_bytes":      "message.max.bytes",
+	"log_cleanup_policy":         "log.cleanup.policy",
+	"log_message_timestamp_type": "log.message.timestamp.type",
+	"log_retention_ms":           "log.retention.ms",
+	"log_segment_ms":             "log.roll.ms",
+	"log_segment_size":           "log.segment.bytes",
+	"retention_bytes":            "log.retention.bytes",
+}
+
+func (c *cli) getProperty() *cobra.Command {
+	cmd := &cobra.Command{Use: "get PROPERTY", Short: "Print a cluster property", Args: cobra.ExactArgs(1)}
+	cmd.RunE = c.connected(brokerWait, func(ctx context.Context, s *session, args []string) error {
+		key, ok := brokerConfigs[args[0]]
+		if !ok {
+			return fmt.Errorf("cannot get %s: Weir has no equivalent of this property", args[0])
+		}
+		value, err := s.brokerConfig(ctx, key)
+		if err == nil {
+			fmt.Fprintln(c.Out, value)
+		}
+		return err
+	})
+	return cmd
+}
+
+func (c *cli) setProperties() *cobra.Command {
+	cmd := &cobra.Command{Use: "set PROPERTY VALUE", Short: "Set a cluster property", Args: cobra.MinimumNArgs(1)}
+	cmd.Flags().Bool("no-confirm", false, "has no effect")
+	cmd.RunE = c.connected(brokerWait, func(ctx context.Context, s *session, args []string) error {
+		if len(args) == 2 && !strings.Contains(args[0], "=") {
+			args = []string{args[0] + "=" + args[1]}
+		}
+		for _, pair := range args {
+			property, value, err := cutPair(pair)
+			if err != nil {
+				return err
+			}
+			if container.RedpandaRequiresSecurity(property, value) {
+				return fmt.Errorf("cannot set %s, because Weir cannot enforce it: secure the broker with the variables "+
+					"of Kafka's images", property)
+			}
+			key, ok := brokerConfigs[property]
+			if !ok {
+				c.warnIgnored(property)
+				continue
+			}
+			if err := s.setBrokerConfig(ctx, key, value); err != nil {
+				return fmt.Errorf("cannot set %s: %w", property, err)
+			}
+			fmt.Fprintln(c.Out, "Successfully updated configuration.")
+		}
+		return nil
+	})
+	return cmd
+}
+
+// brokerConfig returns a config of the seed broker. Its id is unknown, and it describes no other broker.
+func (s *session) brokerConfig(ctx context.Context, key string) (string, error) {
+	m, err := s.metadata(ctx)
+	if err != nil {
+		return "", err
+	}
+	req := kmsg.NewPtrDescribeConfigsRequest()
+	for _, b := range m.Brokers {
+		req.Resources = append(req.Resources, kmsg.DescribeConfigsRequestResource{
+			ResourceType: client.BrokerResource, ResourceName: strconv.Itoa(int(b.NodeID)), ConfigNames: []string{key}})
+	}
+	resp, err := req.RequestWith(ctx, s.seed)
+	if err != nil {
+		return "", err
+	}
+	for _, r := range resp.Resources {
+		if len(r.Configs) > 0 {
+			return *cmp.Or(r.Configs[0].Value, new("null")), nil
+		}
+		err = cmp.Or(err, client.Failure(r.ErrorCode, r.ErrorMessage))
+	}
+	return "", cmp.Or(err, errors.New("the broker does not report "+key))
+}
+
+// setBrokerConfig sets a config for all brokers. One that requires a restart must already have the value.
+func (s *session) setBrokerConfig(ctx context.Context, key, value string) error {
+	if config.Lookup(config.BrokerScope, key).Update != config.ClusterWide {
+		current, err := s.brokerConfig(ctx, key)
+		if err != nil || strings.EqualFold(current, value) {
+			return err
+		}
+		return fmt.Errorf("%s is %s and cannot change while the broker runs: start the broker with KAFKA_%s=%s",
+			key, current, strings.ToUpper(strings.ReplaceAll(key, ".", "_")), value)
+	}
+	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
+	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: client.BrokerResource,
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: &value}}}}
+	resp, err := req.RequestWith(ctx, s.seed)
+	if err != nil {
+		return err
+	}
+	for _, r := range resp.Resources {
+		err = cmp.Or(err, client.Failure(r.ErrorCode, r.ErrorMessage))
+	}
+	return err
+}

@@ -1,0 +1,120 @@
+package rpk
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"weir/broker/brokertest"
+	"weir/broker/status"
+	"weir/cmd/weir/commands"
+	"weir/internal/testwait"
+)
+
+// step is a command line, with its input after " < ", and a pattern for its output.
+type step struct {
+	command string
+	code    int
+	want    string
+}
+
+func runSteps(t *testing.T, environ []string, steps []step) {
+	t.Helper()
+	for _, s := range steps {
+		args, in, _ := strings.Cut(s.command, " < ")
+		var out strings.Builder
+		code := Run(testwait.Context(t), strings.Fields(args),
+			Process{Streams: commands.Streams{In: strings.NewReader(in), Out: &out, Err: &out}, Environ: environ})
+		if code != s.code || !regexp.MustCompile("(?s)"+s.want).MatchString(out.String()) {
+			t.Errorf("%s: exit code %d, want %d and %q:\n%s", s.command, code, s.code, s.want, &out)
+		}
+	}
+}
+
+func TestCommands(t *testing.T) {
+	t.Parallel()
+	address := brokertest.Start(t).Addr()
+	runSteps(t, []string{"RPK_BROKERS=127.0.0.1:0"}, []step{
+		{"cluster info", 1, "cannot connect to 127.0.0.1:0"},
+		{"cluster health", 1, "^rpk: unable to request cluster health"},
+		{"--brokers " + address + " cluster status", 0, `CLUSTER\n.*BROKERS\n.*\n1\* `},
+		{"-X brokers=127.0.0.1:0," + address + " cluster -X globals.dial_timeout=1s metadata -b", 0, "^ID +HOST +PORT\n"},
+	})
+	runSteps(t, []string{"REDPANDA_BROKERS=" + address}, []step{
+		{"cluster health --watch --exit-when-healthy", 0, "\nHealthy: true\n"},
+		{"cluster health --format=json", 0, `"is_healthy":true`},
+		{"topic create a b --partitions=2 -r1 -c cleanup.policy=delete,compact -c write.caching=true", 0, "write.caching is ignored.*\na +OK\nb +OK\n"},
+		{"topic create a c", 1, "TOPIC_ALREADY_EXISTS.*already exists.*\nc +OK"},
+		{"topic create a --if-not-exists", 0, `OK \(topic already exists`},
+		{"topic create d -c retention=1", 1, "INVALID_CONFIG"},
+		{"topic delete b d", 1, "b +OK\nd +UNKNOWN_TOPIC"},
+		{"topic add-partitions a -n 1", 0, "a +OK"},
+		{"topic describe d", 1, "UNKNOWN_TOPIC"},
+		{"topic list", 0, "^NAME +PARTITIONS +REPLICAS\na +3 +1\nc +1 +1\n$"},
+		{"topic alter-config a --set retention.ms=-1 -d cleanup.policy", 0, "a +OK"},
+		{"topic describe a", 0, "PARTITIONS +3.*cleanup.policy +delete .*\nretention.ms +-1 +DYNAMIC_TOPIC_CONFIG"},
+
+		{"topic produce a -p 2 -k k -H h:v < x\n\ny", 0, "Produced to partition 2 at offset 2"},
+		{"topic produce a -p 9 < x", 1, "cannot produce"},
+		{`topic produce new -f %k:%v\n < ` + "k:v\n", 0, "offset 0"},
+		{"topic describe a -p", 0, `\n2 +1 +0 +\[1\] +0 +3\n`},
+		{"topic consume a -n 1", 0, `"key": "k",\n  "value": "x".*"key": "h"`},
+		{"topic consume a c -o :end -f %v,", 0, "^x,,y,$"},
+		{"topic consume a -o -1 -p 2 -n 1 -f %v", 0, "^y$"},
+		{"topic consume a -g g -n 2 -f %o", 0, "^01$"},
+		{"topic consume a -g g -n 1 -f %o", 0, "^2$"},
+
+		{"cluster config set kafka_batch_max_bytes 5000000", 0, "Successfully"},
+		{"cluster config get kafka_batch_max_bytes", 0, "^5000000\n$"},
+		{"cluster config set log_retention_ms -- -1", 0, "Successfully"},
+		{"cluster config set auto_create_topics_enabled=true", 0, "Successfully"},
+		{"cluster config set auto_create_topics_enabled false", 1, "KAFKA_AUTO_CREATE_TOPICS_ENABLE=false"},
+		{"cluster config set enable_metrics_reporter false", 0, "is ignored"},
+		{"cluster config set enable_sasl true", 1, "cannot enforce"},
+		{"cluster config set admin_api_require_auth true", 1, "cannot enforce"},
+
+		{"acl user create a -p b", 1, `this image has only .*not "acl"`},
+		{"topic delete -r .*", 1, "unknown shorthand flag"},
+		{"topic list -X broker=a", 1, "does not support -X broker"},
+		{"topic consume a -o @1", 1, "supports only"},
+		{"cluster info --tls-enabled", 1, "cannot connect"},
+		{"cluster info -X user=a -X pass=b", 1, "cannot connect"},
+	})
+}
+
+func TestAdmin(t *testing.T) {
+	t.Parallel()
+	started := make(chan struct{})
+	close(started)
+	listen := func(c AdminConfig, address string) *Admin {
+		c.Addresses, c.Environ, c.Log = []string{address}, []string{"TMPDIR=" + t.TempDir()}, slog.New(slog.DiscardHandler)
+		c.Started, c.CheckServing = started, func() error { return context.Canceled }
+		c.ReadStatus = func(context.Context) (*status.Cluster, error) {
+			return &status.Cluster{Leader: 1,
+				Members:  []status.Member{{ID: 1, Broker: status.Alive}, {ID: 2, Broker: status.Fenced}},
+				Troubled: []status.Partition{{Topic: "a", Leader: -1, Replicas: []int32{2}}}}, nil
+		}
+		a := ListenAdmin(c)
+		t.Cleanup(a.Close)
+		return a
+	}
+	url := func(c AdminConfig) string { return listen(c, "127.0.0.1:0").servers[0].URLs()[0] }
+	open := url(AdminConfig{})
+	runSteps(t, nil, []step{
+		{"cluster health --api-urls " + open, 10, `Healthy: false.*Nodes down: \[2\].*\(1\): \[kafka/a/0\]`},
+		{"cluster health -X admin.hosts=" + url(AdminConfig{HidesTopics: true}), 10, `Leaderless partitions \(1\): \[\]`},
+		{"cluster health --api-urls " + url(AdminConfig{RequiresAuth: true}), 1, "403"},
+		{"cluster health --admin-api-tls-enabled --api-urls " + open, 1, "has no TLS"},
+	})
+	for path, want := range map[string]int{readyPath: 503, "/": 404, "/metrics": 404, "/v1/security/users": 404} {
+		if _, err := getJSON(t.Context(), open+path, new(any)); err == nil || !strings.Contains(err.Error(), http.StatusText(want)) {
+			t.Errorf("%s: got %v, want status %d", path, err, want)
+		}
+	}
+	if second := listen(AdminConfig{}, strings.TrimPrefix(open, "http://")); len(second.servers) != 0 || second.localFile == "" {
+		t.Errorf("on a busy port: got %+v, want only the saved address", second)
+	}
+}
