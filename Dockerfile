@@ -27,7 +27,9 @@ ENV WEIR_CONTAINER=true \
     PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/opt/kafka/bin
 
 WORKDIR /opt/kafka
-USER 1000:1000
+# Without a group here, the user also gets the groups of /etc/group. It is in the group root, like the
+# users of Strimzi's and Bitnami's images, whose launchers and volumes grant access to that group.
+USER 1000
 EXPOSE 9092
 VOLUME /data
 ENTRYPOINT ["/entrypoint.sh"]
