@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -33,6 +34,11 @@ func runRPK(args []string, p process) int {
 		Environ: p.environ,
 		Version: versionLine(),
 		RunBroker: func(environ []string) int {
+			// kafka-storage, with which the broker creates its first users, reads the process's variables.
+			for _, variable := range environ {
+				name, value, _ := strings.Cut(variable, "=")
+				_ = os.Setenv(name, value) // fails only for names that no config has
+			}
 			p.environ = environ
 			return run([]string{"broker"}, p)
 		},
