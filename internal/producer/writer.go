@@ -13,14 +13,15 @@ import (
 // Writer writes records synchronously, and makes them fit their topic: it splits a batch that is too
 // large, and compresses a record that is. It is not safe for concurrent use.
 //
-// It has its own client, which sends nothing until all records of an attempt are buffered. kgo fails
-// all buffered records of a partition together, so none can overtake a rejected one.
+// It has its own client, which sees no response until all records of an attempt are buffered. kgo
+// fails all buffered records of a partition together, so none can overtake a rejected one.
 type Writer struct {
 	// Independent continues with the records after one that is too large even when compressed. By
 	// default, the rest of its partition is not written.
 	Independent bool
 
 	client *kgo.Client
+	gate   responseGate
 	gzip   *optionalGzip // nil if the user has configured the codec
 }
 
@@ -28,7 +29,7 @@ type Writer struct {
 func NewWriter(like *kgo.Client, more ...kgo.Opt) (*Writer, error) {
 	w := &Writer{}
 	opts := slices.Concat(like.Opts(), more,
-		[]kgo.Opt{kgo.ManualFlushing(), kgo.MaxBufferedRecords(math.MaxInt32), kgo.MaxBufferedBytes(0)})
+		[]kgo.Opt{kgo.ManualFlushing(), kgo.MaxBufferedRecords(math.MaxInt32), kgo.MaxBufferedBytes(0), kgo.WithHooks(&w.gate)})
 	if HasDefaultCompression(like) {
 		gzip, err := kgo.DefaultCompressor(kgo.GzipCompression())
 		if err != nil {
@@ -98,6 +99,10 @@ func (w *Writer) fit(ctx context.Context, batch []*kgo.ProduceResult) bool {
 
 // attempt sends records once, and sets their errors.
 func (w *Writer) attempt(ctx context.Context, batch []*kgo.ProduceResult) {
+	if len(batch) == 0 {
+		return
+	}
+	w.gate.closeUntil(ctx, batch[len(batch)-1].Record)
 	var pending sync.WaitGroup
 	pending.Add(len(batch))
 	for _, r := range batch {
@@ -105,6 +110,7 @@ func (w *Writer) attempt(ctx context.Context, batch []*kgo.ProduceResult) {
 			if r.Err = err; errors.Is(err, kgo.ErrClientClosed) && ctx.Err() != nil {
 				r.Err = ctx.Err()
 			}
+			w.gate.note(r.Record)
 			pending.Done()
 		})
 	}
