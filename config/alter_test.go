@@ -210,28 +210,6 @@ func TestISODuration(t *testing.T) {
 	}
 }
 
-// A broker that seems to be one of several with ZooKeeper warns that it is a cluster of its own.
-func TestBrokersOfZooKeeper(t *testing.T) {
-	for sets, want := range map[string]int{
-		"broker.id=1": 0, "broker.id=2": 1, "broker.id=1 offsets.topic.replication.factor=3": 1, "broker.id=2 process.roles=broker,controller": 0,
-	} {
-		source, err := FromSets(append(strings.Fields(sets), "zookeeper.connect=zk:2181"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		_, warnings, err := Resolve(source)
-		n := 0
-		for _, w := range warnings {
-			if strings.Contains(w.Text, "a cluster of its own") {
-				n++
-			}
-		}
-		if err != nil && !strings.Contains(sets, "roles") || n != want {
-			t.Errorf("%s: got %d warnings of %v, want %d; error %v", sets, n, warnings, want, err)
-		}
-	}
-}
-
 // A broker starts with compaction lags that contradict each other, and says what they prevent.
 func TestCompactionLags(t *testing.T) {
 	source, err := FromSets([]string{"log.cleaner.min.compaction.lag.ms=2", "log.cleaner.max.compaction.lag.ms=1"})

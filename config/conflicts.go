@@ -84,25 +84,6 @@ func (s *Static) contradictions() []Warning {
 			"transactions do not work"}}
 }
 
-// uselessSettings returns a warning if the settings are for one of several brokers with ZooKeeper.
-// Without it, each of these brokers would silently form a cluster of its own.
-func (s *Static) uselessSettings() []Warning {
-	const key = "zookeeper.connect"
-	several := s.IsSet("node.id") && s.NodeID() > 1
-	for _, name := range []string{
-		"default.replication.factor", "offsets.topic.replication.factor", "min.insync.replicas",
-	} {
-		several = several || s.IsSet(name) && s.Int64(name) > 1
-	}
-	if !several || s.Other(key) == "" || s.IsSet("process.roles") || s.IsSet("cluster.join") {
-		return nil
-	}
-	return []Warning{{Key: key,
-		Text: key + "=" + s.Other(key) + " has no effect, because Weir does not use ZooKeeper: this " +
-			"broker is a cluster of its own. For a cluster of several brokers, set process.roles and " +
-			"controller.quorum.voters, or cluster.join"}}
-}
-
 // checkEarlyListeners checks that early.start.listeners names known listeners.
 func (s *Static) checkEarlyListeners(listeners []Listener) error {
 	const key = "early.start.listeners"

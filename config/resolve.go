@@ -26,6 +26,9 @@ func Resolve(sources ...Source) (*Static, []Warning, error) {
 			return nil, nil, err
 		}
 		warnings = append(warnings, source.contradictions()...)
+		if source.warning.Text != "" {
+			warnings = append(warnings, source.warning)
+		}
 	}
 	s := &Static{set: make([]entry, 0, len(byKey))}
 	for _, e := range byKey {
@@ -44,7 +47,7 @@ func Resolve(sources ...Source) (*Static, []Warning, error) {
 		return nil, warnings, err
 	}
 	warnings = append(warnings, s.contradictions()...)
-	return s, append(warnings, s.uselessSettings()...), nil
+	return s, warnings, nil
 }
 
 // isOptionalChoice reports whether a config is Weir's own, takes one of several words, and has no default.
@@ -168,6 +171,7 @@ func (s *Static) checkValues() ([]Warning, error) {
 			}
 		case s.isPluginSetting(e.key):
 		case isRESTSecurity(e.key) && len(s.List("rest.listeners")) > 0:
+		case s.usesZooKeeperConfig(e.key):
 		case isForeign(e.key):
 			ignored = append(ignored, e.key)
 		default:

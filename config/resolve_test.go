@@ -193,7 +193,7 @@ func TestBadValues(t *testing.T) {
 
 func TestUnknownKeys(t *testing.T) {
 	source, _ := FromSets([]string{
-		"log.retentoin.hours=1", "LOG.RETENTION.HOURS=1", "KAFKA_LOG_RETENTION_HOURS=1", "Retention.ms=1", "num.partition=2", "retention.ms=5", "zzz.qqq.xxx=1", "zookeeper.connect=z:2181", "confluent.license.topic=x",
+		"log.retentoin.hours=1", "LOG.RETENTION.HOURS=1", "KAFKA_LOG_RETENTION_HOURS=1", "Retention.ms=1", "num.partition=2", "retention.ms=5", "zzz.qqq.xxx=1", "zookeeper.sync.time.ms=1", "confluent.license.topic=x",
 		"listener.name.a.ssl.keystore.location=/k", "listener.name.a.nope=1", "inter.broker.protocol.version=3.9", "listener.name.a.plain.sasl.jaas.config=x",
 	})
 	_, warnings, err := Resolve(source)
@@ -210,7 +210,7 @@ func TestUnknownKeys(t *testing.T) {
 		"unknown config retention.ms (set by --set): this is a topic config; the broker config is log.retention.ms",
 		"unknown config zzz.qqq.xxx (set by --set)",
 		"ignored configs that only ZooKeeper, the JVM, older versions or Confluent Platform use: " +
-			"confluent.license.topic, inter.broker.protocol.version, zookeeper.connect",
+			"confluent.license.topic, inter.broker.protocol.version, zookeeper.sync.time.ms",
 	}
 	var got []string
 	for _, w := range warnings {
@@ -252,13 +252,12 @@ func TestEditDistance(t *testing.T) {
 	}
 }
 
-// A file for ZooKeeper, which has no process.roles, is a cluster of one node. A warning says so,
-// because a broker with the id 7 may be one of several.
+// A file for ZooKeeper, which has no process.roles, gives a node both roles.
 func TestZooKeeperFile(t *testing.T) {
 	file, _ := FromProperties("server.properties", []byte("broker.id=7\nzookeeper.connect=localhost:2181\nlisteners=PLAINTEXT://:9092\n"+
 		"advertised.listeners=PLAINTEXT://localhost:9092\nlog.dirs=/tmp/kafka-logs\nzookeeper.connection.timeout.ms=18000\ngroup.initial.rebalance.delay.ms=0\n"))
 	s, warnings, err := Resolve(file)
-	if err != nil || s.NodeID() != 7 || len(warnings) != 2 || !strings.Contains(warnings[1].Text, "a cluster of its own") || !slices.Equal(s.List("process.roles"), []string{"broker", "controller"}) {
+	if err != nil || s.NodeID() != 7 || len(warnings) != 0 || s.ZooKeeper().Connect != "localhost:2181" || !slices.Equal(s.List("process.roles"), []string{"broker", "controller"}) {
 		t.Errorf("%v %v", warnings, err)
 	}
 }

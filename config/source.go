@@ -17,6 +17,13 @@ type Source struct {
 
 	entries []entry
 	kind    sourceKind
+	warning Warning
+}
+
+// WithWarning returns the source with a warning that Resolve passes on, unless its text is empty.
+func (s Source) WithWarning(w Warning) Source {
+	s.warning = w
+	return s
 }
 
 type sourceKind int8

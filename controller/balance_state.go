@@ -55,7 +55,8 @@ func DefaultBalance(cfg Config) []Record {
 		return nil
 	case s.IsSet(balanceSetting):
 		mode = balance.Mode(s.String(balanceSetting))
-	case cfg.ContinuesKafka || s.IsSet("emulate.version") || slices.ContainsFunc(s.All(), forKafka):
+	case cfg.ContinuesKafka || s.IsSet("emulate.version") || s.ZooKeeper().Connect != "" ||
+		slices.ContainsFunc(s.All(), forKafka):
 		return nil
 	}
 	if mode == balance.Off {

@@ -53,6 +53,7 @@ const (
 	TopicLeaderless     Cause = "a topic has offline partitions"
 	TopicError          Cause = "the broker returns an error for a topic"
 	ReplicaDamaged      Cause = "a broker has damaged replicas"
+	ClusterSplit        Cause = "brokers share a ZooKeeper but not a cluster"
 	Unclear             Cause = "the connection fails"
 )
 

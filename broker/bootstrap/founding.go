@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,10 +33,15 @@ type Config struct {
 	// the node has logs of a cluster but lost its metadata: it must not found a cluster
 	LostDisk bool
 	Calls    *rpc.Calls
+	Meet     Meet // or nil
 	NewID    func() protocol.UUID
 	Log      *slog.Logger
 	Now      func() time.Time
 }
+
+// Meet looks for a cluster that the settings do not name, and calls join with its addresses until join
+// is done. If it returns false and no error, this node bootstraps a cluster.
+type Meet func(ctx context.Context, join func(addresses []string) (done bool, err error)) (joined bool, err error)
 
 // Founding is the decision of Find. Its settings contain the node's id.
 type Founding struct {
@@ -71,6 +77,12 @@ func Find(ctx context.Context, c Config) (*Founding, error) {
 				"another node", s.String("cluster.join"))
 		}
 	case c.LostDisk:
+	case c.Meet != nil && len(seeds.All) == 0:
+		joined, err := c.Meet(ctx, func(addresses []string) (bool, error) { return f.askToJoin(ctx, &c, addresses) })
+		if !joined && err == nil {
+			f.foundAlone(&c)
+		}
+		return f, err
 	case len(s.Voters()) > 1 && votes && wasRecovered(ctx, c.Calls, seeds.Others):
 		return f, f.joinCluster(ctx, &c, seeds.Others, false)
 	case len(s.Voters()) > 1 && votes:
@@ -183,30 +195,11 @@ func (f *Founding) joinCluster(ctx context.Context, c *Config, seeds []string, m
 			}
 			seedsRead = time.Now()
 		}
-		otherVersion := 0
-		for _, address := range seeds {
-			a, err := quorum.SendPresence(ctx, c.Calls, address,
-				quorum.NewPresence(c.Settings, c.Calls, c.ClusterID, c.Incarnation))
-			if err == nil {
-				f.ClusterID = a.Cluster
-				f.Since = a.Index
-				f.Recovery = a.Recovery
-				f.Settings = c.Settings.WithNodeID(a.Node, "the cluster")
-				c.Log.Info("joined a cluster", "cluster", a.Cluster, "node", a.Node, "by", address)
-				return nil
-			}
-			if errors.Is(err, stream.ErrVersion) {
-				otherVersion++
-			}
-			var refused *stream.Refused
-			if errors.As(err, &refused) || errors.Is(err, quorum.ErrNotAdmitted) ||
-				otherVersion == len(seeds) {
-				return fmt.Errorf("cannot join the cluster of %s: %w", address, err)
-			}
-			if ctx.Err() == nil { // an interrupted attempt would hide why the others failed
-				lastErr = err
-			}
+		done, err := f.askToJoin(ctx, c, seeds)
+		if done {
+			return err
 		}
+		lastErr = cmp.Or(err, lastErr)
 		if now := c.Now(); now.Sub(reported) > reportEvery {
 			reported = now
 			c.Log.Info("waiting for a member of the cluster to respond", "asked", seeds,
@@ -219,6 +212,35 @@ func (f *Founding) joinCluster(ctx context.Context, c *Config, seeds []string, m
 				errors.Join(context.Cause(ctx), lastErr))
 		}
 	}
+}
+
+// askToJoin asks each node once. done is true if this node was admitted or finally rejected.
+func (f *Founding) askToJoin(ctx context.Context, c *Config, seeds []string) (done bool, lastErr error) {
+	otherVersion := 0
+	for _, address := range seeds {
+		a, err := quorum.SendPresence(ctx, c.Calls, address,
+			quorum.NewPresence(c.Settings, c.Calls, c.ClusterID, c.Incarnation))
+		if err == nil {
+			f.ClusterID = a.Cluster
+			f.Since = a.Index
+			f.Recovery = a.Recovery
+			f.Settings = c.Settings.WithNodeID(a.Node, "the cluster")
+			c.Log.Info("joined a cluster", "cluster", a.Cluster, "node", a.Node, "by", address)
+			return true, nil
+		}
+		if errors.Is(err, stream.ErrVersion) {
+			otherVersion++
+		}
+		var refused *stream.Refused
+		if errors.As(err, &refused) || errors.Is(err, quorum.ErrNotAdmitted) ||
+			otherVersion == len(seeds) {
+			return true, fmt.Errorf("cannot join the cluster of %s: %w", address, err)
+		}
+		if ctx.Err() == nil { // an interrupted attempt would hide why the others failed
+			lastErr = err
+		}
+	}
+	return false, lastErr
 }
 
 // MayFound reports whether this node may found the cluster of all seeds. The address of this node

@@ -33,6 +33,8 @@ type NodeReport struct {
 	NotReady string            `json:"notReady,omitempty"` // why /readyz fails
 	// Unreachable are the nodes that this one cannot connect to.
 	Unreachable []reach.Failure `json:"unreachable,omitempty"`
+	// Split completes "This broker ..." if brokers with the same ZooKeeper are not one cluster.
+	Split string `json:"split,omitempty"`
 }
 
 func newSurveyRequest() *kmsg.DescribeQuorumRequest {

@@ -29,8 +29,9 @@ func doctorCommand(p process) *cobra.Command {
 The command follows the steps of a client, using the client's properties file: it connects to a
 broker, authenticates, requests metadata, and connects to each advertised listener. Then it reports
 what is wrong and which config to change. It works with any Kafka cluster and changes nothing. Run
-it where the client runs. With Describe on a Weir cluster, it also reports damaged replicas. The
-exit code is 0 if there is no problem, and 1 otherwise.
+it where the client runs. With Describe on a Weir cluster, it also reports damaged replicas, and
+brokers that share a ZooKeeper but not a cluster. The exit code is 0 if there is no problem, and
+1 otherwise.
 
 Finally, it prints findings: client mistakes, such as a consumer that skips records. They never
 affect the exit code.`,

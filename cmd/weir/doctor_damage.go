@@ -11,11 +11,12 @@ import (
 	"weir/broker/status"
 	"weir/cmd/weir/commands"
 	"weir/doctor"
+	"weir/internal/zookeeper"
 	"weir/protocol"
 )
 
 // readDamage returns a problem for each broker with damage that may affect the clients of a topic, or
-// any client for "".
+// any client for "", and for each broker that is split from the others of its ZooKeeper.
 func readDamage(ctx context.Context, b status.Requester, topic string) (problems []doctor.Problem, err error) {
 	survey, err := status.ReadSurvey(ctx, b)
 	if errors.Is(err, protocol.ClusterAuthorizationFailed) {
@@ -31,6 +32,11 @@ func readDamage(ctx context.Context, b status.Requester, topic string) (problems
 	for _, id := range slices.Sorted(maps.Keys(survey.Nodes)) {
 		if survey.Nodes[id] == nil {
 			continue
+		}
+		if split := survey.Nodes[id].Split; split != "" {
+			problems = append(problems, doctor.Problem{Cause: doctor.ClusterSplit, Change: zookeeper.SplitRemedy,
+				What: fmt.Sprintf("Broker %d %s. A client's topics and offsets depend on the broker that it reaches first.",
+					id, commands.EscapeHidden(split))})
 		}
 		health := survey.Nodes[id].Health
 		names := health.FirstDamaged

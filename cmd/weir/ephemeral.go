@@ -96,6 +96,9 @@ func (e *ephemeralBroker) addDefaults(given []config.Source) (_ []config.Source,
 		e.sources = append(e.sources, config.FromMap("--secure", e.secured.Broker))
 	}
 	e.sources = append(e.sources, given...)
+	if isGiven("zookeeper.connect") { // a test's broker must not join the cluster of its environment
+		e.sources = append(e.sources, config.FromMap(ephemeralFlag, map[string]string{"zookeeper.connect": ""}))
+	}
 	return e.sources, nil
 }
 

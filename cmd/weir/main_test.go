@@ -126,7 +126,7 @@ func TestFileArgument(t *testing.T) {
 func TestConfigPrint(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "server.properties")
 	err := os.WriteFile(file, []byte("num.partitions=3\nbroker.rack=a\\tb\nsasl.jaas.config=hush\nnope=1\n"+
-		"zookeeper.connect=z\nlog.dirs=/f\n"), 0o600)
+		"zookeeper.sync.time.ms=1\nlog.dirs=/f\n"), 0o600)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -148,7 +148,7 @@ func TestConfigPrint(t *testing.T) {
 		t.Error("a secret is printed")
 	}
 	if n := strings.Count(errs, "\n"); n != 3 || !strings.Contains(errs, "unknown config nope") ||
-		!strings.Contains(errs, "zookeeper.connect") ||
+		!strings.Contains(errs, "zookeeper.sync.time.ms") ||
 		!strings.Contains(errs, "warning: configs that Weir does not need and ignores: num.io.threads\n") {
 		t.Errorf("warnings: %q", errs)
 	}

@@ -47,6 +47,7 @@ type cluster struct {
 
 	deletedEarlier map[protocol.UUID]bool // topics in the log that recoverAlone has replaced
 
+	attends      bool // see attendMeeting
 	kafkaReports brokerReports
 	othersOnce   sync.Once               // see startClusterParts
 	outdated     atomic.Bool             // see setOutdated
@@ -122,6 +123,9 @@ func (cl *cluster) limitRegistration(ctx context.Context) (context.Context, cont
 	if cl.settings.HasRole("broker") {
 		ms := cl.settings.Int64("initial.broker.registration.timeout.ms")
 		limit := time.Duration(ms) * time.Millisecond
+		if cl.meet() != nil {
+			limit += cl.meeting.MaxWait()
+		}
 		ctx, end = context.WithTimeoutCause(ctx, limit,
 			fmt.Errorf("could not join a cluster within %v (initial.broker.registration.timeout.ms)", limit))
 	}
@@ -143,6 +147,7 @@ func (cl *cluster) findCluster(ctx context.Context) (*bootstrap.Founding, error)
 		HasMetadata: cl.storage.dirs.HasMetadata(),
 		LostDisk:    cl.storage.dirs.LostDisk(),
 		Calls:       cl.calls,
+		Meet:        cl.meet(),
 		NewID:       cl.cfg.newUUID,
 		Log:         cl.log,
 		Now:         cl.cfg.Now,
@@ -210,6 +215,7 @@ func (cl *cluster) catchUp(enough func(img *controller.Image) bool) bool {
 
 // close leaves the cluster, and fails the requests to the controller that are in progress.
 func (cl *cluster) close() (err error) {
+	cl.meeting.Close()
 	cl.isr.Close()
 	if cl.controller != nil {
 		cl.controller.Close()

@@ -153,6 +153,7 @@ func (n *Node) nodeReport() status.NodeReport {
 		return r
 	}
 	r.Health, r.Unreachable = n.storage.health(), n.cluster.unreachable()
+	r.Split = n.meeting.Split(len(n.cluster.raft.Image().Brokers()))
 	const maxNamed = 10
 	for _, id := range n.storage.replicas.Damaged() {
 		if t := n.cluster.raft.Image().TopicByID(id.Topic); t != nil && len(r.Health.FirstDamaged) < maxNamed {

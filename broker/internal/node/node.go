@@ -75,6 +75,7 @@ func (n *Node) openPorts(ctx context.Context) error {
 	if err := n.cluster.openCalls(n.serving.logins); err != nil {
 		return err
 	}
+	n.cluster.openMeeting()
 	n.serving.acceptConnections()
 	return nil
 }
@@ -88,6 +89,7 @@ func (n *Node) startInCluster(unlimited context.Context) error {
 	if err != nil {
 		return err
 	}
+	n.cluster.attendMeeting()
 	if err := n.storage.openReplicas(n.cluster.storageHooks(n.serving.server.CloseConnections)); err != nil {
 		return err
 	}
@@ -144,6 +146,9 @@ func (n *Node) startInCluster(unlimited context.Context) error {
 		}
 	}
 	n.cluster.quorum.AwaitVote(ctx)
+	if err := n.cluster.confirmMeeting(ctx); err != nil {
+		return err
+	}
 	n.serving.serveClients(isBroker)
 	return nil
 }

@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 
 	"weir/broker/bootstrap"
+	"weir/broker/internal/meeting"
 	"weir/broker/logging"
 	"weir/config"
 	"weir/internal/audit"
@@ -29,6 +31,7 @@ type run struct {
 	clusterID   string
 	incarnation protocol.UUID     // of this run
 	endpoints   []config.Listener // nil if the node does not listen
+	meeting     *meeting.Place    // nil without ZooKeeper
 
 	tasks  tasks
 	ctx    context.Context // until stop
@@ -68,10 +71,10 @@ func (r *run) background(f func(context.Context)) {
 	}()
 }
 
-// seeds returns the addresses of other nodes in the settings.
+// seeds returns the addresses of other nodes in the settings and in ZooKeeper.
 func (r *run) seeds() []string {
-	return append(bootstrap.SeedsOf(r.ctx, r.settings, r.endpoints).Others,
-		r.cfg.Peers.otherAddresses(r)...)
+	return slices.Concat(bootstrap.SeedsOf(r.ctx, r.settings, r.endpoints).Others,
+		r.cfg.Peers.otherAddresses(r), r.meeting.Seeds())
 }
 
 // tasks are goroutines that run until the broker stops.

@@ -1,0 +1,125 @@
+package meeting
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"weir/config"
+	"weir/internal/zookeeper"
+)
+
+// session is a zookeeper.Session.
+type session interface {
+	Register(context.Context, zookeeper.Broker) error
+	Brokers(context.Context) ([]zookeeper.Broker, error)
+	Watch(context.Context) (wait func(), err error)
+	Close()
+}
+
+// Config describes a broker.
+type Config struct {
+	Settings  *config.Static
+	Endpoints []config.Listener
+	Address   string // at which other nodes connect
+	Process   string // differs at each start
+	Dial      zookeeper.Dial
+	Log       *slog.Logger
+}
+
+// Place is one broker's use of ZooKeeper. Only Seeds and Split may be called concurrently with other
+// methods.
+type Place struct {
+	cfg  config.ZooKeeper
+	log  *slog.Logger
+	open func(context.Context) (session, error)
+
+	own        zookeeper.Broker
+	session    session         // or nil
+	registered zookeeper.State // in this session
+
+	known atomic.Pointer[knowledge]
+}
+
+// New returns nil if the broker does not use ZooKeeper. It does not connect yet.
+func New(c Config) *Place {
+	cfg := c.Settings.ZooKeeper()
+	if cfg.Connect == "" {
+		return nil
+	}
+	p := &Place{cfg: cfg, log: c.Log.With("zookeeper.connect", cfg.Connect),
+		own: zookeeper.Broker{State: zookeeper.Empty, Process: c.Process, Address: c.Address, Node: -1}}
+	p.known.Store(&knowledge{})
+	p.open = func(ctx context.Context) (session, error) {
+		if cfg.Secured != "" {
+			return nil, fmt.Errorf("%w: %s is true, but Weir connects to it only without TLS and authentication",
+				zookeeper.ErrUnusable, cfg.Secured)
+		}
+		return zookeeper.Open(ctx, zookeeper.ParseAddress(cfg.Connect), c.Dial, cfg.SessionTimeout)
+	}
+	for _, e := range c.Endpoints {
+		if e.Controller {
+			continue
+		}
+		at := len(p.own.Listeners)
+		if e.InterBroker { // tools usually run in the brokers' network, and take the first that they reach
+			at = 0
+		}
+		p.own.Listeners = slices.Insert(p.own.Listeners, at, zookeeper.Listener{Protocol: e.Protocol.String(), Port: e.Port,
+			Advertised: net.JoinHostPort(e.AdvertisedHost, strconv.Itoa(int(e.AdvertisedPort)))})
+	}
+	return p
+}
+
+// MaxWait returns how long Meet can take even if no other broker exists.
+func (p *Place) MaxWait() time.Duration {
+	return p.cfg.ConnectionTimeout + p.cfg.SessionTimeout + settleTime
+}
+
+// register ensures that there is a session, and that it has this broker's current state.
+func (p *Place) register(ctx context.Context) error {
+	if p.session == nil {
+		s, err := p.open(ctx)
+		if err != nil {
+			return err
+		}
+		p.session = s
+	}
+	if p.registered == p.own.State {
+		return nil
+	}
+	p.registered = p.own.State
+	return p.closeOnError(p.session.Register(ctx, p.own))
+}
+
+// look registers this broker, and then returns the other ones. isFirst is false if one is ahead of it.
+func (p *Place) look(ctx context.Context) (others []zookeeper.Broker, isFirst bool, err error) {
+	if err := p.register(ctx); err != nil {
+		return nil, false, err
+	}
+	all, err := p.session.Brokers(ctx)
+	isOwn := func(b zookeeper.Broker) bool { return b.Process == p.own.Process }
+	all = zookeeper.Latest(all)
+	isFirst = len(all) > 0 && all[0].Address == p.own.Address
+	return slices.DeleteFunc(all, isOwn), isFirst, p.closeOnError(err)
+}
+
+func (p *Place) closeOnError(err error) error {
+	if err != nil {
+		p.Close()
+	}
+	return err
+}
+
+// Close removes the broker from ZooKeeper.
+func (p *Place) Close() {
+	if p != nil && p.session != nil {
+		p.session.Close()
+		p.session, p.registered = nil, ""
+	}
+}

@@ -1,0 +1,187 @@
+package zookeeper
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/go-zookeeper/zk"
+)
+
+// ErrUnusable is a failure that waiting does not end: the server rejects Weir, or is not ZooKeeper.
+var ErrUnusable = errors.New("cannot use ZooKeeper")
+
+// Dial opens a connection.
+type Dial func(ctx context.Context, network, address string) (net.Conn, error)
+
+const (
+	connectTimeout = 5 * time.Second
+	maxRequest     = 64 << 10
+	maxResponse    = 256 << 10
+)
+
+// Session is a ZooKeeper session. It ends with its connection, and is never resumed: a ZooKeeper that
+// was recreated without its data rejects a client that has seen later transactions, forever. After
+// an error, close it and open another. It is not safe for concurrent use.
+type Session struct {
+	zk     *zk.Conn
+	socket net.Conn
+	lost   context.Context
+	dir    string // the parent of the brokers' znodes
+	own    string // the path of this session's znode, or ""
+}
+
+// Open tries each server once, concurrently, and returns the first session.
+func Open(ctx context.Context, a Address, dial Dial, timeout time.Duration) (*Session, error) {
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	type result struct {
+		session *Session
+		err     error
+	}
+	results := make(chan result)
+	for _, server := range a.Servers {
+		go func() {
+			s, err := openAt(ctx, server, dial, timeout)
+			results <- result{s, err}
+		}()
+	}
+	var first *Session
+	err := fmt.Errorf("%w: its address has no server", ErrUnusable)
+	for range a.Servers {
+		switch r := <-results; {
+		case r.err != nil:
+			if errors.Is(err, ErrUnusable) { // the ensemble is unusable only if all servers are
+				err = r.err
+			}
+		case first == nil:
+			first = r.session
+			cancel()
+		default:
+			r.session.Close()
+		}
+	}
+	if first == nil {
+		return nil, err
+	}
+	first.dir = strings.TrimSuffix(a.Chroot, "/") + "/weir/brokers"
+	return first, nil
+}
+
+func openAt(ctx context.Context, server string, dial Dial, timeout time.Duration) (*Session, error) {
+	socket, err := dial(ctx, "tcp", server)
+	if err != nil {
+		return nil, err
+	}
+	lost, lose := context.WithCancelCause(context.Background())
+	established := make(chan struct{})
+	once := &oneConnection{server: server, conn: &checkedConn{Conn: socket, in: bufio.NewReader(socket), reject: lose}}
+	conn, _, err := zk.Connect([]string{server}, timeout, zk.WithHostProvider(once), zk.WithDialer(once.dial),
+		zk.WithLogger(log.New(io.Discard, "", 0)), zk.WithMaxBufferSize(maxResponse), zk.WithMaxConnBufferSize(maxRequest),
+		zk.WithEventCallback(func(e zk.Event) {
+			switch {
+			case e.Type != zk.EventSession:
+			case e.State == zk.StateHasSession:
+				close(established)
+			case e.State == zk.StateDisconnected:
+				lose(fmt.Errorf("%s closed the connection", server))
+			}
+		}))
+	if err != nil {
+		lose(nil)
+		return nil, errors.Join(err, socket.Close())
+	}
+	context.AfterFunc(lost, func() {
+		socket.Close()
+		conn.Close() // fails the requests in progress
+	})
+	select {
+	case <-established:
+		return &Session{zk: conn, socket: socket, lost: lost}, nil
+	case <-lost.Done():
+	case <-ctx.Done():
+		lose(fmt.Errorf("%s did not respond: %w", server, ctx.Err()))
+	}
+	return nil, context.Cause(lost)
+}
+
+// Close ends the session. If the connection is lost, its znode stays until the session times out.
+func (s *Session) Close() {
+	if s.lost.Err() == nil {
+		s.zk.Close()
+	}
+	s.socket.Close()
+}
+
+// do runs requests. If the context ends meanwhile, so does the session.
+func (s *Session) do(ctx context.Context, requests func() error) error {
+	defer context.AfterFunc(ctx, s.Close)()
+	err := requests()
+	if err == nil {
+		return nil
+	}
+	// The library has no name for ZooKeeper's SESSIONCLOSEDREQUIRESASLAUTH.
+	if strings.HasSuffix(err.Error(), ": -124") {
+		return fmt.Errorf("%w: it requires SASL authentication", ErrUnusable)
+	}
+	for _, final := range []error{zk.ErrNoAuth, zk.ErrAuthFailed, zk.ErrInvalidACL, zk.ErrInvalidPath, zk.ErrBadArguments} {
+		if errors.Is(err, final) {
+			return fmt.Errorf("%w: access to %s failed: %w", ErrUnusable, s.dir, err)
+		}
+	}
+	return err
+}
+
+// oneConnection is a zk.HostProvider and a zk.Dialer for a connection that is already open.
+type oneConnection struct {
+	server string
+	conn   net.Conn // nil after dial
+}
+
+func (*oneConnection) Init([]string) error    { return nil }
+func (*oneConnection) Len() int               { return 1 }
+func (*oneConnection) Connected()             {}
+func (o *oneConnection) Next() (string, bool) { return o.server, o.conn == nil }
+
+func (o *oneConnection) dial(string, string, time.Duration) (conn net.Conn, err error) {
+	if conn, o.conn = o.conn, nil; conn == nil {
+		return nil, net.ErrClosed
+	}
+	return conn, nil
+}
+
+// checkedConn rejects a server that is not ZooKeeper. The library would take its first four bytes for
+// a length, and allocate up to 4 GiB.
+type checkedConn struct {
+	net.Conn
+	in        *bufio.Reader
+	isChecked bool
+	reject    func(error)
+}
+
+func (c *checkedConn) Read(p []byte) (int, error) {
+	if !c.isChecked {
+		head, err := c.in.Peek(4)
+		if err != nil {
+			return 0, err
+		}
+		if binary.BigEndian.Uint32(head) > maxResponse {
+			what := "requires TLS, or is another kind of server"
+			if strings.HasPrefix(standInGreeting, string(head)) {
+				what = "is Weir's stand-in, not a real ZooKeeper"
+			}
+			err := fmt.Errorf("%w: %s %s", ErrUnusable, c.RemoteAddr(), what)
+			c.reject(err)
+			return 0, err
+		}
+		c.isChecked = true
+	}
+	return c.in.Read(p)
+}
