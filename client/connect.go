@@ -61,7 +61,7 @@ type tlsError struct{ error }
 func (e *tlsError) Unwrap() error { return e.error }
 
 func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := d.DialContext(ctx, network, address)
+	conn, err := d.DialContext(ctx, network, redirected(address))
 	if err != nil || d.ssl == nil {
 		return conn, err
 	}

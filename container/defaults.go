@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -47,6 +46,14 @@ func Sources(environ []string, file, sets config.Source) ([]config.Source, error
 		env, err := config.FromEnv(environ, os.ReadFile)
 		return []config.Source{file, env, sets}, err
 	}
+	row := indicatedImage(parse(environ))
+	sources, err := row.withFallbacks(environ, func(environ []string) ([]config.Source, error) {
+		return sourcesInImage(environ, file, sets)
+	})
+	return append([]config.Source{config.FromMap(Origin, row.defaults)}, sources...), err
+}
+
+func sourcesInImage(environ []string, file, sets config.Source) ([]config.Source, error) {
 	environ, all, err := translate(environ)
 	if err != nil {
 		return nil, err
@@ -63,12 +70,13 @@ func Sources(environ []string, file, sets config.Source) ([]config.Source, error
 	if err != nil {
 		return nil, err
 	}
-	images, err := ofImages(all, []config.Source{file, env, sets})
+	particular, err := ofImages(all, []config.Source{file, env, sets})
 	if err != nil {
 		return nil, err
 	}
-	images = append(images, secured, ofRegistry(environ))
-	given := append(append([]config.Source{file}, images...), env)
+	particular = append(particular, secured, ofRegistry(environ))
+	particular = append(particular, embeddedZooKeeper(slices.Concat([]config.Source{file}, particular, []config.Source{env, sets})))
+	given := append(append([]config.Source{file}, particular...), env)
 	mounts, _ := os.ReadFile("/proc/self/mountinfo") // without it, the data is in /data
 	first, _ := os.ReadFile("/proc/1/cmdline")       // without it, the data counts as lasting
 	sources := append([]config.Source{temporary(string(first)), defaults(string(mounts),
@@ -80,18 +88,18 @@ func Sources(environ []string, file, sets config.Source) ([]config.Source, error
 // protocols is the setting with the protocol of each listener.
 const protocols = "listener.security.protocol.map"
 
-// configured are the paths where users mount a configuration file in images of Kafka.
-var configured = [...]string{
-	"/mnt/shared/config/server.properties", "/bitnami/kafka/config/server.properties",
-	"/opt/kafka/config/server.properties",
-	"/etc/kafka/server.properties", "/etc/kafka/kafka.properties",
-	"/kafka/config/server.properties",
+// configured returns the paths where users mount a properties file.
+func configured() (paths []string) {
+	for _, row := range images {
+		paths = append(paths, row.configFiles...)
+	}
+	return paths
 }
 
-// mounted reads the first of these files that exists and is not empty. The image itself contains an
-// empty kafka.properties.
+// mounted reads the first of the images' properties files that exists and is not empty. The image
+// itself contains an empty kafka.properties.
 func mounted() (config.Source, error) {
-	for _, name := range configured {
+	for _, name := range configured() {
 		text, err := os.ReadFile(name)
 		if errors.Is(err, fs.ErrNotExist) || err == nil && len(text) == 0 {
 			continue
@@ -126,6 +134,10 @@ func defaults(mounts string, given ...config.Source) config.Source {
 	if value(given, "log.dir") != "" {
 		delete(set, "log.dirs")
 	}
+	var warning config.Warning
+	if set["log.dirs"] == redpandaVolume && value(given, "log.dirs") == "" {
+		set["log.dirs"], warning.Text = withRedpandas(os.ReadDir, checkWritable)
+	}
 	listeners := value(given, "listeners")
 	if listeners == "" {
 		// clients outside of the container are on other machines
@@ -135,7 +147,7 @@ func defaults(mounts string, given ...config.Source) config.Source {
 	if value(given, "advertised.listeners") == "" && advertises(listeners) {
 		set["advertised.listeners"] = localhost(listeners)
 	}
-	return config.FromMap(Origin, set)
+	return config.FromMap(Origin, set).WithWarning(warning)
 }
 
 // published returns a second listener on port 9092. If only an address such as
@@ -205,54 +217,4 @@ func value(given []config.Source, key string) string {
 		}
 	}
 	return ""
-}
-
-// volumes are the directories in which images of Kafka store their data.
-var volumes = [...]string{
-	"/var/lib/kafka/data", "/bitnami/kafka/data", "/tmp/kraft-combined-logs", "/tmp/kafka-logs",
-	"/kafka/data", "/kafka",
-}
-
-// dataDir returns the data directory. If a volume is mounted at the data directory of another
-// image, it returns that directory, and otherwise /data. mounts is the content of
-// /proc/self/mountinfo.
-func dataDir(mounts string) string {
-	for _, dir := range volumes {
-		for line := range strings.Lines(mounts) {
-			fields := strings.Fields(line)
-			if len(fields) > 4 && isVolumeFor(fields[4], dir) {
-				return dir
-			}
-		}
-	}
-	return "/data"
-}
-
-// withKafkas returns the parent of the data directory if the parent contains data of Kafka. The
-// image of wurstmeister stores its data in /kafka/kafka-logs-HOSTNAME. With the parent as its data
-// directory, the broker finds that data and refuses to start. If dir already has data of Weir,
-// withKafkas returns dir.
-func withKafkas(dir string, list func(string) ([]fs.DirEntry, error)) string {
-	above := path.Dir(dir)
-	if own, _ := list(dir); above != "/kafka" || len(own) > 0 {
-		return dir
-	}
-	all, _ := list(above) // without a volume, there is no data
-	if slices.ContainsFunc(all, func(e fs.DirEntry) bool {
-		return strings.HasPrefix(e.Name(), "kafka-logs-")
-	}) {
-		return above
-	}
-	return dir
-}
-
-// isVolumeFor reports whether a volume at a mount point is meant for the data in dir. The mount
-// point may also be a parent of dir, except / and /tmp.
-func isVolumeFor(mount, dir string) bool {
-	for ; dir != "/" && dir != "/tmp"; dir = path.Dir(dir) {
-		if mount == dir {
-			return true
-		}
-	}
-	return false
 }

@@ -3,25 +3,54 @@ package container
 import (
 	"fmt"
 	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"weir/config"
+	"weir/internal/zookeeper"
 )
 
-// Announce writes the lines of Kafka and Redpanda that container libraries wait for. Call it when
-// clients can connect.
-func Announce(w io.Writer, node int32, broker bool) {
-	if broker {
-		fmt.Fprintf(w,
-			`[BrokerServer id=%d] Transition from STARTING to STARTED (kafka.server.BrokerServer)
-[BrokerLifecycleManager id=%[1]d] The broker has been unfenced. Transitioning from RECOVERY to RUNNING.
-[KafkaServer id=%[1]d] started (kafka.server.KafkaServer)
-Started Kafka API server
-Successfully started Redpanda!
-`, node)
+// moment says when a launcher's line is printed.
+type moment int
+
+const (
+	nodeReady       moment = iota
+	brokerReady            // only with the broker role
+	embeddedReady          // only with a ZooKeeper in the same container
+	embeddedSettled        // settleDelay after that
+	serviceReady           // of a schema registry or REST proxy without a broker
+)
+
+// settleDelay is the time after which Kafka's controller logs its first check of the leaders. The
+// launcher relies on it, instead of waiting for its own command.
+const settleDelay = 5 * time.Second
+
+func announce(w io.Writer, now moment, node int32) {
+	for _, l := range Launchers {
+		if l.when == now {
+			fmt.Fprintln(w, strings.ReplaceAll(l.Line, "{id}", strconv.Itoa(int(node))))
+		}
 	}
-	fmt.Fprintf(w, "[KafkaRaftServer nodeId=%d] Kafka Server started\n", node)
 }
 
-// AnnounceService writes the line of Confluent's schema registry and REST proxy that container
-// libraries wait for.
-func AnnounceService(w io.Writer) {
-	fmt.Fprintln(w, "Server started, listening for requests...")
+// Announce writes the lines of Kafka and Redpanda that launchers wait for. Call it when clients can
+// connect.
+func Announce(w io.Writer, node int32, broker bool) {
+	if broker {
+		announce(w, brokerReady, node)
+	}
+	announce(w, nodeReady, node)
 }
+
+// AnnounceEmbedded follows Announce, for launchers that start ZooKeeper in the broker's container. It
+// writes its last line in the background.
+func AnnounceEmbedded(w io.Writer, environ []string, s *config.Static) {
+	if IsContainer(environ) && zookeeper.ParseAddress(s.ZooKeeper().Connect).IsLoopback() {
+		announce(w, embeddedReady, 0)
+		time.AfterFunc(settleDelay, func() { announce(w, embeddedSettled, 0) })
+	}
+}
+
+// AnnounceService writes the line of Confluent's schema registry and REST proxy that launchers wait for.
+func AnnounceService(w io.Writer) { announce(w, serviceReady, 0) }

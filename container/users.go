@@ -83,7 +83,7 @@ func (v variables) hasStandardUser() bool {
 			return false
 		}
 	}
-	own := slices.ContainsFunc(configured[:], func(name string) bool {
+	own := slices.ContainsFunc(configured(), func(name string) bool {
 		info, err := os.Stat(name)
 		return !errors.Is(err, fs.ErrNotExist) && (err != nil || info.Size() > 0) // unreadable is not absent
 	})

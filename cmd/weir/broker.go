@@ -132,6 +132,7 @@ func announce(p process, s *config.Static, b *broker.Broker, pages *web.Server) 
 	}
 	if container.IsContainer(p.environ) {
 		container.Announce(p.out, b.NodeID(), s.HasRole("broker"))
+		container.AnnounceEmbedded(p.out, p.environ, s)
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"weir/container"
 	"weir/tools"
 )
 
@@ -32,12 +31,19 @@ func kafkaCommand(args []string) (code int, ok bool) {
 func runKafka(c tools.Command, args []string) int {
 	// Without this, a write to a closed pipe kills the process. Kafka's tools ignore it.
 	signal.Ignore(syscall.SIGPIPE)
-	args = container.WithoutZooKeeper(os.Environ(), args)
 	ctx, cancel := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	ended := make(chan int, 1)
-	go func() { ended <- c.Run(ctx, args, tools.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}) }()
+	go func() {
+		args, err := replaceZooKeeper(ctx, os.Environ(), args, os.Stderr)
+		if err != nil {
+			process{err: os.Stderr}.printError(err)
+			ended <- 1
+			return
+		}
+		ended <- c.Run(ctx, args, tools.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
+	}()
 	select {
 	case code := <-ended:
 		cancel()

@@ -92,7 +92,7 @@ Without a command, weir runs a broker on localhost:9092 that stores its data in 
 	root.SetOut(p.out)
 	root.SetErr(p.err)
 	brokerFlags(root, p)
-	root.AddCommand(adoptCommand(p), kafkaDataCommand(p), checkCommand(p))
+	root.AddCommand(adoptCommand(p), kafkaDataCommand(p), checkCommand(p), zooKeeperStandInCommand(p))
 	root.AddCommand(brokerCommand(p), branchCommand(p), clusterCommand(p), consoleCommand(p), traceCommand(p),
 		exportCommand(p), doctorCommand(p),
 		proxyCommand(p), registryCommand(p), restCommand(p), replayCommand(p),

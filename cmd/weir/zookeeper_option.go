@@ -1,0 +1,79 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/client"
+	"weir/container"
+	"weir/internal/steady"
+	"weir/internal/zookeeper"
+)
+
+// zooKeeperWait is how long a tool waits for a broker to register: the tools' default.api.timeout.ms.
+const zooKeeperWait = time.Minute
+
+// replaceZooKeeper replaces ZooKeeper's address in the arguments of one of Kafka's tools by the
+// addresses of its brokers.
+func replaceZooKeeper(ctx context.Context, environ, args []string, warnings io.Writer) ([]string, error) {
+	connect, replace := container.ZooKeeperOption(args)
+	if replace == nil {
+		return args, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, zooKeeperWait)
+	defer cancel()
+	servers, err := findBrokers(ctx, environ, connect, warnings)
+	if err != nil {
+		return nil, fmt.Errorf("cannot find a broker through ZooKeeper at %s: %w. To connect without ZooKeeper, "+
+			"replace --zookeeper with --bootstrap-server HOST:PORT", connect, err)
+	}
+	return replace(servers), nil
+}
+
+// findBrokers waits for the plaintext listeners of a ZooKeeper's brokers. In a broker's container, it
+// needs no ZooKeeper, because health checks must work without one.
+func findBrokers(ctx context.Context, environ []string, connect string, warnings io.Writer) (string, error) {
+	address := zookeeper.ParseAddress(connect)
+	local, localConnect := container.LocalBroker(environ)
+	own := zookeeper.ParseAddress(localConnect)
+	isLocalUp := func() bool {
+		c, err := net.DialTimeout("tcp", local, time.Second)
+		return err == nil && c.Close() == nil
+	}
+	// A health check may omit the chroot.
+	mayBeLocal := localConnect == "" || slices.ContainsFunc(address.Servers, func(s string) bool { return slices.Contains(own.Servers, s) }) &&
+		(address.Chroot == own.Chroot || address.Chroot == "/")
+	var last error
+	for warnAt := time.Now().Add(client.WarnAfter); ; {
+		if connect == localConnect && isLocalUp() {
+			return local, nil
+		}
+		found, err := zookeeper.Find(ctx, address, "PLAINTEXT")
+		switch {
+		case err == nil:
+			for advertised, actual := range found.Direct {
+				client.Redirect(advertised, actual)
+			}
+			return strings.Join(found.Bootstrap, ","), nil
+		case (mayBeLocal || address.IsLoopback() && !errors.Is(err, zookeeper.ErrNoBrokers)) && isLocalUp():
+			return local, nil
+		case errors.Is(err, zookeeper.ErrUnusable) && (local == "" || localConnect == "" && !address.IsLoopback()):
+			return "", err // and no local broker is starting
+		case ctx.Err() == nil || last == nil:
+			last = err
+		}
+		if time.Now().After(warnAt) {
+			warnAt = warnAt.Add(zooKeeperWait)
+			fmt.Fprintf(warnings, "Waiting for a broker of ZooKeeper at %s: %v\n", connect, last)
+		}
+		if steady.Sleep(ctx, 500*time.Millisecond) != nil {
+			return "", last
+		}
+	}
+}
