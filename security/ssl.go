@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"weir/security/keystore"
 )
 
 // Setting looks up a Kafka setting, such as ssl.keystore.location, for one listener or one client.
@@ -35,6 +37,7 @@ type SSL struct {
 type sslState struct {
 	keys           []tls.Certificate // empty if this side presents no certificate
 	trusted        *x509.CertPool    // nil for the certificate authorities of the system
+	noTrust        error             // why trusted is empty, or nil
 	auth           tls.ClientAuthType
 	checksHostname bool // whether a client checks the host name in the server's certificate
 	version        versions
@@ -51,6 +54,19 @@ type fileState struct {
 
 // NewSSL reads the settings and the stores that they name.
 func NewSSL(get Setting) (*SSL, error) {
+	s, err := NewServerSSL(get)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.CheckTrust(); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// NewServerSSL is NewSSL for a server, which may never have to verify a peer. Like Kafka, it accepts
+// a trust store without trusted certificates. It then rejects every certificate, and Notes says so.
+func NewServerSSL(get Setting) (*SSL, error) {
 	state, err := readSSL(get)
 	if err != nil {
 		return nil, err
@@ -59,6 +75,10 @@ func NewSSL(get Setting) (*SSL, error) {
 	s.state.Store(state)
 	return s, nil
 }
+
+// CheckTrust returns an error if the trust store has no trusted certificate. Once it has returned
+// nil it always does, because changes that empty the trust store are rejected.
+func (s *SSL) CheckTrust() error { return s.state.Load().noTrust }
 
 // OptionsSSL reads the options of a login module that begin with ssl. They secure connections to
 // the servers that the module needs. If there are none, OptionsSSL returns nil.
@@ -295,7 +315,11 @@ func readSSL(get Setting) (*sslState, error) {
 	if s.keys, err = r.readKeys(); err != nil {
 		return nil, err
 	}
-	if s.trusted, err = r.readTrusted(); err != nil {
+	s.trusted, err = r.readTrusted()
+	if _, ok := errors.AsType[keystore.NoTrustError](err); ok {
+		s.trusted, s.noTrust = x509.NewCertPool(), err // nil would trust the system's authorities
+		s.notes = append(s.notes, "no client certificate is accepted: "+err.Error())
+	} else if err != nil {
 		return nil, err
 	}
 	s.files = r.files

@@ -10,7 +10,7 @@ import (
 // OpenSSL reads the stores that Kafka's ssl.* configs specify for a service, and logs their problems.
 // Changed files are reloaded. The result's Server method returns a value for Config.TLS.
 func OpenSSL(service string, get security.Setting, log *slog.Logger) (*security.SSL, error) {
-	ssl, err := security.NewSSL(get)
+	ssl, err := security.NewServerSSL(get)
 	if err != nil {
 		return nil, err
 	}

@@ -52,6 +52,9 @@ func (x *Logins) client(name string, isController bool) (*client, error) {
 			}
 			x.clientStores[name] = ssl
 		}
+		if err := ssl.CheckTrust(); err != nil {
+			return nil, fmt.Errorf("nodes cannot verify each other on listener %s: %w", name, err)
+		}
 		c.TLS = ssl.Client
 	}
 	if !usesSASL(p) {

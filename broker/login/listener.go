@@ -71,24 +71,23 @@ func (l *Listener) openTLS(layers *config.Layers) error {
 	get := l.sslSettings(layers)
 	read := lookups{}
 	var err error
-	if l.ssl, err = security.NewSSL(read.record(get)); err != nil {
+	if l.ssl, err = security.NewServerSSL(read.record(get)); err != nil {
 		return err
 	}
 	l.rememberSettings(read)
+	log := l.logins.cfg.Log.With("listener", l.endpoint.Name)
 	if l.tls, err = l.ssl.Server(); err != nil {
-		return err
+		if l.servesNodes() {
+			return err
+		}
+		log.Warn("this listener admits no client", "error", err.Error())
+		l.tls = &tls.Config{MinVersion: tls.VersionTLS12} // without a certificate, every handshake fails
 	}
 	rules, _ := get("ssl.principal.mapping.rules")
 	if l.names, err = security.NewPrincipalMapper(rules); err != nil {
 		return err
 	}
-	log := l.logins.cfg.Log.With("listener", l.endpoint.Name)
-	warn := func() {
-		for _, note := range l.ssl.Notes() {
-			log.Warn(note)
-		}
-	}
-	warn()
+	l.warnOfStores()
 	l.ssl.Reloaded = func(err error) {
 		if err != nil {
 			log.Warn("cannot load the changed key store or trust store; the previous one stays in use",
@@ -96,10 +95,20 @@ func (l *Listener) openTLS(layers *config.Layers) error {
 			return
 		}
 		log.Info("reloaded the key store or trust store")
-		warn()
+		l.warnOfStores()
 	}
 	return nil
 }
+
+func (l *Listener) warnOfStores() {
+	for _, note := range l.ssl.Notes() {
+		l.logins.cfg.Log.Warn(note, "listener", l.endpoint.Name)
+	}
+}
+
+// servesNodes reports whether the cluster depends on the listener. As in Kafka, a node starts even
+// if its other listeners admit nobody.
+func (l *Listener) servesNodes() bool { return l.endpoint.InterBroker || l.endpoint.Controller }
 
 // rememberSettings remembers which TLS settings were read. It copies them, because ssl looks them
 // up again, and so changes read, when a file has changed.
@@ -150,6 +159,7 @@ func (l *Listener) alterTLS(layers *config.Layers) error {
 	}
 	l.rememberSettings(read)
 	l.logins.cfg.Log.Info("applied the updated TLS configuration", "listener", l.endpoint.Name)
+	l.warnOfStores()
 	return nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,9 +21,10 @@ import (
 
 // mechanisms are the SASL mechanisms of a listener. They are never changed.
 type mechanisms struct {
-	names []string
-	all   []mechanism
-	read  lookups
+	names   []string         // those that the listener offers
+	omitted map[string]error // why it does not offer the other enabled ones
+	all     []mechanism
+	read    lookups
 }
 
 type mechanism struct {
@@ -52,18 +54,22 @@ type reader struct {
 
 // openMechanisms reads sasl.enabled.mechanisms and the settings of each mechanism. After a change
 // of settings, old has the previous mechanisms, and the new ones reuse the keys of token issuers.
+//
+// The config often applies to all listeners, of which each has login modules for only some
+// mechanisms. At the start, the others are omitted. A change that would omit one more is rejected,
+// because a typo could lock out clients and nodes.
 func (l *Listener) openMechanisms(
 	ctx context.Context, layers *config.Layers, old *mechanisms,
 ) (*mechanisms, error) {
-	out := &mechanisms{read: lookups{}}
+	out := &mechanisms{read: lookups{}, omitted: map[string]error{}}
 	r := &reader{l, out.read.record(layers.ForListener(l.endpoint.Name))}
 	enabled, _ := r.get("sasl.enabled.mechanisms")
-	out.names = splitList(enabled)
-	if len(out.names) == 0 {
-		return nil, errors.New("sasl.enabled.mechanisms is empty, so no client could authenticate")
-	}
-	for _, name := range out.names {
+	for _, name := range splitList(enabled) {
 		m, err := r.open(ctx, name, old)
+		if _, ok := errors.AsType[unusableError](err); ok && (old == nil || old.omitted[name] != nil) {
+			out.omitted[name] = err
+			continue
+		}
 		if err == nil {
 			m.reauthMs, err = r.reauthMs(name)
 		}
@@ -71,17 +77,38 @@ func (l *Listener) openMechanisms(
 			out.close(old)
 			return nil, err
 		}
-		out.all = append(out.all, m)
+		out.names, out.all = append(out.names, name), append(out.all, m)
+	}
+	log := l.logins.cfg.Log.With("listener", l.endpoint.Name)
+	if len(out.names) == 0 {
+		err := errors.New("sasl.enabled.mechanisms is empty, so no client could authenticate")
+		if len(out.omitted) > 0 {
+			err = out.omitted[splitList(enabled)[0]]
+		}
+		// Without any JAAS configuration, Kafka does not start either.
+		if old != nil || l.servesNodes() || len(out.omitted) > 0 && l.logins.file == nil {
+			return nil, err
+		}
+		log.Warn("this listener admits no client", "error", err.Error())
+	}
+	for _, name := range slices.Sorted(maps.Keys(out.omitted)) {
+		log.Warn("this listener does not offer the SASL mechanism "+name, "error", out.omitted[name].Error())
 	}
 	return out, nil
 }
+
+// unusableError says why nobody can authenticate with an enabled mechanism: it is unknown, or has
+// no login module.
+type unusableError struct{ error }
+
+func unusable(format string, args ...any) error { return unusableError{fmt.Errorf(format, args...)} }
 
 func (r *reader) open(ctx context.Context, name string, old *mechanisms) (mechanism, error) {
 	none := mechanism{}
 	switch name {
 	case sasl.Plain, sasl.SCRAM256, sasl.SCRAM512, sasl.OAuthBearer, kerberos.Mechanism:
 	default:
-		return none, fmt.Errorf("sasl.enabled.mechanisms: %s is not supported: use one or more "+
+		return none, unusable("sasl.enabled.mechanisms: %s is not supported: use one or more "+
 			"of %s", name, strings.Join(supported, ", "))
 	}
 	module, err := r.module(name)
@@ -168,7 +195,7 @@ func (r *reader) module(name string) (jaas.Module, error) {
 	if text, ok := r.get(key); ok {
 		m, err := jaas.ParseSetting(text)
 		if err == nil && m.Name != moduleOf[name] {
-			err = fmt.Errorf("%s needs %s", name, short)
+			err = unusable("%s needs %s", name, short)
 		}
 		if err != nil {
 			return m, fmt.Errorf("%s: %w", full, err)
@@ -184,7 +211,7 @@ func (r *reader) module(name string) (jaas.Module, error) {
 			return jaas.Module{}, fmt.Errorf("sasl.jaas.config must be prefixed with the listener and the "+
 				"mechanism: rename it to %s", full)
 		}
-		return jaas.Module{}, fmt.Errorf("%s has no login module: set %s, or specify a JAAS file in "+
+		return jaas.Module{}, unusable("%s has no login module: set %s, or specify a JAAS file in "+
 			"KAFKA_OPTS (-Djava.security.auth.login.config=FILE)", name, full)
 	}
 	modules, err := file.Server(r.l.endpoint.Name)
@@ -201,8 +228,8 @@ func (r *reader) module(name string) (jaas.Module, error) {
 		// users.
 		return jaas.Module{Name: moduleOf[name]}, nil
 	}
-	return jaas.Module{}, fmt.Errorf("%s has no %s for the mechanism %s", r.l.logins.cfg.File,
-		short, name)
+	return jaas.Module{}, unusable("%s has no %s for the mechanism %s: add one, or set %s",
+		r.l.logins.cfg.File, short, name, full)
 }
 
 // moduleSetting returns the full name of the setting with the login module of a mechanism.

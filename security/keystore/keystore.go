@@ -189,14 +189,20 @@ func Trusted(
 	case len(all) > 0:
 		return selectAuthorities(all)
 	case store.hidden:
-		return nil, nil, errors.New("the certificates of the store are encrypted: set " +
+		return nil, nil, NoTrustError("the certificates of the store are encrypted: set " +
 			"ssl.truststore.password")
 	case store.unmarked:
-		return nil, nil, errors.New("the store marks no certificate as trusted, as Java " +
+		return nil, nil, NoTrustError("the store marks no certificate as trusted, as Java " +
 			"requires: import the certificates with keytool -importcert")
 	}
-	return nil, nil, errors.New("the store has no trusted certificate")
+	return nil, nil, NoTrustError("the store has no trusted certificate")
 }
+
+// NoTrustError says why a valid store yields no trusted certificate. Java loads such a store, and
+// fails only when it verifies a peer.
+type NoTrustError string
+
+func (e NoTrustError) Error() string { return string(e) }
 
 func readStore(data []byte, password *string, work *budget) (*contents, error) {
 	if isJKS(data) {
