@@ -8,6 +8,7 @@ import (
 
 	"weir/protocol"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -60,6 +61,20 @@ func (c *caller) CallBroker(ctx context.Context, id int32, call string, req kmsg
 	return c.retry(ctx, call, func(ctx context.Context) (kmsg.Response, error) {
 		return c.Broker(int(id)).RetriableRequest(ctx, req)
 	})
+}
+
+// callAdmin is Call for an operation of kadm, which returns error codes as errors. Of these, it retries
+// only those of a coordinator that is not ready: the first request for any group makes Kafka create
+// the coordinators' topic, which takes seconds.
+func (c *caller) callAdmin(ctx context.Context, call string, send func(context.Context, *kadm.Client) error) error {
+	_, err := c.retry(ctx, call, func(ctx context.Context) (kmsg.Response, error) {
+		err := send(ctx, kadm.NewClient(c.Client))
+		if k, ok := errors.AsType[*kerr.Error](err); ok && !moved(protocol.Code(k.Code)) {
+			return nil, unavailable(call, err)
+		}
+		return nil, err
+	})
+	return err
 }
 
 // identify fills in the name of the client, without which brokers refuse ApiVersions.

@@ -5,43 +5,22 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/protocol"
 )
 
-// awaitCoordinator repeats a request to the coordinator of a group until the coordinator is ready,
-// or ctx ends. The first request for any group makes Kafka create the topic of the coordinators,
-// which takes seconds.
-func awaitCoordinator(ctx context.Context, request func() error) error {
-	for {
-		err := request()
-		if k, ok := errors.AsType[*kerr.Error](err); !ok || !moved(protocol.Code(k.Code)) {
-			return err
-		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
-			return err
-		}
-	}
-}
-
 // Committed returns the committed offsets of a group.
 func (c *Client) Committed(ctx context.Context, group string) (map[TopicPartition]Offset, error) {
-	ctx, cancel := context.WithTimeout(ctx, c.apiTimeout)
-	defer cancel()
 	var all kadm.OffsetResponses
-	err := awaitCoordinator(ctx, func() (err error) {
-		all, err = kadm.NewClient(c.Client).FetchOffsets(ctx, group)
+	err := c.callAdmin(ctx, "listConsumerGroupOffsets", func(ctx context.Context, admin *kadm.Client) (err error) {
+		all, err = admin.FetchOffsets(ctx, group)
 		return err
 	})
 	if err != nil {
-		return nil, unavailable("listConsumerGroupOffsets", err)
+		return nil, err
 	}
 	out := map[TopicPartition]Offset{}
 	all.Each(func(o kadm.OffsetResponse) {
@@ -54,33 +33,25 @@ func (c *Client) Committed(ctx context.Context, group string) (map[TopicPartitio
 
 // Commit commits offsets for a group without members.
 func (c *Client) Commit(ctx context.Context, group string, offsets map[TopicPartition]int64) error {
-	ctx, cancel := context.WithTimeout(ctx, c.apiTimeout)
-	defer cancel()
 	all := kadm.Offsets{}
 	for p, offset := range offsets {
 		all.AddOffset(p.Topic, p.Partition, offset, -1)
 	}
-	err := awaitCoordinator(ctx, func() error {
-		done, err := kadm.NewClient(c.Client).CommitOffsets(ctx, group, all)
+	return c.callAdmin(ctx, "alterConsumerGroupOffsets", func(ctx context.Context, admin *kadm.Client) error {
+		done, err := admin.CommitOffsets(ctx, group, all)
 		if err != nil {
 			return err
 		}
 		return done.Error()
 	})
-	if err != nil {
-		return unavailable("alterConsumerGroupOffsets", err)
-	}
-	return nil
 }
 
 // DeleteGroup deletes a group.
 func (c *Client) DeleteGroup(ctx context.Context, group string) error {
-	ctx, cancel := context.WithTimeout(ctx, c.apiTimeout)
-	defer cancel()
-	if _, err := kadm.NewClient(c.Client).DeleteGroup(ctx, group); err != nil {
-		return unavailable("deleteConsumerGroups", err)
-	}
-	return nil
+	return c.callAdmin(ctx, "deleteConsumerGroups", func(ctx context.Context, admin *kadm.Client) error {
+		_, err := admin.DeleteGroup(ctx, group)
+		return err
+	})
 }
 
 // DeleteOffsets deletes committed offsets. err is set if the whole request failed. failed has the
@@ -88,15 +59,17 @@ func (c *Client) DeleteGroup(ctx context.Context, group string) error {
 func (c *Client) DeleteOffsets(
 	ctx context.Context, group string, partitions []TopicPartition,
 ) (failed map[TopicPartition]error, err error) {
-	ctx, cancel := context.WithTimeout(ctx, c.apiTimeout)
-	defer cancel()
 	set := kadm.TopicsSet{}
 	for _, p := range partitions {
 		set.Add(p.Topic, p.Partition)
 	}
-	done, err := kadm.NewClient(c.Client).DeleteOffsets(ctx, group, set)
+	var done kadm.DeleteOffsetsResponses
+	err = c.callAdmin(ctx, "deleteConsumerGroupOffsets", func(ctx context.Context, admin *kadm.Client) (err error) {
+		done, err = admin.DeleteOffsets(ctx, group, set)
+		return err
+	})
 	if err != nil {
-		return nil, unavailable("deleteConsumerGroupOffsets", err)
+		return nil, err
 	}
 	failed = map[TopicPartition]error{}
 	for _, p := range partitions {

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -149,8 +150,9 @@ func (c *Client) AlterCredentials(ctx context.Context, user string, set map[stri
 	if err := c.brokersOnly(); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.apiTimeout)
-	defer cancel()
+	if err := checkCredentials(set, remove); err != nil {
+		return err
+	}
 	var deleted []kadm.DeleteSCRAM
 	for _, m := range remove {
 		deleted = append(deleted, kadm.DeleteSCRAM{User: user, Mechanism: SCRAM(m)})
@@ -160,9 +162,13 @@ func (c *Client) AlterCredentials(ctx context.Context, user string, set map[stri
 		upserted = append(upserted, kadm.UpsertSCRAM{User: user, Mechanism: SCRAM(m), Iterations: int32(p.Iterations),
 			Password: p.Text})
 	}
-	results, err := kadm.NewClient(c.Client).AlterUserSCRAMs(ctx, deleted, upserted)
+	var results kadm.AlteredUserSCRAMs
+	err := c.callAdmin(ctx, "alterUserScramCredentials", func(ctx context.Context, admin *kadm.Client) (err error) {
+		results, err = admin.AlterUserSCRAMs(ctx, deleted, slices.Clone(upserted)) // kadm modifies them
+		return err
+	})
 	if err != nil {
-		return unavailable("alterUserScramCredentials", err)
+		return err
 	}
 	for _, r := range results {
 		if r.Err != nil {
@@ -171,6 +177,22 @@ func (c *Client) AlterCredentials(ctx context.Context, user string, set map[stri
 				exception.Message = r.ErrMessage
 			}
 			return e
+		}
+	}
+	return nil
+}
+
+// checkCredentials rejects what kadm would not send. Its own errors look like those of a connection,
+// and would be retried.
+func checkCredentials(set map[string]Password, remove []string) error {
+	for _, m := range append(slices.Collect(maps.Keys(set)), remove...) {
+		switch p, isSet := set[m]; {
+		case SCRAM(m) == 0:
+			return Failure(int16(protocol.UnsupportedSaslMechanism), new("Unknown SCRAM mechanism"))
+		case isSet && p.Text == "":
+			return Failure(int16(protocol.UnacceptableCredential), new("Password must not be empty"))
+		case p.Iterations != 0 && (p.Iterations < 4096 || p.Iterations > 16384):
+			return Failure(int16(protocol.UnacceptableCredential), new("Iterations must be from 4096 to 16384"))
 		}
 	}
 	return nil
