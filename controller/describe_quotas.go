@@ -1,12 +1,14 @@
 package controller
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/java"
 	"weir/protocol"
 )
 
@@ -57,7 +59,7 @@ func (m *quotaTable) DescribeClientQuotas(
 			part.Type, part.Name = quotaPart.Type, quotaPart.Name
 			entry.Entity = append(entry.Entity, part)
 		}
-		for _, key := range slices.Sorted(maps.Keys(values)) {
+		for _, key := range quotaKeys(values) {
 			value := kmsg.NewDescribeClientQuotasResponseEntryValue()
 			value.Key = key
 			value.Value = values[key]
@@ -66,6 +68,21 @@ func (m *quotaTable) DescribeClientQuotas(
 		r.Entries = append(r.Entries, entry)
 	}
 	return r, nil
+}
+
+// quotaKeys returns an entity's keys in Kafka's order, on which tests of clients depend: that of the
+// smallest HashMap that holds them, filled from one with the default size.
+func quotaKeys(values map[string]float64) []string {
+	size := 2
+	for size*3/4 < len(values) {
+		size *= 2
+	}
+	keys := slices.Sorted(maps.Keys(values))
+	slices.SortStableFunc(keys, func(a, b string) int {
+		x, y := java.HashCode(a), java.HashCode(b)
+		return cmp.Or(java.Bucket(x, size)-java.Bucket(y, size), java.Bucket(x, 16)-java.Bucket(y, 16))
+	})
+	return keys
 }
 
 func newQuotaFilter(q *kmsg.DescribeClientQuotasRequest) (quotaFilter, outcome) {
