@@ -54,6 +54,7 @@ var All = []Command{
 	{"kafka-metadata-quorum", "Show and change the metadata quorum", runMetadataQuorum},
 	{"kafka-producer-perf-test", "Measure producer throughput and latency", runProducerPerf},
 	{"kafka-reassign-partitions", "Reassign partitions to other brokers or log directories", runReassign},
+	{RunClass, "Run the broker or one of these commands by its Java class name", runClass},
 	{"kafka-server-start", "Run a broker with a properties file", runServerStart},
 	{"kafka-server-stop", "Stop the brokers of this machine", runServerStop},
 	{"kafka-share-consumer-perf-test", "Measure share consumer throughput", runShareConsumerPerf},

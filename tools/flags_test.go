@@ -55,8 +55,8 @@ func TestScenariosHaveAllFlags(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, c := range All {
-		if strings.HasPrefix(c.Name, "kafka-server-") {
-			continue // shell scripts in Kafka
+		if isScript(c) {
+			continue
 		}
 		for _, flag := range flagsOf(t, c.Name) {
 			if !used[c.Name][flag] && !slices.Contains(incomparable[c.Name], flag) {

@@ -16,6 +16,9 @@ import (
 
 const serverUsage = "USAGE: kafka-server-start [-daemon] server.properties [--override property=value]*"
 
+// StartedAsKafka is in the environment of a broker that one of Kafka's commands has started.
+const StartedAsKafka = "WEIR_STARTED_AS_KAFKA=true"
+
 // runServerStart runs a broker in place of this process, or with -daemon in the background.
 func runServerStart(_ context.Context, args []string, s Streams) int {
 	daemon := len(args) > 0 && args[0] == "-daemon"
@@ -55,15 +58,16 @@ func runServerStart(_ context.Context, args []string, s Streams) int {
 	for _, pair := range override.Values() {
 		argv = append(argv, "--override="+pair)
 	}
+	environ := append(os.Environ(), StartedAsKafka)
 	if daemon {
-		return s.ended(background(program, argv, s.Out))
+		return s.ended(background(program, argv, environ, s.Out))
 	}
-	if err := syscall.Exec(program, argv, os.Environ()); !errors.Is(err, errors.ErrUnsupported) {
+	if err := syscall.Exec(program, argv, environ); !errors.Is(err, errors.ErrUnsupported) {
 		return s.ended(err)
 	}
 	// Windows cannot replace a process. It sends Ctrl-C to both, so the broker ends by itself.
 	c := exec.Command(program)
-	c.Args = argv
+	c.Args, c.Env = argv, environ
 	c.Stdin = s.In
 	c.Stdout = s.Out
 	c.Stderr = s.Err
@@ -72,7 +76,7 @@ func runServerStart(_ context.Context, args []string, s Streams) int {
 
 // background starts a process that keeps running when this process and its terminal end. It writes
 // to kafkaServer.out in the directory that LOG_DIR names, or in ./logs.
-func background(program string, argv []string, out io.Writer) error {
+func background(program string, argv, environ []string, out io.Writer) error {
 	dir := os.Getenv("LOG_DIR")
 	if dir == "" {
 		dir = "logs"
@@ -87,7 +91,7 @@ func background(program string, argv []string, out io.Writer) error {
 	}
 	defer log.Close()
 	c := exec.Command(program)
-	c.Args = argv
+	c.Args, c.Env = argv, environ
 	c.Stdout = log
 	c.Stderr = log
 	c.SysProcAttr = detached

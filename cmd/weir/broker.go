@@ -5,15 +5,19 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"weir/broker"
+	"weir/broker/callers"
 	"weir/broker/otel"
+	"weir/cmd/weir/commands"
 	"weir/config"
 	"weir/container"
+	"weir/tools"
 	"weir/web"
 )
 
@@ -130,7 +134,14 @@ func announce(p process, s *config.Static, b *broker.Broker, pages *web.Server) 
 	if url := controlURL(b, pages); url != nil {
 		fmt.Fprintf(p.out, "control_url: %s\n", *url)
 	}
-	if container.IsContainer(p.environ) {
+	asKafka := slices.Contains(p.environ, tools.StartedAsKafka)
+	if asKafka {
+		for _, user := range callers.SCRAMUsers(b) { // test fixtures wait for their user
+			fmt.Fprintf(p.out, "Replayed UserScramCredentialRecord creating new entry for %s with mechanism %s.\n",
+				commands.EscapeHidden(user.Name), strings.ReplaceAll(user.Mechanism, "-", "_"))
+		}
+	}
+	if asKafka || container.IsContainer(p.environ) {
 		container.Announce(p.out, b.NodeID(), s.HasRole("broker"))
 		container.AnnounceEmbedded(p.out, p.environ, s)
 	}

@@ -22,20 +22,23 @@ func installBatches(program, dir string) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	var names []string
 	for _, c := range tools.All {
 		path := filepath.Join(dir, c.Name+".bat")
-		old, err := os.ReadFile(path)
-		if err == nil && !bytes.HasPrefix(old, []byte(batchMark)) || err != nil && !errors.Is(err, fs.ErrNotExist) {
+		switch old, err := os.ReadFile(path); {
+		case errors.Is(err, fs.ErrNotExist), err == nil && bytes.HasPrefix(old, []byte(batchMark)):
+			names = append(names, c.Name)
+		case !mayBeOwn(c):
 			return 0, fmt.Errorf("%s is not a script that Weir wrote: remove it, or choose another directory", path)
 		}
 	}
-	for _, c := range tools.All {
-		text := batchMark + `@"` + program + `" ` + c.Name + " %*\r\n"
-		if err := os.WriteFile(filepath.Join(dir, c.Name+".bat"), []byte(text), 0o644); err != nil {
+	for _, name := range names {
+		text := batchMark + `@"` + program + `" ` + name + " %*\r\n"
+		if err := os.WriteFile(filepath.Join(dir, name+".bat"), []byte(text), 0o644); err != nil {
 			return 0, err
 		}
 	}
-	return len(tools.All), nil
+	return len(names), nil
 }
 
 // batchPath returns the path of a program as a script in a directory can write it. Windows reads
