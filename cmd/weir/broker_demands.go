@@ -50,6 +50,12 @@ func (e *entry) checkDemands(server demand.Server, prefix, method string) error 
 		return errors.New(prefix + name + " admits only some certificates, but a broker applies only the rules of its " +
 			"Kafka listeners: run this service in its own process, or remove this config")
 	}
+	// Confluent ignores this older config without https, and files often have it for the Kafka client.
+	// Closing the service protects nothing if the cluster is open to everybody. web.WarnIfUnverified warns.
+	if strings.EqualFold(own["ssl.client.auth"], "true") && kafka.Anonymous && !e.hasAuthorizer() &&
+		len(e.settings.HTTPSAddresses(prefix+"listeners")) == 0 {
+		delete(own, "ssl.client.auth")
+	}
 	followsKafka := !kafka.Anonymous && method != "NONE"
 	class := own["confluent.schema.registry.authorizer.class"]
 	has := demand.Authenticates.If(followsKafka || hasOAuth) | demand.ActsAsCaller.If(followsKafka) |

@@ -144,6 +144,7 @@ func registryClientConfigs(s *config.Static) client.Properties {
 // themselves, and need it only once.
 func readRegistry(s *config.Static) (*confluent.Registry, error) {
 	values := confluent.Settings(s.Below(registryPrefix))
+	delete(values, "listener.protocol.map") // config.Resolve has applied it
 	for _, name := range []string{"group.id", "resource.extension.class"} {
 		if value, found := values[name]; found {
 			values[registryPrefix+name] = value

@@ -185,6 +185,12 @@ func checkEmbedded(t *testing.T, service, configs, want string, broker ...string
 func TestEmbeddedServicesMeetDemands(t *testing.T) {
 	for _, x := range demandCases {
 		for service := range strings.FieldsSeq(x.services) {
+			if x.configs == "ssl.client.auth=true" { // a broker knows whether the cluster is open anyway
+				checkEmbedded(t, service, x.configs, "")
+				checkEmbedded(t, service, x.configs, x.want, "authorizer.class.name="+kafkaAuthorizer)
+				checkEmbedded(t, service, x.configs+" authentication.method=NONE", x.want, plainUsers...)
+				continue
+			}
 			checkEmbedded(t, service, x.configs, x.want)
 		}
 	}
