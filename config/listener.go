@@ -37,7 +37,7 @@ type Listener struct {
 	Controller     bool   // in controller.listener.names, and hidden from clients
 	InterBroker    bool   // brokers use this listener to reach each other
 	Optional       bool   // skipped if the machine lacks the address family
-	AdvertisedHost string // "" means the machine's host name
+	AdvertisedHost string // "" or a wildcard address means the machine's host name
 	AdvertisedPort int32  // 0 means the port that the listener got
 }
 
@@ -135,7 +135,7 @@ func (s *Static) Listeners() ([]Listener, error) {
 		}
 		listeners = append(listeners, l)
 	}
-	return listeners, s.checkRoutable(listeners)
+	return listeners, s.checkRoutable(listeners, advertised)
 }
 
 func (s *Static) endpoints(key string) ([]Endpoint, error) {
@@ -190,7 +190,8 @@ func isIPv4(host string) bool {
 	return len(parts) == 4
 }
 
-// advertised parses advertised.listeners and checks that its names are in listeners.
+// advertised parses advertised.listeners and checks that its names are in listeners. A controller
+// ignores the others.
 func (s *Static) advertised(bound []Endpoint) ([]Endpoint, error) {
 	if !s.IsSet("advertised.listeners") {
 		return nil, nil
@@ -205,7 +206,7 @@ func (s *Static) advertised(bound []Endpoint) ([]Endpoint, error) {
 		for _, b := range bound {
 			found = found || a.Name == b.Name
 		}
-		if !found && !containsFold(controllers, a.Name) {
+		if !found && s.HasRole("broker") && !containsFold(controllers, a.Name) {
 			return nil, s.badValue("advertised.listeners", a.String(),
 				"limited to the names in listeners ("+joinNames(bound)+")")
 		}
@@ -234,7 +235,7 @@ func (s *Static) interBroker(bound []Endpoint) (string, error) {
 		return "", s.badValue(key, name, "unset if "+protocolKey+" is set")
 	}
 	controllers := s.List("controller.listener.names")
-	if s.IsSet(key) && containsFold(controllers, name) {
+	if s.IsSet(key) && s.HasRole("broker") && containsFold(controllers, name) {
 		return "", s.badValue(key, name, "a listener that is not one of controller.listener.names")
 	}
 	var clients []Endpoint
@@ -297,10 +298,15 @@ func (s *Static) protocolOf(name string, controller bool) (Protocol, error) {
 			key+"; "+name+" has none")
 }
 
-// checkRoutable refuses to advertise addresses that clients cannot connect to.
-func (s *Static) checkRoutable(listeners []Listener) error {
+// checkRoutable refuses to advertise addresses that clients cannot connect to. Like Kafka, it
+// accepts a listener on [::], and one that advertised.listeners omits unless brokers need it.
+func (s *Static) checkRoutable(listeners []Listener, advertised []Endpoint) error {
 	for _, l := range listeners {
-		if l.Controller || l.AdvertisedHost != "0.0.0.0" && l.AdvertisedHost != "::" {
+		if l.Controller || !isWildcard(l.AdvertisedHost) {
+			continue
+		}
+		isOmitted := !slices.ContainsFunc(advertised, func(a Endpoint) bool { return a.Name == l.Name })
+		if isOmitted && (l.Host == "::" || len(advertised) > 0 && !l.InterBroker) {
 			continue
 		}
 		address := Endpoint{l.Name, l.AdvertisedHost, l.AdvertisedPort}.String()
@@ -311,6 +317,20 @@ func (s *Static) checkRoutable(listeners []Listener) error {
 		return s.badValue("advertised.listeners", address, "an address that clients can reach")
 	}
 	return nil
+}
+
+func isWildcard(host string) bool { return host == "0.0.0.0" || host == "::" }
+
+// wildcardWarnings names the client listeners that checkRoutable has accepted without an address.
+func (s *Static) wildcardWarnings() (warnings []Warning) {
+	listeners, err := s.Listeners()
+	for _, l := range listeners {
+		if err == nil && !l.Controller && isWildcard(l.AdvertisedHost) {
+			warnings = append(warnings, Warning{Key: "advertised.listeners", Text: "listener " + l.Name +
+				" is advertised with this machine's name: to choose the address, add it to advertised.listeners"})
+		}
+	}
+	return warnings
 }
 
 func joinNames(endpoints []Endpoint) string {

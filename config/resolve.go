@@ -37,12 +37,14 @@ func Resolve(sources ...Source) (*Static, []Warning, error) {
 		}
 	}
 	sort.Slice(s.set, func(i, j int) bool { return s.set[i].key < s.set[j].key })
+	warnings = slices.Concat(warnings, s.repairValues(), s.applyLegacyAddresses(), s.resolveRegistryListeners())
 	more, err := s.checkValues()
 	warnings = append(warnings, more...)
 	if err != nil {
 		return nil, warnings, err
 	}
 	s.nameNode()
+	warnings = append(warnings, s.wildcardWarnings()...)
 	if err := s.checkTogether(); err != nil {
 		return nil, warnings, err
 	}

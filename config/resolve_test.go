@@ -156,7 +156,7 @@ func TestBadValues(t *testing.T) {
 		{"auto.create.topics.enable=yes", "auto.create.topics.enable=yes: must be true or false (set by --set)"},
 		{"offsets.topic.replication.factor=40000", "offsets.topic.replication.factor=40000: must be an integer of at least 1 (set by --set)"},
 		{"remote.log.storage.manager.impl.prefix=", "remote.log.storage.manager.impl.prefix=: must be a non-empty string (set by --set)"},
-		{"listener.name.x.max.connections=many", "listener.name.x.max.connections=many: must be an integer of at least 0 (set by --set)"},
+		{"listener.name.plaintext.max.connections=many", "listener.name.plaintext.max.connections=many: must be an integer of at least 0 (set by --set)"},
 		{"controller.quorum.voters=1@host", "controller.quorum.voters=1@host: must be a list of id@host:port, separated by commas (set by --set)"},
 		{"cluster.id=a b", "cluster.id=a b: must be printable ASCII without spaces, such as the output of kafka-storage random-uuid (set by --set)"},
 		{"log.retention.hours=0", "log.retention.hours=0: must be -1, for no limit, or at least 1 (set by --set)"},

@@ -1,6 +1,7 @@
 package security
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -38,6 +39,7 @@ type sslState struct {
 	keys           []tls.Certificate // empty if this side presents no certificate
 	trusted        *x509.CertPool    // nil for the certificate authorities of the system
 	noTrust        error             // why trusted is empty, or nil
+	badAlgorithm   error             // why ssl.endpoint.identification.algorithm is invalid, or nil
 	auth           tls.ClientAuthType
 	checksHostname bool // whether a client checks the host name in the server's certificate
 	version        versions
@@ -66,6 +68,7 @@ func NewSSL(get Setting) (*SSL, error) {
 
 // NewServerSSL is NewSSL for a server, which may never have to verify a peer. Like Kafka, it accepts
 // a trust store without trusted certificates. It then rejects every certificate, and Notes says so.
+// An unknown ssl.endpoint.identification.algorithm counts as https.
 func NewServerSSL(get Setting) (*SSL, error) {
 	state, err := readSSL(get)
 	if err != nil {
@@ -76,9 +79,12 @@ func NewServerSSL(get Setting) (*SSL, error) {
 	return s, nil
 }
 
-// CheckTrust returns an error if the trust store has no trusted certificate. Once it has returned
-// nil it always does, because changes that empty the trust store are rejected.
-func (s *SSL) CheckTrust() error { return s.state.Load().noTrust }
+// CheckTrust returns an error if the settings cannot verify a server. Once it has returned nil it
+// always does, because changes that would cause such an error are rejected.
+func (s *SSL) CheckTrust() error {
+	now := s.state.Load()
+	return cmp.Or(now.badAlgorithm, now.noTrust)
+}
 
 // OptionsSSL reads the options of a login module that begin with ssl. They secure connections to
 // the servers that the module needs. If there are none, OptionsSSL returns nil.
@@ -308,8 +314,9 @@ func readSSL(get Setting) (*sslState, error) {
 	case !ok || strings.EqualFold(algorithm, "https"):
 		s.checksHostname = true
 	case algorithm != "":
-		return nil, fmt.Errorf("ssl.endpoint.identification.algorithm=%s is not supported: use https, or an "+
+		s.badAlgorithm = fmt.Errorf("ssl.endpoint.identification.algorithm=%s is not supported: use https, or an "+
 			"empty value to disable host name verification", algorithm)
+		s.checksHostname, s.notes = true, append(s.notes, s.badAlgorithm.Error())
 	}
 	r := storeReader{get: get}
 	if s.keys, err = r.readKeys(); err != nil {

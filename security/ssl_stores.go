@@ -158,6 +158,8 @@ func checkCompatible(old, state *sslState, get Setting) error {
 	case len(old.keys) > 0 && len(state.keys) == 0:
 		return errors.New("the key store cannot be removed while the listener is open: " +
 			"restart the broker")
+	case old.badAlgorithm == nil && state.badAlgorithm != nil:
+		return state.badAlgorithm
 	case old.noTrust == nil && state.noTrust != nil:
 		return state.noTrust
 	case old.trusted == nil && state.trusted != nil:

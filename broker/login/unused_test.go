@@ -140,3 +140,14 @@ func TestMechanismWithoutLoginModule(t *testing.T) {
 		}
 	}
 }
+
+func TestUnknownIdentificationAlgorithm(t *testing.T) {
+	const sets = "listeners=PLAINTEXT://127.0.0.1:0,SSL://127.0.0.1:0 ssl.keystore.location=" + stores + "keys.p12 " +
+		"ssl.keystore.password=changeit ssl.endpoint.identification.algorithm=none"
+	if _, log, err := open(t, "", sets); err != nil || !strings.Contains(log, "algorithm=none") {
+		t.Errorf("error %v, log %q", err, log)
+	}
+	if _, _, err := open(t, "", sets, "inter.broker.listener.name=SSL"); err == nil {
+		t.Error("it is accepted between brokers")
+	}
+}

@@ -120,6 +120,7 @@ func compatibility(t *tree, apis []protocol.API, all []settings) string {
 		b.WriteString("* " + sentence(d) + "\n")
 	}
 
+	b.WriteString(compatibilityStart)
 	b.WriteString("\n## Configs\n\nWeir accepts, validates and describes every config of Kafka 4.4. All of them act as in Kafka, except these:\n\n")
 	b.WriteString("| Config | Effect in Weir |\n|---|---|\n")
 	for _, s := range all {
