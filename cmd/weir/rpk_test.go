@@ -48,8 +48,9 @@ func TestRedpandaSeeds(t *testing.T) {
 // The variables of Kafka's images create users for the listeners of --kafka-addr.
 func TestRedpandaWithUsers(t *testing.T) {
 	t.Parallel()
+	open := testport.FreeAddress(t)
 	environ := startRedpanda(t, []string{"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=IN:SASL_PLAINTEXT", "KAFKA_CLIENT_USERS=ann",
-		"KAFKA_CLIENT_PASSWORDS=secret", "KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN"}, 0, "--kafka-addr", "in://"+testport.FreeAddress(t))
+		"KAFKA_CLIENT_PASSWORDS=secret", "KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL=PLAIN"}, 0, "--kafka-addr", "in://"+testport.FreeAddress(t)+",open://"+open)
 	for args, want := range map[string]string{
 		"cluster health -e":                         "Healthy: true",
 		"topic create a -X user=ann -X pass=secret": "OK",
@@ -58,6 +59,9 @@ func TestRedpandaWithUsers(t *testing.T) {
 		if out := rpkOutput(environ, args); !strings.Contains(out, want) {
 			t.Errorf("%s: no %q in\n%s", args, want, out)
 		}
+	}
+	if _, out, errs := output(nil, "kafka-configs", "--bootstrap-server", open, "--describe", "--entity-type", "users"); !strings.Contains(out, "'ann' are SCRAM") {
+		t.Errorf("the user has no stored credentials:\n%s%s", out, errs)
 	}
 }
 
