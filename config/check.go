@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"sort"
@@ -84,7 +85,7 @@ func (l *Layers) CheckBrokerValues(clusterDefault bool) error {
 		func(n string) bool {
 			s := Lookup(BrokerScope, n)
 			return s != nil &&
-				s.Update == ReadOnly
+				s.Update == ReadOnly && (clusterDefault || !l.canAlter(n))
 		}); bad != "" {
 		return &InvalidRequest{"Cannot update these configs dynamically: [" + bad + "]"}
 	}
@@ -223,7 +224,7 @@ func (l *Layers) CheckBrokerSteps(before *Layers) error {
 		return &InvalidRequest{"Advertised listeners cannot be altered when using a Raft-based " +
 			"metadata quorum."}
 	}
-	if wrong := l.checkProtocols(); wrong != "" {
+	if wrong := cmp.Or(l.checkProtocols(), l.checkAdvertised(before)); wrong != "" {
 		return &InvalidRequest{wrong}
 	}
 	if err := l.checkAlteredSecurity(before); err != nil {

@@ -51,7 +51,13 @@ func (a *Authenticator) dialer(p proof) web.Dial {
 
 func (a *Authenticator) dial(ctx context.Context, p proof, address string) (net.Conn, error) {
 	n := a.node()
-	if address == ownAddress(n, p.Listener) {
+	var to *controller.Broker
+	for _, b := range n.Raft().Image().Brokers() {
+		if e, ok := b.Endpoint(p.Listener); ok && join(e.Host, int32(e.Port)) == address && (to == nil || to.Fenced) {
+			to = b
+		}
+	}
+	if address == ownAddress(n, p.Listener) || to != nil && to.ID == n.ID() { // advertised.listeners can be altered
 		if n.Context().Err() != nil {
 			return nil, syserr.ErrRefused
 		}
@@ -59,12 +65,6 @@ func (a *Authenticator) dial(ctx context.Context, p proof, address string) (net.
 	}
 	ctx, cancel := handshake.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	var to *controller.Broker
-	for _, b := range n.Raft().Image().Brokers() {
-		if e, ok := b.Endpoint(p.Listener); ok && join(e.Host, int32(e.Port)) == address && (to == nil || to.Fenced) {
-			to = b
-		}
-	}
 	// Without an authorizer, the address grants nothing. A direct connection then also replaces a relay
 	// that fails because this broker is stopped, or its metadata is stale.
 	isEquivalent := p.isRepeatable && !hasAuthorizer(n)

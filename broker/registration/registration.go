@@ -76,6 +76,8 @@ type Registration struct {
 	lengths   lengthReports
 	usage     usageReports
 	roundTrip atomic.Int64 // the duration of the last successful heartbeat
+
+	advertised []listener // in the registration
 }
 
 // New returns a Registration that does nothing until Start.
@@ -209,19 +211,7 @@ func (r *Registration) register(ctx context.Context) error {
 	q.BrokerID = c.NodeID
 	q.ClusterID = c.ClusterID
 	q.IncarnationID = c.Incarnation
-	seen := map[string]bool{}
-	for _, e := range c.Endpoints {
-		if e.Controller || seen[e.Name] {
-			continue
-		}
-		seen[e.Name] = true
-		l := kmsg.NewBrokerRegistrationRequestListener()
-		l.Name = e.Name
-		l.Host = e.AdvertisedHost
-		l.Port = uint16(e.AdvertisedPort)
-		l.SecurityProtocol = e.SecurityProtocol()
-		q.Listeners = append(q.Listeners, l)
-	}
+	q.Listeners = r.listeners()
 	for _, featureRange := range append(slices.Clip(controller.SupportedFeatures),
 		controller.LogReports, controller.LeaderlessReports, controller.ReachReports) {
 		kf := kmsg.NewBrokerRegistrationRequestFeature()
@@ -253,7 +243,7 @@ func (r *Registration) register(ctx context.Context) error {
 		return fmt.Errorf("broker %d was not registered: %w", c.NodeID,
 			protocol.Code(registered.ErrorCode))
 	}
-	r.epoch = registered.BrokerEpoch
+	r.epoch, r.advertised = registered.BrokerEpoch, q.Listeners
 	c.Dirs.MarkRunning(dirs, r.epoch)
 	c.ISRChanges.brokerRegistered(c.Controller, c.NodeID, r.epoch)
 	c.Replicas.Registered(r.epoch)
@@ -377,7 +367,7 @@ func (r *Registration) Beat(ctx context.Context) (registered bool) {
 			"node", r.cfg.NodeID, "epoch", r.epoch)
 		return false
 	}
-	if err == nil && r.hasReturnedDir() {
+	if err == nil && (r.hasReturnedDir() || r.hasAlteredListeners()) {
 		err = r.register(limit)
 	}
 	if err != nil && ctx.Err() == nil {

@@ -1,0 +1,65 @@
+//go:build unix
+
+package main
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker/brokertest"
+	"weir/doctor"
+	"weir/internal/testport"
+	"weir/internal/testwait"
+	"weir/internal/zookeeper"
+)
+
+// compat-tests/zookeeper has the tests with a real ZooKeeper.
+func TestBrokerWithStandIn(t *testing.T) {
+	t.Parallel()
+	ctx := testwait.Context(t)
+	l := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer l.Close()
+	go func() { _ = zookeeper.ServeStandIn(l) }() // until the listener is closed
+	connect, inner, outer := l.Addr().String(), testport.FreeAddress(t), testport.FreeAddress(t)
+	brokertest.Start(t, brokertest.Set("zookeeper.connect", connect), brokertest.Set("zookeeper.connection.timeout.ms", "3600000"),
+		brokertest.Set("default.replication.factor", "3"), brokertest.Set("listeners", "PLAINTEXT://"+inner+",HOST://"+outer),
+		brokertest.Set("listener.security.protocol.map", "PLAINTEXT:PLAINTEXT,HOST:PLAINTEXT"))
+	c := must(kgo.NewClient(kgo.SeedBrokers(inner, outer)))
+	defer c.Close()
+
+	testwait.Condition(t, "the doctor reports that the broker is alone", func() bool {
+		found := must(readDamage(ctx, c.SeedBrokers()[0], ""))
+		return len(found) == 1 && found[0].Cause == doctor.ClusterSplit && strings.Contains(found[0].What, "stand-in")
+	})
+
+	inContainer := []string{"WEIR_CONTAINER=true", "KAFKA_LISTENERS=PLAINTEXT://" + inner, "KAFKA_ZOOKEEPER_CONNECT=" + connect + "/kafka"}
+	for _, option := range []string{"--zookeeper " + connect, "--authorizer-properties zookeeper.connect=" + connect + "/kafka"} {
+		if got, err := replaceZooKeeper(ctx, inContainer, strings.Fields(option), io.Discard); strings.Join(got, " ") != "--bootstrap-server "+inner {
+			t.Errorf("%s beside the broker: %v, %v", option, got, err)
+		}
+		if _, err := replaceZooKeeper(ctx, nil, strings.Fields(option), io.Discard); !strings.Contains(fmt.Sprint(err), "--bootstrap-server") {
+			t.Errorf("%s elsewhere: %v", option, err)
+		}
+	}
+
+	admin := kadm.NewClient(must(kgo.NewClient(kgo.SeedBrokers(inner))))
+	defer admin.Close()
+	for value, isValid := range map[string]bool{
+		"PLAINTEXT://" + inner + ",HOST://127.0.0.1:7": true, "PLAINTEXT://127.0.0.1:7": false, "OTHER://127.0.0.1:7": false, "HOST://0.0.0.0:7": false,
+	} {
+		r := must(admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "advertised.listeners", Value: &value}}, 1))[0]
+		if (r.Err == nil) != isValid {
+			t.Fatalf("advertised.listeners=%s: %v %s", value, r.Err, r.ErrMessage)
+		}
+	}
+	testwait.Condition(t, "the broker advertises the altered port", func() bool {
+		return must(kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.SeedBrokers()[1])).Brokers[0].Port == 7
+	})
+}
