@@ -66,6 +66,9 @@ func (t *configTool) alterUsers(ctx context.Context, added client.Properties, re
 			return errors.New("The use of --entity-default or --user-defaults is not allowed with User SCRAM " +
 				"Credentials using --bootstrap-server.")
 		}
+		if ctx.Value(viaZooKeeperKey{}) != nil && len(added)+len(removed) > 1 {
+			return t.alterUserInSteps(ctx, added, removed)
+		}
 		if quotas {
 			return errors.New("Cannot alter both quota and SCRAM credential configs simultaneously for 'users' using " +
 				"--bootstrap-server.")

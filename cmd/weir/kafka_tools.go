@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -35,15 +36,7 @@ func runKafka(c tools.Command, args []string) int {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	ended := make(chan int, 1)
-	go func() {
-		args, err := replaceZooKeeper(ctx, os.Environ(), args, os.Stderr)
-		if err != nil {
-			process{err: os.Stderr}.printError(err)
-			ended <- 1
-			return
-		}
-		ended <- c.Run(ctx, args, tools.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
-	}()
+	go func() { ended <- runTool(ctx, c, args) }()
 	select {
 	case code := <-ended:
 		cancel()
@@ -56,6 +49,18 @@ func runKafka(c tools.Command, args []string) int {
 		}
 		return 128 + int(s.(syscall.Signal))
 	}
+}
+
+func runTool(ctx context.Context, c tools.Command, given []string) int {
+	args, err := replaceZooKeeper(ctx, os.Environ(), given, os.Stderr)
+	if err != nil {
+		process{err: os.Stderr}.printError(err)
+		return 1
+	}
+	if !slices.Equal(args, given) {
+		ctx = tools.ViaZooKeeper(ctx)
+	}
+	return c.Run(ctx, args, tools.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 }
 
 // kafkaCommands are the entries of Kafka's tools in the help.

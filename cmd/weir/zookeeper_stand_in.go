@@ -22,7 +22,7 @@ import (
 func zooKeeperStandInCommand(p process) *cobra.Command {
 	return &cobra.Command{
 		Use: "zookeeper-stand-in [zookeeper.properties]", Short: "Tell brokers that there is no ZooKeeper to wait for",
-		Hidden: true, DisableFlagParsing: true,
+		Hidden: true, FParseErrWhitelist: cobra.FParseErrWhitelist{UnknownFlags: true},
 		RunE: func(c *cobra.Command, args []string) error {
 			fmt.Fprintln(p.out, "ZooKeeper is not started: Weir keeps its metadata itself. Several brokers need a real "+
 				"ZooKeeper to find each other: for them, keep the original image of this service.")
