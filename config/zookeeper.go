@@ -12,17 +12,17 @@ const (
 	zooKeeperConnect           = "zookeeper.connect"
 	zooKeeperConnectionTimeout = "zookeeper.connection.timeout.ms"
 	zooKeeperSessionTimeout    = "zookeeper.session.timeout.ms"
+	zooKeeperTLS               = "zookeeper.ssl.client.enable"
+	zooKeeperSetACL            = "zookeeper.set.acl"
 )
-
-var zooKeeperSecurity = []string{"zookeeper.ssl.client.enable", "zookeeper.set.acl"}
 
 // ZooKeeper says how a broker finds other brokers in ZooKeeper.
 type ZooKeeper struct {
 	Connect           string // "" if it does not
 	ConnectionTimeout time.Duration
 	SessionTimeout    time.Duration
-	Secured           string // a config that demands TLS or ACLs, or ""
-	Replicates        bool   // a replication config needs several brokers
+	TLS, SetACL       bool
+	Replicates        bool // a replication config needs several brokers
 }
 
 // ZooKeeper returns the zero value for a branch, which is a single broker, and for a node with
@@ -40,11 +40,7 @@ func (s *Static) ZooKeeper() ZooKeeper {
 	}
 	z.SessionTimeout = timeout(zooKeeperSessionTimeout, 1, 18*time.Second)
 	z.ConnectionTimeout = timeout(zooKeeperConnectionTimeout, 0, z.SessionTimeout)
-	for _, key := range zooKeeperSecurity {
-		if strings.EqualFold(s.Other(key), "true") {
-			z.Secured = key
-		}
-	}
+	z.TLS, z.SetACL = strings.EqualFold(s.Other(zooKeeperTLS), "true"), strings.EqualFold(s.Other(zooKeeperSetACL), "true")
 	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor", "min.insync.replicas"} {
 		n, _ := parseWhole(s.Other(key), Int)
 		z.Replicates = z.Replicates || n > 1
@@ -54,6 +50,6 @@ func (s *Static) ZooKeeper() ZooKeeper {
 
 // usesZooKeeperConfig reports whether the result of ZooKeeper depends on a key.
 func (s *Static) usesZooKeeperConfig(key string) bool {
-	return (key == zooKeeperConnect || key == zooKeeperConnectionTimeout || key == zooKeeperSessionTimeout ||
-		slices.Contains(zooKeeperSecurity, key)) && s.ZooKeeper().Connect != ""
+	used := []string{zooKeeperConnect, zooKeeperConnectionTimeout, zooKeeperSessionTimeout, zooKeeperTLS, zooKeeperSetACL}
+	return slices.Contains(used, key) && s.ZooKeeper().Connect != ""
 }

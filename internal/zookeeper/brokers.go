@@ -53,7 +53,7 @@ func (s *Session) Register(ctx context.Context, b Broker) error {
 	}
 	return s.do(ctx, func() (err error) {
 		earlier := s.own
-		if s.own, err = s.create(s.dir+"/"+znodePrefix, data, zk.FlagEphemeralSequential); err != nil || earlier == "" {
+		if s.own, err = s.create(s.dir+"/"+znodePrefix, data, zk.FlagEphemeralSequential, s.acl); err != nil || earlier == "" {
 			return err
 		}
 		return s.zk.Delete(earlier, -1)
@@ -61,15 +61,43 @@ func (s *Session) Register(ctx context.Context, b Broker) error {
 }
 
 // create also creates missing parents, as Kafka creates its chroot.
-func (s *Session) create(name string, data []byte, flags int32) (string, error) {
-	created, err := s.zk.Create(name, data, flags, zk.WorldACL(zk.PermAll))
+func (s *Session) create(name string, data []byte, flags int32, acl []zk.ACL) (string, error) {
+	created, err := s.zk.Create(name, data, flags, acl)
 	if !errors.Is(err, zk.ErrNoNode) || path.Dir(name) == "/" {
 		return created, err
 	}
-	if _, err := s.create(path.Dir(name), nil, zk.FlagPersistent); err != nil && !errors.Is(err, zk.ErrNodeExists) {
+	if err := s.ensure(path.Dir(name)); err != nil {
 		return "", err
 	}
-	return s.zk.Create(name, data, flags, zk.WorldACL(zk.PermAll))
+	return s.zk.Create(name, data, flags, acl)
+}
+
+// ensure creates a persistent znode if it is missing. It is open to all, because Kafka may use the chroot later.
+func (s *Session) ensure(name string) error {
+	if _, err := s.create(name, nil, zk.FlagPersistent, zk.WorldACL(zk.PermAll)); !errors.Is(err, zk.ErrNodeExists) {
+		return err
+	}
+	return nil
+}
+
+// Restrict lets only sessions with the same secret change the list of brokers. As with Kafka's znodes,
+// everyone can read it. Call it before Register.
+func (s *Session) Restrict(ctx context.Context, secret string) error {
+	s.acl = append(zk.DigestACL(zk.PermAll, "weir", secret), zk.WorldACL(zk.PermRead)...)
+	return s.do(ctx, func() error {
+		if err := s.zk.AddAuth("digest", []byte("weir:"+secret)); err != nil {
+			return err
+		}
+		if err := s.ensure(s.dir); err != nil {
+			return err
+		}
+		for _, name := range []string{path.Dir(s.dir), s.dir} {
+			if _, err := s.zk.SetACL(name, s.acl, -1); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 // Brokers returns the brokers in the order of their registration. The list is a snapshot, and not

@@ -34,8 +34,9 @@ type Session struct {
 	zk     *zk.Conn
 	socket net.Conn
 	lost   context.Context
-	dir    string // the parent of the brokers' znodes
-	own    string // the path of this session's znode, or ""
+	dir    string   // the parent of the brokers' znodes
+	acl    []zk.ACL // of its znode
+	own    string   // the path of this session's znode, or ""
 }
 
 // Open tries each server once, concurrently, and returns the first session.
@@ -104,7 +105,7 @@ func openAt(ctx context.Context, server string, dial Dial, timeout time.Duration
 	})
 	select {
 	case <-established:
-		return &Session{zk: conn, socket: socket, lost: lost}, nil
+		return &Session{zk: conn, socket: socket, lost: lost, acl: zk.WorldACL(zk.PermAll)}, nil
 	case <-lost.Done():
 	case <-ctx.Done():
 		lose(fmt.Errorf("%s did not respond: %w", server, ctx.Err()))

@@ -70,6 +70,12 @@ func (p *Place) Meet(ctx context.Context, join Join) (joined bool, err error) {
 		}
 		if err == nil {
 			reached, members = time.Now(), p.largestCluster(others)
+			p.companions = nil
+			for _, b := range others {
+				if b.State == zookeeper.Empty || slices.Contains(members, b.Address) {
+					p.companions = append(p.companions, b.Process)
+				}
+			}
 		}
 		if len(members) > 0 {
 			done, err := join(members)
@@ -88,6 +94,10 @@ func (p *Place) Meet(ctx context.Context, join Join) (joined bool, err error) {
 		_ = steady.Sleep(ctx, retryPause) // the next round notices an error
 	}
 }
+
+// Companions returns the processes of the other brokers that Meet has seen last, without those of other
+// clusters.
+func (p *Place) Companions() []string { return p.companions }
 
 // lookWithin is look with a limit, which is raised to what one attempt needs on a busy machine.
 func (p *Place) lookWithin(ctx context.Context, limit time.Duration) ([]zookeeper.Broker, bool, error) {

@@ -2,6 +2,7 @@ package meeting
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -28,12 +29,13 @@ type Config struct {
 	Endpoints []config.Listener
 	Address   string // at which other nodes connect
 	Process   string // differs at each start
+	LoginFile string // for zookeeper.set.acl
 	Dial      zookeeper.Dial
 	Log       *slog.Logger
 }
 
-// Place is one broker's use of ZooKeeper. Only Seeds and Split may be called concurrently with other
-// methods.
+// Place is one broker's use of ZooKeeper. Seeds and Split may be called at any time, Companions after
+// Meet, and the other methods one after another.
 type Place struct {
 	cfg  config.ZooKeeper
 	log  *slog.Logger
@@ -42,6 +44,7 @@ type Place struct {
 	own        zookeeper.Broker
 	session    session         // or nil
 	registered zookeeper.State // in this session
+	companions []string        // see Companions
 
 	known atomic.Pointer[knowledge]
 }
@@ -55,13 +58,7 @@ func New(c Config) *Place {
 	p := &Place{cfg: cfg, log: c.Log.With("zookeeper.connect", cfg.Connect),
 		own: zookeeper.Broker{State: zookeeper.Empty, Process: c.Process, Address: c.Address, Node: -1}}
 	p.known.Store(&knowledge{})
-	p.open = func(ctx context.Context) (session, error) {
-		if cfg.Secured != "" {
-			return nil, fmt.Errorf("%w: %s is true, but Weir connects to it only without TLS and authentication",
-				zookeeper.ErrUnusable, cfg.Secured)
-		}
-		return zookeeper.Open(ctx, zookeeper.ParseAddress(cfg.Connect), c.Dial, cfg.SessionTimeout)
-	}
+	p.open = c.opener(cfg)
 	for _, e := range c.Endpoints {
 		if e.Controller {
 			continue
@@ -74,6 +71,31 @@ func New(c Config) *Place {
 			Advertised: net.JoinHostPort(e.AdvertisedHost, strconv.Itoa(int(e.AdvertisedPort)))})
 	}
 	return p
+}
+
+// opener returns a function that opens a session. It never connects with less security than the configs demand.
+func (c Config) opener(cfg config.ZooKeeper) func(context.Context) (session, error) {
+	var secret string
+	var unmet error
+	if cfg.TLS {
+		unmet = errors.New("zookeeper.ssl.client.enable is true, but Weir's ZooKeeper client has no TLS")
+	} else if cfg.SetACL {
+		if secret, unmet = readSecret(c.LoginFile); unmet != nil {
+			unmet = fmt.Errorf("zookeeper.set.acl is true, but %w", unmet)
+		}
+	}
+	return func(ctx context.Context) (session, error) {
+		if unmet != nil {
+			return nil, fmt.Errorf("%w: %w", zookeeper.ErrUnusable, unmet)
+		}
+		s, err := zookeeper.Open(ctx, zookeeper.ParseAddress(cfg.Connect), c.Dial, cfg.SessionTimeout)
+		if err == nil && secret != "" {
+			if err = s.Restrict(ctx, secret); err != nil {
+				s.Close()
+			}
+		}
+		return s, err
+	}
 }
 
 // MaxWait returns how long Meet can take even if no other broker exists.

@@ -2,16 +2,19 @@ package node
 
 import (
 	"context"
+	"slices"
+	"time"
 
 	"weir/broker/bootstrap"
 	"weir/broker/internal/meeting"
+	"weir/controller"
 )
 
 // openMeeting prepares the use of ZooKeeper. The brokers of a broker.Cluster already know each other.
 func (cl *cluster) openMeeting() {
 	if cl.cfg.Peers == nil {
 		cl.meeting = meeting.New(meeting.Config{Settings: cl.settings, Endpoints: cl.endpoints, Address: cl.calls.Address(),
-			Process: cl.incarnation.String(), Dial: cl.cfg.Dial, Log: cl.log})
+			Process: cl.incarnation.String(), LoginFile: cl.cfg.LoginFile, Dial: cl.cfg.Dial, Log: cl.log})
 	}
 }
 
@@ -34,16 +37,37 @@ func (cl *cluster) attendMeeting() {
 
 // confirmMeeting is the last step before the node serves clients.
 func (cl *cluster) confirmMeeting(ctx context.Context) error {
-	if cl.meeting == nil || cl.attends {
+	if cl.meeting == nil {
 		return nil
 	}
-	if cl.meeting.IsClaiming() {
-		if err := cl.meeting.Confirm(ctx, cl.clusterID); err != nil {
-			return err
+	if !cl.attends {
+		if cl.meeting.IsClaiming() {
+			if err := cl.meeting.Confirm(ctx, cl.clusterID); err != nil {
+				return err
+			}
+		}
+		cl.startAttending()
+	}
+	cl.awaitBrokers(ctx, cl.meeting.Companions())
+	return nil
+}
+
+// maxCompanionWait limits awaitBrokers, because a broker that has started with this one may fail.
+const maxCompanionWait = 5 * time.Second
+
+// awaitBrokers waits until these processes are brokers in service. An init container is often already
+// connected, and its first request creates a topic with a replica on each of them.
+func (cl *cluster) awaitBrokers(ctx context.Context, processes []string) {
+	ctx, cancel := context.WithTimeout(ctx, maxCompanionWait)
+	defer cancel()
+	for _, process := range processes {
+		isReady := func(b *controller.Broker) bool { return !b.Fenced && b.Incarnation.String() == process }
+		for img := cl.raft.Image(); !slices.ContainsFunc(img.Brokers(), isReady); img = cl.raft.Image() {
+			if cl.raft.WaitImage(ctx, img.Offset+1) != nil {
+				return
+			}
 		}
 	}
-	cl.startAttending()
-	return nil
 }
 
 func (cl *cluster) startAttending() {

@@ -1,0 +1,35 @@
+package meeting
+
+import (
+	"crypto/pbkdf2"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"os"
+
+	"weir/security/jaas"
+)
+
+// readSecret returns what proves to ZooKeeper that a broker has the password in the section Client of a
+// JAAS file. It is derived from the password, because ZooKeeper's digest scheme sends it unencrypted.
+func readSecret(name string) (string, error) {
+	if name == "" {
+		return "", errors.New("KAFKA_OPTS specifies no JAAS file")
+	}
+	text, err := os.ReadFile(name)
+	if err != nil {
+		return "", err
+	}
+	file, err := jaas.ParseFile(text)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", name, err)
+	}
+	modules, err := file.Section("Client")
+	if err != nil || len(modules) == 0 || modules[0].Options["password"] == "" {
+		return "", fmt.Errorf("%s has no section Client with a password", name)
+	}
+	options := modules[0].Options
+	key, err := pbkdf2.Key(sha256.New, options["password"], []byte("weir zookeeper "+options["username"]), 4096, sha256.Size)
+	return hex.EncodeToString(key), err
+}
