@@ -1,6 +1,7 @@
 package compose
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -43,10 +44,22 @@ var files = []file{
 	{name: "controllers.yaml", seeds: "localhost:29092,localhost:39092", brokers: 2, inside: "broker-1:19092"},
 	{name: "confluent-sasl.yaml", seeds: "localhost:9092", brokers: 1, login: plain.Auth{User: "admin", Pass: "admin-secret"}.AsMechanism()},
 	{name: "bitnami.yaml", seeds: "localhost:9094", brokers: 1, inside: "kafka:9092", login: scram.Auth{User: "billing", Pass: "billing-secret"}.AsSha256Mechanism()},
-	{name: "wurstmeister.yaml", seeds: "localhost:9092", brokers: 1, others: []string{"zookeeper"}, topics: map[string]int{"orders": 3, "customers": 1}},
+	{name: "wurstmeister.yaml", seeds: "localhost:9092", brokers: 1, topics: map[string]int{"orders": 3, "customers": 1}},
 	{name: "topics.yaml", seeds: "localhost:9092", brokers: 1, inside: "kafka:29092", ends: "init-topics", topics: map[string]int{"orders": 6, "customers": 1}},
 	{name: "schema-registry.yaml", seeds: "localhost:9092", brokers: 1, inside: "broker:29092", registry: "http://localhost:8081"},
 	{name: "console.yaml", seeds: "localhost:9092", brokers: 1, inside: "kafka:9094", others: []string{"kafka-ui"}},
+	{
+		name: "zookeeper-cluster.yaml", seeds: "localhost:29092,localhost:39092,localhost:49092", brokers: 3, inside: "kafka-3:9092",
+		ends: "init-topics", topics: map[string]int{"orders": 6, "_schemas": 1}, registry: "http://localhost:8081",
+	},
+	{
+		name: "redpanda.yaml", seeds: "localhost:19092", brokers: 1, inside: "redpanda:9092",
+		ends: "init-topics", topics: map[string]int{"orders": 3}, registry: "http://localhost:8081",
+	},
+	{name: "redpanda-cluster.yaml", seeds: "localhost:29092,localhost:39092,localhost:49092", brokers: 3, inside: "redpanda-3:9092"},
+	{name: "confluent-local.yaml", seeds: "localhost:9092", brokers: 1, inside: "kafka:29092"},
+	{name: "debezium.yaml", seeds: "localhost:9092", brokers: 1, topics: map[string]int{"changes": 2}},
+	{name: "strimzi.yaml", seeds: "localhost:9092", brokers: 1},
 }
 
 // Each file starts as it is. Clients find all brokers, topics and users of the file, and the
@@ -60,14 +73,7 @@ func TestFiles(t *testing.T) {
 			if others := slices.Sorted(maps.Keys(s.others)); !slices.Equal(others, f.others) {
 				t.Fatalf("the services of other images are %q, want %q", others, f.others)
 			}
-			if err := s.up(ctx); err != nil {
-				t.Fatal(err)
-			}
-			if f.ends != "" {
-				if err := s.await(ctx, f.ends, types.ServiceConditionCompletedSuccessfully); err != nil {
-					t.Fatal(err)
-				}
-			}
+			s.start(ctx, f)
 			s.check(ctx, f)
 			if len(s.project.Volumes) == 0 {
 				return
@@ -75,12 +81,27 @@ func TestFiles(t *testing.T) {
 			if err := s.down(); err != nil {
 				t.Fatal(err)
 			}
-			if err := s.up(ctx); err != nil {
-				t.Fatal(err)
-			}
+			s.start(ctx, f)
 			s.read(ctx, f, "after")
 		})
 	}
+}
+
+// start starts the services, and waits until the init container has succeeded and all brokers are in
+// one cluster.
+func (s *stack) start(ctx context.Context, f file) {
+	s.t.Helper()
+	if err := s.up(ctx); err != nil {
+		s.t.Fatal(err)
+	}
+	if f.ends != "" {
+		if err := s.await(ctx, f.ends, types.ServiceConditionCompletedSuccessfully); err != nil {
+			s.t.Fatal(err)
+		}
+	}
+	client := s.client(f)
+	defer client.Close()
+	s.awaitBrokers(ctx, kadm.NewClient(client), f.brokers)
 }
 
 // client returns a client that has to be closed before the containers are.
@@ -108,7 +129,6 @@ func (s *stack) check(ctx context.Context, f file) {
 	client := s.client(f)
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	s.awaitBrokers(ctx, admin, f.brokers)
 	s.checkSettings(ctx, admin)
 	s.checkTopics(ctx, admin, f.topics)
 	if _, err := admin.CreateTopic(ctx, -1, -1, nil, checkedTopic); err != nil {
@@ -188,14 +208,12 @@ func (s *stack) checkSettings(ctx context.Context, admin *kadm.Client) {
 		}
 		reported[broker.Name] = values
 	}
-	compared := 0
+	given, compared := 0, 0
 	for name, service := range s.project.Services {
 		settings := settingsOf(service)
+		given += len(settings)
+		id := cmp.Or(settings["node.id"], settings["broker.id"], "1")
 		for key, want := range settings {
-			id := settings["node.id"]
-			if id == "" {
-				id = "1"
-			}
 			if got, ok := reported[id][key]; ok {
 				compared++
 				if got != want {
@@ -204,7 +222,7 @@ func (s *stack) checkSettings(ctx context.Context, admin *kadm.Client) {
 			}
 		}
 	}
-	if compared == 0 {
+	if given > 0 && compared == 0 {
 		s.t.Error("the brokers report none of the file's settings")
 	}
 }
@@ -260,7 +278,7 @@ func (s *stack) read(ctx context.Context, f file, group string) {
 func (s *stack) checkInside(ctx context.Context, f file) {
 	s.t.Helper()
 	for name, c := range s.containers {
-		if name == f.ends {
+		if name == f.ends || name == zooKeeperService {
 			continue
 		}
 		if out, err := run(ctx, c, "kafka-topics.sh", "--bootstrap-server", f.inside, "--list"); err != nil || !slices.Contains(strings.Fields(out), checkedTopic) {
@@ -290,7 +308,7 @@ func TestFilesNameTheLine(t *testing.T) {
 		}
 		lines := changed.FindAllStringSubmatch(string(text), -1)
 		for _, line := range lines {
-			if !regexp.MustCompile(`^ # instead of [a-z]+/[a-z-]+:[0-9.-]+$`).MatchString(line[1]) {
+			if !regexp.MustCompile(`^ # instead of (quay\.io/)?[a-z]+/[a-z-]+:v?[0-9.-]+(kafka-[0-9.]+)?$`).MatchString(line[1]) {
 				t.Errorf("%s: %q does not name Kafka's image", f.name, line[0])
 			}
 		}

@@ -1,7 +1,7 @@
 // Package compose starts the compose files of deploy/examples, and uses their brokers as the files'
 // readers would. It contains only tests, which make compat runs. They are skipped without a Docker
 // daemon, and need no registry: services of other images are left out, but for Kafka Connect, which
-// runs from Kafka's jars.
+// runs from Kafka's jars, and ZooKeeper, whose image is built from Debian's jars.
 //
 // The tests change nothing in a file. Its published ports may be taken on this machine, so Docker
 // chooses others, and the tests' client connects to those wherever a broker advertises a port of

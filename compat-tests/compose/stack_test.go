@@ -34,9 +34,12 @@ import (
 const (
 	namedImage = "weir"                // Weir's image in the files
 	testImage  = "weir-compat-compose" // and on this machine, where "weir" may be the user's own
+
+	zooKeeperService = "zookeeper"
+	zooKeeperImage   = "weir-compat-zookeeper"
 )
 
-// stack is what runs of a compose file: the services with Weir's image.
+// stack is what runs of a compose file: the services with Weir's image, and ZooKeeper.
 type stack struct {
 	t       *testing.T
 	project *types.Project
@@ -54,6 +57,13 @@ var buildImage = sync.OnceValue(func() error {
 	}
 	if out, err := exec.Command("make", "-C", root, "image", "IMAGE="+testImage).CombinedOutput(); err != nil {
 		return fmt.Errorf("make image: %w\n%s", err, out)
+	}
+	return nil
+})
+
+var buildZooKeeper = sync.OnceValue(func() error {
+	if out, err := exec.Command(filepath.Join("testdata", "zookeeper-image"), zooKeeperImage).CombinedOutput(); err != nil {
+		return fmt.Errorf("cannot build ZooKeeper's image, which needs a JDK and libzookeeper-java: %w\n%s", err, out)
 	}
 	return nil
 })
@@ -78,10 +88,19 @@ func load(ctx context.Context, t *testing.T, path string) *stack {
 	s := &stack{t: t, others: types.Services{}, containers: map[string]testcontainers.Container{}}
 	var others []string
 	for name, service := range project.Services {
-		if service.Image != namedImage {
+		switch {
+		case service.Image == namedImage:
+			service.Image = testImage
+		case name == zooKeeperService:
+			if err := buildZooKeeper(); err != nil {
+				t.Fatal(err)
+			}
+			service.Image = zooKeeperImage
+		default:
 			s.others[name] = service
 			others = append(others, name)
 		}
+		project.Services[name] = service
 	}
 	s.project = project.WithServicesDisabled(others...)
 	s.network, err = network.New(ctx)
@@ -120,7 +139,7 @@ func (s *stack) up(ctx context.Context) error {
 				return err
 			}
 		}
-		c, err := testcontainers.Run(ctx, testImage, s.options(service)...)
+		c, err := testcontainers.Run(ctx, service.Image, s.options(service)...)
 		s.mu.Lock()
 		s.containers[name] = c
 		s.mu.Unlock()

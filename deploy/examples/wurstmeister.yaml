@@ -1,5 +1,4 @@
-# One broker that creates its topics, on localhost:9092. Weir does not need ZooKeeper and ignores
-# its address, so you can keep or remove that service.
+# One broker that creates its topics, on localhost:9092.
 version: '2'
 
 services:
