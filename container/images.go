@@ -112,15 +112,16 @@ func translate(environ []string) ([]string, variables, error) {
 // ofImages returns the settings for the variables of particular images. Variables that all images
 // have take precedence. given are the settings of the user.
 func ofImages(v variables, given []config.Source) ([]config.Source, error) {
-	var all []config.Source
+	all, err := v.secrets(secretsDir, given)
+	if err != nil {
+		return nil, err
+	}
 	set := func(name, key, value string) {
 		if value != "" {
 			all = append(all, config.FromMap(name, map[string]string{key: value}))
 		}
 	}
-	if err := v.secrets(set); err != nil {
-		return nil, err
-	}
+	v.certificates(certificateDirs, set)
 	own := v["KAFKA_PORT"]
 	if _, err := strconv.ParseUint(own, 10, 16); err != nil {
 		own = "" // in Kubernetes, the variable has the address of a service with the name kafka
@@ -138,38 +139,6 @@ func ofImages(v variables, given []config.Source) ([]config.Source, error) {
 	}
 	v.debezium(given, set)
 	return all, v.users(given, set)
-}
-
-// secretsDir is the directory in which the images of Confluent and Apache expect key stores and
-// their passwords.
-const secretsDir = "/etc/kafka/secrets"
-
-// secrets translates variables that name files with key stores and passwords.
-func (v variables) secrets(set func(name, key, value string)) error {
-	for name, key := range map[string]string{
-		"KAFKA_SSL_KEYSTORE_FILENAME":   "ssl.keystore.location",
-		"KAFKA_SSL_TRUSTSTORE_FILENAME": "ssl.truststore.location",
-	} {
-		if v[name] != "" {
-			set(name, key, filepath.Join(secretsDir, v[name]))
-		}
-	}
-	for name, key := range map[string]string{
-		"KAFKA_SSL_KEYSTORE_CREDENTIALS":   "ssl.keystore.password",
-		"KAFKA_SSL_KEY_CREDENTIALS":        "ssl.key.password",
-		"KAFKA_SSL_TRUSTSTORE_CREDENTIALS": "ssl.truststore.password",
-	} {
-		if v[name] == "" {
-			continue
-		}
-		text, err := os.ReadFile(filepath.Join(secretsDir, v[name]))
-		if err != nil {
-			return fmt.Errorf("%s=%s: %w", name, v[name], err)
-		}
-		set(name, key, strings.TrimSpace(string(text)))
-	}
-	v.certificates(certificateDirs, set)
-	return nil
 }
 
 // certificateDirs are the directories in which Bitnami's images expect key stores and trust stores.
