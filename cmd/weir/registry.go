@@ -61,6 +61,9 @@ precedence.`,
 		if err != nil {
 			return err
 		}
+		if err := f.findBrokers(values, p); err != nil {
+			return err
+		}
 		return runRegistry(values, p)
 	}
 	return c
@@ -85,10 +88,7 @@ func (f *registryFlags) add(c *cobra.Command) {
 
 // settings merges the settings of all places.
 func (f *registryFlags) settings(c *cobra.Command, environ []string) (confluent.Settings, error) {
-	values := confluent.Settings{
-		"listeners":                    f.listen,
-		"kafkastore.bootstrap.servers": f.server,
-	}
+	values := confluent.Settings{"listeners": f.listen}
 	if container.IsContainer(environ) {
 		values["listeners"] = "http://0.0.0.0:8081"
 	}
@@ -123,6 +123,22 @@ func (f *registryFlags) settings(c *cobra.Command, environ []string) (confluent.
 		}
 	}
 	return values, nil
+}
+
+// findBrokers sets the bootstrap servers if the settings have none.
+func (f *registryFlags) findBrokers(values confluent.Settings, p process) (err error) {
+	const servers, zooKeeper = "kafkastore.bootstrap.servers", "kafkastore.connection.url"
+	connect := values[zooKeeper]
+	if connect == "" || values[servers] != "" {
+		client.Properties(values).Default(servers, f.server)
+		return nil
+	}
+	delete(values, zooKeeper) // or it would be reported as ignored
+	log := slog.New(slog.NewTextHandler(p.err, nil))
+	if values[servers], err = serviceBrokers(log, connect, values["kafkastore.security.protocol"], f.server); err != nil {
+		return fmt.Errorf("%w. To connect without ZooKeeper, set %s", err, servers)
+	}
+	return nil
 }
 
 // runRegistry runs a schema registry until a signal stops it.

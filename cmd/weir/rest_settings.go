@@ -77,6 +77,13 @@ func (f *restFlags) resolve(log *slog.Logger, isGiven func(flag string) bool) (*
 	if server, ok := shared["bootstrap.servers"]; ok {
 		all.Default("bootstrap.servers", server)
 	}
+	if connect := all["zookeeper.connect"]; connect != "" && all["bootstrap.servers"] == "" && !isGiven("bootstrap-server") {
+		delete(all, "zookeeper.connect")
+		protocol := cmp.Or(all["client.security.protocol"], shared["security.protocol"])
+		if all["bootstrap.servers"], err = serviceBrokers(log, connect, protocol, f.server); err != nil {
+			return nil, fmt.Errorf("%w. To connect without ZooKeeper, set bootstrap.servers", err)
+		}
+	}
 	for flag, setting := range map[string]struct{ name, value string }{
 		"bootstrap-server": {"bootstrap.servers", f.server},
 		"listen":           {"listeners", f.listen},

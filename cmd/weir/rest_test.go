@@ -120,7 +120,7 @@ func TestRESTSettings(t *testing.T) {
 	f := restFlags{
 		sets: []string{"host.name=proxy", "port=1234", "consumer.instance.timeout.ms=5000",
 			"consumer.auto.offset.reset=earliest", "consumer.enable.auto.commit=false",
-			"producer.acks=1", "zookeeper.connect=z", "consumer.threads=5"},
+			"producer.acks=1", "bootstrap.servers=127.0.0.1:9092", "zookeeper.connect=z", "consumer.threads=5"},
 		environ: []string{"KAFKA_REST_ID=a", "KAFKA_REST_HOST_NAME=other", "KAFKA_ID=b"},
 		server:  "127.0.0.1:9092", listen: "127.0.0.1:8082", registry: "http://localhost:8081",
 	}
