@@ -52,7 +52,7 @@ func TestServices(t *testing.T) {
 	}
 	const script = `cub sr-ready schema-registry 8081 20 && cub kr-ready rest-proxy 8082 20 &&
 curl -sf -H 'Content-Type: application/json' -d '{"schema": "\"string\""}' http://schema-registry:8081/subjects/s/versions &&
-curl -sf http://broker:8081/subjects && curl -sf http://broker:8082/topics && curl -sf http://rest-proxy:8082/topics &&
+curl -sf -m 20 http://broker:8081/subjects && curl -sf --connect-timeout 20.5 http://broker:8082/topics && curl -sf http://rest-proxy:8082/topics &&
 ! curl -sf http://broker:8081/subjects/missing/versions`
 	code, out, err := registry.Exec(ctx, []string{"sh", "-c", script}, exec.Multiplexed())
 	if err != nil {

@@ -18,6 +18,8 @@ func TestWrappers(t *testing.T) {
 	for what, x := range map[string]struct{ command, check string }{
 		"Strimzi": {"bin/kafka-storage.sh format -t $(bin/kafka-storage.sh random-uuid) -c config/kraft/server.properties && " +
 			"bin/kafka-server-start.sh config/kraft/server.properties --override num.partitions=3", "bin/" + tools},
+		"Strimzi with ZooKeeper": {"bin/zookeeper-server-start.sh -daemon config/zookeeper.properties && " +
+			"bin/kafka-server-start.sh config/server.properties --override zookeeper.connect=localhost:2181", "bin/" + tools},
 		"Bitnami":      {"/opt/bitnami/scripts/kafka/entrypoint.sh /opt/bitnami/scripts/kafka/run.sh", "/opt/bitnami/kafka/bin/" + tools},
 		"wurstmeister": {"start-kafka.sh", tools},
 		"Debezium":     {"/etc/kafka/docker/run", "/kafka/bin/" + tools},
