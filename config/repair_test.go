@@ -35,9 +35,8 @@ func TestStartsWhereKafkaDoes(t *testing.T) {
 		{withZooKeeper + "process.roles= controller.listener.names= node.id=-1", "node.id", "", "is ignored"},
 		{withZooKeeper + "security.inter.broker.protocol=plaintext compression.type=GZIP", "security.inter.broker.protocol", "PLAINTEXT", "is read as"},
 
-		{withZooKeeper + "port=9095", "listeners", "PLAINTEXT://localhost:9095", "obsolete"},
-		{withZooKeeper + "host.name=0.0.0.0", "listeners", "PLAINTEXT://:9092", "obsolete"},
-		{withZooKeeper + "host.name=h port=1 advertised.host.name=a", "advertised.listeners", "PLAINTEXT://a:1", "obsolete"},
+		{withZooKeeper + "host.name=h port=1 advertised.host.name=a", "listeners", "", "ignored"},
+		{withZooKeeper + "listeners=PLAINTEXT://:1 advertised.host.name=a", "advertised.listeners", "", "ignored"},
 		{withZooKeeper + "listeners=PLAINTEXT://0.0.0.0:1 advertised.host.name=a advertised.port=2", "advertised.listeners", "PLAINTEXT://a:2", "obsolete"},
 		{withZooKeeper + "listeners=PLAINTEXT://h:1 port=2 advertised.host.name=a", "advertised.listeners", "", "ignored"},
 		{withZooKeeper + "port=tcp://10.0.0.1:9092 advertised.host.name=a", "listeners", "", "ignored"},

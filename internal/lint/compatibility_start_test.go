@@ -18,8 +18,8 @@ With these, it starts and warns:
 | a listener on ´[::]´, or an additional one on ´0.0.0.0´, that is not in ´advertised.listeners´ | advertised with the machine's name |
 | with ´zookeeper.connect´: ´log.segment.bytes´, ´metadata.log.segment.bytes´ or ´num.replica.fetchers´ below Kafka 4's minimum | the minimum applies |
 | with ´zookeeper.connect´: empty list items, and values that meant unset, such as ´node.id=-1´ or an empty ´process.roles´ | ignored |
-| with ´zookeeper.connect´: ´host.name´, ´port´ | used if ´listeners´ is unset. The default host is ´localhost´, not all interfaces |
-| with ´zookeeper.connect´: ´advertised.host.name´, ´advertised.port´ | used if ´advertised.listeners´ is unset, and the only listener comes from the row above or is ´PLAINTEXT´ on all interfaces |
+| with ´zookeeper.connect´: ´host.name´, ´port´ | ignored, as in Kafka 3 |
+| with ´zookeeper.connect´: ´advertised.host.name´, ´advertised.port´ | used if ´advertised.listeners´ is unset, and the only listener is ´PLAINTEXT´ on ´0.0.0.0´ |
 
 The [image](image.md) has defaults for both lists of listeners, so the last two rows do not apply to a file that is mounted there.
 
