@@ -1,5 +1,5 @@
-# Three brokers that find each other through ZooKeeper, on localhost:29092, 39092 and 49092, and a
-# schema registry on localhost:8081. The registry and the init container know only ZooKeeper's address.
+# Three brokers that find each other through ZooKeeper, on localhost:29092, 39092 and 49092. The
+# schema registry on port 8081, the REST proxy on 8082 and the init container know only ZooKeeper's address.
 x-broker: &broker
   image: weir # instead of confluentinc/cp-kafka:6.2.15
   depends_on:
@@ -70,6 +70,20 @@ services:
       SCHEMA_REGISTRY_KAFKASTORE_CONNECTION_URL: zookeeper:2181/shop
     healthcheck:
       test: curl -f http://localhost:8081/subjects
+      interval: 2s
+      retries: 30
+
+  rest-proxy:
+    image: weir # instead of confluentinc/cp-kafka-rest:5.5.15
+    depends_on:
+      - zookeeper
+    ports:
+      - "8082:8082"
+    environment:
+      KAFKA_REST_HOST_NAME: rest-proxy
+      KAFKA_REST_ZOOKEEPER_CONNECT: zookeeper:2181/shop
+    healthcheck:
+      test: curl -f http://localhost:8082/topics
       interval: 2s
       retries: 30
 
