@@ -63,6 +63,7 @@ const duplicateAddress = 1
 // election is this registry's membership in the group.
 type election struct {
 	client *kgo.Client
+	cancel context.CancelFunc // ends the requests of client
 	own    identity
 
 	mu      sync.Mutex
@@ -93,7 +94,10 @@ func joinElection(c *Config) (*election, error) {
 		},
 		change: make(chan struct{}),
 	}
+	ctx, cancel := context.WithCancel(context.Background())
+	e.cancel = cancel
 	e.client, err = kgo.NewClient(append(append([]kgo.Opt{}, c.Client...),
+		kgo.WithContext(ctx),
 		kgo.ConsumerGroup(c.Group),
 		// A registry that was killed and started again takes the place of its former process.
 		// Otherwise, the group would have two members with one address until the session ends.
@@ -123,6 +127,7 @@ func (e *election) leave(group string) {
 	request := kadm.LeaveGroup(group).Reason("the registry is shutting down").InstanceIDs(e.own.address())
 	// After an error, the group notices the end of the session.
 	_, _ = kadm.NewClient(e.client).LeaveGroup(ctx, request)
+	e.cancel() // otherwise Close waits for a pending JoinGroup
 	e.client.Close()
 }
 
