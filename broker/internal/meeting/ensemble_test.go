@@ -18,6 +18,7 @@ var errDown = errors.New("connection refused")
 
 // ensemble imitates ZooKeeper in virtual time. compat-tests/zookeeper uses a real one.
 type ensemble struct {
+	sleep    func(time.Duration) // in virtual time
 	mu       sync.Mutex
 	rand     *rand.Rand
 	failure  error   // of all requests
@@ -39,7 +40,7 @@ func (e *ensemble) locked(f func()) {
 
 func (e *ensemble) pause(limit time.Duration) {
 	e.locked(func() { limit = time.Duration(e.rand.Int64N(int64(limit))) })
-	time.Sleep(limit)
+	e.sleep(limit)
 }
 
 // expireAll ends all sessions, as if their brokers had been suspended.
@@ -102,8 +103,8 @@ func (s *fakeSession) Brokers(context.Context) (all []zookeeper.Broker, err erro
 	return all, err
 }
 
-func (*fakeSession) Watch(context.Context) (func(), error) {
-	return func() { time.Sleep(time.Second) }, nil
+func (s *fakeSession) Watch(context.Context) (func(), error) {
+	return func() { s.sleep(time.Second) }, nil
 }
 
 func (s *fakeSession) Close() {

@@ -24,7 +24,7 @@ func inVirtualTime(t *testing.T, seed uint64, test func(context.Context, *testin
 		defer time.Sleep(2 * time.Second) // Attend returns
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 		defer cancel()
-		test(ctx, t, &ensemble{rand: rand.New(rand.NewPCG(seed, 0))})
+		test(ctx, t, &ensemble{sleep: time.Sleep, rand: rand.New(rand.NewPCG(seed, 0))})
 	})
 }
 
@@ -90,7 +90,7 @@ func TestStartsAlone(t *testing.T) {
 				t.Errorf("%+v: joined %v after %v, error %v", c, joined, waited, err)
 			}
 			go p.Attend(ctx, "c", 1)
-			if time.Sleep(time.Second); !strings.Contains(p.Split(1), "is alone") || p.Split(3) != "" {
+			if e.sleep(time.Second); !strings.Contains(p.Split(1), "is alone") || p.Split(3) != "" {
 				t.Errorf("%+v: alone, it reports %q, and in a cluster %q", c, p.Split(1), p.Split(3))
 			}
 		})
@@ -151,7 +151,7 @@ func TestSeparateClusters(t *testing.T) {
 		go a.Attend(ctx, "large", 1)
 		go e.place(t, "b").Attend(ctx, "large", 2)
 		go e.place(t, "c").Attend(ctx, "small", 3)
-		time.Sleep(5 * time.Second)
+		e.sleep(5 * time.Second)
 		if !strings.HasSuffix(a.Split(2), "with broker 3 at c") || !slices.Equal(a.Seeds(), []string{"b"}) {
 			t.Errorf("got %q and the seeds %v", a.Split(2), a.Seeds())
 		}
