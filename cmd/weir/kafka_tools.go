@@ -57,10 +57,11 @@ func runTool(ctx context.Context, c tools.Command, given []string) int {
 		process{err: os.Stderr}.printError(err)
 		return 1
 	}
+	run := c.Run
 	if !slices.Equal(args, given) {
-		ctx = tools.ViaZooKeeper(ctx)
+		run = c.RunViaZooKeeper
 	}
-	return c.Run(ctx, args, tools.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
+	return run(ctx, args, tools.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr})
 }
 
 // kafkaCommands are the entries of Kafka's tools in the help.

@@ -52,5 +52,11 @@ func standInAddress(environ, args []string) string {
 	if host == "" && !container.IsContainer(environ) {
 		host = "localhost"
 	}
-	return net.JoinHostPort(host, cmp.Or(strings.TrimSpace(file.Values["clientPort"]), zookeeper.DefaultPort))
+	port := strings.TrimSpace(file.Values["clientPort"])
+	for _, variable := range environ {
+		if value, ok := strings.CutPrefix(variable, "ZOOKEEPER_CLIENT_PORT="); ok {
+			port = cmp.Or(port, value)
+		}
+	}
+	return net.JoinHostPort(host, cmp.Or(port, zookeeper.DefaultPort))
 }

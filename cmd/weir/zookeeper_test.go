@@ -18,6 +18,7 @@ import (
 	"weir/internal/testport"
 	"weir/internal/testwait"
 	"weir/internal/zookeeper"
+	"weir/tools"
 )
 
 // compat-tests/zookeeper has the tests with a real ZooKeeper.
@@ -46,6 +47,23 @@ func TestBrokerWithStandIn(t *testing.T) {
 		}
 		if _, err := replaceZooKeeper(ctx, nil, strings.Fields(option), io.Discard); !strings.Contains(fmt.Sprint(err), "--bootstrap-server") {
 			t.Errorf("%s elsewhere: %v", option, err)
+		}
+	}
+
+	for _, step := range [][2]string{
+		{"kafka-topics --create --topic t --partition 1 --replication-factor 1 --force --config retention.ms=7", "Created"},
+		{"kafka-topics --alter --topic=t --partitions 2 --config cleanup.policy=compact,delete --delete-config retention.ms", "Completed"},
+		{"kafka-topics --describe --topic t", "PartitionCount: 2"},
+		{"kafka-configs --describe --topic t", "cleanup.policy=compact,delete"},
+		{"kafka-configs --alter --user u --add-config SCRAM-SHA-256=[password=p],SCRAM-SHA-512=[password=p],producer_byte_rate=9", "Completed"},
+		{"kafka-configs --describe --user u", "SCRAM-SHA-256=iterations=4096, SCRAM-SHA-512"},
+	} {
+		var out strings.Builder
+		line := strings.Fields(step[0] + " --bootstrap-server " + inner)
+		tool, _ := tools.Find(line[0])
+		code := tool.RunViaZooKeeper(ctx, line[1:], tools.Streams{Out: &out, Err: t.Output()})
+		if code != 0 || !strings.Contains(out.String(), step[1]) || strings.Contains(out.String(), "retention.ms=7") {
+			t.Errorf("%s: exit code %d\n%s", step[0], code, &out)
 		}
 	}
 
