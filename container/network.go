@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"weir/config"
+	"weir/internal/zookeeper"
 )
 
 // If the settings have no advertised address, clients reach the container in two ways. Clients on
@@ -116,6 +117,8 @@ func Listen(s *config.Static) func(network, address string) (net.Listener, error
 	d := &door{
 		address: net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))),
 		closed:  make(chan struct{}),
+		// In a pod, forwarded ports also arrive on loopback.
+		hasPeers: s.ZooKeeper().Connect != "" && !zookeeper.ParseAddress(s.ZooKeeper().Connect).IsLoopback() && !kubernetes,
 	}
 	for _, n := range networks() {
 		d.rooms = append(d.rooms, &room{network: n, conns: make(chan net.Conn), door: d})
@@ -130,6 +133,9 @@ type door struct {
 	rooms   []*room
 	close   sync.Once
 	closed  chan struct{}
+	// hasPeers means that other containers may run brokers of this cluster. They advertise localhost too, so
+	// clients in this container need the addresses in the network.
+	hasPeers bool
 }
 
 func (d *door) listen(network, address string) (net.Listener, error) {
@@ -177,6 +183,9 @@ func (d *door) roomOf(c net.Conn) *room {
 	remote, good := c.RemoteAddr().(*net.TCPAddr)
 	if !ok || !good {
 		return nil
+	}
+	if d.hasPeers && remote.IP.IsLoopback() && len(d.rooms) > 0 {
+		return d.rooms[0]
 	}
 	for _, r := range d.rooms {
 		if r.network.IP.Equal(local.IP) && !fromHost(r.network, remote.IP, kubernetes) {

@@ -101,3 +101,17 @@ func TestDoor(t *testing.T) {
 		t.Error("the listener of a network is open after the socket was closed")
 	}
 }
+
+type loopbackConn struct{ net.Conn }
+
+func (loopbackConn) LocalAddr() net.Addr  { return &net.TCPAddr{IP: net.IPv6loopback} }
+func (loopbackConn) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv6loopback} }
+
+func TestLocalClientOfCluster(t *testing.T) {
+	for _, hasPeers := range []bool{false, true} {
+		d := &door{hasPeers: hasPeers, rooms: []*room{{network: &net.IPNet{IP: net.IPv4(192, 0, 2, 2)}}}}
+		if usesNetwork := d.roomOf(loopbackConn{}) != nil; usesNetwork != hasPeers {
+			t.Errorf("with peers: %v; the client gets the network's addresses: %v", hasPeers, usesNetwork)
+		}
+	}
+}
