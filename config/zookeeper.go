@@ -20,9 +20,12 @@ const (
 type ZooKeeper struct {
 	Connect           string // "" if it does not
 	ConnectionTimeout time.Duration
-	SessionTimeout    time.Duration
-	TLS, SetACL       bool
-	Replicates        bool // a replication config needs several brokers
+	// StartTimeout replaces ConnectionTimeout while ZooKeeper is starting. By default it is longer, because
+	// Confluent's image waits 40 s for ZooKeeper before it starts Kafka.
+	StartTimeout   time.Duration
+	SessionTimeout time.Duration
+	TLS, SetACL    bool
+	Replicates     bool // a replication config needs several brokers
 }
 
 // ZooKeeper returns the zero value for a branch, which is a single broker, and for a node with
@@ -40,6 +43,7 @@ func (s *Static) ZooKeeper() ZooKeeper {
 	}
 	z.SessionTimeout = timeout(zooKeeperSessionTimeout, 1, 18*time.Second)
 	z.ConnectionTimeout = timeout(zooKeeperConnectionTimeout, 0, z.SessionTimeout)
+	z.StartTimeout = timeout(zooKeeperConnectionTimeout, 0, max(z.SessionTimeout, time.Minute))
 	z.TLS, z.SetACL = strings.EqualFold(s.Other(zooKeeperTLS), "true"), strings.EqualFold(s.Other(zooKeeperSetACL), "true")
 	for _, key := range []string{"default.replication.factor", "offsets.topic.replication.factor", "min.insync.replicas"} {
 		n, _ := parseWhole(s.Other(key), Int)

@@ -9,6 +9,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/go-zookeeper/zk"
 )
@@ -137,20 +138,25 @@ func (s *Session) read() (all []Broker, err error) {
 	return all, nil
 }
 
-// Watch returns a function that waits until the list has changed since this call, or the session or
-// the context has ended. The session has registered a broker.
-func (s *Session) Watch(ctx context.Context) (wait func(), err error) {
+// Wait returns true when the list has changed, or the session or the context has ended, and false after a timeout.
+type Wait func(timeout <-chan time.Time) bool
+
+// Watch notices the changes after this call. The session has registered a broker.
+func (s *Session) Watch(ctx context.Context) (wait Wait, err error) {
 	var changed <-chan zk.Event
 	err = s.do(ctx, func() (err error) {
 		_, _, changed, err = s.zk.ChildrenW(s.dir)
 		return err
 	})
-	return func() {
+	return func(timeout <-chan time.Time) bool {
 		select {
+		case <-timeout:
+			return false
 		case <-changed:
 		case <-s.lost.Done():
 		case <-ctx.Done():
 		}
+		return true
 	}, err
 }
 

@@ -13,10 +13,21 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+
+	"weir/internal/syserr"
 )
 
 // ErrUnusable is a failure that waiting does not end: the server rejects Weir, or is not ZooKeeper.
 var ErrUnusable = errors.New("cannot use ZooKeeper")
+
+// IsStarting reports whether an error of Open or of a request shows that a server's host is up.
+func IsStarting(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
+		_, isLookup := errors.AsType[*net.DNSError](err)
+		return !isLookup && syserr.IsRefused(err)
+	}
+	return err != nil && !errors.Is(err, ErrUnusable)
+}
 
 // Dial opens a connection.
 type Dial func(ctx context.Context, network, address string) (net.Conn, error)
@@ -59,7 +70,7 @@ func Open(ctx context.Context, a Address, dial Dial, timeout time.Duration) (*Se
 	for range a.Servers {
 		switch r := <-results; {
 		case r.err != nil:
-			if errors.Is(err, ErrUnusable) { // the ensemble is unusable only if all servers are
+			if errors.Is(err, ErrUnusable) || IsStarting(r.err) { // the ensemble is unusable only if all servers are
 				err = r.err
 			}
 		case first == nil:
@@ -132,7 +143,11 @@ func (s *Session) do(ctx context.Context, requests func() error) error {
 	if strings.HasSuffix(err.Error(), ": -124") {
 		return fmt.Errorf("%w: it requires SASL authentication", ErrUnusable)
 	}
-	for _, final := range []error{zk.ErrNoAuth, zk.ErrAuthFailed, zk.ErrInvalidACL, zk.ErrInvalidPath, zk.ErrBadArguments} {
+	if errors.Is(err, zk.ErrNoAuth) {
+		return fmt.Errorf("%w: an ACL protects %s (%w): use zookeeper.set.acl with the password that created it, or another chroot",
+			ErrUnusable, s.dir, err)
+	}
+	for _, final := range []error{zk.ErrAuthFailed, zk.ErrInvalidACL, zk.ErrInvalidPath, zk.ErrBadArguments} {
 		if errors.Is(err, final) {
 			return fmt.Errorf("%w: access to %s failed: %w", ErrUnusable, s.dir, err)
 		}

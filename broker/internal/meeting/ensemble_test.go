@@ -2,19 +2,23 @@ package meeting
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"math/rand/v2"
+	"net"
 	"slices"
 	"sync"
 	"testing"
 	"time"
 
 	"weir/config"
+	"weir/internal/syserr"
 	"weir/internal/zookeeper"
 )
 
-var errDown = errors.New("connection refused")
+var (
+	errDown     = &net.OpError{Op: "dial", Err: &net.DNSError{}}
+	errStarting = &net.OpError{Op: "dial", Err: syserr.ErrRefused}
+)
 
 // ensemble imitates ZooKeeper in virtual time. compat-tests/zookeeper uses a real one.
 type ensemble struct {
@@ -63,7 +67,8 @@ func (e *ensemble) place(t *testing.T, address string, sets ...string) *Place {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p := New(Config{Settings: s, Address: address, Process: address + time.Now().String(), Log: slog.New(slog.DiscardHandler)})
+	p := New(Config{Settings: s, Address: address, Process: address + time.Now().String(), Log: slog.New(slog.DiscardHandler),
+		Quorum: func() []int32 { return []int32{1, 2} }})
 	if !p.cfg.TLS && !p.cfg.SetACL {
 		p.open = func(context.Context) (session, error) { return &fakeSession{ensemble: e}, nil }
 	}
@@ -103,8 +108,11 @@ func (s *fakeSession) Brokers(context.Context) (all []zookeeper.Broker, err erro
 	return all, err
 }
 
-func (s *fakeSession) Watch(context.Context) (func(), error) {
-	return func() { s.sleep(time.Second) }, nil
+func (s *fakeSession) Watch(context.Context) (zookeeper.Wait, error) {
+	return func(<-chan time.Time) bool {
+		s.sleep(time.Second)
+		return true
+	}, nil
 }
 
 func (s *fakeSession) Close() {

@@ -31,13 +31,17 @@ func (p *Place) Meet(ctx context.Context, join Join) (joined bool, err error) {
 		members  []string // as last seen, because joining does not need ZooKeeper
 		sawClaim bool
 		waitsFor error
+		limit    = p.cfg.ConnectionTimeout
 	)
 	reached, failed := time.Now(), time.Now() // when ZooKeeper last did and did not respond
 	for report := reached.Add(settleTime + time.Second); ; {
 		wasConnected := p.session != nil
-		others, isFirst, err := p.lookWithin(ctx, time.Until(reached.Add(p.cfg.ConnectionTimeout)))
+		others, isFirst, err := p.lookWithin(ctx, time.Until(reached.Add(limit)))
 		if !wasConnected {
 			failed = time.Now()
+		}
+		if zookeeper.IsStarting(err) && !zookeeper.ParseAddress(p.cfg.Connect).IsLoopback() {
+			limit = p.cfg.StartTimeout
 		}
 		rival, hasRival := p.rivalAmong(others)
 		switch {
@@ -47,15 +51,17 @@ func (p *Place) Meet(ctx context.Context, join Join) (joined bool, err error) {
 		case err != nil && sawClaim:
 			waitsFor = fmt.Errorf("another broker has claimed the cluster, so start ZooKeeper or set cluster.join: %w", err)
 		case err != nil:
-			if errors.Is(err, zookeeper.ErrUnusable) || time.Since(reached) >= p.cfg.ConnectionTimeout {
+			if errors.Is(err, zookeeper.ErrUnusable) || time.Since(reached) >= limit {
 				p.startAlone(err)
 				return false, nil
 			}
 			waitsFor = fmt.Errorf("without ZooKeeper, this broker starts alone after %v (zookeeper.connection.timeout.ms): %w",
-				p.cfg.ConnectionTimeout, err)
+				limit, err)
 		case hasRival:
 			p.own.State, sawClaim = zookeeper.Empty, true
-			waitsFor = fmt.Errorf("the broker at %s is bootstrapping the cluster", rival.Address)
+			if len(members) == 0 { // otherwise the last attempt to join says more
+				waitsFor = fmt.Errorf("the broker at %s has claimed the cluster", rival.Address)
+			}
 		case p.IsClaiming():
 			p.log.Info("no cluster is registered in ZooKeeper, so this broker bootstraps one")
 			return false, nil
@@ -83,8 +89,9 @@ func (p *Place) Meet(ctx context.Context, join Join) (joined bool, err error) {
 				return err == nil, err
 			}
 			if ctx.Err() == nil { // an interrupted attempt would hide why the others failed
-				waitsFor = fmt.Errorf("cannot join the brokers at %v yet; check that all brokers reach each other "+
-					"at their advertised inter-broker listeners: %w", members, err)
+				waitsFor = fmt.Errorf("cannot join the brokers at %v yet: %w. Brokers must reach each other at their "+
+					"advertised inter-broker listeners, which in containers cannot be localhost. A cluster has no leader "+
+					"without most of its voters: start them; if their data is lost, run weir cluster recover, or empty all brokers", members, err)
 			}
 		}
 		if time.Now().After(report) {
@@ -110,7 +117,7 @@ func (p *Place) lookWithin(ctx context.Context, limit time.Duration) ([]zookeepe
 // count: two containers that both advertise localhost:9092 can only be separate clusters.
 func (p *Place) rivalAmong(others []zookeeper.Broker) (zookeeper.Broker, bool) {
 	for _, b := range others {
-		if b.State != zookeeper.Empty && b.Address != p.own.Address && (b.Cluster == "" || b.Cluster != p.own.Cluster) {
+		if b.State != zookeeper.Empty && b.Address != p.own.Address && !p.isPeer(b, p.quorum()) {
 			return b, true
 		}
 	}
@@ -145,8 +152,8 @@ func (p *Place) startAlone(why error) {
 func (p *Place) IsClaiming() bool { return p != nil && p.own.State == zookeeper.Claiming }
 
 // Confirm returns nil when the claim still holds, or has been won again, after the bootstrap of a cluster.
-func (p *Place) Confirm(ctx context.Context, cluster string) error {
-	p.own.Cluster = cluster // brokers with cluster.join may have joined it already
+func (p *Place) Confirm(ctx context.Context, cluster string, node int32) error {
+	p.own.Cluster, p.own.Node = cluster, node // brokers with cluster.join may have joined it already
 	for {
 		p.registered = "" // only a write proves that the session is alive, and that the server is current
 		others, _, err := p.look(ctx)

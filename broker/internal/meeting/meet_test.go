@@ -51,7 +51,7 @@ func TestOneBrokerBootstraps(t *testing.T) {
 					if err == nil && !joined {
 						bootstraps.Add(1)
 						e.pause(3 * time.Second)
-						err = p.Confirm(ctx, "c")
+						err = p.Confirm(ctx, "c", i)
 					}
 					if err != nil {
 						t.Errorf("seed %d: %v", seed, err)
@@ -78,6 +78,8 @@ func TestStartsAlone(t *testing.T) {
 		{errDown, "zookeeper.session.timeout.ms=6000", 6 * time.Second},
 		{errDown, "zookeeper.connection.timeout.ms=90000", 90 * time.Second},
 		{errDown, "zookeeper.connection.timeout.ms=0", 0},
+		{errStarting, "broker.id=1", time.Minute},
+		{errStarting, "zookeeper.connection.timeout.ms=6000", 6 * time.Second},
 		{zookeeper.ErrUnusable, "broker.id=1", 0},
 		{nil, "zookeeper.ssl.client.enable=true", 0},
 		{nil, "zookeeper.set.acl=true", 0},
@@ -113,10 +115,10 @@ func TestExpiredClaim(t *testing.T) {
 		e.expireAll()
 		b := mustClaim(ctx, t, e.place(t, "b"))
 		e.expireAll()
-		if err := b.Confirm(ctx, "second"); err != nil {
+		if err := b.Confirm(ctx, "configured", 2); err != nil {
 			t.Errorf("without a rival: %v", err)
 		}
-		if err := a.Confirm(ctx, "first"); err == nil || !strings.Contains(err.Error(), "at b has another cluster") {
+		if err := a.Confirm(ctx, "configured", 1); err == nil || !strings.Contains(err.Error(), "at b has another cluster") {
 			t.Errorf("with a rival: %v", err)
 		}
 	})
@@ -139,8 +141,23 @@ func TestBrokerWithDataRegistersBeforeClaim(t *testing.T) {
 func TestRecreatedBrokerIgnoresItsPredecessor(t *testing.T) {
 	inVirtualTime(t, testseed.Get(t), func(ctx context.Context, t *testing.T, e *ensemble) {
 		e.nodes = []*fakeSession{{broker: zookeeper.Broker{State: zookeeper.Member, Address: "a", Cluster: "old"}}}
-		if err := mustClaim(ctx, t, e.place(t, "a")).Confirm(ctx, "new"); err != nil {
+		if err := mustClaim(ctx, t, e.place(t, "a")).Confirm(ctx, "new", 1); err != nil {
 			t.Error(err)
+		}
+	})
+}
+
+func TestSeparateClustersWithOneID(t *testing.T) {
+	inVirtualTime(t, testseed.Get(t), func(ctx context.Context, t *testing.T, e *ensemble) {
+		a := e.place(t, "a")
+		go a.Attend(ctx, "configured", 1)
+		go e.place(t, "b").Attend(ctx, "configured", 1)
+		go e.place(t, "c").Attend(ctx, "configured", 3)
+		if e.sleep(18 * time.Second); a.Split(2) != "" || len(a.Seeds()) > 0 {
+			t.Errorf("before a killed process's znode expires: %q, and the seeds %v", a.Split(2), a.Seeds())
+		}
+		if e.sleep(time.Minute); !strings.HasSuffix(a.Split(2), "with broker 1 at b, broker 3 at c") {
+			t.Errorf("later: %q", a.Split(2))
 		}
 	})
 }

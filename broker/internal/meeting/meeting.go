@@ -19,7 +19,7 @@ import (
 type session interface {
 	Register(context.Context, zookeeper.Broker) error
 	Brokers(context.Context) ([]zookeeper.Broker, error)
-	Watch(context.Context) (wait func(), err error)
+	Watch(context.Context) (wait zookeeper.Wait, err error)
 	Close()
 }
 
@@ -27,24 +27,27 @@ type session interface {
 type Config struct {
 	Settings  *config.Static
 	Endpoints []config.Listener
-	Address   string // at which other nodes connect
-	Process   string // differs at each start
-	LoginFile string // for zookeeper.set.acl
+	Address   string         // at which other nodes connect
+	Process   string         // differs at each start
+	LoginFile string         // for zookeeper.set.acl
+	Quorum    func() []int32 // the voters and observers, or nil until they are read
 	Dial      zookeeper.Dial
 	Log       *slog.Logger
 }
 
-// Place is one broker's use of ZooKeeper. Seeds and Split may be called at any time, Companions after
-// Meet, and the other methods one after another.
+// Place is one broker's use of ZooKeeper. Seeds, AddressOf and Split may be called at any time,
+// Companions after Meet, and the other methods one after another.
 type Place struct {
-	cfg  config.ZooKeeper
-	log  *slog.Logger
-	open func(context.Context) (session, error)
+	cfg    config.ZooKeeper
+	log    *slog.Logger
+	quorum func() []int32
+	open   func(context.Context) (session, error)
 
 	own        zookeeper.Broker
-	session    session         // or nil
-	registered zookeeper.State // in this session
-	companions []string        // see Companions
+	session    session              // or nil
+	registered zookeeper.State      // in this session
+	companions []string             // see Companions
+	unknown    map[string]time.Time // by process, since when; see learn
 
 	known atomic.Pointer[knowledge]
 }
@@ -55,7 +58,7 @@ func New(c Config) *Place {
 	if cfg.Connect == "" {
 		return nil
 	}
-	p := &Place{cfg: cfg, log: c.Log.With("zookeeper.connect", cfg.Connect),
+	p := &Place{cfg: cfg, quorum: c.Quorum, log: c.Log.With("zookeeper.connect", cfg.Connect),
 		own: zookeeper.Broker{State: zookeeper.Empty, Process: c.Process, Address: c.Address, Node: -1}}
 	p.known.Store(&knowledge{})
 	p.open = c.opener(cfg)
@@ -100,7 +103,7 @@ func (c Config) opener(cfg config.ZooKeeper) func(context.Context) (session, err
 
 // MaxWait returns how long Meet can take even if no other broker exists.
 func (p *Place) MaxWait() time.Duration {
-	return p.cfg.ConnectionTimeout + p.cfg.SessionTimeout + settleTime
+	return p.cfg.StartTimeout + p.cfg.SessionTimeout + settleTime
 }
 
 // register ensures that there is a session, and that it has this broker's current state.

@@ -47,7 +47,8 @@ type cluster struct {
 
 	deletedEarlier map[protocol.UUID]bool // topics in the log that recoverAlone has replaced
 
-	attends      bool // see attendMeeting
+	hasRaft      atomic.Bool // for goroutines that start earlier
+	attends      bool        // see attendMeeting
 	kafkaReports brokerReports
 	othersOnce   sync.Once               // see startClusterParts
 	outdated     atomic.Bool             // see setOutdated

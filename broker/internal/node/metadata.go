@@ -56,6 +56,7 @@ func (cl *cluster) startMetadata(ctx context.Context, founding *bootstrap.Foundi
 		return err
 	}
 	cl.raft = node
+	cl.hasRaft.Store(true)
 	if known := node.LastKnown(); cl.clusterID == "" && len(known.Brokers()) > 0 {
 		// meta.properties is lost. Without a cluster id, the other nodes would reject this one's streams.
 		// The id is committed, because brokers register only after that.
@@ -131,7 +132,7 @@ func (cl *cluster) startNode(founding *bootstrap.Founding) (*raft.Node, error) {
 		Unsynced:  !cl.settings.Bool("fsync.enable"),
 		Disk:      cl.storage.disks.Of(dir),
 		FS:        cl.cfg.MetadataFS,
-		AddressOf: cl.watcher.HeardAt,
+		AddressOf: cl.currentAddress,
 		Marks:     cl.marks.Get,
 		AskPeers:  cl.askPeers,
 		OnServing: cl.watcher.FenceGone,
@@ -333,7 +334,8 @@ func describeSearched(addresses []string) string {
 		return ""
 	}
 	slices.Sort(addresses)
-	return fmt.Sprintf(" at %s (if a node has moved, add its new address to cluster.join)",
+	return fmt.Sprintf(" at %s (most voters must start without waiting for each other's health checks; "+
+		"if a node has moved, add its new address to cluster.join)",
 		strings.Join(slices.Compact(addresses), ", "))
 }
 

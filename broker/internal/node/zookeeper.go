@@ -14,8 +14,25 @@ import (
 func (cl *cluster) openMeeting() {
 	if cl.cfg.Peers == nil {
 		cl.meeting = meeting.New(meeting.Config{Settings: cl.settings, Endpoints: cl.endpoints, Address: cl.calls.Address(),
-			Process: cl.incarnation.String(), LoginFile: cl.cfg.LoginFile, Dial: cl.cfg.Dial, Log: cl.log})
+			Process: cl.incarnation.String(), LoginFile: cl.cfg.LoginFile, Dial: cl.cfg.Dial, Quorum: cl.quorumNodes, Log: cl.log})
 	}
+}
+
+func (cl *cluster) quorumNodes() (ids []int32) {
+	if cl.hasRaft.Load() {
+		for _, s := range cl.raft.Servers() {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
+}
+
+// currentAddress returns where gossip or else ZooKeeper has last seen a node.
+func (cl *cluster) currentAddress(id int32) (string, bool) {
+	if address, ok := cl.watcher.HeardAt(id); ok {
+		return address, true
+	}
+	return cl.meeting.AddressOf(id)
 }
 
 // meet returns the function with which an empty broker finds its cluster in ZooKeeper, or nil. Kafka's
@@ -42,7 +59,7 @@ func (cl *cluster) confirmMeeting(ctx context.Context) error {
 	}
 	if !cl.attends {
 		if cl.meeting.IsClaiming() {
-			if err := cl.meeting.Confirm(ctx, cl.clusterID); err != nil {
+			if err := cl.meeting.Confirm(ctx, cl.clusterID, cl.nodeID); err != nil {
 				return err
 			}
 		}
