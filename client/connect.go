@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"slices"
 	"strings"
@@ -69,12 +70,21 @@ func (d *dialer) dial(ctx context.Context, network, address string) (net.Conn, e
 	secured := tls.Client(conn, d.ssl.Client(host))
 	if err := secured.HandshakeContext(ctx); err != nil {
 		conn.Close()
-		if ctx.Err() != nil {
+		if ctx.Err() != nil || isDisconnect(err) {
 			return nil, err
 		}
 		return nil, &tlsError{err}
 	}
 	return secured, nil
+}
+
+// isDisconnect reports whether a TLS handshake has ended without an alert. Like Kafka, the client then
+// retries: a port proxy accepts and closes connections until the broker listens.
+func isDisconnect(err error) bool {
+	if op, ok := errors.AsType[*net.OpError](err); ok {
+		return op.Op == "read" || op.Op == "write"
+	}
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }
 
 // LoginFile is a setting with the path of the login configuration file. In Java, it is a property

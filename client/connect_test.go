@@ -1,6 +1,47 @@
 package client
 
-import "testing"
+import (
+	"io"
+	"net"
+	"testing"
+
+	secure "weir/security"
+)
+
+func TestOnlyRejectedHandshakeIsPermanent(t *testing.T) {
+	ssl, err := secure.NewSSL(Properties{}.setting)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	for _, response := range []string{"EOF", "reset", "alert"} {
+		go func() {
+			conn, err := l.AcceptTCP()
+			if err != nil {
+				return
+			}
+			defer conn.Close()
+			switch response {
+			case "reset":
+				_, _ = conn.Read(make([]byte, 1))
+				_ = conn.SetLinger(0)
+				return
+			case "alert":
+				_, _ = conn.Write([]byte{21, 3, 3, 0, 2, 2, 40}) // handshake_failure
+			}
+			_ = conn.CloseWrite()
+			_, _ = io.Copy(io.Discard, conn)
+		}()
+		_, err := (&dialer{ssl: ssl}).dial(t.Context(), "tcp", l.Addr().String())
+		if err == nil || (permanent(err) != nil) != (response == "alert") {
+			t.Errorf("%s: the error %v is misclassified", response, err)
+		}
+	}
+}
 
 func TestPrincipal(t *testing.T) {
 	const scram = `org.apache.kafka.common.security.scram.ScramLoginModule required username="alice" password="a"`

@@ -44,6 +44,7 @@ func runConsoleProducer(ctx context.Context, args []string, s Streams) int {
 	}
 	opts = append(append(opts, limits.options()...),
 		kgo.DefaultProduceTopic(f.topic.Text()), kgo.MaxBufferedRecords(1<<16), kgo.ProducerLinger(0))
+	opts = append(opts, kgo.AlwaysRetryEOF()) // a port proxy closes connections until the broker listens
 	c, err := client.New(f.props, "Producer clientId="+f.props["client.id"], s.Err, opts...)
 	if err != nil {
 		return s.exception(err)

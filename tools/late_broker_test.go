@@ -2,6 +2,7 @@ package tools
 
 import (
 	"context"
+	"net"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -179,4 +180,31 @@ func TestToolsWaitForLateBroker(t *testing.T) {
 	}
 	refused.Wait()
 	brokertest.Start(t, options...)
+}
+
+// Docker's port proxy accepts connections before the broker listens, and closes them.
+func TestProducerWaitsBehindPortProxy(t *testing.T) {
+	t.Parallel()
+	address := testport.FreeAddress(t)
+	proxy, err := net.Listen("tcp", address)
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, ended := new(buffer), make(chan int, 1)
+	go func() {
+		defer proxy.Close()
+		ended <- runConsoleProducer(t.Context(), []string{"--bootstrap-server", address, "--topic", "t"},
+			Streams{In: strings.NewReader("a\n"), Out: out, Err: out})
+	}()
+	for range 12 {
+		if conn, err := proxy.Accept(); err == nil {
+			_, _ = conn.Read(make([]byte, 4096)) // unread data would cause a reset instead of EOF
+			conn.Close()
+		}
+	}
+	proxy.Close()
+	b := brokertest.Start(t, brokertest.Set("listeners", "PLAINTEXT://"+address))
+	if code := <-ended; code != 0 || strings.Contains(out.String(), "ERROR") || len(brokertest.Control(t, b).Records("t")) != 1 {
+		t.Errorf("the record was not produced: exit code %d\n%s", code, out.String())
+	}
 }
