@@ -75,11 +75,11 @@ func (s *Static) repaired(row *Setting, value string) string {
 			items[i] = item[:id] + controllerAddress(item[id:])
 		}
 		return strings.Join(items, ",")
-	case !s.isForZooKeeper():
-	case wasLower:
+	case wasLower: // a KRaft file for Kafka 3 looks like one for Kafka 4
 		if n, ok := parseWhole(value, row.Type); ok && n >= least {
 			return strconv.FormatInt(max(n, row.Rule.Min), 10)
 		}
+	case !s.isForZooKeeper():
 	case row.Name == "security.inter.broker.protocol":
 		return strings.ToUpper(value)
 	case row.Name == "compression.type":

@@ -25,6 +25,7 @@ func TestStartsWhereKafkaDoes(t *testing.T) {
 	for _, c := range []struct{ sets, key, value, warning string }{
 		{withZooKeeper + "log.segment.bytes=10000", "log.segment.bytes", "1048576", "is read as 1048576"},
 		{withZooKeeper + "metadata.log.segment.bytes=100 num.replica.fetchers=0", "num.replica.fetchers", "1", "is read as 8388608"},
+		{onlyController + "log.segment.bytes=10000", "log.segment.bytes", "1048576", "is read as 1048576"},
 		{withZooKeeper + "log.dirs=/a, log.dir=", "log.dirs", "/a", "is ignored"},
 		{withZooKeeper + "sasl.enabled.mechanisms=PLAIN,", "sasl.enabled.mechanisms", "PLAIN", "is read as"},
 		{"controller.quorum.voters=1@C://h:1", "controller.quorum.voters", "1@h:1", "is read as"},

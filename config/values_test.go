@@ -33,6 +33,9 @@ func tryStart(t *testing.T, name, value string) error {
 // otherAtStart are settings, or key=value pairs, that only one of Weir and Kafka starts with, and
 // the reason.
 var otherAtStart = map[string]string{
+	"log.segment.bytes=1048575":                "Kafka 3.9 accepts it",
+	"metadata.log.segment.bytes=8388607":       "Kafka 3.9 accepts it",
+	"num.replica.fetchers=0":                   "Kafka 3.9 accepts it",
 	"broker.id=-1":                             "-1 is its default, and says nothing against node.id",
 	"controller.quorum.voters=":                "a node that is told of no other is a cluster of one",
 	"replica.selector.class":                   "Kafka loads the class a little later, and does not start either",

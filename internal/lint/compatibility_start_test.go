@@ -16,7 +16,7 @@ With these, it starts and warns:
 | an invalid value for a listener that does not exist | ignored |
 | a controller's address with ´NAME://´ or without a host | the name is skipped, and the host is ´localhost´ |
 | a listener on ´[::]´, or an additional one on ´0.0.0.0´, that is not in ´advertised.listeners´ | advertised with the machine's name |
-| with ´zookeeper.connect´: ´log.segment.bytes´, ´metadata.log.segment.bytes´ or ´num.replica.fetchers´ below Kafka 4's minimum | the minimum applies |
+| ´log.segment.bytes´, ´metadata.log.segment.bytes´ or ´num.replica.fetchers´ that only Kafka 3 allows | Kafka 4's minimum applies |
 | with ´zookeeper.connect´: empty list items, and values that meant unset, such as ´node.id=-1´ or an empty ´process.roles´ | ignored |
 | with ´zookeeper.connect´: ´host.name´, ´port´ | ignored, as in Kafka 3 |
 | with ´zookeeper.connect´: ´advertised.host.name´, ´advertised.port´ | used if ´advertised.listeners´ is unset, and the only listener is ´PLAINTEXT´ on ´0.0.0.0´ |
@@ -34,7 +34,7 @@ Weir fails to start with these, although Kafka accepts them:
 | a port outside 0 to 65535, or ´[::]´ in ´advertised.listeners´ | all | no client can connect |
 | ´controller.quorum.voters´ with other nodes, but no ´process.roles´ | up to 3.9 | each node could form its own cluster |
 | different values of ´node.id´ and ´broker.id´ | 2.8 | the id decides which data a node owns |
-| with ´process.roles´: the minimums, empty items and unset values above, or an id in ´controller.quorum.bootstrap.servers´ | 3.9 | invalid in Kafka 4.4 |
+| with ´process.roles´: the empty items and unset values above, or an id in ´controller.quorum.bootstrap.servers´ | 3.9 | invalid in Kafka 4.4 |
 | negative ´controller.quorum.*.ms´ or ´num.replica.fetchers´, ´group.share.partition.max.record.locks´ above its limit | 3.9 | invalid in Kafka 4.4 |
 | ´log.cleaner.*´ or ´leader.imbalance.check.interval.seconds´ out of range | 2.8 | invalid in Kafka 3.9 and 4.4 |
 `, "´", "`")
