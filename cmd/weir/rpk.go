@@ -77,7 +77,7 @@ func listenForRPK(s *config.Static, now *running, environ []string, log *slog.Lo
 				return nil, err
 			}
 			defer own.Close()
-			return status.ReadFrom(ctx, own.SeedBrokers()[0])
+			return rpk.ReadStatus(ctx, own.SeedBrokers()[0])
 		},
 	})
 }

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	// brokerWait is how long the commands of init containers wait for a broker, like Kafka's tools.
+	// brokerWait is how long commands wait for a broker, like Kafka's tools.
 	brokerWait     = time.Minute
 	attemptTimeout = 10 * time.Second
 	retryPause     = 250 * time.Millisecond
@@ -50,16 +50,28 @@ func isUnavailable(err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, errUnavailable)
 }
 
-// connect waits until a broker responds.
-func (c *cli) connect(ctx context.Context, wait time.Duration, more ...kgo.Opt) (s *session, err error) {
-	reported := wait == 0
-	retry(ctx, wait, func() bool {
-		s, err = c.connectOnce(ctx, more)
+// awaitBroker repeats an attempt while the broker is unavailable.
+func (c *cli) awaitBroker(ctx context.Context, attempt func() error) (err error) {
+	if c.noWait {
+		return attempt()
+	}
+	reported := false
+	retry(ctx, brokerWait, func() bool {
+		err = attempt()
 		if isUnavailable(err) && !reported {
 			reported = true
-			fmt.Fprintf(c.Err, "rpk: %v; retrying for %v\n", err, wait)
+			fmt.Fprintf(c.Err, "rpk: %v; retrying for %v\n", err, brokerWait)
 		}
 		return isUnavailable(err)
+	})
+	return err
+}
+
+// connect waits until a broker responds.
+func (c *cli) connect(ctx context.Context, more ...kgo.Opt) (s *session, err error) {
+	err = c.awaitBroker(ctx, func() error {
+		s, err = c.connectOnce(ctx, more)
+		return err
 	})
 	return s, err
 }
@@ -103,11 +115,9 @@ func (c *cli) connectOnce(ctx context.Context, more []kgo.Opt) (*session, error)
 }
 
 // connected returns the RunE of a command that needs a session.
-func (c *cli) connected(
-	wait time.Duration, run func(ctx context.Context, s *session, args []string) error,
-) func(*cobra.Command, []string) error {
+func (c *cli) connected(run func(ctx context.Context, s *session, args []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		s, err := c.connect(cmd.Context(), wait)
+		s, err := c.connect(cmd.Context())
 		if err != nil {
 			return err
 		}

@@ -80,7 +80,7 @@ func (k *consumer) run(cmd *cobra.Command, topics []string) error {
 	// A signal must not prevent the commit.
 	ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	s, err := k.connect(ctx, brokerWait, k.clientOptions(topics, from)...)
+	s, err := k.connect(ctx, k.clientOptions(topics, from)...)
 	if err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ func (c *cli) info() *cobra.Command {
 	brokers := cmd.Flags().BoolP("print-brokers", "b", false, "print the brokers")
 	topics := cmd.Flags().BoolP("print-topics", "t", false, "print the topics")
 	internal := cmd.Flags().BoolP("print-internal-topics", "i", false, "include internal topics")
-	cmd.RunE = c.connected(0, func(ctx context.Context, s *session, names []string) error {
+	cmd.RunE = c.connected(func(ctx context.Context, s *session, names []string) error {
 		m, err := s.metadata(ctx, names...)
 		if err != nil {
 			return err
@@ -33,9 +33,13 @@ func (c *cli) info() *cobra.Command {
 			rows = append(rows, fmt.Sprintf("%d%s\t%s\t%d", b.NodeID, mark, b.Host, b.Port))
 		}
 		all := !*cluster && !*brokers && !*topics && !*internal
+		summary := []string{"redpanda." + *cmp.Or(m.ClusterID, new(""))}
+		if all { // Redpanda's rpk lacks this line, but health checks written for this image match it
+			summary = append(summary, fmt.Sprint("Healthy: ", newOverview(visibleStatus(m)).IsHealthy))
+		}
 		listed, err := topicRows(m, all || *internal)
 		printSections(c.Out,
-			section{"CLUSTER", all || *cluster, []string{"redpanda." + *cmp.Or(m.ClusterID, new(""))}},
+			section{"CLUSTER", all || *cluster, summary},
 			section{"BROKERS", all || *brokers, rows},
 			section{"TOPICS", all && len(listed) > 1 || *topics || *internal, listed})
 		return err
@@ -46,7 +50,7 @@ func (c *cli) info() *cobra.Command {
 func (c *cli) list() *cobra.Command {
 	cmd := &cobra.Command{Use: "list [TOPIC...]", Aliases: []string{"ls"}, Short: "List topics"}
 	internal := cmd.Flags().BoolP("internal", "i", false, "include internal topics")
-	cmd.RunE = c.connected(brokerWait, func(ctx context.Context, s *session, names []string) error {
+	cmd.RunE = c.connected(func(ctx context.Context, s *session, names []string) error {
 		m, err := s.metadata(ctx, names...)
 		if err != nil {
 			return err
@@ -79,7 +83,7 @@ func (c *cli) describe() *cobra.Command {
 	summary := cmd.Flags().BoolP("print-summary", "s", false, "print the summary")
 	configs := cmd.Flags().BoolP("print-configs", "c", false, "print the configs")
 	partitions := cmd.Flags().BoolP("print-partitions", "p", false, "print the partitions")
-	cmd.RunE = c.connected(brokerWait, func(ctx context.Context, s *session, names []string) error {
+	cmd.RunE = c.connected(func(ctx context.Context, s *session, names []string) error {
 		topics, err := s.admin.ListTopicsWithInternal(ctx, names...)
 		if err != nil {
 			return err

@@ -27,6 +27,7 @@ type overview struct {
 	LeaderlessCount      int      `json:"leaderless_count"`
 	UnderReplicated      []string `json:"under_replicated_partitions"`
 	UnderReplicatedCount int      `json:"under_replicated_count"`
+	Warning              string   `json:"warning,omitempty"`
 }
 
 func newOverview(s *status.Cluster) overview {
@@ -63,6 +64,9 @@ func newOverview(s *status.Cluster) overview {
 	slices.Sort(o.Leaderless)
 	slices.Sort(o.UnderReplicated)
 	o.IsHealthy = len(o.Reasons) == 0
+	if s.Uncertain() && !s.Stale {
+		o.Warning = "the user lacks Describe on the cluster or on some topics, so problems can be missing"
+	}
 	return o
 }
 
@@ -90,15 +94,11 @@ func (c *cli) health() *cobra.Command {
 		if *format != "text" && *format != "json" {
 			return fmt.Errorf("--format %s: this image supports only text and json", *format)
 		}
-		ctx, wait := cmd.Context(), time.Duration(0)
-		if *watch || *untilHealthy {
-			wait = brokerWait
-		}
+		ctx := cmd.Context()
 		for last, o := (overview{}), (overview{}); ; last = o {
-			var err error
-			retry(ctx, wait, func() bool {
+			err := c.awaitBroker(ctx, func() (err error) {
 				o, err = c.readHealth(ctx)
-				return isUnavailable(err)
+				return err
 			})
 			switch {
 			case err != nil:
@@ -109,10 +109,13 @@ func (c *cli) health() *cobra.Command {
 			default:
 				_, err = fmt.Fprintln(c.Out, o)
 			}
+			if o.Warning != "" && o.Warning != last.Warning {
+				fmt.Fprintln(c.Err, "rpk:", o.Warning)
+			}
 			if err != nil || o.IsHealthy && (*untilHealthy || !*watch) {
 				return err
 			}
-			if wait == 0 {
+			if !*watch && !*untilHealthy {
 				return unhealthy
 			}
 			select {
@@ -137,12 +140,12 @@ func (c *cli) readHealth(ctx context.Context) (o overview, err error) {
 		_, _, err = c.getAdmin(ctx, admins, healthPath, &o)
 		return o, err
 	}
-	s, err := c.connect(ctx, 0)
+	s, err := c.connectOnce(ctx, nil)
 	if err != nil {
 		return o, err
 	}
 	defer s.kafka.Close()
-	cluster, err := status.ReadFrom(ctx, s.seed)
+	cluster, err := ReadStatus(ctx, s.seed)
 	if err != nil {
 		return o, err
 	}

@@ -54,7 +54,7 @@ func (c *cli) produce() *cobra.Command {
 		if *partition >= 0 {
 			opts = append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		}
-		s, err := c.connect(cmd.Context(), brokerWait, opts...)
+		s, err := c.connect(cmd.Context(), opts...)
 		if err != nil {
 			return err
 		}

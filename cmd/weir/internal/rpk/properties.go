@@ -33,12 +33,12 @@ var brokerConfigs = map[string]string{
 
 func (c *cli) getProperty() *cobra.Command {
 	cmd := &cobra.Command{Use: "get PROPERTY", Short: "Print a cluster property", Args: cobra.ExactArgs(1)}
-	cmd.RunE = c.connected(brokerWait, func(ctx context.Context, s *session, args []string) error {
+	cmd.RunE = c.connected(func(ctx context.Context, s *session, args []string) error {
 		key, ok := brokerConfigs[args[0]]
 		if !ok {
 			return fmt.Errorf("cannot get %s: Weir has no equivalent of this property", args[0])
 		}
-		value, err := s.brokerConfig(ctx, key)
+		value, err := s.effectiveConfig(ctx, key)
 		if err == nil {
 			fmt.Fprintln(c.Out, value)
 		}
@@ -50,7 +50,7 @@ func (c *cli) getProperty() *cobra.Command {
 func (c *cli) setProperties() *cobra.Command {
 	cmd := &cobra.Command{Use: "set PROPERTY VALUE", Short: "Set a cluster property", Args: cobra.MinimumNArgs(1)}
 	cmd.Flags().Bool("no-confirm", false, "has no effect")
-	cmd.RunE = c.connected(brokerWait, func(ctx context.Context, s *session, args []string) error {
+	cmd.RunE = c.connected(func(ctx context.Context, s *session, args []string) error {
 		if len(args) == 2 && !strings.Contains(args[0], "=") {
 			args = []string{args[0] + "=" + args[1]}
 		}
@@ -68,14 +68,42 @@ func (c *cli) setProperties() *cobra.Command {
 				c.warnIgnored(property)
 				continue
 			}
-			if err := s.setBrokerConfig(ctx, key, value); err != nil {
+			switch err := s.setBrokerConfig(ctx, key, c.kafkaValue(key, value)); {
+			case err == nil:
+				fmt.Fprintln(c.Out, "Successfully updated configuration.")
+			case errors.Is(err, errStatic) && key != "default.replication.factor": // missing replicas could lose records
+				fmt.Fprintf(c.Err, "rpk: %s is ignored: %v\n", property, err)
+			default:
 				return fmt.Errorf("cannot set %s: %w", property, err)
 			}
-			fmt.Fprintln(c.Out, "Successfully updated configuration.")
 		}
 		return nil
 	})
 	return cmd
+}
+
+// coarserConfigs apply in place of an unset duration. Each unit is factor times larger.
+var coarserConfigs = map[string]struct {
+	key    string
+	factor int64
+}{
+	"log.retention.ms":      {"log.retention.minutes", 60_000},
+	"log.retention.minutes": {"log.retention.hours", 60},
+	"log.roll.ms":           {"log.roll.hours", 3_600_000},
+}
+
+// effectiveConfig is brokerConfig, but resolves unset durations, because null means no limit in Redpanda.
+func (s *session) effectiveConfig(ctx context.Context, key string) (string, error) {
+	value, err := s.brokerConfig(ctx, key)
+	coarser, ok := coarserConfigs[key]
+	if !ok || value != "null" {
+		return value, err
+	}
+	if value, err = s.effectiveConfig(ctx, coarser.key); err != nil {
+		return "", err
+	}
+	n, err := strconv.ParseInt(value, 10, 64)
+	return strconv.FormatInt(max(n*coarser.factor, -1), 10), err
 }
 
 // brokerConfig returns a config of the seed broker. Its id is unknown, and it describes no other broker.
@@ -102,19 +130,29 @@ func (s *session) brokerConfig(ctx context.Context, key string) (string, error) 
 	return "", cmp.Or(err, errors.New("the broker does not report "+key))
 }
 
-// setBrokerConfig sets a config for all brokers. One that requires a restart must already have the value.
+var errStatic = errors.New("cannot change while the broker runs")
+
+// setBrokerConfig sets a config for all brokers, or resets it if the value is empty. One that requires a
+// restart must already have the value.
 func (s *session) setBrokerConfig(ctx context.Context, key, value string) error {
-	if config.Lookup(config.BrokerScope, key).Update != config.ClusterWide {
+	if row := config.Lookup(config.BrokerScope, key); row.Update != config.ClusterWide {
+		if value = cmp.Or(value, row.Default); row.Check(value) != "" {
+			return errors.New("the value must be " + row.Allowed())
+		}
 		current, err := s.brokerConfig(ctx, key)
 		if err != nil || strings.EqualFold(current, value) {
 			return err
 		}
-		return fmt.Errorf("%s is %s and cannot change while the broker runs: start the broker with KAFKA_%s=%s",
-			key, current, strings.ToUpper(strings.ReplaceAll(key, ".", "_")), value)
+		return fmt.Errorf("%s is %s and %w: start the broker with KAFKA_%s=%s, and without a --set for this property",
+			key, current, errStatic, strings.ToUpper(strings.ReplaceAll(key, ".", "_")), value)
+	}
+	change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: key, Value: &value}
+	if value == "" {
+		change.Op = kmsg.IncrementalAlterConfigOpDelete
 	}
 	req := kmsg.NewPtrIncrementalAlterConfigsRequest()
 	req.Resources = []kmsg.IncrementalAlterConfigsRequestResource{{ResourceType: client.BrokerResource,
-		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: key, Value: &value}}}}
+		Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{change}}}
 	resp, err := req.RequestWith(ctx, s.seed)
 	if err != nil {
 		return err

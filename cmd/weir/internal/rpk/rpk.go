@@ -21,6 +21,8 @@ type Process struct {
 	Environ   []string
 	Version   string
 	RunBroker func(environ []string) (code int)
+
+	noWait bool // for tests of connection errors
 }
 
 // cli is one run of a command.

@@ -3,6 +3,7 @@ package rpk
 import (
 	"context"
 	"log/slog"
+	"net"
 	"net/http"
 	"regexp"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"weir/broker/brokertest"
 	"weir/broker/status"
 	"weir/cmd/weir/commands"
+	"weir/internal/testport"
 	"weir/internal/testwait"
 )
 
@@ -27,7 +29,7 @@ func runSteps(t *testing.T, environ []string, steps []step) {
 		args, in, _ := strings.Cut(s.command, " < ")
 		var out strings.Builder
 		code := Run(testwait.Context(t), strings.Fields(args),
-			Process{Streams: commands.Streams{In: strings.NewReader(in), Out: &out, Err: &out}, Environ: environ})
+			Process{Streams: commands.Streams{In: strings.NewReader(in), Out: &out, Err: &out}, Environ: environ, noWait: true})
 		if code != s.code || !regexp.MustCompile("(?s)"+s.want).MatchString(out.String()) {
 			t.Errorf("%s: exit code %d, want %d and %q:\n%s", s.command, code, s.code, s.want, &out)
 		}
@@ -45,6 +47,7 @@ func TestCommands(t *testing.T) {
 	})
 	runSteps(t, []string{"REDPANDA_BROKERS=" + address}, []step{
 		{"cluster health --watch --exit-when-healthy", 0, "\nHealthy: true\n"},
+		{"cluster info", 0, "\nHealthy: true\n"},
 		{"cluster health --format=json", 0, `"is_healthy":true`},
 		{"topic create a b --partitions=2 -r1 -c cleanup.policy=delete,compact -c write.caching=true", 0, "write.caching is ignored.*\na +OK\nb +OK\n"},
 		{"topic create a c", 1, "TOPIC_ALREADY_EXISTS.*already exists.*\nc +OK"},
@@ -56,6 +59,7 @@ func TestCommands(t *testing.T) {
 		{"topic list", 0, "^NAME +PARTITIONS +REPLICAS\na +3 +1\nc +1 +1\n$"},
 		{"topic alter-config a --set retention.ms=-1 -d cleanup.policy", 0, "a +OK"},
 		{"topic describe a", 0, "PARTITIONS +3.*cleanup.policy +delete .*\nretention.ms +-1 +DYNAMIC_TOPIC_CONFIG"},
+		{"topic create small -c segment.bytes=1000 -c compression.type=none", 0, "is read as 1048576.*small +OK"},
 
 		{"topic produce a -p 2 -k k -H h:v < x\n\ny", 0, "Produced to partition 2 at offset 2"},
 		{"topic produce a -p 9 < x", 1, "cannot produce"},
@@ -69,9 +73,16 @@ func TestCommands(t *testing.T) {
 
 		{"cluster config set kafka_batch_max_bytes 5000000", 0, "Successfully"},
 		{"cluster config get kafka_batch_max_bytes", 0, "^5000000\n$"},
+		{"cluster config set kafka_batch_max_bytes=", 0, "Successfully"},
+		{"cluster config get kafka_batch_max_bytes", 0, "^1048588\n$"},
+		{"cluster config get log_retention_ms", 0, "^604800000\n$"},
 		{"cluster config set log_retention_ms -- -1", 0, "Successfully"},
+		{"cluster config set retention_bytes null", 0, "Successfully"},
+		{"cluster config set default_topic_partitions=3 retention_bytes=1", 0, "is ignored.*KAFKA_NUM_PARTITIONS=3[^\n]*\nSuccessfully[^\n]*\n$"},
+		{"cluster config set default_topic_partitions many", 1, "must be an integer"},
+		{"cluster config set default_topic_replications 3", 1, "KAFKA_DEFAULT_REPLICATION_FACTOR=3"},
 		{"cluster config set auto_create_topics_enabled=true", 0, "Successfully"},
-		{"cluster config set auto_create_topics_enabled false", 1, "KAFKA_AUTO_CREATE_TOPICS_ENABLE=false"},
+		{"cluster config set auto_create_topics_enabled false", 0, "is ignored.*KAFKA_AUTO_CREATE_TOPICS_ENABLE=false"},
 		{"cluster config set enable_metrics_reporter false", 0, "is ignored"},
 		{"cluster config set enable_sasl true", 1, "cannot enforce"},
 		{"cluster config set admin_api_require_auth true", 1, "cannot enforce"},
@@ -83,6 +94,42 @@ func TestCommands(t *testing.T) {
 		{"cluster info --tls-enabled", 1, "cannot connect"},
 		{"cluster info -X user=a -X pass=b", 1, "cannot connect"},
 	})
+}
+
+func TestHealthWithoutPermissions(t *testing.T) {
+	t.Parallel()
+	b := brokertest.Start(t, brokertest.Set("authorizer.class.name", "org.apache.kafka.metadata.authorizer.StandardAuthorizer"))
+	runSteps(t, []string{"RPK_BROKERS=" + b.Addr()}, []step{
+		{"cluster health", 0, `Healthy: true.*All nodes: \[1\].*lacks Describe`},
+	})
+}
+
+// Init containers run these once, before their other commands.
+func TestChecksWaitForLateBroker(t *testing.T) {
+	t.Parallel()
+	for _, command := range []string{"info", "health"} {
+		address := testport.FreeAddress(t)
+		early, err := net.Listen("tcp", address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var out strings.Builder
+		ctx, ended := testwait.Context(t), make(chan int, 1)
+		go func() {
+			defer early.Close()
+			ended <- Run(ctx, []string{"cluster", command, "--brokers", address}, Process{Streams: commands.Streams{Out: &out, Err: &out}})
+		}()
+		for range 5 { // one attempt can open several connections
+			if conn, err := early.Accept(); err == nil {
+				conn.Close()
+			}
+		}
+		early.Close()
+		brokertest.Start(t, brokertest.Set("listeners", "PLAINTEXT://"+address))
+		if code := <-ended; code != 0 {
+			t.Errorf("%s: exit code %d:\n%s", command, code, &out)
+		}
+	}
 }
 
 func TestAdmin(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -47,7 +48,7 @@ func (c *cli) create() *cobra.Command {
 	morePairs := cmd.Flags().StringArray("config", nil, "the same as --topic-config `key=value`")
 	compact := cmd.Flags().Bool("compact", false, "the same as -c cleanup.policy=compact")
 	ifNotExists := cmd.Flags().Bool("if-not-exists", false, "succeed if a topic exists")
-	cmd.RunE = c.connected(brokerWait, func(ctx context.Context, s *session, topics []string) error {
+	cmd.RunE = c.connected(func(ctx context.Context, s *session, topics []string) error {
 		if *compact {
 			*morePairs = append(*morePairs, "cleanup.policy=compact")
 		}
@@ -81,10 +82,31 @@ func (c *cli) topicConfigs(pairs []string) (map[string]*string, error) {
 			return nil, err
 		}
 		if !c.skipsConfig(key) {
-			configs[key] = &value
+			configs[key] = new(c.kafkaValue(key, value))
 		}
 	}
 	return configs, nil
+}
+
+// kafkaValue translates the values of a topic or broker config that only Redpanda accepts.
+func (c *cli) kafkaValue(key, value string) string {
+	switch strings.TrimPrefix(key, "log.") {
+	case "compression.type":
+		if value == "none" {
+			return "uncompressed"
+		}
+	case "retention.ms", "retention.bytes":
+		if value == "null" {
+			return "-1"
+		}
+	case "segment.bytes":
+		least := config.Lookup(config.TopicScope, "segment.bytes").Rule.Min
+		if n, err := strconv.ParseInt(value, 10, 64); err == nil && n > 0 && n < least {
+			fmt.Fprintf(c.Err, "rpk: %s=%s is read as %d, the minimum\n", key, value, least)
+			return strconv.FormatInt(least, 10)
+		}
+	}
+	return value
 }
 
 // skipsConfig reports whether only Redpanda has a topic config, and if so, warns.
@@ -104,7 +126,7 @@ func (c *cli) warnIgnored(key string) {
 
 func (c *cli) delete() *cobra.Command {
 	cmd := &cobra.Command{Use: "delete TOPIC...", Short: "Delete topics", Args: cobra.MinimumNArgs(1)}
-	cmd.RunE = c.connected(brokerWait, func(ctx context.Context, s *session, topics []string) error {
+	cmd.RunE = c.connected(func(ctx context.Context, s *session, topics []string) error {
 		return c.changeEach(topics, func(topic string) (string, error) {
 			r, err := s.admin.DeleteTopic(ctx, topic)
 			return r.ErrMessage, err
@@ -119,7 +141,7 @@ func (c *cli) alterConfig() *cobra.Command {
 	deleted := cmd.Flags().StringArrayP("delete", "d", nil, "reset the config with this `key`")
 	cmd.Flags().Bool("no-confirm", false, "has no effect")
 	cmd.MarkFlagsOneRequired("set", "delete")
-	cmd.RunE = c.connected(brokerWait, func(ctx context.Context, s *session, topics []string) error {
+	cmd.RunE = c.connected(func(ctx context.Context, s *session, topics []string) error {
 		configs, err := c.topicConfigs(*pairs)
 		if err != nil {
 			return err
@@ -144,7 +166,7 @@ func (c *cli) addPartitions() *cobra.Command {
 	cmd := &cobra.Command{Use: "add-partitions TOPIC...", Short: "Add partitions to topics", Args: cobra.MinimumNArgs(1)}
 	n := cmd.Flags().IntP("num", "n", 0, "the number of partitions to add")
 	cmd.MarkFlagsOneRequired("num")
-	cmd.RunE = c.connected(brokerWait, func(ctx context.Context, s *session, topics []string) error {
+	cmd.RunE = c.connected(func(ctx context.Context, s *session, topics []string) error {
 		return c.changeEach(topics, func(topic string) (string, error) {
 			all, err := s.admin.CreatePartitions(ctx, *n, topic)
 			r, missing := all.On(topic, nil)
