@@ -50,3 +50,17 @@ func TestRunClass(t *testing.T) {
 		}
 	}
 }
+
+// Scripts for Kafka 3 and earlier call --bootstrap-server by this name.
+func TestBrokerList(t *testing.T) {
+	address := brokertest.Start(t).Addr()
+	for _, line := range []string{"kafka-console-producer", "kafka-get-offsets", "kafka-consumer-perf-test --num-records 1"} {
+		args := strings.Fields(line + " --topic t --broker-list " + address)
+		c, _ := Find(args[0])
+		out := new(buffer)
+		code := c.Run(t.Context(), args[1:], Streams{In: strings.NewReader("a\n"), Out: out, Err: out})
+		if code != 0 || strings.Contains(out.String(), "broker-list") {
+			t.Errorf("%s: exit code %d\n%.200s", line, code, out.String())
+		}
+	}
+}

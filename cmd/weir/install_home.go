@@ -53,6 +53,7 @@ log.dirs=/tmp/kraft-controller-logs
 		// Scripts for Kafka 3 format these without --standalone.
 		files["kraft/"+name] = text + "controller.quorum.voters=1@localhost:9093\n" + common
 	}
+	files["kraft/reconfig-server.properties"] = files["server.properties"] // for Kafka 3.9's quick start
 	return files
 }
 

@@ -43,6 +43,7 @@ func TestInstallHomeKeepsFiles(t *testing.T) {
 func TestHomeStartsLikeKafka(t *testing.T) {
 	for _, c := range []struct{ file, format, start string }{
 		{"server.properties", "--standalone", "kafka-run-class.sh kafka.Kafka"},
+		{"kraft/reconfig-server.properties", "--standalone", "kafka-server-start"},
 		{"kraft/server.properties", "", "kafka-server-start.sh"},
 	} {
 		t.Run(c.start, func(t *testing.T) {
