@@ -34,6 +34,7 @@ type Dial func(ctx context.Context, network, address string) (net.Conn, error)
 
 const (
 	connectTimeout = 5 * time.Second
+	attemptPause   = 500 * time.Millisecond
 	maxRequest     = 64 << 10
 	maxResponse    = 256 << 10
 )
@@ -50,7 +51,8 @@ type Session struct {
 	own    string   // the path of this session's znode, or ""
 }
 
-// Open tries each server once, concurrently, and returns the first session.
+// Open tries all servers concurrently, and returns the first session. While an attempt hangs, it starts
+// further ones: a ZooKeeper that is starting accepts connections that it never serves or closes.
 func Open(ctx context.Context, a Address, dial Dial, timeout time.Duration) (*Session, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
@@ -58,17 +60,32 @@ func Open(ctx context.Context, a Address, dial Dial, timeout time.Duration) (*Se
 		session *Session
 		err     error
 	}
-	results := make(chan result)
-	for _, server := range a.Servers {
-		go func() {
-			s, err := openAt(ctx, server, dial, timeout)
-			results <- result{s, err}
-		}()
+	results, pending := make(chan result), 0
+	attempt := func() {
+		for _, server := range a.Servers {
+			pending++
+			go func() {
+				s, err := openAt(ctx, server, dial, timeout)
+				results <- result{s, err}
+			}()
+		}
 	}
+	again := time.NewTicker(attemptPause)
+	defer again.Stop()
 	var first *Session
 	err := fmt.Errorf("%w: its address has no server", ErrUnusable)
-	for range a.Servers {
-		switch r := <-results; {
+	for attempt(); pending > 0; {
+		var r result
+		select {
+		case <-again.C:
+			if ctx.Err() == nil {
+				attempt()
+			}
+			continue
+		case r = <-results:
+			pending--
+		}
+		switch {
 		case r.err != nil:
 			if errors.Is(err, ErrUnusable) || IsStarting(r.err) { // the ensemble is unusable only if all servers are
 				err = r.err

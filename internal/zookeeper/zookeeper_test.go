@@ -40,13 +40,15 @@ func listen(t *testing.T, serve func(net.Listener) error) string {
 func TestOtherServers(t *testing.T) {
 	sends := func(text string) string {
 		return listen(t, func(l net.Listener) error {
-			c, err := l.Accept()
-			if err == nil {
-				defer c.Close()
-				_, _ = c.Read(make([]byte, 100)) // the request does not matter
-				_, err = io.WriteString(c, text)
+			for {
+				c, err := l.Accept()
+				if err != nil {
+					return err
+				}
+				_, _ = c.Read(make([]byte, 100)) // Open reports a failure of either
+				_, _ = io.WriteString(c, text)
+				c.Close()
 			}
-			return err
 		})
 	}
 	for _, c := range []struct {
@@ -89,4 +91,30 @@ func TestChooseServers(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
+}
+
+// A starting ZooKeeper accepts connections that it never serves or closes.
+func TestAbandonedConnection(t *testing.T) {
+	address := listen(t, func(l net.Listener) error {
+		abandoned, err := l.Accept()
+		if err != nil {
+			return err
+		}
+		defer abandoned.Close()
+		c, err := l.Accept()
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		// The length, the version, a timeout of 65 s, session 1 and an empty password.
+		if _, err = c.Write([]byte{3: 20, 9: 1, 19: 1, 23: 0}); err == nil {
+			_, err = io.Copy(io.Discard, c)
+		}
+		return err
+	})
+	s, err := Open(t.Context(), ParseAddress(address), new(net.Dialer).DialContext, time.Minute)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Close()
 }
