@@ -77,42 +77,6 @@ func (p *Partition) Decided() int64 {
 	return limit
 }
 
-// IntactEnd returns the offset after the last intact batch and its leader epoch, or -1 without such
-// a batch. damage is the known damage of the log, in order.
-func (p *Partition) IntactEnd(damage []Range) EpochEnd {
-	end := p.log.End()
-	for _, d := range slices.Backward(damage) {
-		if d.To >= end {
-			end = min(end, d.From)
-		}
-	}
-	return EpochEnd{Epoch: p.epochs.epochOf(end - 1), End: end}
-}
-
-// CutsDamage reports whether Diverged would cut at or within damage, and so remove the lost offsets
-// before that point too. A replica that is in sync or eligible must wait for their repair: it may
-// become the leader, and must then have all committed offsets. damage is the known damage of the log.
-//
-// That includes a cut at the start of a hole that ends the log. The replica has then fetched with the
-// epoch before the hole, so it seems to diverge if the leader's next epoch merely begins there.
-func (p *Partition) CutsDamage(d EpochEnd, damage []Range) bool {
-	to := p.divergesAt(d)
-	if inHole(p.producers.holes, to) && to == p.IntactEnd(damage).End {
-		return to < p.log.End()
-	}
-	return to < p.log.End() && slices.ContainsFunc(damage, func(r Range) bool { return r.From < to && to <= r.To })
-}
-
-// CutsCompacted reports whether Diverged would cut at or within damage that begins below Clean.
-// Any replica must wait for its repair: the shorter log would lack tombstones that the others may have
-// removed, and would be discarded with records of which it may have the last intact copy.
-func (p *Partition) CutsCompacted(d EpochEnd, damage []Range) bool {
-	to := p.divergesAt(d)
-	return to < p.log.End() && slices.ContainsFunc(damage, func(r Range) bool {
-		return r.From <= to && to <= r.To && r.From < p.Clean()
-	})
-}
-
 // AwaitRepair says whether a repair of the log is expected soon. While holes have made the partition
 // forget producers, it then rejects their batches with a retriable error, because they could be
 // duplicates.

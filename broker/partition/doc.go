@@ -5,5 +5,6 @@
 //
 // The package has no locks, goroutines or clocks; broker/replica provides them. The log is an
 // interface. Package wal implements it on disk. Package memlog implements it in memory for
-// simulations, and can lose unsynced bytes. Start reading at log.go, then partition.go.
+// simulations, and can lose unsynced bytes. Start reading at log.go, then partition.go. integrity.go
+// and repair.go have the rules for damaged logs.
 package partition

@@ -3,7 +3,6 @@ package replica
 import (
 	"context"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,12 +12,20 @@ import (
 	"weir/wal"
 )
 
-// A log is incomplete if recovery has cut off its end, if it is damaged, or if it ends below its
-// saved high watermark. Its replica must not count as complete because of what the metadata said
-// before the restart. wal.HintShortened keeps that knowledge until the metadata no longer says so.
+// This file connects partition.Integrity, which has the rules, to the log and the heartbeats. The mark of
+// an incomplete log is wal.HintShortened.
 
 // repairWait is how long idempotent producers wait for a repair that would restore their state.
 const repairWait = 15 * time.Second
+
+// standing returns the place of this broker's replica in the metadata of a partition, which may be nil.
+func (m *Manager) standing(meta *controller.Partition) partition.Standing {
+	s := partition.Standing{Leader: -1, HasServed: m.hasServed.Load(), CanRepair: m.repairsFromReplicas()}
+	if meta != nil {
+		s.Leader, s.Replicas, s.ISR, s.ELR = meta.Leader, meta.Replicas, meta.ISR, meta.ELR
+	}
+	return s
+}
 
 // checkComplete finds out whether a log that was just loaded from d is incomplete. The caller holds
 // r.mu.
@@ -27,52 +34,37 @@ func (r *replica) checkComplete(d *dir, meta *controller.Partition) error {
 		log.StateRebuilt() // a repair may have failed to do that
 	}
 	shortened, _ := r.log.Hint(wal.HintShortened)
-	damaged := len(r.damage()) > 0
-	r.incomplete = shortened == 1 || damaged || r.log.End() < r.savedHW
-	r.mayEndInDamage = damaged
-	r.p.AwaitRepair(damaged && len(meta.Replicas) > 1 && r.m.cfg.AskReplica != nil)
+	found := partition.Evidence{IsMarked: shortened == 1, HighWatermark: r.savedHW, Damage: r.damage()}
+	r.p.AwaitRepair(len(found.Damage) > 0 && len(meta.Replicas) > 1 && r.m.cfg.AskReplica != nil)
 	r.awaitsRepairUntilMs = r.m.steadyMs() + repairWait.Milliseconds()
-	if !r.incomplete || shortened == 1 || len(meta.Replicas) == 1 {
+	if !r.integrity.Load(r.p, found, r.m.standing(meta)) {
 		return nil
 	}
-	// A truncation or the next checkpoint removes the other evidence.
 	r.log.SetHint(wal.HintShortened, 1)
 	return d.store.Checkpoint()
 }
 
-// settleIncomplete acts on the metadata of a partition whose log was incomplete when it was loaded.
-// The caller holds r.mu. After an error, the partition must be unloaded.
+// settleIncomplete passes new metadata to r.integrity. The caller holds r.mu. After an error, the
+// partition must be unloaded.
 func (r *replica) settleIncomplete(meta *controller.Partition, e *partition.Effects) error {
-	self := r.m.cfg.NodeID
-	if r.mayEndInDamage && meta.Leader >= 0 {
-		r.mayEndInDamage = false
-		// The leader relies on the log end of a replica in the ISR, so that must not go back. Nor must that
-		// of an eligible one that was loaded again in service: only a starting broker reports it as incomplete.
-		mustKeepEnd := slices.Contains(meta.ISR, self) || meta.CountsAsComplete(self) && r.m.hasServed.Load()
-		end, intact := r.log.End(), r.p.IntactEnd(r.damage()).End
-		isCompacted := intact < r.p.Clean() && r.m.repairsFromReplicas() // see CutsCompacted
-		if intact < end && !mustKeepEnd && !isCompacted {
-			if err := r.p.TruncateTo(intact, e); err != nil {
-				return err
-			}
-			r.m.log.Warn("refetching the damaged end of a log from the leader",
-				"partition", r.name, "leader", meta.Leader, "from", intact, "to", end)
-		}
+	end := r.log.End()
+	mayUnmark, err := r.integrity.Settle(r.m.standing(meta), r.damage(), e)
+	if err == nil && r.log.End() < end {
+		r.m.log.Warn("refetching the damaged end of a log from the leader",
+			"partition", r.name, "leader", meta.Leader, "from", r.log.End(), "to", end)
 	}
-	if r.incomplete && (meta.Leader == self || !meta.CountsAsComplete(self)) {
-		r.incomplete = false
+	if mayUnmark {
 		r.savedHW = r.p.HighWatermark()
 		r.log.SetHint(highWatermarkHint, r.savedHW)
 		r.log.SetHint(wal.HintShortened, 0)
 	}
-	return nil
+	return err
 }
 
 // mustRepairBefore reports whether the follower has to postpone a truncation. The caller holds r.mu.
 func (r *replica) mustRepairBefore(d partition.EpochEnd) bool {
 	meta := r.m.image.Load().Partition(r.id.Topic, r.id.Partition)
-	return meta != nil && meta.CountsAsComplete(r.m.cfg.NodeID) && r.p.CutsDamage(d, r.damage()) ||
-		r.m.repairsFromReplicas() && r.p.CutsCompacted(d, r.damage())
+	return r.integrity.MustPostpone(d, r.m.standing(meta), r.damage())
 }
 
 // repairsFromReplicas reports whether the other brokers can be asked for damaged batches.
@@ -104,7 +96,7 @@ func (m *Manager) Incomplete(ctx context.Context) []controller.PartitionID {
 		}
 	}
 	complete := make([]bool, len(claimed))
-	m.visitReplicas(ctx, claimed, func(i int, r *replica) { complete[i] = !r.incomplete })
+	m.visitReplicas(ctx, claimed, func(i int, r *replica) { complete[i] = !r.integrity.IsIncomplete() })
 	var incomplete []controller.PartitionID
 	for i, id := range claimed {
 		if !complete[i] {
@@ -120,30 +112,15 @@ func (m *Manager) Lengths(ctx context.Context, ids []controller.PartitionID) []c
 	var mu sync.Mutex
 	var lengths []controller.LogLength
 	m.visitReplicas(ctx, ids, func(i int, r *replica) {
-		leader, epoch := r.p.Leader()
-		if leader >= 0 {
+		l, ok := r.integrity.Length(r.damage(), r.epochBefore)
+		if !ok {
 			return
 		}
-		damage := r.damage()
-		end := r.p.IntactEnd(damage)
-		if end.Epoch < 0 && r.topic.cfg.Tiered { // by its offset alone, an abandoned remote log could win
-			end.Epoch = min(r.epochBefore(end.End), epoch)
-		}
 		length := controller.LogLength{
-			PartitionID: ids[i], LeaderEpoch: epoch, LastEpoch: end.Epoch, End: end.End,
+			PartitionID: ids[i], LeaderEpoch: l.LeaderEpoch, LastEpoch: l.Intact.Epoch, End: l.Intact.End, Damaged: l.Damaged,
 		}
-		for _, d := range damage {
-			length.Damaged += d.To - d.From
-		}
-		for _, start := range r.p.Epochs() {
-			if start.Epoch > epoch { // no leader has had it, so it is damage
-				length.LastEpoch = min(length.LastEpoch, r.p.EpochOf(start.Start-1))
-				break
-			}
-			// If the last leader lacks a committed epoch, its log is an old copy and this one has not diverged.
-			if start.Start >= r.p.HighWatermark() {
-				length.AddEpoch(start.Epoch, start.Start)
-			}
+		for _, start := range l.Uncommitted {
+			length.AddEpoch(start.Epoch, start.Start)
 		}
 		mu.Lock()
 		defer mu.Unlock()

@@ -60,10 +60,8 @@ type replica struct {
 	hinted compactionHints // at the last hintCompaction
 	held   heldBack        // tombstones and markers that the last compaction kept for other replicas
 
-	incomplete     bool // the log may lack committed records, but the metadata may count on it
-	mayEndInDamage bool // the log was loaded with damage, and has had no leader since
-
-	awaitsRepairUntilMs int64 // steady time; see repairWait
+	integrity           partition.Integrity // of p
+	awaitsRepairUntilMs int64               // steady time; see repairWait
 }
 
 // load creates the partition's state from the newest metadata image and the log. The caller holds
@@ -156,7 +154,7 @@ func (r *replica) load() protocol.Code {
 
 // setPartition begins a new generation, with the state p or unloaded. The caller holds r.mu.
 func (r *replica) setPartition(p *partition.Partition) {
-	r.p = p
+	r.p, r.integrity = p, partition.Integrity{}
 	r.generation++
 }
 
