@@ -19,6 +19,7 @@ import (
 //     plans anew, and so does every round.
 //  3. A drain was asked for, so it runs in every mode and never pauses. The same holds for a move that
 //     has started: if its target is lost or its disk fails, it gets another one.
+//  4. A cancellation leaves no more replicas than the partition had or was to get (balance_cancel.go).
 
 const (
 	// movesPerBroker limits the partitions that a broker copies at a time. They share its rate limit,
@@ -211,7 +212,7 @@ func (c *Controller) finishMoves(m *Image) (records []Record) {
 		if t.Partitions[n].isReassigning() {
 			continue
 		}
-		k.set(t.ID, ownKey, n, false)
+		k.endOwn(t, n)
 		if rec, _ := e.electLeader(t, t.Name, n, electPreferred, noLeader); rec != nil {
 			c.because("a reassignment changed the preferred leader")
 			if records = append(records, rec); len(records) == maxElections {
@@ -260,7 +261,7 @@ func (c *Controller) startMoves(m *Image) (records []Record) {
 		if rec, _ := e.startReassignment(t, move.Partition, move.To, true); rec != nil {
 			assignPlannedDirs(rec, t.Partitions[move.Partition], move)
 			records, reason = append(records, rec), move.Reason
-			k.startOwn(t, move.Partition)
+			k.startOwn(t, move.Partition, move.To)
 			for _, id := range adding {
 				copying[id]++
 			}

@@ -63,12 +63,9 @@ func (c *Controller) cancelHopeless(m *Image, stuck []balance.Stuck) []Record {
 	for _, s := range stuck {
 		t := m.Topic(s.Topic)
 		p := t.Partitions[s.Partition]
-		if len(p.Removing) > len(p.Adding) {
-			continue // a cancellation would raise the replication factor
-		}
 		if slices.Contains(p.Adding, s.Broker) && c.cannotCopy(m, p, s.Broker) && m.IsOwnMove(t, s.Partition) &&
 			!isRequested(m, p) && p.Leader != noLeader && len(exclude(p.ISR, p.Adding...)) == len(p.ISR) {
-			if rec, _ := cancelReassignment(m, c.topicDefaults(m), t, s.Partition); rec != nil {
+			if rec, _ := c.cancelToTarget(m, t, s.Partition); rec != nil {
 				c.because("the new replica's log directory is full or has failed, and no other broker can take it")
 				return []Record{rec}
 			}

@@ -79,11 +79,11 @@ func (c *Controller) reassign(in Input, q *kmsg.AlterPartitionAssignmentsRequest
 			case p.ErrorCode != none:
 			case q.Topics[i].Partitions[j].Replicas == nil:
 				cancelled = true
-				k.set(t.ID, ownKey, p.Partition, false)
+				k.endOwn(t, p.Partition)
 			case command != nil:
-				k.startOwn(t, p.Partition)
+				k.startOwn(t, p.Partition, q.Topics[i].Partitions[j].Replicas)
 			default:
-				k.set(t.ID, ownKey, p.Partition, false)
+				k.endOwn(t, p.Partition)
 				k.set(t.ID, placedKey, p.Partition, true)
 			}
 		}
@@ -133,7 +133,13 @@ func (c *Controller) changeLeaving(
 			if len(exclude(p.Removing, kept...)) == len(p.Removing) || containsAll(p.Adding, p.ISR) {
 				continue
 			}
-			if rec, _ := cancelReassignment(m, base, t, n); rec != nil {
+			var rec *PartitionChangeRecord
+			if c.followsCluster(t.Name) && !m.hasSurplus(t, n) { // the removal itself may have shrunk the target
+				rec, _ = cancelReassignment(m, base, t, n)
+			} else {
+				rec, _ = c.cancelToTarget(m, t, n, kept...)
+			}
+			if rec != nil {
 				records = append(records, rec)
 			}
 		}

@@ -32,9 +32,10 @@ const (
 
 // The keys of a topic.
 const (
-	placedKey = "placed" // a partitionSet: a client chose their replicas
-	ownKey    = "own"    // a partitionSet: Weir's own move runs, or its election is still to come
-	movedKey  = "moved"  // Weir has moved partitions of this internal topic
+	placedKey  = "placed"  // a partitionSet: a client chose their replicas
+	ownKey     = "own"     // a partitionSet: Weir's own move runs, or its election is still to come
+	surplusKey = "surplus" // a partitionSet: see hasSurplus
+	movedKey   = "moved"   // Weir has moved partitions of this internal topic
 )
 
 const balanceSetting = "cluster.balance"
@@ -186,12 +187,22 @@ func (k *marks) stored(at markKey) string {
 	return k.image.Config(BalanceConfig, at.topic.String())[at.key]
 }
 
-// startOwn marks a move of Weir's own.
-func (k *marks) startOwn(t *Topic, partition int32) {
+// startOwn marks a move of Weir's own to the wanted replicas.
+func (k *marks) startOwn(t *Topic, partition int32, want []int32) {
+	p := t.Partitions[partition]
+	isInSync := func(id int32) bool { return slices.Contains(p.ISR, id) }
 	k.set(t.ID, ownKey, partition, true)
+	k.set(t.ID, surplusKey, partition, p.isReassigning() && k.image.hasSurplus(t, partition) ||
+		slices.ContainsFunc(exclude(p.Adding, want...), isInSync))
 	if _, internal := InternalTopics[t.Name]; internal {
 		k.set(t.ID, movedKey, 0, true)
 	}
+}
+
+// endOwn removes the marks of an own move.
+func (k *marks) endOwn(t *Topic, partition int32) {
+	k.set(t.ID, ownKey, partition, false)
+	k.set(t.ID, surplusKey, partition, false)
 }
 
 // records returns the records of the sets that have changed.

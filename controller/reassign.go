@@ -51,6 +51,8 @@ func (c *Controller) alterReassignments(
 					protocol.InvalidRequest,
 					"Partition " + a.Topic + ":" + decimal(want.Partition) + " is listed twice.",
 				}
+			case want.Replicas == nil && in.Image.hasSurplus(topic, want.Partition):
+				rec, o = c.cancelToTarget(in.Image, topic, want.Partition)
 			case want.Replicas == nil:
 				rec, o = cancelReassignment(in.Image, e.defaults, topic, want.Partition)
 			case own:
@@ -182,9 +184,9 @@ func (c *partitionChange) waitsForRepair() bool {
 		slices.ContainsFunc(exclude(c.replicas, c.removing...), canRepair)
 }
 
-// cancelReassignment removes the replicas that were being added.
+// cancelReassignment removes the replicas that were being added, and the surplus ones.
 func cancelReassignment(
-	m *Image, base *config.Topic, t *Topic, id int32,
+	m *Image, base *config.Topic, t *Topic, id int32, surplus ...int32,
 ) (*PartitionChangeRecord, outcome) {
 	p := t.Partitions[id]
 	if !p.isReassigning() {
@@ -193,8 +195,9 @@ func cancelReassignment(
 	change := newPartitionChange(m, t, id)
 	change.election = electionOf(m, t, base)
 	change.minISR = minISROf(m, t, base)
-	change.replicas = slices.Clone(exclude(p.Replicas, p.Adding...))
-	change.isr = slices.Clone(exclude(p.ISR, p.Adding...))
+	dropped := slices.Concat(p.Adding, surplus)
+	change.replicas = slices.Clone(exclude(p.Replicas, dropped...))
+	change.isr = slices.Clone(exclude(p.ISR, dropped...))
 	if len(change.replicas) == 0 {
 		return nil, outcome{
 			protocol.InvalidReplicaAssignment,
