@@ -89,5 +89,5 @@ func (p *Partition) appendFetched(recs []byte, set record.Set, e *Effects) (prot
 func (p *Partition) FetchFrom(e *Effects) (offset int64, lastFetchedEpoch int32) {
 	p.requestSync(e)
 	e.SaveCopy = p.added.isUnsaved
-	return p.log.End(), p.latestEpoch()
+	return p.log.End(), p.lastFetchedEpoch()
 }

@@ -15,16 +15,25 @@ import "slices"
 //  3. A replica that can be elected as complete truncates no damage, because it would then assign
 //     committed offsets to other records. It waits for the repair, or until it no longer counts.
 //  4. While a repair is possible, no replica truncates damage in the compacted part of its log.
-//  5. Any other follower truncates a damaged end once, when it first has a leader, and fetches it again.
-//     That end may never have been replicated, and then no repair can restore it.
+//  5. After a start, any other follower truncates a damaged end when it first has a leader, and fetches it
+//     again. That end may never have been replicated, and then no repair can restore it.
 //  6. The length that a replica reports for an election ends at its last intact batch, and has no
 //     leader epoch that the partition has not reached.
+//  7. A load or a truncation that rebuilds the state across damage forgets producers. While a repair is
+//     expected, the replica accepts no new batches of idempotent producers, which could be duplicates.
+//  8. A replica that is loaded again without a restart may have joined the ISR before its metadata shows
+//     it. So it keeps its damaged end, and fetches with the leader epoch that it had there. If the leader
+//     then finds a divergence, it has not counted that end.
 //
-// The argument damage is always the known damage of the log, in order.
+// The zero value is a replica that has not been loaded. The argument damage is always the known damage
+// of the log, in order.
 type Integrity struct {
 	p              *Partition
 	incomplete     bool
-	mayEndInDamage bool // the log was loaded with damage, and has had no leader since
+	mayEndInDamage bool // the first load has found damage, and there was no leader since
+
+	wasLoaded bool  // since the start of the broker
+	lastEpoch int32 // of the log, when it was unloaded
 }
 
 // Standing is a replica's place in the metadata, and the state of its broker. The slices are shared.
@@ -53,12 +62,36 @@ type Evidence struct {
 // marks the log before it takes any other step.
 func (g *Integrity) Load(p *Partition, found Evidence, s Standing) (mustMark bool) {
 	isDamaged := len(found.Damage) > 0
-	*g = Integrity{
-		p:              p,
-		incomplete:     found.IsMarked || isDamaged || p.log.End() < found.HighWatermark,
-		mayEndInDamage: isDamaged,
+	g.p = p
+	g.incomplete = found.IsMarked || isDamaged || p.log.End() < found.HighWatermark
+	g.mayEndInDamage = isDamaged && !g.wasLoaded
+	g.Rebuilt(s, found.Damage)
+	if g.wasLoaded && inHole(p.producers.holes, p.log.End()-1) {
+		p.forgotten = EpochEnd{g.lastEpoch, p.log.End()}
 	}
 	return g.incomplete && !found.IsMarked && len(s.Replicas) > 1
+}
+
+// Unload must be called when the partition is discarded. Only Load may follow.
+func (g *Integrity) Unload() {
+	if g.p != nil {
+		*g = Integrity{wasLoaded: true, lastEpoch: g.p.lastFetchedEpoch()}
+	}
+}
+
+// lastFetchedEpoch returns the leader epoch at the end of the log, or -1.
+func (p *Partition) lastFetchedEpoch() int32 {
+	if p.forgotten.End > 0 && p.forgotten.End == p.log.End() {
+		return max(p.latestEpoch(), p.forgotten.Epoch)
+	}
+	return p.latestEpoch()
+}
+
+// Rebuilt must follow each truncation. The caller ends the wait of invariant 7 with EndRepairs, or with
+// AwaitRepair if the repair takes too long.
+func (g *Integrity) Rebuilt(s Standing, damage []Range) {
+	g.p.forgotten = EpochEnd{}
+	g.p.AwaitRepair(len(damage) > 0 && len(s.Replicas) > 1 && s.CanRepair)
 }
 
 // IsIncomplete reports whether the log may lack committed records while the metadata may count on it.
@@ -73,11 +106,11 @@ func (g *Integrity) Settle(s Standing, damage []Range, e *Effects) (mayUnmark bo
 	if g.mayEndInDamage && s.Leader >= 0 {
 		g.mayEndInDamage = false
 		// The leader relies on the log end of a replica in the ISR. An eligible one is about to be reported,
-		// unless it was loaded again in service.
+		// unless it was loaded in service.
 		mustKeepEnd := slices.Contains(s.ISR, p.self) || slices.Contains(s.ELR, p.self) && s.HasServed
 		intact := p.IntactEnd(damage).End
 		isCompacted := intact < p.Clean() && s.CanRepair // see CutsCompacted
-		if intact < p.log.End() && !mustKeepEnd && !isCompacted {
+		if !mustKeepEnd && !isCompacted {
 			if err := p.TruncateTo(intact, e); err != nil {
 				return false, err
 			}
@@ -154,7 +187,7 @@ func (p *Partition) IntactEnd(damage []Range) EpochEnd {
 func (p *Partition) CutsDamage(d EpochEnd, damage []Range) bool {
 	to := p.divergesAt(d)
 	if inHole(p.producers.holes, to) && to == p.IntactEnd(damage).End {
-		return to < p.log.End()
+		return true
 	}
 	return to < p.log.End() && slices.ContainsFunc(damage, func(r Range) bool { return r.From < to && to <= r.To })
 }

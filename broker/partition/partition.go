@@ -36,6 +36,7 @@ type Partition struct {
 	subscribers   *subscribers // nil until the first subscription
 	highWatermark int64
 	added         addedCopy
+	forgotten     EpochEnd // the epoch at a damaged end, which a reload has lost; see Integrity
 }
 
 // New returns a partition with the given log. Load must be called next. topic and settings are

@@ -9,6 +9,7 @@ func (p *Partition) Diverged(d EpochEnd, e *Effects) error {
 	if p.isLeader || p.failure != protocol.None {
 		return nil
 	}
+	p.forgotten = EpochEnd{}
 	return p.TruncateToLeader(p.divergesAt(d), e)
 }
 

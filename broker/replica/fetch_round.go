@@ -264,7 +264,7 @@ func (f *fetcher) storeRecords(
 				f.doubtCopied(p, before-1)
 			}
 			p.divergedAt = before
-			if r.mustRepairBefore(diverging) {
+			if r.integrity.MustPostpone(diverging, r.newestStanding(), r.damage()) {
 				f.m.repairs.noteBlocked(r.id)
 				return protocol.CorruptMessage, nil
 			}

@@ -35,7 +35,6 @@ func (r *replica) checkComplete(d *dir, meta *controller.Partition) error {
 	}
 	shortened, _ := r.log.Hint(wal.HintShortened)
 	found := partition.Evidence{IsMarked: shortened == 1, HighWatermark: r.savedHW, Damage: r.damage()}
-	r.p.AwaitRepair(len(found.Damage) > 0 && len(meta.Replicas) > 1 && r.m.cfg.AskReplica != nil)
 	r.awaitsRepairUntilMs = r.m.steadyMs() + repairWait.Milliseconds()
 	if !r.integrity.Load(r.p, found, r.m.standing(meta)) {
 		return nil
@@ -61,10 +60,17 @@ func (r *replica) settleIncomplete(meta *controller.Partition, e *partition.Effe
 	return err
 }
 
-// mustRepairBefore reports whether the follower has to postpone a truncation. The caller holds r.mu.
-func (r *replica) mustRepairBefore(d partition.EpochEnd) bool {
-	meta := r.m.image.Load().Partition(r.id.Topic, r.id.Partition)
-	return r.integrity.MustPostpone(d, r.m.standing(meta), r.damage())
+// newestStanding returns the standing in the newest metadata, which r may not have applied yet.
+func (r *replica) newestStanding() partition.Standing {
+	return r.m.standing(r.m.image.Load().Partition(r.id.Topic, r.id.Partition))
+}
+
+// awaitRepair begins the wait of producers anew, after a truncation. The caller holds r.mu.
+func (r *replica) awaitRepair() {
+	if r.p != nil {
+		r.integrity.Rebuilt(r.newestStanding(), r.damage())
+		r.awaitsRepairUntilMs = r.m.steadyMs() + repairWait.Milliseconds()
+	}
 }
 
 // repairsFromReplicas reports whether the other brokers can be asked for damaged batches.

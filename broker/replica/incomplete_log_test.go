@@ -201,6 +201,31 @@ func TestLeaderContinuesAfterDamage(t *testing.T) {
 	}
 }
 
+// The log is loaded intact. A truncation then removes its snapshot, and rebuilds the state across damage.
+func TestProducersWaitAfterTruncationAcrossDamage(t *testing.T) {
+	b := newStoppedReplica(t)
+	for id := int32(1); id <= 3; id++ {
+		b.change(&controller.RegisterBrokerRecord{BrokerID: id, BrokerEpoch: -1, Incarnation: protocol.UUID{byte(id), 1},
+			Features: controller.SupportedFeatures})
+	}
+	b.cfg.AskReplica = func(context.Context, int32, *partition.RepairRequest) (*partition.RepairOffer, error) {
+		return nil, errors.New("unreachable")
+	}
+	b.open()
+	defer b.close()
+	b.wantIncomplete("after the start", false)
+	b.lead(2, []int32{1, 2}, nil)
+	b.zeroBatch(3)
+	code, _ := b.m.changeReplica(b.id, func(r *replica, e *partition.Effects) {
+		_ = r.log.(*wal.Log).Verify(3) // its error is the damage
+		b.must(r.p.TruncateTo(8, e))
+	})
+	wantCode(t, "truncation", code, protocol.None)
+	b.lead(1, []int32{1}, nil)
+	wantCode(t, "a producer that may be forgotten", b.append(b.id, 1, sequenced(8, 5, 1, 100)).Code,
+		protocol.NotLeaderOrFollower)
+}
+
 // Only a starting broker reports incomplete replicas, so this one could be elected without its end.
 func TestEligibleReplicaInServiceKeepsDamagedEnd(t *testing.T) {
 	for name, fencings := range map[string][]int8{"unfenced": {-1}, "fenced again": {-1, 1}} {
@@ -219,6 +244,22 @@ func TestEligibleReplicaInServiceKeepsDamagedEnd(t *testing.T) {
 				t.Errorf("the log ends at %d, want 10", end)
 			}
 		})
+	}
+}
+
+// The leader may have added the replica to the ISR before this broker's metadata shows it.
+func TestReloadedReplicaKeepsDamagedEnd(t *testing.T) {
+	b := newStoppedReplica(t)
+	b.open()
+	defer b.close()
+	b.lead(2, []int32{2}, nil)
+	useReplica(t, b.m, b.id, func(r *replica) {
+		b.zeroBatch(9)
+		_ = r.log.(*wal.Log).Verify(9) // its error is the damage
+		r.unload(new(partition.Effects))
+	})
+	if end := b.end(); end != 10 {
+		t.Errorf("the log ends at %d, want 10", end)
 	}
 }
 

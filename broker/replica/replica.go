@@ -60,7 +60,7 @@ type replica struct {
 	hinted compactionHints // at the last hintCompaction
 	held   heldBack        // tombstones and markers that the last compaction kept for other replicas
 
-	integrity           partition.Integrity // of p
+	integrity           partition.Integrity // outlasts p
 	awaitsRepairUntilMs int64               // steady time; see repairWait
 }
 
@@ -154,7 +154,8 @@ func (r *replica) load() protocol.Code {
 
 // setPartition begins a new generation, with the state p or unloaded. The caller holds r.mu.
 func (r *replica) setPartition(p *partition.Partition) {
-	r.p, r.integrity = p, partition.Integrity{}
+	r.integrity.Unload()
+	r.p = p
 	r.generation++
 }
 
@@ -271,6 +272,7 @@ func (r *replica) noteCut() {
 	if r.log.End() < r.savedHW {
 		r.log.SetHint(epochHint, -1)
 	}
+	r.awaitRepair()
 	r.m.repairs.retry(r.id)
 	r.claims.noteTruncation(r.log.End())
 }
