@@ -24,6 +24,8 @@ type broker struct {
 	up          bool
 	incarnation int   // number of the incarnation; calls that an earlier one planned are dropped
 	epoch       int64 // broker epoch of the registration; -1: not registered
+	isCurrent   bool  // this incarnation has had the metadata up to its registration
+	hasServed   bool  // see partition.Standing
 	leaving     bool  // it has asked the controller for a shutdown
 	unclean     bool  // it has crashed and not registered again
 	cleanEpoch  int64 // broker epoch at the last clean shutdown or kill; otherwise -1
@@ -32,8 +34,9 @@ type broker struct {
 	// compactedByAll and cleanBelow are checkpointed together with the high watermark.
 	compactedByAll map[partition.ID]int64
 	cleanBelow     map[partition.ID]int64
-	incomplete     map[partition.ID]bool // damaged logs that the metadata may count on
-	asksForUsage   bool                  // the last response to a heartbeat does
+	wasCompacted   map[partition.ID]int64 // how far a log was compacted before it lost its end
+	marked         map[partition.ID]bool  // the logs that have wal.HintShortened on disk
+	asksForUsage   bool                   // the last response to a heartbeat does
 	// Nil until the broker is first unfenced. Until then it answers no requests.
 	coordinators *coordinators
 }
@@ -48,7 +51,8 @@ func newBroker(w *World, id int32) *broker {
 		checkpoints:    map[partition.ID]int64{},
 		compactedByAll: map[partition.ID]int64{},
 		cleanBelow:     map[partition.ID]int64{},
-		incomplete:     map[partition.ID]bool{},
+		wasCompacted:   map[partition.ID]int64{},
+		marked:         map[partition.ID]bool{},
 	}
 }
 
@@ -94,7 +98,7 @@ func (b *broker) start() {
 	b.incarnation++
 	b.up = true
 	b.epoch = -1
-	b.leaving = false
+	b.leaving, b.isCurrent, b.hasServed = false, false, false
 	b.coordinators = nil
 	b.replicas = map[partition.ID]*replica{}
 	b.w.note("broker %d starts, incarnation %d", b.id, b.incarnation)
@@ -131,6 +135,7 @@ func (b *broker) crash() {
 		clear(b.checkpoints)
 		clear(b.compactedByAll)
 		clear(b.cleanBelow)
+		clear(b.marked)
 	} else if b.w.PowerLoss {
 		for _, l := range b.logs {
 			l.Crash()
@@ -193,12 +198,25 @@ func (b *broker) applyBatches(batches []committedBatch, from int) {
 		}
 		b.img = img
 		b.nextBatch++
+		b.hasServed = b.hasServed || b.isCurrent && img.Active(b.id)
 		for i := range d.Topics {
 			b.applyTopic(d.Topics[i].Topic)
 		}
 		if b.coordinators != nil {
 			b.coordinators.apply(d)
 		}
+		b.catchUp()
+	}
+}
+
+// catchUp gives the replicas their roles when the metadata first contains the broker's registration.
+func (b *broker) catchUp() {
+	if b.isCurrent || b.epoch < 0 || b.img.Offset < b.epoch {
+		return
+	}
+	b.isCurrent = true
+	for t := range b.img.Topics() {
+		b.applyTopic(t)
 	}
 }
 
@@ -211,6 +229,9 @@ func (b *broker) applyTopic(topic *controller.Topic) {
 			continue
 		}
 		r := b.openReplica(topic, id)
+		if !b.isCurrent {
+			continue
+		}
 		if _, epoch := r.partition.Leader(); epoch > m.LeaderEpoch {
 			b.w.fail("%s: broker %d is in leader epoch %d, but its metadata has the older epoch %d",
 				b.w.partitionName(id), b.id, epoch, m.LeaderEpoch)
@@ -231,7 +252,7 @@ func (b *broker) applyTopic(topic *controller.Topic) {
 		} else if r.partition.BecomeFollower(&md, &effects) && m.Leader >= 0 {
 			r.fetchNext(0)
 		}
-		r.settleIncomplete(m, &effects)
+		r.settleIntegrity(&effects)
 		r.carryOut(&effects)
 	}
 }
@@ -249,7 +270,8 @@ func (b *broker) removeReplica(id partition.ID) {
 	delete(b.checkpoints, id)
 	delete(b.compactedByAll, id)
 	delete(b.cleanBelow, id)
-	delete(b.incomplete, id)
+	delete(b.marked, id)
+	delete(b.wasCompacted, id)
 }
 
 // Broker implements partition.Brokers.
@@ -314,6 +336,7 @@ func (b *broker) register() {
 		if a := r.(*kmsg.BrokerRegistrationResponse); a.ErrorCode == 0 {
 			b.epoch = a.BrokerEpoch
 			b.unclean = false
+			b.catchUp()
 		}
 	})
 }
@@ -328,7 +351,6 @@ func (b *broker) runTimers() {
 		}
 		var e partition.Effects
 		r.partition.Tick(b.w.now, &e)
-		r.settleIncomplete(b.img.Partition(id.Topic, id.Partition), &e)
 		r.carryOut(&e)
 		if b.w.chance(300) {
 			r.checkpoint()

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"weir/broker/partition"
+	"weir/controller"
 	"weir/protocol/record"
 )
 
@@ -27,6 +28,14 @@ type checker struct {
 	repairs int
 	// repairedEnd has the highest offset up to which a replica was repaired.
 	repairedEnd map[partition.ID]int64
+	// lostEnds has the replicas that have lost the end of their log since their broker was last unfenced,
+	// with the offset of the metadata at that time.
+	lostEnds map[replicaID]int64
+}
+
+type replicaID struct {
+	id     partition.ID
+	broker int32
 }
 
 // offset is the committed offset of a group. Transactions commit their own number as the offset.
@@ -52,6 +61,7 @@ func (c *checker) init(w *World) {
 	c.highWatermarks = map[leadership]int64{}
 	c.history = map[partition.ID][]record.Batch{}
 	c.repairedEnd = map[partition.ID]int64{}
+	c.lostEnds = map[replicaID]int64{}
 	c.groups = map[int32]*offset{}
 }
 
@@ -63,6 +73,20 @@ func (c *checker) checkLeader(id partition.ID, epoch, broker int32) {
 			c.w.partitionName(id), epoch)
 	}
 	c.leaders[k] = broker
+}
+
+// checkUnfenced checks that no replica that has lost the end of its log counts as complete when its
+// broker returns to service.
+func (c *checker) checkUnfenced(img *controller.Image, broker int32) {
+	for _, id := range c.w.partitions {
+		k := replicaID{id, broker}
+		if offset, ok := c.lostEnds[k]; ok && img.Active(broker) && img.Broker(broker).Epoch > offset {
+			delete(c.lostEnds, k)
+			if p := img.Partition(id.Topic, id.Partition); p.CountsAsComplete(broker) {
+				c.w.fail("broker %d has lost the end of %s, but counts as complete: %+v", broker, c.w.partitionName(id), *p)
+			}
+		}
+	}
 }
 
 // checkHighWatermark checks that the high watermark of a leader never goes back, and that it agrees

@@ -26,12 +26,19 @@ func (b *broker) damageLogs() {
 			from = 0
 		}
 		b.w.note("broker %d loses %s from offset %d on", b.id, b.w.partitionName(id), from)
+		b.w.checker.lostEnds[replicaID{id, b.id}] = b.w.quorum.committed.Offset
 		if b.w.chance(500) {
 			r.log.Corrupt(from, r.log.End())
-		} else if err := r.log.TruncateTo(from); err != nil {
+			continue
+		}
+		b.wasCompacted[id] = max(b.wasCompacted[id], r.log.Compacted())
+		if err := r.log.TruncateTo(from); err != nil {
 			b.w.fail("truncate: %w", err)
 		}
-		b.incomplete[id] = true
+		// Recovery marks a log whose torn end it cuts off. Only the checkpoint shows that files are missing.
+		if r.log.End() >= b.checkpoints[id] || b.w.chance(500) {
+			b.marked[id] = true
+		}
 	}
 }
 
@@ -49,55 +56,67 @@ func (w *World) hasSpare(id partition.ID, broker int32) bool {
 }
 
 // isDamaged reports whether the metadata may count on a damaged replica of a partition.
-func (w *World) isDamaged(id partition.ID) bool {
-	return w.hasRot(id) || slices.ContainsFunc(w.brokers, func(b *broker) bool { return b.incomplete[id] })
+func (w *World) isDamaged(id partition.ID) bool { return w.hasRot(id) || w.isShortened(id) }
+
+// isShortened reports whether the disk of a broker shows that its log of a partition has lost its end.
+func (w *World) isShortened(id partition.ID) bool {
+	return slices.ContainsFunc(w.brokers, func(b *broker) bool {
+		return b.marked[id] || b.logs[id] != nil && b.logs[id].End() < b.checkpoints[id]
+	})
 }
 
-// isCurrent reports whether the metadata of the broker contains its registration.
-func (b *broker) isCurrent() bool { return b.epoch >= 0 && b.img.Offset >= b.epoch }
+// standing returns the replica's place in the metadata of its broker.
+func (r *replica) standing() partition.Standing {
+	p := r.b.img.Partition(r.id.Topic, r.id.Partition)
+	return partition.Standing{
+		Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, ELR: p.ELR, HasServed: r.b.hasServed, CanRepair: true,
+	}
+}
 
-// settleIncomplete lets a follower fetch a damaged end again, and forgets that a log was incomplete
-// when the metadata no longer counts on it.
-func (r *replica) settleIncomplete(p *controller.Partition, e *partition.Effects) {
-	b := r.b
-	if !b.isCurrent() || !b.incomplete[r.id] {
-		return
+// loadIntegrity follows the load of the partition with the high watermark hw.
+func (r *replica) loadIntegrity(hw int64) {
+	r.isMarked = r.b.marked[r.id]
+	found := partition.Evidence{IsMarked: r.isMarked, HighWatermark: hw, Damage: r.damage()}
+	if r.integrity.Load(r.partition, found, r.standing()) {
+		r.isMarked, r.b.marked[r.id] = true, true
 	}
-	if damage := r.log.Damage(); damage != nil && p.Leader == b.id {
-		b.w.fail("broker %d leads %s with damage that another replica has intact", b.id,
-			b.w.partitionName(r.id))
-	} else if damage != nil && p.Leader >= 0 {
-		if err := r.partition.TruncateTo(damage.From, e); err != nil {
-			b.w.fail("truncate: %w", err)
-		}
+}
+
+// settleIntegrity follows a change of the partition's metadata.
+func (r *replica) settleIntegrity(e *partition.Effects) {
+	end := r.log.End()
+	mayUnmark, err := r.integrity.Settle(r.standing(), r.damage(), e)
+	if err != nil {
+		r.b.w.fail("truncate: %w", err)
 	}
-	if r.log.Damage() == nil && (p.Leader == b.id || !p.CountsAsComplete(b.id)) {
-		delete(b.incomplete, r.id)
+	if r.log.End() < end {
+		r.b.w.note("broker %d fetches the damaged end of %s again from offset %d", r.b.id,
+			r.b.w.partitionName(r.id), r.log.End())
 	}
+	r.isMarked = r.isMarked && !mayUnmark
 }
 
 // logReport returns what the next heartbeat says about the logs.
 func (b *broker) logReport() (report controller.LogReport) {
 	for _, id := range b.w.partitions {
-		if b.incomplete[id] && b.coordinators == nil {
+		if r := b.replicas[id]; r != nil && r.integrity.IsIncomplete() && b.coordinators == nil {
 			report.Incomplete = append(report.Incomplete, controller.PartitionID(id))
 		}
 	}
+	if !b.isCurrent {
+		return report
+	}
 	for id := range b.img.AwaitingLongest(b.id) {
 		r := b.replicas[partition.ID(id)]
-		damage := r.damage()
-		_, epoch := r.partition.Leader()
-		end := r.partition.IntactEnd(damage)
+		l, ok := r.integrity.Length(r.damage(), nil) // no topic is tiered
+		if !ok {
+			continue
+		}
 		length := controller.LogLength{
-			PartitionID: id, LeaderEpoch: epoch, LastEpoch: end.Epoch, End: end.End,
+			PartitionID: id, LeaderEpoch: l.LeaderEpoch, LastEpoch: l.Intact.Epoch, End: l.Intact.End, Damaged: l.Damaged,
 		}
-		for _, d := range damage {
-			length.Damaged += d.To - d.From
-		}
-		for _, start := range r.partition.Epochs() {
-			if start.Start >= r.partition.HighWatermark() {
-				length.AddEpoch(start.Epoch, start.Start)
-			}
+		for _, start := range l.Uncommitted {
+			length.AddEpoch(start.Epoch, start.Start)
 		}
 		report.Lengths = append(report.Lengths, length)
 	}

@@ -53,7 +53,7 @@ func (b *broker) sickness() *controller.Sickness {
 		if l := b.logs[id]; l != nil && l.Damage() != nil {
 			s.Damaged = append(s.Damaged, controller.PartitionID(id))
 			if r := b.replicas[id]; r != nil && r.isBlocked {
-				s.Blocked, r.isBlocked = append(s.Blocked, controller.PartitionID(id)), false
+				s.Blocked = append(s.Blocked, controller.PartitionID(id))
 			}
 		}
 	}

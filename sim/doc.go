@@ -7,15 +7,20 @@
 // while partitions are reassigned and compacted, and the controller balances the cluster (balance.go).
 // Everything happens in one goroutine, so a seed always gives the same run.
 //
-// Only pure code can run here. The rest is modelled in a few lines that follow the same rules:
+// Only pure code can run here. That includes the rules for damaged replicas, partition.Integrity and
+// partition.Repair: the faults only damage logs. The code around it is modelled in a few lines:
 //
 //   - quorum.go: Raft, as a replicated log
-//   - replica.go, fetch.go and damage.go: broker/replica
-//   - repair.go: corrupt disks, and the repairs of broker/replica
+//   - replica.go and fetch.go: broker/replica
+//   - damage.go: logs that lose their end, and the reports of broker/replica about them
+//   - repair.go: corrupt disks, and the repair jobs of broker/replica
 //   - disk.go: hung and full disks
 //   - compaction.go: the cleaner of broker/replica and wal
 //   - coordinators.go and topiclog.go: broker/coordinators
 //   - serve.go: the handlers of broker/api
+//
+// A log knows its damage immediately. No topic is tiered, no leader epoch is damaged, and all brokers
+// can repair, so only the tests of broker/partition reach the rules for those cases.
 //
 // A request may arrive after its sender has given up on it. The exceptions are requests for which
 // Kafka, too, relies on the closed connection: proposals of in-sync replicas, offset commits

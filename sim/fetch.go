@@ -33,7 +33,7 @@ func (r *replica) sendFetch() {
 		r.fetchID = 0
 		return
 	}
-	if b.epoch < 0 || r.log.Damage() != nil && b.incomplete[r.id] {
+	if b.epoch < 0 {
 		r.fetchNext(retryMs)
 		return
 	}
@@ -194,9 +194,7 @@ func (r *replica) handleAnswer(q *partition.ReadRequest, a *fetchAnswer) {
 		return
 	case a.Code != protocol.None, b.disk.hung, b.disk.full && len(a.records) > 0:
 		wait = retryMs
-	case a.Diverging.Epoch >= 0 && r.partition.CutsDamage(a.Diverging, r.damage()) &&
-		b.img.Partition(r.id.Topic, r.id.Partition).CountsAsComplete(b.id),
-		a.Diverging.Epoch >= 0 && r.partition.CutsCompacted(a.Diverging, r.damage()) && !b.incomplete[r.id]:
+	case a.Diverging.Epoch >= 0 && r.integrity.MustPostpone(a.Diverging, r.standing(), r.damage()):
 		wait, r.isBlocked = retryMs, true
 	case a.Diverging.Epoch >= 0:
 		if epoch == q.LeaderEpoch {

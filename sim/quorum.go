@@ -169,6 +169,9 @@ func (q *quorum) commit() {
 		q.controller.Applied(p.records, p.offset)
 		q.committed = next
 		q.noteChanges(d)
+		for _, id := range d.Brokers {
+			q.w.checker.checkUnfenced(next, id)
+		}
 		q.log = append(q.log, committedBatch{p.records, p.offset, q.term})
 		for _, b := range q.w.brokers {
 			q.sendBatches(b, q.log[len(q.log)-1:], len(q.log)-1)
@@ -197,12 +200,14 @@ func (q *quorum) brokerGone(id int32, epoch int64) {
 // canSpare reports whether a broker may lose all of its data. With min.insync.replicas=2,
 // acknowledged records survive the loss of only one broker at a time.
 func (q *quorum) canSpare(id int32) bool {
-	if slices.ContainsFunc(q.w.brokers, func(b *broker) bool { return b.unclean || len(b.incomplete) > 0 }) {
+	if slices.ContainsFunc(q.w.brokers, func(b *broker) bool { return b.unclean }) ||
+		slices.ContainsFunc(q.w.partitions, q.w.isShortened) {
 		return false
 	}
-	another := func(r int32) bool { return r != id }
 	for _, x := range q.w.partitions {
 		partition := q.committed.Partition(x.Topic, x.Partition)
+		// A cancellation removes added replicas, even if they are in sync.
+		another := func(r int32) bool { return r != id && !slices.Contains(partition.Adding, r) }
 		if slices.Contains(partition.Replicas, id) && !slices.ContainsFunc(partition.ISR, another) &&
 			!slices.ContainsFunc(partition.ELR, another) {
 			return false

@@ -8,6 +8,7 @@ import (
 	"weir/broker/partition"
 	"weir/broker/partition/memlog"
 	"weir/controller"
+	"weir/protocol"
 	"weir/protocol/record"
 )
 
@@ -27,8 +28,14 @@ func (w *World) injectRot(until int64) {
 		if r == nil || r.log != b.logs[id] || !w.mayRot(id) {
 			continue
 		}
+		if r.log.Compacted() < b.wasCompacted[id] {
+			continue // it cannot prove that it needs no removed tombstones, so only a resync would help
+		}
 		end := min(r.partition.HighWatermark(), r.log.Synced())
 		from := w.randomBetween(0, max(end-1, 0))
+		if w.chance(300) { // where truncations happen
+			from = max(end-w.randomBetween(1, 10), 0)
+		}
 		damaged := r.log.Clone()
 		damaged.Corrupt(from, min(from+w.randomBetween(1, 30), end))
 		if from >= end || !w.keepsCopies(id, b, damaged) {
@@ -40,7 +47,24 @@ func (w *World) injectRot(until int64) {
 			r.log.DropSnapshots() // the next start or truncation finds holes
 		}
 		w.note("broker %d has the damage %v in %s", b.id, r.log.AllDamage(), w.partitionName(id))
+		if leader, _ := r.partition.Leader(); b.up && b.isCurrent && !b.disk.hung && leader != b.id && w.chance(200) {
+			r.reload()
+		}
 	}
+}
+
+// reload loads a follower again in service, as a broker does after an error of its log.
+func (r *replica) reload() {
+	b := r.b
+	b.w.note("broker %d loads %s again", b.id, b.w.partitionName(r.id))
+	var e partition.Effects
+	r.partition.Fail(protocol.KafkaStorageError, &e)
+	r.fetchID = 0
+	r.carryOut(&e)
+	r.integrity.Unload()
+	topic := b.img.TopicByID(r.id.Topic)
+	b.loadReplica(topic, r.id, r.integrity)
+	b.applyTopic(topic)
 }
 
 // mayRot reports whether no other fault is about to remove records of a partition from a replica.
@@ -50,7 +74,7 @@ func (w *World) mayRot(id partition.ID) bool {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(w.brokers, func(b *broker) bool { return b.incomplete[id] })
+	return !w.isShortened(id)
 }
 
 // keepsCopies reports whether each committed batch of a partition remains intact and durable on one
@@ -109,7 +133,11 @@ func (r *replica) damage() (ranges []partition.Range) {
 func (b *broker) runRepairs() {
 	b.schedule(b.w.randomBetween(20, 400), b.runRepairs)
 	for _, id := range b.w.partitions {
-		if r := b.replicas[id]; r != nil && r.log.Damage() != nil && !b.incomplete[id] && !b.disk.hung {
+		switch r := b.replicas[id]; {
+		case r == nil || !b.isCurrent || b.disk.hung:
+		case r.log.Damage() == nil:
+			r.partition.EndRepairs()
+		default:
 			r.repair()
 		}
 	}
@@ -118,6 +146,7 @@ func (b *broker) runRepairs() {
 // repair fetches some of the lost batches now, and swaps them in a little later.
 func (r *replica) repair() {
 	b, w := r.b, r.b.w
+	r.isBlocked = false
 	lost := r.damage()
 	lost = lost[w.rng.IntN(len(lost)):]
 	lost = lost[:1+w.rng.IntN(len(lost))] // those of one segment

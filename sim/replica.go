@@ -17,10 +17,12 @@ type replica struct {
 	b         *broker
 	id        partition.ID
 	partition *partition.Partition
+	integrity partition.Integrity
 	log       *memlog.Log
 	fetchID   int64 // identifies the current fetch; answers to earlier fetches are ignored. 0: none
 	changes   int   // counts truncations, damage and repairs, which end a repair in progress
-	isBlocked bool  // has postponed a truncation since the last heartbeat
+	isBlocked bool  // has postponed a truncation since the last attempt to repair it
+	isMarked  bool  // wal.HintShortened, which the next checkpoint saves
 }
 
 var settings = partition.Settings{ReplicaLagMs: 300, ProducerExpireMs: -1, SnapshotBytes: 4 << 10}
@@ -30,13 +32,18 @@ func (b *broker) openReplica(t *controller.Topic, id partition.ID) *replica {
 	if r := b.replicas[id]; r != nil {
 		return r
 	}
+	return b.loadReplica(t, id, partition.Integrity{})
+}
+
+// loadReplica loads a partition. integrity is that of its previous load in this incarnation, if any.
+func (b *broker) loadReplica(t *controller.Topic, id partition.ID, integrity partition.Integrity) *replica {
 	l := b.logs[id]
 	if l == nil {
 		l = &memlog.Log{}
 		b.logs[id] = l
 	}
 	layers := config.Layers{Topic: b.img.Config(controller.TopicConfig, t.Name)}
-	r := &replica{b: b, id: id, log: l}
+	r := &replica{b: b, id: id, log: l, integrity: integrity}
 	r.partition = partition.New(id, b.id, l, layers.TopicConfig(), &settings, b)
 	hw, ok := b.checkpoints[id]
 	if !ok {
@@ -47,8 +54,8 @@ func (b *broker) openReplica(t *controller.Topic, id partition.ID) *replica {
 	}
 	r.partition.RestoreCompactedByAll(b.compactedByAll[id])
 	r.partition.RestoreCleanBelow(b.cleanBelow[id])
-	r.partition.AwaitRepair(true)
 	r.partition.SetCompacted(l.Compacted())
+	r.loadIntegrity(hw)
 	b.replicas[id] = r
 	return r
 }
@@ -58,6 +65,7 @@ func (r *replica) carryOut(e *partition.Effects) {
 	b := r.b
 	if e.Cut {
 		r.changes++
+		r.integrity.Rebuilt(r.standing(), r.damage())
 	}
 	if e.Snapshot {
 		if err := r.partition.SaveSnapshot(); err != nil {
@@ -106,6 +114,7 @@ func (r *replica) checkpoint() {
 	r.b.checkpoints[r.id] = r.partition.HighWatermark()
 	r.b.compactedByAll[r.id] = r.partition.CompactedByAll()
 	r.b.cleanBelow[r.id] = r.partition.CleanBelow()
+	r.b.marked[r.id] = r.isMarked
 }
 
 // proposeISR asks the quorum to change the in-sync replicas. It repeats the request until it gets

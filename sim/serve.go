@@ -298,7 +298,7 @@ type fetched struct {
 // consume handles a consumer's fetch of committed records. reply gets a *fetched.
 func (b *broker) consume(n int32, from int64, reply func(any)) {
 	r := b.findReplica(dataTopic, n)
-	if r == nil || r.log.Damage() != nil && b.incomplete[r.id] {
+	if r == nil {
 		reply(&fetched{code: protocol.NotLeaderOrFollower})
 		return
 	}

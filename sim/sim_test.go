@@ -55,6 +55,8 @@ func TestSeeds(t *testing.T) {
 		259807892,           // all replicas crash just after a drain that ended while the damaged one was down
 		3933172302,          // an eligible replica ends in a hole, at whose start a leader epoch begins
 		1970836300,          // a move that replaces an unfinished one gets stuck, and has a surplus replica
+		3092,                // a follower is loaded again with a damaged end, and does not know yet that it leads
+		3196,                // the same, while it joins the ISR
 	}
 	if seeds == 1 {
 		regressions = nil
