@@ -2,8 +2,10 @@ package memnet
 
 import (
 	"bytes"
+	"cmp"
 	"io"
 	"net"
+	"os"
 	"time"
 
 	"weir/internal/syserr"
@@ -74,7 +76,7 @@ func (c *conn) Read(b []byte) (int, error) {
 		case c.eof:
 			return 0, io.EOF
 		case c.failure != nil:
-			return 0, c.opError("read", c.failure)
+			return 0, c.opError("read", os.NewSyscallError("read", c.failure))
 		}
 		c.readers.wait()
 	}
@@ -97,7 +99,7 @@ func (c *conn) Write(b []byte) (int, error) {
 		case err != nil:
 			return done, c.opError("write", err)
 		case c.failure != nil:
-			return done, c.opError("write", c.failure)
+			return done, c.opError("write", os.NewSyscallError("write", c.failure))
 		case n == 0 && len(b) > 0:
 			c.writers.wait()
 			continue
@@ -109,6 +111,18 @@ func (c *conn) Write(b []byte) (int, error) {
 			return done, nil
 		}
 	}
+}
+
+// CloseWrite ends the peer's input, like that of a *net.TCPConn. No Write may follow.
+func (c *conn) CloseWrite() error {
+	c.process.net.mu.Lock()
+	defer c.process.net.mu.Unlock()
+	if err := cmp.Or(c.writers.err(), c.failure); err != nil {
+		return c.opError("close", err)
+	}
+	c.signal = fin
+	c.flush()
+	return nil
 }
 
 func (c *conn) release() {
