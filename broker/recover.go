@@ -61,7 +61,7 @@ func (c Config) RecoverWith(ctx context.Context, o RecoveryOptions, confirm func
 }
 
 // Standby lets a stopped node take part in a recovery that another node runs, and returns nil when that is complete.
-// It uses only the options NewCluster and Nodes, and calls ready when it accepts connections.
+// It uses only the options NewCluster, SameAddresses and Nodes, and calls ready when it accepts connections.
 func (c Config) Standby(ctx context.Context, o RecoveryOptions, ready func(address string)) error {
 	return c.forNode().Standby(ctx, recovery.Options(o), ready)
 }

@@ -25,6 +25,7 @@ type Member struct {
 	Node        int32
 	Incarnation string // identifies the process
 	Address     string // host:port for streams
+	Listener    string // the kind of the listener at Address; empty for earlier versions
 	Rack        string
 	Version     string
 	Status      Status
@@ -123,6 +124,7 @@ func Start(c Config) (*Membership, error) {
 		tagIncarnation: c.Self.Incarnation,
 		tagCluster:     c.Cluster,
 		tagAddress:     c.Self.Address,
+		tagListener:    c.Self.Listener,
 		tagRack:        c.Self.Rack,
 		tagVersion:     c.Self.Version,
 	}
@@ -194,6 +196,7 @@ const (
 	tagIncarnation = "inc"
 	tagCluster     = "cluster"
 	tagAddress     = "addr"
+	tagListener    = "lis"
 	tagRack        = "rack"
 	tagVersion     = "ver"
 	tagLinks       = "link" // set if the member gets its packets on links
@@ -204,6 +207,7 @@ func memberOf(s serf.Member) (Member, bool) {
 	m := Member{Node: int32(id),
 		Incarnation: s.Tags[tagIncarnation],
 		Address:     s.Tags[tagAddress],
+		Listener:    s.Tags[tagListener],
 		Rack:        s.Tags[tagRack],
 		Version:     s.Tags[tagVersion],
 		Status:      Status(s.Status.String())}

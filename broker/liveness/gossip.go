@@ -3,10 +3,12 @@ package liveness
 import (
 	"context"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
 
+	"weir/broker/login"
 	"weir/internal/handshake"
 	"weir/internal/socket"
 	"weir/membership"
@@ -35,11 +37,16 @@ func (w *Watcher) startGossip() {
 	ip, port := w.packetAddress(bound)
 	cluster, node, _ := w.cfg.Calls.Cluster()
 	rack := w.cfg.Settings.String("broker.rack")
+	listener := login.BrokerListener
+	if w.cfg.Calls.OnController() {
+		listener = login.ControllerListener
+	}
 	m, err := membership.Start(membership.Config{
 		Self: membership.Member{
 			Node:        node,
 			Incarnation: w.cfg.Incarnation.String(),
 			Address:     w.cfg.Calls.Address(),
+			Listener:    string(listener),
 			Rack:        rack[:min(len(rack), maxRack)],
 			Version:     "1",
 		},
@@ -186,6 +193,46 @@ func (w *Watcher) HeardAt(node int32) (string, bool) {
 		return "", false
 	}
 	return g.members.Address(node)
+}
+
+// ListenerAt returns the kind of the listener at another node's address. Each node tells its own by
+// gossip. Until that has arrived, the node's place in the quorum decides.
+func (w *Watcher) ListenerAt(address string) login.ListenerKind {
+	kind, isHeard := w.gossipedListener(address)
+	if kind != login.UnknownListener {
+		return kind
+	}
+	node := w.node.Load()
+	leader, _ := node.LeaderAddress()
+	for _, s := range node.Servers() {
+		switch {
+		case s.Address != address:
+		case s.Voter:
+			return login.ControllerListener
+		case isHeard: // it runs an earlier version
+		case slices.Contains(w.cfg.Seeds(), address): // gossip begins there
+		case leader < 0 && w.cfg.Calls.HasMetOtherGeneration(): // it may have recovered the quorum, and shares no gossip
+		default:
+			return login.PendingListener
+		}
+	}
+	return login.UnknownListener
+}
+
+// gossipedListener prefers a live member to one that had the address earlier.
+func (w *Watcher) gossipedListener(address string) (kind login.ListenerKind, ok bool) {
+	w.gossip.mu.RLock()
+	members := w.gossip.members
+	w.gossip.mu.RUnlock()
+	if members == nil {
+		return kind, false
+	}
+	for _, m := range members.Members() {
+		if m.Address == address && (!ok || m.Status == membership.Alive) {
+			kind, ok = login.ListenerKind(m.Listener), true
+		}
+	}
+	return kind, ok
 }
 
 // Hears reports whether a process answers Serf.

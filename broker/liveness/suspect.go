@@ -8,6 +8,7 @@ import (
 
 	"weir/internal/handshake"
 	"weir/internal/syserr"
+	"weir/membership/stream"
 	"weir/protocol"
 )
 
@@ -17,6 +18,7 @@ import (
 //  1. Only voters check a suspect, since only they can fence it, and each checks it once at a time.
 //  2. Each sign of overload doubles the time that a suspect gets (see confirmTimeouts).
 //  3. A check that this node was too slow or too exhausted to make does not count.
+//  4. A process that responds is running, even if no stream to it can be opened.
 //
 // A killed process is not affected: its port refuses connections, which needs no timeout.
 
@@ -83,7 +85,7 @@ func (w *Watcher) isSilent(incarnation protocol.UUID, address string) bool {
 		// The last attempt gets most of the time. Behind a relay, its first response takes two round trips.
 		ctx, cancel := handshake.WithTimeout(w.ctx, timeout*[confirmAttempts]time.Duration{1, 1, 7}[silent]/3)
 		nc, who, err := w.cfg.Calls.Watch(ctx, address)
-		if err != nil && isTransient(err) {
+		if err != nil && !errors.Is(err, stream.ErrNoReverse) && isTransient(err) {
 			<-ctx.Done()
 		}
 		deadline, _ := handshake.Deadline(ctx)
@@ -94,6 +96,9 @@ func (w *Watcher) isSilent(incarnation protocol.UUID, address string) bool {
 			if protocol.UUID(who.Incarnation) != incarnation {
 				return true
 			}
+			w.timeouts.noteOverload(time.Now())
+			return false
+		case errors.Is(err, stream.ErrNoReverse):
 			w.timeouts.noteOverload(time.Now())
 			return false
 		case ProvesLife(err):

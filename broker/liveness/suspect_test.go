@@ -12,6 +12,8 @@ import (
 
 	"weir/broker/rpc"
 	"weir/config"
+	"weir/internal/memnet"
+	"weir/membership/stream"
 	"weir/protocol"
 )
 
@@ -74,6 +76,59 @@ func TestVerdicts(t *testing.T) {
 			}
 			begin := time.Now()
 			if silent := w.isSilent(process, "127.0.0.1:1"); silent != x.silent || silent && time.Since(begin) != x.took {
+				t.Errorf("%s: silent %v after %v", name, silent, time.Since(begin))
+			}
+		})
+	}
+}
+
+// A dedicated controller has neither credentials for a broker nor a Reverse stream. Its verdicts are as
+// right and as quick as those of other nodes.
+func TestVerdictsWithoutLogin(t *testing.T) {
+	settings, _, err := config.Resolve()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, x := range map[string]struct {
+		serve  func(net.Conn)
+		fault  func(*memnet.Process)
+		silent bool
+		within time.Duration
+	}{
+		"running": {serve: func(nc net.Conn) {
+			if b, err := io.ReadAll(nc); len(b) > 0 || err != nil {
+				t.Errorf("the broker has read %q, %v", b, err)
+			}
+			nc.Close()
+		}, within: confirmTimeout},
+		"killed":         {fault: (*memnet.Process).Kill, silent: true},
+		"lost host":      {fault: (*memnet.Process).PowerOff, silent: true, within: 3 * confirmTimeout},
+		"frozen":         {serve: func(net.Conn) {}, silent: true, within: 3 * confirmTimeout},
+		"behind a relay": {serve: func(nc net.Conn) { nc.Close() }, silent: true, within: 3 * confirmTimeout},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			network, log := memnet.New(1), slog.New(slog.DiscardHandler)
+			controller, broker := network.Process("192.0.2.1"), network.Process("192.0.2.2")
+			defer controller.Kill()
+			defer broker.Kill()
+			l, err := broker.Listen("tcp", "192.0.2.2:9092")
+			if err != nil {
+				t.Fatal(err)
+			}
+			go func() {
+				for nc, err := l.Accept(); err == nil; nc, err = l.Accept() {
+					x.serve(nc)
+				}
+			}()
+			if x.fault != nil {
+				x.fault(broker)
+			}
+			calls := rpc.New(rpc.Config{Settings: settings, Endpoints: []config.Listener{{}}, Log: log, Connect: controller.Dial,
+				Dial: func(context.Context, string, string) (net.Conn, error) { return nil, stream.ErrNoLogin }})
+			defer calls.Close()
+			begin := time.Now()
+			silent := New(t.Context(), Config{Calls: calls, Log: log}).isSilent(protocol.UUID{1}, "192.0.2.2:9092")
+			if silent != x.silent || time.Since(begin) > x.within {
 				t.Errorf("%s: silent %v after %v", name, silent, time.Since(begin))
 			}
 		})

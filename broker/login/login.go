@@ -37,6 +37,7 @@ type Logins struct {
 	altering  [2]sync.Mutex // held while altered settings of TLS, and of SASL, are applied
 	altered   atomic.Pointer[config.Layers]
 	closed    atomic.Bool
+	recovers  atomic.Bool                              // see SetRecovering
 	image     atomic.Pointer[func() *controller.Image] // nil until the node has metadata
 
 	clientStores map[string]*security.SSL // for listeners that only other nodes have, by name

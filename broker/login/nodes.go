@@ -6,25 +6,50 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"weir/config"
 	"weir/controller"
 	"weir/internal/handshake"
 	"weir/internal/syserr"
+	"weir/membership/stream"
 	"weir/security/acl"
 )
 
 // nodes connects this node to the listeners of other nodes.
 type nodes struct {
-	brokers     *client   // for inter-broker listeners; nil if this node is not a broker
-	controllers []*client // for the listeners in controller.listener.names, in that order
-	listener    string    // the inter-broker listener
-	voters      []string
-	image       func() *controller.Image // nil while there is no metadata
-	reached     sync.Map                 // the last *client that has connected to an address
+	brokers        *client   // for inter-broker listeners; nil if this node is not a broker
+	namesPlaintext bool      // this node is not a broker, but its configuration says that brokers use plaintext
+	controllers    []*client // for the listeners in controller.listener.names, in that order
+	listener       string    // the inter-broker listener
+	voters         []string
+	image          func() *controller.Image // nil while there is no metadata
+	reached        sync.Map                 // the last *client that has connected to an address
+	kindAt         atomic.Pointer[func(address string) ListenerKind]
+	guessed        sync.Map // the addresses of Guess
 }
+
+// ListenerKind is what a node knows about a listener that neither its configuration nor its current
+// metadata describes. The first two values are sent by gossip.
+type ListenerKind string
+
+// The kinds of listeners.
+const (
+	ControllerListener ListenerKind = "controller"
+	BrokerListener     ListenerKind = "broker"
+	PlaintextListener  ListenerKind = "plaintext" // a broker's, according to its stored registration
+	PendingListener    ListenerKind = "pending"   // its node is about to tell, or to open a Reverse stream
+	UnknownListener    ListenerKind = ""          // only an attempt can tell
+)
+
+// SetListenerKinds provides the kinds of other nodes' listeners. Until then, all are unknown.
+func (x *Logins) SetListenerKinds(at func(address string) ListenerKind) { x.nodes.kindAt.Store(&at) }
+
+// Guess makes this node try its credentials at an address for which it would wait for a Reverse stream.
+func (x *Logins) Guess(address string) { x.nodes.guessed.Store(address, true) }
 
 // openNodes reads the settings for connections between nodes.
 func (x *Logins) openNodes(endpoints []config.Listener) error {
@@ -57,6 +82,12 @@ func (x *Logins) openNodes(endpoints []config.Listener) error {
 			n.controllers = append(n.controllers, client)
 		}
 	}
+	if name := s.String("inter.broker.listener.name"); name != "" {
+		p, err := s.ProtocolOf(name, false)
+		n.namesPlaintext = err == nil && p == config.Plaintext
+	} else if key := "security.inter.broker.protocol"; s.IsSet(key) {
+		n.namesPlaintext = strings.EqualFold(s.String(key), config.Plaintext.String())
+	}
 	for _, voter := range s.Voters() {
 		n.voters = append(n.voters, net.JoinHostPort(voter.Host, strconv.Itoa(int(voter.Port))))
 	}
@@ -88,9 +119,14 @@ func (x *Logins) Brokers(dial Dial) Dial {
 // The address may belong to any listener of a broker. As in Kafka, the connection goes to the
 // listener with the same name as this node's own inter-broker listener. So an administrator can
 // move the nodes of a cluster to another listener one at a time.
+//
+// The Dial returns stream.ErrNoLogin if this node has no route to the address.
 func (x *Logins) Nodes(dial Dial) Dial {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		routes := x.nodes.routes(address)
+		if len(routes) == 0 {
+			return nil, stream.ErrNoLogin
+		}
 		if len(routes) == 1 {
 			return routes[0].dial(ctx, dial, network, routes[0].address)
 		}
@@ -197,48 +233,88 @@ func race(
 // withoutLogin connects to plaintext listeners.
 var withoutLogin = &client{}
 
-// routes returns the routes to try, in order, to connect to the node at an address. As in Kafka,
-// voters are reached on the first of controller.listener.names. Sometimes this node does not know
-// to which listener an address belongs, for example just after it has joined, or while the
-// addresses of voters change. It then tries all possible routes, and secured ones first.
+// routes returns the routes to try, in order, to connect to the node at an address. A wrong one is a
+// failed authentication in that node's audit log, so:
+//
+//  1. As in Kafka, configured voters are reached on the first of controller.listener.names. Other
+//     controller listeners may have any of the names, because they can be changed in a rolling restart.
+//  2. A dedicated controller has no route to a broker, unless the broker has registered a plaintext listener.
+//  3. Only an unknown listener gets all of this node's credentials, and plaintext only if this node's
+//     configuration names such a listener.
 func (n *nodes) routes(address string) []route {
-	at, known := n.ofBroker(address)
-	switch {
-	case len(n.controllers) == 0, known && !slices.Contains(n.voters, address):
-		return []route{{n.brokers, at}}
-	case slices.Contains(n.voters, address):
+	if len(n.controllers) > 0 && slices.Contains(n.voters, address) {
 		return []route{{n.controllers[0], address}}
 	}
-	brokers := n.brokers
-	if brokers == nil {
-		brokers = withoutLogin
+	b, e := registeredAt(n.image(), address)
+	switch {
+	case b != nil && n.brokers != nil:
+		if own, ok := b.Endpoint(n.listener); ok {
+			address = joinHostPort(own)
+		}
+		return []route{{n.brokers, address}}
+	case b != nil && config.Protocol(e.SecurityProtocol) == config.Plaintext:
+		return []route{{withoutLogin, address}}
+	case len(n.controllers) == 0:
+		return []route{{n.brokers, address}}
+	}
+	kind := UnknownListener
+	if at := n.kindAt.Load(); b != nil {
+		kind = BrokerListener
+	} else if at != nil {
+		kind = (*at)(address)
+	}
+	all := slices.Clip(n.controllers)
+	if n.brokers != nil {
+		all = append(all, n.brokers)
+	} else if n.namesPlaintext && b == nil {
+		all = append(all, withoutLogin)
+	}
+	_, isGuessed := n.guessed.Load(address)
+	switch {
+	case kind == ControllerListener:
+		all = n.controllers
+	case (kind == BrokerListener || kind == PlaintextListener) && n.brokers != nil:
+		all = []*client{n.brokers}
+	case kind == PlaintextListener:
+		all = []*client{withoutLogin}
+	case kind == UnknownListener, isGuessed:
+	case n.brokers == nil || slices.ContainsFunc(all, (*client).secured):
+		return nil
 	}
 	var secured, open []route
-	for _, c := range append(slices.Clip(n.controllers), brokers) {
+	for _, c := range all {
 		if c.secured() {
 			secured = append(secured, route{c, address})
-		} else {
+		} else if b == nil {
 			open = []route{{c, address}} // without TLS and login, all routes are the same
 		}
 	}
 	return append(secured, open...)
 }
 
-// ofBroker finds the registered broker that has a listener at address, and returns the address of
-// the listener to connect to. If there is no such broker, it returns address itself and false.
-func (n *nodes) ofBroker(address string) (string, bool) {
-	img := n.image()
-	if img == nil {
-		return address, false
+// RegisteredKind returns the kind of a broker's listener, or UnknownListener. img may be nil.
+func RegisteredKind(img *controller.Image, address string) ListenerKind {
+	switch b, e := registeredAt(img, address); {
+	case b == nil:
+		return UnknownListener
+	case config.Protocol(e.SecurityProtocol) == config.Plaintext:
+		return PlaintextListener
 	}
-	for _, b := range img.Brokers() {
-		for _, e := range b.Endpoints {
-			if own, ok := b.Endpoint(n.listener); ok && joinHostPort(e) == address {
-				return joinHostPort(own), true
+	return BrokerListener
+}
+
+// registeredAt returns the broker that has registered a listener at an address, or nil.
+func registeredAt(img *controller.Image, address string) (*controller.Broker, controller.Endpoint) {
+	if img != nil {
+		for _, b := range img.Brokers() {
+			for _, e := range b.Endpoints {
+				if joinHostPort(e) == address {
+					return b, e
+				}
 			}
 		}
 	}
-	return address, false
+	return nil, controller.Endpoint{}
 }
 
 func joinHostPort(e controller.Endpoint) string {

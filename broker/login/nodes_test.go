@@ -1,6 +1,7 @@
 package login
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
@@ -149,6 +150,63 @@ func TestNodes(t *testing.T) {
 		})(t.Context(), "tcp", test.address)
 		if !errors.Is(err, errDown) || !slices.Equal(dialed, test.dialed) {
 			t.Errorf("%s: dialed %v, want %v; error %v", test.name, dialed, test.dialed, err)
+		}
+		x.Close()
+	}
+}
+
+// A node tries only credentials that can be right, and plaintext only where it is named.
+func TestRoutes(t *testing.T) {
+	img, _, err := controller.Merge(controller.NewImage(), []controller.Record{&controller.RegisterBrokerRecord{BrokerID: 2, Endpoints: []controller.Endpoint{
+		{Name: "OPEN", Host: "open", Port: 1}, {Name: "BROKERS", Host: "secured", Port: 1, SecurityProtocol: 2},
+	}}}, 1, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const common = "controller.quorum.voters=1@voter:1 sasl.enabled.mechanisms=PLAIN sasl.mechanism.controller.protocol=PLAIN " +
+		"listener.security.protocol.map=OPEN:PLAINTEXT,CLOSED:SASL_PLAINTEXT,BROKERS:SASL_PLAINTEXT "
+	const dedicated = "node.id=1 process.roles=controller controller.listener.names=CLOSED listeners=CLOSED://127.0.0.1:1"
+	addresses := []string{"voter:1", "open:1", "secured:1", "controller", "broker", "plaintext", "pending", ""}
+	for _, test := range []struct {
+		sets          string
+		want, guessed string // for each address: c for a controller's credentials, b for a broker's, p for plaintext
+	}{
+		{dedicated, "c p - c - p - c", "c p c c c p c c"},
+		{dedicated + " inter.broker.listener.name=OPEN", "c p - c - p - cp", "c p c c cp p cp cp"},
+		{dedicated + " security.inter.broker.protocol=PLAINTEXT", "c p - c - p - cp", "c p c c cp p cp cp"},
+		{"node.id=1 process.roles=controller controller.listener.names=OPEN listeners=OPEN://127.0.0.1:1", "p p - p - p - p", "p p - p p p p p"},
+		{"node.id=3 process.roles=broker controller.listener.names=CLOSED listeners=BROKERS://127.0.0.1:1 " +
+			"inter.broker.listener.name=BROKERS sasl.mechanism.inter.broker.protocol=PLAIN", "c b b c b b - cb", "c b b c b b cb cb"},
+		{"node.id=3 process.roles=broker controller.listener.names=OPEN listeners=PLAINTEXT://127.0.0.1:1 " +
+			"listener.security.protocol.map=OPEN:PLAINTEXT,PLAINTEXT:PLAINTEXT", "p p p p p p p p", "p p p p p p p p"},
+	} {
+		x, _, err := open(t, "", common+test.sets,
+			"listener.name.closed.plain.sasl.jaas.config="+plainModule, "listener.name.brokers.plain.sasl.jaas.config="+plainModule)
+		if err != nil {
+			t.Fatalf("%s: %v", test.sets, err)
+		}
+		x.SetMetadata(func() *controller.Image { return img })
+		x.SetListenerKinds(func(address string) ListenerKind { return ListenerKind(address) })
+		for _, want := range []string{test.want, test.guessed} {
+			var got []string
+			for _, address := range addresses {
+				letters := ""
+				for _, r := range x.nodes.routes(address) {
+					switch {
+					case !r.secured():
+						letters += "p"
+					case r.client == x.nodes.brokers:
+						letters += "b"
+					default:
+						letters += "c"
+					}
+				}
+				got = append(got, cmp.Or(letters, "-"))
+				x.Guess(address)
+			}
+			if strings.Join(got, " ") != want {
+				t.Errorf("%s: the routes to %q are %v, want %s", test.sets, addresses, got, want)
+			}
 		}
 		x.Close()
 	}

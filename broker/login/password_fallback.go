@@ -40,7 +40,9 @@ func (p *passwordLogin) secure(
 	}
 	c.Mechanism = order[0]
 	out, err := c.Secure(ctx, nc, address)
-	if err == nil || !isRefusal(err) {
+	// Earlier versions do not know processMechanism. But a listener that lacks the configured mechanism
+	// says nothing about the password.
+	if !isRefusal(err) && (order[0] == p.Credentials || !errors.As(err, new(*connect.MechanismError))) {
 		return out, err
 	}
 	if nc, again := dial(); again == nil {
@@ -56,6 +58,13 @@ func (p *passwordLogin) secure(
 	if !isRefusal(err) {
 		return nil, err
 	}
+	if p.logins.recovers.Load() && p.isOutdated() {
+		err = &RestoredPasswordError{p.User, p.place, err}
+		if p.isTimeToTell() {
+			p.logins.cfg.Log.Warn(err.Error())
+		}
+		return nil, err
+	}
 	if p.isTimeToTell() {
 		p.logins.cfg.Log.Warn("other nodes reject this node's password: change it in "+p.place+
 			", and restart this node", "user", p.User, "address", address)
@@ -64,11 +73,30 @@ func (p *passwordLogin) secure(
 		err, p.User, p.place)
 }
 
-// isRefusal reports whether another node has refused a login, or does not know the mechanism.
+// SetRecovering tells that the metadata may be older than the configuration, as in a backup.
+func (x *Logins) SetRecovering() { x.recovers.Store(true) }
+
+// RestoredPasswordError reports that a recovery cannot authenticate, because the stored metadata has another
+// password than the configuration. Neither replaces the other: either one may have been revoked.
+type RestoredPasswordError struct {
+	user, place string
+	cause       error
+}
+
+// Error implements error.
+func (e *RestoredPasswordError) Error() string {
+	return fmt.Sprintf("%v. The password of user %s in %s differs from the one in the stored metadata. On all nodes, configure "+
+		"the password from the time of the backup there, or else a new user name, which must be in super.users if there is an "+
+		`authorizer. Then run the commands again, and start the nodes. Last, run "weir users set-password %[2]s", and `+
+		"change the configuration back", e.cause, e.user, e.place)
+}
+
+// Unwrap returns the rejection.
+func (e *RestoredPasswordError) Unwrap() error { return e.cause }
+
+// isRefusal reports whether another node has rejected this node's credentials.
 func isRefusal(err error) bool {
-	var refused *connect.RefusedError
-	var unknown *connect.MechanismError
-	return errors.As(err, &refused) || errors.As(err, &unknown) || errors.Is(err, errStranger)
+	return errors.As(err, new(*connect.RefusedError)) || errors.Is(err, errStranger)
 }
 
 func (p *passwordLogin) hasRefused(address string) bool {
@@ -88,7 +116,7 @@ func (p *passwordLogin) setRefused(address string, refused bool) {
 		delete(p.refused, address)
 	}
 	p.mu.Unlock()
-	if refused && p.isTimeToTell() {
+	if refused && !p.logins.recovers.Load() && p.isTimeToTell() {
 		p.logins.cfg.Log.Warn("the password with which this node authenticates to other nodes was changed. "+
 			"The node keeps running, but before its next start, change the password in "+p.place,
 			"user", p.User)

@@ -56,7 +56,8 @@ type Config struct {
 	// Authorizes is set if this node has an authorizer, which decides by ACLs who may open streams.
 	// Until Serve is called, the ACLs may be missing or old.
 	Authorizes bool
-	Dial       func(ctx context.Context, network, address string) (net.Conn, error)
+	// Dial and Connect are those of stream.Config.
+	Dial, Connect func(ctx context.Context, network, address string) (net.Conn, error)
 	// Met is called when this node has opened a stream to another node.
 	Met func(node int32, incarnation protocol.UUID)
 	Log *slog.Logger
@@ -74,6 +75,7 @@ type Calls struct {
 	listener string // the name of the listener that other nodes connect to
 
 	isOnlyController bool // this node is only a controller
+	onController     bool // see OnController
 	secured          bool // other nodes have to log in to this node, as to a broker
 	checksLogins     bool // other nodes log in to this node with SASL
 	authorizes       bool // see Config
@@ -99,6 +101,7 @@ func New(c Config) *Calls {
 	e, address := nodeEndpoint(&c)
 	x := &Calls{
 		isOnlyController: c.Settings.HasRole("controller") && !c.Settings.HasRole("broker"),
+		onController:     e.Controller,
 		secured:          !e.Controller && e.Protocol != config.Plaintext,
 		checksLogins:     e.Protocol == config.SASLPlaintext || e.Protocol == config.SASLSSL,
 		met:              c.Met,
@@ -118,6 +121,7 @@ func New(c Config) *Calls {
 		Key:          []byte(c.Settings.String("cluster.key")),
 		Identity:     x.identity,
 		Dial:         c.Dial,
+		Connect:      c.Connect,
 		Address:      address,
 		Joining:      x.clusterKnown,
 		OtherCluster: x.reportOtherCluster,
@@ -138,6 +142,9 @@ func New(c Config) *Calls {
 
 // Listener returns the name of the listener that other nodes connect to.
 func (x *Calls) Listener() string { return x.listener }
+
+// OnController reports whether that listener is a controller listener.
+func (x *Calls) OnController() bool { return x.onController }
 
 // Address returns the host:port that other nodes connect to.
 func (x *Calls) Address() string { return x.hub.Address() }
@@ -254,9 +261,9 @@ func (x *Calls) noteReached(address string, who stream.Identity) {
 	}
 	switch {
 	case who.CannotDial && x.secured:
-		x.reverse.keepOpen(x.reverse.ctx, x, address)
-	case x.authorizes || x.checksLogins:
-		x.reverse.keepOpen(x.reverse.starting, x, address)
+		x.reverse.keepOpen(x.reverse.ctx, x, address, who.Incarnation)
+	case who.CannotDial || x.authorizes || x.checksLogins || x.secured:
+		x.reverse.keepOpen(x.reverse.starting, x, address, who.Incarnation)
 	}
 }
 

@@ -19,8 +19,12 @@ import (
 type Config struct {
 	Key      []byte          // cluster.key; if empty, streams are not authenticated
 	Identity func() Identity // returns the current identity of this node
-	Dial     func(ctx context.Context, network, address string) (net.Conn, error)
-	Address  string // the address at which other nodes reach this one, host:port
+	// Dial returns an authenticated connection, or ErrNoLogin.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Connect opens a connection without TLS and authentication, on which nothing is sent. It is
+	// needed only after ErrNoLogin.
+	Connect func(ctx context.Context, network, address string) (net.Conn, error)
+	Address string // the address at which other nodes reach this one, host:port
 	// Joining is closed when a node that asks to join knows its cluster. Streams that arrive
 	// earlier wait for it. If it is nil, streams do not wait.
 	Joining <-chan struct{}
@@ -73,22 +77,29 @@ func (h *Hub) Open(ctx context.Context, kind Kind, address string) (net.Conn, Id
 	ctx, cancel := handshake.WithTimeout(ctx, h.limit)
 	defer cancel()
 	// Two nodes that invite each other would otherwise nest their Reverse streams without end.
-	for kind != Reverse {
-		nc := h.reverse.takeStream(address)
+	mayReverse := kind != Reverse
+	for {
+		var nc net.Conn
+		if mayReverse {
+			nc, _ = h.reverse.takeStream(address)
+		}
 		if nc == nil {
-			break
+			var err error
+			if nc, err = h.cfg.Dial(ctx, "tcp", address); err == nil {
+				return h.openOn(ctx, nc, kind, address)
+			}
+			if mayReverse && errors.Is(err, ErrNoLogin) {
+				nc, err = h.awaitReverse(ctx, address)
+			}
+			if err != nil {
+				return nil, Identity{}, err
+			}
 		}
 		stream, who, err := h.openOn(ctx, nc, kind, address)
-		var refused *Refused
-		if err == nil || errors.As(err, &refused) {
+		if err == nil || errors.As(err, new(*Refused)) || ctx.Err() != nil {
 			return stream, who, err
 		}
 	}
-	nc, err := h.cfg.Dial(ctx, "tcp", address)
-	if err != nil {
-		return nil, Identity{}, err
-	}
-	return h.openOn(ctx, nc, kind, address)
 }
 
 // openOn opens a stream on a connection, and closes the connection after an error.

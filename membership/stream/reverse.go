@@ -1,18 +1,102 @@
 package stream
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
+	"fmt"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"sync"
 	"time"
+
+	"weir/internal/handshake"
 )
 
 // A node with Identity.CannotDial opens its streams to another node on Reverse streams, which the
 // other node has opened and keeps ready. Kafka's controllers never connect to brokers, so their
 // settings lack what a login to a broker needs.
+
+// ErrNoLogin is returned by Config.Dial instead of trying credentials that may be for another listener.
+var ErrNoLogin = errors.New("this node does not know how to authenticate at that address")
+
+// ErrNoReverse reports a running process that has not opened a Reverse stream in time.
+var ErrNoReverse = errors.New("it is running, but has not connected to this node, which has no credentials for its listener")
+
+const (
+	reverseWait = time.Second // after the process is known to be running
+	redialPause = 100 * time.Millisecond
+	relayWait   = 50 * time.Millisecond // for a relay to close a connection that it cannot pass on
+)
+
+// awaitReverse waits for a Reverse stream from an address, or until Dial has learned how to authenticate
+// there. Its errors tell as much about the process as those of a handshake would: refused if it has
+// ended, a timeout if it is frozen or its host is lost, and otherwise ErrNoReverse.
+func (h *Hub) awaitReverse(ctx context.Context, address string) (net.Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	failed := make(chan error, 1)
+	go func() {
+		err := h.checkRunning(ctx, address)
+		if err == nil {
+			err = fmt.Errorf("cannot open a stream to %s: %w", address, ErrNoReverse)
+			select {
+			case <-time.After(reverseWait):
+			case <-ctx.Done():
+			}
+		}
+		failed <- err
+	}()
+	for {
+		nc, added := h.reverse.takeStream(address)
+		if nc != nil {
+			return nc, nil
+		}
+		select {
+		case <-added:
+		case <-time.After(redialPause):
+			if nc, err := h.cfg.Dial(ctx, "tcp", address); !errors.Is(err, ErrNoLogin) {
+				return nc, err
+			}
+		case err := <-failed:
+			return nil, err
+		}
+	}
+}
+
+// checkRunning returns nil if a process serves the listener at an address. It sends nothing, so the
+// listener sees a health check and not a failed authentication. The kernel accepts connections for a
+// frozen process too, but only a running one closes its end in response.
+func (h *Hub) checkRunning(ctx context.Context, address string) error {
+	var nc net.Conn
+	err := handshake.Step(ctx, func() (err error) { nc, err = h.cfg.Connect(ctx, "tcp", address); return err })
+	if err != nil {
+		return err
+	}
+	defer nc.Close()
+	defer context.AfterFunc(ctx, func() { nc.Close() })()
+	var one [1]byte
+	nc.SetReadDeadline(time.Now().Add(relayWait))
+	if _, err = nc.Read(one[:]); errors.Is(err, os.ErrDeadlineExceeded) {
+		half, ok := nc.(interface{ CloseWrite() error })
+		if !ok {
+			return nil // unknown must not count as ended
+		}
+		nc.SetReadDeadline(time.Time{})
+		if err = half.CloseWrite(); err == nil {
+			if _, err = nc.Read(one[:]); errors.Is(err, io.EOF) {
+				return nil
+			}
+		}
+	}
+	if err = cmp.Or(ctx.Err(), err); err != nil {
+		return fmt.Errorf("no response from %s: %w", address, err)
+	}
+	return nil
+}
 
 // Invite opens a Reverse stream to the node at an address, and waits until that node begins a
 // stream on it. The hub then handles it like an accepted stream, and Invite returns nil.
@@ -85,6 +169,7 @@ type readyStream struct {
 type reverse struct {
 	mu    sync.Mutex
 	ready map[string][]*readyStream
+	added chan struct{} // closed by the next addStream; nil if nobody waits
 }
 
 func (r *reverse) addStream(address string, k *readyStream) {
@@ -94,6 +179,10 @@ func (r *reverse) addStream(address string, k *readyStream) {
 		r.ready = map[string][]*readyStream{}
 	}
 	r.ready[address] = append(r.ready[address], k)
+	if r.added != nil {
+		close(r.added)
+		r.added = nil
+	}
 }
 
 // removeStream reports whether the stream was still ready.
@@ -110,17 +199,22 @@ func (r *reverse) removeStream(address string, k *readyStream) bool {
 	return true
 }
 
-// takeStream returns a stream to the node at an address, or nil if none is ready.
-func (r *reverse) takeStream(address string) net.Conn {
+// takeStream returns the newest stream to the node at an address, because older ones may be from before
+// a power failure. If none is ready, it returns a channel that is closed when that may have changed.
+func (r *reverse) takeStream(address string) (net.Conn, <-chan struct{}) {
 	r.mu.Lock()
 	all := slices.Clone(r.ready[address]) // removeStream changes the original
+	if r.added == nil {
+		r.added = make(chan struct{})
+	}
+	added := r.added
 	r.mu.Unlock()
-	for _, k := range all {
+	for _, k := range slices.Backward(all) {
 		if r.removeStream(address, k) {
 			k.SetReadDeadline(time.Unix(1, 0))
 			<-k.free
-			return k.lentStream
+			return k.lentStream, nil
 		}
 	}
-	return nil
+	return nil, added
 }

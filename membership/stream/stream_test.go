@@ -8,6 +8,7 @@ import (
 	"net"
 	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -230,6 +231,34 @@ func TestReverse(t *testing.T) {
 	}
 	if _, _, err := controller.hub.Open(t.Context(), Raft, broker.addr); !errors.Is(err, errNoLogin) {
 		t.Error(err)
+	}
+}
+
+// A node without credentials waits until it is invited, or has learned how to connect.
+func TestOpenWaitsWithoutLogin(t *testing.T) {
+	for _, isInvited := range []bool{true, false} {
+		const cluster = "AAAAAAAAAAAAAAAAAAAAAA"
+		controller, broker := newEnd(t, "", Identity{Cluster: cluster, Node: 100}, nil), newEnd(t, "", Identity{Cluster: cluster, Node: 1}, nil)
+		dial := controller.hub.cfg.Dial
+		var isKnown atomic.Bool
+		controller.hub.cfg.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			if !isKnown.Load() {
+				return nil, ErrNoLogin
+			}
+			return dial(ctx, network, address)
+		}
+		controller.hub.cfg.Connect = func(ctx context.Context, _, _ string) (net.Conn, error) { // a firewall drops it
+			if isKnown.Store(!isInvited); isInvited {
+				go func() { _ = broker.hub.Invite(t.Context(), controller.addr) }()
+			}
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		nc, who, err := controller.hub.Open(t.Context(), Raft, broker.addr)
+		if err != nil || who.Node != 1 {
+			t.Fatalf("invited %v: node %d, %v", isInvited, who.Node, err)
+		}
+		nc.Close()
 	}
 }
 

@@ -87,6 +87,7 @@ func (cl *cluster) openCalls(logins *login.Logins) (err error) {
 		NodeID:      cl.nodeID,
 		Incarnation: cl.incarnation,
 		Dial:        cl.logins.Nodes(cl.cfg.Dial),
+		Connect:     cl.cfg.Dial,
 		Met:         cl.logins.Remember,
 		Log:         cl.log,
 		Authorizes: cl.settings.String("authorizer.class.name") != "" &&

@@ -44,6 +44,7 @@ func (cl *cluster) startMetadata(ctx context.Context, founding *bootstrap.Foundi
 		Log:           cl.log,
 		MembershipLog: cl.loggers.Logger(logging.Membership),
 	})
+	cl.useStoredListeners()
 	node, err := cl.startNode(founding)
 	if _, wentBack := errors.AsType[*controller.RollbackError](err); wentBack {
 		if recovered, failure := cl.recoverAlone(ctx); failure != nil {
@@ -65,6 +66,7 @@ func (cl *cluster) startMetadata(ctx context.Context, founding *bootstrap.Foundi
 	cl.tasks.start(func() { cl.abortWithMetadata(ctx) })
 	cl.logins.SetMetadata(node.LastKnown)
 	cl.connectMetadata()
+	cl.logins.SetListenerKinds(cl.watcher.ListenerAt)
 	cl.raft.Subscribe(cl.probeNewBrokers)
 	if cl.storage.branched != nil { // before the replica manager, which asks it for older parts
 		cl.raft.Subscribe(cl.storage.branched.apply)

@@ -8,6 +8,7 @@ import (
 	"reflect"
 	"time"
 
+	"weir/broker/login"
 	"weir/broker/quorum"
 	"weir/broker/recovery"
 	"weir/broker/replica"
@@ -37,10 +38,12 @@ func (c Config) Recover(ctx context.Context, o recovery.Options, confirm func(re
 		return errors.New("this node cannot be a voter: run the command on a node with controller in process.roles, " +
 			"and add --standby here")
 	}
-	if _, err := n.openForRecovery(ctx, o); err != nil {
+	stored, err := n.openForRecovery(ctx, o)
+	if err != nil {
 		return err
 	}
 	cl := n.cluster
+	cl.logins.SetListenerKinds(cl.storedListeners(stored, login.PendingListener)) // see askRemains
 	request, err := cl.recoveryRequest(ctx, o)
 	if err != nil {
 		return err
@@ -122,11 +125,7 @@ func (c Config) Standby(ctx context.Context, o recovery.Options, ready func(addr
 		},
 	})
 	ready(cl.calls.Address())
-	others := o.Nodes
-	if !o.NewCluster {
-		others = append(quorum.Remains{Copy: stored, Node: n.nodeID, Seeds: n.seeds()}.Known(), others...)
-	}
-	for _, address := range others {
+	for _, address := range cl.announceTo(stored, o) {
 		n.tasks.start(func() {
 			for steady.Sleep(waiting, announcePause) == nil {
 				quorum.AnnounceStandby(waiting, cl.calls, address)
@@ -169,6 +168,8 @@ func (n *Node) openForRecovery(ctx context.Context, o recovery.Options) (stored 
 	}
 	img, err := stored.Image()
 	n.serving.logins.SetMetadata(func() *controller.Image { return img })
+	n.serving.logins.SetRecovering()
+	n.serving.logins.SetListenerKinds(n.cluster.storedListeners(stored, login.UnknownListener))
 	for _, s := range stored.Servers {
 		if s.ID == n.nodeID && !o.NewCluster && err == nil {
 			who, failure := n.cluster.calls.WhoIs(ctx, s.Address)

@@ -55,7 +55,7 @@ func (cl *cluster) recoveryRequest(ctx context.Context, o recovery.Options) (rec
 		Options: o, Self: self, Settings: cl.settings, NowMs: cl.cfg.Now().UnixMilli(),
 		NewClusterID: cl.cfg.newUUID().String(), Standbys: func() []string { return nil },
 		Ask: func(ctx context.Context, address string, image bool) (*quorum.Remains, error) {
-			return quorum.AskRemains(ctx, cl.calls, cl.incarnation, address, image)
+			return cl.askRemains(ctx, address, image)
 		},
 	}, err
 }
