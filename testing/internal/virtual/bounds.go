@@ -126,7 +126,7 @@ func (c *Cluster) awaitBaseline(baseline usage) {
 // awaitSessionBaseline waits until only followers have fetch sessions.
 func (c *Cluster) awaitSessionBaseline() {
 	c.Await(BaselineWithin, "fetch sessions return to their baseline", func(context.Context) error {
-		for _, id := range c.Nodes() {
+		for _, id := range c.Brokers() {
 			n, err := c.Metric(id, "kafka_server_fetchsessioncache_numincrementalfetchsessions")
 			if c.Must(err); int(n) > c.pools()[fetcher].limit/len(c.nodes) {
 				return fmt.Errorf("node %d has %v", id, n)

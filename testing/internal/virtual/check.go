@@ -38,7 +38,7 @@ func (c *Cluster) StartWorkload(cfg workload.Config) {
 	baseline := c.usage()
 	client := c.newClient()
 	defer client.Close()
-	_, err := kadm.NewClient(client).CreateTopic(c.Context(), int32(2*len(c.nodes)), 3, nil, probeTopic)
+	_, err := kadm.NewClient(client).CreateTopic(c.Context(), int32(2*len(c.Brokers())), 3, nil, probeTopic)
 	c.Must(err)
 	cfg.Client, cfg.Seed, cfg.Timeout = c.clientOptions, c.options.Seed, 10*time.Minute
 	cfg.Partitions, cfg.Pause = cmp.Or(cfg.Partitions, 3), cmp.Or(cfg.Pause, time.Second)
@@ -76,18 +76,18 @@ func (c *Cluster) checkReady(ids []int32) error {
 // AwaitInSync waits until all nodes are ready and agree on the metadata, the quorum has all the
 // voters that it can have, and all replicas are in sync.
 func (c *Cluster) AwaitInSync() {
-	began, ids := time.Now(), c.Nodes()
+	began, ids := time.Now(), c.Brokers()
 	client := c.newClient()
 	defer client.Close()
 	c.Await(InSyncWithin, "the cluster is in sync", func(ctx context.Context) error {
-		if err := c.checkReady(ids); err != nil {
+		if err := c.checkReady(c.Nodes()); err != nil {
 			return err
 		}
-		voters, err := workload.Voters(ctx, client, ids)
+		voters, err := workload.Voters(ctx, client, c.Nodes())
 		if err != nil {
 			return err
 		}
-		if want := min((len(ids)-1)|1, 5); voters != want {
+		if want := min((cmp.Or(c.options.Controllers, len(ids))-1)|1, 5); voters != want {
 			return fmt.Errorf("the quorum has %d voters, want %d", voters, want)
 		}
 		return workload.InSync(ctx, client, ids)
@@ -115,6 +115,7 @@ func (c *Cluster) ExpectWrites(d time.Duration, replicas int, healthy ...int32) 
 
 // probe is ExpectWrites if no partition may qualify. It returns the number of writes.
 func (c *Cluster) probe(d time.Duration, replicas int, healthy []int32) (writes int) {
+	healthy = slices.DeleteFunc(slices.Clone(healthy), isDedicated)
 	c.Logf("expect writes for %v to partitions with %d replicas on %v", d, replicas, healthy)
 	for end := time.Now().Add(d); time.Now().Before(end); c.Sleep(min(30*time.Second, time.Until(end))) {
 		if len(healthy) < replicas {
@@ -144,7 +145,7 @@ func (c *Cluster) Check() {
 	client := c.Client()
 	c.Await(time.Minute, "the replicas are equal", func(ctx context.Context) error {
 		dirs := map[int32][]string{}
-		for id := range c.nodes {
+		for _, id := range c.Brokers() {
 			dirs[id] = c.logDirs(id)
 		}
 		return errors.Join(workload.CompareFiles(ctx, client, dirs), workload.CompareReplicas(ctx, client))

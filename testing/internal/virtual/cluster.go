@@ -34,7 +34,17 @@ type Options struct {
 	Seed    uint64        // 0 for that of testseed.Get
 
 	ControllerListener bool // the metadata quorum uses port 9093, without authentication
+
+	// Controllers is the number of dedicated controllers, which have the ids from FirstController on. The other
+	// nodes are then only brokers. Controllers authenticate with PLAIN, and have no credentials for the brokers'
+	// listener. It implies Secure.
+	Controllers int
 }
+
+// FirstController is the id of the first dedicated controller.
+const FirstController int32 = 101
+
+func isDedicated(id int32) bool { return id >= FirstController }
 
 // Cluster is what a story controls. It is also the story's testing.TB. Only the story's goroutine
 // may change its nodes and links.
@@ -48,24 +58,28 @@ type Cluster struct {
 	clients *memnet.Process
 	hosts   int // addresses that have been assigned
 
-	nodes     map[int32]*node // without those that were removed
-	lastID    int32
-	processes []*process               // all that were ever started
-	closers   []func()                 // of clients
-	load      *load                    // nil before StartWorkload
-	written   map[string][]*kgo.Record // by Produce
-	forbidden []string                 // addresses that the nodes must not connect to
-	mayAdvise atomic.Bool              // see AllowRecoveryAdvice
-	seeds     atomic.Pointer[[]string]
+	nodes         map[int32]*node // without those that were removed
+	lastID        int32
+	processes     []*process               // all that were ever started
+	closers       []func()                 // of clients
+	load          *load                    // nil before StartWorkload
+	written       map[string][]*kgo.Record // by Produce
+	forbidden     []string                 // addresses that the nodes must not connect to
+	mayAdvise     atomic.Bool              // see AllowRecoveryAdvice
+	mayFailLogins bool                     // see AllowFailedLogins
+	seeds         atomic.Pointer[[]string]
 }
 
 const (
 	user     = "admin"
 	password = "admin-secret"
+
+	controllerPassword = "controller-secret"
 )
 
 func newCluster(r *record, o Options) *Cluster {
 	o.Nodes = cmp.Or(o.Nodes, 3)
+	o.Secure = o.Secure || o.Controllers > 0
 	r.Logf("cluster %+v", o)
 	c := &Cluster{record: r, options: o, network: memnet.New(o.Seed), nodes: map[int32]*node{}}
 	c.written = map[string][]*kgo.Record{}
@@ -103,6 +117,10 @@ func (c *Cluster) secure() {
 }
 
 func (c *Cluster) bootstrap() {
+	for i := range int32(c.options.Controllers) {
+		c.addHost(FirstController + i)
+	}
+	c.Start(c.Controllers()...)
 	for range c.options.Nodes {
 		c.AwaitReady(c.Add())
 	}
@@ -112,19 +130,30 @@ func (c *Cluster) bootstrap() {
 // Add starts a new node with an empty disk, and returns its id.
 func (c *Cluster) Add() int32 {
 	c.lastID++
-	id := c.lastID
+	c.addHost(c.lastID)
+	c.Start(c.lastID)
+	return c.lastID
+}
+
+func (c *Cluster) addHost(id int32) {
 	disk, err := testdisk.New(filepath.Join(c.dir, fmt.Sprint("node", id)), c.options.Seed<<8+uint64(id))
 	c.Must(err)
 	c.nodes[id] = &node{disk: disk}
 	c.ChangeAddress(id)
-	c.Start(id)
-	return id
 }
 
 // Nodes returns the ids of all nodes in order, with some exceptions.
 func (c *Cluster) Nodes(except ...int32) []int32 {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.nodes)), func(id int32) bool { return slices.Contains(except, id) })
 }
+
+// Brokers is Nodes without the dedicated controllers.
+func (c *Cluster) Brokers(except ...int32) []int32 {
+	return slices.DeleteFunc(c.Nodes(except...), isDedicated)
+}
+
+// Controllers returns the ids of the dedicated controllers in order.
+func (c *Cluster) Controllers() []int32 { return c.Nodes(c.Brokers()...) }
 
 func (c *Cluster) node(id int32) *node {
 	if c.nodes[id] == nil {
@@ -135,14 +164,18 @@ func (c *Cluster) node(id int32) *node {
 
 func (c *Cluster) addresses(ids ...int32) (all []string) {
 	for _, id := range ids {
-		all = append(all, c.node(id).ip+":9092")
+		port := ":9092"
+		if isDedicated(id) {
+			port = ":9093"
+		}
+		all = append(all, c.node(id).ip+port)
 	}
 	return all
 }
 
 func (c *Cluster) logDirs(id int32) []string {
 	first := filepath.Join(c.node(id).disk.Dir(), "data")
-	if c.options.TwoDirs {
+	if c.options.TwoDirs && !isDedicated(id) {
 		return []string{first, first + "2"}
 	}
 	return []string{first}
@@ -161,7 +194,17 @@ func (c *Cluster) settings(id int32) *config.Static {
 		quorum = []string{"process.roles=broker,controller", "controller.listener.names=CONTROLLER",
 			"listener.security.protocol.map=CONTROLLER:PLAINTEXT," + protocol + ":" + protocol}
 	}
-	source, err := config.FromSets(slices.Concat(c.common, quorum, []string{
+	common := c.common
+	if c.options.Controllers > 0 {
+		join, quorum = "", c.roleSettings(id)
+	}
+	if isDedicated(id) {
+		listeners = "CONTROLLER://" + c.addresses(id)[0]
+		common = slices.DeleteFunc(slices.Clone(common), func(s string) bool {
+			return strings.Contains(s, "inter.broker") || strings.Contains(s, "scram") || strings.HasPrefix(s, "sasl.")
+		})
+	}
+	source, err := config.FromSets(slices.Concat(common, quorum, []string{
 		fmt.Sprint("node.id=", id),
 		"listeners=" + listeners,
 		"log.dirs=" + strings.Join(c.logDirs(id), ","),
@@ -176,6 +219,21 @@ func (c *Cluster) settings(id int32) *config.Static {
 		}
 	}
 	return settings
+}
+
+// roleSettings returns Kafka's configs for a cluster with dedicated controllers.
+func (c *Cluster) roleSettings(id int32) []string {
+	role := "broker"
+	if isDedicated(id) {
+		role = "controller"
+	}
+	return []string{
+		"process.roles=" + role, "controller.quorum.bootstrap.servers=" + strings.Join(c.addresses(c.Controllers()...), ","),
+		"controller.listener.names=CONTROLLER", "listener.security.protocol.map=CONTROLLER:SASL_SSL,SASL_SSL:SASL_SSL",
+		"sasl.mechanism.controller.protocol=PLAIN", "listener.name.controller.sasl.enabled.mechanisms=PLAIN",
+		fmt.Sprintf("listener.name.controller.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule "+
+			"required username=%[1]q password=%[2]q user_%[1]s=%[2]q;", user, controllerPassword),
+	}
 }
 
 // Sleep lets virtual time pass.
@@ -210,6 +268,7 @@ func (c *Cluster) shutDown() {
 	for _, p := range c.processes {
 		c.awaitExit(p)
 	}
+	c.checkLogins()
 	time.Sleep(time.Hour) // Serf and Raft leave goroutines that wait for a timeout
 	for _, p := range c.processes {
 		if err := checkReturned(append(p.budget.Memory(), p.budget.Descriptors()...)...); err != nil {

@@ -81,6 +81,14 @@ func (e episode) victim() int32 {
 	return pick(e, e.Nodes()...)
 }
 
+// brokerVictim is victim for an episode that needs partitions.
+func (e episode) brokerVictim() int32 {
+	if e.options.Controllers > 0 {
+		return pick(e, e.Brokers()...)
+	}
+	return e.victim()
+}
+
 // anyCrash returns a kind of crash that loses no acknowledged record, however many nodes have it.
 func (e episode) anyCrash() Crash {
 	if slices.Contains(e.options.Set, flushEach) {
@@ -140,6 +148,9 @@ func (e episode) isolation() {
 
 // propose leaves a controller that was just cut off with an entry that it cannot commit.
 func (e episode) propose(id int32) {
+	if isDedicated(id) {
+		return // clients have no credentials for it
+	}
 	client := e.newClient(kgo.SeedBrokers(e.addresses(id)...))
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(e.Context(), 100*time.Millisecond)
@@ -189,7 +200,7 @@ func (e episode) crashDuringLogMoves() {
 
 // moveLogs does nothing with one log directory. The request may fail because of a fault.
 func (e episode) moveLogs(id int32) {
-	if e.options.TwoDirs {
+	if e.options.TwoDirs && !isDedicated(id) {
 		e.Logf("result: %v", e.MoveLogs(id))
 	}
 }
@@ -197,7 +208,7 @@ func (e episode) moveLogs(id int32) {
 func (e episode) farBehind() {
 	id := e.victim()
 	e.end(id, pick(e, Kill, PowerFailure))
-	e.GrowMetadata(e.Nodes(id)[0], probeTopic)
+	e.GrowMetadata(e.Brokers(id)[0], probeTopic)
 	e.Start(id)
 	e.CrashMidway(pick(e, Kill, PowerFailure), id, 1+e.IntN(80))
 	e.stormAround(id)
@@ -216,6 +227,9 @@ func (e episode) stormWithBadDisk() {
 		e.stormAround(id)
 		e.Stop(id)
 	default:
+		if isDedicated(id) {
+			id = e.brokerVictim()
+		}
 		e.flipBit(id)
 		e.stormAround(id)
 		e.Heal()
@@ -231,7 +245,7 @@ func (e episode) stormWhileJoining() {
 	e.Sleep(e.upTo(time.Second))
 	e.stormAround(lossy)
 	e.calm()
-	e.Remove(e.victim())
+	e.Remove(e.brokerVictim())
 }
 
 // calm ends the faults of nodes and links, and waits for the cluster.
@@ -285,7 +299,7 @@ func (e episode) stormDuringMoves() {
 	e.degradeLinks()
 	r := rand.New(rand.NewPCG(e.Uint64(), 0))
 	e.Reassign(func() []int32 {
-		ids := e.Nodes()
+		ids := e.Brokers()
 		r.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 		return ids[:3]
 	})
@@ -295,7 +309,7 @@ func (e episode) stormDuringMoves() {
 
 // lastStanding shrinks the ISRs until the last node loses power. The nodes return in any order.
 func (e episode) lastStanding() {
-	ids := e.Nodes()
+	ids := e.Brokers()
 	for i, at := range e.Perm(len(ids)) {
 		if i == len(ids)-1 {
 			e.Crash(PowerFailure, ids[at])
@@ -354,7 +368,7 @@ func (e episode) fullDisk() {
 // smallDisks leaves too little space to rebuild all replicas of a lost node.
 func (e episode) smallDisks() {
 	each := func(do func(id int32, dir string)) {
-		for _, id := range e.Nodes() {
+		for _, id := range e.Brokers() {
 			for _, path := range e.logDirs(id) {
 				do(id, filepath.Base(path))
 			}
@@ -374,7 +388,7 @@ func (e episode) smallDisks() {
 		fitsMiB[fmt.Sprint(id, dir)] = bulkMiB(id, dir) + mib*(82-percent)/100
 	})
 	e.calm()
-	id := e.victim()
+	id := e.brokerVictim()
 	e.end(id, Kill)
 	e.ExpectWrites(17*time.Minute, 2, e.Nodes(id)...)
 	each(func(id int32, dir string) {
@@ -417,7 +431,7 @@ func (e episode) flipBit(id int32) {
 }
 
 func (e episode) flippedBit() {
-	id := e.victim()
+	id := e.brokerVictim()
 	e.flipBit(id)
 	e.AwaitReady(id)
 	e.Scrub(id) // instead of waiting a week for it
@@ -444,7 +458,7 @@ func (e episode) olderCopy() {
 }
 
 func (e episode) replace() {
-	old := e.victim()
+	old := e.brokerVictim()
 	if e.IntN(2) == 0 {
 		e.end(old, PowerFailure)
 		e.ExpectWrites(30*time.Second, 2, e.Nodes(old)...)

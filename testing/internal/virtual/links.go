@@ -21,7 +21,7 @@ func (c *Cluster) ChangeAddress(id int32) {
 	c.hosts++
 	n.ip = fmt.Sprint("192.0.2.", c.hosts)
 	c.Logf("node %d has the address %s", id, n.ip)
-	c.seeds.Store(new(c.addresses(c.Nodes()...)))
+	c.seeds.Store(new(c.addresses(c.Brokers()...)))
 	c.bothWays([]int32{id}, append(c.Nodes(), Clients), func(l *memnet.Link) { *l = lan })
 }
 

@@ -66,7 +66,11 @@ func (c *Cluster) newProcess(id int32) (*process, broker.Config) {
 		if slices.Contains(c.forbidden, address) {
 			c.Errorf("node %d connects to %s", id, address)
 		}
-		return p.sockets.Dial(ctx, network, address)
+		conn, err := p.sockets.Dial(ctx, network, address)
+		if err == nil && c.options.Controllers > 0 {
+			conn = &tlsOnly{halfCloser: conn.(halfCloser), record: c.record, node: id}
+		}
+		return conn, err
 	}
 	return p, broker.Config{
 		Settings: c.settings(id), Logger: c.logger(fmt.Sprint("node", id), p.crashed.Load),

@@ -69,7 +69,7 @@ func (c *Cluster) Remove(id int32) {
 	})
 	c.Stop(id)
 	delete(c.nodes, id)
-	c.seeds.Store(new(c.addresses(c.Nodes()...)))
+	c.seeds.Store(new(c.addresses(c.Brokers()...)))
 }
 
 // ElectUnclean runs an unclean election for all partitions without a leader.

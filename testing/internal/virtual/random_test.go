@@ -61,6 +61,9 @@ func runSchedule(t *testing.T, seed uint64) time.Duration {
 	if half() {
 		o.Limits = tinyContainer
 	}
+	if r.IntN(4) == 0 {
+		o.Controllers = 3
+	}
 	return Run(t, o, func(c *Cluster) {
 		c.StartWorkload(load)
 		for i := uint64(1); i <= 20 && !c.Failed(); i++ {

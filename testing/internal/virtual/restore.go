@@ -23,7 +23,7 @@ func (c *Cluster) Restore(on int32, o broker.RecoveryOptions) (shown broker.Reco
 	for _, id := range others {
 		p, cfg := c.newProcess(id)
 		go func() {
-			err := cfg.Standby(ctx, broker.RecoveryOptions{NewCluster: o.NewCluster}, func(string) {})
+			err := cfg.Standby(ctx, broker.RecoveryOptions{NewCluster: o.NewCluster, SameAddresses: o.SameAddresses}, func(string) {})
 			p.sockets.Kill()
 			results <- err
 		}()
