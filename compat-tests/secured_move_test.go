@@ -2,6 +2,7 @@ package compat
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,6 +17,7 @@ type movingCluster struct {
 	plain, secured []string // host:port of each broker
 	control        []string // of the controller listeners; nil if there are none
 	controlSecured []string
+	dedicated      Cluster // controllers; without them, the brokers have the controller listeners
 }
 
 // settings returns the settings of broker i after a step of the move. Step 0 is before it.
@@ -31,7 +33,11 @@ func (c *movingCluster) settings(i, step int) []string {
 	switch {
 	case c.control != nil:
 		more, set := c.controllers(i, step)
-		listeners, out = append(listeners, more...), append(out, set...)
+		if out = append(out, set...); c.dedicated == nil {
+			listeners, out = append(listeners, more...), append(out, "process.roles=broker,controller")
+		} else {
+			out = append(out, "process.roles=broker", fmt.Sprint("node.id=", i+4))
+		}
 	case i > 0:
 		out = append(out, "cluster.join="+c.plain[0])
 	}
@@ -64,17 +70,31 @@ func (c *movingCluster) controllers(i, step int) (listeners, settings []string) 
 		listeners, names, voters = []string{secured}, "CONTROLLER_SSL", c.controlSecured
 	}
 	return listeners, []string{
-		"process.roles=broker,controller", "controller.listener.names=" + names,
+		"controller.listener.names=" + names,
 		fmt.Sprintf("controller.quorum.voters=1@%s,2@%s,3@%s", voters[0], voters[1], voters[2]),
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT,CONTROLLER_SSL:SSL",
 		"listener.name.controller_ssl.ssl.client.auth=required",
 	}
 }
 
-// take restarts the brokers with the settings of a step, one after the other.
+// dedicatedSettings is settings for a dedicated controller, which has no credentials for the brokers.
+func (c *movingCluster) dedicatedSettings(i, step int) []string {
+	listeners, out := c.controllers(i, step)
+	return append(out, "process.roles=controller", fmt.Sprint("node.id=", i+1), "listeners="+strings.Join(listeners, ","),
+		"ssl.keystore.type=PEM", "ssl.keystore.location="+c.files.Server, "ssl.truststore.type=PEM", "ssl.truststore.location="+c.files.CA)
+}
+
+// take restarts the nodes with the settings of a step, one after the other.
 func (c *movingCluster) take(t *testing.T, step int, topic string) {
 	t.Helper()
 	admin := c.client(t, step >= 3)
+	for i, b := range c.dedicated {
+		if next := c.dedicatedSettings(i, step); !slices.Equal(next, b.settings) {
+			b.Stop(t)
+			b.settings = next
+			b.Restart(t)
+		}
+	}
 	for i, b := range c.Cluster {
 		b.Stop(t)
 		b.settings = c.settings(i, step)
@@ -100,7 +120,7 @@ func (c *movingCluster) client(t *testing.T, secured bool, options ...kgo.Opt) *
 }
 
 // startMoving runs three brokers with PLAINTEXT listeners.
-func startMoving(t *testing.T, controllers bool) *movingCluster {
+func startMoving(t *testing.T, controllers, dedicated bool) *movingCluster {
 	t.Helper()
 	ports, err := freePorts(12)
 	if err != nil {
@@ -114,6 +134,14 @@ func startMoving(t *testing.T, controllers bool) *movingCluster {
 		c.control, c.controlSecured = ports[6:9], ports[9:]
 	}
 	if _, err := Binary(); err != nil {
+		t.Fatal(err)
+	}
+	for i := 0; dedicated && i < 3; i++ {
+		b := &Broker{Addr: c.control[i], dir: t.TempDir(), settings: c.dedicatedSettings(i, 0)}
+		b.stopAtEndOf(t)
+		c.dedicated = append(c.dedicated, b)
+	}
+	if err := c.dedicated.start(); err != nil {
 		t.Fatal(err)
 	}
 	for i := range 3 {
@@ -130,9 +158,9 @@ func startMoving(t *testing.T, controllers bool) *movingCluster {
 // A cluster moves from PLAINTEXT to SASL_SSL, one broker after the other, while clients produce.
 func TestMoveToSecuredListeners(t *testing.T) {
 	long(t)
-	for name, controllers := range map[string]bool{"one listener": false, "controller listeners": true} {
+	for name, controllers := range map[string]bool{"one listener": false, "controller listeners": true, "dedicated controllers": true} {
 		t.Run(name, func(t *testing.T) {
-			c := startMoving(t, controllers)
+			c := startMoving(t, controllers, name == "dedicated controllers")
 			const topic = "moved"
 			plain := c.client(t, false)
 			if _, err := kadm.NewClient(plain).CreateTopic(t.Context(), 3, 3, nil, topic); err != nil {
@@ -146,6 +174,11 @@ func TestMoveToSecuredListeners(t *testing.T) {
 			s = produceSteadily(t, c.client(t, true), topic, n)
 			s.await(1)
 			c.take(t, 3, topic)
+			for _, b := range slices.Concat(c.Cluster, c.dedicated) {
+				if strings.Contains(b.Log(), "authentication failed") {
+					t.Errorf("a node logs a failed authentication:\n%s", b.Log())
+				}
+			}
 			if controllers {
 				for step := 4; step <= 6; step++ {
 					c.take(t, step, topic)

@@ -39,12 +39,16 @@ func (r *run) sick() string {
 	return ""
 }
 
-// missingVotes describes a quorum in which not all brokers are voters with the whole log, or returns
+// missingVotes describes a quorum that has not three voters, or a node without the whole log, or returns
 // "".
 func (r *run) missingVotes() string {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	voters, err := workload.Voters(ctx, r.admin, r.ids())
+	ids := r.ids()
+	for _, c := range r.controllers {
+		ids = append(ids, int32(c.id))
+	}
+	voters, err := workload.Voters(ctx, r.admin, ids)
 	if err != nil {
 		return err.Error()
 	}

@@ -40,16 +40,17 @@ const (
 
 // run is a cluster with its faults.
 type run struct {
-	t       *testing.T
-	network *network
-	store   *compat.Store // has the older records of the busy topics; may be nil
-	nodes   []*node
-	factor  int16 // replication factor of new topics
-	random  *rand.Rand
-	began   time.Time
-	roll    time.Duration // segment.ms of the tiered topics
-	damaged int           // batches
-	admin   *kgo.Client   // connects to the brokers directly, never through the proxy
+	t           *testing.T
+	network     *network
+	store       *compat.Store // has the older records of the busy topics; may be nil
+	nodes       []*node
+	controllers []*node // the dedicated ones, which nodes omits
+	factor      int16   // replication factor of new topics
+	random      *rand.Rand
+	began       time.Time
+	roll        time.Duration // segment.ms of the tiered topics
+	damaged     int           // batches
+	admin       *kgo.Client   // connects to the brokers directly, never through the proxy
 }
 
 // Faults of all kinds happen to three brokers while producers, transactions and groups of both
@@ -69,7 +70,7 @@ func TestFaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := newRun(t, binary, seed%2 == 0, true)
+	r := newRun(t, binary, []layout{joined, static}[seed%2], true)
 	for faults, possible := range map[string]bool{"links": r.network.real, "disks": r.nodes[0].image != ""} {
 		if !possible { // A skipped subtest appears in the soak's table.
 			t.Run(faults, func(t *testing.T) { t.Skip("these faults need root, ip, nft and loop devices") })
@@ -140,11 +141,12 @@ func (r *run) underLoad(disturb func(*workload.Workload)) {
 	}
 }
 
-func newRun(t *testing.T, binary string, joined, tiered bool) *run {
+func newRun(t *testing.T, binary string, quorum layout, tiered bool) *run {
 	dir := t.TempDir()
 	r := &run{t: t, factor: brokers, random: rand.New(rand.NewPCG(testseed.Get(t), 0))}
 	t.Cleanup(func() { keep(t, dir) })
-	r.network, r.store, r.nodes = startCluster(t, dir, binary, joined, tiered)
+	r.network, r.store, r.nodes = startCluster(t, dir, binary, quorum, tiered)
+	r.nodes, r.controllers = r.nodes[:brokers:brokers], r.nodes[brokers:]
 	t.Cleanup(func() { keepData(t, dir) })
 	client, err := kgo.NewClient(common(r.seeds())...)
 	if err != nil {
@@ -212,7 +214,7 @@ func (r *run) healed(after string, w *workload.Workload) {
 	r.t.Helper()
 	start := time.Now()
 	for {
-		for _, b := range r.nodes {
+		for _, b := range slices.Concat(r.nodes, r.controllers) {
 			if b.gone() {
 				r.t.Fatalf("broker %d ended unexpectedly: %v\n%s", b.id, b.cmd.ProcessState, b.readErrors())
 			}

@@ -37,13 +37,28 @@ type node struct {
 	ending  bool // the test ends the broker on purpose
 }
 
-// startCluster starts three brokers. If joined is set, it does what the tutorial shows: one broker
-// after the other joins the cluster of the first, and gets its id from it. Otherwise the brokers
-// have Kafka's usual settings for a quorum, and start at the same time.
+// layout is how the nodes form their quorum.
+type layout string
+
+const (
+	// As in the tutorial, one broker after the other joins the cluster of the first, and gets its id from it.
+	joined layout = "joined"
+	// The brokers have Kafka's usual settings for a quorum, and start at the same time.
+	static layout = "static"
+	// Three more nodes are only controllers. They authenticate with PLAIN, and brokers with SCRAM, both over TLS.
+	dedicated layout = "dedicated"
+)
+
+// startCluster starts three brokers, which any dedicated controllers follow in the result.
 // Without tiered, the result has no store.
-func startCluster(t testing.TB, dir, binary string, joined, tiered bool) (*network, *compat.Store, []*node) {
+func startCluster(t testing.TB, dir, binary string, quorum layout, tiered bool) (*network, *compat.Store, []*node) {
 	t.Helper()
-	n := newNetwork(t, brokers)
+	count := brokers
+	var files *compat.Certificates
+	if quorum == dedicated {
+		count, files = 2*brokers, compat.NewCertificates(t, dir)
+	}
+	n := newNetwork(t, count)
 	port := func(kind, id int) int {
 		if n.real {
 			return 9092 + kind
@@ -51,7 +66,7 @@ func startCluster(t testing.TB, dir, binary string, joined, tiered bool) (*netwo
 		return 19000 + os.Getpid()%1000*10 + kind*brokers + id
 	}
 	var voters []string
-	for id := 1; id <= brokers; id++ {
+	for id := count - brokers + 1; id <= count; id++ {
 		voters = append(voters, fmt.Sprintf("%d@%s:%d", id, n.addrs[id], port(1, id)))
 	}
 	var store *compat.Store
@@ -61,15 +76,18 @@ func startCluster(t testing.TB, dir, binary string, joined, tiered bool) (*netwo
 		all = append(store.Settings(), settings...)
 	}
 	var nodes []*node
-	for id := 1; id <= brokers; id++ {
+	for id := 1; id <= count; id++ {
 		b := &node{t: t, id: id, addr: fmt.Sprintf("%s:%d", n.addrs[id], port(0, id)), dir: filepath.Join(dir, strconv.Itoa(id)), network: n, args: []string{binary, "broker"}}
 		own := []string{"log.dirs=" + filepath.Join(b.dir, "data")}
-		if joined {
+		switch quorum {
+		case joined:
 			own = append(own, "listeners=PLAINTEXT://"+b.addr)
 			if id > 1 {
 				own = append(own, "cluster.join="+nodes[0].addr)
 			}
-		} else {
+		case dedicated:
+			own = append(own, dedicatedSettings(b, fmt.Sprintf("%s:%d", n.addrs[id], port(1, id)), voters, files)...)
+		case static:
 			own = append(own, "node.id="+strconv.Itoa(id), "process.roles=broker,controller", "controller.quorum.voters="+strings.Join(voters, ","),
 				fmt.Sprintf("listeners=PLAINTEXT://%s,CONTROLLER://%s:%d", b.addr, n.addrs[id], port(1, id)),
 				"advertised.listeners=PLAINTEXT://"+b.addr, "controller.listener.names=CONTROLLER")
@@ -87,7 +105,7 @@ func startCluster(t testing.TB, dir, binary string, joined, tiered bool) (*netwo
 	})
 	for _, b := range nodes {
 		b.begin()
-		if joined {
+		if quorum == joined {
 			b.awaitReady()
 		}
 	}
@@ -95,6 +113,24 @@ func startCluster(t testing.TB, dir, binary string, joined, tiered bool) (*netwo
 		b.awaitReady()
 	}
 	return n, store, nodes
+}
+
+// dedicatedSettings returns the configs of a node whose listener for other nodes has an address. Clients use plaintext.
+func dedicatedSettings(b *node, address string, voters []string, files *compat.Certificates) []string {
+	const module = "sasl.jaas.config=org.apache.kafka.common.security."
+	all := []string{
+		fmt.Sprint("node.id=", b.id), "controller.quorum.voters=" + strings.Join(voters, ","), "controller.listener.names=CONTROLLER",
+		"listener.security.protocol.map=CONTROLLER:SASL_SSL,BROKERS:SASL_SSL,PLAINTEXT:PLAINTEXT", "ssl.endpoint.identification.algorithm=",
+		"ssl.keystore.type=PEM", "ssl.keystore.location=" + files.Server, "ssl.truststore.type=PEM", "ssl.truststore.location=" + files.CA,
+		"sasl.mechanism.controller.protocol=PLAIN", "listener.name.controller.sasl.enabled.mechanisms=PLAIN",
+		"listener.name.controller.plain." + module + `plain.PlainLoginModule required username="controller" password="one" user_controller="one";`,
+	}
+	if b.id > brokers {
+		return append(all, "process.roles=controller", "listeners=CONTROLLER://"+address)
+	}
+	return append(all, "process.roles=broker", "listeners=PLAINTEXT://"+b.addr+",BROKERS://"+address, "inter.broker.listener.name=BROKERS",
+		"sasl.enabled.mechanisms=SCRAM-SHA-256", "sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256",
+		"listener.name.brokers.scram-sha-256."+module+`scram.ScramLoginModule required username="broker" password="two";`)
 }
 
 var settings = []string{
@@ -154,14 +190,19 @@ func (b *node) awaitReady() {
 	}
 }
 
-// readErrors returns the last errors in the broker's log.
-func (b *node) readErrors() string {
+func (b *node) readLog() string {
+	b.t.Helper()
 	log, err := os.ReadFile(b.logFile())
 	if err != nil {
-		return err.Error()
+		b.t.Fatal(err)
 	}
+	return string(log)
+}
+
+// readErrors returns the last errors in the broker's log.
+func (b *node) readErrors() string {
 	var lines []string
-	for line := range strings.Lines(string(log)) {
+	for line := range strings.Lines(b.readLog()) {
 		if strings.Contains(line, "level=ERROR") {
 			lines = append(lines, line)
 		}

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -30,28 +31,58 @@ func TestRollingUpgrade(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, commit := range compat.ReleasedCommits {
-		for _, quorum := range []string{"joined", "static"} {
-			t.Run(commit+"/"+quorum, func(t *testing.T) {
-				r := newRun(t, buildCommit(t, commit), quorum == "joined", false)
+		isSince := func(first string) bool {
+			return slices.Index(compat.ReleasedCommits, commit) >= slices.Index(compat.ReleasedCommits, first)
+		}
+		layouts := []layout{joined, static}
+		if isSince("0ec3bf5") {
+			layouts = append(layouts, dedicated)
+		}
+		for _, quorum := range layouts {
+			t.Run(commit+"/"+string(quorum), func(t *testing.T) {
+				r := newRun(t, buildCommit(t, commit), quorum, false)
 				r.underLoad(func(w *workload.Workload) {
 					r.healed("the start", w)
-					for done, i := range r.random.Perm(brokers) {
-						b := r.nodes[i]
+					upgrade := func(b *node) {
 						b.stop()
 						b.args[0] = current
 						b.begin()
 						b.awaitReady()
-						r.healed(fmt.Sprint("the upgrade of broker ", b.id), w)
+						r.healed(fmt.Sprint("the upgrade of node ", b.id), w)
+					}
+					for _, c := range r.controllers {
+						upgrade(c)
+					}
+					for done, i := range r.random.Perm(brokers) {
+						b := r.nodes[i]
+						upgrade(b)
 						reporting := done + 1
-						if slices.Index(compat.ReleasedCommits, commit) >= slices.Index(compat.ReleasedCommits, "f1b4504") {
+						if isSince("f1b4504") {
 							reporting = brokers // these releases report their version and health too
 						}
 						r.checkVersions(current, b, reporting)
 						r.some(time.Second, 2*time.Second)
 						r.checkOutOfRange(b)
 					}
+					if quorum == dedicated {
+						r.checkLogins()
+					}
 				})
 			})
+		}
+	}
+}
+
+// checkLogins checks the logs since each node's upgrade. Brokers are upgraded last, so theirs are from a time
+// without earlier controllers, which try the wrong credentials.
+func (r *run) checkLogins() {
+	r.t.Helper()
+	for _, b := range slices.Concat(r.nodes, r.controllers) {
+		log := b.readLog()
+		for line := range strings.Lines(log[strings.LastIndex(log, "--- start"):]) {
+			if strings.Contains(line, "authentication failed") || strings.Contains(line, "this node's password") {
+				r.t.Errorf("node %d logs %s", b.id, line)
+			}
 		}
 	}
 }
