@@ -31,6 +31,9 @@ type Recovery struct {
 	// Retained are the retention limits that become -1 because they would delete rescued records, as topic(config=value).
 	Retained     []string
 	NewClusterID string // with RecoveryOptions.NewCluster
+	// Outdated are the survivors that run an earlier version. If there are any, the cluster neither limits the offsets
+	// of groups nor ends open transactions.
+	Outdated []int32
 }
 
 // RecoveryOptions are the flags of weir cluster recover; see docs/backup.md.

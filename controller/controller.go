@@ -5,6 +5,7 @@ import (
 
 	"weir/config"
 	"weir/internal/reach"
+	"weir/internal/tagged"
 	"weir/protocol"
 )
 
@@ -149,6 +150,9 @@ func (c *Controller) Handle(in Input) (resp kmsg.Response, records []Record) {
 	case *kmsg.AlterClientQuotasRequest:
 		return alterClientQuotas(in.Image, q)
 	case *kmsg.AlterPartitionRequest:
+		if reports, _ := tagged.JSON[[]EndReport](&q.UnknownTags, protocol.RecoveryTag); reports != nil {
+			return q.ResponseKind(), storeEnds(in.Image, *reports)
+		}
 		return c.alterPartition(in, q)
 	case *kmsg.UpdateFeaturesRequest:
 		return c.updateFeatures(in, q)

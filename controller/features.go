@@ -56,6 +56,7 @@ var SupportedFeatures = []FeatureRange{
 	{Name: FindingsVersion, Min: 0, Max: 1},
 	{Name: FollowVersion, Min: 0, Max: 1},
 	{Name: HealingVersion, Min: 0, Max: 1},
+	{Name: RecoveryVersion, Min: 0, Max: 1},
 	{Name: RelayVersion, Min: 0, Max: 1},
 	{Name: SecurityVersion, Min: 0, Max: 1},
 }
@@ -113,7 +114,7 @@ const RelayVersion = "weir.relay.version"
 // IsOnDemand reports whether the first record that needs a feature finalizes it.
 func IsOnDemand(name string) bool {
 	return name == SecurityVersion || name == FollowVersion || name == HealingVersion || name == BalanceVersion ||
-		name == FindingsVersion || name == RelayVersion
+		name == FindingsVersion || name == RelayVersion || name == RecoveryVersion
 }
 
 // unifyMinISR gives all brokers the same min.insync.replicas, which eligible leader replicas

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+
+	"weir/protocol"
 )
 
 // HistoryConfig is the type of the resources that identify the history of the metadata (decision 0035).
@@ -120,6 +122,12 @@ func (m *Image) Lacks(mark Mark) bool {
 func (m *configTable) RecoveryTerm() int32 {
 	t, _ := parseTerm(m.Config(HistoryConfig, recoveryName)[termKey])
 	return t.Number
+}
+
+// LastRecovery describes the last recovery for clients.
+func (m *configTable) LastRecovery() protocol.LastRecovery {
+	t, _ := parseTerm(m.Config(HistoryConfig, recoveryName)[termKey])
+	return protocol.LastRecovery{Number: t.Number / RecoveryTerms, ID: t.ID}
 }
 
 // RecoveredProducerID returns the first producer id after the last recovery, or 0. Logs may have seen

@@ -53,6 +53,8 @@ type Recovery struct {
 	Offset    int64
 	Term      Term
 	ClusterID string // of a new cluster; "" keeps the id
+	// Settles is set if all survivors support RecoveryVersion.
+	Settles bool
 }
 
 // Recover is Recovery.Apply without knowledge of the logs.
@@ -65,7 +67,7 @@ func Recover(m *Image, survivors []int32, offset int64, epoch int32, random uint
 // The ISRs of m may be out of date, so none is trusted: a partition elects its longest surviving
 // replica. The other brokers are unregistered, so that no election waits for them.
 func (r Recovery) Apply(m *Image) (*Image, RecoveryLoss, error) {
-	var records []Record
+	var records, ends []Record
 	var loss RecoveryLoss
 	recoveries := max(int64(r.Term.Number/RecoveryTerms-m.Epoch/RecoveryTerms), 1)
 	for rec := range m.Records() {
@@ -83,6 +85,10 @@ func (r Recovery) Apply(m *Image) (*Image, RecoveryLoss, error) {
 			if r.ClusterID != "" {
 				rec.Endpoints = nil // the original's
 			}
+		case *ConfigRecord:
+			if rec.ResourceType == RecoveryConfig && m.TopicByID(parseRecoveredName(rec.ResourceName).Topic) == nil {
+				continue
+			}
 		case *PartitionRecord:
 			id, name := PartitionID{rec.TopicID, rec.PartitionID}, fmt.Sprintf("%s-%d", m.TopicByID(rec.TopicID).Name, rec.PartitionID)
 			skip := recoveries * recoveryEpochs
@@ -92,10 +98,16 @@ func (r Recovery) Apply(m *Image) (*Image, RecoveryLoss, error) {
 			}
 			rec.LeaderEpoch, rec.PartitionEpoch = int32(leader), rec.PartitionEpoch+int32(skip)
 			r.recoverPartition(rec, r.Copies[id], name, &loss)
+			if r.Settles {
+				ends = append(ends, unsettle(id, r.Term.Number, rec.LeaderEpoch)...)
+			}
 		}
 		records = append(records, rec)
 	}
-	records = append(records, r.registerHolders(m)...)
+	records = slices.Concat(records, ends, r.registerHolders(m))
+	if r.Settles {
+		records = append(records, &FeatureLevelRecord{Name: RecoveryVersion, Level: 1})
+	}
 	producers := skipToNextRange(m, producerIDHalf+(recoveries-1)*branchProducerIDs, r.Term.ID>>1)
 	// Earlier versions cannot tell recovered nodes from old ones, so the feature keeps them out.
 	records = append(records, &FeatureLevelRecord{Name: HealingVersion, Level: 1}, producers, r.Term.Record(), r.Term.recordAs(recoveryName),

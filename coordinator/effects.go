@@ -84,6 +84,7 @@ type Position struct {
 	Offset        int64
 	ProducerID    int64 // -1 if not part of a transaction
 	ProducerEpoch int16
+	LeaderEpoch   int32 // in which the record was written
 }
 
 // Machine is the state machine of one partition. The runtime calls one method at a time. The

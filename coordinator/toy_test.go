@@ -248,7 +248,7 @@ func (l *topic) Load(ctx context.Context, partition, epoch int32, into Replayer)
 		return -1, err
 	}
 	for _, b := range l.batches {
-		at := Position{b.base, -1, -1}
+		at := Position{Offset: b.base, ProducerID: -1, ProducerEpoch: -1}
 		if b.producer != nil {
 			at.ProducerID, at.ProducerEpoch = b.producer.ID, b.producer.Epoch
 		}

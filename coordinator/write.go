@@ -203,7 +203,7 @@ func (w *pendingWrites) copyRecords(records []Record) {
 // replayRecords applies the records of an operation to the machine that returned them.
 func (s *shard[M]) replayRecords(offset int64, fx *Effects) (err error) {
 	defer s.recoverPanic(&err)
-	at := Position{Offset: offset, ProducerID: -1, ProducerEpoch: -1}
+	at := Position{Offset: offset, ProducerID: -1, ProducerEpoch: -1, LeaderEpoch: s.epoch}
 	if fx.Producer != nil {
 		at.ProducerID, at.ProducerEpoch = fx.Producer.ID, fx.Producer.Epoch
 	}

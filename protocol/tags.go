@@ -18,6 +18,7 @@ const (
 	MirrorTag       = 10_000     // a status.Mirror; empty in a request, where it asks for one
 	NodeUsersTag    = 5000       // the users of the nodes: see SetNodeUsers
 	ReachTag        = 10_003     // a reach.Report; in a response, the ids of the brokers to confirm
+	RecoveryTag     = 10_004     // the ends of recovered partitions; in DescribeCluster, a LastRecovery
 	ScrubTag        = 10_001     // starts a scrub, and reports damaged logs: see internal/scrub
 	SicknessTag     = 10_001     // a controller.Sickness
 	SurveyTag       = 10_000     // the health of all nodes: see broker/status
@@ -69,7 +70,15 @@ var PrivateTags = []PrivateTag{
 	{Number: MirrorTag, Key: kmsg.DescribeCluster, Reads: ReachesAllTopics, Changes: ReachesNothing},
 	{Number: NodeUsersTag, Key: kmsg.DescribeUserSCRAMCredentials, Reads: ReachesNodes, Changes: ReachesNothing},
 	{Number: ReachTag, Key: kmsg.BrokerHeartbeat, Reads: ReachesNodes, Changes: ReachesAllTopics, NodesOnly: true},
+	{Number: RecoveryTag, Key: kmsg.AlterPartition, Reads: ReachesNothing, Changes: ReachesAllTopics, NodesOnly: true},
+	{Number: RecoveryTag, Key: kmsg.DescribeCluster, Reads: ReachesNodes, Changes: ReachesNothing},
 	{Number: ScrubTag, Key: kmsg.DescribeLogDirs, Reads: ReachesAllTopics, Changes: ReachesAllTopics},
 	{Number: SicknessTag, Key: kmsg.BrokerHeartbeat, Reads: ReachesNothing, Changes: ReachesAllTopics, NodesOnly: true},
 	{Number: SurveyTag, Key: kmsg.DescribeQuorum, Reads: ReachesNodes, Changes: ReachesNothing},
+}
+
+// LastRecovery identifies the last run of weir cluster recover in a cluster. The zero value means that there was none.
+type LastRecovery struct {
+	Number int32  `json:"number"`    // counts the recoveries of which the cluster has evidence, also in abandoned histories
+	ID     uint64 `json:"id,string"` // random
 }

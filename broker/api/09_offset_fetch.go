@@ -20,6 +20,8 @@ import (
 //   - Groups that do not fit into one response get INVALID_REQUEST. Unless the client requires
 //     stable offsets, the response includes commits that are not replicated yet.
 //   - Version 0 also asks the group coordinator. Kafka 3.9 rejects it without ZooKeeper.
+//   - A commit from before weir cluster recover is limited to the partition's recovered end. While that
+//     is unknown, the error is UNSTABLE_OFFSET_COMMIT or COORDINATOR_LOAD_IN_PROGRESS.
 
 func offsetFetch(server *Server, c *Call, q *kmsg.OffsetFetchRequest) (Response, error) {
 	groups := q.Groups

@@ -127,6 +127,8 @@ func (s *Server) writeMarker(
 	switch {
 	case part == nil || !slices.Contains(part.Replicas, s.NodeID):
 		return protocol.UnknownTopicOrPartition
+	case s.HoldsMarker != nil && s.HoldsMarker(partition.ID{Topic: topic.ID, Partition: n}, m):
+		return protocol.NotLeaderOrFollower
 	case topic.Name == offsetsTopic:
 		return w.completeOffsets(s, n, m)
 	}

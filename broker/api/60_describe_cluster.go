@@ -70,6 +70,9 @@ func describeCluster(s *Server, c *Call, q *kmsg.DescribeClusterRequest) (Respon
 	if s.Source != nil && tagged.Has(&q.UnknownTags, protocol.MirrorTag) {
 		s.describeMirror(c.Session, resp)
 	}
+	if tagged.Has(&q.UnknownTags, protocol.RecoveryTag) {
+		tagged.SetJSON(&resp.UnknownTags, protocol.RecoveryTag, s.Image().LastRecovery())
+	}
 	known := nodes(s.Image(), c.Session.ListenerName, q.IncludeFencedBrokers)
 	for _, n := range known {
 		b := kmsg.NewDescribeClusterResponseBroker()

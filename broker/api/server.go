@@ -74,6 +74,8 @@ type Server struct {
 	// OffsetMarkers ends transactions in partitions of __consumer_offsets. Nil means that there is
 	// no group coordinator.
 	OffsetMarkers OffsetMarkers
+	// HoldsMarker reports whether a marker must wait until a recovery has settled its partition. It may be nil.
+	HoldsMarker func(partition.ID, TxnMarker) bool
 
 	// Source knows the cluster that this one follows; nil if there is none.
 	Source Source

@@ -10,6 +10,7 @@
 //   - updates passes new settings and metadata to the machines.
 //
 // groups.go runs the group coordinator, txns.go the transaction coordinator, and shares.go the
-// share coordinator. sharegroups.go and deadletters.go serve package broker/share. Start with
+// share coordinator. sharegroups.go and deadletters.go serve package broker/share. recovered_ends.go
+// and recovered_txns.go reconcile the coordinators with the partitions after a recovery. Start with
 // groups.go.
 package coordinators

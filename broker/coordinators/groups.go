@@ -80,8 +80,10 @@ func NewGroups(c Config) *Groups {
 	g.metadata.Store(&groupMetadata{img})
 	g.config.Store(g.machineConfig(img))
 	g.Runtime = coordinator.New(coordinator.Config[*group.Machine]{
-		New: func(int32, int32) *group.Machine {
-			return group.New(g.config.Load(), g.metadata.Load())
+		New: func(partition, _ int32) *group.Machine {
+			m := group.New(g.config.Load(), g.metadata.Load())
+			m.UseLimit(limitOf(g.leadership.log.idOf(partition), func() *controller.Image { return g.metadata.Load().img }))
+			return m
 		},
 		Log:     g.leadership.log,
 		Changed: g.updateMachine,
@@ -244,9 +246,17 @@ func (g *Groups) machineConfig(img *controller.Image) *group.Config {
 // Complete implements api.OffsetMarkers. The marker passes through the machine, so that the machine
 // knows the marker's position among the records of the log.
 func (g *Groups) Complete(partition int32, m api.TxnMarker, done func(protocol.Code)) {
+	g.completeIf(nil, partition, m, done)
+}
+
+// completeIf is Complete with a condition, which may be nil. Nothing is appended between its check and the marker.
+func (g *Groups) completeIf(holds func() bool, partition int32, m api.TxnMarker, done func(protocol.Code)) {
 	op := func(_ *group.Machine, _ int64, t coordinator.Token) coordinator.Effects {
 		code := g.leadership.log.replicas.CheckMarker(g.leadership.log.idOf(partition), m.ProducerID,
 			m.ProducerEpoch, m.CoordinatorEpoch, m.Version)
+		if holds != nil && !holds() {
+			code = protocol.InvalidTxnState
+		}
 		fx := coordinator.Effects{Replies: []coordinator.Reply{{To: t, Response: code}}}
 		if code == protocol.None {
 			fx.Producer = &coordinator.Producer{ID: m.ProducerID, Epoch: m.ProducerEpoch}

@@ -53,11 +53,14 @@ func (q *shareCall[R]) send() {
 		q.retryOrFail(protocol.CoordinatorNotAvailable)
 	case p.Leader == x.leadership.nodeID:
 		x.Do(partition, q.operation.OnPartition(&q.key), func(response any, err error) {
-			if r, ok := response.(*R); ok && err == nil {
+			switch r, ok := response.(*R); {
+			case !ok || err != nil:
+				q.retryOrFail(x.api.CoordinatorCode(err))
+			case q.resultOf(r).Code == protocol.CoordinatorLoadInProgress:
+				q.retryOrFail(protocol.CoordinatorLoadInProgress)
+			default:
 				q.done(r)
-				return
 			}
-			q.retryOrFail(x.api.CoordinatorCode(err))
 		})
 	default:
 		go q.sendToBroker(p.Leader) // it ends when the pool is closed

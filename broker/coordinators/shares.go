@@ -54,7 +54,9 @@ func NewShares(c Config, others *peer.Pool) *Shares {
 	x.image.Store(controller.NewImage())
 	x.Runtime = coordinator.New(coordinator.Config[*share.Machine]{
 		New: func(partition, _ int32) *share.Machine {
-			return share.New(x.config, x.numPartitions, partition)
+			m := share.New(x.config, x.numPartitions, partition)
+			m.UseLimit(limitOf(x.leadership.log.idOf(partition), x.image.Load))
+			return m
 		},
 		Log:     x.leadership.log,
 		Send:    x.deleteOldRecords,

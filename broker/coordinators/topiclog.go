@@ -243,7 +243,7 @@ func (x *replayRun) replay(from int64) (next int64, err error) {
 // replayBatch passes the records of a batch to the machine, beginning with the offset from. It
 // skips records that cannot be decoded.
 func (x *replayRun) replayBatch(b record.Batch, from int64) {
-	position := coordinator.Position{Offset: b.BaseOffset(), ProducerID: -1, ProducerEpoch: -1}
+	position := coordinator.Position{Offset: b.BaseOffset(), ProducerID: -1, ProducerEpoch: -1, LeaderEpoch: b.LeaderEpoch()}
 	if b.Transactional() || b.Control() {
 		position.ProducerID = b.ProducerID()
 		position.ProducerEpoch = b.ProducerEpoch()

@@ -137,6 +137,9 @@ func (t *producers) checkCoordinator(b record.Batch, g Guard, version int8) prot
 		if !ok {
 			return protocol.InvalidRecord
 		}
+		if !g.allowsMarker(p) {
+			return protocol.InvalidTxnState
+		}
 		return p.mayEnd(epoch, coordinatorEpoch, version)
 	}
 	switch {

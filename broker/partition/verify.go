@@ -20,7 +20,10 @@ type verification struct {
 
 // Guard accompanies an append. It proves that the verification which was started for the append is
 // still valid. The zero Guard proves nothing.
-type Guard struct{ v *verification }
+type Guard struct {
+	v         *verification
+	unchanged *ProducerState // see IfUnchanged
+}
 
 // Needed reports whether the transaction coordinator must be asked before the append.
 func (g Guard) Needed() bool { return g.v != nil }
@@ -53,7 +56,7 @@ func (h *hardState) StartVerification(
 		v.epoch = epoch
 		v.lowestSeq = seq
 	}
-	return Guard{v}, protocol.None
+	return Guard{v: v}, protocol.None
 }
 
 // CheckVerified returns the error that an append of a transactional batch with this guard would

@@ -39,6 +39,7 @@ type Remains struct {
 	Advertised         []string
 	Logs               []replica.FoundLog
 	Unreadable         []string
+	Settles            bool // it supports controller.RecoveryVersion
 }
 
 // Survivor identifies the node's metadata.

@@ -43,6 +43,7 @@ type Summary struct {
 	Unknown, Adopted, Unreadable []string
 	Retained                     []string
 	NewClusterID                 string
+	Outdated                     []int32
 }
 
 // Order is what a recovery changes on a stopped node. Nodes send it to each other as JSON.
@@ -151,6 +152,7 @@ func (all members) summarize(metadata raft.Copy, img *controller.Image) Summary 
 	s := Summary{
 		ClusterID: img.ClusterID, NodeID: all[0].Node, Survivors: all.ids(), Entries: metadata.Index,
 		Stopped: all.where(isStopped).ids(), Abandoned: all.where(func(m *member) bool { return m.abandoned }).ids(),
+		Outdated: all.where(func(m *member) bool { return !m.Settles }).ids(),
 	}
 	for _, server := range metadata.Servers {
 		s.Lost = append(s.Lost, server.ID)
@@ -185,7 +187,7 @@ const skippedEntries = 100_000_000
 func (p *Plan) recoverImage(q Request, all members, metadata raft.Copy, img *controller.Image) (_ *controller.Image, err error) {
 	r := controller.Recovery{
 		Survivors: p.Survivors, Copies: map[controller.PartitionID][]controller.LogCopy{}, Epochs: map[controller.PartitionID]int32{},
-		Inspected: all.where(func(m *member) bool { return len(m.Unreadable) == 0 }).ids(),
+		Inspected: all.where(func(m *member) bool { return len(m.Unreadable) == 0 }).ids(), Settles: len(p.Outdated) == 0,
 	}
 	end, term := metadata.Index, metadata.Term
 	for _, m := range all {

@@ -24,7 +24,7 @@ import (
 type Kind byte
 
 // The kinds of calls. Package forward handles requests, package broker handles KafkaData, Repair,
-// Findings and Recover, and package quorum handles the others.
+// Findings, Recover and Outcomes, and package quorum handles the others.
 const (
 	Request       Kind = 1 // a Kafka request that the active controller has to decide
 	Presence      Kind = 2 // a node reports that it is running, or asks to join the cluster
@@ -34,6 +34,7 @@ const (
 	Repair        Kind = 6 // intact batches for a damaged replica
 	Findings      Kind = 7 // facts about clients
 	Recover       Kind = 8 // the changes for a stopped node that has offered to take part in a recovery
+	Outcomes      Kind = 9 // what transaction coordinators know about the transactions that a recovery has left open
 )
 
 // A call is sent as its uint32 length, the kind, and the request. The response is its uint32

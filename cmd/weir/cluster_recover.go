@@ -30,18 +30,18 @@ user. It shows what will be lost, and asks for confirmation. If it is interrupte
 
 After a restore, or when a node asks for it:
 
-1. Stop all nodes.
+1. Stop all clients, and then all nodes.
 2. Run the command with --standby on all nodes but one, and with --restore on that one.
-3. When the commands have exited, start all nodes.
+3. When the commands have exited, start all nodes, and then the clients.
 
 To rehearse beside the live cluster, add --new-cluster to every command, and --nodes to the last.
 
 After most voters are permanently lost:
 
-1. Wipe the lost nodes, or make sure that they never start again. Old voters that reach only each
-   other would continue as a second cluster, and nothing can detect that.
+1. Stop all clients. Wipe the lost nodes, or make sure that they never start again. Old voters that
+   reach only each other would continue as a second cluster, and nothing can detect that.
 2. Start all surviving nodes but one, and run the command on that one.
-3. Start the node. The others follow it automatically.`,
+3. Start the node. The others follow it automatically. Then start the clients.`,
 		Example: `  weir cluster recover --config server.properties --standby
   weir cluster recover --config server.properties --restore
   weir cluster recover --config server.properties --yes`,
@@ -108,7 +108,8 @@ func runRecover(p process, f recoverFlags) error {
 	}
 	fmt.Fprintf(p.out, "The quorum is rebuilt. Start the stopped nodes (%s), and then replace any lost nodes with empty ones.\n"+
 		"Do not repeat this command on the other nodes.\n"+
-		"Restart consumers before producers resume, and check for hanging transactions (docs/backup.md).\n", ids(done.Stopped))
+		"Stop all clients first, and start them afterwards: they remember offsets, sequence numbers and schema ids that are lost.\n"+
+		"The brokers log each transaction that they abort because its outcome is lost (docs/backup.md).\n", ids(done.Stopped))
 	if done.NewClusterID != "" {
 		fmt.Fprintf(p.out, "If the copies' configurations set cluster.id, first change it to %s.\n", done.NewClusterID)
 	}
@@ -126,6 +127,11 @@ Surviving nodes: %s. Node %d has the most complete metadata (%d entries). Node %
 		fmt.Fprintf(out, `Lost nodes: %s. They are unregistered and cannot return with their data. If one of them has
 survived, let it take part and run the command again.
 `, ids(r.Lost))
+	}
+	if len(r.Outdated) > 0 {
+		fmt.Fprintf(out, `Nodes %s run an earlier version, so groups can skip new records and transactions can hang. To prevent
+that, upgrade those nodes and run the command again.
+`, ids(r.Outdated))
 	}
 	fmt.Fprint(out, `
 What can be lost:

@@ -15,6 +15,7 @@ import (
 type Machine struct {
 	clusterTopics
 	cfg    *Config
+	limit  coordinator.Limit
 	groups map[string]*group
 	names  topicNames
 	index  topicIndex
@@ -66,6 +67,7 @@ func New(cfg *Config, md Metadata) *Machine {
 	return &Machine{
 		clusterTopics:       clusterTopics{metadata: md, newTopics: md.Version()},
 		cfg:                 cfg,
+		limit:               coordinator.Unlimited,
 		groups:              map[string]*group{},
 		names:               topicNames{},
 		index:               newTopicIndex(),
@@ -77,6 +79,21 @@ func New(cfg *Config, md Metadata) *Machine {
 		delayedStreams:      map[string]struct{}{},
 		descriptionRequests: map[string]descriptionRequest{},
 	}
+}
+
+// UseLimit makes the machine limit the commits from before a recovery of the cluster.
+func (m *Machine) UseLimit(limit coordinator.Limit) { m.limit = limit }
+
+// limited returns the offset at which a group continues after a commit. While known is false, it is the stored one.
+func (m *Machine) limited(topic string, c *committedOffset) (offset int64, known bool) {
+	id := c.topicID
+	if id == (protocol.UUID{}) {
+		id, _ = m.metadata.TopicID(topic)
+	}
+	if end, known := m.limit(c.writtenIn, id, c.partition); known {
+		return min(c.offset, end), true
+	}
+	return c.offset, false
 }
 
 // SetConfig applies changed settings. It does not change timers that are already set.

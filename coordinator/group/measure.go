@@ -28,9 +28,8 @@ func (m *Machine) Measure(now int64, token coordinator.Token) coordinator.Effect
 		for i := range g.offsets.topics {
 			topic := &g.offsets.topics[i]
 			for j := range topic.partitions {
-				x.Offsets = append(x.Offsets, MeasuredOffset{
-					topic.name.name, topic.partitions[j].partition, topic.partitions[j].offset,
-				})
+				offset, _ := m.limited(topic.name.name, &topic.partitions[j])
+				x.Offsets = append(x.Offsets, MeasuredOffset{topic.name.name, topic.partitions[j].partition, offset})
 			}
 		}
 		list = append(list, x)

@@ -36,7 +36,7 @@ func (m *Machine) ObserveWithTimers(now int64, token coordinator.Token, remainin
 		if g.memberCount() == 0 || len(id) > findings.MaxName {
 			continue
 		}
-		o := observation{g: g, remaining: remaining, metadata: m.metadata, subscribed: map[string]struct{}{}}
+		o := observation{g: g, remaining: remaining, machine: m, subscribed: map[string]struct{}{}}
 		o.ID, o.IsStable = id, g.protocol().stateName() == "Stable" && m.rebalances[id] == nil
 		switch {
 		case g.consumer != nil:
@@ -66,7 +66,7 @@ func (m *Machine) ObserveWithTimers(now int64, token coordinator.Token, remainin
 type observation struct {
 	findings.Group
 	g          *group
-	metadata   Metadata
+	machine    *Machine
 	remaining  coordinator.Remaining
 	subscribed map[string]struct{}
 }
@@ -97,12 +97,12 @@ func (o *observation) removedBy(part string, kinds ...uint8) {
 // assign adds partitions that exist to the last member.
 func (o *observation) assign(topic string, partitions ...int32) {
 	m := &o.Members[len(o.Members)-1]
-	id, _ := o.metadata.TopicID(topic)
-	n := o.metadata.Partitions(topic)
+	id, _ := o.machine.metadata.TopicID(topic)
+	n := o.machine.metadata.Partitions(topic)
 	for _, p := range partitions {
 		a := findings.Assignment{Partition: findings.Partition{Topic: topic, Index: p}, Committed: -1}
 		if c := o.g.offsets.get(topic, p); c != nil && (c.topicID == id || c.topicID == protocol.UUID{}) {
-			a.Committed = c.offset
+			a.Committed, _ = o.machine.limited(topic, c)
 		}
 		if 0 <= p && p < n {
 			m.Assigned = append(m.Assigned, a)
@@ -162,7 +162,7 @@ func (o *observation) addConsumers(c *consumerGroup) {
 		o.addMember(m.identity(), m.id, m.instanceID, topics)
 		o.removedBy(m.id, timerConsumerSession, timerConsumerRebalance, timerConsumerJoin, timerConsumerSync)
 		for _, tp := range m.assigned {
-			if name, ok := o.metadata.TopicName(tp.topic); ok {
+			if name, ok := o.machine.metadata.TopicName(tp.topic); ok {
 				o.assign(name, tp.partitions...)
 			}
 		}

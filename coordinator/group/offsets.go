@@ -39,6 +39,7 @@ type committedOffset struct {
 	expiresAt    int64 // -1 if offsets.retention.minutes applies
 	topicID      protocol.UUID
 	metadata     string
+	writtenIn    int32 // the leader epoch of its record
 }
 
 // openKey is a partition with offsets of open transactions. The value of the map has their producer

@@ -27,11 +27,15 @@ func (m *Machine) OffsetFetch(
 			return s.effects
 		}
 	}
-	fetch := offsetFetch{&g.offsets, requireStable, new(string)}
+	fetch := offsetFetch{machine: m, offsets: &g.offsets, stable: requireStable, empty: new(string)}
 	if r.Topics == nil {
 		fetch.addAllTopics(resp)
 	} else {
 		fetch.addRequestedTopics(resp, r.Topics)
+	}
+	if fetch.awaitsLimit && !requireStable && r.Topics != nil { // such a consumer may not know UNSTABLE_OFFSET_COMMIT
+		resp.Topics = nil
+		fetchError(resp, version, r, protocol.CoordinatorLoadInProgress)
 	}
 	return s.effects
 }
@@ -70,10 +74,13 @@ func notCommitted(
 
 // offsetFetch is an OffsetFetch in progress. All offsets without metadata share the string empty.
 type offsetFetch struct {
+	machine *Machine
 	offsets *offsets
 	// An offset with an open transaction is reported as unstable.
 	stable bool
 	empty  *string
+	// awaitsLimit is set if an offset is from before a recovery, and its partition's end is unknown.
+	awaitsLimit bool
 }
 
 func (f *offsetFetch) addAllTopics(resp *kmsg.OffsetFetchResponseGroup) {
@@ -125,11 +132,19 @@ func (f *offsetFetch) partitionOffset(
 	if c == nil || (c.topicID != none && id != none && c.topicID != id) {
 		return notCommitted(partitionOffset, protocol.None, f.empty)
 	}
+	offset, known := f.machine.limited(topic, c)
+	if !known {
+		f.awaitsLimit = true
+		return notCommitted(partitionOffset, protocol.UnstableOffsetCommit, f.empty)
+	}
 	p := kmsg.OffsetFetchResponseGroupTopicPartition{
 		Partition:   partitionOffset,
-		Offset:      c.offset,
+		Offset:      offset,
 		LeaderEpoch: c.leaderEpoch,
 		Metadata:    f.empty,
+	}
+	if offset != c.offset {
+		p.LeaderEpoch = -1 // it is that of a lost record
 	}
 	if c.metadata != "" {
 		// Copy it: the offset may change before the response is written.

@@ -82,21 +82,21 @@ func (m *Machine) replayOffset(at coordinator.Position, k *recordKey, value []by
 	g := m.findOrAddGroup(k.group)
 	if at.ProducerID == -1 {
 		c, _ := g.findOrAddOffset(k.topic, k.partition, m.names)
-		c.setValue(at.Offset, &v)
+		c.setValue(at, &v)
 		return nil
 	}
 	c := committedOffset{partition: k.partition}
-	c.setValue(at.Offset, &v)
+	c.setValue(at, &v)
 	key := pendingKey{g.id, openKey{string(k.topic), k.partition}}
 	m.pending.add(at.ProducerID, key, c)
 	g.offsets.addOpen(key.openKey, at.ProducerID)
 	return nil
 }
 
-func (c *committedOffset) setValue(record int64, v *offsetValue) {
+func (c *committedOffset) setValue(at coordinator.Position, v *offsetValue) {
 	c.leaderEpoch = v.leaderEpoch
 	c.offset = v.offset
-	c.recordOffset = record
+	c.recordOffset, c.writtenIn = at.Offset, at.LeaderEpoch
 	c.committedAt = v.committedAt
 	c.expiresAt = v.expiresAt
 	c.topicID = v.topicID

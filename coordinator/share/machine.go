@@ -50,12 +50,14 @@ type state struct {
 
 	updates        int32 // records since the snapshot
 	snapshotOffset int64 // offset of the first record that a load needs
+	writtenIn      int32 // the leader epoch of the last record
 }
 
 // Machine holds the share partitions of one partition of __share_group_state.
 type Machine struct {
 	cfg            *Config
 	partitionCount Metadata
+	limit          coordinator.Limit
 	partition      int32
 	states         map[string]*state                     // by the record key without its type
 	byTopic        map[protocol.UUID]map[string]struct{} // the keys of states
@@ -71,7 +73,7 @@ var _ coordinator.Machine = (*Machine)(nil)
 
 // New returns a machine without state.
 func New(cfg *Config, md Metadata, partition int32) *Machine {
-	return &Machine{cfg: cfg, partitionCount: md, partition: partition, states: map[string]*state{},
+	return &Machine{cfg: cfg, partitionCount: md, limit: coordinator.Unlimited, partition: partition, states: map[string]*state{},
 		byTopic: map[protocol.UUID]map[string]struct{}{}}
 }
 
@@ -207,8 +209,8 @@ func (m *Machine) snapshotCold(now int64) bool {
 		return true // nothing was written since the last snapshots
 	}
 	for _, id := range m.sortedIDs() {
-		s := m.states[id]
-		if now-s.writtenAt < m.cfg.ColdSnapshotMs {
+		s := m.limited(id, m.states[id])
+		if s == nil || now-s.writtenAt < m.cfg.ColdSnapshotMs {
 			continue
 		}
 		if len(m.buf) > maxSweep {
@@ -252,7 +254,7 @@ func (m *Machine) Replay(at coordinator.Position, r coordinator.Record) error {
 		}
 		return nil
 	case kind == typeSnapshot:
-		next := &state{snapshotOffset: at.Offset}
+		next := &state{snapshotOffset: at.Offset, writtenIn: at.LeaderEpoch}
 		if err := next.decodeSnapshot(r.Value); err != nil {
 			return err
 		}
@@ -275,6 +277,7 @@ func (m *Machine) Replay(at coordinator.Position, r coordinator.Record) error {
 	m.oldBatches = append(m.oldBatches[:0], s.batches...)
 	s.batches = mergeBatches(s.batches[:0], m.oldBatches, m.newBatches, s.startOffset)
 	s.updates++
+	s.writtenIn = at.LeaderEpoch
 	return nil
 }
 

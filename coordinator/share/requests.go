@@ -126,6 +126,8 @@ func (m *Machine) Write(now int64, t coordinator.Token, key *Key, w *Write) coor
 		r.Code = protocol.FencedLeaderEpoch
 	case s.stateEpoch > w.StateEpoch:
 		r.Code = protocol.FencedStateEpoch
+	case m.limited(id, s) != s: // the leader has not read the state since the recovery
+		r.Code = protocol.FencedLeaderEpoch
 	default:
 		r = m.checkExists(key)
 	}
@@ -191,14 +193,21 @@ func (m *Machine) Read(
 	if r.Code != protocol.None {
 		return m.reply(t, &State{Result: r})
 	}
+	stored := s
+	if s = m.limited(id, s); s == nil {
+		return m.reply(t, &State{Result: Result{Code: protocol.CoordinatorLoadInProgress}})
+	}
 	resp := &State{
 		StateEpoch: s.stateEpoch,
 		Start:      s.startOffset,
 		Batches:    append([]Batch(nil), s.batches...),
 	}
-	if s.leaderEpoch != leaderEpoch {
+	if s.leaderEpoch != leaderEpoch || s != stored {
 		fence := *s
 		fence.leaderEpoch = leaderEpoch
+		if s != stored { // only a snapshot can move the start offset back
+			fence.updates = m.cfg.UpdatesPerSnapshot
+		}
 		m.addUpdate(now, id, &fence, &Write{Start: s.startOffset, Complete: s.completeCount})
 	}
 	return m.reply(t, resp)
@@ -214,7 +223,10 @@ func (m *Machine) Summarize(_ int64, t coordinator.Token, k *Key) coordinator.Ef
 	if r.Code != protocol.None {
 		return m.reply(t, &Summary{Result: r, Complete: -1})
 	}
-	if _, s := m.findState(k); s != nil {
+	if id, s := m.findState(k); s != nil {
+		if s = m.limited(id, s); s == nil {
+			return m.reply(t, &Summary{Result: Result{Code: protocol.CoordinatorLoadInProgress}, Complete: -1})
+		}
 		return m.reply(t, &Summary{
 			StateEpoch:  s.stateEpoch,
 			LeaderEpoch: s.leaderEpoch,

@@ -3,6 +3,9 @@ package state
 import (
 	"encoding/json"
 	"fmt"
+	"math"
+
+	"weir/protocol"
 )
 
 // Writer is a leader that writes to the topic, and its identity as a producer.
@@ -18,13 +21,50 @@ type checkpoint struct {
 	// HighestIDs has the highest id of each context. Without it, a new schema could get the id of a
 	// schema that was deleted permanently, after compaction has removed the record of that schema.
 	HighestIDs map[string]int32 `json:"highestIds,omitempty"`
+	Skip       skip             `json:"skip,omitzero"`
 	Writer
 }
 
-// NewCheckpoint returns the record with which a leader begins to write, and which it repeats after
-// records that delete schemas permanently.
-func (s *State) NewCheckpoint(w Writer) Record {
-	c := checkpoint{HighestIDs: map[string]int32{}, Writer: w}
+// skip is the range of ids that the registry has left out after the last recovery of its cluster. Clients and records
+// may have ids that only the lost end of the topic knew, also in contexts that are lost altogether.
+type skip struct {
+	Recovery protocol.LastRecovery `json:"recovery"`
+	Through  int32                 `json:"through"` // new ids in all contexts are higher
+}
+
+// skippedIDs is the least number of ids that a recovery skips.
+const skippedIDs = 1_000_000
+
+// skipAfter returns the skip for a recovery. The ids continue in the second million after the highest one's, and two
+// million further for each recovery that the topic has missed. The place within that million is random, because a backup
+// can be restored twice without a trace of the first time.
+func (s *State) skipAfter(r protocol.LastRecovery) (skip, error) {
+	if r.ID == 0 || r == s.skip.Recovery {
+		return s.skip, nil
+	}
+	highest := s.skip.Through
+	for _, ids := range s.contexts {
+		highest = max(highest, ids.highestID)
+	}
+	million := int64(highest/skippedIDs) + 2*max(int64(r.Number)-int64(s.skip.Recovery.Number), 1)
+	if (million+1)*skippedIDs > math.MaxInt32 {
+		return s.skip, fmt.Errorf("too few ids are left above %d", highest)
+	}
+	return skip{r, int32(million*skippedIDs) + int32(r.ID%(skippedIDs*9/10))}, nil
+}
+
+// FirstCheckpoint is NewCheckpoint for a new leader, which also accounts for the cluster's last recovery. After an error,
+// the record is valid, but skips no ids.
+func (s *State) FirstCheckpoint(w Writer, r protocol.LastRecovery) (Record, error) {
+	skip, err := s.skipAfter(r)
+	return s.newCheckpoint(w, skip), err
+}
+
+// NewCheckpoint returns the record that a leader repeats after records that delete schemas permanently.
+func (s *State) NewCheckpoint(w Writer) Record { return s.newCheckpoint(w, s.skip) }
+
+func (s *State) newCheckpoint(w Writer, skip skip) Record {
+	c := checkpoint{HighestIDs: map[string]int32{}, Skip: skip, Writer: w}
 	for name, ids := range s.contexts {
 		c.HighestIDs[name] = ids.highestID
 	}
@@ -46,6 +86,9 @@ func (s *State) applyCheckpoint(r Record) error {
 	// A copy of the topic has the records of another producer, such as MirrorMaker.
 	if c.ProducerID == r.ProducerID && c.Epoch == r.ProducerEpoch {
 		s.writer = &c.Writer
+	}
+	if c.Skip.Through > s.skip.Through {
+		s.skip = c.Skip
 	}
 	for name, id := range c.HighestIDs {
 		ids := s.contexts.findOrAdd(name)

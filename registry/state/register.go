@@ -81,7 +81,7 @@ func (s *State) registerNew(v Version, normalize, keepTags bool) (*Registration,
 			"Version is not one more than previous version")
 	}
 	v.Number = next
-	v.ID = s.contexts.chooseID(&v)
+	v.ID = s.chooseID(&v)
 	records := []Record{newRecord(schemaKey(&v), v)}
 	// The new version replaces deleted versions with the same schema.
 	for _, old := range versions {
@@ -236,16 +236,16 @@ func (s *State) numberReferences(v *Version) ([]Reference, error) {
 
 // chooseID returns the id of a schema. The same schema has the same id in all subjects of a
 // context.
-func (all contexts) chooseID(v *Version) int32 {
+func (s *State) chooseID(v *Version) int32 {
 	name, _ := splitSubject(v.Subject)
-	c := all[name]
+	c := s.contexts[name]
 	if c == nil {
-		return 1
+		return s.skip.Through + 1
 	}
 	if id, found := c.ids[v.content()]; found {
 		return id
 	}
-	return c.highestID + 1
+	return max(c.highestID, s.skip.Through) + 1
 }
 
 // importVersion returns the record for a schema whose id the client has chosen. The client may

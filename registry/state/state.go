@@ -11,6 +11,7 @@ type State struct {
 	settings
 	formats map[schema.Type]schema.Format
 	writer  *Writer // of the last checkpoint, if known
+	skip    skip
 	topic   topicKeys
 }
 
@@ -45,7 +46,7 @@ func New(formats map[schema.Type]schema.Format) *State {
 // ids for as long as they run. See also ShowRetired. The earlier state must not be used any more.
 func NewAfter(before *State) *State {
 	s := New(before.formats)
-	s.retired = before.retire()
+	s.retired, s.skip = before.retire(), before.skip
 	s.DefaultLevel = before.DefaultLevel
 	if s.Identities = before.Identities; s.Identities != nil {
 		s.Identities.Clear()

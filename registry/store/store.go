@@ -294,13 +294,20 @@ func (s *Store) takeOver(ctx context.Context, term int) error {
 	if err := s.awaitEnd(ctx); err != nil {
 		return err
 	}
+	recovery, err := lastRecovery(ctx, s.client)
+	if err != nil {
+		return fmt.Errorf("find the cluster's last recovery: %w", err)
+	}
 	w, err := newWriter(ctx, s.client, s.Topic, s.lastWriter())
 	if err != nil {
 		return err
 	}
 	s.mu.RLock()
-	begin := s.state.NewCheckpoint(w.Writer)
+	begin, err := s.state.FirstCheckpoint(w.Writer, recovery)
 	s.mu.RUnlock()
+	if err != nil {
+		s.Log.Warn("the schema registry cannot skip ids after the cluster's recovery, so lost ids may be reused", "error", err.Error())
+	}
 	s.writer = w
 	s.term = term
 	if err := s.write(ctx, []state.Record{begin}); err != nil {

@@ -10,6 +10,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"weir/internal/tagged"
+	"weir/protocol"
 )
 
 const (
@@ -43,6 +48,28 @@ func prepareTopic(ctx context.Context, c *Config) (clusterID string, err error) 
 			c.Topic, len(topic.Partitions))
 	}
 	return metadata.Cluster, checkPolicy(ctx, admin, c.Topic)
+}
+
+// lastRecovery returns the zero value if the cluster is not Weir, or has never been recovered.
+func lastRecovery(ctx context.Context, client *kgo.Client) (last protocol.LastRecovery, err error) {
+	q := kmsg.NewPtrDescribeClusterRequest()
+	versions, err := kmsg.NewPtrApiVersionsRequest().RequestWith(ctx, client)
+	if err == nil {
+		err = kerr.ErrorForCode(versions.ErrorCode)
+	}
+	if err != nil || !kversion.FromApiVersionsResponse(versions).HasKey(q.Key()) {
+		return last, err
+	}
+	q.UnknownTags.Set(protocol.RecoveryTag, nil)
+	resp, err := q.RequestWith(ctx, client)
+	if err != nil {
+		return last, err
+	}
+	found, err := tagged.JSON[protocol.LastRecovery](&resp.UnknownTags, protocol.RecoveryTag)
+	if found == nil {
+		return last, cmp.Or(err, kerr.ErrorForCode(resp.ErrorCode))
+	}
+	return *found, nil
 }
 
 func createTopic(ctx context.Context, admin *kadm.Client, name string, replicas int16) error {

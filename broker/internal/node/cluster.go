@@ -61,6 +61,7 @@ type clusterHooks struct {
 	setOutdated func(bool)
 	report      func() status.NodeReport
 	findings    rpc.Handler
+	outcomes    rpc.Handler
 }
 
 func newCluster(st *storage) *cluster {

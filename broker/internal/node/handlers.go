@@ -45,6 +45,9 @@ func (sv *serving) startCoordinators(isBroker bool) {
 	sv.api.ShareGroups = sv.shareGroups.Manager
 	sv.api.Txns, sv.api.TxnVerifier = sv.txns, sv.txns
 	if isBroker {
+		settler := coordinators.NewSettler(c, sv.groups, sv.txns, sv.askCoordinator)
+		sv.api.HoldsMarker = settler.HoldsMarker
+		sv.cluster.raft.Subscribe(settler.Apply)
 		sv.cluster.raft.Subscribe(sv.groups.Apply)
 		sv.cluster.raft.Subscribe(sv.txns.Apply)
 		sv.cluster.raft.Subscribe(sv.shares.Apply)
@@ -52,6 +55,7 @@ func (sv *serving) startCoordinators(isBroker bool) {
 		sv.cluster.raft.Subscribe(sv.api.Telemetry.Apply)
 		sv.cluster.raft.Subscribe(sv.follower.Apply)
 		sv.tasks.start(func() { sv.follower.Run(sv.ctx) })
+		sv.tasks.start(func() { settler.Run(sv.ctx) })
 	}
 	sv.cluster.raft.Subscribe(sv.api.Observer.Apply)
 	sv.tasks.start(func() { sv.api.Observer.Run(sv.ctx) })

@@ -258,6 +258,7 @@ func (cl *cluster) connectMetadata() {
 	maps.Copy(handlers, cl.kafkaHandlers())
 	handlers[rpc.Repair] = cl.storage.offerBatches
 	handlers[rpc.Findings] = cl.hooks.findings
+	handlers[rpc.Outcomes] = cl.hooks.outcomes
 	cl.calls.SetHandlers(handlers)
 }
 

@@ -116,6 +116,7 @@ func (n *Node) startInCluster(unlimited context.Context) error {
 		setOutdated: n.serving.server.SetOutdated,
 		report:      n.nodeReport,
 		findings:    n.serving.exchangeFacts,
+		outcomes:    n.serving.findOutcomes,
 	}); err != nil {
 		return err
 	}

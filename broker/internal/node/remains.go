@@ -20,7 +20,7 @@ func (cl *cluster) readRemains(ctx context.Context, image bool) (r quorum.Remain
 	dirs := cl.storage.dirs
 	r = quorum.Remains{
 		Node: cl.nodeID, ClusterID: dirs.ClusterID(), Address: cl.calls.Address(), Directory: dirs.MetadataID().String(),
-		Seeds: cl.seeds(), Stopped: cl.raft == nil, Marks: dirs.Marks(),
+		Seeds: cl.seeds(), Stopped: cl.raft == nil, Marks: dirs.Marks(), Settles: true,
 	}
 	if r.Recovery, err = quorum.LoadRecovery(dirs.MetadataPath()); err != nil {
 		return r, err

@@ -1,0 +1,158 @@
+package controller
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/tagged"
+	"weir/protocol"
+)
+
+// After a recovery, the logs of the coordinators can be newer than the partitions that they describe
+// (decision 0035). The metadata therefore says where each recovery has left each partition:
+//
+//  1. The recovery stores the partition's next leader epoch. Exactly the batches with lower epochs predate it.
+//  2. The partition's leader reports the offset at which those batches end. It reads that from its leader epochs, so
+//     writes need not wait. The first report is final.
+//  3. The leader reports the partition as settled once no transaction from before that offset is open.
+
+// RecoveryVersion is the feature of these records, and of the call with which leaders ask for the outcome of
+// transactions. A recovery finalizes it if all nodes support it.
+const RecoveryVersion = "weir.recovery.version"
+
+// RecoveryConfig is the private type of the resources that store a RecoveredPartition.
+const RecoveryConfig int8 = 103
+
+// unsettledKey is the only key of such a resource that is not the term of a recovery.
+const unsettledKey = "unsettled"
+
+// RecoveredEnd is where one recovery has left a partition.
+type RecoveredEnd struct {
+	Term  int32 // identifies the recovery
+	Epoch int32 // no leader before the recovery had this epoch, and none after it has a lower one
+	End   int64 // -1 until a leader has reported it
+}
+
+// RecoveredPartition is what the metadata knows about the recoveries of a partition.
+type RecoveredPartition struct {
+	ID        PartitionID
+	Ends      []RecoveredEnd // oldest first
+	Unsettled bool           // an end is unknown, or a transaction from before the last recovery may be open
+}
+
+func recoveredName(id PartitionID) string {
+	return id.Topic.String() + ":" + strconv.Itoa(int(id.Partition))
+}
+
+func parseRecoveredName(name string) PartitionID {
+	topic, number, _ := strings.Cut(name, ":")
+	id, _ := protocol.ParseUUID(topic) // the zero id matches no topic
+	n, _ := strconv.ParseInt(number, 10, 32)
+	return PartitionID{id, int32(n)}
+}
+
+func (e RecoveredEnd) record(id PartitionID) Record {
+	return &ConfigRecord{RecoveryConfig, recoveredName(id), strconv.Itoa(int(e.Term)), new(fmt.Sprint(e.Epoch, e.End))}
+}
+
+// unsettle returns the records with which a recovery begins a partition's next leader epoch.
+func unsettle(id PartitionID, term, epoch int32) []Record {
+	return []Record{RecoveredEnd{term, epoch, -1}.record(id), &ConfigRecord{RecoveryConfig, recoveredName(id), unsettledKey, new("true")}}
+}
+
+// Recovered returns the recoveries of a partition.
+func (m *Image) Recovered(id PartitionID) RecoveredPartition {
+	p := RecoveredPartition{ID: id}
+	if m.Feature(RecoveryVersion) == 0 {
+		return p
+	}
+	for key, value := range m.Config(RecoveryConfig, recoveredName(id)) {
+		if key == unsettledKey {
+			p.Unsettled = true
+			continue
+		}
+		first, second, _ := strings.Cut(value, " ")
+		term, termErr := strconv.ParseInt(key, 10, 32)
+		epoch, epochErr := strconv.ParseInt(first, 10, 32)
+		end, endErr := strconv.ParseInt(second, 10, 64)
+		if cmp.Or(termErr, epochErr, endErr) == nil {
+			p.Ends = append(p.Ends, RecoveredEnd{int32(term), int32(epoch), end})
+		}
+	}
+	slices.SortFunc(p.Ends, func(a, b RecoveredEnd) int { return cmp.Compare(a.Term, b.Term) })
+	return p
+}
+
+// Unsettled iterates over the existing partitions that are not settled.
+func (m *Image) Unsettled() iter.Seq[RecoveredPartition] {
+	return func(yield func(RecoveredPartition) bool) {
+		for r, set := range m.configs.entriesFrom(Resource{Type: RecoveryConfig}) {
+			if r.Type != RecoveryConfig {
+				return
+			}
+			if set[unsettledKey] == "" {
+				continue
+			}
+			if p := m.Recovered(parseRecoveredName(r.Name)); p.Unsettled && len(p.Ends) > 0 &&
+				m.Partition(p.ID.Topic, p.ID.Partition) != nil && !yield(p) {
+				return
+			}
+		}
+	}
+}
+
+// Limit returns the highest valid position in the partition id, for a position that a coordinator has stored in its own
+// partition in a leader epoch. That is the lowest end of any recovery since. known is false until leaders have reported them.
+func (m *Image) Limit(own RecoveredPartition, epoch int32, id PartitionID) (end int64, known bool) {
+	next := slices.IndexFunc(own.Ends, func(e RecoveredEnd) bool { return epoch < e.Epoch })
+	if next < 0 || m.Partition(id.Topic, id.Partition) == nil {
+		return math.MaxInt64, true
+	}
+	ends := m.Recovered(id).Ends
+	from := slices.IndexFunc(ends, func(e RecoveredEnd) bool { return e.Term == own.Ends[next].Term })
+	if from < 0 { // the recovered metadata lacked the partition, and it was created again
+		return 0, true
+	}
+	end = slices.MinFunc(ends[from:], func(a, b RecoveredEnd) int { return cmp.Compare(a.End, b.End) }).End
+	return end, end >= 0
+}
+
+// EndReport is what the leader of an unsettled partition has found in its log.
+type EndReport struct {
+	RecoveredPartition
+	LeaderEpoch int32
+}
+
+// ReportEnds returns the request with which a broker stores reports. The controller ignores those of deposed leaders.
+func ReportEnds(reports []EndReport) kmsg.Request {
+	q := kmsg.NewPtrAlterPartitionRequest()
+	q.Version = q.MaxVersion()
+	tagged.SetJSON(&q.UnknownTags, protocol.RecoveryTag, reports)
+	return q
+}
+
+func storeEnds(m *Image, reports []EndReport) (records []Record) {
+	for _, r := range reports {
+		stored, p := m.Recovered(r.ID), m.Partition(r.ID.Topic, r.ID.Partition)
+		if p == nil || p.LeaderEpoch != r.LeaderEpoch || !stored.Unsettled || len(stored.Ends) != len(r.Ends) {
+			continue
+		}
+		for i, e := range stored.Ends {
+			if e.End < 0 {
+				e.End = r.Ends[i].End
+				records = append(records, e.record(r.ID))
+			}
+		}
+		if !r.Unsettled {
+			records = append(records, &ConfigRecord{RecoveryConfig, recoveredName(r.ID), unsettledKey, nil})
+		}
+	}
+	return records
+}

@@ -1,0 +1,70 @@
+package controller
+
+import (
+	"math"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+)
+
+func TestRecoveredEnds(t *testing.T) {
+	m := elrCluster(t).m
+	id := PartitionID{m.Topic("t").ID, 0}
+	epoch := func() int32 { return m.Partition(id.Topic, 0).LeaderEpoch }
+	recoverWith := func(settles bool) {
+		t.Helper()
+		r := Recovery{Survivors: []int32{0, 1, 2}, Offset: m.Offset + 1, Term: Term{m.Epoch + RecoveryTerms, 7, m.Offset, m.Epoch}, Settles: settles}
+		var err error
+		if m, _, err = r.Apply(m); err != nil {
+			t.Fatal(err)
+		}
+	}
+	report := func(end int64, leaderEpoch int32, unsettled bool) kmsg.Request {
+		r := EndReport{m.Recovered(id), leaderEpoch}
+		r.Ends[len(r.Ends)-1].End, r.Unsettled = end, unsettled
+		return ReportEnds([]EndReport{r})
+	}
+	send := func(q kmsg.Request) {
+		t.Helper()
+		_, records := New(Config{}).Handle(Input{Image: m, Request: q})
+		var err error
+		if m, _, err = Merge(m, records, m.Offset+1, m.Epoch); err != nil {
+			t.Fatal(err)
+		}
+	}
+	// The partition stands in for the coordinator's as well.
+	expect := func(written int32, want int64, unsettled int) {
+		t.Helper()
+		end, known := m.Limit(m.Recovered(id), written, id)
+		n := len(slices.DeleteFunc(slices.Collect(m.Unsettled()), func(p RecoveredPartition) bool { return p.ID != id }))
+		if end != want || known != (want >= 0) || n != unsettled {
+			t.Errorf("epoch %d is limited to %d (known: %v) with %d unsettled partitions, want %d and %d", written, end, known, n, want, unsettled)
+		}
+	}
+
+	recoverWith(false)
+	expect(0, math.MaxInt64, 0)
+	if m.Feature(RecoveryVersion) != 0 {
+		t.Error("the feature is finalized although a node lacks it")
+	}
+	recoverWith(true)
+	first := epoch()
+	expect(first-1, -1, 1)
+	expect(first, math.MaxInt64, 1)
+	send(report(5, first-1, false))
+	expect(0, -1, 1)
+	send(report(10, first, true))
+	expect(0, 10, 1)
+	send(report(20, first, false))
+	expect(0, 10, 0)
+
+	recoverWith(true)
+	expect(0, -1, 1)
+	send(report(30, epoch(), false))
+	expect(0, 10, 0)
+	expect(first, 30, 0)
+	recoverWith(true)
+	send(report(3, epoch(), false))
+	expect(0, 3, 0)
+}

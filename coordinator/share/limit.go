@@ -1,0 +1,41 @@
+package share
+
+import (
+	"slices"
+
+	"weir/coordinator"
+)
+
+// The states of records whose delivery is complete.
+const (
+	stateAcknowledged = 2
+	stateArchived     = 4
+)
+
+// UseLimit makes the machine limit the states from before a recovery of the cluster.
+func (m *Machine) UseLimit(limit coordinator.Limit) { m.limit = limit }
+
+// limited returns a state without the records that a recovery has lost: s itself if it has none, and nil while that is
+// unknown. Any further record makes the state count as new, so the first one must be a snapshot of the result.
+func (m *Machine) limited(id string, s *state) *state {
+	topic, partition := topicOf(id)
+	end, known := m.limit(s.writtenIn, topic, partition)
+	if !known {
+		return nil
+	}
+	if s.startOffset <= end && !slices.ContainsFunc(s.batches, func(b Batch) bool { return b.Last >= end }) {
+		return s
+	}
+	next := *s
+	next.startOffset, next.batches, next.completeCount = min(s.startOffset, end), nil, 0
+	for _, b := range s.batches {
+		if b.Last = min(b.Last, end-1); b.First > b.Last {
+			break
+		}
+		next.batches = append(next.batches, b)
+		if b.State == stateAcknowledged || b.State == stateArchived {
+			next.completeCount += int32(b.Last - b.First + 1)
+		}
+	}
+	return &next
+}

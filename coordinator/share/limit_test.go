@@ -1,0 +1,44 @@
+package share
+
+import (
+	"reflect"
+	"testing"
+
+	"weir/protocol"
+)
+
+func TestLimitedState(t *testing.T) {
+	batches := []Batch{{12, 14, stateAcknowledged, 1}, {15, 16, 0, 2}, {18, 25, stateArchived, 1}}
+	for _, c := range []struct {
+		end, start int64
+		batches    []Batch
+		complete   int32
+	}{
+		{26, 10, batches, 11},
+		{20, 10, []Batch{batches[0], batches[1], {18, 19, stateArchived, 1}}, 5},
+		{12, 10, nil, 0},
+		{4, 4, nil, 0},
+	} {
+		b, k := newBed(t), &Key{Group: "g", Topic: protocol.UUID{1}}
+		b.apply(b.m.Initialize(b.now, 1, k, 0, 10))
+		b.write(k, &Write{Start: 10, Complete: 11, Batches: batches})
+
+		known := false
+		b.m.UseLimit(func(int32, protocol.UUID, int32) (int64, bool) { return c.end, known })
+		if got := b.apply(b.m.Read(b.now, 1, k, 1)).(*State); got.Code != protocol.CoordinatorLoadInProgress {
+			t.Errorf("Read returns %+v while the end is unknown", got)
+		}
+		if code := b.write(k, &Write{Start: 10}); code != protocol.FencedLeaderEpoch {
+			t.Errorf("a write that would make the state count as new returns %v", code)
+		}
+		known = true
+		if got := b.apply(b.m.Summarize(b.now, 1, k)).(*Summary); got.Start != c.start || got.Complete != c.complete {
+			t.Errorf("end %d: the summary is %+v", c.end, got)
+		}
+		read := b.apply(b.m.Read(b.now, 1, k, 1)).(*State)
+		_, stored := b.m.findState(k)
+		if read.Start != c.start || !reflect.DeepEqual(read.Batches, c.batches) || stored.startOffset != c.start || len(stored.batches) != len(c.batches) {
+			t.Errorf("end %d: Read returns %+v, and stores %+v", c.end, read, stored)
+		}
+	}
+}
