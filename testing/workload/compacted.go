@@ -72,7 +72,7 @@ func (j *journal) checkCompacted(p partition, broker int32, contents map[int64]s
 	defer j.mu.Unlock()
 	got, want := map[string]string{}, map[string]string{}
 	for _, offset := range slices.Sorted(maps.Keys(contents)) {
-		if at := (place{p, offset}); contents[offset] != j.acked[at] {
+		if at := (place{p, offset}); !j.isEarlier(at) && contents[offset] != j.acked[at] {
 			j.failf(j.topic+": a record is not the acknowledged one", "%v on broker %d is %q, want %q", at, broker, contents[offset], j.acked[at])
 		}
 		key, value, _ := strings.Cut(contents[offset], "=")

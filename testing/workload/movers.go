@@ -187,7 +187,9 @@ func (m *movers) check(input, output records) {
 		delete(copies, original)
 	}
 	for original, places := range copies {
-		m.failf(m.group+": a copy has no original", "%s at %v", original, places)
+		if !m.isEarlier(parsePlace(original)) {
+			m.failf(m.group+": a copy has no original", "%s at %v", original, places)
+		}
 	}
 	for id, n := range sizes {
 		if !strings.HasSuffix(id, fmt.Sprint("/", n)) {

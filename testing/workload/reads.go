@@ -30,7 +30,7 @@ func (s *reads) add(fetches kgo.Fetches) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	fetches.EachRecord(func(r *kgo.Record) {
-		if r.Attrs.IsControl() {
+		if r.Attrs.IsControl() || s.isEarlier(placeOf(r)) {
 			return
 		}
 		at := placeOf(r)

@@ -11,6 +11,8 @@ const reportedPerKind = 5
 
 // reporter reports the first few violations of each kind, and finally their number.
 type reporter struct {
+	earlier map[partition]int64 // see Config.Resume; set before any client starts
+
 	t testing.TB
 
 	countsMu sync.Mutex

@@ -135,7 +135,7 @@ func (s *shares) acceptedAll(ends map[partition]int64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for p, end := range ends {
-		for at := (place{p, 0}); p.topic == Topic && at.offset < end; at.offset++ {
+		for at := (place{p, s.earlier[p]}); p.topic == Topic && at.offset < end; at.offset++ {
 			if !s.accepted[at] {
 				return fmt.Errorf("%v was never delivered, or not after its release; the end offset is %d", at, end)
 			}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -31,6 +32,17 @@ type place struct {
 func placeOf(r *kgo.Record) place { return place{partition{r.Topic, r.Partition}, r.Offset} }
 
 func (p place) String() string { return fmt.Sprintf("%v@%d", p.partition, p.offset) }
+
+// parsePlace returns the place with which a text begins. That of another text is in no topic.
+func parsePlace(text string) (at place) {
+	name, offset, _ := strings.Cut(text, "@")
+	if i := strings.LastIndexByte(name, '-'); i >= 0 {
+		if _, err := fmt.Sscan(name[i+1:]+" "+offset, &at.index, &at.offset); err == nil {
+			at.topic = name[:i]
+		}
+	}
+	return at
+}
 
 // records are values by position.
 type records map[place]string
@@ -141,7 +153,7 @@ func (w *Workload) readAll(isolation kgo.IsolationLevel, topics ...string) recor
 		client.PollFetches(ctx).EachRecord(func(r *kgo.Record) {
 			stalled.Reset(w.cfg.Timeout)
 			at := placeOf(r)
-			if !r.Attrs.IsControl() {
+			if !r.Attrs.IsControl() && !w.isEarlier(at) {
 				all[at] = string(r.Value)
 			}
 			if at.offset+1 >= left[at.partition] {

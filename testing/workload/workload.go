@@ -41,6 +41,9 @@ type Config struct {
 	// read TieredTopic, and Transactions write to tiered topics.
 	Groups, Transactions, Shares, Compacted, Tiered, Churn bool
 
+	// Resume continues with the topics and groups of an earlier workload, after a restore. Only new records are checked.
+	Resume bool
+
 	TopicConfigs map[string]string // added to all topics
 }
 
@@ -89,6 +92,9 @@ func Start(t testing.TB, cfg Config) *Workload {
 	w.reading, w.stopReading = context.WithCancel(w.alive)
 	w.writing, w.stopWriting = context.WithCancel(w.reading)
 	w.admin = w.newClient()
+	if cfg.Resume {
+		w.findEarlier()
+	}
 
 	w.journal = w.startProducers(Topic, nil)
 	if cfg.Tiered {
@@ -96,6 +102,10 @@ func Start(t testing.TB, cfg Config) *Workload {
 	}
 	if cfg.Compacted {
 		w.startCompacted()
+	}
+	if cfg.Resume {
+		w.Burst(headStart)
+		sleep(w.alive, headStart)
 	}
 	if cfg.Groups {
 		w.startGroup("classic")

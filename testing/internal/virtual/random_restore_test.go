@@ -159,7 +159,8 @@ func (x *timeTravel) stored(pattern string) map[string]string {
 	return found
 }
 
-func (x *timeTravel) goBack() {
+// putBackSome stops all nodes, and gives most of them one of their backups.
+func (x *timeTravel) putBackSome() {
 	if x.IntN(2) == 0 {
 		x.Crash(Kill, x.Nodes()...)
 	}
@@ -169,6 +170,10 @@ func (x *timeTravel) goBack() {
 			pick(x.episode, x.backups[id]...)()
 		}
 	}
+}
+
+func (x *timeTravel) goBack() {
+	x.putBackSome()
 	survivors := x.stored("")
 	recovers := x.IntN(2) == 0 || x.asksForRecovery()
 	if recovers {
@@ -180,8 +185,7 @@ func (x *timeTravel) goBack() {
 	x.write()
 	if recovers {
 		x.runTransaction(true, false)
-		x.abortHanging()
-		x.awaitStableEnds()
+		x.awaitStableEnds(travelTopics...)
 	}
 	x.Sleep(x.upTo(time.Minute))
 	if x.IntN(3) == 0 {
@@ -230,33 +234,13 @@ func (x *timeTravel) recoverAll() {
 	x.startShuffled()
 }
 
-// abortHanging is weir kafka-transactions find-hanging and abort, while no transaction is in progress.
-func (x *timeTravel) abortHanging() {
-	x.Sleep(5 * time.Second) // the markers of the last one are written
-	admin, partitions := kadm.NewClient(x.Client()), kadm.TopicsSet{}
-	for _, topic := range travelTopics {
-		partitions.Add(topic, 0, 1)
-	}
-	producers, err := admin.DescribeProducers(x.Context(), partitions)
-	x.Must(err)
-	producers.EachProducer(func(p kadm.DescribedProducer) {
-		if p.CurrentTxnStartOffset >= 0 {
-			_, err := admin.WriteTxnMarkers(x.Context(), kadm.TxnMarkers{
-				ProducerID: p.ProducerID, ProducerEpoch: p.ProducerEpoch, CoordinatorEpoch: max(p.CoordinatorEpoch, 0),
-				Topics: kadm.TopicsSet{p.Topic: {p.Partition: {}}},
-			})
-			x.Must(err)
-		}
-	})
-}
-
 // awaitStableEnds fails if a transaction from before the restore blocks read_committed consumers.
-func (x *timeTravel) awaitStableEnds() {
-	admin := kadm.NewClient(x.newClient())
+func (c *Cluster) awaitStableEnds(topics ...string) {
+	admin := kadm.NewClient(c.newClient())
 	defer admin.Close()
-	x.Await(InSyncWithin, "no transaction hangs", func(ctx context.Context) error {
-		ends, err := admin.ListEndOffsets(ctx, travelTopics...)
-		stable, stableErr := admin.ListCommittedOffsets(ctx, travelTopics...)
+	c.Await(InSyncWithin, "no transaction hangs", func(ctx context.Context) error {
+		ends, err := admin.ListEndOffsets(ctx, topics...)
+		stable, stableErr := admin.ListCommittedOffsets(ctx, topics...)
 		err = errors.Join(err, stableErr, ends.Error(), stable.Error())
 		ends.Each(func(end kadm.ListedOffset) {
 			if s, _ := stable.Lookup(end.Topic, end.Partition); s.Offset < end.Offset {
