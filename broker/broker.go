@@ -9,6 +9,7 @@ import (
 	"weir/broker/internal/supervisor"
 	"weir/broker/stale"
 	"weir/broker/trace"
+	"weir/controller/raft"
 	"weir/internal/budget"
 	"weir/internal/syserr"
 )
@@ -41,7 +42,7 @@ type slot = node.Slot
 // Start starts a broker and returns when it serves clients. The error is one line that says what is
 // wrong and where. ctx only limits the start. To stop the broker, call Close.
 func Start(ctx context.Context, cfg Config) (*Broker, error) {
-	cfg.budget = budget.FromContext(ctx)
+	cfg.budget, cfg.witness = budget.FromContext(ctx), raft.WitnessOf(ctx)
 	cfg.setDefaults() // once, for all runs
 	b := &Broker{supervisor: supervisor.New(nil)}
 	if err := b.start(ctx, cfg); err != nil {

@@ -12,6 +12,7 @@ import (
 	"weir/broker/internal/node"
 	"weir/broker/otel"
 	"weir/config"
+	"weir/controller/raft"
 	"weir/internal/budget"
 	"weir/wal/vfs"
 )
@@ -50,6 +51,7 @@ type Config struct {
 	MetadataFS vfs.FS
 
 	budget  *budget.Budget
+	witness raft.Witness
 	catchUp time.Duration // how long requests wait for newer metadata
 }
 
@@ -99,6 +101,6 @@ func (c Config) forNode() node.Config {
 		Settings: c.Settings, Logger: c.Logger, Version: c.Version, LoginFile: c.LoginFile, Spans: c.Spans,
 		SchemaRegistry: c.SchemaRegistry, SchemaRegistryUser: c.SchemaRegistryUser, Now: c.Now, Rand: c.Rand,
 		Dial: c.Dial, Listen: c.Listen, ListenPacket: c.ListenPacket, FS: c.FS, MetadataFS: c.MetadataFS,
-		SchemaRegistryTransport: c.SchemaRegistryTransport, CatchUp: c.catchUp, Budget: c.budget,
+		SchemaRegistryTransport: c.SchemaRegistryTransport, CatchUp: c.catchUp, Budget: c.budget, Witness: c.witness,
 	}
 }

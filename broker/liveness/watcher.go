@@ -319,7 +319,7 @@ func (w *Watcher) startElection(gone int32) {
 			left = append(left, s.ID)
 		}
 	}
-	candidate, turn := nextCandidate(left, w.cfg.NodeID)
+	turn := turnOf(left, w.cfg.NodeID)
 	if turn < 0 || !wasLeader() {
 		return
 	}
@@ -332,25 +332,21 @@ func (w *Watcher) startElection(gone int32) {
 		if !wasLeader() {
 			return
 		}
-		if err := node.Elect(w.ctx, candidate); err != nil {
-			w.cfg.Log.Debug("cannot tell a voter to start an election", "node", candidate,
-				"error", err.Error())
+		if err := node.ReplaceGone(w.ctx, gone); err != nil {
+			w.cfg.Log.Debug("cannot replace the active controller yet", "error", err.Error())
 		}
 	})
 }
 
-// nextCandidate returns the node that the voter me tells to become a candidate when the leader is
-// gone, and the number of turns before that. -1 means never. If all voters became candidates at
-// once, each would vote for itself. So the second of the remaining voters tells the first to become
-// a candidate. If the first one lacks committed entries, it loses the election. One turn later, the
-// third voter tells the second, and so on.
-func nextCandidate(left []int32, me int32) (candidate int32, turn int) {
+// turnOf returns the number of turns after which the voter me chooses a candidate when the leader is
+// gone, or -1 for never. Concurrent candidates would each vote for themselves, so every remaining voter
+// has a turn of its own. The second one begins, as in earlier versions, which may run beside this one.
+func turnOf(left []int32, me int32) int {
 	i := slices.Index(left, me)
 	if i < 0 || len(left) < 2 {
-		return 0, -1
+		return -1
 	}
-	turn = (i + len(left) - 1) % len(left)
-	return left[turn], turn
+	return (i + len(left) - 1) % len(left)
 }
 
 // FenceGone fences the brokers whose processes have ended. A node calls it as soon as it becomes

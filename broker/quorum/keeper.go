@@ -142,10 +142,7 @@ func (q *Quorum) takeStep() (done bool, err error) {
 			q.cfg.Log.Info("a node remains a voter", "node", s.nodes[0], "reason", s.reason)
 		}
 	case transfer:
-		q.cfg.Log.Info("transferring the active controller role", "to", s.nodes[0], "reason", s.reason)
-		if err = q.cfg.Node.TransferTo(s.nodes[0]); err == nil {
-			err = protocol.NotController
-		}
+		err = q.transfer(s)
 	}
 	return false, err
 }
@@ -160,6 +157,16 @@ func (q *Quorum) record(vote controller.Vote, nodes ...int32) error {
 	ctx, cancel := context.WithTimeout(q.ctx, changeTimeout)
 	defer cancel()
 	return q.cfg.Node.Propose(ctx, records...)
+}
+
+// transfer returns NOT_CONTROLLER after a handover.
+func (q *Quorum) transfer(s step) error {
+	id, err := q.cfg.Node.HandOver(q.ctx, q.AskVoters(q.ctx, s.nodes))
+	if err != nil {
+		return err
+	}
+	q.cfg.Log.Info("transferred the active controller role", "to", id, "reason", s.reason)
+	return protocol.NotController
 }
 
 func (q *Quorum) release(s step) error {

@@ -83,8 +83,9 @@ func (a *age) pause(current bool) time.Duration {
 type report struct {
 	raft.Server
 	nodeStatus
-	isOld bool // the node runs a version that does not watch its disks
-	err   error
+	isOld   bool // the node runs a version that does not watch its disks
+	isUnfit bool // see Presence.Unfit
+	err     error
 }
 
 // hasAllMetadata reports whether this node has applied what the active controller has. If this node
@@ -218,5 +219,5 @@ func (q *Quorum) askStatus(ctx context.Context, call caller, s raft.Server) repo
 	if err != nil {
 		q.prober.Doubt(s.ID)
 	}
-	return report{Server: s, nodeStatus: st.nodeStatus, isOld: st.Self == nil, err: err}
+	return report{Server: s, nodeStatus: st.nodeStatus, isOld: st.Self == nil, isUnfit: st.Self != nil && st.Self.Unfit, err: err}
 }

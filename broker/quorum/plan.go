@@ -71,11 +71,19 @@ const (
 
 type step struct {
 	action action
-	nodes  []int32 // only release has more than one
+	nodes  []int32 // release has all that it concerns, and transfer all possible successors
 	reason string
 }
 
 func stepFor(a action, m member, reason string) step { return step{a, []int32{m.id}, reason} }
+
+func transferTo(successors []member, reason string) step {
+	s := step{action: transfer, reason: reason}
+	for _, m := range successors {
+		s.nodes = append(s.nodes, m.id)
+	}
+	return s
+}
 
 // nextStep returns the next change of the voters.
 func (v view) nextStep() step {
@@ -136,9 +144,10 @@ func (v view) finishMove(outgoing []member) step {
 	outgoing = v.byDispensability(outgoing)
 	leaving := slices.ContainsFunc(outgoing, func(m member) bool { return m.state == controller.VoteLeaving })
 	seats := v.filter(member.seated)
-	if i := slices.IndexFunc(seats, func(m member) bool { return m.voter && m.live }); i >= 0 &&
+	staying := v.filter(func(m member) bool { return m.seated() && m.voter && m.live })
+	if len(staying) > 0 &&
 		slices.ContainsFunc(outgoing, func(m member) bool { return m.id == v.leader && m.state == controller.VoteLeaving }) {
-		return stepFor(transfer, seats[i], "the active controller is unregistered")
+		return transferTo(staying, "the active controller is unregistered")
 	}
 	if len(seats)%2 == 0 {
 		if next := v.successors(); len(next) > 0 && len(seats) < raft.MaxVoters {
@@ -156,9 +165,10 @@ func (v view) finishMove(outgoing []member) step {
 	case !v.without(m).hasMajority():
 		return step{}
 	case m.id == v.leader:
-		live := v.without(m).filter(func(m member) bool { return m.voter && m.live })
-		return stepFor(transfer, live[max(0, slices.IndexFunc(live, member.seated))],
-			"the active controller is being replaced as a voter")
+		if len(staying) == 0 {
+			staying = v.without(m).filter(func(m member) bool { return m.voter && m.live })
+		}
+		return transferTo(staying, "the active controller is being replaced as a voter")
 	case m.state == controller.VoteLeaving:
 		return stepFor(demote, m, "it is unregistered")
 	case leaving:
@@ -229,7 +239,7 @@ func (v view) after(s step) view {
 		case retain:
 			m.state = controller.VoteChosen
 		case transfer:
-			v.leader = m.id
+			v.leader = s.nodes[0]
 		}
 	}
 	return v

@@ -26,7 +26,7 @@ func checkStep(t *testing.T, v view) (next view, done bool) {
 		return v, true
 	}
 	next = v.after(s)
-	ok := v.hasMajority() && next.hasMajority() && s.reason != "" && (len(s.nodes) == 1 || s.action == release) &&
+	ok := v.hasMajority() && next.hasMajority() && s.reason != "" && (len(s.nodes) == 1 || s.action == release || s.action == transfer) &&
 		next.member(next.leader).voter && len(next.filter(member.seated)) <= raft.MaxVoters
 	for _, id := range s.nodes {
 		switch m := v.member(id); s.action {
@@ -37,7 +37,7 @@ func checkStep(t *testing.T, v view) (next view, done bool) {
 		case demote:
 			ok = ok && !m.static && (m.state == controller.VoteReleased || m.state == controller.VoteLeaving)
 		case transfer:
-			ok = ok && m.live && id != v.leader
+			ok = ok && m.voter && m.live && id != v.leader
 		}
 	}
 	if !ok {

@@ -8,8 +8,10 @@ import (
 
 	"weir/broker/rpc"
 	"weir/controller"
+	"weir/controller/raft"
 	"weir/internal/reach"
 	"weir/internal/steady"
+	"weir/internal/succession"
 )
 
 // Raft uses the connections that its leader opens, and brokers' heartbeats use those that it accepts. So
@@ -50,21 +52,24 @@ func (q *Quorum) resignIfUnreachable(session time.Duration) {
 	defer func() { r.since = time.Now() }() // lets the upkeep run before the next attempt
 	views := q.askToProbe(voters)
 	cut := slices.DeleteFunc(silent(), func(id int32) bool {
-		reached, tried := views[id].Reached[q.cfg.NodeID]
-		return reached || !tried
+		return !slices.ContainsFunc(views, func(r report) bool {
+			reached, tried := r.Reached[q.cfg.NodeID]
+			return r.ID == id && tried && !reached
+		})
 	})
 	if len(cut) <= len(voters)/2 {
 		return
 	}
 	why := "no other healthy voter is reachable from a third one"
-	successors := chooseSuccessors(views)
+	successors := reachableVoters(views)
 	if controller.New(controller.ConfigOf(q.cfg.Settings)).IsIndispensable(node.Image()) {
 		successors, why = nil, "partitions have no other in-sync replica"
 	}
-	for _, id := range successors {
+	if len(successors) > 0 {
 		node.Abstain(abstention)
-		err := node.TransferTo(id)
-		if err == nil || !node.Serving() {
+		id, err := node.HandOver(q.ctx, successors)
+		if err == nil {
+			node.Abstain(abstention) // the handover may have taken several turns
 			r.backoff = r.backoff.Next(steady.Ms(time.Now()))
 			q.cfg.Log.Warn("this node resigned as the active controller because most voters cannot reach it; "+
 				"check its listeners and the firewalls", "address", q.cfg.Calls.Address(), "voters", cut, "successor", id)
@@ -81,19 +86,18 @@ func (q *Quorum) resignIfUnreachable(session time.Duration) {
 // probeCallTimeout limits a call that makes a node probe others.
 const probeCallTimeout = 15 * time.Second
 
-// askToProbe returns the status of the other voters, each with the voters that it reaches.
-func (q *Quorum) askToProbe(voters []int32) map[int32]nodeStatus {
-	views := map[int32]nodeStatus{}
+// askToProbe returns the status of the other voters that respond, each with the voters that it reaches.
+func (q *Quorum) askToProbe(voters []int32) (views []report) {
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	for _, id := range voters {
 		all.Go(func() {
-			var st nodeStatus
+			r := report{Server: raft.Server{ID: id}}
 			if id != q.cfg.NodeID &&
-				q.cfg.Calls.CallWithin(q.ctx, probeCallTimeout, q.cfg.Nodes.Address(id), rpc.Status, statusQuestion{Probe: voters}, &st) == nil {
+				q.cfg.Calls.CallWithin(q.ctx, probeCallTimeout, q.cfg.Nodes.Address(id), rpc.Status, statusQuestion{Probe: voters}, &r.nodeStatus) == nil {
 				mu.Lock()
 				defer mu.Unlock()
-				views[id] = st
+				views = append(views, r)
 			}
 		})
 	}
@@ -101,17 +105,7 @@ func (q *Quorum) askToProbe(voters []int32) map[int32]nodeStatus {
 	return views
 }
 
-// chooseSuccessors returns the healthy voters that another one reaches, the most reachable first.
-func chooseSuccessors(views map[int32]nodeStatus) []int32 {
-	reachedBy := map[int32]int{}
-	for _, view := range views {
-		for id, reached := range view.Reached {
-			if st, responds := views[id]; reached && responds && !st.Sick {
-				reachedBy[id]++
-			}
-		}
-	}
-	ids := slices.Sorted(maps.Keys(reachedBy))
-	slices.SortStableFunc(ids, func(a, b int32) int { return reachedBy[b] - reachedBy[a] })
-	return ids
+// reachableVoters returns the voters without a sick disk that another one reaches.
+func reachableVoters(views []report) []succession.Voter {
+	return slices.DeleteFunc(asSuccessors(views), func(v succession.Voter) bool { return v.ReachedBy == 0 || isUnfit(v) })
 }

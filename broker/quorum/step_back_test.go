@@ -4,9 +4,11 @@ import (
 	"io"
 	"slices"
 	"testing"
+
+	"weir/internal/succession"
 )
 
-func TestHealthyVoters(t *testing.T) {
+func TestBetterVoters(t *testing.T) {
 	healthy, ahead := report{nodeStatus: nodeStatus{Prompt: true}}, report{nodeStatus: nodeStatus{Prompt: true, End: 1}}
 	full, slow := report{nodeStatus: nodeStatus{Prompt: true, Sick: true}}, report{}
 	old, down := report{isOld: true}, report{isOld: true, err: io.EOF}
@@ -22,13 +24,15 @@ func TestHealthyVoters(t *testing.T) {
 		"this node completes it":     {[]report{healthy, down}, true, []int32{2}},
 		"a stopped node is not old":  {[]report{healthy, down}, false, nil},
 		"voters of earlier versions": {[]report{old, old}, false, []int32{2, 3}},
+		"an unknown voter is last":   {[]report{old, healthy}, false, []int32{3, 2}},
+		"a rejoining voter is none":  {[]report{{nodeStatus: healthy.nodeStatus, isUnfit: true}, healthy}, true, []int32{3}},
 		"two voters":                 {[]report{healthy}, false, nil},
 	} {
 		for i := range test.others {
 			test.others[i].ID = int32(i + 2)
 		}
 		var got []int32
-		for _, r := range healthyVoters(test.others, test.canVote) {
+		for _, r := range succession.Rank(betterVoters(test.others, test.canVote)) {
 			got = append(got, r.ID)
 		}
 		if !slices.Equal(got, test.want) {

@@ -1,37 +1,37 @@
 package raft
 
 import (
-	"context"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"github.com/hashicorp/raft"
 )
 
 // fullDisk is what a node knows about the space on the disk of its metadata.
 type fullDisk struct {
 	failed   atomic.Bool  // a write has failed, and checkSpace has found no space since
 	loggedNs atomic.Int64 // when a full disk was logged last, in Unix nanoseconds
-	electing atomic.Bool  // electAnother runs
+	electing atomic.Bool  // the handover for a full disk runs
 	probing  sync.Mutex
 }
 
 // fullEvery is the interval for log messages about a full disk.
 const fullEvery = 10 * time.Second
 
-// noSpace is called by Raft's goroutines for a write that failed because the disk was full. Raft
-// then gives up the leadership, and another voter takes over. A sole voter becomes the leader again
+// noSpace is called for a write that failed because the disk was full. A leader hands over, because the
+// other voters would otherwise wait for an election timeout. A sole voter becomes the leader again
 // when there is space; until then it cannot save a new term.
 func (n *Node) noSpace(err error) {
 	n.full.failed.Store(true)
 	n.cfg.Disk.NoSpace(probeSize)
 	if n.log.running.Load() && n.Voter() {
-		if n.countVoters() == 1 {
+		if leader, _, ok := n.Leader(); n.countVoters() == 1 {
 			n.stable.electing.Store(true)
-		} else if n.raft.State() == raft.Leader && !n.full.electing.Swap(true) {
-			go n.electAnother()
+		} else if ok && leader == n.cfg.NodeID && !n.full.electing.Swap(true) {
+			go func() { // ends at the latest with Close
+				defer n.full.electing.Store(false)
+				n.handOverToAny(n.streams)
+			}()
 		}
 	}
 	now := time.Now().UnixNano()
@@ -41,45 +41,6 @@ func (n *Node) noSpace(err error) {
 	}
 	n.cfg.Logger.Warn("metadata: the disk is full; changes are rejected until space is freed", "dir",
 		n.cfg.Dir, "error", err.Error())
-}
-
-// electTurn is how long a voter has to become the leader before the next one is asked.
-const electTurn = 300 * time.Millisecond
-
-// electAnother asks the other voters, one after the other, to become the leader, until there is
-// one. Without the request, they would wait for an election timeout. A voter that lacks committed
-// entries loses its election.
-func (n *Node) electAnother() {
-	defer n.full.electing.Store(false)
-	for _, s := range n.Servers() {
-		if !s.Voter || s.ID == n.cfg.NodeID {
-			continue
-		}
-		turn, cancel := context.WithTimeout(n.streams, electTurn)
-		// An error means that the voter is away, which the next turn covers.
-		_ = n.Elect(turn, s.ID)
-		elected := n.AwaitOtherLeader(turn)
-		cancel()
-		if elected || n.streams.Err() != nil {
-			return
-		}
-	}
-}
-
-// AwaitOtherLeader reports whether another node has become the leader before ctx is done.
-func (n *Node) AwaitOtherLeader(ctx context.Context) bool {
-	t := time.NewTicker(commitTimeout)
-	defer t.Stop()
-	for {
-		if id, _, ok := n.Leader(); ok && id != n.cfg.NodeID {
-			return true
-		}
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			return false
-		}
-	}
 }
 
 const (

@@ -10,7 +10,7 @@ import (
 func (t transport) Consumer() <-chan raft.RPC { return t.node.inbound }
 
 // filterRequests handles the requests of other nodes one at a time, until Raft has stopped. Heartbeats
-// do not wait for it.
+// do not wait for it: see heartbeats.go.
 func (n *Node) filterRequests(requests <-chan raft.RPC) {
 	for {
 		select {

@@ -509,8 +509,7 @@ func (l *leader) codeOf(err error) protocol.Code {
 		return protocol.KafkaStorageError
 	case errors.Is(err, raft.ErrLeadershipLost), errors.Is(err, raft.ErrRaftShutdown):
 		return protocol.RequestTimedOut // the batch may still be committed
-	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipTransferInProgress),
-		errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, raft.ErrAbortedByRestore):
+	case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, raft.ErrAbortedByRestore):
 		return protocol.NotController
 	}
 	return protocol.UnknownServerError

@@ -16,12 +16,14 @@ import (
 
 var errLibrary = errors.New("unsupported version of github.com/hashicorp/raft; use the one in Weir's go.mod")
 
-// checkedStable implements raft.StableStore. It stops the node unless the library keeps two rules:
+// checkedStable implements raft.StableStore. It stops the node unless the library keeps three rules:
 //
 //  1. It uses only the keys that repair and recovery restore.
 //  2. It sets the term of a vote before the candidate, whose write makes both durable.
+//  3. Its term never falls.
 type checkedStable struct {
 	store  *stableStore
+	term   *termGate
 	voting atomic.Bool // the term of a vote is set, and its candidate is not
 }
 
@@ -44,7 +46,16 @@ func (s *checkedStable) Set(key, value []byte) error {
 	if err := s.checkKey(key); err != nil {
 		return err
 	}
-	if string(key) == keyLastVoteTerm {
+	if string(key) == keyCurrentTerm {
+		switch term, old := binary.BigEndian.Uint64(value), s.term.term.Load(); {
+		case term < old:
+			return s.reject(fmt.Sprintf("the term falls from %d to %d", old, term))
+		case term == old:
+			return nil // the caller may be a heartbeat, which must not wait for the disk
+		default:
+			s.term.raise(term)
+		}
+	} else if string(key) == keyLastVoteTerm {
 		s.voting.Store(true)
 	} else if string(key) == keyLastVoteCand && !s.voting.Swap(false) {
 		return s.reject("a vote is stored before its term")

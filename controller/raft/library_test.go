@@ -259,6 +259,7 @@ func TestOtherUseOfStableStoreStopsTheNode(t *testing.T) {
 		"Get":       func(s raft.StableStore) error { _, err := s.Get(other); return err },
 		"GetUint64": func(s raft.StableStore) error { _, err := s.GetUint64(other); return err },
 		"SetUint64": func(s raft.StableStore) error { return s.SetUint64(other, 1) },
+		"term":      func(s raft.StableStore) error { return s.SetUint64([]byte(keyCurrentTerm), 1) },
 		"order":     func(s raft.StableStore) error { return s.Set(candidate, other) },
 	} {
 		var stopped error
@@ -266,7 +267,9 @@ func TestOtherUseOfStableStoreStopsTheNode(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := use(&checkedStable{store: s}); !errors.Is(err, errLibrary) || stopped == nil || len(s.values) > 0 {
+		checked := &checkedStable{store: s, term: new(termGate)}
+		checked.term.raise(2)
+		if err := use(checked); !errors.Is(err, errLibrary) || stopped == nil || len(s.values) > 0 {
 			t.Errorf("%s: error %v, stopped by %v, values %q", name, err, stopped, s.values)
 		}
 	}

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -180,6 +181,13 @@ func (s *logStore) fail(err error) error {
 		s.failed(err)
 	}
 	return err
+}
+
+// rejectWrites makes all later writes fail, without reporting a failure.
+func (s *logStore) rejectWrites(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.broken = cmp.Or(s.broken, err)
 }
 
 // FirstIndex returns the first index, or 0 if the log is empty.

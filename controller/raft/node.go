@@ -19,6 +19,7 @@ import (
 
 	"weir/controller"
 	"weir/internal/nodehealth"
+	"weir/internal/succession"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -55,6 +56,10 @@ type Config struct {
 	Marks func() []controller.Mark
 	// AskPeers asks the other nodes, which include servers, and gives up after a moment. It may be nil.
 	AskPeers func(ctx context.Context, servers []Server) []Peer
+	// AskVoters returns the reports of voters, which may include this node, by the end of ctx. It omits
+	// those whose processes have ended. If it is nil, all are unknown.
+	AskVoters func(ctx context.Context, ids []int32) []succession.Voter
+	Witness   Witness // may be nil
 	// Called in a goroutine of its own when this node becomes the active controller; may be nil.
 	OnServing func()
 	Settings  controller.Config // settings of the controller
@@ -126,9 +131,11 @@ type Node struct {
 
 	abstainsUntil atomic.Pointer[time.Time]
 
-	full  fullDisk
-	heard heardLeader
-	quiet *quiet
+	full     fullDisk
+	term     termGate
+	heard    heardLeader
+	handover handover
+	quiet    *quiet
 
 	history        leaderHistory
 	checkedHistory []byte // the header of the last leader's history that fits this node's
@@ -158,7 +165,7 @@ var (
 )
 
 // Timeouts of Raft. They are long enough for processes that get little CPU time. Two cases do not
-// have to wait for them: replacing a leader whose process has ended (Elect), and electing the first
+// have to wait for them: replacing a leader whose process has ended (ReplaceGone), and electing the first
 // leader (requestVotes).
 const (
 	heartbeatTimeout = time.Second
@@ -211,6 +218,7 @@ func Start(c Config) (*Node, error) {
 		stopped:   make(chan struct{}),
 		ready:     make(chan struct{}),
 		quiet:     newQuiet(),
+		handover:  handover{running: make(chan struct{}, 1)},
 
 		reconfigured: make(chan struct{}, 1),
 	}
@@ -378,6 +386,7 @@ func (n *Node) Propose(ctx context.Context, records ...controller.Record) error 
 }
 
 func (n *Node) submit(ctx context.Context, s *submission) error {
+	n.handover.awaitRelease(ctx)
 	select {
 	case n.submits <- s:
 	case <-n.closing:
@@ -439,25 +448,6 @@ const (
 	endLimit      = 10 * time.Second
 )
 
-// handOver transfers the leadership to another voter if n is the leader. If the transfer fails, the
-// other voters elect a leader later.
-func (n *Node) handOver() {
-	if n.raft.State() != raft.Leader || n.countVoters() < 2 {
-		return
-	}
-	// Its result is not awaited, because Raft never responds to a transfer that is still queued at the shutdown.
-	n.raft.LeadershipTransfer()
-	for limit := time.After(handOverLimit); n.raft.State() == raft.Leader; {
-		select {
-		case <-time.After(time.Millisecond):
-		case <-n.stopped:
-			return
-		case <-limit:
-			return
-		}
-	}
-}
-
 // shutDown stops Raft. Raft waits for outstanding requests to other nodes and reads their streams
 // to the end, so shutDown closes the streams after a moment.
 func (n *Node) shutDown() error {
@@ -481,12 +471,16 @@ func (n *Node) shutDown() error {
 	}
 }
 
-// Close stops the node. A leader first transfers its leadership. Submissions without an answer get
+// Close stops the node. A leader first hands over. Submissions without an answer get
 // an error. Close may be called repeatedly.
 func (n *Node) Close() error {
 	var err error
 	n.closed.Do(func() {
-		n.handOver()
+		if n.raft.State() == raft.Leader && n.countVoters() > 1 {
+			ctx, cancel := context.WithTimeout(n.streams, askLimit+handOverLimit)
+			n.handOverToAny(ctx)
+			cancel()
+		}
 		close(n.closing)
 		// At shutdown Raft drops the batches in its queue, so wait for batches in flight. If they
 		// can no longer land, the goroutine of awaitFlights is left behind.

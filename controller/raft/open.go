@@ -78,8 +78,13 @@ func (n *Node) openStores() (err error) {
 	if err = n.stable.SetUint64([]byte(keyCurrentTerm), term); err != nil {
 		return err
 	}
-	stable := &checkedStable{store: n.stable}
-	if n.raft, err = raft.NewRaft(config, n.machine, anchoredLog{n.log, files}, stable, snaps, n.transport); err != nil {
+	n.term.raise(term)
+	if c.Witness != nil {
+		n.stable.witness = c.Witness.StoredTerm
+		c.Witness.StoredTerm(term)
+	}
+	stable := &checkedStable{store: n.stable, term: &n.term}
+	if n.raft, err = raft.NewRaft(config, n.machine, guardedLog{anchoredLog{n.log, files}, n}, stable, snaps, n.transport); err != nil {
 		return err
 	}
 	n.Retired() // called to record this node's vote
@@ -156,6 +161,11 @@ func (n *Node) startRecording(s *state, disk disk) (err error) {
 	n.log.stored = func(logs []*raft.Log) {
 		recorder{n.durable, &n.rejoin, n.cfg.NodeID}.recordEntries(logs)
 		n.tenure.findVote(logs)
+		if w := n.cfg.Witness; w != nil {
+			for _, l := range logs {
+				w.StoredEntry(l.Index, l.Term, uint8(l.Type), l.Data)
+			}
+		}
 		if slices.ContainsFunc(logs, func(l *raft.Log) bool { return l.Type == raft.LogConfiguration }) {
 			n.noteServers()
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"sync/atomic"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -158,7 +159,7 @@ func (n *Node) Admit(
 		change = n.raft.AddVoter
 	}
 	n.others.Store(true)
-	return id, change(serverID(id), raft.ServerAddress(address), 0, applyTimeout).Error()
+	return id, n.setServer(change, id, raft.ServerAddress(address))
 }
 
 // vacateAddress removes an address from the node that had it, as that node has moved. A voter keeps
@@ -169,10 +170,9 @@ func (n *Node) vacateAddress(address string) error {
 		switch {
 		case s.Address != address:
 		case s.Voter:
-			return n.raft.AddVoter(serverID(s.ID), placeholderAddress(s.ID), 0,
-				applyTimeout).Error()
+			return n.setServer(n.raft.AddVoter, s.ID, placeholderAddress(s.ID))
 		default:
-			return n.raft.RemoveServer(serverID(s.ID), 0, applyTimeout).Error()
+			return n.Remove(s.ID)
 		}
 	}
 	return nil
@@ -182,8 +182,7 @@ func (n *Node) vacateAddress(address string) error {
 func (n *Node) Promote(id int32) error {
 	for _, s := range n.Servers() {
 		if s.ID == id {
-			return n.raft.AddVoter(serverID(id), raft.ServerAddress(s.Address), 0,
-				applyTimeout).Error()
+			return n.setServer(n.raft.AddVoter, id, raft.ServerAddress(s.Address))
 		}
 	}
 	return fmt.Errorf("node %d is not in the quorum", id)
@@ -191,12 +190,12 @@ func (n *Node) Promote(id int32) error {
 
 // Demote removes the vote of a node. Only the leader can do so.
 func (n *Node) Demote(id int32) error {
-	return n.raft.DemoteVoter(serverID(id), 0, applyTimeout).Error()
+	return n.changeServers(func() raft.IndexFuture { return n.raft.DemoteVoter(serverID(id), 0, applyTimeout) })
 }
 
 // Remove removes a node without a vote. Only the leader can do so.
 func (n *Node) Remove(id int32) error {
-	return n.raft.RemoveServer(serverID(id), 0, applyTimeout).Error()
+	return n.changeServers(func() raft.IndexFuture { return n.raft.RemoveServer(serverID(id), 0, applyTimeout) })
 }
 
 // updateAddress updates this node's address in the configuration. The address changes if the node
@@ -211,7 +210,14 @@ func (n *Node) updateAddress() error {
 	if err := n.vacateAddress(address); err != nil {
 		return err
 	}
-	return n.raft.AddVoter(serverID(n.cfg.NodeID), n.ownAddress(), 0, applyTimeout).Error()
+	return n.setServer(n.raft.AddVoter, n.cfg.NodeID, n.ownAddress())
+}
+
+// setServer adds or changes a node with the library's AddVoter or AddNonvoter.
+func (n *Node) setServer(
+	add func(raft.ServerID, raft.ServerAddress, uint64, time.Duration) raft.IndexFuture, id int32, at raft.ServerAddress,
+) error {
+	return n.changeServers(func() raft.IndexFuture { return add(serverID(id), at, 0, applyTimeout) })
 }
 
 // Retired reports whether this node has had a vote since its start and lost it again. Such a node
@@ -277,9 +283,10 @@ func (t *tenure) findVote(logs []*raft.Log) {
 }
 
 // announceCommit tells the other nodes immediately that their latest entries are committed.
-// Otherwise they would learn it with the next entry.
+// Otherwise they would learn it with the next entry. During a handover, the successor would lack the
+// barrier's entry.
 func (n *Node) announceCommit() {
-	if n.announcing.Swap(true) {
+	if n.handover.isHolding() || n.announcing.Swap(true) {
 		return
 	}
 	go func() {
@@ -304,29 +311,4 @@ func (n *Node) finishFounding(log *logStore, term uint64, servers []raft.Server)
 		Type:  raft.LogConfiguration,
 		Data:  raft.EncodeConfiguration(raft.Configuration{Servers: servers}),
 	})
-}
-
-// Elect makes another voter start an election, and returns when that voter has received the
-// request. Other voters vote for it if its log is complete, even if they have just heard from the
-// current leader. Use Elect only if the leader's process has certainly ended.
-func (n *Node) Elect(ctx context.Context, id int32) error {
-	servers := n.Servers()
-	i := slices.IndexFunc(servers, func(s Server) bool { return s.ID == id && s.Voter })
-	if i < 0 {
-		return nil
-	}
-	heard := make(chan error, 1)
-	go func() { // ends at the latest with Close
-		q := &raft.TimeoutNowRequest{
-			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax},
-		}
-		heard <- n.transport.TimeoutNow(serverID(id), raft.ServerAddress(servers[i].Address), q,
-			&raft.TimeoutNowResponse{})
-	}()
-	select {
-	case err := <-heard:
-		return err
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

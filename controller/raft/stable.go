@@ -38,6 +38,8 @@ type stableStore struct {
 	failed  func(error) // called for the first failed write; nothing is written after it
 	// Called for a write that failed because the disk was full; it may be retried.
 	full func(error)
+	// Called with the term after each write; may be nil.
+	witness func(term uint64)
 	// running is set once Raft's goroutines call the store. They would panic if the term cannot
 	// be saved. Instead, the store ends the goroutine.
 	running atomic.Bool
@@ -196,6 +198,9 @@ func (s *stableStore) Set(key, value []byte) error {
 			s.dirty = false
 			s.unvoted = nil
 			s.durable.raise(func(p *position) { p.Term, p.VoteTerm = termsOf(values) })
+			if term, _ := termsOf(values); s.witness != nil {
+				s.witness(term)
+			}
 			return nil
 		case !noSpace(err):
 			s.broken = err

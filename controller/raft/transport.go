@@ -101,13 +101,20 @@ func (t transport) AppendEntries(
 func (t transport) sendEntries(
 	id raft.ServerID, at raft.ServerAddress, q *raft.AppendEntriesRequest, r *raft.AppendEntriesResponse,
 ) error {
+	send := func(sent *raft.AppendEntriesRequest) error {
+		err := t.redial(id, at, func() error { return t.NetworkTransport.AppendEntries(id, addressWithID(id, at), sent, r) })
+		if err == nil {
+			t.node.handover.noteResponse(id, q, r)
+		}
+		return err
+	}
 	if isHeartbeat(q) || len(q.Addr) == 0 { // without Addr, the follower needs Leader
-		return t.NetworkTransport.AppendEntries(id, addressWithID(id, at), q, r)
+		return send(q)
 	}
 	return t.node.sendHistory(id, q.Term, func(history []byte) error {
 		sent := *q
 		sent.Leader = history //nolint:staticcheck // see history.go
-		return t.NetworkTransport.AppendEntries(id, addressWithID(id, at), &sent, r)
+		return send(&sent)
 	})
 }
 
@@ -152,8 +159,44 @@ func (t transport) InstallSnapshot(
 	return t.node.sendHistory(id, q.Term, func(history []byte) error {
 		sent := *q
 		sent.Leader = history
-		return t.NetworkTransport.InstallSnapshot(id, addressWithID(id, at), &sent, r, data)
+		return t.redial(id, at, func() error {
+			return t.NetworkTransport.InstallSnapshot(id, addressWithID(id, at), &sent, r, data)
+		})
 	})
+}
+
+// dialError means that no stream could be opened, so nothing was sent.
+type dialError struct{ error }
+
+func (e dialError) Unwrap() error { return e.error }
+
+// redial repeats a leader's request until a stream opens. After an error, the library would pause for
+// up to ten seconds, and a returning node would wait that long for missing entries. If the address in the
+// configuration has changed, redial returns the error, so that the library uses the new one.
+//
+// Only replication waits like this. A request to campaign must not reach a node that returns much later.
+func (t transport) redial(id raft.ServerID, at raft.ServerAddress, send func() error) error {
+	n, err := t.node, send()
+	if !errors.As(err, new(dialError)) {
+		return err
+	}
+	n.quiet.countDials(id, 1)
+	defer n.quiet.countDials(id, -1)
+	for pause := openPause; errors.As(err, new(dialError)); err = send() {
+		if !n.log.running.Load() || n.raft.State() != raft.Leader || configuredAddress(n.raft, id) != at {
+			break
+		}
+		// The host or its name is unreachable; such attempts take longer and load other systems.
+		if !syserr.IsRefused(err) {
+			pause = min(2*pause, maxOpenPause)
+		}
+		select {
+		case <-time.After(pause):
+		case <-n.closing:
+			return err
+		}
+	}
+	return err
 }
 
 // layer adapts Streams to raft.StreamLayer.
@@ -163,11 +206,6 @@ type layer struct {
 }
 
 // Dial implements raft.StreamLayer. The address must be a result of addressWithID.
-//
-// While this node leads, Dial retries until the other node answers. If it returned an error, the
-// library would pause for up to ten seconds, and a returning node would wait that long for missing
-// entries. If the address in the configuration has changed, Dial returns an error, so that the
-// library uses the new one.
 func (l layer) Dial(whom raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	name, address, _ := strings.Cut(string(whom), "@")
 	id, err := strconv.ParseInt(name, 10, 32)
@@ -176,26 +214,11 @@ func (l layer) Dial(whom raft.ServerAddress, timeout time.Duration) (net.Conn, e
 	}
 	l.node.quiet.countDials(raft.ServerID(name), 1)
 	defer l.node.quiet.countDials(raft.ServerID(name), -1)
-	for pause := openPause; ; {
-		nc, err := l.dialOnce(int32(id), address, min(timeout, openTimeout))
-		if err == nil {
-			return &trackedConn{nc, context.AfterFunc(l.node.streams, func() { nc.Close() })}, nil
-		}
-		if !l.node.log.running.Load() || l.node.raft.State() != raft.Leader ||
-			string(configuredAddress(l.node.raft, raft.ServerID(name))) != address {
-			return nil, err
-		}
-		// The host or its name is unreachable; such attempts take longer and load other
-		// systems.
-		if !syserr.IsRefused(err) {
-			pause = min(2*pause, maxOpenPause)
-		}
-		select {
-		case <-time.After(pause):
-		case <-l.node.closing:
-			return nil, err
-		}
+	nc, err := l.dialOnce(int32(id), address, min(timeout, openTimeout))
+	if err != nil {
+		return nil, dialError{err}
 	}
+	return &trackedConn{nc, context.AfterFunc(l.node.streams, func() { nc.Close() })}, nil
 }
 
 // trackedConn is a stream that is closed when the node stops.

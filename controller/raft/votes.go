@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -38,12 +37,3 @@ func (n *Node) LostVote(id int32, since int64) bool {
 
 // HeardLeaderSince reports whether a request of the leader has arrived after t.
 func (n *Node) HeardLeaderSince(t time.Time) bool { return n.raft.LastContact().After(t) }
-
-// TransferTo makes another voter the leader. Only the leader can do so.
-func (n *Node) TransferTo(id int32) error {
-	address := configuredAddress(n.raft, serverID(id))
-	if address == "" {
-		return fmt.Errorf("node %d is not in the quorum", id)
-	}
-	return n.raft.LeadershipTransferToServer(serverID(id), address).Error()
-}

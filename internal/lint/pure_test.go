@@ -22,6 +22,7 @@ var pure = map[string]bool{
 	"coordinator/txn":            true,
 	"broker/tier/object":         true,
 	"internal/balance":           true,
+	"internal/succession":        true,
 	"internal/reach":             true,
 	"internal/findings":          true,
 	"internal/spelling":          true,

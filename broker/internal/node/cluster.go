@@ -48,6 +48,7 @@ type cluster struct {
 	deletedEarlier map[protocol.UUID]bool // topics in the log that recoverAlone has replaced
 
 	hasRaft      atomic.Bool // for goroutines that start earlier
+	hasQuorum    atomic.Bool // likewise
 	attends      bool        // see attendMeeting
 	kafkaReports brokerReports
 	othersOnce   sync.Once               // see startClusterParts

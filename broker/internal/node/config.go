@@ -14,6 +14,7 @@ import (
 	"weir/broker/stale"
 	"weir/broker/trace"
 	"weir/config"
+	"weir/controller/raft"
 	"weir/internal/budget"
 	"weir/protocol"
 	"weir/wal/vfs"
@@ -41,6 +42,7 @@ type Config struct {
 	Peers   *Peers         // nil outside a broker.Cluster
 	Stale   *stale.Tracker // shared with the Peers
 	Faults  *fault.Set     // nil without control.enable
+	Witness raft.Witness   // may be nil
 	Tap     *trace.Tap     // gets the requests; may be nil
 }
 

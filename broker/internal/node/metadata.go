@@ -25,6 +25,7 @@ import (
 	"weir/controller"
 	"weir/controller/raft"
 	"weir/internal/nodehealth"
+	"weir/internal/succession"
 )
 
 // startMetadata starts this node's part of the metadata quorum, and waits until it has the metadata
@@ -137,6 +138,8 @@ func (cl *cluster) startNode(founding *bootstrap.Founding) (*raft.Node, error) {
 		AddressOf: cl.currentAddress,
 		Marks:     cl.marks.Get,
 		AskPeers:  cl.askPeers,
+		AskVoters: cl.askVoters,
+		Witness:   cl.cfg.Witness,
 		OnServing: cl.watcher.FenceGone,
 		Logger:    cl.loggers.Logger(logging.Controller),
 		Now:       cl.cfg.Now,
@@ -151,6 +154,13 @@ func (cl *cluster) startNode(founding *bootstrap.Founding) (*raft.Node, error) {
 		return nil, err // it names the directory
 	}
 	return node, nil
+}
+
+func (cl *cluster) askVoters(ctx context.Context, ids []int32) []succession.Voter {
+	if !cl.hasQuorum.Load() {
+		return nil // Raft's timeouts elect the next controller
+	}
+	return cl.quorum.AskVoters(ctx, ids)
 }
 
 // waitForMetadata waits until this node has the metadata of the cluster. It returns an error if the
@@ -246,6 +256,7 @@ func (cl *cluster) connectMetadata() {
 		MetadataPath: cl.storage.dirs.MetadataPath(),
 		Outdated:     func(outdated bool) { cl.setOutdated(outdated) },
 	})
+	cl.hasQuorum.Store(true)
 	cl.controller = forward.New(cl.ctx, forward.Config{
 		NodeID:  cl.nodeID,
 		Node:    cl.raft,
