@@ -29,7 +29,7 @@ func (c *Controller) elections(m *Image) elections {
 // changeOf starts a change whose election avoids sick and unreachable replicas.
 func (e elections) changeOf(topic *Topic, id int32) *partitionChange {
 	change := newPartitionChange(e.image, topic, id)
-	change.sick, change.links = e.sick, e.links
+	change.sick, change.links, change.sessions = e.sick, e.links, e.sessions
 	return change
 }
 

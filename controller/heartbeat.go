@@ -38,6 +38,7 @@ func (c *Controller) handleHeartbeat(
 	s.inherited = nil
 	s.lostDir = s.lostDir || len(q.OfflineLogDirs) > 0
 	s.allDirsOnline = !s.lostDir
+	s.hasReported = true
 	c.sick.set(b.ID, sickness)
 	if usage != nil {
 		c.balancer.woken = c.balancer.woken || s.usage == nil && c.balancer.planMs != 0 // it may be waiting

@@ -28,6 +28,7 @@ type partitionChange struct {
 	old        *Partition
 	acceptable func(broker int32) bool // the broker is active and the replica's directory online
 	sick       reports
+	sessions   map[int32]*session
 	links      links
 	election   election
 	minISR     int

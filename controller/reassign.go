@@ -145,6 +145,10 @@ func (e elections) startReassignment(t *Topic, id int32, want []int32, own bool)
 	change.replicas = append(slices.Clone(want), removing...)
 	change.removing, change.adding = removing, adding
 	if change.removesRepairSource() {
+		isAwaited := func(r int32) bool { return change.isUnknown(r) && change.acceptable(r) }
+		if slices.ContainsFunc(want, isAwaited) {
+			return nil, noHeartbeatYet
+		}
 		return nil, outcome{protocol.InvalidReplicaAssignment,
 			"Unable to remove replicas of " + t.Name + ":" + decimal(id) + " because they may have the only " +
 				"intact copy of damaged records. Repair them with weir cluster scrub, discard them, or keep " +
@@ -153,9 +157,27 @@ func (e elections) startReassignment(t *Topic, id int32, want []int32, own bool)
 	return change.buildRecord(), outcome{}
 }
 
-// removesRepairSource reports whether the change ends a reassignment although a live replica that stays
-// is damaged, and no intact member of the ISR stays with it. An added replica does not count: its
-// checkpoint may not prove that all of its records were committed (broker/partition/added.go).
+// noHeartbeatYet ends with the broker's next heartbeat or with its session. Postpones waits for that.
+var noHeartbeatYet = outcome{protocol.RequestTimedOut,
+	"The new controller does not know yet whether the remaining replicas are intact. Repeat the request."}
+
+// awaitsHeartbeats reports whether a request would delete replicas before the remaining ones have reported.
+func (c *Controller) awaitsHeartbeats(in Input, q *kmsg.AlterPartitionAssignmentsRequest) bool {
+	if !slices.ContainsFunc(in.Image.brokers, func(b *Broker) bool { return !b.Fenced && !c.sessions[b.ID].hasReported }) {
+		return false
+	}
+	response, _ := c.alterReassignments(in, q, balance.IsAttached(&q.UnknownTags))
+	return slices.ContainsFunc(response.Topics, func(t kmsg.AlterPartitionAssignmentsResponseTopic) bool {
+		return slices.ContainsFunc(t.Partitions, func(p kmsg.AlterPartitionAssignmentsResponseTopicPartition) bool {
+			return p.ErrorCode == int16(noHeartbeatYet.code)
+		})
+	})
+}
+
+// removesRepairSource reports whether the change ends a reassignment although a live replica that stays is
+// damaged or unknown, and no member of the ISR that is known to be intact stays with it.
+// An added replica does not count: its checkpoint may not prove
+// that all of its records were committed (broker/partition/added.go).
 //
 // Differs from Kafka: a reassignment that would immediately leave only damaged replicas gets
 // INVALID_REPLICA_ASSIGNMENT, and a move can wait for a repair. Kafka deletes the only intact copy.
@@ -163,9 +185,10 @@ func (c *partitionChange) removesRepairSource() bool {
 	if len(c.removing) == 0 || !c.completesReassignment() {
 		return false
 	}
-	needsSource := func(r int32) bool { return c.isDamaged(r) && c.acceptable(r) }
+	mayBeDamaged := func(r int32) bool { return c.isDamaged(r) || c.isUnknown(r) }
+	needsSource := func(r int32) bool { return mayBeDamaged(r) && c.acceptable(r) }
 	isSource := func(r int32) bool {
-		return !c.isDamaged(r) && slices.Contains(c.isr, r) && !slices.Contains(c.adding, r)
+		return !mayBeDamaged(r) && slices.Contains(c.isr, r) && !slices.Contains(c.adding, r)
 	}
 	staying := exclude(c.replicas, c.removing...)
 	return slices.ContainsFunc(staying, needsSource) && !slices.ContainsFunc(staying, isSource)
@@ -179,7 +202,7 @@ func (c *partitionChange) waitsForRepair() bool {
 		return false
 	}
 	holdsPlace := func(r int32) bool { return slices.Contains(c.old.ISR, r) && c.severityOf(r) == healthy }
-	canRepair := func(r int32) bool { return c.severityOf(r) == damaged && c.acceptable(r) }
+	canRepair := func(r int32) bool { return (c.severityOf(r) == damaged || c.isUnknown(r)) && c.acceptable(r) }
 	return slices.ContainsFunc(c.removing, holdsPlace) &&
 		slices.ContainsFunc(exclude(c.replicas, c.removing...), canRepair)
 }

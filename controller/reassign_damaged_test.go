@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"weir/protocol"
 )
 
@@ -60,6 +62,27 @@ func TestShrinkKeepsRepairSource(t *testing.T) {
 	w.report(1, Sickness{})
 	w.wantAccepted(w.reassign(0, 1))
 	w.wantReplicas(1)
+}
+
+// A new controller deletes no replica before it knows that an intact one stays.
+func TestUnknownReplicaIsNoRepairSource(t *testing.T) {
+	w := damagedCluster(t)
+	w.failOver(0, 2, 3)
+	postpones := func(replicas ...int32) bool {
+		return w.c.Postpones(w.input(&kmsg.AlterPartitionAssignmentsRequest{Topics: []kmsg.AlterPartitionAssignmentsRequestTopic{{
+			Topic: "t", Partitions: []kmsg.AlterPartitionAssignmentsRequestTopicPartition{{Replicas: replicas}},
+		}}}))
+	}
+	if !postpones(1) || postpones(0) || w.reassign(0, 1) != protocol.RequestTimedOut {
+		t.Errorf("keeping only the unknown replica waits: %v; only the intact one: %v", postpones(1), postpones(0))
+	}
+	w.wantAccepted(w.reassign(0, 3, 1, 2))
+	if code := w.alterISR(0, 0, 1, 3); code != protocol.IneligibleReplica {
+		t.Errorf("the new replica joins the ISR: %v", code)
+	}
+	w.beat(1, nil)
+	w.wantAccepted(w.alterISR(0, 0, 1, 3))
+	w.wantReplicas(3, 1, 2)
 }
 
 func TestDamagedReplicaCanBeReplaced(t *testing.T) {

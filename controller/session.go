@@ -14,6 +14,7 @@ type session struct {
 	// The batch that moved its leaderships away, -1 while it is not shutting down.
 	shutdownOffset int64
 	ended          bool                      // its process has ended
+	hasReported    bool                      // a heartbeat has arrived
 	lengths        map[PartitionID]LogLength // in the last heartbeat
 	usage          *DiskUsage                // the last one that it has reported, or nil
 	reach          reach.Report              // in the last heartbeat

@@ -21,6 +21,8 @@ import (
 //     writes. Other damage does not keep it from catching up, and it may be needed as the next leader.
 //  4. The reports are not stored in the metadata. A new controller has them after one heartbeat, and
 //     an older version ignores them.
+//  5. Until then a broker is unknown. It is elected after the healthy and before the sick ones, and nothing
+//     is discarded because of it: no leadership, no place in the ISR, no eligibility and no replica.
 //
 // Differs from Kafka: a broker with a full disk stays in service and gives up its leaderships. Kafka takes the
 // directory offline until a restart, and notices neither a hung disk nor damage.
@@ -147,6 +149,13 @@ func (c *partitionChange) isDamaged(broker int32) (is bool) {
 	return is
 }
 
+// isUnknown reports whether a broker has sent this controller no heartbeat yet. severityOf and isDamaged
+// then find nothing, which proves nothing.
+func (c *partitionChange) isUnknown(broker int32) bool {
+	s := c.sessions[broker]
+	return s == nil || !s.hasReported
+}
+
 // isHealthier reports whether the replica on one broker can take over from that on another.
 func (c *partitionChange) isHealthier(broker, than int32) bool {
 	worse := c.severityOf(than)
@@ -160,7 +169,7 @@ func (c *partitionChange) isHealthier(broker, than int32) bool {
 func (c *partitionChange) isDispensable(broker int32) bool {
 	healthier := 0
 	for _, r := range c.isr {
-		if c.isHealthier(r, broker) {
+		if c.isHealthier(r, broker) && !c.isUnknown(r) {
 			healthier++
 		}
 	}
@@ -171,7 +180,9 @@ func (c *partitionChange) isDispensable(broker int32) bool {
 // ones, it returns candidate, which must be such a replica, and then the first.
 func (c *partitionChange) healthiestLeader(candidate int32) int32 {
 	for _, r := range c.replicas {
-		if len(c.sick) > 0 && c.isSafeLeader(r) && c.isHealthier(r, candidate) {
+		isProven := candidate != c.old.Leader && c.isUnknown(candidate) && !c.isUnknown(r) &&
+			c.severityOf(r) == healthy && c.links.countCut(c.replicas, r) == 0
+		if (isProven || len(c.sick) > 0 && c.isHealthier(r, candidate)) && c.isSafeLeader(r) {
 			candidate = r
 		}
 	}
@@ -204,7 +215,7 @@ func (c *Controller) stepBack(m *Image, b *Broker) (records []Record) {
 			switch {
 			case isEligible:
 				_, isBlocked := slices.BinarySearchFunc(s.Blocked, PartitionID{topic.ID, int32(id)}, comparePartitionIDs)
-				if !isBlocked || change.severityOf(p.Leader) >= full {
+				if !isBlocked || change.isUnknown(p.Leader) || change.severityOf(p.Leader) >= full {
 					continue
 				}
 				change.targetELR = exclude(p.ELR, b.ID)

@@ -187,3 +187,70 @@ func TestSteppingBackSettles(t *testing.T) {
 		}
 	}
 }
+
+// failOver replaces the controller. Only some brokers have reported to the new one, all as healthy.
+func (w *world) failOver(reported ...int32) {
+	w.t.Helper()
+	w.c = New(w.c.cfg)
+	for _, id := range reported {
+		w.beat(id, nil)
+	}
+}
+
+func TestUnknownBrokerRanksBelowHealthyOnes(t *testing.T) {
+	for _, test := range []struct {
+		reported []int32
+		leader   int32
+	}{{[]int32{2}, 2}, {[]int32{1, 2}, 1}, {nil, 1}} {
+		w := elrCluster(t)
+		w.failOver(test.reported...)
+		w.fenceBroker(0)
+		w.want("t", test.leader, []int32{1, 2}, nil)
+	}
+}
+
+func TestUnknownBrokerBlocksNoElection(t *testing.T) {
+	w := elrCluster(t)
+	w.failOver()
+	w.report(0, w.sicknessAt(0, hung))
+	w.want("t", 1, []int32{0, 1, 2}, nil) // the unknown replicas do not make broker 0 dispensable yet
+	w.report(0, Sickness{})
+	w.failOver(1, 2)
+	w.elect(preferredElection, 0)
+	w.want("t", 0, []int32{0, 1, 2}, nil)
+}
+
+func TestUnknownLeaderLosesNothing(t *testing.T) {
+	w := elrCluster(t)
+	w.failOver(1)
+	w.report(2, w.sicknessAt(2, hung))
+	w.want("t", 0, []int32{0, 1, 2}, nil)
+	w.beat(0, nil)
+	w.report(2, w.sicknessAt(2, hung))
+	w.want("t", 0, []int32{0, 1}, nil)
+
+	w = elrCluster(t)
+	w.mustRegister(3, 1)
+	w.beat(3, nil)
+	w.wantAccepted(w.reassign(0, 0, 1, 2, 3))
+	w.wantAccepted(w.alterISR(0, 0, 1, 2, 3))
+	w.failOver(1, 3)
+	w.report(2, w.sicknessAt(2, hung))
+	w.want("t", 0, []int32{0, 1, 3}, nil)
+}
+
+func TestUnknownLeaderEndsNoEligibility(t *testing.T) {
+	w := elrCluster(t)
+	w.fenceBroker(2)
+	w.fenceBroker(1)
+	w.failOver()
+	s := w.sicknessAt(1, damaged)
+	s.Blocked = s.Damaged
+	for range 2 { // the first heartbeat unfences the broker
+		w.report(1, s)
+	}
+	w.want("t", 0, []int32{0}, []int32{1})
+	w.beat(0, nil)
+	w.report(1, s)
+	w.want("t", 0, []int32{0}, nil)
+}

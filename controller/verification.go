@@ -78,7 +78,8 @@ func (c *Controller) awaitsProbes(in Input, p *Partition, target []int32) (waits
 }
 
 // Postpones reports whether a request has to be repeated shortly, because it could make a broker the
-// leader whose address is still being verified, or whose log may not be the longest.
+// leader whose address is still being verified, or whose log may not be the longest, or could
+// delete the only intact replica.
 func (c *Controller) Postpones(in Input) (waits bool) {
 	switch q := in.Request.(type) {
 	case *ClientRequest:
@@ -91,10 +92,10 @@ func (c *Controller) Postpones(in Input) (waits bool) {
 		}
 		return q.ElectionType == preferredElection && c.isVerifying(in.Image, in.SteadyMs)
 	case *kmsg.AlterPartitionAssignmentsRequest:
-		if !balance.IsAttached(&q.UnknownTags) {
-			return false
-		}
 		c.trackSessions(in.Image, in.SteadyMs)
+		if waits = c.awaitsHeartbeats(in, q); !balance.IsAttached(&q.UnknownTags) {
+			return waits
+		}
 		for _, t := range q.Topics {
 			for _, p := range t.Partitions {
 				waits = c.awaitsProbes(in, in.Image.Topic(t.Topic).Partition(p.Partition), p.Replicas) || waits
