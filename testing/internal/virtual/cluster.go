@@ -67,6 +67,7 @@ type Cluster struct {
 	forbidden     []string                 // addresses that the nodes must not connect to
 	mayAdvise     atomic.Bool              // see AllowRecoveryAdvice
 	mayFailLogins bool                     // see AllowFailedLogins
+	ledger        *raftLedger
 	seeds         atomic.Pointer[[]string]
 }
 
@@ -83,6 +84,7 @@ func newCluster(r *record, o Options) *Cluster {
 	r.Logf("cluster %+v", o)
 	c := &Cluster{record: r, options: o, network: memnet.New(o.Seed), nodes: map[int32]*node{}}
 	c.written = map[string][]*kgo.Record{}
+	c.ledger = newRaftLedger()
 	c.clients = c.network.Process(clientsIP)
 	// The workload would use few of the 50 partitions of each internal topic.
 	c.common = []string{

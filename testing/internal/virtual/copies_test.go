@@ -21,6 +21,7 @@ import (
 // configs name only its own hosts.
 func cloneHosts(c *Cluster, ids ...int32) *Cluster {
 	twin := &Cluster{record: c.record, options: c.options, common: c.common, network: c.network, nodes: map[int32]*node{}}
+	twin.ledger = newRaftLedger()
 	for _, id := range ids {
 		disk, err := testdisk.New(filepath.Join(c.dir, fmt.Sprint("clone", id)), c.options.Seed)
 		c.Must(err)

@@ -11,6 +11,7 @@ import (
 func (c *Cluster) Wipe(id int32) {
 	c.Logf("node %d loses its disk", id)
 	c.Must(c.stopped(id).disk.Wipe())
+	c.ledger.forget(id)
 }
 
 // Backup takes a snapshot of a node's disk. The result puts it back while the node is stopped.
@@ -23,6 +24,7 @@ func (c *Cluster) Backup(id int32) (restore func()) {
 	return func() {
 		c.Logf("restore node %d to %s", id, taken)
 		c.Must(c.stopped(id).disk.Restore(backup))
+		c.ledger.forget(id)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/broker"
+	"weir/controller/raft"
 	"weir/internal/budget"
 	"weir/internal/memnet"
 	"weir/testing/internal/testdisk"
@@ -85,7 +86,7 @@ func (c *Cluster) supervise(ctx context.Context, n *node, p *process, cfg broker
 	defer close(p.exited)
 	for ctx.Err() == nil {
 		badDisk := n.badDisk.Load()
-		err := p.serve(ctx, cfg)
+		err := p.serve(raft.WithWitness(ctx, witness{c, p}), cfg)
 		p.advises.Store(strings.Contains(fmt.Sprint(err), "recover"))
 		switch {
 		case p.crashed.Load() || ctx.Err() != nil:
