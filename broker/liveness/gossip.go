@@ -203,7 +203,11 @@ func (w *Watcher) ListenerAt(address string) login.ListenerKind {
 		return kind
 	}
 	node := w.node.Load()
+	// A member may have recovered the quorum, and then shares no gossip with this node. It calls the nodes that it
+	// has a route to, but the registration of one with both roles lacks its controller listener.
 	leader, _ := node.LeaderAddress()
+	hasBothRoles := w.cfg.Settings.HasRole("broker") && w.cfg.Settings.HasRole("controller")
+	seeksRecovery := leader < 0 && (hasBothRoles || w.cfg.Calls.HasMetOtherGeneration())
 	for _, s := range node.Servers() {
 		switch {
 		case s.Address != address:
@@ -211,7 +215,7 @@ func (w *Watcher) ListenerAt(address string) login.ListenerKind {
 			return login.ControllerListener
 		case isHeard: // it runs an earlier version
 		case slices.Contains(w.cfg.Seeds(), address): // gossip begins there
-		case leader < 0 && w.cfg.Calls.HasMetOtherGeneration(): // it may have recovered the quorum, and shares no gossip
+		case seeksRecovery:
 		default:
 			return login.PendingListener
 		}

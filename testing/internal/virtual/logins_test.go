@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -47,6 +48,45 @@ func TestDedicatedControllerIsAdded(t *testing.T) {
 		if c.Logged("cannot reach a node")+c.Logged("has exited") > 0 {
 			c.Errorf("some nodes do not reach each other")
 		}
+	})
+}
+
+// Broker 2 starts without a leader and gossip, and finds a member that has not registered.
+func TestUnregisteredMemberIsNotGuessed(t *testing.T) {
+	Run(t, Options{Controllers: 1, Nodes: 2}, func(c *Cluster) {
+		id := c.Add()
+		c.Sleep(100 * time.Millisecond)
+		c.Cut(id, FirstController, 1)
+		c.Crash(Kill, 2)
+		c.Cut(2, FirstController, 1)
+		c.Start(2)
+		c.Sleep(10 * time.Second)
+		c.Heal()
+		c.Check()
+	})
+}
+
+// The survivor knows the listener of the recovering node neither from its configuration, nor from gossip, nor as a voter's.
+func TestSurvivorFollowsUnlistedNode(t *testing.T) {
+	Run(t, Options{Nodes: 1, Controllers: 3}, func(c *Cluster) {
+		survivor, unlisted := FirstController+2, FirstController+3
+		c.addHost(unlisted)
+		c.Start(unlisted)
+		c.AwaitInSync()
+		c.Crash(Kill, c.Nodes()...)
+		c.options.Set = []string{"controller.quorum.bootstrap.servers=" + strings.Join(c.addresses(FirstController, survivor), ",")}
+		c.Start(survivor)
+		c.Recover(unlisted)
+		c.Start(unlisted)
+		c.AwaitReady(survivor, unlisted)
+	})
+	Run(t, Options{Nodes: 4, Secure: true, ControllerListener: true}, func(c *Cluster) {
+		c.Crash(Kill, c.Nodes()...)
+		c.options.Set = []string{"cluster.join=" + c.ip(1) + ":9093"}
+		c.Start(3)
+		c.Recover(4)
+		c.Start(4)
+		c.AwaitReady(3, 4)
 	})
 }
 
