@@ -79,14 +79,13 @@ func (h *Hub) checkRunning(ctx context.Context, address string) error {
 	defer nc.Close()
 	defer context.AfterFunc(ctx, func() { nc.Close() })()
 	var one [1]byte
-	nc.SetReadDeadline(time.Now().Add(relayWait))
+	_ = nc.SetReadDeadline(time.Now().Add(relayWait)) // Read reports a closed connection
 	if _, err = nc.Read(one[:]); errors.Is(err, os.ErrDeadlineExceeded) {
 		half, ok := nc.(interface{ CloseWrite() error })
 		if !ok {
 			return nil // unknown must not count as ended
 		}
-		nc.SetReadDeadline(time.Time{})
-		if err = half.CloseWrite(); err == nil {
+		if err = errors.Join(nc.SetReadDeadline(time.Time{}), half.CloseWrite()); err == nil {
 			if _, err = nc.Read(one[:]); errors.Is(err, io.EOF) {
 				return nil
 			}
