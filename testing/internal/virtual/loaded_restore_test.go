@@ -31,6 +31,7 @@ func runLoadedRestores(t *testing.T, seed uint64) time.Duration {
 	r := rand.New(rand.NewPCG(seed, 0))
 	half := func() bool { return r.IntN(2) == 0 }
 	o := Options{Seed: seed, Nodes: []int{1, 2, 3, 3, 4, 5}[r.IntN(6)], Secure: r.IntN(5) == 0, TwoDirs: half(), Tiered: half()}
+	o.Controllers = controllersFor(seed)
 	// With a replica on each node, all partitions would continue from the same backup.
 	replicas := func() int { return 1 + r.IntN(min(max(o.Nodes-1, 1), 3)) }
 	o.Set = []string{
@@ -51,19 +52,22 @@ func runLoadedRestores(t *testing.T, seed uint64) time.Duration {
 			load.Resume = round > 0
 			w := workload.Start(c, load)
 			c.closers = append(c.closers, w.Close)
-			for range 2 + x.IntN(2*o.Nodes) {
-				x.registerSchema(schemas, int(load.Replicas))
+			x.registerSchema(schemas, int(load.Replicas))
+			if round == 2 {
+				w.Finish()
+				x.Check()
+				return
+			}
+			for _, at := range x.Perm(len(c.nodes)) {
 				x.Sleep(x.upTo(10 * time.Second))
-				w.Burst(100 * time.Millisecond)
-				x.Sleep(x.upTo(100 * time.Millisecond))
-				id := pick(x.episode, x.Nodes()...)
+				w.Burst(50 * time.Millisecond)
+				x.Sleep(x.upTo(50 * time.Millisecond))
+				id := x.Nodes()[at]
 				x.backups[id] = append(x.backups[id], pick(x.episode, x.Backup, x.Backup, x.coldBackup)(id))
 			}
 			x.registerSchema(schemas, int(load.Replicas))
 			w.Finish()
-			if x.Check(); round == 2 {
-				return
-			}
+			x.Check()
 			x.putBackSome()
 			x.recoverAll()
 			x.AwaitInSync()

@@ -52,6 +52,10 @@ func runRestores(t *testing.T, seed uint64) time.Duration {
 	r := rand.New(rand.NewPCG(seed, 0))
 	o := Options{Seed: seed, Nodes: []int{1, 2, 3, 3, 3, 4, 5}[r.IntN(7)], TwoDirs: r.IntN(2) == 0, Tiered: r.IntN(2) == 0,
 		Set: []string{"remote.log.manager.task.interval.ms=2000", "log.retention.check.interval.ms=5000"}}
+	if o.Controllers = controllersFor(seed); o.Controllers > 0 { // as in Kafka, brokers then do not lower these by themselves
+		o.Set = append(o.Set, fmt.Sprint("transaction.state.log.replication.factor=", min(o.Nodes, 3)),
+			fmt.Sprint("transaction.state.log.min.isr=", min(o.Nodes, 2)))
+	}
 	return Run(t, o, func(c *Cluster) {
 		x := &timeTravel{episode: episode{c, r}, backups: map[int32][]func(){}, places: map[string]string{}}
 		x.createTopics()
@@ -66,13 +70,16 @@ func runRestores(t *testing.T, seed uint64) time.Duration {
 	})
 }
 
+// controllersFor gives a quarter of all seeds dedicated controllers. It draws no number, so other seeds keep their schedules.
+func controllersFor(seed uint64) int { return [8]int{3: 1, 7: 3}[seed%8] }
+
 func (x *timeTravel) createTopics() {
 	for i, topic := range travelTopics {
-		configs := map[string]*string{"min.insync.replicas": new(fmt.Sprint(max(1, min(i, len(x.nodes)))))}
+		configs := map[string]*string{"min.insync.replicas": new(fmt.Sprint(max(1, min(i, len(x.Brokers())))))}
 		if x.options.Tiered && x.IntN(3) > 0 {
 			configs["remote.storage.enable"], configs["local.retention.ms"], configs["segment.ms"] = new("true"), new("5000"), new("3000")
 		}
-		_, err := kadm.NewClient(x.Client()).CreateTopic(x.Context(), 2, int16(min(i+1, len(x.nodes))), configs, topic)
+		_, err := kadm.NewClient(x.Client()).CreateTopic(x.Context(), 2, int16(min(i+1, len(x.Brokers()))), configs, topic)
 		x.Must(err)
 	}
 	x.AwaitInSync()
@@ -110,7 +117,7 @@ func (x *timeTravel) runTransaction(commit, backUp bool) {
 }
 
 func (x *timeTravel) move() {
-	i, ids := x.IntN(len(travelTopics)), x.Nodes()
+	i, ids := x.IntN(len(travelTopics)), x.Brokers()
 	x.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	x.movePartition(travelTopics[i], x.Int32N(2), ids[:min(i+1, len(ids))]...)
 }
@@ -222,7 +229,11 @@ func (x *timeTravel) asksForRecovery() bool {
 }
 
 func (x *timeTravel) recoverAll() {
-	on := pick(x.episode, x.Nodes()...)
+	candidates := x.Nodes()
+	if x.options.Controllers > 0 {
+		candidates = x.Controllers()
+	}
+	on := pick(x.episode, candidates...)
 	_, err := x.Restore(on, broker.RecoveryOptions{})
 	for _, at := range x.Perm(len(x.nodes)) {
 		if strings.Contains(fmt.Sprint(err), "--prefer") {

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"testing"
 	"time"
@@ -170,6 +171,8 @@ func TestRecoveryEndsOpenTransactions(t *testing.T) {
 	}
 }
 
+var listedAbort = regexp.MustCompile(`aborted a transaction from before the recovery.* topic=newer .*producer_id=\d+`)
+
 // The coordinator on node 2 is ahead of t on node 1, and behind "newer" on node 3.
 func endOpenTransactions(c *Cluster, versions *kversion.Versions, last int32) {
 	c.CreateTopic("t", []int32{1})
@@ -204,6 +207,8 @@ func endOpenTransactions(c *Cluster, versions *kversion.Versions, last int32) {
 	begin("aborts", "t", "lost")
 	end("aborts", kgo.TryCommit)
 	begin("commits", "t", "lost") // the marker that aborts it must not end the earlier transaction
+	id, epoch, err := producers["commits"].ProducerID(c.Context())
+	c.Must(err)
 	begin("forgotten", "newer", "committed earlier")
 	end("forgotten", kgo.TryCommit)
 	backups = append(backups, c.Backup(2))
@@ -218,13 +223,23 @@ func endOpenTransactions(c *Cluster, versions *kversion.Versions, last int32) {
 	c.Start(c.Nodes(last)...)
 	c.Sleep(30 * time.Second)
 	if last == 1 { // the coordinator forgets the outcomes, and sends its marker as soon as t is online
-		for _, id := range []string{"first", "aborts"} {
-			begin(id, "newer", "new")
-			end(id, kgo.TryAbort)
+		for _, name := range []string{"first", "aborts"} {
+			begin(name, "newer", "new")
+			end(name, kgo.TryAbort)
 		}
 		c.Sleep(6 * time.Minute)
-	} else if got := c.committedValues("t"); !slices.Equal(got, []string{"committed earlier"}) {
-		c.Errorf("without the coordinator, consumers get %q", got)
+	} else {
+		// The marker of the later transaction, as if it had overtaken the coordinator's response.
+		resp, err := (&kmsg.WriteTxnMarkersRequest{Markers: []kmsg.WriteTxnMarkersRequestMarker{{
+			ProducerID: id, ProducerEpoch: epoch + 1, CoordinatorEpoch: 1_000_001, Topics: []kmsg.WriteTxnMarkersRequestMarkerTopic{{Topic: "t", Partitions: []int32{0}}},
+		}}}).RequestWith(c.Context(), c.Client(kgo.SeedBrokers(c.addresses(1)...)).SeedBrokers()[0])
+		c.Must(err)
+		if err := kerr.ErrorForCode(resp.Markers[0].Topics[0].Partitions[0].ErrorCode); !errors.Is(err, kerr.NotLeaderForPartition) {
+			c.Errorf("a marker for a transaction with an unknown outcome returns %v", err)
+		}
+		if got := c.committedValues("t"); !slices.Equal(got, []string{"committed earlier"}) {
+			c.Errorf("without the coordinator, consumers get %q", got)
+		}
 	}
 	c.Start(last)
 	c.AwaitInSync()
@@ -236,6 +251,9 @@ func endOpenTransactions(c *Cluster, versions *kversion.Versions, last int32) {
 		if got := c.committedValues(topic); !slices.Equal(got, want) {
 			c.Errorf("consumers of %s get %q, want %q", topic, got, want)
 		}
+	}
+	if n := len(listedAbort.FindAllString(c.read(c.log), -1)); n != 2 {
+		c.Errorf("the brokers list %d aborted transactions, want the two of topic newer", n)
 	}
 	c.Check()
 }
