@@ -112,7 +112,8 @@ func (m *Image) Unsettled() iter.Seq[RecoveredPartition] {
 // partition in a leader epoch. That is the lowest end of any recovery since. known is false until leaders have reported them.
 func (m *Image) Limit(own RecoveredPartition, epoch int32, id PartitionID) (end int64, known bool) {
 	next := slices.IndexFunc(own.Ends, func(e RecoveredEnd) bool { return epoch < e.Epoch })
-	if next < 0 || m.Partition(id.Topic, id.Partition) == nil {
+	p := m.Partition(id.Topic, id.Partition)
+	if next < 0 || p == nil || m.Feature(RecoveryVersion) == 0 { // own may be from before the feature was disabled
 		return math.MaxInt64, true
 	}
 	ends := m.Recovered(id).Ends
@@ -121,6 +122,12 @@ func (m *Image) Limit(own RecoveredPartition, epoch int32, id PartitionID) (end 
 		return 0, true
 	}
 	end = slices.MinFunc(ends[from:], func(a, b RecoveredEnd) int { return cmp.Compare(a.End, b.End) }).End
+	// The recovery has unregistered all replicas, so the partition can only continue empty, or from its remote log. Waiting
+	// for that would stop the consumers of the other partitions too.
+	isLost := !slices.ContainsFunc(p.Replicas, func(r int32) bool { return m.Broker(r) != nil })
+	if end < 0 && isLost && !strings.EqualFold(m.Config(TopicConfig, m.TopicByID(id.Topic).Name)["remote.storage.enable"], "true") {
+		return 0, true
+	}
 	return end, end >= 0
 }
 

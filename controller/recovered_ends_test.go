@@ -67,4 +67,26 @@ func TestRecoveredEnds(t *testing.T) {
 	recoverWith(true)
 	send(report(3, epoch(), false))
 	expect(0, 3, 0)
+
+	cached := m.Recovered(id)
+	m, _, err := Merge(m, []Record{&FeatureLevelRecord{Name: RecoveryVersion}}, m.Offset+1, m.Epoch)
+	if end, known := m.Limit(cached, 0, id); err != nil || end != math.MaxInt64 || !known {
+		t.Errorf("without the feature, the limit is %d (known: %v); error %v", end, known, err)
+	}
+}
+
+func TestLostPartitionEndsAtZero(t *testing.T) {
+	for tiered, want := range map[string]int64{"false": 0, "true": -1} {
+		w := elrCluster(t)
+		w.mustRegister(3, 1)
+		w.commit([]Record{&ConfigRecord{TopicConfig, "t", "remote.storage.enable", &tiered}})
+		r := Recovery{Survivors: []int32{3}, Offset: w.m.Offset + 1, Term: Term{w.m.Epoch + RecoveryTerms, 7, w.m.Offset, w.m.Epoch}, Settles: true}
+		m, _, err := r.Apply(w.m)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if end, known := m.Limit(m.Recovered(w.firstOfT()), 0, w.firstOfT()); end != want || known != (want >= 0) {
+			t.Errorf("tiered %s: the limit is %d (known: %v), want %d", tiered, end, known, want)
+		}
+	}
 }

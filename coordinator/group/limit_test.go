@@ -45,3 +45,27 @@ func TestOffsetFetchAppliesTheLimit(t *testing.T) {
 	commit(4)
 	expect(40, 7, protocol.None)
 }
+
+// A commit for a topic that a recovery has lost restarts the group in its successor. Any other one for an old id is ignored.
+func TestCommitOfLostTopic(t *testing.T) {
+	current := protocol.UUID{15: 1}
+	for epoch, want := range map[int32]int64{3: 0, 4: -1} {
+		m := New(testConfig(), newTestMetadata().with("t", 1, 1))
+		m.UseLimit(func(written int32, topic protocol.UUID, partition int32) (int64, bool) {
+			if written == 3 && topic == current {
+				return 100, true
+			}
+			return coordinator.Unlimited(written, topic, partition)
+		})
+		if err := m.Replay(coordinator.Position{ProducerID: -1, LeaderEpoch: epoch}, coordinator.Record{
+			Key: appendOffsetKey(nil, "g", "t", 0), Value: appendOffsetValue(nil, 40, 7, "", 0, -1, protocol.UUID{15: 2}),
+		}); err != nil {
+			t.Fatal(err)
+		}
+		q := &kmsg.OffsetFetchRequestGroup{Group: "g", Topics: []kmsg.OffsetFetchRequestGroupTopic{{Topic: "t", TopicID: current, Partitions: []int32{0}}}}
+		p := m.OffsetFetch(0, 1, 8, q, true).Replies[0].Response.(*kmsg.OffsetFetchResponseGroup).Topics[0].Partitions[0]
+		if p.Offset != want || p.LeaderEpoch != -1 || p.ErrorCode != 0 {
+			t.Errorf("a commit of epoch %d: got %+v, want offset %d", epoch, p, want)
+		}
+	}
+}

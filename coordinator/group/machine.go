@@ -2,6 +2,7 @@ package group
 
 import (
 	"bytes"
+	"math"
 	"slices"
 
 	"weir/coordinator"
@@ -86,14 +87,27 @@ func (m *Machine) UseLimit(limit coordinator.Limit) { m.limit = limit }
 
 // limited returns the offset at which a group continues after a commit. While known is false, it is the stored one.
 func (m *Machine) limited(topic string, c *committedOffset) (offset int64, known bool) {
-	id := c.topicID
-	if id == (protocol.UUID{}) {
-		id, _ = m.metadata.TopicID(topic)
+	id, exists := m.metadata.TopicID(topic)
+	if m.hasLostTopic(topic, c) {
+		return 0, true
+	} else if !exists || c.topicID != id && c.topicID != (protocol.UUID{}) {
+		return c.offset, true
 	}
 	if end, known := m.limit(c.writtenIn, id, c.partition); known {
 		return min(c.offset, end), true
 	}
 	return c.offset, false
+}
+
+// hasLostTopic reports whether a commit is from before a recovery, and its topic has since been adopted or created again
+// with another id. Without a position, the group would skip the records of that topic by auto.offset.reset.
+func (m *Machine) hasLostTopic(topic string, c *committedOffset) bool {
+	id, exists := m.metadata.TopicID(topic)
+	if !exists || c.topicID == id || c.topicID == (protocol.UUID{}) {
+		return false
+	}
+	end, _ := m.limit(c.writtenIn, id, c.partition)
+	return end != math.MaxInt64
 }
 
 // SetConfig applies changed settings. It does not change timers that are already set.

@@ -120,7 +120,7 @@ func (f *offsetFetch) addRequestedTopics(
 }
 
 // partitionOffset returns the offset of one partition. An offset that was committed for an earlier
-// topic of the same name does not count.
+// topic of the same name does not count, unless a recovery has lost that topic.
 func (f *offsetFetch) partitionOffset(
 	topic string, partitionOffset int32, id protocol.UUID, c *committedOffset,
 ) kmsg.OffsetFetchResponseGroupTopicPartition {
@@ -129,7 +129,7 @@ func (f *offsetFetch) partitionOffset(
 		return notCommitted(partitionOffset, protocol.UnstableOffsetCommit, f.empty)
 	}
 	none := protocol.UUID{}
-	if c == nil || (c.topicID != none && id != none && c.topicID != id) {
+	if c == nil || (c.topicID != none && id != none && c.topicID != id && !f.machine.hasLostTopic(topic, c)) {
 		return notCommitted(partitionOffset, protocol.None, f.empty)
 	}
 	offset, known := f.machine.limited(topic, c)
@@ -143,7 +143,7 @@ func (f *offsetFetch) partitionOffset(
 		LeaderEpoch: c.leaderEpoch,
 		Metadata:    f.empty,
 	}
-	if offset != c.offset {
+	if offset != c.offset || f.machine.hasLostTopic(topic, c) {
 		p.LeaderEpoch = -1 // it is that of a lost record
 	}
 	if c.metadata != "" {
