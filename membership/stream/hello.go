@@ -74,9 +74,10 @@ func (g Generation) Next(random uint32) Generation { return (g>>32+1)<<32 | Gene
 const generationPrefix = "generation "
 
 // checkGeneration returns an error for a stream between nodes of different generations. Streams of
-// kind Call stay possible, so that the nodes can settle which of them continues.
+// kind Call stay possible, so that the nodes can settle which of them continues. So do Reverse streams,
+// which carry such calls: the streams on them are checked too.
 func checkGeneration(mine, other Identity, kind Kind) error {
-	if kind != Call && mine.Generation != other.Generation {
+	if kind != Call && kind != Reverse && mine.Generation != other.Generation {
 		return &Refused{"the cluster was recovered, and only one of the two nodes belongs to the new quorum"}
 	}
 	return nil
