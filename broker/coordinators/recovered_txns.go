@@ -23,6 +23,7 @@ import (
 //
 //  1. Only a transaction that began below the partition's recovered end is touched.
 //  2. It gets the outcome that its coordinator has recorded. If the coordinator still tracks it, it is left to that.
+//     If it cannot be told apart from a transaction with another fate, it has no outcome.
 //  3. It is aborted without an outcome only if every partition of __transaction_state has been read to its end.
 //  4. Until then, it gets no marker from a coordinator, because that may belong to a later transaction.
 
@@ -97,15 +98,13 @@ func (s *Settler) endTxns(ctx context.Context, img *controller.Image, led []cont
 			if since, ok := s.tracked.Load(key); ok && time.Since(since.(time.Time)) < recheckTracked {
 				continue
 			}
-			after, failure := s.previousMarker(ctx, key.partition, x)
-			if failure != nil {
+			o := txn.Open{Topic: img.TopicByID(p.ID.Topic).Name, Partition: p.ID.Partition, ProducerID: x.ID, Epoch: x.Epoch}
+			if failure := s.locate(ctx, key.partition, x, &o); failure != nil {
 				err = fmt.Errorf("read %s: %w", partitionName(img, p.ID), failure)
 				continue
 			}
 			keys, states = append(keys, key), append(states, x)
-			open = append(open, txn.Open{
-				Topic: img.TopicByID(p.ID.Topic).Name, Partition: p.ID.Partition, ProducerID: x.ID, Epoch: x.Epoch, AfterMs: after,
-			})
+			open = append(open, o)
 		}
 	}
 	if len(open) == 0 {
@@ -125,46 +124,98 @@ func (s *Settler) endTxns(ctx context.Context, img *controller.Image, led []cont
 	return err
 }
 
-// previousMarker returns txn.Open.AfterMs. It searches the local log backwards from the transaction's first record.
-func (s *Settler) previousMarker(ctx context.Context, id partition.ID, x partition.ProducerState) (int64, error) {
-	if x.CoordinatorEpoch < 0 { // it is the producer's first transaction here, or the first since its state expired
-		return max(x.LastTimestampMs-s.cfg.Settings.Int64("transaction.max.timeout.ms"), 0), nil
-	}
+// locate sets what the local log proves about the transaction's place among those of its epoch. It ignores the timestamps
+// of records, which clients choose.
+func (s *Settler) locate(ctx context.Context, id partition.ID, x partition.ProducerState, o *txn.Open) error {
 	const earliestLocal = -4
 	start := s.cfg.Replicas.ListOffset(id, earliestLocal, partition.ReadToEnd, -1, true)
 	if start.Code != protocol.None {
-		return -1, start.Code
+		return start.Code
 	}
+	o.AfterMs, o.MaxEarlier = -1, x.TxnFirst // each earlier transaction has a marker
+	if x.TxnFirst < start.Offset {
+		return nil
+	}
+	sequence := int64(-1) // the number of the epoch's earlier records; transactional offsets are not numbered
+	err := s.scan(ctx, id, x.TxnFirst, x.TxnFirst+1, func(b record.Batch) {
+		if o.Topic != offsetsTopic && b.BaseOffset() == x.TxnFirst && b.ProducerID() == x.ID {
+			sequence = int64(b.BaseSequence())
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if sequence == 0 && x.CoordinatorEpoch < 0 { // the producer has neither an earlier record nor a marker
+		o.MaxEarlier = 0
+		return nil
+	}
+	if sequence > 0 && sequence <= x.TxnFirst {
+		o.MaxEarlier -= sequence
+	}
+	// The search goes backwards. It ends at a gap, where compaction may have removed the previous marker but not older ones.
+	for to, width := x.TxnFirst, int64(64); to > start.Offset; to, width = to-width, 2*width {
+		next, done, found := max(to-width, start.Offset), false, *o
+		err := s.scan(ctx, id, next, to, func(b record.Batch) {
+			if b.BaseOffset() > next || b.Count() == 0 {
+				done, found = true, *o
+			}
+			next = b.NextOffset()
+			if !b.Control() || b.ProducerID() != x.ID {
+				return
+			}
+			done, found = true, *o
+			if b.ProducerEpoch() < x.Epoch {
+				found.MaxEarlier = 0
+			} else if control, _, ok := record.ReadMarker(b); ok {
+				found.AfterMs, found.AfterCommit = b.MaxTimestamp(), control == record.ControlCommit
+			}
+		})
+		if err != nil || next < to {
+			return err
+		}
+		if done {
+			*o = found
+			return nil
+		}
+	}
+	if start.Offset == 0 {
+		o.MaxEarlier = 0
+	}
+	return nil
+}
+
+// scan visits the batches that have offsets in [from, to).
+func (s *Settler) scan(ctx context.Context, id partition.ID, from, to int64, visit func(record.Batch)) error {
 	var data partition.ReadResult
 	var buf []byte
 	defer func() { data.Records.Release() }()
-	found := int64(-1)
-	for to, width := x.TxnFirst, int64(64); to > start.Offset && found < 0; to, width = to-width, 2*width {
-		for at := max(to-width, start.Offset); at < to; {
-			data.Records.Release()
-			s.cfg.Replicas.Read(id, &partition.ReadRequest{
-				Offset: at, MaxBytes: 256 << 10, AtLeastOne: true, Isolation: partition.ReadToEnd, OnlyLeader: true,
-				LeaderEpoch: -1, LastFetchedEpoch: -1, ReplicaID: -1, ReplicaEpoch: -1,
-			}, &data)
-			if data.Code != protocol.None {
-				return -1, data.Code
-			}
-			run, err := replica.ReadAll(&data.Records, &buf)
-			if err = cmp.Or(err, ctx.Err()); err != nil {
-				return -1, err
-			}
-			for at++; len(run) > 0 && at <= to; {
-				var b record.Batch
-				if b, run, err = record.Next(run); err != nil {
-					return -1, err
-				}
-				if at = max(at, b.NextOffset()); at <= to && b.Control() && b.ProducerID() == x.ID {
-					found = b.MaxTimestamp()
-				}
-			}
+	for at := from; at < to; {
+		data.Records.Release()
+		s.cfg.Replicas.Read(id, &partition.ReadRequest{
+			Offset: at, MaxBytes: 256 << 10, AtLeastOne: true, Isolation: partition.ReadToEnd, OnlyLeader: true,
+			LeaderEpoch: -1, LastFetchedEpoch: -1, ReplicaID: -1, ReplicaEpoch: -1,
+		}, &data)
+		if data.Code != protocol.None {
+			return data.Code
 		}
+		run, err := replica.ReadAll(&data.Records, &buf)
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+		next := at
+		for len(run) > 0 && next < to {
+			var b record.Batch
+			if b, run, err = record.Next(run); err != nil {
+				return err
+			}
+			if b.NextOffset() > next && b.BaseOffset() < to {
+				visit(b)
+			}
+			next = max(next, b.NextOffset())
+		}
+		at = max(at+1, next)
 	}
-	return found, nil
+	return nil
 }
 
 // askAll asks the leaders of all partitions of __transaction_state.
@@ -205,8 +256,9 @@ func (all *Verdicts) merge(other Verdicts) {
 func (x *Txns) Inquire(ctx context.Context, q *Inquiry) Verdicts {
 	all, log := Verdicts{Verdicts: make([]txn.Verdict, len(q.Open))}, x.leadership.log
 	for _, n := range q.Partitions {
-		inquiry, err := txn.NewInquiry(q.Open), coordinator.ErrNotCoordinator
-		if p := x.image.Load().Topic(txnTopic).Partition(n); p != nil {
+		img := x.image.Load()
+		inquiry, err := txn.NewInquiry(q.Open, recoveredEpoch(img, n)), coordinator.ErrNotCoordinator
+		if p := img.Topic(txnTopic).Partition(n); p != nil {
 			if _, err = log.Load(ctx, n, p.LeaderEpoch, inquiry); err == nil && log.Committed(n, p.LeaderEpoch) <= inquiry.Last {
 				err = protocol.NotEnoughReplicas // another leader could decide differently
 			}
@@ -214,10 +266,20 @@ func (x *Txns) Inquire(ctx context.Context, q *Inquiry) Verdicts {
 		if err = cmp.Or(err, inquiry.Err); err != nil {
 			all.merge(Verdicts{Failure: fmt.Sprintf("%s-%d: %v", txnTopic, n, err)})
 		} else {
-			all.merge(Verdicts{Verdicts: inquiry.Verdicts})
+			all.merge(Verdicts{Verdicts: inquiry.Verdicts()})
 		}
 	}
 	return all
+}
+
+// recoveredEpoch returns the first leader epoch of a partition of __transaction_state after the last recovery.
+func recoveredEpoch(img *controller.Image, n int32) int32 {
+	if t := img.Topic(txnTopic); t != nil {
+		if ends := img.Recovered(controller.PartitionID{Topic: t.ID, Partition: n}).Ends; len(ends) > 0 {
+			return ends[len(ends)-1].Epoch
+		}
+	}
+	return 0
 }
 
 // endTxn writes a marker, unless the producer's state has changed since it was read.
@@ -251,10 +313,14 @@ func (s *Settler) endTxn(id partition.ID, topic string, x partition.ProducerStat
 	}
 	log := s.cfg.Log.With("topic", topic, "partition", id.Partition, "first_offset", x.TxnFirst,
 		"producer_id", x.ID, "transactional_id", v.TransactionalID)
-	if v.Fate == txn.Untracked {
-		log.Warn("aborted a transaction from before the recovery, because no coordinator tracks it or knows its outcome; " +
-			"its records remain readable with read_uncommitted")
-	} else {
+	const readable = "; its records remain readable with read_uncommitted"
+	switch {
+	case v.Ambiguous:
+		log.Warn("aborted a transaction from before the recovery, because its outcome is ambiguous: " +
+			"the coordinator's log does not show which of the producer's transactions it is" + readable)
+	case v.Fate == txn.Untracked:
+		log.Warn("aborted a transaction from before the recovery, because no coordinator tracks it or knows its outcome" + readable)
+	default:
 		log.Info("completed a transaction from before the recovery as its coordinator had decided", "committed", m.Commit)
 	}
 	return nil
