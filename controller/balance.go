@@ -19,7 +19,8 @@ import (
 //     plans anew, and so does every round.
 //  3. A drain was asked for, so it runs in every mode and never pauses. The same holds for a move that
 //     has started: if its target is lost or its disk fails, it gets another one.
-//  4. A cancellation leaves no more replicas than the partition had or was to get (balance_cancel.go).
+//  4. A cancellation leaves no more replicas than the partition had or was to get, unless it could
+//     delete the only intact one (balance_cancel.go).
 
 const (
 	// movesPerBroker limits the partitions that a broker copies at a time. They share its rate limit,

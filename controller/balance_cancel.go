@@ -18,6 +18,8 @@ func (m *configTable) hasSurplus(t *Topic, n int32) bool {
 
 // cancelToTarget cancels a move, and keeps no more replicas than its target has. It prefers those that
 // have all committed records, are intact, and stay on their brokers. The brokers in kept no longer leave.
+//
+// It drops no old replica unless a member of the ISR that is known to be intact stays.
 func (c *Controller) cancelToTarget(m *Image, t *Topic, n int32, kept ...int32) (*PartitionChangeRecord, outcome) {
 	e, p := c.elections(m), t.Partitions[n]
 	change := e.changeOf(t, n)
@@ -26,6 +28,7 @@ func (c *Controller) cancelToTarget(m *Image, t *Topic, n int32, kept ...int32) 
 			!slices.Contains(p.ISR, id),
 			!p.CountsAsComplete(id),
 			change.isDamaged(id),
+			change.isUnknown(id),
 			c.healthOf(m, p, id) > balance.Lagging,
 			m.isLeaving(id) && !slices.Contains(kept, id),
 		} {
@@ -37,5 +40,10 @@ func (c *Controller) cancelToTarget(m *Image, t *Topic, n int32, kept ...int32) 
 	}
 	old := slices.Clone(exclude(p.Replicas, p.Adding...))
 	slices.SortStableFunc(old, func(a, b int32) int { return cmp.Compare(cost(a), cost(b)) })
-	return cancelReassignment(m, e.defaults, t, n, old[min(len(old), len(p.target())):]...)
+	staying := min(len(old), len(p.target()))
+	if best := old[:min(1, staying)]; !containsAll(p.ISR, best) ||
+		slices.ContainsFunc(best, change.isDamaged) || slices.ContainsFunc(best, change.isUnknown) {
+		staying = len(old)
+	}
+	return cancelReassignment(m, e.defaults, t, n, old[staying:]...)
 }

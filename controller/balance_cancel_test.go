@@ -136,3 +136,43 @@ func TestRemovalsAndCancelsKeepReplicationFactor(t *testing.T) {
 		}
 	}
 }
+
+func TestCancellationKeepsPossibleRepairSource(t *testing.T) {
+	keeps := func(t *testing.T, b *balancing, source, added int32) {
+		t.Helper()
+		if p := b.partition(); !slices.Contains(p.Replicas, source) || slices.Contains(p.Replicas, added) {
+			t.Errorf("the partition is %+v, want it with broker %d and without %d", p, source, added)
+		}
+	}
+	t.Run("the last member of the ISR is damaged", func(t *testing.T) {
+		b := newBalancing(t, "off", 4)
+		b.create(assigned("t", []int32{1, 2, 3}))
+		b.stalled = true
+		b.reassignAsCommand(2, 4)
+		b.down[1] = true
+		b.run(5 * time.Minute)
+		b.down[3] = true
+		b.run(15 * time.Second)
+		b.sickness = map[int32]*Sickness{2: {Damaged: []PartitionID{{b.m.Topic("t").ID, 0}}}}
+		b.run(5 * time.Second)
+		b.sickness[4] = &Sickness{Full: [][16]byte{b.m.Broker(4).LogDirs[0]}}
+		b.run(time.Minute)
+		keeps(t, b, 3, 4)
+	})
+	t.Run("no broker has reported", func(t *testing.T) {
+		b := newBalancing(t, "off", 4)
+		b.create(assigned("t", []int32{1, 2}))
+		b.stalled = true
+		b.command(balance.Command{Remove: []int32{1, 2}})
+		b.run(10 * time.Second)
+		b.catchUp(3)
+		b.start(5)
+		b.command(balance.Command{Remove: []int32{3}})
+		b.run(10 * time.Second)
+		b.down[4] = true
+		b.run(time.Minute)
+		b.c = New(b.c.cfg)
+		b.reassignAsClient("t", 0)
+		keeps(t, b, 3, 5)
+	})
+}
