@@ -215,7 +215,8 @@ func (w *Watcher) committedAddress(id int32) string {
 // and nothing listens on the address, the process has ended.
 func (w *Watcher) watchNode(id int32) {
 	defer w.unmarkWatched(id)
-	var lost *protocol.UUID // the process whose stream has ended, until the reason is known
+	var lost *protocol.UUID   // the process whose stream has ended, until the reason is known
+	var opening time.Duration // how long its stream took to open
 	refused := 0
 	wait := watchSoon
 	for w.ctx.Err() == nil {
@@ -223,9 +224,11 @@ func (w *Watcher) watchNode(id int32) {
 		if address == "" {
 			return
 		}
+		began := time.Now()
 		nc, who, err := w.cfg.Calls.Watch(w.ctx, address)
 		switch {
 		case err == nil && who.Node == id:
+			opening = time.Since(began)
 			incarnation := protocol.UUID(who.Incarnation)
 			w.setAlive(id, incarnation)
 			w.waitForStreamEnd(nc)
@@ -245,7 +248,7 @@ func (w *Watcher) watchNode(id int32) {
 		}
 		if lost != nil && refused >= redials && w.ctx.Err() == nil {
 			w.handleGone(id, *lost)
-			w.startElection(id)
+			w.startElection(id, opening)
 			lost = nil
 		}
 		// Dial again soon, to find out whether the process has ended.
@@ -309,8 +312,8 @@ func (w *Watcher) handleGone(id int32, incarnation protocol.UUID) {
 }
 
 // startElection starts the election of a new controller at once, if the process that has ended was
-// the active controller.
-func (w *Watcher) startElection(gone int32) {
+// the active controller. A candidate needs new streams, so a turn includes the time for opening one.
+func (w *Watcher) startElection(gone int32, opening time.Duration) {
 	node := w.node.Load()
 	wasLeader := func() bool { id, _ := node.LeaderAddress(); return id == gone || id < 0 }
 	var left []int32
@@ -325,7 +328,7 @@ func (w *Watcher) startElection(gone int32) {
 	}
 	w.cfg.Go(func() {
 		select {
-		case <-time.After(time.Duration(turn) * electPause):
+		case <-time.After(time.Duration(turn) * (electPause + 2*opening)):
 		case <-w.ctx.Done():
 			return
 		}
@@ -340,13 +343,13 @@ func (w *Watcher) startElection(gone int32) {
 
 // turnOf returns the number of turns after which the voter me chooses a candidate when the leader is
 // gone, or -1 for never. Concurrent candidates would each vote for themselves, so every remaining voter
-// has a turn of its own. The second one begins, as in earlier versions, which may run beside this one.
+// has a turn of its own. The lowest id begins: a stopping leader prefers it among equal voters too, and its
+// election may still be running.
 func turnOf(left []int32, me int32) int {
-	i := slices.Index(left, me)
-	if i < 0 || len(left) < 2 {
+	if len(left) < 2 {
 		return -1
 	}
-	return (i + len(left) - 1) % len(left)
+	return slices.Index(left, me)
 }
 
 // FenceGone fences the brokers whose processes have ended. A node calls it as soon as it becomes

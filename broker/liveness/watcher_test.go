@@ -16,14 +16,14 @@ import (
 	"weir/security/securitytest"
 )
 
-// Each of the remaining voters has its own turn, which is the same as in earlier versions.
+// Each of the remaining voters has its own turn, in the order of the ids.
 func TestTurnOf(t *testing.T) {
 	left := []int32{2, 5, 7, 9}
 	for n := 2; n <= len(left); n++ {
 		turns := map[int]bool{}
 		for _, me := range left[:n] {
 			turn := turnOf(left[:n], me)
-			if turn < 0 || turn >= n || turns[turn] || me != left[(turn+1)%n] {
+			if turn < 0 || turn >= n || turns[turn] || me != left[turn] {
 				t.Errorf("of %v, %d has turn %d", left[:n], me, turn)
 			}
 			turns[turn] = true
