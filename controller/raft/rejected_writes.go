@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -60,19 +61,21 @@ func (n *Node) changeServers(change func() raft.IndexFuture) error {
 	if n.raft.State() != raft.Leader {
 		return ErrNotLeader
 	}
+	ctx, cancel := context.WithTimeout(n.streams, applyTimeout)
+	defer cancel()
 	done := make(chan error, 1)
 	go func() {
 		if err := n.probeLog(); noSpace(err) { // the write itself reports other errors
 			n.noSpace(err)
 			done <- fmt.Errorf("cannot change the metadata quorum: %w", err)
-			return
+		} else if ctx.Err() == nil { // after a hung probe, the change may be outdated
+			done <- change().Error()
 		}
-		done <- change().Error()
 	}()
 	select {
 	case err := <-done:
 		return err
-	case <-time.After(applyTimeout):
+	case <-ctx.Done():
 		return fmt.Errorf("a change of the metadata quorum was not committed within %v", applyTimeout)
 	case <-n.closing:
 		return raft.ErrRaftShutdown
