@@ -21,7 +21,9 @@ func TestLimitedState(t *testing.T) {
 	} {
 		b, k := newBed(t), &Key{Group: "g", Topic: protocol.UUID{1}}
 		b.apply(b.m.Initialize(b.now, 1, k, 0, 10))
-		b.write(k, &Write{Start: 10, Complete: 11, Batches: batches})
+		if code := b.write(k, &Write{Start: 10, Complete: 11, Batches: batches}); code != protocol.None {
+			t.Fatal(code)
+		}
 
 		known := false
 		b.m.UseLimit(func(int32, protocol.UUID, int32) (int64, bool) { return c.end, known })
