@@ -303,18 +303,19 @@ func RegisteredKind(img *controller.Image, address string) ListenerKind {
 	return BrokerListener
 }
 
-// registeredAt returns the broker that has registered a listener at an address, or nil.
-func registeredAt(img *controller.Image, address string) (*controller.Broker, controller.Endpoint) {
+// registeredAt returns the broker that has registered a listener at an address, or nil. A replaced
+// broker stays registered, so the latest registration counts.
+func registeredAt(img *controller.Image, address string) (latest *controller.Broker, at controller.Endpoint) {
 	if img != nil {
 		for _, b := range img.Brokers() {
 			for _, e := range b.Endpoints {
-				if joinHostPort(e) == address {
-					return b, e
+				if joinHostPort(e) == address && (latest == nil || b.Epoch > latest.Epoch) {
+					latest, at = b, e
 				}
 			}
 		}
 	}
-	return nil, controller.Endpoint{}
+	return latest, at
 }
 
 func joinHostPort(e controller.Endpoint) string {

@@ -211,3 +211,23 @@ func TestRoutes(t *testing.T) {
 		x.Close()
 	}
 }
+
+// A replaced broker stays registered at the address of its successor.
+func TestLatestRegistrationCounts(t *testing.T) {
+	for _, ids := range [][2]int32{{1, 2}, {2, 1}} {
+		img := controller.NewImage()
+		for i, protocol := range []int16{2, 0} { // SASL_PLAINTEXT, then PLAINTEXT
+			var err error
+			img, _, err = controller.Merge(img, []controller.Record{&controller.RegisterBrokerRecord{
+				BrokerID: ids[i], BrokerEpoch: int64(i + 1),
+				Endpoints: []controller.Endpoint{{Name: "INTERNAL", Host: "two", Port: 9092, SecurityProtocol: protocol}},
+			}}, int64(i+1), 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		if kind := RegisteredKind(img, "two:9092"); kind != PlaintextListener {
+			t.Errorf("brokers %v: the listener's kind is %q", ids, kind)
+		}
+	}
+}

@@ -257,6 +257,9 @@ func (q *Quorum) refuse(p Presence, why string, ends bool) Admission {
 // one does not. A node without an id gets the id of the other one: it is the same node with a new
 // disk, unless gossip hears the other one elsewhere.
 //
+// A node opens Reverse streams only after its admission, so a leader without credentials for its
+// listener cannot ask it. The other node is then gone if it has neither such a stream nor a session.
+//
 // why is the reason for a refusal. ok is false where the node has to ask again.
 func (q *Quorum) checkAddress(p *Presence) (why string, ok bool) {
 	for _, s := range q.cfg.Node.Servers() {
@@ -267,6 +270,10 @@ func (q *Quorum) checkAddress(p *Presence) (why string, ok bool) {
 		switch {
 		case syserr.IsRefused(err):
 			return "nothing is listening on its address", true
+		case errors.Is(err, stream.ErrNoReverse):
+			if b := q.cfg.Node.Image().Broker(s.ID); b != nil && !b.Fenced {
+				return "", false
+			}
 		case err != nil:
 			return "", false
 		case protocol.UUID(who.Incarnation).String() != p.Incarnation:

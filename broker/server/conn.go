@@ -199,6 +199,9 @@ func (c *conn) passStream() bool {
 		return false
 	}
 	first, err := c.reader.peekByte()
+	if errors.Is(err, io.EOF) {
+		return true // a node that checks whether this process is running must not wait for the broker
+	}
 	if err != nil || first != streams.Prefix {
 		return false // the first read of a request finds the same error
 	}

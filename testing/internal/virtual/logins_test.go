@@ -37,6 +37,23 @@ func TestDedicatedControllers(t *testing.T) {
 	})
 }
 
+// The quorum still has the broker's address, and a node without a cluster opens no Reverse streams.
+func TestBrokerOfDedicatedControllersLosesItsDisk(t *testing.T) {
+	Run(t, dedicated, func(c *Cluster) {
+		c.CreateTopic("t", []int32{1, 2, 3})
+		c.Write("t", 3)
+		for i, how := range []Crash{Kill, PowerFailure} {
+			id := int32(i + 1)
+			c.Crash(how, id)
+			c.Wipe(id)
+			c.Start(id)
+			c.AwaitReady(id)
+			c.AwaitInSync()
+		}
+		c.expectRecords(map[string]int{"t": 3})
+	})
+}
+
 // The fourth controller is neither a voter nor in the configuration of the running nodes.
 func TestDedicatedControllerIsAdded(t *testing.T) {
 	Run(t, dedicated, func(c *Cluster) {
