@@ -30,6 +30,7 @@ type nodes struct {
 	reached        sync.Map                 // the last *client that has connected to an address
 	kindAt         atomic.Pointer[func(address string) ListenerKind]
 	guessed        sync.Map // the addresses of Guess
+	leaders        sync.Map // the addresses to which a controller listener has redirected this node
 }
 
 // ListenerKind is what a node knows about a listener that neither its configuration nor its current
@@ -50,6 +51,15 @@ func (x *Logins) SetListenerKinds(at func(address string) ListenerKind) { x.node
 
 // Guess makes this node try its credentials at an address for which it would wait for a Reverse stream.
 func (x *Logins) Guess(address string) { x.nodes.guessed.Store(address, true) }
+
+// NoteRedirect records that the node at an address has named the leader's address. If the first is a
+// controller listener, so is the second.
+func (x *Logins) NoteRedirect(from, leader string) {
+	n := &x.nodes
+	if _, ok := n.leaders.Load(from); ok || slices.Contains(n.voters, from) {
+		n.leaders.Store(leader, true)
+	}
+}
 
 // openNodes reads the settings for connections between nodes.
 func (x *Logins) openNodes(endpoints []config.Listener) error {
@@ -262,6 +272,9 @@ func (n *nodes) routes(address string) []route {
 		kind = BrokerListener
 	} else if at != nil {
 		kind = (*at)(address)
+	}
+	if _, isLeader := n.leaders.Load(address); isLeader && kind == UnknownListener {
+		kind = ControllerListener
 	}
 	all := slices.Clip(n.controllers)
 	if n.brokers != nil {

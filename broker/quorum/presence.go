@@ -121,6 +121,7 @@ func sendPresenceBy(ctx context.Context, call caller, c *rpc.Calls, address stri
 		case a.Leader == address:
 			return a, errNoLeader
 		}
+		c.NoteRedirect(address, a.Leader)
 		address = a.Leader
 	}
 	return Admission{}, errNoLeader

@@ -61,7 +61,9 @@ type Config struct {
 	Dial, Connect func(ctx context.Context, network, address string) (net.Conn, error)
 	// Met is called when this node has opened a stream to another node.
 	Met func(node int32, incarnation protocol.UUID)
-	Log *slog.Logger
+	// Redirected is called by NoteRedirect. It may be nil.
+	Redirected func(from, leader string)
+	Log        *slog.Logger
 }
 
 // Calls opens and accepts streams between nodes. It is safe for concurrent use.
@@ -82,6 +84,7 @@ type Calls struct {
 	authorizes       bool // see Config
 	reverse          *reverseStreams
 	met              func(int32, protocol.UUID)
+	redirected       func(from, leader string)
 
 	copies       copies
 	generations  generations
@@ -106,6 +109,7 @@ func New(c Config) *Calls {
 		secured:          !e.Controller && e.Protocol != config.Plaintext,
 		checksLogins:     e.Protocol == config.SASLPlaintext || e.Protocol == config.SASLSSL,
 		met:              c.Met,
+		redirected:       c.Redirected,
 		Raft:             stream.Listen(stream.Raft),
 		Gossip:           stream.Listen(stream.Gossip),
 		Packets:          stream.Listen(stream.Packets),
@@ -265,6 +269,13 @@ func (x *Calls) noteReached(address string, who stream.Identity) {
 		x.reverse.keepOpen(x.reverse.ctx, x, address, who.Incarnation)
 	case who.CannotDial || x.authorizes || x.checksLogins || x.secured:
 		x.reverse.keepOpen(x.reverse.starting, x, address, who.Incarnation)
+	}
+}
+
+// NoteRedirect is called when the node at an address has responded with the leader's address.
+func (x *Calls) NoteRedirect(from, leader string) {
+	if x.redirected != nil {
+		x.redirected(from, leader)
 	}
 }
 

@@ -91,6 +91,7 @@ func (cl *cluster) openCalls(logins *login.Logins) (err error) {
 		Dial:        cl.logins.Nodes(cl.cfg.Dial),
 		Connect:     cl.cfg.Dial,
 		Met:         cl.logins.Remember,
+		Redirected:  cl.logins.NoteRedirect,
 		Log:         cl.log,
 		Authorizes: cl.settings.String("authorizer.class.name") != "" &&
 			!cl.settings.IsSet("cluster.key"),

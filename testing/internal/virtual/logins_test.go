@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"weir/broker"
+	"weir/internal/memnet"
 )
 
 // Every story with dedicated controllers fails if a node uses plaintext or the wrong credentials.
@@ -51,6 +52,21 @@ func TestBrokerOfDedicatedControllersLosesItsDisk(t *testing.T) {
 			c.AwaitInSync()
 		}
 		c.expectRecords(map[string]int{"t": 3})
+	})
+}
+
+// The leader's address is not in the configuration of the new broker, and a slow handshake is no reason to try
+// other credentials there.
+func TestBrokerIsRedirectedToDedicatedController(t *testing.T) {
+	Run(t, dedicated, func(c *Cluster) {
+		follower := c.Nodes(append(c.Brokers(), c.Controller())...)[0]
+		c.options.Set = []string{"controller.quorum.bootstrap.servers=" + c.addresses(follower)[0]}
+		c.addHost(4)
+		link := memnet.Link{Delay: 150 * time.Millisecond}
+		c.SetLinks([]int32{4}, c.Nodes(), link)
+		c.SetLinks(c.Nodes(), []int32{4}, link)
+		c.Start(4)
+		c.AwaitReady(4)
 	})
 }
 
