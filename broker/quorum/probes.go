@@ -9,6 +9,7 @@ import (
 
 	"weir/broker/probe"
 	"weir/internal/reach"
+	"weir/internal/syserr"
 )
 
 // newProber returns a Prober of the addresses that carry the metadata. Its results are only reported.
@@ -27,7 +28,7 @@ func (q *Quorum) newProber() *probe.Prober {
 const callerAlive = 3 * time.Second
 
 // probeTargets returns the nodes that appear to be running. The active controller watches those that
-// are fenced nevertheless.
+// are fenced nevertheless, and non-voters that have not registered, which may be waiting for the metadata.
 func (q *Quorum) probeTargets() (all []probe.Target, watched []int32) {
 	leader, _ := q.cfg.Node.LeaderAddress()
 	for _, s := range q.cfg.Node.Servers() {
@@ -41,7 +42,7 @@ func (q *Quorum) probeTargets() (all []probe.Target, watched []int32) {
 			continue
 		}
 		all = append(all, probe.Target{ID: s.ID, Address: address})
-		if leader == q.cfg.NodeID && b != nil && b.Fenced {
+		if leader == q.cfg.NodeID && (b != nil && b.Fenced || b == nil && !s.Voter) {
 			watched = append(watched, s.ID)
 		}
 	}
@@ -58,6 +59,13 @@ func (q *Quorum) probeNode(ctx context.Context, t probe.Target) error {
 	who, err := q.cfg.Calls.WhoIs(ctx, t.Address)
 	if err == nil && who.Node != t.ID {
 		return fmt.Errorf("%w (node %d)", probe.ErrWrongNode, who.Node)
+	}
+	// A broker of an earlier release that is still starting responds neither to credentials nor to a silent connection.
+	b := q.cfg.Node.Image().Broker(t.ID)
+	mayLackRoute := err != nil && !syserr.IsRefused(err) && (b == nil || b.Fenced) && !q.Voters()[t.ID]
+	if mayLackRoute && !q.cfg.Settings.HasRole("broker") {
+		return fmt.Errorf("%w. If it is a PLAINTEXT broker of an earlier release, upgrade it, or set "+
+			"security.inter.broker.protocol=PLAINTEXT on the controllers", err)
 	}
 	return err
 }
