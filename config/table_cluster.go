@@ -105,6 +105,9 @@ var clusterTable = []Setting{
 			"with."},
 	{Name: "initial.broker.registration.timeout.ms", Type: Int, Default: "60000", Honoured: true,
 		Doc: "How long a starting broker waits for its registration before it exits."},
+	{Name: "internal.lost.data.policy.default", Type: String, Null: true, Honoured: true, Weir: true, Internal: true,
+		Rule: &Rule{Words: []string{"wait", "continue"}},
+		Doc:  "Set by the container image: the default of lost.data.policy for a new cluster."},
 	{Name: "internal.metadata.delete.delay.millis", Type: Long, Default: "60000", Internal: true,
 		Doc: "For Kafka's tests: how long old metadata files are kept."},
 	{Name: "internal.metadata.log.segment.bytes", Type: Int, Null: true, Internal: true,
@@ -123,6 +126,12 @@ var clusterTable = []Setting{
 	{Name: "kafka.data.lost", Type: List, Honoured: true, Weir: true, Rule: &nodeIDs,
 		Doc: "For the first start of a cluster on Kafka's data: the ids of the nodes whose data is " +
 			"lost. The others start without them."},
+	{Name: "lost.data.policy", Type: String, Null: true, Honoured: true, Weir: true,
+		Rule: &Rule{Words: []string{"wait", "continue"}},
+		Doc: "What to do if nodes return without their data. wait leaves the decision to an operator; use it " +
+			"in production. continue starts lost partitions empty, and sets a node's data aside if its cluster " +
+			"is gone. Default: wait, but continue for a cluster that the container image has created, outside " +
+			"Kubernetes and without tiered storage."},
 	{Name: "metadata.log.dir", Type: String, Null: true, Honoured: true,
 		Doc: "The directory for the metadata log. Default: the first of log.dirs."},
 	{Name: "metadata.log.max.record.bytes.between.snapshots", Type: Long, Default: "20971520",

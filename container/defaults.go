@@ -131,6 +131,9 @@ func defaults(mounts string, given ...config.Source) config.Source {
 	set := map[string]string{"log.dirs": withKafkas(dataDir(mounts), os.ReadDir)}
 	set["schema.registry.listeners"] = "http://0.0.0.0:8081"
 	set["rest.listeners"] = "http://0.0.0.0:8082"
+	if !kubernetes {
+		set["internal.lost.data.policy.default"] = "continue"
+	}
 	if value(given, "log.dir") != "" {
 		delete(set, "log.dirs")
 	}

@@ -35,6 +35,8 @@ type NodeReport struct {
 	Unreachable []reach.Failure `json:"unreachable,omitempty"`
 	// Split completes "This broker ..." if brokers with the same ZooKeeper are not one cluster.
 	Split string `json:"split,omitempty"`
+	// SetAside are the directories in which the node keeps its data of clusters that it has left.
+	SetAside []string `json:"setAside,omitempty"`
 }
 
 func newSurveyRequest() *kmsg.DescribeQuorumRequest {

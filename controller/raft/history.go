@@ -64,6 +64,11 @@ func (n *Node) ownTerm(number uint64) (controller.Term, error) {
 	return h.term, nil
 }
 
+// newOrigin returns the origin of a cluster that this node bootstraps. Like a term, it does not use Config.Rand.
+func (n *Node) newOrigin() controller.Origin {
+	return controller.Origin{ID: rand.Uint64() | 1, CreatedMs: n.cfg.Now().UnixMilli()}
+}
+
 // entryBefore returns the index and the term of the last entry before a term that has just begun.
 func (n *Node) entryBefore(term uint64) (l raft.Log, err error) {
 	for index := n.raft.LastIndex(); n.log.read(index, &l) == nil; index-- {

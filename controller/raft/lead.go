@@ -210,6 +210,7 @@ func (l *leader) prepareToServe() error {
 			records = controller.FormattedRecords(id, n.cfg.Settings.Static, n.cfg.Formatted)
 		}
 		records = append(records, controller.DefaultBalance(n.cfg.Settings)...)
+		records = append(records, n.newOrigin().Records(n.cfg.Settings)...)
 	case !l.isSole():
 		records = nil // in a larger cluster an administrator must raise features
 	case len(records) > 0:
