@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -18,6 +19,8 @@ const (
 	MoveCancelled   ChangeKind = "reassignment cancelled"
 	LeaderLost      ChangeKind = "partition has no leader"
 	UncleanElection ChangeKind = "unclean leader election: records may be lost"
+	StartedEmpty    ChangeKind = "partition starts empty: no replica has its records"
+	StartedShorter  ChangeKind = "partition continues with its longest remaining replica: records may be lost"
 	LeaderChanged   ChangeKind = "leader changed"
 	ISRShrank       ChangeKind = "ISR shrank"
 	ISRExpanded     ChangeKind = "ISR expanded"
@@ -38,12 +41,18 @@ type Change struct {
 func (c *Controller) because(format string, args ...any) { c.reason = fmt.Sprintf(format, args...) }
 
 // Explain returns the changes that the records of the latest decision cause, with their reasons. in
-// is the Input of that decision. It returns nothing in a cluster with one broker, where partitions
-// merely follow the broker's starts and stops.
+// is the Input of that decision. It returns only losses in a cluster with one broker, where partitions
+// otherwise merely follow the broker's starts and stops.
 func (c *Controller) Explain(in Input, records []Record) []Change {
 	reason, planned := c.reason, c.planned
-	c.reason, c.planned = "", false
-	if len(records) == 0 || len(in.Image.brokers) < 2 {
+	losses := map[PartitionID]ChangeKind{}
+	for _, p := range c.emptied {
+		if losses[p.ID] = StartedEmpty; p.Partly {
+			losses[p.ID] = StartedShorter
+		}
+	}
+	c.reason, c.planned, c.emptied = "", false, nil
+	if len(records) == 0 || len(in.Image.brokers) < 2 && len(losses) == 0 {
 		return nil
 	}
 	if reason == "" {
@@ -68,7 +77,7 @@ func (c *Controller) Explain(in Input, records []Record) []Change {
 		changed[id] = now
 		for _, kind := range kindsOf(old, now) {
 			isMove := kind == MoveStarted || kind == MoveCompleted
-			change := Change{kind, reason, topic.Name, rec.PartitionID, old, now, planned && isMove}
+			change := Change{cmp.Or(losses[id], kind), reason, topic.Name, rec.PartitionID, old, now, planned && isMove}
 			if reason == "" {
 				change.Reason = replicationReason(old, now)
 			}

@@ -53,12 +53,14 @@ type Controller struct {
 	sick          reports
 	handovers     map[PartitionID]reach.Backoff
 	reportWaits   reportWaits
+	lossWaits     reportWaits
 	upkeep        upkeep
 	balancer      balancer
 	mutations     mutations
 	removedTopics map[string]removedTopic // by topic name, see ResetRequest
 	reason        string                  // of the current decision, see because
 	planned       bool                    // the current decision starts moves of the balancer
+	emptied       []EmptiedPartition      // by the current decision
 }
 
 // New returns the controller for a node that has just become the leader. The first call starts a

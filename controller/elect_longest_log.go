@@ -79,7 +79,7 @@ type LogReport struct {
 	// Incomplete are replicas that may have lost committed records. The broker repeats them until
 	// it is unfenced.
 	Incomplete []PartitionID
-	// Lengths are those of the partitions in Image.AwaitingLongest. They replace earlier ones.
+	// Lengths are those of the partitions in Image.AwaitingLongest and Image.Displaced. They replace earlier ones.
 	Lengths []LogLength
 }
 

@@ -56,7 +56,7 @@ var SupportedFeatures = []FeatureRange{
 	{Name: FindingsVersion, Min: 0, Max: 1},
 	{Name: FollowVersion, Min: 0, Max: 1},
 	{Name: HealingVersion, Min: 0, Max: 1},
-	{Name: RecoveryVersion, Min: 0, Max: 1},
+	{Name: RecoveryVersion, Min: 0, Max: lossLevel},
 	{Name: RelayVersion, Min: 0, Max: 1},
 	{Name: SecurityVersion, Min: 0, Max: 1},
 }

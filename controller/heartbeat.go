@@ -81,6 +81,9 @@ func (c *Controller) handleHeartbeat(
 		records = c.elections(in.Image).offlineDirs(b, records, q.OfflineLogDirs)
 	}
 	if len(records) == 0 { // otherwise the image is out of date
+		records, report.Lengths = c.electEmptied(in, report.Lengths)
+	}
+	if len(records) == 0 {
 		records = c.electLongest(in, report.Lengths)
 	}
 	if len(records) == 0 {

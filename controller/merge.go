@@ -243,7 +243,14 @@ func (g *merger) removeTopic(rec *RemoveTopicRecord) error {
 	if old := g.old.TopicByID(rec.TopicID); old != nil {
 		g.deleted = append(g.deleted, old)
 	}
-	for _, r := range [...]Resource{{TopicConfig, t.Name}, {BalanceConfig, t.ID.String()}} {
+	owned := []Resource{{TopicConfig, t.Name}, {BalanceConfig, t.ID.String()}}
+	if g.image.Feature(RecoveryVersion) >= lossLevel { // all nodes must compute the same image
+		owned = append(owned, Resource{RecoveryConfig, t.ID.String()})
+		for n := range t.Partitions {
+			owned = append(owned, Resource{RecoveryConfig, recoveredName(PartitionID{t.ID, int32(n)})})
+		}
+	}
+	for _, r := range owned {
 		if g.configOf(r) != nil {
 			g.touchResource(r)
 			g.configs.delete(r)

@@ -99,14 +99,14 @@ func (r Recovery) Apply(m *Image) (*Image, RecoveryLoss, error) {
 			rec.LeaderEpoch, rec.PartitionEpoch = int32(leader), rec.PartitionEpoch+int32(skip)
 			r.recoverPartition(rec, r.Copies[id], name, &loss)
 			if r.Settles {
-				ends = append(ends, unsettle(id, r.Term.Number, rec.LeaderEpoch)...)
+				ends = append(ends, unsettle(id, RecoveredEnd{Term: r.Term.Number, Epoch: rec.LeaderEpoch})...)
 			}
 		}
 		records = append(records, rec)
 	}
 	records = slices.Concat(records, ends, r.registerHolders(m))
 	if r.Settles {
-		records = append(records, &FeatureLevelRecord{Name: RecoveryVersion, Level: 1})
+		records = append(records, &FeatureLevelRecord{Name: RecoveryVersion, Level: max(m.Feature(RecoveryVersion), 1)})
 	}
 	producers := skipToNextRange(m, producerIDHalf+(recoveries-1)*branchProducerIDs, r.Term.ID>>1)
 	// Earlier versions cannot tell recovered nodes from old ones, so the feature keeps them out.

@@ -30,21 +30,31 @@ const RecoveryVersion = "weir.recovery.version"
 // RecoveryConfig is the private type of the resources that store a RecoveredPartition.
 const RecoveryConfig int8 = 103
 
-// unsettledKey is the only key of such a resource that is not the term of a recovery.
-const unsettledKey = "unsettled"
+// The keys of such a resource that are not the term of a recovery.
+const (
+	unsettledKey = "unsettled"
+	auditKey     = "audit"
+	lossPrefix   = "loss" // followed by Loss.Number
+)
 
 // RecoveredEnd is where one recovery has left a partition.
 type RecoveredEnd struct {
-	Term  int32 // identifies the recovery
+	Term  int32 // identifies the recovery; 0 for a loss
 	Epoch int32 // no leader before the recovery had this epoch, and none after it has a lower one
 	End   int64 // -1 until a leader has reported it
+	Loss  Loss  `json:"-"`
 }
+
+// IsLoss reports whether lost.data.policy has caused the end, and not a recovery of the whole cluster.
+func (e RecoveredEnd) IsLoss() bool { return e.Loss.Number > 0 }
 
 // RecoveredPartition is what the metadata knows about the recoveries of a partition.
 type RecoveredPartition struct {
 	ID        PartitionID
 	Ends      []RecoveredEnd // oldest first
 	Unsettled bool           // an end is unknown, or a transaction from before the last recovery may be open
+	// Audit is the Loss.Batch in which a coordinator may have forgotten a transaction that is still open here, or 0.
+	Audit int64 `json:",omitempty"`
 }
 
 func recoveredName(id PartitionID) string {
@@ -58,13 +68,45 @@ func parseRecoveredName(name string) PartitionID {
 	return PartitionID{id, int32(n)}
 }
 
+func (e RecoveredEnd) key() string {
+	if e.IsLoss() {
+		return lossPrefix + decimal(e.Loss.Number)
+	}
+	return decimal(e.Term)
+}
+
 func (e RecoveredEnd) record(id PartitionID) Record {
-	return &ConfigRecord{RecoveryConfig, recoveredName(id), strconv.Itoa(int(e.Term)), new(fmt.Sprint(e.Epoch, e.End))}
+	value := fmt.Sprint(e.Epoch, e.End)
+	if e.IsLoss() {
+		value = fmt.Sprint(e.Epoch, e.End, e.Loss.Batch, e.Loss.AtMs, e.Loss.Partly)
+	}
+	return &ConfigRecord{RecoveryConfig, recoveredName(id), e.key(), &value}
+}
+
+func parseEnd(key, value string) (e RecoveredEnd, ok bool) {
+	key, isLoss := strings.CutPrefix(key, lossPrefix)
+	fields := strings.Fields(value)
+	if ok = len(fields) >= 5 || len(fields) >= 2 && !isLoss; !ok {
+		return e, false
+	}
+	number := func(s string, bits int) int64 {
+		n, err := strconv.ParseInt(s, 10, bits)
+		ok = ok && err == nil
+		return n
+	}
+	e.Epoch, e.End = int32(number(fields[0], 32)), number(fields[1], 64)
+	if isLoss {
+		e.Loss = Loss{number(fields[2], 64), number(fields[3], 64), int32(number(key, 32)), fields[4] == "true"}
+	} else {
+		e.Term = int32(number(key, 32))
+	}
+	return e, ok
 }
 
 // unsettle returns the records with which a recovery begins a partition's next leader epoch.
-func unsettle(id PartitionID, term, epoch int32) []Record {
-	return []Record{RecoveredEnd{term, epoch, -1}.record(id), &ConfigRecord{RecoveryConfig, recoveredName(id), unsettledKey, new("true")}}
+func unsettle(id PartitionID, e RecoveredEnd) []Record {
+	e.End = -1
+	return []Record{&ConfigRecord{RecoveryConfig, recoveredName(id), unsettledKey, new("true")}, e.record(id)}
 }
 
 // Recovered returns the recoveries of a partition.
@@ -74,33 +116,35 @@ func (m *Image) Recovered(id PartitionID) RecoveredPartition {
 		return p
 	}
 	for key, value := range m.Config(RecoveryConfig, recoveredName(id)) {
-		if key == unsettledKey {
+		switch key {
+		case unsettledKey:
 			p.Unsettled = true
-			continue
-		}
-		first, second, _ := strings.Cut(value, " ")
-		term, termErr := strconv.ParseInt(key, 10, 32)
-		epoch, epochErr := strconv.ParseInt(first, 10, 32)
-		end, endErr := strconv.ParseInt(second, 10, 64)
-		if cmp.Or(termErr, epochErr, endErr) == nil {
-			p.Ends = append(p.Ends, RecoveredEnd{int32(term), int32(epoch), end})
+		case auditKey:
+			p.Audit, _ = strconv.ParseInt(value, 10, 64)
+		default:
+			if e, ok := parseEnd(key, value); ok {
+				p.Ends = append(p.Ends, e)
+			}
 		}
 	}
-	slices.SortFunc(p.Ends, func(a, b RecoveredEnd) int { return cmp.Compare(a.Term, b.Term) })
+	p.Unsettled = p.Unsettled && len(p.Ends) > 0
+	slices.SortFunc(p.Ends, func(a, b RecoveredEnd) int {
+		return cmp.Or(cmp.Compare(a.Epoch, b.Epoch), cmp.Compare(a.Loss.Number, b.Loss.Number))
+	})
 	return p
 }
 
-// Unsettled iterates over the existing partitions that are not settled.
+// Unsettled iterates over the existing partitions that are not settled, or need an audit.
 func (m *Image) Unsettled() iter.Seq[RecoveredPartition] {
 	return func(yield func(RecoveredPartition) bool) {
 		for r, set := range m.configs.entriesFrom(Resource{Type: RecoveryConfig}) {
 			if r.Type != RecoveryConfig {
 				return
 			}
-			if set[unsettledKey] == "" {
+			if set[unsettledKey] == "" && set[auditKey] == "" {
 				continue
 			}
-			if p := m.Recovered(parseRecoveredName(r.Name)); p.Unsettled && len(p.Ends) > 0 &&
+			if p := m.Recovered(parseRecoveredName(r.Name)); (p.Unsettled || p.Audit != 0) &&
 				m.Partition(p.ID.Topic, p.ID.Partition) != nil && !yield(p) {
 				return
 			}
@@ -111,30 +155,37 @@ func (m *Image) Unsettled() iter.Seq[RecoveredPartition] {
 // Limit returns the highest valid position in the partition id, for a position that a coordinator has stored in its own
 // partition in a leader epoch. That is the lowest end of any recovery since. known is false until leaders have reported them.
 func (m *Image) Limit(own RecoveredPartition, epoch int32, id PartitionID) (end int64, known bool) {
-	next := slices.IndexFunc(own.Ends, func(e RecoveredEnd) bool { return epoch < e.Epoch })
+	end = min(m.recoveryLimit(own, epoch, id), m.lossLimit(own.ID, epoch, id))
+	return end, end >= 0
+}
+
+// recoveryLimit is Limit for the recoveries of the whole cluster. It returns -1 while an end is unknown.
+func (m *Image) recoveryLimit(own RecoveredPartition, epoch int32, id PartitionID) int64 {
+	next := slices.IndexFunc(own.Ends, func(e RecoveredEnd) bool { return !e.IsLoss() && epoch < e.Epoch })
 	p := m.Partition(id.Topic, id.Partition)
 	if next < 0 || p == nil || m.Feature(RecoveryVersion) == 0 { // own may be from before the feature was disabled
-		return math.MaxInt64, true
+		return math.MaxInt64
 	}
 	ends := m.Recovered(id).Ends
 	from := slices.IndexFunc(ends, func(e RecoveredEnd) bool { return e.Term == own.Ends[next].Term })
 	if from < 0 { // the recovered metadata lacked the partition, and it was created again
-		return 0, true
+		return 0
 	}
-	end = slices.MinFunc(ends[from:], func(a, b RecoveredEnd) int { return cmp.Compare(a.End, b.End) }).End
+	end := slices.MinFunc(ends[from:], func(a, b RecoveredEnd) int { return cmp.Compare(a.End, b.End) }).End
 	// The recovery has unregistered all replicas, so the partition can only continue empty, or from its remote log. Waiting
 	// for that would stop the consumers of the other partitions too.
 	isLost := !slices.ContainsFunc(p.Replicas, func(r int32) bool { return m.Broker(r) != nil })
-	if end < 0 && isLost && !strings.EqualFold(m.Config(TopicConfig, m.TopicByID(id.Topic).Name)["remote.storage.enable"], "true") {
-		return 0, true
+	if end < 0 && isLost && !m.isTiered(id.Topic) {
+		return 0
 	}
-	return end, end >= 0
+	return end
 }
 
 // EndReport is what the leader of an unsettled partition has found in its log.
 type EndReport struct {
 	RecoveredPartition
 	LeaderEpoch int32
+	Audited     bool `json:",omitempty"` // no transaction from before Audit is open
 }
 
 // ReportEnds returns the request with which a broker stores reports. The controller ignores those of deposed leaders.
@@ -148,7 +199,13 @@ func ReportEnds(reports []EndReport) kmsg.Request {
 func storeEnds(m *Image, reports []EndReport) (records []Record) {
 	for _, r := range reports {
 		stored, p := m.Recovered(r.ID), m.Partition(r.ID.Topic, r.ID.Partition)
-		if p == nil || p.LeaderEpoch != r.LeaderEpoch || !stored.Unsettled || len(stored.Ends) != len(r.Ends) {
+		if p == nil || p.LeaderEpoch != r.LeaderEpoch {
+			continue
+		}
+		if r.Audited && r.Audit == stored.Audit {
+			records = append(records, &ConfigRecord{RecoveryConfig, recoveredName(r.ID), auditKey, nil})
+		}
+		if !stored.Unsettled || len(stored.Ends) != len(r.Ends) {
 			continue
 		}
 		for i, e := range stored.Ends {

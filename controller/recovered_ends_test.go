@@ -21,7 +21,7 @@ func TestRecoveredEnds(t *testing.T) {
 		}
 	}
 	report := func(end int64, leaderEpoch int32, unsettled bool) kmsg.Request {
-		r := EndReport{m.Recovered(id), leaderEpoch}
+		r := EndReport{RecoveredPartition: m.Recovered(id), LeaderEpoch: leaderEpoch}
 		r.Ends[len(r.Ends)-1].End, r.Unsettled = end, unsettled
 		return ReportEnds([]EndReport{r})
 	}

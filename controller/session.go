@@ -16,6 +16,7 @@ type session struct {
 	ended          bool                      // its process has ended
 	hasReported    bool                      // a heartbeat has arrived
 	lengths        map[PartitionID]LogLength // in the last heartbeat
+	missing        map[PartitionID]int32     // the leader epoch of each MissingLog in the last heartbeat
 	usage          *DiskUsage                // the last one that it has reported, or nil
 	reach          reach.Report              // in the last heartbeat
 	// A directory that has space again is online only after the next registration, so lostDir lasts until
@@ -32,11 +33,15 @@ type session struct {
 
 func (s *session) setLengths(reported []LogLength, nowMs int64) {
 	old := s.lengths
-	s.lengths = nil
+	s.lengths, s.missing = nil, nil
 	if len(reported) > 0 {
-		s.lengths = make(map[PartitionID]LogLength, len(reported))
+		s.lengths, s.missing = make(map[PartitionID]LogLength, len(reported)), map[PartitionID]int32{}
 	}
 	for _, l := range reported {
+		if l.isMissing() {
+			s.missing[l.PartitionID] = l.LeaderEpoch
+			continue
+		}
 		s.lengths[l.PartitionID] = l
 		if _, ok := old[l.PartitionID]; !ok {
 			s.newLengthMs = nowMs

@@ -17,7 +17,7 @@ import (
 	"weir/protocol"
 )
 
-// Settler reconciles the partitions that this broker leads with the coordinators, after a recovery of the cluster. It
+// Settler reconciles the partitions that this broker leads with the coordinators, after a recovery or a loss. It
 // reports their ends, which limit the positions of groups, and ends their open transactions (recovered_txns.go).
 //
 // All progress is in the metadata and the logs, so any later leader continues the work.
@@ -28,9 +28,9 @@ type Settler struct {
 	ask    AskCoordinator
 
 	image              atomic.Pointer[controller.Image]
-	settled            atomic.Int32 // the term of a recovery that has no unsettled partition left
 	wakeEnds, wakeTxns chan struct{}
 	tracked            sync.Map // since when a coordinator is known to track a txnKey
+	audits             sync.Map // the auditedEnd of an auditKey
 }
 
 // NewSettler returns a Settler. Its Apply must be subscribed to the metadata before that of txns.
@@ -43,7 +43,7 @@ func NewSettler(c Config, groups *Groups, txns *Txns, ask AskCoordinator) *Settl
 // Apply handles a new metadata image. It is a raft.Subscriber.
 func (s *Settler) Apply(_, img *controller.Image, d *controller.Delta) {
 	s.image.Store(img)
-	if img.Feature(controller.RecoveryVersion) == 0 || img.RecoveryTerm() == s.settled.Load() {
+	if img.Feature(controller.RecoveryVersion) == 0 {
 		return
 	}
 	hasNewLeader := func(t controller.TopicDelta) bool {
@@ -90,6 +90,7 @@ func (s *Settler) repeat(
 		img := s.image.Load()
 		led := s.ledPartitions(img)
 		if again = nil; len(led) == 0 {
+			s.audits.Clear()
 			continue
 		}
 		if err := job(ctx, img, led); err != nil && ctx.Err() == nil {
@@ -104,14 +105,10 @@ func (s *Settler) repeat(
 }
 
 func (s *Settler) ledPartitions(img *controller.Image) (led []controller.RecoveredPartition) {
-	none := true
 	for p := range img.Unsettled() {
-		if none = false; img.Partition(p.ID.Topic, p.ID.Partition).Leader == s.cfg.NodeID {
+		if img.Partition(p.ID.Topic, p.ID.Partition).Leader == s.cfg.NodeID {
 			led = append(led, p)
 		}
-	}
-	if none {
-		s.settled.Store(img.RecoveryTerm())
 	}
 	return led
 }
@@ -123,7 +120,7 @@ func (s *Settler) reportEnds(ctx context.Context, img *controller.Image, led []c
 		r, code := s.inspect(img, p)
 		if code != protocol.None {
 			err = fmt.Errorf("find the end of %s: %w", partitionName(img, p.ID), code)
-		} else if !r.Unsettled || !slices.Equal(r.Ends, p.Ends) {
+		} else if r.Unsettled != p.Unsettled || r.Audited || !slices.Equal(r.Ends, p.Ends) {
 			reports = append(reports, r)
 		}
 	}
@@ -160,6 +157,11 @@ func (s *Settler) inspect(img *controller.Image, p controller.RecoveredPartition
 	r := controller.EndReport{RecoveredPartition: p, LeaderEpoch: epoch}
 	r.Ends = slices.Clone(p.Ends)
 	mirrored := s.isMirrored(id)
+	if !p.Unsettled {
+		end, code := s.auditedEnd(p, epoch)
+		r.Audited = mirrored || s.isStable(id, epoch, end)
+		return r, code
+	}
 	var end int64
 	for i, e := range r.Ends {
 		if mirrored {
@@ -173,10 +175,31 @@ func (s *Settler) inspect(img *controller.Image, p controller.RecoveredPartition
 			r.Ends[i].End = end
 		}
 	}
-	// The last stable offset also waits for the replication of the markers.
-	stable := s.cfg.Replicas.ListOffset(id, latestOffset, partition.ReadCommitted, epoch, true)
-	r.Unsettled = !mirrored && (stable.Code != protocol.None || stable.Offset < end)
+	r.Unsettled = !mirrored && !s.isStable(id, epoch, end)
 	return r, protocol.None
+}
+
+// isStable reports whether all transactions below end have ended, and their markers are replicated.
+func (s *Settler) isStable(id partition.ID, epoch int32, end int64) bool {
+	stable := s.cfg.Replicas.ListOffset(id, latestOffset, partition.ReadCommitted, epoch, true)
+	return stable.Code == protocol.None && stable.Offset >= end
+}
+
+// auditKey identifies the audit of a partition by one leader.
+type auditKey struct {
+	id    controller.PartitionID
+	batch int64
+	epoch int32
+}
+
+// auditedEnd returns where the log ended when this leader learned of an audit. No later transaction was forgotten.
+func (s *Settler) auditedEnd(p controller.RecoveredPartition, epoch int32) (int64, protocol.Code) {
+	end, code := s.cfg.Replicas.EpochEnd(partition.ID(p.ID), epoch, epoch)
+	if code != protocol.None {
+		return 0, code
+	}
+	first, _ := s.audits.LoadOrStore(auditKey{p.ID, p.Audit, epoch}, end.End)
+	return first.(int64), code
 }
 
 func partitionName(img *controller.Image, id controller.PartitionID) string {

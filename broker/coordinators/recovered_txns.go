@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -26,6 +27,9 @@ import (
 //     If it cannot be told apart from a transaction with another fate, it has no outcome.
 //  3. It is aborted without an outcome only if every partition of __transaction_state has been read to its end.
 //  4. Until then, it gets no marker from a coordinator, because that may belong to a later transaction.
+//
+// An audit follows the loss of a coordinator's log. The partition itself has all its markers, so rules 1 and 4 do not
+// apply, and a transaction is aborted exactly if no coordinator tracks it.
 
 // Inquiry asks a broker about transactions, for the partitions of __transaction_state that it leads.
 type Inquiry struct {
@@ -46,18 +50,22 @@ type AskCoordinator func(ctx context.Context, broker int32, q *Inquiry, resp *Ve
 type txnKey struct {
 	partition       partition.ID
 	producer, first int64
+	audit           int64 // a further loss voids what a coordinator has said
 }
 
 // recheckTracked is how long a coordinator is trusted to end a transaction. Each inquiry reads its whole log.
 const recheckTracked = time.Minute
 
-// oldTxns returns the producers whose open transaction predates the last recovery of a partition.
+// oldTxns returns the producers whose open transaction predates the last recovery of a partition. In an audit, any may.
 func (s *Settler) oldTxns(p controller.RecoveredPartition) ([]partition.ProducerState, protocol.Code) {
 	id := partition.ID(p.ID)
 	if s.isMirrored(id) {
 		return nil, protocol.None
 	}
-	end, code := s.endOf(id, p.Ends[len(p.Ends)-1])
+	end, code := int64(math.MaxInt64), protocol.None
+	if p.Unsettled {
+		end, code = s.endOf(id, p.Ends[len(p.Ends)-1])
+	}
 	if code != protocol.None {
 		return nil, code
 	}
@@ -73,12 +81,12 @@ func (s *Settler) HoldsMarker(id partition.ID, m api.TxnMarker) bool {
 		return false
 	}
 	p := img.Recovered(controller.PartitionID(id))
-	if !p.Unsettled || len(p.Ends) == 0 {
+	if !p.Unsettled {
 		return false
 	}
 	open, code := s.oldTxns(p)
 	return code != protocol.None || slices.ContainsFunc(open, func(x partition.ProducerState) bool {
-		_, tracked := s.tracked.Load(txnKey{id, x.ID, x.TxnFirst})
+		_, tracked := s.tracked.Load(txnKey{id, x.ID, x.TxnFirst, p.Audit})
 		return x.ID == m.ProducerID && !tracked && m.CoordinatorEpoch > max(x.CoordinatorEpoch, 0)
 	})
 }
@@ -94,11 +102,12 @@ func (s *Settler) endTxns(ctx context.Context, img *controller.Image, led []cont
 			err = fmt.Errorf("list the transactions of %s: %w", partitionName(img, p.ID), code)
 		}
 		for _, x := range producers {
-			key := txnKey{partition.ID(p.ID), x.ID, x.TxnFirst}
+			key := txnKey{partition.ID(p.ID), x.ID, x.TxnFirst, p.Audit}
 			if since, ok := s.tracked.Load(key); ok && time.Since(since.(time.Time)) < recheckTracked {
 				continue
 			}
 			o := txn.Open{Topic: img.TopicByID(p.ID.Topic).Name, Partition: p.ID.Partition, ProducerID: x.ID, Epoch: x.Epoch}
+			o.Audit, o.AfterLoss = !p.Unsettled, p.Unsettled && p.Ends[len(p.Ends)-1].IsLoss()
 			if failure := s.locate(ctx, key.partition, x, &o); failure != nil {
 				err = fmt.Errorf("read %s: %w", partitionName(img, p.ID), failure)
 				continue
@@ -133,7 +142,7 @@ func (s *Settler) locate(ctx context.Context, id partition.ID, x partition.Produ
 		return start.Code
 	}
 	o.AfterMs, o.MaxEarlier = -1, x.TxnFirst // each earlier transaction has a marker
-	if x.TxnFirst < start.Offset {
+	if x.TxnFirst < start.Offset || o.Audit {
 		return nil
 	}
 	sequence := int64(-1) // the number of the epoch's earlier records; transactional offsets are not numbered
@@ -259,6 +268,7 @@ func (x *Txns) Inquire(ctx context.Context, q *Inquiry) Verdicts {
 		img := x.image.Load()
 		inquiry, err := txn.NewInquiry(q.Open, recoveredEpoch(img, n)), coordinator.ErrNotCoordinator
 		if p := img.Topic(txnTopic).Partition(n); p != nil {
+			inquiry.HasGap = img.LastLoss(controller.PartitionID{Topic: img.Topic(txnTopic).ID, Partition: n}).Partly
 			if _, err = log.Load(ctx, n, p.LeaderEpoch, inquiry); err == nil && log.Committed(n, p.LeaderEpoch) <= inquiry.Last {
 				err = protocol.NotEnoughReplicas // another leader could decide differently
 			}

@@ -84,7 +84,7 @@ func (r *Registration) findAwaiting(img *controller.Image, delta *controller.Del
 	if r.awaiting.Load() == nil && !mayStartElections(delta) {
 		return false
 	}
-	ids := slices.Collect(img.AwaitingLongest(r.cfg.NodeID))
+	ids := slices.AppendSeq(slices.Collect(img.AwaitingLongest(r.cfg.NodeID)), img.Displaced(r.cfg.NodeID))
 	if len(ids) == 0 {
 		r.awaiting.Store(nil)
 		return false

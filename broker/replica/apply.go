@@ -288,7 +288,7 @@ func (m *Manager) removeLog(name string) {
 		if has, _ := d.findLog(name); d.store != nil && (has || len(m.dirs) == 1) {
 			d.forgetLog(name)
 			if size, err := d.store.Size(name); size > 0 || err != nil {
-				d.setAside(name)
+				d.setAside(name, unknownLog)
 			}
 		}
 	}

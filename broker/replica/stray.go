@@ -30,6 +30,8 @@ func (d *dir) sortLogs(img *controller.Image, found *foundLogs) {
 		p := img.Partition(id.Topic, id.Partition)
 		mine := p != nil && slices.Contains(p.Replicas, d.m.cfg.NodeID)
 		switch {
+		case d.isAbandoned(img, id, name):
+			d.setAside(name, abandonedLog)
 		case mine && moving:
 			found.interrupted = append(found.interrupted, interruptedMove{id, current, d})
 		case mine:
@@ -38,7 +40,7 @@ func (d *dir) sortLogs(img *controller.Image, found *foundLogs) {
 		case p != nil && d.wasMoved(id) || d.wasDeleted(id):
 			d.removeObsolete(name)
 		default:
-			d.setAside(name)
+			d.setAside(name, unknownLog)
 		}
 	}
 }
@@ -74,7 +76,14 @@ func (d *dir) removeObsolete(name string) {
 	d.m.log.Info("removed a stray log", "log", name, "dir", d.Path)
 }
 
-func (d *dir) setAside(name string) {
+// The warnings of setAside.
+const (
+	unknownLog   = "set aside a stray log that is not in the metadata; if its topic was deleted, remove it with weir check --remove-strays"
+	abandonedLog = "set aside a log whose partition has continued without it (lost.data.policy); get its records back with " +
+		"weir cluster recover --adopt TOPIC, or remove it with weir check --remove-strays"
+)
+
+func (d *dir) setAside(name, warning string) {
 	d.strayMu.Lock()
 	defer d.strayMu.Unlock()
 	d.noStrays = false
@@ -84,8 +93,7 @@ func (d *dir) setAside(name string) {
 			"dir", d.Path, "error", err)
 		return
 	}
-	d.m.log.Warn("set aside a stray log that is not in the metadata; if its topic was deleted, "+
-		"remove it with weir check --remove-strays", "path", path)
+	d.m.log.Warn(warning, "path", path)
 }
 
 // straySize returns the size of the stray logs, or -1 if it is unknown. It lists a directory with

@@ -97,7 +97,8 @@ func (c *changeLog) close() {
 func (g *changeGroup) write(log *slog.Logger) {
 	kind, reason := g.first[0].Kind, g.first[0].Reason
 	level := slog.LevelInfo
-	if kind == controller.UncleanElection || kind == controller.LeaderLost {
+	if kind == controller.UncleanElection || kind == controller.LeaderLost ||
+		kind == controller.StartedEmpty || kind == controller.StartedShorter {
 		level = slog.LevelWarn
 	}
 	var names []string

@@ -18,6 +18,10 @@ type Open struct {
 	AfterCommit bool
 	// MaxEarlier is an upper bound of the number of transactions in this epoch that had the partition before this one.
 	MaxEarlier int64
+	// Audit is set if the partition has lost nothing, so that only the producer's current state matters.
+	Audit bool `json:",omitempty"`
+	// AfterLoss is set if the partition has lost records without a recovery of the whole cluster.
+	AfterLoss bool `json:",omitempty"`
 }
 
 // maxSkewMs is how far the clocks of a partition's leader and a coordinator may differ. More makes more outcomes ambiguous.
@@ -46,6 +50,8 @@ type Verdict struct {
 type Inquiry struct {
 	Last int64 // the offset of the last record that the verdicts depend on, or -1
 	Err  error // the verdicts are incomplete
+	// HasGap must be set before the first record if the log has continued from a replica that was behind.
+	HasGap bool
 
 	recoveredEpoch int32
 	reachesMs      int64 // the log has lost nothing before this time
@@ -85,10 +91,16 @@ func (q *Inquiry) Record(at coordinator.Position, r coordinator.Record) {
 		if s.id == "" {
 			s.id, s.compacted = string(id), s.mayPrecede(&v)
 		}
-		if s.byEpoch <= Tracked {
+		s.whole = s.AfterLoss && !q.HasGap
+		if s.Audit {
+			q.Last, s.byEpoch = at.Offset, Untracked
+			if (v.state == ongoing || v.state.isPreparing()) && v.epoch >= s.Epoch && v.hasPartition(partition{s.Topic, s.Partition}) {
+				s.byEpoch = Tracked
+			}
+		} else if s.byEpoch <= Tracked {
 			q.Last = at.Offset
 			s.matchEpoch(&v)
-			s.collect(&v, old)
+			s.collect(&v, old || s.whole)
 		}
 	}
 }
@@ -109,7 +121,8 @@ func (q *Inquiry) Verdicts() []Verdict {
 // log. There is a fate only if all candidates have it.
 type search struct {
 	Open
-	id string
+	id    string
+	whole bool // the log has lost no record of the producer, except by compaction
 
 	byEpoch  Fate // Untracked unless the producer uses version 2
 	version1 bool // the producer has ended a transaction without ending the epoch
@@ -191,7 +204,7 @@ func (s *search) verdict(reachesMs int64) Verdict {
 		return v
 	}
 	// The restore may have removed the open transaction from the log, or even the previous one.
-	lost := !s.epochEnded && (s.nextIsCandidate() || s.count <= s.MaxEarlier && reachesMs <= s.AfterMs+maxSkewMs)
+	lost := !s.whole && !s.epochEnded && (s.nextIsCandidate() || s.count <= s.MaxEarlier && reachesMs <= s.AfterMs+maxSkewMs)
 	fates := 0
 	for fate, possible := range [...]bool{Tracked: s.current && s.candidate, Aborted: s.aborted, Committed: s.committed} {
 		if possible {

@@ -1,0 +1,55 @@
+package replica
+
+import (
+	"slices"
+
+	"weir/broker/partition"
+	"weir/controller"
+)
+
+// This file has the broker's side of controller/elect_emptied.go.
+
+// missingLogs returns the reports for the displaced replicas among ids, and the other ids. Records in any directory
+// prevent a report, because that directory may merely have lost its meta.properties.
+func (m *Manager) missingLogs(ids []controller.PartitionID) (missing []controller.LogLength, rest []controller.PartitionID) {
+	img := m.image.Load()
+	for _, id := range ids {
+		p := img.Partition(id.Topic, id.Partition)
+		if p == nil || !img.IsDisplaced(p, m.cfg.NodeID) {
+			rest = append(rest, id)
+			continue
+		}
+		name := logName(img.TopicByID(id.Topic).Name, partition.ID(id))
+		if !slices.ContainsFunc(m.dirs, func(d *dir) bool { return d.mayHaveRecords(name) }) {
+			missing = append(missing, controller.MissingLog(id, p.LeaderEpoch))
+		}
+	}
+	return missing, rest
+}
+
+func (d *dir) mayHaveRecords(name string) bool {
+	if !d.isUsable() {
+		return true
+	}
+	size, err := d.store.Size(name)
+	return size > 0 || err != nil
+}
+
+// isAbandoned reports whether a log has returned with records that its partition has continued without. Their offsets
+// are reused, so the log must not lead. Nor may it follow, because truncated records expire.
+func (d *dir) isAbandoned(img *controller.Image, id partition.ID, name string) bool {
+	losses, p := img.Losses(controller.PartitionID(id)), img.Partition(id.Topic, id.Partition)
+	if len(losses) == 0 || p == nil || slices.Contains(p.Directories, d.ID) || !d.mayHaveRecords(name) {
+		return false
+	}
+	l := FoundLog{Name: name}
+	if l.measure(d.store, new([]byte)) != nil {
+		return false // it cannot be loaded as a replica either
+	}
+	return slices.ContainsFunc(losses, func(e controller.RecoveredEnd) bool {
+		if e.Loss.Partly && e.End < 0 { // the elected replica may not have reported its directory yet
+			return l.LastEpoch < e.Epoch && !p.CountsAsComplete(d.m.cfg.NodeID)
+		}
+		return l.LastEpoch < e.Epoch && (!e.Loss.Partly || l.End > e.End)
+	})
+}

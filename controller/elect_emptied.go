@@ -1,0 +1,135 @@
+package controller
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"weir/protocol"
+)
+
+// With lost.data.policy=continue, a partition without a leader gives up the directories that its brokers no longer have:
+//
+//  1. Every replica's broker is active, and has reported in the current leader epoch either the length of its log, or
+//     that none of its directories has the log. Silence and offline directories prove nothing.
+//  2. The longest log leads, and an empty one only if there is no other.
+//  3. No replica stays assigned to a missing directory, so a log that returns with one is never elected.
+//  4. The metadata records the loss before the election (losses.go).
+
+// MissingLog returns the report of a broker that can read all its directories, and has no records of a displaced replica.
+// Controllers of earlier versions ignore it, because they compare only live replicas.
+func MissingLog(id PartitionID, leaderEpoch int32) LogLength {
+	return LogLength{PartitionID: id, LeaderEpoch: leaderEpoch, LastEpoch: -1, End: -1}
+}
+
+func (l LogLength) isMissing() bool { return l.End < 0 }
+
+// IsDisplaced reports whether p has no leader, and a replica in a directory that its active broker has not registered.
+func (m *brokerTable) IsDisplaced(p *Partition, broker int32) bool {
+	return p.Leader == noLeader && slices.Contains(p.Replicas, broker) && m.Active(broker) && !m.isLive(p, broker)
+}
+
+// Displaced iterates over the partitions whose election may need a broker's MissingLog.
+func (m *Image) Displaced(broker int32) iter.Seq[PartitionID] {
+	return func(yield func(PartitionID) bool) {
+		for t := range m.Topics() {
+			for n, p := range t.Partitions {
+				if m.IsDisplaced(p, broker) && !yield(PartitionID{t.ID, int32(n)}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+func (m *Image) isTiered(topic protocol.UUID) bool {
+	return strings.EqualFold(m.Config(TopicConfig, m.TopicByID(topic).Name)["remote.storage.enable"], "true")
+}
+
+// continuesWithoutData reports whether the policy applies to a topic. A dedicated controller may not know of the bucket,
+// so a tiered topic needs an explicit policy.
+func (c *Controller) continuesWithoutData(m *Image, topic protocol.UUID) bool {
+	return m.LostDataPolicy(c.cfg.Static) == ContinueWithoutData && m.supportsLosses() &&
+		(!m.isTiered(topic) || c.cfg.Static.String("lost.data.policy") != "")
+}
+
+// electEmptied applies the policy to the partitions in a report. It returns the lengths that it leaves to electLongest.
+func (c *Controller) electEmptied(in Input, reported []LogLength) (records []Record, rest []LogLength) {
+	if len(reported) == 0 {
+		return nil, nil
+	}
+	m, e := in.Image, c.elections(in.Image)
+	var emptied []EmptiedPartition
+	seen := map[PartitionID]bool{}
+	for _, l := range reported {
+		id, p := l.PartitionID, m.Partition(l.Topic, l.Partition)
+		if p == nil || p.Leader != noLeader || seen[id] {
+			continue
+		}
+		seen[id] = true
+		if !c.continuesWithoutData(m, id.Topic) || !c.hasLostData(m, id, p) {
+			if !l.isMissing() {
+				rest = append(rest, l)
+			}
+			continue
+		}
+		leader, partly := c.leaderAfterLoss(m, id, p)
+		if leader == noLeader {
+			if l.End > 0 && !c.awaitsReports(id, p, in.SteadyMs) {
+				rest = append(rest, l)
+			}
+			continue
+		}
+		change := e.newChange(id)
+		change.isr, change.unclean, change.longest, change.dirs = nil, p.Replicas, leader, map[int32]protocol.UUID{}
+		for _, r := range exclude(p.Replicas, m.liveReplicas(p)...) {
+			change.dirs[r] = m.defaultDir(r)
+		}
+		records, emptied = append(records, change.buildRecord()), append(emptied, EmptiedPartition{id, in.NowMs, partly})
+	}
+	if len(records) == 0 {
+		return nil, rest
+	}
+	c.because("brokers have returned on new log directories, and lost.data.policy is continue")
+	c.emptied = emptied
+	return append(m.lossRecords(emptied), records...), nil
+}
+
+// hasLostData reports whether all brokers of p are back, but not the directory of its last leader. That broker may
+// already have created an empty replica, to follow a successor that was down too.
+func (c *Controller) hasLostData(m *Image, id PartitionID, p *Partition) bool {
+	live := m.liveReplicas(p)
+	if !m.allActive(p.Replicas) || len(live) == len(p.Replicas) || p.isRecovered() && len(live) > 0 {
+		return false
+	}
+	return !slices.Contains(live, p.lastServing()) || c.sessions[p.lastServing()].lengths[id].End <= 0 ||
+		len(p.ISR)+len(p.ELR) > 0
+}
+
+// awaitsReports reports whether the election of p is still reserved for the policy. A broker that has the log in an
+// unexpected directory never reports, and must not prevent an election that would take place with wait.
+func (c *Controller) awaitsReports(id PartitionID, p *Partition, nowMs int64) bool {
+	return nowMs < c.lossWaits.since(vacancy{id, p.LeaderEpoch}, nowMs)+reportTimeoutMs
+}
+
+// leaderAfterLoss returns noLeader until all replicas have reported. partly is set if the leader has records.
+func (c *Controller) leaderAfterLoss(m *Image, id PartitionID, p *Partition) (leader int32, partly bool) {
+	live := m.liveReplicas(p)
+	for _, r := range exclude(p.Replicas, live...) {
+		s := c.sessions[r]
+		if epoch, ok := s.missing[id]; !ok || epoch != p.LeaderEpoch || !s.allDirsOnline {
+			return noLeader, false
+		}
+	}
+	leader, silent := c.longestReplica(id, p, live)
+	if len(silent) > 0 {
+		return noLeader, false
+	}
+	if leader != noLeader && c.sessions[leader].lengths[id].End > 0 {
+		return leader, true
+	}
+	if i := slices.IndexFunc(live, func(r int32) bool { return c.sessions[r].lengths[id].Damaged > 0 }); i >= 0 {
+		return live[i], true
+	}
+	return p.Replicas[0], false
+}
