@@ -14,6 +14,7 @@ import (
 	"weir/broker/partition"
 	"weir/broker/replica"
 	"weir/config"
+	"weir/internal/remedy"
 	"weir/protocol"
 	"weir/wal"
 	"weir/wal/vfs"
@@ -65,7 +66,7 @@ func Inspect(c Config) (*Dirs, error) {
 	d := &Dirs{cfg: c, clusterID: c.Settings.ClusterID(), nodeID: c.Settings.NodeID()}
 	for _, path := range c.Settings.LogDirs() {
 		if d.find(path) != nil {
-			return nil, fmt.Errorf("log.dirs lists %s twice", filepath.Clean(path))
+			return nil, remedy.With(fmt.Errorf("log.dirs lists %s twice: list it once", filepath.Clean(path)), remedy.FollowMessage)
 		}
 		d.all = append(d.all, newDir(path))
 	}
@@ -83,6 +84,16 @@ func Inspect(c Config) (*Dirs, error) {
 		}
 	}
 	return d, d.checkTogether()
+}
+
+// Locate returns the node id and the MetadataPath of a node that may be unable to start.
+func Locate(s *config.Static) (nodeID int32, metadataPath string) {
+	d, _ := Inspect(Config{Settings: s, FS: vfs.OS, Log: slog.New(slog.DiscardHandler),
+		NewID: func() protocol.UUID { return protocol.UUID{} }, HasSeeds: func() bool { return true }})
+	if d == nil {
+		return s.NodeID(), filepath.Join(s.MetadataLogDir(), metadataName)
+	}
+	return d.nodeID, d.MetadataPath()
 }
 
 func newDir(path string) *dir {
@@ -145,8 +156,8 @@ func (d *Dirs) checkTogether() error {
 	for i, x := range d.all {
 		for _, other := range d.all[:i] {
 			if !x.isUnclaimed && x.err == nil && x.id == other.id {
-				return fmt.Errorf("log directories %s and %s have the same directory.id: one is "+
-					"a copy of the other", other.path, x.path)
+				return remedy.With(fmt.Errorf("log directories %s and %s have the same directory.id: one is "+
+					"a copy of the other; remove the copy from log.dirs", other.path, x.path), remedy.FollowMessage)
 			}
 		}
 	}
@@ -164,8 +175,9 @@ func (d *Dirs) checkTogether() error {
 			return err
 		}
 		if found {
-			return fmt.Errorf("metadata.log.dir is %s, but the metadata is in %s: set "+
-				"metadata.log.dir=%s", d.metadata.path, x.path, x.path)
+			return remedy.With(fmt.Errorf("metadata.log.dir is %s, but the metadata is in %s: set "+
+				"metadata.log.dir=%s", d.metadata.path, x.path, x.path),
+				remedy.Set{When: "To keep the data", Key: "metadata.log.dir", Value: x.top})
 		}
 	}
 	for _, x := range d.all {
@@ -180,10 +192,12 @@ func (d *Dirs) checkTogether() error {
 			d.lostDisk = true
 			return nil
 		}
-		return fmt.Errorf("metadata.log.dir %s contains no metadata, but log directory %s contains a "+
+		return remedy.With(fmt.Errorf("metadata.log.dir %s contains no metadata, but log directory %s contains a "+
 			"cluster's logs: restore the metadata, set cluster.join to another node of the cluster, run "+
 			`"weir cluster recover", or remove the logs`,
-			d.metadata.path, x.path)
+			d.metadata.path, x.path),
+			remedy.Advice("If the metadata is on another volume, mount that again."),
+			remedy.Recover{When: "To keep the records of the topics that you add to the flags as --adopt TOPIC"}, remedy.StartEmpty)
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"weir/config"
+	"weir/internal/remedy"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -55,7 +56,7 @@ func (d *Dirs) Bootstrap() ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case len(text) < 4 || binary.BigEndian.Uint32(text) != crc32.Checksum(text[4:], castagnoli):
-		return nil, fmt.Errorf("%s is corrupt: format the directory again with kafka-storage", name)
+		return nil, remedy.With(fmt.Errorf("%s is corrupt: format the directory again with kafka-storage", name), remedy.StartEmpty)
 	}
 	return text[4:], nil
 }

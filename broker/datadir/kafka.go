@@ -11,6 +11,7 @@ import (
 
 	"weir/broker/kafkadata/directory"
 	"weir/broker/replica"
+	"weir/internal/remedy"
 	"weir/internal/syserr"
 	"weir/protocol"
 	"weir/wal"
@@ -147,8 +148,9 @@ func refuseKafkaBelow(fsys vfs.FS, path string) error {
 			return err // unlike lost+found, it has the name that those images use
 		}
 		if err == nil && k != nil {
-			return fmt.Errorf("log directory %s has no data, but %s contains Apache Kafka data: set "+
-				"log.dirs=%s to start with it, or use an empty directory or volume", path, below, below)
+			return remedy.With(fmt.Errorf("log directory %s has no data, but %s contains Apache Kafka data: set "+
+				"log.dirs=%s to start with it, or use an empty directory or volume", path, below, below),
+				remedy.Set{When: "To keep the data", Key: "log.dirs", Value: below}, remedy.StartEmpty)
 		}
 	}
 	return nil
@@ -163,9 +165,10 @@ func (d *Dirs) rejectOwnerless(path string) error {
 	}
 	for _, p := range k.Partitions {
 		if !replica.IsLog(p.Folder()) && d.hasKafkaSegments(filepath.Join(path, p.Folder())) {
-			return fmt.Errorf("log directory %s contains the Apache Kafka partition %s but no "+
+			return remedy.With(fmt.Errorf("log directory %s contains the Apache Kafka partition %s but no "+
 				"meta.properties, as after an incomplete export: restore that file, export again, or use an "+
-				"empty directory", path, p.Folder())
+				"empty directory", path, p.Folder()),
+				remedy.Run{When: "To restore the file", Command: []string{"sh"}}, remedy.StartEmpty)
 		}
 	}
 	return nil
@@ -204,8 +207,8 @@ func (d *Dirs) lockTop(x *dir) error {
 	name := filepath.Join(x.top, ".lock")
 	lock, err := d.cfg.FS.Lock(name)
 	if errors.Is(err, vfs.ErrLocked) {
-		return fmt.Errorf("another broker, such as Apache Kafka, is using %s: stop it first (%w)", x.top,
-			wal.ErrLocked)
+		return remedy.With(fmt.Errorf("another broker, such as Apache Kafka, is using %s: stop it first (%w)", x.top,
+			wal.ErrLocked), remedy.FollowMessage)
 	}
 	if err != nil {
 		return explainDenied(d.cfg.FS, x.top, err)
@@ -270,11 +273,11 @@ func (x *dir) explainUnwritable(err error) error {
 	switch {
 	case x.kafka == nil:
 	case syserr.IsNoSpace(err):
-		return fmt.Errorf("%w: Weir stores its data next to Apache Kafka's: free some space, or enlarge "+
-			"the volume", err)
+		return remedy.With(fmt.Errorf("%w: Weir stores its data next to Apache Kafka's: free some space, or enlarge "+
+			"the volume", err), remedy.FollowMessage)
 	case syserr.IsReadOnly(err):
-		return fmt.Errorf("%w: Weir stores its data next to Apache Kafka's and needs write access to %s: "+
-			"mount the volume read-write. Kafka's files stay unchanged", err, x.top)
+		return remedy.With(fmt.Errorf("%w: Weir stores its data next to Apache Kafka's and needs write access to %s: "+
+			"mount the volume read-write. Kafka's files stay unchanged", err, x.top), remedy.FollowMessage)
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("%w: Weir stores its data next to Apache Kafka's: give it write access to %s", err, x.top)
 	}

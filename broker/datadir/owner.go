@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"weir/config"
+	"weir/internal/remedy"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -35,22 +36,27 @@ func readOwner(f vfs.FS, dir string) (o owner, ok bool, err error) {
 	}
 	src, err := config.FromProperties(name, text)
 	if err != nil {
-		return o, false, fmt.Errorf("%s: %w", ownerName, err)
+		return o, false, damagedOwner(fmt.Errorf("%s: %w", ownerName, err))
 	}
 	if v, err := strconv.Atoi(src.Values["version"]); err == nil && v > 1 {
-		return o, false, fmt.Errorf("%s has version=%d: it was written by a newer version of Weir, and this "+
-			"version cannot read it", ownerName, v)
+		return o, false, remedy.With(fmt.Errorf("%s has version=%d: it was written by a newer version of Weir, and this "+
+			"version cannot read it: start the newer version again", ownerName, v), remedy.ForNewerData...)
 	}
 	o.ClusterID = src.Values["cluster.id"]
 	id, err := strconv.ParseInt(src.Values["node.id"], 10, 32)
 	if err != nil || o.ClusterID == "" || src.Values["version"] != "1" {
-		return o, false, fmt.Errorf("%s must have version=1, cluster.id and node.id", ownerName)
+		return o, false, damagedOwner(fmt.Errorf("%s must have version=1, cluster.id and node.id", ownerName))
 	}
 	o.NodeID = int32(id)
 	if o.DirectoryID, err = protocol.ParseUUID(src.Values["directory.id"]); err != nil {
-		return o, false, fmt.Errorf("%s: directory.id: %w", ownerName, err)
+		return o, false, damagedOwner(fmt.Errorf("%s: directory.id: %w", ownerName, err))
 	}
 	return o, true, nil
+}
+
+func damagedOwner(err error) error {
+	return remedy.With(fmt.Errorf("%w: restore or correct the file, or empty the directory, which deletes its records", err),
+		remedy.Run{When: "To correct the file", Command: []string{"sh"}}, remedy.StartEmpty)
 }
 
 // isSameCluster compares two cluster ids. Kafka writes an id in another way than the settings have
@@ -74,13 +80,17 @@ func writeOwner(f vfs.FS, dir string, o owner) error {
 // check returns an error if this node cannot use a directory of owner o. An unknown cluster id
 // matches any cluster.
 func (o owner) check(dir, clusterID string, nodeID int32) error {
+	const orEmpty = ", or empty the directory, which deletes its records"
 	if o.NodeID != nodeID {
-		return fmt.Errorf("log directory %s belongs to broker %d, but node.id is %d", dir,
-			o.NodeID, nodeID)
+		return remedy.With(fmt.Errorf("log directory %s belongs to broker %d, but node.id is %d: set node.id=%[2]d"+orEmpty,
+			dir, o.NodeID, nodeID),
+			remedy.Set{When: "To keep the data, use the old id in any list of voters", Key: "node.id", Value: fmt.Sprint(o.NodeID)},
+			remedy.Empty{When: "If no other node uses this volume, and you do not need its data"})
 	}
 	if clusterID != "" && !isSameCluster(o.ClusterID, clusterID) {
-		return fmt.Errorf("log directory %s belongs to cluster %s, but this broker belongs to %s", dir,
-			o.ClusterID, clusterID)
+		return remedy.With(fmt.Errorf("log directory %s belongs to cluster %s, but this broker belongs to %s: set "+
+			"cluster.id=%[2]s and use only that cluster's directories"+orEmpty, dir, o.ClusterID, clusterID),
+			remedy.Set{When: "To keep the data", Key: "cluster.id", Value: o.ClusterID}, remedy.StartEmpty)
 	}
 	return nil
 }

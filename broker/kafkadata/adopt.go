@@ -21,6 +21,7 @@ import (
 	"weir/broker/remotelog/deletions"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/remedy"
 	"weir/protocol"
 	"weir/wal/vfs"
 )
@@ -121,9 +122,10 @@ func refuseUnrelated(c *Config) error {
 			c.Log.Warn("continuing with Weir's data and ignoring Apache Kafka's", "ignored", k.Directory.Path)
 			continue
 		}
-		return fmt.Errorf("%s contains Apache Kafka partitions, and %s contains unrelated Weir data: start "+
+		return remedy.With(fmt.Errorf("%s contains Apache Kafka partitions, and %s contains unrelated Weir data: start "+
 			"with --kafka-data=keep to continue with Weir's data, or move Weir's data elsewhere to take "+
-			"over Kafka's", k.Directory.Path, c.MetadataDir)
+			"over Kafka's", k.Directory.Path, c.MetadataDir),
+			keepOwnData, remedy.Run{When: "To move or remove Weir's data", Command: []string{"sh"}})
 	}
 	return nil
 }
@@ -207,10 +209,11 @@ func (d *Data) readImage() (err error) {
 			return k.ExplainDenied(d.cfg.FS, err)
 		case k.Owner.ZooKeeper:
 			if d.cfg.HasOthers {
-				return fmt.Errorf("%s contains data of a ZooKeeper-based cluster, and the configuration "+
+				return remedy.With(fmt.Errorf("%s contains data of a ZooKeeper-based cluster, and the configuration "+
 					"lists other nodes: this version takes over such data only on a single broker. Migrate "+
 					"the cluster to KRaft first, or use an empty directory and copy the records from the "+
-					"running Kafka (branch.follow)", k.Directory.Path)
+					"running Kafka (branch.follow)", k.Directory.Path),
+					remedy.FollowMessage, remedy.StartEmpty)
 			}
 			d.image, err = d.imageOfFolders()
 			return err

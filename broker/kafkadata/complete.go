@@ -12,6 +12,7 @@ import (
 	"weir/broker/partition"
 	"weir/broker/replica"
 	"weir/controller"
+	"weir/internal/remedy"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -84,10 +85,11 @@ func (n *note) checkTopics(img *controller.Image, c *Config) error {
 		c.Log.Warn("some topics in Apache Kafka's files do not exist in the cluster, so their records "+
 			"are ignored", "topics", firstOf(unknown))
 	default:
-		return fmt.Errorf("the cluster has none of the topics that Apache Kafka has in %s (%s): start with "+
+		return remedy.With(fmt.Errorf("the cluster has none of the topics that Apache Kafka has in %s (%s): start with "+
 			"--kafka-data=keep to ignore them. To take them over, stop all nodes, remove Weir's data on each, "+
 			"and start the controllers with the directories that they had "+
-			"in Kafka", n.Dirs[0].Path, firstOf(unknown))
+			"in Kafka", n.Dirs[0].Path, firstOf(unknown)),
+			keepOwnData, remedy.Run{When: "To move or remove Weir's data", Command: []string{"sh"}})
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"weir/broker/kafkadata/directory"
 	"weir/broker/kafkadata/segments"
 	"weir/broker/partition"
+	"weir/internal/remedy"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -82,15 +83,17 @@ func (d *Data) checkKafkaChanges() (startOver bool, err error) {
 	conflict := fmt.Sprintf("%s, and has %s; Weir has received %s since it took over", cause, x.describe(), own)
 	switch {
 	case d.note.Cluster:
-		return false, fmt.Errorf("%s: start all nodes with --kafka-data=keep to continue with Weir's data. To "+
+		return false, remedy.With(fmt.Errorf("%s: start all nodes with --kafka-data=keep to continue with Weir's data. To "+
 			"take over Kafka's data instead, stop all nodes and remove Weir's data on each (%s on this node)",
-			conflict, c.ownDirs())
+			conflict, c.ownDirs()),
+			keepOwnData, remedy.Run{When: "To move or remove Weir's data", Command: []string{"sh"}})
 	case c.KeepsOwn:
 		return false, fmt.Errorf("%s: add --kafka-data=keep to continue with Weir's data, or start the "+
 			"broker with --kafka-data=again first", conflict)
 	case choice != choiceAgain:
-		return false, fmt.Errorf("%s: start with --kafka-data=again to take over Kafka's data and remove "+
-			"Weir's, or with --kafka-data=keep to continue with Weir's", conflict)
+		return false, remedy.With(fmt.Errorf("%s: start with --kafka-data=again to take over Kafka's data and remove "+
+			"Weir's, or with --kafka-data=keep to continue with Weir's", conflict),
+			keepOwnData, remedy.Set{When: "To take over Kafka's data, which DELETES Weir's records", Key: "kafka.data", Value: choiceAgain})
 	}
 	// Weir's data is removed only if Kafka's can replace it.
 	trial := &Data{cfg: *c}
@@ -361,3 +364,5 @@ func (x *changes) describe() string {
 	}
 	return text
 }
+
+var keepOwnData = remedy.Set{When: "To continue with Weir's data and ignore Kafka's", Key: "kafka.data", Value: choiceKeep}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"weir/controller"
+	"weir/internal/remedy"
 	"weir/protocol"
 )
 
@@ -73,9 +74,10 @@ func (d *Data) JoinCluster(clusterID string) error {
 	if len(d.cfg.Dirs) == 0 || d.cfg.Dirs[0].Owner.ClusterID == clusterID {
 		return nil
 	}
-	return fmt.Errorf("%s contains data of Apache Kafka cluster %s, but this node is joining cluster %s: set "+
+	return remedy.With(fmt.Errorf("%s contains data of Apache Kafka cluster %s, but this node is joining cluster %s: set "+
 		"log.dirs to an empty directory", d.cfg.Dirs[0].Directory.Path, d.cfg.Dirs[0].Owner.ClusterID,
-		clusterID)
+		clusterID),
+		remedy.FollowMessage, remedy.StartEmpty)
 }
 
 // Leads reports whether this broker leads all partitions of coordinators for which it is the only

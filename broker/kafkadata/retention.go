@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"weir/controller"
+	"weir/internal/remedy"
 	"weir/protocol/record"
 )
 
@@ -45,9 +46,10 @@ func (d *Data) checkRetention() error {
 	slices.Sort(expiring)
 	slices.Sort(expired)
 	if len(expired) > 0 {
-		return fmt.Errorf("the default retention of 7 days would delete records of %s, and Apache Kafka may "+
+		return remedy.With(fmt.Errorf("the default retention of 7 days would delete records of %s, and Apache Kafka may "+
 			"have kept them longer: start with Kafka's server.properties, or set log.retention.hours (168 for "+
-			"7 days, -1 for no limit)", firstOf(expired))
+			"7 days, -1 for no limit)", firstOf(expired)),
+			remedy.Set{When: "To keep all records", Key: "log.retention.hours", Value: "-1"})
 	}
 	if len(expiring) > 0 {
 		c.Log.Warn("Kafka's server.properties was not specified, so topics without retention.ms use the default "+

@@ -58,12 +58,16 @@ func brokerFlags(c *cobra.Command, p process) {
 }
 
 // runBroker runs a broker until it ends or is told to stop.
-func runBroker(flags settingFlags, p process) error {
+func runBroker(flags settingFlags, p process) (err error) {
+	if args := container.RecoverFlags(p.environ); len(args) > 0 {
+		return recoverInstead(p, flags, args)
+	}
 	flags.ephemeral.watch()
 	requests := awaitStopRequests(&flags.ephemeral)
 	defer requests.close()
 	static, warnings, err := flags.resolve(p.environ)
-	log, flush := runningLog(p.err, static)
+	defer func() { err = explainRefusal(err, static, p.environ) }()
+	log, flush := runningLog(p.err, static, p.environ...)
 	defer flush()
 	defer flags.ephemeral.clean(log)()
 	warn(log, warnings)

@@ -18,8 +18,19 @@ type recoverFlags struct {
 	yes, standby bool
 }
 
-func recoverCommand(p process) *cobra.Command {
+func recoverCommand(p process) *cobra.Command { return recoverCommandWith(p, new(recoverFlags)) }
+
+// recoverInstead runs a recovery with the configs of a broker's command line.
+func recoverInstead(p process, settings settingFlags, args []string) error {
 	var f recoverFlags
+	c := recoverCommandWith(p, &f)
+	f.settings = settings
+	c.SilenceErrors, c.SilenceUsage = true, true
+	c.SetArgs(args)
+	return c.Execute()
+}
+
+func recoverCommandWith(p process, f *recoverFlags) *cobra.Command {
 	var prefer int32
 	c := &cobra.Command{
 		Use:   "recover",
@@ -53,7 +64,7 @@ After most voters are permanently lost:
 			if c.Flags().Changed("adopt") && len(f.options.Adopt) == 0 {
 				return errors.New("--adopt is empty: specify a topic")
 			}
-			return runRecover(p, f)
+			return runRecover(p, *f)
 		},
 	}
 	f.settings.add(c)

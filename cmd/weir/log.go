@@ -3,8 +3,10 @@ package main
 import (
 	"io"
 	"log/slog"
+	"sync"
 
 	"weir/config"
+	"weir/container"
 	"weir/internal/nodehealth"
 )
 
@@ -27,9 +29,12 @@ func brokerLog(w io.Writer, s *config.Static) *slog.Logger {
 }
 
 // runningLog is brokerLog for a broker that must keep running while w is blocked. flush waits for w.
-func runningLog(w io.Writer, s *config.Static) (log *slog.Logger, flush func()) {
+func runningLog(w io.Writer, s *config.Static, environ ...string) (log *slog.Logger, flush func()) {
 	out := &nodehealth.Output{To: w}
 	log = brokerLog(out, s)
+	if container.IsContainer(environ) {
+		log = slog.New(remedyLog{log.Handler(), out, s, environ, new(sync.Map)})
+	}
 	out.Dropped = func(lines int) { log.Error("log lines were dropped while the log was blocked", "lines", lines) }
 	return log, out.Flush
 }

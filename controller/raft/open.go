@@ -226,7 +226,8 @@ func (n *Node) foundCluster(log *logStore, stable *stableStore, snaps raft.Snaps
 func (n *Node) checkState(s *state, complete bool) error {
 	for _, id := range s.clusters {
 		if n.cfg.ClusterID != "" && id != n.cfg.ClusterID {
-			return fmt.Errorf("%w: the directory belongs to cluster %s, not %s", ErrForeign, id,
+			return fmt.Errorf("%w: the directory belongs to cluster %s, not %s: set cluster.id=%[2]s, or empty the "+
+				"node's directories, which deletes its records", ErrForeign, id,
 				n.cfg.ClusterID)
 		}
 	}
@@ -252,7 +253,8 @@ func (n *Node) checkState(s *state, complete bool) error {
 		}
 	}
 	if voters == 1 && !me && n.cfg.Found == Alone {
-		return fmt.Errorf("%w: the directory belongs to node %s, not %d", ErrForeign,
+		return fmt.Errorf("%w: the directory belongs to node %s, not %d: set node.id=%[2]s, or empty the "+
+			"node's directories, which deletes its records", ErrForeign,
 			s.servers[0].ID, n.cfg.NodeID)
 	}
 	n.sole = voters == 1 && vote

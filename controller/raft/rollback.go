@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"weir/controller"
+	"weir/internal/remedy"
 )
 
 // A restored voter has forgotten entries that it has acknowledged, so a majority of such voters would begin a
@@ -74,7 +75,8 @@ func (n *Node) askPeers(servers []Server) []Peer {
 func (n *Node) checkSoleVoter(s *state) (follows bool, err error) {
 	peers, last := n.askPeers(serversOf(s.servers)), max(s.log.last, s.snapshot.Index)
 	if slices.ContainsFunc(peers[1:], func(p Peer) bool { return p.ID == n.cfg.NodeID }) {
-		return false, errors.New(`this is a copy of a running node: make it a separate cluster with "weir cluster recover --new-cluster"`)
+		return false, remedy.With(errors.New(`this is a copy of a running node: make it a separate cluster with "weir cluster recover --new-cluster"`),
+			remedy.Recover{When: "To make the copy a separate cluster", NewCluster: true})
 	}
 	if findNewer(peers, last, nil) == nil {
 		return false, nil

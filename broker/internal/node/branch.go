@@ -15,6 +15,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/coordinator/group"
+	"weir/internal/remedy"
 )
 
 // branched is the part of a broker that shows the topics of another cluster, the source. It knows
@@ -44,13 +45,15 @@ func (st *storage) openBranch(ctx context.Context) error {
 		return nil
 	case st.settings.String(config.Follow) != "":
 		// The topics of the branch would look as if they followed, and miss all new records.
-		return fmt.Errorf("%s=%s: %s contains a branch, which cannot follow a cluster: set log.dirs to an "+
+		return remedy.With(fmt.Errorf("%s=%s: %s contains a branch, which cannot follow a cluster: set log.dirs to an "+
 			"empty directory, such as --set log.dirs=follow", config.Follow,
-			st.settings.String(config.Follow), dir)
+			st.settings.String(config.Follow), dir),
+			remedy.FollowMessage, remedy.StartEmpty)
 	case isNew && st.dirs.HasMetadata():
-		return fmt.Errorf("branch=%s: %s contains the data of a broker that is not a branch: set log.dirs to "+
+		return remedy.With(fmt.Errorf("branch=%s: %s contains the data of a broker that is not a branch: set log.dirs to "+
 			"an empty directory, such as --set log.dirs=branch",
-			st.settings.String("branch"), dir)
+			st.settings.String("branch"), dir),
+			remedy.FollowMessage, remedy.StartEmpty)
 	}
 	s, err := st.connectToSource(point)
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"weir/broker/branch"
 	"weir/broker/source"
 	"weir/config"
+	"weir/internal/remedy"
 	"weir/security"
 	"weir/security/connect"
 )
@@ -167,8 +168,9 @@ func (s *branchSource) checkPoint(ctx context.Context, p *branch.Point, dir stri
 		return err
 	}
 	other := func(setting, value string) error {
-		return fmt.Errorf("%s=%s: %s contains a branch of %s as of %s: set log.dirs to an empty directory "+
-			"for a new branch", setting, value, dir, strings.Join(p.Source, ","), momentOf(p))
+		return remedy.With(fmt.Errorf("%s=%s: %s contains a branch of %s as of %s: set log.dirs to an empty directory "+
+			"for a new branch", setting, value, dir, strings.Join(p.Source, ","), momentOf(p)),
+			remedy.FollowMessage, remedy.StartEmpty)
 	}
 	// A duration counted from the first start, which nobody remembers.
 	_, notAgo := config.ParsePeriod(s.settings.String("branch.at"))

@@ -273,7 +273,8 @@ func checkReports(all []*kafkadata.Report) (cluster string, err error) {
 		}
 		nodes[r.Node] = true
 		if cluster != "" && r.Cluster != "" && r.Cluster != cluster {
-			return "", fmt.Errorf("the nodes have data from different Apache Kafka clusters: %s, and %s on node %d",
+			return "", fmt.Errorf("the nodes have data from different Apache Kafka clusters: %s, and %s on node %d: "+
+				"give each node its directories of one cluster",
 				cluster, r.Cluster, r.Node)
 		}
 		if r.Cluster != "" {
@@ -296,5 +297,5 @@ func (x *agreement) readMetadata(ctx context.Context, latest *kafkadata.Report) 
 		err := x.cluster.calls.Call(ctx, address, rpc.KafkaData, kafkaQuestion{Metadata: true}, &answer)
 		return answer.Metadata, err
 	}
-	return nil, errors.New("no node has Apache Kafka's metadata")
+	return nil, errors.New("no node has Apache Kafka's metadata: set metadata.log.dir on the controllers, as for Kafka")
 }

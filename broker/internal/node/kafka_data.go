@@ -15,6 +15,7 @@ import (
 	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/remedy"
 	"weir/protocol"
 	"weir/wal"
 )
@@ -99,8 +100,9 @@ func (cl *cluster) openKafka(ctx context.Context, founding *bootstrap.Founding) 
 	}
 	for _, key := range []string{"fixtures", "branch", config.Follow} {
 		if cl.settings.String(key) != "" {
-			return fmt.Errorf("%s=%s: %s contains Apache Kafka data, which this broker takes over: set "+
-				"log.dirs to an empty directory", key, cl.settings.String(key), cl.settings.LogDirs()[0])
+			return remedy.With(fmt.Errorf("%s=%s: %s contains Apache Kafka data, which this broker takes over: set "+
+				"log.dirs to an empty directory", key, cl.settings.String(key), cl.settings.LogDirs()[0]),
+				remedy.FollowMessage, remedy.StartEmpty)
 		}
 	}
 	switch {

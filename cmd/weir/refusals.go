@@ -1,0 +1,76 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"weir/broker/quorum"
+	"weir/controller"
+	"weir/controller/raft"
+	"weir/internal/remedy"
+	"weir/internal/syserr"
+	"weir/membership/stream"
+	"weir/wal"
+	"weir/wal/vfs"
+)
+
+// adviseOnSystem adds a remedy to the text of an error of the operating system.
+func adviseOnSystem(err error) error {
+	advice := ""
+	switch {
+	case errors.Is(err, wal.ErrLocked), errors.Is(err, vfs.ErrLocked):
+		advice = "stop the broker or the recovery that uses it, or give each node its own volume or log.dirs"
+	case syserr.IsAddressInUse(err):
+		advice = "stop the process that uses the port, or configure another port"
+	case syserr.IsNoSpace(err):
+		advice = "free space on that disk, or enlarge it"
+	case syserr.IsReadOnly(err):
+		advice = "mount a writable volume there, or change log.dirs"
+	}
+	if advice == "" || remedy.Of(err) != nil {
+		return syserr.ExplainDenied(err)
+	}
+	return remedy.With(fmt.Errorf("%w: %s", err, advice), remedy.FollowMessage)
+}
+
+// remediesOf returns at least one remedy for the error of a broker with these directories. An error that
+// carries none gets those of its class. One of no class never gets a remedy that deletes data.
+func remediesOf(err error, dirs []string) []remedy.Remedy {
+	if own := remedy.Of(err); own != nil {
+		return own
+	}
+	says := func(text string) bool { return strings.Contains(err.Error(), text) }
+	_, wentBack := errors.AsType[*controller.RollbackError](err)
+	_, isRejected := errors.AsType[*stream.Refused](err)
+	isRejected = isRejected || errors.Is(err, quorum.ErrNotAdmitted) // other nodes send their reasons as text
+	keep := remedy.Recover{When: "To keep this node's records"}
+	switch {
+	case wentBack && says("tiered storage"): // an empty node would find the same objects
+		return []remedy.Remedy{keep}
+	case wentBack, errors.Is(err, raft.ErrCorrupt), isRejected && says("recovered without this node"):
+		return []remedy.Remedy{keep, remedy.StartEmpty}
+	case isRejected && says("different recoveries"):
+		return []remedy.Remedy{keep, remedy.Empty{When: "If the other voters have elected a controller, and you do not need this node's data"}}
+	case isRejected:
+		return []remedy.Remedy{remedy.Advice("Give all nodes the same image, CLUSTER_ID and WEIR_CLUSTER_KEY, and each its own node id " +
+			"and advertised address. Then run docker compose up -d --remove-orphans.")}
+	case errors.Is(err, raft.ErrTooNew):
+		return remedy.ForNewerData
+	case errors.Is(err, raft.ErrForeign):
+		return []remedy.Remedy{remedy.FollowMessage, remedy.StartEmpty}
+	case says("initial.broker.registration.timeout.ms"):
+		return []remedy.Remedy{remedy.Advice("Start the other nodes with docker compose up -d, and read their logs. Voters must not " +
+			"wait for each other in depends_on."), remedy.Advice(`If most voters are lost, see "Recover in Compose" in docs/backup.md.`)}
+	case !slices.ContainsFunc(dirs, says):
+		return []remedy.Remedy{remedy.FollowMessage}
+	case errors.Is(err, fs.ErrPermission) && says("chown"):
+		return []remedy.Remedy{remedy.Run{When: "To give the files to this container's user", AsRoot: true,
+			Command: append([]string{"chown", "-R", strconv.Itoa(os.Geteuid())}, dirs...)}}
+	}
+	return []remedy.Remedy{remedy.FollowMessage, remedy.Run{When: "To inspect or move files", Command: []string{"sh"}}}
+}
