@@ -31,20 +31,24 @@ func (d *dir) mayHaveRecords(name string) bool {
 	if !d.isUsable() {
 		return true
 	}
-	size, err := d.store.Size(name)
-	return size > 0 || err != nil
+	if has, _ := d.findLog(name); !has && len(d.m.dirs) > 1 {
+		return false
+	}
+	// The checkpointed size is out of date after a crash. A log without local records may have remote ones.
+	log, err := d.store.Log(name)
+	return err != nil || log.Load() != nil || log.End() > 0
 }
 
 // isAbandoned reports whether a log has returned with records that its partition has continued without. Their offsets
 // are reused, so the log must not lead. Nor may it follow, because truncated records expire.
 func (d *dir) isAbandoned(img *controller.Image, id partition.ID, name string) bool {
 	losses, p := img.Losses(controller.PartitionID(id)), img.Partition(id.Topic, id.Partition)
-	if len(losses) == 0 || p == nil || slices.Contains(p.Directories, d.ID) || !d.mayHaveRecords(name) {
+	if len(losses) == 0 || p == nil || slices.Contains(p.Directories, d.ID) {
 		return false
 	}
 	l := FoundLog{Name: name}
-	if l.measure(d.store, new([]byte)) != nil {
-		return false // it cannot be loaded as a replica either
+	if l.measure(d.store, new([]byte)) != nil || l.End == 0 {
+		return false // nothing proves its age
 	}
 	return slices.ContainsFunc(losses, func(e controller.RecoveredEnd) bool {
 		if e.Loss.Partly && e.End < 0 { // the elected replica may not have reported its directory yet
