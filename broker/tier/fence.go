@@ -56,8 +56,11 @@ func (f fence) isIn(img *controller.Image) bool {
 	return slices.ContainsFunc(img.History(), func(t controller.Term) bool { return t.Number == f.term && t.ID == f.termID })
 }
 
-// lacksFence reports whether the cluster was recovered, and no leader has fenced the partition since.
+// lacksFence reports whether the cluster was recovered or the partition has lost its data, and no leader has fenced it since.
 func (c *contents) lacksFence(img *controller.Image) bool {
+	if c.lossEpoch > 0 && !slices.ContainsFunc(c.fences, func(f fence) bool { return f.epoch >= c.lossEpoch }) {
+		return true
+	}
 	term := img.RecoveryTerm()
 	return term > 0 && !slices.ContainsFunc(c.fences, func(f fence) bool { return f.term >= term })
 }

@@ -19,6 +19,7 @@ type contents struct {
 	lostCut, originalCut int64
 	fences               []fence
 	next                 fence // from nextFence
+	lossEpoch            int32 // in which lost.data.policy has last restarted the partition, or 0
 	abandoned            int   // the number of objects that applyFence has removed
 }
 

@@ -11,6 +11,7 @@ import (
 	"weir/broker/replica"
 	"weir/broker/tier/object"
 	"weir/config"
+	"weir/controller"
 	"weir/protocol"
 )
 
@@ -303,6 +304,9 @@ func (p *part) listAll(ctx context.Context, c *replica.Copyable) (*contents, err
 		return nil, err
 	}
 	img := p.s.image.Load()
+	if losses := img.Losses(controller.PartitionID(p.id)); len(losses) > 0 {
+		all.lossEpoch = losses[len(losses)-1].Epoch
+	}
 	var fences []fence
 	end := int64(math.MaxInt64)
 	for i, from := range p.origins {

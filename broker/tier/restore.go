@@ -134,7 +134,9 @@ func (s *Store) findEnd(origins []origin) (end int64, epoch int32, err error) {
 			return 0, 0, err
 		}
 		if i == 0 && len(found.fences) > 0 {
-			newest = slices.MaxFunc(found.fences, func(a, b fence) int { return cmp.Compare(a.term, b.term) })
+			newest = slices.MaxFunc(found.fences, func(a, b fence) int {
+				return cmp.Or(cmp.Compare(a.term, b.term), cmp.Compare(a.epoch, b.epoch))
+			})
 		}
 		found.applyFence(newest)
 		objects := found.objects
