@@ -55,7 +55,11 @@ func NewShares(c Config, others *peer.Pool) *Shares {
 	x.Runtime = coordinator.New(coordinator.Config[*share.Machine]{
 		New: func(partition, _ int32) *share.Machine {
 			m := share.New(x.config, x.numPartitions, partition)
-			m.UseLimit(limitOf(x.leadership.log.idOf(partition), x.image.Load))
+			id := x.leadership.log.idOf(partition)
+			m.UseLimit(limitOf(id, x.image.Load))
+			if len(x.image.Load().Losses(controller.PartitionID(id))) > 0 {
+				m.ExpectLostStates()
+			}
 			return m
 		},
 		Log:     x.leadership.log,

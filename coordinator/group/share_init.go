@@ -227,7 +227,8 @@ func (s shareStep) handleInitialized(
 		for j := range r.Partitions {
 			p := &r.Partitions[j]
 			all = append(all, p.Partition)
-			if p.ErrorCode == 0 {
+			// A newer state exists if this coordinator has lost the group, whose epochs then begin again.
+			if p.ErrorCode == 0 || p.ErrorCode == int16(protocol.FencedStateEpoch) && ask.alterResponse == nil {
 				done.partitions = append(done.partitions, p.Partition)
 			}
 			if ask.alterResponse != nil && p.ErrorCode != 0 {

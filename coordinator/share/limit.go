@@ -1,6 +1,7 @@
 package share
 
 import (
+	"math"
 	"slices"
 
 	"weir/coordinator"
@@ -38,4 +39,17 @@ func (m *Machine) limited(id string, s *state) *state {
 		}
 	}
 	return &next
+}
+
+// ExpectLostStates tells the machine that its log has lost records. Groups do not initialize a partition twice, so its
+// leader may then create a missing state: from what it has in memory, or by share.auto.offset.reset.
+func (m *Machine) ExpectLostStates() { m.hasLostStates = true }
+
+// findOrReplace is findState for a leader. The first record of a replacement is a snapshot.
+func (m *Machine) findOrReplace(k *Key, leaderEpoch int32) (string, *state) {
+	id, s := m.findState(k)
+	if s == nil && m.hasLostStates {
+		s = &state{leaderEpoch: leaderEpoch, startOffset: -1, completeCount: -1, updates: m.cfg.UpdatesPerSnapshot, writtenIn: math.MaxInt32}
+	}
+	return id, s
 }

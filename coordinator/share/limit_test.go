@@ -44,3 +44,20 @@ func TestLimitedState(t *testing.T) {
 		}
 	}
 }
+
+func TestLeaderReplacesLostState(t *testing.T) {
+	b, k := newBed(t), &Key{Group: "g", Topic: protocol.UUID{1}}
+	b.m.ExpectLostStates()
+	if code := b.write(k, &Write{LeaderEpoch: 2, StateEpoch: 5, Start: 10}); code != protocol.None {
+		t.Fatal(code)
+	}
+	for group, want := range map[string]int64{"g": 10, "idle": -1} {
+		k.Group = group
+		if got := b.apply(b.m.Read(b.now, 1, k, 3)).(*State); got.Code != protocol.None || got.Start != want {
+			t.Errorf("group %s reads %+v, want the start %d", group, got, want)
+		}
+		if code := b.write(k, &Write{LeaderEpoch: 2, Start: 20}); code != protocol.FencedLeaderEpoch {
+			t.Errorf("the write of an earlier leader returns %v", code)
+		}
+	}
+}

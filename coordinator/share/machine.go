@@ -58,6 +58,7 @@ type Machine struct {
 	cfg            *Config
 	partitionCount Metadata
 	limit          coordinator.Limit
+	hasLostStates  bool
 	partition      int32
 	states         map[string]*state                     // by the record key without its type
 	byTopic        map[protocol.UUID]map[string]struct{} // the keys of states

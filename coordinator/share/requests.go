@@ -114,7 +114,7 @@ func (m *Machine) Initialize(
 func (m *Machine) Write(now int64, t coordinator.Token, key *Key, w *Write) coordinator.Effects {
 	m.startOperation()
 	r := m.checkRequest(key, w.LeaderEpoch, w.StateEpoch)
-	id, s := m.findState(key)
+	id, s := m.findOrReplace(key, w.LeaderEpoch)
 	switch {
 	case r.Code != protocol.None:
 	case s == nil:
@@ -178,7 +178,7 @@ func (m *Machine) Read(
 ) coordinator.Effects {
 	m.startOperation()
 	r := m.checkRequest(k, leaderEpoch, 0)
-	id, s := m.findState(k)
+	id, s := m.findOrReplace(k, -1)
 	switch {
 	case r.Code != protocol.None:
 	case s == nil:
