@@ -147,6 +147,17 @@ func TestLossWaits(t *testing.T) {
 	}
 }
 
+func TestLostSchemasCountAsRecovery(t *testing.T) {
+	w := continuingCluster(t)
+	w.handle(create(assigned("_schemas", []int32{0})))
+	for want, topic := range []string{"t", "_schemas", "_schemas"} {
+		w.commit(w.m.lossRecords([]EmptiedPartition{{ID: PartitionID{Topic: w.m.Topic(topic).ID}, AtMs: 7}}))
+		if r := w.m.LastRecovery(); int(r.Number) != want || (r.ID != 0) != (want > 0) {
+			t.Errorf("after a loss in %s: %+v", topic, r)
+		}
+	}
+}
+
 func TestLossesLimitEarlierPositions(t *testing.T) {
 	w := continuingCluster(t)
 	w.mustRegister(3, 1)

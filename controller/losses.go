@@ -71,6 +71,17 @@ func (m *Image) LastLoss(id PartitionID) Loss {
 	return Loss{}
 }
 
+// LastRecovery describes the last recovery for the schema registry, which then skips ids. Each loss in its default topic
+// counts as one.
+func (m *Image) LastRecovery() protocol.LastRecovery {
+	r := m.configTable.LastRecovery()
+	if t := m.Topic("_schemas"); t != nil {
+		loss := m.LastLoss(PartitionID{Topic: t.ID})
+		r.Number, r.ID = r.Number+loss.Number, r.ID+uint64(loss.AtMs)
+	}
+	return r
+}
+
 func (m *brokerTable) supportsLosses() bool {
 	return !slices.ContainsFunc(m.brokers, func(b *Broker) bool {
 		f, _ := b.feature(RecoveryVersion)
