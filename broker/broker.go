@@ -3,8 +3,10 @@ package broker
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync"
 
+	"weir/broker/internal/lineage"
 	"weir/broker/internal/node"
 	"weir/broker/internal/supervisor"
 	"weir/broker/stale"
@@ -25,8 +27,10 @@ type Broker struct {
 	tap        trace.Tap
 	stale      stale.Tracker // unused in a Cluster
 
-	mu  sync.Mutex // held while the node is replaced, and for end
+	mu  sync.Mutex // held while the node is replaced, and for the fields below
 	end *ending
+	// stopRejoin cancels a rejoin that is in progress, and waits for it. It is nil if there is none.
+	stopRejoin func()
 }
 
 // ending is the result of Wait. Runs share it until one of them is closed or fails.
@@ -52,8 +56,12 @@ func Start(ctx context.Context, cfg Config) (*Broker, error) {
 }
 
 // start begins a run. The previous one has stopped.
-func (b *Broker) start(ctx context.Context, cfg Config) error {
+func (b *Broker) start(ctx context.Context, cfg Config) error { return b.startAfter(ctx, cfg, nil) }
+
+// startAfter is start after a run that has left its cluster, unless departure is nil.
+func (b *Broker) startAfter(ctx context.Context, cfg Config, departure *lineage.Departure) error {
 	c := cfg.forNode()
+	c.Departure = departure
 	c.Tap, c.Stale = &b.tap, &b.stale
 	if b.cluster != nil {
 		c.Peers, c.Stale = &b.cluster.peers, &b.cluster.stale
@@ -65,11 +73,15 @@ func (b *Broker) start(ctx context.Context, cfg Config) error {
 		c.Faults, c.Listen = b.supervisor.Faults, b.ports.listen(c.Listen)
 	}
 	n, err := node.Start(ctx, c)
+	if errors.As(err, &departure) {
+		return b.startAfter(ctx, cfg, departure)
+	}
 	if err != nil {
 		return syserr.ExplainDenied(err)
 	}
 	b.mu.Lock()
 	node.Store(&b.slot, n)
+	b.stopRejoin = nil
 	if b.end == nil || b.end.hasBegun {
 		b.end = &ending{done: make(chan struct{})}
 	}
@@ -77,32 +89,69 @@ func (b *Broker) start(ctx context.Context, cfg Config) error {
 	if b.isSupervised() {
 		b.supervisor.Attach(supervised{b, cfg})
 	}
-	go b.closeAfterFault(n)
+	go b.closeAfterFault(n, cfg)
 	return nil
 }
 
-func (b *Broker) closeAfterFault(n *node.Node) {
+func (b *Broker) closeAfterFault(n *node.Node, cfg Config) {
 	fault := n.AwaitFault()
+	if departure, ok := errors.AsType[*lineage.Departure](fault); ok {
+		fault = b.rejoin(n, cfg, departure)
+	}
 	if fault == nil {
 		return
 	}
 	n.Log().Error("stopping the broker", "error", fault.Error())
-	if err := b.close(n); err != nil {
+	if err := b.close(n, fault); err != nil {
 		n.Log().Warn("error during shutdown", "error", err.Error())
 	}
 }
 
+// rejoin replaces a run that has left its cluster. The process stays, because a container may have no restart policy.
+func (b *Broker) rejoin(n *node.Node, cfg Config, departure *lineage.Departure) error {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	done := make(chan struct{})
+	defer close(done)
+	b.mu.Lock()
+	if b.end.hasBegun || node.Of(b) != n {
+		b.mu.Unlock()
+		return nil
+	}
+	b.stopRejoin = func() { cancel(); <-done }
+	b.mu.Unlock()
+	if err := n.Close(); err != nil {
+		n.Log().Warn("error during shutdown", "error", err.Error())
+	}
+	err := b.startAfter(ctx, cfg, departure)
+	if err == nil {
+		n.Log().Info("serving clients again as " + b.Ready())
+		return nil
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.stopRejoin = nil; ctx.Err() != nil {
+		return nil
+	}
+	return err
+}
+
 // Close stops the broker. It disconnects the clients, and returns when all logs are synced. It may
 // be called more than once.
-func (b *Broker) Close() error { return b.close(nil) }
+func (b *Broker) Close() error { return b.close(nil, nil) }
 
 // close ends Wait, with the fault of failed unless that is nil. A restart may have replaced that node
 // already. A single broker ends all the same, but in a Cluster the new run continues.
-func (b *Broker) close(failed *node.Node) error {
+func (b *Broker) close(failed *node.Node, fault error) error {
 	if b.cluster == nil {
 		b.supervisor.Close()
 	}
 	b.mu.Lock()
+	for stop := b.stopRejoin; stop != nil && failed == nil; stop = b.stopRejoin {
+		b.mu.Unlock()
+		stop()
+		b.mu.Lock()
+	}
 	n, end := node.Of(b), b.end
 	if b.cluster != nil && failed != nil && failed != n {
 		b.mu.Unlock()
@@ -112,7 +161,10 @@ func (b *Broker) close(failed *node.Node) error {
 	b.mu.Unlock()
 	err := n.Close()
 	end.once.Do(func() {
-		end.err = cmp.Or(cmp.Or(failed, n).Fault(), err)
+		if _, hasLeft := errors.AsType[*lineage.Departure](n.Fault()); !hasLeft {
+			fault = cmp.Or(fault, n.Fault())
+		}
+		end.err = cmp.Or(fault, err)
 		close(end.done)
 	})
 	return err

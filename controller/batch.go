@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"bytes"
 	"encoding/binary"
 	"iter"
 	"maps"
@@ -58,6 +59,12 @@ func CheckBatch(b []byte, about func(Record)) error {
 			*SCRAMRecord, *RemoveSCRAMRecord, *ACLRecord, *RemoveACLRecord:
 			if rec, err = DecodeRecord(b); err == nil {
 				about(rec)
+			}
+		case *ConfigRecord:
+			if bytes.Contains(b, []byte(originName)) {
+				if rec, err = DecodeRecord(b); err == nil && isOriginRecord(rec) {
+					about(rec)
+				}
 			}
 		}
 		return err

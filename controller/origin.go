@@ -37,8 +37,8 @@ func (o Origin) Records(cfg Config) []Record {
 	return records
 }
 
-// IsOriginRecord reports whether a record is one of Origin.Records.
-func IsOriginRecord(rec Record) bool {
+// isOriginRecord reports whether a record is one of Origin.Records.
+func isOriginRecord(rec Record) bool {
 	c, ok := rec.(*ConfigRecord)
 	return ok && c.ResourceType == HistoryConfig && c.ResourceName == originName
 }

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/broker/internal/lineage"
 	"weir/broker/quorum"
 	"weir/broker/rpc"
 	"weir/config"
@@ -37,6 +38,13 @@ type Config struct {
 	NewID    func() protocol.UUID
 	Log      *slog.Logger
 	Now      func() time.Time
+
+	// Join has members of the cluster for which the node has left its own. They take the place of its seeds.
+	Join []string
+	// AwaitVoters returns when an empty static voter may take part in elections. It may be nil.
+	AwaitVoters func(ctx context.Context, others []string) error
+
+	reportedLoss time.Time // see askToJoin
 }
 
 // Meet looks for a cluster that the settings do not name, and calls join with its addresses until join
@@ -70,7 +78,15 @@ func Find(ctx context.Context, c Config) (*Founding, error) {
 	if err := checkSingleServer(ctx, &c); err != nil {
 		return nil, err
 	}
+	isStatic := len(s.Voters()) > 1 && votes
+	if isStatic && c.AwaitVoters != nil {
+		if err := c.AwaitVoters(ctx, seeds.Others); err != nil {
+			return nil, err
+		}
+	}
 	switch {
+	case len(c.Join) > 0 && !isStatic:
+		return f, f.joinCluster(ctx, &c, c.Join, false)
 	case len(s.List("cluster.join")) > 0:
 		if len(seeds.Others) == 0 {
 			return nil, fmt.Errorf("cluster.join=%s lists only this node: set it to the address of "+
@@ -83,9 +99,9 @@ func Find(ctx context.Context, c Config) (*Founding, error) {
 			f.foundAlone(&c)
 		}
 		return f, err
-	case len(s.Voters()) > 1 && votes && wasRecovered(ctx, c.Calls, seeds.Others):
+	case isStatic && wasRecovered(ctx, c.Calls, seeds.Others):
 		return f, f.joinCluster(ctx, &c, seeds.Others, false)
-	case len(s.Voters()) > 1 && votes:
+	case isStatic:
 		// as in Kafka, a voter that lost its disk starts too: without its vote, the cluster may
 		// have no majority
 		f.How = raft.Together
@@ -136,6 +152,14 @@ func isFirst(ctx context.Context, c *Config, seeds Seeds) bool {
 	return MayFound(ctx, c, seeds.Others)
 }
 
+// areClusterless reports whether this node has the first address, and all other seeds respond without a cluster.
+func areClusterless(ctx context.Context, c *Config, seeds Seeds) bool {
+	return isOwnAddress(ctx, slices.Min(seeds.All), c.Endpoints) && !slices.ContainsFunc(seeds.Others, func(address string) bool {
+		who, err := c.Calls.WhoIs(ctx, address)
+		return err != nil || who.Cluster != ""
+	})
+}
+
 // foundAlone makes this node the founder of a cluster.
 func (f *Founding) foundAlone(c *Config) {
 	if f.ClusterID == "" {
@@ -180,7 +204,7 @@ const seedsInterval = time.Second
 // If mayFound is set, the node may turn out to be the one for which the others wait: the DNS entry
 // of a new pod can appear after its process has started. If all addresses turn out to be its own,
 // it waits nevertheless, because DNS may not have the other nodes yet. The name of the pod itself
-// is no such case.
+// is no such case. The first node also stops waiting if all others have lost their cluster too.
 func (f *Founding) joinCluster(ctx context.Context, c *Config, seeds []string, mayFound bool) error {
 	lastErr := errors.New("no node was contacted")
 	reported := time.Time{}
@@ -189,7 +213,7 @@ func (f *Founding) joinCluster(ctx context.Context, c *Config, seeds []string, m
 		if mayFound && time.Since(seedsRead) > seedsInterval {
 			current := SeedsOf(ctx, c.Settings, c.Endpoints)
 			alone := len(current.Others) == 0 && !isHostname(slices.Min(current.All))
-			if !alone && len(current.Others) < len(seeds) && isFirst(ctx, c, current) {
+			if !alone && (len(current.Others) < len(seeds) || areClusterless(ctx, c, current)) && isFirst(ctx, c, current) {
 				f.foundAlone(c)
 				return nil
 			}
@@ -217,6 +241,7 @@ func (f *Founding) joinCluster(ctx context.Context, c *Config, seeds []string, m
 // askToJoin asks each node once. done is true if this node was admitted or finally rejected.
 func (f *Founding) askToJoin(ctx context.Context, c *Config, seeds []string) (done bool, lastErr error) {
 	otherVersion := 0
+	var lostQuorum error
 	for _, address := range seeds {
 		a, err := quorum.SendPresence(ctx, c.Calls, address,
 			quorum.NewPresence(c.Settings, c.Calls, c.ClusterID, c.Incarnation))
@@ -236,11 +261,18 @@ func (f *Founding) askToJoin(ctx context.Context, c *Config, seeds []string) (do
 			otherVersion == len(seeds) {
 			return true, fmt.Errorf("cannot join the cluster of %s: %w", address, err)
 		}
+		if _, ok := errors.AsType[*lineage.LostQuorumError](err); ok {
+			lostQuorum = err
+		}
 		if ctx.Err() == nil { // an interrupted attempt would hide why the others failed
 			lastErr = err
 		}
 	}
-	return false, lastErr
+	if lostQuorum != nil && c.Now().Sub(c.reportedLoss) > time.Minute {
+		c.reportedLoss = c.Now()
+		c.Log.Error("this empty node can neither join its cluster nor bootstrap one", "error", lostQuorum.Error())
+	}
+	return false, cmp.Or(lostQuorum, lastErr)
 }
 
 // MayFound reports whether this node may found the cluster of all seeds. The address of this node

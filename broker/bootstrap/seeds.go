@@ -60,19 +60,21 @@ func isOwnAddress(ctx context.Context, address string, endpoints []config.Listen
 		if int32(port) != bound && int32(port) != l.AdvertisedPort {
 			return false
 		}
-		return host == l.Host || host == l.AdvertisedHost || !areOtherLoopbacks(host, l.Host) && isLocal(ctx, host)
+		return host == l.Host || host == l.AdvertisedHost || !areOtherIPs(host, l.Host) && isLocal(ctx, host)
 	})
 }
 
-// areOtherLoopbacks reports whether two hosts are different addresses of 127.0.0.0/8.
-func areOtherLoopbacks(a, b string) bool {
+// areOtherIPs reports whether two hosts are different IPv4 addresses of the same kind. Several nodes on one machine
+// can then have the same port.
+func areOtherIPs(a, b string) bool {
 	ip := func(host string) net.IP {
 		if host == "localhost" {
 			host = "127.0.0.1"
 		}
 		return net.ParseIP(host).To4()
 	}
-	return ip(a).IsLoopback() && ip(b).IsLoopback() && !ip(a).Equal(ip(b))
+	x, y := ip(a), ip(b)
+	return (x.IsLoopback() && y.IsLoopback() || x.IsGlobalUnicast() && y.IsGlobalUnicast()) && !x.Equal(y)
 }
 
 // lookupIP is replaced by tests.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"weir/broker/internal/lineage"
 	"weir/broker/rpc"
 	"weir/config"
 	"weir/controller"
@@ -37,6 +38,8 @@ type Presence struct {
 	// Directory and End identify its metadata, as in Survivor.
 	Directory string `json:",omitempty"`
 	End       int64  `json:",omitempty"`
+	// Origin is set if the node has committed metadata.
+	Origin *controller.Origin `json:",omitempty"`
 }
 
 // Admission is the response to a Presence. If the node is not admitted, Refused is the reason. If
@@ -54,6 +57,8 @@ type Admission struct {
 	Index int64 `json:",omitempty"`
 	// Recovery is the last recovery of the cluster, or nil.
 	Recovery *Recovery `json:",omitempty"`
+	// LostQuorum says why there is no leader, if that is known.
+	LostQuorum *lineage.LostQuorumError `json:",omitempty"`
 }
 
 // NewPresence returns the Presence of an empty node. cluster is the id that its settings or its
@@ -116,6 +121,8 @@ func sendPresenceBy(ctx context.Context, call caller, c *rpc.Calls, address stri
 			return a, fmt.Errorf("%w: %s", ErrEnds, a.Refused)
 		case a.Refused != "":
 			return a, fmt.Errorf("%w: %s", ErrNotAdmitted, a.Refused)
+		case a.LostQuorum != nil:
+			return a, a.LostQuorum
 		case a.Leader == "":
 			return a, nil
 		case a.Leader == address:

@@ -94,3 +94,9 @@ func (q *Quorum) ProbeNodes() { q.prober.Run(q.ctx) }
 
 // Unreachable returns the running nodes to which this one cannot open streams.
 func (q *Quorum) Unreachable() []reach.Failure { return q.prober.Report().Failures }
+
+// IsAbsent reports whether a member is out of service, or has stopped asking this node for its status.
+func (q *Quorum) IsAbsent(id int32) bool {
+	b := q.cfg.Node.Image().Broker(id)
+	return b != nil && b.Fenced || !q.calledWithin(id, q.cfg.Settings.Duration("broker.session.timeout.ms")/3)
+}

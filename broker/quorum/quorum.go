@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"weir/broker/internal/lineage"
 	"weir/broker/logging"
 	"weir/broker/probe"
 	"weir/broker/rpc"
@@ -62,7 +63,8 @@ type Config struct {
 	MetadataFS   vfs.FS   // nil means vfs.OS
 	Recovery     Recovery // as stored in MetadataPath
 	Remains      func(ctx context.Context, image bool) (Remains, error)
-	Marks        *Marks // may be nil
+	Marks        *Marks         // may be nil
+	Lineage      *lineage.Watch // may be nil
 }
 
 // Quorum decides which nodes belong to the metadata quorum. On the leader it makes the decisions,
@@ -139,6 +141,9 @@ func (q *Quorum) Admit(p Presence) Admission {
 	askAgain := Admission{Leader: q.cfg.Calls.Address()}
 	switch {
 	case id < 0:
+		if q.cfg.Lineage != nil {
+			askAgain.LostQuorum = q.cfg.Lineage.LostQuorum()
+		}
 		return askAgain
 	case id != q.cfg.NodeID:
 		return Admission{Leader: address}
@@ -146,6 +151,8 @@ func (q *Quorum) Admit(p Presence) Admission {
 		return askAgain
 	case p.Cluster != "" && p.Cluster != img.ClusterID:
 		return q.refuse(p, fmt.Sprintf("this is cluster %s, not %s", img.ClusterID, p.Cluster), false)
+	case p.Origin != nil && *p.Origin != img.Origin(): // it may still find its own leader; see package lineage
+		return askAgain
 	case p.Address == "":
 		return q.refuse(p, "the node has no address", false)
 	}

@@ -45,6 +45,9 @@ const (
 	failed   byte = 1
 )
 
+// ErrStarting is the response to a call that a node cannot handle yet.
+var ErrStarting = errors.New("the node is starting")
+
 // Handler answers calls of one kind. It appends the response to dst.
 type Handler func(dst, question []byte, from stream.Identity) ([]byte, error)
 
@@ -219,6 +222,16 @@ func (x *Calls) CallWithin(ctx context.Context, timeout time.Duration, address s
 	return x.exchangeJSON(ctx, nc, address, kind, question, answer)
 }
 
+// CallAnyCluster is Call for a node that may belong to another cluster. Only ctx limits it.
+func (x *Calls) CallAnyCluster(ctx context.Context, address string, kind Kind, question, answer any) error {
+	nc, err := x.hub.OpenToAnyCluster(ctx, address)
+	if err != nil {
+		return err
+	}
+	defer nc.Close()
+	return x.exchangeJSON(ctx, nc, address, kind, question, answer)
+}
+
 func (x *Calls) exchangeJSON(ctx context.Context, nc net.Conn, address string, kind Kind, question, answer any) error {
 	text, err := json.Marshal(question)
 	if err != nil {
@@ -382,7 +395,7 @@ func (x *Calls) handleCall(kind Kind, question []byte, from stream.Identity) ([]
 		handlers = x.early.Load()
 	}
 	if isStarting && (handlers == nil || (*handlers)[kind] == nil) {
-		return nil, errors.New("the node is starting")
+		return nil, ErrStarting
 	}
 	if from.Generation != x.Generation() && kind != Presence && kind != Status && kind != Recover {
 		return nil, errors.New("the cluster was recovered, and only one of the two nodes belongs to the new quorum")

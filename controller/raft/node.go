@@ -247,7 +247,7 @@ func Start(c Config) (*Node, error) {
 	if t, ok := n.transport.(transport); ok {
 		n.running.Go(func() { n.filterRequests(t.NetworkTransport.Consumer()) })
 	}
-	if surveyed := sync.OnceFunc(func() { close(n.survey.done) }); n.sole || n.bootstrap || c.AskPeers == nil {
+	if surveyed := sync.OnceFunc(func() { close(n.survey.done) }); n.sole || c.AskPeers == nil {
 		surveyed()
 	} else {
 		n.running.Go(func() { n.surveyPeers(surveyed) })

@@ -16,13 +16,15 @@ import (
 
 // A restored voter has forgotten entries that it has acknowledged, so a majority of such voters would begin a
 // second history. Until its first leader, a voter therefore asks its peers what is committed, and helps to elect
-// nobody who lacks that. Without a restore, no such candidate could win anyway.
+// nobody who lacks that. Without a restore, no such candidate could win anyway. The same keeps empty voters from
+// bootstrapping a cluster while another one has metadata: they elect that one.
 
 // Peer is another node's response to Config.AskPeers.
 type Peer struct {
 	ID     int32
 	Leader int32 // the active controller that it knows, or -1
 	Marks  []controller.Mark
+	Origin *controller.Origin `json:",omitempty"` // nil if unknown
 }
 
 // The first survey precedes the first election. A node that rejoins a running cluster has a leader by then.
@@ -85,6 +87,8 @@ func (n *Node) checkSoleVoter(s *state) (follows bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	// A cluster that was bootstrapped separately with the same id is no evidence, however far ahead it is.
+	peers = slices.DeleteFunc(peers, func(p Peer) bool { return p.Origin != nil && *p.Origin != img.Origin() })
 	newer := findNewer(peers, last, img.History())
 	if newer == nil {
 		return false, nil
@@ -114,6 +118,9 @@ func (n *Node) surveyPeers(surveyed func()) {
 		if n.isOutvoted(peers, h) {
 			n.fail(&controller.RollbackError{Evidence: "this node has metadata that most voters do not have"})
 			return
+		}
+		if p := n.survey.newer.Load(); p != nil && n.bootstrap && !slices.ContainsFunc(peers, func(q Peer) bool { return q.ID == p.ID }) {
+			peers = append(peers, p.Peer) // one missed response must not replace its cluster
 		}
 		n.survey.newer.Store(findNewer(peers, n.raft.LastIndex(), h))
 		n.survey.seen.Store(cmp.Or(n.survey.newer.Load(), n.survey.seen.Load()))

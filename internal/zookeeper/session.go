@@ -14,6 +14,7 @@ import (
 
 	"github.com/go-zookeeper/zk"
 
+	"weir/internal/slowlock"
 	"weir/internal/syserr"
 )
 
@@ -44,6 +45,7 @@ const (
 // an error, close it and open another. It is not safe for concurrent use.
 type Session struct {
 	zk     *zk.Conn
+	quit   func() // closes zk
 	socket net.Conn
 	lost   context.Context
 	dir    string   // the parent of the brokers' znodes
@@ -127,13 +129,15 @@ func openAt(ctx context.Context, server string, dial Dial, timeout time.Duration
 		lose(nil)
 		return nil, errors.Join(err, socket.Close())
 	}
+	var closing slowlock.Once // the library waits for the server under a sync.Once
+	quit := func() { closing.Do(conn.Close) }
 	context.AfterFunc(lost, func() {
 		socket.Close()
-		conn.Close() // fails the requests in progress
+		quit() // fails the requests in progress
 	})
 	select {
 	case <-established:
-		return &Session{zk: conn, socket: socket, lost: lost, acl: zk.WorldACL(zk.PermAll)}, nil
+		return &Session{zk: conn, quit: quit, socket: socket, lost: lost, acl: zk.WorldACL(zk.PermAll)}, nil
 	case <-lost.Done():
 	case <-ctx.Done():
 		lose(fmt.Errorf("%s did not respond: %w", server, ctx.Err()))
@@ -144,7 +148,7 @@ func openAt(ctx context.Context, server string, dial Dial, timeout time.Duration
 // Close ends the session. If the connection is lost, its znode stays until the session times out.
 func (s *Session) Close() {
 	if s.lost.Err() == nil {
-		s.zk.Close()
+		s.quit()
 	}
 	s.socket.Close()
 }

@@ -74,6 +74,17 @@ func (h *Hub) Address() string { return h.cfg.Address }
 // Open opens a stream to the node at an address and returns the identity of that node. The error
 // wraps a *Refused if the other end refuses the stream, and ErrVersion if it uses another version.
 func (h *Hub) Open(ctx context.Context, kind Kind, address string) (net.Conn, Identity, error) {
+	return h.open(ctx, kind, address, h.cfg.Identity)
+}
+
+// OpenToAnyCluster opens a stream of kind Call as a node without a cluster does, so the other end may belong to
+// any. It is authenticated like every stream.
+func (h *Hub) OpenToAnyCluster(ctx context.Context, address string) (net.Conn, error) {
+	nc, _, err := h.open(ctx, Call, address, func() Identity { return Identity{Node: -1, Incarnation: h.cfg.Identity().Incarnation} })
+	return nc, err
+}
+
+func (h *Hub) open(ctx context.Context, kind Kind, address string, as func() Identity) (net.Conn, Identity, error) {
 	ctx, cancel := handshake.WithTimeout(ctx, h.limit)
 	defer cancel()
 	// Two nodes that invite each other would otherwise nest their Reverse streams without end.
@@ -86,7 +97,7 @@ func (h *Hub) Open(ctx context.Context, kind Kind, address string) (net.Conn, Id
 		if nc == nil {
 			var err error
 			if nc, err = h.cfg.Dial(ctx, "tcp", address); err == nil {
-				return h.openOn(ctx, nc, kind, address)
+				return h.openOn(ctx, nc, kind, address, as)
 			}
 			if mayReverse && errors.Is(err, ErrNoLogin) {
 				nc, err = h.awaitReverse(ctx, address)
@@ -95,7 +106,7 @@ func (h *Hub) Open(ctx context.Context, kind Kind, address string) (net.Conn, Id
 				return nil, Identity{}, err
 			}
 		}
-		stream, who, err := h.openOn(ctx, nc, kind, address)
+		stream, who, err := h.openOn(ctx, nc, kind, address, as)
 		if err == nil || errors.As(err, new(*Refused)) || ctx.Err() != nil {
 			return stream, who, err
 		}
@@ -104,11 +115,11 @@ func (h *Hub) Open(ctx context.Context, kind Kind, address string) (net.Conn, Id
 
 // openOn opens a stream on a connection, and closes the connection after an error.
 func (h *Hub) openOn(
-	ctx context.Context, nc net.Conn, kind Kind, address string,
+	ctx context.Context, nc net.Conn, kind Kind, address string, as func() Identity,
 ) (net.Conn, Identity, error) {
 	stop := context.AfterFunc(ctx, func() { nc.SetDeadline(time.Unix(1, 0)) })
 	var who Identity
-	err := handshake.Step(ctx, func() (err error) { who, err = h.openHandshake(nc, kind); return err })
+	err := handshake.Step(ctx, func() (err error) { who, err = h.openHandshake(nc, kind, as); return err })
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
@@ -124,8 +135,8 @@ func (h *Hub) openOn(
 }
 
 // openHandshake performs the handshake for the node that opens the stream.
-func (h *Hub) openHandshake(nc net.Conn, kind Kind) (Identity, error) {
-	mine := newHello(kind, h.cfg.Key, h.cfg.Identity()).encode(Prefix)
+func (h *Hub) openHandshake(nc net.Conn, kind Kind, as func() Identity) (Identity, error) {
+	mine := newHello(kind, h.cfg.Key, as()).encode(Prefix)
 	if _, err := nc.Write(mine); err != nil {
 		return Identity{}, err
 	}
@@ -165,10 +176,10 @@ func (h *Hub) openHandshake(nc net.Conn, kind Kind) (Identity, error) {
 	if err != nil {
 		return Identity{}, err
 	}
-	if why := identityMismatch(h.cfg.Identity(), other.identity, kind); why != "" {
+	if why := identityMismatch(as(), other.identity, kind); why != "" {
 		return other.identity, &Refused{why}
 	}
-	return other.identity, checkGeneration(h.cfg.Identity(), other.identity, kind)
+	return other.identity, checkGeneration(as(), other.identity, kind)
 }
 
 // Accept handles a connection whose first byte was Prefix. rest is the data that was already read,

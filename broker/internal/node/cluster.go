@@ -12,6 +12,7 @@ import (
 	"weir/broker/bootstrap"
 	"weir/broker/forward"
 	"weir/broker/interbroker"
+	"weir/broker/internal/lineage"
 	"weir/broker/liveness"
 	"weir/broker/login"
 	"weir/broker/probe"
@@ -36,6 +37,7 @@ type cluster struct {
 	recovery     quorum.Recovery // the last one of the cluster when this node started
 	marks        quorum.Marks
 	calls        *rpc.Calls
+	lineage      *lineage.Watch
 	isr          *registration.ISRChanges
 	placements   *registration.Placements
 	prober       *probe.Prober // of the inter-broker addresses
@@ -51,9 +53,10 @@ type cluster struct {
 	hasQuorum    atomic.Bool // likewise
 	attends      bool        // see attendMeeting
 	kafkaReports brokerReports
-	othersOnce   sync.Once               // see startClusterParts
-	outdated     atomic.Bool             // see setOutdated
-	abortStart   context.CancelCauseFunc // ends a start that is in progress
+	othersOnce   sync.Once                // see startClusterParts
+	outdated     atomic.Bool              // see setOutdated
+	setAside     atomic.Pointer[[]string] // see reportLostData
+	abortStart   context.CancelCauseFunc  // ends a start that is in progress
 }
 
 // clusterHooks are what the cluster part needs from the serving part.
@@ -101,7 +104,7 @@ func (cl *cluster) openCalls(logins *login.Logins) (err error) {
 		// other nodes may already ask whether there is a cluster
 		cl.calls.SetCluster(cl.clusterID, cl.nodeID)
 	}
-	cl.calls.SetEarlyHandlers(cl.kafkaHandlers())
+	cl.openLineage()
 	return nil
 }
 
@@ -142,6 +145,12 @@ func (cl *cluster) limitRegistration(ctx context.Context) (context.Context, cont
 	}
 }
 
+// endRun stops the node, also while it starts.
+func (cl *cluster) endRun(err error) {
+	cl.abortStart(err)
+	cl.fail(err)
+}
+
 // findCluster decides whether this node founds a cluster or belongs to one.
 func (cl *cluster) findCluster(ctx context.Context) (*bootstrap.Founding, error) {
 	f, err := bootstrap.Find(ctx, bootstrap.Config{
@@ -153,6 +162,8 @@ func (cl *cluster) findCluster(ctx context.Context) (*bootstrap.Founding, error)
 		LostDisk:    cl.storage.dirs.LostDisk(),
 		Calls:       cl.calls,
 		Meet:        cl.meet(),
+		Join:        cl.joinAfterDeparture(),
+		AwaitVoters: cl.awaitVoters,
 		NewID:       cl.cfg.newUUID,
 		Log:         cl.log,
 		Now:         cl.cfg.Now,

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"weir/broker/fault"
+	"weir/broker/internal/lineage"
 	"weir/broker/otel"
 	"weir/broker/stale"
 	"weir/broker/trace"
@@ -44,6 +45,8 @@ type Config struct {
 	Faults  *fault.Set     // nil without control.enable
 	Witness raft.Witness   // may be nil
 	Tap     *trace.Tap     // gets the requests; may be nil
+
+	Departure *lineage.Departure // with which the previous run has ended, or nil
 }
 
 // randomSource implements controller.Rand.

@@ -154,6 +154,9 @@ func (n *Node) nodeReport() status.NodeReport {
 	}
 	r.Health, r.Unreachable = n.storage.health(), n.cluster.unreachable()
 	r.Split = n.meeting.Split(len(n.cluster.raft.Image().Brokers()))
+	if paths := n.cluster.setAside.Load(); paths != nil {
+		r.SetAside = *paths
+	}
 	const maxNamed = 10
 	for _, id := range n.storage.replicas.Damaged() {
 		if t := n.cluster.raft.Image().TopicByID(id.Topic); t != nil && len(r.Health.FirstDamaged) < maxNamed {

@@ -192,6 +192,7 @@ func (cl *cluster) waitForMetadata(ctx context.Context) error {
 		return fmt.Errorf("metadata in %s is from a newer version: feature %s is at level %d, but this "+
 			"version supports %d to %d", dir, f.Name, level, f.Min, f.Max)
 	}
+	cl.reportLostData()
 	warnMinISR(cl.log, cl.settings, img)
 	if cl.storage.tiered == nil && cl.settings.HasRole("broker") {
 		reportTieredTopics(cl.log, img)
@@ -245,10 +246,8 @@ func (cl *cluster) connectMetadata() {
 			cl.startClusterParts()
 			cl.watcher.Added()
 		},
-		End: func(err error) {
-			cl.abortStart(err)
-			cl.fail(err)
-		},
+		End:          cl.endRun,
+		Lineage:      cl.lineage,
 		Marks:        &cl.marks,
 		Remains:      cl.readRemains,
 		Recovery:     cl.recovery,
@@ -270,6 +269,8 @@ func (cl *cluster) connectMetadata() {
 	handlers[rpc.Repair] = cl.storage.offerBatches
 	handlers[rpc.Findings] = cl.hooks.findings
 	handlers[rpc.Outcomes] = cl.hooks.outcomes
+	handlers[rpc.Status] = cl.lineage.Handler(handlers[rpc.Status])
+	cl.attachLineage()
 	cl.calls.SetHandlers(handlers)
 }
 
@@ -284,6 +285,7 @@ func (cl *cluster) startClusterParts() {
 		cl.tasks.start(cl.quorum.KeepVoters)
 		cl.tasks.start(cl.quorum.WatchMetadata)
 		cl.tasks.start(cl.quorum.ProbeNodes)
+		cl.tasks.start(func() { cl.lineage.Run(cl.ctx) })
 		cl.tasks.start(func() { cl.prober.Run(cl.ctx) })
 	})
 }

@@ -55,7 +55,7 @@ func Start(ctx context.Context, cfg Config) (_ *Node, err error) {
 	}
 	n.cfg.Peers.addAddress(n.run, n.cluster.calls.Address())
 	if err := n.startInCluster(ctx); err != nil {
-		return nil, n.cluster.explain(err)
+		return nil, n.cluster.lineage.Explain(ctx, n.cluster.explain(err))
 	}
 	if n.storage.tiered != nil {
 		n.storage.tiered.Start()
@@ -160,7 +160,7 @@ func (n *Node) AwaitFault() error {
 	select {
 	case <-n.cluster.raft.Done(): // the node stops, or the metadata could not be written
 		if err := n.cluster.raft.Err(); err != nil {
-			n.fail(fmt.Errorf("metadata failure: %w", err))
+			n.fail(n.cluster.lineage.Explain(n.ctx, fmt.Errorf("metadata failure: %w", err)))
 		}
 	case <-n.closed:
 	case <-n.failed.Done():
@@ -204,6 +204,9 @@ func (n *Node) stop() error {
 	defer n.audit.Close()
 	registration := n.cluster.registration
 	if registration != nil {
+		if n.cluster.lineage.HasEnded() { // no controller of this cluster is left to hand leaderships over
+			registration.Abandon()
+		}
 		registration.Stop()
 	}
 	n.serving.closeListeners()

@@ -70,6 +70,9 @@ func (st *storage) readDirs() error {
 }
 
 func (st *storage) inspectDirs() (err error) {
+	if err := st.setDataAside(); err != nil {
+		return err
+	}
 	st.dirs, err = datadir.Inspect(datadir.Config{
 		Settings:       st.settings,
 		FS:             st.cfg.FS,

@@ -39,6 +39,12 @@ type Options struct {
 	// nodes are then only brokers. Controllers authenticate with PLAIN, and have no credentials for the brokers'
 	// listener. It implies Secure.
 	Controllers int
+
+	// Layout returns the configs with which a node finds its cluster, instead of cluster.join. All hosts exist before
+	// the first start, as in a compose file. The node has no node.id unless they set one. Controllers does not imply Secure then.
+	Layout func(c *Cluster, id int32) []string
+	// Rebootstraps means that empty nodes may bootstrap further clusters, across which Raft's invariants do not hold.
+	Rebootstraps bool
 }
 
 // FirstController is the id of the first dedicated controller.
@@ -80,7 +86,7 @@ const (
 
 func newCluster(r *record, o Options) *Cluster {
 	o.Nodes = cmp.Or(o.Nodes, 3)
-	o.Secure = o.Secure || o.Controllers > 0
+	o.Secure = o.Secure || o.Controllers > 0 && o.Layout == nil
 	r.Logf("cluster %+v", o)
 	c := &Cluster{record: r, options: o, network: memnet.New(o.Seed), nodes: map[int32]*node{}}
 	c.written = map[string][]*kgo.Record{}
@@ -122,8 +128,12 @@ func (c *Cluster) bootstrap() {
 	for i := range int32(c.options.Controllers) {
 		c.addHost(FirstController + i)
 	}
-	c.Start(c.Controllers()...)
-	for range c.options.Nodes {
+	for c.options.Layout != nil && int(c.lastID) < c.options.Nodes {
+		c.lastID++
+		c.addHost(c.lastID)
+	}
+	c.Start(c.Nodes()...)
+	for int(c.lastID) < c.options.Nodes {
 		c.AwaitReady(c.Add())
 	}
 	c.AwaitInSync()
@@ -206,12 +216,12 @@ func (c *Cluster) settings(id int32) *config.Static {
 			return strings.Contains(s, "inter.broker") || strings.Contains(s, "scram") || strings.HasPrefix(s, "sasl.")
 		})
 	}
-	source, err := config.FromSets(slices.Concat(common, quorum, []string{
-		fmt.Sprint("node.id=", id),
-		"listeners=" + listeners,
-		"log.dirs=" + strings.Join(c.logDirs(id), ","),
-		"cluster.join=" + join,
-	}, c.options.Set))
+	quorum = append(quorum, fmt.Sprint("node.id=", id), "cluster.join="+join)
+	if c.options.Layout != nil {
+		quorum = c.options.Layout(c, id)
+	}
+	source, err := config.FromSets(slices.Concat(common,
+		[]string{"listeners=" + listeners, "log.dirs=" + strings.Join(c.logDirs(id), ",")}, quorum, c.options.Set))
 	c.Must(err)
 	settings, warnings, err := config.Resolve(source)
 	c.Must(err)

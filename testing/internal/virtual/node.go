@@ -68,7 +68,7 @@ func (c *Cluster) newProcess(id int32) (*process, broker.Config) {
 			c.Errorf("node %d connects to %s", id, address)
 		}
 		conn, err := p.sockets.Dial(ctx, network, address)
-		if err == nil && c.options.Controllers > 0 {
+		if err == nil && c.options.Controllers > 0 && c.options.Secure {
 			conn = &tlsOnly{halfCloser: conn.(halfCloser), record: c.record, node: id}
 		}
 		return conn, err
@@ -84,9 +84,12 @@ func (c *Cluster) newProcess(id int32) (*process, broker.Config) {
 // the manual predicts it.
 func (c *Cluster) supervise(ctx context.Context, n *node, p *process, cfg broker.Config) {
 	defer close(p.exited)
+	if !c.options.Rebootstraps {
+		ctx = raft.WithWitness(ctx, witness{c, p})
+	}
 	for ctx.Err() == nil {
 		badDisk := n.badDisk.Load()
-		err := p.serve(raft.WithWitness(ctx, witness{c, p}), cfg)
+		err := p.serve(ctx, cfg)
 		p.advises.Store(strings.Contains(fmt.Sprint(err), "recover"))
 		switch {
 		case p.crashed.Load() || ctx.Err() != nil:

@@ -1,0 +1,199 @@
+package datadir
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"weir/broker/replica"
+	"weir/config"
+	"weir/wal/vfs"
+)
+
+// A node that leaves its cluster moves its files to set-aside/TIME-CLUSTER in each of its directories. That is a
+// complete directory of a stopped node. Invariants:
+//
+//  1. A cluster's files are only renamed.
+//  2. The plan is durable before the first rename, and the node uses none of its directories until it is carried out.
+//     So it never runs with a part of a cluster's files, or with the files of two.
+const (
+	asideName = "set-aside"
+	planName  = "unfinished.json" // below asideName in metadata.log.dir
+)
+
+// asidePlan has names below asideName.
+type asidePlan struct {
+	To   string // gets the current files; "" when it has them
+	From string // has the files that take their place; "" for none
+}
+
+// isOfCluster reports whether an entry of a data directory belongs to its cluster. The others, such as a user's
+// certificates and the records of kafka-storage, stay.
+func isOfCluster(e fs.DirEntry) bool {
+	name := e.Name()
+	return replica.IsLog(name) || e.IsDir() && (strings.HasSuffix(name, "-stray") || strings.HasSuffix(name, "-cut")) ||
+		slices.Contains([]string{metadataName, ownerName, markName, runningName, CleanStopName, resetName,
+			"wal-checkpoint", "scrub-checkpoint"}, name)
+}
+
+// Aside is the data that a node has set aside.
+type Aside struct {
+	FS       vfs.FS
+	Settings *config.Static
+}
+
+func (a Aside) dirs() (all []string) {
+	for _, dir := range append([]string{a.Settings.MetadataLogDir()}, a.Settings.LogDirs()...) {
+		if dir = filepath.Clean(dir); !slices.Contains(all, dir) {
+			all = append(all, dir)
+		}
+	}
+	return all
+}
+
+func (a Aside) planPath() string { return filepath.Join(a.dirs()[0], asideName, planName) }
+
+// List returns the directories with such data, oldest first within each data directory.
+func (a Aside) List() (paths []string, err error) {
+	for _, dir := range a.dirs() {
+		entries, failed := a.FS.ReadDir(filepath.Join(dir, asideName))
+		if !errors.Is(failed, fs.ErrNotExist) {
+			err = errors.Join(err, failed)
+		}
+		for _, e := range entries {
+			if e.IsDir() {
+				paths = append(paths, filepath.Join(dir, asideName, e.Name()))
+			}
+		}
+	}
+	return paths, err
+}
+
+// Exchange sets aside the files of the cluster with the key from, and returns their path in metadata.log.dir. If the
+// node has files of the cluster with the key to, it takes the latest back. The directories must be closed.
+func (a Aside) Exchange(from, to string, now time.Time) (path string, tookBack bool, err error) {
+	earlier, err := a.List()
+	if err != nil {
+		return "", false, err
+	}
+	var plan asidePlan
+	for isTaken := true; isTaken; now = now.Add(time.Second) {
+		plan.To = now.UTC().Format("20060102T150405Z-") + from
+		isTaken = slices.ContainsFunc(earlier, func(p string) bool { return filepath.Base(p) == plan.To })
+	}
+	for _, p := range earlier {
+		if strings.HasSuffix(p, "-"+to) && HoldsMetadata(a.FS, p) {
+			plan.From = filepath.Base(p)
+		}
+	}
+	return filepath.Join(a.dirs()[0], asideName, plan.To), plan.From != "", a.locked(func() error {
+		if err := a.savePlan(plan); err != nil {
+			return err
+		}
+		return a.carryOut()
+	})
+}
+
+// Finish completes an Exchange that was interrupted.
+func (a Aside) Finish() error {
+	if _, err := a.FS.Stat(a.planPath()); err != nil {
+		if _, failed := a.FS.Stat(filepath.Dir(a.planPath())); failed != nil || errors.Is(err, fs.ErrNotExist) {
+			return nil // Inspect reports an error of metadata.log.dir itself
+		}
+		return err
+	}
+	return a.locked(a.carryOut)
+}
+
+func (a Aside) locked(change func() error) error {
+	for _, dir := range a.dirs() {
+		if err := a.FS.MkdirAll(filepath.Join(dir, asideName), 0o755); err != nil {
+			return err
+		}
+		lock, err := a.FS.Lock(filepath.Join(dir, ".lock"))
+		if err != nil {
+			return err
+		}
+		defer lock.Close()
+		if err := a.FS.SyncDir(dir); err != nil {
+			return err
+		}
+	}
+	return change()
+}
+
+func (a Aside) savePlan(plan asidePlan) error {
+	text, err := json.Marshal(plan)
+	if err != nil {
+		return err
+	}
+	return vfs.ReplaceFile(a.FS, a.planPath(), text, 0o644)
+}
+
+func (a Aside) carryOut() error {
+	var plan asidePlan
+	text, err := vfs.ReadFile(a.FS, a.planPath())
+	if err == nil {
+		err = json.Unmarshal(text, &plan)
+	}
+	if err != nil {
+		return fmt.Errorf("cannot read %s: %w", a.planPath(), err)
+	}
+	if plan.To != "" {
+		for _, dir := range a.dirs() {
+			if err := a.moveFiles(dir, filepath.Join(dir, asideName, plan.To), dir); err != nil {
+				return err
+			}
+		}
+	}
+	if plan.From != "" {
+		if err := a.savePlan(asidePlan{From: plan.From}); err != nil {
+			return err
+		}
+		for _, dir := range a.dirs() {
+			kept := filepath.Join(dir, asideName, plan.From)
+			if err := a.moveFiles(kept, dir, dir); err != nil {
+				return err
+			}
+			_ = a.FS.Remove(kept) // it stays if it has other files
+		}
+	}
+	return errors.Join(a.FS.Remove(a.planPath()), a.FS.SyncDir(filepath.Dir(a.planPath())))
+}
+
+// moveFiles durably moves a cluster's files within the data directory top.
+func (a Aside) moveFiles(from, to, top string) error {
+	if err := errors.Join(a.FS.MkdirAll(from, 0o755), a.FS.MkdirAll(to, 0o755), a.FS.SyncDir(filepath.Join(top, asideName))); err != nil {
+		return err
+	}
+	entries, err := a.FS.ReadDir(from)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if !isOfCluster(e) {
+			continue
+		}
+		target := filepath.Join(to, e.Name())
+		source := filepath.Join(from, e.Name())
+		move := func() error { return vfs.Move(a.FS, source, target) }
+		// After an interruption, a start script may have formatted top again. The owner below asideName is the real one.
+		if _, err := a.FS.Stat(target); err == nil && e.Name() == ownerName && from == top {
+			move = func() error { return a.FS.Remove(source) }
+		}
+		if err := move(); err != nil {
+			return err
+		}
+	}
+	return errors.Join(a.FS.SyncDir(to), a.FS.SyncDir(from))
+}
+
+// IsBesideKafka reports whether the node's files are in subdirectories of Kafka's directories, which Aside cannot move.
+func (d *Dirs) IsBesideKafka() bool {
+	return slices.ContainsFunc(d.all, func(x *dir) bool { return x.path != x.top })
+}

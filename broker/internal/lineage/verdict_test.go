@@ -1,0 +1,69 @@
+package lineage
+
+import (
+	"cmp"
+	"fmt"
+	"testing"
+
+	"weir/controller"
+)
+
+func TestJudge(t *testing.T) {
+	own := controller.Origin{ID: 5, CreatedMs: 200}
+	member := func(o controller.Origin, isLed bool) Standing {
+		return Standing{State: Member, Cluster: Cluster{"id", o}, Led: isLed}
+	}
+	responses := map[rune]Standing{
+		'e': {State: Empty}, 'j': {State: Empty, OnlyJoins: true}, 's': {State: Starting}, '?': {},
+		'm': member(own, false), 'M': member(own, true), 'z': member(controller.Origin{}, true),
+		'n': member(controller.Origin{ID: 1, CreatedMs: 300}, false), 'N': member(controller.Origin{ID: 1, CreatedMs: 300}, true),
+		'o': member(controller.Origin{ID: 9, CreatedMs: 100}, false),
+		'x': {State: Empty, Node: 99}, 'a': {State: Empty, Node: -1}, 'b': {State: Empty, Node: -1, Address: "elsewhere"},
+	}
+	const stays, stuck = "stays", "no quorum"
+	for _, c := range []struct{ name, voters, want string }{ // * is this node, and - is silence
+		{"sole voter", "*", stays},
+		{"silence", "*--", stays},
+		{"the rest are a majority", "*N-", stays},
+		{"a voter is starting", "*Ns", stays},
+		{"an earlier version", "*N?", stays},
+		{"a cluster without an origin", "z", stays},
+		{"older copies", "*mm", stays},
+		{"outdated voters", "NNM", stays},
+		{"another node has the address", "x", stays},
+		{"another node without an id has the address", "b", stays},
+		{"a new majority", "*nn", "joins [1 2]"},
+		{"a new cluster and an empty voter", "*eN", "joins [2]"},
+		{"the oldest of two clusters", "*No", "joins [2]"},
+		{"this voter has the metadata", "*ee", stuck},
+		{"another voter has it", "eem", stuck},
+		{"a silent voter may have it", "ee-", stuck},
+		{"all voters are empty", "eea", "joins []"},
+		{"none of them can bootstrap", "jjj", stuck},
+		{"the older half", "*n", stuck},
+		{"the newer half", "*o", "joins [1]"},
+		{"the half without a controller", "*N", "joins [1]"},
+	} {
+		var others []voter
+		found := map[string]Standing{}
+		for i, letter := range c.voters {
+			v := voter{int32(i), []string{fmt.Sprint(i)}}
+			if letter != '*' {
+				others = append(others, v)
+			}
+			if s, ok := responses[letter]; ok {
+				s.Node, s.Address = cmp.Or(s.Node, v.id), cmp.Or(s.Address, v.addresses[0])
+				found[v.addresses[0]] = s
+			}
+		}
+		got := stays
+		if v := judge(own, len(others) < len(c.voters), others, found); v != nil && v.mayLeave {
+			got = fmt.Sprint("joins ", v.join)
+		} else if v != nil {
+			got = stuck
+		}
+		if got != c.want {
+			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,104 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"weir/broker/datadir"
+	"weir/broker/internal/lineage"
+	"weir/broker/rpc"
+	"weir/controller"
+	"weir/internal/steady"
+)
+
+func (st *storage) aside() datadir.Aside { return datadir.Aside{FS: st.cfg.FS, Settings: st.settings} }
+
+// setDataAside carries out the departure of the previous run, or one that was interrupted.
+func (st *storage) setDataAside() error {
+	err := st.aside().Finish()
+	if d := st.cfg.Departure; d != nil && err == nil {
+		var path string
+		var tookBack bool
+		if path, tookBack, err = st.aside().Exchange(d.From.Key(), d.To.Key(), st.cfg.Now()); err == nil {
+			how := "without records"
+			if tookBack {
+				how = "with the data that it had set aside earlier"
+			}
+			st.log.Warn("this node has set its data aside, and joins its peers' cluster "+how+" (lost.data.policy=continue). "+
+				"Nothing was deleted: see docs/lost-data.md", "reason", d.Evidence, "path", path)
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("cannot set this node's data aside: %w. Nothing was deleted: make all of its directories writable, "+
+			"with some free space, or start it on empty ones", err)
+	}
+	return nil
+}
+
+// reportLostData logs the policy and the data that is set aside. It keeps that list current in the background,
+// because a status report must not wait for a disk.
+func (cl *cluster) reportLostData() {
+	policy, meaning := cl.raft.Image().LostDataPolicy(cl.settings), "if nodes lose their data, the cluster waits for an operator"
+	if policy == controller.ContinueWithoutData {
+		meaning = "if nodes lose their data, the cluster continues without it; set wait in production"
+	}
+	cl.log.Info("lost.data.policy=" + string(policy) + ": " + meaning)
+	aside := cl.storage.aside()
+	paths, _ := aside.List() // an unreadable directory is reported as offline
+	if len(paths) == 0 {
+		return
+	}
+	cl.log.Warn("this node keeps data of an earlier cluster; to get it back or free its space, see docs/lost-data.md", "paths", paths)
+	cl.setAside.Store(new(paths))
+	cl.tasks.start(func() {
+		for len(paths) > 0 && steady.Sleep(cl.ctx, steady.Align(5*time.Second)) == nil {
+			if now, err := aside.List(); err == nil {
+				paths = now
+				cl.setAside.Store(&now)
+			}
+		}
+	})
+}
+
+// openLineage lets the nodes of any cluster ask what this node has, from before it has found its own.
+func (cl *cluster) openLineage() {
+	state := lineage.Empty
+	if cl.storage.dirs.HasMetadata() {
+		state = lineage.Starting
+	} else if cl.storage.dirs.LostDisk() || cl.storage.kafka != nil || cl.storage.dirs.CheckMetadata() != nil {
+		state = lineage.Unknown
+	}
+	cl.lineage = lineage.New(lineage.Config{Settings: cl.cfg.Settings, Calls: cl.calls, State: state, Log: cl.log})
+	handlers := cl.kafkaHandlers()
+	handlers[rpc.Status] = cl.lineage.Handler(nil)
+	cl.calls.SetEarlyHandlers(handlers)
+}
+
+func (cl *cluster) attachLineage() {
+	q := lineage.Quorum{Node: cl.raft, ID: cl.nodeID, Seeds: cl.watcher.Seeds, IsAbsent: cl.quorum.IsAbsent, End: cl.endRun,
+		HasMarks: slices.ContainsFunc(cl.marks.Get(), func(m controller.Mark) bool { return m.Offset > 0 })}
+	if cl.storage.kafka != nil || cl.storage.dirs.IsBesideKafka() {
+		q.Obstacle = "it has started on Apache Kafka's data"
+	} else if cl.storage.branched != nil {
+		q.Obstacle = "it is a branch"
+	}
+	cl.lineage.Attach(q)
+}
+
+// awaitVoters implements bootstrap.Config.AwaitVoters. Kafka's data has its own agreement among the voters.
+func (cl *cluster) awaitVoters(ctx context.Context, others []string) error {
+	if cl.storage.kafka != nil {
+		return nil
+	}
+	return cl.lineage.AwaitVoters(ctx, others)
+}
+
+// joinAfterDeparture returns the addresses of the cluster for which the previous run has left its own.
+func (r *run) joinAfterDeparture() []string {
+	if r.cfg.Departure == nil {
+		return nil
+	}
+	return r.cfg.Departure.Join
+}
