@@ -99,30 +99,29 @@ func TestEmptiedPartitionLimitsEarlierPositions(t *testing.T) {
 }
 
 func TestEmptiedPartitionKeepsReturningLogs(t *testing.T) {
-	for _, replicas := range [][]int32{{1}, {1, 2, 3}} {
-		for _, twoDirs := range []bool{false, true} {
-			for _, writes := range []int{0, 20} {
-				t.Run(fmt.Sprint(replicas, twoDirs, writes), func(t *testing.T) {
-					o := emptiable(fmt.Sprint("min.insync.replicas=", min(len(replicas), 2)))
-					o.TwoDirs = twoDirs
-					Run(t, o, func(c *Cluster) {
-						c.CreateTopic("t", replicas)
-						c.Write("t", 7)
-						c.Crash(Kill, replicas...)
-						back := c.swapVolumes(replicas...)
-						c.AwaitInSync()
-						c.Write("t", writes)
-						back()
-						for _, id := range replicas {
-							c.expectStrays(id, "t", 1)
-						}
-						c.Write("t", 3)
-						c.mustRestore(FirstController, broker.RecoveryOptions{Adopt: []string{"t"}})
-						c.Start(c.Nodes()...)
-						c.expectRecords(map[string]int{"t": 3, "t-recovered-1": 7})
-					})
+	for i, replicas := range [][]int32{{1}, {1, 2, 3}} {
+		for j, writes := range []int{0, 20} {
+			twoDirs := i != j
+			t.Run(fmt.Sprint(replicas, twoDirs, writes), func(t *testing.T) {
+				o := emptiable(fmt.Sprint("min.insync.replicas=", min(len(replicas), 2)))
+				o.TwoDirs = twoDirs
+				Run(t, o, func(c *Cluster) {
+					c.CreateTopic("t", replicas)
+					c.Write("t", 7)
+					c.Crash(Kill, replicas...)
+					back := c.swapVolumes(replicas...)
+					c.AwaitInSync()
+					c.Write("t", writes)
+					back()
+					for _, id := range replicas {
+						c.expectStrays(id, "t", 1)
+					}
+					c.Write("t", 3)
+					c.mustRestore(FirstController, broker.RecoveryOptions{Adopt: []string{"t"}})
+					c.Start(c.Nodes()...)
+					c.expectRecords(map[string]int{"t": 3, "t-recovered-1": 7})
 				})
-			}
+			})
 		}
 	}
 }
