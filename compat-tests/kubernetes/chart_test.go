@@ -105,6 +105,26 @@ func TestGeneratedFile(t *testing.T) {
 	}
 }
 
+func TestLostDataPolicy(t *testing.T) {
+	for want, all := range map[string][]*manifest{
+		"wait": {render(t, ""), readManifest(t, plainFile)},
+		"continue": {render(t, "config: {lost.data.policy: continue}"),
+			render(t, "extraEnv: [{name: WEIR_LOST_DATA_POLICY, value: continue}]")},
+	} {
+		for i, m := range all {
+			var got []string
+			for _, v := range m.set.Spec.Template.Spec.Containers[0].Env {
+				if strings.HasSuffix(v.Name, "_LOST_DATA_POLICY") {
+					got = append(got, v.Value)
+				}
+			}
+			if len(got) != 1 || got[0] != want {
+				t.Errorf("manifest %d has lost.data.policy=%q, want only %s", i, got, want)
+			}
+		}
+	}
+}
+
 func TestBalanceMode(t *testing.T) {
 	for want, all := range map[string][]*manifest{
 		"auto": {render(t, "")},

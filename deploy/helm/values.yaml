@@ -25,6 +25,7 @@ resources:
 balance: auto
 
 # Broker configs, such as default.replication.factor: 3. A change restarts the pods one at a time.
+# Unless you set it here, lost.data.policy is wait.
 config: {}
 
 # The racks of pods 0, 1, 2 and so on; the list repeats. This does not affect scheduling.

@@ -197,6 +197,8 @@ spec:
               value: "PLAINTEXT://:9092,CONTROLLER://:9093"
             - name: KAFKA_LOG_DIRS
               value: "/data"
+            - name: KAFKA_LOST_DATA_POLICY
+              value: "wait"
             - name: KAFKA_MIN_INSYNC_REPLICAS
               value: "2"
             - name: KAFKA_PROCESS_ROLES

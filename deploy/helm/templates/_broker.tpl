@@ -26,6 +26,7 @@
 
 {{- /* A pod that gave up waiting would be in a restart backoff when the others need it. */ -}}
 {{- $all := dict "initial.broker.registration.timeout.ms" "86400000" -}}
+{{- if not (contains "LOST_DATA_POLICY" (toJson .Values.extraEnv)) }}{{ $_ := set $all "lost.data.policy" "wait" }}{{ end -}}
 {{- if .Values.sasl.enabled }}{{ $_ := set $all "sasl.enabled.mechanisms" "SCRAM-SHA-512,SCRAM-SHA-256" }}{{ end -}}
 {{- /* Registries forward changes to their leader, whose host name alone does not resolve. */ -}}
 {{- if not (contains "SCHEMA_REGISTRY_HOST_NAME" (toJson .Values.extraEnv)) -}}
