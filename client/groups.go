@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/java"
+	"weir/internal/offline"
 	"weir/protocol"
 )
 
@@ -48,16 +49,20 @@ func (c *Client) whyUnlisted(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	leaderless, partitions := c.OfflineCoordinators(ctx)
 	for _, g := range resp.(*kmsg.DescribeGroupsResponse).Groups {
 		if protocol.Code(g.ErrorCode) == protocol.GroupAuthorizationFailed {
 			return Failure(g.ErrorCode, nil)
 		}
+		// The offsets topic is hidden from most users.
+		if partitions == 0 && g.ErrorMessage != nil && strings.HasPrefix(*g.ErrorMessage, offline.CoordinatorPrefix) {
+			return fmt.Errorf("cannot find group %s: %s", name, *g.ErrorMessage)
+		}
 	}
-	offline, partitions := c.OfflineCoordinators(ctx)
 	if partitions > 0 {
-		if p := (java.HashCode(name) & math.MaxInt32) % int32(partitions); slices.Contains(offline, p) {
-			return fmt.Errorf("the coordinator of group %s is offline: partition %d of %s has no leader", name, p,
-				offsetsTopic)
+		if p := (java.HashCode(name) & math.MaxInt32) % int32(partitions); slices.Contains(leaderless, p) {
+			return fmt.Errorf("the coordinator of group %s is offline: partition %d of %s has %w", name, p,
+				offsetsTopic, ErrNoLeader)
 		}
 	}
 	return nil

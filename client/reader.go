@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -77,24 +76,6 @@ func (r *Reader) refresh(ctx context.Context) {
 		r.partitions = t.Partitions
 	}
 }
-
-// OfflineError is the error for a partition without a leader.
-type OfflineError struct{ Replicas []int32 }
-
-// Error implements error.
-func (e *OfflineError) Error() string {
-	ids := make([]string, len(e.Replicas))
-	for i, id := range e.Replicas {
-		ids[i] = strconv.Itoa(int(id))
-	}
-	if len(ids) == 1 {
-		return "it is offline: broker " + ids[0] + ", which has its only replica, is offline or has a failed disk"
-	}
-	return "it is offline: it has no leader among its replicas on brokers " + strings.Join(ids, ", ")
-}
-
-// Unwrap returns Kafka's error.
-func (e *OfflineError) Unwrap() error { return kerr.LeaderNotAvailable }
 
 // UnreachableError is the error for a request that got no response.
 type UnreachableError struct {
@@ -260,7 +241,7 @@ func (r *Reader) listOffsets(
 	all := make([]kadm.ListedOffset, len(partitions))
 	if leader < 0 {
 		for i, p := range partitions {
-			all[i].Err = &OfflineError{r.metadata()[p].Replicas}
+			all[i].Err = WhyOffline(r.metadata()[p])
 		}
 		return all
 	}

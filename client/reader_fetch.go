@@ -175,7 +175,7 @@ func (r *Reader) fetchOnce(
 		*c = Chunk{Partition: s.Partition, Next: s.From, epoch: -1}
 		switch answer := answers[s.Partition]; {
 		case leader < 0:
-			c.Err = &OfflineError{r.metadata()[s.Partition].Replicas}
+			c.Err = WhyOffline(r.metadata()[s.Partition])
 		case err != nil || answer == nil:
 			c.Err = cmp.Or(err, errOmitted)
 		default:

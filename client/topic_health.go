@@ -27,6 +27,16 @@ func Unhealthy(partitions kadm.PartitionDetails) string {
 	return ""
 }
 
+// HasOffline reports whether a partition of the topics has no leader.
+func HasOffline(topics ...kadm.TopicDetail) bool {
+	for _, t := range topics {
+		if offline, _ := countUnhealthy(t.Partitions); offline > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 func countUnhealthy(partitions kadm.PartitionDetails) (offline, underReplicated int) {
 	for _, p := range partitions {
 		switch {

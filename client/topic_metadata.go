@@ -14,7 +14,9 @@ const askAnother = time.Second
 // request to the next broker, and ignores the context until a new connection has responded.
 func (c *Client) TopicMetadata(ctx context.Context, name string) (kadm.TopicDetails, error) {
 	return firstResult(ctx, func() (kadm.TopicDetails, error) {
-		return kadm.NewClient(c.Client).ListTopicsWithInternal(ctx, name)
+		m, err := kadm.NewClient(c.Client).Metadata(ctx, name)
+		addOfflineErrors(m)
+		return m.Topics, err
 	})
 }
 

@@ -68,6 +68,7 @@ type brokersPage struct {
 	Headings        []heading
 	Up              int
 	Absent          []*absence // the problems that brokers cause which do not run
+	Offline         *offlineNote
 	Troubled        []troubled
 	TroubledHidden  int
 	TroubleHeadings []heading
@@ -115,6 +116,7 @@ func showBrokers(k *cluster, r *http.Request, f form) (*page, error) {
 		}
 	}
 	p.listTrouble(metadata)
+	p.Offline = k.explainTopics(r.Context(), metadata.Topics.Sorted()...)
 	if !state.Partial {
 		p.Uneven = findUnevenness(weighBrokers(metadata.Brokers.NodeIDs(), metadata, sizes, nil))
 	}

@@ -148,7 +148,7 @@ func (c *connection) topic(ctx context.Context, name string) (kadm.TopicDetail, 
 	if err := c.refresh(ctx, name); err != nil {
 		return kadm.TopicDetail{}, err
 	}
-	topics, err := c.admin.ListTopicsWithInternal(ctx, name)
+	topics, err := c.TopicMetadata(ctx, name)
 	t := topics[name]
 	if client.IsDenied(err) || client.IsDenied(t.Err) {
 		return t, &failure{http.StatusForbidden, "Your user lacks Describe on topic " + name + "."}

@@ -250,10 +250,11 @@ func setHeaders(w http.ResponseWriter) {
 type page struct {
 	Template string // the name of a file in pages, without .html
 	Title    string
-	Section  string // the entry of the menu
-	Status   int    // 0 is 200
-	Notice   string // what was done before
-	Further  string // the address at which a search goes on by itself, or ""
+	Section  string       // the entry of the menu
+	Status   int          // 0 is 200
+	Notice   string       // what was done before
+	Further  string       // the address at which a search goes on by itself, or ""
+	Offline  *offlineNote // for a page that does not refresh itself
 	Data     any
 }
 
@@ -318,6 +319,9 @@ func (s *Console) page(pattern string, show func(*cluster, *http.Request) (*page
 			}
 			if err != nil {
 				p = failed(namePermission(r, err))
+				if client.IsOffline(err) {
+					p.Offline = k.explainOffline(r.Context())
+				}
 			}
 			p.Notice = cmp.Or(p.Notice, notices[r.URL.Query().Get("done")])
 			if p.Notice != "" && p.Template == "error" {

@@ -20,6 +20,7 @@ type groupRow struct {
 }
 
 type groupsPage struct {
+	Offline  *offlineNote
 	Search   string
 	Sort     string
 	Rows     []groupRow
@@ -51,7 +52,9 @@ func showGroups(k *cluster, r *http.Request) (*page, error) {
 	}
 	p.Partial = !k.seesAllGroups(r.Context())
 	lost, _ := k.OfflineCoordinators(r.Context())
-	p.Lost = len(lost)
+	if p.Lost = len(lost); p.Lost > 0 {
+		p.Offline = k.explainOffline(r.Context())
+	}
 	// How far the groups have read takes the brokers long to say. The page needs it for the groups
 	// that it shows, or to find out which these are.
 	byProgress := strings.HasSuffix(p.Sort, "lag") || strings.HasSuffix(p.Sort, "topics")

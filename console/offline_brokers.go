@@ -1,9 +1,13 @@
 package console
 
 import (
+	"context"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"weir/client"
+	"weir/internal/offline"
 )
 
 // absence counts the partitions that have a problem only because some brokers do not run. One line
@@ -89,4 +93,28 @@ func (a *absences) explain(p kadm.PartitionDetail) bool {
 func (a *absences) list() []*absence {
 	slices.SortStableFunc(a.found, func(x, y *absence) int { return y.Partitions - x.Partitions })
 	return a.found
+}
+
+// offlineNote says what offline partitions wait for, and how to get them back.
+type offlineNote struct {
+	offline.Diagnosis
+	Command string
+}
+
+// explainOffline returns nil unless a running broker lacks the directory of an offline partition. An
+// absence describes brokers that are offline.
+func (c connection) explainOffline(ctx context.Context) *offlineNote {
+	d := c.DiagnoseOffline(ctx)
+	if len(d.WithoutDir) == 0 {
+		return nil
+	}
+	return &offlineNote{d, offline.Command("HOST:PORT")} // the console's own address for it may be internal
+}
+
+// explainTopics is explainOffline if one of the topics is affected, and otherwise sends no request.
+func (c connection) explainTopics(ctx context.Context, topics ...kadm.TopicDetail) *offlineNote {
+	if !client.HasOffline(topics...) {
+		return nil
+	}
+	return c.explainOffline(ctx)
 }

@@ -42,6 +42,7 @@ type overview struct {
 	Brokers int
 	Missing int        // brokers that have replicas and do not run
 	Absent  []*absence // what they cause
+	Offline *offlineNote
 	Nodes   status.Cluster
 	Topics  []topicRow
 	Records int64            // that were ever written
@@ -127,7 +128,8 @@ func (c *monitor) overview(ctx context.Context) (*overview, error) {
 	lags, uncommitted, unread := c.lags.read(ctx, offsetsRead, ends)
 	o.Unread = unread
 	reasons := newAbsences(metadata)
-	for _, detail := range metadata.Topics.Sorted() {
+	topics := metadata.Topics.Sorted()
+	for _, detail := range topics {
 		row := topicRow{Name: detail.Topic, Partitions: len(detail.Partitions),
 			Replicas: detail.Partitions.NumReplicas(),
 			Internal: detail.IsInternal, Size: -1, Read: lags[detail.Topic], Uncommitted: uncommitted[detail.Topic]}
@@ -151,6 +153,7 @@ func (c *monitor) overview(ctx context.Context) (*overview, error) {
 		o.Records += row.ends
 		o.Topics = append(o.Topics, row)
 	}
+	o.Offline = c.explainTopics(ctx, topics...)
 	o.Absent = reasons.list()
 	o.Missing = len(reasons.missing)
 	slices.SortStableFunc(o.Topics, func(a, b topicRow) int { return cmp.Compare(flag(a.Internal), flag(b.Internal)) })

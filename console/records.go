@@ -144,7 +144,7 @@ func (s *Console) records(k *cluster, r *http.Request) (*page, error) {
 		p.Filtered = false // nothing has been searched yet
 		p.Read = s.shell("consume " + t.Topic)
 		p.Follow = strings.Replace(query.address(t.Topic), "?", "/follow?", 1)
-		return &page{Template: "records", Title: t.Topic, Section: "topics", Data: p}, nil
+		return &page{Template: "records", Title: t.Topic, Section: "topics", Data: p, Offline: k.explainTopics(ctx, t)}, nil
 	}
 	if p.Total, err = work.place(ctx, &query); err != nil {
 		return nil, err
@@ -177,7 +177,7 @@ func (s *Console) records(k *cluster, r *http.Request) (*page, error) {
 	if more {
 		p.More = query.address(t.Topic, "next", work.position(p.Numbers))
 	}
-	shown := &page{Template: "records", Title: t.Topic, Section: "topics", Data: p}
+	shown := &page{Template: "records", Title: t.Topic, Section: "topics", Data: p, Offline: k.explainTopics(ctx, t)}
 	if len(p.Rows) == 0 && len(p.Omitted) == len(work.cursors) {
 		shown.Status = http.StatusBadGateway
 	}
@@ -280,7 +280,8 @@ type partitionRow struct {
 }
 
 type partitionsPage struct {
-	State *client.ClusterState
+	State   *client.ClusterState
+	Offline *offlineNote
 	form
 	topicFrame
 	Rows     []partitionRow
@@ -308,6 +309,7 @@ func (s *Console) partitions(k *cluster, r *http.Request, f form) (*page, error)
 	set.Add(detail.Topic, detail.Partitions.Numbers()...)
 	sizes := readSizes(r.Context(), state, set)
 	p := &partitionsPage{form: f, State: state, topicFrame: frame(detail, "partitions")}
+	p.Offline = k.explainTopics(r.Context(), detail)
 	for _, d := range detail.Partitions.Sorted() {
 		b := bounds[d.Partition]
 		if b.Err != nil {

@@ -1,19 +1,42 @@
 package controller
 
-// Stranded returns how many partitions have no leader although the brokers of all their replicas
-// are in service, and the name of one of their topics. The replica that had all records is lost or
-// its log directory is offline, so only an unclean election can give such a partition a leader.
+import (
+	"slices"
+
+	"weir/internal/offline"
+)
+
+// Stranded returns how many partitions have no leader for another reason than a broker that is
+// offline, and the name of one of their topics. A running broker lacks the directory of a replica,
+// or all brokers are in service and none can be elected.
 func (m *Image) Stranded() (partitions int, topic string) {
 	for t := range m.Topics() {
 		for _, p := range t.Partitions {
-			if p.Leader == noLeader && len(p.Replicas) > 0 && m.allActive(p.Replicas) &&
-				!m.awaitsLongest(p, func(int32) bool { return false }) {
+			if p.Leader == noLeader && len(p.Replicas) > 0 && m.isStranded(p) {
 				partitions++
 				topic = t.Name
 			}
 		}
 	}
 	return partitions, topic
+}
+
+func (m *brokerTable) isStranded(p *Partition) bool {
+	return slices.ContainsFunc(p.Replicas, func(r int32) bool { return m.Active(r) && !m.isLive(p, r) }) ||
+		m.allActive(p.Replicas) && !m.awaitsLongest(p, func(int32) bool { return false })
+}
+
+// DiagnoseOffline says what the partitions without a leader wait for.
+func (m *Image) DiagnoseOffline() (d offline.Diagnosis) {
+	for t := range m.Topics() {
+		for _, p := range t.Partitions {
+			if p.Leader == noLeader {
+				running := slices.DeleteFunc(slices.Clone(p.Replicas), func(r int32) bool { return !m.Active(r) })
+				d.Add(p.Replicas, exclude(p.Replicas, m.liveReplicas(p)...), running)
+			}
+		}
+	}
+	return d
 }
 
 func (m *brokerTable) allActive(brokers []int32) bool {

@@ -1,8 +1,8 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
-	"slices"
 	"strings"
 
 	"weir/internal/syserr"
@@ -120,7 +120,6 @@ func (f *Facts) bootstrap() Problem {
 func (f *Facts) topics() []Problem {
 	var out []Problem
 	var leaderless []string
-	var lost []int32
 	for _, t := range f.Topics {
 		switch {
 		case t.Err == protocol.UnknownTopicOrPartition:
@@ -136,7 +135,6 @@ func (f *Facts) topics() []Problem {
 		case len(t.Leaderless) > 0:
 			for _, p := range t.Leaderless {
 				leaderless = append(leaderless, fmt.Sprintf("%s-%d", t.Name, p.ID))
-				lost = append(lost, p.Replicas...)
 			}
 		case t.Err == protocol.LeaderNotAvailable:
 			leaderless = append(leaderless, t.Name)
@@ -147,12 +145,12 @@ func (f *Facts) topics() []Problem {
 		}
 	}
 	if len(leaderless) > 0 {
-		out = append(out, f.leaderless(leaderless, lost))
+		out = append(out, f.leaderless(leaderless))
 	}
 	return out
 }
 
-func (f *Facts) leaderless(partitions []string, replicas []int32) Problem {
+func (f *Facts) leaderless(partitions []string) Problem {
 	const most = 10
 	names := strings.Join(partitions[:min(len(partitions), most)], ", ")
 	if more := len(partitions) - most; more > 0 {
@@ -163,14 +161,9 @@ func (f *Facts) leaderless(partitions []string, replicas []int32) Problem {
 			"consume from them: " +
 			names + ".",
 		"Wait a moment if the topic is new."}
-	slices.Sort(replicas)
-	replicas = slices.DeleteFunc(slices.Compact(replicas), func(id int32) bool {
-		return slices.ContainsFunc(f.Brokers, func(c Contact) bool { return c.Node == id })
-	})
-	if len(replicas) > 0 {
-		p.Change = fmt.Sprintf("Restart %s: the replicas are there. If that is impossible, and records may be lost, "+
-			"elect another replica with kafka-leader-election --election-type unclean.",
-			nodes(replicas))
+	if f.Offline.Partitions > 0 {
+		p.What = f.Offline.Summary() + " " + p.What
+		p.Change = f.Offline.Advice(cmp.Or(f.Target, f.Bootstrap.Address.String()))
 	}
 	return p
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/internal/offline"
 	"weir/protocol"
 )
 
@@ -64,7 +65,7 @@ func Examine(
 		})
 	}
 	all.Wait()
-	f.Topics = troubled(meta)
+	f.Topics, f.Offline = troubled(meta), offline.FromMetadata(meta)
 	return f
 }
 

@@ -6,6 +6,7 @@ import (
 	"net"
 	"strconv"
 
+	"weir/internal/offline"
 	"weir/protocol"
 	"weir/security"
 )
@@ -100,6 +101,8 @@ type Facts struct {
 	Bootstrap Contact
 	Brokers   []Contact // the advertised addresses
 	Topics    []Topic
+	Offline   offline.Diagnosis // of the partitions without a leader
+	Target    string            // follows --bootstrap-server in suggested commands; "" for the bootstrap address
 }
 
 // Topic is a topic that the client cannot use completely.

@@ -37,7 +37,13 @@ func PrintProblems(out io.Writer, all []Problem) {
 		fmt.Fprintf(out, "\nProblem: %s.\n", p.Cause)
 		wrap(out, "  ", p.What)
 		fmt.Fprintln(out, "What to change:")
-		wrap(out, "  ", p.Change)
+		for line := range strings.SplitSeq(p.Change, "\n") {
+			if strings.HasPrefix(line, " ") { // a command to copy
+				fmt.Fprintln(out, "  "+line)
+			} else {
+				wrap(out, "  ", line)
+			}
+		}
 	}
 }
 

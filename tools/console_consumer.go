@@ -54,6 +54,7 @@ func runConsoleConsumer(ctx context.Context, args []string, s Streams) int {
 	if p := f.props["group.protocol"]; !f.partition.Given() && (p == "" || strings.EqualFold(p, "classic")) {
 		fmt.Fprintln(s.Err, consumerHint)
 	}
+	defer c.WarnOfMissingDirs(ctx, f.props["bootstrap.servers"])()
 	following, stop := context.WithCancel(ctx)
 	defer stop()
 	go f.included.follow(following, c)

@@ -50,6 +50,7 @@ func runConsoleProducer(ctx context.Context, args []string, s Streams) int {
 		return s.exception(err)
 	}
 	defer c.Close()
+	defer c.WarnOfMissingDirs(ctx, f.props["bootstrap.servers"])()
 	w := &writer{cluster: c, producer: c.Client, producerFlags: f, Streams: s, lines: lines, limits: limits}
 	if err := w.run(ctx); err != nil {
 		return s.exception(err)

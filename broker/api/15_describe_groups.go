@@ -6,6 +6,7 @@ import (
 	"weir/coordinator"
 	"weir/coordinator/group"
 	"weir/internal/grouphistory"
+	"weir/internal/offline"
 	"weir/protocol"
 	"weir/security/acl"
 )
@@ -17,7 +18,8 @@ import (
 // Needs: DESCRIBE on Group.
 // Differs from Kafka: Groups that do not fit into one response get INVALID_REQUEST. A description
 // includes changes that are not replicated yet. A request with Weir's tagged field gets the recent
-// rebalances instead of a description.
+// rebalances instead of a description. If the coordinator of a single requested group is offline, the
+// error message says why.
 
 func describeGroups(server *Server, c *Call, q *kmsg.DescribeGroupsRequest) (Response, error) {
 	c.Session.commits.markAdmin()
@@ -58,12 +60,35 @@ func describeGroups(server *Server, c *Call, q *kmsg.DescribeGroupsRequest) (Res
 			default:
 				g.Group = q.Groups[i]
 				g.ErrorCode = int16(o.code)
+				if len(outcomes) == 1 { // the message is long
+					g.ErrorMessage = explainOfflineCoordinator(server, c.Session.ListenerName, g.Group)
+				}
 				described = append(described, g)
 			}
 		}
 		resp.Groups = append(resp.Groups, described...)
 		return resp
 	}), nil
+}
+
+// explainOfflineCoordinator returns what a group's partition waits for, or nil if it has a leader. The
+// text has no address, which a proxy would have to rewrite.
+func explainOfflineCoordinator(server *Server, listener, id string) *string {
+	of, img := server.coordinatorsOf(groupCoordinator), server.Image()
+	if of == nil {
+		return nil
+	}
+	p := img.Topic(of.topic).Partition(of.partition(id))
+	if p == nil || p.Leader >= 0 {
+		return nil
+	}
+	var running []int32
+	for _, n := range nodes(img, listener, false) {
+		running = append(running, n.ID)
+	}
+	var d offline.Diagnosis
+	d.Add(p.Replicas, offlineReplicas(img, listener, p), running)
+	return text(offline.CoordinatorPrefix + d.Text("HOST:PORT"))
 }
 
 // describeRebalances responds with the rebalances of one group. Only its coordinator knows one that

@@ -10,9 +10,11 @@ import (
 
 	"weir/broker/rpc"
 	"weir/broker/status"
+	"weir/controller"
 	"weir/controller/raft"
 	"weir/internal/handshake"
 	"weir/membership/stream"
+	"weir/protocol"
 )
 
 // surveyTimeout limits each of the two steps of a survey: asking the nodes, and waiting for the
@@ -125,10 +127,31 @@ func (q *Quorum) surveyOf(ctx context.Context, known map[int32]nodeStatus) *stat
 	defer cancel()
 	survey.Outdated = q.cfg.Node.WaitImage(ctx, newest) != nil
 	survey.Totals = &status.Totals{}
-	for t := range q.cfg.Node.Image().Topics() {
+	img := q.cfg.Node.Image()
+	survey.Offline, survey.Emptied = img.DiagnoseOffline(), emptiedByTopic(img)
+	for t := range img.Topics() {
 		for _, p := range t.Partitions {
 			status.Count(survey.Totals, status.Partition{Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR}, len(p.Adding))
 		}
 	}
 	return survey
+}
+
+func emptiedByTopic(img *controller.Image) (all []status.Emptied) {
+	type key struct {
+		topic  protocol.UUID
+		partly bool
+	}
+	index := map[key]int{}
+	for p := range img.Emptied() {
+		k := key{p.ID.Topic, p.Partly}
+		if _, ok := index[k]; !ok {
+			index[k] = len(all)
+			all = append(all, status.Emptied{TopicID: k.topic.String(), Partly: k.partly})
+		}
+		e := &all[index[k]]
+		e.Partitions = append(e.Partitions, p.ID.Partition)
+		e.At = time.UnixMilli(max(p.AtMs, e.At.UnixMilli())).UTC()
+	}
+	return all
 }

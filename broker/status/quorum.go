@@ -23,6 +23,12 @@ const quorumTimeout = 5 * time.Second
 // which must already have the registered brokers. After an error s is unchanged. A missing
 // controller is no error: it sets Stale.
 func (s *Cluster) ReadQuorum(ctx context.Context, b Requester) error {
+	_, err := s.readQuorum(ctx, b)
+	return err
+}
+
+// readQuorum is ReadQuorum, and returns the survey if the broker has made one.
+func (s *Cluster) readQuorum(ctx context.Context, b Requester) (*Survey, error) {
 	ctx, cancel := context.WithTimeout(ctx, quorumTimeout)
 	defer cancel()
 	r, err := call[*kmsg.DescribeQuorumResponse](ctx, b, newSurveyRequest())
@@ -35,7 +41,7 @@ func (s *Cluster) ReadQuorum(ctx context.Context, b Requester) error {
 		s.addQuorum(r)
 		survey = surveyOf(r)
 	case !isTimeout(err) && !errors.Is(err, protocol.NotController):
-		return err
+		return nil, err
 	}
 	if survey != nil {
 		s.Totals, s.Unreachable = survey.Totals, survey.unreachable()
@@ -44,7 +50,7 @@ func (s *Cluster) ReadQuorum(ctx context.Context, b Requester) error {
 	for i := range s.Members {
 		s.Members[i].addHealth(survey, s.Stale)
 	}
-	return nil
+	return survey, nil
 }
 
 func isTimeout(err error) bool {

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/peer"
+	"weir/internal/offline"
 	"weir/internal/reach"
 	"weir/protocol"
 	"weir/protocol/response"
@@ -39,6 +40,11 @@ type Cluster struct {
 	Totals *Totals `json:"totals"`
 	// Unreachable are the failed connections that the responding nodes report.
 	Unreachable []reach.Failure `json:"unreachable,omitempty"`
+	// Offline says what the partitions without a leader wait for. It is zero if the state is stale.
+	Offline offline.Diagnosis `json:"offline,omitzero"`
+	// Emptied and SetAside, which has directories by node, are what lost.data.policy=continue has done.
+	Emptied  []Emptied          `json:"emptied,omitempty"`
+	SetAside map[int32][]string `json:"setAside,omitempty"`
 }
 
 // The values of Member.Broker and Member.Health.
@@ -124,7 +130,8 @@ func ReadFrom(ctx context.Context, b Requester) (*Cluster, error) {
 		return nil, err
 	}
 	s.findUnusedFeatures(versions)
-	if err := s.ReadQuorum(ctx, b); err != nil {
+	survey, err := s.readQuorum(ctx, b)
+	if err != nil {
 		return nil, err
 	}
 	// Only metadata that is read now is known to be current. The first response serves if there is no
@@ -133,8 +140,10 @@ func ReadFrom(ctx context.Context, b Requester) (*Cluster, error) {
 		if meta, err = call[*kmsg.MetadataResponse](ctx, b, mq); err != nil {
 			return nil, err
 		}
+		s.Offline = survey.completeOffline(offline.FromMetadata(meta))
 	}
 	s.addPartitions(meta)
+	s.addLostData(survey, meta)
 	CompleteView(ctx, b, s)
 	if err := s.readReassignments(ctx, b); err != nil && !isTimeout(err) {
 		return nil, err

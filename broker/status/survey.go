@@ -6,6 +6,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/internal/nodehealth"
+	"weir/internal/offline"
 	"weir/internal/reach"
 	"weir/internal/tagged"
 	"weir/protocol"
@@ -24,6 +25,9 @@ type Survey struct {
 	Outdated bool `json:"outdated,omitempty"`
 	// Totals is nil from a broker of an earlier version.
 	Totals *Totals `json:"totals,omitempty"`
+	// Offline and Emptied cover all topics, and have none of their names.
+	Offline offline.Diagnosis `json:"offline,omitzero"`
+	Emptied []Emptied         `json:"emptied,omitempty"`
 }
 
 // NodeReport is what a node knows about itself.

@@ -38,7 +38,7 @@ func (s *Cluster) Warning() string {
 	}
 }
 
-// Notes returns sentences about the nodes' versions, nodes whose health is unknown, and hidden topics.
+// Notes returns sentences about the nodes' versions, nodes whose health is unknown, hidden topics and lost data.
 func (s *Cluster) Notes() (notes []string) {
 	var versions, parts []string
 	for _, m := range s.Members {
@@ -60,7 +60,7 @@ func (s *Cluster) Notes() (notes []string) {
 	} else if s.Partial {
 		notes = append(notes, "The counts and lists omit any topics on which the user lacks Describe.")
 	}
-	return notes
+	return append(notes, s.lostDataNotes()...)
 }
 
 // Problems returns a line for each node with a problem, and for each address that nodes cannot reach.

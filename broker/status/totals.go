@@ -77,6 +77,9 @@ func CheckInSync(s *Cluster) error {
 		reasons = append(reasons, fmt.Sprintf("under-replicated partitions: %d, of which %d offline",
 			trouble.UnderReplicated, trouble.Offline))
 	}
+	if len(s.Offline.WithoutDir) > 0 {
+		reasons = append(reasons, s.Offline.Cause()+" (weir cluster status without --wait names the remedies)")
+	}
 	// A broker that has crashed stays in the ISRs until its session expires.
 	for _, m := range s.Members {
 		switch {

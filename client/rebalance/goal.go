@@ -107,7 +107,7 @@ func (l *Layout) stuckOf(all []balance.Stuck) (stuck []Stuck) {
 		if s.Broker >= 0 {
 			cause = fmt.Sprintf("its replica cannot leave broker %d: %s", s.Broker, s.Cause)
 			if l.healthOf(keyOf(s.Topic, s.Partition), s.Broker) == balance.BadDir {
-				cause = fmt.Sprintf("its replica cannot leave a full or failed log directory of broker %d: %s", s.Broker, s.Cause)
+				cause = fmt.Sprintf("its replica cannot leave a missing, full or failed log directory of broker %d: %s", s.Broker, s.Cause)
 			}
 		}
 		stuck = append(stuck, Stuck{s.Topic, s.Partition, cause})

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+
+	"weir/client"
 )
 
 // history is the progress in the source's other groups.
@@ -45,7 +47,7 @@ type route struct {
 func (r *run) loadHistory(ctx context.Context) error {
 	groups, err := r.client.ListGroups(ctx, nil, nil)
 	if offline, _ := r.client.OfflineCoordinators(ctx); err == nil && len(offline) > 0 {
-		err = fmt.Errorf("partition %d of __consumer_offsets is offline", slices.Min(offline))
+		err = fmt.Errorf("partition %d of __consumer_offsets is offline: it has %w", slices.Min(offline), client.ErrNoLeader)
 	}
 	if err != nil {
 		return fmt.Errorf("cannot list the groups that say what was sent: %w; try again when all brokers are available", err)

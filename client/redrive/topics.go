@@ -99,7 +99,7 @@ func (r *run) route(ctx context.Context, out *kgo.Record, from origin) error {
 		out.Partition %= n
 	}
 	if p := d.Partitions[out.Partition]; p.Leader < 0 {
-		return fmt.Errorf("partition %d of topic %s: %w", out.Partition, out.Topic, &client.OfflineError{Replicas: p.Replicas})
+		return fmt.Errorf("partition %d of topic %s: %w", out.Partition, out.Topic, client.WhyOffline(p))
 	}
 	return nil
 }

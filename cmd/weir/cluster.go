@@ -18,6 +18,7 @@ import (
 	"weir/broker/status"
 	"weir/client"
 	"weir/client/rebalance"
+	"weir/cmd/weir/commands"
 	"weir/tools"
 )
 
@@ -33,7 +34,8 @@ func clusterCommand(p process) *cobra.Command {
 metadata quorum, its lag in metadata entries, and how many partitions it leads. The output continues
 with the nodes' problems and versions, and the number of under-replicated partitions for each
 broker. A few such partitions are listed; --json lists all of them. Without an active controller,
-the output says which nodes to start. Finally, it reports imbalance and topics with replication
+the output says which nodes to start. It also says what offline partitions wait for, and what
+lost.data.policy=continue has done. Finally, it reports imbalance and topics with replication
 factor 1.
 
 With --wait, the command exits with 0 as soon as there is an active controller and all replicas are
@@ -80,7 +82,7 @@ in sync, and otherwise with 1 and the reason.`,
 					Balance *rebalance.Imbalance `json:"balance"`
 				}{s, imbalance})
 			}
-			if err := printStatus(p.out, s, server); err != nil || s.Stale {
+			if err := printStatus(p.out, s, commands.Options{Server: server, Config: f.sourceFor(p).File}.Target()); err != nil || s.Stale {
 				return err
 			}
 			return printImbalance(p.out, imbalance, server)
@@ -147,8 +149,8 @@ func readStatusFrom(ctx context.Context, settings client.Properties) (*broker.Cl
 }
 
 // printStatus prints a table of the nodes, the brokers that partitions lack, and a table of these
-// partitions if there are only a few. If partitions have no leader, it prints the command that
-// elects one. If the cluster has the features of an older version, it prints the command that
+// partitions if there are only a few. If partitions have no leader, it prints what they
+// wait for. If the cluster has the features of an older version, it prints the command that
 // raises them.
 func printStatus(out io.Writer, s *broker.ClusterStatus, server string) error {
 	leader := fmt.Sprintf("controller %d, term %d, %d entries", s.Leader, s.Term, s.Committed)
@@ -201,7 +203,9 @@ func printStatus(out io.Writer, s *broker.ClusterStatus, server string) error {
 	}
 	err := t.Flush()
 	if n := trouble.Offline; n > 0 && !s.Stale { // an election needs the controller
-		fmt.Fprintf(out, leaderless, n, server)
+		d := s.Offline
+		d.Partitions = n
+		fmt.Fprintf(out, "\n%s\n", d.Text(server))
 	}
 	if len(s.Unused) > 0 {
 		fmt.Fprintf(out, "\nThe cluster still has the feature levels of an older version. When all nodes run the new "+
@@ -210,14 +214,6 @@ func printStatus(out io.Writer, s *broker.ClusterStatus, server string) error {
 	}
 	return err
 }
-
-// leaderless explains partitions without a leader. Its arguments are their number and a server.
-const leaderless = `
-Offline partitions: %d. They have no leader, so clients cannot use them. Start all brokers that
-have replicas of them. If that does not help, or if a disk is permanently lost, run this command.
-It loses the records that only the lost replicas had:
-  weir kafka-leader-election --bootstrap-server %s --election-type unclean --all-topic-partitions
-`
 
 func ids(list []int32) string {
 	return strings.Trim(strings.Join(strings.Fields(fmt.Sprint(list)), ","), "[]")

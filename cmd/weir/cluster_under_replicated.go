@@ -28,6 +28,8 @@ func printLacks(out io.Writer, s *broker.ClusterStatus) {
 		}
 		if b := s.Member(id).Broker; b == status.Fenced || b == status.Unreachable {
 			state = "offline"
+		} else if slices.Contains(s.Offline.WithoutDir, id) {
+			state = "running without their log directory"
 		}
 		fmt.Fprintf(out, "%d under-replicated %s: broker %d is %s\n", lacking[id], partitions, id, state)
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"weir/cmd/weir/commands"
 	"weir/doctor"
 )
 
@@ -71,7 +72,7 @@ affect the exit code.`,
 			}
 			client.Topic = topic
 			client.Release = release
-			return examine(p, client, settings, addresses, time.Duration(limit))
+			return examine(p, client, settings, from.File, addresses, time.Duration(limit))
 		},
 	}
 	f.add(c.Flags(), "",
@@ -86,15 +87,16 @@ affect the exit code.`,
 // examine reports what a client finds that tries the bootstrap servers in turn. Like the client, it
 // goes on with the first server that answers.
 func examine(
-	p process, client doctor.Client, settings map[string]string, servers []doctor.Address, limit time.Duration,
+	p process, client doctor.Client, settings map[string]string, file string, servers []doctor.Address, limit time.Duration,
 ) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	out := bufio.NewWriter(p.out) // keeps the first error
 	var problems []doctor.Problem
 	var reached string // the bootstrap server, if it has led to a broker
+	var facts doctor.Facts
 	for _, server := range servers {
-		facts := doctor.Examine(ctx, doctor.Network{}, client, server, limit, func(c *doctor.Contact) {
+		facts = doctor.Examine(ctx, doctor.Network{}, client, server, limit, func(c *doctor.Contact) {
 			if ctx.Err() == nil {
 				doctor.PrintContact(out, c)
 				_ = out.Flush() // the last Flush returns the error
@@ -103,6 +105,7 @@ func examine(
 		if ctx.Err() != nil {
 			return errors.New("interrupted")
 		}
+		facts.Target = commands.Options{Server: server.String(), Config: file}.Target()
 		found := doctor.Diagnose(&facts)
 		if facts.Bootstrap.Failed == doctor.Done {
 			problems = found
@@ -116,7 +119,8 @@ func examine(
 	var report findingsReport
 	if reached != "" && out.Flush() == nil {
 		report = readFindings(ctx, settings, reached, client.Topic, limit)
-		problems = append(problems, report.damage...)
+		report.addOffline(&facts)
+		problems = append(doctor.Diagnose(&facts), report.damage...)
 	}
 	doctor.PrintProblems(out, problems)
 	if reached != "" {

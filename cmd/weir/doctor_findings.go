@@ -16,6 +16,7 @@ import (
 	"weir/cmd/weir/commands"
 	"weir/doctor"
 	"weir/internal/findings"
+	"weir/internal/offline"
 )
 
 // findingsReport is the last part of the doctor's report.
@@ -26,6 +27,9 @@ type findingsReport struct {
 
 	damage        []doctor.Problem
 	damageUnknown error
+
+	offline        offline.Diagnosis // of the whole cluster
+	offsetsOffline []int32           // partitions of __consumer_offsets
 }
 
 // readFindings asks a cluster for its findings, or else derives them from admin requests.
@@ -57,8 +61,27 @@ func readFindings(
 		limited, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
 		r.damage, r.damageUnknown = readDamage(limited, c.Client.SeedBrokers()[0], topic)
+		if r.offline = c.DiagnoseOffline(ctx); len(r.offline.WithoutDir) > 0 {
+			r.offsetsOffline, _ = c.OfflineCoordinators(limited)
+		}
 	}
 	return r
+}
+
+// addOffline adds why log directories are missing. The consumers of a single topic also need their
+// groups' partitions.
+func (r findingsReport) addOffline(facts *doctor.Facts) {
+	if len(r.offline.WithoutDir) == 0 {
+		return
+	}
+	facts.Offline = r.offline
+	offsets := doctor.Topic{Name: "__consumer_offsets"}
+	for _, id := range slices.Sorted(slices.Values(r.offsetsOffline)) {
+		offsets.Leaderless = append(offsets.Leaderless, doctor.Partition{ID: id})
+	}
+	if len(offsets.Leaderless) > 0 && !slices.ContainsFunc(facts.Topics, func(t doctor.Topic) bool { return t.Name == offsets.Name }) {
+		facts.Topics = append(facts.Topics, offsets)
+	}
 }
 
 // print writes the findings about a topic, or all for "".

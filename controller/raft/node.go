@@ -122,7 +122,6 @@ type Node struct {
 	announcing atomic.Bool // a barrier is in progress, see announceCommit
 	tenure     tenure
 	hint       featureHint
-	stranded   strandedHint
 
 	upkeepPaused atomic.Bool
 
@@ -232,10 +231,16 @@ func Start(c Config) (*Node, error) {
 		return nil, fmt.Errorf("metadata in %s: %w", c.Dir, err)
 	}
 	n.stable.keepSpare()
+	brokersChanged := make(chan *controller.Image, 1)
+	n.running.Go(func() { n.logStranded(brokersChanged) })
 	n.publisher.subscribe(func(_, img *controller.Image, d *controller.Delta) {
 		if len(d.Brokers) > 0 {
 			n.hint.look(n, img)
-			n.stranded.look(n, img)
+			select { // only the newest image matters, and there is no other sender
+			case <-brokersChanged:
+			default:
+			}
+			brokersChanged <- img
 		}
 	})
 	if c.ScrubInterval > 0 {

@@ -1,37 +1,49 @@
 package raft
 
 import (
-	"sync"
+	"strings"
+	"time"
 
 	"weir/controller"
+	"weir/internal/offline"
 )
 
-// strandedHint makes the active controller say how to go on if partitions have lost the replica
-// that had all records.
-type strandedHint struct {
-	mu     sync.Mutex
-	logged int // the number of partitions in the last line
+// strandedDelay is how long partitions must stay stranded before that is logged. An election can need
+// further heartbeats, and a starting node passes through old metadata.
+const strandedDelay = 5 * time.Second
+
+// strandedHint is a line of the log. It is zero if no partition is stranded.
+type strandedHint struct{ text, command string }
+
+func strandedHintOf(img *controller.Image) strandedHint {
+	if partitions, _ := img.Stranded(); partitions == 0 {
+		return strandedHint{}
+	}
+	d := img.DiagnoseOffline()
+	return strandedHint{d.Summary() + " " + strings.Join(d.Remedies(), " "), offline.Command(brokerAddress(img))}
 }
 
-// look logs such partitions.
-func (h *strandedHint) look(n *Node, img *controller.Image) {
-	if !n.serving.Load() {
-		return
+// logStranded logs what stranded partitions wait for, whenever a change of the brokers has changed that.
+// Every node does so, because an operator reads the log of the broker that a client complains about.
+func (n *Node) logStranded(brokersChanged <-chan *controller.Image) {
+	var seen strandedHint
+	var settled <-chan time.Time
+	for {
+		var img *controller.Image
+		isSettled := false
+		select {
+		case <-n.closing:
+			return
+		case img = <-brokersChanged:
+		case <-settled:
+			img, isSettled = n.Image(), true
+		}
+		switch hint := strandedHintOf(img); {
+		case hint != seen:
+			seen, settled = hint, time.After(strandedDelay)
+		case isSettled && hint.text != "":
+			_, topic := img.Stranded()
+			n.cfg.Logger.Error(hint.text, "command", hint.command, "topic", topic)
+		}
 	}
-	partitions, topic := img.Stranded()
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if partitions == h.logged {
-		return
-	}
-	h.logged = partitions
-	if partitions == 0 {
-		return
-	}
-	n.cfg.Logger.Error("partitions are offline although all of their brokers are running: the replica that "+
-		"had all records is lost, or its log directory is offline. If it does not come back, run the "+
-		"command. Records that only this replica had are then lost",
-		"partitions", partitions, "topic", topic,
-		"command", "weir kafka-leader-election --bootstrap-server "+brokerAddress(img)+
-			" --election-type unclean --all-topic-partitions")
 }

@@ -23,6 +23,7 @@ var pure = map[string]bool{
 	"broker/tier/object":         true,
 	"internal/balance":           true,
 	"internal/succession":        true,
+	"internal/offline":           true,
 	"internal/reach":             true,
 	"internal/findings":          true,
 	"internal/spelling":          true,

@@ -58,6 +58,8 @@ func (s *Session) ShowBrokers(ctx context.Context, args []string) error {
 	}
 	if state.Stale {
 		s.warn("%s", state.Warning())
+	} else if state.Totals != nil && state.Totals.Offline > 0 {
+		defer s.warnOffline(ctx)
 	}
 	if name != "" {
 		return s.showBroker(all, name)

@@ -94,7 +94,7 @@ func Consume(ctx context.Context, o Options, s Streams, what Reading) error {
 		fmt.Fprintf(s.Err, "%s: %s of topic %s%s%s\n", c.Server, count(r.formatted, "record"), what.Topic, notes,
 			r.notDecoded())
 	}
-	return err
+	return c.explainOffline(ctx, err)
 }
 
 type reader struct {

@@ -87,13 +87,33 @@ func (s *Session) warnIfHidden(ctx context.Context, what string) {
 }
 
 // Explain adds the cause to the error of a command if that is a lost connection, which the client
-// reports in many ways. Other errors stay as they are.
+// reports in many ways, or an offline partition. Other errors stay as they are.
 func (s *Session) Explain(err error) error {
+	if client.IsOffline(err) {
+		return s.explainOffline(context.Background(), err)
+	}
 	if !isConnectionError(err) {
 		return err
 	}
 	return fmt.Errorf("%w\nA broker of the cluster at %s is unreachable. If the command was changing something, "+
 		"the change may or may not have been made", err, s.Server)
+}
+
+// explainOffline adds what offline partitions wait for to an error that they have caused.
+func (s *Session) explainOffline(ctx context.Context, err error) error {
+	if client.IsOffline(err) {
+		if d := s.DiagnoseOffline(ctx); d.Partitions > 0 {
+			return fmt.Errorf("%w\n%s", err, d.Text(s.Target()))
+		}
+	}
+	return err
+}
+
+// warnOffline says what offline partitions wait for, in a command that continues without them.
+func (s *Session) warnOffline(ctx context.Context) {
+	if d := s.DiagnoseOffline(ctx); d.Partitions > 0 {
+		fmt.Fprintf(s.Err, "warning: %s\n", d.Text(s.Target()))
+	}
 }
 
 func isConnectionError(err error) bool {

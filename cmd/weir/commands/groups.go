@@ -80,7 +80,9 @@ func (s *Session) Groups(ctx context.Context) error {
 	err = errors.Join(s.print(t), unread)
 	if offline, _ := s.OfflineCoordinators(ctx); len(offline) > 0 {
 		err = errors.Join(err, fmt.Errorf("the list is incomplete: the groups in %s of __consumer_offsets are "+
-			"missing, because they are offline", count(len(offline), "partition")))
+			"missing, because they are offline and have %w", count(len(offline), "partition"), client.ErrNoLeader))
+	} else if err == nil && slices.ContainsFunc(lags, func(l client.GroupLag) bool { return l.Unknown > 0 }) {
+		s.warnOffline(ctx)
 	}
 	return err
 }
@@ -125,6 +127,9 @@ func (s *Session) Group(ctx context.Context, name string) error {
 	t := table{columns: []string{"TOPIC", "PARTITION", "COMMITTED", "END", "LAG"},
 		title: fmt.Sprintf("%s: group %s, state %s, %s",
 			s.Server, name, group.State, count(len(l.Partitions), "partition"))}
+	if l.Unknown > 0 {
+		defer s.warnOffline(ctx)
+	}
 	doubt := l.Doubt()
 	if doubt != "" {
 		t.title += "; " + doubt

@@ -153,11 +153,17 @@ func (p *producer) run(ctx context.Context, timeout time.Duration) error {
 			case line == 0 || line != oldest:
 				oldest, since, warned = line, now, false
 			case waited > timeout:
-				return p.result(errors.Join(inputErr,
-					fmt.Errorf("no acknowledgement for %v: %w", timeout, p.diagnose(ctx, p.what.Topic))))
+				return p.explainOffline(ctx, p.result(errors.Join(inputErr,
+					fmt.Errorf("no acknowledgement for %v: %w", timeout, p.diagnose(ctx, p.what.Topic)))))
 			case waited > client.WarnAfter && !warned:
 				warned = true
-				p.warnf("records are not acknowledged: %v; retrying for %v", p.diagnose(ctx, p.what.Topic), timeout)
+				cause := p.diagnose(ctx, p.what.Topic)
+				p.warnf("records are not acknowledged: %v; retrying for %v", cause, timeout)
+				if client.IsOffline(cause) {
+					p.lock.Lock()
+					p.warnOffline(ctx)
+					p.lock.Unlock()
+				}
 			}
 		}
 	}

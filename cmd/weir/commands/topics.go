@@ -96,6 +96,9 @@ func (s *Session) Topics(ctx context.Context) error {
 		}
 		rows = append(rows, r)
 	}
+	if client.HasOffline(topics.Sorted()...) {
+		defer s.warnOffline(ctx)
+	}
 	t := table{title: s.Server + ": " + count(len(rows), "topic"), columns: []string{"TOPIC", "PARTITIONS", "REPLICAS",
 		"RECORDS", "PROBLEM"},
 		values: rows, bad: func(row []string) bool { return row[4] != "" }}
@@ -155,6 +158,9 @@ func (s *Session) Topic(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
+	if client.HasOffline(topic) {
+		defer s.warnOffline(ctx)
+	}
 	rows := []partitionRow{}
 	t := table{columns: []string{"PARTITION", "LEADER", "REPLICAS", "IN SYNC", "FIRST OFFSET", "NEXT OFFSET"},
 		title: fmt.Sprintf("%s: topic %s, %s", s.Server, name, count(len(topic.Partitions), "partition"))}
@@ -173,7 +179,7 @@ func (s *Session) Topic(ctx context.Context, name string) error {
 		leader := strconv.Itoa(int(p.Leader))
 		if p.Leader < 0 {
 			leader = "none"
-			s.warn("partition %d: %v", p.Partition, &client.OfflineError{Replicas: p.Replicas})
+			s.warn("partition %d: %v", p.Partition, client.WhyOffline(p))
 		}
 		t.rows = append(t.rows, []string{strconv.Itoa(int(p.Partition)), leader, ids(p.Replicas), ids(p.ISR),
 			offsetText(first), offsetText(next)})
