@@ -3,7 +3,7 @@
 //
 // Every broker is in the ordered list of package zookeeper. Invariants:
 //
-//  1. A broker with data never waits for ZooKeeper, and never changes its cluster. It registers in
+//  1. A broker with data never waits for ZooKeeper, which never changes its cluster. It registers in
 //     the background, and reports the members of other clusters. It connects only to nodes that its
 //     own quorum lists.
 //  2. An empty broker joins the cluster of a registered member. If there is none, the first broker of
