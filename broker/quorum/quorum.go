@@ -265,7 +265,8 @@ func (q *Quorum) refuse(p Presence, why string, ends bool) Admission {
 // disk, unless gossip hears the other one elsewhere.
 //
 // A node opens Reverse streams only after its admission, so a leader without credentials for its
-// listener cannot ask it. The other node is then gone if it has neither such a stream nor a session.
+// listener cannot ask it, nor can one that needs ACLs, which an empty node lacks.
+// The other node is then gone if it has neither such a stream nor a session.
 //
 // why is the reason for a refusal. ok is false where the node has to ask again.
 func (q *Quorum) checkAddress(p *Presence) (why string, ok bool) {
@@ -277,7 +278,7 @@ func (q *Quorum) checkAddress(p *Presence) (why string, ok bool) {
 		switch {
 		case syserr.IsRefused(err):
 			return "nothing is listening on its address", true
-		case errors.Is(err, stream.ErrNoReverse):
+		case errors.Is(err, stream.ErrNoReverse), errors.As(err, new(*stream.Denied)):
 			if b := q.cfg.Node.Image().Broker(s.ID); b != nil && !b.Fenced {
 				return "", false
 			}

@@ -237,7 +237,7 @@ const explainRounds = 6
 // Explain returns the error with which a run should end instead of err. Raft takes another cluster with the same id
 // for a rollback, and may do so before Run has the evidence.
 func (w *Watch) Explain(ctx context.Context, err error) error {
-	if _, wentBack := errors.AsType[*controller.RollbackError](err); wentBack {
+	if q := w.quorum.Load(); q != nil && errors.As(q.Err(), new(*controller.RollbackError)) {
 		own := w.Standing()
 		for round := 0; round < explainRounds && own.State == Member && !w.HasEnded(); round++ {
 			if v := w.survey(ctx, own); v != nil && len(v.join) > 0 {

@@ -175,6 +175,21 @@ func TestRecreatedSecuredControllers(t *testing.T) {
 	})
 }
 
+// Without super.users, a node denies its peers' streams until it has the ACLs.
+func TestRecreatedWithAuthorizer(t *testing.T) {
+	for name, layout := range map[string]func(*Cluster, int32) []string{"ZooKeeper": withZooKeeper, "Redpanda": redpandaSeeds(1)} {
+		t.Run(name, func(t *testing.T) {
+			Run(t, inImage(Options{Layout: layout}, "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+				"allow.everyone.if.no.acl.found=true"), func(c *Cluster) {
+				c.useEveryPartition("before")
+				c.recreate(othersRun, 1)
+				c.AwaitInSync()
+				c.expectValue(c.useEveryPartition("after"), "before", 0, 2, 3)
+			})
+		})
+	}
+}
+
 func TestStopWhileRejoining(t *testing.T) {
 	for _, how := range []Crash{"", Kill, PowerFailure} {
 		t.Run(fmt.Sprint("crash ", how), func(t *testing.T) {
