@@ -167,12 +167,16 @@ func (cl *cluster) askVoters(ctx context.Context, ids []int32) []succession.Vote
 // metadata belongs to another cluster, or if this version of Weir cannot serve its features.
 func (cl *cluster) waitForMetadata(ctx context.Context) error {
 	dir := cl.storage.dirs.MetadataDir()
+	cl.reportVoters(ctx)
 	if err := cl.raft.WaitImage(ctx, 0); err != nil {
 		if cause := context.Cause(ctx); cause != nil {
 			err = cause
 		}
 		if errors.Is(err, quorum.ErrEnds) {
 			return err
+		}
+		if c := cl.compareVoters(); c.lacksMajority && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			return fmt.Errorf("no leader of the cluster was found: %w: %w", err, c.refusal())
 		}
 		return fmt.Errorf("metadata in %s: no leader of the cluster was found%s: %w", dir,
 			describeSearched(cl.watcher.Seeds()), err)
