@@ -122,8 +122,8 @@ func (r Refusal) emptyCommands() []string {
 	var volumes, bound []string
 	for _, dir := range r.Dirs {
 		switch m := mountOf(r.mounts, dir); {
-		case m.isPrivate(), m.isAnonymous(), slices.Contains(volumes, m.volume()):
-		case m.volume() != "":
+		case m.isPrivate(), m.isAnonymous():
+		case m.volume() != "" && m.target == dir: // above it, a volume can have other files
 			volumes = append(volumes, m.volume())
 		default:
 			bound = append(bound, dir)
@@ -167,7 +167,7 @@ func (r Refusal) recoverCommands(x remedy.Recover) (sentence string, commands []
 			commands = append(commands, r.run(n, "--use-aliases -d -e "+recoverVariable+"=--standby"))
 		}
 	}
-	return sentence + ":", append(commands, r.run(nodes[leader], "--use-aliases -e "+recoverVariable+"="+shellWord(flags)), composeUp)
+	return sentence + ":", append(commands, r.run(nodes[leader], "--use-aliases -e "+recoverVariable+"='"+flags+"'"), composeUp)
 }
 
 func (r Refusal) runProgram(x remedy.Run) string {

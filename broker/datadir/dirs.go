@@ -197,7 +197,7 @@ func (d *Dirs) checkTogether() error {
 			`"weir cluster recover", or remove the logs`,
 			d.metadata.path, x.path),
 			remedy.Advice("If the metadata is on another volume, mount that again."),
-			remedy.Recover{When: "To keep the records of the topics that you add to the flags as --adopt TOPIC"}, remedy.StartEmpty)
+			remedy.Recover{When: "To keep the records of the topics that you add to WEIR_RECOVER as --adopt TOPIC"}, remedy.StartEmpty)
 	}
 	return nil
 }

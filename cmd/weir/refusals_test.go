@@ -1,0 +1,164 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"weir/broker"
+	"weir/internal/remedy"
+	"weir/internal/testport"
+)
+
+// refusedNode is a broker whose configs and files a test changes between starts.
+type refusedNode struct {
+	*testing.T
+	dir  string
+	sets []string
+	log  bytes.Buffer
+}
+
+func newRefusedNode(t *testing.T) *refusedNode {
+	n := &refusedNode{T: t, dir: t.TempDir()}
+	n.set("log.dirs="+n.dir, "listeners=PLAINTEXT://127.0.0.1:0", "fsync.enable=false")
+	return n
+}
+
+func (n *refusedNode) set(sets ...string) { n.sets = append(n.sets, sets...) }
+
+func (n *refusedNode) must(err error) {
+	n.Helper()
+	if err != nil {
+		n.Fatal(err)
+	}
+}
+
+func (n *refusedNode) write(name, text string) {
+	n.must(os.WriteFile(filepath.Join(n.dir, name), []byte(text), 0o600))
+}
+
+func (n *refusedNode) start(more ...string) (*broker.Broker, error) {
+	s, _, err := (&settingFlags{sets: slices.Concat(n.sets, more)}).resolve(nil)
+	if err != nil {
+		return nil, err
+	}
+	return broker.Start(context.Background(), broker.Config{Settings: s, Logger: brokerLog(&n.log, s)})
+}
+
+func (n *refusedNode) runOnce() {
+	n.Helper()
+	b, err := n.start()
+	n.must(err)
+	n.must(b.Close())
+}
+
+// follow applies the remedy of a kind for the error of a start, and starts the node.
+func (n *refusedNode) follow(err error, says, kind string) {
+	if err == nil || !strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "\n") {
+		n.Fatalf("got the error %v, want one line with %q", err, says)
+	}
+	all := remediesOf(err, []string{n.dir})
+	i := slices.IndexFunc(all, func(r remedy.Remedy) bool { return fmt.Sprintf("%T", r) == "remedy."+kind })
+	if i < 0 {
+		n.Fatalf("%v has no remedy %s: %v", err, kind, all)
+	}
+	switch r := all[i].(type) {
+	case remedy.Set:
+		n.set(r.Key + "=" + r.Value)
+	case remedy.Empty:
+		n.must(os.RemoveAll(n.dir))
+	case remedy.Recover:
+		args := []string{"--restore", "--yes"}
+		for _, id := range r.Without {
+			args = append(args, fmt.Sprint("--without=", id))
+		}
+		n.must(recoverInstead(process{out: n.Output(), err: n.Output()}, settingFlags{sets: n.sets}, args))
+	}
+	n.runOnce()
+}
+
+func TestRemediesOfRefusals(t *testing.T) {
+	for _, test := range []struct {
+		says, kinds string
+		provoke     func(*refusedNode)
+	}{
+		{"set node.id=1", "Set Empty", func(n *refusedNode) { n.set("node.id=2") }},
+		{"set cluster.id=", "Set Empty", func(n *refusedNode) { n.set("cluster.id=MkU3OEVBNTcwNTJENDM2Qg") }},
+		{"the metadata is in", "Set", func(n *refusedNode) { n.set("metadata.log.dir=" + n.TempDir()) }},
+		{"newer version", "Empty", func(n *refusedNode) { n.write("meta.properties", "version=2") }},
+		{"correct the file", "Empty", func(n *refusedNode) { n.write("meta.properties", "") }},
+		{"gone back in time", "Recover Empty", func(n *refusedNode) { n.write("__cluster_metadata/rollback", "evidence") }},
+		{"corrupt metadata", "Recover Empty", func(n *refusedNode) { n.write("__cluster_metadata/log/00000000000000000001", "damage") }},
+		{"foreign metadata", "Empty", func(n *refusedNode) {
+			n.must(os.Remove(filepath.Join(n.dir, "meta.properties")))
+			n.set("node.id=2")
+		}},
+	} {
+		for kind := range strings.FieldsSeq(test.kinds) {
+			t.Run(test.says+"/"+kind, func(t *testing.T) {
+				n := newRefusedNode(t)
+				n.runOnce()
+				test.provoke(n)
+				_, err := n.start()
+				n.follow(err, test.says, kind)
+			})
+		}
+	}
+}
+
+func TestRemediesOfOmittedVoters(t *testing.T) {
+	var nodes []*refusedNode
+	var voters []string
+	for id := 1; id <= 3; id++ {
+		n, address := newRefusedNode(t), testport.FreeAddress(t)
+		n.set(fmt.Sprint("node.id=", id), "process.roles=broker,controller", "controller.listener.names=CONTROLLER",
+			"controlled.shutdown.enable=false", "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://"+address)
+		nodes, voters = append(nodes, n), append(voters, fmt.Sprint(id, "@", address))
+	}
+	first, stored := nodes[0], strings.Join(voters, ",")
+	runAll := func() {
+		var started sync.WaitGroup
+		brokers, errs := make([]*broker.Broker, 3), make([]error, 3)
+		for i, n := range nodes {
+			started.Go(func() { brokers[i], errs[i] = n.start() })
+		}
+		started.Wait()
+		for _, b := range brokers {
+			if b != nil {
+				errs = append(errs, b.Close())
+			}
+		}
+		first.must(errors.Join(errs...))
+	}
+	for _, n := range nodes {
+		n.set("controller.quorum.voters=" + stored)
+	}
+	runAll()
+	if log := first.log.String(); strings.Contains(log, "stored=") {
+		t.Fatalf("an unchanged list is reported:\n%s", log)
+	}
+	first.set("controller.quorum.voters=" + voters[0])
+	runAll() // as in a rolling change
+	if log := first.log.String(); !strings.Contains(log, "configured="+voters[0]+" stored="+stored) {
+		t.Fatalf("the changed list is not reported:\n%s", log)
+	}
+	_, err := first.start("initial.broker.registration.timeout.ms=100")
+	first.follow(err, "the stored voters are "+stored, "Recover")
+}
+
+func TestRemediesOfUnknownErrorsKeepData(t *testing.T) {
+	for _, err := range []error{errors.New("unknown"), &fs.PathError{Op: "open", Path: "/data/x", Err: fs.ErrPermission}} {
+		all := remediesOf(err, []string{"/data"})
+		if len(all) == 0 || slices.ContainsFunc(all, func(r remedy.Remedy) bool { _, ok := r.(remedy.Empty); return ok }) {
+			t.Errorf("%v: got the remedies %v, want some that delete nothing", err, all)
+		}
+	}
+}
