@@ -27,7 +27,7 @@ func RecoverFlags(environ []string) []string {
 
 // Node is a member of the cluster.
 type Node struct {
-	ID           int32
+	ID           int32 // -1 if the cluster has not assigned it yet
 	Host         string
 	IsController bool
 }
@@ -38,7 +38,7 @@ const unknownService = "SERVICE"
 func (n Node) service() string {
 	if n.Host == "" || n.Host == "localhost" || strings.Contains(n.Host, ".") || net.ParseIP(n.Host) != nil ||
 		generatedName().MatchString(n.Host) {
-		return fmt.Sprint(unknownService, n.ID)
+		return unknownService + strings.TrimPrefix(fmt.Sprint(n.ID), "-1")
 	}
 	return n.Host
 }
@@ -76,7 +76,7 @@ func (r Refusal) forCompose() string {
 		}
 	}
 	if strings.Contains(text, " "+unknownService) {
-		text += "Replace " + unknownService + "n with the name of node n's service.\n"
+		text += "Replace " + unknownService + " and any node id after it with the name of that node's service.\n"
 	} else if strings.Contains(text, "compose run") {
 		text += "The commands assume that each service has the name of its host.\n"
 	}
@@ -93,7 +93,10 @@ func (r Refusal) translate(one remedy.Remedy) (sentence string, commands []strin
 	case remedy.Set:
 		return fmt.Sprintf("%s, set %s=%s, and run %s.", x.When, r.nameOf(x.Key), x.Value, composeUp), nil
 	case remedy.Empty:
-		return fmt.Sprintf("%s, empty %s. This DELETES the records that no other node has:", x.When,
+		if x.Node != nil && *x.Node != r.Self.ID {
+			return fmt.Sprintf("%s, remove the container and the volume of node %d, and run %s. This DELETES its records.", x.When, *x.Node, composeUp), nil
+		}
+		return fmt.Sprintf("%s, empty %s. This DELETES the records and metadata that no other node has:", x.When,
 			strings.Join(r.Dirs, " and ")), r.emptyCommands()
 	case remedy.Recover:
 		if r.privateDir() != "" {
@@ -138,7 +141,8 @@ func (r Refusal) emptyCommands() []string {
 		commands = append(commands, "docker volume rm "+strings.Join(volumes, " "))
 	}
 	if r.Dirs = bound; len(bound) > 0 {
-		commands = append(commands, r.runProgram(remedy.Run{Command: slices.Concat([]string{"find"}, bound, []string{"-mindepth", "1", "-delete"})}))
+		commands = append(commands, r.runProgram(remedy.Run{Command: slices.Concat([]string{"find"}, bound,
+			[]string{"-mindepth", "1", "-maxdepth", "1", "-exec", "rm", "-r", "{}", "+"})}))
 	}
 	return append(commands, composeUp)
 }
@@ -147,6 +151,9 @@ func (r Refusal) recoverCommands(x remedy.Recover) (sentence string, commands []
 	nodes, flags := []Node{r.Self}, "--new-cluster"
 	if !x.NewCluster {
 		nodes, flags = append(nodes, r.Others...), "--restore"
+	}
+	if x.Survivor != nil && !slices.ContainsFunc(nodes, func(n Node) bool { return n.ID == *x.Survivor }) {
+		nodes = []Node{{ID: *x.Survivor, Host: x.Host, IsController: true}}
 	}
 	nodes = slices.DeleteFunc(nodes, func(n Node) bool { return slices.Contains(x.Without, n.ID) })
 	leader := slices.IndexFunc(nodes, func(n Node) bool { return n.IsController })
@@ -157,7 +164,9 @@ func (r Refusal) recoverCommands(x remedy.Recover) (sentence string, commands []
 		flags += fmt.Sprint(" --without ", id)
 	}
 	sentence = x.When + ", recover the cluster. The command shows what will be lost, and asks"
-	if len(nodes) > 1 && len(x.Without) == 0 {
+	if len(x.Without) > 0 {
+		sentence += ". Partitions with no replica left stay offline, and min.insync.replicas may need lowering (docs/backup.md)"
+	} else if len(nodes) > 1 && r.Settings.HasRole("broker") { // a controller has no records that would favor its history
 		flags += fmt.Sprint(" --prefer ", r.Self.ID)
 		sentence += ". If the nodes have two histories, --prefer continues this node's, and sets the other's records aside"
 	}
@@ -167,7 +176,11 @@ func (r Refusal) recoverCommands(x remedy.Recover) (sentence string, commands []
 			commands = append(commands, r.run(n, "--use-aliases -d -e "+recoverVariable+"=--standby"))
 		}
 	}
-	return sentence + ":", append(commands, r.run(nodes[leader], "--use-aliases -e "+recoverVariable+"='"+flags+"'"), composeUp)
+	commands = append(commands, r.run(nodes[leader], "--use-aliases -e "+recoverVariable+"='"+flags+"'"))
+	if x.Survivor != nil {
+		commands = append(commands, composeUp+" "+nodes[leader].service())
+	}
+	return sentence + ":", append(commands, composeUp)
 }
 
 func (r Refusal) runProgram(x remedy.Run) string {

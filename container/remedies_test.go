@@ -9,7 +9,7 @@ import (
 
 func TestRemediesFitTheMount(t *testing.T) {
 	id := strings.Repeat("ab", 32)
-	const find = "--entrypoint find kafka /v/data -mindepth 1 -delete\n"
+	const find = "--entrypoint find kafka /v/data -mindepth 1 -maxdepth 1 -exec rm -r '{}' '+'\n"
 	for name, test := range map[string]struct{ mount, want, not string }{
 		"named":     {"/docker/volumes/app_kafka/_data /v/data", "docker volume rm app_kafka\n", " -v "},
 		"anonymous": {"/docker/volumes/" + id + "/_data /v/data", "-v " + id + ":/v/data kafka\n", "volume rm"},

@@ -232,8 +232,8 @@ func (f *Founding) joinCluster(ctx context.Context, c *Config, seeds []string, m
 		select {
 		case <-time.After(joinPause):
 		case <-ctx.Done():
-			return fmt.Errorf("no cluster to join at %v: %w", seeds,
-				errors.Join(context.Cause(ctx), lastErr))
+			return fmt.Errorf("no cluster to join at %v (start those nodes, or correct their addresses): %w: %w", seeds,
+				context.Cause(ctx), lastErr)
 		}
 	}
 }
@@ -261,7 +261,8 @@ func (f *Founding) askToJoin(ctx context.Context, c *Config, seeds []string) (do
 			otherVersion == len(seeds) {
 			return true, fmt.Errorf("cannot join the cluster of %s: %w", address, err)
 		}
-		if _, ok := errors.AsType[*lineage.LostQuorumError](err); ok {
+		if lost, ok := errors.AsType[*lineage.LostQuorumError](err); ok {
+			lost.Host, _, _ = net.SplitHostPort(address)
 			lostQuorum = err
 		}
 		if ctx.Err() == nil { // an interrupted attempt would hide why the others failed
@@ -270,7 +271,7 @@ func (f *Founding) askToJoin(ctx context.Context, c *Config, seeds []string) (do
 	}
 	if lostQuorum != nil && c.Now().Sub(c.reportedLoss) > time.Minute {
 		c.reportedLoss = c.Now()
-		c.Log.Error("this empty node can neither join its cluster nor bootstrap one", "error", lostQuorum.Error())
+		c.Log.Error("this empty node can neither join its cluster nor bootstrap one", "error", lostQuorum)
 	}
 	return false, cmp.Or(lostQuorum, lastErr)
 }

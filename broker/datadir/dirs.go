@@ -86,12 +86,15 @@ func Inspect(c Config) (*Dirs, error) {
 	return d, d.checkTogether()
 }
 
-// Locate returns the node id and the MetadataPath of a node that may be unable to start.
+// Locate returns the node id and the MetadataPath of a node that may be unable to start. The id is -1 if it has none yet.
 func Locate(s *config.Static) (nodeID int32, metadataPath string) {
 	d, _ := Inspect(Config{Settings: s, FS: vfs.OS, Log: slog.New(slog.DiscardHandler),
 		NewID: func() protocol.UUID { return protocol.UUID{} }, HasSeeds: func() bool { return true }})
 	if d == nil {
 		return s.NodeID(), filepath.Join(s.MetadataLogDir(), metadataName)
+	}
+	if !d.Settings().IsSet("node.id") {
+		return -1, d.MetadataPath()
 	}
 	return d.nodeID, d.MetadataPath()
 }

@@ -19,18 +19,22 @@ import (
 	"weir/wal/vfs"
 )
 
-// adviseOnSystem adds a remedy to the text of an error of the operating system.
-func adviseOnSystem(err error) error {
+// addAdvice adds a remedy to the text of an error that comes from the operating system or from another node.
+func addAdvice(err error) error {
 	advice := ""
+	_, isRejected := errors.AsType[*stream.Refused](err)
 	switch {
 	case errors.Is(err, wal.ErrLocked), errors.Is(err, vfs.ErrLocked):
 		advice = "stop the broker or the recovery that uses it, or give each node its own volume or log.dirs"
 	case syserr.IsAddressInUse(err):
 		advice = "stop the process that uses the port, or configure another port"
-	case syserr.IsNoSpace(err):
+	case syserr.IsNoSpace(err), strings.HasSuffix(err.Error(), "no space left on device"): // Raft does not wrap errors
 		advice = "free space on that disk, or enlarge it"
 	case syserr.IsReadOnly(err):
 		advice = "mount a writable volume there, or change log.dirs"
+	case errors.Is(err, quorum.ErrEnds) && strings.Contains(err.Error(), "recover"): // these reasons name their remedies
+	case isRejected, errors.Is(err, quorum.ErrNotAdmitted), errors.Is(err, stream.ErrVersion):
+		advice = "give all nodes the same version, cluster.id and cluster.key, and each its own node.id and advertised.listeners"
 	}
 	if advice == "" || remedy.Of(err) != nil {
 		return syserr.ExplainDenied(err)
@@ -46,8 +50,7 @@ func remediesOf(err error, dirs []string) []remedy.Remedy {
 	}
 	says := func(text string) bool { return strings.Contains(err.Error(), text) }
 	_, wentBack := errors.AsType[*controller.RollbackError](err)
-	_, isRejected := errors.AsType[*stream.Refused](err)
-	isRejected = isRejected || errors.Is(err, quorum.ErrNotAdmitted) // other nodes send their reasons as text
+	isRejected := errors.Is(err, quorum.ErrNotAdmitted) // other nodes send their reasons as text
 	keep := remedy.Recover{When: "To keep this node's records"}
 	switch {
 	case wentBack && says("tiered storage"): // an empty node would find the same objects
@@ -56,9 +59,6 @@ func remediesOf(err error, dirs []string) []remedy.Remedy {
 		return []remedy.Remedy{keep, remedy.StartEmpty}
 	case isRejected && says("different recoveries"):
 		return []remedy.Remedy{keep, remedy.Empty{When: "If the other voters have elected a controller, and you do not need this node's data"}}
-	case isRejected:
-		return []remedy.Remedy{remedy.Advice("Give all nodes the same image, CLUSTER_ID and WEIR_CLUSTER_KEY, and each its own node id " +
-			"and advertised address. Then run docker compose up -d --remove-orphans.")}
 	case errors.Is(err, raft.ErrTooNew):
 		return remedy.ForNewerData
 	case errors.Is(err, raft.ErrForeign):

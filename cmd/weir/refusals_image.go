@@ -23,7 +23,7 @@ func explainRefusal(err error, s *config.Static, environ []string) error {
 	if err == nil {
 		return nil
 	}
-	if err = adviseOnSystem(err); !container.IsContainer(environ) {
+	if err = addAdvice(err); !container.IsContainer(environ) {
 		return err
 	}
 	return fmt.Errorf("%w\n%s", err, strings.TrimSpace(instructionsFor(err, s, environ)))

@@ -28,7 +28,7 @@ type refusedNode struct {
 
 func newRefusedNode(t *testing.T) *refusedNode {
 	n := &refusedNode{T: t, dir: t.TempDir()}
-	n.set("log.dirs="+n.dir, "listeners=PLAINTEXT://127.0.0.1:0", "fsync.enable=false")
+	n.set("log.dirs="+n.dir, "listeners=PLAINTEXT://127.0.0.1:0")
 	return n
 }
 
@@ -96,7 +96,13 @@ func TestRemediesOfRefusals(t *testing.T) {
 		{"newer version", "Empty", func(n *refusedNode) { n.write("meta.properties", "version=2") }},
 		{"correct the file", "Empty", func(n *refusedNode) { n.write("meta.properties", "") }},
 		{"gone back in time", "Recover Empty", func(n *refusedNode) { n.write("__cluster_metadata/rollback", "evidence") }},
-		{"corrupt metadata", "Recover Empty", func(n *refusedNode) { n.write("__cluster_metadata/log/00000000000000000001", "damage") }},
+		{"corrupt metadata", "Recover Empty", func(n *refusedNode) {
+			const log = "__cluster_metadata/log/00000000000000000001"
+			before, err := os.ReadFile(filepath.Join(n.dir, log))
+			n.must(err)
+			n.runOnce()
+			n.write(log, string(before)+"damage")
+		}},
 		{"foreign metadata", "Empty", func(n *refusedNode) {
 			n.must(os.Remove(filepath.Join(n.dir, "meta.properties")))
 			n.set("node.id=2")

@@ -11,12 +11,17 @@ type Advice string
 // Set changes a config of this node.
 type Set struct{ When, Key, Value string }
 
-// Empty deletes the contents of this node's directories.
-type Empty struct{ When string }
+// Empty deletes the contents of a node's directories.
+type Empty struct {
+	When string
+	Node *int32 // nil for this one
+}
 
 // Recover runs weir cluster recover with all nodes.
 type Recover struct {
 	When       string
+	Survivor   *int32  // takes part even if this node does not know it, and starts before the emptied nodes
+	Host       string  // of Survivor, or ""
 	Without    []int32 // the nodes that are given up
 	NewCluster bool    // this node is a copy, and becomes a cluster of its own
 }

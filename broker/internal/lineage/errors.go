@@ -1,6 +1,10 @@
 package lineage
 
-import "fmt"
+import (
+	"fmt"
+
+	"weir/internal/remedy"
+)
 
 // Departure ends the run of a node that leaves its cluster.
 type Departure struct {
@@ -27,15 +31,36 @@ func (e *ReplacedError) Error() string {
 		`. To keep the records, use "weir cluster recover" (docs/lost-data.md)`
 }
 
+const mountOldVolumes = remedy.Advice("If the emptied nodes' old volumes still exist, mount them again, and run docker compose up -d.")
+
+// Remedies implements remedy.Error.
+func (e *ReplacedError) Remedies() []remedy.Remedy {
+	all := []remedy.Remedy{mountOldVolumes}
+	if e.Obstacle == "" {
+		all = append(all, remedy.Set{When: "To join the peers with this node's records set aside", Key: "lost.data.policy", Value: "continue"})
+	}
+	return append(all, remedy.Recover{When: "To keep this node's records, if all nodes have the same cluster id"}, remedy.StartEmpty)
+}
+
 // LostQuorumError reports that most voters are empty, and do not bootstrap a cluster because a node still has the
 // metadata. It is sent to them as JSON.
 type LostQuorumError struct {
 	Emptied  []int32
 	Survivor int32
+	Host     string `json:"-"` // at which an emptied node has reached the survivor
 }
 
 func (e *LostQuorumError) Error() string {
 	return fmt.Sprintf("the cluster has no quorum: voters %v have returned without their data, and node %d still has the metadata. "+
 		`If their disks are not mounted, mount them. Otherwise stop them and node %[2]d, run "weir cluster recover" on node %[2]d, `+
 		"and start it before them; that keeps its records. Or start all nodes on empty directories (docs/lost-data.md)", e.Emptied, e.Survivor)
+}
+
+// Remedies implements remedy.Error, for the survivor and for the emptied nodes.
+func (e *LostQuorumError) Remedies() []remedy.Remedy {
+	return []remedy.Remedy{
+		mountOldVolumes,
+		remedy.Recover{When: fmt.Sprintf("To keep the records of node %d", e.Survivor), Survivor: &e.Survivor, Host: e.Host, Without: e.Emptied},
+		remedy.Empty{When: "To start a new cluster", Node: &e.Survivor},
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"weir/internal/remedy"
 	"weir/internal/steady"
 	"weir/internal/zookeeper"
 )
@@ -166,8 +167,9 @@ func (p *Place) Confirm(ctx context.Context, cluster string, node int32) error {
 		}
 		// A claimant without a cluster has not bootstrapped yet, and may still withdraw.
 		if rival.Cluster != "" || steady.Sleep(ctx, retryPause) != nil {
-			return fmt.Errorf("cannot confirm this broker's new cluster through zookeeper.connect=%s: %w. It has served "+
-				"no clients: empty its data directories, and start it again", p.cfg.Connect, err)
+			return remedy.With(fmt.Errorf("cannot confirm this broker's new cluster through zookeeper.connect=%s: %w. It has served "+
+				"no clients: empty its data directories, and start it again", p.cfg.Connect, err),
+				remedy.Empty{When: "To join the other brokers"})
 		}
 	}
 }

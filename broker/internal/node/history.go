@@ -9,6 +9,7 @@ import (
 	"weir/broker/quorum"
 	"weir/controller"
 	"weir/controller/raft"
+	"weir/internal/remedy"
 )
 
 // checkMarks returns an error if the logs were written with metadata that img lacks. img must have everything
@@ -69,7 +70,8 @@ func (cl *cluster) explain(err error) error {
 		return fmt.Errorf("metadata in %s: %w", cl.storage.dirs.MetadataDir(), cause)
 	}
 	if hint := cl.raft.WhyNoLeader(); hint != "" {
-		return fmt.Errorf("%w. %s", err, hint)
+		return remedy.With(fmt.Errorf("%w. %s", err, hint),
+			remedy.Advice("Start all voters with docker compose up -d."), remedy.Recover{When: "If they are all running"})
 	}
 	return err
 }

@@ -25,6 +25,7 @@ import (
 	"weir/controller"
 	"weir/controller/raft"
 	"weir/internal/nodehealth"
+	"weir/internal/remedy"
 	"weir/internal/succession"
 )
 
@@ -183,8 +184,9 @@ func (cl *cluster) waitForMetadata(ctx context.Context) error {
 	}
 	img := cl.raft.Image()
 	if cl.clusterID != "" && img.ClusterID != cl.clusterID {
-		return fmt.Errorf("metadata in %s belongs to cluster %s, but this broker belongs to %s", dir,
-			img.ClusterID, cl.clusterID)
+		return remedy.With(fmt.Errorf("metadata in %s belongs to cluster %s, but this broker belongs to %s: give all nodes the "+
+			"same cluster.id, and empty this node's directories, which deletes its records", dir, img.ClusterID, cl.clusterID),
+			remedy.Empty{When: "After you have given all nodes the same CLUSTER_ID"})
 	}
 	cl.clusterID = img.ClusterID
 	cl.calls.SetCluster(cl.clusterID, cl.nodeID)
@@ -193,8 +195,8 @@ func (cl *cluster) waitForMetadata(ctx context.Context) error {
 		return err
 	}
 	if f, level, bad := img.TooNew(); bad {
-		return fmt.Errorf("metadata in %s is from a newer version: feature %s is at level %d, but this "+
-			"version supports %d to %d", dir, f.Name, level, f.Min, f.Max)
+		return remedy.With(fmt.Errorf("metadata in %s is from a newer version: feature %s is at level %d, but this "+
+			"version supports %d to %d: start the newer version again", dir, f.Name, level, f.Min, f.Max), remedy.ForNewerData...)
 	}
 	cl.reportLostData()
 	warnMinISR(cl.log, cl.settings, img)
