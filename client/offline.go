@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"strings"
 	"time"
@@ -101,7 +102,8 @@ func (c *Client) WarnOfMissingDirs(ctx context.Context, server string) (stop fun
 	timer := time.AfterFunc(WarnAfter, func() {
 		defer close(done)
 		if d := c.diagnoseOffline(ctx); len(d.WithoutDir) > 0 {
-			c.log.warn(d.Text(server), "org.apache.kafka.clients.NetworkClient")
+			c.log.warn(d.Summary(), "org.apache.kafka.clients.NetworkClient")
+			fmt.Fprintln(c.log.out(), d.Advice(server))
 		}
 	})
 	return func() {
