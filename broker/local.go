@@ -22,6 +22,10 @@ type Local struct{ broker *Broker }
 // NewLocal returns the Local of a broker.
 func NewLocal(b *Broker) *Local { return &Local{b} }
 
+// Origin returns a number that changes when the broker sets its data aside and joins another cluster
+// (lost.data.policy), even one with the same cluster id. What was read from the broker is then obsolete.
+func (l *Local) Origin() uint64 { return node.Of(l.broker).Raft().Image().Origin().ID }
+
 // User is a user of another protocol than Kafka's, such as HTTP. The authorizer of the broker
 // decides what the user may do.
 type User struct {

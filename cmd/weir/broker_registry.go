@@ -94,6 +94,7 @@ func (r *brokerRegistry) listen(s *config.Static, now *running, environ []string
 			}
 			return connectToOwn(now)
 		},
+		Origin:   now.origin,
 		Gate:     gate,
 		OpenGate: e.gate("registry", "NONE"),
 		Permissions: func(ctx context.Context, who *web.Caller) (registry.User, error) {

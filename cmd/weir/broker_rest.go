@@ -58,7 +58,7 @@ func brokerRESTSetup(s *config.Static, now *running, log *slog.Logger) (*restSet
 	if warning != "" {
 		log.Warn(warning, restListeners, s.String(restListeners))
 	}
-	setup := &restSetup{settings: s, gate: e.gate("rest", method), log: log}
+	setup := &restSetup{settings: s, gate: e.gate("rest", method), log: log, origin: now.origin}
 	// Each caller brings its own brokers.
 	if setup.clients, err = client.Options(client.Properties{"bootstrap.servers": "127.0.0.1:0"}); err != nil {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"strings"
 
+	"weir/broker"
 	"weir/cmd/weir/internal/rpk"
 	"weir/config"
 )
@@ -30,6 +31,14 @@ func listenForServices(
 		return nil, err
 	}
 	return &services{registry, rest, listenForRPK(s, now, environ, log), now}, nil
+}
+
+// origin returns broker.Local.Origin, or 0 until the broker has started.
+func (b *running) origin() uint64 {
+	if started := b.Load(); started != nil {
+		return broker.NewLocal(started).Origin()
+	}
+	return 0
 }
 
 // start connects the services to the broker, which has started.

@@ -84,7 +84,7 @@ func (s *restSetup) newSchemas() func(*web.Place) *schemas.Client {
 	var shared *schemas.Client
 	if len(s.registry) > 0 {
 		shared = schemas.New(schemas.Config{URLs: s.registry, Transport: s.registryTransport,
-			User: s.settings.String(registryUser)})
+			User: s.settings.String(registryUser), Origin: s.origin})
 	}
 	return func(p *web.Place) *schemas.Client {
 		if shared == nil || s.registryAs == nil {

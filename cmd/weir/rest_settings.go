@@ -44,6 +44,7 @@ type restSetup struct {
 	tokens            *realm.Tokens                      // nil without the proxy's own OAuth configs
 	passesOn          bool                               // the callers' credentials to the cluster
 	audit             *audit.Log                         // nil in a broker
+	origin            func() uint64                      // nil outside a broker
 	registryTransport http.RoundTripper                  // may be nil
 	registryAs        func(*web.Place) http.RoundTripper // nil if all callers share the registry's user
 }

@@ -34,6 +34,15 @@ func (s *Store) Reset(ctx context.Context) error {
 	return s.beginTopic(ctx)
 }
 
+// Reopen is like Reset, but creates a missing topic. Only then does this registry see what another
+// one writes.
+func (s *Store) Reopen(ctx context.Context) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	s.dropTopic()
+	return s.beginTopic(ctx)
+}
+
 // dropTopic stops reading the topic, and empties the state. The caller holds s.writing.
 func (s *Store) dropTopic() {
 	s.isTopicGone = true

@@ -30,6 +30,8 @@ type Config struct {
 	User string   // name:password, or ""
 	// Transport sends the requests; nil connects to the addresses.
 	Transport http.RoundTripper
+	// Origin, if set, returns a number whose change makes all cached schemas obsolete.
+	Origin func() uint64
 }
 
 // Client is a client of a schema registry. Several goroutines may use it.
@@ -69,6 +71,9 @@ func (c *Client) load(
 	key string, age time.Duration, find func() (*Schema, error),
 ) (*Schema, error) {
 	key = c.scope + key
+	if c.config.Origin != nil {
+		key = strconv.FormatUint(c.config.Origin(), 36) + " " + key
+	}
 	if s, ok := c.cache.Get(key); ok {
 		return s, nil
 	}

@@ -32,6 +32,8 @@ type Config struct {
 	Settings *confluent.Registry
 	// Connect returns the options of the Kafka client. It is called when the topic is opened.
 	Connect func() ([]kgo.Opt, error)
+	// Origin, if set, returns a number that changes when the cluster is replaced by another one.
+	Origin func() uint64
 	// Gate authenticates callers, and OpenGate does so for authentication.skip.paths. Without them, every
 	// client may do everything.
 	Gate, OpenGate *web.Gate

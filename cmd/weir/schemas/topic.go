@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"weir/internal/slowlock"
 	"weir/registry"
 	"weir/registry/avro"
 	"weir/registry/jsonschema"
@@ -26,6 +27,9 @@ type topic struct {
 	tried  chan struct{} // closed after the first attempt
 	opener sync.WaitGroup
 
+	following slowlock.Mutex // guards origin; taken before mu
+	origin    uint64         // of the cluster from which the state was read
+
 	mu      sync.Mutex
 	store   *store.Store // nil until an attempt succeeds
 	trouble error        // why the last attempt failed
@@ -40,6 +44,9 @@ func newTopic(s *Server) *topic {
 // Prepare waits until the state has been read. If the first attempt has failed, it returns the
 // reason at once, and the attempts continue.
 func (t *topic) Prepare(ctx context.Context) error {
+	if err := t.followOrigin(ctx); err != nil {
+		return err
+	}
 	t.begin.Do(func() { t.opener.Go(t.open) })
 	select {
 	case <-t.tried:
@@ -49,6 +56,24 @@ func (t *topic) Prepare(ctx context.Context) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.trouble
+}
+
+// followOrigin drops the state of a cluster that has been replaced. The store itself keeps its state
+// while the topic is missing, and would confirm schemas that the new cluster does not have.
+func (t *topic) followOrigin(ctx context.Context) error {
+	if t.server.Origin == nil {
+		return nil
+	}
+	t.following.Lock()
+	defer t.following.Unlock()
+	origin := t.server.Origin()
+	if opened := t.opened(); opened != nil && origin != t.origin {
+		if err := opened.Reopen(ctx); err != nil {
+			return err
+		}
+	}
+	t.origin = origin
+	return nil
 }
 
 // open tries to open the topic until it succeeds, and logs each new reason for a failure.
