@@ -14,7 +14,7 @@ func TestRemediesFitTheMount(t *testing.T) {
 		"named":     {"/docker/volumes/app_kafka/_data /v/data", "docker volume rm app_kafka\n", " -v "},
 		"anonymous": {"/docker/volumes/" + id + "/_data /v/data", "-v " + id + ":/v/data kafka\n", "volume rm"},
 		"parent":    {"/docker/volumes/app_kafka/_data /v", find, "volume rm"},
-		"bind":      {"/home/app/data /v/data", find, "volume rm"},
+		"bind":      {"/srv/app/data /v/data", find, "volume rm"},
 		"none":      {"/docker/volumes/other/_data /v/dat", "/v/data is not on a volume", "compose run"},
 	} {
 		text := Refusal{
