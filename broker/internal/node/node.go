@@ -150,6 +150,9 @@ func (n *Node) startInCluster(unlimited context.Context) error {
 	if err := n.cluster.confirmMeeting(ctx); err != nil {
 		return err
 	}
+	if err := n.Fault(); err != nil { // such as a rollback that the bucket has proved meanwhile
+		return err
+	}
 	n.serving.serveClients(isBroker)
 	return nil
 }
