@@ -74,6 +74,21 @@ func (a Aside) List() (paths []string, err error) {
 	return paths, err
 }
 
+// Latest returns the name under which the node has last set aside the cluster with a key, or "".
+func (a Aside) Latest(key string) (name string, err error) {
+	dir := filepath.Dir(a.planPath())
+	entries, err := a.FS.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", err
+	}
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name(), "-"+key) && HoldsMetadata(a.FS, filepath.Join(dir, e.Name())) {
+			name = e.Name()
+		}
+	}
+	return name, nil
+}
+
 // Exchange sets aside the files of the cluster with the key from, and returns their path in metadata.log.dir. If the
 // node has files of the cluster with the key to, it takes the latest back. The directories must be closed.
 func (a Aside) Exchange(from, to string, now time.Time) (path string, tookBack bool, err error) {
@@ -86,10 +101,8 @@ func (a Aside) Exchange(from, to string, now time.Time) (path string, tookBack b
 		plan.To = now.UTC().Format("20060102T150405Z-") + from
 		isTaken = slices.ContainsFunc(earlier, func(p string) bool { return filepath.Base(p) == plan.To })
 	}
-	for _, p := range earlier {
-		if strings.HasSuffix(p, "-"+to) && HoldsMetadata(a.FS, p) {
-			plan.From = filepath.Base(p)
-		}
+	if plan.From, err = a.Latest(to); err != nil {
+		return "", false, err
 	}
 	return filepath.Join(a.dirs()[0], asideName, plan.To), plan.From != "", a.locked(func() error {
 		if err := a.savePlan(plan); err != nil {
@@ -102,8 +115,9 @@ func (a Aside) Exchange(from, to string, now time.Time) (path string, tookBack b
 // Finish completes an Exchange that was interrupted.
 func (a Aside) Finish() error {
 	if _, err := a.FS.Stat(a.planPath()); err != nil {
+		// any error: Inspect reports one of metadata.log.dir itself
 		if _, failed := a.FS.Stat(filepath.Dir(a.planPath())); failed != nil || errors.Is(err, fs.ErrNotExist) {
-			return nil // Inspect reports an error of metadata.log.dir itself
+			return nil
 		}
 		return err
 	}
@@ -179,14 +193,14 @@ func (a Aside) moveFiles(from, to, top string) error {
 		if !isOfCluster(e) {
 			continue
 		}
-		target := filepath.Join(to, e.Name())
-		source := filepath.Join(from, e.Name())
-		move := func() error { return vfs.Move(a.FS, source, target) }
-		// After an interruption, a start script may have formatted top again. The owner below asideName is the real one.
-		if _, err := a.FS.Stat(target); err == nil && e.Name() == ownerName && from == top {
-			move = func() error { return a.FS.Remove(source) }
+		source, target := filepath.Join(from, e.Name()), filepath.Join(to, e.Name())
+		switch _, err = a.FS.Stat(target); {
+		case err == nil && e.Name() == ownerName && from == top:
+			err = a.FS.Remove(source) // after an interruption, a start script has formatted top again
+		case err == nil || errors.Is(err, fs.ErrNotExist):
+			err = vfs.Move(a.FS, source, target)
 		}
-		if err := move(); err != nil {
+		if err != nil {
 			return err
 		}
 	}

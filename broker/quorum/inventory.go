@@ -108,7 +108,10 @@ func (q *Quorum) answerStatus(dst []byte, asked statusQuestion) ([]byte, error) 
 	resp := statusResponse{nodeStatus: q.localStatus(), Self: &self}
 	if asked.Marks {
 		leader, _ := q.cfg.Node.LeaderAddress()
-		resp.Peer = &raft.Peer{ID: self.Node, Leader: leader, Marks: q.cfg.Node.Marks(), Origin: self.Origin}
+		resp.Peer = &raft.Peer{ID: self.Node, Leader: leader, Marks: q.cfg.Node.Marks()}
+		if c := q.cfg.Lineage.Cluster(); c != nil {
+			resp.Peer.Origin = &c.Origin
+		}
 	}
 	if asked.Remains && !resp.Led && q.cfg.Remains != nil {
 		r, err := q.cfg.Remains(q.ctx, asked.Image)

@@ -38,8 +38,6 @@ type Presence struct {
 	// Directory and End identify its metadata, as in Survivor.
 	Directory string `json:",omitempty"`
 	End       int64  `json:",omitempty"`
-	// Origin is set if the node has committed metadata.
-	Origin *controller.Origin `json:",omitempty"`
 }
 
 // Admission is the response to a Presence. If the node is not admitted, Refused is the reason. If

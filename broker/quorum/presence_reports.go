@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"weir/broker/internal/lineage"
 	"weir/controller"
 	"weir/controller/raft"
 	"weir/internal/handshake"
@@ -175,11 +174,6 @@ func (q *Quorum) currentPresence() Presence {
 	p.Node, p.Empty = q.cfg.NodeID, false
 	p.Directory, p.End = q.cfg.Directory.String(), node.LastIndex()
 	p.Unfit = node.Rejoining() || q.hasSickMetadataDisk()
-	if q.cfg.Lineage != nil {
-		if s := q.cfg.Lineage.Standing(); s.State == lineage.Member {
-			p.Origin = &s.Cluster.Origin
-		}
-	}
 	commit := node.CommitIndex()
 	p.Index = node.AppliedIndex()
 	p.Complete = commit > 0 && p.Index >= commit-1 && !p.Unfit

@@ -151,8 +151,6 @@ func (q *Quorum) Admit(p Presence) Admission {
 		return askAgain
 	case p.Cluster != "" && p.Cluster != img.ClusterID:
 		return q.refuse(p, fmt.Sprintf("this is cluster %s, not %s", img.ClusterID, p.Cluster), false)
-	case p.Origin != nil && *p.Origin != img.Origin(): // it may still find its own leader; see package lineage
-		return askAgain
 	case p.Address == "":
 		return q.refuse(p, "the node has no address", false)
 	}

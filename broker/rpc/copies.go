@@ -161,6 +161,11 @@ func (x *Calls) admitStream(kind stream.Kind, from stream.Identity) error {
 	if kind == stream.Call || kind == stream.Watch {
 		return nil
 	}
+	if kind == stream.Raft {
+		if err := x.checkOriginWhenKnown(from); err != nil {
+			return err
+		}
+	}
 	return x.rejectCopy(from)
 }
 

@@ -7,8 +7,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"weir/config"
+	"weir/internal/steady"
 	"weir/membership/stream"
 )
 
@@ -39,10 +41,26 @@ func (x *Calls) Cluster() (cluster string, node int32, ok bool) {
 	return "", -1, false
 }
 
+// SetOrigin sets the source of stream.Identity.Origin, before the first stream. isPending means that the node is still
+// reading it from its metadata.
+func (x *Calls) SetOrigin(origin func() (tag uint32, isPending bool)) { x.origin = origin }
+
+// checkOriginWhenKnown repeats the handshake's check for a stream that has arrived while this node was starting.
+func (x *Calls) checkOriginWhenKnown(from stream.Identity) error {
+	for _, isPending := x.origin(); isPending && from.Origin != 0; _, isPending = x.origin() {
+		if err := steady.Sleep(x.reverse.ctx, 5*time.Millisecond); err != nil {
+			return err
+		}
+	}
+	return stream.CheckOrigin(x.identity(), from)
+}
+
 // identity has the data by which this node identifies itself to other nodes.
 func (x *Calls) identity() stream.Identity {
 	cluster, node, _ := x.Cluster()
+	origin, _ := x.origin()
 	return stream.Identity{
+		Origin:      origin,
 		Cluster:     cluster,
 		Node:        node,
 		Quorum:      x.voters,

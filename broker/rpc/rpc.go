@@ -89,6 +89,7 @@ type Calls struct {
 	met              func(int32, protocol.UUID)
 	redirected       func(from, leader string)
 
+	origin       func() (tag uint32, isPending bool)
 	copies       copies
 	generations  generations
 	voters       string // see votersHash
@@ -112,6 +113,7 @@ func New(c Config) *Calls {
 		secured:          !e.Controller && e.Protocol != config.Plaintext,
 		checksLogins:     e.Protocol == config.SASLPlaintext || e.Protocol == config.SASLSSL,
 		met:              c.Met,
+		origin:           func() (uint32, bool) { return 0, false },
 		redirected:       c.Redirected,
 		Raft:             stream.Listen(stream.Raft),
 		Gossip:           stream.Listen(stream.Gossip),
@@ -399,6 +401,9 @@ func (x *Calls) handleCall(kind Kind, question []byte, from stream.Identity) ([]
 	}
 	if from.Generation != x.Generation() && kind != Presence && kind != Status && kind != Recover {
 		return nil, errors.New("the cluster was recovered, and only one of the two nodes belongs to the new quorum")
+	}
+	if err := stream.CheckOrigin(x.identity(), from); err != nil { // the stream can be older than this node's cluster
+		return nil, err
 	}
 	if err := x.admitCall(kind, from); err != nil {
 		return nil, err

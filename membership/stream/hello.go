@@ -57,6 +57,8 @@ type Identity struct {
 	Incarnation [16]byte // identifies the process
 	CannotDial  bool     // the node can only open streams on Reverse streams
 	Generation  Generation
+	// Origin tells apart clusters that were bootstrapped with the same id. It is 0 if the node does not know its own yet.
+	Origin uint32
 }
 
 // Generation tells apart the nodes from before and after a recovery of their cluster. Its upper half
@@ -118,6 +120,8 @@ const (
 
 	keyed      byte = 1 // flag: this end has a key
 	cannotDial byte = 2 // flag: Identity.CannotDial
+	// flag: the nonce begins with Identity.Origin, because earlier versions reject further fields. 96 bits stay random.
+	hasOrigin byte = 4
 
 	statusWelcome byte = 0
 	statusRefused byte = 1
@@ -141,6 +145,10 @@ func newHello(kind Kind, key []byte, who Identity) *hello {
 		h.flags |= cannotDial
 	}
 	rand.Read(h.nonce[:])
+	if who.Origin != 0 {
+		h.flags |= hasOrigin
+		binary.BigEndian.PutUint32(h.nonce[:], who.Origin)
+	}
 	return h
 }
 
@@ -198,6 +206,9 @@ func parseHello(b []byte) (*hello, error) {
 	h := &hello{kind: Kind(b[0]), flags: b[1], identity: Identity{CannotDial: b[1]&cannotDial != 0}}
 	b = b[2:]
 	b = b[copy(h.nonce[:], b):]
+	if h.flags&hasOrigin != 0 {
+		h.identity.Origin = binary.BigEndian.Uint32(h.nonce[:])
+	}
 	h.identity.Node = int32(binary.BigEndian.Uint32(b))
 	b = b[4:]
 	b = b[copy(h.identity.Incarnation[:], b):]
@@ -242,6 +253,14 @@ func keyProof(key []byte, side string, parts ...[]byte) []byte {
 // otherCluster begins the reason of a refusal in every version. Only the text is transmitted.
 const otherCluster = "this node belongs to cluster "
 
+// CheckOrigin returns an error if two nodes are known to come from different bootstraps.
+func CheckOrigin(mine, other Identity) error {
+	if mine.Origin != 0 && other.Origin != 0 && mine.Origin != other.Origin {
+		return errors.New(otherCluster + mine.Cluster + ", but the other node to one that was bootstrapped separately with that id")
+	}
+	return nil
+}
+
 // identityMismatch returns why two nodes do not belong together, or "". mine is the node that
 // reports the reason.
 func identityMismatch(mine, other Identity, kind Kind) string {
@@ -249,6 +268,9 @@ func identityMismatch(mine, other Identity, kind Kind) string {
 	case mine.Cluster != "" && other.Cluster != "":
 		if mine.Cluster != other.Cluster {
 			return fmt.Sprintf(otherCluster+"%s, not %s", mine.Cluster, other.Cluster)
+		}
+		if err := CheckOrigin(mine, other); err != nil {
+			return err.Error()
 		}
 		return ""
 	case kind == Call: // a node that asks to join does not know the cluster yet

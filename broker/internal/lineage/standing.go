@@ -22,7 +22,7 @@ type State string
 // The states of a node.
 const (
 	Unknown  State = ""
-	Empty    State = "empty"    // its directories are new, and no cluster has admitted it
+	Empty    State = "empty"    // its metadata directory is new, and no cluster has admitted it
 	Starting State = "starting" // it has metadata, but does not take part in elections yet
 	Member   State = "member"   // it has committed metadata
 )
@@ -45,7 +45,7 @@ type Standing struct {
 	Address   string
 	Cluster   Cluster // of a Member
 	Led       bool    // it is the active controller, or hears from it
-	OnlyJoins bool    // its configs do not let it bootstrap a cluster
+	OnlyJoins bool    // it may not bootstrap a cluster
 }
 
 // summons tells a node that the caller is the active controller of a cluster that has it as a member.

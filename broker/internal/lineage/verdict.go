@@ -26,9 +26,9 @@ func (v voter) standingIn(found map[string]Standing, own controller.Origin) (res
 	return result
 }
 
-// isNew reports whether a node has none of the metadata of a cluster. Without an origin, it may have had some.
+// isNew reports whether a node has none of the metadata of a cluster.
 func (s Standing) isNew(of controller.Origin) bool {
-	return s.State == Empty || s.State == Member && s.Cluster.Origin != of && s.Cluster.Origin.ID != 0
+	return s.State == Empty || s.State == Member && s.Cluster.Origin != of
 }
 
 // verdict is the proof that a cluster has lost its quorum.

@@ -27,7 +27,7 @@ func TestJudge(t *testing.T) {
 		{"the rest are a majority", "*N-", stays},
 		{"a voter is starting", "*Ns", stays},
 		{"an earlier version", "*N?", stays},
-		{"a cluster without an origin", "z", stays},
+		{"a cluster from an earlier version", "z", "joins [0]"},
 		{"older copies", "*mm", stays},
 		{"outdated voters", "NNM", stays},
 		{"another node has the address", "x", stays},

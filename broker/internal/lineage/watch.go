@@ -25,6 +25,7 @@ type Config struct {
 	Settings *config.Static // as configured, without an id from the directories or the cluster
 	Calls    *rpc.Calls
 	State    State // until Attach
+	HasLogs  bool  // an Empty node has lost only its metadata, and must not bootstrap a cluster
 	Log      *slog.Logger
 }
 
@@ -43,8 +44,9 @@ type Quorum struct {
 type Watch struct {
 	cfg     Config
 	quorum  atomic.Pointer[Quorum]
-	problem atomic.Pointer[error] // the latest finding
-	ending  atomic.Pointer[error] // the first one that has ended the run
+	cluster atomic.Pointer[Cluster] // never changes once it is set
+	problem atomic.Pointer[error]   // the latest finding
+	ending  atomic.Pointer[error]   // the first one that has ended the run
 	logged  repeats.Filter
 }
 
@@ -54,11 +56,33 @@ func New(c Config) *Watch { return &Watch{cfg: c} }
 // Attach is called when the node takes part in elections.
 func (w *Watch) Attach(q Quorum) { w.quorum.Store(&q) }
 
+// Cluster returns nil until the node knows that its cluster's first batch is committed. w may be nil.
+func (w *Watch) Cluster() *Cluster {
+	if w == nil {
+		return nil
+	}
+	if q := w.quorum.Load(); q != nil && w.cluster.Load() == nil {
+		// Brokers register only after that commit.
+		if img := q.LastKnown(); img.ClusterID != "" && (q.HasMarks || len(img.Brokers()) > 0 || q.Image().ClusterID != "") {
+			w.cluster.Store(&Cluster{img.ClusterID, img.Origin()})
+		}
+	}
+	return w.cluster.Load()
+}
+
+// OriginTag is the function for rpc.Calls.SetOrigin.
+func (w *Watch) OriginTag() (tag uint32, isPending bool) {
+	if c := w.Cluster(); c != nil {
+		return uint32(c.Origin.ID) | 1, false
+	}
+	return 0, w.cfg.State == Starting && w.quorum.Load() == nil
+}
+
 // Standing returns this node's standing.
 func (w *Watch) Standing() Standing {
 	c := w.cfg.Settings
 	s := Standing{State: w.cfg.State, Node: -1, Address: w.cfg.Calls.Address(),
-		OnlyJoins: len(c.List("cluster.join")) > 0 || !c.HasRole("controller")}
+		OnlyJoins: w.cfg.HasLogs || len(c.List("cluster.join")) > 0 || !c.HasRole("controller")}
 	if c.IsSet("node.id") {
 		s.Node = c.NodeID()
 	}
@@ -68,10 +92,9 @@ func (w *Watch) Standing() Standing {
 	}
 	_, _, isLed := q.Leader()
 	s.Led = isLed && q.Err() == nil
-	// The first batch may be stored but not committed. Brokers register only after its commit.
-	switch img := q.LastKnown(); {
-	case img.ClusterID != "" && (q.HasMarks || len(img.Brokers()) > 0 || q.Image().ClusterID != ""):
-		s.State, s.Cluster = Member, Cluster{img.ClusterID, img.Origin()}
+	switch cluster := w.Cluster(); {
+	case cluster != nil:
+		s.State, s.Cluster = Member, *cluster
 	case s.State != Empty || isLed || q.LastIndex() != 1: // a static voter begins with the entry that lists the voters
 		s.State = Unknown
 	}
@@ -197,8 +220,8 @@ func (w *Watch) obstacleTo(d *Departure) string {
 	return w.quorum.Load().Obstacle
 }
 
-// leave applies the policy. A node that stays must stop if both clusters have the same id, because neither
-// clients nor the other nodes can tell them apart.
+// leave applies the policy. A node that stays must stop if both clusters have the same id, because
+// clients cannot tell them apart.
 func (w *Watch) leave(d *Departure) {
 	var ending error = d
 	if obstacle := w.obstacleTo(d); obstacle != "" || !w.continues() {
@@ -234,8 +257,8 @@ func (w *Watch) LostQuorum() (lost *LostQuorumError) {
 // explainRounds covers the time until an active controller misses a member and summons it.
 const explainRounds = 6
 
-// Explain returns the error with which a run should end instead of err. Raft takes another cluster with the same id
-// for a rollback, and may do so before Run has the evidence.
+// Explain returns the error with which a run should end instead of err. A stream that was opened before both ends
+// knew their origins can connect two clusters with the same id, which Raft takes for a rollback.
 func (w *Watch) Explain(ctx context.Context, err error) error {
 	if q := w.quorum.Load(); q != nil && errors.As(q.Err(), new(*controller.RollbackError)) {
 		own := w.Standing()

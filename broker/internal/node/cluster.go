@@ -51,7 +51,8 @@ type cluster struct {
 
 	hasRaft      atomic.Bool // for goroutines that start earlier
 	hasQuorum    atomic.Bool // likewise
-	attends      bool        // see attendMeeting
+	startedEmpty bool
+	attends      bool // see attendMeeting
 	kafkaReports brokerReports
 	othersOnce   sync.Once                // see startClusterParts
 	outdated     atomic.Bool              // see setOutdated

@@ -37,6 +37,19 @@ func (st *storage) setDataAside() error {
 	return nil
 }
 
+// checkKeptData ends the run of an empty node that has joined a cluster whose data it has set aside. Its broker
+// would register without replicas, and their partitions would start empty.
+func (cl *cluster) checkKeptData() error {
+	joined := cl.lineage.Cluster()
+	if !cl.startedEmpty || joined == nil || cl.raft.Image().LostDataPolicy(cl.settings) != controller.ContinueWithoutData {
+		return nil
+	}
+	if kept, err := cl.storage.aside().Latest(joined.Key()); kept == "" {
+		return err
+	}
+	return &lineage.Departure{To: *joined, Evidence: "the cluster that this node had left has returned"}
+}
+
 // reportLostData logs the policy and the data that is set aside. It keeps that list current in the background,
 // because a status report must not wait for a disk.
 func (cl *cluster) reportLostData() {
@@ -67,10 +80,13 @@ func (cl *cluster) openLineage() {
 	state := lineage.Empty
 	if cl.storage.dirs.HasMetadata() {
 		state = lineage.Starting
-	} else if cl.storage.dirs.LostDisk() || cl.storage.kafka != nil || cl.storage.dirs.CheckMetadata() != nil {
+	} else if cl.storage.kafka != nil || cl.storage.dirs.CheckMetadata() != nil {
 		state = lineage.Unknown
 	}
-	cl.lineage = lineage.New(lineage.Config{Settings: cl.cfg.Settings, Calls: cl.calls, State: state, Log: cl.log})
+	cl.lineage = lineage.New(lineage.Config{Settings: cl.cfg.Settings, Calls: cl.calls, State: state,
+		HasLogs: cl.storage.dirs.LostDisk(), Log: cl.log})
+	cl.startedEmpty = state == lineage.Empty
+	cl.calls.SetOrigin(cl.lineage.OriginTag)
 	handlers := cl.kafkaHandlers()
 	handlers[rpc.Status] = cl.lineage.Handler(nil)
 	cl.calls.SetEarlyHandlers(handlers)

@@ -198,6 +198,9 @@ func (cl *cluster) waitForMetadata(ctx context.Context) error {
 		return remedy.With(fmt.Errorf("metadata in %s is from a newer version: feature %s is at level %d, but this "+
 			"version supports %d to %d: start the newer version again", dir, f.Name, level, f.Min, f.Max), remedy.ForNewerData...)
 	}
+	if err := cl.checkKeptData(); err != nil {
+		return err
+	}
 	cl.reportLostData()
 	warnMinISR(cl.log, cl.settings, img)
 	if cl.storage.tiered == nil && cl.settings.HasRole("broker") {

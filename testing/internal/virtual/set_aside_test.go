@@ -83,6 +83,57 @@ func TestVolumeOfReplacedClusterReturns(t *testing.T) {
 	})
 }
 
+// The third controller still leads the new cluster when the other two return.
+func TestMajorityOfOldVolumesReturns(t *testing.T) {
+	Run(t, inImage(Options{Nodes: 2, Controllers: 3, Layout: staticVoters}, fixedClusterID), func(c *Cluster) {
+		c.useEveryPartition("before")
+		c.Stop(101, 102)
+		first, second := c.Backup(101), c.Backup(102)
+		c.recreate(emptyFirst, 101, 102)
+		c.AwaitInSync()
+		for i := 0; c.Controller() != 103 && i < 10; i++ {
+			id := c.Controller()
+			c.Stop(id)
+			c.Sleep(5 * time.Second)
+			c.Start(id)
+			c.AwaitInSync()
+		}
+		c.Crash(Kill, 101, 102)
+		first()
+		second()
+		c.Start(101, 102)
+		c.Sleep(15 * time.Second)
+		c.AwaitInSync()
+		c.expectValue(c.useEveryPartition("after"), "before", 0, 1, 2)
+	})
+}
+
+func TestOldClusterReturnsBeforeTheRejoin(t *testing.T) {
+	withAndWithoutClusterID(t, inImage(oneController), func(c *Cluster) {
+		c.useEveryPartition("before")
+		c.Stop(FirstController)
+		volume := c.Backup(FirstController)
+		c.Wipe(FirstController)
+		c.Start(FirstController)
+		c.awaitSetAside(1)
+		c.Crash(Kill, FirstController)
+		volume()
+		c.Start(FirstController)
+		c.Sleep(15 * time.Second)
+		c.AwaitInSync()
+		c.expectValue(c.useEveryPartition("after"), "before", 0, 1, 2)
+	})
+}
+
+// awaitSetAside returns before the node can have joined another cluster.
+func (c *Cluster) awaitSetAside(id int32) {
+	for began := time.Now(); len(c.setAside(id)) == 0; c.Sleep(lan.Delay) {
+		if time.Since(began) > 10*time.Second {
+			c.Fatalf("node %d has set nothing aside", id)
+		}
+	}
+}
+
 func TestSilenceProvesNothing(t *testing.T) {
 	withAndWithoutClusterID(t, inImage(Options{Layout: redpandaSeeds(1)}), func(c *Cluster) {
 		c.useEveryPartition("before")
@@ -198,11 +249,7 @@ func TestStopWhileRejoining(t *testing.T) {
 				c.Stop(FirstController)
 				c.Wipe(FirstController)
 				c.Start(FirstController)
-				for range 100_000 {
-					if c.Sleep(100 * time.Microsecond); len(c.setAside(1)) > 0 {
-						break
-					}
-				}
+				c.awaitSetAside(1)
 				if c.Isolate(1); how == "" {
 					c.Stop(1)
 				} else {
