@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"net"
@@ -41,15 +42,17 @@ func (x *Calls) Cluster() (cluster string, node int32, ok bool) {
 	return "", -1, false
 }
 
-// SetOrigin sets the source of stream.Identity.Origin, before the first stream. isPending means that the node is still
-// reading it from its metadata.
+// SetOrigin sets the source of stream.Identity.Origin, before the first stream. isPending means that the node may
+// learn it without another node's help: it is reading its metadata, or bootstrapping a cluster.
 func (x *Calls) SetOrigin(origin func() (tag uint32, isPending bool)) { x.origin = origin }
 
 // checkOriginWhenKnown repeats the handshake's check for a stream that has arrived while this node was starting.
 func (x *Calls) checkOriginWhenKnown(from stream.Identity) error {
+	ctx, cancel := context.WithTimeout(x.reverse.ctx, callTimeout)
+	defer cancel()
 	for _, isPending := x.origin(); isPending && from.Origin != 0; _, isPending = x.origin() {
-		if err := steady.Sleep(x.reverse.ctx, 5*time.Millisecond); err != nil {
-			return err
+		if steady.Sleep(ctx, 5*time.Millisecond) != nil {
+			return ErrStarting
 		}
 	}
 	return stream.CheckOrigin(x.identity(), from)

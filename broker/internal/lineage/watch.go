@@ -75,7 +75,12 @@ func (w *Watch) OriginTag() (tag uint32, isPending bool) {
 	if c := w.Cluster(); c != nil {
 		return uint32(c.Origin.ID) | 1, false
 	}
-	return 0, w.cfg.State == Starting && w.quorum.Load() == nil
+	q := w.quorum.Load()
+	if q == nil {
+		return 0, true
+	}
+	leader, _, isLed := q.Leader()
+	return 0, isLed && leader == q.ID
 }
 
 // Standing returns this node's standing.
@@ -239,7 +244,7 @@ func (w *Watch) leave(d *Departure) {
 func (w *Watch) report(problem error) {
 	w.problem.Store(&problem)
 	if w.logged.IsNew(time.Now(), time.Minute, fmt.Sprintf("%T", problem)) {
-		w.cfg.Log.Error("nodes of the cluster have lost their data", "error", problem.Error())
+		w.cfg.Log.Error("nodes of the cluster have lost their data", "error", problem)
 	}
 }
 
