@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"weir/config"
 	"weir/protocol"
 )
 
@@ -12,7 +13,8 @@ import (
 //
 //  1. Every replica's broker is active, and has reported in the current leader epoch either the length of its log, or
 //     that none of its directories has the log. Silence and offline directories prove nothing.
-//  2. The longest log leads, and an empty one only if there is no other.
+//  2. The longest log leads, and an empty one only if there is no other. A log in an unexpected directory may be an old
+//     copy, so it never leads. It may also be the current one, so the partition waits unless the leader covers it.
 //  3. No replica stays assigned to a missing directory, so a log that returns with one is never elected.
 //  4. The metadata records the loss before the election (losses.go).
 
@@ -23,6 +25,11 @@ func MissingLog(id PartitionID, leaderEpoch int32) LogLength {
 }
 
 func (l LogLength) isMissing() bool { return l.End < 0 }
+
+// covers reports whether another log would lose no committed record by following l.
+func (l LogLength) covers(other LogLength) bool {
+	return l.End >= other.End && l.LastEpoch >= other.LastEpoch && l.Damaged == 0 && !l.divergesFrom(other)
+}
 
 // IsDisplaced reports whether p has no leader, and a replica in a directory that its active broker has not registered.
 func (m *brokerTable) IsDisplaced(p *Partition, broker int32) bool {
@@ -48,9 +55,8 @@ func (m *Image) isTiered(topic protocol.UUID) bool {
 
 // continuesWithoutData reports whether the policy applies to a topic. A dedicated controller may not know of the bucket,
 // so a tiered topic needs an explicit policy.
-func (c *Controller) continuesWithoutData(m *Image, topic protocol.UUID) bool {
-	return m.LostDataPolicy(c.cfg.Static) == ContinueWithoutData && m.supportsLosses() &&
-		(!m.isTiered(topic) || c.cfg.Static.String("lost.data.policy") != "")
+func (m *Image) continuesWithoutData(s *config.Static, topic protocol.UUID) bool {
+	return m.LostDataPolicy(s) == ContinueWithoutData && (!m.isTiered(topic) || s.String("lost.data.policy") != "")
 }
 
 // electEmptied applies the policy to the partitions in a report. It returns the lengths that it leaves to electLongest.
@@ -67,7 +73,7 @@ func (c *Controller) electEmptied(in Input, reported []LogLength) (records []Rec
 			continue
 		}
 		seen[id] = true
-		if !c.continuesWithoutData(m, id.Topic) || !c.hasLostData(m, id, p) {
+		if !m.continuesWithoutData(c.cfg.Static, id.Topic) || len(m.brokersWithoutLossLevel()) > 0 || !c.hasLostData(m, id, p) {
 			if !l.isMissing() {
 				rest = append(rest, l)
 			}
@@ -107,7 +113,7 @@ func (c *Controller) hasLostData(m *Image, id PartitionID, p *Partition) bool {
 }
 
 // awaitsReports reports whether the election of p is still reserved for the policy. A broker that has the log in an
-// unexpected directory never reports, and must not prevent an election that would take place with wait.
+// unexpected directory must not prevent an election that would take place with wait.
 func (c *Controller) awaitsReports(id PartitionID, p *Partition, nowMs int64) bool {
 	return nowMs < c.lossWaits.since(vacancy{id, p.LeaderEpoch}, nowMs)+reportTimeoutMs
 }
@@ -115,15 +121,19 @@ func (c *Controller) awaitsReports(id PartitionID, p *Partition, nowMs int64) bo
 // leaderAfterLoss returns noLeader until all replicas have reported. partly is set if the leader has records.
 func (c *Controller) leaderAfterLoss(m *Image, id PartitionID, p *Partition) (leader int32, partly bool) {
 	live := m.liveReplicas(p)
-	for _, r := range exclude(p.Replicas, live...) {
-		s := c.sessions[r]
-		if epoch, ok := s.missing[id]; !ok || epoch != p.LeaderEpoch || !s.allDirsOnline {
-			return noLeader, false
-		}
-	}
 	leader, silent := c.longestReplica(id, p, live)
 	if len(silent) > 0 {
 		return noLeader, false
+	}
+	for _, r := range exclude(p.Replicas, live...) {
+		s := c.sessions[r]
+		epoch, mayFollow := s.missing[id]
+		if l, ok := s.lengths[id]; ok && leader != noLeader {
+			epoch, mayFollow = l.LeaderEpoch, c.sessions[leader].lengths[id].covers(l)
+		}
+		if !mayFollow || epoch != p.LeaderEpoch || !s.allDirsOnline {
+			return noLeader, false
+		}
 	}
 	if leader != noLeader && c.sessions[leader].lengths[id].End > 0 {
 		return leader, true

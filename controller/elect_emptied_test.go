@@ -104,6 +104,26 @@ func TestElectionAfterLoss(t *testing.T) {
 	}
 }
 
+func TestDisplacedLogYieldsOnlyIfCovered(t *testing.T) {
+	for other, leader := range map[LogLength]int32{
+		{LastEpoch: 5, End: 7}:                                1,
+		{LastEpoch: 6, End: 9}:                                1,
+		{LastEpoch: 6, End: 6}:                                -1,
+		{LastEpoch: 4, End: 9}:                                -1,
+		{LastEpoch: 5, End: 9, Damaged: 1}:                    -1,
+		{LastEpoch: 6, End: 9, Epochs: [4]epochStart{{6, 3}}}: -1,
+	} {
+		w := continuingCluster(t)
+		w.stopAll()
+		w.recreate(startOrders[0], [3]int64{renamed, 0, gone})
+		w.reportLength(0, LogLength{LastEpoch: 5, End: 7})
+		w.reportLength(1, other)
+		if got := w.part(0).Leader; got != leader {
+			t.Errorf("%+v: the leader is %d, want %d", other, got, leader)
+		}
+	}
+}
+
 func TestLossWaits(t *testing.T) {
 	const byDefault = "internal.lost.data.policy.default=continue"
 	tier := func(w *world) {
@@ -135,6 +155,10 @@ func TestLossWaits(t *testing.T) {
 			w.stopAll()
 			w.recreate(startOrders[0], [3]int64{gone, gone, gone})
 			w.c.cfg.Static = staticOf(t, test.set)
+			d := w.m.WithPolicy(w.m.DiagnoseOffline(), w.c.cfg.Static)
+			if resumes := d.Continues && len(d.Outdated)+len(d.Down) == 0; resumes != (test.leader >= 0) {
+				t.Errorf("the diagnosis is %+v", d)
+			}
 			w.failOver()
 			for id := range int32(3) {
 				w.want("t", -1, nil, nil)
@@ -195,7 +219,7 @@ func TestLossesLimitEarlierPositions(t *testing.T) {
 	if n := stored(); n > 2*keptLosses+1 {
 		t.Errorf("the metadata has %d keys", n)
 	}
-	if w.commit([]Record{&RemoveTopicRecord{id.Topic}}); stored() > 0 {
-		t.Errorf("%d keys outlive their topic", stored())
+	if w.commit([]Record{&RemoveTopicRecord{id.Topic}}); stored() != keptLosses || len(w.m.Losses(id)) != keptLosses {
+		t.Errorf("%d keys outlive their topic, want exactly its losses", stored())
 	}
 }

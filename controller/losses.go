@@ -55,12 +55,31 @@ func (m *Image) Emptied() iter.Seq[EmptiedPartition] {
 	}
 }
 
-// Losses returns the ends at which lost.data.policy has restarted a partition, oldest first.
+// Losses returns the ends at which lost.data.policy has restarted a partition, oldest first. They outlive the topic,
+// because its deletion does not cover the records on a volume that was missing.
 func (m *Image) Losses(id PartitionID) []RecoveredEnd {
 	if m.Feature(RecoveryVersion) < lossLevel {
 		return nil
 	}
 	return slices.DeleteFunc(m.Recovered(id).Ends, func(e RecoveredEnd) bool { return !e.IsLoss() })
+}
+
+func isLossKey(key string) bool { return strings.HasPrefix(key, lossPrefix) }
+
+func hasLoss(set map[string]string) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Keys(set)), isLossKey)
+}
+
+// LateLimit returns the highest valid position after a record of a leader epoch, by the losses since a time.
+// known is false until leaders have reported their ends.
+func (m *Image) LateLimit(id PartitionID, epoch int32, sinceMs int64) (end int64, known bool) {
+	end = math.MaxInt64
+	for _, e := range m.Losses(id) {
+		if epoch < e.Epoch && e.Loss.AtMs >= sinceMs {
+			end = min(end, e.End)
+		}
+	}
+	return end, end >= 0
 }
 
 // LastLoss returns the zero value if a partition has had no loss.
@@ -82,11 +101,13 @@ func (m *Image) LastRecovery() protocol.LastRecovery {
 	return r
 }
 
-func (m *brokerTable) supportsLosses() bool {
-	return !slices.ContainsFunc(m.brokers, func(b *Broker) bool {
-		f, _ := b.feature(RecoveryVersion)
-		return f.Max < lossLevel
-	})
+func (m *brokerTable) brokersWithoutLossLevel() (ids []int32) {
+	for _, b := range m.brokers {
+		if f, _ := b.feature(RecoveryVersion); f.Max < lossLevel {
+			ids = append(ids, b.ID)
+		}
+	}
+	return ids
 }
 
 // epochsKey is the key of a coordinator topic's first epochs after a loss. Its resource is named by the other topic's id.

@@ -247,7 +247,9 @@ func (g *merger) removeTopic(rec *RemoveTopicRecord) error {
 	if g.image.Feature(RecoveryVersion) >= lossLevel { // all nodes must compute the same image
 		owned = append(owned, Resource{RecoveryConfig, t.ID.String()})
 		for n := range t.Partitions {
-			owned = append(owned, Resource{RecoveryConfig, recoveredName(PartitionID{t.ID, int32(n)})})
+			if r := (Resource{RecoveryConfig, recoveredName(PartitionID{t.ID, int32(n)})}); !hasLoss(g.configOf(r)) {
+				owned = append(owned, r)
+			}
 		}
 	}
 	for _, r := range owned {

@@ -86,7 +86,8 @@ func (r Recovery) Apply(m *Image) (*Image, RecoveryLoss, error) {
 				rec.Endpoints = nil // the original's
 			}
 		case *ConfigRecord:
-			if rec.ResourceType == RecoveryConfig && m.TopicByID(parseRecoveredName(rec.ResourceName).Topic) == nil {
+			if rec.ResourceType == RecoveryConfig && !isLossKey(rec.Name) &&
+				m.TopicByID(parseRecoveredName(rec.ResourceName).Topic) == nil {
 				continue
 			}
 		case *PartitionRecord:

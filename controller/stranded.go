@@ -3,6 +3,7 @@ package controller
 import (
 	"slices"
 
+	"weir/config"
 	"weir/internal/offline"
 )
 
@@ -34,6 +35,20 @@ func (m *Image) DiagnoseOffline() (d offline.Diagnosis) {
 				running := slices.DeleteFunc(slices.Clone(p.Replicas), func(r int32) bool { return !m.Active(r) })
 				d.Add(p.Replicas, exclude(p.Replicas, m.liveReplicas(p)...), running)
 			}
+		}
+	}
+	return d
+}
+
+// WithPolicy adds to a diagnosis what a node with the settings s knows about lost.data.policy.
+func (m *Image) WithPolicy(d offline.Diagnosis, s *config.Static) offline.Diagnosis {
+	if len(d.WithoutDir) == 0 {
+		return d
+	}
+	d.Continues, d.Outdated = true, m.brokersWithoutLossLevel()
+	for t := range m.Topics() {
+		if slices.ContainsFunc(t.Partitions, func(p *Partition) bool { return p.Leader == noLeader }) {
+			d.Continues = d.Continues && m.continuesWithoutData(s, t.ID)
 		}
 	}
 	return d

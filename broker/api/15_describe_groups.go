@@ -88,7 +88,7 @@ func explainOfflineCoordinator(server *Server, listener, id string) *string {
 	}
 	var d offline.Diagnosis
 	d.Add(p.Replicas, offlineReplicas(img, listener, p), running)
-	return text(offline.CoordinatorPrefix + d.Text("HOST:PORT"))
+	return text(offline.CoordinatorPrefix + img.WithPolicy(d, server.Config).Text("HOST:PORT"))
 }
 
 // describeRebalances responds with the rebalances of one group. Only its coordinator knows one that

@@ -83,6 +83,9 @@ func NewGroups(c Config) *Groups {
 		New: func(partition, _ int32) *group.Machine {
 			m := group.New(g.config.Load(), g.metadata.Load())
 			m.UseLimit(limitOf(g.leadership.log.idOf(partition), func() *controller.Image { return g.metadata.Load().img }))
+			m.UseLateLimit(func(topic protocol.UUID, partition, epoch int32, sinceMs int64) (int64, bool) {
+				return g.metadata.Load().img.LateLimit(controller.PartitionID{Topic: topic, Partition: partition}, epoch, sinceMs)
+			})
 			return m
 		},
 		Log:     g.leadership.log,

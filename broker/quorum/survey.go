@@ -128,7 +128,7 @@ func (q *Quorum) surveyOf(ctx context.Context, known map[int32]nodeStatus) *stat
 	survey.Outdated = q.cfg.Node.WaitImage(ctx, newest) != nil
 	survey.Totals = &status.Totals{}
 	img := q.cfg.Node.Image()
-	survey.Offline, survey.Emptied = img.DiagnoseOffline(), emptiedByTopic(img)
+	survey.Offline, survey.Emptied = img.WithPolicy(img.DiagnoseOffline(), q.cfg.Settings), emptiedByTopic(img)
 	for t := range img.Topics() {
 		for _, p := range t.Partitions {
 			status.Count(survey.Totals, status.Partition{Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR}, len(p.Adding))

@@ -116,7 +116,7 @@ func (m *Manager) Incomplete(ctx context.Context) []controller.PartitionID {
 // to load, or that are not loaded when ctx is done.
 func (m *Manager) Lengths(ctx context.Context, ids []controller.PartitionID) []controller.LogLength {
 	var mu sync.Mutex
-	lengths, ids := m.missingLogs(ids)
+	lengths, ids := m.displacedLogs(ids)
 	m.visitReplicas(ctx, ids, func(i int, r *replica) {
 		l, ok := r.integrity.Length(r.damage(), r.epochBefore)
 		if !ok {

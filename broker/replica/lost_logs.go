@@ -9,9 +9,9 @@ import (
 
 // This file has the broker's side of controller/elect_emptied.go.
 
-// missingLogs returns the reports for the displaced replicas among ids, and the other ids. Records in any directory
-// prevent a report, because that directory may merely have lost its meta.properties.
-func (m *Manager) missingLogs(ids []controller.PartitionID) (missing []controller.LogLength, rest []controller.PartitionID) {
+// displacedLogs returns the reports for the displaced replicas among ids, and the other ids. A log with records in any
+// directory is not missing, because that directory may merely have lost its meta.properties.
+func (m *Manager) displacedLogs(ids []controller.PartitionID) (reports []controller.LogLength, rest []controller.PartitionID) {
 	img := m.image.Load()
 	for _, id := range ids {
 		p := img.Partition(id.Topic, id.Partition)
@@ -20,11 +20,15 @@ func (m *Manager) missingLogs(ids []controller.PartitionID) (missing []controlle
 			continue
 		}
 		name := logName(img.TopicByID(id.Topic).Name, partition.ID(id))
-		if !slices.ContainsFunc(m.dirs, func(d *dir) bool { return d.mayHaveRecords(name) }) {
-			missing = append(missing, controller.MissingLog(id, p.LeaderEpoch))
+		dirs := slices.DeleteFunc(slices.Clone(m.dirs), func(d *dir) bool { return !d.mayHaveRecords(name) })
+		switch l := (FoundLog{Name: name}); {
+		case len(dirs) == 0:
+			reports = append(reports, controller.MissingLog(id, p.LeaderEpoch))
+		case len(dirs) == 1 && dirs[0].isUsable() && l.measure(dirs[0].store, new([]byte)) == nil && l.Damaged == 0:
+			reports = append(reports, controller.LogLength{PartitionID: id, LeaderEpoch: p.LeaderEpoch, LastEpoch: l.LastEpoch, End: l.End})
 		}
 	}
-	return missing, rest
+	return reports, rest
 }
 
 func (d *dir) mayHaveRecords(name string) bool {
@@ -40,10 +44,11 @@ func (d *dir) mayHaveRecords(name string) bool {
 }
 
 // isAbandoned reports whether a log has returned with records that its partition has continued without. Their offsets
-// are reused, so the log must not lead. Nor may it follow, because truncated records expire.
+// are reused, so the log must not lead. Nor may it follow, because truncated records expire. It also outlives
+// the deletion of its topic.
 func (d *dir) isAbandoned(img *controller.Image, id partition.ID, name string) bool {
 	losses, p := img.Losses(controller.PartitionID(id)), img.Partition(id.Topic, id.Partition)
-	if len(losses) == 0 || p == nil || slices.Contains(p.Directories, d.ID) {
+	if len(losses) == 0 || p != nil && slices.Contains(p.Directories, d.ID) {
 		return false
 	}
 	l := FoundLog{Name: name}
@@ -52,7 +57,7 @@ func (d *dir) isAbandoned(img *controller.Image, id partition.ID, name string) b
 	}
 	return slices.ContainsFunc(losses, func(e controller.RecoveredEnd) bool {
 		if e.Loss.Partly && e.End < 0 { // the elected replica may not have reported its directory yet
-			return l.LastEpoch < e.Epoch && !p.CountsAsComplete(d.m.cfg.NodeID)
+			return l.LastEpoch < e.Epoch && (p == nil || !p.CountsAsComplete(d.m.cfg.NodeID))
 		}
 		return l.LastEpoch < e.Epoch && (!e.Loss.Partly || l.End > e.End)
 	})

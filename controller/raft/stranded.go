@@ -15,11 +15,11 @@ const strandedDelay = 5 * time.Second
 // strandedHint is a line of the log. It is zero if no partition is stranded.
 type strandedHint struct{ text, command string }
 
-func strandedHintOf(img *controller.Image) strandedHint {
+func (n *Node) strandedHintOf(img *controller.Image) strandedHint {
 	if partitions, _ := img.Stranded(); partitions == 0 {
 		return strandedHint{}
 	}
-	d := img.DiagnoseOffline()
+	d := img.WithPolicy(img.DiagnoseOffline(), n.cfg.Settings.Static)
 	return strandedHint{d.Summary() + " " + strings.Join(d.Remedies(), " "), offline.Command(brokerAddress(img))}
 }
 
@@ -38,7 +38,7 @@ func (n *Node) logStranded(brokersChanged <-chan *controller.Image) {
 		case <-settled:
 			img, isSettled = n.Image(), true
 		}
-		switch hint := strandedHintOf(img); {
+		switch hint := n.strandedHintOf(img); {
 		case hint != seen:
 			seen, settled = hint, time.After(strandedDelay)
 		case isSettled && hint.text != "":

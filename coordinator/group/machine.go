@@ -2,6 +2,7 @@ package group
 
 import (
 	"bytes"
+	"maps"
 	"math"
 	"slices"
 
@@ -55,6 +56,9 @@ type Machine struct {
 	dropped map[string]bool
 	// inherited has the members that Elected has found, until they join or send a heartbeat. It is soft state.
 	inherited map[memberOfGroup]bool
+	// predating has all members that Elected has found, to whom lateLimit applies. It is soft state.
+	predating map[memberOfGroup]bool
+	lateLimit LateLimit // may be nil
 	// disconnected has since when members have no connection. It is soft state.
 	disconnected map[memberOfGroup]int64
 
@@ -162,6 +166,7 @@ func (m *Machine) Elected(now int64) coordinator.Effects {
 	for _, t := range s.effects.Timers { // each member has a session timer
 		m.inherited[memberOfGroup{t.Key.Name, t.Key.Part}] = true
 	}
+	m.predating = maps.Clone(m.inherited)
 	if len(gone) > 0 {
 		slices.SortFunc(gone, func(a, b DeletedTopic) int {
 			return bytes.Compare(a.ID[:], b.ID[:])

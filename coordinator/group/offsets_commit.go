@@ -64,6 +64,7 @@ type offsetCommit struct {
 	group     string
 	check     partitionCheck // nil: the member may commit all partitions
 	expiresAt int64          // -1: by the retention of the group
+	mayBeLate bool           // see late_commits.go
 }
 
 // startCommit checks whether a member may commit. knowsMissing says that the client knows
@@ -82,6 +83,7 @@ func (m *Machine) startCommit(
 		}
 		return protocol.IllegalGeneration
 	}
+	c.mayBeLate = m.lateLimit != nil && member != "" && m.predating[memberOfGroup{c.group, member}]
 	c.check, code = protocolOf(g).checkCommit(member, instance, generation, txn, version)
 	return code
 }
@@ -105,6 +107,14 @@ func (s *step) commitPartition(
 	if c.check != nil {
 		if code := c.check.checkPartition(topic, id, partition); code != protocol.None {
 			return protocol.None, code
+		}
+	}
+	if c.mayBeLate && epoch >= 0 {
+		current, _ := s.machine.metadata.TopicID(topic)
+		if end, known := s.machine.lateLimit(current, partition, epoch, s.now-lateMs); !known {
+			return protocol.None, protocol.CoordinatorLoadInProgress
+		} else if offset > end {
+			offset, epoch = end, -1
 		}
 	}
 	s.putOffset(c.group, topic, partition, offset, epoch, stringOrEmpty(metadata), c.expiresAt, id)

@@ -17,6 +17,10 @@ type Diagnosis struct {
 	Replaced []int32 `json:"brokersOnNewDirectory,omitempty"`
 	// Failed are those of WithoutDir that report a failed or full directory.
 	Failed []int32 `json:"brokersWithFailedDirectory,omitempty"`
+	// Continues is set if the reporting node's lost.data.policy is continue for all the partitions.
+	Continues bool `json:"policyIsContinue,omitempty"`
+	// Outdated are registered with an earlier release, which suspends that policy.
+	Outdated []int32 `json:"brokersOfEarlierRelease,omitempty"`
 }
 
 // Add adds a partition without a leader. offlineReplicas and the running brokers must come from the

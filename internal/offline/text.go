@@ -49,14 +49,27 @@ func (d Diagnosis) Remedies() (all []string) {
 		all = append(all, "Free space on "+brokers(d.Failed)+", or repair the disk and restart the broker.")
 	}
 	if ids := without(d.WithoutDir, d.Failed); len(ids) > 0 {
-		all = append(all, "To keep the records, put the old volume or disk back, and restart "+brokers(ids)+".",
-			"To continue without them whenever all replicas have returned, restart Weir's controllers with "+
-				"lost.data.policy=continue (WEIR_LOST_DATA_POLICY=continue).")
+		all = append(all, "To keep the records, put the old volume or disk back, and restart "+brokers(ids)+".", d.policyRemedy())
 	}
 	if len(all) == 0 {
 		all = append(all, "Wait a moment if a topic is new or a broker has just started.")
 	}
 	return append(all, "To give up the records that only the missing replicas have, in all offline partitions, run:")
+}
+
+func (d Diagnosis) policyRemedy() string {
+	var steps []string
+	if len(d.Outdated) > 0 {
+		steps = append(steps, "upgrade "+brokers(d.Outdated))
+	}
+	if !d.Continues {
+		steps = append(steps, "restart Weir's controllers with lost.data.policy=continue (WEIR_LOST_DATA_POLICY=continue)")
+	}
+	if len(steps) > 0 {
+		return "To continue without them whenever all replicas have returned, " + strings.Join(steps, ", and ") + "."
+	}
+	return "If the controllers' lost.data.policy is continue, like this node's, the partitions resume once all replicas have returned, " +
+		"unless a broker's log asks you to run weir check --set-directory-id."
 }
 
 // Command returns the command for an unclean election. server is the address of a broker, which further

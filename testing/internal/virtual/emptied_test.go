@@ -126,6 +126,51 @@ func TestEmptiedPartitionKeepsReturningLogs(t *testing.T) {
 	}
 }
 
+func TestEmptiedTopicsDeletionSparesReturningLog(t *testing.T) {
+	Run(t, emptiable(), func(c *Cluster) {
+		c.CreateTopic("t", []int32{1})
+		c.Write("t", 7)
+		back := c.emptyBrokers(1)
+		c.Write("t", 2)
+		c.Stop(1)
+		c.withAdmin("the topic is deleted", func(ctx context.Context, admin *kadm.Client) error {
+			_, err := admin.DeleteTopic(ctx, "t")
+			return err
+		})
+		c.Start(1)
+		c.AwaitInSync()
+		c.expectStrays(1, "t", 0) // the deletion covers the new records
+		c.CreateTopic("t", []int32{1})
+		back()
+		c.expectStrays(1, "t", 1)
+		c.mustRestore(FirstController, broker.RecoveryOptions{Adopt: []string{"t"}})
+		c.Start(c.Nodes()...)
+		c.expectRecords(map[string]int{"t-recovered-1": 7})
+	})
+}
+
+func TestEmptiedLeadersOldVolumeFollowsLongerReplica(t *testing.T) {
+	o := emptiable()
+	for _, o.TwoDirs = range []bool{false, true} {
+		Run(t, o, func(c *Cluster) {
+			c.CreateTopic("t", []int32{1, 2})
+			c.Write("t", 5)
+			c.Stop(1)
+			mount := c.Backup(1)
+			c.swapVolumes(1)
+			c.AwaitInSync()
+			c.Write("t", 10)
+			c.Stop(2)
+			c.Stop(1)
+			mount()
+			c.Start(1, 2)
+			c.AwaitInSync()
+			c.movePartition("t", 0, 1)
+			c.expectRecords(map[string]int{"t": 15})
+		})
+	}
+}
+
 func TestEmptiedLeaderYieldsToShorterReplica(t *testing.T) {
 	Run(t, emptiable(), func(c *Cluster) {
 		c.CreateTopic("t", []int32{1, 2})
@@ -228,6 +273,19 @@ func TestEmptiedPartitionsAndTransactions(t *testing.T) {
 				c.emptyBrokers(1, 2)
 				commit(begin(producer("a"), "5"))
 				expect("5")
+
+				// The coordinator's remaining replica ends within a transaction that was committed, and lacks the next one.
+				c.movePartition("__transaction_state", 1, 3, 2)
+				last := begin(producer("a"), "6")
+				c.Stop(2)
+				commit(last)
+				begin(last, "forgotten")
+				c.Stop(3)
+				c.swapVolumes(3)
+				c.Start(2)
+				c.AwaitInSync()
+				commit(begin(producer("a"), "7"))
+				expect("5", "6", "7")
 				c.Check()
 			})
 		})
@@ -261,6 +319,69 @@ func TestEmptiedPartitionLimitsPendingOffsets(t *testing.T) {
 			return err
 		})
 		c.Check()
+	})
+}
+
+func TestEmptiedPartitionLimitsLateCommits(t *testing.T) {
+	Run(t, emptiable(), func(c *Cluster) {
+		c.CreateTopic("t", []int32{1})
+		c.commit("g", 0)
+		c.movePartition("__consumer_offsets", 0, 2)
+		join := func() (*kgo.Client, int32) {
+			client := c.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+			return client, client.PollFetches(c.Context()).Records()[0].LeaderEpoch
+		}
+		c.produceValues(20)
+		client, old := join()
+		commit := func(epoch int32, want int64) {
+			c.Must(client.CommitRecords(c.Context(), &kgo.Record{Topic: "t", Offset: 19, LeaderEpoch: epoch}))
+			c.expectCommitted(map[string]int64{"g": want})
+		}
+		c.emptyBrokers(1)
+		c.produceValues(50)
+		commit(-1, 20)
+		commit(c.Partitions(3, "t")[0].LeaderEpoch, 20)
+		commit(old, 0)
+
+		// A client that always sends the same epoch makes progress after a restart, or after a while.
+		client.LeaveGroup()
+		client, _ = join()
+		commit(old, 20)
+		c.emptyBrokers(1)
+		commit(old, 0)
+		c.Sleep(5 * time.Minute)
+		commit(old, 20)
+	})
+}
+
+func TestEmptiedPartitionLimitsStreamsGroup(t *testing.T) {
+	Run(t, emptiable(), func(c *Cluster) {
+		c.CreateTopic("t", []int32{1})
+		c.commit("other", 0)
+		c.movePartition("__consumer_offsets", 0, 2)
+		join, none := kmsg.NewPtrStreamsGroupHeartbeatRequest(), []kmsg.TaskIDs{}
+		join.Group, join.MemberID, join.ProcessID, join.RebalanceTimeoutMillis = "g", "m", new("p"), 60_000
+		join.ActiveTasks, join.StandbyTasks, join.WarmupTasks = none, none, none
+		join.Topology = &kmsg.StreamsGroupHeartbeatRequestTopology{
+			Subtopologies: []kmsg.StreamsGroupHeartbeatRequestTopologySubtopology{{SubtopologyID: "0", SourceTopics: []string{"t"}}},
+		}
+		c.expectCommitted(map[string]int64{"other": 0}) // the coordinator has loaded
+		joined, err := join.RequestWith(c.Context(), c.Client().Broker(2))
+		c.Must(err)
+		client := c.Client(kgo.MaxVersions(kversion.V3_8_0())) // with the topic's name
+		commit := func(epoch int32, want int64) {
+			_, err := (&kmsg.OffsetCommitRequest{Group: "g", MemberID: "m", Generation: joined.MemberEpoch, Topics: []kmsg.OffsetCommitRequestTopic{{
+				Topic: "t", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 20, LeaderEpoch: epoch}},
+			}}}).RequestWith(c.Context(), client)
+			c.Must(err)
+			c.expectCommitted(map[string]int64{"g": want})
+		}
+		commit(0, 20)
+		c.emptyBrokers(1)
+		c.produceValues(50)
+		c.expectCommitted(map[string]int64{"g": 0})
+		commit(c.Partitions(3, "t")[0].LeaderEpoch, 20)
+		commit(0, 0)
 	})
 }
 
