@@ -3,7 +3,6 @@ package container
 import (
 	"cmp"
 	"fmt"
-	"net"
 	"os"
 	"slices"
 	"strings"
@@ -36,8 +35,7 @@ const unknownService = "SERVICE"
 
 // service returns the likely name of the node's Compose service, which Docker does not tell a container.
 func (n Node) service() string {
-	if n.Host == "" || n.Host == "localhost" || strings.Contains(n.Host, ".") || net.ParseIP(n.Host) != nil ||
-		generatedName().MatchString(n.Host) {
+	if !serviceName().MatchString(n.Host) || n.Host == "localhost" || generatedName().MatchString(n.Host) {
 		return unknownService + strings.TrimPrefix(fmt.Sprint(n.ID), "-1")
 	}
 	return n.Host
@@ -69,6 +67,9 @@ func (r Refusal) Instructions() string {
 func (r Refusal) forCompose() string {
 	text := "In Docker Compose (docs/troubleshooting.md):\n"
 	for _, one := range r.Remedies {
+		if x, ok := one.(remedy.Recover); ok && x.IfSplit && len(r.Dirs) < 2 {
+			continue
+		}
 		sentence, commands := r.translate(one)
 		text += "* " + sentence + "\n"
 		for _, c := range commands {
@@ -96,15 +97,17 @@ func (r Refusal) translate(one remedy.Remedy) (sentence string, commands []strin
 		if x.Node != nil && *x.Node != r.Self.ID {
 			return fmt.Sprintf("%s, remove the container and the volume of node %d, and run %s. This DELETES its records.", x.When, *x.Node, composeUp), nil
 		}
-		return fmt.Sprintf("%s, empty %s. This DELETES the records and metadata that no other node has:", x.When,
-			strings.Join(r.Dirs, " and ")), r.emptyCommands()
+		return fmt.Sprintf("%s, empty %s. This DELETES all files there and on the container's anonymous volumes, "+
+			"including records that no other node has:", x.When, strings.Join(r.Dirs, " and ")), r.emptyCommands()
 	case remedy.Recover:
 		if r.privateDir() != "" {
 			return x.When + `, first move the data to a volume: see "Recover in Compose" in docs/backup.md.`, nil
 		}
 		return r.recoverCommands(x)
 	case remedy.Run:
-		if dir := r.privateDir(); dir != "" {
+		if dir := r.privateDir(); dir != "" && x.Command[0] == "rm" { // no other container can remove a part
+			return r.translate(remedy.StartEmpty)
+		} else if dir != "" {
 			return x.When + ", copy the files out of the container:", []string{"docker compose cp " + r.Self.service() + ":" + shellWord(dir) + " ."}
 		}
 		return x.When + ", run:", []string{"docker compose stop " + r.Self.service(), r.runProgram(x), composeUp}
@@ -129,20 +132,21 @@ func (r Refusal) emptyCommands() []string {
 		case m.volume() != "" && m.target == dir: // above it, a volume can have other files
 			volumes = append(volumes, m.volume())
 		default:
-			bound = append(bound, dir)
+			bound = append(bound, shellWord(dir))
 		}
 	}
-	// Without -v, an anonymous volume would keep its space.
-	commands := []string{"docker compose rm -sfv " + r.Self.service()}
-	if id := containerID(r.mounts); id != "" {
-		commands[0] = "docker rm -fv " + id
+	// The name of the service is a guess from the configs, which may be a copy of another node's. So a deletion
+	// specifies the container, or leaves the name to the user.
+	id := cmp.Or(containerID(r.mounts), "$(docker compose ps -aq "+unknownService+")")
+	var commands []string
+	if len(bound) > 0 {
+		commands = []string{"docker stop " + id, fmt.Sprintf("docker run --rm --volumes-from %s --user %d --entrypoint find "+
+			"$(docker inspect -f '{{.Image}}' %[1]s) %[3]s -mindepth 1 -maxdepth 1 -exec rm -r '{}' '+'",
+			id, os.Geteuid(), strings.Join(bound, " "))}
 	}
+	commands = append(commands, "docker rm -fv "+id) // without -v, an anonymous volume would keep its space
 	if len(volumes) > 0 {
 		commands = append(commands, "docker volume rm "+strings.Join(volumes, " "))
-	}
-	if r.Dirs = bound; len(bound) > 0 {
-		commands = append(commands, r.runProgram(remedy.Run{Command: slices.Concat([]string{"find"}, bound,
-			[]string{"-mindepth", "1", "-maxdepth", "1", "-exec", "rm", "-r", "{}", "+"})}))
 	}
 	return append(commands, composeUp)
 }
@@ -171,6 +175,9 @@ func (r Refusal) recoverCommands(x remedy.Recover) (sentence string, commands []
 		sentence += ". If the nodes have two histories, --prefer continues this node's, and sets the other's records aside"
 	}
 	commands = []string{"docker compose stop"} // also the clients
+	if x.NewCluster {
+		commands[0] += " " + r.Self.service() // the original keeps running
+	}
 	for i, n := range nodes {
 		if i != leader {
 			commands = append(commands, r.run(n, "--use-aliases -d -e "+recoverVariable+"=--standby"))
@@ -214,8 +221,9 @@ func (r Refusal) run(n Node, options string) string {
 }
 
 var (
-	plainWord  = lazyregexp.New(`^[\w./-]+$`)
-	configName = lazyregexp.New(`\b[a-z]+(\.[a-z0-9]+)+|\blisteners\b|--kafka-data`)
+	serviceName = lazyregexp.New(`^\w[\w-]*$`)
+	plainWord   = lazyregexp.New(`^[\w./-]+$`)
+	configName  = lazyregexp.New(`\b[a-z]+(\.[a-z0-9]+)+|\blisteners\b|--kafka-data`)
 )
 
 func shellWord(word string) string {

@@ -9,7 +9,7 @@ import (
 
 func TestRemediesFitTheMount(t *testing.T) {
 	id := strings.Repeat("ab", 32)
-	const find = "--entrypoint find kafka /v/data -mindepth 1 -maxdepth 1 -exec rm -r '{}' '+'\n"
+	const find = "--entrypoint find $(docker inspect -f '{{.Image}}' abababababab) /v/data -mindepth 1 -maxdepth 1 -exec rm -r '{}' '+'\n"
 	for name, test := range map[string]struct{ mount, want, not string }{
 		"named":     {"/docker/volumes/app_kafka/_data /v/data", "docker volume rm app_kafka\n", " -v "},
 		"anonymous": {"/docker/volumes/" + id + "/_data /v/data", "-v " + id + ":/v/data kafka\n", "volume rm"},
@@ -23,6 +23,24 @@ func TestRemediesFitTheMount(t *testing.T) {
 		}.forCompose()
 		if !strings.Contains(text, test.want) || strings.Contains(text, test.not) || !strings.Contains(text, "docker rm -fv "+id[:12]+"\n") {
 			t.Errorf("%s: want the container's id, %q and no %q in:\n%s", name, test.want, test.not, text)
+		}
+	}
+}
+
+func TestRemediesSpareOtherNodes(t *testing.T) {
+	for name, test := range map[string]struct {
+		remedy          remedy.Remedy
+		host, want, not string
+	}{
+		"no deletion by a guessed name": {remedy.StartEmpty, "kafka", "ps -aq SERVICE)", "kafka"},
+		"the original keeps running":    {remedy.Recover{NewCluster: true}, "copy", "stop copy\n", "stop\n"},
+		"a host is no shell text":       {remedy.Recover{}, "a;b", " SERVICE1\n", "a;b"},
+		"one directory is lost whole":   {remedy.Recover{IfSplit: true}, "kafka", "", "recover"},
+	} {
+		text := Refusal{Remedies: []remedy.Remedy{test.remedy}, Dirs: []string{"/data"}, Self: Node{1, test.host, true},
+			mounts: "2 1 8:1 /srv/data /data rw\n"}.forCompose()
+		if !strings.Contains(text, test.want) || strings.Contains(text, test.not) {
+			t.Errorf("%s: want %q and no %q in:\n%s", name, test.want, test.not, text)
 		}
 	}
 }

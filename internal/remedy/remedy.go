@@ -24,6 +24,7 @@ type Recover struct {
 	Host       string  // of Survivor, or ""
 	Without    []int32 // the nodes that are given up
 	NewCluster bool    // this node is a copy, and becomes a cluster of its own
+	IfSplit    bool    // applies only to nodes with several directories, which can lose just one
 }
 
 // Run runs a program on this node's files.
@@ -41,6 +42,9 @@ func (Run) isRemedy()     {}
 
 // StartEmpty is the remedy for data that this node cannot use.
 var StartEmpty = Empty{When: "If you do not need this node's data"}
+
+// DropKafkaData is StartEmpty for directories with Kafka's files, which Weir itself leaves unchanged.
+var DropKafkaData = Empty{When: "If you do not need Apache Kafka's data"}
 
 // FollowMessage is the remedy for an error whose text also applies to a container.
 const FollowMessage = Advice("Correct what the message names, or undo the last change of the service. Then run docker compose up -d.")
