@@ -150,7 +150,7 @@ func refuseKafkaBelow(fsys vfs.FS, path string) error {
 		if err == nil && k != nil {
 			return remedy.With(fmt.Errorf("log directory %s has no data, but %s contains Apache Kafka data: set "+
 				"log.dirs=%s to start with it, or use an empty directory or volume", path, below, below),
-				remedy.Set{When: "To keep the data", Key: "log.dirs", Value: below}, remedy.StartEmpty)
+				remedy.Set{When: "To keep the data", Key: "log.dirs", Value: below}, remedy.DropKafkaData)
 		}
 	}
 	return nil
@@ -168,7 +168,7 @@ func (d *Dirs) rejectOwnerless(path string) error {
 			return remedy.With(fmt.Errorf("log directory %s contains the Apache Kafka partition %s but no "+
 				"meta.properties, as after an incomplete export: restore that file, export again, or use an "+
 				"empty directory", path, p.Folder()),
-				remedy.Run{When: "To restore the file", Command: []string{"sh"}}, remedy.StartEmpty)
+				remedy.Run{When: "To restore the file", Command: []string{"sh"}}, remedy.DropKafkaData)
 		}
 	}
 	return nil

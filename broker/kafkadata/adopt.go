@@ -213,7 +213,7 @@ func (d *Data) readImage() (err error) {
 					"lists other nodes: this version takes over such data only on a single broker. Migrate "+
 					"the cluster to KRaft first, or use an empty directory and copy the records from the "+
 					"running Kafka (branch.follow)", k.Directory.Path),
-					remedy.FollowMessage, remedy.StartEmpty)
+					remedy.FollowMessage, remedy.DropKafkaData)
 			}
 			d.image, err = d.imageOfFolders()
 			return err

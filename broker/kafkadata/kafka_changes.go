@@ -93,7 +93,8 @@ func (d *Data) checkKafkaChanges() (startOver bool, err error) {
 	case choice != choiceAgain:
 		return false, remedy.With(fmt.Errorf("%s: start with --kafka-data=again to take over Kafka's data and remove "+
 			"Weir's, or with --kafka-data=keep to continue with Weir's", conflict),
-			keepOwnData, remedy.Set{When: "To take over Kafka's data, which DELETES Weir's records", Key: "kafka.data", Value: choiceAgain})
+			keepOwnData, remedy.Set{When: "To take over Kafka's data, which DELETES Weir's records now and after each run of " +
+				"Kafka until you remove the variable", Key: "kafka.data", Value: choiceAgain})
 	}
 	// Weir's data is removed only if Kafka's can replace it.
 	trial := &Data{cfg: *c}

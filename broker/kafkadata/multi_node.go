@@ -77,7 +77,7 @@ func (d *Data) JoinCluster(clusterID string) error {
 	return remedy.With(fmt.Errorf("%s contains data of Apache Kafka cluster %s, but this node is joining cluster %s: set "+
 		"log.dirs to an empty directory", d.cfg.Dirs[0].Directory.Path, d.cfg.Dirs[0].Owner.ClusterID,
 		clusterID),
-		remedy.FollowMessage, remedy.StartEmpty)
+		remedy.FollowMessage, remedy.DropKafkaData)
 }
 
 // Leads reports whether this broker leads all partitions of coordinators for which it is the only

@@ -9,7 +9,9 @@ import (
 	"strconv"
 	"strings"
 
+	"weir/broker/datadir"
 	"weir/broker/quorum"
+	"weir/config"
 	"weir/controller"
 	"weir/controller/raft"
 	"weir/internal/remedy"
@@ -28,7 +30,7 @@ func addAdvice(err error) error {
 		advice = "stop the broker or the recovery that uses it, or give each node its own volume or log.dirs"
 	case syserr.IsAddressInUse(err):
 		advice = "stop the process that uses the port, or configure another port"
-	case syserr.IsNoSpace(err), strings.HasSuffix(err.Error(), "no space left on device"): // Raft does not wrap errors
+	case isDiskFull(err):
 		advice = "free space on that disk, or enlarge it"
 	case syserr.IsReadOnly(err):
 		advice = "mount a writable volume there, or change log.dirs"
@@ -42,6 +44,25 @@ func addAdvice(err error) error {
 	return remedy.With(fmt.Errorf("%w: %s", err, advice), remedy.FollowMessage)
 }
 
+func isDiskFull(err error) bool {
+	return syserr.IsNoSpace(err) || strings.Contains(err.Error(), "no space left on device") // Raft does not wrap errors
+}
+
+// offerSetAside adds the data that is set aside to the error of a full disk. It lists each directory, because their
+// parent can have the plan of an unfinished move.
+func offerSetAside(err error, s *config.Static) error {
+	if s == nil || !isDiskFull(err) {
+		return err
+	}
+	paths, _ := datadir.Aside{FS: vfs.OS, Settings: s}.List() // the readable ones
+	if len(paths) == 0 {
+		return err
+	}
+	return remedy.With(fmt.Errorf("%w. Data of an earlier cluster is set aside in %s (docs/lost-data.md)", err, strings.Join(paths, " and ")),
+		remedy.Advice("Free space on that disk, or enlarge it. Then run docker compose up -d."),
+		remedy.Run{When: "To DELETE the records that are set aside", Command: append([]string{"rm", "-r"}, paths...)})
+}
+
 // remediesOf returns at least one remedy for the error of a broker with these directories. An error that
 // carries none gets those of its class. One of no class never gets a remedy that deletes data.
 func remediesOf(err error, dirs []string) []remedy.Remedy {
@@ -51,7 +72,7 @@ func remediesOf(err error, dirs []string) []remedy.Remedy {
 	says := func(text string) bool { return strings.Contains(err.Error(), text) }
 	_, wentBack := errors.AsType[*controller.RollbackError](err)
 	isRejected := errors.Is(err, quorum.ErrNotAdmitted) // other nodes send their reasons as text
-	keep := remedy.Recover{When: "To keep this node's records"}
+	keep := remedy.Recover{When: "To keep this node's records, unless it is a copy of a live cluster's node"}
 	switch {
 	case wentBack && says("tiered storage"): // an empty node would find the same objects
 		return []remedy.Remedy{keep}

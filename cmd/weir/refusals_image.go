@@ -23,7 +23,7 @@ func explainRefusal(err error, s *config.Static, environ []string) error {
 	if err == nil {
 		return nil
 	}
-	if err = addAdvice(err); !container.IsContainer(environ) {
+	if err = offerSetAside(addAdvice(err), s); !container.IsContainer(environ) {
 		return err
 	}
 	return fmt.Errorf("%w\n%s", err, strings.TrimSpace(instructionsFor(err, s, environ)))

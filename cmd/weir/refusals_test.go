@@ -160,6 +160,30 @@ func TestRemediesOfOmittedVoters(t *testing.T) {
 	first.follow(err, "the stored voters are "+stored, "Recover")
 }
 
+func TestRemediesOfLostMetadata(t *testing.T) {
+	n := newRefusedNode(t)
+	n.runOnce()
+	n.must(os.RemoveAll(filepath.Join(n.dir, "__cluster_metadata")))
+	n.must(os.Mkdir(filepath.Join(n.dir, "orders-0.yPVeMEtRT1WMkIiFEjiU2g"), 0o700))
+	_, err := n.start("cluster.join="+testport.FreeAddress(t), "initial.broker.registration.timeout.ms=100")
+	n.follow(err, "This node has logs of cluster", "Empty")
+}
+
+func TestRemediesOfAFullDisk(t *testing.T) {
+	n := newRefusedNode(t)
+	aside := filepath.Join(n.dir, "set-aside", "old")
+	n.must(os.MkdirAll(aside, 0o700))
+	n.write("set-aside/unfinished.json", "{}")
+	s, _, err := (&settingFlags{sets: n.sets}).resolve(nil)
+	n.must(err)
+	for text, want := range map[string]bool{"write: no space left on device": true, "unknown": false} {
+		all := remedy.Of(explainRefusal(errors.New(text), s, nil))
+		if got := strings.Contains(fmt.Sprint(all), "[rm -r "+aside+"]"); got != want {
+			t.Errorf("%s: got the remedies %v; want a removal of %s: %t", text, all, aside, want)
+		}
+	}
+}
+
 func TestRemediesOfUnknownErrorsKeepData(t *testing.T) {
 	for _, err := range []error{errors.New("unknown"), &fs.PathError{Op: "open", Path: "/data/x", Err: fs.ErrPermission}} {
 		all := remediesOf(err, []string{"/data"})

@@ -52,7 +52,8 @@ type LostQuorumError struct {
 
 func (e *LostQuorumError) Error() string {
 	return fmt.Sprintf("the cluster has no quorum: voters %v have returned without their data, and node %d still has the metadata. "+
-		`If their disks are not mounted, mount them. Otherwise stop them and node %[2]d, run "weir cluster recover" on node %[2]d, `+
+		`If their disks are not mounted, mount them. If they have lost only metadata.log.dir, recover with all nodes (docs/backup.md). `+
+		`Otherwise stop them and node %[2]d, run "weir cluster recover" on node %[2]d, `+
 		"and start it before them; that keeps its records. Or start all nodes on empty directories (docs/lost-data.md)", e.Emptied, e.Survivor)
 }
 
@@ -60,7 +61,9 @@ func (e *LostQuorumError) Error() string {
 func (e *LostQuorumError) Remedies() []remedy.Remedy {
 	return []remedy.Remedy{
 		mountOldVolumes,
-		remedy.Recover{When: fmt.Sprintf("To keep the records of node %d", e.Survivor), Survivor: &e.Survivor, Host: e.Host, Without: e.Emptied},
+		remedy.Recover{When: fmt.Sprintf("If nodes %v have lost only their metadata, and still have their logs", e.Emptied),
+			Survivor: &e.Survivor, Host: e.Host, IfSplit: true},
+		remedy.Recover{When: fmt.Sprintf("To keep only the records of node %d", e.Survivor), Survivor: &e.Survivor, Host: e.Host, Without: e.Emptied},
 		remedy.Empty{When: "To start a new cluster", Node: &e.Survivor},
 	}
 }

@@ -64,16 +64,31 @@ func (cl *cluster) abortWithMetadata(start context.Context) {
 // explain returns the error of a failed start, with the cause that the metadata knows.
 func (cl *cluster) explain(err error) error {
 	if cl.raft == nil {
+		if cl.storage.dirs.LostDisk() && cl.prober == nil && remedy.Of(err) == nil { // findCluster has failed
+			return cl.explainLostMetadata(err)
+		}
 		return err
 	}
 	if cause := cl.raft.Err(); cause != nil {
 		return fmt.Errorf("metadata in %s: %w", cl.storage.dirs.MetadataDir(), cause)
 	}
-	if hint := cl.raft.WhyNoLeader(); hint != "" {
+	if hint := cl.raft.WhyNoLeader(); hint != "" && !errors.Is(err, quorum.ErrNotAdmitted) {
 		return remedy.With(fmt.Errorf("%w. %s", err, hint),
 			remedy.Advice("Start all voters with docker compose up -d."), remedy.Recover{When: "If they are all running"})
 	}
 	return err
+}
+
+// explainLostMetadata is for a node that has only its logs, and has found no cluster that admits it.
+func (cl *cluster) explainLostMetadata(err error) error {
+	return remedy.With(fmt.Errorf("%w. This node has logs of cluster %s, but %s contains no metadata: mount its disk, start the nodes "+
+		`that have the metadata, run "weir cluster recover" with all nodes (docs/backup.md), or empty this node's directories, `+
+		"which deletes its records", err, cl.clusterID, cl.storage.dirs.MetadataDir()),
+		remedy.Advice("If the metadata is on another volume, mount that again. If other nodes have it, start them, and read their logs."),
+		remedy.Advice("If emptied controllers have bootstrapped a cluster with another id, first give them new volumes and CLUSTER_ID="+
+			cl.clusterID+", and run docker compose up -d."),
+		remedy.Recover{When: "If no node has the metadata, to keep the topics that you add to the last WEIR_RECOVER as --adopt TOPIC"},
+		remedy.StartEmpty)
 }
 
 // rememberRollback saves a fault that the node has found after it could vote. Raft finds its own before that.

@@ -102,7 +102,7 @@ func (cl *cluster) openKafka(ctx context.Context, founding *bootstrap.Founding) 
 		if cl.settings.String(key) != "" {
 			return remedy.With(fmt.Errorf("%s=%s: %s contains Apache Kafka data, which this broker takes over: set "+
 				"log.dirs to an empty directory", key, cl.settings.String(key), cl.settings.LogDirs()[0]),
-				remedy.FollowMessage, remedy.StartEmpty)
+				remedy.FollowMessage, remedy.DropKafkaData)
 		}
 	}
 	switch {
