@@ -19,6 +19,9 @@ import (
 //     topic that has lost records. Exactly the positions with lower epochs predate the loss.
 //  2. If __transaction_state has lost records, it asks for an audit of the open transactions of all partitions.
 //  3. If a log has gone back in time, transactional ids get new producer ids, as after a recovery.
+//
+// Differs from Kafka: with lost.data.policy=continue, commits beyond the end of a partition that has lost records are
+// limited to that end. Kafka keeps them, so groups can skip new records.
 
 // lossLevel is the level of RecoveryVersion with losses. At level 1, each end belongs to a recovery of all partitions.
 const lossLevel = 2

@@ -167,11 +167,3 @@ func (f *Facts) leaderless(partitions []string) Problem {
 	}
 	return p
 }
-
-// nodes names brokers in a sentence.
-func nodes(ids []int32) string {
-	if len(ids) == 1 {
-		return fmt.Sprintf("broker %d", ids[0])
-	}
-	return "brokers " + strings.Trim(strings.ReplaceAll(fmt.Sprint(ids), " ", ", "), "[]")
-}

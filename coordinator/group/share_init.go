@@ -11,6 +11,9 @@ import (
 	"weir/protocol"
 )
 
+// Differs from Kafka: a share group uses a partition's existing state if that has a newer epoch than the group, as after
+// the loss of its coordinator's log.
+
 // AnyNode is the Node of a coordinator.Send to the share coordinator. The partitions of a request
 // may have coordinators on several brokers. The runtime finds these brokers, and joins their
 // responses.
