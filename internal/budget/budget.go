@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"sync"
+	"sync/atomic"
 )
 
 // Budget has the pools of a broker or a proxy.
@@ -12,6 +13,8 @@ import (
 // cannot deadlock. No pool lends to another, so clients cannot take what nodes need.
 type Budget struct {
 	Limits Limits
+	// Producers is shared like the pools, but nothing reserves or waits for it.
+	Producers *Producers
 
 	// Memory that is reserved without waiting, in bytes.
 	Connections *Pool // stacks, TLS state and small buffers of clients' connections
@@ -37,6 +40,10 @@ type Budget struct {
 	NodeSockets   *Pool // connections beyond ClientSockets, which only other nodes may keep
 	Segments      *Pool // open segments of all log directories
 }
+
+// Producers counts the producers of all partitions while memory is limited. ProducerLimit in
+// broker/partition explains the two kinds.
+type Producers struct{ Live, Replayed atomic.Int64 }
 
 const (
 	baseBytes = 8 << 20  // the heap of an idle broker
@@ -66,6 +73,7 @@ func (l Limits) Share(name string, percent, ceiling int) *Pool {
 func New(l Limits) *Budget {
 	b := &Budget{
 		Limits:      l,
+		Producers:   new(Producers),
 		Connections: l.Share("connections", 22, Unlimited),
 		Sessions:    l.Share("sessions", 3, Unlimited),
 		HTTP:        l.Share("http", 9, int(min(max(l.Available()/4, 128<<20), 1<<30))),
