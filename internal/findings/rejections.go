@@ -97,13 +97,19 @@ func (x *Rejection) fact(now time.Time, e *rejected) Finding {
 	}
 	return Finding{
 		Name: RejectedRequests, Group: x.Group, Topic: x.Topic, FirstSeen: e.first, LastSeen: e.last,
-		Instance: clientInstance(x.Request+"/"+x.Code.String(), x.Client), Fix: x.advice(),
+		Instance: clientInstance(x.Request+"/"+x.Code.String(), x.Client), Fix: x.advice(e.reason),
 		Evidence: fmt.Sprintf("The broker rejected %s of %s with %s, most recently %s ago: %q.", count(e.times, x.Request+" request"),
 			x.Client, x.Code.String(), span(now.Sub(e.last)), strings.TrimSuffix(cmp.Or(e.reason, x.Code.Message()), ".")),
 	}
 }
 
-func (x *Rejection) advice() string {
+// TooManyProducers is the message of a NOT_ENOUGH_REPLICAS that has nothing to do with replicas.
+const TooManyProducers = "The broker's memory limit allows no new producer until others have been idle for five minutes."
+
+func (x *Rejection) advice(reason string) string {
+	if reason == TooManyProducers {
+		return "Reuse producers instead of creating new ones, or raise the broker's memory limit."
+	}
 	switch x.Code {
 	case protocol.TopicAuthorizationFailed, protocol.GroupAuthorizationFailed:
 		return "Add an ACL that allows this operation to the client's user."
