@@ -23,6 +23,8 @@ type Appended struct {
 	Next      int64 // the offset after the last record
 	LogStart  int64 // -1 where Kafka does not return it
 	Duplicate bool  // the records are in the log already, at Base; nothing was appended
+	// TooManyProducers is set if the ProducerLimit is the cause of Code.
+	TooManyProducers bool
 	// DuplicateMs is the largest timestamp of the duplicated batch, or -1. Kafka returns it as the
 	// append time.
 	DuplicateMs int64
@@ -65,7 +67,9 @@ func (p *Partition) AppendAsLeader(nowMs int64, a *Append, r *Appended, e *Effec
 	if a.Coordinator {
 		code = p.producers.checkCoordinator(record.Batch(a.Records), a.Guard, a.TxnVersion)
 	} else {
+		p.producers.isCompacted = p.MayBeCompacted()
 		dup, code = p.producers.checkBatches(a.Records, a.Guard, Range{p.log.Start(), p.log.End()})
+		r.TooManyProducers = code == errTooManyProducers
 	}
 	if code != protocol.None {
 		r.Code = code
@@ -95,7 +99,7 @@ func (p *Partition) write(a *Append, r *Appended, e *Effects) bool {
 	set.Base, set.LeaderEpoch = base, p.leaderEpoch
 	set.Next = record.Assign(a.Records, base, p.leaderEpoch)
 	set.MaxTimestampOffset += shift
-	if err := p.appendBatches(a.Records, set, p.settings.SnapshotBytes, e); err != nil {
+	if err := p.appendLive(a.Records, set, p.settings.SnapshotBytes, e); err != nil {
 		r.Code = protocol.KafkaStorageError
 		r.Err = err
 		return false

@@ -33,6 +33,7 @@ func (t *producers) skipDamage(r Range) {
 	}
 	t.holes = append(t.holes, h)
 	t.byID, t.oldest, t.newest = nil, nil, nil
+	t.replayed = 0
 }
 
 // limitCommitted ends a read with read_committed before undecided transactions, and rejects one

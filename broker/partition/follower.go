@@ -46,7 +46,7 @@ func (p *Partition) AppendAsFollower(f *Fetched, set record.Set, e *Effects) (pr
 		if err := p.adoptBounds(f, e); err != nil {
 			return protocol.None, err
 		}
-		if code, err := p.appendFetched(f.Records, set, e); code != protocol.None || err != nil {
+		if code, err := p.appendFetched(f, set, e); code != protocol.None || err != nil {
 			return code, err
 		}
 	}
@@ -66,7 +66,7 @@ func (p *Partition) adoptBounds(f *Fetched, e *Effects) error {
 	return nil
 }
 
-func (p *Partition) appendFetched(recs []byte, set record.Set, e *Effects) (protocol.Code, error) {
+func (p *Partition) appendFetched(f *Fetched, set record.Set, e *Effects) (protocol.Code, error) {
 	start := p.log.Start()
 	end := p.log.End()
 	if set.Base < end {
@@ -80,7 +80,11 @@ func (p *Partition) appendFetched(recs []byte, set record.Set, e *Effects) (prot
 		}
 	}
 	set.Base = p.log.End() // compaction leaves gaps before batches
-	return protocol.None, p.appendBatches(recs, set, p.settings.SnapshotBytes, e)
+	// The high watermark does not pass a follower in the ISR. A source's records can have any age.
+	if f.Offset >= f.HighWatermark && !p.topic.Follows {
+		return protocol.None, p.appendLive(f.Records, set, p.settings.SnapshotBytes, e)
+	}
+	return protocol.None, p.appendBatches(f.Records, set, p.settings.SnapshotBytes, e)
 }
 
 // FetchFrom returns the offset of a follower's next Fetch and the epoch of its newest batch, or -1.

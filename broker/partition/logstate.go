@@ -63,18 +63,22 @@ func (h *hardState) rebuild() error {
 // start. The truncation does not concern them, but may have removed the snapshot that had them.
 func (h *hardState) rebuildAfterTruncation() error {
 	before := h.producers.byID
+	h.producers.previous = before
+	defer func() { h.producers.previous = nil }()
 	if err := h.rebuild(); err != nil || len(h.producers.holes) > 0 {
 		return err
 	}
 	for id, p := range before {
-		if h.producers.byID[id] != nil || p.txnFirst >= 0 || p.batchCount == 0 ||
-			p.batchAt(int(p.batchCount)-1).lastOffset >= h.log.Start() {
+		if h.producers.byID[id] != nil || p.txnFirst >= 0 || p.batchCount == 0 || p.lastOffset() >= h.log.Start() {
 			continue
 		}
 		if h.producers.byID == nil {
 			h.producers.byID = make(map[int64]*producer)
 		}
 		h.producers.byID[id] = p
+		if p.isReplayed {
+			h.producers.replayed++
+		}
 	}
 	return nil
 }
@@ -200,6 +204,7 @@ func (h *hardState) SaveSnapshot() error {
 	}
 	h.hasChanged = false
 	h.savedAt = h.log.End()
+	h.producers.removed = 0
 	if cap(h.scratch) > 4<<10 {
 		h.scratch = nil
 	}

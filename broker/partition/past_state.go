@@ -10,9 +10,10 @@ type PastState struct {
 }
 
 // NewPastState returns the state at the offset at, by the newest snapshot and the batch headers
-// after it. The error is the log's.
-func NewPastState(log Log, at int64) (*PastState, error) {
+// after it. limit may be nil. The error is the log's.
+func NewPastState(log Log, at int64, limit ProducerLimit) (*PastState, error) {
 	h := &PastState{}
+	h.producers.limit = limit
 	h.producers.clear()
 	start := log.Start()
 	from := start
@@ -43,9 +44,10 @@ func NewPastState(log Log, at int64) (*PastState, error) {
 }
 
 // ResumePastState returns the state that Encode has encoded, to continue it with later batches. It
-// omits the producers that have been idle for idleMs, unless that is not positive.
-func ResumePastState(state []byte, nowMs, idleMs int64) (*PastState, error) {
+// omits the producers that have been idle for idleMs, unless that is not positive. limit may be nil.
+func ResumePastState(state []byte, nowMs, idleMs int64, limit ProducerLimit) (*PastState, error) {
 	h := &PastState{}
+	h.producers.limit = limit
 	if err := decodeState(state, &h.epochs, &h.producers); err != nil {
 		return nil, err
 	}
@@ -114,6 +116,7 @@ func (h *hardState) Epochs() []EpochStart { return h.epochs.entries }
 // transaction began whose marker it receives, and show the records of an aborted one.
 func (h *hardState) AdoptProducers(state []byte) error {
 	var past PastState
+	past.producers.limit = h.producers.limit
 	if err := decodeState(state, &past.epochs, &past.producers); err != nil {
 		return err
 	}

@@ -42,6 +42,8 @@ type producer struct {
 	// onlyMarkers is set if the replica knows the producer only from markers of this epoch. Its batches
 	// may then have been deleted, so the next sequence number is unknown, not 0.
 	onlyMarkers bool
+	isReplayed  bool   // see ProducerLimit
+	idleSince   Second // of the last write, or later; only with a ProducerLimit
 	batches     [retainedBatches]seqBatch
 
 	// Neighbours in the list of producers with an ongoing transaction, sorted by txnFirst.
@@ -56,6 +58,14 @@ func (p *producer) lastSeq() int32 {
 		return -1
 	}
 	return p.batchAt(int(p.batchCount) - 1).lastSeq
+}
+
+// lastOffset returns the offset of the last record, or -1 if no batch is known.
+func (p *producer) lastOffset() int64 {
+	if p.batchCount == 0 {
+		return -1
+	}
+	return p.batchAt(int(p.batchCount) - 1).lastOffset
 }
 
 func (p *producer) setEpoch(epoch int16) {
@@ -107,17 +117,20 @@ type producers struct {
 	// retrying has the producers that were told to retry a batch: by mayStart, or because it could
 	// not be written. Their later batches get a retriable error until then.
 	retrying map[int64]rejectedBatch
+	limitState
 }
 
 // rejectedBatch is the rejected batch of a producer with the lowest sequence number.
 type rejectedBatch struct {
 	epoch       int16
 	seq         int32
-	timestampMs int64 // the largest timestamp of the batch; determines expiration
+	at          Second // of the rejection; only with a ProducerLimit
+	timestampMs int64  // the largest timestamp of the batch; determines expiration
 }
 
 func (t *producers) clear() {
 	t.byID = nil
+	t.replayed = 0
 	t.oldest = nil
 	t.newest = nil
 	t.lastAborted = -1
@@ -152,7 +165,9 @@ func (t *producers) replayBatch(b record.Batch) (txn record.AbortedTxn, aborted 
 		t.verified(b)
 	}
 	if b.Control() {
-		return t.endTxn(p, b)
+		txn, aborted = t.endTxn(p, b)
+		t.noteWrite(p)
+		return txn, aborted
 	}
 	p.addBatch(seqBatch{
 		lastSeq:     b.LastSequence(),
@@ -164,6 +179,7 @@ func (t *producers) replayBatch(b record.Batch) (txn record.AbortedTxn, aborted 
 		p.txnFirst = b.BaseOffset()
 		t.beginTxn(p)
 	}
+	t.noteWrite(p)
 	return txn, false
 }
 
@@ -207,18 +223,27 @@ func (t *producers) checkBatch(b record.Batch, g Guard, log Range) (dup *seqBatc
 		}
 		return nil, protocol.OutOfOrderSequenceNumber
 	}
-	lacksRecords := log.From > 0 || len(t.holes) > 0
+	if p == nil && !t.admit(b) {
+		return nil, errTooManyProducers
+	}
+	lacksRecords := log.From > 0 || len(t.holes) > 0 || t.limit != nil
 	if p == nil || p.epoch < 0 || p.onlyMarkers && epoch == p.epoch && lacksRecords {
 		// Epoch -1 is valid for an unknown producer.
 		if epoch < -1 {
 			return nil, protocol.InvalidProducerEpoch
 		}
-		if !t.mayStart(b, log.To) {
+		if !t.mayStart(b, log.To == 0 || t.hasRejected) {
 			return nil, protocol.NotLeaderOrFollower
 		}
 		return nil, protocol.None
 	}
 	if epoch > p.epoch && first != 0 || epoch == p.epoch && !isNextSequence(p.lastSeq(), first) {
+		if t.isCompacted && p.mayBeOutdated(b) {
+			if !t.mayStart(b, true) {
+				return nil, protocol.NotLeaderOrFollower
+			}
+			return nil, protocol.None
+		}
 		if earlier, ok := t.retrying[id]; ok && earlier.epoch == epoch {
 			// librdkafka would bump its epoch, and write its retries to other partitions twice.
 			return nil, protocol.NotLeaderOrFollower
@@ -242,7 +267,8 @@ func (t *producers) checkBatch(b record.Batch, g Guard, log Range) (dup *seqBatc
 //     reset, or after the topic was deleted. It has nothing else to send.
 //
 // A producer retries its batches in order. So the batch is rejected with a retriable error, and the
-// lowest sequence number that comes a second time is the producer's first.
+// lowest sequence number that comes a second time is the producer's first. inDoubt is set for such a
+// partition, and where a ProducerLimit causes the same doubt.
 //
 // Kafka 4.5 returns OUT_OF_ORDER_SEQUENCE_NUMBER instead, which in case 2 is fatal for librdkafka
 // and fails the records of sarama and KafkaJS. Of the retriable errors, NOT_LEADER_OR_FOLLOWER is
@@ -253,12 +279,12 @@ func (t *producers) checkBatch(b record.Batch, g Guard, log Range) (dup *seqBatc
 //     NOT_LEADER_OR_FOLLOWER until the producer has retried its earliest batch. Kafka 4.4 appends it,
 //     and can then lose the first batch for a new topic (KAFKA-15591). Kafka 4.5 accepts only sequence
 //     number 0, which stops some running producers after their topic is created again.
-func (t *producers) mayStart(b record.Batch, logEnd int64) bool {
+func (t *producers) mayStart(b record.Batch, inDoubt bool) bool {
 	id, epoch, seq := b.ProducerID(), b.ProducerEpoch(), b.BaseSequence()
 	lowest, rejected := t.retrying[id]
 	rejected = rejected && lowest.epoch == epoch
 	switch {
-	case seq == 0, !rejected && logEnd > 0:
+	case seq == 0, !rejected && !inDoubt:
 		return true
 	case rejected && seq >= lowest.seq:
 		return seq == lowest.seq
@@ -272,7 +298,7 @@ func (t *producers) expectRetry(b record.Batch) {
 	if t.retrying == nil {
 		t.retrying = make(map[int64]rejectedBatch)
 	}
-	t.retrying[b.ProducerID()] = rejectedBatch{b.ProducerEpoch(), b.BaseSequence(), b.MaxTimestamp()}
+	t.retrying[b.ProducerID()] = rejectedBatch{b.ProducerEpoch(), b.BaseSequence(), t.now(), b.MaxTimestamp()}
 }
 
 // checkBatches calls checkBatch for a record set. A set with a producer id contains only one batch,
@@ -306,9 +332,7 @@ func isNextSequence(last, next int32) bool {
 // expire removes producers without an ongoing transaction and without a batch for maxIdleMs. Like
 // Kafka, it uses the timestamps of the batches, not the time of the append.
 func (t *producers) expire(nowMs, maxIdleMs int64) {
-	maps.DeleteFunc(t.byID, func(_ int64, p *producer) bool {
-		return p.txnFirst < 0 && nowMs-p.timestampMs >= maxIdleMs
-	})
+	t.remove(func(p *producer) bool { return nowMs-p.timestampMs >= maxIdleMs })
 	maps.DeleteFunc(t.verifying, func(_ int64, v *verification) bool {
 		return nowMs-v.sinceMs >= maxIdleMs
 	})

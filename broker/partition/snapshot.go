@@ -158,7 +158,10 @@ func decodeState(state []byte, cache *epochCache, t *producers) error {
 			t.byID = make(map[int64]*producer)
 		}
 		ok = ok && t.byID[p.id] == nil
-		t.byID[p.id] = p
+		if ok { // a repeated id would be counted twice
+			t.byID[p.id] = p
+			t.noteWrite(p)
+		}
 	}
 	t.lastAborted = r.i64()
 	for range r.count(endedBytes) {

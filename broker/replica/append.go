@@ -5,6 +5,7 @@ import (
 
 	"weir/broker/metrics"
 	"weir/broker/partition"
+	"weir/internal/findings"
 	"weir/protocol"
 	"weir/protocol/messageset"
 	"weir/protocol/record"
@@ -195,6 +196,10 @@ func (r *replica) appendRecords(
 	putEffects(e)
 	if out.Err != nil {
 		r.logError("append failed", out.Err)
+	}
+	if out.TooManyProducers {
+		res.Message = findings.TooManyProducers
+		r.m.warnOfProducers(producersRejected)
 	}
 	return true
 }

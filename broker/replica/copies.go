@@ -22,6 +22,8 @@ type Copyable struct {
 	Log    *wal.Log
 	// ProducerExpireMs is producer.id.expiration.ms.
 	ProducerExpireMs int64
+	// ProducerLimit bounds an earlier state of the log. It is nil without a memory limit.
+	ProducerLimit partition.ProducerLimit
 }
 
 // BytesFrom estimates the size of the log from an offset to its end.
@@ -45,6 +47,7 @@ func (m *Manager) Copyable(id partition.ID) (c Copyable, code protocol.Code) {
 			Epochs:           slices.Clone(r.p.Epochs()),
 			Log:              log,
 			ProducerExpireMs: m.settings.Load().ProducerExpireMs,
+			ProducerLimit:    r.limitForCopies(),
 		}
 	})
 	return c, code

@@ -16,7 +16,7 @@ type replicaLock struct {
 	isUnchanged bool
 }
 
-// Unlock lists the replica for its due tasks, notifies its subscribers and unlocks it.
+// Unlock counts the producers, lists the replica for its due tasks, notifies its subscribers and unlocks it.
 func (l *replicaLock) Unlock() {
 	if l.isUnchanged {
 		l.isUnchanged = false
@@ -24,6 +24,7 @@ func (l *replicaLock) Unlock() {
 		return
 	}
 	r := l.r
+	r.countProducers()
 	r.listDueTasks()
 	if r.p == nil || !r.p.MustNotify() {
 		l.Mutex.Unlock()
@@ -77,7 +78,7 @@ func (r *replica) dueTasks() (due taskSet) {
 	if r.p.NeedsTick() {
 		due |= taskLaggards
 	}
-	if r.p.Producers() > 0 {
+	if r.p.Producers() > 0 || r.producers.live > 0 {
 		due |= taskProducers
 	}
 	if _, _, isOpen := r.p.OldestTxn(); isOpen {

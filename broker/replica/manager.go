@@ -99,6 +99,7 @@ type Manager struct {
 	throttles   throttles
 	cleaner     cleaner
 	repairs     repairs
+	producers   producerLimit
 	postponed   atomic.Int64 // metadata changes in all schedulers
 	scrubs      scrubs
 	// idleLogs are the logs with data that have not been loaded since the start. timers.mu guards
@@ -129,6 +130,7 @@ func Open(cfg Config) (*Manager, error) {
 	m := &Manager{cfg: cfg, log: cfg.Log}
 	m.timers.afterFunc, m.timers.busy = cfg.AfterFunc, &m.busy
 	m.replicas.init()
+	m.producers.init(cfg.Budget)
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.cleaner.m = m
 	m.cleaner.delays = map[*replica]cleanDelay{}
@@ -278,7 +280,7 @@ func (m *Manager) createReplica(id partition.ID) (*replica, protocol.Code, leade
 		return nil, protocol.NotLeaderOrFollower, leaderHint{p.Leader, p.LeaderEpoch}
 	}
 	r := &replica{m: m, id: id, name: logName(t.Name, id), retainAtMs: math.MinInt64}
-	r.mu.r = r
+	r.mu.r, r.producers.m = r, m
 	return m.replicas.add(r), protocol.None, noHint
 }
 

@@ -202,7 +202,7 @@ func (g *merge) openLog() error {
 		return err
 	}
 	g.log = log
-	g.copy, err = g.r.m.loadCopyState(g.r.id, log, g.claim.topic)
+	g.copy, err = g.r.loadCopyState(log, g.claim.topic)
 	return err
 }
 

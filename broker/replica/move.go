@@ -215,7 +215,7 @@ func (v *move) loadCopy(t *topic) error {
 	if err != nil {
 		return err
 	}
-	p, err := v.m.loadCopyState(v.id, log, t)
+	p, err := v.claim.r.loadCopyState(log, t)
 	if err != nil {
 		return err
 	}
@@ -225,9 +225,11 @@ func (v *move) loadCopy(t *topic) error {
 }
 
 // loadCopyState returns the state of a partition whose log is a copy. It follows this broker.
-func (m *Manager) loadCopyState(id partition.ID, log Log, t *topic) (*partition.Partition, error) {
+func (r *replica) loadCopyState(log Log, t *topic) (*partition.Partition, error) {
+	m := r.m
 	log.SetPolicy(t.policy)
-	p := partition.New(id, m.cfg.NodeID, log, t.cfg, m.settings.Load(), nil)
+	p := partition.New(r.id, m.cfg.NodeID, log, t.cfg, m.settings.Load(), nil)
+	p.LimitProducers(r.limitForCopies())
 	if err := p.Load(-1); err != nil {
 		return nil, err
 	}

@@ -41,6 +41,7 @@ type replica struct {
 	generation int // changes whenever p or log is replaced, or the log is deleted
 	cuts       int // how often the log was truncated
 	claims     claims
+	producers  producerAccount
 
 	syncing    bool  // a goroutine is syncing the log
 	syncUpTo   int64 // the offset up to which the log must be synced
@@ -103,6 +104,9 @@ func (r *replica) load() protocol.Code {
 	topic := m.topic(topicMeta)
 	log.SetPolicy(topic.policy)
 	p := partition.New(r.id, m.cfg.NodeID, log, topic.cfg, m.settings.Load(), m)
+	if m.producers.most > 0 {
+		p.LimitProducers(&r.producers)
+	}
 	part := m.olderPart(topic.name, r.id)
 	if err = log.Load(); err == nil && part != nil {
 		p.SetOlder(part)
@@ -228,6 +232,7 @@ func (r *replica) useAndUnlock(use func(*replica)) (code protocol.Code, removed 
 		if code := r.load(); code != protocol.None {
 			return code, r.isRemoved
 		}
+		r.countProducers()
 		r.listDueTasks() // use may set isUnchanged
 	}
 	use(r)

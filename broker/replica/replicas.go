@@ -58,6 +58,17 @@ func (x *replicas) remove(r *replica) {
 	}
 }
 
+// count returns the number of replicas.
+func (x *replicas) count() (n int) {
+	for i := range x {
+		s := &x[i]
+		s.mu.RLock()
+		n += len(s.m)
+		s.mu.RUnlock()
+	}
+	return n
+}
+
 // forEach calls fn with every replica.
 func (x *replicas) forEach(fn func(r *replica)) {
 	var all []*replica

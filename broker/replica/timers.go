@@ -110,6 +110,9 @@ func (m *Manager) startTimers() {
 	// Kafka checks twice per period, so a cut link would hold up acks=all for up to 1.5 periods.
 	m.timers.runPeriodically(ms("replica.lag.time.max.ms", 10), m.findLaggards)
 	m.timers.runPeriodically(ms("producer.id.expiration.check.interval.ms", 1), m.expireProducers)
+	if m.producers.most > 0 {
+		m.timers.runPeriodically(func() time.Duration { return producerCheckEvery }, m.expireIdleProducers)
+	}
 	m.cleaner.start()
 	m.repairs.start()
 	m.scrubs.start()
@@ -234,6 +237,7 @@ func (m *Manager) expireProducers() {
 	m.visitLocked(taskProducers, func(r *replica, _ *partition.Effects) {
 		if r.p != nil && r.p.Producers() > 0 {
 			r.p.ExpireProducers(m.nowMs(), m.settings.Load().ProducerExpireMs)
+			r.saveExpiry()
 		}
 	})
 }

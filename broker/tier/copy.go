@@ -78,14 +78,14 @@ func (p *part) stateBefore(c *replica.Copyable, from int64) (*partition.PastStat
 		var state *partition.PastState
 		encoded, err := p.stateOf(objects[last])
 		if err == nil {
-			state, err = partition.ResumePastState(encoded, p.s.cfg.Now().UnixMilli(), c.ProducerExpireMs)
+			state, err = partition.ResumePastState(encoded, p.s.cfg.Now().UnixMilli(), c.ProducerExpireMs, c.ProducerLimit)
 		}
 		// A lost object must not prevent all further uploads.
 		if !errors.Is(err, protocol.ErrMalformed) && !errors.Is(err, ErrNotFound) {
 			return state, err
 		}
 	}
-	return partition.NewPastState(c.Log, from)
+	return partition.NewPastState(c.Log, from, c.ProducerLimit)
 }
 
 // stateOf returns the state in the index of an object. It needs no request for the object that this
