@@ -123,6 +123,21 @@ func TestCommitWithTheSourcesEpoch(t *testing.T) {
 	}
 }
 
+// A consumer can sleep through several resets, so its offset may belong to any of the earlier logs.
+func TestOffsetOfTheLongestOldLog(t *testing.T) {
+	for _, ends := range [][]int64{{9, 2}, {2, 9}} {
+		var tracker Tracker
+		c, id := &Conn{IsUntracked: true}, Partition{"t", 0}
+		for _, end := range ends {
+			tracker.Begin()
+			tracker.End(map[Partition]Log{id: {OldEnd: end}}, nil)
+		}
+		if !tracker.Fetch(c, id, 7, time.Unix(1e9, 0)) {
+			t.Errorf("offset 7 is not stale after logs that ended at %v", ends)
+		}
+	}
+}
+
 func TestResetInterruptsRequests(t *testing.T) {
 	var tracker Tracker
 	before := tracker.Generation()
