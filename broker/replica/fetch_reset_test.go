@@ -19,6 +19,7 @@ type gatedTier struct {
 	tiered
 	results chan error
 	reads   atomic.Int32 // in progress
+	isDeaf  atomic.Bool  // a read that is canceled still waits for its result
 }
 
 func (g *gatedTier) StateAt(ctx context.Context, _ int64) ([]byte, error) {
@@ -28,6 +29,9 @@ func (g *gatedTier) StateAt(ctx context.Context, _ int64) ([]byte, error) {
 	case err := <-g.results:
 		return nil, err
 	case <-ctx.Done():
+		if g.isDeaf.Load() {
+			return nil, <-g.results
+		}
 		return nil, ctx.Err()
 	}
 }
@@ -105,6 +109,28 @@ func TestLeaderChangesDuringStateRead(t *testing.T) {
 		close(store.results)
 		for _, id := range ids {
 			x.until("broker 3 has all records", func() bool { _, end := x.end(3, id); return end == 15 })
+		}
+	})
+}
+
+// The same broker can lead again with another log, so a state from its earlier epoch is read again.
+func TestStateOfEarlierEpochIsDiscarded(t *testing.T) {
+	inRing(t, func(x *ring) {
+		store, ids := behindTier(x)
+		defer close(store.results)
+		store.isDeaf.Store(true)
+		x.mu.Lock()
+		for _, id := range ids {
+			x.commit([]controller.Record{&controller.PartitionChangeRecord{TopicID: id.Topic, Leader: 1, LeaderRecoveryState: -1}})
+		}
+		x.mu.Unlock()
+		x.pass(time.Second)
+		for want := range len(ids) + 1 {
+			store.results <- nil
+			x.pass(time.Second)
+			if got := x.countInSync(ids); got != want {
+				x.t.Fatalf("%d partitions are in sync after %d reads, want %d", got, want+1, want)
+			}
 		}
 	})
 }
