@@ -19,6 +19,7 @@ import (
 	"weir/broker/partition"
 	"weir/config"
 	"weir/controller"
+	"weir/internal/budget"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/wal"
@@ -63,15 +64,16 @@ func (c *logCounter) count(message string) int {
 }
 
 type ringNode struct {
-	id    int32
-	store *memStore
-	disk  Store  // replaces store if it is set
-	dir   string // if it is set, the logs are files in this directory
-	m     *Manager
-	srv   *api.Server
-	cut   bool          // the broker is isolated
-	late  time.Duration // delay of the next metadata change for this broker
-	conns []*ringLeader
+	id     int32
+	store  *memStore
+	disk   Store  // replaces store if it is set
+	dir    string // if it is set, the logs are files in this directory
+	budget *budget.Budget
+	m      *Manager
+	srv    *api.Server
+	cut    bool          // the broker is isolated
+	late   time.Duration // delay of the next metadata change for this broker
+	conns  []*ringLeader
 }
 
 func newRing(t *testing.T, settings ...string) *ring {
@@ -101,6 +103,7 @@ func (x *ring) start(id int32, settings ...string) {
 		OpenStore: func(DirConfig, wal.Options) (Store, error) { return cmp.Or[Store](n.disk, n.store), nil },
 		AlterISR:  x.alter(id),
 		Log:       slog.New(&x.logged),
+		Budget:    n.budget,
 		Dial:      x.dial}
 	if n.dir != "" {
 		cfg.Dirs[0].Path, cfg.OpenStore = n.dir, nil
