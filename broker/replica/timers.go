@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"weir/broker/partition"
+	"weir/internal/steady"
 	"weir/wal"
 )
 
@@ -111,7 +112,7 @@ func (m *Manager) startTimers() {
 	m.timers.runPeriodically(ms("replica.lag.time.max.ms", 10), m.findLaggards)
 	m.timers.runPeriodically(ms("producer.id.expiration.check.interval.ms", 1), m.expireProducers)
 	if m.producers.most > 0 {
-		m.timers.runPeriodically(func() time.Duration { return producerCheckEvery }, m.expireIdleProducers)
+		m.timers.runPeriodically(func() time.Duration { return steady.Align(producerCheckEvery) }, m.expireIdleProducers)
 	}
 	m.cleaner.start()
 	m.repairs.start()
