@@ -177,8 +177,9 @@ func (idle IdleProducers) Cutoff(n int) (at Second, ok bool) {
 //   - under a memory limit, the longest-idle producers expire before producer.id.expiration.ms if their
 //     state needs too much memory, but none with an open transaction or a write in the last five minutes,
 //     by the broker's clock. If that is not enough, new producers get the retriable NOT_ENOUGH_REPLICAS.
-//     A replica that loads or catches up with more producers than fit keeps the latest of its log. Kafka
-//     has no such bound.
+//     An expired producer counts as new. Where a producer was rejected, it continues only after a retry
+//     for NOT_LEADER_OR_FOLLOWER, which keeps its batches in order. A replica that loads or catches up
+//     with more producers than fit keeps the latest of its log. Kafka has no such bound.
 func (h *hardState) ExpireIdleProducers(cutoff Second) {
 	t := &h.producers
 	t.remove(func(p *producer) bool { return p.idleSince <= cutoff })
@@ -198,7 +199,8 @@ func (p *Partition) SaveExpiry() error {
 	return p.SaveIntactSnapshot()
 }
 
-// errTooManyProducers is the result of admit. Clients retry it in order, and after a pause.
+// errTooManyProducers is for a batch that admit rejects. Clients retry it in order and after a pause, and
+// know that nothing was written. Kafka also returns it for a transaction that cannot be verified yet.
 const errTooManyProducers = protocol.NotEnoughReplicas
 
 // admit reports whether the limit allows the batch of an unknown producer.
