@@ -10,14 +10,14 @@ import (
 // Budget has the pools of a broker or a proxy.
 //
 // Invariant: a goroutine that holds a lease waits only for pools that are listed later. So waiting
-// cannot deadlock. No pool lends to another, so clients cannot take what nodes need.
+// cannot deadlock. No pool grows at the expense of another, so clients cannot take what nodes need.
 type Budget struct {
 	Limits Limits
 	// Producers is shared like the pools, but nothing reserves or waits for it.
 	Producers *Producers
 
 	// Memory that is reserved without waiting, in bytes.
-	Connections *Pool // stacks, TLS state and small buffers of clients' connections
+	Connections *Pool // stacks, TLS state and small buffers of clients' connections; it also lends (loan.go)
 	Sessions    *Pool // fetch sessions
 
 	// Memory that may be waited for, in bytes.
@@ -27,7 +27,7 @@ type Budget struct {
 	Nodes       *Pool // large requests of other nodes, and the responses to them
 	Requests    *Pool // large requests as they arrive
 	Decoded     *Pool // their decoded form
-	Responses   *Pool // large responses, without records
+	Responses   *Pool // large responses while they are built, without records
 	Records     *Pool // records in responses: streaming buffers, converted and filtered batches
 	Remote      *Pool // records from remote logs, and their caches
 	// Work is for decompressed records and the copy of an append. Its holders wait for nothing but

@@ -82,14 +82,18 @@ func (l *Lease) Grow(ctx context.Context, n int) error {
 // TryResize makes the lease hold n, unless it would exceed the pool or delay a waiter. Shrinking
 // always succeeds.
 func (l *Lease) TryResize(n int) bool {
-	p := l.pool
+	p, grows := l.pool, n > l.held
 	p.mu.Lock()
-	defer p.mu.Unlock()
-	if n > l.held && !l.mayBecome(n) {
+	if grows && !l.mayBecome(n) {
+		p.mu.Unlock()
 		p.denials.Add(1)
 		return false
 	}
 	l.set(n)
+	p.mu.Unlock()
+	if grows && p.Used() > p.size { // because of fixed loans
+		p.notifyWatchers()
+	}
 	return true
 }
 

@@ -25,13 +25,14 @@ type Pool struct {
 	name, source string
 	size         int
 
-	used           atomic.Int64 // changes under mu
+	used, lent     atomic.Int64 // by leases and by loans; they change under mu
 	waits, denials atomic.Int64
 
 	mu        sync.Mutex
 	usedSmall int // the part of used that small leases hold
 	waiters   []*waiter
 	watchers  []*func()
+	loans     loans
 }
 
 // claim asks for more of a pool.
@@ -67,8 +68,10 @@ func SizeFor(n int) int { return n + n/7 + 1 }
 
 func (p *Pool) lane() int { return p.size / 8 }
 
-// Used returns how much all leases hold.
-func (p *Pool) Used() int { return int(p.used.Load()) }
+// Used returns how much all leases and loans hold.
+func (p *Pool) Used() int { return p.reserved() + int(p.lent.Load()) }
+
+func (p *Pool) reserved() int { return int(p.used.Load()) }
 
 // Waits returns how many reservations have had to wait.
 func (p *Pool) Waits() int64 { return p.waits.Load() }
@@ -86,7 +89,7 @@ func (p *Pool) Waiting() int {
 // IsShort reports whether reservations wait, or the pool is exceeded.
 func (p *Pool) IsShort() bool { return p.Used() > p.size || p.Waiting() > 0 }
 
-// Watch calls f whenever a reservation starts to wait or Resize exceeds the pool, until stop is
+// Watch calls f whenever a reservation starts to wait or a lease exceeds the pool, until stop is
 // called. f must not block, and may still run when stop returns.
 func (p *Pool) Watch(f func()) (stop func()) {
 	p.mu.Lock()
@@ -121,9 +124,9 @@ func (p *Pool) Check(n int) error {
 // fits reports whether c can be granted, if no other claim comes first. The caller holds the lock.
 func (p *Pool) fits(c claim) bool {
 	if p.isSmall(c.whole) {
-		return p.Used()-c.held+c.whole <= p.size || p.fitsLane(c)
+		return p.reserved()-c.held+c.whole <= p.size || p.fitsLane(c)
 	}
-	others := p.Used() - p.usedSmall - c.held
+	others := p.reserved() - p.usedSmall - c.held
 	return others+min(c.whole, p.Largest())+max(p.usedSmall, p.lane()) <= p.size
 }
 
@@ -138,6 +141,9 @@ func (p *Pool) count(n, whole int) {
 	p.used.Add(int64(n))
 	if p.isSmall(whole) {
 		p.usedSmall += n
+	}
+	if n > 0 && p.lent.Load() > 0 {
+		p.recall(fixed, p.lendable())
 	}
 }
 

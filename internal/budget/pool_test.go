@@ -70,6 +70,26 @@ func TestOnlyTheLaneOvertakes(t *testing.T) {
 	})
 }
 
+func TestCancelledWaiterLetsTheNextOnePass(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := NewPool("test", 800, "the test")
+		p.Hold(200)
+		ctx, cancel := context.WithCancel(t.Context())
+		go func() { _, _ = p.Reserve(ctx, 700) }()
+		synctest.Wait()
+		go func() { _, _ = p.Reserve(t.Context(), 300) }()
+		synctest.Wait()
+		if p.Waiting() != 2 {
+			t.Fatalf("%d reservations wait, want 2", p.Waiting())
+		}
+		cancel()
+		synctest.Wait()
+		if p.Waiting() != 0 || p.Used() != 500 {
+			t.Errorf("%d reservations wait, and %d are reserved", p.Waiting(), p.Used())
+		}
+	})
+}
+
 func TestSharesFitTheLimit(t *testing.T) {
 	for _, limit := range []int64{64 << 20, 128 << 20, 1 << 30, 16 << 30} {
 		b := New(Limits{Memory: limit, Source: "the test"})
