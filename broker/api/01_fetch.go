@@ -35,6 +35,8 @@ import (
 //     and is throttled afterwards. Kafka never returns such a batch.
 //   - An idle follower asks for up to ten times replica.fetch.wait.max.ms. Its request waits longer
 //     than that config of the leader only while no partition of its session changes.
+//   - If a memory limit leaves no capacity for its wait, a request of many partitions ends before
+//     max_wait_ms, and the connection's next request is delayed instead.
 //   - A fetch session expires after five to six minutes without a request, and a follower's session
 //     ends with its connection. Kafka keeps both until it needs their slots.
 //   - A request does not wait for min_bytes if a partition has more records than its size limit
@@ -58,6 +60,10 @@ import (
 //     empty response. Kafka reads the partition.
 
 func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
+	named := countPartitions(q)
+	if err := c.reserve(buildCost(named)); err != nil {
+		return nil, err
+	}
 	o := newFetchOp(s, c, q)
 	if q.IsolationLevel != 0 && q.IsolationLevel != 1 {
 		return o.unparsableResponse(c, q), nil
@@ -66,9 +72,14 @@ func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
 		s.observeFetch(c, q)
 	}
 	if code := s.Sessions.Begin(&o.fetch, o.sessionRequest(c, q), steady.Ms(c.Received)); code != protocol.None {
-		o.reset()
 		o.code = code
 		return o, nil
+	}
+	if changed := len(o.fetch.Parts) - named; changed > 0 { // further partitions of the session
+		if err := c.reserve(buildCost(changed)); err != nil {
+			o.Release()
+			return nil, err
+		}
 	}
 	o.plan(c, q)
 	if c.injection != nil {
@@ -86,7 +97,7 @@ func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
 			return o, nil
 		}
 	}
-	deadline := c.Received.Add(time.Duration(q.MaxWaitMillis) * time.Millisecond)
+	deadline := c.Received.Add(o.maxWait)
 	deadline = o.limitFollowerWait(c.Received, deadline)
 	if o.elsewhere > 0 {
 		return o.respondWithOlder(deadline), nil
@@ -103,9 +114,7 @@ func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
 		o.finish()
 		return o, nil
 	}
-	held := o.Held() // from now on, fetchChecks may add partitions
-	o.watch()
-	return &Pending{Held: held, Wait: func(ctx context.Context) (Response, error) {
+	return &Pending{Held: o.watch(), Poll: o, Wait: func(ctx context.Context) (Response, error) {
 		o.wait(ctx, deadline)
 		return o, nil
 	}}, nil
@@ -131,7 +140,6 @@ func (o *fetchOp) limitFollowerWait(received, deadline time.Time) time.Time {
 // unparsableResponse returns the response to a request that Kafka fails to parse. Before version
 // 13, each partition contains the error code, too.
 func (o *fetchOp) unparsableResponse(c *Call, q *kmsg.FetchRequest) Response {
-	o.reset()
 	o.code = protocol.UnknownServerError
 	o.fetch = fetch.Fetch{Parts: o.fetch.Parts[:0]}
 	if c.Header.Version >= 13 {
@@ -140,9 +148,9 @@ func (o *fetchOp) unparsableResponse(c *Call, q *kmsg.FetchRequest) Response {
 	o.fetch.Parts = append(o.fetch.Parts, o.sessionRequest(c, q).Want...)
 	o.parts = resizeSlice(o.parts, len(o.fetch.Parts))
 	for i := range o.parts {
-		o.parts[i].reset()
-		o.parts[i].code = o.code
+		o.parts[i] = fetchPart{code: o.code}
 	}
+	o.prepareReads()
 	o.finish()
 	return o
 }
@@ -154,7 +162,7 @@ func (o *fetchOp) sessionRequest(call *Call, request *kmsg.FetchRequest) *fetch.
 	if call.Header.Version < 7 {
 		r.SessionID, r.Epoch = 0, -1
 	}
-	r.ByID = call.Header.Version >= 13
+	r.ByID = o.byID
 	r.Follower = o.follower
 	r.UnixMs = call.Received.UnixMilli()
 	r.Scope = fetch.Scope{
@@ -224,7 +232,7 @@ func (o *fetchOp) plan(call *Call, q *kmsg.FetchRequest) {
 		if i == 0 || !o.sameTopic(i-1, i) {
 			topic = o.topicOf(w)
 		}
-		o.planRead(i, topic)
+		o.planPart(i, topic)
 		if !o.follower && (i == 0 || part.name != o.parts[i-1].name) {
 			allowed = o.s.allows(call.Session, acl.Read, acl.Topic, part.name)
 			if !allowed && part.name != "" { // an unknown id has no name
@@ -232,7 +240,7 @@ func (o *fetchOp) plan(call *Call, q *kmsg.FetchRequest) {
 			}
 		}
 		switch {
-		case topic == nil && o.request.ByID && w.LastName == "":
+		case topic == nil && o.byID && w.LastName == "":
 			part.code = protocol.UnknownTopicID
 		case !allowed:
 			part.code = protocol.TopicAuthorizationFailed
@@ -245,20 +253,21 @@ func (o *fetchOp) plan(call *Call, q *kmsg.FetchRequest) {
 			part.code = protocol.OffsetOutOfRange
 		}
 	}
+	o.prepareReads()
 }
 
 // topicOf returns the topic of a partition, or nil if it does not exist.
 func (o *fetchOp) topicOf(w *fetch.Partition) *controller.Topic {
-	if o.request.ByID {
+	if o.byID {
 		return o.image.TopicByID(w.ID)
 	}
 	return o.image.Topic(w.Name)
 }
 
-// planRead prepares the read of partition i. topic may be nil.
-func (o *fetchOp) planRead(i int, topic *controller.Topic) {
+// planPart initializes partition i. topic may be nil.
+func (o *fetchOp) planPart(i int, topic *controller.Topic) {
 	w, part := &o.fetch.Parts[i], &o.parts[i]
-	part.reset()
+	*part = fetchPart{nextOffset: w.Offset}
 	if topic != nil {
 		part.name = topic.Name
 		part.id = partition.ID{Topic: topic.ID, Partition: w.Index}
@@ -267,12 +276,26 @@ func (o *fetchOp) planRead(i int, topic *controller.Topic) {
 		part.name = cmp.Or(w.Name, w.LastName)
 		part.id = partition.ID{Topic: w.ID, Partition: w.Index}
 	}
-	part.req = partition.ReadRequest{
+}
+
+// prepareReads gives each partition a fetchRead, unless it has one.
+func (o *fetchOp) prepareReads() {
+	for i := range o.parts {
+		if p := &o.parts[i]; p.fetchRead == nil {
+			p.fetchRead = o.takeRead()
+			p.req = o.readRequest(&o.fetch.Parts[i], p.skipTo)
+		}
+	}
+}
+
+func (o *fetchOp) readRequest(w *fetch.Partition, skipTo int64) partition.ReadRequest {
+	return partition.ReadRequest{
 		Format:           formatFor(o.version),
 		Offset:           w.Offset,
+		SkipTo:           skipTo,
 		Isolation:        o.isolation,
 		Near:             o.near,
-		OnlyLeader:       o.follower || o.version < 11,
+		OnlyLeader:       o.needsLeader(),
 		LeaderEpoch:      w.LeaderEpoch,
 		LastFetchedEpoch: w.LastEpoch,
 		ReplicaID:        o.replicaID,
@@ -292,7 +315,7 @@ func (o *fetchOp) addChanged() bool {
 	ok, had := o.fetch.AddChanged(), len(o.parts)
 	o.parts = resizeSlice(o.parts, len(o.fetch.Parts))
 	for i := had; i < len(o.parts); i++ {
-		o.planRead(i, o.topicOf(&o.fetch.Parts[i]))
+		o.planPart(i, o.topicOf(&o.fetch.Parts[i]))
 		o.isUnsorted = true
 	}
 	return ok

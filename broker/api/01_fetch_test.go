@@ -91,7 +91,7 @@ func TestFetchWhileMemoryIsShort(t *testing.T) {
 		p := kmsg.NewFetchRequestTopicPartition()
 		p.PartitionMaxBytes = 1 << 20
 		q.Topics = []kmsg.FetchRequestTopic{{TopicID: id, Partitions: []kmsg.FetchRequestTopicPartition{p}}}
-		c := &Call{Header: protocol.Header{Key: 1, Version: 16}, Session: w.who, Received: time.Now(), Room: noRoom(100)}
+		c := &Call{Header: protocol.Header{Key: 1, Version: 16}, Session: w.who, Received: time.Now(), Room: noRoom(buildCost(1))}
 		r, err := fetchRecords(w.s, c, q)
 		if err != nil {
 			t.Fatal(err)

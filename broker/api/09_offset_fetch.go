@@ -30,10 +30,7 @@ func offsetFetch(server *Server, c *Call, q *kmsg.OffsetFetchRequest) (Response,
 	}
 	img := server.Image()
 	answers := make([]fetchedGroup, len(groups))
-	call, err := newWeighedCall(c, len(groups), weighOffsets)
-	if err != nil {
-		return nil, err
-	}
+	call := newWeighedCall(c, len(groups), weighOffsets)
 	for i := range groups {
 		f := &answers[i]
 		f.asked = &groups[i]

@@ -27,10 +27,7 @@ func describeGroups(server *Server, c *Call, q *kmsg.DescribeGroupsRequest) (Res
 		server.allows(c.Session, acl.Describe, acl.Group, q.Groups[0]) {
 		return describeRebalances(server, c, q)
 	}
-	call, err := newWeighedCall(c, len(q.Groups), weighGroup)
-	if err != nil {
-		return nil, err
-	}
+	call := newWeighedCall(c, len(q.Groups), weighGroup)
 	for i, id := range q.Groups {
 		if !server.mayGroup(c.Session, acl.Describe, id) {
 			call.storeResult(i, nil, protocol.GroupAuthorizationFailed)
@@ -94,10 +91,7 @@ func explainOfflineCoordinator(server *Server, listener, id string) *string {
 // describeRebalances responds with the rebalances of one group. Only its coordinator knows one that
 // is in progress.
 func describeRebalances(server *Server, c *Call, q *kmsg.DescribeGroupsRequest) (Response, error) {
-	call, err := newWeighedCall(c, 1, func(any) int { return 0 })
-	if err != nil {
-		return nil, err
-	}
+	call := newCoordinatorCall(1)
 	id := q.Groups[0]
 	call.runInGroup(server, 0, id, func(machine *group.Machine, now int64, token coordinator.Token) coordinator.Effects {
 		list := server.Rebalances(id)

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"math"
+
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/coordinator"
@@ -22,7 +24,8 @@ func listGroups(server *Server, c *Call, q *kmsg.ListGroupsRequest) (Response, e
 		return respondWithFindings(server, c, &q.UnknownTags, findings.NewGroupsResponse)
 	}
 	partitions := server.Groups.Partitions()
-	call := newCoordinatorCall(len(partitions))
+	call := newWeighedCall(c, len(partitions), weighGroups)
+	call.limit = math.MaxInt // a client could not ask for the rest of the list
 	for i, p := range partitions {
 		call.runInPartition(server, i, p, func(machine *group.Machine, now int64,
 			token coordinator.Token) coordinator.Effects {

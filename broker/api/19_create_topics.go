@@ -58,12 +58,16 @@ func createTopics(s *Server, call *Call, q *kmsg.CreateTopicsRequest) (Response,
 		resp.Topics = refused
 		return resp, nil
 	}
-	cost := topicCost
+	cost := topicCost * len(req.Topics)
 	// with the settings of each topic
 	if q.Version >= 5 && len(req.Topics) <= controller.MaxRecordsPerUserOp {
-		cost += createdSettingCost * maxSettings()[controller.TopicConfig]
+		for i := range req.Topics {
+			if topicNameProblem(req.Topics[i].Topic) == "" {
+				cost += createdSettingCost * maxSettings()[controller.TopicConfig]
+			}
+		}
 	}
-	if err := call.reserveAnswer(cost * len(req.Topics)); err != nil {
+	if err := call.reserveAnswer(cost); err != nil {
 		return nil, err
 	}
 	timeout := s.timeoutOf(call, q.TimeoutMillis)

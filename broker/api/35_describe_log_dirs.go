@@ -39,6 +39,9 @@ func describeLogDirs(s *Server, c *Call, q *kmsg.DescribeLogDirsRequest) (Respon
 	for i := range dirs {
 		logs += len(dirs[i].Logs)
 	}
+	if wanted != nil {
+		logs = min(logs, len(wanted))
+	}
 	if err := c.reserveAnswer(logs*partitionCost + min(logs, img.NumTopics())*topicCost); err != nil {
 		return nil, err
 	}

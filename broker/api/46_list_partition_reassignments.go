@@ -16,14 +16,7 @@ import (
 func listPartitionReassignments(
 	s *Server, c *Call, q *kmsg.ListPartitionReassignmentsRequest,
 ) (Response, error) {
-	partitions := 0
-	if q.Topics == nil {
-		partitions = s.Image().NumPartitions()
-	}
-	for i := range q.Topics {
-		partitions += 1 + len(q.Topics[i].Partitions)
-	}
-	if err := c.reserveAnswer(partitions * partitionCost); err != nil {
+	if err := c.reserveAnswer(countListed(s.Image(), q) * partitionCost); err != nil {
 		return nil, err
 	}
 	if !s.mayCluster(c.Session, acl.Describe) {
@@ -37,4 +30,21 @@ func listPartitionReassignments(
 	return s.forwardDetached(s.forwardTimeout(), q, func(code protocol.Code) Response {
 		return controller.RefuseReassignmentList(q, code, "")
 	}), nil
+}
+
+// countListed returns the most topics and partitions that the response has. An error repeats those of
+// the request.
+func countListed(img *controller.Image, q *kmsg.ListPartitionReassignmentsRequest) (n int) {
+	for i := range q.Topics {
+		n += 1 + len(q.Topics[i].Partitions)
+	}
+	if q.Topics != nil {
+		return n
+	}
+	for t := range img.TopicsFrom("") {
+		for _, p := range t.Partitions {
+			n += min(len(p.Adding)+len(p.Removing), 1)
+		}
+	}
+	return n
 }

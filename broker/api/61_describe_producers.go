@@ -19,11 +19,7 @@ func describeProducers(s *Server, call *Call, q *kmsg.DescribeProducersRequest) 
 	resp := q.ResponseKind().(*kmsg.DescribeProducersResponse)
 	img := s.Image()
 	left := call.maxResponse()
-	n := 0
-	for i := range q.Topics {
-		n += len(q.Topics[i].Partitions)
-	}
-	if err := call.reserveAnswer(min(n*10*producerCost, call.maxResponse())); err != nil {
+	if err := call.reserveAnswer(s.weighProducers(call.Session, img, q, left)); err != nil {
 		return nil, err
 	}
 	for i := range q.Topics {
@@ -57,6 +53,27 @@ func describeProducers(s *Server, call *Call, q *kmsg.DescribeProducersRequest) 
 		resp.Topics = append(resp.Topics, rt)
 	}
 	return resp, nil
+}
+
+// weighProducers estimates the memory for the response, up to most.
+func (s *Server) weighProducers(
+	who *Session, img *controller.Image, q *kmsg.DescribeProducersRequest, most int,
+) (n int) {
+	for i := range q.Topics {
+		t := &q.Topics[i]
+		n += topicCost + len(t.Partitions)*partitionCost
+		topic := img.Topic(t.Topic)
+		if topic == nil || !s.allows(who, acl.Read, acl.Topic, t.Topic) {
+			continue
+		}
+		for j := 0; j < len(t.Partitions) && n < most; j++ {
+			if index := t.Partitions[j]; topic.Partition(index) != nil {
+				all, _ := s.Replicas.Producers(partition.ID{Topic: topic.ID, Partition: index}) // none after an error
+				n += len(all) * producerCost
+			}
+		}
+	}
+	return min(n, most)
 }
 
 // describeProducers describes one partition if that costs no more than left. It returns the cost.

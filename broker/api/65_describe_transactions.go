@@ -19,10 +19,7 @@ import (
 // description includes changes that are not replicated yet.
 
 func describeTransactions(s *Server, c *Call, q *kmsg.DescribeTransactionsRequest) (Response, error) {
-	call, err := newWeighedCall(c, len(q.TransactionalIDs), weighTransaction)
-	if err != nil {
-		return nil, err
-	}
+	call := newWeighedCall(c, len(q.TransactionalIDs), weighTransaction)
 	for i, id := range q.TransactionalIDs {
 		if !s.mayTxn(c.Session, acl.Describe, id) {
 			call.storeResult(i, nil, protocol.TransactionalIDAuthorizationFailed)

@@ -25,10 +25,7 @@ func listTransactions(s *Server, c *Call, q *kmsg.ListTransactionsRequest) (Resp
 		return resp, nil
 	}
 	partitions := s.Txns.Partitions()
-	call, err := newWeighedCall(c, len(partitions), weighTransactions)
-	if err != nil {
-		return nil, err
-	}
+	call := newWeighedCall(c, len(partitions), weighTransactions)
 	for i, p := range partitions {
 		call.runInTxnPartition(s, i, p,
 			func(machine *txn.Machine, now int64, token coordinator.Token) coordinator.Effects {

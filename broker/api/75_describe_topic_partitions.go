@@ -36,7 +36,7 @@ func describeTopicPartitions(
 	d := describePage{s: s, who: c.Session, img: s.Image(), resp: resp}
 	limit := min(int64(q.ResponsePartitionLimit), s.Config.Int64("max.request.partition.size.limit"))
 	d.left = int(max(limit, 1))
-	if err := c.reserveAnswer(len(q.Topics)*topicCost + d.left*(topicCost+partitionCost)); err != nil {
+	if err := c.reserveAnswer(d.estimateSize(q)); err != nil {
 		return nil, err
 	}
 	from := ""
@@ -121,6 +121,20 @@ type describePage struct {
 	left       int    // the remaining number of partitions
 	firstTopic string // the first partition of the cursor's topic
 	first      int
+}
+
+// estimateSize estimates the memory for the page.
+func (d *describePage) estimateSize(q *kmsg.DescribeTopicPartitionsRequest) int {
+	topics, partitions := len(q.Topics), 0
+	if topics == 0 {
+		topics, partitions = min(d.img.NumTopics(), d.left), d.img.NumPartitions()
+	}
+	for i := range q.Topics {
+		if t := d.img.Topic(q.Topics[i].Topic); t != nil {
+			partitions += len(t.Partitions)
+		}
+	}
+	return topics*topicCost + min(partitions, d.left)*partitionCost
 }
 
 // add describes a topic, or as much of it as fits. If the page is full, it sets the cursor to the

@@ -32,7 +32,7 @@ import (
 //     without records or errors.
 
 func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error) {
-	o := &shareFetchOp{s: s, listener: c.Session.ListenerName}
+	o := &shareFetchOp{s: s, session: c.Session}
 	if o.code = s.checkShareMember(c.Session, q.GroupID, q.MemberID); o.code != protocol.None {
 		return o, nil
 	}
@@ -54,6 +54,7 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 		// The response waits, because the client would otherwise try again at once. In the
 		// meantime, the session of another client may end, possibly an earlier session of this
 		// client.
+		c.Room = nil // it belongs to the connection's next request by then
 		return &Pending{Wait: func(ctx context.Context) (Response, error) {
 			if !s.ShareGroups.AwaitRoom(ctx, left) {
 				return o, nil
@@ -71,6 +72,9 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 	o.lockMs = int32(s.ShareGroups.Config(*q.GroupID).LockMs)
 	o.all = q.ShareSessionEpoch == 0
 	o.plan(c, q, session, want)
+	if err := c.reserve(o.Held()); err != nil {
+		return nil, err
+	}
 	if c.injection != nil {
 		if failed, err := o.injectFault(c.injection, acks); err != nil {
 			return nil, err
@@ -88,7 +92,7 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 		if q.ShareSessionEpoch == -1 {
 			s.ShareGroups.EndSession(*q.GroupID, *q.MemberID)
 		}
-		o.charge(c.Quota)
+		o.countRecords(c.Quota)
 		return o
 	}
 	if renew || o.fetch.Size() == 0 || o.fetch.HasEnough() && o.fetch.Read() ||
@@ -96,7 +100,8 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 		return call.respond(finish), nil
 	}
 	deadline := c.Received.Add(wait)
-	return &Pending{Held: o.Held(), Wait: func(ctx context.Context) (Response, error) {
+	o.maxWait, o.fetch.Stop = wait, make(chan struct{})
+	return &Pending{Held: o.Held(), Poll: o, Wait: func(ctx context.Context) (Response, error) {
 		o.fetch.Wait(ctx, deadline.Sub(s.Now()))
 		resp := call.respond(finish)
 		if p, ok := resp.(*Pending); ok {

@@ -22,10 +22,7 @@ type groupDescriber[G any] struct {
 func (d *groupDescriber[G]) answer(
 	server *Server, call *Call, ids []string, respond func(groups []G) Response,
 ) (Response, error) {
-	a, err := newWeighedCall(call, len(ids), d.weigh)
-	if err != nil {
-		return nil, err
-	}
+	a := newWeighedCall(call, len(ids), d.weigh)
 	for i, id := range ids {
 		switch {
 		case !d.served:

@@ -88,6 +88,7 @@ func (x *injection) fire() error {
 	x.fired = true
 	x.s.Log.Info("injecting a fault of the control API into a request", "fault", x.fault.ID,
 		"request", kmsg.NameForKey(x.call.Header.Key), "client.id", x.request.ClientID)
+	defer x.call.park()()
 	if x.fault.Fire(x.ctx) {
 		return cmp.Or(x.ctx.Err(), ErrInjected)
 	}
@@ -100,7 +101,9 @@ func (x *injection) end(resp Response, err error) (Response, error) {
 	if x.fault == nil || x.fired {
 		return resp, err
 	}
+	resume := x.call.park()
 	resp, err = awaitResponse(x.ctx, resp, err)
+	resume()
 	if x.fault.IsRemoved() && x.code() == protocol.None { // while a request such as Fetch waited
 		return resp, err
 	}

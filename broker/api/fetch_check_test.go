@@ -7,7 +7,7 @@ import "testing"
 func TestFetchIsWokenAfterItsResponse(t *testing.T) {
 	for range 10 {
 		s := new(Server)
-		o := s.takeFetchOp()
+		o := s.takeFetchOp(0)
 		o.check.by.Store(&s.fetchChecks)
 		woken := make(chan struct{})
 		go func() {

@@ -5,8 +5,9 @@ import (
 	"context"
 	"slices"
 	"sort"
+	"sync"
+	"sync/atomic"
 	"time"
-	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -43,16 +44,16 @@ type fetchOp struct {
 	tracked      *stale.Conn // may be nil
 	generation   int64       // of Server.Stale when the request began
 
-	request fetch.Request
-	fetch   fetch.Fetch
-	// parts[i], told[i] and send[i] belong to fetch.Parts[i].
-	parts      []fetchPart
-	told       []fetch.Response
-	send       []bool
-	size       int  // size of the records that were read
-	copied     int  // the part of size that is in memory: only small batches are
-	urgent     bool // do not wait: there is an error, a diverging epoch or a preferred replica
-	isUnsorted bool // addChanged has appended to parts
+	*fetchBuffers            // nil while the operation is parked
+	origin        *sync.Pool // to which Release returns it
+
+	byID       bool // the request names topics by id
+	fetch      fetch.Fetch
+	parts      []fetchPart // parts[i] belongs to fetch.Parts[i]
+	size       int         // size of the records that were read
+	copied     int         // the part of size that is in memory: only small batches are
+	urgent     bool        // do not wait: there is an error, a diverging epoch or a preferred replica
+	isUnsorted bool        // addChanged has appended to parts
 	// elsewhere is the number of partitions whose next records lie elsewhere, and were not read.
 	elsewhere  int
 	olderBytes int // size of the records that lay elsewhere, and were read
@@ -61,6 +62,8 @@ type fetchOp struct {
 	interrupt  <-chan struct{} // see Session.Interrupt
 	timer      *time.Timer
 	check      fetchCheck
+	maxWait    time.Duration
+	mustEnd    atomic.Bool // set by EndWait
 	// idleDeadline replaces the deadline until a partition changes, unless it is zero.
 	idleDeadline time.Time
 	// awaitsWatermark is set while a new high watermark would shorten the wait: see watermarkLinger.
@@ -70,47 +73,34 @@ type fetchOp struct {
 	throttleMs int32
 
 	sessionID int32
-	encoder   protocol.FetchEncoder
-	sent      []int // indexes in parts of the encoded partitions
-	aborted   []protocol.AbortedTransaction
 }
 
 // fetchPart is a partition of a fetchOp.
 type fetchPart struct {
-	name string
-	id   partition.ID
-	code protocol.Code // an error found before the read, which is then skipped
-	req  partition.ReadRequest
-	res  partition.ReadResult
-	// isOlder is set if res has records that lay elsewhere, or an error of that place. It is not
-	// read again.
-	isOlder    bool
+	*fetchRead // nil while the operation is parked
+
+	name       string
+	id         partition.ID
+	code       protocol.Code // an error found before the read, which is then skipped
 	isWatched  bool
 	isInjected bool  // code comes from a fault of the control API
 	backlog    int64 // in bytes; 0 without sortByBacklog
+
+	// What a parked operation keeps of the last read.
+	isThrottled bool
+	skipTo      int64
+	nextOffset  int64 // the first offset at which the partition may have records for the client
 }
 
-// nextOffset returns the first offset at which the partition may have records for the client.
-func (p *fetchPart) nextOffset() int64 { return max(p.req.Offset, p.req.SkipTo, p.res.EmptyTo) }
-
-func (p *fetchPart) reset() {
-	p.name = ""
-	p.code = protocol.None
-	p.isOlder = false
-	p.backlog = 0
-	p.isInjected = false
-	p.isWatched = false
-	p.res.Throttled = false
-	p.res.EmptyTo = 0
-	p.res.Records.Release()
-}
-
-func (s *Server) takeFetchOp() *fetchOp {
-	o, ok := s.fetchOps.Get().(*fetchOp)
+// takeFetchOp returns an operation for a request that names so many partitions.
+func (s *Server) takeFetchOp(partitions int) *fetchOp {
+	pool := s.fetchOps.of(partitions)
+	o, ok := pool.Get().(*fetchOp)
 	if !ok {
-		o = &fetchOp{wake: make(chan struct{}, 1)}
+		o = &fetchOp{wake: make(chan struct{}, 1), origin: pool}
 	}
 	o.s = s
+	o.fetchBuffers = takeFetchBuffers(partitions)
 	return o
 }
 
@@ -118,7 +108,10 @@ func (s *Server) takeFetchOp() *fetchOp {
 const consoleClientID = "weir-console"
 
 func newFetchOp(s *Server, c *Call, q *kmsg.FetchRequest) *fetchOp {
-	o := s.takeFetchOp()
+	o := s.takeFetchOp(countPartitions(q))
+	o.byID = c.Header.Version >= 13
+	o.maxWait = time.Duration(q.MaxWaitMillis) * time.Millisecond
+	o.mustEnd.Store(false)
 	o.session = c.Session
 	o.image = s.Image()
 	o.isUnsorted = false
@@ -165,7 +158,15 @@ func newFetchOp(s *Server, c *Call, q *kmsg.FetchRequest) *fetchOp {
 	return o
 }
 
-func (o *fetchOp) reset() { o.parts = o.parts[:0] }
+func countPartitions(q *kmsg.FetchRequest) (n int) {
+	for i := range q.Topics {
+		n += len(q.Topics[i].Partitions)
+	}
+	return n
+}
+
+// needsLeader reports whether only the leader may serve the request.
+func (o *fetchOp) needsLeader() bool { return o.follower || o.version < 11 }
 
 // resizeSlice returns s with length n. Existing elements keep their memory.
 func resizeSlice[T any](s []T, n int) []T {
@@ -183,6 +184,7 @@ func (o *fetchOp) read(fromWait bool) {
 			sort.Sort((*readOrder)(o))
 		}
 	}
+	o.prepareReads()
 	left := o.maxBytes // may be negative, which is an error for each partition with records
 	if o.olderBytes > 0 {
 		left = max(left-int32(o.olderBytes), 0)
@@ -245,14 +247,16 @@ func (o *fetchOp) read(fromWait bool) {
 // releaseRecords releases the records that were read, because they are read again later.
 func (o *fetchOp) releaseRecords() {
 	for i := range o.parts {
-		o.parts[i].res.Records.Release()
+		if r := o.parts[i].fetchRead; r != nil {
+			r.res.Records.Release()
+		}
 	}
 	o.memory.Reset()
 }
 
-// watch releases the records that were read, and registers the operation with its session and its
-// partitions.
-func (o *fetchOp) watch() {
+// watch parks the operation, and registers it with its session and its partitions. It returns the
+// memory that the operation holds.
+func (o *fetchOp) watch() (held int) {
 	var checks *fetchChecks
 	o.awaitsWatermark = o.follower && o.fetch.Incremental && o.s.selectsReplicas()
 	if o.minBytes > 1 && !o.awaitsWatermark {
@@ -261,9 +265,10 @@ func (o *fetchOp) watch() {
 	o.check.mu.Lock()
 	defer o.check.mu.Unlock()
 	o.check.by.Store(checks)
-	o.releaseRecords()
+	held = o.park()
 	o.fetch.Await(o, !o.idleDeadline.IsZero() || o.awaitsWatermark)
 	o.watchParts()
+	return held
 }
 
 // watchParts watches the partitions that do not notify the session.
@@ -271,7 +276,7 @@ func (o *fetchOp) watchParts() {
 	for i := range o.parts {
 		if p := &o.parts[i]; !p.isWatched && o.mayHaveRecords(i) {
 			p.isWatched = true
-			o.s.Replicas.Watch(p.id, p.nextOffset(), p.req.Isolation, o)
+			o.s.Replicas.Watch(p.id, p.nextOffset, o.isolation, o)
 		}
 	}
 }
@@ -279,7 +284,7 @@ func (o *fetchOp) watchParts() {
 // mayHaveRecords reports whether partition i can end the wait before it notifies the session. A
 // throttled partition waits for its quota, not for records.
 func (o *fetchOp) mayHaveRecords(i int) bool {
-	return !o.fetch.Parts[i].Subscribed && !o.parts[i].res.Throttled && o.parts[i].code == protocol.None
+	return !o.fetch.Parts[i].Subscribed && !o.parts[i].isThrottled && o.parts[i].code == protocol.None
 }
 
 // isReady reports whether a request that was woken can stop waiting.
@@ -326,7 +331,7 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 		}
 		select {
 		case <-o.wake:
-			waiting = o.check.by.Load() == nil && !o.isReady()
+			waiting = o.check.by.Load() == nil && !o.mustEnd.Load() && !o.isReady()
 			if waiting && !o.idleDeadline.IsZero() && len(o.parts) > 0 {
 				o.idleDeadline = time.Time{}
 				o.timer.Reset(deadline.Sub(o.s.Now()))
@@ -348,6 +353,7 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 			o.s.Replicas.Unwatch(p.id, o)
 		}
 	}
+	o.resume(ctx)
 	o.readWithMemory(ctx)
 	select {
 	case <-o.refetch: // also if records have ended the wait: they may be newer than the fault
@@ -382,7 +388,7 @@ func (o *fetchOp) hasNewWatermark() bool {
 	for i := range o.parts {
 		p, w := &o.parts[i], &o.fetch.Parts[i]
 		if w.SentWatermark < w.Offset && // otherwise, the follower has no record that waits for it
-			o.s.Replicas.Available(p.id, max(w.SentWatermark, 0), partition.ReadUncommitted, p.req.LeaderEpoch, true) != 0 {
+			o.s.Replicas.Available(p.id, max(w.SentWatermark, 0), partition.ReadUncommitted, w.LeaderEpoch, true) != 0 {
 			return true
 		}
 	}
@@ -394,30 +400,17 @@ func (o *fetchOp) hasNewWatermark() bool {
 func (o *fetchOp) hasEnough() bool {
 	total := 0
 	for i := range o.parts {
-		p := &o.parts[i]
+		p, w := &o.parts[i], &o.fetch.Parts[i]
 		if !o.mayHaveRecords(i) {
 			continue
 		}
-		n := o.s.Replicas.Available(p.id, p.nextOffset(), p.req.Isolation, p.req.LeaderEpoch,
-			p.req.OnlyLeader)
-		if n < 0 || n > max(int64(o.fetch.Parts[i].MaxBytes), 0) {
+		n := o.s.Replicas.Available(p.id, p.nextOffset, o.isolation, w.LeaderEpoch, o.needsLeader())
+		if n < 0 || n > max(int64(w.MaxBytes), 0) {
 			return true
 		}
 		total += int(n)
 	}
 	return total >= max(o.minBytes, 1)
-}
-
-// Held implements Streamed.
-func (o *fetchOp) Held() int {
-	const each = int(unsafe.Sizeof(fetchPart{}) + unsafe.Sizeof(fetch.Partition{}))
-	const eachRead = 512 // what a log keeps about records that it has returned
-	reads := 0
-	for i := range o.parts {
-		reads += min(o.parts[i].res.Records.Size, 1)
-	}
-	return reads*eachRead + int(unsafe.Sizeof(*o)) + len(o.parts)*each +
-		len(o.request.Want)*int(unsafe.Sizeof(fetch.Partition{}))
 }
 
 // Records implements Streamed.
@@ -487,7 +480,11 @@ func (o *fetchOp) finish() {
 		}
 	}
 	var code protocol.Code
-	o.sessionID, code = o.fetch.End(o.told, o.send, steady.Ms(o.s.Now()))
+	nowMs := steady.Ms(o.s.Now())
+	if o.size > 0 {
+		o.session.markActive(nowMs)
+	}
+	o.sessionID, code = o.fetch.End(o.told, o.send, nowMs)
 	if code != protocol.None {
 		o.code = code
 		clear(o.send)
@@ -560,11 +557,10 @@ func (o *readOrder) Swap(i, j int) {
 
 // Release releases the buffers of the log, and returns the operation to the pool.
 func (o *fetchOp) Release() {
-	o.releaseRecords()
-	pool := &o.s.fetchOps
+	o.releaseBuffers()
 	o.s = nil
 	o.session, o.tracked = nil, nil
 	o.image = nil
 	o.quota = nil
-	pool.Put(o)
+	o.origin.Put(o)
 }

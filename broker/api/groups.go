@@ -97,17 +97,19 @@ type coordinatorCall struct {
 	weigh func(response any) int
 	spent atomic.Int64
 	limit int
+
+	// Only the coordinator knows the size of a result, so the operations first run without a
+	// reservation. Their results are kept while they need none. Otherwise, they are only weighed, and
+	// the operations, which must only read, run again when that much is reserved.
+	isReserved bool
+	repeats    []func()
 }
 
-// groupCost is the memory that is reserved in advance for each group in a request. Only the
-// coordinator knows the actual size.
-const groupCost = 256 << 10
-
-// newWeighedCall returns a coordinatorCall for n groups with large responses.
-func newWeighedCall(c *Call, n int, weigh func(response any) int) (*coordinatorCall, error) {
+// newWeighedCall returns a coordinatorCall for n read-only operations whose results may be large.
+func newWeighedCall(c *Call, n int, weigh func(response any) int) *coordinatorCall {
 	a := newCoordinatorCall(n)
 	a.weigh, a.limit = weigh, c.maxResponse()
-	return a, c.reserveAnswer(min(n*groupCost, a.limit))
+	return a
 }
 
 // operationResult is the result of one operation, or a code if the coordinator could not run it.
@@ -124,7 +126,7 @@ func newCoordinatorCall(n int) *coordinatorCall {
 func (a *coordinatorCall) runInGroup(
 	s *Server, i int, id string, op coordinator.Operation[*group.Machine],
 ) {
-	a.runInPartition(s, i, s.groupPartition(id), limitResults(a, op))
+	a.runInPartition(s, i, s.groupPartition(id), op)
 }
 
 // limitResults skips an operation if the earlier results are already too large.
@@ -148,7 +150,10 @@ func limitResults[M coordinator.Machine](
 func (a *coordinatorCall) runInPartition(
 	s *Server, i int, partition int32, op coordinator.Operation[*group.Machine],
 ) {
-	s.Groups.Do(partition, op, func(response any, err error) {
+	if a.weigh != nil && !a.isReserved {
+		a.repeats = append(a.repeats, func() { a.runInPartition(s, i, partition, op) })
+	}
+	s.Groups.Do(partition, limitResults(a, op), func(response any, err error) {
 		a.storeResult(i, response, s.CoordinatorCode(err))
 	})
 }
@@ -159,7 +164,9 @@ func (a *coordinatorCall) storeResult(i int, response any, code protocol.Code) {
 		response = nil
 		code = refused
 	} else if response != nil && a.weigh != nil {
-		a.spent.Add(int64(a.weigh(response)))
+		if a.spent.Add(int64(a.weigh(response))); a.needsReservation() {
+			response = nil
+		}
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -168,6 +175,10 @@ func (a *coordinatorCall) storeResult(i int, response any, code protocol.Code) {
 	if a.left == 0 && a.ready != nil {
 		close(a.ready)
 	}
+}
+
+func (a *coordinatorCall) needsReservation() bool {
+	return !a.isReserved && a.spent.Load() > UncountedBytes
 }
 
 // respond returns the response that build makes of the results: at once if all results are there,
@@ -180,20 +191,51 @@ func (a *coordinatorCall) respond(build func(outcomes []operationResult) Respons
 		runtime.Gosched()
 		a.mu.Lock()
 	}
-	if a.left == 0 {
-		a.mu.Unlock()
+	isComplete := a.left == 0
+	a.mu.Unlock()
+	if isComplete && !a.needsReservation() {
 		return build(a.outcomes)
 	}
-	a.ready = make(chan struct{})
-	a.mu.Unlock()
 	return &Pending{Wait: func(ctx context.Context) (Response, error) {
-		select {
-		case <-a.ready:
-			return build(a.outcomes), nil
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		err := a.wait(ctx)
+		if err == nil && a.needsReservation() {
+			err = a.repeatWithReservation(ctx)
 		}
+		if err != nil {
+			return nil, err
+		}
+		return build(a.outcomes), nil
 	}}
+}
+
+// wait waits until all results are there.
+func (a *coordinatorCall) wait(ctx context.Context) error {
+	a.mu.Lock()
+	if a.left == 0 {
+		a.mu.Unlock()
+		return nil
+	}
+	ready := make(chan struct{})
+	a.ready = ready
+	a.mu.Unlock()
+	select {
+	case <-ready:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// repeatWithReservation runs the operations again, and keeps their results.
+func (a *coordinatorCall) repeatWithReservation(ctx context.Context) error {
+	if reserveLate(ctx, int(a.spent.Swap(0))); ctx.Err() != nil {
+		return ctx.Err()
+	}
+	a.isReserved, a.left, a.ready = true, len(a.repeats), nil
+	for _, run := range a.repeats {
+		run()
+	}
+	return a.wait(ctx)
 }
 
 // askGroup runs one operation on a group. It answers with the coordinator's result, or calls failed

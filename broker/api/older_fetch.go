@@ -28,7 +28,7 @@ func (o *fetchOp) respondWithOlder(deadline time.Time) Response {
 		return o
 	}
 	o.releaseRecords()
-	return &Pending{Held: o.Held(), Wait: func(ctx context.Context) (Response, error) {
+	return &Pending{Held: o.Held(), Poll: o, Wait: func(ctx context.Context) (Response, error) {
 		o.waitForOlder(ctx, deadline)
 		return o, nil
 	}}

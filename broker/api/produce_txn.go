@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/partition"
+	"weir/internal/budget"
 	"weir/protocol"
 	"weir/protocol/record"
 )
@@ -185,19 +186,27 @@ func (v *verification) askCoordinator(s *Server, version int16) bool {
 	}
 }
 
-// waitForCoordinator asks the coordinator and waits for its answer, for at most request.timeout.ms.
-func (v *verification) waitForCoordinator(s *Server, version int16) {
+// yieldAfter is how long a large Produce waits for a coordinator while others wait for its memory.
+const yieldAfter = time.Second
+
+// waitForCoordinator asks the coordinator and waits for its response, for at most request.timeout.ms.
+// held is the pool that has the request's frame, or nil.
+func (v *verification) waitForCoordinator(s *Server, version int16, held *budget.Pool) {
 	if v.answer == nil && v.askCoordinator(s, version) {
 		return
 	}
-	timeout := time.NewTimer(s.forwardTimeout())
-	defer timeout.Stop()
-	var codes []protocol.Code
-	select {
-	case codes = <-v.answer:
-	case <-timeout.C:
+	for left := s.forwardTimeout(); left > 0; left -= yieldAfter {
+		select {
+		case codes := <-v.answer:
+			v.storeCodes(codes, version)
+			return
+		case <-time.After(min(left, yieldAfter)):
+		}
+		if held != nil && held.Waiting() > 0 {
+			break
+		}
 	}
-	v.storeCodes(codes, version)
+	v.storeCodes(nil, version) // the producer retries
 }
 
 // storeCodes converts the coordinator's codes to those for the client.
@@ -330,6 +339,14 @@ func retainRequest(c *Call, q *kmsg.ProduceRequest) (_ *kmsg.ProduceRequest, rel
 	return q, func() {}, err
 }
 
+// framePool returns the pool that has the request's frame, or nil if that needs no reservation.
+func (x *waitingProduce) framePool(s *Server) *budget.Pool {
+	if s.Budget == nil || x.heldBytes() <= UncountedBytes {
+		return nil
+	}
+	return s.Budget.Requests
+}
+
 // heldBytes estimates the memory of the request.
 func (x *waitingProduce) heldBytes() int {
 	n := 0
@@ -370,7 +387,7 @@ func (x *waitingProduce) verifyAndAppend(s *Server) {
 		o = newProduceOp(s, x.call, x.req)
 	}
 	if o.verification.needsCoordinator() {
-		o.verification.waitForCoordinator(s, x.call.Header.Version)
+		o.verification.waitForCoordinator(s, x.call.Header.Version, x.framePool(s))
 	}
 	o.waitForRegistry(x.req)
 	o.appendAll(x.call, x.req)

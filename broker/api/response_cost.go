@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"fmt"
 	"sync"
 
@@ -27,6 +28,40 @@ type connRoom interface {
 	Limits() budget.Limits
 	// RetainFrame keeps the request valid until release is called, or returns nil if it cannot.
 	RetainFrame() (release func())
+	// Park returns the request's reservations, as far as possible, until resume is called.
+	Park() (resume func())
+}
+
+// UncountedBytes is the size up to which a request or a response needs no reservation.
+const UncountedBytes = 16 << 10
+
+// LateRoom reserves memory for a response that is built at the end of Pending.Wait.
+type LateRoom interface {
+	// ReserveLate makes the response's reservation at least bytes. It may block until the connection
+	// is closed.
+	ReserveLate(bytes int)
+}
+
+type lateRoomKey struct{}
+
+// WithLateRoom returns a context for Pending.Wait.
+func WithLateRoom(ctx context.Context, room LateRoom) context.Context {
+	return context.WithValue(ctx, lateRoomKey{}, room)
+}
+
+// reserveLate calls the LateRoom of ctx, if there is one.
+func reserveLate(ctx context.Context, bytes int) {
+	if room, ok := ctx.Value(lateRoomKey{}).(LateRoom); ok {
+		room.ReserveLate(bytes)
+	}
+}
+
+// park must precede a wait in the handler's own goroutine, if a client chooses its length.
+func (c *Call) park() (resume func()) {
+	if room, ok := c.Room.(connRoom); ok {
+		return room.Park()
+	}
+	return func() {}
 }
 
 // MaxAnswer limits the memory that one response may take while it is built and encoded, by the
@@ -54,6 +89,11 @@ func (c *Call) reserveAnswer(bytes int) error {
 		return fmt.Errorf("%w: the response to %s would take %d bytes, but the memory limit of %s allows %d",
 			budget.ErrTooLarge, kmsg.NameForKey(c.Header.Key), bytes, c.limits().DescribeMemory(), c.maxResponse())
 	}
+	return c.reserve(bytes)
+}
+
+// reserve reserves memory for a response of any size.
+func (c *Call) reserve(bytes int) error {
 	if c.Room == nil {
 		return nil
 	}
@@ -128,7 +168,14 @@ func (d *describer) reserve(call *Call, q *kmsg.DescribeConfigsRequest) (fit int
 		if len(r.ConfigNames) > 0 {
 			n = min(n, len(r.ConfigNames))
 		}
-		n *= each
+		switch kind := int8(r.ResourceType); {
+		case kind == controller.TopicConfig && d.img.Topic(r.ResourceName) == nil:
+			n = 0
+		case kind == controller.BrokerLoggerConfig: // loggers have neither synonyms nor documentation
+			n *= settingCost
+		default:
+			n *= each
+		}
 		for _, value := range set {
 			n += times * len(value)
 		}
@@ -176,7 +223,7 @@ const (
 	memberCost    = 600
 	producerCost  = 300
 	// one element of a list
-	transactionCost = 200
+	listedCost = 200
 )
 
 func weighOffsets(response any) int {
@@ -273,10 +320,18 @@ func weighTransaction(response any) int {
 	return n
 }
 
+func weighGroups(response any) int {
+	n := 0
+	for _, g := range response.([]kmsg.ListGroupsResponseGroup) {
+		n += listedCost + 4*len(g.Group)
+	}
+	return n
+}
+
 func weighTransactions(response any) int {
 	n := 0
 	for _, x := range response.([]kmsg.ListTransactionsResponseTransactionState) {
-		n += transactionCost + 4*len(x.TransactionalID)
+		n += listedCost + 4*len(x.TransactionalID)
 	}
 	return n
 }

@@ -13,6 +13,7 @@ import (
 	"weir/broker/partition"
 	"weir/controller"
 	"weir/internal/testheap"
+	"weir/protocol"
 	"weir/security/acl"
 )
 
@@ -31,10 +32,13 @@ func (r noRoom) Reserve(bytes int) error {
 func (r noRoom) BeginRead() int32 { return int32(r) }
 func (r noRoom) EndRead()         {}
 
-// The response reserves memory for the requested partitions, or for all if the request names none.
+// The response reserves memory for the requested partitions, or for those that are reassigned if the
+// request names none.
 func TestReassignmentsReserve(t *testing.T) {
 	w := newWorld(t)
-	w.topic("t", []int32{1}, []int32{1}, []int32{1})
+	id := w.topic("t", []int32{1}, []int32{1}, []int32{1})
+	w.merge(&controller.PartitionRecord{TopicID: id, PartitionID: 3, Replicas: []int32{1, 2}, ISR: []int32{1}, Leader: 1,
+		Adding: []int32{2}, Directories: []protocol.UUID{{0: 1}, {0: 2}}})
 	named := func(n int) []kmsg.ListPartitionReassignmentsRequestTopic {
 		return []kmsg.ListPartitionReassignmentsRequestTopic{{Topic: "t", Partitions: make([]int32, n)}}
 	}
@@ -43,8 +47,8 @@ func TestReassignmentsReserve(t *testing.T) {
 		room   int
 		want   error
 	}{
-		{nil, 3 * partitionCost, nil},
-		{nil, 3*partitionCost - 1, errNoRoom},
+		{nil, partitionCost, nil},
+		{nil, partitionCost - 1, errNoRoom},
 		{named(1), 2 * partitionCost, nil},
 		{named(9), 10*partitionCost - 1, errNoRoom},
 	} {
@@ -128,6 +132,7 @@ func TestDescribeConfigsCost(t *testing.T) {
 // kafka-topics.sh --describe requests all settings of all topics at once.
 func TestDescribeConfigsOfLargeCluster(t *testing.T) {
 	w := newWorld(t)
+	w.topic("a.name.of.usual.size", []int32{1})
 	q := kmsg.NewPtrDescribeConfigsRequest()
 	for range 15_000 {
 		q.Resources = append(q.Resources, settingsOf(2, "a.name.of.usual.size"))

@@ -127,7 +127,7 @@ type Server struct {
 
 	streamsTopics streamsTopics
 	fetchChecks   fetchChecks
-	fetchOps      sync.Pool // not global: channels and timers cannot leave a synctest bubble
+	fetchOps      bySize // not global: channels and timers cannot leave a synctest bubble
 	// memberSessions has a *Session for each open connection that group members use.
 	memberSessions sync.Map
 }
@@ -183,8 +183,9 @@ type Session struct {
 	// when the connection last waited for newer metadata without success, by steady.Ms; atomic
 	// because waiting Produce requests run concurrently
 	waitedInVain atomic.Int64
-	stale        *stale.Conn // see Server.tracked
-	hasFetched   bool        // as a consumer
+	activeUntil  atomic.Int64 // by steady.Ms: see LongPoll.IsActive
+	stale        *stale.Conn  // see Server.tracked
+	hasFetched   bool         // as a consumer
 	commits      commitHistory
 	olderTurns   olderTurns
 	follower     followerState
@@ -294,6 +295,19 @@ type Revocable interface {
 type Pending struct {
 	Wait func(ctx context.Context) (Response, error)
 	Held int // the memory that it holds beyond the decoded request, in bytes
+	// Poll is set if the wait may end at any time without an error. Held is then all that the request
+	// holds while it waits.
+	Poll LongPoll
+}
+
+// LongPoll is a request that waits for records. Its methods are valid until Pending.Wait has returned.
+type LongPoll interface {
+	// EndWait has the effect of the request's deadline. It does not block, and is called at most once.
+	EndWait()
+	// MaxWait returns how long the client has asked to wait.
+	MaxWait() time.Duration
+	// IsActive reports whether the connection has received records recently.
+	IsActive() bool
 }
 
 // Handler answers one request. An error closes the connection and is logged once. Errors for the

@@ -2,9 +2,12 @@ package api
 
 import (
 	"encoding/binary"
+	"time"
+	"unsafe"
 
 	"weir/broker/partition"
 	"weir/broker/share"
+	"weir/internal/steady"
 	"weir/protocol"
 )
 
@@ -12,7 +15,8 @@ import (
 // a Fetch, it sends the records directly from the log.
 type shareFetchOp struct {
 	s          *Server
-	listener   string
+	session    *Session
+	maxWait    time.Duration
 	code       protocol.Code // error code of the whole response
 	throttleMs int32
 	lockMs     int32
@@ -36,20 +40,31 @@ func (o *shareFetchOp) addAcknowledgements(acks []shareAck, outcomes []operation
 	}
 }
 
-// charge applies the quota for fetched bytes.
-func (o *shareFetchOp) charge(quota Quota) {
-	if quota == nil {
-		return
-	}
+// countRecords notes that the client gets records, and applies the quota for them. quota may be nil.
+func (o *shareFetchOp) countRecords(quota Quota) {
 	size := 0
 	for i := range o.fetch.Parts {
 		size += o.fetch.Parts[i].Records.Size
 	}
-	o.throttleMs = max(o.throttleMs, quota.Sent(size))
+	if size > 0 {
+		o.session.markActive(steady.Ms(o.s.Now()))
+	}
+	if quota != nil {
+		o.throttleMs = max(o.throttleMs, quota.Sent(size))
+	}
 }
 
 // Held implements Streamed.
-func (o *shareFetchOp) Held() int { return 1024 + 512*len(o.fetch.Parts) }
+func (o *shareFetchOp) Held() int {
+	n := 1024 + sharePartBytes*len(o.fetch.Parts)
+	for i := range o.fetch.Parts {
+		n += excerptBytes * min(o.fetch.Parts[i].Records.Size, 1)
+	}
+	return n
+}
+
+// sharePartBytes is the memory for a partition without records, with its part of the decoded request.
+const sharePartBytes = int(unsafe.Sizeof(share.Part{})) + 160
 
 // Records implements Streamed.
 func (o *shareFetchOp) Records() (n int) {
@@ -189,7 +204,7 @@ func (o *shareFetchOp) encode(e *shareEncoder, answer *shareAnswer, ends *shareE
 	if code == protocol.None {
 		code = protocol.Code(ackCode)
 	}
-	leader, epoch := ends.leader(o.s, o.listener, answer.id, code)
+	leader, epoch := ends.leader(o.s, o.session.ListenerName, answer.id, code)
 	e.i32(leader)
 	e.i32(epoch)
 	e.tags()

@@ -5,15 +5,18 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/partition"
 	"weir/broker/partition/memlog"
 	"weir/config"
+	"weir/internal/budget"
 	"weir/protocol"
 	"weir/protocol/record"
 	"weir/security/acl"
@@ -345,6 +348,28 @@ func TestProduceKeepsOrder(t *testing.T) {
 			t.Error("the connection is still marked as busy")
 		}
 		b.want(b.producing(12, -1, txnBatch(7, 0, 4)), "NONE 5")
+	})
+}
+
+// A large request stops waiting for the coordinator when others wait for the memory of its frame.
+func TestUnverifiedProduceYieldsItsMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newTxnBed(t)
+		b.s.Budget = budget.New(budget.Limits{Memory: 128 << 20})
+		pool := b.s.Budget.Requests
+		pool.Hold(pool.Largest())
+		batch := record.Builder{ProducerID: 7, HasProducer: true, Transactional: true}
+		batch.Add(1, nil, make([]byte, 100_000))
+		r, err := b.start(b.producing(12, -1, batch.Bytes()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		began := time.Now()
+		time.AfterFunc(10*time.Second+yieldAfter/2, func() { _, _ = pool.Reserve(t.Context(), pool.Largest()) })
+		got := b.finish(12, r, nil)
+		if d := time.Since(began); d != 10*time.Second+yieldAfter || !strings.HasPrefix(got[0], "NOT_ENOUGH_REPLICAS") {
+			t.Errorf("got %q after %v of virtual time", got, d)
+		}
 	})
 }
 

@@ -34,6 +34,9 @@ func (s *Server) TxnPartition(id string) int32 {
 func (a *coordinatorCall) runInTxnPartition(
 	s *Server, i int, partition int32, op coordinator.Operation[*txn.Machine],
 ) {
+	if a.weigh != nil && !a.isReserved {
+		a.repeats = append(a.repeats, func() { a.runInTxnPartition(s, i, partition, op) })
+	}
 	s.Txns.Do(partition, limitResults(a, op), func(response any, err error) {
 		a.storeResult(i, response, s.CoordinatorCode(err))
 	})

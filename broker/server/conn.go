@@ -53,6 +53,7 @@ type conn struct {
 	lastPending     kmsg.Key // of the last request that returned an api.Pending
 	muting          muting
 	queue           responseQueue
+	late            *lateRoom // nil until a response is queued
 }
 
 // newConn creates a connection and its session. Clients are anonymous until they log in.
@@ -399,7 +400,7 @@ func (c *conn) handleRequest(frame []byte) error {
 		version:     h.Version,
 		correlation: h.CorrelationID,
 		resp:        resp,
-		lease:       c.request.takeResponse(),
+		memory:      c.takeResponse(),
 		received:    call.Received,
 		multiplexed: isMultiplexed(h),
 		follower:    fromFollower(call.Body),
@@ -435,13 +436,14 @@ func (c *conn) measureResponse(q *queuedResponse, entry *api.Entry) (err error) 
 	switch r := q.resp.(type) {
 	case *api.Pending:
 		q.heldBytes = queuedCost + max(c.request.decodedBytes, r.Held)
-		c.muting.hasQuota = c.muting.hasQuota || entry.API.Answers == protocol.Controller
+		c.muting.mayMute = c.muting.mayMute || entry.API.Answers == protocol.Controller
+		c.parkResponse(&q.memory, r)
 	case kmsg.Response:
 		// It may alias the frame and the request, which must not stay in memory for a slow reader.
 		err = q.encode(r)
 		q.heldBytes = queuedCost + len(q.encoded)
 	case api.Streamed:
-		q.countMemory(r.Held())
+		q.memory.count(r.Held())
 		q.heldBytes = queuedCost + r.Held() + r.Records()
 	}
 	return err

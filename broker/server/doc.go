@@ -19,7 +19,8 @@
 //   - idle_stacks.go saves memory and time while there are thousands of connections.
 //
 // frame_reader.go reads requests into pooled buffers, sender.go writes responses, and memory.go
-// counts the bytes that requests and responses hold. quota_charge.go counts requests towards the
+// counts the bytes that requests and responses hold, with waiting.go for those that wait.
+// quota_charge.go counts requests towards the
 // client quotas in client_quotas.go. connection_quotas.go applies Kafka's limits on connections,
 // and admission.go the process's limits.
 package server

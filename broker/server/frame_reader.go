@@ -289,7 +289,7 @@ func (f *frameReader) fill(n int) error {
 
 // readFrame waits for bytes of the current frame.
 func (f *frameReader) readFrame(b []byte) (int, error) {
-	f.progress.hold(&f.lease, false)
+	f.progress.hold(poolOf(&f.lease), false)
 	n, err := f.readRest(b)
 	f.progress.holdNothing()
 	f.progress.passedBytes.Add(int64(n))

@@ -166,7 +166,7 @@ func (l *saslLogin) answerToken(frame []byte) error {
 	}
 	return l.conn.respond(queuedResponse{
 		encoded: append(binary.BigEndian.AppendUint32(nil, uint32(len(answer))), answer...),
-		lease:   l.conn.srv.memory.Responses.Empty(),
+		memory:  l.conn.srv.memory.emptyResponse(),
 	})
 }
 
@@ -249,7 +249,7 @@ func (c *conn) refuseOutOfOrder(h protocol.Header, reason error) error {
 		version:     h.Version,
 		correlation: h.CorrelationID,
 		resp:        resp,
-		lease:       c.srv.memory.Responses.Empty(),
+		memory:      c.srv.memory.emptyResponse(),
 	}
 	return errors.Join(reason, c.respond(q))
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"weir/broker/api"
 	"weir/config"
 	"weir/internal/budget"
 	"weir/protocol"
@@ -16,11 +17,11 @@ import (
 //
 //  1. Requests, for its frame, as the bytes arrive.
 //  2. Decoded, for its decoded form, which can be many times as large.
-//  3. Responses, for the estimated size of the response, until that is written. A response that
-//     turns out larger is counted without waiting.
+//  3. Responses, for the size of the response, while that is built. A response that turns out larger
+//     is counted without waiting.
 //
 // Up to uncountedBytes need no reservation, so small requests never wait. Requests that nodes depend
-// on use the pool Nodes instead. No request waits long for an idle client: see progress.go.
+// on use the pool Nodes instead. What a response holds while it waits is in waiting.go.
 type memory struct {
 	*budget.Budget
 	// anySize is set if socket.request.max.bytes is configured, and so overrides the budget.
@@ -38,7 +39,7 @@ type memory struct {
 }
 
 const (
-	uncountedBytes    = 16 << 10
+	uncountedBytes    = api.UncountedBytes
 	maxAheadBytes     = 32 << 20
 	newcomerPart      = 8 // clients without a large frame yet share this part of maxAhead
 	maxAllQueuedBytes = 8 << 20
@@ -114,9 +115,6 @@ type requestMemory struct {
 	forNode                     bool
 	decodedBytes, responseBytes int
 	decoded, response           budget.Lease
-	// lastFetch is what the last Fetch response held. With a fetch session, the size of the request
-	// says nothing about the response's size.
-	lastFetch atomic.Int64
 }
 
 // beginRequest chooses the pools of a request.
@@ -145,27 +143,18 @@ func (c *conn) Reserve(bytes int) (err error) {
 // reserveLikelyResponse reserves memory before a handler runs. Most responses are as large as their
 // decoded requests.
 func (c *conn) reserveLikelyResponse(q kmsg.Request) error {
-	n := c.request.decodedBytes
-	// Without a memory limit, this would only make idle consumers of many partitions take turns.
-	if fetch, ok := q.(*kmsg.FetchRequest); ok && !c.request.forNode && c.srv.memory.Limits.Memory > 0 {
-		const partitionBytes = 1100 // of a partition with records
-		partitions := 0
-		for i := range fetch.Topics {
-			partitions += len(fetch.Topics[i].Partitions)
-		}
-		n = max(n, partitions*partitionBytes, int(c.request.lastFetch.Load()))
+	if _, isFetch := q.(*kmsg.FetchRequest); isFetch || c.request.decodedBytes <= uncountedBytes {
+		return nil // the handler of Fetch reserves all that it needs
 	}
-	if n <= uncountedBytes {
-		return nil
-	}
-	return (*answerRoom)(c).Reserve(n)
+	return (*answerRoom)(c).Reserve(c.request.decodedBytes)
 }
 
 // takeResponse moves the reservation for the response to the caller.
-func (r *requestMemory) takeResponse() budget.Lease {
-	l := r.response
+func (c *conn) takeResponse() responseMemory {
+	r := &c.request
+	m := responseMemory{lease: r.response, loan: c.srv.memory.Connections.EmptyLoan(), forNode: r.forNode}
 	r.response, r.responseBytes = budget.Lease{}, 0
-	return l
+	return m
 }
 
 func (r *requestMemory) release() {

@@ -2,7 +2,6 @@ package server
 
 import (
 	"bytes"
-	"context"
 	"io"
 	"log/slog"
 	"net"
@@ -133,38 +132,6 @@ func TestExhaustedMemoryLeavesAReserve(t *testing.T) {
 		}
 		if !responds(s.pipe(t), frameFrom("broker-2-fetcher", largeFetch())) {
 			t.Error("a follower's request waits")
-		}
-	})
-}
-
-func TestFetchReservesBeforeItsHandler(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		reserved := 0
-		_, nc := servePipe(t, map[int16]api.Handler{1: func(_ *api.Server, c *api.Call) (api.Response, error) {
-			reserved = c.Room.(*answerRoom).srv.memory.Responses.Used()
-			return c.Body.ResponseKind(), nil
-		}}, within(t, smallContainer, nil))
-		if !responds(nc, frame(largeFetch(), 1)) || reserved < 2000<<10 {
-			t.Errorf("%d bytes are reserved for 2,000 partitions", reserved)
-		}
-	})
-}
-
-// The memory of a waiting Fetch is not lost for as long as its client likes.
-func TestEndlessFetchYieldsItsMemory(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, nc := servePipe(t, map[int16]api.Handler{36: swallow, 1: func(*api.Server, *api.Call) (api.Response, error) {
-			return &api.Pending{Wait: func(ctx context.Context) (api.Response, error) {
-				<-ctx.Done()
-				return nil, ctx.Err()
-			}}, nil
-		}}, func(s *Server) { s.memory.Responses = budget.NewPool("responses", 300_000, "the test") })
-		send(t, nc, frame(largeFetch(), 1))
-		synctest.Wait()
-		other := s.pipe(t)
-		send(t, other, authenticate(10, 250_000, 2))
-		if id, _ := readFrame(t, other); id != 2 || s.memory.Responses.Waits() != 1 {
-			t.Errorf("response %d after %d waits", id, s.memory.Responses.Waits())
 		}
 	})
 }

@@ -10,11 +10,12 @@ import (
 	"weir/internal/steady"
 )
 
-// muting delays the next requests of a client that has exceeded a quota (KIP-219).
+// muting delays the next requests of a client that has exceeded a quota (KIP-219), or whose long
+// poll could not wait.
 type muting struct {
-	now      func() time.Time
-	hasQuota bool         // quotas apply to the client; used by serve's goroutine only
-	untilMs  atomic.Int64 // no request is read before this time, by steady.Ms
+	now     func() time.Time
+	mayMute bool         // untilMs may be set; used by serve's goroutine only
+	untilMs atomic.Int64 // no request is read before this time, by steady.Ms
 }
 
 // mute delays the client's next requests for a time in milliseconds.
@@ -44,7 +45,7 @@ func (m *muting) setThrottle(resp api.Response, ms int32) {
 
 // leftMs returns for how long the client is still muted. The result is not positive if it is not.
 func (m *muting) leftMs() int64 {
-	if !m.hasQuota {
+	if !m.mayMute {
 		return 0
 	}
 	return m.untilMs.Load() - steady.Ms(m.now())
@@ -71,7 +72,7 @@ func (m *muting) wait(closed <-chan struct{}) bool {
 // A queued response may mute the client while the reader waits for the next request. So
 // waitUntilUnmuted checks again when that request arrives, before the request is read.
 func (c *conn) waitUntilUnmuted() bool {
-	if !c.muting.hasQuota {
+	if !c.muting.mayMute {
 		return true
 	}
 	if !c.muting.wait(c.ctx.Done()) {

@@ -33,16 +33,21 @@ type progress struct {
 	progressAt time.Time
 }
 
-func (f *progress) hold(l *budget.Lease, records bool) {
-	if l.Held() > 0 {
-		f.pool.Store(l.Pool())
-	} else {
-		f.pool.Store(nil)
-	}
+// hold notes what is held. pool may be nil.
+func (f *progress) hold(pool *budget.Pool, records bool) {
+	f.pool.Store(pool)
 	f.records.Store(records)
 }
 
-func (f *progress) holdNothing() { f.hold(&budget.Lease{}, false) }
+func (f *progress) holdNothing() { f.hold(nil, false) }
+
+// poolOf returns the pool of a lease, or nil if it holds nothing.
+func poolOf(l *budget.Lease) *budget.Pool {
+	if l.Held() == 0 {
+		return nil
+	}
+	return l.Pool()
+}
 
 // stuck reports whether the client has made no progress for stallTime, while it held memory. unread
 // is the number of bytes that have arrived but were not read. first is set if the time of the last
@@ -73,9 +78,9 @@ func (f *progress) blocksOthers(m *memory) bool {
 	return pool != nil && pool.IsShort() || f.records.Load() && m.Records.Waiting()+m.Remote.Waiting() > 0
 }
 
-// heldByClients returns the pools whose leases last as long as a client takes.
+// heldByClients returns the pools whose leases or loans last as long as a client takes.
 func (m *memory) heldByClients() []*budget.Pool {
-	return []*budget.Pool{m.Nodes, m.Requests, m.Responses, m.Records, m.Remote}
+	return []*budget.Pool{m.Connections, m.Nodes, m.Requests, m.Responses, m.Records, m.Remote}
 }
 
 // watchPools looks for stalled clients whenever memory is short, until the server is closed. The
@@ -124,7 +129,7 @@ func (s *Server) watchStalls() {
 			case in && c.reader.progress.blocksOthers(s.memory):
 				reason = "the client is not sending the rest of its request"
 			case out && c.sender.progress.blocksOthers(s.memory):
-				reason = "the client is not reading its response, or waits long in a large Fetch"
+				reason = "the client is not reading its response"
 			default:
 				continue
 			}

@@ -115,7 +115,7 @@ func TestStalledFrame(t *testing.T) {
 }
 
 // TestUnreadAnswer checks that a client that does not read its response is disconnected when
-// another client waits for that memory, and only then.
+// another client waits for that memory, and only then. No memory can be lent.
 func TestUnreadAnswer(t *testing.T) {
 	for _, c := range []struct {
 		name   string
@@ -132,6 +132,7 @@ func TestUnreadAnswer(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s, nc := servePipe(t, map[int16]api.Handler{36: swallow}, func(s *Server) {
 					s.memory.Responses = budget.NewPool("responses", 2<<20, "the test")
+					s.memory.Connections = budget.NewPool("connections", 100_000, "the test")
 				})
 				nc.Write(authenticate(10, 3<<19, 1))
 				synctest.Wait() // the response holds memory before the other client asks

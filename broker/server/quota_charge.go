@@ -32,7 +32,7 @@ func (c *conn) beginCharge(call *api.Call) *quotaCharge {
 	if limits == nil {
 		return nil
 	}
-	c.muting.hasQuota = true
+	c.muting.mayMute = true
 	h := &quotaCharge{
 		conn:     c,
 		limits:   limits,

@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/api"
-	"weir/internal/budget"
 	"weir/internal/buffer"
 	"weir/internal/steady"
 	"weir/protocol"
@@ -57,9 +56,9 @@ type queuedResponse struct {
 	encoded      []byte         // the frame of the response, instead of resp
 	pooled       *buffer.Buffer // the buffer of encoded, unless encoded outgrew it
 	heldBytes    int            // approximate bytes that it holds
-	lease        budget.Lease   // for those bytes, unless they are few
-	throttleMs   int32          // the throttle time that a pending response has to carry
-	load         load           // of a Produce request
+	memory       responseMemory
+	throttleMs   int32 // the throttle time that a pending response has to carry
+	load         load  // of a Produce request
 	received     time.Time
 	multiplexed  bool // later requests do not wait for it
 	follower     bool // the client is another broker that copies records
@@ -200,6 +199,7 @@ func (c *conn) respond(q queuedResponse) error {
 		return c.writeResponse(&q)
 	}
 	defer c.queue.mu.Unlock()
+	c.prepareLateRoom(&q)
 	c.queue.add(&q)
 	if pending && !q.multiplexed {
 		c.queue.pending.Add(1)
@@ -245,6 +245,7 @@ func (c *conn) waitForQueue() bool {
 // partition.
 func (c *conn) dropResponse(q *queuedResponse) {
 	if p, ok := q.resp.(*api.Pending); ok {
+		q.memory.poll.Return()
 		q.resp, _ = p.Wait(c.ctx)
 	}
 	q.revoke()
@@ -268,10 +269,7 @@ func (c *conn) writeQueue() {
 			c.queue.keepPace(c.srv.now)
 		}
 		if p, ok := q.resp.(*api.Pending); ok {
-			if kmsg.Key(q.key) == kmsg.Fetch && !q.follower { // the client chooses how long it waits
-				c.sender.progress.hold(&q.lease, false)
-			}
-			q.resp, err = p.Wait(c.ctx)
+			q.resp, err = c.late.wait(p, &q.memory)
 			c.muting.setThrottle(q.resp, q.throttleMs)
 			if err == nil && !q.multiplexed { // after an error, no later request may start
 				c.queue.resolve()
@@ -329,11 +327,8 @@ func (q *queuedResponse) revoke() {
 func (c *conn) writeParts(q *queuedResponse) error {
 	switch r := q.resp.(type) {
 	case api.Streamed:
-		q.countMemory(r.Held())
-		if kmsg.Key(q.key) == kmsg.Fetch {
-			c.request.lastFetch.Store(int64(q.lease.Held()))
-		}
-		c.sender.progress.hold(&q.lease, r.Records() > uncountedBytes)
+		q.memory.count(r.Held())
+		c.sender.progress.hold(q.memory.pool(), r.Records() > uncountedBytes)
 		if err := q.streamBody(r, &c.sender); err != nil {
 			return err
 		}
@@ -346,7 +341,7 @@ func (c *conn) writeParts(q *queuedResponse) error {
 				return err
 			}
 		}
-		c.sender.progress.hold(&q.lease, false)
+		c.sender.progress.hold(q.memory.pool(), false)
 		if err := c.sender.write(q.encoded); err != nil {
 			return err
 		}
@@ -364,7 +359,7 @@ func (q *queuedResponse) encode(r kmsg.Response) error {
 	q.trace.addResponse(r)
 	// start with half of the reserved memory, which is about the encoded size, because a growing
 	// buffer is copied often
-	q.pooled = buffer.Get(max(1, q.lease.Held()/2))
+	q.pooled = buffer.Get(max(1, q.memory.held()/2))
 	dst := append(q.pooled.B[:0], 0, 0, 0, 0)
 	dst = protocol.AppendResponseHeader(dst, q.key, r.GetVersion(), q.correlation)
 	dst, err := protocol.Append(dst, r)
@@ -379,23 +374,14 @@ func (q *queuedResponse) encode(r kmsg.Response) error {
 		q.pooled.Release()
 		q.pooled = nil
 	}
-	q.countMemory(len(dst))
+	q.memory.count(len(dst))
 	return nil
-}
-
-// countMemory changes the memory that is counted for the response to n bytes, or to 0 if n is
-// small.
-func (q *queuedResponse) countMemory(n int) {
-	if n <= uncountedBytes {
-		n = 0
-	}
-	q.lease.Resize(n)
 }
 
 func (q *queuedResponse) release() {
 	q.trace.finish()
 	q.trace = nil
-	q.lease.Release()
+	q.memory.release()
 	q.pooled.Release()
 	q.pooled, q.encoded = nil, nil
 	if r, ok := q.resp.(api.Streamed); ok {

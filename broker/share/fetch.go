@@ -30,6 +30,8 @@ type Fetch struct {
 	Parts     []Part // in the order in which they are read
 	// Refetch is closed when the request must acquire no more records, and stop waiting. It may be nil.
 	Refetch <-chan struct{}
+	// Stop is closed when Wait must end as if its time had passed. It may be nil.
+	Stop chan struct{}
 	// Memory limits the records that are kept in memory. It may be nil.
 	Memory record.Allowance
 
@@ -339,9 +341,10 @@ func (f *Fetch) Wait(ctx context.Context, d time.Duration) {
 			}
 			f.enqueue()
 		case <-timer.C:
-			f.addUnparked(true)
-			f.passesOlder = true
-			f.Read()
+			f.readLast()
+			return
+		case <-f.Stop:
+			f.readLast()
 			return
 		case <-f.Refetch:
 			return
@@ -349,6 +352,13 @@ func (f *Fetch) Wait(ctx context.Context, d time.Duration) {
 			return
 		}
 	}
+}
+
+// readLast acquires what is available at the end of the wait.
+func (f *Fetch) readLast() {
+	f.addUnparked(true)
+	f.passesOlder = true
+	f.Read()
 }
 
 // enqueue adds the request to the queues of all its share partitions.

@@ -246,6 +246,17 @@ var multiplying = map[int16]func() []kmsg.Request{
 	94: func() []kmsg.Request { return []kmsg.Request{&kmsg.UnregisterControllerRequest{ControllerID: 77}} },
 }
 
+// multiplyingRequests returns such requests for all keys.
+func multiplyingRequests() map[int16]func() []kmsg.Request {
+	// Package variables would hold these requests in the brokers' processes too.
+	all := maps.Clone(multiplying)
+	maps.Copy(all, groupRequests())
+	maps.Copy(all, shareRequests())
+	maps.Copy(all, streamsRequests())
+	maps.Copy(all, txnRequests())
+	return all
+}
+
 // TestHostileAnswers checks that no request of a megabyte costs 150 MB, however large its response
 // is.
 func TestHostileAnswers(t *testing.T) {
@@ -254,12 +265,7 @@ func TestHostileAnswers(t *testing.T) {
 		t.Skip("the race detector multiplies memory")
 	}
 	const bound = 150_000_000
-	// Package variables would hold these requests in the brokers' processes too.
-	all := maps.Clone(multiplying)
-	maps.Copy(all, groupRequests())
-	maps.Copy(all, shareRequests())
-	maps.Copy(all, streamsRequests())
-	maps.Copy(all, txnRequests())
+	all := multiplyingRequests()
 	for _, row := range api.Table {
 		requests := all[row.Key]
 		if requests == nil {
