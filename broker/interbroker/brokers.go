@@ -6,6 +6,7 @@ import (
 	"math"
 	"net"
 	"strconv"
+	"sync"
 
 	"weir/broker/peer"
 	"weir/broker/probe"
@@ -25,7 +26,10 @@ type Brokers struct {
 	Connect  func(ctx context.Context, network, address string) (net.Conn, error)
 	Stop     context.Context // done when this broker stops
 	Memory   *budget.Pool    // for fetched records; nil for the process's pool
+	Lender   *budget.Pool    // is asked for that memory first; may be nil
 	Prober   *probe.Prober   // learns from the connections to leaders; may be nil
+
+	shares sync.Map // a *budget.Pool for each leader's id, which its fetchers share
 }
 
 // maxResponse limits the response of another broker, in bytes. Records in a response were once in a
@@ -58,10 +62,13 @@ func (b *Brokers) Leader(id int32) (replica.Leader, error) {
 	}
 	l := &leaderConn{Conn: peer.NewConn(nc, b.clientID("fetcher"), b.maxResponse()), timeout: timeout}
 	l.memory, l.maxBytes = cmp.Or(b.Memory, budget.Process().Replication), math.MaxInt32
+	most := l.memory.Largest() / 3 // one slow leader must not hold back the others
+	share, _ := b.shares.LoadOrStore(id, budget.NewPool(l.memory.Name(), budget.SizeFor(most), l.memory.Source()))
+	l.share, l.lender = share.(*budget.Pool), b.Lender
 	if !b.Settings.IsSet("replica.fetch.response.max.bytes") {
 		layers := b.Image().Layers(b.Settings, b.NodeID)
 		fetchers := max(int(layers.Int64("num.replica.fetchers")), 1)
-		l.maxBytes = l.memory.Largest() / 3 / fetchers // one slow leader must not hold back the others
+		l.maxBytes = most / fetchers
 	}
 	l.fetch.Version = fetchVersion
 	return l, nil

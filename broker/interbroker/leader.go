@@ -26,13 +26,13 @@ const (
 // leaderConn implements replica.Leader on a connection to the broker that leads partitions.
 type leaderConn struct {
 	*peer.Conn
-	timeout  time.Duration
-	memory   *budget.Pool
-	maxBytes int               // of the records in a response
-	fetch    kmsg.FetchRequest // its memory is used for each request
-	empty    kmsg.FetchRequest // interrupts the preceding Fetch, and has no other effect
-	self     int32
-	meter    linkMeter
+	timeout               time.Duration
+	memory, share, lender *budget.Pool      // see peer.Poll
+	maxBytes              int               // of the records in a response
+	fetch                 kmsg.FetchRequest // its memory is used for each request
+	empty                 kmsg.FetchRequest // interrupts the preceding Fetch, and has no other effect
+	self                  int32
+	meter                 linkMeter
 	// Both are known from the first response on.
 	hasResponded, hasOptions bool
 }
@@ -78,7 +78,7 @@ func (l *leaderConn) Fetch(
 		options |= protocol.SmallestFirst
 	}
 	protocol.SetFollowerOptions(k, options)
-	poll := peer.Poll{Request: k, Memory: l.memory, Timeout: q.MaxWait + l.timeout}
+	poll := peer.Poll{Request: k, Memory: l.memory, Share: l.share, Lender: l.lender, Timeout: q.MaxWait + l.timeout}
 	if q.IsResumed {
 		poll.Timeout = q.MaxWait + min(l.timeout, 2*time.Second+8*l.meter.roundTrip())
 	}

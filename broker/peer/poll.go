@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -22,6 +23,9 @@ type Poll struct {
 	// Memory is held only while the response arrives and is used. A response may exceed the pool,
 	// because a stored batch must be replicated whatever its size.
 	Memory *budget.Pool
+	// Share, if set, limits what the responses of this broker hold together, so that a slow one cannot
+	// exhaust Memory. Lender, if set, is used instead of Memory while it can lend.
+	Share, Lender *budget.Pool
 	// Timeout limits each silence. A response that progresses may take any time, unless others wait
 	// for its memory.
 	Timeout time.Duration
@@ -65,12 +69,12 @@ func (c *Conn) Poll(p *Poll, use func([]byte) error) (t Timing, err error) {
 	t.FirstByte = time.Since(began)
 	from := &yieldingReader{conn: c, timeout: p.Timeout}
 	if t.Bytes > firstBytes {
-		lease, err := p.Memory.ReserveAny(c.closed, t.Bytes)
+		held, err := p.reserve(c.closed, t.Bytes)
+		defer held.release()
 		if err != nil {
 			return t, net.ErrClosed
 		}
-		defer lease.Release()
-		from.pool, from.began = p.Memory, time.Now()
+		from.pool, from.began = held.lease.Pool(), time.Now()
 	}
 	began = time.Now()
 	buf := buffer.Get(t.Bytes)
@@ -85,6 +89,34 @@ func (c *Conn) Poll(p *Poll, use func([]byte) error) (t Timing, err error) {
 		return t, err
 	}
 	return t, use(body)
+}
+
+// pollMemory is what the response to a Poll holds.
+type pollMemory struct {
+	share, lease budget.Lease
+	loan         budget.Loan
+}
+
+// reserve waits for the memory of a response. The result must also be released after an error.
+func (p *Poll) reserve(ctx context.Context, n int) (m pollMemory, err error) {
+	if p.Share != nil {
+		if m.share, err = p.Share.ReserveAny(ctx, n); err != nil {
+			return m, err
+		}
+	}
+	if p.Lender != nil {
+		if m.loan = p.Lender.EmptyLoan(); m.loan.TryResize(n) {
+			return m, nil
+		}
+	}
+	m.lease, err = p.Memory.ReserveAny(ctx, n)
+	return m, err
+}
+
+func (m *pollMemory) release() {
+	m.loan.Return()
+	m.lease.Release()
+	m.share.Release()
 }
 
 // Wake makes a concurrent Poll call IsOutdated again. It does not block.

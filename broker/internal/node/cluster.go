@@ -190,6 +190,7 @@ func (cl *cluster) findCluster(ctx context.Context) (*bootstrap.Founding, error)
 func (cl *cluster) otherBrokers() *interbroker.Brokers {
 	out := &interbroker.Brokers{
 		Memory:   cl.budget.Replication,
+		Lender:   cl.budget.Connections,
 		Settings: cl.settings,
 		NodeID:   cl.nodeID,
 		Image: func() *controller.Image {
