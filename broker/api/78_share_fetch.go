@@ -28,6 +28,7 @@ import (
 //     first returns an empty response.
 //   - Records that were acquired together can be redelivered in smaller groups than in Kafka, if
 //     they exceed the record limit or are close to the delivery limit.
+//   - If a memory limit leaves no capacity for its wait, a request ends early, as a Fetch does.
 //   - The response lists each partition that the request names. Within a session, Kafka omits those
 //     without records or errors.
 

@@ -59,6 +59,24 @@ func TestMinBytes(t *testing.T) {
 	})
 }
 
+// A request that is stopped gets what there is, as at its deadline.
+func TestStoppedWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t)
+		w.join("a")
+		w.log.produce(1)
+		f := w.fetch("a", 10)
+		f.MinBytes, f.MayWait, f.Stop = 1<<10, true, make(chan struct{})
+		f.HasEnough()
+		time.AfterFunc(time.Second, func() { close(f.Stop) })
+		start := time.Now()
+		if f.Wait(t.Context(), time.Minute); time.Since(start) != time.Second {
+			t.Errorf("the request waited %v", time.Since(start))
+		}
+		w.got(f, 0, 9, 1)
+	})
+}
+
 // Records that are appended while a request begins to wait for more bytes count, too.
 func TestAppendWhileWaitBegins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
