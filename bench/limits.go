@@ -32,7 +32,7 @@ var limitFigures = slices.Concat(
 		quantile: 0.5, weirOnly: true}},
 	figuresWithin(hugeWork, 256), figuresWithin(compactionWork, 128), figuresWithin(filesWork, 0),
 	figuresWithin(proxyWork("proxy"), 128), figuresWithin(proxyWork("--single"), 128),
-	figuresWithin(proxyWork("encrypt"), 128))
+	figuresWithin(proxyWork("encrypt"), 128), waitingFigures)
 
 func figuresWithin(work string, mib float64) []figure {
 	all := []figure{

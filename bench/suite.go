@@ -102,6 +102,7 @@ var phases = []phase{
 	{"limitscatchup", (*suite).catchUp},
 	{"limitsclients", (*suite).crowded},
 	{"limitspaused", (*suite).besidePaused},
+	{"limitswaiting", (*suite).besideWaiting},
 	{"limitsrecords", (*suite).hugeRecords},
 	{"limitscompaction", (*suite).compactKeys},
 	{"limitsfiles", (*suite).fewFiles},
