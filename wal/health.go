@@ -145,7 +145,7 @@ func (d *Dir) probeInterval() time.Duration {
 // probeSpace brings a full directory back online when there is free space and a file can be
 // written.
 func (d *Dir) probeSpace() {
-	full := !d.space.queryFree(d, probeBytes) || d.tryWrite() != nil
+	full := d.space.query(d, probeBytes, false) != nil || d.tryWrite() != nil
 	h := &d.health
 	h.mu.Lock()
 	defer h.mu.Unlock()

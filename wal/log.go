@@ -174,15 +174,17 @@ func (l *Log) Append(recs []byte, set record.Set) error {
 	if err := l.ensureLoaded(); err != nil {
 		return err
 	}
-	if err := l.dir.space.allocate(l.dir, int64(len(recs)+maxPrefix)); err != nil {
-		l.dir.opts.Disk.NoSpace(int64(len(recs) + maxPrefix))
-		return err
-	}
 	if b := l.dir.opts.Budget; b != nil && len(recs) > unreservedCopy {
 		// Before the write is timed, so that the wait does not look like a hung disk.
 		lease, _ := b.Work.ReserveAny(context.Background(), len(recs)) // only a context can make it fail
 		defer lease.Release()
 	}
+	need, policy := int64(len(recs)+maxPrefix), l.policy.Load()
+	if err := l.dir.space.beginAppend(l.dir, need, policy != nil && policy.UsesReserve); err != nil {
+		l.dir.opts.Disk.NoSpace(need)
+		return err
+	}
+	defer l.dir.space.endAppend(need)
 	defer l.dir.opts.Disk.Begin(nodehealth.Write).End()
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -252,6 +254,9 @@ func (s *segment) maxSize(p *Policy) int64 {
 	}
 	if p != nil && p.SegmentBytes > 0 {
 		limit = min(limit, p.SegmentBytes)
+	}
+	if n := s.dir.space.segmentBytes; n > 0 {
+		limit = min(limit, n)
 	}
 	return limit
 }

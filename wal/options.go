@@ -52,8 +52,8 @@ type Options struct {
 	// called with locks held, and must not block or use the log.
 	OnDamage func(log string, lacksRecords bool)
 	// ReserveBytes is the minimum of free space. Below it, appends fail with an error that wraps
-	// syscall.ENOSPC. 0 uses 64 MiB or 1% of the file system, whichever is less. A negative value
-	// disables the limit.
+	// syscall.ENOSPC. 0 uses 64 MiB or 1% of the file system, whichever is less; 5% if its space is
+	// memory. A negative value disables the limit.
 	ReserveBytes int64
 	// Disk is told of writes, syncs and appends that do not fit. It may be nil.
 	Disk *nodehealth.Disk
@@ -83,6 +83,9 @@ type Policy struct {
 	// A new file is started up to JitterMs earlier than SegmentMs requires. The time differs from
 	// file to file.
 	JitterMs int64
+	// UsesReserve lets appends use the reserve of a directory whose space is memory
+	// (vfs.Space.IsMemory). It is for the small logs without which consumers cannot continue.
+	UsesReserve bool
 }
 
 // Retention limits what Retain may delete. A negative value disables a limit.

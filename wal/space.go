@@ -3,7 +3,9 @@ package wal
 import (
 	"fmt"
 	"sync/atomic"
+	"time"
 
+	"weir/internal/repeats"
 	"weir/internal/syserr"
 )
 
@@ -15,9 +17,18 @@ const (
 // space prevents appends from using the last bytes of a file system, which the checkpoint, sidecars
 // and truncation need. It does not query the file system each time: half of the free space above
 // the reserve may be written before the next query.
+//
+// If the space is memory, no write ever fails, so nothing else stops appends. The allowance is then
+// small, because the heap and other directories take from the same space.
 type space struct {
-	reserve   int64
+	reserve int64
+	// segmentBytes limits segments if the space is memory, and is 0 otherwise. Retention and
+	// compaction free nothing while all records are in active segments.
+	segmentBytes int64
+
 	allowance atomic.Int64
+	appending atomic.Int64 // bytes that are allocated, but that a query may not show yet
+	warned    repeats.Filter
 }
 
 func (s *space) init(d *Dir) error {
@@ -31,8 +42,14 @@ func (s *space) init(d *Dir) error {
 	if err != nil {
 		return fmt.Errorf("log directory: %w", err)
 	}
+	reserve := st.Total / 100
+	if st.IsMemory {
+		reserve = st.Total / 20 // see Policy.UsesReserve
+		s.segmentBytes = max(st.Total/32, 1<<20)
+		d.log.Info("log directory is on a tmpfs, so the memory limit determines its size", "size_mib", st.Total>>20)
+	}
 	if s.reserve == 0 {
-		s.reserve = min(maxReserve, st.Total/100)
+		s.reserve = min(maxReserve, reserve)
 	}
 	d.opts.Disk.SetReserve(s.reserve)
 	return nil
@@ -43,24 +60,52 @@ func (s *space) allocate(d *Dir, n int64) error {
 	if s.allowance.Add(-n) >= 0 {
 		return nil
 	}
-	if s.queryFree(d, n) {
-		return nil
-	}
-	return fmt.Errorf("%s: less than the reserve of %d bytes would remain free: %w", d.path,
-		s.reserve, syserr.ErrNoSpace)
+	return s.query(d, n, false)
 }
 
-// queryFree queries the file system, and reports whether n bytes above the reserve are free.
-func (s *space) queryFree(d *Dir, n int64) bool {
+// beginAppend is allocate for an append, of which many run concurrently. Unless it fails, endAppend
+// must follow the write.
+func (s *space) beginAppend(d *Dir, n int64, usesReserve bool) error {
+	s.appending.Add(n)
+	if s.allowance.Add(-n) >= 0 {
+		return nil
+	}
+	err := s.query(d, 0, usesReserve)
+	if err != nil {
+		s.endAppend(n)
+	}
+	return err
+}
+
+func (s *space) endAppend(n int64) { s.appending.Add(-n) }
+
+// query queries the file system, and returns an error unless n bytes above the reserve are free,
+// beside those of running appends.
+func (s *space) query(d *Dir, n int64, usesReserve bool) error {
 	if d.opts.ReserveBytes < 0 {
-		return true
+		return nil
 	}
+	n += s.appending.Load() // first, so that an append that ends meanwhile is not missed
 	st, err := d.fs.Statfs(d.path)
-	free := st.Usable - s.reserve
-	if err != nil || free <= 0 || free < n {
-		s.allowance.Store(0)
-		return false
+	if left := st.Usable - s.reserve - n; err == nil && left >= 0 {
+		if st.IsMemory {
+			left /= 32
+		}
+		s.allowance.Store(min(left/2, maxAllowance))
+		return nil
 	}
-	s.allowance.Store(min((free-n)/2, maxAllowance))
-	return true
+	s.allowance.Store(0)
+	switch {
+	case !st.IsMemory:
+		return fmt.Errorf("%s: less than the reserve of %d bytes would remain free: %w", d.path,
+			s.reserve, syserr.ErrNoSpace)
+	case usesReserve && st.Usable > 0:
+		return nil
+	}
+	if s.warned.IsNew(d.opts.Now(), time.Minute, "full") {
+		d.log.Warn("log directory is full: it is on a tmpfs, whose files count toward the memory limit. Writes fail "+
+			"until there is space: delete records or topics, raise the memory limit, or use a volume on a disk",
+			"used_mib", (st.Total-st.Usable)>>20)
+	}
+	return fmt.Errorf("%s: the tmpfs has used its part of the memory limit: %w", d.path, syserr.ErrNoSpace)
 }

@@ -91,6 +91,7 @@ func (m *Manager) compileTopic(img *controller.Image, name string) *topic {
 		SegmentBytes: x.cfg.SegmentBytes,
 		SegmentMs:    x.cfg.SegmentMs,
 		JitterMs:     x.cfg.SegmentJitterMs,
+		UsesReserve:  x.internal,
 	}
 	// The active segment is never compacted, so it must end in time (Kafka's
 	// LogConfig.maxSegmentMs).

@@ -10,30 +10,35 @@ import (
 	"syscall"
 )
 
+// isLimit reports whether a value limits memory. A cgroup of version 1 without a limit has a very
+// large one.
+func isLimit(n uint64) bool { return n > 0 && n <= 1<<50 }
+
 // findSystemMemory returns the lowest limit of the process's cgroups and of ulimit -d.
-func findSystemMemory() (l Limits) {
-	apply := func(n uint64, source string) {
-		// A cgroup of version 1 without a limit has a very large one.
-		if n > 0 && n <= 1<<50 && (l.Memory == 0 || int64(n) < l.Memory) {
-			l = Limits{Memory: int64(n), Source: source}
-		}
-	}
+func findSystemMemory() Limits {
+	l := findCgroup().Limits
 	var data syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_DATA, &data) == nil {
 		// It counts address space, which the runtime never returns.
-		apply(data.Cur/2, "half of ulimit -d")
-	}
-	groups, _ := os.ReadFile("/proc/self/cgroup")
-	for _, name := range limitFiles(string(groups)) {
-		text, err := os.ReadFile(name)
-		if err != nil {
-			continue
-		}
-		if n, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64); err == nil {
-			apply(n, "cgroup "+path.Base(name))
+		if n := data.Cur / 2; isLimit(n) && (l.Memory == 0 || int64(n) <= l.Memory) {
+			l = Limits{Memory: int64(n), Source: "half of ulimit -d"}
 		}
 	}
 	return l
+}
+
+// findCgroup returns the process's cgroup with the lowest limit. Of equal ones it returns the
+// outermost, whose charges include those of the others.
+func findCgroup() (g Cgroup) {
+	groups, _ := os.ReadFile("/proc/self/cgroup")
+	for _, name := range limitFiles(string(groups)) {
+		text, _ := os.ReadFile(name) // a missing file is no limit
+		n, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 64)
+		if err == nil && isLimit(n) && (g.Memory == 0 || int64(n) <= g.Memory) {
+			g = Cgroup{Limits{Memory: int64(n), Source: "cgroup " + path.Base(name)}, path.Dir(name)}
+		}
+	}
+	return g
 }
 
 // limitFiles returns the files with the limits of control groups. The limits of all parents apply.

@@ -10,6 +10,7 @@ import (
 	"os"
 	"syscall"
 
+	"weir/internal/budget"
 	"weir/internal/descriptor"
 	"weir/internal/syserr"
 )
@@ -32,9 +33,28 @@ func (osFS) Statfs(name string) (Space, error) {
 		return Space{}, &fs.PathError{Op: "statfs", Path: name, Err: err}
 	}
 	unit := blockSize(&st)
-	return Space{
+	space := Space{
 		Total: int64(st.Blocks) * unit, Usable: int64(st.Bavail) * unit, Reserved: max(int64(st.Bfree)-int64(st.Bavail), 0) * unit,
-	}, nil
+	}
+	if isTmpfs(&st) {
+		if charges, ok := budget.ProcessCgroup().ReadCharges(); ok {
+			space = space.withinMemory(charges)
+		}
+	}
+	return space, nil
+}
+
+// withinMemory reduces the space of a tmpfs to what the memory limit allows. The used space stays
+// the same.
+func (s Space) withinMemory(c budget.Charges) Space {
+	usable := c.TmpfsSpace()
+	switch {
+	case s.Total == 0: // mounted without a size, it reports no usage either
+		return Space{Total: c.Tmpfs + usable, Usable: usable, IsMemory: true}
+	case usable < s.Usable:
+		return Space{Total: s.Total - s.Usable + usable, Usable: usable, IsMemory: true}
+	}
+	return s
 }
 
 func (osFS) Lock(name string) (io.Closer, error) {

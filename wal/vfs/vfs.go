@@ -70,4 +70,7 @@ type Space struct {
 	Total    int64 // size of the file system
 	Usable   int64 // how much this process can still write
 	Reserved int64 // free, but only for privileged users
+	// IsMemory is set if a memory limit determines Total and Usable, because it counts the files of a
+	// tmpfs. A write beyond Usable then succeeds, until the kernel kills the process.
+	IsMemory bool
 }
