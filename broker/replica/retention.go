@@ -8,16 +8,32 @@ import (
 	"weir/broker/partition"
 	"weir/broker/remotelog"
 	"weir/config"
+	"weir/internal/nodehealth"
 	"weir/wal"
 )
 
 // deleteAllOldSegments applies retention to all loaded logs, except those that are known to have
 // nothing to delete.
 func (m *Manager) deleteAllOldSegments() {
-	now := m.nowMs()
 	for _, d := range m.dirs {
-		d.scheduler.visit(taskRetention, func(_ context.Context, r *replica) { r.retainIfDue(now) })
+		d.deleteOldSegments()
 	}
+}
+
+// relieveFullDirs applies retention early where writes wait for space.
+func (m *Manager) relieveFullDirs() {
+	for _, d := range m.dirs {
+		if d.isFull() {
+			d.deleteOldSegments()
+		}
+	}
+}
+
+func (d *dir) isFull() bool { return d != nil && d.Disk.State() == nodehealth.Full }
+
+func (d *dir) deleteOldSegments() {
+	now := d.m.nowMs()
+	d.scheduler.visit(taskRetention, func(_ context.Context, r *replica) { r.retainIfDue(now) })
 }
 
 // deleteOldSegments deletes whole segments of one log, below its high watermark.
@@ -57,6 +73,9 @@ func (r *replica) retainIfDue(byMs int64) {
 		bounds.Upto = min(hw, tier.Highest()+1) // the rest is not uploaded yet
 		bounds.HasCopy = true
 		noteOlder(log, tier, c.topic)
+	}
+	if start == end && r.dir.Load().isFull() { // otherwise the active segment keeps its deleted records
+		bounds.Bytes, bounds.Upto = 0, min(bounds.Upto, end)
 	}
 	if bounds.Bytes < 0 && bounds.Ms < 0 && start != end {
 		r.setNextRetention(c, end, math.MaxInt64)

@@ -182,8 +182,9 @@ func (m *Manager) idlePartitions() map[partition.ID]bool {
 	return all
 }
 
-// checkpoint saves the hints of all logs. Its timer also starts the scrub.
+// checkpoint saves the hints of all logs. Its timer also starts the scrub, and retention on a full disk.
 func (m *Manager) checkpoint() {
+	m.relieveFullDirs()
 	m.scrubs.startIfDue()
 	m.noteHints()
 	for _, d := range m.dirs {
