@@ -32,26 +32,29 @@ func gcPercentFor(inUse uint64) int {
 	return largePercent
 }
 
-// limitGarbage chooses the percentage again after each garbage collection, and obeys the memory
-// limit of the container. A user's GOGC has precedence.
+// limitGarbage obeys the memory limit of the container, and chooses the collector's targets again
+// after each garbage collection. A user's GOGC has precedence.
 func limitGarbage() {
-	if os.Getenv("GOGC") == "" {
-		adaptAfterCollection(usualPercent)
-	}
 	obeyMemoryLimit()
+	yieldToTmpfs()
+	percent, adapts := usualPercent, os.Getenv("GOGC") == ""
+	afterEachCollection(func() {
+		if next := gcPercentFor(measureHeap()); adapts && next != percent {
+			percent = next
+			debug.SetGCPercent(percent)
+		}
+		yieldToTmpfs()
+	})
 }
 
-func adaptAfterCollection(percent int) {
+func afterEachCollection(f func()) {
 	// The allocator packs objects of less than 16 bytes into blocks, and frees a block only as a
 	// whole. A larger object is freed on its own.
 	sign := new([64]byte)
-	runtime.AddCleanup(sign, func(percent int) {
-		next := gcPercentFor(measureHeap())
-		if next != percent {
-			debug.SetGCPercent(next)
-		}
-		adaptAfterCollection(next)
-	}, percent)
+	runtime.AddCleanup(sign, func(f func()) {
+		f()
+		afterEachCollection(f)
+	}, f)
 }
 
 // measureHeap returns the size of the objects that the last garbage collection has kept.

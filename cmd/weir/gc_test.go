@@ -7,6 +7,7 @@ import (
 	"runtime/metrics"
 	"testing"
 
+	"weir/internal/budget"
 	"weir/internal/testwait"
 )
 
@@ -20,6 +21,17 @@ func TestLimitGarbage(t *testing.T) {
 	awaitPercent(t, largePercent)
 	runtime.KeepAlive(inUse)
 	awaitPercent(t, usualPercent)
+}
+
+func TestHeapYieldsToTmpfs(t *testing.T) {
+	for _, c := range []struct{ limit, cgroup, tmpfs, want int64 }{ // in MiB
+		{128, 128, 0, 76}, {128, 128, 10, 66}, {128, 128, 50, 39}, {128, 1024, 500, 76},
+	} {
+		got := heapTarget(budget.Limits{Memory: c.limit << 20}, budget.Charges{Limit: c.cgroup << 20, Tmpfs: c.tmpfs << 20})
+		if got != c.want<<20 {
+			t.Errorf("%+v: the target is %d MiB", c, got>>20)
+		}
+	}
 }
 
 func awaitPercent(t *testing.T, want int) {
