@@ -12,6 +12,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"weir/controller"
+	"weir/internal/memuse"
 	"weir/internal/nodehealth"
 )
 
@@ -26,6 +27,7 @@ func TestHealthMetrics(t *testing.T) {
 			Followers: []Follower{{2, 5, 1500}, {3, 900, 60_000}}},
 		{ID: 1, Meta: &controller.Partition{Leader: 1, Replicas: []int32{1, 2, 3}, ISR: []int32{1, 2}}, Followers: []Follower{{2, 1, 20}, {4, -1, 0}}},
 	}
+	s.System = System{memoryLimit: 100, memoryHolders: []memuse.Holder{{Name: "tmpfs", Bytes: 40}}}
 	var b bytes.Buffer
 	if err := Write(&b, s); err != nil {
 		t.Fatal(err)
@@ -38,6 +40,8 @@ func TestHealthMetrics(t *testing.T) {
 		`weir_follower_lag{follower="2"}`: 6, `weir_follower_lag{follower="3"}`: 900,
 		`weir_follower_lag_seconds{follower="2"}`: 1.5, `weir_follower_lag_seconds{follower="3"}`: 0,
 		`kafka_log_logmanager_offlinelogdirectorycount`: 1,
+
+		`weir_memory_limit_bytes`: 100, `weir_memory_held_bytes{holder="tmpfs"}`: 40,
 	} {
 		if v, ok := got[name]; !ok || v != want {
 			t.Errorf("%s: %v %v, want %v", name, v, ok, want)

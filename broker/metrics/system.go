@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"weir/internal/cputime"
+	"weir/internal/memuse"
 )
 
 // System has data about the process from the Go runtime and the operating system.
@@ -18,6 +19,9 @@ type System struct {
 	HeapBytes, GCs        int64
 	GCSeconds             float64
 	Goroutines            int
+
+	memoryLimit   int64 // 0 without a limit
+	memoryHolders []memuse.Holder
 }
 
 // ReadSystem reads the state of the process.
@@ -35,6 +39,9 @@ func ReadSystem() System {
 		HeapBytes:  int64(samples[0].Value.Uint64()),
 		GCs:        int64(samples[1].Value.Uint64()),
 		GCSeconds:  samples[2].Value.Float64(),
+	}
+	if use := memuse.Measure(); use.Limits.Memory > 0 {
+		s.memoryLimit, s.memoryHolders = use.Limits.Memory, use.Holders()
 	}
 	io, _ := os.ReadFile("/proc/self/io") // Linux only
 	s.DiskRead = numberAfter(string(io), "\nread_bytes: ")
