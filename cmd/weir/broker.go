@@ -17,6 +17,7 @@ import (
 	"weir/cmd/weir/commands"
 	"weir/config"
 	"weir/container"
+	"weir/internal/memuse"
 	"weir/tools"
 	"weir/web"
 )
@@ -93,6 +94,7 @@ func runBroker(flags settingFlags, p process) (err error) {
 	}
 	defer runtime.KeepAlive(ballast())
 	limitGarbage()
+	go memuse.Watch(ctx, log)
 	now := running{started: make(chan struct{})}
 	pages, err := serveBroker(static, &now, log)
 	if err != nil {
