@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"weir/internal/budget"
 	"weir/internal/buffer"
@@ -86,6 +87,24 @@ func TestWatch(t *testing.T) {
 			if n := strings.Count(logged.String(), "largest_holder=tmpfs"); n != step.warnings {
 				t.Errorf("step %d: %d warnings, want %d:\n%s", i, n, step.warnings, &logged)
 			}
+		}
+	})
+}
+
+// A use that grows by a quarter of the limit in a second is reported below the limit. A constant one
+// wakes the process seldom.
+func TestWatchFollowsGrowth(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var logged bytes.Buffer
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		began, checks := time.Now(), 0
+		watch(ctx, slog.New(slog.NewTextHandler(&logged, nil)), func() Use {
+			checks++
+			return Use{Limits: container, tmpfs: min(time.Since(began).Milliseconds()/40, 100) * mib}
+		})
+		if first, _, _ := strings.Cut(logged.String(), "\n"); !strings.Contains(first, "used_mib=75") || checks > 45 {
+			t.Errorf("after %d checks:\n%s", checks, &logged)
 		}
 	})
 }

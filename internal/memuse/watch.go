@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	interval = 2 * time.Second
+	interval = 2 * time.Second // steady.Tick while the use grows
 
 	// In percent, see Use.fullness.
 	warnFrom   = 90
@@ -29,9 +29,13 @@ func Watch(ctx context.Context, log *slog.Logger) {
 
 func watch(ctx context.Context, log *slog.Logger, measure func() Use) {
 	next, calm := int64(warnFrom), 0
-	for steady.Sleep(ctx, steady.Align(interval)) == nil {
+	pause, fullness := interval, int64(0)
+	for steady.Sleep(ctx, steady.Align(pause)) == nil {
 		use := measure()
-		fullness := use.fullness()
+		if pause = interval; use.fullness() > fullness {
+			pause = steady.Tick
+		}
+		fullness = use.fullness()
 		if calm++; fullness >= warnFrom {
 			calm = 0
 		}
