@@ -88,6 +88,22 @@ func TestFetchVisitsOnlyChangedPartitions(t *testing.T) {
 }
 
 // The requests of a session count as fetches of its idle partitions, and only those requests.
+// A partition that subscribes at the start of a long poll reports its offsets at the end, although the
+// request has released its result in between.
+func TestWaitingFetchReportsSubscribedPartitions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newFetchBed(t)
+		b.createTopic("t", idleTopic, 1, 1)
+		x := newTailer(b, -1, 1)
+		b.produce(partition.ID{Topic: idleTopic})
+		x.moved[0] = 1
+		r := x.send(time.Second).response(t, x.request.Version)
+		if len(r.Topics) != 1 || r.Topics[0].Partitions[0].HighWatermark != 1 {
+			t.Errorf("the response has %+v, want a high watermark of 1", r.Topics)
+		}
+	})
+}
+
 func TestIdleFollowerStaysInSyncUntilItDies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newFetchBed(t) // followers may lag for 30 s, which is checked every 3 s
