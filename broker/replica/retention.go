@@ -21,6 +21,11 @@ func (m *Manager) deleteAllOldSegments() {
 }
 
 // relieveFullDirs applies retention early where writes wait for space.
+//
+// Differs from Kafka:
+//   - a full log directory applies retention every five seconds, and deletes an active segment whose
+//     records are all deleted. On a tmpfs that counts toward a memory limit, a directory is full before
+//     that limit is reached, and a segment has at most 1/32 of its size, whatever segment.bytes says.
 func (m *Manager) relieveFullDirs() {
 	for _, d := range m.dirs {
 		if d.isFull() {
