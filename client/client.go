@@ -8,6 +8,7 @@ import (
 	"math"
 	"net"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -29,7 +30,8 @@ type Client struct {
 const Admin = "AdminClient clientId=adminclient-1"
 
 // New returns a client with these Kafka client settings. It does not connect yet. If the client
-// later has to wait, for example because a broker is down, it writes the reason to warnings.
+// later has to wait, for example because a broker is down, it writes the reason to warnings. Its
+// polls decompress a bounded amount at a time.
 func New(p Properties, name string, warnings io.Writer, more ...kgo.Opt) (*Client, error) {
 	opts, err := Options(p)
 	if err != nil {
@@ -57,7 +59,7 @@ func newClient(
 	}
 	c := &Client{log: &log{w: warnings, client: name}, refusals: &refusals{}}
 	c.apiTimeout, c.handshakes = api, new(handshakes)
-	opts = append(append(opts, kgo.WithHooks(c.log, c.handshakes)), more...)
+	opts = slices.Concat(opts, []kgo.Opt{kgo.WithHooks(c.log, c.handshakes)}, limitPolls(), more)
 	for i, opt := range opts {
 		if d, ok := opt.(dialerOption); ok {
 			opts[i] = kgo.Dialer(c.refusals.watch(d.dial))

@@ -36,6 +36,8 @@ const (
 //     never looks empty or complete.
 //  2. A position advances only over offsets that a broker has returned, or that are known to have
 //     no records.
+//  3. A response is decoded only until its records have used up their memory, but at least one
+//     batch of it. The rest is fetched again.
 //
 // It is safe for concurrent use.
 type Reader struct {
@@ -46,6 +48,7 @@ type Reader struct {
 	name     string
 	id       [16]byte
 	oneBatch bool // each fetch gets only the first batch
+	size     *fetchSize
 
 	mu         sync.Mutex
 	partitions kadm.PartitionDetails // replaced, never changed
@@ -54,7 +57,7 @@ type Reader struct {
 // NewReader returns a reader for a topic whose metadata the caller has just read.
 func (c *Client) NewReader(t kadm.TopicDetail, isolation Isolation) *Reader {
 	return &Reader{Isolation: isolation, Decompressor: decompressor(), client: c, name: t.Topic, id: t.ID,
-		partitions: t.Partitions}
+		size: newFetchSize(decodedBytes, decodedBytes), partitions: t.Partitions}
 }
 
 var decompressor = sync.OnceValue(func() kgo.Decompressor { return kgo.DefaultDecompressor() })

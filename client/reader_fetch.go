@@ -59,8 +59,6 @@ const (
 	// FetchBytes limits what is fetched of a partition at a time. A response has at least one batch,
 	// whatever its size.
 	FetchBytes = 1 << 20
-	// maxFetchBytes limits a response with several partitions.
-	maxFetchBytes = 32 << 20
 	// fetchWait is how long a broker may wait for records.
 	fetchWait = 500 * time.Millisecond
 )
@@ -161,15 +159,19 @@ func (r *Reader) fetchOnce(
 	}
 	answers := map[int32]*kmsg.FetchResponseTopicPartition{}
 	if f, ok := resp.(*kmsg.FetchResponse); ok {
+		received := 0
 		err, empty = kerr.ErrorForCode(f.ErrorCode), f.ThrottleMillis == 0
 		for _, t := range f.Topics {
 			for i := range t.Partitions {
 				p := &t.Partitions[i]
 				answers[p.Partition] = p
 				empty = empty && len(p.RecordBatches) == 0 && p.ErrorCode == 0
+				received += len(p.RecordBatches)
 			}
 		}
+		r.size.observeResponse(leader, received)
 	}
+	_, memory := r.size.limits()
 	for i, s := range spans {
 		c := &chunks[i]
 		*c = Chunk{Partition: s.Partition, Next: s.From, epoch: -1}
@@ -179,7 +181,7 @@ func (r *Reader) fetchOnce(
 		case err != nil || answer == nil:
 			c.Err = cmp.Or(err, errOmitted)
 		default:
-			r.decode(c, s, answer, committed)
+			r.decode(c, s, answer, committed, &memory)
 		}
 	}
 	return chunks, empty
@@ -203,7 +205,8 @@ func (r *Reader) FetchRequest(spans []Span, committed bool, wait time.Duration) 
 		topic.Partitions = append(topic.Partitions, p)
 	}
 	req := kmsg.NewPtrFetchRequest()
-	req.MaxBytes = int32(min(len(spans)*FetchBytes, maxFetchBytes))
+	size, _ := r.size.limits()
+	req.MaxBytes = int32(min(int64(len(spans))*FetchBytes, size))
 	req.MinBytes = 1
 	req.MaxWaitMillis = int32(wait.Milliseconds())
 	req.SessionEpoch = -1
@@ -214,8 +217,8 @@ func (r *Reader) FetchRequest(spans []Span, committed bool, wait time.Duration) 
 	return req
 }
 
-// decode fills a chunk from the response for its partition.
-func (r *Reader) decode(c *Chunk, s Span, answer *kmsg.FetchResponseTopicPartition, committed bool) {
+// decode fills a chunk from the response for its partition, as far as there is memory.
+func (r *Reader) decode(c *Chunk, s Span, answer *kmsg.FetchResponseTopicPartition, committed bool, memory *int64) {
 	if c.Err = kerr.ErrorForCode(answer.ErrorCode); c.Err != nil {
 		return
 	}
@@ -225,8 +228,7 @@ func (r *Reader) decode(c *Chunk, s Span, answer *kmsg.FetchResponseTopicPartiti
 	}
 	hadBatches := len(answer.RecordBatches) > 0
 	answer.RecordBatches = cutBatches(answer.RecordBatches, s.To)
-	p, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: s.Begin, Topic: r.name,
-		Partition: s.Partition, KeepControlRecords: true}, answer, r.Decompressor, nil)
+	p, next := r.decodeBatches(s, *answer, memory)
 	if p.Err != nil { // the next fetch fails, after the intact records; kgo's next can be past the damage
 		if next = s.From; len(p.Records) > 0 {
 			next = p.Records[len(p.Records)-1].Offset + 1
@@ -265,6 +267,37 @@ func (r *Reader) decode(c *Chunk, s Span, answer *kmsg.FetchResponseTopicPartiti
 		}
 	}
 }
+
+// decodeBatches decodes one batch after the other, and subtracts what they need from memory until it
+// is used up. next is the offset after the last of them.
+func (r *Reader) decodeBatches(
+	s Span, answer kmsg.FetchResponseTopicPartition, memory *int64,
+) (all kgo.FetchPartition, next int64) {
+	next = s.Begin
+	for rest := answer.RecordBatches; len(rest) > 0 && *memory > 0 && all.Err == nil; {
+		size := len(rest) // of a truncated or damaged batch, which kgo recognizes
+		if len(rest) >= record.HeaderSize {
+			// Messages of older formats have their size at the same place.
+			if n := record.Batch(rest).Size(); n >= minMessageSize && n < size {
+				size = n
+			}
+		}
+		answer.RecordBatches, rest = rest[:size], rest[size:]
+		var one kgo.FetchPartition
+		var needs int64
+		one, next = kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{Offset: next, Topic: r.name,
+			Partition: s.Partition, KeepControlRecords: true}, &answer, r.Decompressor,
+			func(m kgo.FetchBatchMetrics) { needs += r.size.observeBatch(m) })
+		all.Records, all.Err = append(all.Records, one.Records...), one.Err
+		if next > s.From { // a response must advance a position
+			*memory -= needs
+		}
+	}
+	return all, next
+}
+
+// minMessageSize is the size of an empty message in the oldest format.
+const minMessageSize = 26
 
 // cutBatches leaves out the batches that begin at an offset or after it. A response can have many
 // more records than a page needs, and decompressing them takes most of its time.

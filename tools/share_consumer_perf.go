@@ -74,6 +74,7 @@ func runShareConsumerPerf(ctx context.Context, args []string, s Streams) int {
 func (t *shareConsumerPerf) start(ctx context.Context) ([]*perfSharer, error) {
 	var sharers []*perfSharer
 	id := t.props["client.id"]
+	size := int32(max(1, t.fetchSize.Int()))
 	for i := range t.threads.Int() {
 		c := &perfSharer{id: id, number: i + 1}
 		if t.threads.Int() > 1 {
@@ -82,7 +83,7 @@ func (t *shareConsumerPerf) start(ctx context.Context) ([]*perfSharer, error) {
 		t.props["client.id"] = c.id
 		consumer, err := client.New(t.props, "ShareConsumer clientId="+c.id+", groupId="+t.props["group.id"], t.Err,
 			kgo.ShareGroup(t.props["group.id"]), kgo.ConsumeTopics(t.topic.Text()),
-			kgo.FetchMaxBytes(int32(max(1, t.fetchSize.Int()))))
+			kgo.FetchMaxBytes(size), kgo.FetchMaxPartitionBytes(size))
 		if err != nil {
 			return sharers, err
 		}

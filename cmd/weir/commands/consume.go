@@ -207,7 +207,7 @@ func (r *reader) read(
 			}
 		}
 		err = errors.Join(err, r.write())
-		if follow && len(c.Records) == 0 && r.records > 0 {
+		if follow && len(c.Records) == 0 && c.Next >= c.Stable && r.records > 0 {
 			r.warnHints() // the reader has caught up, and may never end
 		}
 		return !r.enough, err

@@ -18,10 +18,7 @@ import (
 // continues at the ends.
 func (r *reader) readLast(ctx context.Context, ranges map[int32]client.Range, size int) error {
 	t := newTail(size)
-	keep := t.add
-	if r.what.Where != "" || !r.what.Until.IsZero() {
-		keep = func(record *kgo.Record) error { return t.add(detach(record)) }
-	}
+	keep := func(record *kgo.Record) error { return t.add(detach(record)) }
 	before := maps.Clone(ranges) // what has not been read yet
 	// Offsets can lack a record, after a compaction for example. So a pass that finds too few
 	// records is followed by one that begins earlier.
@@ -56,7 +53,7 @@ func (r *reader) readLast(ctx context.Context, ranges map[int32]client.Range, si
 	return r.read(ctx, ranges, true, r.format)
 }
 
-// detach copies a record. Otherwise, each rare match would keep a whole fetch response in memory.
+// detach copies a record. Otherwise, it would keep its whole batch or fetch response in memory.
 func detach(r *kgo.Record) *kgo.Record {
 	c := &kgo.Record{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp,
 		Key: slices.Clone(r.Key), Value: slices.Clone(r.Value)}

@@ -95,14 +95,11 @@ func (c *cli) connectOnce(ctx context.Context, more []kgo.Opt) (*session, error)
 		}
 	}
 	p["bootstrap.servers"] = servers
-	opts, err := client.ServiceOptions(p)
+	connected, err := client.NewService(p, "rpk", io.Discard, more...)
 	if err != nil {
 		return nil, err
 	}
-	kafka, err := kgo.NewClient(append(opts, more...)...)
-	if err != nil {
-		return nil, err
-	}
+	kafka := connected.Client
 	for _, seed := range kafka.SeedBrokers() {
 		limited, cancel := context.WithTimeout(ctx, attemptTimeout)
 		_, err = seed.Request(limited, &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}})
