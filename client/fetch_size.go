@@ -11,7 +11,7 @@ import (
 const (
 	// decodedBytes is the memory for the records of one response from every broker. A command needs
 	// several times as much: for the records that it prints meanwhile, their text, and garbage.
-	decodedBytes = 3 << 20
+	decodedBytes = 2 << 20
 	// recordOverhead is the memory that a decoded record needs beside its data.
 	recordOverhead = 200
 )

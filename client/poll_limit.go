@@ -103,7 +103,7 @@ func (l *pollLimit) Decompress(src []byte, codec kgo.CompressionCodecType) ([]by
 	if deferring {
 		return nil, errDeferred
 	}
-	out, err := decompressor().Decompress(src, codec)
+	out, err := decompressor{}.Decompress(src, codec)
 	if l.isShare { // kgo does not call OnFetchBatchRead for share groups
 		l.mu.Lock()
 		defer l.mu.Unlock()
