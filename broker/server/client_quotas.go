@@ -80,7 +80,7 @@ type clientLimits [quotaKinds]map[controller.QuotaEntity]float64
 // setLimits applies the quotas of an image.
 func (q *clientQuotas) setLimits(img *controller.Image) {
 	limits := new(clientLimits)
-	mayMutes := false
+	hasQuotas := false
 	for e, values := range img.Quotas() {
 		if ip, err := netip.ParseAddr(e.IP.Name); err == nil {
 			e.IP.Name = ip.Unmap().String()
@@ -91,11 +91,11 @@ func (q *clientQuotas) setLimits(img *controller.Image) {
 					limits[kind] = map[controller.QuotaEntity]float64{}
 				}
 				limits[kind][e] = v
-				mayMutes = true
+				hasQuotas = true
 			}
 		}
 	}
-	if !mayMutes {
+	if !hasQuotas {
 		limits = nil
 	}
 	q.limits.Store(limits)
