@@ -112,6 +112,7 @@ func (s *vecSend) writeAll(fd uintptr) bool {
 			continue
 		}
 		if syserr.WouldBlock(err) {
+			sendHeldBack(fd)
 			return false
 		}
 		if err != nil {
@@ -122,6 +123,13 @@ func (s *vecSend) writeAll(fd uintptr) bool {
 		s.bufs = consume(s.bufs, n)
 	}
 	return true
+}
+
+// sendHeldBack must precede a wait for a full socket. After MSG_MORE or sendfile, the kernel holds back
+// a partial segment for 200 ms. On loopback, that segment alone can exceed the unsent bytes that a memory
+// limit allows, so the socket would stay full for so long.
+func sendHeldBack(fd uintptr) {
+	_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_CORK, 0) // fails if the socket is not TCP
 }
 
 // maxVec is below the kernel's UIO_MAXIOV.
@@ -192,6 +200,7 @@ func (s *fileSend) sendOpen(fd uintptr) bool {
 			continue
 		}
 		if syserr.WouldBlock(err) {
+			sendHeldBack(fd)
 			return false
 		}
 		if err == nil && n == 0 {

@@ -22,6 +22,9 @@ type sender struct {
 	tlsSocket *tlsSocket      // the socket under conn, nil without TLS
 	vec       [][]byte        // the bytes that the next flush writes
 	progress  progress
+	// isPartial is set while the kernel may hold back bytes for the rest of the response, which must
+	// then go through sendVec.
+	isPartial bool
 
 	shortWriter socket.Writer // for most responses
 
@@ -71,7 +74,8 @@ func (s *sender) Bytes(b []byte) {
 // flush writes the bytes that were added. more is set if other bytes of the same response follow at
 // once.
 func (s *sender) flush(more bool) error {
-	if !more {
+	wasPartial := s.isPartial
+	if s.isPartial = more; !more {
 		defer s.releaseBuffer()
 	}
 	if len(s.vec) == 0 {
@@ -83,7 +87,7 @@ func (s *sender) flush(more bool) error {
 		s.vec, s.filled = s.vec[:0], 0
 	}()
 	if s.raw != nil {
-		if size := sizeOf(vec); size <= joinBytes && !more {
+		if size := sizeOf(vec); size <= joinBytes && !more && !wasPartial {
 			return s.writeJoined(vec, size)
 		}
 		return sendVec(s.raw, vec, more, &s.progress)

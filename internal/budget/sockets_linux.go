@@ -29,13 +29,7 @@ func (l Limits) LimitSocket(nc net.Conn, open int) {
 	if raw, err := tcp.SyscallConn(); err == nil {
 		// Unlike a smaller send buffer, this does not limit the bytes in flight.
 		_ = raw.Control(func(fd uintptr) {
-			unsent := size / 2
-			// The kernel holds back a partial segment for 200 ms if more data is announced, and wakes the
-			// sender only below half of this limit. On loopback, a segment has 64 KiB.
-			if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
-				unsent = max(unsent, 2*int(info.Pmtu))
-			}
-			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, unsent)
+			_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, size/2)
 		})
 	}
 }
