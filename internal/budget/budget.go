@@ -82,7 +82,7 @@ func New(l Limits) *Budget {
 		Nodes:       l.Share("nodes", 3, 64<<20),
 		Requests:    l.Share("requests", 30, 512<<20),
 		Decoded:     l.Share("decoded", 3, 64<<20),
-		Responses:   l.Share("responses", 7, 128<<20),
+		Responses:   l.Share("responses", 7, 128<<20).narrowLane(),
 		Records:     l.Share("records", 4, 64<<20),
 		Remote:      l.Share("remote", 4, 256<<20),
 		Work:        l.Share("work", 5, Unlimited),

@@ -24,6 +24,7 @@ var ErrTooLarge = errors.New("not enough memory")
 type Pool struct {
 	name, source string
 	size         int
+	mostSmall    int // the largest lease that may use the lane
 
 	used, lent     atomic.Int64 // by leases and by loans; they change under mu
 	waits, denials atomic.Int64
@@ -48,7 +49,14 @@ type waiter struct {
 
 // NewPool returns a pool of the given size. Errors name source as what sets the size.
 func NewPool(name string, size int, source string) *Pool {
-	return &Pool{name: name, size: size, source: source}
+	return &Pool{name: name, size: size, mostSmall: size / 8, source: source}
+}
+
+// narrowLane admits only leases of an eighth of the lane to it, so that those of a middle size cannot
+// fill it. The pool must be new.
+func (p *Pool) narrowLane() *Pool {
+	p.mostSmall = p.lane() / 8
+	return p
 }
 
 // Name returns the pool's name in metrics and messages.
@@ -134,7 +142,7 @@ func (p *Pool) fitsLane(c claim) bool {
 	return p.isSmall(c.whole) && p.usedSmall-c.held+c.whole <= p.lane()
 }
 
-func (p *Pool) isSmall(whole int) bool { return whole <= p.lane() }
+func (p *Pool) isSmall(whole int) bool { return whole <= p.mostSmall }
 
 // count changes the use by n for a lease of at most whole. The caller holds the lock.
 func (p *Pool) count(n, whole int) {

@@ -90,6 +90,19 @@ func TestCancelledWaiterLetsTheNextOnePass(t *testing.T) {
 	})
 }
 
+// The unread responses of consumers with hundreds of partitions do not delay one with a few.
+func TestResponsesKeepALaneForSmallOnes(t *testing.T) {
+	p := New(Limits{Memory: 128 << 20, Source: "the test"}).Responses
+	for ok := true; ok; {
+		_, ok = p.TryReserve(120_000)
+	}
+	for range 20 {
+		if _, ok := p.TryReserve(30_000); !ok {
+			t.Fatalf("a small response waits while %d of %d are reserved", p.Used(), p.Size())
+		}
+	}
+}
+
 func TestSharesFitTheLimit(t *testing.T) {
 	for _, limit := range []int64{64 << 20, 128 << 20, 1 << 30, 16 << 30} {
 		b := New(Limits{Memory: limit, Source: "the test"})
