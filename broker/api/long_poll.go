@@ -1,19 +1,20 @@
 package api
 
 import (
+	"math"
 	"time"
 
 	"weir/internal/steady"
 )
 
-// activeMs is how long a connection counts as active after it has received records.
-const activeMs = 30_000
+func (s *Session) markActive(nowMs int64) { s.deliveredMs.Store(nowMs + 1) }
 
-func (s *Session) markActive(nowMs int64) { s.activeUntil.Store(nowMs + activeMs) }
-
-func (s *Session) isActive(now time.Time) bool {
-	until := s.activeUntil.Load()
-	return until != 0 && steady.Ms(now) < until
+func (s *Session) idleFor(now time.Time) time.Duration {
+	ms := s.deliveredMs.Load()
+	if ms == 0 {
+		return math.MaxInt64
+	}
+	return time.Duration(steady.Ms(now)-ms+1) * time.Millisecond
 }
 
 // EndWait implements LongPoll.
@@ -25,8 +26,8 @@ func (o *fetchOp) EndWait() {
 // MaxWait implements LongPoll.
 func (o *fetchOp) MaxWait() time.Duration { return o.maxWait }
 
-// IsActive implements LongPoll.
-func (o *fetchOp) IsActive() bool { return o.session.isActive(o.received) }
+// IdleFor implements LongPoll.
+func (o *fetchOp) IdleFor() time.Duration { return o.session.idleFor(o.received) }
 
 // EndWait implements LongPoll.
 func (o *shareFetchOp) EndWait() { close(o.fetch.Stop) }
@@ -34,5 +35,5 @@ func (o *shareFetchOp) EndWait() { close(o.fetch.Stop) }
 // MaxWait implements LongPoll.
 func (o *shareFetchOp) MaxWait() time.Duration { return o.maxWait }
 
-// IsActive implements LongPoll.
-func (o *shareFetchOp) IsActive() bool { return o.session.isActive(o.s.Now()) }
+// IdleFor implements LongPoll.
+func (o *shareFetchOp) IdleFor() time.Duration { return o.session.idleFor(o.s.Now()) }

@@ -183,7 +183,7 @@ type Session struct {
 	// when the connection last waited for newer metadata without success, by steady.Ms; atomic
 	// because waiting Produce requests run concurrently
 	waitedInVain atomic.Int64
-	activeUntil  atomic.Int64 // by steady.Ms: see LongPoll.IsActive
+	deliveredMs  atomic.Int64 // when it last got records, by steady.Ms, plus one; 0 if never
 	stale        *stale.Conn  // see Server.tracked
 	hasFetched   bool         // as a consumer
 	commits      commitHistory
@@ -306,8 +306,8 @@ type LongPoll interface {
 	EndWait()
 	// MaxWait returns how long the client has asked to wait.
 	MaxWait() time.Duration
-	// IsActive reports whether the connection has received records recently.
-	IsActive() bool
+	// IdleFor returns the time since the connection has last received records.
+	IdleFor() time.Duration
 }
 
 // Handler answers one request. An error closes the connection and is logged once. Errors for the

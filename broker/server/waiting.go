@@ -17,11 +17,13 @@ import (
 //   - Any other response keeps its lease, which limits the memory of all that wait. It is disconnected
 //     only if it is ready and its client does not read it (progress.go).
 
-// The longest pauses after a long poll that could not wait. The first is the wait that most clients
-// ask for, so they send no more requests than usual.
 const (
-	idlePause   = 500 * time.Millisecond
-	activePause = 50 * time.Millisecond
+	// The pause after a long poll that could not wait is half of the time since the consumer's last
+	// records, within these bounds. So it grows exponentially, and records reset it.
+	minPause = 50 * time.Millisecond
+	maxPause = 2 * time.Second
+	// activeFor is how long after its last records a consumer ranks above idle ones.
+	activeFor = 30 * time.Second
 )
 
 // responseMemory is the memory of a response. At most one of lease, loan and poll holds it.
@@ -75,9 +77,9 @@ func (c *conn) parkResponse(m *responseMemory, p *api.Pending) {
 		m.count(p.Held)
 		return
 	}
-	rank, pause := budget.Idle, idlePause
-	if p.Poll.IsActive() {
-		rank, pause = budget.Active, activePause
+	rank, idle := budget.Idle, p.Poll.IdleFor()
+	if idle < activeFor {
+		rank = budget.Active
 	}
 	pool := c.srv.memory.Connections
 	if m.poll = pool.Lend(p.Held, rank, p.Poll.EndWait); m.poll != nil {
@@ -87,10 +89,10 @@ func (c *conn) parkResponse(m *responseMemory, p *api.Pending) {
 	m.count(m.held())
 	p.Poll.EndWait()
 	c.muting.mayMute = true
-	c.muting.mute(min(pause, p.Poll.MaxWait()).Milliseconds())
+	c.muting.mute(min(max(idle/2, minPause), maxPause, p.Poll.MaxWait()).Milliseconds())
 	if c.srv.refusals.IsNew(c.srv.now(), "", "long polls") {
 		c.srv.log.Warn("long polls end early because memory is short, so consumers may get records up to "+
-			idlePause.String()+" late: raise the limit, or use fewer consumers or partitions", "limit", pool.Source())
+			maxPause.String()+" late: raise the limit, or use fewer consumers or partitions", "limit", pool.Source())
 	}
 }
 
@@ -111,7 +113,7 @@ type lateRoom struct {
 	ctx    context.Context // for api.Pending.Wait
 	memory responseMemory
 	// mayWait ends when a response with a lease is queued behind another. The writer must not wait for
-	// the pool then, because only it can release that lease.
+	// the pool until the queue is empty, because only it can release that lease.
 	mayWait     context.Context
 	stopWaiting context.CancelFunc
 }
@@ -121,6 +123,8 @@ func (c *conn) prepareLateRoom(q *queuedResponse) {
 	if c.late == nil {
 		c.late = new(lateRoom)
 		c.late.ctx = api.WithLateRoom(c.ctx, c.late)
+	}
+	if !c.queue.writing && (c.late.mayWait == nil || c.late.mayWait.Err() != nil) {
 		c.late.mayWait, c.late.stopWaiting = context.WithCancel(c.ctx)
 	}
 	if q.memory.lease.Held() > 0 && c.queue.pending.Load() > 0 {

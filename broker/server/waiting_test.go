@@ -16,16 +16,19 @@ import (
 
 // testPoll is a long poll of 100 kB that no record ends.
 type testPoll struct {
-	ended    chan struct{}
-	isActive bool
+	ended chan struct{}
+	idle  time.Duration
 }
 
 func (p *testPoll) EndWait()               { close(p.ended) }
 func (p *testPoll) MaxWait() time.Duration { return time.Hour }
-func (p *testPoll) IsActive() bool         { return p.isActive }
+func (p *testPoll) IdleFor() time.Duration { return p.idle }
+
+// idleTimes has the time since the last records for each client id.
+var idleTimes = map[string]time.Duration{"active": 0, "recent": time.Second, "idle": time.Hour}
 
 func poll(_ *api.Server, c *api.Call) (api.Response, error) {
-	p := &testPoll{ended: make(chan struct{}), isActive: string(c.Header.ClientID) == "active"}
+	p := &testPoll{ended: make(chan struct{}), idle: idleTimes[string(c.Header.ClientID)]}
 	resp := c.Body.ResponseKind()
 	return &api.Pending{Held: 100_000, Poll: p, Wait: func(ctx context.Context) (api.Response, error) {
 		select {
@@ -109,7 +112,7 @@ func TestWaitWithoutLoanIsBounded(t *testing.T) {
 }
 
 func TestLongPollWithoutLoanEndsAndPauses(t *testing.T) {
-	for clientID, pause := range map[string]time.Duration{"idle": idlePause, "active": activePause} {
+	for clientID, pause := range map[string]time.Duration{"idle": maxPause, "recent": time.Second / 2, "active": minPause} {
 		synctest.Test(t, func(t *testing.T) {
 			var log bytes.Buffer
 			s, nc := servePipe(t, map[int16]api.Handler{1: poll}, lending(100_000), logTo(&log))

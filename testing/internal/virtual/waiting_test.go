@@ -29,12 +29,12 @@ func (f *fetchCounter) OnBrokerE2E(_ kgo.BrokerMetadata, key int16, e kgo.Broker
 }
 
 // Idle consumers of 300 partitions delay no other one. If their long polls do not fit, they repeat them
-// no faster than clients do by default, and still get their records.
+// every two seconds, and still get their records.
 func TestIdleConsumersUnderALimit(t *testing.T) {
 	for name, tc := range map[string]struct {
 		memory    int64
 		mostPolls int64 // of a consumer in 10 s
-	}{"fit": {128 << 20, 2}, "do not fit": {32 << 20, 20}} {
+	}{"fit": {128 << 20, 2}, "do not fit": {32 << 20, 6}} {
 		t.Run(name, func(t *testing.T) {
 			Run(t, Options{Nodes: 1, Limits: budget.Limits{Memory: tc.memory, Source: "the test"}}, func(c *Cluster) {
 				const consumers = 50
