@@ -60,8 +60,11 @@ import (
 //     empty response. Kafka reads the partition.
 
 func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
-	named := countPartitions(q)
-	if err := c.reserve(buildCost(named)); err != nil {
+	reserved := 0           // partitions
+	if c.injection == nil { // a fault may delay the request first
+		reserved = countPartitions(q)
+	}
+	if err := c.reserve(buildCost(reserved)); err != nil {
 		return nil, err
 	}
 	o := newFetchOp(s, c, q)
@@ -75,19 +78,19 @@ func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
 		o.code = code
 		return o, nil
 	}
-	if changed := len(o.fetch.Parts) - named; changed > 0 { // further partitions of the session
-		if err := c.reserve(buildCost(changed)); err != nil {
-			o.Release()
-			return nil, err
-		}
-	}
 	o.plan(c, q)
+	var err error
 	if c.injection != nil {
-		if err := o.injectFault(c.injection); err != nil {
-			o.Release()
-			return nil, err
-		}
+		err = o.injectFault(c.injection)
 	}
+	if err == nil { // a session may have added partitions
+		err = c.reserve(buildCost(max(len(o.parts)-reserved, 0)))
+	}
+	if err != nil {
+		o.Release()
+		return nil, err
+	}
+	o.prepareReads()
 	o.moveErrorsToEnd()
 	o.sortByBacklog()
 	o.read(false)
@@ -253,7 +256,6 @@ func (o *fetchOp) plan(call *Call, q *kmsg.FetchRequest) {
 			part.code = protocol.OffsetOutOfRange
 		}
 	}
-	o.prepareReads()
 }
 
 // topicOf returns the topic of a partition, or nil if it does not exist.

@@ -172,6 +172,8 @@ func (x *injection) failTopics(resp kmsg.Response, err error) (Response, error) 
 
 // injectFault applies the fault that matches a planned Fetch.
 func (o *fetchOp) injectFault(x *injection) error {
+	o.releaseBuffers() // for a delay
+	defer func() { o.fetchBuffers = takeFetchBuffers(len(o.parts)) }()
 	err := x.begin(func(yield func(string, int32) bool) {
 		for i := 0; i < len(o.parts) && yield(o.parts[i].name, o.parts[i].id.Partition); {
 			i++
