@@ -74,7 +74,7 @@ func (c *Conn) Poll(p *Poll, use func([]byte) error) (t Timing, err error) {
 		if err != nil {
 			return t, net.ErrClosed
 		}
-		from.pool, from.began = held.lease.Pool(), time.Now()
+		from.pool, from.share, from.began = held.lease.Pool(), p.Share, time.Now()
 	}
 	began = time.Now()
 	buf := buffer.Get(t.Bytes)
@@ -177,6 +177,7 @@ const stallTime = 5 * time.Second
 type yieldingReader struct {
 	conn    *Conn
 	pool    *budget.Pool // nil if the response holds none of its memory
+	share   *budget.Pool // likewise; its waiters use the same link, so only a silence counts for them
 	timeout time.Duration
 	began   time.Time // to hold memory
 }
@@ -194,7 +195,7 @@ func (r *yieldingReader) Read(b []byte) (int, error) {
 		}
 		n, err := r.conn.reader.Read(b)
 		if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) || left <= stallTime ||
-			r.pool != nil && r.pool.Waiting() > 0 {
+			r.pool != nil && r.pool.Waiting() > 0 || r.share != nil && r.share.Waiting() > 0 {
 			return n, err
 		}
 	}
