@@ -44,9 +44,10 @@ func (s *space) init(d *Dir) error {
 	}
 	reserve := st.Total / 100
 	if st.IsMemory {
-		reserve = st.Total / 20 // see Policy.UsesReserve
-		s.segmentBytes = max(st.Total/32, 1<<20)
-		d.log.Info("log directory is on a tmpfs, so the memory limit determines its size", "size_mib", st.Total>>20)
+		size := st.Total - st.Uncharged
+		reserve = size / 20 // see Policy.UsesReserve
+		s.segmentBytes = max(size/32, 1<<20)
+		d.log.Info("log directory is on a tmpfs, so the memory limit determines its size", "size_mib", size>>20)
 	}
 	if s.reserve == 0 {
 		s.reserve = min(maxReserve, reserve)
@@ -105,7 +106,7 @@ func (s *space) query(d *Dir, n int64, usesReserve bool) error {
 	if s.warned.IsNew(d.opts.Now(), time.Minute, "full") {
 		d.log.Warn("log directory is full: it is on a tmpfs, whose files count toward the memory limit. Writes fail "+
 			"until there is space: delete records or topics, raise the memory limit, or use a volume on a disk",
-			"used_mib", (st.Total-st.Usable)>>20)
+			"used_mib", (st.Total-st.Uncharged-st.Usable)>>20)
 	}
 	return fmt.Errorf("%s: the tmpfs has used its part of the memory limit: %w", d.path, syserr.ErrNoSpace)
 }

@@ -24,11 +24,13 @@ const memorySize = 16 << 20
 // memoryFS is a tmpfs under a memory limit: no write fails, and only Statfs shows that it is full.
 type memoryFS struct {
 	vfs.FS
-	used atomic.Int64 // the test adds what it has appended
+	used      atomic.Int64 // the test adds what it has appended
+	uncharged int64
 }
 
 func (m *memoryFS) Statfs(string) (vfs.Space, error) {
-	return vfs.Space{Total: memorySize, Usable: max(0, memorySize-m.used.Load()), IsMemory: true}, nil
+	return vfs.Space{Total: memorySize + m.uncharged, Usable: max(0, memorySize-m.used.Load()), IsMemory: true,
+		Uncharged: m.uncharged}, nil
 }
 
 // openLog opens a log in a directory of its own.
@@ -99,6 +101,17 @@ func TestFullMemory(t *testing.T) {
 	}
 	if fs.used.Add(l.Size() - before); !fs.append(t, l, 100_000) {
 		t.Errorf("retention has left %d of %d bytes, and no space", l.Size(), before)
+	}
+}
+
+// A shared tmpfs, such as /tmp, can have far more files of other programs than the memory limit allows.
+func TestUnchargedFilesTakeNoSpace(t *testing.T) {
+	fs := &memoryFS{FS: vfs.Unsynced, uncharged: 100 * memorySize}
+	l := fs.openLog(t, nil)
+	for fs.used.Load() <= memorySize && fs.append(t, l, 100_000) {
+	}
+	if used, segments := fs.used.Load(), len(l.view.Load().segs); used < memorySize*9/10 || segments < 10 {
+		t.Errorf("the log has %d bytes in %d segments, in a space of %d", used, segments, memorySize)
 	}
 }
 

@@ -52,7 +52,8 @@ func (s Space) withinMemory(c budget.Charges) Space {
 	case s.Total == 0: // mounted without a size, it reports no usage either
 		return Space{Total: c.Tmpfs + usable, Usable: usable, IsMemory: true}
 	case usable < s.Usable:
-		return Space{Total: s.Total - s.Usable + usable, Usable: usable, IsMemory: true}
+		used := s.Total - s.Usable
+		return Space{Total: used + usable, Usable: usable, IsMemory: true, Uncharged: max(0, used-c.Tmpfs)}
 	}
 	return s
 }

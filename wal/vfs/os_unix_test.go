@@ -39,7 +39,7 @@ func TestSpaceWithinMemory(t *testing.T) {
 	for name, c := range map[string]struct{ tmpfs, want Space }{
 		"large":                   {Space{Total: 1000 * mib, Usable: 990 * mib}, Space{Total: 52 * mib, Usable: 42 * mib, IsMemory: true}},
 		"without a size":          {Space{}, Space{Total: 52 * mib, Usable: 42 * mib, IsMemory: true}},
-		"files of another cgroup": {Space{Total: 1000 * mib, Usable: 500 * mib}, Space{Total: 542 * mib, Usable: 42 * mib, IsMemory: true}},
+		"files of another cgroup": {Space{Total: 1000 * mib, Usable: 500 * mib}, Space{Total: 542 * mib, Usable: 42 * mib, IsMemory: true, Uncharged: 490 * mib}},
 		"small":                   {Space{Total: 20 * mib, Usable: 10 * mib}, Space{Total: 20 * mib, Usable: 10 * mib}},
 	} {
 		if got := c.tmpfs.withinMemory(charges); got != c.want {

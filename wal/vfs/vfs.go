@@ -73,4 +73,6 @@ type Space struct {
 	// IsMemory is set if a memory limit determines Total and Usable, because it counts the files of a
 	// tmpfs. A write beyond Usable then succeeds, until the kernel kills the process.
 	IsMemory bool
+	// Uncharged is the used part of Total that does not count toward that limit: the files of other cgroups.
+	Uncharged int64
 }
