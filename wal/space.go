@@ -57,11 +57,14 @@ func (s *space) init(d *Dir) error {
 }
 
 // allocate reserves n bytes. An error wraps ENOSPC and does not affect the state of the log.
+//
+// If the space is memory, it may use the reserve: a rewritten segment returns its space, and nothing
+// else frees that of a compacted log.
 func (s *space) allocate(d *Dir, n int64) error {
 	if s.allowance.Add(-n) >= 0 {
 		return nil
 	}
-	return s.query(d, n, false)
+	return s.query(d, n, true)
 }
 
 // beginAppend is allocate for an append, of which many run concurrently. Unless it fails, endAppend
@@ -100,7 +103,7 @@ func (s *space) query(d *Dir, n int64, usesReserve bool) error {
 	case !st.IsMemory:
 		return fmt.Errorf("%s: less than the reserve of %d bytes would remain free: %w", d.path,
 			s.reserve, syserr.ErrNoSpace)
-	case usesReserve && st.Usable > 0:
+	case usesReserve && st.Usable > n:
 		return nil
 	}
 	if s.warned.IsNew(d.opts.Now(), time.Minute, "full") {

@@ -15,6 +15,7 @@ import (
 
 	"weir/internal/syserr"
 	"weir/internal/testwait"
+	"weir/protocol/record"
 	"weir/testing/testseed"
 	"weir/wal/vfs"
 )
@@ -101,6 +102,24 @@ func TestFullMemory(t *testing.T) {
 	}
 	if fs.used.Add(l.Size() - before); !fs.append(t, l, 100_000) {
 		t.Errorf("retention has left %d of %d bytes, and no space", l.Size(), before)
+	}
+}
+
+// Only compaction can free the space of a compacted log, and it has to write first.
+func TestCompactionOfFullMemory(t *testing.T) {
+	fs := &memoryFS{FS: vfs.Unsynced}
+	l := fs.openLog(t, nil)
+	value := strings.Repeat("v", 50_000)
+	for fs.used.Load() <= memorySize {
+		b := kvBatch(record.Uncompressed, []kv{{l.End(), 1, fmt.Sprint(l.End() % 5), value}})
+		if l.Append(b, setOf(b)) != nil {
+			break
+		}
+		fs.used.Store(l.Size())
+	}
+	clean(t, l, Cleaning{CleanBounds: CleanBounds{Upto: l.End()}})
+	if fs.used.Store(l.Size()); !fs.append(t, l, memorySize/2) {
+		t.Errorf("compaction has left %d bytes, and no space", l.Size())
 	}
 }
 
