@@ -289,3 +289,13 @@ func TestDecompressedBatchesAreIndependent(t *testing.T) {
 		t.Error("a batch has overwritten an earlier one")
 	}
 }
+
+// While kgo backs off from a deferred partition, it fetches the others. If they are idle, the deferred
+// records wait until that fetch ends.
+func TestDeferredPartitionsWaitBriefly(t *testing.T) {
+	t.Parallel()
+	c := (&compressedTopic{addr: brokertest.Start(t).Addr()}).connect(t)
+	if wait := c.Client.OptValue(kgo.FetchMaxWait).(time.Duration); wait > fetchWait {
+		t.Errorf("a fetch of idle partitions takes %v, want at most %v", wait, fetchWait)
+	}
+}

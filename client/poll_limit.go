@@ -45,7 +45,8 @@ type pollLimit struct {
 // limitPolls returns the options for one client.
 func limitPolls() []kgo.Opt {
 	l := &pollLimit{decoded: map[int32]int64{}}
-	return []kgo.Opt{kgo.WithHooks(l), kgo.WithDecompressor(l)}
+	// A deferred partition waits for the fetch of the others, by default for five seconds if they are idle.
+	return []kgo.Opt{kgo.WithHooks(l), kgo.WithDecompressor(l), kgo.FetchMaxWait(fetchWait)}
 }
 
 // OnNewClient implements kgo.HookNewClient.
