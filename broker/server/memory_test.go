@@ -122,7 +122,9 @@ func TestExhaustedMemoryLeavesAReserve(t *testing.T) {
 		}}, within(t, smallContainer, nil))
 		for _, p := range []*budget.Pool{s.memory.Requests, s.memory.Decoded, s.memory.Responses} {
 			p.Hold(p.Largest())
-			p.Hold(p.Size() - p.Largest())
+			for range 8 {
+				p.Hold((p.Size() - p.Largest()) / 8)
+			}
 		}
 		if !responds(nc, authenticate(1000, 100, 1)) {
 			t.Error("a small request waits")
