@@ -337,6 +337,9 @@ func (r *cleanRound) groupSize(at int) int {
 	if p := r.log.policy.Load(); p != nil && p.SegmentBytes > 0 {
 		limit = min(limit, p.SegmentBytes)
 	}
+	if n := r.log.dir.space.segmentBytes; n > 0 { // so that the new file fits into the reserve
+		limit = min(limit, n)
+	}
 	size := r.segs[at].size.Load()
 	n := 1
 	for at+n < r.segCount && size+r.segs[at+n].size.Load() <= limit {

@@ -107,17 +107,28 @@ func TestFullMemory(t *testing.T) {
 
 // Only compaction can free the space of a compacted log, and it has to write first.
 func TestCompactionOfFullMemory(t *testing.T) {
+	for _, keys := range []int64{5, memorySize / 50_000 / 5} { // the latter exceed the reserve
+		testCompactionOfFullMemory(t, keys)
+	}
+}
+
+func testCompactionOfFullMemory(t *testing.T, keys int64) {
 	fs := &memoryFS{FS: vfs.Unsynced}
 	l := fs.openLog(t, nil)
 	value := strings.Repeat("v", 50_000)
 	for fs.used.Load() <= memorySize {
-		b := kvBatch(record.Uncompressed, []kv{{l.End(), 1, fmt.Sprint(l.End() % 5), value}})
+		b := kvBatch(record.Uncompressed, []kv{{l.End(), 1, fmt.Sprint(l.End() % keys), value}})
 		if l.Append(b, setOf(b)) != nil {
 			break
 		}
 		fs.used.Store(l.Size())
 	}
 	clean(t, l, Cleaning{CleanBounds: CleanBounds{Upto: l.End()}})
+	for _, s := range l.view.Load().segs {
+		if size := s.size.Load(); size > l.dir.space.segmentBytes {
+			t.Errorf("compaction has written %d bytes before it freed any", size)
+		}
+	}
 	if fs.used.Store(l.Size()); !fs.append(t, l, memorySize/2) {
 		t.Errorf("compaction has left %d bytes, and no space", l.Size())
 	}
