@@ -5,16 +5,30 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"weir/internal/budget"
 	"weir/protocol/record"
 )
 
 const (
-	// decodedBytes is the memory for the records of one response from every broker. A command needs
+	// The least and the most memory for the records of one response from every broker. A command needs
 	// several times as much: for the records that it prints meanwhile, their text, and garbage.
-	decodedBytes = 2 << 20
+	decodedBytes     = 2 << 20
+	mostDecodedBytes = 8 << 20
 	// recordOverhead is the memory that a decoded record needs beside its data.
 	recordOverhead = 200
 )
+
+// decodedMemory returns the memory for the records of one response from every broker.
+var decodedMemory = func() int64 { return decodedWithin(budget.Process().Limits) }
+
+// decodedWithin allows more where memory is not short, because each response costs a round trip and
+// a visit of all partitions.
+func decodedWithin(l budget.Limits) int64 {
+	if l.Memory == 0 {
+		return mostDecodedBytes
+	}
+	return min(max(l.Memory/128, decodedBytes), mostDecodedBytes)
+}
 
 // fetchSize chooses how many bytes to fetch, so that a response fits its part of the memory after
 // decompression. It predicts from earlier batches, so it bounds nothing by itself: it keeps a

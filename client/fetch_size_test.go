@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/brokertest"
+	"weir/internal/budget"
 	"weir/internal/testheap"
 	"weir/internal/testwait"
 	"weir/protocol/messageset"
@@ -29,6 +30,17 @@ const (
 	// heldAtMost is twice the memory of the responses, and the batch with which each broker exceeds it.
 	heldAtMost = 2*decodedBytes + oversizedValue + 3*(1<<20)
 )
+
+// The tests have the memory of a small container.
+func init() { decodedMemory = func() int64 { return decodedBytes } }
+
+func TestDecodedMemoryFollowsTheLimit(t *testing.T) {
+	for limit, want := range map[int64]int64{0: 8 << 20, 64 << 20: 2 << 20, 128 << 20: 2 << 20, 512 << 20: 4 << 20, 4 << 30: 8 << 20} {
+		if got := decodedWithin(budget.Limits{Memory: limit}); got != want {
+			t.Errorf("a limit of %d allows %d bytes, want %d", limit, got, want)
+		}
+	}
+}
 
 // compressedTopic is a topic t on three brokers. Its partitions begin with a random record. Then
 // follow highly compressed ones, some of them aborted, and one batch that exceeds all bounds.

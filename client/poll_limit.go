@@ -63,7 +63,7 @@ func (l *pollLimit) OnNewClient(c *kgo.Client) {
 		first = firstShareFetchBytes
 	}
 	// A user who asks for larger fetches gets the memory for them.
-	l.size = newFetchSize(max(decodedBytes, 2*int64(l.maxPartitionBytes)), first)
+	l.size = newFetchSize(max(decodedMemory(), 2*int64(l.maxPartitionBytes)), first)
 	l.resize()
 }
 

@@ -57,7 +57,7 @@ type Reader struct {
 // NewReader returns a reader for a topic whose metadata the caller has just read.
 func (c *Client) NewReader(t kadm.TopicDetail, isolation Isolation) *Reader {
 	return &Reader{Isolation: isolation, Decompressor: decompressor{}, client: c, name: t.Topic, id: t.ID,
-		size: newFetchSize(decodedBytes, decodedBytes), partitions: t.Partitions}
+		size: newFetchSize(decodedMemory(), decodedBytes), partitions: t.Partitions}
 }
 
 func (r *Reader) metadata() kadm.PartitionDetails {
