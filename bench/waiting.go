@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -21,6 +22,8 @@ var waitingFigures = append(figuresWithin(waitingWork, 128), figure{work: waitin
 func (s *suite) besideWaiting() error {
 	idle, busy := backlog{"idle", 300, 1, []byte{0}}, backlog{topic: "busy", partitions: 24}
 	groups := numberedNames("group-%d", 30)
+	limited := limits{mib: 128}
+	order := []limits{limited, {}} // alternates, so that a drift of the machine favors neither
 	return s.repeatForEach(s.runs, func(name string) error {
 		if name == "kafka" {
 			return nil
@@ -64,15 +67,15 @@ func (s *suite) besideWaiting() error {
 			t.ok(err)
 			return r
 		}
-		unlimited, err := b.runLimited(limits{}, load)
-		if err != nil {
-			return err
+		results := map[limits]result{}
+		slices.Reverse(order)
+		for _, l := range order {
+			if results[l], err = b.runLimited(l, load); err != nil {
+				return err
+			}
 		}
-		r, err := b.runLimited(limits{mib: 128}, load)
-		if err == nil {
-			s.addResult(waitingWork, name, r.with(unlimited, " unlimited"))
-		}
-		return err
+		s.addResult(waitingWork, name, results[limited].with(results[limits{}], " unlimited"))
+		return nil
 	})
 }
 
