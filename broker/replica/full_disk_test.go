@@ -41,7 +41,7 @@ func TestFullDiskIsRelieved(t *testing.T) {
 			if isFull {
 				disk.NoSpace(1)
 			}
-			time.Sleep(6 * time.Second)
+			time.Sleep(6 * time.Second) // virtual; a full directory applies retention every five seconds
 			for name, id := range ids {
 				useReplica(t, b.m, id, func(r *replica) {
 					if size := r.log.Size(); (size == 0) != (isFull && name != "kept") {
