@@ -92,7 +92,7 @@ type verification struct {
 // partition.
 func (r *replica) verifyTxn(v verification, done func(guard partition.Guard, code protocol.Code)) {
 	add := r.b.w.Version >= 2
-	if code := r.partition.CheckAppend(1); code != protocol.None {
+	if code, _ := r.partition.CheckAppend(1); code != protocol.None {
 		done(partition.Guard{}, code)
 		return
 	}
@@ -189,7 +189,7 @@ func (b *broker) commitInTxn(q *kmsg.TxnOffsetCommitRequest, reply func(any)) {
 }
 
 func (r *replica) checkAppend(check func() protocol.Code) protocol.Code {
-	if code := r.partition.CheckAppend(1); code != protocol.None {
+	if code, _ := r.partition.CheckAppend(1); code != protocol.None {
 		return code
 	}
 	return check()

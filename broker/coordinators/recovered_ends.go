@@ -149,7 +149,8 @@ func (s *Settler) endOf(id partition.ID, e controller.RecoveredEnd) (int64, prot
 
 // isMirrored reports whether a partition has its source's leader epochs, and gets its markers from there.
 func (s *Settler) isMirrored(id partition.ID) bool {
-	return s.cfg.Replicas.CheckAppend(id, 1) == protocol.PolicyViolation
+	_, isFollowed := s.cfg.Replicas.CheckAppend(id, 1)
+	return isFollowed
 }
 
 func (s *Settler) inspect(img *controller.Image, p controller.RecoveredPartition) (controller.EndReport, protocol.Code) {

@@ -84,7 +84,7 @@ func NewTxns(c Config, markers, verifications *peer.Pool) *Txns {
 // and tries again.
 func (x *Txns) checkReplicas(partitionID int32) error {
 	log := x.leadership.log
-	code := log.replicas.CheckAppend(log.idOf(partitionID), -1)
+	code, _ := log.replicas.CheckAppend(log.idOf(partitionID), -1)
 	if code == protocol.NotEnoughReplicas {
 		return code
 	}

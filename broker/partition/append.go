@@ -34,25 +34,26 @@ type Appended struct {
 }
 
 // CheckAppend returns the error with which the partition refuses all Produce requests, or None.
-// acks is the value in the request.
-func (p *Partition) CheckAppend(acks int16) protocol.Code {
+// acks is the value in the request. isFollowed is set if the reason is that the topic follows
+// another cluster. Callers must not infer that from the code, which is only meant for clients.
+func (p *Partition) CheckAppend(acks int16) (code protocol.Code, isFollowed bool) {
 	switch {
 	case p.failure != protocol.None:
-		return p.failure
+		return p.failure, false
 	case !p.isLeader:
-		return protocol.NotLeaderOrFollower
+		return protocol.NotLeaderOrFollower, false
 	case p.topic.Follows:
-		return protocol.PolicyViolation
+		return protocol.PolicyViolation, true
 	case acks == -1 && len(p.isr.committed) < p.minISR():
-		return protocol.NotEnoughReplicas
+		return protocol.NotEnoughReplicas, false
 	}
-	return protocol.None
+	return protocol.None, false
 }
 
 // AppendAsLeader appends validated records. After an error nothing has changed.
 func (p *Partition) AppendAsLeader(nowMs int64, a *Append, r *Appended, e *Effects) {
 	*r = Appended{Base: -1, Next: -1, LogStart: -1, DuplicateMs: -1}
-	if r.Code = p.CheckAppend(a.Acks); r.Code != protocol.None {
+	if r.Code, _ = p.CheckAppend(a.Acks); r.Code != protocol.None {
 		if r.Code == protocol.NotEnoughReplicas {
 			r.LogStart = p.LogStart()
 		}
@@ -126,7 +127,7 @@ func (p *Partition) acknowledge(nowMs int64, a *Append, r *Appended, e *Effects)
 func (p *Partition) DeleteUpTo(
 	offset int64, e *Effects,
 ) (target, low int64, wait bool, code protocol.Code, err error) {
-	if code = p.CheckAppend(0); code != protocol.None {
+	if code, _ = p.CheckAppend(0); code != protocol.None {
 		return -1, -1, false, code, nil
 	}
 	if !p.topic.CleanupDelete && p.topic.CleanupCompact {

@@ -217,8 +217,8 @@ func TestMirroredAppends(t *testing.T) {
 	if code := b.mirror(follower, plainBatch(0, 5, "a")); code != protocol.NotLeaderOrFollower {
 		t.Errorf("a follower gets %v", code)
 	}
-	if code := leader.CheckAppend(1); code != protocol.PolicyViolation {
-		t.Errorf("a producer gets %v", code)
+	if code, isFollowed := leader.CheckAppend(1); code != protocol.PolicyViolation || !isFollowed {
+		t.Errorf("a producer gets %v, and isFollowed is %t", code, isFollowed)
 	}
 	if code := b.mirror(leader, plainBatch(0, ownEpoch, "a")); code != protocol.FencedLeaderEpoch {
 		t.Errorf("a batch with an epoch of this cluster gets %v", code)

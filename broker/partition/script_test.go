@@ -286,7 +286,7 @@ func (s *script) run(t *testing.T, d *datadriven.TestData) string {
 		s.marker(a, n, &out, &e)
 	case "verify":
 		var g Guard
-		code := n.p.CheckAppend(1)
+		code, _ := n.p.CheckAppend(1)
 		if code == protocol.None {
 			g, code = n.p.StartVerification(s.now, a.i64("pid", 0), int16(a.i64("pe", 0)), int32(a.i64("seq", 0)), a.has("bumps"))
 		}

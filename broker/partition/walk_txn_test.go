@@ -183,7 +183,7 @@ func (w *txnWalk) deliver(q *txnRequest) {
 		q.c.lost = q.c.lost || q.epoch == q.c.epoch
 		w.forget(q)
 	case !q.asked:
-		if code := n.p.CheckAppend(1); code != protocol.None {
+		if code, _ := n.p.CheckAppend(1); code != protocol.None {
 			q.node = w.leader
 			return
 		}

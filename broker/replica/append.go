@@ -49,6 +49,7 @@ func (m *Manager) Append(id partition.ID, q *partition.AppendRequest, res *parti
 	}
 	var r *replica
 	var t *topic
+	var isFollowed bool
 	code, hint := m.withReplica(id, func(found *replica) {
 		r = found
 		t = found.topic
@@ -56,14 +57,16 @@ func (m *Manager) Append(id partition.ID, q *partition.AppendRequest, res *parti
 			res.Code = protocol.InvalidTopicException
 		} else if d := r.dir.Load(); d.isHung() && d.Disk.BlocksWrites() {
 			res.Code = protocol.NotLeaderOrFollower
-		} else if res.Code = r.p.CheckAppend(q.Acks); res.Code != protocol.None {
+		} else if res.Code, isFollowed = r.p.CheckAppend(q.Acks); res.Code != protocol.None {
 			r.refuseAppend(res)
 		}
 	})
-	if res.Code == protocol.PolicyViolation && q.Coordinator {
-		// The marker ends a transaction whose records this topic has refused.
-		res.Code = protocol.None
-		return
+	if isFollowed {
+		if q.Coordinator { // the marker ends a transaction whose records this topic has rejected
+			res.Code = protocol.None
+			return
+		}
+		res.Message = followsMessage
 	}
 	if code != protocol.None {
 		res.Code = code
@@ -109,11 +112,11 @@ func firstCode(codes ...protocol.Code) protocol.Code {
 }
 
 // CheckAppend returns the error with which a partition refuses any records now, or None. acks is as
-// in a Produce request.
-func (m *Manager) CheckAppend(id partition.ID, acks int16) protocol.Code {
+// in a Produce request. isFollowed is set if the reason is that the topic follows another cluster.
+func (m *Manager) CheckAppend(id partition.ID, acks int16) (code protocol.Code, isFollowed bool) {
 	var refusal protocol.Code
-	code, _ := m.withReplica(id, func(r *replica) { refusal = r.p.CheckAppend(acks) })
-	return firstCode(code, refusal)
+	code, _ = m.withReplica(id, func(r *replica) { refusal, isFollowed = r.p.CheckAppend(acks) })
+	return firstCode(code, refusal), isFollowed
 }
 
 // validateRecords checks the records without holding a lock. early is the field Early of
@@ -212,8 +215,6 @@ func (r *replica) refuseAppend(res *partition.AppendResult) {
 		res.LeaderID, res.LeaderEpoch = r.p.Leader()
 	case protocol.NotEnoughReplicas:
 		res.LogStart = r.p.LogStart()
-	case protocol.PolicyViolation:
-		res.Message = followsMessage
 	}
 }
 

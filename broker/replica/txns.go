@@ -44,7 +44,7 @@ func (m *Manager) checkPartition(
 ) protocol.Code {
 	var refusal protocol.Code
 	code, _ := m.withReplica(id, func(r *replica) {
-		if refusal = r.p.CheckAppend(1); refusal == protocol.None {
+		if refusal, _ = r.p.CheckAppend(1); refusal == protocol.None {
 			refusal = check(r.p)
 		}
 	})
