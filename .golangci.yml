@@ -56,6 +56,17 @@ linters:
             - {pkg: weir/broker/server, desc: *interface}
             - {pkg: weir/controller/raft, desc: *interface}
             - {pkg: weir/wal, desc: *interface}
+        hooks:
+          files:
+            - "${config-path}/broker/api/**"
+            - "!${config-path}/broker/api/hooks*.go"
+            - "!${config-path}/broker/api/server.go" # declares the fields
+            - "!$test"
+          deny:
+            - {pkg: weir/broker/fault, desc: &hook "call a hook: see broker/api/hooks.go"}
+            - {pkg: weir/broker/observer, desc: *hook}
+            - {pkg: weir/broker/stale, desc: *hook}
+            - {pkg: weir/internal/findings, desc: *hook}
         broker:
           files: ["${config-path}/broker/**", "!$test"]
           deny:

@@ -13,6 +13,7 @@ import (
 
 	"weir/broker/metrics"
 	"weir/client"
+	"weir/internal/findings"
 	"weir/internal/httpmemory"
 	"weir/registry/records"
 	"weir/web"
@@ -52,7 +53,7 @@ const maxResponse = 16_000_000
 func responseLimit() int { return max(httpmemory.Scale(maxResponse), maxResponse/4) }
 
 // clientID is the client.id of the console.
-const clientID = "weir-console"
+const clientID = findings.ConsoleClientID
 
 // connect returns a client without waiting for the network. dial may be nil.
 func connect(settings client.Properties, dial web.Dial, more ...kgo.Opt) (connection, error) {

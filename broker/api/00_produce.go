@@ -53,18 +53,12 @@ func produce(s *Server, c *Call, q *kmsg.ProduceRequest) (Response, error) {
 
 // appendAll appends the records of all partitions and encodes the results.
 func (o *produceOp) appendAll(call *Call, q *kmsg.ProduceRequest) {
-	conn := o.observed
 	for i := range q.Topics {
 		topic := &q.Topics[i]
 		o.encoder.Topic(topic.Topic, topic.TopicID, len(topic.Partitions))
 		for j := range topic.Partitions {
-			p := &topic.Partitions[j]
-			o.append(i, j, p)
-			if conn != nil && o.result.Code == protocol.None {
-				o.s.Observer.Produced(conn, o.topics[i].topic, p.Partition, o.result.BaseOffset, p.Records, q.TransactionID)
-			} else if conn != nil {
-				o.observeFailure(q, i, j)
-			}
+			o.append(i, j, &topic.Partitions[j])
+			o.hooks.onAppended(o, q, i, j)
 		}
 	}
 	o.request.Records = nil // the frame must not stay in memory while the response waits

@@ -60,29 +60,24 @@ import (
 //     empty response. Kafka reads the partition.
 
 func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
-	reserved := 0           // partitions
-	if c.injection == nil { // a fault may delay the request first
+	reserved := 0 // partitions
+	if !c.mayBeDelayed() {
 		reserved = countPartitions(q)
 	}
 	if err := c.reserve(buildCost(reserved)); err != nil {
 		return nil, err
 	}
 	o := newFetchOp(s, c, q)
-	if q.IsolationLevel != 0 && q.IsolationLevel != 1 {
+	o.hooks = s.beginFetch(c, q, o.follower)
+	if !isParsable(q) {
 		return o.unparsableResponse(c, q), nil
-	}
-	if !o.follower {
-		s.observeFetch(c, q)
 	}
 	if code := s.Sessions.Begin(&o.fetch, o.sessionRequest(c, q), steady.Ms(c.Received)); code != protocol.None {
 		o.code = code
 		return o, nil
 	}
 	o.plan(c, q)
-	var err error
-	if c.injection != nil {
-		err = o.injectFault(c.injection)
-	}
+	err := o.hooks.onFetchPlanned(c, o)
 	if err == nil { // a session may have added partitions
 		err = c.reserve(buildCost(max(len(o.parts)-reserved, 0)))
 	}
@@ -94,11 +89,9 @@ func fetchRecords(s *Server, c *Call, q *kmsg.FetchRequest) (Response, error) {
 	o.moveErrorsToEnd()
 	o.sortByBacklog()
 	o.read(false)
-	if c.injection != nil {
-		if o.notePositions(c.injection); c.injection.code() != protocol.None {
-			o.finishInjected(c.injection)
-			return o, nil
-		}
+	if code, hasFailed := o.hooks.onFetchRead(c, o.parts); hasFailed {
+		o.finishWithError(code)
+		return o, nil
 	}
 	deadline := c.Received.Add(o.maxWait)
 	deadline = o.limitFollowerWait(c.Received, deadline)
@@ -140,6 +133,9 @@ func (o *fetchOp) limitFollowerWait(received, deadline time.Time) time.Time {
 	return usual
 }
 
+// isParsable reports whether Kafka can parse a request.
+func isParsable(q *kmsg.FetchRequest) bool { return q.IsolationLevel == 0 || q.IsolationLevel == 1 }
+
 // unparsableResponse returns the response to a request that Kafka fails to parse. Before version
 // 13, each partition contains the error code, too.
 func (o *fetchOp) unparsableResponse(c *Call, q *kmsg.FetchRequest) Response {
@@ -179,8 +175,7 @@ func (o *fetchOp) sessionRequest(call *Call, request *kmsg.FetchRequest) *fetch.
 		ReplicaID:      o.replicaID,
 		ReplicaEpoch:   o.replicaEpoch,
 	}
-	// Faults select among all partitions, and any partition may have a stale offset.
-	r.ReadAll = call.injection != nil || o.tracked.HasStale()
+	r.ReadAll = o.hooks.needsAllPartitions(call)
 	r.Want, r.Forget = r.Want[:0], r.Forget[:0]
 	for i := range request.Topics {
 		topic := &request.Topics[i]
@@ -252,8 +247,6 @@ func (o *fetchOp) plan(call *Call, q *kmsg.FetchRequest) {
 			part.code = protocol.InconsistentTopicID
 		case topic == nil, w.Index < 0, topic != nil && int(w.Index) >= len(topic.Partitions):
 			part.code = protocol.UnknownTopicOrPartition
-		case o.isStale(topic, w):
-			part.code = protocol.OffsetOutOfRange
 		}
 	}
 }

@@ -94,8 +94,7 @@ func listOffsets(server *Server, call *Call, q *kmsg.ListOffsetsRequest) (Respon
 					later = append(later, search)
 				}
 				if q.ReplicaID < 0 {
-					server.trackListed(call, topic.Name, p.Timestamp, rp)
-					server.observeLookup(call, topic.Name, p.Timestamp, rp)
+					server.onOffsetListed(call, topic.Name, p.Timestamp, rp)
 				}
 			}
 		}

@@ -31,7 +31,7 @@ func metadata(s *Server, c *Call, q *kmsg.MetadataRequest) (Response, error) {
 	if code := metadataProblem(q); code != protocol.None {
 		return metadataError(q, code), nil
 	}
-	conn := s.observed(c)
+	hooks := s.beginHooks(c)
 	w := newMetadataWork(s, c, q)
 	defer func() { w.logDenials() }() // only those of the last attempt
 	lacksTopics := len(w.create) == 0 && w.lacksTopics(w.img)
@@ -40,8 +40,8 @@ func metadata(s *Server, c *Call, q *kmsg.MetadataRequest) (Response, error) {
 	}) {
 		w = newMetadataWork(s, c, q)
 	}
-	if lacksTopics && conn != nil {
-		w.observeMissing(conn)
+	if lacksTopics {
+		hooks.onTopicsMissing(w)
 	}
 	if err := c.reserveAnswer(w.estimateSize()); err != nil {
 		return nil, err
@@ -58,9 +58,7 @@ func metadata(s *Server, c *Call, q *kmsg.MetadataRequest) (Response, error) {
 	return respondLater(s.Log, func() Response {
 		s.created.create(s, w.create, w.who, who)
 		w.img = s.Image()
-		if conn != nil {
-			w.observeMissing(conn)
-		}
+		hooks.onTopicsMissing(w)
 		return w.response()
 	}), nil
 }

@@ -19,10 +19,9 @@ import (
 //     Kafka creates an empty one.
 //   - Version 0 also commits to the group coordinator. Kafka 3.9 rejects it without ZooKeeper.
 
-// offsetCommit does not store offsets from before a reset: see staleCommits.
 func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, error) {
 	out := new(commits) // first the partitions that are answered without the coordinator
-	conn := s.observed(c)
+	hooks := s.beginHooks(c)
 	if !s.mayGroup(c.Session, acl.Read, q.Group) {
 		out.refuseOffsets(q.Topics, protocol.GroupAuthorizationFailed)
 		return out.offsets(q), nil
@@ -30,14 +29,14 @@ func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, er
 	if q.MemberID != "" { // after a reconnect, the next heartbeat can be seconds away
 		s.noteConnection(c.Session, q.Group, q.MemberID)
 	}
-	filter := s.staleCommits(c, out, q.Group, q.MemberID)
+	filter := hooks.beginCommit(c, out, q.Group, q.MemberID)
 	img := s.Image()
 	kept := q.Topics[:0]
 	for i := range q.Topics {
 		requestTopic := q.Topics[i]
 		topic, code := s.resolveCommitTopic(c.Session, img, &requestTopic.Topic, &requestTopic.TopicID,
 			q.Version >= 10)
-		requestTopic.Partitions = withoutStale(filter, requestTopic.Topic, requestTopic.TopicID, code, requestTopic.Partitions,
+		requestTopic.Partitions = filterCommits(filter, requestTopic.Topic, requestTopic.TopicID, code, requestTopic.Partitions,
 			func(p kmsg.OffsetCommitRequestTopicPartition) (int32, int64, int32) {
 				return p.Partition, p.Offset, p.LeaderEpoch
 			})
@@ -54,28 +53,24 @@ func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, er
 		}
 	}
 	q.Topics = kept
-	if len(kept) == 0 && len(out.stale) == 0 {
+	if len(kept) == 0 && len(out.dropped) == 0 {
 		return out.offsets(q), nil
 	}
 	call := newCoordinatorCall(1)
 	call.runInGroup(s, 0, q.Group, func(machine *group.Machine, now int64,
 		token coordinator.Token) coordinator.Effects {
-		filter.checkMember(machine, q.Generation)
-		if filter.isInterrupted() {
-			out.refuseOffsets(q.Topics, protocol.None)
-			q.Topics = nil
-		}
+		filter.onOffsetCommit(machine, q)
 		return machine.OffsetCommit(now, token, q)
 	})
 	return call.respond(func(outcomes []operationResult) Response {
 		o := &outcomes[0]
 		if o.code != protocol.None {
-			out.rejectStale(o.code)
+			out.rejectDropped(o.code)
 			out.refuseOffsets(q.Topics, o.code)
 			return out.offsets(q)
 		}
 		answer := o.response.(*kmsg.OffsetCommitResponse)
-		s.observeGroupResponse(conn, q.Group, q, answer)
+		hooks.onGroupResponse(q.Group, q, answer)
 		if len(out.topics) == 0 {
 			return answer
 		}

@@ -42,23 +42,20 @@ func offsetFetch(server *Server, c *Call, q *kmsg.OffsetFetchRequest) (Response,
 		r := groups[i]
 		if !f.all {
 			r.Topics = f.check(server, c.Session, img, q.Version)
-			server.noteOffsetFetch(c, &r)
+			server.onOffsetsRequested(c, &r)
 		}
 		call.runInGroup(server, i, r.Group, func(machine *group.Machine, now int64,
 			token coordinator.Token) coordinator.Effects {
 			return machine.OffsetFetch(now, token, q.Version, &r, q.RequireStable)
 		})
 	}
-	conn, tracked := server.observed(c), server.tracked(c)
+	hooks := server.beginOffsetFetch(c)
 	return call.respond(func(outcomes []operationResult) Response {
 		resp := q.ResponseKind().(*kmsg.OffsetFetchResponse)
 		for i := range outcomes {
 			resp.Groups = append(resp.Groups, answers[i].answer(server, c.Session, &outcomes[i], q.Version))
-			if tracked != nil && !answers[i].all {
-				server.trackCommitted(tracked, resp.Groups[i].Topics)
-			}
-			if g := &resp.Groups[i]; conn != nil && !answers[i].all && g.ErrorCode == 0 {
-				server.Observer.OffsetsFetched(conn, g.Group, g.Topics)
+			if !answers[i].all {
+				hooks.onOffsetsFetched(&resp.Groups[i])
 			}
 		}
 		if q.Version < 8 {

@@ -44,7 +44,7 @@ func findCoordinator(s *Server, c *Call, q *kmsg.FindCoordinatorRequest) (Respon
 		return noShareCoordinator(resp, keys), nil
 	}
 	if q.CoordinatorType == groupCoordinator {
-		s.observeGroupLookup(c, keys)
+		s.onGroupLookup(c, keys)
 	}
 	answer := func() Response {
 		for _, key := range keys {

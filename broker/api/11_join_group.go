@@ -36,10 +36,7 @@ func joinGroup(s *Server, c *Call, q *kmsg.JoinGroupRequest) (Response, error) {
 		}
 		return resp
 	}
-	conn := s.observed(c)
-	if conn != nil {
-		conn.Recognize(q, c.Session.usedVersion0)
-	}
+	hooks := s.beginJoinGroup(c, q)
 	switch {
 	case !s.mayGroup(c.Session, acl.Read, q.Group):
 		return failed(protocol.GroupAuthorizationFailed), nil
@@ -68,7 +65,7 @@ func joinGroup(s *Server, c *Call, q *kmsg.JoinGroupRequest) (Response, error) {
 			return failed(o.code)
 		}
 		resp := outcomes[0].response.(*kmsg.JoinGroupResponse)
-		s.observeGroupResponse(conn, q.Group, q, resp)
+		hooks.onGroupResponse(q.Group, q, resp)
 		if resp.ErrorCode != 0 && resp.Version >= 7 {
 			resp.Protocol = nil
 		}

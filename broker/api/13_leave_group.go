@@ -27,10 +27,7 @@ func leaveGroup(s *Server, c *Call, q *kmsg.LeaveGroupRequest) (Response, error)
 	case q.Group == "":
 		return failed(protocol.InvalidGroupID), nil
 	}
-	s.noteSubscription(c, q.Group, q.MemberID, false)
-	for _, m := range q.Members {
-		s.noteSubscription(c, q.Group, m.MemberID, false)
-	}
+	s.onLeaveGroup(c, q)
 	return s.askGroup(q.Group, func(m *group.Machine, now int64,
 		t coordinator.Token) coordinator.Effects {
 		return m.LeaveGroup(now, t, q)

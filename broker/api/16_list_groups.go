@@ -7,7 +7,6 @@ import (
 
 	"weir/coordinator"
 	"weir/coordinator/group"
-	"weir/internal/findings"
 	"weir/protocol"
 	"weir/security/acl"
 )
@@ -20,8 +19,8 @@ import (
 // tagged field gets the findings about groups instead.
 
 func listGroups(server *Server, c *Call, q *kmsg.ListGroupsRequest) (Response, error) {
-	if server.Observer != nil && findings.AreWanted(&q.UnknownTags) {
-		return respondWithFindings(server, c, &q.UnknownTags, findings.NewGroupsResponse)
+	if resp := server.onListGroups(c, q); resp != nil {
+		return resp, nil
 	}
 	partitions := server.Groups.Partitions()
 	call := newWeighedCall(c, len(partitions), weighGroups)

@@ -22,25 +22,25 @@ import (
 func txnOffsetCommit(s *Server, c *Call, q *kmsg.TxnOffsetCommitRequest) (Response, error) {
 	out := new(commits)
 	refuse := func(code protocol.Code) Response {
-		out.rejectStale(code)
+		out.rejectDropped(code)
 		out.refuseTxnOffsets(q.Topics, code)
 		return out.txnOffsets(q)
 	}
-	conn := s.observed(c)
+	hooks := s.beginHooks(c)
 	switch {
 	case !s.mayTxn(c.Session, acl.Write, q.TransactionalID):
 		return refuse(protocol.TransactionalIDAuthorizationFailed), nil
 	case !s.mayGroup(c.Session, acl.Read, q.Group):
 		return refuse(protocol.GroupAuthorizationFailed), nil
 	}
-	filter := s.staleCommits(c, out, q.Group, q.MemberID)
+	filter := hooks.beginCommit(c, out, q.Group, q.MemberID)
 	img := s.Image()
 	kept := q.Topics[:0]
 	for i := range q.Topics {
 		requestTopic := q.Topics[i]
 		topic, code := s.resolveCommitTopic(c.Session, img, &requestTopic.Topic, &requestTopic.TopicID,
 			q.Version >= 6)
-		requestTopic.Partitions = withoutStale(filter, requestTopic.Topic, requestTopic.TopicID, code, requestTopic.Partitions,
+		requestTopic.Partitions = filterCommits(filter, requestTopic.Topic, requestTopic.TopicID, code, requestTopic.Partitions,
 			func(p kmsg.TxnOffsetCommitRequestTopicPartition) (int32, int64, int32) {
 				return p.Partition, p.Offset, p.LeaderEpoch
 			})
@@ -57,7 +57,7 @@ func txnOffsetCommit(s *Server, c *Call, q *kmsg.TxnOffsetCommitRequest) (Respon
 		}
 	}
 	q.Topics = kept
-	if len(kept) == 0 && len(out.stale) == 0 { // otherwise the group still joins the transaction, which EndTxn needs
+	if len(kept) == 0 && len(out.dropped) == 0 { // otherwise the group still joins the transaction, which EndTxn needs
 		return out.txnOffsets(q), nil
 	}
 	if q.Group == "" {
@@ -71,7 +71,7 @@ func txnOffsetCommit(s *Server, c *Call, q *kmsg.TxnOffsetCommitRequest) (Respon
 		}
 		call.runInPartition(s, 0, id.Partition,
 			func(machine *group.Machine, now int64, token coordinator.Token) coordinator.Effects {
-				filter.checkMember(machine, q.Generation)
+				filter.onCoordinator(machine, q.Generation)
 				return s.commitTxnOffsets(machine, now, token, q, id, guard)
 			})
 	})
@@ -85,7 +85,7 @@ func txnOffsetCommit(s *Server, c *Call, q *kmsg.TxnOffsetCommitRequest) (Respon
 			return refuse(o.code)
 		}
 		answer := o.response.(*kmsg.TxnOffsetCommitResponse)
-		s.observeGroupResponse(conn, q.Group, q, answer)
+		hooks.onGroupResponse(q.Group, q, answer)
 		if len(out.topics) == 0 {
 			return answer
 		}

@@ -39,7 +39,7 @@ func consumerGroupHeartbeat(
 		return resp
 	}
 	who := s.groupClient(c)
-	s.observed(c) // for observeDenial
+	s.beginHooks(c) // so that a denial is reported
 	switch {
 	case !s.servesConsumers():
 		return failed(protocol.UnsupportedVersion), nil

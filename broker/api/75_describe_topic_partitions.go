@@ -6,7 +6,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/controller"
-	"weir/internal/findings"
 	"weir/protocol"
 	"weir/security/acl"
 )
@@ -20,8 +19,8 @@ import (
 func describeTopicPartitions(
 	s *Server, c *Call, q *kmsg.DescribeTopicPartitionsRequest,
 ) (Response, error) {
-	if s.Observer != nil && findings.AreWanted(&q.UnknownTags) {
-		return respondWithFindings(s, c, &q.UnknownTags, findings.NewTopicsResponse)
+	if resp := s.onDescribeTopicPartitions(c, q); resp != nil {
+		return resp, nil
 	}
 	resp := q.ResponseKind().(*kmsg.DescribeTopicPartitionsResponse)
 	switch {

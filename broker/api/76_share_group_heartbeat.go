@@ -25,7 +25,7 @@ func shareGroupHeartbeat(s *Server, c *Call, q *kmsg.ShareGroupHeartbeatRequest)
 		return resp
 	}
 	who := s.groupClient(c)
-	s.observed(c) // for observeDenial
+	s.beginHooks(c) // so that a denial is reported
 	switch {
 	case !s.servesShares():
 		return failed(protocol.UnsupportedVersion), nil

@@ -72,16 +72,15 @@ func shareFetch(s *Server, c *Call, q *kmsg.ShareFetchRequest) (Response, error)
 	c.Session.sharing.Store(true)
 	o.lockMs = int32(s.ShareGroups.Config(*q.GroupID).LockMs)
 	o.all = q.ShareSessionEpoch == 0
-	o.plan(c, q, session, want)
+	hooks := s.beginShareFetch(c)
+	o.plan(c, q, hooks, session, want)
 	if err := c.reserve(o.Held()); err != nil {
 		return nil, err
 	}
-	if c.injection != nil {
-		if failed, err := o.injectFault(c.injection, acks); err != nil {
-			return nil, err
-		} else if failed {
-			wait, o.fetch.MayWait = 0, false
-		}
+	if hasFailed, err := hooks.onShareFetchPlanned(c, o, acks); err != nil {
+		return nil, err
+	} else if hasFailed {
+		wait, o.fetch.MayWait = 0, false
 	}
 	if o.code != protocol.None {
 		return o, nil
@@ -155,7 +154,9 @@ func sharePartitions(q *kmsg.ShareFetchRequest) (want, forget []partition.ID, ac
 }
 
 // plan prepares the reads, in the session's order.
-func (o *shareFetchOp) plan(call *Call, q *kmsg.ShareFetchRequest, session *share.Session, fresh []partition.ID) {
+func (o *shareFetchOp) plan(
+	call *Call, q *kmsg.ShareFetchRequest, h hooks, session *share.Session, fresh []partition.ID,
+) {
 	s := o.s
 	o.fetch = share.Fetch{
 		Manager:    s.ShareGroups,
@@ -166,7 +167,7 @@ func (o *shareFetchOp) plan(call *Call, q *kmsg.ShareFetchRequest, session *shar
 		MaxRecords: int64(q.MaxRecords),
 		BatchSize:  int64(q.BatchSize),
 		MaxBytes:   min(q.MaxBytes, s.FetchMaxBytes),
-		Refetch:    call.Faults.Refetch(),
+		Refetch:    h.refetch,
 	}
 	o.memory = s.newRecordMemory(maxKeptByShareFetch)
 	o.fetch.Memory = o.memory.allowance()
@@ -177,7 +178,7 @@ func (o *shareFetchOp) plan(call *Call, q *kmsg.ShareFetchRequest, session *shar
 	o.fetch.MinBytes = int64(min(q.MinBytes, o.fetch.MaxBytes))
 	img := s.Image()
 	scope := share.Scope{MetadataOffset: img.Offset, Principal: call.Session.Principal, Host: call.Session.RemoteHost}
-	ids := o.fetch.Begin(session, scope, call.injection != nil) // faults select among all partitions
+	ids := o.fetch.Begin(session, scope, h.needsAllPartitions(call))
 	o.fetch.Parts = make([]share.Part, 0, len(ids))
 	for _, id := range ids {
 		p := share.Part{ID: id}

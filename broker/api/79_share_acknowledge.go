@@ -45,13 +45,11 @@ func shareAcknowledge(server *Server, c *Call, request *kmsg.ShareAcknowledgeReq
 			acks = append(acks, ack)
 		}
 	}
-	if c.injection != nil {
-		code, err := c.injection.injectIntoAcks(acks)
-		if err != nil {
-			return nil, err
-		}
-		resp.ErrorCode = int16(code)
+	code, err := server.onShareAcknowledge(c, acks)
+	if err != nil {
+		return nil, err
 	}
+	resp.ErrorCode = int16(code)
 	group, member := *request.GroupID, *request.MemberID
 	call := server.acknowledge(c.Session, group, member, acks, c.Header.Version >= 2, request.IsRenewAck)
 	listener := c.Session.ListenerName
@@ -90,7 +88,7 @@ func shareAcknowledge(server *Server, c *Call, request *kmsg.ShareAcknowledgeReq
 type shareAck struct {
 	id       partition.ID
 	list     []inflight.Acknowledgement
-	injected protocol.Code // replaces a successful result
+	injected protocol.Code // set by the hooks; replaces a successful result
 }
 
 func (a *shareAck) add(first, last int64, types []int8) {

@@ -33,7 +33,7 @@ func streamsGroupHeartbeat(s *Server, c *Call, q *kmsg.StreamsGroupHeartbeatRequ
 		resp.Status = []kmsg.StreamsGroupHeartbeatResponseStatus{}
 		return resp
 	}
-	conn := s.observed(c)
+	hooks := s.beginHooks(c)
 	switch {
 	case !s.servesStreams():
 		return refused(protocol.UnsupportedVersion, ""), nil
@@ -63,7 +63,7 @@ func streamsGroupHeartbeat(s *Server, c *Call, q *kmsg.StreamsGroupHeartbeatRequ
 		if len(reply.Missing) > 0 {
 			s.createStreamsTopics(session, quota, reply)
 		}
-		s.observeGroupResponse(conn, q.Group, q, reply.Response)
+		hooks.onGroupResponse(q.Group, q, reply.Response)
 		return reply.Response
 	}), nil
 }

@@ -60,7 +60,7 @@ func (s *Server) logDenial(who *Session, op acl.Operation, r acl.Resource, name 
 	e := who.auditEvent(op.String())
 	e.Resource = audit.Resource(resourceKind(r), name)
 	s.Audit.Denied(e)
-	s.observeDenial(who, op, r, name)
+	s.onDenial(who, op, r, name)
 }
 
 var resourceKinds = map[acl.Resource]string{

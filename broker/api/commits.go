@@ -14,9 +14,9 @@ import (
 // are refused at once first, then those that the group coordinator answers. Each topic appears
 // once.
 type commits struct {
-	topics []kmsg.OffsetCommitResponseTopic
-	places topicPlaces
-	stale  []commitPlace // see staleCommits
+	topics  []kmsg.OffsetCommitResponseTopic
+	places  topicPlaces
+	dropped []commitPlace // see commitFilter
 }
 
 // commitPlace has the indexes of a partition in commits.topics.
@@ -43,16 +43,15 @@ func (c *commits) add(name string, id [16]byte, partition int32, code protocol.C
 	})
 }
 
-// addStale adds a partition that succeeds without being stored, unless rejectStale follows.
-func (c *commits) addStale(name string, id [16]byte, partition int32) {
-	c.add(name, id, partition, protocol.None)
+// markDropped makes rejectDropped apply to the partition that was last added to a topic.
+func (c *commits) markDropped(name string, id [16]byte) {
 	i := c.places.indexOf(name, id, len(c.topics))
-	c.stale = append(c.stale, commitPlace{i, len(c.topics[i].Partitions) - 1})
+	c.dropped = append(c.dropped, commitPlace{i, len(c.topics[i].Partitions) - 1})
 }
 
-// rejectStale gives the stale partitions an error that applies to the whole request.
-func (c *commits) rejectStale(code protocol.Code) {
-	for _, at := range c.stale {
+// rejectDropped gives the dropped partitions an error that applies to the whole request.
+func (c *commits) rejectDropped(code protocol.Code) {
+	for _, at := range c.dropped {
 		c.topics[at.topic].Partitions[at.partition].ErrorCode = int16(code)
 	}
 }

@@ -13,7 +13,6 @@ import (
 
 	"weir/broker/fetch"
 	"weir/broker/partition"
-	"weir/broker/stale"
 	"weir/controller"
 	"weir/internal/steady"
 	"weir/protocol"
@@ -41,8 +40,7 @@ type fetchOp struct {
 	memory       recordMemory
 	received     time.Time
 	options      protocol.FollowerOptions
-	tracked      *stale.Conn // may be nil
-	generation   int64       // of Server.Stale when the request began
+	hooks        hooks
 
 	*fetchBuffers            // nil while the operation is parked
 	origin        *sync.Pool // to which Release returns it
@@ -58,7 +56,6 @@ type fetchOp struct {
 	elsewhere  int
 	olderBytes int // size of the records that lay elsewhere, and were read
 	wake       chan struct{}
-	refetch    <-chan struct{} // see fault.State.Refetch
 	interrupt  <-chan struct{} // see Session.Interrupt
 	timer      *time.Timer
 	check      fetchCheck
@@ -83,7 +80,7 @@ type fetchPart struct {
 	id         partition.ID
 	code       protocol.Code // an error found before the read, which is then skipped
 	isWatched  bool
-	isInjected bool  // code comes from a fault of the control API
+	isInjected bool  // the hooks have replaced code
 	backlog    int64 // in bytes; 0 without sortByBacklog
 
 	// What a parked operation keeps of the last read.
@@ -103,9 +100,6 @@ func (s *Server) takeFetchOp(partitions int) *fetchOp {
 	o.fetchBuffers = takeFetchBuffers(partitions)
 	return o
 }
-
-// consoleClientID reads at any offset that a page asks for, so it has no position that a reset could outdate.
-const consoleClientID = "weir-console"
 
 func newFetchOp(s *Server, c *Call, q *kmsg.FetchRequest) *fetchOp {
 	o := s.takeFetchOp(countPartitions(q))
@@ -132,14 +126,6 @@ func newFetchOp(s *Server, c *Call, q *kmsg.FetchRequest) *fetchOp {
 	o.memory = s.newRecordMemory(maxKeptByFetch)
 	o.quota = nil
 	o.throttleMs = 0
-	o.refetch = nil
-	if !o.follower {
-		o.refetch = c.Faults.Refetch()
-		if string(c.Header.ClientID) != consoleClientID {
-			o.generation, o.tracked = s.Stale.Generation(), s.tracked(c)
-		}
-		c.Session.hasFetched = true
-	}
 	if c.Quota != nil && !o.follower {
 		o.quota = c.Quota
 		o.maxBytes = min(o.maxBytes, o.quota.MaxFetch())
@@ -254,6 +240,23 @@ func (o *fetchOp) releaseRecords() {
 	o.memory.Reset()
 }
 
+// withdraw removes the records of a partition from the response, and from what read has counted.
+func (o *fetchOp) withdraw(p *fetchPart) {
+	if p.isOlder || p.res.EmptyTo == 0 {
+		o.size -= p.res.Records.Size
+	}
+	o.copied -= p.res.Records.InMemory()
+	p.res.Records.Release()
+}
+
+// withdrawAll withdraws the records of all partitions, and releases their memory.
+func (o *fetchOp) withdrawAll() {
+	for i := range o.parts {
+		o.withdraw(&o.parts[i])
+	}
+	o.memory.Reset()
+}
+
 // watch parks the operation, and registers it with its session and its partitions. It returns the
 // memory that the operation holds.
 func (o *fetchOp) watch() (held int) {
@@ -289,8 +292,7 @@ func (o *fetchOp) mayHaveRecords(i int) bool {
 
 // isReady reports whether a request that was woken can stop waiting.
 func (o *fetchOp) isReady() bool {
-	// A reset replaces the partitions that the request watches.
-	if !o.addChanged() || o.hasEnough() || o.tracked != nil && o.s.Stale.Interrupts(o.generation) {
+	if !o.addChanged() || o.hasEnough() || o.hooks.onFetchWoken() {
 		return true
 	}
 	o.watchParts()
@@ -338,7 +340,7 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 			}
 		case <-o.timer.C:
 			waiting = false
-		case <-o.refetch:
+		case <-o.hooks.refetch:
 			waiting = false
 		case <-o.interrupt:
 			waiting = false
@@ -355,11 +357,8 @@ func (o *fetchOp) wait(ctx context.Context, deadline time.Time) {
 	}
 	o.resume(ctx)
 	o.readWithMemory(ctx)
-	select {
-	case <-o.refetch: // also if records have ended the wait: they may be newer than the fault
-		o.releaseRecords()
-		o.size, o.copied = 0, 0
-	default:
+	if o.hooks.mustRefetch() {
+		o.withdrawAll()
 	}
 	o.finish()
 	// The first write to a closed connection succeeds, so the server would not revoke the response.
@@ -457,8 +456,8 @@ func (o *fetchOp) finish() {
 		} else if p.res.Code == protocol.OffsetOutOfRange && !o.follower {
 			p.res.Code = o.s.outOfRangeCode(p.id, p.req.Offset)
 		}
-		if o.tracked != nil {
-			o.trackResult(p)
+		if o.hooks.onFetchFinished(p) {
+			o.withdraw(p)
 		}
 		o.told[i] = fetch.Response{
 			HighWatermark:  p.res.HighWatermark,
@@ -468,12 +467,6 @@ func (o *fetchOp) finish() {
 			Records:        p.res.Records.Size > 0,
 			Always: p.res.Diverging.Epoch >= 0 ||
 				p.res.PreferredReplica >= 0,
-		}
-		if p.code == protocol.None && p.res.Code == protocol.OffsetOutOfRange && !o.follower {
-			o.s.observeOutOfRange(o.session, p.id, p.req.Offset)
-		}
-		if p.res.Records.Size > 0 && !o.follower {
-			o.s.observeDelivery(o.session, p)
 		}
 		if p.res.Sent != nil && p.res.Records.Size > 0 {
 			p.res.Sent.Add(int64(p.res.Records.Size))
@@ -494,10 +487,19 @@ func (o *fetchOp) finish() {
 	}
 }
 
+// finishWithError is finish for a request that has failed. Unless code is None, it is the error of the
+// whole response, which then has neither partitions nor a session.
+func (o *fetchOp) finishWithError(code protocol.Code) {
+	o.finish()
+	if code != protocol.None {
+		o.code, o.sessionID = code, 0
+		clear(o.send)
+	}
+}
+
 // postpone drops all records: the client is throttled, and repeats the request later.
 func (o *fetchOp) postpone() {
-	o.releaseRecords()
-	o.copied = 0
+	o.withdrawAll()
 	clear(o.send)
 	var code protocol.Code
 	if o.sessionID, code = o.fetch.Postpone(); code != protocol.None {
@@ -559,7 +561,7 @@ func (o *readOrder) Swap(i, j int) {
 func (o *fetchOp) Release() {
 	o.releaseBuffers()
 	o.s = nil
-	o.session, o.tracked = nil, nil
+	o.session, o.hooks = nil, hooks{}
 	o.image = nil
 	o.quota = nil
 	o.origin.Put(o)

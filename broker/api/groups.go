@@ -253,6 +253,21 @@ func (s *Server) askGroup(
 	})
 }
 
+// askAsMember is askGroup for the request of a member, whose rejection it reports.
+func (s *Server) askAsMember(
+	c *Call, id string, op coordinator.Operation[*group.Machine], failed func(code protocol.Code) Response,
+) Response {
+	a, hooks, q := newCoordinatorCall(1), s.beginHooks(c), c.Body
+	a.runInGroup(s, 0, id, op)
+	return a.respond(func(outcomes []operationResult) Response {
+		if o := &outcomes[0]; o.code == protocol.None {
+			hooks.onGroupResponse(id, q, o.response)
+			return o.response
+		}
+		return failed(outcomes[0].code)
+	})
+}
+
 // groupClient returns the client's description for a group member.
 func (s *Server) groupClient(c *Call) group.Client {
 	session := c.Session // a copy, because the coordinator may use it after c is reused

@@ -31,13 +31,7 @@ type connectionMembers struct {
 // noteMember records that a member uses a connection. A member without an id yet is known by the
 // new id that the coordinator is offered for it.
 func (s *Server) noteMember(c *Call, group, member string, joins bool) {
-	if conn := s.observed(c); conn != nil {
-		s.Observer.Member(conn, c.Received, group, member, joins)
-	}
-	if conn := s.tracked(c); conn != nil {
-		s.Stale.Member(conn, group, member)
-	}
-	s.noteSubscription(c, group, member, joins)
+	s.onMember(c, group, member, joins)
 	s.noteConnection(c.Session, group, member)
 }
 

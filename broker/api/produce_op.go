@@ -9,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/observer"
 	"weir/broker/partition"
 	"weir/controller"
 	"weir/protocol"
@@ -19,13 +18,13 @@ import (
 // response. It encodes the result of a partition right after the append, and updates it in place if
 // the append fails later. Operations are pooled, so that producers cause few allocations.
 type produceOp struct {
-	s        *Server
-	observed *observer.Conn // may be nil
-	encoder  protocol.ProduceEncoder
-	frame    []byte        // owned by the encoder
-	code     protocol.Code // the first error of a partition
-	waits    []produceWait
-	leaders  []int32 // the leaders that are named in the results
+	s       *Server
+	hooks   hooks
+	encoder protocol.ProduceEncoder
+	frame   []byte        // owned by the encoder
+	code    protocol.Code // the first error of a partition
+	waits   []produceWait
+	leaders []int32 // the leaders that are named in the results
 
 	// The request is authorized once, before transactional batches are verified.
 	isTransactional bool
@@ -65,7 +64,7 @@ var produceOps = sync.Pool{New: func() any { return new(produceOp) }}
 // its schema ids as far as they are known.
 func newProduceOp(s *Server, c *Call, q *kmsg.ProduceRequest) *produceOp {
 	o := produceOps.Get().(*produceOp)
-	o.s, o.observed = s, s.observedProducer(c)
+	o.s, o.hooks = s, s.beginProduce(c)
 	o.code = protocol.None
 	o.request = partition.AppendRequest{
 		Version:    c.Header.Version,
@@ -256,7 +255,7 @@ func (o *produceOp) Release() {
 	o.schemaChecks = o.schemaChecks[:0]
 	o.topics = o.topics[:0]
 	o.verification = nil
-	o.s, o.observed = nil, nil
+	o.s, o.hooks = nil, hooks{}
 	o.frame = nil
 	o.waits = o.waits[:0]
 	o.leaders = o.leaders[:0]

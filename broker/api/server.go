@@ -184,14 +184,11 @@ type Session struct {
 	// because waiting Produce requests run concurrently
 	waitedInVain atomic.Int64
 	deliveredMs  atomic.Int64 // when it last got records, by steady.Ms, plus one; 0 if never
-	stale        *stale.Conn  // see Server.tracked
-	hasFetched   bool         // as a consumer
 	commits      commitHistory
 	olderTurns   olderTurns
 	follower     followerState
 	members      connectionMembers
-	subscribed   *fault.Connection
-	observed     observer.Conn
+	hooks        sessionHooks
 	usedVersion0 bool // of ApiVersions, which helps to recognize the client
 }
 
@@ -210,15 +207,7 @@ func (s *Server) Disconnected(who *Session) {
 	if who.members.keys != nil {
 		s.memberSessions.Delete(who)
 	}
-	if who.subscribed != nil {
-		who.subscribed.IsClosed.Store(true)
-	}
-	if who.stale != nil {
-		s.Stale.Closed(who.stale)
-	}
-	if s.Observer != nil {
-		s.Observer.Closed(&who.observed)
-	}
+	s.onDisconnected(who)
 	if who.sharing.Load() {
 		s.ShareGroups.Disconnected(who)
 	}
@@ -238,7 +227,7 @@ type Call struct {
 	Quota    Quota        // nil means that there are no quotas
 	Faults   *fault.State // nil means that the request meets no faults
 
-	injection *injection // set for a Fetch or ShareFetch while Faults is active
+	injection *injection // set for a Fetch, ShareFetch or ShareAcknowledge while Faults is active
 }
 
 // Quota is the fetch quota of the client that sent the request. It is valid until the response is

@@ -65,6 +65,9 @@ func (c Client) library() library {
 // ControlSoftware is the Software of the records that tests write with the control API.
 const ControlSoftware = "weir-control"
 
+// ConsoleClientID is the default client.id of the console, by which a broker recognizes its requests.
+const ConsoleClientID = "weir-console"
+
 // IsWeir reports whether a client is one of Weir's commands or services. The doctor's probes send no
 // software name.
 func (c Client) IsWeir() bool {

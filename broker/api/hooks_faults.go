@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/fault"
-	"weir/broker/partition"
 	"weir/protocol"
 	"weir/protocol/refusal"
 )
@@ -79,6 +78,14 @@ func (x *injection) begin(partitions iter.Seq2[string, int32]) error {
 
 func (x *injection) code() protocol.Code {
 	if x.fault == nil {
+		return protocol.None
+	}
+	return x.fault.Code
+}
+
+// sessionCode returns the injected error if it fails a whole fetch or share session, and otherwise None.
+func (x *injection) sessionCode() protocol.Code {
+	if x.code() == protocol.None || !x.fault.FailsSession() {
 		return protocol.None
 	}
 	return x.fault.Code
@@ -168,98 +175,4 @@ func (x *injection) failTopics(resp kmsg.Response, err error) (Response, error) 
 		}
 	}
 	return resp, nil
-}
-
-// injectFault applies the fault that matches a planned Fetch.
-func (o *fetchOp) injectFault(x *injection) error {
-	o.releaseBuffers() // for a delay
-	defer func() { o.fetchBuffers = takeFetchBuffers(len(o.parts)) }()
-	err := x.begin(func(yield func(string, int32) bool) {
-		for i := 0; i < len(o.parts) && yield(o.parts[i].name, o.parts[i].id.Partition); {
-			i++
-		}
-	})
-	if err != nil || x.code() == protocol.None {
-		return err
-	}
-	for i := range o.parts {
-		if p := &o.parts[i]; x.fault.FailsSession() || x.fault.Selects(p.name, p.id.Partition) {
-			p.code, p.isInjected = x.fault.Code, true
-		}
-	}
-	return nil
-}
-
-// finishInjected completes a Fetch that an error has hit. It does not wait for records.
-func (o *fetchOp) finishInjected(x *injection) {
-	o.finish()
-	if x.fault.FailsSession() {
-		o.code, o.sessionID = x.fault.Code, 0
-		clear(o.send)
-	}
-}
-
-// notePositions tells the observers which partitions the client has a valid position in.
-func (o *fetchOp) notePositions(x *injection) {
-	for i := range o.parts {
-		if p := &o.parts[i]; p.code == protocol.None && p.res.Code == protocol.None {
-			x.call.Faults.NoteFetch(o.session,
-				fault.Reader{ClientID: x.request.ClientID, Topic: p.name, Partition: p.id.Partition})
-		}
-	}
-}
-
-// injectFault applies the fault that matches a planned ShareFetch, and reports whether it is an error.
-func (o *shareFetchOp) injectFault(x *injection, acks []shareAck) (failed bool, err error) {
-	parts := o.fetch.Parts
-	err = x.beginShare(len(parts), func(i int) partition.ID { return parts[i].ID }, acks)
-	if err != nil || x.code() == protocol.None {
-		return false, err
-	}
-	if x.fault.FailsSession() {
-		o.code, o.fetch.Parts = x.fault.Code, nil
-		return true, nil
-	}
-	for i := range parts {
-		if x.fault.Selects(x.named(parts[i].ID)) {
-			parts[i].Code = x.fault.Code
-		}
-	}
-	return true, nil
-}
-
-// injectIntoAcks applies the fault that matches a ShareAcknowledge, and returns the error code of the
-// whole response.
-func (x *injection) injectIntoAcks(acks []shareAck) (protocol.Code, error) {
-	err := x.beginShare(len(acks), func(i int) partition.ID { return acks[i].id }, acks)
-	if err != nil || x.code() == protocol.None || !x.fault.FailsSession() {
-		return protocol.None, err
-	}
-	return x.fault.Code, nil
-}
-
-// beginShare is begin for a request of a share session with n partitions. An error also fails the
-// selected acknowledgements.
-func (x *injection) beginShare(n int, id func(int) partition.ID, acks []shareAck) error {
-	err := x.begin(func(yield func(string, int32) bool) {
-		for i := 0; i < n && yield(x.named(id(i))); {
-			i++
-		}
-	})
-	for i := range acks {
-		if a := &acks[i]; x.code() != protocol.None && (x.fault.FailsSession() || x.fault.Selects(x.named(a.id))) {
-			if a.injected = x.fault.Code; !x.fault.After {
-				a.list = nil
-			}
-		}
-	}
-	return err
-}
-
-// named returns a partition with the name of its topic, which is empty if the topic is unknown.
-func (x *injection) named(id partition.ID) (topic string, number int32) {
-	if t := x.s.Image().TopicByID(id.Topic); t != nil {
-		topic = t.Name
-	}
-	return topic, id.Partition
 }

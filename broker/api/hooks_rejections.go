@@ -7,9 +7,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"weir/broker/observer"
-	"weir/coordinator"
-	"weir/coordinator/group"
 	"weir/internal/findings"
 	"weir/protocol"
 	"weir/security/acl"
@@ -18,14 +15,14 @@ import (
 // These functions tell the Observer about requests that failed. Whoever may describe the group or
 // topic sees the reason, so it must not name another resource or quote a record.
 
-// observeDenial reports a missing permission, for any request.
-func (s *Server) observeDenial(who *Session, op acl.Operation, r acl.Resource, name string) {
+// onDenial reports a missing permission, for any request.
+func (s *Server) onDenial(who *Session, op acl.Operation, r acl.Resource, name string) {
 	x := findings.Rejection{Request: op.String(), Topic: name, Code: protocol.TopicAuthorizationFailed}
 	if r == acl.Group {
 		x.Group, x.Topic, x.Code = name, "", protocol.GroupAuthorizationFailed
 	}
 	if s.Observer != nil && (r == acl.Group || r == acl.Topic) {
-		s.Observer.Rejected(&who.observed, x, "")
+		s.Observer.Rejected(&who.hooks.observed, x, "")
 	}
 }
 
@@ -33,29 +30,21 @@ func (s *Server) observeDenial(who *Session, op acl.Operation, r acl.Resource, n
 // name more.
 const maxObservedNames = 16
 
-// observeMissing reports the topics of a Metadata request that do not exist.
-func (w *metadataWork) observeMissing(conn *observer.Conn) {
+// onTopicsMissing reports the topics of a Metadata request that do not exist.
+func (h hooks) onTopicsMissing(w *metadataWork) {
+	if h.observed == nil {
+		return
+	}
 	for i, left := 0, maxObservedNames; i < len(w.names) && left > 0; i++ {
 		if name := w.names[i]; w.img.Topic(name) == nil {
-			w.s.Observer.Rejected(conn, findings.Rejection{Topic: name, Code: protocol.UnknownTopicOrPartition}, "")
+			h.s.Observer.Rejected(h.observed, findings.Rejection{Topic: name, Code: protocol.UnknownTopicOrPartition}, "")
 			left--
 		}
 	}
 }
 
-// observeGroupLookup relates a client, and so its failed requests, to the groups of a FindCoordinator.
-func (s *Server) observeGroupLookup(c *Call, groups []string) {
-	if conn := s.observed(c); conn != nil && len(groups) <= maxObservedNames {
-		for _, id := range groups {
-			if s.allows(c.Session, acl.Describe, acl.Group, id) {
-				s.Observer.LookedUpGroup(conn, id)
-			}
-		}
-	}
-}
-
 // observeFailure reports o.result, which belongs to partition j of topic i in the request.
-func (o *produceOp) observeFailure(q *kmsg.ProduceRequest, i, j int) {
+func (h hooks) observeFailure(o *produceOp, q *kmsg.ProduceRequest, i, j int) {
 	r, p := &o.result, &q.Topics[i].Partitions[j]
 	topic := producedTopic(o.s.Image(), o.request.Version, &q.Topics[i])
 	if topic == nil || !findings.IsRejection(r.Code) || r.Code == protocol.TopicAuthorizationFailed {
@@ -73,29 +62,14 @@ func (o *produceOp) observeFailure(q *kmsg.ProduceRequest, i, j int) {
 		reason = fmt.Sprintf("A batch of %d bytes is too large", len(p.Records))
 	}
 	index := strconv.Itoa(int(p.Partition))
-	o.s.Observer.Rejected(o.observed, findings.Rejection{Request: kmsg.Produce.Name(), Topic: topic.Name, Code: r.Code},
+	h.s.Observer.Rejected(h.observed, findings.Rejection{Request: kmsg.Produce.Name(), Topic: topic.Name, Code: r.Code},
 		strings.ReplaceAll(reason, topic.Name+"-"+index, index)) // a proxy may rename the topic
 }
 
-// askAsMember is askGroup for the request of a member, whose rejection it reports.
-func (s *Server) askAsMember(
-	c *Call, id string, op coordinator.Operation[*group.Machine], failed func(code protocol.Code) Response,
-) Response {
-	a, conn, q := newCoordinatorCall(1), s.observed(c), c.Body
-	a.runInGroup(s, 0, id, op)
-	return a.respond(func(outcomes []operationResult) Response {
-		if o := &outcomes[0]; o.code == protocol.None {
-			s.observeGroupResponse(conn, id, q, o.response)
-			return o.response
-		}
-		return failed(outcomes[0].code)
-	})
-}
-
-// observeGroupResponse reports the coordinator's response if it is a rejection. conn may be nil.
-func (s *Server) observeGroupResponse(conn *observer.Conn, id string, q kmsg.Request, resp Response) {
+// onGroupResponse reports the coordinator's response to a member if it is a rejection.
+func (h hooks) onGroupResponse(id string, q kmsg.Request, resp Response) {
 	code, reason := protocol.Code(memberError(resp)), ""
-	if conn == nil || !findings.IsRejection(code) {
+	if h.observed == nil || !findings.IsRejection(code) {
 		return
 	}
 	if join, ok := q.(*kmsg.JoinGroupRequest); ok && code == protocol.InvalidSessionTimeout {
@@ -107,7 +81,7 @@ func (s *Server) observeGroupResponse(conn *observer.Conn, id string, q kmsg.Req
 		}
 		reason = fmt.Sprintf("The group supports none of the client's %.40s protocols %.60s", join.ProtocolType, names)
 	}
-	s.Observer.Rejected(conn, findings.Rejection{Request: kmsg.NameForKey(q.Key()), Group: id, Code: code}, reason)
+	h.s.Observer.Rejected(h.observed, findings.Rejection{Request: kmsg.NameForKey(q.Key()), Group: id, Code: code}, reason)
 }
 
 // memberError returns the first error in a response to a member. Outcome is too slow for each heartbeat.

@@ -1,0 +1,90 @@
+package api
+
+import (
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker/fault"
+	"weir/security/acl"
+)
+
+// onGroupLookup relates a client, and so its failed requests, to the groups of a FindCoordinator.
+func (s *Server) onGroupLookup(c *Call, groups []string) {
+	if conn := s.observedConn(c); conn != nil && len(groups) <= maxObservedNames {
+		for _, id := range groups {
+			if s.allows(c.Session, acl.Describe, acl.Group, id) {
+				s.Observer.LookedUpGroup(conn, id)
+			}
+		}
+	}
+}
+
+// beginJoinGroup returns the hooks of a JoinGroup, whose protocols can reveal the client's library.
+func (s *Server) beginJoinGroup(c *Call, q *kmsg.JoinGroupRequest) hooks {
+	h := s.beginHooks(c)
+	if h.observed != nil {
+		h.observed.Recognize(q, c.Session.usedVersion0)
+	}
+	return h
+}
+
+// onMember reports a member's join or heartbeat, after the checks of its handler.
+func (s *Server) onMember(c *Call, group, member string, joins bool) {
+	h := s.beginHooks(c).withTracking(c)
+	if h.observed != nil {
+		s.Observer.Member(h.observed, c.Received, group, member, joins)
+	}
+	if h.tracked != nil {
+		s.Stale.Member(h.tracked, group, member)
+	}
+	s.noteSubscription(c, group, member, joins)
+}
+
+// onLeaveGroup reports the members that leave a classic group.
+func (s *Server) onLeaveGroup(c *Call, q *kmsg.LeaveGroupRequest) {
+	s.noteSubscription(c, q.Group, q.MemberID, false)
+	for _, m := range q.Members {
+		s.noteSubscription(c, q.Group, m.MemberID, false)
+	}
+}
+
+// subscriber returns the identity of the connection in fault.Subscriptions.
+func (s *Session) subscriber() *fault.Connection {
+	if s.hooks.subscriber == nil {
+		s.hooks.subscriber = &fault.Connection{}
+	}
+	return s.hooks.subscriber
+}
+
+// noteSubscription tells the control API, if there is one, what a member's request says of its topics.
+func (s *Server) noteSubscription(c *Call, group, member string, joins bool) {
+	if s.Faults == nil {
+		return
+	}
+	// At its first join, a classic member has only the uuid that will end its id.
+	r := fault.MemberRequest{Group: group, Member: member[max(len(member)-uuidLength, 0):], Joins: joins}
+	switch q := c.Body.(type) {
+	case *kmsg.JoinGroupRequest:
+		if q.ProtocolType == "consumer" && len(q.Protocols) > 0 {
+			var subscription kmsg.ConsumerMemberMetadata
+			_ = subscription.ReadFrom(q.Protocols[0].Metadata) // the topics are readable even with a wrong version
+			r.Topics = subscription.Topics
+		}
+	case *kmsg.LeaveGroupRequest:
+		r.Leaves = true
+	case *kmsg.ConsumerGroupHeartbeatRequest:
+		r.Topics, r.Pattern, r.Leaves = q.SubscribedTopicNames, q.SubscribedTopicRegex, q.MemberEpoch < 0
+	case *kmsg.ShareGroupHeartbeatRequest:
+		r.Topics, r.Leaves = q.SubscribedTopicNames, q.MemberEpoch < 0
+	case *kmsg.StreamsGroupHeartbeatRequest:
+		if r.Leaves = q.MemberEpoch < 0; q.Topology == nil {
+			break
+		}
+		for _, sub := range q.Topology.Subtopologies {
+			r.Topics = append(r.Topics, sub.SourceTopics...)
+			for _, t := range sub.RepartitionSourceTopics {
+				r.Topics = append(r.Topics, t.Topic)
+			}
+		}
+	}
+	s.Faults.Subscriptions.NoteMember(c.Session.subscriber(), r)
+}

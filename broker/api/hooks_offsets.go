@@ -1,0 +1,135 @@
+package api
+
+import (
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/broker/stale"
+	"weir/coordinator/group"
+	"weir/internal/findings"
+	"weir/protocol"
+)
+
+// onOffsetListed reports a client's partition of a ListOffsets, also if its result comes later. It may
+// lower the offset.
+func (s *Server) onOffsetListed(c *Call, topic string, timestamp int64, r *kmsg.ListOffsetsResponseTopicPartition) {
+	h := s.beginHooks(c).withTracking(c)
+	if r.ErrorCode != 0 {
+		return
+	}
+	if h.tracked != nil {
+		kind, offset := stale.Listed, &r.Offset
+		if timestamp == latestTimestamp {
+			kind = stale.Latest
+		}
+		if len(r.OldStyleOffsets) > 0 {
+			offset = &r.OldStyleOffsets[0]
+		}
+		*offset = s.Stale.LookUp(h.tracked, stale.Partition{Topic: topic, Index: r.Partition}, kind, *offset, c.Received)
+	}
+	if h.observed != nil {
+		latest := int64(-1)
+		if timestamp == latestTimestamp {
+			latest = r.Offset
+		}
+		s.Observer.LookedUp(h.observed, findings.Partition{Topic: topic, Index: r.Partition}, latest)
+	}
+}
+
+// onOffsetsRequested tells the control API, if there is one, which topics' offsets a client asks for.
+func (s *Server) onOffsetsRequested(c *Call, g *kmsg.OffsetFetchRequestGroup) {
+	if s.Faults == nil || c.Session.members.keys != nil { // a member reports its topics itself
+		return
+	}
+	var topics []string
+	for _, t := range g.Topics {
+		topics = append(topics, t.Topic)
+	}
+	s.Faults.Subscriptions.NoteOffsetFetch(c.Session.subscriber(), g.Group, topics)
+}
+
+// beginOffsetFetch returns the hooks of an OffsetFetch.
+func (s *Server) beginOffsetFetch(c *Call) hooks { return s.beginHooks(c).withTracking(c) }
+
+// onOffsetsFetched reports the result of an OffsetFetch for a group whose topics the request names.
+func (h hooks) onOffsetsFetched(g *kmsg.OffsetFetchResponseGroup) {
+	if h.tracked != nil {
+		for _, t := range g.Topics {
+			for _, p := range t.Partitions {
+				h.s.Stale.LookUp(h.tracked, stale.Partition{Topic: t.Topic, Index: p.Partition}, stale.Committed, p.Offset, h.s.Now())
+			}
+		}
+	}
+	if h.observed != nil && g.ErrorCode == 0 {
+		h.s.Observer.OffsetsFetched(h.observed, g.Group, g.Topics)
+	}
+}
+
+// commitFilter drops the stale partitions of an OffsetCommit or a TxnOffsetCommit. Such a partition is
+// reported as stored: it has lost a race with the reset, which would have removed it.
+type commitFilter struct {
+	hooks         hooks
+	group, member string
+	out           *commits
+}
+
+// beginCommit returns the filter for a request that may commit to the group.
+func (h hooks) beginCommit(c *Call, out *commits, group, member string) commitFilter {
+	return commitFilter{hooks: h.withTracking(c), group: group, member: member, out: out}
+}
+
+// filterCommits returns the partitions of a topic that are not dropped. code is from resolveCommitTopic.
+func filterCommits[P any](f commitFilter, name string, id [16]byte, code protocol.Code, all []P,
+	fields func(P) (index int32, offset int64, epoch int32),
+) []P {
+	h := f.hooks
+	if h.tracked == nil || code != protocol.None && code != protocol.UnknownTopicOrPartition {
+		return all
+	}
+	return slices.DeleteFunc(all, func(p P) bool {
+		index, offset, epoch := fields(p)
+		x := f.commitOf(name, index, offset, epoch)
+		if !h.s.Stale.Commit(h.tracked, x) && !h.overlapsReset() {
+			return false
+		}
+		f.drop(id, x)
+		f.out.markDropped(name, id)
+		return true
+	})
+}
+
+func (f commitFilter) commitOf(topic string, index int32, offset int64, epoch int32) stale.Commit {
+	return stale.Commit{
+		Group: f.group, Member: f.member, Partition: stale.Partition{Topic: topic, Index: index}, Offset: offset, Epoch: epoch,
+	}
+}
+
+// drop makes a commit succeed without being stored. Every dropped commit passes here, on the goroutine of
+// the connection or of the coordinator.
+func (f commitFilter) drop(topicID [16]byte, x stale.Commit) {
+	f.out.add(x.Topic, topicID, x.Index, protocol.None)
+}
+
+// onCoordinator runs in the coordinator, before the commit. A removed member must learn that it has to
+// rejoin, and must not commit its transaction, even if all of its offsets are dropped.
+func (f commitFilter) onCoordinator(m *group.Machine, generation int32) {
+	if len(f.out.dropped) > 0 && m.RejectsAsUnknown(f.group, f.member, generation) {
+		f.out.rejectDropped(protocol.UnknownMemberID)
+	}
+}
+
+// onOffsetCommit is onCoordinator for an OffsetCommit. It also drops the rest of the request, if a reset
+// has overtaken it on its way to the coordinator.
+func (f commitFilter) onOffsetCommit(m *group.Machine, q *kmsg.OffsetCommitRequest) {
+	f.onCoordinator(m, q.Generation)
+	if !f.hooks.overlapsReset() {
+		return
+	}
+	for _, t := range q.Topics {
+		for _, p := range t.Partitions {
+			f.drop(t.TopicID, f.commitOf(t.Topic, p.Partition, p.Offset, p.LeaderEpoch))
+		}
+	}
+	q.Topics = nil
+}
