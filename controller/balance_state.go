@@ -42,7 +42,7 @@ const balanceSetting = "cluster.balance"
 
 // IsPrivateConfig reports whether configs of a type hold Weir's own state, and are not settings.
 func IsPrivateConfig(resourceType int8) bool {
-	return resourceType == VoteConfig || resourceType == BalanceConfig || resourceType == HistoryConfig || resourceType == RecoveryConfig
+	return slices.Contains([]int8{VoteConfig, BalanceConfig, HistoryConfig, RecoveryConfig, ResetConfig}, resourceType)
 }
 
 // DefaultBalance returns the records with which the node that bootstraps a cluster chooses the

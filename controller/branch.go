@@ -77,13 +77,11 @@ func (c *Controller) createBranch(in Input, request *BranchRequest) (kmsg.Respon
 		}
 		names[t.Name] = true
 		folded[foldName(t.Name)] = true
-		delete(c.removedTopics, t.Name)
 		w.records = append(w.records, &TopicRecord{Name: t.Name, TopicID: was.id})
 		source := cmp.Or(request.Sources[t.Name], request.Source)
 		w.records = append(w.records, c.branchSettings(in.Image, source, t, r)...)
 		for i, rec := range partitions {
 			rec.LeaderEpoch = t.Epochs[i]
-			was.setEpochs(rec)
 			w.records = append(w.records, rec)
 		}
 	}

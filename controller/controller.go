@@ -44,23 +44,21 @@ func ConfigOf(s *config.Static) Config {
 }
 
 // Controller decides requests while its node leads the quorum. Everything durable is in the Image
-// that each call receives. The controller itself keeps only broker sessions, quota usage, planned
-// moves and the ids of topics that a reset removed, which a new leader starts afresh. It is not safe for
-// concurrent use.
+// that each call receives. The controller itself keeps only broker sessions, quota usage and planned
+// moves, which a new leader starts afresh. It is not safe for concurrent use.
 type Controller struct {
-	cfg           Config
-	sessions      map[int32]*session
-	sick          reports
-	handovers     map[PartitionID]reach.Backoff
-	reportWaits   reportWaits
-	lossWaits     reportWaits
-	upkeep        upkeep
-	balancer      balancer
-	mutations     mutations
-	removedTopics map[string]removedTopic // by topic name, see ResetRequest
-	reason        string                  // of the current decision, see because
-	planned       bool                    // the current decision starts moves of the balancer
-	emptied       []EmptiedPartition      // by the current decision
+	cfg         Config
+	sessions    map[int32]*session
+	sick        reports
+	handovers   map[PartitionID]reach.Backoff
+	reportWaits reportWaits
+	lossWaits   reportWaits
+	upkeep      upkeep
+	balancer    balancer
+	mutations   mutations
+	reason      string             // of the current decision, see because
+	planned     bool               // the current decision starts moves of the balancer
+	emptied     []EmptiedPartition // by the current decision
 }
 
 // New returns the controller for a node that has just become the leader. The first call starts a
@@ -125,6 +123,13 @@ func (c *Controller) Handle(in Input) (resp kmsg.Response, records []Record) {
 		return resp, records
 	case *ResetRequest:
 		return c.resetCluster(in, q)
+	}
+	resp, records = c.decide(in)
+	return resp, c.keepContinuity(in.Image, records)
+}
+
+func (c *Controller) decide(in Input) (resp kmsg.Response, records []Record) {
+	switch q := in.Request.(type) {
 	case *BranchRequest:
 		return c.createBranch(in, q)
 	case *kmsg.CreateTopicsRequest:

@@ -154,26 +154,9 @@ func (w *topicCreation) createTopic(t *kmsg.CreateTopicsRequestTopic) {
 		}
 	}
 	for _, record := range partitions {
-		was.setEpochs(record)
 		w.records = append(w.records, record)
 	}
-	if !w.request.ValidateOnly {
-		delete(w.controller.removedTopics, name)
-	}
 	w.created[t.Topic] = w.createdResponse(t, was.id, partitions)
-}
-
-// identity returns the id of a new topic and the epochs of its partitions. A topic that a reset has
-// removed keeps its id.
-func (w *topicCreation) identity(name string) removedTopic {
-	if was, ok := w.controller.removedTopics[name]; ok && w.input.Image.TopicByID(was.id) == nil {
-		return was
-	}
-	for {
-		if id := newUUID(w.input.Rand); w.input.Image.TopicByID(id) == nil {
-			return removedTopic{id: id}
-		}
-	}
 }
 
 func (w *topicCreation) checkName(name string) outcome {

@@ -142,7 +142,6 @@ func (c *Controller) followTopics(
 		}
 		names[t.Name] = true
 		folded[foldName(t.Name)] = true
-		delete(c.removedTopics, t.Name)
 		w.records = append(w.records, &TopicRecord{Name: t.Name, TopicID: id})
 		settings, left := c.followedSettings(in.Image, t)
 		w.records = append(w.records, settings...)

@@ -45,12 +45,16 @@ type EmptiedPartition struct {
 }
 
 // Emptied iterates over the existing partitions that lost.data.policy has restarted, by topic name and number.
+// A loss before the last reset concerns an earlier topic with the same id, unless the reset has kept the topic.
 func (m *Image) Emptied() iter.Seq[EmptiedPartition] {
 	return func(yield func(EmptiedPartition) bool) {
+		reset := m.resetState()
 		for t := range m.Topics() {
+			_, isKept := InternalTopics[t.Name]
 			for n := range t.Partitions {
 				id := PartitionID{t.ID, int32(n)}
-				if l := m.LastLoss(id); l.Number > 0 && !yield(EmptiedPartition{id, l.AtMs, l.Partly}) {
+				l := m.LastLoss(id)
+				if l.Number > 0 && (isKept || reset.count == 0 || l.Batch > reset.offset) && !yield(EmptiedPartition{id, l.AtMs, l.Partly}) {
 					return
 				}
 			}

@@ -3,7 +3,6 @@ package controller
 import (
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -14,10 +13,7 @@ import (
 // Then. Its records are one batch, so no client sees a state in between. If one of the requests
 // fails, nothing changes.
 //
-// A topic that is created again under its old name keeps its topic id and its leaders, and its
-// leader epoch increases. So clients that stay connected can continue to use the topic. Some clients
-// would never accept a topic with another id. By the epoch they notice that its log has become
-// shorter. A topic in tiered storage gets another id.
+// Clients can stay connected, because topics keep their ids and epochs never fall: see continuity.go.
 type ResetRequest struct {
 	kmsg.CreateTopicsRequest // gives the request a key and a version; its fields are not used
 	// Then are requests to create topics, SCRAM credentials and access control entries, or the
@@ -40,74 +36,17 @@ type ResetResponse struct {
 	Message string // may be empty
 }
 
-// removedTopic has the data that a new topic takes from the topic with the same name that a reset
-// has removed.
-type removedTopic struct {
-	id protocol.UUID
-	// The epochs of the new partitions.
-	leaderEpoch, partitionEpoch int32
-	leaders                     []int32 // by partition
-}
-
-// keepLeaders gives new partitions the leaders that they had before the reset, if those can lead.
-// A consumer then stays on the connection that knows its position in the old log.
-func (t *removedTopic) keepLeaders(img *Image, partitions []*PartitionRecord) {
-	for i, p := range partitions[:min(len(partitions), len(t.leaders))] {
-		leader := t.leaders[i]
-		if leader == p.Leader || len(img.activeOf([]int32{leader})) == 0 {
-			continue
-		}
-		replicas := slices.Clone(p.Replicas)
-		if at := slices.Index(replicas, leader); at >= 0 {
-			replicas[at] = replicas[0]
-		}
-		replicas[0] = leader
-		partitions[i] = img.newPartition(p.TopicID, p.PartitionID, replicas, img.activeOf(replicas))
-	}
-}
-
-// setEpochs gives a new partition epochs above those that it had before the reset.
-func (t *removedTopic) setEpochs(p *PartitionRecord) {
-	p.LeaderEpoch = max(p.LeaderEpoch, t.leaderEpoch)
-	p.PartitionEpoch = max(p.PartitionEpoch, t.partitionEpoch)
-}
-
-// ResetKeepsEpochs reports whether a topic continues with its id and higher leader epochs after a reset.
-func ResetKeepsEpochs(img *Image, topic string) bool {
-	return !strings.EqualFold(img.Config(TopicConfig, topic)["remote.storage.enable"], "true")
-}
-
-// maxRemovedTopics limits the names of removed topics that the controller remembers. Tests can use
-// a new name each time.
-const maxRemovedTopics = 10_000
-
 func (c *Controller) resetCluster(in Input, request *ResetRequest) (kmsg.Response, []Record) {
-	if len(c.removedTopics) > maxRemovedTopics || c.removedTopics == nil {
-		c.removedTopics = map[string]removedTopic{}
-	}
 	r := &ResetResponse{}
 	records := c.resetRecords(in.Image, request.Formatted)
+	var removed []*Topic
 	for t := range in.Image.Topics() {
-		if _, internal := InternalTopics[t.Name]; internal {
-			if request.Coordinators {
-				records = append(records, &RemoveTopicRecord{t.ID})
-			}
-			continue
+		if _, internal := InternalTopics[t.Name]; !internal || request.Coordinators {
+			records, removed = append(records, &RemoveTopicRecord{t.ID}), append(removed, t)
 		}
-		records = append(records, &RemoveTopicRecord{t.ID})
-		if !ResetKeepsEpochs(in.Image, t.Name) {
-			// Tiered storage has the records under the old id until it notices that the topic is
-			// deleted.
-			delete(c.removedTopics, t.Name)
-			continue
-		}
-		f := removedTopic{id: t.ID}
-		for _, partition := range t.Partitions {
-			f.leaders = append(f.leaders, partition.Leader)
-			f.leaderEpoch = max(f.leaderEpoch, partition.LeaderEpoch+1)
-			f.partitionEpoch = max(f.partitionEpoch, partition.PartitionEpoch+1)
-		}
-		c.removedTopics[t.Name] = f
+	}
+	if isFirstStart := request.Coordinators && len(removed) == 0; !isFirstStart {
+		records = append(records, in.Image.continueAfterReset(removed)...)
 	}
 	merged := 0
 	for i, next := range request.Then {
@@ -175,9 +114,11 @@ func (c *Controller) resetConfigs(m *Image, formatted []Record) []Record {
 	}
 	var records []Record
 	for r, set := range m.Configs() {
+		if r.Type == TopicConfig || IsPrivateConfig(r.Type) {
+			continue
+		}
 		for _, key := range slices.Sorted(maps.Keys(set)) {
-			if was, ok := first.Config(r.Type, r.Name)[key]; r.Type != TopicConfig && !IsPrivateConfig(r.Type) &&
-				(!ok || was != set[key]) {
+			if was, ok := first.Config(r.Type, r.Name)[key]; !ok || was != set[key] {
 				records = append(records, &ConfigRecord{
 					ResourceType: r.Type,
 					ResourceName: r.Name,
