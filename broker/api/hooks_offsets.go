@@ -19,14 +19,11 @@ func (s *Server) onOffsetListed(c *Call, topic string, timestamp int64, r *kmsg.
 		return
 	}
 	if h.tracked != nil {
-		kind, offset := stale.Listed, &r.Offset
-		if timestamp == latestTimestamp {
-			kind = stale.Latest
-		}
+		offset := &r.Offset
 		if len(r.OldStyleOffsets) > 0 {
 			offset = &r.OldStyleOffsets[0]
 		}
-		*offset = s.Stale.LookUp(h.tracked, stale.Partition{Topic: topic, Index: r.Partition}, kind, *offset, c.Received)
+		*offset = s.Stale.Listed(h.tracked, stale.Partition{Topic: topic, Index: r.Partition}, timestamp == latestTimestamp, *offset, c.Received)
 	}
 	if h.observed != nil {
 		latest := int64(-1)
@@ -57,7 +54,7 @@ func (h hooks) onOffsetsFetched(g *kmsg.OffsetFetchResponseGroup) {
 	if h.tracked != nil {
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
-				h.s.Stale.LookUp(h.tracked, stale.Partition{Topic: t.Topic, Index: p.Partition}, stale.Committed, p.Offset, h.s.Now())
+				h.s.Stale.Committed(h.tracked, g.Group, stale.Partition{Topic: t.Topic, Index: p.Partition}, p.Offset, h.s.Now())
 			}
 		}
 	}
@@ -90,7 +87,7 @@ func filterCommits[P any](f commitFilter, name string, id [16]byte, code protoco
 	return slices.DeleteFunc(all, func(p P) bool {
 		index, offset, epoch := fields(p)
 		x := f.commitOf(name, index, offset, epoch)
-		if !h.s.Stale.Commit(h.tracked, x) && !h.overlapsReset() {
+		if h.s.Stale.Commit(h.tracked, x) == stale.None && !h.overlapsReset() {
 			return false
 		}
 		f.drop(id, x)

@@ -3,6 +3,7 @@ package stale
 import (
 	"hash/maphash"
 	"slices"
+	"time"
 )
 
 // member is a hash of a group id and a member id, because both can be long.
@@ -57,47 +58,110 @@ func (t *Tracker) startAt(key committer, offset int64) {
 	put(&t.commits, key, last)
 }
 
-// Commit reports whether a commit is stale, and must succeed without being stored.
-func (t *Tracker) Commit(c *Conn, x Commit) (isStale bool) {
+// Committed records the offset of a group that a client has asked for.
+func (t *Tracker) Committed(c *Conn, group string, id Partition, offset int64, now time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.recentOf(c, id).ask(asked{groupOf(group), offset, now, c.member != 0})
+	if c.member != 0 {
+		t.startAt(committer{c.member, id}, offset)
+	}
+	h := t.logs[id]
+	if h == nil || offset < 0 {
+		return
+	}
+	r := h.reader(c.client)
+	for _, p := range r.old {
+		if p.conn == c || c.member != 0 {
+			p.allowed = offset
+		}
+	}
+	r.lookedUp = offset
+}
+
+// Evidence says why a commit is from before a reset.
+type Evidence uint8
+
+// The kinds of evidence.
+const (
+	None      Evidence = iota // the commit must be stored
+	OldEpoch                  // its leader epoch belongs to an old log
+	OldMember                 // its member was in the group before the reset
+	OldClient                 // its client read the partition for the group before the reset
+)
+
+// Commit returns the evidence that a commit is stale. It must then succeed without being stored.
+func (t *Tracker) Commit(c *Conn, x Commit) Evidence {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	key := committer{memberOf(x.Group, x.Member), x.Partition}
 	last, hasCommitted := t.commits[key]
-	if h := t.logs[x.Partition]; h != nil && h.Unchanged < x.Offset && x.Offset <= h.OldEnd {
-		client, isKnown := t.clientOf[key.member] // a transaction's commit comes from the producer
-		if !isKnown {
-			client = c.client
-		}
-		if x.Epoch < h.OldEpoch { // not the record's: sarama repeats the epoch that it has started with
-			x.Epoch = -1
-		}
-		r := h.reader(client)
-		isStale = t.isFromBefore(c, x, r, hasCommitted) && h.isStale(c, x, r, &last, t.Generation())
-	}
-	if !isStale {
+	evidence := t.judge(c, x, &last)
+	if evidence == None {
 		last.repeats = last.repeats || hasCommitted && last.stored == t.Generation() && last.offset == x.Offset
 		last.stored, last.doubts = t.Generation(), 0
+		if r := t.recent[readerKey{c.client, x.Partition}]; r != nil && x.Member == "" {
+			r.commit(c, groupOf(x.Group), x.Offset)
+		}
 	}
 	last.offset = x.Offset
 	put(&t.commits, key, last)
-	return isStale
+	return evidence
 }
 
-// isFromBefore reports whether a commit comes from a consumer that was there before the reset. Without a
-// member id it could be an administrator's, who may commit anything.
-func (t *Tracker) isFromBefore(c *Conn, x Commit, r *reader, hasCommitted bool) bool {
-	switch {
-	case x.Member != "":
-		return t.survivors[memberOf(x.Group, x.Member)] || t.isOld(c) && len(r.old) > 0
-	case r.hasOnlyMembers() && !r.groups[x.Group]:
-		return false
-	case t.isOld(c) && (hasCommitted || x.Epoch > 0) && slices.ContainsFunc(r.old, func(p *position) bool { return p.conn.isOpen() }):
-		return true
+func (t *Tracker) judge(c *Conn, x Commit, last *lastCommit) Evidence {
+	h := t.logs[x.Partition]
+	if h == nil || x.Offset <= h.Unchanged || x.Offset > h.OldEnd {
+		return None
 	}
-	return slices.ContainsFunc(r.old, func(p *position) bool { return p.covers(x.Offset) && (t.isOld(c) || p.conn.isOpen()) })
+	if x.Epoch < h.OldEpoch { // not the record's: sarama repeats the epoch that it has started with
+		x.Epoch = -1
+	}
+	switch {
+	case x.Epoch >= t.epoch:
+		return None
+	case x.Epoch > 0:
+		return OldEpoch
+	case !t.hadEpochZero: // 0 is also what programs send that set no epoch
+		x.Epoch = -1
+	}
+	client, isKnown := t.clientOf[memberOf(x.Group, x.Member)] // a transaction's commit comes from the producer
+	if !isKnown {
+		client = c.client
+	}
+	r := h.reader(client)
+	if evidence := t.findOldConsumer(c, x, r); evidence != None && h.isStale(c, x, r, last, t.Generation()) {
+		return evidence
+	}
+	return None
 }
 
-// isStale judges the commit of a consumer from before the reset.
+// findOldConsumer returns the evidence that a commit's sender used the group before the reset. Any other
+// sender may be an administrator, who can commit anything.
+func (t *Tracker) findOldConsumer(c *Conn, x Commit, r *reader) Evidence {
+	if t.survivors[memberOf(x.Group, x.Member)] {
+		return OldMember
+	}
+	if x.Member == "" && r.groups[x.Group] { // a transaction of a client that sends no member id
+		return OldClient
+	}
+	g := groupOf(x.Group)
+	for _, p := range r.old {
+		switch {
+		case x.Member != "":
+			if t.isOld(c) && p.before.group == g { // it has rejoined with a new member id
+				return OldClient
+			}
+		case p.before.explains(c, g, x.Offset) && (t.isOld(c) || p.conn.isOpen()):
+			return OldClient
+		case x.Epoch == 0 && t.isOld(c) && p.before.group == 0 && p.before.high == x.Offset:
+			return OldEpoch
+		}
+	}
+	return None
+}
+
+// isStale judges the commit of a consumer from before the reset, whose epoch is -1 or 0.
 func (h *history) isStale(c *Conn, x Commit, r *reader, last *lastCommit, generation int64) bool {
 	delivered := r.delivered
 	if len(r.old) == 0 { // it may fetch with another client id
@@ -110,11 +174,7 @@ func (h *history) isStale(c *Conn, x Commit, r *reader, last *lastCommit, genera
 		return p.isStale && x.Offset <= p.high && p.conn.isOpen() && p.fetched >= last.stored
 	}
 	switch own := c.positions[x.Partition]; {
-	case x.Offset > delivered:
-		return true
-	case x.Epoch > 0 && h.NewEpoch > 0:
-		return x.Epoch < h.NewEpoch
-	case x.Epoch == 0 && h.NewEpoch == 1 && isBehind: // 0 is also what programs send that set no epoch
+	case x.Offset > delivered, x.Epoch == 0 && isBehind:
 		return true
 	case own != nil:
 		return own.isStale

@@ -19,6 +19,8 @@ type position struct {
 	isStale   bool
 	told      time.Time // when it got OFFSET_OUT_OF_RANGE, until the lookup that follows
 	allowed   int64     // an offset of the new log that its consumer has looked up
+	use       use
+	before    oldUse // at the last reset that it has noticed, or has yet to notice
 }
 
 func (p *position) covers(offset int64) bool { return p.isStale && p.low <= offset && offset <= p.high }
@@ -70,8 +72,9 @@ func (t *Tracker) Fetch(c *Conn, id Partition, offset int64, now time.Time) (isS
 	defer t.mu.Unlock()
 	h, p := t.logs[id], c.positions[id]
 	mayBeStale := h != nil && (p == nil || p.isStale) && !h.reader(c.client).continues(c, id, offset)
-	if p == nil {
-		p = t.addPosition(c, id)
+	isNew := p == nil
+	if isNew {
+		p = t.addPosition(c, id, offset)
 		if mayBeStale && c.IsUntracked {
 			p.high = h.OldEnd
 			h.markStale(p)
@@ -83,6 +86,9 @@ func (t *Tracker) Fetch(c *Conn, id Partition, offset int64, now time.Time) (isS
 	if mayBeStale && offset > h.Unchanged && offset != p.allowed && p.covers(offset) {
 		p.told = now
 		return true
+	}
+	if isNew || p.isStale || offset < p.low || offset > p.high {
+		t.recentOf(c, id).start(p, offset, now)
 	}
 	p.setStale(false)
 	p.low, p.high, p.told = offset, offset, time.Time{}
@@ -96,8 +102,9 @@ func (t *Tracker) Fetch(c *Conn, id Partition, offset int64, now time.Time) (isS
 	return false
 }
 
-func (t *Tracker) addPosition(c *Conn, id Partition) *position {
+func (t *Tracker) addPosition(c *Conn, id Partition, offset int64) *position {
 	p := &position{conn: c}
+	t.recentOf(c, id).add(p, offset)
 	put(&c.positions, id, p)
 	put(&t.conns, c, true)
 	return p
@@ -109,15 +116,15 @@ func (t *Tracker) Fenced(c *Conn, id Partition, offset int64, epoch int32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	h, p := t.logs[id], c.positions[id]
-	if h == nil || epoch >= h.NewEpoch || offset <= h.Unchanged {
+	if h == nil || epoch >= t.epoch || offset <= h.Unchanged {
 		return
 	}
-	// Epochs start again at 0 if the topic was deleted, or the controller has restarted, since the reset.
+	// Metadata can be older than the offset, and a test can delete a topic that its consumer has read.
 	if r := h.reader(c.client); offset == r.lookedUp || r.continues(c, id, offset) {
 		return
 	}
 	if p == nil {
-		p = t.addPosition(c, id)
+		p = t.addPosition(c, id, offset)
 	}
 	if p.low, p.high = offset, offset; !p.isStale {
 		h.markStale(p)
@@ -133,7 +140,7 @@ func (h *history) inherit(p *position, id Partition, offset int64) {
 	for _, old := range r.old {
 		if old.covers(offset) && p.conn.succeeds(old.conn) && offset != r.delivered {
 			old.forget(id)
-			p.low, p.high = old.low, old.high
+			p.low, p.high, p.before = old.low, old.high, old.before
 			h.markStale(p)
 			return
 		}
@@ -166,26 +173,15 @@ func (t *Tracker) OutOfRange(c *Conn, id Partition, now time.Time) {
 	}
 }
 
-// Lookup is how a client has asked for an offset.
-type Lookup uint8
-
-// The kinds of lookups.
-const (
-	Listed    Lookup = iota // ListOffsets
-	Latest                  // ListOffsets for the end of the log
-	Committed               // OffsetFetch
-)
-
-// LookUp records an offset that a client has asked for, and returns the offset to respond with. A consumer
-// that replaces a stale position with the end of the log gets the end as of the reset: it must not lose
-// records because it was busy then.
-func (t *Tracker) LookUp(c *Conn, id Partition, kind Lookup, offset int64, now time.Time) int64 {
+// Listed records a result of ListOffsets, and returns the offset to respond with. A consumer that replaces a
+// stale position with the end of the log gets the end as of the reset: it must not lose records because it
+// was busy then.
+func (t *Tracker) Listed(c *Conn, id Partition, isLatest bool, offset int64, now time.Time) int64 {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if kind != Committed {
-		c.hasListed = true
-	} else if c.member != 0 {
-		t.startAt(committer{c.member, id}, offset)
+	c.hasListed = true
+	if r := t.recent[readerKey{c.client, id}]; r != nil {
+		r.list(offset)
 	}
 	h := t.logs[id]
 	if h == nil || offset < 0 {
@@ -196,14 +192,14 @@ func (t *Tracker) LookUp(c *Conn, id Partition, kind Lookup, offset int64, now t
 	for _, p := range r.old {
 		// Some clients look up offsets on a connection that does not fetch.
 		mayBeOwn := p == own || own == nil && !p.conn.hasListed && (t.isOld(c) || p.conn.isOpen())
-		if p.isStale && mayBeOwn && kind != Committed && now.Sub(p.told) < lookupWithin {
-			if kind == Latest {
+		if p.isStale && mayBeOwn && now.Sub(p.told) < lookupWithin {
+			if isLatest {
 				offset = min(offset, h.NewEnd)
 			}
 			p.told, p.allowed = time.Time{}, offset
 			break
 		}
-		if p == own || kind == Committed && c.member != 0 {
+		if p == own {
 			p.allowed = offset
 		}
 	}

@@ -20,7 +20,14 @@ type Log struct {
 	Unchanged int64 // the records below this offset are also in the new log
 	NewEnd    int64 // when the reset has loaded the fixtures
 	OldEpoch  int32 // leader epochs below it belong to the unchanged records
-	NewEpoch  int32 // leader epochs below it belong to the old log
+}
+
+// Reset describes a reset that has emptied the logs.
+type Reset struct {
+	Logs    map[Partition]Log // the partitions that existed before it, or that it has created
+	Members []Member          // those that have survived it
+	// The lowest leader epoch of a new partition, before and after it. Epochs below NewFloor belong to old logs.
+	OldFloor, NewFloor int32
 }
 
 // Member is a member of a group.
@@ -39,6 +46,10 @@ type Tracker struct {
 	survivors map[member]bool // of the last reset
 	clientOf  map[member]string
 	commits   map[committer]lastCommit
+	recent    map[readerKey]*recent
+
+	epoch        int32 // Reset.NewFloor
+	hadEpochZero bool  // the logs before the last reset began at epoch 0
 }
 
 // history is a partition that has existed before a reset.
@@ -61,8 +72,6 @@ type reader struct {
 }
 
 func (r *reader) isReconnecting() bool { return r.open < len(r.groups) }
-
-func (r *reader) hasOnlyMembers() bool { return len(r.groups) > 0 && r.open <= len(r.groups) }
 
 func (h *history) reader(client string) *reader {
 	r := h.readers[client]
@@ -152,29 +161,46 @@ func (t *Tracker) Begin() {
 	t.generation.Add(1)
 }
 
-// End makes all positions stale. logs has the partitions that existed before the reset, or is nil if the
-// reset has changed nothing. members are those that have survived it.
-func (t *Tracker) End(logs map[Partition]Log, members []Member) {
+// End makes all positions stale. r is nil if the reset has changed nothing.
+func (t *Tracker) End(r *Reset) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	defer t.generation.Add(1)
-	if logs == nil {
+	if r == nil {
 		return
 	}
+	t.epoch, t.hadEpochZero = r.NewFloor, r.OldFloor == 0
 	if t.logs == nil || len(t.logs) > maxEntries/10 {
 		t.logs = map[Partition]*history{}
 	}
 	for _, h := range t.logs { // a consumer can sleep through several resets
-		h.delivered, h.readers = 0, nil
+		*h = history{Log: Log{OldEnd: h.OldEnd}}
 	}
-	for id, l := range logs {
-		if h := t.logs[id]; h != nil {
-			l.OldEnd = max(l.OldEnd, h.OldEnd)
+	for id, l := range r.Logs {
+		h := t.extend(id, l.OldEnd)
+		h.Unchanged, h.NewEnd, h.OldEpoch = l.Unchanged, l.NewEnd, l.OldEpoch
+	}
+	for c := range t.conns {
+		for id, p := range c.positions { // a test can delete a topic before the reset
+			t.extend(id, p.high)
 		}
-		t.logs[id] = &history{Log: l}
 	}
-	t.countConsumers(members)
+	for _, x := range t.recent {
+		x.asked = nil
+	}
+	t.countConsumers(r.Members)
 	t.markPositions()
+}
+
+// extend returns the history of a partition, one of whose old logs has reached an offset.
+func (t *Tracker) extend(id Partition, oldEnd int64) *history {
+	h := t.logs[id]
+	if h == nil {
+		h = &history{}
+		t.logs[id] = h
+	}
+	h.OldEnd = max(h.OldEnd, oldEnd)
+	return h
 }
 
 // countConsumers finds out what kinds of consumers each client id has in the partitions that it has fetched.
@@ -189,11 +215,7 @@ func (t *Tracker) countConsumers(members []Member) {
 	for c := range t.conns {
 		isOpen := c.isOpen()
 		for id := range c.positions {
-			h := t.logs[id]
-			if h == nil {
-				continue
-			}
-			r := h.reader(c.client)
+			r := t.logs[id].reader(c.client)
 			if isOpen {
 				r.open++
 			}
@@ -213,7 +235,10 @@ func (t *Tracker) markPositions() {
 	for c := range t.conns {
 		isOpen := c.isOpen()
 		for id, p := range c.positions {
-			if h := t.logs[id]; h != nil && p.high > h.Unchanged && (isOpen || h.reader(c.client).isReconnecting()) {
+			if h := t.logs[id]; p.high > h.Unchanged && (isOpen || h.reader(c.client).isReconnecting()) {
+				if !p.isStale {
+					p.before = oldUse{p.use, p.high}
+				}
 				h.markStale(p)
 			} else {
 				p.forget(id)

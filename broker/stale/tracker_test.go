@@ -1,25 +1,31 @@
 package stale
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 )
 
-// play runs a story about one partition. A step is "reset", or a connection, an operation, numbers, and
-// "!" if it must be found stale. A connection's name begins with its client id, and ends with ' on
-// the second broker. All members are in one group. Commits without a member are for another one.
+// play runs a story about one partition. A step is "reset", "delete" for its topic, or a connection, an
+// operation, numbers, and "!" if it must be found stale. A connection's name begins with its client id, and ends
+// with ' on the second broker. All members are in group g. Commits without a member are for the group "other".
 func play(t *testing.T, story string) {
 	var tracker Tracker
 	id, now, conns, members := Partition{"t", 0}, time.Unix(1e9, 0), map[string]*Conn{}, []Member{}
-	resets := int32(0)
+	resets, logs := int32(0), map[Partition]Log{id: {OldEnd: 9}}
 	for step := range strings.SplitSeq(story, ";") {
 		words := strings.Fields(strings.TrimSuffix(step, "!"))
+		if words[0] == "delete" {
+			logs = nil
+			continue
+		}
 		if words[0] == "reset" {
 			resets++
 			tracker.Begin()
-			tracker.End(map[Partition]Log{id: {OldEnd: 9, NewEpoch: resets}}, members)
+			tracker.End(&Reset{Logs: logs, Members: members, OldFloor: resets - 1, NewFloor: resets})
+			logs = map[Partition]Log{id: {OldEnd: 9}}
 			continue
 		}
 		name := words[0]
@@ -44,13 +50,13 @@ func play(t *testing.T, story string) {
 			if member == "" {
 				group = "other"
 			}
-			got = tracker.Commit(c, Commit{Group: group, Member: member, Partition: id, Offset: n[0], Epoch: int32(n[1])})
+			got = tracker.Commit(c, Commit{Group: group, Member: member, Partition: id, Offset: n[0], Epoch: int32(n[1])}) != None
 		case "fenced": // at an offset, with an epoch
 			tracker.Fenced(c, id, n[0], int32(n[1]))
 		case "latest":
-			got = tracker.LookUp(c, id, Latest, n[0], now) != n[0]
-		case "committed":
-			tracker.LookUp(c, id, Committed, n[0], now)
+			got = tracker.Listed(c, id, true, n[0], now) != n[0]
+		case "committed": // the offset of g, or of the group after the colon
+			tracker.Committed(c, cmp.Or(member, "g"), id, n[0], now)
 		case "close":
 			tracker.Closed(c)
 		default:
@@ -64,6 +70,7 @@ func play(t *testing.T, story string) {
 
 func TestStories(t *testing.T) {
 	const member = "a0 join:m; a0 committed -1; a1 fetch 0 3; "
+	const manual = "a2 committed:other -1; a1 latest 0; a1 fetch 0 3; "
 	for name, story := range map[string]string{
 		"busy consumer":            "a1 fetch 0 3; reset; a1 fetch 3!; a1 fetch 3!; a1 fetch 0 5; a1 fetch 3",
 		"paused for two resets":    "a1 fetch 0 3; reset; reset; a1 fetch 2!",
@@ -85,20 +92,37 @@ func TestStories(t *testing.T) {
 		"reconnect in the new log":      "a1 fetch 0 3; reset; a1 close; a2 fetch 0 5; a2 close; a3 fetch 2",
 		"namesake has read the new log": "a1 fetch 0 3; reset; a2 fetch 0 3; a2 close; a1 fetch 3!",
 		"old epoch":                     "reset; a1 fenced 3 0; a1 fetch 3!",
-		"epochs have started again":     "reset; a1 fetch 0 3; a1 fenced 3 0; a1 fetch 3; a1 close; a2 fenced 3 0; a2 fetch 3",
+		"metadata is behind":            "reset; a1 fetch 0 3; a1 fenced 3 0; a1 fetch 3; a1 close; a2 fenced 3 0; a2 fetch 3",
 		"first lookup of a connection":  member + "reset; a1 fetch 3!; a2 latest 5!",
 		"namesake asks for the end":     "a1 latest 0; a2 latest 0; a1 fetch 0 3; reset; a1 fetch 3!; a2 latest 5; a1 latest 5!",
 
 		"administrator beside a member":     member + "a2 commit 2; reset; a2 commit 2; a3 commit 2",
 		"administrator after a consumer":    "a1 fetch 0 3; a1 fetch 3; a2 commit 2; reset; a1 close; a2 commit 2",
-		"manual assignment beside a member": member + "a2 fetch 0 3; reset; a3 commit 3!",
+		"manual assignment beside a member": member + "a3 committed:other 0; a2 fetch 0 3; reset; a3 commit 3!",
 		"partition was reassigned": member + "a0 commit:m 3; a2 join:n; a2 committed 3; a3 fetch 3; " +
 			"reset; a3 fetch 0 1; a2 commit:n 1; reset; a3 fetch 0 2; a2 commit:n 2",
+
+		"deleted topic":                 "a1 fetch 0 3; delete; reset; a1 fetch 3!; a1 fetch 0",
+		"commit for a deleted topic":    member + "delete; reset; a0 commit:m 3!",
+		"administrator before a reader": "a2 commit 4; a1 fetch 0 9; reset; a2 commit 4; a1 fetch 0 9; reset; a2 commit 5",
+		"administrator after a reader":  "a1 fetch 0 9; a2 commit 4; reset; a2 commit 4; a1 fetch 0 9; a2 commit 8; reset; a2 commit 4",
+		"new administrator":             "a1 fetch 0 9; a2 commit 4; a2 close; reset; a3 commit 5",
+		"administrator lists offsets":   "a1 fetch 0 9; a2 committed:other -1; a1 fetch 9; reset; a2 commit 4",
+		"reader of another group":       "a2 committed:other 0; a3 committed:g 0; a1 fetch 0 9; a2 commit 4; reset; a2 commit 5",
+		"reader after a consumer":       manual + "a1 close; a3 latest 3; a3 fetch 3 5; reset; a2 commit 4",
+		"first use of a group":          "a1 fetch 0 3; reset; a2 commit 3",
+		"consumer that seeks":           "a1 fetch 0 9; a1 fetch 9; a2 commit 4; reset; a2 commit 5!; a1 fetch 0 2; a2 commit 6!; a2 commit 2",
+		"manual consumer reconnects":    manual + "a1 close; a3 fetch 3; reset; a2 commit 3!",
+		"manual consumer sleeps":        manual + "reset; reset; a2 commit 2!",
+		"old epoch of any client":       "reset; reset; b1 commit 3 1!; b1 commit 3 0; b1 commit 3 2",
+		"epoch 0 at a position":         "a1 fetch 0 3; a2 latest 3; reset; a2 commit 2 0; a2 commit 3 0!",
+		"new epoch":                     member + "reset; a0 commit:m 3 1",
+		"member has rejoined":           member + "reset; a0 join:n; a0 commit:n 3!",
 
 		"late commit":         member + "reset; a0 commit:m 3!; a2 commit:m 3!; a1 fetch 0 2; a0 commit:m 3!; a0 commit:m 2",
 		"transaction":         member + "reset; b1 fetch 0 5; p1 commit:m 3!; a1 fetch 0 5; p1 commit:m 3",
 		"prefetch with epoch": "reset; " + member + "reset; a1 fetch 0 5; a0 commit:m 3 1!; a0 commit:m 3 2",
-		"manual assignment":   "a1 fetch 0 3; reset; a2 commit 3!; a1 fetch 0 3; a2 commit 3",
+		"manual assignment":   manual + "reset; a2 commit 3!; a1 fetch 0 3; a2 commit 3",
 		"administrator":       member + "reset; b1 commit 3 0; a2 commit 7",
 		"new member":          member + "reset; a2 join:n; a2 commit:n 3",
 		"shared client id":    member + "a2 join:n; a3 fetch 0 3; a2 commit:n 3; reset; a3 fetch 0 3; a0 commit:m 3!; a2 commit:n 3",
@@ -114,10 +138,10 @@ func TestCommitWithTheSourcesEpoch(t *testing.T) {
 	var tracker Tracker
 	c, id := &Conn{}, Partition{"t", 0}
 	tracker.Begin()
-	tracker.End(map[Partition]Log{id: {Unchanged: 5, OldEnd: 9, OldEpoch: 3, NewEpoch: 4}}, []Member{{"g", "m"}})
+	tracker.End(&Reset{Logs: map[Partition]Log{id: {Unchanged: 5, OldEnd: 9, OldEpoch: 3}}, Members: []Member{{"g", "m"}}, NewFloor: 4})
 	tracker.Deliver(c, id, 7, tracker.Generation())
 	for epoch := range int32(5) {
-		if got := tracker.Commit(c, Commit{Group: "g", Member: "m", Partition: id, Offset: 7, Epoch: epoch}); got != (epoch == 3) {
+		if got := tracker.Commit(c, Commit{Group: "g", Member: "m", Partition: id, Offset: 7, Epoch: epoch}) != None; got != (epoch == 3) {
 			t.Errorf("epoch %d: stale is %t", epoch, got)
 		}
 	}
@@ -130,7 +154,7 @@ func TestOffsetOfTheLongestOldLog(t *testing.T) {
 		c, id := &Conn{IsUntracked: true}, Partition{"t", 0}
 		for _, end := range ends {
 			tracker.Begin()
-			tracker.End(map[Partition]Log{id: {OldEnd: end}}, nil)
+			tracker.End(&Reset{Logs: map[Partition]Log{id: {OldEnd: end}}})
 		}
 		if !tracker.Fetch(c, id, 7, time.Unix(1e9, 0)) {
 			t.Errorf("offset 7 is not stale after logs that ended at %v", ends)
@@ -146,7 +170,7 @@ func TestResetInterruptsRequests(t *testing.T) {
 	if tracker.Deliver(&Conn{}, Partition{}, 1, during) {
 		t.Error("records are delivered during a reset")
 	}
-	tracker.End(nil, nil)
+	tracker.End(nil)
 	if !tracker.Interrupts(before) || !tracker.Interrupts(during) || tracker.Interrupts(tracker.Generation()) {
 		t.Error("exactly the requests that overlap the reset must be interrupted")
 	}

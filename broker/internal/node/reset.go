@@ -103,11 +103,10 @@ func (n *Node) resetGroups(ctx context.Context, all []*Node, allMembers bool) er
 		resume = nil
 	}
 	defer resumeAll()
-	var emptied map[stale.Partition]stale.Log
-	var survivors []stale.Member
+	var done *stale.Reset // nil until the metadata has changed
 	n.cfg.Stale.Begin()
-	defer func() { n.cfg.Stale.End(emptied, survivors) }()
-	logs := n.describeLogs(all)
+	defer func() { n.cfg.Stale.End(done) }()
+	old := n.describeOldLogs(all)
 	for _, x := range all {
 		defer x.serving.shareGroups.Pause()()
 		resume = append(resume, x.serving.groups.KeepOffsets())
@@ -115,7 +114,7 @@ func (n *Node) resetGroups(ctx context.Context, all []*Node, allMembers bool) er
 	if err := n.restoreMetadata(ctx, all, false); err != nil {
 		return err
 	}
-	emptied = logs
+	done = n.describeNewLogs(old)
 	resumeAll()
 	var connected func(group, member string) bool // nil with allMembers
 	if !allMembers {
@@ -134,7 +133,7 @@ func (n *Node) resetGroups(ctx context.Context, all []*Node, allMembers bool) er
 		if err != nil {
 			return err
 		}
-		survivors = append(survivors, members...)
+		done.Members = append(done.Members, members...)
 		if err := x.serving.groups.Reset(ctx, shareGroups); err != nil {
 			return err
 		}

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"iter"
 	"sync"
 
 	"weir/broker/partition"
@@ -25,28 +26,47 @@ func (n *Node) listMembers(ctx context.Context) ([]stale.Member, error) {
 	return members, nil
 }
 
-// describeLogs returns the partitions that a reset is about to empty.
-func (n *Node) describeLogs(all []*Node) map[stale.Partition]stale.Log {
-	const latest = -1
-	img := n.cluster.raft.Image()
-	logs, fixtures := map[stale.Partition]stale.Log{}, n.initial.recordEnds(img)
-	for t := range img.Topics() {
-		if _, isInternal := controller.InternalTopics[t.Name]; isInternal {
-			continue
-		}
-		for i := range int32(len(t.Partitions)) {
-			id := partition.ID{Topic: t.ID, Partition: i}
-			var l stale.Log
-			l.Unchanged, l.OldEpoch = n.storage.branched.unchangedBelow(t.Name, i)
-			l.NewEnd = l.Unchanged + fixtures[id]
-			if controller.ResetKeepsEpochs(img, t.Name) {
-				l.NewEpoch = t.Partitions[i].LeaderEpoch + 1
+// clientPartitions iterates over the partitions that a reset empties.
+func clientPartitions(img *controller.Image) iter.Seq2[stale.Partition, partition.ID] {
+	return func(yield func(stale.Partition, partition.ID) bool) {
+		for t := range img.Topics() {
+			if _, isInternal := controller.InternalTopics[t.Name]; isInternal {
+				continue
 			}
-			for _, x := range all {
-				l.OldEnd = max(l.OldEnd, x.storage.replicas.ListOffset(id, latest, partition.ReadToEnd, -1, false).Offset)
+			for i := range int32(len(t.Partitions)) {
+				if !yield(stale.Partition{Topic: t.Name, Index: i}, partition.ID{Topic: t.ID, Partition: i}) {
+					return
+				}
 			}
-			logs[stale.Partition{Topic: t.Name, Index: i}] = l
 		}
 	}
-	return logs
+}
+
+// describeOldLogs describes the partitions that a reset is about to empty.
+func (n *Node) describeOldLogs(all []*Node) *stale.Reset {
+	const latest = -1
+	img := n.cluster.raft.Image()
+	r := &stale.Reset{Logs: map[stale.Partition]stale.Log{}, OldFloor: img.EpochFloor()}
+	for name, id := range clientPartitions(img) {
+		var l stale.Log
+		for _, x := range all {
+			l.OldEnd = max(l.OldEnd, x.storage.replicas.ListOffset(id, latest, partition.ReadToEnd, -1, false).Offset)
+		}
+		r.Logs[name] = l
+	}
+	return r
+}
+
+// describeNewLogs adds the partitions that the reset has created.
+func (n *Node) describeNewLogs(r *stale.Reset) *stale.Reset {
+	img := n.cluster.raft.Image()
+	r.NewFloor = img.EpochFloor()
+	fixtures := n.initial.recordEnds(img)
+	for name, id := range clientPartitions(img) {
+		l := r.Logs[name]
+		l.Unchanged, l.OldEpoch = n.storage.branched.unchangedBelow(name.Topic, name.Index)
+		l.NewEnd = l.Unchanged + fixtures[id]
+		r.Logs[name] = l
+	}
+	return r
 }
