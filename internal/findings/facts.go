@@ -17,6 +17,7 @@ const (
 	RepeatedDelivery     Name = "repeated-delivery"
 	NothingCommitted     Name = "nothing-committed"
 	RejectedRequests     Name = "rejected-requests"
+	DroppedCommit        Name = "dropped-commit"
 	// usesGroup is never shown. It tells a Report that the client in Instance uses a group.
 	usesGroup Name = "uses-group"
 )
@@ -71,6 +72,7 @@ func (r *Rules) Facts(now time.Time, p Present) (all []Finding, overflowed bool)
 		answers[q.Reader] = a
 	}
 	r.addRequests(l, p.Partitions)
+	r.addDrops(l)
 	for i := range p.Groups {
 		g := &p.Groups[i]
 		r.recallSoftware(g)
@@ -80,7 +82,7 @@ func (r *Rules) Facts(now time.Time, p Present) (all []Finding, overflowed bool)
 	}
 	r.addRepeats(l, answers)
 	r.addSplitKeys(l)
-	return slices.Collect(maps.Values(l.byKey)), l.overflowed || r.rejections.overflowed
+	return slices.Collect(maps.Values(l.byKey)), l.overflowed || r.rejections.overflowed || r.drops.overflowed
 }
 
 // recallSoftware completes the members whose connection is gone, so that they get their library's advice.

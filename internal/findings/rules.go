@@ -50,6 +50,7 @@ type Rules struct {
 	rejections  table[Rejection, *rejected]
 	logged      int // rejections, since loggedSince
 	loggedSince time.Time
+	drops       table[Drop, *dropped]
 }
 
 // entry is a finding. One that has ended is kept until it expires, so that it is not reported as new
@@ -67,7 +68,7 @@ func New(t Times) *Rules {
 	r.findings.limit, r.timeouts.limit, r.writers.limit = 2*maxFindings, 1000, 200 // a round calls replace twice
 	r.positions.limit, r.readers.limit = maxPositions, 10_000
 	r.producers.limit, r.newProducers.limit = 2000, 5000
-	r.deliveries.limit, r.groupUsers.limit, r.rejections.limit = 10_000, 1000, maxFindings/2
+	r.deliveries.limit, r.groupUsers.limit, r.rejections.limit, r.drops.limit = 10_000, 1000, maxFindings/2, maxFindings/2
 	return r
 }
 
