@@ -36,9 +36,9 @@ func offsetCommit(s *Server, c *Call, q *kmsg.OffsetCommitRequest) (Response, er
 		requestTopic := q.Topics[i]
 		topic, code := s.resolveCommitTopic(c.Session, img, &requestTopic.Topic, &requestTopic.TopicID,
 			q.Version >= 10)
-		requestTopic.Partitions = filterCommits(filter, requestTopic.Topic, requestTopic.TopicID, code, requestTopic.Partitions,
-			func(p kmsg.OffsetCommitRequestTopicPartition) (int32, int64, int32) {
-				return p.Partition, p.Offset, p.LeaderEpoch
+		requestTopic.Partitions = filterCommits(filter, requestTopic.Topic, requestTopic.TopicID, topic, code, requestTopic.Partitions,
+			func(p *kmsg.OffsetCommitRequestTopicPartition) (int32, int64, *int32) {
+				return p.Partition, p.Offset, &p.LeaderEpoch
 			})
 		if code != protocol.None {
 			out.refuseOffsets([]kmsg.OffsetCommitRequestTopic{requestTopic}, code)

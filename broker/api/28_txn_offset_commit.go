@@ -40,9 +40,9 @@ func txnOffsetCommit(s *Server, c *Call, q *kmsg.TxnOffsetCommitRequest) (Respon
 		requestTopic := q.Topics[i]
 		topic, code := s.resolveCommitTopic(c.Session, img, &requestTopic.Topic, &requestTopic.TopicID,
 			q.Version >= 6)
-		requestTopic.Partitions = filterCommits(filter, requestTopic.Topic, requestTopic.TopicID, code, requestTopic.Partitions,
-			func(p kmsg.TxnOffsetCommitRequestTopicPartition) (int32, int64, int32) {
-				return p.Partition, p.Offset, p.LeaderEpoch
+		requestTopic.Partitions = filterCommits(filter, requestTopic.Topic, requestTopic.TopicID, topic, code, requestTopic.Partitions,
+			func(p *kmsg.TxnOffsetCommitRequestTopicPartition) (int32, int64, *int32) {
+				return p.Partition, p.Offset, &p.LeaderEpoch
 			})
 		if code != protocol.None {
 			out.refuseTxnOffsets([]kmsg.TxnOffsetCommitRequestTopic{requestTopic}, code)

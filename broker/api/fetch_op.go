@@ -187,7 +187,7 @@ func (o *fetchOp) read(fromWait bool) {
 			refused++
 			// Kafka notices these errors as it reads, and answers at once.
 			o.urgent = o.urgent || p.code == protocol.InconsistentTopicID ||
-				p.code == protocol.OffsetOutOfRange
+				p.code == protocol.OffsetOutOfRange || p.code == protocol.NotLeaderOrFollower
 			continue
 		}
 		if p.isOlder {

@@ -257,7 +257,7 @@ func (s *Server) askGroup(
 func (s *Server) askAsMember(
 	c *Call, id string, op coordinator.Operation[*group.Machine], failed func(code protocol.Code) Response,
 ) Response {
-	a, hooks, q := newCoordinatorCall(1), s.beginHooks(c), c.Body
+	a, hooks, q := newCoordinatorCall(1), s.beginMemberRequest(c), c.Body
 	a.runInGroup(s, 0, id, op)
 	return a.respond(func(outcomes []operationResult) Response {
 		if o := &outcomes[0]; o.code == protocol.None {

@@ -53,7 +53,8 @@ func (h hooks) onFetchPlanned(c *Call, o *fetchOp) error {
 }
 
 // failStaleOffsets fails the partitions in which a consumer continues at its position from before a
-// reset. One with an old leader epoch is fenced first, so that it can find the truncation itself.
+// reset. One with an old leader epoch is fenced first, so that it can find the truncation itself. It also
+// fails one partition for a client that must refresh its metadata.
 func (h hooks) failStaleOffsets(o *fetchOp) {
 	var topic *controller.Topic
 	for i := range o.parts {
@@ -67,6 +68,8 @@ func (h hooks) failStaleOffsets(o *fetchOp) {
 		isFenced := w.LeaderEpoch >= 0 && w.LeaderEpoch != topic.Partitions[w.Index].LeaderEpoch
 		if !isFenced && h.s.Stale.Fetch(h.tracked, stale.Partition{Topic: p.name, Index: w.Index}, w.Offset, o.received) {
 			p.code = protocol.OffsetOutOfRange
+		} else if h.tracked.MustRefresh() {
+			p.code = protocol.NotLeaderOrFollower
 		}
 	}
 }

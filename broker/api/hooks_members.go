@@ -18,9 +18,12 @@ func (s *Server) onGroupLookup(c *Call, groups []string) {
 	}
 }
 
+// beginMemberRequest returns the hooks of a heartbeat or a SyncGroup.
+func (s *Server) beginMemberRequest(c *Call) hooks { return s.beginHooks(c).withTracking(c) }
+
 // beginJoinGroup returns the hooks of a JoinGroup, whose protocols can reveal the client's library.
 func (s *Server) beginJoinGroup(c *Call, q *kmsg.JoinGroupRequest) hooks {
-	h := s.beginHooks(c)
+	h := s.beginMemberRequest(c)
 	if h.observed != nil {
 		h.observed.Recognize(q, c.Session.usedVersion0)
 	}
@@ -29,7 +32,7 @@ func (s *Server) beginJoinGroup(c *Call, q *kmsg.JoinGroupRequest) hooks {
 
 // onMember reports a member's join or heartbeat, after the checks of its handler.
 func (s *Server) onMember(c *Call, group, member string, joins bool) {
-	h := s.beginHooks(c).withTracking(c)
+	h := s.beginMemberRequest(c)
 	if h.observed != nil {
 		s.Observer.Member(h.observed, c.Received, group, member, joins)
 	}

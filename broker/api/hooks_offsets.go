@@ -1,11 +1,10 @@
 package api
 
 import (
-	"slices"
-
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/broker/stale"
+	"weir/controller"
 	"weir/coordinator/group"
 	"weir/internal/findings"
 	"weir/protocol"
@@ -76,24 +75,35 @@ func (h hooks) beginCommit(c *Call, out *commits, group, member string) commitFi
 	return commitFilter{hooks: h.withTracking(c), group: group, member: member, out: out}
 }
 
-// filterCommits returns the partitions of a topic that are not dropped. code is from resolveCommitTopic.
-func filterCommits[P any](f commitFilter, name string, id [16]byte, code protocol.Code, all []P,
-	fields func(P) (index int32, offset int64, epoch int32),
+// filterCommits returns the partitions of a topic that are not dropped. topic and code are from
+// resolveCommitTopic.
+func filterCommits[P any](f commitFilter, name string, id [16]byte, topic *controller.Topic, code protocol.Code, all []P,
+	fields func(*P) (index int32, offset int64, epoch *int32),
 ) []P {
-	h := f.hooks
-	if h.tracked == nil || code != protocol.None && code != protocol.UnknownTopicOrPartition {
-		return all
-	}
-	return slices.DeleteFunc(all, func(p P) bool {
-		index, offset, epoch := fields(p)
-		x := f.commitOf(name, index, offset, epoch)
-		if h.s.Stale.Commit(h.tracked, x) == stale.None && !h.overlapsReset() {
-			return false
+	h, kept := f.hooks, all[:0]
+	mayDrop := h.tracked != nil && (code == protocol.None || code == protocol.UnknownTopicOrPartition)
+	for i := range all {
+		index, offset, epoch := fields(&all[i])
+		if mayDrop {
+			x := f.commitOf(name, index, offset, *epoch)
+			x.IsMissing = topic == nil || topic.Partition(index) == nil
+			evidence := h.s.Stale.Commit(h.tracked, x)
+			if evidence == stale.None && h.overlapsReset() {
+				evidence = stale.Interrupted
+			}
+			if evidence != stale.None {
+				f.drop(id, x, evidence)
+				f.out.markDropped(name, id)
+				continue
+			}
 		}
-		f.drop(id, x)
-		f.out.markDropped(name, id)
-		return true
-	})
+		// Programs that set no epoch send 0. After a reset, a consumer would take that offset for a truncated one.
+		if *epoch == 0 && h.s.Image().EpochFloor() > 0 {
+			*epoch = -1
+		}
+		kept = append(kept, all[i])
+	}
+	return kept
 }
 
 func (f commitFilter) commitOf(topic string, index int32, offset int64, epoch int32) stale.Commit {
@@ -104,8 +114,12 @@ func (f commitFilter) commitOf(topic string, index int32, offset int64, epoch in
 
 // drop makes a commit succeed without being stored. Every dropped commit passes here, on the goroutine of
 // the connection or of the coordinator.
-func (f commitFilter) drop(topicID [16]byte, x stale.Commit) {
+func (f commitFilter) drop(topicID [16]byte, x stale.Commit, evidence stale.Evidence) {
 	f.out.add(x.Topic, topicID, x.Index, protocol.None)
+	if h := f.hooks; h.observed != nil {
+		at := findings.Partition{Topic: x.Topic, Index: x.Index}
+		h.s.Observer.Dropped(h.observed, findings.Drop{Group: x.Group, Partition: at, Offset: x.Offset}, string(evidence))
+	}
 }
 
 // onCoordinator runs in the coordinator, before the commit. A removed member must learn that it has to
@@ -125,7 +139,7 @@ func (f commitFilter) onOffsetCommit(m *group.Machine, q *kmsg.OffsetCommitReque
 	}
 	for _, t := range q.Topics {
 		for _, p := range t.Partitions {
-			f.drop(t.TopicID, f.commitOf(t.Topic, p.Partition, p.Offset, p.LeaderEpoch))
+			f.drop(t.TopicID, f.commitOf(t.Topic, p.Partition, p.Offset, p.LeaderEpoch), stale.Interrupted)
 		}
 	}
 	q.Topics = nil

@@ -66,9 +66,12 @@ func (h hooks) observeFailure(o *produceOp, q *kmsg.ProduceRequest, i, j int) {
 		strings.ReplaceAll(reason, topic.Name+"-"+index, index)) // a proxy may rename the topic
 }
 
-// onGroupResponse reports the coordinator's response to a member if it is a rejection.
+// onGroupResponse reports the coordinator's response to a member. It can change a heartbeat's response.
 func (h hooks) onGroupResponse(id string, q kmsg.Request, resp Response) {
 	code, reason := protocol.Code(memberError(resp)), ""
+	if h.tracked != nil && code == protocol.None {
+		h.trackAssignment(q, resp)
+	}
 	if h.observed == nil || !findings.IsRejection(code) {
 		return
 	}

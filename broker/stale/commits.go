@@ -36,8 +36,9 @@ type lastCommit struct {
 type Commit struct {
 	Group, Member string // Member is "" with manual assignment, and for administrators
 	Partition
-	Offset int64
-	Epoch  int32
+	Offset    int64
+	Epoch     int32
+	IsMissing bool // the partition does not exist
 }
 
 // Member records that a group member uses a connection.
@@ -65,6 +66,7 @@ func (t *Tracker) Committed(c *Conn, group string, id Partition, offset int64, n
 	t.recentOf(c, id).ask(asked{groupOf(group), offset, now, c.member != 0})
 	if c.member != 0 {
 		t.startAt(committer{c.member, id}, offset)
+		delete(t.retrying, c.member)
 	}
 	h := t.logs[id]
 	if h == nil || offset < 0 {
@@ -79,15 +81,16 @@ func (t *Tracker) Committed(c *Conn, group string, id Partition, offset int64, n
 	r.lookedUp = offset
 }
 
-// Evidence says why a commit is from before a reset.
-type Evidence uint8
+// Evidence says why a commit is from before a reset. It completes "because".
+type Evidence string
 
 // The kinds of evidence.
 const (
-	None      Evidence = iota // the commit must be stored
-	OldEpoch                  // its leader epoch belongs to an old log
-	OldMember                 // its member was in the group before the reset
-	OldClient                 // its client read the partition for the group before the reset
+	None        Evidence = "" // the commit must be stored
+	OldEpoch    Evidence = "its leader epoch is from before the reset"
+	OldMember   Evidence = "the member was in the group before the reset, and has not read the new log that far"
+	OldClient   Evidence = "its client id read the partition for this group before the reset, and has not read the new log that far"
+	Interrupted Evidence = "it overlapped a reset" // see Tracker.Interrupts
 )
 
 // Commit returns the evidence that a commit is stale. It must then succeed without being stored.
@@ -97,6 +100,9 @@ func (t *Tracker) Commit(c *Conn, x Commit) Evidence {
 	key := committer{memberOf(x.Group, x.Member), x.Partition}
 	last, hasCommitted := t.commits[key]
 	evidence := t.judge(c, x, &last)
+	if evidence == None && x.IsMissing && x.Member != "" {
+		put(&t.retrying, key.member, true)
+	}
 	if evidence == None {
 		last.repeats = last.repeats || hasCommitted && last.stored == t.Generation() && last.offset == x.Offset
 		last.stored, last.doubts = t.Generation(), 0
@@ -110,7 +116,16 @@ func (t *Tracker) Commit(c *Conn, x Commit) Evidence {
 }
 
 func (t *Tracker) judge(c *Conn, x Commit, last *lastCommit) Evidence {
-	h := t.logs[x.Partition]
+	h, m := t.logs[x.Partition], memberOf(x.Group, x.Member)
+	if t.survivors[m] && x.Epoch < t.epoch && last.stored < t.Generation() {
+		if x.IsMissing { // it commits all of its partitions before it rejoins, and would retry for minutes
+			return OldMember
+		}
+		if t.retrying[m] && x.Offset == last.offset && last.doubts == 0 { // the reset has restored the missing partition
+			last.doubts++
+			return OldMember
+		}
+	}
 	if h == nil || x.Offset <= h.Unchanged || x.Offset > h.OldEnd {
 		return None
 	}
@@ -125,7 +140,7 @@ func (t *Tracker) judge(c *Conn, x Commit, last *lastCommit) Evidence {
 	case !t.hadEpochZero: // 0 is also what programs send that set no epoch
 		x.Epoch = -1
 	}
-	client, isKnown := t.clientOf[memberOf(x.Group, x.Member)] // a transaction's commit comes from the producer
+	client, isKnown := t.clientOf[m] // a transaction's commit comes from the producer
 	if !isKnown {
 		client = c.client
 	}

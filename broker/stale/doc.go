@@ -1,10 +1,50 @@
-// Package stale recognizes the offsets that consumers keep from before a reset of the broker. The new
-// logs reuse the old offsets, and many clients send no leader epoch, so a request does not say which
-// log it means. The evidence is what the broker has delivered to whom:
+// Package stale recognizes what consumers keep from before a reset of the broker: positions, offsets to
+// commit, and numbers of partitions. The new logs reuse the old offsets. Leader epochs never fall
+// (controller/continuity.go), so a request with an epoch says which log it means, but many clients send
+// none. The evidence is then what the broker has delivered to whom. Only the client id links a consumer's
+// connections. Start reading at Tracker.
 //
-//  1. A Fetch is stale if it continues where its connection stopped in the old log (positions.go).
-//  2. A commit of a consumer from before the reset is stale if the new log has not been delivered to
-//     it that far (commits.go).
+// # Positions (positions.go)
 //
-// Only the client id links a consumer's connections. Start reading at Tracker.
+// A Fetch is stale if it continues where its connection stopped in the old log, or where its client id
+// stopped on a connection that it has left. It gets OFFSET_OUT_OF_RANGE. If its consumer then asks for the
+// latest offset within lookupWithin, it gets the log's end as of the reset, and so skips no later record.
+// Until its next Fetch, such a consumer cannot seek to its old position or into its last response.
+//
+// # Commits (commits.go)
+//
+// A stale commit succeeds without being stored, as if the reset had removed it. A commit with a current
+// epoch, or of an offset that no old log had, is never stale. Otherwise it needs evidence:
+//
+//  1. Its epoch is below the floor. Epoch 0 is also what programs send that set none, so it counts only after
+//     the first reset, and only together with an old position.
+//  2. Its member was in the group before the reset, or its client id read the partition for that group
+//     (uses.go). It is then stale unless the new log has been delivered to that client id up to the offset.
+//  3. Such a member commits a partition that does not exist, or retries a commit that failed for that reason.
+//
+// Any other sender may be an administrator, who can commit anything.
+//
+// # Assignments (assignments.go)
+//
+// The leader of a classic group from before the reset must rejoin if a topic now has another number of
+// partitions than it has assigned. The coordinator notices that itself for the other types of groups.
+//
+// # What cannot be decided
+//
+// Without an epoch, an old offset passes in these cases:
+//
+//   - The application commits an old record's offset after its client has prefetched the new log that far.
+//   - Two consumers of a partition share a client id, and only one has noticed the reset. A new commit can
+//     then be dropped too.
+//   - A consumer without a group has no open connection during the reset.
+//   - A consumer asks for the end offset, which happens to be its old position, and continues there.
+//   - A consumer with manual assignment has neither fetched nor committed its group's offset before the reset.
+//   - A transaction commits without a member id, and its producer's client id is not the consumer's.
+//   - In a branch, the offset is within the source's records, which a reset does not change.
+//
+// Conversely, a client looks like a consumer from before the reset in these cases:
+//
+//   - It has the client id of one that has closed since, and seeks to that consumer's position.
+//   - It is an administrator with the client id of a connected reader, and sets a higher offset than it
+//     did before the reset, when that reader had already passed both.
 package stale

@@ -39,14 +39,16 @@ type Tracker struct {
 	isEnabled  atomic.Bool
 	generation atomic.Int64 // increases when a reset begins and ends, so it is odd during one
 
-	mu        sync.Mutex
-	conns     map[*Conn]bool // that have positions
-	closed    int            // positions of the closed ones
-	logs      map[Partition]*history
-	survivors map[member]bool // of the last reset
-	clientOf  map[member]string
-	commits   map[committer]lastCommit
-	recent    map[readerKey]*recent
+	mu          sync.Mutex
+	conns       map[*Conn]bool // that have positions
+	closed      int            // positions of the closed ones
+	logs        map[Partition]*history
+	survivors   map[member]bool // of the last reset
+	clientOf    map[member]string
+	commits     map[committer]lastCommit
+	recent      map[readerKey]*recent
+	assignments map[group]*assignment
+	retrying    map[member]bool // a commit for a missing partition, which many clients repeat until it succeeds
 
 	epoch        int32 // Reset.NewFloor
 	hadEpochZero bool  // the logs before the last reset began at epoch 0
@@ -95,6 +97,7 @@ type Conn struct {
 	// count as its positions.
 	IsUntracked bool
 	hasStale    atomic.Int32 // positions
+	mustRefresh atomic.Bool
 
 	// Tracker.mu guards the rest.
 	client                       string
@@ -108,8 +111,8 @@ type Conn struct {
 
 func (c *Conn) isOpen() bool { return !c.isClosed && (c.peer == nil || !c.peer.HasClosed()) }
 
-// HasStale reports whether any partition of the connection may be at a stale position.
-func (c *Conn) HasStale() bool { return c != nil && c.hasStale.Load() > 0 }
+// HasStale reports whether any partition of the connection may be at a stale position, or have stale metadata.
+func (c *Conn) HasStale() bool { return c != nil && (c.hasStale.Load() > 0 || c.mustRefresh.Load()) }
 
 // Enable starts the tracking, for a broker that expects resets.
 func (t *Tracker) Enable() { t.isEnabled.Store(true) }
@@ -190,6 +193,7 @@ func (t *Tracker) End(r *Reset) {
 	}
 	t.countConsumers(r.Members)
 	t.markPositions()
+	t.markAssignments()
 }
 
 // extend returns the history of a partition, one of whose old logs has reached an offset.

@@ -45,12 +45,13 @@ func play(t *testing.T, story string) {
 			if got = tracker.Fetch(c, id, n[0], now); !got && n[1] > 0 {
 				tracker.Deliver(c, id, n[1], tracker.Generation())
 			}
-		case "commit": // an offset, and perhaps its epoch
+		case "commit", "missing": // an offset, and perhaps its epoch
 			group := "g"
 			if member == "" {
 				group = "other"
 			}
-			got = tracker.Commit(c, Commit{Group: group, Member: member, Partition: id, Offset: n[0], Epoch: int32(n[1])}) != None
+			x := Commit{Group: group, Member: member, Partition: id, Offset: n[0], Epoch: int32(n[1]), IsMissing: operation == "missing"}
+			got = tracker.Commit(c, x) != None
 		case "fenced": // at an offset, with an epoch
 			tracker.Fenced(c, id, n[0], int32(n[1]))
 		case "latest":
@@ -117,6 +118,9 @@ func TestStories(t *testing.T) {
 		"old epoch of any client":       "reset; reset; b1 commit 3 1!; b1 commit 3 0; b1 commit 3 2",
 		"epoch 0 at a position":         "a1 fetch 0 3; a2 latest 3; reset; a2 commit 2 0; a2 commit 3 0!",
 		"new epoch":                     member + "reset; a0 commit:m 3 1",
+		"removed partition":             member + "a0 missing:m 0; reset; a0 missing:m 0!; a2 missing 0; a0 commit:m 0 1; a0 missing:m 0",
+		"retry after a deletion":        member + "a0 missing:m 3; reset; a1 fetch 0 3; a0 commit:m 3!; a0 commit:m 3",
+		"rejoin after a deletion":       member + "a0 missing:m 3; a0 committed -1; reset; a1 fetch 0 3; a0 commit:m 3",
 		"member has rejoined":           member + "reset; a0 join:n; a0 commit:n 3!",
 
 		"late commit":         member + "reset; a0 commit:m 3!; a2 commit:m 3!; a1 fetch 0 2; a0 commit:m 3!; a0 commit:m 2",

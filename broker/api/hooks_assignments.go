@@ -1,0 +1,56 @@
+package api
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/protocol"
+)
+
+// trackAssignment follows the leader of a classic group through its successful requests. It changes a
+// heartbeat's response if the leader must assign the partitions again: see stale.Tracker.MustRejoin.
+func (h hooks) trackAssignment(request kmsg.Request, response Response) {
+	// Some clients write a wrong version, so that only the fields after the topics are unreadable.
+	switch resp := response.(type) {
+	case *kmsg.JoinGroupResponse:
+		q, topics := request.(*kmsg.JoinGroupRequest), map[string]bool{}
+		if q.ProtocolType != "consumer" || len(resp.Members) == 0 {
+			return
+		}
+		for _, m := range resp.Members {
+			var subscription kmsg.ConsumerMemberMetadata
+			_ = subscription.ReadFrom(m.ProtocolMetadata)
+			for _, topic := range subscription.Topics {
+				topics[topic] = true
+			}
+		}
+		h.s.Stale.Leads(h.tracked, q.Group, resp.MemberID, slices.Collect(maps.Keys(topics)))
+	case *kmsg.SyncGroupResponse:
+		q, partitions := request.(*kmsg.SyncGroupRequest), map[string]int32{}
+		for _, m := range q.GroupAssignment {
+			var assignment kmsg.ConsumerMemberAssignment
+			_ = assignment.ReadFrom(m.MemberAssignment)
+			for _, t := range assignment.Topics {
+				for _, p := range t.Partitions {
+					partitions[t.Topic] = max(partitions[t.Topic], p+1)
+				}
+			}
+		}
+		if len(q.GroupAssignment) > 0 {
+			h.s.Stale.Assigned(q.Group, q.MemberID, partitions)
+		}
+	case *kmsg.HeartbeatResponse:
+		q, img := request.(*kmsg.HeartbeatRequest), h.s.Image()
+		partitions := func(topic string) int32 {
+			if t := img.Topic(topic); t != nil {
+				return int32(len(t.Partitions))
+			}
+			return 0
+		}
+		if h.s.Stale.MustRejoin(h.tracked, q.Group, q.MemberID, partitions) {
+			resp.ErrorCode = int16(protocol.RebalanceInProgress) // a leader's join begins one
+		}
+	}
+}

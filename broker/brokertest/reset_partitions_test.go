@@ -1,0 +1,73 @@
+package brokertest
+
+import (
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"weir/internal/testwait"
+	"weir/protocol"
+)
+
+// classicLeader is the only member of group g, and subscribes to topic a.
+type classicLeader struct {
+	plainConn
+	id         string
+	generation int32
+}
+
+func (c *classicLeader) assign(partitions ...int32) {
+	c.t.Helper()
+	q := classicJoin("g", "leader")
+	q.MemberID, q.ProtocolType = c.id, "consumer"
+	q.Protocols[0].Metadata = (&kmsg.ConsumerMemberMetadata{Topics: []string{"a"}}).AppendTo(nil)
+	testwait.Condition(c.t, "the member has joined", func() bool {
+		c.call(&kmsg.FindCoordinatorRequest{CoordinatorKey: "g"})
+		r := c.call(q).(*kmsg.JoinGroupResponse)
+		c.id, c.generation = r.MemberID, r.Generation
+		return r.ErrorCode == 0
+	})
+	assignment := kmsg.ConsumerMemberAssignment{Topics: []kmsg.ConsumerMemberAssignmentTopic{{Topic: "a", Partitions: partitions}}}
+	c.call(&kmsg.SyncGroupRequest{Group: "g", MemberID: c.id, Generation: c.generation,
+		GroupAssignment: []kmsg.SyncGroupRequestGroupAssignment{{MemberID: c.id, MemberAssignment: assignment.AppendTo(nil)}}})
+}
+
+func (c *classicLeader) heartbeat() protocol.Code {
+	q := &kmsg.HeartbeatRequest{Group: "g", MemberID: c.id, Generation: c.generation}
+	return protocol.Code(c.call(q).(*kmsg.HeartbeatResponse).ErrorCode)
+}
+
+func (c *classicLeader) commit(partition int32) protocol.Code {
+	q := &kmsg.OffsetCommitRequest{Version: 2, Group: "g", MemberID: c.id, Generation: c.generation, RetentionTimeMillis: -1,
+		Topics: []kmsg.OffsetCommitRequestTopic{{Topic: "a", Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Partition: partition}}}}}
+	return protocol.Code(c.call(q).(*kmsg.OffsetCommitResponse).Topics[0].Partitions[0].ErrorCode)
+}
+
+func TestResetChangesTheNumberOfPartitions(t *testing.T) {
+	t.Parallel()
+	b := Start(t)
+	kafka, leader, reader := Control(t, b), &classicLeader{plainConn: dialPlain(t, b)}, &fetcherByID{plainConn: dialPlain(t, b)}
+	want := func(step string, got, want protocol.Code) {
+		t.Helper()
+		if got != want {
+			t.Fatalf("%s: got %v, want %v", step, got, want)
+		}
+	}
+	kafka.CreateTopic(Topic{Name: "a", Partitions: 3})
+	leader.assign(0, 1)
+	want("heartbeat before the first reset", leader.heartbeat(), protocol.None)
+	want("commit before the first reset", leader.commit(3), protocol.UnknownTopicOrPartition)
+	for _, partitions := range []int32{1, 3} {
+		Reset(t, b)
+		want("heartbeat without the topic", leader.heartbeat(), protocol.None)
+		kafka.CreateTopic(Topic{Name: "a", Partitions: partitions})
+		reader.lookUp("a")
+		want("fetch", reader.fetch(0), protocol.None)
+		want("heartbeat", leader.heartbeat(), protocol.RebalanceInProgress)
+		want("commit of a removed partition", leader.commit(3), protocol.None)
+		want("fetch with old metadata", reader.fetch(0), protocol.NotLeaderOrFollower)
+		want("next fetch", reader.fetch(0), protocol.None)
+		leader.assign(0, 1)
+		want("heartbeat after the assignor has insisted", leader.heartbeat(), protocol.None)
+	}
+}
