@@ -101,8 +101,8 @@ var clusterTable = []Setting{
 	{Name: "controller.socket.timeout.ms", Type: Int, Default: "30000", Honoured: true,
 		Doc: "Socket timeout for connections from the controller to brokers."},
 	{Name: "fixtures", Type: String, Null: true, Honoured: true, Weir: true,
-		Doc: "For tests: a directory with topics, users, ACLs and records that a new broker starts " +
-			"with."},
+		Doc: "For tests: a directory with topics, group configs, users, ACLs and records that a new " +
+			"broker starts with."},
 	{Name: "initial.broker.registration.timeout.ms", Type: Int, Default: "60000", Honoured: true,
 		Doc: "How long a starting broker waits for its registration before it exits."},
 	{Name: "internal.lost.data.policy.default", Type: String, Null: true, Honoured: true, Weir: true, Internal: true,

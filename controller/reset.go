@@ -168,6 +168,10 @@ func firstFailure(resp kmsg.Response) outcome {
 		for i := range r.Results {
 			note(r.Results[i].ErrorCode, r.Results[i].ErrorMessage)
 		}
+	case *kmsg.IncrementalAlterConfigsResponse:
+		for i := range r.Resources {
+			note(r.Resources[i].ErrorCode, r.Resources[i].ErrorMessage)
+		}
 	default:
 		return outcome{protocol.InvalidRequest, "a reset cannot carry out this request"}
 	}

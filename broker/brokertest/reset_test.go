@@ -267,6 +267,8 @@ func TestFixturesWithAMistake(t *testing.T) {
 		{"topics.jsonl", `{"topic":"a b"}`, "topics.jsonl:1: Topic name is invalid: 'a b' contains"},
 		{"topics.jsonl", `{"topic":"a","config":{"retention.ms":"long"}}`, "topics.jsonl:1: Invalid value long for configuration retention.ms"},
 		{"topic.jsonl", `{"topic":"a"}`, "topic.jsonl: unknown file"},
+		{"groups.jsonl", `{"group":"g","config":{"share.auto.offset.reset":"first"}}`, "groups.jsonl:1: Invalid value"},
+		{"groups.jsonl", `{"group":"g","config":{"retention.ms":1}}`, "groups.jsonl:1: Unknown group config name: retention.ms"},
 		{"users.jsonl", `{"user":"a","password":"b","mechanisms":["PLAIN"]}`, `users.jsonl:1: mechanisms: want SCRAM-SHA-256 or SCRAM-SHA-512, not "PLAIN"`},
 		{"acls.jsonl", `{"principal":"User:a","operations":["read"]}`, `acls.jsonl:1: want one of "topic"`},
 		{"acls.jsonl", `{"principal":"User:a","operations":["read"],"topic":"t","pattern":"match"}`, `acls.jsonl:1: `},
