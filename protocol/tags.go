@@ -22,6 +22,7 @@ const (
 	ScrubTag        = 10_001     // starts a scrub, and reports damaged logs: see internal/scrub
 	SicknessTag     = 10_001     // a controller.Sickness
 	SurveyTag       = 10_000     // the health of all nodes: see broker/status
+	SurvivorTag     = 10_001     // marks a share group that had members during a reset
 )
 
 // KafkaFilesSource is the source that a broker reports for records in Kafka's segments. Clients of
@@ -75,6 +76,7 @@ var PrivateTags = []PrivateTag{
 	{Number: ScrubTag, Key: kmsg.DescribeLogDirs, Reads: ReachesAllTopics, Changes: ReachesAllTopics},
 	{Number: SicknessTag, Key: kmsg.BrokerHeartbeat, Reads: ReachesNothing, Changes: ReachesAllTopics, NodesOnly: true},
 	{Number: SurveyTag, Key: kmsg.DescribeQuorum, Reads: ReachesNodes, Changes: ReachesNothing},
+	{Number: SurvivorTag, Key: -1, Reads: ReachesNothing, Changes: ReachesNamed, NodesOnly: true},
 }
 
 // LastRecovery identifies the last run of weir cluster recover in a cluster. The zero value means that there was none.

@@ -3,14 +3,15 @@ package coordinators
 import (
 	"context"
 	"errors"
+	"maps"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"weir/coordinator"
 	"weir/coordinator/group"
+	"weir/coordinator/group/assignor"
 	"weir/coordinator/share"
 	"weir/coordinator/txn"
+	"weir/protocol"
 )
 
 // resetPause is the pause between checks, while a reset waits for the markers of aborted
@@ -37,29 +38,48 @@ func (g *Groups) DropMembers(ctx context.Context, connected func(group, member s
 	return resetAll(ctx, g.Partitions(), g.Do, op, nil)
 }
 
+// SurvivingShares has the share groups that remain after a reset, with their initialized partitions.
+type SurvivingShares map[string]assignor.Assignment
+
 // Reset removes all offsets and rebalances, and all groups without members. It adds the share groups
 // that remain to shareGroups.
-func (g *Groups) Reset(ctx context.Context, shareGroups map[string]bool) error {
+func (g *Groups) Reset(ctx context.Context, shareGroups SurvivingShares) error {
 	if err := resetAll(ctx, g.Partitions(), g.Do, (*group.Machine).Reset, nil); err != nil {
 		return err
 	}
 	g.history.clear()
-	list := func(m *group.Machine, now int64, t coordinator.Token) coordinator.Effects {
-		return m.ListGroups(now, t, nil, []string{"share"})
-	}
-	return resetAll(ctx, g.Partitions(), g.Do, list, func(reply any) bool {
-		for _, g := range reply.([]kmsg.ListGroupsResponseGroup) {
-			shareGroups[g.Group] = true
-		}
+	return resetAll(ctx, g.Partitions(), g.Do, (*group.Machine).InitializedShares, func(reply any) bool {
+		maps.Copy(shareGroups, reply.(map[string]assignor.Assignment))
 		return true
 	})
 }
 
 // Reset makes the remaining share groups read all topics from the beginning, and removes the state
 // of all other groups.
-func (x *Shares) Reset(ctx context.Context, left map[string]bool) error {
+func (x *Shares) Reset(ctx context.Context, shareGroups SurvivingShares) error {
+	img := x.image.Load()
+	left := &share.Survivors{
+		Groups:      map[string]bool{},
+		Initialized: map[int32][]share.Key{},
+		LeaderEpoch: func(topic protocol.UUID, partition int32) (int32, bool) {
+			if p := img.TopicByID(topic).Partition(partition); p != nil {
+				return p.LeaderEpoch, true
+			}
+			return 0, false
+		},
+	}
+	for id, topics := range shareGroups {
+		left.Groups[id] = true
+		for _, t := range topics {
+			for _, p := range t.Partitions {
+				k := share.Key{Group: id, Topic: t.Topic, Partition: p}
+				at := x.api.SharePartition(&k)
+				left.Initialized[at] = append(left.Initialized[at], k)
+			}
+		}
+	}
 	op := func(m *share.Machine, now int64, t coordinator.Token) coordinator.Effects {
-		return m.Reset(now, t, func(group string) bool { return left[group] })
+		return m.Reset(now, t, left)
 	}
 	return resetAll(ctx, x.Partitions(), x.Do, op, nil)
 }
@@ -69,7 +89,10 @@ func (x *Shares) Reset(ctx context.Context, left map[string]bool) error {
 func (g *ShareGroups) Pause() (resume func()) {
 	g.paused.Store(true)
 	g.Reload()
-	return func() { g.paused.Store(false) }
+	return func() {
+		g.Reload() // a request that began before the pause may have loaded an old state since
+		g.paused.Store(false)
+	}
 }
 
 // resetAll repeats an operation in each partition until isDone returns true for its reply. If

@@ -52,6 +52,8 @@ type Machine struct {
 	// rebalances has the rebalances in progress, by group. It is soft state.
 	rebalances map[string]*rebalance
 
+	// resets counts the calls of Reset. It is soft state.
+	resets int
 	// dropped has the groups from which a reset has removed members. It is soft state.
 	dropped map[string]bool
 	// inherited has the members that Elected has found, until they join or send a heartbeat. It is soft state.

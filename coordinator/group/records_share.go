@@ -3,6 +3,7 @@ package group
 import (
 	"weir/coordinator/group/assignor"
 	"weir/coordinator/wire"
+	"weir/protocol"
 )
 
 // Values of the records of share groups. Each has version 0 and is flexible. The fields are those
@@ -84,6 +85,8 @@ func (v *shareCurrentValue) decode(b []byte) error {
 // shareStateValue is a ShareGroupStatePartitionMetadataValue (type 15).
 type shareStateValue struct {
 	initializing, initialized, deleting []shareTopic
+	// survivedReset is set if the group had members during a reset: see shareStep.surviveReset.
+	survivedReset bool
 }
 
 func (v *shareStateValue) append(b []byte) []byte {
@@ -97,6 +100,9 @@ func (v *shareStateValue) append(b []byte) []byte {
 			}
 			b = append(b, 0)
 		}
+	}
+	if v.survivedReset { // a tagged field of size 0
+		return append(wire.AppendUvarint(append(b, 1), protocol.SurvivorTag), 0)
 	}
 	return append(b, 0)
 }
@@ -117,6 +123,10 @@ func (v *shareStateValue) decode(data []byte) error {
 			*to = append(*to, topic)
 		}
 	}
-	reader.Tags(nil)
+	reader.Tags(func(tag int, _ *wire.Reader) {
+		if tag == protocol.SurvivorTag {
+			v.survivedReset = true
+		}
+	})
 	return reader.End()
 }

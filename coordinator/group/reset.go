@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"weir/coordinator"
+	"weir/coordinator/group/assignor"
 	"weir/internal/grouphistory"
 	"weir/protocol"
 )
@@ -120,6 +121,7 @@ func refuseDropped(group string) *refusal {
 // The share coordinator has to remove the offsets of share groups.
 func (m *Machine) Reset(now int64, t coordinator.Token) coordinator.Effects {
 	s := m.startStep(now)
+	m.resets++
 	done := true
 	for _, id := range m.groupIDs() {
 		if len(s.buf) > maxSweep {
@@ -132,10 +134,66 @@ func (m *Machine) Reset(now int64, t coordinator.Token) coordinator.Effects {
 			s.deleteGroup(g)
 			delete(m.initializeSent, id)
 		} else if g.share != nil {
-			s.shareStep(g.share).forgetShareTopics(s.shareStep(g.share).missingTopics())
+			s.shareStep(g.share).surviveReset()
 		}
 	}
 	s.reply(t, done)
+	return s.effects
+}
+
+// surviveReset makes a share group deliver all records that are written after a reset, whatever its
+// share.auto.offset.reset is. Invariants:
+//
+//  1. The group lists only partitions that exist. The share coordinator's reset moves the
+//     initialized ones to offset 0, and removes the state of partitions that do not exist.
+//  2. The group initializes all other partitions at offset 0, until it or its offsets are deleted.
+//     The mark for that is stored, so it outlasts the coordinator.
+//
+// A group that is already in this state gets no record, so a repeated Reset makes progress.
+func (s shareStep) surviveReset() {
+	changed := !s.group.state.survivedReset
+	existing := func(list []shareTopic) (left []shareTopic) {
+		for _, t := range list {
+			name, ok := s.machine.metadata.TopicName(t.id)
+			if !ok {
+				changed = true
+				continue
+			}
+			n, _ := slices.BinarySearch(t.partitions, s.machine.metadata.Partitions(name))
+			changed = changed || n < len(t.partitions)
+			if n > 0 || len(t.partitions) == 0 { // a topic in deleting has no partitions
+				left = append(left, shareTopic{t.id, t.name, t.partitions[:n]})
+			}
+		}
+		return left
+	}
+	next := shareStateValue{
+		initializing:  existing(s.group.state.initializing),
+		initialized:   existing(s.group.state.initialized),
+		deleting:      existing(s.group.state.deleting),
+		survivedReset: true,
+	}
+	if changed {
+		s.appendGroup(typeShareState, &next)
+	}
+}
+
+// InitializedShares returns the initialized partitions of each share group. The reply is a
+// map[string]assignor.Assignment.
+func (m *Machine) InitializedShares(now int64, t coordinator.Token) coordinator.Effects {
+	s := m.startStep(now)
+	all := map[string]assignor.Assignment{}
+	for id, g := range m.groups {
+		if g.share == nil {
+			continue
+		}
+		var list assignor.Assignment
+		for _, topic := range g.share.state.initialized {
+			list = append(list, assignor.TopicPartitions{Topic: topic.id, Partitions: slices.Clone(topic.partitions)})
+		}
+		all[id] = list
+	}
+	s.reply(t, all)
 	return s.effects
 }
 

@@ -23,6 +23,7 @@ const AnyNode int32 = -1
 // alter, drop or end is the client's response, which waits for the share coordinator.
 type shareRequest struct {
 	group           string
+	resets          int               // Machine.resets when a heartbeat caused the request
 	token           coordinator.Token // the client's request that waits; 0 if there is none
 	alterResponse   *kmsg.AlterShareGroupOffsetsResponse
 	offsetsResponse *kmsg.DeleteShareGroupOffsetsResponse
@@ -102,10 +103,14 @@ func (o *shareChange) initializePartitions() {
 			return ok
 		}
 		start := int64(-1)
-		if mark(c.state.initialized) {
-			start = 0 // partitions that were added to the topic later are read from the start
+		if mark(c.state.initialized) || c.state.survivedReset {
+			start = 0 // partitions that were added to the topic, or created after a reset, are read from the start
 		}
 		if at, ok := asked[id]; ok && o.now-at < int64(o.machine.cfg.ShareRetryMs) {
+			if c.state.survivedReset { // a request from before the reset must not arrive after the next one
+				waits = true
+				continue
+			}
 			waits = mark(c.state.initializing) || waits
 		}
 		topic := kmsg.NewInitializeShareGroupStateRequestTopic()
@@ -130,7 +135,7 @@ func (o *shareChange) initializePartitions() {
 		}
 		return
 	}
-	o.sendInitialize(&state, q, &shareRequest{group: c.id})
+	o.sendInitialize(&state, q, &shareRequest{group: c.id, resets: o.machine.resets})
 }
 
 // markInitializing adds the partitions of a request to those that are being initialized. Their
@@ -224,6 +229,9 @@ func (s shareStep) handleInitialized(
 	ask *shareRequest, resp *kmsg.InitializeShareGroupStateResponse,
 ) {
 	state := s.group.state
+	// A request from before a reset may have created a state that the reset has removed, or one that
+	// starts by share.auto.offset.reset. The next heartbeat replaces it.
+	outdated := state.survivedReset && ask.alterResponse == nil && ask.resets != s.machine.resets
 	for i := range resp.Topics {
 		r := &resp.Topics[i]
 		done, all := shareTopic{id: r.TopicID}, []int32{}
@@ -242,8 +250,8 @@ func (s shareStep) handleInitialized(
 		// As in Kafka, a new topic is initialized as a whole. Otherwise its other partitions would
 		// later be taken for added ones, which are read from the start. Until then the topic stays
 		// in initializing, so that deleting the group deletes the state that exists.
-		if _, known := findShareTopic(state.initialized, r.TopicID); !known &&
-			ask.alterResponse == nil && len(done.partitions) < len(all) {
+		if _, known := findShareTopic(state.initialized, r.TopicID); outdated ||
+			!known && ask.alterResponse == nil && len(done.partitions) < len(all) {
 			delete(s.machine.initializeSent[s.group.id], r.TopicID)
 			continue
 		}

@@ -224,6 +224,7 @@ func (m *Machine) DeleteShareGroupOffsets(
 		s.reply(token, resp)
 		return s.effects
 	}
+	state.survivedReset = false // offsets are deleted so that share.auto.offset.reset applies again
 	s.shareStep(group).sendDelete(&state, q, &shareRequest{
 		group:           r.GroupID,
 		token:           token,

@@ -1,37 +1,53 @@
 package share
 
-import "weir/coordinator"
+import (
+	"weir/coordinator"
+	"weir/protocol"
+)
 
-// Reset moves the delivery of all share partitions back to the start of the log, because a reset
-// has emptied the logs. It removes the state of deleted topics, and of groups for which keep
-// returns false. The reply is true if everything is done, and false if the caller has to repeat the
-// operation.
+// Survivors describes what a reset has left.
+type Survivors struct {
+	// Groups are the share groups that still have members.
+	Groups map[string]bool
+	// Initialized has the share partitions that these groups will not initialize again, by partition
+	// of __share_group_state.
+	Initialized map[int32][]Key
+	// LeaderEpoch returns the leader epoch of a partition, or false if it does not exist.
+	LeaderEpoch func(topic protocol.UUID, partition int32) (int32, bool)
+}
+
+// Reset moves the delivery of the surviving share partitions back to offset 0, because a reset has
+// emptied the logs, and removes all others. The reply is true if everything is done, and false if
+// the caller has to repeat the operation.
 //
-// The reset has also increased the leader epochs. So the machine refuses late writes about the old
-// logs.
-func (m *Machine) Reset(
-	now int64, t coordinator.Token, keep func(group string) bool,
-) coordinator.Effects {
+// Each state gets the leader epoch of its new log, which fences late writes about the old one.
+func (m *Machine) Reset(now int64, t coordinator.Token, left *Survivors) coordinator.Effects {
 	m.startOperation()
-	done := true
-	for _, id := range m.sortedIDs() {
+	ids := m.sortedIDs()
+	// A topic that was deleted just before the reset can return before its groups have noticed that.
+	for _, k := range left.Initialized[m.partition] {
+		if id, s := m.findState(&k); s == nil {
+			ids = append(ids, id)
+		}
+	}
+	for _, id := range ids {
 		if len(m.buf) > maxSweep {
-			done = false
-			break
+			return m.reply(t, false)
 		}
 		s := m.states[id]
-		if topic, _ := topicOf(id); m.partitionCount(topic) == 0 || !keep(groupOf(id)) {
-			m.deleteState(id)
-		} else if s.startOffset != 0 || len(s.batches) > 0 {
-			next := state{
-				snapshotEpoch: s.snapshotEpoch + 1,
-				stateEpoch:    s.stateEpoch,
-				leaderEpoch:   s.leaderEpoch + 1,
-				createdAt:     now,
-				writtenAt:     now,
+		epoch, exists := left.LeaderEpoch(topicOf(id))
+		next := state{leaderEpoch: epoch, createdAt: now, writtenAt: now}
+		switch {
+		case !exists || !left.Groups[groupOf(id)]:
+			if s != nil {
+				m.deleteState(id)
 			}
+		case s == nil:
+			m.addSnapshot(id, &next)
+		case s.startOffset != 0 || len(s.batches) > 0 || s.leaderEpoch != epoch:
+			next.snapshotEpoch, next.stateEpoch = s.snapshotEpoch+1, s.stateEpoch
 			m.addSnapshot(id, &next)
 		}
 	}
-	return m.reply(t, done)
+	return m.reply(t, true)
 }

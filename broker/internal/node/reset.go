@@ -12,6 +12,7 @@ import (
 
 	"weir/broker/api"
 	"weir/broker/bootstrap"
+	"weir/broker/coordinators"
 	"weir/broker/fixtures"
 	"weir/broker/partition"
 	"weir/broker/replica"
@@ -124,7 +125,7 @@ func (n *Node) resetGroups(ctx context.Context, all []*Node, allMembers bool) er
 		}
 		connected = api.ConnectedMembers(servers)
 	}
-	shareGroups := map[string]bool{}
+	shareGroups := coordinators.SurvivingShares{}
 	for _, x := range all {
 		if err := x.serving.groups.DropMembers(ctx, connected); err != nil {
 			return err
