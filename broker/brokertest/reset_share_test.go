@@ -61,7 +61,16 @@ func (s *shareSuite) wantDelivery(topic string, partitions int32) {
 			}
 		}
 	}
-	got := read(s.t, s.member, len(want))
+	var got []string
+	for ctx := testwait.Context(s.t); len(got) < len(want); {
+		fetches := s.member.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			s.t.Fatalf("got %q and the errors %v, want %q", got, fetches.Errors(), want)
+		}
+		for r := range fetches.RecordsAll() {
+			got = append(got, fmt.Sprintf("%s/%d@%d =%s", r.Topic, r.Partition, r.Offset, r.Value))
+		}
+	}
 	if slices.Sort(got); !slices.Equal(got, want) {
 		s.t.Fatalf("got %q, want %q", got, want)
 	}

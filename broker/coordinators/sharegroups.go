@@ -46,6 +46,7 @@ func NewShareGroups(c Config, shares *Shares, letters *peer.Pool) *ShareGroups {
 		MaxSessions: c.Settings.Int("group.share.max.share.sessions"),
 		Log:         c.Log,
 		Now:         c.Now,
+		WasReset:    func() bool { return g.image.Load().EpochFloor() > 0 },
 	})
 	return g
 }

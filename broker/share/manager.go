@@ -73,6 +73,8 @@ type Config struct {
 	Memory      *budget.Pool // for sessions; may be nil
 	Log         *slog.Logger
 	Now         func() time.Time
+	// WasReset reports whether the cluster has ever been reset. It may be nil.
+	WasReset func() bool
 }
 
 // partitionKey identifies a share partition.

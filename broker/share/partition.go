@@ -48,7 +48,7 @@ func (s *sharePartition) loadState() {
 	k := coordinator.Key{Group: s.key.group, Topic: s.key.id.Topic, Partition: s.key.id.Partition}
 	s.manager.cfg.Store.Read(&k, s.leaderEpoch.Load(), func(r *coordinator.State) {
 		if r.Code != protocol.None {
-			s.manager.removePartition(s, clientError(r.Code, "").Code)
+			s.manager.removePartition(s, s.manager.loadError(r.Code))
 			return
 		}
 		list, stateEpoch := storedBatches(r), r.StateEpoch
@@ -65,6 +65,17 @@ func (s *sharePartition) loadState() {
 			s.findStart(begin)
 		}
 	})
+}
+
+// loadError returns the error for the client if the share coordinator has not returned a state.
+//
+// After a reset, a member keeps its assignment of a partition that is gone. If the partition returns,
+// it is uninitialized until the group's next heartbeat, so the member has to retry.
+func (m *Manager) loadError(code protocol.Code) protocol.Code {
+	if code == protocol.InvalidRequest && m.cfg.WasReset != nil && m.cfg.WasReset() {
+		return protocol.NotLeaderOrFollower
+	}
+	return clientError(code, "").Code
 }
 
 func storedBatches(r *coordinator.State) []inflight.Batch {
