@@ -169,8 +169,6 @@ func (t *Tracker) findOldConsumer(c *Conn, x Commit, r *reader) Evidence {
 			}
 		case p.before.explains(c, g, x.Offset) && (t.isOld(c) || p.conn.isOpen()):
 			return OldClient
-		case x.Epoch == 0 && t.isOld(c) && p.before.group == 0 && p.before.high == x.Offset:
-			return OldEpoch
 		}
 	}
 	return None

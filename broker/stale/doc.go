@@ -16,8 +16,8 @@
 // A stale commit succeeds without being stored, as if the reset had removed it. A commit with a current
 // epoch, or of an offset that no old log had, is never stale. Otherwise it needs evidence:
 //
-//  1. Its epoch is below the floor. Epoch 0 is also what programs send that set none, so it counts only after
-//     the first reset, and only together with an old position.
+//  1. Its epoch is below the floor. Epoch 0 is also what programs send that set none, so it is no evidence.
+//     It only settles a doubt about the second kind, after the first reset.
 //  2. Its member was in the group before the reset, or its client id read the partition for that group
 //     (uses.go). It is then stale unless the new log has been delivered to that client id up to the offset.
 //  3. Such a member commits a partition that does not exist, or retries a commit that failed for that reason.

@@ -116,7 +116,7 @@ func TestStories(t *testing.T) {
 		"manual consumer reconnects":    manual + "a1 close; a3 fetch 3; reset; a2 commit 3!",
 		"manual consumer sleeps":        manual + "reset; reset; a2 commit 2!",
 		"old epoch of any client":       "reset; reset; b1 commit 3 1!; b1 commit 3 0; b1 commit 3 2",
-		"epoch 0 at a position":         "a1 fetch 0 3; a2 latest 3; reset; a2 commit 2 0; a2 commit 3 0!",
+		"epoch 0 at a position":         "a1 fetch 0 3; a2 latest 3; reset; a2 commit 3 0",
 		"new epoch":                     member + "reset; a0 commit:m 3 1",
 		"removed partition":             member + "a0 missing:m 0; reset; a0 missing:m 0!; a2 missing 0; a0 commit:m 0 1; a0 missing:m 0",
 		"retry after a deletion":        member + "a0 missing:m 3; reset; a1 fetch 0 3; a0 commit:m 3!; a0 commit:m 3",
