@@ -39,7 +39,7 @@ func (h hooks) trackAssignment(request kmsg.Request, response Response) {
 			}
 		}
 		if len(q.GroupAssignment) > 0 {
-			h.s.Stale.Assigned(q.Group, q.MemberID, partitions)
+			h.s.Stale.Assigned(h.tracked, q.Group, q.MemberID, partitions)
 		}
 	case *kmsg.HeartbeatResponse:
 		q, img := request.(*kmsg.HeartbeatRequest), h.s.Image()
@@ -49,7 +49,7 @@ func (h hooks) trackAssignment(request kmsg.Request, response Response) {
 			}
 			return 0
 		}
-		if h.s.Stale.MustRejoin(h.tracked, q.Group, q.MemberID, partitions) {
+		if h.s.Stale.MustRejoin(q.Group, q.MemberID, partitions) {
 			resp.ErrorCode = int16(protocol.RebalanceInProgress) // a leader's join begins one
 		}
 	}

@@ -63,11 +63,21 @@ func TestResetChangesTheNumberOfPartitions(t *testing.T) {
 		kafka.CreateTopic(Topic{Name: "a", Partitions: partitions})
 		reader.lookUp("a")
 		want("fetch", reader.fetch(0), protocol.None)
-		want("heartbeat", leader.heartbeat(), protocol.RebalanceInProgress)
-		want("commit of a removed partition", leader.commit(3), protocol.None)
-		want("fetch with old metadata", reader.fetch(0), protocol.NotLeaderOrFollower)
-		want("next fetch", reader.fetch(0), protocol.None)
-		leader.assign(0, 1)
+		for range 2 {
+			want("heartbeat", leader.heartbeat(), protocol.RebalanceInProgress)
+			want("commit of a removed partition", leader.commit(3), protocol.None)
+			want("fetch before the assignment", reader.fetch(0), protocol.None)
+			leader.assign(0, 1)
+			want("fetch after an assignment from old metadata", reader.fetch(0), protocol.NotLeaderOrFollower)
+			want("next fetch", reader.fetch(0), protocol.None)
+		}
 		want("heartbeat after the assignor has insisted", leader.heartbeat(), protocol.None)
 	}
+	Reset(t, b)
+	kafka.CreateTopic(Topic{Name: "a", Partitions: 1})
+	reader.lookUp("a")
+	want("heartbeat", leader.heartbeat(), protocol.RebalanceInProgress)
+	leader.assign(0)
+	want("fetch after a correct assignment", reader.fetch(0), protocol.None)
+	want("heartbeat after a correct assignment", leader.heartbeat(), protocol.None)
 }

@@ -5,13 +5,19 @@ import "maps"
 // assignment is what the leader of a classic group has assigned. A reset can change a topic's number of
 // partitions, which clients would notice only at their periodic metadata refresh, minutes later.
 type assignment struct {
-	leader     member
-	conn       *Conn            // on which the leader has joined
-	partitions map[string]int32 // how many it has seen of each subscribed topic; nil until it has assigned them
-	topics     []string
-	isOld      bool             // the group's consumers are from before the last reset
-	told       map[string]int32 // the number for which it has had to rejoin; an assignor may omit partitions
+	leader      member
+	conn        *Conn            // on which the leader has joined
+	partitions  map[string]int32 // how many it has seen of each subscribed topic; nil until it has assigned them
+	topics      []string
+	isOld       bool               // the group's consumers are from before the last reset
+	rejoins     map[string]rejoins // by topic
+	isRejoining bool
 }
+
+// maxRejoins limits the rebalances for one number of partitions, because an assignor may omit some on purpose.
+const maxRejoins = 2
+
+type rejoins struct{ partitions, times int32 }
 
 // Leads records that a member has become the leader of a classic group that subscribes to these topics.
 func (t *Tracker) Leads(c *Conn, group, id string, topics []string) {
@@ -25,50 +31,57 @@ func (t *Tracker) Leads(c *Conn, group, id string, topics []string) {
 	a.leader, a.conn, a.topics, a.partitions = memberOf(group, id), c, topics, nil
 }
 
-// Assigned records the leader's assignment: for each topic, one more than its highest partition.
-func (t *Tracker) Assigned(group, id string, partitions map[string]int32) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if a := t.assignments[groupOf(group)]; a != nil && a.leader == memberOf(group, id) {
-		a.partitions = partitions
-		maps.DeleteFunc(a.told, func(topic string, n int32) bool { return partitions[topic] == n })
-	}
-}
-
-// MustRejoin reports whether a member leads a group from before the reset, and has assigned another number of
-// partitions than a topic has. Its client's next Fetch then reports MustRefresh. partitions returns 0 for a
-// missing topic, whose consumers keep their partitions until it returns.
-func (t *Tracker) MustRejoin(c *Conn, group, id string, partitions func(topic string) int32) (isOutdated bool) {
+// Assigned records the leader's assignment: for each topic, one more than its highest partition. If the leader
+// has had to rejoin and is still wrong, it assigns from cached metadata, so its client's next Fetch must fail.
+func (t *Tracker) Assigned(c *Conn, group, id string, partitions map[string]int32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	a := t.assignments[groupOf(group)]
-	if a == nil || !a.isOld || a.partitions == nil || a.leader != memberOf(group, id) {
-		return false
+	if a == nil || a.leader != memberOf(group, id) {
+		return
 	}
-	for _, topic := range a.topics {
-		if n := partitions(topic); n > 0 && n != a.partitions[topic] && n != a.told[topic] {
-			put(&a.told, topic, n)
-			isOutdated = true
-		}
-	}
-	if isOutdated {
+	maps.DeleteFunc(a.rejoins, func(topic string, r rejoins) bool { return partitions[topic] == r.partitions })
+	if a.isRejoining && len(a.rejoins) > 0 {
 		for other := range t.conns {
 			if other.client == c.client {
 				other.mustRefresh.Store(true)
 			}
 		}
 	}
-	return isOutdated
+	a.partitions, a.isRejoining = partitions, false
 }
 
-// MustRefresh reports once that a Fetch must fail, so that its client refreshes the metadata. Some clients
-// assign partitions from their cache.
+// MustRejoin reports whether a member leads a group from before the reset, and has assigned another number of
+// partitions than a topic has. partitions returns 0 for a missing topic, whose consumers keep their partitions
+// until it returns.
+func (t *Tracker) MustRejoin(group, id string, partitions func(topic string) int32) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	a := t.assignments[groupOf(group)]
+	if a == nil || !a.isOld || a.partitions == nil || a.leader != memberOf(group, id) {
+		return false
+	}
+	mustRejoin := false
+	for _, topic := range a.topics {
+		n, r := partitions(topic), a.rejoins[topic]
+		if r.partitions != n {
+			r = rejoins{partitions: n}
+		}
+		if n > 0 && n != a.partitions[topic] && r.times < maxRejoins {
+			put(&a.rejoins, topic, rejoins{n, r.times + 1})
+			mustRejoin, a.isRejoining = true, true
+		}
+	}
+	return mustRejoin
+}
+
+// MustRefresh reports once that a Fetch must fail, so that its client refreshes the metadata.
 func (c *Conn) MustRefresh() bool { return c.mustRefresh.Load() && c.mustRefresh.Swap(false) }
 
 // markAssignments forgets the groups whose leader has ended.
 func (t *Tracker) markAssignments() {
 	maps.DeleteFunc(t.assignments, func(_ group, a *assignment) bool {
-		a.isOld, a.told = true, nil
+		a.isOld, a.rejoins = true, nil
 		return !t.survivors[a.leader] && !a.conn.isOpen()
 	})
 }
