@@ -25,6 +25,8 @@ type ResetRequest struct {
 	// Coordinators removes the topics of the group and the transaction coordinator too. Otherwise
 	// these topics stay, and the coordinators have to remove their state.
 	Coordinators bool
+	// OnlyBrokerConfigs restores the dynamic configs of brokers, and changes nothing else.
+	OnlyBrokerConfigs bool
 }
 
 // ResetResponse is the response to a ResetRequest.
@@ -38,6 +40,11 @@ type ResetResponse struct {
 
 func (c *Controller) resetCluster(in Input, request *ResetRequest) (kmsg.Response, []Record) {
 	r := &ResetResponse{}
+	if request.OnlyBrokerConfigs {
+		return r, slices.DeleteFunc(c.resetConfigs(in.Image, request.Formatted), func(rec Record) bool {
+			return rec.(*ConfigRecord).ResourceType != BrokerConfig
+		})
+	}
 	records := c.resetRecords(in.Image, request.Formatted)
 	var removed []*Topic
 	for t := range in.Image.Topics() {

@@ -6,7 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"weir/internal/testwait"
 )
 
 // Any broker of a cluster resets all of them. The topics have replicas and the groups have
@@ -62,4 +65,19 @@ func TestResetOfACluster(t *testing.T) {
 	if err := c.Broker(1).Reset(t.Context()); err == nil || !strings.Contains(err.Error(), "only 2 of the 3") {
 		t.Errorf("a reset without broker 3: %v", err)
 	}
+}
+
+func TestResetAfterAConfigThatBlocksTheCoordinators(t *testing.T) {
+	t.Parallel()
+	b, ctx := Start(t), testwait.Context(t)
+	producer := client(t, b, kgo.TransactionalID("open"), kgo.AllowAutoTopicCreation())
+	if err := producer.BeginTransaction(); err != nil {
+		t.Fatal(err)
+	}
+	write(t, producer, "a", "v")
+	altered, err := kadm.NewClient(producer).AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "message.max.bytes", Value: new("20")}})
+	if err != nil || altered[0].Err != nil {
+		t.Fatal(altered, err)
+	}
+	Reset(t, b)
 }

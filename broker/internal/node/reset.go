@@ -77,6 +77,10 @@ func (n *Node) Reset(ctx context.Context, allMembers bool) error {
 	if err := n.storage.dirs.BeginReset(); err != nil {
 		return fmt.Errorf("reset: %w", err)
 	}
+	// A config such as message.max.bytes can keep the coordinators from aborting transactions.
+	if _, err := n.resetMetadata(ctx, all, &controller.ResetRequest{OnlyBrokerConfigs: true}); err != nil {
+		return fmt.Errorf("reset: broker configs: %w", err)
+	}
 	for _, x := range all {
 		if err := x.serving.txns.Reset(ctx); err != nil {
 			return fmt.Errorf("reset: transactions: %w", err)
@@ -229,10 +233,6 @@ func (n *Node) completeGroups(ctx context.Context) error {
 // and access control entries of the fixtures. It returns when all brokers have the new metadata. If
 // the coordinators are running, they remove their own state.
 func (n *Node) restoreMetadata(ctx context.Context, all []*Node, coordinators bool) error {
-	formatted, err := readFormatRecords(n.storage.dirs)
-	if err != nil {
-		return err
-	}
 	set := n.initial.fixtures
 	requests := set.Requests
 	if n.storage.branched != nil {
@@ -246,27 +246,34 @@ func (n *Node) restoreMetadata(ctx context.Context, all []*Node, coordinators bo
 	if n.storage.restored != nil {
 		requests = append(requests[:len(requests):len(requests)], n.storage.restored)
 	}
-	resp, offset, err := decide(ctx, all, &controller.ResetRequest{
-		Then:         requests,
-		Formatted:    formatted,
-		Coordinators: coordinators,
-	})
+	r, err := n.resetMetadata(ctx, all, &controller.ResetRequest{Then: requests, Coordinators: coordinators})
 	if err != nil {
 		return err
 	}
-	r := resp.(*controller.ResetResponse)
 	if r.Code != protocol.None {
 		return n.initial.refused(set.Places[r.Failed], r.Code, r.Message)
-	}
-	for _, x := range all {
-		if err := x.cluster.raft.WaitImage(ctx, offset); err != nil {
-			return err
-		}
 	}
 	if r.Branch != nil && coordinators { // the first start
 		logLeftOut(n.log, r.Branch)
 	}
 	return nil
+}
+
+// resetMetadata sets q.Formatted, and returns when all brokers have the request's changes.
+func (n *Node) resetMetadata(ctx context.Context, all []*Node, q *controller.ResetRequest) (r *controller.ResetResponse, err error) {
+	if q.Formatted, err = readFormatRecords(n.storage.dirs); err != nil {
+		return nil, err
+	}
+	resp, offset, err := decide(ctx, all, q)
+	if err != nil {
+		return nil, err
+	}
+	for _, x := range all {
+		if err := x.cluster.raft.WaitImage(ctx, offset); err != nil {
+			return nil, err
+		}
+	}
+	return resp.(*controller.ResetResponse), nil
 }
 
 // decide submits a request to the active controller, which is one of the nodes.
